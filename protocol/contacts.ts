@@ -14,9 +14,9 @@ export interface Contacts {
   confinedTo?: PeerId
 }
 
-/** In a rule, the attested machines, unless a friend has this name. */
+/** In a rule, this name means the attested machines, unless a friend has the same name. */
 export const ATTESTED = 'attested'
-/** Always the attested machines, since no name can begin with `@`. */
+/** Always means the attested machines, since a friend's name cannot begin with `@`. */
 export const ALWAYS_ATTESTED = '@attested'
 
 export type Relation = 'mine' | 'friend' | 'stranger'

@@ -48,7 +48,7 @@ export class Driver<S, R extends JournalRecord> {
   #entries = 0
   #writtenEntries = 0
   #isDeciding = false
-  #isActing = false
+  #isRunningEffects = false
   #isStopped = false
 
   constructor(options: DriverOptions<S, R>) {
@@ -75,13 +75,13 @@ export class Driver<S, R extends JournalRecord> {
     } finally {
       this.#isDeciding = false
     }
-    this.#act()
+    this.#runEffects()
   }
 
   /** Signals that the oldest pending entry has been persisted. */
   written(): void {
     this.#writtenEntries++
-    this.#act()
+    this.#runEffects()
   }
 
   /** Stops processing inputs and running effects, even in the middle of a transition. */
@@ -124,9 +124,9 @@ export class Driver<S, R extends JournalRecord> {
   }
 
   /** Runs the effects of all transitions that no longer have to wait, in order. */
-  #act(): void {
-    if (this.#isActing || this.#isDeciding) return
-    this.#isActing = true
+  #runEffects(): void {
+    if (this.#isRunningEffects || this.#isDeciding) return
+    this.#isRunningEffects = true
     try {
       for (
         let pending = this.#first;
@@ -141,7 +141,7 @@ export class Driver<S, R extends JournalRecord> {
         }
       }
     } finally {
-      this.#isActing = false
+      this.#isRunningEffects = false
     }
   }
 }

@@ -33,7 +33,10 @@ export interface TunnelPeerSpec extends PathHints {
 export type MeshMember = Pick<Member, 'peer' | 'index' | 'name' | 'replaces'>
 
 export type Effect =
-  /** The interpreter signs it with its wall clock and `ttlMs`. A message to this peer itself comes back as an input. */
+  /**
+   * The interpreter signs the message with its wall clock and `ttlMs`. A message to this peer itself is delivered as an
+   * input.
+   */
   | { type: 'send'; to: PeerId; body: Message; ttlMs: number }
   | { type: 'publish'; topics: string[]; body: Message; ttlMs: number }
   /** Replaces a timer with the same key. */
@@ -41,16 +44,19 @@ export type Effect =
   | { type: 'clearTimer'; key: string }
   | { type: 'advertise'; advert: ResourceAdvert }
   | { type: 'pool'; action: PoolAction }
-  /** Finds providers that fit, in the DHT and among remembered peers. The answer is a `candidates` report. */
+  /** Finds matching providers, in the DHT and among remembered peers. The result is a `candidates` report. */
   | { type: 'lookup'; job: JobId; attempt: number; needs: Requirements; limit: number }
-  /** At the hold: creates namespace, keys, device and sandbox, and downloads the archive, all in parallel. */
+  /**
+   * When a hold is granted: creates the network namespace, keys, tunnel device and sandbox, and downloads the archive,
+   * all in parallel.
+   */
   | {
       type: 'prepareWork'
       lease: LeaseKey
       epoch: number
       requester: PeerId
       units: UnitOffer[]
-      /** What is reserved for a packed job. `units` is then the unit that it shares. */
+      /** The share reserved for a packed job. `units` is then the unit that it shares with other jobs. */
       slot?: UnitOffer
       archive: Blob
       /** From `Award.groupList`. */
@@ -60,7 +66,7 @@ export type Effect =
       trace: string
       /** Default: none. */
       egress?: Egress
-      /** The program needs no Ray. Default: it does. */
+      /** Set if the program does not need Ray. */
       withoutRay?: boolean
       /** The minor version of Python that the job asks for. Default: the provider's own. */
       python?: string
@@ -82,13 +88,16 @@ export type Effect =
   | { type: 'closeTunnel'; lease: LeaseKey; epoch: number; peer: PeerId }
   /** Starts Ray on this member, with the attempt's token. */
   | { type: 'startWork'; lease: LeaseKey; epoch: number; role: 'head' | 'worker'; token: Uint8Array }
-  /** Starts the program, once: on the lead, or with `rank` (`perNode`) this member's own process. */
+  /**
+   * Starts the program exactly once. Without `rank` it runs on the lead. With `rank` (a `perNode` job) each member
+   * starts its own process.
+   */
   | { type: 'startProgram'; lease: LeaseKey; epoch: number; command: string[]; requester: PeerId; rank?: number }
   /**
-   * Packs the output if `pack` is set, then tears down the lease, cancelling any start in progress. Always answered by
+   * Packs the output if `pack` is set, then tears down the lease, cancelling any start in progress. Always followed by
    * a `stopped` report, even if nothing was running.
    * - `graceMs`: time for the program to save its work, capped by this host. Default: almost none.
-   * - `afterLead`: the lead's program gets that time too, and what it uses here stays up until it exits.
+   * - `afterLead`: keeps this member up until the lead's program exits, so that it can use the grace period too.
    * - `goesOn`: a later attempt may resume from what the program saves.
    */
   | {
@@ -97,7 +106,10 @@ export type Effect =
       epoch: number
       pack: boolean
       graceMs?: number
-      /** For a paid lease: the deadline for the grace period and the snapshot before it together. A repeat moves it. */
+      /**
+       * For a paid lease: one deadline for the snapshot and the grace period after it. Repeating the effect moves the
+       * deadline.
+       */
       withinMs?: number
       afterLead?: boolean
       goesOn?: boolean
@@ -108,7 +120,9 @@ export type Effect =
       /** Kills the sandbox first, without SIGTERM, because the other members keep training. */
       kill?: true
     }
-  /** At the lead and the holder of the copy: fetches these outputs and the log from their members and keeps them. */
+  /**
+   * At the lead and at the backup result holder: fetches these outputs and the log from their members, and stores them.
+   */
   | {
       type: 'keepOutputs'
       job: JobId

@@ -27,7 +27,10 @@ export function errorsNamed<Code extends string>(
   }
 }
 
-/** The same for errors that share their code: `class MeshError extends errorsWith('MeshError', 'ERR_MESH_NO_PATH') {}`. */
+/**
+ * Like `errorsNamed`, for errors with one fixed code: `class MeshError extends errorsWith('MeshError',
+ * 'ERR_MESH_NO_PATH') {}`.
+ */
 export function errorsWith(name: string, code: string): new (message: string, options?: ErrorOptions) => SwarmError {
   return class extends SwarmError {
     constructor(message: string, options?: ErrorOptions) {

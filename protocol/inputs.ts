@@ -38,7 +38,7 @@ export type Input =
   /** The first input after a journal replay. Restarts timers and idempotent effects, and ends all holds and leases. */
   | { type: 'restarted' }
 
-/** What a person or the API asks this peer to do. */
+/** A request to this peer from the user or the API. */
 export type Command =
   /** `job` must be the id that `jobIdOf` gives for this peer and the trace: providers accept no other. */
   | { type: 'submitJob'; job: JobId; trace: string; spec: JobSpec }
@@ -57,7 +57,10 @@ export type Command =
   | { type: 'eraseJob'; job: JobId; requester: PeerId }
   /** Replaces what this node's provider offers: units, price, region, who is allowed, and more. */
   | { type: 'setProvider'; settings: ProviderSettings }
-  /** Ends the holds and leases of a job or of these requesters. Without either: all, as after a second Ctrl+C. */
+  /**
+   * Ends the holds and leases of a job, or of these requesters. With neither, ends all of them, as after a second
+   * Ctrl+C.
+   */
   | { type: 'endLeases'; cause: EndCause; job?: JobId; requesters?: readonly PeerId[] }
 
 /**
@@ -68,16 +71,19 @@ export type Report =
   | ChannelReport
   /** The approximate number of nodes in the network. 0: not known. */
   | { type: 'networkSize'; nodes: number }
-  /** This host has slept, or its wall clock was set ahead. Its network may need a while to come back. */
+  /** This host has woken from sleep, or its wall clock jumped ahead. Its network may take a while to recover. */
   | { type: 'woke' }
   | { type: 'pool'; input: PoolInput }
-  /** This peer's messages are missing, but it or its host still answers. Repeated every second while that lasts. */
+  /** A peer's messages are overdue, but it or its host still responds. Repeated every second while that lasts. */
   | { type: 'peerSlow'; peer: PeerId }
   /** The owner's machines, friends and bans. Reported right after `restarted`, and when they change. */
   | { type: 'contacts'; contacts: Contacts }
-  /** Rules that a job must meet besides `spec.only`. Reported when it gets them, and right after `restarted`. */
+  /**
+   * Audience rules that apply to a job in addition to `spec.only`. Reported when they are assigned, and right after
+   * `restarted`.
+   */
   | { type: 'jobRules'; job: JobId; rules: AudienceRule[] }
-  /** Providers that failed earlier jobs of this peer. It asks them last. */
+  /** Providers that failed earlier jobs of this peer. They are tried last. */
   | { type: 'pastFailures'; failures: PastFailures }
   /** How fast providers were in earlier jobs of this peer. */
   | { type: 'pastRuns'; runs: readonly SeenRun[] }
@@ -94,7 +100,7 @@ export type Report =
    * advert is a tombstone.
    */
   | { type: 'advertSeen'; seq: number; ended: boolean }
-  /** The result of a `lookup`. `unfit` says why other providers do not fit, if fewer fit than are needed. */
+  /** The result of a `lookup`. If too few providers match, `unfit` says why the others do not. */
   | {
       type: 'candidates'
       job: JobId
@@ -105,22 +111,27 @@ export type Report =
       unfit?: MismatchCount[]
       failed: string[]
     }
-  /** What a member's node has measured: the number of finished steps, and the compute time of a typical one. */
+  /** A member's step measurements: the number of finished steps, and the compute time of a typical one. */
   | { type: 'stepsMeasured'; job: JobId; attempt: number; peer: PeerId; step: number; computeMs: number }
   | { type: 'unreachable'; peer: PeerId; messageType: string; job: JobId; attempt: number; reason: string }
-  /** Device, keys and namespace exist. The sandbox may still be starting; `startWork` waits for it. */
+  /**
+   * The tunnel device, keys and network namespace exist. The sandbox may still be starting; `startWork` waits for it.
+   */
   | ({ type: 'prepared'; lease: LeaseKey; epoch: number; publicKey: Uint8Array; endpoints: Endpoint[] } & PathHints)
-  /** The device has the peer. The responder answers a TunnelOffer only after this. */
+  /** The peer was added to the tunnel device. The responder replies to a TunnelOffer only after this. */
   | { type: 'tunnelOpen'; lease: LeaseKey; epoch: number; peer: PeerId }
   /** The first authenticated packet has arrived. */
   | { type: 'tunnelUp'; lease: LeaseKey; epoch: number; peer: PeerId }
   /**
-   * No packet has arrived, and none will: no path to the peer is left to try. `reason` says in a few words what the node
-   * knows about the cause, e.g. `no UDP gets out here`, or is empty. Without this report the attempt waits `TUNNEL_MS`
+   * No packet has arrived, and no path to the peer is left to try. `reason` briefly gives the cause if it is known,
+   * e.g. `no UDP gets out here`, and is otherwise empty. Without this report the attempt waits `TUNNEL_MS`
    * (`limits.ts`). It is ignored after `tunnelUp`.
    */
   | { type: 'tunnelFailed'; lease: LeaseKey; epoch: number; peer: PeerId; reason: string }
-  /** The job's archive came from its requester at this rate. Not reported if it is too small to measure. */
+  /**
+   * The rate at which the job's archive was downloaded from its requester. Not reported if the archive is too small to
+   * measure.
+   */
   | { type: 'archiveFetched'; lease: LeaseKey; epoch: number; bytesPerSecond: number }
   /** All archives that this provider keeps for incremental uploads. */
   | { type: 'heldArchives'; archives: readonly HeldArchive[] }
@@ -148,15 +159,15 @@ export type Report =
   | { type: 'syncReported'; lease: LeaseKey; epoch: number; reported: SyncEvent }
   /** The job's environment is being built. `line` describes the current step to the user. */
   | { type: 'preparing'; lease: LeaseKey; epoch: number; line: string }
-  /** At the head: the run's storage has seen this many changes, in all attempts. Reported at most once a second. */
+  /** At the head: the number of changes to the run's storage, across all attempts. Reported at most once a second. */
   | { type: 'stored'; lease: LeaseKey; epoch: number; changes: number }
   /** With `perNode`, at the lead: the last lines that another member's process has written. */
   | { type: 'rankSaid'; lease: LeaseKey; epoch: number; peer: PeerId; lastLines: string[] }
   /** A stopped program has saved its work or was killed. Its output is packed next. */
   | { type: 'graceOver'; lease: LeaseKey; epoch: number }
   /**
-   * All processes of the lease are confirmed dead and everything else is removed. The output was packed before. If the
-   * kernel killed a process for lack of memory, `outOfMemory` says so in a sentence. `lost` says why there is no output
+   * All processes of the lease are confirmed dead, its output is packed, and everything else is removed. `outOfMemory`
+   * is a message that is set if the kernel's OOM killer killed a process. `lost` explains why there is no output
    * although the program ran.
    */
   | {
@@ -168,10 +179,10 @@ export type Report =
       outOfMemory?: string
       lost?: string
     }
-  /** The outputs of all members are on this disk. Reported at the lead and at the holder of the copy. */
+  /** The outputs of all members are on this disk. Reported at the lead and at the backup result holder. */
   | { type: 'kept'; job: JobId; attempt: number; outputs: Output[]; missing: PeerId[] }
   /**
-   * At the requester: the files of the result that could be fetched are on this disk. With `isFinal`, asking again for
-   * the missing ones is pointless.
+   * At the requester: all available result files have been downloaded. With `isFinal`, retrying the missing ones is
+   * pointless.
    */
   | { type: 'resultFetched'; job: JobId; attempt: number; missing: Output[]; isFinal?: boolean }

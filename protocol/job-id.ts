@@ -8,13 +8,13 @@ import type { JobId, PeerId } from './messages/messages.ts'
 const ID_BYTES = 8
 
 /** A one-entry cache: in a simulation, all providers compute the same id in quick succession. */
-let last: { hash: Hash; requester: PeerId; trace: string; id: JobId } | undefined
+let cached: { hash: Hash; requester: PeerId; trace: string; id: JobId } | undefined
 
 /** The id of a requester's job. The trace is random, drawn once for each job, and part of all its offers and Awards. */
 export function jobIdOf(hash: Hash, requester: PeerId, trace: string): JobId {
-  if (last?.trace === trace && last.requester === requester && last.hash === hash) return last.id
+  if (cached?.trace === trace && cached.requester === requester && cached.hash === hash) return cached.id
   const digest = hash(fromString(`swarm/job/v1|${requester}|${trace}`))
   const id = `j-${toString(digest.subarray(0, ID_BYTES), 'hex')}`
-  last = { hash, requester, trace, id }
+  cached = { hash, requester, trace, id }
   return id
 }

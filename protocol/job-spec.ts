@@ -11,7 +11,7 @@ export interface JobSpec {
   needs: Requirements
   command: string[]
   archive: Blob
-  /** For `Award.groupList`. */
+  /** The digest with which providers verify an incremental upload of the archive. See `Award.groupList`. */
   groupList?: Digest
   /** The requirements file, whose digest is `needs.requirements`. */
   requirements?: Blob
@@ -25,7 +25,7 @@ export interface JobSpec {
   data?: Dataset[]
   /** The image in which the program runs. Its list of files is `needs.image.list`. Default: none. */
   image?: Dataset
-  /** How long to keep asking while all providers are busy. 0: the job fails at once. */
+  /** How long to keep retrying while all providers are busy. With 0, the job fails immediately. */
   waitMs: number
   /** Stop after the ranking and show the plan. Nothing is committed. */
   dryRun: boolean
@@ -39,17 +39,21 @@ export interface JobSpec {
   /** Whether a straggler may be replaced by another provider. @default false */
   replaceSlow?: boolean
   /**
-   * Nothing takes this job's place if it ends, so silence alone does not end it (README, section 9). False for
-   * restartable jobs, trials, replicas and dev sessions. Absent in jobs of older versions.
+   * Whether the job keeps waiting for unresponsive providers instead of ending, because nothing would replace it
+   * (README, section 9). False for restartable jobs, trials, replicas and dev sessions. Absent in jobs of older
+   * versions.
    */
   outlastsSilence?: boolean
-  /** Its workload submits it again if it is lost, so it outlasts silence only while no other provider is in reach. */
+  /**
+   * Whether its workload resubmits it if it is lost. It then waits for unresponsive providers only while no other
+   * provider is reachable.
+   */
   isRetried?: boolean
   /** The most money that all its leases may cost together. Default: only the monthly limit applies. */
   maxCostMicro?: number
-  /** The providers' prices at the submission. Empty until a search has found some. Absent in jobs of older versions. */
+  /** The providers' prices at submission. Empty until a search has found some. Absent in jobs of older versions. */
   prices?: PriceRange[]
-  /** The job takes no bid above the highest of `prices`. */
+  /** Whether the job rejects bids above the highest of `prices`. */
   hasCeiling?: boolean
   times?: JobTimes
   /** @default fast */
@@ -60,11 +64,11 @@ export interface JobSpec {
   only?: AudienceRule[]
   /** Directories that providers keep for later jobs. Default: none. */
   volumes?: JobVolume[]
-  /** Providers that have had one of its named volumes. They are asked directly. */
+  /** Providers that have held one of the job's named volumes. They get the offer directly. */
   volumeHolders?: PeerId[]
-  /** If no single GPU fits `needs`, the job is split over own machines and friends. */
+  /** If no single GPU fits `needs`, the model is split across the user's own machines and those of friends. */
   split?: Split
-  /** The split of the job that this one succeeds. Its members keep their layers if they can. */
+  /** The layer assignment of the job that this one replaces. Its members keep their layers if possible. */
   earlierStages?: Stage[]
   /** Members can run code in each other's sandboxes, so the plan warns about strangers. */
   trustsMembers?: boolean
@@ -76,13 +80,16 @@ export interface AwaitedJob {
   name: string
 }
 
-/** Allows the providers that any of its fields names. */
+/** Allows a provider that matches any of its fields. */
 export interface AudienceRule {
   /** The rule's source, for display: `--only anna`. */
   label: string
   /** `friends` includes `mine`. */
   group?: 'mine' | 'friends'
-  /** Friends, as `Contacts.friends` names them, or the attested machines. To older versions, those are no friend. */
+  /**
+   * Friend names as in `Contacts.friends`, or the name for attested machines. Older versions treat the latter as an
+   * unknown friend.
+   */
   names: string[]
   peers: PeerId[]
 }
@@ -92,13 +99,13 @@ export type Demands = Pick<JobSpec, 'needs' | 'requirements' | 'driverReason' | 
 
 /** The user's timeouts for one job. A missing value means the requester's default. */
 export interface JobTimes {
-  /** How long bids are collected at most. */
+  /** The maximum time for collecting bids. */
   bidsMs?: number | undefined
-  /** The least time allowed for preparation (environment, transfer), even if bids expect less. */
+  /** The minimum time allowed for preparation (environment, transfer), even if bids estimate less. */
   prepareMs?: number | undefined
-  /** The time from Lease to Started, after the preparation. */
+  /** The time allowed between the Lease and Started messages, after preparation. */
   startMs?: number | undefined
-  /** How long a provider continues while nobody signs its renewals. */
+  /** How long a provider keeps running the job without a signed renewal. */
   orphanMs?: number | undefined
   /** How long a result is kept for its requester. */
   retentionMs?: number | undefined

@@ -1,12 +1,12 @@
 /**
- * The journal's format: which records are kept, how a state is computed from them, and their text form, which older and
- * newer versions can read. Where the bytes are stored is up to `node/core/store/`.
+ * The journal's format: which records are kept, how a state is computed from them, and their serialization, which older
+ * and newer versions can read. Storage is handled by `node/core/store/`.
  */
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
 import type { JournalRecord, StateMachine } from './state-machine.ts'
 
-/** Version of the text form. A reader refuses a higher one. */
+/** The version of the serialization. A reader refuses a higher one. */
 export const JOURNAL_VERSION = 1
 
 /** Whether a record goes to the journal. Volatile records only pass through `apply`. */
@@ -16,7 +16,7 @@ export function isDurable(record: JournalRecord): boolean {
 
 const SUMMARY_FIELDS = ['job', 'attempt', 'lease', 'epoch', 'peer', 'cause', 'seq'] as const
 
-/** A record as the event `journal:written` shows it: its type and what it is about, but not its content. */
+/** A record's summary for the `journal:written` event: its type and identifiers, without its content. */
 export function recordSummary(record: JournalRecord): Record<string, string | number> & { type: string } {
   const summary: Record<string, string | number> & { type: string } = { type: record.type }
   for (const field of SUMMARY_FIELDS) {
@@ -26,7 +26,7 @@ export function recordSummary(record: JournalRecord): Record<string, string | nu
   return summary
 }
 
-/** The state that results from applying the records in order, starting with `from` or the machine's initial state. */
+/** Applies the records in order, starting from `from` or the state machine's initial state. */
 export function fold<S, R extends JournalRecord>(
   stateMachine: Pick<StateMachine<S, R>, 'initial' | 'apply'>,
   records: Iterable<R>,

@@ -14,7 +14,7 @@ export const OFFER_TTL_MS = 60_000
 export const MESSAGE_TTL_MS = 60_000
 /** How many lookup results get the offer directly. Raised to four per requested node for large jobs. */
 export const MAX_ASKED = 20
-/** How long bids are collected at most. */
+/** The maximum time for collecting bids. */
 export const BID_WINDOW_MS = 3_000
 /** How long bidding stays open once there is a matching bid for every requested node. */
 export const BID_GRACE_MS = 100
@@ -46,13 +46,13 @@ export const MAX_SLOTS_PER_REQUESTER = 32
 
 /** How long GPUs are held for an attempt: at least three times the p99 time to Commit. */
 export const HOLD_TTL_MS = 15_000
-/** How long grants are awaited. The other half of the hold is left for the Commit. */
+/** How long to wait for grants. The other half of the hold is left for the Commit. */
 export const AWARD_MS = HOLD_TTL_MS / 2
 /** Once there are enough grants, how long to wait for one from a better-ranked provider. */
 export const GRANT_GRACE_MS = 50
-/** How long all leases are awaited after the Commit. */
+/** How long to wait for all leases after the Commit. */
 export const COMMIT_MS = 5_000
-/** Added to `phaseTimeoutMs` at the requester while the gang forms. */
+/** Added to `phaseTimeoutMs` at the requester while the gang (the job's members) forms. */
 export const FORMING_GRACE_MS = 10_000
 /** After this many failed attempts the job ends. */
 export const MAX_FAILED_ATTEMPTS = 10
@@ -76,7 +76,10 @@ export const PREPARING_FRESH_MS = 15_000
 /** How often an overdue start rechecks whether an environment is still being built. */
 export const PREPARING_AGAIN_MS = 5_000
 
-/** How far the timestamps of a UnitTime may be from the requester's clock. */
+/**
+ * How far the timestamps of a UnitTime (a provider's signed statement that its units served one lease) may be from the
+ * requester's clock.
+ */
 export const UNIT_TIME_SLACK_MS: number = 2 * MAX_SKEW_MS
 /**
  * No UnitTime covers this period after a restart. The journal may have been restored from a backup, so the node may
@@ -84,15 +87,15 @@ export const UNIT_TIME_SLACK_MS: number = 2 * MAX_SKEW_MS
  */
 export const RESTORED_GAP_MS: number = 2 * UNIT_TIME_SLACK_MS
 
-/** Details in a member list are cut to this length, so that 255 losses fit into a message. */
+/** Loss details in a member list are truncated to this length, so that 255 losses fit into a message. */
 export const MAX_LOSS_CHARS = 200
 
 // Failure detection
 
 export const HEARTBEAT_EVERY_MS = 1_000
 /**
- * A member is declared lost after this much silence. So is the lead, if reachable members do not hear it either. At 5 %
- * packet loss, 10 s gave no false positives.
+ * A member is declared lost after this long without a heartbeat. So is the lead, if reachable members do not hear from
+ * it either. At 5 % packet loss, 10 s gave no false positives.
  */
 export const LOST_MS = 10_000
 /** Replaces `LOST_MS` before Started, when hosts are busy starting sandboxes and Ray. */
@@ -107,13 +110,13 @@ export const LOST_ALL_MS = 60_000
  * default time for which leases survive without a renewal.
  */
 export const CUT_OFF_MS = 600_000
-/** How recently others must have been heard for the requester to know that it is not cut off. */
+/** The requester knows that it is not cut off if it has heard from other peers within this time. */
 export const HEARD_MS = 5_000
 /** A member reports the lead as alive if it heard from it within this time. */
 export const LEAD_HEARD_MS = 2_500
-/** How often the requester checks who is silent. */
+/** How often the requester checks for unresponsive peers. */
 export const WATCH_EVERY_MS = 2_000
-/** A check or heartbeat this late means that the local process stalled, so all silence timeouts restart. */
+/** A check or heartbeat this late means that the local process stalled, so all heartbeat timeouts restart. */
 export const STALLED_MS = 3_000
 
 /** How long the lead waits for the other side's report after a process fails, or after a minority excludes the rest. */
@@ -127,22 +130,22 @@ export const PAID_LEASE_TTL_MS = 45_000
 export const RENEWAL_LATE_MS = 10_000
 /** The delay before asking the next peer for a renewal. */
 export const ASK_EVERY_MS = 2_000
-/** Longest pause between two rounds of asking. */
+/** The maximum pause between two rounds of renewal requests. */
 export const MAX_ASK_ROUND_MS = 20_000
 /** The excess usage per unit that a signer accepts in renewals and receipts, to allow for clock drift. */
 export const USAGE_TOLERANCE_MS = 1_000
-/** How often a lapsed lease is checked for a lead that is silent. */
+/** How often a provider with a lapsed lease checks whether the lead has stopped responding. */
 export const ORPHAN_CHECK_MS = 30_000
 
 // The end of an attempt, and its result
 
-/** How long a program may save its work after it was asked to end, unless its job says otherwise. */
+/** How long a program may save its work after it is told to stop, unless its job sets another grace period. */
 export const GRACE_MS = 30_000
 /** Caps a job's grace period, so that a job cannot make the lead wait for its members forever. */
 export const MAX_GRACE_MS = 1_200_000
 /** The lead is declared lost if the job has not ended this long after a stop or after the end of its term. */
 export const STOP_MS = 60_000
-/** A stop of a lease's work that is not confirmed within this time is requested again. */
+/** If stopping a lease's work is not confirmed within this time, it is requested again. */
 export const RESTOP_MS = 30_000
 /** Members that send no LeaseEnd within this time after the outcome and grace period are left out of the result. */
 export const STRAGGLERS_MS = 60_000
@@ -152,9 +155,9 @@ export const PACKING_MS = 1_500_000
 export const FINISH_ASK_MS = 5_000
 /** How long to wait for the Result after the latest Finish. */
 export const FINISH_MS = 2 * STRAGGLERS_MS
-/** How long the Result is awaited after the first Finish, however often it is repeated. */
+/** The total wait for the Result after the first Finish, even if Finish is repeated. */
 export const FINISH_AT_MOST_MS = 1_800_000
-/** How long outputs of the other members are awaited after the loss of the lead. */
+/** How long to wait for the other members' outputs after the lead is lost. */
 export const SALVAGE_MS = 60_000
 /** The retry interval for downloading a result's files, at the lead and at the requester. */
 export const REFETCH_MS = 60_000
@@ -164,7 +167,9 @@ export const MAX_FETCHES = 5
 export const SLOWEST_FETCH_BYTES_PER_MS = 100
 /** The backoff cap for messages that outlive an attempt: Finish, LeaseEnd and Result. */
 export const BACKOFF_END_CAP_MS = 30_000
-/** How long answers about ended holds, leases and jobs are kept. Copies of old envelopes have expired by then. */
+/**
+ * How long responses about ended holds, leases and jobs are cached. Duplicates of old envelopes have expired by then.
+ */
 export const ANSWER_TTL_MS = 600_000
 
 // Adverts
@@ -180,7 +185,9 @@ export const ANNOUNCE_FOR_MS = 30_000
 
 /** The term of a job with no declared duration. Providers recognize such jobs by this exact value. */
 export const DEFAULT_TERM_MS = 86_400_000
-/** The longest that a provider keeps a result. A node asks for that much, unless its settings or the job say otherwise. */
+/**
+ * The longest that a provider keeps a result. A node requests this much, unless its settings or the job say otherwise.
+ */
 export const MAX_RETENTION_MS = 604_800_000
 /**
  * Leases last 60 s and are renewed every 20 s. After 10 min without a signature a lease is orphaned. The start may take
@@ -195,7 +202,7 @@ export const DEFAULT_TERMS = Object.freeze({
 })
 /** The maximum time from Lease to Started, excluding large downloads. */
 export const MAX_PHASE_TIMEOUT_MS = 1_800_000
-/** The slowest download of an image or of data that the start waits for: 4 Mbit/s. */
+/** The slowest image or data download that a start waits for: 4 Mbit/s. */
 const SLOWEST_START_BYTES_PER_MS = 500
 const MAX_START_MS = 8 * 3_600_000
 /**
@@ -215,5 +222,8 @@ export const TERMS_BOUNDS: Readonly<Record<keyof typeof DEFAULT_TERMS, readonly 
   phaseTimeoutMs: [1_000, MAX_PHASE_TIMEOUT_MS],
   retentionMs: [0, MAX_RETENTION_MS]
 })
-/** In the detail of a program that was killed for the size of its log. Providers send no other marker. */
+/**
+ * This text in an end detail means that the program was killed for exceeding the log size limit. Providers send no
+ * other marker.
+ */
 export const LOG_LIMIT_TEXT = 'grew beyond'

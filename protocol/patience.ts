@@ -6,7 +6,7 @@ import { timerKey } from './provider/transition.ts'
 import { JobState } from './requester/job-states.ts'
 import { parseTimerKey } from './requester/phases.ts'
 
-const WAITING_JOBS: ReadonlySet<JobState> = new Set([
+const WAITING_JOB_STATES: ReadonlySet<JobState> = new Set([
   JobState.offered,
   JobState.awarding,
   JobState.committing,
@@ -15,19 +15,19 @@ const WAITING_JOBS: ReadonlySet<JobState> = new Set([
   JobState.finishing,
   JobState.salvaging
 ])
-const WAITING_LEASES: ReadonlySet<LeasePhase> = new Set([LeasePhase.leased, LeasePhase.withdrawing])
+const WAITING_LEASE_PHASES: ReadonlySet<LeasePhase> = new Set([LeasePhase.leased, LeasePhase.withdrawing])
 
 /**
- * Whether a newly set timer waits for other peers to answer or start. Timers for terms, holds and renewals do not: they
- * are commitments to others, and keep running while this process is stalled.
+ * Whether a newly set timer waits for other peers to respond or start. Timers for terms, holds and renewals do not:
+ * they are commitments to others, and keep running while this process is stalled.
  */
 export function isDeadlineForOthers({ requester, provider }: PeerState, key: string): boolean {
   const { job = '', name } = parseTimerKey(key) ?? {}
   const state = requester.jobs[job]?.state
-  if (state !== undefined) return name !== 'repeat' && WAITING_JOBS.has(state)
+  if (state !== undefined) return name !== 'repeat' && WAITING_JOB_STATES.has(state)
   const lease = key.split('/').slice(2).join('/')
   const phase = provider.table.leases[lease]?.phase
-  if (key === timerKey('phase', lease)) return phase !== undefined && WAITING_LEASES.has(phase)
+  if (key === timerKey('phase', lease)) return phase !== undefined && WAITING_LEASE_PHASES.has(phase)
   // After the outcome, the lead waits for the other members to end.
   const gang = provider.table.gangs[lease]
   return key === timerKey('gang', lease) && gang?.phase === GangPhase.finishing && gang.started !== undefined

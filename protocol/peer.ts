@@ -2,7 +2,7 @@
  * Combines the requester and provider state machines into one peer, and routes each input to either or both. All
  * records of a transition are journaled in order as one batch.
  */
-import { bookRecords, type ReputationBroken, type ReputationRead } from './booked.ts'
+import { bookRecords, type DoubleLeasesRecorded, type ReputationImported } from './booked.ts'
 import { apply as applyProvider } from './provider/apply.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider/provider.ts'
 import type { Effect } from './effects.ts'
@@ -22,18 +22,19 @@ import { isPaid } from './requester/payment/accounts.ts'
 export interface PeerState {
   requester: RequesterState
   provider: ProviderState
-  /** The reputation ledger, derived from the journal's receipts. Snapshots store it under this name. */
+  /** The reputation ledger, derived from the journal's receipts. The name `standing` is part of the snapshot format. */
   standing: Ledger
 }
 
 /** The types of the requester's records begin with `requester/`. */
-export type PeerRecord = RequesterRecord | ProviderRecord | ReputationRead | ReputationBroken
+export type PeerRecord = RequesterRecord | ProviderRecord | ReputationImported | DoubleLeasesRecorded
 
 export type PeerStateMachineOptions = PeerOptions & RequesterOptions
 
 type Role = 'requester' | 'provider'
 type Target = Role | 'both' | 'nobody'
 
+/** The messages that a provider sends and that can be refused. Their Refusals go to the provider. */
 const PROVIDER_REQUESTS: readonly string[] = ['bid', 'renewAsk', 'withdraw', 'free']
 
 /**
@@ -82,7 +83,7 @@ const ROUTES: Readonly<Record<MessageType, Role | 'nobody' | 'refusal' | `either
   unitTime: 'nobody'
 })
 
-const REQUESTERS_REPORTS: ReadonlySet<Report['type']> = new Set([
+const REQUESTER_REPORTS: ReadonlySet<Report['type']> = new Set([
   'networkSize',
   'woke',
   'contacts',
@@ -114,40 +115,48 @@ export function createPeer(options: PeerStateMachineOptions): PeerStateMachine {
   const requester = createRequester(options)
   const provider = createProvider(options)
   type PeerDecision = Decision<PeerState, PeerRecord>
-  const decideAs = (role: Role, before: PeerState, input: Input, at: Moment): PeerDecision => {
+  const decideAs = (role: Role, previous: PeerState, input: Input, at: Moment): PeerDecision => {
     const moment = { monoMs: at.monoMs, wallMs: at.wallMs, rng: at.rng.fork(role) }
     if (role === 'requester') {
-      const { records, effects, state } = requester.decide(before.requester, input, moment, before.standing)
-      return { records, effects, state: state === before.requester ? before : { ...before, requester: state } }
+      const { records, effects, state } = requester.decide(previous.requester, input, moment, previous.standing)
+      return { records, effects, state: state === previous.requester ? previous : { ...previous, requester: state } }
     }
-    const { records, effects, state } = provider.decide(before.provider, input, moment, before.standing)
-    return { records, effects, state: state === before.provider ? before : { ...before, provider: state } }
+    const { records, effects, state } = provider.decide(previous.provider, input, moment, previous.standing)
+    return { records, effects, state: state === previous.provider ? previous : { ...previous, provider: state } }
   }
-  const decideRoles = (before: PeerState, input: Input, at: Moment): PeerDecision => {
-    const target = targetOf(before, input)
-    if (target === 'nobody') return { records: [], effects: [], state: before }
-    if (target !== 'both') return decideAs(target, before, input, at)
-    const asking = decideAs('requester', before, input, at)
-    const giving = decideAs('provider', before, input, at)
-    const first = input.type === 'restarted' ? [restartEvent(before)] : []
+  const decideRoles = (previous: PeerState, input: Input, at: Moment): PeerDecision => {
+    const target = targetOf(previous, input)
+    if (target === 'nobody') return { records: [], effects: [], state: previous }
+    if (target !== 'both') return decideAs(target, previous, input, at)
+    const asRequester = decideAs('requester', previous, input, at)
+    const asProvider = decideAs('provider', previous, input, at)
+    const restartEffects = input.type === 'restarted' ? [restartEvent(previous)] : []
     return {
-      records: [...asking.records, ...giving.records],
-      effects: [...first, ...asking.effects, ...giving.effects],
-      state: { ...before, requester: asking.state.requester, provider: giving.state.provider }
+      records: [...asRequester.records, ...asProvider.records],
+      effects: [...restartEffects, ...asRequester.effects, ...asProvider.effects],
+      state: { ...previous, requester: asRequester.state.requester, provider: asProvider.state.provider }
     }
   }
   return {
     initial: initialPeer,
-    decide(before: PeerState, input: Input, at: Moment): PeerDecision {
+    decide(previous: PeerState, input: Input, at: Moment): PeerDecision {
       if (input.type === 'report' && input.report.type === 'pastReputation') {
-        const read: ReputationRead = { type: 'standing/read', volatile: true, accounts: input.report.accounts }
-        return { records: [read], effects: [], state: withReputation(before, [read]) }
+        const importRecord: ReputationImported = {
+          type: 'standing/read',
+          volatile: true,
+          accounts: input.report.accounts
+        }
+        return { records: [importRecord], effects: [], state: withReputation(previous, [importRecord]) }
       }
       if (input.type === 'report' && input.report.type === 'brokenPromises') {
-        const known: ReputationBroken = { type: 'standing/broken', volatile: true, broken: input.report.broken }
-        return { records: [known], effects: [], state: withReputation(before, [known]) }
+        const proofRecord: DoubleLeasesRecorded = {
+          type: 'standing/broken',
+          volatile: true,
+          broken: input.report.broken
+        }
+        return { records: [proofRecord], effects: [], state: withReputation(previous, [proofRecord]) }
       }
-      const decision = decideRoles(before, input, at)
+      const decision = decideRoles(previous, input, at)
       const state = withReputation(decision.state, decision.records)
       return state === decision.state ? decision : { ...decision, state }
     },
@@ -190,7 +199,7 @@ export function withoutVolatile({ requester, provider, standing }: PeerState): P
   }
 }
 
-/** Whether a record begins a paid lease, whose amounts older versions would read as credits. */
+/** Whether a record starts a paid lease. Older versions would misread its amounts as credits. */
 export function beginsPayment(record: PeerRecord): boolean {
   if (record.type === 'provider/holdGranted') return isPaid(record.grant)
   if (record.type === 'requester/amended') return record.added.some(isPaid)
@@ -244,18 +253,18 @@ function messageTarget(state: PeerState, body: Message): Target {
   if (route === 'requester' || route === 'provider') return route
   if (route === 'refusal')
     return body.type === 'refusal' && PROVIDER_REQUESTS.includes(body.of) ? 'provider' : 'requester'
-  const isAsked = state.requester.jobs[body.job] !== undefined
+  const isKnownToRequester = state.requester.jobs[body.job] !== undefined
   const { leases, gangs, copies } = state.provider.table
   const lease = `${body.job}/${body.attempt}`
-  const isGiven = (leases[lease] ?? gangs[lease] ?? copies[lease]) !== undefined
-  if (isAsked && isGiven) return 'both'
-  if (isAsked === isGiven) return route === 'either:requester' ? 'requester' : 'provider'
-  return isAsked ? 'requester' : 'provider'
+  const isKnownToProvider = (leases[lease] ?? gangs[lease] ?? copies[lease]) !== undefined
+  if (isKnownToRequester && isKnownToProvider) return 'both'
+  if (isKnownToRequester === isKnownToProvider) return route === 'either:requester' ? 'requester' : 'provider'
+  return isKnownToRequester ? 'requester' : 'provider'
 }
 
 function reportTarget(report: Report): Target {
   if (SHARED_REPORTS.has(report.type)) return 'both'
-  return REQUESTERS_REPORTS.has(report.type) ? 'requester' : 'provider'
+  return REQUESTER_REPORTS.has(report.type) ? 'requester' : 'provider'
 }
 
 function commandTarget(command: Command): Target {

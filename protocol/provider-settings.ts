@@ -18,9 +18,15 @@ export interface ProviderSettings extends ChargeSettings {
   allow: string[]
   /** Peers whose owner is a friend. Their jobs run here too. Default: none. */
   friends?: PeerId[]
-  /** The friend who owns each machine. Default: each machine has its own place in the round robin. */
+  /**
+   * The friend who owns each machine, so that a friend's machines share one position in the round robin. Default: each
+   * machine has its own.
+   */
   friendNames?: Readonly<Record<PeerId, string>>
-  /** Whether queued requesters are told their places. Default: false, which keeps the traces of released scenarios. */
+  /**
+   * Whether queued requesters are sent their queue position. Default: false, which keeps the simulation traces of
+   * earlier releases unchanged.
+   */
   tellsPlaces?: boolean
   /** The owner's other machines, which never pay a price in a currency. Default: none. */
   owners?: PeerId[]
@@ -29,7 +35,7 @@ export interface ProviderSettings extends ChargeSettings {
   /** The fraction of time that strangers get while other requesters are queued. Default: 0.03. */
   strangersPart?: number
   maxTermMs: number
-  /** Caps how long a job keeps its units while its requester is away. 0: no cap. Absent: as in 0.5.0. */
+  /** Caps how long a job keeps its units while its requester is offline. 0: no cap. Absent: behaves as 0.5.0 did. */
   maxOrphanMs?: number
   maxArchiveBytes: number
   /** Whether requesters may open a shell or a connection into their running jobs. Default: true. */
@@ -41,7 +47,7 @@ export interface ProviderSettings extends ChargeSettings {
   addrs: string[]
   runtimeMissing: string
   notes: Record<string, string>
-  /** Space for data sets of jobs: the cap of the cache, or less if the disk has less. Default: `diskMib`. */
+  /** Space for jobs' datasets: the cache limit, or the available disk space if that is less. Default: `diskMib`. */
   dataMib?: number
   /** What jobs may reach outside their sandbox if they ask for it. Default: nothing. */
   egress?: Egress
@@ -51,15 +57,15 @@ export interface ProviderSettings extends ChargeSettings {
   indexes?: string[]
   /** Digests of requirements files whose environment is already built here. Default: none. */
   environments?: string[]
-  /** Those of `versions.pythons` that are installed, each with its own `environments`. Default: none. */
+  /** The versions in `versions.pythons` that are installed, each with its own `environments`. Default: none. */
   installedPythons?: Record<string, string[]>
-  /** How long a build takes here, judged by earlier ones. Default: a minute. */
+  /** The expected time to build an environment, based on earlier builds. Default: a minute. */
   buildMs?: number
-  /** Environments that shorten a build. Default: none. */
+  /** Existing environments whose packages a build can reuse. Default: none. */
   reusable?: ReusableEnvironment[]
   /** The allowed image registries, or `on` for all and `off` for none (`protocol/fit/image.ts`). Default: on. */
   images?: string[]
-  /** Space for unpacked images: the cap of the store, or less if the disk has less. Default: `diskMib`. */
+  /** Space for unpacked images: the store's limit, or the available disk space if that is less. Default: `diskMib`. */
   imageMib?: number
   /** The manifest digests of images that are fully unpacked here. Default: none. */
   heldImages?: string[]
@@ -73,18 +79,21 @@ export interface ProviderSettings extends ChargeSettings {
   leasesEndAt?: number
   /** When the node exits, if it runs only for a set time. */
   exitsAt?: number
-  /** Whether jobs should go elsewhere if they can, because the owner has paused or drained the machine. Default: false. */
+  /**
+   * Whether running jobs should migrate if they can, because the owner has paused or drained the machine. Default:
+   * false.
+   */
   leaving?: boolean
   /** When a machine that is not offered now will be offered again (wall clock). Default: not known. */
   offeredAgainAt?: number
   /** GPUs that this machine has and does not offer now. Default: none. */
   withheld?: WithheldUnit[]
   /**
-   * Units under a self-test, which takes seconds. An offer that needs them is left unanswered so that the requester
-   * retries; a refusal would fail the job. Default: none.
+   * Units that are running a self-test, which takes seconds. An offer that needs them gets no response, so that the
+   * requester retries; a refusal would fail the job. Default: none.
    */
   testing?: UnitId[]
-  /** GPUs of which a GPU job gets all or none, because NCCL cannot start on a part of them. Default: none. */
+  /** GPUs that are leased all together or not at all, because NCCL cannot start on a subset of them. Default: none. */
   together?: UnitId[]
   /** GPUs on which NCCL cannot start at all. They serve only jobs with one GPU in total. Default: none. */
   withoutNccl?: UnitId[]

@@ -49,6 +49,6 @@ function gangRecords({ table }: ProviderState): ReplayedRecord[] {
   return [...gangs, ...copies]
 }
 
-function when(holds: boolean, record: ReplayedRecord): ReplayedRecord[] {
-  return holds ? [record] : []
+function when(condition: boolean, record: ReplayedRecord): ReplayedRecord[] {
+  return condition ? [record] : []
 }

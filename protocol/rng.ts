@@ -62,14 +62,14 @@ export class Sfc32 {
   }
 }
 
-/** The 32-bit FNV-1a hash of a label. It is good enough to separate streams, but no cryptographic hash. */
+/** The 32-bit FNV-1a hash of a label. It is good enough to separate streams, but is not cryptographic. */
 export function labelHash(label: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < label.length; i++) hash = Math.imul(hash ^ label.charCodeAt(i), 0x01000193)
   return hash
 }
 
-/** Creates a generator from a seed of one or four words. Its methods can be used without the object. */
+/** Creates a generator from a seed of one or four 32-bit words. Its methods can be called unbound. */
 export function createRng(seed: number | [number, number, number, number]): Rng {
   const source = typeof seed === 'number' ? new Sfc32(seed, 0x9e3779b9, 0x243f6a88) : new Sfc32(...seed)
   const uint32 = (): number => source.uint32()

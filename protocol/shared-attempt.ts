@@ -12,7 +12,7 @@ export function isOfSharedAttempt({ requester, provider }: PeerState, { from, bo
   if (memberOf(requester.jobs[body.job]?.gangs[body.attempt], from) !== undefined) return true
   const lease = `${body.job}/${body.attempt}`
   const { leases, gangs, copies } = provider.table
-  const known = leases[lease] ?? gangs[lease]
-  if (known?.requester === from || known?.commit?.members.some(({ peer }) => peer === from) === true) return true
+  const local = leases[lease] ?? gangs[lease]
+  if (local?.requester === from || local?.commit?.members.some(({ peer }) => peer === from) === true) return true
   return copies[lease]?.requester === from || copies[lease]?.driver === from
 }

@@ -34,7 +34,7 @@ export interface StateMachine<S, R extends JournalRecord, I = Input> {
   initial: () => S
   decide: (state: S, input: I, at: Moment) => Decision<S, R>
   apply: (state: S, record: R) => S
-  /** The same as `apply` for each record, but it copies large tables only once. For a replay. */
+  /** Equivalent to `apply` for each record, but copies large tables only once. Used to replay the journal. */
   applyAll?: (state: S, records: readonly R[]) => S
 }
 
@@ -52,5 +52,5 @@ export interface PeerOptions {
   vouchers?: VoucherSigner
 }
 
-/** See `PeerOptions`. Nodes always follow the latest one. */
+/** The protocol edition (see `PeerOptions`). Real nodes always use the latest. */
 export type Edition = 1 | 2

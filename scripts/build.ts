@@ -1,7 +1,8 @@
 /**
- * Builds `dist/`, the code of the npm package. It is JavaScript, because Node does not strip types below node_modules.
- * Python programs, schemas, scenarios and examples are copied. The folders are the same as in the repository, so that
- * paths between files work in both. npm runs this when it packs (setup/prepare.mjs). Usage: node scripts/build.ts
+ * Builds `dist/`, the code of the npm package. It is compiled to JavaScript, because Node does not strip types under
+ * node_modules. Python scripts, schemas, scenarios and examples are copied. The directory layout matches the
+ * repository, so that relative paths work in both. npm runs this when it packs (setup/prepare.mjs). Usage: node
+ * scripts/build.ts
  */
 import { execFileSync } from 'node:child_process'
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -18,8 +19,7 @@ import { ROOT } from './root.ts'
 const DIST = join(ROOT, 'dist')
 
 /**
- * Files that are copied as they are. Modules of scenarios are also copied as TypeScript, because people copy and change
- * them.
+ * Files that are copied unchanged. Scenario modules are also shipped as TypeScript, because users copy and edit them.
  */
 const COPIED_FILES = [
   'proto/gen/swarm.js',
@@ -37,22 +37,25 @@ const COPIED_FILES = [
 ]
 
 /**
- * `new URL('worker.ts', import.meta.url)`, the way in which threads and child processes are started. tsc changes the
- * file endings of imports, but not of these.
+ * Matches `new URL('worker.ts', import.meta.url)`, which is how worker threads and child processes are located. tsc
+ * rewrites the file extensions of imports, but not of these URLs.
  */
-const PROGRAM_URL = /new URL\((['"])([^'"]+)\.ts\1, import\.meta\.url\)/g
+const SCRIPT_URL = /new URL\((['"])([^'"]+)\.ts\1, import\.meta\.url\)/g
 
-/** Compiled parts of npm packages for systems on which Swarm runs. Those for phones and Windows would be 6 MB. */
-const USED_BINARIES = /^(linux-(x64|arm64)|darwin-.*)$/
+/** The platforms whose prebuilt native addons are kept. Those for phones and Windows would add 6 MB. */
+const SUPPORTED_PLATFORMS = /^(linux-(x64|arm64)|darwin-.*)$/
 
-/** Source maps are a third of all packages. Of the font for PDF files, plots have two weights. */
+/**
+ * Dependency files to delete. Source maps are a third of the total size, and plots use only two weights of the PDF
+ * font.
+ */
 const UNUSED_FILES = [
   'node_modules/**/*.map',
-  // The same code again, for programs that are no modules or older than Node 20.
+  // Duplicate builds, for CommonJS and for runtimes older than Node 20.
   'node_modules/@modelcontextprotocol/**/*.{cjs,cts}',
   'node_modules/@modelcontextprotocol/server/node_modules/@opentelemetry/api/build/esnext',
   'node_modules/csv-parse/dist',
-  // Bundles for a browser's script tag.
+  // Browser bundles.
   'node_modules/{@libp2p/*,@chainsafe/*,@multiformats/*,libp2p,datastore-*}/dist/index.min.js',
   'node_modules/protobufjs/dist',
   // Documentation.
@@ -67,51 +70,61 @@ const UNUSED_FILES = [
   'node_modules/@expo-google-fonts/noto-sans/{[1-35789]*,*_Italic,*/*.png}'
 ]
 
-/** Any other way to name a source file. That file would be missing in the package. */
-const OTHER_URL = /import\.meta\.(?:dirname|url)[^\n]*\.ts['"`]/
+/** Matches any other reference to a `.ts` file through `import.meta`. That file would be missing from the package. */
+const OTHER_TS_REFERENCE = /import\.meta\.(?:dirname|url)[^\n]*\.ts['"`]/
 
-function compile(...more: string[]): void {
+function compile(...args: string[]): void {
   const tsc = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc')
-  execFileSync(process.execPath, [tsc, ...more], { cwd: ROOT, stdio: 'inherit' })
+  execFileSync(process.execPath, [tsc, ...args], { cwd: ROOT, stdio: 'inherit' })
 }
 
-/** Changes the names of programs that a built file starts. @throws Error if another name of a .ts file is left */
-function renamePrograms(file: string): void {
+/**
+ * Rewrites the `.ts` script URLs in a built file to `.js`.
+ * @throws Error if another reference to a `.ts` file remains
+ */
+function rewriteScriptUrls(file: string): void {
   const code = readFileSync(file, 'utf8')
-  const renamed = code.replaceAll(PROGRAM_URL, "new URL('$2.js', import.meta.url)")
-  const missed = OTHER_URL.exec(renamed)
+  const renamed = code.replaceAll(SCRIPT_URL, "new URL('$2.js', import.meta.url)")
+  const missed = OTHER_TS_REFERENCE.exec(renamed)
   if (missed !== null)
     throw new Error(`${file}: write new URL('FILE.ts', import.meta.url), which the build understands: ${missed[0]}`)
   if (renamed !== code) writeFileSync(file, renamed)
 }
 
-/** npm packs packages as they are installed, so what nobody needs has to go from there. `npm ci` brings it back. */
+/**
+ * npm packs dependencies as they are installed, so unused files must be deleted from node_modules. `npm ci` restores
+ * them.
+ */
 function removeUnused(): void {
   for (const folder of globSync('node_modules/*/prebuilds/*', { cwd: ROOT }))
-    if (!USED_BINARIES.test(basename(folder))) rmSync(join(ROOT, folder), { recursive: true })
+    if (!SUPPORTED_PLATFORMS.test(basename(folder))) rmSync(join(ROOT, folder), { recursive: true })
   for (const path of globSync(UNUSED_FILES, { cwd: ROOT })) rmSync(join(ROOT, path), { recursive: true, force: true })
 }
 
-/** Writes the types of `swarm/client`, and of the rest only what these need. @throws Error if they need a package */
+/**
+ * Writes the type declarations of `swarm/client`, and only those other declarations that they import.
+ * @throws Error if they import an npm package
+ */
 function writeClientTypes(): void {
-  const all = mkdtempSync(join(tmpdir(), 'swarm-types-'))
-  compile('--project', 'scripts/tsconfig.client.json', '--outDir', all)
+  const declarationsDir = mkdtempSync(join(tmpdir(), 'swarm-types-'))
+  compile('--project', 'scripts/tsconfig.client.json', '--outDir', declarationsDir)
   const files = new Set(['node/app/client/index.d.ts'])
   for (const file of files) {
-    const text = readFileSync(join(all, file), 'utf8')
-    for (const needed of importsOf(text)) {
-      if (!needed.startsWith('.')) throw new Error(`${file}: users of swarm/client would need ${needed} for its types`)
-      files.add(join(dirname(file), needed.replace(/\.ts$/, '.d.ts')))
+    const text = readFileSync(join(declarationsDir, file), 'utf8')
+    for (const specifier of importsOf(text)) {
+      if (!specifier.startsWith('.'))
+        throw new Error(`${file}: users of swarm/client would need ${specifier} for its types`)
+      files.add(join(dirname(file), specifier.replace(/\.ts$/, '.d.ts')))
     }
     mkdirSync(dirname(join(DIST, file)), { recursive: true })
     writeFileSync(join(DIST, file), text.replaceAll(/(from '\.[^']*)\.ts'/g, "$1.js'"))
   }
-  rmSync(all, { recursive: true })
+  rmSync(declarationsDir, { recursive: true })
 }
 
 rmSync(DIST, { recursive: true, force: true })
 compile('--project', 'scripts/tsconfig.build.json')
-for (const file of globSync('**/*.js', { cwd: DIST })) renamePrograms(join(DIST, file))
+for (const file of globSync('**/*.js', { cwd: DIST })) rewriteScriptUrls(join(DIST, file))
 for (const file of globSync(COPIED_FILES, { cwd: ROOT, exclude: ['**/__pycache__/**', '**/golden/**'] })) {
   mkdirSync(dirname(join(DIST, file)), { recursive: true })
   cpSync(join(ROOT, file), join(DIST, file))

@@ -1,10 +1,10 @@
 /**
- * Bundles the commands of this clone. `swarm start` runs this when the sources have changed, and until then commands run
- * from the sources. Usage: node scripts/bundle-cli.ts
+ * Bundles this clone's CLI. `swarm start` runs this when the sources have changed. Until then, the CLI runs from
+ * source. Usage: node scripts/bundle-cli.ts
  */
 import { mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { look } from '../node/core/code/changes.ts'
+import { stampListing } from '../node/core/code/changes.ts'
 import { CLONE_BUNDLES, type CliBuild, CURRENT_BUILD, findCliBundle } from '../node/core/code/cli-bundle.ts'
 import { ownFiles } from '../node/core/code/files.ts'
 import { pathOf, stamp } from '../node/core/code/stamps.ts'
@@ -14,7 +14,7 @@ import { syncTree } from '../node/core/disk/sync.ts'
 import { bundleCommands } from './bundle.ts'
 import { ROOT } from './root.ts'
 
-/** A command that is still running may load more of an earlier build. */
+/** Older builds are kept because a running command may still load chunks from one. */
 const KEPT_BUILDS = 3
 /** npm rewrites this file with every installation. */
 const INSTALLED_PACKAGES = 'node_modules/.package-lock.json'
@@ -24,12 +24,12 @@ async function makeBuild(bundles: string): Promise<void> {
   const builds = readdirSync(bundles).filter((name) => /^\d+$/.test(name))
   for (const name of builds.toSorted().slice(0, 1 - KEPT_BUILDS)) rmSync(join(bundles, name), { recursive: true })
   const folder = String(Date.now())
-  // Taken first, so that an edit during the build outdates it.
-  const before = look(ROOT, ownFiles({ root: ROOT, isPackage: false }), false)
-  const packages = stamp(ROOT, INSTALLED_PACKAGES)
+  // Record the file stamps first, so that an edit during the build marks it as stale.
+  const sourceStamps = stampListing(ROOT, ownFiles({ root: ROOT, isPackage: false }), false)
+  const packagesStamp = stamp(ROOT, INSTALLED_PACKAGES)
   const { inputs } = await bundleCommands(ROOT, 'node/app/cli/entry.ts', join(bundles, folder))
-  const build: CliBuild = { folder, stamps: [packages, ...before.filter((each) => pathOf(each) in inputs)] }
-  // Below node_modules, the clone's own package.json does not count.
+  const build: CliBuild = { folder, stamps: [packagesStamp, ...sourceStamps.filter((each) => pathOf(each) in inputs)] }
+  // The clone's package.json does not apply under node_modules, so the bundle needs its own.
   writeFileSync(join(bundles, folder, 'package.json'), JSON.stringify({ type: 'module' }))
   await syncTree(join(bundles, folder))
   replaceFileSync(join(bundles, CURRENT_BUILD), JSON.stringify(build), { mode: 0o644 })
@@ -37,9 +37,9 @@ async function makeBuild(bundles: string): Promise<void> {
 
 const bundles = join(ROOT, CLONE_BUNDLES)
 mkdirSync(bundles, { recursive: true })
-// A bundle finds its clone by a relative path, so it cannot be in packages that another clone lends through a link.
+// A bundle finds its clone by a relative path, so skip bundling if node_modules is a symlink into another clone.
 if (realpathSync(bundles) !== bundles) process.exit()
-// Of several nodes that start together, one builds and the others do not wait.
+// If several nodes start at once, one builds and this script exits for the others.
 await withFileLock(
   join(bundles, 'lock'),
   async () => await makeBuild(bundles),

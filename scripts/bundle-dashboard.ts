@@ -1,6 +1,6 @@
 /**
- * Makes the files of the node's page, which a browser loads, of `node/app/browser/`.
- * Usage: node scripts/bundle-dashboard.ts FOLDER TO, with a clone or a copy of its files
+ * Bundles the dashboard's browser files from `node/app/browser/`.
+ * Usage: node scripts/bundle-dashboard.ts FOLDER TO, where FOLDER is a clone or a copy of its files.
  */
 import { copyFile, mkdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
@@ -9,12 +9,12 @@ import { ROOT } from './root.ts'
 
 const CLIENT = join('node', 'app', 'browser')
 
-export async function bundleDashboard(folder: string, to = join(folder, 'bundle', 'page')): Promise<void> {
+export async function bundleDashboard(folder: string, outDir = join(folder, 'bundle', 'page')): Promise<void> {
   const client = resolve(folder, CLIENT)
-  await mkdir(to, { recursive: true })
+  await mkdir(outDir, { recursive: true })
   await build({
     entryPoints: { page: join(client, 'main.tsx'), style: join(client, 'style.css') },
-    outdir: to,
+    outdir: outDir,
     bundle: true,
     minify: true,
     format: 'esm',
@@ -22,12 +22,12 @@ export async function bundleDashboard(folder: string, to = join(folder, 'bundle'
     jsx: 'automatic',
     jsxImportSource: 'preact',
     alias: { 'node:util': join(client, 'parts', 'strip-ansi.ts') },
-    // Copies of the code have no packages of development.
+    // Resolve packages from this clone, because a copy of the code has no dev dependencies.
     nodePaths: [join(ROOT, 'node_modules')],
     legalComments: 'none',
     logLevel: 'error'
   })
-  for (const name of ['index.html', 'icon.svg']) await copyFile(join(client, name), join(to, name))
+  for (const name of ['index.html', 'icon.svg']) await copyFile(join(client, name), join(outDir, name))
 }
 
 const [folder, to] = process.argv.slice(2)

@@ -1,56 +1,62 @@
 /**
- * Puts all that a program loads at its start into one file. esbuild makes a file for each set of modules that parts of the program
- * share: 400, of which a start loads half. To find and read them took a tenth of its time.
+ * Merges all chunks that a program loads at startup into one file. esbuild emits a chunk for each set of shared
+ * modules: 400 in all, half of which load at startup. Resolving and reading them took a tenth of the startup time.
  */
 import { basename } from 'node:path'
 import { build, type BuildOptions, type BuildResult, type Plugin } from 'esbuild'
 
-/** Made here: imports these modules, and puts them where others find them instead of importing them late. */
-const ALL = 'all-at-start.js'
-const FOUND = 'found-at-start.js'
+/**
+ * Two generated modules. `PRELOAD_MODULE` statically imports the startup modules and registers them in
+ * `REGISTRY_MODULE`, where other chunks look them up instead of importing them dynamically.
+ */
+const PRELOAD_MODULE = 'all-at-start.js'
+const REGISTRY_MODULE = 'found-at-start.js'
 
 /**
- * @param parts what esbuild has made of `entry.js`, split and not written
- * @param atStart modules that are imported late but belong to the start, without their extension
- * @param options for what is made of the parts
+ * Rebundles esbuild's split output with the startup chunks merged.
+ * @param parts the in-memory result of building `entry.js` with code splitting
+ * @param startupModules dynamically imported modules that are needed at startup, without their extension
+ * @param options the esbuild options for the final bundle
  */
-export async function joinStart(
+export async function mergeStartupChunks(
   { outputFiles, metafile }: BuildResult<{ write: false; metafile: true }>,
-  atStart: readonly string[],
+  startupModules: readonly string[],
   options: BuildOptions
 ): Promise<void> {
   const outputs = new Map(Object.entries(metafile.outputs).map(([path, output]) => [basename(path), output]))
-  const isAtStart = ({ entryPoint = '' }): boolean => atStart.includes(entryPoint.replace(/\.[jt]s$/, ''))
-  const late = [...outputs].filter(([, output]) => isAtStart(output)).map(([name]) => name)
-  const joined = new Set<string>()
-  const join = (name: string): void => {
-    if (joined.has(name)) return
-    joined.add(name)
+  const isStartupModule = ({ entryPoint = '' }): boolean => startupModules.includes(entryPoint.replace(/\.[jt]s$/, ''))
+  const lazyStartupChunks = [...outputs].filter(([, output]) => isStartupModule(output)).map(([name]) => name)
+  const startupChunks = new Set<string>()
+  const addWithImports = (name: string): void => {
+    if (startupChunks.has(name)) return
+    startupChunks.add(name)
     for (const { path, kind } of outputs.get(name)?.imports ?? [])
-      if (kind === 'import-statement' && outputs.has(basename(path))) join(basename(path))
+      if (kind === 'import-statement' && outputs.has(basename(path))) addWithImports(basename(path))
   }
-  for (const name of ['entry.js', ...late]) join(name)
+  for (const name of ['entry.js', ...lazyStartupChunks]) addWithImports(name)
 
-  const found = [...joined].filter((name) => name !== 'entry.js' && outputs.get(name)?.entryPoint !== undefined)
+  const registered = [...startupChunks].filter(
+    (name) => name !== 'entry.js' && outputs.get(name)?.entryPoint !== undefined
+  )
   const texts = new Map(outputFiles.map(({ path, text }) => [basename(path), text]))
-  texts.set(FOUND, 'export const found={}')
+  texts.set(REGISTRY_MODULE, 'export const found={}')
   texts.set(
-    ALL,
+    PRELOAD_MODULE,
     [
-      load('{found}from', FOUND),
-      ...found.map((name, at) => load(`*as m${at} from`, name)),
-      `Object.assign(found,{${found.map((name, at) => `"${name}":m${at}`).join()}})`
+      importStatement('{found}from', REGISTRY_MODULE),
+      ...registered.map((name, at) => importStatement(`*as m${at} from`, name)),
+      `Object.assign(found,{${registered.map((name, at) => `"${name}":m${at}`).join()}})`
     ].join(';')
   )
   const textOf = (name: string): string => {
     const text = texts.get(name) ?? ''
-    const changed = text.replaceAll(/\bimport\("\.\/([^"]+)"\)/g, (whole, target: string) =>
-      found.includes(target) ? `Promise.resolve(__found["${target}"])` : whole
+    const rewritten = text.replaceAll(/\bimport\("\.\/([^"]+)"\)/g, (match, target: string) =>
+      registered.includes(target) ? `Promise.resolve(__found["${target}"])` : match
     )
-    const before = changed === text ? '' : `${load('{found as __found}from', FOUND)};`
-    // Whatever is loaded later shares all of the start. So esbuild has no reason to split it.
-    const isEntry = name === 'entry.js' || (outputs.get(name)?.entryPoint !== undefined && !joined.has(name))
-    return `${before}${changed}${isEntry ? `;${load('', ALL)}` : ''}`
+    const prelude = rewritten === text ? '' : `${importStatement('{found as __found}from', REGISTRY_MODULE)};`
+    // Every entry point imports all startup modules, so esbuild has no reason to split them.
+    const isEntry = name === 'entry.js' || (outputs.get(name)?.entryPoint !== undefined && !startupChunks.has(name))
+    return `${prelude}${rewritten}${isEntry ? `;${importStatement('', PRELOAD_MODULE)}` : ''}`
   }
   const readParts: Plugin = {
     name: 'parts',
@@ -64,6 +70,6 @@ export async function joinStart(
   await build({ ...options, entryPoints: ['./entry.js'], splitting: true, plugins: [readParts] })
 }
 
-function load(what: string, name: string): string {
-  return `import${what}${JSON.stringify(`./${name}`)}`
+function importStatement(clause: string, name: string): string {
+  return `import${clause}${JSON.stringify(`./${name}`)}`
 }

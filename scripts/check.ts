@@ -1,6 +1,6 @@
 /**
- * `npm run check`: runs all checks, also if some fail, and shows how long each took. `--without-tests` leaves out the
- * unit tests, for CI, which runs them with `npm test`.
+ * `npm run check`: runs all checks, even if some fail, and prints how long each took. `--without-tests` skips the unit
+ * tests, for CI, which runs them with `npm test`.
  */
 import { join } from 'node:path'
 import { execa } from 'execa'
@@ -13,7 +13,7 @@ import { checkLockfile, readLockfile } from './lockfile.ts'
 import { nativeProblems } from './native.ts'
 import { ROOT } from './root.ts'
 
-/** A check. `run` returns a text for each problem. */
+/** A check. `run` returns one message per problem. */
 interface Check {
   name: string
   run: () => string[] | Promise<string[]>
@@ -26,12 +26,12 @@ const CHECKS: Check[] = [
       packagesInstalled(ROOT) ? [] : ['package-lock.json has others than node_modules: run `npm ci --ignore-scripts`']
   },
   { name: 'lockfile', run: () => checkLockfile(readLockfile()) },
-  { name: 'lint', run: () => tool('oxlint', ['--type-aware', '--deny-warnings']) },
-  { name: 'squeezed lines', run: () => tool('biome', ['lint', '.']) },
-  { name: 'types', run: () => tool('tsc', ['--project', '.']) },
+  { name: 'lint', run: () => runTool('oxlint', ['--type-aware', '--deny-warnings']) },
+  { name: 'squeezed lines', run: () => runTool('biome', ['lint', '.']) },
+  { name: 'types', run: () => runTool('tsc', ['--project', '.']) },
   { name: 'Python: lint and types', run: pythonProblems },
   { name: 'C: warnings', run: nativeProblems },
-  { name: 'format', run: () => tool('biome', ['format', '--reporter=summary', '.']) },
+  { name: 'format', run: () => runTool('biome', ['format', '--reporter=summary', '.']) },
   {
     name: 'generated code',
     run: async () => (await staleFiles()).map((file) => `proto/gen/${file} is out of date: run \`npm run gen\``)
@@ -41,8 +41,8 @@ const CHECKS: Check[] = [
   { name: 'unit tests, with the rules for imports', run: unitTests }
 ]
 
-/** Runs a program of node_modules/.bin. If it fails, its output is the problem. */
-async function tool(name: string, args: string[]): Promise<string[]> {
+/** Runs a tool from node_modules/.bin. If it fails, returns its output as the problem. */
+async function runTool(name: string, args: string[]): Promise<string[]> {
   const { failed, all, message } = await execa(join(ROOT, 'node_modules', '.bin', name), args, {
     cwd: ROOT,
     all: true,
@@ -60,15 +60,15 @@ async function unitTests(): Promise<string[]> {
   return exitCode === 0 ? [] : ['see above']
 }
 
-const wanted = process.argv.includes('--without-tests') ? CHECKS.filter(({ run }) => run !== unitTests) : CHECKS
+const selectedChecks = process.argv.includes('--without-tests') ? CHECKS.filter(({ run }) => run !== unitTests) : CHECKS
 const failed: string[] = []
-for (const { name, run } of wanted) {
+for (const { name, run } of selectedChecks) {
   const started = performance.now()
-  const wrong = await run()
+  const problems = await run()
   const seconds = ((performance.now() - started) / 1000).toFixed(1)
-  console.log(`${wrong.length === 0 ? '✓' : '✗'} ${name}  ${seconds} s`)
-  for (const text of wrong) console.log(text.replaceAll(/^/gm, '    '))
-  if (wrong.length > 0) failed.push(name)
+  console.log(`${problems.length === 0 ? '✓' : '✗'} ${name}  ${seconds} s`)
+  for (const text of problems) console.log(text.replaceAll(/^/gm, '    '))
+  if (problems.length > 0) failed.push(name)
 }
 console.log(failed.length === 0 ? 'check: everything is fine' : `check: failed: ${failed.join(', ')}`)
 process.exitCode = failed.length === 0 ? 0 : 1

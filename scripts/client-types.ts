@@ -1,6 +1,6 @@
 /**
- * Writes the types of `swarm/client` from the OpenAPI document, and so from the schemas with which a node checks its requests.
- * They stand alone: a user's compiler needs neither zod nor Swarm's own code.
+ * Generates the types of `swarm/client` from the OpenAPI document, which comes from the schemas that validate a node's
+ * requests. The types are self-contained: users need neither zod nor Swarm's own code to compile against them.
  */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { ROOT } from './root.ts'
 
 export const CLIENT_TYPES = 'node/app/client/types.ts'
 
-/** The part of a JSON Schema that says something about types. */
+/** The subset of JSON Schema that determines types. */
 interface Schema {
   $ref?: string
   type?: string | string[]
@@ -42,7 +42,7 @@ interface Document {
   components: { schemas: Record<string, Schema> }
 }
 
-const PLAIN: Readonly<Record<string, string>> = {
+const PRIMITIVE_TYPES: Readonly<Record<string, string>> = {
   integer: 'number',
   number: 'number',
   string: 'string',
@@ -50,13 +50,13 @@ const PLAIN: Readonly<Record<string, string>> = {
   null: 'null'
 }
 
-/** Statuses after which there is no answer to read. */
-const NO_ANSWER = '101'
+/** The HTTP status of a protocol upgrade, which has no response body. */
+const SWITCHING_PROTOCOLS = '101'
 
-/** Objects with fewer fields in common may be alike by chance. */
+/** An interface extends another only if they share this many fields. Fewer could match by coincidence. */
 const MIN_SHARED_FIELDS = 5
 
-/** The declarations of an object's fields, by name. */
+/** An object's field declarations, keyed by field name. */
 type Fields = ReadonlyMap<string, string>
 
 /** The interfaces that have been written so far. */
@@ -69,19 +69,19 @@ function typeOf(schema: Schema): string {
   if (values !== undefined) return values.map((value) => JSON.stringify(value)).join(' | ')
   const variants = anyOf ?? oneOf
   if (variants !== undefined) return [...new Set(variants.map(typeOf))].join(' | ')
-  if (allOf !== undefined) return allOf.map((part) => `(${typeOf(part)})`).join(' & ')
+  if (allOf !== undefined) return allOf.map((parameterGroup) => `(${typeOf(parameterGroup)})`).join(' & ')
   if (Array.isArray(type)) return type.map((each) => typeOf({ ...schema, type: each })).join(' | ')
   if (type === 'array') return `Array<${typeOf(items)}>`
-  return type === 'object' ? objectOf(schema) : (PLAIN[type ?? ''] ?? 'unknown')
+  return type === 'object' ? objectOf(schema) : (PRIMITIVE_TYPES[type ?? ''] ?? 'unknown')
 }
 
 function objectOf(schema: Schema): string {
   const { properties = {}, additionalProperties, propertyNames } = schema
-  const others = typeof additionalProperties === 'object' ? typeOf(additionalProperties) : undefined
-  if (others === undefined || Object.keys(properties).length > 0) return partsOf(schema).join(' & ')
+  const valueType = typeof additionalProperties === 'object' ? typeOf(additionalProperties) : undefined
+  if (valueType === undefined || Object.keys(properties).length > 0) return partsOf(schema).join(' & ')
   return propertyNames?.enum === undefined
-    ? `Record<string, ${others}>`
-    : `Partial<Record<${typeOf(propertyNames)}, ${others}>>`
+    ? `Record<string, ${valueType}>`
+    : `Partial<Record<${typeOf(propertyNames)}, ${valueType}>>`
 }
 
 function fieldsOf({ properties = {}, required = [], additionalProperties }: Schema): Fields {
@@ -96,15 +96,18 @@ function fieldsOf({ properties = {}, required = [], additionalProperties }: Sche
   return fields
 }
 
-/** An object as its own fields, preceded by the earlier interface whose fields it mostly repeats, if there is one. */
+/**
+ * The parts of an object type: an earlier interface to extend, if the object repeats most of its fields, followed by
+ * the remaining fields.
+ */
 function partsOf(schema: Schema): string[] {
   const fields = fieldsOf(schema)
   for (const [base, inherited] of interfaces) {
     const omitted = [...inherited.keys()].filter((name) => fields.get(name) !== inherited.get(name))
     const shared = inherited.size - omitted.length
     if (shared < MIN_SHARED_FIELDS || shared < 2 * omitted.length || inherited.has('')) continue
-    const own = [...fields].filter(([name, text]) => inherited.get(name) !== text).map(([, text]) => text)
-    return [omitted.length === 0 ? base : `Omit<${base}, ${typeOf({ enum: omitted })}>`, `{\n${own.join('\n')} }`]
+    const ownFields = [...fields].filter(([name, text]) => inherited.get(name) !== text).map(([, text]) => text)
+    return [omitted.length === 0 ? base : `Omit<${base}, ${typeOf({ enum: omitted })}>`, `{\n${ownFields.join('\n')} }`]
   }
   return [`{\n${[...fields.values()].join('\n')} }`]
 }
@@ -127,28 +130,28 @@ function comment(text: string | undefined): string {
 function operationOf(method: string, path: string, operation: Operation): string[] {
   const { summary, parameters, requestBody, responses } = operation
   const [[status = '', { content }] = ['', { content: {} }]] = Object.entries(responses)
-  if (status === NO_ANSWER) return []
-  const part = (name: string, place: 'path' | 'query'): string[] => {
-    const given = parameters.filter((each) => each.in === place)
-    const isRequired = given.some(({ required }) => required)
-    const fields = given.map((each) => field(each.name, each.required, typeOf(each.schema)))
-    return given.length === 0 ? [] : [`${name}${isRequired ? '' : '?'}: { ${fields.join('; ')} }`]
+  if (status === SWITCHING_PROTOCOLS) return []
+  const parameterGroup = (name: string, location: 'path' | 'query'): string[] => {
+    const matching = parameters.filter((each) => each.in === location)
+    const isRequired = matching.some(({ required }) => required)
+    const fields = matching.map((each) => field(each.name, each.required, typeOf(each.schema)))
+    return matching.length === 0 ? [] : [`${name}${isRequired ? '' : '?'}: { ${fields.join('; ')} }`]
   }
   const body = Object.entries(requestBody?.content ?? {}).map(
     ([media, { schema }]) => `body: ${media === 'application/json' ? typeOf(schema) : 'Uint8Array'}`
   )
   const json = content['application/json']
-  const answer = `answer: ${json === undefined ? 'AsyncIterable<Uint8Array>' : typeOf(json.schema)}`
+  const responseField = `answer: ${json === undefined ? 'AsyncIterable<Uint8Array>' : typeOf(json.schema)}`
   const name = `${method.toUpperCase()} ${path.replaceAll(/\{(\w+)\}/g, ':$1')}`
-  const fields = [...part('params', 'path'), ...part('query', 'query'), ...body, answer]
+  const fields = [...parameterGroup('params', 'path'), ...parameterGroup('query', 'query'), ...body, responseField]
   return [`${comment(summary)}${JSON.stringify(name)}: { ${fields.join('; ')} }`]
 }
 
-/** The text of `CLIENT_TYPES`. */
+/** Generates the contents of the `CLIENT_TYPES` file. */
 export function clientTypes(): string {
   const { paths, components } = openApi('', createApi({} as ApiContext, '').routes) as unknown as Document
   interfaces.clear()
-  const named = Object.entries(components.schemas).map(
+  const declarations = Object.entries(components.schemas).map(
     ([name, schema]) => `${comment(schema.description)}export ${declarationOf(name, schema)}`
   )
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
@@ -156,11 +159,11 @@ export function clientTypes(): string {
   )
   const text = [
     '/** Types of the API. `npm run gen` writes them from the schemas with which the node checks requests. */',
-    ...named,
+    ...declarations,
     `/** Every operation of the API by its method and path: what it takes, and what it answers. */
 export interface Operations { ${operations.join('\n')} }`
   ].join('\n\n')
   const biome = join(ROOT, 'node_modules', '@biomejs', 'biome', 'bin', 'biome')
-  const words = [biome, 'format', `--stdin-file-path=${CLIENT_TYPES}`]
-  return execFileSync(process.execPath, words, { cwd: ROOT, input: text, encoding: 'utf8' })
+  const args = [biome, 'format', `--stdin-file-path=${CLIENT_TYPES}`]
+  return execFileSync(process.execPath, args, { cwd: ROOT, input: text, encoding: 'utf8' })
 }

@@ -1,7 +1,8 @@
 /**
- * Writes `.env.example` and `docs/reference/settings.md` from the table of settings, and the tables of fields in `docs/reference/job-files.md` and
- * `docs/reference/services.md` from those of jobs and services, and the routes in `docs/reference/http-api.md`.
- * `npm run gen` writes them, and `npm run check` checks them.
+ * Generates the reference docs: `.env.example` and `docs/reference/settings.md` from the settings table, the field
+ * tables in `docs/reference/job-files.md` and `docs/reference/services.md` from the job and service field definitions,
+ * and the routes in `docs/reference/http-api.md`. `npm run gen` writes them, and `npm run check` verifies that they are
+ * up to date.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -59,7 +60,7 @@ const HEADINGS: Record<ConfigGroup, string> = {
   jobs: 'Jobs'
 }
 
-/** The text of `.env.example`. Every variable is there with its default, as a comment. */
+/** The text of `.env.example`: every variable with its default, commented out. */
 export function envExample(): string {
   const lines = [
     '# Settings of a Swarm node. Copy this file to .env in the same directory, and uncomment the lines that you change.',
@@ -69,12 +70,12 @@ export function envExample(): string {
     lines.push('', `## ${HEADINGS[group]}`)
     for (const key of CONFIG_KEYS.filter((name) => groupOf(name) === group)) {
       const setting = settingOf(key)
-      const written = setting.defaultText === undefined ? defaultText(key) : ''
+      const defaultValue = setting.defaultText === undefined ? defaultText(key) : ''
       lines.push(
         '',
         `# ${setting.description}.`,
         `# Accepted: ${setting.kind.accepted}. Default: ${defaultWithUnit(key)}.`,
-        `#${variableOf(key)}=${written}`
+        `#${variableOf(key)}=${defaultValue}`
       )
     }
   }
@@ -88,24 +89,24 @@ export function settingsPage(): string {
     '',
     '| variable | flag | default | description |',
     '|---|---|---|---|',
-    ...CONFIG_KEYS.filter((key) => groupOf(key) === group).map(row),
+    ...CONFIG_KEYS.filter((key) => groupOf(key) === group).map(settingRow),
     ''
   ])
   return `${[...INTRODUCTION, '', ...tables].join('\n').trimEnd()}\n`
 }
 
-function row(key: (typeof CONFIG_KEYS)[number]): string {
-  return line(`\`${variableOf(key)}\``, `\`${flagOf(key)}\``, defaultWithUnit(key), settingOf(key).description)
+function settingRow(key: (typeof CONFIG_KEYS)[number]): string {
+  return tableRow(`\`${variableOf(key)}\``, `\`${flagOf(key)}\``, defaultWithUnit(key), settingOf(key).description)
 }
 
-function line(...cells: string[]): string {
+function tableRow(...cells: string[]): string {
   return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`
 }
 
-/** A page with its tables of fields, which stand behind comments that say so. */
-function pageOfFields(file: string): string {
+/** Returns a page with its field tables regenerated. Each table follows a marker comment. */
+function withFieldTables(file: string): string {
   const rowOf = ([name, { kind, meaning, inFiles = name, page }]: [string, Field]): string =>
-    line(
+    tableRow(
       page === undefined ? `\`${inFiles}\`` : `[\`${inFiles}\`](${page})`,
       name === 'command' ? 'after `--`' : `\`${flagLabel(name)}\``,
       name === 'command' || kind.written.type === 'switch' ? '' : kind.repeat,
@@ -115,19 +116,21 @@ function pageOfFields(file: string): string {
     job: Object.entries<Field>(JOB_FIELDS).map(rowOf),
     service: Object.entries<Field>(SERVICE_FIELDS).map(rowOf),
     phase: Object.entries(PHASES).map(([name, { kind, meaning }]) =>
-      line(`\`${name}\``, `\`--timeout ${name}=…\``, kind.repeat, meaning)
+      tableRow(`\`${name}\``, `\`--timeout ${name}=…\``, kind.repeat, meaning)
     )
   }
-  return read(file).replaceAll(
+  return readOrEmpty(file).replaceAll(
     /(<!-- `npm run gen` writes the fields of a (job|service|phase) .*-->\n\n)(?:\|.*\n)*/g,
-    (_, comment: string, which: keyof typeof rows) =>
-      `${comment}${['| field | flag | if repeated | description |', '|---|---|---|---|', ...rows[which]].join('\n')}\n`
+    (_, comment: string, tableName: keyof typeof rows) =>
+      `${comment}${['| field | flag | if repeated | description |', '|---|---|---|---|', ...rows[tableName]].join('\n')}\n`
   )
 }
 
 /** `docs/reference/http-api.md`: its handwritten introduction, then a table for each group of operations. */
 function apiPage(): string {
-  const introduction = /^[^]*<!-- `npm run gen` writes the rest .*-->\n/.exec(read('docs/reference/http-api.md'))?.[0]
+  const introduction = /^[^]*<!-- `npm run gen` writes the rest .*-->\n/.exec(
+    readOrEmpty('docs/reference/http-api.md')
+  )?.[0]
   if (introduction === undefined)
     throw new Error('docs/reference/http-api.md lacks the comment "`npm run gen` writes the rest …"')
   const tables = Object.entries(SECTIONS).flatMap(([heading, operations]) => [
@@ -136,19 +139,19 @@ function apiPage(): string {
     '| operation | description |',
     '|---|---|',
     ...Object.entries(operations).map(([name, [summary, , , media]]) =>
-      line(`\`${name.replaceAll(/:(\w+)/g, '{$1}')}\``, media === undefined ? summary : `${summary} (\`${media}\`)`)
+      tableRow(`\`${name.replaceAll(/:(\w+)/g, '{$1}')}\``, media === undefined ? summary : `${summary} (\`${media}\`)`)
     ),
     ''
   ])
   return [introduction, ...tables].join('\n')
 }
 
-/** The generated files by their path. */
+/** The path and generator of each generated file. */
 const DOCUMENTS: ReadonlyArray<readonly [string, () => string]> = [
   ['.env.example', envExample],
   ['docs/reference/settings.md', settingsPage],
-  ['docs/reference/job-files.md', () => pageOfFields('docs/reference/job-files.md')],
-  ['docs/reference/services.md', () => pageOfFields('docs/reference/services.md')],
+  ['docs/reference/job-files.md', () => withFieldTables('docs/reference/job-files.md')],
+  ['docs/reference/services.md', () => withFieldTables('docs/reference/services.md')],
   ['docs/reference/http-api.md', apiPage],
   ['docs/prometheus-rules.yaml', prometheusRules],
   ['charts/swarm/prometheus-rules.yaml', prometheusRules]
@@ -156,7 +159,7 @@ const DOCUMENTS: ReadonlyArray<readonly [string, () => string]> = [
 
 export const DOCUMENT_FILES: readonly string[] = DOCUMENTS.map(([file]) => file)
 
-function read(name: string): string {
+function readOrEmpty(name: string): string {
   try {
     return readFileSync(join(ROOT, name), 'utf8')
   } catch {
@@ -164,14 +167,13 @@ function read(name: string): string {
   }
 }
 
-/** A sentence for each file that is out of date. */
+/** Returns one message per out-of-date file. */
 export function staleDocuments(): string[] {
-  return DOCUMENTS.filter(([file, text]) => read(file) !== text()).map(
+  return DOCUMENTS.filter(([file, text]) => readOrEmpty(file) !== text()).map(
     ([file]) => `${file} is out of date: run \`npm run gen\``
   )
 }
 
-/** Writes all files. */
 export function writeDocuments(): void {
   for (const [file, text] of DOCUMENTS) writeFileSync(join(ROOT, file), text())
 }

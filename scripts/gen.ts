@@ -1,7 +1,7 @@
 /**
- * `npm run gen`: writes all generated files. From proto/*.proto come proto/gen/swarm.js and swarm.d.ts, which are
- * committed so that nodes do not have to compile the schema at each start. `config-docs.ts` writes the pages about
- * settings, and `schemas.ts` the schemas for editors. `npm run check` checks that all of them are up to date.
+ * `npm run gen`: writes all generated files. It compiles proto/*.proto to proto/gen/swarm.js and swarm.d.ts, which are
+ * committed so that nodes need not compile the schema at each start. `config-docs.ts` writes the reference docs, and
+ * `schemas.ts` the schemas for editors. `npm run check` verifies that all of them are up to date.
  */
 import { globSync, mkdtempSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -39,13 +39,16 @@ const PBJS_FLAGS = [
   '--no-typeurl'
 ]
 
-/** Nothing calls `fromObject`, which is a quarter of the code. pbjs can leave it out only together with `toObject`. */
+/**
+ * Patterns that strip `fromObject`, which is unused and a quarter of the code. pbjs can omit it only together with
+ * `toObject`.
+ */
 const FROM_OBJECT = {
   code: /^( +)\w+\.fromObject = function[^]*?\n\1};\n\n/gm,
   type: /^ +\/\*\*\n(?: +\* .*\n)+ +\*\/\n +static fromObject.*\n\n/gm
 }
 
-/** Generates the files into a folder. If a .proto file is wrong, it throws execa's error with the message of pbjs. */
+/** Generates the files into a folder. If a .proto file is invalid, it throws execa's error with the pbjs message. */
 export async function generate(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true })
   const sources = globSync('proto/*.proto', { cwd: ROOT }).sort()
@@ -53,8 +56,8 @@ export async function generate(folder: string): Promise<void> {
   const pbjs = join(ROOT, 'node_modules', 'protobufjs-cli', 'bin', 'pbjs')
   const out = ['--out', join(folder, 'swarm.js'), ...sources]
   await execa(process.execPath, [pbjs, ...PBJS_FLAGS, ...out], { cwd: ROOT })
-  // The types need the comments, but the code does not: every node would have them in memory, where they are half of
-  // 950 kB. So the code is generated again without comments. Its indentation, another third, is removed too.
+  // The types need the comments, but the code does not: they are half of its 950 kB, which every node keeps in memory.
+  // So the code is generated again without comments. Its indentation, another third, is removed too.
   const types = readFileSync(join(folder, 'swarm.d.ts'), 'utf8')
   await execa(process.execPath, [pbjs, ...PBJS_FLAGS, '--no-comments', ...out], { cwd: ROOT })
   writeFileSync(join(folder, 'swarm.d.ts'), types.replaceAll(FROM_OBJECT.type, ''))

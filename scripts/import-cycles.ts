@@ -1,11 +1,11 @@
 /**
- * Finds files and folders that import each other in a cycle. There must be an order in which the entries of a folder can
- * be read, each using only those before it. `imports.test.ts` checks the repository.
+ * Finds import cycles between files and between folders. Within each folder, the imports among its entries (files and
+ * subfolders) must form a DAG. `imports.test.ts` checks the repository.
  */
 import { importsOf, isTestFile, resolveImport, type Sources } from './imports.ts'
 
-/** An import that leads from one entry of a folder to another. */
-interface Step {
+/** An import from one entry of a folder to another. `via` describes the import, for error messages. */
+interface Edge {
   to: string
   via: string
 }
@@ -15,35 +15,35 @@ interface Step {
  * helpers do not, since a test may use code that is built on top of what it tests.
  */
 export function importCycles(sources: Sources): string[] {
-  const graphs = new Map<string, Map<string, Step[]>>()
+  const graphs = new Map<string, Map<string, Edge[]>>()
   for (const [file, source] of sources) {
     if (isTestFile(file)) continue
     for (const specifier of importsOf(source)) {
       const target = resolveImport(file, specifier)
-      if (sources.has(target)) addStep(graphs, file, target)
+      if (sources.has(target)) addEdge(graphs, file, target)
     }
   }
   return [...graphs.values()].flatMap((graph) => cyclesOf(graph))
 }
 
-/** Adds an import to the graph of the folder that contains both files. There it leads from one entry to another. */
-function addStep(graphs: Map<string, Map<string, Step[]>>, file: string, target: string): void {
+/** Adds an import as an edge to the graph of the deepest folder that contains both files. */
+function addEdge(graphs: Map<string, Map<string, Edge[]>>, file: string, target: string): void {
   const from = file.split('/')
   const to = target.split('/')
-  const shared = from.findIndex((part, depth) => part !== to[depth])
-  if (shared === -1) return
-  const folder = from.slice(0, shared).join('/')
-  const graph = graphs.get(folder) ?? new Map<string, Step[]>()
+  const commonDepth = from.findIndex((part, depth) => part !== to[depth])
+  if (commonDepth === -1) return
+  const folder = from.slice(0, commonDepth).join('/')
+  const graph = graphs.get(folder) ?? new Map<string, Edge[]>()
   graphs.set(folder, graph)
-  const entry = from.slice(0, shared + 1).join('/')
-  const steps = graph.get(entry) ?? []
-  graph.set(entry, steps)
-  const next = to.slice(0, shared + 1).join('/')
-  if (!steps.some((step) => step.to === next)) steps.push({ to: next, via: `${file} imports ${target}` })
+  const entry = from.slice(0, commonDepth + 1).join('/')
+  const edges = graph.get(entry) ?? []
+  graph.set(entry, edges)
+  const next = to.slice(0, commonDepth + 1).join('/')
+  if (!edges.some((edge) => edge.to === next)) edges.push({ to: next, via: `${file} imports ${target}` })
 }
 
 /** The cycles of a folder. Each entry is in at most one of them. */
-function cyclesOf(graph: Map<string, Step[]>): string[] {
+function cyclesOf(graph: Map<string, Edge[]>): string[] {
   const reported = new Set<string>()
   const cycles: string[] = []
   for (const start of graph.keys()) {
@@ -58,15 +58,15 @@ function cyclesOf(graph: Map<string, Step[]>): string[] {
 }
 
 /** The shortest cycle through an entry; undefined if there is none. */
-function shortestCycle(graph: Map<string, Step[]>, start: string): Step[] | undefined {
+function shortestCycle(graph: Map<string, Edge[]>, start: string): Edge[] | undefined {
   const seen = new Set<string>()
-  const ways: Step[][] = [[]]
-  for (const way of ways) {
-    for (const step of graph.get(way.at(-1)?.to ?? start) ?? []) {
-      if (step.to === start) return [...way, step]
-      if (seen.has(step.to)) continue
-      seen.add(step.to)
-      ways.push([...way, step])
+  const paths: Edge[][] = [[]]
+  for (const path of paths) {
+    for (const edge of graph.get(path.at(-1)?.to ?? start) ?? []) {
+      if (edge.to === start) return [...path, edge]
+      if (seen.has(edge.to)) continue
+      seen.add(edge.to)
+      paths.push([...path, edge])
     }
   }
   return undefined

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import test from 'ava'
 import { importCycles } from './import-cycles.ts'
-import { checkImports, importsOf, isTestFile, readDeclared, readSources, resolveImport } from './imports.ts'
+import { checkImports, importsOf, isTestFile, readDeclaredPackages, readSources, resolveImport } from './imports.ts'
 import { ROOT } from './root.ts'
 
 const declared = { all: new Set(['libp2p', 'uint8arrays', 'ava', 'protobufjs']), dev: new Set(['ava']) }
@@ -76,7 +76,7 @@ test("no import leads from the node to the simulator's PDF libraries, not even a
 
 test('every import of this repository is allowed', (t) => {
   t.deepEqual(
-    checkImports(repository, readDeclared(), (path) => existsSync(join(ROOT, path))),
+    checkImports(repository, readDeclaredPackages(), (path) => existsSync(join(ROOT, path))),
     []
   )
 })

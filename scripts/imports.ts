@@ -1,6 +1,6 @@
 /**
- * Checks which folder imports what. The layers are scripts → testnet → node → protocol → proto/gen, and a layer may
- * import only itself and those after it. Linters look at import paths as they are written, so this check resolves them.
+ * Enforces the import rules between layers: scripts → testnet → node → protocol → proto/gen. A layer may import only
+ * itself and the layers after it. Linters see import paths only as written, whereas this check resolves them.
  * `imports.test.ts` runs it, and `node scripts/imports.ts` prints the problems.
  */
 import { existsSync, globSync, readFileSync } from 'node:fs'
@@ -8,18 +8,21 @@ import { dirname, join, relative } from 'node:path'
 import { ROOT } from './root.ts'
 
 /**
- * Files below `folder` may import only what `may` lists. 'npm:*' is any declared package, and 'node:*' any module of
- * Node.
+ * Files under `folder` may import only the targets listed in `may`. 'npm:*' is any declared package, and 'node:*' any
+ * Node built-in module.
  */
 interface Rule {
   folder: string
   may: string[]
   unreachable?: string
-  /** Whether packages of development may be imported. */
+  /** The folder is bundled at build time, so it may import dev dependencies. */
   isPacked?: boolean
 }
 
-/** The first rule that matches a file counts. `unreachable` is what files may not import even indirectly. */
+/**
+ * The first rule that matches a file applies. `unreachable` is a prefix of targets that files may not import, even
+ * transitively.
+ */
 const RULES: Rule[] = [
   { folder: 'proto', may: ['proto', 'npm:protobufjs'] },
   { folder: 'protocol', may: ['protocol', 'proto', 'npm:uint8arrays'] },
@@ -28,7 +31,7 @@ const RULES: Rule[] = [
     may: ['node/machine/privileged', 'node/network/wireguard', 'node:*'],
     unreachable: 'npm:'
   },
-  // It is packed into the page, so that no node needs its packages.
+  // This code is bundled into the dashboard, so nodes do not need its packages at run time.
   { folder: 'node/app/browser', may: ['node', 'protocol', 'npm:*'], isPacked: true },
   { folder: 'node', may: ['node', 'protocol', 'proto', 'npm:*', 'node:*'] },
   { folder: 'testnet/sim', may: ['testnet/sim', 'protocol', 'proto', 'npm:uint8arrays', 'node:*'] },
@@ -37,21 +40,20 @@ const RULES: Rule[] = [
 ]
 
 const CLI = 'node/app/cli/'
-/** Besides tests. The scripts for the docs check commands against the CLI's own program. */
+/** The folders that may import the CLI, besides tests. The docs scripts validate commands with the CLI's own parser. */
 const CLI_IMPORTERS = [CLI, 'scripts/docs/']
 
 /**
- * Whether a file is a test or a helper of tests (`x.test.ts`, `_x.ts`). They may import any package, but no higher
- * layer.
+ * Whether a file is a test or a test helper (`x.test.ts`, `_x.ts`). These may import any package, but no higher layer.
  */
 export function isTestFile(path: string): boolean {
   return /\.test\.ts$|(^|\/)_[^/]+\.ts$/.test(path)
 }
 
-/** The text of source files by their path in the repository. */
+/** Source text, keyed by repository path. */
 export type Sources = Map<string, string>
 
-/** Programs that people copy and run with packages of their own. Nothing imports them. */
+/** Example programs that users copy and run with their own packages. Nothing imports them. */
 const EXCLUDED = ['testnet/examples/clients/**']
 
 /** Reads every source file of the repository. */
@@ -61,14 +63,14 @@ export function readSources(): Sources {
   return new Map(files.sort().map((file) => [file, readFileSync(join(ROOT, file), 'utf8')]))
 }
 
-/** The packages in package.json. Only tests and scripts may import those of `dev`. */
-export interface Declared {
+/** The packages in package.json. Only tests and scripts may import those in `dev`. */
+export interface DeclaredPackages {
   all: Set<string>
   dev: Set<string>
 }
 
 /** Reads the names of all packages in package.json. */
-export function readDeclared(): Declared {
+export function readDeclaredPackages(): DeclaredPackages {
   const { dependencies, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Record<
     'dependencies' | 'devDependencies',
     Record<string, string>
@@ -80,7 +82,7 @@ export function readDeclared(): Declared {
 const SPECIFIER =
   /(?:^|[\n;])\s*(?:import|export)\b[^'"`;]*?\bfrom\s*['"]([^'"]+)['"]|(?:^|[\n;])\s*import\s*['"]([^'"]+)['"]|\bimport\s*\(\s*['"]([^'"]+)['"]/g
 
-/** The import paths in a file, including those of types, but not in comments. */
+/** A file's import specifiers, including type imports and excluding any in comments. */
 export function importsOf(source: string): string[] {
   const code = source.replaceAll(/\/\*[\s\S]*?\*\//g, ' ').replaceAll(/(^|\s)\/\/[^\n]*/g, '$1')
   return [...code.matchAll(SPECIFIER)].map((match) => match[1] ?? match[2] ?? match[3] ?? '')
@@ -96,39 +98,43 @@ export function resolveImport(file: string, specifier: string): string {
     .join('/')}`
 }
 
-/** Returns a sentence for each wrong import: `file imports what: why`. */
-export function checkImports(sources: Sources, declared: Declared, exists: (path: string) => boolean): string[] {
-  const wrong: string[] = []
+/** Returns one message per forbidden import, in the form `FILE imports SPECIFIER: REASON`. */
+export function checkImports(
+  sources: Sources,
+  declared: DeclaredPackages,
+  exists: (path: string) => boolean
+): string[] {
+  const problems: string[] = []
   for (const [file, source] of sources) {
     const rule = RULES.find(({ folder }) => file.startsWith(`${folder}/`))
     if (rule === undefined) continue
     for (const specifier of importsOf(source)) {
       const target = resolveImport(file, specifier)
-      const why = refuse(rule, file, target, declared, exists) ?? refuseCli(file, target)
-      if (why !== undefined) wrong.push(`${file} imports ${specifier}: ${why}`)
+      const reason = ruleViolation(rule, file, target, declared, exists) ?? cliViolation(file, target)
+      if (reason !== undefined) problems.push(`${file} imports ${specifier}: ${reason}`)
     }
     if (rule.unreachable !== undefined && !isTestFile(file))
-      wrong.push(...checkClosure(sources, file, rule.unreachable))
+      problems.push(...checkTransitiveImports(sources, file, rule.unreachable))
   }
-  return wrong
+  return problems
 }
 
-function refuseCli(file: string, target: string): string | undefined {
+function cliViolation(file: string, target: string): string | undefined {
   if (!target.startsWith(CLI) || isTestFile(file) || CLI_IMPORTERS.some((folder) => file.startsWith(folder)))
     return undefined
   return `${CLI} holds only commands; move what is shared to another folder of node/app/`
 }
 
-function refuse(
+function ruleViolation(
   rule: Rule,
   file: string,
   target: string,
-  declared: Declared,
+  declared: DeclaredPackages,
   exists: Sources['has']
 ): string | undefined {
-  const test = isTestFile(file)
+  const isTest = isTestFile(file)
   if (target.startsWith('node:'))
-    return test || rule.may.includes('node:*') ? undefined : `${rule.folder}/ may not import modules of Node`
+    return isTest || rule.may.includes('node:*') ? undefined : `${rule.folder}/ may not import modules of Node`
   if (!target.startsWith('npm:')) {
     if (!rule.may.some((folder) => target.startsWith(`${folder}/`)))
       return `${rule.folder}/ may import ${rule.may.join(', ')}`
@@ -136,29 +142,29 @@ function refuse(
   }
   const name = target.slice('npm:'.length)
   if (!declared.all.has(name)) return `${name} is not in package.json`
-  if (test || file.startsWith('scripts/')) return undefined
+  if (isTest || file.startsWith('scripts/')) return undefined
   if (declared.dev.has(name) && rule.isPacked !== true) return `${name} is a development dependency`
   return rule.may.includes('npm:*') || rule.may.includes(target)
     ? undefined
     : `${rule.folder}/ may import ${rule.may.join(', ')}`
 }
 
-/** Follows a file's imports through the repository, and returns the first path to something forbidden. */
-function checkClosure(sources: Sources, start: string, forbidden: string): string[] {
-  const via = new Map<string, string>([[start, start]])
-  for (const [file, path] of via) {
+/** Follows a file's transitive imports, and returns the first import chain that reaches a forbidden target. */
+function checkTransitiveImports(sources: Sources, start: string, forbidden: string): string[] {
+  const chains = new Map<string, string>([[start, start]])
+  for (const [file, path] of chains) {
     for (const specifier of importsOf(sources.get(file) ?? '')) {
       const target = resolveImport(file, specifier)
       if (target.startsWith(forbidden))
         return [`${path} → ${specifier}: ${dirname(start)}/ may not reach a package, not even through others`]
-      if (sources.has(target) && !via.has(target)) via.set(target, `${path} → ${target}`)
+      if (sources.has(target) && !chains.has(target)) chains.set(target, `${path} → ${target}`)
     }
   }
   return []
 }
 
 if (import.meta.main) {
-  const wrong = checkImports(readSources(), readDeclared(), (path) => existsSync(join(ROOT, path)))
-  for (const line of wrong) console.error(line)
-  process.exitCode = wrong.length === 0 ? 0 : 1
+  const importProblems = checkImports(readSources(), readDeclaredPackages(), (path) => existsSync(join(ROOT, path)))
+  for (const line of importProblems) console.error(line)
+  process.exitCode = importProblems.length === 0 ? 0 : 1
 }

@@ -1,7 +1,7 @@
 /**
- * Checks package-lock.json for mistakes that npm itself does not find. `node scripts/lockfile.ts --complete` also adds
- * missing optional packages. They are missing if the lockfile was made with a registry that has packages for one
- * platform only, and `npm ci` then fails on every platform ("Missing: … from lock file").
+ * Checks package-lock.json for mistakes that npm does not detect. `node scripts/lockfile.ts --complete` also adds
+ * missing optional packages. These go missing if the lockfile was generated against a registry that has packages for
+ * only one platform, and `npm ci` then fails on every platform ("Missing: … from lock file").
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -43,32 +43,32 @@ export function missingOptional(lock: Lockfile): [string, string, LockEntry][] {
   )
 }
 
-/** Returns a sentence for each problem of a lockfile. */
+/** Returns one message per problem in a lockfile. */
 export function checkLockfile(lock: Lockfile): string[] {
-  const wrong = missingOptional(lock).map(
+  const problems = missingOptional(lock).map(
     ([name]) => `package-lock.json lacks ${name}: run \`node scripts/lockfile.ts --complete\``
   )
   const gossip = lock.packages['node_modules/@chainsafe/libp2p-gossipsub']
   const [major = 0, minor = 0, patch = 0] = (gossip?.version ?? '').split('.').map(Number)
-  const recent = major * 1e6 + minor * 1e3 + patch >= 17_001_001
-  if (gossip?.name !== '@libp2p/gossipsub' || !recent) {
-    wrong.push(
+  const isRecentEnough = major * 1e6 + minor * 1e3 + patch >= 17_001_001
+  if (gossip?.name !== '@libp2p/gossipsub' || !isRecentEnough) {
+    problems.push(
       'package.json must have "@chainsafe/libp2p-gossipsub": "npm:@libp2p/gossipsub@17.1.1" or newer: the package under the old name ends at 14.1.2, delivers nothing on libp2p 3 and has an unfixed advisory'
     )
   }
-  return wrong
+  return problems
 }
 
-/** The fields `os`, `cpu` and `libc` for a package with binaries, from its name. */
+/** Derives the `os`, `cpu` and `libc` fields of a native package from its name. */
 export function platformOf(name: string): Pick<LockEntry, 'os' | 'cpu' | 'libc'> {
-  const words = name.split(/[/-]/)
-  const os = OPERATING_SYSTEMS.find((word) => words.includes(word))
-  const cpu = CPU_TYPES.find((word) => words.includes(word))
+  const nameParts = name.split(/[/-]/)
+  const os = OPERATING_SYSTEMS.find((word) => nameParts.includes(word))
+  const cpu = CPU_TYPES.find((word) => nameParts.includes(word))
   if (os === undefined || cpu === undefined)
     throw new Error(`${name}: its name does not contain a platform; add it to package-lock.json by hand`)
-  const libc = words.some((word) => word.startsWith('musl'))
+  const libc = nameParts.some((word) => word.startsWith('musl'))
     ? 'musl'
-    : words.some((word) => word.startsWith('gnu'))
+    : nameParts.some((word) => word.startsWith('gnu'))
       ? 'glibc'
       : undefined
   return { cpu: [cpu], ...(os === 'linux' && libc !== undefined ? { libc: [libc] } : {}), os: [os] }
@@ -77,10 +77,10 @@ export function platformOf(name: string): Pick<LockEntry, 'os' | 'cpu' | 'libc'>
 /** Adds the missing optional packages. They have no `integrity`, which npm then gets from the registry. */
 export function completeLockfile(lock: Lockfile): Lockfile {
   const packages = { ...lock.packages }
-  for (const [name, version, by] of missingOptional(lock)) {
+  for (const [name, version, dependent] of missingOptional(lock)) {
     packages[`node_modules/${name}`] = {
       version,
-      ...(by.dev === true ? { dev: true } : {}),
+      ...(dependent.dev === true ? { dev: true } : {}),
       optional: true,
       ...platformOf(name)
     }
@@ -94,7 +94,7 @@ if (import.meta.main) {
   const fixed = process.argv.includes('--complete') ? completeLockfile(lock) : lock
   if (missingOptional(lock).length > missingOptional(fixed).length)
     writeFileSync(LOCKFILE, `${JSON.stringify(fixed, null, 2)}\n`)
-  const wrong = checkLockfile(fixed)
-  for (const line of wrong) console.error(line)
-  process.exitCode = wrong.length === 0 ? 0 : 1
+  const remainingProblems = checkLockfile(fixed)
+  for (const line of remainingProblems) console.error(line)
+  process.exitCode = remainingProblems.length === 0 ? 0 : 1
 }

@@ -1,10 +1,10 @@
-/** Checks and packages the C code of the network library for jobs. */
+/** Checks and prebuilds the C networking library that jobs use. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { compile, findCompiler } from '../node/machine/privileged/shared-network/build.ts'
 
-/** Compiles it for each architecture that has a compiler here. */
+/** Compiles the library for each architecture that has a compiler on this machine. */
 export async function prebuildNative(dist: string): Promise<void> {
   for (const arch of ['x64', 'arm64']) {
     const compiler = findCompiler(arch)

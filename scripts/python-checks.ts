@@ -7,7 +7,10 @@ import { ROOT } from './root.ts'
 export const REQUIREMENTS: string = join(ROOT, 'scripts', 'python-checks.txt')
 const COMMANDS = [['ruff', 'check', '--quiet', '--output-format', 'concise', '.'], ['mypy']]
 
-/** Returns a text for each problem. Without a Python that can install the tools, that is one, with the command that helps. */
+/**
+ * Returns one message per problem. If the tools cannot be installed, it returns that error, which includes the command
+ * that fixes it.
+ */
 export async function pythonProblems(): Promise<string[]> {
   try {
     const python = await pythonWith(REQUIREMENTS)

@@ -1,8 +1,10 @@
-/** Writes the fields of jobs as types for Python, where they are the arguments of `swarm.run` and others. */
+/**
+ * Generates Python type hints for the job fields, which are the keyword arguments of `swarm.run` and related functions.
+ */
 import type { Described, Form } from '../node/jobs/fields/kinds.ts'
 import { type Field, JOB_FIELDS } from '../node/jobs/fields/table.ts'
 
-const HEAD = `"""The fields of a job as arguments of functions. Made from Swarm's table of fields by \`npm run gen\`."""
+const MODULE_HEADER = `"""The fields of a job as arguments of functions. Made from Swarm's table of fields by \`npm run gen\`."""
 
 from __future__ import annotations
 
@@ -18,13 +20,16 @@ Time = Union[str, timedelta]
 class Fields(TypedDict, total=False):
 `
 
-/** \`maxPrice\` is \`max_price\` in Python. */
+/** Converts a field name to snake case: `maxPrice` becomes `max_price`. */
 function pythonName(name: string): string {
   if (name === 'with') return 'with_'
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 }
 
-/** @param placeholder as in `--help`, where the form is not enough */
+/**
+ * The Python type of a field.
+ * @param placeholder the value's name in `--help`, which refines the type where `form` is too general
+ */
 function typeOf(form: Form, placeholder = ''): string {
   switch (form.type) {
     case 'number':
@@ -48,17 +53,17 @@ function typeOf(form: Form, placeholder = ''): string {
   }
 }
 
-/** The text of the module. */
+/** The source of the generated Python module. */
 export function pythonFields(): string {
   const fields = Object.entries<Field>(JOB_FIELDS).filter(([name]) => name !== 'command')
   const lines = fields.flatMap(([name, { kind, meaning, inFiles = name }]) => {
     const { written, placeholder } = kind as Described['kind']
     return [...comment(meaning), `    ${pythonName(inFiles)}: ${typeOf(written, placeholder)}`]
   })
-  return `${HEAD}${lines.join('\n')}\n`
+  return `${MODULE_HEADER}${lines.join('\n')}\n`
 }
 
-/** What a field means, in lines of at most 120 characters. */
+/** Formats a field's description as Python comment lines of at most 120 characters. */
 function comment(meaning: string): string[] {
   const text = meaning.replaceAll(/--([a-z]+(?:-[a-z]+)*)/g, (_, flag: string) => flag.replaceAll('-', '_'))
   return text.match(/.{1,112}(?:\s|$)/g)?.map((line) => `    # ${line.trimEnd()}`) ?? []

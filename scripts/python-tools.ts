@@ -1,4 +1,4 @@
-/** Development tools from the Python package index. They are installed on first use, and again when their list changes. */
+/** Installs development tools from PyPI on first use, and again when their requirements file changes. */
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
@@ -18,12 +18,12 @@ export async function pythonWith(requirements: string): Promise<string> {
   const folder = environmentFor(requirements)
   if (!existsSync(folder)) {
     const { executable } = await findPython()
-    const making = `${folder}.new`
-    await rm(making, { recursive: true, force: true })
-    await execa(executable, ['-m', 'venv', making])
+    const stagingDir = `${folder}.new`
+    await rm(stagingDir, { recursive: true, force: true })
+    await execa(executable, ['-m', 'venv', stagingDir])
     const pip = ['-m', 'pip', 'install', '--disable-pip-version-check']
-    await execa(join(making, 'bin', 'python'), [...pip, '--quiet', '--only-binary', ':all:', '-r', requirements])
-    await rename(making, folder)
+    await execa(join(stagingDir, 'bin', 'python'), [...pip, '--quiet', '--only-binary', ':all:', '-r', requirements])
+    await rename(stagingDir, folder)
   }
   return join(folder, 'bin', 'python')
 }

@@ -1,6 +1,6 @@
 /**
- * Writes the JSON Schemas of the files that people write, for their editors, and types for programs in Python and TypeScript.
- * `npm run gen` writes them, and `npm run check` checks them.
+ * Generates the JSON Schemas that editors use for Swarm's user-written files, and the types for the Python and
+ * TypeScript clients. `npm run gen` writes them, and `npm run check` verifies that they are up to date.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,7 +13,7 @@ import { CLIENT_TYPES, clientTypes } from './client-types.ts'
 import { pythonFields } from './python-fields.ts'
 import { ROOT } from './root.ts'
 
-/** The text of each file. */
+/** The path and generator of each file. */
 const FILES: ReadonlyArray<readonly [string, () => string]> = [
   ['node/app/cli/run/job.schema.json', () => schemaText(jobJsonSchema)],
   ['node/app/cli/serve/service.schema.json', () => schemaText(serviceJsonSchema)],
@@ -26,17 +26,17 @@ const FILES: ReadonlyArray<readonly [string, () => string]> = [
 
 export const SCHEMA_FILES: readonly string[] = FILES.map(([file]) => file)
 
-/** A schema's text as the formatter would write it: lists of words are on one line if it has at most 120 characters. */
+/** Serializes a schema as the formatter would: a string array goes on one line if that fits in 120 characters. */
 function schemaText(schema: () => unknown): string {
-  const words = /^(.*)\[\n\s+("[^"\n]*"(?:,\n\s+"[^"\n]*")*)\n\s+\](,?)$/gm
-  const inline = (before: string, start: string, list: string, end: string): string => {
+  const stringArray = /^(.*)\[\n\s+("[^"\n]*"(?:,\n\s+"[^"\n]*")*)\n\s+\](,?)$/gm
+  const inline = (original: string, start: string, list: string, end: string): string => {
     const line = `${start}[${list.replaceAll(/,\n\s+/g, ', ')}]${end}`
-    return line.length <= 120 ? line : before
+    return line.length <= 120 ? line : original
   }
-  return `${JSON.stringify(schema(), null, 2).replaceAll(words, inline)}\n`
+  return `${JSON.stringify(schema(), null, 2).replaceAll(stringArray, inline)}\n`
 }
 
-/** A sentence for each file that is out of date. */
+/** Returns one message per out-of-date file. */
 export function staleSchemas(): string[] {
   return FILES.filter(([file, text]) => readOrEmpty(file) !== text()).map(
     ([file]) => `${file} is out of date: run \`npm run gen\``
@@ -51,7 +51,6 @@ function readOrEmpty(file: string): string {
   }
 }
 
-/** Writes all schemas. */
 export function writeSchemas(): void {
   for (const [file, text] of FILES) writeFileSync(join(ROOT, file), text())
 }

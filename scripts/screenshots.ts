@@ -1,6 +1,7 @@
 /**
- * Takes the pictures of the page for the README, of a made-up node. It needs Chromium.
- * Usage: node scripts/screenshots.ts, or with a FOLDER for pictures of all views, whole, light and dark, wide and narrow
+ * Takes the README's dashboard screenshots, using a fake node. It needs Chromium.
+ * Usage: node scripts/screenshots.ts [FOLDER]. With a FOLDER, it saves full-page screenshots of every view there:
+ * light, dark, phone-sized and empty.
  */
 import { join } from 'node:path'
 import { chromium } from 'playwright-core'
@@ -14,34 +15,36 @@ const README_VIEWS: Readonly<Record<string, string>> = {
   job: 'jobs/j-0000000000000000',
   machines: 'machines'
 }
-/** Curves and names are drawn once the first answers are there. */
-const DRAWN_MS = 700
+/** The time for charts and names to render after the first API responses. */
+const RENDER_WAIT_MS = 700
 
-interface Picture {
+interface Screenshot {
   view: string
   file: string
   size?: { width: number; height: number }
   colours?: 'light' | 'dark'
+  /** Capture the full page, not only the viewport. */
   isWhole?: boolean
+  /** Show a node that has no data. */
   isEmpty?: boolean
 }
 
-function everything(folder: string): Picture[] {
-  const looks = [
+function allScreenshots(folder: string): Screenshot[] {
+  const variants = [
     { name: 'light', colours: 'light' as const },
     { name: 'dark', colours: 'dark' as const },
     { name: 'phone', size: { width: 360, height: 740 } },
     { name: 'empty', isEmpty: true }
   ]
   return VIEWS.flatMap((view) =>
-    looks.map(({ name, ...look }) => {
+    variants.map(({ name, ...variant }) => {
       const file = join(folder, `${view.replaceAll('/', '-') || 'home'}-${name}.png`)
-      return { view, file, isWhole: true, ...look }
+      return { view, file, isWhole: true, ...variant }
     })
   )
 }
 
-async function takePictures(pictures: readonly Picture[]): Promise<void> {
+async function takeScreenshots(screenshots: readonly Screenshot[]): Promise<void> {
   const browser = await chromium.launch(LAUNCH)
   for (const {
     view,
@@ -50,26 +53,26 @@ async function takePictures(pictures: readonly Picture[]): Promise<void> {
     colours = 'light',
     isWhole = false,
     isEmpty
-  } of pictures) {
-    const shown = await showPage(isEmpty === true ? createNodeDouble() : createShownNode(), isEmpty)
+  } of screenshots) {
+    const dashboardServer = await showPage(isEmpty === true ? createNodeDouble() : createShownNode(), isEmpty)
     const page = await browser.newPage({ viewport: size, colorScheme: colours })
-    await page.goto(await shown.newUrl())
+    await page.goto(await dashboardServer.newUrl())
     await page.waitForSelector('main h1')
-    await page.evaluate((place) => {
-      location.hash = `#/${place}`
+    await page.evaluate((route) => {
+      location.hash = `#/${route}`
     }, view)
-    await page.waitForTimeout(DRAWN_MS)
+    await page.waitForTimeout(RENDER_WAIT_MS)
     await page.screenshot({ path: file, fullPage: isWhole })
     await page.close()
-    await shown.close()
+    await dashboardServer.close()
   }
   await browser.close()
 }
 
 const [folder] = process.argv.slice(2)
-const ofReadme = Object.entries(README_VIEWS).map(([name, view]) => ({
+const readmeScreenshots = Object.entries(README_VIEWS).map(([name, view]) => ({
   view,
   file: join(ROOT, 'docs', `dashboard-${name}.png`),
   size: { width: 1280, height: view === 'machines' ? 640 : 860 }
 }))
-await takePictures(folder === undefined ? ofReadme : everything(folder))
+await takeScreenshots(folder === undefined ? readmeScreenshots : allScreenshots(folder))

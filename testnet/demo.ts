@@ -1,8 +1,8 @@
 /**
- * `npm run demo`: starts three providers and a requester on this machine, each behind a router of its own as at home.
- * Trains a small model on the providers, and shows how they reached each other, the result and the receipts. At
- * the end everything is removed. `--nat mixed` puts one provider behind a router that cannot be punched, and
- * `--kill-relay` switches off a public node while the program runs.
+ * `npm run demo`: starts three providers and a requester on this machine, each behind its own emulated home NAT. Trains
+ * a small model on the providers, shows how they connected, the result and the receipts, and then removes everything.
+ * `--nat mixed` puts one provider behind a NAT that defeats hole punching. `--kill-relay` kills a public node while the
+ * program runs.
  */
 import { spawn } from 'node:child_process'
 import { readdirSync, statSync } from 'node:fs'
@@ -14,7 +14,7 @@ import { defaultDataDir } from '../node/core/config/paths.ts'
 import type { LogEvent } from '../node/core/events/events.ts'
 import { serverEvents } from '../node/app/http/client.ts'
 import type { NodeStatus } from '../node/jobs/node.ts'
-import { type PairView, pairWords } from '../node/network/paths/view.ts'
+import { type PairView, describePairPath } from '../node/network/paths/view.ts'
 import { eventLines } from './local/history.ts'
 import { NAT_MIXES } from './local/homes-plan.ts'
 import type { NodePlan } from './local/plan.ts'
@@ -32,15 +32,17 @@ const { values: options } = parseArgs({
   }
 })
 const output = resolve(options.output)
-/** Two providers are enough, unless one of them has to be the one that cannot be punched. */
-const NODES = options.nat === 'mixed' ? '3' : '2'
+/**
+ * Two providers are enough, except with `--nat mixed`, where the job must include the one that cannot be hole punched.
+ */
+const NODE_COUNT = options.nat === 'mixed' ? '3' : '2'
 const dir = resolve(options.dir)
 
 function print(line = ''): void {
   process.stderr.write(`${line}\n`)
 }
 
-function since(start: number): string {
+function formatElapsed(start: number): string {
   return pc.dim(`${((performance.now() - start) / 1000).toFixed(1)} s`)
 }
 
@@ -60,7 +62,7 @@ async function runSwarm(node: NodePlan, args: string[]): Promise<number> {
   )
 }
 
-function files(folder: string): string[] {
+function describeFiles(folder: string): string[] {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => {
@@ -74,16 +76,16 @@ async function startTestnet(): Promise<Testnet> {
   if (nat === undefined) throw new Error(`--nat ${options.nat}: expected one of ${NAT_MIXES.join(', ')}`)
   const start = performance.now()
   print(pc.bold('Three providers and a requester, each behind a home NAT, and two public bootstrap nodes'))
-  const shape = { dir, providers: 3, requesters: 1, seed: 7, homes: { nat }, isTemporary: !options.keep }
-  const testnet = await Testnet.up(shape, ({ node, status, router }) => {
-    const place = router === undefined ? node.address : `${router.address}, ${router.nat} NAT`
-    print(`  ${pc.green('✓')} ${node.name.padEnd(14)} ${place.padEnd(18)} ${offerOf(node, status)}`)
+  const testnetOptions = { dir, providers: 3, requesters: 1, seed: 7, homes: { nat }, isTemporary: !options.keep }
+  const testnet = await Testnet.up(testnetOptions, ({ node, status, router }) => {
+    const location = router === undefined ? node.address : `${router.address}, ${router.nat} NAT`
+    print(`  ${pc.green('✓')} ${node.name.padEnd(14)} ${location.padEnd(18)} ${describeNode(node, status)}`)
   })
-  print(`  up after ${since(start)}`)
+  print(`  up after ${formatElapsed(start)}`)
   return testnet
 }
 
-function offerOf({ role }: NodePlan, status: NodeStatus): string {
+function describeNode({ role }: NodePlan, status: NodeStatus): string {
   if (role === 'meeting-point') return 'public bootstrap node and relay'
   if (role === 'requester') return 'only submits jobs'
   const { units, runtimeMissing } = status.provider.settings
@@ -93,17 +95,17 @@ function offerOf({ role }: NodePlan, status: NodeStatus): string {
 async function stopTestnet(testnet: Testnet): Promise<void> {
   const start = performance.now()
   await testnet.down()
-  print(`  ${pc.green('✓')} nodes stopped, namespaces, tunnels and directories removed  ${since(start)}`)
+  print(`  ${pc.green('✓')} nodes stopped, namespaces, tunnels and directories removed  ${formatElapsed(start)}`)
 }
 
-function nextSteps(testnet: Testnet, requester: NodePlan): void {
+function printNextSteps(testnet: Testnet, requester: NodePlan): void {
   print()
   print(pc.bold('Try next'))
   if (options.keep) {
-    const at = `scripts/swarm-testnet exec --dir ${testnet.dir} ${requester.name}`
-    print(`  ${at} scripts/swarm job list`)
+    const execPrefix = `scripts/swarm-testnet exec --dir ${testnet.dir} ${requester.name}`
+    print(`  ${execPrefix} scripts/swarm job list`)
     print(
-      `  ${at} scripts/swarm run --nodes 3 --cpus 1 --memory 1GB --working-dir testnet/examples/train -- python train.py`
+      `  ${execPrefix} scripts/swarm run --nodes 3 --cpus 1 --memory 1GB --working-dir testnet/examples/train -- python train.py`
     )
     print(`  scripts/swarm-testnet status --dir ${testnet.dir}`)
     print(
@@ -116,30 +118,32 @@ function nextSteps(testnet: Testnet, requester: NodePlan): void {
   print(`  scripts/swarm run --help        ${pc.dim('run your own program')}`)
 }
 
-/** The names of all nodes by their peer ids. */
-async function namesOf(testnet: Testnet): Promise<Map<string, string>> {
-  const all = testnet.nodes.map(async (node) => [(await testnet.status(node))?.peer ?? '', node.name] as const)
-  return new Map(await Promise.all(all))
-}
-
-/** How each provider said that it reaches the others: `direct, punched in 21 ms`. Later ways come after earlier ones. */
-function ways(requester: NodePlan, names: Map<string, string>): string[] {
-  const nameOf = (peer: unknown): string => names.get(String(peer)) ?? String(peer)
-  const byPair = new Map<string, Set<string>>()
-  for (const told of eventLines(requester.dataDir)) {
-    if (told.event !== 'network:path' || told['state'] === 'searching') continue
-    const pair = `${nameOf(told.peer)} → ${nameOf(told['other'])}`
-    const way = pairWords(told as unknown as PairView, nameOf)
-    const before = byPair.get(pair) ?? new Set()
-    before.delete(way)
-    byPair.set(pair, before.add(way))
-  }
-  return [...byPair].map(([pair, words]) => `${pair.padEnd(27)}  ${[...words].join(', then ')}`)
+/** Node names, keyed by peer ID. */
+async function nodeNamesByPeer(testnet: Testnet): Promise<Map<string, string>> {
+  const lookups = testnet.nodes.map(async (node) => [(await testnet.status(node))?.peer ?? '', node.name] as const)
+  return new Map(await Promise.all(lookups))
 }
 
 /**
- * Switches off the public node that relays between the job's providers as soon as the program runs, or any if they need
- * none. Returns undefined if the command ended before that.
+ * Describes the connection paths that each pair of providers reported, oldest first, e.g. `direct, punched in 21 ms`.
+ */
+function describePaths(requester: NodePlan, names: Map<string, string>): string[] {
+  const nameOf = (peer: unknown): string => names.get(String(peer)) ?? String(peer)
+  const byPair = new Map<string, Set<string>>()
+  for (const entry of eventLines(requester.dataDir)) {
+    if (entry.event !== 'network:path' || entry['state'] === 'searching') continue
+    const pair = `${nameOf(entry.peer)} → ${nameOf(entry['other'])}`
+    const pathText = describePairPath(entry as unknown as PairView, nameOf)
+    const pairPaths = byPair.get(pair) ?? new Set()
+    pairPaths.delete(pathText)
+    byPair.set(pair, pairPaths.add(pathText))
+  }
+  return [...byPair].map(([pair, descriptions]) => `${pair.padEnd(27)}  ${[...descriptions].join(', then ')}`)
+}
+
+/**
+ * As soon as the program starts, kills the public node that relays between the job's providers, or any public node if
+ * they need no relay. Returns undefined if the command ended first.
  */
 async function killRelay(
   testnet: Testnet,
@@ -157,7 +161,7 @@ async function killRelay(
         testnet.nodes.find(({ name }) => name === names.get(String(relay))) ??
         testnet.nodes.find(({ role }) => role === 'meeting-point')
       if (victim === undefined) return undefined
-      // The kernel goes on relaying for a while after the node's end, so the machine has to go too.
+      // The kernel keeps relaying for a while after the node dies, so disconnect the machine too.
       await testnet.setConnected(victim, false)
       await testnet.kill(victim)
       return victim
@@ -171,16 +175,16 @@ async function killRelay(
 async function main(): Promise<number> {
   const testnet = await startTestnet()
   const requester = testnet.nodes.find((node) => node.role === 'requester') ?? testnet.node(0)
-  const names = await namesOf(testnet)
-  const left = new AbortController()
+  const names = await nodeNamesByPeer(testnet)
+  const commandEnded = new AbortController()
   try {
-    const killed = options['kill-relay'] ? killRelay(testnet, requester, names, left.signal) : undefined
+    const killed = options['kill-relay'] ? killRelay(testnet, requester, names, commandEnded.signal) : undefined
     print()
-    print(pc.bold(`The job: swarm run --nodes ${NODES} --cpus 1 --memory 1GB -- python train.py`))
+    print(pc.bold(`The job: swarm run --nodes ${NODE_COUNT} --cpus 1 --memory 1GB -- python train.py`))
     const code = await runSwarm(requester, [
       'run',
       '--nodes',
-      NODES,
+      NODE_COUNT,
       '--cpus',
       '1',
       '--memory',
@@ -194,10 +198,10 @@ async function main(): Promise<number> {
       'python',
       'train.py'
     ])
-    left.abort()
+    commandEnded.abort()
     print()
     print(pc.bold('Connections between the providers'))
-    for (const line of ways(requester, names)) print(`  ${line}`)
+    for (const line of describePaths(requester, names)) print(`  ${line}`)
     const victim = await killed
     if (killed !== undefined)
       print(
@@ -205,19 +209,19 @@ async function main(): Promise<number> {
       )
     print()
     print(pc.bold(`Results in ${relative(process.cwd(), output) || '.'}`))
-    for (const line of files(output)) print(`  ${line}`)
+    for (const line of describeFiles(output)) print(`  ${line}`)
     print()
     print(pc.bold('Receipts, signed by both sides'))
     await runSwarm(requester, ['receipts', 'list'])
     return code
   } finally {
-    left.abort()
+    commandEnded.abort()
     if (!options.keep) {
       print()
       print(pc.bold('Shutting down the network'))
       await stopTestnet(testnet)
     }
-    nextSteps(testnet, requester)
+    printNextSteps(testnet, requester)
   }
 }
 

@@ -1,4 +1,4 @@
-/** A JSON file in the user's cache directory, in which a command remembers something for the next one. */
+/** A JSON file in the user's cache directory, which caches a value across commands. */
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -7,14 +7,14 @@ import { readJson } from './text/json.ts'
 import { replaceFile } from './disk/replace-file.ts'
 import { cacheFolder } from './disk/user-folders.ts'
 
-const KEPT_MS = 30 * 24 * 3_600_000
+const TTL_MS = 30 * 24 * 3_600_000
 
 /** Never throws: a cache that cannot be read or written only costs time. */
 export class CacheEntry<T> {
   readonly #file: string
   readonly #schema: z.ZodType<T>
 
-  /** @param kind names the directory of such entries */
+  /** @param kind the name of the subdirectory for entries of this type */
   constructor(kind: string, key: unknown, schema: z.ZodType<T>, env: NodeJS.ProcessEnv = process.env) {
     const name = createHash('sha256').update(JSON.stringify(key)).digest('hex')
     this.#file = join(cacheFolder(env), 'swarm', kind, `${name}.json`)
@@ -25,16 +25,16 @@ export class CacheEntry<T> {
     return this.#schema.safeParse(await readJson(this.#file).catch(() => undefined)).data
   }
 
-  /** Also removes the entries of this kind that nobody has written for a month. */
+  /** Also evicts the entries of this kind that have not been written for a month. */
   async write(value: T): Promise<void> {
     const dir = dirname(this.#file)
     try {
       await mkdir(dir, { recursive: true, mode: 0o700 })
       await replaceFile(this.#file, JSON.stringify(value), { isDurable: false })
       for (const name of await readdir(dir))
-        if (Date.now() - (await stat(join(dir, name))).mtimeMs > KEPT_MS) await rm(join(dir, name), { force: true })
+        if (Date.now() - (await stat(join(dir, name))).mtimeMs > TTL_MS) await rm(join(dir, name), { force: true })
     } catch {
-      // The next command does the work again.
+      // Best effort: the next command recomputes the value.
     }
   }
 }

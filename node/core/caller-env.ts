@@ -1,56 +1,69 @@
-/** Carries the variables that name a user's git settings, model hub and Python environment from a command to the node, which may have other ones. */
+/**
+ * Forwards a command's environment variables for git, the model hub and Python to the node, whose own values may
+ * differ.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks'
 
-/** Its value is encoded like a query string. */
+/** The header that carries the variables, encoded as a query string. */
 export const CALLER_HEADER = 'swarm-caller-env'
 
-const OF_PYTHON = ['VIRTUAL_ENV', 'CONDA_PREFIX', 'CONDA_DEFAULT_ENV']
-/** The indexes from which that environment was filled. */
-const OF_INDEXES = ['INDEX_URL', 'EXTRA_INDEX_URL', 'FIND_LINKS', 'CONFIG_FILE']
+const PYTHON_ENV_VARS = ['VIRTUAL_ENV', 'CONDA_PREFIX', 'CONDA_DEFAULT_ENV']
+/** The package indexes that the caller's Python environment was installed from. */
+const PACKAGE_INDEX_VARS = ['INDEX_URL', 'EXTRA_INDEX_URL', 'FIND_LINKS', 'CONFIG_FILE']
   .flatMap((name) => [`PIP_${name}`, `UV_${name}`])
   .concat('UV_INDEX', 'UV_DEFAULT_INDEX')
 /** The Python client has the same list, except for SUDO_HOME, which only a confined node needs. */
-const NAMES = [
+const FORWARDED_VARS = [
   'HOME',
   'XDG_CONFIG_HOME',
   'GIT_CONFIG_GLOBAL',
   'SUDO_UID',
   'SUDO_HOME',
   'HF_ENDPOINT',
-  ...OF_PYTHON,
-  ...OF_INDEXES
+  ...PYTHON_ENV_VARS,
+  ...PACKAGE_INDEX_VARS
 ]
 
-const caller = new AsyncLocalStorage<URLSearchParams | undefined>()
+const callerStorage = new AsyncLocalStorage<URLSearchParams | undefined>()
 
-export function callerHeaders(more: NodeJS.ProcessEnv = {}): Record<string, string> {
-  const set = Object.entries({ ...callerEnv(), ...more }).filter(
+export function callerHeaders(extraVariables: NodeJS.ProcessEnv = {}): Record<string, string> {
+  const definedPairs = Object.entries({ ...callerEnv(), ...extraVariables }).filter(
     (pair): pair is [string, string] => pair[1] !== undefined
   )
-  return { [CALLER_HEADER]: new URLSearchParams(set).toString() }
+  return { [CALLER_HEADER]: new URLSearchParams(definedPairs).toString() }
 }
 
-/** Runs the work of a request with the variables of its header. */
+/** Runs a request handler with the variables from the request's header. */
 export function asCaller<T>(header: string | undefined, work: () => T): T {
-  return caller.run(header === undefined ? undefined : new URLSearchParams(header), work)
+  return callerStorage.run(header === undefined ? undefined : new URLSearchParams(header), work)
 }
 
-/** Those of the current request, or else of this process. */
+/** The forwarded variables of the current request, or this process's values outside a request. */
 export function callerEnv(): NodeJS.ProcessEnv {
-  const sent = caller.getStore()
-  return Object.fromEntries(NAMES.map((name) => [name, sent ? (sent.get(name) ?? undefined) : process.env[name]]))
+  const sent = callerStorage.getStore()
+  return Object.fromEntries(
+    FORWARDED_VARS.map((name) => [name, sent ? (sent.get(name) ?? undefined) : process.env[name]])
+  )
 }
 
-/** The node's variables with the caller's Python environment. The one that was active when the node started is not hers. */
-export function withCallerPython(own = process.env): NodeJS.ProcessEnv {
-  const kept = Object.entries(own).filter(([name]) => !OF_PYTHON.includes(name))
-  const sent = [...(caller.getStore() ?? [])].filter(([name]) => [...OF_PYTHON, ...OF_INDEXES].includes(name))
+/**
+ * The node's environment, with the caller's Python variables in place of its own. The virtualenv that was active when
+ * the node started is not the caller's.
+ */
+export function withCallerPython(nodeEnv = process.env): NodeJS.ProcessEnv {
+  const kept = Object.entries(nodeEnv).filter(([name]) => !PYTHON_ENV_VARS.includes(name))
+  const sent = [...(callerStorage.getStore() ?? [])].filter(([name]) =>
+    [...PYTHON_ENV_VARS, ...PACKAGE_INDEX_VARS].includes(name)
+  )
   return Object.fromEntries([...kept, ...sent])
 }
 
-/** The same with the caller's model hub too. The node's own token is not for another hub. */
-export function requestEnv(own = process.env): NodeJS.ProcessEnv {
+/**
+ * Like `withCallerPython`, and also applies the caller's model hub. The node's own token is never sent to a different
+ * hub.
+ */
+export function requestEnv(nodeEnv = process.env): NodeJS.ProcessEnv {
   const hub = callerEnv()['HF_ENDPOINT']?.trim()
-  if (!hub || hub === own['HF_ENDPOINT']?.trim()) return withCallerPython(own)
-  return { ...withCallerPython(own), HF_ENDPOINT: hub, HF_HUB_DISABLE_IMPLICIT_TOKEN: '1' }
+  if (!hub || hub === nodeEnv['HF_ENDPOINT']?.trim()) return withCallerPython(nodeEnv)
+  return { ...withCallerPython(nodeEnv), HF_ENDPOINT: hub, HF_HUB_DISABLE_IMPLICIT_TOKEN: '1' }
 }

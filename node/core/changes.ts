@@ -1,6 +1,6 @@
 import { addAbortListener } from 'node:events'
 
-/** Wakes everybody who waits for the next change of something. */
+/** A change notifier that wakes all waiters, like a condition variable. */
 export class Changes {
   #next = Promise.withResolvers<void>()
 
@@ -28,7 +28,7 @@ export class Changes {
   }
 }
 
-/** Something that changes until it is over. Readers who come late begin with its latest state. */
+/** A versioned change notifier for a task that eventually ends. Late subscribers start with the latest state. */
 export class Progressing {
   #version = 0
   #isOver = false
@@ -44,13 +44,16 @@ export class Progressing {
     this.#changes.tell()
   }
 
-  /** Readers still hear of the last change. */
+  /** Marks the end. Subscribers still receive the last change. */
   end(): void {
     this.#isOver = true
     this.#changes.tell()
   }
 
-  /** Yields if there is a state, and then after each change, until the end or the signal. */
+  /**
+   * Yields at once if there has been a change, and then after each further one, until `end` is called or the signal
+   * aborts.
+   */
   async *read(signal: AbortSignal): AsyncGenerator<void> {
     const aborted = Promise.withResolvers<void>()
     using _ = addAbortListener(signal, () => aborted.resolve())

@@ -1,6 +1,9 @@
-/** The two clocks of a node, both in whole milliseconds. protocol/README.md, section 2, says which one serves what. */
+/**
+ * A node's monotonic and wall clocks, in whole milliseconds. Section 2 of protocol/README.md explains when to use
+ * which.
+ */
 export interface Clock {
-  /** Never goes back while the process lives. Its zero has no meaning. */
+  /** Monotonic within a process. Its origin is arbitrary. */
   monoMs(): number
   /** Wall clock, which may jump. */
   wallMs(): number

@@ -6,7 +6,7 @@ export const NodeErrorCode = {
   jobUnknown: 'ERR_JOB_UNKNOWN',
   jobNotRunning: 'ERR_JOB_NOT_RUNNING',
   jobNotEnded: 'ERR_JOB_NOT_ENDED',
-  /** A job that should have ended well before this one did not. */
+  /** A job that this one depends on did not succeed. */
   earlierFailed: 'ERR_EARLIER_JOB',
   logGone: 'ERR_LOG_GONE',
   notConfirmable: 'ERR_NOT_CONFIRMABLE',

@@ -1,4 +1,4 @@
-/** The fields that have a value. JSON and comparisons take one that is undefined for another object than one without it. */
-export function given<T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
+/** Drops undefined fields. JSON round trips and deep comparisons distinguish an undefined field from a missing one. */
+export function omitUndefined<T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never
 }

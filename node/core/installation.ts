@@ -1,4 +1,4 @@
-/** Knows whether Swarm runs from a clone of its repository or from an npm package, and what depends on that. */
+/** Detects whether Swarm runs from a git clone or an npm package, and derives paths and versions from that. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -13,7 +13,10 @@ export const IS_PACKAGE = import.meta.filename.endsWith('.js')
 /** The folder with `package.json`: the clone, the package, or the copy of them that a running node uses. */
 export const ROOT = IS_PACKAGE ? dirname(CODE_FOLDER) : CODE_FOLDER
 
-/** A running node uses a copy of Swarm's files (code/copies.ts). Undefined in every other process. */
+/**
+ * The manifest of the copy of Swarm's files that a running node uses (code/copies.ts). Undefined in every other
+ * process.
+ */
 export const COPY = readManifest(ROOT)
 
 /** The clone, or the folder of the package. */
@@ -22,35 +25,35 @@ export const INSTALLED_IN = COPY?.root ?? ROOT
 /** The folder with the commands `swarm` and `swarm-testnet`. */
 export const COMMANDS_FOLDER = join(INSTALLED_IN, 'scripts')
 
-/** The commands for messages. Those of a clone have paths, because a clone need not be on the PATH. */
-export const TYPED = IS_PACKAGE
+/** The commands to suggest in messages. In a clone they include paths, because a clone need not be on the PATH. */
+export const SUGGESTED_COMMANDS = IS_PACKAGE
   ? { setup: 'swarm setup', start: 'swarm start', swarm: 'swarm', testnet: 'swarm-testnet' }
   : { setup: 'npm run setup', start: 'npm start', swarm: 'scripts/swarm', testnet: 'scripts/swarm-testnet' }
 
 /**
- * Finds a typed path. If it begins with `testnet/scenarios` or `testnet/examples`, as all documents have it, and the current
- * folder has no such file, it means the one that comes with Swarm.
+ * Resolves a user-supplied path. One that starts with `testnet/scenarios` or `testnet/examples`, as in the docs, and
+ * does not exist in the current directory, resolves to the file shipped with Swarm.
  */
 export function withShipped(path: string): string {
   if (!/^(?:\.\/)?testnet\/(?:scenarios|examples)(?:\/|$)/.test(path) || existsSync(path)) return path
-  const own = join(CODE_FOLDER, path)
-  return existsSync(own) ? own : path
+  const shippedPath = join(CODE_FOLDER, path)
+  return existsSync(shippedPath) ? shippedPath : path
 }
 
 /** Where sudo looks for commands on most systems. It does not use the caller's PATH. */
-const ROOTS_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
+const SUDO_SECURE_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
 
-/** `sudo swarm doctor`, with the full path of `swarm` if sudo would not find it. */
-export function asRoot(words: string): string {
+/** Builds a command such as `sudo swarm doctor`, with the full path of `swarm` if sudo would not find it. */
+export function asRoot(subcommand: string): string {
   const command = join(COMMANDS_FOLDER, 'swarm')
-  const isFound = ROOTS_PATH.some((folder) => {
+  const isFound = SUDO_SECURE_PATH.some((folder) => {
     try {
       return realpathSync(join(folder, 'swarm')) === command
     } catch {
       return false
     }
   })
-  return `sudo ${isFound || !IS_PACKAGE ? TYPED.swarm : command} ${words}`
+  return `sudo ${isFound || !IS_PACKAGE ? SUGGESTED_COMMANDS.swarm : command} ${subcommand}`
 }
 
 /** The state of the repository from which this code comes. */
@@ -65,7 +68,7 @@ export function swarmVersion(): string {
   return (JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }).version
 }
 
-/** `0.1.0 (cff24854aa93)`: version and commit, for people and their reports. */
+/** Version and commit for display and bug reports, such as `0.1.0 (cff24854aa93)`. */
 export function versionLine(): string {
   if (COPY !== undefined) return COPY.version
   const { commit, dirty } = sourceOf()
@@ -75,7 +78,7 @@ export function versionLine(): string {
 /** In a clone, git knows the commit. In a package, the build has stored it. */
 export function sourceOf(): Source {
   if (IS_PACKAGE) return JSON.parse(readFileSync(join(CODE_FOLDER, 'source.json'), 'utf8')) as Source
-  // Elsewhere git would answer for a repository that this folder lies in.
+  // Without this check, git would report on an enclosing repository.
   if (existsSync(join(ROOT, '.git')))
     return {
       commit: git('rev-parse', 'HEAD') ?? 'unknown',
@@ -85,16 +88,16 @@ export function sourceOf(): Source {
   return { commit: commit ?? 'unknown', dirty: commit === undefined }
 }
 
-/** `git archive`, and GitHub for its archives, writes the commit into this file (.gitattributes). */
+/** `git archive`, which GitHub's source archives also use, writes the commit into this file (see .gitattributes). */
 function archivedCommit(): string | undefined {
   return /^[0-9a-f]{40}/.exec(readFileSync(join(ROOT, 'scripts', 'setup', 'commit.txt'), 'utf8'))?.[0]
 }
 
 /** Undefined if this is not a clone or git is not installed. */
-function git(...words: string[]): string | undefined {
+function git(...gitArgs: string[]): string | undefined {
   try {
-    // Without `safe.directory`, git refuses to read a user's clone for root.
-    const args = ['-c', 'safe.directory=*', ...words]
+    // Without `safe.directory`, git run as root refuses to read another user's clone.
+    const args = ['-c', 'safe.directory=*', ...gitArgs]
     return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim()
   } catch {
     return undefined

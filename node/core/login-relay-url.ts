@@ -1,6 +1,9 @@
-/** A provider that uses the relay on a login node has it in `https_proxy`, where pip and uv find it too. */
+/**
+ * A provider that connects through the relay on a Slurm login node has its URL in `https_proxy`, so that pip and uv use
+ * it too.
+ */
 
-/** Tells the relay from other proxies, which rarely pass on more than port 443. */
+/** The URL username that distinguishes the relay from other proxies, which rarely forward ports other than 443. */
 export const RELAY_USER = 'swarm-login-relay'
 
 export function loginRelayIn(env: NodeJS.ProcessEnv): URL | undefined {

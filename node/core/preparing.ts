@@ -1,4 +1,4 @@
-/** What a provider prepares, for people. Some lines say themselves what it is. */
+/** Formats a provider's preparation progress line for display. Lines that do not name their activity get a prefix. */
 export function preparingText(line: string): string {
   return /^(fetching|installing|packing|unpacking|starting Ray|waiting for) /.test(line)
     ? line

@@ -1,16 +1,16 @@
-/** A map with an upper limit. Once it is full, what was set longest ago is forgotten. */
+/** A size-limited map. When full, it evicts the least recently set entry. */
 export class RecentMap<K, V> extends Map<K, V> {
-  readonly #most: number
+  readonly #maxSize: number
 
-  constructor(most: number) {
+  constructor(maxSize: number) {
     super()
-    this.#most = most
+    this.#maxSize = maxSize
   }
 
   override set(key: K, value: V): this {
     this.delete(key)
     super.set(key, value)
-    if (this.size > this.#most) this.delete(this.keys().next().value as K)
+    if (this.size > this.#maxSize) this.delete(this.keys().next().value as K)
     return this
   }
 }

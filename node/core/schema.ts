@@ -5,9 +5,9 @@
 import * as z from 'zod'
 
 /** Gives several fields the same schema. */
-export function all<const Name extends string, Same>(same: Same, ...names: Name[]): Record<Name, Same> {
-  return Object.fromEntries(names.map((name) => [name, same])) as Record<Name, Same>
+export function all<const Name extends string, Same>(schema: Same, ...names: Name[]): Record<Name, Same> {
+  return Object.fromEntries(names.map((name) => [name, schema])) as Record<Name, Same>
 }
 
-/** A whole number from 0 to the largest that a double holds exactly. */
+/** A non-negative safe integer. */
 export const Count = z.number().int().nonnegative()

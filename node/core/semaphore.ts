@@ -1,7 +1,7 @@
-/** Limits how much is in use at a time, such as requests or bytes of memory. */
+/** A weighted FIFO semaphore, for limiting things such as concurrent requests or bytes of memory. */
 import { addAbortListener } from 'node:events'
 
-interface Waiting {
+interface Waiter {
   amount: number
   admit: () => void
 }
@@ -12,13 +12,13 @@ interface Waiting {
 export class Semaphore {
   readonly capacity: number
   #used = 0
-  #queue: Waiting[] = []
+  #queue: Waiter[] = []
 
   constructor(capacity: number) {
     this.capacity = capacity
   }
 
-  /** Acquires an amount if that is possible at once. It is not while others wait. */
+  /** Acquires an amount without waiting. Fails if others are already queued. */
   tryAcquire(amount = 1): boolean {
     const needed = Math.min(amount, this.capacity)
     if (this.#queue.length > 0 || this.#used + needed > this.capacity) return false
@@ -31,17 +31,17 @@ export class Semaphore {
     if (signal.aborted) return false
     if (this.tryAcquire(amount)) return true
     const { promise, resolve } = Promise.withResolvers<boolean>()
-    const waiting: Waiting = { amount: Math.min(amount, this.capacity), admit: () => resolve(true) }
-    this.#queue.push(waiting)
-    const leave = (): void => {
-      const at = this.#queue.indexOf(waiting)
-      if (at < 0) return
-      this.#queue.splice(at, 1)
+    const waiter: Waiter = { amount: Math.min(amount, this.capacity), admit: () => resolve(true) }
+    this.#queue.push(waiter)
+    const cancel = (): void => {
+      const index = this.#queue.indexOf(waiter)
+      if (index < 0) return
+      this.#queue.splice(index, 1)
       resolve(false)
       this.#admitNext()
     }
-    using _ = addAbortListener(signal, leave)
-    const timer = setTimeout(leave, waitMs)
+    using _ = addAbortListener(signal, cancel)
+    const timer = setTimeout(cancel, waitMs)
     return await promise.finally(() => clearTimeout(timer))
   }
 

@@ -1,14 +1,14 @@
 /**
- * Does work for which several callers can wait. If nobody waits any more, it goes on for a moment, in case somebody
- * asks for it again, and is then ended.
+ * Deduplicates concurrent work by key (single flight). When its last waiter leaves, the work lingers briefly in case
+ * another caller joins, and is then aborted.
  */
 import { addAbortListener } from 'node:events'
 
 interface Run<T> {
   result: Promise<T>
   waiters: number
-  isOver: boolean
-  end: AbortController
+  isSettled: boolean
+  controller: AbortController
   timer: NodeJS.Timeout | undefined
 }
 
@@ -17,14 +17,14 @@ export class SharedWork<T> {
   readonly #lingerMs: number
   readonly #runs = new Map<string, Run<T>>()
 
-  /** @param lingerMs how long work goes on when nobody waits for it */
+  /** @param lingerMs how long work continues without any waiter */
   constructor(lingerMs: number) {
     this.#lingerMs = lingerMs
   }
 
   /**
-   * Waits for the work of a key, and starts it if it is not under way. Rejects with the reason of `signal` if that
-   * aborts first. `start` gets a signal that aborts when the work is no longer wanted.
+   * Waits for the work with this key, and starts it if it is not running. Rejects with the reason of `signal` if that
+   * aborts first. `start` receives a signal that aborts when the work is no longer needed.
    */
   async join(key: string, start: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
     signal.throwIfAborted()
@@ -35,26 +35,26 @@ export class SharedWork<T> {
       return await unlessAborted(run.result, signal)
     } finally {
       run.waiters -= 1
-      if (run.waiters === 0 && !run.isOver) this.#linger(key, run)
+      if (run.waiters === 0 && !run.isSettled) this.#linger(key, run)
     }
   }
 
-  /** Waits for all work that is under way. Work for which nobody waits is ended at once. */
+  /** Waits for all running work. Work without waiters is aborted at once. */
   async settle(): Promise<void> {
     const runs = [...this.#runs.values()]
-    for (const { waiters, end, timer } of runs) {
+    for (const { waiters, controller, timer } of runs) {
       clearTimeout(timer)
-      if (waiters === 0) end.abort(unwanted())
+      if (waiters === 0) controller.abort(noWaitersError())
     }
     await Promise.allSettled(runs.map(({ result }) => result))
   }
 
   #start(key: string, start: (signal: AbortSignal) => Promise<T>): Run<T> {
-    const end = new AbortController()
-    const run: Run<T> = { result: start(end.signal), waiters: 0, isOver: false, end, timer: undefined }
+    const controller = new AbortController()
+    const run: Run<T> = { result: start(controller.signal), waiters: 0, isSettled: false, controller, timer: undefined }
     this.#runs.set(key, run)
     const onEnd = (): void => {
-      run.isOver = true
+      run.isSettled = true
       clearTimeout(run.timer)
       if (this.#runs.get(key) === run) this.#runs.delete(key)
     }
@@ -66,12 +66,12 @@ export class SharedWork<T> {
     run.timer = setTimeout(() => {
       // A later caller starts a new run.
       if (this.#runs.get(key) === run) this.#runs.delete(key)
-      run.end.abort(unwanted())
+      run.controller.abort(noWaitersError())
     }, this.#lingerMs).unref()
   }
 }
 
-function unwanted(): Error {
+function noWaitersError(): Error {
   return new Error('nobody waits for it any more')
 }
 

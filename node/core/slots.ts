@@ -1,7 +1,7 @@
-/** Limits how many streams are served at the same time, for one peer and for all. */
+/** Limits the number of concurrent streams, per peer and in total. */
 import type { PeerId } from '../../protocol/messages/messages.ts'
 
-/** A place for one stream. `free` gives it back and can be called more than once. */
+/** A reservation for one stream. `free` releases it, and is idempotent. */
 export interface Slot extends Disposable {
   free: () => void
 }
@@ -17,20 +17,20 @@ export class Slots {
     this.#maxTotal = maxTotal
   }
 
-  /** Undefined if there is no place. */
+  /** Returns undefined if a limit has been reached. */
   take(peer: PeerId): Slot | undefined {
-    const before = this.#open.get(peer) ?? 0
-    if (before >= this.#maxPerPeer || this.#total >= this.#maxTotal) return undefined
-    this.#open.set(peer, before + 1)
+    const openCount = this.#open.get(peer) ?? 0
+    if (openCount >= this.#maxPerPeer || this.#total >= this.#maxTotal) return undefined
+    this.#open.set(peer, openCount + 1)
     this.#total += 1
     let isTaken = true
     const free = (): void => {
       if (!isTaken) return
       isTaken = false
       this.#total -= 1
-      const left = (this.#open.get(peer) ?? 1) - 1
-      if (left === 0) this.#open.delete(peer)
-      else this.#open.set(peer, left)
+      const remaining = (this.#open.get(peer) ?? 1) - 1
+      if (remaining === 0) this.#open.delete(peer)
+      else this.#open.set(peer, remaining)
     }
     return { free, [Symbol.dispose]: free }
   }

@@ -11,36 +11,36 @@ import { realPathOf } from './data/disk-files.ts'
 export const RESULTS_FOLDER = 'swarm-results'
 
 /**
- * Makes the folder and puts a `.gitignore` into it, or into `swarm-results` as a whole. A folder that already holds something
- * stays as it is.
- * @param output absolute
- * @param packed the working directories; a folder outside of them is in no archive and needs no `.gitignore`
- * @param from the current folder
+ * Creates the output folder with a `.gitignore` in it. For an output directly under `swarm-results`, marks that parent
+ * instead. A non-empty folder is left unchanged.
+ * @param output absolute path
+ * @param workingDirs the working directories. A folder outside them is never archived and needs no `.gitignore`
+ * @param cwd the current directory
  */
 export async function keepOutOfArchives(
   output: string,
-  packed: string | readonly string[],
-  from = '.'
+  workingDirs: string | readonly string[],
+  cwd = '.'
 ): Promise<OnRefused> {
-  const shared = resolve(from, RESULTS_FOLDER)
-  const folder = dirname(output) === shared ? shared : output
-  // Even if this job uploads nothing: once `swarm-results` has content, no later job marks it.
-  const inside = await Promise.all([packed].flat().map(async (dir) => await isInside(folder, dir)))
-  if (folder !== shared && !inside.includes(true)) return rethrow
-  const missing = await missingFolders(folder)
+  const resultsRoot = resolve(cwd, RESULTS_FOLDER)
+  const folder = dirname(output) === resultsRoot ? resultsRoot : output
+  // Mark `swarm-results` even if this job uploads nothing: once it has content, no later job will mark it.
+  const isInsideEach = await Promise.all([workingDirs].flat().map(async (dir) => await isInside(folder, dir)))
+  if (folder !== resultsRoot && !isInsideEach.includes(true)) return rethrow
+  const createdFolders = await missingFolders(folder)
   const file = join(folder, '.gitignore')
   try {
     await makeFolder(folder)
     if (readdirSync(folder).length > 0) return rethrow
     writeFileSync(file, RESULT_MARK, { flag: 'wx' })
   } catch {
-    // If the folder cannot be written, the node refuses the job and says what to do.
+    // If the folder is not writable, the node rejects the job with a helpful error.
     return rethrow
   }
   return async (error) => {
-    // Another job's results may be there by now, and need the file.
+    // Keep the `.gitignore` if another job's results have arrived in the meantime.
     if ((await readdir(folder).catch(() => [])).length === 1) await rm(file, { force: true })
-    await removeEmptyFolders(missing)
+    await removeEmptyFolders(createdFolders)
     throw error
   }
 }
@@ -50,19 +50,19 @@ export function isResultFolder(dir: string): boolean {
   return [RESULT_MARK, '*\n'].includes(peekText(join(dir, '.gitignore')))
 }
 
-/** Takes back what `keepOutOfArchives` has made, and throws the submission's error again. */
+/** Undoes `keepOutOfArchives` after a rejected submission, and rethrows its error. */
 export type OnRefused = (error: unknown) => Promise<never>
 
 export const rethrow: OnRefused = async (error) => {
   throw error
 }
 
-/** A link that leads out may be one that a confined node has planted. */
-async function isInside(folder: string, top: string): Promise<boolean> {
-  return isBelow(folder, top) && isBelow(await realPathOf(folder), await realPathOf(top))
+/** Also compares real paths, because a confined node could have planted a symlink that points outside. */
+async function isInside(folder: string, root: string): Promise<boolean> {
+  return isBelow(folder, root) && isBelow(await realPathOf(folder), await realPathOf(root))
 }
 
-function isBelow(folder: string, top: string): boolean {
-  const path = relative(top, folder)
+function isBelow(folder: string, root: string): boolean {
+  const path = relative(root, folder)
   return path !== '' && !path.startsWith('..') && !isAbsolute(path)
 }

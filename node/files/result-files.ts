@@ -1,6 +1,6 @@
 /**
- * The files that came back of a job. Strangers wrote them, so links are neither followed nor listed: one could lead to the
- * user's own files.
+ * Lists and opens a job's downloaded result files. They are untrusted, so symlinks are neither followed nor listed: one
+ * could point to the user's own files.
  */
 import { constants } from 'node:fs'
 import { type FileHandle, lstat, open, readdir, realpath } from 'node:fs/promises'
@@ -9,27 +9,30 @@ import { SwarmError } from '../../protocol/errors.ts'
 import { checkGranted } from '../core/disk/granted.ts'
 
 export interface ResultFile {
-  /** Below the folder, with slashes. */
+  /** Relative to the result folder, with forward slashes. */
   path: string
   sizeBytes: number
 }
 
-/** More are not listed. People look at them with their own tools. */
-const MOST_FILES = 2000
+/** The listing is truncated here. Users can browse larger results with their own tools. */
+const MAX_LISTED_FILES = 2000
 
-/** `isCut`: there are more. Resolves with nothing if the folder is gone. */
-export async function listFiles(folder: string, most = MOST_FILES): Promise<{ files: ResultFile[]; isCut: boolean }> {
+/** `isCut` is true if the list was truncated. The list is empty if the folder no longer exists. */
+export async function listFiles(
+  folder: string,
+  maxFiles = MAX_LISTED_FILES
+): Promise<{ files: ResultFile[]; isCut: boolean }> {
   const files: ResultFile[] = []
-  // A result that is not here has the folder '', which would mean the working directory.
+  // A result that was not downloaded has the folder '', which would resolve to the working directory.
   const folders = folder === '' ? [] : ['']
   if (folder !== '') checkGranted(folder)
-  for (const below of folders) {
-    const entries = await readdir(join(folder, below), { withFileTypes: true }).catch(() => [])
+  for (const subfolder of folders) {
+    const entries = await readdir(join(folder, subfolder), { withFileTypes: true }).catch(() => [])
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-      const path = below === '' ? entry.name : `${below}/${entry.name}`
+      const path = subfolder === '' ? entry.name : `${subfolder}/${entry.name}`
       if (entry.isDirectory()) folders.push(path)
       if (!entry.isFile()) continue
-      if (files.length === most) return { files, isCut: true }
+      if (files.length === maxFiles) return { files, isCut: true }
       const stats = await lstat(join(folder, path)).catch(() => undefined)
       if (stats !== undefined) files.push({ path, sizeBytes: stats.size })
     }
@@ -39,13 +42,13 @@ export async function listFiles(folder: string, most = MOST_FILES): Promise<{ fi
 
 /** @throws SwarmError if there is no such file in the folder */
 export async function openFile(folder: string, path: string): Promise<FileHandle> {
-  const place = join(folder, path)
+  const fullPath = join(folder, path)
   try {
-    const [top, real] = await Promise.all([realpath(folder), realpath(place)])
-    if (real !== join(top, path) || !real.startsWith(`${top}${sep}`))
+    const [realFolder, realFile] = await Promise.all([realpath(folder), realpath(fullPath)])
+    if (realFile !== join(realFolder, path) || !realFile.startsWith(`${realFolder}${sep}`))
       throw new Error('it is a symlink, or outside the directory')
-    // Without O_NONBLOCK, opening a named pipe would wait for somebody who writes.
-    const handle = await open(real, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+    // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
+    const handle = await open(realFile, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
     if ((await handle.stat()).isFile()) return handle
     await handle.close()
     throw new Error('it is not a regular file')

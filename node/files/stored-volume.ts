@@ -1,4 +1,4 @@
-/** What a provider tells a requester about her volumes. */
+/** A volume, as a provider reports it to the requester that owns it. */
 import * as z from 'zod'
 
 export const StoredVolume = z.object({

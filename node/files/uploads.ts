@@ -1,6 +1,7 @@
 /**
- * Folders that somebody uploads from a browser, to run a program in them. Each is gone as soon as it is packed for a job, or
- * nobody has added to it for an hour, or the node ends. Only those of the latest jobs are kept, to run them again.
+ * Folders uploaded from a browser as working directories. A folder is deleted once it is packed for a job, after an
+ * hour without additions, or when the node stops. Only the folders of the latest jobs are kept, so that they can be
+ * rerun.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
@@ -11,14 +12,14 @@ import type { ReadableStream } from 'node:stream/web'
 import { SwarmError } from '../../protocol/errors.ts'
 import { pathProblem } from './archive/names.ts'
 
-const KEEP_MS = 3_600_000
-/** What one folder may hold. Larger data are no part of a program: `swarm data add` shares them. */
-const MOST_BYTES = 4 * 2 ** 30
-const MOST_FILES = 20_000
-/** How many folders are kept. Together they hold at most `MOST_BYTES`. */
-const MOST_KEPT = 50
-/** Ends the name of a file beside a kept folder, which has the folder's size. */
-const KEPT = '.kept'
+const IDLE_TIMEOUT_MS = 3_600_000
+/** Limits for one folder. Larger data should be shared with `swarm data add`. */
+const MAX_BYTES = 4 * 2 ** 30
+const MAX_FILES = 20_000
+/** How many folders are kept. Together they hold at most `MAX_BYTES`. */
+const MAX_KEPT_FOLDERS = 50
+/** Suffix of the marker file next to a kept folder. The marker contains the folder's size. */
+const KEPT_SUFFIX = '.kept'
 
 export function isUploadFolder(path: string): boolean {
   return /\/uploads\/[0-9a-f]{32}$/.test(path)
@@ -35,21 +36,21 @@ export class Uploads {
   readonly #open = new Map<string, Upload>()
   #cleared: Promise<void> | undefined
 
-  /** @param root a folder for all of them, in which nothing else is */
+  /** @param root the parent of all upload folders, which must contain nothing else */
   constructor(root: string) {
     this.#root = root
   }
 
   async begin(): Promise<string> {
-    // What a killed node has left.
+    // Remove the leftovers of a node that was killed.
     await (this.#cleared ??= this.#clear())
     const id = randomBytes(16).toString('hex')
     await mkdir(join(this.#root, id), { recursive: true, mode: 0o700 })
-    this.#open.set(id, { bytes: 0, files: 0, timer: setTimeout(() => void this.remove(id), KEEP_MS).unref() })
+    this.#open.set(id, { bytes: 0, files: 0, timer: setTimeout(() => void this.remove(id), IDLE_TIMEOUT_MS).unref() })
     return id
   }
 
-  /** @throws SwarmError if there is no such upload, it is too large, or the path leads out of it */
+  /** @throws SwarmError if there is no such upload, it is too large, or the path points outside it */
   async add(id: string, path: string, content: ReadableStream<Uint8Array> | null): Promise<void> {
     const upload = this.#find(id)
     const problem = pathProblem(path)
@@ -58,7 +59,7 @@ export class Uploads {
     upload.timer.refresh()
     const file = join(this.folder(id), path)
     await mkdir(dirname(file), { recursive: true, mode: 0o700 })
-    // Nothing is replaced, so that no path can lead through a file that came before.
+    // Never overwrite, so that no path can be redirected through an earlier file.
     const handle = await open(file, 'wx', 0o600)
     upload.files += 1
     let bytes = 0
@@ -66,14 +67,14 @@ export class Uploads {
       transform(chunk: Uint8Array, _, done) {
         bytes += chunk.length
         upload.bytes += chunk.length
-        done(upload.bytes > MOST_BYTES || upload.files > MOST_FILES ? tooLarge() : null, chunk)
+        done(upload.bytes > MAX_BYTES || upload.files > MAX_FILES ? tooLarge() : null, chunk)
       }
     })
     try {
       const from = content === null ? Readable.from([]) : Readable.fromWeb(content)
       await pipeline(from, counter, handle.createWriteStream())
     } catch (error) {
-      // A job would run with a part of the file.
+      // Remove the partial file, so that no job runs with it.
       upload.files -= 1
       upload.bytes -= bytes
       await rm(file, { force: true })
@@ -87,45 +88,45 @@ export class Uploads {
     return join(this.#root, id)
   }
 
-  /** Ends an upload and keeps its folder, also after a restart, until newer ones need the room. It never fails. */
+  /** Ends an upload and keeps its folder, across restarts, until newer ones evict it. Never rejects. */
   async keep(id: string): Promise<void> {
     const upload = this.#open.get(id)
     if (upload === undefined) return
     clearTimeout(upload.timer)
     this.#open.delete(id)
     try {
-      await writeFile(join(this.#root, `${id}${KEPT}`), String(upload.bytes))
+      await writeFile(join(this.#root, `${id}${KEPT_SUFFIX}`), String(upload.bytes))
       await this.#removeOldest()
     } catch {
-      // Its job is submitted, and an error would make the user submit it again. The next start tidies up.
+      // The job is already submitted, and an error would make the user submit it again. The next start cleans up.
     }
   }
 
   async #removeOldest(): Promise<void> {
-    const marks = (await readdir(this.#root)).filter((name) => name.endsWith(KEPT))
+    const markers = (await readdir(this.#root)).filter((name) => name.endsWith(KEPT_SUFFIX))
     const kept = await Promise.all(
-      marks.map(async (name) => {
+      markers.map(async (name) => {
         const mark = join(this.#root, name)
         return { mark, keptAt: (await stat(mark)).mtimeMs, bytes: Number(await readFile(mark, 'utf8')) }
       })
     )
     let total = 0
-    for (const [at, { mark, bytes }] of kept.sort((a, b) => b.keptAt - a.keptAt).entries()) {
+    for (const [index, { mark, bytes }] of kept.sort((a, b) => b.keptAt - a.keptAt).entries()) {
       total += bytes
-      if (at < MOST_KEPT && total <= MOST_BYTES) continue
+      if (index < MAX_KEPT_FOLDERS && total <= MAX_BYTES) continue
       await removeKept(mark)
     }
   }
 
   async #clear(): Promise<void> {
     const names = await readdir(this.#root).catch((): string[] => [])
-    const left = names.filter((name) => !name.endsWith(KEPT) && !names.includes(`${name}${KEPT}`))
-    for (const name of left) await rm(join(this.#root, name), { recursive: true, force: true })
+    const leftovers = names.filter((name) => !name.endsWith(KEPT_SUFFIX) && !names.includes(`${name}${KEPT_SUFFIX}`))
+    for (const name of leftovers) await rm(join(this.#root, name), { recursive: true, force: true })
   }
 
   async remove(id: string): Promise<void> {
     const upload = this.#open.get(id)
-    if (upload === undefined) return await removeKept(join(this.#root, `${id}${KEPT}`))
+    if (upload === undefined) return await removeKept(join(this.#root, `${id}${KEPT_SUFFIX}`))
     clearTimeout(upload.timer)
     this.#open.delete(id)
     await rm(join(this.#root, id), { recursive: true, force: true })
@@ -143,15 +144,15 @@ export class Uploads {
   }
 }
 
-async function removeKept(mark: string): Promise<void> {
-  await rm(mark, { force: true })
-  // A job must not run again with a part of its files.
-  const removed = `${mark}.removed`
-  await rename(mark.slice(0, -KEPT.length), removed).catch(() => {})
+async function removeKept(marker: string): Promise<void> {
+  await rm(marker, { force: true })
+  // Rename first, so that a job is never rerun with a partly deleted folder.
+  const removed = `${marker}.removed`
+  await rename(marker.slice(0, -KEPT_SUFFIX.length), removed).catch(() => {})
   await rm(removed, { recursive: true, force: true })
 }
 
 function tooLarge(): SwarmError {
-  const message = `more than ${MOST_BYTES / 2 ** 30} GiB or ${MOST_FILES} files: list what the program does not need in .swarmignore, and share data with \`swarm data add\``
+  const message = `more than ${MAX_BYTES / 2 ** 30} GiB or ${MAX_FILES} files: list what the program does not need in .swarmignore, and share data with \`swarm data add\``
   return new SwarmError('UploadError', 'ERR_UPLOAD', message)
 }

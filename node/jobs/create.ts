@@ -1,6 +1,6 @@
 /**
- * Makes a node from the parts in `running/assembly/`, in the order in which they need each other. If one cannot be made,
- * those before it are taken down again. `close` takes all of them down in reverse order.
+ * Builds a node from the components in `running/assembly/`, in dependency order. If one fails, the earlier ones are
+ * torn down. `close` tears all of them down in reverse order.
  */
 import { join } from 'node:path'
 import { ResultPlaces } from '../files/data/result-places.ts'
@@ -9,7 +9,7 @@ import { Audit } from './audit/audit.ts'
 import { OPEN_NETWORK } from '../../protocol/network/names.ts'
 import { connect } from './running/assembly/connection.ts'
 import { openExchange } from './running/assembly/exchange.ts'
-import { type InterpreterLink, layFoundation } from './running/assembly/foundation.ts'
+import { type InterpreterLink, openFoundation } from './running/assembly/foundation.ts'
 import { openHosting } from './running/assembly/hosting.ts'
 import { runProtocol } from './running/assembly/interpreter.ts'
 import type { NodeOverrides } from './running/assembly/overrides.ts'
@@ -46,7 +46,7 @@ import { keepAnnouncing } from './running/announcing.ts'
 import { watchClocks } from './running/clock-watch.ts'
 import { PathFollower } from './running/path-follower.ts'
 import type { ProviderSide } from './running/provider-side.ts'
-import { INSTALLED_FRESH_MS, RunningNode } from './running/running-node.ts'
+import { INSTALL_SCAN_MAX_AGE_MS, RunningNode } from './running/running-node.ts'
 import { providerSettings } from './running/host/settings.ts'
 import { ownSpans } from './running/requester/event-history.ts'
 import { UsageFollower } from './running/usage-follower.ts'
@@ -56,7 +56,7 @@ import { isOwnerOnly } from '../core/disk/recoveries.ts'
 import { reportDatasetRules } from './running/requester/dataset-guard.ts'
 import { poolMaxOf } from './pool-listing.ts'
 import type { PoolAction } from '../../protocol/pool/types.ts'
-import { admitQuestion } from './pool/needed.ts'
+import { admitNeededCheck } from './pool/needed.ts'
 import { openPoolRole, type PoolOverrides } from './pool/open.ts'
 import type { PoolRole } from './running/pool-role.ts'
 import { admitRefund, askRefund } from './wallet/refund-request.ts'
@@ -66,18 +66,18 @@ import { openMonthlyLimit } from './limit/monthly-limit.ts'
 export interface CreateNodeOptions {
   config: Config
   version: string
-  /** Which strangers' machines the node may contact by itself. Default: none. */
+  /** Which third-party hosts the node may contact on its own. Default: none. */
   outside?: Outside
   overrides?: NodeOverrides & PoolOverrides
 }
 
 /**
- * Makes and starts a node. When this resolves, the node has replayed its journal and listens. It still has to
+ * Creates and starts a node. When this resolves, the node has replayed its journal and is listening. It still has to
  * join the network.
  * @throws StoreError, IdentityError, AddressError
  */
 export async function createNode(options: CreateNodeOptions): Promise<SwarmNode> {
-  const { config: given, version, outside = CLOSED_OUTSIDE, overrides = {} } = options
+  const { config: inputConfig, version, outside = CLOSED_OUTSIDE, overrides = {} } = options
   await using cleanup = new AsyncDisposableStack()
   const link: InterpreterLink = {
     stateOf: () => interpreter.state,
@@ -85,7 +85,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     emit: (event) => interpreter.emit(event)
   }
   const { stateOf, report, emit } = link
-  const foundation = { ...(await layFoundation(given, overrides, cleanup)), outside }
+  const foundation = { ...(await openFoundation(inputConfig, overrides, cleanup)), outside }
   const wallet = await openWallet(foundation, link, cleanup)
   const connection = await connect(foundation, link, version, cleanup)
   const { records, state } = await openRecords(
@@ -98,106 +98,106 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     [context.self, ...people.owners, ...people.marked, ...people.friendly].includes(peer) &&
     !people.banned.includes(peer)
   const exchange = openExchange({ ...context, isOwnOrFriend }, link, () => hosting.work, cleanup)
-  const made = { ...context, ...exchange }
-  const hosting = await openHosting(made, link, overrides.work, cleanup)
-  const now = (): number => made.clock.wallMs()
-  // A lease from before a restart can end while the node is still being put together.
-  const ready: { provider?: ProviderSide; poolRole?: PoolRole | undefined } = {}
-  const onPeople = (): void => ready.provider?.refreshPeople()
-  const known = new People({
-    file: join(made.config.dataDir, 'people.json'),
+  const base = { ...context, ...exchange }
+  const hosting = await openHosting(base, link, overrides.work, cleanup)
+  const now = (): number => base.clock.wallMs()
+  // Set later. A lease from before a restart can end while the node is still being assembled.
+  const lateBound: { provider?: ProviderSide; poolRole?: PoolRole | undefined } = {}
+  const onPeopleChange = (): void => lateBound.provider?.refreshPeople()
+  const peopleStore = new People({
+    file: join(base.config.dataDir, 'people.json'),
     now,
     onChange: () => {
-      onPeople()
+      onPeopleChange()
       tokens.promptAll()
     }
   })
   const { checkInMs = CHECK_IN_MS } = overrides
   const ownerLink = new OwnerLink({
-    ...made,
+    ...base,
     checkInMs,
-    onChange: onPeople,
-    about: () => ready.poolRole?.about,
+    onChange: onPeopleChange,
+    about: () => lateBound.poolRole?.about,
     quote: overrides.quote,
-    onJoined: ({ peer, name }) => made.events.emit({ event: 'token:joined', peer, name })
+    onJoined: ({ peer, name }) => base.events.emit({ event: 'token:joined', peer, name })
   })
-  const ownTokens = new OwnTokens(join(made.config.dataDir, 'tokens.json'), onPeople)
+  const ownTokens = new OwnTokens(join(base.config.dataDir, 'tokens.json'), onPeopleChange)
   const attestation = new Attestation({
-    dataDir: made.config.dataDir,
-    network: made.config.network,
-    self: made.self,
+    dataDir: base.config.dataDir,
+    network: base.config.network,
+    self: base.self,
     now,
-    onChange: onPeople
+    onChange: onPeopleChange
   })
   const tokens: TokenNode = new TokenNode({
     attestation,
-    ...made,
+    ...base,
     own: ownTokens,
     ownerLink,
-    people: known,
-    secret: made.closedNetwork?.secret,
+    people: peopleStore,
+    secret: base.closedNetwork?.secret,
     now,
     stateOf,
     checkInMs
   })
   const guests = new Guests({
-    file: join(made.config.dataDir, 'guests.json'),
-    self: made.self,
-    network: made.config.network,
+    file: join(base.config.dataDir, 'guests.json'),
+    self: base.self,
+    network: base.config.network,
     now,
-    isFriend: (owner) => known.friendly.includes(owner) && !known.banned.includes(owner)
+    isFriend: (owner) => peopleStore.friendly.includes(owner) && !peopleStore.banned.includes(owner)
   })
   const projects = new ProjectNode({
-    ...made,
+    ...base,
     guests,
-    people: known,
-    network: made.config.network,
-    secret: made.closedNetwork?.secret,
+    people: peopleStore,
+    network: base.config.network,
+    secret: base.closedNetwork?.secret,
     stateOf,
-    own: new OwnProjects(join(made.config.dataDir, 'projects.json'), now),
-    key: made.projectKey,
+    own: new OwnProjects(join(base.config.dataDir, 'projects.json'), now),
+    key: base.projectKey,
     takeCheck: overrides.takeProjectCheck,
-    onChange: onPeople,
-    endJobs: (requesters) => void ready.provider?.endJobs({ requesters })
+    onChange: onPeopleChange,
+    endJobs: (requesters) => void lateBound.provider?.endJobs({ requesters })
   })
   cleanup.defer(() => projects.stop())
-  cleanup.defer(made.events.subscribe((event) => projects.onEvent(event)))
-  const name = (): string => stateOf().provider.live.settings?.name ?? made.config.name
+  cleanup.defer(base.events.subscribe((event) => projects.onEvent(event)))
+  const name = (): string => stateOf().provider.live.settings?.name ?? base.config.name
   const members = new MemberNames({
-    section: made.store.hosted,
-    self: made.self,
-    isPrivate: made.closedNetwork !== undefined,
+    section: base.store.hosted,
+    self: base.self,
+    isPrivate: base.closedNetwork !== undefined,
     ownName: name,
-    client: made.client
+    client: base.client
   })
   await members.open()
   cleanup.defer(async () => await members.close())
-  cleanup.defer(made.events.subscribe((event) => members.onEvent(event)))
+  cleanup.defer(base.events.subscribe((event) => members.onEvent(event)))
   const people = new PeopleNode({
-    people: known,
-    config: made.config,
+    people: peopleStore,
+    config: base.config,
     guests,
     ownerLink,
     ownTokens,
     hosts: () => projects.machines,
-    network: made.config.network,
-    secret: made.closedNetwork?.secret,
+    network: base.config.network,
+    secret: base.closedNetwork?.secret,
     name,
     members,
     attested: () => attestation.verdicts,
-    p2p: made.p2p,
-    client: made.client
+    p2p: base.p2p,
+    client: base.client
   })
-  const pool = (action: PoolAction): void => ready.poolRole?.act?.(action)
-  const running = runProtocol({ ...made, hosting, people, members, pool }, state, link, overrides.failure, cleanup)
-  const parts = { ...made, ...running, hosting }
+  const pool = (action: PoolAction): void => lateBound.poolRole?.act?.(action)
+  const running = runProtocol({ ...base, hosting, people, members, pool }, state, link, overrides.failure, cleanup)
+  const parts = { ...base, ...running, hosting }
   const { config, clock, self, sign, verify, events, host, warnings, p2p, reach, client, interpreter, bulk } = parts
   const poolRole = await openPoolRole({ ...parts, ownerLink }, overrides)
-  ready.poolRole = poolRole
+  lateBound.poolRole = poolRole
 
   const paths = cleanup.adopt(new PathFollower({ client, events, stateOf }), (one) => one.stop())
   const usage = cleanup.adopt(new UsageFollower({ ...parts, stateOf, report }), (one) => one.stop())
-  // Until a recovery is confirmed, anybody's ban may be missing.
+  // Until a recovery is confirmed, treat every peer as banned, because bans may have been lost.
   const isBanned = (peer: string): boolean => people.banned.includes(peer) || isOwnerOnly(config.dataDir)
   const invited = new Invited({ network: config.network, p2p, client, isBanned, sign, verify })
   const { network } = config
@@ -208,11 +208,11 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const measured = new MeasuredProviders({
     file: join(config.dataDir, 'measured-providers.json'),
     connect: async (provider, signal) => await client.measure(provider, signal),
-    find: async (needs, most, signal) =>
-      (await p2p.lookup(needs, most, signal)).candidates.flatMap(({ peer, advert }) =>
+    find: async (needs, limit, signal) =>
+      (await p2p.lookup(needs, limit, signal)).candidates.flatMap(({ peer, advert }) =>
         peer === self || poolMaxOf(advert.body) !== undefined ? [] : [{ peer, advert: advert.body }]
       ),
-    // In other networks people know whose machines they use.
+    // In other networks, users know whose machines they use.
     areStrangers: config.measureGpus && config.network === OPEN_NETWORK,
     now,
     emit: (event) => events.emit(event)
@@ -235,8 +235,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ownTokens,
     isBanned,
     async state() {
-      const status = await (await assembled.promise).status(INSTALLED_FRESH_MS)
-      return { status, live: stateOf().provider.live, isGuest: made.projectKey !== undefined }
+      const status = await (await assembled.promise).status(INSTALL_SCAN_MAX_AGE_MS)
+      return { status, live: stateOf().provider.live, isGuest: base.projectKey !== undefined }
     },
     earnings: async () => await (await assembled.promise).bills.earnings(),
     now
@@ -244,12 +244,12 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const server = new TransferServer({
     ...parts,
     measure: async (from) => hosting.measure(from),
-    promises: (request, from) => promises.answer(request, from),
+    promises: (request, from) => promises.handleRequest(request, from),
     service: async (key, from) =>
       tokens.admit(key, from) ??
       ownerLink.admit(key, from) ??
       poolRole?.admit(key, from) ??
-      admitQuestion(parts, key, from) ??
+      admitNeededCheck(parts, key, from) ??
       admitRefund(parts, key, from) ??
       projects.admit(key, from) ??
       members.admit(key) ??
@@ -269,7 +269,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
 
   await p2p.start()
   await parts.maintainers.start()
-  people.remember()
+  people.restoreAddresses()
   reach.start()
   interpreter.input({ type: 'restarted' })
   wallet.connect({
@@ -277,11 +277,11 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     peers: () => [...people.friendly, ...p2p.peers().map(({ peer }) => peer)]
   })
   wallet.start()
-  const limit = openMonthlyLimit({ config, isPrivate: made.closedNetwork !== undefined, stateOf, report, now })
+  const limit = openMonthlyLimit({ config, isPrivate: base.closedNetwork !== undefined, stateOf, report, now })
   cleanup.adopt(new Deleter(parts), async (one) => await one.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })
   reportDatasetRules(parts)
-  promises.reportBroken()
+  promises.reportOffenders()
   trust.refresh()
   p2p.onEnvelope((bytes, from, via) => interpreter.receive(bytes, from, via))
   p2p.onPeerDown((peer) => interpreter.input({ type: 'peerDown', peer }))
@@ -290,21 +290,21 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   p2p.handleBlobStream(async (stream, from) => await bulk.serve(stream, from))
   // Housekeeping repeats this, and reports a failure.
   await parts.uploadCache.sweep().catch(() => {})
-  // Bids show them, and are as good without. So the start does not wait for them.
+  // Speed notes are optional extras in bids, so startup does not wait for them.
   void speedNotes(parts.receipts, { network: config.network, verify })
     .then((notes) => report({ type: 'speedNotes', notes }))
     .catch(() => {})
 
-  const exposed = await writableByOthers(config.dataDir)
-  if (exposed !== undefined) warnings.push(`${exposed.problem}: ${exposed.fix}`)
-  const built = await hosting.settings()
-  const settings = { ...providerSettings(config, host, self, version), ...built, ...overrides.settings }
-  // Until this is done, everybody is a stranger here. If it fails, the next start does it.
+  const permissionIssue = await writableByOthers(config.dataDir)
+  if (permissionIssue !== undefined) warnings.push(`${permissionIssue.problem}: ${permissionIssue.fix}`)
+  const hostingSettings = await hosting.settings()
+  const settings = { ...providerSettings(config, host, self, version), ...hostingSettings, ...overrides.settings }
+  // Until this completes, no peer has any reputation here. If it fails, the next start retries it.
   void pastReputation({ receipts: parts.receipts, stateOf, units: settings.units, wallMs: now })
     .then((accounts) => accounts && report({ type: 'pastReputation', accounts }))
     .catch(() => {})
-  const lost = noLongerOffered(config, host.missing)
-  if (lost !== undefined) events.emit({ event: 'provider:withdrawn', reason: lost })
+  const withdrawalReason = noLongerOffered(config, host.missing)
+  if (withdrawalReason !== undefined) events.emit({ event: 'provider:withdrawn', reason: withdrawalReason })
   parts.maintainers.onChange(() => node.provider.refreshPeople())
   const alerts = new Alerts({ emit: (event) => events.emit(event), gauge: parts.metrics.alerts })
   const resultPlaces = new ResultPlaces(parts.store.data)
@@ -335,7 +335,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets, parts.pinnedSets),
     teardown: async () => await teardown.disposeAsync()
   })
-  ready.provider = node.provider
+  lateBound.provider = node.provider
   assembled.resolve(node)
   machines.start()
   teardown.defer(async () => await machines.close())

@@ -1,15 +1,15 @@
-/** What a node offers for the rules of datasets, besides applying them to each job that is submitted. */
+/** A node's operations on dataset access rules, apart from enforcing them on each submitted job. */
 import type { JobId, PeerId } from '../../protocol/messages/messages.ts'
 import type { JobSubmission } from './job.ts'
 
 export type PlannedJob = Pick<JobSubmission, 'only' | 'data' | 'image' | 'origin'>
 
 export interface Restriction {
-  /** Each rule, for people. */
+  /** A description of each rule, for display. */
   restrictedBy: string[]
-  /** The providers that all rules allow. Undefined for anyone. */
+  /** The providers that all rules allow. Undefined if there is no restriction. */
   audience?: PeerId[] | undefined
-  /** The same for the rules of its datasets alone, which jobs that read its result inherit. */
+  /** Like `audience`, but only for the rules of the job's datasets. Jobs that read its result inherit these. */
   inheritedAudience?: PeerId[] | undefined
 }
 
@@ -21,15 +21,21 @@ export interface WiderJob {
 }
 
 export interface DatasetRules {
-  /** The setting that a new workload must keep. Empty if it has its own rule. @throws PeopleError for an unknown name */
+  /**
+   * The node's default `only` rule, which a new workload must store. Empty if the workload has its own rule. @throws
+   * PeopleError for an unknown name
+   */
   settingFor(job: PlannedJob): string
-  /** What will restrict the jobs of a workload. @throws PeopleError badRule if no machine meets the rules */
+  /**
+   * Returns the restrictions that will apply to a workload's jobs. @throws PeopleError badRule if no machine meets the
+   * rules
+   */
   check(job: PlannedJob, archive?: string): Promise<Restriction>
   /**
-   * Call it before files are sent into a job that is already running. From then on the job carries their datasets.
+   * Call before sending files into a running job. From then on, the job is subject to the rules of the files' datasets.
    * @throws PeopleError badRule if the job may run on a provider that one of these datasets excludes
    */
   admit(job: JobId | undefined, paths: readonly string[]): Promise<void>
-  /** Applies a dataset that was just added to the jobs that have not ended. */
+  /** Applies a newly added dataset's rule to the jobs that have not ended. */
   apply(name: string): Promise<WiderJob[]>
 }

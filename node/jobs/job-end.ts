@@ -1,12 +1,12 @@
-/** Translates the end of a job into the end of its trial. */
+/** Maps a job's outcome to the outcome of its trial. */
 import { EndCause, type Outcome } from '../../protocol/messages/messages.ts'
 import type { JobEnd } from '../../protocol/tune/decide.ts'
 import { reasonIn } from '../core/text/last-words.ts'
 import type { JobMember } from './job.ts'
 import { causeText } from '../core/text/end-cause.ts'
 
-/** All other ends are losses. */
-const ENDS: Readonly<Partial<Record<EndCause, JobEnd>>> = Object.freeze({
+/** All other causes map to `lost`. */
+const END_BY_CAUSE: Readonly<Partial<Record<EndCause, JobEnd>>> = Object.freeze({
   [EndCause.succeeded]: 'succeeded',
   [EndCause.failed]: 'failed',
   [EndCause.outOfMemory]: 'failed',
@@ -19,12 +19,12 @@ const ENDS: Readonly<Partial<Record<EndCause, JobEnd>>> = Object.freeze({
   [EndCause.preparing]: 'unplaced'
 })
 
-/** A cause that only newer versions know counts as a loss. The trial then gets another job, but only a limited number of times. */
+/** A cause that only newer versions know also maps to `lost`. The trial is then retried, a limited number of times. */
 export function jobEnd({ cause }: Outcome): JobEnd {
-  return ENDS[cause] ?? 'lost'
+  return END_BY_CAUSE[cause] ?? 'lost'
 }
 
-/** The reason in a few words. If the program failed, this is its exit code and the line of its log that says why. */
+/** A short reason. If the program failed, this is its exit code and the log line that explains the failure. */
 export function endDetail(outcome: Outcome): string {
   const { cause, exitCode, signal, detail, lastLines } = outcome
   const reason = reasonIn(lastLines)

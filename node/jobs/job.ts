@@ -1,6 +1,6 @@
 /**
- * Jobs and their receipts as the HTTP API, the command line and the testnet see them. Times whose names end in `At` are
- * milliseconds of the wall clock, those in `Ms` are durations.
+ * Jobs and their receipts as seen by the HTTP API, the CLI and the testnet. Fields ending in `At` are wall-clock
+ * timestamps in ms, and fields ending in `Ms` are durations.
  */
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
@@ -44,28 +44,31 @@ export interface JobSubmission extends PartOf<'job'> {
   needs: Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes' | 'image'>
   command: string[]
   /**
-   * The working directory to pack, or a `.tar.zst` that is packed already. `without` names paths in the directory that stay
-   * here because they hold secrets, and `alsoFrom` folders whose files are packed too, as if they lay at the top of the
-   * directory. All paths are absolute, and '' stands for no files at all.
+   * The working directory to pack, or an existing `.tar.zst`. `without` lists paths in the directory that are not
+   * uploaded because they hold secrets. `alsoFrom` lists folders whose files are added at the top level of the archive.
+   * All paths are absolute, and '' means no files.
    */
   source: { dir: string; without?: string[]; alsoFrom?: string[] } | { archive: string }
-  /** For the program alone: never journalled or logged, and kept in a file of mode 0600 until the program has started. */
+  /**
+   * The program's environment variables. Never journalled or logged, and kept in a file of mode 0600 until the program
+   * has started.
+   */
   env: Record<string, string>
   /** Absolute folder that receives `log.txt` and a folder for each provider when the job ends. */
   output: string
-  /** The bucket to which the result is uploaded from there. */
+  /** The bucket to which the result is uploaded from `output`. */
   uploadTo?: Location | undefined
-  /** Ends once it is known which providers would take it. */
+  /** Stop once it is known which providers would take the job. */
   dryRun?: boolean | undefined
-  /** Waits with the plan for `SwarmNode.confirm`. */
+  /** After planning, wait for `SwarmNode.confirm`. */
   confirm?: boolean | undefined
   /** Absolute path of the requirements file. Default: the program needs nothing beyond Ray and numpy. */
   requirements?: string | undefined
-  /** Its text at the submission, with the files that it includes. Default: it is read now. */
+  /** The content of the requirements file at submission, with the files that it includes. Default: read it now. */
   requirementsText?: string | undefined
   /**
-   * Packages that were found in the working directory, as the text of a requirements file, and the Python that they are made
-   * for. If no provider has that Python, the `otherPythons` are tried, and then any. An empty text is the same as none.
+   * Packages detected in the working directory, in requirements file format, and the Python version they target. If no
+   * provider has that version, the `otherPythons` are tried, and then any. An empty text means no packages.
    */
   packages?:
     | {
@@ -75,41 +78,45 @@ export interface JobSubmission extends PartOf<'job'> {
         conda?: CondaSpec | undefined
         /** The project has a conda environment, which these packages replace. */
         lostConda?: boolean | undefined
-        /** Set if the program does not need Ray: the providers' own packages that it may import. */
+        /** Set if the program does not need Ray. Lists the providers' preinstalled packages that it may import. */
         raylessImports?: string[] | undefined
         /** The job runs without these packages if they cannot be installed. */
         isOptional?: boolean | undefined
-        /** How they differ from what the project declares, for the job's summary. */
+        /** How the packages differ from what the project declares, for the job's summary. */
         changes?: string[] | undefined
       }
     | undefined
-  /** What the project declares. Providers compare it with what is installed. */
+  /** The project's declared requirements. Providers compare them with what is installed. */
   declared?: Declarations | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
-  /** Makes providers install the working directory, in editable mode. `version` is for backends that would ask git. */
+  /**
+   * Makes providers install the working directory, in editable mode. `version` is for build backends that would get it
+   * from git.
+   */
   project?: { version?: string | undefined } | undefined
-  /** Whether providers mark the program's stderr in its log, for readers that ask for the marks. */
+  /** Whether providers mark the program's stderr in its log, for readers that request the markers. */
   marksStderr?: boolean | undefined
   /**
-   * Data sets by name (1 to 32 letters, digits, dots, dashes or underscores), with the absolute path of a file or folder.
-   * Without a path, the node looks for a data set that it knows by this name. `hub` is the address of the hub that has it,
-   * if the user named one. With `isResult`, a map has written the folder, so no file of it is left out. Default: none.
+   * Datasets by name (1 to 32 letters, digits, dots, dashes or underscores), with the absolute path of a file or
+   * folder. Without a path, the node looks up a registered dataset by that name. `hub` is the URL of its model hub, if
+   * the user specified one. `isResult` means that a map wrote the folder, so none of its files are excluded. Default:
+   * none.
    */
   data?: Array<Omit<RequestedData, 'from' | 'kept'>>
-  /** The named datasets whose content it carries or derives from. Their rules restrict it. */
+  /** The named datasets whose content the job contains or derives from. Their rules restrict the job. */
   datasets?: DatasetUse[] | undefined
-  /** Set by workloads, so that the node finds those datasets. */
+  /** Set by workloads, so that the node can determine `datasets`. */
   origin?: JobOrigin | undefined
   /** Names or ids of jobs that have to succeed before this one is offered. Default: none */
   after?: string[] | undefined
-  /** These three are described in `JobSpec`. Engines and workloads set them. */
+  /** `split`, `earlierStages` and `trustsMembers` are described in `JobSpec`. Engines and workloads set them. */
   split?: Split | undefined
   earlierStages?: Stage[] | undefined
   trustsMembers?: boolean | undefined
   /**
-   * The prices that its user has seen, which `pinPrices` sets. Empty: those that the job's first search finds. Absent: it
-   * has no ceiling, as in workloads that 0.5.0 stored.
+   * The prices shown to the user, set by `pinPrices`. If empty, the prices from the job's first search are used. If
+   * absent, there is no price ceiling, as in workloads stored by 0.5.0.
    */
   prices?: PriceRange[] | undefined
   /** The cost limit of its workload replaces the price ceiling. */
@@ -117,14 +124,14 @@ export interface JobSubmission extends PartOf<'job'> {
   times?: JobTimes
   recipe?: JobRecipe | undefined
   /**
-   * Who is told when the job has ended.
-   * @default those of the setting `notify`
+   * Notification targets for the end of the job.
+   * @default the `notify` setting
    */
   notify?: string[] | undefined
 }
 
-/** What is said of one job alone, and not of a program that is started again and again, as by studies and services. */
-export const OF_ONE_JOB = [
+/** Fields that apply only to a single job, not to a program that is started repeatedly, as by studies and services. */
+export const SINGLE_JOB_FIELDS = [
   'name',
   'source',
   'env',
@@ -140,19 +147,21 @@ export const OF_ONE_JOB = [
   'after',
   'result'
 ] as const
-export type OfOneJob = (typeof OF_ONE_JOB)[number]
+export type SingleJobField = (typeof SINGLE_JOB_FIELDS)[number]
 
-/** What all jobs of a program have in common that is started again and again. A deadline would soon be over. */
-export function programJob<Job extends object>(job: Job): Omit<Job, OfOneJob | 'doneBy'> {
-  const left: readonly string[] = [...OF_ONE_JOB, 'doneBy']
-  return Object.fromEntries(Object.entries(job).filter(([name]) => !left.includes(name))) as Job
+/**
+ * The fields shared by all jobs of a repeatedly started program. The deadline is dropped too, since it would soon pass.
+ */
+export function withoutSingleJobFields<Job extends object>(job: Job): Omit<Job, SingleJobField | 'doneBy'> {
+  const omittedFields: readonly string[] = [...SINGLE_JOB_FIELDS, 'doneBy']
+  return Object.fromEntries(Object.entries(job).filter(([name]) => !omittedFields.includes(name))) as Job
 }
 
-/** What is left of a submission: enough to submit the same again. */
+/** The stored part of a submission: enough to resubmit it. */
 export interface EarlierSubmission extends JobRecipe {
   job: JobId
   command: string[]
-  /** Names of the program's variables. Their values are not kept. */
+  /** Names of the program's environment variables. Their values are not stored. */
   variables: string[]
   /** Digest of the working directory as it was sent. */
   archive: Digest
@@ -164,21 +173,21 @@ export interface EarlierSubmission extends JobRecipe {
   inputs?: Omit<JobInputs, 'variables'> | undefined
 }
 
-/** A job that somebody thinks of. */
+/** A hypothetical job, for a forecast. */
 export interface IntendedRun {
   command: readonly string[]
   /** Such as `rtx4090`, or `cpu`. */
   gpu: string
-  /** GPUs of each machine. */
+  /** GPUs per machine. */
   gpus: number
   nodes: number
-  /** What has to be sent to its providers. */
+  /** Bytes to upload to its providers. */
   bytes: number
 }
 
 export type Forecast = z.infer<typeof ForecastSchema>
 
-/** What a job was pinned to when it was submitted. */
+/** The inputs that a job was pinned to at submission. */
 export type SubmittedJob = z.infer<typeof SubmittedSchema>
 
 /** The Debian packages of a job. */
@@ -202,29 +211,29 @@ export type ProgressView = z.infer<typeof ProgressSchema>
 /** One row of `swarm job list`. */
 export type JobView = z.infer<typeof JobSchema>
 
-/** A job in a list, with the workload that has started it. */
+/** A job in a list, with the workload that started it. */
 export type ListedJob = JobView & { parent?: Parent | undefined }
 
-/** Selects jobs. Everything that is given has to fit. */
+/** Job filters. A job must match all that are given. */
 export interface JobQuery {
-  /** At most this many, the newest first. Default: those that `SwarmNode.listJobs` says. */
+  /** At most this many, newest first. Default: see `SwarmNode.listJobs`. */
   limit?: number | undefined
-  /** Only jobs that were submitted before this one: the `next` of the page before. */
+  /** Pagination cursor: only jobs submitted before this one. Pass the previous page's `next`. */
   before?: JobId | undefined
-  /** Phases, causes of an end, `active` (not ended) or `failed` (any bad end). One of them has to fit. */
+  /** Phases, end causes, `active` (not ended) or `failed` (any unsuccessful end). A job must match one of them. */
   states?: readonly string[] | undefined
   /** Only jobs submitted at this time or later. */
   sinceAt?: number | undefined
   /** Only jobs submitted at this time or earlier. */
   untilAt?: number | undefined
   name?: string | undefined
-  /** The name or the `parentKey` of their workload. */
+  /** The name or `parentKey` of the jobs' workload. */
   parent?: string | undefined
-  /** Part of the name or of the command, in upper or lower case. */
+  /** A case-insensitive substring of the name or command. */
   text?: string | undefined
-  /** False leaves out dry runs, and plans that were declined or never confirmed. */
+  /** If false, excludes dry runs, and plans that were declined or never confirmed. */
   plans?: boolean | undefined
-  /** The first characters of the id. */
+  /** A prefix of the job ID. */
   id?: string | undefined
 }
 
@@ -241,7 +250,7 @@ export type Span = z.infer<typeof SpanSchema>
 /** The paths between the members of a multi-node job, as each reported them. */
 export type JobNetwork = z.infer<typeof JobNetworkSchema>
 
-/** Everything that is known of a job: its events on this node, the steps of all members, receipts and data sets. */
+/** A job's full history: its events on this node, the step timings of all members, receipts and datasets. */
 export interface JobEventHistory extends z.infer<typeof TimelineSchema> {
   receipts: ReceiptView[]
 }
@@ -259,15 +268,16 @@ export interface ResultOptions {
   isStillNeeded?: boolean
 }
 
-/** A piece of a job's log that starts `offset` bytes into it. */
+/** A chunk of a job's log that starts at byte `offset`. */
 export interface LogChunk {
   offset: number
   bytes: Uint8Array
 }
 
 /**
- * A way to the job's Ray dashboard: each call of `connect` opens one TCP connection to it, through the member that runs Ray's
- * head. `headers` have to go with every request (Ray's token: `authorization`), unless that member adds them itself.
+ * A tunnel to the job's Ray dashboard: each call of `connect` opens one TCP connection to it, through the member that
+ * runs Ray's head. Send `headers` (Ray's `authorization` token) with every request, unless that member adds them
+ * itself.
  */
 export interface DashboardTunnel {
   connect: () => Promise<Duplex>
@@ -281,7 +291,7 @@ export interface AttachTarget {
   program: 'shell' | 'ssh'
   /** As in `PortTarget`. */
   rank?: number | undefined
-  /** Ends the wait for the connection. */
+  /** Aborts the connection attempt. */
   signal?: AbortSignal | undefined
 }
 
@@ -294,11 +304,11 @@ export interface Attachment {
 /** A port inside a running job. */
 export interface PortTarget {
   port: number
-  /** Place of the provider among the job's members (`SWARM_NODE_RANK`). Default: the one that runs the program */
+  /** The provider's rank in the job (`SWARM_NODE_RANK`). Default: the provider that runs the program. */
   rank?: number | undefined
-  /** Ends the wait for a connection. A connection that is open stays. */
+  /** Aborts the connection attempt. An open connection is not affected. */
   signal?: AbortSignal | undefined
-  /** How long to wait for a job that starts again or a provider that cannot be reached. Default: 20 s */
+  /** How long to wait for a restarting job or an unreachable provider. Default: 20 s */
   waitMs?: number | undefined
 }
 
@@ -315,7 +325,7 @@ export interface ReceiptQuery {
   /** By default, the newest come first. */
   oldestFirst?: boolean | undefined
   limit?: number | undefined
-  /** The `timeKey` of the last receipt that the caller has. Those that follow it are listed. */
+  /** Pagination cursor: the `timeKey` of the last receipt that the caller has. */
   after?: string | undefined
 }
 

@@ -9,7 +9,7 @@ export const MAX_WARNINGS = 32
 
 const Name = z.string().max(MAX_NAME_CHARS)
 const Text = z.string().max(MAX_TEXT_CHARS)
-/** Not an enum, because a later version may know more codes. */
+/** Not an enum, because later versions may add codes. */
 const Code = z.string().regex(/^[a-z-]{1,32}$/)
 const Currency = z.string().regex(/^[A-Z]{3,8}$/)
 const Time = Count.max(Date.UTC(9999, 0))

@@ -1,6 +1,6 @@
 /**
- * A running Swarm node as the HTTP API, the command line and the testnet see it. `create.ts` makes one. Times whose names end
- * in `At` are milliseconds of the wall clock, those in `Ms` are durations.
+ * The interface of a running Swarm node, used by the HTTP API, the CLI and the testnet. `create.ts` creates one. Fields
+ * ending in `At` are wall-clock timestamps in ms, and fields ending in `Ms` are durations.
  */
 import type { PriceRange } from '../../protocol/payment/prices.ts'
 import type { QuotedJob } from './prices/quote.ts'
@@ -64,7 +64,7 @@ import type { WorkloadCosts } from './costs/ledger.ts'
 /** A lease on this node's units. */
 export type LeaseView = z.infer<typeof LeaseSchema>
 
-/** Something that the owner of a node should know. The rules are in `alerts/rules.ts`. */
+/** An alert for the node's owner. The rules are in `alerts/rules.ts`. */
 export type AlertView = z.infer<typeof AlertSchema>
 
 /** What `swarm status` and `swarm start` print. */
@@ -97,7 +97,7 @@ export type ProviderPatch = Partial<
     | 'images'
   >
 > & {
-  /** When the machine takes jobs, as the setting `hours` has it. */
+  /** When the machine accepts jobs, in the format of the `hours` setting. */
   hours?: string
   dataHosts?: string[]
 }
@@ -106,42 +106,42 @@ export type ProviderPatch = Partial<
 export type HostedView = z.infer<typeof HostedSchema>
 export type ContactedView = z.infer<typeof ContactedSchema>
 
-/** Jobs of others on this machine: one of them, or all of some requesters. */
+/** Selects other requesters' jobs on this machine: one job, or all jobs of some requesters. */
 export type JobsToEnd = { job: JobId } | { requesters: readonly PeerId[] }
 
-/** A running node as a provider. */
+/** The provider side of a running node. */
 export interface Provider {
   view(): ProviderView
   set(patch: ProviderPatch): Promise<ProviderView>
-  /** The hosts that this node has contacted for jobs in this time. */
+  /** The hosts that this node contacted for jobs in this period. */
   contactedHosts(fromAt: number, toAt: number): Promise<ContactedView[]>
   /**
-   * Takes no new jobs for this time, also after a restart of the node; without `forMs`, until `resume`. Jobs that run go on,
-   * or with `now` are asked to save their work and end.
+   * Stops accepting new jobs for `forMs`, or else until `resume`. The pause survives a restart. Running jobs continue,
+   * or with `now` are stopped gracefully.
    */
   pause(options?: { forMs?: number; now?: boolean }): ProviderView
   /** Ends a pause or a drain. */
   resume(): ProviderView
   /**
-   * Takes no new work, and resolves with true when no lease is left. Leases that remain after `deadlineMs` are ended; a later
-   * call can move that deadline. Resolves with false if the node was told to offer again meanwhile. Replicas of this
-   * node's services never finish, so they are ended once nothing else runs.
+   * Stops accepting new work, and resolves with true when no lease is left. Leases that remain after `deadlineMs` are
+   * ended; a later call can move that deadline. Resolves with false if the node was resumed in the meantime. Replicas
+   * of this node's services never finish, so they are ended once nothing else runs.
    */
   drain(options?: { deadlineMs?: number; signal?: AbortSignal }): Promise<boolean>
-  /** Jobs of the last days that this machine could have run, had it cost less. */
+  /** The jobs of the last `days` days that this machine could have run at a lower price. */
   missed(days: number): Promise<Missed>
-  /** How busy this machine's GPUs, cores and memory are and were in the last day, whoever uses them. */
+  /** This machine's GPU, CPU and memory usage, now and over the last day, including programs outside Swarm. */
   usage(): UsageMeter[]
-  /** What has run on this machine and ended in this time, the oldest first. */
+  /** The jobs that ran on this machine and ended in this period, oldest first. */
   history(fromAt: number, toAt: number): Promise<HostedView[]>
   /**
-   * Asks the jobs of others to end that are named by an id or by their requesters; they may save their work first. Returns them.
-   * Throws ERR_JOB_UNKNOWN if a job with this id does not run here.
+   * Gracefully stops other requesters' jobs, selected by ID or by requester, and returns their leases. Throws
+   * ERR_JOB_UNKNOWN if no job with this ID runs here.
    */
-  endJobs(which: JobsToEnd): LeaseView[]
+  endJobs(selection: JobsToEnd): LeaseView[]
   /** Ends the leases of this provider at once, as a second Ctrl+C does. Resolves when their outputs are packed. */
   endLeases(): Promise<void>
-  /** Shortens grace periods and downloads so that a node which stops now has closed within this time. */
+  /** Shortens grace periods and downloads, so that a shutdown that starts now completes within this time. */
   limitShutdown(withinMs: number): void
 }
 
@@ -151,46 +151,59 @@ export interface SwarmNode {
   status(installedFreshMs?: number): Promise<NodeStatus>
   peers(): PeerView[]
   /**
-   * Searches for providers as a job does. `limit` is 32 by default. `known` adds what earlier jobs have shown, and `measure`
-   * measures their GPUs first.
+   * Searches for providers as a job does. `limit` is 32 by default. `known` adds statistics from earlier jobs, and
+   * `measure` benchmarks the providers' GPUs first.
    */
   providers(
     needs: Requirements,
     options?: { limit?: number; signal?: AbortSignal; known?: boolean; measure?: boolean }
   ): Promise<ProviderQueryResult>
 
-  /** What to expect of a run, by earlier ones, before anybody is asked. */
+  /** Estimates a job's start and run time from earlier runs, without contacting any provider. */
   forecast(intended: IntendedRun): Promise<Forecast>
 
   /** Packs, journals and offers a job. Once this resolves, the job survives a crash of this node. */
   submit(job: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob>
   /** The job with this id, or the latest with this name. Undefined if there is none. */
-  findNamed(word: string): Promise<JobId | undefined>
-  /** The name under which jobs get a container image as it is now, whatever its tag means later. Rejects with ImageError. */
-  pinImage(asked: string): Promise<string>
-  /** The same for packages of Debian. Rejects with PackageError. */
-  pinPackages(asked: string): Promise<string>
-  /** What the providers that fit ask now. Only `audience` is asked, unless it is undefined. Empty if none answers. */
+  findNamed(idOrName: string): Promise<JobId | undefined>
+  /**
+   * Resolves a container image to a pinned name that is unaffected by later changes to its tag. Rejects with
+   * ImageError.
+   */
+  pinImage(reference: string): Promise<string>
+  /** Like `pinImage`, for Debian packages. Rejects with PackageError. */
+  pinPackages(reference: string): Promise<string>
+  /**
+   * The current prices of matching providers. If `audience` is set, only those providers are queried. Empty if none
+   * responds.
+   */
   quote(
     job: QuotedJob & Pick<JobSubmission, 'only' | 'origin'>,
     audience: readonly PeerId[] | undefined
   ): Promise<PriceRange[]>
-  /** Jobs that have not ended, and those that ended a short while ago. `listJobs` knows the older ones too. */
+  /** Active and recently ended jobs. `listJobs` also covers older ones. */
   jobs(): JobView[]
   /** One of `jobs()`. Throws ERR_JOB_UNKNOWN. */
   job(job: JobId): JobView
-  /** Any job that this node ever had and still remembers. Rejects with ERR_JOB_UNKNOWN. */
+  /** Looks up a job, including in the history. Rejects with ERR_JOB_UNKNOWN. */
   findJob(job: JobId): Promise<JobView>
-  /** Finds jobs of any age, the newest first. Without `limit`: the newest 1,000, and all of the last 7 days. */
+  /** Finds jobs of any age, newest first. Without `limit`: the newest 1,000, and all of the last 7 days. */
   listJobs(query?: JobQuery): Promise<JobPage>
-  /** How a job was asked for. Rejects with ERR_JOB_UNKNOWN if that is not known. */
+  /** How a job was submitted. Rejects with ERR_JOB_UNKNOWN if that was not recorded. */
   submission(job: JobId): Promise<EarlierSubmission>
-  /** Returns those of the `valueHash`es that stand for values of the job's variables. Only the node's owner may ask. */
+  /**
+   * Returns the `valueHash`es that match values of the job's environment variables. Only the node's owner may call
+   * this.
+   */
   matchVariables(job: JobId, hashes: readonly string[]): Promise<string[]>
+  /** The job's event history, with step timings, receipts and datasets. */
   story(job: JobId): Promise<JobEventHistory>
-  /** All events of a job in this node's log, oldest first. Other nodes are not asked. */
+  /** All events of a job in this node's log, oldest first. Other nodes are not queried. */
   history(job: JobId): Promise<LogEvent[]>
-  /** Reads from `offset`; with `follow`, until the log is complete. A dropped connection causes no gap and no repetition. With `marks`, those around stderr stay in it. */
+  /**
+   * Reads from `offset`; with `follow`, until the log is complete. A dropped connection causes no gaps or duplicates.
+   * With `marks`, the stderr markers are kept.
+   */
   logs(
     job: JobId,
     options?: { follow?: boolean; offset?: number; marks?: boolean; signal?: AbortSignal }
@@ -200,8 +213,8 @@ export interface SwarmNode {
   /** Confirms every plan that a waiting job gets, also after a restart. */
   acceptPlans(job: JobId): Promise<void>
   /**
-   * Another provider takes the place of this one, which is a member's name or peer id. Without `now`, that waits until the
-   * program has stored something.
+   * Replaces a provider, given by its member name or peer ID. Without `now`, waits until the program has saved a
+   * checkpoint.
    */
   replaceProvider(job: JobId, provider: string, now: boolean): Promise<void>
   /** Resolves when the job reaches the phase `until` or a later one. Default: `ended`. */
@@ -210,23 +223,26 @@ export interface SwarmNode {
   result(job: JobId, options?: ResultOptions): Promise<JobResult>
   /** Starts Ray's dashboard on the job's head if it is not up yet. */
   dashboard(job: JobId): Promise<DashboardTunnel>
-  /** Opens a shell in a running job, or a connection to its SSH server. Rejects with ERR_NOT_ATTACHED and what to do. */
+  /**
+   * Opens a shell in a running job, or a connection to its SSH server. Rejects with ERR_NOT_ATTACHED, whose message
+   * suggests a fix.
+   */
   attach(job: JobId, target: AttachTarget): Promise<Attachment>
-  /** The JupyterLab of a job of `swarm notebook`. Waits until it has started. Rejects as `openPort` does. */
+  /** A tunnel to the JupyterLab of a `swarm notebook` job. Waits until it has started. Rejects as `openPort` does. */
   notebook(job: JobId): Promise<DashboardTunnel>
   /**
-   * Opens a TCP connection to a port inside a running job, on loopback or at the provider's address in the job's network.
-   * Waits up to 10 s for a program that does not listen yet. Rejects with ERR_JOB_NOT_RUNNING, or with ERR_NO_PORT and what
-   * to do.
+   * Opens a TCP connection to a port inside a running job, on loopback or at the provider's address in the job's
+   * network. Waits up to 10 s if the program is not listening yet. Rejects with ERR_JOB_NOT_RUNNING, or with
+   * ERR_NO_PORT, whose message suggests a fix.
    */
   openPort(job: JobId, target: PortTarget): Promise<Duplex>
 
-  /** Results of this provider were wrong. For some days, jobs go there last. */
+  /** Marks a provider as having returned wrong results. For a few days, jobs try it last. */
   foundWrong(provider: PeerId): void
 
-  /** Data sets of this machine that jobs read by name. */
+  /** This machine's named datasets. */
   readonly data: DataNode
-  /** Which providers have had its jobs and datasets. */
+  /** The audit trail of which providers have held this node's jobs and datasets. */
   readonly audit: AuditNode
   readonly trust: TrustNode
   readonly volumes: VolumesNode
@@ -239,9 +255,9 @@ export interface SwarmNode {
   /** Invitations to services, and the connections that they allow. */
   readonly invited: Pick<Invited, 'invite' | 'read' | 'connect' | 'onConnection'>
 
-  /** Friends and bans. */
-  /** What the maintainers of this node's network have signed. */
+  /** The network file that this network's maintainers have signed. */
   readonly maintainers: Pick<Maintainers, 'pack' | 'publish'>
+  /** Friends and bans. */
   readonly people: Pick<
     PeopleNode,
     | 'view'
@@ -258,9 +274,9 @@ export interface SwarmNode {
     | 'contacts'
     | 'parties'
   >
-  /** Keys with which fresh machines, such as those of a CI, use the machines of friends. */
+  /** Project keys, with which ephemeral nodes such as CI runners use friends' machines. */
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
-  /** Tokens with which fresh machines join as this node's providers. */
+  /** Join tokens, with which new machines join as this node's providers. */
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
   /** The images and machines that `--only attested` accepts. */
   readonly attestation: Pick<Attestation, 'view' | 'addImage' | 'addMachine' | 'remove'>
@@ -271,7 +287,7 @@ export interface SwarmNode {
   receipts(query?: ReceiptQuery): AsyncIterable<ReceiptView>
   verifyReceipt(bytes: Uint8Array): ReceiptVerdict
 
-  /** What this node offers to others, and the jobs of others on it. */
+  /** What this node offers to others, and their jobs on it. */
   readonly provider: Provider
 
   /** Adds an event to this node's log. */
@@ -282,7 +298,9 @@ export interface SwarmNode {
   metrics(): Promise<string>
   /** A consistent snapshot of the store, for a backup. */
   dumpStore(): AsyncIterable<Uint8Array>
-  /** Withdraws the node's advert, then takes its parts down in reverse order. Later calls return the same promise. */
+  /**
+   * Withdraws the node's advert, then shuts its components down in reverse order. Later calls return the same promise.
+   */
   close(): Promise<void>
   /** Resolves when the node is closed. Rejects if it failed on its own, for example because its journal cannot be written. */
   readonly closed: Promise<void>

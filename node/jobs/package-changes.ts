@@ -1,4 +1,4 @@
-/** How the packages of a job differ from those of its project. The lead's check writes that into the log. */
+/** How a job's packages differ from its project's. The lead checks this, and writes the differences to the log. */
 import type { JobId } from '../../protocol/messages/messages.ts'
 import { CHECK_DONE, CHECK_PENDING, NOTE } from '../files/transfer/log-notes.ts'
 import { differencesIn, NO_PROJECT } from '../lease/environment/check/findings.ts'
@@ -8,11 +8,14 @@ import type { SwarmNode } from './node.ts'
 
 type ChangesNode = Pick<SwarmNode, 'logs' | 'findJob'>
 
-/** Begins each line of a log with `--per-node`. */
+/** The prefix of each log line with `--per-node`. */
 const RANK_PREFIX = /^\(rank \d+, ip=[^)]*\) /
 /** A progress bar of a setup script can fill megabytes without a line break. */
 const MAX_LINE_CHARS = 65_536
-/** Providers up to 0.5.0 write all differences into one line. A marker follows ` ; `. */
+/**
+ * Splits the differences, which providers up to 0.5.0 write on one line. Does not match ` ; `, which precedes an
+ * environment marker.
+ */
 const SEPARATOR = /(?<! ); (?=[\w.-]+ \S+ instead of|no )/
 
 /** One entry for each package, and for Python itself. Never rejects. */
@@ -21,7 +24,7 @@ export async function packageChanges(node: ChangesNode, job: JobId): Promise<str
   return await allChanges(node, job, view)
 }
 
-/** Completes the list of a view, which has only what follows from the job's plan. */
+/** Adds the logged differences to a view, which lists only those that follow from the job's plan. */
 export async function withPackageChanges(node: ChangesNode, view: JobView): Promise<JobView> {
   const changes = await allChanges(node, view.job, view)
   return changes.length === 0 ? view : { ...view, packageChanges: changes }
@@ -32,11 +35,11 @@ async function allChanges(node: ChangesNode, job: JobId, view: JobView | undefin
   const logged = notes.flatMap((line) =>
     line.startsWith(CHANGES_NOTE) ? line.slice(CHANGES_NOTE.length).split(SEPARATOR) : []
   )
-  // The note about a failed build has the reason too.
+  // Prefer the note about a failed project build, which also gives the reason.
   const project = notes.find((line) => line.startsWith(PROJECT_NOTE))?.slice(NOTE.length)
-  const found = project === undefined ? logged : [...logged.filter((each) => !each.startsWith(NO_PROJECT)), project]
-  const refused = differencesIn(view?.outcome?.detail ?? '')
-  return [...new Set([...(view?.packageChanges ?? []), ...found, ...refused])]
+  const fromLog = project === undefined ? logged : [...logged.filter((each) => !each.startsWith(NO_PROJECT)), project]
+  const fromOutcome = differencesIn(view?.outcome?.detail ?? '')
+  return [...new Set([...(view?.packageChanges ?? []), ...fromLog, ...fromOutcome])]
 }
 
 /** One warning that names each change in these jobs once. None if nothing differs. Never rejects. */
@@ -46,7 +49,7 @@ export async function packageWarnings(node: ChangesNode, jobs: Iterable<JobId>):
   return changes.size === 0 ? [] : [`packages differ from those of the project: ${[...changes].join('; ')}`]
 }
 
-/** Swarm's lines at the start of a job's log, and with a setup script those up to the end of the check. */
+/** Swarm's notes at the start of a job's log. With a setup script, all notes up to the end of the package check. */
 async function notesOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<string[]> {
   const notes: string[] = []
   const decoder = new TextDecoder()
@@ -64,7 +67,7 @@ async function notesOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<strin
       if (!isPending) return [...notes, rest]
     }
   } catch {
-    // The job has no log, or that has made room for newer ones.
+    // The job has no log, or it was deleted to free space for newer ones.
   }
   return notes
 }

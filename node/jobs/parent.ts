@@ -1,4 +1,7 @@
-/** Which service, map, study or pipeline has started a job. The browser uses this too, so it does no IO. */
+/**
+ * A job's parent: the service, map, study or pipeline that started it. The browser uses this module too, so it does no
+ * IO.
+ */
 import type { JobOrigin } from '../files/data/dataset-use.ts'
 
 export const PARENT_KINDS = ['service', 'map', 'study', 'pipeline'] as const
@@ -16,25 +19,31 @@ const STORED_AS: ReadonlyArray<{ kind: Parent['kind']; folder: string; account: 
   { kind: 'pipeline', folder: 'steps', account: 'steps' }
 ]
 
-const PINS = /^([^/]+)\/([^/]+)\//
-const ARCHIVE = /\/([^/]+)\/([^/]+)\/(?:program|programs\/\w+)\.tar\.zst$/
+const PINS_PATH = /^([^/]+)\/([^/]+)\//
+const ARCHIVE_PATH = /\/([^/]+)\/([^/]+)\/(?:program|programs\/\w+)\.tar\.zst$/
 
 /** Such as `map/render`. Workloads of different kinds can have the same name. */
 export function parentKey({ kind, name }: Parent): string {
   return `${kind}/${name}`
 }
 
-/** @param word a name, or a `parentKey` */
-export function isCalled(parent: Parent | undefined, word: string): boolean {
-  return parent !== undefined && (parent.name === word || parentKey(parent) === word)
+/** @param nameOrKey a workload name, or a `parentKey` */
+export function matchesParent(parent: Parent | undefined, nameOrKey: string): boolean {
+  return parent !== undefined && (parent.name === nameOrKey || parentKey(parent) === nameOrKey)
 }
 
-/** The key in the history's section under which `CostLedger` notes the workload of a job that is in the state. */
+/**
+ * The key in the history's section under which `CostLedger` records the workload of a job that is still in the
+ * protocol's state.
+ */
 export function parentNoteKey(job: string): string {
   return `parent/${job}`
 }
 
-/** From the accounts that a job counts towards. The workers of a step's map belong to the pipeline. */
+/**
+ * Derives a job's parent from the cost accounts that it is charged to. The workers of a step's map belong to the
+ * pipeline.
+ */
 export function parentOfAccounts(workloads: readonly string[]): Parent | undefined {
   const parents = workloads.flatMap((workload) => {
     const [prefix, name = ''] = workload.split('/')
@@ -43,12 +52,12 @@ export function parentOfAccounts(workloads: readonly string[]): Parent | undefin
   return parents.find(({ kind }) => kind === 'pipeline') ?? parents[0]
 }
 
-/** From the workload's files that a job was given. The records of 0.5.0 name them too. */
+/** Derives a job's parent from the paths of its workload's files. Records from 0.5.0 have these paths too. */
 export function parentOfOrigin({ archive, pins = '' }: JobOrigin = {}): Parent | undefined {
-  // A fine-tuning shares the pins of its service, but not its program.
+  // A fine-tuning job shares its service's pins file but not its archive, so pins alone do not identify a parent.
   if (archive === undefined) return undefined
-  // The map of a step has an archive of its own, and the pins of its pipeline.
-  const [, found, name = ''] = PINS.exec(pins) ?? ARCHIVE.exec(archive) ?? []
-  const kind = STORED_AS.find(({ folder }) => folder === found)?.kind
+  // Check the pins first: a step's map has its own archive, but uses its pipeline's pins file.
+  const [, workloadFolder, name = ''] = PINS_PATH.exec(pins) ?? ARCHIVE_PATH.exec(archive) ?? []
+  const kind = STORED_AS.find(({ folder }) => folder === workloadFolder)?.kind
   return kind && { kind, name }
 }

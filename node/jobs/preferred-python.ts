@@ -1,7 +1,10 @@
-/** A function that is called remotely should run on its caller's Python: `sum` of floats, for one, differs between versions. */
+/**
+ * A remotely called function should run on its caller's Python version, because behavior differs between versions (for
+ * example `sum` of floats).
+ */
 import type { JobSubmission } from './job.ts'
 
-/** Asks first for this version, unless the job's project excludes it. */
+/** Makes this version the job's first choice, unless its project excludes it. */
 export function preferringPython<T extends Pick<JobSubmission, 'packages'>>(job: T, preferred: string | undefined): T {
   if (preferred === undefined) return job
   const { text = '', python = preferred, otherPythons = [] } = job.packages ?? {}

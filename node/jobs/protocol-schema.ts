@@ -1,4 +1,4 @@
-/** API schemas of types that `protocol/` declares, since it cannot import zod. The compiler compares the two. */
+/** API schemas for types declared in `protocol/`, which cannot import zod. The compiler checks that they match. */
 import * as z from 'zod'
 import { Egress, EndCause, UdpReach } from '../../protocol/messages/messages.ts'
 import type { Outcome, ResourceAdvert, UnitOffer } from '../../protocol/messages/messages.ts'
@@ -24,7 +24,7 @@ export const PaymentSchema = z
   })
   .describe('how the price is paid; absent if it is in credits')
 
-/** What is installed at a provider. */
+/** The software versions and capabilities of a provider. */
 export const VersionsSchema = z.object({
   ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
   ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles', 'sandbox', 'lacks'),
@@ -81,15 +81,20 @@ export const AdvertSchema: z.ZodType<ResourceAdvert> = z.object({
   notes: z.record(z.string(), z.string())
 })
 
-const CAUSES = all(z.string().optional(), 'pending', 'problem')
+const POOL_REASON_FIELDS = all(z.string().optional(), 'pending', 'problem')
 
 export const PoolSchema = z.object({
   ...all(Count, 'max', 'starting', 'idle', 'busy', 'stopping'),
   providers: z.array(z.string()),
-  ...CAUSES,
+  ...POOL_REASON_FIELDS,
   retryInMs: z.number().optional()
 }) satisfies z.ZodType<PoolView>
 
-export const ListedPoolSchema = z.object({ ...all(Count, 'max', 'running', 'freeUnits'), ...CAUSES })
+export const ListedPoolSchema = z.object({ ...all(Count, 'max', 'running', 'freeUnits'), ...POOL_REASON_FIELDS })
 
-export const AwaitedPoolSchema = z.object({ peer: z.string(), starting: Count, expectedMs: z.number(), ...CAUSES })
+export const AwaitedPoolSchema = z.object({
+  peer: z.string(),
+  starting: Count,
+  expectedMs: z.number(),
+  ...POOL_REASON_FIELDS
+})

@@ -1,6 +1,6 @@
 /**
- * Guesses whether a job uses Ray. Providers start it on demand otherwise, so a wrong guess costs only time. This runs in
- * the node for every job, and so reads far less than `programNeeds` may.
+ * Guesses whether a job uses Ray. If it misses a use, providers start Ray on demand, so a wrong guess costs only time.
+ * This runs in the node for every job, so it reads far less than `programNeeds` does.
  */
 import { readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -17,7 +17,10 @@ const MODULE = /(?:\bimport|\bfrom|-m|\brun) +\.?(\w[\w.]{0,200})/g
 
 type Job = Pick<JobSubmission, 'command' | 'env' | 'source' | 'origin' | 'setup' | 'packages' | 'requirementsText'>
 
-/** Whether the job names Ray in its command, variables or packages, or in the first files that the command leads to. */
+/**
+ * Whether Ray is mentioned in the job's command, environment variables or packages, or in the first files that the
+ * command runs or imports.
+ */
 export async function mentionsRay(job: Job): Promise<boolean> {
   const { command, env, source, origin, setup = '', packages, requirementsText } = job
   const commands = `${command.join(' ')}\n${setup}`
@@ -28,7 +31,7 @@ export async function mentionsRay(job: Job): Promise<boolean> {
 }
 
 async function filesMentionRay(dir: string, commands: string): Promise<boolean> {
-  const paths = new Set(namesIn(commands).map((name) => join(dir, name)))
+  const paths = new Set(referencedFiles(commands).map((name) => join(dir, name)))
   let bytesLeft = MAX_BYTES
   let pathsLeft = MAX_PATHS
   // The set grows during the loop.
@@ -37,18 +40,19 @@ async function filesMentionRay(dir: string, commands: string): Promise<boolean> 
     const text = await readUpTo(path, bytesLeft)
     if (RAY.test(text)) return true
     bytesLeft -= text.length
-    for (const name of namesIn(text).slice(0, MAX_PATHS)) paths.add(join(dirname(path), name)).add(join(dir, name))
+    for (const name of referencedFiles(text).slice(0, MAX_PATHS))
+      paths.add(join(dirname(path), name)).add(join(dir, name))
   }
   return false
 }
 
-/** The files that a text may start or import. */
-function namesIn(text: string): string[] {
+/** The files that a command or script may run or import. */
+function referencedFiles(text: string): string[] {
   const modules = [...text.matchAll(MODULE)].map(([, name = '']) => name.replaceAll('.', '/'))
   return [...(text.match(PROGRAM) ?? []), ...modules.flatMap((module) => [`${module}.py`, `${module}/__init__.py`])]
 }
 
-/** Empty if this is no readable file of at most that size. */
+/** Returns '' unless the path is a readable file of at most `maxBytes`. */
 async function readUpTo(path: string, maxBytes: number): Promise<string> {
   try {
     const info = await stat(path)

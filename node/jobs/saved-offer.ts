@@ -1,5 +1,5 @@
-/** What a change of the offer means for the settings of later starts. */
-import { given } from '../core/given.ts'
+/** Converts a change to the provider's offer into the configuration to save for later starts. */
+import { omitUndefined } from '../core/given.ts'
 import type { Config } from '../core/config/index.ts'
 import type { ProviderPatch } from './node.ts'
 import { decimalOf } from '../core/text/money.ts'
@@ -9,17 +9,17 @@ export function savedOffer({
   maxArchiveBytes,
   priceMicroPerGpuHour,
   currency,
-  ...same
+  ...otherSettings
 }: ProviderPatch): Partial<Config> {
   return {
-    ...same,
+    ...otherSettings,
     ...(priceMicroPerGpuHour !== undefined && savedPrice(priceMicroPerGpuHour, currency)),
-    ...given({ offer: offering, maxArchiveMib: maxArchiveBytes && Math.ceil(maxArchiveBytes / 2 ** 20) })
+    ...omitUndefined({ offer: offering, maxArchiveMib: maxArchiveBytes && Math.ceil(maxArchiveBytes / 2 ** 20) })
   }
 }
 
-/** Credits stay in the setting that older versions read. */
-function savedPrice(micro: number, currency: string | undefined): Partial<Config> {
-  if (currency === undefined) return { priceMicroPerGpuHour: micro, price: undefined }
-  return { priceMicroPerGpuHour: 0, price: `${decimalOf(micro)}${currency}` }
+/** A price in credits is saved as `priceMicroPerGpuHour`, which older versions also read. */
+function savedPrice(priceMicro: number, currency: string | undefined): Partial<Config> {
+  if (currency === undefined) return { priceMicroPerGpuHour: priceMicro, price: undefined }
+  return { priceMicroPerGpuHour: 0, price: `${decimalOf(priceMicro)}${currency}` }
 }

@@ -1,15 +1,15 @@
-/** The jobs that have yet to write their results before another can start. */
+/** Finds the jobs that must still write their results before another job can start. */
 import type { JobId } from '../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from './job.ts'
 
-/** Those of these jobs that have not ended, and all that they wait for in turn. */
+/** Returns the given jobs that have not ended, and the unfinished jobs that they transitively wait for. */
 export async function unfinishedAmong(
   jobs: readonly JobId[],
   find: (job: JobId) => Promise<JobView>
 ): Promise<JobView[]> {
   const views: JobView[] = []
   const all = new Set(jobs)
-  // The set grows while it is read.
+  // Jobs that are added to the set during iteration are visited too.
   for (const job of all) {
     const view = await find(job)
     if (view.phase === JobPhase.ended) continue

@@ -35,23 +35,23 @@ test('there is no warning for a small difference, or without peers', (t) => {
 test('a message that was late in one go does not count against one that was not, and old times are forgotten', (t) => {
   let now = 1_000_000
   const clocks = new PeerClocks({ monoMs: () => now, wallMs: () => now })
-  clocks.note('p1', now)
-  clocks.note('p1', now - 20_000)
+  clocks.record('p1', now)
+  clocks.record('p1', now - 20_000)
   t.like(clocks.view(), { verdict: 'right', peers: [] })
-  t.true(clocks.mayAnswer('p1'))
-  t.false(clocks.mayAnswer('p1'))
+  t.true(clocks.mayReply('p1'))
+  t.false(clocks.mayReply('p1'))
   now += HOUR
-  t.true(clocks.mayAnswer('p1'))
+  t.true(clocks.mayReply('p1'))
   t.is(clocks.view().verdict, 'unknown')
 })
 
 test('once this machine’s clock has been set, only new times count', (t) => {
   let setByMs = 0
   const clocks = new PeerClocks({ monoMs: () => 1_000, wallMs: () => 1_000 + setByMs })
-  for (const peer of ['p1', 'p2']) clocks.note(peer, 1_000 + HOUR)
+  for (const peer of ['p1', 'p2']) clocks.record(peer, 1_000 + HOUR)
   t.is(clocks.view().verdict, 'own')
   setByMs = HOUR
   t.is(clocks.view().verdict, 'unknown')
-  clocks.note('p1', 1_000 + HOUR)
+  clocks.record('p1', 1_000 + HOUR)
   t.like(clocks.view(), { verdict: 'right', peers: [] })
 })

@@ -17,14 +17,14 @@ export interface ReachFacts extends Reach {
 /** Reachability as `swarm status` reports it. */
 export type ReachView = z.infer<typeof ReachViewSchema>
 
-const LISTED =
+const DHT_LISTING_NOTICE =
   "its address is listed in BitTorrent's public DHT, where new nodes find it (disable with --no-public-dht)"
 
 export function describeReach(facts: ReachFacts): { kind: ReachKind; text: string } {
   const { udp, isPublic, relays, seenAs, connectedPeers, publicDht } = facts
   if (isPublic) {
     const { kind, text } = describePublic(facts)
-    return { kind, text: publicDht?.isUsed === true ? `${text}; ${LISTED}` : text }
+    return { kind, text: publicDht?.isUsed === true ? `${text}; ${DHT_LISTING_NOTICE}` : text }
   }
   if (connectedPeers === 0) {
     const why = publicDht?.problem === undefined ? '' : `, and ${publicDht.problem}`
@@ -33,7 +33,7 @@ export function describeReach(facts: ReachFacts): { kind: ReachKind; text: strin
   if (seenAs === undefined && udp === '' && relays.length === 0)
     return { kind: ReachKind.local, text: 'from the local network; no peer outside it has been seen' }
   const barrier = seenAs === undefined ? 'firewall' : 'router'
-  const { kind, where, means } = BEHIND[udp]
+  const { kind, where, means } = TEXT_BY_NAT_TYPE[udp]
   if (relays.length === 0)
     return {
       kind: ReachKind.unreached,
@@ -42,8 +42,11 @@ export function describeReach(facts: ReachFacts): { kind: ReachKind; text: strin
   return { kind, text: `behind a ${barrier}${where}: ${means}; relays: ${relays.length}` }
 }
 
-/** The wording for a node that is not public, by NAT type. */
-const BEHIND: Readonly<Record<UdpReach | '', { kind: ReachKind; where: string; means: string }>> = {
+/**
+ * The status text for a node that is not public, keyed by NAT type. The second field describes the NAT or firewall, and
+ * the third the consequence for jobs.
+ */
+const TEXT_BY_NAT_TYPE: Readonly<Record<UdpReach | '', { kind: ReachKind; where: string; means: string }>> = {
   '': { kind: ReachKind.relayed, where: '', means: 'others reach this node through relays' },
   [UdpReach.open]: { kind: ReachKind.punched, where: ' that lets UDP in', means: 'multi-node jobs work' },
   [UdpReach.easy]: { kind: ReachKind.punched, where: ' that allows hole punching', means: 'multi-node jobs work' },

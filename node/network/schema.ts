@@ -73,11 +73,12 @@ export const ClockSchema = z.object({
 
 export const ExclusionSchema = z.object({ peer: z.string(), why: z.string(), untilAt: Count, isProven: z.boolean() })
 
+/** A newer version of the network file, and the number of peers that claim to have it but do not send it. */
 export const WithheldSchema = z.object({ version: Count, peers: Count })
 
 export const NetworkFileSchema = z.object({
   ...all(Count, 'version', 'madeAt', 'endsAt', 'threshold'),
-  // The name is that of the field in the signed network file.
+  // This field keeps the name that it has in the signed network file.
   keepers: z.array(z.string()).describe('peer IDs of the network maintainers'),
   seeds: z.array(z.object({ peer: z.string(), address: z.string() })).describe('bootstrap nodes'),
   exclusions: z.array(ExclusionSchema).describe('peers that are banned now'),

@@ -12,10 +12,10 @@ import type { DuplicateIdentitySchema } from './schema.ts'
 export type TwinView = z.infer<typeof DuplicateIdentitySchema>
 
 /** A twin counts as gone after this long without new evidence. */
-const GONE_MS = 20 * 60_000
+const EVIDENCE_TTL_MS = 20 * 60_000
 
-/** Answers that come this soon after the start may be meant for this node's earlier run. */
-const EARLIER_RUN_MS = 30_000
+/** Replies that arrive this soon after startup may be meant for this node's previous run. */
+const STARTUP_GRACE_MS = 30_000
 /** This many peers must send unsolicited replies, because one alone could be faulty. */
 const MIN_WITNESSES = 2
 const MAX_WITNESSES = 16
@@ -37,29 +37,30 @@ export class TwinWatch {
    * Records a reply to a probe that this process did not send. Requesters have no adverts, so this is their only
    * evidence.
    */
-  noteAnswer(from: PeerId): void {
-    if (this.#clock.monoMs() - this.#startMono < EARLIER_RUN_MS) return
+  recordUnsolicitedReply(from: PeerId): void {
+    if (this.#clock.monoMs() - this.#startMono < STARTUP_GRACE_MS) return
     if (this.#witnesses.size < MAX_WITNESSES || this.#witnesses.has(from))
       this.#witnesses.set(from, this.#clock.wallMs())
   }
 
   /**
    * Records an advert under this node's key that this process did not publish.
-   * @param own this node's name and addresses. An advert with the same name and no other direct address is from an
+   * @param localNode this node's name and addresses. An advert with the same name and no other direct address is from an
    * earlier run, before the clock was set back. A partial match is not enough: a clone shares Docker's bridge address
    * and relay addresses
    */
-  note(
+  recordAdvert(
     { body: { name, addrs, ttlMs } }: Signed<ResourceAdvert>,
-    own: { name: string; addrs: readonly string[] }
+    localNode: { name: string; addrs: readonly string[] }
   ): void {
-    const isSame = name === own.name && addrs.filter(isDirect).every((address) => own.addrs.includes(address))
+    const isSame =
+      name === localNode.name && addrs.filter(isDirect).every((address) => localNode.addrs.includes(address))
     if (ttlMs === 0) this.#twin = undefined
     else if (!isSame) this.#twin = { name, addrs, seenAt: this.#clock.wallMs() }
   }
 
   view(): TwinView | undefined {
-    const isFresh = (seenAt: number): boolean => this.#clock.wallMs() - seenAt < GONE_MS
+    const isFresh = (seenAt: number): boolean => this.#clock.wallMs() - seenAt < EVIDENCE_TTL_MS
     if (this.#twin !== undefined && isFresh(this.#twin.seenAt)) return this.#twin
     for (const [peer, seenAt] of this.#witnesses) if (!isFresh(seenAt)) this.#witnesses.delete(peer)
     if (this.#witnesses.size < MIN_WITNESSES) return undefined
@@ -67,9 +68,9 @@ export class TwinWatch {
   }
 }
 
-/** Says which machines share a key, and how to give one of them its own. */
+/** A warning that names the machine that shares this node's key, and explains how to create a new key. */
 export function twinWarning(peer: PeerId, { name, addrs }: TwinView): string {
-  const at = addrs.find(isDirect)?.replace(/\/p2p\/.*$/, '')
-  const where = at === undefined ? name : `${name} (${at})`
-  return `${where} runs with the same key as this node (peer ${peer}), and the network sees only one of the two. If this data directory is the copy, give it a new key: swarm stop, swarm key new, swarm start`
+  const directAddress = addrs.find(isDirect)?.replace(/\/p2p\/.*$/, '')
+  const machine = directAddress === undefined ? name : `${name} (${directAddress})`
+  return `${machine} runs with the same key as this node (peer ${peer}), and the network sees only one of the two. If this data directory is the copy, give it a new key: swarm stop, swarm key new, swarm start`
 }

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { createPeer, type PeerRecord, type PeerState } from '../../protocol/peer.ts'
 import { startOld, unpackOld } from '../jobs/_released.ts'
-import { isOfNode } from '../core/store/node-files.ts'
+import { isNodeFileName } from '../core/store/node-files.ts'
 import { TestNetwork } from '../jobs/running/_network.ts'
 import { openStore } from '../core/store/store.ts'
 import { Studies } from './studies/studies.ts'
@@ -56,7 +56,7 @@ test('a requester of 0.2.0 keeps its jobs, receipts and data sets, and its study
     view = await studies.wait('rates', view.version, AbortSignal.timeout(60_000))
   t.deepEqual(view.trials.slice(0, 4), before.trials)
   t.is(node.job(view.trials[4].job).name, 'rates-4')
-  const unknown = readdirSync(config.dataDir).filter((name) => !isOfNode(name))
+  const unknown = readdirSync(config.dataDir).filter((name) => !isNodeFileName(name))
   t.deepEqual(unknown, [], 'store/node-files.ts has to know it')
 })
 

@@ -1,6 +1,6 @@
 /**
  * The keys under which adverts are stored and looked up, and the topics on which offers are published. Both consist of
- * a GPU class and a region. The place of a key in the DHT is the SHA-256 of its text, which callers compute.
+ * a GPU class and a region. A key's position in the DHT is the SHA-256 of its text, which callers compute.
  */
 import { ANY_REGION, regionName } from '../fit/advert.ts'
 import { isGpu } from '../fit/units.ts'
@@ -70,12 +70,12 @@ export function requestClasses(needs: Pick<Requirements, 'gpus'>): string[] {
 
 /** The keys of an advert: each of its classes, in its region and in `any`. */
 export function advertKeys(advert: Pick<ResourceAdvert, 'units' | 'region'>): string[] {
-  return cells(unitClasses(advert.units), advert.region).map(([gpu, region]) => capabilityKey(gpu, region))
+  return classRegionPairs(unitClasses(advert.units), advert.region).map(([gpu, region]) => capabilityKey(gpu, region))
 }
 
 /** The offer topics that a provider listens to: each of its classes, in its region and in `any`. */
 export function subscriptionTopics(provider: Pick<ResourceAdvert, 'units' | 'region'>): string[] {
-  return cells(unitClasses(provider.units), provider.region).map(([gpu, region]) => offerTopic(gpu, region))
+  return classRegionPairs(unitClasses(provider.units), provider.region).map(([gpu, region]) => offerTopic(gpu, region))
 }
 
 /** The keys that a request looks up: one for each class, in its region or in `any`. */
@@ -88,7 +88,7 @@ export function offerTopics(needs: Pick<Requirements, 'gpus' | 'region'>): strin
   return requestClasses(needs).map((gpu) => offerTopic(gpu, needs.region))
 }
 
-function cells(classes: string[], region: string): Array<[string, string]> {
+function classRegionPairs(classes: string[], region: string): Array<[string, string]> {
   const regions = [...new Set([regionName(region), ANY_REGION])]
   return classes.flatMap((gpu) => regions.map((region) => [gpu, region] as [string, string]))
 }

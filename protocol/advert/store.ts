@@ -1,7 +1,7 @@
 /**
  * The adverts that a DHT node stores for other providers. Pure: the caller has verified the envelope and passes in the
- * time. The stock `put` of kad-dht would let an old record replace a newer one, and one outdated provider hide all
- * others. Here the sequence number is checked, and each provider has a record of its own.
+ * time. The stock `put` of kad-dht would let an old record replace a newer one, and would let one outdated provider
+ * hide all others. This store checks sequence numbers, and keeps one record per provider.
  */
 import { MAX_SKEW_MS, ADVERT_TTL_MS } from '../limits.ts'
 import type { PeerId, Requirements, ResourceAdvert, Signed } from '../messages/messages.ts'
@@ -11,7 +11,7 @@ import { advertMismatch } from '../fit/advert.ts'
 /** The size limit of an advert's envelope. */
 export const MAX_ADVERT_BYTES = 2048
 export const MAX_ADVERTS_PER_KEY = 256
-/** Includes tombstones. Bounds the store at about 16 MiB, whatever keys other peers send. */
+/** Includes tombstones (adverts with a TTL of 0). Bounds the store at about 16 MiB, whatever keys other peers send. */
 export const MAX_PROVIDERS = 8192
 export const MAX_PAGE_SIZE = 32
 
@@ -34,11 +34,11 @@ export type PutRefusal = (typeof PutRefusal)[keyof typeof PutRefusal]
 export interface PutResult {
   stored: string[]
   refused: Array<{ key: string; reason: PutRefusal }>
-  /** With the reason `old`: the newer advert. */
+  /** The newer advert, if the refusal reason is `old`. */
   newer?: Signed<ResourceAdvert>
 }
 
-/** `cursor` is '' for the first page, then that of the last answer. `limit` is at most 32. */
+/** `cursor` is '' for the first page, and then the cursor of the previous response. `limit` is at most 32. */
 export interface AdvertQuery {
   keys: string[]
   needs: Requirements
@@ -60,8 +60,8 @@ export interface AdvertPage {
 export type AdvertStore = ReturnType<typeof createAdvertStore>
 
 /**
- * `endsAt`: until when the advert is shown. `forgetAt`: until when its sequence number is remembered, so that no older
- * advert that is still valid can replace it.
+ * `endsAt` is when the advert expires. `forgetAt` is when its sequence number is forgotten: until then, an older advert
+ * that is still valid cannot replace it.
  */
 interface StoredAdvert {
   signed: Signed<ResourceAdvert>
@@ -76,53 +76,53 @@ export function advertEndsAt(signed: Signed<ResourceAdvert>): number {
 }
 
 export function createAdvertStore() {
-  const known = new Map<PeerId, StoredAdvert>()
+  const byPeer = new Map<PeerId, StoredAdvert>()
   const byKey = new Map<string, Set<PeerId>>()
 
   const unlink = (peer: PeerId, key: string): void => {
     const peers = byKey.get(key)
     peers?.delete(peer)
     if (peers?.size === 0) byKey.delete(key)
-    known.get(peer)?.keys.delete(key)
+    byPeer.get(peer)?.keys.delete(key)
   }
   const expire = (wallMs: number): number => {
-    const over = [...known].filter(([, record]) => record.endsAt <= wallMs)
-    for (const [peer, record] of over) {
+    const expired = [...byPeer].filter(([, record]) => record.endsAt <= wallMs)
+    for (const [peer, record] of expired) {
       for (const key of record.keys) unlink(peer, key)
-      if (record.forgetAt <= wallMs) known.delete(peer)
+      if (record.forgetAt <= wallMs) byPeer.delete(peer)
     }
-    return over.length
+    return expired.length
   }
-  const live = (key: string, wallMs: number): PeerId[] => {
+  const livePeers = (key: string, wallMs: number): PeerId[] => {
     const peers = [...(byKey.get(key) ?? [])]
-    for (const peer of peers) if ((known.get(peer) as StoredAdvert).endsAt <= wallMs) unlink(peer, key)
+    for (const peer of peers) if ((byPeer.get(peer) as StoredAdvert).endsAt <= wallMs) unlink(peer, key)
     return [...(byKey.get(key) ?? [])]
   }
 
   /** Whether the store has a newer advert of this provider, or another one with the same sequence number. */
   const isOld = (signed: Signed<ResourceAdvert>, wallMs: number): boolean => {
-    const before = known.get(signed.from)
-    if (before === undefined || before.forgetAt <= wallMs) return false
+    const existing = byPeer.get(signed.from)
+    if (existing === undefined || existing.forgetAt <= wallMs) return false
     return (
-      signed.body.seq < before.signed.body.seq ||
-      (signed.body.seq === before.signed.body.seq && !sameBytes(signed, before.signed))
+      signed.body.seq < existing.signed.body.seq ||
+      (signed.body.seq === existing.signed.body.seq && !sameBytes(signed, existing.signed))
     )
   }
 
   /**
    * Replaces the provider's advert, and lists it under the keys in `stored`. An earlier key is kept only if it is in
-   * `own`, the keys that the new advert qualifies for.
+   * `eligibleKeys`, the keys that the new advert qualifies for.
    */
   const replace = (
     signed: Signed<ResourceAdvert>,
     stored: string[],
-    own: ReadonlySet<string>,
+    eligibleKeys: ReadonlySet<string>,
     wallMs: number
   ): void => {
-    for (const key of [...(known.get(signed.from)?.keys ?? [])]) if (!own.has(key)) unlink(signed.from, key)
-    const keys = new Set([...(known.get(signed.from)?.keys ?? []), ...stored])
+    for (const key of [...(byPeer.get(signed.from)?.keys ?? [])]) if (!eligibleKeys.has(key)) unlink(signed.from, key)
+    const keys = new Set([...(byPeer.get(signed.from)?.keys ?? []), ...stored])
     const endsAt = advertEndsAt(signed)
-    known.set(signed.from, {
+    byPeer.set(signed.from, {
       signed,
       keys,
       endsAt,
@@ -132,44 +132,52 @@ export function createAdvertStore() {
   }
 
   /** Why the advert cannot be stored under this key now. */
-  const keyRefusal = (from: PeerId, key: string, own: ReadonlySet<string>, wallMs: number): PutRefusal | undefined => {
-    if (!own.has(key) || !isCapabilityKey(key)) return PutRefusal.foreignKey
-    const peers = live(key, wallMs)
+  const keyRefusal = (
+    from: PeerId,
+    key: string,
+    eligibleKeys: ReadonlySet<string>,
+    wallMs: number
+  ): PutRefusal | undefined => {
+    if (!eligibleKeys.has(key) || !isCapabilityKey(key)) return PutRefusal.foreignKey
+    const peers = livePeers(key, wallMs)
     return peers.includes(from) || peers.length < MAX_ADVERTS_PER_KEY ? undefined : PutRefusal.full
   }
 
   const put = (signed: Signed<ResourceAdvert>, keys: string[], wallMs: number): PutResult => {
-    const no = (reason: PutRefusal): PutResult => ({ stored: [], refused: keys.map((key) => ({ key, reason })) })
-    const reason = refusal(signed, keys, wallMs)
-    if (reason !== undefined) return no(reason)
-    const newer = known.get(signed.from)?.signed
-    if (isOld(signed, wallMs)) return { ...no(PutRefusal.old), ...(newer === undefined ? {} : { newer }) }
-    if (!known.has(signed.from) && known.size >= MAX_PROVIDERS) {
+    const refuseAll = (reason: PutRefusal): PutResult => ({ stored: [], refused: keys.map((key) => ({ key, reason })) })
+    const reason = staticRefusal(signed, keys, wallMs)
+    if (reason !== undefined) return refuseAll(reason)
+    const newer = byPeer.get(signed.from)?.signed
+    if (isOld(signed, wallMs)) return { ...refuseAll(PutRefusal.old), ...(newer === undefined ? {} : { newer }) }
+    if (!byPeer.has(signed.from) && byPeer.size >= MAX_PROVIDERS) {
       expire(wallMs)
-      if (known.size >= MAX_PROVIDERS) return no(PutRefusal.full)
+      if (byPeer.size >= MAX_PROVIDERS) return refuseAll(PutRefusal.full)
     }
     if (signed.body.ttlMs === 0) {
       replace(signed, [], new Set(), wallMs)
       return { stored: keys, refused: [] }
     }
-    const own = new Set(advertKeys(signed.body))
-    const answers = [...new Set(keys)].map((key) => ({ key, reason: keyRefusal(signed.from, key, own, wallMs) }))
-    const stored = answers.filter((answer) => answer.reason === undefined).map((answer) => answer.key)
-    if (stored.length > 0 || known.has(signed.from)) replace(signed, stored, own, wallMs)
-    return { stored, refused: answers.flatMap(({ key, reason }) => (reason === undefined ? [] : [{ key, reason }])) }
+    const eligibleKeys = new Set(advertKeys(signed.body))
+    const verdicts = [...new Set(keys)].map((key) => ({
+      key,
+      reason: keyRefusal(signed.from, key, eligibleKeys, wallMs)
+    }))
+    const stored = verdicts.filter((verdict) => verdict.reason === undefined).map((verdict) => verdict.key)
+    if (stored.length > 0 || byPeer.has(signed.from)) replace(signed, stored, eligibleKeys, wallMs)
+    return { stored, refused: verdicts.flatMap(({ key, reason }) => (reason === undefined ? [] : [{ key, reason }])) }
   }
 
   const get = (query: AdvertQuery, wallMs: number): AdvertPage => {
-    const peers = [...new Set(query.keys.flatMap((key) => live(key, wallMs)))].sort()
-    const fitting = peers
-      .map((peer) => (known.get(peer) as StoredAdvert).signed)
+    const peers = [...new Set(query.keys.flatMap((key) => livePeers(key, wallMs)))].sort()
+    const matching = peers
+      .map((peer) => (byPeer.get(peer) as StoredAdvert).signed)
       .filter((signed) => advertMismatch(query.needs, signed.body) === undefined)
-    const rest = fitting.filter((signed) => signed.from > query.cursor)
+    const rest = matching.filter((signed) => signed.from > query.cursor)
     const adverts = rest.slice(0, Math.max(1, Math.min(query.limit, MAX_PAGE_SIZE)))
     return {
       adverts,
       seen: peers.length,
-      matched: fitting.length,
+      matched: matching.length,
       cursor: rest.length > adverts.length ? (adverts.at(-1)?.from ?? '') : ''
     }
   }
@@ -185,13 +193,13 @@ export function createAdvertStore() {
     expire,
     /** Number of providers in the store, including tombstones. */
     get size() {
-      return known.size
+      return byPeer.size
     }
   }
 }
 
-/** Checks that need no knowledge of stored adverts. */
-function refusal(signed: Signed<ResourceAdvert>, keys: string[], wallMs: number): PutRefusal | undefined {
+/** The checks that do not depend on stored adverts. */
+function staticRefusal(signed: Signed<ResourceAdvert>, keys: string[], wallMs: number): PutRefusal | undefined {
   if ((signed.bytes?.length ?? 0) > MAX_ADVERT_BYTES) return PutRefusal.size
   if (keys.length > MAX_KEYS_PER_ADVERT) return PutRefusal.keys
   if (signed.body.ttlMs > ADVERT_TTL_MS || signed.issuedAt > wallMs + MAX_SKEW_MS) return PutRefusal.tooLong

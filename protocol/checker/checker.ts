@@ -17,9 +17,7 @@ export type { CheckOptions, Invariant, LogLine, Violation } from './rule.ts'
 /** Checks a log line by line, for logs that are too long for memory. */
 export type Checker = ReturnType<typeof createChecker>
 
-/**
- * Lines of one node must come in the order in which it wrote them. Lines of different nodes may be mixed in any way.
- */
+/** Each node's lines must arrive in the order it wrote them. Lines of different nodes may be interleaved. */
 export function createChecker(options: CheckOptions = {}) {
   const violations: Violation[] = []
   const report = (invariant: Violation['invariant'], message: string, ...lines: number[]) => {
@@ -38,12 +36,12 @@ export function createChecker(options: CheckOptions = {}) {
     createUnpaidWorkRule(report),
     createCeilingRule(report)
   ]
-  const judgeable = createGapFilter()
+  const filterGaps = createGapFilter()
   let at = 0
   return {
-    see(logged: LogLine) {
+    see(rawLine: LogLine) {
       at += 1
-      const line = judgeable(logged)
+      const line = filterGaps(rawLine)
       if (line === undefined) return
       const entry = { line, at }
       for (const rule of rules) rule.see(entry)
@@ -91,21 +89,21 @@ export function describeViolation({ invariant, message, lines }: Violation): str
  * @returns a function from a line to the line to check, or to undefined
  */
 function createGapFilter(): (line: LogLine) => LogLine | undefined {
-  /** For each node with a gap, the jobs and attempts that have begun after its last one. */
-  const begun = new Map<string, Set<string>>()
+  /** For each node with a gap, the jobs and attempts that began after its latest gap. */
+  const startedAfterGap = new Map<string, Set<string>>()
   return (line) => {
     if (line.event === 'events:lost') {
-      begun.set(line.node, new Set())
+      startedAfterGap.set(line.node, new Set())
       return { ...line, event: 'node:restarted' }
     }
-    const known = begun.get(line.node)
-    if (known === undefined) return line
-    if (line.event === 'message:received' && line['type'] === 'jobOffer') known.add(leaseOf(line))
-    const isKnown = (about: { lease?: unknown; job?: string; attempt?: number }): boolean =>
-      known.has(leaseOf(about)) || known.has(about.job ?? '')
+    const startedIds = startedAfterGap.get(line.node)
+    if (startedIds === undefined) return line
+    if (line.event === 'message:received' && line['type'] === 'jobOffer') startedIds.add(leaseOf(line))
+    const isAfterGap = (subject: { lease?: unknown; job?: string; attempt?: number }): boolean =>
+      startedIds.has(leaseOf(subject)) || startedIds.has(subject.job ?? '')
     const records = recordsOf(line)
-    for (const { type, job = '' } of records) if (type === 'requester/submitted') known.add(job)
-    if (records.length > 0) return { ...line, records: records.filter(isKnown) }
-    return line.job === undefined || isKnown(line) ? line : undefined
+    for (const { type, job = '' } of records) if (type === 'requester/submitted') startedIds.add(job)
+    if (records.length > 0) return { ...line, records: records.filter(isAfterGap) }
+    return line.job === undefined || isAfterGap(line) ? line : undefined
   }
 }

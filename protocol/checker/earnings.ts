@@ -1,9 +1,9 @@
 /** Checks that providers get their money. */
 import { amountMicro, asPaymentLine, type PaidLease, sum } from './payments.ts'
-import { type Report, type Rule, valueAt } from './rule.ts'
+import { type Report, type Rule, getOrCreate } from './rule.ts'
 
-const UNPAID_MS = 60_000
-/** Timers are rounded to a drifting clock. */
+const MAX_UNPAID_MS = 60_000
+/** Tolerance for timers, which are rounded on a drifting clock. */
 const ROUNDING_MS = 2
 
 /** I18: whenever a provider claims, it still has the highest voucher that it received, and gets paid for its receipts. */
@@ -11,22 +11,27 @@ export function createVoucherRule(report: Report): Rule {
   const newChannel = () => ({ totalMicro: 0, coveredMicro: 0, at: 0, receipts: new Map<string, number>() })
   const channels = new Map<string, ReturnType<typeof newChannel>>()
   return {
-    see({ line: logged, at }) {
-      const line = asPaymentLine(logged)
+    see({ line: rawLine, at }) {
+      const line = asPaymentLine(rawLine)
       if (line.event === 'sim:usage-received' && line.isReceipt && line.channel !== undefined)
-        valueAt(channels, line.channel, newChannel).receipts.set(line.lease, amountMicro(line, line.unitMs))
+        getOrCreate(channels, line.channel, newChannel).receipts.set(line.lease, amountMicro(line, line.unitMs))
       if (line.event !== 'sim:voucher-received' && line.event !== 'sim:claimed') return
-      const known = valueAt(channels, line.channel, newChannel)
+      const channelState = getOrCreate(channels, line.channel, newChannel)
       const { node, channel, totalMicro } = line
       if (line.event === 'sim:voucher-received') {
-        if (totalMicro <= line.balanceMicro) known.coveredMicro = Math.max(known.coveredMicro, totalMicro)
-        if (totalMicro > known.totalMicro) Object.assign(known, { totalMicro, at })
+        if (totalMicro <= line.balanceMicro) channelState.coveredMicro = Math.max(channelState.coveredMicro, totalMicro)
+        if (totalMicro > channelState.totalMicro) Object.assign(channelState, { totalMicro, at })
         return
       }
-      if (totalMicro < known.totalMicro)
-        report('I18', `${node} has ${totalMicro} of a voucher for ${known.totalMicro} in ${channel}`, known.at, at)
-      const due = sum(known.receipts.values())
-      if (due <= known.coveredMicro && line.claimedMicro < due)
+      if (totalMicro < channelState.totalMicro)
+        report(
+          'I18',
+          `${node} has ${totalMicro} of a voucher for ${channelState.totalMicro} in ${channel}`,
+          channelState.at,
+          at
+        )
+      const due = sum(channelState.receipts.values())
+      if (due <= channelState.coveredMicro && line.claimedMicro < due)
         report('I18', `${node} got ${line.claimedMicro} for paid receipts of ${due} in ${channel}`, at)
     }
   }
@@ -34,6 +39,7 @@ export function createVoucherRule(report: Report): Rule {
 
 interface Work {
   lease: PaidLease
+  /** When the work began, on the provider's monotonic clock. */
   sinceMono: number
   /** Includes the grace period. Undefined while the work runs. */
   untilMono?: number
@@ -42,26 +48,27 @@ interface Work {
 }
 
 /**
- * I19: a lease never runs more than 60 s beyond its requester's signature or advance. In a channel, a voucher with a
- * deposit behind it also covers all work but the last 60 s of each lease.
+ * I19: a lease never runs more than 60 s beyond the usage that its requester has signed or the advance. In a payment
+ * channel, a voucher backed by a deposit must also cover all work except the last 60 s of each lease.
  */
 export function createUnpaidWorkRule(report: Report): Rule {
   const providers = new Map<string, Map<string, Work>>()
   /** A simulated slow disk delays the timer that ends a lease by the time of one write. */
-  const stalls = new Map<string, number>()
-  const covered = new Map<string, number>()
+  const maxWriteDelays = new Map<string, number>()
+  const coveredByChannel = new Map<string, number>()
   return {
-    see({ line: logged, at }) {
-      const line = asPaymentLine(logged)
-      if (line.event === 'sim:write-delayed') stalls.set(line.node, Math.max(stalls.get(line.node) ?? 0, line.forMs))
+    see({ line: rawLine, at }) {
+      const line = asPaymentLine(rawLine)
+      if (line.event === 'sim:write-delayed')
+        maxWriteDelays.set(line.node, Math.max(maxWriteDelays.get(line.node) ?? 0, line.forMs))
       if (line.event === 'node:restarted') endAtSignature(providers.get(line.node)?.values() ?? [])
       if (line.event === 'sim:voucher-received')
-        covered.set(
+        coveredByChannel.set(
           line.channel,
-          Math.max(covered.get(line.channel) ?? 0, Math.min(line.totalMicro, line.balanceMicro))
+          Math.max(coveredByChannel.get(line.channel) ?? 0, Math.min(line.totalMicro, line.balanceMicro))
         )
       if (line.event === 'sim:work-began')
-        valueAt(providers, line.node, () => new Map<string, Work>()).set(line.lease, {
+        getOrCreate(providers, line.node, () => new Map<string, Work>()).set(line.lease, {
           lease: line,
           sinceMono: line.mono,
           signedMs: 0
@@ -79,19 +86,19 @@ export function createUnpaidWorkRule(report: Report): Rule {
       }
       if (line.event === 'sim:work-ended') work.untilMono = line.mono + line.graceMs
       const unsignedMs = workedMs(work, line.mono) - Math.max(work.signedMs, work.lease.advanceMs ?? 0)
-      const allowedMs = UNPAID_MS + ROUNDING_MS + (stalls.get(line.node) ?? 0)
+      const allowedMs = MAX_UNPAID_MS + ROUNDING_MS + (maxWriteDelays.get(line.node) ?? 0)
       if (unsignedMs > allowedMs) report('I19', `${line.lease} ran ${unsignedMs} ms unpaid`, at)
       if (line.event === 'sim:usage-received') work.signedMs = Math.max(work.signedMs, line.unitMs / line.units)
       if (line.channel === undefined) return
       const inChannel = [...works.values()].filter(({ lease }) => lease.channel === line.channel)
       const due = sum(inChannel.map((each) => dueMicro(each, line.mono, allowedMs)))
-      const paid = covered.get(line.channel) ?? 0
+      const paid = coveredByChannel.get(line.channel) ?? 0
       if (due > paid) report('I19', `${line.channel} covers ${paid} of ${due} for work that is older than 60 s`, at)
     }
   }
 }
 
-/** The monotonic clock starts again after a crash, so work that was running then counts as far as it was signed. */
+/** The monotonic clock restarts after a crash, so work that was running then counts only up to its signed usage. */
 function endAtSignature(works: Iterable<Work>): void {
   for (const work of works) {
     work.untilMono ??= work.sinceMono + work.signedMs

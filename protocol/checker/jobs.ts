@@ -1,5 +1,5 @@
-/** Checks of jobs and of the starts of their programs. */
-import { leaseOf, type LogLine, type Numbered, recordsOf, type Report, type Rule, valueAt } from './rule.ts'
+/** Invariant checks for the job lifecycle and for program starts. */
+import { leaseOf, type LogLine, type NumberedLine, recordsOf, type Report, type Rule, getOrCreate } from './rule.ts'
 
 const newJob = () => ({
   submitted: [] as number[],
@@ -21,36 +21,36 @@ export function createJobsRule(report: Report, complete: boolean): Rule {
       if (line.event === 'node:restarted') restarted.add(line.node)
       for (const record of recordsOf(line)) {
         if (record.job === undefined) continue
-        const job = valueAt(jobs, `${line.node} ${record.job}`, newJob)
+        const job = getOrCreate(jobs, `${line.node} ${record.job}`, newJob)
         if (record.type === 'requester/submitted') job.submitted.push(at)
         if (record.type === 'requester/ended') job.endedKnown = true
         if (record.type === 'requester/ended' && line.event === 'journal:written') job.endedRecords.push(at)
       }
       if (line.job === undefined || !line.event.startsWith('job:')) return
-      const job = valueAt(jobs, `${line.node} ${line.job}`, newJob)
+      const job = getOrCreate(jobs, `${line.node} ${line.job}`, newJob)
       if (line.event === 'job:submitted') job.submitted.push(at)
       if (line.event === 'job:result')
         job.results.push({ at, digest: typeof line['digest'] === 'string' ? line['digest'] : '' })
-      if (line.event === 'job:ended') end(job, line, at)
+      if (line.event === 'job:ended') recordEnd(job, line, at)
     },
     end() {
-      for (const [key, job] of jobs) judge(key, job, report, complete, restarted.has(key.split(' ')[0] ?? ''))
+      for (const [key, job] of jobs) checkJob(key, job, report, complete, restarted.has(key.split(' ')[0] ?? ''))
     }
   }
 }
 
-function end(job: JobHistory, line: LogLine, at: number): void {
+function recordEnd(job: JobHistory, line: LogLine, at: number): void {
   job.ended.push(at)
   job.succeeded ||= line['cause'] === 'succeeded'
   job.dryRun ||= line['dryRun'] === true
 }
 
-function judge(key: string, job: JobHistory, report: Report, complete: boolean, crashed: boolean): void {
+function checkJob(key: string, job: JobHistory, report: Report, complete: boolean, crashed: boolean): void {
   const id = key.split(' ')[1] ?? ''
   const ends = job.ended.length > 1 ? job.ended : job.endedRecords
   if (ends.length > 1) report('I5', `job ${id} ended ${ends.length} times`, ...ends)
-  const known = job.ended.length > 0 || job.endedKnown
-  if (complete && job.submitted.length > 0 && !known) report('I5', `job ${id} never ended`, ...job.submitted)
+  const hasEnded = job.ended.length > 0 || job.endedKnown
+  if (complete && job.submitted.length > 0 && !hasEnded) report('I5', `job ${id} never ended`, ...job.submitted)
   if (job.results.length > 1)
     report('I6', `job ${id} accepted ${job.results.length} results`, ...job.results.map((result) => result.at))
   const accepted = job.results.length > 0
@@ -59,17 +59,20 @@ function judge(key: string, job: JobHistory, report: Report, complete: boolean, 
 }
 
 const newAttempt = () => ({
-  programs: [] as Numbered[],
-  /** Processes that really ran, as reported by the interpreter. `programs` are the starts that the peers decided. */
-  processes: [] as Numbered[],
+  programs: [] as NumberedLine[],
+  /**
+   * The processes that actually ran, as reported by the effect interpreter. `programs` has the starts that the state
+   * machines decided on.
+   */
+  processes: [] as NumberedLine[],
   /** Nodes that journalled Started. */
   begun: new Set<string>(),
   startRecords: [] as Array<{ node: string; at: number }>,
   /** Members with their committed epochs, from the requester's log. */
   committed: undefined as Map<string, number> | undefined,
-  /** For each node, the members whose Ready it journalled. */
+  /** For each node, the members whose Ready message it journalled. */
   readys: new Map<string, Set<string>>(),
-  /** For each node, the Readys that it received, as `from@epoch`. */
+  /** For each node, the Ready messages that it received, as `from@epoch`. */
   received: new Map<string, Set<string>>(),
   receipts: [] as number[],
   started: false
@@ -87,8 +90,8 @@ const START_EVENTS: ReadonlySet<string> = new Set([
 ])
 
 /**
- * I7: the program starts once for each attempt, or once for each member if the lines have a `rank`. All members must
- * have sent Ready under their committed epochs. Without a start nothing is billed.
+ * I7: the program starts once per attempt, or once per member if the lines have a `rank`. All members must have sent
+ * Ready under their committed epochs. Nothing is billed without a start.
  */
 export function createStartRule(report: Report): Rule {
   const attempts = new Map<string, Attempt>()
@@ -96,7 +99,7 @@ export function createStartRule(report: Report): Rule {
     see(entry) {
       const { line, at } = entry
       for (const record of recordsOf(line)) {
-        const attempt = valueAt(attempts, leaseOf(record), newAttempt)
+        const attempt = getOrCreate(attempts, leaseOf(record), newAttempt)
         if (record.type === 'provider/gangStarted') attempt.started = true
         if (record.type === 'provider/gangStarted' && line.event === 'journal:written')
           attempt.startRecords.push({ node: line.node, at })
@@ -105,7 +108,7 @@ export function createStartRule(report: Report): Rule {
         if (record.type === 'provider/gangReady') add(attempt.readys, line.node, record.peer ?? '')
       }
       if (line.job === undefined || !START_EVENTS.has(line.event)) return
-      const attempt = valueAt(attempts, leaseOf(line), newAttempt)
+      const attempt = getOrCreate(attempts, leaseOf(line), newAttempt)
       if (line.event === 'program:started') attempt.programs.push(entry)
       if (line.event === 'program:running') attempt.processes.push(entry)
       if (line.event === 'receipt:issued') attempt.receipts.push(at)
@@ -116,21 +119,23 @@ export function createStartRule(report: Report): Rule {
         add(attempt.received, line.node, `${String(line['from'])}@${line.epoch ?? 0}`)
     },
     end() {
-      for (const [lease, attempt] of attempts) judgeStart(lease, attempt, report)
+      for (const [lease, attempt] of attempts) checkStart(lease, attempt, report)
     }
   }
 }
 
-function judgeStart(lease: string, attempt: Attempt, report: Report): void {
+function checkStart(lease: string, attempt: Attempt, report: Report): void {
   const { programs, processes, startRecords, receipts } = attempt
-  const more = moreThanOnce(programs)
-  if (more !== undefined) report('I7', `the program of ${lease} was started ${more.length} times`, ...more)
+  const duplicateStarts = findDuplicates(programs)
+  if (duplicateStarts !== undefined)
+    report('I7', `the program of ${lease} was started ${duplicateStarts.length} times`, ...duplicateStarts)
   else if (startRecords.length > 1)
     report('I7', `${lease} was started ${startRecords.length} times`, ...startRecords.map((row) => row.at))
-  const ran = moreThanOnce(processes)
-  if (ran !== undefined) report('I7', `the program of ${lease} ran ${ran.length} times`, ...ran)
+  const duplicateRuns = findDuplicates(processes)
+  if (duplicateRuns !== undefined)
+    report('I7', `the program of ${lease} ran ${duplicateRuns.length} times`, ...duplicateRuns)
   for (const { line, at } of programs) {
-    // The lead collects the Readys. With ranks, the other members start after its Started.
+    // The lead collects the Ready messages. With ranks, the other members start after its Started message.
     if (line['rank'] !== undefined && !attempt.begun.has(line.node))
       report('I7', `the program of ${lease} was started at ${line.node}, which had not Started`, at)
     if (line['rank'] !== undefined && !startRecords.some(({ node }) => node === line.node)) continue
@@ -142,10 +147,10 @@ function judgeStart(lease: string, attempt: Attempt, report: Report): void {
     report('I7', `${lease} was billed without a start`, ...receipts)
 }
 
-/** The numbers of lines that repeat a start: for one member if the lines have a rank, else for the whole attempt. */
-function moreThanOnce(entries: Numbered[]): number[] | undefined {
-  const plain = entries.some(({ line }) => line['rank'] === undefined)
-  const groups = plain ? [entries] : [...Map.groupBy(entries, ({ line }) => line.node).values()]
+/** The line numbers of duplicate starts: per member if the lines have a rank, otherwise per attempt. */
+function findDuplicates(entries: NumberedLine[]): number[] | undefined {
+  const isUnranked = entries.some(({ line }) => line['rank'] === undefined)
+  const groups = isUnranked ? [entries] : [...Map.groupBy(entries, ({ line }) => line.node).values()]
   return groups.find((group) => group.length > 1)?.map(({ at }) => at)
 }
 
@@ -160,8 +165,8 @@ function missingReadys(attempt: Attempt, program: LogLine): string[] {
     return ready.size >= count ? [] : [`${count - ready.size} members`]
   }
   return [...attempt.committed].flatMap(([peer, epoch]) => {
-    const came = peer === program.node || received.has(`${peer}@${epoch}`)
-    return ready.has(peer) && came ? [] : [peer]
+    const wasReceived = peer === program.node || received.has(`${peer}@${epoch}`)
+    return ready.has(peer) && wasReceived ? [] : [peer]
   })
 }
 
@@ -171,5 +176,5 @@ function membersOf(line: LogLine): Map<string, number> {
 }
 
 function add(map: Map<string, Set<string>>, key: string, value: string): void {
-  valueAt(map, key, () => new Set()).add(value)
+  getOrCreate(map, key, () => new Set()).add(value)
 }

@@ -1,5 +1,5 @@
 /** Checks that messages agree with the journal. */
-import { leaseOf, type RecordType, recordsOf, type Report, type Rule, valueAt } from './rule.ts'
+import { leaseOf, type RecordType, recordsOf, type Report, type Rule, getOrCreate } from './rule.ts'
 
 /** The record that must be in the journal before a message of this type is sent. */
 export const JOURNALED: Readonly<Record<string, readonly RecordType[]>> = Object.freeze({
@@ -15,45 +15,45 @@ export const JOURNALED: Readonly<Record<string, readonly RecordType[]>> = Object
 })
 
 /** Only these records are tracked. Most others in a long log are lease renewals. */
-const PROMISED: ReadonlySet<RecordType> = new Set(Object.values(JOURNALED).flat())
+const TRACKED_RECORDS: ReadonlySet<RecordType> = new Set(Object.values(JOURNALED).flat())
 
 /** Messages whose epoch must match that of the record. */
 const WITH_EPOCH = new Set(['leaseGrant', 'lease', 'leaseEnd', 'exited'])
 
-/** I4: what a message promises is in the journal before it is sent. */
+/** I4: a message is sent only after its record is in the journal. */
 export function createJournaledRule(report: Report): Rule {
   const journals = new Map<string, Set<string>>()
   return {
     see({ line, at }) {
-      const journal = valueAt(journals, line.node, () => new Set())
+      const journal = getOrCreate(journals, line.node, () => new Set())
       for (const record of recordsOf(line)) {
-        if (!PROMISED.has(record.type)) continue
-        journal.add(promise(record.type, leaseOf(record)))
-        journal.add(promise(record.type, leaseOf(record), record.epoch))
+        if (!TRACKED_RECORDS.has(record.type)) continue
+        journal.add(recordKey(record.type, leaseOf(record)))
+        journal.add(recordKey(record.type, leaseOf(record), record.epoch))
       }
       if (line.event !== 'message:sent') return
       const type = String(line['type'])
-      const wanted = JOURNALED[type]
-      if (wanted === undefined) return
+      const requiredRecords = JOURNALED[type]
+      if (requiredRecords === undefined) return
       const epoch = WITH_EPOCH.has(type) ? line.epoch : undefined
-      if (wanted.some((name) => journal.has(promise(name, leaseOf(line), epoch)))) return
-      const under = epoch === undefined ? '' : ` under epoch ${epoch}`
+      if (requiredRecords.some((name) => journal.has(recordKey(name, leaseOf(line), epoch)))) return
+      const epochText = epoch === undefined ? '' : ` under epoch ${epoch}`
       report(
         'I4',
-        `${line.node} sent ${type} of ${leaseOf(line)}${under} without ${wanted.join(' or ')} in its journal`,
+        `${line.node} sent ${type} of ${leaseOf(line)}${epochText} without ${requiredRecords.join(' or ')} in its journal`,
         at
       )
     }
   }
 }
 
-/** Records of an expiry, which any input may trigger without being their cause. */
+/** Expiry records. Any input can trigger them without being their cause. */
 const EXPIRY_RECORDS: ReadonlySet<RecordType> = new Set<RecordType>(['provider/holdOver'])
 
 /**
- * I9: a message that caused a journal write causes no other one if it is received again. This needs `input` in
- * `journal:written`, the id of the message. A copy that arrives too early has no effect, so a later copy may count. A
- * crash may lose what the first copy caused, so each run of a node is checked separately.
+ * I9: a duplicate message causes no second journal write. This relies on `input` in `journal:written`, the message ID.
+ * A copy that arrives too early has no effect, so a later copy may be the one that writes. A crash can lose the first
+ * copy's write, so each run of a node is checked separately.
  */
 export function createReplayRule(report: Report): Rule {
   const nodes = new Map<string, Map<string, number>>()
@@ -66,15 +66,15 @@ export function createReplayRule(report: Report): Rule {
         .map((record) => record.type)
         .filter((type) => !EXPIRY_RECORDS.has(type))
       if (types.length === 0) return
-      const written = valueAt(nodes, line.node, () => new Map())
-      const first = written.get(input)
-      if (first === undefined) written.set(input, at)
+      const firstWrites = getOrCreate(nodes, line.node, () => new Map())
+      const first = firstWrites.get(input)
+      if (first === undefined) firstWrites.set(input, at)
       else
         report('I9', `${line.node} wrote ${types.join(', ')} for message ${input}, which had written before`, first, at)
     }
   }
 }
 
-function promise(type: string, lease: string, epoch?: number): string {
+function recordKey(type: string, lease: string, epoch?: number): string {
   return `${type} ${lease}${epoch === undefined ? '' : `@${epoch}`}`
 }

@@ -11,9 +11,9 @@ export type PaidLease = {
   requester: string
   units: number
   priceMicroPerGpuHour: number
-  /** Undefined: it is billed in a statement. */
+  /** The payment channel. Undefined if the lease is billed in a statement. */
   channel: string | undefined
-  /** From its Commit, if it is billed in a statement. */
+  /** The advance from the lease's Commit message, if it is billed in a statement. */
   advanceMs?: number
 }
 
@@ -28,9 +28,12 @@ export type PaymentEvent =
   | ({ event: 'sim:usage-received' } & SignedUsage)
   | ({ event: 'sim:voucher-received'; balanceMicro: number } & ChannelTotal)
   | ({ event: 'sim:work-began' } & PaidLease)
-  /** The work is dead after `graceMs`, unless this event is repeated before then. */
+  /** The work is killed after `graceMs`, unless this event is repeated before then. */
   | ({ event: 'sim:work-ended'; graceMs: number } & PaidLease)
-  /** The highest voucher that a provider finds when it claims, and all that the chain has paid it after that. */
+  /**
+   * `totalMicro` is the highest voucher that the provider holds when it claims. `claimedMicro` is the total that the
+   * chain has paid it, including this claim.
+   */
   | ({ event: 'sim:claimed'; claimedMicro: number } & ChannelTotal)
   | { event: 'sim:write-delayed'; forMs: number }
   | { event: 'node:restarted' }
@@ -40,7 +43,7 @@ export function asPaymentLine(line: LogLine): LogLine & PaymentEvent {
   return line as LogLine & PaymentEvent
 }
 
-/** Not `costMicro`, so that a fault there is found too. */
+/** Deliberately independent of `costMicro`, so that a bug there is detected too. */
 export function amountMicro({ priceMicroPerGpuHour }: PaidLease, unitMs: number): number {
   return Math.floor((priceMicroPerGpuHour * unitMs) / 3_600_000)
 }

@@ -9,8 +9,8 @@ export function createCeilingRule(report: Report): Rule {
     see({ line, at }) {
       const { job = '' } = line
       if (line['isPriceCeiling'] === true && !ceilings.has(job)) {
-        const inMoney = (line['prices'] as PriceRange[]).find(({ currency }) => currency !== undefined)
-        ceilings.set(job, { micro: inMoney?.highestMicro ?? 0, at })
+        const moneyRange = (line['prices'] as PriceRange[]).find(({ currency }) => currency !== undefined)
+        ceilings.set(job, { micro: moneyRange?.highestMicro ?? 0, at })
       }
       const signed = asPaymentLine(line)
       if (signed.event !== 'sim:usage-signed') return

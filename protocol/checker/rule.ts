@@ -3,7 +3,9 @@ import type { PeerRecord } from '../peer.ts'
 
 /** One line of the event log (README section 12). Only the fields that the checker reads have a type. */
 export interface LogLine {
+  /** Wall-clock time, in ms. */
   t: number
+  /** Monotonic time, in ms. */
   mono: number
   node: string
   event: string
@@ -40,21 +42,23 @@ export interface Violation {
 
 /** What to expect of a log. */
 export interface CheckOptions {
-  /** The log continues until nothing happens any more, so every job must have ended. @default false */
+  /** Whether the log runs until the system is quiescent, so that every job must have ended. @default false */
   complete?: boolean
   /** How late a timer may fire, in ms, before a hold counts as too old. @default 1000 */
   slackMs?: number
 }
 
 /** A line with its number, from 1. */
-export interface Numbered {
+export interface NumberedLine {
   line: LogLine
   at: number
 }
 
-/** Checks one or more invariants. Lines of one node come in their order; nodes may be mixed or follow each other. */
+/**
+ * Checks one or more invariants. Each node's lines arrive in order, but lines of different nodes may be interleaved.
+ */
 export interface Rule {
-  see(entry: Numbered): void
+  see(entry: NumberedLine): void
   end?(): void
 }
 
@@ -75,12 +79,12 @@ export interface RecordSummary {
 
 /** The records that a line shows as journalled, either written now or found by a replay. */
 export function recordsOf(line: LogLine): RecordSummary[] {
-  const known = line.event === 'journal:written' || line.event === 'node:restarted'
-  return known && Array.isArray(line['records']) ? (line['records'] as RecordSummary[]) : []
+  const hasRecords = line.event === 'journal:written' || line.event === 'node:restarted'
+  return hasRecords && Array.isArray(line['records']) ? (line['records'] as RecordSummary[]) : []
 }
 
-/** The value under a key, which is made if there is none yet. */
-export function valueAt<V>(values: Map<string, V>, key: string, make: () => V): V {
+/** Returns the value for a key, creating it if it is missing. */
+export function getOrCreate<V>(values: Map<string, V>, key: string, make: () => V): V {
   let value = values.get(key)
   if (value === undefined) values.set(key, (value = make()))
   return value
@@ -92,6 +96,6 @@ export function unitsOf(line: LogLine): string[] {
 }
 
 /** The key `job/attempt` of a line or record. A record may have it as `lease`. */
-export function leaseOf(about: { lease?: unknown; job?: string; attempt?: number }): string {
-  return typeof about.lease === 'string' ? about.lease : `${about.job ?? ''}/${about.attempt ?? 0}`
+export function leaseOf(subject: { lease?: unknown; job?: string; attempt?: number }): string {
+  return typeof subject.lease === 'string' ? subject.lease : `${subject.job ?? ''}/${subject.attempt ?? 0}`
 }

@@ -1,10 +1,10 @@
 /** Checks of units, holds and leases. */
 import { overlaps } from '../fit/slots.ts'
-import type { LogLine, Numbered, RecordType, Report, Rule } from './rule.ts'
-import { leaseOf, recordsOf, unitsOf, valueAt } from './rule.ts'
+import type { LogLine, NumberedLine, RecordType, Report, Rule } from './rule.ts'
+import { leaseOf, recordsOf, unitsOf, getOrCreate } from './rule.ts'
 
 /** Events that must not happen under a lease once its units have a higher epoch. */
-const ACTS = new Set([
+const LEASE_ACTIONS = new Set([
   'lease:granted',
   'lease:renewed',
   'lease:revived',
@@ -26,26 +26,26 @@ interface Hold {
 const newUnits = () => ({
   /** For each unit, its highest epoch and the line that granted it. */
   epochs: new Map<string, { epoch: number; at: number }>(),
-  /** For each hold, by lease and epoch, its units. */
+  /** The units of each hold, keyed by lease and epoch. */
   granted: new Map<string, string[]>(),
-  /** For each unit, the lease that works on it now. */
+  /** For each unit, the lease that is currently running on it. */
   working: new Map<string, { key: string; at: number }>(),
   leased: new Map<string, { key: string; at: number }>(),
   holds: new Map<string, Hold>(),
-  /** Until when a simulated slow disk delays writes, one of which may end a hold. */
+  /** When a simulated slow write finishes. That write may be the one that ends a hold. */
   writingUntilMono: 0
 })
 type Units = ReturnType<typeof newUnits>
 
 /**
- * I1: a unit has at most one running lease, and none while its slots have any. I2: its epochs increase. I3: nothing happens under an old epoch. I8: holds
- * end in time.
+ * I1: a unit has at most one running lease, and none while any of its slots has one. I2: its epochs increase. I3:
+ * nothing happens under an old epoch. I8: holds end within their TTL.
  */
 export function createUnitsRule(report: Report, slackMs: number): Rule {
   const nodes = new Map<string, Units>()
   return {
     see(entry) {
-      const units = valueAt(nodes, entry.line.node, newUnits)
+      const units = getOrCreate(nodes, entry.line.node, newUnits)
       if (entry.line.event === 'node:restarted') return restart(units)
       endHolds(units, entry)
       checkHolds(units, entry, report, slackMs)
@@ -55,10 +55,7 @@ export function createUnitsRule(report: Report, slackMs: number): Rule {
   }
 }
 
-/**
- * Before a node logs its restart, it removes everything from its previous run, so nothing works and nothing is held.
- * Epochs continue.
- */
+/** A node cleans up its previous run before it logs a restart, so nothing is running or held. Epochs are kept. */
 function restart(units: Units): void {
   units.working.clear()
   units.leased.clear()
@@ -66,12 +63,12 @@ function restart(units: Units): void {
   units.writingUntilMono = 0
 }
 
-function endHolds(units: Units, { line }: Numbered): void {
+function endHolds(units: Units, { line }: NumberedLine): void {
   if (HOLD_ENDS.has(line.event)) units.holds.delete(keyOf(line))
   for (const record of recordsOf(line)) if (HOLD_END_RECORDS.has(record.type)) units.holds.delete(keyOf(record))
 }
 
-function checkHolds(units: Units, { line, at }: Numbered, report: Report, slackMs: number): void {
+function checkHolds(units: Units, { line, at }: NumberedLine, report: Report, slackMs: number): void {
   if (line.event === 'sim:write-delayed') units.writingUntilMono = line.mono + Number(line['forMs'])
   for (const [key, hold] of units.holds) {
     if (line.mono <= Math.max(hold.untilMono, units.writingUntilMono) + slackMs) continue
@@ -88,7 +85,7 @@ function checkHolds(units: Units, { line, at }: Numbered, report: Report, slackM
   units.holds.set(keyOf(line), { lease: leaseOf(line), epoch: line.epoch ?? 0, untilMono: line.mono + ttlMs, at })
 }
 
-function checkEpochs(units: Units, { line, at }: Numbered, report: Report): void {
+function checkEpochs(units: Units, { line, at }: NumberedLine, report: Report): void {
   const epoch = line.epoch ?? 0
   if (line.event === 'hold:granted') {
     for (const unit of unitsOf(line)) {
@@ -98,9 +95,9 @@ function checkEpochs(units: Units, { line, at }: Numbered, report: Report): void
       } else units.epochs.set(unit, { epoch, at })
     }
     units.granted.set(keyOf(line), unitsOf(line))
-  } else if (ACTS.has(line.event)) {
-    const acting = unitsOf(line).length > 0 ? unitsOf(line) : (units.granted.get(keyOf(line)) ?? [])
-    for (const unit of acting) {
+  } else if (LEASE_ACTIONS.has(line.event)) {
+    const affectedUnits = unitsOf(line).length > 0 ? unitsOf(line) : (units.granted.get(keyOf(line)) ?? [])
+    for (const unit of affectedUnits) {
       const current = units.epochs.get(unit)
       if (current === undefined || epoch >= current.epoch) continue
       report('I3', `${line.event} on unit ${unit} under epoch ${epoch}, which is at ${current.epoch}`, current.at, at)
@@ -108,7 +105,7 @@ function checkEpochs(units: Units, { line, at }: Numbered, report: Report): void
   }
 }
 
-function checkRunning(units: Units, entry: Numbered, report: Report): void {
+function checkRunning(units: Units, entry: NumberedLine, report: Report): void {
   const { line } = entry
   if (line.event === 'lease:granted') occupy(units.leased, entry, 'leased', report)
   if (line.event === 'work:started') occupy(units.working, entry, 'running', report)
@@ -123,19 +120,19 @@ function checkRunning(units: Units, entry: Numbered, report: Report): void {
   }
 }
 
-function occupy(where: Units['working'], { line, at }: Numbered, what: string, report: Report): void {
+function occupy(occupants: Units['working'], { line, at }: NumberedLine, stateName: string, report: Report): void {
   for (const unit of unitsOf(line)) {
-    const [, other] = [...where].find(([taken, { key }]) => overlaps(taken, unit) && key !== keyOf(line)) ?? []
+    const [, other] = [...occupants].find(([taken, { key }]) => overlaps(taken, unit) && key !== keyOf(line)) ?? []
     if (other !== undefined)
-      report('I1', `unit ${unit} is ${what} for ${other.key} and ${keyOf(line)} at once`, other.at, at)
-    where.set(unit, { key: keyOf(line), at })
+      report('I1', `unit ${unit} is ${stateName} for ${other.key} and ${keyOf(line)} at once`, other.at, at)
+    occupants.set(unit, { key: keyOf(line), at })
   }
 }
 
-function vacate(where: Units['working'], key: string): void {
-  for (const [unit, row] of where) if (row.key === key) where.delete(unit)
+function vacate(occupants: Units['working'], key: string): void {
+  for (const [unit, row] of occupants) if (row.key === key) occupants.delete(unit)
 }
 
-function keyOf(about: Pick<LogLine, 'epoch' | 'job' | 'attempt'> & { lease?: unknown }): string {
-  return `${leaseOf(about)}@${about.epoch ?? 0}`
+function keyOf(subject: Pick<LogLine, 'epoch' | 'job' | 'attempt'> & { lease?: unknown }): string {
+  return `${leaseOf(subject)}@${subject.epoch ?? 0}`
 }

@@ -1,15 +1,18 @@
-/** How long a job that costs no money keeps its units while its requester is away (README, section 9). */
+/** How long an unpaid job keeps its units while its requester is offline (README, section 9). */
 import { DEFAULT_TERMS, TERMS_BOUNDS } from '../limits.ts'
 import type { Terms } from '../messages/messages.ts'
 import type { AbsencePolicy } from '../messages/market.ts'
 
 export type AbsenceTerms = Pick<Terms, 'orphanMs' | 'unattended'>
 
-/** Asks for the whole term. Providers up to 0.5.0 read only `orphanMs`, so it is the most that they accept. */
+/**
+ * Requests that the lease survive for its whole term. Providers up to 0.5.0 read only `orphanMs`, so it is set to the
+ * maximum that they accept.
+ */
 export const UNATTENDED_TERMS: AbsenceTerms = Object.freeze({ orphanMs: TERMS_BOUNDS.orphanMs[1], unattended: true })
 
 /**
- * After this long without its requester, another job may evict the lease. Infinity: never.
+ * How long the requester can be offline before another job may evict the lease. Infinity means never.
  * @param policy from the provider's bid or grant; absent up to 0.5.0
  */
 export function survivesAbsenceMs({ orphanMs, unattended }: AbsenceTerms, policy: AbsencePolicy | undefined): number {

@@ -1,20 +1,23 @@
-/** The advance: time of a lease that its requester promises to pay for without renewals (README, section 6.4). */
+/** An advance is lease time that the requester commits to paying for without renewals (README, section 6.4). */
 import { Feature } from './features.ts'
 import type { Bid } from '../messages/messages.ts'
 import { type AbsenceTerms, survivesAbsenceMs, UNATTENDED_TERMS } from './absence.ts'
 import { DEFAULT_TERMS } from '../limits.ts'
 
-/** The detail with which a provider ends a lease at the end of its advance. */
+/** The end detail that a provider reports when a lease's advance runs out. */
 export const ADVANCE_USED_UP = 'the advance is used up'
 
-/** A channel takes none, because a voucher for unused time could not be taken back. */
+/**
+ * Whether a provider accepts an advance. One that uses a payment channel does not, because a voucher for unused time
+ * could not be revoked.
+ */
 export function takesAdvance({ payment, versions }: Pick<Bid, 'payment' | 'versions'>): boolean {
   return payment !== undefined && payment.chain === undefined && versions.features?.includes(Feature.advance) === true
 }
 
 /** How long a lease may draw on its advance without a renewal: the job's own orphan timeout, or the provider's cap. */
 export function advanceAbsenceMs(terms: AbsenceTerms, minNodes: number, policy: Bid['absence']): number {
-  // A restartable job never asks for `unattended`, but it has paid for this time too.
-  const hasDefault = minNodes > 0 && terms.orphanMs === DEFAULT_TERMS.orphanMs
-  return survivesAbsenceMs(hasDefault ? UNATTENDED_TERMS : terms, policy)
+  // A restartable job never sets `unattended`, but its advance covers that time too, so treat it as unattended.
+  const isRestartableWithDefaultTimeout = minNodes > 0 && terms.orphanMs === DEFAULT_TERMS.orphanMs
+  return survivesAbsenceMs(isRestartableWithDefaultTimeout ? UNATTENDED_TERMS : terms, policy)
 }

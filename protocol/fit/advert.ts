@@ -14,7 +14,7 @@ import { priceMismatch } from './price.ts'
 
 /** The region in keys and topics that stands for all regions. */
 export const ANY_REGION = 'any'
-/** The note in which an advert says that jobs may reach the internet. */
+/** The advert note that states whether jobs may reach the internet. */
 export const EGRESS_NOTE = 'egress'
 
 /** How many providers mismatch for one reason, with an example such as `gpus: asked 40GB, have 24GB`. */
@@ -39,15 +39,15 @@ export function regionName(region: string): string {
 
 /**
  * Why an advertised provider cannot run one node of the job, or undefined if it can. The DHT node that stores the
- * advert checks this before it answers, and the asker checks it again. Busy units count as well: load changes too fast
+ * advert checks this before responding, and the requester checks it again. Busy units count too: load changes too fast
  * for an advert, and a busy provider is worth waiting for.
  */
-export function advertMismatch(asked: Requirements, advert: ResourceAdvert): Mismatch | undefined {
-  const needs = advert.notes[POOL_NOTE] === undefined ? asked : needsAtPool(asked, advert.versions)
+export function advertMismatch(requested: Requirements, advert: ResourceAdvert): Mismatch | undefined {
+  const needs = advert.notes[POOL_NOTE] === undefined ? requested : needsAtPool(requested, advert.versions)
   if (needs.region !== '' && regionName(needs.region) !== regionName(advert.region)) {
     return mismatch(RefusalCode.region, 'region', needs.region, advert.region || 'none')
   }
-  // Only the provider knows whether this requester pays a price in a currency, or is a friend.
+  // Skip prices in a currency: only the provider knows whether this requester has to pay or is a friend.
   const price = advert.payment === undefined ? priceMismatch(needs, advert, 'maxPriceMicroPerGpuHour') : undefined
   if (price !== undefined) return price
   if (!advertHasEgress(needs, advert)) return mismatch(RefusalCode.egress, 'egress', needs.egress, 'none')
@@ -68,15 +68,15 @@ export function advertMismatch(asked: Requirements, advert: ResourceAdvert): Mis
 
 /** Counts the reasons why adverts do not fit, the most frequent first. */
 export function countMismatches(needs: Requirements, adverts: readonly ResourceAdvert[]): MismatchCount[] {
-  const found = new Map<RefusalCode, MismatchCount>()
+  const counts = new Map<RefusalCode, MismatchCount>()
   for (const advert of adverts) {
     const mismatch = advertMismatch(needs, advert)
     if (mismatch === undefined) continue
     const { code } = mismatch
-    const before = found.get(code) ?? { code, count: 0, example: mismatchText(mismatch) }
-    found.set(code, { ...before, count: before.count + 1 })
+    const entry = counts.get(code) ?? { code, count: 0, example: mismatchText(mismatch) }
+    counts.set(code, { ...entry, count: entry.count + 1 })
   }
-  return [...found.values()].sort((a, b) => b.count - a.count)
+  return [...counts.values()].sort((a, b) => b.count - a.count)
 }
 
 function versionMismatch(needs: Requirements, { versions }: ResourceAdvert): Mismatch | undefined {

@@ -19,7 +19,10 @@ export const Feature = {
   sourceBuilds: 'builds',
   split: 'split',
   streams: 'streams',
-  /** Providers that list it check each job's packages. A job that needs it fails if they differ from its project's. */
+  /**
+   * Providers that list this feature check each job's installed packages. A job that requires it fails if they differ
+   * from its project's.
+   */
   strict: 'strict',
   sync: 'sync',
   urls: 'urls',
@@ -33,9 +36,9 @@ export function withFeature<N extends Pick<Requirements, 'features'>>(needs: N, 
 
 /** A converted Slurm script needs the provider's `_swarm_slurm` module. */
 export function withSlurm<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
-  const isScript = command.some((word) => word.includes('-m _swarm_slurm '))
+  const isScript = command.some((arg) => arg.includes('-m _swarm_slurm '))
   if (!isScript) return needs
-  const hasSignal = command.some((word) => word.includes('-m _swarm_slurm sbatch --signal='))
+  const hasSignal = command.some((arg) => arg.includes('-m _swarm_slurm sbatch --signal='))
   return withFeature(hasSignal ? withFeature(needs, Feature.slurmSignal) : needs, Feature.slurm)
 }
 
@@ -68,7 +71,7 @@ export function needsSplit({ features }: Pick<Requirements, 'features'>): boolea
   return features?.includes(Feature.split) === true
 }
 
-/** Whether the job's cluster runs on a Ray of its own packages or image, whatever version the provider has. */
+/** Whether the job's cluster uses the Ray version from the job's own packages or image, instead of the provider's. */
 export function needsOtherRay({ features }: { features?: readonly string[] | undefined }): boolean {
   return features?.includes(Feature.otherRay) === true
 }

@@ -37,7 +37,7 @@ export class GpuGrammarError extends SwarmError {
   }
 }
 
-/** A GPU that `SWARM_CLAIM_GPUS` declares. `unit` is `claimed:n`, numbered from 0 over the whole text. */
+/** A GPU declared in `SWARM_CLAIM_GPUS`. `unit` is `claimed:n`, numbered from 0 across all claims. */
 export interface ClaimedGpu {
   unit: UnitId
   model: string
@@ -90,7 +90,10 @@ function parseCount(text: string, max: number): number {
   return count
 }
 
-/** Converts a name as typed to its class. A size inside the name is refused, because it would otherwise be ignored. */
+/**
+ * Converts a model name as the user typed it to its GPU class. A size inside the name is rejected, because it would
+ * otherwise be ignored.
+ */
 function parseName(text: string): string {
   const size = /(\d+)\s*gi?b/i.exec(text)
   if (size !== null)
@@ -123,8 +126,8 @@ function splitParts(text: string): { names: string; memory: string; count: strin
 }
 
 /** Whether a user asks for no GPU. Unlike a missing value, this overrides a file or an earlier job. */
-export function isNoGpu(written: string | number | undefined): boolean {
-  return /^\s*(0|none)\s*$/i.test(String(written))
+export function isNoGpu(input: string | number | undefined): boolean {
+  return /^\s*(0|none)\s*$/i.test(String(input))
 }
 
 /** Parses a GPU request. An open end of the memory range is 0. Throws GpuGrammarError. */
@@ -145,8 +148,8 @@ export function parseGpuRequest(text: string): GpuRequest {
 /** The shortest text of a request, with names in upper case. Parsing it gives the same request. */
 export function formatGpuRequest(request: GpuRequest): string {
   const { models, minMemoryGb: min, maxMemoryGb: max, count } = request
-  const end = (gb: number): string => (gb === 0 ? '' : `${gb}GB`)
-  const memory = min === 0 && max === 0 ? '' : min === max ? `${min}GB` : `${end(min)}..${end(max)}`
+  const boundText = (gb: number): string => (gb === 0 ? '' : `${gb}GB`)
+  const memory = min === 0 && max === 0 ? '' : min === max ? `${min}GB` : `${boundText(min)}..${boundText(max)}`
   const parts = [models.join(',').toUpperCase(), memory].filter((part) => part !== '')
   if (count !== 1 || parts.length === 0) parts.push(String(count))
   return parts.join(':')

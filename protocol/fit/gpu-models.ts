@@ -1,7 +1,7 @@
 /**
- * Names and sizes of GPUs: the class that belongs to a driver's product name, and the marketed size that belongs to the
- * reported memory. Drivers report less than the marketed size, because firmware and ECC need a part: 24 GB GPUs report
- * 24564, 23034 or 23028 MiB.
+ * GPU names and sizes. Maps a driver's product name to a GPU class, and reported memory to the marketed size. Drivers
+ * report less than the marketed size, because firmware and ECC reserve some: 24 GB GPUs report 24564, 23034 or 23028
+ * MiB.
  */
 
 /**
@@ -58,7 +58,7 @@ export const MARKETED_GPUS: readonly MarketedGpu[] = Object.freeze([
   { model: 'b300', memoryGb: 288, reportedMib: [275040] },
   { model: 'gb300', memoryGb: 252, reportedMib: [256703] },
   { model: 'gb300', memoryGb: 288, reportedMib: [284208] },
-  // These use the machine's memory, of which the system sees a little less.
+  // These share the machine's memory, of which the OS sees slightly less than the marketed size.
   { model: 'gb10', memoryGb: 128, reportedMib: [124610, 122548] },
   { model: 'thor', memoryGb: 128, reportedMib: [125748] },
   { model: 'mi300x', memoryGb: 192, reportedMib: [196592] }
@@ -69,10 +69,13 @@ const COMMON_SIZES_GB = [
   1, 2, 3, 4, 5, 6, 8, 10, 11, 12, 16, 20, 24, 32, 40, 48, 64, 80, 94, 96, 128, 141, 144, 180, 192, 256, 288
 ]
 
-/** How much less than the marketed size a driver may report, as a share. ECC takes 6.3 % of a 48 GB GPU with GDDR6. */
+/**
+ * The fraction by which a driver's figure may fall short of the marketed size. ECC takes 6.3 % of a 48 GB GPU with
+ * GDDR6.
+ */
 const MAX_SHORTFALL = 0.1
 
-/** Words in product names that name the maker, the form or the product line and not the model. */
+/** Words in product names that identify the vendor, form factor or product line, not the model. */
 const NOISE_WORDS = new Set(
   'nvidia amd intel geforce tesla quadro instinct radeon corporation graphics gpu generation pcie pcie4 pcie5 nvl oem hbm2 hbm2e hbm3 hbm3e sxm sxm2 sxm3 sxm4 sxm5 oam blackwell server workstation edition max q with design d v2 jetson agx tm r'.split(
     ' '
@@ -83,8 +86,8 @@ const NOISE_WORDS = new Set(
 const RADEON_LINES = new Set(['ai', 'pro'])
 
 /**
- * A data-centre GPU as its first word names it: `a100`, `l40s`, `gb300`, `mi355x`. What follows is its form, its memory or its
- * cooling, as in `B300 SXM6 AC` and `GH200 144G HBM3e`.
+ * Matches the first word of a data center GPU's name: `a100`, `l40s`, `gb300`, `mi355x`. The remaining words describe
+ * form factor, memory or cooling, as in `B300 SXM6 AC` and `GH200 144G HBM3e`.
  */
 const DATA_CENTRE = /^[a-z]{1,2}\d{1,3}[a-z]{0,2}$/
 
@@ -100,14 +103,14 @@ function words(name: string): string[] {
 /**
  * The class of a GPU: lower-case letters and digits, as used in requests, keys and topics. `NVIDIA A100-SXM4-80GB`
  * becomes `a100`, `NVIDIA GeForce RTX 4090` becomes `rtx4090`, and `NVIDIA RTX A6000` becomes `a6000`. MIG slices
- * (`a100mig`) and laptop chips (`rtx4090laptop`) are classes of their own, because neither equals the full GPU. The
- * class of a class is itself. '' if no word is left.
+ * (`a100mig`) and laptop chips (`rtx4090laptop`) are separate classes, because neither equals the full GPU. Idempotent.
+ * Returns '' if no word is left.
  */
 export function gpuClass(product: string): string {
-  const all = words(product)
-  const mig = all.includes('mig')
-  const kept = mig ? all.slice(0, all.indexOf('mig')) : all
-  const isRadeon = all.includes('radeon')
+  const nameWords = words(product)
+  const mig = nameWords.includes('mig')
+  const kept = mig ? nameWords.slice(0, nameWords.indexOf('mig')) : nameWords
+  const isRadeon = nameWords.includes('radeon')
   const model = kept.filter(
     (word) => !NOISE_WORDS.has(word) && !/^\d+gb$/.test(word) && !(isRadeon && RADEON_LINES.has(word))
   )
@@ -136,11 +139,11 @@ export function isDataCenterClass(model: string): boolean {
 export function marketedGb(model: string, vramMib: number): number {
   if (!(vramMib > 0)) return 0
   const name = gpuClass(model)
-  const own = MARKETED_GPUS.filter((gpu) => gpu.model === name)
+  const nearest = MARKETED_GPUS.filter((gpu) => gpu.model === name)
     .map((gpu) => ({ gb: gpu.memoryGb, off: Math.min(...gpu.reportedMib.map((mib) => Math.abs(mib - vramMib))) }))
     .filter((size) => size.off <= size.gb * 1024 * MAX_SHORTFALL)
     .sort((a, b) => a.off - b.off)[0]
-  if (own !== undefined) return own.gb
+  if (nearest !== undefined) return nearest.gb
   const gib = vramMib / 1024
   return (
     COMMON_SIZES_GB.find((gb) => gb >= gib - 0.01 && gb * (1 - MAX_SHORTFALL) <= gib) ?? Math.max(1, Math.round(gib))

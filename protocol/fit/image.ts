@@ -1,17 +1,17 @@
 /** Checks whether a provider supports a job's container image, Debian packages, or datasets from a model hub. */
 import { type ImageNeed, RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
-import { reaches } from './nvidia.ts'
+import { meetsMinVersion } from './nvidia.ts'
 
 /** Values of the `images` setting. `on` allows all registries, and images that requesters upload or build. */
 export const ANY_IMAGE = 'on'
 export const NO_IMAGE = 'off'
-/** The note in which an advert says which registries its owner allows, if not all. */
+/** The advert note that lists the allowed registries, unless all are allowed. */
 const IMAGES_NOTE = 'images'
 /** Adverts are sent often, so a longer registry list is omitted. The provider then refuses such offers instead. */
 const MAX_NOTE_CHARS = 200
 
-type Asked = Pick<Requirements, 'image'>
+type ImageNeeds = Pick<Requirements, 'image'>
 
 /** True for a container image. False for Debian packages on the provider's system, which are marked by `libc`. */
 export function isContainerImage(image: ImageNeed | undefined): boolean {
@@ -23,13 +23,13 @@ export function isContainerImage(image: ImageNeed | undefined): boolean {
  * has another CPU architecture.
  */
 export function imageMismatch(
-  { image }: Asked,
+  { image }: ImageNeeds,
   { images = false, libc, arch }: Pick<Versions, 'images' | 'libc' | 'arch'>
 ): Mismatch | undefined {
   if (image === undefined) return undefined
   if (!isContainerImage(image)) {
     if (image.arch !== arch) return mismatch(RefusalCode.packages, 'image.arch', image.arch, arch)
-    if (libc && reaches(libc, image.libc)) return undefined
+    if (libc && meetsMinVersion(libc, image.libc)) return undefined
     return mismatch(RefusalCode.packages, 'image.libc', `glibc ${image.libc}`, libc ? `glibc ${libc}` : 'none')
   }
   if (!images) return { code: RefusalCode.image, field: 'image', asked: 'a container image', have: 'none' }
@@ -37,10 +37,10 @@ export function imageMismatch(
   return { code: RefusalCode.image, field: 'image.arch', asked: image.arch, have: arch }
 }
 
-/** Whether the owner of a machine named this registry, with or without `http://` or `https://`. */
+/** Whether the provider's `images` setting lists this registry, with or without `http://` or `https://`. */
 export function namesRegistry(images: readonly string[], host: string): boolean {
   if (['', ANY_IMAGE, NO_IMAGE].includes(host)) return false
-  return images.some((word) => word.replace(/^https?:\/\//, '') === host)
+  return images.some((entry) => entry.replace(/^https?:\/\//, '') === host)
 }
 
 /** Whether the owner allows this registry. An empty `host` means that the requester supplies the image. */
@@ -48,8 +48,8 @@ export function allowsRegistry(images: readonly string[], host: string): boolean
   return images.includes(ANY_IMAGE) || namesRegistry(images, host)
 }
 
-/** Why the owner of a machine does not let it run the job's image. */
-export function registryMismatch({ image }: Asked, images: readonly string[] = [ANY_IMAGE]): Mismatch | undefined {
+/** Returns a mismatch if the provider's `images` setting does not allow the job's image. */
+export function registryMismatch({ image }: ImageNeeds, images: readonly string[] = [ANY_IMAGE]): Mismatch | undefined {
   if (image === undefined || allowsRegistry(images, image.host)) return undefined
   // Debian packages come from the owner's mirror, so the registry allowlist does not apply.
   if (!isContainerImage(image))
@@ -65,7 +65,7 @@ export function imagesNote(images: readonly string[] = [ANY_IMAGE]): Record<stri
 }
 
 /** `registryMismatch`, using the registries in an advert's notes. */
-export function noteMismatch(needs: Asked, notes: Readonly<Record<string, string>>): Mismatch | undefined {
+export function noteMismatch(needs: ImageNeeds, notes: Readonly<Record<string, string>>): Mismatch | undefined {
   return registryMismatch(needs, notes[IMAGES_NOTE]?.split(','))
 }
 

@@ -1,6 +1,6 @@
 /**
- * Package indexes that a job's requirements file names. A provider takes packages from such an index only if its owner
- * allows that index: a job never chooses a host by itself.
+ * Package indexes named in a job's requirements file. A provider installs from such an index only if its owner allows
+ * it, so a job cannot choose arbitrary hosts.
  */
 import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import type { Mismatch } from './mismatch.ts'
@@ -9,7 +9,7 @@ import type { Mismatch } from './mismatch.ts'
 export const PYTORCH = 'pytorch'
 const PYTORCH_INDEX = /^https:\/\/download\.pytorch\.org\/whl\/(cpu|cu\d{2,3})$/
 
-/** An address of an index: no credentials, no query, and nothing that a shell or pip would read as more than one word. */
+/** An index URL: no credentials, no query, and nothing that a shell or pip would split into several arguments. */
 const INDEX = /^https?:\/\/[A-Za-z0-9][A-Za-z0-9.-]*(:\d{1,5})?(\/[A-Za-z0-9._~-]+)*\/?$/
 
 /** The maximum total length of a job's index URLs. An offer must fit in 1 KiB. */
@@ -25,17 +25,19 @@ export function isIndex(text: string): boolean {
 
 /** Whether `text` is a valid allowlist entry: `pytorch` or a URL, optionally followed by `=MIRROR_URL`. */
 export function isIndexEntry(text: string): boolean {
-  const [from = '', to, ...more] = text.split('=')
-  return (from === PYTORCH || isIndex(from)) && (to === undefined || isIndex(to)) && more.length === 0
+  const [from = '', to, ...extraParts] = text.split('=')
+  return (from === PYTORCH || isIndex(from)) && (to === undefined || isIndex(to)) && extraParts.length === 0
 }
 
-/** Where a provider takes the packages of this index from, or undefined if its owner does not allow the index. */
+/**
+ * The URL that a provider uses for this index, which may be a mirror. Undefined if its owner does not allow the index.
+ */
 export function allowedIndex(entries: readonly string[], url: string): string | undefined {
-  const asked = withoutSlash(url)
-  const [, build] = PYTORCH_INDEX.exec(asked) ?? []
+  const requestedUrl = withoutSlash(url)
+  const [, build] = PYTORCH_INDEX.exec(requestedUrl) ?? []
   for (const entry of entries) {
     const [from = '', mirror] = entry.split('=')
-    if (withoutSlash(from) === asked) return mirror ?? url
+    if (withoutSlash(from) === requestedUrl) return mirror ?? url
     if (from === PYTORCH && build !== undefined) return mirror === undefined ? url : `${withoutSlash(mirror)}/${build}`
   }
   return undefined

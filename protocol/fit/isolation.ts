@@ -1,4 +1,4 @@
-/** What the full sandbox guarantees, which a provider without root may lack and a job may require. */
+/** The guarantees of the full sandbox. A provider without root may lack some, and a job may require them. */
 import { Egress, RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 import { isContainerImage } from './image.ts'
@@ -10,21 +10,24 @@ export type Guarantee = (typeof GUARANTEES)[number]
 export const ANY_SANDBOX = 'any'
 export const FULL_SANDBOX = 'full'
 
-type Asked = Pick<Requirements, 'isolation'>
+type IsolationNeeds = Pick<Requirements, 'isolation'>
 
-export function lacks(versions: Pick<Versions, 'lacks'>, what: Guarantee | 'wireguard'): boolean {
-  return versions.lacks?.split(',').includes(what) === true
+export function lacks(versions: Pick<Versions, 'lacks'>, capability: Guarantee | 'wireguard'): boolean {
+  return versions.lacks?.split(',').includes(capability) === true
 }
 
-export function withGuarantee<N extends Asked>(needs: N, guarantee: Guarantee): N {
+export function withGuarantee<N extends IsolationNeeds>(needs: N, guarantee: Guarantee): N {
   const { isolation = ANY_SANDBOX } = needs
   if (isolation === FULL_SANDBOX || isolation.split(',').includes(guarantee)) return needs
   return { ...needs, isolation: isolation === ANY_SANDBOX ? guarantee : `${isolation},${guarantee}` }
 }
 
-/** Why a provider's sandbox is too weak for a job. Only the full sandbox meets a guarantee that this version does not know. */
+/**
+ * Why a provider's sandbox is too weak for a job. A guarantee that this version does not know is met only by the full
+ * sandbox.
+ */
 export function isolationMismatch(
-  { isolation = ANY_SANDBOX, egress, image }: Asked & Partial<Pick<Requirements, 'egress' | 'image'>>,
+  { isolation = ANY_SANDBOX, egress, image }: IsolationNeeds & Partial<Pick<Requirements, 'egress' | 'image'>>,
   versions: Pick<Versions, 'sandbox' | 'lacks'>
 ): Mismatch | undefined {
   const { sandbox = FULL_SANDBOX } = versions
@@ -33,10 +36,10 @@ export function isolationMismatch(
   if (isInHostNetwork && isContainerImage(image))
     return mismatch(RefusalCode.image, 'image', 'an image with internet access', 'the userns sandbox')
   if (isolation === ANY_SANDBOX || sandbox === FULL_SANDBOX) return undefined
-  const given: string[] = GUARANTEES.filter(
+  const provided: string[] = GUARANTEES.filter(
     (guarantee) => !lacks(versions, guarantee) && !(isInHostNetwork && guarantee === 'network')
   )
-  const unmet = isolation.split(',').filter((word) => !given.includes(word))
+  const unmet = isolation.split(',').filter((guarantee) => !provided.includes(guarantee))
   return unmet.length === 0
     ? undefined
     : mismatch(RefusalCode.isolation, 'isolation', unmet.join(' and '), `the ${sandbox} sandbox`)
@@ -47,7 +50,7 @@ export function isolationMismatch(
  * weaker one.
  */
 export function olderRequesterMismatch(
-  { isolation }: Asked,
+  { isolation }: IsolationNeeds,
   { sandbox }: Pick<Versions, 'sandbox'>
 ): Mismatch | undefined {
   if (isolation !== undefined || sandbox === undefined) return undefined

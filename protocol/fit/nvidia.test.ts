@@ -1,5 +1,5 @@
 import test from 'ava'
-import { driverMismatch, isAtLeast, isVersion, mismatchText, reaches } from './nvidia.ts'
+import { driverMismatch, isAtLeast, isVersion, mismatchText, meetsMinVersion } from './nvidia.ts'
 
 const gpus = (change = {}) => ({ models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, ...change })
 /** What a person reads about a driver that does not fit. */
@@ -47,8 +47,8 @@ test('a provider that does not say its driver fits only if the job takes it', (t
 
 test('a job without GPUs needs no driver', (t) => {
   t.is(driverMismatch(undefined, {}, []), undefined)
-  t.true(reaches(undefined, ''))
-  t.false(reaches('', '8.0'))
+  t.true(meetsMinVersion(undefined, ''))
+  t.false(meetsMinVersion('', '8.0'))
 })
 
 test('forward compatibility admits the listed branches, on data center GPUs only', (t) => {

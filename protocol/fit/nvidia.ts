@@ -1,4 +1,6 @@
-/** Whether a provider's NVIDIA driver is new enough for a job. What its GPUs can do is compared in `units.ts`. */
+/**
+ * Whether a provider's NVIDIA driver is new enough for a job. The capabilities of its GPUs are checked in `units.ts`.
+ */
 import { ownValue } from '../own-value.ts'
 import { type GpuRequest, RefusalCode, type Requirements, type UnitOffer, type Versions } from '../messages/messages.ts'
 import { isDataCenterClass } from './gpu-models.ts'
@@ -15,11 +17,14 @@ export function isVersion(text: string): boolean {
   return VERSION.test(text)
 }
 
-/** Whether `have` is at least `least`, part by part as numbers: 580.65.06 is above 580.9, and 12.10 above 12.9. */
-export function isAtLeast(have: string, least: string): boolean {
-  const [ours, theirs] = [have, least].map((text) => text.split('.').map(Number)) as [number[], number[]]
-  for (const [at, needed] of theirs.entries()) {
-    const part = ours[at] ?? 0
+/**
+ * Whether `have` is at least `minimum`, comparing each component numerically: 580.65.06 is above 580.9, and 12.10 above
+ * 12.9.
+ */
+export function isAtLeast(have: string, minimum: string): boolean {
+  const [actualParts, minimumParts] = [have, minimum].map((text) => text.split('.').map(Number)) as [number[], number[]]
+  for (const [at, needed] of minimumParts.entries()) {
+    const part = actualParts[at] ?? 0
     if (part !== needed) return part > needed
   }
   return true
@@ -36,11 +41,11 @@ export function driverMismatch(
   if (gpus === undefined) return undefined
   const { minDriver = '', minCuda = '', driverIfKnown = false } = gpus
   const { driver = '', cuda = '' } = versions
-  if (!(driver === '' && driverIfKnown) && !reaches(driver, minDriver))
+  if (!(driver === '' && driverIfKnown) && !meetsMinVersion(driver, minDriver))
     return { code: RefusalCode.driver, field: 'driver', asked: minDriver, have: driver || UNSTATED }
   const isDataCenter = (): boolean =>
     units.every(({ unit, model }) => unit.startsWith('cpu:') || isDataCenterClass(model))
-  if (!reaches(cuda, minCuda) && !(hasCompatFor(driver, gpus) && isDataCenter()))
+  if (!meetsMinVersion(cuda, minCuda) && !(hasCompatFor(driver, gpus) && isDataCenter()))
     return { code: RefusalCode.driver, field: 'cuda', asked: minCuda, have: cuda || UNSTATED }
   return undefined
 }
@@ -60,23 +65,27 @@ export function hasCompatFor(driver: string, { compatDrivers = '' }: Partial<Gpu
 }
 
 /** Whether `have` meets the minimum version. An empty or 0 minimum accepts anything, even an unknown version. */
-export function reaches(have: string | undefined, least: string | undefined): boolean {
-  return !least || least === '0' || (have !== undefined && isVersion(have) && isAtLeast(have, least))
+export function meetsMinVersion(have: string | undefined, minimum: string | undefined): boolean {
+  return !minimum || minimum === '0' || (have !== undefined && isVersion(have) && isAtLeast(have, minimum))
 }
 
 /** Whether the job's packages have kernels for this compute capability. An unknown capability is accepted. */
-export function hasCodeFor(compute: string, { codeFrom = '', codeBelow = '' }: Partial<GpuRequest>): boolean {
-  return compute === '' || (reaches(compute, codeFrom) && (codeBelow === '' || !reaches(compute, codeBelow)))
+export function hasKernelsFor(compute: string, { codeFrom = '', codeBelow = '' }: Partial<GpuRequest>): boolean {
+  return (
+    compute === '' || (meetsMinVersion(compute, codeFrom) && (codeBelow === '' || !meetsMinVersion(compute, codeBelow)))
+  )
 }
 
-/** The compute capabilities that a job takes: `7.5`, `below 10.0`, or `7.0 and below 10.0`. */
+/** Formats the compute capabilities that a job accepts: `7.5`, `below 10.0`, or `7.0 and below 10.0`. */
 export function computeRange({ minCompute = '', codeFrom = '', codeBelow = '' }: Partial<GpuRequest>): string {
-  const least = [minCompute, codeFrom].filter((text) => text !== '').toSorted((a, b) => (isAtLeast(a, b) ? -1 : 1))[0]
-  return [least, codeBelow === '' ? undefined : `below ${codeBelow}`].filter((part) => part !== undefined).join(' and ')
+  const minimum = [minCompute, codeFrom].filter((text) => text !== '').toSorted((a, b) => (isAtLeast(a, b) ? -1 : 1))[0]
+  return [minimum, codeBelow === '' ? undefined : `below ${codeBelow}`]
+    .filter((part) => part !== undefined)
+    .join(' and ')
 }
 
 /** Display names of the fields that are phrased as `needs driver 580, has 572`. */
-const NAMES: Readonly<Record<string, string>> = Object.freeze({
+const FIELD_LABELS: Readonly<Record<string, string>> = Object.freeze({
   driver: 'driver',
   cuda: 'a driver for CUDA',
   compute: 'compute capability'
@@ -84,7 +93,7 @@ const NAMES: Readonly<Record<string, string>> = Object.freeze({
 
 /** Why something does not fit, in a few words: `gpus: asked 40GB, have 24GB`, or `needs driver 580, has 572`. */
 export function mismatchText({ field, asked, have }: Omit<Mismatch, 'code'>): string {
-  const name = ownValue(NAMES, field)
+  const name = ownValue(FIELD_LABELS, field)
   if (name === undefined) return `${field}: ${asked === '' ? '' : `asked ${asked}, `}have ${have}`
   return `needs ${name} ${asked}, ${have === UNSTATED ? 'which it does not state' : `has ${have}`}`
 }

@@ -1,34 +1,34 @@
 /**
- * `Requirements.packageSketch` is a sample of the lines of a requirements file, as short keyed hashes. It shows how similar
- * two files of one requester are, and not what they name.
+ * `Requirements.packageSketch` is a MinHash-style sample of the lines of a requirements file, as short keyed hashes. It
+ * shows how similar two files from one requester are, without revealing their packages.
  */
 
 const TAG_CHARS = 4
 const MAX_TAGS = 8
 export const MAX_SKETCH_CHARS: number = TAG_CHARS * MAX_TAGS
 
-/** A built environment whose packages the next one can share. */
+/** A built environment whose packages a new build can reuse. */
 export interface ReusableEnvironment {
   /** The minor version. */
   python: string
   sketch: string
-  /** What a build saves if it needs all of these packages. */
+  /** The time that a build saves if it needs all of these packages. */
   savedMs: number
 }
 
-/** The smallest hashes, so that similar files have similar samples. */
+/** Keeps the smallest hashes, so that similar files have similar samples. */
 export function packageSketch(hashes: readonly string[]): string | undefined {
   const tags = [...new Set(hashes.map((hash) => hash.slice(0, TAG_CHARS)))].sort()
   return tags.slice(0, MAX_TAGS).join('') || undefined
 }
 
-/** About how much time the most useful of these environments saves. */
-export function savedBuildMs(sketch: string, built: readonly ReusableEnvironment[]): number {
+/** Estimates the build time that the most similar of these environments saves. */
+export function savedBuildMs(sketch: string, environments: readonly ReusableEnvironment[]): number {
   const wanted = tagsOf(sketch)
   // A full sketch has no information about hashes above its largest one.
-  const last = wanted[MAX_TAGS - 1]
-  const savings = built.map((each) => {
-    const tags = tagsOf(each.sketch).filter((tag) => last === undefined || tag <= last)
+  const largestTag = wanted[MAX_TAGS - 1]
+  const savings = environments.map((each) => {
+    const tags = tagsOf(each.sketch).filter((tag) => largestTag === undefined || tag <= largestTag)
     return (each.savedMs * tags.filter((tag) => wanted.includes(tag)).length) / Math.max(1, tags.length)
   })
   return Math.round(Math.max(0, ...savings))

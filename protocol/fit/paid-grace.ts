@@ -1,4 +1,4 @@
-/** The grace period of a lease in a currency (README, section 6.4). */
+/** The grace period of a lease that is paid in a currency (README, section 6.4). */
 import { Feature } from './features.ts'
 import { DEFAULT_TERMS, MAX_GRACE_MS } from '../limits.ts'
 import type { Bid } from '../messages/messages.ts'
@@ -10,7 +10,7 @@ const KILL_MS = 3_000
 /** A stopped program is killed when it has run this long beyond its signed usage. */
 export const KILL_UNPAID_MS: number = MAX_UNPAID_MS - KILL_MS
 
-/** What that leaves of a grace period even just before a renewal. This part is never billed. */
+/** The grace time that always fits within that limit, even just before a renewal. It is never billed. */
 export const FREE_GRACE_MS: number = KILL_UNPAID_MS - DEFAULT_TERMS.renewEveryMs
 
 /** A bid, a grant or a row of a plan. */
@@ -21,7 +21,7 @@ export function sellsGrace({ payment, versions }: GraceOffer): boolean {
   return payment !== undefined && versions.features?.includes(Feature.paidGrace) === true
 }
 
-/** The billed part of so much time for saving. */
+/** The billed part of a grace period. */
 export function billedGraceMs(graceMs: number = 0): number {
   return Math.max(0, Math.min(graceMs, MAX_GRACE_MS) - FREE_GRACE_MS)
 }

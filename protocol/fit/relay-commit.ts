@@ -1,4 +1,7 @@
-/** The members of a restricted job must not show its Commit to a tunnel relay (README, section 5.3). */
+/**
+ * The members of a restricted job must not reveal its Commit message to a tunnel relay. Returns a mismatch for a
+ * provider that is too old to support that (README, section 5.3).
+ */
 import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 

@@ -1,16 +1,16 @@
 /**
- * Packed jobs share a CPU unit (README, section 6.3). Each leases a slot, such as `cpu:0/2`, with the cores and memory that
- * it asked for. To receipts, proofs and older peers a slot is a unit like any other.
+ * Packed jobs share a CPU unit (README, section 6.3). Each leases a slot, such as `cpu:0/2`, with the cores and memory
+ * that it requested. Receipts, proofs and older peers treat a slot like any other unit.
  */
 import type { Requirements, UnitId, UnitOffer } from '../messages/messages.ts'
 import { isGpu } from './units.ts'
 
 export type SlotNeeds = Pick<Requirements, 'gpus' | 'cpus' | 'memoryMib' | 'packed'>
 /** A unit or slot that is in use. */
-export type Taken = Pick<UnitOffer, 'unit' | 'cpus' | 'memoryMib'>
+export type UnitInUse = Pick<UnitOffer, 'unit' | 'cpus' | 'memoryMib'>
 
 const SLOT = /^(cpu:\d+)\/(\d{1,4})$/
-/** Sums of fractions of cores are not exact. */
+/** Tolerance for floating-point error in sums of fractional cores. */
 const CORE_TOLERANCE = 1e-9
 
 /** The unit that a slot is part of. Any other id is returned as it is. */
@@ -23,7 +23,7 @@ export function isSlot(unit: UnitId): boolean {
 }
 
 /** An upper bound on the other jobs in the unit at offer time, read from the first slot's number (see `nextSlot`). */
-export function neighboursOf(units: ReadonlyArray<Pick<Taken, 'unit'>>): number {
+export function neighboursOf(units: ReadonlyArray<Pick<UnitInUse, 'unit'>>): number {
   return Number(SLOT.exec(units[0]?.unit ?? '')?.[2] ?? 0)
 }
 
@@ -41,12 +41,16 @@ export function slotCount(needs: SlotNeeds, { cpus, memoryMib }: UnitOffer): num
   return Math.floor(Math.min((cpus + CORE_TOLERANCE) / needs.cpus, memoryMib / needs.memoryMib))
 }
 
-/** A slot of `whole` with an unused number. `fitsBeside` says whether there is room for it. */
-export function nextSlot({ cpus, memoryMib }: SlotNeeds, whole: UnitOffer, taken: readonly Taken[]): UnitOffer {
-  const used = new Set(taken.flatMap(({ unit }) => (wholeUnitOf(unit) === whole.unit ? [unit] : [])))
+/** A slot of `parentUnit` with an unused number. `fitsBeside` says whether there is room for it. */
+export function nextSlot(
+  { cpus, memoryMib }: SlotNeeds,
+  parentUnit: UnitOffer,
+  taken: readonly UnitInUse[]
+): UnitOffer {
+  const used = new Set(taken.flatMap(({ unit }) => (wholeUnitOf(unit) === parentUnit.unit ? [unit] : [])))
   let number = used.size
-  while (used.has(`${whole.unit}/${number}`)) number++
-  return { ...whole, unit: `${whole.unit}/${number}`, cpus, memoryMib }
+  while (used.has(`${parentUnit.unit}/${number}`)) number++
+  return { ...parentUnit, unit: `${parentUnit.unit}/${number}`, cpus, memoryMib }
 }
 
 /** Whether two units or slots cannot be leased at the same time, whatever their sizes. */
@@ -56,17 +60,19 @@ export function overlaps(one: UnitId, other: UnitId): boolean {
 
 /** Whether a provider can lease `wanted` while `taken` are in use. */
 export function fitsBeside(
-  wanted: Taken,
-  taken: readonly Taken[],
+  wanted: UnitInUse,
+  taken: readonly UnitInUse[],
   { units, maxSlots = 0 }: { units: readonly UnitOffer[]; maxSlots?: number }
 ): boolean {
   if (taken.some(({ unit }) => overlaps(unit, wanted.unit))) return false
   if (!isSlot(wanted.unit)) return true
-  const whole = units.find(({ unit }) => unit === wholeUnitOf(wanted.unit))
-  if (whole === undefined) return false
-  const slots = [wanted, ...taken.filter(({ unit }) => wholeUnitOf(unit) === whole.unit)]
+  const parentUnit = units.find(({ unit }) => unit === wholeUnitOf(wanted.unit))
+  if (parentUnit === undefined) return false
+  const slots = [wanted, ...taken.filter(({ unit }) => wholeUnitOf(unit) === parentUnit.unit)]
   const total = (field: 'cpus' | 'memoryMib'): number => slots.reduce((sum, slot) => sum + slot[field], 0)
   return (
-    slots.length <= maxSlots && total('cpus') <= whole.cpus + CORE_TOLERANCE && total('memoryMib') <= whole.memoryMib
+    slots.length <= maxSlots &&
+    total('cpus') <= parentUnit.cpus + CORE_TOLERANCE &&
+    total('memoryMib') <= parentUnit.memoryMib
   )
 }

@@ -1,4 +1,4 @@
-/** A model that may be split by layers over several GPUs, and how many layers each gets (README, section 5.5). */
+/** Splits a model by layers across several GPUs, and decides how many layers each gets (README, section 5.5). */
 import type { PeerId, UnitOffer } from '../messages/messages.ts'
 
 /** Every further member adds round trips to each token. */
@@ -11,7 +11,7 @@ export interface Split {
   layerMib: number
   /** Each member's overhead. */
   memberMib: number
-  /** What only rank 0 holds, and what only the last rank holds. */
+  /** The extra memory needed only by rank 0, and only by the last rank. */
   firstMib: number
   lastMib: number
   /** The name of the model's dataset. */
@@ -57,10 +57,13 @@ export function canHold(layers: number, capacities: readonly number[]): boolean 
   return capacities.length <= layers && layers <= total && capacities.every((capacity) => capacity >= 1)
 }
 
-/** Divides the layers in proportion to capacities that `canHold` them, so that all GPUs keep some headroom. */
+/**
+ * Divides the layers in proportion to the capacities, so that all GPUs keep some headroom. The capacities must satisfy
+ * `canHold`.
+ */
 export function partition(layers: number, capacities: readonly number[]): number[] {
   const stages = capacities.map((capacity) => ({ capacity, count: 1 }))
-  for (let left = layers - stages.length; left > 0; left--)
+  for (let remaining = layers - stages.length; remaining > 0; remaining--)
     stages.reduce((a, b) => ((b.count + 1) / b.capacity < (a.count + 1) / a.capacity ? b : a)).count++
   return stages.map(({ count }) => count)
 }

@@ -35,7 +35,7 @@ export function canMesh(a: UdpReport, b: UdpReport): boolean {
   return (a.relays ?? 0) > 0 || (b.relays ?? 0) > 0
 }
 
-/** Whether a provider can carry a job's TCP connections where WireGuard does not work. */
+/** Whether a provider can carry a job's TCP connections over streams, as a fallback where WireGuard does not work. */
 export function hasStreams({ versions }: Pick<Bid, 'versions'>): boolean {
   return versions.features?.includes(Feature.streams) === true
 }
@@ -52,7 +52,7 @@ function isBehindNat({ udp }: UdpReport): boolean {
 /** Captures the /24 prefix and the last octet of a private IPv4 multiaddr. */
 const PRIVATE_ADDRESS = /^\/ip4\/((?:10\.\d+|192\.168|172\.(?:1[6-9]|2\d|3[01]))\.\d+)\.(\d+)\//
 
-/** A host's address in a private network, `192.168.1` and `7`. */
+/** A private IPv4 address, split into its /24 prefix and last octet, such as `192.168.1` and `7`. */
 export interface LocalAddress {
   network: string
   host: string

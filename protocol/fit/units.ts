@@ -1,14 +1,14 @@
 /** Whether the units of a provider fit one node of a job, and which of them the node would lease. */
 import { isAmdClass } from './gpu-models.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
-import { computeRange, hasCodeFor, reaches, UNSTATED } from './nvidia.ts'
+import { computeRange, hasKernelsFor, meetsMinVersion, UNSTATED } from './nvidia.ts'
 import { type GpuRequest, RefusalCode, type Requirements, type UnitOffer } from '../messages/messages.ts'
 import { needsSplit } from './features.ts'
 
 /** The requirements that depend on single units. Region, price, term and versions depend on the provider as a whole. */
 export type UnitNeeds = Pick<Requirements, 'gpus' | 'cpus' | 'memoryMib' | 'acceptClaimed' | 'features'>
 
-/** Whether a unit is a GPU. Cores and memory without one are the unit `cpu:0`. */
+/** Whether a unit is a GPU. A machine's CPU-only resources form the unit `cpu:0`. */
 export function isGpu(unit: UnitOffer): boolean {
   return !unit.unit.startsWith('cpu:')
 }
@@ -26,42 +26,44 @@ export function memoryRange({ minMemoryGb: min, maxMemoryGb: max }: GpuRequest):
 }
 
 /**
- * Why `units` cannot run one node of the job, or undefined if they can. The reasons are checked in a fixed order:
- * model, claimed, memory of the GPU, compute capability, count, CPU cores, memory. Call it with all units of a provider for a final reason,
- * and with its free units to find out whether it is busy.
+ * Why `units` cannot run one node of the job, or undefined if they can. The checks run in a fixed order: model, claimed
+ * (declared, not detected) GPUs, GPU memory, compute capability, count, CPU cores, memory. Pass all of a provider's
+ * units to find a permanent mismatch, or its free units to find out whether it is busy.
  */
 export function unitMismatch(needs: UnitNeeds, units: UnitOffer[]): Mismatch | undefined {
   const { gpus } = needs
-  if (gpus === undefined) return sharesMismatch(needs, withoutGpus(units, units), 1)
-  const named = filtered(units, (unit) => isGpu(unit) && fitsModel(gpus, unit))
-  if (named.length === 0) {
-    const any = units.some(isGpu) ? 'any NVIDIA GPU' : 'any GPU'
-    return mismatch(RefusalCode.gpuModel, 'gpus', gpus.models.join(',') || any, models(units))
+  if (gpus === undefined) return cpuOrMemoryMismatch(needs, unitsForCpuJob(units, units), 1)
+  const modelMatches = filtered(units, (unit) => isGpu(unit) && fitsModel(gpus, unit))
+  if (modelMatches.length === 0) {
+    const anyModelText = units.some(isGpu) ? 'any NVIDIA GPU' : 'any GPU'
+    return mismatch(RefusalCode.gpuModel, 'gpus', gpus.models.join(',') || anyModelText, modelsText(units))
   }
-  const accepted = filtered(named, (unit) => needs.acceptClaimed || !unit.claimed)
+  const accepted = filtered(modelMatches, (unit) => needs.acceptClaimed || !unit.claimed)
   if (accepted.length === 0)
     return mismatch(RefusalCode.claimed, 'gpus', 'GPUs that are not claimed', 'claimed GPUs only')
-  const large = filtered(accepted, (unit) => fitsMemory(gpus, unit))
-  if (large.length === 0) return mismatch(RefusalCode.gpuMemory, 'gpus', memoryRange(gpus), memories(accepted))
-  const fitting = filtered(large, (unit) => fitsCompute(gpus, unit))
-  if (fitting.length === 0) return computeMismatch(gpus, large)
+  const largeEnough = filtered(accepted, (unit) => fitsMemory(gpus, unit))
+  if (largeEnough.length === 0)
+    return mismatch(RefusalCode.gpuMemory, 'gpus', memoryRange(gpus), memorySizesText(accepted))
+  const fitting = filtered(largeEnough, (unit) => fitsCompute(gpus, unit))
+  if (fitting.length === 0) return computeMismatch(gpus, largeEnough)
   if (fitting.length < gpus.count) return mismatch(RefusalCode.gpuCount, 'gpus', gpus.count, fitting.length)
-  const together = filtered(fitting, (unit) => gpus.count === 1 || !isSlice(unit))
-  if (together.length < gpus.count)
+  const combinable = filtered(fitting, (unit) => gpus.count === 1 || !isSlice(unit))
+  if (combinable.length < gpus.count)
     return mismatch(RefusalCode.gpuCount, 'gpus', gpus.count, 'MIG slices, one for each job')
-  return sharesMismatch(needs, together, gpus.count)
+  return cpuOrMemoryMismatch(needs, combinable, gpus.count)
 }
 
 /**
  * The units of `free` that one node of the job would lease, or undefined if they do not fit. A GPU job gets `count`
- * units, those with the least memory first, and never a slice together with anything else. A job without GPUs gets one
- * unit. Ties are decided by the unit's id, so that the same question always gets the same answer.
- * @param all the provider's units. If one of them has no GPU, a job without GPUs takes no other, even if it is busy
+ * units, those with the least memory first, and never a MIG slice together with anything else. A job without GPUs gets
+ * one unit. Ties are broken by unit ID, so the result is deterministic.
+ * @param all all of the provider's units. If one of them is CPU-only, a job without GPUs never takes a GPU unit, even
+ * if the CPU unit is busy
  */
 export function selectUnits(needs: UnitNeeds, free: UnitOffer[], all = free): UnitOffer[] | undefined {
   const { gpus } = needs
   const count = gpus?.count ?? 1
-  const fitting = gpus === undefined ? withoutGpus(free, all) : filtered(free, (unit) => fitsGpu(needs, gpus, unit))
+  const fitting = gpus === undefined ? unitsForCpuJob(free, all) : filtered(free, (unit) => fitsGpu(needs, gpus, unit))
   if (count < 1 || fitting.length < count) return undefined
   for (const order of needsSplit(needs) ? SPLIT_ORDERS : ORDERS) {
     const units = fitting.length === 1 ? fitting : [...fitting].sort(order).slice(0, count)
@@ -73,7 +75,7 @@ export function selectUnits(needs: UnitNeeds, free: UnitOffer[], all = free): Un
 /**
  * The units that a CPU job may use. Small machines and older versions offer only GPU units, so it gets one of those.
  */
-function withoutGpus(free: UnitOffer[], all: readonly UnitOffer[]): UnitOffer[] {
+function unitsForCpuJob(free: UnitOffer[], all: readonly UnitOffer[]): UnitOffer[] {
   return all.every(isGpu) ? free : filtered(free, (unit) => !isGpu(unit))
 }
 
@@ -87,15 +89,15 @@ function filtered(units: UnitOffer[], test: (unit: UnitOffer) => boolean): UnitO
  * have most of these.
  */
 const ORDERS: Array<(a: UnitOffer, b: UnitOffer) => number> = [
-  (a, b) => rank(a) - rank(b) || byId(a, b),
+  (a, b) => sizeRank(a) - sizeRank(b) || byId(a, b),
   (a, b) => b.cpus - a.cpus || b.memoryMib - a.memoryMib || byId(a, b),
   (a, b) => b.memoryMib - a.memoryMib || b.cpus - a.cpus || byId(a, b)
 ]
 
 /** A split needs fewer members if each offers its largest GPU. */
-const SPLIT_ORDERS: typeof ORDERS = [(a, b) => rank(b) - rank(a) || byId(a, b), ...ORDERS]
+const SPLIT_ORDERS: typeof ORDERS = [(a, b) => sizeRank(b) - sizeRank(a) || byId(a, b), ...ORDERS]
 
-function rank(unit: UnitOffer): number {
+function sizeRank(unit: UnitOffer): number {
   return isGpu(unit) ? 1 + unit.memoryGb : 0
 }
 
@@ -116,7 +118,7 @@ function fitsGpu(needs: UnitNeeds, gpus: GpuRequest, unit: UnitOffer): boolean {
 }
 
 function fitsCompute(gpus: GpuRequest, { compute = '' }: UnitOffer): boolean {
-  return reaches(compute, gpus.minCompute) && hasCodeFor(compute, gpus)
+  return meetsMinVersion(compute, gpus.minCompute) && hasKernelsFor(compute, gpus)
 }
 
 function fitsModel(gpus: GpuRequest, unit: UnitOffer): boolean {
@@ -129,21 +131,21 @@ function fitsMemory(gpus: GpuRequest, unit: UnitOffer): boolean {
   return unit.memoryGb >= gpus.minMemoryGb && (gpus.maxMemoryGb === 0 || unit.memoryGb <= gpus.maxMemoryGb)
 }
 
-function sharesMismatch(needs: UnitNeeds, fitting: UnitOffer[], count: number): Mismatch | undefined {
+function cpuOrMemoryMismatch(needs: UnitNeeds, fitting: UnitOffer[], count: number): Mismatch | undefined {
   if (selectUnits(needs, fitting) !== undefined) return undefined
-  const cpus = most(fitting, 'cpus', count)
+  const cpus = maxTotal(fitting, 'cpus', count)
   if (cpus < needs.cpus) return mismatch(RefusalCode.cpus, 'cpus', needs.cpus, cpus)
-  const have = most(fitting, 'memoryMib', count)
+  const have = maxTotal(fitting, 'memoryMib', count)
   return mismatch(RefusalCode.memory, 'memoryMib', `${needs.memoryMib}MiB`, `${have}MiB`)
 }
 
 function computeMismatch(gpus: GpuRequest, units: UnitOffer[]): Mismatch {
-  const known = units.flatMap(({ compute = '' }) => (compute === '' ? [] : [compute]))
-  const have = [...new Set(known)].join(',') || UNSTATED
+  const capabilities = units.flatMap(({ compute = '' }) => (compute === '' ? [] : [compute]))
+  const have = [...new Set(capabilities)].join(',') || UNSTATED
   return mismatch(RefusalCode.gpuCompute, 'compute', computeRange(gpus), have)
 }
 
-function most(units: UnitOffer[], field: 'cpus' | 'memoryMib', count: number): number {
+function maxTotal(units: UnitOffer[], field: 'cpus' | 'memoryMib', count: number): number {
   return total([...units].sort((a, b) => b[field] - a[field]).slice(0, count), field)
 }
 
@@ -151,10 +153,10 @@ function total(units: UnitOffer[], field: 'cpus' | 'memoryMib'): number {
   return units.reduce((sum, unit) => sum + unit[field], 0)
 }
 
-function models(units: UnitOffer[]): string {
+function modelsText(units: UnitOffer[]): string {
   return [...new Set(units.filter(isGpu).map((unit) => unit.model))].join(',') || 'no GPU'
 }
 
-function memories(units: UnitOffer[]): string {
+function memorySizesText(units: UnitOffer[]): string {
   return [...new Set(units.map((unit) => `${unit.memoryGb}GB`))].join(',')
 }

@@ -1,5 +1,5 @@
 /** Runs a whole map in virtual time, for tests and benches: workers of different speeds, some of which are lost. */
-import { Checks, MAX_OPINIONS } from './checks.ts'
+import { Checks, MAX_RESULTS_PER_PIECE } from './checks.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { PiecePhase, Pieces } from './pieces.ts'
 
@@ -45,7 +45,7 @@ const TICK_MS = 1_000
 
 export function simulateMap(world: MapWorld): SimulatedMap {
   const { pieces: count, workers, latencyMs = 50, fails = () => false, maxMs = 1e9 } = world
-  const pieces = new Pieces(count, MAX_OPINIONS - 1)
+  const pieces = new Pieces(count, MAX_RESULTS_PER_PIECE - 1)
   const dispatcher = new Dispatcher(pieces)
   const { share, random } = world.check ?? { share: 0, random: () => 1 }
   const checks = new Checks(pieces, dispatcher, share)
@@ -94,20 +94,20 @@ export function simulateMap(world: MapWorld): SimulatedMap {
     const before = results.get(checks.pieceOf(check)) ?? []
     const same = before.flatMap(({ value }, at) => (value === result.value ? [at] : []))
     before.push(result)
-    for (const liar of checks.answered(check, result.provider, same)) {
+    for (const liar of checks.recordResult(check, result.provider, same)) {
       for (const [worker, { provider }] of workers.entries()) if (provider === liar) dispatcher.leave(String(worker))
       for (const [piece, [first]] of results) if (first?.provider === liar) checks.reopen(piece)
     }
   }
   const send = (): void => {
     if (dispatcher.isStuck) checks.forgetAll()
-    for (const { worker, pieces: dropped } of dispatcher.drops())
+    for (const { worker, pieces: dropped } of dispatcher.cancelFinished())
       at(now + latencyMs, () => {
         queues[Number(worker)] = queues[Number(worker)]?.filter((piece) => !dropped.includes(piece)) ?? []
         if (dropped.includes(running[Number(worker)] ?? -1)) running[Number(worker)] = undefined
         begin(Number(worker))
       })
-    for (const { worker, pieces: given } of dispatcher.orders(now))
+    for (const { worker, pieces: given } of dispatcher.assignPieces(now))
       at(now + latencyMs, () => {
         queues[Number(worker)]?.push(...given)
         begin(Number(worker))

@@ -6,7 +6,7 @@ import type { Dispatcher } from './dispatcher.ts'
 import { PiecePhase, type Pieces } from './pieces.ts'
 
 /** The maximum number of results per piece, counting the original and its checks. */
-export const MAX_OPINIONS = 4
+export const MAX_RESULTS_PER_PIECE = 4
 /** The multiplier on the check rate for a provider with no passed checks. */
 const NEW_PROVIDER_FACTOR = 6
 /** After this many passed checks, a provider's check rate is halved. */
@@ -17,33 +17,33 @@ const MAX_UNDECIDED = 3
 export class Checks {
   readonly #pieces: Pieces
   readonly #dispatcher: Dispatcher
-  /** The share of pieces that are checked, from 0 to 1. */
-  readonly #share: number
+  /** The fraction of pieces that are checked, from 0 to 1. */
+  readonly #checkRate: number
   /** For each piece being checked, the providers that have run it, in order. */
-  readonly #opinions = new Map<number, string[]>()
-  /** How often each provider has agreed with others. */
-  readonly #agreed = new Map<string, number>()
-  readonly #wrong: Set<string>
+  readonly #providersByPiece = new Map<number, string[]>()
+  /** The number of passed checks per provider. */
+  readonly #passedChecks = new Map<string, number>()
+  readonly #wrongProviders: Set<string>
   #undecided = 0
 
   /**
-   * @param pieces with room for `MAX_OPINIONS - 1` checks of each
+   * @param pieces must have slots for `MAX_RESULTS_PER_PIECE` - 1 checks per piece
    * @param wrong providers whose results were wrong before
    */
-  constructor(pieces: Pieces, dispatcher: Dispatcher, share: number, wrong: Iterable<string> = []) {
+  constructor(pieces: Pieces, dispatcher: Dispatcher, checkRate: number, wrong: Iterable<string> = []) {
     this.#pieces = pieces
     this.#dispatcher = dispatcher
-    this.#share = share
-    this.#wrong = new Set(wrong)
+    this.#checkRate = checkRate
+    this.#wrongProviders = new Set(wrong)
   }
 
   /** Whether the program is nondeterministic, which makes checks useless. */
-  get isPointless(): boolean {
-    return this.#undecided >= MAX_UNDECIDED && this.#undecided > this.#agreed.size
+  get isNondeterministic(): boolean {
+    return this.#undecided >= MAX_UNDECIDED && this.#undecided > this.#passedChecks.size
   }
 
   isWrong(provider: string): boolean {
-    return this.#wrong.has(provider)
+    return this.#wrongProviders.has(provider)
   }
 
   isCheck(number: number): boolean {
@@ -57,41 +57,42 @@ export class Checks {
   /**
    * Decides whether to check a piece that a provider has just finished.
    * @param chance a random number from 0 to 1
-   * @param alike providers that may collude with it, such as those in the same IP network
+   * @param related providers that may collude with it, such as those in the same IP network
    */
-  begin(piece: number, provider: string, chance: number, alike: readonly string[] = []): void {
-    if (this.#share === 0 || this.isPointless) return
-    const agreed = this.#agreed.get(provider) ?? 0
-    const factor = agreed >= CHECKS_UNTIL_TRUSTED ? 0.5 : Math.max(1, NEW_PROVIDER_FACTOR / (1 + agreed / 2))
-    if (chance >= this.#share * factor) return
-    this.#opinions.set(piece, [provider])
-    this.#dispatcher.check(piece + this.#pieces.count, [provider, ...alike])
+  begin(piece: number, provider: string, chance: number, related: readonly string[] = []): void {
+    if (this.#checkRate === 0 || this.isNondeterministic) return
+    const passedCount = this.#passedChecks.get(provider) ?? 0
+    const factor = passedCount >= CHECKS_UNTIL_TRUSTED ? 0.5 : Math.max(1, NEW_PROVIDER_FACTOR / (1 + passedCount / 2))
+    if (chance >= this.#checkRate * factor) return
+    this.#providersByPiece.set(piece, [provider])
+    this.#dispatcher.check(piece + this.#pieces.count, [provider, ...related])
   }
 
   /**
    * Records the result of a check.
-   * @param same the indices of the piece's earlier results that match it
+   * @param matchingIndices the indices of the piece's earlier results that match it
    * @returns the providers that were wrong, whose pieces must be redone
    */
-  answered(check: number, provider: string, same: readonly number[]): string[] {
+  recordResult(check: number, provider: string, matchingIndices: readonly number[]): string[] {
     this.#pieces.set(check, PiecePhase.none)
     const piece = this.pieceOf(check)
-    const before = this.#opinions.get(piece)
-    if (before === undefined) return []
-    const providers = [...before, provider]
-    if (same.length === 0 && providers.length < MAX_OPINIONS) {
-      this.#opinions.set(piece, providers)
+    const earlierProviders = this.#providersByPiece.get(piece)
+    if (earlierProviders === undefined) return []
+    const providers = [...earlierProviders, provider]
+    if (matchingIndices.length === 0 && providers.length < MAX_RESULTS_PER_PIECE) {
+      this.#providersByPiece.set(piece, providers)
       this.#dispatcher.check(piece + providers.length * this.#pieces.count, providers)
       return []
     }
-    this.#opinions.delete(piece)
-    if (same.length === 0) {
+    this.#providersByPiece.delete(piece)
+    if (matchingIndices.length === 0) {
       this.#undecided += 1
       return []
     }
-    const wrong = before.filter((_, at) => !same.includes(at))
-    for (const one of providers) if (!wrong.includes(one)) this.#agreed.set(one, (this.#agreed.get(one) ?? 0) + 1)
-    for (const one of wrong) this.#wrong.add(one)
+    const wrong = earlierProviders.filter((_, at) => !matchingIndices.includes(at))
+    for (const one of providers)
+      if (!wrong.includes(one)) this.#passedChecks.set(one, (this.#passedChecks.get(one) ?? 0) + 1)
+    for (const one of wrong) this.#wrongProviders.add(one)
     return wrong
   }
 
@@ -103,13 +104,13 @@ export class Checks {
 
   /** Cancels a piece's checks. */
   forget(piece: number): void {
-    this.#opinions.delete(piece)
-    for (let round = 1; round < MAX_OPINIONS; round++)
+    this.#providersByPiece.delete(piece)
+    for (let round = 1; round < MAX_RESULTS_PER_PIECE; round++)
       this.#pieces.set(piece + round * this.#pieces.count, PiecePhase.none)
   }
 
   /** Cancels all checks, for when no eligible provider is left. */
   forgetAll(): void {
-    for (const piece of this.#opinions.keys()) this.forget(piece)
+    for (const piece of this.#providersByPiece.keys()) this.forget(piece)
   }
 }

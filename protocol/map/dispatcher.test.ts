@@ -77,7 +77,7 @@ test('a piece that takes the memory of two providers is set aside, and one that 
   const dispatcher = new Dispatcher(new Pieces(1))
   const lose = (id: string, isFault: boolean): number | undefined => {
     dispatcher.join(id, id, [], 0)
-    t.deepEqual(dispatcher.orders(0), [{ worker: id, pieces: [0] }])
+    t.deepEqual(dispatcher.assignPieces(0), [{ worker: id, pieces: [0] }])
     return dispatcher.leave(id, isFault)
   }
   for (const id of ['a', 'b', 'c', 'd']) t.is(lose(id, false), undefined)
@@ -89,7 +89,7 @@ test('after a restart, a piece that a worker has is not given to another one', (
   const dispatcher = new Dispatcher(new Pieces(3))
   dispatcher.join('a', 'a', [0, 1], 0)
   dispatcher.join('b', 'b', [], 0)
-  t.deepEqual(dispatcher.orders(0), [{ worker: 'b', pieces: [2] }])
+  t.deepEqual(dispatcher.assignPieces(0), [{ worker: 'b', pieces: [2] }])
 })
 
 test('answers count only for pieces that the worker was given, so nobody confirms its own results', (t) => {

@@ -1,56 +1,57 @@
 /**
- * Schedules a map's pieces on workers: batching, speculative copies of slow pieces, retries, and setting failed pieces
- * aside. It has no clock or IO. Assignments are not journaled; after a restart, the workers report theirs.
+ * Schedules a map's pieces on workers: batching, speculative copies of slow pieces, retries, and giving up on pieces
+ * that keep failing. It has no clock or IO. Assignments are not journaled; after a restart, the workers report theirs.
  */
 import { PiecePhase, type Pieces } from './pieces.ts'
 
 /** Each worker's queue holds about this much work, so that it never waits for pieces. */
-const AHEAD_MS = 3_000
+const QUEUED_WORK_MS = 3_000
 /** The maximum number of pieces that a worker has at one time. */
-const MAX_AHEAD = 500
+const MAX_QUEUE_DEPTH = 500
 /** The queue depth until a piece has been timed: one runs while the next is in transit. */
 const INITIAL_DEPTH = 2
 /** An idle worker duplicates a piece if its current worker is expected to take this many times longer. */
 const SPECULATION_FACTOR = 1.5
 /** The maximum number of workers that may have the same piece at once. */
 const MAX_COPIES = 2
-/** A piece is set aside after this many failures, at different providers if possible. */
+/** A piece is set aside (not retried) after this many failures, at different providers if possible. */
 export const MAX_FAILURES = 2
-/** Weight of the latest piece in the mean time of a worker. */
-const WEIGHT = 0.2
+/** The weight of the latest piece in the moving average of piece durations. */
+const SMOOTHING_WEIGHT = 0.2
 
-/** A job that does pieces one after the other. Times are monotonic. */
+/** A job that processes pieces sequentially. Times are monotonic. */
 interface Worker {
   provider: string
-  /** Its assigned, unanswered pieces, in order. */
+  /** Its assigned, unfinished pieces, in order. */
   has: number[]
-  /** When it began with the first of them. */
+  /** When it started the first of them. */
   since: number
-  /** How long a piece takes it. Undefined before the first answer. */
+  /** Its mean time per piece. Undefined before its first result. */
   meanMs: number | undefined
-  /** It gets no more pieces, because it will end soon. */
+  /** Whether it is draining: it gets no more pieces, because it will end soon. */
   isLeaving: boolean
 }
 
-export interface Order {
+export interface PieceAssignment {
   worker: string
   pieces: number[]
 }
 
 /**
- * The effect of an answer. `late` means ignored: the piece is already finished, or no longer assigned to this worker.
+ * What happens to a piece after a result: `done`, `again` (retried), `aside` (given up) or `late`. A late result is
+ * ignored: the piece is already finished, or no longer assigned to this worker.
  */
 export type Verdict = 'done' | 'again' | 'aside' | 'late'
 
 export class Dispatcher {
   readonly #pieces: Pieces
   readonly #workers = new Map<string, Worker>()
-  /** How many workers have a piece. */
+  /** The number of workers that each piece is assigned to. */
   readonly #copies = new Map<number, number>()
   /** The retry queue of lost and failed pieces, which go before new ones. */
-  #again: number[] = []
-  /** Where a piece has failed, and how often its worker was lost. */
-  readonly #failedAt = new Map<number, string[]>()
+  #retryQueue: number[] = []
+  /** For each piece, the providers where it failed, and how often its worker was lost. */
+  readonly #failedProviders = new Map<number, string[]>()
   readonly #losses = new Map<number, number>()
   /** The first piece that has never been assigned. */
   #next = 0
@@ -61,7 +62,7 @@ export class Dispatcher {
     this.#pieces = pieces
   }
 
-  /** How long a piece takes on average. Undefined before the first answer. */
+  /** The mean time per piece. Undefined before the first result. */
   get meanMs(): number | undefined {
     return this.#meanMs
   }
@@ -70,58 +71,66 @@ export class Dispatcher {
     return [...this.#workers.keys()]
   }
 
-  /** A worker's assigned, unanswered pieces. The first one is running. */
+  /** A worker's assigned, unfinished pieces. The first one is running. */
   has(worker: string): readonly number[] {
     return this.#workers.get(worker)?.has ?? []
   }
 
-  /** Queues a check for any provider outside `notAt`. Checks are numbered after the pieces. */
-  check(check: number, notAt: readonly string[]): void {
+  /**
+   * Queues a check (a rerun that verifies a result) for any provider outside `excludedProviders`. Checks are numbered
+   * after the pieces.
+   */
+  check(check: number, excludedProviders: readonly string[]): void {
     this.#pieces.set(check, PiecePhase.open)
-    this.#failedAt.set(check, [...notAt])
-    this.#again.push(check)
+    this.#failedProviders.set(check, [...excludedProviders])
+    this.#retryQueue.push(check)
   }
 
   /** Queues a piece again because its result was wrong. */
   reopen(piece: number): void {
     this.#pieces.set(piece, PiecePhase.open)
-    if (!this.#copies.has(piece)) this.#again.push(piece)
+    if (!this.#copies.has(piece)) this.#retryQueue.push(piece)
   }
 
   /** Whether only checks remain, and no current provider is eligible for them. */
   get isStuck(): boolean {
-    const open = this.#again.filter((piece) => !this.#isOver(piece))
+    const open = this.#retryQueue.filter((piece) => !this.#isFinished(piece))
     return (
       open.length === this.#pieces.total(PiecePhase.open) &&
       open.every(
         (piece) =>
           piece >= this.#pieces.count &&
-          [...this.#workers.values()].every(({ provider }) => this.#failedAt.get(piece)?.includes(provider) === true)
+          [...this.#workers.values()].every(
+            ({ provider }) => this.#failedProviders.get(piece)?.includes(provider) === true
+          )
       )
     )
   }
 
-  /** Adds a worker. @param has the pieces that it was assigned before this node restarted */
-  join(worker: string, provider: string, has: readonly number[], now: number): void {
+  /**
+   * Adds a worker.
+   * @param assigned the pieces that it was assigned before this node restarted
+   */
+  join(worker: string, provider: string, assigned: readonly number[], now: number): void {
     this.#workers.set(worker, { provider, has: [], since: now, meanMs: undefined, isLeaving: false })
-    // A piece can be listed twice if it was answered and then reassigned.
-    this.#give(worker, [...new Set(has)], now)
+    // A piece can be listed twice if it was finished and then reassigned.
+    this.#assign(worker, [...new Set(assigned)], now)
   }
 
-  /** How many pieces have failed somewhere, and wait for another provider. */
+  /** How many pieces have failed and are waiting for another provider. */
   get retries(): number {
-    return this.#again.filter((piece) => this.#failedAt.has(piece)).length
+    return this.#retryQueue.filter((piece) => this.#failedProviders.has(piece)).length
   }
 
   /** Drains a worker: it finishes its pieces and gets no more. */
-  rest(worker: string): void {
-    const resting = this.#workers.get(worker)
-    if (resting !== undefined) resting.isLeaving = true
+  drain(worker: string): void {
+    const draining = this.#workers.get(worker)
+    if (draining !== undefined) draining.isLeaving = true
   }
 
   /** How many runs of a piece have failed or were lost. */
   triesOf(piece: number): number {
-    return (this.#failedAt.get(piece)?.length ?? 0) + (this.#losses.get(piece) ?? 0)
+    return (this.#failedProviders.get(piece)?.length ?? 0) + (this.#losses.get(piece) ?? 0)
   }
 
   /**
@@ -130,73 +139,73 @@ export class Dispatcher {
    * @returns the piece, if it is now set aside
    */
   leave(worker: string, isFault = false): number | undefined {
-    const gone = this.#workers.get(worker)
-    if (gone === undefined) return undefined
+    const removed = this.#workers.get(worker)
+    if (removed === undefined) return undefined
     this.#workers.delete(worker)
-    const [running] = gone.has
-    for (const piece of gone.has) this.#takeBack(piece)
-    if (running === undefined || this.#isOver(running)) return undefined
+    const [running] = removed.has
+    for (const piece of removed.has) this.#requeue(piece)
+    if (running === undefined || this.#isFinished(running)) return undefined
     if (!isFault) this.#losses.set(running, (this.#losses.get(running) ?? 0) + 1)
-    if (!isFault || this.#fail(running, gone.provider) === 'again') return undefined
+    if (!isFault || this.#fail(running, removed.provider) === 'again') return undefined
     this.#pieces.set(running, PiecePhase.aside)
     return running
   }
 
-  /** A worker has answered a piece. */
+  /** Records a worker's result for a piece. */
   answer(worker: string, piece: number, { isFine, tookMs }: { isFine: boolean; tookMs: number }, now: number): Verdict {
-    const from = this.#workers.get(worker)
-    // Without this check, a provider could answer pieces assigned to others and so confirm its own results.
-    if (from?.has.includes(piece) !== true) return 'late'
-    from.has = from.has.filter((one) => one !== piece)
-    from.since = now
-    this.#lessCopies(piece)
-    from.meanMs = mean(from.meanMs, tookMs)
-    this.#meanMs = mean(this.#meanMs, tookMs)
-    if (this.#isOver(piece)) return 'late'
+    const sender = this.#workers.get(worker)
+    // Without this check, a provider could send results for pieces assigned to others, and so confirm its own results.
+    if (sender?.has.includes(piece) !== true) return 'late'
+    sender.has = sender.has.filter((one) => one !== piece)
+    sender.since = now
+    this.#decrementCopies(piece)
+    sender.meanMs = movingAverage(sender.meanMs, tookMs)
+    this.#meanMs = movingAverage(this.#meanMs, tookMs)
+    if (this.#isFinished(piece)) return 'late'
     if (isFine) {
       this.#pieces.set(piece, PiecePhase.done)
       this.#forget(piece)
       return 'done'
     }
-    const verdict = this.#fail(piece, from.provider)
+    const verdict = this.#fail(piece, sender.provider)
     if (verdict === 'aside') this.#pieces.set(piece, PiecePhase.aside)
-    else if (!this.#copies.has(piece)) this.#again.push(piece)
+    else if (!this.#copies.has(piece)) this.#retryQueue.push(piece)
     return verdict
   }
 
   /** Assigns pieces to workers, and returns the new assignments. */
-  orders(now: number): Order[] {
-    const orders: Order[] = []
+  assignPieces(now: number): PieceAssignment[] {
+    const orders: PieceAssignment[] = []
     const workers = [...this.#workers].sort(([, a], [, b]) => a.has.length - b.has.length)
     for (const [id, worker] of workers) {
       if (worker.isLeaving) continue
       const pieces = this.#nextFor(worker)
-      if (pieces.length === 0 && worker.has.length === 0) pieces.push(...this.#slowest(id, worker, now))
+      if (pieces.length === 0 && worker.has.length === 0) pieces.push(...this.#pickSpeculative(id, worker, now))
       if (pieces.length === 0) continue
-      this.#give(id, pieces, now)
+      this.#assign(id, pieces, now)
       orders.push({ worker: id, pieces })
     }
     return orders
   }
 
   /** Cancels assignments of pieces that another worker has already finished. */
-  drops(): Order[] {
-    const orders: Order[] = []
+  cancelFinished(): PieceAssignment[] {
+    const orders: PieceAssignment[] = []
     for (const [id, worker] of this.#workers) {
-      const pieces = worker.has.filter((piece) => this.#isOver(piece))
+      const pieces = worker.has.filter((piece) => this.#isFinished(piece))
       if (pieces.length === 0) continue
       worker.has = worker.has.filter((piece) => !pieces.includes(piece))
-      for (const piece of pieces) this.#lessCopies(piece)
+      for (const piece of pieces) this.#decrementCopies(piece)
       orders.push({ worker: id, pieces })
     }
     return orders
   }
 
-  #isOver(piece: number): boolean {
+  #isFinished(piece: number): boolean {
     return this.#pieces.phaseOf(piece) !== PiecePhase.open
   }
 
-  #give(id: string, pieces: readonly number[], now: number): void {
+  #assign(id: string, pieces: readonly number[], now: number): void {
     const worker = this.#workers.get(id)
     if (worker === undefined) return
     if (worker.has.length === 0) worker.since = now
@@ -204,89 +213,96 @@ export class Dispatcher {
     for (const piece of pieces) this.#copies.set(piece, (this.#copies.get(piece) ?? 0) + 1)
   }
 
-  #lessCopies(piece: number): void {
+  #decrementCopies(piece: number): void {
     const copies = (this.#copies.get(piece) ?? 1) - 1
     if (copies === 0) this.#copies.delete(piece)
     else this.#copies.set(piece, copies)
   }
 
-  #takeBack(piece: number): void {
-    this.#lessCopies(piece)
-    if (!this.#isOver(piece) && !this.#copies.has(piece)) this.#again.push(piece)
+  #requeue(piece: number): void {
+    this.#decrementCopies(piece)
+    if (!this.#isFinished(piece) && !this.#copies.has(piece)) this.#retryQueue.push(piece)
   }
 
   #forget(piece: number): void {
-    this.#failedAt.delete(piece)
+    this.#failedProviders.delete(piece)
     this.#losses.delete(piece)
   }
 
   #fail(piece: number, provider: string): Verdict {
-    const before = this.#failedAt.get(piece) ?? []
-    this.#failedAt.set(piece, [...before, provider])
-    return before.length + 1 >= MAX_FAILURES ? 'aside' : 'again'
+    const earlierFailures = this.#failedProviders.get(piece) ?? []
+    this.#failedProviders.set(piece, [...earlierFailures, provider])
+    return earlierFailures.length + 1 >= MAX_FAILURES ? 'aside' : 'again'
   }
 
-  /** New pieces for a worker. Towards the end there are fewer for each, so that all are done at about the same time. */
+  /**
+   * Picks new pieces for a worker. Batches shrink towards the end, so that all workers finish at about the same time.
+   */
   #nextFor({ has, meanMs, provider }: Worker): number[] {
-    const ahead =
-      meanMs === undefined ? INITIAL_DEPTH : Math.min(MAX_AHEAD, Math.max(INITIAL_DEPTH, Math.ceil(AHEAD_MS / meanMs)))
+    const targetDepth =
+      meanMs === undefined
+        ? INITIAL_DEPTH
+        : Math.min(MAX_QUEUE_DEPTH, Math.max(INITIAL_DEPTH, Math.ceil(QUEUED_WORK_MS / meanMs)))
     // Few large batches cost less than many small ones.
-    if (has.length > ahead / 2 && has.length >= INITIAL_DEPTH) return []
-    const left = this.#pieces.count - this.#next + this.#again.length
-    const share = Math.ceil(left / (2 * this.#workers.size))
-    const room = Math.min(ahead - has.length, has.length === 0 ? Math.max(1, share) : share)
+    if (has.length > targetDepth / 2 && has.length >= INITIAL_DEPTH) return []
+    const remaining = this.#pieces.count - this.#next + this.#retryQueue.length
+    const share = Math.ceil(remaining / (2 * this.#workers.size))
+    const batchSize = Math.min(targetDepth - has.length, has.length === 0 ? Math.max(1, share) : share)
     const pieces: number[] = []
-    this.#again = this.#again.filter((piece) => !this.#isOver(piece) && !this.#copies.has(piece))
-    while (pieces.length < room) {
-      const piece = this.#lost(provider) ?? this.#fresh()
+    this.#retryQueue = this.#retryQueue.filter((piece) => !this.#isFinished(piece) && !this.#copies.has(piece))
+    while (pieces.length < batchSize) {
+      const piece = this.#nextRetry(provider) ?? this.#nextUnassigned()
       if (piece === undefined) break
       pieces.push(piece)
     }
     return pieces
   }
 
-  #fresh(): number | undefined {
+  #nextUnassigned(): number | undefined {
     while (this.#next < this.#pieces.count) {
       const piece = this.#next++
-      if (!this.#isOver(piece) && !this.#copies.has(piece)) return piece
+      if (!this.#isFinished(piece) && !this.#copies.has(piece)) return piece
     }
     return undefined
   }
 
-  /** A piece that has failed goes to another provider, if there is one. */
-  #lost(provider: string): number | undefined {
-    const at = this.#again.findIndex((piece) => this.#mayGo(piece, provider))
-    return at < 0 ? undefined : this.#again.splice(at, 1)[0]
+  /** Takes the next piece from the retry queue. A failed piece goes to another provider, if there is one. */
+  #nextRetry(provider: string): number | undefined {
+    const at = this.#retryQueue.findIndex((piece) => this.#mayRunAt(piece, provider))
+    return at < 0 ? undefined : this.#retryQueue.splice(at, 1)[0]
   }
 
-  #mayGo(piece: number, provider: string): boolean {
-    const failedAt = this.#failedAt.get(piece) ?? []
-    if (!failedAt.includes(provider)) return true
+  #mayRunAt(piece: number, provider: string): boolean {
+    const failedProviders = this.#failedProviders.get(piece) ?? []
+    if (!failedProviders.includes(provider)) return true
     // A check by the same provider would prove nothing.
-    return piece < this.#pieces.count && [...this.#workers.values()].every((other) => failedAt.includes(other.provider))
+    return (
+      piece < this.#pieces.count &&
+      [...this.#workers.values()].every((other) => failedProviders.includes(other.provider))
+    )
   }
 
   /** Picks a piece to duplicate: the one expected to finish last elsewhere, if this worker would be faster. */
-  #slowest(id: string, { meanMs = this.#meanMs, provider }: Worker, now: number): number[] {
+  #pickSpeculative(id: string, { meanMs = this.#meanMs, provider }: Worker, now: number): number[] {
     if (meanMs === undefined) return []
     let slowest = -1
-    let mostMs = SPECULATION_FACTOR * meanMs
+    let longestMs = SPECULATION_FACTOR * meanMs
     for (const [other, { has, since, meanMs: eachMs = this.#meanMs ?? 0 }] of this.#workers) {
       if (other === id) continue
-      const forMs = now - since
+      const elapsedMs = now - since
       // An overdue piece is expected to need as much time again as it has already taken.
-      const firstMs = forMs < eachMs ? eachMs - forMs : forMs
+      const firstMs = elapsedMs < eachMs ? eachMs - elapsedMs : elapsedMs
       for (const [at, piece] of has.entries()) {
-        const isFree =
-          (this.#copies.get(piece) ?? 0) < MAX_COPIES && !this.#isOver(piece) && this.#mayGo(piece, provider)
+        const canDuplicate =
+          (this.#copies.get(piece) ?? 0) < MAX_COPIES && !this.#isFinished(piece) && this.#mayRunAt(piece, provider)
         const leftMs = firstMs + at * eachMs
-        if (isFree && leftMs > mostMs) [slowest, mostMs] = [piece, leftMs]
+        if (canDuplicate && leftMs > longestMs) [slowest, longestMs] = [piece, leftMs]
       }
     }
     return slowest < 0 ? [] : [slowest]
   }
 }
 
-function mean(before: number | undefined, tookMs: number): number {
-  return before === undefined ? tookMs : (1 - WEIGHT) * before + WEIGHT * tookMs
+function movingAverage(previousMs: number | undefined, tookMs: number): number {
+  return previousMs === undefined ? tookMs : (1 - SMOOTHING_WEIGHT) * previousMs + SMOOTHING_WEIGHT * tookMs
 }

@@ -1,13 +1,13 @@
-/** What is known of the pieces of a map. A map can have a million of them, so each takes a few bytes. */
+/** The states of a map's pieces. A map can have a million of them, so each takes only a few bytes. */
 
 /** A piece's state. Changes from `open` are journaled. */
 export const PiecePhase = {
-  /** Nobody has done it yet. */
+  /** Not finished yet. */
   open: 0,
   done: 1,
-  /** It has failed so often that it is not tried again. */
+  /** Set aside: it has failed too often to be retried. */
   aside: 2,
-  /** An unused slot for a check. */
+  /** An unused slot for a check (a rerun that verifies a result). */
   none: 3
 } as const
 export type PiecePhase = (typeof PiecePhase)[keyof typeof PiecePhase]
@@ -18,7 +18,7 @@ export class Pieces {
   readonly #phases: Uint8Array
   readonly #totals = [0, 0, 0, 0]
 
-  /** @param checks how often each piece can be checked */
+  /** @param checks the maximum number of checks per piece */
   constructor(count: number, checks = 0) {
     this.count = count
     this.#phases = new Uint8Array((1 + checks) * count).fill(PiecePhase.none, count)

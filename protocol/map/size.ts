@@ -8,17 +8,17 @@ const INITIAL_WORKERS = 2
 export interface MapSize {
   /** Unfinished pieces. */
   left: number
-  /** How many of them have failed somewhere, and need another provider. */
+  /** How many of them have failed and need another provider. */
   retries: number
-  /** How long a piece takes. Undefined before the first answer. */
+  /** The mean time per piece. Undefined before the first result. */
   meanMs: number | undefined
   /** Workers that have a provider. */
   placed: number
-  /** Whether a worker has found all providers busy. Only that one keeps asking. */
+  /** Whether a worker has found all providers busy. Only that one keeps searching. */
   isCrowded: boolean
   /** The maximum number of workers. */
   most: number
-  /** How much time is left until all should be done. Undefined if that is as soon as possible. */
+  /** The time until the deadline. Undefined means as soon as possible. */
   untilMs?: number | undefined
 }
 
@@ -28,17 +28,17 @@ const DEADLINE_MARGIN = 1.25
 /** Up to one worker per piece. The count at most doubles at each step, so that a small network is not flooded. */
 export function wantedWorkers({ left, retries, meanMs, placed, isCrowded, most, untilMs }: MapSize): number {
   if (left === 0) return 0
-  const room = placed + (isCrowded ? 1 : Math.max(INITIAL_WORKERS, placed))
+  const growthLimit = placed + (isCrowded ? 1 : Math.max(INITIAL_WORKERS, placed))
   // Do not add workers for work that the current ones will finish before a new one has started.
-  const useful =
+  const usefulCount =
     meanMs === undefined || placed === 0
       ? left
       : Math.max(placed, 1 + Math.min(1, retries), Math.ceil((left * meanMs) / START_MS))
-  const needed = untilMs === undefined ? Infinity : neededBy(left, meanMs, untilMs)
-  return Math.max(1, Math.min(left + retries, room, useful, needed, most))
+  const needed = untilMs === undefined ? Infinity : workersForDeadline(left, meanMs, untilMs)
+  return Math.max(1, Math.min(left + retries, growthLimit, usefulCount, needed, most))
 }
 
-function neededBy(left: number, meanMs: number | undefined, untilMs: number): number {
+function workersForDeadline(left: number, meanMs: number | undefined, untilMs: number): number {
   if (untilMs <= 0) return Infinity
   // The number needed is unknown until a piece has been timed.
   return meanMs === undefined ? INITIAL_WORKERS : Math.ceil((DEADLINE_MARGIN * left * meanMs) / untilMs)

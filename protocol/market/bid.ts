@@ -27,24 +27,24 @@ export function unitsPerNode(needs: Partial<Pick<Requirements, 'gpus'>>): number
 }
 
 /** The fields of a bid or grant that are checked against the job. */
-type Offered = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment' | 'versions'>
+type OfferedTerms = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment' | 'versions'>
 
 /** The kind of mismatch of a bid or grant that does not fit the job, or undefined if it does. */
-export function bidFault(needs: Requirements, bid: Offered): RefusalCode | undefined {
+export function bidFault(needs: Requirements, bid: OfferedTerms): RefusalCode | undefined {
   return bidMismatch(needs, bid)?.code
 }
 
 /**
- * Why a bid or grant does not fit the job, or undefined if it does. It is checked again here, because the bidder may be
- * wrong or lie, or be of an older version that does not know all requirements.
+ * Why a bid or grant does not fit the job, or undefined if it does. The requester checks this again, because the bidder
+ * may be wrong, dishonest, or too old to know all requirements.
  */
-export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undefined {
+export function bidMismatch(needs: Requirements, bid: OfferedTerms): Mismatch | undefined {
   const { units, versions } = bid
   const count = unitsPerNode(needs)
-  const different = new Set(units.map(({ unit }) => unit)).size
-  if (units.length !== count || different !== count)
-    return mismatch(RefusalCode.gpuCount, 'gpus.count', count, different)
-  const unfit =
+  const distinctCount = new Set(units.map(({ unit }) => unit)).size
+  if (units.length !== count || distinctCount !== count)
+    return mismatch(RefusalCode.gpuCount, 'gpus.count', count, distinctCount)
+  const firstMismatch =
     unitMismatch(needs, units) ??
     driverMismatch(needs.gpus, versions, units) ??
     indexSupportMismatch(needs, versions) ??
@@ -55,7 +55,7 @@ export function bidMismatch(needs: Requirements, bid: Offered): Mismatch | undef
     relayCommitMismatch(needs, versions) ??
     imageMismatch(needs, versions) ??
     priceMismatch(needs, bid)
-  if (unfit !== undefined) return unfit
+  if (firstMismatch !== undefined) return firstMismatch
   for (const field of ['ray', 'python'] as const)
     if (!satisfiesMinor(needs[field], versions[field]))
       return mismatch(RefusalCode.versions, field, needs[field], versions[field])

@@ -15,9 +15,9 @@ export const NO_PROVIDER_FIELD = 'offer'
 export interface Funnel extends ReturnType<typeof emptyFunnel> {
   /** Matching bids from providers that cannot reach the chosen group over UDP. Absent in older journals. */
   excludedByUdp?: number
-  /** For each kind of refusal, what one provider answered. Absent in older journals. */
+  /** An example refusal for each code. Absent in older journals. */
   examples?: Partial<Record<RefusalCode, string>>
-  /** Pools that fit, and how many providers each could add to the bids. They count as refusals with `busy`. */
+  /** Matching pools. `room` is how many more providers each could start. They count as `busy` refusals. */
   pools?: Array<{ peer: PeerId; room: number; problem?: string }>
   shortfall?: Shortfall
   /** Set by the search that gives the job its `JobSpec.prices`. */
@@ -34,19 +34,19 @@ export interface Shortfall {
 /** The funnel before any provider is asked. */
 export function emptyFunnel() {
   return {
-    /** Providers that the asked DHT nodes know. */
+    /** Providers known to the queried DHT nodes. */
     seen: 0,
     /** Those of them whose adverts fit. */
     matched: 0,
     /** Why the others do not fit, if fewer fit than are needed. */
     unfit: [] as readonly MismatchCount[],
-    /** Providers that were asked directly. */
+    /** Providers that were sent the offer directly. */
     asked: 0,
-    /** Providers that sent a bid or a refusal, also after an offer by gossip. */
+    /** Providers that sent a bid or a refusal, including those that got the offer by gossip. */
     answered: 0,
     /** Bids that fit. */
     bids: 0,
-    /** Providers that were asked directly, but to which no stream could be opened. */
+    /** Providers that were to get the offer directly, but to which no stream could be opened. */
     unreachable: 0,
     /** Fitting bids whose versions differ from those of the chosen group, or whose group is too small. */
     excludedByVersions: 0,

@@ -1,10 +1,10 @@
-/** Chooses the providers that form a gang from ranked bids. */
-import { joinedGroups, type VersionNeeds, versionGroups } from '../fit/versions.ts'
+/** Chooses a gang, the providers that run a job together, from ranked bids. */
+import { crossPythonGroups, type VersionNeeds, versionGroups } from '../fit/versions.ts'
 import { type AreApart, joinableGroups, type JoinTest, joinTests } from './joinable.ts'
 import type { RankedBid } from './ranker.ts'
 
 /** A single-node job needs no connectivity between providers. */
-const ANYBODY: JoinTest = { canJoin: () => true, mayFit: () => true }
+const ALWAYS_JOINABLE: JoinTest = { canJoin: () => true, mayFit: () => true }
 
 /** The chosen group's bids, and how many others were excluded by versions or by UDP connectivity. */
 export interface GangChoice {
@@ -28,12 +28,12 @@ export function chooseGroup(
     const choice = bestGroup(
       groups.filter((rows) => rows.length >= nodes),
       nodes,
-      nodes === 1 ? [ANYBODY] : joinTests(ranked, areApart)
+      nodes === 1 ? [ALWAYS_JOINABLE] : joinTests(ranked, areApart)
     )
     if (choice === undefined) continue
     const { group, rows } = choice
     return {
-      ranked: alikeFirst(rows, nodes),
+      ranked: preferUniformGang(rows, nodes),
       excludedByVersions: ranked.length - group.length,
       excludedByUdp: group.length - rows.length
     }
@@ -51,14 +51,14 @@ function bestGroup(
     const gang = rows.slice(0, nodes)
     return {
       last: Math.max(...gang.map(({ order }) => order.first)),
-      price: sumOf(gang)
+      price: totalPrice(gang)
     }
   }
   for (const test of tests) {
-    const able = groups.flatMap((group) =>
+    const candidates = groups.flatMap((group) =>
       joinableGroups(group, nodes, test).map((rows) => ({ group, rows, ...score(rows) }))
     )
-    const [best] = able.sort((a, b) => a.last - b.last || a.price - b.price)
+    const [best] = candidates.sort((a, b) => a.last - b.last || a.price - b.price)
     if (best !== undefined) return best
   }
   return undefined
@@ -68,23 +68,23 @@ function bestGroup(
  * A gang runs at the pace of its slowest member. So faster providers are left for other jobs if enough equally slow
  * ones cost no more. Among those, a group in one region is preferred if it costs no more.
  */
-function alikeFirst(rows: RankedBid[], nodes: number): RankedBid[] {
+function preferUniformGang(rows: RankedBid[], nodes: number): RankedBid[] {
   const [quickest] = rows
   const slowest = rows[nodes - 1]
   if (nodes === 1 || quickest === undefined || slowest === undefined) return rows
-  const isAlike = ({ order, runMs }: RankedBid): boolean =>
+  const matchesSlowest = ({ order, runMs }: RankedBid): boolean =>
     order.first === slowest.order.first && runMs === slowest.runMs
-  const alike = quickest.runMs === slowest.runMs ? rows.slice(0, nodes) : rows.filter(isAlike)
-  const gang = alike.slice(0, nodes)
-  if (gang.length < nodes || sumOf(gang) > sumOf(rows.slice(0, nodes))) return rows
-  const near = Object.values(Object.groupBy(rows.filter(isAlike), ({ bid }) => bid.region))
+  const uniform = quickest.runMs === slowest.runMs ? rows.slice(0, nodes) : rows.filter(matchesSlowest)
+  const gang = uniform.slice(0, nodes)
+  if (gang.length < nodes || totalPrice(gang) > totalPrice(rows.slice(0, nodes))) return rows
+  const sameRegion = Object.values(Object.groupBy(rows.filter(matchesSlowest), ({ bid }) => bid.region))
     .map((group = []) => group.slice(0, nodes))
-    .find((group) => group.length === nodes && sumOf(group) <= sumOf(gang))
-  const chosen = near ?? gang
+    .find((group) => group.length === nodes && totalPrice(group) <= totalPrice(gang))
+  const chosen = sameRegion ?? gang
   return [...chosen, ...rows.filter((row) => !chosen.includes(row))]
 }
 
-function sumOf(rows: readonly RankedBid[]): number {
+function totalPrice(rows: readonly RankedBid[]): number {
   return rows.reduce((sum, { order }) => sum + order.second, 0)
 }
 
@@ -106,5 +106,5 @@ export function countExcluded(
 
 function groupsOf(bids: RankedBid[], needs: VersionNeeds): RankedBid[][][] {
   const versionsOf = ({ bid }: RankedBid) => bid.versions
-  return [...versionGroups(bids, versionsOf, needs), ...joinedGroups(bids, versionsOf, needs)]
+  return [...versionGroups(bids, versionsOf, needs), ...crossPythonGroups(bids, versionsOf, needs)]
 }

@@ -26,11 +26,13 @@ export interface JoinTest {
 export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): JoinTest[] {
   const canStream: CanJoin = (a, b) => hasStreams(a.bid) && hasStreams(b.bid)
   const mayTry: CanJoin = (a, b) => shareCarrier(a.bid, b.bid) && !areApart(a.peer, b.peer)
-  const sure: CanJoin = (a, b) => canMesh(a.bid, b.bid) && mayTry(a, b)
-  const local = new Map(bids.map(({ peer, bid }) => [peer, localAddresses(bid.addrs)]))
-  const perhaps: CanJoin = (a, b) =>
-    sure(a, b) ||
-    (mayTry(a, b) && (canStream(a, b) || mayShareNetwork(local.get(a.peer) ?? [], local.get(b.peer) ?? [])))
+  const canSurelyJoin: CanJoin = (a, b) => canMesh(a.bid, b.bid) && mayTry(a, b)
+  const localAddressesByPeer = new Map(bids.map(({ peer, bid }) => [peer, localAddresses(bid.addrs)]))
+  const canPossiblyJoin: CanJoin = (a, b) =>
+    canSurelyJoin(a, b) ||
+    (mayTry(a, b) &&
+      (canStream(a, b) ||
+        mayShareNetwork(localAddressesByPeer.get(a.peer) ?? [], localAddressesByPeer.get(b.peer) ?? [])))
   // There are only a few kinds of reachability, so one bid can represent each kind.
   const kindOf = ({ bid }: ReceivedBid): string => `${bid.udp} ${(bid.relays ?? 0) > 0}`
   const kinds = [...Map.groupBy(bids, kindOf)].flatMap(([kind, [row]]) => (row === undefined ? [] : [{ kind, row }]))
@@ -38,17 +40,17 @@ export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): Joi
     kinds.filter(({ row }) => kinds.some((other) => canMesh(row.bid, other.row.bid))).map(({ kind }) => kind)
   )
   const isMeshable = (row: ReceivedBid): boolean => meshable.has(kindOf(row))
-  const networks = Map.groupBy([...local.values()].flat(), ({ network }) => network)
-  const shared = new Set(
+  const networks = Map.groupBy([...localAddressesByPeer.values()].flat(), ({ network }) => network)
+  const sharedNetworks = new Set(
     [...networks].flatMap(([network, [first, ...rest]]) =>
       rest.some(({ host }) => host !== first?.host) ? [network] : []
     )
   )
   const hasNeighbour = ({ peer }: ReceivedBid): boolean =>
-    (local.get(peer) ?? []).some(({ network }) => shared.has(network))
+    (localAddressesByPeer.get(peer) ?? []).some(({ network }) => sharedNetworks.has(network))
   return [
-    { canJoin: sure, mayFit: isMeshable },
-    { canJoin: perhaps, mayFit: (row) => isMeshable(row) || hasStreams(row.bid) || hasNeighbour(row) }
+    { canJoin: canSurelyJoin, mayFit: isMeshable },
+    { canJoin: canPossiblyJoin, mayFit: (row) => isMeshable(row) || hasStreams(row.bid) || hasNeighbour(row) }
   ]
 }
 
@@ -62,27 +64,28 @@ export function joinableGroups<T extends ReceivedBid>(
   { canJoin, mayFit }: JoinTest
 ): T[][] {
   const ranked = bids.filter(mayFit)
-  const all = candidatesOf(ranked, canJoin)
-  if (all.conflicts.every((others) => others.length === 0)) return ranked.length < nodes ? [] : [ranked]
-  removeUnderconnected(all, nodes)
-  return [bestRankedGroup(all), largestGroup(all)]
+  const graph = buildConflictGraph(ranked, canJoin)
+  if (graph.conflicts.every((others) => others.length === 0)) return ranked.length < nodes ? [] : [ranked]
+  removeUnderconnected(graph, nodes)
+  return [bestRankedGroup(graph), largestGroup(graph)]
     .filter(({ size }) => size >= nodes)
     .map((chosen) => ranked.filter((_, at) => chosen.has(at)))
 }
 
 /** A conflict graph of bids, indexed by rank. */
-interface Candidates {
+interface ConflictGraph {
+  /** The bids that have not been removed. */
   left: Set<number>
   /** For each bid, the bids it cannot connect to. `counts` has how many of those are still in `left`. */
   conflicts: number[][]
   counts: number[]
 }
 
-function candidatesOf(ranked: readonly ReceivedBid[], canJoin: CanJoin): Candidates {
+function buildConflictGraph(ranked: readonly ReceivedBid[], canJoin: CanJoin): ConflictGraph {
   const conflicts: number[][] = ranked.map(() => [])
   for (const [at, row] of ranked.entries()) {
-    for (const [other, before] of ranked.slice(0, at).entries()) {
-      if (canJoin(before, row)) continue
+    for (const [other, earlierRow] of ranked.slice(0, at).entries()) {
+      if (canJoin(earlierRow, row)) continue
       conflicts[at]?.push(other)
       conflicts[other]?.push(at)
     }
@@ -90,21 +93,21 @@ function candidatesOf(ranked: readonly ReceivedBid[], canJoin: CanJoin): Candida
   return { left: new Set(ranked.keys()), conflicts, counts: conflicts.map((others) => others.length) }
 }
 
-function remove({ left, conflicts, counts }: Candidates, at: number): void {
+function remove({ left, conflicts, counts }: ConflictGraph, at: number): void {
   left.delete(at)
   for (const other of conflicts[at] ?? []) counts[other] = (counts[other] ?? 0) - 1
 }
 
 /** Repeatedly removes bids that can connect to too few others to form a gang. */
-function removeUnderconnected(all: Candidates, nodes: number): void {
-  const { left, counts } = all
-  for (let before = Infinity; before > left.size; ) {
-    before = left.size
-    for (const at of left) if (left.size - (counts[at] ?? 0) < nodes) remove(all, at)
+function removeUnderconnected(graph: ConflictGraph, nodes: number): void {
+  const { left, counts } = graph
+  for (let previousSize = Infinity; previousSize > left.size; ) {
+    previousSize = left.size
+    for (const at of left) if (left.size - (counts[at] ?? 0) < nodes) remove(graph, at)
   }
 }
 
-function bestRankedGroup({ left, conflicts }: Candidates): Set<number> {
+function bestRankedGroup({ left, conflicts }: ConflictGraph): Set<number> {
   const chosen = new Set<number>()
   for (const at of left) if (conflicts[at]?.some((other) => chosen.has(other)) === false) chosen.add(at)
   return chosen
@@ -114,14 +117,14 @@ function bestRankedGroup({ left, conflicts }: Candidates): Set<number> {
  * Greedily removes the bid with the most conflicts, the lowest-ranked on a tie, until none remain. The result is
  * optimal if all conflicts come from NAT types, and approximate if individual pairs have failed too.
  */
-function largestGroup({ left, conflicts, counts }: Candidates): Set<number> {
+function largestGroup({ left, conflicts, counts }: ConflictGraph): Set<number> {
   const chosen = { left: new Set(left), conflicts, counts: [...counts] }
   for (;;) {
     let worst = -1
-    let most = 1
+    let maxConflicts = 1
     for (const at of chosen.left) {
       const count = chosen.counts[at] ?? 0
-      if (count >= most) [worst, most] = [at, count]
+      if (count >= maxConflicts) [worst, maxConflicts] = [at, count]
     }
     if (worst === -1) return chosen.left
     remove(chosen, worst)

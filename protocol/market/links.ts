@@ -1,4 +1,4 @@
-/** Prefers gangs whose members are well connected, by what earlier jobs measured. */
+/** Prefers gangs whose members are well connected, based on measurements from earlier jobs. */
 import type { PeerId } from '../messages/messages.ts'
 import { type MarketView, Preference, type RankedBid } from './ranker.ts'
 
@@ -8,16 +8,19 @@ export interface Link {
   mbps?: number
 }
 
-/** One entry for each direction, by `linkKey`. */
+/** One entry per direction, keyed by `linkKey`. */
 export type PastLinks = Readonly<Record<string, Link>>
 
-/** Stands in for what was not measured, so that fast links are preferred to unknown ones, and slow ones avoided. */
-export const HOME_LINK = { rttMs: 50, mbps: 50 }
+/** The assumed values for an unmeasured link. Links measured as fast rank above unknown ones, and slow ones below. */
+export const ASSUMED_LINK = { rttMs: 50, mbps: 50 }
 /** Links are compared by the time to fetch 1 MB. */
 const MESSAGE_KBITS = 8_000
 /** Smaller differences between links are noise. */
 const MIN_GAIN = 1.5
-/** How much later a better connected gang may be expected to finish. Nobody knows yet how much the job communicates. */
+/**
+ * The factor by which a better connected gang may be expected to finish later. It is small because the job's traffic is
+ * not known yet.
+ */
 const MAX_SLOWDOWN = 1.1
 /** Bounds the search. */
 const MAX_ALTERNATIVES = 32
@@ -53,20 +56,22 @@ export function betterConnected(
     .filter((row) => chosen.some(({ completionMs }) => row.completionMs <= slack * completionMs))
     .filter((row) => chosen.some(({ priceMicroPerHour }) => row.priceMicroPerHour <= priceMicroPerHour))
   if (alternatives.length === 0) return []
-  const pool = [...chosen, ...alternatives.slice(0, MAX_ALTERNATIVES)]
-  const times = pool.map((a) => pool.map((b) => (a === b ? 0 : messageMs(linkBetween(links, a.peer, b.peer)))))
+  const candidates = [...chosen, ...alternatives.slice(0, MAX_ALTERNATIVES)]
+  const times = candidates.map((a) =>
+    candidates.map((b) => (a === b ? 0 : messageMs(linkBetween(links, a.peer, b.peer))))
+  )
   const nodes = chosen.length
   const chosenMs = Math.max(...times.slice(0, nodes).map((row) => Math.max(...row.slice(0, nodes))))
-  const [best] = pool
-    .map((_, seed) => grow(seed, nodes, times))
-    .map(({ members, slowestMs }) => ({ gang: pool.filter((_, at) => members.has(at)), slowestMs }))
+  const [best] = candidates
+    .map((_, seed) => growGang(seed, nodes, times))
+    .map(({ members, slowestMs }) => ({ gang: candidates.filter((_, at) => members.has(at)), slowestMs }))
     .filter(({ gang, slowestMs }) => slowestMs * MIN_GAIN < chosenMs && priceOf(gang) <= priceOf(chosen))
     .sort((a, b) => a.slowestMs - b.slowestMs)
   return best?.gang ?? []
 }
 
 /** Starts with one bid, and keeps adding the one whose slowest link to the members is the fastest. */
-function grow(seed: number, nodes: number, times: number[][]): { members: Set<number>; slowestMs: number } {
+function growGang(seed: number, nodes: number, times: number[][]): { members: Set<number>; slowestMs: number } {
   const members = new Set([seed])
   let toMembers = times.map(() => 0)
   let slowestMs = 0
@@ -79,7 +84,7 @@ function grow(seed: number, nodes: number, times: number[][]): { members: Set<nu
   return { members, slowestMs }
 }
 
-export function messageMs({ rttMs, mbps = HOME_LINK.mbps }: Link = HOME_LINK): number {
+export function messageMs({ rttMs, mbps = ASSUMED_LINK.mbps }: Link = ASSUMED_LINK): number {
   return rttMs + MESSAGE_KBITS / mbps
 }
 

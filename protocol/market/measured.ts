@@ -16,9 +16,9 @@ import { publishedTeraflops } from './gpu-speeds.ts'
 export type SpeedVerdict = 'fits' | 'slow' | 'busy' | 'unknown'
 
 /** The lowest fraction of the published speed that the benchmark reaches on an idle GPU at half power. */
-const MIN_SHARE = 0.02
+const MIN_SPEED_FRACTION = 0.02
 /** On an idle GPU, the best and worst measurements differ by less than this factor. */
-const STEADY = 1.5
+const MAX_IDLE_VARIATION = 1.5
 
 /** @param teraflops one value per measurement */
 export function judgeSpeed(model: string, teraflops: readonly number[]): SpeedVerdict {
@@ -26,8 +26,8 @@ export function judgeSpeed(model: string, teraflops: readonly number[]): SpeedVe
   if (published === undefined || teraflops.length === 0) return 'unknown'
   const best = Math.max(...teraflops)
   const worst = Math.min(...teraflops)
-  if (best >= published * MIN_SHARE) return 'fits'
-  return best >= worst * STEADY ? 'busy' : 'slow'
+  if (best >= published * MIN_SPEED_FRACTION) return 'fits'
+  return best >= worst * MAX_IDLE_VARIATION ? 'busy' : 'slow'
 }
 
 /** Whether these units may be paid for through a channel. `pending`: the node has to measure them first. */
@@ -40,7 +40,7 @@ export function gpuCheck(
   const benchmark = limits.gpus === undefined ? 'waived' : limits.gpus[peer]
   if (gpus.length === 0 || benchmark === 'waived') return 'passed'
   if (benchmark === 'failed') return 'failed'
-  // A benchmark does not cover more GPUs, or a faster model, that the provider names later.
+  // A benchmark does not cover additional GPUs, or a faster model, that the provider claims later.
   if (benchmark === undefined || benchmark.count < gpus.length) return 'pending'
   return gpus.some(({ model }) => judgeSpeed(model, [benchmark.teraflops]) === 'slow') ? 'pending' : 'passed'
 }

@@ -5,9 +5,9 @@ import { EndCause, type PeerId } from '../messages/messages.ts'
 export type PastFailures = Readonly<Record<PeerId, number>>
 
 /** How long a failure counts. */
-export const REMEMBERED_MS = 6 * 3_600_000
+export const FAILURE_TTL_MS = 6 * 3_600_000
 
-const FAULTS: readonly EndCause[] = [
+const PROVIDER_FAULTS: readonly EndCause[] = [
   EndCause.providerLost,
   EndCause.driverLost,
   EndCause.runtimeFailed,
@@ -17,14 +17,14 @@ const FAULTS: readonly EndCause[] = [
 
 /** Whether an end with this cause is the fault of the provider that it names. */
 export function isProviderFault(cause: EndCause): boolean {
-  return FAULTS.includes(cause)
+  return PROVIDER_FAULTS.includes(cause)
 }
 
-/** How long ago a provider failed a job. Undefined if it did not, or if that is forgotten. */
+/** How long ago a provider failed a job. Undefined if it did not, or if the failure has expired. */
 export function failedAgoMs(failures: PastFailures, peer: PeerId, wallMs: number): number | undefined {
   const at = failures[peer]
   // A clock that was set back must not make a failure last longer.
-  return at === undefined || at > wallMs || wallMs - at >= REMEMBERED_MS ? undefined : wallMs - at
+  return at === undefined || at > wallMs || wallMs - at >= FAILURE_TTL_MS ? undefined : wallMs - at
 }
 
 /** Moves providers that failed a job to the end, the latest failure last. All others keep their order. */
@@ -33,6 +33,6 @@ export function failedLast<T extends { peer: PeerId }>(
   failures: PastFailures,
   wallMs: number
 ): T[] {
-  const ago = ({ peer }: T): number => failedAgoMs(failures, peer, wallMs) ?? Infinity
-  return ranked.toSorted((a, b) => (ago(a) === ago(b) ? 0 : ago(b) - ago(a)))
+  const failureAgeMs = ({ peer }: T): number => failedAgoMs(failures, peer, wallMs) ?? Infinity
+  return ranked.toSorted((a, b) => (failureAgeMs(a) === failureAgeMs(b) ? 0 : failureAgeMs(b) - failureAgeMs(a)))
 }

@@ -10,10 +10,7 @@ import { estimateRuns, type RunTime } from './run-time.ts'
 import { learnSpeeds, speedOf, type Speeds } from './speeds.ts'
 import type { Payment } from '../messages/payment.ts'
 
-/**
- * Completion times are compared in whole seconds. Smaller differences are noise, and among equal ones the price
- * decides.
- */
+/** Completion times are compared in whole seconds. Smaller differences are noise, and price breaks ties. */
 const COMPLETION_STEP_MS = 1_000
 
 /**
@@ -29,24 +26,24 @@ export interface RankedBid extends ReceivedBid {
   optimisticMs?: number
   completionMs: number
   priceMicroPerHour: number
-  /** The smaller, the better. `second` decides between bids with the same `first`. */
+  /** The sort key; lower is better. `second` breaks ties in `first`. */
   order: { first: number; second: number }
   /** Ranked first for exploration, to measure its speed, rather than because it is expected to be best. */
   isTrial?: true
 }
 
-/** What two bids are compared by. `completionMs` counts from now. */
+/** The values by which two bids are compared. `completionMs` counts from now. */
 export interface Estimate {
   completionMs: number
   priceMicroPerGpuHour: number
   payment?: Payment
 }
 
-/** What a requester wants: to be done soon, or to pay little. */
+/** Whether a requester prefers a fast or a cheap run. */
 export const Preference = { fast: 'fast', cheap: 'cheap' } as const
 export type Preference = (typeof Preference)[keyof typeof Preference]
 
-/** What a ranking can use besides the bids. */
+/** The inputs to a ranking other than the bids. */
 export interface MarketView {
   speeds: Speeds
   /** @default fast */
@@ -58,7 +55,7 @@ export interface MarketView {
 }
 
 /** The default view: no measurements, and a preference for speed. */
-export const NOTHING_SEEN: MarketView = Object.freeze({ speeds: learnSpeeds([]) })
+export const DEFAULT_MARKET_VIEW: MarketView = Object.freeze({ speeds: learnSpeeds([]) })
 
 /** Orders bids, the best first. Implement this interface for another policy, e.g. with reputation. */
 export interface Ranker {
@@ -80,36 +77,36 @@ export function transferMs(archiveBytes: number, bytesPerSecond: number): number
  * providers are equally fast pass `() => EQUAL_SPEED`
  */
 export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ranker {
-  const tie = (job: JobId, peer: string) => toString(hash(fromString(`${job}/${peer}`)), 'hex')
+  const tieBreaker = (job: JobId, peer: string) => toString(hash(fromString(`${job}/${peer}`)), 'hex')
   return {
-    rank(bids, needs, job, view = NOTHING_SEEN) {
+    rank(bids, needs, job, view = DEFAULT_MARKET_VIEW) {
       const units = unitsPerNode(needs)
-      const ties = new Map(bids.map((row) => [row.peer, tie(job, row.peer)]))
+      const tieBreakers = new Map(bids.map((row) => [row.peer, tieBreaker(job, row.peer)]))
       const runs = estimateRuns(bids, needs, view.speeds, estimateSpeed)
       const refillMs = refillTimes(bids, view.volumesAt)
       const scaleOf = priceScale(bids)
       const rows = bids.map((row) => {
         const missingBytes = Math.max(0, needs.archiveBytes - (row.bid.heldArchiveBytes ?? 0))
-        const moveMs = transferMs(missingBytes, row.bid.transferBytesPerSecond)
+        const archiveTransferMs = transferMs(missingBytes, row.bid.transferBytesPerSecond)
         const run = runs.get(row.peer) ?? { runMs: 0 }
-        const completionMs = row.bid.startWaitMs + moveMs + refillMs(row) + run.runMs
+        const completionMs = row.bid.startWaitMs + archiveTransferMs + refillMs(row) + run.runMs
         const priceMicroPerHour = row.bid.priceMicroPerGpuHour * units
-        const values = { ...row, ...run, transferMs: moveMs, completionMs, priceMicroPerHour }
+        const values = { ...row, ...run, transferMs: archiveTransferMs, completionMs, priceMicroPerHour }
         const scale = scaleOf(row)
         return { ...values, priceMicroPerHour: priceMicroPerHour * scale, order: orderOf(values, view, scale) }
       })
-      rows.sort((a, b) => byOrder(a, b) || ((ties.get(a.peer) ?? '') < (ties.get(b.peer) ?? '') ? -1 : 1))
-      const mayTry = needs.nodes === 1 && view.withinMs === undefined && view.prefer !== Preference.cheap
-      const tried = mayTry ? trialFirst(rows, needs) : rows
+      rows.sort((a, b) => byOrder(a, b) || ((tieBreakers.get(a.peer) ?? '') < (tieBreakers.get(b.peer) ?? '') ? -1 : 1))
+      const mayExplore = needs.nodes === 1 && view.withinMs === undefined && view.prefer !== Preference.cheap
+      const explored = mayExplore ? exploreFirst(rows, needs) : rows
       // Exploration is not worth refilling a volume.
-      return tried[0] && rows[0] && refillMs(tried[0]) - refillMs(rows[0]) >= MIN_REFILL_MS ? rows : tried
+      return explored[0] && rows[0] && refillMs(explored[0]) - refillMs(rows[0]) >= MIN_REFILL_MS ? rows : explored
     }
   }
 }
 
 /**
- * Credits have no exchange rate. Next to money they shrink to less than its smallest unit, so that in every sum and
- * comparison they only break ties.
+ * Credits have no exchange rate. If any bid is in money, credit prices are scaled below money's smallest unit, so that
+ * they only break ties in sums and comparisons.
  */
 function priceScale(bids: readonly ReceivedBid[]): (row: ReceivedBid) => number {
   const hasMoney = bids.some(({ bid }) => bid.payment !== undefined)
@@ -121,25 +118,25 @@ function priceScale(bids: readonly ReceivedBid[]): (row: ReceivedBid) => number 
  * price. Otherwise a requester would stick with the first fast provider it found. Only for single-node jobs, because a
  * gang's speed says little about each member.
  */
-function trialFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid[] {
-  const isNew = ({ runMs, optimisticMs = runMs }: RankedBid): boolean => optimisticMs < runMs
+function exploreFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid[] {
+  const isUnmeasured = ({ runMs, optimisticMs = runMs }: RankedBid): boolean => optimisticMs < runMs
   const [best] = rows
-  const known = rows.find((row) => !isNew(row))
-  // If the best one is new, it is taken anyway.
-  if (best === undefined || known === undefined || byOrder(best, known) < 0) return rows
+  const bestMeasured = rows.find((row) => !isUnmeasured(row))
+  // If the best bid is already an unmeasured provider, it wins anyway.
+  if (best === undefined || bestMeasured === undefined || byOrder(best, bestMeasured) < 0) return rows
   const optimisticSteps = (row: RankedBid): number => {
     const { completionMs, runMs, optimisticMs = runMs, bid } = row
-    // The known ones probably have the job's data sets from earlier runs.
-    const dataMs = isNew(row) ? transferMs(dataBytes, bid.transferBytesPerSecond) : 0
+    // Measured providers probably have the job's datasets cached from earlier runs.
+    const dataMs = isUnmeasured(row) ? transferMs(dataBytes, bid.transferBytesPerSecond) : 0
     return completionSteps({ completionMs: completionMs - runMs + optimisticMs + dataMs })
   }
-  const [trial = best] = rows
+  const [candidate = best] = rows
     .filter(({ priceMicroPerHour }) => priceMicroPerHour <= best.priceMicroPerHour)
     .filter(({ bid }) => neighboursOf(bid.units) <= neighboursOf(best.bid.units))
     .sort((a, b) => optimisticSteps(a) - optimisticSteps(b))
-  if (!isNew(trial) || optimisticSteps(trial) >= optimisticSteps(known)) return rows
-  // Copying the best bid's sort key makes the trial also win against groups with other versions.
-  return [{ ...trial, order: best.order, isTrial: true }, ...rows.filter(({ peer }) => peer !== trial.peer)]
+  if (!isUnmeasured(candidate) || optimisticSteps(candidate) >= optimisticSteps(bestMeasured)) return rows
+  // Copying the best bid's sort key makes the explored provider also win against groups with other versions.
+  return [{ ...candidate, order: best.order, isTrial: true }, ...rows.filter(({ peer }) => peer !== candidate.peer)]
 }
 
 function byOrder({ order: a }: RankedBid, { order: b }: RankedBid): number {
@@ -147,12 +144,12 @@ function byOrder({ order: a }: RankedBid, { order: b }: RankedBid): number {
 }
 
 /** The penalty for missing the deadline. It exceeds any other sort key. */
-const LATE = 1e15
+const LATE_PENALTY = 1e15
 /**
  * The penalty per job already on a shared unit. It outweighs any time difference, because an emptier machine has spare
  * cores, and replicas should not fail together.
  */
-const NEIGHBOUR = 1e9
+const NEIGHBOUR_PENALTY = 1e9
 
 /** Whether two bids are equally good. Only a hash orders them then, so there is no reason to wait for the first one. */
 export function isTie(a: Estimate, b: Estimate): boolean {
@@ -161,14 +158,17 @@ export function isTie(a: Estimate, b: Estimate): boolean {
 }
 
 function orderOf(row: Omit<RankedBid, 'order'>, { prefer, withinMs }: MarketView, scale: number): RankedBid['order'] {
-  const steps = completionSteps(row) + NEIGHBOUR * neighboursOf(row.bid.units)
-  const soon = { first: steps, second: row.priceMicroPerHour * scale }
+  const steps = completionSteps(row) + NEIGHBOUR_PENALTY * neighboursOf(row.bid.units)
+  const fastOrder = { first: steps, second: row.priceMicroPerHour * scale }
   const costMicro = (row.priceMicroPerHour * row.runMs) / 3_600_000
-  const cheap = { first: Math.max(row.bid.payment === undefined ? 0 : 1, Math.round(costMicro)) * scale, second: steps }
-  if (withinMs === undefined) return prefer === Preference.cheap ? cheap : soon
+  const cheapOrder = {
+    first: Math.max(row.bid.payment === undefined ? 0 : 1, Math.round(costMicro)) * scale,
+    second: steps
+  }
+  if (withinMs === undefined) return prefer === Preference.cheap ? cheapOrder : fastOrder
   const latestMs = row.completionMs + Math.max(0, (row.expected?.mostMs ?? 0) - row.runMs)
   // Bids that may miss the deadline rank after all that will meet it.
-  return latestMs <= withinMs ? cheap : { ...soon, first: soon.first + LATE }
+  return latestMs <= withinMs ? cheapOrder : { ...fastOrder, first: fastOrder.first + LATE_PENALTY }
 }
 
 /** The expected completion in whole seconds. */

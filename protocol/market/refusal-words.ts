@@ -1,8 +1,8 @@
-/** Refusals in the user's words. Messages and the API keep the protocol's codes and fields. */
+/** User-facing text for refusals. Messages and the API keep the protocol's codes and fields. */
 import { RefusalCode } from '../messages/messages.ts'
 import { ownValue } from '../own-value.ts'
 
-/** For the codes that are not plain words already. */
+/** Labels for the codes that are not already readable. */
 const LABELS: Readonly<Record<string, string>> = Object.freeze({
   [RefusalCode.notAllowed]: 'not allowed',
   [RefusalCode.gpuModel]: 'GPU model',
@@ -30,8 +30,8 @@ export function refusalLabel(code: string): string {
   return ownValue(LABELS, code) ?? code
 }
 
-/** The fields whose values mean nothing without a noun. */
-const NOUNS: Readonly<Record<string, string>> = Object.freeze({
+/** Prefixes for the fields whose bare values would be unclear. */
+const VALUE_PREFIXES: Readonly<Record<string, string>> = Object.freeze({
   python: 'Python ',
   ray: 'Ray ',
   region: 'region ',
@@ -39,8 +39,8 @@ const NOUNS: Readonly<Record<string, string>> = Object.freeze({
   compute: 'compute capability '
 })
 
-/** The fields of refusals whose code says it all. */
-const SILENT_FIELDS: ReadonlySet<string> = new Set([
+/** Fields that add nothing to the refusal's code, and so are not shown. */
+const HIDDEN_FIELDS: ReadonlySet<string> = new Set([
   'units',
   'requester',
   'job',
@@ -54,9 +54,9 @@ const SILENT_FIELDS: ReadonlySet<string> = new Set([
 export function mismatchWords(example: string): string {
   const [, field, asked, have = ''] = /^([\w.]+): (?:asked (.*?), )?have (.*)$/s.exec(example) ?? []
   if (field === undefined) return example
-  if (SILENT_FIELDS.has(field)) return ''
+  if (HIDDEN_FIELDS.has(field)) return ''
   if (asked === undefined || field === 'runtime') return have
-  return `needs ${ownValue(NOUNS, field) ?? ''}${withUnit(field, asked)}, has ${withUnit(field, have)}`
+  return `needs ${ownValue(VALUE_PREFIXES, field) ?? ''}${withUnit(field, asked)}, has ${withUnit(field, have)}`
 }
 
 function withUnit(field: string, value: string): string {

@@ -21,12 +21,12 @@ export interface RunEstimate {
   optimisticMs?: number
 }
 
-/** A program of unknown length is taken to run this long on a GPU of speed 1. */
+/** The assumed run time, on a GPU of speed 1, of a program whose duration is unknown. */
 const UNKNOWN_RUN_MS = 10 * 60_000
 /** The error of user-declared durations: one standard deviation is a factor of 1.5. */
 const DECLARED_VARIANCE = ln(1.5) ** 2
 /** Run times are rounded up to multiples of this fraction of the shortest one. The price breaks ties. */
-const STEP = 0.05
+const ROUNDING_FRACTION = 0.05
 
 /** Estimates the run time at each bidder. A declared duration is assumed to apply to the median bidder. */
 export function estimateRuns(
@@ -46,7 +46,7 @@ export function estimateRuns(
     rows.map(({ speed }) => speed.log)
   )
   const logs = rows.map(({ speed }) => (work?.log ?? ln(UNKNOWN_RUN_MS)) - speed.log)
-  const stepMs = STEP * exp(Math.min(...logs))
+  const stepMs = ROUNDING_FRACTION * exp(Math.min(...logs))
   // The epsilon keeps floating-point error from rounding equal times differently.
   const rounded = (log: number): number => Math.round(Math.ceil(exp(log) / stepMs - 1e-6) * stepMs)
   return new Map(
@@ -69,8 +69,10 @@ export function expectedRun(needs: RunNeeds, gpu: string, speeds: Speeds): RunTi
 
 function runTime(work: Estimated, speed: Estimated, { spread }: Speeds): RunTime {
   const log = work.log - speed.log
-  const off = spread * Math.sqrt(work.variance + speed.variance)
-  const [ms = 0, leastMs = 0, mostMs = 0] = [log, log - off, log + off].map((value) => Math.round(exp(value)))
+  const halfWidth = spread * Math.sqrt(work.variance + speed.variance)
+  const [ms = 0, leastMs = 0, mostMs = 0] = [log, log - halfWidth, log + halfWidth].map((value) =>
+    Math.round(exp(value))
+  )
   return { ms, leastMs, mostMs, spread }
 }
 
@@ -80,6 +82,6 @@ type RunNeeds = Pick<Requirements, 'durationMs' | 'family' | 'nodes' | 'gpus'>
 function workOf(needs: RunNeeds, { work }: Speeds, logSpeeds: readonly number[]): Estimated | undefined {
   const { durationMs, family = '', nodes } = needs
   if (durationMs === 0) return work.get(`${family}/${unitsPerNode(needs) * nodes}`)
-  const middle = logSpeeds.toSorted((a, b) => a - b)[Math.floor(logSpeeds.length / 2)] ?? 0
-  return { log: ln(durationMs) + middle, variance: DECLARED_VARIANCE }
+  const medianLogSpeed = logSpeeds.toSorted((a, b) => a - b)[Math.floor(logSpeeds.length / 2)] ?? 0
+  return { log: ln(durationMs) + medianLogSpeed, variance: DECLARED_VARIANCE }
 }

@@ -1,4 +1,4 @@
-/** Explains why the bids of own machines and friends do not add up to a model. */
+/** Explains why a model cannot be split across the bids from the user's own machines and friends. */
 import { gpuMib, MAX_SPLIT_NODES, modelMib } from '../fit/split.ts'
 import type { ReceivedBid } from './bid.ts'
 import type { Shortfall } from './funnel.ts'
@@ -6,24 +6,28 @@ import { capacitiesOf, chooseSplit, largestFirst, layoutOf, type SplitModel } fr
 
 /** @param isTooExpensive whether only the price limit prevents a split */
 export function shortfallOf(model: SplitModel, bids: readonly ReceivedBid[], isTooExpensive: boolean): Shortfall {
-  const inMemory = { ...model, modelBytes: 0, otherBytes: 0 }
-  if (chooseSplit(inMemory, bids) !== undefined) {
-    const why = isTooExpensive ? 'together they cost more than --max-price or the budget allows' : obstacle(model, bids)
+  const ignoringDisk = { ...model, modelBytes: 0, otherBytes: 0 }
+  if (chooseSplit(ignoringDisk, bids) !== undefined) {
+    const why = isTooExpensive
+      ? 'together they cost more than --max-price or the budget allows'
+      : describeObstacle(model, bids)
     return { lackingMib: 0, why: `your and your friends' GPUs could hold the model, but ${why}` }
   }
   const largest = largestFirst(bids).slice(0, MAX_SPLIT_NODES)
   const sizes = largest.map(({ bid }) => gpuMib(bid.units))
   const usableMib = sizes.reduce((sum, mib) => sum + Math.max(0, mib - model.memberMib), 0)
-  const held = capacitiesOf(inMemory, largest).reduce((sum, layers) => sum + layers, 0)
+  const layersThatFit = capacitiesOf(ignoringDisk, largest).reduce((sum, layers) => sum + layers, 0)
   // A layer cannot be divided, so more may be missing than the sums show.
-  const lackingMib = Math.ceil(Math.max(modelMib(model) - usableMib, Math.max(1, model.layers - held) * model.layerMib))
+  const lackingMib = Math.ceil(
+    Math.max(modelMib(model) - usableMib, Math.max(1, model.layers - layersThatFit) * model.layerMib)
+  )
   const fits = model.smaller
     ?.toSorted((a, b) => b.totalMib - a.totalMib)
     .find(({ totalMib }) =>
-      largest.some((_, at) => layoutOf(scaled(inMemory, totalMib), largest.slice(0, at + 1)))
+      largest.some((_, at) => layoutOf(scaleModel(ignoringDisk, totalMib), largest.slice(0, at + 1)))
     )?.label
   const have = sizes.length === 0 ? 'no GPU' : `${sizes.map(gb).join(' + ')} GB`
-  const add =
+  const advice =
     sizes.length === MAX_SPLIT_NODES
       ? `a split has at most ${MAX_SPLIT_NODES} providers`
       : 'strangers take no part, so add a friend with a GPU, or choose a smaller model'
@@ -31,19 +35,24 @@ export function shortfallOf(model: SplitModel, bids: readonly ReceivedBid[], isT
   return {
     lackingMib,
     ...(fits !== undefined && { fits }),
-    why: `${why}; ${fits === undefined ? add : `${fits} would fit`}`
+    why: `${why}; ${fits === undefined ? advice : `${fits} would fit`}`
   }
 }
 
-function obstacle(model: SplitModel, bids: readonly ReceivedBid[]): string {
+function describeObstacle(model: SplitModel, bids: readonly ReceivedBid[]): string {
   if (chooseSplit(model, bids) !== undefined) return 'they cannot connect to each other, or share no Python version'
-  const who = model.firstHasData ? 'one of them must store all' : 'each must store its share'
-  return `${who} of its ${gb(model.modelBytes / 1024 / 1024)} GB: free disk space there, or raise --blob-cache`
+  const storageRule = model.firstHasData ? 'one of them must store all' : 'each must store its share'
+  return `${storageRule} of its ${gb(model.modelBytes / 1024 / 1024)} GB: free disk space there, or raise --blob-cache`
 }
 
-function scaled(model: SplitModel, totalMib: number): SplitModel {
-  const by = totalMib / modelMib(model)
-  return { ...model, layerMib: model.layerMib * by, firstMib: model.firstMib * by, lastMib: model.lastMib * by }
+function scaleModel(model: SplitModel, totalMib: number): SplitModel {
+  const factor = totalMib / modelMib(model)
+  return {
+    ...model,
+    layerMib: model.layerMib * factor,
+    firstMib: model.firstMib * factor,
+    lastMib: model.lastMib * factor
+  }
 }
 
 function gb(mib: number): number {

@@ -1,13 +1,13 @@
 /** Finds a gang's straggler, and decides whether replacing it would finish the program sooner. */
 import type { PeerId } from '../messages/messages.ts'
 
-/** What is known of a gang whose program runs. Times are in ms. */
+/** Timing measurements of a running gang, in ms. */
 export interface GangPace {
   /** How long each member computes for a step, without waiting for others. */
   computeMs: Readonly<Record<PeerId, number>>
   /** How long a step takes. */
   stepMs: number
-  /** How long the program will probably still run with these members. */
+  /** The expected remaining run time with these members. */
   leftMs: number
   /** The time that a restart costs. */
   restartMs: number
@@ -15,7 +15,7 @@ export interface GangPace {
 
 export interface SlowMember {
   peer: PeerId
-  /** How much sooner the program would be done, if a restart took no time. */
+  /** How much sooner the program would finish, not counting the restart. */
   gainMs: number
 }
 

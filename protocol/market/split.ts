@@ -1,4 +1,7 @@
-/** Chooses the members of a split from ranked bids, and their ranks and layers (README, section 5.5). */
+/**
+ * Chooses the members of a split (a model divided by layers across providers) from ranked bids, and their ranks and
+ * layers (README, section 5.5).
+ */
 import {
   canHold,
   endsMib,
@@ -31,12 +34,16 @@ export interface Layout<Bid> {
 
 export interface SplitMarket<Bid> {
   links?: PastLinks
+  /** The stages of the previous split, if this job replaces one. */
   earlier?: readonly Stage[]
   /** Whether these providers can work together. */
   accepts?: (gang: Bid[]) => boolean
 }
 
-/** Refills the earlier split if it can. Otherwise takes the fewest providers, then survivors, then good links. */
+/**
+ * Keeps the previous layout and fills its gaps if possible. Otherwise prefers the fewest providers, then survivors
+ * (members of the previous split), then fast links.
+ */
 export function chooseSplit<Bid extends ReceivedBid>(
   model: SplitModel,
   ranked: readonly Bid[],
@@ -45,11 +52,11 @@ export function chooseSplit<Bid extends ReceivedBid>(
   const survivors = ranked.filter(({ peer }) => earlier.some((stage) => stage.peer === peer))
   const kept = [...new Set([...survivors, ...largestFirst(ranked)])].slice(0, MAX_CANDIDATES)
   const candidates = ranked.filter((row) => kept.includes(row))
-  const best = (nodes: number, arrange: (gang: Bid[]) => Layout<Bid> | undefined): Layout<Bid> | undefined => {
+  const bestLayout = (nodes: number, arrange: (gang: Bid[]) => Layout<Bid> | undefined): Layout<Bid> | undefined => {
     const gangs = subsets(candidates, nodes).map((gang) => ({
       gang,
       newcomers: gang.filter((row) => !survivors.includes(row)).length,
-      ms: slowestMs(gang, links)
+      ms: slowestLinkMs(gang, links)
     }))
     for (const { gang } of gangs.sort((a, b) => a.newcomers - b.newcomers || a.ms - b.ms)) {
       const layout = arrange(gang)
@@ -58,10 +65,10 @@ export function chooseSplit<Bid extends ReceivedBid>(
     return undefined
   }
   const refill = (gang: Bid[]) =>
-    survivors.every((row) => gang.includes(row)) ? asEarlier(model, gang, earlier) : undefined
-  let layout = survivors.length === 0 ? undefined : best(earlier.length, refill)
+    survivors.every((row) => gang.includes(row)) ? reusePreviousLayout(model, gang, earlier) : undefined
+  let layout = survivors.length === 0 ? undefined : bestLayout(earlier.length, refill)
   for (let nodes = 2; nodes <= MAX_SPLIT_NODES; nodes++)
-    layout ??= best(nodes, (gang) => layoutOf(model, gang, earlier))
+    layout ??= bestLayout(nodes, (gang) => layoutOf(model, gang, earlier))
   return layout
 }
 
@@ -72,14 +79,14 @@ export function layoutOf<Bid extends ReceivedBid>(
   earlier: readonly Stage[] = []
 ): Layout<Bid> | undefined {
   const keptRanks = (order: Bid[]): number => order.filter(({ peer }, rank) => earlier[rank]?.peer === peer).length
-  const members = orders(largestFirst(gang))
+  const members = permutations(largestFirst(gang))
     .sort((a, b) => keptRanks(b) - keptRanks(a))
     .find((order) => canHold(model.layers, capacitiesOf(model, order)))
   return members && { members, layers: partition(model.layers, capacitiesOf(model, members)) }
 }
 
-/** Survivors keep their ranks, and newcomers take the others. */
-function asEarlier<Bid extends ReceivedBid>(
+/** Reuses the previous layer counts. Survivors keep their ranks, and newcomers take the vacant ones. */
+function reusePreviousLayout<Bid extends ReceivedBid>(
   model: SplitModel,
   gang: Bid[],
   earlier: readonly Stage[]
@@ -88,8 +95,9 @@ function asEarlier<Bid extends ReceivedBid>(
   if (layers.reduce((sum, count) => sum + count, 0) !== model.layers) return undefined
   const keepsRank = ({ peer }: Bid, rank: number): boolean =>
     earlier.every((stage, at) => stage.peer !== peer || at === rank)
-  const members = orders(gang).find(
-    (order) => order.every(keepsRank) && capacitiesOf(model, order).every((most, rank) => most >= (layers[rank] ?? 0))
+  const members = permutations(gang).find(
+    (order) =>
+      order.every(keepsRank) && capacitiesOf(model, order).every((capacity, rank) => capacity >= (layers[rank] ?? 0))
   )
   return members && { members, layers }
 }
@@ -110,12 +118,15 @@ export function stageBytes(model: SplitModel, layers: number, rank: number, node
   return model.otherBytes + Math.ceil(share * model.modelBytes)
 }
 
-/** Equal GPUs get the same ranks in every job, so that they find their layers on disk. */
+/**
+ * Sorts by GPU memory, then by peer ID. The same GPUs thus get the same ranks in every job, and find their layers
+ * cached on disk.
+ */
 export function largestFirst<Bid extends ReceivedBid>(bids: readonly Bid[]): Bid[] {
   return bids.toSorted((a, b) => gpuMib(b.bid.units) - gpuMib(a.bid.units) || (a.peer < b.peer ? -1 : 1))
 }
 
-function slowestMs(gang: readonly ReceivedBid[], links: PastLinks): number {
+function slowestLinkMs(gang: readonly ReceivedBid[], links: PastLinks): number {
   return Math.max(
     ...gang.flatMap((a, at) => gang.slice(0, at).map((b) => messageMs(linkBetween(links, a.peer, b.peer))))
   )
@@ -126,7 +137,7 @@ function subsets<T>(items: readonly T[], size: number): T[][] {
   return items.flatMap((item, at) => subsets(items.slice(at + 1), size - 1).map((rest) => [item, ...rest]))
 }
 
-function orders<T>(items: readonly T[]): T[][] {
+function permutations<T>(items: readonly T[]): T[][] {
   if (items.length === 0) return [[]]
-  return items.flatMap((item, at) => orders(items.toSpliced(at, 1)).map((rest) => [item, ...rest]))
+  return items.flatMap((item, at) => permutations(items.toSpliced(at, 1)).map((rest) => [item, ...rest]))
 }

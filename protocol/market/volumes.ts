@@ -1,14 +1,14 @@
-/** What it costs a job to run where its volumes are missing. */
+/** Estimates the time that a job loses at a provider that lacks its volumes. */
 import type { ReceivedBid } from './bid.ts'
 
-/** A bid lists all of them, and has to stay small. */
+/** Limited because a bid lists all of the requester's volumes, and must stay small. */
 export const MAX_VOLUMES_PER_REQUESTER = 32
 
-/** Small files can take long to compute. */
+/** The minimum time to rebuild a named volume, since even small files can take long to compute. */
 export const MIN_REFILL_MS = 10_000
 /** Capped, because a bidder can claim any size. */
 const MAX_REFILL_MS = 600_000
-/** Lower for the default cache, which the job may not use at all. */
+/** A lower cap for the default cache volume, which the job may not use at all. */
 const MAX_DEFAULT_REFILL_MS = 30_000
 const REFILL_BYTES_PER_MS = 12_500
 
@@ -16,7 +16,7 @@ export interface JobVolume {
   name: string
   /** Absolute, below `~/`, or relative to the working directory. */
   path: string
-  /** Marks the default `~/.cache`, which the job can do without. A digest of its local directory and its datasets. */
+  /** Set for the optional default volume, `~/.cache`. It is a digest of the job's local directory and datasets. */
   defaultFor?: string | undefined
 }
 
@@ -29,9 +29,10 @@ export function refillTimes(
   bids: readonly ReceivedBid[],
   volumesAt: (row: ReceivedBid) => JobVolume[] = () => []
 ): (row: ReceivedBid) => number {
-  const saved = (row: ReceivedBid): number => volumesAt(row).reduce((sum, volume) => sum + savedMs(row, volume), 0)
-  const most = Math.max(0, ...bids.map(saved))
-  return (row) => (most === 0 ? 0 : most - saved(row))
+  const totalSavedMs = (row: ReceivedBid): number =>
+    volumesAt(row).reduce((sum, volume) => sum + savedMs(row, volume), 0)
+  const maxSavedMs = Math.max(0, ...bids.map(totalSavedMs))
+  return (row) => (maxSavedMs === 0 ? 0 : maxSavedMs - totalSavedMs(row))
 }
 
 function savedMs(row: ReceivedBid, { name, defaultFor }: JobVolume): number {

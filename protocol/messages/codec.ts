@@ -12,7 +12,7 @@ export type Seal = (signed: Signed<Message>) => Uint8Array
 /** Opens a nested envelope, which must contain a message of this type. Throws `MalformedError`. */
 export type Open = (bytes: Uint8Array, type: MessageType, field: string) => Signed<Message>
 
-/** Thrown inside codec and envelope to leave the decoder. `openEnvelope` turns it into a `Malformed` value. */
+/** Thrown within the codec and envelope code to abort decoding. `openEnvelope` turns it into a `Malformed` value. */
 export class MalformedError extends SwarmError implements Malformed {
   readonly field: string
   readonly reason: string
@@ -24,11 +24,11 @@ export class MalformedError extends SwarmError implements Malformed {
   }
 }
 
-type Plain = Record<string, unknown>
+type PlainObject = Record<string, unknown>
 interface WireType {
   encode(message: object): { finish(): Uint8Array }
   decode(bytes: Uint8Array): object
-  toObject(message: object, options: object): Plain
+  toObject(message: object, options: object): PlainObject
 }
 
 interface MessageEntry {
@@ -150,7 +150,7 @@ export function maxBytesOf(type: MessageType): number {
   return MESSAGE_TYPES[type].maxKib * 1024
 }
 
-/** The largest of all types. Streams accept frames up to this size, because the type is not known yet. */
+/** The largest envelope size of any type. Streams accept frames up to this size, because the type is not known yet. */
 export const MAX_ENVELOPE_BYTES: number = Math.max(...ALL_TYPES.map(maxBytesOf))
 
 /** The message type with this number, or undefined if this version does not know it. */
@@ -161,26 +161,26 @@ export function messageType(id: number): MessageType | undefined {
 /** Encodes a body, with `seal` for nested signed messages. The same body always gives the same bytes. */
 export function encodeBody(body: Message, seal: Seal): Uint8Array {
   const row = MESSAGE_TYPES[body.type]
-  const plain: Plain = { ...body }
+  const plain: PlainObject = { ...body }
   for (const [path] of row.signed ?? []) mapPath(plain, path, (value) => seal(value as Signed<Message>))
   return WIRE_TYPES[body.type].encode(plain).finish()
 }
 
 /** The overhead of an envelope, assuming the longest network name. */
-const ENVELOPE_BYTES = 178
+const ENVELOPE_OVERHEAD_BYTES = 178
 
 /** An upper bound on the envelope size of a body that has no nested messages. */
 export function sealedBytesOf(body: Message): number {
-  return encodeBody(body, () => new Uint8Array()).length + ENVELOPE_BYTES
+  return encodeBody(body, () => new Uint8Array()).length + ENVELOPE_OVERHEAD_BYTES
 }
 
 /**
  * Decodes a body of a known type. Throws `MalformedError` if the bytes are invalid, a required field is missing, or a
- * value does not have its shape (`shape.ts`).
+ * value fails validation (`shape.ts`).
  */
 export function decodeBody(type: MessageType, bytes: Uint8Array, open: Open): Message {
   const row = MESSAGE_TYPES[type]
-  let plain: Plain
+  let plain: PlainObject
   try {
     const wireType = WIRE_TYPES[type]
     plain = wireType.toObject(wireType.decode(bytes), { defaults: true, longs: Number })
@@ -204,15 +204,15 @@ export function decodeBody(type: MessageType, bytes: Uint8Array, open: Open): Me
  * protobufjs uses `null` for absent messages and `Buffer` for bytes; all other code expects `undefined` and
  * `Uint8Array`. Numbers must be finite and safe, except metrics and a curve's values, where a diverged loss is NaN.
  */
-function normalise(value: Plain | unknown[]): void {
+function normalise(value: PlainObject | unknown[]): void {
   for (const [key, item] of Object.entries(value)) {
-    const slot = value as Plain
+    const slot = value as PlainObject
     if (item === null) slot[key] = undefined
     else if (item instanceof Uint8Array) slot[key] = new Uint8Array(item)
     else if (typeof item === 'number' && !Number.isFinite(item)) throw new MalformedError(key, 'is not a finite number')
     else if (typeof item === 'number' && Number.isInteger(item) && !Number.isSafeInteger(item))
       throw new MalformedError(key, 'is too large')
-    else if (typeof item === 'object' && key !== 'metrics' && key !== 'values') normalise(item as Plain)
+    else if (typeof item === 'object' && key !== 'metrics' && key !== 'values') normalise(item as PlainObject)
   }
 }
 
@@ -221,14 +221,14 @@ function isEmpty(value: unknown): boolean {
   return (value instanceof Uint8Array || Array.isArray(value)) && value.length === 0
 }
 
-function fieldAt(plain: Plain, path: string): unknown {
-  return path.split('.').reduce<unknown>((value, key) => (value as Plain | undefined)?.[key], plain)
+function fieldAt(plain: PlainObject, path: string): unknown {
+  return path.split('.').reduce<unknown>((value, key) => (value as PlainObject | undefined)?.[key], plain)
 }
 
-function mapPath(plain: Plain, path: string, change: (value: unknown) => unknown): void {
+function mapPath(plain: PlainObject, path: string, change: (value: unknown) => unknown): void {
   const [list, field] = path.split('.') as [string, string | undefined]
   if (field !== undefined) {
-    plain[list] = (plain[list] as Plain[]).map((item) => ({ ...item, [field]: change(item[field]) }))
+    plain[list] = (plain[list] as PlainObject[]).map((item) => ({ ...item, [field]: change(item[field]) }))
   } else if (list.endsWith('*')) {
     const name = list.slice(0, -1)
     if (plain[name] !== undefined) plain[name] = (plain[name] as unknown[]).map(change)

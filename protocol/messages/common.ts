@@ -1,4 +1,4 @@
-/** Basic types of messages: ids of peers and jobs, what a job needs, what a provider has. */
+/** Basic message types: peer and job IDs, job requirements, and provider capabilities. */
 import type { Payment } from './payment.ts'
 
 /** A libp2p peer id as text (`12D3KooW…`). */
@@ -13,14 +13,14 @@ export type Digest = string
 /** The UUID of a GPU, `claimed:n` for a declared GPU, or `cpu:0` for the CPU of a provider without GPUs. */
 export type UnitId = string
 
-/** What messages about an attempt of a job have in common. */
-export interface OfAttempt {
+/** The common fields of messages about one attempt of a job. */
+export interface AttemptRef {
   job: JobId
   attempt: number
 }
 
 /** The common fields of messages about a hold or lease. */
-export interface OfLease extends OfAttempt {
+export interface LeaseRef extends AttemptRef {
   epoch: number
 }
 
@@ -47,11 +47,11 @@ export interface GpuRequest {
   minMemoryGb: number
   maxMemoryGb: number
   count: number
-  /** The oldest NVIDIA driver that will do, such as `580` or `580.65.06`. Absent or empty: any. */
+  /** The minimum NVIDIA driver version, such as `580` or `580.65.06`. Absent or empty: any. */
   minDriver?: string
   /** The CUDA version that the driver has to support, such as `13.0`. Absent or empty: any. */
   minCuda?: string
-  /** The least compute capability, such as `8.0`. Absent or empty: any. */
+  /** The minimum compute capability, such as `8.0`. Absent or empty: any. */
   minCompute?: string
   /**
    * Also accepts providers that do not report their driver. Set when `minDriver` is derived from the job's packages, so
@@ -65,8 +65,8 @@ export interface GpuRequest {
   codeFrom?: string
   codeBelow?: string
   /**
-   * Driver branches such as `535,570` that fit in spite of `minCuda` if the GPUs are data center models. The job's image has
-   * CUDA's forward compatibility libraries for them.
+   * Driver branches such as `535,570` that are accepted despite `minCuda` on data center GPUs, because the job's image
+   * has CUDA's forward compatibility libraries for them.
    */
   compatDrivers?: string
 }
@@ -77,6 +77,7 @@ export interface UnitOffer {
   model: string
   vramMib: number
   memoryGb: number
+  /** Whether the GPU was declared in `SWARM_CLAIM_GPUS` instead of detected. */
   claimed: boolean
   cpus: number
   memoryMib: number
@@ -102,9 +103,9 @@ export interface ImageNeed {
   diskBytes: number
   /** The registry to pull from, such as `docker.io`. Empty: only the requester has the layers. */
   host: string
-  /** What it was built for, as in `Versions.arch`. */
+  /** The CPU architecture that it was built for, as in `Versions.arch`. */
   arch: string
-  /** The oldest C library with which the packages run. Absent or empty for an image, which has its own. */
+  /** The minimum glibc version for the Debian packages. Absent or empty for a container image, which brings its own. */
   libc?: string
 }
 
@@ -121,9 +122,13 @@ export interface Requirements {
   region: string
   /** 0: no limit. */
   maxPriceMicroPerGpuHour: number
+  /** Whether the job accepts GPUs that were declared instead of detected. */
   acceptClaimed: boolean
   archiveBytes: number
-  /** A similarity sketch of the archive, for incremental uploads. Absent: it is uploaded whole and not cached. */
+  /**
+   * A similarity sketch of the archive, for incremental uploads. If absent, the archive is uploaded in full and not
+   * cached.
+   */
   archiveSketch?: string
   /** Expected run time. 0: unknown. */
   durationMs: number
@@ -140,40 +145,43 @@ export interface Requirements {
   /** The size of all data sets together. */
   dataBytes: number
   /**
-   * The fewest members with which a running job continues, and with which a later attempt may begin. 0: all `nodes`.
+   * The minimum number of members with which a running job continues, or a later attempt starts. 0 means all `nodes`.
    */
   minNodes: number
   /** The package index that the requirements file names instead of the provider's. Absent or empty: none. */
   index?: string
   /** The requirements file's extra indexes. */
   extraIndexes?: string[]
-  /** For estimating the build, see `protocol/fit/package-sketch.ts`. */
+  /** A sketch of the required packages, for estimating the build time. See `protocol/fit/package-sketch.ts`. */
   packageSketch?: string
   /** Whether providers have to fetch data sets from a model hub. */
   hub?: boolean
-  /** Providers have to delete all of the job afterwards. */
+  /** Whether providers must delete all of the job's data afterwards. */
   forget?: boolean
-  /** Nothing suggests that the job uses Ray, so providers may start it on demand. Older ones start it at once. */
+  /**
+   * Set if the job does not appear to use Ray, so providers may start Ray on demand. Older providers start it
+   * immediately.
+   */
   rayOnDemand?: boolean
-  /** `any`, `full`, or guarantees with commas, see `protocol/fit/isolation.ts`. Absent from older requesters. */
+  /** `any`, `full`, or a comma-separated list of guarantees (`protocol/fit/isolation.ts`). Older requesters omit it. */
   isolation?: string | undefined
   /** The job may share a CPU unit with others. Providers that ignore this give it the whole unit. */
   packed?: boolean | undefined
-  /** How the members' training processes synchronize. Absent: as the program does by itself. */
+  /** How the members' training processes synchronize. If absent, the program handles it. */
   sync?: SyncMode | undefined
-  /** What providers have to support, see `Feature`. */
+  /** The features that providers must support. See `Feature`. */
   features?: string[]
-  /** Members have to show relays `Commit.relayCommit` in place of the Commit. */
+  /** Whether members must present `Commit.relayCommit` to relays instead of the full Commit. */
   relayCommit?: boolean
   /** Identifies the program, so that the speeds of its runs can be compared. Absent or empty: not comparable. */
   family?: string
   /** Absent: the program runs in the provider's own system. */
   image?: ImageNeed | undefined
-  /** The currency that the requester accepts, and its wallet's chain. Absent: it takes no paid lease. */
+  /** The currency that the requester pays in, and its wallet's chain. If absent, it accepts no paid lease. */
   pays?: Payment
   /**
-   * The unit of the job's price limit or budget: a currency or `credits`. The job then takes only bids in that unit, and
-   * free ones. Default: `credits` if there is a price limit.
+   * The denomination of the job's price limit or budget: a currency or `credits`. The job then accepts only bids in
+   * that denomination, and free ones. Default: `credits` if there is a price limit.
    */
   limitUnit?: string
 }
@@ -211,7 +219,7 @@ export interface Dataset {
   name: string
   manifest: Blob
   sizeBytes: number
-  /** Other peers that hold it, as the result of an earlier job. Older providers download only from the requester. */
+  /** Other peers that store it as the result of an earlier job. Older providers download only from the requester. */
   keptBy?: DataHolder[]
 }
 
@@ -221,12 +229,16 @@ export interface DataHolder {
   addrs: string[]
 }
 
+/** A provider's software versions and capabilities. */
 export interface Versions {
   swarm: string
   ray: string
   /** In an advert, the provider's default Python. In a bid or grant, the version that this job gets. */
   python: string
-  /** Other minor versions of Python that it has or installs on request. Absent or empty in grants and older versions. */
+  /**
+   * Other minor versions of Python that the provider has or installs on request. Absent or empty in grants and older
+   * versions.
+   */
   pythons?: string[]
   arch: string
   /** The NVIDIA driver, such as `580.65.06`. Absent or empty: there is none, or it is not known. */
@@ -243,11 +255,14 @@ export interface Versions {
   forgets?: boolean
   /** `full`, `userns` or `process`. Absent: the full sandbox with WireGuard, as in all older versions. */
   sandbox?: string
-  /** The guarantees of the full sandbox that this one lacks, and `wireguard` if it has none, with commas. */
+  /**
+   * A comma-separated list of the full sandbox's guarantees that this one lacks, plus `wireguard` if that is
+   * unavailable.
+   */
   lacks?: string
-  /** What it supports, see `Feature`. */
+  /** The features that it supports. See `Feature`. */
   features?: string[]
-  /** Whether it knows `Commit.relayCommit`. Providers of older versions do not. */
+  /** Whether it supports `Commit.relayCommit`. Older providers do not. */
   relayCommit?: boolean
   /** Whether it runs programs in container images. Providers of older versions do not. */
   images?: boolean
@@ -288,7 +303,7 @@ export type UdpReach = (typeof UdpReach)[keyof typeof UdpReach]
 /** A public node that relays tunnel datagrams. */
 export interface RelayPoint extends Endpoint {
   peer: PeerId
-  /** Round trip from the member that names this relay, in microseconds. 0: not known. */
+  /** The round-trip time from the member that lists this relay, in microseconds. 0: unknown. */
   rttUs: number
 }
 
@@ -299,9 +314,9 @@ export interface RelayPoint extends Endpoint {
 export interface PathHints {
   /** Relays that this member can use, the nearest first. */
   relays?: RelayPoint[]
-  /** Version of the probes (`node/network/paths/`) that it answers. 0 or absent: none. */
+  /** The version of the path probes (`node/network/paths/`) that it responds to. 0 or absent: none. */
   paths?: number
-  /** A `StreamUse`. Absent: it has no streams. */
+  /** A `StreamUse` value. Absent if it does not support streams. */
   streams?: number
 }
 

@@ -1,5 +1,5 @@
 /** Messages about the end of an attempt: its outcome, the usage, and the results. */
-import type { Blob, Digest, OfAttempt, OfLease, PeerId, Signed, UnitId } from './common.ts'
+import type { Blob, Digest, AttemptRef, LeaseRef, PeerId, Signed, UnitId } from './common.ts'
 import type { SyncState } from './sync.ts'
 import type { ScalarBatch } from './scalars.ts'
 import type { Payment, Voucher } from './payment.ts'
@@ -40,16 +40,16 @@ export interface Outcome {
 }
 
 /** From the lead to members and requester: the attempt is over. Members stop their work and pack their output. */
-export interface Finish extends OfAttempt {
+export interface Finish extends AttemptRef {
   type: 'finish'
   outcome: Outcome
 }
 
 /**
- * From the requester. Before Started it gives holds and leases back. After Started it stops the job if it goes to the
- * lead, and ends the lease of any other member.
+ * From the requester. Before Started, it releases holds and leases. After Started, it stops the job if sent to the
+ * lead, and ends the lease if sent to another member.
  */
-export interface Release extends OfAttempt {
+export interface Release extends AttemptRef {
   type: 'release'
   cause: EndCause
 }
@@ -58,7 +58,7 @@ export interface Release extends OfAttempt {
  * The usage under one lease. The provider signs it, and the requester countersigns it in a `ReceiptSignature`. It is a
  * record, not a payment.
  */
-export interface UsageReceipt extends OfLease {
+export interface UsageReceipt extends LeaseRef {
   type: 'usageReceipt'
   provider: PeerId
   requester: PeerId
@@ -91,10 +91,10 @@ export interface UnitTime {
 }
 
 /**
- * From a member to requester and lead, repeated until acknowledged: the lease has ended and its work is dead. Without a
- * receipt nothing is billed.
+ * From a member to the requester and the lead, repeated until acknowledged: the lease has ended and its processes are
+ * gone. Without a receipt nothing is billed.
  */
-export interface LeaseEnd extends OfLease {
+export interface LeaseEnd extends LeaseRef {
   type: 'leaseEnd'
   cause: EndCause
   detail: string
@@ -126,11 +126,12 @@ export interface SpeedNote {
   stepsPerSecond: number
 }
 
-export interface LeaseEndAck extends OfLease {
+export interface LeaseEndAck extends LeaseRef {
   type: 'leaseEndAck'
   signature: Signed<ReceiptSignature> | undefined
+  /** Why the requester refused to countersign the receipt, or empty. */
   dispute: string
-  /** Pays the rest of the receipt. */
+  /** Pays the receipt's outstanding amount. */
   voucher?: Voucher
 }
 
@@ -142,7 +143,7 @@ export interface Output {
 
 /** A progress report from the program. It is unverified, and limited in size. */
 export interface ProgramReport {
-  /** Grows with each report of this member. */
+  /** A sequence number that increases with each report of this member. */
   number: number
   /** E.g. loss, epoch or samples_per_s. At most 32 metrics, whose names have at most 64 characters. */
   metrics: Record<string, number>
@@ -150,10 +151,10 @@ export interface ProgramReport {
 }
 
 /**
- * From the lead to the requester and to the holder of the copy. Repeated until acknowledged, or until the retention
+ * From the lead to the requester and to the backup result holder. Repeated until acknowledged, or until the retention
  * time is over.
  */
-export interface Result extends OfAttempt {
+export interface Result extends AttemptRef {
   type: 'result'
   outcome: Outcome
   outputs: Output[]
@@ -163,18 +164,18 @@ export interface Result extends OfAttempt {
   lastReport?: ProgramReport | undefined
   /** A summary of the logged scalars, in case the requester was offline. */
   scalars?: ScalarBatch | undefined
-  /** With `needs.sync`: what all members reported, and whom the lead counts as lost. */
+  /** With `needs.sync`: all members' sync reports, and the members that the lead considers lost. */
   sync?: SyncState | undefined
 }
 
-export interface ResultAck extends OfAttempt {
+export interface ResultAck extends AttemptRef {
   type: 'resultAck'
 }
 
 /**
- * Asks for an attempt's state after a restart or a silence. The answer is the latest of Started, Finish and Result, or
- * a Refusal {unknown}.
+ * Requests an attempt's state after a restart or a timeout. The response is the latest of Started, Finish and Result,
+ * or a Refusal with the code `unknown`.
  */
-export interface StatusAsk extends OfAttempt {
+export interface StatusAsk extends AttemptRef {
   type: 'statusAsk'
 }

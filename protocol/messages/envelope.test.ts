@@ -5,7 +5,7 @@ import { concat, fromString, toString } from 'uint8arrays'
 import { fullSample } from './_full-samples.ts'
 import { alice, bob, samples, signedSample } from './_samples.ts'
 import { wire } from '../../proto/wire.ts'
-import { bodyDigest, openEnvelope, type Opened, peekEnvelope, sealEnvelope } from './envelope.ts'
+import { bodyDigest, openEnvelope, type OpenEnvelopeResult, peekEnvelope, sealEnvelope } from './envelope.ts'
 import { maxBytesOf } from './codec.ts'
 import type { Commit, Message, MessageType, Signed } from './messages.ts'
 
@@ -32,7 +32,7 @@ function sealNested(signed: Signed<Message>, sealOne: (s: Signed<Message>) => Ui
   return { ...signed, body: visit(signed.body) as Message }
 }
 
-function open(bytes: Uint8Array, at = wallMs, net = network): Opened {
+function open(bytes: Uint8Array, at = wallMs, net = network): OpenEnvelopeResult {
   return openEnvelope(bytes, {
     network: net,
     wallMs: at,

@@ -33,8 +33,8 @@ export interface OpenOptions {
   verify: Verify
 }
 
-/** The opened message, or the field that is wrong and why. */
-export type Opened = { ok: true; message: Signed<Message> } | ({ ok: false } & Malformed)
+/** The decoded message, or the invalid field and the reason. */
+export type OpenEnvelopeResult = { ok: true; message: Signed<Message> } | ({ ok: false } & Malformed)
 
 /** The bytes that are signed. With the prefix, a signature is only valid for this network, message type and length. */
 function signedBytes(network: string, typeId: number, payload: Uint8Array): Uint8Array {
@@ -61,8 +61,11 @@ export function sealEnvelope(signed: Signed<Message>, options: { network: string
   return new Uint8Array(wire.Envelope.encode({ payload, signature }).finish())
 }
 
-/** Verifies and decodes an envelope and all envelopes inside it. Invalid input gives a value and never throws. */
-export function openEnvelope(bytes: Uint8Array, options: OpenOptions): Opened {
+/**
+ * Verifies and decodes an envelope and all envelopes inside it. Returns an error value for invalid input, and never
+ * throws.
+ */
+export function openEnvelope(bytes: Uint8Array, options: OpenOptions): OpenEnvelopeResult {
   try {
     return { ok: true, message: open(bytes, options, 0) }
   } catch (error) {
@@ -86,8 +89,8 @@ export function peekEnvelope(bytes: Uint8Array): { type: MessageType; from: Peer
 }
 
 /**
- * The digest of a message's body, which is the same in every repeat. Leases name their Commit by it. `seal` is only
- * used for messages that were not received.
+ * The digest of a message's body, which is the same in every retransmission. Leases identify their Commit by it. `seal`
+ * is used only for messages that have no received bytes.
  */
 export function bodyDigest(
   signed: Signed<Message>,
@@ -106,8 +109,8 @@ function open(bytes: Uint8Array, options: OpenOptions, depth: number): Signed<Me
     throw new MalformedError('network', `${JSON.stringify(payload.network)} is not ours`)
   const type = messageType(payload.type)
   if (type === undefined) throw new MalformedError('type', `${payload.type} is not known`)
-  const mostBytes = maxBytesOf(type)
-  if (bytes.length > mostBytes) throw new MalformedError(type, `${bytes.length} bytes, at most ${mostBytes}`)
+  const maxBytes = maxBytesOf(type)
+  if (bytes.length > maxBytes) throw new MalformedError(type, `${bytes.length} bytes, at most ${maxBytes}`)
   if (depth === 0) checkTimes(payload.issuedAt, payload.expiresAt, options.wallMs)
   if (!options.verify(payload.from, signedBytes(payload.network, payload.type, payloadBytes), signature)) {
     throw new MalformedError('signature', `is not that of ${payload.from}`)

@@ -1,12 +1,15 @@
-/** Messages that turn holds into a running gang: the Commit and its leases, the tunnels, and the start. */
+/**
+ * Messages that turn holds (short reservations of units) into a running gang (a job's members): the Commit and its
+ * leases, the tunnels, and the start.
+ */
 import type {
   Blob,
   Dataset,
   Digest,
   Egress,
   Endpoint,
-  OfAttempt,
-  OfLease,
+  AttemptRef,
+  LeaseRef,
   PathHints,
   PeerId,
   Signed,
@@ -19,8 +22,12 @@ export interface Terms {
   termMs: number
   leaseTtlMs: number
   renewEveryMs: number
+  /** How long a provider keeps running the job without a signed renewal. */
   orphanMs: number
-  /** Asks for the whole term instead of `orphanMs` (`fit/absence.ts`). */
+  /**
+   * Requests that the lease survive an offline requester for its whole term, instead of for `orphanMs`
+   * (`fit/absence.ts`).
+   */
   unattended?: boolean
   /** The maximum time from Lease to Started. */
   phaseTimeoutMs: number
@@ -30,13 +37,16 @@ export interface Terms {
   graceMs?: number
   /** The requester renews paid leases during their grace period. */
   paysGrace?: boolean
-  /** How much of a lease that is billed in a statement needs no further renewal, including its billed grace period. */
+  /**
+   * For a lease that is billed in a statement: the time that is covered without further renewals, including its billed
+   * grace period.
+   */
   advanceMs?: number
   /** How long a failed program's lease and sandbox are kept for debugging. */
   holdMs?: number
   /**
-   * The largest result that the requester takes from each member, before it is compressed. 0 or absent:
-   * `OLD_RESULT_BYTES`, as in older versions.
+   * The maximum uncompressed result size that the requester accepts from each member. 0 or absent: `OLD_RESULT_BYTES`,
+   * as in older versions.
    */
   resultBytes?: number
 }
@@ -58,14 +68,16 @@ export interface Member {
   replaces?: number
 }
 
-/** From the requester to all members, with the grants of all of them. A member answers with its Lease. */
-export interface Commit extends OfAttempt {
+/** From the requester to all members, with all of their grants. Each member responds with its Lease. */
+export interface Commit extends AttemptRef {
   type: 'commit'
   name: string
   members: Member[]
+  /** The member that runs Ray's head node. */
   head: PeerId
+  /** The lead, which starts the program. */
   driver: PeerId
-  /** The lead first, then the others in list order. */
+  /** The members that may sign renewals for the requester: the lead first, then the others in list order. */
   delegates: PeerId[]
   terms: Terms
   command: string[]
@@ -77,7 +89,7 @@ export interface Commit extends OfAttempt {
   egress: Egress
   minNodes: number
   data: Dataset[]
-  /** Peers that may hold the run's storage from an earlier attempt, the best first. */
+  /** Peers that may hold the run's storage from an earlier attempt, in order of preference. */
   storage: PeerId[]
   /** The program's container image, if any, with its display name. */
   image?: Dataset | undefined
@@ -85,13 +97,16 @@ export interface Commit extends OfAttempt {
   relayCommit?: Signed<Commit> | undefined
   /** Set if this Commit changes the members or the lead of a running attempt. Revisions count from 1. */
   amendment?: { revision: number; lost: Loss[] }
-  /** Whether the requester knows the Scalars message. */
+  /** Whether the requester supports the Scalars message. */
   readsScalars?: boolean
-  /** Set if a model is split: the layers by rank, and the dataset of which members fetch only their part. */
+  /**
+   * Set if a model is split: the layer count per rank, and the model's dataset, of which each member fetches only its
+   * part.
+   */
   split?: { layers: number[]; data: string; firstHasData: boolean }
 }
 
-export interface Lease extends OfLease {
+export interface Lease extends LeaseRef {
   type: 'lease'
   requester: PeerId
   units: UnitId[]
@@ -106,7 +121,7 @@ export interface Lease extends OfLease {
  * The initiator of a pair sends this once its WireGuard device exists and its lease is journalled. The initiator is the
  * peer whose id has the smaller SHA-256.
  */
-export interface TunnelOffer extends OfLease, PathHints {
+export interface TunnelOffer extends LeaseRef, PathHints {
   type: 'tunnelOffer'
   publicKey: Uint8Array
   endpoints: Endpoint[]
@@ -116,7 +131,7 @@ export interface TunnelOffer extends OfLease, PathHints {
 }
 
 /** From the responder, once its device has the initiator as a peer. */
-export interface TunnelAnswer extends OfLease, PathHints {
+export interface TunnelAnswer extends LeaseRef, PathHints {
   type: 'tunnelAnswer'
   publicKey: Uint8Array
   endpoints: Endpoint[]
@@ -124,24 +139,27 @@ export interface TunnelAnswer extends OfLease, PathHints {
 }
 
 /** To the lead: this member is ready to start. Repeated until Started or a Refusal arrives. */
-export interface Ready extends OfLease {
+export interface Ready extends LeaseRef {
   type: 'ready'
   lease: Signed<Lease>
 }
 
-/** To the lead at the phase timeout: asks to cancel Ready. The answer is Withdrawn, or Started if it was too late. */
-export interface Withdraw extends OfLease {
+/**
+ * To the lead at the phase timeout: requests that Ready be cancelled. The response is Withdrawn, or Started if it is
+ * too late.
+ */
+export interface Withdraw extends LeaseRef {
   type: 'withdraw'
 }
 
-export interface Withdrawn extends OfAttempt {
+export interface Withdrawn extends AttemptRef {
   type: 'withdrawn'
 }
 
 /** From the lead to every member and the requester, with the leases of all members. The program starts now, once. */
-export interface Started extends OfAttempt {
+export interface Started extends AttemptRef {
   type: 'started'
   leases: Array<Signed<Lease>>
-  /** For how long the lead will keep the sandbox of a program that fails. 0 or absent: not at all, as in older versions. */
+  /** How long the lead keeps the sandbox of a failed program. 0 or absent: not at all, as in older versions. */
   holdMs?: number
 }

@@ -15,7 +15,7 @@ export function isSketch(text: string): boolean {
   return text.length === SKETCH_SAMPLES * SAMPLE_DIGITS && /^[0-9a-f]+$/.test(text)
 }
 
-/** The share of equal samples, which estimates the Jaccard index. */
+/** The fraction of matching samples, which estimates the Jaccard index. */
 function similarity(one: string, other: string): number {
   let equal = 0
   for (let at = 0; at < one.length; at += SAMPLE_DIGITS)
@@ -23,7 +23,10 @@ function similarity(one: string, other: string): number {
   return equal / SKETCH_SAMPLES
 }
 
-/** Archives of other requesters never count, or a bid would reveal what they have. */
+/**
+ * The most similar cached archive of this requester. Those of other requesters are ignored, or a bid would leak their
+ * contents.
+ */
 export function closestArchive(
   held: readonly HeldArchive[],
   requester: PeerId,
@@ -44,7 +47,7 @@ export function heldArchiveBytes(
   if (requester === self) return archiveBytes
   const closest = closestArchive(held, requester, archiveSketch)
   if (closest === undefined) return 0
-  const share = similarity(closest.sketch, archiveSketch)
-  const common = Math.floor(((archiveBytes + closest.sizeBytes) * share) / (1 + share))
-  return Math.min(common, archiveBytes, closest.sizeBytes)
+  const jaccard = similarity(closest.sketch, archiveSketch)
+  const commonBytes = Math.floor(((archiveBytes + closest.sizeBytes) * jaccard) / (1 + jaccard))
+  return Math.min(commonBytes, archiveBytes, closest.sizeBytes)
 }

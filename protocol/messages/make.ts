@@ -1,11 +1,11 @@
 /** Constructors that fill in the defaults of refusals and outcomes. */
-import type { EndCause, OfAttempt, Outcome, PeerId, Refusal } from './messages.ts'
+import type { EndCause, AttemptRef, Outcome, PeerId, Refusal } from './messages.ts'
 
-/** Why something is refused. `final` is true by default: asking again is pointless. */
+/** Why a request is refused. `final` defaults to true, which means that retrying is pointless. */
 export type RefusalReason = Pick<Refusal, 'code'> &
   Partial<Pick<Refusal, 'field' | 'asked' | 'have' | 'retryAfterMs' | 'final' | 'line' | 'queue' | 'price'>>
 
-export function refusal(of: Refusal['of'], { job, attempt }: OfAttempt, reason: RefusalReason): Refusal {
+export function refusal(of: Refusal['of'], { job, attempt }: AttemptRef, reason: RefusalReason): Refusal {
   return { type: 'refusal', job, attempt, of, field: '', asked: '', have: '', retryAfterMs: 0, final: true, ...reason }
 }
 

@@ -1,9 +1,12 @@
-/** Messages up to a hold: adverts, offers, bids, awards, grants and refusals. */
+/**
+ * The messages that lead up to a hold (a short reservation of units): adverts, offers, bids, awards, grants and
+ * refusals.
+ */
 import type {
   Blob,
   Digest,
-  OfAttempt,
-  OfLease,
+  AttemptRef,
+  LeaseRef,
   PeerId,
   Requirements,
   Signed,
@@ -14,7 +17,7 @@ import type {
 import type { SpeedNote, ReceiptSignature } from './end.ts'
 import type { Address, Payee, Payment, Voucher } from './payment.ts'
 
-/** A signed and numbered description of a provider that expires. DHT nodes store it (`/swarm/advert/1.0.0`). */
+/** A signed, expiring description of a provider, with a sequence number. DHT nodes store it (`/swarm/advert/1.0.0`). */
 export interface ResourceAdvert {
   type: 'resourceAdvert'
   seq: number
@@ -40,15 +43,15 @@ export interface ResourceAdvert {
  * A call for proposals (Contract Net): asks providers for bids. At most 1 KiB with its signature. Sent by gossip, and
  * directly to candidates.
  */
-export interface JobOffer extends OfAttempt {
+export interface JobOffer extends AttemptRef {
   type: 'jobOffer'
   name: string
   needs: Requirements
   addrs: string[]
   trace: string
   /**
-   * Sampling: only one in this many matching providers answers a gossiped offer. 0 or 1 means all. A direct offer is
-   * always answered.
+   * Sampling: only one in this many matching providers responds to a gossiped offer. 0 or 1 means all. A direct offer
+   * always gets a response.
    */
   oneIn: number
   /** The requester will queue at busy providers and understands `Free`. Absent in older versions, which poll. */
@@ -57,19 +60,19 @@ export interface JobOffer extends OfAttempt {
   asksPrice?: boolean
   /** The requester only asks for the price, and no Award follows. */
   isInquiry?: boolean
-  /** Busy providers at which the requester would like to be introduced. Only sent to peers that owe it something. */
+  /** Busy providers for which the requester wants an `Introduction`. Sent only to peers that owe it compute. */
   introduceAt?: PeerId[]
 }
 
-/** How a provider treats a job whose requester is away. Providers up to 0.5.0 state none. */
+/** How a provider treats a job whose requester is offline. Providers up to 0.5.0 send none. */
 export interface AbsencePolicy {
   /** Whether it honors `Terms.unattended` for this requester. */
   knowsRequester: boolean
-  /** The owner's cap on any such time. 0: none. */
+  /** The owner's cap on how long a lease survives without its requester. 0: no cap. */
   maxMs: number
 }
 
-export interface Bid extends OfAttempt {
+export interface Bid extends AttemptRef {
   type: 'bid'
   /** What this provider would lease for one node. */
   units: UnitOffer[]
@@ -87,9 +90,9 @@ export interface Bid extends OfAttempt {
   udp?: UdpReach | ''
   /** How many relays for tunnels this provider can use. */
   relays?: number
-  /** What requesters wrote about this provider's speed. */
+  /** Requesters' signed measurements of this provider's speed. */
   speeds?: Array<Signed<SpeedNote>>
-  /** What this provider still has to fetch of the job's image. */
+  /** How many bytes of the job's image this provider still has to download. */
   imageBytes?: number
   /** The requester's volumes at this provider. Offers do not name volumes, because offers are public. */
   volumes?: Array<{ name: string; sizeBytes: number }>
@@ -97,7 +100,7 @@ export interface Bid extends OfAttempt {
   heldArchiveBytes?: number
   /** For a split: the provider's space for datasets, which limits its part of the model. */
   dataRoomMib?: number
-  /** For a split: the provider has a larger GPU than it bids, which is worth waiting for. */
+  /** For a split: the provider has a larger GPU than the one in this bid. It is busy, but worth waiting for. */
   largerGpuBusy?: boolean
   absence?: AbsencePolicy
   /** Absent: the price is in credits. */
@@ -143,57 +146,68 @@ export const RefusalCode = {
 
 export type RefusalCode = (typeof RefusalCode)[keyof typeof RefusalCode]
 
-/** A refused request, with the reason. With `final`, asking again is pointless; otherwise ask after `retryAfterMs`. */
-export interface Refusal extends OfAttempt {
+/** A refused request, with the reason. With `final`, retrying is pointless. Otherwise retry after `retryAfterMs`. */
+export interface Refusal extends AttemptRef {
   type: 'refusal'
   /** The type of the refused request. A Bid is refused only for a price above the job's ceiling, which is `asked`. */
   of: 'jobOffer' | 'bid' | 'award' | 'commit' | 'renewAsk' | 'withdraw' | 'free'
   code: RefusalCode
   field: string
+  /** The requested value of `field`, as display text. */
   asked: string
+  /** The available value of `field`, as display text. */
   have: string
   retryAfterMs: number
   final: boolean
   /**
-   * The number of queued requesters, including this one. If above 0, the provider will send Free when the requester is
-   * next.
+   * The queue length: the number of queued requesters, including this one. If above 0, the provider will send Free when
+   * the requester is next.
    */
   line?: number
-  /** Where the job stands in the queue. The provider repeats the Refusal when that changes. */
+  /** The job's position in the queue. The provider resends the Refusal when that changes. */
   queue?: QueuePlace
   /** What the provider would bid once it is free and can be paid. Only if the offer has `asksPrice`. */
   price?: Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
 }
 
-/** Counts only the jobs that wait for the same kind of unit: GPUs, or the CPU. */
+/**
+ * A job's position in a provider's queue. It counts only the jobs that wait for the same kind of unit: GPUs, or the
+ * CPU.
+ */
 export interface QueuePlace {
-  /** Including this job. */
+  /** The number of queued jobs, including this one. */
   jobs: number
-  /** 1 if it is next. Absent if an allowance or the lottery decides. */
+  /** The position, where 1 is next. Absent if the order is decided by reputation allowances or by lottery. */
   place?: number
 }
 
-/** The `field` of a Refusal of `free` by which a job leaves the queue. Sent only to providers that stated a place. */
+/** A job leaves a queue by refusing `free` with this `field`. Sent only to providers that reported a queue position. */
 export const LEAVES_QUEUE_FIELD = 'queue'
 
 /**
- * Tells a queued requester that units are reserved for its job for 2 s. It answers with an offer, or with a Refusal if
- * it no longer needs them. Sent only if the offer had `waits`.
+ * Notifies a queued requester that units are reserved for its job for 2 s. It responds with an offer, or with a Refusal
+ * if it no longer needs them. Sent only if the offer had `waits`.
  */
-export interface Free extends OfAttempt {
+export interface Free extends AttemptRef {
   type: 'free'
 }
 
-/** Asks for a hold. Repeated with the same (job, attempt) until answered; a repeat always gets the recorded answer. */
-export interface Award extends OfAttempt {
+/**
+ * Requests a hold. Resent with the same (job, attempt) until there is a response. A duplicate always gets the recorded
+ * response.
+ */
+export interface Award extends AttemptRef {
   type: 'award'
-  /** Counts the Awards to replacements in a running attempt, from 1. */
+  /** Numbers the rounds of Awards for replacement members in a running attempt, from 1. */
   round?: number
   name: string
   needs: Requirements
   priceMicroPerGpuHour: number
   archive: Blob
-  /** The SHA-256 of the archive's group list, by which a patch is verified. Absent: there is no patch. */
+  /**
+   * The SHA-256 of the archive's group list, with which an incremental upload (a patch) is verified. Absent if there is
+   * no patch.
+   */
   groupList?: Digest
   trace: string
   /** Absent: the price is in credits. */
@@ -203,10 +217,10 @@ export interface Award extends OfAttempt {
 }
 
 /**
- * The hold. It is binding until `holdTtlMs` after the provider journalled it, unless a gang with a larger hash takes
- * the units.
+ * Grants a hold. It is binding for `holdTtlMs` after the provider journalled it, unless another job preempts it.
+ * Competing gangs are prioritized by hash, and the larger hash wins.
  */
-export interface LeaseGrant extends OfLease {
+export interface LeaseGrant extends LeaseRef {
   type: 'leaseGrant'
   requester: PeerId
   units: UnitOffer[]
@@ -214,7 +228,7 @@ export interface LeaseGrant extends OfLease {
   priceMicroPerGpuHour: number
   versions: Versions
   addrs: string[]
-  /** Who has introduced the requester, if that is why it got the units. */
+  /** The introducer, if the requester got the units through an `Introduction`. */
   introducedBy?: PeerId
   absence?: AbsencePolicy
   /** Absent: the price is in credits. */
@@ -229,7 +243,7 @@ export interface LeaseGrant extends OfLease {
  * A credit transfer (README, section 5.2): requester `to` may spend `unitMs` of the signer's allowance at provider
  * `at`, against what the signer owes it. Valid for one job; `unitMs` is in ms of the reference GPU.
  */
-export interface Introduction extends OfAttempt {
+export interface Introduction extends AttemptRef {
   type: 'introduction'
   to: PeerId
   at: PeerId
@@ -238,13 +252,13 @@ export interface Introduction extends OfAttempt {
 }
 
 /** A queued requester presents an introduction to the provider that it names. */
-export interface IntroductionShown extends OfAttempt {
+export interface IntroductionShown extends AttemptRef {
   type: 'introductionShown'
   introduction: Signed<Introduction>
 }
 
 /** From the provider to the introducer: the job of `to` has started or, with a receipt, ended after using `usedMs`. */
-export interface IntroductionUsed extends OfAttempt {
+export interface IntroductionUsed extends AttemptRef {
   type: 'introductionUsed'
   to: PeerId
   usedMs: number

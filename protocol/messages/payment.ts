@@ -9,19 +9,22 @@ export type Address = string
 /** How a price is paid. */
 export interface Payment {
   currency: Currency
-  /** The chain of the payment channel, by its name in the fixed list. Absent: the lease is billed in a statement. */
+  /**
+   * The name of the payment channel's chain, from the fixed list of supported chains. If absent, the lease is billed in
+   * a statement.
+   */
   chain?: string
 }
 
 /** A provider's end of a payment channel. */
 export interface Payee {
-  /** Gets the earnings. Its key is not on the provider's machine. */
+  /** The address that receives the earnings. Its key is not on the provider's machine. */
   receiver: Address
   /** The wallet of the provider's node, which claims vouchers. */
   authorizer: Address
 }
 
-/** The payer's signature for all that may be claimed from a channel, over all of its leases. */
+/** The payer's signature for the cumulative amount that may be claimed from a channel, across all of its leases. */
 export interface Voucher {
   totalMicro: number
   /** `0x` and 130 lower-case hex digits. */

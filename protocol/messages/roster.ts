@@ -1,37 +1,37 @@
 /** The member list of a fault-tolerant attempt: the original members by rank, then their replacements. */
 import type { Commit, Member, PeerId, Requirements } from './messages.ts'
 
-type Listed = Pick<Member, 'peer' | 'replaces'>
+type RosterEntry = Pick<Member, 'peer' | 'replaces'>
 
-/** Whether the job's training processes carry on without any one of them (README, section 9.6). */
+/** Whether the job's training continues when any one member is lost (README, section 9.6). */
 export function survivesLosses({ sync, minNodes }: Pick<Requirements, 'sync' | 'minNodes'>): boolean {
   return sync === 'local' && minNodes > 0
 }
 
-export function isOriginal({ replaces }: Listed): boolean {
+export function isOriginal({ replaces }: RosterEntry): boolean {
   return replaces === undefined
 }
 
-/** Counts replacements from 1. It is 0 for any other peer. */
-export function replacementNumber(members: readonly Listed[], peer: PeerId): number {
+/** The peer's position among the replacements, from 1. It is 0 for any other peer. */
+export function replacementNumber(members: readonly RosterEntry[], peer: PeerId): number {
   return members.filter((each) => !isOriginal(each)).findIndex((each) => each.peer === peer) + 1
 }
 
-export function isReplacement(list: { members: readonly Listed[] } | undefined, peer: PeerId): boolean {
+export function isReplacement(list: { members: readonly RosterEntry[] } | undefined, peer: PeerId): boolean {
   return replacementNumber(list?.members ?? [], peer) > 0
 }
 
 /** The latest member of each rank, lost or not. */
-export function byRank<M extends Listed>(members: readonly M[]): M[] {
+export function byRank<M extends RosterEntry>(members: readonly M[]): M[] {
   return members.filter(isOriginal).map((first, rank) => members.findLast(({ replaces }) => replaces === rank) ?? first)
 }
 
 /**
  * Whether training can continue without `peer`. An original member must remain, because no replacement can finish it.
  */
-export function canSpare(present: readonly Listed[], peer: PeerId, minNodes: number): boolean {
-  const left = present.filter((member) => member.peer !== peer)
-  return left.length >= minNodes && left.some(isOriginal)
+export function canSpare(present: readonly RosterEntry[], peer: PeerId, minNodes: number): boolean {
+  const remaining = present.filter((member) => member.peer !== peer)
+  return remaining.length >= minNodes && remaining.some(isOriginal)
 }
 
 export function revisionOf(commit: Commit | undefined): number {

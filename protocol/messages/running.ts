@@ -1,5 +1,5 @@
 /** Messages while a program runs: heartbeats, signed usage, progress, and lost members. */
-import type { OfAttempt, OfLease, PeerId } from './common.ts'
+import type { AttemptRef, LeaseRef, PeerId } from './common.ts'
 import type { EndCause, Outcome, ProgramReport } from './end.ts'
 import type { SyncState } from './sync.ts'
 import type { Voucher } from './payment.ts'
@@ -8,10 +8,10 @@ import type { Voucher } from './payment.ts'
  * Every second between the lead and each member, and every 2 s from each member to the requester. `count` is 0 before
  * Started.
  */
-export interface Heartbeat extends OfLease {
+export interface Heartbeat extends LeaseRef {
   type: 'heartbeat'
   count: number
-  /** From the head: how many changes the run's storage has seen in all attempts. 0 or absent: none, or not known. */
+  /** From the head: the number of changes to the run's storage, across all attempts. 0 or absent: none, or unknown. */
   stored?: number
   /**
    * Before Started: the progress of an environment build at the sender or, from the lead, at any member. It extends the
@@ -27,18 +27,27 @@ export interface Heartbeat extends OfLease {
   leavingMs?: number
   /** To the requester: this member has recently heard from the lead. Older versions never set it. */
   hearsLead?: true
-  /** To the lead, with `perNode`: this provider has withdrawn, and its rank is saving. Older versions never set it. */
+  /**
+   * To the lead, with `perNode`: this provider is leaving, and its process is saving its work. Older versions never set
+   * it.
+   */
   stopping?: true
 }
 
-/** A failed program under inspection. `outcome` omits the log lines, and the lease lasts at most `leftMs` longer. */
+/**
+ * A failed program whose sandbox is kept for debugging. `outcome` omits the log lines, and the lease ends within
+ * `leftMs`.
+ */
 export interface Held {
   outcome: Outcome
   leftMs: number
 }
 
-/** A member whose renewal is late asks the requester to sign, then the delegates in order. */
-export interface RenewAsk extends OfLease {
+/**
+ * A renewal request. A member whose renewal is late sends it to the requester, then to the delegates (members that may
+ * sign for the requester) in order.
+ */
+export interface RenewAsk extends LeaseRef {
   type: 'renewAsk'
   unitMs: number
   /** The lease is stopping, and its program is saving its work. Only with `Terms.paysGrace`. */
@@ -46,7 +55,7 @@ export interface RenewAsk extends OfLease {
 }
 
 /** The signed usage of a lease. `unitMs` is a total: units × milliseconds since Started. */
-export interface LeaseRenew extends OfLease {
+export interface LeaseRenew extends LeaseRef {
   type: 'leaseRenew'
   number: number
   unitMs: number
@@ -55,7 +64,7 @@ export interface LeaseRenew extends OfLease {
 }
 
 /** With `perNode`, to the lead: this member's own process has ended. Repeated until Finish. */
-export interface Exited extends OfLease {
+export interface Exited extends LeaseRef {
   type: 'exited'
   outcome: Outcome
   sync?: SyncState | undefined
@@ -64,11 +73,11 @@ export interface Exited extends OfLease {
 /**
  * The newest report, to the requester. Not repeated: a later report replaces it, and the Result contains the last one.
  */
-export interface Progress extends OfLease, ProgramReport {
+export interface Progress extends LeaseRef, ProgramReport {
   type: 'progress'
 }
 
-/** A member that the lead counts as lost, with what it knows about the reason. */
+/** A member that the lead considers lost, with the known cause. */
 export interface Loss {
   peer: PeerId
   cause: EndCause
@@ -79,7 +88,7 @@ export interface Loss {
  * With `minNodes`: the lead's list of lost members. `number` is its length and serves as its version. The requester and
  * the members acknowledge it by echoing it. Lost members get it too, and end their leases.
  */
-export interface Members extends OfAttempt {
+export interface Members extends AttemptRef {
   type: 'members'
   number: number
   lost: Loss[]

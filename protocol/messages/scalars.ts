@@ -1,5 +1,8 @@
-/** Scalars that a program logs with other libraries. They are only shown: unlike reports, no decision reads them. */
-import type { OfLease } from './common.ts'
+/**
+ * Scalars that a program logs through other libraries. They are for display only: unlike progress reports, they drive
+ * no decisions.
+ */
+import type { LeaseRef } from './common.ts'
 
 /** Points of one tag, in the order in which they were logged. */
 export interface ScalarCurve<Value = number> {
@@ -11,13 +14,13 @@ export interface ScalarCurve<Value = number> {
 }
 
 export interface ScalarBatch {
-  /** Counts the member's messages. A summary has the number of the last one that it covers. */
+  /** The member's message sequence number. A summary has the number of the last message that it covers. */
   number: number
   curves: ScalarCurve[]
 }
 
 /** New points, to a requester whose Commit has `readsScalars`. Not repeated: the Result has a summary. */
-export interface Scalars extends OfLease, ScalarBatch {
+export interface Scalars extends LeaseRef, ScalarBatch {
   type: 'scalars'
 }
 
@@ -49,7 +52,7 @@ export function lossesFirst<T extends { tag: string }>(curves: readonly T[]): T[
 
 /** The last points of the curves that changed most recently. */
 export function latestScalars(
-  before: readonly LatestScalar[],
+  previous: readonly LatestScalar[],
   curves: ReadonlyArray<ScalarCurve<number | null>>
 ): LatestScalar[] {
   const changed = new Set(curves.map(curveKey))
@@ -57,26 +60,31 @@ export function latestScalars(
     const value = values.at(-1) ?? null
     return { run, tag, step: steps.at(-1) ?? 0, value: Number.isFinite(value) ? value : null }
   })
-  return lossesFirst([...latest, ...before.filter((each) => !changed.has(curveKey(each)))]).slice(0, MAX_LATEST)
+  return lossesFirst([...latest, ...previous.filter((each) => !changed.has(curveKey(each)))]).slice(0, MAX_LATEST)
 }
 
 /** The distance from the last kept value. Downsampling keeps the farthest point, so spikes and NaN stay visible. */
-export function jump(from: number | null | undefined, to: number | null | undefined): number {
+export function valueDistance(from: number | null | undefined, to: number | null | undefined): number {
   if (!Number.isFinite(to)) return Number.isFinite(from) ? Infinity : -1
   return Math.abs(Number(to) - (Number.isFinite(from) ? Number(from) : 0))
 }
 
-/** Downsamples to at most `most` points: the first, the last, and one from each bucket between. Never averages. */
-export function thinned<Value extends number | null>(curve: ScalarCurve<Value>, most: number): ScalarCurve<Value> {
+/**
+ * Downsamples to at most `maxPoints` points: the first, the last, and one from each bucket in between. Never averages.
+ */
+export function downsampleCurve<Value extends number | null>(
+  curve: ScalarCurve<Value>,
+  maxPoints: number
+): ScalarCurve<Value> {
   const { run, tag, steps, values } = curve
-  const stretches = Math.min(steps.length, Math.floor(most)) - 2
-  const startOf = (stretch: number): number => 1 + Math.floor((stretch * (steps.length - 2)) / stretches)
-  const kept = stretches < 0 ? [] : [0]
-  for (let stretch = 0; stretch < stretches; stretch++) {
+  const bucketCount = Math.min(steps.length, Math.floor(maxPoints)) - 2
+  const startOf = (bucket: number): number => 1 + Math.floor((bucket * (steps.length - 2)) / bucketCount)
+  const kept = bucketCount < 0 ? [] : [0]
+  for (let bucket = 0; bucket < bucketCount; bucket++) {
     const from = values[kept.at(-1) ?? 0]
-    let best = startOf(stretch)
-    for (let at = best + 1; at < startOf(stretch + 1); at++)
-      if (jump(from, values[at]) > jump(from, values[best])) best = at
+    let best = startOf(bucket)
+    for (let at = best + 1; at < startOf(bucket + 1); at++)
+      if (valueDistance(from, values[at]) > valueDistance(from, values[best])) best = at
     kept.push(best)
   }
   kept.push(steps.length - 1)

@@ -1,6 +1,6 @@
 /**
- * Shapes of values that become file names, keys of timers and tables, or text on a terminal. Messages with other values
- * are refused when they arrive, so no other code has to consider that a job might be called `../x` or `constructor`.
+ * Validates values that become file names, timer or table keys, or terminal output. Invalid messages are rejected on
+ * arrival, so no other code has to handle a job called `../x` or `constructor`.
  */
 import type { Malformed } from '../errors.ts'
 import type { Blob, Commit, Message, Outcome, ProgramReport, Requirements, Loss } from './messages.ts'
@@ -17,22 +17,22 @@ export const DIGEST_PATTERN = /^[0-9a-f]{64}$/
  * terminal.
  */
 const PEER_PATTERN = /^[0-9A-Za-z_-]{1,128}$/
-/** Codes and causes. Newer versions may have more of them, but all are words. */
+/** Refusal codes and end causes. Newer versions may add more, but all are lower-case words joined by dashes. */
 const WORD_PATTERN = /^[a-z]{1,32}(-[a-z]{1,32}){0,3}$/
 /** A signal such as `SIGKILL`, or empty. */
 const SIGNAL_PATTERN = /^[A-Z0-9+]{0,16}$/
-/** Ids of units are printed and compared, so they are plain ASCII. */
+/** Unit IDs are printed and compared, so they are limited to printable ASCII. */
 const UNIT_PATTERN = /^[!-~]{1,128}$/
-/** Names of programs whose speeds are compared. */
+/** A program family, the name under which the speeds of runs are compared. */
 export const FAMILY_PATTERN = /^[!-~]{1,64}$/
-/** A registry of images as people write it: `docker.io`, `ghcr.io`, `registry.example:5000`. */
+/** An image registry host: `docker.io`, `ghcr.io`, `registry.example:5000`. */
 export const REGISTRY_PATTERN = /^([a-z0-9][a-z0-9.-]{0,252}|\[[0-9a-f:.]{2,45}\])(:\d{1,5})?$/
-/** Names of images are printed. */
+/** Image names are printed, so they must not contain control characters. */
 const IMAGE_NAME_PATTERN = /^[^\0-\x1f\x7f-\x9f]{1,512}$/
 const CURRENCY_PATTERN = /^[A-Z]{3,8}$/
 const LIMIT_UNIT_PATTERN = /^(credits|[A-Z]{3,8})$/
 const CHAIN_PATTERN = /^[a-z][a-z0-9-]{0,31}$/
-/** Lower case only, or one channel on the chain would have several accounts here. */
+/** Lower case only. Otherwise one on-chain channel could have several accounts on this node. */
 const ADDRESS_PATTERN = /^0x[0-9a-f]{40}$/
 const VOUCHER_SIGNATURE_PATTERN = /^0x[0-9a-f]{130}$/
 /** Speed notes in a bid beyond this many are ignored. */
@@ -40,20 +40,23 @@ export const MAX_SPEED_NOTES = 4
 /** The length of an X25519 key, a preshared key and a Ray token. */
 const SECRET_BYTES = 32
 
-/** The first value of a decoded body that does not have its shape, or undefined. Optional values may be absent. */
+/** Returns the first invalid field of a decoded body, or undefined. Optional fields may be absent. */
 export function shapeProblem(body: Message): Malformed | undefined {
   if ('job' in body && !JOB_PATTERN.test(body.job)) return malformed(body, 'job', 'is not j- and 16 hex digits')
-  if ('units' in body && !body.units.every((unit) => isKey(UNIT_PATTERN, typeof unit === 'string' ? unit : unit.unit)))
+  if (
+    'units' in body &&
+    !body.units.every((unit) => isSafeKey(UNIT_PATTERN, typeof unit === 'string' ? unit : unit.unit))
+  )
     return malformed(body, 'units', 'is not plain ASCII')
-  if ('cause' in body && !isKey(WORD_PATTERN, body.cause)) return malformed(body, 'cause', 'is not a cause')
+  if ('cause' in body && !isSafeKey(WORD_PATTERN, body.cause)) return malformed(body, 'cause', 'is not a cause')
   const wrongOutcome = 'outcome' in body ? outcomeProblem(body, 'outcome', body.outcome) : undefined
-  return wrongOutcome ?? partiesProblem(body) ?? paymentProblem(body) ?? ownFieldsProblem(body)
+  return wrongOutcome ?? partiesProblem(body) ?? paymentProblem(body) ?? typeSpecificProblem(body)
 }
 
-function ownFieldsProblem(body: Message): Malformed | undefined {
+function typeSpecificProblem(body: Message): Malformed | undefined {
   switch (body.type) {
     case 'refusal':
-      return isKey(WORD_PATTERN, body.code) ? undefined : malformed(body, 'code', 'is not a code')
+      return isSafeKey(WORD_PATTERN, body.code) ? undefined : malformed(body, 'code', 'is not a code')
     case 'heartbeat':
       return body.held && outcomeProblem(body, 'held.outcome', body.held.outcome)
     case 'award':
@@ -114,8 +117,8 @@ function ownFieldsProblem(body: Message): Malformed | undefined {
   }
 }
 
-/** Whether a text has the pattern, and can be a key of a table: every object inherits `constructor` and the like. */
-function isKey(pattern: RegExp, text: string): boolean {
+/** Whether a string matches the pattern and is safe as an object key, unlike inherited names such as `constructor`. */
+function isSafeKey(pattern: RegExp, text: string): boolean {
   return pattern.test(text) && !(text in Object.prototype)
 }
 
@@ -158,14 +161,14 @@ function poolProblem(body: PoolStatus): Malformed | undefined {
 }
 
 function lossesProblem(body: Message, lost: Loss[]): Malformed | undefined {
-  if (!lost.every(({ cause }) => isKey(WORD_PATTERN, cause))) return malformed(body, 'lost.cause', 'is not a cause')
+  if (!lost.every(({ cause }) => isSafeKey(WORD_PATTERN, cause))) return malformed(body, 'lost.cause', 'is not a cause')
   const peers = lost.map(({ peer }) => peer)
   return peersProblem(body, 'lost.peer', peers)
 }
 
 function outcomeProblem(body: Message, field: string, outcome: Outcome | undefined): Malformed | undefined {
   if (outcome === undefined) return malformed(body, field, 'is required')
-  if (!isKey(WORD_PATTERN, outcome.cause)) return malformed(body, `${field}.cause`, 'is not a cause')
+  if (!isSafeKey(WORD_PATTERN, outcome.cause)) return malformed(body, `${field}.cause`, 'is not a cause')
   if (!SIGNAL_PATTERN.test(outcome.signal)) return malformed(body, `${field}.signal`, 'is not a signal')
   return optionalPeerProblem(body, `${field}.peer`, outcome.peer)
 }
@@ -175,7 +178,7 @@ function blobProblem(body: Message, field: string, blob: Blob | undefined, mayBe
   return DIGEST_PATTERN.test(blob.sha256) ? undefined : malformed(body, `${field}.sha256`, 'is not 64 hex digits')
 }
 
-/** Names of data sets become folders in a sandbox. */
+/** Dataset names become directory names in a sandbox. */
 export const DATASET_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/
 
 /** Caps a job's datasets, because each costs every member a manifest and a directory. */
@@ -235,7 +238,7 @@ function curvesProblem(body: Message, field: string, { curves }: ScalarBatch): M
 }
 
 function peersProblem(body: Message, field: string, peers: string[]): Malformed | undefined {
-  return peers.every((peer) => isKey(PEER_PATTERN, peer)) ? undefined : malformed(body, field, 'is not a peer id')
+  return peers.every((peer) => isSafeKey(PEER_PATTERN, peer)) ? undefined : malformed(body, field, 'is not a peer id')
 }
 
 function optionalPeerProblem(body: Message, field: string, peer = ''): Malformed | undefined {

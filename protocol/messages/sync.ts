@@ -1,10 +1,13 @@
 /** What the training processes of a job with `needs.sync` report (README, section 9.6). */
-import type { OfLease, PeerId } from './common.ts'
+import type { LeaseRef, PeerId } from './common.ts'
 
 export const MAX_SYNC_NOTES = 24
 export const MAX_SYNC_NOTE_CHARS = 1000
 
-/** One event of this member's program. `replacement` is 0 for the member that started with the rank. */
+/**
+ * One event from this member's program. `replacement` is 0 for the rank's original member, and `left` is the number of
+ * remaining members.
+ */
 export type SyncEvent =
   | { event: 'started' | 'saved' }
   | { event: 'lost'; rank: number; replacement: number; left: number }
@@ -23,7 +26,7 @@ export interface SyncState {
 }
 
 /** From a member to the lead and the requester, on each change and every few seconds. */
-export interface SyncStatus extends OfLease {
+export interface SyncStatus extends LeaseRef {
   type: 'syncStatus'
   sync: SyncState
   /** Acknowledges this revision of the Commit. */
@@ -32,14 +35,14 @@ export interface SyncStatus extends OfLease {
 
 export const NO_SYNC: Readonly<SyncState> = Object.freeze({ started: false, notes: [], lost: [], left: 0, savedBy: '' })
 
-export function mergeSync(known: SyncState, update: SyncState): SyncState {
+export function mergeSync(current: SyncState, update: SyncState): SyncState {
   const notes = update.notes.map((note) => note.slice(0, MAX_SYNC_NOTE_CHARS).toWellFormed())
-  const { lost, left } = update.lost.length > known.lost.length ? update : known
+  const { lost, left } = update.lost.length > current.lost.length ? update : current
   return {
-    started: known.started || update.started,
-    notes: [...new Set([...known.notes, ...notes])].slice(0, MAX_SYNC_NOTES),
+    started: current.started || update.started,
+    notes: [...new Set([...current.notes, ...notes])].slice(0, MAX_SYNC_NOTES),
     lost,
     left,
-    savedBy: known.savedBy || update.savedBy
+    savedBy: current.savedBy || update.savedBy
   }
 }

@@ -3,9 +3,9 @@ import { DAY_MS, fileOf, maintainer, MADE_AT } from './_maintainers.ts'
 import {
   encodeExclusions,
   type Exclusion,
-  exclusionsNow,
+  activeExclusions,
   type FirstSeen,
-  noteSeen,
+  updateFirstSeen,
   readExclusions
 } from './file-exclusions.ts'
 
@@ -32,8 +32,8 @@ function daysExcluded(days: number, exclusion: (nowMs: number) => Exclusion, isP
   for (let day = 0; day < days; day++) {
     const nowMs = MADE_AT + day * DAY_MS
     const list = [exclusion(nowMs)]
-    firstSeen = noteSeen(firstSeen, list, nowMs)
-    excluded += exclusionsNow(list, { firstSeen, nowMs, verify: () => isProven }).length
+    firstSeen = updateFirstSeen(firstSeen, list, nowMs)
+    excluded += activeExclusions(list, { firstSeen, nowMs, verify: () => isProven }).length
   }
   return excluded
 }
@@ -54,12 +54,13 @@ test('maintainers who exclude somebody again and again without a proof get 90 da
 
 test('a clock that is a year off makes no exclusion longer', (t) => {
   const verify = () => false
-  const heldAt = (nowMs: number, firstSeen: FirstSeen) => exclusionsNow([unproven], { firstSeen, nowMs, verify }).length
+  const heldAt = (nowMs: number, firstSeen: FirstSeen) =>
+    activeExclusions([unproven], { firstSeen, nowMs, verify }).length
   const behind = MADE_AT - 365 * DAY_MS
-  const seen = noteSeen({}, [unproven], behind)
+  const seen = updateFirstSeen({}, [unproven], behind)
   t.is(heldAt(behind + 89 * DAY_MS, seen), 1)
   t.is(heldAt(behind + 91 * DAY_MS, seen), 0)
   // The clock was ahead, and then somebody set it right.
-  const corrected = noteSeen(noteSeen({}, [unproven], MADE_AT + 365 * DAY_MS), [unproven], MADE_AT)
+  const corrected = updateFirstSeen(updateFirstSeen({}, [unproven], MADE_AT + 365 * DAY_MS), [unproven], MADE_AT)
   t.is(corrected[peer], MADE_AT)
 })

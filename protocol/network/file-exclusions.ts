@@ -21,7 +21,7 @@ const DAY_MS = 86_400_000
 /** The longest ban without a proof, counted both from the file's creation and from when a node first saw the ban. */
 export const MAX_UNPROVEN_MS: number = 90 * DAY_MS
 /** After this time a peer can be excluded without a proof again. */
-const FORGOTTEN_MS = 365 * DAY_MS
+const FIRST_SEEN_TTL_MS = 365 * DAY_MS
 export const MAX_EXCLUSIONS = 256
 export const MAX_LIST_BYTES: number = 512 * 1024
 export const MAX_WHY_CHARS = 200
@@ -36,7 +36,7 @@ export function encodeExclusions(exclusions: readonly Exclusion[]): Uint8Array {
   return new Uint8Array(wire.ExclusionList.encode({ exclusions: rows }).finish())
 }
 
-/** Reads the list that belongs to a file. The caller has compared its digest. */
+/** Decodes and validates a network file's ban list. The caller has already verified its digest. */
 export function readExclusions(bytes: Uint8Array, file: Pick<NetworkFile, 'madeAt'>): Exclusion[] | Malformed {
   if (bytes.length > MAX_LIST_BYTES)
     return { field: 'exclusions', reason: `have ${bytes.length} bytes, at most ${MAX_LIST_BYTES}` }
@@ -84,7 +84,7 @@ export type FirstSeen = Readonly<Record<PeerId, number>>
  * The bans in effect. An unproven ban also expires relative to `firstSeen`, so that neither a wrong clock nor a
  * reissued ban can extend it.
  */
-export function exclusionsNow(
+export function activeExclusions(
   list: readonly Exclusion[],
   { firstSeen, nowMs, verify }: { firstSeen: FirstSeen; nowMs: number; verify: VerifyProof }
 ): Exclusion[] {
@@ -96,10 +96,10 @@ export function exclusionsNow(
 }
 
 /** Records newly seen bans, and forgets those first seen over a year ago. */
-export function noteSeen(firstSeen: FirstSeen, list: readonly Exclusion[], nowMs: number): FirstSeen {
-  // A time in the future was noted while the clock was wrong.
+export function updateFirstSeen(firstSeen: FirstSeen, list: readonly Exclusion[], nowMs: number): FirstSeen {
+  // Clamp future times, which were recorded while the clock was wrong.
   const kept = Object.entries(firstSeen)
-    .filter(([, at]) => nowMs - at < FORGOTTEN_MS)
+    .filter(([, at]) => nowMs - at < FIRST_SEEN_TTL_MS)
     .map(([peer, at]) => [peer, Math.min(at, nowMs)] as const)
   return Object.fromEntries([...list.map(({ peer }) => [peer, nowMs] as const), ...kept])
 }

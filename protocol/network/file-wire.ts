@@ -1,4 +1,6 @@
-/** Network files as bytes. A received file keeps the bytes that were signed; nothing is encoded again to be verified. */
+/**
+ * Encodes and decodes network files. A received file keeps its signed bytes, and is never re-encoded for verification.
+ */
 import { concat, fromString, toString } from 'uint8arrays'
 import { wire } from '../../proto/wire.ts'
 import type { Malformed } from '../errors.ts'
@@ -31,18 +33,18 @@ export function peerOfKey(key: Uint8Array): PeerId {
   return toString(concat([PEER_PREFIX, key]), 'base58btc')
 }
 
-/** The bytes that maintainers sign. Peer ids must have their key in them. */
+/** The bytes that maintainers sign. All peer IDs must embed their public key. */
 export function encodeFile(file: NetworkFile): Uint8Array {
   const { keepers: maintainers, seeds, rules, ...rest } = file
   const keyOf = (peer: PeerId): Uint8Array => keyOfPeer(peer) ?? new Uint8Array()
-  const changed = Object.entries(rules).filter(
+  const nonDefaultRules = Object.entries(rules).filter(
     ([name, value]) => value !== RULE_BOUNDS[name as keyof NetworkRules].usual
   )
   const bytes = wire.NetworkFile.encode({
     ...rest,
     keepers: maintainers.map(keyOf),
     seeds: seeds.map(({ peer, address }) => ({ peer: keyOf(peer), address })),
-    ...(changed.length === 0 ? {} : { rules: Object.fromEntries(changed) })
+    ...(nonDefaultRules.length === 0 ? {} : { rules: Object.fromEntries(nonDefaultRules) })
   }).finish()
   return new Uint8Array(bytes)
 }
@@ -51,7 +53,7 @@ export function encodeFile(file: NetworkFile): Uint8Array {
 export function readFile(bytes: Uint8Array, signatures: Uint8Array[] = []): SignedFile | Malformed {
   if (bytes.length > MAX_FILE_BYTES)
     return { field: 'file', reason: `has ${bytes.length} bytes, and the public DHT takes ${MAX_FILE_BYTES}` }
-  const decoded = attempt(() => wire.NetworkFile.decode(bytes))
+  const decoded = tryDecode(() => wire.NetworkFile.decode(bytes))
   if (decoded === undefined) return { field: 'file', reason: 'is not a network file' }
   const { network, version, madeAt, endsAt, threshold, exclusions } = decoded
   const keys = [...decoded.keepers, ...decoded.seeds.map(({ peer }) => peer ?? new Uint8Array())]
@@ -71,32 +73,32 @@ export function readFile(bytes: Uint8Array, signatures: Uint8Array[] = []): Sign
   return fileProblem(file) ?? { file, bytes: new Uint8Array(bytes), signatures: usable }
 }
 
-/** A signed file as maintainers send it to each other, and as nodes keep it. */
-export interface FileParcel extends SignedFile {
+/** A signed file with its attachments, as maintainers exchange it and nodes store it. */
+export interface NetworkFileBundle extends SignedFile {
   /** The encoded ban list, if it is attached. */
   list?: Uint8Array
   /** The previous version. It is attached to drafts, so that maintainers can review the changes. */
   before?: SignedFile
 }
 
-export function packFile({ bytes, signatures, list, before }: FileParcel): Uint8Array {
-  const parcel = {
+export function packFile({ bytes, signatures, list, before }: NetworkFileBundle): Uint8Array {
+  const bundle = {
     file: bytes,
     signatures,
     ...(list === undefined ? {} : { exclusions: list }),
     ...(before === undefined ? {} : { before: wire.SignedNetworkFile.encode(wireOf(before)).finish() })
   }
-  return new Uint8Array(wire.SignedNetworkFile.encode(parcel).finish())
+  return new Uint8Array(wire.SignedNetworkFile.encode(bundle).finish())
 }
 
 const wireOf = ({ bytes, signatures }: SignedFile) => ({ file: bytes, signatures })
 
-export function unpackFile(packed: Uint8Array): FileParcel | Malformed {
-  const decoded = attempt(() => wire.SignedNetworkFile.decode(packed))
+export function unpackFile(packed: Uint8Array): NetworkFileBundle | Malformed {
+  const decoded = tryDecode(() => wire.SignedNetworkFile.decode(packed))
   const signed = readSigned(decoded)
   if (decoded === undefined || !('file' in signed)) return signed
   const before =
-    decoded.before.length === 0 ? undefined : readSigned(attempt(() => wire.SignedNetworkFile.decode(decoded.before)))
+    decoded.before.length === 0 ? undefined : readSigned(tryDecode(() => wire.SignedNetworkFile.decode(decoded.before)))
   if (before !== undefined && !('file' in before)) return before
   return {
     ...signed,
@@ -111,8 +113,8 @@ function readSigned(decoded: wire.SignedNetworkFile | undefined): SignedFile | M
   return readFile(decoded.file, signatures)
 }
 
-/** protobufjs throws for bytes that it cannot decode. */
-function attempt<T>(decode: () => T): T | undefined {
+/** Returns undefined where protobufjs throws for invalid bytes. */
+function tryDecode<T>(decode: () => T): T | undefined {
   try {
     return decode()
   } catch {

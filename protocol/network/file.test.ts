@@ -1,6 +1,6 @@
 import test from 'ava'
 import { DAY_MS, FIVE, fileOf, maintainer, MADE_AT, signedBy, verify } from './_maintainers.ts'
-import { fileProblem, MAX_FILE_BYTES, newestOf, nextProblem, signersProblem } from './file.ts'
+import { fileProblem, MAX_FILE_BYTES, verifiedChain, successorProblem, signersProblem } from './file.ts'
 import { packFile, readFile, unpackFile } from './file-wire.ts'
 
 const three = FIVE.slice(0, 3)
@@ -23,7 +23,8 @@ test('a file with five maintainers, eight seeds, exclusions and three signatures
 
 test('the next version needs enough signatures of the maintainers before it, and of its own', (t) => {
   const before = fileOf()
-  const problemOf = (...given: Parameters<typeof signedBy>) => nextProblem(before, signedBy(...given), verify)?.field
+  const problemOf = (...given: Parameters<typeof signedBy>) =>
+    successorProblem(before, signedBy(...given), verify)?.field
   t.is(problemOf(three, { version: 2 }), undefined)
   t.is(problemOf(FIVE.slice(0, 2), { version: 2 }), 'signatures')
   t.is(
@@ -45,7 +46,8 @@ test('the next version needs enough signatures of the maintainers before it, and
 
 test('older and skipped versions, those of other networks and rules out of bounds are refused, whoever has signed them', (t) => {
   const before = fileOf({ version: 4 })
-  const problemOf = (changes: Parameters<typeof signedBy>[1]) => nextProblem(before, signedBy(FIVE, changes), verify)
+  const problemOf = (changes: Parameters<typeof signedBy>[1]) =>
+    successorProblem(before, signedBy(FIVE, changes), verify)
   t.is(problemOf({ version: 5 }), undefined)
   for (const version of [3, 4, 6]) t.is(problemOf({ version })?.field, 'version')
   t.is(problemOf({ version: 5, network: 'other' })?.field, 'network')
@@ -70,12 +72,12 @@ test('whoever was away for long goes through all versions, in whatever order the
     const maintainers = maintainersOf(version)
     return signedBy(maintainers.slice(0, 3), { version, keepers: maintainers.map(({ peer }) => peer) })
   })
-  const way = newestOf(start, others, verify)
+  const way = verifiedChain(start, others, verify)
   t.deepEqual(
     way.map(({ file }) => file.version),
     [1, 2, 3, 4, 5, 6]
   )
-  t.is(newestOf(start, others.slice(0, 2), verify).length, 1, 'without version 2 there is no way')
+  t.is(verifiedChain(start, others.slice(0, 2), verify).length, 1, 'without version 2 there is no way')
 })
 
 test('a changed byte makes all signatures invalid, and any bytes are read without an exception', (t) => {
@@ -93,5 +95,5 @@ test('dates must be sensible, but no clock is asked', (t) => {
   t.is(fileProblem(fileOf({ endsAt: MADE_AT }))?.field, 'end')
   t.is(fileProblem(fileOf({ endsAt: MADE_AT + 800 * DAY_MS }))?.field, 'end')
   const old = { madeAt: DAY_MS, endsAt: 2 * DAY_MS }
-  t.is(nextProblem(fileOf(old), signedBy(three, { ...old, version: 2 }), verify), undefined)
+  t.is(successorProblem(fileOf(old), signedBy(three, { ...old, version: 2 }), verify), undefined)
 })

@@ -20,18 +20,18 @@ export interface Seed {
 
 /** Network-wide defaults, which a machine's owner may override. */
 export interface NetworkRules {
-  /** How much of the time strangers get while others wait, in percent. */
+  /** The percentage of a provider's time that strangers get while other requesters are waiting. */
   strangersPercent: number
 }
 
 export interface NetworkFile {
   network: string
-  /** 1 for the first one. */
+  /** Starts at 1. */
   version: number
   madeAt: number
   /** When the next version is due. An expired file keeps working, so that a network can outlive its maintainers. */
   endsAt: number
-  /** The maintainers' public keys, as peer ids. The name is that of the wire field. */
+  /** The maintainers' public keys, as peer IDs. `keepers` is the field's name on the wire. */
   keepers: PeerId[]
   /** How many of them have to sign. */
   threshold: number
@@ -49,7 +49,10 @@ export interface SignedFile {
   signatures: Uint8Array[]
 }
 
-/** What the maintainers may set. Files with other values are refused, whoever has signed them. */
+/**
+ * The minimum (`least`), maximum (`most`) and default (`usual`) of each rule. Files with values out of range are
+ * rejected, whoever signed them.
+ */
 export const RULE_BOUNDS: Readonly<Record<keyof NetworkRules, { least: number; most: number; usual: number }>> = {
   strangersPercent: { least: 1, most: 20, usual: 3 }
 }
@@ -58,7 +61,7 @@ export const DEFAULT_RULES: NetworkRules = { strangersPercent: RULE_BOUNDS.stran
 
 /** The size limit of a value in the public DHT (BEP 44). */
 export const MAX_FILE_BYTES = 996
-const MAINTAINERS = { least: 3, most: 9 }
+const MAINTAINER_BOUNDS = { least: 3, most: 9 }
 export const MAX_SEEDS = 16
 const DAY_MS = 86_400_000
 /** Maintainers must review and reissue the file at least this often. */
@@ -73,10 +76,10 @@ export function fileProblem(file: NetworkFile): Malformed | undefined {
   if (!(version >= 1)) return { field: 'version', reason: 'is missing' }
   if (!(endsAt > madeAt) || endsAt - madeAt > MAX_TERM_MS)
     return { field: 'end', reason: 'is not within two years of the day on which the file was made' }
-  if (maintainers.length < MAINTAINERS.least || maintainers.length > MAINTAINERS.most)
+  if (maintainers.length < MAINTAINER_BOUNDS.least || maintainers.length > MAINTAINER_BOUNDS.most)
     return {
       field: 'keepers',
-      reason: `are ${maintainers.length}, and a network needs ${MAINTAINERS.least} to ${MAINTAINERS.most}`
+      reason: `are ${maintainers.length}, and a network needs ${MAINTAINER_BOUNDS.least} to ${MAINTAINER_BOUNDS.most}`
     }
   if (new Set(maintainers).size < maintainers.length) return { field: 'keepers', reason: 'contain a duplicate key' }
   if (threshold * 2 <= maintainers.length || threshold >= maintainers.length)
@@ -85,8 +88,9 @@ export function fileProblem(file: NetworkFile): Malformed | undefined {
       reason: `is ${threshold} of ${maintainers.length}: more than half have to sign, and the threshold must be reachable with one maintainer missing`
     }
   if (seeds.length > MAX_SEEDS) return { field: 'seeds', reason: `are ${seeds.length}, at most ${MAX_SEEDS}` }
-  const wrong = seeds.find(({ address }) => Number(SEED_PATTERN.exec(address)?.[1] ?? Infinity) > 65_535)
-  if (wrong !== undefined) return { field: 'seeds', reason: `${JSON.stringify(wrong.address)} is not HOST:PORT` }
+  const invalidSeed = seeds.find(({ address }) => Number(SEED_PATTERN.exec(address)?.[1] ?? Infinity) > 65_535)
+  if (invalidSeed !== undefined)
+    return { field: 'seeds', reason: `${JSON.stringify(invalidSeed.address)} is not HOST:PORT` }
   if (exclusions !== undefined && exclusions.length !== 32)
     return { field: 'exclusions', reason: 'are not named by a SHA-256' }
   return rulesProblem(rules)
@@ -109,7 +113,7 @@ export function publicNameOf(network: string, version: number): Uint8Array {
   return fromString(`swarm/${network}/${version}`)
 }
 
-/** What the owner of a value in the public DHT signs (BEP 44). The value's name is its `salt`. */
+/** The bytes that the publisher of a value in the public DHT signs (BEP 44). `name` is its `salt`. */
 export function publicValueBytes(name: Uint8Array, seq: number, value: Uint8Array): Uint8Array {
   return concat([fromString(`4:salt${name.length}:`), name, fromString(`3:seqi${seq}e1:v${value.length}:`), value])
 }
@@ -137,45 +141,47 @@ export function signaturesOf(
   return found
 }
 
-/** Why too few maintainers of `by` have signed, or undefined if enough have. */
-export function signersProblem(signed: SignedFile, by: NetworkFile, verify: Verify): Malformed | undefined {
-  const count = signaturesOf(signed, by.keepers, verify).size
-  if (count >= by.threshold) return undefined
-  const whose = by.version === signed.file.version ? '' : ` of version ${by.version}`
+/** Returns an error if too few of the maintainers listed in `signerFile` have signed, and otherwise undefined. */
+export function signersProblem(signed: SignedFile, signerFile: NetworkFile, verify: Verify): Malformed | undefined {
+  const count = signaturesOf(signed, signerFile.keepers, verify).size
+  if (count >= signerFile.threshold) return undefined
+  const versionText = signerFile.version === signed.file.version ? '' : ` of version ${signerFile.version}`
   return {
     field: 'signatures',
-    reason: `are not enough: ${count} so far, and ${by.threshold} of the ${by.keepers.length} maintainers${whose} have to sign`
+    reason: `are not enough: ${count} so far, and ${signerFile.threshold} of the ${signerFile.keepers.length} maintainers${versionText} have to sign`
   }
 }
 
-/** Why a file may not follow another one, or undefined if it may. */
-export function nextProblem(before: NetworkFile, next: SignedFile, verify: Verify): Malformed | undefined {
+/** Why `next` is not a valid successor of `previous`, or undefined if it is. */
+export function successorProblem(previous: NetworkFile, next: SignedFile, verify: Verify): Malformed | undefined {
   const { file } = next
-  if (file.network !== before.network)
-    return { field: 'network', reason: `is ${file.network}, and this is the network ${before.network}` }
-  if (file.version <= before.version)
-    return { field: 'version', reason: `is ${file.version}, and version ${before.version} is here already` }
-  if (file.version > before.version + 1)
-    return { field: 'version', reason: `is ${file.version}, and version ${before.version + 1} has to come first` }
-  return fileProblem(file) ?? signersProblem(next, before, verify) ?? signersProblem(next, file, verify)
+  if (file.network !== previous.network)
+    return { field: 'network', reason: `is ${file.network}, and this is the network ${previous.network}` }
+  if (file.version <= previous.version)
+    return { field: 'version', reason: `is ${file.version}, and version ${previous.version} is here already` }
+  if (file.version > previous.version + 1)
+    return { field: 'version', reason: `is ${file.version}, and version ${previous.version + 1} has to come first` }
+  return fileProblem(file) ?? signersProblem(next, previous, verify) ?? signersProblem(next, file, verify)
 }
 
 /** Why nodes would not accept a draft yet, or undefined. `before` is absent only for the first version. */
-export function unfinished(signed: SignedFile & { before?: SignedFile }, verify: Verify): Malformed | undefined {
+export function draftProblem(signed: SignedFile & { before?: SignedFile }, verify: Verify): Malformed | undefined {
   return signed.before === undefined
     ? signersProblem(signed, signed.file, verify)
-    : nextProblem(signed.before.file, signed, verify)
+    : successorProblem(signed.before.file, signed, verify)
 }
 
 /**
  * The chain from a trusted version to the newest valid one in `others`, which may be unordered and contain invalid
  * files. Of two valid files with the same version, the first wins.
  */
-export function newestOf(trusted: SignedFile, others: readonly SignedFile[], verify: Verify): SignedFile[] {
+export function verifiedChain(trusted: SignedFile, others: readonly SignedFile[], verify: Verify): SignedFile[] {
   const chain = [trusted]
   for (;;) {
     const { file } = chain.at(-1) as SignedFile
-    const next = others.find((other) => other.file.version === file.version + 1 && !nextProblem(file, other, verify))
+    const next = others.find(
+      (other) => other.file.version === file.version + 1 && !successorProblem(file, other, verify)
+    )
     if (next === undefined) return chain
     chain.push(next)
   }

@@ -1,4 +1,4 @@
-/** The addresses that a joining node has heard of, and which of them it dials next. */
+/** The addresses that a joining node has discovered, and the choice of which to dial next. */
 import type { PeerId } from '../messages/messages.ts'
 
 /** A dial candidate. */
@@ -19,15 +19,16 @@ export interface Candidate {
   isRelayed?: boolean
 }
 
+/** A candidate with its dial state. */
 export interface Target {
   candidate: Candidate
   source: string
   isPinned: boolean
-  /** Known after the first connection, if not before. */
+  /** Its peer ID. If the source did not supply one, it is learned on the first connection. */
   peer: PeerId | undefined
   /** Its position among the candidates of its source. */
   rank: number
-  /** Dials since the last success, and why the last one failed. */
+  /** The number of failed dials since the last success. `reason` says why the last one failed. */
   failures: number
   reason: string
   notBeforeMs: number
@@ -40,7 +41,7 @@ const MAX_PER_HOST = 4
 /** Each source has its own quota, so that it cannot crowd out the others. */
 const MAX_PER_SOURCE = 256
 /** After this many dials to one IP network, other networks are preferred. */
-const FEW_PER_NETWORK = 2
+const SOFT_DIALS_PER_NETWORK = 2
 
 export class Candidates {
   #targets = new Map<string, Target>()
@@ -68,9 +69,9 @@ export class Candidates {
   }
 
   add(source: string, candidate: Candidate): void {
-    const known = this.#targets.get(candidate.key)
-    if (known !== undefined) {
-      known.candidate = { ...candidate, isPinned: known.isPinned }
+    const existing = this.#targets.get(candidate.key)
+    if (existing !== undefined) {
+      existing.candidate = { ...candidate, isPinned: existing.isPinned }
       return
     }
     const isPinned = candidate.isPinned === true
@@ -106,18 +107,18 @@ export class Candidates {
   reached(key: string, peer: PeerId): Target | undefined {
     const target = this.#targets.get(key)
     if (target === undefined) return undefined
-    this.#end(target)
+    this.#endDial(target)
     Object.assign(target, { peer, failures: 0, reason: '', notBeforeMs: 0 })
     return target
   }
 
   failed(target: Target, reason: string, notBeforeMs: number): void {
-    this.#end(target)
+    this.#endDial(target)
     Object.assign(target, { failures: target.failures + 1, reason, notBeforeMs })
   }
 
   /** Clears all backoffs. Candidates that have failed still rank after the others. */
-  beginAgain(): void {
+  resetBackoffs(): void {
     this.#hosts.clear()
     this.#networks.clear()
     for (const target of this.#targets.values()) {
@@ -130,24 +131,24 @@ export class Candidates {
    * The next candidate to dial. Prefers fewer failures, then untried hosts, then IP networks with few dials and no
    * connection. Sources are interleaved, so that one full of junk does not delay the others.
    */
-  best(isWanted: (target: Target) => boolean, linked: Iterable<string>): Target | undefined {
-    const networks = new Set(linked)
-    const placeOf = ({ candidate: { host, network }, failures, rank }: Target): number[] => [
+  best(isWanted: (target: Target) => boolean, connectedNetworks: Iterable<string>): Target | undefined {
+    const networks = new Set(connectedNetworks)
+    const sortKeyOf = ({ candidate: { host, network }, failures, rank }: Target): number[] => [
       failures,
       this.#hosts.get(host) ?? 0,
-      Number(networks.has(network) || (this.#networks.get(network) ?? 0) >= FEW_PER_NETWORK),
+      Number(networks.has(network) || (this.#networks.get(network) ?? 0) >= SOFT_DIALS_PER_NETWORK),
       rank
     ]
     let best: { target: Target; place: number[] } | undefined
     for (const target of this.#targets.values()) {
       if (target.isPinned || !isWanted(target)) continue
-      const place = placeOf(target)
+      const place = sortKeyOf(target)
       if (best === undefined || isBefore(place, best.place)) best = { target, place }
     }
     return best?.target
   }
 
-  #end(target: Target): void {
+  #endDial(target: Target): void {
     target.dialledAtMs = undefined
     this.#dials.delete(target)
   }

@@ -1,12 +1,12 @@
 import test from 'ava'
 import { Newcomer, NewcomerWorld } from '../simulate/newcomers.ts'
-import type { Behind } from '../simulate/newcomers.ts'
+import type { AddressState } from '../simulate/newcomers.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
 const SEEDS = Array.from({ length: 20 }, (_, at) => seed + at)
 
 /** Adds `count` addresses and returns their keys. */
-function add(world: NewcomerWorld, count: number, behind: Behind, name: string = behind): string[] {
+function add(world: NewcomerWorld, count: number, behind: AddressState, name: string = behind): string[] {
   return Array.from({ length: count }, (_, at) => world.add(`${name}-${at}`, behind))
 }
 

@@ -14,26 +14,29 @@ import { type Candidate, Candidates, type Target } from './joining-candidates.ts
 const DIAL_SLOTS = 16
 const DIAL_SLOT_MS = 1000
 const MAX_DIALS = 32
-/** Dial timeouts. A live node answers well within the first. Retries and configured peers get the second. */
+/** Dial timeouts. A live node responds well within the first. Retries and configured peers get the second. */
 const FIRST_DIAL_MS = 3000
 const LATER_DIAL_MS = 10_000
 /** A node has joined once it has connections in this many IP networks. */
-const ENOUGH_LINKS = 3
+const MIN_JOINED_NETWORKS = 3
 /** The maximum number of dials in each round of growing toward the target count. */
 const FILL_DIALS = 8
 /** The interval between unsuccessful rounds doubles, up to this multiple of `fillEveryMs`. */
-const MAX_FILL_PAUSES = 16
+const MAX_FILL_BACKOFF_FACTOR = 16
 /** The backoff range for querying remote sources, which puts load on other machines. */
-const ASK_AGAIN_MS = 15_000
-const MAX_ASK_AGAIN_MS = 600_000
+const MIN_QUERY_BACKOFF_MS = 15_000
+const MAX_QUERY_BACKOFF_MS = 600_000
 /** How long a node avoids a full peer that referred it elsewhere. */
 const AVOID_FULL_PEER_MS = 600_000
 
 export interface SourcePlan {
   name: string
-  /** Querying it loads no other machine, so it is also used when the node merely wants more connections. */
+  /**
+   * Whether querying it puts no load on other machines. Such a source is also used when the node merely wants more
+   * connections.
+   */
   isLocal?: boolean
-  /** The source is only asked if there is no link after this time. */
+  /** The source is queried only if the node still has no connection after this delay. */
   delayMs?: number | undefined
 }
 
@@ -47,7 +50,7 @@ export interface JoiningOptions {
 
 export type JoiningInput =
   | { type: 'found'; source: string; candidates: readonly Candidate[] }
-  /** `isReached`: this node dialed the peer directly, without a relay. */
+  /** A connection was opened. `isReached` means that this node dialed the peer directly, without a relay. */
   | { type: 'linked'; peer: PeerId; network: string; isReached: boolean }
   | { type: 'unlinked'; peer: PeerId }
   /** A dial has succeeded. The same connection is also reported as `linked`. */
@@ -61,9 +64,9 @@ export type JoiningInput =
 export type JoiningEffect =
   | { type: 'ask'; source: string }
   | { type: 'dial'; candidate: Candidate; limitMs: number }
-  /** This peer can be reached: remember it. */
+  /** Remember this peer, because it is reachable. */
   | { type: 'keep'; peer: PeerId }
-  /** This peer does not answer, while others do. */
+  /** Lower this peer's score, because it does not respond while others do. */
   | { type: 'doubt'; peer: PeerId }
 
 /** The peer through which a node joined. `source` is empty for an inbound connection. */
@@ -84,36 +87,38 @@ export class Joining {
   entry: Entry | undefined
   /** When the node lost its last connection. Undefined while it has one. */
   aloneSinceMs: number | undefined
-  #numbers: JoiningOptions
+  #options: JoiningOptions
   #sources: Source[]
   #candidates = new Candidates()
   /** The IP network of each connected peer. */
-  #links = new Map<PeerId, string>()
+  #connections = new Map<PeerId, string>()
   #fillAtMs = 0
   #fillPauseMs: number
   /** The dials left in this round. */
   #fillDials = 0
   /** Peers that failed while this node had no connection. They are not penalized yet, as its own uplink may be down. */
-  #silent = new Set<PeerId>()
+  #failedWhileAlone = new Set<PeerId>()
 
-  constructor(sources: readonly SourcePlan[], numbers: JoiningOptions) {
-    this.#numbers = numbers
-    this.#fillPauseMs = numbers.fillEveryMs
+  constructor(sources: readonly SourcePlan[], options: JoiningOptions) {
+    this.#options = options
+    this.#fillPauseMs = options.fillEveryMs
     this.#sources = sources.map((source) => ({ ...source, askAtMs: 0, pauseMs: 0 }))
   }
 
-  /** Number of peers, or addresses without a known peer, that did not answer the last dial. */
+  /** The number of peers, or addresses without a known peer, whose last dial failed. */
   get failed(): number {
     const failed = this.#candidates.all().filter(({ failures }) => failures > 0)
     return new Set(failed.map(({ peer, candidate }) => peer ?? candidate.key)).size
   }
 
-  /** Configured bootstraps that are not connected, with the reason of the last failed dial. */
+  /** The configured bootstrap nodes that are not connected, with the reason for the last failed dial. */
   missing(): Target[] {
-    return this.#candidates.all().filter((target) => target.isPinned && target.failures > 0 && !this.#isUp(target))
+    return this.#candidates
+      .all()
+      .filter((target) => target.isPinned && target.failures > 0 && !this.#isConnected(target))
   }
 
-  /** Whether a peer is a configured bootstrap. */
+  /** Whether a peer is a configured bootstrap node. */
   isPinned(peer: PeerId): boolean {
     return [...this.#candidates.pinned()].some((target) => target.peer === peer)
   }
@@ -121,35 +126,37 @@ export class Joining {
   handle(input: JoiningInput, moment: Pick<Moment, 'monoMs' | 'rng'>): JoiningEffect[] {
     const { monoMs: nowMs } = moment
     const effects: JoiningEffect[] = []
-    if (this.#links.size === 0 && this.aloneSinceMs === undefined) this.#onDisconnected(nowMs)
+    if (this.#connections.size === 0 && this.aloneSinceMs === undefined) this.#onDisconnected(nowMs)
     if (input.type === 'found') for (const one of input.candidates) this.#candidates.add(input.source, one)
-    else if (input.type === 'linked') effects.push(...this.#link(input))
-    else if (input.type === 'unlinked') this.#unlink(input.peer, nowMs)
+    else if (input.type === 'linked') effects.push(...this.#onConnected(input))
+    else if (input.type === 'unlinked') this.#onConnectionClosed(input.peer, nowMs)
     else if (input.type === 'reached') this.#reach(input.key, input.peer)
     else if (input.type === 'failed') effects.push(...this.#fail(input.key, input.reason, moment))
     else if (input.type === 'sentOn') this.#avoid(input.peer, nowMs)
-    effects.push(...this.#ask(nowMs), ...this.#dial(nowMs))
+    effects.push(...this.#querySources(nowMs), ...this.#dial(nowMs))
     this.dueAtMs = this.#nextMs(nowMs)
     return effects
   }
 
   get #hasJoined(): boolean {
-    return this.#links.size >= ENOUGH_LINKS && new Set(this.#links.values()).size >= ENOUGH_LINKS
+    return (
+      this.#connections.size >= MIN_JOINED_NETWORKS && new Set(this.#connections.values()).size >= MIN_JOINED_NETWORKS
+    )
   }
 
   get #isFull(): boolean {
-    return this.#links.size >= this.#numbers.wantedConnections
+    return this.#connections.size >= this.#options.wantedConnections
   }
 
-  #isUp({ peer }: Target): boolean {
-    return peer !== undefined && this.#links.has(peer)
+  #isConnected({ peer }: Target): boolean {
+    return peer !== undefined && this.#connections.has(peer)
   }
 
-  #unlink(peer: PeerId, nowMs: number): void {
-    if (!this.#links.delete(peer)) return
-    this.#fillPauseMs = this.#numbers.fillEveryMs
-    this.#fillAtMs = Math.min(this.#fillAtMs, nowMs + this.#numbers.joinBackoffMs)
-    if (this.#links.size === 0) this.#onDisconnected(nowMs)
+  #onConnectionClosed(peer: PeerId, nowMs: number): void {
+    if (!this.#connections.delete(peer)) return
+    this.#fillPauseMs = this.#options.fillEveryMs
+    this.#fillAtMs = Math.min(this.#fillAtMs, nowMs + this.#options.joinBackoffMs)
+    if (this.#connections.size === 0) this.#onDisconnected(nowMs)
   }
 
   /** Retries everything after losing all connections, because the host may have moved to another network. */
@@ -157,24 +164,24 @@ export class Joining {
     this.aloneSinceMs = nowMs
     this.entry = undefined
     this.#fillAtMs = nowMs
-    this.#candidates.beginAgain()
+    this.#candidates.resetBackoffs()
     for (const source of this.#sources) {
       const { isLocal, delayMs = 0, askAtMs } = source
       source.askAtMs = Math.max(isLocal ? 0 : askAtMs, nowMs + delayMs)
     }
   }
 
-  #link({ peer, network, isReached }: Extract<JoiningInput, { type: 'linked' }>): JoiningEffect[] {
-    this.#links.set(peer, network)
-    this.#fillPauseMs = this.#numbers.fillEveryMs
-    this.#silent.delete(peer)
+  #onConnected({ peer, network, isReached }: Extract<JoiningInput, { type: 'linked' }>): JoiningEffect[] {
+    this.#connections.set(peer, network)
+    this.#fillPauseMs = this.#options.fillEveryMs
+    this.#failedWhileAlone.delete(peer)
     this.aloneSinceMs = undefined
     this.entry ??= { peer, source: '' }
     for (const source of this.#sources) source.pauseMs = 0
-    const silent = [...this.#silent]
-    this.#silent.clear()
-    const doubts = silent.map((one): JoiningEffect => ({ type: 'doubt', peer: one }))
-    return isReached ? [...doubts, { type: 'keep', peer }] : doubts
+    const failedPeers = [...this.#failedWhileAlone]
+    this.#failedWhileAlone.clear()
+    const penalties = failedPeers.map((one): JoiningEffect => ({ type: 'doubt', peer: one }))
+    return isReached ? [...penalties, { type: 'keep', peer }] : penalties
   }
 
   #reach(key: string, peer: PeerId): void {
@@ -185,13 +192,13 @@ export class Joining {
   #fail(key: string, reason: string, { monoMs, rng }: Pick<Moment, 'monoMs' | 'rng'>): JoiningEffect[] {
     const target = this.#candidates.get(key)
     if (target === undefined) return []
-    const { joinBackoffMs, joinBackoffMaxMs } = this.#numbers
-    const most = Math.min(joinBackoffMaxMs, joinBackoffMs * 2 ** target.failures)
-    this.#candidates.failed(target, reason, monoMs + most / 2 + rng.below(most / 2))
+    const { joinBackoffMs, joinBackoffMaxMs } = this.#options
+    const backoffMs = Math.min(joinBackoffMaxMs, joinBackoffMs * 2 ** target.failures)
+    this.#candidates.failed(target, reason, monoMs + backoffMs / 2 + rng.below(backoffMs / 2))
     // Anyone can attach a false address to a good peer, so only a failed dial by peer id counts against it.
-    if (target.peer !== key || target.failures > 1 || this.#isUp(target)) return []
-    if (this.#links.size > 0) return [{ type: 'doubt', peer: key }]
-    this.#silent.add(key)
+    if (target.peer !== key || target.failures > 1 || this.#isConnected(target)) return []
+    if (this.#connections.size > 0) return [{ type: 'doubt', peer: key }]
+    this.#failedWhileAlone.add(key)
     return []
   }
 
@@ -200,22 +207,22 @@ export class Joining {
       if (target.peer === peer) target.notBeforeMs = nowMs + AVOID_FULL_PEER_MS
   }
 
-  #ask(nowMs: number): JoiningEffect[] {
-    const isRound = nowMs >= this.#fillAtMs && !this.#isFull
-    if (isRound) {
+  #querySources(nowMs: number): JoiningEffect[] {
+    const isFillRound = nowMs >= this.#fillAtMs && !this.#isFull
+    if (isFillRound) {
       this.#fillAtMs = nowMs + this.#fillPauseMs
-      this.#fillPauseMs = Math.min(this.#numbers.fillEveryMs * MAX_FILL_PAUSES, this.#fillPauseMs * 2)
-      this.#fillDials = Math.min(FILL_DIALS, this.#numbers.wantedConnections - this.#links.size)
+      this.#fillPauseMs = Math.min(this.#options.fillEveryMs * MAX_FILL_BACKOFF_FACTOR, this.#fillPauseMs * 2)
+      this.#fillDials = Math.min(FILL_DIALS, this.#options.wantedConnections - this.#connections.size)
     }
-    const isAlone = this.#links.size === 0
+    const isAlone = this.#connections.size === 0
     const due = this.#sources.filter(
-      ({ isLocal = false, askAtMs }) => (isAlone && askAtMs <= nowMs) || (isLocal && isRound)
+      ({ isLocal = false, askAtMs }) => (isAlone && askAtMs <= nowMs) || (isLocal && isFillRound)
     )
     for (const source of due) {
-      const [least, most] = source.isLocal
-        ? [this.#numbers.joinBackoffMs, this.#numbers.fillEveryMs]
-        : [ASK_AGAIN_MS, MAX_ASK_AGAIN_MS]
-      source.pauseMs = Math.min(most, Math.max(least, source.pauseMs * 2))
+      const [minPauseMs, maxPauseMs] = source.isLocal
+        ? [this.#options.joinBackoffMs, this.#options.fillEveryMs]
+        : [MIN_QUERY_BACKOFF_MS, MAX_QUERY_BACKOFF_MS]
+      source.pauseMs = Math.min(maxPauseMs, Math.max(minPauseMs, source.pauseMs * 2))
       source.askAtMs = nowMs + source.pauseMs
     }
     return due.map(({ name }) => ({ type: 'ask', source: name }))
@@ -229,15 +236,15 @@ export class Joining {
       effects.push({ type: 'dial', candidate: target.candidate, limitMs })
     }
     const isReady = (target: Target): boolean =>
-      target.dialledAtMs === undefined && target.notBeforeMs <= nowMs && !this.#isUp(target)
+      target.dialledAtMs === undefined && target.notBeforeMs <= nowMs && !this.#isConnected(target)
     for (const target of this.#candidates.pinned()) if (isReady(target)) begin(target)
     while (!this.#isFull && this.#hasDialSlot(nowMs)) {
       const isFilling = this.#fillDials > 0
-      const isAlone = this.#links.size === 0
+      const isAlone = this.#connections.size === 0
       const isWanted = (target: Target): boolean =>
         isReady(target) &&
         (isAlone || (target.candidate.isRelayed !== true && (isFilling || (!this.#hasJoined && target.failures === 0))))
-      const target = this.#candidates.best(isWanted, this.#links.values())
+      const target = this.#candidates.best(isWanted, this.#connections.values())
       if (target === undefined) break
       if (isFilling) this.#fillDials -= 1
       begin(target)
@@ -246,20 +253,22 @@ export class Joining {
   }
 
   #hasDialSlot(nowMs: number): boolean {
-    const begun = this.#candidates.dials()
-    return begun.length < MAX_DIALS && begun.filter((atMs) => nowMs - atMs < DIAL_SLOT_MS).length < DIAL_SLOTS
+    const startTimes = this.#candidates.dials()
+    return startTimes.length < MAX_DIALS && startTimes.filter((atMs) => nowMs - atMs < DIAL_SLOT_MS).length < DIAL_SLOTS
   }
 
   /** The next deadline. */
   #nextMs(nowMs: number): number {
-    const isAlone = this.#links.size === 0
+    const isAlone = this.#connections.size === 0
     const times = [
       ...(this.#isFull ? [] : [this.#fillAtMs]),
       ...(isAlone ? this.#sources.map(({ askAtMs }) => askAtMs) : []),
       ...(this.#hasJoined ? [] : this.#candidates.dials().map((atMs) => atMs + DIAL_SLOT_MS)),
       ...this.#candidates
         .all()
-        .filter((target) => (isAlone || target.isPinned) && target.dialledAtMs === undefined && !this.#isUp(target))
+        .filter(
+          (target) => (isAlone || target.isPinned) && target.dialledAtMs === undefined && !this.#isConnected(target)
+        )
         .map(({ notBeforeMs }) => notBeforeMs)
     ]
     return Math.min(...times.filter((atMs) => atMs > nowMs))

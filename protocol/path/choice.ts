@@ -1,10 +1,10 @@
 /**
- * Path selection for the tunnel between two members. The first path that answers is used immediately. After that, a
+ * Path selection for the tunnel between two members. The first path that responds is used immediately. After that, a
  * direct path is preferred unless a relay is clearly faster, and a dead path is abandoned within seconds.
  */
 import type { PathStats } from './meter.ts'
 
-/** Why a path was taken. */
+/** Why a path was selected. */
 export const PathReason = {
   /** It answered first. */
   first: 'first',
@@ -34,14 +34,14 @@ export interface PathChoice {
 const DEAD_AFTER_PROBES = 3
 const DEAD_AFTER_MS = 1_500
 
-/** Another path has to be better by this factor, so that noise does not move a tunnel. */
-const CLEARLY_BETTER = 0.95
+/** Another path's cost must be below this fraction of the current one, so that noise does not cause a switch. */
+const SWITCH_COST_RATIO = 0.95
 /** The minimum absolute gain, because 5 % of a short round trip is only noise. */
 const MIN_GAIN_MS = 2
 /** The penalty for relayed paths: a factor on the round trip, plus a constant. */
 const RELAY_FACTOR = 1.02
 const RELAY_MS = 2
-/** Jitter up to this share of the round trip is usual for a link, and hardly moves the measured round trip. */
+/** Jitter up to this fraction of the round trip is normal for a link, and barely affects the measured round trip. */
 const LINK_JITTER = 0.5
 /**
  * Loss up to this rate may be sampling noise. Each percent above it adds half a round trip to the cost, which is about
@@ -51,14 +51,13 @@ const NORMAL_LOSS = 0.04
 const LOSS_WEIGHT = 50
 
 /** Flap damping: the hold-down time after the first switch. Each further switch doubles it, up to the cap. */
-const STAY_MS = 1_000
-const STAY_CAP_MS = 600_000
+const MIN_HOLD_DOWN_MS = 1_000
+const MAX_HOLD_DOWN_MS = 600_000
 /** The hold-down time decays with this half-life while the path is stable. */
-const STAY_HALF_LIFE_MS = 120_000
+const HOLD_DOWN_HALF_LIFE_MS = 120_000
 
 /**
- * The path to use from now on, or undefined as long as none has answered. The result is `current` itself if nothing
- * changes.
+ * The path to use from now on, or undefined while none has responded. Returns `current` itself if nothing changes.
  * @param paths all paths that can carry the tunnel's packets
  */
 export function choosePath(
@@ -70,9 +69,9 @@ export function choosePath(
   const isLost = inUse === undefined || isDead(inUse, monoMs)
   if (current !== undefined && !isLost && monoMs - current.sinceMono < current.stayMs) return current
   const alive = paths.filter((path) => path !== inUse && path.rttMs !== undefined && !isDead(path, monoMs))
-  const sure = alive.filter(({ missed }) => missed === 0)
+  const withoutMisses = alive.filter(({ missed }) => missed === 0)
   const noiseMs = sharedJitterMs(isLost ? alive : [inUse, ...alive])
-  const best = cheapest(sure.length > 0 || !isLost ? sure : alive, noiseMs)
+  const best = cheapest(withoutMisses.length > 0 || !isLost ? withoutMisses : alive, noiseMs)
   if (best === undefined) return current
   if (current === undefined) return { id: best.id, sinceMono: monoMs, stayMs: 0, why: 'first' }
   if (!isLost && !isBetter(best, inUse, noiseMs)) return current
@@ -80,7 +79,7 @@ export function choosePath(
   return { id: best.id, sinceMono: monoMs, stayMs: nextStayMs(current, monoMs), why }
 }
 
-/** Whether a path that has answered before does so no longer. */
+/** Whether a previously working path has stopped responding. */
 export function isDead({ missed, waitingSinceMono }: PathStats, monoMs: number): boolean {
   return missed >= DEAD_AFTER_PROBES && monoMs - (waitingSinceMono ?? monoMs) >= DEAD_AFTER_MS
 }
@@ -90,10 +89,10 @@ export function isDead({ missed, waitingSinceMono }: PathStats, monoMs: number):
  * by more than that.
  */
 function sharedJitterMs(paths: readonly PathStats[]): number {
-  const known = paths.flatMap(({ jitterMs, rttMs = 0 }) =>
+  const excessJitters = paths.flatMap(({ jitterMs, rttMs = 0 }) =>
     jitterMs === undefined ? [] : jitterMs - LINK_JITTER * rttMs
   )
-  return known.length === 0 ? 0 : Math.max(0, Math.min(...known))
+  return excessJitters.length === 0 ? 0 : Math.max(0, Math.min(...excessJitters))
 }
 
 function cheapest(paths: readonly PathStats[], noiseMs: number): PathStats | undefined {
@@ -109,19 +108,19 @@ function cost({ rttMs, loss, isRelay }: PathStats, noiseMs: number): number {
 }
 
 /** A direct path needs no extra margin over a relay, because the relay penalty already is one. */
-function isBetter(path: PathStats, than: PathStats, noiseMs: number): boolean {
-  const own = cost(path, noiseMs)
-  const other = cost(than, noiseMs)
-  if (than.isRelay && !path.isRelay) return own < other
-  return own < Math.min(other * CLEARLY_BETTER, other - MIN_GAIN_MS)
+function isBetter(path: PathStats, baseline: PathStats, noiseMs: number): boolean {
+  const candidateCost = cost(path, noiseMs)
+  const currentCost = cost(baseline, noiseMs)
+  if (baseline.isRelay && !path.isRelay) return candidateCost < currentCost
+  return candidateCost < Math.min(currentCost * SWITCH_COST_RATIO, currentCost - MIN_GAIN_MS)
 }
 
-function whyBetter(path: PathStats, than: PathStats, noiseMs: number): PathReason {
-  if (!isBetter({ ...path, loss: 0 }, { ...than, loss: 0 }, noiseMs)) return 'cleaner'
-  return than.isRelay && !path.isRelay ? 'direct' : 'faster'
+function whyBetter(path: PathStats, baseline: PathStats, noiseMs: number): PathReason {
+  if (!isBetter({ ...path, loss: 0 }, { ...baseline, loss: 0 }, noiseMs)) return 'cleaner'
+  return baseline.isRelay && !path.isRelay ? 'direct' : 'faster'
 }
 
 function nextStayMs({ sinceMono, stayMs }: PathChoice, monoMs: number): number {
-  const remembered = stayMs * 2 ** (-(monoMs - sinceMono) / STAY_HALF_LIFE_MS)
-  return Math.min(STAY_CAP_MS, Math.max(STAY_MS, Math.round(2 * remembered)))
+  const decayedMs = stayMs * 2 ** (-(monoMs - sinceMono) / HOLD_DOWN_HALF_LIFE_MS)
+  return Math.min(MAX_HOLD_DOWN_MS, Math.max(MIN_HOLD_DOWN_MS, Math.round(2 * decayedMs)))
 }

@@ -1,16 +1,16 @@
-/** What a member measures about one path to another member: round trip, loss, and whether it still answers. */
+/** Measures one path to another member: round-trip time, loss and liveness. */
 
 /** What is known about one path. Times are monotonic ms. */
 export interface PathStats {
   id: string
   isRelay: boolean
-  /** The baseline round trip of recent probes. Absent if the path has never answered. */
+  /** The baseline round trip of recent probes. Absent if the path has never responded. */
   rttMs?: number
   /** The 90th percentile of recent round trips, minus `rttMs`. Absent with too few samples. */
   jitterMs?: number
-  /** Share of the last probes that got no answer, 0 to 1. The probes of an outage do not count. */
+  /** The fraction of recent probes that were lost, from 0 to 1. Probes during an outage do not count. */
   loss: number
-  /** Probes that timed out since the last answer. */
+  /** The number of probes that timed out since the last reply. */
   missed: number
   /** When the oldest unanswered probe was sent, if any. */
   waitingSinceMono?: number
@@ -24,14 +24,14 @@ const LOSS_WINDOW = 100
  */
 const RTT_WINDOW = 12
 /** The minimum number of samples for estimating jitter. */
-const JITTER_ANSWERS = 4
+const MIN_JITTER_SAMPLES = 4
 /** This many consecutive misses are an outage, and do not count as packet loss. */
 const OUTAGE_PROBES = 3
 
 /** The bounds of the probe timeout, which is three times the RTT. */
 const MIN_PROBE_TIMEOUT_MS = 250
 const MAX_PROBE_TIMEOUT_MS = 3_000
-/** The probe timeout of a path that has never answered. */
+/** The probe timeout of a path that has never responded. */
 const FIRST_PROBE_TIMEOUT_MS = 1_000
 /** Caps the outstanding probes that are tracked. */
 const MAX_OPEN_PROBES = 32
@@ -41,9 +41,9 @@ const FIRST_PROBES = 10
 const FIRST_PROBE_MS = 200
 /** The probe intervals of the active path and of standby paths. */
 const IN_USE_PROBE_MS = 1_000
-const SPARE_PROBE_MS = 5_000
+const STANDBY_PROBE_MS = 5_000
 /** The active path's probe interval after a miss. For a dead standby path, the interval is this much per miss. */
-const DOUBTFUL_PROBE_MS = 250
+const SUSPECT_PROBE_MS = 250
 
 interface Probe {
   number: number
@@ -54,13 +54,13 @@ interface Probe {
 export class PathMeter {
   readonly id: string
   readonly isRelay: boolean
-  #number = 0
-  /** Probes without answer since the last answer, the oldest first. */
-  #open: Probe[] = []
+  #sequence = 0
+  /** The outstanding probes, oldest first. */
+  #outstanding: Probe[] = []
   #rttsMs: number[] = []
   #rttMs: number | undefined
   #jitterMs: number | undefined
-  /** For each probe that was lost, the number of the next one that was answered. */
+  /** For each lost probe, the sequence number of the next probe that got a reply. */
   #lostBefore: number[] = []
 
   constructor(path: { id: string; isRelay: boolean }) {
@@ -68,39 +68,39 @@ export class PathMeter {
     this.isRelay = path.isRelay
   }
 
-  /** Registers an outgoing probe, and returns the sequence number that its answer must echo. */
+  /** Registers an outgoing probe, and returns the sequence number that its reply must echo. */
   send(monoMs: number): number {
-    this.#number += 1
-    // Keep the oldest probe, which marks the start of the silence.
-    if (this.#open.length === MAX_OPEN_PROBES) this.#open.splice(1, 1)
-    this.#open.push({ number: this.#number, sentMono: monoMs })
-    return this.#number
+    this.#sequence += 1
+    // Keep the oldest probe, which marks the start of the outage.
+    if (this.#outstanding.length === MAX_OPEN_PROBES) this.#outstanding.splice(1, 1)
+    this.#outstanding.push({ number: this.#sequence, sentMono: monoMs })
+    return this.#sequence
   }
 
   /**
-   * Records an answer, even a late one, because a slow path is not dead.
-   * @returns false if no outstanding probe has this number: the answer is a duplicate, far too late, or forged
+   * Records a reply, even a late one, because a slow path is not dead.
+   * @returns false if no outstanding probe has this number: the reply is a duplicate, far too late, or forged
    */
   answer(number: number, monoMs: number): boolean {
-    const at = this.#open.findIndex((open) => open.number === number)
-    const probe = this.#open[at]
+    const at = this.#outstanding.findIndex((open) => open.number === number)
+    const probe = this.#outstanding[at]
     if (probe === undefined) return false
-    const before = this.#open.slice(0, at)
-    const awaited = before.filter((open) => !this.#isLate(open, monoMs))
-    const lost = before.length - awaited.length
+    const earlierProbes = this.#outstanding.slice(0, at)
+    const stillPending = earlierProbes.filter((open) => !this.#isLate(open, monoMs))
+    const lost = earlierProbes.length - stillPending.length
     this.#lostBefore = this.#lostBefore.filter((answered) => answered > number - LOSS_WINDOW)
     if (lost < OUTAGE_PROBES) this.#lostBefore.push(...Array.from({ length: lost }, () => number))
-    this.#open = [...awaited, ...this.#open.slice(at + 1)]
+    this.#outstanding = [...stillPending, ...this.#outstanding.slice(at + 1)]
     this.#rttsMs = [...this.#rttsMs.slice(1 - RTT_WINDOW), monoMs - probe.sentMono]
     const sorted = this.#rttsMs.toSorted((a, b) => a - b)
     this.#rttMs = sorted[sorted.length < RTT_WINDOW ? 0 : 1] as number
-    if (sorted.length >= JITTER_ANSWERS)
+    if (sorted.length >= MIN_JITTER_SAMPLES)
       this.#jitterMs = (sorted[Math.floor(0.9 * sorted.length)] as number) - this.#rttMs
     return true
   }
 
   stats(monoMs: number): PathStats {
-    const [first] = this.#open
+    const [first] = this.#outstanding
     return {
       id: this.id,
       isRelay: this.isRelay,
@@ -114,20 +114,20 @@ export class PathMeter {
 
   /** How long to wait after a probe until the next one. */
   nextProbeMs(isInUse: boolean, monoMs: number): number {
-    if (this.#number < FIRST_PROBES) return FIRST_PROBE_MS
+    if (this.#sequence < FIRST_PROBES) return FIRST_PROBE_MS
     const missed = this.#missed(monoMs)
-    if (!isInUse) return missed < OUTAGE_PROBES ? SPARE_PROBE_MS : missed * DOUBTFUL_PROBE_MS
-    return missed > 0 && missed < MAX_OPEN_PROBES / 2 ? DOUBTFUL_PROBE_MS : IN_USE_PROBE_MS
+    if (!isInUse) return missed < OUTAGE_PROBES ? STANDBY_PROBE_MS : missed * SUSPECT_PROBE_MS
+    return missed > 0 && missed < MAX_OPEN_PROBES / 2 ? SUSPECT_PROBE_MS : IN_USE_PROBE_MS
   }
 
   #missed(monoMs: number): number {
     let missed = 0
-    while (missed < this.#open.length && this.#isLate(this.#open[missed] as Probe, monoMs)) missed++
+    while (missed < this.#outstanding.length && this.#isLate(this.#outstanding[missed] as Probe, monoMs)) missed++
     return missed
   }
 
   #isLate({ sentMono }: Probe, monoMs: number): boolean {
-    const usualMs = this.#rttMs === undefined ? FIRST_PROBE_TIMEOUT_MS : 3 * this.#rttMs
-    return monoMs - sentMono >= Math.min(MAX_PROBE_TIMEOUT_MS, Math.max(MIN_PROBE_TIMEOUT_MS, usualMs))
+    const timeoutMs = this.#rttMs === undefined ? FIRST_PROBE_TIMEOUT_MS : 3 * this.#rttMs
+    return monoMs - sentMono >= Math.min(MAX_PROBE_TIMEOUT_MS, Math.max(MIN_PROBE_TIMEOUT_MS, timeoutMs))
   }
 }

@@ -1,14 +1,14 @@
-/** Payment channels, and what the state machines ask of the node's wallet. */
+/** Payment channels, and the requests that the state machines make to the node's wallet. */
 import type { PeerId } from '../messages/common.ts'
 import type { Address, Payee, Voucher } from '../messages/payment.ts'
 
-/** How long a payer waits for a withdrawal. A provider at home may be offline for days. */
+/** How long a payer must wait to complete a withdrawal. A home provider may be offline for days before it claims. */
 export const WITHDRAW_DELAY_MS: number = 7 * 86_400_000
 
-/** The most that a lease in a currency runs without payment. */
+/** The longest that a lease priced in a currency runs without payment. */
 export const MAX_UNPAID_MS = 60_000
 
-/** One channel. Both peer ids enter its id on the chain, so that no other pair of peers can use its deposit. */
+/** A payment channel. Its on-chain ID includes both peer IDs, so that no other pair of peers can use its deposit. */
 export interface Channel extends Payee {
   chain: string
   payer: Address
@@ -34,7 +34,10 @@ export interface ChannelFunds {
   withdrawalMicro?: number
 }
 
-/** Deterministic and without IO. Without a wallet for the channel, `sign` gives undefined and `verify` false. */
+/**
+ * Signs and verifies vouchers, deterministically and without IO. Without a wallet for the channel, `sign` returns
+ * undefined and `verify` false.
+ */
 export interface VoucherSigner {
   sign: (channel: Channel, totalMicro: number) => Voucher | undefined
   verify: (channel: Channel, voucher: Voucher) => boolean
@@ -43,9 +46,9 @@ export interface VoucherSigner {
 /** A provider's record of a channel. */
 export interface IncomingChannel {
   channel: Channel
-  /** The highest one. */
+  /** The highest voucher received. */
   voucher: Voucher
-  /** What the provider claims. A voucher is higher if a renewal crossed the end of its lease. */
+  /** The amount that the provider claims. The voucher can be higher if a renewal was in flight when its lease ended. */
   earnedMicro: number
 }
 
@@ -54,17 +57,20 @@ export interface OutgoingChannel {
   channel: Channel
   /** The total of the highest voucher. */
   signedMicro: number
-  /** Countersigned receipts, and the renewals of leases without one. */
+  /** The sum of the countersigned receipts, plus the signed renewals of leases that have no receipt. */
   owedMicro: number
 }
 
-/** Each is answered by a `ChannelReport`. */
+/** Each effect results in a `ChannelReport`. */
 export type ChannelEffect =
-  /** Deposits whatever the channel lacks to this balance. Idempotent. */
+  /** `fundChannel` tops the channel up to this balance. Idempotent. */
   { type: 'fundChannel'; channel: Channel; balanceMicro: number } | { type: 'readChannel'; channel: Channel }
 
 export type ChannelReport =
   /** Also reported whenever the wallet reads a channel for its own purposes. */
   | { type: 'channelRead'; channel: Channel; funds: ChannelFunds }
-  /** `reason` is a sentence for this node's user, with the next step. `isTransient`: waiting may help. */
+  /**
+   * `reason` is a message for this node's user, including the next step. `isTransient` means that a later retry may
+   * succeed.
+   */
   | { type: 'channelFailed'; channel: Channel; reason: string; isTransient?: boolean }

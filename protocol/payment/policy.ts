@@ -3,11 +3,11 @@ import type { PeerId } from '../messages/common.ts'
 import type { Address, Currency, Payee } from '../messages/payment.ts'
 import type { Money } from './money.ts'
 
-/** The settings of a provider that concern money. */
+/** A provider's payment settings. */
 export interface ChargeSettings {
   /** The currency of the price. Default: credits. */
   currency?: Currency
-  /** Whether friends pay a price in a currency too. Default: false. */
+  /** Whether friends also pay when the price is in a currency. Default: false. */
   chargeFriends?: boolean
 }
 
@@ -19,31 +19,37 @@ export interface WalletInfo {
   address: Address
   /** Absent: this node accepts no payment through channels. */
   payee?: Payee
-  /** With `payee`: this node could not check a deposit now, so it takes no new lease through a channel. */
+  /**
+   * Set with `payee` while this node cannot verify deposits on the chain. It then accepts no new lease through a
+   * channel.
+   */
   isChainUnreadable?: boolean
 }
 
-/** The field of a refusal whose provider cannot read its chain. */
+/** The `field` of a refusal from a provider that cannot read its chain. */
 export const UNREADABLE_CHAIN_FIELD = 'payment'
 
 /** How far a requester trusts the providers that it pays through channels, in its wallet's currency. */
 export interface TrustLimits {
-  /** The most that each provider may have been paid in total. */
+  /** The cap on total payments to each provider. */
   ceilingsMicro: Readonly<Record<PeerId, number>>
-  /** The ceiling of all others. */
+  /** The cap for providers that are not in `ceilingsMicro`. */
   newcomerMicro: number
-  /** The benchmarks that still count. Absent: GPUs are paid for without one. */
+  /** The benchmarks that are still valid. If absent, GPUs are paid for without a benchmark. */
   gpus?: Readonly<Record<PeerId, GpuBenchmark>>
   /** Set for a while after this node was cheated: the providers with a good history. All others are ranked last. */
   proven?: readonly PeerId[]
 }
 
-/** How many GPUs worked at once, and the speed of the slowest. `failed` includes a provider that refused it. */
+/**
+ * How many GPUs ran concurrently, and the speed of the slowest. `failed` also covers a provider that refused the
+ * benchmark.
+ */
 export type GpuBenchmark = { count: number; teraflops: number } | 'failed' | 'waived'
 
 /** Reported right after `restarted`, and when they change. Until then, no new lease costs money. */
 export type PolicyReport =
-  /** `isPrivate`: all peers were invited to this network, so they may bill each other. */
+  /** `isPrivate` means that all peers were invited to this network, so they may bill each other. */
   | { type: 'paymentPolicy'; monthlyLimit: Money | undefined; isPrivate: boolean }
   | { type: 'wallet'; wallet: WalletInfo | undefined }
   | { type: 'trust'; limits: TrustLimits }

@@ -1,8 +1,10 @@
-/** The prices that a job's user sees at its submission, and the ceiling that follows from them (README, section 6.4). */
+/**
+ * The prices shown to the user when a job is submitted, and the price ceiling derived from them (README, section 6.4).
+ */
 import type { Bid, Requirements } from '../messages/messages.ts'
 import type { Currency } from '../messages/payment.ts'
 
-/** What the providers that fit ask per unit and hour, in one currency or else in credits. */
+/** The range of matching providers' prices per unit and hour, in one currency. Without `currency`, it is in credits. */
 export interface PriceRange {
   currency?: Currency | undefined
   lowestMicro: number
@@ -12,18 +14,18 @@ export interface PriceRange {
 export interface CostLimits {
   needs: Pick<Requirements, 'maxPriceMicroPerGpuHour'>
   maxCostMicro?: number | undefined
-  /** Its workload has a budget or a cost limit. */
+  /** Whether the job's workload has a budget or a cost limit. */
   hasWorkloadLimit?: boolean | undefined
 }
 
-/** Whether the highest prices at the submission bind a job. A limit of its user replaces them. */
+/** Whether the highest prices at submission act as the job's ceiling. An explicit limit from the user replaces that. */
 export function hasCeiling({ needs, maxCostMicro, hasWorkloadLimit }: CostLimits): boolean {
   return needs.maxPriceMicroPerGpuHour === 0 && maxCostMicro === undefined && hasWorkloadLimit !== true
 }
 
 /**
- * One range for each unit. Empty without prices.
- * @param spendable the currency that the job may spend. It gets a range even if nobody asks for it
+ * One range per currency, and one for credits. Empty if there are no prices.
+ * @param spendable the currency that the job may spend. It gets a range even if no provider charges in it
  */
 export function priceRanges(
   prices: ReadonlyArray<Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>>,
@@ -42,7 +44,7 @@ export function priceRanges(
   })
 }
 
-/** The highest price that was seen in this unit. */
+/** The highest price seen in this currency, or in credits if it is undefined. */
 export function highestPriceMicro(ranges: readonly PriceRange[], currency: Currency | undefined): number {
   return ranges.find((range) => range.currency === currency)?.highestMicro ?? 0
 }

@@ -1,6 +1,7 @@
 /**
  * How much a requester risks with a provider that it pays through a channel. Identities are free, so a newcomer gets a
- * small allowance, which grows by less than the good work done: earning trust costs more than abusing it brings.
+ * small allowance. It grows by less than the value of the successful work, so earning trust costs more than abusing it
+ * gains.
  */
 import type { Bid, PeerId } from '../messages/messages.ts'
 
@@ -8,27 +9,33 @@ const DAY_MS = 86_400_000
 
 /** The allowance of a provider without a history. */
 export const NEWCOMER_MICRO = 1_000_000
-/** The share of a good job's cost that is added to the allowance. */
-const GROWTH = 0.5
-/** How long a payment that no good job has cleared uses up the allowance. The user's own program may have been at fault. */
+/** The fraction of a successful job's cost that is added to the allowance. */
+const ALLOWANCE_GROWTH = 0.5
+/**
+ * How long a payment counts against the allowance if no successful job clears it. It expires because the user's own
+ * program may have been at fault.
+ */
 export const AT_RISK_MS: number = DAY_MS
-/** How long a provider is paid nothing after a violation. A longer time would only hurt those who keep their identity. */
+/**
+ * How long a provider is paid nothing after a violation. A longer time would only hurt providers that keep their
+ * identity.
+ */
 export const SUSPENDED_MS: number = 3 * DAY_MS
-/** How long a requester that was cheated prefers proven providers, since the cheat may be back under a new identity. */
-export const WARY_MS: number = 14 * DAY_MS
+/** How long a cheated requester prefers proven providers, since the cheater may return under a new identity. */
+export const PREFER_PROVEN_MS: number = 14 * DAY_MS
 
 export const VIOLATIONS = ['double-lease', 'false-gpu', 'wrong-result'] as const
 export type Violation = (typeof VIOLATIONS)[number]
 
 /** One requester's history with one provider, in one currency. */
 export interface TrustRecord {
-  /** The cost of good jobs since the last violation. */
+  /** The cost of successful jobs since the last violation. */
   goodMicro: number
-  /** The part of all payments that no longer uses up the allowance. */
+  /** The part of all payments that no longer counts against the allowance. */
   clearedMicro: number
-  /** The cost of jobs that a limit cut short. It counts as good once it is cleared. */
+  /** The cost of jobs that a limit ended early. It is added to `goodMicro` once it is cleared. */
   cutShortMicro: number
-  /** Since when some payment has not been cleared. */
+  /** Since when there have been uncleared payments. */
   atRiskSince?: number | undefined
   /** The allowance that the user has set. */
   overrideMicro?: number | undefined
@@ -37,14 +44,14 @@ export interface TrustRecord {
 
 export const NO_HISTORY: TrustRecord = Object.freeze({ goodMicro: 0, clearedMicro: 0, cutShortMicro: 0 })
 
-/** The most that may be paid for work that has not ended well yet. */
+/** The most that may be paid for work that has not succeeded yet. */
 export function allowanceMicro({ goodMicro, overrideMicro, violation }: TrustRecord, wallMs: number): number {
   if (overrideMicro !== undefined) return overrideMicro
   if (violation !== undefined && wallMs < violation.at + SUSPENDED_MS) return 0
-  return NEWCOMER_MICRO + Math.floor(goodMicro * GROWTH)
+  return NEWCOMER_MICRO + Math.floor(goodMicro * ALLOWANCE_GROWTH)
 }
 
-/** The most that the provider may have been paid in total. */
+/** The cap on total payments to the provider. */
 export function ceilingMicro(record: TrustRecord, wallMs: number): number {
   const allowance = allowanceMicro(record, wallMs)
   return allowance === 0 ? 0 : record.clearedMicro + allowance
@@ -71,12 +78,12 @@ export function afterGoodJob(record: TrustRecord, costMicro: number): TrustRecor
   return { ...record, goodMicro: record.goodMicro + costMicro, clearedMicro: record.clearedMicro + costMicro }
 }
 
-/** If such a job cleared its cost at once, a service that replaces its replicas would never meet the ceiling. */
+/** Does not clear the cost yet. Otherwise a service that keeps replacing its replicas would never reach the ceiling. */
 export function afterCutShortJob(record: TrustRecord, costMicro: number): TrustRecord {
   return { ...record, cutShortMicro: record.cutShortMicro + costMicro }
 }
 
-/** An allowance that the user has set goes too, unless it is 0. */
+/** Resets the history. This also removes an allowance set by the user, unless it is 0. */
 export function afterViolation(
   { clearedMicro, atRiskSince, overrideMicro }: TrustRecord,
   kind: Violation,
@@ -93,7 +100,7 @@ export function afterViolation(
 
 /**
  * Brings a record up to date. Call it before `ceilingMicro`.
- * @param paidMicro all that the provider has been paid. It is less than before after a restore from a backup
+ * @param paidMicro the total paid to the provider. It can decrease after a restore from a backup
  */
 export function withPayments(record: TrustRecord, paidMicro: number, wallMs: number): TrustRecord {
   const atRiskSince = Math.min(record.atRiskSince ?? wallMs, wallMs)

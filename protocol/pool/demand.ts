@@ -1,39 +1,39 @@
-/** What waiting jobs ask of a pool, and the providers that it starts for them. */
+/** Handles waiting jobs' demands on a pool, and starts providers for them. */
 import type { PeerId } from '../messages/messages.ts'
 import type { PoolStatus } from '../messages/pool.ts'
 import { type Demand, DEMAND_TTL_MS, nextBackoff, providersFor } from './state.ts'
 import type { PoolTransition } from './transition.ts'
 
-/** How long idle providers wait for the job that asked for them. */
+/** How long idle providers stay reserved for the job that requested them. */
 const CLAIM_MS = 120_000
-/** Free can race with the job's next offer, so it is repeated for this long. */
+/** A Free message can race with the job's next offer, so it is resent for this long. */
 const RESEND_FREE_MS = 3000
 const MAX_UNUSED_BACKOFF_MS = 3_600_000
-const MAX_UNUSED = 1024
+const MAX_BACKOFF_ENTRIES = 1024
 const MAX_REASON_CHARS = 1000
 
 type Attempt = Pick<Demand, 'requester' | 'job' | 'attempt'>
 
-/** `share` is the part of a provider that one node of the job takes. */
-export type Asking = Attempt & { share: number }
+/** A job attempt that needs providers. `share` is the fraction of a provider that one node of the job takes. */
+export type PoolRequest = Attempt & { share: number }
 
-export function statusFor(transition: PoolTransition, asking: Asking): PoolStatus {
+export function statusFor(transition: PoolTransition, request: PoolRequest): PoolStatus {
   const { policy, state } = transition
-  const delayMs = backoffLeftMs(transition, asking.requester)
-  const delay =
+  const delayMs = backoffLeftMs(transition, request.requester)
+  const delayReason =
     delayMs > 0 ? 'it backs off, because your last job did not use the providers that it asked for' : undefined
   const isTooLate = delayMs > policy.startTimeoutMs
-  const problem = transition.problem ?? (isTooLate ? `${delay}; retry in ${Math.ceil(delayMs / 60_000)} min` : '')
+  const problem = transition.problem ?? (isTooLate ? `${delayReason}; retry in ${Math.ceil(delayMs / 60_000)} min` : '')
   return {
     type: 'poolStatus',
-    job: asking.job,
-    attempt: asking.attempt,
+    job: request.job,
+    attempt: request.attempt,
     idle: transition.peers('idle'),
     busy: transition.peers('busy'),
-    room: isTooLate ? 0 : roomFor(transition, asking),
+    room: isTooLate ? 0 : availableProviders(transition, request),
     expectedMs: state.startMs + delayMs,
     timeoutMs: policy.startTimeoutMs,
-    pending: oneLine(delay ?? transition.pending ?? ''),
+    pending: oneLine(delayReason ?? transition.pending ?? ''),
     problem: oneLine(problem)
   }
 }
@@ -47,7 +47,7 @@ function oneLine(reason: string): string {
  * How many providers are left for a job after earlier demands. If none can be started, only idle and starting ones
  * count.
  */
-function roomFor(transition: PoolTransition, { job, share }: Asking): number {
+function availableProviders(transition: PoolTransition, { job, share }: PoolRequest): number {
   const { demands } = transition.state
   const at = demands.findIndex((each) => each.job === job)
   const taken = providersFor([...(at < 0 ? demands : demands.slice(0, at)), { providers: share }]) - 1
@@ -58,18 +58,30 @@ function roomFor(transition: PoolTransition, { job, share }: Asking): number {
   return Math.max(0, free - taken)
 }
 
-/** Only a demand starts providers, so nothing starts for a job that has stopped asking. */
-export function onDemand(transition: PoolTransition, asking: Asking, count: number, expiring: readonly PeerId[]): void {
-  const { requester, job, attempt, share } = asking
+/**
+ * Handles a demand for `count` nodes. Only demands start providers, so nothing starts for a job that has stopped
+ * sending them.
+ */
+export function onDemand(
+  transition: PoolTransition,
+  request: PoolRequest,
+  count: number,
+  expiring: readonly PeerId[]
+): void {
+  const { requester, job, attempt, share } = request
   const { demands, slots } = transition.state
-  const before = demands.find((each) => each.job === job)
-  const later = [...demands, ...slots.flatMap(({ provider }) => provider?.leases ?? [])]
-  if (later.some((each) => each.job === job && each.attempt > attempt)) return
-  if (count === 0) return before && dropUnused(transition, before)
-  if (count > roomFor(transition, asking) || (before === undefined && backoffLeftMs(transition, requester) > 0)) return
-  const demand = { ...before, requester, job, attempt, providers: count * share, heardMono: transition.nowMono }
+  const existing = demands.find((each) => each.job === job)
+  const knownAttempts = [...demands, ...slots.flatMap(({ provider }) => provider?.leases ?? [])]
+  if (knownAttempts.some((each) => each.job === job && each.attempt > attempt)) return
+  if (count === 0) return existing && dropUnused(transition, existing)
+  if (
+    count > availableProviders(transition, request) ||
+    (existing === undefined && backoffLeftMs(transition, requester) > 0)
+  )
+    return
+  const demand = { ...existing, requester, job, attempt, providers: count * share, heardMono: transition.nowMono }
   transition.update({
-    demands: before === undefined ? [...demands, demand] : demands.with(demands.indexOf(before), demand)
+    demands: existing === undefined ? [...demands, demand] : demands.with(demands.indexOf(existing), demand)
   })
   if (demand.readyMono !== undefined && transition.nowMono - demand.readyMono < RESEND_FREE_MS)
     transition.calls.push(demand)
@@ -86,8 +98,8 @@ function startMissing(transition: PoolTransition): void {
   if (!isListed || transition.problem !== undefined) return
   const { max } = transition.policy
   const missing = Math.min(providersFor(demands) - transition.slots('starting', 'idle').length, max - slots.length)
-  const empty = [...Array(max).keys()].filter((number) => slots.every(({ slot }) => slot !== number))
-  for (const slot of empty.slice(0, Math.max(0, missing))) {
+  const emptySlots = [...Array(max).keys()].filter((number) => slots.every(({ slot }) => slot !== number))
+  for (const slot of emptySlots.slice(0, Math.max(0, missing))) {
     transition.update({ slots: [...transition.state.slots, { slot, phase: 'pending', sinceMono: transition.nowMono }] })
     transition.actions.push({ type: 'start', slot })
   }
@@ -120,15 +132,16 @@ export function settleDemands(transition: PoolTransition): void {
   transition.update({ demands })
 }
 
+/** Drops a demand that led to no lease, and backs off its requester. */
 function dropUnused(transition: PoolTransition, demand: Demand): void {
   const { demands, unused, slots } = transition.state
   const { requester } = demand
   transition.update({ demands: demands.filter((each) => each !== demand) })
   // No backoff for a requester that has used the pool: maps and studies normally end by canceling queued workers.
   if (slots.some(({ provider }) => provider?.leases.some((lease) => lease.requester === requester))) return
-  const before = unused.find((each) => each.requester === requester)
-  const backoff = { ...nextBackoff(before, transition.nowMono, MAX_UNUSED_BACKOFF_MS), requester }
-  transition.update({ unused: [...unused.filter((each) => each !== before), backoff].slice(-MAX_UNUSED) })
+  const existing = unused.find((each) => each.requester === requester)
+  const backoff = { ...nextBackoff(existing, transition.nowMono, MAX_UNUSED_BACKOFF_MS), requester }
+  transition.update({ unused: [...unused.filter((each) => each !== existing), backoff].slice(-MAX_BACKOFF_ENTRIES) })
 }
 
 function backoffLeftMs({ state, nowMono }: PoolTransition, requester: PeerId): number {

@@ -1,6 +1,6 @@
-/** Follows a pool's slots through what the cluster and the providers report, and releases those that are not needed. */
+/** Tracks a pool's slots from cluster listings and provider reports, and releases those that are not needed. */
 import { onLease } from './demand.ts'
-import { DEMAND_TTL_MS, isHeard, providersFor, type Slot, useOf } from './state.ts'
+import { DEMAND_TTL_MS, hasRecentReport, providersFor, type Slot, slotUseOf } from './state.ts'
 import { type PoolTransition, reasonOf } from './transition.ts'
 import type { ClusterSlot, PoolInput, ProviderReport } from './types.ts'
 
@@ -14,7 +14,7 @@ export function onPoolInput(transition: PoolTransition, input: PoolInput): void 
     case 'unavailable':
       return transition.update({ unavailable: input.reason })
     case 'startFailed':
-      // If the request took effect all the same, the next listing has the slot again.
+      // If the start took effect anyway, the next listing restores the slot.
       transition.update({ slots: transition.state.slots.filter(({ slot }) => slot !== input.slot) })
       return transition.fail(input.reason)
     case 'reported':
@@ -25,17 +25,17 @@ export function onPoolInput(transition: PoolTransition, input: PoolInput): void 
 function onListed(transition: PoolTransition, listed: readonly ClusterSlot[]): void {
   const { state, nowMono, policy } = transition
   if (nowMono - (state.failure?.untilMono ?? nowMono) > FAILURE_KEPT_MS) transition.update({ failure: undefined })
-  for (const gone of transition.slots('starting').filter(({ slot }) => listed.every((each) => each.slot !== slot)))
-    if (gone.isAdopted !== true) transition.fail(withReason('a provider ended before it was ready', gone))
+  for (const vanished of transition.slots('starting').filter(({ slot }) => listed.every((each) => each.slot !== slot)))
+    if (vanished.isAdopted !== true) transition.fail(withReason('a provider ended before it was ready', vanished))
   transition.update({
     isListed: true,
     unavailable: undefined,
-    slots: listed.map((slot) => merged(transition, slot)),
-    // After a restart, waiting jobs get the time to repeat their demands.
+    slots: listed.map((slot) => mergeListedSlot(transition, slot)),
+    // After a restart, treat all slots as needed, so that waiting jobs have time to resend their demands.
     ...(!state.isListed && { neededMono: listed.map(() => nowMono) })
   })
   for (const slot of transition.state.slots) {
-    const isLate = useOf(slot, nowMono) === 'starting' && nowMono - slot.sinceMono > policy.startTimeoutMs
+    const isLate = slotUseOf(slot, nowMono) === 'starting' && nowMono - slot.sinceMono > policy.startTimeoutMs
     if (isLate) transition.fail(withReason(`a provider did not start within ${policy.startTimeoutMs / 1000} s`, slot))
     if (slot.phase === 'failed' && slot.isStopped !== true) transition.fail(slot.reason || 'a provider has failed')
     if (slot.phase !== 'stopping' && (isLate || slot.phase === 'failed' || slot.isStopped === true))
@@ -44,35 +44,41 @@ function onListed(transition: PoolTransition, listed: readonly ClusterSlot[]): v
   cancelSurplus(transition)
 }
 
-function merged({ state, nowMono }: PoolTransition, listed: ClusterSlot): Slot {
-  const before = state.slots.find(({ slot }) => slot === listed.slot)
-  const found = { ...listed, sinceMono: nowMono, isAdopted: listed.phase === 'running' }
-  if (before === undefined) return found
+function mergeListedSlot({ state, nowMono }: PoolTransition, listed: ClusterSlot): Slot {
+  const previous = state.slots.find(({ slot }) => slot === listed.slot)
+  const freshSlot = { ...listed, sinceMono: nowMono, isAdopted: listed.phase === 'running' }
+  if (previous === undefined) return freshSlot
   // The cluster replaces an evicted provider by itself. A listing can also lag behind a provider's first report.
-  const hasRun = before.provider !== undefined || before.isAdopted === true
+  const hasRun = previous.provider !== undefined || previous.isAdopted === true
   const isReplaced =
-    listed.phase === 'pending' && (before.phase === 'stopping' || (hasRun && !isHeard(before, nowMono)))
-  const { reason: _, ...kept } = before
-  return isReplaced && before.isStopped !== true ? found : { ...kept, ...listed }
+    listed.phase === 'pending' && (previous.phase === 'stopping' || (hasRun && !hasRecentReport(previous, nowMono)))
+  const { reason: _, ...kept } = previous
+  return isReplaced && previous.isStopped !== true ? freshSlot : { ...kept, ...listed }
 }
 
 function onReported(transition: PoolTransition, { slot: number, ...report }: ProviderReport): void {
   const { state, nowMono } = transition
   for (const lease of report.leases) onLease(transition, lease)
-  const before = state.slots.find(({ slot }) => slot === number)
-  if (before === undefined || before.isStopped === true) return
-  const known = before.provider?.peer === report.peer ? before.provider : undefined
-  const leases = report.leases.length > 0 ? report.leases : (known?.leases ?? [])
-  const isUnleased = report.phase === 'idle' || (known?.isUnleased === true && report.leases.length === 0)
-  const provider = { ...report, leases, heardMono: nowMono, isDraining: known?.isDraining ?? false, isUnleased }
-  const wasStarting = useOf(before, nowMono) === 'starting'
-  const slot = { ...before, provider, sinceMono: wasStarting ? before.sinceMono : nowMono }
+  const previous = state.slots.find(({ slot }) => slot === number)
+  if (previous === undefined || previous.isStopped === true) return
+  const previousProvider = previous.provider?.peer === report.peer ? previous.provider : undefined
+  const leases = report.leases.length > 0 ? report.leases : (previousProvider?.leases ?? [])
+  const isUnleased = report.phase === 'idle' || (previousProvider?.isUnleased === true && report.leases.length === 0)
+  const provider = {
+    ...report,
+    leases,
+    heardMono: nowMono,
+    isDraining: previousProvider?.isDraining ?? false,
+    isUnleased
+  }
+  const wasStarting = slotUseOf(previous, nowMono) === 'starting'
+  const slot = { ...previous, provider, sinceMono: wasStarting ? previous.sinceMono : nowMono }
   transition.replace(slot)
   if (report.phase === 'drained') return transition.stop(slot)
   if (provider.isDraining && report.phase !== 'draining') return transition.drain(slot)
-  if (!wasStarting || report.phase === 'starting' || before.isAdopted === true) return
-  const isRecovered = before.sinceMono >= (state.failure?.untilMono ?? 0)
-  transition.update({ startMs: nowMono - before.sinceMono, ...(isRecovered && { failure: undefined }) })
+  if (!wasStarting || report.phase === 'starting' || previous.isAdopted === true) return
+  const isRecovered = previous.sinceMono >= (state.failure?.untilMono ?? 0)
+  transition.update({ startMs: nowMono - previous.sinceMono, ...(isRecovered && { failure: undefined }) })
 }
 
 function withReason(text: string, slot: Slot): string {
@@ -80,12 +86,12 @@ function withReason(text: string, slot: Slot): string {
   return reason === undefined ? text : `${text}: ${reason}`
 }
 
-/** Providers with only a hold do not count, or each job's spare Award would keep an extra provider running. */
+/** Providers with only a hold do not count. Otherwise each job's spare Award would keep an extra provider running. */
 function countWorking(transition: PoolTransition): number {
   return transition.slots('busy').filter(({ provider }) => provider?.isUnleased !== true).length
 }
 
-export function noteNeed(transition: PoolTransition): void {
+export function recordNeededCount(transition: PoolTransition): void {
   const { demands, neededMono } = transition.state
   const needed = countWorking(transition) + providersFor(demands)
   transition.update({ neededMono: [...Array<number>(needed).fill(transition.nowMono), ...neededMono.slice(needed)] })

@@ -8,15 +8,15 @@ export const DEMAND_TTL_MS = 3 * DEMAND_EVERY_MS
 const REPORT_TTL_MS = 4 * REPORT_EVERY_MS
 
 export interface Slot extends ClusterSlot {
-  /** When its start began, or when the pool found it. */
+  /** When it began starting, or when the pool discovered it. */
   sinceMono: number
-  /** It already ran when the pool found it, so it may have a job. */
+  /** Whether it was already running when the pool discovered it, so it may have a job. */
   isAdopted?: boolean
   isStopped?: boolean
   provider?: Omit<ProviderReport, 'slot'> & {
     heardMono: number
     isDraining: boolean
-    /** It has begun no lease since it was last idle. */
+    /** Whether it has started no lease since it was last idle. */
     isUnleased: boolean
   }
 }
@@ -25,10 +25,11 @@ export interface Demand {
   requester: PeerId
   job: JobId
   attempt: number
-  /** A fraction if several such jobs fit on one provider. */
+  /** The number of providers needed. A fraction if several such jobs fit on one provider. */
   providers: number
+  /** When the demand was last received, on the monotonic clock. */
   heardMono: number
-  /** Since when enough providers are idle for it. */
+  /** Since when enough providers have been idle for it. */
   readyMono?: number | undefined
 }
 
@@ -38,18 +39,19 @@ export interface Backoff {
 }
 
 export interface PoolState {
-  /** Nothing starts before the cluster has been listed. */
+  /** Whether the cluster has been listed. Nothing starts before that. */
   isListed: boolean
+  /** Why the cluster cannot be listed. */
   unavailable?: string | undefined
   slots: readonly Slot[]
   /** The oldest first. */
   demands: readonly Demand[]
-  /** At index n: when more than n providers were last needed. */
+  /** Element n is the last time that more than n providers were needed. */
   neededMono: readonly number[]
   /** How long the last start took. */
   startMs: number
   failure?: (Backoff & { reason: string }) | undefined
-  /** Requesters whose last demand led to no lease. */
+  /** The backoffs of requesters whose last demand led to no lease. */
   unused: ReadonlyArray<Backoff & { requester: PeerId }>
 }
 
@@ -65,17 +67,17 @@ export const INITIAL_POOL: PoolState = Object.freeze({
 export type SlotUse = 'starting' | 'idle' | 'busy' | 'stopping'
 
 /** A running provider that does not report may have a job, so it counts as busy. It exits by itself once it is idle. */
-export function useOf(slot: Slot, nowMono: number): SlotUse {
+export function slotUseOf(slot: Slot, nowMono: number): SlotUse {
   const { phase, provider, isStopped, isAdopted, sinceMono } = slot
   if (isStopped === true || phase === 'stopping' || phase === 'failed') return 'stopping'
   if (provider === undefined) return isAdopted === true && nowMono - sinceMono > REPORT_TTL_MS ? 'busy' : 'starting'
   if (provider.phase === 'starting') return 'starting'
   if (provider.phase === 'drained') return 'stopping'
-  if (provider.phase !== 'idle' || !isHeard(slot, nowMono)) return 'busy'
+  if (provider.phase !== 'idle' || !hasRecentReport(slot, nowMono)) return 'busy'
   return provider.isDraining ? 'stopping' : 'idle'
 }
 
-export function isHeard({ provider }: Slot, nowMono: number): boolean {
+export function hasRecentReport({ provider }: Slot, nowMono: number): boolean {
   return provider !== undefined && nowMono - provider.heardMono <= REPORT_TTL_MS
 }
 
@@ -89,8 +91,8 @@ export function providersFor(demands: ReadonlyArray<Pick<Demand, 'providers'>>):
 const FIRST_BACKOFF_MS = 15_000
 
 /** Failures during a backoff belong to the same incident, and do not extend it. */
-export function nextBackoff(before: Backoff | undefined, nowMono: number, capMs: number): Backoff {
-  if (before !== undefined && nowMono < before.untilMono) return before
-  const count = before?.count ?? 0
+export function nextBackoff(previous: Backoff | undefined, nowMono: number, capMs: number): Backoff {
+  if (previous !== undefined && nowMono < previous.untilMono) return previous
+  const count = previous?.count ?? 0
   return { count: count + 1, untilMono: nowMono + Math.min(capMs, FIRST_BACKOFF_MS << Math.min(count, 12)) }
 }

@@ -1,6 +1,14 @@
 /** One transition of a pool's state machine. */
 import type { PeerId } from '../messages/messages.ts'
-import { type Demand, isHeard, nextBackoff, type PoolState, type Slot, type SlotUse, useOf } from './state.ts'
+import {
+  type Demand,
+  hasRecentReport,
+  nextBackoff,
+  type PoolState,
+  type Slot,
+  type SlotUse,
+  slotUseOf
+} from './state.ts'
 import type { PoolAction, PoolPolicy, PoolView } from './types.ts'
 
 const MAX_FAILURE_BACKOFF_MS = 300_000
@@ -10,11 +18,11 @@ export class PoolTransition {
   readonly policy: PoolPolicy
   readonly nowMono: number
   readonly actions: PoolAction[] = []
-  /** Jobs that should repeat their offer now. */
+  /** The demands whose jobs are notified to resend their offer now. */
   readonly calls: Demand[] = []
   readonly #blockedBy: string | undefined
 
-  /** @param blockedBy a cause outside the cluster that forbids starts */
+  /** @param blockedBy a reason outside the cluster that prevents starts */
   constructor(state: PoolState, policy: PoolPolicy, nowMono: number, blockedBy?: string) {
     this.state = state
     this.policy = policy
@@ -31,11 +39,13 @@ export class PoolTransition {
   }
 
   slots(...uses: SlotUse[]): Slot[] {
-    return this.state.slots.filter((slot) => uses.includes(useOf(slot, this.nowMono)))
+    return this.state.slots.filter((slot) => uses.includes(slotUseOf(slot, this.nowMono)))
   }
 
   peers(...uses: SlotUse[]): PeerId[] {
-    return this.slots(...uses).flatMap((slot) => (isHeard(slot, this.nowMono) ? (slot.provider?.peer ?? []) : []))
+    return this.slots(...uses).flatMap((slot) =>
+      hasRecentReport(slot, this.nowMono) ? (slot.provider?.peer ?? []) : []
+    )
   }
 
   stop(slot: Slot): void {

@@ -1,12 +1,12 @@
-/** What a pool's state machine exchanges with its surroundings (README, section 5.4). */
+/** The inputs, actions and view of a pool's state machine (README, section 5.4). */
 import type { JobId, PeerId } from '../messages/messages.ts'
 
 export interface PoolPolicy {
   /** The maximum number of providers at a time. Each occupies one of the slots 0 to `max` - 1. */
   max: number
-  /** How long a provider without work is kept. */
+  /** How long an idle provider is kept. */
   idleMs: number
-  /** How long a provider may take from its request to the cluster until it accepts jobs. */
+  /** The timeout from requesting a provider from the cluster until it accepts jobs. */
   startTimeoutMs: number
   /** How long a new provider can run jobs before it exits. Default: it has no time limit. */
   maxTimeMs?: number
@@ -21,7 +21,7 @@ export interface ClusterSlot {
    * - `stopping`: being deleted, evicted or canceled.
    */
   phase: 'pending' | 'running' | 'failed' | 'stopping'
-  /** Why it is pending or has failed, in the cluster's words. */
+  /** Why it is pending or has failed, as reported by the cluster. */
   reason?: string
 }
 
@@ -37,15 +37,15 @@ export interface ProviderReport {
    */
   phase: 'starting' | 'idle' | 'busy' | 'draining' | 'drained'
   reason?: string
-  /** The leases that have begun since its last report that the pool received. */
+  /** The leases that started since the last report that reached the pool. */
   leases: Array<{ job: JobId; attempt: number; requester: PeerId }>
 }
 
 export const REPORT_EVERY_MS = 5000
 
-/** `listed` or `unavailable` has to come every few seconds: the state machine has no timers. */
+/** `listed` or `unavailable` must arrive every few seconds, because the state machine has no timers. */
 export type PoolInput =
-  /** The listing began after all earlier actions had ended. */
+  /** A cluster listing. It must have started after all earlier actions finished. */
   | { type: 'listed'; slots: ClusterSlot[] }
   /** The cluster cannot be listed. */
   | { type: 'unavailable'; reason: string }
@@ -71,7 +71,7 @@ export interface PoolView {
   retryInMs?: number
 }
 
-/** In a pool's advert: its `max`. The advert's units are those of one provider. */
+/** The note in a pool's advert that holds its `max`. The advert's units are those of one provider. */
 export const POOL_NOTE = 'pool'
-/** In the advert of a pool's provider: the pool's peer ID. */
+/** The note in the advert of a pool's provider that holds the pool's peer ID. */
 export const POOL_OF_NOTE = 'poolOf'

@@ -1,5 +1,5 @@
 /** Allocates units or a slot to a job, given the existing holds, leases and reservations. */
-import { fitsBeside, nextSlot, sharedUnitFor, type Taken } from '../fit/slots.ts'
+import { fitsBeside, nextSlot, sharedUnitFor, type UnitInUse } from '../fit/slots.ts'
 import { selectUnits } from '../fit/units.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Requirements, UnitOffer } from '../messages/messages.ts'
@@ -9,14 +9,17 @@ import type { LeaseRow } from './state.ts'
 import type { Transition } from './transition.ts'
 import { isUnderTest, rows } from './units.ts'
 
-/** The units occupied by holds, leases and the given reservations. @param yields selects rows to treat as free */
+/**
+ * The units occupied by holds, leases and the given reservations.
+ * @param isPreemptible selects the holds and leases to treat as free
+ */
 export function takenUnits(
   transition: Transition,
   reservations: readonly Reservation[],
-  yields?: (row: LeaseRow) => boolean
-): Taken[] {
-  const taken: Taken[] = rows(transition).flatMap((row) =>
-    takesUnits(row.phase) && !yields?.(row) ? row.grant.units : []
+  isPreemptible?: (row: LeaseRow) => boolean
+): UnitInUse[] {
+  const taken: UnitInUse[] = rows(transition).flatMap((row) =>
+    takesUnits(row.phase) && !isPreemptible?.(row) ? row.grant.units : []
   )
   for (const { units, needs } of reservations)
     for (const unit of units)
@@ -33,7 +36,7 @@ export function sharedUnit({ units, maxSlots = 0 }: ProviderSettings, needs: Req
 export function allocate(
   settings: ProviderSettings,
   needs: Requirements,
-  taken: readonly Taken[]
+  taken: readonly UnitInUse[]
 ): UnitOffer[] | undefined {
   const isTesting = isUnderTest(settings)
   const shared = sharedUnit(settings, needs)
@@ -46,7 +49,7 @@ export function allocate(
   return !isTesting(shared) && fitsBeside(slot, taken, settings) ? [slot] : undefined
 }
 
-/** What the provider leases instead, if NCCL could not start on these units. */
+/** If NCCL could not start on these units, describes what the provider can lease instead. Otherwise undefined. */
 export function ncclLimit(
   { together = [], withoutNccl = [] }: ProviderSettings,
   { gpus, nodes }: Requirements,
@@ -59,18 +62,20 @@ export function ncclLimit(
   return length > 0 && length < together.length ? `${together.length} only together, as NCCL fails on fewer` : undefined
 }
 
-/** Which of the preemptible rows (`yields`) must end so that `units` can be leased. */
+/**
+ * Which of the preemptible holds and leases, as selected by `isPreemptible`, must end so that `units` can be leased.
+ */
 export function displacedBy(
   transition: Transition,
   settings: ProviderSettings,
   units: readonly UnitOffer[],
-  yields: (row: LeaseRow) => boolean
+  isPreemptible: (row: LeaseRow) => boolean
 ): LeaseRow[] {
-  const staying = takenUnits(transition, [], yields)
+  const keptUnits = takenUnits(transition, [], isPreemptible)
   const displaced: LeaseRow[] = []
-  for (const row of rows(transition).filter(yields)) {
-    if (units.every((unit) => fitsBeside(unit, [...staying, ...row.grant.units], settings)))
-      staying.push(...row.grant.units)
+  for (const row of rows(transition).filter(isPreemptible)) {
+    if (units.every((unit) => fitsBeside(unit, [...keptUnits, ...row.grant.units], settings)))
+      keptUnits.push(...row.grant.units)
     else displaced.push(row)
   }
   return displaced

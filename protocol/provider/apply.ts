@@ -8,10 +8,7 @@ import { type Blob, EndCause, type LeaseEnd } from '../messages/messages.ts'
 import { CopyPhase, COPY_TRANSITIONS, type GangEvent, GangPhase, GANG_TRANSITIONS } from './gang-phases.ts'
 import { withAccount, withEarnings } from './channels.ts'
 
-/**
- * The state after a record. Durable records change `table`. When a lease is forgotten, its volatile state is removed
- * too.
- */
+/** Applies a record. Durable records change `table`. When a lease is forgotten, its volatile state is removed too. */
 export function apply(state: ProviderState, record: ProviderRecord): ProviderState {
   if (record.type === 'provider/liveChanged') return { ...state, live: { ...state.live, ...record.change } }
   if (record.type === 'provider/voucherKept')
@@ -22,7 +19,7 @@ export function apply(state: ProviderState, record: ProviderRecord): ProviderSta
     record.type === 'provider/leaseErased'
       ? applyErased(state.table, record.lease, record.requester)
       : applyGang(applyLease(state.table, record), record)
-  return table === state.table ? state : { table, live: tidy(state.live, table, record.lease) }
+  return table === state.table ? state : { table, live: pruneLiveState(state.live, table, record.lease) }
 }
 
 function applyLease(table: ProviderTable, record: DurableRecord): ProviderTable {
@@ -51,7 +48,7 @@ function applyLease(table: ProviderTable, record: DurableRecord): ProviderTable 
   return withEarnings(withSignedTime(changed, record), row, next)
 }
 
-/** Records how far each unit's time has been signed for, so that no interval is ever signed twice. */
+/** Records up to when each unit's time has been signed, so that no interval is ever signed twice. */
 function withSignedTime(table: ProviderTable, record: DurableRecord): ProviderTable {
   const time = record.type === 'provider/leaseEnded' ? record.end.receipt?.body.unitTime?.body : undefined
   if (time === undefined) return table
@@ -59,18 +56,18 @@ function withSignedTime(table: ProviderTable, record: DurableRecord): ProviderTa
   return { ...table, signedUntil: { ...table.signedUntil, ...until } }
 }
 
-/** The row after a record, or undefined if it is forgotten. */
+/** Applies a record to a lease row. Returns undefined if the lease is forgotten. */
 function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
   switch (record.type) {
     case 'provider/holdOver':
-      return move(row, 'drop', record.mono, { refusal: record.refusal })
+      return advanceLease(row, 'drop', record.mono, { refusal: record.refusal })
     case 'provider/leaseGranted':
-      return move(row, 'commit', record.mono, { commit: record.commit, digest: record.digest })
+      return advanceLease(row, 'commit', record.mono, { commit: record.commit, digest: record.digest })
     case 'provider/leaseWithdrawing':
-      return move(row, 'withdraw', record.mono, {})
+      return advanceLease(row, 'withdraw', record.mono, {})
     case 'provider/leaseStarted':
     case 'provider/gangStarted':
-      return move(row, 'start', record.mono, { startedMono: record.mono, startedAt: record.wall })
+      return advanceLease(row, 'start', record.mono, { startedMono: record.mono, startedAt: record.wall })
     case 'provider/rankExited':
       return { ...row, exited: record.outcome }
     case 'provider/leaseResilient':
@@ -82,17 +79,17 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
       const unitMs = Math.max(row.renewals.unitMs, record.unitMs)
       const renewals = { numbers, unitMs }
       if (row.phase === LeasePhase.stopping) return withSignedGrace({ ...row, renewals })
-      return move(row, 'renew', record.mono, { renewals })
+      return advanceLease(row, 'renew', record.mono, { renewals })
     }
     case 'provider/leaseLapsed':
-      return move(row, 'lapse', record.mono, {})
+      return advanceLease(row, 'lapse', record.mono, {})
     case 'provider/leaseEnding': {
       const { cause, detail, apart, usage } = record
       const ending = { cause, detail, ...(apart ? { apart } : {}), ...(usage ? { usage } : {}) }
-      return move(row, 'end', record.mono, { ending })
+      return advanceLease(row, 'end', record.mono, { ending })
     }
     case 'provider/leaseEnded':
-      return move(row, 'stopped', record.mono, { end: record.end, endedAt: record.wall })
+      return advanceLease(row, 'stopped', record.mono, { end: record.end, endedAt: record.wall })
     case 'provider/leaseAcked': {
       const acked = row.acked.includes(record.by) ? row.acked : [...row.acked, record.by]
       const { dispute: _, ...undisputed } = row
@@ -107,7 +104,7 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
   }
 }
 
-/** A grace period is billed as far as it is signed. */
+/** Extends the billed usage into the grace period, as far as renewals have signed for it. */
 function withSignedGrace(row: LeaseRow): LeaseRow {
   const { ending, renewals, grant } = row
   if (ending?.usage === undefined) return row
@@ -117,12 +114,12 @@ function withSignedGrace(row: LeaseRow): LeaseRow {
   return { ...row, ending: { ...ending, usage: { startedAt, endedAt, unitMs, signedUnitMs: renewals.unitMs } } }
 }
 
-function move(row: LeaseRow, event: LeaseEvent, mono: number, fields: Partial<LeaseRow>): LeaseRow {
+function advanceLease(row: LeaseRow, event: LeaseEvent, mono: number, fields: Partial<LeaseRow>): LeaseRow {
   const phase = nextPhase(row.phase, event)
   return phase === undefined ? row : { ...row, ...fields, phase, sinceMono: mono }
 }
 
-function tidy(live: ProviderLive, table: ProviderTable, lease: LeaseKey): ProviderLive {
+function pruneLiveState(live: ProviderLive, table: ProviderTable, lease: LeaseKey): ProviderLive {
   if (table.leases[lease] !== undefined || table.gangs[lease] !== undefined || table.copies[lease] !== undefined)
     return live
   if (live.members[lease] === undefined) return live
@@ -135,25 +132,28 @@ export function without<T>(map: Readonly<Record<string, T>>, key: string): Recor
   return rest
 }
 
-/** The table after a record about a gang or a copy. Other records leave it unchanged. */
+/**
+ * Applies a record about a gang (the lead's state for an attempt) or a backup copy of a result. Other records leave the
+ * table unchanged.
+ */
 function applyGang(table: ProviderTable, record: DurableRecord): ProviderTable {
   if (record.type === 'provider/leaseGranted')
-    return record.driver && table.leases[record.lease]?.phase === LeasePhase.leased ? formed(table, record) : table
+    return record.driver && table.leases[record.lease]?.phase === LeasePhase.leased ? withNewGang(table, record) : table
   if (record.type === 'provider/gangTakenOver')
-    return formed(table, record, { phase: GangPhase.running, started: [record.own], startedMono: record.mono })
+    return withNewGang(table, record, { phase: GangPhase.running, started: [record.own], startedMono: record.mono })
   if (record.type.startsWith('provider/copy')) return applyCopy(table, record)
   const gang = table.gangs[record.lease]
   if (gang === undefined || gang.epoch !== record.epoch) return table
-  const next = changedGang(gang, record)
+  const next = applyGangRecord(gang, record)
   if (next === gang) return table
   const rest = without(table.gangs, record.lease)
   return { ...table, gangs: next === undefined ? rest : { ...rest, [record.lease]: next } }
 }
 
-function formed(table: ProviderTable, record: DurableRecord, more: Partial<Gang> = {}): ProviderTable {
+function withNewGang(table: ProviderTable, record: DurableRecord, overrides: Partial<Gang> = {}): ProviderTable {
   const row = table.leases[record.lease]
-  const known = table.gangs[record.lease] !== undefined
-  if (known || row?.commit === undefined || row.epoch !== record.epoch) return table
+  const gangExists = table.gangs[record.lease] !== undefined
+  if (gangExists || row?.commit === undefined || row.epoch !== record.epoch) return table
   const gang: Gang = {
     lease: record.lease,
     job: row.job,
@@ -167,20 +167,20 @@ function formed(table: ProviderTable, record: DurableRecord, more: Partial<Gang>
     readys: {},
     ends: {},
     acked: [],
-    ...more
+    ...overrides
   }
   return { ...table, gangs: { ...table.gangs, [record.lease]: gang } }
 }
 
-/** The gang after a record, or undefined if it is forgotten. */
-function changedGang(gang: Gang, record: DurableRecord): Gang | undefined {
+/** Applies a record to a gang. Returns undefined if the gang is forgotten. */
+function applyGangRecord(gang: Gang, record: DurableRecord): Gang | undefined {
   switch (record.type) {
     case 'provider/gangReady':
       return { ...gang, readys: { ...gang.readys, [record.peer]: record.ready } }
     case 'provider/gangStarted':
-      return moveGang(gang, 'start', { started: record.leases, startedMono: record.mono })
+      return advanceGang(gang, 'start', { started: record.leases, startedMono: record.mono })
     case 'provider/gangOutcome':
-      return moveGang(gang, 'outcome', {
+      return advanceGang(gang, 'outcome', {
         outcome: record.outcome,
         outcomeAt: record.wall,
         lastReport: record.lastReport,
@@ -188,10 +188,10 @@ function changedGang(gang: Gang, record: DurableRecord): Gang | undefined {
         ...(record.sync && { sync: record.sync })
       })
     case 'provider/gangEnded':
-      return ended(gang, record.peer, record)
+      return withMemberEnd(gang, record.peer, record)
     case 'provider/leaseEnded': {
-      const own = ended(gang, record.self, record.end)
-      return record.log ? { ...own, log: record.log } : own
+      const updated = withMemberEnd(gang, record.self, record.end)
+      return record.log ? { ...updated, log: record.log } : updated
     }
     case 'provider/gangExited': {
       const { peer, outcome, mono } = record
@@ -210,13 +210,13 @@ function changedGang(gang: Gang, record: DurableRecord): Gang | undefined {
     case 'provider/gangResigned':
       return undefined
     case 'provider/gangKeeping':
-      return moveGang(gang, 'collected', {})
+      return advanceGang(gang, 'collected', {})
     case 'provider/gangResult':
-      return moveGang(gang, 'kept', { result: record.result })
+      return advanceGang(gang, 'kept', { result: record.result })
     case 'provider/gangAcked':
       return gang.acked.includes(record.peer) ? gang : { ...gang, acked: [...gang.acked, record.peer] }
     case 'provider/gangClosed':
-      return moveGang(gang, 'close', {})
+      return advanceGang(gang, 'close', {})
     case 'provider/gangForgotten':
       return GANG_TRANSITIONS[gang.phase].forget === undefined ? gang : undefined
     default:
@@ -224,30 +224,31 @@ function changedGang(gang: Gang, record: DurableRecord): Gang | undefined {
   }
 }
 
-type Ended = Pick<LeaseEnd, 'cause'> & { detail?: string; output?: Blob | undefined }
+type MemberEnd = Pick<LeaseEnd, 'cause'> & { detail?: string; output?: Blob | undefined }
 
 /** Keeps `detail` only for an out-of-memory end, which may still become the attempt's cause of failure. */
-function ended(gang: Gang, peer: string, { cause, detail, output }: Ended): Gang {
-  const why = cause === EndCause.outOfMemory && detail !== undefined ? { detail } : {}
-  return { ...gang, ends: { ...gang.ends, [peer]: { cause, ...(output ? { output } : {}), ...why } } }
+function withMemberEnd(gang: Gang, peer: string, { cause, detail, output }: MemberEnd): Gang {
+  const oomDetail = cause === EndCause.outOfMemory && detail !== undefined ? { detail } : {}
+  return { ...gang, ends: { ...gang.ends, [peer]: { cause, ...(output ? { output } : {}), ...oomDetail } } }
 }
 
-function moveGang(gang: Gang, event: GangEvent, fields: Partial<Gang>): Gang {
+function advanceGang(gang: Gang, event: GangEvent, fields: Partial<Gang>): Gang {
   const phase = GANG_TRANSITIONS[gang.phase][event]
   return phase === undefined ? gang : { ...gang, ...fields, phase }
 }
 
 function applyCopy(table: ProviderTable, record: DurableRecord): ProviderTable {
-  const known = table.copies[record.lease]
+  const existing = table.copies[record.lease]
   if (record.type === 'provider/copyAsked') {
-    if (known !== undefined) return table
+    if (existing !== undefined) return table
     const { type: _, epoch: __, wall, ...fields } = record
     const copy: Copy = { ...fields, phase: CopyPhase.fetching, keptAt: wall }
     return { ...table, copies: { ...table.copies, [record.lease]: copy } }
   }
-  const phase = known && COPY_TRANSITIONS[known.phase][record.type === 'provider/copyKept' ? 'kept' : 'drop']
-  if (known === undefined || phase === undefined) return table
-  if (phase !== CopyPhase.dropped) return { ...table, copies: { ...table.copies, [record.lease]: { ...known, phase } } }
+  const phase = existing && COPY_TRANSITIONS[existing.phase][record.type === 'provider/copyKept' ? 'kept' : 'drop']
+  if (existing === undefined || phase === undefined) return table
+  if (phase !== CopyPhase.dropped)
+    return { ...table, copies: { ...table.copies, [record.lease]: { ...existing, phase } } }
   const copies = without(table.copies, record.lease)
   const row = table.leases[record.lease]
   const leases =

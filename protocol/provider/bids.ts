@@ -13,7 +13,7 @@ export interface BidRow {
   readonly mono: number
 }
 
-/** The oldest bid first. `marks` has a hash of requester, job and attempt for each row. */
+/** Bids, oldest first. `marks` has a hash of the requester, job and attempt for each row. */
 interface BidList {
   readonly marks: readonly number[]
   readonly rows: readonly BidRow[]
@@ -23,11 +23,13 @@ interface BidList {
 export interface Bids {
   readonly recent: BidList
   readonly earlier: BidList
-  /** When the recent list was begun. */
+  /** When the recent list was started. */
   readonly sinceMono: number
 }
 
-/** The cap on remembered bids. The older generation is dropped whole, so a flood of offers may leave only half. */
+/**
+ * The cap on remembered bids. The older generation is dropped all at once, so a flood of offers may leave only half.
+ */
 export const MAX_BIDS = 256
 
 const NO_ROWS: BidList = Object.freeze({ marks: Object.freeze([]), rows: Object.freeze([]) })
@@ -42,9 +44,9 @@ export interface Attempt {
 }
 
 /** The latest bid for an attempt, which may have expired. */
-export function bidFor({ recent, earlier }: Bids, asking: Attempt): BidRow | undefined {
-  const mark = markOf(asking)
-  return foundIn(recent, mark, asking) ?? foundIn(earlier, mark, asking)
+export function bidFor({ recent, earlier }: Bids, wanted: Attempt): BidRow | undefined {
+  const hash = hashOf(wanted)
+  return findRow(recent, hash, wanted) ?? findRow(earlier, hash, wanted)
 }
 
 /** All bids for a job that can still be accepted. */
@@ -54,28 +56,28 @@ export function validBids({ recent, earlier }: Bids, requester: PeerId, job: Job
   )
 }
 
-export function withBid(bids: Bids, made: BidRow): Bids {
-  const { requester, bid, mono } = made
-  const mark = markOf({ requester, job: bid.job, attempt: bid.attempt })
+export function withBid(bids: Bids, newRow: BidRow): Bids {
+  const { requester, bid, mono } = newRow
+  const hash = hashOf({ requester, job: bid.job, attempt: bid.attempt })
   const { recent } = bids
   // The earlier list is dropped here. Its bids are older than the recent list, so they have expired, unless the recent
   // list was filled by a flood.
   if (mono - bids.sinceMono <= BID_VALID_MS && recent.rows.length < MAX_BIDS / 2)
-    return { ...bids, recent: { marks: recent.marks.concat(mark), rows: recent.rows.concat(made) } }
-  return { recent: { marks: [mark], rows: [made] }, earlier: recent, sinceMono: mono }
+    return { ...bids, recent: { marks: recent.marks.concat(hash), rows: recent.rows.concat(newRow) } }
+  return { recent: { marks: [hash], rows: [newRow] }, earlier: recent, sinceMono: mono }
 }
 
-function foundIn({ marks, rows }: BidList, mark: number, asking: Attempt): BidRow | undefined {
-  let at = marks.lastIndexOf(mark)
-  while (at > 0 && !isFor(rows[at] as BidRow, asking)) at = marks.lastIndexOf(mark, at - 1)
+function findRow({ marks, rows }: BidList, hash: number, wanted: Attempt): BidRow | undefined {
+  let at = marks.lastIndexOf(hash)
+  while (at > 0 && !isFor(rows[at] as BidRow, wanted)) at = marks.lastIndexOf(hash, at - 1)
   const row = rows[at]
-  return row !== undefined && isFor(row, asking) ? row : undefined
+  return row !== undefined && isFor(row, wanted) ? row : undefined
 }
 
-function isFor({ requester, bid }: BidRow, asking: Attempt): boolean {
-  return bid.job === asking.job && bid.attempt === asking.attempt && requester === asking.requester
+function isFor({ requester, bid }: BidRow, wanted: Attempt): boolean {
+  return bid.job === wanted.job && bid.attempt === wanted.attempt && requester === wanted.requester
 }
 
-function markOf({ requester, job, attempt }: Attempt): number {
+function hashOf({ requester, job, attempt }: Attempt): number {
   return (labelHash(requester) ^ Math.imul(labelHash(job) + attempt, 0x9e3779b1)) | 0
 }

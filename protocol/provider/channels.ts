@@ -12,7 +12,7 @@ export function incomingChannels({ table }: ProviderState): IncomingChannel[] {
   )
 }
 
-/** Whether a lease or an unanswered receipt still counts on the deposit, which must then not be refunded. */
+/** Whether a lease or an unacknowledged receipt still depends on the deposit, which must then not be refunded. */
 export function isDepositNeeded({ table }: ProviderState, channel: Channel): boolean {
   return leasesOn(table, channel).some(
     (row) => takesUnits(row.phase) || (row.end?.receipt !== undefined && !row.acked.includes(row.requester))
@@ -34,14 +34,17 @@ export function withAccount(table: ProviderTable, channel: Channel, change: Part
   return { ...table, channels: { ...table.channels, [channelKey(channel)]: account } }
 }
 
-/** A lease earns its countersigned receipt. Until then it earns its last renewal, unless the receipt is lower. */
+/**
+ * What a lease has earned: the amount of its countersigned receipt. Until that exists, the amount of its last renewal,
+ * or of the unsigned receipt if that is lower.
+ */
 export function earnedBy({ grant, renewals, ending, signature }: LeaseRow): number {
   const billedUnitMs = ending?.usage?.unitMs ?? renewals.unitMs
   const unitMs = signature === undefined ? Math.min(renewals.unitMs, billedUnitMs) : billedUnitMs
   return costMicro(grant.priceMicroPerGpuHour, unitMs)
 }
 
-/** Carries a change of a lease over to its channel's account. */
+/** Applies a change in a lease's earnings to its channel's account. */
 export function withEarnings(table: ProviderTable, before: LeaseRow, after: LeaseRow): ProviderTable {
   const { channel } = after
   if (channel === undefined || earnedBy(after) === earnedBy(before)) return table

@@ -12,7 +12,7 @@ import { minorVersion, satisfiesMinor } from '../fit/versions.ts'
 import { isContainerImage, registryMismatch } from '../fit/image.ts'
 
 const MIB = 1024 * 1024
-/** Largest requirements file, in bytes: about 2,000 lines with hashes. */
+/** The maximum size of a requirements file: about 2,000 lines with hashes. */
 export const MAX_REQUIREMENTS_BYTES = 256 * 1024
 
 /**
@@ -20,13 +20,13 @@ export const MAX_REQUIREMENTS_BYTES = 256 * 1024
  */
 export const ASSUMED_BUILD_MS = 60_000
 
-/** The shortest estimate. Locks, a download and pip's own start take at least this long. */
+/** The minimum build estimate. Locks, a download and pip's startup take at least this long. */
 export const MIN_BUILD_MS = 5_000
 
 /** Expected time to install a Python with Ray, in ms. It downloads about 200 MB. */
 export const ASSUMED_PYTHON_MS = 90_000
 
-/** Why this provider cannot make the job's environment, or undefined. */
+/** Why this provider cannot build the job's environment, or undefined. */
 export function environmentProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
   if (needs.requirements === '') return undefined
   if (settings.builds === true) return forbiddenIndex(needs, settings.indexes ?? [])
@@ -36,11 +36,11 @@ export function environmentProblem(settings: ProviderSettings, needs: Requiremen
 /** The value of `Bid.startWaitMs`. 0 if there is nothing to build or it is already built. */
 export function startWaitMs(settings: ProviderSettings, needs: Requirements): number {
   const { versions, environments = [], installedPythons = {} } = settings
-  const built = satisfiesMinor(needs.python, versions.python)
+  const builtEnvironments = satisfiesMinor(needs.python, versions.python)
     ? environments
     : ownValue(installedPythons, minorVersion(needs.python))
-  const isBuilt = needs.requirements === '' || built?.includes(needs.requirements) === true
-  return (built === undefined ? ASSUMED_PYTHON_MS : 0) + (isBuilt ? 0 : remainingBuildMs(settings, needs))
+  const isBuilt = needs.requirements === '' || builtEnvironments?.includes(needs.requirements) === true
+  return (builtEnvironments === undefined ? ASSUMED_PYTHON_MS : 0) + (isBuilt ? 0 : remainingBuildMs(settings, needs))
 }
 
 /** The typical build time, minus the time saved by cached packages. */
@@ -48,8 +48,8 @@ function remainingBuildMs(settings: ProviderSettings, { python, packageSketch }:
   const { versions, reusable = [], buildMs = ASSUMED_BUILD_MS } = settings
   if (packageSketch === undefined) return buildMs
   const minor = minorVersion(python || versions.python)
-  const built = reusable.filter((each) => each.python === minor)
-  return Math.max(MIN_BUILD_MS, buildMs - savedBuildMs(packageSketch, built))
+  const samePython = reusable.filter((each) => each.python === minor)
+  return Math.max(MIN_BUILD_MS, buildMs - savedBuildMs(packageSketch, samePython))
 }
 
 /**
@@ -65,31 +65,33 @@ export function egressNote({ egress = Egress.none }: ProviderSettings): Record<s
   return egress === Egress.none ? {} : { [EGRESS_NOTE]: egress }
 }
 
-/** Refuses data sets that are larger than the space for them here. The refusal names both sizes. */
+/** Refuses datasets that exceed the available space. The refusal names both sizes. */
 export function dataProblem(
   settings: ProviderSettings,
   { dataBytes }: Pick<Requirements, 'dataBytes'>
 ): RefusalReason | undefined {
-  const roomMib = settings.dataMib ?? settings.diskMib
-  if (dataBytes <= roomMib * MIB) return undefined
+  const availableMib = settings.dataMib ?? settings.diskMib
+  if (dataBytes <= availableMib * MIB) return undefined
   const asked = `${Math.ceil(dataBytes / MIB)} MiB of data`
-  return { code: RefusalCode.disk, field: 'dataBytes', asked, have: `${roomMib} MiB for data` }
+  return { code: RefusalCode.disk, field: 'dataBytes', asked, have: `${availableMib} MiB for data` }
 }
 
-/** Why this provider does not take the job's image: its owner does not allow the registry, or there is no room. */
+/**
+ * Why this provider refuses the job's image: its owner does not allow the registry, or there is not enough disk space.
+ */
 export function imageProblem(settings: ProviderSettings, { image }: Requirements): RefusalReason | undefined {
   if (image === undefined) return undefined
   const forbidden = registryMismatch({ image }, settings.images)
-  if (forbidden !== undefined || isHeld(settings, image.list)) return forbidden
-  const roomMib = settings.imageMib ?? settings.diskMib
-  if (image.diskBytes <= roomMib * MIB) return undefined
+  if (forbidden !== undefined || isImageCached(settings, image.list)) return forbidden
+  const availableMib = settings.imageMib ?? settings.diskMib
+  if (image.diskBytes <= availableMib * MIB) return undefined
   const asked = `${Math.ceil(image.diskBytes / MIB)} MiB for ${isContainerImage(image) ? 'an image' : 'packages'}`
-  return { code: RefusalCode.disk, field: 'image.diskBytes', asked, have: `${roomMib} MiB for images` }
+  return { code: RefusalCode.disk, field: 'image.diskBytes', asked, have: `${availableMib} MiB for images` }
 }
 
-/** The value of `Bid.imageBytes`. 0 if there is no image, or all of it is here. */
+/** The value of `Bid.imageBytes`. 0 if there is no image, or it is fully cached. */
 export function imageBytes(settings: ProviderSettings, { image }: Requirements): number {
-  return image === undefined || isHeld(settings, image.list) ? 0 : image.sizeBytes
+  return image === undefined || isImageCached(settings, image.list) ? 0 : image.sizeBytes
 }
 
 /** The image's download time, which is part of `Bid.startWaitMs`. Unpacking overlaps with the download. */
@@ -109,24 +111,25 @@ export function changedSinceAward(
   self: PeerId
 ): RefusalReason | undefined {
   const { requirements, egress, data, image } = body
-  const changed = (field: string, asked: string, have: string): RefusalReason =>
+  const changeRefusal = (field: string, asked: string, have: string): RefusalReason =>
     mismatch(RefusalCode.badRequest, field, asked, have)
   const { sha256 = '', sizeBytes = 0 } = requirements ?? {}
   if (sha256 !== needs.requirements || sizeBytes > MAX_REQUIREMENTS_BYTES) {
     const have = `${needs.requirements || 'none'}, at most ${MAX_REQUIREMENTS_BYTES} bytes`
-    return changed('requirements', `${sha256 || 'none'}, ${sizeBytes} bytes`, have)
+    return changeRefusal('requirements', `${sha256 || 'none'}, ${sizeBytes} bytes`, have)
   }
-  if (egress !== needs.egress) return changed('egress', egress || 'none', needs.egress || 'none')
+  if (egress !== needs.egress) return changeRefusal('egress', egress || 'none', needs.egress || 'none')
   const partial = body.split && data.find(({ name }) => name === partialData(body, self))
-  const dataBytes = data.reduce((sum, set) => sum + (set === partial ? 0 : set.sizeBytes), 0)
-  if (dataBytes > needs.dataBytes) return changed('data', `${dataBytes} bytes`, `${needs.dataBytes} bytes`)
-  const list = image?.manifest.sha256 ?? 'none'
-  const awarded = needs.image?.list ?? 'none'
+  const dataBytes = data.reduce((sum, dataset) => sum + (dataset === partial ? 0 : dataset.sizeBytes), 0)
+  if (dataBytes > needs.dataBytes) return changeRefusal('data', `${dataBytes} bytes`, `${needs.dataBytes} bytes`)
+  const manifestDigest = image?.manifest.sha256 ?? 'none'
+  const awardedDigest = needs.image?.list ?? 'none'
   const isLarger = (image?.sizeBytes ?? 0) > (needs.image?.sizeBytes ?? 0)
-  if (list !== awarded || isLarger) return changed('image', isLarger ? 'a larger image' : list, awarded)
+  if (manifestDigest !== awardedDigest || isLarger)
+    return changeRefusal('image', isLarger ? 'a larger image' : manifestDigest, awardedDigest)
   return undefined
 }
 
-function isHeld({ heldImages = [] }: ProviderSettings, list: string): boolean {
-  return heldImages.includes(list)
+function isImageCached({ heldImages = [] }: ProviderSettings, manifestDigest: string): boolean {
+  return heldImages.includes(manifestDigest)
 }

@@ -1,4 +1,7 @@
-/** Transition tables for a tunnel, for a gang as its lead tracks it, and for the backup copy of a result. */
+/**
+ * Transition tables for a tunnel, for a gang (a job's members) as its lead tracks it, and for the backup copy of a
+ * result.
+ */
 import { statesOf, transitions } from '../states.ts'
 
 /**
@@ -22,11 +25,12 @@ export type TunnelPhase = keyof typeof TunnelPhase
 export type TunnelEvent = keyof (typeof TUNNEL_TRANSITIONS)[TunnelPhase]
 
 /**
- * No transition leads back to `running`, because the program starts at most once for each attempt (I7). How each phase
- * ends if nothing else happens:
+ * No transition leads back to `running`, because the program starts at most once per attempt (I7). How each phase ends
+ * if nothing else happens:
  * - `forming`, `running`: the timer of the lead's own lease ends the attempt
- * - `finishing`: the lead stops waiting for members after 60 s; an attempt that never started closes after `retentionMs`
- * - `keeping`: outputs are requested again every 60 s; closes after `retentionMs`
+ * - `finishing`: the lead stops waiting for members after 60 s; an attempt that never started closes after
+ *   `retentionMs`
+ * - `keeping` (downloading the members' outputs): retried every 60 s; closes after `retentionMs`
  * - `serving`: closes after `retentionMs`
  * - `closed`: is forgotten after 10 min
  */

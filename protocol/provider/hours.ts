@@ -15,11 +15,11 @@ export function fitsIn({ termMs }: Pick<Requirements, 'termMs'>, leftMs: number)
 }
 
 /** With less time left, a job would have to migrate before doing useful work. */
-const MIN_STAY_MS = 10 * MINUTE_MS
+const MIN_USEFUL_RUN_MS = 10 * MINUTE_MS
 
-/** A node that will exit takes a job that can finish before then, or that can resume elsewhere. */
-function finishesOrMoves(needs: Requirements, leftMs: number): boolean {
-  if (needs.minNodes > 0 && leftMs >= MIN_STAY_MS) return true
+/** A node that is due to exit accepts a job that can finish before then, or that can resume elsewhere. */
+function canFinishOrMigrate(needs: Requirements, leftMs: number): boolean {
+  if (needs.minNodes > 0 && leftMs >= MIN_USEFUL_RUN_MS) return true
   return fitsIn(needs, leftMs) && Math.min(needs.durationMs, needs.termMs) <= leftMs
 }
 
@@ -30,7 +30,7 @@ export function hoursProblem(
   wallMs: number
 ): RefusalReason | undefined {
   const leftMs = Math.min(leasesEndAt - wallMs, pool?.maxTimeMs ?? Infinity)
-  if (((exitsAt ?? pool?.maxTimeMs) === undefined ? fitsIn : finishesOrMoves)(needs, leftMs)) return undefined
+  if (((exitsAt ?? pool?.maxTimeMs) === undefined ? fitsIn : canFinishOrMigrate)(needs, leftMs)) return undefined
   const asked = `${Math.ceil(needs.termMs / MINUTE_MS)}m`
   const have = `${Math.max(0, Math.floor(leftMs / MINUTE_MS))}m`
   return { code: RefusalCode.term, field: 'termMs', asked, have }
@@ -52,12 +52,12 @@ export function closedText(settings: ProviderSettings | undefined): string {
   return `offers nothing ${againAt === undefined ? 'now' : `until ${minuteText(againAt)}`}`
 }
 
-/** The advert note that shows users until when jobs may run here. */
+/** The note in the provider's advert that shows users until when jobs may run here. */
 export function hoursNote({ leasesEndAt }: ProviderSettings): Record<string, string> {
   return leasesEndAt === undefined ? {} : { until: minuteText(leasesEndAt) }
 }
 
-/** `2026-12-21T22:00Z` */
+/** Formats a timestamp to the minute, such as `2026-12-21T22:00Z`. */
 function minuteText(at: number): string {
   // oxlint-disable-next-line no-restricted-globals -- It writes the moment that it is given, and reads no clock.
   return new Date(at).toISOString().replace(/:\d\d\.\d+Z$/, 'Z')

@@ -15,32 +15,38 @@ import { priceFor } from './price.ts'
 
 /** How long an introduction can be used. */
 const VALID_MS = 600_000
-/** Extra time to wait for the usage report: the provider may use it at the last moment, and its clock may be slow. */
-const LATE_MS = 60_000
+/**
+ * Extra time to wait for the usage report: the provider may use the introduction at the last moment, and its clock may
+ * be slow.
+ */
+const REPORT_GRACE_MS = 60_000
 /** How long after the end of a job its receipt is awaited. */
-const RECEIPT_MS = 3_600_000
+const RECEIPT_WAIT_MS = 3_600_000
 /** The highest assumed speed relative to the reference GPU. Unused credit is refunded. */
 const MAX_SPEED = 4
 /** The cap on outstanding introductions. */
-const MAX_OPEN = 256
+const MAX_OUTSTANDING = 256
 /** The delay before the usage report is sent a second time. */
 const RESEND_USE_MS = 30_000
 
-/** Introduces a requester to one of the busy providers it lists, if both allowances cover the job. */
+/**
+ * Introduces the requester `to` to one of the busy providers that it lists, if this peer's credit allowances with both
+ * cover the job. In an introduction, `at` is that provider and `by` is the introducer.
+ */
 export function introduce(transition: Transition, to: PeerId, offer: JobOffer): void {
   const { job, attempt, needs, introduceAt = [] } = offer
   const { introductions = {} } = transition.state.table
   if (introduceAt.length === 0 || transition.options.edition !== 2 || to === transition.options.self) return
-  const before = introductions[job]
-  if (before !== undefined) {
-    // A repeated request means that the answer was lost.
-    if (before.to === to && introduceAt.includes(before.at)) sendIntroduction(transition, job, before)
+  const existing = introductions[job]
+  if (existing !== undefined) {
+    // A repeated request means that the response was lost.
+    if (existing.to === to && introduceAt.includes(existing.at)) sendIntroduction(transition, job, existing)
     return
   }
-  if (Object.keys(introductions).length >= MAX_OPEN) return
+  if (Object.keys(introductions).length >= MAX_OUTSTANDING) return
   const { wallMs } = transition.at
-  const leastMs = expectedWorthMs(needs)
-  const requesterAllowanceMs = Math.min(MAX_SPEED * leastMs, allowanceOf(transition.reputation, to, wallMs))
+  const minCreditMs = expectedWorthMs(needs)
+  const requesterAllowanceMs = Math.min(MAX_SPEED * minCreditMs, allowanceOf(transition.reputation, to, wallMs))
   // The requester lists providers in order of preference.
   const found = introduceAt
     .filter((at) => at !== to && at !== transition.options.self)
@@ -48,33 +54,39 @@ export function introduce(transition: Transition, to: PeerId, offer: JobOffer): 
       at,
       unitMs: Math.floor(Math.min(requesterAllowanceMs, allowanceAt(transition.reputation, at, wallMs)))
     }))
-    .find(({ unitMs }) => unitMs >= leastMs)
+    .find(({ unitMs }) => unitMs >= minCreditMs)
   if (found === undefined) return
-  const issued = { to, ...found, attempt, untilAt: wallMs + VALID_MS + LATE_MS, termMs: needs.termMs }
-  change(transition, job, issued, issued.unitMs, issued)
+  const issued = { to, ...found, attempt, untilAt: wallMs + VALID_MS + REPORT_GRACE_MS, termMs: needs.termMs }
+  recordIntroduction(transition, job, issued, issued.unitMs, issued)
   sendIntroduction(transition, job, issued)
 }
 
 function sendIntroduction(transition: Transition, job: JobId, { to, at, unitMs, attempt, untilAt }: Issued): void {
-  const expiresAt = untilAt - LATE_MS
+  const expiresAt = untilAt - REPORT_GRACE_MS
   // Do not resend an introduction that has expired or been used.
   if (expiresAt <= transition.at.wallMs || expiresAt > transition.at.wallMs + VALID_MS) return
   transition.send(to, { type: 'introduction', job, attempt, to, at, unitMs, expiresAt })
 }
 
 /** Journals an introduction's new state, and books `unitMs`, which is negative for a refund. */
-function change(transition: Transition, job: JobId, issued: Issued, unitMs: number, next: Issued | undefined): void {
+function recordIntroduction(
+  transition: Transition,
+  job: JobId,
+  issued: Issued,
+  unitMs: number,
+  next: Issued | undefined
+): void {
   const { to, at, attempt } = issued
-  const about = { lease: leaseKey(job, attempt), epoch: 0, job }
+  const leaseFields = { lease: leaseKey(job, attempt), epoch: 0, job }
   const booked = { by: transition.options.self, to, at, unitMs }
   transition.record({
     type: 'provider/introduced',
-    ...about,
+    ...leaseFields,
     booked,
     wall: transition.at.wallMs,
     ...(next && { issued: next })
   })
-  const key = timerKey('introduced', about.lease)
+  const key = timerKey('introduced', leaseFields.lease)
   if (next === undefined) transition.clearTimer(key)
   else transition.setTimer(key, next.untilAt - transition.at.wallMs)
 }
@@ -83,7 +95,7 @@ function change(transition: Transition, job: JobId, issued: Issued, unitMs: numb
 export function onIntroductionOver(transition: Transition, lease: LeaseKey): void {
   const [job = ''] = lease.split('/')
   const issued = transition.state.table.introductions?.[job]
-  if (issued !== undefined) change(transition, job, issued, -issued.unitMs, undefined)
+  if (issued !== undefined) recordIntroduction(transition, job, issued, -issued.unitMs, undefined)
 }
 
 /** Restarts the expiry timers of introductions after a node restart. */
@@ -98,8 +110,8 @@ export function onIntroductionUsed(transition: Transition, { from, body }: Messa
   if (issued === undefined || issued.at !== from || issued.to !== body.to)
     return transition.drop(from, body, 'no such introduction')
   if (body.receipt === undefined) {
-    const untilAt = transition.at.wallMs + issued.termMs + RECEIPT_MS
-    return change(transition, body.job, issued, 0, { ...issued, untilAt })
+    const untilAt = transition.at.wallMs + issued.termMs + RECEIPT_WAIT_MS
+    return recordIntroduction(transition, body.job, issued, 0, { ...issued, untilAt })
   }
   const { receipt } = body.receipt.body
   if (body.receipt.from !== issued.to || receipt.from !== from || receipt.body.job !== body.job)
@@ -107,14 +119,14 @@ export function onIntroductionUsed(transition: Transition, { from, body }: Messa
   // The provider reports its own speed, so cap its claim at a multiple of the signed usage.
   const usedMs = Math.min(Math.max(0, body.usedMs), MAX_SPEED * receipt.body.unitMs)
   const unused = Math.max(0, issued.unitMs - usedMs)
-  change(transition, body.job, issued, -unused, undefined)
+  recordIntroduction(transition, body.job, issued, -unused, undefined)
 }
 
 /** A queued requester presents an introduction, and takes on the introducer's priority. */
 export function onIntroductionShown(transition: Transition, { from, body }: MessageOf<'introductionShown'>): void {
   const { body: shown, from: by } = body.introduction
-  const isFor = shown.to === from && shown.at === transition.options.self && shown.job === body.job
-  if (!isFor || by === from || by === transition.options.self || shown.expiresAt <= transition.at.wallMs) return
+  const matchesJob = shown.to === from && shown.at === transition.options.self && shown.job === body.job
+  if (!matchesJob || by === from || by === transition.options.self || shown.expiresAt <= transition.at.wallMs) return
   const introduced = { by, unitMs: shown.unitMs, untilAt: shown.expiresAt }
   const { waiting } = queueOf(transition)
   const entry = waiting.find((each) => isSameJob(each, { requester: from, job: body.job }))

@@ -2,9 +2,9 @@
 import { statesOf, transitions } from '../states.ts'
 
 /**
- * The next phase for each phase and event. A stop overtakes a start: only `stopped` leads out of `stopping`. Every phase
- * has a timer, which ends it if nothing else happens:
- * - `held`: the hold is over after `holdTtlMs`
+ * The next phase for each phase and event. A stop takes precedence over a start: only `stopped` leads out of
+ * `stopping`. Every phase has a timeout:
+ * - `held`: the hold expires after `holdTtlMs`
  * - `leased`: withdraws (or, at the lead, ends the attempt) after `phaseTimeoutMs`
  * - `withdrawing`: ends, unbilled, 10 s after the first Withdraw
  * - `running`, `lapsed`: ends after `termMs`

@@ -10,27 +10,30 @@ import type { ProviderLive } from './state.ts'
 import type { Transition } from './transition.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 
-/** The price in the advert. It names no chain that this node cannot read. */
+/** The advertised price. It omits the chain if this node cannot read it. */
 export function listPrice(live: ProviderLive): Price {
-  return ownPrice(live.wallet?.isChainUnreadable === true ? { ...live, wallet: undefined } : live)
+  return configuredPrice(live.wallet?.isChainUnreadable === true ? { ...live, wallet: undefined } : live)
 }
 
 /** The price that the owner has set. It names a chain if the wallet can receive the price's currency. */
-export function ownPrice({ settings, wallet }: ProviderLive): Price {
+export function configuredPrice({ settings, wallet }: ProviderLive): Price {
   const { priceMicroPerGpuHour = 0, currency } = settings ?? {}
   if (currency === undefined || priceMicroPerGpuHour === 0) return { priceMicroPerGpuHour }
   const hasChannels = wallet?.payee !== undefined && wallet.currency === currency
   return { priceMicroPerGpuHour, payment: { currency, ...(hasChannels && { chain: wallet.chain }) } }
 }
 
-/** Whether another peer is spared a price in a currency. */
+/**
+ * Whether the requester is exempt from prices in a currency. Owners are, and so are friends unless `chargeFriends` is
+ * set.
+ */
 export function isExempt({ owners = [], friends = [], chargeFriends }: ProviderSettings, requester: PeerId): boolean {
   return owners.includes(requester) || (friends.includes(requester) && chargeFriends !== true)
 }
 
 /** The price for one requester. `chargeProblem` says whether it can pay that. */
 export function priceFor(transition: Transition, requester: PeerId, { pays }: Requirements): Price {
-  const listed = ownPrice(transition.state.live)
+  const listed = configuredPrice(transition.state.live)
   if (listed.payment === undefined) return listed
   const settings = transition.state.live.settings as ProviderSettings
   if (requester === transition.options.self || isExempt(settings, requester)) return { priceMicroPerGpuHour: 0 }
@@ -47,7 +50,7 @@ export function chargeProblem(transition: Transition, requester: PeerId, needs: 
   const { currency, chain } = price.payment
   const { pays } = needs
   if (pays?.currency !== currency) return currencyMismatch(pays?.currency, currency)
-  // Not a refusal of the price, for which released requesters would advise a higher --max-price.
+  // Do not use the `price` refusal code here: released versions of the requester would advise a higher --max-price.
   if (chain !== undefined && transition.state.live.wallet?.isChainUnreadable === true)
     return (
       priceMismatch(needs, price) ??
@@ -59,11 +62,14 @@ export function chargeProblem(transition: Transition, requester: PeerId, needs: 
     RefusalCode.price,
     'chain',
     pays.chain ?? 'none',
-    ownPrice(transition.state.live).payment?.chain ?? 'none'
+    configuredPrice(transition.state.live).payment?.chain ?? 'none'
   )
 }
 
-/** Only peers that the owner knows get a statement, which nothing enforces, or may leave a job unattended. */
+/**
+ * Whether the provider's owner knows this requester. Only such peers may pay by statement, which nothing enforces, or
+ * leave a job unattended.
+ */
 export function knowsRequester({ state }: Transition, requester: PeerId): boolean {
   const { allow = [], friends = [] } = state.live.settings ?? {}
   return state.live.isPrivate === true || allow.includes(requester) || friends.includes(requester)
@@ -81,9 +87,9 @@ export function awardPriceProblem(transition: Transition, award: MessageOf<'awar
   const comparable = inCurrency.filter(({ payment }) => payment?.chain === chain)
   if (comparable.length === 0 || (chain !== undefined && channelOf(transition, award) === undefined))
     return mismatch(RefusalCode.price, 'chain', chain ?? 'none', current.payment?.chain ?? 'none')
-  const least = Math.min(...comparable.map((price) => price.priceMicroPerGpuHour))
-  if (body.priceMicroPerGpuHour >= least) return undefined
-  return mismatch(RefusalCode.price, 'priceMicroPerGpuHour', body.priceMicroPerGpuHour, least)
+  const minPriceMicro = Math.min(...comparable.map((price) => price.priceMicroPerGpuHour))
+  if (body.priceMicroPerGpuHour >= minPriceMicro) return undefined
+  return mismatch(RefusalCode.price, 'priceMicroPerGpuHour', body.priceMicroPerGpuHour, minPriceMicro)
 }
 
 /** The channel through which an Award is paid, if this node's wallet is on its chain. */

@@ -23,7 +23,7 @@ import { initialState, leaseKey, type ProviderState, type ProviderTable } from '
 import { Transition } from './transition.ts'
 import { emptyLedger } from '../reputation/ledger.ts'
 import { reserveForWaiting } from './bidding/reservations.ts'
-import { PLACES_TIMER, updatePlaces, watchPlaces } from './bidding/places.ts'
+import { QUEUE_POSITIONS_TIMER, sendQueuePositions, watchQueuePositions } from './bidding/places.ts'
 import { noteOwnEpochs } from './lease/hold.ts'
 import { emitAccounts, keepVoucher } from './lease/vouchers.ts'
 
@@ -46,7 +46,7 @@ export function createProvider(options: PeerOptions) {
       })
       for (const lease of handle(transition, input)) settle(transition, lease)
       reserveForWaiting(transition)
-      watchPlaces(transition, state.live)
+      watchQueuePositions(transition, state.live)
       emitAccounts(transition, state.table)
       return transition
     }
@@ -60,16 +60,16 @@ function handle(transition: Transition, input: Input): LeaseKey[] {
       return receive(transition, input.message, input.via)
     case 'timer':
       if (input.key === ADVERT_TIMER) announce(transition)
-      else if (input.key === PLACES_TIMER) updatePlaces(transition)
+      else if (input.key === QUEUE_POSITIONS_TIMER) sendQueuePositions(transition)
       else return onTimer(transition, input.key)
       return []
     case 'report':
       return onReport(transition, input.report) ?? []
     case 'command':
-      return command(transition, input.command)
+      return onCommand(transition, input.command)
     case 'restarted':
       onRestarted(transition)
-      return all(transition)
+      return allLeaseKeys(transition)
     default:
       return []
   }
@@ -84,20 +84,20 @@ function receive(transition: Transition, message: Signed<Message>, via: 'gossip'
   if (row !== undefined) noteHeard(transition, row, from, body.type)
   if ('voucher' in body && body.voucher !== undefined) keepVoucher(transition, row, from, body.voucher)
   onMessage(transition, message, via)
-  if (body.type === 'award') return all(transition)
+  if (body.type === 'award') return allLeaseKeys(transition)
   // An offer creates no lease, and rarely concerns an existing one.
   return row === undefined && body.type === 'jobOffer' ? [] : [lease]
 }
 
-function command(transition: Transition, order: Command): LeaseKey[] {
-  if (order.type === 'setProvider') changeSettings(transition, order.settings)
-  if (order.type === 'eraseJob') eraseJob(transition, order)
-  if (order.type !== 'endLeases') return []
-  endLeases(transition, order)
-  return all(transition)
+function onCommand(transition: Transition, request: Command): LeaseKey[] {
+  if (request.type === 'setProvider') changeSettings(transition, request.settings)
+  if (request.type === 'eraseJob') eraseJob(transition, request)
+  if (request.type !== 'endLeases') return []
+  endLeases(transition, request)
+  return allLeaseKeys(transition)
 }
 
-function all(transition: Transition): LeaseKey[] {
+function allLeaseKeys(transition: Transition): LeaseKey[] {
   const { leases, gangs } = transition.state.table
   return [...new Set([...Object.keys(leases), ...Object.keys(gangs)])]
 }

@@ -16,12 +16,12 @@ export interface Waiting extends Attempt {
   readonly origin: string
   /** The introduction that it presented, with its expiry (wall clock). */
   readonly introduced?: Introducer & { untilAt: number }
-  /** When it asked for the first and for the last time (monotonic). */
+  /** When the requester first and last asked for units (monotonic clock). */
   readonly sinceMono: number
   readonly askedMono: number
-  /** When the requester will poll again. Set only for older versions, which do not understand Free. */
+  /** When the requester will poll again. Set only for older versions, which do not understand the Free message. */
   readonly againMono?: number
-  /** The place that its requester was last told. */
+  /** The queue position that was last sent to the requester. */
   readonly told?: QueuePlace
 }
 
@@ -30,7 +30,7 @@ export interface Reservation extends Attempt {
   readonly units: readonly UnitId[]
   readonly untilMono: number
   readonly needs: Requirements
-  /** Granted from the strangers' share, ahead of peers with an allowance. */
+  /** Whether it was granted from the strangers' share, ahead of peers with a credit allowance. */
   readonly isShare: boolean
   /** Set if the requester owes its priority to an introduction. */
   readonly introduced?: Introducer | undefined
@@ -38,7 +38,10 @@ export interface Reservation extends Attempt {
   readonly isClaimed: boolean
 }
 
-/** Durations are in unit-milliseconds: two units for an hour count as two hours. */
+/**
+ * The share of capacity set aside for strangers. Durations are in unit-milliseconds: two units for an hour count as two
+ * hours.
+ */
 export interface Share {
   /** The balance at `mono`, before charging `runs`. Negative if strangers have overdrawn their share. */
   readonly savedMs: number
@@ -53,6 +56,6 @@ export interface WaitQueue {
   /** A random salt for the lottery among strangers, so that nobody can generate a peer id that always wins. */
   readonly draw: string
   readonly share: Share
-  /** Whether the timer runs after which requesters are told their new places. */
+  /** Whether the timer that sends requesters their new queue positions is running. */
   readonly isUpdateDue?: boolean
 }

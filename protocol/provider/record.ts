@@ -1,4 +1,6 @@
-/** The records of a provider. Volatile ones only change `live` and are lost in a restart. */
+/**
+ * The provider's journal records. Volatile records only change the in-memory `live` state and are lost on a restart.
+ */
 import type { LeaseKey } from '../effects.ts'
 import type { JournalRecord } from '../state-machine.ts'
 import type {
@@ -27,7 +29,9 @@ import type { ScalarBatch } from '../messages/scalars.ts'
 import type { Voucher } from '../messages/payment.ts'
 import type { Channel } from '../payment/channel.ts'
 
-/** Names the lease that a record is about. The checker reads both fields from `journal:written`. */
+/**
+ * Identifies the lease that a record is about. The invariant checker reads both fields from `journal:written` events.
+ */
 interface LeaseRecordBase extends JournalRecord {
   lease: LeaseKey
   epoch: number
@@ -71,7 +75,7 @@ export type DurableRecord = LeaseRecordBase &
     | { type: 'provider/rankExited'; outcome: Outcome }
     | { type: 'provider/leaseResilient' }
     | { type: 'provider/leaseAmended'; commit: Commit }
-    /** This member takes over as lead of a running attempt, or resigns as lead. */
+    /** This member takes over as lead of a running attempt (`own` is its own signed Lease), or resigns as lead. */
     | { type: 'provider/gangTakenOver'; own: Signed<Lease>; mono: number }
     | { type: 'provider/gangResigned' }
     | { type: 'provider/leaseRenewed'; by: PeerId; number: number; unitMs: number; mono: number }
@@ -109,9 +113,9 @@ export type DurableRecord = LeaseRecordBase &
         sync?: SyncState
         wall: number
       }
-    /** With `perNode`: the process of a member has ended. `mono` is when the lead heard of it. */
+    /** With `perNode`: a member's process has exited. `mono` is when the lead learned of it. */
     | { type: 'provider/gangExited'; peer: PeerId; outcome: Outcome; mono: number }
-    /** The program has failed, and its sandbox stays for a while. `mono` is when that began. */
+    /** The program has failed, and its sandbox is kept for debugging. `mono` is when that began. */
     | { type: 'provider/gangHeld'; outcome: Outcome; mono: number }
     /** With `minNodes` or during the inspection of a failed program: a member is lost and the attempt continues without it. */
     | { type: 'provider/gangMemberLost'; peer: PeerId; cause: EndCause; detail: string }

@@ -11,12 +11,12 @@ export interface RequestedJob {
 
 /** Keeps a redacted row, so that its receipt is still delivered and a repeated Award starts nothing. */
 export function applyErased(table: ProviderTable, lease: LeaseKey, requester: PeerId): ProviderTable {
-  const others = <T extends RequestedJob>(all: Record<LeaseKey, T>): Record<LeaseKey, T> =>
-    Object.fromEntries(Object.entries(all).filter(([key, one]) => key !== lease || one.requester !== requester))
-  const rest = { ...table, gangs: others(table.gangs), copies: others(table.copies) }
+  const withoutLease = <T extends RequestedJob>(records: Record<LeaseKey, T>): Record<LeaseKey, T> =>
+    Object.fromEntries(Object.entries(records).filter(([key, entry]) => key !== lease || entry.requester !== requester))
+  const rest = { ...table, gangs: withoutLease(table.gangs), copies: withoutLease(table.copies) }
   const row = table.leases[lease]
   if (row?.requester !== requester) return rest
-  return { ...rest, leases: { ...table.leases, [lease]: withoutText(row) } }
+  return { ...rest, leases: { ...table.leases, [lease]: redactRow(row) } }
 }
 
 /**
@@ -24,13 +24,18 @@ export function applyErased(table: ProviderTable, lease: LeaseKey, requester: Pe
  * requesters may still be waiting for the outcome.
  */
 export function withoutHostedText(table: ProviderTable, self: PeerId): ProviderTable {
-  const hosted = <T extends RequestedJob>(all: Record<LeaseKey, T>, redact: (one: T) => T): Record<LeaseKey, T> =>
-    Object.fromEntries(Object.entries(all).map(([key, one]) => [key, one.requester === self ? one : redact(one)]))
+  const redactHosted = <T extends RequestedJob>(
+    records: Record<LeaseKey, T>,
+    redact: (entry: T) => T
+  ): Record<LeaseKey, T> =>
+    Object.fromEntries(
+      Object.entries(records).map(([key, entry]) => [key, entry.requester === self ? entry : redact(entry)])
+    )
   return {
     ...table,
-    leases: hosted(table.leases, withoutText),
-    gangs: hosted(table.gangs, redactGang),
-    copies: hosted(table.copies, (copy) => ({ ...copy, result: redactResult(copy.result) }))
+    leases: redactHosted(table.leases, redactRow),
+    gangs: redactHosted(table.gangs, redactGang),
+    copies: redactHosted(table.copies, (copy) => ({ ...copy, result: redactResult(copy.result) }))
   }
 }
 
@@ -52,15 +57,15 @@ function redactResult({ lastReport: _, sync: _sync, scalars: _scalars, ...result
   return redactOutcome(result)
 }
 
-function redactOutcome<T extends { outcome: Outcome }>(one: T): T {
-  return { ...one, outcome: { ...one.outcome, detail: '', lastLines: [] } }
+function redactOutcome<T extends { outcome: Outcome }>(entry: T): T {
+  return { ...entry, outcome: { ...entry.outcome, detail: '', lastLines: [] } }
 }
 
 function redactCommit({ image: _, amendment: _amendment, ...commit }: Commit): Commit {
   return { ...commit, name: '', command: [], data: [] }
 }
 
-function withoutText({ exited: _exited, ...row }: LeaseRow): LeaseRow {
+function redactRow({ exited: _exited, ...row }: LeaseRow): LeaseRow {
   const {
     family: _family,
     index: _index,
@@ -69,7 +74,7 @@ function withoutText({ exited: _exited, ...row }: LeaseRow): LeaseRow {
     packageSketch: _packages,
     ...needs
   } = row.needs
-  // `copied` keeps a late Result from bringing the log back.
+  // Setting `copied` prevents a late Result from restoring the log.
   const erased: LeaseRow = { ...row, name: '', needs, copied: true, erased: true }
   if (row.commit) erased.commit = redactCommit(row.commit)
   if (row.refusal) erased.refusal = { ...row.refusal, asked: '', have: '' }

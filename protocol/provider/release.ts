@@ -12,7 +12,7 @@ import type { Transition } from './transition.ts'
 import { outcomeOf, refusal } from '../messages/make.ts'
 import { dropsOut } from './lease/drop-out.ts'
 
-/** The answer is Withdrawn if nothing was started and nothing will be, else Finish or LeaseEnd. */
+/** Responds with Withdrawn if nothing was started and nothing will be, and otherwise with Finish or LeaseEnd. */
 export function onRelease(
   transition: Transition,
   row: LeaseRow | undefined,
@@ -37,12 +37,12 @@ function sendWithdrawn(transition: Transition, { requester, job, attempt }: Leas
 /** At the lead a Release ends the attempt. Once this is journalled, nothing starts any more. */
 function releaseGang(transition: Transition, row: LeaseRow, gang: Gang, cause: EndCause): void {
   const detail = 'released by the requester'
-  const known = gang.outcome !== undefined
+  const hasOutcome = gang.outcome !== undefined
   if (gang.started === undefined) {
     endUnstarted(transition, gang, detail, '')
     endLease(transition, row, cause, detail)
     sendWithdrawn(transition, row)
-  } else if (!known) {
+  } else if (!hasOutcome) {
     decideOutcome(transition, gang, outcomeOf(cause, detail))
   } else {
     sendLatest(transition, gang, row.requester)

@@ -5,7 +5,7 @@ import { keepCopy } from './gang/copy.ts'
 import { keepOutputs, sendResult } from './gang/finish.ts'
 import { sendFinish } from './gang/gang.ts'
 import { GangPhase } from './gang-phases.ts'
-import { answerMs, endLease, sendEnd, stopWork, unansweredMs } from './lease/ending.ts'
+import { ackedRetentionMs, endLease, sendEnd, stopWork, unackedRetentionMs } from './lease/ending.ts'
 import { dropHold } from './lease/hold.ts'
 import { restartIntroductions, reportIntroductionUse } from './introductions.ts'
 import { rows, signedUsage } from './units.ts'
@@ -13,7 +13,7 @@ import type { Gang, LeaseRow } from './state.ts'
 import { isLive, LeasePhase } from './lease-phases.ts'
 import { timerKey, type Transition } from './transition.ts'
 
-/** The first input after a replay. Timers and idempotent effects are started again. */
+/** Handles the first input after the journal is replayed. Restarts timers and idempotent effects. */
 export function onRestarted(transition: Transition): void {
   transition.updateLive({ restartedAt: transition.at.wallMs })
   for (const row of rows(transition)) restartRow(transition, row)
@@ -30,9 +30,10 @@ function restartRow(transition: Transition, row: LeaseRow): void {
       used: signedUsage(transition, row)
     })
   if (row.phase === LeasePhase.stopping) return stopWork(transition, row, row.ending?.usage !== undefined)
-  const left = (row.endedAt ?? transition.at.wallMs) + unansweredMs(row) - transition.at.wallMs
-  const wait = row.phase === LeasePhase.ended && !row.acked.includes(row.requester) ? left : answerMs(row)
-  transition.setTimer(timerKey('phase', row.lease), wait)
+  const remainingMs = (row.endedAt ?? transition.at.wallMs) + unackedRetentionMs(row) - transition.at.wallMs
+  const delayMs =
+    row.phase === LeasePhase.ended && !row.acked.includes(row.requester) ? remainingMs : ackedRetentionMs(row)
+  transition.setTimer(timerKey('phase', row.lease), delayMs)
   if (row.signature !== undefined) reportIntroductionUse(transition, row)
   sendEnd(transition, row.lease)
 }
@@ -43,8 +44,8 @@ function restartGang(transition: Transition, gang: Gang): void {
   if (phase === GangPhase.keeping) keepOutputs(transition, lease)
   if (phase === GangPhase.closed) transition.setTimer(timerKey('gang', lease), ANSWER_TTL_MS)
   if (phase === GangPhase.serving) {
-    const left = (gang.outcomeAt ?? 0) + commit.terms.retentionMs - transition.at.wallMs
-    transition.setTimer(timerKey('gang', lease), left)
+    const remainingMs = (gang.outcomeAt ?? 0) + commit.terms.retentionMs - transition.at.wallMs
+    transition.setTimer(timerKey('gang', lease), remainingMs)
     sendResult(transition, lease)
   }
   sendFinish(transition, lease)

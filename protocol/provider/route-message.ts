@@ -39,8 +39,8 @@ export function onMessage(transition: Transition, message: Signed<Message>, via:
     return onFreeRefused(transition, message as MessageOf<'refusal'>)
   const lease = leaseKey(body.job, body.attempt)
   const row = transition.row(lease)
-  const anyHandler = handlerIn(ANY_HANDLERS, body.type)
-  if (anyHandler !== undefined) return anyHandler(transition, row, message)
+  const optionalLeaseHandler = handlerIn(OPTIONAL_LEASE_HANDLERS, body.type)
+  if (optionalLeaseHandler !== undefined) return optionalLeaseHandler(transition, row, message)
   const rowHandler = handlerIn(LEASE_HANDLERS, body.type)
   if (rowHandler !== undefined)
     return row === undefined ? dropUnknown(transition, message) : rowHandler(transition, row, message)
@@ -50,15 +50,15 @@ export function onMessage(transition: Transition, message: Signed<Message>, via:
     return gang === undefined ? dropUnknown(transition, message) : gangHandler(transition, gang, message)
 }
 
-type Handlers<A> = { readonly [T in MessageType]?: (transition: Transition, about: A, message: MessageOf<T>) => void }
+type Handlers<A> = { readonly [T in MessageType]?: (transition: Transition, subject: A, message: MessageOf<T>) => void }
 
-/** A handler in these tables only gets messages of its own type. */
+/** The cast is safe, because a handler in these tables only gets messages of its own type. */
 function handlerIn<A>(handlers: Handlers<A>, type: MessageType) {
-  return handlers[type] as ((transition: Transition, about: A, message: Signed<Message>) => void) | undefined
+  return handlers[type] as ((transition: Transition, subject: A, message: Signed<Message>) => void) | undefined
 }
 
 /** Messages that are answered even if the lease is unknown. */
-const ANY_HANDLERS: Handlers<LeaseRow | undefined> = Object.freeze({
+const OPTIONAL_LEASE_HANDLERS: Handlers<LeaseRow | undefined> = Object.freeze({
   award: (transition, _, message) => onAward(transition, message),
   commit(transition, row, message) {
     const isLeased = row?.commit !== undefined && row.requester === message.from
@@ -70,7 +70,7 @@ const ANY_HANDLERS: Handlers<LeaseRow | undefined> = Object.freeze({
   release: onRelease,
   renewAsk: onRenewAsk,
   statusAsk: onStatusAsk,
-  resultAck: (transition, _, message) => resultAck(transition, message),
+  resultAck: (transition, _, message) => routeResultAck(transition, message),
   introductionShown: (transition, _, message) => onIntroductionShown(transition, message),
   introductionUsed: (transition, _, message) => onIntroductionUsed(transition, message)
 })
@@ -99,7 +99,7 @@ const GANG_HANDLERS: Handlers<Gang> = Object.freeze({
   leaseEnd: onLeaseEnd
 })
 
-function resultAck(transition: Transition, { from, body }: MessageOf<'resultAck'>): void {
+function routeResultAck(transition: Transition, { from, body }: MessageOf<'resultAck'>): void {
   const lease = leaseKey(body.job, body.attempt)
   const gang = transition.gang(lease)
   const copy = transition.state.table.copies[lease]

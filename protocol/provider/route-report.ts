@@ -8,12 +8,12 @@ import { announce, changeWallet } from './bidding/advert.ts'
 import { onPoolReport } from './bidding/pool.ts'
 import { onTunnelFailed } from './gang/apart.ts'
 import { onCopyKept } from './gang/copy.ts'
-import { onRankExited, onRankSaid } from './gang/exits.ts'
+import { onRankExited, onRankLogLines } from './gang/exits.ts'
 import { onKept, onProgramExited, onWorkFailed } from './gang/finish.ts'
 import { onPrepared, onTunnelOpen, onTunnelUp } from './lease/mesh.ts'
 import { onWorkReady } from './lease/start.ts'
 import { onStopped } from './lease/ending.ts'
-import { noteSpeeds } from './speed-notes.ts'
+import { recordSpeedNotes } from './speed-notes.ts'
 import { noteSlow } from './gang/slow.ts'
 import { isRunning, LeasePhase } from './lease-phases.ts'
 import { type LeaseRow, leaseKey } from './state.ts'
@@ -31,7 +31,7 @@ export function onReport(transition: Transition, report: Report): LeaseKey[] {
     return []
   }
   if (report.type === 'speedNotes') {
-    noteSpeeds(transition, report.notes)
+    recordSpeedNotes(transition, report.notes)
     return []
   }
   if (report.type === 'channelRead' || report.type === 'channelFailed') noteChainAccess(transition, report)
@@ -46,7 +46,7 @@ export function onReport(transition: Transition, report: Report): LeaseKey[] {
     transition.emitDropped(report.type, 'stale', { lease: report.lease, epoch: report.epoch })
     return []
   }
-  const handle = ON_REPORT[report.type] as
+  const handle = REPORT_HANDLERS[report.type] as
     | ((transition: Transition, row: LeaseRow, report: LeaseReport) => void)
     | undefined
   handle?.(transition, row, report)
@@ -55,7 +55,7 @@ export function onReport(transition: Transition, report: Report): LeaseKey[] {
 
 type LeaseReport = Extract<Report, { lease: LeaseKey }>
 
-const ON_REPORT: {
+const REPORT_HANDLERS: {
   readonly [T in LeaseReport['type']]?: (
     transition: Transition,
     row: LeaseRow,
@@ -66,7 +66,7 @@ const ON_REPORT: {
   tunnelOpen: (transition, row, { peer }) => onTunnelOpen(transition, row, peer),
   tunnelUp: (transition, row, { peer }) => onTunnelUp(transition, row, peer),
   tunnelFailed: onTunnelFailed,
-  archiveFetched: (transition, row, { bytesPerSecond }) => measured(transition, row, bytesPerSecond),
+  archiveFetched: (transition, row, { bytesPerSecond }) => recordDownloadRate(transition, row, bytesPerSecond),
   headListening: (transition, row) => transition.emit('head:listening', row),
   workReady: onWorkReady,
   workFailed: onWorkFailed,
@@ -81,7 +81,7 @@ const ON_REPORT: {
   preparing: (transition, { lease }, { line }) =>
     transition.updateMember(lease, { preparing: { line, mono: transition.at.monoMs } }),
   stored: (transition, { lease }, { changes }) => transition.updateMember(lease, { stored: changes }),
-  rankSaid: onRankSaid,
+  rankSaid: onRankLogLines,
   graceOver: onGraceOver,
   stopped: onStopped
 })
@@ -90,11 +90,11 @@ const ON_REPORT: {
 const MAX_RATES = 256
 
 /** Stores a measured download rate for later bids. */
-function measured(transition: Transition, { requester }: LeaseRow, bytesPerSecond: number): void {
+function recordDownloadRate(transition: Transition, { requester }: LeaseRow, bytesPerSecond: number): void {
   if (bytesPerSecond <= 0) return
-  const { [requester]: before = bytesPerSecond, ...others } = transition.state.live.rates
+  const { [requester]: previousRate = bytesPerSecond, ...others } = transition.state.live.rates
   const latest = Object.fromEntries(Object.entries(others).slice(1 - MAX_RATES))
-  transition.updateLive({ rates: { ...latest, [requester]: Math.round((before + bytesPerSecond) / 2) } })
+  transition.updateLive({ rates: { ...latest, [requester]: Math.round((previousRate + bytesPerSecond) / 2) } })
 }
 
 /**

@@ -22,7 +22,7 @@ import { askRenewal, checkOrphan, lapse } from './lease/renewal.ts'
 import type { LeaseRow } from './state.ts'
 import type { LeasePhase } from './lease-phases.ts'
 import { timerKey, type Transition } from './transition.ts'
-import { forgetOld } from './waiting.ts'
+import { pruneQueue } from './waiting.ts'
 import { endUnfunded, isFunded, readDeposit } from './lease/deposit.ts'
 
 /** Handles a timer and returns the lease that it is about. */
@@ -38,7 +38,7 @@ export function onTimer(transition: Transition, key: string): LeaseKey[] {
 }
 
 const LEASE_TIMERS: Readonly<Record<string, (transition: Transition, row: LeaseRow) => void>> = Object.freeze({
-  phase: (transition, row) => ON_PHASE_OVER[row.phase](transition, row),
+  phase: (transition, row) => PHASE_TIMEOUT_HANDLERS[row.phase](transition, row),
   lapse,
   deposit: readDeposit,
   late: askRenewal,
@@ -53,7 +53,7 @@ const LEASE_TIMERS: Readonly<Record<string, (transition: Transition, row: LeaseR
 
 const GANG_TIMERS: Readonly<Record<string, (transition: Transition, lease: LeaseKey) => void>> = Object.freeze({
   // A reservation has expired. The next requester is notified at the end of this transition.
-  call: forgetOld,
+  call: pruneQueue,
   introduced: onIntroductionOver,
   started: sendStarted,
   members: repeatMemberList,
@@ -71,29 +71,30 @@ const GANG_TIMERS: Readonly<Record<string, (transition: Transition, lease: Lease
 })
 
 /** What happens when a phase of a lease lasts too long (`LEASE_TRANSITIONS`). */
-const ON_PHASE_OVER: Readonly<Record<LeasePhase, (transition: Transition, row: LeaseRow) => void>> = Object.freeze({
-  held: (transition, row) => dropHold(transition, row, RefusalCode.holdExpired, 'hold:expired'),
-  leased: formingOver,
-  withdrawing: (transition, row) =>
-    endLease(transition, row, EndCause.notStarted, 'the driver’s member did not answer the Withdraw'),
-  running: termOver,
-  lapsed: termOver,
-  stopping: (transition, row) => stopWork(transition, row, row.ending?.usage !== undefined),
-  ended: forgetLease,
-  over: forgetLease,
-  forgotten: () => undefined
-})
+const PHASE_TIMEOUT_HANDLERS: Readonly<Record<LeasePhase, (transition: Transition, row: LeaseRow) => void>> =
+  Object.freeze({
+    held: (transition, row) => dropHold(transition, row, RefusalCode.holdExpired, 'hold:expired'),
+    leased: onStartTimeout,
+    withdrawing: (transition, row) =>
+      endLease(transition, row, EndCause.notStarted, 'the driver’s member did not answer the Withdraw'),
+    running: onTermExpired,
+    lapsed: onTermExpired,
+    stopping: (transition, row) => stopWork(transition, row, row.ending?.usage !== undefined),
+    ended: forgetLease,
+    over: forgetLease,
+    forgotten: () => undefined
+  })
 
-function termOver(transition: Transition, row: LeaseRow): void {
+function onTermExpired(transition: Transition, row: LeaseRow): void {
   const afterLead = row.commit?.driver !== transition.options.self
   endLease(transition, row, EndCause.termOver, 'the lease’s term is over', { afterLead })
 }
 
 /**
- * There was no Started in time. The lead ends the attempt; another member asks to withdraw. Both wait while an environment is
- * being made.
+ * Started did not arrive in time. The lead ends the attempt; any other member asks to withdraw. Both keep waiting while
+ * an environment is being built.
  */
-function formingOver(transition: Transition, row: LeaseRow): void {
+function onStartTimeout(transition: Transition, row: LeaseRow): void {
   if (!isFunded(transition, row)) return endUnfunded(transition, row)
   if (waitsForPreparation(transition, row)) return transition.setTimer(timerKey('phase', row.lease), PREPARING_AGAIN_MS)
   const gang = transition.gang(row.lease)

@@ -6,25 +6,25 @@ import type { Transition } from './transition.ts'
 /** Only the newest notes are kept. */
 const MAX_KEPT = 64
 
-/** Remembers those notes that somebody else wrote about this provider. */
-export function noteSpeeds(transition: Transition, notes: ReadonlyArray<Signed<SpeedNote>>): void {
+/** Stores the notes that other peers wrote about this provider. */
+export function recordSpeedNotes(transition: Transition, notes: ReadonlyArray<Signed<SpeedNote>>): void {
   const { self } = transition.options
   const byOthers = notes.filter(({ from, body }) => body.provider === self && from !== self)
-  transition.updateLive({ speeds: withNotes(transition.state.live.speeds, byOthers) })
+  transition.updateLive({ speeds: mergeSpeedNotes(transition.state.live.speeds, byOthers) })
 }
 
 /** Extracts the speed note from a countersigned receipt, if both have the same signer. */
-export function noteIn({ body, from }: Signed<LeaseEndAck>): Array<Signed<SpeedNote>> {
+export function extractSpeedNote({ body, from }: Signed<LeaseEndAck>): Array<Signed<SpeedNote>> {
   const { speed } = body.signature?.body ?? {}
   return speed?.from === from ? [speed] : []
 }
 
 /** The newest note of each requester for each program and GPU. */
-export function withNotes(
-  known: ReadonlyArray<Signed<SpeedNote>>,
+export function mergeSpeedNotes(
+  existing: ReadonlyArray<Signed<SpeedNote>>,
   added: ReadonlyArray<Signed<SpeedNote>>
 ): Array<Signed<SpeedNote>> {
-  const newestFirst = [...added, ...known].toSorted((a, b) => b.issuedAt - a.issuedAt)
+  const newestFirst = [...added, ...existing].toSorted((a, b) => b.issuedAt - a.issuedAt)
   const byKey = new Map<string, Signed<SpeedNote>>()
   for (const note of newestFirst) {
     const { family, gpu, gpus } = note.body
@@ -34,7 +34,7 @@ export function withNotes(
   return [...byKey.values()].slice(0, MAX_KEPT)
 }
 
-/** Selects notes for a bid, those about the same program first. Omits the requester's own notes. */
+/** Selects notes for a bid, those about the same program (`family`) first. Omits the requester's own notes. */
 export function notesFor(
   notes: ReadonlyArray<Signed<SpeedNote>>,
   requester: PeerId,
@@ -43,6 +43,6 @@ export function notesFor(
   // Older versions send no family and cannot read notes.
   if (family === undefined || family === '') return []
   const others = notes.filter(({ from }) => from !== requester)
-  const isSame = ({ body }: Signed<SpeedNote>): boolean => body.family === family
-  return [...others.filter(isSame), ...others.filter((note) => !isSame(note))].slice(0, MAX_SPEED_NOTES)
+  const isSameFamily = ({ body }: Signed<SpeedNote>): boolean => body.family === family
+  return [...others.filter(isSameFamily), ...others.filter((note) => !isSameFamily(note))].slice(0, MAX_SPEED_NOTES)
 }

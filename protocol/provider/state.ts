@@ -41,9 +41,8 @@ import type { WalletInfo } from '../payment/policy.ts'
 import type { Voucher } from '../messages/payment.ts'
 
 /**
- * The usage of a lease when its end begins, and then its paid grace period.
- * `unitMs` is units × milliseconds. Use that stayed unsigned for longer than
- * the lease's ttl is left out.
+ * A lease's usage up to the start of its ending, plus any paid grace period. `unitMs` is units × milliseconds. Usage
+ * that stayed unsigned for longer than the lease's TTL is excluded.
  */
 export interface Usage {
   startedAt: number
@@ -64,7 +63,7 @@ export interface LeaseRow {
   requester: PeerId
   trace: string
   name: string
-  /** The recorded answer to the Award. */
+  /** The recorded response to the Award. */
   grant: LeaseGrant
   /** Set if the lease is paid through a channel. */
   channel?: Channel
@@ -74,7 +73,7 @@ export interface LeaseRow {
   /** When the hold began. `sinceMono` is when the current phase began. */
   heldMono: number
   sinceMono: number
-  /** Why the hold is over. From then on it is the recorded answer to the Award. */
+  /** Why the hold ended. From then on it is the recorded response to the Award. */
   refusal?: Refusal
   commit?: Commit
   digest?: Digest
@@ -82,21 +81,23 @@ export interface LeaseRow {
   startedAt?: number
   /** With `perNode`: how this member's own process ended. */
   exited?: Outcome
-  /** `Award.round`. */
+  /** The `round` of the Award, which is set if it recruits a replacement member. */
   round?: number
   /** Training has started, and can now survive the loss of any member. */
   resilient?: true
   /** Each signer's latest sequence number, and the largest signed usage. */
   renewals: { numbers: Record<PeerId, number>; unitMs: number }
+  /** Set once the lease starts to end. `apart` is the member that this one could not connect to. */
   ending?: { cause: EndCause; detail: string; apart?: PeerId; usage?: Usage }
   end?: LeaseEnd
   endedAt?: number
+  /** The peers that have acknowledged `end`. */
   acked: PeerId[]
   /** The requester's countersignature on the receipt. */
   signature?: Signed<ReceiptSignature>
   /** Why the requester did not countersign. */
   dispute?: string
-  /** Who has introduced the requester, and for how much. */
+  /** The peer that introduced the requester, and the credit that it granted. */
   introduced?: Introducer
   /** A copy of the result was kept here and then removed. A late repeat of the Result must not create another one. */
   copied?: true
@@ -104,7 +105,7 @@ export interface LeaseRow {
   erased?: true
 }
 
-/** A gang, as its lead stores it. */
+/** A gang (the members of one attempt), as its lead stores it. */
 export interface Gang {
   lease: LeaseKey
   job: JobId
@@ -115,6 +116,7 @@ export interface Gang {
   phase: GangPhase
   commit: Commit
   digest: Digest
+  /** The signed Lease from each member's Ready message. */
   readys: Record<PeerId, Signed<Lease>>
   started?: Array<Signed<Lease>>
   startedMono?: number
@@ -124,9 +126,12 @@ export interface Gang {
   lastReport?: ProgramReport | undefined
   scalars?: ScalarBatch
   sync?: SyncState
-  /** With `perNode`: how the members' processes ended, in the order in which the lead heard of it. */
+  /** With `perNode`: how the members' processes exited, in the order in which the lead learned of it. */
   exits?: Array<{ peer: PeerId; outcome: Outcome; mono: number }>
-  /** The program has failed, and its sandbox is kept since `mono`. Whatever ends the attempt now, this is its outcome. */
+  /**
+   * Set while a failed program's sandbox is kept for debugging, since `mono`. `outcome` becomes the attempt's outcome,
+   * whatever ends it.
+   */
   held?: { outcome: Outcome; mono: number }
   /** How each member's lease ended. `detail` is only kept if the cause is a lack of memory. */
   ends: Record<PeerId, { cause: EndCause; detail?: string; output?: Blob }>
@@ -135,15 +140,17 @@ export interface Gang {
   /** The program's log, packed at the lead. */
   log?: Blob
   result?: Result
+  /** The peers that have acknowledged the result. */
   acked: PeerId[]
 }
 
-/** The copy of a result that the next delegate keeps. */
+/** A backup copy of a result, which the next delegate stores. */
 export interface Copy {
   lease: LeaseKey
   job: JobId
   attempt: number
   phase: CopyPhase
+  /** The lead of the attempt. */
   driver: PeerId
   requester: PeerId
   result: Result
@@ -153,7 +160,9 @@ export interface Copy {
 
 /** An introduction issued by this peer. Its credit is refunded at `untilAt` unless the provider reports its use. */
 export interface Issued {
+  /** The requester that was introduced. */
   to: PeerId
+  /** The provider that it was introduced to. */
   at: PeerId
   unitMs: number
   attempt: number
@@ -163,9 +172,9 @@ export interface Issued {
 
 export interface ChannelAccount {
   channel: Channel
-  /** The highest one. */
+  /** The voucher with the highest total. */
   voucher?: Voucher
-  /** The sum over all leases, past ones too. It falls if a lease is not billed after all. */
+  /** The earnings of all leases, past ones too. It decreases if a lease ends up unbilled. */
   earnedMicro: number
   /** The highest that `earnedMicro` has been. */
   peakMicro: number
@@ -182,7 +191,7 @@ export interface ProviderTable {
   copies: Record<LeaseKey, Copy>
   /** Introductions by this peer whose use is not known yet, by job. Absent in older journals. */
   introductions?: Readonly<Record<JobId, Issued>>
-  /** By `channelKey`. Absent before the first payment. */
+  /** Payment channel accounts, keyed by `channelKey`. Absent before the first payment. */
   channels?: Readonly<Record<string, ChannelAccount>>
 }
 
@@ -224,17 +233,17 @@ export interface MemberState extends InitialMember {
   othersPreparing?: Preparing
   /** When each silent member was last confirmed to be slow rather than dead. */
   slowMono?: Record<PeerId, number>
-  /** What this member's training process has reported, and at the lead also those of the others. */
+  /** The status that each member's training process has reported. Only the lead has entries for other members. */
   syncs?: Record<PeerId, SyncState>
   /** At the lead: when training processes began to exclude a member that has not been declared lost. */
   disputeMono?: number | undefined
   /** At the lead: the member that ended the attempt by announcing its stop. Its LeaseEnd is still to come. */
   stopping?: PeerId
-  /** The channel's latest balance, once it has had room for this lease. */
+  /** The payment channel's latest balance. Set once the balance has been enough to cover this lease. */
   deposit?: { balanceMicro: number; readMono: number }
   /** Whether the last read of the channel has failed. */
   isChainUnreadable?: boolean
-  /** When a grace period that the requester pays for has ended, or will at the latest. */
+  /** When the paid grace period ended, or its deadline if it is still running. */
   graceEndMono?: number
 }
 
@@ -253,10 +262,10 @@ export interface ProviderLive {
   refused: ReadonlyArray<{ key: string; refusal: Refusal; mono: number }>
   /** Each requester's download rate in bytes per second, most recent last. A moving average with weight 0.5. */
   rates: Record<PeerId, number>
-  /** What is kept for incremental uploads. */
+  /** The archives cached for incremental uploads. */
   archives?: readonly HeldArchive[]
   members: Record<LeaseKey, MemberState>
-  /** What requesters wrote about this provider's speed, the newest first. */
+  /** Requesters' signed measurements of this provider's speed, newest first. */
   speeds: ReadonlyArray<Signed<SpeedNote>>
   /** Retry counts by timer key. */
   repeats: Record<string, number>
@@ -266,6 +275,7 @@ export interface ProviderLive {
   served?: readonly string[]
   pool?: PoolState
   wallet?: WalletInfo | undefined
+  /** Whether this node is in a private network. */
   isPrivate?: boolean
 }
 
@@ -285,7 +295,7 @@ const NEW_MEMBER = {
   readySent: false,
   beats: 0,
   beatMono: 0,
-  /** When each peer was last heard about this lease. */
+  /** When the last message about this lease arrived from each peer (monotonic clock). */
   heard: {} as Record<PeerId, number>,
   /** With `perNode`, at the lead: the last lines of each other member's process, in case that member is lost. */
   lastLines: {} as Record<PeerId, string[]>,

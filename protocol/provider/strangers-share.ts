@@ -12,14 +12,14 @@ import type { Transition } from './transition.ts'
 /** The strangers' fraction of the time, unless the network's maintainers set another. */
 const DEFAULT_SHARE = 0.03
 /** The bucket's capacity per unit. */
-const MAX_SAVED_MS = 7_200_000
+const BUCKET_CAPACITY_MS = 7_200_000
 /** The longest run that may start on the strangers' share. */
 const LONGEST_RUN_MS = 3_600_000
 
 export const NO_SHARE: Share = Object.freeze({ savedMs: 0, mono: 0, runs: Object.freeze({}) })
 
 /** Refills the bucket and charges the runs that have ended. Returns the same object if none has. */
-export function settled(transition: Transition, share: Share): Share {
+export function settleShare(transition: Transition, share: Share): Share {
   const ended = Object.keys(share.runs).filter((lease) => !takesUnits(transition.row(lease)?.phase ?? 'forgotten'))
   if (ended.length === 0) return share
   const used = ended.map((lease) => {
@@ -27,21 +27,21 @@ export function settled(transition: Transition, share: Share): Share {
     return row === undefined ? 0 : (row.sinceMono - row.heldMono) * row.grant.units.length
   })
   const runs = Object.fromEntries(Object.entries(share.runs).filter(([lease]) => !ended.includes(lease)))
-  return { savedMs: savedNow(transition, share) - sum(used), mono: transition.at.monoMs, runs }
+  return { savedMs: refilledBalanceMs(transition, share) - sum(used), mono: transition.at.monoMs, runs }
 }
 
 /** The current balance, after deducting the expected usage of active runs. */
-export function leftMs(transition: Transition, share: Share): number {
-  const taken = Object.entries(share.runs).map(([lease, expected]) => {
+export function shareBalanceMs(transition: Transition, share: Share): number {
+  const activeUsage = Object.entries(share.runs).map(([lease, expected]) => {
     const row = transition.row(lease)
     return row === undefined ? 0 : Math.max(expected, (transition.at.monoMs - row.heldMono) * row.grant.units.length)
   })
-  return savedNow(transition, share) - sum(taken)
+  return refilledBalanceMs(transition, share) - sum(activeUsage)
 }
 
-function savedNow({ at, state }: Transition, { savedMs, mono }: Share): number {
+function refilledBalanceMs({ at, state }: Transition, { savedMs, mono }: Share): number {
   const { units: { length: units } = [], strangersPart = DEFAULT_SHARE } = state.live.settings ?? {}
-  return Math.min(MAX_SAVED_MS * units, savedMs + strangersPart * (at.monoMs - mono) * units)
+  return Math.min(BUCKET_CAPACITY_MS * units, savedMs + strangersPart * (at.monoMs - mono) * units)
 }
 
 function sum(values: readonly number[]): number {
@@ -50,16 +50,16 @@ function sum(values: readonly number[]): number {
 
 /** Adds a run that starts on the strangers' share. */
 export function withRun(share: Share, lease: LeaseKey, needs: Requirements): Share {
-  const ms = statedMs(needs) ?? LONGEST_RUN_MS
+  const ms = declaredDurationMs(needs) ?? LONGEST_RUN_MS
   return { ...share, runs: { ...share.runs, [lease]: ms * (needs.gpus?.count ?? 1) } }
 }
 
 /** Whether the run's declared duration, if any, is short enough for the strangers' share. */
-export function isShort(needs: Requirements): boolean {
-  return (statedMs(needs) ?? 0) <= LONGEST_RUN_MS
+export function isShortRun(needs: Requirements): boolean {
+  return (declaredDurationMs(needs) ?? 0) <= LONGEST_RUN_MS
 }
 
-function statedMs({ durationMs, termMs }: Requirements): number | undefined {
+function declaredDurationMs({ durationMs, termMs }: Requirements): number | undefined {
   if (termMs !== DEFAULT_TERM_MS) return termMs
   return durationMs > 0 ? durationMs : undefined
 }

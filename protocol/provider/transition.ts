@@ -2,7 +2,7 @@
 import { MESSAGE_TTL_MS } from '../limits.ts'
 import type { Effect, LeaseKey } from '../effects.ts'
 import type { Moment, PeerOptions } from '../state-machine.ts'
-import type { Message, OfAttempt, PeerId, Signed } from '../messages/messages.ts'
+import type { Message, AttemptRef, PeerId, Signed } from '../messages/messages.ts'
 import { apply, without } from './apply.ts'
 import { backoffMs } from '../market/backoff.ts'
 import type { Ledger } from '../reputation/ledger.ts'
@@ -105,9 +105,9 @@ export class Transition {
   }
 
   /** Adds an event about a lease or gang to the event log. */
-  emit(event: string, about: Subject, fields: Record<string, unknown> = {}): void {
-    const { job, attempt, epoch, trace } = about
-    const currency = about.grant?.payment?.currency
+  emit(event: string, subject: Subject, fields: Record<string, unknown> = {}): void {
+    const { job, attempt, epoch, trace } = subject
+    const currency = subject.grant?.payment?.currency
     this.effects.push({
       type: 'emit',
       event: { event, trace, job, attempt, epoch, ...(currency && { currency }), ...fields }
@@ -115,18 +115,23 @@ export class Transition {
   }
 
   /** Logs how long a step took (README, section 12). */
-  span(about: Subject, step: string, startMono: number): void {
-    this.emit('span', about, { step, startMono, ms: this.at.monoMs - startMono })
+  span(subject: Subject, step: string, startMono: number): void {
+    this.emit('span', subject, { step, startMono, ms: this.at.monoMs - startMono })
   }
 
-  /** Logs an input that was ignored because it does not fit the current state. This is no error. */
-  emitDropped(what: string, reason: string, fields: Record<string, unknown> = {}): void {
-    this.effects.push({ type: 'emit', event: { event: 'input:dropped', input: what, reason, ...fields } })
+  /** Logs an input that was ignored because it does not fit the current state. This is not an error. */
+  emitDropped(inputType: string, reason: string, fields: Record<string, unknown> = {}): void {
+    this.effects.push({ type: 'emit', event: { event: 'input:dropped', input: inputType, reason, ...fields } })
   }
 
   /** Logs an ignored message. */
-  drop(peer: PeerId, { type, job }: Message & OfAttempt, reason: string, more: Record<string, unknown> = {}): void {
-    this.emitDropped(type, reason, { peer, job, ...more })
+  drop(
+    peer: PeerId,
+    { type, job }: Message & AttemptRef,
+    reason: string,
+    extraFields: Record<string, unknown> = {}
+  ): void {
+    this.emitDropped(type, reason, { peer, job, ...extraFields })
   }
 
   /** Compares the SHA-256 hashes of two strings bytewise. */

@@ -30,12 +30,12 @@ function idleUnits(transition: Transition, settings: ProviderSettings): UnitOffe
 }
 
 /**
- * Whether `asking` may preempt this hold. Within one job, the later attempt wins. Between jobs, the higher hash of
+ * Whether `request` may preempt this hold. Within one job, the later attempt wins. Between jobs, the higher hash of
  * (requester, job, attempt) wins.
  */
-export function isPreemptibleBy(transition: Transition, row: LeaseRow, asking: Attempt): boolean {
+export function isPreemptibleBy(transition: Transition, row: LeaseRow, request: Attempt): boolean {
   if (row.phase !== LeasePhase.held) return false
-  const { requester, job, attempt } = asking
+  const { requester, job, attempt } = request
   if (row.requester === requester && row.job === job) return row.attempt < attempt
   return (
     transition.compareHashes(attemptKey(row.requester, row.job, row.attempt), attemptKey(requester, job, attempt)) < 0
@@ -56,7 +56,10 @@ export function elapsedUnitMs(transition: Transition, row: LeaseRow): number {
   return row.grant.units.length * (transition.at.monoMs - (row.startedMono ?? transition.at.monoMs))
 }
 
-/** How much usage may be unsigned: the lease's ttl or the rest of its advance, in unit-milliseconds. */
+/**
+ * How much usage may be unsigned, in unit-milliseconds: the lease's TTL or the rest of its advance payment, whichever
+ * is larger.
+ */
 export function maxUnsignedUnitMs(transition: Transition, row: LeaseRow): number {
   const { grant, commit, renewals } = row
   const { length } = grant.units
@@ -65,18 +68,21 @@ export function maxUnsignedUnitMs(transition: Transition, row: LeaseRow): number
   return Math.max(length * leaseTtlMs(row), advancedUnitMs)
 }
 
-/** The lease's advance, or 0. It counts from the first renewal, which shows that the requester knows of the start. */
+/**
+ * The run time that the requester has paid for in advance, or 0. It applies from the first renewal, which shows that
+ * the requester knows of the start.
+ */
 export function advanceMs(transition: Transition, { grant, commit, renewals }: LeaseRow): number {
   const applies = takesAdvance(grant) && renewals.unitMs > 0 && !isReplacement(commit, transition.options.self)
   return applies ? (commit?.terms.advanceMs ?? 0) : 0
 }
 
-/** The part of the advance that is not kept for the grace period. */
+/** The part of the advance payment that is not reserved for the grace period. */
 export function advancedRunMs(transition: Transition, row: LeaseRow): number {
   return Math.max(0, advanceMs(transition, row) - billedGraceMs(row.commit?.terms.graceMs))
 }
 
-/** The requester chooses the terms, so a paid lease has its own cap. */
+/** The lease's TTL. The requester chooses the terms, so the provider caps it for paid leases. */
 export function leaseTtlMs({ grant, commit }: LeaseRow): number {
   return Math.min(commit?.terms.leaseTtlMs ?? 0, grant.payment === undefined ? Infinity : PAID_LEASE_TTL_MS)
 }
@@ -89,7 +95,7 @@ export function unsignedMs(transition: Transition, row: LeaseRow): number {
   return (elapsedUnitMs(transition, row) - row.renewals.unitMs) / row.grant.units.length
 }
 
-/** What a bid or grant promises this requester for the time that it is away. */
+/** The terms that a bid or grant offers this requester for running its job while it is offline. */
 export function absenceFor(transition: Transition, requester: PeerId): Pick<Bid, 'absence'> {
   const { maxOrphanMs, owners = [] } = transition.state.live.settings ?? {}
   if (maxOrphanMs === undefined) return {}
@@ -99,13 +105,16 @@ export function absenceFor(transition: Transition, requester: PeerId): Pick<Bid,
 
 /** Whether a lease has been without its requester for too long. An Award that needs its units ends it. */
 export function isOrphan(transition: Transition, row: LeaseRow): boolean {
-  if (row.phase === LeasePhase.running) return isPastCap(transition, row)
+  if (row.phase === LeasePhase.running) return exceedsMaxAbsence(transition, row)
   if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return false
   return unsignedMs(transition, row) >= survivesAbsenceMs(row.commit.terms, row.grant.absence)
 }
 
-/** Members renew each other's leases, which therefore never lapse. The owner's cap applies to them too. */
-function isPastCap(transition: Transition, { lease, grant, requester, startedMono }: LeaseRow): boolean {
+/**
+ * Whether the requester has been offline for longer than the provider's owner allows. Members renew each other's
+ * leases, so these never lapse and need this separate check.
+ */
+function exceedsMaxAbsence(transition: Transition, { lease, grant, requester, startedMono }: LeaseRow): boolean {
   if (!grant.absence?.maxMs || grant.payment !== undefined || startedMono === undefined) return false
   return (
     transition.at.monoMs - Math.max(startedMono, transition.member(lease).heard[requester] ?? 0) >= grant.absence.maxMs

@@ -27,25 +27,25 @@ export function updateQueue(transition: Transition, change: Partial<WaitQueue>):
  */
 export function enqueue(
   transition: Transition,
-  asking: Attempt,
+  request: Attempt,
   { needs, waits = false }: JobOffer
 ): Waiting | undefined {
-  if (transition.options.edition !== 2 || (!waits && asking.attempt === 1)) return undefined
+  if (transition.options.edition !== 2 || (!waits && request.attempt === 1)) return undefined
   const { monoMs } = transition.at
   const { waiting, draw, share } = queueOf(transition)
-  const before = waiting.find((entry) => isSameJob(entry, asking))
+  const existing = waiting.find((entry) => isSameJob(entry, request))
   const entry: Waiting = {
-    ...asking,
+    ...request,
     needs,
-    origin: transition.origin === '' ? (before?.origin ?? '') : transition.origin,
-    sinceMono: before?.sinceMono ?? monoMs,
+    origin: transition.origin === '' ? (existing?.origin ?? '') : transition.origin,
+    sinceMono: existing?.sinceMono ?? monoMs,
     askedMono: monoMs,
-    ...(before?.introduced === undefined ? {} : { introduced: before.introduced }),
-    ...(before?.told !== undefined && before.attempt === asking.attempt && { told: before.told }),
+    ...(existing?.introduced === undefined ? {} : { introduced: existing.introduced }),
+    ...(existing?.told !== undefined && existing.attempt === request.attempt && { told: existing.told }),
     ...(waits ? {} : { againMono: Infinity })
   }
-  const others = waiting.filter((each) => each !== before)
-  const kept = others.length < MAX_WAITING ? others : withoutMostFrequent(others)
+  const others = waiting.filter((each) => each !== existing)
+  const kept = others.length < MAX_WAITING ? others : evictFromLargestOrigin(others)
   const isFirst = draw === ''
   updateQueue(transition, {
     waiting: [...kept, entry],
@@ -55,33 +55,36 @@ export function enqueue(
 }
 
 /** Records when a requester of an older version will poll again. */
-export function expectAgain(transition: Transition, entry: Waiting, afterMs: number): void {
+export function recordNextPoll(transition: Transition, entry: Waiting, afterMs: number): void {
   const againMono = transition.at.monoMs + afterMs
   const waiting = queueOf(transition).waiting.map((each) => (each === entry ? { ...each, againMono } : each))
   updateQueue(transition, { waiting })
 }
 
 /** Removes a job that has been served or no longer needs units. */
-export function dequeue(transition: Transition, asking: Pick<Attempt, 'requester' | 'job'>): void {
+export function dequeue(transition: Transition, request: Pick<Attempt, 'requester' | 'job'>): void {
   const { waiting } = queueOf(transition)
-  const left = waiting.filter((entry) => !isSameJob(entry, asking))
-  if (left.length < waiting.length) updateQueue(transition, { waiting: left })
+  const remaining = waiting.filter((entry) => !isSameJob(entry, request))
+  if (remaining.length < waiting.length) updateQueue(transition, { waiting: remaining })
 }
 
 /**
  * Drops stale queue entries and expired reservations. The reservation `ended` expires regardless of the clock. A
  * requester that did not claim its reservation may be offline, so its other jobs are dropped until it asks again.
  */
-export function forgetOld(transition: Transition, ended?: LeaseKey): void {
+export function pruneQueue(transition: Transition, ended?: LeaseKey): void {
   const { monoMs } = transition.at
   const { waiting, reservations } = queueOf(transition)
-  const over = reservations.filter((each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === ended)
-  const gone = over.flatMap(({ requester, isClaimed }) => (isClaimed ? [] : [requester]))
-  const left = waiting.filter(
-    ({ requester, askedMono }) => monoMs - askedMono < WAITING_MS && !gone.includes(requester)
+  const expired = reservations.filter((each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === ended)
+  const absentRequesters = expired.flatMap(({ requester, isClaimed }) => (isClaimed ? [] : [requester]))
+  const remaining = waiting.filter(
+    ({ requester, askedMono }) => monoMs - askedMono < WAITING_MS && !absentRequesters.includes(requester)
   )
-  if (left.length < waiting.length || over.length > 0)
-    updateQueue(transition, { waiting: left, reservations: reservations.filter((each) => !over.includes(each)) })
+  if (remaining.length < waiting.length || expired.length > 0)
+    updateQueue(transition, {
+      waiting: remaining,
+      reservations: reservations.filter((each) => !expired.includes(each))
+    })
 }
 
 export function isSameJob(a: Pick<Attempt, 'requester' | 'job'>, b: Pick<Attempt, 'requester' | 'job'>): boolean {
@@ -89,7 +92,7 @@ export function isSameJob(a: Pick<Attempt, 'requester' | 'job'>, b: Pick<Attempt
 }
 
 /** Evicts the oldest entry of the IP network with the most entries, so that a flood evicts only its own. */
-function withoutMostFrequent(waiting: readonly Waiting[]): Waiting[] {
+function evictFromLargestOrigin(waiting: readonly Waiting[]): Waiting[] {
   const groups = Map.groupBy(waiting, ({ origin }) => origin)
   const largest = [...groups.values()].reduce((most, group) => (group.length > most.length ? group : most))
   return waiting.filter((entry) => entry !== largest[0])

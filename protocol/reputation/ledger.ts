@@ -25,11 +25,11 @@ export type Account = readonly Bucket[]
 export interface Bucket {
   /** Days since 1970, divided by ten and rounded down. */
   tenDays: number
-  /** What the other peer gave this one. */
+  /** The compute that the other peer gave this one. */
   gaveMs: number
-  /** What the other peer took from this one. */
+  /** The compute that the other peer took from this one. */
   tookMs: number
-  /** Its net credit from introductions (see `bookIntroduction`). */
+  /** The other peer's net credit from introductions (see `bookIntroduction`). */
   introducedMs: number
   /** What this peer gave to requesters that the other one introduced. Already in `introducedMs`; only for display. */
   gaveFriendsMs?: number
@@ -54,14 +54,14 @@ export interface Introduced {
 }
 
 const DAY_MS = 86_400_000
-const ROW_MS = 10 * DAY_MS
-const HALF_LIFE_ROWS = 9
-/** A peer may overdraw by this multiple of what it has given, so that an exchange can get started. */
-export const CREDIT = 1
+const BUCKET_MS = 10 * DAY_MS
+const HALF_LIFE_BUCKETS = 9
+/** A peer may overdraw by this multiple of the compute that it has given, so that an exchange can get started. */
+export const OVERDRAFT_FACTOR = 1
 /** The overdraft limit. */
 export const MAX_CREDIT_MS = 100 * 3_600_000
 /** Buckets per account. The oldest has by then lost more than 99 % of its weight. */
-const MAX_ROWS = 72
+const MAX_BUCKETS = 72
 
 export function emptyLedger(): Ledger {
   return { accounts: {} }
@@ -80,14 +80,14 @@ export function isComplete(ledger: Ledger | undefined): boolean {
 /** How much `peer` may still use here with priority. At 0 or below it is queued as a stranger. */
 export function allowanceOf(ledger: Ledger, peer: PeerId, wallMs: number): number {
   const { gaveMs, tookMs, introducedMs } = balanceOf(ledger, peer, wallMs)
-  const allowance = gaveMs - tookMs + introducedMs + creditFor(gaveMs)
+  const allowance = gaveMs - tookMs + introducedMs + overdraftFor(gaveMs)
   return (ledger.broken?.[peer] ?? 0) > wallMs ? Math.min(0, allowance) : allowance
 }
 
 /** How much this peer may still use at `peer` with priority, assuming that both have the same receipts. */
 export function allowanceAt(ledger: Ledger, peer: PeerId, wallMs: number): number {
   const { gaveMs, tookMs, introducedMs } = balanceOf(ledger, peer, wallMs)
-  return tookMs - gaveMs - introducedMs + creditFor(tookMs)
+  return tookMs - gaveMs - introducedMs + overdraftFor(tookMs)
 }
 
 /** The decayed totals of the account with `peer`. */
@@ -96,7 +96,7 @@ export function balanceOf(
   peer: PeerId,
   wallMs: number
 ): Omit<Bucket, 'tenDays' | 'gaveFriendsMs'> {
-  const now = rowOf(wallMs)
+  const now = bucketIndexOf(wallMs)
   const sum = { gaveMs: 0, tookMs: 0, introducedMs: 0 }
   for (const { tenDays, gaveMs, tookMs, introducedMs } of accounts[peer] ?? []) {
     const weight = weightAfter(now - tenDays)
@@ -108,12 +108,12 @@ export function balanceOf(
 }
 
 /** Imports the totals of older receipts, unless the ledger is already complete. */
-export function withPast(ledger: Ledger, past: Ledger['accounts']): Ledger {
+export function withImportedHistory(ledger: Ledger, past: Ledger['accounts']): Ledger {
   if (ledger.unread === undefined) return ledger
-  const rows = Object.entries(past).flatMap(([peer, account]) =>
-    account.map(({ tenDays, ...amounts }) => ({ peer, wallMs: tenDays * ROW_MS, ...amounts }))
+  const bookings = Object.entries(past).flatMap(([peer, account]) =>
+    account.map(({ tenDays, ...amounts }) => ({ peer, wallMs: tenDays * BUCKET_MS, ...amounts }))
   )
-  return { accounts: book(ledger, rows).accounts }
+  return { accounts: book(ledger, bookings).accounts }
 }
 
 /** The ledger after these bookings. The accounts are copied once for all of them. */
@@ -144,36 +144,36 @@ export function bookIntroduction(
   return book(ledger, bookings)
 }
 
-function creditFor(givenMs: number): number {
-  return Math.min(MAX_CREDIT_MS, CREDIT * givenMs)
+function overdraftFor(givenMs: number): number {
+  return Math.min(MAX_CREDIT_MS, OVERDRAFT_FACTOR * givenMs)
 }
 
 function withBooking(
   account: Account,
   { wallMs, gaveMs = 0, tookMs = 0, introducedMs = 0, gaveFriendsMs = 0 }: Booking
 ): Account {
-  const tenDays = rowOf(wallMs)
-  const at = account.findIndex((row) => row.tenDays === tenDays)
-  const row: Bucket = account[at] ?? { tenDays, gaveMs: 0, tookMs: 0, introducedMs: 0 }
-  const friendsMs = (row.gaveFriendsMs ?? 0) + gaveFriendsMs
+  const tenDays = bucketIndexOf(wallMs)
+  const index = account.findIndex((bucket) => bucket.tenDays === tenDays)
+  const bucket: Bucket = account[index] ?? { tenDays, gaveMs: 0, tookMs: 0, introducedMs: 0 }
+  const friendsMs = (bucket.gaveFriendsMs ?? 0) + gaveFriendsMs
   const next: Bucket = {
     tenDays,
-    gaveMs: row.gaveMs + gaveMs,
-    tookMs: row.tookMs + tookMs,
-    introducedMs: row.introducedMs + introducedMs,
+    gaveMs: bucket.gaveMs + gaveMs,
+    tookMs: bucket.tookMs + tookMs,
+    introducedMs: bucket.introducedMs + introducedMs,
     ...(friendsMs === 0 ? {} : { gaveFriendsMs: friendsMs })
   }
   // Prune by count rather than by age, because the clock may temporarily be far off.
-  return at === -1 ? [...account, next].slice(-MAX_ROWS) : account.with(at, next)
+  return index === -1 ? [...account, next].slice(-MAX_BUCKETS) : account.with(index, next)
 }
 
-function rowOf(wallMs: number): number {
-  return Math.floor(wallMs / ROW_MS)
+function bucketIndexOf(wallMs: number): number {
+  return Math.floor(wallMs / BUCKET_MS)
 }
 
 /** Buckets dated in the future get full weight. */
-function weightAfter(rows: number): number {
-  return rows <= 0 ? 1 : (WEIGHTS[rows] ?? 0)
+function weightAfter(ageInBuckets: number): number {
+  return ageInBuckets <= 0 ? 1 : (WEIGHTS[ageInBuckets] ?? 0)
 }
 
-const WEIGHTS: readonly number[] = Array.from({ length: 400 }, (_, rows) => pow(0.5, rows / HALF_LIFE_ROWS))
+const WEIGHTS: readonly number[] = Array.from({ length: 400 }, (_, rows) => pow(0.5, rows / HALF_LIFE_BUCKETS))

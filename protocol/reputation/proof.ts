@@ -13,7 +13,7 @@ export const PROOF_LIMIT_BYTES: number = 8 * 1024
 /** How long a proof stays in effect after the end of the overlap. */
 export const PROOF_COUNTS_MS: number = 90 * 86_400_000
 
-/** What a proof shows. */
+/** The double lease that a proof shows. */
 export interface DoubleLease {
   peer: PeerId
   unit: UnitId
@@ -24,7 +24,7 @@ export interface DoubleLease {
   untilAt: number
 }
 
-/** A proof that was checked, or what is wrong with it. */
+/** The result of verifying a proof: the double lease that it shows (`promise`), or why it is invalid. */
 export type ReadProof = { ok: true; promise: DoubleLease } | ({ ok: false } & Malformed)
 
 /** The double lease that two UnitTimes prove, if they overlap. */
@@ -48,7 +48,7 @@ export function contradictionOf(
   return undefined
 }
 
-/** Encodes a proof from two UnitTime envelopes. */
+/** Encodes a proof from two UnitTime envelopes. On the wire, a proof is called `BrokenPromise`. */
 export function makeProof(one: Uint8Array, other: Uint8Array): Uint8Array {
   return new Uint8Array(wire.BrokenPromise.encode({ one, other }).finish())
 }
@@ -78,7 +78,8 @@ export function readProof(bytes: Uint8Array, { network, verify }: { network: str
     times.push({ ...opened.message, body })
   }
   const [one, other] = times as [Signed<UnitTime>, Signed<UnitTime>]
-  const promise = findDoubleLease(one, other)
-  if (promise === undefined) return { ok: false, field: 'proof', reason: 'its two times do not contradict each other' }
-  return { ok: true, promise }
+  const doubleLease = findDoubleLease(one, other)
+  if (doubleLease === undefined)
+    return { ok: false, field: 'proof', reason: 'its two times do not contradict each other' }
+  return { ok: true, promise: doubleLease }
 }

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { createRng, type Rng } from '../rng.ts'
-import { balanceOf, book, bookIntroduction, CREDIT, emptyLedger, type Ledger, allowanceOf } from './ledger.ts'
+import { balanceOf, book, bookIntroduction, OVERDRAFT_FACTOR, emptyLedger, type Ledger, allowanceOf } from './ledger.ts'
 
 const SEEDS = 1_000
 const STEPS = 400
@@ -86,7 +86,7 @@ test('fakes get at most twice what they gave, however they praise and introduce 
     const givingSteps = market.rng.below(STEPS)
     for (let step = 0; step < STEPS; step++) {
       market.step(step < givingSteps)
-      if (market.fakesTookMs > (1 + CREDIT) * market.fakesGaveMs)
+      if (market.fakesTookMs > (1 + OVERDRAFT_FACTOR) * market.fakesGaveMs)
         return t.fail(`seed ${seed}, step ${step}: ${market.fakesTookMs} for ${market.fakesGaveMs}`)
     }
     most = Math.max(most, market.fakesTookMs / Math.max(1, market.fakesGaveMs))

@@ -15,24 +15,26 @@ export interface AdvertisedGpu {
 }
 
 /**
- * A provider can claim any model, so without a comparable run elsewhere a GPU counts at most as the reference GPU. The
- * same cap applies to the GPUs it is compared with. The least favorable comparison wins, because some of those may have
- * the same owner.
+ * The speed at which a GPU counts. A provider can claim any model, so without a comparable run on another provider the
+ * GPU counts at most as the reference GPU. The same cap applies to the GPUs that it is compared with. The least
+ * favorable comparison wins, because some of those GPUs may have the same owner.
  */
 export function provenSpeed(runs: readonly SeenRun[], { provider, gpu, speed }: AdvertisedGpu): number {
   if (speed <= 1) return speed
-  const own = runs.filter(({ by }) => by === undefined)
-  const others = own.filter((run) => run.provider !== provider)
-  const logs = own
+  const ownRuns = runs.filter(({ by }) => by === undefined)
+  const others = ownRuns.filter((run) => run.provider !== provider)
+  const logSpeeds = ownRuns
     .filter((run) => run.provider === provider && run.gpu === gpu)
-    .flatMap((run) => others.flatMap((other) => comparedLog(run, other) ?? []))
-  if (logs.length === 0) return 1
-  const proven = exp(Math.min(...logs))
+    .flatMap((run) => others.flatMap((other) => inferLogSpeed(run, other) ?? []))
+  if (logSpeeds.length === 0) return 1
+  const proven = exp(Math.min(...logSpeeds))
   return proven >= MIN_FRACTION * speed ? speed : proven
 }
 
-/** A run's log speed, inferred from another run of the same program. Undefined if they are not comparable. */
-function comparedLog(run: SeenRun, other: SeenRun): number | undefined {
+/**
+ * The logarithm of a run's speed, inferred from another run of the same program. Undefined if they are not comparable.
+ */
+function inferLogSpeed(run: SeenRun, other: SeenRun): number | undefined {
   if (run.family !== other.family || run.gpus !== other.gpus) return undefined
   const ratio = ratioOf(run.stepsPerSecond, other.stepsPerSecond) ?? ratioOf(other.runMs, run.runMs)
   return ratio === undefined ? undefined : ln(ratio) + Math.min(0, publishedLogSpeed(other.gpu))

@@ -2,7 +2,7 @@
 import type { PeerId, ReceiptSignature, Signed, UsageReceipt } from '../messages/messages.ts'
 import { book, bookIntroduction, type Booking, type Introduced, type Ledger } from './ledger.ts'
 
-/** The key of a receipt. It begins with the job. */
+/** The key of a receipt. It starts with the job id. */
 export function receiptId({ job, attempt, epoch, provider }: UsageReceipt): string {
   return `${job}/${attempt}/${epoch}/${provider}`
 }
@@ -28,14 +28,14 @@ export function bookReceipt(ledger: Ledger, receipt: SignedReceipt): Ledger {
   const { role, introduced, worthMs = receiptOf(receipt.signature).unitMs } = receipt
   if (introduced === undefined) return book(ledger, [bookingOf(receipt)])
   const unitMs = Math.min(introduced.unitMs, worthMs)
-  const own = bookingOf({ ...receipt, worthMs: worthMs - unitMs })
+  const directBooking = bookingOf({ ...receipt, worthMs: worthMs - unitMs })
   const self = role === 'provider' ? introduced.at : introduced.to
-  return bookIntroduction(book(ledger, [own]), self, { ...introduced, unitMs }, own.wallMs)
+  return bookIntroduction(book(ledger, [directBooking]), self, { ...introduced, unitMs }, directBooking.wallMs)
 }
 
 /**
- * Uses the timestamp that this peer wrote, since the other could forge its own. It is accurate enough, because peers
- * whose clocks differ by more than 30 s reject each other's messages.
+ * The ledger entry for a receipt. Uses the timestamp that this peer wrote, since the other could forge its own. That is
+ * accurate enough, because peers whose clocks differ by more than 30 s reject each other's messages.
  */
 export function bookingOf({ role, signature, worthMs }: SignedReceipt): Booking {
   const { provider, requester, endedAt, unitMs } = receiptOf(signature)
@@ -44,7 +44,7 @@ export function bookingOf({ role, signature, worthMs }: SignedReceipt): Booking 
   return { peer: provider, gaveMs: worth, wallMs: signature.issuedAt }
 }
 
-/** Neither one's own jobs nor paid ones earn reputation. */
+/** Jobs on the requester's own node and paid jobs earn no reputation. */
 export function earnsReputation(receipt: UsageReceipt): boolean {
   return !isOwn(receipt) && receipt.payment === undefined
 }

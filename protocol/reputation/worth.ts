@@ -7,7 +7,7 @@ import type { Requirements, UnitOffer } from '../messages/messages.ts'
 
 /** The number of CPU cores worth one reference GPU, based on rental prices. */
 const CORES_PER_GPU = 32
-const SLICE = /mig$/
+const MIG_SUFFIX = /mig$/
 /** The assumed size of a MIG slice with unknown memory: NVIDIA's smallest. */
 const SMALLEST_SLICE = 1 / 7
 /** The assumed duration of a run that declares none. */
@@ -36,7 +36,7 @@ export function speedOfCores(cpus: number): number {
 
 /** A MIG slice counts in proportion to its memory. */
 export function speedOfGpu({ model, memoryGb }: Pick<UnitOffer, 'model' | 'memoryGb'>): number {
-  const wholeModel = model.replace(SLICE, '')
+  const wholeModel = model.replace(MIG_SUFFIX, '')
   const speed = exp(publishedLogSpeed(wholeModel))
   if (wholeModel === model) return speed
   if (memoryGb === 0) return speed * SMALLEST_SLICE

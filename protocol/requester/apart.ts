@@ -4,8 +4,8 @@ import { EndCause, type LeaseEnd, type Outcome, type PeerId } from '../messages/
 import { type Job, memberOf, type Pair } from './job.ts'
 
 /**
- * The pair that an outcome, or the end of `peer`'s lease, names as its reason. Undefined if there is none, or if the two
- * are not members of the attempt.
+ * The pair of members whose failed connection caused an outcome, or the end of `peer`'s lease. `apart` is the member
+ * that `peer` could not reach. Undefined if there is no such pair, or if the two are not members of the attempt.
  */
 export function pairOf(
   { gangs }: Job,
@@ -24,7 +24,7 @@ export function withPair({ apart = [] }: Job, pair: Pair | undefined): Pick<Job,
 }
 
 /** Returns a predicate for whether two providers failed to connect in this job. */
-export function apartIn({ apart = [] }: Job): AreApart {
+export function failedToConnectIn({ apart = [] }: Job): AreApart {
   const pairs = new Set(apart.map((pair) => pair.join()))
   return (a, b) => pairs.size > 0 && pairs.has((a < b ? [a, b] : [b, a]).join())
 }

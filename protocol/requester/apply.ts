@@ -2,7 +2,7 @@
 import { emptyFunnel, type Funnel } from '../market/funnel.ts'
 import type { JobId, PeerId } from '../messages/messages.ts'
 import { pairOf, withPair } from './apart.ts'
-import { type Gang, type Job, relaxed } from './job.ts'
+import { type Gang, type Job, applyFallback } from './job.ts'
 import { endKey } from './job.ts'
 import { withLosses } from './losses.ts'
 import { JobState, nextJobState } from './job-states.ts'
@@ -12,15 +12,15 @@ import { emptyLive, type JobLive, liveOf, type RequesterState } from './state.ts
 import { asSplit, asUnsplit, isSplit } from './split.ts'
 
 /**
- * The timeout of a deferred job, which is renewed: the jobs that it waits for end by themselves. It is long so that a
- * node that was downgraded to 0.5.0 does not offer the job.
+ * The timeout of a deferred job. It is renewed when it fires, because the jobs that it waits for end by themselves. It
+ * is long so that a node that was downgraded to 0.5.0 does not offer the job.
  */
 const DEFERRED_MS = 2 ** 31 - 1
 
 /** The state after a record. A record about an unknown job has no effect. */
 export function applyRequester(state: RequesterState, record: RequesterRecord): RequesterState {
   if ('volatile' in record) return applyVolatile(state, record)
-  if (record.type === 'requester/accounted') return accounted(state, record)
+  if (record.type === 'requester/accounted') return applyAccounted(state, record)
   const change = changeOf(state, record)
   if (change === undefined) return state
   const { id, job } = change
@@ -54,7 +54,10 @@ export function applyAllRequester(state: RequesterState, records: readonly Reque
   return draft
 }
 
-/** The job after a durable record. `job` is undefined if it is forgotten. Undefined if nothing changes. */
+/**
+ * The change that a durable record makes to a job, or undefined if there is none. The returned `job` is undefined if
+ * the job is to be removed.
+ */
 function changeOf(
   { jobs }: Pick<RequesterState, 'jobs'>,
   record: RequesterDurable
@@ -68,8 +71,8 @@ function changeOf(
   const job = jobs[id]
   if (job === undefined) return undefined
   const event = RECORD_EVENTS[record.type]
-  const to = event === undefined ? job.state : nextJobState(job.state, event)
-  return to === undefined ? undefined : { id, job: { ...applyJob(job, record), state: to } }
+  const nextState = event === undefined ? job.state : nextJobState(job.state, event)
+  return nextState === undefined ? undefined : { id, job: { ...applyJob(job, record), state: nextState } }
 }
 
 function withPrices(job: Job, { prices }: Funnel): Job {
@@ -96,7 +99,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
     case 'requester/awarded':
       return { ...job, awards: record.peers, replans: 0 }
     case 'requester/committed':
-      return commit(job, record)
+      return applyCommitted(job, record)
     case 'requester/leased':
       return withGang(job, record.attempt, (gang) => ({ leased: { ...gang.leased, [record.peer]: record.commit } }))
     case 'requester/formed':
@@ -119,37 +122,37 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         ...job,
         commit: undefined,
         lastFailure: record.failure,
-        ...counted(job, record),
+        ...failureFields(job, record),
         ...withPair(job, pairOf(job, record.attempt, record.failure))
       }
     case 'requester/failed':
       return {
         ...withPrices(job, record.funnel),
-        ...counted(job, record),
+        ...failureFields(job, record),
         commit: undefined,
         lastFailure: record.failure ?? job.lastFailure,
         replans: job.replans + (record.replanned ? 1 : 0),
         waitMs: record.waitMs,
         funnel: record.funnel,
         ...(record.failure === undefined ? {} : withPair(job, pairOf(job, record.attempt, record.failure))),
-        // Room for one layer does not mean that the model fits.
+        // For a split model, a provider that has memory for one layer does not show that the whole model fits.
         ...(isSplit(job) ? {} : withFitting(job, record.busy ?? [])),
         ...(record.restart === true ? afterRestart(job) : {})
       }
     case 'requester/relaxed':
-      return relaxed(asUnsplit(job), record)
+      return applyFallback(asUnsplit(job), record)
     case 'requester/stopAsked':
       return { ...job, stopAsked: true, ...(record.unpaid !== undefined && { unpaid: record.unpaid }) }
     case 'requester/finished':
-      return { ...job, commit: undefined, finish: record.outcome, ...judgedOf(record) }
+      return { ...job, commit: undefined, finish: record.outcome, ...progressFields(record) }
     case 'requester/lost':
-      return lost(job, record)
+      return applyLost(job, record)
     case 'requester/replacing':
       return withGang(job, record.attempt, () => ({ replacing: record.replacing }))
     case 'requester/recruited':
-      return recruited(job, record)
+      return applyRecruited(job, record)
     case 'requester/amended':
-      return amended(job, record)
+      return applyAmended(job, record)
     case 'requester/joined':
       return withGang(job, record.attempt, ({ members }) => ({
         members: members.map((each) => (each.peer === record.peer ? { ...each, hasJoined: true } : each))
@@ -161,7 +164,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         withLosses(gang, record.lost, record.at, record.replaced && { replaced: true })
       )
     case 'requester/resulted':
-      return { ...job, commit: undefined, result: record.result, ...judgedOf(record) }
+      return { ...job, commit: undefined, result: record.result, ...progressFields(record) }
     case 'requester/leaseEnded': {
       const { peer, end } = record.ended
       const ends = { ...job.ends, [endKey(record.attempt, peer)]: record.ended }
@@ -189,7 +192,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
   }
 }
 
-function accounted(state: RequesterState, record: Accounted): RequesterState {
+function applyAccounted(state: RequesterState, record: Accounted): RequesterState {
   const { spent, channels } = state.accounts ?? {}
   const bookedIn = record.bookedIn ?? state.accounts?.bookedIn
   const accounts = { spent: { ...spent, ...record.spent }, channels: { ...channels, ...record.channels } }
@@ -206,12 +209,15 @@ function applyVolatile(state: RequesterState, record: RequesterVolatile): Reques
   const next =
     record.type === 'requester/liveChanged'
       ? { ...live, ...record.change }
-      : { ...entered(live, job), enteredMonoMs: record.monoMs, tries: 0 }
+      : { ...resetOnStateEntry(live, job), enteredMonoMs: record.monoMs, tries: 0 }
   return { ...state, live: { ...state.live, [record.job]: next } }
 }
 
-/** Resets volatile state on a transition: an offer starts a new search, and Awards start a new round of answers. */
-function entered(live: JobLive, job: Job): JobLive {
+/**
+ * Resets volatile state when a job enters a new state: an offer starts a new search, and Awards start a new round of
+ * responses.
+ */
+function resetOnStateEntry(live: JobLive, job: Job): JobLive {
   if (job.state === JobState.offered) {
     const { waits, queuedAt, introducing, demanded } = live
     return {
@@ -265,12 +271,12 @@ function newJob(record: Extract<RequesterRecord, { type: 'requester/submitted' |
   }
 }
 
-function commit(job: Job, record: Extract<RequesterRecord, { type: 'requester/committed' }>): Job {
+function applyCommitted(job: Job, record: Extract<RequesterRecord, { type: 'requester/committed' }>): Job {
   const last = Math.max(...record.gang.members.map((member) => member.index))
   return { ...job, commit: record.commit, gangs: { ...job.gangs, [record.attempt]: record.gang }, nextIndex: last + 1 }
 }
 
-function recruited(job: Job, { attempt, row }: Extract<RequesterRecord, { type: 'requester/recruited' }>): Job {
+function applyRecruited(job: Job, { attempt, row }: Extract<RequesterRecord, { type: 'requester/recruited' }>): Job {
   return {
     ...withGang(job, attempt, ({ recruits = [] }) => ({ recruits: [...recruits, row.peer] })),
     plan: [...job.plan.filter(({ peer }) => peer !== row.peer), row],
@@ -278,7 +284,10 @@ function recruited(job: Job, { attempt, row }: Extract<RequesterRecord, { type: 
   }
 }
 
-function amended(job: Job, { attempt, commit, added }: Extract<RequesterRecord, { type: 'requester/amended' }>): Job {
+function applyAmended(
+  job: Job,
+  { attempt, commit, added }: Extract<RequesterRecord, { type: 'requester/amended' }>
+): Job {
   const { head, driver, delegates } = commit
   return {
     ...withGang(job, attempt, ({ members }) => ({ commit, head, driver, delegates, members: [...members, ...added] })),
@@ -286,17 +295,22 @@ function amended(job: Job, { attempt, commit, added }: Extract<RequesterRecord, 
   }
 }
 
-/** The lead is lost, or it reports that the attempt is. The peer that went away is marked as lost. */
-function lost(job: Job, record: Extract<RequesterRecord, { type: 'requester/lost' }>): Job {
+/**
+ * Applies the loss of the lead, or the lead's report that the attempt is lost. If the job restarts (`again`), the
+ * failed peer is marked as lost.
+ */
+function applyLost(job: Job, record: Extract<RequesterRecord, { type: 'requester/lost' }>): Job {
   const { outcome, attempt, again, at = 0, replaced } = record
   const { peer, cause, detail } = outcome
-  const why = replaced === true ? { replaced } : {}
+  const replacedField = replaced === true ? { replaced } : {}
   const marked =
-    again === true ? withGang(job, attempt, (gang) => withLosses(gang, [{ peer, cause, detail }], at, why)) : job
-  return { ...marked, finish: outcome, ...judgedOf(record), ...(again === true ? { again, lostAt: at } : {}) }
+    again === true
+      ? withGang(job, attempt, (gang) => withLosses(gang, [{ peer, cause, detail }], at, replacedField))
+      : job
+  return { ...marked, finish: outcome, ...progressFields(record), ...(again === true ? { again, lostAt: at } : {}) }
 }
 
-function judgedOf({ headway, fruitless }: Judged): Judged {
+function progressFields({ headway, fruitless }: Judged): Judged {
   return { ...(headway === undefined ? {} : { headway }), ...(fruitless === undefined ? {} : { fruitless }) }
 }
 
@@ -305,7 +319,7 @@ function afterRestart(job: Job): Pick<Job, 'restarts' | 'loss' | 'again' | 'fini
   return { restarts: (job.restarts ?? 0) + 1, ...(loss ? { loss } : {}), again: false, finish: undefined, failures: 0 }
 }
 
-function counted(
+function failureFields(
   job: Job,
   record: { counted: boolean; excluded: Job['excluded'] }
 ): Pick<Job, 'failures' | 'excluded'> {
@@ -322,7 +336,7 @@ function omit<V>(map: Readonly<Record<string, V>>, key: string): Record<string, 
   return rest
 }
 
-/** One known provider justifies waiting, so a few are enough to remember. */
+/** A single provider that fits is reason enough to keep waiting, so only a few are remembered. */
 const MAX_FITTING = 16
 
 /**

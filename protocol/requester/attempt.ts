@@ -4,7 +4,7 @@ import { toString } from 'uint8arrays/to-string'
 import { fromString } from 'uint8arrays/from-string'
 import { backoffMs } from '../market/backoff.ts'
 import type { Funnel } from '../market/funnel.ts'
-import type { Digest, JobId, OfAttempt, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
+import type { Digest, JobId, AttemptRef, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
 import { EndCause } from '../messages/messages.ts'
 import type { PoolDemand } from '../messages/pool.ts'
 import { withGiveUpReason } from './headway.ts'
@@ -25,7 +25,7 @@ export interface Retry {
   replanned?: boolean
   /** The attempt had started and was lost. @default false */
   restart?: boolean
-  /** @default a random pause that grows with the failures so far */
+  /** The delay before the next attempt. Default: a random backoff that grows with the failures so far. */
   waitMs?: number
   funnel: Funnel
   excluded?: Record<PeerId, Exclusion>
@@ -33,14 +33,14 @@ export interface Retry {
   busy?: PeerId[]
 }
 
-/** Why an attempt failed, and which peers it is held against. */
+/** Why an attempt failed, and which peers are blamed for it. */
 export interface Failure {
   outcome: Outcome
   /** `soft`: peers that did not answer in time. `hard`: peers that cannot run the job. */
   soft: PeerId[]
   hard: PeerId[]
   counted: boolean
-  /** Whether nothing of this attempt can start any more: its lead said so, or there was no Commit. */
+  /** Whether this attempt can no longer start: its lead has confirmed that, or there was no Commit. */
   settled: boolean
 }
 
@@ -49,13 +49,13 @@ export function endJob(
   transition: Transition,
   id: JobId,
   ended: Outcome,
-  more: { funnel?: Funnel; result?: Result; missing?: Output[]; awaitsFiles?: boolean } = {}
+  extras: { funnel?: Funnel; result?: Result; missing?: Output[]; awaitsFiles?: boolean } = {}
 ): void {
   const job = transition.job(id)
   const outcome = withGiveUpReason(transition, job, withUnpaidReason(job, ended))
-  const funnel = more.funnel ?? job.funnel
-  const accepted = more.result === undefined ? '' : resultDigest(transition, more.result)
-  const missing = more.missing ?? []
+  const funnel = extras.funnel ?? job.funnel
+  const accepted = extras.result === undefined ? '' : resultDigest(transition, extras.result)
+  const missing = extras.missing ?? []
   for (const pool of transition.live(id).demanded?.pools ?? []) transition.send(pool, demandOf(transition, job, 0))
   leaveQueues(transition, job)
   transition.record({
@@ -65,11 +65,11 @@ export function endJob(
     outcome,
     accepted,
     missing,
-    ...(more.awaitsFiles === true ? { awaitsFiles: true } : {}),
+    ...(extras.awaitsFiles === true ? { awaitsFiles: true } : {}),
     funnel,
     at: transition.at.wallMs
   })
-  if (more.result !== undefined) transition.emit(job, 'job:result', { digest: accepted, missing: missing.length })
+  if (extras.result !== undefined) transition.emit(job, 'job:result', { digest: accepted, missing: missing.length })
   transition.emit(job, 'job:ended', {
     ...outcomeFields(outcome),
     dryRun: job.spec.dryRun,
@@ -89,8 +89,14 @@ export function retryAttempt(transition: Transition, id: JobId, retry: Retry): v
   if (failure !== undefined) {
     // If two members could not connect, the detail already names them.
     const failedName = failure.apart ? '' : nameOf(job, failure.peer)
-    const anew = retry.restart === true ? { restart: true } : {}
-    transition.emit(job, 'job:attempt-failed', { ...outcomeFields(failure), failedName, counted, waitMs, ...anew })
+    const restartField = retry.restart === true ? { restart: true } : {}
+    transition.emit(job, 'job:attempt-failed', {
+      ...outcomeFields(failure),
+      failedName,
+      counted,
+      waitMs,
+      ...restartField
+    })
   }
   const excluded = retry.excluded ?? job.excluded
   transition.record({
@@ -134,8 +140,8 @@ function stoppedDetail(job: Job): string {
 }
 
 /**
- * Gives up an attempt and sends Release to everybody in it. If it was committed and may still start, the lead must
- * answer first (README section 5).
+ * Abandons an attempt and sends Release to all its participants. If it was committed and may still start, the lead must
+ * respond first (README section 5).
  */
 export function failAttempt(transition: Transition, id: JobId, failure: Failure): void {
   const job = transition.job(id)
@@ -157,13 +163,13 @@ export function repeatWithdrawal(transition: Transition, job: Job): void {
   transition.scheduleRepeat(job.job)
 }
 
-export function release(transition: Transition, { job, attempt }: OfAttempt, peers: PeerId[], cause: EndCause): void {
+export function release(transition: Transition, { job, attempt }: AttemptRef, peers: PeerId[], cause: EndCause): void {
   for (const peer of peers) transition.send(peer, { type: 'release', job, attempt, cause })
 }
 
-export function demandOf(transition: Transition, of: Job, providers: number): PoolDemand {
-  const { job, attempt, trace } = of
-  return { type: 'poolDemand', job, attempt, trace, needs: payingNeeds(transition, of), providers, expiring: [] }
+export function demandOf(transition: Transition, jobState: Job, providers: number): PoolDemand {
+  const { job, attempt, trace } = jobState
+  return { type: 'poolDemand', job, attempt, trace, needs: payingNeeds(transition, jobState), providers, expiring: [] }
 }
 
 /** All peers that got an Award in this attempt, and its members. */
@@ -190,8 +196,8 @@ export function outcomeFields(outcome: Outcome): Record<string, unknown> {
 function exclude(job: Job, { soft, hard }: Failure): Record<PeerId, Exclusion> {
   const excluded = { ...job.excluded }
   for (const peer of new Set([...soft, ...hard])) {
-    const before = excluded[peer] ?? { failures: 0, hard: false }
-    excluded[peer] = { failures: before.failures + 1, hard: before.hard || hard.includes(peer) }
+    const previous = excluded[peer] ?? { failures: 0, hard: false }
+    excluded[peer] = { failures: previous.failures + 1, hard: previous.hard || hard.includes(peer) }
   }
   return excluded
 }

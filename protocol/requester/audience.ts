@@ -20,7 +20,7 @@ export function needsAttested(contacts: Contacts, rules: readonly AudienceRule[]
   return rules.some(({ names }) => names.some((name) => meansAttested(contacts, name)))
 }
 
-/** What a plan records of a provider. */
+/** The facts that a plan records about a provider: its relation to this node, and its attested image. */
 export function classify(contacts: Contacts, peer: PeerId): { relation: Relation; attestedImage?: string } {
   const attestedImage = ownValue(contacts.attested ?? {}, peer)
   return { relation: relationOf(contacts, peer), ...(attestedImage !== undefined && { attestedImage }) }
@@ -47,22 +47,25 @@ export function withPoolProviders(
   rule: AudienceRule,
   providers: ReadonlyArray<{ peer: PeerId; pool?: PeerId }>
 ): AudienceRule {
-  // A quote speaks only for the machine that made it.
+  // An attestation quote covers only the machine that produced it.
   if (needsAttested(contacts, [rule])) return rule
   const allowed = peersOf(contacts, rule)
-  const named = providers.filter(
+  const poolProviders = providers.filter(
     ({ pool }) => pool !== undefined && allowed.has(pool) && !contacts.banned.includes(pool)
   )
-  return named.length === 0 ? rule : { ...rule, peers: [...rule.peers, ...named.map(({ peer }) => peer)] }
+  return poolProviders.length === 0
+    ? rule
+    : { ...rule, peers: [...rule.peers, ...poolProviders.map(({ peer }) => peer)] }
 }
 
 function peersOf(contacts: Contacts, { group, names, peers }: AudienceRule): Set<PeerId> {
   const { mine, friends, attested = {} } = contacts
-  // With other words, it is a stored rule whose friend of that name is gone.
-  const isAlone = group === undefined && names.length === 1 && peers.length === 0
-  if (isAlone && meansAttested(contacts, names[0] ?? '')) return new Set(Object.keys(attested))
-  const named = Object.entries(friends).filter(([, name]) => group === 'friends' || names.includes(name))
-  return new Set([...(group === undefined ? [] : mine), ...named.map(([peer]) => peer), ...peers])
+  // The name selects attested machines only if it is the rule's only entry. Otherwise this is a stored rule that names
+  // a former friend.
+  const hasSingleName = group === undefined && names.length === 1 && peers.length === 0
+  if (hasSingleName && meansAttested(contacts, names[0] ?? '')) return new Set(Object.keys(attested))
+  const selectedFriends = Object.entries(friends).filter(([, name]) => group === 'friends' || names.includes(name))
+  return new Set([...(group === undefined ? [] : mine), ...selectedFriends.map(([peer]) => peer), ...peers])
 }
 
 /** Describes a job's restrictions to the user: `--only friends and dataset patients (only mine)`. Empty if none. */

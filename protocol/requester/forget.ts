@@ -11,8 +11,8 @@ import type { RequesterState } from './state.ts'
 import type { Transition } from './transition.ts'
 
 /**
- * Whether a job has ended, all leases of all its attempts have too, and the receipts are signed or disputed. While a
- * lost member may still come back with its receipt, the job is needed to judge it.
+ * Whether a job and the leases of all its attempts have ended, and the receipts are signed or disputed. While a lost
+ * member may still return with its receipt, the job is needed to verify that receipt.
  */
 export function isSettled({ state, gangs, ends }: Job): boolean {
   const hasEnded = (attempt: number, peer: string): boolean => ends[endKey(attempt, peer)]?.pending === false

@@ -10,7 +10,7 @@ import type { Transition } from './transition.ts'
 const LONGER_BY_MS = 60_000
 
 /** Infrastructure failures: a provider, its node or Ray was lost. The program's own exit is never one. */
-const LOSSES: ReadonlySet<EndCause> = new Set([
+const LOSS_CAUSES: ReadonlySet<EndCause> = new Set([
   EndCause.providerLost,
   EndCause.driverLost,
   EndCause.runtimeFailed,
@@ -19,7 +19,7 @@ const LOSSES: ReadonlySet<EndCause> = new Set([
   EndCause.unpaid
 ])
 
-/** The known progress of the current attempt. */
+/** The known progress of the current attempt: its storage changes (`stored`) and its last reported step. */
 export function headwayOf(transition: Transition, job: Job): Headway {
   const { stored = 0, step = 0 } = gangOf(job)?.headway ?? {}
   const report = transition.state.progress[job.job]
@@ -30,22 +30,22 @@ export function headwayOf(transition: Transition, job: Job): Headway {
 }
 
 /**
- * Decides whether another attempt may follow, and which progress to record. `judged` is empty unless a restartable
- * attempt was lost.
+ * Decides whether another attempt may follow (`again`), and which progress to record (`judged`). `judged` is empty
+ * unless a restartable attempt was lost.
  */
 export function judgeLoss(transition: Transition, job: Job, { cause }: Outcome): { again: boolean; judged: Judged } {
-  const mayLose = gangOf(job)?.startedAt !== undefined && job.spec.needs.minNodes >= 1 && !job.stopAsked
-  if (!LOSSES.has(cause)) return { again: false, judged: {} }
+  const isRestartable = gangOf(job)?.startedAt !== undefined && job.spec.needs.minNodes >= 1 && !job.stopAsked
+  if (!LOSS_CAUSES.has(cause)) return { again: false, judged: {} }
   if (job.again === true) return { again: true, judged: {} }
-  if (!mayLose) return { again: false, judged: {} }
+  if (!isRestartable) return { again: false, judged: {} }
   const ranMs = elapsedMs(transition.state, job.job, transition.at.monoMs)
-  const now = { ...headwayOf(transition, job), ranMs }
+  const current = { ...headwayOf(transition, job), ranMs }
   const { stored, step, ranMs: longestMs = 0 } = job.headway ?? { stored: 0, step: 0 }
-  const isFurther = now.stored > stored || now.step > step || ranMs >= longestMs + LONGER_BY_MS
-  const fruitless = restartsOf(job) === 0 || isFurther ? 0 : fruitlessOf(job) + 1
+  const hasProgressed = current.stored > stored || current.step > step || ranMs >= longestMs + LONGER_BY_MS
+  const fruitless = restartsOf(job) === 0 || hasProgressed ? 0 : restartsWithoutProgress(job) + 1
   const headway = {
-    stored: Math.max(stored, now.stored),
-    step: Math.max(step, now.step),
+    stored: Math.max(stored, current.stored),
+    step: Math.max(step, current.step),
     ranMs: Math.max(longestMs, ranMs)
   }
   return { again: fruitless < restartLimit(transition, job), judged: { headway, fruitless } }
@@ -53,18 +53,18 @@ export function judgeLoss(transition: Transition, job: Job, { cause }: Outcome):
 
 /** Appends to the outcome why the job is not restarted. */
 export function withGiveUpReason(transition: Transition, job: Job, outcome: Outcome): Outcome {
-  const isGivenUp = LOSSES.has(outcome.cause) && !job.stopAsked && job.again !== true
-  const most = restartLimit(transition, job)
-  if (!isGivenUp || job.fruitless === undefined || job.fruitless < most) return outcome
-  const why =
-    most === 0
+  const isGivenUp = LOSS_CAUSES.has(outcome.cause) && !job.stopAsked && job.again !== true
+  const limit = restartLimit(transition, job)
+  if (!isGivenUp || job.fruitless === undefined || job.fruitless < limit) return outcome
+  const reason =
+    limit === 0
       ? 'not restarted, because --restarts is 0'
       : `gave up after ${restartsOf(job)} restarts, because the last ${job.fruitless} made no progress over an earlier attempt; --restarts N allows more`
-  return { ...outcome, detail: [outcome.detail, why].filter((part) => part !== '').join('; ') }
+  return { ...outcome, detail: [outcome.detail, reason].filter((part) => part !== '').join('; ') }
 }
 
 /** Consecutive restarts without progress. Jobs from older versions recorded only their total restarts. */
-function fruitlessOf(job: Job): number {
+function restartsWithoutProgress(job: Job): number {
   return job.fruitless ?? restartsOf(job)
 }
 

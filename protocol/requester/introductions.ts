@@ -1,21 +1,22 @@
 /**
- * Obtains introductions (README, section 5.2) to busy providers at which this requester's allowance is too small. It
- * asks only peers that owe it enough, so no peer has to publish whom it works with.
+ * Obtains introductions (README, section 5.2). An introduction lets this requester use another peer's credit at a busy
+ * provider where its own allowance is too small. It asks only peers that owe it enough, so no peer has to publish whom
+ * it works with.
  */
 import type { Introduction, LeaseGrant, MessageOf, PeerId, Signed } from '../messages/messages.ts'
 import { allowanceAt } from '../reputation/ledger.ts'
 import { expectedWorthMs } from '../reputation/worth.ts'
 import type { GangMember, Job } from './job.ts'
-import { fitted, offerOf } from './job-offer.ts'
+import { trimOffer, offerOf } from './job-offer.ts'
 import { JobState } from './job-states.ts'
 import type { Introducing } from './state.ts'
 import type { Transition } from './transition.ts'
 
-/** Each round asks `ASKED` of the `CHOSEN_FROM` peers that owe this requester the most. */
-const ASKED = 3
-const CHOSEN_FROM = 12
+/** Each round asks `PEERS_PER_ROUND` of the `MAX_CANDIDATES` peers that owe this requester the most. */
+const PEERS_PER_ROUND = 3
+const MAX_CANDIDATES = 12
 /** Caps the providers listed in a request, because an offer must fit into 1 KiB. */
-const MAX_NAMED = 4
+const MAX_LISTED_PROVIDERS = 4
 
 /**
  * Resends valid introductions in case they were lost, and requests more for providers that would queue the job as a
@@ -26,25 +27,29 @@ export function seekIntroductions(transition: Transition, job: Job, busy: readon
   const { reputation, at } = transition
   if (job.spec.needs.nodes > 1) return
   const given = (transition.live(job.job).introducing?.given ?? []).filter(({ body }) => body.expiresAt > at.wallMs)
-  for (const introduction of given) show(transition, job, introduction)
+  for (const introduction of given) presentIntroduction(transition, job, introduction)
   const neededMs = expectedWorthMs(job.spec.needs)
   const allowance = (peer: PeerId): number => allowanceAt(reputation, peer, at.wallMs)
-  const lacking = busy.filter((peer) => allowance(peer) < neededMs && !given.some(({ body }) => body.at === peer))
-  if (lacking.length === 0) return
+  const uncoveredProviders = busy.filter(
+    (peer) => allowance(peer) < neededMs && !given.some(({ body }) => body.at === peer)
+  )
+  if (uncoveredProviders.length === 0) return
   const debtors = Object.keys(reputation.accounts)
     .filter((peer) => allowance(peer) >= neededMs && transition.allows(job, peer))
     .toSorted((a, b) => allowance(b) - allowance(a))
-    .slice(0, CHOSEN_FROM)
+    .slice(0, MAX_CANDIDATES)
   if (debtors.length === 0) return
-  const named = lacking.slice(0, MAX_NAMED)
-  transition.updateLive(job.job, { introducing: { at: [...given.map(({ body }) => body.at), ...named], given } })
+  const listedProviders = uncoveredProviders.slice(0, MAX_LISTED_PROVIDERS)
+  transition.updateLive(job.job, {
+    introducing: { at: [...given.map(({ body }) => body.at), ...listedProviders], given }
+  })
   const first = transition.at.rng.below(debtors.length)
-  const asked = [...debtors.slice(first), ...debtors.slice(0, first)].slice(0, ASKED)
+  const introducers = [...debtors.slice(first), ...debtors.slice(0, first)].slice(0, PEERS_PER_ROUND)
   // Rotate the list, so that the peers do not all pick the same provider.
-  for (const [step, peer] of asked.entries()) {
-    const from = step % named.length
-    const introduceAt = [...named.slice(from), ...named.slice(0, from)]
-    transition.send(peer, fitted({ ...offerOf(transition, job), addrs: [], introduceAt }))
+  for (const [step, peer] of introducers.entries()) {
+    const offset = step % listedProviders.length
+    const introduceAt = [...listedProviders.slice(offset), ...listedProviders.slice(0, offset)]
+    transition.send(peer, trimOffer({ ...offerOf(transition, job), addrs: [], introduceAt }))
   }
 }
 
@@ -57,10 +62,10 @@ export function onIntroduction(transition: Transition, message: MessageOf<'intro
   if (body.to !== transition.context.self || !at.includes(body.at) || given.some((one) => one.body.at === body.at))
     return
   transition.updateLive(job.job, { introducing: { at, given: [...given, message] } })
-  show(transition, job, message)
+  presentIntroduction(transition, job, message)
 }
 
-function show(transition: Transition, { job, attempt }: Job, introduction: Signed<Introduction>): void {
+function presentIntroduction(transition: Transition, { job, attempt }: Job, introduction: Signed<Introduction>): void {
   transition.send(introduction.body.at, { type: 'introductionShown', job, attempt, introduction })
 }
 
@@ -73,6 +78,6 @@ export function introducerOf(
   introducing: Introducing | undefined
 ): Pick<GangMember, 'introduced'> {
   if (introducedBy === undefined || introducedBy === from) return {}
-  const known = introducing?.given.find((one) => one.from === introducedBy && one.body.at === from)
-  return { introduced: { by: introducedBy, unitMs: known?.body.unitMs ?? Number.MAX_SAFE_INTEGER } }
+  const introduction = introducing?.given.find((one) => one.from === introducedBy && one.body.at === from)
+  return { introduced: { by: introducedBy, unitMs: introduction?.body.unitMs ?? Number.MAX_SAFE_INTEGER } }
 }

@@ -4,7 +4,7 @@ import { MAX_INDEX_CHARS } from '../fit/indexes.ts'
 import { sealEnvelope } from '../messages/envelope.ts'
 import type { JobOffer, Requirements } from '../messages/messages.ts'
 import { JOB, needsOf } from './_script.ts'
-import { fitted } from './job-offer.ts'
+import { trimOffer } from './job-offer.ts'
 
 const text = (chars: number): string => 'a'.repeat(chars)
 
@@ -46,7 +46,7 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
   for (const more of [{}, largest(Feature.split), largest(Feature.sync, Feature.mpi)])
     for (let chars = 0; chars <= MAX_INDEX_CHARS; chars++) {
       const offer = offerWith({ ...more, index: text(chars) })
-      const sent = fitted(offer)
+      const sent = trimOffer(offer)
       const { archiveSketch: _archive, packageSketch: _packages, ...needs } = offer.needs
       t.true(sealedBytes(sent) <= 1024)
       t.is(sent === offer, sealedBytes(offer) <= 1024)

@@ -16,38 +16,38 @@ const OFFER_NAME_BYTES = 64
 /** Bytes reserved for `oneIn` (one in N providers should answer), which is set when the offer is gossiped. */
 const ONE_IN_BYTES = 6
 
-/** The offer of the current attempt, as one provider gets it. */
+/** The current attempt's offer, in the form that is sent directly to one provider. */
 export function offerOf(transition: Transition, job: Job): JobOffer {
   const { name } = job.spec
   const needs = payingNeeds(transition, job)
-  const addrs = firstFitting(transition.state.addrs, OFFER_ADDRS_CHARS)
+  const addrs = takeWithinLength(transition.state.addrs, OFFER_ADDRS_CHARS)
   const { job: id, attempt, trace } = job
-  const asks = lacksPrices(job) && { asksPrice: true }
-  const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0, ...asks } as const
+  const priceField = lacksPrices(job) && { asksPrice: true }
+  const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0, ...priceField } as const
   // Offers are public, so the job's name is revealed only in Awards.
   if (transition.context.edition === 2)
-    return fitted({ ...offer, name: '', ...(mayWait(transition, job) ? { waits: true } : {}) })
+    return trimOffer({ ...offer, name: '', ...(mayWait(transition, job) ? { waits: true } : {}) })
   const { read: chars } = new TextEncoder().encodeInto(name, new Uint8Array(OFFER_NAME_BYTES))
-  return fitted({ ...offer, name: name.slice(0, chars) })
+  return trimOffer({ ...offer, name: name.slice(0, chars) })
 }
 
 /**
  * Trims an offer to the size limit, above which peers silently drop it. Sketches are removed first, since they only
  * improve the ranking.
  */
-export function fitted(offer: JobOffer): JobOffer {
+export function trimOffer(offer: JobOffer): JobOffer {
   if (sealedBytesOf(offer) + ONE_IN_BYTES <= maxBytesOf('jobOffer')) return offer
   const { addrs, introduceAt = [] } = offer
   for (const field of ['archiveSketch', 'packageSketch'] as const) {
     const { [field]: sketch, ...needs } = offer.needs
-    if (sketch !== undefined) return fitted({ ...offer, needs })
+    if (sketch !== undefined) return trimOffer({ ...offer, needs })
   }
-  if (introduceAt.length > 1) return fitted({ ...offer, introduceAt: introduceAt.slice(0, -1) })
-  return addrs.length === 0 ? offer : fitted({ ...offer, addrs: addrs.slice(0, -1) })
+  if (introduceAt.length > 1) return trimOffer({ ...offer, introduceAt: introduceAt.slice(0, -1) })
+  return addrs.length === 0 ? offer : trimOffer({ ...offer, addrs: addrs.slice(0, -1) })
 }
 
-/** The first texts that together have at most this many characters. */
-function firstFitting(texts: readonly string[], chars: number): string[] {
-  let left = chars
-  return texts.filter((text) => (left -= text.length) >= 0)
+/** The leading strings whose combined length is at most `chars`. */
+function takeWithinLength(texts: readonly string[], chars: number): string[] {
+  let remainingChars = chars
+  return texts.filter((text) => (remainingChars -= text.length) >= 0)
 }

@@ -5,8 +5,8 @@ import { statesOf, transitions } from '../states.ts'
 const FROM_LEAD = { finish: 'finishing', result: 'fetching', end: 'ended' } as const
 
 /**
- * The next state for each state and event. Events that are not listed have no effect. `retry`: the attempt is over, and
- * nothing of it can start any more.
+ * The next state for each state and event. Events that are not listed have no effect. `retry` means that the attempt is
+ * over and can no longer start.
  */
 export const JOB_TRANSITIONS = transitions({
   waiting: { offer: 'offered', plan: 'planned', end: 'ended' },
@@ -24,9 +24,9 @@ export const JOB_TRANSITIONS = transitions({
 })
 
 /**
- * - `waiting`: between two attempts, until fitting providers are free again, or until other jobs have succeeded
- * - `withdrawing`: a committed attempt was given up. No other one begins before its lead has answered
- * - `fetching`: the result is known, and its files are being fetched
+ * - `waiting`: between two attempts, until suitable providers are free again, or until other jobs have succeeded
+ * - `withdrawing`: a committed attempt was abandoned. No other one begins before its lead has responded
+ * - `fetching`: the result is known, and its files are being downloaded
  * - `salvaging`: the lead is lost, or with `minNodes` the whole attempt. The other members end; then their outputs are
  *   collected, or another attempt follows
  * - `ended`: the only terminal state. Its cause says how the job ended

@@ -27,8 +27,8 @@ import type { Payment } from '../messages/payment.ts'
 import type { Channel } from '../payment/channel.ts'
 
 /**
- * A provider in a plan. `member`: it is wanted and gets an Award. `spare`: it gets an Award in case a member fails.
- * `reserve`: it is kept for a later attempt.
+ * A provider in a plan. Roles: a `member` is selected and gets an Award, a `spare` gets an Award in case a member
+ * fails, and a `reserve` is kept for a later attempt.
  */
 export interface PlanRow {
   peer: PeerId
@@ -37,53 +37,62 @@ export interface PlanRow {
   name: string
   region: string
   role: 'member' | 'spare' | 'reserve'
-  /** Whose machine it was when the plan was made. Absent in jobs of older versions. */
+  /**
+   * The provider's relation to this node (own, friend or stranger) at planning time. Absent in jobs from older
+   * versions.
+   */
   relation?: Relation
-  /** The image that it had proved when the plan was made. */
+  /** The image that the provider had attested at planning time. */
   attestedImage?: string
   units: UnitId[]
   model: string
   priceMicroPerGpuHour: number
   /** Absent: the price is in credits. */
   payment?: Payment
-  /** With `payment`: the most that may be spent there, and what bounds it. */
+  /** With `payment`: the most that may be spent at this provider, and which limit sets that amount. */
   allowance?: Allowance
-  /** With a channel: about how much is deposited at the start. 0 if an earlier deposit suffices. */
+  /** With a payment channel: the approximate initial deposit. 0 if an earlier deposit suffices. */
   depositMicro?: number
   /** With `payment`: the grace period, if the job asks for one. */
   graceMs?: number
-  /** Without `payment`: how long the job is safe there while the requester is away. Absent: for its whole term. */
+  /**
+   * Without `payment`: how long the job survives on this provider while the requester is offline. Absent: for its whole
+   * term.
+   */
   survivesAbsenceMs?: number
   /** With `payment`: the attempt's `Terms.advanceMs`, and the job's cost limit. */
   advanceMs?: number
   maxCostMicro?: number
-  /** Set if the lease ends after so long without its requester, whatever is left of its advance. */
+  /** Set if the lease ends after this long without its requester, even if some of its advance payment is left. */
   maxUnsignedMs?: number
   startWaitMs: number
-  /** What the provider has to fetch of the job's image. Absent if it has all of it. */
+  /** How many bytes of the job's image the provider has to download. Absent if it has the whole image. */
   imageBytes?: number
-  /** The job's volumes there. One of size 0 starts empty. */
+  /** The job's volumes on this provider. A volume of size 0 starts empty. */
   volumes?: Array<{ name: string; isDefault: boolean; sizeBytes: number }>
   transferMs: number
   /** How much longer the transfer would take without the provider's upload cache. */
   savedTransferMs?: number
-  /** How long it takes to send the job's data sets there. Absent if it has none, or if a hub has them. */
+  /** The time to upload the job's datasets to this provider. Absent if there are none, or if they come from a hub. */
   dataMs?: number
   completionMs: number
-  /** How long the program will probably run there. Absent if nothing says so. */
+  /** The program's estimated run time on this provider. Absent if there is no estimate. */
   expected?: RunTime
   versions: Versions
-  /** How long ago it failed a job of this peer. Absent if it did not lately. */
+  /** How long ago the provider failed one of this peer's jobs. Absent if it has not recently. */
   failedAgoMs?: number
   /** Chosen for exploration, to measure its speed. */
   isTrial?: true
   /** Its worst measured link to the chosen providers, and the number of them with a measurement. */
   link?: Link & { peers: number }
-  /** Its number of layers in a split. Such a plan has only members, ordered by rank. */
+  /** The number of model layers that it runs if the model is split. Such a plan has only members, ordered by rank. */
   layers?: number
 }
 
-/** `deposits`: the rest of the monthly limit is deposited for other providers. */
+/**
+ * An amount that may be spent, in millionths. `by` names the limit that sets it: the monthly limit, the provider's
+ * trust ceiling, or `deposits` if the rest of the monthly limit is deposited for other providers.
+ */
 export interface Allowance {
   micro: number
   by: 'limit' | 'trust' | 'deposits'
@@ -100,7 +109,7 @@ export interface GangMember {
   /** Absent: the price is in credits. */
   payment?: Payment
   channel?: Channel
-  /** Set if the lease is renewed during its grace period: the most of that period that is billed. */
+  /** The longest part of the grace period that is billed. Set if the lease is renewed during its grace period. */
   billedGraceMs?: number
   /** Set if `Terms.advanceMs` applies to this lease. */
   advanceMs?: number
@@ -129,21 +138,22 @@ export interface Gang {
   attempt: number
   members: GangMember[]
   head: PeerId
+  /** The lead. */
   driver: PeerId
   delegates: PeerId[]
   terms: Terms
-  /** How long a silent lead is awaited, if the job outlasts silence. */
+  /** How long to wait for a silent lead. Set only for jobs that tolerate a long loss of contact (`outlastsSilence`). */
   maxSilenceMs?: number
   /** This peer's wall clock at the Commit and at Started. */
   committedAt: number
   startedAt: number | undefined
   /** For each member, the digest of the Commit that its Lease names. */
   leased: Record<PeerId, Digest>
-  /** The last signed renewal: its number, the time since Started, and the totals of the members. */
+  /** The last signed renewal: its number, the time since Started, and each member's total usage. */
   renewNumber: number
   elapsedMs: number
   unitMs: Record<PeerId, number>
-  /** For members in a paid grace period: their totals before it. */
+  /** For members in a paid grace period: their total usage before it began. */
   unitMsBeforeGrace?: Record<PeerId, number>
   /** The program's progress at the last renewal. */
   headway?: Headway
@@ -162,7 +172,7 @@ export interface Gang {
   commit?: Commit
   /** The providers that were asked to be replacements, with one entry per Award. */
   recruits?: PeerId[]
-  /** The layers by rank, if the attempt is split. */
+  /** The number of model layers per rank, if the attempt splits a model. */
   layers?: number[]
 }
 
@@ -172,18 +182,21 @@ export interface Replacing {
   stored: number
 }
 
-/** What a provider reported at the end of its lease, and the answer. Stored under `attempt/peer`. */
+/** A provider's LeaseEnd, and this requester's response to it. Stored under `attempt/peer`. */
 export interface EndedLease {
   attempt: number
   peer: PeerId
   end: LeaseEnd
-  /** The interpreter signs it when it is sent. Absent if there was no receipt or it is disputed. */
+  /**
+   * The countersignature on the receipt, which the interpreter signs when it is sent. Absent if there was no receipt or
+   * it is disputed.
+   */
   signature: Signed<ReceiptSignature> | undefined
   /** Why the receipt was not countersigned, or empty. */
   dispute: string
   /**
-   * The receipt is not countersigned yet, because this peer has not heard that the attempt started. It asks the lead.
-   * A paid receipt also waits for the wallet.
+   * Whether the receipt is still waiting to be countersigned, because this peer has not learned that the attempt
+   * started and is asking the lead. A paid receipt also waits for the wallet.
    */
   pending: boolean
 }
@@ -207,7 +220,7 @@ export interface Job {
   endedAt: number | undefined
   /** Set until the job is offered, if it waits for other jobs. */
   waitsFor?: readonly AwaitedJob[]
-  /** When that wait was over. */
+  /** When the wait for those jobs ended. */
   readyAt?: number
   state: JobState
   attempt: number
@@ -231,16 +244,16 @@ export interface Job {
   relaxed?: number
   /** The Python version originally requested, if that requirement was dropped. */
   projectPython?: string
-  /** Set once the job takes wheels in place of its conda environment. */
+  /** Set once the job falls back from its conda environment to wheels. */
   lostConda?: true
   /** Why the job runs without its project's packages. */
   lostPackages?: string
   /** How many members the current attempt was planned with. Default: as many as the job asks for. */
   chosen?: number
-  /** Set while the job is split, when `spec.needs` are those of each member. */
+  /** The original requirements while the job is split, because `spec.needs` then describes a single member. */
   unsplitNeeds?: Requirements
   stopAsked: boolean
-  /** Why the job could not be paid any longer, if this node stopped it for that. */
+  /** Why the job could no longer be paid for, if this node stopped it for that reason. */
   unpaid?: string
   /** How long the state `waiting` lasts, in ms. */
   waitMs: number
@@ -252,18 +265,21 @@ export interface Job {
   plan: PlanRow[]
   /** Peers that got an Award in this attempt, the best first. */
   awards: PeerId[]
-  /** The Commit of this attempt, as long as it may have to be repeated. */
+  /** The Commit of this attempt, as long as it may have to be retransmitted. */
   commit: Commit | undefined
   gangs: Record<number, Gang>
   /** The next free overlay index. Indices are never reused in a job. */
   nextIndex: number
+  /** Statistics of the last search for providers, including why they refused. */
   funnel: Funnel
+  /** The outcome that is known before the Result arrives: from the lead's Finish, or from a loss. */
   finish: Outcome | undefined
   result: Result | undefined
   ends: Record<string, EndedLease>
   outcome: Outcome | undefined
   /** The digest of the accepted result's log and outputs. Empty if there is none. */
   accepted: Digest
+  /** Outputs that have not been downloaded. */
   missing: Output[]
   /** The job has ended, and its providers still have the missing files. */
   awaitsFiles?: true | undefined
@@ -283,13 +299,16 @@ export function memberOf(gang: Gang | undefined, peer: PeerId | undefined): Gang
   return gang?.members.find((member) => member.peer === peer)
 }
 
-/** Compares digests, because jobs submitted by 0.3.0 end with a fallback that has no packages. */
+/**
+ * Whether a fallback installs the same packages. Compares digests, because jobs submitted by 0.3.0 end with a fallback
+ * that has no packages.
+ */
 export function keepsPackages(job: Job, next: Demands): boolean {
   return next.requirements?.sha256 === job.spec.requirements?.sha256
 }
 
 /** Applies the job's next fallback. Providers that failed to install the same packages stay excluded. */
-export function relaxed(job: Job, { attempt, lostPackages }: { attempt: number; lostPackages?: string }): Job {
+export function applyFallback(job: Job, { attempt, lostPackages }: { attempt: number; lostPackages?: string }): Job {
   const [next, ...otherwise] = job.spec.otherwise ?? []
   if (next === undefined) return job
   const { requirements: _, driverReason: _reason, otherwise: _otherwise, ...spec } = job.spec

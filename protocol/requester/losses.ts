@@ -1,12 +1,12 @@
-/** Lost members and attempts, and who may hold the run's storage. */
+/** Tracks lost members and attempts, and which peers may hold the run's storage. */
 import type { Loss, Outcome, PeerId } from '../messages/messages.ts'
 import { type Gang, type Job, memberOf } from './job.ts'
 
 /** The loss detail of a replaced member. In jobs from older versions, this text is the only marker. */
-export const REPLACED = 'another provider is to take its place'
+export const REPLACED_DETAIL = 'another provider is to take its place'
 
 /** Prefixes the loss detail when the requester declared the lead lost, as opposed to the lead reporting its own end. */
-export const GIVEN_UP = 'the lead: '
+export const LEAD_LOST_PREFIX = 'the lead: '
 
 /** Caps the storage holders listed in a Commit. */
 const MAX_HOLDERS = 16
@@ -40,10 +40,10 @@ export function lostPeers(gang: Gang): PeerId[] {
   return Object.keys(gang.lost ?? {})
 }
 
-/** Whether another provider is to take the place of this member. */
+/** Whether this member was deliberately removed, to be replaced by another provider. */
 export function isReplaced(gang: Gang, peer: PeerId): boolean {
   const loss = gang.lost?.[peer]
-  return loss?.replaced === true || loss?.detail === REPLACED
+  return loss?.replaced === true || loss?.detail === REPLACED_DETAIL
 }
 
 /** The loss that caused the last restart. Undefined if the provider was deliberately replaced. */
@@ -80,7 +80,7 @@ export function storageHolders(job: Job): PeerId[] {
     const ordered = [gang.head, ...peers.filter((peer) => peer !== gang.head)]
     return ordered.map((peer) => ({ peer, lost: gang.lost?.[peer] !== undefined }))
   })
-  const latest = rows.filter(({ peer }, at) => rows.findIndex((row) => row.peer === peer) === at)
+  const latest = rows.filter(({ peer }, index) => rows.findIndex((row) => row.peer === peer) === index)
   const alive = latest.filter((row) => !row.lost)
   const lost = latest.filter((row) => row.lost)
   return [...alive, ...lost].map(({ peer }) => peer).slice(0, MAX_HOLDERS)
@@ -92,6 +92,6 @@ export function storageHolders(job: Job): PeerId[] {
  */
 export function holdersFirst<T extends { peer: PeerId }>(job: Job, ranked: T[]): T[] {
   const holders = storageHolders(job)
-  const held = holders.flatMap((peer) => ranked.find((row) => row.peer === peer) ?? [])
-  return [...held, ...ranked.filter((row) => !held.includes(row))]
+  const holderBids = holders.flatMap((peer) => ranked.find((row) => row.peer === peer) ?? [])
+  return [...holderBids, ...ranked.filter((row) => !holderBids.includes(row))]
 }

@@ -1,4 +1,4 @@
-/** Options of a requester: the terms of its leases, how it ranks bids, and how often a job starts again. */
+/** Options of a requester: the terms of its leases, how it ranks bids, and how often a job may restart. */
 import { DEFAULT_TERMS, MAX_PHASE_TIMEOUT_MS, MAX_RESTARTS } from '../limits.ts'
 import type { JobSpec } from '../job-spec.ts'
 import type { PeerOptions } from '../state-machine.ts'
@@ -6,7 +6,7 @@ import { createCompletionRanker, type Ranker } from '../market/ranker.ts'
 import type { Terms } from '../messages/messages.ts'
 
 export interface RequesterOptions extends PeerOptions {
-  /** @default by completion time, then price, then a hash */
+  /** Ranks bids. Default: by completion time, then price, then a hash. */
   ranker?: Ranker
   /** @default `MAX_RESTARTS` */
   maxRestarts?: number
@@ -19,8 +19,8 @@ export interface RequesterOptions extends PeerOptions {
    */
   onlyProved?: boolean
   /**
-   * Restarts a job without waiting for its leaving lead, as release 0.4 did. Only for simulations, whose released traces
-   * have such restarts.
+   * Restarts a job without waiting for a lead that is shutting down, as release 0.4 did. Only for simulations, whose
+   * traces from past releases contain such restarts.
    * @default false
    */
   ignoresLeavingLead?: boolean
@@ -43,8 +43,12 @@ export function createContext(options: RequesterOptions): RequesterContext {
 }
 
 /** The terms of one attempt. `preparationMs` is the start wait and transfer time of the slowest member. */
-export function termsFor({ needs, times = {} }: JobSpec, preparationMs: number, own: RequesterContext['terms']): Terms {
-  const terms = { ...DEFAULT_TERMS, termMs: needs.termMs, ...own }
+export function termsFor(
+  { needs, times = {} }: JobSpec,
+  preparationMs: number,
+  overrides: RequesterContext['terms']
+): Terms {
+  const terms = { ...DEFAULT_TERMS, termMs: needs.termMs, ...overrides }
   const { startMs = terms.phaseTimeoutMs, prepareMs = 0 } = times
   return {
     ...terms,

@@ -38,7 +38,10 @@ export function isFinalFault(cause: EndCause, spec: JobSpec): boolean {
   return cause === EndCause.dataFailed && data.length > 0
 }
 
-/** Providers know a stop for lack of money only as a stop. A program that ended by itself keeps its outcome. */
+/**
+ * Replaces a stop's outcome with the reason why payment ended, which providers do not know. A program that exited by
+ * itself keeps its outcome.
+ */
 export function withUnpaidReason({ unpaid, spec }: Job, outcome: Outcome): Outcome {
   const isAdvanceOver = outcome.cause === EndCause.unpaid && outcome.detail.includes(ADVANCE_USED_UP)
   if (isAdvanceOver && spec.needs.minNodes === 0) return outcomeOf(EndCause.unpaid, OBSTACLES.maxCost)
@@ -53,6 +56,11 @@ export function hasOptionalPackages({ requirements, otherwise = [] }: JobSpec): 
 
 /** Whether the cause says that this provider cannot run the job. Then it is not asked again. */
 export function isHardFailure(cause: EndCause): boolean {
-  const own: EndCause[] = [EndCause.preparing, EndCause.runtimeFailed, EndCause.environmentFailed, EndCause.dataFailed]
-  return own.includes(cause)
+  const providerFaults: EndCause[] = [
+    EndCause.preparing,
+    EndCause.runtimeFailed,
+    EndCause.environmentFailed,
+    EndCause.dataFailed
+  ]
+  return providerFaults.includes(cause)
 }

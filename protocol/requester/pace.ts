@@ -1,4 +1,7 @@
-/** How fast the members of a running gang are, as its program reports or their nodes measure (README, section 9.1). */
+/**
+ * Tracks the speed of a running job's members, as reported by the program or measured by their nodes (README, section
+ * 9.1).
+ */
 import { GRACE_MS } from '../limits.ts'
 import type { GangPace } from '../market/slow-member.ts'
 import type { PeerId, ProgramReport } from '../messages/messages.ts'
@@ -13,8 +16,11 @@ const COMPUTE_METRIC = 'compute_s'
 const STEPS_METRIC = 'steps'
 
 /** The window for the median step time. A median ignores slow outliers such as warm-up and evaluation. */
-const REPORTS = 15
-/** Measured times include what only one rank does, such as logging, so only a clear difference counts. */
+const WINDOW_SIZE = 15
+/**
+ * Step times that nodes measure include work that only one rank does, such as logging, so only a slowdown of at least
+ * this factor counts.
+ */
 const MEASURED_SLOWDOWN = 1.25
 
 interface Sample {
@@ -23,13 +29,16 @@ interface Sample {
   steps?: number
 }
 
-/** Remembers what a report says about the speed of its member. */
+/** Records a member's step time from a progress report. */
 export function notePace(transition: Transition, job: Job, peer: PeerId, { step, metrics }: ProgramReport): void {
   const { [COMPUTE_METRIC]: seconds = 0, [STEPS_METRIC]: steps = 0 } = metrics
   addSample(transition, job, 'paces', peer, { step, computeMs: seconds * 1_000, steps })
 }
 
-/** Nodes repeat their measurement until another step has finished. */
+/**
+ * Records a step time that a node measured. Ignores duplicates: nodes resend a measurement until another step has
+ * finished.
+ */
 export function noteMeasuredPace(transition: Transition, job: Job, peer: PeerId, sample: Sample): void {
   if (sample.step !== transition.live(job.job).measuredPaces[peer]?.last.step)
     addSample(transition, job, 'measuredPaces', peer, sample)
@@ -44,14 +53,14 @@ function addSample(
 ): void {
   const { step, computeMs, steps = 0 } = sample
   if (!(computeMs > 0 && computeMs < Infinity) || (gangOf(job)?.members.length ?? 0) < 2) return
-  const before = transition.live(job.job)[source][peer]
-  const now = { step, elapsedMs: elapsedMs(transition.state, job.job, transition.at.monoMs) }
-  const recentMs = [...(before?.recentMs ?? []), computeMs].slice(-REPORTS)
+  const previous = transition.live(job.job)[source][peer]
+  const current = { step, elapsedMs: elapsedMs(transition.state, job.job, transition.at.monoMs) }
+  const recentMs = [...(previous?.recentMs ?? []), computeMs].slice(-WINDOW_SIZE)
   const pace: MemberPace = {
     recentMs,
-    computeMs: recentMs.length < REPORTS ? undefined : recentMs.toSorted((a, b) => a - b)[REPORTS >> 1],
-    first: before?.first ?? now,
-    last: now,
+    computeMs: recentMs.length < WINDOW_SIZE ? undefined : recentMs.toSorted((a, b) => a - b)[WINDOW_SIZE >> 1],
+    first: previous?.first ?? current,
+    last: current,
     steps: steps > step && steps < Infinity ? steps : 0
   }
   transition.note(job.job, source, peer, pace)
@@ -78,7 +87,7 @@ function paceFrom(
 ): GangPace | undefined {
   const computeMs: Record<PeerId, number> = {}
   let slowest: MemberPace | undefined
-  // A replacement follows the rounds at its own pace.
+  // Skip replacements, which follow the training rounds at their own pace.
   for (const { peer } of gang.members.filter(isOriginal)) {
     if (gang.lost?.[peer] !== undefined) continue
     const pace = paces[peer]
@@ -92,7 +101,7 @@ function paceFrom(
   const leftMs = steps > 0 ? (steps - last.step) * stepMs : expectedLeftMs(transition, job)
   const startMs = (gang.startedAt ?? gang.committedAt) - gang.committedAt
   const termLeftMs = gang.terms.termMs - elapsedMs(transition.state, job.job, transition.at.monoMs)
-  // After a restart of this node, the first report that it knows is not the program's first one.
+  // After a restart of this node, the first report that it has seen is not the program's first.
   const loadMs = Math.min(first.elapsedMs, gang.firstStepMs ?? Infinity)
   const restartMs = (gang.terms.graceMs ?? GRACE_MS) + startMs + loadMs
   return { computeMs, stepMs, leftMs: Math.min(leftMs, termLeftMs), restartMs }

@@ -63,10 +63,10 @@ export function timerKey(job: string, name: TimerName): string {
 /** Parses the key of a requester's timer. Undefined for any other key. */
 export function parseTimerKey(key: string): { job: string; name: TimerName } | undefined {
   const [prefix, job, name, ...rest] = key.split('/')
-  const known = TIMER_NAMES.find((one) => one === name)
-  return prefix !== 'requester' || job === undefined || known === undefined || rest.length > 0
+  const timerName = TIMER_NAMES.find((one) => one === name)
+  return prefix !== 'requester' || job === undefined || timerName === undefined || rest.length > 0
     ? undefined
-    : { job, name: known }
+    : { job, name: timerName }
 }
 
 /** How long a job may stay in its state, in ms. Always finite, so that every state ends by itself. */
@@ -74,7 +74,7 @@ export function phaseMs(state: RequesterState, job: Job, context: RequesterConte
   const terms = gangOf(job)?.terms ?? { ...DEFAULT_TERMS, ...context.terms, termMs: job.spec.needs.termMs }
   const { enteredMonoMs } = liveOf(state, job.job)
   const termLeftMs = job.stopAsked ? 0 : Math.max(1, terms.termMs - elapsedMs(state, job.job, monoMs))
-  // A lost provider of any attempt may use up its advance before it sends its receipt.
+  // A lost provider of any attempt may use up its advance payment before it sends its receipt.
   const billableMs = Object.values(job.gangs).map(({ terms: { advanceMs, retentionMs } }) =>
     advanceMs === undefined ? 0 : advanceMs + Math.max(retentionMs, ANSWER_TTL_MS)
   )
@@ -98,8 +98,8 @@ export function phaseMs(state: RequesterState, job: Job, context: RequesterConte
 }
 
 /**
- * Milliseconds since Started on this process's monotonic clock. After a restart the count continues from what the
- * journal knew.
+ * Milliseconds since Started on this process's monotonic clock. After a restart the count continues from the last
+ * journalled value.
  */
 export function elapsedMs(state: RequesterState, job: string, monoMs: number): number {
   const live = liveOf(state, job)

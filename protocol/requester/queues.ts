@@ -1,4 +1,4 @@
-/** A job's place in the queues of busy providers (README, section 5.1). */
+/** Tracks a job's position in the queues of busy providers (README, section 5.1). */
 import { MAX_WAITING } from '../limits.ts'
 import { refusal } from '../messages/make.ts'
 import { LEAVES_QUEUE_FIELD, type PeerId, type Refusal, RefusalCode, type Signed } from '../messages/messages.ts'
@@ -7,12 +7,12 @@ import { JobState } from './job-states.ts'
 import type { JobQueue } from './state.ts'
 import type { Transition } from './transition.ts'
 
-/** Bounds the events that providers can cause between two offers. */
+/** Caps the `job:queue-moved` events that providers can cause between two offers. */
 const MAX_MOVES = 64
-/** Bounds the providers that are told when the job stops waiting. */
+/** Caps the providers that are notified when the job stops waiting. */
 const MAX_QUEUES = 64
-/** The states in which a job has no leases yet, and keeps its places. */
-const PLACING: readonly JobState[] = [
+/** The states in which a job has no leases yet, and keeps its queue positions. */
+const PLACING_STATES: readonly JobState[] = [
   JobState.waiting,
   JobState.offered,
   JobState.planned,
@@ -20,7 +20,7 @@ const PLACING: readonly JobState[] = [
   JobState.committing
 ]
 
-/** The queue in which the job stands best, among those of these busy providers. */
+/** The queue in which the job has its best position, among those of these busy providers. */
 export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): JobQueue | undefined {
   const resource = job.spec.needs.gpus === undefined ? 'cpu' : 'gpu'
   const queues = busy.flatMap(([peer, { queue }]): JobQueue[] => {
@@ -32,22 +32,26 @@ export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): Job
   return queues.sort((a, b) => (a.place ?? a.jobs) - (b.place ?? b.jobs) || a.jobs - b.jobs)[0]
 }
 
-/** Notes who has queued the job. If this repeats a Refusal while the job waits, its place has changed. */
+/**
+ * Records that a provider has queued the job. A repeated Refusal while the job waits means that its position has
+ * changed.
+ */
 export function onQueued(transition: Transition, job: Job, { from, body }: Signed<Refusal>): void {
   if (body.queue === undefined) return
-  if (!PLACING.includes(job.state) && body.attempt <= job.attempt) {
-    // The Refusal came after the job had left the queues that it knew of.
+  if (!PLACING_STATES.includes(job.state) && body.attempt <= job.attempt) {
+    // The Refusal arrived after the job had left its known queues, so leave this one too.
     if (job.state === JobState.ended || memberOf(job.gangs[job.attempt], from) === undefined)
-      leave(transition, job, from)
+      leaveQueue(transition, job, from)
     return
   }
   const { queuedAt = [], waits, refused, awaited = [], moves = 0 } = transition.live(job.job)
   if (!queuedAt.includes(from) && queuedAt.length < MAX_QUEUES)
     transition.updateLive(job.job, { queuedAt: [...queuedAt, from] })
   if (body.attempt !== job.attempt) return
-  const before = refused[from]
-  if (job.state !== JobState.waiting || waits === undefined || before === undefined || !awaited.includes(from)) return
-  transition.note(job.job, 'refused', from, { ...before, queue: body.queue })
+  const previousRefusal = refused[from]
+  if (job.state !== JobState.waiting || waits === undefined || previousRefusal === undefined || !awaited.includes(from))
+    return
+  transition.note(job.job, 'refused', from, { ...previousRefusal, queue: body.queue })
   const busy = Object.entries(transition.live(job.job).refused).filter(([peer]) => awaited.includes(peer))
   const queue = bestQueue(job, busy)
   if (queue === undefined || moves >= MAX_MOVES || isSameQueue(queue, waits.queue)) return
@@ -59,15 +63,15 @@ function isSameQueue(a: JobQueue, b: JobQueue | undefined): boolean {
   return a.peer === b?.peer && a.jobs === b.jobs && a.place === b.place
 }
 
-/** Tells providers that the job waits no more, so that they stop counting it. Those in `except` know already. */
+/** Notifies providers that the job is no longer waiting, so that they dequeue it. Those in `except` know already. */
 export function leaveQueues(transition: Transition, job: Job, except: readonly PeerId[] = []): void {
   const { queuedAt } = transition.live(job.job)
   if (queuedAt === undefined) return
-  for (const peer of queuedAt) if (!except.includes(peer)) leave(transition, job, peer)
+  for (const peer of queuedAt) if (!except.includes(peer)) leaveQueue(transition, job, peer)
   transition.updateLive(job.job, { queuedAt: undefined })
 }
 
-function leave(transition: Transition, job: Job, peer: PeerId): void {
+function leaveQueue(transition: Transition, job: Job, peer: PeerId): void {
   if (transition.allows(job, peer))
     transition.send(peer, refusal('free', job, { code: RefusalCode.superseded, field: LEAVES_QUEUE_FIELD }))
 }

@@ -1,4 +1,4 @@
-/** The records of a requester. */
+/** The requester's journal records and in-memory (volatile) records. */
 import type { Funnel } from '../market/funnel.ts'
 import type { AwaitedJob, JobSpec } from '../job-spec.ts'
 import type { Commit, Digest, JobId, Loss, Outcome, Output, PeerId, Result } from '../messages/messages.ts'
@@ -7,7 +7,10 @@ import type { EndedLease, Exclusion, Gang, GangMember, Headway, PlanRow, Replaci
 import type { JobEvent } from './job-states.ts'
 import type { Accounts, JobLive, JobProgress, RequesterState } from './state.ts'
 
-/** What is recorded about a lost attempt. */
+/**
+ * The progress that is recorded when an attempt is lost: the best so far (`headway`), and the number of consecutive
+ * restarts without progress (`fruitless`).
+ */
 export interface Judged {
   headway?: Headway
   fruitless?: number
@@ -23,10 +26,10 @@ export type RequesterDurable =
   | { type: 'requester/awarded'; job: JobId; attempt: number; peers: PeerId[] }
   | { type: 'requester/committed'; job: JobId; attempt: number; commit: Commit; gang: Gang }
   | { type: 'requester/leased'; job: JobId; attempt: number; peer: PeerId; commit: Digest }
-  /** The leases of all members are here. */
+  /** The leases of all members have arrived. */
   | { type: 'requester/formed'; job: JobId; attempt: number }
   | { type: 'requester/started'; job: JobId; attempt: number; at: number }
-  /** A Started that came after the attempt was given up. Its usage must be paid anyway. */
+  /** A Started that arrived after the attempt was abandoned. Its usage must be paid anyway. */
   | { type: 'requester/startSeen'; job: JobId; attempt: number; at: number }
   | {
       type: 'requester/renewed'
@@ -39,7 +42,9 @@ export type RequesterDurable =
       /** The attempt's progress, if it has changed. */
       headway?: Headway
     }
-  /** A committed attempt was given up, and its lead has not answered yet. */
+  /**
+   * A committed attempt was abandoned, and its lead has not responded yet. `counted` says whether this uses up a retry.
+   */
   | {
       type: 'requester/withdrawn'
       job: JobId
@@ -107,7 +112,7 @@ export type RequesterDurable =
       outcome: Outcome
       accepted: Digest
       missing: Output[]
-      /** Providers still have the missing files, and the Result is not acknowledged until they are here. */
+      /** Providers still have the missing files, and the Result is not acknowledged until they are downloaded. */
       awaitsFiles?: true
       funnel: Funnel
       at: number
@@ -123,14 +128,14 @@ export type RequesterVolatile = {
   volatile: true
 } /** Entering a state discards the volatile data that only earlier states needed. */ & (
   | { type: 'requester/entered'; job: JobId; monoMs: number }
-  /** What this process knows of the job's providers. */
+  /** Updates the job's in-memory state, such as bids and grants. */
   | { type: 'requester/liveChanged'; job: JobId; change: Partial<JobLive> }
   | { type: 'requester/progressed'; job: JobId; progress: JobProgress }
   /** State shared by all jobs. */
   | { type: 'requester/viewChanged'; change: Partial<Omit<RequesterState, 'jobs' | 'accounts' | 'live' | 'progress'>> }
 )
 
-/** New values for some of the accounts. It is journaled, and belongs to no job. */
+/** Updates some of the payment accounts. It is journaled, and belongs to no job. */
 export type Accounted = { type: 'requester/accounted' } & Partial<Accounts>
 
 export type RequesterRecord = RequesterDurable | Accounted | RequesterVolatile

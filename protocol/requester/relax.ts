@@ -21,29 +21,29 @@ export function relax(transition: Transition, id: JobId, why: string, funnel?: J
   const [next] = job.spec.otherwise ?? []
   if (job.stopAsked || lastStarted(job) > 0 || next === undefined) return false
   if (needsConda(job.spec.needs)) {
-    const isLast = !needsConda(next.needs)
+    const dropsConda = !needsConda(next.needs)
     transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
     // A conda environment includes its own Python, so a change of the provider's version is not worth reporting.
-    if (isLast) transition.emit(job, 'job:relaxed', { why, packages: true, conda: false })
+    if (dropsConda) transition.emit(job, 'job:relaxed', { why, packages: true, conda: false })
     return true
   }
   if (!keepsPackages(job, next)) return blamesPackages(job, next, funnel) && dropPackages(transition, id, why)
   transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
-  // The comparison of the installed packages reports another Ray.
+  // A different Ray version needs no event here: it is reported when the installed packages are compared.
   const losesRay = needsOtherRay(job.spec.needs) && !needsOtherRay(next.needs)
   if (!losesRay) transition.emit(job, 'job:relaxed', { why, packages: true })
   return true
 }
 
-/** Goes straight to the job's wheels if `why` says that its conda environment has no solution. */
+/** Skips to the job's fallback with wheels if `why` says that its conda environment cannot be solved. */
 export function relaxUnsolved(transition: Transition, id: JobId, why: string): boolean {
-  const wheelsAt = transition.job(id).spec.otherwise?.findIndex(({ needs }) => !needsConda(needs)) ?? -1
-  if (!why.includes(CONDA_UNSOLVED) || !needsConda(transition.job(id).spec.needs) || wheelsAt < 0) return false
-  for (let step = 0; step <= wheelsAt; step++) if (!relax(transition, id, why)) return false
+  const wheelsIndex = transition.job(id).spec.otherwise?.findIndex(({ needs }) => !needsConda(needs)) ?? -1
+  if (!why.includes(CONDA_UNSOLVED) || !needsConda(transition.job(id).spec.needs) || wheelsIndex < 0) return false
+  for (let step = 0; step <= wheelsIndex; step++) if (!relax(transition, id, why)) return false
   return true
 }
 
-/** Goes straight to the job's fallback without packages. Returns whether it has one. */
+/** Skips to the job's fallback without packages. Returns whether it has one. */
 export function dropPackages(transition: Transition, id: JobId, why: string): boolean {
   const job = transition.job(id)
   if (lastStarted(job) > 0 || !hasOptionalPackages(job.spec)) return false

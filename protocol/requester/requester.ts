@@ -48,11 +48,11 @@ import { onProgress } from './running/progress.ts'
 import type { RequesterRecord } from './records.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, renewOverdue } from './running/running.ts'
-import { awaitStart, noteSlowLead, onHeard, onLeadOverdue, watchMembers, witnesses } from './running/silence.ts'
+import { awaitStart, noteSlowLead, onHeard, onLeadOverdue, watchMembers, probeTargets } from './running/silence.ts'
 import { noteIfBack } from './running/unreachable.ts'
 import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
-import { onOthers, onQuickerBid, onStepsMeasured } from './running/slow-member.ts'
+import { onFasterCandidates, onQuickerBid, onStepsMeasured } from './running/slow-member.ts'
 import { repeatStop, stopJob } from './running/stop.ts'
 import { Transition } from './transition.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
@@ -174,14 +174,14 @@ function onRefusal(transition: Transition, message: MessageOf<'refusal'>): void 
     return onOfferRefused(transition, message)
   }
   if (job.state === JobState.withdrawing) return onLeadAnswer(transition, message)
-  if (job.state === JobState.running && witnesses(transition, job).includes(message.from))
+  if (job.state === JobState.running && probeTargets(transition, job).includes(message.from))
     return onHeard(transition, job, message.from)
   if (message.body.of === 'award') return onAwardRefused(transition, message)
   if (job.state === JobState.committing) return onCommitRefused(transition, message)
   if (message.body.code === RefusalCode.unknown) onStatusRefused(transition, job, message)
 }
 
-/** The lead does not know the attempt, so nothing of it runs there. */
+/** The lead does not know the attempt, so the attempt is not running there. */
 function onStatusRefused(transition: Transition, job: Job, message: { from: string; body: { attempt: number } }): void {
   if (message.body.attempt !== job.attempt || gangOf(job)?.driver !== message.from) return
   const detail = 'it does not know the attempt'
@@ -204,7 +204,7 @@ function routeReport(transition: Transition, report: Report): void {
 function onReport(transition: Transition, report: Report): void {
   if (report.type === 'candidates') {
     onRecruitCandidates(transition, report)
-    onOthers(transition, report)
+    onFasterCandidates(transition, report)
     return onCandidates(transition, report)
   }
   if (report.type === 'resultFetched') return finishing.onResultFetched(transition, report)
@@ -238,10 +238,10 @@ function onTimer(transition: Transition, key: string): void {
   if (name !== undefined && job !== undefined) ON_TIMER[name](transition, job)
 }
 
-type ForJob = (transition: Transition, job: Job) => void
+type JobHandler = (transition: Transition, job: Job) => void
 
-const ON_TIMER: Readonly<Record<TimerName, ForJob>> = Object.freeze({
-  phase: (transition, job) => ON_PHASE_OVER[job.state](transition, job),
+const ON_TIMER: Readonly<Record<TimerName, JobHandler>> = Object.freeze({
+  phase: (transition, job) => ON_PHASE_TIMEOUT[job.state](transition, job),
   repeat: (transition, job) => ON_REPEAT[job.state]?.(transition, job),
   window: (transition, job) => (job.state === JobState.offered ? onWindow(transition, job) : undefined),
   grants: (transition, job) => (job.state === JobState.awarding ? onGrantsGrace(transition, job) : undefined),
@@ -254,9 +254,9 @@ const ON_TIMER: Readonly<Record<TimerName, ForJob>> = Object.freeze({
 })
 
 /** What happens when a state lasts too long. */
-const ON_PHASE_OVER: Readonly<Record<JobState, ForJob>> = Object.freeze({
+const ON_PHASE_TIMEOUT: Readonly<Record<JobState, JobHandler>> = Object.freeze({
   waiting: (transition, job) =>
-    job.waitsFor === undefined ? nextAttempt(transition, job.job) : transition.exitTimer(job.job),
+    job.waitsFor === undefined ? nextAttempt(transition, job.job) : transition.startPhaseTimer(job.job),
   offered: (transition, { job }) => closeBids(transition, job),
   planned: onPlanStale,
   awarding: onAwardTimeout,
@@ -273,7 +273,7 @@ const ON_PHASE_OVER: Readonly<Record<JobState, ForJob>> = Object.freeze({
 })
 
 /** Retransmits each state's unanswered requests. */
-const ON_REPEAT: Readonly<Partial<Record<JobState, ForJob>>> = Object.freeze({
+const ON_REPEAT: Readonly<Partial<Record<JobState, JobHandler>>> = Object.freeze({
   offered: repeatOffer,
   awarding: repeatAwards,
   committing: repeatCommit,

@@ -12,8 +12,8 @@ import type { Transition } from './transition.ts'
 import { repeatStop } from './running/stop.ts'
 
 /**
- * The first transition after a replay. Starts timers and idempotent effects of every job again. Bids and holds are
- * lost, so attempts without a Commit begin again.
+ * The first transition after the journal is replayed. Restarts every job's timers and idempotent effects. Bids and
+ * holds are lost, so attempts without a Commit start over.
  */
 export function restartJobs(transition: Transition): void {
   for (const job of Object.values(transition.state.jobs)) restartJob(transition, job)
@@ -25,24 +25,24 @@ function restartJob(transition: Transition, job: Job): void {
     transition.record({ type: 'requester/entered', volatile: true, job: id, monoMs: transition.at.monoMs })
     transition.emit(job, 'job:resumed', { state: job.state })
   }
-  transition.exitTimer(id)
+  transition.startPhaseTimer(id)
   RESUME[job.state](transition, job)
 }
 
 /** How a job resumes in each state. */
 const RESUME: Readonly<Record<JobState, (transition: Transition, job: Job) => void>> = Object.freeze({
   waiting: () => undefined,
-  offered: beginAgain,
-  planned: beginAgain,
-  awarding: beginAgain,
+  offered: restartAttempt,
+  planned: restartAttempt,
+  awarding: restartAttempt,
   committing: repeatCommit,
-  forming: askAgain,
+  forming: resumeStatusPolling,
   withdrawing(transition, job) {
     release(transition, job, participants(job), EndCause.released)
     transition.scheduleRepeat(job.job)
   },
   running: restartRunning,
-  finishing: askAgain,
+  finishing: resumeStatusPolling,
   fetching(transition, job) {
     if (job.result !== undefined) takeLastReport(transition, job, job.result)
     fetchResult(transition, job)
@@ -54,21 +54,21 @@ const RESUME: Readonly<Record<JobState, (transition: Transition, job: Job) => vo
   ended: forgetLater
 })
 
-function askAgain(transition: Transition, job: Job): void {
+function resumeStatusPolling(transition: Transition, job: Job): void {
   transition.scheduleRepeat(job.job)
   askStatus(transition, job)
 }
 
-function beginAgain(transition: Transition, job: Job): void {
+function restartAttempt(transition: Transition, job: Job): void {
   release(transition, job, participants(job), EndCause.released)
   retryAttempt(transition, job.job, { failure: undefined, counted: false, waitMs: 1, funnel: job.funnel })
 }
 
-/** Starts the timer for the rest of the time for which an ended job is remembered. */
+/** Starts the timer that removes an ended job when its remaining retention time is up. */
 function forgetLater(transition: Transition, job: Job): void {
   const fullMs = phaseMs(transition.state, job, transition.context, transition.at.monoMs)
-  const goneMs = Math.max(0, transition.at.wallMs - (job.endedAt ?? transition.at.wallMs))
-  transition.timer(Math.max(1, fullMs - goneMs), job.job, 'phase')
+  const sinceEndMs = Math.max(0, transition.at.wallMs - (job.endedAt ?? transition.at.wallMs))
+  transition.timer(Math.max(1, fullMs - sinceEndMs), job.job, 'phase')
 }
 
 function restartRunning(transition: Transition, job: Job): void {

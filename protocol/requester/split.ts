@@ -7,7 +7,7 @@ import type { AudienceRule } from '../job-spec.ts'
 import type { SplitModel } from '../market/split.ts'
 import type { Job } from './job.ts'
 
-/** The members of a split can run code in each other's sandboxes. */
+/** Restricts a split to friends, because its members can run code in each other's sandboxes. */
 export const SPLIT_RULE: AudienceRule = { label: 'the split (only friends)', group: 'friends', names: [], peers: [] }
 
 /** Whether the current attempt is split. */
@@ -29,7 +29,10 @@ export function asUnsplit(job: Job): Job {
   return needs === undefined ? job : { ...rest, spec: { ...job.spec, needs } }
 }
 
-/** Asks of each provider only what one layer needs. The requester checks the sums. */
+/**
+ * The split form of a job. Each provider only has to meet the requirements of one layer; the requester checks the
+ * totals.
+ */
 export function asSplit(job: Job, nodes = 2): Job {
   const model = modelOf(job)
   const { needs: unsplitNeeds } = asUnsplit(job).spec
@@ -47,7 +50,7 @@ export function asSplit(job: Job, nodes = 2): Job {
   return { ...job, unsplitNeeds, spec: { ...job.spec, needs } }
 }
 
-/** The last split that has run, whose members have their layers on disk. */
+/** The members of the last split that started, which have their layers on disk. */
 export function earlierStages({ gangs, spec }: Job): Stage[] {
   const last = Object.values(gangs).findLast(({ startedAt, layers }) => startedAt !== undefined && layers !== undefined)
   return last?.members.map(({ peer }, rank) => ({ peer, layers: last.layers?.[rank] ?? 0 })) ?? spec.earlierStages ?? []

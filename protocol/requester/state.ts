@@ -43,20 +43,20 @@ export interface Introducing {
 export interface JobLive extends ReturnType<typeof emptyLive> {
   /** The provider that sent Free. The offer went only to it. */
   calledBy?: PeerId
-  /** A split has just failed, so this offer queues for a provider that fits. */
+  /** A split has just failed, so this offer queues for a provider that fits the whole model. */
   hasTriedSplit?: true
   /** Since when this offer has waited for GPU benchmarks. */
   benchmarkMonoMs?: number
-  /** This offer is split although a provider fits, because that one is busy. */
+  /** Whether this offer is split only because the providers that fit the whole model are busy. */
   isWholeBusy?: boolean
   /** Set while all matching providers are busy. Kept across offers. */
   waits?: WaitForBusy | undefined
-  /** The busy providers that it waits for, and how often its place has changed since the offer. */
+  /** The busy providers that the job waits for. `moves` counts the changes of its queue position since the offer. */
   awaited?: PeerId[]
   moves?: number
-  /** The providers that have told it a place in their queues. Kept across offers. */
+  /** The providers that have reported a queue position for the job. Kept across offers. */
   queuedAt?: PeerId[] | undefined
-  /** What pools answered to the offer. */
+  /** The pools' responses to the offer. */
   pools?: Readonly<Record<PeerId, PoolStatus>>
   /** The pools that were last asked to start providers, and when the job first and last asked any. Kept until an Award. */
   demanded?: { pools: PeerId[]; firstMonoMs: number; lastMonoMs: number } | undefined
@@ -73,7 +73,7 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   scalars?: { attempt: number; peer: PeerId; number: number; received: number; latest: LatestScalar[] }
   /** Set while the lead is silent: when it was last heard (wall clock). */
   unreachableSinceAt?: number | undefined
-  /** When an unreachable lead was last heard again. */
+  /** When an unreachable lead last became reachable again. */
   leadBackMonoMs?: number
   /** Since when other members have been reachable without hearing the lead. */
   leadMissedMonoMs?: number | undefined
@@ -100,7 +100,7 @@ export interface WaitForBusy {
   queue?: JobQueue
 }
 
-/** A job's place in the queue of one provider, as that provider states it. */
+/** A job's position in one provider's queue, as that provider reports it. */
 export interface JobQueue extends QueuePlace {
   peer: PeerId
   resource: 'gpu' | 'cpu'
@@ -138,20 +138,22 @@ export interface JobProgress {
 
 export interface ChannelAccount extends OutgoingChannel {
   currency: Currency
-  /** The latest one. Repeated countersignatures carry it, also after their job is forgotten. */
+  /** The latest voucher. Retransmitted countersignatures carry it, even after their job is forgotten. */
   voucher?: Voucher
-  /** These two are as last read from the chain. */
+  /** The balance and `isWithdrawing` are as last read from the chain. */
   balanceMicro: number
   isWithdrawing: boolean
 }
 
-/** They are journaled, and outlive the jobs. */
+/** The payment accounts. They are journaled, and outlive the jobs. */
 export interface Accounts {
-  /** By `spentKey`. */
+  /** Spending in millionths, keyed by `spentKey`. */
   spent: Readonly<Record<string, number>>
-  /** By `channelKey`. */
+  /** Payment channel accounts, keyed by `channelKey`. */
   channels: Readonly<Record<string, ChannelAccount>>
-  /** By `leaseKey`, the month in which an open lease is booked, if that is not the month of its Commit. */
+  /**
+   * The month in which an open lease is booked, keyed by `leaseKey`. Set only if that is not the month of its Commit.
+   */
   bookedIn?: Readonly<Record<string, string>>
 }
 
@@ -160,30 +162,30 @@ export type RequesterState = ReturnType<typeof initialRequester> & {
   wokeMonoMs?: number
   /** Absent until the first paid lease. */
   accounts?: Accounts
-  /** These three are absent until the node has reported them. */
+  /** `policy`, `wallet` and `trust` are absent until the node has reported them. */
   policy?: { monthlyLimit: Money | undefined; isPrivate: boolean }
   wallet?: WalletInfo | undefined
   trust?: TrustLimits
-  /** By channel: why its deposit is held up, if waiting may help. */
+  /** The transient error that delays each channel's deposit, keyed by `channelKey`. */
   depositDelays?: Readonly<Record<string, string>>
-  /** Whether the timer that reads channels again is set. */
+  /** Whether the timer that polls channels is set. */
   hasDepositsTimer?: boolean
-  /** By channel: the balance that the wallet was last asked for, and why it failed. */
+  /** The balance that was last requested from the wallet, and any error, keyed by `channelKey`. */
   funding?: Readonly<Record<string, { balanceMicro: number; monoMs: number; failure?: string } | undefined>>
 }
 
-/** What one member has reported in this attempt. Times count from Started. */
+/** One member's step times in this attempt. Times count from Started. */
 export interface MemberPace {
   /** The compute times of recent steps. `computeMs` is their median, once the window is full. */
   recentMs: readonly number[]
   computeMs: number | undefined
   first: { step: number; elapsedMs: number }
   last: { step: number; elapsedMs: number }
-  /** How many steps there will be. 0: not known. */
+  /** The total number of steps, or 0 if unknown. */
   steps: number
 }
 
-/** The volatile state of a job at its beginning. */
+/** The initial volatile state of a job. */
 export function emptyLive() {
   return {
     /** Monotonic time at which the job entered its state. */
@@ -206,7 +208,9 @@ export function emptyLive() {
     refused: {} as Record<PeerId, Refusal>,
     unreachable: [] as PeerId[],
     grants: {} as Record<PeerId, Signed<LeaseGrant>>,
-    /** How often the requests of this state were repeated. */
+    /**
+     * How many times the requests of this state were retransmitted. `fetches` counts retries of the result download.
+     */
     tries: 0,
     fetches: 0,
     /** For each peer, the monotonic time at which it was last heard in this attempt. */
@@ -238,7 +242,7 @@ export function initialRequester() {
   return {
     jobs: {} as Readonly<Record<JobId, Job>>,
     live: {} as Readonly<Record<JobId, JobLive>>,
-    /** By job, kept until the job is forgotten. */
+    /** Each job's latest progress report, kept until the job is forgotten. */
     progress: {} as Readonly<Record<JobId, JobProgress>>,
     /**
      * `addrs` are this peer's addresses. `offering` is true if this peer is a provider too, and may bid on its own
@@ -247,7 +251,7 @@ export function initialRequester() {
     addrs: [] as readonly string[],
     offering: false,
     contacts: NO_CONTACTS,
-    /** Rules that jobs got after their submission. */
+    /** Provider restrictions that were added to jobs after their submission. */
     addedRules: {} as Readonly<Record<JobId, AudienceRule[]>>,
     /** The approximate number of nodes in the network. 0: not known. */
     networkNodes: 0,
@@ -279,21 +283,21 @@ export function funnelOf(
   const examples: Funnel['examples'] = {}
   const answers = Object.values(live.refused).filter((refusal) => refusal.of === 'jobOffer')
   const refusals = answers.filter(({ field }) => field !== NO_PROVIDER_FIELD)
-  const misfits = Object.values(live.bids).flatMap(({ bid }) => bidMismatch(needs, bid) ?? [])
+  const mismatches = Object.values(live.bids).flatMap(({ bid }) => bidMismatch(needs, bid) ?? [])
   const fitting = Object.values(live.bids).filter(({ bid }) => bidMismatch(needs, bid) === undefined)
-  // These come first, because the user can change them.
+  // Payment problems come first, because the user can fix them.
   const unpaid = fitting.flatMap((row) => unpayable?.(row) ?? [])
-  for (const refusal of [...unpaid, ...refusals, ...misfits]) {
+  for (const refusal of [...unpaid, ...refusals, ...mismatches]) {
     const { code, field } = refusal
     refused[code] = (refused[code] ?? 0) + 1
     if (field !== '') examples[code] ??= mismatchText(refusal)
   }
   // Gossip can bring bids before the lookup has counted any provider.
   const answered = new Set([...Object.keys(live.bids), ...Object.keys(live.refused)]).size
-  const others = answers.length - refusals.length
-  const seen = Math.max(live.seen, answered - others)
+  const nonProviders = answers.length - refusals.length
+  const seen = Math.max(live.seen, answered - nonProviders)
   // Count nodes that are not providers only if no provider was seen.
-  const omitted = seen > 0 ? others : 0
+  const omitted = seen > 0 ? nonProviders : 0
   return {
     ...emptyFunnel(),
     seen,
@@ -318,7 +322,7 @@ export function rulesOf(
   return rules?.map((rule) => withPoolProviders(contacts, rule, [...plan, ...poolProvidersOf(live[job])]))
 }
 
-/** The providers that pools have named in this attempt. */
+/** The providers that pools have listed in this attempt. */
 export function poolProvidersOf(live: JobLive | undefined): Array<{ peer: PeerId; pool: PeerId }> {
   return Object.entries(live?.pools ?? {}).flatMap(([pool, { idle, busy }]) =>
     [...idle, ...busy].map((peer) => ({ peer, pool }))

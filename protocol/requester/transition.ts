@@ -43,7 +43,7 @@ export class Transition {
     return audienceOf(this.state.contacts, rulesOf(this.state, job))
   }
 
-  /** Whether the job may go to this provider. */
+  /** Whether the job may be offered to this provider. */
   allows(job: Job, peer: PeerId): boolean {
     return isInAudience(this.state.contacts, rulesOf(this.state, job), peer)
   }
@@ -64,11 +64,11 @@ export class Transition {
     const after = 'job' in record ? this.state.jobs[record.job] : undefined
     if (before !== undefined && after === undefined) this.timer('clear', before.job, 'phase')
     if (after === undefined || before?.state === after.state) return
-    if (before !== undefined) this.leave(before, enteredMonoMs)
+    if (before !== undefined) this.leaveState(before, enteredMonoMs)
     if (after.state !== JobState.ended) {
       this.record({ type: 'requester/entered', volatile: true, job: after.job, monoMs: this.at.monoMs })
     }
-    this.exitTimer(after.job)
+    this.startPhaseTimer(after.job)
   }
 
   /** Updates the job's volatile state, which a restart loses. */
@@ -87,9 +87,9 @@ export class Transition {
   }
 
   /** Updates the last-heard time of these peers. */
-  hear(job: JobId, peers: readonly PeerId[], more: Partial<JobLive> = {}): void {
-    const now = Object.fromEntries(peers.map((peer) => [peer, this.at.monoMs]))
-    this.updateLive(job, { ...more, heard: { ...this.live(job).heard, ...now } })
+  markHeard(job: JobId, peers: readonly PeerId[], change: Partial<JobLive> = {}): void {
+    const timestamps = Object.fromEntries(peers.map((peer) => [peer, this.at.monoMs]))
+    this.updateLive(job, { ...change, heard: { ...this.live(job).heard, ...timestamps } })
   }
 
   /** Sets the job's clock: `elapsedMs` have passed since Started. */
@@ -124,11 +124,11 @@ export class Transition {
   }
 
   /** Starts or restarts the timeout of the job's current state. */
-  exitTimer(job: JobId): void {
+  startPhaseTimer(job: JobId): void {
     this.timer(phaseMs(this.state, this.job(job), this.context, this.at.monoMs), job, 'phase')
   }
 
-  private leave(before: Job, startMono: number): void {
+  private leaveState(before: Job, startMono: number): void {
     for (const name of STATE_TIMERS[before.state]) this.timer('clear', before.job, name)
     const step = STATE_SPANS[before.state]
     const ms = this.at.monoMs - startMono

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { createCompletionRanker, NOTHING_SEEN } from '../market/ranker.ts'
+import { createCompletionRanker, DEFAULT_MARKET_VIEW } from '../market/ranker.ts'
 import { bidOf, needsOf, sha256 } from './_script.ts'
 import { volumesAt } from './volumes.ts'
 
@@ -37,7 +37,7 @@ test("a provider is preferred for the job's volumes, and for no others", (t) => 
       { peer: 'cheap', bid: bidOf({ priceMicroPerGpuHour: 1 }), atMonoMs: 0 }
     ]
     return createCompletionRanker(sha256).rank(bids, needsOf(), 'j-1', {
-      ...NOTHING_SEEN,
+      ...DEFAULT_MARKET_VIEW,
       volumesAt: (row) => at(row.peer)
     })[0]?.peer
   }

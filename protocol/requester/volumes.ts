@@ -1,4 +1,4 @@
-/** Which volumes a job gets at a provider. */
+/** Selects the volumes that a job gets at a provider. */
 import { Feature } from '../fit/features.ts'
 import type { Contacts } from '../contacts.ts'
 import type { JobSpec } from '../job-spec.ts'

@@ -54,7 +54,7 @@ export function waitForBusy(
   { busy, counted, funnel }: { busy: Array<[PeerId, Refusal]>; counted: boolean; funnel: Funnel }
 ): void {
   const leftMs = waitLeftMs(transition, job)
-  const pauseMs = leastBusyMs(busy) + 1 + transition.at.rng.below(250)
+  const pauseMs = nextOfferDelayMs(busy) + 1 + transition.at.rng.below(250)
   const waitMs = leftMs <= 0 ? pauseMs : Math.min(pauseMs, leftMs)
   if (transition.context.edition === 2) {
     const calls = busy.filter(([, { line = 0 }]) => line > 0).length
@@ -76,10 +76,10 @@ export function waitForBusy(
 }
 
 /**
- * The delay before the next offer. Providers that will send Free are polled rarely, only to refresh the queue entry and
- * in case Free was lost.
+ * The delay before the next offer. Providers that will send Free (`line` > 0) are polled rarely, only to refresh the
+ * queue entry and in case Free was lost.
  */
-function leastBusyMs(busy: Array<[PeerId, Refusal]>): number {
+function nextOfferDelayMs(busy: Array<[PeerId, Refusal]>): number {
   const waits = busy.map(([, { retryAfterMs, line = 0 }]) => {
     if (line > 0) return MAX_BUSY_MS
     return retryAfterMs > 0 ? retryAfterMs : BUSY_RETRY_MS

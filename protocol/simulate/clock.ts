@@ -4,11 +4,11 @@ import type { Kernel } from './kernel.ts'
 /** Wall-clock time at the beginning of a run. */
 export const EPOCH_AT = 1_700_000_000_000
 
-/** A wall clock that is `skewMs` ahead, and a monotonic clock that begins again with each start of the node. */
+/** A wall clock that is `skewMs` ahead of true time, and a monotonic clock that resets each time the node starts. */
 export class NodeClock {
   #kernel: Kernel
   #skewMs: number
-  /** Milliseconds on the monotonic clock for each true one. */
+  /** Monotonic milliseconds per true millisecond. */
   #rate: number
   #startAt = 0
   #startMono = 0
@@ -19,7 +19,7 @@ export class NodeClock {
     this.#rate = 1 + driftPpm / 1_000_000
   }
 
-  /** The node starts, with this value on its monotonic clock. */
+  /** Resets the monotonic clock to `mono` when the node starts. */
   start(mono: number): void {
     this.#startAt = this.#kernel.now
     this.#startMono = mono
@@ -30,7 +30,7 @@ export class NodeClock {
     this.#skewMs += ms
   }
 
-  /** The monotonic clock misses this much time, as in a host that slept. */
+  /** Makes the monotonic clock fall behind by `ms`, as on a host that was suspended. */
   skip(ms: number): void {
     this.#startAt += ms
   }
@@ -43,7 +43,7 @@ export class NodeClock {
     return EPOCH_AT + this.#skewMs + this.#kernel.now
   }
 
-  /** How long a timer of this node really takes. */
+  /** Converts a duration on this node's clock to true time. */
   trueMs(ms: number): number {
     return Math.round(ms / this.#rate)
   }

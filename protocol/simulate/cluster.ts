@@ -1,4 +1,4 @@
-/** A simulated cluster, in which a pool starts whole nodes. */
+/** A simulated cluster, in which a pool starts provider nodes. */
 import { EndCause, type PeerId } from '../messages/messages.ts'
 import {
   type ClusterSlot,
@@ -16,7 +16,7 @@ export interface ClusterReport {
   starts: number
   /** The maximum number of providers at a time. */
   peak: number
-  /** How long all providers together had their GPUs. */
+  /** The total time for which providers held their GPUs, summed over all providers. */
   heldMs: number
 }
 
@@ -33,7 +33,7 @@ interface Pod extends ClusterSlot {
   scheduledAt?: number
   node?: SimNode
   isDraining?: boolean
-  /** The leases that the pool has heard of. */
+  /** The leases that have been reported to the pool. */
   reportedLeases: Set<string>
 }
 
@@ -65,7 +65,7 @@ export class SimCluster {
     if (action.type === 'start') return this.#start(action.slot)
     if (pod === undefined) return
     if (action.type === 'drain') return this.#reachesPool(pod) ? this.#drain(pod) : undefined
-    if (this.#is('away')) return
+    if (this.#hasOutage('away')) return
     if (hasWork(pod) && pod.phase !== 'stopping')
       this.#options.fail(`I15 ${this.#pool.self} stops a provider with work`)
     pod.phase = 'stopping'
@@ -75,16 +75,16 @@ export class SimCluster {
   /** A provider reports at once when its leases change. */
   onChange(peer: PeerId): void {
     for (const pod of this.#pods.values())
-      if (pod.node?.self === peer) this.#options.kernel.after(10, () => this.#reportOf(pod))
+      if (pod.node?.self === peer) this.#options.kernel.after(10, () => this.#reportPod(pod))
   }
 
   #start(slot: number): void {
     const { kernel, fail } = this.#options
-    if (this.#is('away') || this.#is('quota'))
-      return this.#tell({
+    if (this.#hasOutage('away') || this.#hasOutage('quota'))
+      return this.#sendToPool({
         type: 'startFailed',
         slot,
-        reason: this.#is('away') ? 'connection refused' : 'exceeded quota'
+        reason: this.#hasOutage('away') ? 'connection refused' : 'exceeded quota'
       })
     if (this.#pods.has(slot)) return
     this.#pods.set(slot, { slot, phase: 'pending', requestedAt: kernel.now, reportedLeases: new Set() })
@@ -97,12 +97,16 @@ export class SimCluster {
     const { kernel } = this.#options
     kernel.after(TICK_MS, () => this.#tick())
     for (const pod of this.#pods.values()) this.#advance(pod)
-    // A listing must not overtake an action.
+    // Wait for the pool's pending effects, so that a listing cannot overtake an earlier action.
     if (!this.#pool.settled) return
-    if (this.#is('away')) return this.#tell({ type: 'unavailable', reason: 'connection refused' })
-    const why = this.#is('full') ? { reason: 'insufficient GPUs' } : {}
-    const slots = [...this.#pods.values()].map(({ slot, phase }) => ({ slot, phase, ...(phase === 'pending' && why) }))
-    this.#tell({ type: 'listed', slots })
+    if (this.#hasOutage('away')) return this.#sendToPool({ type: 'unavailable', reason: 'connection refused' })
+    const pendingReason = this.#hasOutage('full') ? { reason: 'insufficient GPUs' } : {}
+    const slots = [...this.#pods.values()].map(({ slot, phase }) => ({
+      slot,
+      phase,
+      ...(phase === 'pending' && pendingReason)
+    }))
+    this.#sendToPool({ type: 'listed', slots })
   }
 
   #advance(pod: Pod): void {
@@ -113,22 +117,22 @@ export class SimCluster {
       this.#pods.delete(pod.slot)
       if (pod.node !== undefined) remove(pod.node)
     } else if (pod.scheduledAt === undefined) {
-      if (now - pod.requestedAt < this.#plan.queueMs || this.#is('full')) return
+      if (now - pod.requestedAt < this.#plan.queueMs || this.#hasOutage('full')) return
       pod.phase = 'running'
       pod.scheduledAt = now
     } else if (pod.node === undefined) {
       if (now - pod.scheduledAt >= this.#plan.bootMs) this.#boot(pod)
-    } else if (now % REPORT_EVERY_MS === 0) this.#reportOf(pod)
+    } else if (now % REPORT_EVERY_MS === 0) this.#reportPod(pod)
   }
 
   #boot(pod: Pod): void {
     const { cluster: _, settings, ...template } = this.#template
-    const { pool: __, ...described } = { ...settings, ...this.#plan.actual }
+    const { pool: __, ...podSettings } = { ...settings, ...this.#plan.actual }
     const self = `${template.self}-${pod.slot}-${pod.scheduledAt}`
-    const units = described.units.map((unit, at) => ({ ...unit, unit: `${self}:${at}` }))
-    pod.node = this.#options.spawn({ ...template, self, settings: { ...described, name: self, units } })
+    const units = podSettings.units.map((unit, index) => ({ ...unit, unit: `${self}:${index}` }))
+    pod.node = this.#options.spawn({ ...template, self, settings: { ...podSettings, name: self, units } })
     pod.node.start()
-    this.#reportOf(pod)
+    this.#reportPod(pod)
   }
 
   #evict(): void {
@@ -148,7 +152,7 @@ export class SimCluster {
     this.onChange(node.self)
   }
 
-  #reportOf(pod: Pod): void {
+  #reportPod(pod: Pod): void {
     const { node, slot, reportedLeases } = pod
     if (node === undefined || !this.#reachesPool(pod)) return
     const rows = Object.values(node.state.provider.table.leases).filter(
@@ -156,18 +160,18 @@ export class SimCluster {
     )
     for (const { lease } of rows) reportedLeases.add(lease)
     const leases = rows.map(({ job, attempt, requester }) => ({ job, attempt, requester }))
-    this.#tell({ type: 'reported', report: { slot, peer: node.self, phase: phaseOf(pod), leases } })
+    this.#sendToPool({ type: 'reported', report: { slot, peer: node.self, phase: phaseOf(pod), leases } })
   }
 
   #reachesPool({ node }: Pod): boolean {
     return node !== undefined && this.#options.network.reaches(node.self, this.#pool.self)
   }
 
-  #tell(input: PoolInput): void {
+  #sendToPool(input: PoolInput): void {
     this.#pool.input({ type: 'report', report: { type: 'pool', input } })
   }
 
-  #is(outage: 'away' | 'quota' | 'full'): boolean {
+  #hasOutage(outage: 'away' | 'quota' | 'full'): boolean {
     const { now } = this.#options.kernel
     return (
       this.#plan.outages?.some(({ kind, atMs, forMs }) => kind === outage && now >= atMs && now < atMs + forMs) ?? false

@@ -1,4 +1,4 @@
-/** What receipts prove about providers once all requesters of a run put them together. */
+/** Detects double leases by pooling the receipts of all requesters in a simulated run. */
 import type { LogLine } from '../checker/checker.ts'
 import type { Message, PeerId, Signed, UnitTime } from '../messages/messages.ts'
 import type { PeerState } from '../peer.ts'
@@ -7,18 +7,21 @@ import { contradictionOf } from '../reputation/proof.ts'
 
 /** Compares the UnitTimes of all receipts, as requesters do with each other. */
 export class DoubleLeaseEvidence {
-  /** Providers that leased a unit twice at once, as far as that can be proved. */
+  /** Providers that provably leased a unit twice at the same time. */
   readonly broken = new Set<PeerId>()
   #times = new Map<PeerId, Array<Signed<UnitTime>>>()
 
-  /** @param of the state of the node that wrote the line */
-  see({ event, job = '', attempt = 0, peer = '' }: LogLine, of: PeerState): void {
+  /**
+   * Processes one line of the event log.
+   * @param nodeState the state of the node that wrote the line
+   */
+  observe({ event, job = '', attempt = 0, peer = '' }: LogLine, nodeState: PeerState): void {
     if (event !== 'receipt:countersigned') return
-    const time = of.requester.jobs[job]?.ends[endKey(attempt, peer)]?.end.receipt?.body.unitTime
+    const time = nodeState.requester.jobs[job]?.ends[endKey(attempt, peer)]?.end.receipt?.body.unitTime
     if (time === undefined) return
-    const known = this.#times.get(time.from) ?? []
-    if (contradictionOf(time, known) !== undefined) this.broken.add(time.from)
-    this.#times.set(time.from, [...known, time])
+    const earlierTimes = this.#times.get(time.from) ?? []
+    if (contradictionOf(time, earlierTimes) !== undefined) this.broken.add(time.from)
+    this.#times.set(time.from, [...earlierTimes, time])
   }
 }
 

@@ -43,31 +43,31 @@ export class Kernel {
 
   #push(event: Scheduled): void {
     const heap = this.#heap
-    let at = heap.push(event) - 1
-    while (at > 0) {
-      const parent = (at - 1) >> 1
+    let index = heap.push(event) - 1
+    while (index > 0) {
+      const parent = (index - 1) >> 1
       const above = heap[parent] as Scheduled
       if (!isBefore(event, above)) break
-      heap[at] = above
-      at = parent
+      heap[index] = above
+      index = parent
     }
-    heap[at] = event
+    heap[index] = event
   }
 
   #pop(): void {
     const heap = this.#heap
     const last = heap.pop() as Scheduled
     if (heap.length === 0) return
-    let at = 0
+    let index = 0
     for (;;) {
-      let child = 2 * at + 1
+      let child = 2 * index + 1
       if (child >= heap.length) break
       if (child + 1 < heap.length && isBefore(heap[child + 1] as Scheduled, heap[child] as Scheduled)) child += 1
       if (!isBefore(heap[child] as Scheduled, last)) break
-      heap[at] = heap[child] as Scheduled
-      at = child
+      heap[index] = heap[child] as Scheduled
+      index = child
     }
-    heap[at] = last
+    heap[index] = last
   }
 }
 

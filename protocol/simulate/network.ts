@@ -12,7 +12,7 @@ export interface Faults {
   slowMs: number
 }
 
-/** A network in which every message arrives, after varying times. */
+/** A network in which every message arrives, with varying latency. */
 export const NO_FAULTS: Readonly<Faults> = Object.freeze({
   dropPerMille: 0,
   duplicatePerMille: 0,
@@ -20,7 +20,7 @@ export const NO_FAULTS: Readonly<Faults> = Object.freeze({
   slowMs: 0
 })
 
-/** An envelope on its way. Copies of one have the same id. */
+/** A message in transit. Duplicates have the same id. */
 export interface Packet {
   id: string
   from: PeerId
@@ -57,13 +57,13 @@ export class Network {
     this.#kernel.after(forMs, () => this.#cuts.delete(cut))
   }
 
-  /** Ends all faults and cuts. */
+  /** Ends all faults and partitions. */
   heal(): void {
     this.faults = NO_FAULTS
     this.#cuts.clear()
   }
 
-  /** Whether two nodes can have a connection: both run, and neither direction is cut. */
+  /** Whether two nodes can connect: both are up, and neither direction is blocked. */
   reaches(a: PeerId, b: PeerId): boolean {
     if (a === b) return this.nodes.get(a)?.up === true
     return this.nodes.get(a)?.up === true && this.nodes.get(b)?.up === true && !this.#isCut(a, b) && !this.#isCut(b, a)

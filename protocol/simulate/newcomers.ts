@@ -3,16 +3,17 @@
  * connection limit, and refer newcomers elsewhere when they near it.
  */
 import type { Candidate } from '../network/joining-candidates.ts'
-import { drawPeers, isBusy, mayStay, MOVE_MS } from '../network/admission.ts'
+import { drawPeers, isBusy, mayStay, REFERRAL_GRACE_MS } from '../network/admission.ts'
 import { Joining, type JoiningInput, type JoiningOptions, type SourcePlan } from '../network/joining.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { Kernel } from './kernel.ts'
 
-/** What a dial finds at an address: a member of the network, no answer, or a closed port. */
-export type Behind = 'member' | 'silent' | 'closed'
+/** What is listening at an address: a member of the network, nothing that responds, or a closed port. */
+export type AddressState = 'member' | 'silent' | 'closed'
 
 interface Member {
   candidate: Candidate
+  /** The connection limit. */
   most: number
   links: Set<Newcomer>
   /** The peers that it can refer newcomers to. */
@@ -22,10 +23,11 @@ interface Member {
 
 export interface NewcomerOptions {
   sources: Array<SourcePlan & { keys: readonly string[] }>
+  /** Overrides for the default timeouts and connection target. */
   numbers?: Partial<JoiningOptions>
 }
 
-const NUMBERS: JoiningOptions = {
+const DEFAULT_JOINING_OPTIONS: JoiningOptions = {
   joinBackoffMs: 1000,
   joinBackoffMaxMs: 60_000,
   fillEveryMs: 15_000,
@@ -39,23 +41,26 @@ export class NewcomerWorld {
   readonly kernel = new Kernel()
   readonly rng: Rng
   readonly members = new Map<string, Member>()
-  readonly #places = new Map<string, { candidate: Candidate; behind: Behind }>()
+  readonly #addresses = new Map<string, { candidate: Candidate; behind: AddressState }>()
 
   constructor(seed: number) {
     this.rng = createRng(seed)
   }
 
-  /** Adds an address. By default it has a host and a /16 of its own. */
-  add(key: string, behind: Behind, change: Partial<Candidate> & { most?: number } = {}): string {
-    const { most = 300, ...place } = change
-    const candidate = { key, peer: key, host: `host of ${key}`, network: `network of ${key}`, ...place }
-    this.#places.set(key, { candidate, behind })
+  /**
+   * Adds an address. By default it has its own host and /16 subnet.
+   * @param change overrides for the candidate; `most` is a member's connection limit
+   */
+  add(key: string, behind: AddressState, change: Partial<Candidate> & { most?: number } = {}): string {
+    const { most = 300, ...overrides } = change
+    const candidate = { key, peer: key, host: `host of ${key}`, network: `network of ${key}`, ...overrides }
+    this.#addresses.set(key, { candidate, behind })
     if (behind === 'member') this.members.set(key, { candidate, most, links: new Set(), knows: [], refused: 0 })
     return key
   }
 
   candidate(key: string): Candidate {
-    return this.#places.get(key)?.candidate ?? { key, host: key, network: key }
+    return this.#addresses.get(key)?.candidate ?? { key, host: key, network: key }
   }
 
   join(options: NewcomerOptions): Newcomer {
@@ -63,8 +68,8 @@ export class NewcomerWorld {
   }
 
   /** The result and duration of a dial. Undefined if it is never answered. */
-  answerOf(key: string): { afterMs: number; isOpen: boolean } | undefined {
-    const behind = this.#places.get(key)?.behind ?? 'silent'
+  dialResult(key: string): { afterMs: number; isOpen: boolean } | undefined {
+    const behind = this.#addresses.get(key)?.behind ?? 'silent'
     if (behind === 'silent') return undefined
     if (behind === 'closed') return { afterMs: CLOSED_MS, isOpen: false }
     return { afterMs: HANDSHAKE_MS.least + this.rng.below(HANDSHAKE_MS.most - HANDSHAKE_MS.least), isOpen: true }
@@ -76,10 +81,12 @@ export class Newcomer {
   readonly links = new Set<string>()
   /** The time from its start to each new connection. */
   readonly linkedAfterMs: number[] = []
+  /** The names of the peer sources that were queried. */
   readonly asked: string[] = []
   readonly dialled: string[] = []
+  /** The peak number of concurrent dials. */
   mostUnderWay = 0
-  #underWay = 0
+  #pendingDials = 0
   readonly #world: NewcomerWorld
   readonly #options: NewcomerOptions
   readonly #startMs: number
@@ -89,7 +96,7 @@ export class Newcomer {
     this.#world = world
     this.#options = options
     this.#startMs = world.kernel.now
-    this.stateMachine = new Joining(options.sources, { ...NUMBERS, ...options.numbers })
+    this.stateMachine = new Joining(options.sources, { ...DEFAULT_JOINING_OPTIONS, ...options.numbers })
     this.step({ type: 'time' })
   }
 
@@ -104,7 +111,7 @@ export class Newcomer {
     if (dueAtMs < Infinity) this.#timer = kernel.after(dueAtMs - kernel.now, () => this.step({ type: 'time' }))
   }
 
-  /** Loses a link, as if the member had gone. */
+  /** Drops a connection, as if the member had gone offline. */
   lose(key: string): void {
     this.#world.members.get(key)?.links.delete(this)
     if (this.links.delete(key)) this.step({ type: 'unlinked', peer: key })
@@ -122,11 +129,11 @@ export class Newcomer {
 
   #dial(key: string, limitMs: number): void {
     const { kernel, members } = this.#world
-    const answer = this.#world.answerOf(key)
+    const answer = this.#world.dialResult(key)
     this.dialled.push(key)
-    this.mostUnderWay = Math.max(this.mostUnderWay, ++this.#underWay)
+    this.mostUnderWay = Math.max(this.mostUnderWay, ++this.#pendingDials)
     kernel.after(Math.min(limitMs, answer?.afterMs ?? Infinity), () => {
-      this.#underWay -= 1
+      this.#pendingDials -= 1
       const member = members.get(key)
       const isRefused = member !== undefined && member.links.size >= member.most
       if (isRefused) member.refused += 1
@@ -142,25 +149,28 @@ export class Newcomer {
     member.links.add(this)
     this.step({ type: 'linked', peer: key, network: member.candidate.network, isReached: true })
     this.step({ type: 'reached', key, peer: key })
-    if (isBusy(member.links.size, member.most)) this.#moveOn(key, member)
+    if (isBusy(member.links.size, member.most)) this.#followReferral(key, member)
   }
 
-  /** Follows a referral. The newcomer disconnects once it has another connection, or else stays if there is room. */
-  #moveOn(key: string, member: Member): void {
+  /**
+   * Follows a referral. The newcomer disconnects once it has another connection, or else stays if the member has
+   * capacity.
+   */
+  #followReferral(key: string, member: Member): void {
     const { kernel, rng, members } = this.#world
     const others = member.knows.flatMap((other) => members.get(other)?.candidate ?? [])
-    const untilMs = kernel.now + MOVE_MS
-    const look = (): void => {
+    const untilMs = kernel.now + REFERRAL_GRACE_MS
+    const poll = (): void => {
       if (!this.links.has(key)) return
       const isLate = kernel.now >= untilMs
       if (this.links.size > 1 || (isLate && !mayStay(member.links.size, member.most, false))) this.lose(key)
-      else if (!isLate) kernel.after(100, look)
+      else if (!isLate) kernel.after(100, poll)
     }
     this.step({ type: 'sentOn', peer: key })
     this.#find(
       'a full node',
       drawPeers(others, rng).map((other) => other.key)
     )
-    look()
+    poll()
   }
 }

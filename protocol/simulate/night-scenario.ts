@@ -1,4 +1,4 @@
-/** A day of a requester that is away for 14 hours, and has an 8-hour job. */
+/** Scenarios in which a requester with an 8-hour job is away for 14 hours overnight. */
 import { jobIdOf } from '../job-id.ts'
 import type { JobSpec } from '../job-spec.ts'
 import type { Hash } from '../messages/envelope.ts'
@@ -22,15 +22,18 @@ const RIVAL = 'rival'
 export interface NightOptions {
   hash: Hash
   areFriends: boolean
-  /** False: all nodes follow the rules of 0.5.0. */
+  /** If false, all nodes behave as in release 0.5.0. */
   outlastsSilence: boolean
-  /** Less than an hour makes a run cheaper. The protocol's timeouts do not shrink with it. */
+  /**
+   * The length of a simulated hour. A shorter one makes a run cheaper. The protocol's timeouts do not shrink with it.
+   */
   hourMs: number
 }
 
 /**
- * The first job is submitted at any time of the 10 waking hours, with a time limit of 12 hours. One in four needs two
- * providers. In half of the nights, another requester asks for a GPU.
+ * Generates a random scenario. The first job is submitted at any time of the 10 waking hours, with a time limit of 12
+ * hours. One job in four needs two providers. In half of the scenarios, another requester asks for a GPU during the
+ * night.
  */
 export function drawNight(seed: number, options: NightOptions): Scenario {
   const { hash, hourMs, outlastsSilence } = options
@@ -38,8 +41,12 @@ export function drawNight(seed: number, options: NightOptions): Scenario {
   const providers = rng.below(4) === 0 ? ['p0', 'p1'] : ['p0']
   const leavesAtMs = 10_000 + rng.below(10 * hourMs)
   const nightMs = 14 * hourMs
-  const plain = gangSpec(providers.length, [String(8 * hourMs), '0'])
-  const spec = { ...plain, needs: { ...plain.needs, termMs: 12 * hourMs }, ...(outlastsSilence && { outlastsSilence }) }
+  const baseSpec = gangSpec(providers.length, [String(8 * hourMs), '0'])
+  const spec = {
+    ...baseSpec,
+    needs: { ...baseSpec.needs, termMs: 12 * hourMs },
+    ...(outlastsSilence && { outlastsSilence })
+  }
   const jobs = [jobOf(hash, LAPTOP, 100, spec)]
   if (rng.below(2) === 0) jobs.push(rivalJob(hash, leavesAtMs + rng.below(nightMs)))
   return {
@@ -56,19 +63,19 @@ export function rivalJob(hash: Hash, atMs: number): JobPlan {
   return jobOf(hash, RIVAL, atMs, gangSpec(1, ['5000', '0']))
 }
 
-/** After the night, the laptop needs up to this long to find its network. */
+/** After the night, the laptop needs up to this long to reconnect. */
 export const MAX_RECONNECT_MS = 120_000
 
-export function drawAbsence(rng: Rng, how: (typeof ABSENCES)[number], atMs: number, forMs: number): FaultPlan[] {
+export function drawAbsence(rng: Rng, kind: (typeof ABSENCES)[number], atMs: number, forMs: number): FaultPlan[] {
   const offlineMs = rng.below(MAX_RECONNECT_MS)
-  if (how === 'suspended')
+  if (kind === 'suspended')
     return [{ type: 'suspend', atMs, peer: LAPTOP, forMs, offlineMs, countsSleep: rng.below(2) === 0 }]
   const others = ['p0', 'p1', RIVAL]
   const cuts: FaultPlan[] = [
     { type: 'cut', atMs, from: [LAPTOP], to: others, forMs: forMs + offlineMs },
     { type: 'cut', atMs, from: others, to: [LAPTOP], forMs: forMs + offlineMs }
   ]
-  return how === 'offline' ? cuts : [...cuts, { type: 'crash', atMs, peer: LAPTOP, downMs: forMs }]
+  return kind === 'offline' ? cuts : [...cuts, { type: 'crash', atMs, peer: LAPTOP, downMs: forMs }]
 }
 
 function jobOf(hash: Hash, requester: PeerId, atMs: number, spec: JobSpec): JobPlan {

@@ -31,10 +31,10 @@ import type { FaultPlan } from './scenario.ts'
 import { TimerCheck } from './timer-check.ts'
 import { World, type WorldOptions } from './world.ts'
 
-/** Messages that came with edition 2. */
+/** Message types that were added in edition 2 of the protocol. */
 const EDITION_2_TYPES: ReadonlySet<string> = new Set(['free', 'introduction', 'introductionShown', 'introductionUsed'])
 
-/** A healthy disk writes in less than this. */
+/** The maximum write latency of a healthy disk. */
 const WRITE_MS = 4
 
 /** A part of a node that only some simulations have, such as a wallet. */
@@ -45,8 +45,8 @@ export interface NodeExtension {
   /** Gets the same effects as the `World`. */
   handle: (effect: Effect) => void
   /**
-   * Events about a transition. They are logged if the transition reaches the disk, even if a crash keeps its effects
-   * from running.
+   * Returns events about a transition. They are logged if the transition reaches the disk, even if a crash keeps its
+   * effects from running.
    */
   observe: (input: Input, decision: Decision<PeerState, PeerRecord>) => SwarmEvent[]
 }
@@ -64,14 +64,20 @@ export interface NodeOptions {
   /** How much faster its clocks run than true time, in parts per million. Negative: slower. */
   driftPpm: number
   freeze: boolean
-  /** It leases one GPU twice (`double-leases.ts`). @default false */
+  /**
+   * Whether the node leases one GPU twice (`double-leases.ts`).
+   * @default false
+   */
   cheats?: boolean
   /** See `DriverOptions`. @default false */
   passesStaleTimers?: boolean | undefined
-  /** The number of nodes that it believes the network to have. */
+  /** The node's estimate of the network's size. */
   networkNodes: number
   extension?: NodeExtension | undefined
-  /** It restarts from a snapshot of its journal. @default false */
+  /**
+   * Whether the node restarts from a snapshot of its journal.
+   * @default false
+   */
   usesSnapshots?: boolean | undefined
   onPool?: (action: PoolAction) => void
   log: (line: LogLine) => void
@@ -97,11 +103,11 @@ export class SimNode implements Endpoint {
   /** The state after the latest transition. */
   #checked: PeerState
   /** Journal lines that are not on disk yet, with their `journal:written` events. */
-  #writing: Array<{ line: string; event: SwarmEvent; observed: LogLine[] }> = []
+  #pendingWrites: Array<{ line: string; event: SwarmEvent; observed: LogLine[] }> = []
   #lastWriteAt = 0
   #slowDisk = { untilAt: 0, mostMs: 0 }
-  /** Inputs that wait for the end of a sleep. Undefined while the host is awake. */
-  #asleep: Array<() => void> | undefined
+  /** Inputs queued while the host is suspended. Undefined while it is awake. */
+  #suspendedInputs: Array<() => void> | undefined
   #inputId: string | undefined
   #timers = new Map<string, Scheduled>()
   #incarnation = 0
@@ -115,7 +121,7 @@ export class SimNode implements Endpoint {
     const stateMachine = createPeer({ ...options.peer, self, ...(vouchers && { vouchers }) })
     this.#stateMachine = options.freeze ? frozen(stateMachine) : stateMachine
     this.#folded = this.#checked = stateMachine.initial()
-    this.#driver = this.#drive(this.#folded)
+    this.#driver = this.#createDriver(this.#folded)
     this.world = new World(self, options.world, (report) => this.input({ type: 'report', report }))
     options.network.nodes.set(self, this)
   }
@@ -130,8 +136,8 @@ export class SimNode implements Endpoint {
   }
 
   /**
-   * Starts the node, also after a crash: replays the journal, removes what is left of the earlier run, and passes in
-   * `restarted` and the settings.
+   * Starts or restarts the node: replays the journal, cleans up after the previous process, and feeds in `restarted`
+   * and the settings.
    */
   start(): void {
     const { kernel, rng } = this.#options
@@ -145,7 +151,7 @@ export class SimNode implements Endpoint {
     )
     if (this.#options.usesSnapshots === true) this.#folded = withoutVolatile(this.#folded)
     this.#checked = this.#folded
-    this.#driver = this.#drive(this.#folded)
+    this.#driver = this.#createDriver(this.#folded)
     if (this.#incarnation > 0) this.input({ type: 'restarted' })
     this.input({ type: 'command', command: { type: 'setProvider', settings: this.#options.settings } })
     this.input({ type: 'report', report: { type: 'networkSize', nodes: this.#options.networkNodes } })
@@ -153,7 +159,7 @@ export class SimNode implements Endpoint {
     this.#options.extension?.start(this)
   }
 
-  /** The price outlasts a restart, as a saved setting does. */
+  /** Sets the price. It survives a restart, as a saved setting does. */
   setPrice(priceMicroPerGpuHour: number): void {
     const settings = { ...this.#options.settings, priceMicroPerGpuHour }
     this.#options = { ...this.#options, settings }
@@ -173,12 +179,12 @@ export class SimNode implements Endpoint {
     this.#incarnation += 1
     const { rng, kernel } = this.#options
     this.#driver.stop()
-    for (const { line, observed } of this.#writing) {
+    for (const { line, observed } of this.#pendingWrites) {
       if (rng.below(2) === 0) break
       this.disk.push(line)
       this.#logAll(observed)
     }
-    this.#writing = []
+    this.#pendingWrites = []
     for (const timer of this.#timers.values()) kernel.cancel(timer)
     this.#timers.clear()
     this.#log({ event: 'sim:crashed', downMs })
@@ -202,7 +208,7 @@ export class SimNode implements Endpoint {
   }
 
   suspend({ forMs, countsSleep }: Extract<FaultPlan, { type: 'suspend' }>): void {
-    this.#standStill(
+    this.#pause(
       forMs,
       () => countsSleep,
       () => {
@@ -213,32 +219,32 @@ export class SimNode implements Endpoint {
   }
 
   starve(forMs: number): void {
-    this.#standStill(forMs, (key) => !isDeadlineForOthers(this.state, key))
+    this.#pause(forMs, (key) => !isDeadlineForOthers(this.state, key))
   }
 
   /** Pauses the node. Timers selected by `keepsRunning` continue and fire in order afterwards; the others pause too. */
-  #standStill(forMs: number, keepsRunning: (key: string) => boolean, onWake = (): void => {}): void {
+  #pause(forMs: number, keepsRunning: (key: string) => boolean, onWake = (): void => {}): void {
     const { kernel } = this.#options
     const asleep: Array<() => void> = []
-    this.#asleep = asleep
+    this.#suspendedInputs = asleep
     const timers = [...this.#timers].toSorted(([, a], [, b]) => a.at - b.at)
     for (const [key] of timers) this.#clearTimer(key)
     const { crashes } = this
     kernel.after(forMs, () => {
-      this.#asleep = undefined
+      this.#suspendedInputs = undefined
       onWake()
       // The timers of a process that has crashed meanwhile are gone.
       if (this.crashes === crashes)
         for (const [key, { at }] of timers) this.#setTimer(key, at + (keepsRunning(key) ? 0 : forMs) - kernel.now)
-      for (const then of asleep) then()
+      for (const deliver of asleep) deliver()
     })
   }
 
   receive(packet: Packet): void {
     const { message, via, id } = packet
     const wallMs = this.#clock.wallMs
-    const isOffTime = message.issuedAt > wallMs + MAX_SKEW_MS || message.expiresAt < wallMs - MAX_SKEW_MS
-    if (isOffTime && !(via === 'direct' && isOfSharedAttempt(this.state, message))) return
+    const isOutsideValidity = message.issuedAt > wallMs + MAX_SKEW_MS || message.expiresAt < wallMs - MAX_SKEW_MS
+    if (isOutsideValidity && !(via === 'direct' && isOfSharedAttempt(this.state, message))) return
     this.#logMessage('message:received', message.body, { from: message.from, via, id })
     if (this.#options.peer.edition === 1 && EDITION_2_TYPES.has(message.body.type))
       this.#options.fail(
@@ -259,12 +265,12 @@ export class SimNode implements Endpoint {
 
   input(input: Input, inputId?: string): void {
     if (!this.up) return
-    if (this.#asleep !== undefined) return void this.#asleep.push(() => this.input(input, inputId))
+    if (this.#suspendedInputs !== undefined) return void this.#suspendedInputs.push(() => this.input(input, inputId))
     this.#inputId = inputId
     this.#driver.input(input)
   }
 
-  #drive(state: PeerState): Driver<PeerState, PeerRecord> {
+  #createDriver(state: PeerState): Driver<PeerState, PeerRecord> {
     const { rng, fail, passesStaleTimers, extension } = this.#options
     let observed: LogLine[] = []
     const timers = new TimerCheck()
@@ -272,7 +278,7 @@ export class SimNode implements Endpoint {
       stateMachine: {
         decide: (before, input, at) => {
           const decision = this.#stateMachine.decide(before, input, at)
-          const fault = timers.see(before, input, at, decision)
+          const fault = timers.observe(before, input, at, decision)
           if (fault !== undefined) fail(`I12 ${this.self}: ${fault}`)
           if (extension) observed = extension.observe(input, decision).map((event) => this.#stamped(event))
           return decision
@@ -285,7 +291,7 @@ export class SimNode implements Endpoint {
       world: (effect) => this.#run(effect),
       onState: (next) => {
         this.#checkFold(next)
-        const pending = this.#writing.at(-1)
+        const pending = this.#pendingWrites.at(-1)
         if (pending === undefined) this.#logAll(observed)
         else pending.observed.push(...observed)
       }
@@ -297,43 +303,47 @@ export class SimNode implements Endpoint {
     const line = encodeRecords(records)
     this.#folded = fold(this.#stateMachine, decodeRecords<PeerRecord>(line), this.#folded)
     const event = { event: 'journal:written', input: this.#inputId, records: records.map(recordSummary) }
-    this.#writing.push({ line, event, observed: [] })
+    this.#pendingWrites.push({ line, event, observed: [] })
     const incarnation = this.#incarnation
-    const mostMs = kernel.now < this.#slowDisk.untilAt ? this.#slowDisk.mostMs : WRITE_MS
-    this.#lastWriteAt = Math.max(this.#lastWriteAt, kernel.now + rng.below(mostMs))
+    const maxLatencyMs = kernel.now < this.#slowDisk.untilAt ? this.#slowDisk.mostMs : WRITE_MS
+    this.#lastWriteAt = Math.max(this.#lastWriteAt, kernel.now + rng.below(maxLatencyMs))
     const forMs = this.#lastWriteAt - kernel.now
-    if (forMs <= 0) return this.#written(incarnation)
+    if (forMs <= 0) return this.#completeWrite(incarnation)
     if (forMs > WRITE_MS) this.#log({ event: 'sim:write-delayed', forMs })
-    kernel.after(forMs, () => this.#written(incarnation))
+    kernel.after(forMs, () => this.#completeWrite(incarnation))
   }
 
-  /** The next line is on disk. */
-  #written(incarnation: number): void {
-    const next = this.#writing[0]
+  /** Completes the oldest pending journal write. */
+  #completeWrite(incarnation: number): void {
+    const next = this.#pendingWrites[0]
     if (incarnation !== this.#incarnation || next === undefined) return
-    if (this.#asleep !== undefined) return void this.#asleep.push(() => this.#written(incarnation))
-    this.#writing.shift()
+    if (this.#suspendedInputs !== undefined)
+      return void this.#suspendedInputs.push(() => this.#completeWrite(incarnation))
+    this.#pendingWrites.shift()
     this.disk.push(next.line)
     this.#log(next.event)
     this.#logAll(next.observed)
     this.#driver.written()
   }
 
-  /** After every transition the state must equal the fold of the journal. Volatile records change nothing durable. */
+  /**
+   * After every transition, the live state must equal the state rebuilt from the journal. Volatile records change
+   * nothing durable.
+   */
   #checkFold(state: PeerState): void {
-    const was = durableState(this.#checked)
-    const is = durableState(state)
+    const previous = durableState(this.#checked)
+    const current = durableState(state)
     const folded = durableState(this.#folded)
     this.#checked = state
     const found =
-      changedParts(was.jobs, is.jobs, folded.jobs) ??
-      changedParts(was.table.leases, is.table.leases, folded.table.leases) ??
-      changedParts(was.table.gangs, is.table.gangs, folded.table.gangs) ??
-      changedParts(was.table.copies, is.table.copies, folded.table.copies) ??
-      difference(is.accounts, folded.accounts, '.accounts') ??
-      difference(is.table.channels, folded.table.channels, '.channels') ??
-      difference(is.table.epoch, folded.table.epoch, '.epoch') ??
-      difference(is.table.signedUntil, folded.table.signedUntil, '.signedUntil')
+      changedParts(previous.jobs, current.jobs, folded.jobs) ??
+      changedParts(previous.table.leases, current.table.leases, folded.table.leases) ??
+      changedParts(previous.table.gangs, current.table.gangs, folded.table.gangs) ??
+      changedParts(previous.table.copies, current.table.copies, folded.table.copies) ??
+      difference(current.accounts, folded.accounts, '.accounts') ??
+      difference(current.table.channels, folded.table.channels, '.channels') ??
+      difference(current.table.epoch, folded.table.epoch, '.epoch') ??
+      difference(current.table.signedUntil, folded.table.signedUntil, '.signedUntil')
     if (found !== undefined) this.#options.fail(`${this.self}: live state and fold of the journal differ at ${found}`)
   }
 
@@ -365,8 +375,8 @@ export class SimNode implements Endpoint {
     }
   }
 
-  #send(peers: PeerId[], plain: Message, ttlMs: number, via: Packet['via']): void {
-    const body = this.#options.cheats === true ? asOneGpu(plain) : plain
+  #send(peers: PeerId[], original: Message, ttlMs: number, via: Packet['via']): void {
+    const body = this.#options.cheats === true ? asOneGpu(original) : original
     const issuedAt = this.#clock.wallMs
     const message = { from: this.self, issuedAt, expiresAt: issuedAt + ttlMs, body }
     if (this.#options.freeze) deepFreeze(message)
@@ -431,9 +441,9 @@ function frozen<S, R extends PeerRecord>(stateMachine: StateMachine<S, R>): Stat
 }
 
 /**
- * What is not finished at a provider, as texts: leases that hold units or are not acknowledged, receipts without a
- * signature, and gangs that are not closed. Copies do not count, because one whose acknowledgement was lost is only
- * removed after its retention time.
+ * Describes a provider's unfinished work: leases that hold units or are not acknowledged, receipts without a signature,
+ * and gangs that are not closed. Result copies do not count, because one whose acknowledgement was lost is only removed
+ * after its retention time.
  */
 export function unfinishedItems({ state }: SimNode): string[] {
   const { leases, gangs } = state.provider.table

@@ -1,4 +1,4 @@
-/** Parts of scenarios with pools. Every provider has one GPU. */
+/** Building blocks for scenarios with pools. Every provider has one GPU. */
 import { jobIdOf } from '../job-id.ts'
 import { DEFAULT_TERM_MS } from '../limits.ts'
 import type { JobSpec } from '../job-spec.ts'
@@ -35,13 +35,16 @@ export function poolNode(self: PeerId, pool: PoolPolicy, cluster: ClusterPlan): 
   return { ...node, settings: { ...node.settings, pool }, cluster }
 }
 
-/** Adds the requesters. Jobs do not queue unless their `spec` says so. */
+/**
+ * Builds a scenario from these providers and jobs, and adds the requester nodes. Jobs do not queue unless their `spec`
+ * says so.
+ */
 export function scenarioWith(seed: number, hash: Hash, providers: NodePlan[], requests: JobRequest[]): Scenario {
-  const jobs = requests.map(({ atMs, runMs, requester = 'anna', stopAtMs, ...request }, at): JobPlan => {
-    const plain = gangSpec(1, [String(runMs), '0'])
-    const needs = { ...plain.needs, isolation: 'any', termMs: DEFAULT_TERM_MS, ...request.needs }
-    const trace = `pool ${at}`
-    const spec = { ...plain, waitMs: 0, ...request.spec, needs }
+  const jobs = requests.map(({ atMs, runMs, requester = 'anna', stopAtMs, ...request }, index): JobPlan => {
+    const baseSpec = gangSpec(1, [String(runMs), '0'])
+    const needs = { ...baseSpec.needs, isolation: 'any', termMs: DEFAULT_TERM_MS, ...request.needs }
+    const trace = `pool ${index}`
+    const spec = { ...baseSpec, waitMs: 0, ...request.spec, needs }
     return { atMs, requester, trace, job: jobIdOf(hash, requester, trace), spec, stopAtMs }
   })
   const requesters = [...new Set(jobs.map(({ requester }) => requester))].map((self) => providerNode(self, false))

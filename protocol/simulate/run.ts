@@ -1,4 +1,4 @@
-/** Runs a scenario and checks everything that must hold. */
+/** Runs a simulation scenario and checks its invariants (I1, I2, ... in the protocol's README). */
 import { createChecker, describeViolation, type LogLine } from '../checker/checker.ts'
 import { RESTART_SEARCH_MS, HEARTBEAT_EVERY_MS, STALLED_MS } from '../limits.ts'
 import type { Hash } from '../messages/envelope.ts'
@@ -20,12 +20,12 @@ import { gangOf, type Job } from '../requester/job.ts'
  */
 const LIVENESS_MS = 600_000 + TERM_MS + 300_000 + RESTART_SEARCH_MS
 /** The time allowed for cleanup after the last job: the orphan timeout (10 min) plus the last renewal. */
-const REST_MS = 900_000
+const CLEANUP_MS = 900_000
 
-/** What a simulation adds to its nodes and their network, such as a chain. */
+/** An optional addition to the simulated nodes and network, such as a payment chain. */
 export interface RunExtension {
   forNode: (self: PeerId) => NodeExtension | undefined
-  /** Called once all nodes are at rest, before the checker ends. */
+  /** Called once all nodes are idle, before the checker ends. */
   finish: () => void
 }
 
@@ -40,11 +40,14 @@ export interface RunContext {
 export interface RunOptions {
   hash: Hash
   faulty: boolean
-  /** Used instead of the scenario that belongs to the seed. */
+  /** Used instead of the scenario that the seed generates. */
   scenario?: Scenario
   /** Keeps the event log. @default false */
   keepLog?: boolean
-  /** Takes the driver's guard against stale timers out, to show that the checks find them. @default false */
+  /**
+   * Disables the driver's guard against stale timers, to show that the checks detect them.
+   * @default false
+   */
   passesStaleTimers?: boolean
   extend?: (context: RunContext) => RunExtension
 }
@@ -67,7 +70,7 @@ export interface RunReport {
   convicted: PeerId[]
   /** The ledger of each node at the end. */
   ledgers: Record<PeerId, Ledger>
-  /** By pool. */
+  /** Cluster statistics, keyed by pool. */
   clusters: Record<PeerId, ClusterReport>
   log: LogLine[]
 }
@@ -77,7 +80,7 @@ export function simulate(seed: number, options: RunOptions): RunReport {
   const rng = createRng(seed)
   const scenario = options.scenario ?? drawScenario(seed, rng.fork('scenario'), options.faulty, options.hash)
   const run = new Run(scenario, rng, options)
-  return run.go()
+  return run.execute()
 }
 
 class Run {
@@ -93,7 +96,7 @@ class Run {
   #problems: string[] = []
   #checker = createChecker({ complete: true })
   #log: LogLine[] = []
-  #promises = new DoubleLeaseEvidence()
+  #doubleLeases = new DoubleLeaseEvidence()
   /** For each job, the attempts whose program has started. */
   #starts = new Map<string, Set<number>>()
 
@@ -106,7 +109,7 @@ class Run {
     this.#extension = options.extend?.({
       kernel: this.#kernel,
       rng: rng.fork('extension'),
-      log: (line) => this.#see(line),
+      log: (line) => this.#onLogLine(line),
       fail: (message) => this.#fail(message)
     })
     for (const plan of scenario.nodes) this.#add(plan, rng)
@@ -147,7 +150,7 @@ class Run {
       extension: this.#extension?.forNode(plan.self),
       usesSnapshots: plan.usesSnapshots,
       onPool: (action) => this.#clusters.get(plan.self)?.act(action),
-      log: (line) => this.#see(line),
+      log: (line) => this.#onLogLine(line),
       fail: (message) => this.#fail(message)
     })
     this.#nodes.push(node)
@@ -169,7 +172,7 @@ class Run {
     this.#nodes = this.#nodes.filter((each) => each !== node)
   }
 
-  go(): RunReport {
+  execute(): RunReport {
     const { healAtMs } = this.#scenario
     let report: RunReport | undefined
     this.#schedule()
@@ -177,9 +180,9 @@ class Run {
       this.#kernel.runUntil(healAtMs)
       this.#network.heal()
       this.#kernel.runUntil(healAtMs + LIVENESS_MS, () => this.#jobsEnded())
-      if (this.#jobsEnded()) this.#kernel.runUntil(this.#kernel.now + REST_MS, () => this.#atRest())
-      this.#judge()
-      // An extension may run on until the jobs are forgotten.
+      if (this.#jobsEnded()) this.#kernel.runUntil(this.#kernel.now + CLEANUP_MS, () => this.#isIdle())
+      this.#checkEndState()
+      // Take the report first, because an extension may keep running until the jobs are removed from the state.
       report = this.#report()
       this.#extension?.finish()
     } catch (error) {
@@ -199,10 +202,10 @@ class Run {
         )
       }
     }
-    for (const fault of this.#scenario.faults) this.#fault(fault)
+    for (const fault of this.#scenario.faults) this.#scheduleFault(fault)
   }
 
-  /** Submits the job, and again if the node is down or crashed before it journalled the job. */
+  /** Submits the job, and retries if the node is down or crashed before it journalled the job. */
   #submit(plan: Scenario['jobs'][number]): void {
     const node = this.#node(plan.requester)
     if (!node.up) {
@@ -218,7 +221,7 @@ class Run {
     this.#kernel.after(50, check)
   }
 
-  #fault(fault: Scenario['faults'][number]): void {
+  #scheduleFault(fault: Scenario['faults'][number]): void {
     switch (fault.type) {
       case 'crash':
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).crash(fault.downMs))
@@ -261,15 +264,15 @@ class Run {
         return undefined
       }
       case 'rank':
-        this.#kernel.after(fault.atMs, () => this.#hitRank(fault))
+        this.#kernel.after(fault.atMs, () => this.#injectRankFault(fault))
         return undefined
-      // This fault waits for the start of the program (`#see`).
+      // This fault waits for the start of the program (`#onLogLine`).
       case 'loseMember':
         return undefined
     }
   }
 
-  #hitRank({ rank, how, forMs }: Extract<Scenario['faults'][number], { type: 'rank' }>): void {
+  #injectRankFault({ rank, how, forMs }: Extract<Scenario['faults'][number], { type: 'rank' }>): void {
     const peer = this.#sync.peerAt(rank)
     const [plan] = this.#scenario.jobs
     if (peer === undefined || plan === undefined) return
@@ -282,8 +285,11 @@ class Run {
     this.#node(plan.requester).input({ type: 'command', command })
   }
 
-  /** A missing output of a member that is not lost is reported by the node, as for any job. */
-  #judgeWeights(job: Job): void {
+  /**
+   * Checks that a successful training job has its weights. A missing output of a member that is not lost is allowed:
+   * the node reports it, as for any job.
+   */
+  #checkWeights(job: Job): void {
     const { members = [], lost = {} } = gangOf(job) ?? {}
     if (job.outcome?.cause !== EndCause.succeeded) return
     const arrived = job.result?.outputs.filter(({ peer }) => !job.missing.some((each) => each.peer === peer)) ?? []
@@ -298,30 +304,31 @@ class Run {
     )
   }
 
-  #atRest(): boolean {
+  #isIdle(): boolean {
     if ([...this.#clusters.values()].some(({ isEmpty }) => !isEmpty)) return false
     return this.#nodes.every(
       (node) => node.settled && node.world.remains.length === 0 && unfinishedItems(node).length === 0
     )
   }
 
-  #judge(): void {
+  #checkEndState(): void {
     for (const plan of this.#scenario.jobs) {
       const job = this.#jobOf(plan)
       if (job?.state !== 'ended')
         this.#fail(`I5 ${plan.job} of ${plan.requester} is ${job?.state ?? 'gone'} ${LIVENESS_MS} ms after the healing`)
-      else if (plan.spec.needs.sync !== undefined) this.#judgeWeights(job)
-      else if (!this.#options.faulty && plan.mayEndEarly !== true) this.#judgeFaultless(plan, job.outcome?.cause)
+      else if (plan.spec.needs.sync !== undefined) this.#checkWeights(job)
+      else if (!this.#options.faulty && plan.mayEndEarly !== true) this.#checkFaultlessOutcome(plan, job.outcome?.cause)
     }
     if (!this.#jobsEnded()) return
     for (const [pool, { isEmpty }] of this.#clusters) if (!isEmpty) this.#fail(`I15 ${pool} has leaked a provider`)
     for (const node of this.#nodes) {
       if (node.world.remains.length > 0) this.#fail(`I10 ${node.self}: ${node.world.remains.join()} is left`)
-      for (const open of unfinishedItems(node)) this.#fail(`I5 ${node.self}: ${open} ${REST_MS} ms after the last job`)
+      for (const item of unfinishedItems(node))
+        this.#fail(`I5 ${node.self}: ${item} ${CLEANUP_MS} ms after the last job`)
     }
   }
 
-  #judgeFaultless(plan: Scenario['jobs'][number], cause: EndCause | undefined): void {
+  #checkFaultlessOutcome(plan: Scenario['jobs'][number], cause: EndCause | undefined): void {
     const expected = plan.spec.command[1] === '0' || plan.spec.dryRun ? EndCause.succeeded : EndCause.failed
     const missing = this.#jobOf(plan)?.missing.length ?? 0
     if (missing > 0) this.#fail(`without faults ${missing} files of ${plan.job} are missing`)
@@ -345,7 +352,7 @@ class Run {
     return this.#scenario.jobs.find((plan) => plan.job === job)?.hiddenFrom ?? []
   }
 
-  #see(line: LogLine): void {
+  #onLogLine(line: LogLine): void {
     if (line.event === 'message:received' && this.#hiddenFrom(line.job).includes(line.node))
       this.#fail(`I13 ${line.node} is excluded from ${line.job}, and got a ${String(line['type'])}`)
     this.#checker.see(line)
@@ -354,7 +361,7 @@ class Run {
     if (line.event === 'program:started') this.#noteStart(line)
     if (/^(hold|lease|gang):/.test(line.event))
       for (const cluster of this.#clusters.values()) cluster.onChange(line.node)
-    this.#promises.see(line, this.#node(line.node).state)
+    this.#doubleLeases.observe(line, this.#node(line.node).state)
     if (this.#options.keepLog === true) this.#log.push(line)
   }
 
@@ -402,7 +409,7 @@ class Run {
       virtualMs: this.#kernel.now,
       crashes: this.#nodes.reduce((sum, node) => sum + node.crashes, 0),
       effects: Object.fromEntries(this.#nodes.map((node) => [node.self, node.effectsRun])),
-      convicted: [...this.#promises.broken],
+      convicted: [...this.#doubleLeases.broken],
       ledgers: Object.fromEntries(this.#nodes.map((node) => [node.self, node.state.standing])),
       clusters: Object.fromEntries([...this.#clusters].map(([pool, { report }]) => [pool, report])),
       log: this.#log

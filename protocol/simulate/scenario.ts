@@ -11,34 +11,48 @@ import type { Rng } from '../rng.ts'
 import type { Faults } from './network.ts'
 
 export interface ClusterPlan {
-  /** From the request until the provider has its GPUs, and from then until it accepts jobs. */
+  /**
+   * The time from the request until the provider has its GPUs. `bootMs` is the time from then until it accepts jobs.
+   */
   queueMs: number
   bootMs: number
-  /** How its providers differ from what the pool advertises. @default not at all */
+  /** How the cluster's providers differ from what the pool advertises. Default: no difference. */
   actual?: Partial<ProviderSettings>
-  /** `away`: it answers nothing. `quota`: it refuses starts. `full`: it schedules nothing. */
+  /** `away`: the cluster is unreachable. `quota`: it refuses to start providers. `full`: it schedules none. */
   outages?: Array<{ kind: 'away' | 'quota' | 'full'; atMs: number; forMs: number }>
-  /** When it evicts its oldest provider. */
+  /** The times at which the cluster evicts its oldest provider. */
   evictionsAtMs?: number[]
 }
 
-/** A node: what it offers (nothing for a mere requester), and the error of its clocks. */
+/** A node: what it offers (nothing if it is only a requester), and the error of its clocks. */
 export interface NodePlan {
   self: PeerId
   settings: ProviderSettings
   skewMs: number
   driftPpm: number
-  /** It leases one GPU twice (`double-leases.ts`). @default false */
+  /**
+   * Whether the node leases one GPU twice (`double-leases.ts`).
+   * @default false
+   */
   cheats?: true
-  /** Nodes of edition 1 do not know the messages that came with edition 2. @default 1 */
+  /**
+   * The protocol edition. Nodes of edition 1 do not know the messages that edition 2 added.
+   * @default 1
+   */
   edition?: Edition
   /** Its owner's machines, friends and bans. @default none */
   contacts?: Contacts
-  /** Where it starts providers, if its settings make it a pool. */
+  /** The cluster in which the node starts providers, if its settings make it a pool. */
   cluster?: ClusterPlan
-  /** It restarts from a snapshot of its journal. @default false */
+  /**
+   * Whether the node restarts from a snapshot of its journal.
+   * @default false
+   */
   usesSnapshots?: boolean
-  /** How long its programs need to save their work when they are stopped. @default no time */
+  /**
+   * How long the node's programs need to save their work when they are stopped.
+   * @default 0
+   */
   saveMs?: number | undefined
 }
 
@@ -50,13 +64,22 @@ export interface JobPlan {
   trace: string
   spec: JobSpec
   stopAtMs: number | undefined
-  /** Peers that must learn nothing of it (I13). @default none */
+  /**
+   * Peers that must learn nothing about the job (invariant I13).
+   * @default none
+   */
   hiddenFrom?: PeerId[]
-  /** It need not end as its program does, even in a run without random faults. @default false */
+  /**
+   * Whether the job's outcome may differ from its program's, even in a run without random faults.
+   * @default false
+   */
   mayEndEarly?: boolean
 }
 
-/** `raise` makes all ranks fail, and `unsaved` keeps this one from saving in place of rank 0. */
+/**
+ * A fault in one rank's process. `raise` makes all ranks fail, and `unsaved` keeps this rank from saving the weights in
+ * place of rank 0.
+ */
 export type ProgramFault = 'kill' | 'hang' | 'raise' | 'slow' | 'unsaved'
 
 /** A fault. Times are in ms from the beginning of the run. */
@@ -66,18 +89,24 @@ export type FaultPlan =
   /** A crash followed by a restore from an older backup, with the wall clock shifted by `clockMs`. */
   | { type: 'restore'; atMs: number; peer: PeerId; downMs: number; lostPerMille: number; clockMs: number }
   | { type: 'cut'; atMs: number; from: PeerId[]; to: PeerId[]; forMs: number }
-  /** Each write to the journal that begins in this time takes up to `mostMs`. */
+  /** Each journal write that begins within `forMs` takes up to `mostMs`. */
   | { type: 'slowDisk'; atMs: number; peer: PeerId; forMs: number; mostMs: number }
   /** Steps the wall clock. */
   | { type: 'clockJump'; atMs: number; peer: PeerId; byMs: number }
-  /** The host sleeps, and has no network for `offlineMs` after it. On Linux the monotonic clock does not count the sleep. */
+  /**
+   * The host is suspended, and has no network for `offlineMs` afterwards. `countsSleep` says whether the monotonic
+   * clock advances meanwhile; on Linux it does not.
+   */
   | { type: 'suspend'; atMs: number; peer: PeerId; forMs: number; offlineMs: number; countsSleep: boolean }
-  /** The node gets no CPU, while its host still answers. */
+  /** The node process gets no CPU time, while its host stays reachable. */
   | { type: 'starve'; atMs: number; peer: PeerId; forMs: number }
   /** The owner changes her friends or bans. */
   | { type: 'contacts'; atMs: number; peer: PeerId; contacts: Contacts }
   | { type: 'endLeases'; atMs: number; peer: PeerId; cause?: EndCause }
-  /** Hits the member that has this rank in the first job, which has `sync`. `forMs` is for a crash or a cut. */
+  /**
+   * Injects a fault into the member with this rank in the first job, which must use `sync`. `forMs` is the duration of
+   * a crash or a partition (`cut`).
+   */
   | {
       type: 'rank'
       atMs: number
@@ -85,7 +114,10 @@ export type FaultPlan =
       forMs: number
       how: ProgramFault | 'crash' | 'cut' | 'takeBack' | 'replace' | 'replaceNow'
     }
-  /** A member of a running job crashes or is cut off, `afterMs` after the `start`th start (from 1) of its program. */
+  /**
+   * A member of a running job crashes or is cut off, `afterMs` after its program starts. `start` selects which start of
+   * the program, counting from 1.
+   */
   | {
       type: 'loseMember'
       job: string
@@ -108,8 +140,8 @@ export interface Scenario {
   /** Pairs of providers between which no tunnel ever comes up. @default none */
   apart?: Array<readonly [PeerId, PeerId]>
   /**
-   * How large nodes believe the network to be, correctly or not. In a large one only some providers answer an offer at
-   * first. @default not known
+   * The nodes' estimate of the network's size, which may be wrong. In a large network only some providers answer an
+   * offer at first. Default: unknown.
    */
   networkNodes?: number
 }
@@ -117,28 +149,30 @@ export interface Scenario {
 /** The term of every lease. No job can run for longer. */
 export const TERM_MS = 300_000
 
-/** The largest network that nodes are told of. One in six providers answers an offer then. */
+/** The largest size estimate that nodes are given. At this size, one in six providers answers an offer. */
 const MAX_NETWORK_NODES = 450
 
-/** Draws a scenario. If `faulty` is false nothing fails, and there are enough providers for every job. */
+/** Generates a random scenario. If `faulty` is false nothing fails, and there are enough providers for every job. */
 export function drawScenario(seed: number, rng: Rng, faulty: boolean, hash: Hash): Scenario {
   const providers = 2 + rng.below(4)
-  const nodes = Array.from({ length: providers + 1 + rng.below(2) }, (_, at) => drawNode(rng, at, at < providers))
+  const nodes = Array.from({ length: providers + 1 + rng.below(2) }, (_, index) =>
+    drawNode(rng, index, index < providers)
+  )
   const long = rng.below(6) === 0
   const requesters = faulty ? nodes : nodes.slice(providers)
   const count = faulty ? 1 + rng.below(4) : 1 + rng.below(2)
-  const jobs = Array.from({ length: count }, (_, at) =>
-    drawJob(rng, at, pick(rng, requesters).self, providers, { faulty, long, hash })
+  const jobs = Array.from({ length: count }, (_, index) =>
+    drawJob(rng, index, pick(rng, requesters).self, providers, { faulty, long, hash })
   )
   const healAtMs = (long ? 100_000 : 20_000) + rng.below(60_000)
-  const calm = { dropPerMille: 0, duplicatePerMille: 0, slowPerMille: 0, slowMs: 0 }
-  const network = faulty ? drawNetwork(rng) : calm
+  const faultFree = { dropPerMille: 0, duplicatePerMille: 0, slowPerMille: 0, slowMs: 0 }
+  const network = faulty ? drawNetwork(rng) : faultFree
   const faults = faulty ? drawFaults(rng, nodes, healAtMs) : []
   // Drawn last, so that everything above stays the same for the same seed.
   const elastic = drawElastic(rng.fork('elastic'), drawRanks(rng, jobs), faulty)
   if (faulty) faults.push(...elastic.faults)
   const networkNodes = rng.below(2) === 0 ? 0 : rng.below(MAX_NETWORK_NODES)
-  const apart = faulty ? drawApart(rng.fork('apart'), nodes.slice(0, providers)) : []
+  const apart = faulty ? drawUnconnectablePairs(rng.fork('apart'), nodes.slice(0, providers)) : []
   drawEditions(rng.fork('editions'), nodes)
   if (faulty) faults.push(...drawSlowDisks(rng.fork('disks'), nodes, healAtMs))
   return { seed, nodes, jobs: elastic.jobs, network, faults, healAtMs: faulty ? healAtMs : 0, networkNodes, apart }
@@ -153,16 +187,18 @@ function drawSlowDisks(rng: Rng, nodes: NodePlan[], healAtMs: number): FaultPlan
   })
 }
 
-/** In a third of the runs all nodes are old, in a third all are new, and in the others there are both. */
+/** In a third of the runs all nodes use edition 1, in a third all use edition 2, and the others are mixed. */
 function drawEditions(rng: Rng, nodes: NodePlan[]): void {
   const kind = rng.below(3)
   for (const node of nodes) node.edition = kind === 0 || (kind === 1 && rng.below(2) === 0) ? 1 : 2
 }
 
 /** In a third of the runs, some pairs of providers cannot connect. */
-function drawApart(rng: Rng, providers: NodePlan[]): Array<readonly [PeerId, PeerId]> {
+function drawUnconnectablePairs(rng: Rng, providers: NodePlan[]): Array<readonly [PeerId, PeerId]> {
   const perMille = rng.below(3) === 0 ? rng.below(700) : 0
-  const pairs = providers.flatMap(({ self: a }, at) => providers.slice(at + 1).map(({ self: b }) => [a, b] as const))
+  const pairs = providers.flatMap(({ self: a }, index) =>
+    providers.slice(index + 1).map(({ self: b }) => [a, b] as const)
+  )
   return pairs.filter(() => rng.below(1_000) < perMille)
 }
 
@@ -177,10 +213,10 @@ function drawRanks(rng: Rng, jobs: JobPlan[]): JobPlan[] {
   })
 }
 
-/** A third of the jobs have `minNodes`, and members of them are lost while their program runs. */
-function drawElastic(rng: Rng, plain: JobPlan[], faulty: boolean): { jobs: JobPlan[]; faults: FaultPlan[] } {
+/** A third of the jobs get `minNodes`, and lose members while their program runs. */
+function drawElastic(rng: Rng, baseJobs: JobPlan[], faulty: boolean): { jobs: JobPlan[]; faults: FaultPlan[] } {
   const faults: FaultPlan[] = []
-  const jobs = plain.map((job) => {
+  const jobs = baseJobs.map((job) => {
     const { nodes } = job.spec.needs
     if (rng.below(3) > 0) return job
     for (let start = 1, deaths = 1 + rng.below(3); start <= deaths; start++) {
@@ -198,8 +234,8 @@ function drawElastic(rng: Rng, plain: JobPlan[], faulty: boolean): { jobs: JobPl
   return { jobs, faults }
 }
 
-function drawNode(rng: Rng, at: number, offering: boolean): NodePlan {
-  const self = `${offering ? 'p' : 'r'}${at}`
+function drawNode(rng: Rng, index: number, offering: boolean): NodePlan {
+  const self = `${offering ? 'p' : 'r'}${index}`
   const units = Array.from({ length: 1 + rng.below(2) }, (_, unit) => unitOf(`${self}:${unit}`))
   return {
     self,
@@ -234,7 +270,7 @@ export function settingsOf(name: string, offering: boolean, units: UnitOffer[]):
 
 function drawJob(
   rng: Rng,
-  at: number,
+  index: number,
   requester: PeerId,
   providers: number,
   { faulty, long, hash }: { faulty: boolean; long: boolean; hash: Hash }
@@ -244,7 +280,7 @@ function drawJob(
   const exitCode = rng.below(5) === 0 ? 3 : 0
   const atMs = 100 + rng.below(15_000)
   const stops = faulty && rng.below(6) === 0
-  const trace = `trace ${at}`
+  const trace = `trace ${index}`
   return {
     atMs,
     requester,
@@ -252,7 +288,7 @@ function drawJob(
     trace,
     spec: {
       ...gangSpec(nodes, [String(runMs), String(exitCode)]),
-      name: `job ${at}`,
+      name: `job ${index}`,
       waitMs: faulty && rng.below(2) === 0 ? 0 : 600_000,
       dryRun: rng.below(20) === 0
     },
@@ -260,7 +296,7 @@ function drawJob(
   }
 }
 
-/** A job on GPUs of this many providers. `World` says what its command means. */
+/** The spec of a GPU job on `nodes` providers. `World` interprets its command. */
 export function gangSpec(nodes: number, command: string[]): JobSpec {
   return {
     name: 'job',
@@ -287,7 +323,7 @@ export function gangSpec(nodes: number, command: string[]): JobSpec {
   }
 }
 
-/** What an ordinary node of a simulation offers: one GPU, or nothing. */
+/** The settings of an ordinary simulated node, which offers one GPU or nothing. */
 export function providerSettings(self: PeerId, offering: boolean): ProviderSettings {
   return settingsOf(self, offering, [unitOf(`${self}:0`)])
 }

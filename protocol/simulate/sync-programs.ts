@@ -21,7 +21,7 @@ interface Process {
   rank: number
   replacement: number
   step: number
-  /** The processes that it trains with, and when it last heard them. */
+  /** The processes that this one trains with, and when it last heard from each. */
   heard: Map<Process, number>
   lost: Set<Process>
   exitCode?: number
@@ -31,8 +31,8 @@ interface Process {
 export class SyncPrograms {
   readonly #kernel: Kernel
   readonly #network: Network
-  readonly #all: Process[] = []
-  /** Who has written the final weights, as `job/attempt peer`. */
+  readonly #processes: Process[] = []
+  /** The providers that have written the final weights, as `job/attempt peer`. */
   readonly weights = new Set<string>()
 
   constructor(kernel: Kernel, network: Network) {
@@ -43,63 +43,71 @@ export class SyncPrograms {
   start(node: SimNode, lease: string): void {
     const row = node.state.provider.table.leases[lease]
     if (row?.commit?.command[0] !== SYNC_COMMAND) return
-    const place = { rank: rankOf(row.commit, node.self), replacement: replacementNumber(row.commit.members, node.self) }
-    const process: Process = { node, row, ...place, step: 0, heard: new Map(), lost: new Set() }
-    this.#all.push(process)
+    const identity = {
+      rank: rankOf(row.commit, node.self),
+      replacement: replacementNumber(row.commit.members, node.self)
+    }
+    const process: Process = { node, row, ...identity, step: 0, heard: new Map(), lost: new Set() }
+    this.#processes.push(process)
     this.#kernel.after(STEP_MS, () => this.#step(process))
   }
 
   /** The provider that last started with this rank. */
   peerAt(rank: number): PeerId | undefined {
-    return this.#all.findLast((each) => each.rank === rank)?.node.self
+    return this.#processes.findLast((each) => each.rank === rank)?.node.self
   }
 
   inject(peer: PeerId, fault: ProgramFault): void {
-    const process = this.#all.findLast(({ node }) => node.self === peer)
+    const process = this.#processes.findLast(({ node }) => node.self === peer)
     if (process !== undefined) process.fault = fault
   }
 
-  #step(own: Process): void {
-    if (!isAlive(own)) return
-    this.#kernel.after(STEP_MS, () => this.#step(own))
-    const { lease, epoch, commit, needs } = own.row
-    const others = this.#all.filter((each) => each !== own && each.row.lease === lease && !own.lost.has(each))
-    if (own.fault === 'kill') return exit(own, 137)
-    if ([own, ...others].some(({ fault, replacement }) => fault === 'raise' && replacement === 0)) return exit(own, 1)
-    if (own.step === 0 && own.replacement === 0 && others.length + 1 < (commit?.members.length ?? 0)) return
-    if (++own.step === 1) tell(own, { event: 'started' })
-    if (own.replacement > 0) return others.some(({ exitCode }) => exitCode === 0) ? exit(own, 0) : undefined
-    this.#listen(own, others)
-    if (own.heard.size + 1 < needs.minNodes) return exit(own, 1)
+  #step(process: Process): void {
+    if (!isAlive(process)) return
+    this.#kernel.after(STEP_MS, () => this.#step(process))
+    const { lease, epoch, commit, needs } = process.row
+    const others = this.#processes.filter(
+      (each) => each !== process && each.row.lease === lease && !process.lost.has(each)
+    )
+    if (process.fault === 'kill') return exit(process, 137)
+    if ([process, ...others].some(({ fault, replacement }) => fault === 'raise' && replacement === 0))
+      return exit(process, 1)
+    if (process.step === 0 && process.replacement === 0 && others.length + 1 < (commit?.members.length ?? 0)) return
+    if (++process.step === 1) reportSync(process, { event: 'started' })
+    if (process.replacement > 0) return others.some(({ exitCode }) => exitCode === 0) ? exit(process, 0) : undefined
+    this.#detectLosses(process, others)
+    if (process.heard.size + 1 < needs.minNodes) return exit(process, 1)
     const steps = Number(commit?.command[1]) / STEP_MS
-    const metrics = { compute_s: own.fault === 'slow' ? 1 : 0.1, steps }
-    own.node.input({ type: 'report', report: { type: 'reported', lease, epoch, step: own.step, metrics } })
-    if (own.step >= steps) this.#finish(own)
+    const metrics = { compute_s: process.fault === 'slow' ? 1 : 0.1, steps }
+    process.node.input({ type: 'report', report: { type: 'reported', lease, epoch, step: process.step, metrics } })
+    if (process.step >= steps) this.#finish(process)
   }
 
-  #listen(own: Process, others: Process[]): void {
+  #detectLosses(process: Process, others: Process[]): void {
     const { now } = this.#kernel
     for (const other of others) {
-      const a = own.node.self
+      const a = process.node.self
       const b = other.node.self
-      const isLinked = !other.lost.has(own) && this.#network.reaches(a, b) && this.#network.reaches(b, a)
-      if (other.exitCode === 0 || (isAlive(other) && isLinked) || !own.heard.has(other)) own.heard.set(other, now)
+      const isLinked = !other.lost.has(process) && this.#network.reaches(a, b) && this.#network.reaches(b, a)
+      if (other.exitCode === 0 || (isAlive(other) && isLinked) || !process.heard.has(other))
+        process.heard.set(other, now)
     }
-    const lost = others.filter((other) => other.exitCode || now - (own.heard.get(other) ?? now) > LOST_MS)
+    const lost = others.filter((other) => other.exitCode || now - (process.heard.get(other) ?? now) > LOST_MS)
     for (const other of lost) {
-      own.heard.delete(other)
-      own.lost.add(other)
+      process.heard.delete(other)
+      process.lost.add(other)
     }
-    for (const { rank, replacement } of lost) tell(own, { event: 'lost', rank, replacement, left: own.heard.size + 1 })
+    for (const { rank, replacement } of lost)
+      reportSync(process, { event: 'lost', rank, replacement, left: process.heard.size + 1 })
   }
 
-  #finish(own: Process): void {
-    const isFirst = [...own.heard.keys()].every(({ rank, replacement }) => replacement > 0 || rank > own.rank)
-    if (isFirst && (own.rank === 0 || own.fault !== 'unsaved')) {
-      this.weights.add(`${own.row.lease} ${own.node.self}`)
-      if (own.rank > 0) tell(own, { event: 'saved' })
+  #finish(process: Process): void {
+    const isFirst = [...process.heard.keys()].every(({ rank, replacement }) => replacement > 0 || rank > process.rank)
+    if (isFirst && (process.rank === 0 || process.fault !== 'unsaved')) {
+      this.weights.add(`${process.row.lease} ${process.node.self}`)
+      if (process.rank > 0) reportSync(process, { event: 'saved' })
     }
-    exit(own, 0)
+    exit(process, 0)
   }
 }
 
@@ -108,13 +116,16 @@ function isAlive({ node, row, exitCode, fault }: Process): boolean {
   return node.up && phase !== undefined && isRunning(phase) && exitCode === undefined && fault !== 'hang'
 }
 
-function tell({ node, row: { lease, epoch } }: Process, reported: SyncEvent): void {
+function reportSync({ node, row: { lease, epoch } }: Process, reported: SyncEvent): void {
   node.input({ type: 'report', report: { type: 'syncReported', lease, epoch, reported } })
 }
 
-function exit(own: Process, exitCode: number): void {
-  own.exitCode = exitCode
-  const { lease, epoch } = own.row
-  const outcome = { ...outcomeOf(exitCode === 0 ? EndCause.succeeded : EndCause.failed, '', own.node.self), exitCode }
-  own.node.input({ type: 'report', report: { type: 'programExited', lease, epoch, outcome } })
+function exit(process: Process, exitCode: number): void {
+  process.exitCode = exitCode
+  const { lease, epoch } = process.row
+  const outcome = {
+    ...outcomeOf(exitCode === 0 ? EndCause.succeeded : EndCause.failed, '', process.node.self),
+    exitCode
+  }
+  process.node.input({ type: 'report', report: { type: 'programExited', lease, epoch, outcome } })
 }

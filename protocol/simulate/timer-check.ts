@@ -15,7 +15,7 @@ export class TimerCheck {
   #timers = new Map<string, { dueMonoMs: number; phase: string | undefined }>()
 
   /** Returns the violation in this transition, if any. Must be called for every transition. */
-  see(before: PeerState, input: Input, at: Moment, decision: Decision<PeerState, PeerRecord>): string | undefined {
+  observe(before: PeerState, input: Input, at: Moment, decision: Decision<PeerState, PeerRecord>): string | undefined {
     const fault = input.type === 'timer' ? this.#fire(before, input.key, at.monoMs) : undefined
     for (const effect of decision.effects) {
       if (effect.type === 'clearTimer') this.#timers.delete(effect.key)
@@ -40,9 +40,9 @@ export class TimerCheck {
 
 /** The phase that a timer limits. Undefined for timers whose meaning does not depend on a phase. */
 function phaseOf({ requester, provider }: PeerState, key: string): string | undefined {
-  const own = parseTimerKey(key)
-  if (own !== undefined) {
-    const job = requester.jobs[own.job]
+  const requesterTimer = parseTimerKey(key)
+  if (requesterTimer !== undefined) {
+    const job = requester.jobs[requesterTimer.job]
     return `${job?.state} of attempt ${job?.attempt}`
   }
   const [, kind, job, attempt] = key.split('/')

@@ -1,4 +1,7 @@
-/** A small market in virtual time, on which gangs train: their members wait for each other after each step. */
+/**
+ * Simulates a small market of data-parallel training jobs in virtual time. A job's members wait for each other after
+ * each step.
+ */
 import { outcomeOf } from '../messages/make.ts'
 import { jobIdOf } from '../job-id.ts'
 import type { LogLine } from '../checker/checker.ts'
@@ -18,7 +21,7 @@ const EXCHANGE_MS = 50
 const REPORT_EVERY_MS = 10_000
 const SAVE_EVERY_MS = 2 * MINUTE
 const LOAD_MS = 20_000
-/** More than any job takes. The market itself ends the programs. */
+/** Longer than any job takes. The simulation itself ends the programs. */
 const LONGEST_MS = 24 * 60 * MINUTE
 
 export interface TrainingMarket {
@@ -85,7 +88,7 @@ class Market {
         freeze: false,
         networkNodes: 0,
         fail,
-        log: (line: LogLine) => this.#see(line),
+        log: (line: LogLine) => this.#onLogLine(line),
         peer: { hash: market.hash, commitDigest: () => 'digest' },
         settings: providerSettings(self, self !== 'r'),
         world: {
@@ -117,14 +120,14 @@ class Market {
     const { hash, nodes, replaceSlow } = this.#market
     const trace = `trace ${number}`
     const job = jobIdOf(hash, 'r', trace)
-    const plain = gangSpec(nodes, [String(LONGEST_MS)])
-    const needs = { ...plain.needs, minNodes: nodes, termMs: LONGEST_MS }
-    const spec: JobSpec = { ...plain, needs, waitMs: LONGEST_MS, replaceSlow }
+    const baseSpec = gangSpec(nodes, [String(LONGEST_MS)])
+    const needs = { ...baseSpec.needs, minNodes: nodes, termMs: LONGEST_MS }
+    const spec: JobSpec = { ...baseSpec, needs, waitMs: LONGEST_MS, replaceSlow }
     this.#submittedAt.set(job, this.#kernel.now)
     this.#nodes.get('r')?.input({ type: 'command', command: { type: 'submitJob', job, trace, spec } })
   }
 
-  #see({ event, node, job = '', attempt = 0, ...line }: LogLine): void {
+  #onLogLine({ event, node, job = '', attempt = 0, ...line }: LogLine): void {
     if (event === 'program:started') this.#train(node, job, attempt)
     if (event === 'job:replacing') this.#result.replaced++
     if (event !== 'job:ended' || node !== 'r') return
@@ -133,7 +136,7 @@ class Market {
     if (line['cause'] === EndCause.succeeded) this.#result.succeeded++
   }
 
-  /** Trains from what is stored until all steps are done or the lead's lease ends. */
+  /** Trains from the last checkpoint until all steps are done or the lead's lease ends. */
   #train(lead: PeerId, job: string, attempt: number): void {
     const lease = `${job}/${attempt}`
     const nodes = (this.#nodes.get(lead)?.state.provider.table.gangs[lease]?.commit.members ?? []).flatMap(

@@ -1,4 +1,6 @@
-/** The work that runs under the leases of a simulated node, from its preparation to its stop. */
+/**
+ * Tracks the work (sandbox, Ray and program) under each lease of a simulated node, from its preparation to its stop.
+ */
 import type { LeaseKey } from '../effects.ts'
 import type { Blob, PeerId, UnitId, UnitOffer } from '../messages/messages.ts'
 
@@ -14,7 +16,7 @@ export interface Work {
   stopping: boolean
 }
 
-/** Names a lease, as effects and reports do. */
+/** Identifies a lease, as effects and reports do. */
 interface LeaseRef {
   lease: LeaseKey
   epoch: number
@@ -64,26 +66,26 @@ export class WorkTable {
   }
 
   /** The work of a lease. Undefined before its preparation and after its removal. */
-  of(about: LeaseRef): Work | undefined {
-    return this.#works.get(nameOf(about))
+  of(ref: LeaseRef): Work | undefined {
+    return this.#works.get(nameOf(ref))
   }
 
   /** The work of a lease, unless its stop was requested. */
-  live(about: LeaseRef): Work | undefined {
-    const work = this.of(about)
+  live(ref: LeaseRef): Work | undefined {
+    const work = this.of(ref)
     return work?.stopping === true ? undefined : work
   }
 
   /** Starts Ray. Undefined if it cannot start. */
-  start(about: LeaseRef): Work | undefined {
-    const work = this.live(about)
+  start(ref: LeaseRef): Work | undefined {
+    const work = this.live(ref)
     if (work !== undefined) work.running = true
     return work
   }
 
   /** Starts the program. Undefined if it cannot start. */
-  startProgram(about: LeaseRef): Work | undefined {
-    const work = this.live(about)
+  startProgram(ref: LeaseRef): Work | undefined {
+    const work = this.live(ref)
     if (work !== undefined) work.programStarted = true
     return work
   }
@@ -99,8 +101,8 @@ export class WorkTable {
   }
 
   /** Removes the work of a lease. */
-  forget(about: LeaseRef): void {
-    this.#works.delete(nameOf(about))
+  forget(ref: LeaseRef): void {
+    this.#works.delete(nameOf(ref))
   }
 
   /** Removes all work. */

@@ -14,23 +14,23 @@ export interface WorldOptions {
   kernel: Kernel
   network: Network
   rng: Rng
-  /** All peers that offer something, for lookups. */
+  /** Returns all providers, for lookups. */
   providers: (job: JobId) => PeerId[]
   /** Reports something that must never happen. */
   fail: (message: string) => void
   /**
-   * Programs that were started so far, by `job/attempt`, with `#rank` if there are ranks. All nodes of a run share this
+   * The programs started so far, keyed by `job/attempt`, plus `#rank` if there are ranks. All nodes of a run share this
    * map.
    */
   programs: Map<LeaseKey, PeerId>
   faulty: () => boolean
   saveMs?: number | undefined
-  /** Whether no packet ever passes between the tunnels of these two. */
+  /** Whether the tunnel between these two peers never carries a packet. */
   areApart: (a: PeerId, b: PeerId) => boolean
 }
 
 /**
- * Reports the results of a node's effects, with delays and sometimes failures. Its work continues during a crash of the
+ * Reports the results of a node's effects, with delays and sometimes failures. Running work survives a crash of the
  * node and is removed at the restart.
  */
 export class World {
@@ -53,7 +53,7 @@ export class World {
     return this.#works.names
   }
 
-  /** Removes everything from the node's earlier run. Called before a restarted node does anything. */
+  /** Removes everything that the node's previous process left behind. Called before a restarted node does anything. */
   sweep(): void {
     this.#works.clear()
     this.#deadlines.clear()
@@ -87,7 +87,7 @@ export class World {
     const all = this.#options.providers(job)
     const found = this.#options.faulty() ? all.filter(() => this.#chance(800)) : all
     const peers = found.slice(0, limit).map((peer) => ({ peer, name: peer }))
-    this.#later(20, 400, {
+    this.#reportLater(20, 400, {
       type: 'candidates',
       job,
       attempt,
@@ -102,7 +102,7 @@ export class World {
     if (!this.#works.prepare({ lease, epoch, units, slot })) return
     if (this.#options.faulty() && this.#chance(20)) return this.#failLater(lease, epoch, EndCause.preparing)
     const publicKey = this.#options.rng.bytes(4)
-    this.#later(50, 800, {
+    this.#reportLater(50, 800, {
       type: 'prepared',
       lease,
       epoch,
@@ -112,11 +112,12 @@ export class World {
   }
 
   #tunnel({ lease, epoch, peer }: Extract<Effect, { type: 'openTunnel' }>): void {
-    const about = { lease, epoch, peer: peer.peer }
-    this.#later(1, 20, { type: 'tunnelOpen', ...about })
-    if (!this.#options.areApart(this.self, peer.peer)) return this.#later(5, 60, { type: 'tunnelUp', ...about })
+    const tunnelFields = { lease, epoch, peer: peer.peer }
+    this.#reportLater(1, 20, { type: 'tunnelOpen', ...tunnelFields })
+    if (!this.#options.areApart(this.self, peer.peer))
+      return this.#reportLater(5, 60, { type: 'tunnelUp', ...tunnelFields })
     // Sometimes the node reports the failure; otherwise the tunnel times out.
-    if (this.#chance(300)) this.#later(100, 9_000, { type: 'tunnelFailed', ...about, reason: 'as drawn' })
+    if (this.#chance(300)) this.#reportLater(100, 9_000, { type: 'tunnelFailed', ...tunnelFields, reason: 'as drawn' })
   }
 
   #start({ lease, epoch, role }: Extract<Effect, { type: 'startWork' }>): void {
@@ -127,27 +128,27 @@ export class World {
     for (const other of this.#works.all) {
       const shared =
         other !== work && other.running
-          ? other.units.filter((unit) => work.units.some((own) => overlaps(own, unit)))
+          ? other.units.filter((unit) => work.units.some((workUnit) => overlaps(workUnit, unit)))
           : []
       if (shared.length > 0)
         this.#options.fail(`I1 ${this.self}: ${shared.join()} runs ${other.lease} and ${lease} at once`)
     }
     if (this.#options.faulty() && this.#chance(20)) return this.#failLater(lease, epoch, EndCause.runtimeFailed)
-    if (role === 'head') this.#later(50, 300, { type: 'headListening', lease, epoch })
-    this.#later(300, 1_500, { type: 'workReady', lease, epoch })
+    if (role === 'head') this.#reportLater(50, 300, { type: 'headListening', lease, epoch })
+    this.#reportLater(300, 1_500, { type: 'workReady', lease, epoch })
     if (this.#options.faulty() && this.#chance(30)) this.#failLater(lease, epoch, EndCause.runtimeFailed, 20_000)
   }
 
   /**
-   * `command` has the run time in ms and the exit code, and with ranks the one that fails. The other ranks run twice as
-   * long.
+   * Simulates a program. `command` holds the run time in ms, the exit code and, if there are ranks, the rank that
+   * fails. The other ranks run twice as long.
    */
   #program({ lease, epoch, command, rank }: Extract<Effect, { type: 'startProgram' }>): void {
     if (command[0] === SYNC_COMMAND) return void this.#works.startProgram({ lease, epoch })
     const name = rank === undefined ? lease : `${lease}#${rank}`
-    const before = this.#options.programs.get(name)
-    if (before !== undefined)
-      this.#options.fail(`I7 the program of ${name} was started at ${before} and at ${this.self}`)
+    const previousPeer = this.#options.programs.get(name)
+    if (previousPeer !== undefined)
+      this.#options.fail(`I7 the program of ${name} was started at ${previousPeer} and at ${this.self}`)
     this.#options.programs.set(name, this.self)
     const work = this.#works.startProgram({ lease, epoch })
     if (work === undefined) return
@@ -200,19 +201,22 @@ export class World {
 
   #fetch({ job, attempt, outputs, holders }: Extract<Effect, { type: 'fetchResult' }>): void {
     this.#options.kernel.after(20 + this.#options.rng.below(500), () => {
-      const there = holders.some((holder) => this.#options.network.reaches(this.self, holder))
-      const missing: Output[] = there ? [] : outputs
+      const isHolderReachable = holders.some((holder) => this.#options.network.reaches(this.self, holder))
+      const missing: Output[] = isHolderReachable ? [] : outputs
       this.#report({ type: 'resultFetched', job, attempt, missing })
     })
   }
 
   #failLater(lease: LeaseKey, epoch: number, cause: EndCause, withinMs = 500): void {
-    this.#later(10, withinMs, { type: 'workFailed', lease, epoch, cause, detail: 'as drawn', lastLines: [] })
+    this.#reportLater(10, withinMs, { type: 'workFailed', lease, epoch, cause, detail: 'as drawn', lastLines: [] })
   }
 
-  /** Sends a report later. If the work was stopped meanwhile the report is outdated, and may still come. */
-  #later(leastMs: number, mostMs: number, report: Report): void {
-    this.#options.kernel.after(leastMs + this.#options.rng.below(mostMs - leastMs), () => {
+  /**
+   * Sends a report after a random delay. If the work was stopped meanwhile, the stale report is sometimes still
+   * delivered.
+   */
+  #reportLater(minMs: number, maxMs: number, report: Report): void {
+    this.#options.kernel.after(minMs + this.#options.rng.below(maxMs - minMs), () => {
       const stale = 'lease' in report && this.#works.live(report) === undefined
       if (!stale || this.#chance(300)) this.#report(report)
     })

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { findCycle, inOrder, nextSteps, type Step, type StepPhase } from './order.ts'
+import { findCycle, sortByDependencies, nextSteps, type Step, type StepPhase } from './order.ts'
 
 /** `train < prepare: running` is a step that comes after another one. A `!` says that its own result is wanted. */
 function steps(...lines: string[]): Step[] {
@@ -34,7 +34,7 @@ test('steps that wait for each other are named in the order in which they would 
   const fine = steps('last < one,two: waiting', 'two < one: waiting', 'one: waiting')
   t.is(findCycle(fine), undefined)
   t.deepEqual(
-    inOrder(fine).map(({ name }) => name),
+    sortByDependencies(fine).map(({ name }) => name),
     ['one', 'two', 'last']
   )
 })

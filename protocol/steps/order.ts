@@ -22,8 +22,8 @@ export interface Step {
   phase: StepPhase
 }
 
-/** What to do now, by the names of steps. */
-export interface Next {
+/** The steps to start, stop and skip now, by name. */
+export interface StepActions {
   start: string[]
   /** Running steps that are no longer needed. */
   stop: string[]
@@ -34,15 +34,15 @@ export interface Next {
 /** A dependency cycle, with each step before its dependent. Undefined if there is none. */
 export function findCycle(steps: ReadonlyArray<Pick<Step, 'name' | 'after'>>): string[] | undefined {
   const byName = new Map(steps.map((step) => [step.name, step]))
-  const isFine = new Set<string>()
+  const acyclic = new Set<string>()
   const search = (name: string, path: readonly string[]): string[] | undefined => {
     if (path.includes(name)) return [...path.slice(path.indexOf(name)), name].toReversed()
-    if (isFine.has(name)) return undefined
-    for (const before of byName.get(name)?.after ?? []) {
-      const cycle = search(before, [...path, name])
+    if (acyclic.has(name)) return undefined
+    for (const dependency of byName.get(name)?.after ?? []) {
+      const cycle = search(dependency, [...path, name])
       if (cycle !== undefined) return cycle
     }
-    isFine.add(name)
+    acyclic.add(name)
     return undefined
   }
   for (const { name } of steps) {
@@ -53,13 +53,14 @@ export function findCycle(steps: ReadonlyArray<Pick<Step, 'name' | 'after'>>): s
 }
 
 /** Sorts steps topologically. Throws on a cycle. */
-export function inOrder<S extends Pick<Step, 'name' | 'after'>>(steps: readonly S[]): S[] {
+export function sortByDependencies<S extends Pick<Step, 'name' | 'after'>>(steps: readonly S[]): S[] {
   const placed = new Set<string>()
   const ordered: S[] = []
   const known = new Set(steps.map(({ name }) => name))
   while (ordered.length < steps.length) {
     const next = steps.filter(
-      ({ name, after }) => !placed.has(name) && after.every((before) => placed.has(before) || !known.has(before))
+      ({ name, after }) =>
+        !placed.has(name) && after.every((dependency) => placed.has(dependency) || !known.has(dependency))
     )
     if (next.length === 0) throw new Error('these steps form a dependency cycle')
     for (const step of next) placed.add(step.name)
@@ -68,12 +69,12 @@ export function inOrder<S extends Pick<Step, 'name' | 'after'>>(steps: readonly 
   return ordered
 }
 
-export function nextSteps(steps: readonly Step[]): Next {
+export function nextSteps(steps: readonly Step[]): StepActions {
   const phases = new Map(steps.map(({ name, phase }) => [name, phase]))
-  const ordered = inOrder(steps)
+  const ordered = sortByDependencies(steps)
   const skip: string[] = []
   for (const { name, after, phase } of ordered) {
-    if (phase !== StepPhase.waiting || !after.some((before) => hasFailed(phases.get(before)))) continue
+    if (phase !== StepPhase.waiting || !after.some((dependency) => hasFailed(phases.get(dependency)))) continue
     phases.set(name, StepPhase.skipped)
     skip.push(name)
   }
@@ -82,15 +83,15 @@ export function nextSteps(steps: readonly Step[]): Next {
   for (const { name, isWanted } of ordered.toReversed()) {
     const phase = phases.get(name)
     if (isWanted || (phase !== StepPhase.running && phase !== StepPhase.waiting)) continue
-    const readers = steps.filter(({ after }) => after.includes(name))
-    if (readers.some((reader) => !hasFailed(phases.get(reader.name)))) continue
+    const dependents = steps.filter(({ after }) => after.includes(name))
+    if (dependents.some((dependent) => !hasFailed(phases.get(dependent.name)))) continue
     phases.set(name, StepPhase.skipped)
     if (phase === StepPhase.running) stop.push(name)
     else skip.push(name)
   }
   const start = steps.filter(
     ({ name, after }) =>
-      phases.get(name) === StepPhase.waiting && after.every((before) => phases.get(before) === StepPhase.done)
+      phases.get(name) === StepPhase.waiting && after.every((dependency) => phases.get(dependency) === StepPhase.done)
   )
   return { start: start.map(({ name }) => name), stop, skip }
 }

@@ -27,7 +27,7 @@ export function rungsOf({ grace, max, eta }: AshaOptions): number[] {
   return rungs
 }
 
-/** Whether `one` is better than `other`. A value that is no finite number is worse than any other. */
+/** Whether `one` is better than `other`. A value that is not finite is worse than any other. */
 export function isBetter(mode: Mode, one: number, other: number): boolean {
   if (!Number.isFinite(one)) return false
   if (!Number.isFinite(other)) return true
@@ -36,13 +36,13 @@ export function isBetter(mode: Mode, one: number, other: number): boolean {
 
 /**
  * Whether a trial continues after this value at a rung. Of n values including its own, the best n / eta continue,
- * rounded up. If it were rounded down, only one of the first five trials would continue, and the study finds worse
- * results then (`npm run bench:tune`). Equal values continue together.
+ * rounded up. Rounding down would let only one of the first five trials continue, which gives worse results (`npm run
+ * bench:tune`). Equal values continue together.
  * @param others values of the trials that reached this rung before
  */
-export function judge(eta: number, mode: Mode, value: number, others: readonly number[]): Verdict {
+export function judgeAtRung(eta: number, mode: Mode, value: number, others: readonly number[]): Verdict {
   if (!Number.isFinite(value)) return 'stop'
-  const places = Math.ceil((others.length + 1) / eta)
+  const promotedCount = Math.ceil((others.length + 1) / eta)
   const ahead = others.filter((other) => isBetter(mode, other, value)).length
-  return ahead < places ? 'continue' : 'stop'
+  return ahead < promotedCount ? 'continue' : 'stop'
 }

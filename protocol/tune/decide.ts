@@ -1,9 +1,9 @@
 /** The decisions of a study: a pure function from state and input to records. */
 import type { JobId } from '../messages/messages.ts'
-import { judge } from './asha.ts'
+import { judgeAtRung } from './asha.ts'
 import type { Params } from './space.ts'
 import type { Study, StudyPlan, StudyRecord, Trial } from './study.ts'
-import { dueRung, isFruitless, lastValue, valuesAt } from './study.ts'
+import { dueRung, hasEndedWithoutResult, lastValue, valuesAtRung } from './study.ts'
 import { hasJob, isOver, TrialPhase } from './trial-phases.ts'
 
 /**
@@ -17,22 +17,22 @@ const STUDY_ENDED = 'the study ended'
 /** What can happen to a study. */
 export type StudyInput =
   /**
-   * `retry`: trials that ended without a result are run again. `byItself`: the node restarted, and no user asked for
-   * this.
+   * `retry`: trials that ended without a result are run again. `byItself`: the study is reopened automatically after a
+   * node restart, not by the user.
    */
   | { type: 'open'; plan: StudyPlan; retry?: boolean; byItself?: boolean }
-  /** The searcher's answer. Undefined if it has no more points. */
+  /** The searcher's next point. `params` is undefined if it has no more. */
   | { type: 'proposed'; params: Params | undefined }
   | { type: 'submitted'; trial: number; job: JobId }
   /** The trial's program runs on these providers. */
   | { type: 'placed'; job: JobId; providers: string[] }
   /**
-   * A report of the program, the `number`th of its attempt. A repeated one has no effect. `value` is undefined if the
-   * metric was missing.
+   * A progress report, with its sequence `number` in the attempt. A duplicate has no effect. `value` is undefined if
+   * the metric was missing.
    */
   | ReportedInput
   | { type: 'jobEnded'; job: JobId; end: JobEnd; detail: string }
-  /** A trial has not reported anything for as long as the study's file allows. */
+  /** A trial has not reported anything within the study's `reportTimeout`. */
   | { type: 'silent'; job: JobId; forMs: number }
   /** The trial can never be submitted, because its requirements are invalid. */
   | { type: 'refused'; trial: number; reason: string }
@@ -50,26 +50,26 @@ interface ReportedInput {
 }
 
 /**
- * Synchronous and without side effects, and valid for any input. An input about a job without a trial gives no records.
+ * Synchronous, free of side effects, and valid for any input. An input about a job without a trial yields no records.
  */
 export function decideStudy(study: Study, input: StudyInput): StudyRecord[] {
-  if (input.type === 'open') return opened(study, input)
+  if (input.type === 'open') return onOpen(study, input)
   const { plan } = study
   if (plan === undefined) return []
   switch (input.type) {
     case 'proposed':
-      return proposed(study, plan, input.params)
+      return onProposed(study, plan, input.params)
     case 'submitted':
       return study.trials[input.trial]?.phase === TrialPhase.asked
         ? [{ type: 'trial/started', trial: input.trial, job: input.job }]
         : []
     case 'refused': {
       const trial = study.trials[input.trial]
-      return trial?.phase === TrialPhase.asked ? ended(study, plan, trial, 'failed', input.reason) : []
+      return trial?.phase === TrialPhase.asked ? endTrial(study, plan, trial, 'failed', input.reason) : []
     }
     case 'stop':
     case 'fail':
-      return finished(study, input.type === 'stop' ? 'stopped' : 'failed', input.reason)
+      return endStudy(study, input.type === 'stop' ? 'stopped' : 'failed', input.reason)
     default: {
       const trial = study.trials.findLast((one) => one.job === input.job && hasJob(one.phase))
       return trial === undefined ? [] : onTrial(study, plan, trial, input)
@@ -84,7 +84,7 @@ function onTrial(study: Study, plan: StudyPlan, trial: Trial, input: TrialInput)
     case 'reported':
       return trial.phase === TrialPhase.running ? onReport(study, plan, trial, input) : []
     case 'silent':
-      return trial.phase === TrialPhase.running ? [onSilence(plan, trial, input)] : []
+      return trial.phase === TrialPhase.running ? [onReportTimeout(plan, trial, input)] : []
     case 'jobEnded':
       return onEnd(study, plan, trial, input)
     case 'placed': {
@@ -98,27 +98,30 @@ function onTrial(study: Study, plan: StudyPlan, trial: Trial, input: TrialInput)
 }
 
 /**
- * A known study can only change its number of trials and how many run at once; everything that decides about trials
- * stays. A study that was stopped or has failed continues only if the user asks for it.
+ * Opens or reopens a study. An existing study can only change its number of trials and its concurrency; all settings
+ * that affect decisions about trials stay. A study that was stopped or has failed resumes only if the user asks for it.
  */
-function opened(
+function onOpen(
   study: Study,
   { plan, retry = false, byItself = false }: Extract<StudyInput, { type: 'open' }>
 ): StudyRecord[] {
   const records: StudyRecord[] = [{ type: 'study/opened', plan }]
   if (byItself) return records
-  const again = study.trials.filter((trial) => (retry && isFruitless(trial)) || neverRan(trial))
-  if (study.end !== undefined && (again.length > 0 || study.trials.length < plan.trials))
+  const toRetry = study.trials.filter((trial) => (retry && hasEndedWithoutResult(trial)) || neverRan(trial))
+  if (study.end !== undefined && (toRetry.length > 0 || study.trials.length < plan.trials))
     records.push({ type: 'study/continued' })
-  return [...records, ...again.map(({ number }) => ({ type: 'trial/retried' as const, trial: number }))]
+  return [...records, ...toRetry.map(({ number }) => ({ type: 'trial/retried' as const, trial: number }))]
 }
 
-/** Stopping a study must not use up the trials that were waiting for a provider. */
+/**
+ * Whether a trial was still waiting for a provider when the study was stopped. Such trials are retried, so that a stop
+ * does not use them up.
+ */
 function neverRan({ phase, providers, reports, reason }: Trial): boolean {
   return phase === TrialPhase.stopped && reason.startsWith(STUDY_ENDED) && providers.length + reports.length === 0
 }
 
-function proposed(study: Study, plan: StudyPlan, params: Params | undefined): StudyRecord[] {
+function onProposed(study: Study, plan: StudyPlan, params: Params | undefined): StudyRecord[] {
   if (study.end !== undefined || study.trials.length >= plan.trials) return []
   if (params === undefined) return [{ type: 'study/exhausted' }]
   return [{ type: 'trial/asked', trial: study.trials.length, params }]
@@ -135,7 +138,7 @@ function onReport(
   const records: StudyRecord[] = [{ type: 'trial/reported', trial: trial.number, attempt, number, step, value }]
   const rung = dueRung(plan, trial, step)
   if (rung !== undefined && plan.asha !== undefined && step < plan.asha.max) {
-    const verdict = judge(plan.asha.eta, plan.mode, value, valuesAt(study, rung))
+    const verdict = judgeAtRung(plan.asha.eta, plan.mode, value, valuesAtRung(study, rung))
     records.push({ type: 'trial/judged', trial: trial.number, rung, step, value, verdict })
     if (verdict === 'stop') records.push(halt(trial, 'stopped', `not among the best at step ${rung}`))
   }
@@ -148,14 +151,21 @@ function halt({ number }: Trial, ends: 'stopped' | 'completed' | 'failed', reaso
   return { type: 'trial/halted', trial: number, ends, reason }
 }
 
-/** A trial that has reached `max` has reported everything and is only late to end, so it is complete. */
-function onSilence(plan: StudyPlan, trial: Trial, input: { forMs: number }): StudyRecord {
+/**
+ * Handles a report timeout. A trial that has reached `max` has reported everything and is only slow to exit, so it
+ * counts as complete.
+ */
+function onReportTimeout(plan: StudyPlan, trial: Trial, input: { forMs: number }): StudyRecord {
   const isAtMax = plan.asha !== undefined && (trial.reports.at(-1)?.step ?? -1) >= plan.asha.max
   if (isAtMax) return halt(trial, 'completed', 'did not exit after its last step')
-  return halt(trial, 'failed', silenceReason(plan, trial, input))
+  return halt(trial, 'failed', reportTimeoutReason(plan, trial, input))
 }
 
-function silenceReason({ metric }: StudyPlan, { number, job, reports }: Trial, { forMs }: { forMs: number }): string {
+function reportTimeoutReason(
+  { metric }: StudyPlan,
+  { number, job, reports }: Trial,
+  { forMs }: { forMs: number }
+): string {
   const since = reports.length === 0 ? 'since its program started' : `since step ${reports.at(-1)?.step}`
   return `trial ${number} (${job}) reported no ${metric} for ${Math.round(forMs / 1000)} s ${since}: call swarm.report(step=…, ${metric}=…) in the program, or allow more with reportTimeout in the study file`
 }
@@ -171,11 +181,11 @@ function onEnd(
   { end, detail }: Extract<StudyInput, { type: 'jobEnded' }>
 ): StudyRecord[] {
   const { number, job = '' } = trial
-  if (trial.phase === TrialPhase.stopping) return ended(study, plan, trial, trial.ends ?? 'stopped', trial.reason)
+  if (trial.phase === TrialPhase.stopping) return endTrial(study, plan, trial, trial.ends ?? 'stopped', trial.reason)
   switch (end) {
     case 'succeeded':
-      if (lastValue(trial) !== undefined) return ended(study, plan, trial, 'completed', '')
-      return ended(
+      if (lastValue(trial) !== undefined) return endTrial(study, plan, trial, 'completed', '')
+      return endTrial(
         study,
         plan,
         trial,
@@ -183,20 +193,26 @@ function onEnd(
         `trial ${number} (${job}) succeeded but never reported ${plan.metric}: call swarm.report(step=…, ${plan.metric}=…)`
       )
     case 'failed':
-      return ended(study, plan, trial, 'failed', `trial ${number} (${job}) failed: ${detail}`)
+      return endTrial(study, plan, trial, 'failed', `trial ${number} (${job}) failed: ${detail}`)
     case 'stopped':
-      return ended(study, plan, trial, 'stopped', detail || 'its job was stopped')
+      return endTrial(study, plan, trial, 'stopped', detail || 'its job was stopped')
     case 'unplaced':
       return [{ type: 'trial/lost', trial: number, job, reason: detail, placed: false }]
     case 'lost':
       if (trial.lostJobs < plan.maxLosses)
         return [{ type: 'trial/lost', trial: number, job, reason: detail, placed: true }]
-      return ended(study, plan, trial, 'failed', `trial ${number} lost its job ${trial.lostJobs + 1} times: ${detail}`)
+      return endTrial(
+        study,
+        plan,
+        trial,
+        'failed',
+        `trial ${number} lost its job ${trial.lostJobs + 1} times: ${detail}`
+      )
   }
 }
 
 /** Ends a trial, and also the study after too many failures in a row. */
-function ended(
+function endTrial(
   study: Study,
   plan: StudyPlan,
   trial: Trial,
@@ -205,16 +221,19 @@ function ended(
 ): StudyRecord[] {
   const records: StudyRecord[] = [{ type: 'trial/ended', trial: trial.number, as, reason }]
   if (as !== 'failed' || study.end !== undefined) return records
-  const before = study.trials.filter(({ number, phase }) => number !== trial.number && isOver(phase))
-  const row = [...before.slice(-(plan.maxFailures - 1)), { phase: TrialPhase.failed }].slice(-plan.maxFailures)
-  const hopeless = row.length >= plan.maxFailures && row.every(({ phase }) => phase === TrialPhase.failed)
-  if (!hopeless) return records
-  const why = `${plan.maxFailures === 1 ? 'a trial' : `${plan.maxFailures} trials in a row`} failed, the last one: ${reason}; fix the cause, then run \`swarm tune\` with the same study file again to resume and retry them`
-  return [...records, ...finished({ ...study, trials: study.trials.filter((one) => one !== trial) }, 'failed', why)]
+  const otherEndedTrials = study.trials.filter(({ number, phase }) => number !== trial.number && isOver(phase))
+  const recentTrials = [...otherEndedTrials.slice(-(plan.maxFailures - 1)), { phase: TrialPhase.failed }].slice(
+    -plan.maxFailures
+  )
+  const hasTooManyFailures =
+    recentTrials.length >= plan.maxFailures && recentTrials.every(({ phase }) => phase === TrialPhase.failed)
+  if (!hasTooManyFailures) return records
+  const message = `${plan.maxFailures === 1 ? 'a trial' : `${plan.maxFailures} trials in a row`} failed, the last one: ${reason}; fix the cause, then run \`swarm tune\` with the same study file again to resume and retry them`
+  return [...records, ...endStudy({ ...study, trials: study.trials.filter((one) => one !== trial) }, 'failed', message)]
 }
 
-/** Ends the study: running trials are stopped, and waiting ones are over. */
-function finished(study: Study, end: 'stopped' | 'failed', reason: string): StudyRecord[] {
+/** Ends the study: running trials are halted, and waiting ones end as stopped. */
+function endStudy(study: Study, end: 'stopped' | 'failed', reason: string): StudyRecord[] {
   if (study.end !== undefined) return []
   const records: StudyRecord[] = [{ type: 'study/ended', end, reason }]
   for (const trial of study.trials) {

@@ -1,22 +1,22 @@
 import test from 'ava'
-import { type Place, startsNow } from './places.ts'
+import { type TrialSlot, countTrialsToStart } from './places.ts'
 
-const place = (trialMs: number, freeInMs = 0): Place => ({ trialMs, freeInMs })
+const place = (trialMs: number, freeInMs = 0): TrialSlot => ({ trialMs, freeInMs })
 
 test('the last trial waits for a quick provider if a slow one would need longer than that', (t) => {
   const quick = place(60_000, 30_000)
-  t.is(startsNow([quick, place(600_000)], 1), 0)
-  t.is(startsNow([quick, place(80_000)], 1), 1, 'the free one is done first')
-  t.is(startsNow([quick, place(600_000)], 20), 1, 'the quick one alone would need longer for all of them')
+  t.is(countTrialsToStart([quick, place(600_000)], 1), 0)
+  t.is(countTrialsToStart([quick, place(80_000)], 1), 1, 'the free one is done first')
+  t.is(countTrialsToStart([quick, place(600_000)], 20), 1, 'the quick one alone would need longer for all of them')
 })
 
 test('no more trials start than are left or than places are free', (t) => {
   const equal = [place(1_000), place(1_000), place(1_000, 500)]
   t.deepEqual(
-    [0, 1, 2, 9].map((left) => startsNow(equal, left)),
+    [0, 1, 2, 9].map((left) => countTrialsToStart(equal, left)),
     [0, 1, 2, 2]
   )
-  t.is(startsNow([], 3), 0)
+  t.is(countTrialsToStart([], 3), 0)
 })
 
 /** Works off a study where one place is quick. Returns when the last trial is done. */
@@ -25,7 +25,7 @@ function studyMs(trialMs: number[], trials: number, mayWait: boolean): number {
   for (let left = trials, now = 0; left > 0; ) {
     const places = trialMs.map((ms, at) => place(ms, Math.max(0, (freeAt[at] ?? 0) - now)))
     const free = [...places.keys()].filter((at) => places[at]?.freeInMs === 0)
-    const starting = mayWait ? startsNow(places, left) : Math.min(left, free.length)
+    const starting = mayWait ? countTrialsToStart(places, left) : Math.min(left, free.length)
     const quickest = free.sort((a, b) => (trialMs[a] ?? 0) - (trialMs[b] ?? 0)).slice(0, starting)
     for (const at of quickest) freeAt[at] = now + (trialMs[at] ?? 0)
     left -= starting

@@ -1,4 +1,4 @@
-/** Searchers that need only arithmetic: random and grid. The others run in Optuna, beside the node. */
+/** The built-in searchers: random and grid. The others run in Optuna, outside the node's process. */
 import { createRng } from '../rng.ts'
 import { gridPoint, type Params, randomPoint, type Space } from './space.ts'
 
@@ -13,10 +13,15 @@ export interface SearcherSpec {
 }
 
 /**
- * The point of a trial, whose `number` counts from 0. It only depends on seed and number, so a study can continue after
- * a restart. Undefined after the last point of a grid.
+ * The hyperparameters of a trial, whose `number` counts from 0. They depend only on the seed and that number, so a
+ * study can resume after a restart. Undefined after the last point of a grid.
  */
-export function plainPoint(name: 'random' | 'grid', space: Space, seed: number, number: number): Params | undefined {
+export function builtInSearchPoint(
+  name: 'random' | 'grid',
+  space: Space,
+  seed: number,
+  number: number
+): Params | undefined {
   if (name === 'grid') return gridPoint(space, number)
   return randomPoint(space, createRng([seed >>> 0, number, 0x9e3779b9, 1]))
 }

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { createRng } from '../rng.ts'
-import { plainPoint } from './searcher.ts'
+import { builtInSearchPoint } from './searcher.ts'
 import { gridPoint, gridSize, paramsJson, randomPoint, type Space, valueAt } from './space.ts'
 
 const SPACE: Space = {
@@ -20,15 +20,15 @@ test('the middle of a logarithmic range is its geometric mean, and other values 
 })
 
 test('random points cover the whole range, and depend only on seed and number', (t) => {
-  const points = Array.from({ length: 2000 }, (_, number) => plainPoint('random', SPACE, 7, number) ?? {})
+  const points = Array.from({ length: 2000 }, (_, number) => builtInSearchPoint('random', SPACE, 7, number) ?? {})
   const rates = points.map(({ rate }) => Number(rate))
   t.true(rates.every((rate) => rate >= 1e-5 && rate <= 1))
   const low = rates.filter((rate) => rate < Math.sqrt(1e-5)).length
   t.true(low > 900 && low < 1100, `${low} of 2000 below the geometric mean`)
   t.is(new Set(points.map(({ width }) => width)).size, 61)
   t.deepEqual([...new Set(points.map(({ kind }) => String(kind)))].sort(), ['3', 'relu', 'tanh', 'true'])
-  t.deepEqual(plainPoint('random', SPACE, 7, 12), points[12])
-  t.notDeepEqual(plainPoint('random', SPACE, 8, 12), points[12])
+  t.deepEqual(builtInSearchPoint('random', SPACE, 7, 12), points[12])
+  t.notDeepEqual(builtInSearchPoint('random', SPACE, 8, 12), points[12])
 })
 
 test('equal generators give equal points', (t) => {

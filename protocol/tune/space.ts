@@ -1,14 +1,14 @@
 /** The search space of a study: a distribution for each parameter, random points, and the points of a grid. */
 import type { Rng } from '../rng.ts'
 
-/** The value of a parameter, as the program gets it. */
+/** The value of a parameter, as passed to the program. */
 export type ParameterValue = number | string | boolean
 /** A point of the space: a value for each parameter. */
 export type Params = Readonly<Record<string, ParameterValue>>
 
 /**
- * `float` and `int` are uniform between the bounds, which are included. `log` is uniform in the logarithm, with `min`
- * above 0. `points`: how many values a grid takes.
+ * `float` and `int` are uniform between the inclusive bounds. `log` is log-uniform, and requires `min` above 0.
+ * `points` is the number of values that a grid search samples from the range.
  */
 export interface RangeDistribution {
   type: 'float' | 'log' | 'int'
@@ -17,7 +17,7 @@ export interface RangeDistribution {
   points?: number
 }
 
-/** One value of a list. */
+/** A choice among a list of values. */
 export interface ChoiceDistribution {
   type: 'choice'
   values: readonly ParameterValue[]
@@ -27,16 +27,19 @@ export interface ChoiceDistribution {
 
 /** The possible values of a parameter. */
 export type Distribution = RangeDistribution | ChoiceDistribution
-/** Distributions by the name of the parameter. */
+/** Distributions keyed by parameter name. */
 export type Space = Readonly<Record<string, Distribution>>
 
 /** All types of distributions, for messages. */
 export const DISTRIBUTION_TYPES = ['float', 'log', 'int', 'choice'] as const
 
-/** How often a logarithmic range is halved. A double has 52 bits of fraction. */
+/** The number of bisection steps for a logarithmic range. A double has 52 fraction bits. */
 const LOG_BITS = 52
 
-/** The bound that keeps a range from giving values of its type, and what is accepted there. */
+/**
+ * Validates a range. Returns the invalid bound and a description of its accepted values, or undefined if the range is
+ * valid.
+ */
 export function rangeProblem({
   type,
   min,
@@ -51,21 +54,21 @@ export function rangeProblem({
 }
 
 /** A random number in [0, 1) with 53 bits. */
-function unit(rng: Rng): number {
+function randomFraction(rng: Rng): number {
   return ((rng.uint32() >>> 5) * 67_108_864 + (rng.uint32() >>> 6)) / 9_007_199_254_740_992
 }
 
 /**
- * The value at a share (0 to 1) of a range. A logarithmic range is halved again and again by the geometric mean of its
- * ends, because a square root gives the same result in every JavaScript engine, and a power does not.
+ * The value at a fraction (0 to 1) of a range. A logarithmic range is bisected repeatedly at its geometric mean,
+ * because `Math.sqrt` gives the same result in every JavaScript engine, and `Math.pow` does not.
  */
-export function valueAt({ type, min, max }: RangeDistribution, share: number): number {
-  if (type === 'int') return Math.min(max, Math.floor(min + share * (max - min + 1)))
-  if (type === 'float') return Math.min(max, min + share * (max - min))
-  if (share >= 1) return max
+export function valueAt({ type, min, max }: RangeDistribution, fraction: number): number {
+  if (type === 'int') return Math.min(max, Math.floor(min + fraction * (max - min + 1)))
+  if (type === 'float') return Math.min(max, min + fraction * (max - min))
+  if (fraction >= 1) return max
   let low = min
   let high = max
-  let rest = share
+  let rest = fraction
   for (let bit = 0; bit < LOG_BITS && rest > 0; bit++) {
     const middle = Math.sqrt(low) * Math.sqrt(high)
     rest *= 2
@@ -83,21 +86,22 @@ export function randomPoint(space: Space, rng: Rng): Params {
 }
 
 function draw(distribution: Distribution, rng: Rng): ParameterValue {
-  if (distribution.type !== 'choice') return valueAt(distribution, unit(rng))
+  if (distribution.type !== 'choice') return valueAt(distribution, randomFraction(rng))
   return distribution.values[rng.below(distribution.values.length)] ?? ''
 }
 
 /**
- * One of the values that a grid takes from a distribution: all values of a choice, and `points` values of a range,
- * including its bounds. An `int` range without `points` gives all of its numbers, which may be too many for a list.
+ * The grid value at index `index`. A grid uses all values of a choice, and `points` values of a range, including its
+ * bounds. Values are computed on demand, because an `int` range without `points` covers all of its integers, which may
+ * be too many to list.
  */
-function gridValue(distribution: Distribution, at: number): ParameterValue {
-  if (distribution.type === 'choice') return distribution.values[at] ?? ''
+function gridValue(distribution: Distribution, index: number): ParameterValue {
+  if (distribution.type === 'choice') return distribution.values[index] ?? ''
   const { type, min, max } = distribution
-  const points = countOf(distribution)
+  const points = gridValueCount(distribution)
   if (points <= 1) return min
-  if (type === 'int') return min + Math.round((at * (max - min)) / (points - 1))
-  return valueAt(distribution, at / (points - 1))
+  if (type === 'int') return min + Math.round((index * (max - min)) / (points - 1))
+  return valueAt(distribution, index / (points - 1))
 }
 
 /**
@@ -119,18 +123,19 @@ function valueJson(distribution: Distribution | undefined, value: ParameterValue
 
 /** The number of points in a grid. Infinity if a range has no `points`. */
 export function gridSize(space: Space): number {
-  return Object.values(space).reduce((size, distribution) => size * countOf(distribution), 1)
+  return Object.values(space).reduce((size, distribution) => size * gridValueCount(distribution), 1)
 }
 
-/** The first parameter of which a grid would have infinitely many values. */
+/** The name of the first parameter that would have infinitely many grid values. */
 export function parameterWithoutPoints(space: Space): string | undefined {
-  return Object.entries(space).find(([, distribution]) => !Number.isFinite(countOf(distribution)))?.[0]
+  return Object.entries(space).find(([, distribution]) => !Number.isFinite(gridValueCount(distribution)))?.[0]
 }
 
-function countOf(distribution: Distribution): number {
+function gridValueCount(distribution: Distribution): number {
   if (distribution.type === 'choice') return distribution.values.length
-  const whole = distribution.type === 'int' ? distribution.max - distribution.min + 1 : Number.POSITIVE_INFINITY
-  return Math.min(whole, distribution.points ?? whole)
+  const distinctValues =
+    distribution.type === 'int' ? distribution.max - distribution.min + 1 : Number.POSITIVE_INFINITY
+  return Math.min(distinctValues, distribution.points ?? distinctValues)
 }
 
 /** The point of a grid at `index`, from 0. The last parameter changes fastest. Undefined after the last point. */
@@ -139,7 +144,7 @@ export function gridPoint(space: Space, index: number): Params | undefined {
   let rest = index
   const chosen: Array<[string, ParameterValue]> = []
   for (const [name, distribution] of Object.entries(space).reverse()) {
-    const count = countOf(distribution)
+    const count = gridValueCount(distribution)
     chosen.unshift([name, gridValue(distribution, rest % count)])
     rest = Math.floor(rest / count)
   }

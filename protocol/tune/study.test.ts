@@ -2,7 +2,7 @@ import test from 'ava'
 import { decodeRecords, encodeRecords } from '../journal.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { PLAN, powerLaw, runStudy, type StudyRun, type StudyWorld } from './_simulate.ts'
-import { plainPoint } from './searcher.ts'
+import { builtInSearchPoint } from './searcher.ts'
 import type { Params } from './space.ts'
 import { applyStudy, bestTrial, EMPTY_STUDY, type StudyPlan, type StudyRecord } from './study.ts'
 import { hasJob, isOver } from './trial-phases.ts'
@@ -37,7 +37,7 @@ function run(plan: StudyPlan, seed: number, faulty: boolean, look?: StudyWorld['
   const world = { ...worldOf(rng.fork('world'), faulty), ...(look === undefined ? {} : { look }) }
   const name = plan.searcher.name === 'grid' ? 'grid' : 'random'
   return runStudy(plan, world, rng.fork('run'), (call) =>
-    call.type === 'ask' ? plainPoint(name, plan.space, seed, call.number) : undefined
+    call.type === 'ask' ? builtInSearchPoint(name, plan.space, seed, call.number) : undefined
   )
 }
 

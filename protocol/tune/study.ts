@@ -6,7 +6,7 @@ import type { SearcherSpec } from './searcher.ts'
 import { gridSize, type Params, type Space } from './space.ts'
 import { hasJob, isOver, nextTrialPhase, type TrialEvent, TrialPhase } from './trial-phases.ts'
 
-/** What the study's decisions need to know. Programs and providers are not part of it. */
+/** The settings that drive a study's decisions. They do not include the program or the providers. */
 export interface StudyPlan {
   space: Space
   searcher: SearcherSpec
@@ -14,13 +14,15 @@ export interface StudyPlan {
   mode: Mode
   /** The number of trials in total. */
   trials: number
-  /** Undefined: every trial runs to its own end. */
+  /** Early stopping with ASHA (asynchronous successive halving). If undefined, every trial runs to completion. */
   asha: AshaOptions | undefined
   /** The limit on concurrent trials. 0: as many as there are leases. */
   parallel: number
   /** How many jobs of a trial may be lost before the trial fails. */
   maxLosses: number
-  /** How many trials in a row may fail before the study ends, so that a broken program does not cost every trial. */
+  /**
+   * How many consecutive trials may fail before the study ends, so that a broken program does not use up all trials.
+   */
   maxFailures: number
 }
 
@@ -30,7 +32,7 @@ export interface Report {
   value: number
 }
 
-/** A rung that a trial reached, its value there, and the verdict. */
+/** A trial's value at an ASHA rung (a step at which trials are compared), and the verdict on whether it continues. */
 export interface RungResult extends Report {
   rung: number
   verdict: Verdict
@@ -52,7 +54,10 @@ export interface Study {
   exhausted: boolean
 }
 
-/** What happened in a study. Its first record opens it. A later `study/opened` changes the number of trials. */
+/**
+ * An event in a study's history. The first record is `study/opened`. A later `study/opened` changes the number of
+ * trials.
+ */
 export type StudyRecord =
   | { type: 'study/opened'; plan: StudyPlan }
   | { type: 'study/exhausted' }
@@ -77,15 +82,15 @@ export const EMPTY_STUDY: Study = Object.freeze({
   exhausted: false
 })
 
-/** The event of `TRIAL_TRANSITIONS` for each way to end. */
+/** Maps each trial outcome to its event in `TRIAL_TRANSITIONS`. */
 const END_EVENTS = { stopped: 'stop', completed: 'complete', failed: 'fail' } as const satisfies Record<
   string,
   TrialEvent
 >
 
 /**
- * The study after a record, which is the only way to change it. A record that does not fit the phase of its trial has
- * no effect.
+ * Applies a record and returns the new state. This is the only way to change a study. A record that is invalid in its
+ * trial's current phase is ignored.
  */
 export function applyStudy(study: Study, record: StudyRecord): Study {
   switch (record.type) {
@@ -104,38 +109,38 @@ export function applyStudy(study: Study, record: StudyRecord): Study {
     default:
       return {
         ...study,
-        trials: study.trials.map((trial) => (trial.number === record.trial ? moved(trial, record) : trial))
+        trials: study.trials.map((trial) => (trial.number === record.trial ? applyTrialRecord(trial, record) : trial))
       }
   }
 }
 
 function newTrial(number: number, params: Params) {
   return {
-    /** From 0, in the order in which the searcher was asked. */
+    /** Zero-based, in the order in which the searcher suggested the trials. */
     number,
     params,
     phase: TrialPhase.asked as TrialPhase,
     /** Its latest job. Earlier ones were lost. */
     job: undefined as JobId | undefined,
     /**
-     * The attempt of that job that reported last, and the number of the report. They identify reports that are repeated
-     * after a restart.
+     * `attempt` is the job attempt that sent the last report, and `heard` is the sequence number of that report.
+     * Together they detect duplicate reports after a restart.
      */
     attempt: 0,
     heard: 0,
     /** Names of the providers that ran it, in order. */
     providers: [] as readonly string[],
-    /** How many providers it lost, including those that its job replaced by itself. */
+    /** How many providers it lost, including those that its job replaced automatically. */
     losses: 0,
     /** How many of its jobs were lost, each after using up its own restarts. */
     lostJobs: 0,
     /**
-     * By step, ascending. If a step was reported several times, the newest value counts. A step that is repeated after a
-     * loss keeps its value.
+     * Sorted by ascending step. If a step is reported several times, the newest value wins, except that a step rerun
+     * after a lost provider keeps its original value.
      */
     reports: [] as readonly Report[],
     rungs: [] as readonly RungResult[],
-    /** How many steps were repeated after losses. */
+    /** How many steps were rerun after lost providers. */
     redone: 0,
     /** The step of the last report of its current job. Undefined if there was none. */
     at: undefined as number | undefined,
@@ -148,54 +153,58 @@ function newTrial(number: number, params: Params) {
 
 type TrialRecord = Extract<StudyRecord, { type: `trial/${string}` }>
 
-function moved(trial: Trial, record: TrialRecord): Trial {
-  const to = (event: TrialEvent, change: Partial<Trial>): Trial => {
+function applyTrialRecord(trial: Trial, record: TrialRecord): Trial {
+  const transition = (event: TrialEvent, change: Partial<Trial>): Trial => {
     const phase = nextTrialPhase(trial.phase, event)
     return phase === undefined ? trial : { ...trial, ...change, phase }
   }
   switch (record.type) {
     case 'trial/started':
-      return to('start', { job: record.job, attempt: 0, heard: 0, reason: '' })
+      return transition('start', { job: record.job, attempt: 0, heard: 0, reason: '' })
     case 'trial/placed':
       return { ...trial, providers: [...trial.providers, ...record.providers] }
     case 'trial/reported':
-      return to('report', reported(trial, record))
+      return transition('report', changesForReport(trial, record))
     case 'trial/judged': {
       const { rung, step, value, verdict } = record
       return { ...trial, rungs: [...trial.rungs, { rung, step, value, verdict }] }
     }
     case 'trial/halted':
-      return to('halt', { ends: record.ends, reason: record.reason })
+      return transition('halt', { ends: record.ends, reason: record.reason })
     case 'trial/lost':
-      return to('lose', {
+      return transition('lose', {
         losses: trial.losses + (record.placed ? 1 : 0),
         lostJobs: trial.lostJobs + (record.placed ? 1 : 0),
         at: undefined,
         reason: record.reason
       })
     case 'trial/ended':
-      return to(END_EVENTS[record.as], { reason: record.reason })
+      return transition(END_EVENTS[record.as], { reason: record.reason })
     case 'trial/retried':
-      return to('retry', newTrial(trial.number, trial.params))
+      return transition('retry', newTrial(trial.number, trial.params))
     default:
       return trial
   }
 }
 
-/** A report of an earlier step comes from a job that continues from a checkpoint, so its work is done again. */
-function reported(
+/**
+ * Computes the changes for a report. A report of an earlier step comes from a job that resumed from a checkpoint, and
+ * counts as redone work.
+ */
+function changesForReport(
   trial: Trial,
   { attempt, number, step, value }: Extract<TrialRecord, { type: 'trial/reported' }>
 ): Partial<Trial> {
   const { reports } = trial
-  const last = reports.at(-1)?.step ?? 0
-  const moved = trial.attempt > 0 && attempt > trial.attempt
-  const before = (moved ? undefined : trial.at) ?? step - 1
-  const redone = trial.redone + Math.max(0, Math.min(step, last) - before)
-  const change = { attempt, heard: number, at: step, redone, losses: trial.losses + (moved ? 1 : 0) }
-  if (reports.length === 0 || step > last) return { ...change, reports: [...reports, { step, value }] }
+  const highestStep = reports.at(-1)?.step ?? 0
+  const isNewAttempt = trial.attempt > 0 && attempt > trial.attempt
+  const previousStep = (isNewAttempt ? undefined : trial.at) ?? step - 1
+  const redone = trial.redone + Math.max(0, Math.min(step, highestStep) - previousStep)
+  const change = { attempt, heard: number, at: step, redone, losses: trial.losses + (isNewAttempt ? 1 : 0) }
+  if (reports.length === 0 || step > highestStep) return { ...change, reports: [...reports, { step, value }] }
   // A second report for the same step, not a rerun after a loss, so the newer value wins.
-  if (step === last && before === last) return { ...change, reports: [...reports.slice(0, -1), { step, value }] }
+  if (step === highestStep && previousStep === highestStep)
+    return { ...change, reports: [...reports.slice(0, -1), { step, value }] }
   return change
 }
 
@@ -205,26 +214,32 @@ export function lastValue(trial: Trial): number | undefined {
 }
 
 /** Whether a trial ended without a result: it failed, or was stopped before its first report. */
-export function isFruitless({ phase, reports }: Trial): boolean {
+export function hasEndedWithoutResult({ phase, reports }: Trial): boolean {
   return phase === TrialPhase.failed || (phase === TrialPhase.stopped && reports.length === 0)
 }
 
-/** How many trials a study will have. Trials that exist stay, and a grid has no more than its points. */
-export function trialsInAll({ trials, exhausted }: Study, { trials: asked, searcher, space }: StudyPlan): number {
-  const most = searcher.name === 'grid' ? gridSize(space) : Number.POSITIVE_INFINITY
-  return exhausted ? trials.length : Math.max(trials.length, Math.min(asked, most))
+/**
+ * The total number of trials that a study will have: at least the existing ones, and for a grid at most its number of
+ * points.
+ */
+export function totalTrialCount(
+  { trials, exhausted }: Study,
+  { trials: plannedTrials, searcher, space }: StudyPlan
+): number {
+  const maxPoints = searcher.name === 'grid' ? gridSize(space) : Number.POSITIVE_INFINITY
+  return exhausted ? trials.length : Math.max(trials.length, Math.min(plannedTrials, maxPoints))
 }
 
 /** The values at a rung of all trials that were judged there. */
-export function valuesAt(study: Study, rung: number): number[] {
+export function valuesAtRung(study: Study, rung: number): number[] {
   return study.trials.flatMap((trial) => trial.rungs.filter((one) => one.rung === rung).map(({ value }) => value))
 }
 
 /** The highest rung that `step` has reached and at which this trial was not judged yet. Undefined if there is none. */
 export function dueRung(plan: StudyPlan, trial: Trial, step: number): number | undefined {
   if (plan.asha === undefined) return undefined
-  const done = trial.rungs.at(-1)?.rung ?? -1
-  return rungsOf(plan.asha).findLast((rung) => rung > done && rung <= step)
+  const lastJudgedRung = trial.rungs.at(-1)?.rung ?? -1
+  return rungsOf(plan.asha).findLast((rung) => rung > lastJudgedRung && rung <= step)
 }
 
 /** The best trial by its last value, among completed trials, or else among stopped ones. */
@@ -242,7 +257,7 @@ export function bestTrial(study: Study): Trial | undefined {
   return undefined
 }
 
-/** How many trials the searcher will still be asked for. */
+/** How many more trials the searcher has yet to suggest. */
 function trialsToAsk({ plan, trials, end, exhausted }: Study): number {
   return plan === undefined || exhausted || end !== undefined ? 0 : Math.max(0, plan.trials - trials.length)
 }
@@ -252,7 +267,7 @@ export function trialsLeft(study: Study): number {
   return trialsToAsk(study) + study.trials.filter(({ phase }) => phase === TrialPhase.asked).length
 }
 
-/** What must be done next. Doing it twice has the same result as once. */
+/** The next actions for a study. They are idempotent. */
 export interface StudyTasks {
   /** How many points to ask the searcher for. */
   ask: number
@@ -272,7 +287,7 @@ export function nextTasks(study: Study, slots: number): StudyTasks {
   const { plan, trials, end } = study
   const stop = trials.filter(({ phase }) => phase === TrialPhase.stopping)
   if (plan === undefined) return { ask: 0, submit: [], stop, over: false }
-  const room = Math.max(
+  const freeSlots = Math.max(
     0,
     (plan.parallel > 0 ? Math.min(plan.parallel, slots) : slots) - trials.filter(({ phase }) => hasJob(phase)).length
   )
@@ -280,8 +295,8 @@ export function nextTasks(study: Study, slots: number): StudyTasks {
   const left = trialsToAsk(study)
   const over = trials.every(({ phase }) => isOver(phase)) && left === 0
   return {
-    ask: Math.min(left, Math.max(0, room - waiting.length)),
-    submit: end === undefined ? waiting.slice(0, room) : [],
+    ask: Math.min(left, Math.max(0, freeSlots - waiting.length)),
+    submit: end === undefined ? waiting.slice(0, freeSlots) : [],
     stop,
     over
   }

@@ -2,11 +2,10 @@
 import { statesOf, transitions } from '../states.ts'
 
 /**
- * The next phase for each phase and event. A verdict is final: only the end of the job leads out of `stopping`.
- *
- * `start`: it was submitted as a job. `halt`: it shall end early, because of a rung's verdict, its silence, or the end of
- * the study. `lose`: its provider was lost, or its job found none, so that it needs another job. `retry`: it ended without
- * a result and is run again from the beginning.
+ * The next phase for each phase and event. A verdict is final: a trial leaves `stopping` only when its job ends.
+ * `start`: the trial was submitted as a job. `halt`: it must end early, because of an early-stopping verdict, because
+ * it stopped reporting, or because the study ended. `lose`: its provider was lost, or its job found none, so it needs
+ * another job. `retry`: it ended without a result and is rerun from the beginning.
  */
 export const TRIAL_TRANSITIONS = transitions({
   asked: { start: 'running', stop: 'stopped', fail: 'failed' },
@@ -25,8 +24,8 @@ export const TRIAL_TRANSITIONS = transitions({
 })
 
 /**
- * `asked`: it has parameters but no job. `stopping`: its verdict is known, but its job has not ended. The last three
- * are final, unless the trial is run again.
+ * `asked`: the searcher has suggested the trial's parameters, but it has no job. `stopping`: its verdict is known, but
+ * its job has not ended. `stopped`, `completed` and `failed` are final, unless the trial is retried.
  */
 export const TrialPhase = statesOf(TRIAL_TRANSITIONS)
 export type TrialPhase = keyof typeof TrialPhase

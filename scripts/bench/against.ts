@@ -7,27 +7,30 @@ import { Watchdog } from '../../testnet/local/watchdog.ts'
 import { ROOT } from '../root.ts'
 import { type Entry, median } from './bench.ts'
 
-const RUN_LIMIT_MS = 3_600_000
+const RUN_TIMEOUT_MS = 3_600_000
 
 export type Side = 'commit' | 'checkout'
 /** What `--json` prints for one run. */
-export type Measured = Record<string, { value: number | null; unit: string; reason?: string }>
+export type BenchRunOutput = Record<string, { value: number | null; unit: string; reason?: string }>
 
 export interface Comparison extends Record<Side, number> {
   unit: string
   /** The median of `ratios`. */
   ratio: number
-  /** The checkout's value over the commit's, for each pair. */
+  /** The checkout's value divided by the commit's, for each pair. */
   ratios: number[]
 }
 
-/** The order alternates, so that a machine that warms up or slows down favors neither side. */
+/**
+ * Measures both sides `pairs` times. The order alternates, so that a machine that warms up or slows down favors neither
+ * side.
+ */
 export async function comparePairs(
   names: readonly string[],
   pairs: number,
-  measure: (side: Side, pair: number) => Promise<Measured>
+  measure: (side: Side, pair: number) => Promise<BenchRunOutput>
 ): Promise<Record<string, Comparison>> {
-  const runs: Record<Side, Measured[]> = { commit: [], checkout: [] }
+  const runs: Record<Side, BenchRunOutput[]> = { commit: [], checkout: [] }
   const sides: Side[] = ['commit', 'checkout']
   for (let pair = 1; pair <= pairs; pair++, sides.reverse())
     for (const side of sides) {
@@ -51,7 +54,7 @@ export async function comparePairs(
 export interface AgainstOptions {
   commit: string
   group: string
-  /** Each with only the wanted names. */
+  /** Registry entries, each filtered to the requested measurement names. */
   entries: readonly Entry[]
   pairs: number
 }
@@ -65,10 +68,10 @@ export async function compareAgainst(options: AgainstOptions): Promise<Record<st
     await install(commit, clone)
     const comparisons: Record<string, Comparison> = {}
     for (const { names, isBlackBox = false } of entries) {
-      const measure = async (side: Side, pair: number): Promise<Measured> => {
+      const measure = async (side: Side, pair: number): Promise<BenchRunOutput> => {
         console.error(`pair ${pair} of ${pairs}: ${side === 'commit' ? commit : 'the checkout'}`)
-        const product = side === 'commit' ? clone : ROOT
-        return await runBench(isBlackBox ? ROOT : product, product, [`--group=${group}`, ...names])
+        const swarmDir = side === 'commit' ? clone : ROOT
+        return await runBench(isBlackBox ? ROOT : swarmDir, swarmDir, [`--group=${group}`, ...names])
       }
       Object.assign(comparisons, await comparePairs(names, pairs, measure))
     }
@@ -85,21 +88,21 @@ async function install(commit: string, clone: string): Promise<void> {
   if (found.failed) throw new Error(`--against ${commit}: there is no such commit; see git log`)
   // Jobs run as other users.
   chmodSync(clone, 0o755)
-  const run = execa({ cwd: clone, stderr: 'inherit', timeout: RUN_LIMIT_MS })
+  const run = execa({ cwd: clone, stderr: 'inherit', timeout: RUN_TIMEOUT_MS })
   await run('git', ['clone', '--quiet', '--shared', '--no-checkout', ROOT, '.'])
   await run('git', ['checkout', '--quiet', '--detach', found.stdout])
   await run(process.execPath, ['scripts/bootstrap.mjs', 'install'])
 }
 
-/** Runs the benchmark code of one clone on the product of another. */
-async function runBench(benchmarks: string, product: string, args: string[]): Promise<Measured> {
+/** Runs the benchmark code of one checkout against the Swarm code of another. */
+async function runBench(benchDir: string, swarmDir: string, args: string[]): Promise<BenchRunOutput> {
   const { stdout } = await execa(process.execPath, ['scripts/bench/main.ts', ...args, '--json'], {
-    cwd: benchmarks,
-    env: { TESTNET_CLONE: product },
+    cwd: benchDir,
+    env: { TESTNET_CLONE: swarmDir },
     stderr: 'inherit',
     reject: false,
-    timeout: RUN_LIMIT_MS
+    timeout: RUN_TIMEOUT_MS
   })
   if (stdout === '') throw new Error(`cannot compare ${args.slice(1).join(', ')}: see the error above`)
-  return JSON.parse(stdout) as Measured
+  return JSON.parse(stdout) as BenchRunOutput
 }

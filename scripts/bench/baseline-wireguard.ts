@@ -1,7 +1,7 @@
 /**
- * A baseline for the mesh of a job: two WireGuard devices that are set up as in the manual of `wg`, without filter and
- * pre-shared key. Like a job's device, each is in a namespace of its own with its UDP socket outside. The kind of
- * device (kernel or wireguard-go) and the MTU are also the same.
+ * A baseline for a job's mesh network: two WireGuard devices set up as in the `wg` manual, with no packet filter or
+ * pre-shared key. Like a job's device, each is in its own namespace, with its UDP socket outside. The implementation
+ * (kernel or wireguard-go) and the MTU also match.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -17,10 +17,11 @@ const run = promisify(execFile)
 export interface BaselineDevice {
   /** Network namespace of the host, where the socket is. */
   host: string
-  /** The host's address, to which the other side sends. */
+  /** The host's address, which the peer uses as its endpoint. */
   hostAddress: string
   /** Network namespace of the device. */
   namespace: string
+  /** The interface name. */
   link: string
   /** The device's address in the tunnel. */
   address: string
@@ -29,7 +30,6 @@ export interface BaselineDevice {
   publicKey: string
 }
 
-/** Options of a pair. */
 export interface BaselinePairOptions {
   hosts: Array<{ namespace: string; address: string }>
   device: 'kernel' | 'wireguard-go'
@@ -39,21 +39,21 @@ export interface BaselinePairOptions {
   folder: string
 }
 
-/** Makes and connects a pair. If that fails, everything is removed again. */
+/** Creates and connects a pair of devices. Cleans up on failure. */
 export async function makeBaselinePair(options: BaselinePairOptions): Promise<BaselineDevice[]> {
-  const mark = `${process.pid.toString(36)}${randomBytes(2).toString('hex')}`
+  const uniqueSuffix = `${process.pid.toString(36)}${randomBytes(2).toString('hex')}`
   const pair: BaselineDevice[] = []
   try {
     for (const [index, { namespace: host, address: hostAddress }] of options.hosts.entries()) {
-      const link = `swh${mark}${index + 1}`
+      const link = `swh${uniqueSuffix}${index + 1}`
       const keys = await makeKeys(join(options.folder, `${link}.key`))
       const address = `10.68.0.${index + 1}`
-      pair.push({ host, hostAddress, namespace: `swarm-bench-${mark}-${index + 1}`, link, address, ...keys })
+      pair.push({ host, hostAddress, namespace: `swarm-bench-${uniqueSuffix}-${index + 1}`, link, address, ...keys })
     }
     for (const device of pair) await makeDevice(device, options)
     const [a, b] = pair as [BaselineDevice, BaselineDevice]
-    await joinPeer(a, b, options.listenPort)
-    await joinPeer(b, a, options.listenPort)
+    await addPeer(a, b, options.listenPort)
+    await addPeer(b, a, options.listenPort)
     return pair
   } catch (error) {
     await removeBaselinePair(pair)
@@ -61,14 +61,14 @@ export async function makeBaselinePair(options: BaselinePairOptions): Promise<Ba
   }
 }
 
-/** Removes the namespaces with their devices, and waits until the daemons have ended, which they do by themselves. */
+/** Removes the namespaces and their devices, and waits for the daemons, which then exit on their own. */
 export async function removeBaselinePair(pair: BaselineDevice[]): Promise<void> {
   for (const { namespace, host, link, daemon } of pair) {
-    const gone = daemon?.exitCode === null && new Promise((resolve) => daemon.once('exit', resolve))
+    const exited = daemon?.exitCode === null && new Promise((resolve) => daemon.once('exit', resolve))
     await run('ip', ['netns', 'del', namespace]).catch(() => {})
     await run('ip', ['-n', host, 'link', 'del', link]).catch(() => {})
     const kill = setTimeout(() => daemon?.kill('SIGKILL'), 2_000)
-    await gone
+    await exited
     clearTimeout(kill)
   }
 }
@@ -81,21 +81,21 @@ async function makeKeys(privateKeyFile: string): Promise<{ privateKeyFile: strin
   return { privateKeyFile, publicKey: (await publicKey).stdout.trim() }
 }
 
-async function makeDevice(hand: BaselineDevice, { device, mtu, listenPort }: BaselinePairOptions): Promise<void> {
-  const { host, namespace, link, address, privateKeyFile } = hand
+async function makeDevice(baseline: BaselineDevice, { device, mtu, listenPort }: BaselinePairOptions): Promise<void> {
+  const { host, namespace, link, address, privateKeyFile } = baseline
   await run('ip', ['netns', 'add', namespace])
   await run('ip', ['-n', namespace, 'link', 'set', 'lo', 'up'])
   if (device === 'kernel') await run('ip', ['-n', host, 'link', 'add', link, 'type', 'wireguard'])
-  else hand.daemon = await startDaemon(host, link)
+  else baseline.daemon = await startDaemon(host, link)
   await run('ip', ['-n', host, 'link', 'set', link, 'netns', namespace])
   await wg(namespace, ['set', link, 'private-key', privateKeyFile, 'listen-port', String(listenPort)])
   await run('ip', ['-n', namespace, 'addr', 'add', `${address}/24`, 'dev', link])
   await run('ip', ['-n', namespace, 'link', 'set', link, 'mtu', String(mtu), 'up'])
 }
 
-async function joinPeer(own: BaselineDevice, other: BaselineDevice, port: number): Promise<void> {
-  const peer = ['peer', other.publicKey, 'allowed-ips', `${other.address}/32`]
-  await wg(own.namespace, ['set', own.link, ...peer, 'endpoint', `${other.hostAddress}:${port}`])
+async function addPeer(local: BaselineDevice, remote: BaselineDevice, port: number): Promise<void> {
+  const peer = ['peer', remote.publicKey, 'allowed-ips', `${remote.address}/32`]
+  await wg(local.namespace, ['set', local.link, ...peer, 'endpoint', `${remote.hostAddress}:${port}`])
 }
 
 async function wg(namespace: string, args: string[]): Promise<void> {
@@ -109,12 +109,12 @@ async function wg(namespace: string, args: string[]): Promise<void> {
 async function startDaemon(host: string, link: string): Promise<ChildProcess> {
   const daemon = spawn('nsenter', [`--net=/run/netns/${host}`, 'wireguard-go', '-f', link], {
     env: { PATH: process.env['PATH'], LOG_LEVEL: 'silent' },
-    // As a daemon it would have a session of its own. Linux divides CPU time between sessions first, so this matters.
+    // A daemon would run in its own session. This matters because Linux divides CPU time between sessions first.
     detached: true,
     stdio: 'ignore'
   })
   const deadline = performance.now() + 10_000
-  while (!existsSync(`/var/run/wireguard/${link}.sock`) || !(await answers(link))) {
+  while (!existsSync(`/var/run/wireguard/${link}.sock`) || !(await isResponding(link))) {
     if (daemon.exitCode !== null || performance.now() > deadline) {
       daemon.kill('SIGKILL')
       throw new Error('the baseline wireguard-go process did not respond: is /dev/net/tun usable?')
@@ -124,7 +124,7 @@ async function startDaemon(host: string, link: string): Promise<ChildProcess> {
   return daemon
 }
 
-async function answers(link: string): Promise<boolean> {
+async function isResponding(link: string): Promise<boolean> {
   return await run('wg', ['show', link]).then(
     () => true,
     () => false

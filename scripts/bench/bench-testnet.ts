@@ -6,14 +6,14 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { LogEvent } from '../../node/core/events/events.ts'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { ownerName } from '../../node/lease/work/names.ts'
 import type { HomeOptions, NodePlan, TestnetOptions } from '../../testnet/local/plan.ts'
 import { Testnet } from '../../testnet/local/testnet.ts'
 
 const run = promisify(execFile)
 
-/** A testnet and what benches need of it. */
+/** A running testnet, with the handles that benchmarks need. */
 export interface BenchTestnet {
   testnet: Testnet
   requester: NodePlan
@@ -21,14 +21,14 @@ export interface BenchTestnet {
   /** Folder for programs and results. */
   folder: string
   events: EventReader
-  /** Removes everything. */
+  /** Stops the testnet and deletes its files. */
   down: () => Promise<void>
 }
 
 /** How long to wait for each step of a run. */
 const TIMEOUT_MS = 60_000
 
-/** Starts a testnet. If that fails, everything is removed again. */
+/** Starts a testnet. Cleans up on failure. */
 export async function startBenchTestnet({
   env,
   ...options
@@ -39,9 +39,9 @@ export async function startBenchTestnet({
   cpus: number
   memoryMib: number
   main?: TestnetOptions['main']
-  /** Puts the nodes at homes. */
+  /** Puts the nodes in emulated home networks, behind NAT. */
   homes?: HomeOptions
-  /** More settings of every node. `folder` is that of the bench. */
+  /** Extra environment variables for every node. `folder` is the benchmark's temporary directory. */
   env?: (folder: string) => Record<string, string>
 }): Promise<BenchTestnet> {
   const base = mkdtempSync(join(tmpdir(), 'swarm-bench-'))
@@ -53,13 +53,13 @@ export async function startBenchTestnet({
     rmSync(base, { recursive: true, force: true })
   }
   try {
-    const more = env?.(base)
-    const settings = more === undefined ? options : { ...options, env: () => more }
+    const extraEnv = env?.(base)
+    const settings = extraEnv === undefined ? options : { ...options, env: () => extraEnv }
     testnet = await Testnet.up({ dir: join(base, 'testnet'), requesters: 1, seed: 1, isTemporary: true, ...settings })
     const requester = testnet.nodes.find(({ role }) => role === 'requester')
     const providers = testnet.nodes.filter(({ role }) => role === 'provider')
     if (requester === undefined) throw new Error('the benchmark testnet has no requester')
-    // At homes the requester may know a provider only over a public node.
+    // Behind NAT, the requester may know a provider only through a public node.
     const connected = options.homes === undefined ? providers.length : 1
     await waitForProviders(testnet, requester, { matched: providers.length, connected })
     events = new EventReader(testnet)
@@ -70,7 +70,7 @@ export async function startBenchTestnet({
   }
 }
 
-/** The needs of all jobs. Every provider here fits. */
+/** The resource requirements of every benchmark job. All testnet providers meet them. */
 const NEEDS = {
   nodes: 1,
   cpus: 1,
@@ -84,7 +84,7 @@ const NEEDS = {
   python: ''
 }
 
-/** Waits until the requester is connected and finds all providers. In a young network that takes a moment. */
+/** Waits until the requester is connected and finds all providers, which takes a moment in a newly started network. */
 async function waitForProviders(
   testnet: Testnet,
   requester: NodePlan,
@@ -93,8 +93,8 @@ async function waitForProviders(
   const client = testnet.client(requester)
   const deadline = performance.now() + TIMEOUT_MS
   for (;;) {
-    const { connectedPeers } = await answer(client.status.$get())
-    const { matched } = await answer(client.providers.search.$post({ json: { needs: NEEDS } }))
+    const { connectedPeers } = await responseJson(client.status.$get())
+    const { matched } = await responseJson(client.providers.search.$post({ json: { needs: NEEDS } }))
     if (matched >= wanted.matched && connectedPeers >= wanted.connected) return
     if (performance.now() > deadline)
       throw new Error(
@@ -104,46 +104,51 @@ async function waitForProviders(
   }
 }
 
-/** The machine counts as idle if less of its processors is busy. Each idle node takes 1 to 2 % of one processor. */
-const IDLE_SHARE = 0.2
+/** The machine counts as idle below this CPU utilization. Each idle node uses 1 to 2% of one core. */
+const MAX_IDLE_UTILIZATION = 0.2
 const SAMPLE_MS = 250
 
 /**
- * Waits until the providers and the machine are idle. An idle provider has a network ready for the next job, which it
- * makes a second after the last one was taken. It shows as a namespace that has a device. The kernel also needs some
- * seconds of CPU time to remove the namespaces of the previous job.
+ * Waits until the providers and the machine are idle. An idle provider has a spare job network, which it creates a
+ * second after the previous one was used. The spare is visible as a namespace that has a device. The kernel also needs
+ * a few seconds of CPU time to remove the previous job's namespaces.
  */
-export async function waitUntilIdle(world: BenchTestnet, signal = AbortSignal.timeout(TIMEOUT_MS)): Promise<void> {
-  await waitForSpareNetworks(world, signal)
-  while ((await busyShare()) > IDLE_SHARE) signal.throwIfAborted()
+export async function waitUntilIdle(benchNet: BenchTestnet, signal = AbortSignal.timeout(TIMEOUT_MS)): Promise<void> {
+  await waitForSpareNetworks(benchNet, signal)
+  while ((await cpuUtilization()) > MAX_IDLE_UTILIZATION) signal.throwIfAborted()
 }
 
-/** Waits until each provider has a network ready for the next job. */
+/** Waits until each provider has a spare network namespace for the next job. */
 export async function waitForSpareNetworks(
   { testnet, providers }: BenchTestnet,
   signal = AbortSignal.timeout(TIMEOUT_MS)
 ): Promise<void> {
   for (const node of providers) {
-    const { peer } = await answer(testnet.client(node).status.$get())
+    const { peer } = await responseJson(testnet.client(node).status.$get())
     const prefix = `swarm-${ownerName(peer)}-w`
     for (;;) {
-      const ready = readdirSync('/run/netns').find((name) => name.startsWith(prefix))
-      if (ready !== undefined && (await hasDevice(ready))) break
+      const spareNamespace = readdirSync('/run/netns').find((name) => name.startsWith(prefix))
+      if (spareNamespace !== undefined && (await hasDevice(spareNamespace))) break
       await sleep(50, undefined, { signal })
     }
   }
 }
 
-/** The part of all processors' time that is used in the next quarter of a second, from 0 to 1. */
-async function busyShare(): Promise<number> {
-  const before = cpus()
+/** The mean utilization of all CPUs over the next `SAMPLE_MS`, from 0 to 1. */
+async function cpuUtilization(): Promise<number> {
+  const startCpus = cpus()
   await sleep(SAMPLE_MS)
-  const shares = cpus().map(({ times }, index) => {
-    const was = before[index]?.times ?? times
-    const used = times.user + times.nice + times.sys + times.irq - (was.user + was.nice + was.sys + was.irq)
-    return used / (used + times.idle - was.idle || 1)
+  const utilizations = cpus().map(({ times }, index) => {
+    const startTimes = startCpus[index]?.times ?? times
+    const used =
+      times.user +
+      times.nice +
+      times.sys +
+      times.irq -
+      (startTimes.user + startTimes.nice + startTimes.sys + startTimes.irq)
+    return used / (used + times.idle - startTimes.idle || 1)
   })
-  return shares.reduce((sum, share) => sum + share, 0) / shares.length
+  return utilizations.reduce((sum, utilization) => sum + utilization, 0) / utilizations.length
 }
 
 async function hasDevice(namespace: string): Promise<boolean> {
@@ -155,8 +160,8 @@ async function hasDevice(namespace: string): Promise<boolean> {
 const READ_INTERVAL_MS = 20
 
 /**
- * Collects the events of all nodes by job, from its construction on. It reads the files that the nodes write anyway.
- * Streams from all nodes would take CPU time from what is measured.
+ * Collects all nodes' events by job, starting when it is constructed. It tails the log files that the nodes write
+ * anyway, because streaming from every node would take CPU time from the code being measured.
  */
 export class EventReader {
   readonly #logs: Array<{ fd: number; at: number }>
@@ -169,7 +174,7 @@ export class EventReader {
     })
   }
 
-  /** The events of a job so far. Those of each node are in the order in which they happened. */
+  /** The events of a job so far. Each node's events are in chronological order. */
   of(job: string): LogEvent[] {
     this.#read()
     return this.#byJob.get(job) ?? []
@@ -179,7 +184,7 @@ export class EventReader {
    * Waits until `find` returns something for a job's events. Rejects after `timeoutMs`, with the names of the last events.
    */
   async until<T>(
-    what: string,
+    description: string,
     job: string,
     find: (events: LogEvent[]) => T | undefined,
     timeoutMs = TIMEOUT_MS
@@ -191,7 +196,7 @@ export class EventReader {
       if (found !== undefined) return found
       if (performance.now() > deadline) {
         const last = events.slice(-12).map(({ event }) => event)
-        throw new Error(`${what}: timed out after ${timeoutMs / 1000} s; last events: ${last.join(', ')}`)
+        throw new Error(`${description}: timed out after ${timeoutMs / 1000} s; last events: ${last.join(', ')}`)
       }
       await sleep(READ_INTERVAL_MS)
     }
@@ -212,33 +217,34 @@ export class EventReader {
       const bytes = Buffer.alloc(fstatSync(log.fd).size - log.at)
       readSync(log.fd, bytes, 0, bytes.length, log.at)
       // The last line may be incomplete, and is read again the next time.
-      const whole = bytes.subarray(0, bytes.lastIndexOf('\n') + 1)
-      log.at += whole.length
-      for (const line of whole.toString().split('\n')) if (line !== '') this.#take(JSON.parse(line) as LogEvent)
+      const completeLines = bytes.subarray(0, bytes.lastIndexOf('\n') + 1)
+      log.at += completeLines.length
+      for (const line of completeLines.toString().split('\n'))
+        if (line !== '') this.#record(JSON.parse(line) as LogEvent)
     }
   }
 
-  #take(event: LogEvent): void {
+  #record(event: LogEvent): void {
     if (event.job === undefined) return
-    const known = this.#byJob.get(event.job)
-    if (known === undefined) this.#byJob.set(event.job, [event])
-    else known.push(event)
+    const jobEvents = this.#byJob.get(event.job)
+    if (jobEvents === undefined) this.#byJob.set(event.job, [event])
+    else jobEvents.push(event)
   }
 }
 
-/** A job of a bench. */
+/** A job that a benchmark submits. */
 export interface BenchJob {
   nodes: number
   /** Version of Ray, as in `--ray`. Default: any. */
   ray?: string
-  /** Folder of the program. */
+  /** The job's working directory. */
   dir: string
   command: string[]
   /** Requirements file. */
   requirements?: string
 }
 
-/** Submits a job at the requester, and resolves with its id. */
+/** Submits a job to the requester, and resolves with its ID. */
 export async function submit(
   { testnet, requester, folder }: BenchTestnet,
   { nodes, ray = '', dir, command, requirements }: BenchJob
@@ -255,6 +261,6 @@ export async function submit(
     dryRun: false,
     confirm: false
   }
-  const { job } = await answer(testnet.client(requester).jobs.$post({ json }))
+  const { job } = await responseJson(testnet.client(requester).jobs.$post({ json }))
   return job
 }

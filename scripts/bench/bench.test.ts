@@ -6,7 +6,7 @@ import {
   medianInterval,
   pickQuantile,
   quantile,
-  reaches,
+  meetsGoal,
   takeMeasurements
 } from './bench.ts'
 
@@ -50,10 +50,10 @@ test('if a bench fails or cannot run, each of its measurements has the reason', 
 
 test('whether a goal is reached depends on whether more or less is better', (t) => {
   const measurement: Measurement = { ...spec, runs: [10], value: 10, reason: '' }
-  t.true(reaches(measurement))
-  t.false(reaches({ ...measurement, value: 11 }))
-  t.true(reaches({ ...measurement, value: 11, better: 'more' }))
-  t.is(reaches({ ...measurement, value: undefined }), undefined)
+  t.true(meetsGoal(measurement))
+  t.false(meetsGoal({ ...measurement, value: 11 }))
+  t.true(meetsGoal({ ...measurement, value: 11, better: 'more' }))
+  t.is(meetsGoal({ ...measurement, value: undefined }), undefined)
   const { goal: _, ...baseline } = measurement
-  t.is(reaches(baseline), undefined)
+  t.is(meetsGoal(baseline), undefined)
 })

@@ -1,15 +1,15 @@
 /**
- * `npm run bench`: takes the measurements of a group and prints a table. The group is `main`, or that of `--group=`,
- * which `npm run bench:data` and the like set. With `--json` it prints an object of `{value, unit, goal, runs}` by
- * name. Names select single measurements: `npm run bench -- start_ready_ms --json`. Progress goes to stderr.
- * `--against COMMIT` compares with that commit instead, in `--pairs` pairs.
+ * `npm run bench`: runs a group of benchmarks and prints a table. The group defaults to `main`; scripts such as `npm
+ * run bench:data` select another with `--group=`. With `--json`, it prints `{value, unit, goal, runs}` keyed by
+ * measurement name. Positional arguments select single measurements: `npm run bench -- start_ready_ms --json`. Progress
+ * goes to stderr. `--against COMMIT` compares with that commit instead, over `--pairs` pairs of runs.
  */
 import { cpus, loadavg } from 'node:os'
 import { parseArgs } from 'node:util'
 import { table } from '../../node/app/format/table.ts'
 import { processOutput } from '../../node/app/terminal/output.ts'
 import type { Comparison } from './against.ts'
-import { type Entry, type Measurement, reaches, takeMeasurements } from './bench.ts'
+import { type Entry, type Measurement, meetsGoal, takeMeasurements } from './bench.ts'
 import { StealTime } from './steal-time.ts'
 import { BENCH_GROUPS, SHORT_SET } from './registry.ts'
 
@@ -20,7 +20,7 @@ const FLAGS = {
   pairs: { type: 'string', default: '3' }
 } as const
 
-/** Rounds to four digits. No measurement is more precise. */
+/** Rounds to four significant digits. No measurement is more precise. */
 function round(value: number): number {
   return Number(value.toPrecision(4))
 }
@@ -42,7 +42,7 @@ function asJson(measurements: Measurement[]): string {
 function asTable(measurements: Measurement[]): string {
   const rows = measurements.map((measurement) => {
     const { name, value, unit, goal, better, runs, reason } = measurement
-    const verdict = { true: 'met', false: 'not met', undefined: reason }[String(reaches(measurement))] ?? ''
+    const verdict = { true: 'met', false: 'not met', undefined: reason }[String(meetsGoal(measurement))] ?? ''
     const bound = goal === undefined ? '' : `${better === 'less' ? '≤' : '≥'} ${goal} ${unit}`
     return [name, value === undefined ? '–' : `${round(value)} ${unit}`, bound, verdict, String(runs.length)]
   })
@@ -59,14 +59,15 @@ function comparisonTable(commit: string, comparisons: Record<string, Comparison>
   return table(processOutput(false).out, columns, rows)
 }
 
-/** The benches that measure these names, each with only those. Without names, all of the group. */
+/** The group's registry entries, filtered to the given measurement names. With no names, the entire group. */
 function entriesFor(group: string, names: readonly string[]): readonly Entry[] {
   const benches = BENCH_GROUPS[group]
   if (benches === undefined)
     throw new Error(`unknown group '${group}'; accepted: ${Object.keys(BENCH_GROUPS).join(', ')}`)
-  const known = benches.flatMap((entry) => entry.names)
-  const wrong = names.filter((name) => !known.includes(name))
-  if (wrong.length > 0) throw new Error(`unknown: ${wrong.join(', ')}; accepted: ${known.join(', ')}`)
+  const validNames = benches.flatMap((entry) => entry.names)
+  const unknownNames = names.filter((name) => !validNames.includes(name))
+  if (unknownNames.length > 0)
+    throw new Error(`unknown: ${unknownNames.join(', ')}; accepted: ${validNames.join(', ')}`)
   if (names.length === 0) return benches
   return benches
     .map((entry) => ({ ...entry, names: entry.names.filter((name) => names.includes(name)) }))
@@ -80,7 +81,7 @@ async function main(args: string[]): Promise<void> {
   const isShortSet = commit !== undefined && names.length === 0 && group === 'main'
   const entries = entriesFor(group, isShortSet ? SHORT_SET : names)
   const report = (line: string): void => console.error(line)
-  const host = new StealTime()
+  const stealTime = new StealTime()
   const measurements: Measurement[] = []
   if (commit !== undefined) {
     const { compareAgainst } = await import('./against.ts')
@@ -91,12 +92,12 @@ async function main(args: string[]): Promise<void> {
       report(`${entry.names.join(', ')} …`)
       measurements.push(...(await takeMeasurements(await entry.load(), (line) => report(`  ${line}`))))
     }
-    const shown = measurements.filter(({ name }) => names.length === 0 || names.includes(name))
-    console.log(json ? asJson(shown) : asTable(shown))
+    const selected = measurements.filter(({ name }) => names.length === 0 || names.includes(name))
+    console.log(json ? asJson(selected) : asTable(selected))
   }
   const load = loadavg().map((mean) => mean.toFixed(1))
-  const taken = (host.share() * 100).toFixed(0)
-  report(`on ${cpus().length} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}, steal time ${taken} %`)
+  const stealPct = (stealTime.share() * 100).toFixed(0)
+  report(`on ${cpus().length} × ${cpus()[0]?.model.trim() ?? 'unknown CPU'}, steal time ${stealPct} %`)
   report(`load ${load.join(' ')}, Node ${process.version}`)
   if (measurements.some(({ value }) => value === undefined)) process.exitCode = 1
 }

@@ -1,4 +1,7 @@
-/** Prints the share of 8-hour jobs that finish if their requester is away for 14 hours a day. */
+/**
+ * Simulates 8-hour jobs whose requester is offline for 14 hours a day, and prints how many end with each outcome.
+ * `outlastsSilence` selects the current rules, under which a job can survive while its requester is offline.
+ */
 import { hash as digest } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { drawNight, type NightOptions } from '../../protocol/simulate/night-scenario.ts'

@@ -1,4 +1,4 @@
-/** Starts real nodes for benches: `swarm start` on loopback, with a data folder of its own. */
+/** Starts real nodes for benchmarks: `swarm start` on loopback, each with its own data directory. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -6,10 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { SWARM, testnetEnvironment } from '../../testnet/local/process.ts'
 
-/** Options of a node. */
 export interface NodeOptions {
   dataDir: string
-  /** More flags of `swarm start`. */
+  /** Extra flags for `swarm start`. */
   flags?: string[]
 }
 
@@ -18,11 +17,11 @@ export interface NodeProcess {
   child: ChildProcess
   /** Time from the start of the process until the node reports that it is ready. */
   readyMs: number
-  /** Ends the node like Ctrl+C, and waits for its end. */
+  /** Stops the node with SIGINT, and waits for it to exit. */
   stop: () => Promise<void>
 }
 
-/** Starts a node and waits until it is ready. Rejects with the end of its output if it ends before. */
+/** Starts a node and waits until it is ready. Rejects with the tail of its output if it exits first. */
 export async function startNode({ dataDir, flags = [] }: NodeOptions): Promise<NodeProcess> {
   const args = [
     'start',
@@ -55,7 +54,7 @@ export async function startNode({ dataDir, flags = [] }: NodeOptions): Promise<N
 
 async function stop(child: ChildProcess, ended: Promise<unknown>): Promise<void> {
   child.kill('SIGINT')
-  // A node takes up to ten seconds to end its leases. One that takes longer is killed, so that the bench goes on.
+  // A node takes up to ten seconds to end its leases. Kill one that takes longer, so that the benchmark can continue.
   const kill = setTimeout(() => child.kill('SIGKILL'), 15_000)
   await ended
   clearTimeout(kill)

@@ -1,6 +1,6 @@
 /**
- * All benches by group. `npm run bench` runs the group `main`, `npm run bench:data` runs `data`, and so on. A bench is
- * loaded only when it runs, so that the imports of others do not affect it.
+ * All benchmarks by group. `npm run bench` runs the group `main`, `npm run bench:data` runs `data`, and so on. Each
+ * benchmark is loaded only when it runs, so that the imports of others do not affect it.
  */
 import type { Entry } from './bench.ts'
 import { DATA_BENCHES } from './data/registry.ts'
@@ -15,8 +15,8 @@ import { TRAIN_BENCHES } from './train/registry.ts'
 import { TUNE_BENCHES } from './tune/registry.ts'
 
 /**
- * The benches in the order in which they run. To add one, write a file that exports `bench`, and add a row here or in
- * the list of its group.
+ * The `main` group, in run order. To add a benchmark, write a file that exports `bench`, and add an entry here or to
+ * its group's registry.
  */
 const MAIN_BENCHES: Entry[] = [
   { names: ['recover_10k_ms'], load: async () => (await import('./node/recover.ts')).bench },
@@ -99,7 +99,7 @@ const MAIN_BENCHES: Entry[] = [
   }
 ]
 
-/** What `--against` compares unless metrics are named. It has to stay within ten minutes. */
+/** The metrics that `--against` compares by default. The comparison must finish within ten minutes. */
 export const SHORT_SET: readonly string[] = ['one_line_s', 'one_line_without_ray_s', 'status_s', 'small_files_s']
 
 /** The groups by name. */

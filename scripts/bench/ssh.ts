@@ -9,13 +9,16 @@ import type { BenchTestnet } from './bench-testnet.ts'
 export const SSHD = '/usr/sbin/sshd'
 const PORT = 2222
 
-/** The client's command line, up to the host. */
+/** The `ssh` command line, without the host. */
 export function sshCommand({ folder }: BenchTestnet): string[] {
   const options = ['StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', 'LogLevel=ERROR']
   return ['ssh', '-p', String(PORT), '-i', join(folder, 'key'), ...options.flatMap((option) => ['-o', option])]
 }
 
-/** Starts a server on each provider, with one core as its jobs have. @param processes receives them, for the caller to end */
+/**
+ * Starts an SSH server on each provider, pinned to one core to match its jobs.
+ * @param processes collects the servers, which the caller must kill
+ */
 export async function startSshServers(net: BenchTestnet, processes: ChildProcess[]): Promise<void> {
   const key = join(net.folder, 'key')
   for (const file of [key, `${key}-host`]) await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file])

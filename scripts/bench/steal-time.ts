@@ -1,12 +1,12 @@
 /**
- * Measures steal time: CPU time that the host of a virtual machine did not give it. Measurements from busy moments of the
- * host mean little.
+ * Measures steal time: CPU time that the hypervisor withheld from this virtual machine. Measurements taken while the
+ * host is busy are unreliable.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 
 const FILE = '/proc/stat'
-/** Column of the first line, which has the sums over all processors in hundredths of a second (see proc_stat(5)). */
+/** The steal column in the first line, which sums all CPUs in hundredths of a second (see proc_stat(5)). */
 const STEAL_COLUMN = 8
 const TICK_MS = 10
 
@@ -16,12 +16,12 @@ function stolenMs(): number {
   return Number(line.split(/\s+/)[STEAL_COLUMN] ?? 0) * TICK_MS
 }
 
-/** Counts steal time from its construction on. */
+/** Counts steal time since it was constructed. */
 export class StealTime {
   readonly #sinceMs = performance.now()
   readonly #stolenMs = stolenMs()
 
-  /** The part of all processors' time that was stolen, from 0 to 1. It is 0 if there is no such host. */
+  /** The fraction of all CPU time that was stolen, from 0 to 1. It is 0 outside a virtual machine. */
   share(): number {
     return (stolenMs() - this.#stolenMs) / (performance.now() - this.#sinceMs) / cpus().length
   }

@@ -1,4 +1,7 @@
-/** Which system tests cover which code. They start the whole program, so their imports do not tell. */
+/**
+ * Maps code to the system tests that cover it. These tests run Swarm as a subprocess, so their imports do not show what
+ * they cover.
+ */
 import { dirname } from 'node:path'
 import { isIn, suiteOf } from '../runner/suite.ts'
 
@@ -7,10 +10,10 @@ const rootless = (...names: string[]): string[] => names.map((name) => `testnet/
 const cli = (...names: string[]): string[] => names.map((name) => `node/app/cli/${name}.system.test.ts`)
 const differential = (name: string): string => `testnet/differential/${name}.system.test.ts`
 
-const PACKAGE = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
-const LOSSES = local('faults', 'elastic', 'leaving', 'churn')
+const NPM_PACKAGE_TESTS = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
+const PROVIDER_LOSS_TESTS = local('faults', 'elastic', 'leaving', 'churn')
 const NAT = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
-const PACKAGES = [
+const PYTHON_PACKAGE_TESTS = [
   ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds'),
   ...['packages', 'installers', 'added', 'setup-script', 'local-environment'].map(differential)
 ]
@@ -21,15 +24,15 @@ const ENGINES = [
 ]
 const GUARANTEES = 'testnet/guarantees'
 const REFUSALS = 'testnet/guarantees/refusals.system.test.ts'
-const SILENCE = 'testnet/guarantees/silence.system.test.ts'
+const UNRESPONSIVE_PEER_TEST = 'testnet/guarantees/silence.system.test.ts'
 const RAY = local('job', 'ray-libraries', 'ray-on-demand', 'ray-versions', 'launchers', 'world')
 
-/** From a directory or file to the tests, or directories of tests, that cover it besides those inside it. */
+/** Maps a directory or file to the tests (or test directories) that cover it, in addition to the tests inside it. */
 export const COVERAGE: Readonly<Record<string, string[]>> = {
   Dockerfile: rootless('image'),
   charts: ['testnet/clusters/kubernetes'],
-  'package-lock.json': [...PACKAGE, ...local('released')],
-  'package.json': PACKAGE,
+  'package-lock.json': [...NPM_PACKAGE_TESTS, ...local('released')],
+  'package.json': NPM_PACKAGE_TESTS,
   proto: local('released'),
   protocol: [...local('job', 'released'), 'testnet/virtual', 'testnet/sim'],
   'protocol/map': [...local('map'), differential('map')],
@@ -38,8 +41,8 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'protocol/path': NAT,
   'protocol/payment': local('payment'),
   'protocol/pool': ['testnet/clusters'],
-  'protocol/provider': [...LOSSES, ...local('users', 'hold'), GUARANTEES],
-  'protocol/requester': [...LOSSES, ...local('users'), ...cli('strangers'), SILENCE],
+  'protocol/provider': [...PROVIDER_LOSS_TESTS, ...local('users', 'hold'), GUARANTEES],
+  'protocol/requester': [...PROVIDER_LOSS_TESTS, ...local('users'), ...cli('strangers'), UNRESPONSIVE_PEER_TEST],
   'protocol/requester/payment': [...local('payment'), GUARANTEES],
 
   'node/app/backup': cli('backup/backup'),
@@ -90,7 +93,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
 
   'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
   'node/core/chain': local('payment'),
-  'node/core/code': [...cli('update/update'), ...PACKAGE, 'scripts/bundle-cli.system.test.ts'],
+  'node/core/code': [...cli('update/update'), ...NPM_PACKAGE_TESTS, 'scripts/bundle-cli.system.test.ts'],
   'node/core/config': [REFUSALS],
   'node/core/disk': ['node/jobs/failing-disk.system.test.ts'],
   'node/core/networks': [...local('closed-network'), ...cli('network/network')],
@@ -118,28 +121,32 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/jobs/people': cli('strangers'),
   'node/jobs/pool': ['testnet/clusters'],
   'node/jobs/projects': ['testnet/examples/ci'],
-  'node/jobs/running': [...LOSSES, ...local('forget', 'released'), ...rootless('levels')],
+  'node/jobs/running': [...PROVIDER_LOSS_TESTS, ...local('forget', 'released'), ...rootless('levels')],
   'node/jobs/tokens': rootless('tokens', 'image'),
   'node/jobs/volumes': local('volumes'),
   'node/jobs/wallet': local('payment'),
 
   'node/lease': [...local('job'), ...rootless('features')],
   'node/lease/bandwidth': local('sync'),
-  'node/lease/environment': [...PACKAGES, ...local('setup'), 'testnet/guarantees/packages.system.test.ts'],
+  'node/lease/environment': [...PYTHON_PACKAGE_TESTS, ...local('setup'), 'testnet/guarantees/packages.system.test.ts'],
   'node/lease/gpus': [...local('gpu', 'gpu-together'), 'node/app/doctor'],
   'node/lease/image': local('images'),
   'node/lease/mpi': local('world', 'launchers'),
   'node/lease/runtime': [...RAY, differential('run'), GUARANTEES],
   'node/lease/sandbox': ['testnet/gpu/nccl'],
   'node/lease/volumes': local('volumes'),
-  'node/lease/work': [...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'), ...LOSSES, GUARANTEES],
+  'node/lease/work': [
+    ...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'),
+    ...PROVIDER_LOSS_TESTS,
+    GUARANTEES
+  ],
 
   'node/machine/egress': rootless('features'),
   'node/machine/gpu': [...local('gpu'), ...cli('start/gpus'), 'node/app/doctor', 'node/lease/gpus'],
   'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEES],
   'node/machine/privileged/monitor': local('confined-offer'),
 
-  'node/network': [...NAT, ...local('released'), SILENCE],
+  'node/network': [...NAT, ...local('released'), UNRESPONSIVE_PEER_TEST],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
   'node/network/p2p': [...local('closed-network', 'mdns', 'proxy'), ...cli('network/network'), 'testnet/virtual'],
@@ -168,7 +175,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/workloads/serving': ENGINES,
   'node/workloads/studies': cli('tune/tune'),
 
-  'scripts/setup': [...PACKAGE, 'scripts/bootstrap.system.test.ts'],
+  'scripts/setup': [...NPM_PACKAGE_TESTS, 'scripts/bootstrap.system.test.ts'],
   'testnet/clusters': [],
   'testnet/examples': [],
   'testnet/guarantees': [],
@@ -176,8 +183,8 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
 }
 
 /**
- * The system tests for changed paths, the closest first: changed tests, those of the table from the deepest
- * directory upwards, and those beside a changed file. Tests that are equally close keep the order of `changed`.
+ * The system tests for the changed paths, most relevant first: changed tests, then `COVERAGE` entries from the deepest
+ * directory upwards, then tests in the same directory as a changed file. Ties keep the order of `changed`.
  * @param files every test file
  */
 export function coveringTests(changed: string[], files: string[]): string[] {
@@ -186,12 +193,12 @@ export function coveringTests(changed: string[], files: string[]): string[] {
   const rows = code
     .flatMap((path) => Object.entries(COVERAGE).filter(([covered]) => isIn(path, covered)))
     .sort(([a], [b]) => depthOf(b) - depthOf(a))
-  const places = new Set(rows.flatMap(([covered, tests]) => [...tests, covered]))
+  const testPaths = new Set(rows.flatMap(([covered, tests]) => [...tests, covered]))
   const directories = new Set(code.map((path) => dirname(path)))
   return [
     ...new Set([
       ...changed.filter((path) => system.includes(path)),
-      ...[...places].flatMap((place) => system.filter((file) => isIn(file, place))),
+      ...[...testPaths].flatMap((testPath) => system.filter((file) => isIn(file, testPath))),
       ...system.filter((file) => directories.has(dirname(file)))
     ])
   ]

@@ -1,4 +1,6 @@
-/** What CI reads from git. It depends on the commit alone, not on the clock or on other branches. */
+/**
+ * The git history that CI uses to choose tests. It depends only on the commit, not on the clock or on other branches.
+ */
 import { execFileSync } from 'node:child_process'
 
 export interface History {
@@ -8,7 +10,7 @@ export interface History {
   changed: string[]
 }
 
-/** CI does not see every commit, so it counts as recent all that one working day may have added before HEAD. */
+/** CI does not run on every commit, so all commits within one working day before HEAD count as recent. */
 const RECENT_SECONDS = 12 * 60 * 60
 
 export function readHistory(repository: string): History {

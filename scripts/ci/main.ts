@@ -8,9 +8,9 @@ import { exitOnInterrupt, runFiles } from '../runner/run.ts'
 import { findTests } from '../runner/suite.ts'
 import { section, summary } from '../runner/summary.ts'
 import { readHistory } from './history.ts'
-import { planOf, SHARES } from './plan.ts'
+import { planOf, ROTATION_SHARDS } from './plan.ts'
 
-/** On a slow machine the time budget outranks the plan. */
+/** No test file starts after this many minutes, even if a slow machine has not finished the plan. */
 const LAST_START_MINUTES = 60
 
 const { list = false, started = Date.now() / 1000 } = new Command('npm run test:ci --')
@@ -26,28 +26,28 @@ console.log(
   `commit ${history.count}: ${always.length} files that always run, and about ${Math.round(minutes)} min in all\n`
 )
 process.stdout.write(
-  section(`share ${(history.count % SHARES) + 1} of ${SHARES}`, share) +
+  section(`share ${(history.count % ROTATION_SHARDS) + 1} of ${ROTATION_SHARDS}`, share) +
     section('for recent changes', covering) +
     section('from the next shares', filling)
 )
 
 if (list) process.stdout.write(section('left out', leftOut))
 else {
-  // If time runs out, the files that only fill it are the first to go.
+  // The filler files go last, so they are dropped first if time runs out.
   const files = [...longestFirst([...always, ...share, ...covering]), ...filling]
-  const saved = new SavedResults()
-  saved.forget(files)
+  const savedResults = new SavedResults()
+  savedResults.forget(files)
   exitOnInterrupt()
   await runFiles(files, {
-    onResult: (result) => saved.save(result),
+    onResult: (result) => savedResults.save(result),
     lastStartMs: startMs + LAST_START_MINUTES * MINUTE_MS
   })
-  const results = files.flatMap((file) => saved.get(file) ?? [])
-  const late = files.filter((file) => saved.get(file) === undefined)
+  const results = files.flatMap((file) => savedResults.get(file) ?? [])
+  const notStarted = files.filter((file) => savedResults.get(file) === undefined)
   console.log(`CI took ${((Date.now() - startMs) / MINUTE_MS).toFixed(1)} min\n`)
   console.log(
     section('left out of this run', leftOut) +
-      section(`not started by minute ${LAST_START_MINUTES}`, late) +
+      section(`not started by minute ${LAST_START_MINUTES}`, notStarted) +
       summary(results)
   )
   process.exitCode = results.length > 0 && results.every(({ ok }) => ok) ? 0 : 1

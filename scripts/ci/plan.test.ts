@@ -2,10 +2,10 @@ import test from 'ava'
 import { DURATIONS } from '../runner/durations.ts'
 import { findTests } from '../runner/suite.ts'
 import { tierOf } from '../runner/tiers.ts'
-import { type Plan, PLANNED_MINUTES, planOf, SHARES } from './plan.ts'
+import { type Plan, PLANNED_MINUTES, planOf, ROTATION_SHARDS } from './plan.ts'
 
 const files = findTests()
-const counts = Array.from({ length: SHARES }, (_, at) => 2726 + at)
+const counts = Array.from({ length: ROTATION_SHARDS }, (_, at) => 2726 + at)
 const chosen = ({ always, share, covering, filling }: Plan) => [...always, ...share, ...covering, ...filling]
 
 test('consecutive commit counts run every file, even if each commit changes everything', (t) => {

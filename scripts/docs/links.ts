@@ -1,4 +1,4 @@
-/** Checks the links of all Markdown pages in the repository. Links to other sites are not opened. */
+/** Checks the links in all Markdown pages of the repository. External links are not fetched. */
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import ignore from 'ignore'
@@ -13,18 +13,18 @@ export function markdownPages(root: string): string[] {
     .sort()
 }
 
-/** A sentence for each broken link. */
+/** Returns one message per broken link. */
 export function brokenLinks(root: string, pages: readonly string[]): string[] {
-  const known = new Map<string, Set<string>>()
+  const anchorsByFile = new Map<string, Set<string>>()
   const anchorsOf = (file: string): Set<string> => {
-    const found = known.get(file) ?? anchors(readFileSync(file, 'utf8'))
-    known.set(file, found)
+    const found = anchorsByFile.get(file) ?? anchors(readFileSync(file, 'utf8'))
+    anchorsByFile.set(file, found)
     return found
   }
   return pages.flatMap((page) =>
     linkTargets(readFileSync(join(root, page), 'utf8')).flatMap((target) => {
-      const fault = problemOf(root, page, target, anchorsOf)
-      return fault === undefined ? [] : [`${page}: ${target}: ${fault}`]
+      const problem = problemOf(root, page, target, anchorsOf)
+      return problem === undefined ? [] : [`${page}: ${target}: ${problem}`]
     })
   )
 }
@@ -38,10 +38,10 @@ function problemOf(
   if (/^[a-z][a-z0-9+.-]*:/i.test(target)) return URL.canParse(target) ? undefined : 'this is no address'
   const [path = '', anchor] = target.split('#').map(decodeURIComponent)
   const file = path === '' ? join(root, page) : resolve(join(root, dirname(page)), path)
-  const inside = relative(root, file)
-  if (path.startsWith('/') || inside.startsWith('..')) return 'it leads out of the repository'
-  if (!existsSync(file)) return `there is no ${inside}`
+  const repoPath = relative(root, file)
+  if (path.startsWith('/') || repoPath.startsWith('..')) return 'it leads out of the repository'
+  if (!existsSync(file)) return `there is no ${repoPath}`
   if (anchor === undefined) return undefined
   if (!file.endsWith('.md')) return 'only pages in Markdown have anchors that can be followed'
-  return anchorsOf(file).has(anchor) ? undefined : `${inside} has no heading #${anchor}`
+  return anchorsOf(file).has(anchor) ? undefined : `${repoPath} has no heading #${anchor}`
 }

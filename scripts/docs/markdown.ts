@@ -25,23 +25,23 @@ export function prose(markdown: string): string {
 }
 
 /**
- * All anchors of a page: those that GitHub makes for headings, with numbers for repeated ones, and `id` and `name` in
- * HTML.
+ * All anchors of a page: those that GitHub generates for headings, with a numeric suffix for duplicates, and the `id`
+ * and `name` attributes of HTML links.
  */
 export function anchors(markdown: string): Set<string> {
   const found = new Set<string>()
   const seen = new Map<string, number>()
   for (const [, heading = ''] of prose(markdown).matchAll(/^#{1,6} +(.+?)(?: +#+)? *$/gm)) {
     const slug = slugOf(heading)
-    const before = seen.get(slug) ?? 0
-    seen.set(slug, before + 1)
-    found.add(before === 0 ? slug : `${slug}-${before}`)
+    const duplicates = seen.get(slug) ?? 0
+    seen.set(slug, duplicates + 1)
+    found.add(duplicates === 0 ? slug : `${slug}-${duplicates}`)
   }
   for (const [, name = ''] of prose(markdown).matchAll(/<a\s[^>]*(?:id|name)="([^"]+)"/g)) found.add(name)
   return found
 }
 
-/** GitHub's anchor of a heading: its text in lower case, with dashes for blanks and without punctuation. */
+/** GitHub's anchor for a heading: its text in lower case, with spaces replaced by dashes and punctuation removed. */
 function slugOf(heading: string): string {
   return heading
     .replaceAll(/!?\[([^\]]*)\]\([^)]*\)/g, '$1')
@@ -50,7 +50,7 @@ function slugOf(heading: string): string {
     .replaceAll(' ', '-')
 }
 
-/** The targets of all links and pictures of a page: inline, by reference, and in HTML. */
+/** The targets of all links and images on a page: inline, reference-style and HTML. */
 export function linkTargets(markdown: string): string[] {
   const text = prose(markdown).replaceAll(/(`+)(?!`)[^]*?[^`]\1(?!`)/g, '')
   const patterns = [/\]\(\s*<?([^)\s>]+)>?(?:\s+"[^"]*")?\s*\)/g, /^ {0,3}\[[^\]]+\]:\s+<?(\S+?)>?$/gm]

@@ -1,6 +1,9 @@
-/** Finds the strings of formatted source code. TypeScript's compiler has no parser that a test could call. */
+/**
+ * Extracts the string literals from formatted source code. It uses regular expressions, because the TypeScript compiler
+ * exposes no parser that a test could call.
+ */
 
-/** Stands for an interpolated value. */
+/** The placeholder for an interpolated value. */
 export const HOLE = '…'
 
 const QUOTED = String.raw`'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"`
@@ -11,25 +14,26 @@ export function typeScriptStrings(source: string): string[] {
   const token = new RegExp(`${COMMENT}|${REGEXP}|(${QUOTED})|[{}\`]`, 'g')
   const templatePart = /((?:\\[\s\S]|[^\\])*?)(`|\$\{)/y
   const strings: string[] = []
-  // For each open brace, the text so far of the template that it interrupts.
-  const open: Array<string | undefined> = []
-  for (let found = token.exec(source); found !== null; found = token.exec(source)) {
-    const [text, quoted] = found
+  // A stack with one item per open brace: the template literal's text so far for a `${`, or undefined for an ordinary
+  // brace.
+  const braceStack: Array<string | undefined> = []
+  for (let match = token.exec(source); match !== null; match = token.exec(source)) {
+    const [text, quoted] = match
     if (quoted !== undefined) strings.push(quoted.slice(1, -1))
-    if (text === '{') open.push(undefined)
-    const before = text === '}' ? open.pop() : text === '`' ? '' : undefined
-    if (before === undefined) continue
+    if (text === '{') braceStack.push(undefined)
+    const templatePrefix = text === '}' ? braceStack.pop() : text === '`' ? '' : undefined
+    if (templatePrefix === undefined) continue
     templatePart.lastIndex = token.lastIndex
-    const [all = '', part = '', end] = templatePart.exec(source) ?? []
-    token.lastIndex += all.length
-    if (end === '`') strings.push(before + part)
-    else open.push(before + part + HOLE)
+    const [consumed = '', part = '', end] = templatePart.exec(source) ?? []
+    token.lastIndex += consumed.length
+    if (end === '`') strings.push(templatePrefix + part)
+    else braceStack.push(templatePrefix + part + HOLE)
   }
-  if (open.length > 0) throw new Error(`unbalanced braces in: ${source.slice(0, 100)}`)
+  if (braceStack.length > 0) throw new Error(`unbalanced braces in: ${source.slice(0, 100)}`)
   return strings.map(unescaped)
 }
 
-/** Without docstrings. */
+/** The string literals of Python code, excluding docstrings. */
 export function pythonStrings(source: string): string[] {
   return [...source.matchAll(new RegExp(`#.*|"""[^]*?"""|(${QUOTED})`, 'g'))].flatMap(([, quoted]) =>
     quoted === undefined ? [] : unescaped(quoted.slice(1, -1)).replaceAll(/\{.+?\}/g, HOLE)

@@ -1,4 +1,6 @@
-/** Reads the `console` blocks of a page as commands with their output, and compares that output with the real one. */
+/**
+ * Parses a page's `console` blocks into commands and their expected output, and compares that with the actual output.
+ */
 import { codeBlocks } from './markdown.ts'
 
 export interface ShownCommand {
@@ -27,7 +29,7 @@ export function shownCommands(block: string): ShownCommand[] {
   })
 }
 
-/** What a reader of the page saves and types, in order. */
+/** The files that a reader of the page creates and the commands that they run, in order. */
 export function stepsOf(markdown: string): Array<ShownCommand | ShownFile> {
   return codeBlocks(markdown).flatMap<ShownCommand | ShownFile>(({ language, text, file }) => {
     if (file !== undefined) return { file, text }
@@ -35,8 +37,8 @@ export function stepsOf(markdown: string): Array<ShownCommand | ShownFile> {
   })
 }
 
-/** What differs from run to run. */
-const VARYING: Array<[RegExp, string]> = [
+/** Patterns for output that differs between runs, with their replacements. */
+const NORMALIZATIONS: Array<[RegExp, string]> = [
   [/\b[a-z]-[0-9a-f]{16}\b/g, 'ID'],
   [/\b\d{8}-\d{6}(-\d+)?\b|\b\d{4}-\d\d-\d\d\b|\b\d\d:\d\d(:\d\d)?\b/g, 'DATE'],
   [/\b(\d+ min( \d+ s)?|[\d.]+ m?s)\b/g, 'TIME'],
@@ -45,18 +47,24 @@ const VARYING: Array<[RegExp, string]> = [
 ]
 
 /**
- * The shown lines that the output lacks, or has in another order. `…` stands for any text.
- * @param alike names of providers that may swap roles
+ * Returns the expected lines that are missing from the output, or out of order. `…` matches any text.
+ * @param interchangeable the names of interchangeable providers
  */
-export function missingLines(shown: string, output: string, alike: readonly string[] = []): string[] {
-  const steady = (line: string): string => {
-    const named = alike.reduce((text, name) => text.replaceAll(new RegExp(`\\b${name}\\b`, 'g'), 'PROVIDER'), line)
-    return VARYING.reduce((text, [pattern, word]) => text.replaceAll(pattern, word), named).trim()
+export function missingLines(expected: string, output: string, interchangeable: readonly string[] = []): string[] {
+  const normalize = (line: string): string => {
+    const anonymized = interchangeable.reduce(
+      (text, name) => text.replaceAll(new RegExp(`\\b${name}\\b`, 'g'), 'PROVIDER'),
+      line
+    )
+    return NORMALIZATIONS.reduce(
+      (text, [pattern, replacement]) => text.replaceAll(pattern, replacement),
+      anonymized
+    ).trim()
   }
-  const lines = output.split('\n').map(steady)
-  return shown.split('\n').filter((line) => {
+  const lines = output.split('\n').map(normalize)
+  return expected.split('\n').filter((line) => {
     if (/^\s*…?$/.test(line)) return false
-    const literal = steady(line).replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
+    const literal = normalize(line).replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
     const pattern = new RegExp(`^${literal.replaceAll('…', '.*')}$`)
     const at = lines.findIndex((printed) => pattern.test(printed))
     lines.splice(0, at + 1)

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { fuzzApi, sentText } from './api.ts'
+import { fuzzApi, formatApiFuzzReport } from './api.ts'
 
 const REQUESTS = 200
 const seed = Number(process.env['SWARM_FUZZ_SEED'] ?? Date.now() % 2 ** 31)
@@ -7,6 +7,6 @@ const seed = Number(process.env['SWARM_FUZZ_SEED'] ?? Date.now() % 2 ** 31)
 test('no request is answered with a fault of the node, and none is left waiting', async (t) => {
   t.log(`seed ${seed}`)
   const sent = await fuzzApi({ requests: REQUESTS, seed })
-  t.deepEqual(sent.failures, [], sentText(sent))
+  t.deepEqual(sent.failures, [], formatApiFuzzReport(sent))
   t.true((sent.statuses.get(200) ?? 0) > REQUESTS / 10, 'most requests were refused, so they tried little')
 })

@@ -1,71 +1,77 @@
-/** Sends many requests to a node of its own, which can reach no other machine. No answer may be a fault of the node, or late. */
+/**
+ * Fuzzes the HTTP API of a temporary node that cannot reach other machines. A request fails if it causes an internal
+ * error, a timeout or an undocumented response.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import fc from 'fast-check'
 import { startInBackground } from '../../node/app/connection/background.ts'
-import { answer, apiClient } from '../../node/app/http/client.ts'
+import { responseJson, apiClient } from '../../node/app/http/client.ts'
 import { OPERATIONS } from '../../node/app/http/operations.ts'
 import { socketPath } from '../../node/app/http/socket.ts'
 import { unixFetch } from '../../node/app/http/unix-fetch.ts'
 import { stateDir } from '../../node/core/config/paths.ts'
 import { until } from '../../node/machine/privileged/host/wait.ts'
-import { type Asked, type Document, requestsFor } from './requests.ts'
+import { type FuzzRequest, type Document, requestsFor } from './requests.ts'
 
-/** Operations that answer when something happens. It is enough that they take the request. */
-const WAITING = /\/(wait|events|forward|logs|chat)$/
-const WAITED_MS = 50
-/** On a busy machine, too, an answer that takes longer never comes. */
-const MOST_MS = 20_000
-const END_MS = 30_000
+/** Long-polling and streaming operations. They only need to accept the request. */
+const LONG_POLL_OPERATIONS = /\/(wait|events|forward|logs|chat)$/
+const LONG_POLL_TIMEOUT_MS = 50
+/** A request that takes longer than this counts as hung, even on a busy machine. */
+const REQUEST_TIMEOUT_MS = 20_000
+const EXIT_TIMEOUT_MS = 30_000
 
-/** What has come of the requests. */
-export interface Sent {
+/** The results of a fuzzing run. */
+export interface ApiFuzzReport {
   seconds: number
   statuses: Map<number, number>
   slowest: { ms: number; operation: string }
-  /** Requests that a node has to stand, and did not. */
+  /** One message per request that the node mishandled. */
   failures: string[]
 }
 
-/** @throws Error if the node does not stand it at all */
-export async function fuzzApi({ requests, seed }: { requests: number; seed: number }): Promise<Sent> {
+/** @throws Error if the node is unresponsive afterwards */
+export async function fuzzApi({ requests, seed }: { requests: number; seed: number }): Promise<ApiFuzzReport> {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-fuzz-'))
   const work = join(folder, 'work')
   const dataDir = join(folder, 'data')
   mkdirSync(work)
   writeFileSync(join(work, 'train.py'), 'print(1)\n')
-  const node = await startInBackground(dataDir, [], isolated(folder))
+  const node = await startInBackground(dataDir, [], isolatedEnv(folder))
   try {
     const client = apiClient(socketPath(dataDir))
     const send = unixFetch(socketPath(dataDir))
     const document = (await (await send('http://localhost/openapi.json')).json()) as Document
-    const sent: Sent = { seconds: 0, statuses: new Map(), slowest: { ms: 0, operation: '' }, failures: [] }
-    const known = new Map<string, string[]>()
-    const began = performance.now()
-    for (const asked of fc.sample(requestsFor(document, work), { numRuns: requests, seed })) {
-      await sendOne(send, asked, known, sent)
+    const report: ApiFuzzReport = { seconds: 0, statuses: new Map(), slowest: { ms: 0, operation: '' }, failures: [] }
+    const createdIds = new Map<string, string[]>()
+    const startMs = performance.now()
+    for (const request of fc.sample(requestsFor(document, work), { numRuns: requests, seed })) {
+      await sendOne(send, request, createdIds, report)
     }
-    sent.seconds = (performance.now() - began) / 1000
-    await answer(client.status.$get())
-    return sent
+    report.seconds = (performance.now() - startMs) / 1000
+    await responseJson(client.status.$get())
+    return report
   } finally {
-    // It may still look for providers, and nobody needs what it would save.
+    // Use SIGKILL: the node may still be searching for providers, and its state need not be saved.
     if (isRunning(node.pid)) process.kill(node.pid, 'SIGKILL')
-    await until(() => !isRunning(node.pid), END_MS, 50)
+    await until(() => !isRunning(node.pid), EXIT_TIMEOUT_MS, 50)
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
-/** What has come of it, and each failure in a line of its own. */
-export function sentText({ seconds, statuses, slowest, failures }: Sent): string {
+/** Formats a summary line, followed by one line per failure. */
+export function formatApiFuzzReport({ seconds, statuses, slowest, failures }: ApiFuzzReport): string {
   const counts = [...statuses].sort(([a], [b]) => a - b).map(([status, count]) => `${count} × ${status}`)
   const slow = `slowest ${slowest.operation}, ${Math.round(slowest.ms)} ms`
   return [`${seconds.toFixed(1)} s; ${counts.join(', ')}; ${slow}`, ...failures].join('\n')
 }
 
-/** Settings with which a node meets nobody, and asks for models and packages at a port where nobody answers. */
-function isolated(folder: string): NodeJS.ProcessEnv {
+/**
+ * Environment variables that keep a node from discovering peers, and point model and package downloads at a closed
+ * port.
+ */
+function isolatedEnv(folder: string): NodeJS.ProcessEnv {
   return {
     PATH: process.env['PATH'],
     HOME: folder,
@@ -84,18 +90,23 @@ function isolated(folder: string): NodeJS.ProcessEnv {
   }
 }
 
-async function sendOne(send: typeof fetch, asked: Asked, known: Map<string, string[]>, sent: Sent): Promise<void> {
-  const { operation, method, body } = asked
-  const path = asked.path.replaceAll(/\{(\w+)\}/g, (_, name: string) =>
-    encodeURIComponent((asked.params[name] ?? known.get(name)?.at(-1) ?? 'unknown').toWellFormed())
+async function sendOne(
+  send: typeof fetch,
+  request: FuzzRequest,
+  createdIds: Map<string, string[]>,
+  report: ApiFuzzReport
+): Promise<void> {
+  const { operation, method, body } = request
+  const path = request.path.replaceAll(/\{(\w+)\}/g, (_, name: string) =>
+    encodeURIComponent((request.params[name] ?? createdIds.get(name)?.at(-1) ?? 'unknown').toWellFormed())
   )
-  const query = new URLSearchParams(asked.query).toString()
-  const isWaiting = WAITING.test(operation)
-  const began = performance.now()
-  const fail = (what: string): void => {
-    sent.failures.push(`${what}: ${method} ${path}?${query} ${(body ?? '').slice(0, 1000)}`)
+  const query = new URLSearchParams(request.query).toString()
+  const isLongPoll = LONG_POLL_OPERATIONS.test(operation)
+  const startMs = performance.now()
+  const fail = (reason: string): void => {
+    report.failures.push(`${reason}: ${method} ${path}?${query} ${(body ?? '').slice(0, 1000)}`)
   }
-  const signal = AbortSignal.timeout(isWaiting ? WAITED_MS : MOST_MS)
+  const signal = AbortSignal.timeout(isLongPoll ? LONG_POLL_TIMEOUT_MS : REQUEST_TIMEOUT_MS)
   try {
     const response = await send(`http://localhost${path}?${query}`, {
       method,
@@ -104,36 +115,37 @@ async function sendOne(send: typeof fetch, asked: Asked, known: Map<string, stri
     })
     const text = await response.text()
     const { status } = response
-    sent.statuses.set(status, (sent.statuses.get(status) ?? 0) + 1)
+    report.statuses.set(status, (report.statuses.get(status) ?? 0) + 1)
     if (status === 500) fail(text)
     if (response.ok) {
-      const problem = answerProblem(operation, response, text)
+      const problem = responseProblem(operation, response, text)
       if (problem !== '') fail(problem)
-      remember(text, known)
+      recordCreatedIds(text, createdIds)
     }
   } catch (error) {
-    if (!isWaiting || !signal.aborted) fail(String(error))
+    if (!isLongPoll || !signal.aborted) fail(String(error))
   }
-  const ms = performance.now() - began
-  if (!isWaiting && ms > sent.slowest.ms) sent.slowest = { ms, operation }
+  const ms = performance.now() - startMs
+  if (!isLongPoll && ms > report.slowest.ms) report.slowest = { ms, operation }
 }
 
-/** What an answer has otherwise than the OpenAPI document says. */
-function answerProblem(operation: string, { status, headers }: Response, text: string): string {
-  const [, response, wanted = 200, media = 'application/json'] =
+/** Describes how a response differs from the OpenAPI document. Returns an empty string if it conforms. */
+function responseProblem(operation: string, { status, headers }: Response, text: string): string {
+  const [, responseSchema, expectedStatus = 200, media = 'application/json'] =
     OPERATIONS[operation.replaceAll(/\{(\w+)\}/g, ':$1')] ?? []
   const type = headers.get('content-type') ?? ''
-  if (status !== wanted || !type.startsWith(media)) return `answers with ${status} ${type}, not ${wanted} ${media}`
-  const problem = media === 'application/json' ? response?.safeParse(JSON.parse(text)).error : undefined
+  if (status !== expectedStatus || !type.startsWith(media))
+    return `answers with ${status} ${type}, not ${expectedStatus} ${media}`
+  const problem = media === 'application/json' ? responseSchema?.safeParse(JSON.parse(text)).error : undefined
   return problem === undefined ? '' : `answers otherwise than documented: ${problem.message} ${text.slice(0, 500)}`
 }
 
-/** Notes the names of what a request has made, for later ones. */
-function remember(text: string, known: Map<string, string[]>): void {
+/** Records the IDs of the resources that a request created, for use in later requests. */
+function recordCreatedIds(text: string, createdIds: Map<string, string[]>): void {
   if (!text.startsWith('{')) return
-  const made = JSON.parse(text) as Record<string, unknown>
+  const body = JSON.parse(text) as Record<string, unknown>
   for (const name of ['job', 'upload'])
-    if (typeof made[name] === 'string') known.set(name, [...(known.get(name) ?? []), made[name]])
+    if (typeof body[name] === 'string') createdIds.set(name, [...(createdIds.get(name) ?? []), body[name]])
 }
 
 function isRunning(pid: number): boolean {

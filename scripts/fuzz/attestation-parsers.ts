@@ -1,4 +1,7 @@
-/** Parsers of quotes, images and hardware reports. Inputs are signed where a signature would keep them from the parser. */
+/**
+ * Fuzz targets for TPM quotes, kernel images and hardware reports. Inputs are re-signed where a signature check would
+ * otherwise reject them before parsing.
+ */
 import { kernelImage } from '../../node/jobs/attestation/evidence/_image.ts'
 import { runtimeDataOf, softChip } from '../../node/jobs/attestation/evidence/_snp.ts'
 import { softTpm } from '../../node/jobs/attestation/evidence/_tpm.ts'
@@ -8,9 +11,9 @@ import { checkQuote, keyFingerprint } from '../../node/jobs/attestation/evidence
 import { checkHardwareReport } from '../../node/jobs/attestation/evidence/snp.ts'
 import type { Parser } from './fuzz.ts'
 
-const QUALIFYING = Buffer.alloc(32, 1)
+const QUALIFYING_DATA = Buffer.alloc(32, 1)
 const tpm = softTpm()
-const evidence = await tpm.quote(QUALIFYING)
+const evidence = await tpm.quote(QUALIFYING_DATA)
 const chip = softChip()
 const chain = chip.chain.join('')
 const report = chip.report(runtimeDataOf(evidence.key))
@@ -25,7 +28,7 @@ export const ATTESTATION_PARSERS: readonly Parser[] = [
     samples: [Buffer.from(evidence.message, 'base64')],
     maxBytes: 768,
     parse: (input) =>
-      checkQuote({ ...evidence, message: input.toString('base64'), signature: tpm.sign(input) }, QUALIFYING),
+      checkQuote({ ...evidence, message: input.toString('base64'), signature: tpm.sign(input) }, QUALIFYING_DATA),
     refuses: [AttestationError]
   },
   {

@@ -1,49 +1,52 @@
-/** Tries a parser with many inputs. It may refuse them with its own error, and has to be quick. */
+/** Fuzzes a parser. It may reject inputs only with its declared errors, and must not block the event loop for long. */
 import fc from 'fast-check'
-import { inputsOf, type Language } from './inputs.ts'
+import { inputsOf, type InputFormat } from './inputs.ts'
 
-/** A parser to try. */
-export interface Parser extends Language {
+/** A fuzz target. */
+export interface Parser extends InputFormat {
   name: string
   parse: (input: Buffer) => unknown
   /**
-   * Most CPU time in a row, in ms.
+   * The maximum CPU time without yielding to the event loop, in ms.
    * @default 50
    */
   maxMs?: number
-  /** The errors by which it refuses an input. By default it must not throw. */
+  /** The error classes with which it may reject an input. By default it must not throw. */
   refuses?: ReadonlyArray<abstract new (...args: never[]) => Error>
 }
 
 interface FuzzOptions {
   inputs: number
   seed: number
-  /** Replaces the parser's limit of CPU time. */
+  /** Overrides the parser's CPU time limit. */
   maxMs?: number
 }
 
-/** An input that the parser did not stand. The message has the seed and the input. */
+/** A fuzzing failure. The message includes the seed and the input. */
 export class FuzzError extends Error {
   override readonly name: string = 'FuzzError'
 }
 
 class SlowError extends Error {}
 
-/** While a parser takes longer, its node answers nobody. */
+/** The default limit. A node cannot respond to anything while a parser blocks its event loop. */
 const MAX_MS = 50
-/** An input counts as slow if it is so each time: another process, the compiler or a collection can delay one. */
+/**
+ * An input counts as slow only if every repetition is slow. Another process, the JIT compiler or garbage collection can
+ * delay a single one.
+ */
 const REPETITIONS = 4
 const SHOWN_CHARS = 400
 
-/** @throws FuzzError for the first failure, made as small as possible */
+/** @throws FuzzError for the first failure, with the input shrunk as far as possible */
 export async function fuzz(parser: Parser, options: FuzzOptions): Promise<void> {
   const { inputs, seed, maxMs = parser.maxMs ?? MAX_MS } = options
   const property = fc.asyncProperty(inputsOf(parser), async (input) => await tryOnce(parser, input, maxMs))
-  const found = await fc.check(property, { numRuns: inputs, seed, endOnFailure: true })
-  if (!found.failed) return
-  // To shrink a slow input would take minutes, since most of the smaller ones are slow too.
-  const isSlow = found.errorInstance instanceof SlowError
-  const result = isSlow ? found : await fc.check(property, { seed, path: found.counterexamplePath ?? '' })
+  const firstRun = await fc.check(property, { numRuns: inputs, seed, endOnFailure: true })
+  if (!firstRun.failed) return
+  // Shrinking a slow input would take minutes, since most smaller inputs are slow too.
+  const isSlow = firstRun.errorInstance instanceof SlowError
+  const result = isSlow ? firstRun : await fc.check(property, { seed, path: firstRun.counterexamplePath ?? '' })
   const [input = Buffer.alloc(0)] = result.counterexample ?? []
   const cause = result.errorInstance as Error
   throw new FuzzError(
@@ -53,33 +56,35 @@ export async function fuzz(parser: Parser, options: FuzzOptions): Promise<void> 
 }
 
 async function tryOnce(parser: Parser, input: Buffer, maxMs: number): Promise<void> {
-  const began = performance.now()
+  const startMs = performance.now()
   await parse(parser, input)
-  if (performance.now() - began <= maxMs) return
-  let least = Infinity
-  for (let i = 0; i < REPETITIONS && least > maxMs; i++) least = Math.min(least, await longestBlockMs(parser, input))
-  if (least > maxMs) throw new SlowError(`it takes ${Math.round(least)} ms of CPU time, and ${maxMs} are allowed`)
+  if (performance.now() - startMs <= maxMs) return
+  let fastestMs = Infinity
+  for (let i = 0; i < REPETITIONS && fastestMs > maxMs; i++)
+    fastestMs = Math.min(fastestMs, await longestBlockMs(parser, input))
+  if (fastestMs > maxMs)
+    throw new SlowError(`it takes ${Math.round(fastestMs)} ms of CPU time, and ${maxMs} are allowed`)
 }
 
-/** The most CPU time that the parser takes before it lets the event loop go on. */
+/** The longest CPU time for which the parser blocks the event loop. */
 async function longestBlockMs(parser: Parser, input: Buffer): Promise<number> {
   let longestUs = 0
-  let isOver = false
-  let before = process.threadCpuUsage()
+  let isDone = false
+  let lastUsage = process.threadCpuUsage()
   const onIteration = (): void => {
-    const { user, system } = process.threadCpuUsage(before)
+    const { user, system } = process.threadCpuUsage(lastUsage)
     longestUs = Math.max(longestUs, user + system)
-    before = process.threadCpuUsage()
-    if (!isOver) setImmediate(onIteration)
+    lastUsage = process.threadCpuUsage()
+    if (!isDone) setImmediate(onIteration)
   }
   setImmediate(onIteration)
   await parse(parser, input)
-  isOver = true
+  isDone = true
   onIteration()
   return longestUs / 1000
 }
 
-/** Ignores the errors by which the parser refuses an input. */
+/** Runs the parser, and ignores the errors that it declares in `refuses`. */
 export async function parse({ parse, refuses = [] }: Parser, input: Buffer): Promise<void> {
   try {
     await parse(input)

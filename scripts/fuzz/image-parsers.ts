@@ -1,4 +1,7 @@
-/** Parsers of what registries, their servers and image files say. Whoever names an image chooses them. */
+/**
+ * Fuzz targets for container image names, registry responses and image files. Any user who names an image controls
+ * these inputs.
+ */
 import { layerOf, miniImage } from '../../node/files/images/_mini-image.ts'
 import { indexOf } from '../../node/files/images/_registry.ts'
 import { parseChallenges } from '../../node/files/images/registry.ts'
@@ -13,8 +16,8 @@ import { parseLogin } from '../../node/files/images/login.ts'
 import { parseImageName, parsePinnedAddress } from '../../node/files/images/name.ts'
 import type { Parser } from './fuzz.ts'
 
-/** What takes time with the square of the length shows here already. */
-const SOME_BYTES = Math.min(MAX_MANIFEST_BYTES, 64 * 1024)
+/** Large enough to expose quadratic run time. */
+const MAX_INPUT_BYTES = Math.min(MAX_MANIFEST_BYTES, 64 * 1024)
 const DIGEST = `sha256:${'0a'.repeat(32)}`
 const IMAGE = miniImage([layerOf({ a: 'x' })], { config: { Cmd: ['a'], Env: ['A=1'] } })
 const JSON_WORDS = [
@@ -31,32 +34,32 @@ const JSON_WORDS = [
   `"${DIGEST}"`
 ]
 
-const text = (parse: (text: string) => unknown) => (input: Buffer) => parse(input.toString())
+const textParser = (parse: (text: string) => unknown) => (input: Buffer) => parse(input.toString())
 
 export const IMAGE_PARSERS: readonly Parser[] = [
   {
     name: 'image-name',
     samples: [`ghcr.io/a/b__c:1.2@${DIGEST}`, 'localhost:5000/x', 'pytorch/pytorch:2.9.0-cuda13.0-cudnn9-runtime'],
     words: [':', '/', '@', '.', '-', '__', DIGEST, 'docker://', '[::1]'],
-    maxBytes: SOME_BYTES,
-    parse: text(parseImageName),
+    maxBytes: MAX_INPUT_BYTES,
+    parse: textParser(parseImageName),
     refuses: [ImageError]
   },
   {
     name: 'image-address',
     samples: [`oci:ghcr.io/a/b@${DIGEST}`],
     words: ['oci:', '/', '@', DIGEST, '..'],
-    maxBytes: SOME_BYTES,
-    parse: text(parsePinnedAddress)
+    maxBytes: MAX_INPUT_BYTES,
+    parse: textParser(parsePinnedAddress)
   },
   {
     name: 'image-manifest',
     samples: [IMAGE.manifest, indexOf([IMAGE, IMAGE])[0]],
     words: JSON_WORDS,
-    maxBytes: SOME_BYTES,
+    maxBytes: MAX_INPUT_BYTES,
     parse: (input) => {
-      const read = readManifest(input, 'x')
-      return 'index' in read ? choosePlatform(read.index, 'x') : read
+      const manifest = readManifest(input, 'x')
+      return 'index' in manifest ? choosePlatform(manifest.index, 'x') : manifest
     },
     refuses: [ImageError]
   },
@@ -64,7 +67,7 @@ export const IMAGE_PARSERS: readonly Parser[] = [
     name: 'image-config',
     samples: [...IMAGE.blobs.values()].slice(0, 1),
     words: [...JSON_WORDS, '"config":', '"Env":', '"os":', '"linux"'],
-    maxBytes: SOME_BYTES,
+    maxBytes: MAX_INPUT_BYTES,
     parse: (input) => readImageConfig(input, 'x'),
     refuses: [ImageError]
   },
@@ -72,14 +75,14 @@ export const IMAGE_PARSERS: readonly Parser[] = [
     name: 'registry-challenge',
     samples: ['Bearer realm="https://auth.docker.io/token",service="registry.docker.io",scope="repository:a/b:pull"'],
     words: ['Bearer ', 'Basic ', 'realm=', '"', ',', '=', '\\'],
-    maxBytes: SOME_BYTES,
-    parse: text(parseChallenges)
+    maxBytes: MAX_INPUT_BYTES,
+    parse: textParser(parseChallenges)
   },
   {
     name: 'registry-login',
     samples: ['basic:bWU6c2VjcmV0', 'identity:eA=='],
     words: ['basic:', 'identity:', '='],
-    maxBytes: SOME_BYTES,
-    parse: text(parseLogin)
+    maxBytes: MAX_INPUT_BYTES,
+    parse: textParser(parseLogin)
   }
 ]

@@ -1,19 +1,19 @@
-/** Makes inputs for a parser: changed samples, and pieces of its language in any order. */
+/** Generates fuzz inputs: mutated samples, and random sequences of the format's tokens. */
 import fc from 'fast-check'
 
-/** What inputs for a parser are made of. */
-export interface Language {
-  /** Inputs that the parser knows. It reads the first without an error. */
+/** Describes a parser's input format to the generator. */
+export interface InputFormat {
+  /** Seed inputs. The first must parse without an error. */
   samples: ReadonlyArray<string | Uint8Array>
-  /** Pieces that mean something to it, such as separators and keywords. */
+  /** Meaningful tokens, such as separators and keywords. */
   words?: readonly string[]
-  /** The longest input that its caller lets through. */
+  /** The maximum input size that the parser's caller allows. */
   maxBytes: number
 }
 
-/** Numbers that overflow, or mean something to many formats. */
-const BYTES = [0, 1, 0x20, 0x7f, 0x80, 0xff]
-const NUMBERS = [
+/** Byte values that overflow, or are special in many formats. */
+const SPECIAL_BYTES = [0, 1, 0x20, 0x7f, 0x80, 0xff]
+const SPECIAL_TOKENS = [
   '0',
   '-1',
   '1e999',
@@ -28,41 +28,43 @@ const NUMBERS = [
   ' ',
   '"'
 ]
-/** One in so many repetitions fills the whole input, which shows what takes time with the square of the length. */
-const RARE = 200
+/** One in this many repeat mutations fills the input up to its maximum size, to expose quadratic run time. */
+const FULL_REPEAT_ONE_IN = 200
 
 type Edit = readonly [kind: number, at: number, length: number, value: number]
 
-/** An arbitrary of fast-check, so that a failure shrinks to few edits. */
-export function inputsOf({ samples, words = [], maxBytes }: Language): fc.Arbitrary<Buffer> {
+/** Returns a fast-check arbitrary, so that a failure shrinks to a few edits. */
+export function inputsOf({ samples, words = [], maxBytes }: InputFormat): fc.Arbitrary<Buffer> {
   const bases = samples.map((sample) => Buffer.from(sample as string))
-  const pieces = [...words, ...NUMBERS].map((word) => Buffer.from(word))
+  const tokens = [...words, ...SPECIAL_TOKENS].map((word) => Buffer.from(word))
   const number = fc.nat(0xffff)
   const edits = fc.array(fc.tuple(fc.nat(6), number, fc.nat(40), number), { minLength: 1, maxLength: 5 })
-  const change = (sample: number, changes: readonly Edit[]): Buffer =>
+  const mutate = (sample: number, changes: readonly Edit[]): Buffer =>
     changes.reduce<Buffer>(
-      (bytes, edit) => edited(bytes, edit, bases, pieces, maxBytes),
+      (bytes, edit) => applyEdit(bytes, edit, bases, tokens, maxBytes),
       bases[sample] ?? Buffer.alloc(0)
     )
-  const changed = fc.tuple(fc.nat(bases.length - 1), edits).map(([sample, changes]) => change(sample, changes))
-  const built = fc
-    .array(fc.nat(pieces.length - 1), { maxLength: 40 })
-    .map((places) => Buffer.concat(places.map((place) => pieces[place] ?? Buffer.alloc(0))).subarray(0, maxBytes))
-  return fc.oneof({ weight: 4, arbitrary: changed }, { weight: 1, arbitrary: built })
+  const mutated = fc.tuple(fc.nat(bases.length - 1), edits).map(([sample, changes]) => mutate(sample, changes))
+  const tokenSequences = fc
+    .array(fc.nat(tokens.length - 1), { maxLength: 40 })
+    .map((indexes) =>
+      Buffer.concat(indexes.map((position) => tokens[position] ?? Buffer.alloc(0))).subarray(0, maxBytes)
+    )
+  return fc.oneof({ weight: 4, arbitrary: mutated }, { weight: 1, arbitrary: tokenSequences })
 }
 
-/** An input of any length: a sample in which one part is repeated. */
+/** An input of adjustable length: a sample in which one part is repeated. */
 interface GrowingInput {
   description: string
   maxRepeats: number
   withRepeats: (repeats: number) => Buffer
 }
 
-export function growingInputsOf({ samples, words = [], maxBytes }: Language): fc.Arbitrary<GrowingInput> {
-  const wordOrLength = fc.oneof(fc.constantFrom(...words, ...NUMBERS), fc.integer({ min: 1, max: 40 }))
-  return fc.tuple(fc.nat(samples.length - 1), fc.nat(), wordOrLength).map(([index, place, repeated]) => {
+export function growingInputsOf({ samples, words = [], maxBytes }: InputFormat): fc.Arbitrary<GrowingInput> {
+  const wordOrLength = fc.oneof(fc.constantFrom(...words, ...SPECIAL_TOKENS), fc.integer({ min: 1, max: 40 }))
+  return fc.tuple(fc.nat(samples.length - 1), fc.nat(), wordOrLength).map(([index, position, repeated]) => {
     const sample = Buffer.from(samples[index] as string)
-    const at = place % (sample.length + 1)
+    const at = position % (sample.length + 1)
     const part = typeof repeated === 'string' ? Buffer.from(repeated) : sample.subarray(at, at + repeated)
     return {
       description: `${JSON.stringify(part.toString('latin1'))} repeated at byte ${at} of sample ${index}`,
@@ -73,14 +75,18 @@ export function growingInputsOf({ samples, words = [], maxBytes }: Language): fc
   })
 }
 
-function edited(
+/**
+ * Applies one mutation. By `kind`: 0 deletes bytes, 1 repeats bytes, 2 inserts a token, 3 replaces bytes with a token,
+ * 4 sets a special byte, 5 flips a bit, and 6 splices in the end of another sample.
+ */
+function applyEdit(
   bytes: Buffer,
-  [kind, place, length, value]: Edit,
+  [kind, position, length, value]: Edit,
   bases: readonly Buffer[],
-  pieces: readonly Buffer[],
+  tokens: readonly Buffer[],
   maxBytes: number
 ): Buffer {
-  const at = Math.floor((place / 0x10000) * (bytes.length + 1))
+  const at = Math.floor((position / 0x10000) * (bytes.length + 1))
   const before = bytes.subarray(0, at)
   const after = bytes.subarray(at)
   const joined = (...parts: readonly Uint8Array[]): Buffer => Buffer.concat(parts).subarray(0, maxBytes)
@@ -89,21 +95,21 @@ function edited(
       return joined(before, after.subarray(length))
     case 1: {
       const part = after.subarray(0, Math.max(1, length))
-      const most = Math.floor((maxBytes - bytes.length) / Math.max(1, part.length))
-      const times = value % RARE === 0 ? most : Math.min(most, value % 8)
+      const maxRepeats = Math.floor((maxBytes - bytes.length) / Math.max(1, part.length))
+      const times = value % FULL_REPEAT_ONE_IN === 0 ? maxRepeats : Math.min(maxRepeats, value % 8)
       return joined(before, Buffer.alloc(part.length * Math.max(0, times), part), after)
     }
     case 2:
-      return joined(before, pieces[value % pieces.length] ?? Buffer.alloc(0), after)
+      return joined(before, tokens[value % tokens.length] ?? Buffer.alloc(0), after)
     case 3:
-      return joined(before, pieces[value % pieces.length] ?? Buffer.alloc(0), after.subarray(length))
+      return joined(before, tokens[value % tokens.length] ?? Buffer.alloc(0), after.subarray(length))
     case 4:
-      return joined(before, Buffer.from([BYTES[value % BYTES.length] ?? 0]), after.subarray(1))
+      return joined(before, Buffer.from([SPECIAL_BYTES[value % SPECIAL_BYTES.length] ?? 0]), after.subarray(1))
     case 5:
       return joined(before, Buffer.from([(after[0] ?? 0) ^ (1 << (value % 8))]), after.subarray(1))
     default: {
       const other = bases[value % bases.length] ?? Buffer.alloc(0)
-      return joined(before, other.subarray(Math.floor((place / 0x10000) * other.length)))
+      return joined(before, other.subarray(Math.floor((position / 0x10000) * other.length)))
     }
   }
 }

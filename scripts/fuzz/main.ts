@@ -1,9 +1,9 @@
 /**
- * `npm run fuzz -- [--inputs N] [--seed N] [NAME…]`: tries the parsers with as many inputs, shared among them, and the API of a
- * node with a tenth as many requests.
+ * `npm run fuzz -- [--inputs N] [--seed N] [NAME…]`: fuzzes the parsers with N inputs in total, and a node's API with a
+ * tenth as many requests.
  */
 import { parseArgs } from 'node:util'
-import { fuzzApi, sentText } from './api.ts'
+import { fuzzApi, formatApiFuzzReport } from './api.ts'
 import { fuzz, FuzzError } from './fuzz.ts'
 import { PARSERS } from './parsers.ts'
 
@@ -15,27 +15,27 @@ async function main(): Promise<void> {
     options: { inputs: { type: 'string', default: DEFAULT_INPUTS }, seed: { type: 'string' } },
     allowPositionals: true
   })
-  const unknown = positionals.find((name) => name !== API && !PARSERS.some((parser) => parser.name === name))
+  const unknownName = positionals.find((name) => name !== API && !PARSERS.some((parser) => parser.name === name))
   const inputs = Number(values.inputs)
   const seed = Number(values.seed ?? Date.now() % 2 ** 31)
-  if (unknown !== undefined || !(inputs >= 1) || !Number.isSafeInteger(seed)) {
+  if (unknownName !== undefined || !(inputs >= 1) || !Number.isSafeInteger(seed)) {
     const names = [API, ...PARSERS.map(({ name }) => name)].join(', ')
     console.error(`usage: npm run fuzz -- [--inputs N] [--seed N] [NAME…]\nnames: ${names}`)
     process.exitCode = 2
     return
   }
   const parsers = PARSERS.filter(({ name }) => positionals.length === 0 || positionals.includes(name))
-  if (positionals.length === 0 || positionals.includes(API)) await tryApi(Math.ceil(inputs / 10), seed)
+  if (positionals.length === 0 || positionals.includes(API)) await runApiFuzzer(Math.ceil(inputs / 10), seed)
   if (parsers.length === 0) return
-  const each = Math.ceil(inputs / parsers.length)
-  console.log(`seed ${seed}, ${each} inputs for each of ${parsers.length} parsers`)
+  const inputsPerParser = Math.ceil(inputs / parsers.length)
+  console.log(`seed ${seed}, ${inputsPerParser} inputs for each of ${parsers.length} parsers`)
   for (const parser of parsers) {
-    const began = performance.now()
-    // The name comes first, so that it is known which parser never ends.
+    const startMs = performance.now()
+    // Print the name first, to show which parser hangs.
     process.stdout.write(`${parser.name} `)
     try {
-      await fuzz(parser, { inputs: each, seed })
-      console.log(`✓ ${((performance.now() - began) / 1000).toFixed(1)} s`)
+      await fuzz(parser, { inputs: inputsPerParser, seed })
+      console.log(`✓ ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
     } catch (error) {
       if (!(error instanceof FuzzError)) throw error
       console.log(`✗\n${error.message}\n${(error.cause as Error).stack ?? ''}`)
@@ -44,11 +44,11 @@ async function main(): Promise<void> {
   }
 }
 
-async function tryApi(requests: number, seed: number): Promise<void> {
+async function runApiFuzzer(requests: number, seed: number): Promise<void> {
   process.stdout.write(`seed ${seed}, ${requests} requests\n${API} `)
-  const sent = await fuzzApi({ requests, seed })
-  console.log(`${sent.failures.length === 0 ? '✓' : '✗'} ${sentText(sent)}`)
-  if (sent.failures.length > 0) process.exitCode = 1
+  const report = await fuzzApi({ requests, seed })
+  console.log(`${report.failures.length === 0 ? '✓' : '✗'} ${formatApiFuzzReport(report)}`)
+  if (report.failures.length > 0) process.exitCode = 1
 }
 
 await main()

@@ -1,4 +1,4 @@
-/** What root parses of a confined node's messages. */
+/** Fuzz targets for the messages that the root monitor process receives from a confined (unprivileged) node. */
 import {
   decodeRequest,
   encodeRequest,
@@ -25,7 +25,7 @@ const shared = {
     '"id":',
     'null'
   ],
-  // Less than a request may have: a long one delays only the node that has sent it.
+  // Below the real request size limit, because a long request delays only the node that sent it.
   maxBytes: 2 ** 17,
   refuses: [WireError]
 }

@@ -5,7 +5,7 @@ import { MONITOR_PARSERS } from './monitor-parsers.ts'
 import { TEXT_PARSERS } from './text-parsers.ts'
 import { WIRE_PARSERS } from './wire-parsers.ts'
 
-/** All parsers that `npm run fuzz` and the unit test try. */
+/** All fuzz targets of `npm run fuzz` and of the unit test. */
 export const PARSERS: readonly Parser[] = [
   ...TEXT_PARSERS,
   ...IMAGE_PARSERS,

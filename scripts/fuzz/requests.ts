@@ -1,6 +1,6 @@
 /**
- * Makes requests for the API of a node from its OpenAPI document. Half of them fit it, and the others are wrong in one place.
- * None makes a node ask other machines, run programs of this one, or touch files outside of a folder.
+ * Generates requests for a node's API from its OpenAPI document. Half are valid, and the others have one invalid value.
+ * No request makes the node contact other machines, run local programs, or touch files outside one directory.
  */
 import fc from 'fast-check'
 import { exampleOf } from '../../node/app/http/examples.ts'
@@ -26,18 +26,21 @@ export interface Schema {
   propertyNames?: Schema
 }
 
-interface Described {
+interface OperationSpec {
   parameters: Array<{ name: string; in: 'path' | 'query'; required: boolean; schema: Schema }>
   requestBody?: { content: Record<string, { schema: Schema }> }
 }
 
 export interface Document {
-  paths: Record<string, Record<string, Described>>
+  paths: Record<string, Record<string, OperationSpec>>
   components: { schemas: Record<string, Schema> }
 }
 
-/** A request. A parameter `{job}` in its path stands for something that the node knows, unless `params` has another value. */
-export interface Asked {
+/**
+ * A generated request. A path parameter such as `{job}` is filled with an ID that the node knows, unless `params` has a
+ * value for it.
+ */
+export interface FuzzRequest {
   operation: string
   method: string
   path: string
@@ -46,29 +49,40 @@ export interface Asked {
   body?: string
 }
 
-/** Operations that end the node, or make it speak to an address that they name. */
-const LEFT_OUT = new Set(['POST /v1/shutdown', 'POST /v1/drain', 'POST /v1/people/friends', 'POST /v1/sharing/joined'])
-/** Fields that name programs of this machine or other machines, or with which jobs would run here. */
-const FIELDS_LEFT_OUT = new Set(['notify', 'image', 'hub', 'check', 'program', 'tuning', 'offering'])
-/** An ordinary word that every JavaScript object has as a property. */
-const INHERITED = 'constructor'
-/** Fields with names of what requests make. There are two, so that later ones meet what earlier ones have made. */
-const NAMES = /^(name|map|study|service|services|who)$/
-/** Fields that name a place on this machine. */
-const PATHS = /^(dir|folder|from|output|path|archive|requirements|workingDir|envFile|jobFile|without|alsoFrom|data)$/
-const FOLDERS = /^(dir|folder|from|workingDir|alsoFrom)$/
-/** What is wrong in one place of every second body. As a path, none of them leads out of the folder. */
-const ODD: unknown[] = [
+/** Operations that stop the node, or make it connect to an address in the request. */
+const EXCLUDED_OPERATIONS = new Set([
+  'POST /v1/shutdown',
+  'POST /v1/drain',
+  'POST /v1/people/friends',
+  'POST /v1/sharing/joined'
+])
+/** Fields that name local programs or other machines, or that would make jobs run on this machine. */
+const EXCLUDED_FIELDS = new Set(['notify', 'image', 'hub', 'check', 'program', 'tuning', 'offering'])
+/** A plausible name that is also a property of every JavaScript object. */
+const PROTOTYPE_KEY = 'constructor'
+/**
+ * Fields that hold resource names. Only two names are generated, so that later requests hit resources that earlier ones
+ * created.
+ */
+const NAME_FIELDS = /^(name|map|study|service|services|who)$/
+/** Fields that hold local paths. */
+const PATH_FIELDS =
+  /^(dir|folder|from|output|path|archive|requirements|workingDir|envFile|jobFile|without|alsoFrom|data)$/
+const FOLDER_FIELDS = /^(dir|folder|from|workingDir|alsoFrom)$/
+/**
+ * Invalid values to inject into request bodies and parameters. None of them escapes the directory when used as a path.
+ */
+const INVALID_VALUES: unknown[] = [
   ...[null, true, -1, 0.5, 1e300, '', ' ', '\0', '\ud800', '../missing', '__proto__', '💥'.repeat(2000), [], {}],
-  ...[[[]], JSON.parse('{"__proto__": 1, "constructor": 2}'), 2 ** 53, '-9', 'NaN', '%00', '\r\nx: y', INHERITED]
+  ...[[[]], JSON.parse('{"__proto__": 1, "constructor": 2}'), 2 ** 53, '-9', 'NaN', '%00', '\r\nx: y', PROTOTYPE_KEY]
 ]
 
-/** @param folder the only one that requests name; it has a file `train.py` */
-export function requestsFor({ paths, components }: Document, folder: string): fc.Arbitrary<Asked> {
+/** @param folder the only directory that requests refer to. It contains a file `train.py`. */
+export function requestsFor({ paths, components }: Document, folder: string): fc.Arbitrary<FuzzRequest> {
   const places = fc.constantFrom(folder, `${folder}/train.py`, `${folder}/new`, `${folder}/missing/x`)
-  const placeFor = (name: string): fc.Arbitrary<string> => {
-    const right = FOLDERS.test(name) ? folder : name === 'output' ? `${folder}/new` : `${folder}/train.py`
-    return fc.oneof({ weight: 9, arbitrary: fc.constant(right) }, { weight: 1, arbitrary: places })
+  const pathFor = (name: string): fc.Arbitrary<string> => {
+    const validPath = FOLDER_FIELDS.test(name) ? folder : name === 'output' ? `${folder}/new` : `${folder}/train.py`
+    return fc.oneof({ weight: 9, arbitrary: fc.constant(validPath) }, { weight: 1, arbitrary: places })
   }
 
   const valueOf = (schema: Schema, name: string): fc.Arbitrary<unknown> => {
@@ -94,60 +108,69 @@ export function requestsFor({ paths, components }: Document, folder: string): fc
   const textOf = ({ pattern, minLength = 0 }: Schema, name: string): fc.Arbitrary<string> => {
     if (name === 'host') return fc.constant('127.0.0.1')
     if (name === 'inputs') return fc.constantFrom('1..3', 'word', `${folder}/*.py`, `${folder}/missing`)
-    if (PATHS.test(name) && pattern === undefined) return placeFor(name)
-    if (NAMES.test(name)) return fc.constantFrom('a', INHERITED)
-    const usual = fc.constant(String(exampleOf({ type: 'string' }, name)).padEnd(minLength, 'a'))
-    // fast-check cannot look ahead.
-    if (/\(\?[=!]/.test(pattern ?? '')) return usual
+    if (PATH_FIELDS.test(name) && pattern === undefined) return pathFor(name)
+    if (NAME_FIELDS.test(name)) return fc.constantFrom('a', PROTOTYPE_KEY)
+    const example = fc.constant(String(exampleOf({ type: 'string' }, name)).padEnd(minLength, 'a'))
+    // fast-check does not support lookahead in patterns.
+    if (/\(\?[=!]/.test(pattern ?? '')) return example
     if (pattern !== undefined) return fc.stringMatching(new RegExp(pattern, pattern.includes('\\p') ? 'u' : ''))
-    return fc.oneof({ weight: 3, arbitrary: usual }, fc.string({ minLength, unit: 'binary', maxLength: 20 }))
+    return fc.oneof({ weight: 3, arbitrary: example }, fc.string({ minLength, unit: 'binary', maxLength: 20 }))
   }
 
   const objectOf = (schema: Schema, name: string): fc.Arbitrary<unknown> => {
     const { properties = {}, required = [], additionalProperties, propertyNames } = schema
-    const fields = Object.entries(properties).filter(([key]) => !FIELDS_LEFT_OUT.has(key))
+    const fields = Object.entries(properties).filter(([key]) => !EXCLUDED_FIELDS.has(key))
     if (fields.length === 0 && typeof additionalProperties === 'object') {
       const key = propertyNames === undefined ? fc.constantFrom('a', 'b', 'lr') : valueOf(propertyNames, '')
-      const keys = fc.oneof({ weight: 4, arbitrary: key as fc.Arbitrary<string> }, fc.constant(INHERITED))
+      const keys = fc.oneof({ weight: 4, arbitrary: key as fc.Arbitrary<string> }, fc.constant(PROTOTYPE_KEY))
       return fc.dictionary(keys, valueOf(additionalProperties, name), { minKeys: 1, maxKeys: 3 })
     }
-    const [needed, others] = [true, false].map((isNeeded) =>
-      fields.filter(([key]) => required.includes(key) === isNeeded)
+    const [requiredFields, optionalFields] = [true, false].map((isRequired) =>
+      fields.filter(([key]) => required.includes(key) === isRequired)
     )
-    // With all fields at once, something would be wrong with one of them every time.
-    return fc.subarray(others ?? [], { maxLength: Math.min(others?.length ?? 0, 3) }).chain((some) => {
-      const chosen = [...(needed ?? []), ...some].map(([key, field]) => [key, valueOf(field, key)] as const)
-      return fc.record(Object.fromEntries(chosen))
-    })
+    // Use at most three optional fields. With all of them, some field would be invalid every time.
+    return fc
+      .subarray(optionalFields ?? [], { maxLength: Math.min(optionalFields?.length ?? 0, 3) })
+      .chain((chosenOptional) => {
+        const chosen = [...(requiredFields ?? []), ...chosenOptional].map(
+          ([key, field]) => [key, valueOf(field, key)] as const
+        )
+        return fc.record(Object.fromEntries(chosen))
+      })
   }
 
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, described]) => ({ path, method: method.toUpperCase(), ...described }))
+    Object.entries(methods).map(([method, spec]) => ({ path, method: method.toUpperCase(), ...spec }))
   )
   const requests = operations
     .map((each) => ({ ...each, operation: `${each.method} ${each.path}` }))
-    .filter(({ operation }) => !LEFT_OUT.has(operation))
+    .filter(({ operation }) => !EXCLUDED_OPERATIONS.has(operation))
     .map(({ operation, method, path, parameters, requestBody }) => {
-      const texts = (place: 'path' | 'query'): fc.Arbitrary<Record<string, string>> => {
-        const given = parameters.filter((each) => each.in === place)
-        const values = given.map(({ name, schema }) => [
+      const parametersIn = (place: 'path' | 'query'): fc.Arbitrary<Record<string, string>> => {
+        const matching = parameters.filter((each) => each.in === place)
+        const values = matching.map(({ name, schema }) => [
           name,
           fc
-            .oneof({ weight: 4, arbitrary: valueOf(schema, name) }, { weight: 1, arbitrary: fc.constantFrom(...ODD) })
+            .oneof(
+              { weight: 4, arbitrary: valueOf(schema, name) },
+              { weight: 1, arbitrary: fc.constantFrom(...INVALID_VALUES) }
+            )
             .map(String)
         ])
-        const required = place === 'path' ? [] : given.filter((each) => each.required).map(({ name }) => name)
+        const required = place === 'path' ? [] : matching.filter((each) => each.required).map(({ name }) => name)
         return fc.record(Object.fromEntries(values) as Record<string, fc.Arbitrary<string>>, { requiredKeys: required })
       }
       const schema = requestBody?.content['application/json']?.schema
       const body = schema === undefined ? fc.constant(undefined) : bodyOf(valueOf(schema, ''))
-      return fc.record({ params: texts('path'), query: texts('query'), body }).map(({ body: text, ...rest }) => ({
-        operation,
-        method,
-        path,
-        ...rest,
-        ...(text === undefined ? {} : { body: text })
-      }))
+      return fc
+        .record({ params: parametersIn('path'), query: parametersIn('query'), body })
+        .map(({ body: text, ...rest }) => ({
+          operation,
+          method,
+          path,
+          ...rest,
+          ...(text === undefined ? {} : { body: text })
+        }))
     })
   return fc.oneof(...requests)
 }
@@ -160,39 +183,41 @@ function numberOf({
 }: Schema): fc.Arbitrary<number> {
   const min = Math.ceil(minimum)
   const max = Math.floor(maximum)
-  const whole = fc.oneof(
+  const integers = fc.oneof(
     fc.integer({ min, max: Math.min(max, min + 10) }),
     fc.maxSafeInteger().map((one) => Math.min(max, Math.max(min, one)))
   )
-  return type === 'integer' ? whole : fc.oneof(whole, fc.double({ min, max, noNaN: true }))
+  return type === 'integer' ? integers : fc.oneof(integers, fc.double({ min, max, noNaN: true }))
 }
 
-/** JSON of a value, of one with something odd in it, or no JSON. */
+/** Generates request bodies: valid JSON, JSON with one invalid value, or a malformed body. */
 function bodyOf(value: fc.Arbitrary<unknown>): fc.Arbitrary<string> {
-  const place = fc.nat(0xffff)
-  const odd = fc.tuple(value, place, fc.constantFrom(...ODD)).map(([all, at, one]) => withOdd(all, at, one))
+  const slotIndex = fc.nat(0xffff)
+  const corrupted = fc
+    .tuple(value, slotIndex, fc.constantFrom(...INVALID_VALUES))
+    .map(([original, at, one]) => withInvalidValue(original, at, one))
   return fc.oneof(
-    { weight: 5, arbitrary: value.map((all) => JSON.stringify(all)) },
-    { weight: 4, arbitrary: odd.map((all) => JSON.stringify(all)) },
+    { weight: 5, arbitrary: value.map((original) => JSON.stringify(original)) },
+    { weight: 4, arbitrary: corrupted.map((original) => JSON.stringify(original)) },
     { weight: 1, arbitrary: fc.constantFrom('', '{', 'null', '[]', '"x"', '['.repeat(5000), '{"a":1e999}') }
   )
 }
 
-/** Puts a value into one of all places of another. */
-function withOdd(all: unknown, at: number, odd: unknown): unknown {
-  const places: Array<[within: Record<string, unknown>, key: string]> = []
+/** Returns a copy of `original` in which one nested value, selected by `at`, is replaced with `invalidValue`. */
+function withInvalidValue(original: unknown, at: number, invalidValue: unknown): unknown {
+  const slots: Array<[within: Record<string, unknown>, key: string]> = []
   const visit = (value: unknown): void => {
     if (typeof value !== 'object' || value === null) return
     for (const key of Object.keys(value)) {
-      places.push([value as Record<string, unknown>, key])
+      slots.push([value as Record<string, unknown>, key])
       visit((value as Record<string, unknown>)[key])
     }
   }
-  const copy: unknown = structuredClone(all)
+  const copy: unknown = structuredClone(original)
   visit(copy)
-  const found = places[at % Math.max(1, places.length)]
-  if (found === undefined) return odd
-  const [within, key] = found
-  within[key] = odd
+  const found = slots[at % Math.max(1, slots.length)]
+  if (found === undefined) return invalidValue
+  const [parent, key] = found
+  parent[key] = invalidValue
   return copy
 }

@@ -1,4 +1,4 @@
-/** Parsers of what people type and of the files that they bring. */
+/** Fuzz targets for user input: command-line values and files. */
 import { parseClaimedGpus, parseGpuRequest, GpuGrammarError } from '../../protocol/fit/gpu-grammar.ts'
 import { UsageError } from '../../node/app/command/errors.ts'
 import { commandWords } from '../../node/app/submit/command-words.ts'
@@ -24,14 +24,14 @@ import type { Parser } from './fuzz.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../protocol/provider/demands.ts'
 import { JOB_FIELDS } from '../../node/jobs/fields/table.ts'
 
-/** Files of people have no limit. What takes time with the square of the length shows here already. */
+/** User files have no size limit. This size is enough to expose quadratic run time. */
 const FILE_BYTES = 64 * 1024
 const FLAG_BYTES = 4096
-/** `swarm-testnet sim` has no others to answer while it reads its files. */
-const COMMAND_MS = 2_000
+/** A higher time limit for the parsers of `swarm-testnet sim`, which serves no requests while it reads its files. */
+const SIM_PARSER_MAX_MS = 2_000
 const HASH = `--hash=sha256:${'a'.repeat(64)}`
 
-const text = (parse: (text: string) => unknown) => (input: Buffer) => parse(input.toString())
+const textParser = (parse: (text: string) => unknown) => (input: Buffer) => parse(input.toString())
 
 export const TEXT_PARSERS: readonly Parser[] = [
   {
@@ -39,7 +39,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     samples: ['A100:40GB..80GB:2', 'RTX 4090,L4', '24GB..', '..48gb:3'],
     words: ['A100', ':', ',', '..', '40GB', '2', 'NVIDIA ', '-'],
     maxBytes: FLAG_BYTES,
-    parse: text(parseGpuRequest),
+    parse: textParser(parseGpuRequest),
     refuses: [GpuGrammarError]
   },
   {
@@ -47,7 +47,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     samples: ['A100:80GB:2', 'H100:80GB:8', 'RTX4090:24GB'],
     words: ['A100', ':', ',', '..', '40GB', '2'],
     maxBytes: FLAG_BYTES,
-    parse: text(parseClaimedGpus),
+    parse: textParser(parseClaimedGpus),
     refuses: [GpuGrammarError]
   },
   {
@@ -55,7 +55,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     samples: ['90s', '1.5h', '16GB', '512MiB', '0.25'],
     words: ['s', 'm', 'h', 'GB', 'MiB', '.', ','],
     maxBytes: FLAG_BYTES,
-    parse: text((value) => {
+    parse: textParser((value) => {
       const price = (flag: string, text: string): number => readAs(JOB_FIELDS.maxPrice.kind, flag, text)
       for (const read of [time, memoryMib, price]) {
         try {
@@ -91,7 +91,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
       '%'
     ],
     maxBytes: FLAG_BYTES,
-    parse: text((line) => {
+    parse: textParser((line) => {
       const [name = '', value] = line.split('=', 2)
       const key = CONFIG_KEYS.find((each) => each === name)
       if (key !== undefined) parseSetting(key, value, key)
@@ -103,7 +103,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     samples: ['python train.py --lr 0.1', `bash -c 'a "b" c'`, 'python -c "print(1)"'],
     words: ["'", '"', ' ', '|', '&&', '$(', 'a'],
     maxBytes: FILE_BYTES,
-    parse: text((command) => commandWords(command, 'job.yaml:1: command')),
+    parse: textParser((command) => commandWords(command, 'job.yaml:1: command')),
     refuses: [UsageError]
   },
   {
@@ -124,7 +124,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     ],
     words: ['"', "'", '`', '=', '#', '\\', 'export ', 'A', ' ', '\r\n'],
     maxBytes: FILE_BYTES,
-    parse: text((file) => parseEnvFile(file, 'x')),
+    parse: textParser((file) => parseEnvFile(file, 'x')),
     refuses: [EnvFileError]
   },
   {
@@ -135,7 +135,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     ],
     words: ['==', '>=', ',', '[', ']', ';', '\\\n', HASH, '-c ', '-r ', '#', '(', ')', 'a', ' '],
     maxBytes: MAX_REQUIREMENTS_BYTES,
-    parse: text(parseRequirements),
+    parse: textParser(parseRequirements),
     refuses: [LayerError]
   },
   {
@@ -143,7 +143,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     samples: [`a==1 ${HASH}\nb==2 ; python_version > "3" ${HASH}\n`],
     words: ['==', ' ', '\n', ';', HASH],
     maxBytes: MAX_REQUIREMENTS_BYTES,
-    parse: text(parseLock),
+    parse: textParser(parseLock),
     refuses: [LayerError]
   },
   {
@@ -155,7 +155,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     ],
     words: ['(from versions: ', ')', 'The user requested ', '(constraint) ', 'No space left on device', 'a==1', '://'],
     maxBytes: FILE_BYTES,
-    parse: text((output) => explainPip(pipProblem(output), parseRequirements('a==1\nb\n-c a<2')))
+    parse: textParser((output) => explainPip(pipProblem(output), parseRequirements('a==1\nb\n-c a<2')))
   },
   {
     name: 'nvidia-smi',
@@ -166,7 +166,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     ],
     words: [',', '\n', '<gpu>', '</gpu>', '<mig_device>', '</mig_device>', '[N/A]'],
     maxBytes: FILE_BYTES,
-    parse: text((output) => [parseGpuRows(output), parseMigIds(output)])
+    parse: textParser((output) => [parseGpuRows(output), parseMigIds(output)])
   },
   {
     name: 'amd-smi',
@@ -176,7 +176,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     ],
     words: ['"gpu_data"', '"asic"', '"N/A"', '[', ']', '{', '}', 'null', '\n'],
     maxBytes: FILE_BYTES,
-    parse: text((output) => parseAmdStatic(output))
+    parse: textParser((output) => parseAmdStatic(output))
   },
   {
     name: 'trace',
@@ -205,8 +205,8 @@ export const TEXT_PARSERS: readonly Parser[] = [
       'NA'
     ],
     maxBytes: FILE_BYTES,
-    parse: text((file) => readTrace('x', file)),
-    maxMs: COMMAND_MS,
+    parse: textParser((file) => readTrace('x', file)),
+    maxMs: SIM_PARSER_MAX_MS,
     refuses: [TraceError]
   },
   {
@@ -216,8 +216,8 @@ export const TEXT_PARSERS: readonly Parser[] = [
     ],
     words: ['{', '}', '"t":', '"node":', '"event":', '"up"', 'null', '[', ']', ','],
     maxBytes: FILE_BYTES,
-    parse: text((file) => readSchedule('x', file)),
-    maxMs: COMMAND_MS,
+    parse: textParser((file) => readSchedule('x', file)),
+    maxMs: SIM_PARSER_MAX_MS,
     refuses: [ScheduleError]
   },
   {
@@ -225,8 +225,8 @@ export const TEXT_PARSERS: readonly Parser[] = [
     samples: ['0\n1.5\n90\n', 'job;time\na;0\nb;1,5\n', '2026-01-03 10:00:00\n'],
     words: ['\n', ';', 'time', '5', '#'],
     maxBytes: FILE_BYTES,
-    parse: text((file) => readArrivals('x', file)),
-    maxMs: COMMAND_MS,
+    parse: textParser((file) => readArrivals('x', file)),
+    maxMs: SIM_PARSER_MAX_MS,
     refuses: [UsageError]
   },
   {
@@ -234,7 +234,7 @@ export const TEXT_PARSERS: readonly Parser[] = [
     samples: ['weibull(0.608, 3.66h)', 'exponential(4h)', 'lognormal(1h, 2)', 'hyperexponential(0.5, 1h, 2h)'],
     words: ['(', ')', ',', 'h', 'pareto', '0'],
     maxBytes: FLAG_BYTES,
-    parse: text(readDistribution)
+    parse: textParser(readDistribution)
   },
   {
     name: 'interop-script',
@@ -251,8 +251,8 @@ export const TEXT_PARSERS: readonly Parser[] = [
     ],
     words: ['"nodeID":', '"type":', '{', '}', '[', ']', 'null', '9'],
     maxBytes: FILE_BYTES,
-    parse: text((file) => readInteropScript(file)),
-    maxMs: COMMAND_MS,
+    parse: textParser((file) => readInteropScript(file)),
+    maxMs: SIM_PARSER_MAX_MS,
     refuses: [InteropError]
   }
 ]

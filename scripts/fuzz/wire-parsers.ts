@@ -1,4 +1,4 @@
-/** Parsers of what other nodes, routers and jobs send. */
+/** Fuzz targets for data received from other nodes, routers and jobs. */
 import { createHmac } from 'node:crypto'
 import type { Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
@@ -38,7 +38,7 @@ import * as probe from '../../node/network/paths/probe-wire.ts'
 import * as relay from '../../node/network/relay/wire.ts'
 import { indexIn } from '../../node/files/storage/entry.ts'
 import { TransferError } from '../../node/files/transfer/errors.ts'
-import { checkAnswer, checkRequest, StreamReader } from '../../node/files/transfer/wire.ts'
+import { parseTransferResponse, checkRequest, StreamReader } from '../../node/files/transfer/wire.ts'
 import type { Parser } from './fuzz.ts'
 
 const NETWORK = 'swarm'
@@ -52,14 +52,14 @@ const sealed = (type: string): Uint8Array =>
   sealEnvelope(signedSample(type as MessageType), { network: NETWORK, sign: () => new Uint8Array(64) })
 const envelopes = Object.keys(samples).map(sealed)
 
-/** A stream that delivers these bytes in pieces and then ends, as far as `chunks` uses one. */
-function streamOf(bytes: Buffer, pieceBytes = 700): Stream {
+/** A fake stream that delivers the bytes in chunks and then ends. It implements only what `chunks` uses. */
+function streamOf(bytes: Buffer, chunkBytes = 700): Stream {
   const listeners = new Map<string, (event: { data?: Uint8Array }) => void>()
   let at = 0
   const deliver = (): void => {
     while (stream.readStatus === 'readable' && at < bytes.length) {
-      at += pieceBytes
-      listeners.get('message')?.({ data: bytes.subarray(at - pieceBytes, at) })
+      at += chunkBytes
+      listeners.get('message')?.({ data: bytes.subarray(at - chunkBytes, at) })
     }
     if (stream.readStatus === 'readable') listeners.get('end')?.({})
   }
@@ -80,7 +80,7 @@ function streamOf(bytes: Buffer, pieceBytes = 700): Stream {
   return stream as unknown as Stream
 }
 
-/** Writes the checksums of changed headers anew. Otherwise hardly any change would get past them. */
+/** Recomputes the tar header checksums. Otherwise almost every mutation would be rejected by the checksum test. */
 function withChecksums(tar: Buffer): Buffer {
   const bytes = Buffer.from(tar)
   for (let at = 0; at + 512 <= bytes.length; at += 512) {
@@ -93,7 +93,7 @@ function withChecksums(tar: Buffer): Buffer {
   return bytes
 }
 
-async function inspect(input: Buffer): Promise<void> {
+async function scanArchive(input: Buffer): Promise<void> {
   const scan = new ArchiveScan(10_000, 'leaveOut')
   async function* source(): AsyncGenerator<Buffer> {
     yield withChecksums(input)
@@ -101,16 +101,19 @@ async function inspect(input: Buffer): Promise<void> {
   await readEntries(source(), 1 << 20, (entry) => scan.add(entry))
 }
 
-/** Puts the code of the pair's key behind a changed probe. Others are not read any further. */
+/**
+ * Recomputes a mutated probe's HMAC with the pair's key before decoding it. A probe with a wrong HMAC would not be
+ * parsed.
+ */
 function readProbe(input: Buffer): void {
   const data = Buffer.from(input)
   if (probe.tagOf(data) === undefined) return
-  const codeAt = data.length - 16
-  data.set(createHmac('sha256', key.secret).update(data.subarray(0, codeAt)).digest().subarray(0, 16), codeAt)
+  const macOffset = data.length - 16
+  data.set(createHmac('sha256', key.secret).update(data.subarray(0, macOffset)).digest().subarray(0, 16), macOffset)
   probe.decodeProbe(key, data)
 }
 
-const json = (parse: (value: Record<string, unknown>) => unknown) => (input: Buffer) => {
+const jsonParser = (parse: (value: Record<string, unknown>) => unknown) => (input: Buffer) => {
   let value: unknown
   try {
     value = JSON.parse(input.toString())
@@ -121,7 +124,9 @@ const json = (parse: (value: Record<string, unknown>) => unknown) => (input: Buf
 }
 const JSON_WORDS = ['{', '}', '[', ']', ',', ':', 'null', '{}', '"a"']
 
-/** A network file with seeds and exclusions, as maintainers send it to each other. */
+/**
+ * A network file with bootstrap nodes (`seeds`), maintainers (`keepers`) and exclusions, as maintainers exchange it.
+ */
 const networkFile = packFile(
   signFile(
     makeFile(
@@ -145,8 +150,8 @@ export const WIRE_PARSERS: readonly Parser[] = [
     samples: [networkFile],
     maxBytes: 65_536,
     parse: (input) => {
-      const parcel = unpackFile(input)
-      if ('list' in parcel && parcel.list !== undefined) readExclusions(parcel.list, parcel.file)
+      const unpacked = unpackFile(input)
+      if ('list' in unpacked && unpacked.list !== undefined) readExclusions(unpacked.list, unpacked.file)
     }
   },
   {
@@ -166,7 +171,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
       try {
         await readFrames(streamOf(input), { maxBytes: 16_384, withinMs: 60_000 }, async () => {})
       } catch (error) {
-        // Those of it-length-prefixed, which does not export them.
+        // Ignore the errors of it-length-prefixed. They are matched by name, because it does not export their classes.
         if (
           !/^(InvalidMessageLength|InvalidDataLength|InvalidDataLengthLength|UnexpectedEOF)Error$/.test(
             (error as Error).name
@@ -187,7 +192,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
     maxBytes: 8192,
     parse: async (input) => {
       const value = await new StreamReader(streamOf(input)).json()
-      checkAnswer(value)
+      parseTransferResponse(value)
       checkRequest(value)
     },
     refuses: [TransferError]
@@ -259,7 +264,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
     ],
     words: ['../', '/', 'ustar\u000000', '5', '20 path=a\n', '\u0000'],
     maxBytes: 65_536,
-    parse: inspect,
+    parse: scanArchive,
     refuses: [ArchiveError]
   },
   {
@@ -292,12 +297,12 @@ export const WIRE_PARSERS: readonly Parser[] = [
     samples: [
       relay.encodeBind({ type: 'bind', cookie: Buffer.alloc(16, 1), challenge: Buffer.alloc(16) }),
       relay.encodeRequest({ peer: 'abc', commit: new Uint8Array(9) }),
-      relay.encodeAnswer({ port: 5000, cookie: Buffer.alloc(16, 1), relayName: 'amber-otter' }),
-      relay.encodeAnswer({ refused: 'busy' })
+      relay.encodeRelayResponse({ port: 5000, cookie: Buffer.alloc(16, 1), relayName: 'amber-otter' }),
+      relay.encodeRelayResponse({ refused: 'busy' })
     ],
     words: JSON_WORDS,
     maxBytes: DATAGRAM_BYTES,
-    parse: (input) => [relay.decodeBind(input), relay.decodeRequest(input), relay.decodeAnswer(input)]
+    parse: (input) => [relay.decodeBind(input), relay.decodeRequest(input), relay.decodeRelayResponse(input)]
   },
   {
     name: 'relayed-connection',
@@ -351,7 +356,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
     ],
     words: JSON_WORDS,
     maxBytes: 65_536,
-    parse: json(indexIn),
+    parse: jsonParser(indexIn),
     refuses: []
   },
   {
@@ -359,7 +364,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
     samples: [JSON.stringify({ step: 5, metrics: { loss: 0.5, lr: 'NaN' } })],
     words: JSON_WORDS,
     maxBytes: 16_384,
-    parse: json(parseReport),
+    parse: jsonParser(parseReport),
     refuses: [JobApiRefusal]
   },
   {

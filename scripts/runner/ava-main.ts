@@ -1,15 +1,13 @@
 /**
- * Changes AVA's main process, into which it is loaded.
- *
- * The TAP reporter of AVA 8.0.1 throws if an error lacks expected fields, which ends the whole run instead of one test:
- * - After a timeout or a call of process.exit it creates such an error for each pending test. With this file, the test file
- *   fails once and names these tests.
- * - The YAML library of its writer (supertap 3.0.1) throws if a field is undefined. Such fields are now left out.
- *
- * Titles of tests begin with the whole path of their file. Failed hooks and crashes name the first file of their worker.
- *
- * The V8 flags at the end also apply to all workers. Test files run for a second or two, during which V8 collects its
- * small young space many times. With a larger one, forty empty files need 8-25 % less processor time.
+ * Patches AVA's main process, into which this file is preloaded.
+ * The TAP reporter of AVA 8.0.1 throws if an error lacks expected fields, which aborts the entire run instead of
+ * failing one test. Two patches prevent that:
+ * - After a timeout or a call to process.exit, AVA creates such an error for each pending test. Now the test file fails
+ *   once and lists those tests.
+ * - The YAML library of its TAP writer (supertap 3.0.1) throws on undefined fields. Now they are omitted.
+ * Test titles are prefixed with their file's full path. Failed hooks and crashes name the first file of their worker.
+ * The V8 flags at the end also apply to all workers. A test file runs for a second or two, during which V8 collects its
+ * small young generation many times. With a larger one, forty empty files need 8-25% less CPU time.
  */
 import { appendFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -25,7 +23,7 @@ interface Dumper {
 interface Reporter {
   startRun: (plan: { files: string[] }) => void
   prefixTitle: (testFile: string, title: string) => string
-  /** Files about whose end AVA prints nothing more. AVA uses it for files without tests. */
+  /** Files for which AVA prints no message when they exit. AVA uses this for files without tests. */
   filesWithMissingAvaImports: Set<string>
   relativeFile: (file: string) => string
   writeTest: (event: Event, flags: object) => void
@@ -41,11 +39,11 @@ interface Event {
   logs: string[]
 }
 
-/** By file: the titles of tests that had not finished. Contains all running files. */
+/** The titles of unfinished tests, keyed by file. Every running file has an entry. */
 type PendingTests = Map<string, Set<string>>
 
-/** ava-worker.ts adds the file to the titles if several files share a worker. */
-const WITH_FILE = /^(\S+\.test\.[jt]s): (.*)$/s
+/** Matches a title with a file prefix, which ava-worker.ts adds when several files share a worker. */
+const TITLE_WITH_FILE = /^(\S+\.test\.[jt]s): (.*)$/s
 
 async function fixReporter(): Promise<void> {
   const file = new URL('../lib/reporters/tap.js', import.meta.resolve('ava'))
@@ -56,8 +54,8 @@ async function fixReporter(): Promise<void> {
   TapReporter.prototype.startRun = function (this: Reporter, plan) {
     startRun.call(this, plan)
     this.prefixTitle = (testFile, title) => {
-      const [, file, own] = WITH_FILE.exec(title) ?? []
-      return titlePrefix(file ?? relative('.', testFile)) + (own ?? title)
+      const [, file, bareTitle] = TITLE_WITH_FILE.exec(title) ?? []
+      return titlePrefix(file ?? relative('.', testFile)) + (bareTitle ?? title)
     }
   }
 
@@ -73,13 +71,13 @@ async function fixReporter(): Promise<void> {
 
   TapReporter.prototype.writeTimeout = function (this: Reporter, { period, pendingTests }) {
     for (const [testFile, titles] of pendingTests) {
-      // If all tests have finished and the file still runs, it has left something open. tally.ts reports that.
+      // A file that still runs after all its tests have finished has leaked a handle. tally.ts reports that.
       if (titles.size === 0) continue
-      // In a shared worker, later files only wait for their turn.
+      // In a shared worker, blame the oldest pending test's file. Later files were only waiting to start.
       const [oldest = ''] = titles
-      const title = `${WITH_FILE.exec(oldest)?.[1] ?? this.relativeFile(testFile)}: timed out, since no test ended for ${period / 1000} s`
+      const title = `${TITLE_WITH_FILE.exec(oldest)?.[1] ?? this.relativeFile(testFile)}: timed out, since no test ended for ${period / 1000} s`
       this.writeCrash({ logs: pending(titles) }, title)
-      noteExplained(testFile)
+      markAsReported(testFile)
     }
   }
 
@@ -90,10 +88,13 @@ async function fixReporter(): Promise<void> {
   }
 }
 
-/** Notes a file that AVA has stopped, so that tally.ts does not report it again. ava-worker.ts notes the others. */
-function noteExplained(testFile: string): void {
-  const notes = process.env['TEST_FILES_ENDED']
-  if (notes !== undefined) appendFileSync(notes, `${testFile}\n`)
+/**
+ * Records a file whose timeout was reported, so that tally.ts does not report it again. ava-worker.ts records the files
+ * that exit normally.
+ */
+function markAsReported(testFile: string): void {
+  const endedFile = process.env['TEST_FILES_ENDED']
+  if (endedFile !== undefined) appendFileSync(endedFile, `${testFile}\n`)
 }
 
 function fixYamlWriter(): void {
@@ -105,11 +106,12 @@ function fixYamlWriter(): void {
 await fixReporter()
 fixYamlWriter()
 
-// Workers get the same flags as this process. They do not need this file, which would take 20 ms in each.
-const flag = process.execArgv.indexOf(import.meta.url)
-if (flag > 0) process.execArgv.splice(flag - 1, 2)
+// Workers inherit this process's flags. Remove the preload of this file, which they do not need and which would cost 20
+// ms each.
+const preloadIndex = process.execArgv.indexOf(import.meta.url)
+if (preloadIndex > 0) process.execArgv.splice(preloadIndex - 1, 2)
 
-// Size of each half of the young space in MiB.
+// The minimum size of each semi-space of the young generation, in MiB.
 setFlagsFromString('--min-semi-space-size=32')
-// Otherwise V8 collects its whole memory once for each 64 MiB of buffers, which is four times as often.
+// Otherwise V8 runs a full garbage collection for every 64 MiB of buffers, which is four times as often.
 setFlagsFromString('--external-memory-accounted-in-global-limit')

@@ -1,9 +1,10 @@
 /**
- * AVA loads this file into each worker, before the test file.
- * - It notes in the file TEST_FILES_ENDED which test files ended by themselves. If a test file leaves
- *   a socket or timer open, AVA stops it after the idle timeout and prints nothing with --tap. tally.ts then names it.
- * - It loads the other test files that share this worker according to TEST_FILES_TOGETHER, see lanes.ts. AVA would start all
- *   their tests at once, and timers would then fire seconds late. So only TEST_FILES_AT_ONCE files run at a time.
+ * AVA loads this file into each worker, before the test file. It does two things:
+ * - It appends the test files that exit normally to the file named by TEST_FILES_ENDED. If a test file leaks a socket
+ *   or timer, AVA stops it after the idle timeout and prints nothing with --tap. tally.ts uses this list to report it.
+ * - It loads the other test files that share this worker according to TEST_FILES_TOGETHER (see lanes.ts). AVA would
+ *   start all their tests at once, and timers would then fire seconds late, so only TEST_FILES_AT_ONCE files run at a
+ *   time.
  */
 import { appendFileSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
@@ -14,29 +15,30 @@ import type { ExecutionContext } from 'ava'
 type Test = ((...args: unknown[]) => unknown) & { meta: { file: string } }
 type Body = (t: ExecutionContext, ...args: unknown[]) => unknown
 
-// Test files import `test` from here. AVA assigns all tests to the first file of the worker.
+// AVA's internal state, which supplies the `test` function that test files import. AVA attributes all tests to the
+// worker's first file.
 const state = new URL('../lib/worker/state.js', import.meta.resolve('ava'))
 const { refs } = (await import(state.href)) as { refs: { runnerChain: Test } }
 const test = refs.runnerChain
-const first = relative('.', fileURLToPath(test.meta.file))
+const firstFile = relative('.', fileURLToPath(test.meta.file))
 
-const notes = process.env['TEST_FILES_ENDED']
-if (notes !== undefined) process.on('exit', () => appendFileSync(notes, `${resolve(first)}\n`))
+const endedFile = process.env['TEST_FILES_ENDED']
+if (endedFile !== undefined) process.on('exit', () => appendFileSync(endedFile, `${resolve(firstFile)}\n`))
 
 const groups = JSON.parse(process.env['TEST_FILES_TOGETHER'] ?? '[]') as string[][]
-const together = groups.find(([head]) => head === first) ?? []
-if (together.length > 1) await declareAll(together, Number(process.env['TEST_FILES_AT_ONCE']))
+const workerFiles = groups.find(([head]) => head === firstFile) ?? []
+if (workerFiles.length > 1) await declareAll(workerFiles, Number(process.env['TEST_FILES_AT_ONCE']))
 
-async function declareAll(files: string[], atOnce: number): Promise<void> {
-  let file = first
+async function declareAll(files: string[], maxConcurrentFiles: number): Promise<void> {
+  let file = firstFile
   const declarations: Array<() => void> = []
-  const withSlot = limitConcurrentFiles(atOnce)
-  /** Adds the file to the titles of its tests. ava-main.ts prints them like those of other files. */
-  const named = <T extends object>(chain: T, isHook = false): T =>
+  const withSlot = limitConcurrentFiles(maxConcurrentFiles)
+  /** Wraps `test` to prefix each title with the current file. ava-main.ts then prints these like other titles. */
+  const withFilePrefix = <T extends object>(chain: T, isHook = false): T =>
     new Proxy(chain, {
       get: (target, key) => {
         const value: unknown = Reflect.get(target, key)
-        return typeof value === 'function' && key !== 'macro' ? named(value, isHook || key === 'after') : value
+        return typeof value === 'function' && key !== 'macro' ? withFilePrefix(value, isHook || key === 'after') : value
       },
       apply: (target, self, args: unknown[]) => {
         const [title, body] = args
@@ -45,18 +47,21 @@ async function declareAll(files: string[], atOnce: number): Promise<void> {
         declarations.push(() => Reflect.apply(target as Test, self, args))
       }
     })
-  refs.runnerChain = named(test)
-  // AVA loads the first file once more, which does nothing then.
+  refs.runnerChain = withFilePrefix(test)
+  // AVA imports the first file again afterwards, which has no effect.
   for (file of files) await import(pathToFileURL(file).href)
-  // AVA starts soon after the first declaration, and accepts no further ones.
+  // Declare all tests in one go, because AVA starts soon after the first declaration and then rejects further ones.
   for (const declare of declarations) declare()
 }
 
-/** Returns a wrapper that makes a test wait until its file has a slot. A file keeps it until its last test has ended. */
-function limitConcurrentFiles(atOnce: number): (file: string, body: Body) => Body {
+/**
+ * Returns a wrapper for test bodies that lets only `maxConcurrentFiles` files run at a time. A file holds its slot
+ * until all of its tests have finished.
+ */
+function limitConcurrentFiles(maxConcurrentFiles: number): (file: string, body: Body) => Body {
   const slots = new Map<string, { tests: number; begun: PromiseWithResolvers<void> }>()
-  const begin = (): void => {
-    for (const { begun } of [...slots.values()].slice(0, atOnce)) begun.resolve()
+  const startNextFiles = (): void => {
+    for (const { begun } of [...slots.values()].slice(0, maxConcurrentFiles)) begun.resolve()
   }
   return (file, body) =>
     async (t, ...args) => {
@@ -65,10 +70,10 @@ function limitConcurrentFiles(atOnce: number): (file: string, body: Body) => Bod
       slot.tests++
       t.teardown(() => {
         if (--slot.tests === 0) slots.delete(file)
-        // Timers and sockets of other files get their share first.
-        setImmediate(begin)
+        // Let other files' timers and sockets run before the next file starts.
+        setImmediate(startNextFiles)
       })
-      begin()
+      startNextFiles()
       await slot.begun.promise
       await body(t, ...args)
     }

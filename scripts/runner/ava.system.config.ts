@@ -1,6 +1,6 @@
 /**
- * Settings of AVA for `*.system.test.ts`: tests that need root, Python, WireGuard or several processes. A process of AVA
- * runs one at a time, and lanes.ts decides how many such processes share the machine.
+ * AVA settings for `*.system.test.ts`: tests that need root, Python, WireGuard or several processes. Each AVA process
+ * runs one test at a time, and lanes.ts decides how many such processes share the machine.
  */
 export default {
   files: ['{proto,protocol,node,testnet,scripts}/**/*.system.test.ts'],

@@ -5,16 +5,16 @@ import { suiteOf } from './suite.ts'
 import type { FileResult } from './tally.ts'
 
 export interface Durations {
-  /** How many system files ran at once. */
+  /** How many system test files ran in parallel. */
   lanes: number
-  /** Seconds of the unit, Python and network suites together. */
+  /** The total seconds of the unit, Python and network suites. */
   otherSuites: number
-  /** Seconds of each system file. */
+  /** The seconds of each system test file. */
   files: Record<string, number>
 }
 
 const FILE = join(import.meta.dirname, 'durations.json')
-/** For a file that is newer than the record. */
+/** The assumed duration of a file that has not been recorded yet. */
 const UNKNOWN_SECONDS = 60
 
 export const DURATIONS = JSON.parse(readFileSync(FILE, 'utf8')) as Durations
@@ -23,12 +23,12 @@ export function secondsOf(file: string, durations: Durations = DURATIONS): numbe
   return durations.files[file] ?? UNKNOWN_SECONDS
 }
 
-/** In this order, no long file is left to run alone at the end. */
+/** Sorts files by descending duration, so that no long file is left running alone at the end. */
 export function longestFirst(files: string[], durations: Durations = DURATIONS): string[] {
   return files.toSorted((a, b) => secondsOf(b, durations) - secondsOf(a, durations))
 }
 
-/** @param results of every test file */
+/** @param results the results of all test files */
 export function recordDurations(results: FileResult[], lanes: number): void {
   const { system = [], other = [] } = Object.groupBy(results, ({ file }) =>
     suiteOf(file) === 'system' ? 'system' : 'other'

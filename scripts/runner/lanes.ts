@@ -1,6 +1,7 @@
 /**
- * Decides which test files share a worker of AVA, and which workers share a process. A worker loads and compiles its modules
- * anew, which takes more processor time than most test files need. See ava-worker.ts.
+ * Decides which test files share an AVA worker, and which workers share a process. Each worker loads and compiles its
+ * modules from scratch, which takes more CPU time than most test files do. See ava-worker.ts. A lane is one of the
+ * parallel slots in which system test files run.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
@@ -8,7 +9,7 @@ import { dirname, join } from 'node:path'
 import { secondsOf } from './durations.ts'
 import type { SuiteName } from './suite.ts'
 
-/** One process of AVA. */
+/** One AVA process. */
 export interface AvaRun {
   suite: SuiteName
   /** The files of each worker. */
@@ -18,30 +19,40 @@ export interface AvaRun {
 }
 
 const CORES = availableParallelism()
-/** What a testnet with Ray on several providers needs. */
+/** Memory per lane: enough for a testnet with Ray on several providers. */
 const LANE_BYTES = 4 * 2 ** 30
-/** Limits for the system files in one worker. If a test hangs, those after it do not run. */
-const WORKER_FILES = 10
-const WORKER_SECONDS = 240
-/** With less time left for starting files, each gets its own worker, so that none starts too late. */
-const SHARING_MS = 3 * WORKER_SECONDS * 1000
+/** Limits on the system test files in one worker, because a hung test blocks all later ones. */
+const MAX_FILES_PER_WORKER = 10
+const MAX_SECONDS_PER_WORKER = 240
+/**
+ * With less time than this until the deadline for starting files, each file gets its own worker, so that none starts
+ * too late.
+ */
+const MIN_TIME_FOR_SHARING_MS = 3 * MAX_SECONDS_PER_WORKER * 1000
 
-/** These would also act on the tests of other files: hooks before or between tests, `only`, module hooks, and the end or folder of the process. */
-const ALONE = /\.(before|beforeEach|afterEach|only)(\.always)?\(|\bprocess\.(exit|chdir)\(|\bregisterHooks\(/
-/** Changes to the process, its clock or the methods of a class. They disturb no other test if they are made in a serial one. */
-const CHANGES =
+/**
+ * Code that would affect other files' tests in the same worker: hooks before or between tests, `only`, module hooks,
+ * `process.exit` and `process.chdir`.
+ */
+const NEEDS_OWN_WORKER = /\.(before|beforeEach|afterEach|only)(\.always)?\(|\bprocess\.(exit|chdir)\(|\bregisterHooks\(/
+/**
+ * Code that mutates global state: the process, its clock or a class's methods. This is safe in a shared worker if it
+ * happens in a serial test.
+ */
+const MUTATES_GLOBALS =
   /\b(install\(|mock\.(timers|method)|process\.(on|once|emit)\(|syncBuiltinESMExports|(process\.env|globalThis|Date\.now)\S* = )/
 const SERIAL = /\btest\.serial\b/
-const LAST_HOOK = /\.after(\.always)?\(/
-const STARTS = /\bnode:child_process\b/
-const WAITS = /\b(async|await|Promise)\b/
+const AFTER_HOOK = /\.after(\.always)?\(/
+const SPAWNS_PROCESSES = /\bnode:child_process\b/
+const USES_ASYNC = /\b(async|await|Promise)\b/
+/** Matches an import of the testnet fixture that several files can share. */
 const SHARED_STAGE = /\/_shared-stage\.ts'/
 
 /**
- * The processes for the unit, Python or network suite, which run at the same time.
- *
- * The larger a process is, the longer it takes to start a program. So files that start some are apart from the others. Files that
- * wait come before those that calculate, which then keep all cores busy until the end and delay no timer of another file.
+ * The concurrent AVA processes for the unit, Python or network suite.
+ * Spawning is slower from a large process, so files that spawn subprocesses are kept apart from the others.
+ * Asynchronous files run before CPU-bound ones, which then keep all cores busy until the end without delaying other
+ * files' timers.
  */
 export function sharedRuns(suite: SuiteName, files: string[], root: string): AvaRun[] {
   const kinds = Object.groupBy(files, (file) => kindOf(join(root, file)))
@@ -56,22 +67,26 @@ export function sharedRuns(suite: SuiteName, files: string[], root: string): Ava
 
 function kindOf(file: string): 'alone' | 'starting' | 'waiting' | 'calculating' {
   const text = readFileSync(file, 'utf8')
-  if (isAlone(text)) return 'alone'
-  if (STARTS.test(text) || importsOf(file, text).some((one) => STARTS.test(one))) return 'starting'
-  return WAITS.test(text) ? 'waiting' : 'calculating'
+  if (needsOwnWorker(text)) return 'alone'
+  if (SPAWNS_PROCESSES.test(text) || importedSources(file, text).some((one) => SPAWNS_PROCESSES.test(one)))
+    return 'starting'
+  return USES_ASYNC.test(text) ? 'waiting' : 'calculating'
 }
 
-function isAlone(text: string): boolean {
-  return ALONE.test(text) || (CHANGES.test(text) && !SERIAL.test(text))
+function needsOwnWorker(text: string): boolean {
+  return NEEDS_OWN_WORKER.test(text) || (MUTATES_GLOBALS.test(text) && !SERIAL.test(text))
 }
 
-/** The text of each file of the project that a file imports. */
-function importsOf(file: string, text: string): string[] {
+/** The source text of each project file that a file imports. */
+function importedSources(file: string, text: string): string[] {
   const paths = [...text.matchAll(/ from '(\.[^']+)'/g)].map(([, path = '']) => join(dirname(file), path))
   return paths.filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'))
 }
 
-/** How many system files run at once. They wait about a third of their time, so there are more lanes than cores. */
+/**
+ * How many system test files run in parallel. They are idle about a third of the time, so there are more lanes than
+ * cores.
+ */
 export function laneCount(cores: number = CORES, bytes: number = usableBytes()): number {
   return Math.max(1, Math.floor(Math.min(1.5 * cores, bytes / LANE_BYTES)))
 }
@@ -80,9 +95,9 @@ function usableBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity)
 }
 
-/** System files that have not started. A lane takes the next ones whenever it is free. */
+/** The queue of system test files that have not started. A lane takes the next batch whenever it is free. */
 export class SystemQueue {
-  /** The files in their order, each with the kind of worker that it can share. */
+  /** The queued files in order, each with its `workerKind`. */
   readonly #waiting: Map<string, string>
 
   constructor(files: string[], root: string) {
@@ -90,19 +105,19 @@ export class SystemQueue {
   }
 
   /**
-   * Removes the first file, and later ones that can share its worker.
-   * @param leftMs how long files may still start
+   * Dequeues the first file, and later ones that can share its worker.
+   * @param leftMs the time until the deadline for starting files
    */
   take(leftMs: number): AvaRun | undefined {
     const [firstKind] = this.#waiting.values()
     if (firstKind === undefined || leftMs <= 0) return undefined
-    const most = leftMs < SHARING_MS ? 1 : WORKER_FILES
+    const maxFiles = leftMs < MIN_TIME_FOR_SHARING_MS ? 1 : MAX_FILES_PER_WORKER
     const files: string[] = []
     let seconds = 0
     for (const [file, kind] of this.#waiting) {
       if (kind !== firstKind) continue
       seconds += secondsOf(file)
-      if (files.length === most || (files.length > 0 && seconds > WORKER_SECONDS)) break
+      if (files.length === maxFiles || (files.length > 0 && seconds > MAX_SECONDS_PER_WORKER)) break
       files.push(file)
       this.#waiting.delete(file)
     }
@@ -110,9 +125,12 @@ export class SystemQueue {
   }
 }
 
-/** Files of the same kind can share a worker. There, a file's last hook would leave its processes running until all have ended. */
+/**
+ * Files of the same kind can share a worker. A file with an `after` hook gets its own, because in a shared worker the
+ * hook would leave its processes running until all files have finished.
+ */
 function workerKind(file: string, text: string): string {
-  if (isAlone(text) || LAST_HOOK.test(text)) return file
+  if (needsOwnWorker(text) || AFTER_HOOK.test(text)) return file
   return SHARED_STAGE.test(text) ? 'with the shared stage' : 'plain'
 }
 
@@ -120,7 +138,10 @@ function oneEach(files: string[]): string[][] {
   return files.map((file) => [file])
 }
 
-/** Splits files into at most `count` groups of two or more. Neighbours stay together, because they load the same modules. */
+/**
+ * Splits files into at most `count` groups of two or more. Adjacent files stay together, because they load the same
+ * modules.
+ */
 function split(files: string[], count: number): string[][] {
   const size = Math.max(2, Math.ceil(files.length / count))
   return [...Map.groupBy(files, (_, at) => Math.floor(at / size)).values()]

@@ -1,4 +1,6 @@
-/** The last result of each test file. With it, a run continues after an interruption or repeats only what failed. */
+/**
+ * Stores the last result of each test file, so that a run can resume after an interruption or rerun only the failures.
+ */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from '../root.ts'

@@ -8,31 +8,35 @@ import { addTotals, closingLine } from './tap.ts'
 
 export interface RunOptions {
   onResult: (result: FileResult) => void
-  /** How many system files run at once. Default: what this machine's cores and memory allow. */
+  /** How many system test files run in parallel. By default it depends on this machine's cores and memory. */
   lanes?: number | undefined
-  /** No file starts after this time, as `Date.now()` counts it. */
+  /** The deadline for starting files, as a `Date.now()` timestamp. */
   lastStartMs?: number
-  /** The directory with the files, and with the package.json that has AVA's settings. */
+  /** The directory that contains the test files and the package.json with AVA's settings. */
   root?: string
 }
 
-/** System files start in the given order. */
+/** Runs the files. System test files start in the given order. */
 export async function runFiles(files: string[], options: RunOptions): Promise<void> {
-  const whole = { root: ROOT, lastStartMs: Infinity, ...options, lanes: options.lanes ?? laneCount() }
+  const resolvedOptions = { root: ROOT, lastStartMs: Infinity, ...options, lanes: options.lanes ?? laneCount() }
   for (const suite of SUITES) {
-    const mine = files.filter((file) => suiteOf(file) === suite)
-    if (mine.length === 0 || Date.now() >= whole.lastStartMs) continue
-    console.log(`${suite}: ${mine.length} files${suite === 'system' ? `, ${whole.lanes} at a time` : ''}`)
+    const suiteFiles = files.filter((file) => suiteOf(file) === suite)
+    if (suiteFiles.length === 0 || Date.now() >= resolvedOptions.lastStartMs) continue
+    console.log(
+      `${suite}: ${suiteFiles.length} files${suite === 'system' ? `, ${resolvedOptions.lanes} at a time` : ''}`
+    )
     const startMs = performance.now()
-    const results = await (suite === 'system' ? runSystem(mine, whole) : runShared(suite, mine, whole))
+    const results = await (suite === 'system'
+      ? runSystem(suiteFiles, resolvedOptions)
+      : runShared(suite, suiteFiles, resolvedOptions))
     const totals = addTotals(results.map((result) => result.totals))
-    console.log(`${suite}: ${closingLine(totals)} in ${seconds(performance.now() - startMs)}\n`)
+    console.log(`${suite}: ${closingLine(totals)} in ${formatSeconds(performance.now() - startMs)}\n`)
   }
 }
 
 type Options = Required<RunOptions> & { lanes: number }
 
-/** The files of these suites overlap, so each gets an equal part of the suite's time. */
+/** Runs a suite whose files run concurrently. Each file is charged an equal share of the suite's time. */
 async function runShared(suite: SuiteName, files: string[], { root, onResult }: Options): Promise<FileResult[]> {
   const startMs = performance.now()
   const runs = await Promise.all(sharedRuns(suite, files, root).map(async (run) => await runAva(run, root)))
@@ -50,7 +54,7 @@ async function runSystem(files: string[], { root, lanes, lastStartMs, onResult }
       for (const result of await runAva(run, root)) {
         results.push(result)
         onResult(result)
-        console.log(`[${results.length}/${files.length}] ${result.file} ${seconds(result.ms)}`)
+        console.log(`[${results.length}/${files.length}] ${result.file} ${formatSeconds(result.ms)}`)
       }
     }
   }
@@ -58,11 +62,11 @@ async function runSystem(files: string[], { root, lanes, lastStartMs, onResult }
   return results
 }
 
-function seconds(ms: number): string {
+function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`
 }
 
-/** A plain exit ends the AVA processes too, and the files that they ran stay without a result. */
+/** Exits normally on SIGINT and SIGTERM, which also kills the AVA processes. Their unfinished files get no result. */
 export function exitOnInterrupt(): void {
   for (const signal of ['SIGINT', 'SIGTERM']) {
     process.once(signal, () => {

@@ -1,4 +1,4 @@
-/** Reads the arguments of `npm test` and its siblings. */
+/** Parses the arguments of `npm test` and the `npm run test:*` scripts. */
 import { Command, InvalidArgumentError } from 'commander'
 import { shardOf } from './shards.ts'
 import { isIn, suiteOf, SUITES } from './suite.ts'
@@ -10,7 +10,9 @@ export interface Selection {
   continue?: boolean
   /** Run the files whose last result is a failure. */
   failed?: boolean
+  /** Save the durations that CI uses for planning. */
   record?: boolean
+  /** How many system test files run in parallel. */
   lanes?: number
 }
 
@@ -18,8 +20,11 @@ type Flags = Omit<Selection, 'files'> & { shard?: [index: number, count: number]
 
 const GROUPS = ['all', ...TIERS, ...SUITES]
 
-/** Exits with a message if the arguments are wrong. @param all every test file */
-export function select(args: string[], all: string[]): Selection {
+/**
+ * Selects test files by the arguments. Exits with a message if the arguments are invalid.
+ * @param allFiles every test file
+ */
+export function select(args: string[], allFiles: string[]): Selection {
   const command: Command = new Command('scripts/test.ts')
     .argument('[group]', GROUPS.join(', '), 'all')
     .argument('[paths...]', 'only these files and directories, whatever their tier')
@@ -29,25 +34,25 @@ export function select(args: string[], all: string[]): Selection {
     .option('--lanes <N>', 'system files at once (default: from cores and memory)', parseLanes)
     .option('--record', 'write the durations by which CI plans, if every test has passed')
     .parse(args, { from: 'user' })
-  const [group, named] = command.processedArgs as [string, string[]]
+  const [group, pathArguments] = command.processedArgs as [string, string[]]
   const { shard = [1, 1], ...flags } = command.opts<Flags>()
   if (!GROUPS.includes(group)) command.error(`unknown group '${group}'; accepted: ${GROUPS.join(', ')}`)
 
-  const paths = named.map((path) => path.replace(/^\.\//, '').replace(/\/$/, ''))
+  const paths = pathArguments.map((path) => path.replace(/^\.\//, '').replace(/\/$/, ''))
   const isSuite = SUITES.some((suite) => suite === group)
-  const inGroup = all.filter((file) =>
+  const inGroup = allFiles.filter((file) =>
     isSuite ? suiteOf(file) === group : group === 'all' || paths.length > 0 || tierOf(file) === group
   )
-  const empty = paths.filter((path) => !inGroup.some((file) => isIn(file, path)))
-  // A directory may have only tests of other suites, but a path without any test is a typing mistake.
+  const unmatchedPaths = paths.filter((path) => !inGroup.some((file) => isIn(file, path)))
+  // A directory may contain only tests of other suites, but a path with no tests at all is a typo.
   if (
-    empty.some((path) => !all.some((file) => isIn(file, path))) ||
-    (paths.length > 0 && empty.length === paths.length)
+    unmatchedPaths.some((path) => !allFiles.some((file) => isIn(file, path))) ||
+    (paths.length > 0 && unmatchedPaths.length === paths.length)
   )
-    command.error(`no test file in: ${empty.join(', ')}`)
+    command.error(`no test file in: ${unmatchedPaths.join(', ')}`)
   const chosen = inGroup.filter((file) => paths.length === 0 || paths.some((path) => isIn(file, path)))
   const files = shardOf(chosen, ...shard)
-  if (flags.record === true && files.length < all.length)
+  if (flags.record === true && files.length < allFiles.length)
     command.error('--record needs every test: npm run test:all -- --record')
   return { files, ...flags }
 }

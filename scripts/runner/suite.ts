@@ -1,15 +1,15 @@
-/** Finds test files, and tells the suite of each from its name. */
+/** Finds test files, and determines each file's suite from its name. */
 import { globSync } from 'node:fs'
 import { ROOT } from '../root.ts'
 
 /**
- * In the order in which they run:
- * - `unit`: tests of single parts, in parallel.
- * - `python` (`*.python.test.ts`): like unit, for parts that are written in Python or start it.
- * - `network` (`*.network.test.ts`): like unit, but with whole networks in one process, either simulated or of real nodes on
- *   loopback. They take longer.
- * - `system` (`*.system.test.ts`): tests with real processes, Ray or root. ava.system.config.ts has their settings. The
- *   other suites need no root.
+ * The suites, in run order:
+ * - `unit`: tests of single modules, run in parallel.
+ * - `python` (`*.python.test.ts`): like unit, for code that is written in Python or starts it.
+ * - `network` (`*.network.test.ts`): like unit, but with entire networks in one process, either simulated or made of
+ *   real nodes on loopback. They take longer.
+ * - `system` (`*.system.test.ts`): tests with real processes, Ray or root. Their settings are in ava.system.config.ts.
+ *   The other suites need no root.
  */
 export const SUITES = ['unit', 'python', 'network', 'system'] as const
 export type SuiteName = (typeof SUITES)[number]

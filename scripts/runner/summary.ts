@@ -1,8 +1,11 @@
-/** The end of a test run's output. Readers of a long log begin there, so it repeats what was skipped and what failed. */
+/**
+ * The summary at the end of a test run. It repeats the skipped and failed tests, because people read a long log from
+ * the end.
+ */
 import { describeFailure, type FileResult } from './tally.ts'
 import { addTotals, closingLine } from './tap.ts'
 
-/** Its last line is `N passed, N failed`. */
+/** Formats the summary. Its last line is `N passed, N failed`. */
 export function summary(results: FileResult[]): string {
   const skips = results.flatMap((result) => result.skips)
   const failures = results.flatMap((result) => result.failures)

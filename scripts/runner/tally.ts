@@ -1,13 +1,13 @@
-/** Assigns the output of one AVA process to its test files. */
+/** Attributes the output of one AVA process to its test files. */
 import { readTapLine, skipReason, type Totals } from './tap.ts'
 
-/** What became of one test file. */
+/** The result of one test file. */
 export interface FileResult {
   file: string
   /** False if a test of the file failed, or if a failed hook or a crash of its worker may have kept one from running. */
   ok: boolean
   totals: Totals
-  /** Titles of skipped tests, which say what they need. */
+  /** The titles of skipped tests, each of which states its missing prerequisite. */
   skips: string[]
   failures: Failure[]
   ms: number
@@ -19,7 +19,7 @@ export interface Failure {
   lines: string[]
 }
 
-/** Enough for a message, a diff and a stack. The complete output is further up, where the test ran. */
+/** Enough for a message, a diff and a stack trace. The complete output is printed earlier, when the test fails. */
 const FAILURE_LINES = 200
 
 const MARKS = { passed: '✓', failed: '✗', skipped: '-', todo: '…' }
@@ -42,19 +42,20 @@ export class Tally {
 
   /** Reads and prints a line of `ava --tap`. */
   read(line: string, nowMs: number): void {
-    const read = readTapLine(line)
-    if (read.type === 'frame') return
-    if (read.type === 'detail') {
-      this.#print(`    ${read.text}`)
-      if (this.#failure !== undefined && this.#failure.lines.length < FAILURE_LINES) this.#failure.lines.push(read.text)
+    const parsed = readTapLine(line)
+    if (parsed.type === 'frame') return
+    if (parsed.type === 'detail') {
+      this.#print(`    ${parsed.text}`)
+      if (this.#failure !== undefined && this.#failure.lines.length < FAILURE_LINES)
+        this.#failure.lines.push(parsed.text)
       return
     }
-    const { type, title } = read
+    const { type, title } = parsed
     const result = this.#workers.flat().find(({ file }) => title.startsWith(titlePrefix(file)))
-    if (result === undefined) return this.#fail(this.#crashed(title), title)
-    this.#charge(result, nowMs)
+    if (result === undefined) return this.#fail(this.#filesAffectedByCrash(title), title)
+    this.#chargeTime(result, nowMs)
     if (type === 'failed') return this.#fail([result], title)
-    // A test that is skipped without a reason was switched off.
+    // A test that is skipped without a reason has been disabled, which counts as a failure.
     if (type === 'skipped' && skipReason(title) === undefined)
       return this.#fail([result], `${title}: skipped without a reason; its title must say what it needs: [needs root]`)
     this.#failure = undefined
@@ -65,29 +66,34 @@ export class Tally {
 
   /**
    * Returns the results. If AVA failed although no test did, that counts as a failure.
-   * @param how AVA's exit status, or the signal that ended it
-   * @param ended the first file of each worker that ended by itself, or whose timeout was reported
+   * @param exitStatus AVA's exit code, or the signal that killed it
+   * @param ended the first file of each worker that exited normally, or whose timeout was reported
    */
-  end(how: number | string, ended: ReadonlySet<string>, nowMs: number): FileResult[] {
+  end(exitStatus: number | string, ended: ReadonlySet<string>, nowMs: number): FileResult[] {
     const results = this.#workers.flat()
-    if (this.#last.result !== undefined) this.#charge(this.#last.result, nowMs)
-    if (how === 0) return results
+    if (this.#last.result !== undefined) this.#chargeTime(this.#last.result, nowMs)
+    if (exitStatus === 0) return results
     const leaking = this.#workers.filter(([head]) => !ended.has(head?.file ?? '')).flat()
     if (leaking.length > 0) {
-      const why = 'they could not be loaded, or left a socket, timer, worker or child process open:'
-      this.#fail(leaking, 'files that did not end by themselves', [why, ...leaking.map(({ file }) => file)])
-    } else if (results.every(({ ok }) => ok)) this.#fail(results, `AVA ended with ${how}, but no test failed`)
+      const explanation = 'they could not be loaded, or left a socket, timer, worker or child process open:'
+      this.#fail(leaking, 'files that did not end by themselves', [explanation, ...leaking.map(({ file }) => file)])
+    } else if (results.every(({ ok }) => ok)) this.#fail(results, `AVA ended with ${exitStatus}, but no test failed`)
     return results
   }
 
-  /** System tests run one at a time, so the time since the last result belongs to this one. */
-  #charge(result: FileResult, nowMs: number): void {
+  /**
+   * Charges the time since the last result to this file. That is accurate for system tests, which run one at a time.
+   */
+  #chargeTime(result: FileResult, nowMs: number): void {
     result.ms += nowMs - this.#last.atMs
     this.#last = { result, atMs: nowMs }
   }
 
-  /** The files that a crash affects: those of the worker that its title names, or else all. The named file is first. */
-  #crashed(title: string): FileResult[] {
+  /**
+   * The files that a crash affects: those in the worker of the file named in its title, or else all files. The named
+   * file comes first.
+   */
+  #filesAffectedByCrash(title: string): FileResult[] {
     const isNamed = ({ file }: FileResult): boolean => title.includes(file)
     const worker = this.#workers.find((results) => results.some(isNamed)) ?? this.#workers.flat()
     return [...worker.filter(isNamed), ...worker.filter((result) => !isNamed(result))]
@@ -110,7 +116,7 @@ export function describeFailure({ title, lines }: Failure): string {
   return [`  ${MARKS.failed} ${title}`, ...lines.map((line) => `    ${line}`)].join('\n')
 }
 
-/** How the titles of a file's tests begin; see ava-main.ts. */
+/** The prefix of the test titles of a file. See ava-main.ts. */
 export function titlePrefix(file: string): string {
   return `${file.replace(/\.test\.[jt]s$/, '').replaceAll('/', ' › ')} › `
 }

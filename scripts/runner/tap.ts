@@ -1,6 +1,6 @@
-/** Reads the output of `ava --tap` line by line, and writes the last line of a test run. */
+/** Parses the output of `ava --tap` line by line, and formats the last line of a test run. */
 
-/** Numbers of tests in one or more suites. */
+/** Test counts for one or more suites. */
 export interface Totals {
   passed: number
   failed: number
@@ -8,7 +8,7 @@ export interface Totals {
   todo: number
 }
 
-/** The content of one line. `frame` belongs to the TAP format, and `detail` is any other output between the results. */
+/** A parsed line. `frame` is TAP boilerplate, and `detail` is any other output between the results. */
 export type TapLine =
   | { type: 'passed' | 'failed' | 'skipped' | 'todo'; title: string }
   | { type: 'detail'; text: string }
@@ -18,8 +18,8 @@ export type TapLine =
 const RESULT = /^(not )?ok \d+ - (.*?)(?: # (SKIP|TODO))?$/
 
 /**
- * Lines of the TAP format: version, plan and summary. The summary is not used, because it counts `test.failing` twice.
- * AVA's note on its configuration file would stand before each system file.
+ * TAP boilerplate to ignore: the version, plan and summary. The summary is unusable because it counts `test.failing`
+ * twice. AVA's notice about its configuration file is ignored too, since it would precede every system test file.
  */
 const FRAME = /^( *\S Using configuration from .*|TAP version \d+|\d+\.\.\d+|# (tests|pass|skip|todo|fail) \d+|)$/
 
@@ -34,8 +34,8 @@ export function readTapLine(line: string): TapLine {
 }
 
 /**
- * What a skipped test needs according to its title, for example `[needs root, wireguard]`. Undefined if the title does
- * not say it.
+ * A skipped test's prerequisites, from a tag in its title such as `[needs root, wireguard]`. Undefined if there is no
+ * tag.
  */
 export function skipReason(title: string): string | undefined {
   return /\[(needs [^\]]+)\]/.exec(title)?.[1]

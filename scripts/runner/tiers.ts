@@ -1,4 +1,4 @@
-/** Decides which command runs a test file. */
+/** Assigns each test file to a tier, which determines the npm script that runs it. */
 import { type Durations, DURATIONS, secondsOf } from './durations.ts'
 import { suiteOf } from './suite.ts'
 
@@ -21,7 +21,7 @@ export const QUICK: readonly string[] = [
   'testnet/local/data.system.test.ts',
   'testnet/local/indexes.system.test.ts',
   'testnet/local/images-ray.system.test.ts',
-  // Nodes that have given up root.
+  // Nodes that have dropped root privileges.
   'testnet/local/confined.system.test.ts',
   // Services, the OpenAI API and studies.
   'testnet/local/serve.system.test.ts',
@@ -35,7 +35,7 @@ export const QUICK: readonly string[] = [
   'scripts/docs/readme.network.test.ts'
 ]
 
-/** A system file that takes at least this long is in the release tier. */
+/** A system test file that takes at least this long is in the release tier. */
 const RELEASE_SECONDS = 120
 
 export function tierOf(file: string, durations: Durations = DURATIONS): Tier {

@@ -1,10 +1,10 @@
-/** `swarm-testnet churn`: plays a churn schedule with the nodes of a running testnet. */
+/** `swarm-testnet churn`: replays a churn schedule on the nodes of a running testnet. */
 import { resolve } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import pc from 'picocolors'
 import { tableOf } from '../../node/app/format/table.ts'
 import { readTextFile, TextFileError } from '../../node/core/disk/text-file.ts'
-import { type ChurnReport, type DoneEvent, playSchedule } from '../local/churn.ts'
+import { type ChurnReport, type ExecutedEvent, playSchedule } from '../local/churn.ts'
 import { TestnetError } from '../local/command.ts'
 import { defaultTestnetDir } from '../local/state.ts'
 import { Testnet } from '../local/testnet.ts'
@@ -18,33 +18,35 @@ interface Options {
   json?: true
 }
 
-/** Adds the command. */
+/** Registers the `churn` command. */
 export function addChurn(program: Command): void {
   program
     .command('churn <schedule>')
     .description('kill, stop, freeze and restart testnet nodes according to a schedule or trace, then check their logs')
     .option('--dir <folder>', 'testnet directory', defaultTestnetDir())
-    .option('--speed <x>', 'playback speed multiplier', speedOf, 1)
+    .option('--speed <x>', 'playback speed multiplier', parseSpeed, 1)
     .option('--json', 'print the result as JSON on stdout')
     .action(churn)
 }
 
 async function churn(file: string, options: Options): Promise<void> {
-  const schedule = read(file)
+  const schedule = loadSchedule(file)
   const testnet = Testnet.open(resolve(options.dir))
   const stop = new AbortController()
   process.once('SIGINT', () => stop.abort())
   const { events, durationMs, model } = schedule
-  log(`${model}: ${events.length} events over ${minutes(durationMs / options.speed)}; press Ctrl+C to stop early`)
+  log(
+    `${model}: ${events.length} events over ${formatDuration(durationMs / options.speed)}; press Ctrl+C to stop early`
+  )
   let done = 0
-  const onEvent = (event: DoneEvent): void => log(formatEvent(event, ++done, events.length))
+  const onEvent = (event: ExecutedEvent): void => log(formatEvent(event, ++done, events.length))
   const report = await playSchedule(testnet, schedule, { speed: options.speed, onEvent, signal: stop.signal })
   if (options.json === true) console.log(JSON.stringify(report))
   else console.log(formatReport(report))
   if (report.violations.length > 0 || report.failures.length > 0) process.exitCode = 1
 }
 
-function read(file: string): Schedule {
+function loadSchedule(file: string): Schedule {
   let text: string
   try {
     text = readTextFile(file)
@@ -59,11 +61,11 @@ function read(file: string): Schedule {
   return isSchedule(text) || text.trim() === '' ? readSchedule(file, text) : readTrace(file, text)
 }
 
-function formatEvent({ node, event, isNew, atMs, lateMs, error }: DoneEvent, done: number, all: number): string {
+function formatEvent({ node, event, isNew, atMs, lateMs, error }: ExecutedEvent, done: number, total: number): string {
   const mark = error === undefined ? pc.green('✓') : pc.red('✗')
-  const what = `${event} ${node.name}${isNew ? ' (as a new node)' : ''}`
-  const late = lateMs >= 1000 ? pc.yellow(`, ${(lateMs / 1000).toFixed(1)} s late`) : ''
-  return `${mark} ${(atMs / 1000).toFixed(1).padStart(7)} s  ${what} (${done} of ${all}${late})${error === undefined ? '' : `: ${error}`}`
+  const action = `${event} ${node.name}${isNew ? ' (as a new node)' : ''}`
+  const lateNote = lateMs >= 1000 ? pc.yellow(`, ${(lateMs / 1000).toFixed(1)} s late`) : ''
+  return `${mark} ${(atMs / 1000).toFixed(1).padStart(7)} s  ${action} (${done} of ${total}${lateNote})${error === undefined ? '' : `: ${error}`}`
 }
 
 function formatReport(report: ChurnReport): string {
@@ -87,17 +89,17 @@ function formatReport(report: ChurnReport): string {
   ].join('\n')
 }
 
-function minutes(ms: number): string {
+function formatDuration(ms: number): string {
   return ms < 120_000 ? `${(ms / 1000).toFixed(1)} s` : `${(ms / 60_000).toFixed(1)} min`
 }
 
-function speedOf(text: string): number {
+function parseSpeed(text: string): number {
   const value = Number(text)
   if (value > 0 && value <= 1e6) return value
   throw new InvalidArgumentError('expected a number above 0, like 60 for an hour in a minute.')
 }
 
-/** Writes a line about the progress to stderr. Stdout is for the result. */
+/** Writes a progress line to stderr. Stdout is reserved for the result. */
 function log(line: string): void {
   process.stderr.write(`${line}\n`)
 }

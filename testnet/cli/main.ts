@@ -1,4 +1,4 @@
-/** The main file of `swarm-testnet`. */
+/** The entry point of `swarm-testnet`. */
 import '../../node/core/no-inspector.ts'
 import { execute } from '../../node/app/command/command.ts'
 import { exitOnClosedPipe } from '../../node/app/terminal/output.ts'

@@ -1,11 +1,11 @@
-/** The command `swarm-testnet`: many real nodes on one machine. */
+/** The `swarm-testnet` command, which runs many real nodes on one machine. */
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import { resolve } from 'node:path'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import pc from 'picocolors'
 import { tableOf } from '../../node/app/format/table.ts'
-import { COMMANDS_FOLDER, TYPED } from '../../node/core/installation.ts'
+import { COMMANDS_FOLDER, SUGGESTED_COMMANDS } from '../../node/core/installation.ts'
 import { addChurn } from './churn.ts'
 import { NAT_MIXES, type NatMix } from '../local/homes-plan.ts'
 import { TestnetError } from '../local/command.ts'
@@ -16,13 +16,13 @@ import { waitForProviders } from '../local/providers.ts'
 import { Testnet } from '../local/testnet.ts'
 import { addSim } from './sim.ts'
 
-const FIND_PROVIDERS_MS = 120_000
+const FIND_PROVIDERS_TIMEOUT_MS = 120_000
 
-interface Common {
+interface CommonOptions {
   dir: string
   json?: true
 }
-interface UpOptions extends Common {
+interface UpOptions extends CommonOptions {
   peers: number
   requesters: number
   seed: number
@@ -37,34 +37,34 @@ interface UpOptions extends Common {
   delay?: number
 }
 
-/** The whole command line. */
+/** The root command. */
 export const program: Command = new Command('swarm-testnet')
   .description('run a testnet of real Swarm nodes on this machine, each in its own network namespace')
   .enablePositionalOptions()
   .exitOverride()
   .configureOutput({ writeErr: () => {}, outputError: () => {} })
 
-function integer(least: number): (text: string) => number {
+function integerParser(min: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
-    if (!Number.isInteger(value) || value < least)
-      throw new InvalidArgumentError(`expected an integer of at least ${least}.`)
+    if (!Number.isInteger(value) || value < min)
+      throw new InvalidArgumentError(`expected an integer of at least ${min}.`)
     return value
   }
 }
 
-function common(command: Command): Command {
+function withCommonOptions(command: Command): Command {
   return command
     .option('--dir <folder>', 'testnet directory', defaultTestnetDir())
     .option('--json', 'print the result as JSON on stdout')
 }
 
-common(program.command('up').description('start a testnet'))
-  .option('--peers <n>', 'number of providers', integer(1), 3)
-  .option('--requesters <n>', 'number of nodes that only submit jobs', integer(0), 1)
-  .option('--seed <n>', 'random seed for names and regions', integer(0), 1)
-  .option('--cpus <n>', 'CPU cores that each provider offers', integer(1), 1)
-  .option('--memory <mib>', 'memory in MiB that each provider offers', integer(256), 2048)
+withCommonOptions(program.command('up').description('start a testnet'))
+  .option('--peers <n>', 'number of providers', integerParser(1), 3)
+  .option('--requesters <n>', 'number of nodes that only submit jobs', integerParser(0), 1)
+  .option('--seed <n>', 'random seed for names and regions', integerParser(0), 1)
+  .option('--cpus <n>', 'CPU cores that each provider offers', integerParser(1), 1)
+  .option('--memory <mib>', 'memory in MiB that each provider offers', integerParser(256), 2048)
   .option('--claim <gpus>', "fake GPUs that each provider advertises, for example 'A100:80GB:1'")
   .option('--python <versions>', "Python versions, assigned to the providers round-robin, for example '3.12,3.12,3.11'")
   .addOption(
@@ -72,7 +72,7 @@ common(program.command('up').description('start a testnet'))
       '--homes <n>',
       'emulate home networks: this many providers and the requester, each behind its own NAT router'
     )
-      .argParser(integer(1))
+      .argParser(integerParser(1))
       .conflicts('peers')
   )
   .addOption(
@@ -84,14 +84,14 @@ common(program.command('up').description('start a testnet'))
   .option(
     '--meeting-points <n>',
     'number of public bootstrap and relay nodes for the home networks (default: 2)',
-    integer(1)
+    integerParser(1)
   )
-  .option('--rate <mbits>', 'bandwidth of each home network in Mbit/s, in both directions', integer(1))
-  .option('--delay <ms>', 'one-way latency between home networks, in milliseconds', integer(1))
+  .option('--rate <mbits>', 'bandwidth of each home network in Mbit/s, in both directions', integerParser(1))
+  .option('--delay <ms>', 'one-way latency between home networks, in milliseconds', integerParser(1))
   .action(async (options: UpOptions) => {
     const started = performance.now()
     const homes = homeOptions(options)
-    const shape: TestnetOptions = {
+    const testnetOptions: TestnetOptions = {
       dir: resolve(options.dir),
       providers: options.homes ?? options.peers,
       requesters: options.requesters,
@@ -101,30 +101,32 @@ common(program.command('up').description('start a testnet'))
       env: (index, role) => (role === 'provider' ? providerSettings(options, index) : {}),
       ...(homes === undefined ? {} : { homes })
     }
-    checkVacant(shape.dir, planTestnet(shape))
-    const testnet = await Testnet.up(shape, ({ node }) => log(`  ${pc.green('✓')} ${node.name} at ${node.address}`))
-    // On a busy machine the adverts are stored seconds after the nodes have connected.
+    checkVacant(testnetOptions.dir, planTestnet(testnetOptions))
+    const testnet = await Testnet.up(testnetOptions, ({ node }) =>
+      log(`  ${pc.green('✓')} ${node.name} at ${node.address}`)
+    )
+    // On a busy machine, storing the providers' adverts can take several seconds after the nodes connect.
     const requesters = testnet.nodes.filter(({ role }) => role === 'requester')
-    await waitForProviders(testnet, requesters, FIND_PROVIDERS_MS)
+    await waitForProviders(testnet, requesters, FIND_PROVIDERS_TIMEOUT_MS)
     log(`${testnet.nodes.length} nodes up after ${((performance.now() - started) / 1000).toFixed(1)} s`)
     await printStatus(testnet, options)
     if (options.json !== true) log(nextSteps(testnet))
   })
 
-common(program.command('status').description('show all nodes with their peers and leases')).action(
-  async (options: Common) => {
+withCommonOptions(program.command('status').description('show all nodes with their peers and leases')).action(
+  async (options: CommonOptions) => {
     await printStatus(Testnet.open(resolve(options.dir)), options)
   }
 )
 
-common(program.command('down').description('stop all nodes and remove everything that the testnet created')).action(
-  async (options: Common) => {
-    const testnet = Testnet.open(resolve(options.dir))
-    await testnet.down()
-    if (options.json === true) console.log(JSON.stringify({ down: testnet.id }))
-    else log(`testnet ${testnet.id} was removed`)
-  }
-)
+withCommonOptions(
+  program.command('down').description('stop all nodes and remove everything that the testnet created')
+).action(async (options: CommonOptions) => {
+  const testnet = Testnet.open(resolve(options.dir))
+  await testnet.down()
+  if (options.json === true) console.log(JSON.stringify({ down: testnet.id }))
+  else log(`testnet ${testnet.id} was removed`)
+})
 
 for (const [verb, text] of [
   ['kill', 'kill a node with SIGKILL'],
@@ -133,27 +135,29 @@ for (const [verb, text] of [
   ['cut', 'disconnect a node, its uplink (line:NODE) or its router (router:NODE)'],
   ['join', 'reconnect after `cut`']
 ] as const) {
-  common(program.command(`${verb} <node>`).description(text)).action(async (which: string, options: Common) => {
-    const testnet = Testnet.open(resolve(options.dir))
-    if (verb === 'cut' || verb === 'join') await connect(testnet, which, verb === 'join')
-    else await testnet[verb](testnet.node(which))
-    await printStatus(testnet, options)
-  })
+  withCommonOptions(program.command(`${verb} <node>`).description(text)).action(
+    async (target: string, options: CommonOptions) => {
+      const testnet = Testnet.open(resolve(options.dir))
+      if (verb === 'cut' || verb === 'join') await setConnectivity(testnet, target, verb === 'join')
+      else await testnet[verb](testnet.node(target))
+      await printStatus(testnet, options)
+    }
+  )
 }
 
-common(program.command('renumber <node>').description("change the public IP address of a node's home network")).action(
-  async (which: string, options: Common) => {
-    const testnet = Testnet.open(resolve(options.dir))
-    await testnet.changeAddress(testnet.node(which))
-    await printStatus(testnet, options)
-  }
-)
+withCommonOptions(
+  program.command('renumber <node>').description("change the public IP address of a node's home network")
+).action(async (target: string, options: CommonOptions) => {
+  const testnet = Testnet.open(resolve(options.dir))
+  await testnet.changeAddress(testnet.node(target))
+  await printStatus(testnet, options)
+})
 
-/** Cuts or reconnects what a name stands for: `NODE`, `line:NODE` or `router:NODE`. */
-async function connect(testnet: Testnet, which: string, connected: boolean): Promise<void> {
-  const [, part, name = which] = /^(line|router):(.*)$/.exec(which) ?? []
+/** Disconnects or reconnects a target: a node (`NODE`), its uplink (`line:NODE`) or its router (`router:NODE`). */
+async function setConnectivity(testnet: Testnet, target: string, connected: boolean): Promise<void> {
+  const [, part, name = target] = /^(line|router):(.*)$/.exec(target) ?? []
   const node = testnet.node(name)
-  if (part === 'line') await testnet.setLine(node, connected)
+  if (part === 'line') await testnet.setHomeUplink(node, connected)
   else if (part === 'router') await testnet.setPower(node, connected)
   else await testnet.setConnected(node, connected)
 }
@@ -163,9 +167,9 @@ program
   .description("run a command in a node's network namespace, with its settings")
   .option('--dir <folder>', 'testnet directory', defaultTestnetDir())
   .passThroughOptions()
-  .action((which: string, argv: string[], options: Common) => {
+  .action((target: string, argv: string[], options: CommonOptions) => {
     const testnet = Testnet.open(resolve(options.dir))
-    const node = testnet.node(which)
+    const node = testnet.node(target)
     const [file, ...args] = inNamespace(node.namespace, argv.length > 0 ? argv : [process.env.SHELL ?? 'sh'])
     const env = testnetEnvironment(node.env)
     // Makes the command `swarm` available, as it is for users of real nodes.
@@ -182,7 +186,7 @@ program
 addChurn(program)
 addSim(program)
 
-/** The network of homes that the flags ask for, if they do. */
+/** The options for emulated home networks, or undefined without `--homes`. */
 function homeOptions({ homes, nat = 'easy', meetingPoints, rate, delay }: UpOptions): HomeOptions | undefined {
   if (homes !== undefined)
     return {
@@ -196,22 +200,22 @@ function homeOptions({ homes, nat = 'easy', meetingPoints, rate, delay }: UpOpti
   return undefined
 }
 
-/** Settings of a provider that follow from the flags. */
+/** A provider's environment variables, derived from the flags. */
 function providerSettings({ claim, python }: UpOptions, index: number): Record<string, string> {
   const pythons = python?.split(',').map((one) => one.trim()) ?? []
-  const own = pythons[index % pythons.length]
+  const pythonVersion = pythons[index % pythons.length]
   return {
     ...(claim === undefined ? {} : { SWARM_CLAIM_GPUS: claim }),
-    ...(own === undefined ? {} : { SWARM_PYTHON: own })
+    ...(pythonVersion === undefined ? {} : { SWARM_PYTHON: pythonVersion })
   }
 }
 
-/** Writes a line for people to stderr. Stdout is for the result. */
+/** Writes a status line to stderr. Stdout is reserved for the result. */
 function log(line: string): void {
   process.stderr.write(`${line}\n`)
 }
 
-async function printStatus(testnet: Testnet, options: Common): Promise<void> {
+async function printStatus(testnet: Testnet, options: CommonOptions): Promise<void> {
   const rows = await Promise.all(testnet.nodes.map(async (node) => ({ node, status: await testnet.status(node) })))
   if (options.json === true) {
     console.log(
@@ -231,7 +235,7 @@ async function printStatus(testnet: Testnet, options: Common): Promise<void> {
     { head: 'node', cell: ({ node }) => node.name },
     { head: 'role', cell: ({ node }) => node.role },
     { head: 'address', cell: ({ node }) => addressOf(testnet, node) },
-    { head: 'peer', cell: ({ node, status }) => status?.peer.slice(-8) ?? state(testnet, node) },
+    { head: 'peer', cell: ({ node, status }) => status?.peer.slice(-8) ?? unreachableLabel(testnet, node) },
     { head: 'peers', right: true, cell: ({ status }) => status?.connectedPeers ?? '' },
     { head: 'leases', right: true, cell: ({ status }) => status?.provider.leases.length ?? '' }
   ])
@@ -239,7 +243,7 @@ async function printStatus(testnet: Testnet, options: Common): Promise<void> {
   const missing = rows.flatMap(({ node, status }) =>
     node.role === 'provider' && status !== undefined ? [status.provider.settings.runtimeMissing] : []
   )
-  for (const what of new Set(missing)) if (what !== '') log(pc.yellow(`providers offer nothing: ${what}`))
+  for (const reason of new Set(missing)) if (reason !== '') log(pc.yellow(`providers offer nothing: ${reason}`))
 }
 
 function addressOf(testnet: Testnet, node: NodePlan): string {
@@ -247,19 +251,19 @@ function addressOf(testnet: Testnet, node: NodePlan): string {
   return router === undefined ? node.address : `${node.address} behind ${router.address} (${router.nat})`
 }
 
-function state(testnet: Testnet, node: NodePlan): string {
+function unreachableLabel(testnet: Testnet, node: NodePlan): string {
   return testnet.running(node) ? 'not responding' : 'down'
 }
 
 function nextSteps(testnet: Testnet): string {
-  const who = testnet.nodes.find((node) => node.role === 'requester') ?? testnet.nodes[0]
-  const at = testnet.dir === defaultTestnetDir() ? '' : ` --dir ${testnet.dir}`
+  const exampleNode = testnet.nodes.find((node) => node.role === 'requester') ?? testnet.nodes[0]
+  const dirFlag = testnet.dir === defaultTestnetDir() ? '' : ` --dir ${testnet.dir}`
   return [
     '',
     'Try next:',
-    `  ${TYPED.testnet} exec${at} ${who?.name} swarm run --nodes 2 --cpus 1 --memory 1GB --working-dir testnet/examples/train -- python train.py`,
-    `  ${TYPED.testnet} exec${at} ${who?.name} swarm providers`,
-    `  ${TYPED.testnet} kill${at} ${testnet.nodes[0]?.name}`,
-    `  ${TYPED.testnet} down${at}`
+    `  ${SUGGESTED_COMMANDS.testnet} exec${dirFlag} ${exampleNode?.name} swarm run --nodes 2 --cpus 1 --memory 1GB --working-dir testnet/examples/train -- python train.py`,
+    `  ${SUGGESTED_COMMANDS.testnet} exec${dirFlag} ${exampleNode?.name} swarm providers`,
+    `  ${SUGGESTED_COMMANDS.testnet} kill${dirFlag} ${testnet.nodes[0]?.name}`,
+    `  ${SUGGESTED_COMMANDS.testnet} down${dirFlag}`
   ].join('\n')
 }

@@ -1,6 +1,7 @@
 /**
- * Makes the outside of a Slurm cluster an internet with one public node. It is a namespace without a route out, and every
- * network in it only dials out. The compute node reaches only the login node.
+ * Turns the network outside a Slurm test cluster into an emulated internet with one public node. It is a namespace with
+ * no external route, and every network attached to it allows only outbound connections. The compute node can reach only
+ * the login node.
  */
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,11 +21,11 @@ const FIREWALL = `table ip wan {
   chain in { type filter hook prerouting priority 0; iif wan ct state new drop; }
 }`
 
-export function eventually<T>(what: string, done: () => Promise<T | undefined>): Promise<T> {
-  return until(what, async () => (await done()) || sleep(2000, undefined), 600_000)
+export function eventually<T>(description: string, check: () => Promise<T | undefined>): Promise<T> {
+  return until(description, async () => (await check()) || sleep(2000, undefined), 600_000)
 }
 
-/** Starts a node, and waits until others can reach it. */
+/** Starts a node, and waits until it is reachable through a relay. */
 export async function goOnline(machine: TestMachine, ...flags: string[]): Promise<TestMachine> {
   await machine.start(...flags)
   await eventually('a relay', async () => (await machine.json<NodeStatus>('status')).reach?.relays[0])
@@ -32,11 +33,11 @@ export async function goOnline(machine: TestMachine, ...flags: string[]): Promis
 }
 
 export class Internet {
-  /** For nodes that join through the public one, with the address rules of real nodes. */
+  /** Settings for nodes that join through the public node, with the address rules of production nodes. */
   readonly settings: Variables = { SWARM_PROFILE: 'public' }
   readonly #cluster: SlurmCluster
   readonly #hosts: Host[] = []
-  #networks = 0
+  #networkCount = 0
 
   constructor(cluster: SlurmCluster) {
     this.#cluster = cluster
@@ -61,19 +62,22 @@ export class Internet {
   /** Gives the network namespace of a process a public address, NAT and a firewall. */
   async plugIn(pid: number): Promise<void> {
     const { outside } = this.#cluster
-    const n = ++this.#networks
+    const n = ++this.#networkCount
     const gateway = `198.51.100.${4 * n + 1}`
-    const own = `198.51.100.${4 * n + 2}`
+    const publicAddress = `198.51.100.${4 * n + 2}`
     const script = `PATH=/usr/sbin:/usr/bin
       ip link add wan type veth peer name net${n} netns ${outside.pid}
-      ip addr add ${own}/30 dev wan; ip link set wan up; ip route replace default via ${gateway}
+      ip addr add ${publicAddress}/30 dev wan; ip link set wan up; ip route replace default via ${gateway}
       nft '${FIREWALL}'`
     await output(['nsenter', '-t', String(pid), '-n', 'sh', '-ec', script])
     await outside.sh(`ip addr add ${gateway}/30 dev net${n}; ip link set net${n} up`)
   }
 
-  /** A user without root, behind a NAT router of her own. With SWARM_SANDBOX, her machine is a provider. */
-  async home(name: string, more: Variables = {}): Promise<TestMachine> {
+  /**
+   * Creates an unprivileged user's machine behind its own NAT router. If `extraEnv` sets SWARM_SANDBOX, the machine is
+   * a provider.
+   */
+  async home(name: string, extraEnv: Variables = {}): Promise<TestMachine> {
     const { site } = this.#cluster
     const router = await Host.start(`${name}-router`, site.folder)
     const host = await Host.start(name, site.folder)
@@ -81,13 +85,16 @@ export class Internet {
     await this.plugIn(router.pid)
     await router.link('192.168.1.1', host, '192.168.1.2')
     await router.sh('echo 1 > /proc/sys/net/ipv4/ip_forward')
-    const isProvider = 'SWARM_SANDBOX' in more
+    const isProvider = 'SWARM_SANDBOX' in extraEnv
     if (isProvider) {
       const home = join(site.folder, name, 'home')
       await mkdir(home, { recursive: true })
       await setUpHome(home, home)
     }
-    const { place } = await this.#cluster.laptop({ ...this.settings, SWARM_OFFER: String(isProvider), ...more }, name)
+    const { place } = await this.#cluster.laptop(
+      { ...this.settings, SWARM_OFFER: String(isProvider), ...extraEnv },
+      name
+    )
     const user = ['setpriv', `--reuid=${place.uid}`, `--regid=${place.uid}`, '--clear-groups']
     return new TestMachine({ ...place, enter: () => [...host.enter(), ...user] })
   }

@@ -1,54 +1,68 @@
-/** Reads when jobs arrive, from a file with one time in each line or from a table with a column of them. */
+/** Reads job arrival times from a file with one time per line, or from a table with a time column. */
 import { readTable } from '../sim/churn/trace-table.ts'
-import { isTime, mayHaveThousands, momentMs, THOUSANDS, unitOf, wordsOf } from '../sim/churn/trace-time.ts'
+import {
+  isTime,
+  mayHaveThousands,
+  parseTimestampMs,
+  THOUSANDS_SEPARATOR_ERROR,
+  unitOf,
+  wordsOf
+} from '../sim/churn/trace-time.ts'
 import { UsageError } from '../../node/app/command/errors.ts'
 
-/** Headings that name the column. */
-const NAMES = /^(arrivals?|arrived|submit|submitted|submission|time|timestamp|start|started)\b/
-/** Later times than this are moments since 1970, and the first of them is the beginning. */
-const LATEST_MS = 30 * 365 * 86_400_000
+/** Matches the header of the time column. */
+const TIME_HEADER = /^(arrivals?|arrived|submit|submitted|submission|time|timestamp|start|started)\b/
+/** Larger values are Unix timestamps, which are converted to offsets from the first one. */
+const MAX_RELATIVE_TIME_MS = 30 * 365 * 86_400_000
 
 /**
- * The times in ms. Plain numbers are seconds from the beginning.
- * @param file how messages call the file
+ * Returns the arrival times in ms. Plain numbers in the file are seconds since the start.
+ * @param file the file name, for error messages
  * @throws UsageError
  */
 export function readArrivals(file: string, text: string): number[] {
   const { rows, separator } = readTable(text.replaceAll(/#.*/g, ''))
-  const [first] = rows
-  if (first === undefined) throw new UsageError(`${file}: the file is empty`, 'write one time in seconds on each line')
-  const hasHeading = !first.cells.some(isTime)
-  const names = first.cells.map((cell) => wordsOf(cell))
-  const at = first.cells.length === 1 ? 0 : hasHeading ? names.findIndex((words) => NAMES.test(words.join(' '))) : -1
-  if (at === -1)
+  const [firstRow] = rows
+  if (firstRow === undefined)
+    throw new UsageError(`${file}: the file is empty`, 'write one time in seconds on each line')
+  const hasHeading = !firstRow.cells.some(isTime)
+  const headerWords = firstRow.cells.map((cell) => wordsOf(cell))
+  const timeColumn =
+    firstRow.cells.length === 1
+      ? 0
+      : hasHeading
+        ? headerWords.findIndex((words) => TIME_HEADER.test(words.join(' ')))
+        : -1
+  if (timeColumn === -1)
     throw new UsageError(
-      `${file}, line ${first.line}: which of the ${first.cells.length} columns has the times?`,
+      `${file}, line ${firstRow.line}: which of the ${firstRow.cells.length} columns has the times?`,
       hasHeading ? `rename its heading: time` : 'leave only that column, or add a header row: time'
     )
-  const unitMs = hasHeading ? unitOf(names[at] ?? []) : undefined
-  const below = hasHeading ? rows.slice(1) : rows
-  // R writes names of rows without a heading, so that each row has a cell more.
-  const shift = separator === '' && below[0]?.cells.length === first.cells.length + 1 ? 1 : 0
-  let before = -Infinity
-  const moments = below.map(({ line, cells }) => {
-    if (cells.slice(first.cells.length + shift).some((cell) => cell !== ''))
+  const unitMs = hasHeading ? unitOf(headerWords[timeColumn] ?? []) : undefined
+  const dataRows = hasHeading ? rows.slice(1) : rows
+  // R writes row names without a header, so each data row has one extra cell.
+  const shift = separator === '' && dataRows[0]?.cells.length === firstRow.cells.length + 1 ? 1 : 0
+  let previousMs = -Infinity
+  const timesMs = dataRows.map(({ line, cells }) => {
+    if (cells.slice(firstRow.cells.length + shift).some((cell) => cell !== ''))
       throw new UsageError(
-        `${file}, line ${line}: it has ${cells.length} columns, and line ${first.line} has ${first.cells.length}`,
+        `${file}, line ${line}: it has ${cells.length} columns, and line ${firstRow.line} has ${firstRow.cells.length}`,
         'write decimals with a point, like 1.5'
       )
-    const cell = cells[at + shift] ?? ''
-    if (mayHaveThousands(cell, separator)) throw new UsageError(`${file}, line ${line}: '${cell}' ${THOUSANDS}`)
-    const moment = momentMs(cell, unitMs)
-    if (moment === undefined || moment < 0)
+    const cell = cells[timeColumn + shift] ?? ''
+    if (mayHaveThousands(cell, separator))
+      throw new UsageError(`${file}, line ${line}: '${cell}' ${THOUSANDS_SEPARATOR_ERROR}`)
+    const timeMs = parseTimestampMs(cell, unitMs)
+    if (timeMs === undefined || timeMs < 0)
       throw new UsageError(
         `${file}, line ${line}: '${cell}' is not a time of at least 0`,
         'write seconds, or dates like 2026-01-31T10:00:00Z'
       )
-    if (moment < before)
+    if (timeMs < previousMs)
       throw new UsageError(`${file}, line ${line}: this time is earlier than the previous one: sort the lines`)
-    before = moment
-    return moment
+    previousMs = timeMs
+    return timeMs
   })
-  const begin = (moments[0] ?? 0) > LATEST_MS ? (moments[0] ?? 0) : 0
-  return moments.map((moment) => Math.round(moment - begin))
+  const originMs = (timesMs[0] ?? 0) > MAX_RELATIVE_TIME_MS ? (timesMs[0] ?? 0) : 0
+  return timesMs.map((timeMs) => Math.round(timeMs - originMs))
 }

@@ -1,4 +1,4 @@
-/** Turns a scenario's field `churn` into the churn model or schedule that the simulator takes. */
+/** Converts a scenario's `churn` field into a churn model or schedule for the simulator. */
 import { readSchedule, ScheduleError } from '../sim/churn/schedule-file.ts'
 import { readTrace, TraceError } from '../sim/churn/trace.ts'
 import { CHURN_MODELS, type ChurnModel, plainModel } from '../sim/churn/model.ts'
@@ -11,37 +11,38 @@ import type { ChurnFile } from './schema.ts'
 import { part } from './units.ts'
 
 /**
- * Resolves a field `churn`; undefined means that nodes never leave.
- * @throws UsageError for a trace or schedule that cannot be read
+ * Resolves a `churn` field. Returns undefined if nodes never leave.
+ * @param location the field's location, for error messages
+ * @throws UsageError if a trace or schedule cannot be read
  */
-export function churnSpec(given: ChurnFile | undefined, files: Files, at: string): ChurnSpec | undefined {
-  if (given === undefined || given === 'none') return undefined
-  if (typeof given === 'string') return namedChurn(given, files, at)
-  const { scale = 1, stable } = given
-  const base = given.model === undefined ? modelFromDistributions(given) : namedModel(given.model, files, at)
+export function churnSpec(churn: ChurnFile | undefined, files: Files, location: string): ChurnSpec | undefined {
+  if (churn === undefined || churn === 'none') return undefined
+  if (typeof churn === 'string') return namedChurn(churn, files, location)
+  const { scale = 1, stable } = churn
+  const base = churn.model === undefined ? modelFromDistributions(churn) : namedModel(churn.model, files, location)
   return { type: 'model', model: withStable(stretched(base, scale), stable === undefined ? 0 : part(stable)) }
 }
 
-function namedChurn(given: string, files: Files, at: string): ChurnSpec {
-  const [, kind, file = ''] = /^(trace|schedule):(.+)$/.exec(given) ?? []
-  if (kind === undefined) return { type: 'model', model: CHURN_MODELS[given] as ChurnModel }
+function namedChurn(churn: string, files: Files, location: string): ChurnSpec {
+  const [, kind, file = ''] = /^(trace|schedule):(.+)$/.exec(churn) ?? []
+  if (kind === undefined) return { type: 'model', model: CHURN_MODELS[churn] as ChurnModel }
   try {
-    const text = files.text(file, at)
+    const text = files.text(file, location)
     return kind === 'trace'
       ? { type: 'trace', schedule: readTrace(file, text) }
       : { type: 'schedule', schedule: readSchedule(file, text) }
   } catch (cause) {
     if (cause instanceof TraceError || cause instanceof ScheduleError)
-      throw new UsageError(`${at}: ${cause.message}`, '', { cause })
+      throw new UsageError(`${location}: ${cause.message}`, '', { cause })
     throw cause
   }
 }
 
-function namedModel(name: string, files: Files, at: string): ChurnModel {
+function namedModel(name: string, files: Files, location: string): ChurnModel {
   const model = CHURN_MODELS[name]
   if (model !== undefined) return model
-  files.text(name.slice('trace:'.length), at)
-  throw new UsageError(`${at}: a trace has no scale; write churn: ${name}`)
+  files.text(name.slice('trace:'.length), location)
+  throw new UsageError(`${location}: a trace has no scale; write churn: ${name}`)
 }
 
 function modelFromDistributions({
@@ -54,7 +55,7 @@ function modelFromDistributions({
   return plainModel(readDistribution(on) as Distribution, readDistribution(off) as Distribution, options)
 }
 
-/** A copy of the model in which every session and every absence is `factor` times as long. */
+/** A copy of the model in which all online and offline periods are `factor` times as long. */
 function stretched(model: ChurnModel, factor: number): ChurnModel {
   if (factor === 1) return model
   const { zones, gang } = model
@@ -73,7 +74,7 @@ function stretched(model: ChurnModel, factor: number): ChurnModel {
   }
 }
 
-/** A copy of the model in which a part of the nodes online never leaves. */
+/** A copy of the model in which the given fraction of the online nodes never leaves. */
 function withStable(model: ChurnModel, stable: number): ChurnModel {
   if (stable === 0) return model
   const rest = model.classes.map((each) => ({ ...each, share: each.share * (1 - stable) }))

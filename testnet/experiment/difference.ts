@@ -9,7 +9,9 @@ import { estimate } from './estimate.ts'
 import type { SummaryCell } from './summary.ts'
 import { keyOf } from './table.ts'
 
-/** The difference of one value: the mean of B minus A over all pairs, with its 95 % t interval. */
+/**
+ * The difference in one statistic: the mean of B minus A over all pairs, with its 95 % Student's t confidence interval.
+ */
 export interface Difference {
   metric: string
   statistic: string
@@ -20,12 +22,12 @@ export interface Difference {
   /** Bounds of the interval; null if there are too few pairs. */
   low: number | null
   high: number | null
-  /** The smallest and the largest difference of a pair. */
+  /** The minimum and maximum difference over the pairs. */
   least: number
   most: number
   /** Number of pairs. */
   n: number
-  /** The interval does not contain 0. */
+  /** True if the difference is significant: the interval does not contain 0. */
   isClear: boolean
   /** `A better`, `B better`, `differs`, or empty. */
   verdict: string
@@ -44,9 +46,9 @@ export function compareCells(a: SummaryCell, b: SummaryCell): CellDifference {
   const seeds = a.seeds.filter((seed) => b.seeds.includes(seed))
   if (seeds.length === 0)
     throw new UsageError('the two have no seed in common, so there are no pairs', 'run both with the same --seeds')
-  const others = new Map(b.rows.map((row) => [keyOf(row), row]))
+  const rowsOfB = new Map(b.rows.map((row) => [keyOf(row), row]))
   const rows = a.rows.flatMap((row): Difference[] => {
-    const other = others.get(keyOf(row))
+    const other = rowsOfB.get(keyOf(row))
     const pairs = seeds.flatMap((seed): Array<[number, number]> => {
       const left = row.values[a.seeds.indexOf(seed)]
       const right = other?.values[b.seeds.indexOf(seed)]
@@ -55,8 +57,8 @@ export function compareCells(a: SummaryCell, b: SummaryCell): CellDifference {
     if (pairs.length === 0) return []
     return [difference(row, pairs)]
   })
-  const plain = ({ cell, parameters }: SummaryCell): CellDifference['a'] => ({ cell, parameters })
-  return { a: plain(a), b: plain(b), seeds, rows }
+  const identify = ({ cell, parameters }: SummaryCell): CellDifference['a'] => ({ cell, parameters })
+  return { a: identify(a), b: identify(b), seeds, rows }
 }
 
 function difference(
@@ -68,12 +70,12 @@ function difference(
   const { value, low, high, least, most, n } = estimate(right.map((one, index) => one - (left[index] as number)))
   const isClear = low !== null && high !== null && (low > 0 || high < 0)
   const better = statistic === 'n' ? undefined : metricOf(metric)?.better
-  const isMore = value > 0
+  const isBHigher = value > 0
   const verdict = !isClear
     ? ''
     : better === undefined
       ? 'differs'
-      : (better === 'more') === isMore
+      : (better === 'more') === isBHigher
         ? 'B better'
         : 'A better'
   const spread = { low, high, least, most }

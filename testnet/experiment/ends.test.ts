@@ -1,5 +1,5 @@
 import test from 'ava'
-import { endsLine } from './ends.ts'
+import { formatEndCauses } from './ends.ts'
 
 test('reports say why jobs ended, over all runs, with the most frequent cause first', (t) => {
   const runs: Array<{ ends: Record<string, number> }> = [
@@ -7,7 +7,7 @@ test('reports say why jobs ended, over all runs, with the most frequent cause fi
     { ends: { succeeded: 996 } },
     { ends: {} }
   ]
-  t.is(endsLine(runs), '1,003 jobs ended: 1,000 succeeded, 3 lost a provider')
-  t.is(endsLine([{ ends: { 'no-provider': 1 } }]), '1 job ended: 1 found no provider')
-  t.is(endsLine([{ ends: {} }]), '')
+  t.is(formatEndCauses(runs), '1,003 jobs ended: 1,000 succeeded, 3 lost a provider')
+  t.is(formatEndCauses([{ ends: { 'no-provider': 1 } }]), '1 job ended: 1 found no provider')
+  t.is(formatEndCauses([{ ends: {} }]), '')
 })

@@ -1,12 +1,12 @@
 /**
- * Says why jobs ended. It stands beside the table of metrics and not in `summary.json`, so that results of version 0.1.0
- * can still be verified by their hash.
+ * Reports why jobs ended. This is printed next to the metrics table and kept out of `summary.json`, so that results
+ * from version 0.1.0 can still be verified by their hash.
  */
 import { EndCause } from '../../protocol/messages/messages.ts'
 import type { RunOutcome } from './outcome.ts'
 
-/** Each goes on after a number of jobs. */
-const WORDS: Readonly<Record<EndCause, string>> = {
+/** The phrase for each cause. It follows a job count, as in "3 lost a provider". */
+const CAUSE_PHRASES: Readonly<Record<EndCause, string>> = {
   [EndCause.succeeded]: 'succeeded',
   [EndCause.failed]: 'failed in their program',
   [EndCause.outOfMemory]: 'ran out of memory',
@@ -27,19 +27,21 @@ const WORDS: Readonly<Record<EndCause, string>> = {
   [EndCause.dataFailed]: 'failed to load their data'
 }
 
-/** All causes of some runs with their number of jobs, the most frequent first. */
-export function endsOf(outcomes: ReadonlyArray<Pick<RunOutcome, 'ends'>>): Array<{ cause: string; jobs: number }> {
-  const all = new Map<string, number>()
+/** Counts jobs by end cause across runs, most frequent cause first. */
+export function countEndCauses(
+  outcomes: ReadonlyArray<Pick<RunOutcome, 'ends'>>
+): Array<{ cause: string; jobs: number }> {
+  const jobsByCause = new Map<string, number>()
   for (const { ends } of outcomes)
-    for (const [cause, jobs] of Object.entries(ends)) all.set(cause, (all.get(cause) ?? 0) + jobs)
-  return [...all]
-    .map(([cause, jobs]) => ({ cause: WORDS[cause as EndCause] ?? cause, jobs }))
+    for (const [cause, jobs] of Object.entries(ends)) jobsByCause.set(cause, (jobsByCause.get(cause) ?? 0) + jobs)
+  return [...jobsByCause]
+    .map(([cause, jobs]) => ({ cause: CAUSE_PHRASES[cause as EndCause] ?? cause, jobs }))
     .toSorted((a, b) => b.jobs - a.jobs)
 }
 
 /** `13 jobs ended: 10 succeeded, 3 lost a provider`. Empty if none ended. */
-export function endsLine(outcomes: ReadonlyArray<Pick<RunOutcome, 'ends'>>): string {
-  const ends = endsOf(outcomes)
+export function formatEndCauses(outcomes: ReadonlyArray<Pick<RunOutcome, 'ends'>>): string {
+  const ends = countEndCauses(outcomes)
   const total = ends.reduce((sum, { jobs }) => sum + jobs, 0)
   const list = ends.map(({ cause, jobs }) => `${jobs.toLocaleString('en-US')} ${cause}`).join(', ')
   return total === 0 ? '' : `${total.toLocaleString('en-US')} ${total === 1 ? 'job' : 'jobs'} ended: ${list}`

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { Purpose, Stream } from '../sim/math/random.ts'
 import { ascending, mean, quantile } from '../sim/math/statistics.ts'
-import { estimate, LEAST_RUNS } from './estimate.ts'
+import { estimate, MIN_RUNS_FOR_INTERVAL } from './estimate.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
 
@@ -12,7 +12,7 @@ function manyRuns(latency: () => number): number[] {
 }
 
 /** Part of the experiments with so many runs whose interval has the true mean in it. */
-function coverage(all: readonly number[], runs: number, stream: Stream, leastRuns = LEAST_RUNS): number {
+function coverage(all: readonly number[], runs: number, stream: Stream, leastRuns = MIN_RUNS_FOR_INTERVAL): number {
   const truth = mean(all)
   const held = Array.from({ length: 4_000 }, () => {
     const values = Array.from({ length: runs }, () => all[stream.below(all.length)] as number)
@@ -28,7 +28,7 @@ test('intervals of a p95 over runs have the true mean in them nine times in ten,
   const smooth = manyRuns(() => stream.exponential())
   // One look-up in twenty waits for a time limit, so the p95 of a run jumps between a round trip and that.
   const jumping = manyRuns(() => (stream.uniform() < 0.048 ? 10_000 : 50))
-  for (const runs of [LEAST_RUNS, 10, 20]) {
+  for (const runs of [MIN_RUNS_FOR_INTERVAL, 10, 20]) {
     const usual = coverage(smooth, runs, stream)
     const worst = coverage(jumping, runs, stream)
     t.log(`${runs} runs: ${usual}, and ${worst} if the p95 jumps`)

@@ -1,4 +1,4 @@
-/** Plans an experiment from its cells and seeds, runs it, and makes the text of its result files. */
+/** Plans an experiment from its cells and seeds, runs it, and renders its result files. */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { UsageError } from '../../node/app/command/errors.ts'
@@ -11,7 +11,7 @@ import type { DataFile } from './files.ts'
 import type { RunOutcome, RunTask } from './outcome.ts'
 import { defaultWorkers, type PoolListener, runAll } from './pool.ts'
 import { shownNodes } from './presence.ts'
-import type { ReadScenario } from './read.ts'
+import type { ParsedScenario } from './read.ts'
 import { resolveScenario } from './resolve.ts'
 import { type Summary, summarize } from './summary.ts'
 import { metricsCsvLines } from './metrics-csv.ts'
@@ -19,23 +19,24 @@ import { warningsOf } from './warnings.ts'
 
 /** An experiment that is ready to run. */
 export interface Experiment {
-  read: ReadScenario
+  /** The parsed scenario file. */
+  read: ParsedScenario
   cells: ReadonlyArray<{ cell: Cell; scenario: Scenario; data: readonly DataFile[] }>
   seeds: readonly number[]
   workers: number
-  /** Edition of the metrics. Default: the current one. */
+  /** The version of the metric definitions. Default: the current one. */
   edition?: Edition
-  /** Only this part of the runs is done here. Default: all. */
+  /** The shard of the runs to execute on this machine. Default: all runs. */
   part?: Part
 }
 
-/** Every `of`th run, beginning with the `number`th. Numbers begin at 1. */
+/** A shard of the runs: shard `number` (1-based) out of `of`, assigned round-robin. */
 export interface Part {
   number: number
   of: number
 }
 
-/** What came of an experiment. */
+/** The results of an experiment. */
 export interface ExperimentResult {
   summary: Summary
   outcomes: RunOutcome[]
@@ -43,15 +44,15 @@ export interface ExperimentResult {
 }
 
 /**
- * Plans an experiment. If not all threads' runs fit into memory together, it gets fewer threads.
- * @param wanted number of threads; by default one for each core
- * @throws UsageError if a single run does not fit into memory, or if the scenario is for another level
+ * Plans an experiment. Uses fewer threads than requested if their runs would not fit in memory together.
+ * @param requestedWorkers the number of threads; by default one per core
+ * @throws UsageError if a single run does not fit in memory, or if the scenario's level is not S (simulation)
  */
 export function planExperiment(
-  read: ReadScenario,
+  read: ParsedScenario,
   cells: readonly Cell[],
   seeds: readonly number[],
-  wanted?: number
+  requestedWorkers?: number
 ): Experiment {
   const resolved = cells.map((cell) => {
     const { scenario, files } = resolveScenario(cell.file, read.folder, read.at)
@@ -59,25 +60,25 @@ export function planExperiment(
   })
   for (const { scenario } of resolved) checkLevel(scenario, read)
   const estimates = resolved.map(({ scenario }) => estimateMemory(scenario, createParts(scenario)))
-  const largest = estimates.reduce((most, { total }) => Math.max(most, total), 0)
-  const free = process.availableMemory()
-  if (largest > free) {
-    const index = estimates.findIndex(({ total }) => total === largest)
-    const parts = estimates[index]?.parts.map(({ name, bytes }) => `${name} ${size(bytes)}`).join(', ')
+  const maxRunBytes = estimates.reduce((most, { total }) => Math.max(most, total), 0)
+  const freeBytes = process.availableMemory()
+  if (maxRunBytes > freeBytes) {
+    const index = estimates.findIndex(({ total }) => total === maxRunBytes)
+    const parts = estimates[index]?.parts.map(({ name, bytes }) => `${name} ${formatBytes(bytes)}`).join(', ')
     throw new UsageError(
-      `this scenario needs about ${size(largest)} of memory (${parts}) and ${size(free)} are free`,
+      `this scenario needs about ${formatBytes(maxRunBytes)} of memory (${parts}) and ${formatBytes(freeBytes)} are free`,
       'use fewer nodes, or a shorter run'
     )
   }
-  const fitting = Math.max(1, Math.floor((free * 0.9) / largest))
-  const workers = Math.min(wanted ?? defaultWorkers(cells.length * seeds.length), fitting)
+  const maxWorkers = Math.max(1, Math.floor((freeBytes * 0.9) / maxRunBytes))
+  const workers = Math.min(requestedWorkers ?? defaultWorkers(cells.length * seeds.length), maxWorkers)
   return { read, cells: resolved, seeds, workers }
 }
 
-function checkLevel({ level }: Scenario, { at }: ReadScenario): void {
+function checkLevel({ level }: Scenario, { at }: ParsedScenario): void {
   if (level === 'S') return
-  const next = level === 'R' ? 'swarm-testnet sim calibrate' : 'swarm-testnet up, then swarm-testnet churn'
-  throw new UsageError(`${at(['level'])}: sim run does level S; level ${level} is for ${next}`)
+  const suggestedCommand = level === 'R' ? 'swarm-testnet sim calibrate' : 'swarm-testnet up, then swarm-testnet churn'
+  throw new UsageError(`${at(['level'])}: sim run does level S; level ${level} is for ${suggestedCommand}`)
 }
 
 /** When the measured phase of a cell begins, in virtual ms. */
@@ -87,9 +88,9 @@ export function cellMeasuredFromMs({ cells }: Pick<Experiment, 'cells'>, index: 
 }
 
 /**
- * Does all runs, or those of the experiment's part. The first seed of every cell comes first, so that every cell soon has
- * a result.
- * @param listener with `known`, runs that are finished already and are not done again
+ * Executes all runs, or those of the experiment's shard. Runs are ordered by seed, so that every cell gets a result
+ * early.
+ * @param listener its `known` field lists runs that have already finished and are skipped
  */
 export async function runExperiment(
   experiment: Experiment,
@@ -98,20 +99,20 @@ export async function runExperiment(
 ): Promise<ExperimentResult> {
   const { workers, known = [] } = { ...experiment, ...listener }
   const startedAt = performance.now()
-  const isKnown = ({ cell, seed }: RunTask): boolean => known.some((run) => run.cell === cell && run.seed === seed)
-  const open = tasksOf(experiment, listener.schedulesTo).filter((task) => !isKnown(task))
-  const made = await runAll(open, Math.min(workers, open.length), listener, signal)
-  return resultOf(experiment, [...known, ...made], performance.now() - startedAt)
+  const isFinished = ({ cell, seed }: RunTask): boolean => known.some((run) => run.cell === cell && run.seed === seed)
+  const pendingTasks = tasksOf(experiment, listener.schedulesTo).filter((task) => !isFinished(task))
+  const newOutcomes = await runAll(pendingTasks, Math.min(workers, pendingTasks.length), listener, signal)
+  return resultOf(experiment, [...known, ...newOutcomes], performance.now() - startedAt)
 }
 
-/** The runs of an experiment, or of its part, in their order. */
+/** The runs of an experiment or of its shard, in execution order. */
 export function tasksOf(
   { read, cells, seeds, edition = EDITION, part = { number: 1, of: 1 } }: Experiment,
   schedulesTo?: string
 ): RunTask[] {
   const memoryBytes = process.availableMemory()
   if (schedulesTo !== undefined) mkdirSync(schedulesTo, { recursive: true })
-  const all = seeds.flatMap((seed, rep) =>
+  const allTasks = seeds.flatMap((seed, rep) =>
     cells.map(
       ({ cell, scenario }): RunTask => ({
         cell: cell.index,
@@ -126,7 +127,7 @@ export function tasksOf(
       })
     )
   )
-  return all.filter((_, index) => index % part.of === part.number - 1)
+  return allTasks.filter((_, index) => index % part.of === part.number - 1)
 }
 
 /** Summarises the finished runs of an experiment. */
@@ -152,22 +153,22 @@ export function resultOf(
 }
 
 /**
- * The text of the result files that do not depend on the machine: repeated runs give the same.
- * @param asReleased leaves out columns that version 0.1.0 did not write, to verify its results
+ * The contents of the deterministic result files, which are the same on every machine and in every repetition.
+ * @param asReleased omits the columns that version 0.1.0 did not write, so that its results can be verified
  */
 export function resultTexts(
   { cells }: Pick<Experiment, 'cells'>,
   { summary, outcomes }: ExperimentResult,
   asReleased = false
 ): Record<string, string> {
-  const swept = asReleased ? undefined : cells.map(({ cell }) => cell)
-  const lines = metricsCsvLines(outcomes, (cell) => cellMeasuredFromMs({ cells }, cell), swept)
+  const sweepCells = asReleased ? undefined : cells.map(({ cell }) => cell)
+  const lines = metricsCsvLines(outcomes, (cell) => cellMeasuredFromMs({ cells }, cell), sweepCells)
   return {
     'summary.json': `${JSON.stringify(summary, undefined, 2)}\n`,
     'metrics.csv': `${[...lines].join('\n')}\n`
   }
 }
 
-function size(bytes: number): string {
+function formatBytes(bytes: number): string {
   return bytes >= 1e9 ? `${(bytes / 1e9).toFixed(1)} GB` : `${Math.ceil(bytes / 1e6)} MB`
 }

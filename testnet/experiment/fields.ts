@@ -1,22 +1,22 @@
 /**
- * Kinds of fields for the scenario's schema. The error of each says what is accepted: it completes "… is not accepted;
- * use …".
+ * Field types for the scenario schema. Each error message describes the accepted values, and completes the sentence "…
+ * is not accepted; use …".
  */
 import * as z from 'zod'
 import { DISTRIBUTIONS } from '../sim/churn/model.ts'
 import * as units from './units.ts'
 
-/** A time with a unit, from `least` to `most`, or one of `words`. */
-export function time(least = '1ms', most = '1000d', words: readonly string[] = []): z.ZodString {
-  const besides = words.length === 0 ? '' : `, or ${words.join(' or ')}`
-  const accepted = `a time from ${least} to ${most}, like 500ms, 90s, 10m, 2h or 1d${besides}`
-  const low = units.timeMs(least)
-  const high = units.timeMs(most)
-  const pattern = new RegExp(`${units.TIME_PATTERN.source}${words.map((word) => `|^${word}$`).join('')}`)
+/** A duration with a unit, between `min` and `max`, or one of `keywords`. */
+export function time(min = '1ms', max = '1000d', keywords: readonly string[] = []): z.ZodString {
+  const keywordHint = keywords.length === 0 ? '' : `, or ${keywords.join(' or ')}`
+  const accepted = `a time from ${min} to ${max}, like 500ms, 90s, 10m, 2h or 1d${keywordHint}`
+  const low = units.timeMs(min)
+  const high = units.timeMs(max)
+  const pattern = new RegExp(`${units.TIME_PATTERN.source}${keywords.map((word) => `|^${word}$`).join('')}`)
   return z
     .string({ error: accepted })
     .regex(pattern, { error: accepted })
-    .refine((text) => words.includes(text) || (units.timeMs(text) >= low && units.timeMs(text) <= high), {
+    .refine((text) => keywords.includes(text) || (units.timeMs(text) >= low && units.timeMs(text) <= high), {
       error: accepted
     })
 }
@@ -39,38 +39,38 @@ export function rate(): z.ZodString {
     .refine((text) => units.bytesPerMs(text) > 0, { error: accepted })
 }
 
-/** A part of a whole: from 0 to 1, or in percent. */
+/** A fraction from 0 to 1, or a percentage. */
 export function part() {
   const accepted = 'a fraction from 0 to 1, or a percentage, like 0.15 or 15%'
-  const percent = z.string().regex(units.PART_PATTERN, { error: accepted })
+  const percent = z.string().regex(units.PERCENT_PATTERN, { error: accepted })
   return z.union([z.number(), percent], { error: accepted }).refine(
-    (given) => {
-      const value = units.part(given)
+    (input) => {
+      const value = units.part(input)
       return value >= 0 && value <= 1
     },
     { error: accepted }
   )
 }
 
-/** A whole number in a range. */
-export function whole(least: number, most: number): z.ZodNumber {
-  const accepted = `a whole number from ${least} to ${most}`
+/** An integer in a range. */
+export function whole(min: number, max: number): z.ZodNumber {
+  const accepted = `a whole number from ${min} to ${max}`
   return z
     .number({ error: accepted })
     .int({ error: accepted })
-    .min(least, { error: accepted })
-    .max(most, { error: accepted })
+    .min(min, { error: accepted })
+    .max(max, { error: accepted })
 }
 
 /** A number in a range. */
-export function number(least: number, most: number): z.ZodNumber {
-  const accepted = `a number from ${least} to ${most}`
-  return z.number({ error: accepted }).min(least, { error: accepted }).max(most, { error: accepted })
+export function number(min: number, max: number): z.ZodNumber {
+  const accepted = `a number from ${min} to ${max}`
+  return z.number({ error: accepted }).min(min, { error: accepted }).max(max, { error: accepted })
 }
 
-/** One of a few words. */
-export function oneOf<const T extends string>(words: readonly [T, ...T[]]) {
-  return z.enum(words, { error: words.join(', ').replace(/, ([^,]+)$/, ' or $1') })
+/** A string enum. */
+export function oneOf<const T extends string>(choices: readonly [T, ...T[]]) {
+  return z.enum(choices, { error: choices.join(', ').replace(/, ([^,]+)$/, ' or $1') })
 }
 
 /** Free text. */
@@ -83,7 +83,7 @@ export function path(): z.ZodString {
   return text("a path, relative to this file's directory")
 }
 
-/** A map that has no other fields than these. */
+/** An object that allows only these fields. */
 export function map<T extends z.core.$ZodLooseShape>(fields: T) {
   return z.strictObject(fields, { error: `a map of ${Object.keys(fields).join(', ')}` })
 }
@@ -105,32 +105,32 @@ const TIME_PARAMETERS: Readonly<Record<string, readonly number[]>> = {
   hyperexponential: [1, 2]
 }
 /**
- * Largest mean of a distribution. Heavy tails can have an astronomical one, with which no node would ever come or go.
+ * The maximum mean of a distribution. A heavy tail can make the mean so large that no node would ever join or leave.
  */
 const MAX_MEAN = '100000d'
-const DISTRIBUTION = `a distribution with a mean of at most ${MAX_MEAN}: exponential(MEAN), weibull(SHAPE, SCALE), lognormal(MEDIAN, SIGMA), pareto(ALPHA, LEAST) or hyperexponential(CHANCE, MEAN, MEAN), times with units, like weibull(0.608, 3.66h)`
+const DISTRIBUTION_HINT = `a distribution with a mean of at most ${MAX_MEAN}: exponential(MEAN), weibull(SHAPE, SCALE), lognormal(MEDIAN, SIGMA), pareto(ALPHA, LEAST) or hyperexponential(CHANCE, MEAN, MEAN), times with units, like weibull(0.608, 3.66h)`
 
-/** A distribution of times, as in `weibull(0.608, 3.66h)`. */
+/** A distribution of durations, such as `weibull(0.608, 3.66h)`. */
 export function distribution(): z.ZodString {
   return z
-    .string({ error: DISTRIBUTION })
-    .regex(/^[a-z]+\([^()]+\)$/, { error: DISTRIBUTION })
-    .refine((given) => readDistribution(given) !== undefined, { error: DISTRIBUTION })
+    .string({ error: DISTRIBUTION_HINT })
+    .regex(/^[a-z]+\([^()]+\)$/, { error: DISTRIBUTION_HINT })
+    .refine((input) => readDistribution(input) !== undefined, { error: DISTRIBUTION_HINT })
 }
 
-/** The distribution that a text describes, in ms; undefined if it describes none. */
-export function readDistribution(given: string) {
-  const [, name = '', inside = ''] = /^([a-z]+)\(([^()]+)\)$/.exec(given) ?? []
-  const places = TIME_PARAMETERS[name]
-  const words = inside.split(',').map((word) => word.trim())
-  if (places === undefined || words.length !== PARAMETER_COUNTS[name]) return undefined
-  const values = words.map((word, index) => (places.includes(index) ? units.timeMs(word) : Number(word)))
+/** Parses a distribution, with durations in ms. Returns undefined if the text is invalid. */
+export function readDistribution(input: string) {
+  const [, name = '', argsText = ''] = /^([a-z]+)\(([^()]+)\)$/.exec(input) ?? []
+  const timeIndices = TIME_PARAMETERS[name]
+  const args = argsText.split(',').map((word) => word.trim())
+  if (timeIndices === undefined || args.length !== PARAMETER_COUNTS[name]) return undefined
+  const values = args.map((word, index) => (timeIndices.includes(index) ? units.timeMs(word) : Number(word)))
   try {
     const make = DISTRIBUTIONS[name as keyof typeof DISTRIBUTIONS] as (
       ...values: number[]
     ) => ReturnType<typeof DISTRIBUTIONS.weibull>
-    const made = make(...values)
-    return made.mean <= units.timeMs(MAX_MEAN) ? made : undefined
+    const parsed = make(...values)
+    return parsed.mean <= units.timeMs(MAX_MEAN) ? parsed : undefined
   } catch {
     return undefined
   }

@@ -10,15 +10,15 @@ import { decodeText } from '../../node/core/disk/text-file.ts'
 
 /** A data file as the manifest lists it. */
 export interface DataFile {
-  /** The path as the scenario has it. */
+  /** The path as written in the scenario. */
   path: string
   bytes: number
   sha256: string
 }
 
 /**
- * Reads files relative to the scenario's folder, and remembers which were read. `at` says which field names a file, for
- * error messages.
+ * Reads files relative to the scenario's folder, and records them in `read`. The `at` parameters give the location of
+ * the field that refers to the file, for error messages.
  */
 export class Files {
   readonly read: DataFile[] = []
@@ -34,13 +34,13 @@ export class Files {
   }
 
   /** A file's text. @throws UsageError naming the field if the file cannot be read */
-  text(path: string, at: string): string {
+  text(path: string, location: string): string {
     let bytes: Buffer
     try {
       bytes = readFileSync(this.resolve(path))
     } catch (cause) {
       const { code } = cause as NodeJS.ErrnoException
-      throw new UsageError(`${at}: ${this.resolve(path)} cannot be read (${code})`, 'check the path', {
+      throw new UsageError(`${location}: ${this.resolve(path)} cannot be read (${code})`, 'check the path', {
         cause
       })
     }
@@ -50,26 +50,26 @@ export class Files {
   }
 
   /**
-   * Rows of numbers, separated by blanks, commas or semicolons. `#` begins a comment.
-   * @param width numbers that each row must have; by default as many as the first row
+   * Reads rows of numbers, separated by whitespace, commas or semicolons. `#` starts a comment.
+   * @param width the required number of columns; by default that of the first row
    */
-  rows(path: string, at: string, width?: number): number[][] {
+  rows(path: string, location: string, width?: number): number[][] {
     const rows: number[][] = []
-    for (const [index, line] of this.text(path, at).split(/\r?\n/).entries()) {
-      const words = line
+    for (const [index, line] of this.text(path, location).split(/\r?\n/).entries()) {
+      const tokens = line
         .replace(/#.*/, '')
         .split(/[\s,;]+/)
         .filter((word) => word !== '')
-      if (words.length === 0) continue
-      const row = words.map(Number)
+      if (tokens.length === 0) continue
+      const row = tokens.map(Number)
       const where = `${path}, line ${index + 1}`
-      const bad = row.findIndex((value) => !Number.isFinite(value) || value < 0)
-      if (bad !== -1) throw new UsageError(`${where}: '${words[bad]}' is not a number of at least 0`)
+      const invalidIndex = row.findIndex((value) => !Number.isFinite(value) || value < 0)
+      if (invalidIndex !== -1) throw new UsageError(`${where}: '${tokens[invalidIndex]}' is not a number of at least 0`)
       const expected = width ?? rows[0]?.length ?? row.length
       if (row.length !== expected) throw new UsageError(`${where}: ${row.length} values where ${expected} are expected`)
       rows.push(row)
     }
-    if (rows.length === 0) throw new UsageError(`${at}: ${path} is empty`)
+    if (rows.length === 0) throw new UsageError(`${location}: ${path} is empty`)
     return rows
   }
 }

@@ -3,26 +3,26 @@
 /** Four significant digits, with thousands separators: `12,340`, `0.9987`, `1.2 M`. */
 export function formatNumber(value: number | null): string {
   if (value === null || !Number.isFinite(value)) return '–'
-  const size = Math.abs(value)
-  if (size >= 1e9) return `${trimmed(value / 1e9)} G`
-  if (size >= 1e6) return `${trimmed(value / 1e6)} M`
-  if (size >= 1e4) return Math.round(value).toLocaleString('en-US')
-  if (size !== 0 && size < 1e-3) return value.toExponential(2)
-  return trimmed(value)
+  const magnitude = Math.abs(value)
+  if (magnitude >= 1e9) return `${toFourDigits(value / 1e9)} G`
+  if (magnitude >= 1e6) return `${toFourDigits(value / 1e6)} M`
+  if (magnitude >= 1e4) return Math.round(value).toLocaleString('en-US')
+  if (magnitude !== 0 && magnitude < 1e-3) return value.toExponential(2)
+  return toFourDigits(value)
 }
 
-/** A short form for the marks of an axis: `0.5`, `12k`, `3.4M`. */
+/** A short form for axis ticks: `0.5`, `12k`, `3.4M`. */
 export function formatTick(value: number): string {
-  const size = Math.abs(value)
-  if (size >= 1e9) return `${Number((value / 1e9).toPrecision(4))}G`
-  if (size >= 1e6) return `${Number((value / 1e6).toPrecision(4))}M`
-  if (size >= 1e4) return `${Number((value / 1e3).toPrecision(4))}k`
+  const magnitude = Math.abs(value)
+  if (magnitude >= 1e9) return `${Number((value / 1e9).toPrecision(4))}G`
+  if (magnitude >= 1e6) return `${Number((value / 1e6).toPrecision(4))}M`
+  if (magnitude >= 1e4) return `${Number((value / 1e3).toPrecision(4))}k`
   return String(Number(value.toPrecision(4)))
 }
 
 /**
- * A moment of a run, such as `90 min`, `4 h` or `2 d`. All moments of a run have one unit, which follows from `spanMs`,
- * its length.
+ * Formats a point in a run's time, such as `90 min`, `4 h` or `2 d`. The unit depends only on the run's length,
+ * `spanMs`, so all times in a run share it.
  */
 export function formatMoment(ms: number, spanMs: number): string {
   const [unit, name] =
@@ -52,12 +52,12 @@ export function formatSpan(ms: number): string {
   return `${Math.floor(ms / unit)} ${name} ${Math.floor(rest / next[0])} ${next[1]}`
 }
 
-/** The unit in which to show values up to `most`: long times get a larger one. Divide values by `factor`. */
-export function displayUnit(unit: string, most: number): { unit: string; factor: number } {
+/** The display unit for values up to `maxValue`. Long durations get a larger unit. Divide values by `factor`. */
+export function displayUnit(unit: string, maxValue: number): { unit: string; factor: number } {
   if (unit !== 'ms') return { unit: unit === '1' ? '' : unit, factor: 1 }
-  if (most > 4 * 3_600_000) return { unit: 'h', factor: 3_600_000 }
-  if (most > 4 * 60_000) return { unit: 'min', factor: 60_000 }
-  return most > 10_000 ? { unit: 's', factor: 1000 } : { unit, factor: 1 }
+  if (maxValue > 4 * 3_600_000) return { unit: 'h', factor: 3_600_000 }
+  if (maxValue > 4 * 60_000) return { unit: 'min', factor: 60_000 }
+  return maxValue > 10_000 ? { unit: 's', factor: 1000 } : { unit, factor: 1 }
 }
 
 /** A metric's name in words: `table_stale` becomes `table stale`. */
@@ -65,6 +65,6 @@ export function metricTitle(metric: string): string {
   return metric.replaceAll('_', ' ').replace('/', ': ')
 }
 
-function trimmed(value: number): string {
+function toFourDigits(value: number): string {
   return String(Number(value.toPrecision(4)))
 }

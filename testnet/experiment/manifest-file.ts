@@ -7,7 +7,7 @@ import type { Cell } from './cells.ts'
 import type { DataFile } from './files.ts'
 import { copyPath, withCopies } from './inputs.ts'
 import { folderOf, type Manifest, MANIFEST_FORMAT } from './manifest.ts'
-import type { ReadScenario } from './read.ts'
+import type { ParsedScenario } from './read.ts'
 import { fieldPath } from './resolve.ts'
 import { ScenarioSchema } from './schema.ts'
 import { readResultFile } from './result-file.ts'
@@ -16,39 +16,44 @@ import { readResultFile } from './result-file.ts'
 export interface ManifestFile {
   manifest: Manifest
   folder: string
-  read: ReadScenario
+  /** The parsed scenario file. */
+  read: ParsedScenario
   cells: Cell[]
-  /** The files that the scenario reads, where they are now. */
+  /** The scenario's data files, with their current paths. */
   data: DataFile[]
 }
 
-/** Reads a manifest. @param path the file, or the folder that has it. @throws UsageError */
+/**
+ * Reads a manifest.
+ * @param path the file, or its directory
+ * @throws UsageError
+ */
 export function readManifest(path: string): ManifestFile {
   const { file, content: manifest } = readResultFile<Manifest>(path, 'manifest', MANIFEST_FORMAT)
   const { copy = '' } = manifest.scenario
-  const copies = join(dirname(resolve(file)), copy)
-  const hasCopies = copy !== '' && existsSync(copies)
-  const before = folderOf(manifest)
+  const copiesDir = join(dirname(resolve(file)), copy)
+  const hasCopies = copy !== '' && existsSync(copiesDir)
+  const originalFolder = folderOf(manifest)
   const cells = manifest.cells.map(({ cell, parameters, file: content }): Cell => {
     const checked = ScenarioSchema.safeParse(content)
     if (checked.success)
-      return { index: cell, parameters, file: hasCopies ? withCopies(checked.data, before) : checked.data }
+      return { index: cell, parameters, file: hasCopies ? withCopies(checked.data, originalFolder) : checked.data }
     throw new UsageError(
       `${file}: the scenario of cell ${cell} cannot be read by this version: ${checked.error.message}`
     )
   })
   const [first] = cells
   if (first === undefined) throw new UsageError(`${file} has no cells`)
-  const folder = hasCopies ? copies : before
+  const folder = hasCopies ? copiesDir : originalFolder
   const read = { path: manifest.scenario.path, folder, file: first.file, at: fieldPath }
-  const data = manifest.data.map((each) => ({ ...each, path: hasCopies ? copyPath(each.path, before) : each.path }))
+  const data = manifest.data.map((each) => ({
+    ...each,
+    path: hasCopies ? copyPath(each.path, originalFolder) : each.path
+  }))
   return { manifest, folder: dirname(resolve(file)), read, cells, data }
 }
 
-/**
- * Says which of the scenario's data files are missing or have changed since the manifest was written, a sentence for
- * each.
- */
+/** Returns one message for each data file that is missing or has changed since the manifest was written. */
 export function changedData({ data, read }: ManifestFile): string[] {
   return data.flatMap(({ path, sha256: expected }) => {
     const file = resolve(read.folder, path)

@@ -13,7 +13,7 @@ import type { ScenarioFile } from './schema.ts'
 
 export const MANIFEST_FORMAT = 'swarm-sim-manifest/1'
 
-/** A result file beside the manifest. */
+/** A result file in the manifest's directory. */
 export interface ResultFile {
   file: string
   bytes: number
@@ -23,21 +23,23 @@ export interface ResultFile {
 /** One run. */
 export interface ManifestRun {
   cell: number
+  /** The replication index. */
   rep: number
   seed: number
   traceHash: string
   scheduleSha256: string
   events: number
   virtualMs: number
+  /** True if the run was stopped early. */
   partial: boolean
   violations: number
-  /** Why jobs ended, and how many did. Absent in manifests of version 0.1.0. */
+  /** Job counts, keyed by end cause. Absent in manifests from version 0.1.0. */
   ends?: Record<string, number>
   wallMs: number
   cpuMs: number
 }
 
-/** One cell: the values that were set, the scenario file with them, and the scenario that it resolves to. */
+/** One cell: its overrides, the scenario file with them applied, and the resolved scenario. */
 export interface ManifestCell {
   cell: number
   parameters: Readonly<Record<string, SweepValue>>
@@ -47,12 +49,12 @@ export interface ManifestCell {
 }
 
 /**
- * Content of the file. Wall-clock times and the machine are in no other result file, so that those are equal on every
- * machine.
+ * The contents of `manifest.json`. No other result file holds wall-clock times or machine details, so the others are
+ * identical on every machine.
  */
 export interface Manifest {
   format: typeof MANIFEST_FORMAT
-  /** Edition of the metrics. The first has no name. */
+  /** The version of the metric definitions. Absent means 1. */
   edition?: Edition
   name: string
   partial: boolean
@@ -61,8 +63,8 @@ export interface Manifest {
   code: { commit: string; dirty: boolean; lockfileSha256: string }
   machine: { node: string; v8: string; platform: string; cpu: string; cores: number; memoryBytes: number }
   /**
-   * Paths are relative to the project's folder if they are within it. `copy` is the folder beside this file that has what
-   * the scenario reads; absent if it reads nothing, and in older manifests.
+   * Paths inside the project are relative to its root. `copy` is the directory next to this file that holds copies of
+   * the scenario's inputs. It is absent if there are no inputs, and in older manifests.
    */
   scenario: { path: string; folder: string; copy?: string }
   seeds: number[]
@@ -74,7 +76,7 @@ export interface Manifest {
   results: ResultFile[]
 }
 
-/** What `makeManifest` needs to know of an experiment. */
+/** The input of `makeManifest`. */
 export interface ManifestParts {
   name: string
   partial: boolean
@@ -100,8 +102,8 @@ export function makeManifest(parts: ManifestParts): Manifest {
     partial,
     createdAt: new Date().toISOString(),
     commandLine: ['swarm-testnet', ...process.argv.slice(2)],
-    code: codeOf(),
-    machine: machineOf(),
+    code: currentCodeVersion(),
+    machine: describeMachine(),
     scenario: {
       path: relativeToProject(resolve(path)),
       folder: relativeToProject(folder),
@@ -114,7 +116,7 @@ export function makeManifest(parts: ManifestParts): Manifest {
       cell: cell.index,
       parameters: cell.parameters,
       file: cell.file,
-      sha256: hash('sha256', canonical(cell.file)),
+      sha256: hash('sha256', canonicalSortedJson(cell.file)),
       resolved: plainScenario(scenario)
     })),
     runs: outcomes.map((each) => ({
@@ -141,13 +143,13 @@ export function makeManifest(parts: ManifestParts): Manifest {
   }
 }
 
-/** The edition of a result's metrics. */
+/** The version of the metric definitions that a result used. */
 export function editionOf({ edition = 1 }: Pick<Manifest, 'edition'>): Edition {
   return edition
 }
 
 /** JSON with sorted keys, so that equal values have equal hashes. */
-export function canonical(value: unknown): string {
+export function canonicalSortedJson(value: unknown): string {
   return JSON.stringify(value, (_, inner: unknown) =>
     inner !== null && typeof inner === 'object' && !Array.isArray(inner)
       ? Object.fromEntries(Object.entries(inner).sort(([a], [b]) => (a < b ? -1 : 1)))
@@ -155,22 +157,22 @@ export function canonical(value: unknown): string {
   )
 }
 
-/** The absolute path of the folder that a manifest's scenario was read from. */
+/** The absolute path of the directory from which a manifest's scenario was read. */
 export function folderOf({ scenario }: Manifest): string {
   return resolve(ROOT, scenario.folder)
 }
 
 function relativeToProject(path: string): string {
-  const inside = relative(ROOT, path)
-  return inside.startsWith('..') ? path : inside === '' ? '.' : inside
+  const relativePath = relative(ROOT, path)
+  return relativePath.startsWith('..') ? path : relativePath === '' ? '.' : relativePath
 }
 
 /**
- * A resolved scenario in a form that JSON can hold: distributions become name and mean, schedules and long tables size
- * and hash, Infinity the word `unlimited`.
+ * Converts a resolved scenario to a JSON-safe form. Distributions become a name and mean, schedules and long arrays
+ * become a size and hash, and Infinity becomes `unlimited`.
  */
 export function plainScenario(scenario: Scenario): unknown {
-  const plain = (_: string, value: unknown): unknown => {
+  const replacer = (_: string, value: unknown): unknown => {
     if (value === Infinity) return 'unlimited'
     if (value === null || typeof value !== 'object') return value
     if ('cdf' in value && 'mean' in value && 'name' in value) return { name: value.name, mean: value.mean }
@@ -178,17 +180,17 @@ export function plainScenario(scenario: Scenario): unknown {
       return {
         format: value.format,
         events: (value.events as unknown[]).length,
-        sha256: hash('sha256', canonical(value))
+        sha256: hash('sha256', canonicalSortedJson(value))
       }
     if (Array.isArray(value) && value.length > 64)
-      return { length: value.length, sha256: hash('sha256', canonical(value)) }
+      return { length: value.length, sha256: hash('sha256', canonicalSortedJson(value)) }
     return value
   }
-  return JSON.parse(JSON.stringify(scenario, plain)) as unknown
+  return JSON.parse(JSON.stringify(scenario, replacer)) as unknown
 }
 
-/** The machine and the Node that run this. */
-export function machineOf(): Manifest['machine'] {
+/** Describes this machine and its Node.js version. */
+export function describeMachine(): Manifest['machine'] {
   return {
     node: process.version,
     v8: process.versions.v8,
@@ -199,13 +201,13 @@ export function machineOf(): Manifest['machine'] {
   }
 }
 
-let code: Manifest['code'] | undefined
+let cachedCodeVersion: Manifest['code'] | undefined
 
 /**
- * The commit that runs and whether files were changed. It is looked up once, at the first call, because results may be
- * written into the work tree later.
+ * The running code's commit, dirty flag and lockfile hash. Cached on the first call, because writing results into the
+ * work tree could make it dirty later.
  */
-export function codeOf(): Manifest['code'] {
-  code ??= { ...sourceOf(), lockfileSha256: hash('sha256', readFileSync(join(ROOT, 'package-lock.json'))) }
-  return code
+export function currentCodeVersion(): Manifest['code'] {
+  cachedCodeVersion ??= { ...sourceOf(), lockfileSha256: hash('sha256', readFileSync(join(ROOT, 'package-lock.json'))) }
+  return cachedCodeVersion
 }

@@ -1,17 +1,17 @@
-/** `metrics.csv`: every value of every run on a line of its own ("tidy data"), as pandas and R read it best. */
+/** `metrics.csv`: one line per value per run ("tidy data"), the layout that suits pandas and R best. */
 import type { Cell } from './cells.ts'
 import type { RunOutcome } from './outcome.ts'
 import { runValues } from './summary.ts'
 
 /**
- * The first columns, which released versions have alone. `t` is in seconds of the run, and empty for values of the run
- * as a whole.
+ * The leading columns, which are the only ones in released versions. `t` is seconds since the run began, and is empty
+ * for values that cover the entire run.
  */
-const HEAD = 'cell,rep,t,metric,value'
+const HEADER = 'cell,rep,t,metric,value'
 
 /**
- * All lines, beginning with the head. The metric of a distribution's value is `name.statistic`.
- * @param cells adds the seed and the swept values as columns
+ * Yields the header and all rows. A distribution's values are named `name.statistic`.
+ * @param cells if given, adds columns for the seed and the swept values
  */
 export function* metricsCsvLines(
   outcomes: readonly RunOutcome[],
@@ -19,19 +19,19 @@ export function* metricsCsvLines(
   cells?: ReadonlyArray<Pick<Cell, 'parameters'>>
 ): Generator<string> {
   const fields = Object.keys(cells?.[0]?.parameters ?? {})
-  yield cells === undefined ? HEAD : [HEAD, 'seed', ...fields.map(quoted)].join()
+  yield cells === undefined ? HEADER : [HEADER, 'seed', ...fields.map(quoteCsv)].join()
   for (const { cell, rep, seed, metrics } of outcomes) {
-    const swept = fields.map((field) => quoted(String(cells?.[cell]?.parameters[field] ?? '')))
-    const more = cells === undefined ? '' : `,${[seed, ...swept].join()}`
-    const plain = { ...metrics, series: {} }
-    for (const { metric, statistic, value } of runValues(plain, measuredFromMs(cell)))
-      yield `${cell},${rep},,${statistic === 'value' ? metric : `${metric}.${statistic}`},${value}${more}`
+    const sweptValues = fields.map((field) => quoteCsv(String(cells?.[cell]?.parameters[field] ?? '')))
+    const extraColumns = cells === undefined ? '' : `,${[seed, ...sweptValues].join()}`
+    const withoutSeries = { ...metrics, series: {} }
+    for (const { metric, statistic, value } of runValues(withoutSeries, measuredFromMs(cell)))
+      yield `${cell},${rep},,${statistic === 'value' ? metric : `${metric}.${statistic}`},${value}${extraColumns}`
     for (const [metric, { points }] of Object.entries(metrics.series))
-      for (const [atMs, value] of points) yield `${cell},${rep},${atMs / 1000},${metric},${value}${more}`
+      for (const [atMs, value] of points) yield `${cell},${rep},${atMs / 1000},${metric},${value}${extraColumns}`
   }
 }
 
-/** Swept values may have commas, like `weibull(0.6, 3h)`. */
-function quoted(text: string): string {
+/** Quotes a CSV field if needed. Swept values may contain commas, like `weibull(0.6, 3h)`. */
+function quoteCsv(text: string): string {
   return /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
 }

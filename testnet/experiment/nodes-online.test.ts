@@ -1,7 +1,7 @@
 import test from 'ava'
 import { testScenario } from '../sim/_world.ts'
 import type { ChurnKind, ChurnEvent } from '../sim/churn/schedule.ts'
-import { PLAIN_PLACE } from '../sim/scenario/scenario.ts'
+import { UNCONSTRAINED_NODE } from '../sim/scenario/scenario.ts'
 import { nodesOnlineSeries } from './nodes-online.ts'
 import { runOne } from './run-one.ts'
 import { ScenarioSchema } from './schema.ts'
@@ -13,8 +13,8 @@ const at = (ms: number, node: number, event: ChurnKind): ChurnEvent => ({ t: ms,
 test('nodes_online weights nodes with the time for which they were online, in buckets that begin with the measured phase', (t) => {
   const scenario = testScenario(3, {
     population: [
-      { name: 'a', count: 2, ...PLAIN_PLACE },
-      { name: 'b', count: 1, ...PLAIN_PLACE }
+      { name: 'a', count: 2, ...UNCONSTRAINED_NODE },
+      { name: 'b', count: 1, ...UNCONSTRAINED_NODE }
     ],
     phases: { initMs: 0, transitionMs: 1_445 * MINUTE, measureMs: 2_400 }
   })

@@ -1,6 +1,6 @@
 /**
- * The series `nodes_online`, computed from a run's churn schedule. The simulator counts nodes only now and then, since
- * each count is an event in the trace hash. The schedule knows the number at every moment.
+ * Computes the `nodes_online` series from a run's churn schedule. The simulator samples the node count only
+ * occasionally, since each sample is an event in the trace hash. The schedule gives the exact count at all times.
  */
 import type { Schedule } from '../sim/churn/schedule.ts'
 import { bucketMsFor } from '../sim/metrics/collector.ts'
@@ -8,8 +8,8 @@ import type { SeriesValue } from '../sim/metrics/values.ts'
 import { durationMs, measuredFromMs, type Scenario } from '../sim/scenario/scenario.ts'
 
 /**
- * `nodes_online` of all nodes and, if there are several classes, of each class. Values are time-weighted means over
- * buckets; one bucket begins with the measured phase.
+ * Returns `nodes_online` for all nodes and, if there are several classes, for each class. Values are time-weighted
+ * means per bucket. The start of the measured phase is always a bucket boundary.
  */
 export function nodesOnlineSeries(
   scenario: Scenario,
@@ -17,52 +17,54 @@ export function nodesOnlineSeries(
   endedMs: number
 ): Record<string, SeriesValue> {
   const { population, phases } = scenario
-  const all = new TimeWeightedCount()
-  const classes = population.length > 1 ? population.map(() => new TimeWeightedCount()) : []
+  const totalCounter = new TimeWeightedCount()
+  const classCounters = population.length > 1 ? population.map(() => new TimeWeightedCount()) : []
   const classOf = population.flatMap(({ count }, index) => Array.from({ length: count }, () => index))
-  const there = new Uint8Array(classOf.length)
-  const change = (atMs: number, node: number, is: 0 | 1): void => {
-    const by = is - (there[node] as number)
-    there[node] = is
-    all.change(atMs, by)
-    classes[classOf[node] as number]?.change(atMs, by)
+  const onlineFlags = new Uint8Array(classOf.length)
+  const change = (atMs: number, node: number, onlineFlag: 0 | 1): void => {
+    const delta = onlineFlag - (onlineFlags[node] as number)
+    onlineFlags[node] = onlineFlag
+    totalCounter.change(atMs, delta)
+    classCounters[classOf[node] as number]?.change(atMs, delta)
   }
   for (const node of online) change(0, node, 1)
-  let next = 0
+  let eventIndex = 0
   for (const [from, to] of bucketsOf(scenario, endedMs)) {
-    for (let each = events[next]; each !== undefined && each.t < to; each = events[++next])
+    for (let each = events[eventIndex]; each !== undefined && each.t < to; each = events[++eventIndex])
       change(each.t, each.node, each.event === 'up' || each.event === 'resume' ? 1 : 0)
-    for (const heads of [all, ...classes]) heads.end(from, to)
+    for (const counter of [totalCounter, ...classCounters]) counter.closeBucket(from, to)
   }
   const series = ({ points }: TimeWeightedCount): SeriesValue => ({ bucketMs: bucketMsFor(phases.measureMs), points })
-  const own = classes.map((heads, index) => [`nodes_online/${population[index]?.name}`, series(heads)] as const)
-  return { nodes_online: series(all), ...Object.fromEntries(own) }
+  const classSeries = classCounters.map(
+    (counter, index) => [`nodes_online/${population[index]?.name}`, series(counter)] as const
+  )
+  return { nodes_online: series(totalCounter), ...Object.fromEntries(classSeries) }
 }
 
 function* bucketsOf(scenario: Scenario, endedMs: number): Generator<[from: number, to: number]> {
-  const begin = measuredFromMs(scenario)
-  const stretches = [
-    [0, Math.min(begin, endedMs), bucketMsFor(durationMs(scenario))],
-    [begin, endedMs, bucketMsFor(scenario.phases.measureMs)]
+  const measureStartMs = measuredFromMs(scenario)
+  const ranges = [
+    [0, Math.min(measureStartMs, endedMs), bucketMsFor(durationMs(scenario))],
+    [measureStartMs, endedMs, bucketMsFor(scenario.phases.measureMs)]
   ] as const
-  for (const [from, to, length] of stretches)
+  for (const [from, to, length] of ranges)
     for (let at = from; at < to; at += length) yield [at, Math.min(to, at + length)]
 }
 
 /** The time-weighted mean of a count, bucket by bucket. */
 class TimeWeightedCount {
   readonly points: SeriesValue['points'] = []
-  #now = 0
+  #count = 0
   #sinceMs = 0
   #area = 0
 
-  change(atMs: number, by: number): void {
-    this.#area += this.#now * (atMs - this.#sinceMs)
+  change(atMs: number, delta: number): void {
+    this.#area += this.#count * (atMs - this.#sinceMs)
     this.#sinceMs = atMs
-    this.#now += by
+    this.#count += delta
   }
 
-  end(from: number, to: number): void {
+  closeBucket(from: number, to: number): void {
     this.change(to, 0)
     this.points.push([from, this.#area / (to - from)])
     this.#area = 0

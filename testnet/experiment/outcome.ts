@@ -13,36 +13,37 @@ export interface RunTask {
   seed: number
   file: ScenarioFile
   folder: string
-  /** Memory that the run may use. Default: what the machine has free. */
+  /** The run's memory limit. Default: the machine's free memory. */
   memoryBytes?: number
-  /** Edition of the metrics. Default: the current one. */
+  /** The version of the metric definitions. Default: the current one. */
   edition?: Edition
   /** Ends the run at this virtual time. */
   untilMs?: number
   /** File to which the churn schedule is written. */
   scheduleTo?: string
-  /** Keeps the sessions of these nodes, for a picture. */
+  /** The nodes whose online sessions are recorded for a plot. */
   presenceOf?: readonly number[]
 }
 
-/** Sessions of each node that was asked for, in ms of the run. */
+/** The online sessions of each node in `presenceOf`, in ms since the run began. */
 export type Presence = Array<Array<[fromMs: number, toMs: number]>>
 
-/** What came of one run. */
+/** The result of one run. */
 export interface RunOutcome {
   cell: number
   rep: number
   seed: number
   metrics: MetricValues
   traceHash: string
-  /** SHA-256 of the churn schedule's lines. Runs that are paired have the same. */
+  /** SHA-256 of the churn schedule's lines. Paired runs have the same hash. */
   scheduleHash: string
   events: number
   /** Virtual time of the run's end. */
   endedMs: number
+  /** True if the run was stopped early. */
   partial: boolean
   violations: Violation[]
-  /** How many jobs ended in the measured phase, by the cause. */
+  /** The number of jobs that ended in the measured phase, keyed by cause. */
   ends: Record<string, number>
   wallMs: number
   cpuMs: number

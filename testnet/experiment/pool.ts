@@ -1,6 +1,6 @@
 /**
- * Spreads an experiment's runs over worker threads. Runs are independent, so the number of threads changes the time and
- * not the results.
+ * Distributes an experiment's runs over worker threads. Runs are independent, so the thread count does not affect the
+ * results.
  */
 import { availableParallelism } from 'node:os'
 import { Worker } from 'node:worker_threads'
@@ -18,7 +18,7 @@ export class RunError extends SwarmError {
   }
 }
 
-/** A run that has begun, and how far it is. */
+/** A run in progress. */
 export interface ActiveRun {
   task: RunTask
   nowMs: number
@@ -29,22 +29,22 @@ export interface ActiveRun {
 
 /** Callbacks of `runAll`. */
 export interface PoolListener {
-  onProgress?: (underWay: readonly ActiveRun[]) => void
+  onProgress?: (activeRuns: readonly ActiveRun[]) => void
   onDone?: (outcome: RunOutcome) => void
   /**
-   * Called with the first run that failed. The active runs end, and `runAll` resolves with the finished ones. Without
-   * this callback it rejects.
+   * Called for the first run that fails. The active runs are then aborted, and `runAll` resolves with the finished
+   * ones. Without this callback, it rejects.
    */
   onFailure?: (error: RunError) => void
 }
 
 /**
- * How often the listener is told of the progress even if no run reports any. Making a network of a million nodes takes
+ * How often `onProgress` is called even if no run reports progress. Creating a network of a million nodes takes
  * minutes.
  */
-const TELL_INTERVAL_MS = 1_000
+const PROGRESS_INTERVAL_MS = 1_000
 
-/** Threads for this many runs if the user did not choose a number. */
+/** The default thread count for this many runs. */
 export function defaultWorkers(runs: number): number {
   return Math.max(1, Math.min(availableParallelism(), runs))
 }
@@ -61,39 +61,39 @@ export async function runAll(
   signal?: AbortSignal
 ): Promise<RunOutcome[]> {
   const done = new Map<number, RunOutcome>()
-  const underWay = new Map<number, ActiveRun>()
-  let next = 0
+  const activeRuns = new Map<number, ActiveRun>()
+  let nextIndex = 0
   const failed = new AbortController()
-  const ends = signal === undefined ? failed.signal : AbortSignal.any([signal, failed.signal])
-  const tell = (): void => listener.onProgress?.([...underWay.values()])
-  const isOver = (): boolean => next >= tasks.length || ends.aborted
-  const thread = async (): Promise<void> => {
-    if (isOver()) return
+  const stopSignal = signal === undefined ? failed.signal : AbortSignal.any([signal, failed.signal])
+  const reportProgress = (): void => listener.onProgress?.([...activeRuns.values()])
+  const shouldStop = (): boolean => nextIndex >= tasks.length || stopSignal.aborted
+  const runWorker = async (): Promise<void> => {
+    if (shouldStop()) return
     const worker = new Worker(new URL('worker.ts', import.meta.url))
     try {
-      while (!isOver()) {
-        const id = next++
+      while (!shouldStop()) {
+        const id = nextIndex++
         const task = tasks[id] as RunTask
-        underWay.set(id, { task, nowMs: 0, endMs: 1, events: 0, startedAt: performance.now() })
-        tell()
-        const outcome = await runInWorker(worker, { task, id }, ends, (progress) => {
-          underWay.set(id, { ...(underWay.get(id) as ActiveRun), ...progress })
-          tell()
+        activeRuns.set(id, { task, nowMs: 0, endMs: 1, events: 0, startedAt: performance.now() })
+        reportProgress()
+        const outcome = await runInWorker(worker, { task, id }, stopSignal, (progress) => {
+          activeRuns.set(id, { ...(activeRuns.get(id) as ActiveRun), ...progress })
+          reportProgress()
         })
-        underWay.delete(id)
+        activeRuns.delete(id)
         if (outcome === undefined) return
         done.set(id, outcome)
         listener.onDone?.(outcome)
       }
     } catch (error) {
-      // Runs that end because another one failed, or because of the signal, are no failures of their own.
-      if (!ends.aborted) failed.abort(error)
+      // A run that was aborted, by another run's failure or by the signal, does not count as failed.
+      if (!stopSignal.aborted) failed.abort(error)
     } finally {
       await worker.terminate()
     }
   }
-  const telling = setInterval(tell, TELL_INTERVAL_MS)
-  await Promise.all(Array.from({ length: workers }, thread)).finally(() => clearInterval(telling))
+  const progressTimer = setInterval(reportProgress, PROGRESS_INTERVAL_MS)
+  await Promise.all(Array.from({ length: workers }, runWorker)).finally(() => clearInterval(progressTimer))
   if (failed.signal.aborted) {
     const error = failed.signal.reason as RunError
     if (listener.onFailure === undefined) throw error
@@ -107,21 +107,21 @@ function runInWorker(
   worker: Worker,
   message: ToWorker,
   signal: AbortSignal,
-  onProgress: (at: { nowMs: number; endMs: number; events: number }) => void
+  onProgress: (progress: { nowMs: number; endMs: number; events: number }) => void
 ): Promise<RunOutcome | undefined> {
   return new Promise((resolve, reject) => {
-    const finish = (act: () => void): void => {
+    const finish = (settle: () => void): void => {
       worker.off('message', onMessage)
       worker.off('error', onError)
       signal.removeEventListener('abort', onAbort)
-      act()
+      settle()
     }
     const fail = (error: { code: string; message: string; stack: string }): void =>
       finish(() => reject(new RunError(message.task, error)))
-    const onMessage = (from: FromWorker): void => {
-      if (from.kind === 'progress') onProgress(from)
-      else if (from.kind === 'done') finish(() => resolve(from.outcome))
-      else fail(from.error)
+    const onMessage = (reply: FromWorker): void => {
+      if (reply.kind === 'progress') onProgress(reply)
+      else if (reply.kind === 'done') finish(() => resolve(reply.outcome))
+      else fail(reply.error)
     }
     const onError = (error: Error & { code?: string }): void =>
       fail({ code: error.code ?? '', message: error.message, stack: error.stack ?? '' })

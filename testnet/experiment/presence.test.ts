@@ -1,10 +1,12 @@
 import test from 'ava'
 import { testScenario } from '../sim/_world.ts'
-import { PLAIN_PLACE, type Scenario } from '../sim/scenario/scenario.ts'
+import { UNCONSTRAINED_NODE, type Scenario } from '../sim/scenario/scenario.ts'
 import { presenceOf, SHOWN_NODES, shownNodes } from './presence.ts'
 
 const classes = (...counts: number[]): Scenario =>
-  testScenario(1, { population: counts.map((count, index) => ({ ...PLAIN_PLACE, name: `class ${index}`, count })) })
+  testScenario(1, {
+    population: counts.map((count, index) => ({ ...UNCONSTRAINED_NODE, name: `class ${index}`, count }))
+  })
 
 test('a report shows nodes of every class, and not only the first ones', (t) => {
   const [homes = [], labs = []] = shownNodes(classes(1000, 20))

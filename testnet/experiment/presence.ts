@@ -1,4 +1,4 @@
-/** When single nodes of a run were online, and which nodes a report shows. */
+/** The online sessions of individual nodes, and the choice of nodes that a report plots. */
 import type { Schedule } from '../sim/churn/schedule.ts'
 import { Purpose, Stream } from '../sim/math/random.ts'
 import { nodeCount, type Scenario } from '../sim/scenario/scenario.ts'
@@ -7,48 +7,49 @@ import type { Presence } from './outcome.ts'
 /** A report shows the sessions of this many nodes. */
 export const SHOWN_NODES = 48
 
-/** Number of the random stream that chooses nodes of the first class; the next classes count down from it. */
+/** The ID of the random stream that samples the first class. Later classes count down from it. */
 const CHOICE_STREAM = -700
 
 /**
- * The nodes whose sessions a report shows: a list for each class of the population. All classes are there, larger ones
- * with more nodes. Nodes of a class are chosen at random, because its first ones can have a zone or a gang in common.
+ * Chooses the nodes whose sessions a report shows, as one list per population class. Every class is represented, and
+ * larger ones get more nodes. Nodes are sampled at random, because a class's first nodes may share a failure zone or
+ * gang.
  */
 export function shownNodes(scenario: Scenario): number[][] {
   const { population, seed } = scenario
-  const all = nodeCount(scenario)
-  const rows = Math.min(all, SHOWN_NODES)
-  // Half of the rows are shared out evenly and half by size, so that a small class has more than one row.
-  const even = rows / 2 / population.length
-  const ends = population.reduce<number[]>((made, { count }) => {
-    const wanted = all <= SHOWN_NODES ? count : even + (rows / 2) * (count / all)
-    return [...made, (made.at(-1) ?? 0) + wanted]
+  const totalNodes = nodeCount(scenario)
+  const rows = Math.min(totalNodes, SHOWN_NODES)
+  // Allocate half of the rows evenly and half by class size, so that a small class gets more than one row.
+  const evenShare = rows / 2 / population.length
+  const cumulativeRows = population.reduce<number[]>((sums, { count }) => {
+    const classRows = totalNodes <= SHOWN_NODES ? count : evenShare + (rows / 2) * (count / totalNodes)
+    return [...sums, (sums.at(-1) ?? 0) + classRows]
   }, [])
-  let first = 0
+  let firstNode = 0
   return population.map(({ count }, index) => {
-    const nodes = Array.from({ length: count }, (_, place) => first + place)
-    first += count
-    const own = Math.round(ends[index] ?? 0) - Math.round(ends[index - 1] ?? 0)
-    const chosen = new Stream(seed, Purpose.topology, CHOICE_STREAM - index).shuffle(nodes).slice(0, own)
+    const nodes = Array.from({ length: count }, (_, offset) => firstNode + offset)
+    firstNode += count
+    const sampleSize = Math.round(cumulativeRows[index] ?? 0) - Math.round(cumulativeRows[index - 1] ?? 0)
+    const chosen = new Stream(seed, Purpose.topology, CHOICE_STREAM - index).shuffle(nodes).slice(0, sampleSize)
     return chosen.toSorted((a, b) => a - b)
   })
 }
 
-/** The sessions of the given nodes, in their order. */
+/** The online sessions of the given nodes, in the same order. */
 export function presenceOf({ online, events }: Schedule, nodes: readonly number[], endMs: number): Presence {
   const rows = new Map(nodes.map((node) => [node, [] as Presence[number]]))
-  const since = new Map(online.filter((node) => rows.has(node)).map((node) => [node, 0]))
+  const onlineSince = new Map(online.filter((node) => rows.has(node)).map((node) => [node, 0]))
   for (const { t, node, event } of events) {
     const row = rows.get(node)
     if (row === undefined || t >= endMs) continue
-    const from = since.get(node)
-    const begins = event === 'up' || event === 'resume'
-    if (begins && from === undefined) since.set(node, t)
-    else if (!begins && from !== undefined) {
+    const from = onlineSince.get(node)
+    const comesOnline = event === 'up' || event === 'resume'
+    if (comesOnline && from === undefined) onlineSince.set(node, t)
+    else if (!comesOnline && from !== undefined) {
       row.push([from, t])
-      since.delete(node)
+      onlineSince.delete(node)
     }
   }
-  for (const [node, from] of since) rows.get(node)?.push([from, endMs])
+  for (const [node, from] of onlineSince) rows.get(node)?.push([from, endMs])
   return [...rows.values()]
 }

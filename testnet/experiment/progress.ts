@@ -1,20 +1,17 @@
-/**
- * Shows on stderr how far an experiment is: a terminal gets one line that is redrawn, a file a new line every few
- * seconds.
- */
+/** Shows an experiment's progress on stderr: one redrawn line on a terminal, otherwise a new line every few seconds. */
 import type { Sink } from '../../node/app/terminal/output.ts'
 import { duration } from '../../node/app/format/units.ts'
 import type { ActiveRun } from './pool.ts'
 
 /** How often the line is redrawn on a terminal. */
 const REDRAW_INTERVAL_MS = 200
-/** How often a line is written if stderr is no terminal. */
+/** How often a line is written if stderr is not a terminal. */
 const LINE_INTERVAL_MS = 5_000
 /** If no run has finished after this time, the active runs are listed once. */
 const LIST_RUNS_AFTER_MS = 45_000
 
-/** Most networks are made in less time. Nobody has to know that one is being made. */
-const SAY_MAKING_AFTER_MS = 2_000
+/** Report network creation only after this delay. Most networks are created faster, and need no message. */
+const REPORT_SETUP_AFTER_MS = 2_000
 
 /** Counts finished runs and estimates how long the rest will take. */
 export class Progress {
@@ -34,37 +31,45 @@ export class Progress {
     this.#startedAt = now()
   }
 
-  /** Counts a finished run. @param what a line about it */
-  finished(what?: string): void {
+  /**
+   * Counts a finished run.
+   * @param message a line to print about it
+   */
+  finished(message?: string): void {
     this.#done++
-    if (what !== undefined) this.say(what)
+    if (message !== undefined) this.say(message)
   }
 
-  /** Writes a line above the progress. */
+  /** Prints a line above the progress line. */
   say(line: string): void {
     this.clear()
     this.#sink.line(line)
   }
 
-  /** Shows how far the active runs are. */
-  update(underWay: readonly ActiveRun[]): void {
-    const at = this.#now()
-    const spent = at - this.#startedAt
-    const isMaking = this.#done === 0 && underWay.every(({ nowMs }) => nowMs === 0)
-    if (isMaking && spent < SAY_MAKING_AFTER_MS) return
-    if (!isMaking && this.#done === 0 && !this.#hasListedRuns && spent > LIST_RUNS_AFTER_MS) {
+  /** Shows the progress of the active runs. */
+  update(activeRuns: readonly ActiveRun[]): void {
+    const time = this.#now()
+    const elapsedMs = time - this.#startedAt
+    const isCreatingNodes = this.#done === 0 && activeRuns.every(({ nowMs }) => nowMs === 0)
+    if (isCreatingNodes && elapsedMs < REPORT_SETUP_AFTER_MS) return
+    if (!isCreatingNodes && this.#done === 0 && !this.#hasListedRuns && elapsedMs > LIST_RUNS_AFTER_MS) {
       this.#hasListedRuns = true
-      for (const each of underWay) this.say(describeRun(each))
+      for (const each of activeRuns) this.say(describeRun(each))
     }
-    if (at - this.#drawnAt < (this.#sink.isTerminal ? REDRAW_INTERVAL_MS : LINE_INTERVAL_MS)) return
-    this.#drawnAt = at
-    this.#draw(isMaking ? `creating the nodes, ${duration(spent)} so far` : this.#line(underWay, spent))
+    if (time - this.#drawnAt < (this.#sink.isTerminal ? REDRAW_INTERVAL_MS : LINE_INTERVAL_MS)) return
+    this.#drawnAt = time
+    this.#draw(
+      isCreatingNodes
+        ? `creating the nodes, ${duration(elapsedMs)} so far`
+        : this.#formatProgress(activeRuns, elapsedMs)
+    )
   }
 
-  #line(underWay: readonly ActiveRun[], spent: number): string {
-    const part = (this.#done + underWay.reduce((sum, { nowMs, endMs }) => sum + nowMs / endMs, 0)) / this.#runs
-    const left = part > 0.02 ? `, ${duration((spent * (1 - part)) / part)} left` : ''
-    return `${(part * 100).toFixed(1)} %  ${this.#done} of ${this.#runs} runs${left}`
+  #formatProgress(activeRuns: readonly ActiveRun[], elapsedMs: number): string {
+    const fractionDone =
+      (this.#done + activeRuns.reduce((sum, { nowMs, endMs }) => sum + nowMs / endMs, 0)) / this.#runs
+    const etaText = fractionDone > 0.02 ? `, ${duration((elapsedMs * (1 - fractionDone)) / fractionDone)} left` : ''
+    return `${(fractionDone * 100).toFixed(1)} %  ${this.#done} of ${this.#runs} runs${etaText}`
   }
 
   #draw(line: string): void {

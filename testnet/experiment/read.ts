@@ -1,4 +1,7 @@
-/** Reads and checks scenario files, YAML or JSON. Errors name file, line and field, and say what is accepted. */
+/**
+ * Reads and validates scenario files in YAML or JSON. Errors name the file, line and field, and describe the accepted
+ * values.
+ */
 import { dirname, resolve } from 'node:path'
 import { UsageError } from '../../node/app/command/errors.ts'
 import { readYamlFile } from '../../node/app/command/yaml-file.ts'
@@ -7,14 +10,15 @@ import { type Cell, makeCells, type Sweep, type SweepValue, withValue } from './
 import { fieldAndText, valueOf, valuesOf } from './flag-values.ts'
 import { type LocateField, DEFAULT_REPLICATIONS, resolveScenario } from './resolve.ts'
 import { type ScenarioFile, ScenarioSchema } from './schema.ts'
-import { checkPlausible, unfeltExchange } from './plausible.ts'
+import { checkPlausible, whyExchangeHasNoEffect } from './plausible.ts'
 
-/** A scenario file that was read. */
-export interface ReadScenario {
+/** A parsed scenario file. */
+export interface ParsedScenario {
   path: string
   /** The file's folder. Paths in the file are relative to it. */
   folder: string
   file: ScenarioFile
+  /** Returns a field's location in the file, for error messages. */
   at: LocateField
 }
 
@@ -28,45 +32,46 @@ export interface Overrides {
 }
 
 /** Reads and checks a file. @throws UsageError naming file, line and field */
-export function readScenario(typed: string): ReadScenario {
-  const path = withShipped(typed)
+export function readScenario(pathArgument: string): ParsedScenario {
+  const path = withShipped(pathArgument)
   const options = { intoAlternatives: true, example: '  name: first\n  phases: {measure: 1h}' }
   const { value, at } = readYamlFile(path, ScenarioSchema, options)
   return { path, folder: dirname(resolve(path)), file: value, at }
 }
 
 /**
- * Makes the cells of a scenario file and the flags. Every cell is resolved and checked, so that mistakes show before
- * anything runs.
+ * Builds the cells from a scenario file and the flags. Every cell is resolved and validated, so that errors surface
+ * before anything runs.
  * @throws UsageError
  */
-export function cellsOf(read: ReadScenario, { set = [], sweep = [], zip }: Overrides = {}): Cell[] {
+export function cellsOf(parsed: ParsedScenario, { set = [], sweep = [], zip }: Overrides = {}): Cell[] {
   const base = set.reduce((file, pair) => {
     const [field, text] = fieldAndText(pair, '--set')
     return withValue(file, field, valueOf(text, '--set'), '--set')
-  }, read.file)
-  const more = sweep.map((pair): [string, SweepValue[]] => {
+  }, parsed.file)
+  const flagSweep = sweep.map((pair): [string, SweepValue[]] => {
     const [field, text] = fieldAndText(pair, '--param')
     return [field, valuesOf(text, '--param')]
   })
-  const given = new Set(more.map(([field]) => field))
-  const own = Object.entries(read.file.sweep ?? {}).filter(([field]) => !given.has(field))
-  const place = (field: string): string => (given.has(field) ? '--param' : read.at(['sweep', field]))
-  const cells = makeCells(base, [...own, ...more] as Sweep, zip ?? read.file.zip ?? false, place)
-  const unfelt = cells.map(({ file }) => {
-    const { scenario } = resolveScenario(file, read.folder, read.at)
-    checkPlausible(file, scenario, read.at)
-    return unfeltExchange(scenario)
+  const flagFields = new Set(flagSweep.map(([field]) => field))
+  const fileSweep = Object.entries(parsed.file.sweep ?? {}).filter(([field]) => !flagFields.has(field))
+  const locationOf = (field: string): string => (flagFields.has(field) ? '--param' : parsed.at(['sweep', field]))
+  const cells = makeCells(base, [...fileSweep, ...flagSweep] as Sweep, zip ?? parsed.file.zip ?? false, locationOf)
+  const noEffectReasons = cells.map(({ file }) => {
+    const { scenario } = resolveScenario(file, parsed.folder, parsed.at)
+    checkPlausible(file, scenario, parsed.at)
+    return whyExchangeHasNoEffect(scenario)
   })
-  if (!unfelt.includes(undefined)) throw new UsageError(`${read.at(['workload', 'jobs', 'exchange'])}: ${unfelt[0]}`)
+  if (!noEffectReasons.includes(undefined))
+    throw new UsageError(`${parsed.at(['workload', 'jobs', 'exchange'])}: ${noEffectReasons[0]}`)
   return cells
 }
 
 /**
- * Seeds of the replications: from `--seeds` (`0..9` or `1,2,7`), else counted up from the file's seed. All cells have
- * the same seeds, so that their runs can be paired.
+ * The seeds of the replications: from `--seeds` (`0..9` or `1,2,7`), or else consecutive numbers from the file's seed.
+ * All cells use the same seeds, so that their runs can be paired.
  */
-export function seedsOf({ file }: Pick<ReadScenario, 'file'>, text: string | undefined): number[] {
+export function seedsOf({ file }: Pick<ParsedScenario, 'file'>, text: string | undefined): number[] {
   const { seed = 1, replications = DEFAULT_REPLICATIONS } = file
   if (text === undefined) return Array.from({ length: replications }, (_, index) => (seed + index) % 2 ** 32)
   const seeds = text.split(',').flatMap((each) => {

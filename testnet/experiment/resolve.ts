@@ -1,6 +1,6 @@
 /**
- * Turns a scenario file into the `Scenario` that the simulator runs: units become numbers, names indices, and defaults
- * are filled in.
+ * Converts a scenario file into the `Scenario` that the simulator runs: parses values with units, replaces names with
+ * indices, and fills in defaults.
  */
 import { type ClaimedGpu, parseClaimedGpus } from '../../protocol/fit/gpu-grammar.ts'
 import { UsageError } from '../../node/app/command/errors.ts'
@@ -24,26 +24,26 @@ import type {
 import { bytesPerMs, part, sizeBytes, timeMs } from './units.ts'
 import { workloadSpec } from './workload-spec.ts'
 
-/** Says where a field stands (file, line and field), for error messages. */
+/** Returns a field's location (file, line and path), for error messages. */
 export type LocateField = (path: FieldPath) => string
 
-/** A `LocateField` for scenarios whose file is no longer at hand: it gives the field's path alone. */
+/** A `LocateField` for when the source file is unavailable. It returns only the field's path. */
 export function fieldPath(path: FieldPath): string {
   return path.join('.')
 }
 
-/** Runs of each cell if neither the file nor the command line says how many. */
+/** The default number of runs per cell. */
 export const DEFAULT_REPLICATIONS = 3
 
 /**
- * Resolves a scenario file's content. Files that it names, such as traces and matrices, are read here.
- * @param folder what paths in the scenario are relative to
- * @throws UsageError naming the field and what is accepted
+ * Resolves a scenario file's contents, and reads the files that it refers to, such as traces and matrices.
+ * @param folder the base directory for paths in the scenario
+ * @throws UsageError that names the field and the accepted values
  */
 export function resolveScenario(
   file: ScenarioFile,
   folder: string,
-  at: LocateField
+  locate: LocateField
 ): { scenario: sim.Scenario; files: Files } {
   const files = new Files(folder)
   const { init = '0ms', transition = '0ms', measure } = file.phases
@@ -56,17 +56,19 @@ export function resolveScenario(
     seed: file.seed ?? 1,
     phases: { initMs: timeMs(init), transitionMs: timeMs(transition), measureMs: timeMs(measure) },
     population: classes.map((each, index) => {
-      const own: FieldPath = Array.isArray(file.population) ? ['population', index] : ['population']
-      const where: FieldPath = each.churn === undefined ? ['churn'] : [...own, 'churn']
-      return nodeClass(each, churn.index(each.churn ?? file.churn, at(where)), (field) => at([...own, field]))
+      const classPath: FieldPath = Array.isArray(file.population) ? ['population', index] : ['population']
+      const churnPath: FieldPath = each.churn === undefined ? ['churn'] : [...classPath, 'churn']
+      return nodeClass(each, churn.index(each.churn ?? file.churn, locate(churnPath)), (field) =>
+        locate([...classPath, field])
+      )
     }),
     churn: churn.specs,
-    network: { latency: latencySpec(latency, files, at), loss: part(loss) },
+    network: { latency: latencySpec(latency, files, locate), loss: part(loss) },
     protocol: protocolOptions(file),
-    workload: workloadSpec(file.workload, files, at),
+    workload: workloadSpec(file.workload, files, locate),
     faults: (file.faults ?? []).map(faultSpec),
     adversaries: (file.adversary ?? []).map(adversarySpec),
-    modules: modulesOf(file, files, at),
+    modules: modulesOf(file, files, locate),
     ...(file.prices === undefined ? {} : { prices: pricesSpec(file.prices) }),
     ...(file.diurnal === undefined
       ? {}
@@ -79,10 +81,10 @@ function classesOf({ population }: ScenarioFile): NodeClassFile[] {
   return typeof population === 'number' ? [{ class: 'node', count: population }] : population
 }
 
-/** The scenario's different churn specifications, in order of their first use. Classes refer to them by index. */
+/** The scenario's distinct churn specifications, in order of first use. Classes refer to them by index. */
 class ChurnList {
   readonly specs: sim.ChurnSpec[] = []
-  readonly #known = new Map<string, number>()
+  readonly #indexByKey = new Map<string, number>()
   readonly #files: Files
 
   constructor(files: Files) {
@@ -90,48 +92,48 @@ class ChurnList {
   }
 
   /** Index of a specification, which is added if it is new; -1 for no churn. */
-  index(given: ChurnFile | undefined, at: string): number {
-    const key = JSON.stringify(given ?? 'none')
-    const known = this.#known.get(key)
-    if (known !== undefined) return known
-    const spec = churnSpec(given, this.#files, at)
+  index(config: ChurnFile | undefined, location: string): number {
+    const key = JSON.stringify(config ?? 'none')
+    const cachedIndex = this.#indexByKey.get(key)
+    if (cachedIndex !== undefined) return cachedIndex
+    const spec = churnSpec(config, this.#files, location)
     const index = spec === undefined ? -1 : this.specs.push(spec) - 1
-    this.#known.set(key, index)
+    this.#indexByKey.set(key, index)
     return index
   }
 }
 
-function nodeClass(given: NodeClassFile, churn: number, at: (field: string) => string): sim.NodeClass {
-  const { bandwidth = 'unlimited', region, nat = 'public', relays, gpu, price = 1 } = given
+function nodeClass(config: NodeClassFile, churn: number, locate: (field: string) => string): sim.NodeClass {
+  const { bandwidth = 'unlimited', region, nat = 'public', relays, gpu, price = 1 } = config
   const { up, down } = typeof bandwidth === 'string' ? { up: bandwidth, down: bandwidth } : bandwidth
   return {
-    name: given.class,
-    count: given.count,
+    name: config.class,
+    count: config.count,
     upBytesPerMs: bytesPerMs(up),
     downBytesPerMs: bytesPerMs(down),
     region: regionIndex(region),
     nat: typeof nat === 'string' ? nat : natMix(nat),
     churn,
     ...(relays === undefined ? {} : { relayBytesPerMs: relays === 'none' ? 0 : bytesPerMs(relays) }),
-    ...(gpu === undefined ? {} : { gpu: gpuOf(gpu, price, at('gpu')) })
+    ...(gpu === undefined ? {} : { gpu: gpuOf(gpu, price, locate('gpu')) })
   }
 }
 
-function natMix(given: Exclude<NodeClassFile['nat'], string | undefined>): sim.NatMix {
-  const { public: open = 0, easy = 0, hard = 0, blocked = 0 } = given
-  return { public: part(open), easy: part(easy), hard: part(hard), blocked: part(blocked) }
+function natMix(config: Exclude<NodeClassFile['nat'], string | undefined>): sim.NatMix {
+  const { public: publicShare = 0, easy = 0, hard = 0, blocked = 0 } = config
+  return { public: part(publicShare), easy: part(easy), hard: part(hard), blocked: part(blocked) }
 }
 
-function gpuOf(text: string, price: number, at: string): NonNullable<sim.NodeClass['gpu']> {
+function gpuOf(text: string, price: number, location: string): NonNullable<sim.NodeClass['gpu']> {
   let claimed: ClaimedGpu[]
   try {
     claimed = parseClaimedGpus(text)
   } catch (cause) {
-    throw new UsageError(`${at}: ${(cause as Error).message}`, '', { cause })
+    throw new UsageError(`${location}: ${(cause as Error).message}`, '', { cause })
   }
   const [{ model, vramMib } = { model: '', vramMib: 0 }] = claimed
   if (claimed.some((unit) => unit.model !== model || unit.vramMib !== vramMib))
-    throw new UsageError(`${at}: '${text}' is not accepted; use one kind of GPU for each class`)
+    throw new UsageError(`${location}: '${text}' is not accepted; use one kind of GPU for each class`)
   return { model, vramMib, units: claimed.length, microPerGpuHour: Math.round(price * 1e6) }
 }
 
@@ -140,45 +142,45 @@ function regionIndex(region: NodeClassFile['region']): number {
   return typeof region === 'number' ? region : REGIONS.indexOf(region)
 }
 
-/** Standard deviation of the logarithm of a factor on each delay. */
+/** Each delay is multiplied by a log-normal factor. This is the default standard deviation of its logarithm. */
 const DEFAULT_JITTER = 0.1
 
-function latencySpec(given: LatencyFile, files: Files, at: LocateField): sim.LatencySpec {
-  if (given === 'regions8') return { type: 'regions8', jitter: DEFAULT_JITTER }
-  const place = at(['network', 'latency'])
-  switch (given.type) {
+function latencySpec(config: LatencyFile, files: Files, locate: LocateField): sim.LatencySpec {
+  if (config === 'regions8') return { type: 'regions8', jitter: DEFAULT_JITTER }
+  const location = locate(['network', 'latency'])
+  switch (config.type) {
     case 'regions8':
-      return { type: 'regions8', jitter: given.jitter ?? DEFAULT_JITTER }
+      return { type: 'regions8', jitter: config.jitter ?? DEFAULT_JITTER }
     case 'constant':
-      return { type: 'constant', ms: timeMs(given.delay) }
+      return { type: 'constant', ms: timeMs(config.delay) }
     case 'uniform': {
-      const leastMs = timeMs(given.least)
-      const mostMs = timeMs(given.most)
+      const leastMs = timeMs(config.least)
+      const mostMs = timeMs(config.most)
       if (mostMs < leastMs)
         throw new UsageError(
-          `${at(['network', 'latency', 'most'])}: ${given.most} is not accepted; use a time of at least ${given.least}`
+          `${locate(['network', 'latency', 'most'])}: ${config.most} is not accepted; use a time of at least ${config.least}`
         )
       return { type: 'uniform', leastMs, mostMs }
     }
     case 'coordinates': {
-      const points = files.rows(given.file, place, 3).map(([x = 0, y = 0, height = 0]) => [x, y, height] as const)
-      return { type: 'coordinates', jitter: given.jitter ?? DEFAULT_JITTER, points }
+      const points = files.rows(config.file, location, 3).map(([x = 0, y = 0, height = 0]) => [x, y, height] as const)
+      return { type: 'coordinates', jitter: config.jitter ?? DEFAULT_JITTER, points }
     }
     case 'matrix': {
-      const factor = (given.unit === 's' ? 1000 : 1) * (given.of === 'rtt' ? 0.5 : 1)
-      const delaysMs = files.rows(given.file, place).map((row) => row.map((value) => value * factor))
+      const factor = (config.unit === 's' ? 1000 : 1) * (config.of === 'rtt' ? 0.5 : 1)
+      const delaysMs = files.rows(config.file, location).map((row) => row.map((value) => value * factor))
       if (delaysMs.length !== delaysMs[0]?.length)
         throw new UsageError(
-          `${place}: ${given.file} has ${delaysMs.length} rows of ${delaysMs[0]?.length}; the matrix must be square`
+          `${location}: ${config.file} has ${delaysMs.length} rows of ${delaysMs[0]?.length}; the matrix must be square`
         )
-      return { type: 'matrix', jitter: given.jitter ?? DEFAULT_JITTER, delaysMs }
+      return { type: 'matrix', jitter: config.jitter ?? DEFAULT_JITTER, delaysMs }
     }
     default:
-      return given satisfies never
+      return config satisfies never
   }
 }
 
-/** By which part a provider changes its price at a time. */
+/** The default fraction by which a provider adjusts its price in each interval. */
 const DEFAULT_PRICE_STEP = 0.1
 
 function pricesSpec({ every, step = DEFAULT_PRICE_STEP, least = 0 }: PricesFile): sim.PricesSpec {
@@ -193,11 +195,11 @@ function protocolOptions({ protocol = {} }: ScenarioFile): sim.Scenario['protoco
       k: kad.k,
       alpha: kad.alpha,
       resiliency: kad.resiliency === 'all' ? Infinity : kad.resiliency,
-      timeoutMs: convert(kad.timeout, timeMs),
-      dialLimitMs: convert(kad.dialLimit, timeMs),
-      lookupTimeoutMs: convert(kad.lookupTimeout, timeMs),
-      requestBytes: convert(kad.request, sizeBytes),
-      answerBytes: convert(kad.answer, sizeBytes)
+      timeoutMs: mapDefined(kad.timeout, timeMs),
+      dialLimitMs: mapDefined(kad.dialLimit, timeMs),
+      lookupTimeoutMs: mapDefined(kad.lookupTimeout, timeMs),
+      requestBytes: mapDefined(kad.request, sizeBytes),
+      answerBytes: mapDefined(kad.answer, sizeBytes)
     })
   }
   const gossipOptions: Partial<GossipOptions> = withoutUndefined({
@@ -206,15 +208,15 @@ function protocolOptions({ protocol = {} }: ScenarioFile): sim.Scenario['protoco
     dHigh: gossip.dHigh,
     dLazy: gossip.dLazy,
     dOut: gossip.dOut,
-    gossipFactor: convert(gossip.factor, part),
-    heartbeatMs: convert(gossip.heartbeat, timeMs),
+    gossipFactor: mapDefined(gossip.factor, part),
+    heartbeatMs: mapDefined(gossip.heartbeat, timeMs),
     historyLength: gossip.history,
     historyGossip: gossip.historyGossip,
-    pruneBackoffMs: convert(gossip.pruneBackoff, timeMs),
-    seenTtlMs: convert(gossip.seen, timeMs),
-    idontwantBytes: gossip.idontwant === 'never' ? Infinity : convert(gossip.idontwant, sizeBytes),
+    pruneBackoffMs: mapDefined(gossip.pruneBackoff, timeMs),
+    seenTtlMs: mapDefined(gossip.seen, timeMs),
+    idontwantBytes: gossip.idontwant === 'never' ? Infinity : mapDefined(gossip.idontwant, sizeBytes),
     floodPublish: gossip.floodPublish,
-    validationMs: convert(gossip.validation, timeMs),
+    validationMs: mapDefined(gossip.validation, timeMs),
     dials: gossip.dials,
     maxLinks: gossip.links
   })
@@ -225,52 +227,52 @@ function protocolOptions({ protocol = {} }: ScenarioFile): sim.Scenario['protoco
   }
 }
 
-function faultSpec(given: FaultFile): sim.FaultSpec {
-  const atMs = timeMs(given.at)
-  switch (given.kind) {
+function faultSpec(config: FaultFile): sim.FaultSpec {
+  const atMs = timeMs(config.at)
+  switch (config.kind) {
     case 'mass-leave': {
-      const back = given.back === undefined ? {} : { backAfterMs: timeMs(given.back) }
-      return { kind: given.kind, atMs, part: part(given.part), how: given.how ?? 'crash', ...back }
+      const returnSpec = config.back === undefined ? {} : { backAfterMs: timeMs(config.back) }
+      return { kind: config.kind, atMs, part: part(config.part), how: config.how ?? 'crash', ...returnSpec }
     }
     case 'flash-crowd':
-      return { kind: given.kind, atMs, part: part(given.part), overMs: timeMs(given.over ?? '1m') }
+      return { kind: config.kind, atMs, part: part(config.part), overMs: timeMs(config.over ?? '1m') }
     case 'regional-outage':
-      return { kind: given.kind, atMs, region: regionIndex(given.region), forMs: timeMs(given.for) }
+      return { kind: config.kind, atMs, region: regionIndex(config.region), forMs: timeMs(config.for) }
     case 'partition':
-      return { kind: given.kind, atMs, forMs: timeMs(given.for), part: part(given.part) }
+      return { kind: config.kind, atMs, forMs: timeMs(config.for), part: part(config.part) }
     case 'rolling-upgrade':
-      return { kind: given.kind, atMs, overMs: timeMs(given.over), downMs: timeMs(given.down) }
+      return { kind: config.kind, atMs, overMs: timeMs(config.over), downMs: timeMs(config.down) }
     default:
-      return given satisfies never
+      return config satisfies never
   }
 }
 
-function adversarySpec(given: AdversaryFile): sim.AdversarySpec {
-  switch (given.kind) {
+function adversarySpec(config: AdversaryFile): sim.AdversarySpec {
+  switch (config.kind) {
     case 'sybil':
       return {
-        kind: given.kind,
-        part: part(given.part),
-        target: given.target ?? 0,
-        ...withoutUndefined({ tries: given.tries })
+        kind: config.kind,
+        part: part(config.part),
+        target: config.target ?? 0,
+        ...withoutUndefined({ tries: config.tries })
       }
     case 'eclipse':
-      return { kind: given.kind, identities: given.identities, victim: given.victim ?? 0 }
+      return { kind: config.kind, identities: config.identities, victim: config.victim ?? 0 }
     default:
-      return { kind: given.kind, part: part(given.part) }
+      return { kind: config.kind, part: part(config.part) }
   }
 }
 
-function modulesOf({ modules = {} }: ScenarioFile, files: Files, at: LocateField): sim.ModuleSpec {
+function modulesOf({ modules = {} }: ScenarioFile, files: Files, locate: LocateField): sim.ModuleSpec {
   const entries = Object.entries(withoutUndefined(modules)).map(([name, path]) => {
-    files.text(path as string, at(['modules', name]))
+    files.text(path as string, locate(['modules', name]))
     return [name, files.resolve(path as string)]
   })
   return Object.fromEntries(entries) as sim.ModuleSpec
 }
 
-function convert<A, B>(value: A | undefined, change: (value: A) => B): B | undefined {
-  return value === undefined ? undefined : change(value)
+function mapDefined<A, B>(value: A | undefined, transform: (value: A) => B): B | undefined {
+  return value === undefined ? undefined : transform(value)
 }
 
 /** A copy without the properties that are undefined. */

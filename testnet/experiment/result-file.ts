@@ -11,8 +11,8 @@ interface ResultContent {
 
 /**
  * Reads a result file.
- * @param path the file, or the folder that has it
- * @throws UsageError if there is no such file, or if it has another format
+ * @param path the file, or its directory
+ * @throws UsageError if the file is missing or has a different format
  */
 export function readResultFile<T extends ResultContent>(
   path: string,

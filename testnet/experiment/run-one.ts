@@ -1,4 +1,4 @@
-/** Does one run of an experiment, in the thread that calls it. */
+/** Executes one run of an experiment on the calling thread. */
 import { createHash } from 'node:crypto'
 import { closeSync, openSync, writeSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
@@ -11,7 +11,10 @@ import { scheduleLines } from '../sim/churn/schedule-file.ts'
 import type { SimulateOptions } from '../sim/result.ts'
 import { simulate } from '../sim/run.ts'
 
-/** Resolves the task's scenario and simulates it. @param options are passed on to `simulate` */
+/**
+ * Resolves the task's scenario and simulates it.
+ * @param options passed on to `simulate`
+ */
 export async function runOne(task: RunTask, options: SimulateOptions = {}): Promise<RunOutcome> {
   const { scenario } = resolveScenario(task.file, task.folder, fieldPath)
   const { memoryBytes, untilMs, edition } = task
@@ -21,9 +24,9 @@ export async function runOne(task: RunTask, options: SimulateOptions = {}): Prom
     ...(untilMs === undefined ? {} : { untilMs })
   }
   const startedAt = performance.now()
-  const cpuAt = process.threadCpuUsage()
+  const cpuAtStart = process.threadCpuUsage()
   const result = await simulate(scenario, task.seed, { ...limits, ...options })
-  const cpu = process.threadCpuUsage(cpuAt)
+  const cpu = process.threadCpuUsage(cpuAtStart)
   const { metrics, traceHash, events, endedMs, partial, violations, ends, schedule } = result
   return {
     cell: task.cell,
@@ -43,7 +46,10 @@ export async function runOne(task: RunTask, options: SimulateOptions = {}): Prom
   }
 }
 
-/** SHA-256 of a schedule's lines. @param path the lines are also written to this file */
+/**
+ * SHA-256 of a schedule's lines.
+ * @param path if given, the lines are also written to this file
+ */
 function hashSchedule(schedule: Schedule, path: string | undefined): string {
   const hash = createHash('sha256')
   const file = path === undefined ? undefined : openSync(path, 'w')

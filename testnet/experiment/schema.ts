@@ -1,7 +1,7 @@
 /**
- * The schema of scenario files. `read.ts` checks files against it, and `npm run gen` writes `scenario.schema.json` from
- * it, for editors. A field's error says what is accepted; its description says what the field means and what its
- * default is.
+ * The schema of scenario files. `read.ts` validates files against it, and `npm run gen` generates
+ * `scenario.schema.json` from it for editors. A field's error message lists the accepted values, and its description
+ * gives the meaning and default. `part()` is a fraction, and `whole()` an integer.
  */
 import * as z from 'zod'
 import { CHURN_MODELS } from '../sim/churn/model.ts'
@@ -14,22 +14,24 @@ import { part as partOf } from './units.ts'
 /** The version of the format that this program reads and writes. */
 export const SCENARIO_FORMAT = 'swarm-scenario/1'
 
-const MODELS = Object.keys(CHURN_MODELS)
-const CHURN_TEXT = `none, ${MODELS.join(', ')}, trace:FILE or schedule:FILE`
-const CHURN = `${CHURN_TEXT}, or a map like {model: ipfs-2022, scale: 0.5} or {on: "weibull(0.608, 3.66h)", off: "exponential(4h)"}`
-const NAME = '1 to 64 letters, digits, dots, dashes or underscores'
-const REGION = `${REGIONS.join(', ')}, or the number of a matrix's row`
-const POPULATION = 'a number of nodes, or a list of classes like [{class: peer, count: 1000, churn: ipfs-2022}]'
+const CHURN_MODEL_NAMES = Object.keys(CHURN_MODELS)
+const CHURN_STRING_HINT = `none, ${CHURN_MODEL_NAMES.join(', ')}, trace:FILE or schedule:FILE`
+const CHURN_HINT = `${CHURN_STRING_HINT}, or a map like {model: ipfs-2022, scale: 0.5} or {on: "weibull(0.608, 3.66h)", off: "exponential(4h)"}`
+const NAME_HINT = '1 to 64 letters, digits, dots, dashes or underscores'
+const REGION_HINT = `${REGIONS.join(', ')}, or the number of a matrix's row`
+const POPULATION_HINT = 'a number of nodes, or a list of classes like [{class: peer, count: 1000, churn: ipfs-2022}]'
 
 const churnText = z
-  .string({ error: CHURN })
-  .refine((given) => given === 'none' || MODELS.includes(given) || /^(trace|schedule):./.test(given), {
-    error: CHURN
+  .string({ error: CHURN_HINT })
+  .refine((input) => input === 'none' || CHURN_MODEL_NAMES.includes(input) || /^(trace|schedule):./.test(input), {
+    error: CHURN_HINT
   })
 const churnMap = map({
   model: z
-    .string({ error: CHURN_TEXT })
-    .refine((given) => MODELS.includes(given) || /^trace:./.test(given), { error: MODELS.join(', ') })
+    .string({ error: CHURN_STRING_HINT })
+    .refine((input) => CHURN_MODEL_NAMES.includes(input) || /^trace:./.test(input), {
+      error: CHURN_MODEL_NAMES.join(', ')
+    })
     .optional()
     .describe('A named model. Without it, `on` and `off` are needed.'),
   scale: number(0.001, 1000)
@@ -44,14 +46,14 @@ const churnMap = map({
   ({ model, on, off }) => (model === undefined) === (on !== undefined) && (on === undefined) === (off === undefined),
   { error: 'either model, or both on and off' }
 )
-const churn = z.union([churnText, churnMap], { error: CHURN })
+const churn = z.union([churnText, churnMap], { error: CHURN_HINT })
 
 const bandwidth = z.union([rate(), map({ up: rate(), down: rate() })], {
   error: 'a rate like 50Mbit, unlimited, or a map like {up: 10Mbit, down: 50Mbit}'
 })
-const region = z.union([oneOf(REGIONS), whole(0, 255)], { error: REGION })
+const region = z.union([oneOf(REGIONS), whole(0, 255)], { error: REGION_HINT })
 
-const NAT = `${NATS.join(', ')}, or a mix like {public: 10%, easy: 60%, hard: 20%, blocked: 10%}`
+const NAT_HINT = `${NATS.join(', ')}, or a mix like {public: 10%, easy: 60%, hard: 20%, blocked: 10%}`
 const natMix = map({ public: part(), easy: part(), hard: part(), blocked: part() })
   .partial()
   .refine((mix) => Math.abs(NATS.reduce((sum, nat) => sum + partOf(mix[nat] ?? 0), 0) - 1) < 1e-6, {
@@ -68,7 +70,7 @@ const nodeClass = map({
   bandwidth: bandwidth.optional().describe("Bandwidth of each node's line. Default: unlimited."),
   region: region.optional().describe("Where the nodes are. Default: drawn by the regions' weights."),
   nat: z
-    .union([oneOf([...NATS, 'relay']), natMix], { error: NAT })
+    .union([oneOf([...NATS, 'relay']), natMix], { error: NAT_HINT })
     .optional()
     .describe(
       'The router in front of the nodes. easy: it can be punched; hard: it shows every peer another port; blocked: it lets no UDP out; relay: older name of easy. Default: public, which is none.'
@@ -162,11 +164,11 @@ const gossip = map({
   links: whole(2, 250).describe('Most connections that a node has. Default: 32.')
 }).partial()
 
-const nodesOfJob = z.union([whole(1, 10_000), map({ least: whole(1, 10_000), most: whole(1, 10_000) })], {
+const jobNodeCount = z.union([whole(1, 10_000), map({ least: whole(1, 10_000), most: whole(1, 10_000) })], {
   error: 'a whole number of nodes, or a map like {least: 1, most: 8}'
 })
 
-const FAMILIES = 'a number of families, or a list like [{name: resnet, speeds: {K80: 0.1, V100: 1}}]'
+const FAMILIES_HINT = 'a number of families, or a list like [{name: resnet, speeds: {K80: 0.1, V100: 1}}]'
 const family = map({
   name: text('a name'),
   speeds: z.record(z.string(), number(0.001, 1_000), {
@@ -175,7 +177,9 @@ const family = map({
 })
 const speeds = map({
   families: z
-    .union([whole(1, 10_000), z.array(family, { error: FAMILIES }).min(1, { error: FAMILIES })], { error: FAMILIES })
+    .union([whole(1, 10_000), z.array(family, { error: FAMILIES_HINT }).min(1, { error: FAMILIES_HINT })], {
+      error: FAMILIES_HINT
+    })
     .describe(
       'Programs of one family do the same kind of work. Their speeds are drawn, or listed by GPU: 1 is that of a V100 by its data sheet, and GPUs that are not listed have the speed of theirs.'
     ),
@@ -216,7 +220,7 @@ const workload = map({
   jobs: map({
     every: time().optional().describe('Mean time between two jobs of all requesters together.'),
     trace: path().optional().describe('File with the arrival times of jobs: a time in seconds on each line.'),
-    nodes: nodesOfJob.optional().describe('Providers that a job needs. Default: 1.'),
+    nodes: jobNodeCount.optional().describe('Providers that a job needs. Default: 1.'),
     duration: z
       .union([time(), map({ mean: time(), shape: oneOf(['constant', 'exponential', 'lognormal']) })], {
         error: 'a time like 1h, or a map like {mean: 1h, shape: lognormal}'
@@ -318,17 +322,17 @@ const adversary = z.discriminatedUnion(
   { error: 'kind: sybil, eclipse, silent-mesh, liar, hoarder or double-booker' }
 )
 
-const VALUES = 'a list of values, like [8, 20, 40]'
+const SWEEP_VALUES_HINT = 'a list of values, like [8, 20, 40]'
 const sweepValues = z
-  .array(z.union([z.number(), z.string(), z.boolean()], { error: VALUES }), { error: VALUES })
-  .min(1, { error: VALUES })
+  .array(z.union([z.number(), z.string(), z.boolean()], { error: SWEEP_VALUES_HINT }), { error: SWEEP_VALUES_HINT })
+  .min(1, { error: SWEEP_VALUES_HINT })
 
-/** A whole scenario file, with the sections that docs/reference/simulator/scenarios.md describes. */
+/** A complete scenario file. docs/reference/simulator/scenarios.md describes its sections. */
 export const ScenarioSchema = map({
   format: z.literal(SCENARIO_FORMAT, { error: SCENARIO_FORMAT }).optional().describe('Version of the format.'),
   name: z
-    .string({ error: NAME })
-    .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, { error: NAME })
+    .string({ error: NAME_HINT })
+    .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, { error: NAME_HINT })
     .describe('Names the experiment.'),
   description: z.string().optional().describe('What the experiment is for. It is shown in the report.'),
   level: oneOf(['S', 'R', 'T'])
@@ -346,8 +350,8 @@ export const ScenarioSchema = map({
     measure: time('1s').describe('The workload runs and is measured.')
   }).describe('The three parts of a run.'),
   population: z
-    .union([whole(1, 2_000_000), z.array(nodeClass, { error: POPULATION }).min(1, { error: POPULATION })], {
-      error: POPULATION
+    .union([whole(1, 2_000_000), z.array(nodeClass, { error: POPULATION_HINT }).min(1, { error: POPULATION_HINT })], {
+      error: POPULATION_HINT
     })
     .describe('The nodes: their number, or a list of classes.'),
   churn: churn.optional().describe('How nodes come and go if their class has no churn of its own. Default: none.'),

@@ -1,6 +1,6 @@
 /**
- * Summarises the replications of each cell: means with 95 % t intervals, or the range of few runs. Intervals are over runs
- * and never over events, which are not independent.
+ * Summarises the replications of each cell as means with 95 % t confidence intervals, or with the range if there are
+ * few runs. Intervals are computed over runs, never over events, which are not independent.
  */
 import type { Violation } from '../../protocol/checker/checker.ts'
 import { metricOf } from '../sim/metrics/metrics.ts'
@@ -8,19 +8,21 @@ import { scalarsOf, STATISTICS } from '../sim/metrics/scalars.ts'
 import type { MetricValues, Scalar } from '../sim/metrics/values.ts'
 import { EDITION, type Edition } from '../sim/edition.ts'
 import type { Cell, SweepValue } from './cells.ts'
-import { boundOf, estimate, type RunEstimate } from './estimate.ts'
+import { ruleOfThreeBound, estimate, type RunEstimate } from './estimate.ts'
 import type { RunOutcome } from './outcome.ts'
 import type { AdversaryFile, ScenarioFile } from './schema.ts'
 import { part } from './units.ts'
 
 export const SUMMARY_FORMAT = 'swarm-sim-summary/1'
 
-/** One value of a cell over its runs. Results of the first edition have no range. */
+/**
+ * One statistic of a cell across its runs. Results with version 1 of the metric definitions (edition 1) have no range.
+ */
 export interface SummaryRow extends Omit<RunEstimate, 'least' | 'most'>, Partial<Pick<RunEstimate, 'least' | 'most'>> {
   metric: string
   statistic: string
   unit: string
-  /** For a ratio that is 0 or 1 in all runs: the true one may be this far away (see `boundOf`). */
+  /** For a ratio that is exactly 0 or 1 in all runs: its 95 % error bound, by the rule of three. */
   bound?: number
   /** The value of each replication; null if a run has none. */
   values: Array<number | null>
@@ -34,25 +36,23 @@ export interface SummaryCell {
   rows: SummaryRow[]
 }
 
-/**
- * What the runs measured. Nothing in it depends on the machine, so that the same runs give the same text everywhere.
- */
+/** The measured results. Nothing here depends on the machine, so the same runs produce identical output everywhere. */
 export interface Measurements {
   format: typeof SUMMARY_FORMAT
   name: string
   description: string
-  /** Runs are missing or were stopped. */
+  /** True if some runs are missing or were stopped early. */
   partial: boolean
   runs: { planned: number; finished: number }
   events: number
-  /** `expected`: an adversary of the cell breaks this invariant by design. */
+  /** `expected` is true if one of the cell's adversaries violates this invariant by design. */
   violations: Array<{ cell: number; seed: number; expected: boolean; violation: Violation }>
   cells: SummaryCell[]
 }
 
 /** Content of `summary.json`. */
 export interface Summary extends Measurements {
-  /** What could mislead a reader of the metrics. */
+  /** Caveats about metrics that could be misleading. */
   warnings: string[]
 }
 
@@ -70,16 +70,17 @@ export function runValues(metrics: MetricValues, measuredFromMs: number): Scalar
 
 /** Names of series that have no value in the measured phase, so that no table shows them. Stopped runs do not count. */
 export function unmeasuredSeries({ cells }: Measurements, outcomes: readonly RunOutcome[]): string[] {
-  const shown = new Map(cells.map(({ cell, rows }) => [cell, new Set(rows.map(({ metric }) => metric))]))
+  const metricsByCell = new Map(cells.map(({ cell, rows }) => [cell, new Set(rows.map(({ metric }) => metric))]))
   const missing = outcomes
     .filter(({ partial }) => !partial)
-    .flatMap(({ cell, metrics }) => Object.keys(metrics.series).filter((name) => !shown.get(cell)?.has(name)))
+    .flatMap(({ cell, metrics }) => Object.keys(metrics.series).filter((name) => !metricsByCell.get(cell)?.has(name)))
   return [...new Set(missing)]
 }
 
 /**
- * Invariants that adversaries break by design. A double-booker leases a unit twice, which also breaks the order of
- * epochs and what is done under the older epoch. A hoarder keeps holds for too long, for awards that are in no journal.
+ * Invariants that adversaries violate by design. A double-booker leases a unit twice (I1), which also breaks epoch
+ * ordering and the fencing of the older epoch (I2, I3). A hoarder keeps holds for too long, for awards that no journal
+ * records (I8).
  */
 const BROKEN_BY_DESIGN: Readonly<Partial<Record<AdversaryFile['kind'], readonly string[]>>> = {
   'double-booker': ['I1', 'I2', 'I3'],
@@ -94,7 +95,10 @@ function isExpected({ invariant }: Violation, file: ScenarioFile | undefined): b
   )
 }
 
-/** Summarises the outcomes of an experiment. @param planned number of runs if none is missing */
+/**
+ * Summarises the outcomes of an experiment.
+ * @param planned the total number of runs planned
+ */
 export function summarize(
   { name, description = '' }: { name: string; description?: string | undefined },
   cells: readonly Cell[],
@@ -115,29 +119,34 @@ export function summarize(
       violations.map((violation) => ({ cell, seed, expected: isExpected(violation, cells[cell]?.file), violation }))
     ),
     cells: cells.flatMap((cell) => {
-      const own = outcomes.filter((outcome) => outcome.cell === cell.index)
-      if (own.length === 0) return []
-      const seeds = own.map(({ seed }) => seed)
+      const cellOutcomes = outcomes.filter((outcome) => outcome.cell === cell.index)
+      if (cellOutcomes.length === 0) return []
+      const seeds = cellOutcomes.map(({ seed }) => seed)
       return [
-        { cell: cell.index, parameters: cell.parameters, seeds, rows: rowsOf(own, measuredFromMs(cell), edition) }
+        {
+          cell: cell.index,
+          parameters: cell.parameters,
+          seeds,
+          rows: rowsOf(cellOutcomes, measuredFromMs(cell), edition)
+        }
       ]
     })
   }
 }
 
 function rowsOf(outcomes: readonly RunOutcome[], measuredFromMs: number, edition: Edition): SummaryRow[] {
-  const found = new Map<string, Pick<SummaryRow, 'metric' | 'statistic' | 'unit' | 'values'>>()
+  const rowsByKey = new Map<string, Pick<SummaryRow, 'metric' | 'statistic' | 'unit' | 'values'>>()
   for (const [index, { metrics }] of outcomes.entries()) {
     for (const { metric, statistic, unit, value } of runValues(metrics, measuredFromMs)) {
       const key = `${metric}.${statistic}`
-      const row = found.get(key) ?? { metric, statistic, unit, values: outcomes.map(() => null) }
+      const row = rowsByKey.get(key) ?? { metric, statistic, unit, values: outcomes.map(() => null) }
       row.values[index] = value
-      found.set(key, row)
+      rowsByKey.set(key, row)
     }
   }
   const runs = outcomes.map(({ metrics }) => metrics)
-  return [...found.values()]
-    .map((row) => (edition === 1 ? firstEdition(row) : withEstimate(row, runs)))
+  return [...rowsByKey.values()]
+    .map((row) => (edition === 1 ? toFirstEditionRow(row) : withEstimate(row, runs)))
     .sort(compareRows)
 }
 
@@ -145,13 +154,16 @@ function withEstimate(
   { metric, statistic, unit, values }: Pick<SummaryRow, 'metric' | 'statistic' | 'unit' | 'values'>,
   runs: readonly MetricValues[]
 ): SummaryRow {
-  const made = estimate(values.filter((one) => one !== null))
-  const bound = made.least === made.most ? boundOf(metric, made.value, runs) : undefined
-  return { metric, statistic, unit, ...made, ...(bound === undefined ? {} : { bound }), values }
+  const estimated = estimate(values.filter((one) => one !== null))
+  const bound = estimated.least === estimated.most ? ruleOfThreeBound(metric, estimated.value, runs) : undefined
+  return { metric, statistic, unit, ...estimated, ...(bound === undefined ? {} : { bound }), values }
 }
 
-/** As edition 1 has it: an interval from two runs on, and no range. The order of the fields counts too. */
-function firstEdition({
+/**
+ * Builds a row in the format of edition 1, with an interval for two or more runs and no range. The field order matters
+ * too.
+ */
+function toFirstEditionRow({
   metric,
   statistic,
   unit,
@@ -166,13 +178,13 @@ function firstEdition({
 
 /** Sorts rows by kind of metric, ratios first and counters last, then by name, then by statistic. */
 function compareRows(a: SummaryRow, b: SummaryRow): number {
-  const rank = ({ metric, statistic }: SummaryRow): string => {
+  const sortKey = ({ metric, statistic }: SummaryRow): string => {
     const kind = metricOf(metric)?.kind ?? 'counter'
-    const first = ['ratio', 'fairness', 'distribution', 'series', 'counter'].indexOf(kind)
-    const place = (STATISTICS as readonly string[]).indexOf(statistic)
-    return `${first} ${metric} ${String(place + 1).padStart(2, '0')}`
+    const kindOrder = ['ratio', 'fairness', 'distribution', 'series', 'counter'].indexOf(kind)
+    const statisticOrder = (STATISTICS as readonly string[]).indexOf(statistic)
+    return `${kindOrder} ${metric} ${String(statisticOrder + 1).padStart(2, '0')}`
   }
-  const left = rank(a)
-  const right = rank(b)
+  const left = sortKey(a)
+  const right = sortKey(b)
   return left < right ? -1 : left > right ? 1 : 0
 }

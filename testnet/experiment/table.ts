@@ -4,20 +4,17 @@ import type { Metric } from '../sim/metrics/metric.ts'
 import { metricOf } from '../sim/metrics/metrics.ts'
 import { formatNumber } from './format.ts'
 import { cellName } from './cells.ts'
-import { LEAST_RUNS } from './estimate.ts'
+import { MIN_RUNS_FOR_INTERVAL } from './estimate.ts'
 import type { Measurements, SummaryCell, SummaryRow } from './summary.ts'
 
-/** Up to this many cells are columns. More cells are lines. */
+/** Up to this many cells are shown as columns. With more, each cell gets its own row. */
 const MAX_COLUMNS = 4
-/**
- * Metrics of a user's observer module are not in `METRICS`. They are shown like a series, since the user wants to see
- * them.
- */
+/** Metrics from a user's observer module are not in `METRICS`. Treat them as series, so that they are always shown. */
 const OBSERVER_METRIC: Partial<Metric> = { kind: 'series' }
-/** Statistics that tables for people show; files have all of them. */
+/** The statistics that summary tables show. The result files have all of them. */
 const SHOWN_STATISTICS: ReadonlySet<string> = new Set(['value', 'mean', 'p50', 'p95'])
 
-/** Whether tables for people show a row. They show a counter only if more or less of it is better. */
+/** Whether summary tables show a row. Counters are shown only if they have a preferred direction (`better`). */
 export function isHeadline({ metric, statistic }: Pick<SummaryRow, 'metric' | 'statistic'>): boolean {
   const { kind, better } = metricOf(metric) ?? OBSERVER_METRIC
   if (metric.includes('/')) return kind === 'series' || (metric.startsWith('bytes') && statistic === 'mean')
@@ -25,8 +22,9 @@ export function isHeadline({ metric, statistic }: Pick<SummaryRow, 'metric' | 's
 }
 
 /**
- * `0.987 ± 0.004` with enough runs for an interval, and `0.987 (0.98 to 0.99)` with fewer: the range. A value that all runs
- * share stands alone, and a ratio of 0 or 1 with its bound: `1 (> 0.9998)`.
+ * Formats a mean with its interval (`0.987 ± 0.004`), or with its range if there are too few runs (`0.987 (0.98 to
+ * 0.99)`). A value that is equal in all runs is shown alone, except that a ratio of 0 or 1 gets its bound: `1 (>
+ * 0.9998)`.
  */
 export function withInterval({
   value,
@@ -36,45 +34,52 @@ export function withInterval({
   most,
   bound
 }: Omit<SummaryRow, 'metric' | 'statistic'>): string {
-  const shown = formatNumber(value)
-  if (bound !== undefined) return `${shown} (${value === 0 ? `< ${formatNumber(bound)}` : `> ${belowOne(bound)}`})`
-  if (least === most && least !== undefined) return shown
+  const meanText = formatNumber(value)
+  if (bound !== undefined)
+    return `${meanText} (${value === 0 ? `< ${formatNumber(bound)}` : `> ${formatOneMinus(bound)}`})`
+  if (least === most && least !== undefined) return meanText
   if (low === null || high === null)
-    return least === undefined ? shown : `${shown} (${formatNumber(least)} to ${formatNumber(most ?? null)})`
-  return `${shown} ± ${formatNumber((high - low) / 2)}`
+    return least === undefined ? meanText : `${meanText} (${formatNumber(least)} to ${formatNumber(most ?? null)})`
+  return `${meanText} ± ${formatNumber((high - low) / 2)}`
 }
 
-/** `0.99998` for a bound of 0.0000194: as many digits as it takes to stay below 1, and never more than is known. */
-function belowOne(bound: number): string {
+/**
+ * Formats 1 minus a bound, rounded down, with just enough digits to stay below 1: `0.99998` for a bound of 0.0000194.
+ */
+function formatOneMinus(bound: number): string {
   const decimals = Math.max(1, Math.ceil(-Math.log10(bound)))
   const scale = 10 ** decimals
   return (1 - Math.ceil(bound * scale - 1e-9) / scale).toFixed(decimals)
 }
 
-/** Says what stands beside the means of so many runs. */
+/** The header of the column of means. It depends on whether the number of runs allows a range or an interval. */
 export function intervalName(runs: number): string {
-  return runs === 1 ? 'mean' : runs < LEAST_RUNS ? 'mean (range)' : 'mean ± 95 %'
+  return runs === 1 ? 'mean' : runs < MIN_RUNS_FOR_INTERVAL ? 'mean (range)' : 'mean ± 95 %'
 }
 
 /**
- * A table of means with 95 % t intervals. One cell has a line for each metric, several cells have one for each
+ * A table of means with 95 % t confidence intervals. With one cell it has a row per metric; with several, a row per
  * statistic.
  */
 export function summaryTable(sink: TableSink, { cells }: Measurements): string {
-  const [only] = cells
-  if (only !== undefined && cells.length === 1) return cellTable(sink, only)
-  const keys = [
+  const [firstCell] = cells
+  if (firstCell !== undefined && cells.length === 1) return cellTable(sink, firstCell)
+  const headlineRows = [
     ...new Map(cells.flatMap(({ rows }) => rows.filter(isHeadline)).map((row) => [keyOf(row), row])).values()
   ]
   const names = cells.map((cell) => cellName(cell))
   const runs = Math.max(...cells.map(({ seeds }) => seeds.length))
-  const find = (cell: number, key: string): string => {
+  const formatValue = (cell: number, key: string): string => {
     const row = cells[cell]?.rows.find((each) => keyOf(each) === key)
     return row === undefined ? '–' : withInterval(row)
   }
   if (cells.length <= MAX_COLUMNS) {
     const columns: Column[] = [{ head: 'metric' }, ...names.map((head) => ({ head, right: true })), { head: 'unit' }]
-    const rows = keys.map((row) => [nameOf(row), ...cells.map((_, cell) => find(cell, keyOf(row))), unitOf(row.unit)])
+    const rows = headlineRows.map((row) => [
+      nameOf(row),
+      ...cells.map((_, cell) => formatValue(cell, keyOf(row))),
+      unitOf(row.unit)
+    ])
     const text = table({ colors: sink.colors }, columns, rows)
     if (fits(sink, text)) return text
   }
@@ -84,15 +89,20 @@ export function summaryTable(sink: TableSink, { cells }: Measurements): string {
     { head: intervalName(runs), right: true },
     { head: 'unit', leaveOut: 3 }
   ]
-  const rows = keys.flatMap((row) =>
-    cells.map((_, cell) => [cell === 0 ? nameOf(row) : '', names[cell] ?? '', find(cell, keyOf(row)), unitOf(row.unit)])
+  const rows = headlineRows.flatMap((row) =>
+    cells.map((_, cell) => [
+      cell === 0 ? nameOf(row) : '',
+      names[cell] ?? '',
+      formatValue(cell, keyOf(row)),
+      unitOf(row.unit)
+    ])
   )
   return table(sink, columns, rows)
 }
 
 function cellTable(sink: TableSink, { rows, seeds }: SummaryCell): string {
   const metrics = [...new Map(rows.filter(isHeadline).map((row) => [row.metric, row.unit]))]
-  const find = (metric: string, ...statistics: string[]): string => {
+  const formatValue = (metric: string, ...statistics: string[]): string => {
     const row = rows.find((each) => each.metric === metric && statistics.includes(each.statistic))
     return row === undefined ? '' : withInterval(row)
   }
@@ -105,9 +115,9 @@ function cellTable(sink: TableSink, { rows, seeds }: SummaryCell): string {
   ]
   const lines = metrics.map(([metric, unit]) => [
     metric,
-    find(metric, 'value', 'mean'),
-    find(metric, 'p50'),
-    find(metric, 'p95'),
+    formatValue(metric, 'value', 'mean'),
+    formatValue(metric, 'p50'),
+    formatValue(metric, 'p95'),
     unitOf(unit)
   ])
   return table(sink, columns, lines)
@@ -118,12 +128,12 @@ export function keyOf({ metric, statistic }: Pick<SummaryRow, 'metric' | 'statis
   return `${metric}.${statistic}`
 }
 
-/** A row's name for people, like `lookup_latency p50`. */
+/** A row's display name, like `lookup_latency p50`. */
 export function nameOf({ metric, statistic }: Pick<SummaryRow, 'metric' | 'statistic'>): string {
   return statistic === 'value' || metricOf(metric)?.kind === 'series' ? metric : `${metric} ${statistic}`
 }
 
-/** A unit for people. Values without a dimension have the unit `1`, which is not shown. */
+/** A unit for display. Dimensionless values have the unit `1`, which is omitted. */
 export function unitOf(unit: string): string {
   return unit === '1' ? '' : unit
 }

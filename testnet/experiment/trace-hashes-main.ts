@@ -1,5 +1,5 @@
 /**
- * `NODE trace-hashes-main.ts < TASKS` runs scenarios with the Node that executes it, and prints their trace hashes as
+ * `NODE trace-hashes-main.ts < TASKS` runs scenarios under the Node.js binary NODE, and prints their trace hashes as
  * JSON.
  */
 import { json } from 'node:stream/consumers'

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { nodeAt, traceHashes } from './trace-hashes.ts'
+import { nodeVersionAt, traceHashes } from './trace-hashes.ts'
 
 test('trace hashes of scenarios are the same in this thread, in workers and in another process, and differ between seeds', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-hashes-'))
@@ -31,10 +31,10 @@ test('trace hashes of scenarios are the same in this thread, in workers and in a
 })
 
 test('the version of another Node is found, and a missing program is an error', async (t) => {
-  t.deepEqual(await nodeAt(process.execPath), {
+  t.deepEqual(await nodeVersionAt(process.execPath), {
     path: process.execPath,
     version: process.versions.node,
     v8: process.versions.v8
   })
-  await t.throwsAsync(nodeAt('/nowhere/node'), { message: /ENOENT/ })
+  await t.throwsAsync(nodeVersionAt('/nowhere/node'), { message: /ENOENT/ })
 })

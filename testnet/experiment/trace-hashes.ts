@@ -1,6 +1,6 @@
 /**
- * Computes the trace hashes of all scenarios that come with Swarm, in this thread, in workers or with another Node.
- * They must be equal.
+ * Computes the trace hashes of all bundled scenarios: on this thread, in workers, or under another Node.js binary. The
+ * hashes must match.
  */
 import { spawn } from 'node:child_process'
 import { readdirSync } from 'node:fs'
@@ -19,10 +19,10 @@ export interface HashTask extends Pick<RunTask, 'seed' | 'file' | 'folder'> {
   untilMs: number
 }
 
-/** The folder of the scenarios that come with Swarm. */
+/** The directory of the bundled scenarios. */
 export const SCENARIOS = resolve(import.meta.dirname, '..', 'scenarios')
 
-/** Runs a scenario in this thread, up to `untilMs` or until the signal ends it. */
+/** Runs a scenario on this thread, until `untilMs` or until the signal aborts. */
 export async function hashOf(task: Omit<HashTask, 'untilMs'> & { untilMs?: number }, signal?: AbortSignal) {
   const { scenario } = resolveScenario(task.file, task.folder, fieldPath)
   const { untilMs } = task
@@ -32,52 +32,52 @@ export async function hashOf(task: Omit<HashTask, 'untilMs'> & { untilMs?: numbe
 }
 
 /**
- * Returns a function that runs every scenario of a folder, with the scenario's own seed and without its sweep. Its
- * first call runs in this thread and finds how far each scenario gets within `budgetMs`. Later calls run exactly as
- * far.
+ * Returns a function that runs every scenario in a folder, with its own seed and without its sweep. The first call runs
+ * on this thread and records how far each scenario gets within `budgetMs`. Later calls stop at exactly that virtual
+ * time.
  */
 export function traceHashes(budgetMs: number, folder = SCENARIOS) {
   const tasks: HashTask[] = []
-  const parts = new Map<string, number>()
-  const withParts = (hashes: ReadonlyArray<readonly [string, string]>): Map<string, ScenarioHash> =>
-    new Map(hashes.map(([name, hash]) => [name, { hash, part: parts.get(name) ?? 1 }]))
+  const fractionsRun = new Map<string, number>()
+  const withFractions = (hashes: ReadonlyArray<readonly [string, string]>): Map<string, ScenarioHash> =>
+    new Map(hashes.map(([name, hash]) => [name, { hash, part: fractionsRun.get(name) ?? 1 }]))
 
-  const first = async (): Promise<Map<string, ScenarioHash>> => {
+  const runBaseline = async (): Promise<Map<string, ScenarioHash>> => {
     const hashes: Array<[string, string]> = []
-    // Imported here, because the process of another Node does not need the reader of scenario files.
+    // Imported lazily, because the other Node.js process does not need the scenario parser.
     const { readScenario } = await import('./read.ts')
     for (const file of readdirSync(folder)
       .filter((each) => /\.ya?ml$/.test(each))
       .toSorted()) {
-      const read = readScenario(join(folder, file))
-      if ((read.file.level ?? 'S') !== 'S') continue
-      const { sweep: _, ...own } = read.file
-      const task = { name: file, seed: own.seed ?? 1, file: own, folder: read.folder }
+      const parsed = readScenario(join(folder, file))
+      if ((parsed.file.level ?? 'S') !== 'S') continue
+      const { sweep: _, ...withoutSweep } = parsed.file
+      const task = { name: file, seed: withoutSweep.seed ?? 1, file: withoutSweep, folder: parsed.folder }
       const { hash, endedMs, wholeMs } = await hashOf(task, AbortSignal.timeout(budgetMs))
       tasks.push({ ...task, untilMs: endedMs })
-      parts.set(file, endedMs / wholeMs)
+      fractionsRun.set(file, endedMs / wholeMs)
       hashes.push([file, hash])
     }
-    return withParts(hashes)
+    return withFractions(hashes)
   }
 
   return async ({ workers, node }: { workers: number; node?: string }): Promise<ReadonlyMap<string, ScenarioHash>> => {
-    if (tasks.length === 0) return await first()
-    if (node !== undefined) return withParts(await runWithNode(node, tasks))
+    if (tasks.length === 0) return await runBaseline()
+    if (node !== undefined) return withFractions(await runWithNode(node, tasks))
     const { runAll } = await import('./pool.ts')
     const outcomes = await runAll(
       tasks.map((task, cell) => ({ ...task, cell, rep: 0 })),
       workers
     )
-    return withParts(outcomes.map(({ cell, traceHash }) => [tasks[cell]?.name ?? '', traceHash]))
+    return withFractions(outcomes.map(({ cell, traceHash }) => [tasks[cell]?.name ?? '', traceHash]))
   }
 }
 
-/** Runs the tasks in a process of another Node. */
+/** Runs the tasks under another Node.js binary. */
 async function runWithNode(node: string, tasks: readonly HashTask[]): Promise<Array<[string, string]>> {
   const main = fileURLToPath(new URL('trace-hashes-main.ts', import.meta.url))
   const child = spawn(node, ['--no-warnings', main], { stdio: ['pipe', 'pipe', 'pipe'] })
-  // A program that does not read its input closes the pipe. The error below has what it wrote instead.
+  // Ignore the pipe error from a program that does not read its input. The error below reports its stderr instead.
   child.stdin.on('error', () => {})
   child.stdin.end(JSON.stringify(tasks))
   const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr)])
@@ -90,8 +90,8 @@ async function runWithNode(node: string, tasks: readonly HashTask[]): Promise<Ar
   }
 }
 
-/** The version of a Node program. Rejects if the program cannot be started. */
-export async function nodeAt(path: string): Promise<{ path: string; version: string; v8: string }> {
+/** Returns the version of a Node.js binary. Rejects if it cannot be started. */
+export async function nodeVersionAt(path: string): Promise<{ path: string; version: string; v8: string }> {
   const child = spawn(path, ['-p', 'JSON.stringify(process.versions)'], { stdio: ['ignore', 'pipe', 'inherit'] })
   const { promise, resolve: started, reject } = Promise.withResolvers<void>()
   child.on('spawn', started).on('error', reject)

@@ -1,7 +1,14 @@
-/** Parses times, sizes, rates and parts as people write them in a scenario file: `2h`, `1 kB`, `50Mbit`, `15%`. */
+/** Parses the durations, sizes, rates and fractions in a scenario file: `2h`, `1 kB`, `50Mbit`, `15%`. */
 
-const TIME: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
-const SIZE: Readonly<Record<string, number>> = {
+const MS_PER_UNIT: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  min: 60_000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000
+}
+const BYTES_PER_UNIT: Readonly<Record<string, number>> = {
   B: 1,
   kB: 1e3,
   KB: 1e3,
@@ -11,7 +18,7 @@ const SIZE: Readonly<Record<string, number>> = {
   MiB: 2 ** 20,
   GiB: 2 ** 30
 }
-const RATE: Readonly<Record<string, number>> = { kbit: 1e3, Mbit: 1e6, Gbit: 1e9 }
+const BITS_PER_SECOND_PER_UNIT: Readonly<Record<string, number>> = { kbit: 1e3, Mbit: 1e6, Gbit: 1e9 }
 
 /** `2h`, `1.5 min`. */
 export const TIME_PATTERN = /^\d+(\.\d+)? ?(ms|s|min|m|h|d)$/
@@ -20,34 +27,37 @@ export const SIZE_PATTERN = /^\d+(\.\d+)? ?(B|kB|KB|MB|GB|KiB|MiB|GiB)$/
 /** `50Mbit`, `1 Gbit`, `50Mbit/s`, `unlimited`. */
 export const RATE_PATTERN = /^(unlimited|\d+(\.\d+)? ?(kbit|Mbit|Gbit)(\/s)?)$/
 /** `15%`, `0.5 %`. */
-export const PART_PATTERN = /^\d+(\.\d+)? ?%$/
+export const PERCENT_PATTERN = /^\d+(\.\d+)? ?%$/
 
-/** A time in whole milliseconds; NaN if `text` is no time. */
+/** Parses a duration, rounded to milliseconds. Returns NaN if `text` is invalid. */
 export function timeMs(text: string): number {
-  return Math.round(scaledBy(text, TIME))
+  return Math.round(parseWithUnit(text, MS_PER_UNIT))
 }
 
-/** A time in whole milliseconds, or Infinity for `never`. */
+/** Parses a duration in milliseconds, or returns Infinity for `never`. */
 export function timeOrNeverMs(text: string): number {
   return text === 'never' ? Infinity : timeMs(text)
 }
 
-/** A size in bytes; NaN if `text` is no size. */
+/** Parses a size in bytes. Returns NaN if `text` is invalid. */
 export function sizeBytes(text: string): number {
-  return Math.round(scaledBy(text, SIZE))
+  return Math.round(parseWithUnit(text, BYTES_PER_UNIT))
 }
 
-/** A rate in bytes per millisecond (1 Mbit/s is 125); Infinity for `unlimited`, NaN if `text` is no rate. */
+/**
+ * Parses a rate in bytes per millisecond (1 Mbit/s is 125). Returns Infinity for `unlimited`, and NaN if `text` is
+ * invalid.
+ */
 export function bytesPerMs(text: string): number {
-  return text === 'unlimited' ? Infinity : scaledBy(text.replace('/s', ''), RATE) / 8000
+  return text === 'unlimited' ? Infinity : parseWithUnit(text.replace('/s', ''), BITS_PER_SECOND_PER_UNIT) / 8000
 }
 
-/** A part from 0 to 1, given as a number or in percent. */
-export function part(given: string | number): number {
-  return typeof given === 'number' ? given : Number(given.replace('%', '').trim()) / 100
+/** Converts a number or a percentage to a fraction from 0 to 1. */
+export function part(value: string | number): number {
+  return typeof value === 'number' ? value : Number(value.replace('%', '').trim()) / 100
 }
 
-function scaledBy(text: string, units: Readonly<Record<string, number>>): number {
+function parseWithUnit(text: string, units: Readonly<Record<string, number>>): number {
   const [, digits, unit = ''] = /^(\d+(?:\.\d+)?) ?([A-Za-z]+)$/.exec(text) ?? []
   return digits === undefined ? Number.NaN : Number(digits) * (units[unit] ?? Number.NaN)
 }

@@ -1,19 +1,19 @@
-/** Writes the validation's results as a page, with what is needed to repeat them. */
+/** Renders the simulator's validation results as a Markdown page, with the details needed to reproduce them. */
 import { hash } from 'node:crypto'
 import { capitalised } from '../../node/app/format/text.ts'
 import type { Row } from '../sim/validate/check.ts'
-import { canonical, codeOf, type Manifest, machineOf } from './manifest.ts'
+import { canonicalSortedJson, currentCodeVersion, type Manifest, describeMachine } from './manifest.ts'
 
 export const VALIDATION_FORMAT = 'swarm-sim-validation/1'
 
 /**
- * A row with the time that it took and the commit of the code that answered it. A `+` after the commit means that files
- * were changed.
+ * The result of one check, with its duration and the commit at which it ran. A `+` after the commit marks uncommitted
+ * changes.
  */
 export type TimedRow = Row & { wallMs: number; commit: string }
 
 /**
- * The page's data. Times and the machine are those of the last run. `rowsSha256` covers the answers alone, so that
+ * The page's data. The timestamp and machine are those of the latest run. `rowsSha256` covers only the results, so that
  * repeated runs can be compared.
  */
 export interface ValidationManifest {
@@ -25,23 +25,23 @@ export interface ValidationManifest {
   seed: number
   wallMs: number
   totals: { pass: number; fail: number; skipped: number }
-  /** Ids of rows that were not answered. */
+  /** The IDs of checks that were not run. */
   missing: string[]
   rowsSha256: string
   rows: TimedRow[]
 }
 
 /**
- * Makes the page's data.
- * @param all ids of all rows
- * @param code the code that answered; callers look it up before the page is written, since the page itself would count
- * as a change
+ * Builds the page's data.
+ * @param allIds the IDs of all checks
+ * @param code the code version that ran the checks. Callers get it before writing the page, which would itself count as
+ * an uncommitted change.
  */
 export function makeValidationManifest(
   rows: readonly TimedRow[],
   seed: number,
-  all: readonly string[] = [],
-  code: Manifest['code'] = codeOf()
+  allIds: readonly string[] = [],
+  code: Manifest['code'] = currentCodeVersion()
 ): ValidationManifest {
   const count = (pass: Row['pass']): number => rows.filter((row) => row.pass === pass).length
   return {
@@ -49,31 +49,33 @@ export function makeValidationManifest(
     createdAt: new Date().toISOString(),
     commandLine: ['swarm-testnet', ...process.argv.slice(2)],
     code,
-    machine: machineOf(),
+    machine: describeMachine(),
     seed,
     wallMs: rows.reduce((sum, { wallMs }) => sum + wallMs, 0),
     totals: { pass: count(true), fail: count(false), skipped: count('skipped') },
-    missing: all.filter((id) => !rows.some((row) => row.id === id)),
-    rowsSha256: hash('sha256', canonical(rows.map(({ wallMs: _, commit: __, ...row }) => row))),
+    missing: allIds.filter((id) => !rows.some((row) => row.id === id)),
+    rowsSha256: hash('sha256', canonicalSortedJson(rows.map(({ wallMs: _, commit: __, ...row }) => row))),
     rows: [...rows]
   }
 }
 
-/** The commit as a row names it. */
+/** The commit as stored in a row, with `+` if the work tree is dirty. */
 export function commitOf({ commit, dirty }: Manifest['code']): string {
   return dirty ? `${commit}+` : commit
 }
 
-/** Replaces earlier rows by those that were answered again, in the order of their numbers. */
-export function mergedRows(before: readonly TimedRow[], now: readonly TimedRow[]): TimedRow[] {
-  const fresh = new Set(now.map(({ id }) => id))
-  const number = ({ id }: TimedRow): number => Number(id.slice(1))
-  return [...before.filter(({ id }) => !fresh.has(id)), ...now].toSorted((a, b) => number(a) - number(b))
+/** Replaces earlier rows with those that were rerun, and sorts by check number. */
+export function mergedRows(previousRows: readonly TimedRow[], newRows: readonly TimedRow[]): TimedRow[] {
+  const rerunIds = new Set(newRows.map(({ id }) => id))
+  const checkNumber = ({ id }: TimedRow): number => Number(id.slice(1))
+  return [...previousRows.filter(({ id }) => !rerunIds.has(id)), ...newRows].toSorted(
+    (a, b) => checkNumber(a) - checkNumber(b)
+  )
 }
 
 /**
- * The page as Markdown: a table of all rows, then each row with its measurements.
- * @param manifestFile name of the manifest beside it
+ * Renders the page as Markdown: a table of all checks, then each check's measurements.
+ * @param manifestFile the name of the manifest next to the page
  */
 export function validationPage(manifest: ValidationManifest, manifestFile: string): string {
   const { rows, missing, totals } = manifest
@@ -89,14 +91,15 @@ export function validationPage(manifest: ValidationManifest, manifestFile: strin
     '| | Check | Source | Result |',
     '|---|---|---|---|',
     ...rows.map(
-      (row) => `| [${row.id}](#${row.id.toLowerCase()}) | ${cell(row.what)} | ${cell(row.source)} | ${verdict(row)} |`
+      (row) =>
+        `| [${row.id}](#${row.id.toLowerCase()}) | ${escapeCell(row.what)} | ${escapeCell(row.source)} | ${verdict(row)} |`
     ),
     '',
     ...(missing.length === 0 ? [] : [`Not run, and therefore not passed: ${missing.join(', ')}.`, '']),
     '## Results',
     '',
     ...rows.flatMap(details),
-    ...howMade(manifest, manifestFile)
+    ...provenanceSection(manifest, manifestFile)
   ].join('\n')
 }
 
@@ -118,11 +121,11 @@ function details(row: TimedRow): string[] {
   ]
 }
 
-/** The page's last section: what is needed to make it again, and how long that took. */
-function howMade(manifest: ValidationManifest, manifestFile: string): string[] {
+/** The page's last section: how to regenerate it, and how long that took. */
+function provenanceSection(manifest: ValidationManifest, manifestFile: string): string[] {
   const { rows, seed, machine, code, createdAt, wallMs, commandLine, rowsSha256 } = manifest
-  const times = rows.map(({ id, wallMs: own }) => `${id} ${(own / 1000).toFixed(1)} s`)
-  const tree = code.dirty ? 'with uncommitted changes' : 'clean'
+  const times = rows.map(({ id, wallMs: rowWallMs }) => `${id} ${(rowWallMs / 1000).toFixed(1)} s`)
+  const workTreeState = code.dirty ? 'with uncommitted changes' : 'clean'
   const commits = [...new Set(rows.map(({ commit }) => commit))].map((commit) => {
     const ids = rows.filter((row) => row.commit === commit).map(({ id }) => id)
     return `${commit.slice(0, 12)}${commit.endsWith('+') ? ' with changes' : ''}: ${ids.join(', ')}`
@@ -132,7 +135,7 @@ function howMade(manifest: ValidationManifest, manifestFile: string): string[] {
     '',
     `- Command: \`${commandLine.join(' ')}\`, seed ${seed}, ${createdAt}, ${(wallMs / 60_000).toFixed(1)} min`,
     ...(commits.length > 1 ? [`- Checks run at different commits: ${commits.join('; ')}`] : []),
-    `- Commit: ${code.commit}, ${tree}; lockfile ${code.lockfileSha256.slice(0, 16)}`,
+    `- Commit: ${code.commit}, ${workTreeState}; lockfile ${code.lockfileSha256.slice(0, 16)}`,
     `- Machine: Node ${machine.node} (V8 ${machine.v8}), ${machine.platform}, ${machine.cores} cores (${machine.cpu}), ${(machine.memoryBytes / 1e9).toFixed(0)} GB`,
     `- Hash of the results: ${rowsSha256.slice(0, 16)}; raw data: [${manifestFile}](${manifestFile})`,
     `- Time per check: ${times.join(', ')}`,
@@ -141,6 +144,6 @@ function howMade(manifest: ValidationManifest, manifestFile: string): string[] {
 }
 
 /** Escapes text for a cell of a Markdown table. */
-function cell(text: string): string {
+function escapeCell(text: string): string {
   return text.replaceAll('|', '\\|').replaceAll('\n', ' ')
 }

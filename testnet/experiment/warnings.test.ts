@@ -2,7 +2,7 @@ import test from 'ava'
 import { testScenario } from '../sim/_world.ts'
 import type { Scenario } from '../sim/scenario/scenario.ts'
 import { readTrace } from '../sim/churn/trace.ts'
-import { PLAIN_JOBS, type JobsSpec } from '../sim/workload/jobs.ts'
+import { DEFAULT_JOBS_SPEC, type JobsSpec } from '../sim/workload/jobs.ts'
 import { summarize } from './summary.ts'
 import { longJobsWarning, shortTraceWarnings, warningsOf } from './warnings.ts'
 
@@ -12,7 +12,7 @@ const HOUR = 60 * MINUTE
 function withJobs(transitionMs: number, shape: JobsSpec['durationMs']['shape']): Scenario {
   return testScenario(3, {
     phases: { initMs: 10 * MINUTE, transitionMs, measureMs: HOUR },
-    workload: { jobs: { ...PLAIN_JOBS, durationMs: { meanMs: HOUR, shape } } }
+    workload: { jobs: { ...DEFAULT_JOBS_SPEC, durationMs: { meanMs: HOUR, shape } } }
   })
 }
 

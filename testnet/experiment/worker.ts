@@ -1,4 +1,4 @@
-/** A worker thread of `pool.ts`: does the runs that it is sent, one after the other. */
+/** A worker thread of `pool.ts`. It executes the runs that it receives, one at a time. */
 import { parentPort } from 'node:worker_threads'
 import type { FromWorker, ToWorker } from './outcome.ts'
 import { runOne } from './run-one.ts'
@@ -14,9 +14,9 @@ function send(message: FromWorker): void {
 parentPort?.on('message', ({ task, id }: ToWorker) => {
   let sentAt = 0
   const onProgress = (nowMs: number, endMs: number, events: number): void => {
-    const at = performance.now()
-    if (at - sentAt < PROGRESS_INTERVAL_MS) return
-    sentAt = at
+    const now = performance.now()
+    if (now - sentAt < PROGRESS_INTERVAL_MS) return
+    sentAt = now
     send({ id, kind: 'progress', nowMs, endMs, events })
   }
   runOne(task, { onProgress }).then(

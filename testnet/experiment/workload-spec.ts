@@ -1,4 +1,4 @@
-/** Turns a scenario's field `workload` into what the simulator takes, with units as numbers and defaults filled in. */
+/** Converts a scenario's `workload` field into the simulator's form, with units parsed and defaults filled in. */
 import { UsageError } from '../../node/app/command/errors.ts'
 import type { FieldPath } from '../../node/core/text/schema-fields.ts'
 import type { WorkloadSpec } from '../sim/scenario/scenario.ts'
@@ -12,16 +12,19 @@ const DEFAULT_PROVIDER_SPREAD = 0.3
 
 type JobsFile = NonNullable<WorkloadFile['jobs']>
 
-/** Resolves a field `workload`. @throws UsageError for a range or a trace of arrivals that is wrong */
-export function workloadSpec(given: WorkloadFile, files: Files, at: (path: FieldPath) => string): WorkloadSpec {
-  const { lookups, records, gossip, jobs } = given
+/**
+ * Resolves a `workload` field.
+ * @throws UsageError if a node range or an arrival trace is invalid
+ */
+export function workloadSpec(config: WorkloadFile, files: Files, locate: (path: FieldPath) => string): WorkloadSpec {
+  const { lookups, records, gossip, jobs } = config
   return {
     ...(lookups === undefined ? {} : { lookups: { everyMs: timeOrNeverMs(lookups.every) } }),
     ...(records === undefined ? {} : { records: recordsSpec(records) }),
     ...(gossip === undefined
       ? {}
       : { gossip: { everyMs: timeMs(gossip.every), sizeBytes: sizeBytes(gossip.size ?? '1kB') } }),
-    ...(jobs === undefined ? {} : { jobs: jobsSpec(jobs, files, at) })
+    ...(jobs === undefined ? {} : { jobs: jobsSpec(jobs, files, locate) })
   }
 }
 
@@ -41,12 +44,16 @@ function recordsSpec({
   }
 }
 
-function jobsSpec(given: JobsFile, files: Files, at: (path: FieldPath) => string): NonNullable<WorkloadSpec['jobs']> {
-  const { every, trace, nodes = 1, duration, minNodes = 1, checkpoint, speeds, exchange, calls } = given
+function jobsSpec(
+  config: JobsFile,
+  files: Files,
+  locate: (path: FieldPath) => string
+): NonNullable<WorkloadSpec['jobs']> {
+  const { every, trace, nodes = 1, duration, minNodes = 1, checkpoint, speeds, exchange, calls } = config
   const range = typeof nodes === 'number' ? { least: nodes, most: nodes } : nodes
   if (range.most < range.least)
     throw new UsageError(
-      `${at(['workload', 'jobs', 'nodes', 'most'])}: ${range.most} is not accepted; use a whole number of at least ${range.least}`
+      `${locate(['workload', 'jobs', 'nodes', 'most'])}: ${range.most} is not accepted; use a whole number of at least ${range.least}`
     )
   const { mean, shape } = typeof duration === 'string' ? { mean: duration, shape: 'constant' as const } : duration
   return {
@@ -57,7 +64,9 @@ function jobsSpec(given: JobsFile, files: Files, at: (path: FieldPath) => string
     checkpointEveryMs: checkpoint === undefined ? 0 : timeMs(checkpoint.every),
     checkpointMs: checkpoint === undefined ? 0 : timeMs(checkpoint.takes ?? '30s'),
     restoreMs: checkpoint === undefined ? 0 : timeMs(checkpoint.restore ?? '60s'),
-    ...(trace === undefined ? {} : { atMs: readArrivals(trace, files.text(trace, at(['workload', 'jobs', 'trace']))) }),
+    ...(trace === undefined
+      ? {}
+      : { atMs: readArrivals(trace, files.text(trace, locate(['workload', 'jobs', 'trace']))) }),
     ...(exchange === undefined
       ? {}
       : { exchange: { bytes: sizeBytes(exchange.size), everyMs: timeMs(exchange.every) } }),

@@ -209,7 +209,7 @@ if rank >= 2: die()
 for _ in range(3000): train(1), time.sleep(0.02)`
   const { ranks, replace } = lab.start({ mode: 'local', script, perNode: 2, env: { SWARM_SYNC_MIN_NODES: '1' } })
   t.teardown(() => ranks.forEach((rank) => rank.signal('SIGKILL')))
-  await ranks[0]!.printed(/lost rank 2/)
+  await ranks[0]!.waitForOutput(/lost rank 2/)
   const levels = await resultsOf<number>(replace(1))
   allEqual(t, levels)
   t.true(levels[0]! >= 20 * 0.01 * 2.5, `${levels[0]}`)

@@ -4,7 +4,7 @@ import { cpSync, globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { stringify } from 'yaml'
-import { answer, type ApiClient, apiClient } from '../../node/app/http/client.ts'
+import { responseJson, type ApiClient, apiClient } from '../../node/app/http/client.ts'
 import { socketPath } from '../../node/app/http/socket.ts'
 import { hostLayer, miniImage } from '../../node/files/images/_mini-image.ts'
 import { savedImages } from '../../node/files/images/file/_saved.ts'
@@ -17,7 +17,7 @@ import { output, run, type Variables } from '../rootless/command.ts'
 import { copyEnvironments } from '../rootless/home.ts'
 import type { TestMachine } from '../rootless/machine.ts'
 import { Site } from '../rootless/site.ts'
-import { openRanks, PROGRAM, TuningLab } from '../tuning/lab.ts'
+import { openRanks, TUNING_PROGRAM_DIR, TuningLab } from '../tuning/lab.ts'
 import type { Payment, Sandbox } from './_columns.ts'
 import { EXAMPLES, FILE, type Work, type WorkloadName, WORKLOADS } from './_workloads.ts'
 
@@ -174,7 +174,7 @@ export class Network {
 
   /** The jobs of a workload, oldest first. */
   async jobs(name: string): Promise<JobView[]> {
-    const { jobs } = await answer(this.client().jobs.$get({ query: {} }))
+    const { jobs } = await responseJson(this.client().jobs.$get({ query: {} }))
     return (jobs as JobView[])
       .filter((job) => job.name.startsWith(name))
       .toSorted((a, b) => a.submittedAt - b.submittedAt)
@@ -194,7 +194,7 @@ export function providersOf({ workload, sandbox }: Placement): [string, ...strin
 
 /** Links them into the providers' Python. Otherwise each provider would install gigabytes for itself. */
 async function addTrainingPackages(environments: string): Promise<void> {
-  const layer = await buildEnvironment(join(PROGRAM, 'requirements.txt'), undefined, undefined, true)
+  const layer = await buildEnvironment(join(TUNING_PROGRAM_DIR, 'requirements.txt'), undefined, undefined, true)
   const [packages = ''] = globSync('lib/python*/site-packages', { cwd: layer })
   const [target] = globSync(join(environments, '*', packages))
   if (target === undefined) throw new Error(`/usr/bin/python3 is not the Python of ${join(layer, packages)}`)

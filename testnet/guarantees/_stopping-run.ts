@@ -2,7 +2,7 @@
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { JobPhase, type JobView } from '../../node/jobs/job.ts'
 import { EndCause } from '../../protocol/messages/messages.ts'
 import { MAX_UNPAID_MS } from '../../protocol/payment/channel.ts'
@@ -91,10 +91,10 @@ export class StoppingRun {
     // A job that can resume waits for another provider, until its user gives up.
     if (next.phase !== JobPhase.ended) await this.close()
     await waitFor('its end', ({ phase }) => phase === JobPhase.ended)
-    const { outcome } = await answer(
+    const { outcome } = await responseJson(
       this.#network.client().jobs[':job'].result.$post({ param: { job: view.job }, json: {} })
     )
-    const { events } = await answer(this.#network.client().jobs[':job'].story.$get({ param: { job: view.job } }))
+    const { events } = await responseJson(this.#network.client().jobs[':job'].story.$get({ param: { job: view.job } }))
     const cause = events.find(({ event }) => event === 'job:attempt-lost')?.['cause'] ?? outcome.cause
     // A retry gets the same folder, and must not delete what was saved there.
     if (workload === 'step' && ['pause', 'sigterm'].includes(reason))

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import ava from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import type { Cost } from '../../node/jobs/costs/job-cost.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
@@ -95,7 +95,7 @@ async function costOf(row: Row): Promise<Cost | undefined> {
 
 async function billed({ name }: Row): Promise<Cost> {
   const jobs = (await network.jobs(name)).map(({ job }) => job)
-  const { receipts } = await answer(network.client().receipts.$get({ query: {} }))
+  const { receipts } = await responseJson(network.client().receipts.$get({ query: {} }))
   const amounts = receipts.filter(({ job }) => jobs.includes(job)).map(({ amountMicro }) => amountMicro)
   return { currency: 'USD', spentMicro: amounts.reduce((sum, micro) => sum + micro, 0), microPerHour: 0 }
 }

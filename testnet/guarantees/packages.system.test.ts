@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import ava from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { STRICT_FAILURE } from '../../node/files/transfer/log-notes.ts'
 import type { JobView } from '../../node/jobs/job.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
@@ -65,7 +65,7 @@ for (const row of ROWS)
     const { job, outcome, startedAt } = await firstEnded(row)
     const param = { job }
     await network.client().jobs[':job'].result.$post({ param, json: {} })
-    const { packageChanges = [] } = (await answer(network.client().jobs[':job'].$get({ param }))) as JobView
+    const { packageChanges = [] } = (await responseJson(network.client().jobs[':job'].$get({ param }))) as JobView
     const log = await network.log(job)
     await network.requester.swarm(...WORKLOADS[row.workload].stop, row.name)
     t.is(packageChanges.length, differences.length, `${packageChanges.join('\n')}\n${outcome?.detail}\n${log}`)
@@ -76,7 +76,7 @@ for (const row of ROWS)
     if (row.workload !== 'map') t.is(log.includes('the program runs'), !fails, log)
     if (!fails || fields?.['setup'] !== undefined) return
     t.is(startedAt, undefined)
-    const { receipts } = await answer(network.client().jobs[':job'].story.$get({ param }))
+    const { receipts } = await responseJson(network.client().jobs[':job'].story.$get({ param }))
     t.is(
       receipts.reduce((sum, { amountMicro }) => sum + amountMicro, 0),
       0

@@ -5,7 +5,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { EndCause } from '../../protocol/messages/messages.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
@@ -79,7 +79,7 @@ async function runRound(rows: Row[]): Promise<Map<Row, Promise<Stopped>>> {
   if (reason === 'pause') await Promise.all(providers.map((provider) => provider.ok('provider', 'pause', '--now')))
   if (reason === 'sigterm')
     for (const provider of providers)
-      process.kill((await answer(network.client(provider).status.$get())).pid, 'SIGTERM')
+      process.kill((await responseJson(network.client(provider).status.$get())).pid, 'SIGTERM')
   await Promise.allSettled(results.values())
   if (reason === 'pause') await Promise.all(providers.map((provider) => provider.ok('provider', 'resume')))
   return results

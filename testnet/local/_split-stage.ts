@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { type Shape, WIDE, writeGguf } from '../../node/app/engines/_gguf.ts'
-import { PROGRAMS } from '../../node/app/engines/engine.ts'
-import { answer } from '../../node/app/http/client.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../node/app/engines/engine.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
 import type { ServiceView } from '../../node/workloads/serving/setup.ts'
 import { HUB_ENV, startHubs } from './_hubs.ts'
@@ -31,7 +31,7 @@ export interface Endpoint {
 }
 
 export async function engineWheels(): Promise<string> {
-  return await downloadWheels(readFileSync(join(PROGRAMS, 'llama-gpu.txt'), 'utf8'))
+  return await downloadWheels(readFileSync(join(ENGINE_SCRIPTS_DIR, 'llama-gpu.txt'), 'utf8'))
 }
 
 export class SplitStage {
@@ -93,7 +93,7 @@ export class SplitStage {
 
   async view(name: Name): Promise<ServiceView> {
     const { services } = this.testnet.client(this.requester)
-    return (await answer(services[':service'].$get({ param: { service: name } }))) as ServiceView
+    return (await responseJson(services[':service'].$get({ param: { service: name } }))) as ServiceView
   }
 
   /** Waits for a ready replica without the provider `lost`, and returns its providers with their layers by rank. */
@@ -103,7 +103,7 @@ export class SplitStage {
       const { replicas } = await this.view(name)
       const job = replicas.find(({ state }) => state === 'ready')?.job
       if (job === undefined) return undefined
-      const { members } = await answer(client.jobs[':job'].$get({ param: { job } }))
+      const { members } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
       const found = members.map((member) => ({ node: this.testnet.node(member.name), layers: member.layers ?? 0 }))
       return found.length === 0 || found.some(({ node }) => node === lost) ? undefined : found
     }

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import { findEnvironment } from '../../node/lease/environment/environment.ts'
-import { answer, bytes, serverEvents } from '../../node/app/http/client.ts'
+import { responseJson, responseBytes, serverEvents } from '../../node/app/http/client.ts'
 import type { ReceiptJson } from '../../node/app/schema/receipts.ts'
 import type { LogEvent } from '../../node/core/events/events.ts'
 import type { JobView } from '../../node/jobs/job.ts'
-import { findParts } from '../../node/machine/privileged/capabilities.ts'
+import { findPrerequisites } from '../../node/machine/privileged/capabilities.ts'
 import type { ProcessId } from '../../node/machine/privileged/host/process-table.ts'
 import { checkHistory, describeViolation, type LogLine } from '../../protocol/checker/checker.ts'
 import { NO_RAY } from '../../protocol/fit/versions.ts'
@@ -28,7 +28,7 @@ import { Testnet } from './testnet.ts'
 export const ENVIRONMENT = await findEnvironment()
 const missing =
   process.platform === 'linux' && process.getuid?.() === 0
-    ? [...(await findParts()).missing, ...(ENVIRONMENT === undefined ? ['Ray is not installed'] : [])]
+    ? [...(await findPrerequisites()).missing, ...(ENVIRONMENT === undefined ? ['Ray is not installed'] : [])]
     : ['not root on Linux']
 
 /** AVA's serial test, which is skipped if this host cannot run jobs. */
@@ -187,12 +187,12 @@ export class Stage {
       only,
       times: PATIENT_TIMES
     }
-    const { job } = await answer(this.testnet.client(node).jobs.$post({ json }))
+    const { job } = await responseJson(this.testnet.client(node).jobs.$post({ json }))
     return job
   }
 
   async view(node: NodePlan, job: string): Promise<JobView> {
-    return (await answer(this.testnet.client(node).jobs[':job'].$get({ param: { job } }))) as JobView
+    return (await responseJson(this.testnet.client(node).jobs[':job'].$get({ param: { job } }))) as JobView
   }
 
   /** Waits for an event of a node. Past events since the node's start count too. */
@@ -242,7 +242,7 @@ export class Stage {
 
   async #waitForOutput(node: NodePlan, job: string): Promise<void> {
     const log = this.testnet.client(node).jobs[':job'].logs.$get({ param: { job }, query: { follow: 'true' } })
-    for await (const piece of bytes(log)) if (piece.length > 0) return
+    for await (const piece of responseBytes(log)) if (piece.length > 0) return
   }
 
   /** Waits for the end of a job, and resolves with its last state. */
@@ -257,7 +257,7 @@ export class Stage {
    */
   async waitForReceipts(node: NodePlan, job: string, count: number): Promise<ReceiptJson[]> {
     const areThere = async (): Promise<ReceiptJson[] | undefined> => {
-      const { receipts } = await answer(this.testnet.client(node).receipts.$get({ query: { job } }))
+      const { receipts } = await responseJson(this.testnet.client(node).receipts.$get({ query: { job } }))
       return receipts.length === count && receipts.every(({ signed }) => signed === 'both') ? receipts : undefined
     }
     return await until(`${count} receipts of ${job} to be signed by both sides`, areThere, TIMEOUT_MS)

@@ -1,11 +1,13 @@
-/** The cable between a namespace and a bridge, with a delay if one is wanted. */
+/** The virtual cable between a network namespace and a bridge, with optional latency. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { TOOL_ENVIRONMENT } from '../../node/machine/privileged/host/command.ts'
 import { command, TestnetError } from './command.ts'
 import { inNamespace } from './process.ts'
 
-/** A cable from the port of a bridge `br0` to a link in another namespace. */
+/**
+ * A cable from a port of the bridge `br0`, which is in the namespace `bridge`, to the interface `link` in `namespace`.
+ */
 export interface Cable {
   bridge: string
   port: string
@@ -14,27 +16,27 @@ export interface Cable {
 }
 
 /**
- * How long a cable holds back IPv4 packets, in ms. The key is the second byte of the address at the far end, which is the
- * number of its line (see `planHomes`). Both directions are held back.
+ * The delay in ms that a cable adds to IPv4 packets, in each direction. Keyed by the second byte of the remote address,
+ * which is the number of the remote uplink (see `planHomes`).
  */
 export type Delays = Record<number, number>
 
-/** Connects a namespace to a bridge. The link is not up yet. */
+/** Connects a namespace to a bridge. The interface in the namespace is left down. */
 export async function connectCable(cable: Cable, delays: Delays = {}): Promise<void> {
   const { bridge, port, namespace, link } = cable
   if (Object.keys(delays).length > 0) await startDelay(cable, delays)
   else {
-    const ends = [port, 'netns', bridge, 'type', 'veth', 'peer', 'name', link, 'netns', namespace]
-    await command('ip', ['link', 'add', ...ends])
+    const vethArgs = [port, 'netns', bridge, 'type', 'veth', 'peer', 'name', link, 'netns', namespace]
+    await command('ip', ['link', 'add', ...vethArgs])
   }
   await command('ip', ['-n', bridge, 'link', 'set', port, 'master', 'br0', 'up'])
 }
 
 /**
- * Passes frames between two TAP devices, each when it is due. Many kernels lack `netem`, which would do the same. The
- * process runs in the bridge's namespace and ends with it.
+ * Forwards frames between two TAP devices after their delay. `netem` would do the same, but many kernels lack it. The
+ * process runs in the bridge's namespace, and is killed when that is removed.
  */
-const DELAY = `
+const DELAY_SCRIPT = `
 import fcntl, heapq, os, select, struct, sys, time
 
 def tap(name):
@@ -61,9 +63,9 @@ while True:
 `
 
 async function startDelay({ bridge, port, namespace, link }: Cable, delays: Delays): Promise<void> {
-  const inner = `${port}-in`
+  const innerTap = `${port}-in`
   const pairs = Object.entries(delays).map((pair) => pair.join('='))
-  const [file = 'nsenter', ...args] = inNamespace(bridge, ['python3', '-c', DELAY, inner, port, ...pairs])
+  const [file = 'nsenter', ...args] = inNamespace(bridge, ['python3', '-c', DELAY_SCRIPT, innerTap, port, ...pairs])
   const child = spawn(file, args, { env: TOOL_ENVIRONMENT, stdio: ['ignore', 'pipe', 'ignore'], detached: true })
   const started = await Promise.race([
     once(child.stdout, 'data').then(() => true),
@@ -73,5 +75,5 @@ async function startDelay({ bridge, port, namespace, link }: Cable, delays: Dela
   child.unref()
   if (!started)
     throw new TestnetError('ERR_TESTNET_COMMAND', 'a link with a delay needs python3 and the device /dev/net/tun')
-  await command('ip', ['-n', bridge, 'link', 'set', inner, 'netns', namespace, 'name', link])
+  await command('ip', ['-n', bridge, 'link', 'set', innerTap, 'netns', namespace, 'name', link])
 }

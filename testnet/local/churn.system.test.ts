@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ava from 'ava'
 import type { ChurnEvent, Schedule } from '../sim/churn/schedule.ts'
-import { type DoneEvent, playSchedule } from './churn.ts'
+import { type ExecutedEvent, playSchedule } from './churn.ts'
 import { eventLines } from './history.ts'
 import { Testnet } from './testnet.ts'
 
@@ -60,7 +60,7 @@ test('[needs root] real nodes follow a churn schedule with crash, hang, leave, r
   let whileHung: Promise<unknown> | undefined
   const report = await playSchedule(testnet, asked, {
     speed: 2,
-    onEvent: ({ node, event, error }: DoneEvent) => {
+    onEvent: ({ node, event, error }: ExecutedEvent) => {
       told.push(`${event} ${node.name}${error ?? ''}`)
       if (event === 'hang') whileHung = testnet.status(node)
     }

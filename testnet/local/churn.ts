@@ -1,7 +1,7 @@
 /**
- * Plays a churn schedule with the real nodes of a testnet. It is the kind of schedule that the simulator plays. Place i
- * of the schedule is the i-th provider. A crash is SIGKILL, a hang SIGSTOP and its end SIGCONT. A node with a new
- * identity starts with an empty data folder.
+ * Replays one of the simulator's churn schedules on the real nodes of a testnet. Slot i of the schedule is the i-th
+ * provider. A crash is SIGKILL, a hang is SIGSTOP, and a resume is SIGCONT. A node with a new identity starts with an
+ * empty data directory.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ChurnKind, type ChurnEvent, type Schedule } from '../sim/churn/schedule.ts'
@@ -12,21 +12,21 @@ import type { Testnet } from './testnet.ts'
 
 /** Options of `playSchedule`. */
 export interface ChurnOptions {
-  /** Plays the schedule this many times as fast. Default: 1. */
+  /** The playback speed factor. Default: 1. */
   speed?: number
   /** Called after each event. */
-  onEvent?: (done: DoneEvent) => void
-  /** Ends the schedule early. Events that have begun are finished, and the logs are checked. */
+  onEvent?: (done: ExecutedEvent) => void
+  /** Stops the playback early. Events in progress still finish, and the logs are still checked. */
   signal?: AbortSignal
 }
 
-/** An event of the schedule that was carried out, or that failed. */
-export interface DoneEvent {
+/** A schedule event that was executed, successfully or not. */
+export interface ExecutedEvent {
   node: NodePlan
   event: ChurnKind
-  /** The node started with a new identity. */
+  /** True if the node started with a new identity. */
   isNew: boolean
-  /** When the event began, by the wall clock, from the beginning of the schedule. */
+  /** When the event began, in wall-clock time since the start of the schedule. */
   atMs: number
   /** How much later than planned it began. */
   lateMs: number
@@ -38,21 +38,22 @@ export interface ChurnReport {
   model: string
   seed: number
   speed: number
+  /** The number of node slots in the schedule. */
   places: number
   wallMs: number
   /** The schedule was ended early. */
   partial: boolean
-  /** Providers that had to be stopped or started first, so that the right ones ran at the schedule's beginning. */
+  /** How many providers had to be stopped or started to match the schedule's initial state. */
   prepared: { stopped: number; started: number }
-  /** For each kind of event, how many were planned, done, and failed. */
+  /** For each kind of event, how many were planned (`asked`), succeeded and failed. */
   events: Record<ChurnKind, { asked: number; done: number; failed: number }>
   newIdentities: number
   /** How late events began, by the wall clock. */
   lateMs: { mean: number; max: number }
   failures: string[]
-  /** Lines of event logs that were checked. */
+  /** The number of event log lines that were checked. */
   lines: number
-  /** Invariants that they break. */
+  /** The invariant violations found in those lines. */
   violations: string[]
 }
 
@@ -64,43 +65,43 @@ class SchedulePlayer {
   #testnet: Testnet
   #schedule: Schedule
   #options: ChurnOptions
-  #places: NodePlan[]
-  #identity: Int32Array
+  #slotNodes: NodePlan[]
+  #identities: Int32Array
   #hungSince = new Map<number, number>()
   #longestHangMs = 0
-  /** The last event of each place, which the next one waits for. */
+  /** Each slot's latest event, which its next event waits for. */
   #queue: Array<Promise<void>>
-  #done: DoneEvent[] = []
+  #executed: ExecutedEvent[] = []
 
   constructor(testnet: Testnet, schedule: Schedule, options: ChurnOptions) {
     this.#testnet = testnet
     this.#schedule = schedule
     this.#options = options
-    this.#places = testnet.nodes.filter(({ role }) => role === 'provider').slice(0, schedule.nodes)
-    if (this.#places.length < schedule.nodes)
+    this.#slotNodes = testnet.nodes.filter(({ role }) => role === 'provider').slice(0, schedule.nodes)
+    if (this.#slotNodes.length < schedule.nodes)
       throw new TestnetError(
         'ERR_TESTNET_CHURN',
-        `the schedule has ${schedule.nodes} nodes, but the testnet has ${this.#places.length} providers: stop it and start a new one with \`swarm-testnet up --peers ${schedule.nodes}\``
+        `the schedule has ${schedule.nodes} nodes, but the testnet has ${this.#slotNodes.length} providers: stop it and start a new one with \`swarm-testnet up --peers ${schedule.nodes}\``
       )
-    this.#identity = new Int32Array(schedule.nodes)
-    this.#queue = this.#places.map(() => Promise.resolve())
+    this.#identities = new Int32Array(schedule.nodes)
+    this.#queue = this.#slotNodes.map(() => Promise.resolve())
   }
 
-  /** Plays the whole schedule. */
+  /** Plays the entire schedule. */
   async run(): Promise<ChurnReport> {
     const { speed = 1, signal } = this.#options
     const prepared = await this.#prepare()
-    const begun = performance.now()
+    const startMs = performance.now()
     for (const event of this.#schedule.events) {
-      const dueMs = begun + event.t / speed
+      const dueMs = startMs + event.t / speed
       await this.#wait(dueMs - performance.now())
       if (signal?.aborted === true) break
-      this.#queue[event.node] = this.#after(this.#queue[event.node] as Promise<void>, event, dueMs, begun)
+      this.#queue[event.node] = this.#executeAfter(this.#queue[event.node] as Promise<void>, event, dueMs, startMs)
     }
-    await this.#wait(begun + this.#schedule.durationMs / speed - performance.now())
+    await this.#wait(startMs + this.#schedule.durationMs / speed - performance.now())
     await Promise.all(this.#queue)
     this.#resumeAll()
-    return this.#report(prepared, performance.now() - begun, this.#check())
+    return this.#report(prepared, performance.now() - startMs, this.#checkLogs())
   }
 
   async #wait(ms: number): Promise<void> {
@@ -109,84 +110,84 @@ class SchedulePlayer {
       await sleep(ms, undefined, signal === undefined ? {} : { signal }).catch(() => {})
   }
 
-  /** Starts and stops providers, so that those run that are online at the schedule's beginning. */
+  /** Starts and stops providers to match the schedule's initial state. */
   async #prepare(): Promise<ChurnReport['prepared']> {
     const online = new Set(this.#schedule.online)
-    const wrong = this.#places.filter((node, place) => this.#testnet.running(node) !== online.has(place))
-    const started = wrong.filter((node) => !this.#testnet.running(node))
-    const stopped = wrong.filter((node) => this.#testnet.running(node))
+    const mismatched = this.#slotNodes.filter((node, slot) => this.#testnet.running(node) !== online.has(slot))
+    const started = mismatched.filter((node) => !this.#testnet.running(node))
+    const stopped = mismatched.filter((node) => this.#testnet.running(node))
     await Promise.all(stopped.map(async (node) => await this.#testnet.stop(node)))
     await Promise.all(started.map(async (node) => await this.#testnet.start(node)))
     return { stopped: stopped.length, started: started.length }
   }
 
-  /** Carries out an event, after the previous one of its place. */
-  async #after(before: Promise<void>, event: ChurnEvent, dueMs: number, begun: number): Promise<void> {
-    await before
-    const node = this.#places[event.node] as NodePlan
-    const isNew = event.event === ChurnKind.up && event.identity !== this.#identity[event.node]
+  /** Executes an event once its slot's previous event has finished. */
+  async #executeAfter(previous: Promise<void>, event: ChurnEvent, dueMs: number, startMs: number): Promise<void> {
+    await previous
+    const node = this.#slotNodes[event.node] as NodePlan
+    const isNew = event.event === ChurnKind.up && event.identity !== this.#identities[event.node]
     const now = performance.now()
-    const done: DoneEvent = {
+    const done: ExecutedEvent = {
       node,
       event: event.event,
       isNew,
-      atMs: Math.round(now - begun),
+      atMs: Math.round(now - startMs),
       lateMs: Math.max(0, Math.round(now - dueMs))
     }
     try {
-      await this.#act(event, node, isNew)
+      await this.#applyEvent(event, node, isNew)
     } catch (error) {
       done.error = (error as Error).message
     }
-    this.#done.push(done)
+    this.#executed.push(done)
     this.#options.onEvent?.(done)
   }
 
-  async #act({ event, node: place, identity }: ChurnEvent, node: NodePlan, isNew: boolean): Promise<void> {
+  async #applyEvent({ event, node: slot, identity }: ChurnEvent, node: NodePlan, isNew: boolean): Promise<void> {
     if (event === ChurnKind.hang) {
       await this.#testnet.hang(node)
-      this.#hungSince.set(place, performance.now())
-    } else this.#endHang(place)
+      this.#hungSince.set(slot, performance.now())
+    } else this.#endHang(slot)
     if (event === ChurnKind.resume) this.#testnet.signal(node, 'SIGCONT')
     if (event === ChurnKind.leave) await this.#testnet.stop(node)
     if (event === ChurnKind.crash) await this.#testnet.kill(node)
     if (event !== ChurnKind.up) return
     if (isNew) await this.#testnet.replaceNode(node)
-    this.#identity[place] = identity
+    this.#identities[slot] = identity
     await this.#testnet.start(node)
   }
 
-  #endHang(place: number): void {
-    const since = this.#hungSince.get(place)
-    this.#hungSince.delete(place)
+  #endHang(slot: number): void {
+    const since = this.#hungSince.get(slot)
+    this.#hungSince.delete(slot)
     if (since !== undefined) this.#longestHangMs = Math.max(this.#longestHangMs, performance.now() - since)
   }
 
-  /** Ends all hangs, since the testnet continues after the schedule. */
+  /** Resumes all hung nodes, since the testnet keeps running after the schedule. */
   #resumeAll(): void {
-    for (const place of this.#hungSince.keys()) {
-      this.#testnet.signal(this.#places[place] as NodePlan, 'SIGCONT')
-      this.#endHang(place)
+    for (const slot of this.#hungSince.keys()) {
+      this.#testnet.signal(this.#slotNodes[slot] as NodePlan, 'SIGCONT')
+      this.#endHang(slot)
     }
   }
 
   /**
-   * Checks the event logs. Timers may be late by the longest hang, because a hanging node cannot end its holds in
+   * Checks the event logs. Timers may be late by up to the longest hang, because a hung node cannot expire its holds on
    * time.
    */
-  #check(): CheckResult {
-    const homes = this.#testnet.nodes.flatMap((node) => this.#testnet.dataDirsOf(node))
-    return checkEventLogs(homes, SLACK_MS + Math.ceil(this.#longestHangMs))
+  #checkLogs(): CheckResult {
+    const dataDirs = this.#testnet.nodes.flatMap((node) => this.#testnet.dataDirsOf(node))
+    return checkEventLogs(dataDirs, SLACK_MS + Math.ceil(this.#longestHangMs))
   }
 
   #report(prepared: ChurnReport['prepared'], wallMs: number, { lines, named }: CheckResult): ChurnReport {
     const { model, seed, nodes, events } = this.#schedule
-    const counted = (kind: ChurnKind): { asked: number; done: number; failed: number } => {
-      const mine = this.#done.filter(({ event }) => event === kind)
-      const failed = mine.filter(({ error }) => error !== undefined).length
-      return { asked: events.filter(({ event }) => event === kind).length, done: mine.length - failed, failed }
+    const countEvents = (kind: ChurnKind): { asked: number; done: number; failed: number } => {
+      const ofKind = this.#executed.filter(({ event }) => event === kind)
+      const failed = ofKind.filter(({ error }) => error !== undefined).length
+      return { asked: events.filter(({ event }) => event === kind).length, done: ofKind.length - failed, failed }
     }
-    const late = this.#done.map(({ lateMs }) => lateMs)
+    const delaysMs = this.#executed.map(({ lateMs }) => lateMs)
     return {
       model,
       seed,
@@ -196,18 +197,18 @@ class SchedulePlayer {
       partial: this.#options.signal?.aborted === true,
       prepared,
       events: {
-        up: counted('up'),
-        leave: counted('leave'),
-        crash: counted('crash'),
-        hang: counted('hang'),
-        resume: counted('resume')
+        up: countEvents('up'),
+        leave: countEvents('leave'),
+        crash: countEvents('crash'),
+        hang: countEvents('hang'),
+        resume: countEvents('resume')
       },
-      newIdentities: this.#done.filter(({ isNew, error }) => isNew && error === undefined).length,
+      newIdentities: this.#executed.filter(({ isNew, error }) => isNew && error === undefined).length,
       lateMs: {
-        mean: Math.round(late.reduce((sum, each) => sum + each, 0) / Math.max(1, late.length)),
-        max: late.reduce((most, each) => Math.max(most, each), 0)
+        mean: Math.round(delaysMs.reduce((sum, each) => sum + each, 0) / Math.max(1, delaysMs.length)),
+        max: delaysMs.reduce((most, each) => Math.max(most, each), 0)
       },
-      failures: this.#done.flatMap(({ node, event, error }) =>
+      failures: this.#executed.flatMap(({ node, event, error }) =>
         error === undefined ? [] : [`${event} of ${node.name}: ${error}`]
       ),
       lines,

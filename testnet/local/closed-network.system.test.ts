@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { execFile } from 'node:child_process'
 import { createHomes } from './homes.ts'
-import type { Place } from './network.ts'
+import type { NetworkHost } from './network.ts'
 import { NEEDS, test as it } from './_stage.ts'
 
 const SWARM = fileURLToPath(new URL('../../scripts/swarm', import.meta.url))
@@ -16,7 +16,7 @@ it(`${NEEDS} homes meet in a closed network through the text of a public member`
   t.teardown(() => rmSync(root, { recursive: true, force: true }))
   const net = await createHomes({ homes: ['easy', 'easy'], publicNodes: 1 })
   t.teardown(async () => await net.remove())
-  const at = async ({ namespace }: Place, ...words: string[]): Promise<Record<string, unknown>> => {
+  const at = async ({ namespace }: NetworkHost, ...words: string[]): Promise<Record<string, unknown>> => {
     const home = join(root, namespace)
     mkdirSync(home, { recursive: true })
     const env = { PATH: process.env['PATH'], HOME: home, SWARM_DATA_DIR: join(home, 'data'), SWARM_OFFER: 'false' }
@@ -24,8 +24,8 @@ it(`${NEEDS} homes meet in a closed network through the text of a public member`
     const { stdout } = await promisify(execFile)('nsenter', command, { env })
     return JSON.parse(stdout) as Record<string, unknown>
   }
-  const [anna, ben] = net.homes as unknown as [Place, Place]
-  const [hub] = net.publicNodes as unknown as [Place]
+  const [anna, ben] = net.homes as unknown as [NetworkHost, NetworkHost]
+  const [hub] = net.publicNodes as unknown as [NetworkHost]
   const { invitation } = await at(anna, 'network', 'new', 'lab')
   t.like(await at(hub, 'join', String(invitation)), { connectedPeers: 0 }, 'nobody reaches a home from outside')
   const { invitation: reachable } = await at(hub, 'network')

@@ -1,4 +1,4 @@
-/** Runs commands of the host for the local testnet. */
+/** Runs host commands for the local testnet. */
 import { execa } from 'execa'
 import { SwarmError } from '../../protocol/errors.ts'
 
@@ -9,7 +9,10 @@ export class TestnetError extends SwarmError {
   }
 }
 
-/** Runs a command and returns its output. @throws TestnetError ERR_TESTNET_COMMAND with the command's own message */
+/**
+ * Runs a command and returns its stdout.
+ * @throws TestnetError ERR_TESTNET_COMMAND with the command's error output
+ */
 export async function command(
   file: string,
   args: string[],
@@ -24,7 +27,10 @@ export async function command(
   )
 }
 
-/** Runs several `ip` commands in one process. A process for each would take longer than the commands themselves. */
+/**
+ * Runs several `ip` commands in one process. Spawning a process for each would take longer than the commands
+ * themselves.
+ */
 export async function ipBatch(lines: string[]): Promise<void> {
   await command('ip', ['-batch', '-'], `${lines.join('\n')}\n`)
 }

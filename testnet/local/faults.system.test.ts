@@ -8,7 +8,7 @@ import { basename, join } from 'node:path'
 import test from 'ava'
 import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { type ProcessId, isAlive, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import type { EndCause } from '../../protocol/messages/messages.ts'
 import { WAITING, WAITING_BESIDE_RAY } from './_programs.ts'
 import { waitForExit, processesOf, signalProgram } from './_processes.ts'
@@ -59,7 +59,7 @@ for (const [how, [lose, restore]] of Object.entries(LOST_BEFORE_GRANT)) {
     const { job, plan, attempt } = await planWithSpare(requester)
     const lost = stage.byPeer(plan.find(({ role }) => role === 'member')?.peer)
     await lose(lost)
-    await answer(testnet.client(requester).jobs[':job'].confirm.$post({ param: { job }, json: { accept: true } }))
+    await responseJson(testnet.client(requester).jobs[':job'].confirm.$post({ param: { job }, json: { accept: true } }))
     const { program, view } = await stage.waitForProgram(requester, job)
     t.is(view.attempt, attempt)
     t.is(view.members[0]?.peer, plan.find(({ role }) => role === 'spare')?.peer)
@@ -250,7 +250,7 @@ async function withoutTunnels<T>(work: () => Promise<T>): Promise<T> {
 }
 
 async function allow(node: NodePlan, peers: string[]): Promise<void> {
-  await answer(stage.testnet.client(node).provider.$patch({ json: { allow: peers } }))
+  await responseJson(stage.testnet.client(node).provider.$patch({ json: { allow: peers } }))
 }
 
 function byName(node: NodePlan, name: string): ProcessId | undefined {

@@ -1,7 +1,7 @@
 /** The life cycle of a GPU: a provider tests and offers it, a job computes on it, and it breaks. Only the GPU is a stand-in. */
 import test from 'ava'
 import { whyNoCompiler } from '../../node/lease/gpus/_cuda.ts'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import type { Levels } from '../../node/core/usage/view.ts'
 import { GpuMachine } from './_gpu-machine.ts'
 import { TIMEOUT_MS } from './_running.ts'
@@ -73,7 +73,9 @@ onStage(
     await until(
       'the requester to see the load',
       async () => {
-        const { usage = [] } = await answer(stage.testnet.client(requester).jobs[':job'].story.$get({ param: { job } }))
+        const { usage = [] } = await responseJson(
+          stage.testnet.client(requester).jobs[':job'].story.$get({ param: { job } })
+        )
         return usage.some(({ meters }) => meters.some(isBusy)) || undefined
       },
       TIMEOUT_MS

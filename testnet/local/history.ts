@@ -17,6 +17,7 @@ export function eventLines(dataDir: string): LogLine[] {
 
 /** What the checker found in several event logs. */
 export interface CheckResult {
+  /** The number of lines checked. */
   lines: number
   violations: Violation[]
   /** The violations as text, like `I1 (amber-badger/events.ndjson:12, …): message`. */
@@ -24,9 +25,9 @@ export interface CheckResult {
 }
 
 /**
- * Checks event logs together.
- * @param dataDirs data folders of the nodes; those of one node in the order of their age
- * @throws TestnetError ERR_TESTNET_LOG for a damaged log
+ * Checks several event logs together.
+ * @param dataDirs the nodes' data directories. If a node has several, list them oldest first.
+ * @throws TestnetError ERR_TESTNET_LOG if a log is corrupt
  */
 export function checkEventLogs(dataDirs: readonly string[], slackMs: number): CheckResult {
   const checker = createChecker({ slackMs })
@@ -34,23 +35,24 @@ export function checkEventLogs(dataDirs: readonly string[], slackMs: number): Ch
   let lines = 0
   for (const path of dataDirs.flatMap(eventFiles)) {
     files.push({ path, before: lines })
-    for (const line of linesOf(path)) {
+    for (const line of readLogLines(path)) {
       checker.see(line)
       lines++
     }
   }
-  const place = (at: number): string => {
-    const { path, before } = files.findLast((file) => file.before < at) ?? { path: '?', before: 0 }
-    return `${join(basename(dirname(path)), basename(path))}:${at - before}`
+  const formatLocation = (lineNumber: number): string => {
+    const { path, before } = files.findLast((file) => file.before < lineNumber) ?? { path: '?', before: 0 }
+    return `${join(basename(dirname(path)), basename(path))}:${lineNumber - before}`
   }
   const violations = checker.end()
   const descriptions = violations.map(
-    ({ invariant, message, lines: shown }) => `${invariant} (${shown.map(place).join(', ')}): ${message}`
+    ({ invariant, message, lines: lineNumbers }) =>
+      `${invariant} (${lineNumbers.map(formatLocation).join(', ')}): ${message}`
   )
   return { lines, violations, named: descriptions }
 }
 
-function linesOf(path: string): LogLine[] {
+function readLogLines(path: string): LogLine[] {
   try {
     return parseLog(readFileSync(path, 'utf8'))
   } catch (cause) {

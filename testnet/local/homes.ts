@@ -1,6 +1,6 @@
 /**
- * Networks of homes without nodes, for tests that need only the network. Those with real nodes start a `Testnet` with
- * `homes`.
+ * Emulated home networks without Swarm nodes, for tests that need only the network. Tests that need real nodes start a
+ * `Testnet` with the `homes` option.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -8,26 +8,35 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { TestnetError } from './command.ts'
 import { type HomesOptions, nextAddress, planHomes } from './homes-plan.ts'
-import { createNetwork, namespacesOf, type NetworkPlan, type Place, setConnected, setLine } from './network.ts'
+import {
+  createNetwork,
+  namespacesOf,
+  type NetworkPlan,
+  type NetworkHost,
+  setConnected,
+  setRouterUplink
+} from './network.ts'
 import { changeAddress, type Router, setPower, setReachable } from './router.ts'
 
-/** A host at a home. `address` is its private address, and `router.address` the public one. */
-export interface Home extends Place {
+/** A host in a home network. `address` is its private address, and `line.address` is the public one. */
+export interface Home extends NetworkHost {
+  /** The index of the home's router. */
   router: number
+  /** The home's router. */
   line: Router
 }
 
-/** A running network of homes without nodes. */
+/** A running set of emulated home networks, without Swarm nodes. */
 export class Homes {
-  /** Hosts at homes, in the order of `HomesOptions.homes`. */
+  /** The hosts behind NAT, in the order of `HomesOptions.homes`. */
   readonly homes: readonly Home[]
-  readonly publicNodes: readonly Place[]
+  readonly publicNodes: readonly NetworkHost[]
   readonly #plan: NetworkPlan
-  readonly #guard: ChildProcess
+  readonly #cleanupProcess: ChildProcess
 
-  private constructor(plan: NetworkPlan, guard: ChildProcess) {
+  private constructor(plan: NetworkPlan, cleanupProcess: ChildProcess) {
     this.#plan = plan
-    this.#guard = guard
+    this.#cleanupProcess = cleanupProcess
     this.homes = plan.places.flatMap((place) => {
       const line = place.router === undefined ? undefined : plan.routers?.[place.router]
       return place.router === undefined || line === undefined ? [] : [{ ...place, router: place.router, line }]
@@ -37,7 +46,7 @@ export class Homes {
 
   static async create(options: HomesOptions): Promise<Homes> {
     const plan = planHomes(`${process.pid}x${randomBytes(2).toString('hex')}`, options)
-    const homes = new Homes(plan, startGuard(plan))
+    const homes = new Homes(plan, startCleanupProcess(plan))
     try {
       await createNetwork(plan)
       return homes
@@ -47,8 +56,8 @@ export class Homes {
     }
   }
 
-  /** Cuts a host's own cable, or connects it again. */
-  async setConnected(place: Place, connected: boolean): Promise<void> {
+  /** Disconnects or reconnects a single host. */
+  async setConnected(place: NetworkHost, connected: boolean): Promise<void> {
     await setConnected(
       this.#plan,
       this.#plan.places.findIndex(({ namespace }) => namespace === place.namespace),
@@ -56,9 +65,9 @@ export class Homes {
     )
   }
 
-  /** Cuts the line between a home and the internet, or repairs it. */
+  /** Disconnects or reconnects a home's internet uplink. */
   async setLine({ router }: Home, connected: boolean): Promise<void> {
-    await setLine(this.#plan, router, connected)
+    await setRouterUplink(this.#plan, router, connected)
   }
 
   /** Switches a home's router off or on. */
@@ -66,23 +75,23 @@ export class Homes {
     await setPower(line, on)
   }
 
-  /** Cuts what goes directly between two homes, or lets it pass again. Both reach all others meanwhile. */
+  /** Blocks or unblocks direct traffic between two homes. Both can still reach all other hosts. */
   async setDirect({ line }: Home, other: Home, connected: boolean): Promise<void> {
     await setReachable(line, other.line.address, connected)
   }
 
-  /** Gives a home another public address, and returns it. */
+  /** Gives a home a new public address, and returns it. */
   async changeAddress({ line }: Home): Promise<string> {
     await changeAddress(line, nextAddress(line.address))
     return line.address
   }
 
-  /** Ends what runs in the network, and removes it. */
+  /** Kills all processes in the network, and removes it. */
   async remove(): Promise<void> {
-    if (this.#guard.exitCode !== null) return
-    this.#guard.ref()
-    const ended = once(this.#guard, 'exit')
-    this.#guard.stdin?.end()
+    if (this.#cleanupProcess.exitCode !== null) return
+    this.#cleanupProcess.ref()
+    const ended = once(this.#cleanupProcess, 'exit')
+    this.#cleanupProcess.stdin?.end()
     const [code] = (await ended) as [number | null]
     if (code !== 0)
       throw new TestnetError(
@@ -92,16 +101,19 @@ export class Homes {
   }
 }
 
-/** Makes a network of homes without nodes. `remove` ends it; if this process is killed, it is removed as well. */
+/**
+ * Creates emulated home networks without Swarm nodes. They are removed by `remove`, or automatically if this process
+ * dies.
+ */
 export async function createHomes(options: HomesOptions): Promise<Homes> {
   return await Homes.create(options)
 }
 
 /**
- * Waits until this process closes its input, or has ended in whatever way, and removes the namespaces with the processes
- * in them.
+ * A cleanup script. It waits until its stdin closes, which also happens if this process dies, then kills the processes
+ * in the namespaces and deletes them.
  */
-const GUARD = `cat
+const CLEANUP_SCRIPT = `cat
 for name; do
   test -e "/run/netns/$name" || continue
   for pid in $(ip netns pids "$name"); do kill -9 "$pid"; done
@@ -109,14 +121,14 @@ for name; do
 done 2>/dev/null
 exit \${failed:-0}`
 
-function startGuard(plan: NetworkPlan): ChildProcess {
-  // In a session of its own, so that Ctrl+C in a terminal does not end it before its work.
-  const guard = spawn('sh', ['-c', GUARD, 'guard', ...namespacesOf(plan)], {
+function startCleanupProcess(plan: NetworkPlan): ChildProcess {
+  // Run it in its own session, so that Ctrl+C in a terminal does not kill it before it has cleaned up.
+  const cleanupProcess = spawn('sh', ['-c', CLEANUP_SCRIPT, 'guard', ...namespacesOf(plan)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true
   })
-  guard.unref()
-  // A child's pipe is a socket, although its type does not say so.
-  ;(guard.stdin as Socket | null)?.unref()
-  return guard
+  cleanupProcess.unref()
+  // A child's pipe is a socket, although it is not typed as one.
+  ;(cleanupProcess.stdin as Socket | null)?.unref()
+  return cleanupProcess
 }

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import type { Span } from '../../node/jobs/job.ts'
 import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { COUNTING, EACH_NODE, FAILING, LARGE_OUTPUT, OPEN_FILES, ORDINARY, WAITING } from './_programs.ts'
@@ -299,7 +299,7 @@ it(`${NEEDS} Ctrl+C at a provider names its running jobs, and a second one ends 
   testnet.signal(lead, 'SIGINT')
   await until('the jobs to be named', () => log().includes('Press Ctrl+C again to stop them now') || undefined)
   t.true(log().includes(job))
-  t.is((await answer(testnet.client(lead).provider.$get())).draining, true)
+  t.is((await responseJson(testnet.client(lead).provider.$get())).draining, true)
   // Signals at the same moment count as one, since a terminal and a wrapper may both send it.
   await until('a moment to pass', debounce())
   testnet.signal(lead, 'SIGINT')

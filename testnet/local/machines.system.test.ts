@@ -7,7 +7,7 @@ import { makePlace, start, swarm } from '../../node/app/cli/_harness.ts'
 import { browserTest, NEEDS_BROWSER } from '../../node/app/dashboard/_browser-test.ts'
 import { LAUNCH } from '../../node/app/dashboard/_shown-dashboard.ts'
 import { HOSTILE } from '../../node/app/dashboard/_shown-node.ts'
-import { keepNetwork, markOf, newSecret } from '../../node/core/networks/networks.ts'
+import { keepNetwork, networkFingerprintOf, newSecret } from '../../node/core/networks/networks.ts'
 import { HOUR_MS } from '../../node/core/text/duration.ts'
 import { createIdentity, loadOrCreateIdentity } from '../../node/network/p2p/identity.ts'
 import { missingCommits, unpackRelease } from './_releases.ts'
@@ -46,7 +46,7 @@ function offlineMachines(): object {
     const report = { name, version: HOSTILE_NAMES[at] ?? '99.0.0', units, warnings: [] }
     return [createIdentity().peer, { lastContactAt: Date.now() - 3 * HOUR_MS, report }] as const
   })
-  return { network: `lab@${markOf(SECRET)}`, machines: Object.fromEntries(entries) }
+  return { network: `lab@${networkFingerprintOf(SECRET)}`, machines: Object.fromEntries(entries) }
 }
 
 test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a node of 0.5.0 are listed`, async (t) => {

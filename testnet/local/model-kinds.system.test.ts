@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { PROGRAMS } from '../../node/app/engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../node/app/engines/engine.ts'
 import { whyAway } from '../../node/files/models/_public-hub.ts'
 import { DOWNLOAD_MS, downloadModel, downloadWheels } from '../../node/lease/environment/_downloads.ts'
 import { keptEnvironments } from '../../node/lease/environment/_kept.ts'
@@ -46,7 +46,7 @@ test.after.always(async () => {
 })
 
 function requirementsOf(server: string): string {
-  return readFileSync(join(PROGRAMS, 'model_servers', `${server}.txt`), 'utf8')
+  return readFileSync(join(ENGINE_SCRIPTS_DIR, 'model_servers', `${server}.txt`), 'utf8')
 }
 
 /** The packages of the server for texts. The provider has them in a folder, and so refuses jobs that name PyTorch's index. */

@@ -1,7 +1,7 @@
 /**
- * The network of a local testnet: a network namespace for each node, and a bridge between them in another one. Every
- * node has its own address, ports and firewall. The host's network is not touched, and nodes cannot reach it. Nodes are
- * either all on the bridge, or some of them are at homes, behind routers.
+ * The network of a local testnet: one network namespace per node, connected by a bridge in a further namespace. Every
+ * node has its own address, ports and firewall. The host's network is untouched, and nodes cannot reach it. Nodes
+ * attach either directly to the bridge, or to a home network behind a NAT router.
  */
 import { identify } from '../../node/machine/privileged/host/process-table.ts'
 import { connectCable, type Delays } from './cable.ts'
@@ -10,7 +10,7 @@ import { killProcess } from './process.ts'
 import { createRouter, GATEWAY, type Router, setRate } from './router.ts'
 
 /** Namespace and address of one node. */
-export interface Place {
+export interface NetworkHost {
   namespace: string
   address: string
   /** Index of the router that the node is behind. Without it, the node is on the bridge. */
@@ -23,17 +23,21 @@ export interface Place {
  */
 export interface NetworkPlan {
   id: string
+  /** The namespace of the central bridge. */
   bridge: string
-  places: Place[]
-  /** Routers of homes. If there are some, the bridge is the internet, and its addresses have no common prefix. */
+  /** Each node's namespace and address, by node index. */
+  places: NetworkHost[]
+  /**
+   * The home routers. If there are any, the bridge stands in for the internet, and its addresses have no common prefix.
+   */
   routers?: Router[]
-  /** Rate of each line to the internet, both ways. Default: as fast as the machine is. */
+  /** The bandwidth of each uplink to the internet, in each direction. Default: unlimited. */
   rateMbits?: number
-  /** What the cable at a port of the bridge holds back. */
+  /** Cable delays, keyed by bridge port. */
   delays?: Record<string, Delays>
 }
 
-/** Plans the network of so many nodes. The addresses exist only inside its namespaces. */
+/** Plans a flat network with the given number of nodes. The addresses exist only inside its namespaces. */
 export function planNetwork(id: string, nodes: number): NetworkPlan {
   const places = Array.from({ length: nodes }, (_, i) => ({
     namespace: `swt-${id}-n${i}`,
@@ -47,7 +51,10 @@ export function namespacesOf({ bridge, places, routers = [] }: NetworkPlan): str
   return [bridge, ...routers.map(({ namespace }) => namespace), ...places.map(({ namespace }) => namespace)]
 }
 
-/** Makes the namespaces and connects them. Callers save the plan first, so that it can be removed after a crash. */
+/**
+ * Creates the namespaces and connects them. Callers save the plan first, so that the network can be removed after a
+ * crash.
+ */
 export async function createNetwork(plan: NetworkPlan): Promise<void> {
   await ipBatch(namespacesOf(plan).map((name) => `netns add ${name}`))
   await command('ip', ['-n', plan.bridge, 'link', 'add', 'br0', 'type', 'bridge'])
@@ -61,75 +68,78 @@ export async function createNetwork(plan: NetworkPlan): Promise<void> {
       await setRate(router.namespace, 'wan', plan.rateMbits)
     }
   }
-  for (const [i, place] of plan.places.entries()) await join(plan, i, place)
+  for (const [i, host] of plan.places.entries()) await attachHost(plan, i, host)
 }
 
-async function join(plan: NetworkPlan, index: number, place: Place): Promise<void> {
-  const port = placePort(index)
-  const bridge = bridgeOf(plan, place)
-  await connectCable({ bridge, port, namespace: place.namespace, link: 'eth0' }, plan.delays?.[port])
-  const { prefix, route } = linkOf(plan, place)
+async function attachHost(plan: NetworkPlan, index: number, host: NetworkHost): Promise<void> {
+  const port = hostBridgePort(index)
+  const bridge = bridgeOf(plan, host)
+  await connectCable({ bridge, port, namespace: host.namespace, link: 'eth0' }, plan.delays?.[port])
+  const { prefix, route } = addressingOf(plan, host)
   await command(
     'ip',
-    ['-n', place.namespace, '-batch', '-'],
-    [`addr add ${place.address}/${prefix} dev eth0`, 'link set eth0 up', 'link set lo up', `route add ${route}`].join(
+    ['-n', host.namespace, '-batch', '-'],
+    [`addr add ${host.address}/${prefix} dev eth0`, 'link set eth0 up', 'link set lo up', `route add ${route}`].join(
       '\n'
     ) + '\n'
   )
-  if (plan.rateMbits !== undefined && place.router === undefined) {
+  if (plan.rateMbits !== undefined && host.router === undefined) {
     await setRate(bridge, port, plan.rateMbits)
-    await setRate(place.namespace, 'eth0', plan.rateMbits)
+    await setRate(host.namespace, 'eth0', plan.rateMbits)
   }
 }
 
-function linkOf(plan: NetworkPlan, place: Place): { prefix: number; route: string } {
-  if (place.router !== undefined) return { prefix: 24, route: `default via ${GATEWAY}` }
+function addressingOf(plan: NetworkPlan, host: NetworkHost): { prefix: number; route: string } {
+  if (host.router !== undefined) return { prefix: 24, route: `default via ${GATEWAY}` }
   return { prefix: plan.routers === undefined ? 16 : 32, route: 'default dev eth0' }
 }
 
-/** The namespace with the bridge that a node is connected to: that of its router, or the one between all. */
-function bridgeOf(plan: NetworkPlan, place: Place): string {
-  return routerOf(plan, place)?.namespace ?? plan.bridge
+/** The namespace of the bridge that a node attaches to: its router's, or the central one. */
+function bridgeOf(plan: NetworkPlan, host: NetworkHost): string {
+  return routerOf(plan, host)?.namespace ?? plan.bridge
 }
 
 /** The router that a node is behind, if any. */
-export function routerOf(plan: NetworkPlan, { router }: Place): Router | undefined {
+export function routerOf(plan: NetworkPlan, { router }: NetworkHost): Router | undefined {
   return router === undefined ? undefined : plan.routers?.[router]
 }
 
-export const placePort = (index: number): string => `p${index}`
+export const hostBridgePort = (index: number): string => `p${index}`
 export const routerPort = (index: number): string => `r${index}`
 
-/** Removes what `createNetwork` made, also if it made only a part. End the nodes first. */
+/** Removes what `createNetwork` created, even if it failed midway. Stop the nodes first. */
 export async function destroyNetwork(plan: NetworkPlan): Promise<void> {
   const present = new Set((await command('ip', ['netns', 'list'])).split('\n').map((line) => line.split(' ')[0]))
-  const mine = namespacesOf(plan).filter((name) => present.has(name))
-  if (plan.delays !== undefined && present.has(plan.bridge)) await endCables(plan.bridge)
-  if (mine.length > 0) await ipBatch(mine.map((name) => `netns del ${name}`))
+  const toDelete = namespacesOf(plan).filter((name) => present.has(name))
+  if (plan.delays !== undefined && present.has(plan.bridge)) await killDelayProcesses(plan.bridge)
+  if (toDelete.length > 0) await ipBatch(toDelete.map((name) => `netns del ${name}`))
 }
 
-/** Ends the processes in the bridge's namespace, which are those of cables with a delay. */
-async function endCables(bridge: string): Promise<void> {
+/** Kills the processes in the bridge's namespace, which are the ones that implement cable delays. */
+async function killDelayProcesses(bridge: string): Promise<void> {
   const pids = (await command('ip', ['netns', 'pids', bridge])).split('\n').filter(Boolean)
   for (const id of pids.map((pid) => identify(Number(pid)))) if (id !== undefined) await killProcess(id)
 }
 
-/** Cuts a node off by its port on the bridge, or connects it again. */
+/** Disconnects or reconnects a node, by setting its bridge port down or up. */
 export async function setConnected(plan: NetworkPlan, index: number, connected: boolean): Promise<void> {
-  const place = plan.places[index]
-  const bridge = place === undefined ? plan.bridge : bridgeOf(plan, place)
-  await command('ip', ['-n', bridge, 'link', 'set', placePort(index), connected ? 'up' : 'down'])
+  const host = plan.places[index]
+  const bridge = host === undefined ? plan.bridge : bridgeOf(plan, host)
+  await command('ip', ['-n', bridge, 'link', 'set', hostBridgePort(index), connected ? 'up' : 'down'])
 }
 
-/** Cuts the uplink of some nodes on the bridge, or repairs it. They keep their carrier and still reach each other. */
+/**
+ * Partitions a group of nodes from the rest of the bridge, or heals the partition. Their links stay up, and they still
+ * reach each other.
+ */
 export async function setUplink(plan: NetworkPlan, indexes: readonly number[], connected: boolean): Promise<void> {
   const island = `island${indexes[0]}`
-  const moves = indexes.map((index) => `link set ${placePort(index)} master ${connected ? 'br0' : island}`)
+  const moves = indexes.map((index) => `link set ${hostBridgePort(index)} master ${connected ? 'br0' : island}`)
   const lines = connected ? [...moves, `link del ${island}`] : [`link add ${island} up type bridge`, ...moves]
   await command('ip', ['-n', plan.bridge, '-batch', '-'], `${lines.join('\n')}\n`)
 }
 
-/** Cuts the line between a router and the internet, or repairs it. The router notices nothing and keeps its mappings. */
-export async function setLine(plan: NetworkPlan, router: number, connected: boolean): Promise<void> {
+/** Disconnects or reconnects a router's internet uplink. The router does not notice, and keeps its NAT mappings. */
+export async function setRouterUplink(plan: NetworkPlan, router: number, connected: boolean): Promise<void> {
   await command('ip', ['-n', plan.bridge, 'link', 'set', routerPort(router), connected ? 'up' : 'down'])
 }

@@ -7,15 +7,12 @@ import { TestnetError } from './command.ts'
 import type { NodePlan } from './plan.ts'
 import { inNamespace, SWARM, testnetEnvironment } from './process.ts'
 
-/**
- * Runs `swarm start` for a node. Its output goes to `<dataDir>/node.log`, and it continues after this process has
- * ended.
- */
+/** Runs `swarm start` for a node. Its output goes to `<dataDir>/node.log`, and it outlives this process. */
 export function startNode(plan: NodePlan, bootstrap: string[]): ProcessId {
   mkdirSync(plan.dataDir, { recursive: true, mode: 0o700 })
   const log = openSync(join(plan.dataDir, 'node.log'), 'a', 0o600)
   const env = testnetEnvironment({
-    // The launcher would add the settings of the clone's `.env`.
+    // Stop the launcher from loading the clone's `.env`.
     ...(plan.main === undefined ? { SWARM_DOT_ENV: '/dev/null' } : {}),
     ...plan.env,
     ...(bootstrap.length > 0 ? { SWARM_BOOTSTRAP: bootstrap.join(',') } : {})

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { type Anvil, startAnvil } from '../../node/core/chain/_anvil.ts'
 import { SETTLEMENT } from '../../node/core/chain/chains.ts'
 import { addressOf, checksummed, newKey } from '../../node/core/chain/keys.ts'
@@ -49,7 +49,7 @@ async function setUpWallet(node: NodePlan, micro: number, ...flags: string[]): P
 /** The sum of a node's receipts, once all are countersigned. */
 async function billedMicro(node: NodePlan): Promise<number> {
   const sum = async (): Promise<number | undefined> => {
-    const { receipts } = await answer(stage.testnet.client(node).receipts.$get({ query: {} }))
+    const { receipts } = await responseJson(stage.testnet.client(node).receipts.$get({ query: {} }))
     if (receipts.some(({ signed }) => signed !== 'both')) return undefined
     return receipts.reduce((total, { amountMicro }) => total + amountMicro, 0)
   }

@@ -1,4 +1,4 @@
-/** Plans a testnet from a seed, before anything is made. */
+/** Plans a testnet from a random seed, before anything is created. */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { createRng } from '../../protocol/rng.ts'
@@ -6,7 +6,7 @@ import { type NatMix, natsOf, planHomes } from './homes-plan.ts'
 import { type NetworkPlan, planNetwork } from './network.ts'
 import { TestnetError } from './command.ts'
 
-/** What a testnet should have. */
+/** Options for a testnet. */
 export interface TestnetOptions {
   /** Folder that holds the testnet's state, data folders and logs. */
   dir: string
@@ -19,29 +19,33 @@ export interface TestnetOptions {
   cpus?: number
   /** Memory that each provider offers. Default: 2,048 MiB, so that several providers fit on a laptop. */
   memoryMib?: number
-  /** More settings of a node, such as `SWARM_CLAIM_GPUS`. */
+  /** Extra environment variables for a node, such as `SWARM_CLAIM_GPUS`. */
   env?: (index: number, role: Role) => Record<string, string>
-  /** The entry point of the command `swarm` that a node runs, such as that of a release. Default: this version's. */
+  /** The `swarm` entry point that a node runs, such as that of an older release. Default: this version's. */
   main?: (index: number, role: Role) => string | undefined
-  /** Called with all nodes before the first one starts. It may change their `env`, and start other programs beside them. */
+  /**
+   * Called with all nodes before the first one starts. It may change their `env`, and start other programs alongside
+   * them.
+   */
   prepare?: (nodes: readonly NodePlan[], dir: string) => Promise<void>
-  /** Puts each provider and requester behind a router of its own. By default all nodes are in one private network. */
+  /** Puts each provider and requester behind its own NAT router. By default all nodes share one private network. */
   homes?: HomeOptions
 }
 
-/** A network whose nodes are at homes and meet through public nodes. */
+/** Options for a network whose nodes are behind home NATs and find each other through public nodes. */
 export interface HomeOptions {
   nat: NatMix
   /** Providers behind the same router. Default: 1. */
   perHome?: number
-  /** Public nodes that offer nothing and that all others join through. Default: 2. */
+  /** The number of public bootstrap nodes, which run no jobs. Default: 2. */
   meetingPoints?: number
-  /** Rate of each line to the internet, both ways. Default: as fast as the machine is. */
+  /** The bandwidth of each uplink to the internet, in each direction. Default: unlimited. */
   rateMbits?: number
-  /** One-way delay between two lines, as in `HomesOptions`. */
-  delayMs?: (line: number, other: number) => number
+  /** The one-way delay between two uplinks, as in `HomesOptions`. */
+  delayMs?: (uplink: number, other: number) => number
 }
 
+/** A `meeting-point` is a public bootstrap node and relay. */
 export type Role = 'provider' | 'requester' | 'meeting-point'
 
 /** The plan of one node. */
@@ -53,11 +57,11 @@ export interface NodePlan {
   address: string
   dataDir: string
   env: Record<string, string>
-  /** The entry point of the command `swarm`, if it is not that of this version. */
+  /** The `swarm` entry point, if it is not this version's. */
   main?: string
 }
 
-/** The plan of a whole testnet. */
+/** The plan of an entire testnet. */
 export interface TestnetPlan {
   id: string
   network: NetworkPlan
@@ -103,17 +107,17 @@ const ANIMALS = [
 const REGIONS = ['eu', 'us-east', 'us-west', 'ap']
 
 /**
- * Plans nodes with names, regions and addresses. Names and regions follow from the seed, and the testnet's id from its
- * folder.
+ * Plans nodes with names, regions and addresses. Names and regions are derived from the seed, and the testnet's ID from
+ * its directory.
  */
 export function planTestnet(options: TestnetOptions): TestnetPlan {
   const { dir, providers, requesters, seed, homes } = options
   const id = createHash('sha256').update(dir).digest('hex').slice(0, 6)
   const rng = createRng(seed).fork('testnet')
   const network =
-    homes === undefined ? planNetwork(id, providers + requesters) : planLines(id, providers, requesters, homes)
+    homes === undefined ? planNetwork(id, providers + requesters) : planHomeNetwork(id, providers, requesters, homes)
   const taken = new Set<string>()
-  const nodes = network.places.map((place, index): NodePlan => {
+  const nodes = network.places.map((host, index): NodePlan => {
     const role: Role = index < providers ? 'provider' : index < providers + requesters ? 'requester' : 'meeting-point'
     const name =
       role !== 'requester'
@@ -123,7 +127,7 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
           : `requester-${index - providers + 1}`
     const dataDir = join(dir, name)
     const region = REGIONS[rng.below(REGIONS.length)] ?? 'eu'
-    const offered: Record<string, string> =
+    const roleSettings: Record<string, string> =
       role === 'provider'
         ? {
             SWARM_ALLOW: '*',
@@ -137,45 +141,51 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
       SWARM_DATA_DIR: dataDir,
       SWARM_NAME: name,
       SWARM_NETWORK: `testnet-${id}`,
-      ...(homes === undefined ? privateSettings(place.address) : {}),
-      // The bridge would carry mDNS from one public node to another, which the internet does not.
-      ...(place.router === undefined ? { SWARM_MDNS: 'false' } : {}),
-      ...offered,
-      // Releases lack the setting.
+      ...(homes === undefined ? privateSettings(host.address) : {}),
+      // The bridge would carry mDNS between public nodes, unlike the real internet.
+      ...(host.router === undefined ? { SWARM_MDNS: 'false' } : {}),
+      ...roleSettings,
+      // Older releases lack this setting.
       ...(main === undefined ? confineSetting(role) : {}),
       ...options.env?.(index, role)
     }
-    const node: NodePlan = { index, role, name, namespace: place.namespace, address: place.address, dataDir, env }
+    const node: NodePlan = { index, role, name, namespace: host.namespace, address: host.address, dataDir, env }
     return main === undefined ? node : { ...node, main }
   })
   return { id, network, nodes }
 }
 
-/** `TESTNET_CONFINE` runs any test or bench with confined nodes. `providers` includes the relays. */
+/**
+ * Set `TESTNET_CONFINE` to `providers` or `all` to run any test or benchmark with confined (sandboxed) node processes.
+ * `providers` includes the relays.
+ */
 export function confineSetting(role: Role): Record<string, string> {
-  const which = process.env['TESTNET_CONFINE'] ?? ''
-  if (!['', 'providers', 'all'].includes(which))
-    throw new TestnetError('ERR_TESTNET_START', `TESTNET_CONFINE: '${which}' is not accepted; use providers or all`)
-  return which === 'all' || (which === 'providers' && role !== 'requester') ? { SWARM_CONFINE: 'true' } : {}
+  const scope = process.env['TESTNET_CONFINE'] ?? ''
+  if (!['', 'providers', 'all'].includes(scope))
+    throw new TestnetError('ERR_TESTNET_START', `TESTNET_CONFINE: '${scope}' is not accepted; use providers or all`)
+  return scope === 'all' || (scope === 'providers' && role !== 'requester') ? { SWARM_CONFINE: 'true' } : {}
 }
 
-function planLines(id: string, providers: number, requesters: number, options: HomeOptions): NetworkPlan {
-  const { nat, perHome = 1, meetingPoints = 2, ...lines } = options
-  const shared = Array.from({ length: Math.ceil(providers / perHome) }, (_, home) =>
+function planHomeNetwork(id: string, providers: number, requesters: number, options: HomeOptions): NetworkPlan {
+  const { nat, perHome = 1, meetingPoints = 2, ...linkOptions } = options
+  const providersPerHome = Array.from({ length: Math.ceil(providers / perHome) }, (_, home) =>
     Math.min(perHome, providers - home * perHome)
   )
-  const hosts = [...shared, ...Array.from({ length: requesters }, () => 1)]
-  return planHomes(id, { homes: natsOf(nat, hosts.length), hosts, publicNodes: meetingPoints, ...lines })
+  const hosts = [...providersPerHome, ...Array.from({ length: requesters }, () => 1)]
+  return planHomes(id, { homes: natsOf(nat, hosts.length), hosts, publicNodes: meetingPoints, ...linkOptions })
 }
 
-/** Settings for a private network. Nodes at homes have none of them: they run as people start them. */
+/**
+ * Settings for a flat private network. Nodes behind NAT get none of them, so they run with the defaults that real users
+ * have.
+ */
 function privateSettings(address: string): Record<string, string> {
   return { SWARM_LISTEN: `/ip4/${address}/tcp/4101`, SWARM_PROFILE: 'testnet', SWARM_MAX_CONNECTIONS: '1000' }
 }
 
-function unusedName(below: (n: number) => number, taken: Set<string>): string {
+function unusedName(randomBelow: (n: number) => number, taken: Set<string>): string {
   for (;;) {
-    const name = `${COLOURS[below(COLOURS.length)]}-${ANIMALS[below(ANIMALS.length)]}`
+    const name = `${COLOURS[randomBelow(COLOURS.length)]}-${ANIMALS[randomBelow(ANIMALS.length)]}`
     if (taken.has(name) && taken.size < COLOURS.length * ANIMALS.length) continue
     const unique = taken.has(name) ? `${name}-${taken.size}` : name
     taken.add(unique)

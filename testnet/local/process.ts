@@ -1,4 +1,4 @@
-/** Starts and ends the node processes of a testnet, each in its own network namespace. */
+/** Starts and stops the node processes of a testnet, each in its own network namespace. */
 import { fileURLToPath } from 'node:url'
 import { COMMANDS_FOLDER } from '../../node/core/installation.ts'
 import { isAlive, type ProcessId, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
@@ -7,12 +7,12 @@ import { TestnetError } from './command.ts'
 /** Another clone whose code the nodes run, for `npm run bench -- --against`. */
 export const otherClone: string | undefined = process.env['TESTNET_CLONE']
 
-/** The entry point of the command `swarm`. */
+/** The entry point of the `swarm` command. */
 export const cliMain: string = otherClone
   ? `${otherClone}/node/app/cli/main.ts`
   : fileURLToPath(new URL('../../node/app/cli/main.ts', import.meta.url))
 
-/** The command `swarm` as users start it, with the launcher's settings of Node and glibc. */
+/** The `swarm` launcher that users run, which applies its Node.js and glibc settings. */
 export const SWARM: string = otherClone ? `${otherClone}/scripts/swarm` : `${COMMANDS_FOLDER}/swarm`
 
 /** The environment of a testnet process. It has none of the caller's `SWARM_*` variables. */
@@ -24,37 +24,37 @@ export function testnetEnvironment(extra: Record<string, string>): Record<string
 }
 
 /**
- * The command line that runs a program in a node's network namespace. `ip netns exec` would also give it a private
- * mount namespace, and then the network namespaces that the node makes could not be entered from outside. `nsenter`
- * does not.
+ * Builds the command line that runs a program in a node's network namespace. It uses `nsenter`, because `ip netns exec`
+ * also creates a private mount namespace, and the network namespaces that the node creates could then not be entered
+ * from outside.
  */
 export function inNamespace(namespace: string, argv: string[]): string[] {
   return ['nsenter', `--net=/run/netns/${namespace}`, ...argv]
 }
 
 /**
- * Polls until `done` returns a value. It is for changes that cause no event here, such as the end of a process that is
- * no child.
+ * Polls until `check` returns something other than undefined or false. Use it for changes that emit no event, such as
+ * the exit of a process that is not our child.
  * @throws TestnetError ERR_TESTNET_TIMEOUT
  */
 export async function until<T>(
-  what: string,
-  done: () => Promise<T | undefined> | T | undefined,
+  description: string,
+  check: () => Promise<T | undefined> | T | undefined,
   timeoutMs = 30_000
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs
   for (;;) {
-    const value = await done()
+    const value = await check()
     if (value !== undefined && value !== false) return value
     if (performance.now() > deadline)
-      throw new TestnetError('ERR_TESTNET_TIMEOUT', `${what}: not within ${timeoutMs / 1000} s`)
+      throw new TestnetError('ERR_TESTNET_TIMEOUT', `${description}: not within ${timeoutMs / 1000} s`)
     await new Promise((resolve) => setTimeout(resolve, 25))
   }
 }
 
 /**
- * Ends a process with SIGTERM, or with SIGKILL if it still runs after `graceMs`. Resolves when it has ended: with true if it ran
- * and SIGTERM was enough.
+ * Sends a process SIGTERM, then SIGKILL if it is still running after `graceMs`. Resolves once it has exited: with true
+ * if it was running and SIGTERM was enough.
  */
 export async function stopProcess(id: ProcessId, graceMs = 15_000): Promise<boolean> {
   if (!signalProcess(id, 'SIGTERM')) return false
@@ -66,7 +66,7 @@ export async function stopProcess(id: ProcessId, graceMs = 15_000): Promise<bool
   }
 }
 
-/** Ends a process with SIGKILL. Resolves when it has ended. */
+/** Kills a process with SIGKILL. Resolves once it has exited. */
 export async function killProcess(id: ProcessId): Promise<void> {
   signalProcess(id, 'SIGKILL')
   await until(`pid ${id.pid} to end after SIGKILL`, () => !isAlive(id) || undefined)

@@ -1,18 +1,18 @@
-/** Waits until requesters find the providers of a testnet. In a young network that takes a moment. */
-import { answer, type ApiClient } from '../../node/app/http/client.ts'
+/** Waits until requesters discover the providers of a testnet, which takes a moment in a new network. */
+import { responseJson, type ApiClient } from '../../node/app/http/client.ts'
 import type { NodeStatus } from '../../node/jobs/node.ts'
 import type { NodePlan } from './plan.ts'
 import { until } from './process.ts'
 
-interface Nodes {
+interface TestnetNodes {
   nodes: readonly NodePlan[]
   running: (node: NodePlan) => boolean
   status: (node: NodePlan) => Promise<NodeStatus | undefined>
   client: (node: NodePlan) => ApiClient
 }
 
-/** What every provider has. */
-const ANYTHING = {
+/** Requirements that every provider meets. */
+const MINIMAL_NEEDS = {
   nodes: 1,
   cpus: 1,
   memoryMib: 100,
@@ -26,11 +26,11 @@ const ANYTHING = {
 }
 
 /**
- * Resolves when each of the requesters finds all running providers that offer something.
+ * Resolves when every requester finds all running providers that offer resources.
  * @throws TestnetError ERR_TESTNET_TIMEOUT
  */
 export async function waitForProviders(
-  testnet: Nodes,
+  testnet: TestnetNodes,
   requesters: readonly NodePlan[],
   timeoutMs: number
 ): Promise<void> {
@@ -38,14 +38,16 @@ export async function waitForProviders(
   const offering = await Promise.all(
     running.map(async (node) => (await testnet.status(node))?.provider.settings.offering === true)
   )
-  const wanted = offering.filter(Boolean).length
+  const expectedCount = offering.filter(Boolean).length
   for (const node of requesters) {
     const search = async (): Promise<true | undefined> => {
-      const found = await answer(
-        testnet.client(node).providers.search.$post({ json: { needs: ANYTHING, limit: Math.max(32, wanted) } })
+      const found = await responseJson(
+        testnet
+          .client(node)
+          .providers.search.$post({ json: { needs: MINIMAL_NEEDS, limit: Math.max(32, expectedCount) } })
       )
-      return found.providers.length >= wanted ? true : undefined
+      return found.providers.length >= expectedCount ? true : undefined
     }
-    await until(`${node.name} to find ${wanted} providers`, search, timeoutMs)
+    await until(`${node.name} to find ${expectedCount} providers`, search, timeoutMs)
   }
 }

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 
 let stage: Stage
@@ -176,7 +176,7 @@ it(`${NEEDS} out of memory is reported as the cause, both for a child process an
   t.is(actor.code, 1, actor.stderr)
   t.like(JSON.parse(actor.stdout), { outcome: { cause: 'out-of-memory', detail: 'out of memory: limit 800 MiB' } })
   const { job, outcome } = JSON.parse(actor.stdout) as { job: string; outcome: { peer: string } }
-  const view = await answer(stage.testnet.client(stage.requester).jobs[':job'].$get({ param: { job } }))
+  const view = await responseJson(stage.testnet.client(stage.requester).jobs[':job'].$get({ param: { job } }))
   const starved = view.members.find(({ peer }) => peer === outcome.peer)
   t.deepEqual(starved?.roles, ['head'], 'the provider of the actor is named')
   await stage.expectNothingLeft(t)

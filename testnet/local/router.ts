@@ -1,12 +1,12 @@
-/** The router of a home in a testnet: a network namespace that translates addresses and lets no stranger in. */
+/** A home router in a testnet: a network namespace that does NAT and drops unsolicited inbound connections. */
 import { TOOL_ENVIRONMENT } from '../../node/machine/privileged/host/command.ts'
 import { command } from './command.ts'
 
 /**
- * What a home's router does.
- * - `easy`: a mapping keeps its port for all destinations, as in most homes, so that UDP can be punched.
- * - `hard`: each destination gets a random port, and nothing can be punched.
- * - `blocked`: it lets no UDP out.
+ * The NAT type of a home router.
+ * - `easy`: a mapping keeps its port for all destinations, as in most homes, so UDP hole punching works.
+ * - `hard`: each destination gets a random port (symmetric NAT), so hole punching fails.
+ * - `blocked`: outbound UDP is dropped.
  */
 export type Nat = 'easy' | 'hard' | 'blocked'
 
@@ -17,13 +17,13 @@ export interface Router {
   nat: Nat
 }
 
-/** Address of every router in its home's network, which is 192.168.1.0/24 everywhere. */
+/** Every router's LAN address. All home networks use 192.168.1.0/24. */
 export const GATEWAY = '192.168.1.1'
 
-/** Makes a router in its namespace, which has the link `wan` already. */
+/** Configures a router in its namespace, which must already have the interface `wan`. */
 export async function createRouter(router: Router): Promise<void> {
   const { address, nat } = router
-  await inRouter(router, ['nft', '-f', '-'], rules(nat))
+  await inRouter(router, ['nft', '-f', '-'], nftRules(nat))
   await inRouter(router, ['tee', '/proc/sys/net/ipv4/ip_forward'], '1')
   await ip(router, [
     'link set lo up',
@@ -39,10 +39,10 @@ export async function createRouter(router: Router): Promise<void> {
 const DEFAULT_ROUTE = 'route add default dev wan'
 
 /**
- * New connections from outside are dropped in `input` too. Otherwise a packet of a peer that is punching would leave an
- * entry in the router's connection tracking. The home's own packet to that peer would then get another port.
+ * New inbound connections are dropped in the `input` chain too. Otherwise a peer's hole-punching packet would leave a
+ * conntrack entry, and the home's outbound packet to that peer would be mapped to a different port.
  */
-function rules(nat: Nat): string {
+function nftRules(nat: Nat): string {
   return `table inet home {
     chain translate {
       type nat hook postrouting priority srcnat
@@ -66,32 +66,32 @@ function rules(nat: Nat): string {
 `
 }
 
-/** Switches a router off or on. It forgets its mappings, as after a power cut. */
+/** Switches a router off or on. It loses its NAT mappings, as after a power cut. */
 export async function setPower(router: Router, on: boolean): Promise<void> {
   if (on) await ip(router, ['link set br0 up', 'link set wan up', DEFAULT_ROUTE])
   else await ip(router, ['link set br0 down', 'link set wan down'])
 }
 
-/** Cuts what goes directly between a home and an address, or lets it pass again. Both reach all others meanwhile. */
+/** Blocks or unblocks direct traffic between a home and an address. Both can still reach all other hosts. */
 export async function setReachable(router: Router, address: string, reachable: boolean): Promise<void> {
   const verb = reachable ? 'delete' : 'add'
   await inRouter(router, ['nft', '-f', '-'], `${verb} element inet home unreachable { ${address} }\n`)
 }
 
-/** Gives a router another public address, as providers do at night. Its mappings go with the old one. */
+/** Gives a router a new public address, as some ISPs do every night. Its NAT mappings are lost. */
 export async function changeAddress(router: Router, address: string): Promise<void> {
   await ip(router, [`addr add ${address}/32 dev wan`, `addr del ${router.address}/32 dev wan`])
   router.address = address
 }
 
-/** Holds what a link sends to a rate. */
+/** Limits an interface's egress bandwidth. */
 export async function setRate(namespace: string, link: string, mbits: number): Promise<void> {
-  const shape = ['tbf', 'rate', `${mbits}mbit`, 'burst', '64kb', 'latency', '50ms']
-  await command('tc', ['-n', namespace, 'qdisc', 'replace', 'dev', link, 'root', ...shape])
+  const qdiscArgs = ['tbf', 'rate', `${mbits}mbit`, 'burst', '64kb', 'latency', '50ms']
+  await command('tc', ['-n', namespace, 'qdisc', 'replace', 'dev', link, 'root', ...qdiscArgs])
 }
 
 async function inRouter({ namespace }: Router, argv: string[], input: string): Promise<void> {
-  // An npm package has a command `nft` too, and npm puts it first in PATH.
+  // An npm package also provides an `nft` command, and npm puts it first in PATH.
   await command('nsenter', [`--net=/run/netns/${namespace}`, ...argv], input, TOOL_ENVIRONMENT)
 }
 

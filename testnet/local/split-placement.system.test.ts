@@ -1,6 +1,6 @@
 /** A model's layers on real nodes with unequal fake GPUs, before and after the loss of a member. */
 import test from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { until } from './process.ts'
@@ -79,7 +79,7 @@ it(`${NEEDS} a replacement for rank 0 takes its layers and resumes from its chec
     dryRun: false,
     confirm: false
   }
-  const { job: id } = await answer(testnet.client(requester).jobs.$post({ json }))
+  const { job: id } = await responseJson(testnet.client(requester).jobs.$post({ json }))
   const { view, lead } = await stage.waitForProgram(requester, id)
   await testnet.stop(lead)
   const { outcome, members } = await stage.waitForEnd(requester, id)
@@ -95,12 +95,12 @@ it(`${NEEDS} a service is split by memory, and its next replica keeps the surviv
   const { requester, testnet } = stage
   const client = testnet.client(requester)
   const service = { name: 'chat', job, replicas: 1, dir: stage.folder(SERVER), env: {} }
-  await answer(
+  await responseJson(
     client.services.$post({ json: { ...service, port: 8000, health: '/', loadMs: TIMEOUT_MS, maxRequests: 4 } })
   )
   const ready = async (except = '') => {
     const find = async () =>
-      (await answer(client.services.$get())).services[0]?.replicas.find(
+      (await responseJson(client.services.$get())).services[0]?.replicas.find(
         ({ job, state, tokenRate }) => job !== except && state === 'ready' && tokenRate?.isMeasured === true
       )
     return await stage.view(requester, (await until('a measured replica', find, TIMEOUT_MS)).job)
@@ -118,7 +118,7 @@ it(`${NEEDS} a service is split by memory, and its next replica keeps the surviv
 
   await testnet.stop(stage.byPeer(members[1]?.peer))
   const isExplained = async () =>
-    JSON.stringify(await answer(client.services.$get())).includes('14 GB of GPU memory are missing') || undefined
+    JSON.stringify(await responseJson(client.services.$get())).includes('14 GB of GPU memory are missing') || undefined
   await until('the shortfall', isExplained, TIMEOUT_MS)
   await stage.checkHistory(t, false)
 })

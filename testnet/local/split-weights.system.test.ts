@@ -4,7 +4,7 @@ import { hash } from 'node:crypto'
 import { globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { noise, writeSet } from '../../node/files/data/_sets.ts'
 import { HUB_ENV, startHubs } from './_hubs.ts'
 import { TIMEOUT_MS } from './_running.ts'
@@ -72,7 +72,7 @@ async function run(t: ExecutionContext, path: string): Promise<number> {
     waitMs: TIMEOUT_MS,
     times: { bidsMs: 10_000, startMs: 110_000 }
   }
-  const { job } = await answer(testnet.client(requester).jobs.$post({ json }))
+  const { job } = await responseJson(testnet.client(requester).jobs.$post({ json }))
   await stage.waitForEnd(requester, job)
   const { stdout } = await stage.swarm(requester, 'job', 'logs', job)
   for (const at of [0, HALF]) t.regex(stdout, new RegExp(hash('sha256', WEIGHTS.subarray(at, at + HALF))))

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { execa } from 'execa'
-import { PROGRAMS } from '../../node/app/engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../node/app/engines/engine.ts'
 import { cached, DOWNLOAD_MS, downloadWheels, pythonOfJobs } from '../../node/lease/environment/_downloads.ts'
 import { keptEnvironments } from '../../node/lease/environment/_kept.ts'
 import type { ServiceView } from '../../node/workloads/serving/setup.ts'
@@ -23,7 +23,7 @@ let hubs: ChildProcess[] = []
 test.before(async (t) => {
   if (NEEDS.includes(':')) return
   t.timeout(DOWNLOAD_MS)
-  const wheels = await downloadWheels(readFileSync(join(PROGRAMS, 'llama-nodes.txt'), 'utf8'))
+  const wheels = await downloadWheels(readFileSync(join(ENGINE_SCRIPTS_DIR, 'llama-nodes.txt'), 'utf8'))
   const model = await cached(NAME, readFileSync(GET_MODEL, 'utf8'), async (into, cancelSignal) => {
     await execa(await pythonOfJobs(), [GET_MODEL, into], { cancelSignal })
   })

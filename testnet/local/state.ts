@@ -1,4 +1,4 @@
-/** The state of a testnet on disk. A plan is saved before anything is made, so that `down` also works after a crash. */
+/** A testnet's state on disk. The plan is saved before anything is created, so that `down` also works after a crash. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { defaultDataDir } from '../../node/core/config/paths.ts'
@@ -12,18 +12,21 @@ export interface TestnetState {
   processes: Record<number, ProcessId>
 }
 
-/** The folder of a testnet if the user names none: `testnet` in the user's data folder. */
+/** The default testnet directory: `testnet` in the user's data directory. */
 export function defaultTestnetDir(env: NodeJS.ProcessEnv = process.env): string {
   return join(defaultDataDir(env), 'testnet')
 }
 
-const fileOf = (dir: string): string => join(dir, 'testnet.json')
+const statePath = (dir: string): string => join(dir, 'testnet.json')
 
-/** Reads a testnet's state; undefined if there is none. @throws TestnetError ERR_TESTNET_STATE if it is damaged */
+/**
+ * Reads a testnet's state. Returns undefined if there is none.
+ * @throws TestnetError ERR_TESTNET_STATE if it is corrupt
+ */
 export function readState(dir: string): TestnetState | undefined {
   let text: string
   try {
-    text = readFileSync(fileOf(dir), 'utf8')
+    text = readFileSync(statePath(dir), 'utf8')
   } catch {
     return undefined
   }
@@ -32,43 +35,43 @@ export function readState(dir: string): TestnetState | undefined {
   } catch (cause) {
     throw new TestnetError(
       'ERR_TESTNET_STATE',
-      `${fileOf(dir)} is corrupt; inspect it, then remove it and the nodes' directories`,
+      `${statePath(dir)} is corrupt; inspect it, then remove it and the nodes' directories`,
       { cause }
     )
   }
 }
 
-/** Replaces the state in one step, so that readers never see half of it. */
+/** Replaces the state file atomically. */
 export function writeState(dir: string, state: TestnetState): void {
   mkdirSync(dir, { recursive: true, mode: 0o755 })
-  const fresh = `${fileOf(dir)}.${process.pid}`
-  writeFileSync(fresh, `${JSON.stringify(state, null, 2)}\n`)
-  renameSync(fresh, fileOf(dir))
+  const tempPath = `${statePath(dir)}.${process.pid}`
+  writeFileSync(tempPath, `${JSON.stringify(state, null, 2)}\n`)
+  renameSync(tempPath, statePath(dir))
 }
 
 /** The data directories of these nodes, with those of their earlier identities. */
 function nodeFolders(dir: string, { nodes }: TestnetPlan): string[] {
   const names = existsSync(dir) ? readdirSync(dir) : []
-  return names.filter((found) => nodes.some(({ name }) => name === found.replace(/\.\d+$/, '')))
+  return names.filter((entry) => nodes.some(({ name }) => name === entry.replace(/\.\d+$/, '')))
 }
 
-/** @throws TestnetError if `removeState` would delete something that is there already */
+/** @throws TestnetError if `removeState` would later delete directories that existed before the testnet */
 export function checkVacant(dir: string, plan: TestnetPlan): void {
-  const taken = nodeFolders(dir, plan)
-  if (taken.length === 0 || readState(dir) !== undefined) return
+  const conflicts = nodeFolders(dir, plan)
+  if (conflicts.length === 0 || readState(dir) !== undefined) return
   throw new TestnetError(
     'ERR_TESTNET_STATE',
-    `${dir} already has ${taken.join(', ')}, which the testnet would delete: choose another directory with --dir`
+    `${dir} already has ${conflicts.join(', ')}, which the testnet would delete: choose another directory with --dir`
   )
 }
 
-/** Removes the files of a testnet that has ended, and its folder unless the user has other files there. */
+/** Removes a stopped testnet's files, and its directory unless the user has other files there. */
 export function removeState(dir: string, plan: TestnetPlan): void {
   for (const name of nodeFolders(dir, plan)) rmSync(join(dir, name), { recursive: true, force: true })
-  rmSync(fileOf(dir), { force: true })
+  rmSync(statePath(dir), { force: true })
   try {
     rmdirSync(dir)
   } catch {
-    // It has other files, or is a link or a mount point.
+    // The directory holds other files, or is a symlink or a mount point.
   }
 }

@@ -2,7 +2,7 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { until } from './process.ts'
@@ -23,7 +23,7 @@ async function run(flags: string[], script: string, from = stage.requester) {
 }
 
 async function copiesOf(name: string) {
-  const { volumes } = await answer(stage.testnet.client(stage.requester).volumes.$get())
+  const { volumes } = await responseJson(stage.testnet.client(stage.requester).volumes.$get())
   return volumes.filter((volume) => volume.name === name)
 }
 

@@ -1,10 +1,13 @@
-/** Cleans up after a process that ends without doing so itself, such as a test that is interrupted or times out. */
+/** Cleans up after a process that exits without doing so itself, such as a test that is interrupted or times out. */
 import { spawn } from 'node:child_process'
 import { shellWord } from '../../node/app/format/text.ts'
 
-/** A shell that collects commands from a pipe, and runs them when the pipe closes: at any end of this process. */
+/**
+ * A shell that collects commands from a pipe and runs them when the pipe closes, which happens however this process
+ * exits.
+ */
 export class Watchdog {
-  // In its own session, Ctrl-C does not reach it. `tac` reverses the commands, each of which ends with a NUL.
+  // Detached, so that Ctrl-C does not reach it. `tac` reverses the NUL-terminated commands.
   readonly #shell = spawn('sh', ['-c', `eval "$(tac -s '' | tr '\\0' '\\n')"`], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore']
@@ -14,7 +17,7 @@ export class Watchdog {
     this.#shell.unref()
   }
 
-  /** The command that is added last runs first. */
+  /** Adds a cleanup command. Commands run in reverse order. */
   add(argv: string[]): void {
     this.#shell.stdin.write(`${argv.map(shellWord).join(' ')}\0`)
   }

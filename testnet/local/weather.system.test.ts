@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { COUNTING } from './_programs.ts'
 import { signalProgram } from './_processes.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
@@ -34,7 +34,7 @@ const SOON_MS = 25_000
 
 /** Addresses at which a node is connected to another one. */
 async function connections(node: NodePlan, other: NodePlan): Promise<string[]> {
-  const { peers } = await answer(stage.testnet.client(node).peers.$get())
+  const { peers } = await responseJson(stage.testnet.client(node).peers.$get())
   return peers.flatMap(({ peer, connected, addrs }) => (peer === stage.peerOf(other) && connected ? addrs : []))
 }
 

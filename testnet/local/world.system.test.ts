@@ -2,7 +2,7 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { answer } from '../../node/app/http/client.ts'
+import { responseJson } from '../../node/app/http/client.ts'
 import { FIRST_UID, UID_COUNT } from '../../node/machine/privileged/names.ts'
 import { uidOfProcess } from '../../node/machine/privileged/_leftovers.ts'
 import { Canary } from './_canary.ts'
@@ -107,7 +107,7 @@ it(`${NEEDS} a job reaches the internet but no network of its hosts, and only it
   const { code, stdout, stderr } = await run.ended
   t.is(code, 0, stderr)
   await stage.expectNothingLeft(t)
-  const story = await answer(testnet.client(requester).jobs[':job'].story.$get({ param: { job } }))
+  const story = await responseJson(testnet.client(requester).jobs[':job'].story.$get({ param: { job } }))
   const shown = [stdout, stderr, JSON.stringify(story), (await stage.swarm(requester, 'job', 'show', job)).stdout]
   for (const canary of all) {
     t.deepEqual(

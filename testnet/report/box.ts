@@ -1,10 +1,10 @@
 /** Box plots: five quantiles of a value for each cell, bucket or class. */
-import { type Axes, BOTTOM, LEFT, picture, RIGHT, TOP } from './frame.ts'
+import { type Axes, BOTTOM, LEFT, drawPlotFrame, RIGHT, TOP } from './frame.ts'
 import { linear, type Scale } from './scale.ts'
 import { element, tooltip } from './svg.ts'
 import { formatNumber, formatTick } from '../experiment/format.ts'
 
-/** One box. Its whiskers reach from `low` to `high`. */
+/** One box. `lower`, `middle` and `upper` are the quartiles, and the whiskers reach from `low` to `high`. */
 export interface Box {
   name: string
   low: number
@@ -25,11 +25,11 @@ export interface BoxPlot {
 /** Draws a box plot as SVG. */
 export function boxPlot({ name, xName, yName, boxes }: BoxPlot): string {
   const step = (RIGHT - LEFT) / Math.max(1, boxes.length)
-  const place = (index: number): number => LEFT + step * (index + 0.5)
-  const every = Math.max(1, Math.ceil(boxes.length / 12))
+  const centerOf = (index: number): number => LEFT + step * (index + 0.5)
+  const tickStride = Math.max(1, Math.ceil(boxes.length / 12))
   const x: Scale = {
-    at: place,
-    ticks: boxes.map((_, index) => index).filter((index) => index % every === 0),
+    at: centerOf,
+    ticks: boxes.map((_, index) => index).filter((index) => index % tickStride === 0),
     low: 0,
     high: boxes.length
   }
@@ -38,7 +38,7 @@ export function boxPlot({ name, xName, yName, boxes }: BoxPlot): string {
   const y = linear(bottom > 0.6 * top && bottom < top ? bottom : Math.min(0, bottom), top, BOTTOM, TOP)
   const axes: Axes = { x, y, xTick: (index) => boxes[index]?.name ?? '', yTick: formatTick, xName, yName }
   const width = Math.min(40, step * 0.6)
-  return picture(name, axes, boxes.map((box, index) => drawBox(box, place(index), width, y)).join(''))
+  return drawPlotFrame(name, axes, boxes.map((box, index) => drawBox(box, centerOf(index), width, y)).join(''))
 }
 
 function drawBox({ name, low, lower, middle, upper, high }: Box, x: number, width: number, y: Scale): string {

@@ -1,6 +1,6 @@
 /**
- * Chooses fonts for the letters of a text. Swarm brings one with Latin, Greek, Cyrillic and Devanagari letters. For other
- * scripts the fonts of this machine are searched.
+ * Chooses fonts for the characters of a text. Swarm bundles a font that covers Latin, Greek, Cyrillic and Devanagari.
+ * For other scripts, it falls back to system fonts.
  */
 import { globSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -8,8 +8,8 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { type Font, openSync } from 'fontkit'
 
-const OWN = '@expo-google-fonts/noto-sans'
-const FOLDERS = [
+const BUNDLED_FONT_PACKAGE = '@expo-google-fonts/noto-sans'
+const SYSTEM_FONT_DIRS = [
   '/usr/share/fonts',
   '/usr/local/share/fonts',
   '/System/Library/Fonts',
@@ -19,88 +19,89 @@ const FOLDERS = [
   join(homedir(), 'Library/Fonts')
 ]
 
-/** A font in a file. Files with several fonts need the name. */
+/** A font file. `name` selects one font from a file that has several. */
 export interface FontFile {
   path: string
   name?: string
-  has: (letter: string) => boolean
+  has: (char: string) => boolean
 }
 
-/** Part of a text whose letters are all in one font. */
+/** A run of text in a single font. */
 export interface Span {
   text: string
   font: FontFile
 }
 
-/** Names of files whose letters would differ from those around them. */
-const STYLED = /bold|italic|oblique|light|thin|black|medium|condensed|mono|serif/i
+/** Matches the file names of font styles that would not match the surrounding text. These are tried last. */
+const STYLED_FONT_NAME = /bold|italic|oblique|light|thin|black|medium|condensed|mono|serif/i
 
 export class Fonts {
   #folders: readonly string[]
-  readonly #own = { regular: ownFont('400Regular'), bold: ownFont('600SemiBold') }
-  #others: FontFile[] = []
+  readonly #bundled = { regular: loadBundledFont('400Regular'), bold: loadBundledFont('600SemiBold') }
+  #fallbacks: FontFile[] = []
   readonly #open: typeof fontsIn
-  /** Letters that no font has. They are drawn as boxes. */
+  /** Characters that no font covers. They are drawn as boxes. */
   readonly missing = new Set<string>()
 
   /**
-   * @param folders where to search for other fonts
-   * @param open reads the fonts of a file
+   * @param folders the directories to search for fallback fonts
+   * @param open reads the fonts in a file
    */
-  constructor(folders: readonly string[] = FOLDERS, open = fontsIn) {
+  constructor(folders: readonly string[] = SYSTEM_FONT_DIRS, open = fontsIn) {
     this.#folders = folders
     this.#open = open
   }
 
   /**
-   * Finds fonts of this machine for all letters that Swarm's own font lacks. There can be a thousand files, so search once
-   * for all texts, not for each of them.
+   * Finds system fonts for all characters that the bundled font lacks. There can be a thousand font files, so call this
+   * once with all texts.
    */
   search(texts: string): void {
-    let letters = [...new Set(texts)].filter(
-      (letter) => !this.#own.regular.has(letter) && !this.missing.has(letter) && this.#otherWith(letter) === undefined
+    let uncovered = [...new Set(texts)].filter(
+      (char) => !this.#bundled.regular.has(char) && !this.missing.has(char) && this.#fallbackFor(char) === undefined
     )
-    if (letters.length === 0) return
+    if (uncovered.length === 0) return
     const files = globSync(this.#folders.map((folder) => `${folder}/**/*.{ttf,otf,ttc}`))
-    for (const path of files.toSorted((a, b) => Number(STYLED.test(a)) - Number(STYLED.test(b)))) {
+    for (const path of files.toSorted((a, b) => Number(STYLED_FONT_NAME.test(a)) - Number(STYLED_FONT_NAME.test(b)))) {
       for (const font of this.#open(path)) {
-        const others = letters.filter((letter) => !font.has(letter))
-        if (others.length < letters.length) this.#others.push(font)
-        letters = others
+        const stillMissing = uncovered.filter((char) => !font.has(char))
+        if (stillMissing.length < uncovered.length) this.#fallbacks.push(font)
+        uncovered = stillMissing
       }
-      if (letters.length === 0) return
+      if (uncovered.length === 0) return
     }
-    for (const letter of letters) this.missing.add(letter)
+    for (const char of uncovered) this.missing.add(char)
   }
 
-  /** Splits a text where its font has to change. */
+  /** Splits a text into runs by font. */
   split(text: string, isBold = false): Span[] {
     this.search(text)
-    const own = isBold ? this.#own.bold : this.#own.regular
+    const bundledFont = isBold ? this.#bundled.bold : this.#bundled.regular
     const spans: Span[] = []
-    for (const letter of text) {
+    for (const char of text) {
       const last = spans.at(-1)
-      if (last?.font.has(letter) === true) last.text += letter
-      else spans.push({ text: letter, font: own.has(letter) ? own : (this.#otherWith(letter) ?? own) })
+      if (last?.font.has(char) === true) last.text += char
+      else
+        spans.push({ text: char, font: bundledFont.has(char) ? bundledFont : (this.#fallbackFor(char) ?? bundledFont) })
     }
     return spans
   }
 
-  /** Uses no more fonts of this machine. Returns whether any was used before. */
-  leaveOthers(): boolean {
-    const had = this.#others.length > 0
-    this.#others = []
+  /** Stops using system fonts. Returns whether any was in use. */
+  disableFallbacks(): boolean {
+    const hadFallbacks = this.#fallbacks.length > 0
+    this.#fallbacks = []
     this.#folders = []
-    return had
+    return hadFallbacks
   }
 
-  #otherWith(letter: string): FontFile | undefined {
-    return this.#others.find((font) => font.has(letter))
+  #fallbackFor(char: string): FontFile | undefined {
+    return this.#fallbacks.find((font) => font.has(char))
   }
 }
 
-function ownFont(weight: string): FontFile {
-  const path = createRequire(import.meta.url).resolve(`${OWN}/${weight}/NotoSans_${weight}.ttf`)
+function loadBundledFont(weight: string): FontFile {
+  const path = createRequire(import.meta.url).resolve(`${BUNDLED_FONT_PACKAGE}/${weight}/NotoSans_${weight}.ttf`)
   return fontsIn(path)[0] as FontFile
 }
 
@@ -111,15 +112,15 @@ function fontsIn(path: string): FontFile[] {
     return fonts.filter(hasOutlines).map((font) => ({
       path,
       ...('fonts' in opened && font.postscriptName !== null ? { name: font.postscriptName } : {}),
-      has: (letter) => font.hasGlyphForCodePoint(letter.codePointAt(0) ?? 0)
+      has: (char) => font.hasGlyphForCodePoint(char.codePointAt(0) ?? 0)
     }))
   } catch {
-    // A broken font of this machine is no reason to fail.
+    // Skip a broken system font.
     return []
   }
 }
 
-/** Fonts of emoji have pictures instead, which would not be seen. */
+/** Emoji fonts have bitmaps instead of outlines, which would not render. */
 function hasOutlines(font: Font): boolean {
   const { tables } = (font as unknown as { directory: { tables: Record<string, unknown> } }).directory
   return 'glyf' in tables || 'CFF ' in tables

@@ -1,4 +1,4 @@
-/** Heat maps: a value for each pair of settings, as a sweep of two fields gives. */
+/** Heat maps: one value per pair of settings, for a sweep over two fields. */
 import { HEIGHT, LEFT, RIGHT, TOP, WIDTH } from './frame.ts'
 import { drawing, element, label, tooltip } from './svg.ts'
 import { formatNumber } from '../experiment/format.ts'
@@ -13,44 +13,45 @@ export interface HeatMap {
   value: (row: number, column: number) => number | null
   /** The interval or range of a value, shown below it. */
   spread?: (row: number, column: number) => string
-  /** By how much two values must differ to differ by more than chance; undefined if nobody knows. */
+  /** The smallest difference between two values that is statistically significant. Undefined if unknown. */
   noise?: number | undefined
 }
 
-/** Fields that are lower than this have no room for a second line. */
-const SPREAD_HEIGHT = 34
+/** The minimum tile height that fits a second line of text. */
+const MIN_HEIGHT_FOR_SPREAD = 34
 /** Number of colours in the style sheet, h0 to h6. */
-const STEPS = 7
-/** If nothing is known of the noise, values that differ by this part of the largest may have one colour. */
-const UNKNOWN_NOISE = 0.02
+const COLOUR_STEPS = 7
+/** The default for `noise`, as a fraction of the largest value. */
+const DEFAULT_NOISE_FRACTION = 0.02
 
 /**
- * A function that chooses the colour of a value, 0 to 6. Values that differ by chance alone have one colour or two
- * neighbours, and do not spread over the whole scale.
+ * Returns a function that maps a value to a colour index, 0 to 6. Values that differ only by noise get the same or
+ * adjacent colours, instead of spanning the entire scale.
  */
 export function colourScale(values: readonly number[], noise?: number): (value: number) => number {
   const low = Math.min(...values)
   const high = Math.max(...values)
-  const least = noise ?? UNKNOWN_NOISE * Math.max(Math.abs(low), Math.abs(high))
-  const step = Math.max((high - low) / STEPS, least)
-  const first = (low + high - STEPS * step) / 2
-  return (value) => (step > 0 ? Math.max(0, Math.min(STEPS - 1, Math.floor((value - first) / step))) : (STEPS - 1) / 2)
+  const minStep = noise ?? DEFAULT_NOISE_FRACTION * Math.max(Math.abs(low), Math.abs(high))
+  const step = Math.max((high - low) / COLOUR_STEPS, minStep)
+  const scaleStart = (low + high - COLOUR_STEPS * step) / 2
+  return (value) =>
+    step > 0 ? Math.max(0, Math.min(COLOUR_STEPS - 1, Math.floor((value - scaleStart) / step))) : (COLOUR_STEPS - 1) / 2
 }
 
-/** Draws a heat map as SVG. Each field shows its value, so that colour is not the only information. */
+/** Draws a heat map as SVG. Each tile shows its value, so that colour is not the only cue. */
 export function heatMap({ name, xName, yName, columns, rows, value, spread, noise }: HeatMap): string {
   const left = LEFT + 24
   const bottom = HEIGHT - 44
   const width = (RIGHT - left) / columns.length
   const height = (bottom - TOP) / rows.length
-  const all = rows.flatMap((_, row) => columns.flatMap((_, column) => value(row, column) ?? []))
-  const colourOf = colourScale(all, noise)
-  const field = (row: number, column: number): string => {
-    const found = value(row, column)
-    const colour = found === null ? -1 : colourOf(found)
+  const allValues = rows.flatMap((_, row) => columns.flatMap((_, column) => value(row, column) ?? []))
+  const colourOf = colourScale(allValues, noise)
+  const drawTile = (row: number, column: number): string => {
+    const tileValue = value(row, column)
+    const colour = tileValue === null ? -1 : colourOf(tileValue)
     const x = left + column * width
     const y = TOP + row * height
-    const text = formatNumber(found)
+    const text = formatNumber(tileValue)
     const rect = element(
       'rect',
       {
@@ -63,17 +64,18 @@ export function heatMap({ name, xName, yName, columns, rows, value, spread, nois
       },
       tooltip(`${xName} ${columns[column]}, ${yName} ${rows[row]}: ${text}`)
     )
-    const on = colour > 3 ? 'on-dark' : 'on-light'
-    const around = height < SPREAD_HEIGHT ? '' : (spread?.(row, column) ?? '')
-    const middle = { class: on, 'text-anchor': 'middle' }
-    const below = around === '' ? '' : label(x + width / 2, y + height / 2 + 15, around, { ...middle, 'font-size': 10 })
-    return `${rect}${label(x + width / 2, y + height / 2 + (below === '' ? 4 : 0), text, middle)}${below}`
+    const textClass = colour > 3 ? 'on-dark' : 'on-light'
+    const spreadText = height < MIN_HEIGHT_FOR_SPREAD ? '' : (spread?.(row, column) ?? '')
+    const centered = { class: textClass, 'text-anchor': 'middle' }
+    const spreadLabel =
+      spreadText === '' ? '' : label(x + width / 2, y + height / 2 + 15, spreadText, { ...centered, 'font-size': 10 })
+    return `${rect}${label(x + width / 2, y + height / 2 + (spreadLabel === '' ? 4 : 0), text, centered)}${spreadLabel}`
   }
   return drawing(
     name,
     WIDTH,
     HEIGHT,
-    ...rows.flatMap((_, row) => columns.map((_, column) => field(row, column))),
+    ...rows.flatMap((_, row) => columns.map((_, column) => drawTile(row, column))),
     ...columns.map((text, column) =>
       label(left + (column + 0.5) * width, bottom + 16, text, { class: 'tick', 'text-anchor': 'middle' })
     ),

@@ -1,12 +1,15 @@
-/** Plots and tables of a result for papers: `figures/figures.tex` and `tables.tex`, which need the package booktabs. */
+/**
+ * Exports a result's plots and tables for papers, as `figures/figures.tex` and `tables.tex`. Requires the booktabs
+ * package.
+ */
 import { cellName } from '../experiment/cells.ts'
 import type { Summary, SummaryCell, SummaryRow } from '../experiment/summary.ts'
 import { intervalName, isHeadline, keyOf, nameOf, unitOf, withInterval } from '../experiment/table.ts'
 
-/** With more cells than this, each has a row of its own for every value. */
+/** Up to this many sweep cells are shown as columns. With more, each gets its own row per metric. */
 const MAX_COLUMNS = 4
 
-const SPECIAL: Readonly<Record<string, string>> = {
+const LATEX_ESCAPES: Readonly<Record<string, string>> = {
   '\\': '\\textbackslash{}',
   '~': '\\textasciitilde{}',
   '^': '\\textasciicircum{}',
@@ -17,12 +20,15 @@ const SPECIAL: Readonly<Record<string, string>> = {
   '·': '$\\cdot$'
 }
 
-/** Text that LaTeX shows as it is. */
+/** Escapes text for LaTeX. */
 export function latex(text: string): string {
-  return text.replaceAll(/[\\~^±<>–·&%$#_{}]/g, (letter) => SPECIAL[letter] ?? `\\${letter}`)
+  return text.replaceAll(/[\\~^±<>–·&%$#_{}]/g, (char) => LATEX_ESCAPES[char] ?? `\\${char}`)
 }
 
-/** The text of `figures.tex`: a LaTeX `figure` environment for each plot. @param captions in the same order */
+/**
+ * The contents of `figures.tex`: a LaTeX `figure` environment for each plot.
+ * @param captions in the same order as `files`
+ */
 export function figuresTex(files: readonly string[], captions: readonly string[]): string {
   return files
     .map((file, index) => {
@@ -32,30 +38,35 @@ export function figuresTex(files: readonly string[], captions: readonly string[]
     .join('\n')
 }
 
-/** The main values as a table. @param note what all captions end with */
+/**
+ * Renders the headline metrics as a table.
+ * @param note appended to the caption
+ */
 export function tableTex({ cells, name }: Summary, note: string): string {
-  const keys = [
+  const headlineRows = [
     ...new Map(cells.flatMap(({ rows }) => rows.filter(isHeadline)).map((row) => [keyOf(row), row])).values()
   ]
-  const isWide = cells.length > MAX_COLUMNS
-  const values = cells.map(({ seeds }) => intervalName(seeds.length))
-  const heads = isWide ? ['cell', values[0] ?? ''] : cells.map((cell, at) => cellName(cell) || (values[at] ?? ''))
-  const find = (cell: SummaryCell, key: SummaryRow): string => {
+  const hasManyCells = cells.length > MAX_COLUMNS
+  const valueHeaders = cells.map(({ seeds }) => intervalName(seeds.length))
+  const headers = hasManyCells
+    ? ['cell', valueHeaders[0] ?? '']
+    : cells.map((cell, at) => cellName(cell) || (valueHeaders[at] ?? ''))
+  const formatValue = (cell: SummaryCell, key: SummaryRow): string => {
     const row = cell.rows.find((each) => keyOf(each) === keyOf(key))
     return row === undefined ? '–' : withInterval(row)
   }
-  const lines = keys.flatMap((key) =>
-    isWide
-      ? cells.map((cell, at) => [at === 0 ? nameOf(key) : '', cellName(cell), find(cell, key), unitOf(key.unit)])
-      : [[nameOf(key), ...cells.map((cell) => find(cell, key)), unitOf(key.unit)]]
+  const lines = headlineRows.flatMap((key) =>
+    hasManyCells
+      ? cells.map((cell, at) => [at === 0 ? nameOf(key) : '', cellName(cell), formatValue(cell, key), unitOf(key.unit)])
+      : [[nameOf(key), ...cells.map((cell) => formatValue(cell, key)), unitOf(key.unit)]]
   )
   const row = (fields: readonly string[]): string => `  ${fields.map(latex).join(' & ')} \\\\`
   return [
     '\\begin{table}',
-    `  \\caption{${latex(`${name}: ${values[0] ?? 'mean'}. ${note}`)}}`,
-    `  \\begin{tabular}{l${(isWide ? ['l', 'r'] : heads.map(() => 'r')).join('')}l}`,
+    `  \\caption{${latex(`${name}: ${valueHeaders[0] ?? 'mean'}. ${note}`)}}`,
+    `  \\begin{tabular}{l${(hasManyCells ? ['l', 'r'] : headers.map(() => 'r')).join('')}l}`,
     '  \\toprule',
-    row(['metric', ...heads, 'unit']),
+    row(['metric', ...headers, 'unit']),
     '  \\midrule',
     ...lines.map(row),
     '  \\bottomrule',

@@ -1,9 +1,9 @@
-/** Line plots with bands: series over time, and distribution functions. */
-import { type Axes, BOTTOM, LEFT, MAX_SERIES, picture, RIGHT, type Stretch, TOP } from './frame.ts'
+/** Line plots with error bands, for time series and CDFs. */
+import { type Axes, BOTTOM, LEFT, MAX_SERIES, drawPlotFrame, RIGHT, type ShadedRange, TOP } from './frame.ts'
 import { marker } from './marker.ts'
 import { linear, logarithmic, type Scale, timeline } from './scale.ts'
 import { element, tooltip, pathOf } from './svg.ts'
-import { lookOfSeries } from './theme.ts'
+import { seriesStyle } from './theme.ts'
 import { formatNumber, formatMoment, formatTick } from '../experiment/format.ts'
 
 /** A point of a line. The band lies between `low` and `high`. */
@@ -28,15 +28,15 @@ export interface LinePlot {
   lines: readonly Line[]
   /** Kind of x axis. Default: linear. */
   xKind?: 'linear' | 'log' | 'time'
-  /** Values are parts of a whole, so the y axis goes from 0 to 1. */
+  /** True if the values are fractions, so the y axis goes from 0 to 1. */
   isPart?: boolean
   /** Draws steps between the points instead of slopes. */
   isStepped?: boolean
-  stretches?: readonly Stretch[]
+  stretches?: readonly ShadedRange[]
 }
 
-/** Markers on each line of a plot with several. */
-const MARKERS = 6
+/** The number of markers per line, in a plot with several lines. */
+const MARKERS_PER_LINE = 6
 
 /** Draws a line plot as SVG. Only the first `MAX_SERIES` lines are drawn. */
 export function linePlot(plot: LinePlot): string {
@@ -45,7 +45,7 @@ export function linePlot(plot: LinePlot): string {
   const drawn = lines.map(
     (line, index) => drawLine(line, index, axes, plot) + (lines.length > 1 ? markersOf(line, index, axes) : '')
   )
-  return picture(
+  return drawPlotFrame(
     plot.name,
     axes,
     drawn.join(''),
@@ -58,11 +58,11 @@ function axesOf({ xKind = 'linear', isPart = false, xName, yName }: LinePlot, li
   const points = lines.flatMap((line) => line.points)
   const xs = points.map(({ x }) => x)
   const ys = points.flatMap(({ y, low, high }) => [y, low ?? y, high ?? y]).filter(Number.isFinite)
-  const left = least(xs)
-  const right = most(xs)
+  const left = minOf(xs)
+  const right = maxOf(xs)
   const x = xScale(xKind, left, right)
-  const bottom = least(ys)
-  const top = most(ys)
+  const bottom = minOf(ys)
+  const top = maxOf(ys)
   // The y axis begins at 0, unless all values are far from 0 and their differences would be too small to see.
   const floor = bottom > 0.6 * top && bottom < top ? bottom : Math.min(0, bottom)
   const y = isPart ? linear(0, 1, BOTTOM, TOP) : linear(floor, top, BOTTOM, TOP)
@@ -82,8 +82,8 @@ function drawLine(
   { x, y, xTick }: Axes,
   { isStepped = false }: LinePlot
 ): string {
-  const look = lookOfSeries(index)
-  const place = (pick: (point: Point) => number): Array<[number, number]> =>
+  const style = seriesStyle(index)
+  const toCoordinates = (pick: (point: Point) => number): Array<[number, number]> =>
     stepped(
       points.map((point) => [x.at(point.x), y.at(clamped(pick(point), y))]),
       isStepped
@@ -98,34 +98,34 @@ function drawLine(
     banded.length < 2
       ? ''
       : element('path', {
-          class: `band ${look.colour}`,
+          class: `band ${style.colour}`,
           d: `${pathOf([...edge('high'), ...edge('low').toReversed()])}Z`
         })
-  const path = element('path', { class: look.line, d: pathOf(place(({ y }) => y)) })
-  const every = Math.max(1, Math.ceil(points.length / 80))
+  const path = element('path', { class: style.line, d: pathOf(toCoordinates(({ y }) => y)) })
+  const tooltipStride = Math.max(1, Math.ceil(points.length / 80))
   const dots = points
-    .filter((_, at) => at % every === 0)
+    .filter((_, at) => at % tooltipStride === 0)
     .map((point) => {
       const range =
         typeof point.low === 'number' ? ` (${formatNumber(point.low)} to ${formatNumber(point.high ?? null)})` : ''
       const text = `${name === '' ? '' : `${name}: `}${xTick(point.x)}: ${formatNumber(point.y)}${range}`
       return element(
         'circle',
-        { class: `spot ${look.colour}`, cx: x.at(point.x), cy: y.at(clamped(point.y, y)), r: 6 },
+        { class: `spot ${style.colour}`, cx: x.at(point.x), cy: y.at(clamped(point.y, y)), r: 6 },
         tooltip(text)
       )
     })
   return `${band}${path}${dots.join('')}`
 }
 
-/** Markers on a line, at other places than those of its neighbours. */
+/** Draws a line's markers, staggered against those of the neighbouring lines. */
 function markersOf({ points }: Line, index: number, { x, y }: Axes): string {
-  const { marker: shape, colour } = lookOfSeries(index)
-  const count = Math.min(MARKERS, points.length)
+  const { marker: shape, colour } = seriesStyle(index)
+  const count = Math.min(MARKERS_PER_LINE, points.length)
   const shift = ((index * 2) % 5) / 5
-  const places = Array.from({ length: count }, (_, at) => Math.floor(((at + shift) * points.length) / count))
-  return places
-    .flatMap((place) => points[place] ?? [])
+  const pointIndices = Array.from({ length: count }, (_, at) => Math.floor(((at + shift) * points.length) / count))
+  return pointIndices
+    .flatMap((pointIndex) => points[pointIndex] ?? [])
     .map((point) => marker(shape, colour, x.at(point.x), y.at(clamped(point.y, y))))
     .join('')
 }
@@ -147,10 +147,10 @@ function clamped(value: number, { low, high }: Scale): number {
   return Math.min(high, Math.max(low, value))
 }
 
-function least(values: readonly number[]): number {
+function minOf(values: readonly number[]): number {
   return values.reduce((a, b) => Math.min(a, b), Infinity)
 }
 
-function most(values: readonly number[]): number {
+function maxOf(values: readonly number[]): number {
   return values.reduce((a, b) => Math.max(a, b), -Infinity)
 }

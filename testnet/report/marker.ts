@@ -2,7 +2,7 @@
 import { element, pathOf } from './svg.ts'
 
 const SIZE = 4
-/** Corners of the shapes around their middle. The first is a circle. */
+/** Each shape's vertices, relative to its centre. The first shape is a circle. */
 const SHAPES: ReadonlyArray<ReadonlyArray<readonly [x: number, y: number]>> = [
   [],
   [
@@ -32,7 +32,7 @@ const SHAPES: ReadonlyArray<ReadonlyArray<readonly [x: number, y: number]>> = [
 /** Draws a marker. @param shape 0 to 4 */
 export function marker(shape: number, colour: string, x: number, y: number): string {
   const corners = SHAPES[shape] ?? []
-  const look = { class: `mark ${colour}` }
-  if (corners.length === 0) return element('circle', { ...look, cx: x, cy: y, r: SIZE })
-  return element('path', { ...look, d: `${pathOf(corners.map(([dx, dy]) => [x + dx * SIZE, y + dy * SIZE]))}Z` })
+  const attributes = { class: `mark ${colour}` }
+  if (corners.length === 0) return element('circle', { ...attributes, cx: x, cy: y, r: SIZE })
+  return element('path', { ...attributes, d: `${pathOf(corners.map(([dx, dy]) => [x + dx * SIZE, y + dy * SIZE]))}Z` })
 }

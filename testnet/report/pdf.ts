@@ -1,18 +1,18 @@
 /**
- * Draws the pictures of a report as PDF, for papers. Text stays text, and its fonts are embedded, because publishers
- * require that. It knows the elements that `svg.ts` and the plots write, and no others.
+ * Converts a report's plots to PDF, for papers. Text stays text and fonts are embedded, because publishers require it.
+ * Supports only the SVG elements that `svg.ts` and the plots emit.
  */
 import PdfKit from 'pdfkit'
 import { Fonts } from './fonts.ts'
 
-/** CSS pixels and points, the units of SVG and PDF. */
+/** SVG measures in CSS pixels, and PDF in points. */
 const POINTS_PER_PIXEL = 0.75
 const FONT_SIZE = 12
 /** A tag, or text between two tags. */
 const TOKENS = /<(?<end>\/?)(?<name>\w+)(?<attributes>(?: [\w:-]+="[^"]*")*)(?<empty>\/?)>|(?<text>[^<]+)/g
-/** Text in these scripts is readable without kerning. Reading the font's kerning would take most of the time. */
-const SIMPLE = /^[\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrillic}\p{Script=Common}]*$/u
-/** pdfkit passes this to fontkit, which accepts more than the types of pdfkit say. */
+/** Text in these scripts is readable without kerning. Parsing the font's kerning tables would dominate the run time. */
+const SIMPLE_SCRIPTS = /^[\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrillic}\p{Script=Common}]*$/u
+/** pdfkit passes this to fontkit, which accepts more than pdfkit's types allow. */
 const NO_KERNING = { kern: false, mark: false, mkmk: false, curs: false } as unknown as PDFKit.Mixins.OpenTypeFeatures[]
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"' }
 
@@ -26,24 +26,24 @@ export class PdfWriter {
     this.#fonts = fonts
   }
 
-  /** Letters that no font of this machine has. There are boxes in their place. */
+  /** Characters that no available font covers. They are drawn as boxes. */
   get missing(): ReadonlySet<string> {
     return this.#fonts.missing
   }
 
-  /** Looks for the fonts of several pictures at once, which is quicker than one after the other. */
+  /** Finds the fonts for several plots at once, which is faster than searching for each. */
   findFonts(svgs: Iterable<string>): void {
     const texts = [...svgs].flatMap((svg) => [...svg.matchAll(/<text[^>]*>([^<]*)/g)].map(([, text = '']) => text))
-    this.#fonts.search(decoded(texts.join('')))
+    this.#fonts.search(decodeEntities(texts.join('')))
   }
 
-  /** The same picture as PDF. It is always the same for the same SVG. */
+  /** Converts an SVG to PDF. The output is deterministic. */
   async draw(svg: string): Promise<Buffer> {
     try {
       return await this.#draw(svg)
     } catch (error) {
-      // Some broken fonts of a machine fail only when they are embedded.
-      if (!this.#fonts.leaveOthers()) throw error
+      // Some broken system fonts fail only when they are embedded, so retry without system fonts.
+      if (!this.#fonts.disableFallbacks()) throw error
       return await this.#draw(svg)
     }
   }
@@ -54,7 +54,7 @@ export class PdfWriter {
       numberIn(root, 'width') * POINTS_PER_PIXEL,
       numberIn(root, 'height') * POINTS_PER_PIXEL
     ]
-    // With another date, the same picture would be another file each time.
+    // Use a fixed date to keep the output deterministic.
     const info = { Title: root['aria-label'] ?? '', CreationDate: new Date(0) }
     const document = new PdfKit({ size, margin: 0, info, font: this.#fonts.split('x')[0]?.font.path ?? '' })
     document.scale(POINTS_PER_PIXEL)
@@ -64,22 +64,22 @@ export class PdfWriter {
   }
 
   #drawElements(document: Document, svg: string): void {
-    const open: Array<{ name: string; attributes: Attributes }> = []
+    const openElements: Array<{ name: string; attributes: Attributes }> = []
     for (const { groups = {} } of svg.matchAll(TOKENS)) {
-      const { end, name = '', attributes: written = '', empty, text } = groups
-      const parent = open.at(-1)
+      const { end, name = '', attributes: attributeText = '', empty, text } = groups
+      const parent = openElements.at(-1)
       if (text !== undefined) {
-        if (parent?.name === 'text') this.#drawText(document, decoded(text), parent.attributes)
+        if (parent?.name === 'text') this.#drawText(document, decodeEntities(text), parent.attributes)
       } else if (end === '/') {
-        open.pop()
+        openElements.pop()
         document.restore()
       } else {
-        const attributes = attributesOf(written)
+        const attributes = attributesOf(attributeText)
         document.save()
         transform(document, attributes['transform'])
         drawShape(document, name, attributes)
         if (empty === '/') document.restore()
-        else open.push({ name, attributes })
+        else openElements.push({ name, attributes })
       }
     }
   }
@@ -87,7 +87,7 @@ export class PdfWriter {
   #drawText(document: Document, text: string, attributes: Attributes): void {
     const size = numberIn(attributes, 'font-size', FONT_SIZE)
     document.fontSize(size).fillColor(attributes['fill'] ?? 'black')
-    const features = SIMPLE.test(text) ? { features: NO_KERNING } : {}
+    const features = SIMPLE_SCRIPTS.test(text) ? { features: NO_KERNING } : {}
     const spans = this.#fonts.split(text, Number(attributes['font-weight']) >= 600).map(({ text: part, font }) => {
       const use = (): Document =>
         font.name === undefined ? document.font(font.path) : document.font(font.path, font.name)
@@ -106,11 +106,13 @@ export class PdfWriter {
 }
 
 function drawShape(document: Document, name: string, attributes: Attributes): void {
-  const at = (key: string): number => numberIn(attributes, key)
-  if (name === 'rect') document.roundedRect(at('x'), at('y'), at('width'), at('height'), at('rx'))
-  else if (name === 'line') document.moveTo(at('x1'), at('y1')).lineTo(at('x2'), at('y2'))
+  const numberAttr = (key: string): number => numberIn(attributes, key)
+  if (name === 'rect')
+    document.roundedRect(numberAttr('x'), numberAttr('y'), numberAttr('width'), numberAttr('height'), numberAttr('rx'))
+  else if (name === 'line')
+    document.moveTo(numberAttr('x1'), numberAttr('y1')).lineTo(numberAttr('x2'), numberAttr('y2'))
   else if (name === 'path') document.path(attributes['d'] ?? '')
-  else if (name === 'circle') document.circle(at('cx'), at('cy'), at('r'))
+  else if (name === 'circle') document.circle(numberAttr('cx'), numberAttr('cy'), numberAttr('r'))
   else return
   const colour = (value = 'none'): string => (value === 'currentColor' ? (attributes['color'] ?? 'black') : value)
   const fill = colour(attributes['fill'])
@@ -123,11 +125,11 @@ function drawShape(document: Document, name: string, attributes: Attributes): vo
     if (cap === 'round') document.lineCap(cap)
     if (join === 'round') document.lineJoin(join)
     const dashes = attributes['stroke-dasharray'] ?? 'none'
-    // pdfkit takes a list too, which its types do not say.
+    // pdfkit also accepts an array, although its types do not allow one.
     if (dashes !== 'none') document.dash(dashes.split(' ').map(Number) as unknown as number)
     document.stroke(stroke)
   } else if (fill !== 'none') document.fill(fill)
-  // A shape that is not drawn must not become part of the next one.
+  // Discard the unpainted path, so that it does not become part of the next shape.
   else document.addContent('n')
 }
 
@@ -138,17 +140,17 @@ function transform(document: Document, text = ''): void {
   if (kind === 'rotate') document.rotate(first, { origin: [x, y] })
 }
 
-function attributesOf(written: string): Attributes {
+function attributesOf(attributeText: string): Attributes {
   return Object.fromEntries(
-    [...written.matchAll(/([\w:-]+)="([^"]*)"/g)].map(([, key = '', value = '']) => [key, decoded(value)])
+    [...attributeText.matchAll(/([\w:-]+)="([^"]*)"/g)].map(([, key = '', value = '']) => [key, decodeEntities(value)])
   )
 }
 
-function numberIn(attributes: Attributes, key: string, otherwise = 0): number {
+function numberIn(attributes: Attributes, key: string, fallback = 0): number {
   const value = attributes[key]
-  return value === undefined ? otherwise : Number(value)
+  return value === undefined ? fallback : Number(value)
 }
 
-function decoded(text: string): string {
-  return text.replaceAll(/&(\w+);/g, (whole, name: string) => ENTITIES[name] ?? whole)
+function decodeEntities(text: string): string {
+  return text.replaceAll(/&(\w+);/g, (match, name: string) => ENTITIES[name] ?? match)
 }

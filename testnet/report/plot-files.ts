@@ -1,6 +1,6 @@
 /** Extracts the plots from a report, for papers and slides. Each contains its colours and needs no style sheet. */
 
-/** The plots of a page as SVG, by file name. */
+/** The plots in a report's HTML, as SVG keyed by file name. */
 export function plotsIn(page: string): Map<string, string> {
   const plots = new Map<string, string>()
   for (const [svg, title = ''] of page.matchAll(/<svg xmlns[^>]* aria-label="([^"]*)".*?<\/svg>/gs)) {
@@ -14,9 +14,9 @@ export function plotsIn(page: string): Map<string, string> {
 
 /** The captions of these plots, in the same order. */
 export function captionsIn(page: string): string[] {
-  const plain = (text: string): string =>
+  const unescapeHtml = (text: string): string =>
     text.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&quot;', '"').replaceAll('&amp;', '&')
   return [...page.matchAll(/<figcaption>([^<]*)<small>([^<]*)<\/small><\/figcaption><svg/g)].map(
-    ([, title = '', what = '']) => plain(`${title}. ${what}`)
+    ([, title = '', caption = '']) => unescapeHtml(`${title}. ${caption}`)
   )
 }

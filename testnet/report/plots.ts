@@ -1,25 +1,25 @@
 /**
  * Chooses the plots of a report: all series, all distributions and, for sweeps, the values that differ between cells.
  */
-import { leastClearDifference } from '../sim/math/statistics.ts'
+import { leastSignificantDifference } from '../sim/math/statistics.ts'
 import { METRICS, metricOf } from '../sim/metrics/metrics.ts'
 import { shortNames } from '../experiment/cells.ts'
 import type { Experiment } from '../experiment/experiment.ts'
 import type { Summary, SummaryRow } from '../experiment/summary.ts'
 import { isHeadline, keyOf, nameOf } from '../experiment/table.ts'
 import { bucketCard, card, cdfCard, type Group, labelledCdfCard, seriesCard, sweepCard } from './cards.ts'
-import type { Stretch } from './frame.ts'
+import type { ShadedRange } from './frame.ts'
 import { heatMap } from './heat.ts'
 import { formatNumber, metricTitle, displayUnit } from '../experiment/format.ts'
 
 /** Cards of all series and distributions, in the order of `METRICS`. */
 export function plotCards(
   groups: readonly Group[],
-  stretches: readonly Stretch[]
+  stretches: readonly ShadedRange[]
 ): { series: string[]; distributions: string[] } {
   const outcomes = groups.flatMap((group) => group.outcomes)
   const names = (kind: 'series' | 'distributions'): string[] =>
-    [...new Set(outcomes.flatMap(({ metrics }) => Object.keys(metrics[kind])))].sort(inOrder)
+    [...new Set(outcomes.flatMap(({ metrics }) => Object.keys(metrics[kind])))].sort(compareMetrics)
   const series = names('series').filter((name) => !name.includes('/'))
   const distributions = names('distributions')
   const labels = new Map<string, string[]>()
@@ -27,21 +27,23 @@ export function plotCards(
     const [base = '', label] = name.split('/')
     if (label !== undefined) labels.set(base, [...(labels.get(base) ?? []), label])
   }
-  const own = distributions.filter((name) => !name.includes('/') && !labels.has(name))
-  const byLabel = [...labels].map(([metric, all]) => {
-    const isNumbered = all.every((label) => /^\d+$/.test(label))
-    const { outcomes: first, name: cell } = groups[0] as Group
-    const whose = groups.length > 1 ? ` First cell only: ${cell}.` : ''
-    return isNumbered ? bucketCard(metric, all, first, whose) : labelledCdfCard(metric, all, first, whose)
+  const unlabelled = distributions.filter((name) => !name.includes('/') && !labels.has(name))
+  const byLabel = [...labels].map(([metric, metricLabels]) => {
+    const isNumbered = metricLabels.every((label) => /^\d+$/.test(label))
+    const { outcomes: firstCellOutcomes, name: cell } = groups[0] as Group
+    const captionSuffix = groups.length > 1 ? ` First cell only: ${cell}.` : ''
+    return isNumbered
+      ? bucketCard(metric, metricLabels, firstCellOutcomes, captionSuffix)
+      : labelledCdfCard(metric, metricLabels, firstCellOutcomes, captionSuffix)
   })
   return {
-    series: series.map((name) => seriesCard(name, groups, stretches)).filter((made) => made !== ''),
-    distributions: [...own.map((name) => cdfCard(name, groups)), ...byLabel].filter((made) => made !== '')
+    series: series.map((name) => seriesCard(name, groups, stretches)).filter((html) => html !== ''),
+    distributions: [...unlabelled.map((name) => cdfCard(name, groups)), ...byLabel].filter((html) => html !== '')
   }
 }
 
-/** A sweep has plots of this many values at most. The tables have all of them. */
-const MAX_SWEPT = 12
+/** The maximum number of values that get a sweep plot. The tables show all of them. */
+const MAX_SWEEP_PLOTS = 12
 
 /** Plots of a sweep: heat maps of the means if two fields were swept, else boxes over the runs of each cell. */
 export function sweepCards({ cells }: Experiment, summary: Summary): string[] {
@@ -49,67 +51,71 @@ export function sweepCards({ cells }: Experiment, summary: Summary): string[] {
   const fields = [...new Set(cells.flatMap(({ cell }) => Object.keys(cell.parameters)))].filter(
     (field) => new Set(cells.map(({ cell }) => cell.parameters[field])).size > 1
   )
-  const shown = (row: SummaryRow): boolean =>
+  const isPlotted = (row: SummaryRow): boolean =>
     isHeadline(row) && !row.metric.includes('/') && !row.statistic.startsWith('p')
   const isTraffic = ({ metric }: SummaryRow): number => Number(metric.startsWith('bytes'))
-  const rows = summary.cells[0]?.rows.filter(shown).toSorted((a, b) => isTraffic(a) - isTraffic(b)) ?? []
-  const moving = rows.filter((row) => moves(row, summary)).slice(0, MAX_SWEPT)
-  const isGrid = fields.length === 2 && isComplete(summary, fields as [string, string])
-  return moving.map((row) => (isGrid ? heat(row, summary, fields as [string, string]) : boxes(row, summary, fields)))
+  const rows = summary.cells[0]?.rows.filter(isPlotted).toSorted((a, b) => isTraffic(a) - isTraffic(b)) ?? []
+  const varyingRows = rows.filter((row) => variesAcrossCells(row, summary)).slice(0, MAX_SWEEP_PLOTS)
+  const isGrid = fields.length === 2 && isFullGrid(summary, fields as [string, string])
+  return varyingRows.map((row) =>
+    isGrid ? heatMapCard(row, summary, fields as [string, string]) : boxPlotCard(row, summary, fields)
+  )
 }
 
-function boxes(row: SummaryRow, summary: Summary, fields: readonly string[]): string {
-  const own = summary.cells.map(({ parameters, rows }) => ({
+function boxPlotCard(row: SummaryRow, summary: Summary, fields: readonly string[]): string {
+  const valuesByCell = summary.cells.map(({ parameters, rows }) => ({
     name: fields.map((field) => String(parameters[field])).join(', '),
-    values: find(rows, row)?.values.filter((value) => value !== null) ?? []
+    values: findMatchingRow(rows, row)?.values.filter((value) => value !== null) ?? []
   }))
-  const what = metricOf(row.metric)?.what ?? ''
+  const description = metricOf(row.metric)?.what ?? ''
   return sweepCard(
     metricTitle(nameOf(row)),
     row.unit,
-    `${what} One value for each run.`,
-    own,
+    `${description} One value for each run.`,
+    valuesByCell,
     [...shortNames(fields).values()].join(', ')
   )
 }
 
-function heat(row: SummaryRow, summary: Summary, [down, across]: [string, string]): string {
+function heatMapCard(row: SummaryRow, summary: Summary, [rowField, columnField]: [string, string]): string {
   const values = (field: string): string[] => [
     ...new Set(summary.cells.map(({ parameters }) => String(parameters[field])))
   ]
-  const rows = values(down)
-  const columns = values(across)
+  const rows = values(rowField)
+  const columns = values(columnField)
   const { unit, factor } = displayUnit(
     row.unit,
-    Math.max(...summary.cells.map((cell) => find(cell.rows, row)?.value ?? 0))
+    Math.max(...summary.cells.map((cell) => findMatchingRow(cell.rows, row)?.value ?? 0))
   )
-  const at = (r: number, c: number): SummaryRow | undefined => {
+  const summaryRowAt = (r: number, c: number): SummaryRow | undefined => {
     const cell = summary.cells.find(
-      ({ parameters }) => String(parameters[down]) === rows[r] && String(parameters[across]) === columns[c]
+      ({ parameters }) => String(parameters[rowField]) === rows[r] && String(parameters[columnField]) === columns[c]
     )
-    return find(cell?.rows ?? [], row)
+    return findMatchingRow(cell?.rows ?? [], row)
   }
   const value = (r: number, c: number): number | null => {
-    const found = at(r, c)?.value
+    const found = summaryRowAt(r, c)?.value
     return found === undefined ? null : found / factor
   }
   const spread = (r: number, c: number): string => {
-    const found = at(r, c)
+    const found = summaryRowAt(r, c)
     if (found === undefined || found.least === found.most) return ''
-    const shown = (each: number): string => formatNumber(each / factor)
+    const formatScaled = (each: number): string => formatNumber(each / factor)
     const { low, high, least = 0, most = 0 } = found
-    return low === null || high === null ? `${shown(least)} to ${shown(most)}` : `± ${shown((high - low) / 2)}`
+    return low === null || high === null
+      ? `${formatScaled(least)} to ${formatScaled(most)}`
+      : `± ${formatScaled((high - low) / 2)}`
   }
   const noise = noiseOf(row, summary)
-  const names = shortNames([down, across])
+  const names = shortNames([rowField, columnField])
   const name = `${metricTitle(nameOf(row))}${unit === '' ? '' : `, ${unit}`}`
   return card(
     name,
     `${metricOf(row.metric)?.what ?? ''} Values of the same color may differ by chance alone.`,
     heatMap({
       name,
-      xName: names.get(across) ?? across,
-      yName: names.get(down) ?? down,
+      xName: names.get(columnField) ?? columnField,
+      yName: names.get(rowField) ?? rowField,
       columns,
       rows,
       value,
@@ -119,33 +125,36 @@ function heat(row: SummaryRow, summary: Summary, [down, across]: [string, string
   )
 }
 
-/** By how much two cells must differ to differ by more than chance, from the replications that all cells have. */
+/**
+ * The smallest statistically significant difference between two cells, computed from the replications that all cells
+ * have.
+ */
 function noiseOf(row: SummaryRow, { cells }: Summary): number | undefined {
-  const lists = cells.map(({ rows }) => find(rows, row)?.values ?? [])
-  const isWhole = (run: number): boolean => lists.every((values) => typeof values[run] === 'number')
-  return leastClearDifference(
-    lists.map((values) => values.filter((value, run) => value !== null && isWhole(run)) as number[])
+  const lists = cells.map(({ rows }) => findMatchingRow(rows, row)?.values ?? [])
+  const isInAllCells = (run: number): boolean => lists.every((values) => typeof values[run] === 'number')
+  return leastSignificantDifference(
+    lists.map((values) => values.filter((value, run) => value !== null && isInAllCells(run)) as number[])
   )
 }
 
-function isComplete({ cells }: Summary, [down, across]: [string, string]): boolean {
+function isFullGrid({ cells }: Summary, [rowField, columnField]: [string, string]): boolean {
   const count = (field: string): number => new Set(cells.map(({ parameters }) => parameters[field])).size
-  return count(down) * count(across) === cells.length
+  return count(rowField) * count(columnField) === cells.length
 }
 
-function moves(row: SummaryRow, { cells }: Summary): boolean {
-  return new Set(cells.map(({ rows }) => find(rows, row)?.value)).size > 1
+function variesAcrossCells(row: SummaryRow, { cells }: Summary): boolean {
+  return new Set(cells.map(({ rows }) => findMatchingRow(rows, row)?.value)).size > 1
 }
 
-function find(rows: readonly SummaryRow[], row: SummaryRow): SummaryRow | undefined {
+function findMatchingRow(rows: readonly SummaryRow[], row: SummaryRow): SummaryRow | undefined {
   return rows.find((each) => keyOf(each) === keyOf(row))
 }
 
-const ORDER = Object.keys(METRICS)
+const METRIC_ORDER = Object.keys(METRICS)
 
 /** Sorts metrics in the order of `METRICS`, with those of observer modules last. */
-function inOrder(a: string, b: string): number {
-  const place = (name: string): number =>
-    (ORDER.indexOf(name.split('/')[0] ?? '') + ORDER.length + 1) % (ORDER.length + 1)
-  return place(a) - place(b) || (a < b ? -1 : 1)
+function compareMetrics(a: string, b: string): number {
+  const rank = (name: string): number =>
+    (METRIC_ORDER.indexOf(name.split('/')[0] ?? '') + METRIC_ORDER.length + 1) % (METRIC_ORDER.length + 1)
+  return rank(a) - rank(b) || (a < b ? -1 : 1)
 }

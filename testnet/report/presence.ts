@@ -1,22 +1,22 @@
 /** Shows when nodes were online: a row for each node, with a bar for each session. */
-import { BOTTOM, LEFT, picture, RIGHT, type Stretch, TOP } from './frame.ts'
+import { BOTTOM, LEFT, drawPlotFrame, RIGHT, type ShadedRange, TOP } from './frame.ts'
 import { timeline } from './scale.ts'
 import { element } from './svg.ts'
-import { COLOURS } from './theme.ts'
+import { SERIES_COLOUR_COUNT } from './theme.ts'
 import { formatMoment, formatTick } from '../experiment/format.ts'
 
-/** What the plot shows. Times are in ms of the run. */
+/** The plot's data. Times are in ms since the run began. */
 export interface PresencePlot {
   name: string
   rows: ReadonlyArray<ReadonlyArray<readonly [fromMs: number, toMs: number]>>
   /** The classes of the nodes, in the order of the rows, and how many rows each has. */
   classes: ReadonlyArray<{ name: string; length: number }>
   endMs: number
-  stretches?: readonly Stretch[]
+  stretches?: readonly ShadedRange[]
 }
 
 /** Draws the plot as SVG, with the first class at the top. Each class has a colour of its own. */
-export function presencePlot({ name, rows, classes, endMs, stretches = [] }: PresencePlot): string {
+export function presencePlot({ name, rows, classes, endMs, stretches: shadedRanges = [] }: PresencePlot): string {
   const x = timeline(0, endMs, LEFT, RIGHT)
   const height = (BOTTOM - TOP) / Math.max(1, rows.length)
   const y = { at: (row: number): number => TOP + row * height, ticks: [], low: 0, high: rows.length }
@@ -24,7 +24,7 @@ export function presencePlot({ name, rows, classes, endMs, stretches = [] }: Pre
   const bars = rows.flatMap((spans, row) =>
     spans.map(([from, to]) =>
       element('rect', {
-        class: `session c${(classOf[row] ?? 0) % COLOURS}`,
+        class: `session c${(classOf[row] ?? 0) % SERIES_COLOUR_COUNT}`,
         x: x.at(from),
         y: y.at(row) + height * 0.15,
         width: Math.max(0.5, x.at(to) - x.at(from)),
@@ -40,11 +40,11 @@ export function presencePlot({ name, rows, classes, endMs, stretches = [] }: Pre
     xName: 'simulated time',
     yName: 'nodes'
   }
-  return picture(
+  return drawPlotFrame(
     name,
     axes,
     bars.join(''),
-    stretches,
+    shadedRanges,
     classes.map((each) => each.name)
   )
 }

@@ -12,7 +12,7 @@ import { linePlot } from './line.ts'
 import { presencePlot } from './presence.ts'
 import { linear, logarithmic, timeline } from './scale.ts'
 import { STYLE } from './style.ts'
-import { lookOfSeries } from './theme.ts'
+import { seriesStyle } from './theme.ts'
 import { plotsIn } from './plot-files.ts'
 import { drawing, element, label, pathOf } from './svg.ts'
 import { formatNumber, formatMoment, formatSpan, formatTick } from '../experiment/format.ts'
@@ -135,7 +135,7 @@ test('plots have a line through the points with a band around it, steps where wa
 })
 
 test('lines can be told apart in grey, by their dashes and markers', (t) => {
-  const looks = Array.from({ length: MAX_SERIES }, (_, index) => lookOfSeries(index))
+  const looks = Array.from({ length: MAX_SERIES }, (_, index) => seriesStyle(index))
   const grey = looks.map(({ line, marker }) => `${/d\d/.exec(line)?.[0]} ${marker}`)
   t.is(new Set(grey).size, MAX_SERIES)
   const points = [0, 1, 2].map((x) => ({ x, y: x }))

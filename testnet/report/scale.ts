@@ -1,8 +1,8 @@
-/** Scales: map values to positions in a picture, and choose the ticks of its axes. */
+/** Scales map values to positions in a plot, and choose the axis ticks. */
 
 /** The scale of one axis. */
 export interface Scale {
-  /** The position of a value, in the picture's coordinates. */
+  /** The position of a value, in plot coordinates. */
   at(value: number): number
   ticks: number[]
   low: number
@@ -24,15 +24,15 @@ export function linear(low: number, high: number, from: number, to: number, roun
 
 /** A logarithmic scale. Values at or below 0 have no logarithm and are placed at the lower end. */
 export function logarithmic(low: number, high: number, from: number, to: number): Scale {
-  const least = Math.log10(low)
-  const most = Math.log10(Math.max(high, low * 1.001))
+  const logLow = Math.log10(low)
+  const logHigh = Math.log10(Math.max(high, low * 1.001))
   const at = (value: number): number =>
-    from + (Math.max(0, Math.log10(Math.max(value, low)) - least) / (most - least)) * (to - from)
-  const parts = most - least < 1.5 ? [1, 2, 5] : most - least < 4 ? [1, 3] : [1]
+    from + (Math.max(0, Math.log10(Math.max(value, low)) - logLow) / (logHigh - logLow)) * (to - from)
+  const mantissas = logHigh - logLow < 1.5 ? [1, 2, 5] : logHigh - logLow < 4 ? [1, 3] : [1]
   const ticks: number[] = []
-  for (let power = Math.floor(least); power <= Math.ceil(most); power++) {
-    for (const part of parts) {
-      const tick = part * 10 ** power
+  for (let power = Math.floor(logLow); power <= Math.ceil(logHigh); power++) {
+    for (const mantissa of mantissas) {
+      const tick = mantissa * 10 ** power
       if (tick >= low * 0.999 && tick <= high * 1.001) ticks.push(tick)
     }
   }
@@ -42,8 +42,8 @@ export function logarithmic(low: number, high: number, from: number, to: number)
 /** The smallest step of 1, 2 or 5 times a power of ten that is not below `raw`. */
 function niceStep(raw: number): number {
   const power = 10 ** Math.floor(Math.log10(raw))
-  const part = raw / power
-  return (part <= 1 ? 1 : part <= 2 ? 2 : part <= 5 ? 5 : 10) * power
+  const mantissa = raw / power
+  return (mantissa <= 1 ? 1 : mantissa <= 2 ? 2 : mantissa <= 5 ? 5 : 10) * power
 }
 
 const HOUR = 3_600_000

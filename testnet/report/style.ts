@@ -1,15 +1,15 @@
 /** The style sheet of a report, with a light and a dark theme that follow the reader's setting. */
-import { DARK_THEME, LIGHT_THEME, LOOKS, type Theme } from './theme.ts'
+import { DARK_THEME, LIGHT_THEME, SVG_CLASS_STYLES, type Theme } from './theme.ts'
 
-function variables(theme: Theme): string {
+function cssVariables(theme: Theme): string {
   return Object.entries(theme)
     .map(([name, colour]) => `--${name}:${colour}`)
     .join(';')
 }
 
-const PICTURES = Object.entries(LOOKS)
-  .map(([name, look]) => {
-    const rules = Object.entries(look).map(([key, value]) => {
+const PLOT_RULES = Object.entries(SVG_CLASS_STYLES)
+  .map(([name, properties]) => {
+    const rules = Object.entries(properties).map(([key, value]) => {
       if (typeof value === 'string' && value.startsWith('--')) return `${key}:var(${value})`
       return key === 'font-size' ? `${key}:${value}px` : `${key}:${value}`
     })
@@ -17,10 +17,10 @@ const PICTURES = Object.entries(LOOKS)
   })
   .join('')
 
-/** The whole style sheet. */
+/** The complete style sheet. */
 export const STYLE = `
-:root{color-scheme:light dark;${variables(LIGHT_THEME)}}
-@media(prefers-color-scheme:dark){:root{${variables(DARK_THEME)}}}
+:root{color-scheme:light dark;${cssVariables(LIGHT_THEME)}}
+@media(prefers-color-scheme:dark){:root{${cssVariables(DARK_THEME)}}}
 *{box-sizing:border-box}
 body{margin:0;background:var(--page);color:var(--ink);font:15px/1.5 system-ui,-apple-system,"Segoe UI",sans-serif}
 main{max-width:1180px;margin:0 auto;padding:28px 20px 60px}
@@ -35,7 +35,7 @@ p{margin:0 0 10px;color:var(--soft);max-width:80ch}
 .cards{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(480px,100%),1fr));gap:14px}
 .card{margin:0;padding:12px 14px 8px}.card figcaption{font-weight:600;font-size:14px}.card small{display:block;font-weight:400;color:var(--soft);font-size:12.5px}
 svg{display:block;width:100%;height:auto;font:12px system-ui,-apple-system,"Segoe UI",sans-serif}
-${PICTURES}
+${PLOT_RULES}
 .tick{font-variant-numeric:tabular-nums}.spot{fill:transparent}.spot:hover{fill:currentColor}
 .wide{overflow-x:auto;background:var(--card);border:1px solid var(--edge);border-radius:8px}
 table{border-collapse:collapse;font-size:13px;width:100%}

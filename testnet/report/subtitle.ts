@@ -1,5 +1,5 @@
 /** The line below a report's title, which sums up the experiment. */
-import { LEAST_RUNS } from '../experiment/estimate.ts'
+import { MIN_RUNS_FOR_INTERVAL } from '../experiment/estimate.ts'
 import type { Experiment, ExperimentResult } from '../experiment/experiment.ts'
 import type { Manifest } from '../experiment/manifest.ts'
 import { nodeCount, type Scenario } from '../sim/scenario/scenario.ts'
@@ -18,8 +18,8 @@ export function subtitle(
   )
   return [
     `${counts.length > 3 ? `${counts[0]} to ${counts.at(-1)}` : counts.join(', ')} nodes`,
-    oneOrMore(churn.map((names) => (names === '' ? 'no churn' : `churn ${names}`))),
-    oneOrMore(scenarios.map(({ network }) => `latency ${network.latency.type}`)),
+    joinAlternatives(churn.map((names) => (names === '' ? 'no churn' : `churn ${names}`))),
+    joinAlternatives(scenarios.map(({ network }) => `latency ${network.latency.type}`)),
     phasesOf(scenarios),
     `${cells.length} ${cells.length === 1 ? 'cell' : 'cells'}, ${seeds.length} ${seeds.length === 1 ? 'seed' : 'seeds'}`,
     `${summary.events.toLocaleString('en-US')} events in ${formatSpan(Math.round(wallMs))}`,
@@ -28,31 +28,31 @@ export function subtitle(
   ].join(' · ')
 }
 
-/** Joins different texts of a sweep's cells: the first two, and how many more there are. */
-function oneOrMore(texts: readonly string[]): string {
-  const all = [...new Set(texts)]
-  return `${all.slice(0, 2).join(' or ')}${all.length > 2 ? ` or ${all.length - 2} more` : ''}`
+/** Joins the distinct texts of a sweep's cells: the first two, then a count of the rest. */
+function joinAlternatives(texts: readonly string[]): string {
+  const distinct = [...new Set(texts)]
+  return `${distinct.slice(0, 2).join(' or ')}${distinct.length > 2 ? ` or ${distinct.length - 2} more` : ''}`
 }
 
 /** The phases' lengths, as a range if cells differ: `init 5 min, transition 0 ms, measured 1 h to 4 h`. */
 export function phasesOf(scenarios: readonly Scenario[]): string {
   const names = { initMs: 'init', transitionMs: 'transition', measureMs: 'measured' } as const
   const texts = (Object.keys(names) as Array<keyof typeof names>).map((phase) => {
-    const all = scenarios.map(({ phases }) => phases[phase])
-    const least = Math.min(...all)
-    const most = Math.max(...all)
+    const lengthsMs = scenarios.map(({ phases }) => phases[phase])
+    const least = Math.min(...lengthsMs)
+    const most = Math.max(...lengthsMs)
     return `${names[phase]} ${formatSpan(least)}${most > least ? ` to ${formatSpan(most)}` : ''}`
   })
   return texts.join(', ')
 }
 
-/** What every caption says: the scenario, the seeds, and what the bands of lines are. */
+/** The text that is appended to every caption: the scenario, the seeds, and what the error bands show. */
 export function captionNote({ read, seeds }: Experiment): string {
   const runs = seeds.length
   const first = seeds[0] ?? 0
-  const isRow = runs > 2 && seeds.every((seed, index) => seed === first + index)
-  const all = isRow ? `${first} to ${seeds.at(-1)}` : seeds.join(', ')
-  const what = runs < LEAST_RUNS ? 'the ranges' : '95 % intervals'
-  const bands = runs === 1 ? '' : ` Bands are ${what} over ${runs} runs.`
-  return `Scenario ${read.file.name}, ${runs === 1 ? 'seed' : 'seeds'} ${all}.${bands}`
+  const isConsecutive = runs > 2 && seeds.every((seed, index) => seed === first + index)
+  const seedsText = isConsecutive ? `${first} to ${seeds.at(-1)}` : seeds.join(', ')
+  const bandKind = runs < MIN_RUNS_FOR_INTERVAL ? 'the ranges' : '95 % intervals'
+  const bands = runs === 1 ? '' : ` Bands are ${bandKind} over ${runs} runs.`
+  return `Scenario ${read.file.name}, ${runs === 1 ? 'seed' : 'seeds'} ${seedsText}.${bands}`
 }

@@ -1,6 +1,6 @@
 /**
- * Writes SVG as text. Colours are classes of the page's style sheet, so that pictures follow its theme. Elements also
- * carry their look as attributes, so that a picture can be copied out of the page.
+ * Builds SVG as text. Colours come from classes in the report's style sheet, so that plots follow its theme. Elements
+ * also carry their styles as attributes, so that a plot can be copied out of the report.
  */
 import { attributesOf } from './theme.ts'
 
@@ -12,18 +12,26 @@ export function escaped(text: string): string {
 /** Attributes of an element. Undefined ones are left out. */
 export type Attributes = Readonly<Record<string, string | number | undefined>>
 
-/** An element. @param children SVG, which is not escaped */
+/**
+ * Renders an element.
+ * @param children SVG, which is not escaped
+ */
 export function element(name: string, attributes: Attributes, ...children: string[]): string {
   const classes = attributes['class']
-  const look = typeof classes === 'string' ? attributesOf(classes) : {}
-  const written = Object.entries({ ...attributes, ...look })
+  const styleAttributes = typeof classes === 'string' ? attributesOf(classes) : {}
+  const attributeText = Object.entries({ ...attributes, ...styleAttributes })
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => ` ${key}="${typeof value === 'number' ? rounded(value) : escaped(String(value))}"`)
     .join('')
-  return children.length === 0 ? `<${name}${written}/>` : `<${name}${written}>${children.join('')}</${name}>`
+  return children.length === 0
+    ? `<${name}${attributeText}/>`
+    : `<${name}${attributeText}>${children.join('')}</${name}>`
 }
 
-/** A whole picture that also stands on its own: it has a size, a font and a background. @param name for screen readers */
+/**
+ * Renders a standalone SVG, with a size, a font and a background.
+ * @param name the label for screen readers
+ */
 export function drawing(name: string, width: number, height: number, ...children: string[]): string {
   return element(
     'svg',
@@ -47,24 +55,24 @@ export function label(x: number, y: number, text: string, attributes: Attributes
   return element('text', { x, y, ...attributes }, escaped(text))
 }
 
-/** A text that browsers show when the pointer rests on the element. */
+/** A tooltip for the parent element. */
 export function tooltip(text: string): string {
   return `<title>${escaped(text)}</title>`
 }
 
-/** The data of a path through points. A point with NaN leaves a gap. */
+/** The path data (`d`) for a line through the points. A point with NaN leaves a gap. */
 export function pathOf(points: ReadonlyArray<readonly [x: number, y: number]>): string {
-  let made = ''
+  let pathData = ''
   let isOpen = false
   for (const [x, y] of points) {
     if (Number.isNaN(x) || Number.isNaN(y)) {
       isOpen = false
       continue
     }
-    made += `${isOpen ? 'L' : 'M'}${rounded(x)} ${rounded(y)}`
+    pathData += `${isOpen ? 'L' : 'M'}${rounded(x)} ${rounded(y)}`
     isOpen = true
   }
-  return made
+  return pathData
 }
 
 /** Rounds a coordinate to a tenth of a pixel, which keeps the page small. */

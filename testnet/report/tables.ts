@@ -7,7 +7,7 @@ import { intervalName, isHeadline, keyOf, nameOf, unitOf, withInterval } from '.
 import { escaped } from './svg.ts'
 import { formatNumber, metricTitle, formatSpan } from '../experiment/format.ts'
 
-/** A table has columns for this many cells at most. */
+/** The maximum number of sweep cells that a table shows as columns. */
 const MAX_COLUMNS = 6
 const MAX_TILES = 8
 
@@ -17,38 +17,40 @@ export function headTiles({ cells }: Summary): string {
   const tiles = rows.map((row) => {
     const value = formatNumber(row.value)
     const spread = withInterval(row).slice(value.length + 1)
-    const shown = spread === '' ? '' : `<i>${escaped(spread)}</i>`
-    return `<div class="tile"><span>${escaped(metricTitle(row.metric))}</span><b>${escaped(value)}</b>${shown}</div>`
+    const spreadHtml = spread === '' ? '' : `<i>${escaped(spread)}</i>`
+    return `<div class="tile"><span>${escaped(metricTitle(row.metric))}</span><b>${escaped(value)}</b>${spreadHtml}</div>`
   })
   return tiles.length === 0 ? '' : `<div class="tiles">${tiles.join('')}</div>`
 }
 
-/** A table of the main values, and a folded one with all values. */
+/** A table of the headline metrics, and a collapsed one with all metrics. */
 export function cellTables(summary: Summary): string {
   const { cells } = summary
   const columns = cells.slice(0, MAX_COLUMNS)
-  const more =
+  const truncationNote =
     cells.length > columns.length
       ? `<p>The first ${columns.length} of ${cells.length} cells; summary.json has all.</p>`
       : ''
-  const all = [...new Map(cells.flatMap(({ rows }) => rows).map((row) => [keyOf(row), row])).values()]
-  return `${more}${tableOf(all.filter(isHeadline), columns)}<details><summary>All ${all.length} figures</summary>${tableOf(all, columns)}</details>`
+  const allRows = [...new Map(cells.flatMap(({ rows }) => rows).map((row) => [keyOf(row), row])).values()]
+  return `${truncationNote}${tableOf(allRows.filter(isHeadline), columns)}<details><summary>All ${allRows.length} figures</summary>${tableOf(allRows, columns)}</details>`
 }
 
-function tableOf(keys: readonly SummaryRow[], cells: readonly SummaryCell[]): string {
-  const heads = cells.map((cell) => cellName(cell) || `${intervalName(cell.seeds.length)} of ${cell.seeds.length} runs`)
-  const body = keys.map((key) => {
+function tableOf(metricRows: readonly SummaryRow[], cells: readonly SummaryCell[]): string {
+  const headers = cells.map(
+    (cell) => cellName(cell) || `${intervalName(cell.seeds.length)} of ${cell.seeds.length} runs`
+  )
+  const body = metricRows.map((key) => {
     const fields = cells.map(({ rows }) => {
       const row = rows.find((each) => keyOf(each) === keyOf(key))
       return `<td class="n">${row === undefined ? '–' : escaped(withInterval(row))}</td>`
     })
     return `<tr><td>${escaped(nameOf(key))}</td>${fields.join('')}<td>${escaped(unitOf(key.unit))}</td><td class="what">${escaped(metricOf(key.metric)?.what ?? '')}</td></tr>`
   })
-  const head = heads.map((text) => `<th class="n">${escaped(text)}</th>`).join('')
+  const head = headers.map((text) => `<th class="n">${escaped(text)}</th>`).join('')
   return `<div class="wide"><table><thead><tr><th>metric</th>${head}<th>unit</th><th>description</th></tr></thead><tbody>${body.join('')}</tbody></table></div>`
 }
 
-/** A folded table of all runs with their trace hashes. */
+/** A collapsed table of all runs with their trace hashes. */
 export function runTable({ outcomes }: ExperimentResult): string {
   const rows = outcomes.map(
     ({ cell, seed, traceHash, events, endedMs, wallMs, partial, violations }) =>

@@ -1,22 +1,22 @@
 /**
- * Colours of a report, for a light and a dark page, and how each class of SVG elements looks. The style sheet and the
- * attributes of the elements are both made from this.
+ * A report's light and dark colour themes, and the style of each class of SVG elements. Both the style sheet and the
+ * elements' attributes are generated from them.
  */
 
 /** Colours of the series, in order. People with any common kind of colour blindness can tell them apart. */
-const LIGHT = ['#2a78d6', '#1baf7a', '#eda100', '#008300', '#4a3aa7', '#e34948', '#e87ba4', '#eb6834']
-const DARK = ['#3987e5', '#199e70', '#c98500', '#008300', '#9085e9', '#e66767', '#d55181', '#d95926']
-/** Colours of heat maps: one hue, from near the background to far from it. */
+const SERIES_LIGHT = ['#2a78d6', '#1baf7a', '#eda100', '#008300', '#4a3aa7', '#e34948', '#e87ba4', '#eb6834']
+const SERIES_DARK = ['#3987e5', '#199e70', '#c98500', '#008300', '#9085e9', '#e66767', '#d55181', '#d95926']
+/** Heat map colours: one hue, from low to high contrast with the background. */
 const RAMP_LIGHT = ['#e8f1fc', '#cde2fb', '#9ec5f4', '#6da7ec', '#3987e5', '#256abf', '#184f95']
 const RAMP_DARK = ['#12233a', '#17335a', '#1c4580', '#256abf', '#5598e7', '#86b6ef', '#b7d3f6']
 
-function theme(own: Readonly<Record<string, string>>, series: readonly string[], ramp: readonly string[]) {
+function theme(namedColours: Readonly<Record<string, string>>, series: readonly string[], ramp: readonly string[]) {
   const numbered = (letter: string, colours: readonly string[]): Array<[string, string]> =>
     colours.map((colour, index) => [`${letter}${index}`, colour])
-  return Object.freeze({ ...own, ...Object.fromEntries([...numbered('c', series), ...numbered('h', ramp)]) })
+  return Object.freeze({ ...namedColours, ...Object.fromEntries([...numbered('c', series), ...numbered('h', ramp)]) })
 }
 
-/** Colours by name. `c0` to `c7` are those of series, `h0` to `h6` those of heat maps. */
+/** Colours by name. `c0` to `c7` are for series, and `h0` to `h6` for heat maps. */
 export type Theme = Readonly<Record<string, string>>
 
 export const LIGHT_THEME: Theme = theme(
@@ -33,7 +33,7 @@ export const LIGHT_THEME: Theme = theme(
     bad: '#b3261e',
     'on-dark': '#fff'
   },
-  LIGHT,
+  SERIES_LIGHT,
   RAMP_LIGHT
 )
 
@@ -51,31 +51,31 @@ export const DARK_THEME: Theme = theme(
     bad: '#ff8a80',
     'on-dark': '#0b0b0b'
   },
-  DARK,
+  SERIES_DARK,
   RAMP_DARK
 )
 
-/** How many colours series have. */
-export const COLOURS = LIGHT.length
+/** The number of series colours. */
+export const SERIES_COLOUR_COUNT = SERIES_LIGHT.length
 
-/** Dashes of lines, so that they can be told apart without colours. Round ends make each 2 px longer. */
+/** Dash patterns, which distinguish lines without colour. Round line caps make each dash 2 px longer. */
 const DASHES = ['none', '7 6', '0.1 5', '9 5 0.1 5', '16 6']
 
 /**
- * The classes of a series: with its colour, dashes and marker, none of 25 lines is like another one in grey.
- * @returns `marker` counts the shapes of `marker.ts`
+ * The CSS classes and marker of a series. The first 25 series are all distinct even in greyscale.
+ * @returns `marker` is an index into the shapes of `marker.ts`
  */
-export function lookOfSeries(index: number): { colour: string; line: string; marker: number } {
+export function seriesStyle(index: number): { colour: string; line: string; marker: number } {
   const dash = index % DASHES.length
-  const colour = `c${index % COLOURS}`
+  const colour = `c${index % SERIES_COLOUR_COUNT}`
   return { colour, line: `line d${dash} ${colour}`, marker: (dash + Math.floor(index / DASHES.length)) % DASHES.length }
 }
 
-/** Properties of an element. A value that begins with `--` is a colour of the theme. */
-type Look = Readonly<Record<string, string | number>>
+/** An element's style properties. A value that starts with `--` refers to a theme colour. */
+type SvgStyle = Readonly<Record<string, string | number>>
 
-/** The looks of all classes in pictures. If an element has several classes, the later ones here win. */
-export const LOOKS: Readonly<Record<string, Look>> = Object.freeze({
+/** The style of each class used in plots. If an element has several classes, those listed later here win. */
+export const SVG_CLASS_STYLES: Readonly<Record<string, SvgStyle>> = Object.freeze({
   paper: { fill: '--card' },
   grid: { stroke: '--grid', 'stroke-width': 1 },
   axis: { stroke: '--axis', 'stroke-width': 1 },
@@ -101,18 +101,18 @@ export const LOOKS: Readonly<Record<string, Look>> = Object.freeze({
   'on-light': { fill: '--ink' },
   mark: { fill: 'currentColor' },
   ...Object.fromEntries(DASHES.map((dashes, i) => [`d${i}`, { 'stroke-dasharray': dashes }])),
-  ...Object.fromEntries(LIGHT.map((_, i) => [`c${i}`, { color: `--c${i}` }])),
+  ...Object.fromEntries(SERIES_LIGHT.map((_, i) => [`c${i}`, { color: `--c${i}` }])),
   ...Object.fromEntries(RAMP_LIGHT.map((_, i) => [`h${i}`, { fill: `--h${i}` }]))
 })
 
 /**
- * The look of an element on a light page, as attributes. The page's style sheet has precedence over them, so they count
- * only if the picture is copied out of the page.
+ * Returns the light-theme style of these classes as SVG attributes. The report's style sheet overrides them, so they
+ * apply only when a plot is copied out of the report.
  */
 export function attributesOf(classes: string): Readonly<Record<string, string>> {
-  const own = classes.split(' ').flatMap((name) => Object.entries(LOOKS[name] ?? {}))
+  const properties = classes.split(' ').flatMap((name) => Object.entries(SVG_CLASS_STYLES[name] ?? {}))
   return Object.fromEntries(
-    own.map(([key, value]) => [
+    properties.map(([key, value]) => [
       key,
       typeof value === 'string' && value.startsWith('--') ? (LIGHT_THEME[value.slice(2)] ?? 'none') : String(value)
     ])

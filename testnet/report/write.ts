@@ -11,29 +11,30 @@ import { figuresTex, tableTex } from './latex.ts'
 import { writeReport } from './report.ts'
 import { captionNote } from './subtitle.ts'
 
-export interface Written {
-  /** The folder to which the files of an earlier experiment were moved, if there were any. */
+export interface WriteOutcome {
+  /** The backup directory to which an earlier experiment's files were moved, if any. */
   aside: string | undefined
-  /** Letters that no font here has. They are boxes in the PDF files. */
+  /** Characters that no available font covers. The PDF files show them as boxes. */
   missingLetters: string
 }
 
 /**
- * Writes summary.json, metrics.csv, report.html with its plots, and manifest.json, with copies of what the scenario reads.
- * @param goesOn the folder has an unfinished result of the same experiment, which is replaced
+ * Writes summary.json, metrics.csv, report.html and its plots, manifest.json, and copies of the scenario's inputs.
+ * @param isResuming true if the folder holds a partial result of the same experiment, which is overwritten without a
+ * backup
  */
 export async function writeExperiment(
   folder: string,
   experiment: Experiment,
   finished: ExperimentResult,
-  goesOn = false
-): Promise<Written> {
+  isResuming = false
+): Promise<WriteOutcome> {
   mkdirSync(folder, { recursive: true })
   const { read, cells, seeds, workers } = experiment
   const { summary, outcomes, wallMs } = finished
   const texts = resultTexts(experiment, finished)
-  const aside = goesOn ? undefined : moveEarlierResults(folder, texts['summary.json'] ?? '')
-  const results = Object.entries(texts).map(([file, text]) => written(folder, file, text))
+  const backupDir = isResuming ? undefined : moveEarlierResults(folder, texts['summary.json'] ?? '')
+  const results = Object.entries(texts).map(([file, text]) => writeResultFile(folder, file, text))
   const { name } = read.file
   const partial = summary.partial
   const inputs = inputsOf(
@@ -42,28 +43,28 @@ export async function writeExperiment(
   )
   if (inputs !== undefined) copyInputs(inputs, folder)
   const scenario = { path: read.path, folder: read.folder, copy: inputs?.folder }
-  const parts = { name, partial, ...scenario, seeds: [...seeds], workers, cells, outcomes }
-  const manifest = makeManifest({ ...parts, wallMs, results })
-  const page = writeReport({ experiment, finished, manifest })
-  writeFileSync(join(folder, 'report.html'), page)
+  const manifestInput = { name, partial, ...scenario, seeds: [...seeds], workers, cells, outcomes }
+  const manifest = makeManifest({ ...manifestInput, wallMs, results })
+  const html = writeReport({ experiment, finished, manifest })
+  writeFileSync(join(folder, 'report.html'), html)
   writeFileSync(join(folder, 'manifest.json'), `${JSON.stringify(manifest, undefined, 2)}\n`)
   const plotFolder = join(folder, 'figures')
   mkdirSync(plotFolder, { recursive: true })
-  const names = [...plotsIn(page).keys()]
-  writeFileSync(join(plotFolder, 'figures.tex'), figuresTex(names, captionsIn(page)))
+  const names = [...plotsIn(html).keys()]
+  writeFileSync(join(plotFolder, 'figures.tex'), figuresTex(names, captionsIn(html)))
   writeFileSync(join(folder, 'tables.tex'), tableTex(summary, captionNote(experiment)))
   const { PdfWriter } = await import('./pdf.ts')
   const pdfs = new PdfWriter()
-  const plots = plotsIn(page)
+  const plots = plotsIn(html)
   pdfs.findFonts(plots.values())
   for (const [file, svg] of plots) {
     writeFileSync(join(plotFolder, file), svg)
     writeFileSync(join(plotFolder, file.replace(/svg$/, 'pdf')), await pdfs.draw(svg))
   }
-  return { aside, missingLetters: [...pdfs.missing].join('') }
+  return { aside: backupDir, missingLetters: [...pdfs.missing].join('') }
 }
 
-function written(folder: string, file: string, text: string): ResultFile {
+function writeResultFile(folder: string, file: string, text: string): ResultFile {
   writeFileSync(join(folder, basename(file)), text)
   return { file, bytes: Buffer.byteLength(text), sha256: hash('sha256', text) }
 }

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 
 export type Variables = Record<string, string>
 
-export interface Ran {
+export interface ExecResult {
   code: number
   stdout: string
   stderr: string
@@ -11,7 +11,7 @@ export interface Ran {
 
 const TIMEOUT_MS = 1_800_000
 
-export function run([program = '', ...args]: string[], timeoutMs: number = TIMEOUT_MS): Promise<Ran> {
+export function run([program = '', ...args]: string[], timeoutMs: number = TIMEOUT_MS): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
     const options = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 2 ** 26 } as const
     const child = execFile(program, args, options, (error, stdout, stderr) => {

@@ -15,10 +15,10 @@ export class Containerd {
 
   private constructor(folder: string) {
     this.#folder = folder
-    // In a PID namespace, all containers end with this process.
-    const apart = ['--pdeathsig', 'KILL', 'unshare', '-mpf', '--mount-proc', '--kill-child', 'tini', '--']
+    // Because of the PID namespace, all containers die with this process.
+    const isolationArgs = ['--pdeathsig', 'KILL', 'unshare', '-mpf', '--mount-proc', '--kill-child', 'tini', '--']
     const script = 'mount -t tmpfs run /run && exec containerd -c config.toml -a "$PWD/sock" --root "$PWD/root"'
-    this.#process = spawn('setpriv', [...apart, 'sh', '-c', script], { cwd: folder, stdio: 'ignore' })
+    this.#process = spawn('setpriv', [...isolationArgs, 'sh', '-c', script], { cwd: folder, stdio: 'ignore' })
   }
 
   static async start(folder: string): Promise<Containerd> {
@@ -33,7 +33,7 @@ export class Containerd {
     return ['ctr', '--address', join(this.#folder, 'sock'), ...args]
   }
 
-  /** Starts a container on the host's loopback, and returns its name. */
+  /** Starts a container with host networking, and returns its name. */
   async run(flags: string[], image: string, argv: string[] = []): Promise<string> {
     const name = `rootless-${randomUUID().slice(0, 8)}`
     this.#containers.push(name)
@@ -48,7 +48,7 @@ export class Containerd {
     return join(this.#folder, `${name}.log`)
   }
 
-  /** The words before a command that is to run in a container. */
+  /** The argv prefix that runs a command in a container. */
   enter(name: string): string[] {
     return this.ctr('task', 'exec', '--fifo-dir', this.#folder, '--exec-id', randomUUID(), name)
   }

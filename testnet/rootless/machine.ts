@@ -1,34 +1,35 @@
-/** A machine of a test, used through its shell. */
+/** A machine that a test controls by running commands on it. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { assignments, output, type Ran, run, type Variables } from './command.ts'
+import { assignments, output, type ExecResult, run, type Variables } from './command.ts'
 
-export interface MachinePlace {
+export interface TestMachineSpec {
   name: string
   uid: number
   /** Its home directory, as the test sees it. */
   home: string
-  /** The working directory of its commands, which has the same path for the test. */
+  /** The working directory of its commands. The test sees it at the same path. */
   project: string
   env: Variables
-  /** The words before a command that is to run there. */
+  /** Returns the argv prefix that runs a command on this machine. */
   enter: () => string[]
 }
 
 export class TestMachine {
-  readonly place: MachinePlace
+  /** The machine's user, directories and environment. */
+  readonly place: TestMachineSpec
 
-  constructor(place: MachinePlace) {
+  constructor(place: TestMachineSpec) {
     this.place = place
   }
 
   /** A command line for the test's host that runs `argv` on this machine. */
-  command(argv: string[], more: Variables = {}): string[] {
+  command(argv: string[], extraEnv: Variables = {}): string[] {
     const { enter, project, env } = this.place
-    return [...enter(), 'env', '-i', '-C', project, ...assignments({ ...env, ...more }), ...argv]
+    return [...enter(), 'env', '-i', '-C', project, ...assignments({ ...env, ...extraEnv }), ...argv]
   }
 
-  swarm(...args: string[]): Promise<Ran> {
+  swarm(...args: string[]): Promise<ExecResult> {
     return run(this.command(['swarm', ...args]))
   }
 
@@ -46,7 +47,7 @@ export class TestMachine {
     return this
   }
 
-  /** Lets the other machine run jobs here. Both nodes have to run. */
+  /** Lets the other machine run jobs on this one. Both nodes must be running. */
   async invite(friend: TestMachine): Promise<void> {
     const text = await this.ok('invite', friend.place.name)
     await friend.ok('join', /swarm-friend-\w+/.exec(text)?.[0] ?? text)

@@ -1,4 +1,4 @@
-/** Reserves ports of this host, so that tests can run at the same time. */
+/** Reserves blocks of ports on this host, so that tests can run in parallel. */
 import { randomInt } from 'node:crypto'
 import { createServer, type Server } from 'node:net'
 import { TestnetError } from '../local/command.ts'
@@ -8,7 +8,10 @@ const FIRST_PORT = 12_000
 const BLOCKS = 40
 const PORTS_PER_BLOCK = 200
 
-/** Ports that no other block has. An abstract socket is the reservation, so it also ends if this process is killed. */
+/**
+ * An exclusive block of ports. The reservation is an abstract Unix socket, so it is released even if this process is
+ * killed.
+ */
 export class PortBlock {
   readonly #reservation: Server
   readonly #first: number
@@ -16,7 +19,7 @@ export class PortBlock {
 
   /** @throws TestnetError ERR_TESTNET_PORTS if all blocks are reserved */
   constructor() {
-    // A killed test can leave nodes that still listen, so the search does not always begin at the same block.
+    // Start at a random block, since a killed test can leave nodes that are still listening.
     const start = randomInt(BLOCKS)
     for (let step = 0; step < BLOCKS; step++) {
       this.#first = FIRST_PORT + ((start + step) % BLOCKS) * PORTS_PER_BLOCK
@@ -26,7 +29,7 @@ export class PortBlock {
     throw new TestnetError('ERR_TESTNET_PORTS', `all ${BLOCKS} blocks of ports are reserved: run fewer tests at once`)
   }
 
-  /** Returns the first of `count` consecutive ports. At the end of the block, it begins again. */
+  /** Returns the first of `count` consecutive ports. Wraps around at the end of the block. */
   take(count = 1): number {
     if (this.#next + count > PORTS_PER_BLOCK) this.#next = 0
     const port = this.#first + this.#next

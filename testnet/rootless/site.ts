@@ -1,4 +1,7 @@
-/** Machines on this host's loopback that run the clone's code: as root, as unprivileged users and in containers. */
+/**
+ * A site is a set of test machines on this host's loopback interface. They run this clone's code as root, as
+ * unprivileged users or in containers.
+ */
 import { chmodSync, existsSync, mkdtempSync } from 'node:fs'
 import { mkdir, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -7,7 +10,7 @@ import { Watchdog } from '../local/watchdog.ts'
 import { output, type Variables } from './command.ts'
 import { Containerd } from './containerd.ts'
 import { setUpHome } from './home.ts'
-import { TestMachine, type MachinePlace } from './machine.ts'
+import { TestMachine, type TestMachineSpec } from './machine.ts'
 import { PortBlock } from './port-block.ts'
 
 export const CLONE = join(import.meta.dirname, '../..')
@@ -15,25 +18,25 @@ const PORTS_PER_MACHINE = 10
 
 export interface MachineOptions {
   env?: Variables
-  /** By default 0 in a container, and otherwise one that has no account. */
+  /** Defaults to 0 in a container, and otherwise to a uid that has no account. */
   uid?: number
-  /** Whether `swarm setup` has yet to run there. */
+  /** If true, the home directory stays empty, as before `swarm setup`. */
   isBare?: boolean
 }
 
-/** What this host lacks for a site. */
+/** The prerequisites for a site that this host lacks. */
 export function siteMissing(): string[] {
   const programs = ['containerd', 'tini', 'python3'].filter((name) => !existsSync(`/usr/bin/${name}`))
   return process.getuid?.() === 0 ? programs : ['root', ...programs]
 }
 
 export class Site {
-  // Not TMPDIR, which other users may be unable to enter.
+  // Avoid TMPDIR, which other users may be unable to access.
   readonly folder = mkdtempSync('/var/tmp/site-')
-  /** All machines can read it. */
+  /** A directory that all machines can read. */
   readonly shared = join(this.folder, 'shared')
   readonly ports = new PortBlock()
-  readonly #code = join(this.folder, 'code')
+  readonly #codeDir = join(this.folder, 'code')
   readonly #machines: TestMachine[] = []
   readonly #watchdog = new Watchdog()
   #containerd: Promise<Containerd> | undefined
@@ -47,12 +50,12 @@ export class Site {
     return (this.#containerd ??= Containerd.start(mkdtempSync(join(this.folder, 'containerd-'))))
   }
 
-  /** The settings of one more node, which keep it on loopback. */
+  /** Allocates ports for a new node, and returns settings that keep it on loopback. */
   settings(name: string): Variables {
     const port = this.ports.take(PORTS_PER_MACHINE)
-    const installers = Object.entries(process.env).filter(([key]) => /^(PIP_|UV_|SSL_CERT_|NODE_EXTRA_CA)/.test(key))
+    const installerEnv = Object.entries(process.env).filter(([key]) => /^(PIP_|UV_|SSL_CERT_|NODE_EXTRA_CA)/.test(key))
     return {
-      ...(Object.fromEntries(installers) as Variables),
+      ...(Object.fromEntries(installerEnv) as Variables),
       SWARM_NAME: name,
       SWARM_NETWORK: basename(this.folder).toLowerCase(),
       SWARM_PROFILE: 'testnet',
@@ -64,43 +67,45 @@ export class Site {
     }
   }
 
-  /** Root on this host, with the environments and the copy of Swarm's files that it has already. */
+  /**
+   * Adds a machine that runs as root on this host, and reuses root's existing environments and copy of Swarm's files.
+   */
   async root(name: string, { env }: Pick<MachineOptions, 'env'> = {}): Promise<TestMachine> {
-    const place = await this.#place(name, { uid: 0, isBare: true })
-    const own = {
+    const spec = await this.#prepareMachine(name, { uid: 0, isBare: true })
+    const rootEnv = {
       PATH: `${CLONE}/scripts:${process.env['PATH'] ?? ''}`,
       XDG_DATA_HOME: join(defaultDataDir(), '..'),
       XDG_STATE_HOME: join(stateDir(), '..'),
-      SWARM_DATA_DIR: join(place.home, '.local/share/swarm')
+      SWARM_DATA_DIR: join(spec.home, '.local/share/swarm')
     }
-    return this.#add({ ...place, env: { ...place.env, ...own, ...env }, enter: () => [] })
+    return this.#add({ ...spec, env: { ...spec.env, ...rootEnv, ...env }, enter: () => [] })
   }
 
-  /** A user without any privilege or subordinate ids. */
+  /** Adds a machine that runs as an unprivileged user with no subordinate IDs. */
   async user(name: string, options: MachineOptions = {}): Promise<TestMachine> {
-    // The number of a reserved port is also a uid that no other site has.
-    const place = await this.#place(name, { uid: this.ports.take(), ...options })
-    // The clone may be in a directory that only root can enter.
-    const mount = ['unshare', '-m', 'sh', '-c', 'mount --bind "$0" "$1" && shift && exec "$@"', CLONE, this.#code]
-    return this.#add({ ...place, enter: () => [...mount, ...asUser(place.uid)] })
+    // A reserved port number doubles as a uid that no other site uses.
+    const spec = await this.#prepareMachine(name, { uid: this.ports.take(), ...options })
+    // Bind-mount the clone, since it may be in a directory that only root can access.
+    const mount = ['unshare', '-m', 'sh', '-c', 'mount --bind "$0" "$1" && shift && exec "$@"', CLONE, this.#codeDir]
+    return this.#add({ ...spec, enter: () => [...mount, ...asUser(spec.uid)] })
   }
 
   /**
-   * A container with this host's programs, no tun and a /dev/shm of 64 MiB.
-   * @param flags for `ctr run`, such as `--cpus` and `--memory-limit`
+   * Adds a container with this host's programs, no TUN device and a 64 MiB /dev/shm.
+   * @param flags extra flags for `ctr run`, such as `--cpus` and `--memory-limit`
    */
   async container(name: string, options: MachineOptions = {}, flags: string[] = []): Promise<TestMachine> {
-    const place = await this.#place(name, options, '/root')
+    const spec = await this.#prepareMachine(name, options, '/root')
     const rootfs = join(this.folder, name, 'rootfs')
     await mkdir(rootfs)
     await output(['install', '-d', '-m', '1777', join(rootfs, 'tmp'), join(rootfs, 'var/tmp')])
     for (const link of ['bin', 'sbin', 'lib', 'lib64']) await symlink(`usr/${link}`, join(rootfs, link))
     const mounts = [
       ...['/usr', '/etc', '/opt'].flatMap((path) => bind(path, path, 'ro')),
-      ...bind(CLONE, this.#code, 'ro'),
+      ...bind(CLONE, this.#codeDir, 'ro'),
       ...bind(this.shared, this.shared, 'ro'),
-      ...bind(place.home, '/root', 'rw'),
-      ...bind(place.project, place.project, 'rw'),
+      ...bind(spec.home, '/root', 'rw'),
+      ...bind(spec.project, spec.project, 'rw'),
       ...CGROUP_MOUNT
     ]
     const containerd = await this.containerd()
@@ -109,24 +114,28 @@ export class Site {
       'sleep',
       'infinity'
     ])
-    return this.#add({ ...place, enter: () => [...containerd.enter(id), ...asUser(place.uid)] })
+    return this.#add({ ...spec, enter: () => [...containerd.enter(id), ...asUser(spec.uid)] })
   }
 
-  async #place(name: string, options: MachineOptions, homeSeenAt?: string): Promise<Omit<MachinePlace, 'enter'>> {
+  async #prepareMachine(
+    name: string,
+    options: MachineOptions,
+    homeInMachine?: string
+  ): Promise<Omit<TestMachineSpec, 'enter'>> {
     const { uid = 0, isBare = false } = options
     const home = join(this.folder, name, 'home')
     const project = join(this.folder, name, 'project')
-    const HOME = homeSeenAt ?? home
-    const env = { HOME, PATH: `${this.#code}/scripts:/usr/bin:/bin`, ...this.settings(name), ...options.env }
-    for (const path of [this.#code, this.shared, project]) await mkdir(path, { recursive: true })
+    const HOME = homeInMachine ?? home
+    const env = { HOME, PATH: `${this.#codeDir}/scripts:/usr/bin:/bin`, ...this.settings(name), ...options.env }
+    for (const path of [this.#codeDir, this.shared, project]) await mkdir(path, { recursive: true })
     await mkdir(home, { mode: 0o700 })
     if (!isBare) await setUpHome(home, HOME)
     await output(['chown', '-hR', `${uid}:${uid}`, home, project])
     return { name, uid, home, project, env }
   }
 
-  #add(place: MachinePlace): TestMachine {
-    const machine = new TestMachine(place)
+  #add(spec: TestMachineSpec): TestMachine {
+    const machine = new TestMachine(spec)
     this.#machines.push(machine)
     this.#watchdog.add(machine.command(['swarm', 'stop', '--force']))
     return machine
@@ -141,7 +150,7 @@ export class Site {
   }
 }
 
-/** Docker and Kubernetes show a container its cgroup; `ctr` does so only on request. */
+/** Docker and Kubernetes mount a container's cgroup by default; `ctr` does so only on request. */
 export const CGROUP_MOUNT = ['--mount', 'type=cgroup,src=cgroup,dst=/sys/fs/cgroup,options=ro']
 
 function bind(from: string, to: string, mode: 'ro' | 'rw'): string[] {

@@ -14,7 +14,7 @@ import type { Tunnel } from './net/routes.ts'
 import type { Traffic } from './net/traffic.ts'
 import type { Change, LoadedModules } from './scenario/modules.ts'
 import { Purpose, Stream } from './math/random.ts'
-import { PLAIN_PLACE, type Scenario } from './scenario/scenario.ts'
+import { UNCONSTRAINED_NODE, type Scenario } from './scenario/scenario.ts'
 
 /** Keeps every value, in the order in which they came. */
 export class RawRecorder implements Recorder {
@@ -207,7 +207,7 @@ export function testScenario(nodes: number, own: Partial<Scenario> = {}): Scenar
     level: 'S',
     seed: 1,
     phases: { initMs: 0, transitionMs: 0, measureMs: 60_000 },
-    population: [{ name: 'node', count: nodes, ...PLAIN_PLACE }],
+    population: [{ name: 'node', count: nodes, ...UNCONSTRAINED_NODE }],
     churn: [],
     network: { latency: { type: 'constant', ms: 50 }, loss: 0 },
     protocol: { kad: { ...KAD_DHT }, gossip: { ...GOSSIPSUB } },

@@ -8,12 +8,13 @@ import { durationMs, type Scenario } from './scenario/scenario.ts'
 import type { TraceListener } from './world.ts'
 
 /**
- * The first difference between two runs of one scenario and seed. An entry is undefined if its run had no more entries.
+ * The first difference between two runs with the same scenario and seed. `first` or `second` is undefined if that run
+ * had no more trace entries.
  */
 export interface Divergence {
   atMs: number
   node: number
-  /** Kind of the event or fact. `metric NAME` if all events were the same and a metric differs. */
+  /** The kind of the trace entry, or `metric NAME` if all entries matched but a metric differs. */
   name: string
   first: TraceEntry | undefined
   second: TraceEntry | undefined
@@ -21,25 +22,25 @@ export interface Divergence {
 
 export interface DeterminismReport {
   events: number
-  /** Of the first run. */
+  /** The first run's trace hash. */
   traceHash: string
   divergence: Divergence | undefined
 }
 
-/** Options of both runs. `parts` is a function, because each run needs parts of its own. */
+/** Options for both runs. `parts` is a factory, because each run needs its own instances. */
 export type DeterminismOptions = Pick<SimulateOptions, 'modules' | 'schedule' | 'signal' | 'onProgress' | 'untilMs'> & {
   parts?: () => readonly Part[]
 }
 type Part = Extract<NonNullable<SimulateOptions['parts']>, readonly unknown[]>[number]
 
-/** @throws what `simulate` throws */
+/** @throws the same errors as `simulate` */
 export async function checkDeterminism(
   scenario: Scenario,
   seed: number,
   options: DeterminismOptions = {}
 ): Promise<DeterminismReport> {
   const modules = options.modules ?? (await loadModules(scenario.modules))
-  const logs = [new Log(), new Log()] as const
+  const logs = [new TraceBuffer(), new TraceBuffer()] as const
   const [a, b] = logs.map((listener) => new Run(scenario, seed, { ...options, modules, listener })) as [Run, Run]
   const endMs = Math.min(durationMs(scenario), options.untilMs ?? Infinity)
   const slices = new Slices(a)
@@ -57,26 +58,30 @@ export async function checkDeterminism(
   const metric = differingMetric(first.metrics, second.metrics)
   const difference = compare(logs[0], logs[1], a)
   const divergence =
-    difference ?? (metric === undefined ? undefined : { ...METRIC, atMs: first.endedMs, name: `metric ${metric}` })
+    difference ??
+    (metric === undefined ? undefined : { ...METRIC_DIVERGENCE_FIELDS, atMs: first.endedMs, name: `metric ${metric}` })
   return { events: first.events, traceHash: first.traceHash, divergence }
 }
 
-/** One line for people: when, where and what differs. */
+/** Describes a divergence in one line: when, where and what differs. */
 export function describeDivergence({ atMs, node, name, first, second }: Divergence): string {
-  const values = (entry: TraceEntry | undefined): string =>
+  const describeEntry = (entry: TraceEntry | undefined): string =>
     entry === undefined ? 'nothing' : `${entry.name} at ${entry.atMs} ms, node ${entry.node}, ${entry.values.join(' ')}`
   if (first === undefined && second === undefined) return `the same events, and a different ${name}`
-  return `first difference at ${atMs} ms, node ${node}, ${name}: one run had ${values(first)}; the other ${values(second)}`
+  return `first difference at ${atMs} ms, node ${node}, ${name}: one run had ${describeEntry(first)}; the other ${describeEntry(second)}`
 }
 
-const METRIC = { node: -1, first: undefined, second: undefined }
+const METRIC_DIVERGENCE_FIELDS = { node: -1, first: undefined, second: undefined }
 
-/** Numbers of one entry: kind (negative for a fact), node, two values, time. */
-const WIDTH = 5
+/**
+ * The count of numbers per entry: kind, node, two values and time. The kind is negative for a fact, which is a traced
+ * value rather than an event.
+ */
+const ENTRY_WIDTH = 5
 
-/** The entries of one run since the last `clear`, in one array. */
-class Log implements TraceListener {
-  values = new Float64Array(WIDTH * 4_096)
+/** One run's trace entries since the last `clear`, packed into one array. */
+class TraceBuffer implements TraceListener {
+  values = new Float64Array(ENTRY_WIDTH * 4_096)
   length = 0
 
   event(atMs: number, kind: number, node: number, a: number, b: number): void {
@@ -91,9 +96,9 @@ class Log implements TraceListener {
     this.length = 0
   }
 
-  entry(at: number, run: Run): TraceEntry | undefined {
-    if (at >= this.length) return undefined
-    const [kind, node, a, b, atMs] = this.values.subarray(at, at + WIDTH) as unknown as [
+  entry(offset: number, run: Run): TraceEntry | undefined {
+    if (offset >= this.length) return undefined
+    const [kind, node, a, b, atMs] = this.values.subarray(offset, offset + ENTRY_WIDTH) as unknown as [
       number,
       number,
       number,
@@ -116,18 +121,19 @@ class Log implements TraceListener {
     values[length + 2] = a
     values[length + 3] = b
     values[length + 4] = atMs
-    this.length = length + WIDTH
+    this.length = length + ENTRY_WIDTH
   }
 }
 
-function compare(a: Log, b: Log, run: Run): Divergence | undefined {
+function compare(a: TraceBuffer, b: TraceBuffer, run: Run): Divergence | undefined {
   const length = Math.max(a.length, b.length)
-  let at = 0
-  while (at < length && at < a.length && at < b.length && Object.is(a.values[at], b.values[at])) at++
-  if (at >= length) return undefined
-  const begin = at - (at % WIDTH)
-  const first = a.entry(begin, run)
-  const second = b.entry(begin, run)
+  let offset = 0
+  while (offset < length && offset < a.length && offset < b.length && Object.is(a.values[offset], b.values[offset]))
+    offset++
+  if (offset >= length) return undefined
+  const entryOffset = offset - (offset % ENTRY_WIDTH)
+  const first = a.entry(entryOffset, run)
+  const second = b.entry(entryOffset, run)
   const earlier = (second === undefined || (first?.atMs ?? Infinity) <= second.atMs ? first : second) as TraceEntry
   const { atMs, node, name } = earlier
   return { atMs, node, name, first, second }

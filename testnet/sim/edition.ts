@@ -1,9 +1,10 @@
 /**
- * Later versions correct metrics and add new ones, while the traces stay the same. A manifest names the edition of its
- * metrics, so that `sim verify` can work them out as they were.
+ * The version ("edition") of the metric definitions. Later editions fix metrics and add new ones, while the traces stay
+ * the same. A manifest records its edition, so that `sim verify` can compute the metrics the same way.
  *
- * - Edition 1 has no name in its manifests. `gossip_latency` and `gossip_hops` also counted nodes that came back after a
- *   message was published, intervals began with two runs, and jobs of equal length were called short ones.
+ * - Edition 1 is implied by a manifest without an edition. `gossip_latency` and `gossip_hops` also counted nodes that
+ *   rejoined after a message was published, confidence intervals needed only two runs, and the short-job warning also
+ *   applied to jobs of equal length.
  * - Edition 2 is the current one.
  */
 import type { MetricValues } from './metrics/values.ts'
@@ -14,18 +15,20 @@ export type Edition = 1 | 2
 export const EDITION: Edition = 2
 
 /** Metrics that edition 1 does not have. */
-const ADDED: ReadonlySet<string> = new Set(['record_first_time'])
+const METRICS_ADDED_IN_EDITION_2: ReadonlySet<string> = new Set(['record_first_time'])
 
 /** Leaves out the metrics that an edition does not have. */
 export function metricsOf(edition: Edition, values: MetricValues): MetricValues {
   if (edition === EDITION) return values
-  const old = <V>(all: Record<string, V>): Record<string, V> =>
-    Object.fromEntries(Object.entries(all).filter(([name]) => !ADDED.has(name.split('/')[0] as string)))
+  const withoutAdded = <V>(byName: Record<string, V>): Record<string, V> =>
+    Object.fromEntries(
+      Object.entries(byName).filter(([name]) => !METRICS_ADDED_IN_EDITION_2.has(name.split('/')[0] as string))
+    )
   return {
     ...values,
-    counters: old(values.counters),
-    distributions: old(values.distributions),
-    series: old(values.series),
-    ratios: old(values.ratios)
+    counters: withoutAdded(values.counters),
+    distributions: withoutAdded(values.distributions),
+    series: withoutAdded(values.series),
+    ratios: withoutAdded(values.ratios)
   }
 }

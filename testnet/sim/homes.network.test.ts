@@ -2,8 +2,8 @@
 import test from 'ava'
 import { simulate } from './run.ts'
 import { testScenario } from './_world.ts'
-import { type NodeClass, PLAIN_PLACE, type WorkloadSpec } from './scenario/scenario.ts'
-import { PLAIN_JOBS } from './workload/jobs.ts'
+import { type NodeClass, UNCONSTRAINED_NODE, type WorkloadSpec } from './scenario/scenario.ts'
+import { DEFAULT_JOBS_SPEC } from './workload/jobs.ts'
 
 const MINUTE_MS = 60_000
 const GPU = { model: 'a100', vramMib: 80_000, units: 1, microPerGpuHour: 1 }
@@ -11,8 +11,8 @@ const GPU = { model: 'a100', vramMib: 80_000, units: 1, microPerGpuHour: 1 }
 /** Runs public nodes, and others behind routers, for ten minutes. */
 async function run(publics: number, home: Partial<NodeClass>, workload: WorkloadSpec) {
   const population = [
-    { ...PLAIN_PLACE, name: 'public', count: publics },
-    { ...PLAIN_PLACE, name: 'home', count: 40, ...home }
+    { ...UNCONSTRAINED_NODE, name: 'public', count: publics },
+    { ...UNCONSTRAINED_NODE, name: 'home', count: 40, ...home }
   ]
   const phases = { initMs: MINUTE_MS, transitionMs: MINUTE_MS, measureMs: 10 * MINUTE_MS }
   const { metrics, violations } = await simulate(testScenario(1, { population, workload, phases }), 1)
@@ -28,7 +28,7 @@ test('gossip reaches nodes behind routers over relays, and nobody if there is no
 })
 
 test('members of a job mesh directly, over relays or not at all, as their routers allow', async (t) => {
-  const jobs = { ...PLAIN_JOBS, everyMs: 20_000, nodes: { least: 2, most: 2 } }
+  const jobs = { ...DEFAULT_JOBS_SPEC, everyMs: 20_000, nodes: { least: 2, most: 2 } }
   const easy = await run(5, { nat: 'easy', gpu: GPU }, { jobs })
   t.like(easy, { direct_rate: 1, relayed_rate: 0, job_completion: 1, violations: [] })
   t.is(easy['member_pairs_direct'], easy['member_pairs'])

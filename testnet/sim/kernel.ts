@@ -1,13 +1,13 @@
 /**
- * The clock and event queue of a run: a hierarchical timing wheel over typed arrays. Time is whole milliseconds in a
- * double, so it goes on beyond 2^32. Events run by time and then by when they were scheduled, so the same calls give
- * the same order.
+ * The clock and event queue of a run: a hierarchical timing wheel over typed arrays. Time is an integer number of
+ * milliseconds in a double, so it can exceed 2^32. Events run in order of time, then in order of scheduling, so runs
+ * are deterministic.
  *
  * The wheel has three levels of 1,024 slots. A slot of the lowest level is one millisecond, a slot of the second is a
  * block of 2^10 ms, and a slot of the third is a block of 2^20 ms (17 minutes). Each level covers one block of the
- * level above; events beyond the third level (2^30 ms, 12.4 days) wait in a list. Blocks are aligned, and a slot
- * receives the events that waited above it before any event is put into it directly, so the order within a slot is the
- * order of scheduling.
+ * level above; events beyond the third level (2^30 ms, 12.4 days) wait in an overflow list. Blocks are aligned, and
+ * events cascade into a slot from the level above before any event is inserted directly, so each slot stays in
+ * scheduling order.
  */
 
 const BITS = 10
@@ -26,33 +26,33 @@ const NODE = 1
 const A = 2
 const B = 3
 const NEXT = 4
-/** Where the time stands if the same memory is read as doubles. */
+/** The offset of an event's time when the same memory is read as doubles. */
 const TIME = 3
 
-/** Called for each event with its kind, its node and two numbers of its own. */
+/** Called for each event with its kind, its node and its two payload numbers. */
 export type Handler = (kind: number, node: number, a: number, b: number) => void
 
 export class Kernel {
   /** Virtual milliseconds since the run began. */
   now = 0
-  /** Events that have run. */
+  /** The number of events that have run. */
   events = 0
-  /** Events that wait. */
+  /** The number of events that are still queued. */
   pending = 0
 
   /**
-   * All events, by place. The upper half of an event's first word is its generation. It grows whenever the place is
-   * reused, so an old handle cancels nothing.
+   * The storage of all events. The upper half of an event's first word is its generation, which is incremented whenever
+   * the entry is reused, so a stale handle cancels nothing.
    */
   #words = new Int32Array(0)
   #times = new Float64Array(0)
-  #free = NONE
-  /** Places from this one on were never used. */
+  #freeListHead = NONE
+  /** The high-water mark: entries from this index on have never been used. */
   #used = 0
   /** The first and the last event of each slot. */
   #slotEnds = new Int32Array((OVERFLOW + 1) * 2).fill(NONE)
-  #filled = new Uint32Array((LEVELS * SLOTS) / 32)
-  /** Beginning and end of the current block of each level. */
+  #filledSlotBits = new Uint32Array((LEVELS * SLOTS) / 32)
+  /** The start and end times of the current block of each level. */
   #begin0 = 0
   #begin1 = 0
   #begin2 = 0
@@ -65,7 +65,7 @@ export class Kernel {
     this.#grow(Math.max(1, capacity))
   }
 
-  /** Memory of the queue. */
+  /** The queue's memory use in bytes. */
   get bytes(): number {
     return this.#words.length * 4 + (OVERFLOW + 1) * 8
   }
@@ -75,20 +75,20 @@ export class Kernel {
    * @returns a handle for `cancel`
    */
   at(timeMs: number, kind: number, node = 0, a = 0, b = 0): number {
-    const place = this.#free === NONE ? this.#unused() : this.#free
+    const eventIndex = this.#freeListHead === NONE ? this.#allocate() : this.#freeListHead
     const words = this.#words
-    const first = place * WORDS
-    if (place === this.#free) this.#free = words[first + NEXT] as number
-    const generation = (words[first] as number) & ~KIND_MASK
-    words[first] = generation | kind
-    words[first + NODE] = node
-    words[first + A] = a
-    words[first + B] = b
+    const base = eventIndex * WORDS
+    if (eventIndex === this.#freeListHead) this.#freeListHead = words[base + NEXT] as number
+    const generation = (words[base] as number) & ~KIND_MASK
+    words[base] = generation | kind
+    words[base + NODE] = node
+    words[base + A] = a
+    words[base + B] = b
     const at = timeMs > this.now ? timeMs : this.now
-    this.#times[place * (WORDS / 2) + TIME] = at
-    this.#put(place, at)
+    this.#times[eventIndex * (WORDS / 2) + TIME] = at
+    this.#insert(eventIndex, at)
     this.pending++
-    return place * 65_536 + (generation >>> 16)
+    return eventIndex * 65_536 + (generation >>> 16)
   }
 
   /** Schedules an event `delayMs` from now. */
@@ -98,45 +98,45 @@ export class Kernel {
 
   /** Cancels an event. @returns false if it has run or was cancelled before */
   cancel(handle: number): boolean {
-    const place = Math.floor(handle / 65_536)
-    const word = this.#words[place * WORDS]
+    const eventIndex = Math.floor(handle / 65_536)
+    const word = this.#words[eventIndex * WORDS]
     if (word === undefined || word >>> 16 !== handle % 65_536 || (word & KIND_MASK) === 0) return false
-    this.#words[place * WORDS] = word & ~KIND_MASK
+    this.#words[eventIndex * WORDS] = word & ~KIND_MASK
     this.pending--
     return true
   }
 
   /** Runs all events up to and including `endMs`, and sets the clock to `endMs`. */
-  run(endMs: number, handle: Handler): void {
+  run(endMs: number, handler: Handler): void {
     for (;;) {
       const slot = this.now - this.#begin0
-      this.#drain(slot, handle)
+      this.#drain(slot, handler)
       const next = this.#nextSlot(0, slot + 1)
-      const then = next === NONE ? this.#nextBlock() : this.#begin0 + next
-      if (then > endMs || then === Infinity) break
-      this.#advance(then)
+      const nextTimeMs = next === NONE ? this.#nextBlock() : this.#begin0 + next
+      if (nextTimeMs > endMs || nextTimeMs === Infinity) break
+      this.#advance(nextTimeMs)
     }
     if (endMs !== Infinity && endMs > this.now) this.#advance(endMs)
   }
 
   /** Runs the events of the slot that is due, including those that are added to it meanwhile. */
-  #drain(slot: number, handle: Handler): void {
+  #drain(slot: number, handler: Handler): void {
     const ends = this.#slotEnds
-    for (let place = ends[slot * 2] as number; place !== NONE; place = ends[slot * 2] as number) {
+    for (let eventIndex = ends[slot * 2] as number; eventIndex !== NONE; eventIndex = ends[slot * 2] as number) {
       const words = this.#words
-      const first = place * WORDS
-      const next = words[first + NEXT] as number
+      const base = eventIndex * WORDS
+      const next = words[base + NEXT] as number
       ends[slot * 2] = next
-      if (next === NONE) this.#empty(slot)
-      const kind = (words[first] as number) & KIND_MASK
-      const node = words[first + NODE] as number
-      const a = words[first + A] as number
-      const b = words[first + B] as number
-      this.#release(place)
+      if (next === NONE) this.#markEmpty(slot)
+      const kind = (words[base] as number) & KIND_MASK
+      const node = words[base + NODE] as number
+      const a = words[base + A] as number
+      const b = words[base + B] as number
+      this.#release(eventIndex)
       if (kind === 0) continue
       this.pending--
       this.events++
-      handle(kind, node, a, b)
+      handler(kind, node, a, b)
     }
   }
 
@@ -150,8 +150,13 @@ export class Kernel {
       if (found !== NONE) return begin + found * width
     }
     let earliest = Infinity
-    for (let place = this.#slotEnds[OVERFLOW * 2] as number; place !== NONE; place = this.#next(place)) {
-      if (((this.#words[place * WORDS] as number) & KIND_MASK) !== 0) earliest = Math.min(earliest, this.#timeOf(place))
+    for (
+      let eventIndex = this.#slotEnds[OVERFLOW * 2] as number;
+      eventIndex !== NONE;
+      eventIndex = this.#next(eventIndex)
+    ) {
+      if (((this.#words[eventIndex * WORDS] as number) & KIND_MASK) !== 0)
+        earliest = Math.min(earliest, this.#timeOf(eventIndex))
     }
     return earliest === Infinity ? earliest : Math.floor(earliest / SPAN[2]) * SPAN[2]
   }
@@ -174,33 +179,31 @@ export class Kernel {
   }
 
   #cascade(slot: number): void {
-    let place = this.#slotEnds[slot * 2] as number
+    let eventIndex = this.#slotEnds[slot * 2] as number
     this.#slotEnds[slot * 2] = NONE
-    this.#empty(slot)
-    while (place !== NONE) {
-      const next = this.#next(place)
-      if (((this.#words[place * WORDS] as number) & KIND_MASK) === 0) this.#release(place)
-      else this.#put(place, this.#timeOf(place))
-      place = next
+    this.#markEmpty(slot)
+    while (eventIndex !== NONE) {
+      const next = this.#next(eventIndex)
+      if (((this.#words[eventIndex * WORDS] as number) & KIND_MASK) === 0) this.#release(eventIndex)
+      else this.#insert(eventIndex, this.#timeOf(eventIndex))
+      eventIndex = next
     }
   }
 
-  #put(place: number, at: number): void {
+  #insert(eventIndex: number, at: number): void {
     const slot = this.#slotOf(at)
     const words = this.#words
     const ends = this.#slotEnds
-    words[place * WORDS + NEXT] = NONE
+    words[eventIndex * WORDS + NEXT] = NONE
     if (ends[slot * 2] === NONE) {
-      ends[slot * 2] = place
-      if (slot !== OVERFLOW) this.#filled[slot >>> 5] = (this.#filled[slot >>> 5] as number) | (1 << (slot & 31))
-    } else words[(ends[slot * 2 + 1] as number) * WORDS + NEXT] = place
-    ends[slot * 2 + 1] = place
+      ends[slot * 2] = eventIndex
+      if (slot !== OVERFLOW)
+        this.#filledSlotBits[slot >>> 5] = (this.#filledSlotBits[slot >>> 5] as number) | (1 << (slot & 31))
+    } else words[(ends[slot * 2 + 1] as number) * WORDS + NEXT] = eventIndex
+    ends[slot * 2 + 1] = eventIndex
   }
 
-  /**
-   * The slot for a time. Blocks begin at multiples of their length, so the distance from a block's beginning fits into
-   * 32 bits.
-   */
+  /** The slot for a time. Blocks start at multiples of their length, so the offset within a block fits in 32 bits. */
   #slotOf(at: number): number {
     if (at < this.#end0) return (at - this.#begin0) | 0
     if (at < this.#end1) return SLOTS + ((at - this.#begin1) >>> BITS)
@@ -208,42 +211,43 @@ export class Kernel {
     return OVERFLOW
   }
 
-  #next(place: number): number {
-    return this.#words[place * WORDS + NEXT] as number
+  #next(eventIndex: number): number {
+    return this.#words[eventIndex * WORDS + NEXT] as number
   }
 
-  #timeOf(place: number): number {
-    return this.#times[place * (WORDS / 2) + TIME] as number
+  #timeOf(eventIndex: number): number {
+    return this.#times[eventIndex * (WORDS / 2) + TIME] as number
   }
 
-  /** First filled slot of a level from `from` on, or NONE. */
+  /** The first non-empty slot of a level at or after `from`, or NONE. */
   #nextSlot(level: number, from: number): number {
     if (from >= SLOTS) return NONE
-    const first = level * (SLOTS / 32)
-    let word = first + (from >>> 5)
-    let bits = (this.#filled[word] as number) & (-1 << (from & 31))
+    const base = level * (SLOTS / 32)
+    let word = base + (from >>> 5)
+    let bits = (this.#filledSlotBits[word] as number) & (-1 << (from & 31))
     while (bits === 0) {
-      if (++word === first + SLOTS / 32) return NONE
-      bits = this.#filled[word] as number
+      if (++word === base + SLOTS / 32) return NONE
+      bits = this.#filledSlotBits[word] as number
     }
-    return (word - first) * 32 + (31 - Math.clz32(bits & -bits))
+    return (word - base) * 32 + (31 - Math.clz32(bits & -bits))
   }
 
-  #empty(slot: number): void {
-    if (slot !== OVERFLOW) this.#filled[slot >>> 5] = (this.#filled[slot >>> 5] as number) & ~(1 << (slot & 31))
+  #markEmpty(slot: number): void {
+    if (slot !== OVERFLOW)
+      this.#filledSlotBits[slot >>> 5] = (this.#filledSlotBits[slot >>> 5] as number) & ~(1 << (slot & 31))
   }
 
-  #release(place: number): void {
+  #release(eventIndex: number): void {
     const words = this.#words
-    const first = place * WORDS
-    // The next generation, without a kind.
-    words[first] = ((words[first] as number) & ~KIND_MASK) + KIND_MASK + 1
-    words[first + NEXT] = this.#free
-    this.#free = place
+    const base = eventIndex * WORDS
+    // Increment the generation and clear the kind.
+    words[base] = ((words[base] as number) & ~KIND_MASK) + KIND_MASK + 1
+    words[base + NEXT] = this.#freeListHead
+    this.#freeListHead = eventIndex
   }
 
-  /** The next place that was never used. Places are taken in order, so memory that is not needed is never touched. */
-  #unused(): number {
+  /** Allocates a never-used entry. Entries are allocated in order, so unneeded memory is never touched. */
+  #allocate(): number {
     if (this.#used * WORDS === this.#words.length) this.#grow(this.#used * 2)
     return this.#used++
   }

@@ -1,13 +1,13 @@
 /**
- * Estimates the memory that a scenario needs. One that does not fit is refused before it runs, so that it does not take
- * the machine down.
+ * Estimates the memory that a scenario needs. A scenario that does not fit is rejected up front, so that it cannot
+ * exhaust the machine's memory.
  */
 import type { ChurnSpec } from './scenario/scenario.ts'
 import { durationMs, nodeCount, type Scenario } from './scenario/scenario.ts'
 import type { Part } from './part.ts'
 import { SwarmError } from '../../protocol/errors.ts'
 
-/** The scenario does not fit into memory. The message has the estimate by part and what to do. */
+/** The scenario does not fit in memory. The message breaks down the estimate by component and suggests a fix. */
 export class MemoryError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {
     super('MemoryError', 'too-large', message, options)
@@ -15,16 +15,16 @@ export class MemoryError extends SwarmError {
 }
 
 /**
- * The world's memory for each node: arrays, random streams, access links, byte counters, and its life while the
- * schedule is drawn.
+ * The world's memory per node: arrays, random streams, access links, byte counters, and the node's temporary state
+ * while the churn schedule is generated.
  */
 const WORLD_BYTES_PER_NODE = 460
 /**
- * An event of a schedule, with the memory used while it is drawn. Measured: 94-126 MB for 284,000 events of 100,000
- * nodes.
+ * Memory per churn event, including temporary memory during generation. Measured: 94-126 MB for 284,000 events of
+ * 100,000 nodes.
  */
 const CHURN_BYTES_PER_EVENT = 260
-/** A process before it runs anything. */
+/** The baseline memory of the process. */
 const BASE_BYTES = 60e6
 
 export interface MemoryEstimate {
@@ -32,7 +32,7 @@ export interface MemoryEstimate {
   parts: Array<{ name: string; bytes: number }>
 }
 
-/** Parts without `bytesFor` count as nothing. */
+/** Simulator components (`parts`) without `bytesFor` count as 0 bytes. */
 export function estimateMemory(scenario: Scenario, parts: readonly Part[]): MemoryEstimate {
   const rows = [
     { name: 'program', bytes: BASE_BYTES },
@@ -43,7 +43,10 @@ export function estimateMemory(scenario: Scenario, parts: readonly Part[]): Memo
   return { total: rows.reduce((sum, { bytes }) => sum + bytes, 0), parts: rows }
 }
 
-/** @param freeBytes memory that may be used. @default what is free on the machine or in this process's control group */
+/**
+ * Throws a `MemoryError` if the scenario does not fit.
+ * @param freeBytes the memory that may be used. Defaults to the free memory of the machine or of this process's cgroup
+ */
 export function checkMemory(
   scenario: Scenario,
   parts: readonly Part[],
@@ -51,15 +54,15 @@ export function checkMemory(
 ): MemoryEstimate {
   const estimate = estimateMemory(scenario, parts)
   if (estimate.total <= freeBytes) return estimate
-  const rows = estimate.parts.map(({ name, bytes }) => `${name} ${size(bytes)}`).join(', ')
+  const rows = estimate.parts.map(({ name, bytes }) => `${name} ${formatBytes(bytes)}`).join(', ')
   const nodes = Math.floor((nodeCount(scenario) * freeBytes) / estimate.total)
   throw new MemoryError(
-    `scenario '${scenario.name}' needs about ${size(estimate.total)} (${rows}) and ${size(freeBytes)} are free; ` +
+    `scenario '${scenario.name}' needs about ${formatBytes(estimate.total)} (${rows}) and ${formatBytes(freeBytes)} are free; ` +
       `take about ${nodes} nodes instead of ${nodeCount(scenario)}, or a shorter run`
   )
 }
 
-/** About how many events the scenario's schedule will have. */
+/** The approximate number of events in the scenario's churn schedule. */
 function churnEvents(scenario: Scenario): number {
   return scenario.population.reduce((sum, { count, churn }) => {
     const spec = scenario.churn[churn]
@@ -77,6 +80,6 @@ function eventsPerNode(spec: ChurnSpec, lengthMs: number): number {
   }, 0)
 }
 
-function size(bytes: number): string {
+function formatBytes(bytes: number): string {
   return bytes >= 1e9 ? `${(bytes / 1e9).toFixed(1)} GB` : `${Math.ceil(bytes / 1e6)} MB`
 }

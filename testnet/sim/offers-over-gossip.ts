@@ -1,17 +1,17 @@
 /**
- * Sends the job offers of the machines over the GossipSub model, in place of the simple tree of delays that they have
- * by default.
+ * Publishes the state machines' job offers through the GossipSub model, instead of the default `TreePubSub` latency
+ * model.
  */
 import { MAX_TOPICS } from './gossip/overlay.ts'
 import type { GossipPart } from './gossip/part.ts'
 import type { OnGossip, PubSub } from './machines/pubsub.ts'
 
-/** Topics of the model that offers share; the other two are left to the workload. */
+/** The number of model topics (slots) that offers share. The other two topics are reserved for the workload. */
 const SLOTS = MAX_TOPICS - 2
-/** Publications whose receivers are remembered. An offer lives for a minute. */
-const REMEMBERED = 4_096
+/** The number of recent publications whose receivers are tracked. An offer lives for a minute. */
+const MAX_TRACKED_PUBLICATIONS = 4_096
 
-/** One publication, which may go to several topics, and who has received it. */
+/** One publication, which may span several topics, and the nodes that have received it. */
 interface Publication {
   token: number
   topics: readonly string[]
@@ -19,25 +19,25 @@ interface Publication {
 }
 
 /**
- * There is an offer topic for each combination of GPU class and region, and the model has fewer topics. So several
- * offer topics share one of the model's: a node that subscribes to another offer topic of the same slot passes an offer
- * on and does not receive it itself. That costs copies that the real network would not send, and loses nothing.
+ * There is one offer topic per combination of GPU class and region, which is more than the model supports. So several
+ * offer topics share one model topic (a slot). A node subscribed to a different offer topic in the same slot forwards
+ * an offer without receiving it. This adds copies that the real network would not send, but loses no offers.
  */
 export class GossipOffers implements PubSub {
   #gossip: GossipPart
   #slots = new Map<string, string>()
   #subscriptions = new Map<number, ReadonlySet<string>>()
   #publications = new Map<number, Publication>()
-  #next = 0
+  #nextPayloadId = 0
 
-  /** @param gossip a part that has been started */
+  /** @param gossip the gossip component, already started */
   constructor(gossip: GossipPart, onOffer: OnGossip) {
     this.#gossip = gossip
     gossip.onMessage = (node, _topic, payload) => {
       const publication = this.#publications.get(payload)
       if (publication === undefined || publication.receivers.has(node)) return
-      const own = this.#subscriptions.get(node)
-      if (own === undefined || !publication.topics.some((topic) => own.has(topic))) return
+      const subscribedTopics = this.#subscriptions.get(node)
+      if (subscribedTopics === undefined || !publication.topics.some((topic) => subscribedTopics.has(topic))) return
       publication.receivers.add(node)
       onOffer(node, publication.token)
     }
@@ -56,9 +56,9 @@ export class GossipOffers implements PubSub {
   }
 
   publish(from: number, topics: readonly string[], bytes: number, token: number): void {
-    const payload = this.#next++ & 0x3fffffff
+    const payload = this.#nextPayloadId++ & 0x3fffffff
     this.#publications.set(payload, { token, topics, receivers: new Set([from]) })
-    if (this.#publications.size > REMEMBERED) {
+    if (this.#publications.size > MAX_TRACKED_PUBLICATIONS) {
       for (const oldest of this.#publications.keys()) {
         this.#publications.delete(oldest)
         break
@@ -73,8 +73,8 @@ export class GossipOffers implements PubSub {
   }
 
   #slot(topic: string): string {
-    const known = this.#slots.get(topic) ?? `offers ${this.#slots.size % SLOTS}`
-    this.#slots.set(topic, known)
-    return known
+    const slot = this.#slots.get(topic) ?? `offers ${this.#slots.size % SLOTS}`
+    this.#slots.set(topic, slot)
+    return slot
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Applies a run's schedule: nodes come and go, partitions begin and end, and the measured phase begins. Also records
- * how many nodes are online.
+ * Applies a run's schedule: node churn, network partitions, and the start of the measured phase. Also records how many
+ * nodes are online.
  */
 import { bucketMsFor } from './metrics/collector.ts'
 import type { Part } from './part.ts'
@@ -10,9 +10,9 @@ import type { RunWorld } from './world.ts'
 
 const CHANGE = 0
 const MEASURE = 1
-const CUT = 2
+const PARTITION = 2
 const HEAL = 3
-const COUNT = 4
+const COUNT_ONLINE = 4
 
 const CHANGES: readonly Change[] = ['up', 'leave', 'crash', 'hang', 'resume']
 const COUNTERS: Readonly<Record<Change, string>> = {
@@ -23,24 +23,24 @@ const COUNTERS: Readonly<Record<Change, string>> = {
   resume: 'node_resumes'
 }
 
-/** Called after each change; passes it on to the other parts. */
+/** Forwards each change to the other simulator components. */
 export interface PopulationListener {
   onChange(node: number, change: Change): void
   onPartition(isCut: boolean): void
   onMeasure(): void
 }
 
-/** The first part of every run. */
+/** The first component of every run. */
 export class PopulationPart implements Part {
   readonly name = 'churn'
   readonly kinds = 5
   readonly kindNames = ['change', 'measure', 'cut', 'heal', 'count']
   #world: RunWorld
   #listener: PopulationListener
-  #first = 0
+  #firstKind = 0
   /** Index of the schedule's next event. */
-  #next = 0
-  #online: number[] = []
+  #nextEventIndex = 0
+  #onlineByClass: number[] = []
 
   constructor(world: RunWorld, listener: PopulationListener) {
     this.#world = world
@@ -49,35 +49,35 @@ export class PopulationPart implements Part {
 
   start(_world: unknown, firstKind: number): void {
     const { kernel, scenario, online, classOf } = this.#world
-    this.#first = firstKind
-    this.#online = scenario.population.map(() => 0)
+    this.#firstKind = firstKind
+    this.#onlineByClass = scenario.population.map(() => 0)
     for (const [node, isOnline] of online.entries()) this.#addOnline(classOf[node] as number, isOnline)
-    const begin = scenario.phases.initMs + scenario.phases.transitionMs
-    if (begin === 0) this.#world.measure()
-    else kernel.at(begin, firstKind + MEASURE)
+    const measureAtMs = scenario.phases.initMs + scenario.phases.transitionMs
+    if (measureAtMs === 0) this.#world.measure()
+    else kernel.at(measureAtMs, firstKind + MEASURE)
     for (const [index, fault] of partitionsOf(scenario.faults).entries()) {
-      kernel.at(fault.atMs, firstKind + CUT, 0, index)
+      kernel.at(fault.atMs, firstKind + PARTITION, 0, index)
       kernel.at(fault.atMs + fault.forMs, firstKind + HEAL, 0, index)
     }
-    kernel.at(0, firstKind + COUNT)
+    kernel.at(0, firstKind + COUNT_ONLINE)
     this.#scheduleNext()
   }
 
   handle(kind: number, node: number, a: number, b: number): void {
     switch (kind) {
       case CHANGE:
-        return this.#change(node, CHANGES[a] as Change, b)
+        return this.#applyChange(node, CHANGES[a] as Change, b)
       case MEASURE:
         this.#world.measure()
         return this.#listener.onMeasure()
-      case CUT:
+      case PARTITION:
         this.#world.partitions.begin(a, partitionsOf(this.#world.scenario.faults)[a]?.part ?? 0)
         return this.#listener.onPartition(true)
       case HEAL:
         this.#world.partitions.end(a)
         return this.#listener.onPartition(false)
-      case COUNT:
-        return this.#count()
+      case COUNT_ONLINE:
+        return this.#recordOnlineCounts()
     }
   }
 
@@ -87,14 +87,14 @@ export class PopulationPart implements Part {
     this.#world.traffic.record(this.#world.metrics)
   }
 
-  /** Schedules the next change. Only one at a time waits in the kernel, which keeps its memory small. */
+  /** Schedules the next change. Only one is queued in the kernel at a time, to save memory. */
   #scheduleNext(): void {
-    const event = this.#world.schedule.events[this.#next++]
+    const event = this.#world.schedule.events[this.#nextEventIndex++]
     if (event === undefined) return
-    this.#world.kernel.at(event.t, this.#first + CHANGE, event.node, CHANGES.indexOf(event.event), event.identity)
+    this.#world.kernel.at(event.t, this.#firstKind + CHANGE, event.node, CHANGES.indexOf(event.event), event.identity)
   }
 
-  #change(node: number, change: Change, identity: number): void {
+  #applyChange(node: number, change: Change, identity: number): void {
     const { online, classOf, metrics } = this.#world
     const isOnline = change === 'up' || change === 'resume' ? 1 : 0
     this.#addOnline(classOf[node] as number, isOnline - (online[node] as number))
@@ -105,21 +105,21 @@ export class PopulationPart implements Part {
     this.#scheduleNext()
   }
 
-  #addOnline(index: number, by: number): void {
-    this.#online[index] = (this.#online[index] ?? 0) + by
+  #addOnline(index: number, delta: number): void {
+    this.#onlineByClass[index] = (this.#onlineByClass[index] ?? 0) + delta
   }
 
-  #count(): void {
+  #recordOnlineCounts(): void {
     const { metrics, scenario, kernel } = this.#world
     metrics.series(
       'nodes_online',
-      this.#online.reduce((sum, count) => sum + count, 0)
+      this.#onlineByClass.reduce((sum, count) => sum + count, 0)
     )
     if (scenario.population.length > 1)
       for (const [index, { name }] of scenario.population.entries())
-        metrics.series(`nodes_online/${name}`, this.#online[index] ?? 0)
+        metrics.series(`nodes_online/${name}`, this.#onlineByClass[index] ?? 0)
     const next = kernel.now + bucketMsFor(durationMs(scenario))
-    if (next <= durationMs(scenario)) kernel.at(next, this.#first + COUNT)
+    if (next <= durationMs(scenario)) kernel.at(next, this.#firstKind + COUNT_ONLINE)
   }
 }
 

@@ -6,26 +6,29 @@ import type { MetricValues } from './metrics/values.ts'
 import type { Part } from './part.ts'
 import type { LoadedModules } from './scenario/modules.ts'
 
-/** One entry of a run's trace: an event of the kernel, a fact that a part added to the hash, or a remark for people. */
+/**
+ * One entry of a run's trace: a kernel event, a fact (an outcome that a simulator component added to the trace hash),
+ * or a readable note.
+ */
 export interface TraceEntry {
   atMs: number
   node: number
   /** For example `kad.request` or `churn.change`. */
   name: string
-  /** The two numbers of an event or the value of a fact; empty for a remark. */
+  /** An event's two payload numbers, or a fact's value. Empty for a note. */
   values: number[]
-  /** The words of a remark. */
+  /** The text of a note. */
   text?: string
 }
 
 export interface SimulateOptions {
-  /** Replaces the parts that the scenario needs. */
+  /** Overrides the simulator components that the scenario would create. */
   parts?: readonly Part[] | (() => readonly Part[])
-  /** Modules that are loaded already. By default those that the scenario names are loaded. */
+  /** Preloaded modules. By default, the modules named in the scenario are loaded. */
   modules?: LoadedModules
-  /** Replaces the schedule that the scenario's churn draws. It has as many places as the scenario has nodes. */
+  /** Overrides the generated churn schedule. Its node count must match the scenario's. */
   schedule?: Schedule
-  /** Edition of the metrics. @default the current one */
+  /** The version of the metric definitions. @default the current one */
   edition?: Edition
   /** Called about every 200,000 events, and at the end. */
   onProgress?: (nowMs: number, endMs: number, events: number) => void
@@ -41,17 +44,17 @@ export interface SimulateOptions {
   memoryBytes?: number
 }
 
-/** What a run gives back. Plain data, which can be sent to another thread. */
+/** The result of a run, as plain data that can be sent to another thread. */
 export interface RunResult {
   seed: number
   metrics: MetricValues
   /** A hash over everything that happened: 64 bits as 16 hexadecimal digits. */
   traceHash: string
-  /** Events that the kernel ran. */
+  /** The number of events that the kernel ran. */
   events: number
-  /** Broken invariants. A correct run has none. */
+  /** Invariant violations. A correct run has none. */
   violations: Violation[]
-  /** How many jobs ended in the measured phase, by the cause. Empty if there were none. */
+  /** The number of jobs that ended in the measured phase, by cause. Empty if there were none. */
   ends: Record<string, number>
   /** Whether the run was stopped before its end. */
   partial: boolean

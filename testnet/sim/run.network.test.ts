@@ -6,7 +6,7 @@ import type { ChurnEvent, ChurnKind, Schedule } from './churn/schedule.ts'
 import { MemoryError } from './memory.ts'
 import { simulate, type SimulateOptions } from './run.ts'
 import type { TraceEntry } from './result.ts'
-import { type NodeClass, PLAIN_PLACE, type Scenario } from './scenario/scenario.ts'
+import { type NodeClass, UNCONSTRAINED_NODE, type Scenario } from './scenario/scenario.ts'
 
 const MINUTE_MS = 60_000
 
@@ -20,7 +20,7 @@ function churning(nodes = 60, hours = 1): Scenario {
 }
 
 function node(count: number, own: Partial<NodeClass> = {}): NodeClass {
-  return { name: 'node', count, ...PLAIN_PLACE, ...own }
+  return { name: 'node', count, ...UNCONSTRAINED_NODE, ...own }
 }
 
 /** Runs a scenario with one pinger. */

@@ -1,6 +1,6 @@
 /**
- * Runs a scenario: draws its schedule, creates its parts around one kernel, lets virtual time pass, and collects the
- * result.
+ * Runs a scenario: generates its churn schedule, creates its components (parts) around one event kernel, advances
+ * virtual time, and collects the result.
  */
 import { setImmediate as yieldToOthers } from 'node:timers/promises'
 import { scheduleOf } from './scenario/schedule.ts'
@@ -24,12 +24,12 @@ import { RunWorld, type TraceListener } from './world.ts'
 /** About how many events run between two checks of the abort signal. */
 const SLICE_EVENTS = 200_000
 /** The kernel has 16 bits for the kind of an event. */
-const KINDS = 65_536
+const MAX_EVENT_KINDS = 65_536
 
 export type { RunResult, SimulateOptions, TraceEntry } from './result.ts'
 
 /**
- * Runs a scenario to its end. The same scenario, seed and modules give the same result, whatever runs beside it.
+ * Runs a scenario to its end. The same scenario, seed and modules give the same result, even with concurrent runs.
  * @throws MemoryError before anything is created; ModuleError, ScheduleError, NetworkError or MetricError
  */
 export async function simulate(scenario: Scenario, seed: number, options: SimulateOptions = {}): Promise<RunResult> {
@@ -48,13 +48,13 @@ export async function simulate(scenario: Scenario, seed: number, options: Simula
 }
 
 /**
- * Advances a run in steps of virtual time with about as many events each. The length of the steps does not change the
- * run.
+ * Advances a run in slices of virtual time, sized to hold roughly equal numbers of events. Slice length does not affect
+ * the result.
  */
 export class Slices {
   #run: Run
   #lengthMs = 1_000
-  /** Limits a step, so that quiet hours do not lead to one very long step when busy hours follow. */
+  /** Caps the slice length, so that an idle period does not cause one huge slice when a busy period follows. */
   #maxLengthMs: number
 
   constructor(run: Run) {
@@ -62,13 +62,13 @@ export class Slices {
     this.#maxLengthMs = Math.max(1, Math.ceil(durationMs(run.world.scenario) / 200))
   }
 
-  /** Runs the next step, at most up to `endMs`. */
+  /** Runs the next slice, stopping at `endMs` at the latest. */
   next(endMs: number): void {
-    const before = this.#run.events
+    const eventsBefore = this.#run.events
     this.#run.advance(Math.min(endMs, this.#run.nowMs + this.#lengthMs))
-    const happened = this.#run.events - before
-    if (happened < SLICE_EVENTS / 2) this.#lengthMs = Math.min(this.#maxLengthMs, this.#lengthMs * 2)
-    else if (happened > SLICE_EVENTS * 2) this.#lengthMs = Math.max(1, Math.floor(this.#lengthMs / 2))
+    const sliceEvents = this.#run.events - eventsBefore
+    if (sliceEvents < SLICE_EVENTS / 2) this.#lengthMs = Math.min(this.#maxLengthMs, this.#lengthMs * 2)
+    else if (sliceEvents > SLICE_EVENTS * 2) this.#lengthMs = Math.max(1, Math.floor(this.#lengthMs / 2))
   }
 }
 
@@ -83,14 +83,14 @@ export class Run {
   #parts: readonly Part[]
   #names: KindNames
   #partOf: Part[] = []
-  #firstOf = new Uint16Array(KINDS)
+  #firstKindOf = new Uint16Array(MAX_EVENT_KINDS)
   #listener: TraceListener | undefined
   #edition: Edition
 
   /** Creates everything; no event has run yet. */
   constructor(scenario: Scenario, seed: number, options: RunOptions = {}) {
-    const own = partsOf(scenario, options)
-    checkMemory(scenario, own, options.memoryBytes)
+    const scenarioParts = partsOf(scenario, options)
+    checkMemory(scenario, scenarioParts, options.memoryBytes)
     const { modules = {}, keepTrace, edition = EDITION } = options
     this.#edition = edition
     const names = (): KindNames => this.#names
@@ -102,7 +102,7 @@ export class Run {
       scheduleFor: (regions) => scheduleFor(scenario, seed, options, regions),
       listener: this.#listener
     })
-    this.#parts = this.#withWorld(own, modules)
+    this.#parts = this.#addBuiltInParts(scenarioParts, modules)
     this.#names = new KindNames(this.#parts)
     this.#start()
   }
@@ -112,12 +112,12 @@ export class Run {
     return this.world.kernel.now
   }
 
-  /** Events that have run. */
+  /** The number of events that have run. */
   get events(): number {
     return this.world.kernel.events
   }
 
-  /** Names of its kinds of events and facts. */
+  /** The names of the run's event kinds and trace facts. */
   get names(): KindNames {
     return this.#names
   }
@@ -126,12 +126,12 @@ export class Run {
   advance(untilMs: number): void {
     const { kernel, hash } = this.world
     const partOf = this.#partOf
-    const firstOf = this.#firstOf
+    const firstKindOf = this.#firstKindOf
     const listener = this.#listener
     kernel.run(untilMs, (kind, node, a, b) => {
       hash.event(kernel.now, kind, node, a, b)
       listener?.event(kernel.now, kind, node, a, b)
-      ;(partOf[kind] as Part).handle(kind - (firstOf[kind] as number), node, a, b)
+      ;(partOf[kind] as Part).handle(kind - (firstKindOf[kind] as number), node, a, b)
     })
   }
 
@@ -152,9 +152,9 @@ export class Run {
     }
   }
 
-  #withWorld(own: readonly Part[], modules: LoadedModules): Part[] {
+  #addBuiltInParts(scenarioParts: readonly Part[], modules: LoadedModules): Part[] {
     const { world } = this
-    const toParts = {
+    const broadcastToParts = {
       onChange: (node: number, change: Change): void => {
         for (const part of this.#parts) if (part !== population) part.onChange(node, change)
       },
@@ -165,25 +165,25 @@ export class Run {
         for (const part of this.#parts) part.onMeasure?.()
       }
     }
-    const population = new PopulationPart(world, toParts)
+    const population = new PopulationPart(world, broadcastToParts)
     const { workload, observer } = modules
     return [
       population,
-      ...own,
-      ...(workload === undefined ? [] : [new RequestsPart(own, workload)]),
+      ...scenarioParts,
+      ...(workload === undefined ? [] : [new RequestsPart(scenarioParts, workload)]),
       ...(observer === undefined ? [] : [new ObserverPart(observer(), world.metrics)])
     ]
   }
 
   #start(): void {
-    let first = 1
+    let firstKind = 1
     for (const part of this.#parts) {
-      for (let kind = first; kind < first + part.kinds; kind++) {
+      for (let kind = firstKind; kind < firstKind + part.kinds; kind++) {
         this.#partOf[kind] = part
-        this.#firstOf[kind] = first
+        this.#firstKindOf[kind] = firstKind
       }
-      part.start(this.world, first)
-      first += part.kinds
+      part.start(this.world, firstKind)
+      firstKind += part.kinds
     }
   }
 }
@@ -193,12 +193,12 @@ function partsOf(scenario: Scenario, { parts, edition }: SimulateOptions): reado
   return typeof parts === 'function' ? parts() : parts
 }
 
-/** The given schedule, or the one that the scenario's churn draws. */
+/** The schedule from the options, or else one generated from the scenario's churn. */
 function scheduleFor(scenario: Scenario, seed: number, options: RunOptions, regions: Uint16Array): Schedule {
   const { schedule, modules } = options
-  const drawn = schedule ?? scheduleOf(scenario, seed, { churn: modules?.churn, regions })
-  if (drawn.nodes === nodeCount(scenario)) return drawn
+  const result = schedule ?? scheduleOf(scenario, seed, { churn: modules?.churn, regions })
+  if (result.nodes === nodeCount(scenario)) return result
   throw new ScheduleError(
-    `the schedule has ${drawn.nodes} places and scenario '${scenario.name}' has ${nodeCount(scenario)} nodes; make both the same`
+    `the schedule has ${result.nodes} places and scenario '${scenario.name}' has ${nodeCount(scenario)} nodes; make both the same`
   )
 }

@@ -11,23 +11,23 @@ export class TraceHash {
   #a = 0x243f6a88
   #b = 0x85a308d3 | 0
 
-  /** Adds an event of the kernel. */
+  /** Adds a kernel event. */
   event(atMs: number, kind: number, node: number, a: number, b: number): void {
-    this.#word(kind)
-    this.#word(node)
-    this.#word(a)
-    this.#word(b)
-    this.#time(atMs)
+    this.#addWord(kind)
+    this.#addWord(node)
+    this.#addWord(a)
+    this.#addWord(b)
+    this.#addTime(atMs)
   }
 
-  /** Adds a fact that a part reports; `value` is any number. */
+  /** Adds a fact: an outcome that a simulator component reports. `value` can be any number. */
   fact(atMs: number, kind: number, node: number, value: number): void {
-    this.#word(~kind)
-    this.#word(node)
+    this.#addWord(~kind)
+    this.#addWord(node)
     float[0] = value === 0 ? 0 : value
-    this.#word(words[0] as number)
-    this.#word(words[1] as number)
-    this.#time(atMs)
+    this.#addWord(words[0] as number)
+    this.#addWord(words[1] as number)
+    this.#addTime(atMs)
   }
 
   /** The hash so far as 16 hexadecimal digits. More can be added afterwards. */
@@ -36,14 +36,14 @@ export class TraceHash {
     return hex(this.#a ^ (this.#b >>> 7)) + hex(this.#b)
   }
 
-  /** Adds a time in whole ms, which may be beyond 2^32. */
-  #time(atMs: number): void {
+  /** Adds a time in integer ms, which may exceed 2^32. */
+  #addTime(atMs: number): void {
     const high = Math.floor(atMs / 4_294_967_296)
-    this.#word(atMs - high * 4_294_967_296)
-    if (high !== 0) this.#word(high)
+    this.#addWord(atMs - high * 4_294_967_296)
+    if (high !== 0) this.#addWord(high)
   }
 
-  #word(word: number): void {
+  #addWord(word: number): void {
     let a = Math.imul(this.#a ^ word, 0x9e3779b1)
     a = (a << 15) | (a >>> 17)
     const b = Math.imul(this.#b + a, 0x85ebca6b)

@@ -1,6 +1,6 @@
 /**
- * The state that the parts of a run share: which nodes are online, the delays between them, their access links, and
- * losses.
+ * The state shared by all simulator components in a run: which nodes are online, the latency between them, their access
+ * links, and packet loss.
  */
 import type { Schedule } from './churn/schedule.ts'
 import { Kernel } from './kernel.ts'
@@ -35,7 +35,7 @@ export interface RunWorldOptions {
   listener?: TraceListener | undefined
 }
 
-/** The world of one run, made from its scenario and seed. */
+/** The `World` of one run, built from its scenario and seed. */
 export class RunWorld implements World {
   readonly scenario: Scenario
   readonly seed: number
@@ -60,8 +60,8 @@ export class RunWorld implements World {
   #measuring = false
   #streams: Stream[][] = []
   #hasLinkLimits: boolean
-  #loss: number
-  #losses: NodeDraws
+  #lossThreshold: number
+  #lossDraws: NodeDraws
   /** Undefined if all nodes are public. */
   #routes: Routes | undefined
 
@@ -86,9 +86,9 @@ export class RunWorld implements World {
     this.#hasLinkLimits = scenario.population.some(
       (each) => each.upBytesPerMs < Infinity || each.downBytesPerMs < Infinity
     )
-    // Losses are drawn as 32-bit numbers, so the limit is that part of 2^32.
-    this.#loss = scenario.network.loss * 4_294_967_296
-    this.#losses = new NodeDraws(this.#loss === 0 ? 0 : this.nodes, seed, Purpose.latency, 1)
+    // Loss is sampled with 32-bit integers, so scale the loss rate by 2^32.
+    this.#lossThreshold = scenario.network.loss * 4_294_967_296
+    this.#lossDraws = new NodeDraws(this.#lossThreshold === 0 ? 0 : this.nodes, seed, Purpose.latency, 1)
     this.partitions = new Partitions(this.nodes, seed)
     if (this.relay.includes(1)) {
       const { udp, online, latency } = this
@@ -120,20 +120,20 @@ export class RunWorld implements World {
 
   deliver(from: number, to: number, bytes: number, traffic: Traffic, isReply = false): number {
     if (this.#measuring) this.traffic.sent(from, bytes, traffic)
-    const arrives =
+    const arrivesAt =
       this.#isLost(from) || this.isCut(from, to)
         ? -1
         : this.relay[to] === 1
-          ? this.#arrivalBehindRouterMs(from, to, bytes, traffic, isReply)
+          ? this.#arrivalBehindNatMs(from, to, bytes, traffic, isReply)
           : this.#arrivalMs(from, to, bytes, this.latency.delayMs(from, to))
-    if (!this.#measuring) return arrives
-    if (arrives === -1) this.traffic.lost()
+    if (!this.#measuring) return arrivesAt
+    if (arrivesAt === -1) this.traffic.lost()
     else this.traffic.received(to, bytes, traffic)
-    return arrives
+    return arrivesAt
   }
 
   isCut(from: number, to: number): boolean {
-    return this.partitions.isAny && this.partitions.isCut(from, to)
+    return this.partitions.hasActivePartition && this.partitions.isCut(from, to)
   }
 
   canDial(from: number, to: number): boolean {
@@ -156,17 +156,17 @@ export class RunWorld implements World {
   }
 
   #isLost(from: number): boolean {
-    return this.#loss > 0 && this.#losses.uint32(from) < this.#loss
+    return this.#lossThreshold > 0 && this.#lossDraws.uint32(from) < this.#lossThreshold
   }
 
-  /** When a message arrives at a node behind a router: over a relay, unless the two have a direct way. */
-  #arrivalBehindRouterMs(from: number, to: number, bytes: number, traffic: Traffic, isReply: boolean): number {
+  /** The arrival time of a message at a node behind NAT. It goes through a relay unless the two have a direct path. */
+  #arrivalBehindNatMs(from: number, to: number, bytes: number, traffic: Traffic, isReply: boolean): number {
     const routes = this.#routes as Routes
     const { now } = this.kernel
     const relay = routes.relayFor(from, to, traffic, isReply, now)
     if (relay === undefined) return -1
     if (relay === -1) return this.#arrivalMs(from, to, bytes, this.latency.delayMs(from, to))
-    const { arrivedMs, passedMs } = routes.passedAfterMs(relay, from, bytes, now)
+    const { arrivedMs, passedMs } = routes.forwardingDelays(relay, from, bytes, now)
     if (this.#measuring) {
       this.traffic.relayed(relay, bytes)
       this.metrics.sample('relay_wait', passedMs - arrivedMs)

@@ -1,14 +1,19 @@
-/** A copy of this version's code that a node runs from, so that a soak can change it under the running node. */
+/**
+ * A copy of Swarm's source for a node to run from, so that the soak test can replace the code under the running node.
+ */
 import { cpSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
-const CODE = ['node', 'protocol', 'proto']
-const PARTS = [...CODE, 'package.json', 'scripts/setup']
+const SOURCE_DIRS = ['node', 'protocol', 'proto']
+const COPIED_PATHS = [...SOURCE_DIRS, 'package.json', 'scripts/setup']
 
-/** What a file has after the change: none of the names that others import from it. */
-const CHANGED = { '.ts': 'export const CHANGED_BY_A_PULL = true\n', '.py': 'raise SystemExit("changed by a pull")\n' }
+/** The replacement content by file extension. It has none of the names that other files import. */
+const REPLACEMENT_CONTENT = {
+  '.ts': 'export const CHANGED_BY_A_PULL = true\n',
+  '.py': 'raise SystemExit("changed by a pull")\n'
+}
 
 export class Clone {
   readonly dir: string
@@ -22,27 +27,31 @@ export class Clone {
     return join(this.dir, 'node', 'app', 'cli', 'main.ts')
   }
 
-  /** Brings this version's code, also after `change`. */
+  /** Copies the current source into the clone. This also undoes `change`. */
   restore(): void {
-    for (const part of PARTS) rmSync(join(this.dir, part), { recursive: true, force: true })
+    for (const relativePath of COPIED_PATHS) rmSync(join(this.dir, relativePath), { recursive: true, force: true })
     mkdirSync(this.dir, { recursive: true, mode: 0o755 })
     const isNeeded = (path: string): boolean => !path.endsWith('.test.ts')
-    for (const part of PARTS)
-      cpSync(join(ROOT, part), join(this.dir, part), { recursive: true, filter: isNeeded, dereference: false })
+    for (const relativePath of COPIED_PATHS)
+      cpSync(join(ROOT, relativePath), join(this.dir, relativePath), {
+        recursive: true,
+        filter: isNeeded,
+        dereference: false
+      })
     rmSync(join(this.dir, 'node_modules'), { force: true })
     symlinkSync(join(ROOT, 'node_modules'), join(this.dir, 'node_modules'))
   }
 
-  /** Replaces all code by that of another version, as `git pull` does: by new files in the place of the old ones. */
+  /** Simulates `git pull` to an incompatible version, by deleting each source file and writing a new one. */
   change(): void {
-    // The packages are a link to those of this repository, which stay as they are.
-    for (const part of CODE) {
-      for (const entry of readdirSync(join(this.dir, part), { recursive: true, withFileTypes: true })) {
-        const changed = CHANGED[extname(entry.name) as keyof typeof CHANGED]
-        if (!entry.isFile() || changed === undefined) continue
+    // Skip `node_modules`: it is a symlink into this repository and must not be modified.
+    for (const relativePath of SOURCE_DIRS) {
+      for (const entry of readdirSync(join(this.dir, relativePath), { recursive: true, withFileTypes: true })) {
+        const replacement = REPLACEMENT_CONTENT[extname(entry.name) as keyof typeof REPLACEMENT_CONTENT]
+        if (!entry.isFile() || replacement === undefined) continue
         const path = join(entry.parentPath, entry.name)
         rmSync(path)
-        writeFileSync(path, changed)
+        writeFileSync(path, replacement)
       }
     }
   }

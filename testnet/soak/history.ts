@@ -1,4 +1,6 @@
-/** Writes what a busy year leaves in the data folders of a requester and its providers, before they start. */
+/**
+ * Seeds the data directories of a requester and its providers with a busy year of job history, before the nodes start.
+ */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { ENTRIES_PER_SLICE, History, type HistoryEntry } from '../../node/jobs/history/history.ts'
@@ -14,48 +16,50 @@ const YEAR_MS = 365 * 86_400_000
 const HOUR_MS = 3_600_000
 
 /**
- * Writes the history of `jobs` jobs, which ended evenly over the last year. The providers took turns. Each node gets
- * its identity here.
+ * Writes the history of `jobs` jobs, spread evenly over the last year and assigned to providers round-robin. Also
+ * creates each node's identity.
  */
-export async function writeYear(nodes: readonly NodePlan[], jobs: number): Promise<void> {
-  const owners = nodes.map((node) => {
+export async function writeYearOfHistory(nodes: readonly NodePlan[], jobs: number): Promise<void> {
+  const identifiedNodes = nodes.map((node) => {
     mkdirSync(node.dataDir, { recursive: true, mode: 0o700 })
     return { node, identity: loadOrCreateIdentity(join(node.dataDir, 'identity.key')) }
   })
-  const requester = owners.find(({ node }) => node.role === 'requester')
-  const providers = owners.filter(({ node }) => node.role === 'provider')
+  const requester = identifiedNodes.find(({ node }) => node.role === 'requester')
+  const providers = identifiedNodes.filter(({ node }) => node.role === 'provider')
   if (requester === undefined) return
   const network = requester.node.env['SWARM_NETWORK'] ?? ''
-  const signed = Array.from({ length: jobs }, (_, at) => {
+  const allReceipts = Array.from({ length: jobs }, (_, at) => {
     const provider = providers[at % providers.length]?.identity ?? requester.identity
     const job = `j-${(at + 1).toString(16).padStart(16, '0')}`
     const endedAt = Date.now() - Math.round(((at + 1) / (jobs + 1)) * YEAR_MS)
     return signedReceipt({ network, provider, requester: requester.identity, job, endedAt })
   })
-  for (const { node, identity } of owners) {
-    const own = signed.filter(({ receipt }) => node.role === 'requester' || receipt.from === identity.peer)
-    await store(node, identity, network, own)
+  for (const { node, identity } of identifiedNodes) {
+    const nodeReceipts = allReceipts.filter(
+      ({ receipt }) => node.role === 'requester' || receipt.from === identity.peer
+    )
+    await writeNodeHistory(node, identity, network, nodeReceipts)
   }
 }
 
-async function store(
+async function writeNodeHistory(
   { dataDir, role }: NodePlan,
   identity: Identity,
   network: string,
-  own: KnownReceipt[]
+  nodeReceipts: KnownReceipt[]
 ): Promise<void> {
-  const opened = await openStore({ dir: dataDir })
+  const nodeStore = await openStore({ dir: dataDir })
   try {
-    const history = new History(opened.history)
-    const jobs = role === 'requester' ? own.map(({ receipt }) => endedJob(receipt.body, dataDir)) : []
+    const history = new History(nodeStore.history)
+    const jobs = role === 'requester' ? nodeReceipts.map(({ receipt }) => endedJob(receipt.body, dataDir)) : []
     for (let at = 0; at < jobs.length; at += ENTRIES_PER_SLICE)
       await history.put(jobs.slice(at, at + ENTRIES_PER_SLICE))
-    const { receipts: section, receiptTimes: times, journal } = opened
+    const { receipts: section, receiptTimes: times, journal } = nodeStore
     const { peer: self, sign } = identity
     const receipts = new Receipts({ self, sign, verify: createVerify(), network, section, times, journal })
-    await receipts.store(own)
+    await receipts.store(nodeReceipts)
   } finally {
-    await opened.close()
+    await nodeStore.close()
   }
 }
 

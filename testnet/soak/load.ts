@@ -1,28 +1,31 @@
-/** Submits small jobs all the time, and finds out which of them were lost. */
+/** Submits small jobs continuously, and records which of them were lost. */
 import { globSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { missingOutputs } from '../../node/app/job-text/summary.ts'
-import { answer, type ApiClient, NodeAnswerError } from '../../node/app/http/client.ts'
+import { responseJson, type ApiClient, NodeAnswerError } from '../../node/app/http/client.ts'
 import type { JobView } from '../../node/jobs/job.ts'
 
-/** Jobs at the same time. */
+/** The number of concurrent jobs. */
 const WORKERS = 2
 const RETRY_MS = 250
-const MARK = 'done.txt'
-/** On a full disk its own writes fail, as on any machine. What is tested here is that Swarm loses nothing of what was written. */
+const MARKER_FILE = 'done.txt'
+/**
+ * The program retries its write, which fails on a full disk as it would anywhere. The test is that Swarm loses nothing
+ * that was written.
+ */
 const PROGRAM = `
 import os, sys, time
 print('begun', flush=True)
 time.sleep(float(os.environ['SECONDS']))
 for _ in range(240):
     try:
-        with open(os.path.join(os.environ['SWARM_OUTPUT'], '${MARK}'), 'w') as mark: mark.write('done')
+        with open(os.path.join(os.environ['SWARM_OUTPUT'], '${MARKER_FILE}'), 'w') as mark: mark.write('done')
         break
     except OSError: time.sleep(0.5)
 else: sys.exit('no room for the result')
 `
-/** If its provider is lost, a job of this kind begins again on another one. */
+/** With these requirements, a job restarts on another provider if its provider is lost. */
 const NEEDS = {
   nodes: 1,
   minNodes: 1,
@@ -36,17 +39,20 @@ const NEEDS = {
   ray: 'none',
   python: ''
 }
-/** Long enough for a busy machine. */
-const TIMES = { bidsMs: 50_000, startMs: 110_000 }
+/** Timeouts that are long enough for a busy machine. */
+const TIMEOUTS = { bidsMs: 50_000, startMs: 110_000 }
 const WAIT_MS = 600_000
 
-/** A job that was taken by the requester's node. `failure` is undefined if it ended well. */
+/** A job that the requester's node accepted. `failure` is undefined if it succeeded. */
 export interface SoakJob {
   job: string
   failure: string | undefined
-  /** The providers that say that they could not keep its result. */
+  /** The providers that reported that they could not keep the job's result. */
   unkeptBy: string[]
-  /** When its program started and when its end was known here, by the wall clock, and the regions of its providers. */
+  /**
+   * The wall-clock time at which the program started. `endedAt` is when the test saw it end, and `regions` are those of
+   * its providers.
+   */
   startedAt: number
   endedAt: number
   regions: string[]
@@ -66,33 +72,33 @@ export class Load {
 
   constructor(options: LoadOptions) {
     this.#options = options
-    mkdirSync(this.#program, { recursive: true })
-    writeFileSync(join(this.#program, 'main.py'), PROGRAM)
+    mkdirSync(this.#programDir, { recursive: true })
+    writeFileSync(join(this.#programDir, 'main.py'), PROGRAM)
   }
 
-  get #program(): string {
+  get #programDir(): string {
     return join(this.#options.dir, 'program')
   }
 
-  /** Submits one job after the other until `ending` aborts. Resolves when all have ended, or rejects with `signal`. */
-  async run(ending: AbortSignal, signal: AbortSignal): Promise<void> {
+  /** Submits jobs until `stopSubmitting` aborts. Resolves when all have ended, or rejects if `signal` aborts. */
+  async run(stopSubmitting: AbortSignal, signal: AbortSignal): Promise<void> {
     const work = async (): Promise<void> => {
-      while (!ending.aborted) await this.#one(signal)
+      while (!stopSubmitting.aborted) await this.#runOneJob(signal)
     }
     await Promise.all(Array.from({ length: WORKERS }, work))
   }
 
-  /** Whether a job has begun after `at` in a region, and has ended well. */
+  /** Whether a job has started after `at` in a region and succeeded. */
   hasRun(region: string, at: number): boolean {
     return this.ended.some(
       ({ failure, startedAt, regions }) => failure === undefined && startedAt > at && regions.includes(region)
     )
   }
 
-  async #one(signal: AbortSignal): Promise<void> {
+  async #runOneJob(signal: AbortSignal): Promise<void> {
     const output = join(this.#options.dir, 'results', String(this.#count++))
     const job = await this.#submit(output, signal)
-    this.ended.push({ job, ...(await this.#endOf(job, output, signal)), endedAt: Date.now() })
+    this.ended.push({ job, ...(await this.#waitForOutcome(job, output, signal)), endedAt: Date.now() })
   }
 
   async #submit(output: string, signal: AbortSignal): Promise<string> {
@@ -100,44 +106,55 @@ export class Load {
       name: 'soak',
       needs: NEEDS,
       command: ['python', 'main.py'],
-      source: { dir: this.#program },
+      source: { dir: this.#programDir },
       env: { SECONDS: String(1 + (this.#count % 4)) },
       output,
       waitMs: WAIT_MS,
       dryRun: false,
       confirm: false,
-      times: TIMES
+      times: TIMEOUTS
     }
-    const { job } = await untilAnswered(async () => await answer(this.#options.client.jobs.$post({ json })), signal)
+    const { job } = await retryWhileDown(
+      async () => await responseJson(this.#options.client.jobs.$post({ json })),
+      signal
+    )
     return job
   }
 
-  async #endOf(job: string, output: string, signal: AbortSignal): Promise<Omit<SoakJob, 'job' | 'endedAt'>> {
-    const call = this.#options.client.jobs[':job']
+  async #waitForOutcome(job: string, output: string, signal: AbortSignal): Promise<Omit<SoakJob, 'job' | 'endedAt'>> {
+    const jobApi = this.#options.client.jobs[':job']
     const param = { job }
-    const end = { startedAt: 0, regions: [] as string[], unkeptBy: [] as string[] }
+    const details = { startedAt: 0, regions: [] as string[], unkeptBy: [] as string[] }
     try {
       const wait = async (): Promise<JobView> =>
-        (await answer(call.wait.$get({ param, query: { until: 'ended' } }, { init: { signal } }))) as JobView
-      const { outcome, startedAt = 0, members } = await untilAnswered(wait, signal)
-      Object.assign(end, { startedAt, regions: members.map(({ region }) => region) })
-      if (outcome?.cause !== 'succeeded') return { ...end, failure: `${outcome?.cause}: ${outcome?.detail}` }
-      const result = await untilAnswered(async () => await answer(call.result.$post({ param, json: {} })), signal)
-      if (globSync(`**/${MARK}`, { cwd: output }).length > 0) return { ...end, failure: undefined }
-      end.unkeptBy = result.providers.filter(({ missing, reason }) => missing || reason !== '').map(({ name }) => name)
-      const said = missingOutputs(result).join('; ') || 'and nothing says so'
-      return { ...end, failure: `it succeeded, but its result is missing: ${said}` }
+        (await responseJson(jobApi.wait.$get({ param, query: { until: 'ended' } }, { init: { signal } }))) as JobView
+      const { outcome, startedAt = 0, members } = await retryWhileDown(wait, signal)
+      Object.assign(details, { startedAt, regions: members.map(({ region }) => region) })
+      if (outcome?.cause !== 'succeeded') return { ...details, failure: `${outcome?.cause}: ${outcome?.detail}` }
+      const result = await retryWhileDown(
+        async () => await responseJson(jobApi.result.$post({ param, json: {} })),
+        signal
+      )
+      if (globSync(`**/${MARKER_FILE}`, { cwd: output }).length > 0) return { ...details, failure: undefined }
+      details.unkeptBy = result.providers
+        .filter(({ missing, reason }) => missing || reason !== '')
+        .map(({ name }) => name)
+      const explanation = missingOutputs(result).join('; ') || 'and nothing says so'
+      return { ...details, failure: `it succeeded, but its result is missing: ${explanation}` }
     } catch (error) {
-      return { ...end, failure: (error as Error).message }
+      return { ...details, failure: (error as Error).message }
     }
   }
 }
 
-/** Asks again while the node is down. @throws NodeAnswerError if it refuses */
-async function untilAnswered<T>(ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
+/**
+ * Retries a request while the node is down.
+ * @throws NodeAnswerError if the node rejects the request
+ */
+async function retryWhileDown<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
   for (;;) {
     try {
-      return await ask()
+      return await request()
     } catch (error) {
       signal.throwIfAborted()
       if (error instanceof NodeAnswerError && error.code !== 'ERR_NODE_STOPPING') throw error

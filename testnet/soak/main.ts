@@ -1,6 +1,6 @@
 /**
- * `npm run soak`: runs nodes with a year's history for some minutes or hours, with jobs and faults all the time, and
- * reports what broke. The exit code is 1 if anything did.
+ * `npm run soak`: runs nodes with a year of history for minutes or hours, under continuous jobs and faults, and reports
+ * what broke. The exit code is 1 if anything did.
  */
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -14,16 +14,16 @@ function print(line = ''): void {
   process.stderr.write(`${line}\n`)
 }
 
-/** A whole number above 0. */
-function count(flag: string, text: string): number {
+/** Parses a flag's value as a positive integer. */
+function parsePositiveInteger(flag: string, text: string): number {
   const value = Number(text)
   if (Number.isSafeInteger(value) && value > 0) return value
   throw new Error(`--${flag} ${text}: must be a whole number above 0\n${USAGE}`)
 }
 
-function reportText({ jobs, faults, skipped, answers, lines, findings, logs, ...soaked }: SoakReport): string {
-  const { ok, seed, minutes, history } = soaked
-  const again = `npm run soak -- --minutes ${minutes} --seed ${seed} --history ${history}`
+function reportText({ jobs, faults, skipped, answers, lines, findings, logs, ...summary }: SoakReport): string {
+  const { ok, seed, minutes, history } = summary
+  const repeatCommand = `npm run soak -- --minutes ${minutes} --seed ${seed} --history ${history}`
   return [
     `${jobs.ended} jobs ended, ${jobs.lost} of them badly; ${faults.length} faults: ${faults.map(({ kind }) => kind).join(', ')}`,
     ...(jobs.unkept === 0
@@ -34,7 +34,7 @@ function reportText({ jobs, faults, skipped, answers, lines, findings, logs, ...
     `${lines} lines of event logs were checked`,
     ...findings.map((finding) => pc.red(`✗ ${finding}`)),
     ...(logs === '' ? [] : [`the logs of all nodes are in ${logs}`]),
-    ok ? pc.green('ok: nothing broke') : pc.red(`${findings.length} things broke; repeat it with \`${again}\``)
+    ok ? pc.green('ok: nothing broke') : pc.red(`${findings.length} things broke; repeat it with \`${repeatCommand}\``)
   ].join('\n')
 }
 
@@ -48,24 +48,24 @@ async function main(): Promise<number> {
       json: { type: 'boolean', default: false }
     }
   })
-  const minutes = count('minutes', values.minutes)
-  const seed = count('seed', values.seed)
-  const history = count('history', values.history)
-  const left = new AbortController()
+  const minutes = parsePositiveInteger('minutes', values.minutes)
+  const seed = parsePositiveInteger('seed', values.seed)
+  const history = parsePositiveInteger('history', values.history)
+  const interrupt = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-    process.once(signal, () => left.abort(new Error('ended by a signal')))
+    process.once(signal, () => interrupt.abort(new Error('ended by a signal')))
   print(pc.bold(`${minutes} min with seed ${seed}; Ctrl+C ends it early`))
   const startMs = performance.now()
   const onProgress = (line: string): void =>
     print(`${pc.dim(`${((performance.now() - startMs) / 1000).toFixed(0).padStart(5)} s`)}  ${line}`)
   const report = await soak({
-    // A soak removes what an earlier one left, so it needs a folder that is nobody else's.
+    // The soak test deletes the leftovers of earlier runs, so it needs a dedicated directory.
     dir: join(resolve(values.dir), 'swarm-soak'),
     seed,
     durationMs: minutes * 60_000,
     history,
     onProgress,
-    signal: left.signal
+    signal: interrupt.signal
   })
   if (values.json) console.log(JSON.stringify(report))
   else console.log(reportText(report))

@@ -1,34 +1,34 @@
-/** How time is judged on a busy machine. */
+/** Adjusts timeouts and latency measurements for the load on the machine. */
 import { availableParallelism, loadavg } from 'node:os'
 
-/** What went on while somebody waited for an answer, in ms. */
+/** A breakdown of the time spent waiting for a node's response, in ms. */
 export interface Wait {
   ms: number
-  /** In which the node could not run, or the soak could not take the answer. */
+  /** Time in which the node could not be scheduled, or the soak test could not read the response. */
   excusedMs: number
-  /** In which the node itself ran. */
+  /** The node's own CPU time. */
   ranMs: number
-  /** In which anything on the machine waited for a core or a disk. */
+  /** Time in which any process on the machine was stalled on CPU or disk. */
   busyMs: number
 }
 
-/** How many times longer things take now, because the machine has more to do than its cores can. At least 1. */
-export function slowness(load = loadavg()[0] ?? 0, cores = availableParallelism()): number {
+/** The slowdown factor from CPU overload: the load average per core, and at least 1. */
+export function loadSlowdown(load = loadavg()[0] ?? 0, cores = availableParallelism()): number {
   return Math.max(1, load / cores)
 }
 
-/** The limit that a busy machine gets for what may take `ms` on an idle one. */
-export function patient(ms: number): number {
-  return Math.round(ms * slowness())
+/** Scales a timeout meant for an idle machine by the current slowdown. */
+export function scaleTimeout(ms: number): number {
+  return Math.round(ms * loadSlowdown())
 }
 
 /**
- * How much of a wait is the node's own. Whatever it computed counts in full. It also waits for its threads, its programs
- * and its disk. On a busy machine these have to wait too, and nobody knows for how long, so only this part is divided by
- * the slowness.
+ * The part of a wait that is attributable to the node. Its CPU time counts in full. It also waits for its threads,
+ * child processes and disk, which a busy machine delays by an unknown amount, so only that part is divided by the
+ * slowdown.
  */
-export function lateness({ ms, excusedMs, ranMs, busyMs }: Wait, times = slowness()): number {
-  const ownMs = Math.max(0, ms - excusedMs)
-  const unclearMs = Math.min(busyMs, Math.max(0, ownMs - ranMs))
-  return ownMs - unclearMs + unclearMs / times
+export function adjustedLatencyMs({ ms, excusedMs, ranMs, busyMs }: Wait, slowdown = loadSlowdown()): number {
+  const nodeMs = Math.max(0, ms - excusedMs)
+  const contendedMs = Math.min(busyMs, Math.max(0, nodeMs - ranMs))
+  return nodeMs - contendedMs + contendedMs / slowdown
 }

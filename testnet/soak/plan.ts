@@ -1,23 +1,23 @@
-/** Plans the faults of a soak from its seed, so that a soak can be repeated. */
+/** Plans a soak test's faults from its seed, so that the run can be reproduced. */
 import { createRng } from '../../protocol/rng.ts'
 
 export const FAULTS = ['kill', 'stop', 'pull', 'full-disk', 'copied-folder'] as const
 export type FaultKind = (typeof FAULTS)[number]
 
-/** A fault, and when it begins after the start of the soak. */
+/** A fault, and its start time relative to the start of the soak test. */
 export interface PlannedFault {
   atMs: number
   kind: FaultKind
-  /** For faults that may hit any node, the place of that node among all. */
+  /** The index of the target node, for faults that can hit any node. */
   node: number
 }
 
-/** Each round has every fault once. A short soak has one round. */
+/** Each round injects every fault once. A short soak test has one round. */
 const ROUND_MS = 150_000
 
 /**
- * Each fault begins at a random moment of its part of the soak. The last part has none, so that jobs can recover and be
- * judged.
+ * Divides the test into equal time slots, and starts each fault at a random moment of its slot. The last slot has no
+ * fault, so that jobs can recover before they are evaluated.
  */
 export function planFaults(
   seed: number,
@@ -27,19 +27,19 @@ export function planFaults(
 ): PlannedFault[] {
   const rng = createRng(seed).fork('soak')
   const rounds = Math.max(1, Math.floor(durationMs / ROUND_MS))
-  const kinds = Array.from({ length: rounds }, () => shuffle([...faults], (below) => rng.below(below))).flat()
-  const partMs = durationMs / (kinds.length + 1)
-  return kinds.map((kind, at) => ({
-    atMs: Math.round((at + rng.uint32() / 2 ** 32) * partMs),
+  const kinds = Array.from({ length: rounds }, () => shuffle([...faults], (limit) => rng.below(limit))).flat()
+  const slotMs = durationMs / (kinds.length + 1)
+  return kinds.map((kind, index) => ({
+    atMs: Math.round((index + rng.uint32() / 2 ** 32) * slotMs),
     kind,
     node: rng.below(nodes)
   }))
 }
 
-function shuffle<T>(items: T[], below: (count: number) => number): T[] {
-  for (let at = items.length - 1; at > 0; at--) {
-    const other = below(at + 1)
-    ;[items[at], items[other]] = [items[other] as T, items[at] as T]
+function shuffle<T>(items: T[], randomBelow: (count: number) => number): T[] {
+  for (let index = items.length - 1; index > 0; index--) {
+    const other = randomBelow(index + 1)
+    ;[items[index], items[other]] = [items[other] as T, items[index] as T]
   }
   return items
 }

@@ -1,88 +1,89 @@
-/** Judges what a soak has measured. */
+/** Evaluates the soak test's measurements. */
 import { ascending, quantile } from '../sim/math/statistics.ts'
 import type { SoakJob } from './load.ts'
 import type { FaultKind } from './plan.ts'
 
-/** An answer. `lateMs` leaves out the time in which the machine did not let the node or the soak run. */
-export interface Answer {
+/** The duration of one API response. `lateMs` excludes the time in which machine load stalled the node or the test. */
+export interface ResponseSample {
   node: string
   ms: number
   lateMs: number
 }
-/** The memory of a node at a time since the start of the soak. */
-export interface Memory {
+/** A node's memory use at a time since the start of the test. */
+export interface MemorySample {
   node: string
   atMs: number
   mib: number
 }
-/** A fault that was done, by the wall clock. */
+/** The wall-clock interval of an injected fault. */
 export interface FaultTime {
   kind: FaultKind
   node: string
   beganAt: number
   endedAt: number
 }
-export interface AnswersReport {
+export interface ResponseTimeReport {
+  /** The number of requests. */
   asked: number
   medianMs: number
-  /** The latest one, without the time in which the machine was busy. */
+  /** The slowest response, excluding delays caused by machine load. */
   latestMs: number
 }
 
-/** An answer takes a few ms. A node that lets somebody wait this long did something else in one piece. */
-const LATE_MS = 500
-/** What a node may take more in the second half, because caches fill. */
-const GROWTH = 1.2
-const GROWTH_MIB = 40
+/** A response normally takes a few ms. A delay this long means that the node blocked on other work. */
+const SLOW_RESPONSE_MS = 500
+/** The allowed memory growth in the second half, as caches fill: this factor plus `GROWTH_SLACK_MIB`. */
+const MAX_GROWTH_FACTOR = 1.2
+const GROWTH_SLACK_MIB = 40
 
-/** Faults that leave a node no time to hand over what only it has. */
-const SUDDEN: ReadonlySet<FaultKind> = new Set(['kill', 'full-disk'])
+/** Faults that leave a node no time to hand over results that only it holds. */
+const ABRUPT_FAULTS: ReadonlySet<FaultKind> = new Set(['kill', 'full-disk'])
 
 /**
- * Whether a result went with its provider, and the job says so. This happens if a node ends suddenly between the end of a
- * program and the packing of its files. A program that has succeeded is not run again.
+ * Whether a job's result was lost along with its provider, and the job reports that. This happens if a node exits
+ * abruptly after a program ends but before its files are packed. A program that has succeeded is not rerun.
  */
-export function wentWithProvider(job: SoakJob, faults: readonly FaultTime[]): boolean {
+export function wasLostWithProvider(job: SoakJob, faults: readonly FaultTime[]): boolean {
   const isExplained = (name: string): boolean =>
     faults.some(
       ({ kind, node, beganAt, endedAt }) =>
-        node === name && SUDDEN.has(kind) && beganAt <= job.endedAt && endedAt >= job.startedAt
+        node === name && ABRUPT_FAULTS.has(kind) && beganAt <= job.endedAt && endedAt >= job.startedAt
     )
   return job.unkeptBy.length > 0 && job.unkeptBy.every(isExplained)
 }
 
-export function answersFinding(
-  answers: readonly Answer[],
-  lateAfterMs = LATE_MS
-): { answers: AnswersReport; finding: string[] } {
-  const latest = answers.toSorted((a, b) => b.lateMs - a.lateMs)[0]
-  const late = answers.filter(({ lateMs }) => lateMs > lateAfterMs)
+export function evaluateResponseTimes(
+  answers: readonly ResponseSample[],
+  lateAfterMs = SLOW_RESPONSE_MS
+): { answers: ResponseTimeReport; finding: string[] } {
+  const slowest = answers.toSorted((a, b) => b.lateMs - a.lateMs)[0]
+  const slowResponses = answers.filter(({ lateMs }) => lateMs > lateAfterMs)
   return {
     answers: {
       asked: answers.length,
       medianMs: Math.round(quantile(answers.map(({ ms }) => ms).sort(ascending), 0.5)),
-      latestMs: Math.round(latest?.lateMs ?? 0)
+      latestMs: Math.round(slowest?.lateMs ?? 0)
     },
     finding:
-      late.length === 0 || latest === undefined
+      slowResponses.length === 0 || slowest === undefined
         ? []
         : [
-            `${late.length} of ${answers.length} answers were late, one of ${latest.node} by ${Math.round(latest.lateMs)} ms`
+            `${slowResponses.length} of ${answers.length} answers were late, one of ${slowest.node} by ${Math.round(slowest.lateMs)} ms`
           ]
   }
 }
 
-/** Compares the most memory that each node took in the first and in the second half. */
-export function memoryFindings(memory: readonly Memory[]): string[] {
-  // A soak of many hours has more samples than a function can have arguments.
-  const largest = (values: readonly number[]): number => values.reduce((most, value) => Math.max(most, value), 0)
-  const half = largest(memory.map(({ atMs }) => atMs)) / 2
+/** Compares each node's peak memory in the first and second half of the test. */
+export function memoryFindings(memory: readonly MemorySample[]): string[] {
+  // Avoid `Math.max(...)`: a test of many hours has more samples than a call accepts as arguments.
+  const largest = (values: readonly number[]): number => values.reduce((peak, value) => Math.max(peak, value), 0)
+  const midpointMs = largest(memory.map(({ atMs }) => atMs)) / 2
   return [...Map.groupBy(memory, ({ node }) => node)].flatMap(([node, samples]) => {
-    const most = (isLate: boolean): number =>
-      largest(samples.filter(({ atMs }) => atMs > half === isLate).map(({ mib }) => mib))
-    const before = most(false)
-    const after = most(true)
-    if (before === 0 || after <= before * GROWTH + GROWTH_MIB) return []
-    return [`the memory of ${node} grew from ${Math.round(before)} to ${Math.round(after)} MiB`]
+    const peak = (isSecondHalf: boolean): number =>
+      largest(samples.filter(({ atMs }) => atMs > midpointMs === isSecondHalf).map(({ mib }) => mib))
+    const firstHalfMib = peak(false)
+    const secondHalfMib = peak(true)
+    if (firstHalfMib === 0 || secondHalfMib <= firstHalfMib * MAX_GROWTH_FACTOR + GROWTH_SLACK_MIB) return []
+    return [`the memory of ${node} grew from ${Math.round(firstHalfMib)} to ${Math.round(secondHalfMib)} MiB`]
   })
 }

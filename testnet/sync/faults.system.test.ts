@@ -69,7 +69,7 @@ test('a stopped member is excluded, and does not train on alone when it continue
   allEqual(t, await resultsOf([first!, last!]))
   t.regex(first!.log, /lost rank 1: it was silent for 10 s/)
   stopped!.signal('SIGCONT')
-  t.is((await stopped!.ended()).code, 1)
+  t.is((await stopped!.waitForExit()).code, 1)
   t.regex(stopped!.log, /the others excluded it/)
 })
 
@@ -104,13 +104,13 @@ for _ in range(5000):
     time.sleep(0.02)
 result(level())`
     const { ranks, replace } = lab.start({ ...tolerant(script, { SIZE: '1100000' }), perNode })
-    await ranks[0]!.printed(/lost rank/)
+    await ranks[0]!.waitForOutput(/lost rank/)
     const joined = replace(1)
-    for (const each of joined) await each.printed(/found 42 1\.0 0\.1\n/)
+    for (const each of joined) await each.waitForOutput(/found 42 1\.0 0\.1\n/)
     const levels = await resultsOf<number>(ranks.toSpliced(perNode, perNode))
     allEqual(t, levels)
     t.true(levels[0]! > 1.2)
-    for (const each of joined) t.is((await each.ended()).code, 0, each.log)
+    for (const each of joined) t.is((await each.waitForExit()).code, 0, each.log)
   })
 
 const FAILURES: Array<[what: string, script: string, error: RegExp, env?: object]> = [
@@ -126,7 +126,7 @@ const FAILURES: Array<[what: string, script: string, error: RegExp, env?: object
 for (const [what, script, error, env] of FAILURES)
   test(`training fails if ${what}`, async (t, lab) => {
     const { ranks } = lab.start(tolerant(`train(10)\nlevel()\nif rank == 2: ${script}\ntrain(10)`, env))
-    for (const rank of ranks.slice(0, 2)) t.is((await rank.ended()).code, 1, rank.log)
+    for (const rank of ranks.slice(0, 2)) t.is((await rank.waitForExit()).code, 1, rank.log)
     t.regex(ranks[0]!.log + ranks[1]!.log, error)
   })
 
@@ -164,8 +164,8 @@ net.load_state_dict({"weight": torch.ones(8)})
 train(10, 0)
 result([before, round(level(), 3)])`)
   )
-  await ranks[0]!.printed(/lost rank/)
-  await replace(2)[0]!.printed(/edited 30/)
+  await ranks[0]!.waitForOutput(/lost rank/)
+  await replace(2)[0]!.waitForOutput(/edited 30/)
   writeFileSync(join(ranks[0]!.dir, 'go'), '')
   for (const levels of await resultsOf(ranks.slice(0, 2))) t.deepEqual(levels, [0, 1])
 })

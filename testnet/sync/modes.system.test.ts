@@ -238,7 +238,9 @@ test('local: a line that reads the weights in every step stops flushing, but a c
 
 test('local: a script that updates its weights by hand is refused', async (t, lab) => {
   const script = `${SLOPE}for _ in range(9): model(1).backward(); net.weight.data -= net.weight.grad`
-  const ranks = await Promise.all(lab.start({ mode: 'local', script }).ranks.map(async (rank) => await rank.ended()))
+  const ranks = await Promise.all(
+    lab.start({ mode: 'local', script }).ranks.map(async (rank) => await rank.waitForExit())
+  )
   t.deepEqual(
     ranks.map(({ code }) => code),
     [1, 1]
@@ -349,10 +351,10 @@ for (const [habit, body] of Object.entries(HABITS))
 
 test('local: a training forward pass on one rank alone is refused at once', async (t, lab) => {
   const [, waiting] = lab.start({ mode: 'local', script: `${SLOPE}if rank == 0: model(1)\ndist.barrier()` }).ranks
-  t.regex((await waiting!.ended()).log, /a forward pass with gradients on rank 0 alone/)
+  t.regex((await waiting!.waitForExit()).log, /a forward pass with gradients on rank 0 alone/)
 })
 
 test('local: the summary says if rank 0 ended before the others had trained', async (t, lab) => {
   const [first] = lab.start({ mode: 'local', script: `${SLOPE}train(5 + 45 * rank)\nlevel()` }).ranks
-  t.regex((await first!.ended()).log, /rank 0 ended after 5 batches and another after 50/)
+  t.regex((await first!.waitForExit()).log, /rank 0 ended after 5 batches and another after 50/)
 })

@@ -30,7 +30,7 @@ export interface Training {
   env?: Record<string, string>
 }
 
-/** One process. Its script reports a result by printing `RESULT` and JSON. */
+/** One training process. Its script reports a result by printing `RESULT` followed by JSON. */
 export class Rank {
   readonly dir: string
   pid: number | undefined
@@ -44,18 +44,18 @@ export class Rank {
     return readFileSync(join(this.dir, 'log'), 'utf8')
   }
 
-  async printed(pattern: RegExp): Promise<void> {
+  async waitForOutput(pattern: RegExp): Promise<void> {
     await this.#until(() => pattern.test(this.log) || this.code !== undefined)
     if (!pattern.test(this.log)) throw new Error(`a rank ended without printing ${pattern}:\n${this.log}`)
   }
 
-  async ended(): Promise<this> {
+  async waitForExit(): Promise<this> {
     await this.#until(() => this.code !== undefined)
     return this
   }
 
   async result<T>(): Promise<T> {
-    const { code, log } = await this.ended()
+    const { code, log } = await this.waitForExit()
     const json = /^RESULT (.*)/m.exec(log)?.[1]
     if (code !== 0 || json === undefined) throw new Error(`a rank exited with code ${code}:\n${log}`)
     return JSON.parse(json) as T
@@ -65,8 +65,8 @@ export class Rank {
     if (this.pid !== undefined && this.code === undefined) process.kill(this.pid, signal)
   }
 
-  async #until(holds: () => boolean): Promise<void> {
-    for (const deadline = performance.now() + TIMEOUT_MS; !holds(); await sleep(20))
+  async #until(condition: () => boolean): Promise<void> {
+    for (const deadline = performance.now() + TIMEOUT_MS; !condition(); await sleep(20))
       if (performance.now() > deadline) throw new Error(`a rank timed out:\n${this.log}`)
   }
 }
@@ -83,7 +83,7 @@ export class Ranks {
   readonly #ports = new PortBlock()
   readonly #ranks = new Map<string, Rank>()
 
-  /** @param imports all modules that `--sync` hooks into and that the scripts use */
+  /** @param imports modules to preload: all that `--sync` hooks into and that the scripts use */
   static async open(imports: string[] = [], { mockCuda = false } = {}): Promise<Ranks> {
     if (mockCuda) {
       const { python, site, packages } = await buildMockCuda()
@@ -114,7 +114,7 @@ export class Ranks {
   start({ mode, script, nodes = 2, perNode = 1, gpus = perNode, env = {} }: Training): Run {
     const network = `127.${randomInt(1, 255)}.${randomInt(256)}`
     const addresses = Array.from({ length: nodes }, (_, node) => `${network}.${node + 1}`)
-    const common = {
+    const commonEnv = {
       SWARM_SYNC: mode === 'ddp' ? '' : mode,
       MOCK_CUDA_DEVICES: `${gpus}`,
       MASTER_ADDR: '127.0.0.1',
@@ -123,24 +123,24 @@ export class Ranks {
       LOCAL_WORLD_SIZE: `${perNode}`,
       ...env
     }
-    const provider = (node: number, replacement: number): Rank[] =>
-      Array.from({ length: perNode }, (_, local) =>
+    const startProvider = (node: number, replacement: number): Rank[] =>
+      Array.from({ length: perNode }, (_, localRank) =>
         this.#fork(script, {
           ...rankVariables({ rank: node, addresses, gpus: 0, isShared: true, env: {} }),
-          RANK: `${node * perNode + local}`,
-          LOCAL_RANK: `${local}`,
+          RANK: `${node * perNode + localRank}`,
+          LOCAL_RANK: `${localRank}`,
           SWARM_SYNC_REPLACEMENT: `${replacement}`,
-          ...common
+          ...commonEnv
         })
       )
     let replacements = 0
     return {
-      ranks: addresses.flatMap((_, node) => provider(node, 0)),
-      replace: (node) => provider(node, ++replacements)
+      ranks: addresses.flatMap((_, node) => startProvider(node, 0)),
+      replace: (node) => startProvider(node, ++replacements)
     }
   }
 
-  /** Runs a training that must succeed, and returns each rank's result. */
+  /** Runs a training script that must succeed, and returns each rank's result. */
   async results<T>(training: Training): Promise<T[]> {
     return await resultsOf<T>(this.start(training).ranks)
   }

@@ -6,18 +6,18 @@ import { buildEnvironment } from '../examples/runner/environment.ts'
 import { buildMockCuda } from '../gpu/cuda/mock.ts'
 import { type Rank, Ranks, resultsOf } from '../sync/ranks.ts'
 
-export const PROGRAM = join(import.meta.dirname, '../../node/workloads/fine-tuning/program')
-/** Those of `tuning_reference.py`. */
+export const TUNING_PROGRAM_DIR = join(import.meta.dirname, '../../node/workloads/fine-tuning/program')
+/** The same hyperparameters as in `tuning_reference.py`. */
 const HYPERPARAMETERS = { N_EPOCHS: '4', BATCH_SIZE: '10', LEARNING_RATE_MULTIPLIER: '5' }
 
 export type Metrics = Array<{ step: number; train_loss: number; valid_loss: number }>
 
-export interface Tuning {
-  /** By rank. Default: unsplit. */
+export interface TuningRunOptions {
+  /** How the model's layers are split, with one entry per rank. Default: no split. */
   layers?: number[]
   /** The directory for checkpoints. Default: an empty one. */
   storage?: string
-  /** On the CUDA mock. */
+  /** The number of mock CUDA devices per rank. */
   gpus?: number
   env?: Record<string, string>
 }
@@ -25,14 +25,14 @@ export interface Tuning {
 interface Member {
   readBytes: number
   sentBytes: number
-  /** The steps that it reported. */
+  /** The training steps that this member reported. */
   steps: number[]
-  /** Above its imports. */
+  /** Peak memory use, above the baseline after imports. */
   peakMib: number
   peakGpuMib: number
 }
 
-export interface Tuned {
+export interface TuningRunResult {
   metrics: Metrics
   trained_tokens: number
   examples: Record<string, { used: number; truncated: number; dropped: number }>
@@ -44,7 +44,7 @@ export interface Tuned {
 }
 
 export async function openRanks({ mockCuda = false } = {}): Promise<Ranks> {
-  const requirements = join(PROGRAM, 'requirements.txt')
+  const requirements = join(TUNING_PROGRAM_DIR, 'requirements.txt')
   const layer = await buildEnvironment(requirements, undefined, undefined, true)
   const mock = mockCuda ? [(await buildMockCuda(requirements)).site] : []
   const packages = [...mock, ...globSync(`${layer}/lib/python*/site-packages`), import.meta.dirname]
@@ -59,13 +59,13 @@ from ${module} import ${name}
 print("\\nRESULT", json.dumps(${name}(*json.loads(${JSON.stringify(JSON.stringify(args))}))))`
 }
 
-/** Calls a function of a module in this directory. */
+/** Calls a function of a Python module in this directory. */
 export async function callPython<T>(ranks: Ranks, module: string, name: string, args: unknown[]): Promise<T> {
   const [result] = await ranks.results<T>({ mode: 'ddp', nodes: 1, gpus: 0, script: scriptOf(module, name, args) })
   return result as T
 }
 
-/** A random model with examples. */
+/** A test fixture: a randomly initialized model with training examples. */
 export class TuningLab {
   readonly data: string
   readonly #ranks: Ranks
@@ -81,7 +81,7 @@ export class TuningLab {
     this.data = mkdtempSync(join(ranks.dir, 'data-'))
   }
 
-  start({ layers, storage = mkdtempSync(join(this.data, 'storage-')), gpus = 0, env }: Tuning): Rank[] {
+  start({ layers, storage = mkdtempSync(join(this.data, 'storage-')), gpus = 0, env }: TuningRunOptions): Rank[] {
     const variables = {
       ...HYPERPARAMETERS,
       SWARM_DATA: this.data,
@@ -96,15 +96,20 @@ export class TuningLab {
     return this.#ranks.start({ mode: 'ddp', nodes: layers?.length ?? 1, gpus, script, env: variables }).ranks
   }
 
-  async tune(tuning: Tuning = {}): Promise<Tuned> {
-    const ranks = this.start(tuning)
+  async tune(options: TuningRunOptions = {}): Promise<TuningRunResult> {
+    const ranks = this.start(options)
     const members = await resultsOf<Member>(ranks)
     const { dir, log } = ranks[0] as Rank
     const output = join(dir, 'out')
-    return { ...(JSON.parse(readFileSync(join(output, 'result.json'), 'utf8')) as Tuned), members, output, log }
+    return {
+      ...(JSON.parse(readFileSync(join(output, 'result.json'), 'utf8')) as TuningRunResult),
+      members,
+      output,
+      log
+    }
   }
 
-  /** The losses of plain transformers and PEFT. */
+  /** The reference losses from training with plain transformers and PEFT. */
   async reference(bits = 16, { rank = 16, alpha = 32 } = {}): Promise<Metrics> {
     return await this.#call('tuning_reference', 'train', bits, rank, alpha)
   }

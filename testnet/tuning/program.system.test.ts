@@ -10,9 +10,16 @@ import { whyNoMockCuda } from '../gpu/cuda/mock.ts'
 import { missingCommits } from '../local/_releases.ts'
 import { until } from '../local/process.ts'
 import type { Ranks } from '../sync/ranks.ts'
-import { type Metrics, openRanks, PROGRAM, type Tuned, type Tuning, TuningLab } from './lab.ts'
+import {
+  type Metrics,
+  openRanks,
+  TUNING_PROGRAM_DIR,
+  type TuningRunResult,
+  type TuningRunOptions,
+  TuningLab
+} from './lab.ts'
 
-const ARCHITECTURES = JSON.parse(readFileSync(join(PROGRAM, 'architectures.json'), 'utf8')) as string[]
+const ARCHITECTURES = JSON.parse(readFileSync(join(TUNING_PROGRAM_DIR, 'architectures.json'), 'utf8')) as string[]
 const EXACT = 1e-4
 const WITH_8_BITS = 0.02
 const layers = [1, 2, 1]
@@ -37,20 +44,24 @@ function close(t: ExecutionContext, actual: number[], expected: number[], tolera
   t.true(worst <= tolerance, `${actual.join()} differs from ${expected.join()} by ${worst}`)
 }
 
-function sameLosses(t: ExecutionContext, { metrics }: Tuned, expected: Metrics, tolerance = EXACT): void {
+function sameLosses(t: ExecutionContext, { metrics }: TuningRunResult, expected: Metrics, tolerance = EXACT): void {
   const losses = (rows: Metrics): number[] => rows.flatMap((row) => [row.train_loss, row.valid_loss])
   close(t, losses(metrics), losses(expected), tolerance)
 }
 
-async function adaptersLoad(t: ExecutionContext, lab: TuningLab, { output, metrics, base_bits }: Tuned): Promise<void> {
+async function adaptersLoad(
+  t: ExecutionContext,
+  lab: TuningLab,
+  { output, metrics, base_bits }: TuningRunResult
+): Promise<void> {
   const folders = ['checkpoints/2', 'checkpoints/3', 'adapter'].map((name) => join(output, name))
   const reported = metrics.slice(1).map((row) => row.valid_loss)
   close(t, await lab.validate(folders, base_bits), reported, EXACT)
 }
 
 /** Returns the logs of a run in which every member fails. */
-async function failure(t: ExecutionContext, lab: TuningLab, tuning: Tuning): Promise<string> {
-  const ranks = await Promise.all(lab.start(tuning).map(async (rank) => await rank.ended()))
+async function failure(t: ExecutionContext, lab: TuningLab, tuning: TuningRunOptions): Promise<string> {
+  const ranks = await Promise.all(lab.start(tuning).map(async (rank) => await rank.waitForExit()))
   for (const { code, log } of ranks) t.not(code, 0, log)
   return ranks.map(({ log }) => log).join('\n')
 }
@@ -81,12 +92,12 @@ test('an unsplit run has the losses of plain PEFT in 16 and 4 bits, names its ba
 test('four stages read the model once between them, and send a quarter of the bytes in 8 bits', async (t) => {
   const lab = await labOf('llama')
   // Only two or three of the micro-batches fit in flight.
-  const tune = async (ACTIVATION_BITS: string): Promise<Tuned> =>
+  const tune = async (ACTIVATION_BITS: string): Promise<TuningRunResult> =>
     await lab.tune({ layers: [1, 1, 1, 1], env: { ACTIVATION_BITS, MAX_TOKENS: '30' } })
   const full = await tune('full')
   const quantized = await tune('8')
   sameLosses(t, full, await lab.reference())
-  const total = ({ members }: Tuned, key: 'readBytes' | 'sentBytes'): number =>
+  const total = ({ members }: TuningRunResult, key: 'readBytes' | 'sentBytes'): number =>
     members.reduce((sum, member) => sum + member[key], 0)
   const modelBytes = globSync(`${lab.data}/model/*.safetensors`).reduce((sum, file) => sum + statSync(file).size, 0)
   close(t, [total(full, 'readBytes') / modelBytes], [1], 0.05)
@@ -131,7 +142,7 @@ test('a deadlocked member stops its heartbeats, and the one that waits for it do
   const env = { SWARM_API: url, SWARM_HANG_SECONDS: '5', STALL_AT: 'Pipeline train 2' }
   const ranks = (await labOf('llama')).start({ layers: [2, 2], env })
   t.teardown(() => ranks.forEach((rank) => rank.signal('SIGKILL')))
-  await ranks[1]?.printed(/stalled/)
+  await ranks[1]?.waitForOutput(/stalled/)
   const before = monitors.length
   const findOnly = async () =>
     monitors.length >= before + 10 && new Set(monitors.slice(-10)).size === 1 ? monitors.at(-1) : undefined
@@ -174,7 +185,7 @@ test('a share of the examples is held out, and validates within the epoch, in a 
   const whole = await lab.tune({ env })
   const split = await lab.tune({ env, layers: [2, 2] })
   t.like(whole, { examples: { training: { used: 36 }, validation: { used: 4 } }, trained_tokens: 36 * 5 })
-  const validated = ({ metrics }: Tuned): Metrics => metrics.filter((row) => 'valid_loss' in row)
+  const validated = ({ metrics }: TuningRunResult): Metrics => metrics.filter((row) => 'valid_loss' in row)
   t.deepEqual(
     validated(whole).map(({ step }) => step),
     [2, 4, 6, 8, 9]
@@ -205,7 +216,7 @@ test(
   async (t) => {
     const lab = await labOf('llama')
     const EDITED_COPY = join(lab.data, 'finetune.py')
-    writeFileSync(EDITED_COPY, execFileSync('git', ['show', 'ecfb8f60:./finetune.py'], { cwd: PROGRAM }))
+    writeFileSync(EDITED_COPY, execFileSync('git', ['show', 'ecfb8f60:./finetune.py'], { cwd: TUNING_PROGRAM_DIR }))
     sameLosses(t, await lab.tune({ env: { EDITED_COPY } }), await lab.reference())
   },
   missingCommits.length > 0 ? 'needs the history of the repository' : noSandbox

@@ -5,14 +5,14 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import type { ChatCompletion } from 'openai/resources'
-import { PROGRAMS } from '../../node/app/engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../node/app/engines/engine.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { buildEnvironment } from '../examples/runner/environment.ts'
 import { pythonWith } from '../examples/serve/hub.ts'
 import { HUB_ENV, startHubs } from '../local/_hubs.ts'
 import { NEEDS, PATIENT_FLAGS, Stage, test as it } from '../local/_stage.ts'
 import { inNamespace } from '../local/process.ts'
-import { PROGRAM } from './lab.ts'
+import { TUNING_PROGRAM_DIR } from './lab.ts'
 
 /** Its generation prompt opens `<think>`, unlike its rendering of an answer without reasoning. */
 const REASONING = 'nemotron_3_nano'
@@ -27,8 +27,8 @@ test.before(async (t) => {
   if (NEEDS.includes(':')) return
   t.timeout(DOWNLOAD_MS)
   // The nodes reach no package index, and find their environments ready.
-  await buildEnvironment(join(PROGRAMS, 'llama-safetensors.txt'), undefined, undefined, true)
-  const { executable, env } = await pythonWith(join(PROGRAM, 'requirements.txt'))
+  await buildEnvironment(join(ENGINE_SCRIPTS_DIR, 'llama-safetensors.txt'), undefined, undefined, true)
+  const { executable, env } = await pythonWith(join(TUNING_PROGRAM_DIR, 'requirements.txt'))
   stage = await Stage.up({ providers: 1, requesters: 1, seed: 79, memoryMib: 4000, env: () => HUB_ENV })
   await execa(executable, ['-B', join(import.meta.dirname, 'serving_chat.py'), stage.dir, REASONING, TOOLS], { env })
   hubs = await startHubs(stage.testnet, join(stage.dir, REASONING), join(stage.dir, TOOLS))

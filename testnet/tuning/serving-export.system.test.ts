@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import ava from 'ava'
 import { execa } from 'execa'
 import { cacheFolder } from '../../node/core/disk/user-folders.ts'
-import { PROGRAMS } from '../../node/app/engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../node/app/engines/engine.ts'
 import { llamaConverter } from '../../node/app/engines/llama-converter.ts'
 import { whyAway } from '../../node/files/models/_public-hub.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { pythonWith } from '../examples/serve/hub.ts'
 import { NEEDS, test as it } from '../local/_stage.ts'
 import type { Rank, Ranks } from '../sync/ranks.ts'
-import { openRanks, PROGRAM, TuningLab } from './lab.ts'
+import { openRanks, TUNING_PROGRAM_DIR, TuningLab } from './lab.ts'
 
 const EXACT = 1e-4
 const ANSWERS = ['A pirate, arr, arr, arr', 'To the island']
@@ -26,9 +26,9 @@ ava.before(async (t) => {
   if (NEEDS.includes(':')) return
   t.timeout(DOWNLOAD_MS)
   ranks = await openRanks()
-  const { executable, env } = await pythonWith(join(PROGRAM, 'requirements.txt'))
-  const llama = await pythonWith(join(PROGRAMS, 'llama-safetensors.txt'))
-  const PYTHONPATH = [env['PYTHONPATH'], llama.env['PYTHONPATH'], PROGRAMS, PROGRAM].join(':')
+  const { executable, env } = await pythonWith(join(TUNING_PROGRAM_DIR, 'requirements.txt'))
+  const llama = await pythonWith(join(ENGINE_SCRIPTS_DIR, 'llama-safetensors.txt'))
+  const PYTHONPATH = [env['PYTHONPATH'], llama.env['PYTHONPATH'], ENGINE_SCRIPTS_DIR, TUNING_PROGRAM_DIR].join(':')
   python = { executable, env: { ...env, PYTHONPATH, OMP_NUM_THREADS: '1', PYTHONDONTWRITEBYTECODE: '1' } }
 })
 ava.after.always(() => (ranks as Ranks | undefined)?.[Symbol.dispose]())
@@ -43,7 +43,7 @@ async function run(script: string, args: string[], { hasServer = false } = {}) {
 /** @param converter a Python statement that takes the place of llama.cpp's converter */
 async function labOf(architecture: string, converter?: string): Promise<TuningLab> {
   const lab = await TuningLab.create(ranks, architecture)
-  symlinkSync(PROGRAMS, join(lab.data, 'export-merge'))
+  symlinkSync(ENGINE_SCRIPTS_DIR, join(lab.data, 'export-merge'))
   const folder = join(lab.data, 'export-converter')
   if (converter === undefined) symlinkSync(await llamaConverter(process.env), folder)
   else {
@@ -116,7 +116,7 @@ it(`${NEEDS} a split of a multimodal model exports the adapters of all members`,
 it(`${NEEDS} a tokenizer that llama.cpp does not know is refused before training`, async (t) => {
   t.timeout(DOWNLOAD_MS)
   const [rank] = (await labOf('olmo2')).start({ env: { EXPORT: 'gguf' } }) as [Rank]
-  const { code, log } = await rank.ended()
+  const { code, log } = await rank.waitForExit()
   t.is(code, 1)
   t.regex(log, /cannot be exported, so it was not trained: .*pre-tokenizer was not recognized/)
   t.notRegex(log, /step 1\//)
@@ -130,7 +130,7 @@ for (const [how, statement] of Object.entries({
   it(`${NEEDS} an export that ${how} keeps the adapter, and resumes without training`, async (t) => {
     const lab = await labOf('llama', `if "--dry-run" not in sys.argv: ${statement}`)
     const [rank] = lab.start({ env: { EXPORT: 'merged,gguf' } }) as [Rank]
-    const { code, log, dir } = await rank.ended()
+    const { code, log, dir } = await rank.waitForExit()
     t.not(code, 0, log)
     const RESUME_FROM = join(dir, 'out')
     const entries = readdirSync(RESUME_FROM).filter((name) => how !== 'is killed' || name !== '.partial')

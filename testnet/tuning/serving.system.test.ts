@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { knownModel } from '../../node/app/engines/_models.ts'
-import { PROGRAMS } from '../../node/app/engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../node/app/engines/engine.ts'
 import { readService } from '../../node/app/engines/service/submission.ts'
 import { cached, DOWNLOAD_MS, isOnOffer, pythonOfJobs } from '../../node/lease/environment/_downloads.ts'
 import { takeIndexes } from '../../node/lease/environment/packages/indexes.ts'
@@ -15,7 +15,7 @@ import { type Python, pythonWith } from '../examples/serve/hub.ts'
 import { TIMEOUT_MS } from '../local/_running.ts'
 import { NEEDS, test as it } from '../local/_stage.ts'
 import { until } from '../local/process.ts'
-import { PROGRAM } from './lab.ts'
+import { TUNING_PROGRAM_DIR } from './lab.ts'
 
 const ARCHITECTURES = ['llama', 'qwen2', 'qwen3', 'gemma', 'gemma2', 'gemma3_text', 'phi3', 'gpt2']
 const SMALL_BATCHES = ['--max-num-batched-tokens', '256', '--max-num-seqs', '4']
@@ -28,10 +28,10 @@ let llamaServer: Python
 test.before(async (t) => {
   if (NEEDS.includes(':')) return
   t.timeout(DOWNLOAD_MS)
-  xllamacpp = await pythonWith(join(PROGRAMS, 'llama-safetensors.txt'))
-  llamaServer = await pythonWith(join(PROGRAMS, 'llama-nodes.txt'))
-  const peft = await pythonWith(join(PROGRAM, 'requirements.txt'))
-  const PYTHONPATH = [peft.env['PYTHONPATH'], xllamacpp.env['PYTHONPATH'], PROGRAMS].join(':')
+  xllamacpp = await pythonWith(join(ENGINE_SCRIPTS_DIR, 'llama-safetensors.txt'))
+  llamaServer = await pythonWith(join(ENGINE_SCRIPTS_DIR, 'llama-nodes.txt'))
+  const peft = await pythonWith(join(TUNING_PROGRAM_DIR, 'requirements.txt'))
+  const PYTHONPATH = [peft.env['PYTHONPATH'], xllamacpp.env['PYTHONPATH'], ENGINE_SCRIPTS_DIR].join(':')
   const script = ['-B', join(import.meta.dirname, 'serving_reference.py'), dir, ...ARCHITECTURES, 'qwen3_5']
   const env = { ...peft.env, PYTHONPATH, OMP_NUM_THREADS: '1', HF_HUB_OFFLINE: '1' }
   expected = JSON.parse((await execa(peft.executable, script, { env })).stdout)
@@ -154,7 +154,7 @@ it(`${NEEDS} llama.cpp does not start with the adapter of another model of the s
 /** PyPI's builds of torchvision and its siblings cannot be imported beside the CPU build of torch. Text needs none of them. */
 async function vllmPython(): Promise<Python> {
   const base = await pythonOfJobs()
-  const requirements = takeIndexes(readFileSync(join(PROGRAMS, 'vllm-cpu.txt'), 'utf8')).text
+  const requirements = takeIndexes(readFileSync(join(ENGINE_SCRIPTS_DIR, 'vllm-cpu.txt'), 'utf8')).text
   const venv = await cached('vllm', [base, requirements], async (folder, cancelSignal) => {
     const run = execa({ cancelSignal })
     await run`${base} -m venv ${folder}`

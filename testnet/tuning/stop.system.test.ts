@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import { whyNot } from '../../node/machine/privileged/_lab.ts'
 import type { Rank, Ranks } from '../sync/ranks.ts'
-import { type Metrics, openRanks, type Tuning, TuningLab } from './lab.ts'
+import { type Metrics, openRanks, type TuningRunOptions, TuningLab } from './lab.ts'
 
 const EXACT = 1e-4
 const NO_CHECKPOINTS = { CHECKPOINT_SECONDS: '3600' }
@@ -24,13 +24,19 @@ async function labOf(architecture: string, config = {}): Promise<TuningLab> {
 }
 
 /** Signals all members while the last one is in an endless call, and returns the output of rank 0. */
-async function stopped(lab: TuningLab, call: string, tuning: Tuning = {}, signal = terminateAll): Promise<string> {
+async function stopped(
+  lab: TuningLab,
+  call: string,
+  tuning: TuningRunOptions = {},
+  signal = terminateAll
+): Promise<string> {
   const ranks = lab.start({ ...tuning, env: { ...NO_CHECKPOINTS, ...tuning.env, STALL_AT: call } })
-  await ranks.at(-1)?.printed(/stalled/)
+  await ranks.at(-1)?.waitForOutput(/stalled/)
   await signal(ranks)
-  for (const rank of ranks) if ((await rank.ended()).code === 0) throw new Error(`it claimed success:\n${rank.log}`)
+  for (const rank of ranks)
+    if ((await rank.waitForExit()).code === 0) throw new Error(`it claimed success:\n${rank.log}`)
   const [first] = ranks as [Rank]
-  await first.printed(/saved the adapter/)
+  await first.waitForOutput(/saved the adapter/)
   return join(first.dir, 'out')
 }
 
@@ -87,13 +93,13 @@ test('a split returns its last step whichever member is stopped first, and any p
   const expected = await lab.reference()
   const lastFirst = async (ranks: Rank[]): Promise<void> => {
     ranks.at(-1)?.signal('SIGTERM')
-    await ranks.at(-1)?.ended()
+    await ranks.at(-1)?.waitForExit()
   }
   const first = await stopped(lab, 'Pipeline train 2', { layers: [1, 2, 1] }, lastFirst)
   await hasAdapterOf(t, lab, first, expected, 1)
   const firstFirst = async (ranks: Rank[]): Promise<void> => {
     ranks[0]?.signal('SIGTERM')
-    await ranks[0]?.printed(/saved the adapter of step 1/)
+    await ranks[0]?.waitForOutput(/saved the adapter of step 1/)
     ranks[1]?.signal('SIGTERM')
   }
   const second = await stopped(lab, 'Pipeline train 2', { layers: [2, 2], env: { RESUME_FROM: first } }, firstFirst)
@@ -109,7 +115,7 @@ test('a split whose member cannot save returns its last checkpoint', async (t) =
   const env = { CHECKPOINT_SECONDS: '0' }
   const output = await stopped(lab, 'Pipeline evaluate 3', { layers: [2, 2], env }, async ([first, last]) => {
     first?.signal('SIGTERM')
-    await first?.printed(/saved the adapter/)
+    await first?.waitForOutput(/saved the adapter/)
     for (const rank of [first, last]) rank?.signal('SIGKILL')
   })
   await hasAdapterOf(t, lab, output, await lab.reference(), 2)
@@ -132,7 +138,7 @@ test('changed data and settings are refused by name, but the time in a chat temp
 test('a run that would outlast its time limit warns once, and one that fits does not', async (t) => {
   const lab = await labOf('llama')
   const [long] = lab.start({ env: { MAX_TIME_SECONDS: '10', N_EPOCHS: '100000000' } }) as [Rank]
-  await long.printed(/warning: training will take about [\d.]+ h, but --max-time is 10 s.*\n(step.*\n){2}/)
+  await long.waitForOutput(/warning: training will take about [\d.]+ h, but --max-time is 10 s.*\n(step.*\n){2}/)
   long.signal('SIGKILL')
   t.notRegex((await lab.tune({ env: { MAX_TIME_SECONDS: '86400' } })).log, /--max-time/)
 })

@@ -1,5 +1,5 @@
 /**
- * Compares the levels of simulation on one scenario: the models (S) with real libp2p in virtual time (R), and that with
+ * Compares the simulation levels on one scenario: the models (S) against real libp2p in virtual time (R), and R against
  * real processes (T).
  */
 import { readFileSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { runProcesses, whyNoProcesses } from './processes.ts'
 import type { VirtualResult } from './result.ts'
 import { runVirtual } from './run.ts'
 
-/** Packages that level R runs. A calibration holds only for their versions. */
+/** The packages that level R runs. A calibration is valid only for their current versions. */
 const PACKAGES = ['libp2p', '@libp2p/kad-dht', '@chainsafe/libp2p-gossipsub', '@libp2p/noise', '@libp2p/yamux'] as const
 
 /** A comparison of two levels. */
@@ -24,7 +24,7 @@ export interface Comparison {
   nodes: number
   seeds: number[]
   phases: CalibrationPhases
-  /** Parameters of the models that were taken from the real nodes, besides the constants of the packages. */
+  /** Model parameters that were measured on the real nodes, rather than taken from the packages' constants. */
   fitted: Record<string, number>
   rows: LevelMetric[]
 }
@@ -34,8 +34,8 @@ export interface CompareOptions {
   nodes: number
   seeds: readonly number[]
   phases?: CalibrationPhases
-  /** Called with the part of the real runs that is done, from 0 to 1. */
-  onProgress?: (part: number, what: string) => void
+  /** Called with the progress of the real runs, from 0 to 1, and a description of the current run. */
+  onProgress?: (fraction: number, description: string) => void
 }
 
 const METRICS: ReadonlyArray<{ name: string; unit: string; of: (values: Measured) => number | null }> = [
@@ -49,14 +49,14 @@ const METRICS: ReadonlyArray<{ name: string; unit: string; of: (values: Measured
   { name: 'lookup_latency p90', unit: 'ms', of: (values) => distributionValue(values, 'lookup_latency', 'p90') }
 ]
 
-/** Row V18 of the validation: how much S may differ from R. */
+/** Validation check V18: how much S may differ from R. */
 const S_AND_R_TOLERANCES: Readonly<Record<string, number>> = {
   'lookup_rpcs mean': 0.1,
   'gossip copies per node': 0.1,
   'gossip_latency p50': 0.15,
   'gossip_latency p99': 0.15
 }
-/** Row V19 of the validation: how much R may differ from T. */
+/** Validation check V19: how much R may differ from T. */
 const R_AND_T_TOLERANCES: Readonly<Record<string, number>> = { 'gossip_latency p50': 0.25 }
 
 interface Measured {
@@ -64,12 +64,12 @@ interface Measured {
   nodes: number
 }
 
-/** Nodes with real libp2p in row V18 of `sim validate`. */
+/** The number of real libp2p nodes in check V18 of `sim validate`. */
 const VALIDATION_NODES = 60
-/** Real processes in row V19. */
+/** The number of real processes in check V19. */
 const VALIDATION_PROCESSES = 12
 
-/** The comparisons that rows V18 and V19 of `sim validate` ask for. Each takes minutes. */
+/** The comparisons for checks V18 and V19 of `sim validate`. Each takes minutes. */
 export function levelComparisons(): Levels {
   return {
     models: async (seed) => (await compareModels({ nodes: VALIDATION_NODES, seeds: [seed] })).rows,
@@ -86,34 +86,46 @@ export async function compareModels({
   onProgress
 }: CompareOptions): Promise<Comparison> {
   const scenario = calibrationScenario(nodes, phases)
-  const real = await runReal(scenario, seeds, onProgress)
-  const fitted = fitConnections(real)
-  const adapted = withConnections(scenario, fitted)
-  const ours: Measured[] = []
+  const virtualRuns = await runVirtualSeeds(scenario, seeds, onProgress)
+  const fitted = fitConnections(virtualRuns)
+  const fittedScenario = withConnections(scenario, fitted)
+  const underTest: Measured[] = []
   for (const seed of seeds)
-    ours.push({ metrics: (await simulate(adapted, seed, { parts: [new KadPart(), new GossipPart()] })).metrics, nodes })
-  const theirs = real.map(({ metrics }) => ({ metrics, nodes }))
-  return { levels: 'S and R', nodes, seeds: [...seeds], phases, fitted, rows: rowsOf(ours, theirs, S_AND_R_TOLERANCES) }
+    underTest.push({
+      metrics: (await simulate(fittedScenario, seed, { parts: [new KadPart(), new GossipPart()] })).metrics,
+      nodes
+    })
+  const reference = virtualRuns.map(({ metrics }) => ({ metrics, nodes }))
+  return {
+    levels: 'S and R',
+    nodes,
+    seeds: [...seeds],
+    phases,
+    fitted,
+    rows: compareMetrics(underTest, reference, S_AND_R_TOLERANCES)
+  }
 }
 
 /** Compares real libp2p in virtual time with real processes. Needs root. */
 export async function compareProcesses(options: CompareOptions): Promise<Comparison> {
   const { nodes, seeds, phases = PHASES, onProgress } = options
   const scenario = calibrationScenario(nodes, phases)
-  const real = await runReal(scenario, seeds, (part, what) => onProgress?.(part / 2, what))
-  const theirs: Measured[] = []
+  const virtualRuns = await runVirtualSeeds(scenario, seeds, (fraction, description) =>
+    onProgress?.(fraction / 2, description)
+  )
+  const reference: Measured[] = []
   for (const [index, seed] of seeds.entries()) {
     onProgress?.(0.5 + index / seeds.length / 2, `${nodes} processes, seed ${seed}`)
-    theirs.push({ metrics: (await runProcesses(scenario, seed)).metrics, nodes })
+    reference.push({ metrics: (await runProcesses(scenario, seed)).metrics, nodes })
   }
-  const ours = real.map(({ metrics }) => ({ metrics, nodes }))
+  const underTest = virtualRuns.map(({ metrics }) => ({ metrics, nodes }))
   return {
     levels: 'R and T',
     nodes,
     seeds: [...seeds],
     phases,
     fitted: {},
-    rows: rowsOf(ours, theirs, R_AND_T_TOLERANCES)
+    rows: compareMetrics(underTest, reference, R_AND_T_TOLERANCES)
   }
 }
 
@@ -132,7 +144,7 @@ export function packageVersions(): Record<string, string> {
   return Object.fromEntries(PACKAGES.map((name) => [name, packages[`node_modules/${name}`]?.version ?? 'missing']))
 }
 
-async function runReal(
+async function runVirtualSeeds(
   scenario: Scenario,
   seeds: readonly number[],
   onProgress: CompareOptions['onProgress']
@@ -148,9 +160,12 @@ async function runReal(
   return results
 }
 
-/** Measures how many connections a real node has. GossipSub does not decide that, so its model has to be told. */
-function fitConnections(real: readonly VirtualResult[]): Record<string, number> {
-  return { connections: Math.round(mean(real.map(({ connections }) => connections)) * 10) / 10 }
+/**
+ * Measures the mean number of connections of a real node. GossipSub does not control this, so its model needs it as a
+ * parameter.
+ */
+function fitConnections(virtualRuns: readonly VirtualResult[]): Record<string, number> {
+  return { connections: Math.round(mean(virtualRuns.map(({ connections }) => connections)) * 10) / 10 }
 }
 
 function withConnections(scenario: Scenario, { connections = 20 }: Record<string, number>): Scenario {
@@ -159,10 +174,14 @@ function withConnections(scenario: Scenario, { connections = 20 }: Record<string
 }
 
 /** Compares the means over the seeds. */
-function rowsOf(ours: Measured[], theirs: Measured[], tolerances: Readonly<Record<string, number>>): LevelMetric[] {
-  return METRICS.map(({ name, unit, of }) => {
-    const a = meanOf(ours.map(of))
-    const b = meanOf(theirs.map(of))
+function compareMetrics(
+  underTest: Measured[],
+  reference: Measured[],
+  tolerances: Readonly<Record<string, number>>
+): LevelMetric[] {
+  return METRICS.map(({ name, unit, of: extract }) => {
+    const a = meanOf(underTest.map(extract))
+    const b = meanOf(reference.map(extract))
     const difference = a === null || b === null || b === 0 ? null : a / b - 1
     const tolerance = tolerances[name]
     return { figure: name, unit, ours: a, theirs: b, difference, ...(tolerance === undefined ? {} : { tolerance }) }
@@ -184,8 +203,8 @@ function copiesPerNode({ metrics, nodes }: Measured): number | null {
 }
 
 function meanOf(values: Array<number | null>): number | null {
-  const known = values.filter((value) => value !== null)
-  return known.length === values.length && known.length > 0 ? mean(known) : null
+  const present = values.filter((value) => value !== null)
+  return present.length === values.length && present.length > 0 ? mean(present) : null
 }
 
 function mean(values: readonly number[]): number {

@@ -1,6 +1,6 @@
 /**
- * A TCP transport that delays what a node writes by the distance to its peer, for real processes on one machine that
- * are compared with the models. It works in user space, because not every kernel can delay packets.
+ * A TCP transport that delays a node's writes by the simulated latency to each peer. It lets real processes on one
+ * machine be compared with the models. It works in user space, because not every kernel can delay packets.
  */
 import type { Connection, DialTransportOptions, Transport } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
@@ -8,11 +8,11 @@ import type { AbstractMultiaddrConnection } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { TransportFactory } from '../../node/network/p2p/swarm-libp2p.ts'
 
-type Line = Pick<AbstractMultiaddrConnection, 'sendData' | 'sendClose' | 'remoteAddr'>
+type RawConnection = Pick<AbstractMultiaddrConnection, 'sendData' | 'sendClose' | 'remoteAddr'>
 
 /**
- * @param delayMs one-way delay of the next message to the peer at an address. If the peer dialled, only the address's
- * IP is the peer's own
+ * @param delayMs the one-way delay of the next message to the peer at an address. For inbound connections, only the
+ * address's IP identifies the peer
  */
 export function delayedTcp(delayMs: (to: Multiaddr) => number): TransportFactory {
   return (components) => {
@@ -35,48 +35,48 @@ export function delayedTcp(delayMs: (to: Multiaddr) => number): TransportFactory
   }
 }
 
-/** The upgrader with one method that delays the writes of its connection first. */
+/** Wraps an upgrader so that `method` installs write delays on the connection before upgrading it. */
 function delayingUpgrader<T extends object>(upgrader: T, method: keyof T, delayMs: (to: Multiaddr) => number): T {
   return new Proxy(upgrader, {
     get(target, name) {
       const value = Reflect.get(target, name) as unknown
       if (typeof value !== 'function') return value
       if (name !== method) return value.bind(target) as unknown
-      return (line: Line, ...rest: unknown[]): unknown => {
-        delayWrites(line, () => delayMs(line.remoteAddr))
-        return value.call(target, line, ...rest) as unknown
+      return (connection: RawConnection, ...rest: unknown[]): unknown => {
+        delayWrites(connection, () => delayMs(connection.remoteAddr))
+        return value.call(target, connection, ...rest) as unknown
       }
     }
   })
 }
 
-/** Delays everything that is written to a connection, and keeps its order. */
-function delayWrites(line: Line, delayMs: () => number): void {
-  const sendData = line.sendData.bind(line)
-  const sendClose = line.sendClose.bind(line)
-  let lastAt = 0
-  let drawnAt = 0
-  let drawnMs = 0
-  // Timers that are due at nearly the same time may fire in any order, so each one sends the first of the queue.
+/** Delays all writes to a connection, preserving their order. */
+function delayWrites(connection: RawConnection, delayMs: () => number): void {
+  const sendData = connection.sendData.bind(connection)
+  const sendClose = connection.sendClose.bind(connection)
+  let lastSendAt = 0
+  let sampledAt = 0
+  let sampledDelayMs = 0
+  // Timers with nearly equal deadlines may fire in any order, so each one sends the head of the queue.
   const queue: Array<() => void> = []
-  const wait = (run: () => void): void => {
+  const enqueueDelayed = (run: () => void): void => {
     const now = performance.now()
-    // Writes of the same moment leave in one packet and have the same delay.
-    if (now - drawnAt > 1) [drawnAt, drawnMs] = [now, delayMs()]
-    lastAt = Math.max(lastAt, now + drawnMs)
+    // Simultaneous writes go in one packet, so they share one delay.
+    if (now - sampledAt > 1) [sampledAt, sampledDelayMs] = [now, delayMs()]
+    lastSendAt = Math.max(lastSendAt, now + sampledDelayMs)
     queue.push(run)
-    setTimeout(() => queue.shift()?.(), lastAt - now)
+    setTimeout(() => queue.shift()?.(), lastSendAt - now)
   }
-  line.sendData = (data) => {
-    const rest = data.sublist()
-    // The socket accepts data even if it says that it is full.
-    wait(() => {
-      while (rest.byteLength > 0) rest.consume(Math.max(1, sendData(rest).sentBytes))
+  connection.sendData = (data) => {
+    const unsent = data.sublist()
+    // The socket still accepts data when it signals backpressure.
+    enqueueDelayed(() => {
+      while (unsent.byteLength > 0) unsent.consume(Math.max(1, sendData(unsent).sentBytes))
     })
     return { sentBytes: data.byteLength, canSendMore: true }
   }
-  line.sendClose = async (options) => {
-    await new Promise<void>((resolve) => wait(resolve))
+  connection.sendClose = async (options) => {
+    await new Promise<void>((resolve) => enqueueDelayed(resolve))
     await sendClose(options)
   }
 }

@@ -1,11 +1,11 @@
-/** Publishes job offers over real GossipSub, and reports every copy that arrives and every first one. */
+/** Publishes job offers over real GossipSub. Reports every copy that arrives at a node, and each first delivery. */
 import { hash } from 'node:crypto'
 import type { PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { sealEnvelope } from '../../protocol/messages/envelope.ts'
 import { NO_REQUIREMENTS, type JobOffer, type Requirements } from '../../protocol/messages/messages.ts'
 import { NETWORK, type VirtualNode } from './network.ts'
 
-/** All offers go to this topic, which is one of the project's own. */
+/** All offers go to this topic, which is one of Swarm's real offer topics. */
 const TOPIC = '/swarm/1/offers/cpu/any'
 
 const needs: Requirements = { ...NO_REQUIREMENTS, cpus: 1 }
@@ -21,16 +21,16 @@ interface Internals {
 export interface GossipTapOptions {
   onCopy: (node: VirtualNode, id: string) => void
   onFirst: (node: VirtualNode, id: string) => void
-  /** Approximate size of a whole envelope. */
+  /** The approximate total size of an envelope. */
   sizeBytes: number
-  /** A publisher sends to all subscribers that it is connected to. */
+  /** Whether a publisher sends to all connected subscribers. */
   floodPublish: boolean
 }
 
 /** Watches the GossipSub of any number of nodes. */
 export class GossipTap {
   #options: GossipTapOptions
-  #made = 0
+  #offerCount = 0
 
   constructor(options: GossipTapOptions) {
     this.#options = options
@@ -56,27 +56,27 @@ export class GossipTap {
   }
 
   /** Number of peers in a node's mesh. */
-  meshOf(node: VirtualNode): number {
+  meshSizeOf(node: VirtualNode): number {
     return internalsOf(node).mesh.get(TOPIC)?.size ?? 0
   }
 
   /** Publishes one offer. `onId` is called with its id before it is sent. */
   async publish(node: VirtualNode, onId: (id: string) => void): Promise<void> {
-    const envelope = this.#offer(node)
+    const envelope = this.#createOffer(node)
     onId(idOf(envelope))
     await internalsOf(node).publish(TOPIC, envelope, { floodPublish: this.#options.floodPublish })
   }
 
-  #offer({ keys, place }: VirtualNode): Uint8Array {
-    const job = `${String(place).padStart(4, '0')}${String(this.#made++).padStart(6, '0')}`
+  #createOffer({ keys, place }: VirtualNode): Uint8Array {
+    const job = `${String(place).padStart(4, '0')}${String(this.#offerCount++).padStart(6, '0')}`
     const issuedAt = Date.now()
-    const make = (padding: number): Uint8Array => {
+    const sealWithPadding = (padding: number): Uint8Array => {
       const name = `${job}${'x'.repeat(padding)}`
       const body: JobOffer = { type: 'jobOffer', job, attempt: 1, name, needs, addrs: [], trace: 't', oneIn: 0 }
       const envelope = { from: keys.peer, issuedAt, expiresAt: issuedAt + 60_000, body }
       return sealEnvelope(envelope, { network: NETWORK, sign: keys.sign })
     }
-    return make(Math.max(0, this.#options.sizeBytes - make(0).length))
+    return sealWithPadding(Math.max(0, this.#options.sizeBytes - sealWithPadding(0).length))
   }
 }
 

@@ -1,4 +1,7 @@
-/** Measures messages over real GossipSub in virtual time, with the metrics' names of the simulator's model. */
+/**
+ * Measures message propagation over real GossipSub in virtual time, using the same metric names as the simulator's
+ * model.
+ */
 import type { Recorder } from '../sim/metrics/recorder.ts'
 import { GossipTap } from './gossip-tap.ts'
 import type { VirtualNetwork, VirtualNode } from './network.ts'
@@ -20,7 +23,7 @@ interface Message {
   atMs: number
   measured: boolean
   expected: Set<VirtualNode>
-  firsts: Map<VirtualNode, number>
+  latencyByNode: Map<VirtualNode, number>
   copies: number
 }
 
@@ -40,7 +43,7 @@ export class GossipWatch {
       },
       onFirst: (node, id) => {
         const message = this.#messages.get(id)
-        if (message?.firsts.has(node) === false) message.firsts.set(node, options.now() - message.atMs)
+        if (message?.latencyByNode.has(node) === false) message.latencyByNode.set(node, options.now() - message.atMs)
       }
     })
   }
@@ -50,7 +53,7 @@ export class GossipWatch {
     const { network, now, metrics } = this.#options
     await this.tap.publish(node, (id) => {
       const expected = new Set(network().up.filter((each) => each !== node))
-      this.#messages.set(id, { atMs: now(), measured, expected, firsts: new Map(), copies: 0 })
+      this.#messages.set(id, { atMs: now(), measured, expected, latencyByNode: new Map(), copies: 0 })
       if (measured) metrics.count('gossip_published')
       setTimeout(() => this.#settle(id), SETTLE_MS)
     })
@@ -65,16 +68,16 @@ export class GossipWatch {
     const message = this.#messages.get(id)
     if (!this.#messages.delete(id) || message === undefined || !message.measured) return
     const { metrics, network } = this.#options
-    const { expected, firsts, copies } = message
-    const there = [...expected].filter((node) => network().isThere(node))
-    const delivered = there.filter((node) => firsts.has(node))
-    const latencies = delivered.map((node) => firsts.get(node) as number)
-    metrics.count('gossip_expected', there.length)
+    const { expected, latencyByNode, copies } = message
+    const stillOnline = [...expected].filter((node) => network().isOnline(node))
+    const delivered = stillOnline.filter((node) => latencyByNode.has(node))
+    const latencies = delivered.map((node) => latencyByNode.get(node) as number)
+    metrics.count('gossip_expected', stillOnline.length)
     metrics.count('gossip_delivered', delivered.length)
     metrics.count('gossip_copies', copies)
-    metrics.count('gossip_duplicates', Math.max(0, copies - firsts.size))
+    metrics.count('gossip_duplicates', Math.max(0, copies - latencyByNode.size))
     for (const ms of latencies) metrics.sample('gossip_latency', ms)
     if (latencies.length > 0) metrics.sample('gossip_latency_last', Math.max(...latencies))
-    metrics.sample('gossip_reach', there.length === 0 ? 1 : delivered.length / there.length)
+    metrics.sample('gossip_reach', stillOnline.length === 0 ? 1 : delivered.length / stillOnline.length)
   }
 }

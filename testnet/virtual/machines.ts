@@ -1,7 +1,7 @@
 /**
  * Runs Swarm's protocol on real libp2p nodes in virtual time. Each node has a real interpreter and state machine, a
- * journal that survives its crashes, and a sandbox that only waits as long as real work would take. The checker reads
- * all event logs. Jobs are measured with the metrics' names of the simulator.
+ * journal that survives its crashes, and a fake sandbox that only waits as long as real work would take. The invariant
+ * checker reads all event logs. Job metrics use the same names as in the simulator.
  */
 import { createHash } from 'node:crypto'
 import { EventLog, type LogEvent } from '../../node/core/events/events.ts'
@@ -18,7 +18,7 @@ import { createPeer, type PeerRecord, type PeerState } from '../../protocol/peer
 import { JOURNAL_MS } from '../sim/machines/times.ts'
 import type { Recorder } from '../sim/metrics/recorder.ts'
 import type { Stream } from '../sim/math/random.ts'
-import { drawPlan, type JobsSpec, named, specOf } from '../sim/workload/jobs.ts'
+import { drawPlan, type JobsSpec, jobIdentifiers, specOf } from '../sim/workload/jobs.ts'
 import { NETWORK, type VirtualNode } from './network.ts'
 import { VirtualSandbox } from './sandbox.ts'
 
@@ -28,7 +28,7 @@ export interface VirtualMachinesOptions {
   /** Virtual time in ms. */
   now: () => number
   jobs: JobsSpec
-  /** What a node offers. `offering` is false for pure requesters. */
+  /** A node's provider settings. `offering` is false for pure requesters. */
   settingsOf: (node: VirtualNode) => ProviderSettings
 }
 
@@ -59,21 +59,21 @@ interface RunningMachine {
 export class VirtualMachines {
   #options: VirtualMachinesOptions
   #running = new Map<VirtualNode, RunningMachine>()
-  /** Journals by peer, also of peers that are offline. */
+  /** Journals by peer id, including offline peers. */
   #journals = new Map<string, Journal>()
   #submittedAt = new Map<string, number>()
   #durationMs = new Map<string, number>()
-  /** Events of a job that were counted already. Only a job's first gang and first start are measured. */
+  /** The job events already counted. Only the first time that a job is leased or started is measured. */
   #counted = new Set<string>()
   #checker = createChecker()
   #verify = createVerify()
-  #number = 0
+  #nextJobNumber = 0
 
   constructor(options: VirtualMachinesOptions) {
     this.#options = options
   }
 
-  /** Starts the machine of a node that has started: replays its journal, offers its units and accepts messages. */
+  /** Starts the state machine of a running node: replays its journal, offers its units and accepts messages. */
   start(node: VirtualNode): void {
     const { now, settingsOf } = this.#options
     const { p2p, keys } = node
@@ -121,27 +121,27 @@ export class VirtualMachines {
     this.#running.set(node, { interpreter, offering: settings.offering })
   }
 
-  /** Stops the machine of a node that is gone. Its journal stays. */
+  /** Stops the state machine of a node that went offline, and keeps its journal. */
   stop(node: VirtualNode): void {
     this.#running.get(node)?.interpreter.stop()
     this.#running.delete(node)
   }
 
-  /** Submits a job at one of the nodes online, and at a pure requester if there is one. */
-  submit(there: readonly VirtualNode[], stream: Stream): void {
-    const asking = there.filter((node) => this.#running.get(node)?.offering === false)
-    const from = asking.length > 0 ? asking : there
-    const node = from[stream.below(Math.max(1, from.length))]
-    const plan = drawPlan(this.#options.jobs, this.#number++, stream)
+  /** Submits a job from a random online node, preferring pure requesters. */
+  submit(onlineNodes: readonly VirtualNode[], stream: Stream): void {
+    const requesters = onlineNodes.filter((node) => this.#running.get(node)?.offering === false)
+    const candidates = requesters.length > 0 ? requesters : onlineNodes
+    const node = candidates[stream.below(Math.max(1, candidates.length))]
+    const plan = drawPlan(this.#options.jobs, this.#nextJobNumber++, stream)
     const running = node === undefined ? undefined : this.#running.get(node)
     if (node === undefined || running === undefined) return
-    const { job, trace } = named(node.keys.peer, plan.number)
+    const { job, trace } = jobIdentifiers(node.keys.peer, plan.number)
     this.#durationMs.set(job, plan.durationMs)
     const command = { type: 'submitJob', job, trace, spec: specOf(plan, []) } as const
     running.interpreter.input({ type: 'command', command })
   }
 
-  /** Returns the invariants that the event logs break. Call it once, at the end. */
+  /** Returns the invariant violations in the event logs. Call it once, at the end. */
   end(): Violation[] {
     return this.#checker.end()
   }
@@ -151,10 +151,10 @@ export class VirtualMachines {
     this.#checker.see(event)
     const { job } = event
     if (job === undefined) return
-    const sinceMs = now() - (this.#submittedAt.get(job) ?? now())
-    const isFirst = (what: string): boolean => {
-      const isNew = this.#submittedAt.has(job) && !this.#counted.has(`${what} ${job}`)
-      this.#counted.add(`${what} ${job}`)
+    const elapsedMs = now() - (this.#submittedAt.get(job) ?? now())
+    const isFirst = (milestone: string): boolean => {
+      const isNew = this.#submittedAt.has(job) && !this.#counted.has(`${milestone} ${job}`)
+      this.#counted.add(`${milestone} ${job}`)
       return isNew
     }
     if (event.event === 'job:submitted') {
@@ -163,13 +163,13 @@ export class VirtualMachines {
     }
     if (event.event === 'job:leased' && isFirst('leased')) {
       metrics.count('offers_matched')
-      metrics.sample('match_time', sinceMs)
+      metrics.sample('match_time', elapsedMs)
     }
-    if (event.event === 'job:started' && isFirst('started')) metrics.sample('start_time', sinceMs)
+    if (event.event === 'job:started' && isFirst('started')) metrics.sample('start_time', elapsedMs)
     if (event.event !== 'job:ended' || !isFirst('ended')) return
     metrics.count('jobs_ended')
     if (event['cause'] !== 'succeeded') return
     metrics.count('jobs_completed')
-    metrics.sample('job_time', sinceMs)
+    metrics.sample('job_time', elapsedMs)
   }
 }

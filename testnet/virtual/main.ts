@@ -10,7 +10,7 @@ import type { VirtualJob, VirtualLine } from './run.ts'
 
 const job = fromJson(await text(process.stdin)) as VirtualJob
 const send = (line: VirtualLine): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
-// libp2p makes an error whenever it cancels a wait, and collecting their stacks would take most of the time.
+// libp2p creates an error whenever it cancels a wait, and capturing their stack traces would dominate the run time.
 Error.stackTraceLimit = 0
 seedRandomness(job.seed)
 const clock = VirtualClock.install()

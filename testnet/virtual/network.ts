@@ -1,7 +1,7 @@
 /**
- * A network of real nodes in virtual time. Each node is what `createP2p` makes (libp2p with kad-dht and GossipSub,
- * channels, adverts), with the virtual wire as its transport and keys from a seed. Import this file only after the
- * virtual clock and the seeded randomness are installed, as `main.ts` does.
+ * A network of real nodes in virtual time. Each node comes from `createP2p` (libp2p with kad-dht and GossipSub,
+ * channels, adverts), with the simulated `Wire` as its transport and keys derived from a seed. Import this file only
+ * after the virtual clock and the seeded randomness are installed, as `main.ts` does.
  */
 import { createP2p } from '../../node/network/p2p/create-p2p.ts'
 import { createIdentity, type Identity } from '../../node/network/p2p/identity.ts'
@@ -16,10 +16,11 @@ import type { Wire } from './wire.ts'
 /** The network's name, which nodes compare in their handshake. */
 export const NETWORK = 'virtual'
 
-/** A node that runs. */
+/** A running node. */
 export interface VirtualNode {
+  /** The node's index in the network. */
   place: number
-  /** Counts the nodes that have had this place, from 0 on. */
+  /** Zero-based count of how often this index has been taken over by a new identity. */
   identity: number
   keys: Identity
   p2p: P2p
@@ -30,9 +31,9 @@ export interface VirtualNode {
 export interface VirtualNetworkOptions {
   wire: Wire
   seed: number
-  /** The first so many places are the bootstrap nodes, through which the others join. */
+  /** The number of bootstrap nodes. They have the lowest indices. */
   bootstraps: number
-  /** Replaces numbers of the profile `testnet`, such as the bucket size. */
+  /** Overrides numeric settings of the `testnet` profile, such as the bucket size. */
   numbers?: Partial<Profile>
   /** Called for each node before it starts. */
   onNode?: (node: VirtualNode) => void
@@ -42,9 +43,8 @@ export interface VirtualNetworkOptions {
   onStopping?: (node: VirtualNode) => void
 }
 
-/** The network. */
 export class VirtualNetwork {
-  /** Nodes by place. */
+  /** Nodes by index. */
   readonly nodes: Array<VirtualNode | undefined> = []
   #options: VirtualNetworkOptions
   #keys = new Map<string, Identity>()
@@ -54,13 +54,13 @@ export class VirtualNetwork {
     this.#options = options
   }
 
-  /** Nodes that run and do not hang. */
+  /** The nodes that are running and not hung. */
   get up(): VirtualNode[] {
-    return this.nodes.filter((node) => node !== undefined).filter((node) => this.isThere(node))
+    return this.nodes.filter((node) => node !== undefined).filter((node) => this.isOnline(node))
   }
 
-  /** Whether a node still runs and does not hang. */
-  isThere(node: VirtualNode): boolean {
+  /** Whether a node is still running and not hung. */
+  isOnline(node: VirtualNode): boolean {
     return this.nodes[node.place] === node && !this.#hung.has(node.place)
   }
 
@@ -69,7 +69,7 @@ export class VirtualNetwork {
     const { wire, bootstraps, numbers, onNode, onStarted } = this.#options
     if (this.nodes[place] !== undefined) throw new Error(`place ${place} is taken`)
     const keys = this.keysOf(place, identity)
-    const first = Array.from({ length: bootstraps }, (_, at) => at).filter((at) => at !== place)
+    const bootstrapIndices = Array.from({ length: bootstraps }, (_, at) => at).filter((at) => at !== place)
     let libp2p: SwarmLibp2p | undefined
     const p2p = await createP2p({
       network: NETWORK,
@@ -77,7 +77,7 @@ export class VirtualNetwork {
       profile: 'testnet',
       ...(numbers === undefined ? {} : { numbers }),
       listen: [addressOf(place).toString()],
-      bootstrap: first.map((at) => addressOf(at).toString()),
+      bootstrap: bootstrapIndices.map((at) => addressOf(at).toString()),
       transport: wireTransport(wire, place),
       onComposed: (node) => (libp2p = node)
     })
@@ -90,24 +90,23 @@ export class VirtualNetwork {
     return node
   }
 
-  /** Stops a node in order. */
-  async leave(place: number): Promise<void> {
-    const node = this.#take(place)
+  /** Stops a node gracefully. */
+  async leave(index: number): Promise<void> {
+    const node = this.#removeNode(index)
     await node?.p2p.stop()
-    if (this.nodes[place] === undefined) this.#options.wire.crash(place)
+    if (this.nodes[index] === undefined) this.#options.wire.crash(index)
   }
 
-  /** Crashes a node: disconnects it for good, and then stops it without the others noticing. */
-  crash(place: number): void {
-    const node = this.#take(place)
+  /** Crashes a node: cuts its connections permanently, then stops it so that its peers see no shutdown. */
+  crash(index: number): void {
+    const node = this.#removeNode(index)
     if (node === undefined) return
-    this.#options.wire.crash(place)
+    this.#options.wire.crash(index)
     void node.p2p.stop().catch(() => undefined)
   }
 
   /**
-   * Applies an event of a churn schedule. `up` and `leave` take longer than this call, so their errors go to
-   * `onFailure`.
+   * Applies an event of a churn schedule. `up` and `leave` finish asynchronously, so their errors go to `onFailure`.
    */
   apply({ node, event, identity }: ChurnEvent, onFailure: (error: Error) => void): void {
     const { wire } = this.#options
@@ -123,24 +122,24 @@ export class VirtualNetwork {
     }
   }
 
-  keysOf(place: number, identity: number): Identity {
-    const name = `${place}/${identity}`
-    const made = this.#keys.get(name) ?? createIdentity(seedOf(this.#options.seed, place, identity))
-    this.#keys.set(name, made)
-    return made
+  keysOf(index: number, identity: number): Identity {
+    const name = `${index}/${identity}`
+    const keys = this.#keys.get(name) ?? createIdentity(seedOf(this.#options.seed, index, identity))
+    this.#keys.set(name, keys)
+    return keys
   }
 
-  #take(place: number): VirtualNode | undefined {
-    const node = this.nodes[place]
-    this.nodes[place] = undefined
-    this.#hung.delete(place)
+  #removeNode(index: number): VirtualNode | undefined {
+    const node = this.nodes[index]
+    this.nodes[index] = undefined
+    this.#hung.delete(index)
     if (node !== undefined) this.#options.onStopping?.(node)
     return node
   }
 }
 
 /** The seed of a node's keys. */
-export function seedOf(seed: number, place: number, identity: number): Uint8Array {
-  const stream = new Stream(seed, Purpose.topology, place * 1024 + identity)
+export function seedOf(seed: number, index: number, identity: number): Uint8Array {
+  const stream = new Stream(seed, Purpose.topology, index * 1024 + identity)
   return Uint8Array.from({ length: 32 }, () => stream.uint32() & 0xff)
 }

@@ -1,4 +1,7 @@
-/** The process of one node of a calibration at level T: real libp2p over delayed TCP, with the real clock. */
+/**
+ * The process of one node in a calibration with real processes (level T): real libp2p over delayed TCP, on the real
+ * clock.
+ */
 import { text } from 'node:stream/consumers'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { createP2p } from '../../node/network/p2p/create-p2p.ts'
@@ -13,7 +16,7 @@ import { NETWORK, seedOf, type VirtualNode } from './network.ts'
 import { fromJson } from './json.ts'
 import type { ProcessJob, ProcessReport } from './processes.ts'
 
-/** Interval of the check whether timers are on time. */
+/** The interval for sampling how late timers fire. */
 const TIMER_CHECK_MS = 100
 
 const job = fromJson(await text(process.stdin)) as ProcessJob
@@ -61,23 +64,23 @@ tap.listen(node)
 
 const stream = new Stream(seed, Purpose.workload, place)
 const { gossip, lookups } = scenario.workload
-repeat(gossip === undefined ? Infinity : gossip.everyMs * addresses.length, async () => {
+repeatPoisson(gossip === undefined ? Infinity : gossip.everyMs * addresses.length, async () => {
   const measured = isMeasured()
   await tap.publish(node, (id) => measured && report.published.push([id, wallMs()]))
 })
-repeat(lookups?.everyMs ?? Infinity, async () => {
+repeatPoisson(lookups?.everyMs ?? Infinity, async () => {
   const measured = isMeasured()
-  const began = wallMs()
+  const startMs = wallMs()
   const { rpcs } = await lookUp(node, `target ${stream.uint32()}`, 30_000)
-  if (measured) report.lookups.push([rpcs, wallMs() - began])
+  if (measured) report.lookups.push([rpcs, wallMs() - startMs])
 })
-let lookedAt = performance.now()
+let lastTimerCheckAt = performance.now()
 setInterval(() => {
   const now = performance.now()
-  if (isMeasured()) report.lateMs.push(Math.max(0, now - lookedAt - TIMER_CHECK_MS))
-  lookedAt = now
+  if (isMeasured()) report.lateMs.push(Math.max(0, now - lastTimerCheckAt - TIMER_CHECK_MS))
+  lastTimerCheckAt = now
 }, TIMER_CHECK_MS)
-setInterval(() => isMeasured() && report.mesh.push(tap.meshOf(node)), 5_000)
+setInterval(() => isMeasured() && report.mesh.push(tap.meshSizeOf(node)), 5_000)
 setTimeout(
   () => {
     report.connections = node.libp2p.getPeers().length
@@ -86,12 +89,12 @@ setTimeout(
   job.endAtMs + 5_000 - wallMs()
 )
 
-/** Runs something at the times of a Poisson process, until the end. */
-function repeat(everyMs: number, run: () => Promise<void>): void {
+/** Calls `run` at the times of a Poisson process, until the job's end time. */
+function repeatPoisson(everyMs: number, run: () => Promise<void>): void {
   if (everyMs === Infinity) return
   setTimeout(() => {
     if (wallMs() >= job.endAtMs) return
     run().catch((error: Error) => console.error(error.message))
-    repeat(everyMs, run)
+    repeatPoisson(everyMs, run)
   }, stream.exponential() * everyMs)
 }

@@ -1,6 +1,6 @@
 /**
- * Runs a calibration's scenario at level T. Each node is a real process in a network namespace of its own. Its code is
- * that of level R, except for the clock and the transport.
+ * Runs a calibration scenario with real processes (level T), each in its own network namespace. The nodes run the same
+ * code as in virtual time (level R), except for the clock and the transport.
  */
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
@@ -13,10 +13,11 @@ import { durationMs, nodeCount, type Scenario } from '../sim/scenario/scenario.t
 import { toJson } from './json.ts'
 import { BusyError, VirtualError } from './result.ts'
 
-/** What a process is sent. */
+/** The input of one node's process. */
 export interface ProcessJob {
+  /** This node's index. */
   place: number
-  /** IP addresses of the nodes, by place. */
+  /** The IP addresses of all nodes, by index. */
   addresses: string[]
   /** The port of every node. */
   port: number
@@ -28,13 +29,15 @@ export interface ProcessJob {
   endAtMs: number
 }
 
-/** What one process measured. Times are those of the wall clock, which all processes share. */
+/** The measurements of one process. Times use the wall clock, which all processes share. */
 export interface ProcessReport {
   published: Array<[id: string, atMs: number]>
+  /** The first delivery of each message. */
   firsts: Array<[id: string, atMs: number]>
   /** Ids of all copies that arrived, including the first ones. */
   copies: string[]
   lookups: Array<[rpcs: number, ms: number]>
+  /** Samples of the gossip mesh degree. */
   mesh: number[]
   connections: number
   /** How late timers fired in the measured phase. */
@@ -50,10 +53,10 @@ export interface ProcessesResult {
 const PORT = 4001
 /** Time for the processes to start and to load libp2p, on a busy machine. */
 const START_TIMEOUT_MS = 15_000
-/** If more than one timer in ten is later than this, the results would show the machine's load and not the network. */
+/** If more than 10% of timers are later than this, the results reflect machine load rather than the network. */
 const MAX_TIMER_DELAY_MS = 20
 
-/** The reason why this machine cannot run real processes; undefined if it can. */
+/** The reason why this machine cannot run real processes, or undefined if it can. */
 export function whyNoProcesses(): string | undefined {
   if (process.platform !== 'linux') return 'needs Linux: real processes run in network namespaces'
   return process.getuid?.() === 0 ? undefined : 'needs root: real processes run in network namespaces'
@@ -119,12 +122,12 @@ function combineReports(reports: ProcessReport[], scenario: Scenario): MetricVal
   return metrics.values()
 }
 
-/** @throws BusyError if timers were so late that the results mean nothing */
+/** @throws BusyError if timers were so late that the results are meaningless */
 function checkTimers(lateMs: number[]): void {
-  const late = lateMs.sort((a, b) => a - b)[Math.floor(lateMs.length * 0.9)] ?? Infinity
-  if (late <= MAX_TIMER_DELAY_MS) return
+  const p90LateMs = lateMs.sort((a, b) => a - b)[Math.floor(lateMs.length * 0.9)] ?? Infinity
+  if (p90LateMs <= MAX_TIMER_DELAY_MS) return
   throw new BusyError(
-    `this machine is too busy for real time: one timer in ten was at least ${Math.round(late)} ms late, and at most ${MAX_TIMER_DELAY_MS} ms are accepted; try again when it is less busy, or with fewer processes`
+    `this machine is too busy for real time: one timer in ten was at least ${Math.round(p90LateMs)} ms late, and at most ${MAX_TIMER_DELAY_MS} ms are accepted; try again when it is less busy, or with fewer processes`
   )
 }
 

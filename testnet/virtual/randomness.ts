@@ -1,12 +1,12 @@
 /**
- * Replaces the randomness of a whole process by a seeded stream: `Math.random`, `node:crypto` and WebCrypto. Only the
- * keys of single connections (X25519) stay random. They change the ciphertext, but neither its length nor its order.
+ * Replaces a whole process's randomness with a seeded stream: `Math.random`, `node:crypto` and WebCrypto. Only the
+ * ephemeral connection keys (X25519) stay random. They change the ciphertext, but not its length or order.
  */
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import { Purpose, Stream } from '../sim/math/random.ts'
 
-/** WebCrypto's methods, which work on other threads. */
+/** The WebCrypto methods, which run on other threads. */
 const SUBTLE_METHODS = [
   ...(['decrypt', 'deriveBits', 'deriveKey', 'digest', 'encrypt', 'exportKey', 'generateKey'] as const),
   ...(['importKey', 'sign', 'unwrapKey', 'verify', 'wrapKey'] as const)
@@ -19,7 +19,7 @@ export function pendingCryptoCalls(): number {
   return pendingCalls
 }
 
-/** Replaces all sources of randomness for good. Call it in a process of its own, before anything else is imported. */
+/** Permanently replaces all sources of randomness. Call it in a dedicated process, before importing anything else. */
 export function seedRandomness(seed: number): void {
   const stream = new Stream(seed, Purpose.protocol)
   Math.random = () => stream.uint32() / 4_294_967_296
@@ -43,10 +43,10 @@ export function seedRandomness(seed: number): void {
   Object.defineProperty(globalThis.crypto, 'getRandomValues', { value: fill, configurable: true })
   Object.defineProperty(globalThis.crypto, 'randomUUID', { value: randomUUID, configurable: true })
   syncBuiltinESMExports()
-  countSubtle()
+  trackPendingSubtleCalls()
 }
 
-function countSubtle(): void {
+function trackPendingSubtleCalls(): void {
   const subtle = globalThis.crypto.subtle as unknown as Record<string, (...args: unknown[]) => Promise<unknown>>
   for (const name of SUBTLE_METHODS) {
     const call = (subtle[name] as (...args: unknown[]) => Promise<unknown>).bind(subtle)

@@ -1,6 +1,6 @@
 /**
- * Options, result and errors of a run of real libp2p in virtual time. They are plain data, since the run has a process
- * of its own.
+ * The options, result and errors of a run of real libp2p in virtual time. They are plain data, since the run happens in
+ * a child process.
  */
 import type { Profile } from '../../node/network/p2p/profile.ts'
 import { SwarmError } from '../../protocol/errors.ts'
@@ -10,37 +10,37 @@ import { NOT_MEASURED } from '../sim/validate/check.ts'
 
 /** Options of a run. */
 export interface VirtualOptions {
-  /** Replaces numbers of the profile `testnet`. */
+  /** Overrides numeric settings of the `testnet` profile. */
   numbers?: Partial<Profile>
   /** A publisher sends to every subscriber that it is connected to, and not only to its mesh. @default false */
   floodPublish?: boolean
   /**
-   * The host crashes with its node, as in the models: its peers are not notified, and dials get no answer. Otherwise
-   * the host closes the node's connections and refuses new ones. @default false
+   * If true, a crash takes down the node's host too, as in the models: peers are not notified, and dials get no
+   * response. Otherwise the host closes the node's connections and refuses new ones. @default false
    */
   silent?: boolean
   /** Called with the virtual time so far and in total, and with the child's CPU time. */
   onProgress?: (nowMs: number, endMs: number, cpuMs: number) => void
 }
 
-/** What came of a run. */
+/** The result of a run. */
 export interface VirtualResult {
   seed: number
   metrics: MetricValues
   /** Hash over all deliveries: time, sender, receiver and size. Equal runs have equal hashes. */
   order: string
-  /** Timers that fired. */
+  /** The number of timers that fired. */
   timers: number
-  /** Writes that arrived. */
+  /** The number of writes that were delivered. */
   arrivals: number
   endedMs: number
   /** Nodes online at the end. */
   online: number
   /** Mean number of peers that these nodes were connected to. */
   connections: number
-  /** Invariants that the event logs break. */
+  /** Invariant violations in the event logs. */
   violations: Violation[]
-  /** Errors of nodes that started or stopped. */
+  /** Errors from starting or stopping nodes. */
   failures: string[]
 }
 
@@ -51,7 +51,7 @@ export class VirtualError extends SwarmError {
   }
 }
 
-/** The machine is too busy for real time. Nothing was measured, so this counts neither for nor against a measurement. */
+/** The machine is too busy for a real-time run. Nothing was measured, so the check neither passes nor fails. */
 export class BusyError extends VirtualError {
   constructor(message: string, options?: ErrorOptions) {
     super(message, { ...options, code: NOT_MEASURED })

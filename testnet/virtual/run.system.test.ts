@@ -1,7 +1,7 @@
 import test from 'ava'
 import type { ChurnEvent, Schedule } from '../sim/churn/schedule.ts'
-import { PLAIN_PLACE, type Scenario } from '../sim/scenario/scenario.ts'
-import { PLAIN_JOBS } from '../sim/workload/jobs.ts'
+import { UNCONSTRAINED_NODE, type Scenario } from '../sim/scenario/scenario.ts'
+import { DEFAULT_JOBS_SPEC } from '../sim/workload/jobs.ts'
 import { calibrationScenario } from './calibration-scenario.ts'
 import { runVirtual } from './run.ts'
 
@@ -69,7 +69,7 @@ test('another seed gives another run', async (t) => {
 
 test("the project's machines run jobs on real libp2p, through a provider's crash, and break no invariant", async (t) => {
   const base = calibrationScenario(5, { initMs: 6_000, transitionMs: 0, measureMs: 50_000 })
-  const place = { ...PLAIN_PLACE, region: 2 }
+  const place = { ...UNCONSTRAINED_NODE, region: 2 }
   const gpu = { model: 'a100', vramMib: 81_920, units: 1, microPerGpuHour: 1_000_000 }
   const scenario: Scenario = {
     ...base,
@@ -81,7 +81,7 @@ test("the project's machines run jobs on real libp2p, through a provider's crash
     faults: [{ kind: 'mass-leave', atMs: 30_000, part: 0.2, how: 'crash' }],
     workload: {
       jobs: {
-        ...PLAIN_JOBS,
+        ...DEFAULT_JOBS_SPEC,
         everyMs: 8_000,
         atMs: [100, 12_000],
         nodes: { least: 2, most: 2 },

@@ -1,4 +1,4 @@
-/** Runs real libp2p in virtual time. Each run has a child process, in which clock and randomness are replaced. */
+/** Runs real libp2p in virtual time. Each run uses a child process, in which the clock and randomness are replaced. */
 import { spawn } from 'node:child_process'
 import { availableMemory } from 'node:process'
 import { createInterface } from 'node:readline'
@@ -6,7 +6,7 @@ import { nodeCount, type Scenario } from '../sim/scenario/scenario.ts'
 import { toJson } from './json.ts'
 import { VirtualError, type VirtualOptions, type VirtualResult } from './result.ts'
 
-/** Memory for each node. Runs with 10, 25 and 60 nodes took 14 to 17 MB for each. */
+/** Memory per node. Runs with 10, 25 and 60 nodes used 14 to 17 MB per node. */
 const NODE_BYTES = 20e6
 /** Memory for the process itself. */
 const PROCESS_BYTES = 150e6
@@ -32,27 +32,27 @@ export async function runVirtual(
   options: VirtualOptions = {}
 ): Promise<VirtualResult> {
   checkMemory(nodeCount(scenario))
-  const { onProgress, ...rest } = options
+  const { onProgress, ...childOptions } = options
   const flags = ['--no-warnings', '--max-old-space-size=6144', '--max-semi-space-size=64']
   const child = spawn(process.execPath, [...flags, new URL('main.ts', import.meta.url).pathname], {
     // Otherwise libp2p's logger checks for each stream whether stderr is a terminal, which costs time.
     env: { ...process.env, DEBUG_COLORS: 'no' },
     stdio: ['pipe', 'pipe', 'pipe']
   })
-  const job: VirtualJob = { scenario, seed, options: rest }
+  const job: VirtualJob = { scenario, seed, options: childOptions }
   child.stdin.end(toJson(job))
-  let errors = ''
-  child.stderr.setEncoding('utf8').on('data', (chunk: string) => (errors = `${errors}${chunk}`.slice(-4_000)))
-  const ended = new Promise<number | null>((resolve, reject) => child.on('close', resolve).on('error', reject))
+  let stderrTail = ''
+  child.stderr.setEncoding('utf8').on('data', (chunk: string) => (stderrTail = `${stderrTail}${chunk}`.slice(-4_000)))
+  const exitCode = new Promise<number | null>((resolve, reject) => child.on('close', resolve).on('error', reject))
   let result: VirtualResult | undefined
   for await (const text of createInterface({ input: child.stdout })) {
     const line = JSON.parse(text) as VirtualLine
     if ('result' in line) ({ result } = line)
     else onProgress?.(line.nowMs, line.endMs, line.cpuMs)
   }
-  const code = await ended
+  const code = await exitCode
   if (result !== undefined) return result
-  throw new VirtualError(`libp2p in virtual time ended with code ${code} and no result: ${errors.trim()}`)
+  throw new VirtualError(`libp2p in virtual time ended with code ${code} and no result: ${stderrTail.trim()}`)
 }
 
 function checkMemory(nodes: number): void {

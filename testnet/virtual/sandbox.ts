@@ -1,6 +1,6 @@
 /**
- * Stands in for a node's real sandbox in virtual time. It runs no jobs, but reports each step after the time that the
- * step would take. The times are those of the simulator's machines.
+ * A fake of a node's sandbox for virtual time. It runs no jobs, but reports each stage after the time that it would
+ * take. The durations are the same as in the simulator.
  */
 import { randomBytes } from 'node:crypto'
 import type { TransferEffect, TransferHandler, WorkEffect, WorkHandler } from '../../node/network/interpreter/world.ts'
@@ -20,7 +20,8 @@ import {
 } from '../sim/machines/times.ts'
 
 /**
- * Time of the first packet through a tunnel: a round trip over the longest distance of `regions8`, and a little more.
+ * The time for the first packet through a tunnel: slightly more than the longest round trip in the `regions8` latency
+ * model.
  */
 const ROUND_TRIP_MS = 450
 const UDP_PORT = 51_820
@@ -51,11 +52,11 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
       case 'prepareWork':
         return this.#prepare(effect)
       case 'openTunnel':
-        return this.#tunnel(effect)
+        return this.#openTunnel(effect)
       case 'startWork':
         return this.#start(effect)
       case 'startProgram':
-        return this.#program(effect)
+        return this.#startProgram(effect)
       case 'stopWork':
         return this.#stop(effect)
       case 'keepOutputs': {
@@ -81,21 +82,21 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
   #prepare({ lease, epoch, units }: Extract<WorkEffect, { type: 'prepareWork' }>): void {
     if (!this.#works.prepare({ lease, epoch, units })) return
     const endpoints = [{ address: '10.0.0.1', port: UDP_PORT }]
-    this.#reportOfLease(PREPARE_MS, { type: 'prepared', lease, epoch, publicKey: randomBytes(32), endpoints })
+    this.#reportIfLeaseLive(PREPARE_MS, { type: 'prepared', lease, epoch, publicKey: randomBytes(32), endpoints })
   }
 
-  #tunnel({ lease, epoch, peer: { peer } }: Extract<WorkEffect, { type: 'openTunnel' }>): void {
-    this.#reportOfLease(TUNNEL_MS, { type: 'tunnelOpen', lease, epoch, peer })
-    this.#reportOfLease(TUNNEL_MS + ROUND_TRIP_MS, { type: 'tunnelUp', lease, epoch, peer })
+  #openTunnel({ lease, epoch, peer: { peer } }: Extract<WorkEffect, { type: 'openTunnel' }>): void {
+    this.#reportIfLeaseLive(TUNNEL_MS, { type: 'tunnelOpen', lease, epoch, peer })
+    this.#reportIfLeaseLive(TUNNEL_MS + ROUND_TRIP_MS, { type: 'tunnelUp', lease, epoch, peer })
   }
 
   #start({ lease, epoch, role }: Extract<WorkEffect, { type: 'startWork' }>): void {
     if (this.#works.start({ lease, epoch }) === undefined) return
-    if (role === 'head') this.#reportOfLease(HEAD_LISTENING_MS, { type: 'headListening', lease, epoch })
-    this.#reportOfLease(role === 'head' ? HEAD_READY_MS : WORKER_READY_MS, { type: 'workReady', lease, epoch })
+    if (role === 'head') this.#reportIfLeaseLive(HEAD_LISTENING_MS, { type: 'headListening', lease, epoch })
+    this.#reportIfLeaseLive(role === 'head' ? HEAD_READY_MS : WORKER_READY_MS, { type: 'workReady', lease, epoch })
   }
 
-  #program({ lease, epoch }: Extract<WorkEffect, { type: 'startProgram' }>): void {
+  #startProgram({ lease, epoch }: Extract<WorkEffect, { type: 'startProgram' }>): void {
     if (this.#works.startProgram({ lease, epoch }) === undefined) return
     const outcome = {
       cause: EndCause.succeeded,
@@ -105,7 +106,7 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
       detail: '',
       lastLines: []
     }
-    this.#reportOfLease(this.#options.durationMs(lease), { type: 'programExited', lease, epoch, outcome })
+    this.#reportIfLeaseLive(this.#options.durationMs(lease), { type: 'programExited', lease, epoch, outcome })
   }
 
   #stop({ lease, epoch, pack }: Extract<WorkEffect, { type: 'stopWork' }>): void {
@@ -123,8 +124,8 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
     setTimeout(() => this.#options.report(report), ms)
   }
 
-  /** Reports something later, unless the lease has been stopped by then. */
-  #reportOfLease(ms: number, report: Extract<Report, { lease: LeaseKey; epoch: number }>): void {
+  /** Sends a report after a delay, unless the lease has been stopped by then. */
+  #reportIfLeaseLive(ms: number, report: Extract<Report, { lease: LeaseKey; epoch: number }>): void {
     setTimeout(() => {
       if (this.#works.live(report) !== undefined) this.#options.report(report)
     }, ms)

@@ -1,7 +1,7 @@
 /**
- * Runs a scenario at level R: this project's nodes on real libp2p, in virtual time. Scenario, churn schedule and
- * metrics' names are those of the simulator, so that results can be compared. Import this file only after the virtual
- * clock and the seeded randomness are installed, as `main.ts` does. Other code uses `run.ts`.
+ * Runs a scenario at level R: Swarm's nodes on real libp2p, in virtual time. It uses the simulator's scenarios, churn
+ * schedules and metric names, so that results are comparable. Import this file only after the virtual clock and the
+ * seeded randomness are installed, as `main.ts` does. Other code should use `run.ts`.
  */
 import { scheduleOf } from '../sim/scenario/schedule.ts'
 import type { Schedule } from '../sim/churn/schedule.ts'
@@ -22,7 +22,7 @@ import { VirtualNetwork, type VirtualNode } from './network.ts'
 import { VirtualError, type VirtualOptions, type VirtualResult } from './result.ts'
 import { Wire } from './wire.ts'
 
-/** Time between the starts of two nodes that are online from the beginning. */
+/** The interval between the starts of the nodes that are initially online. */
 const STAGGER_MS = 100
 /** Time between two measurements of routing tables and meshes. */
 const PROBE_INTERVAL_MS = 10_000
@@ -56,7 +56,7 @@ class VirtualRun {
   #wire: Wire
   #network: VirtualNetwork
   #gossip: GossipWatch
-  #machines: VirtualMachines | undefined
+  #stateMachines: VirtualMachines | undefined
   #failures: string[] = []
   #k: number
   #sentBefore = new Float64Array()
@@ -73,12 +73,12 @@ class VirtualRun {
     this.#clock = clock
     const nodes = nodeCount(scenario)
     const now = (): number => clock.now
-    const place = placeNodes(scenario, seed)
-    if (place.relay.includes(1))
+    const placement = placeNodes(scenario, seed)
+    if (placement.relay.includes(1))
       throw new VirtualError(
         `${scenario.name}: nodes behind routers need relays, which level R does not have; use level S`
       )
-    this.#schedule = scheduleOf(scenario, seed, { regions: place.region })
+    this.#schedule = scheduleOf(scenario, seed, { regions: placement.region })
     this.#metrics = new Collector(durationMs(scenario), now)
     this.#partitions = new Partitions(nodes, seed)
     const { loss, latency } = scenario.network
@@ -86,10 +86,10 @@ class VirtualRun {
       nodes,
       now,
       ...(silent === undefined ? {} : { silent }),
-      latency: createLatency(latency, place.region, seed),
-      links: new AccessLinks(place.upBytesPerMs, place.downBytesPerMs),
+      latency: createLatency(latency, placement.region, seed),
+      links: new AccessLinks(placement.upBytesPerMs, placement.downBytesPerMs),
       loss: { part: loss, stream: new Stream(seed, Purpose.latency, nodes) },
-      isCut: (from, to) => this.#partitions.isAny && this.#partitions.isCut(from, to)
+      isCut: (from, to) => this.#partitions.hasActivePartition && this.#partitions.isCut(from, to)
     })
     this.#k = scenario.protocol.kad.k ?? KAD_DHT.k
     this.#gossip = new GossipWatch({
@@ -105,40 +105,40 @@ class VirtualRun {
       bootstraps: Math.min(3, nodes),
       numbers: { kBucketSize: this.#k, ...numbers },
       onNode: (node) => {
-        if (this.#machines === undefined) this.#gossip.tap.watch(node)
+        if (this.#stateMachines === undefined) this.#gossip.tap.watch(node)
       },
       onStarted: (node) => {
-        if (this.#machines === undefined) this.#gossip.tap.listen(node)
-        else this.#machines.start(node)
+        if (this.#stateMachines === undefined) this.#gossip.tap.listen(node)
+        else this.#stateMachines.start(node)
       },
-      onStopping: (node) => this.#machines?.stop(node)
+      onStopping: (node) => this.#stateMachines?.stop(node)
     })
-    this.#machines = machinesFor(scenario, { metrics: this.#metrics, now, places: place })
+    this.#stateMachines = createStateMachines(scenario, { metrics: this.#metrics, now, placement: placement })
   }
 
   /** Sets timers for everything that will happen. Nodes start when the clock runs. */
   async start(): Promise<void> {
     const { phases, faults, workload } = this.#scenario
     for (const [index, node] of this.#schedule.online.entries())
-      this.#at(index * STAGGER_MS, () => void this.#network.start(node).catch(this.#onFailure))
+      this.#runAt(index * STAGGER_MS, () => void this.#network.start(node).catch(this.#onFailure))
     for (const event of this.#schedule.events)
-      this.#at(event.t, () => {
+      this.#runAt(event.t, () => {
         this.#metrics.count(COUNTERS[event.event])
         this.#network.apply(event, this.#onFailure)
       })
-    const cuts = faults.filter((fault): fault is Cut => fault.kind === 'partition')
-    for (const [index, { atMs, forMs, part }] of cuts.entries()) {
-      this.#at(atMs, () => this.#partitions.begin(index, part))
-      this.#at(atMs + forMs, () => this.#partitions.end(index))
+    const partitionFaults = faults.filter((fault): fault is PartitionFault => fault.kind === 'partition')
+    for (const [index, { atMs, forMs, part }] of partitionFaults.entries()) {
+      this.#runAt(atMs, () => this.#partitions.begin(index, part))
+      this.#runAt(atMs + forMs, () => this.#partitions.end(index))
     }
-    this.#at(measuredFromMs(this.#scenario), () => this.#measure())
+    this.#runAt(measuredFromMs(this.#scenario), () => this.#beginMeasuring())
     const { lookups, gossip, jobs } = workload
     if (jobs !== undefined) this.#submitAll(jobs, phases.initMs)
     if (lookups !== undefined)
       for (let node = 0; node < this.#schedule.nodes; node++)
         this.#poisson(phases.initMs, lookups.everyMs, node, (stream) => this.#lookup(node, stream))
     if (gossip !== undefined) this.#poisson(phases.initMs, gossip.everyMs, -1, (stream) => this.#publish(stream))
-    this.#probeLater()
+    this.#scheduleProbe()
   }
 
   finish(): VirtualResult {
@@ -148,7 +148,7 @@ class VirtualRun {
       this.#metrics.sample('bytes_received', (this.#wire.received[node] as number) - (this.#receivedBefore[node] ?? 0))
     }
     const up = this.#network.up
-    const ends = up.reduce((sum, { libp2p }) => sum + libp2p.getPeers().length, 0)
+    const totalConnections = up.reduce((sum, { libp2p }) => sum + libp2p.getPeers().length, 0)
     return {
       seed: this.#seed,
       metrics: this.#metrics.values(),
@@ -157,9 +157,9 @@ class VirtualRun {
       arrivals: this.#wire.arrivals,
       endedMs: this.#clock.now,
       online: up.length,
-      connections: ends / Math.max(1, up.length),
+      connections: totalConnections / Math.max(1, up.length),
       failures: this.#failures,
-      violations: this.#machines?.end() ?? []
+      violations: this.#stateMachines?.end() ?? []
     }
   }
 
@@ -167,33 +167,33 @@ class VirtualRun {
     this.#failures.push(`at ${this.#clock.now} ms: ${error.message}`)
   }
 
-  #at(ms: number, run: () => void): void {
+  #runAt(ms: number, run: () => void): void {
     setTimeout(run, Math.max(1, ms - this.#clock.now))
   }
 
-  #measure(): void {
+  #beginMeasuring(): void {
     this.#metrics.isMeasuring = true
     this.#sentBefore = this.#wire.sent.slice()
     this.#receivedBefore = this.#wire.received.slice()
   }
 
-  /** Runs something at the times of a Poisson process that has its own random stream. */
+  /** Calls `run` at the times of a Poisson process with its own random stream. */
   #poisson(fromMs: number, everyMs: number, node: number, run: (stream: Stream) => void): void {
     const stream = new Stream(this.#seed, Purpose.workload, node)
-    const later = (at: number): void => {
+    const scheduleNext = (at: number): void => {
       const next = at + Math.max(1, Math.round(stream.exponential() * everyMs))
-      this.#at(next, () => {
+      this.#runAt(next, () => {
         run(stream)
-        later(next)
+        scheduleNext(next)
       })
     }
-    later(fromMs)
+    scheduleNext(fromMs)
   }
 
-  #lookup(place: number, stream: Stream): void {
+  #lookup(nodeIndex: number, stream: Stream): void {
     const key = `target ${stream.uint32()}`
-    const node = this.#network.nodes[place]
-    if (node === undefined || !this.#network.isThere(node)) return
+    const node = this.#network.nodes[nodeIndex]
+    if (node === undefined || !this.#network.isOnline(node)) return
     const limitMs = this.#scenario.protocol.kad.lookupTimeoutMs ?? KAD_DHT.lookupTimeoutMs
     const now = (): number => this.#clock.now
     void measureLookup(node, key, { network: this.#network, metrics: this.#metrics, now, k: this.#k, limitMs })
@@ -210,45 +210,48 @@ class VirtualRun {
     const endMs = durationMs(this.#scenario)
     for (const atMs of arrivals(jobs, new Stream(this.#seed, Purpose.workload, this.#schedule.nodes + 1))) {
       if (fromMs + atMs >= endMs) break
-      this.#at(fromMs + atMs, () => this.#machines?.submit(this.#network.up, stream))
+      this.#runAt(fromMs + atMs, () => this.#stateMachines?.submit(this.#network.up, stream))
     }
   }
 
-  #probeLater(): void {
-    this.#at(this.#clock.now + PROBE_INTERVAL_MS, () => {
+  #scheduleProbe(): void {
+    this.#runAt(this.#clock.now + PROBE_INTERVAL_MS, () => {
       const { up } = this.#network
       this.#metrics.series('nodes_online', up.length)
       const degrees = up.map((node) => this.#probe(node))
       if (degrees.length > 0)
         this.#metrics.series('mesh_degree_mean', degrees.reduce((sum, each) => sum + each, 0) / degrees.length)
-      this.#probeLater()
+      this.#scheduleProbe()
     })
   }
 
   #probe(node: VirtualNode): number {
-    const degree = this.#gossip.tap.meshOf(node)
+    const degree = this.#gossip.tap.meshSizeOf(node)
     this.#metrics.sample('mesh_degree', degree)
     this.#metrics.sample('table_entries', node.libp2p.services.dht.routingTable.size)
     return degree
   }
 }
 
-interface MachineParts extends Pick<VirtualMachinesOptions, 'metrics' | 'now'> {
-  places: Placement
+interface StateMachineDependencies extends Pick<VirtualMachinesOptions, 'metrics' | 'now'> {
+  placement: Placement
 }
 
 /**
- * State machines are needed only for jobs.
- * @throws VirtualError if there is gossip as well, since its offers would be answered
+ * Creates the state machines, which are needed only if the workload has jobs.
+ * @throws VirtualError if the workload also has gossip, since its messages are job offers that providers would bid on
  */
-function machinesFor(scenario: Scenario, { metrics, now, places }: MachineParts): VirtualMachines | undefined {
+function createStateMachines(
+  scenario: Scenario,
+  { metrics, now, placement }: StateMachineDependencies
+): VirtualMachines | undefined {
   const { jobs, gossip } = scenario.workload
   if (jobs === undefined) return undefined
   if (gossip !== undefined)
     throw new VirtualError(
       `${scenario.name}: at level R the messages of workload.gossip are job offers, which providers would answer; remove workload.gossip or workload.jobs`
     )
-  const { classOf, region, udp } = places
+  const { classOf, region, udp } = placement
   const offers = new Offers({ scenario, classOf, region, udp, hasRouters: false })
   return new VirtualMachines({
     metrics,
@@ -258,7 +261,7 @@ function machinesFor(scenario: Scenario, { metrics, now, places }: MachineParts)
   })
 }
 
-type Cut = Extract<FaultSpec, { kind: 'partition' }>
+type PartitionFault = Extract<FaultSpec, { kind: 'partition' }>
 
 const COUNTERS = {
   up: 'node_arrivals',

@@ -1,11 +1,11 @@
 /**
- * `setTimeout` and `setInterval` for a clock that moves from timer to timer. Timers are in a heap, ordered by due time
- * and then by the order in which they were set. @sinonjs/fake-timers does the same with a map and three objects for
- * each timer, which took a ninth of the time in simulations of idle networks.
+ * `setTimeout` and `setInterval` for a clock that jumps from timer to timer. Timers are kept in a heap, ordered by due
+ * time and then by creation order. This replaces the timers of @sinonjs/fake-timers, whose map and three objects per
+ * timer took a ninth of the run time when simulating idle networks.
  */
 
 /** The callback of a timer. */
-export type Run = (...args: unknown[]) => void
+export type TimerCallback = (...args: unknown[]) => void
 
 /** Node's longest delay. Longer ones become 1 ms. */
 const MAX_DELAY_MS = 2 ** 31 - 1
@@ -16,7 +16,7 @@ export class Timers {
   #order = 0
   #now: () => number
 
-  /** @param now returns the time in whole ms */
+  /** @param now returns the time in integer ms */
   constructor(now: () => number) {
     this.#now = now
   }
@@ -29,7 +29,7 @@ export class Timers {
    * Sets a timer like `setTimeout` or, with `repeats`, `setInterval`. A missing, zero or too long delay is 1 ms, as
    * in Node.
    */
-  set(run: Run, ms: number | undefined, args: unknown[], repeats = false): Timer {
+  set(run: TimerCallback, ms: number | undefined, args: unknown[], repeats = false): Timer {
     const delayMs = ms !== undefined && ms >= 1 && ms <= MAX_DELAY_MS ? Math.trunc(ms) : 1
     const timer = new Timer(this, run, args, delayMs, repeats)
     this.start(timer)
@@ -48,7 +48,7 @@ export class Timers {
     this.#remove(timer)
     timer.dueMs = this.#now() + timer.delayMs
     timer.order = this.#order++
-    this.#up(timer, this.#heap.length)
+    this.#siftUp(timer, this.#heap.length)
   }
 
   /** When the next timer is due; undefined if there is none. */
@@ -56,7 +56,7 @@ export class Timers {
     return this.#heap[0]?.dueMs
   }
 
-  /** Runs the next timer. The caller has moved the clock to its time. */
+  /** Runs the next timer. The caller must already have advanced the clock to its due time. */
   fire(): void {
     const [timer] = this.#heap
     if (timer === undefined) return
@@ -66,28 +66,28 @@ export class Timers {
   }
 
   #remove(timer: Timer): void {
-    const { place } = timer
-    if (place < 0) return
+    const { place: heapIndex } = timer
+    if (heapIndex < 0) return
     timer.place = -1
     const last = this.#heap.pop() as Timer
     if (last === timer) return
-    if (isBefore(last, timer)) this.#up(last, place)
-    else this.#down(last, place)
+    if (isBefore(last, timer)) this.#siftUp(last, heapIndex)
+    else this.#siftDown(last, heapIndex)
   }
 
-  #up(timer: Timer, from: number): void {
+  #siftUp(timer: Timer, from: number): void {
     let at = from
     while (at > 0) {
-      const above = (at - 1) >> 1
-      const parent = this.#heap[above] as Timer
+      const parentIndex = (at - 1) >> 1
+      const parent = this.#heap[parentIndex] as Timer
       if (!isBefore(timer, parent)) break
       this.#put(parent, at)
-      at = above
+      at = parentIndex
     }
     this.#put(timer, at)
   }
 
-  #down(timer: Timer, from: number): void {
+  #siftDown(timer: Timer, from: number): void {
     let at = from
     for (;;) {
       const left = 2 * at + 1
@@ -96,9 +96,9 @@ export class Timers {
       if (a === undefined) break
       const child = b !== undefined && isBefore(b, a) ? b : a
       if (!isBefore(child, timer)) break
-      const below = child.place
+      const childIndex = child.place
       this.#put(child, at)
-      at = below
+      at = childIndex
     }
     this.#put(timer, at)
   }
@@ -116,14 +116,14 @@ class Timer {
   /** Index in the heap; -1 if it is not in it. */
   place = -1
   /** Undefined after the timer was cleared. */
-  run: Run | undefined
+  run: TimerCallback | undefined
   readonly args: unknown[]
   readonly delayMs: number
   readonly repeats: boolean
   #timers: Timers
   #isRef = true
 
-  constructor(timers: Timers, run: Run, args: unknown[], delayMs: number, repeats: boolean) {
+  constructor(timers: Timers, run: TimerCallback, args: unknown[], delayMs: number, repeats: boolean) {
     this.#timers = timers
     this.run = run
     this.args = args

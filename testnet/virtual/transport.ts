@@ -1,6 +1,6 @@
 /**
- * Makes the virtual wire a libp2p transport. Its addresses look like TCP addresses, so that all rules for addresses
- * apply.
+ * A libp2p transport over the simulated `Wire`. Its addresses look like TCP addresses, so that all the usual address
+ * rules apply.
  */
 import {
   type Connection,
@@ -24,15 +24,15 @@ const PORT = 4001
 
 /** The address of a node; 10.0.0.1 for the first. */
 export function addressOf(node: number, port = PORT): Multiaddr {
-  const place = node + 1
-  return multiaddr(`/ip4/10.${(place >> 16) & 255}.${(place >> 8) & 255}.${place & 255}/tcp/${port}`)
+  const hostNumber = node + 1
+  return multiaddr(`/ip4/10.${(hostNumber >> 16) & 255}.${(hostNumber >> 8) & 255}.${hostNumber & 255}/tcp/${port}`)
 }
 
 /** The node that has an address; undefined if the address is not from `addressOf`. */
 export function nodeAt(address: Multiaddr): number | undefined {
-  const found = /^\/ip4\/10\.(\d+)\.(\d+)\.(\d+)\/tcp\/\d+/.exec(address.toString())
-  if (found === null) return undefined
-  const [, a, b, c] = found
+  const match = /^\/ip4\/10\.(\d+)\.(\d+)\.(\d+)\/tcp\/\d+/.exec(address.toString())
+  if (match === null) return undefined
+  const [, a, b, c] = match
   return ((Number(a) << 16) | (Number(b) << 8) | Number(c)) - 1
 }
 
@@ -57,21 +57,21 @@ class WireTransport implements Transport {
   async dial(address: Multiaddr, options: DialTransportOptions): Promise<Connection> {
     const to = nodeAt(address)
     if (to === undefined) throw new Error(`${address.toString()} is no address of the virtual network`)
-    const open = (): Line => new Line(this.#wire, this.#node, 'outbound', address, this.#log)
-    const line = await this.#wire.dial(this.#node, to, options.signal, open)
+    const open = (): WireConnection => new WireConnection(this.#wire, this.#node, 'outbound', address, this.#log)
+    const connection = await this.#wire.dial(this.#node, to, options.signal, open)
     try {
-      return await options.upgrader.upgradeOutbound(line, options)
+      return await options.upgrader.upgradeOutbound(connection, options)
     } catch (error) {
-      line.abort(error as Error)
+      connection.abort(error as Error)
       throw error
     }
   }
 
   createListener({ upgrader }: CreateListenerOptions): Listener {
-    const accept = (from: number, signal: AbortSignal): Line => {
-      const line = new Line(this.#wire, this.#node, 'inbound', addressOf(from, 40_000), this.#log)
-      upgrader.upgradeInbound(line, { signal }).catch((error: Error) => line.abort(error))
-      return line
+    const accept = (from: number, signal: AbortSignal): WireConnection => {
+      const connection = new WireConnection(this.#wire, this.#node, 'inbound', addressOf(from, 40_000), this.#log)
+      upgrader.upgradeInbound(connection, { signal }).catch((error: Error) => connection.abort(error))
+      return connection
     }
     return new WireListener(this.#wire, this.#node, accept)
   }
@@ -88,10 +88,10 @@ class WireTransport implements Transport {
 class WireListener extends TypedEventEmitter<ListenerEvents> implements Listener {
   #wire: Wire
   #node: number
-  #accept: (from: number, signal: AbortSignal) => Line
+  #accept: (from: number, signal: AbortSignal) => WireConnection
   #closed = new AbortController()
 
-  constructor(wire: Wire, node: number, accept: (from: number, signal: AbortSignal) => Line) {
+  constructor(wire: Wire, node: number, accept: (from: number, signal: AbortSignal) => WireConnection) {
     super()
     this.#wire = wire
     this.#node = node
@@ -119,7 +119,7 @@ class WireListener extends TypedEventEmitter<ListenerEvents> implements Listener
 type Direction = MultiaddrConnection['direction']
 
 /** One end of a connection. */
-class Line extends AbstractMultiaddrConnection implements WireEnd {
+class WireConnection extends AbstractMultiaddrConnection implements WireEnd {
   readonly node: number
   #wire: Wire
 

@@ -1,21 +1,21 @@
 /**
- * The network between real libp2p nodes in virtual time. Delays and access lines are those of the simulator's models.
- * Writes do not wait for earlier ones to arrive, as they do in libp2p's memory transport, but they arrive in order, as
- * with TCP.
+ * The simulated network between real libp2p nodes in virtual time. Latency and access links come from the simulator's
+ * models. Unlike in libp2p's memory transport, a write does not wait for earlier ones to arrive. Writes still arrive in
+ * order, as with TCP.
  */
 import { pause } from '../../node/core/waiting.ts'
 import type { Latency } from '../sim/net/latency.ts'
 import type { AccessLinks } from '../sim/net/links.ts'
 import type { Stream } from '../sim/math/random.ts'
 
-/** One end of a connection, with the callbacks of the wire. */
+/** One end of a connection, with the callbacks that `Wire` invokes. */
 export interface WireEnd {
   readonly node: number
   /** Bytes have arrived. */
   onWireBytes(bytes: Uint8Array): void
-  /** The other end has closed the connection. With `reset`, it broke off. */
+  /** The other end has closed the connection, abruptly if `reset` is true. */
   onWireClosed(reset: boolean): void
-  /** Enough of what was written has arrived, so the writer can go on. */
+  /** Enough in-flight data has been delivered for the writer to resume. */
   onWireDrain(): void
 }
 
@@ -27,20 +27,20 @@ export interface WireOptions {
   nodes: number
   latency: Latency
   links: AccessLinks
-  /** Part of the writes that are lost, which resets their connection. */
+  /** `part` is the fraction of writes that are lost. A lost write resets its connection. */
   loss?: { part: number; stream: Stream }
   /** Whether a partition separates two nodes now. */
   isCut?: (from: number, to: number) => boolean
   /**
-   * The host crashes with its node, so that peers are not notified and dials get no answer. Default: the host resets
-   * and refuses connections.
+   * If true, a crash takes down the node's host too, so peers are not notified and dials get no response. By default
+   * the host resets and refuses connections.
    */
   silent?: boolean
   /** Virtual time in ms. */
   now: () => number
 }
 
-/** A writer has to wait if it has more bytes in flight. */
+/** A writer gets backpressure when it has more than this many bytes in flight. */
 const WINDOW_BYTES = 1 << 20
 
 interface Side {
@@ -48,11 +48,11 @@ interface Side {
   /** Absent until the connection is accepted. */
   end?: WireEnd
   peer: Side
-  /** When the last write arrives. */
+  /** The arrival time of the most recent write. */
   lastMs: number
-  /** The writes that arrive then. Writes that arrive in the same ms are one delivery. */
+  /** The writes that arrive at `lastMs`. Writes that arrive in the same ms are delivered together. */
   last: Uint8Array[] | undefined
-  /** When the delay was drawn. All writes of one moment have the same. */
+  /** When `delayMs` was sampled. Simultaneous writes share one delay. */
   drawnAtMs: number
   delayMs: number
   bytesInFlight: number
@@ -61,7 +61,7 @@ interface Side {
   waiting: Array<() => void>
 }
 
-/** The wire. Nodes are unreachable until `up` is called for them. */
+/** The simulated network. After a crash, a node is unreachable until `up` is called for it. */
 export class Wire {
   /** Bytes that each node wrote. */
   readonly sent: Float64Array
@@ -70,12 +70,12 @@ export class Wire {
   /** Number of deliveries. */
   arrivals = 0
   #options: WireOptions
-  #accepts = new Map<number, Accept>()
+  #listeners = new Map<number, Accept>()
   #sides = new Map<WireEnd, Side>()
   #hung = new Set<number>()
   #down = new Set<number>()
-  #high = 0x811c9dc5
-  #low = 0x9e3779b9
+  #hashHigh = 0x811c9dc5
+  #hashLow = 0x9e3779b9
 
   constructor(options: WireOptions) {
     this.#options = options
@@ -85,7 +85,7 @@ export class Wire {
 
   /** Hash over all deliveries: time, sender, receiver and size. Equal runs have equal hashes. */
   get order(): string {
-    return [this.#high, this.#low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('')
+    return [this.#hashHigh, this.#hashLow].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('')
   }
 
   /** A node has started. It can dial, and after `listen` it can be dialled. */
@@ -94,20 +94,20 @@ export class Wire {
   }
 
   listen(node: number, accept: Accept): void {
-    this.#accepts.set(node, accept)
+    this.#listeners.set(node, accept)
   }
 
   unlisten(node: number): void {
-    this.#accepts.delete(node)
+    this.#listeners.delete(node)
   }
 
   /**
-   * A node is gone: nothing leaves or reaches it any more. Its host resets its connections, unless the option
-   * `silent` is set.
+   * Crashes a node, which then neither sends nor receives. Its host resets its connections, unless the `silent` option
+   * is set.
    */
   crash(node: number): void {
     this.#down.add(node)
-    this.#accepts.delete(node)
+    this.#listeners.delete(node)
     this.#hung.delete(node)
     for (const [end, side] of this.#sides) {
       if (end.node !== node) continue
@@ -116,7 +116,7 @@ export class Wire {
     }
   }
 
-  /** A node hangs: its connections stay, and everything that it sends or receives waits for `resume`. */
+  /** Hangs a node. Its connections stay open, and all its traffic is buffered until `resume`. */
   hang(node: number): void {
     this.#hung.add(node)
   }
@@ -130,8 +130,8 @@ export class Wire {
   }
 
   /**
-   * Connects two nodes, and resolves with the end that `open` makes. Rejects if the node does not listen, or if
-   * `signal` is aborted.
+   * Connects two nodes, and resolves with the local end that `open` creates. Rejects if the remote node is not
+   * listening, or if `signal` is aborted.
    */
   async dial<T extends WireEnd>(from: number, to: number, signal: AbortSignal, open: () => T): Promise<T> {
     const { latency } = this.#options
@@ -141,15 +141,15 @@ export class Wire {
     await pause(outMs, signal)
     const isLost = this.#isCut(from, to) || (this.#options.silent === true && this.#down.has(to))
     await pause(isLost ? 2 ** 31 - 1 : backMs, signal)
-    const accept = this.#accepts.get(to)
+    const accept = this.#listeners.get(to)
     if (accept === undefined || this.#down.has(from))
       throw new Error(`connect ECONNREFUSED: node ${to} does not listen`)
     const end = open()
-    const near: Side = { node: from, end, ...emptySide() }
-    const far: Side = { node: to, ...emptySide(), peer: near }
-    near.peer = far
-    this.#sides.set(end, near)
-    setTimeout(() => this.#accept(far, accept), outMs)
+    const localSide: Side = { node: from, end, ...emptySide() }
+    const remoteSide: Side = { node: to, ...emptySide(), peer: localSide }
+    localSide.peer = remoteSide
+    this.#sides.set(end, localSide)
+    setTimeout(() => this.#accept(remoteSide, accept), outMs)
     return end
   }
 
@@ -177,33 +177,33 @@ export class Wire {
     this.#notifyClosed(side.peer, reset)
   }
 
-  #accept(far: Side, accept: Accept): void {
-    if (this.#accepts.get(far.node) !== accept) return this.#notifyClosed(far.peer, true)
-    far.end = accept(far.peer.node)
-    this.#sides.set(far.end, far)
-    for (const run of far.waiting.splice(0)) run()
+  #accept(remoteSide: Side, accept: Accept): void {
+    if (this.#listeners.get(remoteSide.node) !== accept) return this.#notifyClosed(remoteSide.peer, true)
+    remoteSide.end = accept(remoteSide.peer.node)
+    this.#sides.set(remoteSide.end, remoteSide)
+    for (const run of remoteSide.waiting.splice(0)) run()
   }
 
-  /** Sends bytes. They are joined to the last write if both arrive in the same ms. */
+  /** Sends bytes, batching them with the previous write if both arrive in the same ms. */
   #send(side: Side, bytes: Uint8Array): void {
     if (this.#hung.has(side.node)) return void side.waiting.push(() => this.#send(side, bytes))
     const at = this.#arrivalMs(side, bytes.length)
     if (side.last !== undefined && at === side.lastMs) return void side.last.push(bytes)
-    const all = [bytes]
-    side.last = all
+    const batch = [bytes]
+    side.last = batch
     side.lastMs = at
     setTimeout(() => {
-      if (side.last === all) side.last = undefined
-      this.#arrive(side, () => this.#deliver(side, all))
+      if (side.last === batch) side.last = undefined
+      this.#arrive(side, () => this.#deliver(side, batch))
     }, at - this.#options.now())
   }
 
-  /** Delivers a notice to the other side, after everything that was sent before. */
-  #deliverNotice(side: Side, arrive: () => void): void {
-    if (this.#hung.has(side.node)) return void side.waiting.push(() => this.#deliverNotice(side, arrive))
+  /** Delivers a control event, such as a close, to the other side after all earlier writes. */
+  #deliverNotice(side: Side, onArrival: () => void): void {
+    if (this.#hung.has(side.node)) return void side.waiting.push(() => this.#deliverNotice(side, onArrival))
     side.lastMs = this.#arrivalMs(side, 0)
     side.last = undefined
-    setTimeout(() => this.#arrive(side, arrive), side.lastMs - this.#options.now())
+    setTimeout(() => this.#arrive(side, onArrival), side.lastMs - this.#options.now())
   }
 
   #arrivalMs(side: Side, bytes: number): number {
@@ -211,27 +211,27 @@ export class Wire {
     const from = side.node
     const to = side.peer.node
     const now = this.#options.now()
-    // Writes of the same moment leave in one packet and have the same delay.
+    // Simultaneous writes go in one packet, so they share one delay.
     if (side.drawnAtMs !== now) [side.drawnAtMs, side.delayMs] = [now, latency.delayMs(from, to)]
     return Math.max(side.lastMs, Math.ceil(links.send(from, to, bytes, now, side.delayMs)))
   }
 
   /**
-   * Delivers something, unless a partition is in the way. A connection that lost something then never delivers again,
-   * like TCP without the missing bytes.
+   * Runs a delivery unless a partition blocks it. After one blocked delivery the connection never delivers again, like
+   * TCP waiting for missing bytes.
    */
-  #arrive(side: Side, arrive: () => void): void {
+  #arrive(side: Side, onArrival: () => void): void {
     const { peer } = side
     const { end, node } = peer
     if (end !== undefined && !this.#sides.has(end)) return
     if (end !== undefined && this.#isCut(side.node, node)) return void this.#sides.delete(end)
-    if (end === undefined || this.#hung.has(node)) return void peer.waiting.push(() => this.#arrive(side, arrive))
-    arrive()
+    if (end === undefined || this.#hung.has(node)) return void peer.waiting.push(() => this.#arrive(side, onArrival))
+    onArrival()
   }
 
-  #deliver(side: Side, all: Uint8Array[]): void {
+  #deliver(side: Side, batch: Uint8Array[]): void {
     const { end, node } = side.peer
-    const bytes = all.length === 1 ? (all[0] as Uint8Array) : Buffer.concat(all)
+    const bytes = batch.length === 1 ? (batch[0] as Uint8Array) : Buffer.concat(batch)
     this.received[node] = (this.received[node] as number) + bytes.length
     this.arrivals++
     for (const value of [this.#options.now(), side.node, node, bytes.length]) this.#hash(value)
@@ -257,8 +257,8 @@ export class Wire {
   }
 
   #hash(value: number): void {
-    this.#high = Math.imul(this.#high ^ value, 0x01000193)
-    this.#low = Math.imul(this.#low ^ (value + (this.#high >>> 15)), 0x85ebca6b)
+    this.#hashHigh = Math.imul(this.#hashHigh ^ value, 0x01000193)
+    this.#hashLow = Math.imul(this.#hashLow ^ (value + (this.#hashHigh >>> 15)), 0x85ebca6b)
   }
 }
 

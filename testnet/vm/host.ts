@@ -1,4 +1,7 @@
-/** The node beside the guest, which runs from this checkout. It submits the jobs, and is the second member of shared ones. */
+/**
+ * The Swarm node on the VM's host, which runs from this checkout. It submits the jobs, and is the second member of
+ * two-node jobs.
+ */
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { COMMANDS_FOLDER } from '../../node/core/installation.ts'
@@ -6,20 +9,20 @@ import type { NodeStatus } from '../../node/jobs/node.ts'
 import { HOST, NODE_FLAGS } from './addresses.ts'
 import { Daemon } from './daemon.ts'
 import type { Lan } from './lan.ts'
-import { type Ended, type Shell, succeeded } from './shell.ts'
+import { type CommandResult, type Shell, assertSucceeded } from './shell.ts'
 
 const SWARM = join(COMMANDS_FOLDER, 'swarm')
 
 /** Flags of `swarm run`, with the deadlines that a requester would raise for a slow provider. */
-export const SMALL_JOB = [
+export const SMALL_JOB_FLAGS = [
   ...['--yes', '--ray', 'none', '--memory', '150MB', '--max-time', '30m'],
   ...['--timeout', 'bids=50s', '--timeout', 'start=10m', '--wait', '3m']
 ]
 
 export interface Job {
-  /** More flags of `swarm run`. They override the defaults: no Ray, and little memory. */
+  /** Extra flags for `swarm run`. They override the defaults: no Ray, and little memory. */
   flags?: readonly string[]
-  /** The working directory. */
+  /** The files of the working directory, by name. */
   files?: Record<string, string>
   /** @default python main.py */
   command?: readonly string[]
@@ -35,12 +38,12 @@ export class Host {
     this.#shell = shell
     this.#lan = lan
     this.#folder = folder
-    const place = ['--name', 'host', '--listen', `/ip4/${HOST}/tcp/4101`, '--event-log', join(logs, 'host.ndjson')]
-    const start = this.#command(['start', ...NODE_FLAGS, ...place, '--cpus', '1', '--memory-mib', '2000'])
+    const hostFlags = ['--name', 'host', '--listen', `/ip4/${HOST}/tcp/4101`, '--event-log', join(logs, 'host.ndjson')]
+    const start = this.#command(['start', ...NODE_FLAGS, ...hostFlags, '--cpus', '1', '--memory-mib', '2000'])
     this.#node = new Daemon(start, join(logs, 'host.log'))
   }
 
-  /** Waits for the node's start. */
+  /** Waits until the node has started, and returns its status. */
   async status(): Promise<NodeStatus> {
     await this.#node.until(this.#shell, "the host's node runs", () => /^running/m.test(this.#node.output))
     return JSON.parse(await this.swarm('status', '--json')) as NodeStatus
@@ -48,18 +51,22 @@ export class Host {
 
   /** Returns stdout. @throws if the command fails */
   async swarm(...args: string[]): Promise<string> {
-    return succeeded(`swarm ${args.join(' ')}`, await this.attempt(...args)).stdout
+    return assertSucceeded(`swarm ${args.join(' ')}`, await this.attempt(...args)).stdout
   }
 
-  async attempt(...args: string[]): Promise<Ended> {
+  async attempt(...args: string[]): Promise<CommandResult> {
     return await this.#shell.attempt(this.#command(args), { cwd: this.#folder })
   }
 
-  /** Runs `swarm run`. The results land in the folder `output`. */
-  async submit({ flags = [], files = {}, command = ['python', 'main.py'] }: Job): Promise<Ended & { output: string }> {
-    const work = this.folderWith(files)
+  /** Runs `swarm run`. The returned `output` is the folder with the results. */
+  async submit({
+    flags = [],
+    files = {},
+    command = ['python', 'main.py']
+  }: Job): Promise<CommandResult & { output: string }> {
+    const workingDir = this.folderWith(files)
     const output = join(this.folderWith({}), 'result')
-    const defaults = [...SMALL_JOB, '-C', work, '--output', output]
+    const defaults = [...SMALL_JOB_FLAGS, '-C', workingDir, '--output', output]
     return { ...(await this.attempt('run', ...defaults, ...flags, '--', ...command)), output }
   }
 
@@ -70,7 +77,7 @@ export class Host {
   }
 
   async close(): Promise<void> {
-    await this.#shell.unstoppable.attempt(this.#command(['stop', '--force']))
+    await this.#shell.uninterruptible.attempt(this.#command(['stop', '--force']))
     await this.#node.stop()
   }
 

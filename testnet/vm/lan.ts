@@ -1,4 +1,7 @@
-/** The network of the host's node and the guest. Its namespace has no name, and goes with its last process. */
+/**
+ * The LAN of the host's node and the guest. Its network namespace is anonymous, and disappears when its last process
+ * exits.
+ */
 import { join } from 'node:path'
 import { Daemon } from './daemon.ts'
 import type { Shell } from './shell.ts'
@@ -15,7 +18,7 @@ export class Lan {
     await this.#servers.until(shell, 'the test servers answer', () => /^ready$/m.test(this.#servers.output))
   }
 
-  /** Not `ip netns exec`, whose new /sys has no cgroups. */
+  /** Wraps a command to run in the LAN's namespace. Avoids `ip netns exec`, which mounts a new /sys without cgroups. */
   inside(argv: readonly string[]): string[] {
     return ['nsenter', `--net=/proc/${this.#servers.pid}/ns/net`, ...argv]
   }

@@ -1,13 +1,13 @@
-/** Runs scenarios on one suite, on as few boots as they allow. */
+/** Runs scenarios on one Debian suite, with as few boots as possible. */
 import { join } from 'node:path'
 import { type Suite, SUITES } from './build/base.ts'
-import { type Disk, diskWith } from './build/disk.ts'
+import { type Disk, diskWithPackage } from './build/disk.ts'
 import { packRelease } from './build/package.ts'
-import type { ImageScenario, Scenario, Workplace } from './scenario.ts'
-import { say } from './shell.ts'
+import type { ImageScenario, Scenario, ScenarioContext } from './scenario.ts'
+import { printProgress } from './shell.ts'
 import { Site } from './site.ts'
 
-export interface Run extends Workplace {
+export interface Run extends ScenarioContext {
   isConfined: boolean
 }
 
@@ -20,15 +20,15 @@ export interface Result {
 }
 
 export async function diskFor({ shell, file }: Run, suite: Suite, { fromRelease }: Scenario): Promise<Disk> {
-  if (fromRelease) return await diskWith(shell, suite, 'released', await packRelease(shell))
-  return await diskWith(shell, suite, 'current', file)
+  if (fromRelease) return await diskWithPackage(shell, suite, 'released', await packRelease(shell))
+  return await diskWithPackage(shell, suite, 'current', file)
 }
 
 export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scenario[]): AsyncGenerator<Result> {
   const { shell } = run
   let site: Site | undefined
   let logs = ''
-  /** If a guest with the package under test does not come up, trying again for each scenario would take hours. */
+  /** Set once a guest with the package under test fails to start, since retrying for each scenario would take hours. */
   let isBroken = false
   const close = async (): Promise<void> => {
     await site?.close()
@@ -37,7 +37,7 @@ export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scen
   try {
     for (const scenario of scenarios) {
       const { name, shows, fromRelease, spoilsGuest } = scenario
-      say(`${SUITES[suite]}: ${name}: ${shows}`)
+      printProgress(`${SUITES[suite]}: ${name}: ${shows}`)
       let start = performance.now()
       let error: string | undefined
       let isUp = site !== undefined && !fromRelease
@@ -47,7 +47,7 @@ export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scen
           if (isBroken && !fromRelease) throw new Error('the guest did not come up; see above')
           logs = join(run.logs, `${suite}-${name}`)
           site = await Site.open(shell, await diskFor(run, suite, scenario), run.scratch, logs, run.isConfined)
-          // The release has no such setting.
+          // The old release has no `confine` setting.
           await site.installService(run.isConfined && !fromRelease)
           isUp = true
           start = performance.now()
@@ -68,8 +68,8 @@ export async function* runSuite(run: Run, suite: Suite, scenarios: readonly Scen
   }
 }
 
-export async function runAlone(run: Run, { name, shows, runAlone }: ImageScenario): Promise<Result> {
-  say(`provider image: ${name}: ${shows}`)
+export async function runImageScenario(run: Run, { name, shows, runAlone }: ImageScenario): Promise<Result> {
+  printProgress(`provider image: ${name}: ${shows}`)
   const start = performance.now()
   let outcome: Pick<Result, 'error'> = {}
   try {

@@ -1,34 +1,38 @@
-/** One thing that an owner or a requester does. It starts with the service running and idle, and throws if anything is wrong. */
+/**
+ * A VM test of one thing that a provider's owner or a requester does. It starts with the service running and idle, and
+ * throws on failure.
+ */
 import type { Shell } from './shell.ts'
 import type { Site } from './site.ts'
 
 export interface Scenario {
   name: string
-  /** What has been shown if it passes. */
+  /** A description of what the scenario verifies. */
   shows: string
-  /** Runs on every suite, not only on Debian 13. */
+  /** Run on every Debian suite, not only on Debian 13. */
   everywhere?: true
-  /** The guest has the last release, not the package under test. */
+  /** Start the guest with the last release instead of the package under test. */
   fromRelease?: true
   /**
-   * When the next scenario needs a new guest. Without this field, the scenario changes nothing.
-   * - `failure`: it undoes its changes only if it passes.
+   * When the next scenario needs a fresh guest. If absent, the scenario leaves the guest unchanged.
+   * - `failure`: the scenario undoes its changes only if it passes.
+   * - `always`: it never undoes them.
    */
   spoilsGuest?: 'failure' | 'always'
   /** @param file the package under test */
   run: (site: Site, file: string) => Promise<void>
 }
 
-export interface Workplace {
+export interface ScenarioContext {
   shell: Shell
   /** The package under test. */
   file: string
-  /** For the copies of disks. */
+  /** The directory for disk copies. */
   scratch: string
   logs: string
 }
 
-/** A scenario about the provider image, which is Debian 13 and has no login. It boots its own machine. */
+/** A scenario for the provider image, which is based on Debian 13 and has no login. It boots its own VM. */
 export interface ImageScenario extends Pick<Scenario, 'name' | 'shows'> {
-  runAlone: (workplace: Workplace) => Promise<void>
+  runAlone: (context: ScenarioContext) => Promise<void>
 }

@@ -1,4 +1,4 @@
-/** A booted guest and the host's node beside it, with the steps that scenarios share. */
+/** The environment of a VM test: a booted guest and the host's node, with helpers that the scenarios share. */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,18 +10,18 @@ import { copyDisk, type Disk } from './build/disk.ts'
 import { Guest } from './guest.ts'
 import { Host, type Job } from './host.ts'
 import { Lan } from './lan.ts'
-import { type Ended, failure, say, type Shell, succeeded } from './shell.ts'
+import { type CommandResult, vmTestError, printProgress, type Shell, assertSucceeded } from './shell.ts'
 
-/** What the guest offers, and so the limit of a job there. */
+/** The memory that the guest offers, which is also the limit for a job there. */
 export const MEMORY_MIB = 1500
 export const DATA_DIR = '/root/.local/share/swarm'
-export const ON_GUEST = ['--region', 'guest']
+export const ON_GUEST_FLAGS = ['--region', 'guest']
 
 export class Site {
   readonly shell: Shell
   readonly guest: Guest
   readonly host: Host
-  /** Whether the package under test is to run confined. */
+  /** Whether the node under test should run confined, without root. */
   readonly isConfined: boolean
   readonly #resources: AsyncDisposableStack
 
@@ -33,7 +33,7 @@ export class Site {
     this.#resources = resources
   }
 
-  /** Boots a copy of the disk. It lies in a new folder in `parent`. */
+  /** Boots a copy of the disk, stored in a new folder under `parent`. */
   static async open(shell: Shell, disk: Disk, parent: string, logs: string, isConfined: boolean): Promise<Site> {
     await using resources = new AsyncDisposableStack()
     mkdirSync(logs, { recursive: true })
@@ -53,26 +53,26 @@ export class Site {
     await this.#resources.disposeAsync()
   }
 
-  async installService(confines: boolean): Promise<void> {
-    say('  sudo swarm service install')
+  async installService(shouldConfine: boolean): Promise<void> {
+    printProgress('  sudo swarm service install')
     await this.guest.run(`printf %s ${shellWord(PIP_CONF)} > /etc/pip.conf`)
     const { peer } = await this.host.status()
     const flags = [
-      ...[...NODE_FLAGS, '--name', 'guest', ...ON_GUEST, '--bootstrap', `/ip4/${HOST}/tcp/4101/p2p/${peer}`],
+      ...[...NODE_FLAGS, '--name', 'guest', ...ON_GUEST_FLAGS, '--bootstrap', `/ip4/${HOST}/tcp/4101/p2p/${peer}`],
       ...['--allow', peer, '--egress', 'internet', '--memory-mib', MEMORY_MIB, '--deadline', '10s']
     ]
-    if (confines) await this.guest.asOwner('sudo swarm config set confine true')
+    if (shouldConfine) await this.guest.asOwner('sudo swarm config set confine true')
     await this.guest.asOwner(`sudo swarm service install ${flags.join(' ')}`)
-    await this.offered()
-    if (confines) assert.equal((await this.status()).confined, true)
+    await this.waitUntilOffering()
+    if (shouldConfine) assert.equal((await this.status()).confined, true)
   }
 
-  /** Waits until the service's node runs, and the host can place a job with these flags on it. */
-  async offered(flags: readonly string[] = []): Promise<void> {
-    // Not polled, since each command takes seconds from the starting node.
+  /** Waits until the guest's service is running, and the host can schedule a job with these flags on it. */
+  async waitUntilOffering(flags: readonly string[] = []): Promise<void> {
+    // Follow the journal instead of polling, since each command takes seconds of CPU away from the starting node.
     const log = await this.guest.run(`id=$(systemctl show --value -p InvocationID swarm)
       sed -E '/^running|Failed with result/q' < <(journalctl -f -n all -o cat INVOCATION_ID=$id + _SYSTEMD_INVOCATION_ID=$id 2>&1)`)
-    if (!/^running/m.test(log)) throw failure('the service does not start', log)
+    if (!/^running/m.test(log)) throw vmTestError('the service does not start', log)
     const hasPlan = async () => (await this.submit({ flags: ['--dry-run', ...flags], command: ['true'] })).code === 0
     await this.shell.until('the guest offers itself', hasPlan, 5 * 60_000)
   }
@@ -81,23 +81,23 @@ export class Site {
     return JSON.parse((await this.guest.asOwner('sudo swarm status --json')).stdout) as NodeStatus
   }
 
-  /** Submits a job for the guest alone. */
-  async submit(job: Job): Promise<Ended & { output: string }> {
-    return await this.host.submit({ ...job, flags: [...ON_GUEST, ...(job.flags ?? [])] })
+  /** Submits a job that can run only on the guest. */
+  async submit(job: Job): Promise<CommandResult & { output: string }> {
+    return await this.host.submit({ ...job, flags: [...ON_GUEST_FLAGS, ...(job.flags ?? [])] })
   }
 
-  /** Returns what a job on the guest has printed. @throws if it fails */
+  /** Runs a job on the guest and returns its stdout. @throws if it fails */
   async run(job: Job): Promise<string> {
-    return succeeded('swarm run', await this.submit(job)).stdout
+    return assertSucceeded('swarm run', await this.submit(job)).stdout
   }
 
-  /** Starts a job that saves the file `kept` and then sleeps. Returns once it sleeps. */
+  /** Starts a job that saves the file `kept` and then sleeps. Returns once it is sleeping. */
   async startSleeper(): Promise<{ id: string; output: string }> {
     const command = ['sh', '-c', 'echo kept > "$SWARM_OUTPUT/kept"; echo asleep; exec sleep 1500']
     const started = await this.submit({ flags: ['--detach'], command })
-    const id = succeeded('swarm run', started).stdout.trim()
-    const sleeps = async () => /asleep$/m.test((await this.host.attempt('job', 'logs', id)).stdout)
-    await this.shell.until('the job runs', sleeps, 5 * 60_000)
+    const id = assertSucceeded('swarm run', started).stdout.trim()
+    const isSleeping = async () => /asleep$/m.test((await this.host.attempt('job', 'logs', id)).stdout)
+    await this.shell.until('the job runs', isSleeping, 5 * 60_000)
     return { id, output: started.output }
   }
 
@@ -105,19 +105,22 @@ export class Site {
     assert.match(await this.run({ command: ['python', '-c', 'print(6 * 7)'] }), /\b42$/m)
   }
 
-  /** One network namespace is no leftover: a node keeps it ready for the next job. */
+  /**
+   * Waits until all of a job's resources are cleaned up. One network namespace may remain, since a node keeps a spare
+   * for the next job.
+   */
   async expectNothingLeft(): Promise<void> {
     const leftovers = `ls /run/netns 2> /dev/null | tail -n +2; nft list tables | grep swarm || true; pgrep -a bwrap || true
       find /sys/fs/cgroup -path '*swarm-*/*' -name cgroup.procs`
     await this.shell.until('nothing is left of the job', async () => (await this.guest.run(leftovers)) === '', 120_000)
   }
 
-  /** Keeps what only the guest knows, if it still answers. */
+  /** Saves the guest's journal and event log, if it still responds. */
   async saveLogs(folder: string): Promise<void> {
     const scripts = { 'journal.log': 'journalctl -o short-precise', 'guest.ndjson': `cat ${DATA_DIR}/events.ndjson` }
     for (const [name, script] of Object.entries(scripts)) {
-      const ended = await this.guest.attempt(script, { deadlineMs: 60_000, quiet: true }).catch(() => undefined)
-      if (ended?.code === 0) writeFileSync(join(folder, name), ended.stdout)
+      const result = await this.guest.attempt(script, { deadlineMs: 60_000, quiet: true }).catch(() => undefined)
+      if (result?.code === 0) writeFileSync(join(folder, name), result.stdout)
     }
   }
 }

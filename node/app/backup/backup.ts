@@ -22,20 +22,20 @@ import { Header } from 'tar/header'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { isAlive } from '../../core/disk/file-lock.ts'
-import { isNoLink } from '../../core/disk/hard-link.ts'
+import { isLinkUnsupported } from '../../core/disk/hard-link.ts'
 import { checkNotRestoring, restoringFolder } from '../../core/disk/restored.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import { entryOfLine } from '../../core/store/dump.ts'
 import { STORE_VERSION, VERSION_DUMP_KEY } from '../../core/store/store.ts'
-import { isOfNode } from '../../core/store/node-files.ts'
+import { isNodeFileName } from '../../core/store/node-files.ts'
 import { KEY_FILE } from '../../files/archive/node-folder.ts'
 import type { SelectedEntry } from '../../files/archive/select.ts'
 import { BLOCK_BYTES } from '../../files/archive/tar-header.ts'
 import { writeEntries } from '../../files/archive/write-tar.ts'
 import { isBelow } from '../../files/data/library.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
-import { EVENT_LOG, ownBlobOf, selectFiles, unlessGone } from './contents.ts'
+import { EVENT_LOG, ownBlobDigest, selectFiles, ignoreMissingFile } from './contents.ts'
 import { encrypt } from './encryption.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
 import { BackupError, FORMAT_VERSION, type Manifest, MANIFEST_PATH, type OnProgress, STORE_PREFIX } from './format.ts'
@@ -63,7 +63,10 @@ export interface BackupReport extends Pick<Manifest, 'peer' | 'createdAt'> {
   warnings: string[]
 }
 
-/** Checks what can be known without the passphrase. @throws BackupError */
+/**
+ * Runs the checks that need no passphrase.
+ * @throws BackupError
+ */
 export async function checkBackup(dataDir: string, file: string): Promise<void> {
   checkNotRestoring(dataDir)
   if (!existsSync(join(dataDir, KEY_FILE)))
@@ -84,7 +87,7 @@ async function checkAbsent(file: string): Promise<void> {
     throw new BackupError('ERR_BACKUP_EXISTS', `${file} already exists: choose another name for the backup`)
 }
 
-/** @throws BackupError, or the reason of the signal. No file is left then. */
+/** @throws BackupError, or the signal's abort reason. In both cases no file is left behind. */
 export async function writeBackup(options: BackupOptions): Promise<BackupReport> {
   const { source, file, passphrase, signal, workFactor } = options
   const { dataDir } = source
@@ -102,90 +105,98 @@ export async function writeBackup(options: BackupOptions): Promise<BackupReport>
     realDataDir: await realPathOf(dataDir),
     settings: unsavedSettings(source.settings, warnings)
   }
-  const part = `${file}.${process.pid}.part`
+  const partFile = `${file}.${process.pid}.part`
   try {
-    await using archive = archiveOf(manifest, options, warnings)
-    await using handle = await open(part, 'wx', 0o600)
-    const write = async (packed: AsyncIterable<Buffer>): Promise<void> =>
-      await writeFile(handle, encrypt(packed, passphrase, workFactor))
+    await using archive = generateArchive(manifest, options, warnings)
+    await using handle = await open(partFile, 'wx', 0o600)
+    const write = async (compressed: AsyncIterable<Buffer>): Promise<void> =>
+      await writeFile(handle, encrypt(compressed, passphrase, workFactor))
     await pipeline(archive, createZstdCompress(), write, { signal })
     await handle.sync()
-    await publish(part, file)
+    await publish(partFile, file)
   } catch (cause) {
     signal.throwIfAborted()
     if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
     const message = `the disk of ${file} is full, so no backup was written: free some space, or choose another disk`
     throw new BackupError('ERR_DISK_FULL', message, { cause })
   } finally {
-    await rm(part, { force: true })
+    await rm(partFile, { force: true })
   }
   await syncToDisk(dirname(file))
   return { file, sizeBytes: (await stat(file)).size, peer, createdAt: manifest.createdAt, warnings }
 }
 
-/** Unlike a rename, a link never replaces a file that has appeared meanwhile. USB sticks have no links. */
-async function publish(part: string, file: string): Promise<void> {
-  await link(part, file).catch(async (error: unknown) => {
+/**
+ * Prefers a hard link, which unlike a rename never overwrites a file created in the meantime. Falls back to a rename on
+ * file systems without hard links, such as USB sticks.
+ */
+async function publish(partFile: string, file: string): Promise<void> {
+  await link(partFile, file).catch(async (error: unknown) => {
     await checkAbsent(file)
-    if (!isNoLink(error)) throw error
-    await rename(part, file)
+    if (!isLinkUnsupported(error)) throw error
+    await rename(partFile, file)
   })
 }
 
-/** Removes what killed runs have left. */
+/** Removes the `.part` files left by backup processes that were killed. */
 async function removeAbandonedParts(file: string): Promise<void> {
   for (const name of await readdir(dirname(file)).catch(() => [])) {
-    const [, of, pid] = /^(.*)\.(\d+)\.part$/.exec(name) ?? []
-    if (of === basename(file) && (Number(pid) === process.pid || !isAlive(Number(pid))))
+    const [, targetName, pid] = /^(.*)\.(\d+)\.part$/.exec(name) ?? []
+    if (targetName === basename(file) && (Number(pid) === process.pid || !isAlive(Number(pid))))
       await rm(join(dirname(file), name), { force: true })
   }
 }
 
-/** The store comes first: a node writes a file before the record that refers to it. */
-async function* archiveOf(
+/**
+ * Yields the tar archive. The store is dumped first: a node writes a file before the record that refers to it, so no
+ * record in the dump points to a missing file.
+ */
+async function* generateArchive(
   manifest: Omit<Manifest, 'storeVersion'>,
   { source, signal, onProgress }: BackupOptions,
   warnings: string[]
 ): AsyncGenerator<Buffer> {
-  // The manifest is the first entry and names the store's version, so the parts before that key wait, compressed.
-  const held: Buffer[] = []
-  let stamp: number | undefined
-  function* begin(storeVersion: number): Generator<Buffer> {
+  // The manifest must be the first entry, and it includes the store version. Dump parts are buffered, compressed, until
+  // the version key has been read.
+  const bufferedParts: Buffer[] = []
+  let dumpedVersion: number | undefined
+  function* flushWithManifest(storeVersion: number): Generator<Buffer> {
     yield tarEntry(MANIFEST_PATH, Buffer.from(`${JSON.stringify({ ...manifest, storeVersion }, null, 2)}\n`))
-    for (const part of held.splice(0)) yield zstdDecompressSync(part)
+    for (const part of bufferedParts.splice(0)) yield zstdDecompressSync(part)
   }
   const { dataDir, peer } = manifest
   const redaction = new Redaction(peer, dataDir)
   const ownBlobs = new Set<string>()
-  let parts = 0
+  let partCount = 0
   let doneBytes = 0
   for await (const lines of redaction.store(dumpParts(source.dump(signal)))) {
     for (const [key, value] of lines.map(entryOfLine)) {
-      const digest = ownBlobOf(key)
+      const digest = ownBlobDigest(key)
       if (digest !== undefined) ownBlobs.add(digest)
       if (key !== VERSION_DUMP_KEY) continue
-      stamp = Number(value.toString())
-      yield* begin(stamp)
+      dumpedVersion = Number(value.toString())
+      yield* flushWithManifest(dumpedVersion)
     }
     const content = Buffer.from(`${lines.join('\n')}\n`)
-    const part = tarEntry(`${STORE_PREFIX}${String(++parts).padStart(6, '0')}.ndjson`, content)
-    if (stamp === undefined) held.push(zstdCompressSync(part))
+    const part = tarEntry(`${STORE_PREFIX}${String(++partCount).padStart(6, '0')}.ndjson`, content)
+    if (dumpedVersion === undefined) bufferedParts.push(zstdCompressSync(part))
     else yield part
     doneBytes += content.length
     onProgress?.(doneBytes)
   }
-  if (stamp === undefined) yield* begin(STORE_VERSION)
+  if (dumpedVersion === undefined) yield* flushWithManifest(STORE_VERSION)
   const without = source.settings
     .filter(({ key }) => key === 'environmentsDir' || key === 'eventLog')
     .map(({ value }) => value)
   if (hasRootSettings(dataDir)) {
-    // The restored node's first start imports config.json, so it must not be the one that the confined node wrote.
+    // The restored node imports config.json on its first start, so back up root's settings instead of the copy that the
+    // confined node could write.
     const file = configFileOf(dataDir)
     without.push(file, join(dataDir, 'last-good', basename(file)), restoringFolder(dataDir))
     yield tarEntry(basename(file), Buffer.from(`${JSON.stringify(readSavedSettings(file), null, 2)}\n`))
   }
   const entries = await selectFiles({ dataDir, peer, ownBlobs, without, warnings })
-  const programs = await programStamps(dataDir, entries)
+  const initialFingerprint = await fingerprintPrograms(dataDir, entries)
   const totalBytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, doneBytes)
   for (const entry of entries) {
     const endBytes = doneBytes + entry.sizeBytes
@@ -196,29 +207,38 @@ async function* archiveOf(
     }
     doneBytes = endBytes
   }
-  if ((await programStamps(dataDir, entries)) !== programs) {
+  if ((await fingerprintPrograms(dataDir, entries)) !== initialFingerprint) {
     const message = 'a workload was updated or removed meanwhile, so no backup was written: repeat the command'
     throw new BackupError('ERR_BACKUP_INCOMPLETE', message)
   }
   yield Buffer.alloc(2 * BLOCK_BYTES)
 }
 
-/** A workload's program and its state, which says who may see the program, are replaced together and must not be mixed. */
-async function programStamps(dataDir: string, entries: readonly SelectedEntry[]): Promise<string> {
+/**
+ * Fingerprints the workloads' program archives, to detect a change during the backup. A program and its state, which
+ * says who may see it, are replaced together, so a backup must not mix versions.
+ */
+async function fingerprintPrograms(dataDir: string, entries: readonly SelectedEntry[]): Promise<string> {
   const programs = entries.filter(({ path }) => basename(path) === 'program.tar.zst')
-  const found = await Promise.all(programs.map(async ({ path }) => await stat(join(dataDir, path)).catch(unlessGone)))
-  return found.map((info) => `${info?.ino} ${info?.size} ${info?.mtimeMs}`).join()
+  const stats = await Promise.all(
+    programs.map(async ({ path }) => await stat(join(dataDir, path)).catch(ignoreMissingFile))
+  )
+  return stats.map((info) => `${info?.ino} ${info?.size} ${info?.mtimeMs}`).join()
 }
 
-/** The node replaces files as a whole or appends to them, so each is read as a crash could have left it. */
+/**
+ * Yields the tar entry of one file. The node only replaces files atomically or appends to them, so each copy is
+ * crash-consistent.
+ */
 async function* fileEntry(dataDir: string, entry: SelectedEntry, redaction: Redaction): AsyncGenerator<Buffer> {
   const { path, type } = entry
   if (type === 'file' && EVENT_LOG.test(path)) {
-    const log = await readFile(join(dataDir, path), 'utf8').catch(unlessGone)
+    const log = await readFile(join(dataDir, path), 'utf8').catch(ignoreMissingFile)
     if (log !== undefined) yield tarEntry(path, Buffer.from(redaction.eventLog(log)))
     return
   }
-  const info = type === 'file' && isOfNode(path) ? await lstat(join(dataDir, path)).catch(unlessGone) : undefined
+  const info =
+    type === 'file' && isNodeFileName(path) ? await lstat(join(dataDir, path)).catch(ignoreMissingFile) : undefined
   if (info?.isSymbolicLink() === true) yield tarEntry(path, await readFile(join(dataDir, path)))
   else yield* writeEntries(dataDir, [entry], { files: 0, bytes: 0, leftOut: [] }, true)
 }

@@ -3,38 +3,44 @@ import { createReadStream } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { Decrypter, Encrypter } from 'age-encryption'
 import { webStream } from '../../core/web-stream.ts'
-import { BackupError, damagedFile, foreignFile, type OnProgress } from './format.ts'
+import { BackupError, damagedBackupError, notABackupError, type OnProgress } from './format.ts'
 
-const AGE_START = Buffer.from('age-encryption.org/v1\n-> scrypt ')
+const AGE_HEADER_PREFIX = Buffer.from('age-encryption.org/v1\n-> scrypt ')
 
-/** @param workFactor the logarithm of scrypt's cost. Default: that of age, which takes 256 MiB */
+/** @param workFactor the logarithm of scrypt's cost. Defaults to age's own, which needs 256 MiB of memory. */
 export async function* encrypt(
-  plain: AsyncIterable<Uint8Array>,
+  plaintext: AsyncIterable<Uint8Array>,
   passphrase: string,
   workFactor?: number
 ): AsyncGenerator<Uint8Array> {
   const encrypter = new Encrypter()
   encrypter.setPassphrase(passphrase)
   if (workFactor !== undefined) encrypter.setScryptWorkFactor(workFactor)
-  yield* await encrypter.encrypt(webStream(plain))
+  yield* await encrypter.encrypt(webStream(plaintext))
 }
 
-/** Checks what can be known without the passphrase, and returns the file's size. @throws BackupError */
+/**
+ * Runs the checks that need no passphrase, and returns the file's size.
+ * @throws BackupError
+ */
 export async function checkEncrypted(file: string): Promise<number> {
-  const unreadable = (cause: NodeJS.ErrnoException): never => {
-    const why = cause.code === 'ENOENT' ? 'does not exist: check its path' : `cannot be read (${cause.message})`
-    throw new BackupError('ERR_BACKUP_FILE', `${file} ${why}`, { cause })
+  const throwUnreadable = (cause: NodeJS.ErrnoException): never => {
+    const reason = cause.code === 'ENOENT' ? 'does not exist: check its path' : `cannot be read (${cause.message})`
+    throw new BackupError('ERR_BACKUP_FILE', `${file} ${reason}`, { cause })
   }
-  const info = await stat(file).catch(unreadable)
-  if (!info.isFile()) throw foreignFile(file)
-  await using handle = await open(file).catch(unreadable)
-  const { buffer, bytesRead } = await handle.read(Buffer.alloc(AGE_START.length))
-  if (!buffer.subarray(0, bytesRead).equals(AGE_START.subarray(0, bytesRead))) throw foreignFile(file)
-  if (bytesRead < AGE_START.length) throw damagedFile(file)
+  const info = await stat(file).catch(throwUnreadable)
+  if (!info.isFile()) throw notABackupError(file)
+  await using handle = await open(file).catch(throwUnreadable)
+  const { buffer, bytesRead } = await handle.read(Buffer.alloc(AGE_HEADER_PREFIX.length))
+  if (!buffer.subarray(0, bytesRead).equals(AGE_HEADER_PREFIX.subarray(0, bytesRead))) throw notABackupError(file)
+  if (bytesRead < AGE_HEADER_PREFIX.length) throw damagedBackupError(file)
   return info.size
 }
 
-/** Each chunk is authenticated, but only the end shows that none is missing. @throws BackupError */
+/**
+ * Each chunk is authenticated, but truncation is detected only at the end of the stream.
+ * @throws BackupError
+ */
 export async function* decrypt(file: string, passphrase: string, onProgress?: OnProgress): AsyncGenerator<Buffer> {
   const sizeBytes = await checkEncrypted(file)
   const decrypter = new Decrypter()
@@ -46,7 +52,7 @@ export async function* decrypt(file: string, passphrase: string, onProgress?: On
       yield Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength)
     }
   } catch (cause) {
-    if (!(cause as Error).message.startsWith('no identity matched')) throw damagedFile(file, cause)
+    if (!(cause as Error).message.startsWith('no identity matched')) throw damagedBackupError(file, cause)
     const message = `the passphrase does not open ${file}, so nothing was restored: check it and try again`
     throw new BackupError('ERR_BACKUP_PASSPHRASE', message, { cause })
   } finally {

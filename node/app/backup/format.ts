@@ -5,7 +5,7 @@
 import * as z from 'zod'
 import { errorsNamed } from '../../../protocol/errors.ts'
 import { PAID_STORE_VERSION, STORE_VERSION } from '../../core/store/store.ts'
-import { fieldsIn } from '../../core/text/json.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 
 export const FORMAT_VERSION = 1
 export const MANIFEST_PATH = '.swarm-backup/manifest.json'
@@ -23,9 +23,9 @@ const ManifestSchema = z.object({
   host: z.string(),
   createdAt: z.number(),
   dataDir: z.string(),
-  /** The same without symbolic links. */
+  /** `dataDir` with symbolic links resolved. */
   realDataDir: z.string().optional(),
-  /** From flags and variables, so config.json lacks them. Null stands for the default. */
+  /** Settings from flags and environment variables, which config.json lacks. Null means the default. */
   settings: z.record(z.string(), z.string().nullable())
 })
 export type Manifest = z.infer<typeof ManifestSchema>
@@ -34,20 +34,20 @@ export type Manifest = z.infer<typeof ManifestSchema>
 export type OnProgress = (doneBytes: number, totalBytes?: number) => void
 
 export function readManifest(text: string, file: string): Manifest {
-  const fields = fieldsIn(text)
-  const newest = Math.max(STORE_VERSION, PAID_STORE_VERSION)
-  if (Number(fields?.['format']) > FORMAT_VERSION || Number(fields?.['storeVersion']) > newest)
+  const fields = tryParseJsonObject(text)
+  const maxStoreVersion = Math.max(STORE_VERSION, PAID_STORE_VERSION)
+  if (Number(fields?.['format']) > FORMAT_VERSION || Number(fields?.['storeVersion']) > maxStoreVersion)
     throw new BackupError('ERR_BACKUP_NEWER', `${file} was written by a newer Swarm: run \`swarm update\` first`)
   const { data } = ManifestSchema.safeParse(fields)
-  if (data === undefined) throw foreignFile(file)
+  if (data === undefined) throw notABackupError(file)
   return data
 }
 
-export function foreignFile(file: string): BackupError {
+export function notABackupError(file: string): BackupError {
   return new BackupError('ERR_BACKUP_FOREIGN', `${file} is not a Swarm backup: name a file that \`swarm backup\` wrote`)
 }
 
-export function damagedFile(file: string, cause?: unknown): BackupError {
+export function damagedBackupError(file: string, cause?: unknown): BackupError {
   const message = `${file} is truncated or damaged, so nothing was restored: copy it again, or use another backup`
   return new BackupError('ERR_BACKUP_DAMAGED', message, { cause })
 }

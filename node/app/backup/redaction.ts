@@ -1,4 +1,4 @@
-/** Keeps the names, commands and log lines of other people's jobs out of a backup, which no later deletion can reach. */
+/** Redacts the names, commands and log lines of other users' jobs, because data in a backup cannot be deleted later. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { applyAllPeer, initialPeer, type PeerRecord, type PeerState, withoutVolatile } from '../../../protocol/peer.ts'
 import { withoutHostedText } from '../../../protocol/provider/redact.ts'
@@ -8,10 +8,10 @@ import { entryOfLine, lineOf } from '../../core/store/dump.ts'
 import { checkEntry, decodeEntry, entryHash, FIRST_HASH } from '../../core/store/entry.ts'
 import { damagedStore } from '../../core/store/errors.ts'
 import { decodeSnapshot, type Snapshot, soleSnapshot } from '../../core/store/snapshot.ts'
-import { fieldsIn } from '../../core/text/json.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 
 /** Sections whose keys name only this node's own jobs. */
-const OF_OWN_JOBS: readonly string[] = [SectionName.jobs, SectionName.history, SectionName.audit]
+const OWN_JOB_SECTIONS: readonly string[] = [SectionName.jobs, SectionName.history, SectionName.audit]
 const JOB_IDS = /\bj-[0-9a-z]+/g
 
 export class Redaction {
@@ -26,10 +26,13 @@ export class Redaction {
     this.#dataDir = dataDir
   }
 
-  /** Rewrites the parts of a dump. One snapshot replaces the journal and all snapshots, as after a deletion. */
+  /**
+   * Redacts the parts of a store dump. The journal and all snapshots are compacted into a single snapshot, as they are
+   * after a deletion.
+   */
   async *store(parts: AsyncIterable<string[]>): AsyncGenerator<string[]> {
     for await (const lines of parts) {
-      const kept = lines.flatMap((line) => this.#take(line) ?? [])
+      const kept = lines.flatMap((line) => this.#redactLine(line) ?? [])
       if (kept.length > 0) yield kept
     }
     const { position, state } = this.#replay()
@@ -39,10 +42,13 @@ export class Redaction {
       yield [lineOf([`!${SectionName.snapshots}!${key}`, value])]
   }
 
-  /** Call it after `store`. A job that the store lacks counts as somebody else's, and incomplete lines are dropped. */
+  /**
+   * Redacts an event log. Call it after `store`. A job that is not in the store counts as another user's. Incomplete
+   * lines are dropped.
+   */
   eventLog(text: string): string {
     const lines = text.split('\n').map((line) => {
-      const event = fieldsIn(line)
+      const event = tryParseJsonObject(line)
       if (event === undefined) return ''
       const jobs: string[] = typeof event['job'] === 'string' ? [event['job']] : (line.match(JOB_IDS) ?? [])
       return `${jobs.every((job) => this.#ownJobs.has(job)) ? line : JSON.stringify(redacted(event))}\n`
@@ -50,11 +56,14 @@ export class Redaction {
     return lines.join('')
   }
 
-  /** Returns what the backup gets in place of this line. Keys arrive sorted, so the newest snapshot comes last. */
-  #take(line: string): string | undefined {
+  /**
+   * Returns the line to write to the backup, or undefined to omit it. Keys arrive sorted, so the newest snapshot comes
+   * last.
+   */
+  #redactLine(line: string): string | undefined {
     const [key, bytes] = entryOfLine(line)
     const [, section = '', name = ''] = key.split('!')
-    if (OF_OWN_JOBS.includes(section)) for (const job of name.match(JOB_IDS) ?? []) this.#ownJobs.add(job)
+    if (OWN_JOB_SECTIONS.includes(section)) for (const job of name.match(JOB_IDS) ?? []) this.#ownJobs.add(job)
     switch (section) {
       case SectionName.journal:
         this.#journal.push({ seq: Number(name), bytes })
@@ -63,7 +72,7 @@ export class Redaction {
         this.#snapshot = decodeSnapshot<PeerState>(bytes) ?? this.#snapshot
         return undefined
       case SectionName.hosted: {
-        const hosted = fieldsIn(bytes)
+        const hosted = tryParseJsonObject(bytes)
         if (hosted?.['name'] === undefined || hosted['requester'] === this.#self) return line
         return lineOf([key, Buffer.from(JSON.stringify({ ...hosted, name: '' }))])
       }
@@ -72,7 +81,9 @@ export class Redaction {
     }
   }
 
-  /** Accepts what the start of a node accepts: only the last entry may be incomplete. */
+  /**
+   * Replays the journal onto the snapshot, with the same rule as node startup: only the last entry may be incomplete.
+   */
   #replay(): Snapshot<PeerState> {
     let { position } = this.#snapshot
     const records: PeerRecord[] = []

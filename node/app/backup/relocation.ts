@@ -1,37 +1,40 @@
-/** Rewrites stored paths into the data directory, such as that of a fine-tuned model, when the directory has moved. */
+/**
+ * Rewrites stored paths that point into the data directory, such as that of a fine-tuned model, after the directory has
+ * moved.
+ */
 import { isUtf8 } from 'node:buffer'
-import { valueIn } from '../../core/text/json.ts'
-import { isOfNode } from '../../core/store/node-files.ts'
+import { tryParseJson } from '../../core/text/json.ts'
+import { isNodeFileName } from '../../core/store/node-files.ts'
 
-/** Paths in these fields are those of a sandbox. */
-const OF_PROGRAM = ['command', 'env']
-/** Folders with what jobs have written or get, which stays as it is. */
-const OF_JOBS = ['jobs', 'map-jobs', 'replicas', 'storage', 'saved']
+/** Paths in these fields refer to the sandbox, so they are not rewritten. */
+const SANDBOX_PATH_FIELDS = ['command', 'env']
+/** Directories of job inputs and outputs, which are not rewritten. */
+const JOB_DATA_DIRS = ['jobs', 'map-jobs', 'replicas', 'storage', 'saved']
 
 /** Whether a file of the data directory is JSON that the node wrote for itself. */
 export function isStateFile(path: string): boolean {
   const [top = ''] = path.split('/')
-  return isOfNode(top) && !OF_JOBS.includes(top) && path.endsWith('.json') && !path.endsWith('env.json')
+  return isNodeFileName(top) && !JOB_DATA_DIRS.includes(top) && path.endsWith('.json') && !path.endsWith('env.json')
 }
 
 export interface Move {
   from: string
   to: string
-  /** The same without symbolic links, which is how the places of results are stored. */
+  /** The same move with symbolic links resolved. Result paths are stored in this form. */
   real?: Move
 }
 
-/** Keys of the store have a path after a space. */
+/** In a store key, the path follows a space. */
 export function relocateKey(key: string, move: Move): string {
   if (move.real !== undefined && key.includes('!result /')) return relocateKey(key, move.real)
-  const at = key.indexOf(` ${move.from}/`) + 1
-  return at === 0 ? key : key.slice(0, at) + relocatePath(key.slice(at), move)
+  const pathStart = key.indexOf(` ${move.from}/`) + 1
+  return pathStart === 0 ? key : key.slice(0, pathStart) + relocatePath(key.slice(pathStart), move)
 }
 
-/** Returns the same buffer if it has no such path or is not JSON, like the journal and all that is signed. */
+/** Returns the same buffer if it has no path to rewrite, or is not JSON (like the journal and all signed data). */
 export function relocateJson(bytes: Buffer, move: Move): Buffer {
   if (move.from === move.to || !bytes.includes(JSON.stringify(`${move.from}/`).slice(0, -1))) return bytes
-  const value: unknown = isUtf8(bytes) ? valueIn(bytes.toString()) : undefined
+  const value: unknown = isUtf8(bytes) ? tryParseJson(bytes.toString()) : undefined
   if (value === undefined) return bytes
   return Buffer.from(JSON.stringify(relocateValue(value, move), null, bytes.includes('\n ') ? 2 : 0))
 }
@@ -43,7 +46,7 @@ function relocateValue(value: unknown, move: Move): unknown {
   return Object.fromEntries(
     Object.entries(value).map(([key, one]) => [
       relocatePath(key, move),
-      OF_PROGRAM.includes(key) ? one : relocateValue(one, move)
+      SANDBOX_PATH_FIELDS.includes(key) ? one : relocateValue(one, move)
     ])
   )
 }

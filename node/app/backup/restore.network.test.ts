@@ -8,7 +8,7 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
 import { forgotten, markers, partsOf, search } from '../../jobs/running/deletion/_markers.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
-import { answer, apiClient, callOperation } from '../http/client.ts'
+import { responseJson, apiClient, callOperation } from '../http/client.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { backUp, restore } from './_backups.ts'
@@ -55,7 +55,7 @@ test('a restored node neither offers nor places jobs until it is confirmed', asy
   const { client, get } = await serve(t, node)
   t.is(node.peer, old.peer)
   t.deepEqual(await get('people', 'data'), known)
-  t.is((await answer(client.jobs.$get({ query: {} }))).jobs.length, 1)
+  t.is((await responseJson(client.jobs.$get({ query: {} }))).jobs.length, 1)
   t.like(await node.audit.where('patients'), { holders, gaps: [{ fromAt: createdAt }] })
   t.false(node.provider.view().settings.offering)
   t.regex((await node.status()).warnings.join(), /restored from a backup/)
@@ -63,7 +63,7 @@ test('a restored node neither offers nor places jobs until it is confirmed', asy
   t.regex(JSON.stringify(refused), /swarm friend confirm/)
 
   confirmRecoveries(fresh)
-  await answer(client.provider.$patch({ json: {} }))
+  await responseJson(client.provider.$patch({ json: {} }))
   t.like(await run(node), { outcome: { cause: 'succeeded' } })
   const path = join(network.dir, 'moved.csv')
   renameSync(data, path)
@@ -79,7 +79,7 @@ test('friends, network, receipts and workloads are restored, and workloads wait 
   const records = ['people', 'people/projects', 'receipts', 'sharing/keys']
   const workloads = ['maps', 'steps']
   const known = [await before.get(...records), await before.get(...workloads)]
-  const { key } = await answer(before.client.services.$get())
+  const { key } = await responseJson(before.client.services.$get())
   const { peer, networkMark } = await old.status()
   await backUp(join(dir, 'ann'), file)
   await before.close()
@@ -95,7 +95,7 @@ test('friends, network, receipts and workloads are restored, and workloads wait 
   confirmRecoveries(fresh)
   t.deepEqual(await get(...workloads), known[1])
   t.not(key, '')
-  t.like(await answer(client.services.$get()), { key })
+  t.like(await responseJson(client.services.$get()), { key })
 })
 
 test("a backup has the receipts of other people's jobs, but not their text, even while they run", async (t) => {

@@ -1,4 +1,4 @@
-/** Restores a backup into a data directory without a node. The node then waits for its owner's confirmation. */
+/** Restores a backup into a data directory that has no node. The restored node waits for its owner's confirmation. */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -29,8 +29,8 @@ import { markConfined } from '../setup/confinement.ts'
 import { checkEncrypted, decrypt } from './encryption.ts'
 import {
   BackupError,
-  damagedFile,
-  foreignFile,
+  damagedBackupError,
+  notABackupError,
   type Manifest,
   MANIFEST_PATH,
   type OnProgress,
@@ -58,52 +58,56 @@ export interface RestoreReport extends Pick<Manifest, 'peer' | 'host' | 'created
   warnings: string[]
 }
 
-/** Checks what can be known without the passphrase. @throws BackupError */
+/**
+ * Runs the checks that need no passphrase.
+ * @throws BackupError
+ */
 export async function checkRestore(dataDir: string, file: string): Promise<void> {
   await checkEncrypted(file)
-  // A confined node could fake an interrupted restore, whose list says what to delete.
+  // A confined node could fake an interrupted restore, and so control the list of files that the rollback deletes.
   if (hasRootSettings(dataDir))
     throw new BackupError(
       'ERR_BACKUP_OCCUPIED',
       `${dataDir} already has a confined node, so nothing was restored: choose another directory with --data-dir`
     )
-  // What an interrupted restore has left is removed first, and may be what fills the disk.
+  // Skip the remaining checks for now: the leftovers of an interrupted restore may be what fills the disk, and they are
+  // removed first.
   if (existsSync(restoringFolder(dataDir))) return
   await checkVacant(dataDir)
   checkDisk(dataDir)
 }
 
-/** @throws BackupError, or the reason of the signal. The data directory is as before then. */
+/** @throws BackupError, or the signal's abort reason. In both cases the data directory is unchanged. */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoreReport> {
   const { file, dataDir, signal } = options
   await checkRestore(dataDir, file)
   try {
-    const report = await withStaging(dataDir, async (dir) => await fill(dir, options))
-    // A confined node wrote these files.
+    const report = await withStaging(dataDir, async (dir) => await restoreInto(dir, options))
+    // The restored files were written by a confined node, so mark this directory as confined too.
     if (isRoot() && readConfigFile(configFileOf(dataDir))['confine'] === true) markConfined(dataDir)
     return report
   } catch (cause) {
     signal.throwIfAborted()
     if (!isDiskFull(cause)) throw cause
-    const next = 'free some space, or choose another directory with --data-dir'
-    throw new BackupError('ERR_DISK_FULL', `the disk of ${dataDir} is full, so nothing was restored: ${next}`, {
+    const advice = 'free some space, or choose another directory with --data-dir'
+    throw new BackupError('ERR_DISK_FULL', `the disk of ${dataDir} is full, so nothing was restored: ${advice}`, {
       cause
     })
   }
 }
 
-async function fill(dir: string, options: RestoreOptions): Promise<RestoreReport> {
+async function restoreInto(dir: string, options: RestoreOptions): Promise<RestoreReport> {
   const { file, dataDir, signal } = options
   await makeFolder(storeFolder(dir), 0o700)
   await using db = createDatabase(storeFolder(dir))
   await db.open()
   const { manifest, paths } = await unpack(dir, db, options)
-  if (!paths.includes(KEY_FILE)) throw damagedFile(file)
+  if (!paths.includes(KEY_FILE)) throw damagedBackupError(file)
   const warnings = restoreSettings(dir, manifest)
   for (const path of new Set(['config.json', ...paths.filter(isStateFile)])) {
     const bytes = await readFile(join(dir, path))
-    const moved = relocateJson(bytes, { from: manifest.dataDir, to: dataDir })
-    if (moved !== bytes) await replaceFile(join(dir, path), moved)
+    const relocated = relocateJson(bytes, { from: manifest.dataDir, to: dataDir })
+    if (relocated !== bytes) await replaceFile(join(dir, path), relocated)
   }
   recoverAll(dir)
   const { peer, host, createdAt, version } = manifest
@@ -115,15 +119,15 @@ async function fill(dir: string, options: RestoreOptions): Promise<RestoreReport
   await library.open()
   for (const { name, path, only } of library.names()) {
     if (!isMissing(path)) continue
-    const what = only === undefined ? 'the audit trail' : `its rule (only ${only})`
-    const next = `copy them to ${path}, or make that a symbolic link to them; otherwise ${what} can miss them`
-    warnings.push(`the files of dataset ${name} are not on this machine: ${next}`)
+    const affected = only === undefined ? 'the audit trail' : `its rule (only ${only})`
+    const advice = `copy them to ${path}, or make that a symbolic link to them; otherwise ${affected} can miss them`
+    warnings.push(`the files of dataset ${name} are not on this machine: ${advice}`)
   }
   const workloads: RestoreReport['workloads'] = []
   for (const path of paths) {
-    const [, name, stored = ''] = WORKLOAD_FILE.exec(path) ?? []
+    const [, name, storedKind = ''] = WORKLOAD_FILE.exec(path) ?? []
     if (name === undefined) continue
-    const kind = stored === 'steps' ? 'pipeline' : stored
+    const kind = storedKind === 'steps' ? 'pipeline' : storedKind
     workloads.push({ kind, name })
     const output = (await readJson<{ output?: string }>(join(dir, path)))?.output
     if (output !== undefined && isMissing(output))
@@ -133,7 +137,7 @@ async function fill(dir: string, options: RestoreOptions): Promise<RestoreReport
   return { dataDir, peer, host, createdAt, version, workloads, warnings }
 }
 
-/** Reads the backup to its end. `paths` are its regular files. */
+/** Extracts the entire backup. `paths` lists its regular files. */
 async function unpack(
   dir: string,
   db: Database,
@@ -142,9 +146,9 @@ async function unpack(
   const scan = new ArchiveScan(Infinity, 'refuse')
   const writer = new EntryWriter(dir, false, true)
   let manifest: Manifest | undefined
-  const take = async (entry: TarEntry): Promise<void> => {
+  const extractEntry = async (entry: TarEntry): Promise<void> => {
     if (manifest === undefined) {
-      if (entry.path !== MANIFEST_PATH) throw foreignFile(file)
+      if (entry.path !== MANIFEST_PATH) throw notABackupError(file)
       manifest = readManifest(await text(entry.content()), file)
     } else if (entry.path.startsWith(STORE_PREFIX)) {
       await loadPart(db, await text(entry.content()), {
@@ -164,10 +168,10 @@ async function unpack(
       yield chunk
     }
   }
-  await readEntries(archive(), Infinity, take).catch((error: unknown) => {
-    throw manifest !== undefined || error instanceof BackupError ? error : foreignFile(file)
+  await readEntries(archive(), Infinity, extractEntry).catch((error: unknown) => {
+    throw manifest !== undefined || error instanceof BackupError ? error : notABackupError(file)
   })
-  if (manifest === undefined) throw foreignFile(file)
+  if (manifest === undefined) throw notABackupError(file)
   return { manifest, paths: scan.contents.entries.filter(({ type }) => type === 'file').map(({ path }) => path) }
 }
 

@@ -1,4 +1,7 @@
-/** Carries settings over to a restored node. Without those from flags, it could lose its `--only`, `--allow` or network. */
+/**
+ * Carries settings over to a restored node. Without the ones set by flags, it could lose its `--only`, `--allow` or
+ * network.
+ */
 import { patchConfigFile, readConfigFile } from '../../core/config/file.ts'
 import { type ConfigRow, defaultText, shownValue } from '../../core/config/options.ts'
 import { configFileOf } from '../../core/config/paths.ts'
@@ -6,42 +9,45 @@ import { settingOf } from '../../core/config/setting.ts'
 import { CONFIG_KEYS, type ConfigKey } from '../../core/config/table.ts'
 import type { Manifest } from './format.ts'
 
-/** With the old paths, commands for the new node could reach the old one. Consent to a sandbox holds for one machine. */
+/**
+ * With the old paths, commands meant for the new node could reach the old one. Consent to a sandbox applies to one
+ * machine only.
+ */
 const NOT_RESTORED: readonly ConfigKey[] = ['dataDir', 'apiSocket', 'sandbox']
-const OF_MACHINE: readonly ConfigKey[] = [
+const MACHINE_SPECIFIC_KEYS: readonly ConfigKey[] = [
   ...(['listen', 'announce', 'region', 'gpuIds', 'claimGpus', 'cpus', 'memoryMib', 'powerLimit'] as const),
   ...(['python', 'eventLog', 'networkFile', 'environmentsDir', 'pool', 'poolNode', 'poolSlot'] as const)
 ]
 
-/** The settings that config.json does not have. */
+/** Returns the settings that are not saved in config.json. */
 export function unsavedSettings(rows: readonly ConfigRow[], warnings: string[]): Manifest['settings'] {
   const settings: Manifest['settings'] = {}
   for (const { key, value, source, variable } of rows) {
     if (source === 'default' || source === 'file' || NOT_RESTORED.includes(key)) continue
-    const lost = (): void =>
+    const warnNotBackedUp = (): void =>
       void warnings.push(`the setting ${key} is not in the backup: set ${variable} again for a restored node`)
-    // Rows hide secrets, and describe empty values in words.
-    if (!CONFIG_KEYS.includes(key) || settingOf(key).kind.isSecret === true) lost()
+    // Config rows mask secrets, and show an empty value as placeholder text.
+    if (!CONFIG_KEYS.includes(key) || settingOf(key).kind.isSecret === true) warnNotBackedUp()
     else if (value === defaultText(key)) settings[key] = null
     else {
       const text = value === shownValue(key, undefined) ? '' : value
       if (settingOf(key).kind.schema.safeParse(text).success) settings[key] = text
-      else lost()
+      else warnNotBackedUp()
     }
   }
   return settings
 }
 
-/** Saves those settings in the config.json of `dir`, and returns warnings. */
+/** Saves the manifest's settings to the config.json in `dir`, and returns warnings. */
 export function restoreSettings(dir: string, { settings }: Manifest): string[] {
   const file = configFileOf(dir)
   const keys = CONFIG_KEYS.filter((key) => key in settings || NOT_RESTORED.includes(key))
   patchConfigFile(file, Object.fromEntries(keys.map((key) => [key, settings[key] ?? undefined])))
   const saved = readConfigFile(file)
-  const toCheck = OF_MACHINE.filter((key) => key in saved)
-  const unknown = Object.keys(settings).filter((key) => !keys.includes(key as ConfigKey))
+  const toCheck = MACHINE_SPECIFIC_KEYS.filter((key) => key in saved)
+  const unknownKeys = Object.keys(settings).filter((key) => !keys.includes(key as ConfigKey))
   return [
-    ...unknown.map((key) => `this version of Swarm has no setting ${key}, so it was not restored`),
+    ...unknownKeys.map((key) => `this version of Swarm has no setting ${key}, so it was not restored`),
     ...(toCheck.length === 0
       ? []
       : [`check that these settings in config.json fit this machine: ${toCheck.join(', ')}`])

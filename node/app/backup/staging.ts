@@ -1,6 +1,7 @@
 /**
- * Puts a node into a data directory entirely or not at all. One rename cannot do that: the directory may be a mount point, or
- * have the environments of `swarm setup`. So no node starts while the staging folder exists, and a list in it says what to undo.
+ * Makes a restore all-or-nothing. A single rename cannot do that: the data directory may be a mount point, or contain
+ * the environments from `swarm setup`. Instead, no node starts while the staging directory exists, and a list inside it
+ * records what to roll back.
  */
 import { existsSync } from 'node:fs'
 import { readdir, rename, rm, rmdir } from 'node:fs/promises'
@@ -12,44 +13,47 @@ import { restoringFolder } from '../../core/disk/restored.ts'
 import { syncToDisk, syncTree } from '../../core/disk/sync.ts'
 import { readJson } from '../../core/text/json.ts'
 import { KEY_FILE } from '../../files/archive/node-folder.ts'
-import { unlessGone } from './contents.ts'
+import { ignoreMissingFile } from './contents.ts'
 import { BackupError } from './format.ts'
 import { checkOwnership } from '../../core/store/ownership.ts'
 
-const FILES = 'files'
-const MOVING = 'moving.json'
-const OF_NODE = [KEY_FILE, 'store', 'config.json', 'people.json', 'networks.json']
+const STAGED_FILES_DIR = 'files'
+const MOVE_LIST_FILE = 'moving.json'
+const NODE_FILES = [KEY_FILE, 'store', 'config.json', 'people.json', 'networks.json']
 
-/** @throws BackupError if the directory has a node or one of these names, except from an interrupted restore */
+/**
+ * @throws BackupError if the directory contains a node or one of `names`. Leftovers of an interrupted restore are
+ * ignored.
+ */
 export async function checkVacant(dataDir: string, names: readonly string[] = []): Promise<void> {
   const moved = await movedNames(dataDir)
-  const present = (await readdir(dataDir).catch(unlessGone)) ?? []
-  const taken = present.filter((name) => [...OF_NODE, ...names].includes(name) && !moved.includes(name))
-  if (taken.length === 0) return checkOwnership(dataDir, moved)
-  const what = taken.includes(KEY_FILE)
+  const present = (await readdir(dataDir).catch(ignoreMissingFile)) ?? []
+  const conflicts = present.filter((name) => [...NODE_FILES, ...names].includes(name) && !moved.includes(name))
+  if (conflicts.length === 0) return checkOwnership(dataDir, moved)
+  const problem = conflicts.includes(KEY_FILE)
     ? 'a node, so nothing was restored: stop it and move the directory away'
-    : `${taken.join(', ')}, so nothing was restored: move that away`
+    : `${conflicts.join(', ')}, so nothing was restored: move that away`
   throw new BackupError(
     'ERR_BACKUP_OCCUPIED',
-    `${dataDir} already has ${what}, or choose another directory with --data-dir`
+    `${dataDir} already has ${problem}, or choose another directory with --data-dir`
   )
 }
 
-/** Lets `fill` write into an empty folder, whose content then moves into the data directory. */
+/** Calls `fill` with an empty staging directory, then moves its contents into the data directory. */
 export async function withStaging<T>(dataDir: string, fill: (dir: string) => Promise<T>): Promise<T> {
   const isNew = !existsSync(dataDir)
   const staging = restoringFolder(dataDir)
-  const refuse = (pid: number): never => {
+  const throwLocked = (pid: number): never => {
     throw new BackupError('ERR_BACKUP_OCCUPIED', `process ${pid} is restoring into ${dataDir}: wait for it to finish`)
   }
-  const work = async (): Promise<T> => {
-    // Even the staging folder may be the user's.
+  const stageAndCommit = async (): Promise<T> => {
+    // Check before deleting anything: even a directory with the staging directory's name may belong to the user.
     checkOwnership(dataDir, await movedNames(dataDir))
     await undo(dataDir)
     await checkVacant(dataDir)
     try {
-      await makeFolder(join(staging, FILES), 0o700)
-      const result = await fill(join(staging, FILES))
+      await makeFolder(join(staging, STAGED_FILES_DIR), 0o700)
+      const result = await fill(join(staging, STAGED_FILES_DIR))
       await commit(dataDir)
       return result
     } finally {
@@ -57,7 +61,7 @@ export async function withStaging<T>(dataDir: string, fill: (dir: string) => Pro
     }
   }
   await makeFolder(dataDir, 0o700)
-  return await withFileLock(`${staging}.lock`, work, refuse).catch(async (error: unknown) => {
+  return await withFileLock(`${staging}.lock`, stageAndCommit, throwLocked).catch(async (error: unknown) => {
     if (isNew) await rmdir(dataDir).catch(() => {})
     throw error
   })
@@ -65,26 +69,26 @@ export async function withStaging<T>(dataDir: string, fill: (dir: string) => Pro
 
 async function commit(dataDir: string): Promise<void> {
   const staging = restoringFolder(dataDir)
-  const names = await readdir(join(staging, FILES))
+  const names = await readdir(join(staging, STAGED_FILES_DIR))
   await syncTree(staging)
   await checkVacant(dataDir, names)
-  await replaceFile(join(staging, MOVING), JSON.stringify(names))
-  for (const name of names) await rename(join(staging, FILES, name), join(dataDir, name))
+  await replaceFile(join(staging, MOVE_LIST_FILE), JSON.stringify(names))
+  for (const name of names) await rename(join(staging, STAGED_FILES_DIR, name), join(dataDir, name))
   await syncToDisk(dataDir)
-  await rm(join(staging, MOVING))
+  await rm(join(staging, MOVE_LIST_FILE))
 }
 
 async function movedNames(dataDir: string): Promise<string[]> {
   const staging = restoringFolder(dataDir)
-  const names = (await readJson<string[]>(join(staging, MOVING))) ?? []
-  return names.filter((name) => !existsSync(join(staging, FILES, name)))
+  const names = (await readJson<string[]>(join(staging, MOVE_LIST_FILE))) ?? []
+  return names.filter((name) => !existsSync(join(staging, STAGED_FILES_DIR, name)))
 }
 
-/** Removes the staging folder, and what an unfinished commit has moved out of it. */
+/** Removes the staging directory, and any files that an unfinished commit has moved out of it. */
 async function undo(dataDir: string): Promise<void> {
   const staging = restoringFolder(dataDir)
   for (const name of await movedNames(dataDir)) await rm(join(dataDir, name), { recursive: true, force: true })
-  await rm(join(staging, MOVING), { force: true })
+  await rm(join(staging, MOVE_LIST_FILE), { force: true })
   await rm(staging, { recursive: true, force: true })
   await syncToDisk(dataDir)
 }

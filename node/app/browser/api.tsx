@@ -1,4 +1,4 @@
-/** Asks the node, whose answers are JSON. Each change makes everything that is shown ask again. */
+/** The dashboard's client for the node's JSON API. Every mutation makes all live queries refetch. */
 import { useEffect, useState } from 'preact/hooks'
 
 /** How the API reports errors. */
@@ -7,7 +7,7 @@ interface ErrorBody {
   hint: string
 }
 
-/** What the node said, or why there is no answer. */
+/** An error response from the node, or a failure to reach it. */
 export class Failure extends Error {
   readonly status: number
   readonly hint: string
@@ -21,14 +21,18 @@ export class Failure extends Error {
 
 const changes = new EventTarget()
 
-/** Asks for a change, or for something once. @param path below `/v1/` @throws Failure */
-export async function ask<T>(method: string, path: string, body?: unknown): Promise<T> {
-  const answer = await read<T>(method, path, body)
+/**
+ * Sends a one-off request. Any method but GET makes the live queries refetch.
+ * @param path relative to `/v1/`
+ * @throws Failure
+ */
+export async function apiRequest<T>(method: string, path: string, body?: unknown): Promise<T> {
+  const result = await fetchJson<T>(method, path, body)
   if (method !== 'GET') changes.dispatchEvent(new Event('change'))
-  return answer
+  return result
 }
 
-async function read<T>(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<T> {
+async function fetchJson<T>(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<T> {
   const json = body === undefined ? {} : { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }
   const response = await fetch(`v1/${path}`, { method, ...json, ...(signal && { signal }) }).catch((error: unknown) => {
     if (signal?.aborted === true) throw error
@@ -55,45 +59,45 @@ export async function failureOf(response: Response): Promise<Failure> {
   }
 }
 
-/** `data` stays while the node does not answer. */
+/** The state of a live query. `data` keeps its last value while requests fail. */
 export interface Live<T> {
   data?: T
   failure?: Failure
 }
 
 /**
- * An answer that is kept up to date while somebody looks at the page. Without a path, nothing is asked.
- * @param search the body of a search, which the API takes as a POST
+ * Polls an API path while the tab is visible. Sends no requests if `path` is undefined.
+ * @param search the body of a search request, which is sent as a POST
  */
-export function useLive<T>(path: string | undefined, everyMs: number, search?: unknown): Live<T> {
+export function useLive<T>(path: string | undefined, intervalMs: number, search?: unknown): Live<T> {
   const [live, setLive] = useState<Live<T> & { path?: string }>({})
-  const sought = JSON.stringify(search)
+  const searchKey = JSON.stringify(search)
   useEffect(() => {
     if (path === undefined) return undefined
-    const ended = new AbortController()
-    const { signal } = ended
+    const controller = new AbortController()
+    const { signal } = controller
     let timer: ReturnType<typeof setTimeout> | undefined
     const update = async (): Promise<void> => {
       clearTimeout(timer)
       if (document.hidden) return
       try {
-        const data = await read<T>(search === undefined ? 'GET' : 'POST', path, search, signal)
+        const data = await fetchJson<T>(search === undefined ? 'GET' : 'POST', path, search, signal)
         if (!signal.aborted) setLive({ data, path })
       } catch (error) {
-        if (!signal.aborted) setLive((before) => ({ ...before, failure: error as Failure }))
+        if (!signal.aborted) setLive((previous) => ({ ...previous, failure: error as Failure }))
       }
       clearTimeout(timer)
-      if (!signal.aborted) timer = setTimeout(() => void update(), everyMs)
+      if (!signal.aborted) timer = setTimeout(() => void update(), intervalMs)
     }
-    const again = (): void => void update()
+    const refetch = (): void => void update()
     void update()
-    changes.addEventListener('change', again, { signal })
-    document.addEventListener('visibilitychange', again, { signal })
+    changes.addEventListener('change', refetch, { signal })
+    document.addEventListener('visibilitychange', refetch, { signal })
     return () => {
-      ended.abort()
+      controller.abort()
       clearTimeout(timer)
     }
-  }, [path, everyMs, sought])
-  // Of the job that was looked at before, nothing is shown.
+  }, [path, intervalMs, searchKey])
+  // Never return stale data from a previous path, such as the job viewed before.
   return live.path === path || live.path === undefined ? live : {}
 }

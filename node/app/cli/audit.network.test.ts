@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { swarmVersion } from '../../core/installation.ts'
-import { openDeletion } from '../../files/transfer/deletion.ts'
+import { verifyDeletion } from '../../files/transfer/deletion.ts'
 import type { DeletionState } from '../../jobs/audit/holder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
@@ -61,7 +61,7 @@ test('the trail and a request to an absent provider survive a crash and the remo
   const swarm = await cliOf(t, node)
   const [holder] = (JSON.parse((await swarm('data where patients --json')).stdout) as DatasetTrailJson).holders
   t.like(holder, { job, region: 'eu', role: 'member', isFromHistory: false, receipts: [{ provider: anna.peer }] })
-  t.like(openDeletion(holder!.statement!), { provider: anna.peer, job, digests: [holder?.digest] })
+  t.like(verifyDeletion(holder!.statement!), { provider: anna.peer, job, digests: [holder?.digest] })
   t.regex((await swarm('data where patients --csv')).stdout, /\npatients,\w{64},anna,\w+,stranger,eu,.*,confirmed,/)
   const forgot = await swarm('data forget patients')
   t.is(forgot.code, 0)

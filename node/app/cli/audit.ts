@@ -1,7 +1,7 @@
 /** `swarm data where` and `swarm data forget`. */
 import { csvLine } from '../../core/text/csv.ts'
 import { isFinal } from '../../jobs/audit/holder.ts'
-import { answer } from '../http/client.ts'
+import { responseJson } from '../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { ensureNode } from '../connection/background.ts'
@@ -10,7 +10,7 @@ import { coverageText, deletionText, NOT_PROOF, untilText, relationText } from '
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { dateTime, shortPeer } from '../format/units.ts'
-import { waitForAnswers } from './run/progress/deletion.ts'
+import { waitForDeletions } from './run/progress/deletion.ts'
 import { type Output, printJson } from '../terminal/output.ts'
 import type { DatasetTrailJson } from '../../jobs/audit/schema.ts'
 
@@ -40,7 +40,7 @@ export async function whereData(invocation: Invocation<{ csv?: true }>): Promise
   const { args, flags, env, output } = invocation
   const [name = ''] = args
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const trail = await answer(client.audit.data[':name'].$get({ param: { name } }))
+  const trail = await responseJson(client.audit.data[':name'].$get({ param: { name } }))
   if (output.json || flags.csv !== true) return printTrail(output, trail)
   output.out.line(csvLine(['dataset', ...Object.keys(CSV_COLUMNS)]))
   for (const holder of trail.holders)
@@ -48,19 +48,19 @@ export async function whereData(invocation: Invocation<{ csv?: true }>): Promise
   output.err.line(coverageText(trail))
 }
 
-/** Exits with 0 only if every provider has confirmed. */
+/** Exits with 0 only if every provider has confirmed the deletion. */
 export async function forgetData(invocation: Invocation<object>): Promise<number> {
   const { args, flags, env, output } = invocation
   const [name = ''] = args
   const client = await ensureNode(await findNode(flags, env), invocation)
   const route = client.audit.data[':name']
-  await answer(route.forget.$post({ param: { name } }))
-  const trail = await waitForAnswers(async () => await answer(route.$get({ param: { name } })))
+  await responseJson(route.forget.$post({ param: { name } }))
+  const trail = await waitForDeletions(async () => await responseJson(route.$get({ param: { name } })))
   printTrail(output, trail)
-  const open = trail.holders.filter((holder) => !isFinal(holder)).length
-  if (open === 0) return ExitCode.ok
+  const unconfirmedCount = trail.holders.filter((holder) => !isFinal(holder)).length
+  if (unconfirmedCount === 0) return ExitCode.ok
   output.err.line(
-    `${open} of ${trail.holders.length} deletions are not confirmed. This node keeps asking whenever it runs; check with: swarm data where ${name}`
+    `${unconfirmedCount} of ${trail.holders.length} deletions are not confirmed. This node keeps asking whenever it runs; check with: swarm data where ${name}`
   )
   return ExitCode.badResult
 }
@@ -85,7 +85,7 @@ function printTrail(output: Output, trail: DatasetTrailJson): void {
   err.line(err.colors.dim(coverageText(trail)))
 }
 
-/** A friend appears under its machine's name, since the relation says whose that is. */
+/** A friend's provider is shown by its machine name, since the relation column already names the friend. */
 function providerText({ name, knownAs, relation, role }: DatasetTrailJson['holders'][number]): string {
   return `${plain(relation === 'stranger' ? (knownAs ?? name) : name)}${role === 'spare' ? ' (spare)' : ''}`
 }

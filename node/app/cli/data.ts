@@ -1,9 +1,9 @@
-/** `swarm data`: names data sets, so that jobs can ask for them by name. */
+/** `swarm data`: manages named datasets, which jobs can refer to by name. */
 import { resolve } from 'node:path'
-import { answer } from '../http/client.ts'
+import { responseJson } from '../http/client.ts'
 import { ensureNode } from '../connection/background.ts'
 import type { Invocation } from '../command/command.ts'
-import { asking, connect, findNode } from '../connection/connect.ts'
+import { requestCommand, connect, findNode } from '../connection/connect.ts'
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
@@ -13,7 +13,10 @@ import { ANYONE, ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isUrl, parseBucketUrl } from '../../files/buckets/address.ts'
 import { giveBucketLogin } from '../connection/bucket-login.ts'
 
-/** Names a file or folder, and reads it once to hash it. Like `swarm run`, this starts a node if none runs. */
+/**
+ * Registers a file or directory under a name, and reads it once to hash it. Like `swarm run`, starts a node if none is
+ * running.
+ */
 export async function addData(invocation: Invocation<{ only?: string }>): Promise<void> {
   const { args, flags, env, output } = invocation
   const [name = '', path = ''] = args
@@ -23,27 +26,32 @@ export async function addData(invocation: Invocation<{ only?: string }>): Promis
   if (only !== undefined && !ONLY_PATTERN.test(only))
     throw new UsageError(`--only '${plain(only)}' is not valid`, `use ${ONLY}`)
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const set = await answer(client.data.$post({ json: { name, path: resolve(path), only } }))
-  // A node that was started before an upgrade ignores the field.
-  if (only !== undefined && only.toLowerCase() !== ANYONE && set.only === undefined)
+  const dataset = await responseJson(client.data.$post({ json: { name, path: resolve(path), only } }))
+  // A node started before an upgrade ignores the `only` field.
+  if (only !== undefined && only.toLowerCase() !== ANYONE && dataset.only === undefined)
     throw new UsageError(
       `${name} has no rule, because the running node is too old`,
       'restart the node, and repeat this command'
     )
-  for (const { job, name: jobName, isStopped } of set.widerJobs ?? [])
+  for (const { job, name: jobName, isStopped } of dataset.widerJobs ?? [])
     output.err.line(
       isStopped
         ? `stopped ${plain(jobName)} (${job}), which has this data and allowed other providers; maps and services replace their jobs, others must be run again`
         : `warning: ${plain(jobName)} (${job}) is already running with this data and stays on its current providers, even if the rule excludes them; stop it with: swarm job stop ${job}`
     )
-  if (output.json) return printJson(output, set)
-  output.out.line(`${set.name}  ${plain(set.path)}  ${count(set.files, 'file')}, ${bytes(set.sizeBytes)}`)
-  if (set.only !== undefined)
-    output.err.line(`new jobs with its files, or with results derived from them, go only to: ${plain(set.only)}`)
-  output.err.line(output.err.colors.dim(`use it with: swarm run --data ${set.name} -- …`))
+  if (output.json) return printJson(output, dataset)
+  output.out.line(
+    `${dataset.name}  ${plain(dataset.path)}  ${count(dataset.files, 'file')}, ${bytes(dataset.sizeBytes)}`
+  )
+  if (dataset.only !== undefined)
+    output.err.line(`new jobs with its files, or with results derived from them, go only to: ${plain(dataset.only)}`)
+  output.err.line(output.err.colors.dim(`use it with: swarm run --data ${dataset.name} -- …`))
 }
 
-/** Commands that name a bucket do this by themselves. It renews the keys of running jobs, and serves clients of the API. */
+/**
+ * Passes this shell's bucket credentials to the node. Commands that name a bucket do so automatically; this one is for
+ * renewing the keys of running jobs, and for API clients.
+ */
 export async function logInToBuckets(invocation: Invocation<unknown>): Promise<void> {
   const { args: urls, flags, env, output } = invocation
   for (const url of urls) parseBucketUrl(url)
@@ -52,11 +60,11 @@ export async function logInToBuckets(invocation: Invocation<unknown>): Promise<v
   output.err.line(`the node now uses this shell's AWS settings for ${urls.map(plain).join(', ')}`)
 }
 
-export const logOutOfBuckets = asking((client) => client.data.buckets.login.$delete()).telling((_, { err }) =>
+export const logOutOfBuckets = requestCommand((client) => client.data.buckets.login.$delete()).telling((_, { err }) =>
   err.line('the node has deleted the keys of all buckets')
 )
 
-export const listData = asking((client) => client.data.$get()).telling(({ sets, cache }, { out, err }) => {
+export const listData = requestCommand((client) => client.data.$get()).telling(({ sets, cache }, { out, err }) => {
   if (sets.length === 0) err.line('no datasets yet; add one: swarm data add corpus ./corpus')
   else
     printTable(out, sets, [
@@ -71,16 +79,16 @@ export const listData = asking((client) => client.data.$get()).telling(({ sets, 
         cell: ({ path, problem, state }) => plain(problem === '' || state === 'changed' ? path : problem)
       }
     ])
-  const cached = `the cache holds ${bytes(cache.usedBytes)} from hosted jobs; its limit is ${bytes(cache.maxBytes)}`
-  if (cache.usedBytes > 0) err.line(err.colors.dim(cached))
+  const cacheNote = `the cache holds ${bytes(cache.usedBytes)} from hosted jobs; its limit is ${bytes(cache.maxBytes)}`
+  if (cache.usedBytes > 0) err.line(err.colors.dim(cacheNote))
 })
 
 export async function removeData(invocation: Invocation<unknown>): Promise<void> {
   const { args, output } = invocation
   const [name = ''] = args
   const client = await connect(invocation)
-  const only = (await answer(client.data.$get())).sets.find((set) => set.name === name)?.only
-  await answer(client.data[':name'].$delete({ param: { name } }))
+  const only = (await responseJson(client.data.$get())).sets.find((dataset) => dataset.name === name)?.only
+  await responseJson(client.data[':name'].$delete({ param: { name } }))
   if (output.json) return printJson(output, { removed: name, removedRule: only })
   output.err.line(`removed the name ${name}; its files are unchanged`)
   if (only !== undefined)

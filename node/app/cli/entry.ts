@@ -1,19 +1,19 @@
-/** Runs a command. For a node this file and all that it imports come from the node's own copy. */
+/** Runs a CLI command. For `swarm start`, this file and its imports are loaded from the node's own copy of Swarm. */
 import type { Command } from 'commander'
 import { execute } from '../command/command.ts'
-import { withoutSynonym } from '../command/guesses.ts'
+import { expandSynonym } from '../command/guesses.ts'
 import { exitOnClosedPipe } from '../terminal/output.ts'
 
-/** @param isNode whether the command is `start`, which keeps running if nobody reads its output any more */
-export async function runCommand(typed: string[], isNode: boolean): Promise<void> {
-  exitOnClosedPipe(isNode)
-  const argv = withoutSynonym(typed)
-  process.exitCode = await execute(await programFor(argv, isNode), argv)
+/** @param isStartCommand whether the command is `start`, which keeps running when its output pipe closes */
+export async function runCommand(rawArgv: string[], isStartCommand: boolean): Promise<void> {
+  exitOnClosedPipe(isStartCommand)
+  const argv = expandSynonym(rawArgv)
+  process.exitCode = await execute(await programFor(argv, isStartCommand), argv)
 }
 
-async function programFor(argv: readonly string[], isNode: boolean): Promise<Command> {
-  // `swarm --help start` is the help of the whole program.
-  if (!isNode || argv.some((word) => word === '--help' || word === '-h'))
+async function programFor(argv: readonly string[], isStartCommand: boolean): Promise<Command> {
+  // `swarm --help start` prints the top-level help, which needs all commands.
+  if (!isStartCommand || argv.some((word) => word === '--help' || word === '-h'))
     return await (await import('./program.ts')).createProgram(argv)
   const { addStartCommand, swarm } = await import('./start/command.ts')
   const program = swarm(argv)

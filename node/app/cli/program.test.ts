@@ -1,7 +1,7 @@
 import test from 'ava'
 import type { Command } from 'commander'
 import { givenFlags, loadConfig } from '../../core/config/index.ts'
-import { SYNONYMS, withoutSynonym } from '../command/guesses.ts'
+import { SYNONYMS, expandSynonym } from '../command/guesses.ts'
 import { createProgram } from './program.ts'
 
 test('all of several --notify of swarm start count, as those of swarm run do', async (t) => {
@@ -45,7 +45,7 @@ function sections(help: string): Map<string, string[]> {
 async function printedFor(typed: string): Promise<string> {
   let text = ''
   const program = (await createProgram([])).configureOutput({ writeOut: (part) => (text += part) })
-  await program.parseAsync(withoutSynonym(typed.split(' ')), { from: 'user' }).catch(() => {})
+  await program.parseAsync(expandSynonym(typed.split(' ')), { from: 'user' }).catch(() => {})
   return text
 }
 

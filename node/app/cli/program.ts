@@ -1,4 +1,4 @@
-/** Defines all commands with their flags. The modules that run a command are imported only when it is called. */
+/** Defines all commands and their flags. A command's implementation is imported lazily, when it runs. */
 import { Command, Option } from 'commander'
 import { ROOTLESS_LEVELS } from '../../machine/privileged/isolation.ts'
 import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
@@ -8,7 +8,7 @@ import { addBackupCommands } from './backup/commands.ts'
 import { addWalletCommands } from './wallet/commands.ts'
 import { CURRENCY_ARGUMENT } from '../command/amount.ts'
 import { addBillCommands } from './bill/commands.ts'
-import { below, HELP_COMMAND } from '../command/command.ts'
+import { subcommandAdder, HELP_COMMAND } from '../command/command.ts'
 import { EXIT_CODES } from '../command/exit-codes.ts'
 import { COMMON_GROUP } from '../command/help.ts'
 import { addDevCommands } from './dev/commands.ts'
@@ -18,7 +18,7 @@ import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addSlurmCommands } from './slurm/commands.ts'
 import { addMapCommands } from './map/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
-import { addFlags, addRunFileFlags, addRunFlags, onceWithCommas, several } from '../submit/job/flags.ts'
+import { addFlags, addRunFileFlags, addRunFlags, rejectRepeatedList, collectRepeated } from '../submit/job/flags.ts'
 import { SHORT_RUN_HELP } from './run/short-help.ts'
 import { withShortHelp } from './short-help.ts'
 import { addServeCommands } from './serve/commands.ts'
@@ -28,9 +28,12 @@ import { addStepsCommands } from './step-runs/commands.ts'
 import { addTuneCommands } from './tune/commands.ts'
 import { addGrantCommands } from './grant/commands.ts'
 
-const DEADLINE = ['--deadline <TIME>', 'stop jobs that are still running after this time, like 10m'] as const
+const DEADLINE_OPTION = ['--deadline <TIME>', 'stop jobs that are still running after this time, like 10m'] as const
 
-/** @param argv the arguments that will be parsed: `start` has a flag for each setting, whose table other commands do not load */
+/**
+ * @param argv the arguments to be parsed. Only the commands that have a flag for each setting, such as `start`, load
+ * the settings table.
+ */
 export async function createProgram(argv: readonly string[]): Promise<Command> {
   const program = withShortHelp(swarm(argv))
   addJobGroup(program.commandsGroup('Run jobs:'))
@@ -38,9 +41,9 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
   await addNodeGroup(program.commandsGroup('Run a node and lend GPUs:'), argv)
   addNetworkGroup(program.commandsGroup('Friends and networks:'))
   addSetupGroup(program.commandsGroup('Set up and troubleshoot:'))
-  // Only `--on` runs this, so help and completion do not list it.
+  // An internal command for `--on`, hidden from help and completion.
   if (argv[0] === 'remote-host')
-    below(program)('remote-host', 'serve `swarm --on` over stdio').runs(
+    subcommandAdder(program)('remote-host', 'serve `swarm --on` over stdio').runs(
       () => import('../remote/host.ts'),
       'serveRemote'
     )
@@ -48,7 +51,7 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
 }
 
 function addJobGroup(program: Command): void {
-  const add = below(program)
+  const add = subcommandAdder(program)
   addRunFileFlags(add('run', 'run a program, job file or pipeline on providers'))
     .runs(() => import('./run-file.ts'), 'runProgramOrSteps')
     .shortHelp(SHORT_RUN_HELP)
@@ -61,7 +64,7 @@ function addJobGroup(program: Command): void {
         `\nExit codes: the program's exit code, or\n${EXIT_CODES.map(({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`).join('\n')}\n  130  interrupted with Ctrl+C; the job keeps running, unless it still waits for another job`
     )
   addShortcuts(program)
-  addDevCommands(program, NOT_FOR_NOTEBOOKS)
+  addDevCommands(program, NOTEBOOK_EXCLUDED_FLAGS)
   addNotebookCommand(program)
   addJobCommands(program)
   add('machines', "list your machines, your friends' and those of your private network")
@@ -88,13 +91,13 @@ function addWorkloadGroup(program: Command): void {
   addMapCommands(program)
   addTuneCommands(program)
   addStepsCommands(program)
-  below(program)('mcp', 'run an MCP server on stdio, so that coding agents can run jobs and serve models')
+  subcommandAdder(program)('mcp', 'run an MCP server on stdio, so that coding agents can run jobs and serve models')
     .runs(() => import('../mcp/mcp.ts'), 'serveAgents')
     .option('--max-cost <AMOUNT>', 'spending limit for agents per 24 hours, in credits or like 5USD (default: 5)')
 }
 
 async function addNodeGroup(program: Command, argv: readonly string[]): Promise<void> {
-  const add = below(program)
+  const add = subcommandAdder(program)
   await addStartCommand(program, argv)
   add('stop', 'stop the node on this machine')
     .runs(() => import('./own-node/stop.ts'), 'stopNode')
@@ -105,7 +108,7 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
       ).conflicts(['whenIdle', 'deadline'])
     )
     .option('--when-idle', "drain first: accept no new jobs, and stop once other people's jobs have finished")
-    .option(DEADLINE[0], `with --when-idle: ${DEADLINE[1]}`)
+    .option(DEADLINE_OPTION[0], `with --when-idle: ${DEADLINE_OPTION[1]}`)
   add('status', "show this node's identity, offer and activity").runs(
     () => import('./own-node/status.ts'),
     'showStatus'
@@ -121,7 +124,7 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
   addProviderCommands(program)
   add('drain', "stop accepting other people's jobs, and wait for the running ones to finish")
     .runs(() => import('./own-node/drain.ts'), 'drainNode')
-    .option(...DEADLINE)
+    .option(...DEADLINE_OPTION)
   await addServiceCommands(program, argv)
   addSlurmCommands(program)
   add('limit', 'show or set how much money your jobs may spend in a month')
@@ -137,14 +140,14 @@ function addNetworkGroup(program: Command): void {
   addPeopleCommands(program)
   addAttestCommands(program)
   addNetworkCommands(program)
-  below(program)('peers', 'list connected peers')
+  subcommandAdder(program)('peers', 'list connected peers')
     .runs(() => import('./own-node/peers.ts'), 'showPeers')
     .option('-a, --all', 'include known peers that are not connected')
   addMaintainerCommands(program)
 }
 
 function addSetupGroup(program: Command): void {
-  const add = below(program)
+  const add = subcommandAdder(program)
   add('setup', 'install what this machine needs to run jobs')
     .runs(() => import('./own-node/setup.ts'), 'setup')
     .option('--remove', 'uninstall; the identity, settings and results are kept')
@@ -157,14 +160,14 @@ function addSetupGroup(program: Command): void {
     () => import('./own-node/config.ts'),
     'showConfig'
   )
-  below(config)('get', 'print one setting')
+  subcommandAdder(config)('get', 'print one setting')
     .runs(() => import('./own-node/config.ts'), 'showSetting')
     .argument('<setting>', 'name of the setting, as `swarm config` lists it')
-  below(config)('set', 'save a setting for later starts')
+  subcommandAdder(config)('set', 'save a setting for later starts')
     .runs(() => import('./own-node/config-set.ts'), 'saveSetting')
     .argument('<setting>', 'name of the setting, as `swarm config` lists it')
     .argument('<value>', 'its new value')
-  below(config)('unset', 'reset a saved setting to its default')
+  subcommandAdder(config)('unset', 'reset a saved setting to its default')
     .runs(() => import('./own-node/config-set.ts'), 'saveSetting')
     .argument('<setting>', 'name of the setting, as `swarm config` lists it')
   add('update', 'update Swarm and show what changed')
@@ -172,9 +175,9 @@ function addSetupGroup(program: Command): void {
     .argument('[file]', 'new package file, if Swarm was installed from one')
     .option('-y, --yes', "do not ask, and restart the running node immediately, which stops other people's jobs on it")
     .option('--drain', "restart the running node once other people's jobs on it have finished")
-    .addOption(new Option(DEADLINE[0], `with --drain: ${DEADLINE[1]}`).implies({ drain: true }))
+    .addOption(new Option(DEADLINE_OPTION[0], `with --drain: ${DEADLINE_OPTION[1]}`).implies({ drain: true }))
   const key = add('key', "show or replace this node's identity key").runs(() => import('./own-node/key.ts'), 'showKey')
-  below(key)(
+  subcommandAdder(key)(
     'new',
     'generate a new identity key, as needed after copying a data directory; all other data is kept'
   ).runs(() => import('./own-node/key.ts'), 'newKey')
@@ -186,7 +189,7 @@ function addSetupGroup(program: Command): void {
 }
 
 function addNotebookCommand(program: Command): void {
-  const notebook = below(program)('notebook', 'start JupyterLab on a provider, or reconnect to it')
+  const notebook = subcommandAdder(program)('notebook', 'start JupyterLab on a provider, or reconnect to it')
     .runs(() => import('./notebook/notebook.ts'), 'openNotebook')
     .usage('[flags]\n       swarm notebook JOB')
     .argument('[job]', 'id, ID prefix or name of a running notebook')
@@ -195,22 +198,22 @@ function addNotebookCommand(program: Command): void {
     .option('--no-browser', 'print the URL without opening a browser')
   for (const option of addRunFlags(new Command()).options) {
     const name = option.attributeName()
-    if (NOT_FOR_NOTEBOOKS.has(name)) continue
-    option.description = IN_NOTEBOOKS[name] ?? option.description
+    if (NOTEBOOK_EXCLUDED_FLAGS.has(name)) continue
+    option.description = NOTEBOOK_HELP_OVERRIDES[name] ?? option.description
     notebook.addOption(option)
   }
 }
 
-/** Flags of `swarm run` that say nothing about a notebook, or that a notebook sets itself. */
-const NOT_FOR_NOTEBOOKS: ReadonlySet<string> = new Set([
+/** `swarm run` flags that do not apply to a notebook, or that it sets itself. */
+const NOTEBOOK_EXCLUDED_FLAGS: ReadonlySet<string> = new Set([
   ...ALL_FIELDS.filter(([, { not = [] }]) => not.includes('notebook')).map(([name]) => name),
   'unset',
   'dryRun',
   'quiet'
 ])
 
-/** What some flags mean here. */
-const IN_NOTEBOOKS: Readonly<Record<string, string>> = {
+/** Help texts that replace those of some `swarm run` flags. */
+const NOTEBOOK_HELP_OVERRIDES: Readonly<Record<string, string>> = {
   memory: 'memory per node, like 16GB (default: 2GB)',
   requirements:
     'pip requirements file with packages to install in addition to JupyterLab, Ray and numpy; can be repeated',
@@ -221,8 +224,8 @@ const IN_NOTEBOOKS: Readonly<Record<string, string>> = {
 
 function addNetworkCommands(program: Command): void {
   const load = () => import('./network/network.ts')
-  const about = 'show the current network, or manage a private network'
-  const add = below(below(program)('network', about).runs(load, 'showNetwork'))
+  const description = 'show the current network, or manage a private network'
+  const add = subcommandAdder(subcommandAdder(program)('network', description).runs(load, 'showNetwork'))
   add('show', 'show the current network and, if it is private, its invitation').runs(load, 'showNetwork')
   add('new', 'create and join a private network, and print its invitation')
     .runs(load, 'newNetwork')
@@ -236,18 +239,18 @@ function addNetworkCommands(program: Command): void {
 
 function addProviderCommands(program: Command): void {
   const load = () => import('./provider/provider.ts')
-  const pause = () => import('./provider/pause.ts')
-  const provider = below(program)('provider', 'show or change what this machine offers, and to whom')
-  const add = below(provider.runs(load, 'showProvider'))
+  const loadPause = () => import('./provider/pause.ts')
+  const provider = subcommandAdder(program)('provider', 'show or change what this machine offers, and to whom')
+  const add = subcommandAdder(provider.runs(load, 'showProvider'))
   add('set', 'change what this machine offers')
     .runs(load, 'setProvider')
     .optionsGroup('Access:')
     .option(
       '--allow <PEERS>',
       'accept jobs from: me (nobody else), friends, everyone, or peer IDs, which are added to the current list',
-      several
+      collectRepeated
     )
-    .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, or peer IDs', several)
+    .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, or peer IDs', collectRepeated)
     .option('--offer', 'offer this machine to the network')
     .option('--no-offer', 'stop offering this machine; running jobs continue')
     .option(
@@ -272,10 +275,10 @@ function addProviderCommands(program: Command): void {
     .option('--data-hosts <WHICH>', 'hosts that this node contacts for jobs: friends, on, off, or a list')
     .option('--max-archive <SIZE>', 'maximum size of a packed working directory, like 2GB')
   add('pause', "stop accepting other people's jobs; the pause persists across restarts")
-    .runs(pause, 'pauseProvider')
+    .runs(loadPause, 'pauseProvider')
     .option('--for <TIME>', 'duration, like 2h (default: until `swarm provider resume`)')
     .option('--now', 'also stop running jobs, after a grace period')
-  add('resume', 'accept jobs again after a pause or `swarm drain`').runs(pause, 'resumeProvider')
+  add('resume', 'accept jobs again after a pause or `swarm drain`').runs(loadPause, 'resumeProvider')
   add('history', 'list the jobs that ran on this machine, with requester, time and usage')
     .runs(() => import('./provider/hosted.ts'), 'showHosted')
     .option('--month <MONTH>', 'month to list, like 2026-12 (default: this month)')
@@ -285,13 +288,13 @@ function addProviderCommands(program: Command): void {
     'showPrice'
   )
   add('end', "stop someone else's job on this machine, after a grace period")
-    .runs(pause, 'endJob')
+    .runs(loadPause, 'endJob')
     .argument('<job>', 'job ID or ID prefix')
 }
 
 function addDataCommands(program: Command): void {
   const load = () => import('./data.ts')
-  const add = below(below(program)('data', 'manage named datasets on this machine'))
+  const add = subcommandAdder(subcommandAdder(program)('data', 'manage named datasets on this machine'))
   add('add', 'register a file or directory as a dataset, without moving it')
     .runs(load, 'addData')
     .argument('<name>', '1 to 32 letters, digits, dots, dashes or underscores')
@@ -299,7 +302,7 @@ function addDataCommands(program: Command): void {
     .option(
       '--only <who>',
       "providers that may get it and results derived from it: mine, friends, or friends' names",
-      onceWithCommas('--only')
+      rejectRepeatedList('--only')
     )
   add('list', 'list named datasets').runs(load, 'listData').alias('ls')
   add('login', "give the node this shell's AWS settings, to renew the keys of running jobs")
@@ -321,7 +324,9 @@ function addDataCommands(program: Command): void {
 
 function addVolumeCommands(program: Command): void {
   const load = () => import('./volume/volume.ts')
-  const add = below(below(program)('volume', 'manage the directories that providers cache for your jobs'))
+  const add = subcommandAdder(
+    subcommandAdder(program)('volume', 'manage the directories that providers cache for your jobs')
+  )
   add('list', 'list your volumes on all providers').runs(load, 'listVolumes').alias('ls')
   add('remove', 'delete a volume from providers')
     .runs(load, 'removeVolume')
@@ -332,26 +337,26 @@ function addVolumeCommands(program: Command): void {
 
 function addReceiptsCommands(program: Command): void {
   const addList = (parent: Command, name: string, summary: string): Command =>
-    below(parent)(name, summary)
+    subcommandAdder(parent)(name, summary)
       .runs(() => import('./receipts.ts'), 'listReceipts')
       .option('--since <TIME>', 'only receipts from this period, like 24h or 7d')
       .option('--job <JOB>', 'only receipts for this job')
       .option('--csv', 'print as CSV')
   const receipts = addList(program, 'receipts', 'list receipts (signed usage records, not payments)')
   addList(receipts, 'list', 'list receipts')
-  below(receipts)('verify', 'verify the receipts in a file')
+  subcommandAdder(receipts)('verify', 'verify the receipts in a file')
     .runs(() => import('./receipts.ts'), 'verifyReceipts')
     .argument('<file>', 'output of `swarm receipts --json`, or a binary receipt')
 }
 
 async function addServiceCommands(program: Command, argv: readonly string[]): Promise<void> {
   const load = () => import('./own-node/service.ts')
-  const add = below(below(program)('service', 'run the node as a system service'))
+  const add = subcommandAdder(subcommandAdder(program)('service', 'run the node as a system service'))
   const install = add('install', 'start the node at boot and restart it after a crash, with its current settings')
     .runs(load, 'installService')
     .optionsGroup(COMMON_GROUP)
     .option('--print', 'print the service file without installing it')
-    .option(DEADLINE[0], `when the service is stopped, ${DEADLINE[1]} (default: 2m)`)
+    .option(DEADLINE_OPTION[0], `when the service is stopped, ${DEADLINE_OPTION[1]} (default: 2m)`)
   if (argv.includes('service')) await addSettings(install)
   add('remove', 'stop and uninstall the service').runs(load, 'removeService')
   add('status', 'show whether the service is installed and running').runs(load, 'showService')

@@ -1,6 +1,6 @@
 /** `swarm providers`: searches the network, and prints the providers that match the flags. */
 import type { ProviderListing } from '../../jobs/node.ts'
-import { answer } from '../http/client.ts'
+import { responseJson } from '../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { ensureNode, waitForProviders } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
@@ -27,20 +27,22 @@ const ADVERTS_NOTE =
 
 export async function showProviders(invocation: Invocation<ProvidersFlags>): Promise<void> {
   const { output } = invocation
-  const isAboutGpus = MINIMA.some((key) => invocation.flags[key] !== undefined)
-  const flags = isAboutGpus ? { gpus: '1', ...invocation.flags } : invocation.flags
+  const hasGpuFilter = MINIMA.some((key) => invocation.flags[key] !== undefined)
+  const flags = hasGpuFilter ? { gpus: '1', ...invocation.flags } : invocation.flags
   const needs = {
     ...readNeeds(flags),
     ...(flags.cpus === undefined ? { cpus: 0 } : {}),
     ...(flags.memory === undefined ? { memoryMib: 0 } : {}),
     termMs: 1
   }
-  const asked = needs.gpus === undefined ? { ...needs, acceptClaimed: true } : needs
+  const searchNeeds = needs.gpus === undefined ? { ...needs, acceptClaimed: true } : needs
   const limit = flags.limit === undefined ? undefined : whole('--limit', flags.limit, 1, 1024)
-  const place = await findNode(invocation.flags, invocation.env)
-  const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, output.err)
-  const found = await answer(client.providers.search.$post({ json: { needs: asked, limit, measure: flags.measure } }))
+  const node = await findNode(invocation.flags, invocation.env)
+  const client = await ensureNode(node, invocation)
+  await waitForProviders(client, node, output.err)
+  const found = await responseJson(
+    client.providers.search.$post({ json: { needs: searchNeeds, limit, measure: flags.measure } })
+  )
   if (output.json) return printJson(output, found)
   const { out, err } = output
   const shown = flags.wide === true ? found.providers : withoutPoolProviders(found.providers)
@@ -48,8 +50,8 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   for (const { advert, pool } of shown)
     if (pool !== undefined) err.line(`pool ${plain(advert.name)}: ${poolLine(pool)}`)
   for (const line of sandboxLines(shown.map(({ advert }) => advert))) err.line(line)
-  for (const text of found.providers.flatMap(brokenText)) err.line(err.colors.yellow(text))
-  const { connectedPeers, pools = [] } = await answer(client.status.$get())
+  for (const text of found.providers.flatMap(doubleLeaseText)) err.line(err.colors.yellow(text))
+  const { connectedPeers, pools = [] } = await responseJson(client.status.$get())
   const hidden = found.providers.length - shown.length
   err.line(err.colors.dim(searchLine({ seen: found.seen - hidden, matched: found.matched - hidden }, connectedPeers)))
   if (shown.length > 0) err.line(err.colors.dim(ADVERTS_NOTE))
@@ -57,17 +59,18 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
   for (const failure of flags.wide === true ? found.failed : briefFailures(found.failed))
     err.line(`${err.colors.yellow('not queried:')} ${plain(failure)}`)
   if (found.seen === 0) {
-    const isNarrow = needs.gpus !== undefined || needs.region !== ''
-    for (const { name } of isNarrow ? [] : pools)
+    const isFiltered = needs.gpus !== undefined || needs.region !== ''
+    for (const { name } of isFiltered ? [] : pools)
       err.line(`pool ${plain(name)} has joined; if it has just started, it is listed in a few seconds`)
-    const wider = isNarrow ? 'without these flags all providers are listed; ' : ''
-    const ask = connectedPeers > 0 ? '`swarm run --dry-run -- true` asks the connected nodes for their reasons; ' : ''
-    err.line(`${err.colors.dim('→')} ${wider}${ask}\`swarm peers\` shows this node's connections`)
+    const filterHint = isFiltered ? 'without these flags all providers are listed; ' : ''
+    const dryRunHint =
+      connectedPeers > 0 ? '`swarm run --dry-run -- true` asks the connected nodes for their reasons; ' : ''
+    err.line(`${err.colors.dim('→')} ${filterHint}${dryRunHint}\`swarm peers\` shows this node's connections`)
   }
 }
 
 function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderListing>> {
-  const usual: Array<ColumnOf<ProviderListing>> = [
+  const baseColumns: Array<ColumnOf<ProviderListing>> = [
     {
       head: 'PROVIDER',
       least: isWide ? 6 : 10,
@@ -100,11 +103,11 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
   ]
   const freeText = ({ free, all }: { free: number; all: number }): string =>
     free === 0 ? colors.yellow(`0/${all}`) : `${free}/${all}`
-  if (!isWide) return usual
+  if (!isWide) return baseColumns
   return [
-    ...usual,
+    ...baseColumns,
     { head: 'DISK', leaveOut: 2, right: true, cell: ({ advert }) => bytes(advert.diskMib * 2 ** 20) },
-    { head: 'ALLOWANCE', leaveOut: 6, right: true, cell: room },
+    { head: 'ALLOWANCE', leaveOut: 6, right: true, cell: allowanceText },
     { head: 'YOUR JOBS', leaveOut: 5, right: true, cell: ({ known }) => jobsText(known) },
     { head: 'USED', leaveOut: 4, right: true, cell: ({ known }) => (known === undefined ? '' : hours(known.unitMs)) },
     {
@@ -114,19 +117,19 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
       cell: ({ known }) => (known?.speed === undefined ? '' : `${known.speed.toFixed(1)}×`)
     },
     { head: 'MEASURED', leaveOut: 4, cell: ({ measured }) => measuredText(measured) },
-    { head: 'MACHINE', leaveOut: 1, least: 20, cell: ({ advert }) => machine(advert.notes) }
+    { head: 'MACHINE', leaveOut: 1, least: 20, cell: ({ advert }) => machineNotesText(advert.notes) }
   ]
 }
 
-/** How long one is served there before strangers when machines are short. */
-function room({ self, roomMs = 0 }: ProviderListing): string {
+/** This node's allowance at the provider: for how long its jobs get priority over strangers' when capacity is short. */
+function allowanceText({ self, roomMs = 0 }: ProviderListing): string {
   return self ? '' : roomMs === 0 ? '–' : hours(roomMs)
 }
 
-/** Jobs that ran there. */
-function jobsText(known: ProviderListing['known']): string {
-  if (known === undefined) return '–'
-  return known.lost === 0 ? `${known.jobs}` : `${known.jobs}, ${known.lost} lost`
+/** The number of this node's jobs that ran on the provider, and how many were lost. */
+function jobsText(history: ProviderListing['known']): string {
+  if (history === undefined) return '–'
+  return history.lost === 0 ? `${history.jobs}` : `${history.jobs}, ${history.lost} lost`
 }
 
 const VERDICTS = {
@@ -137,30 +140,35 @@ const VERDICTS = {
   wrong: 'wrong results'
 } as const
 
-/** How fast each unit multiplied matrices while all of them did. */
+/** The matrix multiplication benchmark: the speed of each unit, with all units running at once. */
 function measuredText(measured: ProviderListing['measured']): string {
   if (measured === undefined) return ''
   const { verdict, teraflops } = measured
   return `${verdict === 'wrong' ? '' : `${teraflops.toPrecision(2)} TFLOPS`}${VERDICTS[verdict]}`
 }
 
-/** Nodes that have left are asked for a while, and a pool leaves many. */
+/**
+ * Collapses DHT record holder failures into one line. Departed nodes are still queried for a while, and a pool produces
+ * many of them.
+ */
 function briefFailures(failed: readonly string[]): string[] {
   const others = failed.filter((failure) => !failure.startsWith('holder '))
-  const nodes = failed.length - others.length
-  return nodes === 0 ? others : [...others, `${count(nodes, 'node')} that may have left (--wide shows the errors)`]
+  const departedCount = failed.length - others.length
+  return departedCount === 0
+    ? others
+    : [...others, `${count(departedCount, 'node')} that may have left (--wide shows the errors)`]
 }
 
-/** Why a provider is asked last. */
-function brokenText({ advert, broken }: ProviderListing): string[] {
+/** Explains why a provider is ranked last: `broken` is a proven double lease. */
+function doubleLeaseText({ advert, broken }: ProviderListing): string[] {
   if (broken === undefined) return []
   const [from, until] = [broken.at, broken.untilAt].map((at) => new Date(at).toISOString().slice(0, 10))
-  const gave = `leased ${plain(broken.unit)} to two jobs at the same time on ${from}, for ${duration(broken.forMs)}`
-  return [`${plain(advert.name)} ${gave}: it is ranked last until ${until}`]
+  const violation = `leased ${plain(broken.unit)} to two jobs at the same time on ${from}, for ${duration(broken.forMs)}`
+  return [`${plain(advert.name)} ${violation}: it is ranked last until ${until}`]
 }
 
-/** Processor, driver, compute capability and the like, as the provider describes them. */
-function machine(notes: Record<string, string>): string {
+/** The CPU, driver, compute capability and similar details, as reported by the provider. */
+function machineNotesText(notes: Record<string, string>): string {
   return Object.entries(notes)
     .map(([name, value]) => plain(`${name} ${value}`))
     .join('; ')

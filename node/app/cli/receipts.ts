@@ -1,9 +1,9 @@
-/** `swarm receipts`: prints the signed records of use, as a table or as CSV, and checks those in a file. */
+/** `swarm receipts`: prints the signed usage records as a table or CSV, and verifies those in a file. */
 import { csvLine } from '../../core/text/csv.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { causeName } from '../../core/text/end-cause.ts'
-import { answer, type ApiClient, apiClient } from '../http/client.ts'
+import { responseJson, type ApiClient, apiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
 import { isAlive } from '../http/socket.ts'
 import type { Invocation } from '../command/command.ts'
@@ -17,7 +17,7 @@ import { readGivenBytes } from '../command/given-file.ts'
 import { type Output, printJson } from '../terminal/output.ts'
 import { time } from '../submit/job/values.ts'
 
-const PAGE_RECEIPTS = '500'
+const PAGE_SIZE = '500'
 
 export interface ReceiptsFlags {
   since?: string
@@ -25,7 +25,7 @@ export interface ReceiptsFlags {
   csv?: true
 }
 
-/** The readable fields that both sides have signed. */
+/** The signed fields that also appear in plain JSON. */
 const SIGNED_FIELDS = [
   'job',
   'attempt',
@@ -42,10 +42,12 @@ const SIGNED_FIELDS = [
   'cause'
 ] as const
 
-/** Columns of the CSV. Times are in ISO 8601, amounts in millionths of their unit, and peer ids are complete. */
+/**
+ * The CSV columns. Times are in ISO 8601, amounts are in millionths of their currency, and peer IDs are not shortened.
+ */
 const CSV_COLUMNS = ['id', 'role', ...SIGNED_FIELDS, 'signed', 'dispute', 'currency', 'chain', 'knownAs'] as const
 
-/** Prints the receipts, with the latest at the end. */
+/** Prints the receipts, oldest first. */
 export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promise<void> {
   const { flags, output } = invocation
   const client = await connect(invocation)
@@ -85,16 +87,16 @@ export async function listReceipts(invocation: Invocation<ReceiptsFlags>): Promi
   )
 }
 
-/** Yields the receipts page by page, the oldest first. */
+/** Yields the receipts page by page, oldest first. */
 async function* receiptPages(
   client: ApiClient,
   query: { sinceAt?: string; job?: string }
 ): AsyncGenerator<ReceiptJson[]> {
-  const about = { ...query, order: 'oldest' as const, limit: PAGE_RECEIPTS }
+  const baseQuery = { ...query, order: 'oldest' as const, limit: PAGE_SIZE }
   for (let after: string | undefined; ; ) {
-    const asked = client.receipts.$get({ query: after === undefined ? about : { ...about, after } })
-    const { receipts, next } = await answer(asked)
-    // A node of version 0.1.0 answers with all of them, the newest first.
+    const response = client.receipts.$get({ query: after === undefined ? baseQuery : { ...baseQuery, after } })
+    const { receipts, next } = await responseJson(response)
+    // Sort here too, because nodes of version 0.1.0 return all receipts, newest first.
     yield receipts.toSorted((a, b) => a.endedAt - b.endedAt)
     if (next === undefined) return
     after = next
@@ -132,7 +134,9 @@ interface Verdict {
   receipt?: ReceiptJson | undefined
 }
 
-/** A receipt in a file: the signed bytes in base64, and the same content as readable fields, which anybody could edit. */
+/**
+ * A receipt in a file: the signed bytes in base64, and an unsigned plain copy of its fields, which anyone could edit.
+ */
 interface FileReceipt extends Partial<ReceiptJson> {
   envelope: string
 }
@@ -141,7 +145,7 @@ interface FileReceipt extends Partial<ReceiptJson> {
 export async function verifyReceipts(invocation: Invocation<unknown>): Promise<number> {
   const { args, output } = invocation
   const receipts = readReceipts(args[0] ?? '')
-  const check = await createCheck(invocation)
+  const check = await createVerifier(invocation)
   const verdicts = await Promise.all(receipts.map(async (one) => compareFields(one, await check(one.envelope))))
   const valid = verdicts.every((verdict) => verdict.valid)
   if (output.json) printJson(output, { valid, verdicts })
@@ -149,12 +153,15 @@ export async function verifyReceipts(invocation: Invocation<unknown>): Promise<n
   return valid ? ExitCode.ok : ExitCode.badResult
 }
 
-/** Signatures are valid in one network. A running node knows which one it is in; without a node, the settings say so. */
-async function createCheck({ flags, env }: Invocation<unknown>): Promise<(envelope: string) => Promise<Verdict>> {
+/**
+ * Returns a receipt verifier. Signatures are bound to a network, which is taken from the running node, or else from the
+ * settings.
+ */
+async function createVerifier({ flags, env }: Invocation<unknown>): Promise<(envelope: string) => Promise<Verdict>> {
   const { socket, config } = await findNode(flags, env)
   if (await isAlive(socket)) {
     const client = apiClient(socket)
-    return async (envelope) => await answer(client.receipts.verify.$post({ json: { envelope } }))
+    return async (envelope) => await responseJson(client.receipts.verify.$post({ json: { envelope } }))
   }
   const { createVerify } = await import('../../network/p2p/identity.ts')
   const { verifyReceipt } = await import('../../jobs/receipts/verify.ts')
@@ -163,7 +170,7 @@ async function createCheck({ flags, env }: Invocation<unknown>): Promise<(envelo
   return async (envelope) => verdictJson(verifyReceipt(new Uint8Array(Buffer.from(envelope, 'base64')), options))
 }
 
-/** Adds a problem for each readable field that differs from the signed bytes. */
+/** Adds a problem for each plain field that differs from the signed bytes. */
 function compareFields(inFile: FileReceipt, verdict: Verdict): Verdict {
   const { receipt } = verdict
   if (receipt === undefined) return verdict
@@ -180,16 +187,16 @@ function compareFields(inFile: FileReceipt, verdict: Verdict): Verdict {
 }
 
 function printVerdict({ out }: Output, { valid, problems, receipt }: Verdict): void {
-  const what =
+  const summary =
     receipt === undefined
       ? 'not a receipt'
       : `${receipt.job}  ${shortPeer(receipt.provider)}  ${duration(receipt.unitMs)} of unit time, ${amountText(receipt)}, signed by ${receipt.signed === 'both' ? 'both' : 'the provider only'}`
   out.line(
-    `${valid ? out.colors.green('valid  ') : out.colors.red('INVALID')}  ${what}${problems.map((problem) => `\n         ${plain(problem)}`).join('')}`
+    `${valid ? out.colors.green('valid  ') : out.colors.red('INVALID')}  ${summary}${problems.map((problem) => `\n         ${plain(problem)}`).join('')}`
   )
 }
 
-/** Reads the output of `swarm receipts --json`, a single receipt of it, or the signed bytes themselves. */
+/** Reads the output of `swarm receipts --json`, a single receipt from it, or raw signed bytes. */
 function readReceipts(file: string): FileReceipt[] {
   const bytes = readGivenBytes(file)
   let value: unknown

@@ -19,7 +19,7 @@ import { readStepsFile } from '../submit/pipeline/steps-file.ts'
 import { requestedJob } from '../submit/requests.ts'
 import { readStudyFile } from '../submit/study/study-file.ts'
 import { convert } from '../submit/task-files/convert.ts'
-import { addMapFlags, type MapFlags, readTyped } from './map/flags.ts'
+import { addMapFlags, type MapFlags, parseMapArguments } from './map/flags.ts'
 import { createProgram } from './program.ts'
 
 const REFUSED = Symbol('refused')
@@ -72,7 +72,7 @@ for (const [name, addFlags] of Object.entries({ run: addRunFlags, serve: addServ
       const after = [flagLabel(field), 'b']
       const parse = (): object =>
         name === 'map'
-          ? readTyped(before, ['1..3', ...after, '--', 'ls']).flags
+          ? parseMapArguments(before, ['1..3', ...after, '--', 'ls']).flags
           : flagsAroundFile(name, before, after, addFlags).flags
       t.deepEqual(outcome(field, parse), expected(field), field)
     }

@@ -18,40 +18,41 @@ import { startSteps } from './step-runs/run.ts'
 import { stepsBody } from '../submit/pipeline/steps-file.ts'
 import { type Output, printDetail, printJson, processOutput, warn } from '../terminal/output.ts'
 
-export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Promise<number> {
-  const [file = '', ...rest] = given.args
-  const { flags: typed, args } = flagsAroundFile('run', given.flags, rest, addRunFileFlags)
-  const output = processOutput((typed as CommonFlags).json === true)
-  const variables = readEnvironment(typed.env ?? [], typed.envFile ?? [], given.env)
-  const task = convert(tool, file, { flags: typed, args, variables, own: given.env })
+export async function runTask(tool: Tool, invocation: Invocation<RunFileFlags>): Promise<number> {
+  const [file = '', ...rest] = invocation.args
+  const { flags: userFlags, args } = flagsAroundFile('run', invocation.flags, rest, addRunFileFlags)
+  const output = processOutput((userFlags as CommonFlags).json === true)
+  const variables = readEnvironment(userFlags.env ?? [], userFlags.envFile ?? [], invocation.env)
+  const task = convert(tool, file, { flags: userFlags, args, variables, own: invocation.env })
   const kind = tool === 'Slurm' ? 'Slurm batch script' : `${tool} task`
   if (task.refusals.length > 0)
     throw new UsageError(
       [`this ${kind} cannot run as it is:`, ...task.refusals.map((line) => plain(line))].join('\n  ')
     )
-  if (typed.quiet !== true) {
+  if (userFlags.quiet !== true) {
     output.err.line(`${plain(file)} is a ${kind}`)
     for (const note of task.notes) printDetail(output.err, plain(note))
   }
   for (const warning of task.warnings) warn(output.err, plain(warning))
-  if (typed.convert === true) return printJobFile(task, output)
-  const own = { ...given.env, ...variables }
-  if (task.map !== undefined && typed.dryRun !== true) {
+  if (userFlags.convert === true) return printJobFile(task, output)
+  const shellEnv = { ...invocation.env, ...variables }
+  if (task.map !== undefined && userFlags.dryRun !== true) {
     const value = asPipeline(task.job, task.map)
-    // A pipeline's file is not uploaded, and editing it repeats nothing, so the script must not pass for it.
+    // Use a made-up pipeline file name, not the script's: a pipeline's own file is not uploaded, and editing it reruns
+    // nothing.
     const body = stepsBody(
       { value, at: (path) => task.at(path.slice(2)) },
       resolve(`${file.replaceAll('/', '-')}.array`),
-      typed,
-      own
+      userFlags,
+      shellEnv
     )
-    return await startSteps({ ...given, flags: typed, output }, body)
+    return await startSteps({ ...invocation, flags: userFlags, output }, body)
   }
-  const parts = taskParts(task, own)
+  const parts = taskParts(task, shellEnv)
   const { flags, label } = withFlags(parts, task.typed.flags)
   return await submitAndFollow(
-    { ...given, flags, args: parts.command, output },
-    // The providers run a batch script from the upload.
+    { ...invocation, flags, args: parts.command, output },
+    // A Slurm script is not listed as a secret file, since the providers run it from the upload.
     {
       label,
       isConverted: true,
@@ -65,7 +66,7 @@ export async function runTask(tool: Tool, given: Invocation<RunFileFlags>): Prom
 }
 
 function printJobFile(task: Conversion, output: Output): number {
-  // Checks the job as a run would, except that its secrets need not be set yet.
+  // Validate the job as a run would, but with placeholder values, since its secrets need not be set yet.
   const parts = taskParts(task, Object.fromEntries(Object.keys(task.job.env ?? {}).map((name) => [name, ''])))
   const { flags, label } = withFlags(parts, task.typed.flags)
   readSubmission(flags, parts.command, task.typed.own, false, { label })

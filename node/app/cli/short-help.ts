@@ -1,4 +1,4 @@
-/** `swarm --help`: the everyday commands. It has to fit 80 columns and 40 lines. */
+/** The text of `swarm --help`, with only the everyday commands. It must fit 80 columns and 40 lines. */
 import { type Command, Help } from 'commander'
 
 const SHORT_HELP = `Usage: swarm COMMAND [flags]

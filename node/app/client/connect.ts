@@ -3,15 +3,15 @@ import { join, resolve } from 'node:path'
 import picocolors from 'picocolors'
 import { ownValue } from '../../../protocol/own-value.ts'
 import { COMMANDS_FOLDER } from '../../core/installation.ts'
-import { isPlace } from '../../files/data/address.ts'
+import { isLocalDataPath } from '../../files/data/address.ts'
 import { ensureNode, waitForProviders } from '../connection/background.ts'
-import { connectTo, findNode, rootsNodeBeside } from '../connection/connect.ts'
+import { connectTo, findNode, intendedRootNode } from '../connection/connect.ts'
 import { rootsNodeNote } from '../connection/roots-node.ts'
 import type { Output, Sink } from '../terminal/output.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
 import { npmNote } from '../submit/job/npm-packages.ts'
 import { findExposure, type Outgoing } from '../connection/strangers.ts'
-import { answer, apiClient, callOperation } from '../http/client.ts'
+import { responseJson, apiClient, callOperation } from '../http/client.ts'
 import { plain } from '../format/text.ts'
 import { isAlive } from '../http/socket.ts'
 import { jobOf, type Warn } from './job.ts'
@@ -31,106 +31,130 @@ export interface ConnectOptions {
   onNote?: (note: string) => void
 }
 
-/** The user's own program may run on a Node that is too old for a node. */
-const PROGRAM = [join(COMMANDS_FOLDER, 'swarm')]
+/** Start the node through the `swarm` launcher, because the caller's Node.js may be too old to run a Swarm node. */
+const SWARM_LAUNCHER = [join(COMMANDS_FOLDER, 'swarm')]
 
 /** @throws SwarmError if no node is running and none can be started */
 export async function connect({
   dataDir,
   socket: apiSocket,
   start = true,
-  onNote: given
+  onNote: noteCallback
 }: ConnectOptions = {}): Promise<Swarm> {
-  const onNote = given ?? ((): void => {})
+  const onNote = noteCallback ?? ((): void => {})
   const flags = { ...(dataDir === undefined ? {} : { dataDir }), ...(apiSocket === undefined ? {} : { apiSocket }) }
   const invocation = { flags, env: process.env, output: outputTo(onNote) }
   const { err } = invocation.output
-  const place = await findNode(flags, process.env)
-  const roots = start ? rootsNodeBeside(place) : undefined
-  if (roots !== undefined && !(await isAlive(place.socket))) (given ?? console.warn)(rootsNodeNote(roots))
-  await (start ? ensureNode(place, invocation, { program: PROGRAM }) : connectTo(invocation))
-  const client = apiClient(place.socket)
-  // Warnings are printed even if nobody listens to notes.
-  const say = given ?? ((note: string): void => console.warn(`swarm: ${note}`))
+  const nodeLocation = await findNode(flags, process.env)
+  const rootNode = start ? intendedRootNode(nodeLocation) : undefined
+  if (rootNode !== undefined && !(await isAlive(nodeLocation.socket)))
+    (noteCallback ?? console.warn)(rootsNodeNote(rootNode))
+  await (start ? ensureNode(nodeLocation, invocation, { program: SWARM_LAUNCHER }) : connectTo(invocation))
+  const client = apiClient(nodeLocation.socket)
+  // Warnings are printed even without an `onNote` callback.
+  const printNote = noteCallback ?? ((note: string): void => console.warn(`swarm: ${note}`))
   const warned = new Set<string>()
   const warn: Warn = (warnings = []) => {
     for (const warning of warnings) {
-      if (!warned.has(warning)) say(`warning: ${plain(warning)}`)
+      if (!warned.has(warning)) printNote(`warning: ${plain(warning)}`)
       warned.add(warning)
     }
   }
-  const warnOfStrangers = async (job: Sending, inputs: readonly string[]): Promise<void> => {
+  const warnAboutUntrustedProviders = async (job: SubmissionFields, inputs: readonly string[]): Promise<void> => {
     const exposure = await findExposure(client, [outgoingOf(job, inputs)])
     if (exposure === undefined || warned.has(exposure)) return
     warned.add(exposure)
-    say(`${exposure}; choose with only: 'mine', 'friends' or 'anyone', or for all jobs with \`swarm only\``)
+    printNote(`${exposure}; choose with only: 'mine', 'friends' or 'anyone', or for all jobs with \`swarm only\``)
   }
-  /** Sends what needs providers. A node that has just started knows none, and the first job would find nobody. */
-  const send = async <Made>(job: Sending, submit: () => Promise<Made>, inputs: string[] = []): Promise<Made> => {
+  /** Submits work once providers are known. A newly started node knows none yet, so its first job would fail. */
+  const send = async <Made>(
+    job: SubmissionFields,
+    submit: () => Promise<Made>,
+    inputs: string[] = []
+  ): Promise<Made> => {
     if (process.env['SWARM_ON']) warn(["SWARM_ON applies only to the CLI; this machine's node manages this work"])
-    await waitForProviders(client, place, err)
-    await warnOfStrangers(job, inputs)
+    await waitForProviders(client, nodeLocation, err)
+    await warnAboutUntrustedProviders(job, inputs)
     const { image, apt, data = {}, output } = job
     const uploadTo = output === undefined ? undefined : { url: output }
-    // The token must go to no other hub than this program's.
+    // The Hugging Face token must go only to the hub that this process is configured for.
     const hub = process.env['HF_ENDPOINT']?.trim() || undefined
-    const sets = Object.entries(data).map(([name, path]) => ({ name, hub, ...(path === null ? {} : { path }) }))
-    return await withHubNotices(client, { image, apt, data: sets, uploadTo }, onNote, submit)
+    const datasets = Object.entries(data).map(([name, path]) => ({ name, hub, ...(path === null ? {} : { path }) }))
+    return await withHubNotices(client, { image, apt, data: datasets, uploadTo }, onNote, submit)
   }
   const noteUpload = (
     notes: Partial<Record<'leftOut' | 'uploadWarnings' | 'warnings', string[] | undefined>>
   ): void => {
-    for (const reason of notes.leftOut ?? []) say(`left out ${reason}`)
+    for (const reason of notes.leftOut ?? []) printNote(`left out ${reason}`)
     warn(notes.uploadWarnings)
     warn(notes.warnings)
   }
   return {
-    socket: place.socket,
+    socket: nodeLocation.socket,
     async run(job) {
       const json = { folder: process.cwd(), job: withVariables(job) }
-      const { job: id, archive, ...notes } = await send(job, async () => await answer(client.run.job.$post({ json })))
+      const {
+        job: id,
+        archive,
+        ...notes
+      } = await send(job, async () => await responseJson(client.run.job.$post({ json })))
       noteUpload({ ...archive, ...notes })
-      const npm = archive.files === 0 ? undefined : await npmNote(resolve(job.workingDir ?? ''))
-      if (npm !== undefined) onNote(npm)
+      const npmMessage = archive.files === 0 ? undefined : await npmNote(resolve(job.workingDir ?? ''))
+      if (npmMessage !== undefined) onNote(npmMessage)
       return jobOf(client, id, warn)
     },
     job: (id) => jobOf(client, id, warn),
     async map({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const { name, ...view } = await send(job, async () => await answer(client.run.map.$post({ json })), fields.inputs)
+      const { name, ...view } = await send(
+        job,
+        async () => await responseJson(client.run.map.$post({ json })),
+        fields.inputs
+      )
       noteUpload(view)
       return mapOf(client, name, warn)
     },
     async tune({ job, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const { name, ...view } = await send(job, async () => await answer(client.run.study.$post({ json })))
+      const { name, ...view } = await send(job, async () => await responseJson(client.run.study.$post({ json })))
       noteUpload(view)
       return studyOf(client, name, warn)
     },
     async serve({ job = {}, ...fields }) {
       const json = { ...fields, folder: process.cwd(), job: withVariables(job) }
-      const fetching = { ...job, data: { ...job.data, ...(fields.model === undefined ? {} : { model: fields.model }) } }
-      const { name, ...view } = await send(fetching, async () => await answer(client.run.service.$post({ json })))
+      const jobWithModel = {
+        ...job,
+        data: { ...job.data, ...(fields.model === undefined ? {} : { model: fields.model }) }
+      }
+      const { name, ...view } = await send(
+        jobWithModel,
+        async () => await responseJson(client.run.service.$post({ json }))
+      )
       noteUpload(view)
       return serviceOf(client, name, warn)
     },
-    call: async (name, ...[asked = {}]) => (await callOperation(place.socket, name, asked)) as never
+    call: async (name, ...[input = {}]) => (await callOperation(nodeLocation.socket, name, input)) as never
   }
 }
 
-/** What a job takes from hubs and registries, for which the node gets the token or login of this program's user. */
-type Fetching = Pick<JobFields, 'image' | 'apt' | 'data' | 'output'>
-type Sending = Fetching & Pick<JobFields, 'only' | 'env' | 'envFile'>
+/**
+ * The job fields that refer to hubs, registries or buckets. The node receives the calling user's credentials for them.
+ */
+type CredentialFields = Pick<JobFields, 'image' | 'apt' | 'data' | 'output'>
+type SubmissionFields = CredentialFields & Pick<JobFields, 'only' | 'env' | 'envFile'>
 
-function outgoingOf({ only, env = {}, envFile = [], data = {} }: Sending, inputs: readonly string[]): Outgoing {
-  const sets = Object.entries(data).map(([name, path]) =>
-    path === null ? { name } : { name, path: isPlace(path) ? resolve(path) : path }
+function outgoingOf(
+  { only, env = {}, envFile = [], data = {} }: SubmissionFields,
+  inputs: readonly string[]
+): Outgoing {
+  const datasets = Object.entries(data).map(([name, path]) =>
+    path === null ? { name } : { name, path: isLocalDataPath(path) ? resolve(path) : path }
   )
   const variables = [Object.keys(env), envFile].flat()
-  return { job: { only, data: sets }, variables, map: { inputs, from: process.cwd() } }
+  return { job: { only, data: datasets }, variables, map: { inputs, from: process.cwd() } }
 }
 
-/** Variables without a value have that of this program, and not that of the node. */
+/** Fills in variables that have no value from this process's environment, rather than the node's. */
 function withVariables<Fields extends Pick<JobFields, 'env'>>(job: Fields): Fields {
   const { env } = job
   if (env === undefined) return job

@@ -6,12 +6,12 @@ export class JobFailedError extends SwarmError<'ERR_JOB_FAILED'> {
   /** `state.outcome` contains the exit code. */
   readonly state: JobState
 
-  constructor(why: string, state: JobState) {
+  constructor(reason: string, state: JobState) {
     const { cause, detail = '', lastLines = [] } = state.outcome ?? {}
-    // How many providers were asked, and why none of them took it.
-    const more = cause === 'no-provider' ? ` (${detail})` : ''
+    // For 'no-provider', the detail says how many providers got the offer and why none took the job.
+    const detailSuffix = cause === 'no-provider' ? ` (${detail})` : ''
     const lines = lastLines.map((line) => `\n  ${line}`)
-    super('JobFailedError', 'ERR_JOB_FAILED', `${state.job}: ${why}${more}${lines.join('')}`)
+    super('JobFailedError', 'ERR_JOB_FAILED', `${state.job}: ${reason}${detailSuffix}${lines.join('')}`)
     this.state = state
   }
 }

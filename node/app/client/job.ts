@@ -6,7 +6,7 @@ import { refused } from '../../files/buckets/errors.ts'
 import { listFiles } from '../../files/result-files.ts'
 import { outcomeText } from '../job-text/outcome.ts'
 import { missingOutputs, resultNotices } from '../job-text/summary.ts'
-import { answer, type ApiClient, bytes } from '../http/client.ts'
+import { responseJson, type ApiClient, responseBytes } from '../http/client.ts'
 import { JobFailedError } from './job-failed.ts'
 import { changeWarnings } from '../job-text/package-changes.ts'
 import { acrossRestarts, restartHandler } from './restarts.ts'
@@ -15,51 +15,51 @@ import type { Job } from './swarm.ts'
 export type Warn = (warnings?: readonly string[]) => void
 
 export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
-  const calls = client.jobs[':job']
+  const jobApi = client.jobs[':job']
   const param = { job: id }
-  const result = async () => await answer(calls.result.$post({ param, json: {} }))
-  const ended = async () => await answer(calls.wait.$get({ param, query: { until: 'ended' } }))
+  const fetchResult = async () => await responseJson(jobApi.result.$post({ param, json: {} }))
+  const waitForEnd = async () => await responseJson(jobApi.wait.$get({ param, query: { until: 'ended' } }))
   return {
     id,
-    state: async () => await answer(calls.$get({ param })),
-    logs: () => linesOf(logOf(client, id)),
+    state: async () => await responseJson(jobApi.$get({ param })),
+    logs: () => linesOf(streamLog(client, id)),
     async wait() {
-      const state = await acrossRestarts(ended)
+      const state = await acrossRestarts(waitForEnd)
       warn(changeWarnings(state.packageChanges))
       const { outcome } = state
       if (outcome === undefined) throw new SwarmError('Error', 'ERR_INTERNAL', `${id} ended without an outcome`)
       if (outcome.cause !== EndCause.succeeded) throw new JobFailedError(outcomeText(state, outcome), state)
-      const found = await acrossRestarts(result)
-      const missing = missingOutputs(found)
-      if (found.upload?.problem !== undefined) throw new JobFailedError(missing.join('; '), state)
+      const jobResult = await acrossRestarts(fetchResult)
+      const missing = missingOutputs(jobResult)
+      if (jobResult.upload?.problem !== undefined) throw new JobFailedError(missing.join('; '), state)
       if (missing.length > 0) throw new JobFailedError(`some files were not downloaded: ${missing.join('; ')}`, state)
       return state
     },
     async files() {
-      await acrossRestarts(ended)
-      const delivered = await acrossRestarts(result)
-      const { providers, upload } = delivered
-      warn(resultNotices(id, delivered))
+      await acrossRestarts(waitForEnd)
+      const jobResult = await acrossRestarts(fetchResult)
+      const { providers, upload } = jobResult
+      warn(resultNotices(id, jobResult))
       if (upload !== undefined && upload.problem === undefined && providers.every(({ folder }) => folder === ''))
         throw refused(
           `the result of ${id} was uploaded directly to ${upload.url}: read it there, or submit with result: 'both' to get a local copy`
         )
-      const found = providers.map(async ({ name: provider, folder, missing }) => {
+      const filesByProvider = providers.map(async ({ name: provider, folder, missing }) => {
         const { files } = missing ? { files: [] } : await listFiles(folder, Infinity)
         return files.map(({ path, sizeBytes }) => ({ path: join(folder, path), name: path, sizeBytes, provider }))
       })
-      return (await Promise.all(found)).flat()
+      return (await Promise.all(filesByProvider)).flat()
     },
-    stop: async () => await answer(calls.stop.$post({ param }))
+    stop: async () => await responseJson(jobApi.stop.$post({ param }))
   }
 }
 
-async function* logOf(client: ApiClient, job: string): AsyncGenerator<Uint8Array> {
+async function* streamLog(client: ApiClient, job: string): AsyncGenerator<Uint8Array> {
   const onError = restartHandler()
   for (let offset = 0; ; ) {
     try {
       const query = { follow: 'true', offset: String(offset) } as const
-      for await (const chunk of bytes(client.jobs[':job'].logs.$get({ param: { job }, query }))) {
+      for await (const chunk of responseBytes(client.jobs[':job'].logs.$get({ param: { job }, query }))) {
         offset += chunk.length
         yield chunk
       }
@@ -72,11 +72,11 @@ async function* logOf(client: ApiClient, job: string): AsyncGenerator<Uint8Array
 
 async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder()
-  let rest = ''
+  let partialLine = ''
   for await (const chunk of chunks) {
-    const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n')
-    rest = lines.pop() ?? ''
+    const lines = (partialLine + decoder.decode(chunk, { stream: true })).split('\n')
+    partialLine = lines.pop() ?? ''
     yield* lines
   }
-  if (rest !== '') yield rest
+  if (partialLine !== '') yield partialLine
 }

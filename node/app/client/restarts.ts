@@ -1,21 +1,24 @@
-/** Lets a wait outlast a restart of the node, such as for an update. Jobs keep running meanwhile. */
+/** Retries requests while the node restarts, for example for an update. Jobs keep running meanwhile. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { NodeAnswerError } from '../http/client.ts'
 import { NodeUnreachableError } from '../http/unix-fetch.ts'
 
-/** The Python client waits equally long. */
-const DOWNTIME_MS = 60_000
+/** The Python client uses the same limit. */
+const MAX_DOWNTIME_MS = 60_000
 const RETRY_MS = 500
 
-/** Returns an error handler that pauses before a retry. It rethrows other errors, and once the node has been down too long. */
+/**
+ * Returns an error handler that pauses before a retry. It rethrows if the error is not an outage, or if the node has
+ * been down too long.
+ */
 export function restartHandler(): (error: unknown) => Promise<void> {
   let requestedAt = performance.now()
   let downSince: number | undefined
   return async (error) => {
     const now = performance.now()
-    // A request that stayed open this long shows that the node was back.
-    if (downSince === undefined || now - requestedAt > DOWNTIME_MS / 10) downSince = now
-    if (!isNodeDown(error) || now - downSince > DOWNTIME_MS) throw error
+    // If the request stayed open this long, the node was up in between, so this is a new outage.
+    if (downSince === undefined || now - requestedAt > MAX_DOWNTIME_MS / 10) downSince = now
+    if (!isNodeDown(error) || now - downSince > MAX_DOWNTIME_MS) throw error
     await delay(RETRY_MS)
     requestedAt = performance.now()
   }

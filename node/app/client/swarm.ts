@@ -31,7 +31,7 @@ export interface Swarm {
   /** Calls any API operation by name, such as `GET /v1/jobs/:job`. Non-JSON responses are returned as bytes. */
   call: <Name extends keyof Operations>(
     name: Name,
-    ...asked: object extends Asked<Name> ? [asked?: Asked<Name>] : [asked: Asked<Name>]
+    ...input: object extends Asked<Name> ? [asked?: Asked<Name>] : [asked: Asked<Name>]
   ) => Promise<Operations[Name]['answer']>
 }
 

@@ -26,7 +26,7 @@ export interface Invocation<F> {
   command: Command
 }
 
-/** Runs a command and resolves with its exit code. Without one the exit code is 0. */
+/** Runs a command and resolves with its exit code. No return value means exit code 0. */
 export type Action<F> = (invocation: Invocation<F>) => Promise<number | void>
 
 /** @param path such as `swarm job show` */
@@ -67,12 +67,16 @@ class LazyCommand extends Command {
   override parseOptions(argv: string[]): ParseOptionsResult {
     if (!this.#takesCommand) return super.parseOptions(argv)
     const takesValue = (word = ''): boolean => this.options.some(({ long, required }) => required && long === word)
-    const [, start] = [...argv.keys()].filter((at) => !argv[at]?.startsWith('-') && !takesValue(argv[at - 1]))
-    const isMarked = start === undefined || argv.slice(0, start).includes('--')
-    return super.parseOptions(isMarked ? argv : argv.toSpliced(start, 0, '--'))
+    const [, start] = [...argv.keys()].filter((index) => !argv[index]?.startsWith('-') && !takesValue(argv[index - 1]))
+    const needsNoSeparator = start === undefined || argv.slice(0, start).includes('--')
+    return super.parseOptions(needsNoSeparator ? argv : argv.toSpliced(start, 0, '--'))
   }
 
-  /** @param load imports the module with the action @param name of the action in it */
+  /**
+   * Sets the command's action.
+   * @param load imports the module that exports the action
+   * @param name the name of that export
+   */
   runs<Name extends string>(load: () => Promise<Record<Name, Action<never>>>, name: Name): this {
     return this.helpCommand(false).action(async () => {
       this.#refuseIgnoredPrivacy()
@@ -96,11 +100,11 @@ class LazyCommand extends Command {
 }
 
 /** Returns a function that adds subcommands to a command, each with the common flags. */
-export function below(parent: Command): (name: string, summary: string) => LazyCommand {
+export function subcommandAdder(parent: Command): (name: string, summary: string) => LazyCommand {
   return (name, summary) => {
-    const made = withCommonFlags(new LazyCommand(name)).description(summary).summary(summary)
-    parent.addCommand(made.helpCommand(...HELP_COMMAND))
-    return made
+    const subcommand = withCommonFlags(new LazyCommand(name)).description(summary).summary(summary)
+    parent.addCommand(subcommand.helpCommand(...HELP_COMMAND))
+    return subcommand
   }
 }
 
@@ -119,7 +123,7 @@ export function withCommonFlags<C extends Command>(command: C): C {
     .configureHelp(HELP_LAYOUT)
 }
 
-/** Runs a program to its end, prints any error, and returns the exit code. */
+/** Parses and runs the command line, prints any error, and returns the exit code. */
 export async function execute(program: Command, argv: string[]): Promise<number> {
   try {
     takeDotEnv(process.env)
@@ -155,7 +159,7 @@ async function otherSettingError(error: unknown, command: Command): Promise<Usag
   )
 }
 
-/** Turns an error of commander into a UsageError. Other errors stay as they are. */
+/** Converts a commander error into a UsageError. Other errors are returned unchanged. */
 function toUsageError(error: unknown, command: Command, argv: string[]): unknown {
   if (!(error instanceof CommanderError)) return error
   const spaced = error.code === 'commander.excessArguments' ? spacedAmount(argv) : undefined
@@ -165,9 +169,9 @@ function toUsageError(error: unknown, command: Command, argv: string[]): unknown
       cause: error
     })
   }
-  const wrong =
+  const wrongCommand =
     error.code === 'commander.excessArguments' ? wrongCommandError(pathOf(command), command.args) : undefined
-  if (wrong !== undefined) return wrong
+  if (wrongCommand !== undefined) return wrongCommand
   const text = error.message.replace(/^error: /, '').replaceAll('\n', ' ')
   const help = command.parent === null ? 'swarm help --all' : `${pathOf(command)} --help`
   return new UsageError(text, `see \`${help}\``, { cause: error })
@@ -175,15 +179,15 @@ function toUsageError(error: unknown, command: Command, argv: string[]): unknown
 
 /** The first number that is followed by a currency, such as `5 usd`. */
 function spacedAmount(argv: readonly string[]): string | undefined {
-  const pairs = argv.slice(1).map((word, at) => `${argv[at]?.replace(/^--.*=/, '')} ${word}`)
+  const pairs = argv.slice(1).map((word, index) => `${argv[index]?.replace(/^--.*=/, '')} ${word}`)
   return pairs.find((pair) => parseAmount(pair)?.currency !== undefined && /\d [a-z]/i.test(pair))
 }
 
-/** The command that the first words name, such as `job show`. */
+/** Finds the subcommand named by the leading arguments, such as `job show`. */
 function findCommand(program: Command, argv: string[]): Command {
   let found = program
-  for (const [at, word] of argv.entries()) {
-    if (argv[at - 1] === '--on') continue
+  for (const [index, word] of argv.entries()) {
+    if (argv[index - 1] === '--on') continue
     const next = found.commands.find((one) => one.name() === word || one.aliases().includes(word))
     if (next !== undefined) found = next
     else if (!word.startsWith('-')) break

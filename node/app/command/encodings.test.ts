@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import test from 'ava'
 import { readConfigFile } from '../../core/config/file.ts'
 import { installableProject } from '../../lease/environment/project/installable.ts'
-import { asksOf, checkInput } from '../../workloads/batches/input.ts'
+import { readBatchRequests, checkInput } from '../../workloads/batches/input.ts'
 import { checkExamples } from '../../workloads/fine-tuning/data/prepare.ts'
 import { PieceList } from '../../workloads/maps/inputs/piece-list.ts'
 import { findSources } from '../../workloads/maps/inputs/sources.ts'
@@ -83,7 +83,7 @@ check(
     const input = await checkInput(file, '/v1/embeddings', () => undefined)
     return 'errors' in input
       ? input
-      : await Array.fromAsync(asksOf(file), ({ customId, body }) => [customId, String(body) === BODY])
+      : await Array.fromAsync(readBatchRequests(file), ({ customId, body }) => [customId, String(body) === BODY])
   },
   [['ü', true]]
 )

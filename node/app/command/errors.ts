@@ -4,7 +4,7 @@ import { describeError, type ErrorBody, JOB_UNREACHABLE } from '../schema/errors
 import { ExitCode, exitCodeName } from './exit-codes.ts'
 import type { Output } from '../terminal/output.ts'
 
-/** An error with an exit code. `hint` says what to type or change next, unless the message does. */
+/** An error with an exit code. `hint` suggests the next step, and is empty if the message already does. */
 export class CliError extends SwarmError {
   readonly exitCode: ExitCode
   override readonly hint: string
@@ -29,7 +29,7 @@ export class UsageError extends CliError {
   }
 }
 
-/** The node or this machine cannot do what was asked for. */
+/** Creates the error for an operation that the node or this machine cannot perform. */
 export function internalError(code: string, message: string, hint: string, options?: ErrorOptions): CliError {
   return new CliError(ExitCode.internal, code, message, hint, options)
 }
@@ -65,8 +65,8 @@ export interface ErrorReport extends ErrorBody {
 }
 
 /** The original error, if the cleanup after it failed too. */
-function firstOf(error: unknown): unknown {
-  return error instanceof SuppressedError ? firstOf(error.suppressed) : error
+function originalError(error: unknown): unknown {
+  return error instanceof SuppressedError ? originalError(error.suppressed) : error
 }
 
 function exitCodeFor(code: string): ExitCode {
@@ -76,13 +76,13 @@ function exitCodeFor(code: string): ExitCode {
 
 /** Describes any error, and picks its exit code. */
 export function describeFailure(thrown: unknown): ErrorReport {
-  const error = firstOf(thrown)
+  const error = originalError(thrown)
   const { body } = describeError(error)
   const exitCode = error instanceof CliError ? error.exitCode : exitCodeFor(body.code)
   return { ...body, exitCode, exit: exitCodeName(exitCode) }
 }
 
-/** Prints an error for people to stderr and, with `--json`, as JSON to stdout. Returns the exit code. */
+/** Prints a human-readable error to stderr and, with `--json`, a JSON one to stdout. Returns the exit code. */
 export function printFailure(error: unknown, output: Output, debug: boolean): number {
   const report = describeFailure(error)
   if (output.json) output.out.line(JSON.stringify({ error: report }))

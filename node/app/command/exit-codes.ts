@@ -1,8 +1,9 @@
 /** The table of exit codes, for every command, for `--json`, and for `swarm run --help`. */
 
 /**
- * Swarm's own exit codes, beside those of the programs that it runs. Programs often end with 1, so Swarm does not use it. 2 is
- * the shells' code for wrong usage. Shells use 126 and more themselves (not executable, not found, killed by a signal).
+ * Swarm's own exit codes, chosen not to clash with those of the programs that it runs. Programs often exit with 1, so
+ * Swarm avoids it. 2 is the shell convention for a usage error. Shells reserve 126 and above (not executable, not
+ * found, killed by a signal).
  */
 export const ExitCode = {
   ok: 0,
@@ -27,7 +28,7 @@ const MEANINGS: Readonly<Record<keyof typeof ExitCode, string>> = {
   badResult: 'the program exited, but its result could not be downloaded or verified'
 }
 
-/** Every exit code of Swarm's own, in order, with its name in `--json`. */
+/** All of Swarm's own exit codes, in order, with their names in `--json`. */
 export const EXIT_CODES = Object.entries(ExitCode).map(([key, code]) => ({
   code,
   name: key.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),

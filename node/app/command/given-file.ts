@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { UsageError } from './errors.ts'
 
-/** What was read from `isDescriptor` paths. A second read of a pipe would find it empty. */
-const piped = new Map<string, Buffer>()
+/** Caches the contents of `isDescriptor` paths, because a pipe can be read only once. */
+const descriptorCache = new Map<string, Buffer>()
 
-/** Whether a path means an open file of this process, such as the pipe of `<(command)`. */
+/** Whether a path refers to a file descriptor of this process, such as the pipe of `<(command)`. */
 export function isDescriptor(file: string): boolean {
   return /^\/(?:dev\/stdin|(?:dev|proc\/self)\/fd\/\d+)$/.test(file)
 }
@@ -18,8 +18,8 @@ export function isDescriptor(file: string): boolean {
  */
 export function readGivenBytes(file: string, name: string = file): Buffer {
   try {
-    const bytes = piped.get(file) ?? readFileSync(file)
-    if (isDescriptor(file)) piped.set(file, bytes)
+    const bytes = descriptorCache.get(file) ?? readFileSync(file)
+    if (isDescriptor(file)) descriptorCache.set(file, bytes)
     return bytes
   } catch (cause) {
     throw new UsageError(`${name}: cannot be read (${(cause as NodeJS.ErrnoException).code})`, '', { cause })

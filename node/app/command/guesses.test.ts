@@ -1,5 +1,5 @@
 import test from 'ava'
-import { withoutSynonym, wrongCommandError } from './guesses.ts'
+import { expandSynonym, wrongCommandError } from './guesses.ts'
 
 for (const [typed, meant = typed] of [
   ['kill train --no-wait', 'cancel train --no-wait'],
@@ -23,7 +23,7 @@ for (const [typed, meant = typed] of [
   ['--json']
 ] as Array<[string, string?]>) {
   test(`swarm ${typed} is swarm ${meant}`, (t) => {
-    t.deepEqual(withoutSynonym(typed.split(' ')), meant.split(' '))
+    t.deepEqual(expandSynonym(typed.split(' ')), meant.split(' '))
   })
 }
 

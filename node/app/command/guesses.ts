@@ -1,8 +1,8 @@
-/** What people type from habit with other tools, and which command they mean. */
+/** Handles commands that users type out of habit from other tools. */
 import { shellWord } from '../format/text.ts'
 import { UsageError } from './errors.ts'
 
-/** Commands with the words that also run them. Help and completion show only the command. */
+/** Maps each command to its synonyms. Help and completion show only the command. */
 export const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   ps: ['list', 'ls', 'jobs list', 'jobs ls', 'jobs', 'queue'],
   cancel: ['kill', 'jobs cancel'],
@@ -20,30 +20,35 @@ export const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   providers: ['provider list', 'provider ls', 'providers list']
 }
 
-/** Common flags that take a value, and may stand before or between the words of a command. */
-const WITH_VALUE: ReadonlySet<string> = new Set(['--data-dir', '--api-socket', '--on'])
+/** Common flags that take a value, and may appear before or between subcommand names. */
+const FLAGS_WITH_VALUE: ReadonlySet<string> = new Set(['--data-dir', '--api-socket', '--on'])
 
 /** Replaces a synonym at the start of the arguments with its command. */
-export function withoutSynonym(argv: readonly string[]): string[] {
+export function expandSynonym(argv: readonly string[]): string[] {
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length
-  const places = [...argv.keys()].filter(
-    (at) => at < end && !argv[at]?.startsWith('-') && !WITH_VALUE.has(argv[at - 1] ?? '')
+  const positionalIndexes = [...argv.keys()].filter(
+    (index) => index < end && !argv[index]?.startsWith('-') && !FLAGS_WITH_VALUE.has(argv[index - 1] ?? '')
   )
-  if (argv[places[0] ?? 0] === 'help') {
+  if (argv[positionalIndexes[0] ?? 0] === 'help') {
     // Commander's `help` takes no flags.
-    if (places.length === 1 && argv.includes('--all')) return ['--help', '--all']
-    places.shift()
+    if (positionalIndexes.length === 1 && argv.includes('--all')) return ['--help', '--all']
+    positionalIndexes.shift()
   }
-  for (const taken of [places.slice(0, 2), places.slice(0, 1)]) {
-    const typed = taken.map((at) => argv[at]).join(' ')
-    const command = Object.keys(SYNONYMS).find((name) => SYNONYMS[name]?.includes(typed))
+  for (const indexes of [positionalIndexes.slice(0, 2), positionalIndexes.slice(0, 1)]) {
+    const phrase = indexes.map((index) => argv[index]).join(' ')
+    const command = Object.keys(SYNONYMS).find((name) => SYNONYMS[name]?.includes(phrase))
     if (command === undefined) continue
-    return argv.flatMap((word, at) => (at === taken[0] ? command.split(' ') : taken.includes(at) ? [] : word))
+    return argv.flatMap((word, index) =>
+      index === indexes[0] ? command.split(' ') : indexes.includes(index) ? [] : word
+    )
   }
   return [...argv]
 }
 
-/** The error for a command about the node that was given a job. It only points, since the two do such different things. */
+/**
+ * The error for `swarm stop JOB` or `swarm status JOB`, which act on the node. It only suggests the job command instead
+ * of running it, because their effects differ so much.
+ */
 export function wrongCommandError(path: string, args: readonly string[]): UsageError | undefined {
   const names = args.map((word) => shellWord(word)).join(' ')
   if (path === 'swarm stop')

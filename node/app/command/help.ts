@@ -21,16 +21,17 @@ function withoutFormerName(command: Command, text: string): string {
   return name === undefined ? text : text.replace(`|${name}`, '')
 }
 
-const standard = new Help()
+const defaultHelp = new Help()
 
 export const HELP_LAYOUT: HelpConfiguration = {
   sortSubcommands: false,
   showGlobalOptions: false,
   // Every command has options, so `[options]` would only take space from the descriptions.
-  subcommandTerm: (command) => withoutFormerName(command, standard.subcommandTerm(command)).replace(' [options]', ''),
-  commandUsage: (command) => withoutFormerName(command, standard.commandUsage(command)),
+  subcommandTerm: (command) =>
+    withoutFormerName(command, defaultHelp.subcommandTerm(command)).replace(' [options]', ''),
+  commandUsage: (command) => withoutFormerName(command, defaultHelp.commandUsage(command)),
   groupItems<T extends Command | Option>(all: T[], visible: T[], groupOf: (item: T) => string): Map<string, T[]> {
-    const groups = [...standard.groupItems(all, visible, groupOf)]
+    const groups = [...defaultHelp.groupItems(all, visible, groupOf)]
     // The global flags are defined first, but matter least.
     return new Map(groups.toSorted(([a], [b]) => Number(a === GLOBAL_GROUP) - Number(b === GLOBAL_GROUP)))
   }

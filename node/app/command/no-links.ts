@@ -1,6 +1,7 @@
 /**
- * A confined node can swap any of its files for a link at any time. So root's commands run in a mount namespace in which the
- * kernel follows no link in its data directory, whichever code, library or tool opens the path.
+ * A confined node can replace any of its files with a symlink at any time. So commands run as root enter a mount
+ * namespace in which the node's data directory is mounted `nosymfollow`. That protects every library and tool that
+ * opens a path there.
  */
 import { readFileSync, realpathSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -10,9 +11,9 @@ import { commandsDataDirs } from '../../core/disk/node-written.ts'
 import { pastedValue } from '../../core/text/pasted.ts'
 import { tool } from '../../machine/privileged/host/command.ts'
 
-const PROGRAM = fileURLToPath(new URL('no_links.py', import.meta.url))
-/** A path of the mount namespace in which the command was typed. */
-const OUTSIDE = 'OUTER_MOUNTS_OF_SWARM'
+const NO_LINKS_SCRIPT = fileURLToPath(new URL('no_links.py', import.meta.url))
+/** The environment variable that holds the path of the original mount namespace. */
+const OUTER_NAMESPACE_VARIABLE = 'OUTER_MOUNTS_OF_SWARM'
 
 interface Flags {
   dataDir?: string
@@ -21,46 +22,71 @@ interface Flags {
   remove?: true
 }
 
-/** These need the host's own mounts, or must work without the right to mount. They refuse while a confined node runs. */
+/**
+ * Whether a command runs outside that namespace, because it needs the host's mounts or must work without the privilege
+ * to mount. These commands refuse to run while a confined node is running.
+ */
 function staysOutside(command: string, args: readonly string[], flags: Flags): boolean {
   if (command === 'swarm start') return flags.detach !== true && flags.dryRun !== true
   if (command === 'swarm setup') return flags.remove === true
   return command === 'swarm key new' || (command === 'swarm config set' && args.join(' ') === 'confine false')
 }
 
-/** Starts this command again in that namespace, with the same pid. Returns if it is there already, or needs none. */
+/**
+ * Re-execs this command in the `nosymfollow` namespace. Returns if it is already in that namespace, or does not need
+ * it.
+ */
 export async function stopFollowingLinks(command: string, args: readonly string[], flags: Flags): Promise<void> {
   const { env, execPath, execArgv, argv } = process
-  // Loading the table of settings would slow down every command.
-  const typed = flags.dataDir ?? env['SWARM_DATA_DIR']
-  const dataDir = typed ? expandPath(pastedValue(typed)) : defaultDataDir()
+  // Resolve the data directory by hand, because loading the settings table would slow down every command.
+  const dataDirArgument = flags.dataDir ?? env['SWARM_DATA_DIR']
+  const dataDir = dataDirArgument ? expandPath(pastedValue(dataDirArgument)) : defaultDataDir()
   commandsDataDirs.add(dataDir)
   if (!hasRootSettings(dataDir) || staysOutside(command, args, flags)) return
-  const real = realpathSync(dataDir)
-  if (env[OUTSIDE] !== undefined && followsNoLinks(real)) return
-  if (process.execve === undefined || env[OUTSIDE]?.startsWith(`/proc/${process.pid}/`))
+  const realDataDir = realpathSync(dataDir)
+  if (env[OUTER_NAMESPACE_VARIABLE] !== undefined && isMountedNosymfollow(realDataDir)) return
+  if (process.execve === undefined || env[OUTER_NAMESPACE_VARIABLE]?.startsWith(`/proc/${process.pid}/`))
     throw (await import('./errors.ts')).internalError(
       'ERR_DATA_DIR_LINK',
       `this command cannot be protected from links in ${dataDir}`,
       'end the node with `kill`, and run `swarm config set confine false`'
     )
   const python = tool('python3')
-  const again = [execPath, ...execArgv.filter((word) => word !== '--'), '--', ...argv.slice(1)]
-  const cwd = command.endsWith(' copy') ? 'plain' : 'project'
-  process.execve(python, [python, '-I', '-S', PROGRAM, real, OUTSIDE, cwd, ...again], env)
+  const ownCommandLine = [execPath, ...execArgv.filter((word) => word !== '--'), '--', ...argv.slice(1)]
+  const cwdMode = command.endsWith(' copy') ? 'plain' : 'project'
+  process.execve(
+    python,
+    [python, '-I', '-S', NO_LINKS_SCRIPT, realDataDir, OUTER_NAMESPACE_VARIABLE, cwdMode, ...ownCommandLine],
+    env
+  )
 }
 
-function followsNoLinks(path: string): boolean {
-  const escaped = path.replaceAll(/[ \t\n\\]/g, (sign) => `\\${sign.charCodeAt(0).toString(8).padStart(3, '0')}`)
+function isMountedNosymfollow(path: string): boolean {
+  const escaped = path.replaceAll(
+    /[ \t\n\\]/g,
+    (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`
+  )
   const mounts = readFileSync('/proc/self/mountinfo', 'utf8')
     .split('\n')
     .map((line) => line.split(' '))
   return mounts.some((fields) => fields[4] === escaped && fields[5]?.includes('nosymfollow'))
 }
 
-/** The words that run a command outside that namespace. Jobs need their links, so a node must not inherit it. */
+/**
+ * Wraps a command so that it runs in the original mount namespace. Jobs need symlinks, so a node must not inherit
+ * `nosymfollow`.
+ */
 export function withHostMounts(command: readonly string[]): readonly string[] {
-  const outside = process.env[OUTSIDE]
-  if (outside === undefined) return command
-  return [tool('nsenter'), `--mount=${outside}`, tool('env'), '-u', OUTSIDE, '-C', process.cwd(), ...command]
+  const outerNamespace = process.env[OUTER_NAMESPACE_VARIABLE]
+  if (outerNamespace === undefined) return command
+  return [
+    tool('nsenter'),
+    `--mount=${outerNamespace}`,
+    tool('env'),
+    '-u',
+    OUTER_NAMESPACE_VARIABLE,
+    '-C',
+    process.cwd(),
+    ...command
+  ]
 }

@@ -3,19 +3,21 @@ import type { Command } from 'commander'
 import { pastedValue } from '../../core/text/pasted.ts'
 
 /** Arguments that are Swarm identifiers. Programs, paths and inputs are free text, and are not cleaned. */
-const NAMES = /^(?:job|name|who|provider|network|service|study|map|pipeline|replicas|port|address)$/
+const IDENTIFIER_ARGUMENTS = /^(?:job|name|who|provider|network|service|study|map|pipeline|replicas|port|address)$/
 /** Placeholders of the flags whose values are free text, and are not cleaned. */
-const OWN_TEXT = /PATH|FILE|DIR|FOLDER|TEXT|HOW|=/
+const FREE_TEXT_PLACEHOLDERS = /PATH|FILE|DIR|FOLDER|TEXT|HOW|=/
 
-export function cleanArguments({ args, registeredArguments: known }: Command): string[] {
-  return args.map((word, at) => {
-    const argument = known[at] ?? known.find(({ variadic }) => variadic)
-    return NAMES.test(argument?.name() ?? '') ? pastedValue(word) : word
+export function cleanArguments({ args, registeredArguments: declaredArguments }: Command): string[] {
+  return args.map((word, index) => {
+    const argument = declaredArguments[index] ?? declaredArguments.find(({ variadic }) => variadic)
+    return IDENTIFIER_ARGUMENTS.test(argument?.name() ?? '') ? pastedValue(word) : word
   })
 }
 
 export function cleanFlags<Flags extends object>({ options }: Command, flags: Flags): Flags {
-  const names = options.filter((option) => !OWN_TEXT.test(option.flags)).map((option) => option.attributeName())
+  const names = options
+    .filter((option) => !FREE_TEXT_PLACEHOLDERS.test(option.flags))
+    .map((option) => option.attributeName())
   const clean = (value: unknown): unknown =>
     Array.isArray(value) ? value.map(clean) : typeof value === 'string' ? pastedValue(value) : value
   const entries = Object.entries(flags).map(([name, value]) => [name, names.includes(name) ? clean(value) : value])

@@ -1,6 +1,7 @@
 /**
- * Reads YAML files that people write, such as job files, and checks them against a zod schema. An error names the file, the
- * line, the field and what is accepted there. That last part is the message of the schema, so every field needs one.
+ * Reads hand-written YAML files, such as job files, and validates them against a zod schema. An error names the file,
+ * the line, the field and the accepted values. The last part comes from the schema's error message, so every field
+ * needs one.
  */
 import { relative, resolve } from 'node:path'
 import {
@@ -31,7 +32,10 @@ const MAX_BYTES = 1 << 20
 const EXAMPLE = '  nodes: 2\n  command: python train.py'
 
 export interface YamlOptions {
-  /** Fields whose values stay as they are written, so that `3.10` does not become `3.1`. Written like `job.env`, or as paths. */
+  /**
+   * Fields that keep their source text, so that `3.10` does not become `3.1`. Each is a dotted name like `job.env`, or
+   * a path array.
+   */
   asWritten?: ReadonlyArray<string | FieldPath>
   /** Fields whose values are never shown in messages. */
   secret?: readonly string[]
@@ -177,22 +181,22 @@ function issueError(
     // In `{min: 1,5}` the comma ends the value, and 5 is the next field, without a value.
     if (/^\d+$/.test(key) && valueAt(value, [...path, key]) === null)
       return new UsageError(`${at([...path, key])}: a comma ends a value; write numbers with a point, like 1.5`)
-    const known = keysAt(schema, path)
-    const nearest = nearestName(key, known)
-    const advice = nearest === undefined ? `accepted are ${known.join(', ')}` : `did you mean ${nearest}?`
+    const validKeys = keysAt(schema, path)
+    const nearest = nearestName(key, validKeys)
+    const advice = nearest === undefined ? `accepted are ${validKeys.join(', ')}` : `did you mean ${nearest}?`
     return new UsageError(`${at([...path, key])}: there is no such field; ${advice}`)
   }
-  const found = valueAt(value, path)
-  const shown = secret.some((field) => `${path.join('.')}.`.startsWith(`${field}.`))
+  const actualValue = valueAt(value, path)
+  const valueText = secret.some((field) => `${path.join('.')}.`.startsWith(`${field}.`))
     ? 'this value'
-    : shorten(digits(path) ?? JSON.stringify(found) ?? 'nothing')
-  const isTooLong = typeof found === 'string' && digits(path) !== undefined
+    : shorten(digits(path) ?? JSON.stringify(actualValue) ?? 'nothing')
+  const isTooLong = typeof actualValue === 'string' && digits(path) !== undefined
   const problem = isTooLong ? 'has too many digits' : 'is not accepted'
-  return new UsageError(`${at(path)}: ${shown} ${problem}; use ${issue?.message ?? 'something else'}`)
+  return new UsageError(`${at(path)}: ${valueText} ${problem}; use ${issue?.message ?? 'something else'}`)
 }
 
 function valueAt(value: unknown, path: FieldPath): unknown {
-  return path.reduce<unknown>((within, key) => (within as Record<string | number, unknown> | null)?.[key], value)
+  return path.reduce<unknown>((parent, key) => (parent as Record<string | number, unknown> | null)?.[key], value)
 }
 
 function shorten(text: string): string {

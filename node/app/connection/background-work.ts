@@ -13,6 +13,7 @@ export interface Following<View> {
   /** The message on detaching, such as `the map continues in the background`. */
   goesOn: string
   commands: Commands
+  /** Waits for the view that follows this one. */
   next: (view: View, signal: AbortSignal) => Promise<View>
   /** Renders each view, including the last. */
   show: (view: View) => void
@@ -25,25 +26,25 @@ export interface Following<View> {
 /** Follows a workload until it ends or the user interrupts, and returns the exit code. */
 export async function followWork<View extends { name: string; state: string }>(
   output: Output,
-  first: View,
-  { isDetached, brief = first, goesOn, commands, next, show, close, end }: Following<View>
+  initialView: View,
+  { isDetached, brief = initialView, goesOn, commands, next, show, close, end }: Following<View>
 ): Promise<number> {
   const { err, out } = output
   if (isDetached) {
     if (output.json) printJson(output, brief)
-    else out.line(first.name)
-    printHowToReturn(err, goesOn, first.name, commands)
+    else out.line(initialView.name)
+    printReattachHint(err, goesOn, initialView.name, commands)
     return ExitCode.ok
   }
   using interrupt = listenForInterrupt()
-  let view = first
+  let view = initialView
   try {
     for (show(view); view.state === 'running'; show(view)) view = await next(view, interrupt.signal)
   } catch (error) {
     close()
     if (!interrupt.signal.aborted) throw error
     err.line()
-    printHowToReturn(err, goesOn, view.name, commands)
+    printReattachHint(err, goesOn, view.name, commands)
     if (output.json) printJson(output, view)
     return INTERRUPT_EXIT_CODE
   }
@@ -51,9 +52,14 @@ export async function followWork<View extends { name: string; state: string }>(
   return await end(view)
 }
 
-export function printHowToReturn({ line }: Pick<Sink, 'line'>, goesOn: string, name: string, commands: Commands): void {
+export function printReattachHint(
+  { line }: Pick<Sink, 'line'>,
+  goesOn: string,
+  name: string,
+  commands: Commands
+): void {
   const width = Math.max(...Object.keys(commands).map(({ length }) => length))
   line(`${goesOn}:`)
-  for (const [words, meaning] of Object.entries(commands))
-    line(`  swarm ${words} ${name}    ${' '.repeat(width - words.length)}${meaning}`)
+  for (const [subcommand, meaning] of Object.entries(commands))
+    line(`  swarm ${subcommand} ${name}    ${' '.repeat(width - subcommand.length)}${meaning}`)
 }

@@ -6,13 +6,13 @@ import { fileURLToPath } from 'node:url'
 import { NO_REQUIREMENTS } from '../../../protocol/messages/messages.ts'
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import { answer, type ApiClient, apiClient } from '../http/client.ts'
+import { responseJson, type ApiClient, apiClient } from '../http/client.ts'
 import { isAlive } from '../http/socket.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import type { NodeStatus } from '../../jobs/node.ts'
 import { holderOf } from '../../core/store/holder.ts'
 import type { Invocation } from '../command/command.ts'
-import { backgroundLog, type NodePlace, placeFlags } from './connect.ts'
+import { backgroundLog, type NodeLocation, nodeSelectionFlags } from './connect.ts'
 import { type CliError, internalError } from '../command/errors.ts'
 import { noteOtherVersion } from './other-version.ts'
 import type { Sink } from '../terminal/output.ts'
@@ -24,23 +24,23 @@ import { hasRootSettings } from '../../core/config/root-settings.ts'
 import { withHostMounts } from '../command/no-links.ts'
 
 /** How many of the log's last lines are shown if the start fails. */
-const SHOWN_LINES = 50
+const LOG_TAIL_LINES = 50
 /** How long to wait for a node that another command is starting or stopping. Allows for a busy machine. */
-const OTHER_START_MS = 60_000
-/** How long to wait instead if no process is known to hold the data directory's lock. */
-const UNSEEN_START_MS = 5000
+const LOCK_HOLDER_WAIT_MS = 60_000
+/** The shorter wait that applies if no process is known to hold the data directory's lock. */
+const UNKNOWN_HOLDER_WAIT_MS = 5000
 /**
- * A node that sees no provider within this time of its start will not see one soon: dialling takes 0.1 to 3 s, and providers
- * repeat new adverts every 5 s.
+ * A node that has seen no provider this long after startup will not see one soon: dialing takes 0.1 to 3 s, and
+ * providers repeat new adverts every 5 s.
  */
 const JOIN_MS = 8000
-/** A start can include the removal of large jobs. */
+/** Long, because startup can include deleting the files of large jobs. */
 const CONFINED_START_MS = 30 * 60_000
 const POLL_MS = 100
 
-/** This command line's main file, in the clone or in the built package. */
+/** The CLI's entry point, in the clone or in the built package. */
 const MAIN = fileURLToPath(import.meta.url).replace(/connection\/background\.(ts|js)$/, 'cli/main.$1')
-export const PROGRAM = [process.execPath, '--disable-sigusr1', '--', MAIN]
+export const CLI_ARGV = [process.execPath, '--disable-sigusr1', '--', MAIN]
 
 export interface BackgroundNode {
   pid: number
@@ -48,48 +48,49 @@ export interface BackgroundNode {
 }
 
 /**
- * Runs `swarm start` with these flags as a process of its own, with its output in a log file, and waits until it is ready.
- * @param command the command `swarm`. Default: this one
- * @throws CliError with the end of the log if the process ends before that
+ * Runs `swarm start` with these flags as a detached process that writes to a log file, and waits until the node is
+ * ready.
+ * @param command the argv that runs `swarm`. Default: this CLI
+ * @throws CliError with the tail of the log if the process exits first
  */
 export async function startInBackground(
   dataDir: string,
   flags: readonly string[],
   env: NodeJS.ProcessEnv,
-  command: readonly string[] = PROGRAM
+  command: readonly string[] = CLI_ARGV
 ): Promise<BackgroundNode> {
-  const [program = '', ...words] = withHostMounts(command)
+  const [program = '', ...programArgs] = withHostMounts(command)
   const logFile = backgroundLog(dataDir)
-  const fail = (what: string, cause: Error): never => {
-    const message = `the data directory ${dataDir} cannot be ${what} (${cause.message})`
+  const fail = (verb: string, cause: Error): never => {
+    const message = `the data directory ${dataDir} cannot be ${verb} (${cause.message})`
     throw internalError('ERR_NODE_START', message, 'choose another with --data-dir', { cause })
   }
   checkDisk(dataDir)
   await makeFolder(dataDir, 0o700).catch((cause: Error) => fail('created', cause))
-  // The TypeScript client comes here without the protection of `no-links.ts`.
+  // The TypeScript client calls this without the symlink protection of `no-links.ts`.
   const { O_APPEND, O_CREAT, O_NOFOLLOW, O_WRONLY } = constants
-  const how = O_WRONLY | O_APPEND | O_CREAT | (hasRootSettings(dataDir) ? O_NOFOLLOW : 0)
-  const log = await open(logFile, how, 0o600).catch((cause: Error) => fail('written', cause))
+  const openFlags = O_WRONLY | O_APPEND | O_CREAT | (hasRootSettings(dataDir) ? O_NOFOLLOW : 0)
+  const log = await open(logFile, openFlags, 0o600).catch((cause: Error) => fail('written', cause))
   const { size: earlierBytes } = await log.stat()
-  const child = spawn(program, [...words, 'start', '--data-dir', dataDir, ...flags], {
+  const child = spawn(program, [...programArgs, 'start', '--data-dir', dataDir, ...flags], {
     detached: true,
     env,
     stdio: ['ignore', log.fd, log.fd, 'ipc']
   })
-  // The child can end while the log is being closed, so the listeners come first.
+  // The child can exit while the log is being closed, so attach the listeners first.
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   child.on('message', ({ socket }: { socket?: string }) => {
     if (socket === undefined) return resolve()
-    const isOver = async (): Promise<boolean> =>
+    const hasStartedOrExited = async (): Promise<boolean> =>
       (child.exitCode ?? child.signalCode) !== null || (await isAlive(socket))
-    const late = internalError(
+    const timeoutError = internalError(
       'ERR_NODE_START',
       `the node (pid ${child.pid}) is not responding`,
       `see its log: ${logFile}`
     )
-    until(isOver, CONFINED_START_MS, POLL_MS).then((isInTime) => {
+    until(hasStartedOrExited, CONFINED_START_MS, POLL_MS).then((isInTime) => {
       child.unref()
-      return isInTime ? resolve() : reject(late)
+      return isInTime ? resolve() : reject(timeoutError)
     }, reject)
   })
   child.on('error', reject)
@@ -102,16 +103,16 @@ export async function startInBackground(
 }
 
 /** @param earlierBytes the size of the log before this start */
-function startError(logFile: string, earlierBytes: number, end: string | number | null): CliError {
+function startError(logFile: string, earlierBytes: number, exitStatus: string | number | null): CliError {
   const log = readFileSync(logFile)
   // The node rotates an oversized log at startup.
-  const own = log.subarray(log.length < earlierBytes ? 0 : earlierBytes)
-  const lines = own.toString().trimEnd().split('\n').slice(-SHOWN_LINES)
+  const currentRunLog = log.subarray(log.length < earlierBytes ? 0 : earlierBytes)
+  const lines = currentRunLog.toString().trimEnd().split('\n').slice(-LOG_TAIL_LINES)
   if (lines.join('') === '') {
-    const message = `the node failed to start and exited with ${end}, and logged nothing`
+    const message = `the node failed to start and exited with ${exitStatus}, and logged nothing`
     return internalError('ERR_NODE_START', message, `is the disk full? See: df -h ${logFile}`)
   }
-  const message = `the node failed to start and exited with ${end}; the end of its log:\n${lines.map((line) => `  ${line}`).join('\n')}`
+  const message = `the node failed to start and exited with ${exitStatus}; the end of its log:\n${lines.map((line) => `  ${line}`).join('\n')}`
   return internalError('ERR_NODE_START', message, `full log: ${logFile}`)
 }
 
@@ -120,60 +121,69 @@ export function notifyReady(): void {
   process.send?.('ready', () => {})
 }
 
-/** The channel does not survive the execve into the monitor, so the parent is told to wait for the socket instead. */
+/**
+ * The IPC channel does not survive the execve into the confinement monitor, so this tells the parent to wait for the
+ * socket instead.
+ */
 export async function notifyStarting(socket: string): Promise<void> {
   if (process.connected) await new Promise((resolve) => process.send?.({ socket }, resolve))
 }
 
-/** Connects to the node. If none runs, starts one in the background, which offers this machine only if the caller wants that. */
+/**
+ * Connects to the node. If none is running, starts one in the background, which is a provider only if `offers` is set.
+ */
 export async function ensureNode(
-  place: NodePlace,
+  nodeLocation: NodeLocation,
   { flags, output, env }: Pick<Invocation<object>, 'flags' | 'output' | 'env'>,
-  { offers = false, program = PROGRAM }: { offers?: boolean; program?: readonly string[] } = {}
+  { offers = false, program = CLI_ARGV }: { offers?: boolean; program?: readonly string[] } = {}
 ): Promise<ApiClient> {
-  if (await isAlive(place.socket)) return apiClient(place.socket, noteOtherVersion)
-  checkOwnership(place.dataDir)
+  if (await isAlive(nodeLocation.socket)) return apiClient(nodeLocation.socket, noteOtherVersion)
+  checkOwnership(nodeLocation.dataDir)
   const { err } = output
   err.line(`no node is running; starting one in the background${offers ? '' : ', which only requests jobs'}`)
-  const steps = createSteps(err, Date.now())
-  steps.now('starting the node')
+  const progress = createSteps(err, Date.now())
+  progress.now('starting the node')
   // A provider on this machine may want the default port. A requester can use any.
-  const listen = place.sources.listen === 'default' ? ['--listen', '/ip4/0.0.0.0/tcp/0'] : []
-  const more = [
+  const listen = nodeLocation.sources.listen === 'default' ? ['--listen', '/ip4/0.0.0.0/tcp/0'] : []
+  const startFlags = [
     ...(offers ? [] : ['--no-offer', ...listen]),
     ...(flags.apiSocket === undefined ? [] : ['--api-socket', flags.apiSocket])
   ]
-  const start = async () => await startInBackground(place.dataDir, more, env, program)
+  const start = async () => await startInBackground(nodeLocation.dataDir, startFlags, env, program)
   const started = await start()
     .catch(async (error: unknown) => {
       // A node that another command just started, or one that is shutting down, may hold the data directory's lock.
-      const holder = holderOf(place.dataDir)
-      if (holder !== undefined) steps.now(`waiting for the node with pid ${holder}, which is starting or stopping`)
-      const isFree = (): boolean => holderOf(place.dataDir) === undefined
-      const waitMs = holder === undefined ? UNSEEN_START_MS : OTHER_START_MS
-      await until(async () => (holder !== undefined && isFree()) || (await isAlive(place.socket)), waitMs, POLL_MS)
-      if (await isAlive(place.socket)) return undefined
+      const holder = holderOf(nodeLocation.dataDir)
+      if (holder !== undefined) progress.now(`waiting for the node with pid ${holder}, which is starting or stopping`)
+      const isFree = (): boolean => holderOf(nodeLocation.dataDir) === undefined
+      const waitMs = holder === undefined ? UNKNOWN_HOLDER_WAIT_MS : LOCK_HOLDER_WAIT_MS
+      await until(
+        async () => (holder !== undefined && isFree()) || (await isAlive(nodeLocation.socket)),
+        waitMs,
+        POLL_MS
+      )
+      if (await isAlive(nodeLocation.socket)) return undefined
       if (isFree()) return await start()
       throw error
     })
-    .finally(steps.close)
-  if (started === undefined) return apiClient(place.socket)
+    .finally(progress.close)
+  if (started === undefined) return apiClient(nodeLocation.socket)
   const { pid, logFile } = started
   err.line(
     err.colors.dim(
-      `  node started (pid ${pid}, log ${logFile}); it keeps running for later jobs; stop it with: swarm stop${placeFlags(flags)}`
+      `  node started (pid ${pid}, log ${logFile}); it keeps running for later jobs; stop it with: swarm stop${nodeSelectionFlags(flags)}`
     )
   )
-  return apiClient(place.socket)
+  return apiClient(nodeLocation.socket)
 }
 
 /**
  * Waits until a newly started node sees a provider, because a job without providers fails immediately. Does not wait if
  * the node has no peers and no way to discover any.
  */
-export async function waitForProviders(client: ApiClient, { config }: NodePlace, err: Sink): Promise<void> {
-  const { peers } = await answer(client.peers.$get())
-  const { network, networkMark } = await answer(client.status.$get())
+export async function waitForProviders(client: ApiClient, { config }: NodeLocation, err: Sink): Promise<void> {
+  const { peers } = await responseJson(client.peers.$get())
+  const { network, networkMark } = await responseJson(client.status.$get())
   const isPublic = config.publicDht && (network === OPEN_NETWORK || networkMark !== undefined)
   if (peers.length === 0 && config.bootstrap.length === 0 && !config.mdns && !isPublic) return
   // DHT servers see the query, and must not learn what a restricted job needs.
@@ -182,7 +192,7 @@ export async function waitForProviders(client: ApiClient, { config }: NodePlace,
     client,
     err,
     async ({ connectedPeers }) =>
-      connectedPeers > 0 && (await answer(client.providers.search.$post({ json: { needs, limit: 1 } }))).seen > 0
+      connectedPeers > 0 && (await responseJson(client.providers.search.$post({ json: { needs, limit: 1 } }))).seen > 0
   )
 }
 
@@ -190,11 +200,11 @@ export async function waitForProviders(client: ApiClient, { config }: NodePlace,
  * Waits until a newly started node knows its reachability, because an invitation contains its addresses. A node without
  * peers or bootstrap nodes has only its local addresses, so there is nothing to wait for.
  */
-export async function waitForAddresses(client: ApiClient, { config }: NodePlace, err: Sink): Promise<void> {
-  const { peers } = await answer(client.peers.$get())
+export async function waitForAddresses(client: ApiClient, { config }: NodeLocation, err: Sink): Promise<void> {
+  const { peers } = await responseJson(client.peers.$get())
   if (peers.length === 0 && config.bootstrap.length === 0) return
-  const isOpen = [ReachKind.unknown, ReachKind.unreached] as string[]
-  await whileJoining(client, err, ({ reach }) => reach === undefined || !isOpen.includes(reach.kind))
+  const pendingKinds = [ReachKind.unknown, ReachKind.unreached] as string[]
+  await whileJoining(client, err, ({ reach }) => reach === undefined || !pendingKinds.includes(reach.kind))
 }
 
 /** Waits until a newly started node has connected to a peer. */
@@ -202,22 +212,22 @@ export async function waitForMembers(client: ApiClient, err: Sink): Promise<void
   await whileJoining(client, err, ({ connectedPeers }) => connectedPeers > 0)
 }
 
-/** Polls the node's status until `isEnough` holds or the node has been up for `JOIN_MS`. */
+/** Polls the node's status until `isReady` holds or the node has been up for `JOIN_MS`. */
 async function whileJoining(
   client: ApiClient,
   err: Sink,
-  isEnough: (status: NodeStatus) => Promise<boolean> | boolean
+  isReady: (status: NodeStatus) => Promise<boolean> | boolean
 ): Promise<void> {
-  const steps = createSteps(err, Date.now())
+  const progress = createSteps(err, Date.now())
   try {
     for (;;) {
-      const status = await answer(client.status.$get())
+      const status = await responseJson(client.status.$get())
       if (Date.now() - status.startedAt > JOIN_MS) return
-      steps.now('joining the network')
-      if (await isEnough(status)) return
+      progress.now('joining the network')
+      if (await isReady(status)) return
       await new Promise((resolve) => setTimeout(resolve, POLL_MS))
     }
   } finally {
-    steps.close()
+    progress.close()
   }
 }

@@ -1,4 +1,4 @@
-/** Unlike `swarm run`, the commands of workloads do not wait for deletions, so they say what `--forget` covers. */
+/** Explains what `--forget` covers. Unlike `swarm run`, workload commands do not wait for the deletions. */
 import type { Sink } from '../terminal/output.ts'
 import type { Outgoing } from './strangers.ts'
 

@@ -1,4 +1,7 @@
-/** What users have to know of the hubs and registries that their models and images come from. */
+/**
+ * Passes the user's credentials for model hubs and image registries to the node, and prints notices about models,
+ * images and apt packages.
+ */
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import { isAbsolute } from 'node:path'
 import type { Config } from '../../core/config/index.ts'
@@ -15,10 +18,13 @@ import type { Submission } from '../submit/job/submission.ts'
 import { isUrl } from '../../files/buckets/address.ts'
 import { giveBucketLogin } from './bucket-login.ts'
 
-/** What a job takes from elsewhere. */
-type Fetched = Pick<Submission, 'data' | 'image' | 'apt' | 'uploadTo'>
+/** The fields of a job that refer to external sources or destinations. */
+type ExternalSources = Pick<Submission, 'data' | 'image' | 'apt' | 'uploadTo'>
 
-/** Events that say why a list of files takes longer: the words before their text, and the field that has it. */
+/**
+ * Events that explain why listing a model's or an image's files is slow. Each maps to the label to print, and the event
+ * field that holds the text.
+ */
 const DELAY_EVENTS: Readonly<Record<string, [word: string, field: string]>> = {
   'submission:waiting': ['waiting', 'reason'],
   'model:waiting': ['waiting', 'reason'],
@@ -27,13 +33,14 @@ const DELAY_EVENTS: Readonly<Record<string, [word: string, field: string]>> = {
 }
 
 /**
- * Does `work`, in which the node lists models and images, and says when a busy server keeps it waiting. The node gets the
- * token and the login with which the person reads gated models and private images, since it may run as somebody else.
+ * Runs `work`, a request in which the node lists the files of models and images, and reports delays such as a busy
+ * server. First sends the user's credentials for gated models and private images, since the node may run as another
+ * user.
  */
 export async function withHubNotices<T>(
   client: ApiClient,
-  { data = [], image, apt, uploadTo }: Fetched,
-  say: (text: string) => void,
+  { data = [], image, apt, uploadTo }: ExternalSources,
+  print: (text: string) => void,
   work: () => Promise<T>,
   env: NodeJS.ProcessEnv = process.env
 ): Promise<T> {
@@ -41,23 +48,23 @@ export async function withHubNotices<T>(
   const hasModels = data.some(({ path = '' }) => isHubAddress(path))
   const hasUrls = data.some(({ path = '' }) => isUrl(path))
   if (!hasModels && !hasUrls && image === undefined && apt === undefined) return await work()
-  if (hasModels) await giveToken(client, data, env)
-  const problem = image === undefined ? undefined : await giveLogin(client, image, env)
-  const over = new AbortController()
-  void follow(client, over.signal, say)
+  if (hasModels) await sendHubToken(client, data, env)
+  const problem = image === undefined ? undefined : await sendRegistryLogin(client, image, env)
+  const finished = new AbortController()
+  void printDelayEvents(client, finished.signal, print)
   try {
     return await work()
   } catch (error) {
-    // The node names only a helper that failed for itself, and it may have other helpers than the person.
+    // The node reports only failures of its own credential helpers, which may differ from the user's.
     const wantsLogin = error instanceof Error && error.message.includes('`docker login ')
     if (wantsLogin && problem !== undefined && !error.message.includes(problem)) error.message += `. ${problem}`
     throw error
   } finally {
-    over.abort()
+    finished.abort()
   }
 }
 
-async function giveToken(
+async function sendHubToken(
   client: ApiClient,
   data: readonly { hub?: string | undefined }[],
   env: NodeJS.ProcessEnv
@@ -65,12 +72,16 @@ async function giveToken(
   const token = personalToken(env)
   if (token === undefined) return
   const hub = data.find((set) => set.hub !== undefined)?.hub
-  // An older node does not know this, and says itself that a model is gated.
+  // An older node lacks this route, and reports a gated model itself.
   await client.data['hub-token'].$put({ json: { token, ...(hub === undefined ? {} : { hub }) } }).catch(() => {})
 }
 
-/** Resolves with the problem of a credential helper that does not work. */
-async function giveLogin(client: ApiClient, image: string, env: NodeJS.ProcessEnv): Promise<string | undefined> {
+/** Sends the user's registry login to the node. Returns the error message of a failing credential helper, if any. */
+async function sendRegistryLogin(
+  client: ApiClient,
+  image: string,
+  env: NodeJS.ProcessEnv
+): Promise<string | undefined> {
   if (isAbsolute(image)) return undefined
   const { findLogin, loginText } = await import('../../files/images/login.ts')
   const problems: string[] = []
@@ -80,15 +91,15 @@ async function giveLogin(client: ApiClient, image: string, env: NodeJS.ProcessEn
   return problems.at(-1)
 }
 
-async function follow(client: ApiClient, signal: AbortSignal, say: (text: string) => void): Promise<void> {
+async function printDelayEvents(client: ApiClient, signal: AbortSignal, print: (text: string) => void): Promise<void> {
   try {
     const events = serverEvents<LogEvent>(client.events.$get({ query: {} }, { init: { signal } }))
     for await (const event of events) {
-      const [word, field = ''] = DELAY_EVENTS[event.event] ?? []
-      if (word !== undefined) say(`${word}: ${plain(String(event[field]))}`)
+      const [label, field = ''] = DELAY_EVENTS[event.event] ?? []
+      if (label !== undefined) print(`${label}: ${plain(String(event[field]))}`)
     }
   } catch {
-    // The work is over, or its own request says why the node does not answer.
+    // Either `work` has finished, or its own request will report why the node is not responding.
   }
 }
 
@@ -96,9 +107,9 @@ async function follow(client: ApiClient, signal: AbortSignal, say: (text: string
 const DIGEST_CHARS = 19
 
 /**
- * Says which image the job got.
- * @param image absent if the node is older than this program
- * @param ray the version that the user says the image has
+ * Prints the image that the job uses.
+ * @param image undefined if the node is older than this CLI
+ * @param ray the Ray version that the user declared for the image
  */
 export function printImage(err: Sink, image: SubmittedImage | undefined, ray: string): void {
   if (image === undefined) return
@@ -111,14 +122,17 @@ export function printImage(err: Sink, image: SubmittedImage | undefined, ray: st
     printDetail(err, 'the image is private, and the providers of this job can read all of it')
 }
 
-/** Says which packages of Debian the job got. */
+/** Prints the Debian packages that the job uses. */
 export function printApt(err: Sink, apt: SubmittedPackages | undefined): void {
   if (apt === undefined) return
-  const more = apt.count === 1 ? '' : `${count(apt.count, 'package')} including dependencies, `
-  printDetail(err, `${plain(apt.name)}: ${more}${bytes(apt.sizeBytes)}`)
+  const countText = apt.count === 1 ? '' : `${count(apt.count, 'package')} including dependencies, `
+  printDetail(err, `${plain(apt.name)}: ${countText}${bytes(apt.sizeBytes)}`)
 }
 
-/** Debian installs Python modules for its own Python, and jobs have an environment without them. */
+/**
+ * Warns about `python3-*` packages: Debian installs them for the system Python, so the job's environment cannot import
+ * them.
+ */
 export function warnOfAptModules(err: Sink, apt: SubmittedPackages | undefined): void {
   const names = apt?.name.match(/(?<=^|, )python3-(?!(?:dev|venv|pip)(?:[ ,]|$))[\w.+-]+/g) ?? []
   if (names.length > 0)
@@ -128,8 +142,8 @@ export function warnOfAptModules(err: Sink, apt: SubmittedPackages | undefined):
     )
 }
 
-/** Says how providers get models from a hub that only the user may be able to use. */
-export function printHubs(err: Sink, data: Fetched['data'] = [], { modelHub }: Pick<Config, 'modelHub'>): void {
+/** Explains how providers get models from a hub that perhaps only the user can access. */
+export function printHubs(err: Sink, data: ExternalSources['data'] = [], { modelHub }: Pick<Config, 'modelHub'>): void {
   for (const { name, hub = '' } of data)
     if (hub !== '' && modelHub === undefined)
       printDetail(
@@ -138,24 +152,24 @@ export function printHubs(err: Sink, data: Fetched['data'] = [], { modelHub }: P
       )
 }
 
-/** Says where a model that the program loads by name may differ from a local run. */
+/** Points out where loading a model by name behaves differently from a local run. */
 export function printModelsByName(
   err: Sink,
   { data = [], env = {}, needs }: Partial<Pick<Submission, 'data' | 'env'>> & { needs?: Partial<Submission['needs']> },
-  shell: NodeJS.ProcessEnv = process.env
+  shellEnv: NodeJS.ProcessEnv = process.env
 ): void {
   if (needs?.egress === 'internet' || 'HF_ENDPOINT' in env) return
-  const named = data.flatMap(({ path = '' }) => (isHubAddress(path) ? [parseHubAddress(path)] : []))
-  for (const { repository, revision } of named)
-    if (revision !== 'main' && named.every((other) => other.repository !== repository || other.revision === revision))
+  const models = data.flatMap(({ path = '' }) => (isHubAddress(path) ? [parseHubAddress(path)] : []))
+  for (const { repository, revision } of models)
+    if (revision !== 'main' && models.every((other) => other.repository !== repository || other.revision === revision))
       printDetail(err, `loading ${repository} by name also gives revision ${revision}`)
-  if (named.length > 0) return
+  if (models.length > 0) return
   if ('HF_TOKEN' in env)
     printDetail(
       err,
       'HF_TOKEN has no effect without egress: for a gated or private model, use --data NAME=hf:OWNER/MODEL'
     )
-  if (shell['HF_ENDPOINT'])
+  if (shellEnv['HF_ENDPOINT'])
     printDetail(
       err,
       "models loaded by name come from the provider's hub: for your HF_ENDPOINT, use --data NAME=hf:OWNER/MODEL"

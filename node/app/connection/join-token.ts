@@ -14,7 +14,7 @@ import { makeFolderSync } from '../../core/disk/folder.ts'
 import { readTextFile, TextFileError } from '../../core/disk/text-file.ts'
 import { checkDisk } from '../../core/disk/unwritable.ts'
 import { knownNetwork } from '../../core/networks/networks.ts'
-import { readToken, TOKEN_BEGINNING } from '../../jobs/tokens/token.ts'
+import { readToken, JOIN_TOKEN_PREFIX } from '../../jobs/tokens/token.ts'
 import { UsageError } from '../command/errors.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type Sink, warn } from '../terminal/output.ts'
@@ -25,16 +25,16 @@ const SHARED_WITH_JOBS = /^\/(?:etc|usr|opt|dev\/shm)\//
 /** Returns whether the token changed the settings. @throws UsageError */
 export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv, err: Sink): Promise<boolean> {
   const { dataDir, offer } = loaded.config
-  const text = givenText(loaded, env)
+  const text = joinTokenFromEnv(loaded, env)
   if (text === undefined) return false
   delete env[TOKEN_VARIABLE]
   delete env[TOKEN_FILE_VARIABLE]
-  eraseStartVariable(TOKEN_VARIABLE)
+  eraseFromProcEnviron(TOKEN_VARIABLE)
   const token = readToken(text)
   if (token === undefined)
     throw new UsageError(
       'the join token is incomplete or mistyped',
-      `copy the whole line that \`swarm token create\` printed, which starts with ${TOKEN_BEGINNING}`
+      `copy the whole line that \`swarm token create\` printed, which starts with ${JOIN_TOKEN_PREFIX}`
     )
   if (!offer || token.owner === (await ownPeer(dataDir))) {
     warn(err, `the join token is ignored, because this node ${offer ? 'created it' : 'is not offered'}`)
@@ -42,7 +42,8 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
   }
   checkNetwork(token, loaded)
   const saved = readMembership(dataDir)
-  // A machine that was rejected after joining has neither roster nor key, and retries the token.
+  // The token is already applied, unless the machine was rejected after joining. Then it has neither the member roster
+  // nor the key, and retries the token.
   if (saved?.token === token.token && (saved.roster ?? saved.key) !== undefined) return false
   checkDisk(dataDir)
   makeFolderSync(dataDir, 0o700)
@@ -59,13 +60,14 @@ export async function setUpIfFresh(config: Config, err: Sink): Promise<void> {
   await (await import('../setup/setup.ts')).setUp(config)
 }
 
-export function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | undefined {
-  const { [TOKEN_VARIABLE]: text = '', [TOKEN_FILE_VARIABLE]: named = '' } = env
-  if (named === '') return text === '' ? undefined : text
+/** Reads the join token from its environment variable or token file. Undefined if there is none. @throws UsageError */
+export function joinTokenFromEnv({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | undefined {
+  const { [TOKEN_VARIABLE]: text = '', [TOKEN_FILE_VARIABLE]: tokenFilePath = '' } = env
+  if (tokenFilePath === '') return text === '' ? undefined : text
   if (text !== '') throw new UsageError(`both ${TOKEN_VARIABLE} and ${TOKEN_FILE_VARIABLE} are set`, 'unset one')
-  if (named.startsWith(TOKEN_BEGINNING) && !existsSync(named))
+  if (tokenFilePath.startsWith(JOIN_TOKEN_PREFIX) && !existsSync(tokenFilePath))
     throw new UsageError(`${TOKEN_FILE_VARIABLE} takes the path of a file`, `put a token into ${TOKEN_VARIABLE}`)
-  const file = expandPath(named, env)
+  const file = expandPath(tokenFilePath, env)
   // The user may have deleted the token file after the first start.
   if (!existsSync(file) && readMembership(config.dataDir) !== undefined) return undefined
   let content: string
@@ -82,28 +84,29 @@ export function givenText({ config }: LoadedConfig, env: NodeJS.ProcessEnv): str
     )
   }
   if (!statSync(file).isFile()) return content
-  const real = realpathSync(file)
-  const exposed = `jobs could read the join token in ${plain(file)}`
-  if (config.sandbox !== 'full' && SHARED_WITH_JOBS.test(real))
-    throw new UsageError(exposed, 'move it to /run/secrets or to your home directory')
+  const realPath = realpathSync(file)
+  const exposedMessage = `jobs could read the join token in ${plain(file)}`
+  if (config.sandbox !== 'full' && SHARED_WITH_JOBS.test(realPath))
+    throw new UsageError(exposedMessage, 'move it to /run/secrets or to your home directory')
   // A rootless pod cannot chmod its secret. Nor would that help, since its jobs run as the same user.
-  const isGivenByRoot = process.geteuid?.() !== 0 && statSync(real).uid === 0
-  if (!isGivenByRoot && isOpenToOthers(real))
+  const isRootOwnedSecret = process.geteuid?.() !== 0 && statSync(realPath).uid === 0
+  if (!isRootOwnedSecret && isWorldAccessible(realPath))
     throw new UsageError(
-      exposed,
+      exposedMessage,
       `make it private: chmod 600 ${shellWord(plain(file))} (in Kubernetes: defaultMode: 0400)`
     )
   return content
 }
 
-function isOpenToOthers(path: string, right = 0o004): boolean {
-  return (statSync(path).mode & right) !== 0 && (path === '/' || isOpenToOthers(dirname(path), 0o001))
+function isWorldAccessible(path: string, permissionBit = 0o004): boolean {
+  return (statSync(path).mode & permissionBit) !== 0 && (path === '/' || isWorldAccessible(dirname(path), 0o001))
 }
 
 function checkNetwork({ network, secret }: Membership, { config, sources }: LoadedConfig): void {
-  const known = knownNetwork(config.dataDir, network)
+  const savedNetwork = knownNetwork(config.dataDir, network)
   const isOtherName = sources.network !== 'default' && config.network !== network
-  if (!isOtherName && (known === undefined || Buffer.from(known.secret).toString('base64url') === secret)) return
+  if (!isOtherName && (savedNetwork === undefined || Buffer.from(savedNetwork.secret).toString('base64url') === secret))
+    return
   throw new UsageError(
     `the join token is for the network ${plain(network)}, but this node is in ${isOtherName ? config.network : 'another one with that name'}`,
     isOtherName && sources.network !== 'file'
@@ -118,17 +121,20 @@ async function ownPeer(dataDir: string): Promise<string | undefined> {
   return (await import('../../network/p2p/identity.ts')).loadOrCreateIdentity(file).peer
 }
 
-/** Linux shows the variables that a process started with in /proc/PID/environ, even deleted ones, until they are overwritten. */
-function eraseStartVariable(name: string): void {
+/**
+ * Overwrites a variable in /proc/PID/environ, where Linux keeps a process's initial environment even after a variable
+ * is deleted.
+ */
+function eraseFromProcEnviron(name: string): void {
   try {
-    const found = new RegExp(`(?<=^|\0)${name}=[^\0]*`).exec(readFileSync('/proc/self/environ', 'latin1'))
-    if (found === null) return
-    // env_start is field 50 in proc_pid_stat(5), and the name in brackets is field 2.
+    const match = new RegExp(`(?<=^|\0)${name}=[^\0]*`).exec(readFileSync('/proc/self/environ', 'latin1'))
+    if (match === null) return
+    // env_start is field 50 in proc_pid_stat(5), and the command name in parentheses is field 2.
     const start = Number(readFileSync('/proc/self/stat', 'latin1').split(') ').at(-1)?.split(' ')[47])
     if (!Number.isSafeInteger(start) || start === 0) return
     const memory = openSync('/proc/self/mem', 'r+')
     try {
-      writeSync(memory, Buffer.alloc(found[0].length), 0, found[0].length, start + found.index)
+      writeSync(memory, Buffer.alloc(match[0].length), 0, match[0].length, start + match.index)
     } finally {
       closeSync(memory)
     }

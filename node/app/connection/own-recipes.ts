@@ -1,6 +1,7 @@
 /**
- * `swarm job again` reads the files and variables that a job's recipe names, and gets that recipe from the node. A confined
- * node could name any of root's, so root keeps a digest of each recipe that it has sent.
+ * A job's recipe is the flags, command and job file that it was submitted with. `swarm job again` gets the recipe from
+ * the node, and reads the files and variables that it names. A confined node could forge a recipe that names any of
+ * root's files, so root keeps a digest of each recipe that it has sent.
  */
 import { createHash } from 'node:crypto'
 import { appendFileSync } from 'node:fs'
@@ -10,7 +11,7 @@ import { readText } from '../../machine/privileged/host/read.ts'
 import { UsageError } from '../command/errors.ts'
 import { dataDirs } from '../../core/disk/node-written.ts'
 import type { EarlierSubmission } from '../../jobs/job.ts'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import type { Caller } from '../submit/earlier-variables.ts'
 import type { RunFlags } from '../submit/job/submission.ts'
@@ -24,29 +25,32 @@ interface Recipe {
 const digestsFile = (dataDir: string): string => join(dataDir, 'host', 'recipes.txt')
 
 function digestOf(job: string, { flags, command, jobFile }: Recipe): string {
-  const given = Object.entries(flags).filter(([, value]) => value !== undefined)
+  const definedFlags = Object.entries(flags).filter(([, value]) => value !== undefined)
   return createHash('sha256')
-    .update(JSON.stringify([job, given.sort(([a], [b]) => (a < b ? -1 : 1)), command, jobFile]))
+    .update(JSON.stringify([job, definedFlags.sort(([a], [b]) => (a < b ? -1 : 1)), command, jobFile]))
     .digest('base64url')
 }
 
-export function noteRecipe(dataDir: string, job: string, recipe: Recipe): void {
+export function recordRecipe(dataDir: string, job: string, recipe: Recipe): void {
   if (!hasRootSettings(dataDir)) return
   try {
     appendFileSync(digestsFile(dataDir), `${digestOf(job, recipe)}\n`, { mode: 0o600 })
   } catch {
-    // The job runs already. Repeating it is refused, with the next step.
+    // The job is already running, so do not fail. Repeating it will be refused with a hint.
   }
 }
 
-/** A job's recipe, for callers that read what it names. @throws UsageError if a confined node may have made it up */
-export async function ownRecipe(client: ApiClient, job: string): Promise<EarlierSubmission> {
-  const recipe = await answer(client.jobs[':job'].submission.$get({ param: { job } }))
+/**
+ * Fetches and verifies a job's recipe, for callers that read the files it names. @throws UsageError if a confined node
+ * may have forged it
+ */
+export async function verifiedRecipe(client: ApiClient, job: string): Promise<EarlierSubmission> {
+  const recipe = await responseJson(client.jobs[':job'].submission.$get({ param: { job } }))
   for (const dataDir of dataDirs.values()) checkRecipe(dataDir, job, recipe)
   return recipe
 }
 
-/** The user of a command that repeats or resumes a job. */
+/** Describes the flags and environment of the command that repeats or resumes a job. */
 export function callerOf(
   client: ApiClient,
   job: string,
@@ -57,7 +61,7 @@ export function callerOf(
     typed: flags,
     own: env,
     match: async (hashes) =>
-      (await answer(client.jobs[':job'].variables.match.$post({ param: { job }, json: { hashes } }))).hashes,
+      (await responseJson(client.jobs[':job'].variables.match.$post({ param: { job }, json: { hashes } }))).hashes,
     distrustsNode: [...dataDirs.values()].some((dataDir) => hasRootSettings(dataDir)),
     commandWith
   }

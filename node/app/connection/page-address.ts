@@ -9,6 +9,9 @@ export function forBrowser({ url, page }: Pick<PageAddress, 'url'> & Partial<Pag
 }
 
 /** A terminal gets the browser URL. A pipe gets the plain one, since few programs resolve subdomains of localhost. */
-export function printed({ isTerminal }: Pick<Sink, 'isTerminal'>, address: Parameters<typeof forBrowser>[0]): string {
+export function urlForOutput(
+  { isTerminal }: Pick<Sink, 'isTerminal'>,
+  address: Parameters<typeof forBrowser>[0]
+): string {
   return isTerminal ? forBrowser(address) : address.url
 }

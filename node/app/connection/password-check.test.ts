@@ -3,12 +3,12 @@ import { utimes } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { SETTLE_MS, settledAt, stampOf } from '../../files/archive/pack-cache.ts'
+import { SETTLE_MS, createSettledCheck, stampOf } from '../../files/archive/pack-cache.ts'
 import { checkForPasswords } from './password-check.ts'
 
 const HARMLESS = 'url = "https://example.org/anna/s3cr3tvalue"'
 const SECRET = 'url = "https://anna:s3cr3tvalue@example.org"'
-const hasStamps = settledAt(Infinity)(tmpdir(), statSync(tmpdir()))
+const hasStamps = createSettledCheck(Infinity)(tmpdir(), statSync(tmpdir()))
 const check = hasStamps ? test : test.skip
 
 check(

@@ -16,13 +16,13 @@ export async function checkForPasswords(
   without: readonly string[],
   { env = process.env, nowAt = Date.now() }: { env?: NodeJS.ProcessEnv; nowAt?: number } = {}
 ): Promise<string[]> {
-  // The node reports what cannot be packed.
+  // Ignore errors here: the node reports files that cannot be packed.
   const selection = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without }).catch(() => undefined)
-  // Another version may look for other secrets.
-  const cached = new CacheEntry('password-checks', [resolve(dir), swarmVersion()], CleanFiles, env)
-  const before = (await cached.read()) ?? []
-  const clean = new Map(before)
+  // The version is part of the cache key, because another version may look for other secrets.
+  const cache = new CacheEntry('password-checks', [resolve(dir), swarmVersion()], CleanFiles, env)
+  const previouslyClean = (await cache.read()) ?? []
+  const clean = new Map(previouslyClean)
   const warnings = await passwordWarnings(dir, selection?.entries ?? [], { clean, nowAt })
-  if (!isDeepStrictEqual([...clean], before)) await cached.write([...clean])
+  if (!isDeepStrictEqual([...clean], previouslyClean)) await cache.write([...clean])
   return warnings
 }

@@ -1,49 +1,56 @@
 /** Resolves a job by its id, an id prefix or its name. */
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { connectTo } from './connect.ts'
 import { UsageError } from '../command/errors.ts'
 
 /** The shortest id prefix: `j-` and two digits. */
-const MIN_PREFIX = 4
+const MIN_PREFIX_LENGTH = 4
 
-/** Ids from the node end up in paths and shell commands, so a confined node must not choose their form. */
+/**
+ * IDs from the node end up in paths and shell commands, so their format is validated: a confined node is not trusted.
+ */
 export function isJobId(text: string): boolean {
   return /^j-[0-9a-f]{16}$/.test(text)
 }
 
-/** Connects to the running node, and finds a job there. Default: the one that the first argument names. */
-export async function connectToJob(invocation: Invocation<unknown>, word = invocation.args[0]) {
+/** Connects to the running node and resolves a job, by default the one named by the first argument. */
+export async function connectToJob(invocation: Invocation<unknown>, idOrName = invocation.args[0]) {
   const node = await connectTo(invocation)
-  return { ...node, job: await resolveJob(node.client, word) }
+  return { ...node, job: await resolveJob(node.client, idOrName) }
 }
 
 /** Returns the job's id. A name means the latest job of that name. @throws UsageError if no job or several match */
 export async function resolveJob(client: ApiClient, text: string | undefined): Promise<string> {
-  const word = (text ?? '').normalize()
-  if (isJobId(word)) return word
-  const matching = word.length >= MIN_PREFIX && 'j-'.startsWith(word.slice(0, 2)) ? await byId(client, word) : []
+  const idOrName = (text ?? '').normalize()
+  if (isJobId(idOrName)) return idOrName
+  const matching =
+    idOrName.length >= MIN_PREFIX_LENGTH && 'j-'.startsWith(idOrName.slice(0, 2))
+      ? await findByIdPrefix(client, idOrName)
+      : []
   if (matching.length === 1 && matching[0] !== undefined) return matching[0].job
   if (matching.length > 1)
     throw new UsageError(
-      `${matching.length} job IDs start with '${word}': ${matching.map(({ job }) => job).join(', ')}`
+      `${matching.length} job IDs start with '${idOrName}': ${matching.map(({ job }) => job).join(', ')}`
     )
   const latest = async (filter: { plans?: 'false' } = {}) => {
-    const { jobs } = await answer(client.jobs.$get({ query: { name: word.slice(0, 64), limit: '1', ...filter } }))
+    const { jobs } = await responseJson(
+      client.jobs.$get({ query: { name: idOrName.slice(0, 64), limit: '1', ...filter } })
+    )
     // 0.1.0 nodes ignore the filter and return all jobs.
-    return jobs.find(({ job, name }) => isJobId(job) && name === word)
+    return jobs.find(({ job, name }) => isJobId(job) && name === idOrName)
   }
-  const named = await latest()
+  const latestJob = await latest()
   // Prefer a real job to a later dry run with the same name.
-  if (named?.dryRun === true) return ((await latest({ plans: 'false' })) ?? named).job
-  if (named !== undefined) return named.job
+  if (latestJob?.dryRun === true) return ((await latest({ plans: 'false' })) ?? latestJob).job
+  if (latestJob !== undefined) return latestJob.job
   throw new UsageError(
-    `no job '${word}'`,
+    `no job '${idOrName}'`,
     "`swarm job list` shows this node's jobs; use an ID, an ID prefix, or a name"
   )
 }
 
-async function byId(client: ApiClient, id: string): Promise<Array<{ job: string }>> {
-  const { jobs } = await answer(client.jobs.$get({ query: { id, limit: '10' } }))
+async function findByIdPrefix(client: ApiClient, id: string): Promise<Array<{ job: string }>> {
+  const { jobs } = await responseJson(client.jobs.$get({ query: { id, limit: '10' } }))
   return jobs.filter(({ job }) => isJobId(job) && job.startsWith(id))
 }

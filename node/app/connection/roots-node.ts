@@ -1,4 +1,7 @@
-/** A provider's node runs as root. A command without sudo has another data directory, and so addresses another node. */
+/**
+ * A node that runs as root, as a provider's does. A command run without sudo uses another data directory, and so talks
+ * to another node.
+ */
 import { statSync } from 'node:fs'
 import { asRoot } from '../../core/installation.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
@@ -19,11 +22,14 @@ export function findRootsNode(): RootsNode | undefined {
   if (process.getuid?.() === 0) return undefined
   return [...readText('/proc/net/unix').matchAll(/^(?:\S+ +){7}(\/.*)\/swarm\.sock\.([0-9]+)$/gm)]
     .map(([, dataDir = '', pid]) => ({ pid: Number(pid), dataDir }))
-    .find(isRoots)
+    .find(isOwnedByRoot)
 }
 
-/** With the mount option `hidepid`, processes of other users are invisible. */
-function isRoots({ pid, dataDir }: RootsNode): boolean {
+/**
+ * With the mount option `hidepid`, other users' processes are invisible, so this falls back to comparing the data
+ * directory.
+ */
+function isOwnedByRoot({ pid, dataDir }: RootsNode): boolean {
   try {
     return statSync(`/proc/${pid}`).uid === 0
   } catch {
@@ -31,12 +37,12 @@ function isRoots({ pid, dataDir }: RootsNode): boolean {
   }
 }
 
-/** The command line that reaches root's node. @param words the command without `swarm` */
-export function withSudo({ dataDir }: RootsNode, words = '…'): string {
-  return asRoot(dataDir === ROOTS_DATA_DIR ? words : `${words} --data-dir ${shellWord(plain(dataDir))}`)
+/** The command line that reaches root's node. @param subcommand the command without `swarm` */
+export function withSudo({ dataDir }: RootsNode, subcommand = '…'): string {
+  return asRoot(dataDir === ROOTS_DATA_DIR ? subcommand : `${subcommand} --data-dir ${shellWord(plain(dataDir))}`)
 }
 
 /** The warning that this command does not affect root's node. */
-export function rootsNodeNote(node: RootsNode, words?: string): string {
-  return `root's node is running on this machine (pid ${node.pid}), but without sudo you use a separate node of your own; for root's: ${withSudo(node, words)}`
+export function rootsNodeNote(node: RootsNode, subcommand?: string): string {
+  return `root's node is running on this machine (pid ${node.pid}), but without sudo you use a separate node of your own; for root's: ${withSudo(node, subcommand)}`
 }

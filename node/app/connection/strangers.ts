@@ -1,9 +1,12 @@
-/** Asks or warns before variables and data can go to strangers. Everything that starts jobs calls it before it submits them. */
-import { TYPED } from '../../core/installation.ts'
+/**
+ * Prompts or warns before variables and data can reach strangers: providers that are neither the user's nor a friend's.
+ * Every command that starts jobs calls this before submitting.
+ */
+import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { ANYONE } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { JobContents } from '../http/exposure.ts'
-import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
+import { responseJson, type ApiClient, NodeAnswerError } from '../http/client.ts'
 import { VERSION_HEADER } from '../http/version.ts'
 import type { Invocation } from '../command/command.ts'
 import { CliError, internalError } from '../command/errors.ts'
@@ -13,7 +16,7 @@ import { askAudience } from '../terminal/audience-question.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
 
-const ANSWER_MS = 10 * 60_000
+const PROMPT_TIMEOUT_MS = 10 * 60_000
 
 /** A job that is about to be submitted. */
 export interface Outgoing {
@@ -30,24 +33,25 @@ export interface Outgoing {
 }
 
 /**
- * What strangers may receive, as a sentence. Undefined if nothing, or if the user has chosen.
+ * Returns a sentence that describes what strangers may receive. Undefined if nothing is exposed, or if the user has
+ * already set `only`.
  * @throws CliError if the node would ignore `only`, `forget`, `strict` or `convertedFrom`
  */
 export async function findExposure(client: ApiClient, outgoing: readonly Outgoing[]): Promise<string | undefined> {
-  if (outgoing.some(({ job }) => job.strict === true) && (await isOldNode(client))) throw tooOld('--strict')
+  if (outgoing.some(({ job }) => job.strict === true) && (await isOldNode(client))) throw nodeTooOldError('--strict')
   const isConverted = outgoing.some(({ job }) => job.data?.some(({ convertedFrom }) => convertedFrom !== undefined))
-  if (isConverted && (await isOldNode(client))) throw tooOld('converted examples')
+  if (isConverted && (await isOldNode(client))) throw nodeTooOldError('converted examples')
   const jobs = outgoing.filter(({ job }) => job.only === undefined).map(contentsOf)
   const callerOnly = process.env['SWARM_ONLY'] || undefined
   try {
-    const { warning } = await answer(client.privacy.check.$post({ json: { jobs, callerOnly } }))
+    const { warning } = await responseJson(client.privacy.check.$post({ json: { jobs, callerOnly } }))
     return warning && plain(warning)
   } catch (cause) {
     if (!(cause instanceof NodeAnswerError) || cause.code !== 'ERR_NO_ROUTE') throw cause
-    // Nodes up to 0.3.0 drop the fields that they do not know.
+    // Nodes up to 0.3.0 silently drop unknown fields.
     if (outgoing.every(({ job }) => (job.only ?? callerOnly ?? ANYONE) === ANYONE && job.needs?.forget !== true))
       return undefined
-    throw tooOld('--only and --forget', cause)
+    throw nodeTooOldError('--only and --forget', cause)
   }
 }
 
@@ -58,13 +62,16 @@ async function isOldNode(client: ApiClient): Promise<boolean> {
   return /^(0\.[0-5]\.|$)/.test(status.headers.get(VERSION_HEADER) ?? '')
 }
 
-function tooOld(flags: string, cause?: Error): CliError {
+function nodeTooOldError(flags: string, cause?: Error): CliError {
   const problem = `the running node is too old for ${flags}, so nothing was sent`
-  return internalError('ERR_OLD_NODE', problem, `restart it with this version: ${TYPED.swarm} update`, { cause })
+  return internalError('ERR_OLD_NODE', problem, `restart it with this version: ${SUGGESTED_COMMANDS.swarm} update`, {
+    cause
+  })
 }
 
 function contentsOf({ job, variables, map }: Outgoing): JobContents {
-  // An original file may have a dataset rule. A hub address would pass as public, but the copy may be of a private dataset.
+  // For a converted dataset, check the original file, which may have a privacy rule. A hub address is not used: it
+  // would count as public, although the dataset may be private.
   const data = (job.data ?? []).map(({ name, path, convertedFrom }) => ({
     name,
     path: convertedFrom === undefined || isHubAddress(convertedFrom) ? path : convertedFrom
@@ -73,8 +80,9 @@ function contentsOf({ job, variables, map }: Outgoing): JobContents {
 }
 
 /**
- * Asks at a terminal, and warns elsewhere. Returns the fields to add to the jobs that have no `only`.
- * @throws CliError if the question gets no answer
+ * Asks whose machines may run the jobs, or only warns if it cannot prompt. Returns the fields to add to jobs that have
+ * no `only`.
+ * @throws CliError if the user does not answer the prompt
  */
 export async function chooseAudience(
   client: ApiClient,
@@ -89,13 +97,15 @@ export async function chooseAudience(
     return {}
   }
   err.line(`${capitalised(exposure)}.`)
-  const only = await askAudience(err, 'Whose machines may run this?', ANSWER_MS)
+  const only = await askAudience(err, 'Whose machines may run this?', PROMPT_TIMEOUT_MS)
   if (only === undefined) {
     const hint = 'run the command again with --only mine, friends or anyone'
     throw new CliError(ExitCode.stopped, 'ERR_NO_ANSWER', 'no answer, so nothing was sent', hint)
   }
-  if (await askConsent(err, 'Remember this for all jobs? [y/N]', YES_NO, false, AbortSignal.timeout(ANSWER_MS))) {
-    await answer(client.privacy.$put({ json: { only } }))
+  if (
+    await askConsent(err, 'Remember this for all jobs? [y/N]', YES_NO, false, AbortSignal.timeout(PROMPT_TIMEOUT_MS))
+  ) {
+    await responseJson(client.privacy.$put({ json: { only } }))
     err.line('saved; to change that later: swarm only mine, friends or anyone')
     return {}
   }
@@ -103,29 +113,30 @@ export async function chooseAudience(
   return only === ANYONE ? {} : { only }
 }
 
-/** The warnings to which the user of this command has said yes. */
-const accepted = new Set<string>()
+/** Warnings that the user has already confirmed during this command. */
+const acceptedWarnings = new Set<string>()
 
 export function warnOfUpload(err: Sink, warnings: readonly string[] = []): void {
-  for (const warning of warnings) if (!accepted.has(warning)) warn(err, plain(warning))
+  for (const warning of warnings) if (!acceptedWarnings.has(warning)) warn(err, plain(warning))
 }
 
 /**
- * Asks at a terminal before files with passwords are uploaded. Elsewhere, the node's answer has a warning.
- * @param found warnings that the node's answer will not have
+ * Prompts before uploading files that contain passwords. Without a prompt, the node's response carries the warning
+ * instead.
+ * @param extraWarnings additional warnings that the node's response will not contain
  * @throws CliError unless the user agrees
  */
 export async function confirmSecrets(
   { flags, output }: Pick<Invocation<{ yes?: true; dryRun?: true }>, 'flags' | 'output'>,
   uploads: ReadonlyArray<Pick<Outgoing, 'job'> & { dir: string; without?: readonly string[] | undefined }>,
-  found: readonly string[] = []
+  extraWarnings: readonly string[] = []
 ): Promise<void> {
-  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, found)
+  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, extraWarnings)
   const { checkForPasswords } = await import('./password-check.ts')
-  const warnings = new Set(found)
+  const warnings = new Set(extraWarnings)
   for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
-    const apart = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
-    for (const warning of await checkForPasswords(dir, apart)) warnings.add(warning)
+    const excludedPaths = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
+    for (const warning of await checkForPasswords(dir, excludedPaths)) warnings.add(warning)
   }
   for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {
     const { imageWarnings } = await import('../../files/images/file/build.ts')
@@ -133,12 +144,12 @@ export async function confirmSecrets(
   }
   if (warnings.size === 0) return
   for (const warning of warnings) warn(output.err, plain(warning))
-  if (!(await askConsent(output.err, 'Upload anyway? [y/N]', YES_NO, false, AbortSignal.timeout(ANSWER_MS))))
+  if (!(await askConsent(output.err, 'Upload anyway? [y/N]', YES_NO, false, AbortSignal.timeout(PROMPT_TIMEOUT_MS))))
     throw new CliError(
       ExitCode.stopped,
       'ERR_NO_ANSWER',
       'nothing was sent',
       'to upload without this question, add --yes'
     )
-  for (const warning of warnings) accepted.add(warning)
+  for (const warning of warnings) acceptedWarnings.add(warning)
 }

@@ -5,27 +5,27 @@ import { FIRST_START, firstStartAt } from '../../core/offering/lifetime.ts'
 import type { NodeOutput } from './log-file.ts'
 import { isConfined, RESTART_CODE } from '../../machine/privileged/monitor/confined.ts'
 
-/** Marks a restarted process. It is not a setting, so it has no SWARM_ prefix. */
-const MARK = 'STARTED_AGAIN_OF_SWARM'
+/** The environment variable that marks a restarted process. It is not a setting, so it has no SWARM_ prefix. */
+const RESTART_VARIABLE = 'STARTED_AGAIN_OF_SWARM'
 
 /** Whether this is a restart, in which case the user is not waiting at the node's terminal. */
-export function isStartedAgain(env: NodeJS.ProcessEnv): boolean {
-  return env[MARK] !== undefined
+export function isRestartedProcess(env: NodeJS.ProcessEnv): boolean {
+  return env[RESTART_VARIABLE] !== undefined
 }
 
-/** The arguments of /bin/sh that start this node again, and the variables to add. */
+/** Returns the /bin/sh arguments that restart this node, and the environment variables to add. */
 export function restartCommand(): { argv: string[]; env: Record<string, string> } {
   const argv = [join(COMMANDS_FOLDER, 'swarm'), ...process.argv.slice(2)]
-  return { argv, env: { [MARK]: 'true', [FIRST_START]: String(firstStartAt()) } }
+  return { argv, env: { [RESTART_VARIABLE]: 'true', [FIRST_START]: String(firstStartAt()) } }
 }
 
 /** @param logFile receives the output if the node's terminal was closed */
-export function startAgain(err: NodeOutput, logFile: string): never {
+export function execRestart(err: NodeOutput, logFile: string): never {
   if (isConfined()) process.exit(RESTART_CODE)
   const { argv: command, env } = restartCommand()
-  const words = err.hasMoved
+  const shellArgv = err.hasMoved
     ? ['/bin/sh', '-c', 'exec "$@" >>"$0" 2>&1 </dev/null', logFile, ...command]
     : ['/bin/sh', ...command]
   if (process.execve === undefined) throw new Error('this Node.js version cannot restart the node; run: swarm start')
-  return process.execve('/bin/sh', words, { ...process.env, ...env })
+  return process.execve('/bin/sh', shellArgv, { ...process.env, ...env })
 }

@@ -1,4 +1,7 @@
-/** The reasons not to confine a node, for its start, `swarm doctor` and the offer to a new provider. */
+/**
+ * Checks whether a node can be confined. Used at startup, by `swarm doctor`, and when confinement is suggested to a new
+ * provider.
+ */
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Config } from '../../core/config/index.ts'
@@ -9,12 +12,15 @@ import { INSTALLED_IN } from '../../core/installation.ts'
 import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 
-/** Undefined if a node with these settings can start confined. Changes nothing. */
+/**
+ * Returns the reason why a node with these settings cannot be confined, or undefined if it can. Has no side effects.
+ */
 export async function whyNotConfined(config: Config): Promise<string | undefined> {
-  let existing = config.dataDir
-  while (!existsSync(existing)) existing = dirname(existing)
-  // The node could neither see nor renew the claim in `host` that keeps other machines out.
-  if (await isOnNetwork(existing))
+  let existingAncestor = config.dataDir
+  while (!existsSync(existingAncestor)) existingAncestor = dirname(existingAncestor)
+  // A confined node could neither read nor renew the claim in the `host` directory, which stops other machines from
+  // using a shared data directory.
+  if (await isOnNetwork(existingAncestor))
     return 'its data directory is on a network file system; choose a local one with --data-dir'
   return settingsProblem(config) ?? (await confinementProblem(config.dataDir, config.sandbox))
 }
@@ -23,7 +29,7 @@ function settingsProblem({ pool, loginRelay, notify, dataDir, eventLog, apiSocke
   if (pool !== undefined) return "--pool needs your cluster's credentials and programs"
   if (loginRelay !== undefined) return '--login-relay needs your home directory'
   if (notify.includes('desktop')) return '--notify desktop needs your desktop session, unlike a webhook'
-  // Rotation would need all of the log's directory.
+  // Log rotation would need access to the log's whole directory.
   if (eventLog !== undefined && !isWithin(eventLog, dataDir))
     return `--event-log is outside the data directory; choose a file in ${dataDir}`
   if (isWithin(dirname(dirname(apiSocket)), dataDir))

@@ -1,4 +1,7 @@
-/** Root's last steps in `swarm start` with the setting `confine`: plans the confinement, and becomes the monitor. */
+/**
+ * The last part of `swarm start` that runs as root when `confine` is set. Builds the confinement plan, then execs the
+ * monitor: the privileged process that starts the confined node.
+ */
 import { existsSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, isAbsolute, join } from 'node:path'
@@ -25,7 +28,7 @@ import { ownerName } from '../../lease/work/names.ts'
 import type { Policy } from '../../machine/privileged/arguments/policy.ts'
 import { runSmi } from '../../machine/privileged/gpu/smi.ts'
 import { confinedFolder } from '../../machine/privileged/monitor/confined.ts'
-import { PLAN, type Plan } from '../../machine/privileged/monitor/plan.ts'
+import { MONITOR_PLAN_VARIABLE, type Plan } from '../../machine/privileged/monitor/plan.ts'
 import { pinnedOwner } from '../../machine/privileged/monitor/rpc/owner.ts'
 import { nodeUidOf } from '../../machine/privileged/monitor/user.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
@@ -46,50 +49,50 @@ import { ownerInputs } from './owner-inputs.ts'
 const MAIN = fileURLToPath(new URL('../cli/main.ts', import.meta.url))
 const MONITOR = fileURLToPath(new URL('../../machine/privileged/monitor/main.ts', import.meta.url))
 const BUNDLED_MONITOR = join(CODE_FOLDER, 'bundle', 'monitor.js')
-/** The monitor mostly waits, so it saves the memory of V8's compilers and of a large young generation. */
+/** The monitor is mostly idle, so these flags save the memory of V8's compilers and of a large young generation. */
 const MONITOR_FLAGS = ['--disable-sigusr1', '--no-opt', '--no-maglev', '--no-sparkplug', '--max-semi-space-size=1']
 
-/** Changes nothing. @throws CliError if this node cannot be confined */
+/** Has no side effects. @throws CliError if this node cannot be confined */
 export async function checkConfinable(config: Config): Promise<void> {
   const problem = await whyNotConfined(config)
-  if (problem !== undefined) throw refusal(problem)
+  if (problem !== undefined) throw cannotConfineError(problem)
 }
 
-/** Replaces this program, so that no npm package stays in root's process. */
-export async function becomeMonitor(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<never> {
-  if (process.execve === undefined) throw refusal('it needs Node.js 24')
-  const plan = await planOf(loaded, socket, env)
+/** Replaces this process with the monitor, so that no npm package stays loaded in a root process. */
+export async function execMonitor(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<never> {
+  if (process.execve === undefined) throw cannotConfineError('it needs Node.js 24')
+  const plan = await buildPlan(loaded, socket, env)
   await notifyStarting(socket)
   const argv = [process.execPath, ...MONITOR_FLAGS, '--', existsSync(BUNDLED_MONITOR) ? BUNDLED_MONITOR : MONITOR]
-  return process.execve(process.execPath, argv, { ...env, [PLAN]: JSON.stringify(plan) })
+  return process.execve(process.execPath, argv, { ...env, [MONITOR_PLAN_VARIABLE]: JSON.stringify(plan) })
 }
 
-async function planOf(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<Plan> {
+async function buildPlan(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<Plan> {
   const { dataDir } = loaded.config
   checkUsable(dataDir)
   const [inputs, policy, environment] = await Promise.all([
     ownerInputs(loaded.config, env),
     policyOf(loaded.config),
     environmentOfNode(loaded.config),
-    // NVIDIA's device nodes appear only when root asks for them.
+    // NVIDIA's device nodes are created on first use by root.
     runSmi('nvidia-smi', ['-L'])
   ])
   const config = withOwnLayers(loaded.config)
-  // Otherwise the new directories would look like the user's own.
+  // Mark the data directory as Swarm's first, or the directories created next would look like the user's own files.
   takeOwnership(dataDir)
-  const view = checkedView(makePaths(config, policy, inputs.readOnly, env))
+  const filesystemView = checkedView(makePaths(config, policy, inputs.readOnly, env))
   await makeOwnFolder(dirname(socket))
   importRootSettings(dataDir, loaded)
-  const host = join(dataDir, 'host')
+  const hostDir = join(dataDir, 'host')
   const uid = nodeUidOf(dataDir)
   if (environment !== undefined) await prepareEnvironments(environment)
   return {
-    owner: pinnedOwner(host, () => ownerName(peerOf(dataDir))),
-    stateDir: host,
+    owner: pinnedOwner(hostDir, () => ownerName(peerOf(dataDir))),
+    stateDir: hostDir,
     policy: { ...policy, nodeUid: uid },
     node: {
       uid,
-      view,
+      view: filesystemView,
       argv: [process.execPath, '--disable-sigusr1', '--preserve-symlinks', '--', MAIN, ...process.argv.slice(2)],
       env: nodeVariables(dataDir),
       socket,
@@ -119,11 +122,15 @@ function checkUsable(dataDir: string): void {
   throw internalError('ERR_NODE_RUNS', message, '`swarm stop` stops it; a second node needs its own --data-dir')
 }
 
-/** An unconfined node does this at its first job. A confined one cannot write there. */
-async function prepareEnvironments(own: PythonEnvironment): Promise<void> {
-  const dataDir = dirname(dirname(own.path))
+/**
+ * Adds Swarm's startup files to the Python environments. An unconfined node does this at its first job, but a confined
+ * one cannot write there.
+ */
+async function prepareEnvironments(nodeEnvironment: PythonEnvironment): Promise<void> {
+  const dataDir = dirname(dirname(nodeEnvironment.path))
   const others = await Promise.all(LOCKED_PYTHONS.map((python) => findEnvironment({ dataDir, python })))
-  for (const each of [own, ...others]) if (each !== undefined) await addStartupFiles(each, Inside.swarm).catch(() => {})
+  for (const environment of [nodeEnvironment, ...others])
+    if (environment !== undefined) await addStartupFiles(environment, Inside.swarm).catch(() => {})
 }
 
 function peerOf(dataDir: string): string {
@@ -131,38 +138,42 @@ function peerOf(dataDir: string): string {
   return loadOrCreateIdentity(join(dataDir, 'identity.key')).peer
 }
 
-/** Also creates root's directories, because the node could create one that is missing, and plant a Python there. */
+/**
+ * Lists the paths that the confined node can access. Also creates root's directories, because the node could otherwise
+ * create a missing one and plant a Python there.
+ */
 function makePaths(
   { dataDir, environmentsDir }: { dataDir: string; environmentsDir: string },
   policy: Policy,
   ownersFiles: string[],
   env: NodeJS.ProcessEnv
 ): Paths {
-  const host = join(dataDir, 'host')
-  const homes = [dataDir, defaultDataDir()]
-  const environments = homes.map((folder) => join(folder, 'environments'))
-  const isOwn = isWithin(environmentsDir, dataDir) && !environments.some((folder) => isWithin(environmentsDir, folder))
-  const layers = isOwn ? [] : [environmentsDir]
-  for (const folder of [...homes, host]) makeFolderSync(folder, 0o700)
+  const hostDir = join(dataDir, 'host')
+  const dataDirs = [dataDir, defaultDataDir()]
+  const environments = dataDirs.map((folder) => join(folder, 'environments'))
+  const isNodePrivate =
+    isWithin(environmentsDir, dataDir) && !environments.some((folder) => isWithin(environmentsDir, folder))
+  const layers = isNodePrivate ? [] : [environmentsDir]
+  for (const folder of [...dataDirs, hostDir]) makeFolderSync(folder, 0o700)
   for (const folder of [...environments, ...layers]) makeFolderSync(folder, 0o755)
-  const code = COPY === undefined ? [ROOT, join(ROOT, 'node_modules')] : [dirname(dirname(ROOT))]
-  // The node tells when another version is installed, and npm replaces a package's whole directory.
-  const installed = basename(dirname(INSTALLED_IN)) === 'node_modules' ? dirname(INSTALLED_IN) : INSTALLED_IN
-  const isPublic = [installed, INSTALLED_IN].every((folder) => (statSync(folder).mode & 0o004) !== 0)
-  const smi = (env['PATH'] ?? '')
+  const codeDirs = COPY === undefined ? [ROOT, join(ROOT, 'node_modules')] : [dirname(dirname(ROOT))]
+  // The node watches the installation for new versions. npm replaces a package's whole directory, so expose its parent.
+  const installDir = basename(dirname(INSTALLED_IN)) === 'node_modules' ? dirname(INSTALLED_IN) : INSTALLED_IN
+  const isPublic = [installDir, INSTALLED_IN].every((folder) => (statSync(folder).mode & 0o004) !== 0)
+  const smiPaths = (env['PATH'] ?? '')
     .split(':')
     .filter(isAbsolute)
     .map((folder) => join(folder, 'nvidia-smi'))
   return {
     writable: [dataDir, ...layers],
-    readOnly: [process.execPath, ...code, ...(isPublic ? [] : [installed]), ...environments, ...ownersFiles],
-    // A driver update replaces the system's nvidia-smi, which therefore is no mount of its own.
+    readOnly: [process.execPath, ...codeDirs, ...(isPublic ? [] : [installDir]), ...environments, ...ownersFiles],
+    // The system's nvidia-smi gets no mount of its own, because a driver update replaces that file.
     public: [
-      installed,
+      installDir,
       ...policy.readOnly.map(({ path }) => path),
-      ...smi.filter((file) => !/^\/(?:usr|s?bin)\//.test(file))
+      ...smiPaths.filter((file) => !/^\/(?:usr|s?bin)\//.test(file))
     ],
-    closed: [host],
+    closed: [hostDir],
     homes: [homeFolder(env)]
   }
 }
@@ -171,22 +182,22 @@ function checkedView(paths: Paths): ViewEntry[] {
   try {
     return viewOf(paths)
   } catch (error) {
-    throw refusal((error as Error).message)
+    throw cannotConfineError((error as Error).message)
   }
 }
 
 function nodeVariables(dataDir: string): NodeJS.ProcessEnv {
-  const own = confinedFolder(dataDir)
+  const confinedDir = confinedFolder(dataDir)
   return {
     [GIVEN_COPY]: ROOT,
     [FIRST_START]: String(firstStartAt()),
-    TMPDIR: join(own, 'tmp'),
-    XDG_CACHE_HOME: join(own, 'cache'),
-    NODE_COMPILE_CACHE: join(own, 'cache', 'node')
+    TMPDIR: join(confinedDir, 'tmp'),
+    XDG_CACHE_HOME: join(confinedDir, 'cache'),
+    NODE_COMPILE_CACHE: join(confinedDir, 'cache', 'node')
   }
 }
 
-function refusal(problem: string): CliError {
+function cannotConfineError(problem: string): CliError {
   const hint = 'to run it unconfined, leave out --confine and SWARM_CONFINE, and run: swarm config set confine false'
   return internalError('ERR_CANNOT_CONFINE', `this node cannot be confined: ${problem}`, hint)
 }

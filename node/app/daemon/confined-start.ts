@@ -1,4 +1,7 @@
-/** Carries `swarm start` into the confinement: the settings that root has loaded, and where its output really goes. */
+/**
+ * The state that `swarm start` passes to the confined node: the settings that root loaded, and the real destination of
+ * its output.
+ */
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { deserialize, serialize } from 'node:v8'
@@ -7,28 +10,34 @@ import { confinedFolder, type Handover } from '../../machine/privileged/monitor/
 import { backgroundLog } from '../connection/connect.ts'
 import { type StderrKind, stderrKind } from './log-file.ts'
 
-export interface Start {
+export interface StartState {
   loaded: LoadedConfig
   socket: string
   stderrIs?: StderrKind
 }
 
-type Packed = Start & Record<'stdout' | 'stderr', Pick<NodeJS.WriteStream, 'isTTY' | 'columns'>>
+type PackedStart = StartState & Record<'stdout' | 'stderr', Pick<NodeJS.WriteStream, 'isTTY' | 'columns'>>
 
-/** Not JSON, since settings can be Infinity. */
+/** Uses V8 serialization rather than JSON, since settings can be Infinity. */
 export function packStart(loaded: LoadedConfig, socket: string): string {
-  const shape = ({ isTTY, columns }: NodeJS.WriteStream) => ({ isTTY, columns })
+  const terminalInfo = ({ isTTY, columns }: NodeJS.WriteStream) => ({ isTTY, columns })
   const stderrIs = stderrKind(backgroundLog(loaded.config.dataDir))
-  const packed: Packed = { loaded, socket, stderrIs, stdout: shape(process.stdout), stderr: shape(process.stderr) }
+  const packed: PackedStart = {
+    loaded,
+    socket,
+    stderrIs,
+    stdout: terminalInfo(process.stdout),
+    stderr: terminalInfo(process.stderr)
+  }
   return serialize(packed).toString('base64')
 }
 
-/** The node's first step. */
-export function resumeStart({ start, dataDir }: Handover): Start {
-  const packed = deserialize(Buffer.from(start, 'base64')) as Packed
+/** Unpacks the result of `packStart` and resets the temporary directory. A confined node calls this first. */
+export function resumeStart({ start, dataDir }: Handover): StartState {
+  const packed = deserialize(Buffer.from(start, 'base64')) as PackedStart
   for (const name of ['stdout', 'stderr'] as const) Object.assign(process[name], packed[name])
-  const temporary = join(confinedFolder(dataDir), 'tmp')
-  rmSync(temporary, { recursive: true, force: true })
-  mkdirSync(temporary, { recursive: true, mode: 0o700 })
+  const tmpDir = join(confinedFolder(dataDir), 'tmp')
+  rmSync(tmpDir, { recursive: true, force: true })
+  mkdirSync(tmpDir, { recursive: true, mode: 0o700 })
   return packed
 }

@@ -11,7 +11,7 @@ import { backgroundLog } from '../connection/connect.ts'
 import { plain } from '../format/text.ts'
 import type { ApiContext } from '../http/context.ts'
 import type { Sink } from '../terminal/output.ts'
-import { startAgain } from './again.ts'
+import { execRestart } from './again.ts'
 import { exitOnStopSignal, lifecycle } from './lifecycle.ts'
 import { nodeOutput, type StderrKind } from './log-file.ts'
 import { createNodeLog } from './log.ts'
@@ -20,30 +20,32 @@ import { logNewerVersions } from './newer.ts'
 import { logNotices } from './notices.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
-/** How long the API may take to close, and the process to end by itself after that. */
+/** How long the API may take to close, and how long the process may then take to exit on its own. */
 const API_CLOSE_MS = 5000
-const LAST_EXIT_MS = 1000
+const FORCED_EXIT_DELAY_MS = 1000
 
 interface DaemonOptions {
   socket: string
   stderr: Sink
   /** For a confined node, where its monitor's stderr goes. */
   stderrIs?: StderrKind
-  /** Called once the API listens, with the sink of the node's log. */
+  /** Called once the API is listening, with the sink of the node's log. */
   onReady: (node: SwarmNode, err: Sink) => Promise<void>
 }
 
 /** Resolves with the exit code when the node has ended. */
 export async function runDaemon(
   loaded: LoadedConfig,
-  { socket, stderr, onReady, ...kind }: DaemonOptions
+  { socket, stderr, onReady, ...outputOptions }: DaemonOptions
 ): Promise<number> {
   const { config } = loaded
-  const err = nodeOutput(stderr, backgroundLog(config.dataDir), kind)
-  const starting = exitOnStopSignal()
-  const wayOut =
-    config.loginRelay === undefined ? undefined : new (await import('./way-out.ts')).WayOut(config.loginRelay, err)
-  await wayOut?.refresh()
+  const err = nodeOutput(stderr, backgroundLog(config.dataDir), outputOptions)
+  const startupSignalHandlers = exitOnStopSignal()
+  const loginRelayRoute =
+    config.loginRelay === undefined
+      ? undefined
+      : new (await import('./way-out.ts')).LoginRelayWatcher(config.loginRelay, err)
+  await loginRelayRoute?.refresh()
   // Only this import loads libp2p, level and the rest of the node.
   const { createNode } = await import('../../jobs/create.ts')
   const { openOutside } = await import('../../network/p2p/outside.ts')
@@ -51,9 +53,9 @@ export async function runDaemon(
     config.dataDir,
     createNode({ config, version: swarmVersion(), outside: openOutside(config) })
   )
-  const ending = new AbortController()
+  const stopController = new AbortController()
   let log = await createNodeLog(err, config.logLevel)
-  const life = lifecycle(
+  const nodeLifecycle = lifecycle(
     node,
     err,
     async () => {
@@ -63,23 +65,23 @@ export async function runDaemon(
     },
     config
   )
-  starting[Symbol.dispose]()
+  startupSignalHandlers[Symbol.dispose]()
   // A repeated signal must not kill a node that has closed and is about to exit.
   process.on('SIGTERM', () => {})
-  let isAskedToEnd = false
+  let isShutdownRequested = false
   let isRestarting = false
   const shutdown: ApiContext['shutdown'] = async (options) => {
-    isAskedToEnd = true
+    isShutdownRequested = true
     isRestarting = options?.restart === true
-    await life.shutdown()
+    await nodeLifecycle.shutdown()
   }
   const { serveApi } = await import('../http/server.ts')
   const onFault = (error: unknown): void =>
     log.write('error', `fault: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`)
-  // The API comes last, since `--detach` takes a confined node for ready when its socket listens.
+  // Start the API last, since `--detach` treats a confined node as ready once its socket is listening.
   if (config.metricsPort !== undefined) {
     const { serveMetrics } = await import('../http/metrics-port.ts')
-    await closeOnFailure(node, serveMetrics(node, config.metricsPort, ending.signal))
+    await closeOnFailure(node, serveMetrics(node, config.metricsPort, stopController.signal))
   }
   const api = await closeOnFailure(
     node,
@@ -96,39 +98,42 @@ export async function runDaemon(
       settings: listConfig(loaded)
     })
   ).catch((error: unknown) => {
-    ending.abort()
+    stopController.abort()
     throw error
   })
   try {
     await onReady(node, err)
-    void logNotices(node, () => log, ending.signal).catch(onFault)
-    void logNewerVersions(node, () => log, ending.signal).catch(onFault)
-    void wayOut?.watch(node, ending.signal).then(life.giveUp, () => {})
+    void logNotices(node, () => log, stopController.signal).catch(onFault)
+    void logNewerVersions(node, () => log, stopController.signal).catch(onFault)
+    void loginRelayRoute?.watch(node, stopController.signal).then(nodeLifecycle.giveUp, () => {})
     if (!isConfined()) notifyReady()
-    const idle = trackIdle(node.events({ signal: ending.signal }), () => isAtWork(node))
+    const idle = trackIdle(node.events({ signal: stopController.signal }), () => isBusy(node))
     void idle.ended.catch(onFault)
-    collectWhenIdle(idle.isIdle, ending.signal)
-    return await life.ended.catch((error: Error) => {
-      if (!isAskedToEnd) throw error
-      // `swarm stop` has told its user. With another exit code, a service would start the node again.
+    collectWhenIdle(idle.isIdle, stopController.signal)
+    return await nodeLifecycle.ended.catch((error: Error) => {
+      if (!isShutdownRequested) throw error
+      // `swarm stop` has already reported the error. A nonzero exit code would make a service manager restart the node.
       err.line(`not saved: ${plain(error.message)}`)
       return ExitCode.ok
     })
   } finally {
-    ending.abort()
+    stopController.abort()
     await settleWithin(API_CLOSE_MS, api.close())
-    if (isRestarting) startAgain(err, backgroundLog(config.dataDir))
-    exitIfOpen()
+    if (isRestarting) execRestart(err, backgroundLog(config.dataDir))
+    scheduleForcedExit()
   }
 }
 
-/** A timer or socket that a library forgot, for example after a failed write, must not keep the ended node and its ports. */
-function exitIfOpen(): void {
-  setTimeout(() => process.exit(), LAST_EXIT_MS).unref()
+/**
+ * Forces an exit if the process lingers. A timer or socket leaked by a library, for example after a failed write, must
+ * not keep the process and its ports alive.
+ */
+function scheduleForcedExit(): void {
+  setTimeout(() => process.exit(), FORCED_EXIT_DELAY_MS).unref()
 }
 
-/** Whether jobs of others run here, or jobs of this node elsewhere. */
-function isAtWork(node: SwarmNode): boolean {
+/** Whether the node hosts any job, or has an unfinished job of its own. */
+function isBusy(node: SwarmNode): boolean {
   return node.provider.view().leases.length > 0 || node.jobs().some(({ phase }) => phase !== JobPhase.ended)
 }
 

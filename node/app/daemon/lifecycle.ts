@@ -22,7 +22,7 @@ import { placedJobs, paidJobsWarning, waitingJobsNote } from '../job-text/node-s
  * Two interrupts within this time count as one: a terminal sends Ctrl+C to a whole process group, and a wrapper in it may pass
  * it on.
  */
-const SAME_INTERRUPT_MS = 250
+const INTERRUPT_DEBOUNCE_MS = 250
 
 /** Slurm warns with SIGUSR1 before a time limit. */
 const STOP_SIGNALS = ['SIGTERM', 'SIGUSR1'] as const
@@ -31,10 +31,10 @@ const STOP_SIGNALS = ['SIGTERM', 'SIGUSR1'] as const
 const POLL_MS = 1000
 
 /** If shutdown overruns, the node exits this long before its deadline, so that it can still log why. */
-const LAST_WORDS_MS = 200
+const EXIT_MARGIN_MS = 200
 
 /** Time to notify requesters, even if the deadline passed while the machine was suspended. */
-const LEAST_SHUTDOWN_MS = 2000
+const MIN_SHUTDOWN_MS = 2000
 
 /** Exits on a stop signal until it is disposed. A container's first process ignores signals without a handler. */
 export function exitOnStopSignal(): Disposable {
@@ -50,18 +50,18 @@ export function exitOnStopSignal(): Disposable {
 export interface Lifecycle {
   /** Stops the node and its leases. Resolves once the shutdown is initiated. */
   shutdown: () => Promise<void>
-  /** Ends the node, and makes `ended` reject. */
+  /** Stops the node, and makes `ended` reject with this error. */
   giveUp: (error: Error) => void
   /** Resolves with the exit code when the node is closed. Rejects if it failed on its own. */
   ended: Promise<number>
 }
 
-/** Handles signals until the node has ended. @param goOn continues the node without its terminal */
+/** Handles signals until the node has stopped. @param detachFromTerminal detaches the node from its closed terminal */
 export function lifecycle(
   node: SwarmNode,
   sink: NodeOutput,
-  goOn: () => Promise<void>,
-  times: Partial<Pick<Config, 'for' | 'shutdownTimeout'>> = {}
+  detachFromTerminal: () => Promise<void>,
+  timeLimits: Partial<Pick<Config, 'for' | 'shutdownTimeout'>> = {}
 ): Lifecycle {
   let interrupts = 0
   let closing: Promise<void> | undefined
@@ -75,11 +75,11 @@ export function lifecycle(
     sink.line('the node was resumed and keeps running')
     interrupts = 0
   }
-  let lastAt = Number.NEGATIVE_INFINITY
+  let lastInterruptAt = Number.NEGATIVE_INFINITY
   const onInterrupt = (): void => {
-    const isSame = performance.now() - lastAt < SAME_INTERRUPT_MS
-    lastAt = performance.now()
-    if (isSame) return
+    const isDuplicate = performance.now() - lastInterruptAt < INTERRUPT_DEBOUNCE_MS
+    lastInterruptAt = performance.now()
+    if (isDuplicate) return
     interrupts++
     if (interrupts > 2) process.exit(ExitCode.internal)
     if (interrupts === 1) closeDrained().catch(fail)
@@ -88,23 +88,23 @@ export function lifecycle(
   }
   const onTerminate = (): void => void closeAtOnce().catch(fail)
   let deadline: { mono: number; timer: NodeJS.Timeout | undefined } | undefined
-  const leave = (why: string, withinMs = Infinity): void => {
+  const stopWithin = (reason: string, withinMs = Infinity): void => {
     const mono = performance.now() + withinMs
-    // srun delivers SIGTERM twice, so a repeated signal must not move the deadline.
+    // srun delivers SIGTERM twice, so a repeated signal must not extend the deadline.
     if (deadline !== undefined && deadline.mono <= mono) return
     clearTimeout(deadline?.timer)
     const isLimited = withinMs < Infinity
-    deadline = { mono, timer: isLimited ? setTimeout(exitLate, withinMs - LAST_WORDS_MS, sink) : undefined }
-    sink.line(`${why}: stopping${isLimited ? ` within ${formatDuration(Math.round(withinMs / 1000) * 1000)}` : ''}`)
+    deadline = { mono, timer: isLimited ? setTimeout(exitAfterTimeout, withinMs - EXIT_MARGIN_MS, sink) : undefined }
+    sink.line(`${reason}: stopping${isLimited ? ` within ${formatDuration(Math.round(withinMs / 1000) * 1000)}` : ''}`)
     if (isLimited) node.provider.limitShutdown(withinMs)
     onTerminate()
   }
-  const onStopSignal = (signal: string): void => leave(signal, times.shutdownTimeout)
-  let lifetime = lifetimeOf(times)
-  const watch = setInterval(() => {
+  const onStopSignal = (signal: string): void => stopWithin(signal, timeLimits.shutdownTimeout)
+  let lifetime = lifetimeOf(timeLimits)
+  const pollTimer = setInterval(() => {
     if (isSigusr1Pending()) onStopSignal('SIGUSR1')
     if (lifetime === undefined || Date.now() < lifetime.jobsEndAt) return
-    leave('the time of --for is almost over', Math.max(LEAST_SHUTDOWN_MS, lifetime.exitsAt - Date.now()))
+    stopWithin('the time of --for is almost over', Math.max(MIN_SHUTDOWN_MS, lifetime.exitsAt - Date.now()))
     lifetime = undefined
   }, POLL_MS).unref()
   const onHangup = (): void => {
@@ -112,27 +112,27 @@ export function lifecycle(
     const { settings, leases, closed } = node.provider.view()
     const isOffered = settings.offering || closed !== undefined
     const isNeeded = isOffered || leases.length > 0 || node.jobs().some(({ phase }) => phase !== JobPhase.ended)
-    if (isNeeded && closing === undefined) void goOn().catch(fail)
+    if (isNeeded && closing === undefined) void detachFromTerminal().catch(fail)
     else onTerminate()
   }
   const { promise, resolve, reject } = Promise.withResolvers<number>()
   // Pending calls reject as soon as shutdown begins. Ignore that: `node.closed` reports the outcome.
-  const fail = (error: unknown): void => (isEnding(error) ? undefined : reject(error as Error))
+  const fail = (error: unknown): void => (isShutdownError(error) ? undefined : reject(error as Error))
   process.on('SIGINT', onInterrupt)
   for (const signal of STOP_SIGNALS) process.on(signal, onStopSignal)
   process.on('SIGHUP', onHangup)
-  // Shut down if the join token is revoked, since the machine has no requesters left.
-  let refusal: Error | undefined
+  // Shut down if the join token is revoked, since the machine then has no requesters.
+  let fatalError: Error | undefined
   const giveUp = (error: Error): void => {
-    refusal = error
+    fatalError = error
     onTerminate()
   }
   void node.ownerLink.refused.then(giveUp)
-  node.closed.then(() => (refusal === undefined ? resolve(ExitCode.ok) : reject(refusal)), reject)
+  node.closed.then(() => (fatalError === undefined ? resolve(ExitCode.ok) : reject(fatalError)), reject)
   const ended = promise.finally(() => {
     process.off('SIGINT', onInterrupt)
     for (const signal of STOP_SIGNALS) process.off(signal, onStopSignal)
-    clearInterval(watch)
+    clearInterval(pollTimer)
     clearTimeout(deadline?.timer)
     process.off('SIGHUP', onHangup)
   })
@@ -145,14 +145,14 @@ export function lifecycle(
   }
 }
 
-function exitLate(sink: Sink): never {
+function exitAfterTimeout(sink: Sink): never {
   sink.line(
     'the node could not stop in time, so results or checkpoints may be lost; give it a longer --shutdown-timeout'
   )
   return process.exit(ExitCode.internal)
 }
 
-function isEnding(error: unknown): boolean {
+function isShutdownError(error: unknown): boolean {
   return error instanceof NodeError && (error.code === NodeErrorCode.stopping || error.code === NodeErrorCode.failed)
 }
 
@@ -178,7 +178,7 @@ async function closeNode(node: SwarmNode, sink: Sink): Promise<void> {
   const status = await node.status()
   if (status.paidJobs?.length) sink.line(paidJobsWarning(status.paidJobs))
   if (status.waitingJobs?.length) sink.line(waitingJobsNote(status.waitingJobs))
-  // Their leases have ended by now, but the jobs may still be collecting their results.
+  // This node's own jobs that also ran here. Their leases have ended by now, but they may still be collecting results.
   const hosted = node.jobs().filter(({ members }) => members.some(({ peer }) => peer === status.peer))
   const continuing = placedJobs(status, hosted)
   if (continuing.length > 0)

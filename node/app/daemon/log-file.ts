@@ -38,12 +38,12 @@ export function nodeOutput(
   // If the user redirected stderr to another file, that file is not ours to rotate.
   let isOwnFile = stderrIs === 'log'
   let hasMoved = false
-  let unchecked = 0
+  let uncheckedBytes = 0
   const write = (text: string | Uint8Array): void => {
     target.write(text)
-    unchecked += text.length
-    if (!isOwnFile || unchecked < checkBytes) return
-    unchecked = 0
+    uncheckedBytes += text.length
+    if (!isOwnFile || uncheckedBytes < checkBytes) return
+    uncheckedBytes = 0
     rotate(file, maxBytes)
   }
   if (isOwnFile) rotate(file, maxBytes)
@@ -88,11 +88,11 @@ function fileSink(file: string): Sink {
 function rotate(file: string, maxBytes: number): void {
   try {
     if (statSync(file).size <= maxBytes) return
-    const before = `${file}.1`
-    // Makes room first, in case the disk is full.
-    rmSync(before, { force: true })
+    const rotatedFile = `${file}.1`
+    // Free the disk space first, in case the disk is full.
+    rmSync(rotatedFile, { force: true })
     try {
-      copyFileSync(file, before)
+      copyFileSync(file, rotatedFile)
     } finally {
       truncateSync(file)
     }
@@ -111,9 +111,9 @@ function isFile(fd: number): boolean {
 
 function isSameFile(fd: number, file: string): boolean {
   try {
-    const open = fstatSync(fd)
-    const named = statSync(file)
-    return open.isFile() && open.ino === named.ino && open.dev === named.dev
+    const fdStats = fstatSync(fd)
+    const fileStats = statSync(file)
+    return fdStats.isFile() && fdStats.ino === fileStats.ino && fdStats.dev === fileStats.dev
   } catch {
     return false
   }

@@ -22,16 +22,16 @@ export async function createNodeLog(sink: Sink, level: Config['logLevel']): Prom
 
 function terminalLog(sink: Sink, minLevel: Config['logLevel']): NodeLog {
   const { colors } = sink
-  const wanted = (level: LogLevel): boolean => LEVELS.indexOf(level) >= LEVELS.indexOf(minLevel)
+  const isEnabled = (level: LogLevel): boolean => LEVELS.indexOf(level) >= LEVELS.indexOf(minLevel)
   const line = (at: number, text: string): void =>
     sink.line(`${colors.dim(new Date(at).toTimeString().slice(0, 8))}  ${text}`)
   return {
     write(level, text, event) {
-      const paint = { debug: colors.dim, info: String, warn: colors.yellow, error: colors.red }[level]
-      if (wanted(level)) line(event?.t ?? Date.now(), paint(text))
+      const colorize = { debug: colors.dim, info: String, warn: colors.yellow, error: colors.red }[level]
+      if (isEnabled(level)) line(event?.t ?? Date.now(), colorize(text))
     },
     event(event) {
-      if (wanted('debug'))
+      if (isEnabled('debug'))
         line(event.t, colors.dim(plain(JSON.stringify({ ...event, t: undefined, mono: undefined, node: undefined }))))
     }
   }

@@ -12,10 +12,10 @@ import type { LogEvent } from '../../core/events/events.ts'
  * The delay before the first collection. It doubles after each one, up to the maximum: collecting every 30 s would
  * account for a third of an idle node's CPU time.
  */
-const FIRST_MS = 10_000
+const INITIAL_DELAY_MS = 10_000
 const MAX_WAIT_MS = 240_000
 /** If the node is busy, it is checked again after this time. */
-const BUSY_MS = 60_000
+const BUSY_RECHECK_MS = 60_000
 /** A node counts as idle after this time without work, because more work often follows soon. */
 const IDLE_AFTER_MS = 60_000
 /** Events that mark the start or end of a hosted or submitted job. */
@@ -36,9 +36,9 @@ export interface CollectOptions {
 
 /** Collects at intervals while `isIdle`, until the signal aborts. Does not keep the process alive. */
 export function collectWhenIdle(isIdle: () => boolean, signal: AbortSignal, options: CollectOptions = {}): void {
-  const { collect = exposeGc(), firstMs = FIRST_MS, busyMs = BUSY_MS } = options
+  const { collect = exposeGc(), firstMs = INITIAL_DELAY_MS, busyMs = BUSY_RECHECK_MS } = options
   let timer: NodeJS.Timeout
-  const next = (afterMs: number): void => {
+  const schedule = (afterMs: number): void => {
     timer = setTimeout(() => {
       const idle = isIdle()
       if (idle) {
@@ -46,29 +46,29 @@ export function collectWhenIdle(isIdle: () => boolean, signal: AbortSignal, opti
         flushCompileCache()
         collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
       }
-      next(idle ? Math.min(afterMs * 2, MAX_WAIT_MS) : busyMs)
+      schedule(idle ? Math.min(afterMs * 2, MAX_WAIT_MS) : busyMs)
     }, afterMs)
     timer.unref()
   }
-  next(firstMs)
+  schedule(firstMs)
   signal.addEventListener('abort', () => clearTimeout(timer), { once: true })
 }
 
 /**
- * Follows the node's events to tell whether it has been idle for a minute, or since its start.
- * @param atWork whether the node works now
- * `ended` resolves when the events end.
+ * Follows the node's events to track whether it has been idle for a minute, or since its start. The returned `ended`
+ * resolves when the event stream ends.
+ * @param isBusy whether the node is busy right now
  */
 export function trackIdle(
   events: AsyncIterable<LogEvent>,
-  atWork: () => boolean,
+  isBusy: () => boolean,
   now: () => number = () => performance.now()
 ): { isIdle: () => boolean; ended: Promise<void> } {
-  let lastMs = -Infinity
+  let lastWorkAt = -Infinity
   const follow = async (): Promise<void> => {
-    for await (const { event } of events) if (WORK_EVENTS.has(event)) lastMs = now()
+    for await (const { event } of events) if (WORK_EVENTS.has(event)) lastWorkAt = now()
   }
-  return { isIdle: () => !atWork() && now() - lastMs >= IDLE_AFTER_MS, ended: follow() }
+  return { isIdle: () => !isBusy() && now() - lastWorkAt >= IDLE_AFTER_MS, ended: follow() }
 }
 
 /** Returns V8's `gc`. Only contexts created after the flag is set have it, so the main context does not. */

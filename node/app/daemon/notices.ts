@@ -9,7 +9,7 @@ import { sandboxAudience } from '../../core/offering/sandbox.ts'
 import type { Isolation } from '../../machine/privileged/isolation.ts'
 
 /** A refused requester is reported at most once in this time, because it repeats its offers. */
-const REPEAT_MS = 10 * 60_000
+const REPORT_INTERVAL_MS = 10 * 60_000
 /** Bounds the deduplication map, since a node may run for years. */
 const MAX_REPORTED = 1000
 
@@ -18,11 +18,14 @@ export interface Notice {
   text: string
 }
 
-/** Logs notices and, at level debug, all events, until the node ends. @param logOf the log, which can change */
-export async function logNotices(node: SwarmNode, logOf: () => NodeLog, signal: AbortSignal): Promise<void> {
+/**
+ * Logs notices and, at level debug, all events, until the node stops. @param getLog returns the current log, which can
+ * be replaced
+ */
+export async function logNotices(node: SwarmNode, getLog: () => NodeLog, signal: AbortSignal): Promise<void> {
   const reported = new Map<string, number>()
   for await (const event of node.events({ signal })) {
-    const log = logOf()
+    const log = getLog()
     log.event(event)
     // A ban is deliberate, so do not suggest a command that allows the peer.
     const { settings, isOwnerOnly, isolation } = node.provider.view()
@@ -34,9 +37,10 @@ export async function logNotices(node: SwarmNode, logOf: () => NodeLog, signal: 
 }
 
 /**
- * The notice for an event. Undefined for events that do not concern people.
+ * Returns the notice for an event, or undefined if the event is of no interest to the user.
  * @param reported when each requester and each attempt was last reported; this function updates it
- * @param isOwnerOnly whether the node serves nobody else until its owner confirms a recovered file
+ * @param isOwnerOnly whether the node serves only its owner, which it does after recovering a damaged file until the
+ * owner confirms it
  */
 export function notice(
   event: LogEvent,
@@ -61,7 +65,9 @@ export function notice(
         text: `exiting  this provider is idle and cannot reach its pool${detail(event['reason'])}`
       }
     case 'lease:granted':
-      return info(`leased   to ${event.peer ?? 'a requester'} for ${job} (${count(event['units'])}, epoch ${epoch})`)
+      return info(
+        `leased   to ${event.peer ?? 'a requester'} for ${job} (${unitCountText(event['units'])}, epoch ${epoch})`
+      )
     case 'program:started':
       return isFirst(reported, event) ? info(`running  the program of ${job}`) : undefined
     case 'lease:ended':
@@ -80,7 +86,7 @@ export function notice(
     case 'wallet:failed':
       return { level: 'warn', text: `wallet   ${text(event['reason'])}` }
     case 'message:sent':
-      return refusal(event, reported, isOwnerOnly, isolation)
+      return refusalNotice(event, reported, isOwnerOnly, isolation)
     default:
       return undefined
   }
@@ -98,7 +104,7 @@ function isFirst(reported: Map<string, number>, { job = '', attempt = 0, t }: Lo
   return true
 }
 
-function refusal(
+function refusalNotice(
   event: LogEvent,
   reported: Map<string, number>,
   isOwnerOnly: boolean,
@@ -106,20 +112,20 @@ function refusal(
 ): Notice | undefined {
   const { type, code, to } = event as { type?: unknown; code?: unknown; to?: unknown }
   if (type !== 'refusal' || code !== 'not-allowed' || typeof to !== 'string') return undefined
-  if (event.t - (reported.get(to) ?? -REPEAT_MS) < REPEAT_MS) return undefined
+  if (event.t - (reported.get(to) ?? -REPORT_INTERVAL_MS) < REPORT_INTERVAL_MS) return undefined
   reported.set(to, event.t)
-  const next = {
+  const hint = {
     anyone: `allow it with: swarm provider set --allow ${to}`,
     friends: 'this sandbox serves at most your friends: see `swarm status`, or invite one with: swarm invite NAME',
     owner: `this sandbox serves only you; if that machine is yours: swarm own add ${to}`
   }[sandboxAudience(isolation)]
-  const why = isOwnerOnly
+  const explanation = isOwnerOnly
     ? `this node serves only you, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
-    : `its requester is not allowed here; ${next}`
-  return { level: 'warn', text: `refused  ${event.job ?? 'a job'}: ${why}` }
+    : `its requester is not allowed here; ${hint}`
+  return { level: 'warn', text: `refused  ${event.job ?? 'a job'}: ${explanation}` }
 }
 
-function count(units: unknown): string {
+function unitCountText(units: unknown): string {
   const amount = Array.isArray(units) ? units.length : 0
   return `${amount} ${amount === 1 ? 'unit' : 'units'}`
 }

@@ -17,10 +17,11 @@ import { isWithin } from '../../machine/privileged/host/within.ts'
 import { resolveLinks } from '../../machine/privileged/monitor/view.ts'
 
 export interface OwnerInputs {
-  /** Files and directories that the node sees at their own paths. */
+  /** Files and directories that are mounted read-only, at their original paths. */
   readOnly: string[]
   /** The TLS certificate and key. */
   copied: string[]
+  /** Privileged ports (below 1024) that the node listens on. */
   ports: LowPort[]
 }
 
@@ -32,20 +33,23 @@ export async function ownerInputs(config: Config, env: NodeJS.ProcessEnv): Promi
   const paths = [config.networkFile, ...programs, ...certificates(env), ...(await pipFiles(config, env))]
   const tls = config.listen.some((address) => hasTls(multiaddr(address))) ? [config.tlsCert, config.tlsKey] : []
   return {
-    readOnly: outside(config.dataDir, paths),
-    copied: outside(config.dataDir, tls),
+    readOnly: pathsOutside(config.dataDir, paths),
+    copied: pathsOutside(config.dataDir, tls),
     ports: lowPorts(config)
   }
 }
 
-/** The node reads its data directory itself. Root must not, since the node can put a link there. */
-function outside(dataDir: string, paths: ReadonlyArray<string | undefined>): string[] {
-  const real = existsSync(dataDir) ? realpathSync(dataDir) : dataDir
+/**
+ * Keeps the existing paths that do not resolve through the data directory. The node reads that directory itself. Root
+ * must not, since the node can plant a symlink there.
+ */
+function pathsOutside(dataDir: string, paths: ReadonlyArray<string | undefined>): string[] {
+  const realDataDir = existsSync(dataDir) ? realpathSync(dataDir) : dataDir
   return [...new Set(paths)].flatMap((path = '') => {
     if (!isAbsolute(path) || !existsSync(path)) return []
-    const way: string[] = []
-    way.push(resolveLinks(path, (link) => way.push(link.path)))
-    return way.some((step) => isWithin(step, real)) ? [] : [path]
+    const visitedPaths: string[] = []
+    visitedPaths.push(resolveLinks(path, (link) => visitedPaths.push(link.path)))
+    return visitedPaths.some((visitedPath) => isWithin(visitedPath, realDataDir)) ? [] : [path]
   })
 }
 
@@ -54,7 +58,7 @@ function lowPorts({ listen, metricsPort = 0 }: Config): LowPort[] {
   for (const address of listen.map((text) => multiaddr(text))) {
     const { host = '', port = 0 } = hostOf(address) ?? {}
     sockets.push({ protocol: 'tcp', host, port })
-    // A public node answers STUN requests on the number of its TCP port.
+    // A public node answers STUN requests over UDP, on the same port number as its TCP listener.
     if (!isWebSocket(address)) for (const host of ['::', '0.0.0.0']) sockets.push({ protocol: 'udp', host, port })
   }
   return sockets.filter(({ port }) => port > 0 && port < FIRST_UNPRIVILEGED_PORT)
@@ -72,18 +76,20 @@ function certificates(env: NodeJS.ProcessEnv): Array<string | undefined> {
     join(homeFolder(env), '.docker'),
     `${configFolder(env)}/containers`
   ]
-  const ofRegistries = folders.flatMap((cwd) => globSync('certs.d/*/*.crt', { cwd }).map((file) => join(cwd, file)))
-  return [...CA_VARIABLES.map((name) => env[name]), ...ofRegistries]
+  const registryCertificates = folders.flatMap((cwd) =>
+    globSync('certs.d/*/*.crt', { cwd }).map((file) => join(cwd, file))
+  )
+  return [...CA_VARIABLES.map((name) => env[name]), ...registryCertificates]
 }
 
 /** pip skips a file that it cannot read, and would then install from PyPI instead of the owner's index. */
 async function pipFiles(config: Config, env: NodeJS.ProcessEnv): Promise<Array<string | undefined>> {
-  const shared = [...(env['XDG_CONFIG_DIRS'] || '/etc/xdg').split(':'), configFolder(env)]
-  const folders = ['/etc', join(homeFolder(env), '.pip'), ...shared.map((folder) => join(folder, 'pip'))]
-  const named = env['PIP_CONFIG_FILE'] === devNull ? undefined : env['PIP_CONFIG_FILE']
+  const configDirs = [...(env['XDG_CONFIG_DIRS'] || '/etc/xdg').split(':'), configFolder(env)]
+  const folders = ['/etc', join(homeFolder(env), '.pip'), ...configDirs.map((folder) => join(folder, 'pip'))]
+  const explicitConfigFile = env['PIP_CONFIG_FILE'] === devNull ? undefined : env['PIP_CONFIG_FILE']
   const environment = config.offer ? await environmentOfNode(config) : undefined
   // With a damaged pip.conf, the node starts and its builds report the error, as without confinement.
   const settings = environment && (await pipSettings(environment, env).catch(() => undefined))
   const paths = settings?.readOnly ?? []
-  return [named, ...folders.map((folder) => join(folder, 'pip.conf')), ...paths]
+  return [explicitConfigFile, ...folders.map((folder) => join(folder, 'pip.conf')), ...paths]
 }

@@ -1,9 +1,12 @@
-/** On a shared machine, another user's node may have the default port. */
+/** Avoids port conflicts on shared machines, where another user's node may already use the default port. */
 import { createServer } from 'node:net'
 import type { LoadedConfig } from '../../core/config/index.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 
-/** Moves a provider without the full sandbox to a free port, unless its owner has named an address. */
+/**
+ * If the default port is taken, switches a provider without the full sandbox to a free one, unless its owner has
+ * configured an address.
+ */
 export async function withFreePort(loaded: LoadedConfig, err: Sink): Promise<LoadedConfig> {
   const { config, sources } = loaded
   if (config.sandbox === 'full' || sources.listen !== 'default' || config.announce.length > 0) return loaded

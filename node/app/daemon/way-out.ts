@@ -8,11 +8,11 @@ import { type CliError, internalError } from '../command/errors.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 
 const POLL_MS = 3000
-const JOIN_MS = 60_000
-/** Time to restart the relay or the owner's node. */
-const CUT_OFF_MS = 180_000
+const JOIN_TIMEOUT_MS = 60_000
+/** How long a joined provider may be unreachable. Long enough to restart the relay or the owner's node. */
+const UNREACHABLE_TIMEOUT_MS = 180_000
 
-export class WayOut {
+export class LoginRelayWatcher {
   readonly #link: RelayLink
   readonly #err: Sink
 
@@ -26,25 +26,28 @@ export class WayOut {
     if (relay !== undefined) this.#err.line(`connecting through the relay on ${relay.host}, port ${relay.port}`)
   }
 
-  /** Resolves with the reason to release the allocation. Rejects when the node stops. */
+  /**
+   * Resolves with an error once the provider has been unreachable for so long that the allocation should be released.
+   * Rejects when the node stops.
+   */
   async watch(node: Pick<SwarmNode, 'status' | 'peers'>, signal: AbortSignal): Promise<CliError> {
-    let usefulAt = performance.now()
+    let lastUsableAt = performance.now()
     let hasWarned = false
     for (;;) {
       await pause(POLL_MS, signal)
       await this.refresh()
       const status = await node.status(Infinity)
       const { owner, provider, reach } = status
-      const isReached = reach !== undefined && (reach.isPublic || reach.relays.length > 0)
-      const seesOwner = node.peers().some(({ peer, connected }) => connected && peer === owner?.peer)
-      if (!hasWarned && !isReached && !this.#link.isUsed && missesInternet(status)) {
+      const isReachable = reach !== undefined && (reach.isPublic || reach.relays.length > 0)
+      const isOwnerConnected = node.peers().some(({ peer, connected }) => connected && peer === owner?.peer)
+      if (!hasWarned && !isReachable && !this.#link.isUsed && hasFailedInternetDials(status)) {
         hasWarned = true
         warn(this.#err, `jobs from outside the cluster cannot reach this provider; ${await this.#link.advice()}`)
       }
-      if (owner === undefined || provider.leases.length > 0 || (owner.hasJoined && (seesOwner || isReached)))
-        usefulAt = performance.now()
-      else if (performance.now() - usefulAt > (owner.hasJoined ? CUT_OFF_MS : JOIN_MS))
-        return seesOwner
+      if (owner === undefined || provider.leases.length > 0 || (owner.hasJoined && (isOwnerConnected || isReachable)))
+        lastUsableAt = performance.now()
+      else if (performance.now() - lastUsableAt > (owner.hasJoined ? UNREACHABLE_TIMEOUT_MS : JOIN_TIMEOUT_MS))
+        return isOwnerConnected
           ? internalError(
               'ERR_NOT_ADMITTED',
               "the owner's node does not admit this provider",
@@ -55,6 +58,6 @@ export class WayOut {
   }
 }
 
-function missesInternet({ joinFailures }: NodeStatus): boolean {
+function hasFailedInternetDials({ joinFailures }: NodeStatus): boolean {
   return joinFailures.some(({ address }) => ['public', 'name'].includes(addressKind(multiaddr(address))))
 }

@@ -1,4 +1,7 @@
-/** The certificate with which other machines open the page. Nobody has signed it, so a browser asks once whether it is right. */
+/**
+ * The TLS certificate for opening the dashboard from other machines. It is self-signed, so a browser asks the user to
+ * accept it once.
+ */
 import { X509Certificate } from 'node:crypto'
 import { execFile } from 'node:child_process'
 import { readFile, rm } from 'node:fs/promises'
@@ -9,9 +12,9 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { syncTree } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 
-const DAYS = 365
-/** With less time left, a new one is made. */
-const LEAST_MS = 7 * 86_400_000
+const VALIDITY_DAYS = 365
+/** A certificate with less validity left is replaced. */
+const MIN_REMAINING_MS = 7 * 86_400_000
 
 export interface Certificate {
   key: string
@@ -19,14 +22,17 @@ export interface Certificate {
   fingerprint: string
 }
 
-/** The one in the folder, or a new one: phones remember it, also after a restart of the node. @throws SwarmError */
+/**
+ * Returns the certificate saved in `folder`, or creates one. It is reused across node restarts, because phones remember
+ * the one they accepted. @throws SwarmError
+ */
 export async function certificateFor(host: string, folder: string): Promise<Certificate> {
-  const known = await read(folder).catch(() => undefined)
-  if (known !== undefined && fits(known.cert, host)) return known
+  const saved = await readCertificate(folder).catch(() => undefined)
+  if (saved !== undefined && isValidFor(saved.cert, host)) return saved
   await rm(folder, { recursive: true, force: true })
   await makeFolder(folder, 0o700)
-  const name = `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`
-  const words = [
+  const subjectAltName = `${isIP(host) === 0 ? 'DNS' : 'IP'}:${host}`
+  const requestArgs = [
     'req',
     '-x509',
     '-newkey',
@@ -35,35 +41,35 @@ export async function certificateFor(host: string, folder: string): Promise<Cert
     'ec_paramgen_curve:prime256v1',
     '-nodes',
     '-days',
-    String(DAYS)
+    String(VALIDITY_DAYS)
   ]
-  const files = ['-keyout', join(folder, 'key.pem'), '-out', join(folder, 'cert.pem')]
+  const outputArgs = ['-keyout', join(folder, 'key.pem'), '-out', join(folder, 'cert.pem')]
   try {
     await promisify(execFile)('openssl', [
-      ...words,
+      ...requestArgs,
       '-subj',
       '/CN=Swarm',
       '-addext',
-      `subjectAltName=${name}`,
-      ...files
+      `subjectAltName=${subjectAltName}`,
+      ...outputArgs
     ])
     await syncTree(folder)
-    return await read(folder)
+    return await readCertificate(folder)
   } catch (cause) {
     const message = 'openssl is needed to create a certificate: install it, for example with `apt-get install openssl`'
     throw new SwarmError('PageError', 'ERR_PAGE', message, { cause })
   }
 }
 
-async function read(folder: string): Promise<Certificate> {
+async function readCertificate(folder: string): Promise<Certificate> {
   const [key, cert] = await Promise.all(
     ['key.pem', 'cert.pem'].map(async (name) => await readFile(join(folder, name), 'utf8'))
   )
   return { key: key ?? '', cert: cert ?? '', fingerprint: new X509Certificate(cert ?? '').fingerprint256 }
 }
 
-function fits(cert: string, host: string): boolean {
+function isValidFor(cert: string, host: string): boolean {
   const certificate = new X509Certificate(cert)
-  const isNamed = (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
-  return isNamed && Date.parse(certificate.validTo) - Date.now() > LEAST_MS
+  const matchesHost = (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
+  return matchesHost && Date.parse(certificate.validTo) - Date.now() > MIN_REMAINING_MS
 }

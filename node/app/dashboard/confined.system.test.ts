@@ -9,7 +9,7 @@ import { testHub } from '../../files/models/_hub.ts'
 import { findEnvironment } from '../../lease/environment/environment.ts'
 import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
 import { makePlace, start, swarm } from '../cli/_harness.ts'
-import { answer, apiClient } from '../http/client.ts'
+import { responseJson, apiClient } from '../http/client.ts'
 import { browserTest, NEEDS_BROWSER } from './_browser-test.ts'
 import { LAUNCH } from './_shown-dashboard.ts'
 
@@ -77,9 +77,9 @@ test(`${NEEDS} the forms work, and Run again names the grant that it needs`, asy
   // Nobody has a GPU, so neither of these installs anything.
   const client = apiClient(join(place.dataDir, 'swarm.sock'))
   const model = { model: 'hf:lab/tiny', gpus: 'h100' }
-  t.like(await answer(client.run.model.$post({ json: model })), { name: 'tiny' })
-  const { upload } = await answer(client.uploads.$post())
+  t.like(await responseJson(client.run.model.$post({ json: model })), { name: 'tiny' })
+  const { upload } = await responseJson(client.uploads.$post())
   writeFileSync(join(place.dataDir, 'uploads', upload, 'a.csv'), 'prompt,completion\nHello,Ahoy\n')
   const training = { param: { upload }, json: { ...model, file: 'a.csv' } }
-  t.regex((await answer(client.uploads[':upload'].finetune.$post(training))).job, /^j-/)
+  t.regex((await responseJson(client.uploads[':upload'].finetune.$post(training))).job, /^j-/)
 })

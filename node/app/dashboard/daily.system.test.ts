@@ -13,7 +13,7 @@ import type { JobView } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { MID_MONTH_CLOCK, needs, type Stage, TestNetwork, unit } from '../../jobs/running/_network.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
-import { answer, type ApiClient, apiClient } from '../http/client.ts'
+import { responseJson, type ApiClient, apiClient } from '../http/client.ts'
 import { serveApi } from '../http/server.ts'
 import { browserTest as test, NEEDS_BROWSER } from './_browser-test.ts'
 import { LAUNCH } from './_shown-dashboard.ts'
@@ -93,12 +93,12 @@ async function clientOf(t: ExecutionContext, node: SwarmNode, modelHub?: string)
 /** Work that starts afterwards has the earlier price only if it was taken from the quote. */
 async function lowerPrice(t: ExecutionContext, provider: SwarmNode): Promise<void> {
   const client = await clientOf(t, provider)
-  await answer(client.provider.$patch({ json: { priceMicroPerGpuHour: 1_800_000, currency: 'USD' } }))
+  await responseJson(client.provider.$patch({ json: { priceMicroPerGpuHour: 1_800_000, currency: 'USD' } }))
 }
 
 async function dashboardOf(t: ExecutionContext, node: SwarmNode, modelHub?: string): Promise<Dashboard> {
   const client = await clientOf(t, node, modelHub)
-  return { client, page: await openPage(t, (await answer(client.dashboard.$post())).url) }
+  return { client, page: await openPage(t, (await responseJson(client.dashboard.$post())).url) }
 }
 
 /** Anna only submits jobs, and her friend, the lab, charges her. */
@@ -237,12 +237,14 @@ test(`${NEEDS_BROWSER} a model is served at the price that was shown, and a phon
   await lowerPrice(t, lab)
   await press(form, 'Start serving')
   await card(page, 'tiny').getByRole('cell', { name: 'lab' }).waitFor()
-  const { key, services } = await answer(client.services.$get())
+  const { key, services } = await responseJson(client.services.$get())
   t.like(services, [{ isPriceCeiling: true, prices: [{ currency: 'USD', highestMicro: 3_600_000 }] }])
   await look(t, page, 'service')
-  await t.throwsAsync(answer(client.run.model.$post({ json: { model: 'hf:lab/tiny' } })), { message: /already exists/ })
+  await t.throwsAsync(responseJson(client.run.model.$post({ json: { model: 'hf:lab/tiny' } })), {
+    message: /already exists/
+  })
 
-  const { url } = await answer(client.dashboard.network.$put({ json: { host: '127.0.0.1' } }))
+  const { url } = await responseJson(client.dashboard.network.$put({ json: { host: '127.0.0.1' } }))
   const phone = await openPage(t, url)
   const asPhone = async (method: string, path: string): Promise<{ status: number; text: string }> =>
     await phone.evaluate(

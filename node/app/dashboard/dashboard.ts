@@ -1,20 +1,23 @@
-/** The node's own page for people: on loopback, and if its owner wants it, also for phones and other machines. */
+/**
+ * Serves the node's dashboard on loopback and, if the owner enables it, on a network address for phones and other
+ * machines.
+ */
 import { networkInterfaces } from 'node:os'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { Queue } from '../../core/queues.ts'
 import { readDashboardFiles } from './files.ts'
 import type { NodeDashboardListener, NodeDashboardOptions } from './listener.ts'
-import { answerPhone, mayLook, mayUse } from './rights.ts'
+import { handleRemoteRequest, mayUseRemotely, mayUse } from './rights.ts'
 import { certificateFor } from './certificate.ts'
 
-/** Where another machine opens the page. */
+/** How another machine reaches the dashboard. */
 export interface NetworkDashboard {
   url: string
   /** SHA-256 of the certificate, as browsers show it. */
   fingerprint: string
 }
 
-interface Network {
+interface NetworkEndpoint {
   host: string
   listener: NodeDashboardListener
   fingerprint: string
@@ -25,73 +28,80 @@ type Api = (request: Request) => Promise<Response>
 export class NodeDashboard {
   readonly #api: Api
   readonly #readFiles: typeof readDashboardFiles
-  #own: Promise<NodeDashboardListener> | undefined
-  #network: Network | undefined
-  /** Opens and closes one after the other, so that no listener is forgotten. */
+  #loopbackListener: Promise<NodeDashboardListener> | undefined
+  #network: NetworkEndpoint | undefined
+  /** Serializes opening and closing the network listener, so that none is leaked. */
   readonly #queue = new Queue()
 
-  /** @param api answers requests below `/v1` */
+  /** @param api handles requests under `/v1` */
   constructor(api: Api, readFiles = readDashboardFiles) {
     this.#api = api
     this.#readFiles = readFiles
   }
 
-  /** Returns an address on loopback, which works once. The first call begins to listen. */
+  /** Returns a single-use loopback URL. The first call starts the listener. */
   async open(): Promise<string> {
-    this.#own ??= this.#readFiles().then(async (files) => await open({ files, api: this.#api, mayUse }))
-    const listener = await this.#own.catch((error: unknown) => {
-      this.#own = undefined
+    this.#loopbackListener ??= this.#readFiles().then(
+      async (files) => await openListener({ files, api: this.#api, mayUse })
+    )
+    const listener = await this.#loopbackListener.catch((error: unknown) => {
+      this.#loopbackListener = undefined
       throw error
     })
     return listener.newUrl()
   }
 
-  /** The same for other machines. They may look, pause and stop, and run nothing. @param folder keeps the certificate @throws SwarmError */
+  /**
+   * Returns a single-use URL for other machines. They may view, pause and stop work, but not run anything. @param
+   * folder where the certificate is stored @throws SwarmError
+   */
   async openNetwork(host: string, folder: string): Promise<NetworkDashboard> {
-    const own = Object.values(networkInterfaces()).flatMap((rows) => (rows ?? []).map(({ address }) => address))
-    if (!own.includes(host)) {
-      const message = `${host} is not an address of this machine, which has ${own.join(', ')}`
+    const localAddresses = Object.values(networkInterfaces()).flatMap((rows) =>
+      (rows ?? []).map(({ address }) => address)
+    )
+    if (!localAddresses.includes(host)) {
+      const message = `${host} is not an address of this machine, which has ${localAddresses.join(', ')}`
       throw new SwarmError('PageError', 'ERR_PAGE_ADDRESS', message)
     }
     return await this.#queue.run(async () => {
       const network = this.#network?.host === host ? this.#network : await this.#listenAt(host, folder)
-      if (network !== this.#network) await this.#endNetwork()
+      if (network !== this.#network) await this.#closeNetworkListener()
       this.#network = network
       const { listener, fingerprint } = network
       return { url: listener.newUrl(), fingerprint }
     })
   }
 
-  async #listenAt(host: string, folder: string): Promise<Network> {
+  async #listenAt(host: string, folder: string): Promise<NetworkEndpoint> {
     const [files, { fingerprint, ...tls }] = await Promise.all([this.#readFiles(), certificateFor(host, folder)])
     const html = files.get('index.html') ?? { type: '', body: '' }
-    // The page leaves out the buttons that it may not use.
+    // This attribute makes the dashboard hide the buttons that remote viewers may not use.
     const body = Buffer.from(String(html.body).replace('<html', '<html data-only-looks'))
-    const shown = new Map(files).set('index.html', { type: html.type, body })
+    const remoteFiles = new Map(files).set('index.html', { type: html.type, body })
     const network = { host, ...tls }
-    const api: Api = async (request) => await answerPhone(this.#api, request)
-    const listener = await open({ files: shown, api, mayUse: mayLook, network })
+    const api: Api = async (request) => await handleRemoteRequest(this.#api, request)
+    const listener = await openListener({ files: remoteFiles, api, mayUse: mayUseRemotely, network })
     return { host, listener, fingerprint }
   }
 
   async closeNetwork(): Promise<void> {
-    await this.#queue.run(async () => await this.#endNetwork())
+    await this.#queue.run(async () => await this.#closeNetworkListener())
   }
 
-  async #endNetwork(): Promise<void> {
-    const before = this.#network
+  async #closeNetworkListener(): Promise<void> {
+    const previous = this.#network
     this.#network = undefined
-    await before?.listener.close()
+    await previous?.listener.close()
   }
 
   async close(): Promise<void> {
     await Promise.all([
       this.closeNetwork(),
-      this.#own?.then(async (listener) => await listener.close()).catch(() => {})
+      this.#loopbackListener?.then(async (listener) => await listener.close()).catch(() => {})
     ])
   }
 }
 
-async function open(options: NodeDashboardOptions): Promise<NodeDashboardListener> {
+async function openListener(options: NodeDashboardOptions): Promise<NodeDashboardListener> {
   return await (await import('./listener.ts')).NodeDashboardListener.open(options)
 }

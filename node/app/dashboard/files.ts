@@ -1,6 +1,7 @@
 /**
- * The files of the page. `scripts/bundle-dashboard.ts` makes them of `../browser/`: for the npm package when it is built, and for a clone when a
- * node takes its copy of the code. A node that runs from the clone itself has them made when somebody opens the page.
+ * Loads the dashboard's static files. `scripts/bundle-dashboard.ts` bundles them from `../browser/`: when the npm
+ * package is built, or for a clone when a node copies the code. A node that runs directly from the clone bundles them
+ * when the dashboard is opened.
  */
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -16,23 +17,25 @@ export interface DashboardFile {
   type: string
 }
 
-const READY = join(CODE_FOLDER, 'bundle', 'page')
+const PREBUILT_DIR = join(CODE_FOLDER, 'bundle', 'page')
 const BUNDLER = join(INSTALLED_IN, 'scripts', 'bundle-dashboard.ts')
 
-const TYPES: Readonly<Record<string, string>> = {
+const MIME_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml'
 }
 
-/** By their names. @throws SwarmError if a clone lacks the packages of which the page is made */
+/**
+ * Returns the files keyed by name. @throws SwarmError if a clone lacks the npm packages needed to build the dashboard
+ */
 export async function readDashboardFiles(): Promise<ReadonlyMap<string, DashboardFile>> {
-  if (existsSync(READY)) return await read(READY)
+  if (existsSync(PREBUILT_DIR)) return await readFolder(PREBUILT_DIR)
   const folder = await mkdtemp(join(tmpdir(), 'swarm-page-'))
   try {
     await promisify(execFile)(process.execPath, ['--disable-sigusr1', BUNDLER, CODE_FOLDER, folder])
-    return await read(folder)
+    return await readFolder(folder)
   } catch (cause) {
     const message = `the dashboard could not be built from ${CODE_FOLDER}: run \`npm install\` there, then restart the node`
     throw new SwarmError('PageError', 'ERR_PAGE', message, { cause })
@@ -41,10 +44,10 @@ export async function readDashboardFiles(): Promise<ReadonlyMap<string, Dashboar
   }
 }
 
-async function read(folder: string): Promise<ReadonlyMap<string, DashboardFile>> {
+async function readFolder(folder: string): Promise<ReadonlyMap<string, DashboardFile>> {
   const names = await readdir(folder)
   const entries = names.map(async (name): Promise<[string, DashboardFile]> => {
-    const type = TYPES[extname(name)] ?? 'application/octet-stream'
+    const type = MIME_TYPES[extname(name)] ?? 'application/octet-stream'
     return [name, { type, body: await readFile(join(folder, name)) }]
   })
   return new Map(await Promise.all(entries))

@@ -1,29 +1,29 @@
 /**
- * Keeps others away from pages on loopback: other users of this machine lack the cookie, other web pages have another Origin,
- * and after DNS rebinding the Host differs.
+ * Access control for web pages served on loopback. The cookie keeps out other users of this machine, the Origin check
+ * keeps out other websites, and the Host check stops DNS rebinding.
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 
-/** Why a request is refused because of its Host or Origin. Undefined if both are right. */
-export function checkSource(req: IncomingMessage, port: number, command: string): string | undefined {
+/** Returns the reason to refuse a request because of its Host or Origin header, or undefined if both are valid. */
+export function checkHostAndOrigin(req: IncomingMessage, port: number, command: string): string | undefined {
   const { host = '', origin } = req.headers
-  const [name = '', at = ''] = host.split(':')
-  // No name server can send a browser to this machine under a name below localhost.
-  if (at !== String(port) || !/^(?:127\.0\.0\.1|(?:[\w-]+\.)?localhost)$/.test(name))
+  const [name = '', hostPort = ''] = host.split(':')
+  // Subdomains of localhost are safe: browsers do not resolve them through DNS, so they cannot be rebound.
+  if (hostPort !== String(port) || !/^(?:127\.0\.0\.1|(?:[\w-]+\.)?localhost)$/.test(name))
     return `this address is not the one that \`${command}\` printed`
   return origin === undefined || origin === `http://${host}` ? undefined : 'cross-origin requests are refused'
 }
 
-/** How many unused addresses stay valid. The oldest ones expire first. */
+/** How many unused login URLs stay valid. The oldest expire first. */
 const MAX_KEYS = 16
 
-/** The way into a page: a printed address has a key, which works once and is turned into a cookie. */
-export class Entrance {
+/** Authenticates browsers. Each login URL contains a single-use key, which is exchanged for a session cookie. */
+export class BrowserAuth {
   readonly #keys = new Set<string>()
   readonly #secret = randomBytes(32).toString('hex')
 
-  /** What follows the origin in a new address. */
+  /** Returns the path and query of a new login URL. */
   newPath(): string {
     const key = randomBytes(24).toString('base64url')
     this.#keys.add(key)
@@ -31,23 +31,23 @@ export class Entrance {
     return `/?key=${key}`
   }
 
-  /** Whether this request is the first one with such an address. */
-  opensWith({ method, url = '/' }: IncomingMessage): boolean {
+  /** Consumes the request's login key. Returns whether it was valid and unused. */
+  redeemKey({ method, url = '/' }: IncomingMessage): boolean {
     const { pathname, searchParams } = new URL(url, 'http://localhost')
     return method === 'GET' && pathname === '/' && this.#keys.delete(searchParams.get('key') ?? '')
   }
 
-  /** For the header `set-cookie`. */
+  /** The `name=value` pair for the `set-cookie` header. */
   cookie(name: string): string {
     return `${name}=${this.#secret}`
   }
 
   hasCookie(req: IncomingMessage, name: string): boolean {
-    const wanted = Buffer.from(this.#secret)
+    const expected = Buffer.from(this.#secret)
     return (req.headers.cookie ?? '').split(';').some((part) => {
-      const [key = '', given = ''] = part.trim().split('=')
-      const bytes = Buffer.from(given)
-      return key === name && bytes.length === wanted.length && timingSafeEqual(bytes, wanted)
+      const [key = '', value = ''] = part.trim().split('=')
+      const bytes = Buffer.from(value)
+      return key === name && bytes.length === expected.length && timingSafeEqual(bytes, expected)
     })
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Serves the page at one address. A printed address has a key that works once and is turned into a cookie. Cookies of 127.0.0.1 go
- * to every port, also to those that `swarm job forward` opens into jobs of strangers. So the page lies below a path that nobody
- * can guess, and the cookie is for that path alone.
+ * Serves the dashboard at one address. A login URL contains a single-use key, which is exchanged for a cookie. Browsers
+ * send the cookies of 127.0.0.1 to every port, including ports that `swarm job forward` forwards to jobs on untrusted
+ * providers. So the dashboard is served under an unguessable path, and the cookie is scoped to that path.
  */
 import { randomBytes } from 'node:crypto'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
@@ -9,16 +9,19 @@ import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { getRequestListener } from '@hono/node-server'
 import type { DashboardFile } from './files.ts'
-import { checkSource, Entrance } from './guard.ts'
+import { checkHostAndOrigin, BrowserAuth } from './guard.ts'
 
-/** The command that prints addresses of the page. */
+/** The command that prints login URLs. */
 const COMMAND = 'swarm dashboard'
 const COOKIE = 'swarm-page'
-/** Phones forget other cookies when they close their browser. */
-const PHONE_COOKIE = 'Secure; Max-Age=2592000; '
+/** Makes the cookie persistent, because phones drop session cookies when the browser closes. */
+const REMOTE_COOKIE_ATTRIBUTES = 'Secure; Max-Age=2592000; '
 
-/** Only the page's own files run, and it talks to nobody but this node. Text of peers could not run even as markup. */
-export const POLICY: Readonly<Record<string, string>> = {
+/**
+ * The dashboard runs only its own files and connects only to this node. Text from peers cannot execute, even if it were
+ * inserted as markup.
+ */
+export const DASHBOARD_SECURITY_HEADERS: Readonly<Record<string, string>> = {
   'content-security-policy': [
     "default-src 'none'",
     ...["script-src 'self'", "style-src 'self'", "connect-src 'self'", "img-src 'self' blob:", "manifest-src 'self'"],
@@ -34,26 +37,31 @@ export const POLICY: Readonly<Record<string, string>> = {
 
 export interface NodeDashboardOptions {
   files: ReadonlyMap<string, DashboardFile>
-  /** Answers requests below `/v1`. */
+  /** Handles requests under `/v1`. */
   api: (request: Request) => Promise<Response>
+  /** Whether an API operation is allowed through this listener. */
   mayUse: (method: string, path: string) => boolean
-  /** For other machines: an address of this one, and its certificate. Default: loopback, without TLS */
+  /**
+   * To serve other machines: a local address to listen on, with its TLS key and certificate. Default: loopback, without
+   * TLS
+   */
   network?: { host: string; key: string; cert: string }
 }
 
 export class NodeDashboardListener {
   readonly #options: NodeDashboardOptions
-  readonly #answer: ReturnType<typeof getRequestListener>
-  readonly #entrance = new Entrance()
-  /** Begins and ends with a slash. */
+  readonly #handleApi: ReturnType<typeof getRequestListener>
+  readonly #auth = new BrowserAuth()
+  /** The secret path prefix, with a leading and a trailing slash. */
   readonly #path = `/${randomBytes(16).toString('hex')}/`
   readonly #server: Server
 
   private constructor(options: NodeDashboardOptions) {
     this.#options = options
-    this.#answer = getRequestListener(options.api)
+    this.#handleApi = getRequestListener(options.api)
     const onRequest = (req: IncomingMessage, res: ServerResponse): void => {
-      // Anybody who reaches the port can send a malformed request that makes `serve` throw. It must not end the node.
+      // Anyone who can reach the port can send a malformed request that makes `serve` throw. That must not crash the
+      // node.
       this.#serve(req, res).catch(() => res.destroy())
     }
     this.#server = options.network === undefined ? createServer(onRequest) : createTlsServer(options.network, onRequest)
@@ -68,9 +76,9 @@ export class NodeDashboardListener {
     return listener
   }
 
-  /** Returns an address, which works once. */
+  /** Returns a single-use login URL. */
   newUrl(): string {
-    return this.#origin + this.#entrance.newPath()
+    return this.#origin + this.#auth.newPath()
   }
 
   async close(): Promise<void> {
@@ -85,34 +93,35 @@ export class NodeDashboardListener {
 
   get #origin(): string {
     const { network } = this.#options
-    return network === undefined ? `http://127.0.0.1:${this.#port}` : `https://${hostOf(network.host)}:${this.#port}`
+    return network === undefined ? `http://127.0.0.1:${this.#port}` : `https://${urlHost(network.host)}:${this.#port}`
   }
 
   async #serve(req: IncomingMessage, res: ServerResponse): Promise<void> {
     const { files, mayUse, network } = this.#options
-    for (const [name, value] of Object.entries(POLICY)) res.setHeader(name, value)
-    const wrong = this.#checkOrigin(req) ?? checkSite(req)
-    if (wrong !== undefined) return refuse(res, 403, wrong)
+    for (const [name, value] of Object.entries(DASHBOARD_SECURITY_HEADERS)) res.setHeader(name, value)
+    const refusalReason = this.#checkOrigin(req) ?? checkSite(req)
+    if (refusalReason !== undefined) return refuse(res, 403, refusalReason)
     const { pathname, search } = new URL(req.url ?? '/', 'http://localhost')
-    if (this.#entrance.opensWith(req)) {
-      const more = network === undefined ? '' : PHONE_COOKIE
+    if (this.#auth.redeemKey(req)) {
+      const extraAttributes = network === undefined ? '' : REMOTE_COOKIE_ATTRIBUTES
       res.setHeader(
         'set-cookie',
-        `${this.#entrance.cookie(COOKIE)}; ${more}HttpOnly; SameSite=Strict; Path=${this.#path}`
+        `${this.#auth.cookie(COOKIE)}; ${extraAttributes}HttpOnly; SameSite=Strict; Path=${this.#path}`
       )
       res.writeHead(200, { 'content-type': 'text/html; charset=utf-8' })
-      // After a redirect, the browser would still count the place from where the address was opened, and send no cookie.
+      // Use a meta refresh. After an HTTP redirect, the browser could still treat the navigation as cross-site and omit
+      // the SameSite cookie.
       return void res.end(
         `<!doctype html><title>Swarm</title><link rel="icon" href="${this.#path}icon.svg"><meta http-equiv="refresh" content="0;url=${this.#path}">\n`
       )
     }
-    if (!pathname.startsWith(this.#path) || !this.#entrance.hasCookie(req, COOKIE))
+    if (!pathname.startsWith(this.#path) || !this.#auth.hasCookie(req, COOKIE))
       return refuse(res, 401, `run \`${COMMAND}\` and open the URL that it prints; each one works once`)
     const name = pathname.slice(this.#path.length)
     if (name.startsWith('v1/')) {
       if (!mayUse(req.method ?? '', `/${name}`)) return refuse(res, 403, 'the dashboard is not allowed to do that')
       req.url = `/${name}${search}`
-      return await this.#answer(req, res)
+      return await this.#handleApi(req, res)
     }
     const file = files.get(name === '' ? 'index.html' : name)
     if (file === undefined || req.method !== 'GET') return refuse(res, 404, 'file not found')
@@ -120,7 +129,7 @@ export class NodeDashboardListener {
   }
 
   #checkOrigin(req: IncomingMessage): string | undefined {
-    if (this.#options.network === undefined) return checkSource(req, this.#port, COMMAND)
+    if (this.#options.network === undefined) return checkHostAndOrigin(req, this.#port, COMMAND)
     const { host, origin = this.#origin } = req.headers
     return origin === this.#origin && `https://${host}` === this.#origin
       ? undefined
@@ -128,16 +137,19 @@ export class NodeDashboardListener {
   }
 }
 
-function hostOf(host: string): string {
+function urlHost(host: string): string {
   return host.includes(':') ? `[${host}]` : host
 }
 
-/** Browsers say where a request comes from, also if it has no Origin. Opening the printed address is `none`. */
+/**
+ * Checks Sec-Fetch-Site, which browsers send even without an Origin header. It is `none` when the user opens a URL
+ * directly.
+ */
 function checkSite({ headers, url = '' }: IncomingMessage): string | undefined {
   const site = headers['sec-fetch-site']
-  // A chat or a mail in which somebody finds the printed address is another site.
-  const isFirst = url.startsWith('/?key=')
-  return site === undefined || site === 'same-origin' || site === 'none' || isFirst
+  // A login URL may be opened from a chat or an email, which counts as cross-site.
+  const isLoginUrl = url.startsWith('/?key=')
+  return site === undefined || site === 'same-origin' || site === 'none' || isLoginUrl
     ? undefined
     : 'cross-origin requests are refused'
 }

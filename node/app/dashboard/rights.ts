@@ -1,10 +1,10 @@
 /**
- * What the page may ask of the API: what it shows and the buttons on it. The API can do more, such as packing any folder of this
- * machine, and whoever gets hold of the cookie must not have that.
+ * The API operations that the dashboard may call: only those that its views and buttons need. The API can do more, such
+ * as archiving any directory on this machine, and a stolen cookie must not allow that.
  */
 import type { ServiceList } from '../../workloads/serving/services.ts'
 
-/** Operations as `http/operations.ts` names them. */
+/** Operation names are as in `http/operations.ts`. */
 export const DASHBOARD_OPERATIONS: readonly string[] = [
   'GET /v1/status',
   'GET /v1/peers',
@@ -70,8 +70,8 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'DELETE /v1/people/bans/:who'
 ]
 
-/** What phones and other machines may do beside looking. They run nothing, and let nobody in. */
-const PHONE_CHANGES: readonly string[] = [
+/** The non-GET operations that phones and other remote machines may call. None of them runs code or grants access. */
+const REMOTE_ACTIONS: readonly string[] = [
   'POST /v1/provider/pause',
   'POST /v1/provider/resume',
   'POST /v1/provider/end',
@@ -82,29 +82,34 @@ const PHONE_CHANGES: readonly string[] = [
   'POST /v1/maps/:map/stop',
   'DELETE /v1/services/:service'
 ]
-/** The answer has other people's signed receipts. */
-const SECRET: readonly string[] = ['GET /v1/statements']
+/** GET operations that remote machines may not call, because the response contains other users' signed receipts. */
+const LOCAL_ONLY_READS: readonly string[] = ['GET /v1/statements']
 
-export const PHONE_OPERATIONS: readonly string[] = DASHBOARD_OPERATIONS.filter(
-  (name) => PHONE_CHANGES.includes(name) || (name.startsWith('GET ') && !SECRET.includes(name))
+export const REMOTE_DASHBOARD_OPERATIONS: readonly string[] = DASHBOARD_OPERATIONS.filter(
+  (name) => REMOTE_ACTIONS.includes(name) || (name.startsWith('GET ') && !LOCAL_ONLY_READS.includes(name))
 )
 
-/** Whether the page on this machine may ask for something. */
-export const mayUse = checkOf(DASHBOARD_OPERATIONS)
-/** The same for other machines. */
-export const mayLook = checkOf(PHONE_OPERATIONS)
+/** Whether the dashboard may call an operation when it is opened on this machine. */
+export const mayUse = operationMatcher(DASHBOARD_OPERATIONS)
+/** Whether the dashboard may call an operation when it is opened from another machine. */
+export const mayUseRemotely = operationMatcher(REMOTE_DASHBOARD_OPERATIONS)
 
-/** Answers phones. Of the list of services they get nothing with which a program could use one. */
-export async function answerPhone(api: (request: Request) => Promise<Response>, request: Request): Promise<Response> {
+/**
+ * Handles an API request from another machine. Removes the endpoint address and the API key from the list of services.
+ */
+export async function handleRemoteRequest(
+  api: (request: Request) => Promise<Response>,
+  request: Request
+): Promise<Response> {
   const response = await api(request)
   if (!response.ok || !isServiceList(request.method, new URL(request.url).pathname)) return response
   const { services, joined } = (await response.json()) as ServiceList
   return Response.json({ address: '', key: '', services, joined } satisfies ServiceList)
 }
 
-const isServiceList = checkOf(['GET /v1/services'])
+const isServiceList = operationMatcher(['GET /v1/services'])
 
-function checkOf(operations: readonly string[]): (method: string, path: string) => boolean {
+function operationMatcher(operations: readonly string[]): (method: string, path: string) => boolean {
   const patterns = operations.map((name) => new RegExp(`^${name.replace(/:\w+/g, '[^/]+')}$`))
   return (method, path) => patterns.some((pattern) => pattern.test(`${method} ${path}`))
 }

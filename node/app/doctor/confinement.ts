@@ -1,32 +1,36 @@
-/** Recommends confinement to a node that reads strangers' input as root, once a trial has shown that it works. */
+/**
+ * Recommends confinement for a node that handles untrusted input as root, if a test run shows that confinement works
+ * here.
+ */
 import { asRoot } from '../../core/installation.ts'
 import { EVERYBODY } from '../../core/offering/allowed.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import { whyNotConfined } from '../daemon/confinable.ts'
-import { type CheckContext, checkOf, fail, fine, warn } from './check.ts'
+import { type CheckContext, defineCheck, fail, pass, warn } from './check.ts'
 
-export const confinement = checkOf('confinement', 'confinement', 'provider', async (context) => {
+export const confinement = defineCheck('confinement', 'confinement', 'provider', async (context) => {
   const { config, sources, status, env } = context
-  if (status?.confined === true) return fine('the node runs without root, and cannot see home directories')
+  if (status?.confined === true) return pass('the node runs without root, and cannot see home directories')
   if (config.confine) {
     const problem = await whyNotConfined(config)
     if (problem !== undefined)
       return fail(`the node cannot be confined: ${problem}`, asRoot('config set confine false'))
-    return fine('the node gives up root at its next start')
+    return pass('the node gives up root at its next start')
   }
   const exposure = exposureOf(context)
   const isRoot = process.platform === 'linux' && process.getuid?.() === 0 && config.sandbox === 'full'
   if (!isRoot || exposure === undefined) return []
   const text = `the node ${exposure}, and runs as root`
-  if (sources.confine !== 'default') return fine(`${text}, as you chose`)
-  // The GPU test would disturb them.
-  if ((status?.provider.leases.length ?? 0) > 0) return fine(`${text}; confinement is not tried while jobs run`)
+  if (sources.confine !== 'default') return pass(`${text}, as you chose`)
+  // The GPU test would disturb the running jobs.
+  if ((status?.provider.leases.length ?? 0) > 0) return pass(`${text}; confinement is not tried while jobs run`)
   const { tryConfined } = await import('./confined-trial.ts')
   const problem = await tryConfined(config, env)
-  if (problem !== undefined) return fine(`${text}; a trial without root failed: ${problem}`)
+  if (problem !== undefined) return pass(`${text}; a trial without root failed: ${problem}`)
   return warn(`${text}; a trial without root passed`, `${asRoot('config set confine true')}   (then restart the node)`)
 })
 
+/** Describes how the node is exposed to untrusted input. Undefined if it is not. */
 function exposureOf({ config, status }: CheckContext): string | undefined {
   const { offering = config.offer, allow = config.allow } = status?.provider.settings ?? {}
   if (offering && allow.includes(EVERYBODY)) return 'serves strangers'

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { freePort } from '../../core/_free-port.ts'
 import { resolveConfig } from '../../core/config/index.ts'
 import { dataFolder, nodeVersion } from './basics.ts'
-import { type CheckContext, fail, fine, warn } from './check.ts'
+import { type CheckContext, fail, pass, warn } from './check.ts'
 import { CHECKS, isReady, runCheck } from './doctor.ts'
 import { environments } from './environments.ts'
 import { images } from './images.ts'
@@ -41,7 +41,7 @@ test('checks have different ids, and one that throws becomes a warning', async (
 })
 
 test('an error in a check for providers does not keep a machine from requesting jobs', (t) => {
-  const report = (purpose: 'requester' | 'provider', findings: ReturnType<typeof fine>) => ({
+  const report = (purpose: 'requester' | 'provider', findings: ReturnType<typeof pass>) => ({
     id: '',
     title: '',
     purpose,
@@ -83,7 +83,7 @@ const withIpv6 = hasIpv6 ? test : test.skip
 withIpv6('one port for IPv4 and IPv6 is no conflict', async (t) => {
   const port = await freePort()
   const listen = `/ip4/127.0.0.1/tcp/${port},/ip6/::/tcp/${port}`
-  t.deepEqual(await listenPort.run(context({ listen })), fine(listen.replace(',', ', ')))
+  t.deepEqual(await listenPort.run(context({ listen })), pass(listen.replace(',', ', ')))
 })
 
 test('a bootstrap address that does not answer is a warning with its reason', async (t) => {

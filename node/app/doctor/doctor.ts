@@ -1,4 +1,4 @@
-/** Runs the checks of `swarm doctor`, and judges what the machine can be used for. */
+/** Runs the checks of `swarm doctor`, and decides whether the machine is ready to be a requester or a provider. */
 import { clock, dataFolder, nodeVersion } from './basics.ts'
 import { type Check, type CheckContext, type Finding, type Purpose, Severity } from './check.ts'
 import { compiler } from './compiler.ts'
@@ -50,7 +50,7 @@ export interface Report {
   findings: Finding[]
 }
 
-/** Runs one check. If the check itself fails, that is a warning. */
+/** Runs one check. If the check throws, the error is reported as a warning. */
 export async function runCheck(check: Check, context: CheckContext): Promise<Report> {
   const { id, title, purpose } = check
   // A pool runs no jobs itself.
@@ -64,7 +64,7 @@ export async function runCheck(check: Check, context: CheckContext): Promise<Rep
   }
 }
 
-/** Whether the checks for a purpose found no error. A provider needs those of a requester too. */
+/** Whether the checks for a purpose found no error. A provider must also pass the requester checks. */
 export function isReady(reports: readonly Report[], purpose: Purpose): boolean {
   return reports
     .filter((report) => purpose === 'provider' || report.purpose === 'requester')

@@ -1,9 +1,9 @@
-/** Describes what decides which GPU and which network a job gets, for the reader of a bug report. */
+/** Reports, for use in bug reports, the host settings that determine which GPU and which network a job gets. */
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import type { NvidiaGpu } from '../../machine/gpu/nvidia-rows.ts'
 import { runSmi } from '../../machine/privileged/gpu/smi.ts'
-import { fine, type Finding } from './check.ts'
+import { pass, type Finding } from './check.ts'
 
 const VARIABLES = ['CUDA_VISIBLE_DEVICES', 'NVIDIA_VISIBLE_DEVICES', 'CUDA_DEVICE_ORDER', 'CUDA_MPS_PIPE_DIRECTORY']
 
@@ -18,8 +18,8 @@ export async function setupFindings(gpus: readonly NvidiaGpu[], env: NodeJS.Proc
   const host = [
     `InfiniBand devices: ${adapters.length}`,
     `nccl.conf: ${existsSync('/etc/nccl.conf') ? 'yes' : 'no'}`,
-    // Their values can be UUIDs and paths.
+    // Report only the names, since the values can contain UUIDs and paths.
     ...VARIABLES.filter((name) => env[name] !== undefined).map((name) => `${name} is set`)
   ]
-  return [...lines, host.join('; ')].flatMap((line) => fine(line))
+  return [...lines, host.join('; ')].flatMap((line) => pass(line))
 }

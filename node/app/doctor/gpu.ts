@@ -1,6 +1,6 @@
 /**
- * `swarm doctor --gpu` proves the whole way of a job to the GPUs of this machine: driver, device nodes, libraries,
- * compiler, and at last CUDA and NVML in each sandbox that works here. It downloads nothing.
+ * `swarm doctor --gpu` tests everything that a job needs to use this machine's GPUs: the driver, device nodes,
+ * libraries, the compiler, and finally CUDA and NVML in each available sandbox. It downloads nothing.
  */
 import { readFile } from 'node:fs/promises'
 import { arch, release } from 'node:os'
@@ -8,44 +8,44 @@ import { within } from '../../core/waiting.ts'
 import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { detectResources, type Resources } from '../../machine/gpu/resources.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { asRoot, versionLine } from '../../core/installation.ts'
 import { driverLibraries } from '../../machine/privileged/gpu/gpu-libraries.ts'
 import { gpuProblem } from '../../machine/privileged/gpu/gpu.ts'
 import { LEVEL_NAMES, type LevelName } from '../../machine/privileged/isolation.ts'
-import { type CheckContext, fail, fine, type Finding, Severity } from './check.ts'
+import { type CheckContext, fail, pass, type Finding, Severity } from './check.ts'
 import type { Report } from './doctor.ts'
 import { driverFindings } from './gpu-driver.ts'
-import { examineSandbox, type Gpu, isNvidia, named, type RunCheck } from './gpu-sandbox.ts'
+import { examineSandbox, type Gpu, isNvidia, gpuNames, type RunCheck } from './gpu-sandbox.ts'
 import { setupFindings } from './gpu-setup.ts'
 import { python, system } from './provider.ts'
-import { withChoice } from './sandboxes.ts'
+import { withSelectedSandbox } from './sandboxes.ts'
 import { shareable } from './shareable.ts'
 
 export interface GpuReport {
   /** Whether this machine has a GPU, and each one passed its tests in the sandbox that the node uses. */
   works: boolean
-  /** The versions of what takes part, as an issue needs them. */
+  /** The versions of the components involved, for a bug report. */
   about: Record<string, string>
-  /** Of the machine, and of the node's sandbox. */
+  /** The checks of the machine, and of the sandbox that the node uses. */
   checks: Report[]
-  /** The remaining levels. `missing` says why one was not tested. */
+  /** Results for the other sandbox levels. `missing` says why a level was not tested. */
   otherSandboxes: Array<{ sandbox: LevelName; works: boolean; checks: Report[]; missing?: string }>
 }
 
-/** Leaves a minute of the promised five for cleaning up after a driver that hangs. */
-const TOTAL_MS = 240_000
-/** The driver needs up to 3 s for each GPU that it has to wake. */
-const CHECK_MS = 60_000
-/** A check that has reached its limit gets this long to say where it hung. */
+/** The command promises to finish in five minutes. This leaves one of them for cleaning up after a hung driver. */
+const TOTAL_TIMEOUT_MS = 240_000
+/** The time limit of one check. The driver needs up to 3 s to wake each GPU. */
+const CHECK_TIMEOUT_MS = 60_000
+/** Extra time for a check that has timed out to report where it hung. */
 const GRACE_MS = 20_000
 
-/** Runs all checks. @param onCheck is called with the title of each check that begins */
+/** Runs all checks. @param onCheck called with the title of each check as it starts */
 export async function examineGpus(context: CheckContext, onCheck: (title: string) => void): Promise<GpuReport> {
   const { config } = context
-  const deadline = performance.now() + TOTAL_MS
+  const deadline = performance.now() + TOTAL_TIMEOUT_MS
   const checks: Report[] = []
-  const check = recorder(checks, deadline, onCheck)
+  const check = createCheckRunner(checks, deadline, onCheck)
   await check('system', system.title, () => system.run(context))
   await check('python-environment', python.title, () => python.run(context))
   onCheck('driver')
@@ -53,38 +53,41 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
   const gpus = await examineDriver(resources, context, check)
   const environment = await environmentOfNode(config)
   if (environment === undefined || process.platform !== 'linux')
-    return { works: false, about: await about(resources), checks, otherSandboxes: [] }
+    return { works: false, about: await collectVersions(resources), checks, otherSandboxes: [] }
   const { level, missing } = await examineLevel(config, environment, gpus, check)
   if (level === undefined) await check('gpu-sandbox', 'sandbox', async () => noSandbox(config.sandbox, missing))
   const otherSandboxes: GpuReport['otherSandboxes'] = []
   for (const sandbox of LEVEL_NAMES.filter((name) => gpus.length > 0 && name !== (level ?? config.sandbox))) {
     const checks: Report[] = []
-    const check = recorder(checks, deadline, (title) => onCheck(`${sandbox}: ${title}`))
+    const check = createCheckRunner(checks, deadline, (title) => onCheck(`${sandbox}: ${title}`))
     const { missing } = await examineLevel({ ...config, sandbox }, environment, gpus, check)
-    otherSandboxes.push({ sandbox, works: hasPassed(checks), checks, ...given({ missing }) })
+    otherSandboxes.push({ sandbox, works: hasPassed(checks), checks, ...omitUndefined({ missing }) })
   }
-  return { works: hasPassed(checks), about: await about(resources, level), checks, otherSandboxes }
+  return { works: hasPassed(checks), about: await collectVersions(resources, level), checks, otherSandboxes }
 }
 
 const hasNoError = ({ findings }: Report): boolean => findings.every(({ severity }) => severity !== Severity.error)
 const hasPassed = (checks: Report[]): boolean => checks.every(hasNoError) && checks.some(({ id }) => id === 'gpu-cuda')
 
-/** Adds checks in the order in which they begin. One that breaks or has no time left fails, since it proves nothing. */
-function recorder(checks: Report[], deadline: number, onCheck: (title: string) => void): RunCheck {
+/**
+ * Returns a function that runs a check and appends it to `checks`, in start order. A check that throws or runs out of
+ * time counts as failed.
+ */
+function createCheckRunner(checks: Report[], deadline: number, onCheck: (title: string) => void): RunCheck {
   return async (id, title, run) => {
     onCheck(title)
     const report: Report = { id, title, purpose: 'provider', findings: [] }
     checks.push(report)
-    const limitMs = Math.min(CHECK_MS, Math.floor((deadline - performance.now()) / 1000) * 1000)
-    const broken = ({ message }: Error): Finding[] => fail(`could not be checked: ${message}`, '')
-    const found = limitMs > 0 ? await within(limitMs + GRACE_MS, run(limitMs).catch(broken)) : undefined
-    for (const { severity, text, fix } of found ?? fail('could not be checked in time', ''))
+    const limitMs = Math.min(CHECK_TIMEOUT_MS, Math.floor((deadline - performance.now()) / 1000) * 1000)
+    const errorFindings = ({ message }: Error): Finding[] => fail(`could not be checked: ${message}`, '')
+    const results = limitMs > 0 ? await within(limitMs + GRACE_MS, run(limitMs).catch(errorFindings)) : undefined
+    for (const { severity, text, fix } of results ?? fail('could not be checked in time', ''))
       report.findings.push({ severity, text: shareable(text), fix: shareable(fix) })
     return hasNoError(report)
   }
 }
 
-/** Returns the GPUs that a sandbox can have. */
+/** Checks the driver and the device nodes, and returns the GPUs that a sandbox can use. */
 async function examineDriver(resources: Resources, { env }: CheckContext, check: RunCheck): Promise<Gpu[]> {
   const gpus = gpusOf(resources)
   await check('gpu-driver', 'driver', () => driverFindings(resources))
@@ -99,12 +102,12 @@ async function examineDriver(resources: Resources, { env }: CheckContext, check:
       if (problem === undefined) usable.push(gpu)
       else findings.push(...fail(`${gpu.name}: ${problem}`, ''))
     }
-    return findings.length > 0 ? findings : fine(`a job can open the device nodes of ${named(gpus)}`)
+    return findings.length > 0 ? findings : pass(`a job can open the device nodes of ${gpuNames(gpus)}`)
   })
   return usable
 }
 
-/** Returns the level that the settings chose, or why there is none. */
+/** Tests the sandbox level that `config` selects. Returns that level, or the missing prerequisites. */
 async function examineLevel(
   config: CheckContext['config'],
   environment: PythonEnvironment,
@@ -112,43 +115,45 @@ async function examineLevel(
   check: RunCheck
 ): Promise<{ level?: LevelName; missing?: string }> {
   if (config.sandbox === 'userns' && process.getuid?.() === 0) return { missing: 'a user other than root' }
-  const { chosen, rejected } = await withChoice(config, (made) => examineSandbox({ ...made, environment }, gpus, check))
+  const { chosen, rejected } = await withSelectedSandbox(config, (sandboxes) =>
+    examineSandbox({ ...sandboxes, environment }, gpus, check)
+  )
   if (chosen !== undefined) return { level: chosen.isolation.sandbox }
   return { missing: shareable(rejected.flatMap(({ missing }) => missing).join('; ')) }
 }
 
 function noSandbox(setting: string, missing = ''): Finding[] {
-  const others = 'SWARM_SANDBOX=auto uses the best one that works'
+  const autoHint = 'SWARM_SANDBOX=auto uses the best one that works'
   if (setting === 'auto') return fail(`no sandbox works on this machine; they need ${missing}`, '')
   if (setting === 'full' && process.getuid?.() !== 0)
-    return fail(`only root can create the full sandbox and test GPUs in it; ${others}`, asRoot('doctor --gpu'))
-  return fail(`the ${setting} sandbox needs ${missing}`, others)
+    return fail(`only root can create the full sandbox and test GPUs in it; ${autoHint}`, asRoot('doctor --gpu'))
+  return fail(`the ${setting} sandbox needs ${missing}`, autoHint)
 }
 
 function gpusOf({ devices, gpus }: Resources): Gpu[] {
-  return [...devices.values()].map((device, at) => {
+  return [...devices.values()].map((device, index) => {
     const gpu = gpus.find(({ uuid, mig }) => uuid === device.uuid || mig.some((slice) => slice.uuid === device.uuid))
     const slice = gpu?.mig.findIndex(({ uuid }) => uuid === device.uuid) ?? -1
-    return { name: `GPU ${gpu?.index ?? at}${slice < 0 ? '' : `, slice ${slice}`}`, device }
+    return { name: `GPU ${gpu?.index ?? index}${slice < 0 ? '' : `, slice ${slice}`}`, device }
   })
 }
 
 async function libraryFindings(): Promise<Finding[]> {
   const { libraries } = await driverLibraries()
   const missing = ['libcuda.so.1', 'libnvidia-ml.so.1'].filter((name) => !libraries.some((path) => path.endsWith(name)))
-  if (missing.length === 0) return fine(libraries.find((path) => path.endsWith('libcuda.so.1')) ?? '')
+  if (missing.length === 0) return pass(libraries.find((path) => path.endsWith('libcuda.so.1')) ?? '')
   return fail(
     `${missing.join(' and ')} cannot be found`,
     'install the driver libraries (Debian: libcuda1, Ubuntu: libnvidia-compute-VERSION), then run ldconfig'
   )
 }
 
-async function about({ notes, devices }: Resources, sandbox?: LevelName): Promise<GpuReport['about']> {
+async function collectVersions({ notes, devices }: Resources, sandbox?: LevelName): Promise<GpuReport['about']> {
   const { gpu, driver, compute } = notes
   const texts = {
     swarm: versionLine(),
     system: `${await distribution()}, Linux ${release()}, ${arch()}`,
-    ...given({ gpus: gpu && `${devices.size}: ${gpu}`, driver, 'compute capability': compute, sandbox })
+    ...omitUndefined({ gpus: gpu && `${devices.size}: ${gpu}`, driver, 'compute capability': compute, sandbox })
   }
   return Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, shareable(text)]))
 }

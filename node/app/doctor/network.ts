@@ -5,31 +5,31 @@ import { multiaddr } from '@multiformats/multiaddr'
 import type { PortRange } from '../../core/config/index.ts'
 import { usesWebSocket } from '../../core/text/websocket-address.ts'
 import { hasBbr } from '../../machine/privileged/network/congestion.ts'
-import { resolveList } from '../../network/p2p/names.ts'
-import { checkOf, fail, fine, type Finding, warn } from './check.ts'
+import { resolveDnsaddr } from '../../network/p2p/names.ts'
+import { defineCheck, fail, pass, type Finding, warn } from './check.ts'
 import { usesOnlyStreams } from './sandboxes.ts'
 
 /** How long a bootstrap address may take to accept a connection. */
 const DIAL_TIMEOUT_MS = 3000
 
-/** How many ports of the mesh are tried. Jobs take them in order, so the first ones matter. */
-const TRIED_PORTS = 4
+/** How many mesh ports are tested. Jobs take them in order, so the first ones matter most. */
+const TESTED_PORT_COUNT = 4
 
-export const listenPort = checkOf('listen-port', 'listen address', 'requester', async ({ config, nodeRuns }) => {
-  if (nodeRuns) return fine(`${config.listen.join(', ')} (this node is running)`)
-  const wrong = (await Promise.all(config.listen.map(tryAddress))).flat()
-  return wrong.length > 0 ? wrong : fine(config.listen.join(', '))
+export const listenPort = defineCheck('listen-port', 'listen address', 'requester', async ({ config, nodeRuns }) => {
+  if (nodeRuns) return pass(`${config.listen.join(', ')} (this node is running)`)
+  const problems = (await Promise.all(config.listen.map(tryAddress))).flat()
+  return problems.length > 0 ? problems : pass(config.listen.join(', '))
 })
 
 async function tryAddress(address: string): Promise<Finding[]> {
-  const { host, port } = parts(address)
+  const { host, port } = hostAndPort(address)
   const error = await listenOnce(createServer(), host, port)
   if (error === undefined) return []
-  const free = address.replace(/\/tcp\/\d+/, '/tcp/0')
+  const anyPortAddress = address.replace(/\/tcp\/\d+/, '/tcp/0')
   if (error === 'EADDRINUSE')
     return fail(
       `${address}: port ${port} is in use by another program`,
-      `swarm start --listen ${free}   (or find it: ss -ltnp 'sport = :${port}')`
+      `swarm start --listen ${anyPortAddress}   (or find it: ss -ltnp 'sport = :${port}')`
     )
   if (error === 'EACCES')
     return fail(
@@ -42,27 +42,27 @@ async function tryAddress(address: string): Promise<Finding[]> {
 async function listenOnce(server: Server, host: string, port: number): Promise<string | undefined> {
   const { promise, resolve } = Promise.withResolvers<string | undefined>()
   server.on('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message))
-  // As libp2p does: otherwise an IPv6 address takes the port for IPv4 too.
+  // Set ipv6Only as libp2p does. Otherwise an IPv6 address also binds the port for IPv4.
   server.listen({ host, port, exclusive: true, ipv6Only: isIPv6(host) }, () => server.close(() => resolve(undefined)))
   return await promise
 }
 
-export const meshPorts = checkOf('mesh-ports', 'mesh ports', 'provider', async (context) => {
+export const meshPorts = defineCheck('mesh-ports', 'mesh ports', 'provider', async (context) => {
   const { meshPorts } = context.config
-  if (await usesOnlyStreams(context)) return fine(`${meshPorts.first}-${meshPorts.last} (TCP, for streams)`)
+  if (await usesOnlyStreams(context)) return pass(`${meshPorts.first}-${meshPorts.last} (TCP, for streams)`)
   const taken = (await Promise.all(firstPorts(meshPorts).map(takenPort))).flatMap((port) => port ?? [])
   const range = `${meshPorts.first}-${meshPorts.last} (UDP)`
-  if (taken.length === 0) return fine(range)
+  if (taken.length === 0) return pass(range)
   const next = meshPorts.last + 1
-  const other = `${next}-${Math.min(65_535, next + meshPorts.last - meshPorts.first)}`
+  const suggestedRange = `${next}-${Math.min(65_535, next + meshPorts.last - meshPorts.first)}`
   return warn(
     `${range}: ${taken.join(', ')} in use by hosted jobs or another program`,
-    `if it is another program: swarm start --mesh-ports ${other}`
+    `if it is another program: swarm start --mesh-ports ${suggestedRange}`
   )
 })
 
 function firstPorts({ first, last }: PortRange): number[] {
-  return Array.from({ length: Math.min(TRIED_PORTS, last - first + 1) }, (_, at) => first + at)
+  return Array.from({ length: Math.min(TESTED_PORT_COUNT, last - first + 1) }, (_, at) => first + at)
 }
 
 /** Returns the port if another program uses it. */
@@ -74,30 +74,30 @@ async function takenPort(port: number): Promise<number | undefined> {
   return await promise.finally(() => socket.close())
 }
 
-export const congestionControl = checkOf('congestion-control', 'TCP of jobs', 'provider', async () =>
+export const congestionControl = defineCheck('congestion-control', 'TCP of jobs', 'provider', async () =>
   congestionFindings(await hasBbr())
 )
 
 export function congestionFindings(isBbrAvailable: boolean): Finding[] {
-  if (isBbrAvailable) return fine('BBR congestion control')
+  if (isBbrAvailable) return pass('BBR congestion control')
   return warn(
     'this kernel has no BBR congestion control, so multi-node jobs are much slower on links with packet loss',
     'sudo modprobe tcp_bbr   (on the host, if this is a container), or use a Linux kernel with CONFIG_TCP_CONG_BBR'
   )
 }
 
-export const bootstrap = checkOf('bootstrap', 'bootstrap', 'requester', async ({ config }) => {
+export const bootstrap = defineCheck('bootstrap', 'bootstrap', 'requester', async ({ config }) => {
   if (config.bootstrap.length === 0)
-    return fine(`none set: the node joins through known peers${config.mdns ? ' and mDNS' : ''}`)
+    return pass(`none set: the node joins through known peers${config.mdns ? ' and mDNS' : ''}`)
   const findings = (await Promise.all(config.bootstrap.map(tryBootstrap))).flat()
-  return findings.length > 0 ? findings : fine(`${config.bootstrap.length} responding`)
+  return findings.length > 0 ? findings : pass(`${config.bootstrap.length} responding`)
 })
 
-/** Empty if it answers. */
+/** Returns no findings if the address accepts a connection. */
 async function tryBootstrap(address: string): Promise<Finding[]> {
-  if (address.startsWith('/dnsaddr/')) return await tryList(address)
+  if (address.startsWith('/dnsaddr/')) return await tryDnsaddr(address)
   if (usesWebSocket(address)) return await tryWebSocket(address)
-  const { host, port } = parts(address)
+  const { host, port } = hostAndPort(address)
   const { promise, resolve } = Promise.withResolvers<string | undefined>()
   const socket = connect({ host, port, timeout: DIAL_TIMEOUT_MS })
   socket.on('connect', () => resolve(undefined))
@@ -123,9 +123,9 @@ async function tryWebSocket(address: string): Promise<Finding[]> {
   }
 }
 
-/** A name that stands for a list of nodes is well if one of them answers. */
-async function tryList(address: string): Promise<Finding[]> {
-  const listed = await resolveList(multiaddr(address)).catch(() => [])
+/** A `/dnsaddr/` name resolves to a list of nodes, and passes if any of them responds. */
+async function tryDnsaddr(address: string): Promise<Finding[]> {
+  const listed = await resolveDnsaddr(multiaddr(address)).catch(() => [])
   const findings = await Promise.all(listed.map(async (one) => await tryBootstrap(one.toString())))
   if (findings.some(({ length }) => length === 0)) return []
   const text = listed.length === 0 ? 'the DNS name lists no nodes' : `none of its ${listed.length} nodes responds`
@@ -133,7 +133,7 @@ async function tryList(address: string): Promise<Finding[]> {
 }
 
 /** `/ip4/127.0.0.1/tcp/4101/p2p/…` → host and port. */
-function parts(address: string): { host: string; port: number } {
+function hostAndPort(address: string): { host: string; port: number } {
   const [, , host = '', , port = '0'] = address.split('/')
   return { host, port: Number(port) }
 }

@@ -1,13 +1,13 @@
-/** Checks the pool that this node is, and those that have joined with its tokens. */
-import { checkOf, fine, warn } from './check.ts'
+/** Checks this node if it is a pool, and the pools that have joined with its join tokens. */
+import { defineCheck, pass, warn } from './check.ts'
 
-export const pools = checkOf('pools', 'pools', 'requester', async ({ status }) => {
+export const pools = defineCheck('pools', 'pools', 'requester', async ({ status }) => {
   if (status === undefined) return []
   const { name, provider, pools: owned = [] } = status
   const all = provider.pool === undefined ? owned : [{ name, ...provider.pool }, ...owned]
   return all.flatMap((pool) =>
     pool.problem === undefined
-      ? fine(`${JSON.stringify(pool.name)} runs ${pool.idle + pool.busy} of ${pool.max} providers`)
+      ? pass(`${JSON.stringify(pool.name)} runs ${pool.idle + pool.busy} of ${pool.max} providers`)
       : warn(
           `${JSON.stringify(pool.name)} cannot start providers: ${pool.problem.replaceAll(/\p{Cc}/gu, ' ')}`,
           'remove the cause; the pool retries by itself'

@@ -1,4 +1,4 @@
-/** The checks judge a running node by the settings that it was started with, which may have come from flags. */
+/** Lets the checks use the settings that a running node was started with, which may have come from flags. */
 import {
   CONFIG_KEYS,
   type Config,
@@ -10,8 +10,10 @@ import {
 import { shownValue } from '../../core/config/options.ts'
 import { defaultOf, parseSetting, settingOf } from '../../core/config/setting.ts'
 
-/** @param rows what the running node says of its settings */
-export function asRunning(
+/**
+ * Overlays the running node's settings on the loaded config. @param rows the settings as reported by the running node
+ */
+export function withRunningSettings(
   loaded: LoadedConfig,
   rows: ReadonlyArray<Pick<ConfigRow, 'value' | 'source'> & { key: string }>
 ): LoadedConfig {
@@ -19,16 +21,17 @@ export function asRunning(
   const sources = { ...loaded.sources }
   for (const key of CONFIG_KEYS) {
     const row = rows.find((other) => other.key === key)
-    // The value of a secret is hidden, and a default may be shown as a description.
+    // Skip secrets, whose values are hidden, and unchanged values, since a default may be displayed as a description
+    // that cannot be parsed.
     if (row === undefined || settingOf(key).kind.isSecret === true || row.value === shownValue(key, config[key]))
       continue
     try {
-      const usual = defaultOf(key, {}) as Config[ConfigKey]
-      const isDefault = row.source === 'default' && row.value === shownValue(key, usual)
-      Object.assign(config, { [key]: isDefault ? usual : parseSetting(key, row.value, key) })
+      const defaultValue = defaultOf(key, {}) as Config[ConfigKey]
+      const isDefault = row.source === 'default' && row.value === shownValue(key, defaultValue)
+      Object.assign(config, { [key]: isDefault ? defaultValue : parseSetting(key, row.value, key) })
       sources[key] = row.source
     } catch (error) {
-      // A node of another version may have a value that this one does not know.
+      // A node of another version may report a value that this version cannot parse.
       if (!(error instanceof ConfigError)) throw error
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Sandboxes for checks, apart from those of the node, which may run meanwhile. Each process has a folder that names it,
- * so that the next one can remove what is left if it is killed.
+ * Creates sandboxes for doctor checks, separate from those of the node, which may be running. Each doctor process uses
+ * a directory named after its pid, so that a later run can clean up if it is killed.
  */
 import { readdir, rm, rmdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -15,38 +15,38 @@ import type { CheckContext } from './check.ts'
 
 type Settings = Pick<Config, 'sandbox' | 'dataDir' | 'python'>
 
-/** Several checks ask at once, and share one trial. */
-const trials = new WeakMap<Settings, Promise<Choice>>()
+/** Caches the probe per config, so that concurrent checks share it. */
+const probeCache = new WeakMap<Settings, Promise<Choice>>()
 
-/** The sandbox that a node with these settings would get. */
+/** Probes which sandbox a node with these settings would use. */
 export function trySandbox(config: Settings): Promise<Choice> {
-  const trial = trials.get(config) ?? withChoice(config, async () => {})
-  trials.set(config, trial)
-  return trial
+  const probe = probeCache.get(config) ?? withSelectedSandbox(config, async () => {})
+  probeCache.set(config, probe)
+  return probe
 }
 
-/** That sandbox, unless it is the full one or there is none. */
+/** Like `trySandbox`, but returns only a sandbox that is weaker than the full one, or else undefined. */
 export async function weakerSandbox(config: Settings): Promise<Choice['chosen']> {
   if (process.platform !== 'linux' || config.sandbox === 'full') return undefined
   const { chosen } = await trySandbox(config)
   return chosen?.isolation.sandbox === 'full' ? undefined : chosen
 }
 
-/** Whether jobs do without WireGuard, and so without UDP. */
+/** Whether job traffic uses TCP streams instead of WireGuard, and so needs no UDP. */
 export async function usesOnlyStreams({ config, status }: CheckContext): Promise<boolean> {
   if (config.mesh === 'streams') return true
   if (process.platform !== 'linux' || config.sandbox === 'full') return false
   return (status?.provider.isolation ?? (await trySandbox(config)).chosen?.isolation)?.network === 'streams'
 }
 
-/** Lends the sandbox that the settings choose to `work`, if one works, and removes what is left of it. */
-export async function withChoice(
+/** Selects a sandbox level from the settings, runs `work` with it if one is available, and cleans up. */
+export async function withSelectedSandbox(
   config: Settings,
   work: (sandboxes: Pick<GpuSandboxes, 'privileged' | 'dir'>) => Promise<void>
 ): Promise<Choice> {
   const root = join(canWriteOrCreate(stateDir()) ? stateDir() : join(config.dataDir, 'host'), 'doctor')
   for (const name of await readdir(root).catch(() => []))
-    if (!isAlive(Number.parseInt(name, 36))) await remove(join(root, name)).catch(() => {})
+    if (!isAlive(Number.parseInt(name, 36))) await cleanUp(join(root, name)).catch(() => {})
   const dir = join(root, process.pid.toString(36))
   await makeFolder(dir, 0o700)
   try {
@@ -59,9 +59,10 @@ export async function withChoice(
     }
     return choice
   } finally {
-    // What hangs in a driver stays, and its folder too, so that the next process tries again. The report is not lost.
-    await remove(dir).catch(() => {})
-    // Another process may have its folder there.
+    // Cleanup fails if a process hangs in a driver. Keep the directory for the next run to retry, and still return the
+    // result.
+    await cleanUp(dir).catch(() => {})
+    // Fails if another doctor process has a directory there.
     await rmdir(root).catch(() => {})
   }
 }
@@ -70,7 +71,7 @@ function levelsIn(dir: string): Levels {
   return new Levels({ owner: `doctor${basename(dir)}`, stateDir: join(dir, 'host') })
 }
 
-async function remove(dir: string): Promise<void> {
+async function cleanUp(dir: string): Promise<void> {
   await levelsIn(dir).sweep()
   await rm(dir, { recursive: true, force: true })
 }

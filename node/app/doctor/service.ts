@@ -1,11 +1,11 @@
-/** Checks the service that starts the node at boot, if one is installed. */
+/** Checks the system service that starts the node at boot, if one is installed. */
 import { existsSync } from 'node:fs'
 import { asRoot } from '../../core/installation.ts'
 import { Service } from '../service/manager.ts'
-import { checkOf, fine, warn } from './check.ts'
+import { defineCheck, pass, warn } from './check.ts'
 
-export const service = checkOf('service', 'service', 'requester', async ({ config, status }) => {
-  const { file, lacksDelegation, caveat, typed } = new Service(config.dataDir)
+export const service = defineCheck('service', 'service', 'requester', async ({ config, status }) => {
+  const { file, lacksDelegation, caveat, manualCommands: typed } = new Service(config.dataDir)
   if (!existsSync(file)) return []
   if (lacksDelegation)
     return warn(
@@ -13,5 +13,5 @@ export const service = checkOf('service', 'service', 'requester', async ({ confi
       `${asRoot('service install')} && sudo ${typed.restart}   (repeat --data-dir and --deadline if you used them)`
     )
   if (caveat !== undefined && status?.connectedPeers === 0) return warn(`the node has no peers; ${caveat}`, '')
-  return fine(file)
+  return pass(file)
 })

@@ -1,4 +1,4 @@
-/** Makes texts fit for a public issue: they name neither the machine nor its user, nor its GPUs by their serial ids. */
+/** Redacts text for a public issue: removes the host name, the user name, the home directory and full GPU UUIDs. */
 import { homedir, hostname, userInfo } from 'node:os'
 
 interface Names {
@@ -7,31 +7,31 @@ interface Names {
   user: string
 }
 
-/** Replaces what would tell whose machine this is. */
-export function shareable(text: string, names: Names = ownNames()): string {
+/** Replaces everything that identifies this machine or its user with placeholders. */
+export function shareable(text: string, names: Names = localNames()): string {
   const { host, home, user } = names
-  let shared = text.replace(/\b(GPU|MIG)-[0-9a-f]{4}[0-9a-f-]{28,}/gi, (id) => `${id.slice(0, 8)}…`)
-  // A folder such as `/` would match everywhere.
-  if (home.length > 1) shared = shared.replaceAll(home, '~')
+  let redacted = text.replace(/\b(GPU|MIG)-[0-9a-f]{4}[0-9a-f-]{28,}/gi, (id) => `${id.slice(0, 8)}…`)
+  // A home directory of `/` would match everywhere.
+  if (home.length > 1) redacted = redacted.replaceAll(home, '~')
   for (const [name, replacement] of [
     [host, 'HOST'],
     [host.split('.')[0] ?? '', 'HOST'],
     [user, 'USER']
   ] as const) {
-    const isPlain = name.length < 3 || PLAIN_NAMES.has(name)
-    if (!isPlain) shared = shared.replace(new RegExp(`(?<![\\w-])${escape(name)}(?![\\w-])`, 'gi'), replacement)
+    const isGeneric = name.length < 3 || GENERIC_NAMES.has(name)
+    if (!isGeneric) redacted = redacted.replace(new RegExp(`(?<![\\w-])${escape(name)}(?![\\w-])`, 'gi'), replacement)
   }
-  return shared
+  return redacted
 }
 
-/** Names that say nothing about anybody, and that are words of the report. */
-const PLAIN_NAMES = new Set(['root', 'localhost', 'debian', 'ubuntu', 'linux', 'swarm', 'nvidia', 'gpu'])
+/** Generic names that identify nobody, and that also occur as ordinary words in the report. */
+const GENERIC_NAMES = new Set(['root', 'localhost', 'debian', 'ubuntu', 'linux', 'swarm', 'nvidia', 'gpu'])
 
-function ownNames(): Names {
+function localNames(): Names {
   return { host: hostname(), home: homedir(), user: userName() }
 }
 
-/** Throws nothing for a user without an entry in passwd, as in some containers. */
+/** Returns '' for a user without a passwd entry, as in some containers. */
 function userName(): string {
   try {
     return process.env['SUDO_USER'] ?? userInfo().username

@@ -1,4 +1,7 @@
-/** `swarm serve hf:OWNER/MODEL --adapter DIR`: makes a language model's engine answer every request with a LoRA adapter. */
+/**
+ * `swarm serve hf:OWNER/MODEL --adapter DIR`: configures a language model's engine to apply a LoRA adapter to every
+ * request.
+ */
 import { isRepository } from '../../files/models/address.ts'
 import { patternsFor } from '../../files/models/choice.ts'
 import { Inside } from '../../lease/sandbox/spec.ts'
@@ -7,14 +10,17 @@ import { readUnfinished, unfinishedText } from '../../workloads/fine-tuning/unfi
 import { UsageError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
 import { type Adapter, readAdapter } from './adapter-files.ts'
-import { configOf, type Service, type Wanted } from './engine.ts'
+import { configOf, type Service, type ServeRequest } from './engine.ts'
 import { mergeableFiles } from './mergeable.ts'
 
-const ADAPTER_SET = 'adapter'
-const ADAPTER_FOLDER = `${Inside.data}/${ADAPTER_SET}`
+const ADAPTER_DATASET = 'adapter'
+const ADAPTER_FOLDER = `${Inside.data}/${ADAPTER_DATASET}`
 /** The values that `--max-lora-rank` accepts. */
 const VLLM_RANKS = [8, 16, 32, 64, 128, 256, 320, 512]
-/** The model types for which vLLM applies LoRA to every linear layer. Others may ignore a part of an adapter, or not start. */
+/**
+ * The model types for which vLLM applies LoRA to every linear layer. With other types it may ignore part of an adapter,
+ * or fail to start.
+ */
 const VLLM_LORA_TYPES = [
   'apertus',
   'cohere',
@@ -39,34 +45,40 @@ const VLLM_LORA_TYPES = [
   'qwen3',
   'smollm3'
 ]
-/** With these, a replica gets and loads transformers' files, although the repository has Mistral's format too. */
+/**
+ * These flags make a replica download and load the transformers files, even if the repository also has Mistral's
+ * format.
+ */
 const TRANSFORMERS_FORMAT = ['--config-format', 'hf', '--load-format', 'safetensors']
-/** Engine flags that could make the base model answer. */
-const CONFLICTING = /^--(served[-_]model[-_]name|(no[-_])?enable[-_]lora|lora(?![-_]dtype)|config(=|$))/
+/** Engine flags that could cause requests to be served without the adapter. */
+const CONFLICTING_FLAGS = /^--(served[-_]model[-_]name|(no[-_])?enable[-_]lora|lora(?![-_]dtype)|config(=|$))/
 
-type Base = Pick<Wanted, 'repository' | 'model' | 'words'>
+type Base = Pick<ServeRequest, 'repository' | 'model' | 'words'>
 
-/** @throws UsageError if the engine cannot apply the adapter, or it belongs to another model */
+/** @throws UsageError if the engine cannot apply the adapter, or the adapter belongs to another model */
 export function withAdapter(service: Service, base: Base, warn?: (text: string) => void): Service {
   const { flags, command } = service
   if (flags.adapter === undefined) return service
   const { repository, words } = base
-  const own = command.slice(0, command.length - words.length)
-  const isVllm = own.includes('--served-model-name') && !isOtherKind(base)
-  if (!isVllm && !/^llama_\w+\.py$/.test(own[1] ?? '')) throw notForAdapters()
-  const conflict = words.find((word) => CONFLICTING.test(word))
+  const engineCommand = command.slice(0, command.length - words.length)
+  const isVllm = engineCommand.includes('--served-model-name') && !isSpeechOrEmbedding(base)
+  if (!isVllm && !/^llama_\w+\.py$/.test(engineCommand[1] ?? '')) throw adapterUnsupportedError()
+  const conflict = words.find((word) => CONFLICTING_FLAGS.test(word))
   if (conflict !== undefined)
     throw new UsageError(`--adapter cannot be combined with ${conflict}`, 'remove one of them')
   const adapter = readAdapter(flags.adapter)
   refuseMismatch(adapter, base)
   const unfinished = readUnfinished(adapter.dir)
   if (unfinished !== undefined && unfinished.step < unfinished.total_steps) warn?.(unfinishedText(unfinished))
-  if (isRepository(adapter.base) && !stem(repository).endsWith(stem(adapter.base)))
+  if (isRepository(adapter.base) && !modelStem(repository).endsWith(modelStem(adapter.base)))
     warn?.(`the adapter was trained on ${adapter.base}; it answers well only if ${repository} has the same weights`)
   // Another service may serve the base model, whose name must stay unambiguous.
   const name = `${repository}:adapter`
-  const named = (alias: string): string[] => own.map((word) => (word === repository ? alias : word))
-  const served = { ...service, flags: { ...flags, data: [...(flags.data ?? []), `${ADAPTER_SET}=${adapter.dir}`] } }
+  const commandServedAs = (alias: string): string[] => engineCommand.map((word) => (word === repository ? alias : word))
+  const serviceWithData = {
+    ...service,
+    flags: { ...flags, data: [...(flags.data ?? []), `${ADAPTER_DATASET}=${adapter.dir}`] }
+  }
   const variables = { ...service.variables, MODEL_ADAPTER: name }
   if (!isVllm) {
     if (adapter.unusual !== undefined)
@@ -74,34 +86,37 @@ export function withAdapter(service: Service, base: Base, warn?: (text: string) 
         `llama.cpp cannot apply an adapter with ${plain(adapter.unusual)}`,
         "serve the model's safetensors with vLLM: add --gpus 1, or -- --max-model-len auto"
       )
-    return { ...served, command: [...named(name), ...words], variables }
+    return { ...serviceWithData, command: [...commandServedAs(name), ...words], variables }
   }
   if (mustMerge(adapter, base)) {
-    const format = getsMistralFormat(base) ? TRANSFORMERS_FORMAT : []
-    return { ...served, command: [...withMerge(named(name)), ...format, ...words] }
+    const format = usesMistralFormat(base) ? TRANSFORMERS_FORMAT : []
+    return { ...serviceWithData, command: [...withMerge(commandServedAs(name)), ...format, ...words] }
   }
   return {
-    ...served,
+    ...serviceWithData,
     // vLLM needs another name for the base model, which the middleware hides.
-    command: [...named('base'), ...loraFlags(adapter, name), ...words],
+    command: [...commandServedAs('base'), ...loraFlags(adapter, name), ...words],
     // The `vllm` command does not look for the middleware in the working directory.
     variables: { ...variables, PYTHONPATH: Inside.work }
   }
 }
 
-export function notForAdapters(): UsageError {
+export function adapterUnsupportedError(): UsageError {
   return new UsageError(
     '--adapter works only with a language model whose engine Swarm chooses: swarm serve hf:OWNER/MODEL --adapter DIR',
     'give it to your own program with --data adapter=DIR'
   )
 }
 
-/** vLLM also runs models for speech and embeddings. */
-function isOtherKind(base: Base): boolean {
+/** Whether this is a speech or embedding model, which vLLM also runs. */
+function isSpeechOrEmbedding(base: Base): boolean {
   return configOf(base)['is_encoder_decoder'] === true || base.model?.paths.includes('modules.json') === true
 }
 
-/** @throws UsageError if vLLM would not apply the adapter, and it cannot be merged either */
+/**
+ * Whether the adapter must be merged into the weights, rather than applied by vLLM at run time. @throws UsageError if
+ * neither is possible
+ */
 function mustMerge(adapter: Adapter, base: Base): boolean {
   const { model, repository } = base
   if (model === undefined)
@@ -110,7 +125,7 @@ function mustMerge(adapter: Adapter, base: Base): boolean {
       "check the model's name and your access to it, and try again"
     )
   const obstacle = loraObstacle(adapter, base)
-  const hasLora = VLLM_LORA_TYPES.includes(String(configOf(base)['model_type'])) || getsMistralFormat(base)
+  const hasLora = VLLM_LORA_TYPES.includes(String(configOf(base)['model_type'])) || usesMistralFormat(base)
   if (mergeableFiles(model).length > 0) return obstacle !== undefined || !hasLora
   if (obstacle === undefined) return false
   throw new UsageError(
@@ -119,51 +134,56 @@ function mustMerge(adapter: Adapter, base: Base): boolean {
   )
 }
 
-function getsMistralFormat({ model, words }: Base): boolean {
+function usesMistralFormat({ model, words }: Base): boolean {
   return patternsFor(['vllm', ...words], model?.paths ?? []) !== ''
 }
 
 function loraObstacle({ rank, modules, unusual }: Adapter, base: Base): string | undefined {
   if (unusual !== undefined) return `vLLM cannot apply an adapter with ${plain(unusual)}`
   if (VLLM_RANKS.every((each) => each < rank)) return `the adapter's rank of ${rank} is too high for vLLM`
-  // vLLM skips, without an error, the weights for which it finds no layer.
+  // vLLM silently skips weights whose names match no layer.
   const prefix = 'text_config' in configOf(base) ? /\blanguage_model\.|\bvis(ion|ual)/ : /^(?!.*language_model\.)/
-  const stray = modules.find((module) => !prefix.test(module.name))
-  return stray && `vLLM names the layers differently and would ignore ${plain(stray.name)}`
+  const unmatched = modules.find((module) => !prefix.test(module.name))
+  return unmatched && `vLLM names the layers differently and would ignore ${plain(unmatched.name)}`
 }
 
 function loraFlags({ rank }: Adapter, name: string): string[] {
-  const most = VLLM_RANKS.find((each) => each >= rank)
-  const lora = ['--enable-lora', '--lora-modules', `${name}=${ADAPTER_FOLDER}`, '--max-lora-rank', String(most)]
+  const maxRank = VLLM_RANKS.find((each) => each >= rank)
+  const lora = ['--enable-lora', '--lora-modules', `${name}=${ADAPTER_FOLDER}`, '--max-lora-rank', String(maxRank)]
   return [...lora, '--middleware', 'vllm_adapter.OnlyAdapter']
 }
 
-/** The launcher comes last, so that the stage of a split merges only its own layers. */
+/**
+ * Inserts the merge launcher after any other launchers, so that each stage of a split model merges only its own layers.
+ */
 function withMerge(command: string[]): string[] {
   const start = command.includes('vllm_cpu.py') ? command.indexOf('vllm_cpu.py') - 1 : command.indexOf('vllm')
   return command.toSpliced(start, 0, 'python', 'vllm_merged.py')
 }
 
-/** GGUF repositories have no config. There, the provider compares the adapter with the file. */
+/**
+ * Throws if the adapter's shapes do not match the model. GGUF repositories have no config, so for them the provider
+ * checks the adapter against the file.
+ */
 function refuseMismatch({ modules, base: trainedOn }: Adapter, { repository, model }: Base): void {
   const shape = model && shapeOf(model)
   if (shape === undefined) return
   const { layers, hidden, intermediate, hasExperts } = shape
-  const wrong = modules.find(({ name, layer, inputs, outputs }) => {
+  const mismatch = modules.find(({ name, layer, inputs, outputs }) => {
     if (/vis(ion|ual)|audio/.test(name)) return false
     if (layer !== undefined && layer >= layers) return true
     if (name.endsWith('.mlp.down_proj')) return outputs !== hidden || (!hasExperts && inputs % intermediate !== 0)
     return /\.([qkv]_proj|qkv_proj|c_attn)$/.test(name) && inputs !== hidden
   })
-  if (wrong === undefined) return
+  if (mismatch === undefined) return
   throw new UsageError(
-    `the adapter does not match ${repository}: ${plain(wrong.name)} is ${wrong.outputs} × ${wrong.inputs}, but the model has ${layers} layers with a hidden size of ${hidden} and an MLP size of ${intermediate}`,
+    `the adapter does not match ${repository}: ${plain(mismatch.name)} is ${mismatch.outputs} × ${mismatch.inputs}, but the model has ${layers} layers with a hidden size of ${hidden} and an MLP size of ${intermediate}`,
     `serve the model that it was trained on${isRepository(trainedOn) ? `: hf:${trainedOn}` : ''}`
   )
 }
 
 /** A model's name without its owner and quantization. */
-function stem(repository: string): string {
+function modelStem(repository: string): string {
   return repository
     .toLowerCase()
     .replace(/^.*\//, '')

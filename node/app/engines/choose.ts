@@ -1,9 +1,9 @@
-/** Chooses the engine of a model by the model's own files and the user's flags. */
-import type { Engine, Wanted } from './engine.ts'
+/** Chooses the inference engine for a model, based on the model's files and the user's flags. */
+import type { Engine, ServeRequest } from './engine.ts'
 import { LLAMA } from './llama.ts'
 import { LLAMA_NODES } from './llama-nodes.ts'
 import { LLAMA_SAFETENSORS } from './llama-safetensors.ts'
-import { PICTURES } from './pictures.ts'
+import { IMAGE_GENERATION } from './pictures.ts'
 import { SPEECH, TRANSCRIPTION } from './sound.ts'
 import { EMBEDDINGS, RERANKING } from './texts.ts'
 import { VLLM } from './vllm.ts'
@@ -13,7 +13,7 @@ import { VLLM_CPU } from './vllm-cpu.ts'
 const ENGINES: readonly [...Engine[], Engine] = [
   LLAMA_NODES,
   LLAMA,
-  PICTURES,
+  IMAGE_GENERATION,
   SPEECH,
   TRANSCRIPTION,
   RERANKING,
@@ -23,6 +23,6 @@ const ENGINES: readonly [...Engine[], Engine] = [
   VLLM_CPU
 ]
 
-export function chooseEngine(wanted: Wanted): Engine {
+export function chooseEngine(wanted: ServeRequest): Engine {
   return ENGINES.find(({ fits }) => fits(wanted)) ?? VLLM_CPU
 }

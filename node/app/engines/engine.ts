@@ -1,6 +1,6 @@
 /** The interface of inference engines: the servers that `swarm serve hf:OWNER/MODEL` starts automatically. */
 import { join } from 'node:path'
-import { type KnownModel, objectIn } from '../../files/models/known-model.ts'
+import { type KnownModel, modelConfigIn } from '../../files/models/known-model.ts'
 import { Inside } from '../../lease/sandbox/spec.ts'
 import { UsageError } from '../command/errors.ts'
 import { flagLabel } from '../submit/job/needs.ts'
@@ -10,17 +10,17 @@ import type { ServeFlags } from './flags.ts'
 import type { Gguf } from './gguf.ts'
 
 /** The name of the dataset with the model's files, and its path in the sandbox. */
-export const MODEL_SET = 'model'
-export const MODEL_FOLDER = `${Inside.data}/${MODEL_SET}`
+export const MODEL_DATASET = 'model'
+export const MODEL_FOLDER = `${Inside.data}/${MODEL_DATASET}`
 
 /**
- * The engines' Python programs and requirements files. They cannot move: a stored service has the absolute path of its
- * requirements file, and reads it for each new replica.
+ * The directory of the engines' Python scripts and requirements files. Do not move it: a stored service has the
+ * absolute path of its requirements file, and reads it for each new replica.
  */
-export const PROGRAMS = join(import.meta.dirname, '../cli/serve/engine')
+export const ENGINE_SCRIPTS_DIR = join(import.meta.dirname, '../cli/serve/engine')
 
 /** A job's default memory. */
-export const USUAL_MEMORY = '1GB'
+export const DEFAULT_JOB_MEMORY = '1GB'
 /** The share of a replica's memory for the KV cache. By default, engines would size it from the host's memory. */
 export const CACHE_SHARE = 0.2
 
@@ -29,9 +29,9 @@ export interface ServedModel extends KnownModel {
   gguf?: Gguf | undefined
 }
 
-/** What a user wants to serve. */
-export interface Wanted {
-  /** As typed: `hf:OWNER/MODEL`, perhaps with a revision and files. */
+/** The model that the user wants to serve, with the user's flags. */
+export interface ServeRequest {
+  /** The address as the user gave it: `hf:OWNER/MODEL`, optionally with a revision and file patterns. */
   address: string
   /** `OWNER/MODEL`, which is also the model's name in requests. */
   repository: string
@@ -42,7 +42,7 @@ export interface Wanted {
   words: readonly string[]
 }
 
-/** The program of a service, with the flags of its job. */
+/** The command that a service runs, and the flags of its job. */
 export interface Service extends Pick<FieldOrigin, 'split' | 'trustsMembers'> {
   flags: ServeFlags
   command: string[]
@@ -52,23 +52,23 @@ export interface Service extends Pick<FieldOrigin, 'split' | 'trustsMembers'> {
 
 export interface Engine {
   /** Whether this engine supports the model with these flags. */
-  fits: (wanted: Wanted) => boolean
-  /** @throws UsageError if the engine does not support a flag */
-  service: (wanted: Wanted) => Service
+  fits: (wanted: ServeRequest) => boolean
+  /** Builds the service definition. @throws UsageError if the engine does not support a flag */
+  service: (wanted: ServeRequest) => Service
 }
 
 /** Whether each replica shards the model across several providers. */
-export function isSpread({ flags }: Pick<Wanted, 'flags'>): boolean {
+export function isSharded({ flags }: Pick<ServeRequest, 'flags'>): boolean {
   return Number(flags.nodes ?? 1) > 1
 }
 
 /** The model's `config.json`. Empty if the hub did not respond. */
-export function configOf({ model }: Pick<Wanted, 'model'>): Record<string, unknown> {
-  return model === undefined ? {} : objectIn(model, 'config.json')
+export function configOf({ model }: Pick<ServeRequest, 'model'>): Record<string, unknown> {
+  return model === undefined ? {} : modelConfigIn(model, 'config.json')
 }
 
 /** Throws a UsageError if GPUs were requested for a CPU-only model. `files` names its format in the message. */
-export function refuseGpus({ repository, flags }: Wanted, files: string, fix = 'remove --gpus'): void {
+export function refuseGpus({ repository, flags }: ServeRequest, files: string, fix = 'remove --gpus'): void {
   if (flags.gpus !== undefined)
     throw new UsageError(`${repository} has ${files}, which run on CPUs and would leave the GPUs idle`, fix)
 }
@@ -78,7 +78,7 @@ export function cacheMib(memory: string): number {
   return Math.floor(memoryMib(flagLabel('memory'), memory) * CACHE_SHARE)
 }
 
-/** The `--load-time` of a model whose workers download their layers while it loads, perhaps at 20 Mbit/s. */
+/** The `--load-time` for a model whose workers download their layers during loading, possibly at only 20 Mbit/s. */
 export function loadTimeFor(weightsGb: number): string {
   return `${Math.ceil(30 + 7 * weightsGb)}m`
 }

@@ -1,6 +1,6 @@
 /** The flags of `swarm serve`, which are also accepted after a service file. */
 import type { Command } from 'commander'
-import { type AsFlags, reworded } from '../../jobs/fields/parts.ts'
+import { type AsFlags, withDescriptions } from '../../jobs/fields/parts.ts'
 import {
   DEFAULT_TERM,
   FIELD_HEADINGS,
@@ -9,11 +9,11 @@ import {
   SERVICE_FIELDS
 } from '../../jobs/fields/table.ts'
 import type { ServicePlan } from '../../workloads/serving/setup.ts'
-import { addFlags, once, withPrivacyQuestion } from '../submit/job/flags.ts'
+import { addFlags, rejectRepeated, withPrivacyQuestion } from '../submit/job/flags.ts'
 import type { RunFlags } from '../submit/job/submission.ts'
 import { fieldsFor, unsetOption } from '../submit/job/unset.ts'
 
-/** The flags as commander returns them. They replace fields of the file. */
+/** The flags as commander returns them. They override the fields of the service file. */
 export interface ServeFlags extends RunFlags, AsFlags<typeof SERVICE_FIELDS> {
   replicas?: string | ServicePlan['replicas']
   replace?: true
@@ -31,17 +31,22 @@ export function addServeFlags<C extends Command>(serve: C): C {
     .option(
       '--adapter <DIR>',
       'LoRA adapter to apply to the model, as `swarm finetune` or PEFT saves it',
-      once('Pass --adapter once, and start another service for the second adapter.')
+      rejectRepeated('Pass --adapter once, and start another service for the second adapter.')
     )
     .addOption(
       unsetOption([...fieldsFor('service'), ...Object.keys(SERVICE_FIELDS), 'name', 'replicas'], 'the service file')
     )
-  const ofReplica = reworded({
+  const replicaFields = withDescriptions({
     maxTime: `replace a replica after this time (default: ${DEFAULT_TERM})`,
     grace: 'grace period for a replica to shut down when it is stopped (default: 30s)',
     nodes: 'providers per replica, for a model that does not fit on one (default: 1)'
   })
-  return addFlags(withPrivacyQuestion(serve), { ...SERVICE_FIELDS, ...MACHINE_FIELDS, ...PROGRAM_FIELDS, ...ofReplica })
+  return addFlags(withPrivacyQuestion(serve), {
+    ...SERVICE_FIELDS,
+    ...MACHINE_FIELDS,
+    ...PROGRAM_FIELDS,
+    ...replicaFields
+  })
     .option(
       '--replace',
       'when updating, stop the old replica first if no provider has room for both (default: ask, or wait)'

@@ -1,19 +1,22 @@
-/** Reads the headers of a GGUF model at its hub, without downloading the weights. */
+/** Reads the headers of a GGUF model from its hub, without downloading the weights. */
 import { describeFiles, filesOf } from '../../files/models/file-list.ts'
 import type { Repository } from '../../files/models/hub-client.ts'
 import type { KnownModel } from '../../files/models/known-model.ts'
 
 /** The largest vocabularies take about 16 MB. */
 const MAX_HEADER_BYTES = 64 * 2 ** 20
-/** The sizes of values, by the number of their type. */
+/** The size of a metadata value, indexed by its GGUF type ID. */
 const VALUE_BYTES = [1, 1, 2, 2, 4, 4, 4, 1, 0, 0, 8, 8, 8]
-const TEXT = 8
-const LIST = 9
+const STRING_TYPE = 8
+const ARRAY_TYPE = 9
 const WEIGHTS = /(^|\/)(?![^/]*mmproj)[^/]*\.gguf$/i
 const QUANTIZATION = /(?:UD-)?(?:[IT]?Q\d\w*|B?F16|MXFP4\w*)$/i
 
 interface Header {
-  /** Unsigned integers, such as `block_count`, without the architecture's prefix. A list has its largest value. */
+  /**
+   * Integer metadata, such as `block_count`, keyed without the architecture prefix. An array is reduced to its largest
+   * value.
+   */
   numbers: Record<string, number>
   tensors: Array<{ name: string; bytes: number; rows: number }>
 }
@@ -29,12 +32,12 @@ export async function readGguf(repository: Repository, revision: string, model: 
   if (first === undefined) return undefined
   const { commit, files: listed } = await filesOf(repository, revision)
   const weights = listed.filter(({ path }) => WEIGHTS.test(path))
-  const models = Map.groupBy(await describeFiles(repository, commit, weights), ({ path }) => modelOf(path))
+  const models = Map.groupBy(await describeFiles(repository, commit, weights), ({ path }) => withoutShardSuffix(path))
   const gguf: Gguf = { numbers: {}, tensors: [], quantizations: [] }
-  for (const { path, sizeBytes } of models.get(modelOf(first)) ?? []) {
+  for (const { path, sizeBytes } of models.get(withoutShardSuffix(first)) ?? []) {
     if (sizeBytes === undefined) return undefined
     const header = await repository.read(repository.fileUrl(commit, path), ({ body }) => readHeader(body, sizeBytes))
-    if (header === undefined) throw repository.fault(`has no valid GGUF file at ${repository.wanted}/${path}`)
+    if (header === undefined) throw repository.hubError(`has no valid GGUF file at ${repository.wanted}/${path}`)
     Object.assign(gguf.numbers, header.numbers)
     gguf.tensors.push(...header.tensors)
   }
@@ -46,20 +49,20 @@ export async function readGguf(repository: Repository, revision: string, model: 
   return gguf
 }
 
-function modelOf(path: string): string {
+function withoutShardSuffix(path: string): string {
   return path.replace(/(-\d{5}-of-\d{5})?\.gguf$/i, '')
 }
 
-/** A header does not state its length, so it is parsed again whenever half as much more has arrived. */
+/** A header does not state its length, so parsing is retried each time the received data has grown by 50%. */
 async function readHeader(file: AsyncIterable<Buffer>, fileBytes: number): Promise<Header | undefined> {
   const chunks: Buffer[] = []
   let received = 0
-  let tried = 0
+  let lastTriedBytes = 0
   for await (const chunk of file) {
     chunks.push(chunk)
     received += chunk.length
-    if (received < Math.min(1.5 * tried, fileBytes)) continue
-    tried = received
+    if (received < Math.min(1.5 * lastTriedBytes, fileBytes)) continue
+    lastTriedBytes = received
     try {
       return parseHeader(Buffer.concat(chunks), fileBytes)
     } catch (error) {
@@ -71,43 +74,45 @@ async function readHeader(file: AsyncIterable<Buffer>, fileBytes: number): Promi
 
 /** @throws RangeError if the header is longer than `bytes` */
 function parseHeader(bytes: Buffer, fileBytes: number): Header {
-  let at = 0
+  let position = 0
   const skip = (length: number): number => {
-    at += length
-    if (at > bytes.length) throw new RangeError('incomplete header')
-    return at - length
+    position += length
+    if (position > bytes.length) throw new RangeError('incomplete header')
+    return position - length
   }
-  const integer = (length: number): number => bytes.readUIntLE(skip(length), Math.min(6, length))
-  const text = (): string => bytes.toString('utf8', skip(integer(8)), at)
-  const value = (type: number): number => {
+  const readInteger = (length: number): number => bytes.readUIntLE(skip(length), Math.min(6, length))
+  const readString = (): string => bytes.toString('utf8', skip(readInteger(8)), position)
+  const readValue = (type: number): number => {
     let largest = 0
-    if (type === TEXT) skip(integer(8))
-    else if (type === LIST) {
-      const of = integer(4)
-      for (let left = integer(8); left > 0; left--) largest = Math.max(largest, value(of))
+    if (type === STRING_TYPE) skip(readInteger(8))
+    else if (type === ARRAY_TYPE) {
+      const elementType = readInteger(4)
+      for (let remaining = readInteger(8); remaining > 0; remaining--)
+        largest = Math.max(largest, readValue(elementType))
     } else if (VALUE_BYTES[type] === undefined) throw new Error('unknown type')
-    else return integer(VALUE_BYTES[type])
+    else return readInteger(VALUE_BYTES[type])
     return largest
   }
   if (bytes.toString('latin1', skip(8), 4) !== 'GGUF') throw new Error('not GGUF')
-  const count = integer(8)
-  const values = integer(8)
+  const tensorCount = readInteger(8)
+  const metadataCount = readInteger(8)
   const numbers: Header['numbers'] = {}
-  for (let left = values; left > 0; left--) numbers[text().replace(/^[^.]*\./, '')] = value(integer(4))
-  const places: Array<{ name: string; rows: number; offset: number }> = []
-  while (places.length < count) {
-    const name = text()
+  for (let remaining = metadataCount; remaining > 0; remaining--)
+    numbers[readString().replace(/^[^.]*\./, '')] = readValue(readInteger(4))
+  const tensorInfos: Array<{ name: string; rows: number; offset: number }> = []
+  while (tensorInfos.length < tensorCount) {
+    const name = readString()
     let rows = 0
-    for (let left = integer(4); left > 0; left--) rows = integer(8)
+    for (let remaining = readInteger(4); remaining > 0; remaining--) rows = readInteger(8)
     skip(4)
-    places.push({ name, rows, offset: integer(8) })
+    tensorInfos.push({ name, rows, offset: readInteger(8) })
   }
-  // The distance to the next tensor is the size, whatever the quantization.
-  const tensors = places
+  // A tensor's size is the distance to the next one, regardless of quantization.
+  const tensors = tensorInfos
     .sort((a, b) => a.offset - b.offset)
     .map(({ offset, ...tensor }, index) => ({
       ...tensor,
-      bytes: (places[index + 1]?.offset ?? fileBytes - at) - offset
+      bytes: (tensorInfos[index + 1]?.offset ?? fileBytes - position) - offset
     }))
   if (tensors.some((tensor) => tensor.bytes < 0)) throw new Error('truncated file')
   return { numbers, tensors }

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { writeGguf } from './_gguf.ts'
-import { PROGRAMS } from './engine.ts'
+import { ENGINE_SCRIPTS_DIR } from './engine.ts'
 
 const RECORDER = `#!/bin/sh
 if [ "$1" = --list-devices ]; then printf 'Available devices:\\n%s\\n' "$DEVICES"; else echo "$@" "$LLAMA_CACHE" >&2; fi
@@ -45,7 +45,7 @@ async function provider(t: ExecutionContext, feedForward = 64) {
     const options = { env: { ...usual, ...env }, reject: false, timeout: 60_000 }
     const { signal, stderr } = await execa(
       'python3',
-      ['-B', join(PROGRAMS, 'llama_nodes.py'), 'a/b', ...flags],
+      ['-B', join(ENGINE_SCRIPTS_DIR, 'llama_nodes.py'), 'a/b', ...flags],
       options
     )
     return signal ?? stderr

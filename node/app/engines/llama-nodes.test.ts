@@ -8,7 +8,7 @@ import { layerBytes, writeGguf } from './_gguf.ts'
 import { knownModel as modelWith } from './_models.ts'
 import type { ServedModel } from './engine.ts'
 import type { ServeFlags } from './flags.ts'
-import { knownModel } from './service/model.ts'
+import { fetchModelMetadata } from './service/model.ts'
 import { readService } from './service/submission.ts'
 
 /** The shape of Llama 3 70B in Q4_K_M, where half of the layers have more bits. */
@@ -33,7 +33,7 @@ const serve = (flags: ServeFlags, ...words: string[]) => readService(flags, ['hf
 async function describe(t: ExecutionContext, files: Record<string, Buffer>): Promise<ServedModel | undefined> {
   const hub = await testHub({ 'a/b': { commit: 'c0'.repeat(20), files } })
   t.teardown(() => hub.close())
-  return await knownModel(['hf:a/b'], { modelHub: hub.url }, {}, { gpus: '1' })
+  return await fetchModelMetadata(['hf:a/b'], { modelHub: hub.url }, {}, { gpus: '1' })
 }
 
 test('the headers of all parts give the size of each layer, and an invalid file is refused', async (t) => {

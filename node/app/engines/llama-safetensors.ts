@@ -3,8 +3,8 @@
  * minute, and needs a quarter of the memory. Each provider first converts the model to GGUF with
  * `engine/gguf_from_safetensors.py`, which must support the same architectures.
  */
-import { objectIn } from '../../files/models/known-model.ts'
-import { configOf, type Engine, isSpread, type Wanted } from './engine.ts'
+import { modelConfigIn } from '../../files/models/known-model.ts'
+import { configOf, type Engine, isSharded, type ServeRequest } from './engine.ts'
 import { llamaService } from './llama.ts'
 import { weightsGb } from './memory.ts'
 import { hasFile } from './model-server.ts'
@@ -12,42 +12,42 @@ import { hasFile } from './model-server.ts'
 /** Larger models take too long to convert, and the copy takes too much of the provider's disk. */
 const MAX_GB = 8
 /** llama.cpp's flags. Any other flag after `--` selects vLLM. */
-const OWN_FLAG = /^--(n_\w+|cache_\w+|use_jinja)=/
+const LLAMA_FLAG = /^--(n_\w+|cache_\w+|use_jinja)=/
 /** The supported RoPE types, as named in config.json. */
-const ROPES: readonly unknown[] = [undefined, 'default', 'llama3']
+const ROPE_TYPES: readonly unknown[] = [undefined, 'default', 'llama3']
 /** The architectures and tokenizer classes that the converter supports. */
-const KNOWN: ReadonlyArray<{ model: string; tokenizer: RegExp; words?: number }> = [
+const SUPPORTED_MODELS: ReadonlyArray<{ model: string; tokenizer: RegExp; vocabSize?: number }> = [
   { model: 'GPT2LMHeadModel', tokenizer: /^$|^GPT2Tokenizer/ },
   { model: 'LlamaForCausalLM', tokenizer: /^GPT2Tokenizer/ },
   // Llama 3 has a generic tokenizer class, so it is identified by its unique vocabulary size.
-  { model: 'LlamaForCausalLM', tokenizer: /^PreTrainedTokenizerFast$/, words: 128_256 },
+  { model: 'LlamaForCausalLM', tokenizer: /^PreTrainedTokenizerFast$/, vocabSize: 128_256 },
   { model: 'Qwen2ForCausalLM', tokenizer: /^Qwen2Tokenizer/ },
   { model: 'Qwen3ForCausalLM', tokenizer: /^Qwen2Tokenizer/ }
 ]
 
 export const LLAMA_SAFETENSORS: Engine = {
-  fits: (wanted) => {
-    const { flags, words } = wanted
-    const isForVllm = flags.requirements !== undefined || words.some((word) => !OWN_FLAG.test(word))
-    return flags.gpus === undefined && !isSpread(wanted) && !isForVllm && isKnown(wanted)
+  fits: (request) => {
+    const { flags, words } = request
+    const isForVllm = flags.requirements !== undefined || words.some((word) => !LLAMA_FLAG.test(word))
+    return flags.gpus === undefined && !isSharded(request) && !isForVllm && isConvertible(request)
   },
-  service: (wanted) => llamaService(wanted, 'llama-safetensors.txt')
+  service: (request) => llamaService(request, 'llama-safetensors.txt')
 }
 
-function isKnown(wanted: Wanted): boolean {
-  const { model } = wanted
-  const gb = weightsGb(wanted)
-  if (model === undefined || gb === undefined || gb > MAX_GB || !hasFile(wanted, 'tokenizer.json')) return false
+function isConvertible(request: ServeRequest): boolean {
+  const { model } = request
+  const gb = weightsGb(request)
+  if (model === undefined || gb === undefined || gb > MAX_GB || !hasFile(request, 'tokenizer.json')) return false
   if (!model.files.some(({ path }) => path.endsWith('.safetensors'))) return false
-  const config = configOf(wanted)
+  const config = configOf(request)
   const rope = Object(config['rope_parameters'] ?? config['rope_scaling']) as Record<string, unknown>
-  if (!ROPES.includes(rope['rope_type'] ?? rope['type'])) return false
+  if (!ROPE_TYPES.includes(rope['rope_type'] ?? rope['type'])) return false
   if (config['quantization_config'] !== undefined || config['use_sliding_window'] === true) return false
-  const { tokenizer_class: found } = objectIn(model, 'tokenizer_config.json')
-  return KNOWN.some(
+  const { tokenizer_class: tokenizerClass } = modelConfigIn(model, 'tokenizer_config.json')
+  return SUPPORTED_MODELS.some(
     (kind) =>
       kind.model === String(config['architectures']) &&
-      kind.tokenizer.test(typeof found === 'string' ? found : '') &&
-      (kind.words === undefined || kind.words === config['vocab_size'])
+      kind.tokenizer.test(typeof tokenizerClass === 'string' ? tokenizerClass : '') &&
+      (kind.vocabSize === undefined || kind.vocabSize === config['vocab_size'])
   )
 }

@@ -2,36 +2,44 @@
 import { join } from 'node:path'
 import { flagLabel } from '../submit/job/needs.ts'
 import { memoryMib } from '../submit/job/values.ts'
-import { cacheMib, type Engine, isSpread, PROGRAMS, type Service, USUAL_MEMORY, type Wanted } from './engine.ts'
-import { LLAMA_GB, llamaContextGb, memoryFor, type Taken } from './memory.ts'
+import {
+  cacheMib,
+  type Engine,
+  isSharded,
+  ENGINE_SCRIPTS_DIR,
+  type Service,
+  DEFAULT_JOB_MEMORY,
+  type ServeRequest
+} from './engine.ts'
+import { LLAMA_GB, llamaContextGb, memoryFor, type MemoryProfile } from './memory.ts'
 
 /** llama.cpp rereads weights from disk if they do not fit in memory, which is slow but works. */
-export const LLAMA_TAKES: Taken = { usual: USUAL_MEMORY, engineGb: LLAMA_GB, leastShare: 0.5 }
+export const LLAMA_MEMORY_PROFILE: MemoryProfile = { usual: DEFAULT_JOB_MEMORY, engineGb: LLAMA_GB, leastShare: 0.5 }
 
 export const LLAMA: Engine = {
-  fits: (wanted) => hasGguf(wanted) && !isSpread(wanted),
-  service: (wanted) => llamaService(wanted, 'llama.txt')
+  fits: (request) => hasGguf(request) && !isSharded(request),
+  service: (request) => llamaService(request, 'llama.txt')
 }
 
-/** @param requirements the name of a requirements file in `PROGRAMS` */
-export function llamaService(wanted: Wanted, requirements: string): Service {
-  const { repository, flags, words } = wanted
+/** @param requirements the name of a requirements file in `ENGINE_SCRIPTS_DIR` */
+export function llamaService(request: ServeRequest, requirements: string): Service {
+  const { repository, flags, words } = request
   // With GPUs, the weights are in GPU memory.
   const memory =
     flags.gpus === undefined
-      ? memoryFor(wanted, { ...LLAMA_TAKES, contextGb: llamaContextGb })
-      : (flags.memory ?? USUAL_MEMORY)
+      ? memoryFor(request, { ...LLAMA_MEMORY_PROFILE, contextGb: llamaContextGb })
+      : (flags.memory ?? DEFAULT_JOB_MEMORY)
   // By default, llama.cpp's prompt cache grows to 8 GiB.
-  const cache = `--cache_ram_mib=${cacheMib(memory)}`
+  const cacheFlag = `--cache_ram_mib=${cacheMib(memory)}`
   return {
     flags: {
-      requirements: join(PROGRAMS, requirements),
-      parallelRequests: parallelIn(words),
+      requirements: join(ENGINE_SCRIPTS_DIR, requirements),
+      parallelRequests: parallelRequestsIn(words),
       ...flags,
       memory,
-      workingDir: PROGRAMS
+      workingDir: ENGINE_SCRIPTS_DIR
     },
-    command: ['python', 'llama_server.py', repository, cache, ...words],
+    command: ['python', 'llama_server.py', repository, cacheFlag, ...words],
     variables:
       flags.gpus === undefined
         ? { MODEL_MEMORY_MIB: String(memoryMib(flagLabel('memory'), memory)) }
@@ -40,11 +48,11 @@ export function llamaService(wanted: Wanted, requirements: string): Service {
 }
 
 /** The number of requests that the server handles concurrently. */
-function parallelIn(words: readonly string[]): string {
-  return /--n_parallel[= ](\d+)/.exec(words.join(' '))?.[1] ?? '1'
+function parallelRequestsIn(engineArgs: readonly string[]): string {
+  return /--n_parallel[= ](\d+)/.exec(engineArgs.join(' '))?.[1] ?? '1'
 }
 
-/** Guesses from the address if the hub did not respond. */
-export function hasGguf({ model, address }: Wanted): boolean {
+/** Whether the model has GGUF files. Guesses from the address if the hub did not respond. */
+export function hasGguf({ model, address }: ServeRequest): boolean {
   return model === undefined ? /gguf/i.test(address) : model.files.some(({ path }) => /\.gguf$/i.test(path))
 }

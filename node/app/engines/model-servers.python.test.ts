@@ -1,10 +1,10 @@
 /** The parts of `model_servers` that need no packages. */
 import test from 'ava'
 import { execa } from 'execa'
-import { PROGRAMS } from './engine.ts'
+import { ENGINE_SCRIPTS_DIR } from './engine.ts'
 
 const python = async (program: string): Promise<string> =>
-  (await execa('python3', ['-B', '-c', program], { cwd: PROGRAMS })).stdout
+  (await execa('python3', ['-B', '-c', program], { cwd: ENGINE_SCRIPTS_DIR })).stdout
 
 test('requests are computed together, and a large one does not hold up a small one', async (t) => {
   const printed = await python(`

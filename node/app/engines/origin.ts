@@ -1,6 +1,6 @@
 /** Engine provenance: names the builds that do not come from an engine's authors. */
 import { relative } from 'node:path'
-import { PROGRAMS } from './engine.ts'
+import { ENGINE_SCRIPTS_DIR } from './engine.ts'
 
 /** Keyed by the engine's requirements file. */
 const THIRD_PARTY = new Map([
@@ -12,7 +12,7 @@ const THIRD_PARTY = new Map([
 ])
 
 /** Undefined for official builds, and for the user's own. */
-export function originNotice(requirements = PROGRAMS): string | undefined {
-  const build = THIRD_PARTY.get(relative(PROGRAMS, requirements))
+export function originNotice(requirements = ENGINE_SCRIPTS_DIR): string | undefined {
+  const build = THIRD_PARTY.get(relative(ENGINE_SCRIPTS_DIR, requirements))
   return build && `the engine is ${build}`
 }

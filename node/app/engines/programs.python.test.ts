@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { execa } from 'execa'
-import { PROGRAMS } from './engine.ts'
+import { ENGINE_SCRIPTS_DIR } from './engine.ts'
 
 /** Writes the header of a GGUF file with these numbers, and words behind them that are cut off. */
 function ggufHeader(kind: string, numbers: Record<string, number | number[]>): Buffer {
@@ -30,7 +30,7 @@ test('a GGUF file says what it is for, and how much memory its context takes, be
     writeFileSync(file, ggufHeader(kind, numbers))
     const code =
       'import sys, gguf_header as g; h = g.Header(sys.argv[1]); print(h.embeds, h.bytes_for_token, h.get("context_length"))'
-    return (await execa('python3', ['-c', code, file], { env: { PYTHONPATH: PROGRAMS } })).stdout
+    return (await execa('python3', ['-c', code, file], { env: { PYTHONPATH: ENGINE_SCRIPTS_DIR } })).stdout
   }
   const shape = { block_count: 30, embedding_length: 576, 'attention.head_count': 9 }
   t.is(await ask('llama', { ...shape, context_length: 2048, 'attention.head_count_kv': 3 }), 'False 23040 2048')

@@ -16,7 +16,7 @@ import { pipSettings } from '../../lease/environment/packages/pip-settings.ts'
 import { parseRequirements } from '../../lease/environment/packages/requirements.ts'
 import { resolve } from '../../lease/environment/packages/resolve.ts'
 import type { BuildSpec } from '../../machine/privileged/verbs.ts'
-import { PROGRAMS } from './engine.ts'
+import { ENGINE_SCRIPTS_DIR } from './engine.ts'
 
 const PYTHONS = ['3.11', '3.12', '3.13']
 const RESOLVE_MS = 300_000
@@ -124,7 +124,7 @@ async function expectEngine(
   { file, name, has, text = '' }: (typeof ENGINES)[number],
   python: string
 ): Promise<void> {
-  const requirements = await readFile(join(PROGRAMS, file), 'utf8')
+  const requirements = await readFile(join(ENGINE_SCRIPTS_DIR, file), 'utf8')
   const { versions, report } = await lockFor(requirements, python)
   // Builds for CPUs have a version like 2.13.0+cpu.
   for (const { name: pinned, version } of parseRequirements(takeIndexes(requirements).text))

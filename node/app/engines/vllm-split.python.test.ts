@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
-import { PROGRAMS } from './engine.ts'
+import { ENGINE_SCRIPTS_DIR } from './engine.ts'
 
 const EMBEDDING = 'model.embed_tokens.weight'
 const NORM = 'model.norm.weight'
@@ -49,7 +49,7 @@ async function start(t: ExecutionContext, rank: number | undefined, { where = 'e
     MASTER_ADDR: '127.0.0.1',
     MASTER_PORT: '20050'
   }
-  const args = [join(PROGRAMS, 'vllm_split.py'), where, 'python3', '-c', RECORDER, 'serve', model]
+  const args = [join(ENGINE_SCRIPTS_DIR, 'vllm_split.py'), where, 'python3', '-c', RECORDER, 'serve', model]
   // A worker fails when its engine ends.
   const { stdout, stderr } = await execa('python3', args, { env: rank === undefined ? {} : member, reject: false })
   t.notRegex(stderr, /Traceback/)

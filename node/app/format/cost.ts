@@ -1,55 +1,60 @@
-/** The cost of a job or workload in words, for the terminal, agents and the dashboard. Free work gets no text. */
+/**
+ * Formats the cost of a job or workload for the terminal, agents and the dashboard. Free work yields an empty string.
+ */
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import { formatAmount, formatTotal } from '../../core/text/money.ts'
 import type { Cost } from '../../jobs/costs/job-cost.ts'
 import { plain } from './text.ts'
 import { duration, listed } from './units.ts'
 
-export interface Costing {
+export interface HasCost {
   cost?: readonly Cost[] | undefined
 }
 
 /** `1.20 USD and 2 credits` */
-export function spentText({ cost = [] }: Costing): string {
+export function spentText({ cost = [] }: HasCost): string {
   return plain(listed(cost.map(({ spentMicro, currency }) => formatTotal(spentMicro, currency))))
 }
 
 /** `0.40 USD per hour`. Empty while no lease is billed. */
-export function rateText({ cost = [] }: Costing): string {
+export function rateText({ cost = [] }: HasCost): string {
   const running = cost.filter(({ microPerHour }) => microPerHour > 0)
   const rates = running.map(({ microPerHour, currency }) => formatAmount(microPerHour, currency))
   return rates.length === 0 ? '' : `${plain(listed(rates))} per hour`
 }
 
-/** `1.20 USD so far, 0.40 USD per hour`; later `about 1.25 USD`, and `1.26 USD` once all receipts are there. */
-export function costText(view: Costing): string {
+/**
+ * `1.20 USD so far, 0.40 USD per hour` while running, then `about 1.25 USD`, and `1.26 USD` once all receipts have
+ * arrived.
+ */
+export function costText(view: HasCost): string {
   const rate = rateText(view)
   if (rate !== '') return `${spentText(view)} so far, ${rate}`
   return `${view.cost?.some(({ isEstimate }) => isEstimate) === true ? 'about ' : ''}${spentText(view)}`
 }
 
-/** How long a running workload can go on within the monthly limit. */
-export function limitText({ cost = [] }: Costing): string {
+/** How long a running workload can continue within the monthly spending limit. */
+export function limitText({ cost = [] }: HasCost): string {
   const ms = cost.find(({ limitLastsMs }) => limitLastsMs !== undefined)?.limitLastsMs
   return ms === undefined ? '' : `at the current rate, the rest of your monthly limit ${paysFor(ms)}`
 }
 
-/** The rows about money in a `show` command or a summary. */
-export function costFields(view: Costing): { cost: string; limit: string } {
+/** The cost rows of a `show` command or a summary. */
+export function costFields(view: HasCost): { cost: string; limit: string } {
   return { cost: costText(view), limit: limitText(view) }
 }
 
-/** A column for a list, unless all of its rows were free. */
+/** A COST table column, or none if all rows were free. */
 export function costColumn(
-  rows: readonly Costing[]
-): Array<{ head: string; right: true; cell: (row: Costing) => string }> {
+  rows: readonly HasCost[]
+): Array<{ head: string; right: true; cell: (row: HasCost) => string }> {
   if (rows.every(({ cost }) => cost === undefined)) return []
-  const cell = (row: Costing): string =>
+  const cell = (row: HasCost): string =>
     rateText(row) === '' ? spentText(row) : `${spentText(row)} + ${rateText(row).replace(' per hour', '/h')}`
   return [{ head: 'COST', right: true, cell }]
 }
 
-/** `pays for about 2 h 30 min`. Unlike a time of the end, this stays true when a new month begins. */
+/** `pays for about 2 h 30 min`. A duration, unlike an end time, stays correct when a new month begins. */
 export function paysFor(ms: number): string {
   const time = ms < MINUTE_MS ? 'less than a minute' : `about ${duration(Math.round(ms / MINUTE_MS) * MINUTE_MS)}`
   return `pays for ${time}`

@@ -6,11 +6,11 @@ import { dateTime } from './units.ts'
 export const NOT_PROOF = "A confirmed deletion is the provider's signed statement, not proof."
 
 export function coverageText({ sinceAt, gaps = [] }: { sinceAt: number; gaps?: TrailGap[] | undefined }): string {
-  const lost = gaps.map(
+  const gapNotes = gaps.map(
     ({ fromAt, untilAt }) =>
       ` This node was restored from a backup, so it has no records from ${dateTime(fromAt)} to ${dateTime(untilAt)}.`
   )
-  return `The trail began ${dateTime(sinceAt)}. Older jobs lack spares and earlier attempts. They, and jobs from before the dataset was named, are listed only if they got its files, or results derived from them, through --data.${lost.join('')}`
+  return `The trail began ${dateTime(sinceAt)}. Older jobs lack spares and earlier attempts. They, and jobs from before the dataset was named, are listed only if they got its files, or results derived from them, through --data.${gapNotes.join('')}`
 }
 
 /** The result may contain untrusted text from a provider. */
@@ -27,7 +27,7 @@ export function deletionText({ deletion, reason, remaining = [] }: HolderView): 
   return texts[deletion]
 }
 
-/** Until it confirms the deletion, a provider may still have the data. */
+/** Until when a provider may have held the data: `now`, unless it has confirmed the deletion. */
 export function untilText({ confirmedAt, remaining = [] }: HolderView): string {
   return confirmedAt === undefined || remaining.some(({ kind }) => kind === 'data') ? 'now' : dateTime(confirmedAt)
 }

@@ -7,7 +7,7 @@ import { count, hours } from './units.ts'
 
 const AMOUNTS = ['earnedMicro', 'spentMicro', 'receivableMicro', 'payableMicro', 'claimedMicro'] as const
 
-export const EARNINGS_HEADS: string[] = [
+export const EARNINGS_HEADERS: string[] = [
   'Month',
   'Provided',
   'Used',
@@ -20,7 +20,7 @@ export const EARNINGS_HEADS: string[] = [
 
 export const TEST_TOKENS_NOTE = 'test tokens have no value and are not counted'
 
-/** One row for each currency. The first has the month's hours. */
+/** Returns one table row per currency. Only the first row shows the month's hours. */
 export function earningsRows({ month, providedMs, usedMs, money }: EarningsMonth): string[][] {
   return (money.length === 0 ? [undefined] : money).map((row, at) => [
     month,
@@ -40,7 +40,7 @@ export function balanceText(name: string, totals: readonly Total[]): string {
   return debts.join('; ') || `you and ${name} owe each other nothing`
 }
 
-/** The id is in the name, so that a later statement never replaces the one that is being paid. */
+/** The file name includes the ID, so that a later statement never overwrites the one that is being paid. */
 export function statementFileName({ name, month, id }: Statement): string {
   const words = name.match(/[\p{L}\p{M}\p{N}]+/gu) ?? []
   return `statement-${words.join('-')}-${month}-${id}.json`

@@ -2,7 +2,7 @@
 import type { UnitOffer } from '../../../protocol/messages/messages.ts'
 import { count } from './units.ts'
 
-/** `2 × A100 80GB`, `RTX4090 24GB (claimed)` or `CPU`. Equal units are counted. */
+/** `2 × A100 80GB`, `RTX4090 24GB (claimed)` or `CPU`. Identical units are grouped. */
 export function units(offers: readonly UnitOffer[]): string {
   const counts = new Map<string, number>()
   for (const offer of offers) counts.set(unit(offer), (counts.get(unit(offer)) ?? 0) + 1)

@@ -6,13 +6,13 @@ import { roughly } from './units.ts'
 /** Names the straggler, and says whether or how it can be replaced. */
 export function heldUpText({ job = '', ...event }: LogEvent): string {
   const { name, gainMs, replaces, restarts, onlyByRestart } = event as { [field: string]: unknown }
-  const slow = plain(String(name))
-  const sooner = `${slow} is a straggler: without it the job would finish ${roughly(Number(gainMs))} sooner`
+  const stragglerName = plain(String(name))
+  const intro = `${stragglerName} is a straggler: without it the job would finish ${roughly(Number(gainMs))} sooner`
   if (onlyByRestart === true && restarts === true)
-    return `${sooner}; it has rank 0 or is needed for --min-nodes, so replacing it restarts from the last checkpoint: \`swarm job replace ${job} ${shellWord(slow)} --now\``
-  if (replaces === true) return `${sooner}; a faster provider will replace it as soon as one is free`
+    return `${intro}; it has rank 0 or is needed for --min-nodes, so replacing it restarts from the last checkpoint: \`swarm job replace ${job} ${shellWord(stragglerName)} --now\``
+  if (replaces === true) return `${intro}; a faster provider will replace it as soon as one is free`
   // The name is quoted because the provider chose it, and users paste this command into a shell.
   if (restarts === true)
-    return `${sooner}; \`swarm job replace ${job} ${shellWord(slow)}\` replaces it with another provider`
-  return `${sooner}; with --min-nodes and --replace-slow, another provider could replace it`
+    return `${intro}; \`swarm job replace ${job} ${shellWord(stragglerName)}\` replaces it with another provider`
+  return `${intro}; with --min-nodes and --replace-slow, another provider could replace it`
 }

@@ -1,4 +1,4 @@
-/** The jobs that run on this machine or wait for it, in words for its owner. */
+/** Formats the jobs that are running or queued on this machine, for its owner. */
 import type { LeaseView } from '../../jobs/node.ts'
 import type { QueuedView } from '../../jobs/node-schema.ts'
 import { plain } from './text.ts'
@@ -15,7 +15,7 @@ export function requesterName({ isOwn, friend, knownAs, requester }: QueuedView)
   return isOwn === true ? 'you' : plain(friend ?? knownAs ?? shortPeer(requester))
 }
 
-/** `2 GPUs (A100:80GB) on each of 3 providers`, or `the CPU`. */
+/** The resources that a queued job requests: `2 GPUs (A100:80GB) on each of 3 providers`, or `the CPU`. */
 export function wantedText({ gpus, gpuKind, nodes }: QueuedView): string {
   const units = gpus === 0 ? 'the CPU' : count(gpus, 'GPU')
   const kind = gpuKind === undefined ? '' : ` (${plain(gpuKind)})`

@@ -1,25 +1,25 @@
-/** The cells of the list of jobs and workloads, for the terminal and the dashboard. */
+/** Formats the table cells of the job and workload list, for the terminal and the dashboard. */
 import type { JobView } from '../../jobs/job.ts'
 import { isWorkload, type Row } from '../../workloads/list/page.ts'
 import { isActive, type WorkloadRow } from '../../workloads/list/rows.ts'
 import { plain } from './text.ts'
 import { duration } from './units.ts'
 
-const PARTS = { service: 'replicas', map: 'pieces', study: 'trials', pipeline: 'steps' } as const
+const PROGRESS_NOUNS = { service: 'replicas', map: 'pieces', study: 'trials', pipeline: 'steps' } as const
 
 /** `40/100 pieces, 2 failed` */
 export function progressText({ kind, progress }: WorkloadRow): string {
   if (progress === undefined) return ''
   const { done, failed, total } = progress
-  return `${done}/${total} ${PARTS[kind]}${failed === 0 ? '' : `, ${failed} failed`}`
+  return `${done}/${total} ${PROGRESS_NOUNS[kind]}${failed === 0 ? '' : `, ${failed} failed`}`
 }
 
 export function commandOf(row: Row): string[] {
   return isWorkload(row) ? row.command : (row.typedCommand ?? row.command)
 }
 
-/** What is shown where the user typed no command: for a pipeline, and for the worker of a map. */
-export function commandStandIn(row: Row): string | undefined {
+/** A placeholder for rows without a user command: pipelines and map workers. */
+export function commandPlaceholder(row: Row): string | undefined {
   if (isWorkload(row)) return row.steps && plain(`(steps: ${row.steps.join(', ')})`)
   return isMapWorker(row) ? '(map worker)' : undefined
 }
@@ -28,7 +28,10 @@ export function isMapWorker({ command }: JobView): boolean {
   return command.includes('_swarm_map.py')
 }
 
-/** A map stops the workers that it has no more use for, which is their normal end. */
+/**
+ * The outcome to show for a stopped map worker. A map stops workers that it no longer needs, so this is their normal
+ * end.
+ */
 export function workerEndText(job: JobView): string | undefined {
   if (!isMapWorker(job) || job.outcome?.cause !== 'stopped') return undefined
   return job.startedAt === undefined ? 'not needed' : 'released'
@@ -47,8 +50,11 @@ export function providersOf(row: Row): string[] {
   return isWorkload(row) ? row.providers : row.members.map(({ name }) => name)
 }
 
-/** For a workload, the time since its submission. Empty if it is unknown, or the job has not started. */
-export function ranText(row: Row): string {
+/**
+ * How long a job has run; for a workload, the time since its submission. Empty if that is unknown, or the job has not
+ * started.
+ */
+export function elapsedText(row: Row): string {
   if (isWorkload(row) && row.endedAt === undefined && !isActive(row)) return ''
   const startedAt = isWorkload(row) ? row.submittedAt : row.startedAt
   return startedAt === undefined ? '' : duration(Math.max(0, (row.endedAt ?? Date.now()) - startedAt))

@@ -1,4 +1,4 @@
-/** The list of machines in words, for the terminal and the dashboard. */
+/** Formats the machine list, for the terminal and the dashboard. */
 import { formatTotal } from '../../core/text/money.ts'
 import type { SHARED_ALERTS } from '../../jobs/machines/report.ts'
 import type { MachineDetails, MachineView } from '../../jobs/machine-schema.ts'
@@ -6,7 +6,7 @@ import type { NotOfferedCode } from '../../jobs/running/why-not-offered.ts'
 import { plain } from './text.ts'
 import { ago, count, hours, priceText, shortPeer } from './units.ts'
 
-const NOT_OFFERED = new Map<string, string>(
+const NOT_OFFERED_TEXTS = new Map<string, string>(
   Object.entries({
     disabled: 'not a provider',
     restored: 'restored backup not confirmed',
@@ -26,7 +26,7 @@ const NOT_OFFERED = new Map<string, string>(
   } satisfies Record<NotOfferedCode | 'not-allowed' | 'no-advert' | 'no-answer', string>)
 )
 
-/** Reasons that nobody has chosen. */
+/** Reasons for not being offered that indicate a fault, rather than the owner's choice. */
 const FAULTS: ReadonlySet<string> = new Set<NotOfferedCode>([
   'restored',
   'price',
@@ -36,7 +36,7 @@ const FAULTS: ReadonlySet<string> = new Set<NotOfferedCode>([
   'traffic'
 ])
 
-const WARNINGS = new Map<string, string>(
+const WARNING_TEXTS = new Map<string, string>(
   Object.entries({
     'no-relay': 'unreachable behind NAT',
     'gpu-hot': 'GPU too hot',
@@ -51,7 +51,7 @@ const WARNINGS = new Map<string, string>(
   } satisfies Record<(typeof SHARED_ALERTS)[number] | 'outdated', string>)
 )
 
-/** A peer's text without control characters, or marks that would reverse the rest of a line. */
+/** Sanitizes a peer's text: removes control characters, and bidi marks that would reverse the rest of the line. */
 export function peerText(text: string): string {
   return plain(text).replace(/\p{Bidi_Control}/gu, '')
 }
@@ -68,19 +68,22 @@ export function ownerText({ relation, friend, attestedImage }: MachineView): str
 
 export function stateText({ isOnline, notOffered, use, units, isFromAdvert }: MachineView): string {
   if (!isOnline) return 'offline'
-  if (notOffered !== undefined) return NOT_OFFERED.get(notOffered) ?? notOffered
+  if (notOffered !== undefined) return NOT_OFFERED_TEXTS.get(notOffered) ?? notOffered
   if (use !== undefined && use.busy > 0 && use.busy >= units.length) return 'in use'
   return isFromAdvert === true ? 'online' : 'available'
 }
 
-export function lookOf({ isOnline, notOffered, isFromAdvert }: MachineView): 'good' | 'rest' | 'bad' {
+/**
+ * Classifies a machine for display. `rest` is neutral: it is deliberately not offered, or known only from its advert.
+ */
+export function machineHealth({ isOnline, notOffered, isFromAdvert }: MachineView): 'good' | 'rest' | 'bad' {
   if (!isOnline) return 'bad'
   if (notOffered === undefined) return isFromAdvert === true ? 'rest' : 'good'
   return FAULTS.has(notOffered) ? 'bad' : 'rest'
 }
 
 export function needsAttention(machine: MachineView): boolean {
-  return lookOf(machine) === 'bad' || machine.warnings.length > 0
+  return machineHealth(machine) === 'bad' || machine.warnings.length > 0
 }
 
 export function contactText({ isOnline, lastContactAt }: MachineView, nowAt: number): string {
@@ -99,8 +102,8 @@ export function unitsText({ units }: MachineView): string {
   return [...groups].map(([name, { length }]) => (length === 1 ? name : `${length} × ${name}`)).join(', ')
 }
 
-/** `1 of 2, 97%` */
-export function useText({ use, units }: MachineView): string {
+/** Busy units and utilization: `1 of 2, 97%`. */
+export function utilizationText({ use, units }: MachineView): string {
   if (use === undefined || units.length === 0) return ''
   return `${use.busy} of ${units.length}${use.utilisationPct === undefined ? '' : `, ${use.utilisationPct}%`}`
 }
@@ -114,7 +117,7 @@ export function yourPriceText({ price, isFromAdvert }: MachineView): string {
 }
 
 export function warningTexts({ warnings }: MachineView): string[] {
-  return warnings.map((code) => WARNINGS.get(code) ?? code)
+  return warnings.map((code) => WARNING_TEXTS.get(code) ?? code)
 }
 
 /** `12 machines: 11 online, 1 offline` */
@@ -133,7 +136,7 @@ export function earningsText({ month, providedMs, earned }: MachineDetails): str
   return `${hours(providedMs)} provided${money === '' ? '' : `, ${money} earned`} in ${peerText(month)}`
 }
 
-/** Why an online machine shows no jobs and earnings. */
+/** Explains why no jobs or earnings are shown for an online machine. */
 export function noDetailsText({ isFromAdvert }: MachineView): string {
   return isFromAdvert === true
     ? 'It sends no report, because it is outdated or does not know your node. This is its advert.'

@@ -1,12 +1,15 @@
 /** Text that both a node's log and the commands print about the node. */
-import { TYPED } from '../../core/installation.ts'
+import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import type { LeaseView, NodeStatus } from '../../jobs/node.ts'
 import type { Sink } from '../terminal/output.ts'
 import { plain } from './text.ts'
 import { LEASE_PHASES } from './hosted.ts'
 import { count } from './units.ts'
 
-/** Whose job it is: the name of a friend, or else the peer ID, which `swarm ban` needs, after any other name. */
+/**
+ * Names a job's requester: `you`, a friend's name, or else the peer ID (which `swarm ban` needs), preceded by any known
+ * name.
+ */
 export function ownerOf({
   friend,
   knownAs,
@@ -35,5 +38,5 @@ export function printDraining(sink: Sink, leases: readonly LeaseView[]): void {
 /** An update notice. Empty if the node already runs the installed version. */
 export function newerVersion({ installed }: Pick<NodeStatus, 'installed'>): string {
   if (installed?.newer === undefined) return ''
-  return `${plain(installed.newer)} is in ${installed.folder}; switch this node to it with: ${TYPED.swarm} update`
+  return `${plain(installed.newer)} is in ${installed.folder}; switch this node to it with: ${SUGGESTED_COMMANDS.swarm} update`
 }

@@ -27,7 +27,7 @@ export function poolText({ max, busy, idle, starting, stopping }: PoolView): str
   return phases.length === 0 ? total : `${total}: ${phases.map(([phase, amount]) => `${amount} ${phase}`).join(', ')}`
 }
 
-/** Why a pool's providers fail or are late. Empty if they are not. */
+/** Why a pool's providers fail to start or are delayed. Empty if there is no problem. */
 export function poolCause({ pending, problem, retryInMs = 0 }: Partial<PoolView>): string {
   const retry = retryInMs > 0 ? ` (backing off for ${roughly(retryInMs)})` : ''
   return [

@@ -12,12 +12,12 @@ export interface ExpectedTimes {
 }
 
 /** Shorter transfers are not mentioned. */
-const LONG_MS = 5000
+const MIN_SHOWN_TRANSFER_MS = 5000
 
 /** `expected time: 42 min (30 min to 60 min), starts in 4 s` */
 export function expectedTime({ run, startMs, dataMs = 0 }: ExpectedTimes): string {
   const start = startMs === undefined ? '' : `, starts ${startMs < 100 ? 'immediately' : `in ${roughly(startMs)}`}`
-  const data = dataMs < LONG_MS ? '' : `, data transfer takes ${roughly(dataMs)} unless cached`
+  const data = dataMs < MIN_SHOWN_TRANSFER_MS ? '' : `, data transfer takes ${roughly(dataMs)} unless cached`
   return `expected time: ${run === undefined ? 'unknown until the first run' : runTimeText(run)}${start}${data}`
 }
 

@@ -34,7 +34,9 @@ function reachText({ sandbox, hasOwnNetwork, hasOwnUser, hidesFiles }: Isolation
 function lacksText({ sandbox = FULL_SANDBOX, lacks = '', images, libc, features = [] }: Versions): string {
   if (sandbox === FULL_SANDBOX) return ''
   return [
-    ...GUARANTEES.filter((word) => lacks.split(',').includes(word)).map((word) => GUARANTEE_NAMES[word]),
+    ...GUARANTEES.filter((guarantee) => lacks.split(',').includes(guarantee)).map(
+      (guarantee) => GUARANTEE_NAMES[guarantee]
+    ),
     ...(images === true ? [] : ['images']),
     ...(libc ? [] : ['--apt']),
     ...(features.includes(Feature.volumes) ? [] : ['volumes'])
@@ -44,10 +46,13 @@ function lacksText({ sandbox = FULL_SANDBOX, lacks = '', images, libc, features 
 /** The sandbox details for the provider's owner, keyed by label. Empty values are not shown. */
 export function sandboxFields({ isolation, unavailable, settings }: ProviderView): Record<string, string> {
   if (isolation === undefined) return {}
-  const better = unavailable?.at(-1)
+  const nextStronger = unavailable?.at(-1)
   return {
     sandbox: isolationText(isolation),
-    because: better === undefined ? '' : `--sandbox ${better.sandbox} needs ${plain(better.missing.join('; '))}`,
+    because:
+      nextStronger === undefined
+        ? ''
+        : `--sandbox ${nextStronger.sandbox} needs ${plain(nextStronger.missing.join('; '))}`,
     lacks: lacksText(settings.versions),
     'jobs can reach': reachText(isolation, settings.egress === 'internet')
   }

@@ -11,26 +11,27 @@ export function isSettled({ state, replicas, generation, wanted, takenBack }: Se
   return state === 'failed' || takenBack !== undefined || ready.length >= wanted
 }
 
-/** A replica in a few words: where it runs, and its state if it is not ready. */
+/** A short description of a replica: where it runs, and its state if it is not ready. */
 export function replicaText({ job, providers, state }: ReplicaView): string {
   const where = providers.length === 0 ? job : providers.map(plain).join(' and ')
   return state === 'ready' ? where : `${where} (${state})`
 }
 
 /** The activity of a replica that is not ready, and its duration: `fetching model: 26 % of 8.0 GB, for 2 min`. */
-export function doingText({ doing, sinceAt }: Pick<ReplicaView, 'doing' | 'sinceAt'>, now?: number): string {
+export function replicaActivityText({ doing, sinceAt }: Pick<ReplicaView, 'doing' | 'sinceAt'>, now?: number): string {
   if (doing === undefined) return ''
   const ms = now === undefined || sinceAt === undefined ? 0 : now - sinceAt
   return ms < 1000 ? plain(doing) : `${plain(doing)}, for ${roughly(ms)}`
 }
 
 /** Why a service is not ready: its first starting replica's activity, or the error. `now` adds the duration. */
-export function nowText({ state, note, replicas }: ServiceView, now?: number): string {
-  const isBusy = ({ doing, state: one }: ReplicaView): boolean => doing !== undefined && one !== 'leaving'
-  const shown = replicas.find(isBusy) ?? (state === 'starting' ? replicas[0] : undefined)
-  if (shown === undefined || state === 'failed') return plain(note)
-  const where = shown.providers.map(plain).join(' and ')
-  return `${where === '' ? '' : `${where}: `}${doingText(shown, now)}`
+export function serviceActivityText({ state, note, replicas }: ServiceView, now?: number): string {
+  const isBusy = ({ doing, state: replicaState }: ReplicaView): boolean =>
+    doing !== undefined && replicaState !== 'leaving'
+  const replica = replicas.find(isBusy) ?? (state === 'starting' ? replicas[0] : undefined)
+  if (replica === undefined || state === 'failed') return plain(note)
+  const where = replica.providers.map(plain).join(' and ')
+  return `${where === '' ? '' : `${where}: `}${replicaActivityText(replica, now)}`
 }
 
 /** Prints the URL and API key for local clients of a service. */
@@ -42,10 +43,12 @@ export function printAddress(err: Sink, access: { address: string; key: string }
 
 /** A batch's progress: `batch_1: 120 of 2000 lines, from anna`. */
 export function batchText({ batch, key, total, done, waits }: BatchView): string {
-  const whose = key === undefined ? [] : [`from ${plain(key)}`]
-  return [`${batch}: ${done} of ${total} lines`, ...whose, ...(waits === undefined ? [] : [plain(waits)])].join(', ')
+  const senderText = key === undefined ? [] : [`from ${plain(key)}`]
+  return [`${batch}: ${done} of ${total} lines`, ...senderText, ...(waits === undefined ? [] : [plain(waits)])].join(
+    ', '
+  )
 }
 
-export function firstByte({ firstByteMs }: ReplicaView): string {
+export function timeToFirstByteText({ firstByteMs }: ReplicaView): string {
   return firstByteMs === undefined ? '' : duration(firstByteMs)
 }

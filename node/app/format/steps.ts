@@ -1,20 +1,23 @@
-/** Prints the numbered steps of a run to stderr, with the time since its submission. A terminal also shows the current one. */
+/**
+ * Prints the numbered steps of a run to stderr, with the time since submission. On a terminal, a spinner also shows the
+ * current activity.
+ */
 import { cut } from './table.ts'
 import { elapsed } from './units.ts'
 import type { Sink } from '../terminal/output.ts'
 
-/** The steps have fixed numbers, because a failed attempt leads back to an earlier one. */
+/** Step numbers are fixed, because a failed attempt returns to an earlier step. */
 export const STEPS = ['pack', 'offer', 'plan', 'lease', 'start', 'end', 'result', 'receipts', 'done'] as const
 export type StepName = (typeof STEPS)[number]
 
 export interface Steps {
   /** Sets the current activity, which only a terminal shows. Empty text removes it. */
   now: (text: string) => void
-  /** Prints a finished step. `atMs` is when it was finished, by default now. */
+  /** Prints a finished step. `atMs` is its completion time, by default now. */
   done: (step: StepName, text: string, atMs?: number) => void
   /** Prints a line between steps, such as a warning. */
   note: (text: string) => void
-  /** Removes the line of the current activity for a moment, so that others can print. */
+  /** Temporarily erases the activity line, so that other output can be printed. */
   clear: () => void
   /** Removes the activity line permanently and stops its timer. */
   close: () => void
@@ -23,23 +26,23 @@ export interface Steps {
 const TICK_MS = 100
 const FRAMES = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏']
 
-/** @param sinceAt the time of the submission, by the clock `now` */
+/** @param sinceAt the submission time, on the same clock as `now` */
 export function createSteps(sink: Sink, sinceAt: number, now: () => number = Date.now): Steps {
   const { colors } = sink
   let current = ''
   let ticker: NodeJS.Timeout | undefined
   let frame = 0
-  let shown = false
+  let isDrawn = false
   const time = (at = now()): string => colors.dim(elapsed(Math.max(0, at - sinceAt)).padStart(8))
   const clear = (): void => {
-    if (shown) sink.write('\r\x1b[2K')
-    shown = false
+    if (isDrawn) sink.write('\r\x1b[2K')
+    isDrawn = false
   }
   const draw = (): void => {
     const text = `${FRAMES[frame++ % FRAMES.length]} ${current}`
     clear()
     sink.write(`${time()}  ${colors.cyan(cut(text, Math.max(10, sink.width - 12)))}`)
-    shown = true
+    isDrawn = true
   }
   const line = (text: string): void => {
     clear()

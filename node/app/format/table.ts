@@ -8,7 +8,7 @@ import type { Sink } from '../terminal/output.ts'
 /** `leaveOut`, `least` and `wraps` control how a column shrinks in a narrow terminal. */
 export interface Column {
   head: string
-  /** Aligns it to the right, as for numbers. */
+  /** Right-aligns the column, as for numbers. */
   right?: boolean
   /** Allows dropping the column. Lower numbers are dropped first. */
   leaveOut?: number
@@ -20,18 +20,18 @@ export interface Column {
 
 /** A column that computes its cell from each row's item. */
 export interface ColumnOf<Item> extends Column {
-  cell: (item: Item, at: number) => string | number
+  cell: (item: Item, index: number) => string | number
 }
 
-/** Output that is not a terminal gets the whole table, for `grep` and files. */
+/** If the sink is not a terminal, nothing is truncated or dropped, so that `grep` and files get the full table. */
 export type TableSink = Pick<Sink, 'colors'> & Partial<Pick<Sink, 'isTerminal' | 'width'>>
 
 const GAP = 2
 /** The minimum width of a wrapped column. */
-const LEAST_WRAPPED = 20
+const MIN_WRAPPED_WIDTH = 20
 
 export function tableOf<Item>(sink: TableSink, items: readonly Item[], columns: ReadonlyArray<ColumnOf<Item>>): string {
-  const rows = items.map((item, at) => columns.map(({ cell }) => String(cell(item, at))))
+  const rows = items.map((item, index) => columns.map(({ cell }) => String(cell(item, index))))
   return table(sink, columns, rows)
 }
 
@@ -41,39 +41,42 @@ export function printTable<Item>(sink: Sink, items: readonly Item[], columns: Re
 
 /** A table with a bold header and two spaces between columns. */
 export function table(sink: TableSink, columns: readonly Column[], rows: readonly (readonly string[])[]): string {
-  const { isTerminal = false, width: room = Infinity } = sink
+  const { isTerminal = false, width: availableWidth = Infinity } = sink
   // `Math.max(...)` would exceed the argument limit on a long history.
-  const widths = columns.map(({ head }, at) =>
-    rows.reduce((most, row) => Math.max(most, textWidth(row[at])), head.length)
+  const widths = columns.map(({ head }, index) =>
+    rows.reduce((max, row) => Math.max(max, textWidth(row[index])), head.length)
   )
-  if (!isTerminal) return drawn(sink, columns, rows, widths)
-  const full = [...widths]
-  let shown = columns.map((_, at) => at).filter((at) => (widths[at] ?? 0) > 0)
-  const leastOf = (at: number): number => {
-    const { wraps = false, least = wraps ? LEAST_WRAPPED : Infinity } = columns[at] ?? {}
-    return Math.min(widths[at] ?? 0, least)
+  if (!isTerminal) return renderTable(sink, columns, rows, widths)
+  const fullWidths = [...widths]
+  let visibleColumns = columns.map((_, index) => index).filter((index) => (widths[index] ?? 0) > 0)
+  const minWidthOf = (index: number): number => {
+    const { wraps = false, least = wraps ? MIN_WRAPPED_WIDTH : Infinity } = columns[index] ?? {}
+    return Math.min(widths[index] ?? 0, least)
   }
-  const excess = (widthOf: (at: number) => number): number =>
-    shown.reduce((sum, at) => sum + widthOf(at) + GAP, -GAP) - room
-  const dispensable = columns
-    .map(({ leaveOut }, at) => ({ leaveOut, at }))
+  const excess = (widthOf: (index: number) => number): number =>
+    visibleColumns.reduce((sum, index) => sum + widthOf(index) + GAP, -GAP) - availableWidth
+  const droppable = columns
+    .map(({ leaveOut }, index) => ({ leaveOut, at: index }))
     .filter((column) => column.leaveOut !== undefined)
     .toSorted((a, b) => (a.leaveOut ?? 0) - (b.leaveOut ?? 0))
-  for (const { at } of dispensable) if (excess(leastOf) > 0) shown = shown.filter((one) => one !== at)
+  for (const { at: index } of droppable)
+    if (excess(minWidthOf) > 0) visibleColumns = visibleColumns.filter((one) => one !== index)
   // Truncate the last column first: it is the longest, and its start is the most informative part.
-  for (const at of shown.toReversed()) {
-    const over = excess((one) => widths[one] ?? 0)
-    if (over > 0) widths[at] = Math.max(leastOf(at), (widths[at] ?? 0) - over)
+  for (const index of visibleColumns.toReversed()) {
+    const overflow = excess((one) => widths[one] ?? 0)
+    if (overflow > 0) widths[index] = Math.max(minWidthOf(index), (widths[index] ?? 0) - overflow)
   }
-  const cell = (row: readonly string[], at: number): string => {
-    const width = widths[at] ?? 0
-    return columns[at]?.wraps === true && width < (full[at] ?? 0) ? wrapped(row[at] ?? '', width) : (row[at] ?? '')
+  const cell = (row: readonly string[], index: number): string => {
+    const width = widths[index] ?? 0
+    return columns[index]?.wraps === true && width < (fullWidths[index] ?? 0)
+      ? wrapped(row[index] ?? '', width)
+      : (row[index] ?? '')
   }
-  return drawn(
+  return renderTable(
     sink,
-    shown.map((at) => columns[at] as Column),
-    rows.map((row) => shown.map((at) => cell(row, at))),
-    shown.map((at) => widths[at] ?? 0)
+    visibleColumns.map((index) => columns[index] as Column),
+    rows.map((row) => visibleColumns.map((index) => cell(row, index))),
+    visibleColumns.map((index) => widths[index] ?? 0)
   )
 }
 
@@ -112,7 +115,7 @@ export function cut(line: string, width: number): string {
   return `${kept}…`
 }
 
-function drawn(
+function renderTable(
   { colors }: TableSink,
   columns: readonly Column[],
   rows: readonly (readonly string[])[],
@@ -120,10 +123,10 @@ function drawn(
 ): string {
   const line = (cells: readonly string[]): string =>
     cells
-      .map((text, at) => {
-        const shown = cut(text, widths[at] ?? 0)
-        const space = ' '.repeat((widths[at] ?? 0) - textWidth(shown))
-        return columns[at]?.right === true ? space + shown : shown + space
+      .map((text, index) => {
+        const truncated = cut(text, widths[index] ?? 0)
+        const space = ' '.repeat((widths[index] ?? 0) - textWidth(truncated))
+        return columns[index]?.right === true ? space + truncated : truncated + space
       })
       .join(' '.repeat(GAP))
       .trimEnd()
@@ -144,9 +147,9 @@ export function printFields(sink: Sink, fields: Fields): void {
 
 /** One line for each name and its value. Empty values are left out. */
 export function fieldList({ colors }: Pick<Sink, 'colors'>, fields: Fields): string {
-  const shown = Object.entries(fields).filter(([, value]) => value !== '')
-  const width = Math.max(...shown.map(([name]) => name.length))
-  return shown
+  const entries = Object.entries(fields).filter(([, value]) => value !== '')
+  const width = Math.max(...entries.map(([name]) => name.length))
+  return entries
     .map(
       ([name, value]) => `${colors.dim(name.padEnd(width))}  ${value.replaceAll('\n', `\n${' '.repeat(width + 2)}`)}`
     )

@@ -31,6 +31,6 @@ export function shellWord(word: string): string {
 }
 
 /** Replaces "here" in a provider's error message with "at NAME", or removes it if the name is empty. */
-export function placed(reason: string, name: string): string {
+export function withProviderName(reason: string, name: string): string {
   return reason.replace(/ here\b/, name === '' ? '' : ` at ${name}`)
 }

@@ -1,4 +1,4 @@
-/** Formats numbers for people: durations, sizes, prices, times and metrics. */
+/** Human-readable formats for durations, sizes, prices, times and metrics. */
 import type { ProgressView } from '../../jobs/job.ts'
 import { plain } from './text.ts'
 import { DAY_MS, duration, HOUR_MS, MINUTE_MS, SECOND_MS, roughly } from '../../core/text/duration.ts'
@@ -9,7 +9,7 @@ export { DAY_MS, duration, HOUR_MS, roughly }
 /** How many significant digits of a metric are shown. */
 const METRIC_DIGITS = 4
 
-/** An amount of GPU time in hours: `0.4 h`, `9.5 h` or `40 h`. Less than three minutes are `25 s`. */
+/** GPU time in hours: `0.4 h`, `9.5 h` or `40 h`. Less than three minutes is shown like `25 s`. */
 export function hours(ms: number): string {
   const value = ms / HOUR_MS
   if (ms > 0 && value < 0.05) return roughly(ms)
@@ -71,7 +71,7 @@ export function listed(items: readonly string[]): string {
   return items.length < 2 ? (items[0] ?? '') : `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`
 }
 
-/** What a program reported, in one line: `step 200  loss 0.2512  epoch 2`. */
+/** Formats a program's progress report in one line: `step 200  loss 0.2512  epoch 2`. */
 export function metricsText({ step, metrics }: Pick<ProgressView, 'step' | 'metrics'>): string {
   const values = Object.entries(metrics).map(([name, value]) => `${plain(name)} ${metricValue(value)}`)
   return [`step ${step}`, ...values].join('  ')

@@ -8,14 +8,14 @@ import { plain } from './text.ts'
 import { count, duration, listed } from './units.ts'
 import { IdleReason } from '../../core/usage/idle-reason.ts'
 
-const LINE_WIDTH = 16
+const SPARKLINE_WIDTH = 16
 /** Above this many rows, a provider's GPUs of the same model are merged into one row. */
 const MAX_ROWS = 16
-/** More providers than this are counted and not named. */
+/** With more providers than this, their count is shown instead of their names. */
 const MAX_NAMES = 3
 
 export interface UsageRow {
-  /** A provider, or a job. */
+  /** The name of a provider or a job. */
   name: string
   meters: readonly UsageMeter[]
 }
@@ -24,34 +24,36 @@ export interface UsageRow {
 export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): string {
   const meters = all.flatMap((row) => row.meters)
   if (meters.every(({ mean }) => Object.keys(mean).length === 0)) return ''
-  const isOver = meters.every(({ now }) => Object.keys(now).length === 0)
-  const rows = meters.length <= MAX_ROWS ? all : all.map((row) => ({ ...row, meters: joinEqual(row.meters) }))
-  const parts = isOver ? (['mean', 'peak'] as const) : (['now', 'mean', 'peak'] as const)
-  const isKnown = (level: keyof Levels): boolean => meters.some(({ peak }) => peak[level] !== undefined)
+  const hasEnded = meters.every(({ now }) => Object.keys(now).length === 0)
+  const rows = meters.length <= MAX_ROWS ? all : all.map((row) => ({ ...row, meters: mergeByModel(row.meters) }))
+  const statistics = hasEnded ? (['mean', 'peak'] as const) : (['now', 'mean', 'peak'] as const)
+  const isMeasured = (level: keyof Levels): boolean => meters.some(({ peak }) => peak[level] !== undefined)
   const values = (level: keyof Levels, meter: UsageMeter, unit: string, scale = 1): string => {
-    const told = parts.map((part) => meter[part][level])
-    if (told.every((value) => value === undefined)) return '–'
-    return `${told.map((value) => (value === undefined ? '–' : short(value * scale))).join('/')} ${unit}`
+    const readings = statistics.map((statistic) => meter[statistic][level])
+    if (readings.every((value) => value === undefined)) return '–'
+    return `${readings.map((value) => (value === undefined ? '–' : compactNumber(value * scale))).join('/')} ${unit}`
   }
   const memory = (meter: UsageMeter): string => {
     const gbPerMib = meter.unit === CPU_METER ? GB_PER_MIB : GPU_GB_PER_MIB
-    const total = meter.memoryTotalMib === undefined ? '' : `of ${short(meter.memoryTotalMib * gbPerMib)} `
+    const total = meter.memoryTotalMib === undefined ? '' : `of ${compactNumber(meter.memoryTotalMib * gbPerMib)} `
     return values('memoryMib', meter, `${total}GB`, gbPerMib)
   }
-  const shown = rows.flatMap(({ name, meters }) => meters.map((meter, at) => ({ name: at === 0 ? name : '', meter })))
-  const known = <C>(level: keyof Levels, column: C): C[] => (isKnown(level) ? [column] : [])
-  const text = tableOf(sink, shown, [
+  const tableRows = rows.flatMap(({ name, meters }) =>
+    meters.map((meter, at) => ({ name: at === 0 ? name : '', meter }))
+  )
+  const columnIfMeasured = <C>(level: keyof Levels, column: C): C[] => (isMeasured(level) ? [column] : [])
+  const text = tableOf(sink, tableRows, [
     { head, least: 10, cell: ({ name }) => plain(name) },
     { head: 'UNIT', cell: ({ meter }) => (meter.unit === CPU_METER ? 'CPU' : plain(meter.model.toUpperCase())) },
     { head: 'BUSY', right: true, cell: ({ meter }) => values('utilisationPct', meter, '%') },
     { head: 'MEMORY', right: true, leaveOut: 3, cell: ({ meter }) => memory(meter) },
-    ...known('temperatureC', {
+    ...columnIfMeasured('temperatureC', {
       head: 'TEMPERATURE',
       right: true,
       leaveOut: 1,
       cell: ({ meter }: { meter: UsageMeter }) => values('temperatureC', meter, '°C')
     }),
-    ...known('powerW', {
+    ...columnIfMeasured('powerW', {
       head: 'POWER',
       right: true,
       leaveOut: 2,
@@ -60,59 +62,63 @@ export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): 
     {
       head: 'AVG BUSY',
       leaveOut: 4,
-      cell: ({ meter }) => sparkLine(meter.series?.utilisationPct ?? [], 100, LINE_WIDTH)
+      cell: ({ meter }) => sparkLine(meter.series?.utilisationPct ?? [], 100, SPARKLINE_WIDTH)
     }
   ])
-  return `${text}\n${sink.colors.dim(`each value: ${parts.join('/')}`)}`
+  return `${text}\n${sink.colors.dim(`each value: ${statistics.join('/')}`)}`
 }
 
 const GB_PER_MIB = 1_048_576 / 1e9
 /** GPU memory is marketed in binary units: a 24 GB GPU has 24,564 MiB. */
 const GPU_GB_PER_MIB = 1 / 1024
 
-/** With one decimal below 10. */
-function short(value: number): string {
+/** Rounds to one decimal below 10, and to an integer otherwise. */
+function compactNumber(value: number): string {
   return value < 10 ? String(Math.round(value * 10) / 10) : String(Math.round(value))
 }
 
 /** Merges the meters of GPUs of the same model: averages their readings, and keeps the highest peak. */
-function joinEqual(meters: readonly UsageMeter[]): UsageMeter[] {
-  return [...Map.groupBy(meters, ({ model }) => model).values()].map((equal) => {
-    const [first] = equal as [UsageMeter, ...UsageMeter[]]
-    if (equal.length === 1) return first
-    const join = (part: 'now' | 'mean' | 'peak'): Levels =>
+function mergeByModel(meters: readonly UsageMeter[]): UsageMeter[] {
+  return [...Map.groupBy(meters, ({ model }) => model).values()].map((group) => {
+    const [first] = group as [UsageMeter, ...UsageMeter[]]
+    if (group.length === 1) return first
+    const join = (statistic: 'now' | 'mean' | 'peak'): Levels =>
       Object.fromEntries(
         LEVELS.flatMap((level) => {
-          const told = equal.flatMap((meter) => meter[part][level] ?? [])
-          const sum = told.reduce((all, value) => all + value, 0)
-          return told.length === 0 ? [] : [[level, part === 'peak' ? Math.max(...told) : sum / told.length]]
+          const readings = group.flatMap((meter) => meter[statistic][level] ?? [])
+          const sum = readings.reduce((all, value) => all + value, 0)
+          return readings.length === 0
+            ? []
+            : [[level, statistic === 'peak' ? Math.max(...readings) : sum / readings.length]]
         })
       )
-    const length = Math.max(...equal.map(({ series }) => series?.utilisationPct?.length ?? 0))
-    const line = Array.from({ length }, (_, at) => {
-      const told = equal.flatMap(({ series }) => series?.utilisationPct?.[at] ?? [])
-      return told.length === 0 ? null : told.reduce((all, value) => all + value, 0) / told.length
+    const length = Math.max(...group.map(({ series }) => series?.utilisationPct?.length ?? 0))
+    const meanSeries = Array.from({ length }, (_, at) => {
+      const readings = group.flatMap(({ series }) => series?.utilisationPct?.[at] ?? [])
+      return readings.length === 0 ? null : readings.reduce((all, value) => all + value, 0) / readings.length
     })
     return {
       ...first,
-      model: `${equal.length} × ${first.model}`,
+      model: `${group.length} × ${first.model}`,
       now: join('now'),
       mean: join('mean'),
       peak: join('peak'),
-      ...(first.series && { series: { ...first.series, utilisationPct: line } })
+      ...(first.series && { series: { ...first.series, utilisationPct: meanSeries } })
     }
   })
 }
 
 /** `GPUs idle for 3 min on amber-newt: waiting for data (34 % transferred)` */
 export function idleText({ reason, peers, busy, idleMs, dataPct }: Idle, nameOf: (peer: string) => string): string {
-  const names = (some: readonly string[]): string =>
-    some.length > MAX_NAMES ? count(some.length, 'provider') : listed(some.map(nameOf))
+  const names = (peerIds: readonly string[]): string =>
+    peerIds.length > MAX_NAMES ? count(peerIds.length, 'provider') : listed(peerIds.map(nameOf))
   const minutes = Math.floor(idleMs / 60_000) * 60_000
-  return `GPUs idle for ${duration(minutes)} on ${names(peers)}: ${WHY[reason](names(busy), busy.length, dataPct)}`
+  return `GPUs idle for ${duration(minutes)} on ${names(peers)}: ${IDLE_REASON_TEXTS[reason](names(busy), busy.length, dataPct)}`
 }
 
-const WHY: Readonly<Record<IdleReason, (busy: string, busyCount: number, dataPct: number | undefined) => string>> = {
+const IDLE_REASON_TEXTS: Readonly<
+  Record<IdleReason, (busy: string, busyCount: number, dataPct: number | undefined) => string>
+> = {
   [IdleReason.data]: (_busy, _count, dataPct) => `waiting for data (${dataPct ?? 0} % transferred)`,
   [IdleReason.behind]: (busy, busyCount) =>
     busyCount === 1

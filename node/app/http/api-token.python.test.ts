@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
 import { createNodeDouble } from './_node-double.ts'
 import { attach } from './attach-client.ts'
-import { answer, apiClient } from './client.ts'
+import { responseJson, apiClient } from './client.ts'
 import { ATTACH_PROTOCOL } from '../schema/attach.ts'
 import { serveApi } from './server.ts'
 
@@ -45,7 +45,7 @@ for (const path of ['swarm.sock', 'elsewhere/api'])
     t.is(await status({ connection: 'Upgrade', upgrade: ATTACH_PROTOCOL }), 401)
     t.is(await status({ authorization: `Bearer ${readFileSync(file, 'utf8').trim()}` }), 200)
     await t.throwsAsync(attach(socket, 'no-job', { program: 'shell' }), { code: 'ERR_BAD_REQUEST' })
-    const { peer } = await answer(apiClient(socket).status.$get())
+    const { peer } = await responseJson(apiClient(socket).status.$get())
     const { stdout } = await promisify(execFile)(
       'python3',
       ['-Bc', 'from swarm._client import node; print(node.ask("GET", "status")["peer"])'],
@@ -60,7 +60,7 @@ test('a client outlives a restart, and a node with the full sandbox has no token
   for (let start = 0; start < 2; start++) {
     const server = await serve(true)
     await t.throwsAsync(serve(true), { code: 'ERR_NODE_RUNS' })
-    await answer(client.status.$get())
+    await responseJson(client.status.$get())
     await server.close()
   }
   await serve(false)

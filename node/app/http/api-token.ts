@@ -1,6 +1,7 @@
 /**
- * A job outside the full sandbox may run as the node's user. Landlock keeps it from reading the node's files, but not from
- * connecting to a socket. So such a node also demands the content of a file, which clients find at the socket's path + `.token`.
+ * A job outside the full sandbox may run as the node's user. Landlock stops it from reading the node's files, but not
+ * from connecting to the API socket. So such a node also requires a bearer token, which clients read from the socket's
+ * path + `.token`.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
@@ -9,21 +10,23 @@ import { basename, dirname, join } from 'node:path'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { ApiError } from '../schema/errors.ts'
 
-/** Returns why a request is refused, or undefined. */
+/** Returns the error with which to refuse a request, or undefined to allow it. */
 export type Guard = (request: IncomingMessage) => ApiError | undefined
 
-/** The headers for a request to this socket. Each start of a node makes a new token. */
+/** The headers for a request to this socket. The token changes each time the node starts. */
 export function tokenHeaders(socket: string): { authorization?: string } {
   try {
     const token = readFileSync(`${socket}.token`, 'utf8').trim()
-    // A link that somebody has planted must not make a client send another file.
+    // Check the format, so that a planted symlink cannot make a client send the contents of another file.
     return /^swarm-api-[\w-]+$/.test(token) ? { authorization: `Bearer ${token}` } : {}
   } catch {
     return {}
   }
 }
 
-/** Writes a new token into the data directory. A socket that lies elsewhere gets a link to it. */
+/**
+ * Writes a new token into the data directory. If the socket is elsewhere, a symlink to the token is created next to it.
+ */
 export function createApiToken(socket: string, dataDir: string): Guard {
   const token = `swarm-api-${randomBytes(32).toString('base64url')}`
   const file = join(realpathSync(dataDir), 'swarm.sock.token')

@@ -1,6 +1,6 @@
 /**
- * The local API as a function from Request to Response. The command line's client takes its types from here (`client.ts`),
- * other programs use its schemas (`/openapi.json`). It is served on a unix socket that only the node's owner can open.
+ * The local API, as a function from Request to Response. The CLI's client (`client.ts`) takes its types from here;
+ * other programs use `/openapi.json`. It is served on a Unix socket that only the node's owner can open.
  */
 import { Hono, type MiddlewareHandler } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
@@ -37,7 +37,7 @@ import { walletRoutes } from './routes/wallet.ts'
 /** Enough for a command and its environment. The node reads archives from the disk itself. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024
 
-function limitOf(path: string): MiddlewareHandler {
+function bodyLimitFor(path: string): MiddlewareHandler {
   const maxSize = path.startsWith('/v1/statement/') ? MAX_STATEMENT_BYTES : MAX_BODY_BYTES
   const onError = (): never => {
     throw new ApiError(413, 'ERR_BODY_TOO_LARGE', `the request is larger than ${maxSize} bytes`)
@@ -45,7 +45,7 @@ function limitOf(path: string): MiddlewareHandler {
   return bodyLimit({ maxSize, onError })
 }
 
-/** Makes the API. Tests call `app.request('/v1/status')` on it without a socket. */
+/** Creates the API. Tests call `app.request('/v1/status')` on it without a socket. */
 export function createApi(context: ApiContext, version: string) {
   const app = new Hono({ getPath: (request) => withSingleSlashes(getPath(request)) })
     .use(async (c, next) => {
@@ -54,7 +54,7 @@ export function createApi(context: ApiContext, version: string) {
       refuseOtherFiles(c.req.header(FILES_HEADER))
       await asCaller(c.req.header(CALLER_HEADER), next)
     })
-    .use(async (c, next) => (UPLOADED_FILE.test(c.req.path) ? await next() : await limitOf(c.req.path)(c, next)))
+    .use(async (c, next) => (UPLOADED_FILE.test(c.req.path) ? await next() : await bodyLimitFor(c.req.path)(c, next)))
     .route('/v1', nodeRoutes(context))
     .route('/v1', providerRoutes(context))
     .route('/v1/people', peopleRoutes(context))
@@ -78,7 +78,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1/data', dataRoutes(context))
     .route('/v1', uploadRoutes(context))
     .route('/v1', modelRoutes(context))
-  // Few nodes are ever asked, and the table of all operations takes memory.
+  // Loaded lazily: this is rarely requested, and the table of all operations takes memory.
   app.get('/openapi.json', async (c) => c.json((await import('./openapi.ts')).openApi(version, app.routes)))
   app.notFound((c) => {
     const body = {

@@ -1,4 +1,4 @@
-/** Connects the command line with running jobs. An HTTP request on the node's socket is upgraded, and bytes follow. */
+/** Attaches the CLI to running jobs. An HTTP request on the node's socket is upgraded to a raw byte stream. */
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { withSingleSlashes } from '../../core/text/single-slashes.ts'
@@ -9,48 +9,50 @@ import { ApiError, describeError } from '../schema/errors.ts'
 import { ATTACH_PROTOCOL, PROVIDER_HEADER } from '../schema/attach.ts'
 import { check } from './validate.ts'
 
-const PATH = /^\/v1\/jobs\/([^/]+)\/attach$/
+const ATTACH_PATH = /^\/v1\/jobs\/([^/]+)\/attach$/
 
-/** Other offers to upgrade are answered as if there were none: `curl --http2` makes one with each request. */
-export function asksToAttach({ headers }: IncomingMessage): boolean {
+/** Other Upgrade headers are ignored: `curl --http2` sends one with every request. */
+export function isAttachRequest({ headers }: IncomingMessage): boolean {
   return headers.upgrade === ATTACH_PROTOCOL
 }
 
-/** Returns a function that closes all connections: the server forgets them once they are upgraded. */
+/**
+ * Returns a function that closes all attached connections, which the HTTP server stops tracking once they are upgraded.
+ */
 export function serveAttachments(
   server: Server,
   { node, onFault }: Pick<ApiContext, 'node' | 'onFault'>,
   guard?: Guard
 ): () => void {
-  const open = new Set<Duplex>()
+  const openSockets = new Set<Duplex>()
 
   const serve = async (request: IncomingMessage, socket: Duplex): Promise<void> => {
     const refusal = guard?.(request)
     if (refusal !== undefined) throw refusal
     const { pathname, searchParams } = new URL(`http://localhost${request.url ?? '/'}`)
-    const [, id] = PATH.exec(withSingleSlashes(pathname)) ?? []
+    const [, id] = ATTACH_PATH.exec(withSingleSlashes(pathname)) ?? []
     if (id === undefined)
       throw new ApiError(404, 'ERR_NO_ROUTE', `no such operation: ${request.method} ${pathname}`, 'see /openapi.json')
-    const left = new AbortController()
-    socket.once('close', () => left.abort())
-    // Like the rest of the API, its schemas are loaded by the first request.
+    const disconnected = new AbortController()
+    socket.once('close', () => disconnected.abort())
+    // Schemas are loaded lazily by the first request, as in the rest of the API.
     const [{ JobParam }, { AttachQuery }] = await Promise.all([
       import('../schema/common.ts'),
       import('../schema/jobs.ts')
     ])
     const { job } = check(JobParam, { job: id })
     const query = check(AttachQuery, Object.fromEntries(searchParams))
-    const { connection, provider } = await node.attach(job, { ...query, signal: left.signal })
+    const { connection, provider } = await node.attach(job, { ...query, signal: disconnected.signal })
     socket.write(
       `HTTP/1.1 101 Switching Protocols\r\nconnection: Upgrade\r\nupgrade: ${ATTACH_PROTOCOL}\r\n${PROVIDER_HEADER}: ${encodeURIComponent(provider)}\r\n\r\n`
     )
-    // From here on, an error must not be answered as HTTP: the command line would take it for output.
+    // After the upgrade, errors must not be sent as HTTP responses: the CLI would treat them as program output.
     await join(socket, connection).catch(() => socket.destroy())
   }
 
   server.on('upgrade', (request, socket, head) => {
-    open.add(socket)
-    socket.on('error', () => {}).once('close', () => open.delete(socket))
+    openSockets.add(socket)
+    socket.on('error', () => {}).once('close', () => openSockets.delete(socket))
     if (head.length > 0) socket.unshift(head)
     serve(request, socket).catch((error: unknown) => {
       const { status, body } = describeError(error)
@@ -62,6 +64,6 @@ export function serveAttachments(
     })
   })
   return () => {
-    for (const socket of open) socket.destroy()
+    for (const socket of openSockets) socket.destroy()
   }
 }

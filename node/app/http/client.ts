@@ -1,4 +1,4 @@
-/** The command line's client for the API: typed calls over the node's unix socket, which throw on errors. */
+/** The CLI's client for the API: typed calls over the node's Unix socket, which throw on errors. */
 import { dirname } from 'node:path'
 import type { ClientResponse, hc } from 'hono/client'
 import { SwarmError } from '../../../protocol/errors.ts'
@@ -23,16 +23,19 @@ export class NodeAnswerError extends SwarmError {
   }
 }
 
-/** The requests for which `grants/` is loaded. */
+/** Matches the requests that can change a confined node's path grants. Only these load `grants/`. */
 export const CHANGES_GRANTS =
   /^(?:POST|PUT|DELETE) \/v1\/(?:jobs|jobs\/[^/]+\/result|privacy\/check|data\/buckets\/login|(?:run|data|maps|studies|steps|services)(?:\/[^/]+)?)$/
 
-/** Tells clients where the monitor of a socket's node would be. The node itself must not say so. */
+/**
+ * Records the data directory of a socket's node, so that clients can find its monitor. A confined node is not trusted
+ * to report that itself.
+ */
 export function noteDataDir(socket: string, dataDir: string): void {
   dataDirs.set(socket, dataDir)
 }
 
-/** Like `unixRequest`, and grants a confined node the paths that a request names. */
+/** Like `unixRequest`, but also grants a confined node access to the paths in the request. */
 export async function nodeRequest(socket: string, url: string, request: NodeRequest = {}): Promise<NodeResponse> {
   const dataDir = dataDirs.get(socket) ?? dirname(socket)
   if (!CHANGES_GRANTS.test(`${request.method} ${new URL(url).pathname}`)) return await unixRequest(socket, url, request)
@@ -41,16 +44,23 @@ export async function nodeRequest(socket: string, url: string, request: NodeRequ
     return await sendGranting(dataDir, socket, new Request(url, request))
   }
   const headers = { ...request.headers }
-  // Only a socket outside the data directory may have been forwarded.
+  // A socket outside the data directory may be forwarded from another machine, so let the node verify that it sees the
+  // same files.
   if (dirname(socket) !== dataDir && typeof request.body === 'string')
     headers[FILES_HEADER] = fileIdentities(request.body)
   return await unixRequest(socket, url, { ...request, headers })
 }
 
-/** Typed calls below `/v1`, such as `client.jobs.$get()`. Pass each to `answer`, `bytes` or `serverEvents`. */
+/**
+ * Typed calls under `/v1`, such as `client.jobs.$get()`. Pass each to `responseJson`, `responseBytes` or
+ * `serverEvents`.
+ */
 export type ApiClient = ReturnType<typeof hc<Api>>['v1']
 
-/** A client for the node with this socket. Each call opens a connection. `onResponse` sees the head of each answer. */
+/**
+ * A client for the node at this socket. Each call opens a connection. `onResponse` is called as soon as a response's
+ * headers arrive.
+ */
 export function apiClient(socketPath: string, onResponse: (response: NodeResponse) => void = () => {}): ApiClient {
   const send = async (url: string, request: NodeRequest): Promise<NodeResponse> => {
     const response = await nodeRequest(socketPath, url, request)
@@ -61,26 +71,26 @@ export function apiClient(socketPath: string, onResponse: (response: NodeRespons
 }
 
 /**
- * Returns the JSON of a response.
- * @throws NodeAnswerError if it is an error; NodeUnreachableError if there is none
+ * Returns the JSON body of a response.
+ * @throws NodeAnswerError for an error response; NodeUnreachableError if there is no response
  */
-export async function answer<T>(asked: Promise<ClientResponse<T, number, 'json'>>): Promise<T> {
-  const response = await asked
+export async function responseJson<T>(pendingResponse: Promise<ClientResponse<T, number, 'json'>>): Promise<T> {
+  const response = await pendingResponse
   if (response.ok) return (await response.json()) as T
-  throw await failure(response)
+  throw await errorFromResponse(response)
 }
 
-/** What an operation takes. */
+/** The input of an operation. */
 interface Request {
   params?: Readonly<Record<string, string>>
   query?: Readonly<Record<string, string | undefined>>
-  /** Sent as JSON, unless it is bytes. */
+  /** Sent as JSON, unless it is a Uint8Array. */
   body?: unknown
 }
 
 /**
- * Calls an operation by its name in the table `operations.ts`. What is no JSON comes as bytes.
- * @throws as `answer` does
+ * Calls an operation by its name in `operations.ts`. A non-JSON response is returned as bytes.
+ * @throws as `responseJson` does
  */
 export async function callOperation(
   socketPath: string,
@@ -88,32 +98,36 @@ export async function callOperation(
   { params = {}, query = {}, body }: Request
 ): Promise<unknown> {
   const [method = '', path = ''] = name.split(' ')
-  const given = Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]]))
+  const queryEntries = Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]]))
   const isBytes = body instanceof Uint8Array
-  const place = path.replaceAll(/:(\w+)/g, (_, key: string) => encodeURIComponent(params[key] ?? ''))
-  const response = await nodeRequest(socketPath, `http://localhost${place}?${new URLSearchParams(given).toString()}`, {
-    method,
-    ...(body === undefined ? {} : { body: isBytes ? (body as Uint8Array<ArrayBuffer>) : JSON.stringify(body) })
-  })
-  if (!response.ok) throw await failure(response)
+  const resolvedPath = path.replaceAll(/:(\w+)/g, (_, key: string) => encodeURIComponent(params[key] ?? ''))
+  const response = await nodeRequest(
+    socketPath,
+    `http://localhost${resolvedPath}?${new URLSearchParams(queryEntries).toString()}`,
+    {
+      method,
+      ...(body === undefined ? {} : { body: isBytes ? (body as Uint8Array<ArrayBuffer>) : JSON.stringify(body) })
+    }
+  )
+  if (!response.ok) throw await errorFromResponse(response)
   const isJson = response.headers.get('content-type')?.startsWith('application/json') === true
   return isJson ? await response.json() : (response.body ?? [])
 }
 
-/** Yields the bytes of a streamed response, such as a log. @throws as `answer` does */
-export async function* bytes(asked: Promise<ClientResponse<unknown>>): AsyncGenerator<Uint8Array> {
-  const response = await asked
-  if (!response.ok) throw await failure(response)
+/** Yields the bytes of a streamed response, such as a log. @throws as `responseJson` does */
+export async function* responseBytes(pendingResponse: Promise<ClientResponse<unknown>>): AsyncGenerator<Uint8Array> {
+  const response = await pendingResponse
+  if (!response.ok) throw await errorFromResponse(response)
   if (response.body !== null) yield* response.body as unknown as AsyncIterable<Uint8Array>
 }
 
-/** Yields the JSON of server-sent events. @throws as `answer` does */
-export async function* serverEvents<T>(asked: Promise<ClientResponse<unknown>>): AsyncGenerator<T> {
+/** Yields the JSON of server-sent events. @throws as `responseJson` does */
+export async function* serverEvents<T>(pendingResponse: Promise<ClientResponse<unknown>>): AsyncGenerator<T> {
   const decoder = new TextDecoder()
-  let rest = ''
-  for await (const chunk of bytes(asked)) {
-    const blocks = (rest + decoder.decode(chunk, { stream: true })).split('\n\n')
-    rest = blocks.pop() ?? ''
+  let partialBlock = ''
+  for await (const chunk of responseBytes(pendingResponse)) {
+    const blocks = (partialBlock + decoder.decode(chunk, { stream: true })).split('\n\n')
+    partialBlock = blocks.pop() ?? ''
     for (const block of blocks) {
       const data = block.split('\n').flatMap((line) => (line.startsWith('data:') ? [line.slice(5).trimStart()] : []))
       if (data.length > 0) yield JSON.parse(data.join('\n')) as T
@@ -121,8 +135,10 @@ export async function* serverEvents<T>(asked: Promise<ClientResponse<unknown>>):
   }
 }
 
-/** The error that a response describes. */
-export async function failure(response: Pick<NodeResponse, 'status' | 'text' | 'headers'>): Promise<NodeAnswerError> {
+/** Converts an error response into an error object. */
+export async function errorFromResponse(
+  response: Pick<NodeResponse, 'status' | 'text' | 'headers'>
+): Promise<NodeAnswerError> {
   const text = await response.text()
   try {
     const body = JSON.parse(text) as ErrorBody

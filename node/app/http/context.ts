@@ -12,14 +12,15 @@ import type { Dashboards } from './dashboards.ts'
 import type { WorkloadHold } from './workload-hold.ts'
 import type { Config } from '../../core/config/index.ts'
 
-/** Given to `createApi` once, for all requests. */
+/** Passed to `createApi` once, and shared by all requests. */
 export interface ApiContext {
   node: SwarmNode
+  /** The Ray dashboards of jobs. */
   dashboards: Dashboards
   notebooks: Dashboards
-  /** The node's own page. */
+  /** The node's own dashboard. */
   page: Pick<NodeDashboard, 'open' | 'openNetwork' | 'closeNetwork'>
-  /** Why a job has not succeeded and what helps, line by line. `self` is this requester's peer ID. */
+  /** Explains why a job has not succeeded and how to fix it, as lines of text. `self` is this requester's peer ID. */
   explain: (view: JobView, self: string) => Promise<string[]>
   modelHub?: Config['modelHub']
   hold?: Pick<WorkloadHold, 'check'>
@@ -30,7 +31,7 @@ export interface ApiContext {
   services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing'>
   /** The settings that this node runs with, and where each comes from. */
   settings: readonly ConfigRow[]
-  /** Begins an orderly end of this process, or a new start of the node. Resolves when that is under way. */
+  /** Starts a graceful shutdown or restart of the node. Resolves once it has begun. */
   shutdown: (options?: { restart: boolean }) => Promise<void>
   /** Called with errors that are the node's own fault (status 500 and above). */
   onFault: (error: unknown) => void

@@ -1,47 +1,50 @@
 /**
- * Listens on loopback in front of a page that one job serves: its Ray dashboard or its notebook. Requests need the
- * cookie that the printed address sets, and the right Host and Origin. That keeps out other users of this machine, who
- * lack the cookie, other web pages, whose Origin differs, and DNS rebinding, where the Host differs. The page itself
- * comes from a provider, who is a stranger, so it may connect only to this listener and set no cookies.
+ * A loopback reverse proxy for a job's web UI: its Ray dashboard or its notebook. Requests need the cookie that the
+ * login URL sets, and a valid Host and Origin. The cookie keeps out other users of this machine, the Origin check other
+ * websites, and the Host check DNS rebinding. The UI comes from an untrusted provider, so it may connect only to this
+ * listener and cannot set cookies.
  */
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { DashboardTunnel } from '../../jobs/job.ts'
-import { checkSource, Entrance } from '../dashboard/guard.ts'
+import { checkHostAndOrigin, BrowserAuth } from '../dashboard/guard.ts'
 
 export interface DashboardListener {
-  /** Returns a new address, which works once. */
+  /** Returns a new single-use login URL. */
   newUrl: () => string
   close: () => Promise<void>
   /** Aborts when the listener is closed. */
   closed: AbortSignal
 }
 
-/** A kind of page. */
+/** The settings for one kind of web UI. */
 export interface PageKind {
-  /** The command that prints addresses of such pages. */
+  /** The command that prints login URLs for this UI. */
   command: string
-  /** Headers of every response. */
+  /** Headers added to every response. */
   policy: Readonly<Record<string, string>>
 }
 
-/** Lets a page connect only to this listener. The pages of Ray and Jupyter need inline scripts and styles. */
-const OWN_SOURCES =
+/**
+ * A content security policy that lets a page connect only to this listener. Ray and Jupyter need inline scripts and
+ * styles. Callers append the value of `frame-ancestors`.
+ */
+const CSP_PREFIX =
   "default-src 'self' 'unsafe-inline' 'unsafe-eval' data: blob:; form-action 'self'; base-uri 'self'; frame-ancestors"
-const POLICY = { 'referrer-policy': 'no-referrer', 'x-content-type-options': 'nosniff' }
+const COMMON_HEADERS = { 'referrer-policy': 'no-referrer', 'x-content-type-options': 'nosniff' }
 
 export const DASHBOARD_PAGE: PageKind = {
   command: 'swarm job dashboard',
-  policy: { ...POLICY, 'content-security-policy': `${OWN_SOURCES} 'none'`, 'cache-control': 'no-store' }
+  policy: { ...COMMON_HEADERS, 'content-security-policy': `${CSP_PREFIX} 'none'`, 'cache-control': 'no-store' }
 }
-/** JupyterLab shows HTML files in frames. Its scripts are large and may stay in the browser's cache. */
+/** JupyterLab shows HTML files in frames. Its scripts are large, so the browser may cache them. */
 export const NOTEBOOK_PAGE: PageKind = {
   command: 'swarm notebook JOB',
-  policy: { ...POLICY, 'content-security-policy': `${OWN_SOURCES} 'self'` }
+  policy: { ...COMMON_HEADERS, 'content-security-policy': `${CSP_PREFIX} 'self'` }
 }
 
-/** Headers that are not forwarded in either direction: they belong to one connection, or hold secrets or policies. */
+/** Headers that are not forwarded in either direction: hop-by-hop headers, credentials and security policies. */
 const DROPPED_HEADERS = new Set([
   'connection',
   'keep-alive',
@@ -63,9 +66,9 @@ export async function listenForDashboard(
   { command, policy }: PageKind = DASHBOARD_PAGE
 ): Promise<DashboardListener> {
   const ended = new AbortController()
-  const entrance = new Entrance()
+  const auth = new BrowserAuth()
   const server = createServer((req, res) => {
-    // Anybody on this machine can send a malformed request that makes `serve` throw. It must not end the node.
+    // Anyone on this machine can send a malformed request that makes `serve` throw. That must not crash the node.
     serve(req, res).catch(() => res.destroy())
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
@@ -77,24 +80,25 @@ export async function listenForDashboard(
   }
 
   async function serve(req: IncomingMessage, res: ServerResponse): Promise<void> {
-    const wrong = checkSource(req, port, command)
-    if (wrong !== undefined) return refuse(res, 403, wrong)
-    if (entrance.opensWith(req)) {
-      const headers = { ...policy, 'set-cookie': `${entrance.cookie(cookieName)}; HttpOnly; SameSite=Strict; Path=/` }
+    const refusalReason = checkHostAndOrigin(req, port, command)
+    if (refusalReason !== undefined) return refuse(res, 403, refusalReason)
+    if (auth.redeemKey(req)) {
+      const headers = { ...policy, 'set-cookie': `${auth.cookie(cookieName)}; HttpOnly; SameSite=Strict; Path=/` }
       if (req.headers['sec-fetch-site'] !== 'cross-site')
         return void res.writeHead(303, { ...headers, location: '/' }).end()
-      // Such a browser would send no cookie after a redirect. `openBrowser` opens addresses from a file.
+      // On a cross-site navigation, the browser would omit the cookie after an HTTP redirect, so use a meta refresh.
+      // This happens with `openBrowser`, which opens URLs from a local file.
       return void res
         .writeHead(200, { ...headers, 'content-type': 'text/html; charset=utf-8' })
         .end('<!doctype html><title>Swarm</title><meta http-equiv="refresh" content="0;url=/">\n')
     }
-    if (!entrance.hasCookie(req, cookieName))
+    if (!auth.hasCookie(req, cookieName))
       return refuse(res, 401, `run \`${command}\` and open the URL that it prints; each one works once`)
     try {
       await forward(tunnel, policy, req, res)
     } catch (error) {
       if (res.headersSent) res.destroy()
-      // While a job goes on elsewhere its page does not answer, so the browser asks again until it does.
+      // The UI is down while the job resumes on another provider, so make the browser retry.
       else
         refuse(res, 502, `the job is not responding yet; this page will retry: ${(error as Error).message}`, {
           refresh: '3'
@@ -104,14 +108,14 @@ export async function listenForDashboard(
 
   server.on('upgrade', (req, socket, head) => {
     socket.on('error', () => {})
-    if (checkSource(req, port, command) !== undefined || !entrance.hasCookie(req, cookieName))
+    if (checkHostAndOrigin(req, port, command) !== undefined || !auth.hasCookie(req, cookieName))
       return void socket.end('HTTP/1.1 403 Forbidden\r\n\r\n')
     upgrade(tunnel, req, socket, head).catch(() => socket.destroy())
   })
 
   return {
     closed: ended.signal,
-    newUrl: () => `http://127.0.0.1:${port}${entrance.newPath()}`,
+    newUrl: () => `http://127.0.0.1:${port}${auth.newPath()}`,
     async close() {
       if (ended.signal.aborted) return
       ended.abort()
@@ -132,25 +136,27 @@ async function forward(
 ): Promise<void> {
   const connection = await tunnel.connect()
   connection.on('error', () => {})
-  // The browser may have left meanwhile, and would then never read the response.
+  // The browser may have disconnected meanwhile.
   if (res.destroyed) return void connection.destroy()
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   const headers = { ...forwardedHeaders(req), ...tunnel.headers, host: '127.0.0.1', connection: 'close' }
-  const asked = request({ method: req.method, path: req.url, headers, createConnection: () => connection })
+  const upstreamRequest = request({ method: req.method, path: req.url, headers, createConnection: () => connection })
   res.on('close', resolve)
-  asked.on('response', (answer) => {
+  upstreamRequest.on('response', (upstreamResponse) => {
     try {
-      res.writeHead(answer.statusCode ?? 502, { ...forwardedHeaders(answer), ...policy })
+      res.writeHead(upstreamResponse.statusCode ?? 502, { ...forwardedHeaders(upstreamResponse), ...policy })
     } catch (error) {
       // The provider sent an invalid status or header.
       return reject(error as Error)
     }
-    answer.pipe(res)
-    answer.on('error', reject).on('close', () => connection.destroy())
+    upstreamResponse.pipe(res)
+    upstreamResponse.on('error', reject).on('close', () => connection.destroy())
   })
   // Without a listener for it, Node would close the connection on an unexpected upgrade and emit no error.
-  asked.on('error', reject).on('upgrade', () => reject(new Error('it switched protocols without an upgrade request')))
-  req.pipe(asked)
+  upstreamRequest
+    .on('error', reject)
+    .on('upgrade', () => reject(new Error('it switched protocols without an upgrade request')))
+  req.pipe(upstreamRequest)
   await promise.finally(() => connection.destroy())
 }
 
@@ -162,7 +168,7 @@ function forwardedHeaders(message: IncomingMessage): Record<string, string | str
   )
 }
 
-/** Forwards a WebSocket, as Ray's log view uses: sends the request with its own headers, then copies bytes both ways. */
+/** Proxies a WebSocket, which Ray's log view uses: sends the upgrade request, then copies bytes both ways. */
 async function upgrade(tunnel: DashboardTunnel, req: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
   const connection = await tunnel.connect()
   connection.on('error', () => socket.destroy()).on('close', () => socket.destroy())

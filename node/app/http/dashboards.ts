@@ -1,23 +1,23 @@
-/** The open pages of this node's jobs (Ray dashboards, or notebooks), with one listener on loopback for each. */
+/** Manages the open web UIs of this node's jobs (Ray dashboards or notebooks), with one loopback listener each. */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { DashboardTunnel } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { DASHBOARD_PAGE, type DashboardListener, listenForDashboard, type PageKind } from './dashboard-listener.ts'
 
-/** The same address twice. */
+/** Two forms of the same login URL. */
 export interface PageAddress {
-  /** For programs. */
+  /** With the host 127.0.0.1, for programs. */
   url: string
   /**
-   * For browsers, under a name of the job's own. Cookies and service workers belong to a name whatever the port, so that pages of
-   * strangers' jobs would share those of the user's own programs at 127.0.0.1.
+   * With the host `JOB.localhost`, for browsers. Cookies and service workers are scoped by host name, so at 127.0.0.1
+   * an untrusted job's UI would share them with the user's other local programs.
    */
   page: string
 }
 
 /** Opens and closes dashboards. A dashboard closes by itself when its job ends. */
 export interface Dashboards {
-  /** Returns an address, which works once; another call gives another one. */
+  /** Returns a new single-use login URL on each call. */
   open: (job: JobId) => Promise<PageAddress>
   close: (job: JobId) => Promise<void>
   closeAll: () => Promise<void>
@@ -28,10 +28,10 @@ export function createDashboards(
   connect: (job: JobId) => Promise<DashboardTunnel> = async (job) => await node.dashboard(job),
   kind: PageKind = DASHBOARD_PAGE
 ): Dashboards {
-  const open = new Map<JobId, Promise<DashboardListener>>()
+  const listeners = new Map<JobId, Promise<DashboardListener>>()
   const close = async (job: JobId): Promise<void> => {
-    const listener = open.get(job)
-    open.delete(job)
+    const listener = listeners.get(job)
+    listeners.delete(job)
     await (await listener)?.close()
   }
   const start = async (job: JobId): Promise<DashboardListener> => {
@@ -42,19 +42,19 @@ export function createDashboards(
   }
   return {
     async open(job) {
-      const listener = open.get(job) ?? start(job)
-      open.set(job, listener)
+      const listener = listeners.get(job) ?? start(job)
+      listeners.set(job, listener)
       try {
         const url = (await listener).newUrl()
         return { url, page: url.replace('127.0.0.1', `${job}.localhost`) }
       } catch (error) {
-        open.delete(job)
+        listeners.delete(job)
         throw error
       }
     },
     close,
     async closeAll() {
-      await Promise.all([...open.keys()].map(close))
+      await Promise.all([...listeners.keys()].map(close))
     }
   }
 }

@@ -1,10 +1,10 @@
 /**
- * Examples for the OpenAPI document. What a field may hold follows from its name, so that a new operation has an example of its
- * own. Where that says too little, `EXAMPLES` has more.
+ * Examples for the OpenAPI document. Values are derived from field names, so a new operation gets an example
+ * automatically. `EXAMPLES` adds hand-written ones where that is not enough.
  */
 import { all } from '../../core/schema.ts'
 
-/** The part of a JSON Schema that examples are made of. */
+/** The subset of JSON Schema that is used to generate examples. */
 interface Schema {
   type?: string | string[]
   const?: unknown
@@ -21,7 +21,7 @@ interface Schema {
 
 const PEER = '12D3KooWRm8J3iL796zPFi2EtGGtUJn58AG67gcRGJWBc3hzBpcX'
 const ADDRESS = `/ip4/203.0.113.7/tcp/4101/p2p/${PEER}`
-const AT = 1_797_977_898_165
+const TIMESTAMP = 1_797_977_898_165
 const SHA256 = '9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08'
 
 const FOLDER = '/home/ann/train'
@@ -37,8 +37,8 @@ const WALLET = {
   warnings: []
 }
 
-/** Texts by the names of their fields. A list has them by the name of one. */
-const VALUES: Readonly<Record<string, string>> = {
+/** Example strings, keyed by field name. A plural name falls back to the entry for its singular. */
+const STRING_EXAMPLES: Readonly<Record<string, string>> = {
   month: '2026-12',
   currency: 'USD',
   ...all(ADDRESS, 'address', 'addrs'),
@@ -112,9 +112,9 @@ const VALUES: Readonly<Record<string, string>> = {
   why: 'all suitable providers are busy'
 }
 
-/** Numbers by the ends of such names. */
-const NUMBERS: ReadonlyArray<readonly [RegExp, number]> = [
-  [/^(t|at)$|At$/, AT],
+/** Example numbers, selected by a pattern on the field name. */
+const NUMBER_EXAMPLES: ReadonlyArray<readonly [RegExp, number]> = [
+  [/^(t|at)$|At$/, TIMESTAMP],
   [/Ms$|^ms$/, 60_000],
   [/Bytes$/, 4096],
   [/Mib$/, 8192],
@@ -122,7 +122,7 @@ const NUMBERS: ReadonlyArray<readonly [RegExp, number]> = [
   [/^port$|^local$/, 8000]
 ]
 
-/** What an example shows beyond the fields that have to be there. */
+/** Hand-written values for an operation's example, beyond the required fields. */
 export interface Example {
   params?: Readonly<Record<string, string>>
   query?: Readonly<Record<string, string>>
@@ -130,19 +130,19 @@ export interface Example {
   answer?: unknown
 }
 
-const SERVED = { model: 'hf:Qwen/Qwen3-0.6B', gpus: '1' }
-const TRAINED = { ...SERVED, file: 'examples.jsonl', only: 'friends' }
+const SERVE_BODY = { model: 'hf:Qwen/Qwen3-0.6B', gpus: '1' }
+const FINETUNE_BODY = { ...SERVE_BODY, file: 'examples.jsonl', only: 'friends' }
 
 const IMAGE = { pcr4: [SHA256], pcr11: SHA256 }
 const IDENTITY = { key: 'MIIBIjANBg==', pcrs: all(SHA256, '0', '1', '2', '3') }
 const ATTESTATION = {
   images: [{ name: 'v1', ...IMAGE }],
   machines: [{ name: 'rack-1', ...IDENTITY, fingerprint: SHA256, hasSnpReport: false }],
-  attested: [{ peer: PEER, machine: 'rack-1', image: 'v1', at: AT }],
+  attested: [{ peer: PEER, machine: 'rack-1', image: 'v1', at: TIMESTAMP }],
   refused: []
 }
 
-/** By the names of operations. */
+/** Keyed by operation name. */
 export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PUT /v1/data/buckets/login': { body: { urls: ['s3://lab/corpus'], endpoint: '', region: 'us-east-1' } },
   'GET /v1/metrics': { answer: 'swarm_peers_connected 3\n' },
@@ -174,10 +174,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'PUT /v1/attestation/images/:name': { body: IMAGE, answer: ATTESTATION },
   'PUT /v1/attestation/machines/:name': { body: { identity: IDENTITY }, answer: ATTESTATION },
   'DELETE /v1/attestation/:name': { answer: ATTESTATION },
-  'POST /v1/run/model': { body: SERVED },
-  'POST /v1/run/model/quote': { body: SERVED },
-  'POST /v1/uploads/:upload/finetune': { body: TRAINED },
-  'POST /v1/uploads/:upload/finetune/quote': { body: TRAINED },
+  'POST /v1/run/model': { body: SERVE_BODY },
+  'POST /v1/run/model/quote': { body: SERVE_BODY },
+  'POST /v1/uploads/:upload/finetune': { body: FINETUNE_BODY },
+  'POST /v1/uploads/:upload/finetune/quote': { body: FINETUNE_BODY },
   'GET /v1/jobs': { query: { state: 'active', limit: '20' } },
   'GET /v1/jobs/:job/logs': { query: { follow: 'true' }, answer: 'epoch 1: loss 0.12\n' },
   'GET /v1/jobs/:job/wait': { query: { until: 'ended' } },
@@ -188,7 +188,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'POST /v1/services/:service/chat': { answer: 'data: {"choices":[{"delta":{"content":"Blue light"}}]}\n\n' }
 }
 
-/** A value that fits a schema, with the fields that have to be there. @param name of the field that holds it */
+/**
+ * Generates a value that matches a schema, with only the required fields. @param name the name of the field that holds
+ * the value
+ */
 export function exampleOf(schema: Schema, name = ''): unknown {
   const { enum: values = [], anyOf, oneOf, allOf, items = {}, minimum = 0 } = schema
   if (schema.const !== undefined) return schema.const
@@ -200,8 +203,8 @@ export function exampleOf(schema: Schema, name = ''): unknown {
   if (type === 'object') return objectOf(schema)
   if (type === 'array') return [exampleOf(items, name)]
   if (type === 'boolean') return false
-  if (type === 'string') return VALUES[name] ?? VALUES[name.replace(/s$/, '')] ?? ''
-  const [, number = 1] = NUMBERS.find(([pattern]) => pattern.test(name)) ?? []
+  if (type === 'string') return STRING_EXAMPLES[name] ?? STRING_EXAMPLES[name.replace(/s$/, '')] ?? ''
+  const [, number = 1] = NUMBER_EXAMPLES.find(([pattern]) => pattern.test(name)) ?? []
   return type === undefined ? {} : Math.max(minimum, number)
 }
 

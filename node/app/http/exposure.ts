@@ -1,4 +1,4 @@
-/** Finds what jobs could reveal to strangers while their owner has not chosen who may run them. */
+/** Finds what jobs could expose to strangers' providers, if the user has not chosen who may run them. */
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 import { relationOf } from '../../../protocol/requester/audience.ts'
 import { isHubAddress } from '../../files/models/address.ts'
@@ -7,7 +7,7 @@ import { findSources, type InputFile, inputFiles } from '../../workloads/maps/in
 
 const MAX_NAMES = 3
 
-/** The private parts of a job without `only`. It has no values of variables. */
+/** The potentially private parts of a job that has no `only` restriction. Variable values are not included. */
 export interface JobContents {
   /** Names of variables, or of files that hold them. */
   variables: string[]
@@ -19,28 +19,30 @@ export interface JobContents {
 }
 
 /**
- * A sentence that names what strangers may receive. Undefined if there is nothing to warn of.
- * It does not depend on a plan: spares, retries and later jobs of a workload can go to any provider.
+ * Returns a sentence that lists what strangers may receive, or undefined if there is nothing to warn about. It ignores
+ * the current plan, because spare providers, retries and a workload's later jobs can involve any provider.
  */
 export async function exposureOf(node: SwarmNode, jobs: readonly JobContents[]): Promise<string | undefined> {
   if (node.people.only !== '' || !(await reachesStrangers(node))) return undefined
-  const open: Array<JobContents & { files: InputFile[] }> = []
+  const unrestricted: Array<JobContents & { files: InputFile[] }> = []
   for (const job of jobs) {
     const files = await filesOf(job)
-    // The rule of a dataset restricts the whole job.
+    // A dataset's privacy rule restricts the whole job.
     const { audience } = await node.datasetRules.check({
       data: job.data,
       origin: { paths: files.map(({ path }) => path) }
     })
-    if (audience === undefined) open.push({ ...job, files })
+    if (audience === undefined) unrestricted.push({ ...job, files })
   }
-  const sets = open.flatMap(({ data }) => data).filter(({ path = '' }) => !isHubAddress(path))
+  const datasets = unrestricted.flatMap(({ data }) => data).filter(({ path = '' }) => !isHubAddress(path))
   const names = {
-    variables: open.flatMap(({ variables }) => variables),
-    datasets: sets.map(({ name }) => name),
-    'input files': open.flatMap(({ files }) => files.map(({ name }) => name))
+    variables: unrestricted.flatMap(({ variables }) => variables),
+    datasets: datasets.map(({ name }) => name),
+    'input files': unrestricted.flatMap(({ files }) => files.map(({ name }) => name))
   }
-  const parts = Object.entries(names).flatMap(([kind, all]) => (all.length === 0 ? [] : `${kind} (${firstOf(all)})`))
+  const parts = Object.entries(names).flatMap(([kind, all]) =>
+    all.length === 0 ? [] : `${kind} (${truncatedList(all)})`
+  )
   return parts.length === 0 ? undefined : `strangers may receive and read your ${parts.join(' and ')}`
 }
 
@@ -55,13 +57,13 @@ async function reachesStrangers(node: SwarmNode): Promise<boolean> {
 
 async function filesOf({ inputs, from }: JobContents): Promise<InputFile[]> {
   const files: InputFile[][] = []
-  // The submission reports inputs that are wrong.
+  // Ignore invalid inputs here; the submission reports them.
   for (const input of inputs) files.push(inputFiles(await findSources([input], { from, results: [] }).catch(() => [])))
   return files.flat()
 }
 
-function firstOf(all: readonly string[]): string {
+function truncatedList(all: readonly string[]): string {
   const names = [...new Set(all)]
-  const more = names.length - MAX_NAMES
-  return `${names.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+  const omittedCount = names.length - MAX_NAMES
+  return `${names.slice(0, MAX_NAMES).join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`
 }

@@ -1,4 +1,7 @@
-/** Adds to the answer of a submission which credential files stay out of its data sets, its image and its inputs, and which passwords get into its image. */
+/**
+ * Submits jobs and workloads, and adds upload notes to the response: credential files that were excluded from datasets,
+ * images and inputs, and passwords that end up in an image.
+ */
 import { isAbsolute } from 'node:path'
 import type { JobSubmission, SubmittedJob } from '../../jobs/job.ts'
 import { leftOutOfInputs } from '../../workloads/maps/inputs/sources.ts'
@@ -12,7 +15,7 @@ import type { Submission } from '../submit/job/submission.ts'
 import { checkGranted, GrantError } from '../../core/disk/granted.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
-type Uploading = Pick<JobSubmission, 'data' | 'image'> & { command?: readonly string[] }
+type UploadSources = Pick<JobSubmission, 'data' | 'image'> & { command?: readonly string[] }
 
 type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>
 
@@ -21,32 +24,35 @@ interface Inputs {
   from?: string
 }
 
-/** What a study, map, service or pipeline is begun with. */
+/** The request that starts a study, map, service or pipeline. */
 export type Workload =
-  | ({ job: Uploading } & Inputs)
-  | { steps: ReadonlyArray<{ name: string; job: Uploading; map?: Inputs | undefined }> }
+  | ({ job: UploadSources } & Inputs)
+  | { steps: ReadonlyArray<{ name: string; job: UploadSources; map?: Inputs | undefined }> }
 
 /** Submits a job. With `reserveOutput`, it gets a result directory that no other job has. */
 export async function submitJob(
   node: SwarmNode,
-  { reserveOutput, ...asked }: JobSubmission & { reserveOutput?: boolean | undefined },
+  { reserveOutput, ...request }: JobSubmission & { reserveOutput?: boolean | undefined },
   signal?: AbortSignal,
   notes: readonly string[] = []
 ): Promise<SubmittedJob & { output: string }> {
-  const source = 'dir' in asked.source ? asked.source.dir : asked.source.archive
+  const source = 'dir' in request.source ? request.source.dir : request.source.archive
   if (source !== '') checkGranted(source)
-  const more = [...notes, ...(await leftOutOf(node, asked))]
-  const warnings = await imageWarnings([asked])
-  // Its user is there to see the prices that its first search finds.
-  const job = { ...asked, prices: asked.prices ?? [] }
+  const excluded = [...notes, ...(await leftOutOf(node, request))]
+  const warnings = await imageWarnings([request])
+  // An empty list pins the prices that the first provider search finds, which the user is present to see.
+  const job = { ...request, prices: request.prices ?? [] }
   const submit = async (output: string) => ({ ...(await node.submit({ ...job, output }, signal)), output })
-  const made = await (reserveOutput === true && !asked.dryRun
-    ? withOwnFolder(asked.output, submit)
-    : submit(asked.output))
-  return { ...made, archive: { ...withWarnings(made.archive, warnings), leftOut: [...made.archive.leftOut, ...more] } }
+  const submitted = await (reserveOutput === true && !request.dryRun
+    ? withOwnFolder(request.output, submit)
+    : submit(request.output))
+  return {
+    ...submitted,
+    archive: { ...withWarnings(submitted.archive, warnings), leftOut: [...submitted.archive.leftOut, ...excluded] }
+  }
 }
 
-/** Submits a job that the node has described itself. It is checked like any other. */
+/** Submits a job whose submission the node has built itself. It is validated like any other. */
 export async function submitDescribed(
   node: SwarmNode,
   { body, notes, warnings }: Described<Submission>,
@@ -57,33 +63,34 @@ export async function submitDescribed(
 
 export async function beginWorkload<Asked extends Workload, View extends UploadNotes>(
   node: SwarmNode,
-  workloads: { begin: (asked: Asked) => Promise<View> },
-  asked: Asked,
+  workloads: { begin: (request: Asked) => Promise<View> },
+  request: Asked,
   notes: readonly string[] = []
 ): Promise<View> {
-  // What the program needs may be hidden, and its failure would count as a difference.
-  if (isConfined() && 'check' in asked && (asked.check as { program?: unknown } | undefined)?.program !== undefined)
+  // Files that the compare program needs may be hidden from a confined node, and its failure would count as a mismatch.
+  if (isConfined() && 'check' in request && (request.check as { program?: unknown } | undefined)?.program !== undefined)
     throw new GrantError(
       'a confined node cannot run --compare: use --tolerance, or submit from your own node, without sudo'
     )
-  const more = [...notes]
-  const results = 'output' in asked && typeof asked.output === 'string' ? resultPaths(asked.output, stepsOf(asked)) : []
-  for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(asked))
-    more.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))
-  const warnings = await imageWarnings(partsOf(asked).map(({ job }) => job))
-  const view = withWarnings(await workloads.begin(asked), warnings)
-  return more.length === 0 ? view : { ...view, leftOut: [...new Set([...(view.leftOut ?? []), ...more])] }
+  const excluded = [...notes]
+  const results =
+    'output' in request && typeof request.output === 'string' ? resultPaths(request.output, stepsOf(request)) : []
+  for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(request))
+    excluded.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))
+  const warnings = await imageWarnings(partsOf(request).map(({ job }) => job))
+  const view = withWarnings(await workloads.begin(request), warnings)
+  return excluded.length === 0 ? view : { ...view, leftOut: [...new Set([...(view.leftOut ?? []), ...excluded])] }
 }
 
-function stepsOf(asked: Workload): ReadonlyArray<{ name: string }> | undefined {
-  return 'job' in asked ? undefined : asked.steps
+function stepsOf(request: Workload): ReadonlyArray<{ name: string }> | undefined {
+  return 'job' in request ? undefined : request.steps
 }
 
-function partsOf(asked: Workload): ReadonlyArray<{ job: Uploading; map?: Inputs | undefined }> {
-  return 'job' in asked ? [{ job: asked.job, map: asked }] : asked.steps
+function partsOf(request: Workload): ReadonlyArray<{ job: UploadSources; map?: Inputs | undefined }> {
+  return 'job' in request ? [{ job: request.job, map: request }] : request.steps
 }
 
-async function leftOutOf(node: SwarmNode, { data = [], image = '', command }: Uploading): Promise<string[]> {
+async function leftOutOf(node: SwarmNode, { data = [], image = '', command }: UploadSources): Promise<string[]> {
   const notes = data.length === 0 ? [] : await node.data.leftOut(data, command)
   if (!isAbsolute(image)) return notes
   checkGranted(image)
@@ -91,13 +98,13 @@ async function leftOutOf(node: SwarmNode, { data = [], image = '', command }: Up
   return [...notes, ...(await leftOutOfImage(image)).map((note) => `of the image: ${note}`)]
 }
 
-async function imageWarnings(jobs: readonly Uploading[]): Promise<string[]> {
+async function imageWarnings(jobs: readonly UploadSources[]): Promise<string[]> {
   const images = [...new Set(jobs.map(({ image = '' }) => image))].filter(isAbsolute)
   if (images.length === 0) return []
   const { imageWarnings } = await import('../../files/images/file/build.ts')
   return (await Promise.all(images.map(imageWarnings))).flat()
 }
 
-function withWarnings<Notes extends UploadNotes>(notes: Notes, more: readonly string[]): Notes {
-  return more.length === 0 ? notes : { ...notes, uploadWarnings: [...(notes.uploadWarnings ?? []), ...more] }
+function withWarnings<Notes extends UploadNotes>(notes: Notes, warnings: readonly string[]): Notes {
+  return warnings.length === 0 ? notes : { ...notes, uploadWarnings: [...(notes.uploadWarnings ?? []), ...warnings] }
 }

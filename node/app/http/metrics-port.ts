@@ -5,30 +5,32 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { takeSocket } from '../../machine/privileged/monitor/inherited.ts'
 
-/** The port has no authentication, so it reads nothing else and changes nothing. */
+/** The port has no authentication, so it serves only these read-only endpoints. */
 export async function serveMetrics(node: SwarmNode, port: number, signal: AbortSignal): Promise<void> {
   const server = createServer(({ url = '' }, response) => {
-    const send = ([status, text]: Answer): void =>
+    const send = ([status, text]: TextResponse): void =>
       void response.writeHead(status, { 'content-type': 'text/plain; version=0.0.4' }).end(text)
-    answer(node, url.replace(/\?.*/, '')).then(send, () => send([503, 'unavailable\n']))
+    respond(node, url.replace(/\?.*/, '')).then(send, () => send([503, 'unavailable\n']))
   })
-  const where = takeSocket('tcp', '', port) ?? { port }
-  await once(server.listen({ ...where, signal }).unref(), 'listening').catch((cause: NodeJS.ErrnoException) => {
+  const listenOptions = takeSocket('tcp', '', port) ?? { port }
+  await once(server.listen({ ...listenOptions, signal }).unref(), 'listening').catch((cause: NodeJS.ErrnoException) => {
     const message = `cannot serve metrics on port ${port} (${cause.code}); choose another one with --metrics-port`
     throw new SwarmError('MetricsError', 'ERR_METRICS_PORT', message, { cause })
   })
 }
 
-type Answer = [status: number, text: string]
+type TextResponse = [status: number, text: string]
 
-async function answer(node: SwarmNode, path: string): Promise<Answer> {
+async function respond(node: SwarmNode, path: string): Promise<TextResponse> {
   if (path === '/metrics') return [200, await node.metrics()]
   if (path === '/livez') return [200, 'ok\n']
   if (path === '/readyz') return isReady(node) ? [200, 'ok\n'] : [503, 'not ready: see `swarm status`\n']
   return [404, 'not found\n']
 }
 
-/** A pause or the end of `--hours` is no fault, and must not hold up a rolling update. */
+/**
+ * A paused provider, or one outside its `--hours`, still counts as ready, so that it does not block a rolling update.
+ */
 function isReady({ ownerLink, provider }: SwarmNode): boolean {
   // A pool whose token was revoked keeps running, without an owner.
   const isAdmitted = ownerLink.view?.hasJoined ?? ownerLink.whyNoAdmission === undefined

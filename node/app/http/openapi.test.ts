@@ -2,7 +2,7 @@
 import test from 'ava'
 import { createApi } from './app.ts'
 import type { ApiContext } from './context.ts'
-import { openApi, takenBy } from './openapi.ts'
+import { openApi, requestSchemasOf } from './openapi.ts'
 import { OPERATIONS } from './operations.ts'
 
 interface Described {
@@ -13,7 +13,7 @@ interface Described {
 }
 
 const { routes } = createApi({} as ApiContext, '')
-const taken = takenBy(routes)
+const taken = requestSchemasOf(routes)
 const { paths } = openApi('0.2.0', routes) as { paths: Record<string, Record<string, Described>> }
 const operations = Object.entries(OPERATIONS).map(([name, [, response]]) => {
   const [method = '', path = ''] = name.split(' ')

@@ -1,55 +1,55 @@
-/** Makes the API's OpenAPI 3.1 document from the schemas that also check its requests. */
+/** Generates the API's OpenAPI 3.1 document from the schemas that validate its requests. */
 import type { Hono } from 'hono'
 import * as z from 'zod'
 import { exampleOf, EXAMPLES } from './examples.ts'
 import { OPERATIONS, type Operation } from './operations.ts'
 import { NAMED_SCHEMAS } from '../schema/named.ts'
-import type { Taken } from './validate.ts'
+import type { RequestSchemas } from './validate.ts'
 
-/** A part of the document: a JSON Schema, for example. */
+/** A JSON object within the document, such as a JSON Schema. */
 export type Json = Record<string, unknown>
 
 const JSON_MEDIA = 'application/json'
 const REF = '#/components/schemas/'
 
 const ErrorSchema = z.object({ name: z.string(), code: z.string(), message: z.string(), hint: z.string() })
-const FAILED = {
+const ERROR_EXAMPLE = {
   name: 'NodeError',
   code: 'ERR_JOB_UNKNOWN',
   message: 'this node has no job j-00112233445566aa',
   hint: 'see `swarm job list`'
 }
-/** The response of every operation that fails. */
-const FAILURE = {
+/** The error response that all operations share. */
+const ERROR_RESPONSE = {
   description: 'Error',
-  content: { [JSON_MEDIA]: { schema: jsonSchema(ErrorSchema, 'output'), example: FAILED } }
+  content: { [JSON_MEDIA]: { schema: jsonSchema(ErrorSchema, 'output'), example: ERROR_EXAMPLE } }
 }
 
-/** By the names of operations. What a route takes is what it checks. */
-export function takenBy(routes: Hono['routes']): Record<string, Taken> {
-  const taken: Record<string, Taken> = {}
+/** Collects the request schemas from each route's validators, keyed by operation name. */
+export function requestSchemasOf(routes: Hono['routes']): Record<string, RequestSchemas> {
+  const requestSchemas: Record<string, RequestSchemas> = {}
   for (const { method, path, handler } of routes) {
     const name = `${method} ${path.replace(/(?<=.)\/$/, '')}`
-    taken[name] = { ...taken[name], ...(handler as { takes?: Taken }).takes }
+    requestSchemas[name] = { ...requestSchemas[name], ...(handler as { takes?: RequestSchemas }).takes }
   }
-  return taken
+  return requestSchemas
 }
 
-/** @param version Swarm's @param routes those of `createApi` */
+/** @param version Swarm's version @param routes the routes of `createApi` */
 export function openApi(version: string, routes: Hono['routes']): Json {
-  const taken = takenBy(routes)
+  const requestSchemas = requestSchemasOf(routes)
   const names = new Map<string, string>()
   const schemas: Record<string, Json> = {}
   for (const [name, description, schema, io] of NAMED_SCHEMAS) {
-    const made = jsonSchema(schema, io)
-    schemas[name] = { description, ...withNames(made, names) }
-    names.set(keyOf(made), name)
+    const generated = jsonSchema(schema, io)
+    schemas[name] = { description, ...withRefs(generated, names) }
+    names.set(keyOf(generated), name)
   }
   const paths: Record<string, Json> = {}
   for (const [key, operation] of Object.entries(OPERATIONS)) {
     const [method = '', path = ''] = key.split(' ')
     const name = path.replace(/:(\w+)/g, '{$1}')
-    paths[name] = { ...paths[name], [method.toLowerCase()]: describe(key, operation, taken[key] ?? {}, names) }
+    paths[name] = { ...paths[name], [method.toLowerCase()]: describe(key, operation, requestSchemas[key] ?? {}, names) }
   }
   return {
     openapi: '3.1.0',
@@ -60,7 +60,7 @@ export function openApi(version: string, routes: Hono['routes']): Json {
       license: { name: 'Apache 2.0', identifier: 'Apache-2.0' }
     },
     servers: [{ url: 'http://localhost' }],
-    // Whoever can open the socket may do everything.
+    // No authentication scheme: anyone who can open the socket has full access.
     security: [],
     paths,
     components: { schemas }
@@ -69,30 +69,30 @@ export function openApi(version: string, routes: Hono['routes']): Json {
 
 function describe(
   key: string,
-  [markdown, answer, status = 200, media = JSON_MEDIA]: Operation,
-  { param, query, json, bytes }: Taken,
+  [markdown, responseSchema, status = 200, media = JSON_MEDIA]: Operation,
+  { param, query, json, bytes }: RequestSchemas,
   names: ReadonlyMap<string, string>
 ): Json {
-  // Relative links work only in the manual.
+  // Strip the links, which are relative and work only in the manual.
   const summary = markdown.replaceAll(/\[(.+?)\]\(.+?\)/g, '$1')
   const body = json ?? bytes
   const bodyMedia = json === undefined ? 'application/octet-stream' : JSON_MEDIA
-  const given = EXAMPLES[key] ?? {}
+  const examples = EXAMPLES[key] ?? {}
   const content = (type: string, schema: z.ZodType | undefined, io: 'input' | 'output', example: unknown): Json => {
-    const made = schema === undefined ? { type: 'object' } : jsonSchema(schema, io)
-    return { [type]: { schema: partWithNames(made, names), example: example ?? exampleOf(made) } }
+    const generated = schema === undefined ? { type: 'object' } : jsonSchema(schema, io)
+    return { [type]: { schema: valueWithRefs(generated, names), example: example ?? exampleOf(generated) } }
   }
   return {
     operationId: operationId(key),
     summary,
-    parameters: [...parameters(param, 'path', given.params), ...parameters(query, 'query', given.query)],
+    parameters: [...parameters(param, 'path', examples.params), ...parameters(query, 'query', examples.query)],
     ...(body === undefined
       ? {}
-      : { requestBody: { required: true, content: content(bodyMedia, body, 'input', given.body) } }),
+      : { requestBody: { required: true, content: content(bodyMedia, body, 'input', examples.body) } }),
     responses: {
-      [status]: { description: summary, content: content(media, answer, 'output', given.answer) },
-      '4XX': FAILURE,
-      default: FAILURE
+      [status]: { description: summary, content: content(media, responseSchema, 'output', examples.answer) },
+      '4XX': ERROR_RESPONSE,
+      default: ERROR_RESPONSE
     }
   }
 }
@@ -102,13 +102,15 @@ export function operationId(key: string): string {
   const words = key
     .toLowerCase()
     .replace(/ \/(v1\/)?/, '/')
-    // One of several: `jobs/:job` → `job`
-    .replaceAll(/(\w+?)(ies|s)?\/:\w+/g, (_, one: string, many = '') => (many === 'ies' ? `${one}y` : one))
+    // Singularize a collection that is followed by an ID: `jobs/:job` → `job`
+    .replaceAll(/(\w+?)(ies|s)?\/:\w+/g, (_, stem: string, pluralSuffix = '') =>
+      pluralSuffix === 'ies' ? `${stem}y` : stem
+    )
     .split(/\W+/)
   return words.map((word, at) => (at === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1))).join('')
 }
 
-function parameters(schema: z.ZodType | undefined, place: 'path' | 'query', given: Json = {}): Json[] {
+function parameters(schema: z.ZodType | undefined, location: 'path' | 'query', examples: Json = {}): Json[] {
   if (schema === undefined) return []
   const { properties = {}, required = [] } = jsonSchema(schema, 'input') as {
     properties?: Record<string, Json>
@@ -116,8 +118,8 @@ function parameters(schema: z.ZodType | undefined, place: 'path' | 'query', give
   }
   return Object.entries(properties).map(([name, type]) => {
     const isRequired = required.includes(name)
-    const example = given[name] ?? (isRequired ? exampleOf(type, name) : undefined)
-    return { name, in: place, required: isRequired, schema: type, ...(example === undefined ? {} : { example }) }
+    const example = examples[name] ?? (isRequired ? exampleOf(type, name) : undefined)
+    return { name, in: location, required: isRequired, schema: type, ...(example === undefined ? {} : { example }) }
   })
 }
 
@@ -125,28 +127,28 @@ function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): Json {
   const { $schema: _, ...rest } = z.toJSONSchema(schema, {
     io,
     unrepresentable: 'any',
-    // A newer node may answer with more fields than this one.
-    override: ({ jsonSchema: made }) => {
-      if (io === 'output' && made.additionalProperties === false) delete made.additionalProperties
+    // Allow extra fields in responses, since a newer node may add some.
+    override: ({ jsonSchema: generated }) => {
+      if (io === 'output' && generated.additionalProperties === false) delete generated.additionalProperties
     }
   })
   return rest
 }
 
-/** Replaces schemas that have a name by references, so that what is made of the document has these names too. */
-function withNames(schema: Json, names: ReadonlyMap<string, string>): Json {
-  return Object.fromEntries(Object.entries(schema).map(([key, value]) => [key, partWithNames(value, names)]))
+/** Replaces named schemas with `$ref`s, so that generated clients use the same names. */
+function withRefs(schema: Json, names: ReadonlyMap<string, string>): Json {
+  return Object.fromEntries(Object.entries(schema).map(([key, value]) => [key, valueWithRefs(value, names)]))
 }
 
-function partWithNames(part: unknown, names: ReadonlyMap<string, string>): unknown {
-  if (Array.isArray(part)) return part.map((each) => partWithNames(each, names))
+function valueWithRefs(part: unknown, names: ReadonlyMap<string, string>): unknown {
+  if (Array.isArray(part)) return part.map((each) => valueWithRefs(each, names))
   if (typeof part !== 'object' || part === null) return part
   const name = names.get(keyOf(part as Json))
-  if (name === undefined) return withNames(part as Json, names)
+  if (name === undefined) return withRefs(part as Json, names)
   return { $ref: `${REF}${name}`, ...('description' in part ? { description: part.description } : {}) }
 }
 
-/** Descriptions are left out: the same schema can have others elsewhere. */
+/** A schema's identity. It ignores the description, which can differ between uses of the same schema. */
 function keyOf({ description: _, ...schema }: Json): string {
   return JSON.stringify(schema)
 }

@@ -1,6 +1,7 @@
 /**
- * The summary and the response of every operation. Its request is read from the validators of its route. The OpenAPI
- * document and the tables in `docs/reference/http-api.md` are generated from here, and a test compares this table with the routes.
+ * The summary and response schema of every operation. Request schemas come from the routes' validators. The OpenAPI
+ * document and the tables in `docs/reference/http-api.md` are generated from this table, and a test compares it with
+ * the routes.
  */
 import * as z from 'zod'
 import * as jobs from '../schema/jobs.ts'
@@ -51,16 +52,19 @@ import { AttestationSchema } from '../../jobs/attestation/schema.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
 
-/** `summary` may link to pages in `docs/`. `status` is that of a success, and `media` is the media type of the response. */
+/**
+ * `summary` may link to pages in `docs/`. `answer` is the response schema, `status` the success status, and `media` the
+ * response's media type.
+ */
 export type Operation = [summary: string, answer?: z.ZodType, status?: number, media?: string]
 
 const Text = z.string()
 const ConfigRowSchema = z.object(all(z.string(), 'key', 'group', 'variable', 'flag', 'value', 'source', 'description'))
 
-/** The answer of an operation that only says that it has done something. */
-const done = (what: string): z.ZodType => z.object({ [what]: z.boolean() })
+/** The response of an operation that only acknowledges success, such as `{ removed: true }`. */
+const acknowledgement = (field: string): z.ZodType => z.object({ [field]: z.boolean() })
 
-/** By the heading in the manual, then by `METHOD path`, with path parameters in hono's syntax. */
+/** Keyed by the heading in the manual, then by `METHOD path`, with path parameters in hono's syntax. */
 export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
   Node: {
     'GET /v1/status': ["Get the node's identity, addresses, reachability and offered resources", StatusSchema],
@@ -75,7 +79,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     ],
     'GET /v1/peers': ['List known and connected peers', PeersSchema],
     'GET /v1/machines': ["List your machines, your friends' and those of your private network", MachinesSchema],
-    'DELETE /v1/machines/:peer': ['Remove an offline member from that list until it is seen again', done('forgotten')],
+    'DELETE /v1/machines/:peer': [
+      'Remove an offline member from that list until it is seen again',
+      acknowledgement('forgotten')
+    ],
     'GET /v1/metrics': ['Get Prometheus metrics', Text, 200, 'text/plain'],
     'GET /v1/store': [
       'Get an unencrypted snapshot of the database, for [`swarm backup`](../providers/backup.md). Its format may change',
@@ -93,8 +100,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'Serve the dashboard to other devices at `host`, with TLS. Those devices can only view, pause and stop',
       node.NetworkDashboardSchema
     ],
-    'DELETE /v1/dashboard/network': ['Turn off remote access to the dashboard', done('closed')],
-    'POST /v1/shutdown': ['Shut down the node gracefully', done('stopping')]
+    'DELETE /v1/dashboard/network': ['Turn off remote access to the dashboard', acknowledgement('closed')],
+    'POST /v1/shutdown': ['Shut down the node gracefully', acknowledgement('stopping')]
   },
   Providers: {
     'POST /v1/drain': [
@@ -285,7 +292,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     ],
     'POST /v1/jobs/:job/result': ["Get a job's result", ResultSchema],
     'POST /v1/jobs/:job/dashboard': ["Serve the job's Ray dashboard on loopback", jobs.DashboardSchema],
-    'DELETE /v1/jobs/:job/dashboard': ["Close the job's Ray dashboard", done('closed')],
+    'DELETE /v1/jobs/:job/dashboard': ["Close the job's Ray dashboard", acknowledgement('closed')],
     'POST /v1/jobs/:job/forward': [
       'Forward local ports to a running job while the request stays open. Status updates are streamed as ' +
         'server-sent events',
@@ -334,7 +341,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'POST /v1/uploads': ["Start uploading a job's working directory", z.object({ upload: z.string() }), 201],
     'PUT /v1/uploads/:upload/file': [
       'Add the file `path`. The body is its content, with no size limit',
-      done('added'),
+      acknowledgement('added'),
       201
     ],
     'POST /v1/uploads/:upload/run': [
@@ -348,7 +355,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       201
     ],
     'POST /v1/uploads/:upload/finetune/quote': ['Check the examples and get the price, without training', QuoteSchema],
-    'DELETE /v1/uploads/:upload': ['Discard an upload', done('removed')],
+    'DELETE /v1/uploads/:upload': ['Discard an upload', acknowledgement('removed')],
     'POST /v1/notebooks': ['Start JupyterLab on a provider, optionally with `gpus`', RunningSchema, 201],
     'GET /v1/data': ['List named datasets and the size of the cache', DataListSchema],
     'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
@@ -356,7 +363,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'Check files against the rules of datasets before you send them into a running job or to another node',
       z.object({ admitted: z.boolean(), paths: z.int().optional() })
     ],
-    'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', done('removed')],
+    'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', acknowledgement('removed')],
     'GET /v1/volumes': ["Ask providers for this node's volumes", VolumesSchema],
     'DELETE /v1/volumes/:name': ['Remove a volume from providers, and list what was removed', VolumesSchema],
     'GET /v1/audit/names': ['List the dataset names that the audit trail knows', AuditNamesSchema],
@@ -372,12 +379,18 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'List the providers that have had a job, and the state of its deletion',
       JobHoldersSchema
     ],
-    'PUT /v1/data/buckets/login': ['Set the endpoint and keys for [`s3://` URLs](../guides/buckets.md)', done('kept')],
-    'DELETE /v1/data/buckets/login': ['Delete the keys of all buckets', done('removed')],
-    'PUT /v1/data/hub-token': ['Set the token that the node uses to download private or gated models', done('kept')],
+    'PUT /v1/data/buckets/login': [
+      'Set the endpoint and keys for [`s3://` URLs](../guides/buckets.md)',
+      acknowledgement('kept')
+    ],
+    'DELETE /v1/data/buckets/login': ['Delete the keys of all buckets', acknowledgement('removed')],
+    'PUT /v1/data/hub-token': [
+      'Set the token that the node uses to download private or gated models',
+      acknowledgement('kept')
+    ],
     'PUT /v1/data/image-login': [
       'Set the credentials that the node uses to pull a private container image',
-      done('kept')
+      acknowledgement('kept')
     ]
   },
   Studies: {
@@ -387,7 +400,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/studies/:study/wait': ['Wait until the study changes', StudySchema],
     'POST /v1/studies/:study/resume': ['Resume a stopped study', StudySchema],
     'POST /v1/studies/:study/stop': ['Stop a study and its trials', StudySchema],
-    'DELETE /v1/studies/:study': ['Remove a study and keep its output', done('removed')]
+    'DELETE /v1/studies/:study': ['Remove a study and keep its output', acknowledgement('removed')]
   },
   Pipelines: {
     'GET /v1/steps': ["List this node's pipelines", StepsListSchema],
@@ -395,7 +408,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/steps/:steps': ["Get a pipeline's status", StepsSchema],
     'GET /v1/steps/:steps/wait': ['Wait until the pipeline changes after version `since`', StepsSchema],
     'POST /v1/steps/:steps/stop': ['Stop a pipeline and its jobs', StepsSchema],
-    'DELETE /v1/steps/:steps': ['Remove a pipeline that is not running, and keep its results', done('removed')]
+    'DELETE /v1/steps/:steps': [
+      'Remove a pipeline that is not running, and keep its results',
+      acknowledgement('removed')
+    ]
   },
   Maps: {
     'GET /v1/maps': ["List this node's maps", MapsSchema],
@@ -408,7 +424,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/maps/:map/wait': ['Wait until the map changes', MapSchema],
     'POST /v1/maps/:map/resume': ['Resume a map that has ended', MapSchema],
     'POST /v1/maps/:map/stop': ['Stop a map and its jobs', MapSchema],
-    'DELETE /v1/maps/:map': ['Remove a map and keep its output', done('removed')]
+    'DELETE /v1/maps/:map': ['Remove a map and keep its output', acknowledgement('removed')]
   },
   Services: {
     'GET /v1/services': ['List services, with the endpoint and API key for clients', ServicesSchema],
@@ -429,7 +445,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'Allow an update that needs brief downtime because there is no capacity for an extra replica',
       ServiceSchema
     ],
-    'DELETE /v1/services/:service': ['Stop a service and its replicas', done('stopped')]
+    'DELETE /v1/services/:service': ['Stop a service and its replicas', acknowledgement('stopped')]
   },
   'Service sharing and API keys': {
     'GET /v1/sharing/keys': [
@@ -441,14 +457,14 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       KeySchema.and(z.object({ key: z.string() })),
       201
     ],
-    'DELETE /v1/sharing/keys/:name': ['Revoke an API key or an invitation', done('removed')],
+    'DELETE /v1/sharing/keys/:name': ['Revoke an API key or an invitation', acknowledgement('removed')],
     'POST /v1/sharing/invitations': [
       'Invite another node to a service',
       KeySchema.and(z.object({ invitation: z.string() })),
       201
     ],
     'POST /v1/sharing/joined': ["Accept an invitation to another node's service", JoinedSchema, 201],
-    'DELETE /v1/sharing/joined/:name': ["Stop using another node's service", done('left')],
+    'DELETE /v1/sharing/joined/:name': ["Stop using another node's service", acknowledgement('left')],
     'PUT /v1/sharing/network': ['Accept requests from other machines at this address', sharing.NetworkSchema],
     'DELETE /v1/sharing/network': [
       'Accept requests only from this machine and from invited nodes',

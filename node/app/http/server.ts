@@ -14,7 +14,7 @@ import { Services } from '../../workloads/serving/services.ts'
 import { Studies } from '../../workloads/studies/studies.ts'
 import { NodeDashboard } from '../dashboard/dashboard.ts'
 import { createApiToken, type Guard, removeApiToken } from './api-token.ts'
-import { asksToAttach, serveAttachments } from './attachments.ts'
+import { isAttachRequest, serveAttachments } from './attachments.ts'
 import type { ApiContext } from './context.ts'
 import { NOTEBOOK_PAGE } from './dashboard-listener.ts'
 import { createDashboards } from './dashboards.ts'
@@ -23,59 +23,62 @@ import { listenOn } from './socket.ts'
 import { WorkloadHold } from './workload-hold.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
-/** What `serveApi` needs besides the node. */
 export interface ServeOptions {
   /** Where to listen: `socketPath(dataDir)`, unless configured. */
   socket: string
   version: string
-  /** Whether access to the socket is not enough. Default: false */
+  /** Whether requests also need the API token (see `api-token.ts`). Default: false */
   needsToken?: boolean
-  /** Called when a request (`swarm stop`) wants to end this process. */
+  /** Called when a request, such as from `swarm stop`, asks the node to shut down. */
   shutdown: ApiContext['shutdown']
   onFault: (error: unknown) => void
   explain: ApiContext['explain']
   modelHub?: ApiContext['modelHub']
-  /** Python for the searchers of studies. Default: the first suitable one */
+  /** The Python that runs the search algorithms of studies. Default: the first suitable one */
   python?: string | undefined
   /** Shown by `swarm config`. */
   settings?: readonly ConfigRow[]
-  /** Whose web pages may use services, besides those of this machine. Default: nobody's */
+  /** Web origins that may call services, besides those of this machine. Default: none */
   webOrigins?: readonly string[]
 }
 
 export interface ApiServer {
   readonly socket: string
-  /** Ends open requests and removes the socket. Later calls return the same promise. */
+  /** Aborts open requests and removes the socket. Later calls return the same promise. */
   close: () => Promise<void>
 }
 
-/** @throws SocketTakenError if a node answers at the socket; SocketFolderError if its folder belongs to another user */
+/**
+ * @throws SocketTakenError if another node is listening on the socket; SocketFolderError if its directory belongs to
+ * another user
+ */
 export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<ApiServer> {
   const { socket, version, shutdown, onFault, python, webOrigins = [], settings = [] } = options
   const dashboards = createDashboards(node)
   const notebooks = createDashboards(node, async (job) => await node.notebook(job), NOTEBOOK_PAGE)
   const { dataDir } = await node.status()
-  const shared = { node, dataDir, maxArchiveBytes: () => node.provider.view().settings.maxArchiveBytes }
-  const studies = new Studies({ ...shared, python })
-  const maps = new Maps(shared)
+  const workloadOptions = { node, dataDir, maxArchiveBytes: () => node.provider.view().settings.maxArchiveBytes }
+  const studies = new Studies({ ...workloadOptions, python })
+  const maps = new Maps(workloadOptions)
   const steps = new Steps({
-    ...shared,
+    ...workloadOptions,
     maps,
     releaseResult: async (...args) => await node.audit.releaseResult(...args)
   })
-  const services = new Services({ ...shared, webOrigins })
+  const services = new Services({ ...workloadOptions, webOrigins })
   const openAi = openAiRoutes({ node, services, dataDir })
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))
   const uploads = new Uploads(join(dataDir, 'uploads'))
   const hold = new WorkloadHold(dataDir)
   const parts = { ...options, node, dashboards, notebooks, page, uploads, studies, maps, steps, services, settings }
-  // The first request loads it. Before that, a node is ready sooner, and one that nobody asks stays smaller.
-  let made: ReturnType<typeof makeApi> | undefined
-  const api = async (): ReturnType<typeof makeApi> => await (made ??= makeApi({ ...parts, hold }, version))
-  // Without a copy of its own, a node's files could be others by then.
+  // The API is loaded by the first request, so the node starts faster, and uses less memory if it gets no requests.
+  let loadingApi: ReturnType<typeof makeApi> | undefined
+  const api = async (): ReturnType<typeof makeApi> => await (loadingApi ??= makeApi({ ...parts, hold }, version))
+  // Load it now if the node has no private copy of its code, since the files could be replaced before the first
+  // request.
   if ((COPY ?? process.env[GIVEN_COPY]) === undefined) await api()
   let guard: Guard | undefined
-  const server = createServer({ shouldUpgradeCallback: asksToAttach }, (req, res) => {
+  const server = createServer({ shouldUpgradeCallback: isAttachRequest }, (req, res) => {
     const refusal = guard?.(req)
     if (refusal !== undefined)
       return void res
@@ -86,8 +89,8 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
       .catch((error: unknown) => {
         onFault(error)
         res.destroy()
-        // Node does not try again to load a module, for example after there were too many open files.
-        void made?.catch(async () => await shutdown({ restart: true }))
+        // Node.js never retries a failed import, for example after too many open files, so restart the node.
+        void loadingApi?.catch(async () => await shutdown({ restart: true }))
       })
   })
   const closeAttachments = serveAttachments(server, { node, onFault }, (req) => guard?.(req))
@@ -95,9 +98,10 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
     if (options.needsToken === true) guard = createApiToken(socket, dataDir)
     else removeApiToken(socket)
   })
-  // Continues what ran when the node last ended. A study that cannot continue keeps the reason in its state.
+  // Resume the workloads that were running when the node last stopped. A study that cannot resume records the reason in
+  // its state.
   hold.start(() => {
-    for (const works of [studies, maps, steps]) void works.open().catch(onFault)
+    for (const manager of [studies, maps, steps]) void manager.open().catch(onFault)
     void services
       .open()
       .catch(onFault)
@@ -125,7 +129,7 @@ async function makeApi(parts: ApiContext, version: string) {
 
 async function close(server: Server, socket: string, closeParts: () => Promise<void>): Promise<void> {
   const closed = new Promise((resolve) => server.close(resolve))
-  // A monitor removes the socket that it has bound.
+  // For a confined node, the monitor bound the socket and removes it.
   if (!isConfined()) await rm(socket, { force: true })
   await closeParts()
   server.closeAllConnections()

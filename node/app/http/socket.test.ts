@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { createNodeDouble } from './_node-double.ts'
 import { JOB } from './_samples.ts'
-import { answer, apiClient, bytes, NodeAnswerError, serverEvents } from './client.ts'
+import { responseJson, apiClient, responseBytes, NodeAnswerError, serverEvents } from './client.ts'
 import { serveApi } from './server.ts'
 import { isAlive, SocketTakenError, socketPath } from './socket.ts'
 import { NodeUnreachableError } from './unix-fetch.ts'
@@ -34,19 +34,19 @@ test('only its owner can use the socket, and closing the server removes it', asy
   const socket = socketPath(folder(t))
   const { server, client } = await serve(t, socket)
   t.is(statSync(socket).mode & 0o777, 0o600)
-  t.is((await answer(client.status.$get())).name, 'alice')
+  t.is((await responseJson(client.status.$get())).name, 'alice')
   await server.close()
   t.false(await isAlive(socket))
-  await t.throwsAsync(answer(client.status.$get()), { instanceOf: NodeUnreachableError, message: /swarm start/ })
+  await t.throwsAsync(responseJson(client.status.$get()), { instanceOf: NodeUnreachableError, message: /swarm start/ })
 })
 
 test('the socket of a dead node is replaced, that of a running one is not', async (t) => {
   const socket = socketPath(folder(t))
   writeFileSync(socket, '')
   const { client } = await serve(t, socket)
-  t.is((await answer(client.status.$get())).name, 'alice')
+  t.is((await responseJson(client.status.$get())).name, 'alice')
   await t.throwsAsync(serve(t, socket), { instanceOf: SocketTakenError })
-  t.is((await answer(client.status.$get())).name, 'alice')
+  t.is((await responseJson(client.status.$get())).name, 'alice')
 })
 
 test('if the path of the socket would be too long, it lies in a private temporary folder', async (t) => {
@@ -55,7 +55,7 @@ test('if the path of the socket would be too long, it lies in a private temporar
   t.true(Buffer.byteLength(`${socket}.1234567`) <= 103)
   t.not(socketPath(`${dir}y`), socket)
   const { server, client } = await serve(t, socket)
-  t.is((await answer(client.status.$get())).name, 'alice')
+  t.is((await responseJson(client.status.$get())).name, 'alice')
   t.is(statSync(dirname(socket)).mode & 0o077, 0)
   await server.close()
   // Fails if another node of this user still has a socket there.
@@ -64,7 +64,7 @@ test('if the path of the socket would be too long, it lies in a private temporar
 
 test('an error of the node is thrown with its code and status', async (t) => {
   const { client } = await serve(t, socketPath(folder(t)))
-  const error = await t.throwsAsync<NodeAnswerError>(answer(client.jobs[':job'].$get({ param: { job: JOB } })), {
+  const error = await t.throwsAsync<NodeAnswerError>(responseJson(client.jobs[':job'].$get({ param: { job: JOB } })), {
     instanceOf: NodeAnswerError
   })
   t.like(error, { code: 'ERR_JOB_UNKNOWN', status: 404 })
@@ -76,7 +76,7 @@ test('logs and events are streamed, and leaving a stream ends it at the node too
   node.appendLog('one\n')
   const param = { job: JOB }
   const left = new AbortController()
-  const log = bytes(
+  const log = responseBytes(
     client.jobs[':job'].logs.$get({ param, query: { follow: 'true' } }, { init: { signal: left.signal } })
   )
   t.is(String(Buffer.from((await log.next()).value ?? [])), 'one\n')
@@ -107,7 +107,7 @@ test('a wait that the client aborts ends at the node too', async (t) => {
     })
   }
   const left = new AbortController()
-  const waiting = answer(
+  const waiting = responseJson(
     client.jobs[':job'].wait.$get({ param: { job: JOB }, query: {} }, { init: { signal: left.signal } })
   )
   await asked.promise
@@ -122,5 +122,5 @@ test('another program at the socket’s path that closes each connection counts 
   const server = createServer((socket) => socket.destroy())
   await new Promise<void>((resolve) => server.listen(path, resolve))
   t.teardown(() => void server.close())
-  await t.throwsAsync(answer(apiClient(path).status.$get()), { instanceOf: NodeUnreachableError })
+  await t.throwsAsync(responseJson(apiClient(path).status.$get()), { instanceOf: NodeUnreachableError })
 })

@@ -1,4 +1,4 @@
-/** The path of a node's API socket, and how a node listens there so that other users can never connect. */
+/** Locates a node's API socket, and listens on it so that other users can never connect. */
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { chmod, lstat, rename, rm } from 'node:fs/promises'
@@ -10,20 +10,23 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { handover } from '../../machine/privileged/monitor/confined.ts'
 
-/** Longest path of a unix socket that all systems accept. With the closing zero, macOS has 104 bytes and Linux 108. */
+/**
+ * The longest Unix socket path that all systems accept. Including the terminating NUL, macOS allows 104 bytes and Linux
+ * 108.
+ */
 const MAX_PATH_BYTES = 103
 
-/** Room for the process id that a socket has in its name until it is ready. */
+/** Space for the pid suffix that a socket's name has until it is ready. */
 const SUFFIX_BYTES = 12
 
-/** Another node answers at the socket. */
+/** Another node is listening on the socket. */
 export class SocketTakenError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {
     super('SocketTakenError', 'ERR_NODE_RUNS', message, options)
   }
 }
 
-/** The folder for the socket belongs to another user. */
+/** The socket's directory belongs to another user. */
 export class SocketFolderError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {
     super('SocketFolderError', 'ERR_SOCKET_FOLDER', message, options)
@@ -31,8 +34,8 @@ export class SocketFolderError extends SwarmError {
 }
 
 /**
- * The path of the API socket for a data folder. That is `swarm.sock` in the folder. If this path is too long for the system,
- * it is a hash of the folder's path in a private folder below the system's temporary one.
+ * The API socket's path: `swarm.sock` in the data directory. If that path is too long, the socket is in a private
+ * directory under the system's temp directory, named after a hash of the data directory.
  */
 export function socketPath(dataDir: string): string {
   const path = join(resolve(dataDir), 'swarm.sock')
@@ -41,14 +44,14 @@ export function socketPath(dataDir: string): string {
   return join(privateFolder(), `${digest}.sock`)
 }
 
-/** This user's folder for sockets below the system's temporary one. Another user could have made it first. */
+/** This user's socket directory under the system's temp directory. Another user could have created it first. */
 function privateFolder(): string {
   return join(tmpdir(), `swarm-${process.getuid?.() ?? 0}`)
 }
 
 /**
- * Whether something accepts connections at the socket. If not, the file is left from a node that has ended.
- * @throws SocketFolderError if another user made the folder that holds the socket
+ * Whether the socket accepts connections. If not, it is missing or was left by a node that has exited.
+ * @throws SocketFolderError if another user created the socket's directory
  */
 export async function isAlive(path: string): Promise<boolean> {
   if (dirname(path) === privateFolder()) await checkOwner(privateFolder())
@@ -60,27 +63,28 @@ export async function isAlive(path: string): Promise<boolean> {
 }
 
 /**
- * Listens at `path`. The socket gets another name first, loses the permissions of other users, and is then renamed. So there
- * is no moment in which another user could connect.
- * @param prepare called once the path is known to be free, before anybody can connect
- * @throws SocketTakenError if a node answers there; SocketFolderError if the folder belongs to another user
+ * Listens at `path`. The socket is bound under a temporary name, restricted to mode 0600, and then renamed, so that
+ * other users never have a chance to connect.
+ * @param prepare called once the path is known to be free, before anyone can connect
+ * @throws SocketTakenError if another node is listening there; SocketFolderError if the directory belongs to another
+ * user
  */
 export async function listenOn(server: Server, path: string, prepare?: () => void): Promise<void> {
   const fd = handover()?.apiFd
-  // Root has bound the socket of a confined node, which needs no token.
+  // A confined node inherits a socket that root has bound, and needs no token.
   if (fd !== undefined) return void (await once(server.listen({ fd }), 'listening'))
   await makeOwnFolder(dirname(path))
   if (await isAlive(path)) throw new SocketTakenError(`a node is already running at ${path}`)
   prepare?.()
-  const fresh = `${path}.${process.pid}`
-  await rm(fresh, { force: true })
+  const temporaryPath = `${path}.${process.pid}`
+  await rm(temporaryPath, { force: true })
   const listening = Promise.withResolvers<void>()
   server.once('error', listening.reject)
-  server.listen(fresh, listening.resolve)
+  server.listen(temporaryPath, listening.resolve)
   await listening.promise
   server.off('error', listening.reject)
-  await chmod(fresh, 0o600)
-  await rename(fresh, path)
+  await chmod(temporaryPath, 0o600)
+  await rename(temporaryPath, path)
 }
 
 export async function makeOwnFolder(folder: string): Promise<void> {
@@ -90,10 +94,10 @@ export async function makeOwnFolder(folder: string): Promise<void> {
 
 /** Throws if the folder exists and belongs to another user. */
 async function checkOwner(folder: string): Promise<void> {
-  const self = process.getuid?.()
+  const ownUid = process.getuid?.()
   const stats = await lstat(folder).catch(() => undefined)
-  if (self === undefined || stats === undefined || stats.uid === self) return
+  if (ownUid === undefined || stats === undefined || stats.uid === ownUid) return
   throw new SocketFolderError(
-    `${folder} belongs to user ${stats.uid} and not to you (${self}): choose another directory with --data-dir`
+    `${folder} belongs to user ${stats.uid} and not to you (${ownUid}): choose another directory with --data-dir`
   )
 }

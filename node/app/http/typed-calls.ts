@@ -1,6 +1,6 @@
 /**
- * The calls of Hono's typed client, such as `client.jobs[':job'].$get({ param })`. Hono's own implementation makes a `Headers`
- * object, for which Node loads its whole `fetch`: a fifth of the time of a short command.
+ * A lightweight implementation of Hono's typed client, for calls like `client.jobs[':job'].$get({ param })`. Hono's own
+ * creates a `Headers` object, which makes Node load all of `fetch`: a fifth of a short command's run time.
  */
 import type { NodeRequest, NodeResponse } from './unix-fetch.ts'
 
@@ -18,7 +18,10 @@ interface Options {
 
 type Send = (url: string, request: NodeRequest) => Promise<NodeResponse>
 
-/** Each property adds a segment to the path, and the last one is the method. The caller gives the result Hono's type. */
+/**
+ * Each property access adds a path segment, and the last one is the HTTP method. The caller casts the result to Hono's
+ * client type.
+ */
 export function typedCalls(send: Send, segments: readonly string[] = []): unknown {
   const call = async ({ param = {}, query = {}, json }: Arguments = {}, { init }: Options = {}) => {
     const method = (segments.at(-1) ?? '').replace('$', '').toUpperCase()
@@ -30,7 +33,7 @@ export function typedCalls(send: Send, segments: readonly string[] = []): unknow
     const url = `http://localhost/${path.filter(Boolean).join('/')}?${search.toString()}`
     return await send(url, { method, ...content, ...init })
   }
-  // Without `then`, an async function can return a client.
+  // Hide `then`, so that an async function can return a client without it being treated as a promise.
   return new Proxy(call, {
     get: (_, key) => (typeof key === 'string' && key !== 'then' ? typedCalls(send, [...segments, key]) : undefined)
   })

@@ -1,4 +1,7 @@
-/** `fetch` over a unix socket. Node's own `fetch` would need the package undici for that, which every command would load. */
+/**
+ * `fetch` over a Unix socket. Node's own `fetch` would need the undici package for that, which every command would have
+ * to load.
+ */
 import type { IncomingMessage } from 'node:http'
 import { lstatSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -12,7 +15,7 @@ import { hasRootSettings } from '../../core/config/root-settings.ts'
 /** An `import` of `node:http` would also load Node's `fetch`, which costs every command 70 ms of CPU time. */
 export const { request } = process.getBuiltinModule('node:http')
 
-/** No node answers at the socket, because it is not running, is still starting, or hangs. */
+/** No node responds on the socket, because it is not running, is still starting, or hangs. */
 export class NodeUnreachableError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {
     super('NodeUnreachableError', 'ERR_NODE_UNREACHABLE', message, options)
@@ -32,9 +35,9 @@ export interface NodeResponse extends Pick<Response, 'ok' | 'status' | 'text' | 
   body: AsyncIterable<Uint8Array> | null
 }
 
-/** Like `unixFetch`, without the classes of `fetch`, which take long to load. */
-export async function unixRequest(socketPath: string, url: string, asked: NodeRequest): Promise<NodeResponse> {
-  const response = await send(socketPath, url, asked)
+/** Like `unixFetch`, but avoids the `fetch` classes, which are slow to load. */
+export async function unixRequest(socketPath: string, url: string, options: NodeRequest): Promise<NodeResponse> {
+  const response = await send(socketPath, url, options)
   const status = response.statusCode ?? 500
   const headers = new Map(Object.entries(response.headers).map(([name, value]) => [name, String(value)]))
   return {
@@ -49,16 +52,16 @@ export async function unixRequest(socketPath: string, url: string, asked: NodeRe
 }
 
 /**
- * Returns a `fetch` that sends every request to the socket and ignores the host and port of the URL. A request's body is sent
- * as a whole, that of a response is streamed. There is no timeout, since event streams stay open; pass a signal to end one.
- * The `fetch` rejects with NodeUnreachableError if nothing listens at the socket.
+ * Returns a `fetch` that sends every request to the socket, ignoring the URL's host and port. Request bodies are
+ * buffered, and response bodies are streamed. There is no timeout, since event streams stay open; pass a signal to end
+ * one. It rejects with NodeUnreachableError if nothing is listening on the socket.
  */
 export function unixFetch(socketPath: string): typeof fetch {
   return async (input, init) => {
-    const asked = new Request(input, init)
-    const { url, method, signal } = asked
-    const content = asked.body === null ? {} : { body: new Uint8Array(await asked.arrayBuffer()) }
-    const headers = Object.fromEntries(asked.headers)
+    const fetchRequest = new Request(input, init)
+    const { url, method, signal } = fetchRequest
+    const content = fetchRequest.body === null ? {} : { body: new Uint8Array(await fetchRequest.arrayBuffer()) }
+    const headers = Object.fromEntries(fetchRequest.headers)
     const response = await send(socketPath, url, { method, signal, headers, ...content })
     return new Response(hasBody(method, response) ? (Readable.toWeb(response) as ReadableStream<Uint8Array>) : null, {
       status: response.statusCode ?? 500,
@@ -67,19 +70,19 @@ export function unixFetch(socketPath: string): typeof fetch {
   }
 }
 
-async function send(socketPath: string, url: string, asked: NodeRequest): Promise<IncomingMessage> {
-  // The TypeScript client lacks the protection of `command/no-links.ts`.
+async function send(socketPath: string, url: string, options: NodeRequest): Promise<IncomingMessage> {
+  // The TypeScript client lacks the symlink protection of `command/no-links.ts`.
   if (hasRootSettings(dirname(socketPath)) && lstatSync(socketPath, { throwIfNoEntry: false })?.isSymbolicLink())
     throw new NodeUnreachableError(`${socketPath} is a link, which the confined node may have made: remove it`)
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
   const { pathname, search } = new URL(url)
-  const { method, body } = asked
-  const signal = asked.signal ?? undefined
-  const headers: Record<string, string> = { ...asked.headers, ...tokenHeaders(socketPath), ...callerHeaders() }
+  const { method, body } = options
+  const signal = options.signal ?? undefined
+  const headers: Record<string, string> = { ...options.headers, ...tokenHeaders(socketPath), ...callerHeaders() }
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body))
   const outgoing = request({ socketPath, path: `${pathname}${search}`, method, headers, signal, agent: false }, resolve)
   outgoing.on('error', (cause) => reject(signal?.aborted ? (signal.reason as Error) : unreachable(socketPath, cause)))
-  // With a string, Node would encode the headers as UTF-8 too.
+  // Send a Buffer. With a string body, Node would encode the headers as UTF-8 too.
   outgoing.end(typeof body === 'string' ? Buffer.from(body) : body)
   return await promise
 }

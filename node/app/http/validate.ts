@@ -9,12 +9,12 @@ import { ApiError } from '../schema/errors.ts'
 
 type Target = 'json' | 'query' | 'param'
 
-/** What a route takes, for the OpenAPI document. */
-export type Taken = { [T in Target | 'bytes']?: z.ZodType }
+/** A route's request schemas, for the OpenAPI document. */
+export type RequestSchemas = { [T in Target | 'bytes']?: z.ZodType }
 
 /**
- * Middleware that parses one part of a request. The handler gets it from `c.req.valid(target)`.
- * @throws ApiError 400 ERR_BAD_REQUEST with the field and what is accepted there
+ * Middleware that validates one part of a request. The handler gets the result from `c.req.valid(target)`.
+ * @throws ApiError 400 ERR_BAD_REQUEST naming the field and its accepted values
  */
 export function accept<T extends Target, S extends z.ZodType>(
   target: T,
@@ -27,12 +27,12 @@ export function accept<T extends Target, S extends z.ZodType>(
   return Object.assign(parse, { takes: { [target]: schema } })
 }
 
-/** Stands in a route whose handler reads the body as it comes. */
+/** A no-op middleware that marks a route whose handler streams the raw body, for the OpenAPI document. */
 export const acceptBytes = Object.assign(async (_: Context, next: Next) => await next(), {
   takes: { bytes: z.string() }
 })
 
-/** Parses a part of a request that has no route. @throws as `accept` does */
+/** Validates a value outside of the route middleware. @throws as `accept` does */
 export function check<S extends z.ZodType>(schema: S, value: unknown): z.output<S> {
   if (hasProtoKey(value)) throw new ApiError(400, 'ERR_BAD_REQUEST', PROTO_KEY_PROBLEM)
   const result = schema.safeParse(value)
@@ -40,13 +40,13 @@ export function check<S extends z.ZodType>(schema: S, value: unknown): z.output<
   return result.data
 }
 
-interface Readable {
+interface RequestReader {
   arrayBuffer: () => Promise<ArrayBuffer>
   query: () => Record<string, string>
   param: () => Record<string, string>
 }
 
-async function read(target: Target, request: Readable): Promise<unknown> {
+async function read(target: Target, request: RequestReader): Promise<unknown> {
   if (target === 'query') return request.query()
   if (target === 'param') return request.param()
   try {
@@ -63,20 +63,23 @@ function problemText(schema: z.ZodType, error: z.ZodError): string {
   return error.issues
     .flatMap(innerIssues)
     .map((issue) => {
-      const place = issue.path.join('.')
-      const problem = issue.code === 'unrecognized_keys' ? unknownText(schema, issue) : accepted(issue.message)
-      return place === '' ? problem : `${place}: ${problem}`
+      const fieldPath = issue.path.join('.')
+      const problem = issue.code === 'unrecognized_keys' ? unknownText(schema, issue) : asRequirement(issue.message)
+      return fieldPath === '' ? problem : `${fieldPath}: ${problem}`
     })
     .join('; ')
 }
 
 function unknownText(schema: z.ZodType, { path, keys: [key = ''] }: z.core.$ZodIssueUnrecognizedKeys): string {
-  const known = keysAt(schema, path as FieldPath)
-  const nearest = nearestName(key, known)
-  return `unknown field ${key}; ${nearest === undefined ? `accepted fields: ${known.join(', ')}` : `did you mean ${nearest}?`}`
+  const validKeys = keysAt(schema, path as FieldPath)
+  const nearest = nearestName(key, validKeys)
+  return `unknown field ${key}; ${nearest === undefined ? `accepted fields: ${validKeys.join(', ')}` : `did you mean ${nearest}?`}`
 }
 
-/** Messages of fields that people also write into files say only what is accepted, such as `true or false`. */
-function accepted(message: string): string {
+/**
+ * Fields shared with YAML files have messages that only name the accepted values, such as `true or false`. This
+ * prefixes those with "must be".
+ */
+function asRequirement(message: string): string {
   return /^([A-Z]|must )/.test(message) ? message : `must be ${message}`
 }

@@ -1,12 +1,20 @@
-/** Keeps the workloads of a restored node closed until its owner has confirmed it. */
+/**
+ * After a node is restored from a backup, keeps its workloads from being loaded until the owner confirms the restore.
+ */
 import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
 import { isUnconfirmedRestore, restoredNote } from '../../core/disk/restored.ts'
 import { watchFile } from '../../core/disk/watch-file.ts'
 import { ApiError } from '../schema/errors.ts'
 
-/** Closed workloads would look stopped or missing, and a new one could overwrite them. */
+/**
+ * API paths that are blocked meanwhile: workloads that are not loaded would look stopped or missing, and a new one
+ * could overwrite them.
+ */
 const WORKLOAD_PATHS = /^\/v1\/(?:studies|maps|steps|services|sharing|run\/(?!job$)[^/]+)(?:\/|$)/
-/** Keys that were revoked after the backup are back, so the owner needs to revoke them before she confirms. */
+/**
+ * Still allowed: the restore brought back API keys that were revoked after the backup, and the owner must be able to
+ * revoke them before confirming.
+ */
 const KEY_REQUESTS = /^(?:GET|DELETE) \/v1\/sharing\/keys(?:\/|$)/
 
 export class WorkloadHold {
@@ -18,7 +26,7 @@ export class WorkloadHold {
     this.#dataDir = dataDir
   }
 
-  /** Calls `open` once: now, or after the confirmation. */
+  /** Calls `open` once: immediately, or after the restore is confirmed. */
   start(open: () => void): void {
     this.#open = open
     if (!this.#tryOpen()) this.#unwatch = watchFile(restoredNote(this.#dataDir), () => void this.#tryOpen())

@@ -1,4 +1,4 @@
-/** What a job costs: the notes of a plan that is paid with money, and the sum of its receipts. */
+/** Formats a job's cost: the notes on a paid plan, and the sum of its receipts. */
 import { costMicro, TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import type { PlanRow } from '../../../protocol/requester/job.ts'
 import { formatAmount, formatTotal } from '../../core/text/money.ts'
@@ -16,8 +16,8 @@ import type { LogEvent } from '../../core/events/events.ts'
 
 type Billed = Pick<ReceiptJson, 'amountMicro' | 'payment'>
 
-/** The event of a plan. */
-type Planned = Partial<LogEvent>
+/** A `job:planned` event. */
+type PlannedEvent = Partial<LogEvent>
 
 /** `0.40 USD and 2 credits` */
 export function totalCost(amounts: readonly Billed[], format = formatTotal): string {
@@ -30,27 +30,27 @@ export function totalCost(amounts: readonly Billed[], format = formatTotal): str
 }
 
 /** Empty if the providers of the plan are free. */
-export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned: Planned = {}): string[] {
+export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned: PlannedEvent = {}): string[] {
   const members = rows.filter(({ role }) => role === 'member')
   const paid = members.filter(({ payment }) => payment !== undefined)
-  // A ceiling has its own line, which covers replacements.
+  // A price ceiling has its own line, which already covers replacements.
   const spares = planned['isPriceCeiling'] === true ? [] : spareLines(rows, Math.min(...members.map(hourlyMoney)))
   if (paid.length === 0 && members.every(({ priceMicroPerGpuHour }) => priceMicroPerGpuHour === 0)) return spares
   const runMs = Math.max(...members.map(({ expected }) => expected?.ms ?? 0))
   const total = runMs === 0 ? '' : `, about ${costFor(members, runMs)} for the estimated run time`
-  const test = paid[0]?.payment?.currency === TEST_CURRENCY ? ' (test tokens, without value)' : ''
-  const cost = `cost: ${hourlyCost(members)} per hour${total}${test}`
+  const testTokenNote = paid[0]?.payment?.currency === TEST_CURRENCY ? ' (test tokens, without value)' : ''
+  const cost = `cost: ${hourlyCost(members)} per hour${total}${testTokenNote}`
   if (paid.length === 0) return [cost, ...spares]
   return [
     cost,
     ...paid.map((row) => paymentLine(row, paid, planned)),
     ...graceLines(paid),
     ...spares,
-    ...absenceLines(paid, isElastic)
+    ...offlineLines(paid, isElastic)
   ]
 }
 
-function absenceLines(paid: readonly PlanRow[], isElastic: boolean): string[] {
+function offlineLines(paid: readonly PlanRow[], isElastic: boolean): string[] {
   const { advanceMs, graceMs } = paid[0] ?? {}
   if (advanceMs !== undefined) {
     const minutes = Math.floor((advanceMs - billedGraceMs(graceMs) - 1) / 60_000)
@@ -66,9 +66,9 @@ function absenceLines(paid: readonly PlanRow[], isElastic: boolean): string[] {
         )
     ]
   }
-  const then = isElastic ? 'the job restarts when it is back' : 'the job fails; with --min-nodes it restarts'
+  const consequence = isElastic ? 'the job restarts when it is back' : 'the job fails; with --min-nodes it restarts'
   return [
-    `keep this machine online: if it sleeps, as a closed laptop does, paid leases end within a minute and ${then}`,
+    `keep this machine online: if it sleeps, as a closed laptop does, paid leases end within a minute and ${consequence}`,
     `to leave the job unattended, ${unattendedAdvice(paid)}`
   ]
 }
@@ -79,8 +79,8 @@ function unattendedAdvice(paid: readonly PlanRow[]): string {
     return paid[0]?.maxCostMicro === undefined
       ? `give it a cost limit, like \`swarm run --max-cost 5${plain(paid[0]?.payment?.currency ?? '')}\``
       : 'raise --max-cost'
-  const why = blocker.payment?.chain === undefined ? 'runs an older Swarm' : 'is paid through a channel'
-  return `submit it from an always-on machine with \`swarm --on HOST\`, because ${plain(blocker.name)} ${why}`
+  const reason = blocker.payment?.chain === undefined ? 'runs an older Swarm' : 'is paid through a channel'
+  return `submit it from an always-on machine with \`swarm --on HOST\`, because ${plain(blocker.name)} ${reason}`
 }
 
 function graceLines(paid: readonly PlanRow[]): string[] {
@@ -94,16 +94,16 @@ function graceLines(paid: readonly PlanRow[]): string[] {
       `grace period: ${grace}${needsNode ? ', or less if this machine is offline' : ''}; a longer --grace is billed beyond ${free}`
     ]
   const cap = formatDuration(KILL_UNPAID_MS)
-  const selling = paid.filter(sellsGrace)
-  const older = paid.filter((row) => !sellsGrace(row)).map(({ name }) => plain(name))
+  const billingGrace = paid.filter(sellsGrace)
+  const outdatedNames = paid.filter((row) => !sellsGrace(row)).map(({ name }) => plain(name))
   const lines: string[] = []
-  if (selling.length > 0)
+  if (billingGrace.length > 0)
     lines.push(
-      `grace period: ${grace}, or less if ${needsNode ? 'this machine is offline or ' : ''}a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(selling, billedMs)} is reserved for it`
+      `grace period: ${grace}, or less if ${needsNode ? 'this machine is offline or ' : ''}a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(billingGrace, billedMs)} is reserved for it`
     )
-  if (older.length > 0)
+  if (outdatedNames.length > 0)
     lines.push(
-      `--grace ${grace} is cut to between ${free} and ${cap} on ${listed(older)}, whose Swarm is too old to bill it`
+      `--grace ${grace} is cut to between ${free} and ${cap} on ${listed(outdatedNames)}, whose Swarm is too old to bill it`
     )
   return lines
 }
@@ -122,51 +122,55 @@ function costFor(rows: readonly PlanRow[], ms: number, format = formatTotal): st
   )
 }
 
-/** A node pays in one currency, so these can be compared. */
+/** The hourly price in money, or 0 for credits. A node pays in only one currency, so these values are comparable. */
 function hourlyMoney({ payment, priceMicroPerGpuHour, units }: PlanRow): number {
   return payment === undefined ? 0 : priceMicroPerGpuHour * units.length
 }
 
-/** Any row can take a member's place without another plan. */
+/**
+ * Warns if a replacement could cost more. Any provider in the plan can replace a member without a new plan being shown.
+ */
 function spareLines(rows: readonly PlanRow[], cheapestMicro: number): string[] {
-  const [dearest] = rows.filter(({ role }) => role !== 'member').sort((a, b) => hourlyMoney(b) - hourlyMoney(a))
-  if (dearest === undefined || hourlyMoney(dearest) <= cheapestMicro) return []
-  return [`if a provider declines, its replacement may cost up to ${hourlyCost([dearest])} per hour; see --max-price`]
+  const [mostExpensive] = rows.filter(({ role }) => role !== 'member').sort((a, b) => hourlyMoney(b) - hourlyMoney(a))
+  if (mostExpensive === undefined || hourlyMoney(mostExpensive) <= cheapestMicro) return []
+  return [
+    `if a provider declines, its replacement may cost up to ${hourlyCost([mostExpensive])} per hour; see --max-price`
+  ]
 }
 
-const BOUNDS = {
+const LIMIT_TEXTS = {
   limit: 'the rest of your monthly limit (`swarm limit`)',
   trust: 'the rest of its allowance (`swarm trust`)',
   deposits: 'what other deposits leave of your monthly limit (`swarm wallet`)'
 }
 
-function paymentLine(row: PlanRow, paid: readonly PlanRow[], planned: Planned): string {
+function paymentLine(row: PlanRow, paid: readonly PlanRow[], planned: PlannedEvent): string {
   const { name, payment, depositMicro = 0 } = row
   const deposit =
     depositMicro === 0
       ? 'from an earlier deposit'
       : `with a deposit of about ${formatTotal(depositMicro, payment?.currency)} plus fees`
-  const how =
+  const paymentMethod =
     payment?.chain === undefined
       ? 'bills you in a statement'
       : `is paid on the chain ${plain(payment.chain)}, ${deposit}`
-  return `${plain(name)} ${how}${stopText(row, paid, planned)}`
+  return `${plain(name)} ${paymentMethod}${stopText(row, paid, planned)}`
 }
 
-/** Which bound would end the job first, and when. */
-function stopText(row: PlanRow, paid: readonly PlanRow[], { attempt = 1 }: Planned): string {
+/** Says which spending limit would stop the job first, and when. */
+function stopText(row: PlanRow, paid: readonly PlanRow[], { attempt = 1 }: PlannedEvent): string {
   const { payment, allowance, maxCostMicro, graceMs } = row
   const jobMicroPerHour = paid.reduce((sum, each) => sum + hourlyMoney(each), 0)
-  // A job is stopped while its reserve still pays for its end.
+  // A job is stopped early enough that the remaining money covers its shutdown.
   const reservedMs = MAX_UNPAID_MS + billedGraceMs(graceMs)
   const maxCostMs = lastingMs(maxCostMicro ?? Infinity, jobMicroPerHour, reservedMs)
   const isShared = allowance?.by === 'limit'
   const allowanceMs = lastingMs(allowance?.micro ?? Infinity, isShared ? jobMicroPerHour : hourlyMoney(row), reservedMs)
   if (maxCostMicro !== undefined && maxCostMs <= allowanceMs) {
-    // Earlier attempts have used a part of it, which a plan does not name.
+    // After the first attempt, the plan does not say how much of --max-cost is left, so omit the duration.
     const when = attempt === 1 ? `, which ${paysFor(maxCostMs)}` : ''
     return `; the job stops before ${formatAmount(maxCostMicro, payment?.currency)}, its --max-cost${when}`
   }
   if (allowance === undefined) return ''
-  return `; the job stops before ${formatTotal(allowance.micro, payment?.currency)}, ${BOUNDS[allowance.by]}, which ${paysFor(allowanceMs)}`
+  return `; the job stops before ${formatTotal(allowance.micro, payment?.currency)}, ${LIMIT_TEXTS[allowance.by]}, which ${paysFor(allowanceMs)}`
 }

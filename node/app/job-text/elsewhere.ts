@@ -1,9 +1,9 @@
-/** Finds providers with other GPUs or in other regions for a job that found none. */
+/** Advice for a job that found no provider: suggests other GPU models or other regions. */
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { gpuClass, MARKETED_GPUS } from '../../../protocol/fit/gpu-models.ts'
 import { isGpu } from '../../../protocol/fit/units.ts'
 import { editDistance } from '../../core/config/errors.ts'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import type { JobView } from '../../jobs/job.ts'
 import type { ProviderQueryResult } from '../../jobs/node.ts'
 import { plain } from '../format/text.ts'
@@ -11,7 +11,7 @@ import { count, listed } from '../format/units.ts'
 import type { Submission } from '../submit/job/submission.ts'
 
 /** The largest edit distance that still counts as a typo. */
-const MOST_SLIPS = 2
+const MAX_TYPO_DISTANCE = 2
 
 /** Advice for a job that requested GPU models and found no provider. Empty if the models are not the reason. */
 export async function gpuAdvice(
@@ -22,9 +22,11 @@ export async function gpuAdvice(
   const models = needs?.gpus?.models ?? []
   if (needs?.gpus === undefined || models.length === 0) return ''
   if (!isOnlyReason(view, RefusalCode.gpuModel)) return ''
-  const any = { ...needs, gpus: { ...needs.gpus, models: [], minMemoryGb: 0, maxMemoryGb: 0 } }
-  const found = await answer(client.providers.search.$post({ json: { needs: any } })).catch(() => undefined)
-  return found === undefined ? '' : otherGpus(models, found)
+  const anyGpuNeeds = { ...needs, gpus: { ...needs.gpus, models: [], minMemoryGb: 0, maxMemoryGb: 0 } }
+  const searchResult = await responseJson(client.providers.search.$post({ json: { needs: anyGpuNeeds } })).catch(
+    () => undefined
+  )
+  return searchResult === undefined ? '' : otherGpus(models, searchResult)
 }
 
 /** Lists the available GPU models, and suggests one after a likely typo. Empty if there are none. */
@@ -34,24 +36,26 @@ export function otherGpus(
     providers
   }: { providers: ReadonlyArray<{ advert: Pick<ProviderQueryResult['providers'][number]['advert'], 'units'> }> }
 ): string {
-  const there = new Set(
+  const availableModels = new Set(
     providers.flatMap(({ advert }) => advert.units.filter(isGpu).map(({ model }) => gpuClass(model)))
   )
-  if (there.size === 0) return ''
-  const shown = (model: string): string => plain(model).toUpperCase()
-  const known = new Set([...there, ...MARKETED_GPUS.map(({ model }) => model)])
-  const meant = models.flatMap((model) =>
-    known.has(model) ? [] : (nearest(model, there) ?? nearest(model, known) ?? [])
+  if (availableModels.size === 0) return ''
+  const displayName = (model: string): string => plain(model).toUpperCase()
+  const knownModels = new Set([...availableModels, ...MARKETED_GPUS.map(({ model }) => model)])
+  const suggestions = models.flatMap((model) =>
+    knownModels.has(model) ? [] : (nearest(model, availableModels) ?? nearest(model, knownModels) ?? [])
   )
-  const slip = meant.length === 0 ? '' : `did you mean ${listed(meant.map(shown))}? `
-  const names = [...there].sort().map(shown)
-  return `${slip}No provider has ${listed(models.map(shown))}; the ${count(providers.length, 'provider')} with GPUs have ${listed(names)}. Use --gpus 24GB.. to accept any model with that much memory`
+  const typoHint = suggestions.length === 0 ? '' : `did you mean ${listed(suggestions.map(displayName))}? `
+  const names = [...availableModels].sort().map(displayName)
+  return `${typoHint}No provider has ${listed(models.map(displayName))}; the ${count(providers.length, 'provider')} with GPUs have ${listed(names)}. Use --gpus 24GB.. to accept any model with that much memory`
 }
 
 function nearest(name: string, all: Iterable<string>): string | undefined {
-  const rated = [...all].map((each) => ({ each, slips: editDistance(name, each) })).sort((a, b) => a.slips - b.slips)
-  const [best] = rated
-  return best !== undefined && best.slips <= MOST_SLIPS && best.slips < name.length / 2 ? best.each : undefined
+  const candidates = [...all]
+    .map((each) => ({ each, slips: editDistance(name, each) }))
+    .sort((a, b) => a.slips - b.slips)
+  const [best] = candidates
+  return best !== undefined && best.slips <= MAX_TYPO_DISTANCE && best.slips < name.length / 2 ? best.each : undefined
 }
 
 /** Advice for a job that found no provider in its region. Empty if the region is not the reason. */
@@ -63,8 +67,8 @@ export async function regionAdvice(
   if (needs === undefined || needs.region === '') return ''
   if (!isOnlyReason(view, RefusalCode.region)) return ''
   const json = { needs: { ...needs, region: '' } }
-  const found = await answer(client.providers.search.$post({ json })).catch(() => undefined)
-  return found === undefined ? '' : otherRegions(needs.region, found)
+  const searchResult = await responseJson(client.providers.search.$post({ json })).catch(() => undefined)
+  return searchResult === undefined ? '' : otherRegions(needs.region, searchResult)
 }
 
 /** Names the regions that do have providers. Empty if there are none anywhere. */
@@ -72,18 +76,18 @@ export function otherRegions(
   region: string,
   { providers, seen }: Pick<ProviderQueryResult, 'providers' | 'seen'>
 ): string {
-  const none = `region ${region} has no provider for this job`
+  const noProviderText = `region ${region} has no provider for this job`
   if (seen === 0) return ''
   if (providers.length === 0)
-    return `${none}, and none of ${count(seen, 'provider')} elsewhere matches; \`swarm providers\` lists them`
+    return `${noProviderText}, and none of ${count(seen, 'provider')} elsewhere matches; \`swarm providers\` lists them`
   const regions = [...new Set(providers.map(({ advert }) => plain(advert.region)))].filter((name) => name !== '').sort()
-  if (regions.length === 0) return `${none}; the available ones have no region, so remove --region`
-  return `${none}; there are some in ${regions.join(', ')}; pass one of these to --region, or remove the flag`
+  if (regions.length === 0) return `${noProviderText}; the available ones have no region, so remove --region`
+  return `${noProviderText}; there are some in ${regions.join(', ')}; pass one of these to --region, or remove the flag`
 }
 
 /**
- * Whether this is the only reason why no provider matched. One that is paused or too expensive may still have what was
- * requested.
+ * Whether this is the only reason why no provider matched. A provider that refused for another reason, such as a pause
+ * or its price, may still have what was requested.
  */
 function isOnlyReason({ outcome, funnel, restrictedBy }: JobView, reason: RefusalCode): boolean {
   // A search would show the job's requirements to DHT servers, and find providers that it may not use.

@@ -1,4 +1,4 @@
-/** What the summary and `--json` report about the examples of `swarm finetune`. */
+/** The example counts of `swarm finetune`, for the summary and `--json`. */
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import type { ExampleCounts } from '../../workloads/fine-tuning/example-counts.ts'
 import { isFinetune } from '../submit/job/recipe.ts'
@@ -6,13 +6,13 @@ import { type Sink, warn } from '../terminal/output.ts'
 
 export async function exampleCounts(view: JobView, result?: JobResult): Promise<ExampleCounts | undefined> {
   if (result === undefined || !isFinetune(view)) return undefined
-  // Other jobs do not pay for loading its schema.
+  // Imported lazily, so that other jobs do not load its schema.
   const { adapterOutput, readResult } = await import('../../workloads/fine-tuning/training-result.ts')
   const output = adapterOutput(result)
   return output === undefined ? undefined : (await readResult(output).catch(() => undefined))?.examples
 }
 
-/** @param warnings where warnings go, which `--quiet` does not hold back */
+/** @param warnings the sink for warnings, which `--quiet` does not suppress */
 export async function printExampleCounts(err: Sink, warnings: Sink, counts: ExampleCounts | undefined): Promise<void> {
   if (counts === undefined) return
   const { countLines } = await import('../../workloads/fine-tuning/example-counts.ts')

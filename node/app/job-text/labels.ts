@@ -14,7 +14,7 @@ const RAY_PREFIX = new RegExp(
 /** With `--per-node`, the lead writes this prefix before each line (`node/lease/runtime/rank-logs.ts`). */
 export const RANK_PREFIX = /^\(rank \d{1,3}, ip=100\.64\.(\d{1,3})\.(\d{1,3})\) /
 
-/** Longer lines are cut, so that a log without line breaks does not fill the memory. */
+/** Longer lines are split, so that a log without line breaks cannot exhaust memory. */
 const MAX_LINE_CHARS = 64 * 1024
 
 /** A progress bar rewrites its line without ending it. If nothing else is printed, its state is shown at this interval. */
@@ -30,23 +30,27 @@ export interface LogPrinter {
   end: () => void
 }
 
-/** A line without its prefixes, and the provider that it comes from. */
+/** A log line without its prefixes, and the provider that it came from. */
 export interface LabelledLine {
   provider: string
   text: string
 }
 
-type Writer = Pick<JobMember, 'name' | 'index' | 'roles'>
+type LogSource = Pick<JobMember, 'name' | 'index' | 'roles'>
 
-/** Removes the prefixes of a line and finds its provider by the address in them. Without an address it is the lead. */
-export function labelLine(text: string, members: readonly Writer[]): LabelledLine {
+/**
+ * Strips a line's prefixes, and finds its provider from the mesh address in them. Lines without an address come from
+ * the lead.
+ */
+export function labelLine(text: string, members: readonly LogSource[]): LabelledLine {
   const lead = members.find((member) => member.roles.includes('driver')) ?? members[0]
-  const at = (high: string | undefined, low: string | undefined): Writer | undefined =>
+  const memberAtAddress = (high: string | undefined, low: string | undefined): LogSource | undefined =>
     low === undefined ? undefined : members.find((one) => one.index === Number(high) * 256 + Number(low))
-  const [ranked = '', ...rank] = RANK_PREFIX.exec(text) ?? []
-  const line = text.slice(ranked.length)
-  const [prefix, name, pid, ...ray] = RAY_PREFIX.exec(line) ?? []
-  const member = at(ray[0], ray[1]) ?? at(rank[0], rank[1]) ?? lead
+  const [rankPrefix = '', ...rankAddress] = RANK_PREFIX.exec(text) ?? []
+  const line = text.slice(rankPrefix.length)
+  const [prefix, name, pid, ...rayAddress] = RAY_PREFIX.exec(line) ?? []
+  const member =
+    memberAtAddress(rayAddress[0], rayAddress[1]) ?? memberAtAddress(rankAddress[0], rankAddress[1]) ?? lead
   const rest = prefix === undefined ? line : `(${name} pid=${pid}) ${line.slice(prefix.length)}`
   return {
     provider: member?.name ?? '',
@@ -54,42 +58,44 @@ export function labelLine(text: string, members: readonly Writer[]): LabelledLin
   }
 }
 
-/** @param members called for each line, since the members of a job are not known from the beginning */
+/** @param members called for each line, since a job's members are not known at the start */
 export function logPrinter(
   sink: Sink,
-  members: () => readonly Writer[],
+  members: () => readonly LogSource[],
   form: LogForm = 'labelled',
   now: () => number = Date.now
 ): LogPrinter {
   const decoder = new TextDecoder()
-  let rest = ''
-  let shownAt = now()
+  let partialLine = ''
+  let lastPrintedAt = now()
   const print = (line: string): void => {
-    shownAt = now()
+    lastPrintedAt = now()
     const all = members()
     const { provider, text } = labelLine(line, all)
     if (form === 'json') return sink.line(JSON.stringify({ provider, text }))
     if (form === 'unlabelled') return sink.line(coloured(text))
     const width = Math.max(0, ...all.map(({ name }) => plain(name).length))
-    const at = all.findIndex(({ name }) => name === provider)
-    sink.line(`${paint(sink, at)(`[${plain(provider)}]`.padEnd(width + 2))} ${sink.isTerminal ? coloured(text) : text}`)
+    const memberIndex = all.findIndex(({ name }) => name === provider)
+    sink.line(
+      `${providerColor(sink, memberIndex)(`[${plain(provider)}]`.padEnd(width + 2))} ${sink.isTerminal ? coloured(text) : text}`
+    )
   }
   return {
     write(bytes) {
       if (form === 'raw') return sink.write(bytes)
-      const lines = (rest + decoder.decode(bytes, { stream: true })).split('\n')
-      rest = lines.pop() ?? ''
+      const lines = (partialLine + decoder.decode(bytes, { stream: true })).split('\n')
+      partialLine = lines.pop() ?? ''
       for (const line of lines) print(line)
-      // `rest` is kept, because its beginning names the provider.
-      const bar = rest.slice(0, rest.lastIndexOf('\r') + 1)
-      if (bar.length > 1 && now() - shownAt >= BAR_INTERVAL_MS) print(bar)
-      if (rest.length <= MAX_LINE_CHARS) return
-      print(rest)
-      rest = ''
+      // Keep the partial line, because its prefix names the provider.
+      const bar = partialLine.slice(0, partialLine.lastIndexOf('\r') + 1)
+      if (bar.length > 1 && now() - lastPrintedAt >= BAR_INTERVAL_MS) print(bar)
+      if (partialLine.length <= MAX_LINE_CHARS) return
+      print(partialLine)
+      partialLine = ''
     },
     end() {
-      if (rest !== '') print(rest)
-      rest = ''
+      if (partialLine !== '') print(partialLine)
+      partialLine = ''
     }
   }
 }
@@ -100,22 +106,22 @@ export function jobLogPrinter(
   view: () => Pick<JobView, 'members' | 'logParts'> | undefined,
   form: LogForm
 ): LogPrinter {
-  let writers: readonly Writer[] = []
-  let written = 0
-  const printer = logPrinter(sink, () => writers, form)
+  let sources: readonly LogSource[] = []
+  let writtenBytes = 0
+  const printer = logPrinter(sink, () => sources, form)
   return {
     write(bytes) {
       const { members = [], logParts = [] } = view() ?? {}
       for (let rest = bytes; rest.length > 0; ) {
-        const part = logParts.findLast(({ offset }) => offset <= written)
-        const next = logParts.find(({ offset }) => offset > written)
+        const part = logParts.findLast(({ offset }) => offset <= writtenBytes)
+        const next = logParts.find(({ offset }) => offset > writtenBytes)
         // An attempt may have been stopped in the middle of a line.
-        if (part?.offset === written) printer.end()
-        writers = part?.members ?? members
-        const piece = next === undefined ? rest : rest.subarray(0, next.offset - written)
-        printer.write(piece)
-        written += piece.length
-        rest = rest.subarray(piece.length)
+        if (part?.offset === writtenBytes) printer.end()
+        sources = part?.members ?? members
+        const chunk = next === undefined ? rest : rest.subarray(0, next.offset - writtenBytes)
+        printer.write(chunk)
+        writtenBytes += chunk.length
+        rest = rest.subarray(chunk.length)
       }
     },
     end: printer.end
@@ -123,7 +129,7 @@ export function jobLogPrinter(
 }
 
 /** A provider's colour, by its index in the member list. */
-export function paint({ colors }: Pick<Sink, 'colors'>, at: number): (text: string) => string {
+export function providerColor({ colors }: Pick<Sink, 'colors'>, memberIndex: number): (text: string) => string {
   const palette = [colors.cyan, colors.magenta, colors.yellow, colors.green, colors.blue]
-  return at < 0 ? colors.dim : (palette[at % palette.length] ?? colors.dim)
+  return memberIndex < 0 ? colors.dim : (palette[memberIndex % palette.length] ?? colors.dim)
 }

@@ -13,42 +13,42 @@ import { hasSetupDependencies } from '../../lease/environment/project/requiremen
 import { programNeeds } from '../../lease/environment/project/program/imports.ts'
 import { filesOf } from '../../lease/environment/project/packages.ts'
 import { KNOWN_MODULES, packageOf, provides } from '../../lease/environment/project/program/python-modules.ts'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import { shellWord } from '../format/text.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
 import { NUMPY_1_BUILD } from './program-advice.ts'
-import { ownRecipe } from '../connection/own-recipes.ts'
+import { verifiedRecipe } from '../connection/own-recipes.ts'
 
-const UNSET = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
+const UNSET_VARIABLE_ERROR = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
 const FAILED_IMPORT = /(?:No module named|Missing optional dependency|cannot import name '\w+' from) '?(\w+)/
 const FAILED_PACKAGES = /cannot be installed|conflict|unsatisfiable|requirements/
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
-const LIST_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']
-const PROJECT_FILES = [...PACKAGE_FILES, ...LIST_FILES]
+const REQUIREMENT_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']
+const PROJECT_FILES = [...PACKAGE_FILES, ...REQUIREMENT_FILES]
 
 export interface LocalRun extends LocalFiles {
   command: readonly string[]
-  /** The variables of this shell that the job did not get. */
+  /** The names of this shell's variables that the job did not receive. */
   unsent: readonly string[]
   hasImage: boolean
   /** The values of `--with`. */
   added?: readonly unknown[]
-  /** The variables of this shell. Absent if the job had the whole local environment already, or an image. */
+  /** This shell's environment. Undefined if the job already used `--requirements local`, or an image. */
   env?: NodeJS.ProcessEnv | undefined
 }
 
 export async function localAdviceFor(client: ApiClient, view: JobView): Promise<string | undefined> {
   const { job, command, outcome } = view
-  const { flags, variables } = await ownRecipe(client, job)
+  const { flags, variables } = await verifiedRecipe(client, job)
   const { workingDir: dir, data } = flags
   if (typeof dir !== 'string') return undefined
   const env = view.image === undefined && !isLocal(String(flags['requirements'])) ? process.env : undefined
   if (outcome?.cause === EndCause.environmentFailed) {
-    // A missing compiler has advice of its own, and the local versions would need it too.
+    // A missing compiler gets separate advice, and installing the local package versions would need it too.
     const lacksTool = outcome.lastLines.some((line) => line.includes('failed: No such file'))
     return FAILED_PACKAGES.test(outcome.detail) && !lacksTool ? await environmentAdvice(dir, [], env) : undefined
   }
-  const { jobs } = await answer(client.jobs.$get({ query: { limit: '50' } }))
+  const { jobs } = await responseJson(client.jobs.$get({ query: { limit: '50' } }))
   return await localAdvice(reasonIn(outcome?.lastLines ?? []) ?? '', {
     dir,
     command,
@@ -66,26 +66,26 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
 /** @param error the program's final error line */
 export async function localAdvice(error: string, local: LocalRun): Promise<string | undefined> {
   const imported = FAILED_IMPORT.exec(error)?.[1]
-  const fromLocal =
+  const environmentHint =
     imported && !isUploaded(imported, local) && (await environmentAdvice(local.dir, [imported], local.env))
-  if (fromLocal) return fromLocal
+  if (environmentHint) return environmentHint
   if (NUMPY_1_BUILD.test(error) && (await projectExcludes(local.dir, [{ name: 'numpy', version: '1.26.4' }])))
     return 'a package was built for NumPy 1, which the project excludes: use a newer version of that package'
   const module = /No module named '?(\w+)'?$/.exec(error)?.[1]
   if (module !== undefined) return await missingModuleAdvice(module, local)
-  const words = UNSET.test(error) ? error.match(/\b[A-Z][A-Z\d_]+\b/g) : undefined
-  const variable = words?.find((word) => local.unsent.includes(word) && !/^(PATH|HOME|USER)$/.test(word))
+  const variableNames = UNSET_VARIABLE_ERROR.test(error) ? error.match(/\b[A-Z][A-Z\d_]+\b/g) : undefined
+  const variable = variableNames?.find((word) => local.unsent.includes(word) && !/^(PATH|HOME|USER)$/.test(word))
   if (variable === undefined) return await missingFileAdvice(error, local)
   return `${variable} is set in your shell, but jobs get only the variables that you pass: add \`--env ${variable}\` if the provider may see it`
 }
 
-/** @param modules those that the job lacked */
+/** @param modules the modules that the job failed to import */
 async function environmentAdvice(dir: string, modules: string[], env?: NodeJS.ProcessEnv): Promise<string | undefined> {
   const label = env && (await fittingEnvironment(dir, modules, env))
   return label && `if the program runs in ${label}, add \`--requirements local\` to install the same packages`
 }
 
-/** The folders in which a program finds its own modules. */
+/** The directories in which the program looks for its own modules. */
 function foldersOf({ command }: LocalRun): string[] {
   return [dirname(command.find((word) => word.endsWith('.py')) ?? ''), '.']
 }
@@ -97,11 +97,14 @@ function isUploaded(module: string, local: LocalRun): boolean {
 async function missingModuleAdvice(module: string, local: LocalRun): Promise<string | undefined> {
   const { dir, command, hasImage } = local
   const folders = foldersOf(local)
-  const places = folders.flatMap((folder) => [join(folder, module), join(folder, `${module}.py`)])
-  const own = places.find((path) => existsSync(join(dir, path)))
-  const leftOut = own && (await missingFileAdvice(`No such file: '${own}'`, local))
+  const candidatePaths = folders.flatMap((folder) => [join(folder, module), join(folder, `${module}.py`)])
+  const localPath = candidatePaths.find((path) => existsSync(join(dir, path)))
+  const leftOut = localPath && (await missingFileAdvice(`No such file: '${localPath}'`, local))
   // A directory such as wandb/ has a package's name without being one.
-  if (own !== undefined && (own.endsWith('.py') || readdirSync(join(dir, own)).some((name) => name.endsWith('.py'))))
+  if (
+    localPath !== undefined &&
+    (localPath.endsWith('.py') || readdirSync(join(dir, localPath)).some((name) => name.endsWith('.py')))
+  )
     return leftOut ?? `\`${module}\` was uploaded, but is not on Python's path: add \`--env PYTHONPATH=/work\``
   if (hasImage) return undefined
   if (module === 'pkg_resources') {
@@ -109,19 +112,19 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     const fix = isExcluded ? 'update the package that imports it' : "add `--with 'setuptools<81'`"
     return `new releases of setuptools have no \`pkg_resources\`: ${fix}`
   }
-  const flags = flagsFor(dir, module)
+  const flags = optionalDependencyFlags(dir, module)
   if (flags.length > 0) return `\`${module}\` is optional in pyproject.toml: add ${flags.join(' or ')}`
-  const isSetupUnused = hasAny(dir, LIST_FILES) && local.added?.includes('.') !== true
-  const setup = isSetupUnused && ['setup.py', 'setup.cfg'].find((name) => setupLists(join(dir, name), module))
+  const isSetupUnused = hasAny(dir, REQUIREMENT_FILES) && local.added?.includes('.') !== true
+  const setup = isSetupUnused && ['setup.py', 'setup.cfg'].find((name) => setupListsModule(join(dir, name), module))
   if (setup) return `\`${module}\` is listed in ${setup}, whose dependencies were not installed: add \`--with .\``
   const file = [...folders, 'requirements']
     .flatMap((folder) => requirementFiles(dir, folder))
-    .find((path) => lists(readTextFile(join(dir, path)), module))
+    .find((path) => listsModule(readTextFile(join(dir, path)), module))
   if (file !== undefined)
-    return `\`${module}\` is listed in ${file}, which was not installed: add \`${flagsWith(dir, file)}\``
+    return `\`${module}\` is listed in ${file}, which was not installed: add \`${requirementsFlags(dir, file)}\``
   const { firmImports } = await programNeeds(dir, command, async () => await filesOf(dir, []))
-  const others = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
-  const modules = [module, ...others].map((name) => ({ name, root: parentWith(dir, name) }))
+  const otherImports = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
+  const modules = [module, ...otherImports].map((name) => ({ name, root: parentWith(dir, name) }))
   for (const { name, root } of modules) {
     if (root === undefined || (hasAny(root, PACKAGE_FILES) && !hasAny(dir, ['__init__.py']))) continue
     const line = `cd ${shellWord(relative(root, dir))} && ${command.map(shellWord).join(' ')}`
@@ -129,28 +132,35 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
   }
   // Prefer a local package's path: a release of the same name on the package index would be different code.
   const packages = shellWord([...new Set(modules.map(({ name, root }) => root ?? packageOf(name)))].join())
-  const why = hasAny(dir, PROJECT_FILES)
+  const reason = hasAny(dir, PROJECT_FILES)
     ? `the project's files do not list \`${module}\``
     : 'the working directory has no requirements file'
-  return `${why}: add \`--with ${packages}\` if these are the packages that the program imports`
+  return `${reason}: add \`--with ${packages}\` if these are the packages that the program imports`
 }
 
-/** A named file replaces the project's own, whose ranges must still hold. */
-function flagsWith(dir: string, file: string): string {
+/**
+ * The flags that install a requirements file. Naming one replaces the project's default requirements, so those are
+ * listed too, to keep their version ranges.
+ */
+function requirementsFlags(dir: string, file: string): string {
   const files = new Set([...(hasAny(dir, ['requirements.txt']) ? ['requirements.txt'] : []), file])
-  const own = hasSetupDependencies(dir) || /^dependencies\s*=/m.test(peekText(join(dir, 'pyproject.toml')))
+  const hasProjectDependencies =
+    hasSetupDependencies(dir) || /^dependencies\s*=/m.test(peekText(join(dir, 'pyproject.toml')))
   return [
     ...[...files].map((name) => `--requirements ${shellWord(join(dir, name))}`),
-    ...(own ? ['--with .'] : [])
+    ...(hasProjectDependencies ? ['--with .'] : [])
   ].join(' ')
 }
 
-/** The nearest directory above `dir` that has a module, up to the root of the repository. */
+/** The nearest ancestor of `dir` that contains the module, up to the repository root. */
 function parentWith(dir: string, module: string): string | undefined {
-  const places = ['.', 'src'].flatMap((folder) => [join(folder, module, '__init__.py'), join(folder, `${module}.py`)])
+  const candidatePaths = ['.', 'src'].flatMap((folder) => [
+    join(folder, module, '__init__.py'),
+    join(folder, `${module}.py`)
+  ])
   const parent = dirname(dir)
   if (parent === dir || hasAny(dir, ['.git'])) return undefined
-  return hasAny(parent, places) ? parent : parentWith(parent, module)
+  return hasAny(parent, candidatePaths) ? parent : parentWith(parent, module)
 }
 
 function hasAny(dir: string, paths: readonly string[]): boolean {
@@ -164,21 +174,21 @@ function requirementFiles(dir: string, folder: string): string[] {
   return paths.filter((path) => /requirements.*\.txt$/.test(path))
 }
 
-/** The flags for the extras and groups that have a module. */
-function flagsFor(dir: string, module: string): string[] {
+/** The flags for the pyproject.toml extras and groups that provide the module. */
+function optionalDependencyFlags(dir: string, module: string): string[] {
   const file = join(dir, 'pyproject.toml')
   return (existsSync(file) ? projectNeeds(file).sets : [])
     .filter(({ needs }) => needs.some(({ name }) => provides(name, module)))
     .map(({ kind, name }) => `\`--${kind} ${shellWord(name)}\``)
 }
 
-/** Whether a string or an indented line outside the extras names the module's package. */
-function setupLists(file: string, module: string): boolean {
+/** Whether setup.py or setup.cfg lists the module's package outside the extras, in a string or on an indented line. */
+function setupListsModule(file: string, module: string): boolean {
   const text = existsSync(file) ? readFileSync(file, 'latin1') : ''
   const main = text.replaceAll(/extras_require[^]*?(?=install_requires|$)/g, '')
-  return main.includes('install_requires') && lists(main.replaceAll(/["']|^[ \t]+/gm, '\n'), module)
+  return main.includes('install_requires') && listsModule(main.replaceAll(/["']|^[ \t]+/gm, '\n'), module)
 }
 
-function lists(text: string, module: string): boolean {
+function listsModule(text: string, module: string): boolean {
   return (text.match(/^\w[\w.-]*/gm) ?? []).some((name) => provides(normalName(name), module))
 }

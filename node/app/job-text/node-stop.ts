@@ -1,11 +1,11 @@
-/** What happens to a node's own jobs when it stops. */
+/** Messages about what happens to a node's own jobs when it stops. */
 import type { NodeStatus } from '../../jobs/node.ts'
 
 export function paidJobsWarning(paidJobs: readonly string[]): string {
   return `paid jobs end within a minute after this node stops, whatever their --grace: ${paidJobs.join(', ')}`
 }
 
-/** The jobs that need the node neither to pay for them nor to run them. */
+/** The active jobs that survive a restart of this node: those that are neither paid nor hosted here. */
 export function continuingJobs(
   { activeJobs, paidJobs = [] }: NodeStatus,
   hosted: ReadonlyArray<{ job: string }>
@@ -13,7 +13,7 @@ export function continuingJobs(
   return activeJobs.filter((job) => !paidJobs.includes(job) && !hosted.some((each) => each.job === job))
 }
 
-/** Those of `continuingJobs` that have providers, and so also go on while the node stays off. */
+/** The `continuingJobs` that already have providers, and so keep running while the node is stopped. */
 export function placedJobs(status: NodeStatus, hosted: ReadonlyArray<{ job: string }>): string[] {
   return continuingJobs(status, hosted).filter((job) => status.waitingJobs?.includes(job) !== true)
 }

@@ -2,12 +2,12 @@
 import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
 import { SETUP_FAILURE, STRICT_FAILURE } from '../../files/transfer/log-notes.ts'
 import type { JobView } from '../../jobs/job.ts'
-import { placed, plain } from '../format/text.ts'
+import { withProviderName, plain } from '../format/text.ts'
 import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
 import { causeText, reachedLimit } from '../../core/text/end-cause.ts'
 
 /** Causes for which Swarm passes on the program's own exit code. */
-const OF_PROGRAM: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
+const PROGRAM_EXIT_CAUSES: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
 
 const SIGKILL = 9
 /** Signal numbers. Like a shell, Swarm exits with 128 plus this number. */
@@ -27,15 +27,15 @@ const SIGNALS: Record<string, number> = {
 
 /**
  * The exit code for an outcome.
- * @param started whether the program had started: a provider that fails before that means `not-started`, later `lost`
+ * @param started whether the program had started; a provider failure is `not-started` before that, and `lost` after it
  */
 export function exitCodeOf({ cause, exitCode, signal, detail }: Outcome, started: boolean): number {
-  // After a setup script, the job has started, but its program has not.
+  // A strict-mode failure can come after a setup script, when the job has started but its program has not.
   if (detail.startsWith(STRICT_FAILURE)) return ExitCode.notStarted
   if (cause === EndCause.stopped || cause === EndCause.termOver) return ExitCode.stopped
   if (cause === EndCause.unpaid && started) return ExitCode.stopped
   if (cause === EndCause.noProvider) return ExitCode.noProvider
-  if (!OF_PROGRAM.has(cause)) return started ? ExitCode.lost : ExitCode.notStarted
+  if (!PROGRAM_EXIT_CAUSES.has(cause)) return started ? ExitCode.lost : ExitCode.notStarted
   if (cause === EndCause.succeeded) return ExitCode.ok
   if (signal !== '') return 128 + (SIGNALS[signal] ?? 9)
   if (exitCode > 0 && exitCode < 256) return exitCode
@@ -46,8 +46,8 @@ export function exitCodeOf({ cause, exitCode, signal, detail }: Outcome, started
 /** The name of the exit code in `--json`: `program` if it is the program's own, even if Swarm uses the same number. */
 export function exitNameOf(outcome: Outcome, started: boolean): string {
   const code = exitCodeOf(outcome, started)
-  const isOwn = OF_PROGRAM.has(outcome.cause) && !outcome.detail.startsWith(STRICT_FAILURE)
-  return isOwn && code !== ExitCode.ok ? 'program' : exitCodeName(code)
+  const isProgramExit = PROGRAM_EXIT_CAUSES.has(outcome.cause) && !outcome.detail.startsWith(STRICT_FAILURE)
+  return isProgramExit && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
 
 /** Whether the program has run in any attempt. */
@@ -56,7 +56,7 @@ export function hasRun({ startedAt, lastRanOn }: JobView): boolean {
 }
 
 /** Whether an attempt ended because two of its providers could not reach each other. */
-export function isApart({ apart = '' }: Outcome): boolean {
+export function isConnectivityFailure({ apart = '' }: Outcome): boolean {
   return apart !== ''
 }
 
@@ -67,7 +67,7 @@ export function providerOf({ members }: Pick<JobView, 'members'>, { peer }: Outc
 }
 
 /** Names the setup stage that failed, based on the provider's error message. */
-function unmade(detail: string): string {
+function setupFailureText(detail: string): string {
   if (detail.startsWith('volume')) return 'the job could not start'
   if (detail.startsWith('packages ')) return 'the --apt packages could not be installed'
   return detail.includes('image')
@@ -75,11 +75,11 @@ function unmade(detail: string): string {
     : 'the Python environment could not be built'
 }
 
-/** This node's own reason for a stop has the next step, and names no peer. */
-function unpaidText(outcome: Outcome, on: string, why: string): string {
-  if (reachedLimit(outcome) !== undefined) return `the job was ${causeText(outcome)}${why}`
-  if (outcome.peer === '') return `the job could not be paid for${why}`
-  return `the paid lease ended${on}${why}; this node must stay online to pay for a job`
+/** If this node stopped the job itself, the outcome names no peer, and its detail already includes the advice. */
+function unpaidText(outcome: Outcome, onProvider: string, detailSuffix: string): string {
+  if (reachedLimit(outcome) !== undefined) return `the job was ${causeText(outcome)}${detailSuffix}`
+  if (outcome.peer === '') return `the job could not be paid for${detailSuffix}`
+  return `the paid lease ended${onProvider}${detailSuffix}; this node must stay online to pay for a job`
 }
 
 /** One sentence: `the program exited with 3 on alice`. */
@@ -87,41 +87,42 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
   const { cause, exitCode, signal } = outcome
   // Drop a detail that only repeats the exit code or signal.
   const detail = [`exit code ${exitCode}`, `ended by ${signal}`].includes(outcome.detail) ? '' : outcome.detail
-  const where = providerOf(view, outcome)
-  const on = where === '' ? '' : ` on ${where}`
-  const why = detail === '' ? '' : `: ${plain(detail)}`
+  const providerName = providerOf(view, outcome)
+  const onProvider = providerName === '' ? '' : ` on ${providerName}`
+  const detailSuffix = detail === '' ? '' : `: ${plain(detail)}`
   if (view.refusal !== undefined) return plain(view.refusal.message)
   // The detail names both providers.
-  if (isApart(outcome)) return `two providers could not connect to each other${placed(why, where)}`
+  if (isConnectivityFailure(outcome))
+    return `two providers could not connect to each other${withProviderName(detailSuffix, providerName)}`
   if (detail.startsWith(STRICT_FAILURE))
-    return `the program was not started${on}: ${plain(detail)}. Correct the project, or choose a version with --with or --python`
+    return `the program was not started${onProvider}: ${plain(detail)}. Correct the project, or choose a version with --with or --python`
   if (detail.startsWith(SETUP_FAILURE)) {
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
-    return `the setup script failed${on}: ${plain(detail.slice(SETUP_FAILURE.length))}${advice}`
+    return `the setup script failed${onProvider}: ${plain(detail.slice(SETUP_FAILURE.length))}${advice}`
   }
   const texts: Record<EndCause, string> = {
     [EndCause.succeeded]:
       view.startedAt === undefined
         ? plain(detail)
-        : `the program exited with 0${detail === '' ? on : ` ${plain(detail)}`}`,
-    [EndCause.failed]: `the program exited with ${signal === '' ? exitCode : signal}${on}${why}`,
-    [EndCause.outOfMemory]: `the program failed${on}${why}; request more with --memory, or use more --nodes`,
-    [EndCause.stopped]: `stopped by its requester${why}`,
+        : `the program exited with 0${detail === '' ? onProvider : ` ${plain(detail)}`}`,
+    [EndCause.failed]: `the program exited with ${signal === '' ? exitCode : signal}${onProvider}${detailSuffix}`,
+    [EndCause.outOfMemory]: `the program failed${onProvider}${detailSuffix}; request more with --memory, or use more --nodes`,
+    [EndCause.stopped]: `stopped by its requester${detailSuffix}`,
     [EndCause.termOver]: 'the time limit was reached (--max-time)',
-    [EndCause.providerLost]: `lost the provider ${where}${why}`,
-    [EndCause.driverLost]: `lost the provider that ran the program${where === '' ? '' : `, ${where}`}${why}`,
-    [EndCause.runtimeFailed]: `the runtime of the job failed${on}${why}`,
-    [EndCause.lapsed]: `the lease expired${on}${why}`,
-    [EndCause.unpaid]: unpaidText(outcome, on, why),
-    [EndCause.restarted]: `the node of a provider restarted${where === '' ? '' : `: ${where}`}${why}`,
-    [EndCause.released]: `the lease was released${on}${why}`,
-    // If providers were asked, the next line shows how many, so the detail is left out.
-    [EndCause.noProvider]: `no provider accepted the job${/\d asked/.test(detail) ? '' : why}`,
-    [EndCause.notStarted]: `the program never started${on}${why}`,
-    [EndCause.withdrawn]: `a provider withdrew before the start${on}${why}`,
-    [EndCause.preparing]: `setup failed${on}${why}`,
-    [EndCause.environmentFailed]: `${unmade(detail)}${on}${why}`,
-    [EndCause.dataFailed]: `a dataset transfer failed${on}${why}`
+    [EndCause.providerLost]: `lost the provider ${providerName}${detailSuffix}`,
+    [EndCause.driverLost]: `lost the provider that ran the program${providerName === '' ? '' : `, ${providerName}`}${detailSuffix}`,
+    [EndCause.runtimeFailed]: `the runtime of the job failed${onProvider}${detailSuffix}`,
+    [EndCause.lapsed]: `the lease expired${onProvider}${detailSuffix}`,
+    [EndCause.unpaid]: unpaidText(outcome, onProvider, detailSuffix),
+    [EndCause.restarted]: `the node of a provider restarted${providerName === '' ? '' : `: ${providerName}`}${detailSuffix}`,
+    [EndCause.released]: `the lease was released${onProvider}${detailSuffix}`,
+    // If providers received the offer, the next line shows how many, so the detail is omitted.
+    [EndCause.noProvider]: `no provider accepted the job${/\d asked/.test(detail) ? '' : detailSuffix}`,
+    [EndCause.notStarted]: `the program never started${onProvider}${detailSuffix}`,
+    [EndCause.withdrawn]: `a provider withdrew before the start${onProvider}${detailSuffix}`,
+    [EndCause.preparing]: `setup failed${onProvider}${detailSuffix}`,
+    [EndCause.environmentFailed]: `${setupFailureText(detail)}${onProvider}${detailSuffix}`,
+    [EndCause.dataFailed]: `a dataset transfer failed${onProvider}${detailSuffix}`
   }
   return texts[cause]
 }

@@ -1,15 +1,15 @@
-/** How the packages of a workload's jobs differ from those of their project. */
+/** Reports how the packages installed in a workload's jobs differ from those that the project specifies. */
 import { plain } from '../format/text.ts'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 
-/** Each change once. A job that the node has forgotten has none. */
+/** Collects the distinct package changes of the jobs. Jobs that the node no longer knows are skipped. */
 export async function changesOfJobs(
   client: ApiClient,
   parts: ReadonlyArray<{ job?: string | undefined }>
 ): Promise<string[]> {
   const changes = new Set<string>()
   for (const job of new Set(parts.flatMap((part) => part.job ?? []))) {
-    const view = await answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
+    const view = await responseJson(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
     for (const change of view?.packageChanges ?? []) changes.add(change)
   }
   return [...changes]

@@ -1,4 +1,4 @@
-/** Prints a job's plan as a table: who offered what at which price, and who was chosen. */
+/** Formats a job's plan as a table: the bids, their prices, and the chosen providers. */
 import { type Link, worstOf } from '../../../protocol/market/links.ts'
 import { DataFiles } from '../../../protocol/messages/messages.ts'
 import type { PlanRow } from '../../../protocol/requester/job.ts'
@@ -20,16 +20,19 @@ import { planPriceLines } from './prices.ts'
 export type { PlanRow }
 
 /** Printed with the plan of a job whose requirements or image need a driver or certain GPUs. */
-function driverLine(reason: string, brings?: Brought): string {
-  const flags = brings === 'image' ? '--min-cuda 0' : '--min-driver 0 --min-compute 0'
+function driverLine(reason: string, dependencyKind?: DependencyKind): string {
+  const flags = dependencyKind === 'image' ? '--min-cuda 0' : '--min-driver 0 --min-compute 0'
   return `${plain(reason)}; other providers are excluded (${flags} accepts any)`
 }
 
-/** What providers may have to download or build first: Python packages, a container image or Debian packages. */
-export type Brought = 'packages' | 'image' | 'apt'
+/**
+ * The kind of dependency that providers may have to download or build first: Python packages, a container image or
+ * Debian packages.
+ */
+export type DependencyKind = 'packages' | 'image' | 'apt'
 
 /** @param event a `job:planned` event */
-export function broughtBy(event: Partial<LogEvent> = {}): Brought | undefined {
+export function dependencyKindOf(event: Partial<LogEvent> = {}): DependencyKind | undefined {
   if (event['image'] !== undefined) return 'image'
   if (event['apt'] !== undefined) return 'apt'
   return event['requirements'] === undefined ? undefined : 'packages'
@@ -39,34 +42,38 @@ export function broughtBy(event: Partial<LogEvent> = {}): Brought | undefined {
 export function savedLine(rows: readonly PlanRow[]): string {
   const chosen = rows.filter(({ role }) => role === 'member')
   // Versions too old to advertise `dataFiles` do not replicate saved files either.
-  const older = chosen.filter(({ versions }) => (versions.dataFiles ?? '') === '')
-  if (older.length > 0)
-    return `an older version of Swarm runs on ${listed(older.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
+  const outdated = chosen.filter(({ versions }) => (versions.dataFiles ?? '') === '')
+  if (outdated.length > 0)
+    return `an older version of Swarm runs on ${listed(outdated.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
   const where = chosen.length === 1 ? 'this machine' : 'a second provider'
   return `saved files are copied to ${where} and restored if a provider is lost: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --max-saved is lower`
 }
 
-/** Notes on chosen providers that cannot stream datasets, that is, list all files and block reads until they arrive. */
+/**
+ * Notes on chosen providers that cannot stream datasets. Streaming means listing all files up front, and blocking reads
+ * until the data arrives.
+ */
 export function dataLines(rows: readonly PlanRow[]): string[] {
   const chosen = rows.filter(({ role }) => role === 'member')
-  const those = (files: string): string =>
+  const namesWithMode = (files: string): string =>
     listed(chosen.filter(({ versions }) => (versions.dataFiles ?? '') === files).map(({ name }) => plain(name)))
-  const whole = those(DataFiles.whole)
-  const older = those('')
+  const nonStreaming = namesWithMode(DataFiles.whole)
+  const outdated = namesWithMode('')
   return [
-    ...(whole === '' ? [] : [`the program starts once all its data has been transferred to ${whole}`]),
-    ...(older === ''
+    ...(nonStreaming === '' ? [] : [`the program starts once all its data has been transferred to ${nonStreaming}`]),
+    ...(outdated === ''
       ? []
       : [
-          `an older version of Swarm runs on ${older}: there the program sees only files that are already transferred, so call swarm.data.wait_all first`
+          `an older version of Swarm runs on ${outdated}: there the program sees only files that are already transferred, so call swarm.data.wait_all first`
         ])
   ]
 }
 
 function syncLine(mode: string, rows: readonly PlanRow[]): string {
   if (rows.filter(({ role }) => role === 'member').length === 1) return '--sync has no effect on one provider'
-  const how = mode === 'local' ? 'take local steps and exchange updates in the background' : 'exchange 4-bit gradients'
-  return `--sync ${mode}: the providers ${how}, so the result differs from that of plain DDP`
+  const behavior =
+    mode === 'local' ? 'take local steps and exchange updates in the background' : 'exchange 4-bit gradients'
+  return `--sync ${mode}: the providers ${behavior}, so the result differs from that of plain DDP`
 }
 
 /** The slowest link between the chosen providers, if earlier jobs have measured any. */
@@ -74,22 +81,22 @@ function linkLines(rows: readonly PlanRow[]): string[] {
   const chosen = rows.filter(({ role }) => role === 'member')
   const worst = worstOf(chosen.flatMap(({ link }) => link ?? []))
   if (worst === undefined) return []
-  const rest = chosen.every(({ link }) => link?.peers === chosen.length - 1) ? '' : '; some links are not measured yet'
-  const what = chosen.length === 2 ? 'link' : 'slowest link'
-  return [`${what} between the providers in earlier jobs: ${linkText(worst)} round trip${rest}`]
+  const unmeasuredNote = chosen.every(({ link }) => link?.peers === chosen.length - 1)
+    ? ''
+    : '; some links are not measured yet'
+  const label = chosen.length === 2 ? 'link' : 'slowest link'
+  return [`${label} between the providers in earlier jobs: ${linkText(worst)} round trip${unmeasuredNote}`]
 }
 
-/** `volume models: 3.5 GB on birch-otter, empty on amber-crane`. An empty default cache is not worth a line. */
+/** `volume models: 3.5 GB on birch-otter, empty on amber-crane`. An empty default cache is omitted. */
 function volumeLines(rows: readonly PlanRow[]): string[] {
   const states = rows
     .filter(({ role }) => role === 'member')
     .flatMap(({ name, volumes = [] }) => volumes.map((volume) => ({ ...volume, provider: plain(name) })))
   return [...Map.groupBy(states, ({ name }) => name)].flatMap(([name, all]) => {
     if (all.every(({ isDefault, sizeBytes }) => isDefault && sizeBytes === 0)) return []
-    const places = all.map(
-      ({ sizeBytes, provider }) => `${sizeBytes === 0 ? 'empty' : bytes(sizeBytes)} on ${provider}`
-    )
-    return [`volume ${name}${all[0]?.isDefault === true ? ' (~/.cache)' : ''}: ${places.join(', ')}`]
+    const sizes = all.map(({ sizeBytes, provider }) => `${sizeBytes === 0 ? 'empty' : bytes(sizeBytes)} on ${provider}`)
+    return [`volume ${name}${all[0]?.isDefault === true ? ' (~/.cache)' : ''}: ${sizes.join(', ')}`]
   })
 }
 
@@ -111,8 +118,8 @@ function splitNotes({ tokenRate, trustsMembers }: Partial<LogEvent>, rows: reado
   })
 }
 
-/** Empty if the job is safe for its whole time limit. */
-function absenceLines(rows: readonly PlanRow[]): string[] {
+/** How long the job survives while this machine is offline. Empty if it does for its whole time limit. */
+function offlineLines(rows: readonly PlanRow[]): string[] {
   const chosen = rows.filter(({ role }) => role === 'member')
   const ms = Math.min(...chosen.map(({ survivesAbsenceMs = Infinity }) => survivesAbsenceMs))
   // The cost lines state the shorter limit of a paid job.
@@ -126,7 +133,7 @@ export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], 
   return [
     ...costLines(rows, isElastic, planned),
     ...planPriceLines(planned),
-    ...absenceLines(rows),
+    ...offlineLines(rows),
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(
       (line) => `${line}; see --isolation`
@@ -135,24 +142,24 @@ export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], 
     ...linkLines(rows),
     ...volumeLines(rows),
     ...(data === true ? dataLines(rows) : []),
-    ...(typeof driver === 'string' ? [driverLine(driver, broughtBy(planned))] : []),
+    ...(typeof driver === 'string' ? [driverLine(driver, dependencyKindOf(planned))] : []),
     ...(typeof sync === 'string' ? [syncLine(sync, rows)] : []),
     ...(isElastic ? [savedLine(rows)] : [])
   ]
 }
 
 /**
- * The table, with the best bid first.
+ * The plan table, with the best bid first.
  * @param members the chosen providers with their roles
- * @param brings what providers may first have to get
+ * @param dependencyKind the kind of dependency that providers may need to fetch first
  */
 export function planTable(
   sink: Pick<Sink, 'colors'>,
   rows: readonly PlanRow[],
   members: readonly JobMember[],
-  brings?: Brought
+  dependencyKind?: DependencyKind
 ): string {
-  const { title, stateOf } = READINESS[brings ?? 'packages']
+  const { title, stateOf } = READINESS[dependencyKind ?? 'packages']
   const isTimeKnown = rows.some(({ expected }) => expected !== undefined)
   return tableOf(sink, rows, [
     { head: 'PROVIDER', least: 10, cell: ({ name }) => plain(name) },
@@ -161,24 +168,27 @@ export function planTable(
     { head: 'UNITS', cell: unitsOf },
     { head: 'REGION', leaveOut: 2, cell: ({ region }) => plain(region) },
     { head: 'PRICE/h', right: true, cell: (row) => priceText(row.priceMicroPerGpuHour, row.payment?.currency) },
-    ...(brings === undefined ? [] : [{ head: title.toUpperCase(), wraps: true, cell: stateOf }]),
+    ...(dependencyKind === undefined ? [] : [{ head: title.toUpperCase(), wraps: true, cell: stateOf }]),
     ...(rows.some((row) => volumesOf(row) !== '') ? [{ head: 'VOLUMES', leaveOut: 3, cell: volumesOf }] : []),
-    ...(isTimeKnown ? [{ head: 'EST. TIME', leaveOut: 2, right: true, cell: runsFor }] : []),
+    ...(isTimeKnown ? [{ head: 'EST. TIME', leaveOut: 2, right: true, cell: expectedRunTimeText }] : []),
     ...(rows.some(({ link }) => link !== undefined)
       ? [{ head: 'LINK', leaveOut: 2, cell: ({ link }: PlanRow) => (link === undefined ? '' : linkText(link)) }]
       : []),
     { head: 'READY IN', leaveOut: 3, right: true, cell: readyIn },
-    { head: 'CHOSEN', cell: (row) => mark(sink, row, members) }
+    { head: 'CHOSEN', cell: (row) => chosenCell(sink, row, members) }
   ])
 }
 
-type Owned = Pick<JobMember, 'relation'>
+type HasRelation = Pick<JobMember, 'relation'>
 
-/** Marks providers as mine, friend or stranger. Older nodes and jobs do not record that. */
+/**
+ * A column that marks providers as mine, friend or stranger. Omitted for older nodes and jobs, which do not record
+ * that.
+ */
 export function ownerColumn(
   { colors }: Pick<Sink, 'colors'>,
-  rows: readonly Owned[]
-): Array<{ head: string; cell: (row: Owned) => string }> {
+  rows: readonly HasRelation[]
+): Array<{ head: string; cell: (row: HasRelation) => string }> {
   if (rows.every(({ relation }) => relation === undefined)) return []
   return [
     { head: 'OWNER', cell: ({ relation = '' }) => (relation === 'stranger' ? colors.yellow(relation) : relation) }
@@ -186,16 +196,16 @@ export function ownerColumn(
 }
 
 /** `stranger amber-newt`. The relation comes first, so that a provider cannot imitate it with its name. */
-export function withRelation(name: string, { relation }: Owned): string {
+export function withRelation(name: string, { relation }: HasRelation): string {
   return relation === undefined ? name : `${relation === 'mine' ? 'your machine' : relation} ${name}`
 }
 
 /** How long the program will probably run: `1 h (40 min to 90 min)`. */
-function runsFor({ expected }: PlanRow): string {
+function expectedRunTimeText({ expected }: PlanRow): string {
   return expected === undefined ? '' : runTimeText(expected)
 }
 
-/** How long the job will take at the chosen providers. They wait for each other, so the slowest one decides. */
+/** The job's expected time on the chosen providers. They wait for each other, so the slowest one determines it. */
 export function timeLine(rows: readonly PlanRow[]): string {
   const chosen = rows.filter(({ role }) => role === 'member')
   const startMs = Math.max(...chosen.map((row) => row.startWaitMs + row.transferMs))
@@ -218,7 +228,7 @@ function packagesOf(row: PlanRow): string {
 }
 
 /** The column title and per-provider status for each kind of dependency. */
-const READINESS: Readonly<Record<Brought, { title: string; stateOf: (row: PlanRow) => string }>> = {
+const READINESS: Readonly<Record<DependencyKind, { title: string; stateOf: (row: PlanRow) => string }>> = {
   packages: { title: 'environment', stateOf: environmentOf },
   image: { title: 'image', stateOf: imageOf },
   apt: { title: 'packages', stateOf: packagesOf }
@@ -228,8 +238,8 @@ const READINESS: Readonly<Record<Brought, { title: string; stateOf: (row: PlanRo
  * The readiness of the chosen providers: `environment: ready on birch-otter; amber-crane needs a build, usually 30 s`,
  * or `image: ready on birch-otter; amber-crane downloads 3.5 GB, about 5 min`.
  */
-export function readinessLine(rows: readonly PlanRow[], brings: Brought): string {
-  const { title, stateOf } = READINESS[brings]
+export function readinessLine(rows: readonly PlanRow[], dependencyKind: DependencyKind): string {
+  const { title, stateOf } = READINESS[dependencyKind]
   const chosen = rows.filter(({ role }) => role === 'member')
   const ready = chosen.filter((row) => stateOf(row) === 'ready').map(({ name }) => plain(name))
   const building = chosen.filter((row) => stateOf(row) !== 'ready').map((row) => `${plain(row.name)} ${stateOf(row)}`)
@@ -254,15 +264,15 @@ function readyIn({ startWaitMs, transferMs }: PlanRow): string {
   return ms < 100 ? 'now' : duration(ms)
 }
 
-function mark({ colors }: Pick<Sink, 'colors'>, row: PlanRow, members: readonly JobMember[]): string {
+function chosenCell({ colors }: Pick<Sink, 'colors'>, row: PlanRow, members: readonly JobMember[]): string {
   const { role, failedAgoMs, isTrial } = row
   const member = members.find(({ peer }) => peer === row.peer)
-  const last = failedAgoMs === undefined ? '' : `ranked last: failed your job ${roughly(failedAgoMs)} ago`
-  const trial = isTrial === true ? 'to measure its speed' : ''
+  const failureNote = failedAgoMs === undefined ? '' : `ranked last: failed your job ${roughly(failedAgoMs)} ago`
+  const trialNote = isTrial === true ? 'to measure its speed' : ''
   if (role === 'member')
-    return [colors.green(['✓', ...(member === undefined ? [] : roleNames(member))].join(' ')), last || trial]
+    return [colors.green(['✓', ...(member === undefined ? [] : roleNames(member))].join(' ')), failureNote || trialNote]
       .join(' ')
       .trim()
-  const text = [role === 'spare' ? 'spare' : '', last].join(' ').trim()
+  const text = [role === 'spare' ? 'spare' : '', failureNote].join(' ').trim()
   return text === '' ? '' : colors.dim(text)
 }

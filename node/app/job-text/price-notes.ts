@@ -7,19 +7,19 @@ import { lastingMs } from '../../jobs/costs/lasting.ts'
 import type { LimitView } from '../../jobs/limit/monthly-limit.ts'
 import type { MapView } from '../../workloads/maps/setup.ts'
 import { paysFor } from '../format/cost.ts'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import { currentPriceLines, type Priced, partPriceLines } from './prices.ts'
 import type { Sink } from '../terminal/output.ts'
 
 const NO_PRICE =
   'no provider has stated a price, so there is no price ceiling; only `swarm limit` applies, and any limit like --max-price'
-const BIDS_MS = 10_000
+const BIDS_TIMEOUT_MS = 10_000
 const POLL_MS = 200
 
 /** A workload, or one of its steps. */
 type Part = Priced & Pick<MapView, 'name' | 'money' | 'limitUnit'> & { noun?: JobNoun }
 
-/** What the work calls one of its jobs. */
+/** The noun for one of a workload's jobs. */
 type JobNoun = 'job' | 'replica' | 'worker' | 'trial'
 
 export interface SubmittedPrices {
@@ -36,53 +36,58 @@ export async function printPrices(
   for (const line of priceNotes(parts, await limitOf(client), noun)) err.line(line)
 }
 
-export function priceNotes(parts: readonly Part[], month: LimitView | undefined, noun: JobNoun = 'job'): string[] {
-  return partPriceLines(parts, (part) => [...currentPriceLines(part), ...limitLines(part, month, noun)])
+export function priceNotes(
+  parts: readonly Part[],
+  monthlyLimit: LimitView | undefined,
+  noun: JobNoun = 'job'
+): string[] {
+  return partPriceLines(parts, (part) => [...currentPriceLines(part), ...limitLines(part, monthlyLimit, noun)])
 }
 
-/** Names the limit that is reached first. */
-function limitLines(part: Part, month: LimitView | undefined, noun: JobNoun): string[] {
+/** Says how long the job can run until the first spending limit is reached. */
+function limitLines(part: Part, monthlyLimit: LimitView | undefined, noun: JobNoun): string[] {
   const { prices, unitsPerJob = 1, maxCostMicro = Infinity, money = [] } = part
-  if (month?.limit === undefined) return []
-  const { currency } = month.limit
+  if (monthlyLimit?.limit === undefined) return []
+  const { currency } = monthlyLimit.limit
   if ((part.limitUnit ?? currency) !== currency) return []
   if (prices === undefined) return [NO_PRICE]
   const priceMicro = highestPriceMicro(prices, currency) * unitsPerJob
   if (priceMicro <= 0) return []
-  const monthMicro = month.limit.micro - (month.spent.find((spent) => spent.currency === currency)?.micro ?? 0)
+  const monthMicro =
+    monthlyLimit.limit.micro - (monthlyLimit.spent.find((spent) => spent.currency === currency)?.micro ?? 0)
   // The earlier runs of a map count against its limit.
   const usedMicro = money.find((spent) => spent.currency === currency)?.spentMicro ?? 0
   const micro = Math.max(0, Math.min(monthMicro, maxCostMicro - usedMicro))
-  const own = usedMicro > 0 ? 'the rest of --max-cost' : '--max-cost'
-  const bound = `${micro < monthMicro ? own : 'the rest of your monthly limit'} (${formatTotal(micro, currency)})`
+  const maxCostLabel = usedMicro > 0 ? 'the rest of --max-cost' : '--max-cost'
+  const limitText = `${micro < monthMicro ? maxCostLabel : 'the rest of your monthly limit'} (${formatTotal(micro, currency)})`
   const time = paysFor(lastingMs(micro, priceMicro, MAX_UNPAID_MS))
-  return [`at ${formatAmount(priceMicro, currency)} per hour for one ${part.noun ?? noun}, ${bound} ${time}`]
+  return [`at ${formatAmount(priceMicro, currency)} per hour for one ${part.noun ?? noun}, ${limitText} ${time}`]
 }
 
 /**
- * A job learns its prices from the first bids. Only a node that may spend money waits for them.
- * This never fails: the job is submitted, and a script that tried again would pay twice.
+ * Returns the prices of a detached job. They are known only after the first bids, and this waits for those only if the
+ * node may spend money. It never throws: the job is already submitted, and a script that retried would pay twice.
  */
 export async function detachedPrices(client: ApiClient, job: string): Promise<SubmittedPrices> {
-  const month = await limitOf(client)
-  const maySpend = month?.limit !== undefined
-  const init = { signal: AbortSignal.timeout(BIDS_MS) }
-  const unknown = `its price is not known yet; \`swarm job show ${job}\` will show it`
+  const monthlyLimit = await limitOf(client)
+  const maySpend = monthlyLimit?.limit !== undefined
+  const init = { signal: AbortSignal.timeout(BIDS_TIMEOUT_MS) }
+  const unknownPriceNote = `its price is not known yet; \`swarm job show ${job}\` will show it`
   for (;;) {
-    const view = await answer(client.jobs[':job'].$get({ param: { job } }, { init })).catch(() => undefined)
+    const view = await responseJson(client.jobs[':job'].$get({ param: { job } }, { init })).catch(() => undefined)
     if (view?.prices !== undefined) {
       const { prices, unitsPerJob, isPriceCeiling, maxCostMicro } = view
-      return { priced: { prices, unitsPerJob, isPriceCeiling, maxCostMicro }, lines: priceNotes([view], month) }
+      return { priced: { prices, unitsPerJob, isPriceCeiling, maxCostMicro }, lines: priceNotes([view], monthlyLimit) }
     }
     // Nodes up to 0.5.0 report neither prices nor a ceiling.
     const isOldNode = view !== undefined && view.isPriceCeiling === undefined
     if (!maySpend || isOldNode) return { priced: {}, lines: [] }
-    if (view?.phase !== 'offered') return { priced: {}, lines: [unknown] }
+    if (view?.phase !== 'offered') return { priced: {}, lines: [unknownPriceNote] }
     await sleep(POLL_MS)
   }
 }
 
-/** Nodes up to 0.4.0 have no limit. */
+/** Undefined for nodes up to 0.4.0, which have no monthly limit. */
 async function limitOf(client: ApiClient): Promise<LimitView | undefined> {
-  return await answer(client.limit.$get()).catch(() => undefined)
+  return await responseJson(client.limit.$get()).catch(() => undefined)
 }

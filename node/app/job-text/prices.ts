@@ -1,4 +1,4 @@
-/** The prices that providers stated when a job or workload was submitted, and its ceiling. */
+/** The prices that providers quoted when a job or workload was submitted, and its price ceiling. */
 import type { PriceRange } from '../../../protocol/payment/prices.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import { plain } from '../format/text.ts'
@@ -9,18 +9,20 @@ export interface Priced {
   unitsPerJob?: number | undefined
   isPriceCeiling?: boolean | undefined
   maxCostMicro?: number | undefined
-  /** Of a job or step. */
+  /** Set for a job or a step. */
   phase?: string
-  /** Of a workload. */
+  /** Set for a workload. */
   state?: string
 }
 
 const FINISHED = new Set(['ended', 'done', 'skipped', 'completed', 'failed', 'stopped'])
 
-/** The value of a row `price`. Empty if no price is known, and if all is free on a node that spends no money. */
+/**
+ * The value of the `price` row. Empty if no price is known, or if everything is free and the node cannot spend money.
+ */
 export function priceField(view: Priced): string {
   const isFinished = FINISHED.has(view.phase ?? '') || FINISHED.has(view.state ?? '')
-  // Work with a limit of its own may pay more by now.
+  // The price is labeled "at submission", because work with its own price limit may be paying more by now.
   return pricesText(isFinished ? { ...view, isPriceCeiling: false } : view, ' at submission')
 }
 
@@ -37,20 +39,22 @@ function labelled(field: string): string[] {
   return field === '' ? [] : `price: ${field}`.split('\n')
 }
 
-function pricesText({ prices = [], unitsPerJob = 1, isPriceCeiling = false }: Priced, when: string): string {
+function pricesText({ prices = [], unitsPerJob = 1, isPriceCeiling = false }: Priced, timeSuffix: string): string {
   const charged = chargedOf(prices)
   if (charged.length === 0) {
     const maySpend = prices.some(({ currency }) => currency !== undefined)
     if (!maySpend) return ''
-    return isPriceCeiling ? 'free; to use providers that charge, set --max-price' : `free${when}`
+    return isPriceCeiling ? 'free; to use providers that charge, set --max-price' : `free${timeSuffix}`
   }
   const isSomeFree = prices.some(({ currency, lowestMicro }) => currency === undefined && lowestMicro === 0)
   const total = unitsPerJob > 1 ? `, so ${rangesText(charged, unitsPerJob)} for ${unitsPerJob}` : ''
-  const asked = `${rangesText(charged, 1)} ${PER_HOUR}${when}${total}${isSomeFree ? '; some providers are free' : ''}`
-  return isPriceCeiling ? `${asked}\n${ceilingLine(charged, total === '' ? '' : ' each')}` : asked
+  const quoted = `${rangesText(charged, 1)} ${PER_HOUR}${timeSuffix}${total}${isSomeFree ? '; some providers are free' : ''}`
+  return isPriceCeiling ? `${quoted}\n${ceilingLine(charged, total === '' ? '' : ' each')}` : quoted
 }
 
-/** A plan names the prices of its providers, so it needs only the ceiling, or else the range. */
+/**
+ * A plan already lists its providers' prices, so this adds only the ceiling, or the price range if there is no ceiling.
+ */
 export function planPriceLines(planned: Partial<LogEvent>): string[] {
   const view = planned as Priced
   const charged = chargedOf(view.prices ?? [])
@@ -59,7 +63,10 @@ export function planPriceLines(planned: Partial<LogEvent>): string[] {
     : currentPriceLines(view)
 }
 
-/** The lines of several parts, such as steps. Each is printed once, and names its parts unless it holds for all. */
+/**
+ * The price lines of several parts, such as steps. Each distinct line is printed once, prefixed with the names of its
+ * parts unless it applies to all.
+ */
 export function partPriceLines<Part extends Priced & { name: string }>(
   parts: readonly Part[],
   linesOf: (part: Part) => string[] = priceLines

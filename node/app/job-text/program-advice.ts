@@ -6,10 +6,10 @@ import { reasonIn } from '../../core/text/last-words.ts'
 export const NUMPY_1_BUILD: RegExp =
   /numpy\.core\.(?:multiarray|umath) failed to import|_ARRAY_API not found|compiled using NumPy 1\.x|numpy\.dtype size changed.*Expected 96 from C header, got 88/
 
-const IN_DOCKERFILE = 'install it in the Dockerfile and build with `--image .`'
+const DOCKERFILE_ADVICE = 'install it in the Dockerfile and build with `--image .`'
 
 /** Advice on installing a missing executable or shared library. */
-function howToGet(file: string): string {
+function installAdvice(file: string): string {
   if (/^mpi(run|exec)$/.test(file)) return 'add `--with mpich` or `--with openmpi`'
   const wheel = packageOfCommand(file)
   if (wheel !== undefined) return `add \`--with ${wheel}\``
@@ -19,7 +19,7 @@ function howToGet(file: string): string {
     : `add \`--apt ${name}\``
 }
 
-function privateOnHub(name: string): string {
+function hubAccessAdvice(name: string): string {
   return `check the name \`${name}\`. If it is gated or private, log in with \`hf auth login\` and add \`--data NAME=hf:${name}\`. If it is your directory, it was not uploaded`
 }
 
@@ -30,21 +30,21 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     /^ModuleNotFoundError: No module named '(\w+)/,
     (module) =>
       `\`${module}\` is not installed on the providers: add \`--with ${packageOf(module)}\`. If it is one of your files, it was not uploaded: check \`.gitignore\` and \`--working-dir\``,
-    (module) => `the image has no \`${module}\`: ${IN_DOCKERFILE}`
+    (module) => `the image has no \`${module}\`: ${DOCKERFILE_ADVICE}`
   ],
   [
     /^FileNotFoundError: \[Errno 2\] No such file or directory: '([\w.+-]+)'$/,
     (name) =>
       packageWith(name) === undefined
-        ? `if \`${name}\` is a program, providers do not have it: ${howToGet(name)}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
-        : `providers have no \`${name}\`: ${howToGet(name)}`,
+        ? `if \`${name}\` is a program, providers do not have it: ${installAdvice(name)}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
+        : `providers have no \`${name}\`: ${installAdvice(name)}`,
     (name) =>
-      `if \`${name}\` is a program, the image lacks it: ${IN_DOCKERFILE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
+      `if \`${name}\` is a program, the image lacks it: ${DOCKERFILE_ADVICE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
   ],
   [
     /\b(conda|mamba|micromamba): (?:command )?not found$/,
     'the job has no conda environment: name its file with `--requirements environment.yml`',
-    (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
+    (name) => `the image has no \`${name}\`: ${DOCKERFILE_ADVICE}`
   ],
   [/\b(srun|sbatch): (?:command )?not found$/, 'run a Slurm batch script with `swarm run sbatch FILE`'],
   [
@@ -53,8 +53,8 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /command '([\w.+-]+)' failed: No such file/,
-    (name) => `the build needs \`${name}\`: ${howToGet(name)}`,
-    (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
+    (name) => `the build needs \`${name}\`: ${installAdvice(name)}`,
+    (name) => `the image has no \`${name}\`: ${DOCKERFILE_ADVICE}`
   ],
   [/^exec: (\w+)=.*: not found$/, (name) => `set variables with a flag, such as \`--env ${name}=…\``],
   [
@@ -62,18 +62,18 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
     (name) =>
       /^python3\.\d+$/.test(name)
         ? `the job has another version of Python: add \`--python ${name.slice('python'.length)}\``
-        : `providers have no \`${name}\`: ${howToGet(name)}`,
-    (name) => `the image has no \`${name}\`: ${IN_DOCKERFILE}`
+        : `providers have no \`${name}\`: ${installAdvice(name)}`,
+    (name) => `the image has no \`${name}\`: ${DOCKERFILE_ADVICE}`
   ],
   [
     /\b(lib[\w.+-]+\.so[\d.]*): cannot open shared object file: No such file or directory/,
-    (library) => `providers have no \`${library}\`: ${howToGet(library)}`,
-    (library) => `the image has no \`${library}\`: ${IN_DOCKERFILE}`
+    (library) => `providers have no \`${library}\`: ${installAdvice(library)}`,
+    (library) => `the image has no \`${library}\`: ${DOCKERFILE_ADVICE}`
   ],
   [
     /Perhaps "dot -c" needs to be run|Format: "\w+" not recognized\. Use one of:\s*$|No word lists can be found for the language|The file "\/(?:usr|var)\/lib\/aspell\/.*" can not be opened/,
     'the program needs files that the install script of its package makes, and `--apt` runs no such scripts: use a container image that has the package with `--image`',
-    `the image lacks a package with the program's plugins or dictionaries: ${IN_DOCKERFILE}`
+    `the image lacks a package with the program's plugins or dictionaries: ${DOCKERFILE_ADVICE}`
   ],
   [
     /Temporary failure in name resolution|Name or service not known|NameResolutionError|Could not resolve host|unable to resolve host address|Network is unreachable/,
@@ -123,13 +123,13 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /(?:^OSError: |cannot load hf:)([\w./-]+)(?: is not a local folder and|: it is gated|: the provider's hub does not)/,
-    (name) => privateOnHub(name)
+    (name) => hubAccessAdvice(name)
   ],
-  [/DatasetNotFoundError: Dataset '([\w./-]+)' /, (name) => privateOnHub(`datasets/${name}`)],
-  [/^the image has no program \S+$/, `use one that the image has, or ${IN_DOCKERFILE}`],
+  [/DatasetNotFoundError: Dataset '([\w./-]+)' /, (name) => hubAccessAdvice(`datasets/${name}`)],
+  [/^the image has no program \S+$/, `use one that the image has, or ${DOCKERFILE_ADVICE}`],
   [
     /No module named jupyterlab$/,
-    `a notebook runs the JupyterLab of its image, and this one has none: use another image, such as \`quay.io/jupyter/pytorch-notebook\`, or ${IN_DOCKERFILE}`
+    `a notebook runs the JupyterLab of its image, and this one has none: use another image, such as \`quay.io/jupyter/pytorch-notebook\`, or ${DOCKERFILE_ADVICE}`
   ],
   [/^ImportError: Can't import ray\.(\w+) as some dependencies are missing/, (part) => `add \`--with 'ray[${part}]'\``],
   [
@@ -147,18 +147,18 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   [
     NUMPY_1_BUILD,
     "a package was built for NumPy 1: add `--with 'numpy<2'`, or use a newer version of that package",
-    `a package of the image was built for NumPy 1 and needs \`numpy<2\`: ${IN_DOCKERFILE}`
+    `a package of the image was built for NumPy 1 and needs \`numpy<2\`: ${DOCKERFILE_ADVICE}`
   ],
   [
     /^\w+Error: .*(?:pip install|is not installed|(?:[Ff]ailed|[Uu]nable) to import|[Cc]ould not import)/,
     "jobs get only the packages that the project's files list: add the missing one with `--with NAME`",
-    `the image lacks a package: ${IN_DOCKERFILE}`
+    `the image lacks a package: ${DOCKERFILE_ADVICE}`
   ]
 ]
 
 /**
- * What to do about the error that ended a program. Undefined if it is none of the common ones.
- * @param hasImage whether it ran in a container image
+ * Returns advice for the error that ended a program, or undefined if it is not a known error.
+ * @param hasImage whether the program ran in a container image
  */
 export function programAdvice(lastLines: readonly string[], hasImage = false): string | undefined {
   for (const line of [reasonIn(lastLines) ?? '', ...lastLines.toReversed()])

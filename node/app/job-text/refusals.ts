@@ -10,10 +10,13 @@ import { count } from '../format/units.ts'
 import { priceDetail } from '../../core/text/price-detail.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 
-/** What each refusal means, and what to do about it. `who` is this requester's peer id, for the command that allows it. */
-const EXPLANATIONS: Record<RefusalCode, (who: string, example: string, limitUnit?: string) => string> = {
-  [RefusalCode.notAllowed]: (who) =>
-    `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${who}`,
+/**
+ * What each refusal means, and what to do about it. `who` is this requester's peer ID, and `example` is the detail text
+ * of one such refusal.
+ */
+const EXPLANATIONS: Record<RefusalCode, (requesterPeer: string, example: string, limitUnit?: string) => string> = {
+  [RefusalCode.notAllowed]: (requesterPeer) =>
+    `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${requesterPeer}`,
   [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
   [RefusalCode.gpuModel]: () =>
     'has a different GPU model or none; list more models in --gpus (A100,H100), or specify only the memory (24GB..)',
@@ -84,8 +87,8 @@ const EXPLANATIONS: Record<RefusalCode, (who: string, example: string, limitUnit
 }
 
 /**
- * The funnel as one line: `5 seen → 3 match → 3 asked → 2 answered → 1 bid`. If enough providers answered the gossiped
- * offer before the search found any, the line is `3 answered the broadcast → 3 bids`.
+ * Formats the scheduling funnel in one line: `5 seen → 3 match → 3 asked → 2 answered → 1 bid`. If enough providers
+ * responded to the gossiped offer before the search found any, the line is `3 answered the broadcast → 3 bids`.
  */
 export function funnelLine({ seen, matched, asked, answered, bids }: JobFunnel): string {
   if (seen === 0 && asked === 0 && answered > 0) return `${answered} answered the broadcast → ${count(bids, 'bid')}`
@@ -99,12 +102,12 @@ export function searchLine({ seen, matched }: Pick<JobFunnel, 'seen' | 'matched'
 }
 
 /** One line for each kind of refusal, the most frequent first. */
-export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, who: string): string[] {
+export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, requesterPeer: string): string[] {
   return refusals
     .toSorted((a, b) => b.count - a.count)
     .map(({ code, count: times, example, limitUnit }) => {
       const text = Object.hasOwn(EXPLANATIONS, code)
-        ? EXPLANATIONS[code as RefusalCode](who, example, limitUnit)
+        ? EXPLANATIONS[code as RefusalCode](requesterPeer, example, limitUnit)
         : 'refused'
       const detail = code === RefusalCode.price ? priceDetail(example, limitUnit) : mismatchWords(example)
       return `${times} × ${plain(refusalLabel(code))}: ${text}${detail === '' ? '' : `  (${plain(detail)})`}`
@@ -119,39 +122,41 @@ export function poolProblemLines({ pools = [] }: Pick<JobFunnel, 'pools'>): stri
 }
 
 /** How many providers the matching pools could start now. */
-export function poolRoom({ pools = [] }: Pick<JobFunnel, 'pools'>): number {
+export function poolCapacity({ pools = [] }: Pick<JobFunnel, 'pools'>): number {
   return pools.reduce((sum, { room, problem }) => sum + (problem === undefined ? room : 0), 0)
 }
 
-/** Why some providers were not asked. The node appends this to the outcome's detail. */
+/** Why some providers did not receive the offer. The node appends this to the outcome's detail. */
 export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[] {
-  const why = /; ((?:the job is restricted|providers that you have banned) .*)$/.exec(outcome?.detail ?? '')?.[1]
-  return why === undefined ? [] : [`  ${plain(why)}`]
+  const restriction = /; ((?:the job is restricted|providers that you have banned) .*)$/.exec(
+    outcome?.detail ?? ''
+  )?.[1]
+  return restriction === undefined ? [] : [`  ${plain(restriction)}`]
 }
 
 /**
- * Advice for failures that refusals do not explain: no provider got that far, or too few bid. Empty otherwise.
- * `elsewhere` is advice about other regions or GPUs, which takes precedence over the general advice.
+ * Advice for failures that refusals do not explain: no provider received the offer or responded, or too few bid. Empty
+ * otherwise. `alternativeAdvice` is advice about other regions or GPUs, which takes precedence over the general advice.
  */
 export function funnelAdvice(
   { seen, matched, asked, answered, bids, couldShare, refusals, pools = [] }: JobFunnel,
   nodes: number,
-  elsewhere = ''
+  alternativeAdvice = ''
 ): string {
   const busy = refusals.find(({ code }) => code === RefusalCode.busy)?.count ?? 0
   if (pools.some(({ problem }) => problem !== undefined))
     return "the pool's owner sees its state in `swarm status`; --wait 1h keeps trying"
-  const room = poolRoom({ pools })
-  if (room > 0 && bids + busy + room < nodes)
-    return `the job needs ${nodes} providers, but there are at most ${bids + busy + room}, including those that pools can start; lower --nodes`
-  if (room > 0) return 'queue the job with --wait 1h to give the pool more time'
+  const startable = poolCapacity({ pools })
+  if (startable > 0 && bids + busy + startable < nodes)
+    return `the job needs ${nodes} providers, but there are at most ${bids + busy + startable}, including those that pools can start; lower --nodes`
+  if (startable > 0) return 'queue the job with --wait 1h to give the pool more time'
   const fitting = Math.max(matched, bids + busy)
   if (couldShare === true && fitting < nodes)
     return `the job needs ${nodes} providers, but only ${fitting} would fit even when idle; relax its requirements, or lower --nodes`
   if (couldShare === true && bids < nodes)
     return 'the job needs a provider with no other CPU job or service; set --memory to share a machine that has the full sandbox'
   if (bids > 0) return bids < nodes ? `${count(bids, 'provider')} bid, but the job needs ${nodes}; lower --nodes` : ''
-  if (elsewhere !== '') return elsewhere
+  if (alternativeAdvice !== '') return alternativeAdvice
   if (seen === 0 && answered > 0)
     return `no provider was found: the ${count(answered, 'connected node')} that answered had nothing to offer. Offer a machine with \`swarm start\`; \`swarm peers\` shows this node's connections`
   if (seen === 0 && asked === 0)

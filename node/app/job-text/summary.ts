@@ -1,18 +1,18 @@
 /** The summary after a run: results, receipts, why it failed, and what to do next. */
 import { basename, relative } from 'node:path'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
-import { UNWELCOME } from '../../core/config/project-key.ts'
+import { PROJECT_REJECTED_WARNING } from '../../core/config/project-key.ts'
 import { clockWarnings } from '../../network/clocks.ts'
-import { printHowToReturn } from '../connection/background-work.ts'
+import { printReattachHint } from '../connection/background-work.ts'
 import { fieldList } from '../format/table.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { bytes, count, dateTime, duration } from '../format/units.ts'
 import { type Sink, warn } from '../terminal/output.ts'
-import { isApart, outcomeText } from './outcome.ts'
+import { isConnectivityFailure, outcomeText } from './outcome.ts'
 import { changeWarnings } from './package-changes.ts'
 import { gpuAdvice, regionAdvice } from './elsewhere.ts'
 import { priceLines } from './prices.ts'
@@ -34,16 +34,22 @@ export function missingOutputs(result: JobResult | undefined): string[] {
     .filter(({ missing, reason }) => missing || reason !== '')
     .map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
   if (upload?.problem === undefined) return missing
-  const again = `swarm job result ${job} --output ${shellWord(plain(upload.url))}`
-  return [...missing, `not uploaded: ${plain(upload.problem)}. The local files are kept; upload them with: ${again}`]
+  const retryCommand = `swarm job result ${job} --output ${shellWord(plain(upload.url))}`
+  return [
+    ...missing,
+    `not uploaded: ${plain(upload.problem)}. The local files are kept; upload them with: ${retryCommand}`
+  ]
 }
 
-/** One line for each provider that a successful job continued without. The run allowed that, so it does not fail. */
+/**
+ * One line for each provider that a successful job lost and continued without. The job allowed that, so it is not a
+ * failure.
+ */
 function droppedLines(result: JobResult | undefined): string[] {
   return (result?.dropped ?? []).map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
 }
 
-/** What a client tells the reader of a result's files. */
+/** Warnings for clients that read a result: missing files and lost providers. */
 export function resultNotices(job: string, result: JobResult | undefined): string[] {
   return [
     ...missingOutputs(result).map((line) => `the result of ${job} is incomplete: ${line}`),
@@ -75,7 +81,7 @@ export function printPackageChanges(err: Sink, changes: readonly string[] = []):
   for (const warning of changeWarnings(changes)) warn(err, warning)
 }
 
-/** Warns how a successful run differed from a local one, even with `--quiet`. */
+/** Warns about the ways in which a successful run differed from a local one, even with `--quiet`. */
 export function printDifferences(err: Sink, { job, logParts, sync }: JobView, result: JobResult | undefined): void {
   printPackageChanges(err, result?.packageChanges)
   for (const note of sync?.notes ?? []) warn(err, plain(note))
@@ -84,7 +90,7 @@ export function printDifferences(err: Sink, { job, logParts, sync }: JobView, re
   printLeftBehind(err, result)
 }
 
-/** The folders and the log of a result, one line each. */
+/** The directories and the log of a result, one per line. */
 export function resultLines({ job, providers, log, upload }: JobResult): string {
   const rows = providers.map(({ name, folder, sizeBytes, missing, reason, keptUntilAt, downloadedTo }) => {
     if (missing) return `${plain(name)}: nothing (${plain(reason)})`
@@ -103,7 +109,7 @@ export function resultLines({ job, providers, log, upload }: JobResult): string 
 }
 
 /** A result's location. If the directory held an earlier result, also lists the names that the new files got. */
-export function resultPlace({ output, providers, log }: JobResult): string {
+export function resultLocationText({ output, providers, log }: JobResult): string {
   const present = providers.filter(({ folder }) => folder !== '')
   const isRenamed =
     basename(log) !== 'log.txt' || present.some(({ name, folder }) => /^-\d+$/.test(basename(folder).replace(name, '')))
@@ -114,17 +120,17 @@ export function resultPlace({ output, providers, log }: JobResult): string {
 
 /** Makes a path relative if it is inside the current directory. */
 export function shortPath(path: string): string {
-  const from = relative(process.cwd(), path)
-  return from.startsWith('..') ? path : from
+  const relativePath = relative(process.cwd(), path)
+  return relativePath.startsWith('..') ? path : relativePath
 }
 
 /** One line for each receipt: the provider, the usage, and who signed. */
 export function receiptLines(receipts: readonly ReceiptJson[], view: Pick<JobView, 'members'>): string {
   return receipts
     .map(({ provider, units, unitMs, amountMicro, payment, signed, dispute }) => {
-      const by =
+      const signatureText =
         dispute === '' ? `signed by ${signed === 'both' ? 'both' : 'the provider only'}` : `disputed: ${plain(dispute)}`
-      return `${nameOf(view, provider)}  ${count(units.length, 'unit')}, ${duration(unitMs)} of unit time, ${formatTotal(amountMicro, payment?.currency)}, ${by}`
+      return `${nameOf(view, provider)}  ${count(units.length, 'unit')}, ${duration(unitMs)} of unit time, ${formatTotal(amountMicro, payment?.currency)}, ${signatureText}`
     })
     .join('\n')
 }
@@ -141,7 +147,7 @@ export function endLines(
   receipts: readonly ReceiptJson[],
   deletion = ''
 ): string {
-  const isAwaited = view.mayGetFiles === true && result?.providers.some(({ missing }) => missing) === true
+  const mayStillArrive = view.mayGetFiles === true && result?.providers.some(({ missing }) => missing) === true
   return fieldList(sink, {
     result: result === undefined ? '' : resultLines(result),
     packages: result?.packageChanges?.map(plain).join('\n') ?? '',
@@ -149,39 +155,46 @@ export function endLines(
     cost: costText(view),
     receipts: receiptLines(receipts, view),
     deletion,
-    later: isAwaited ? `the missing files may still arrive; check with: swarm job result ${view.job}` : '',
+    later: mayStillArrive ? `the missing files may still arrive; check with: swarm job result ${view.job}` : '',
     next: `swarm job show ${view.job}${view.startedAt === undefined ? '' : ' --timing'}`
   })
 }
 
-/** Prints why a job failed. @param needs what the job asked for, if known, to look for providers in other regions */
+/**
+ * Prints why a job failed. @param needs the job's requirements, if known, to search for providers in other regions or
+ * with other GPUs
+ */
 export async function printJobFailure(
   client: ApiClient,
   err: Sink,
   view: JobView,
   needs: Submission['needs'] | undefined
 ): Promise<void> {
-  const { peer, reach, clock, warnings, connectedPeers } = await answer(client.status.$get())
-  const elsewhere =
+  const { peer, reach, clock, warnings, connectedPeers } = await responseJson(client.status.$get())
+  const alternativeAdvice =
     (await regionAdvice(client, view, needs)) ||
     (await gpuAdvice(client, view, needs)) ||
     slowSearchAdvice(view, connectedPeers)
-  for (const line of failureLines(err, view, peer, elsewhere, await adviceFromHere(client, view))) err.line(line)
+  for (const line of failureLines(err, view, peer, alternativeAdvice, await loadLocalAdvice(client, view)))
+    err.line(line)
   const { cause } = view.outcome ?? {}
-  if (clock !== undefined && cause !== undefined && BY_WRONG_CLOCK.includes(cause))
+  if (clock !== undefined && cause !== undefined && CLOCK_SKEW_CAUSES.includes(cause))
     for (const warning of clockWarnings(clock)) err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
   if (cause === EndCause.noProvider)
-    for (const warning of warnings.filter((text) => text.startsWith(UNWELCOME)))
+    for (const warning of warnings.filter((text) => text.startsWith(PROJECT_REJECTED_WARNING)))
       err.line(`${err.colors.yellow('→')} ${plain(warning)}`)
-  const isUnheard = view.outcome?.cause === EndCause.noProvider && view.funnel.answered === 0
-  if (isUnheard && reach !== undefined && LONELY.includes(reach.kind))
+  const gotNoResponse = view.outcome?.cause === EndCause.noProvider && view.funnel.answered === 0
+  if (gotNoResponse && reach !== undefined && ISOLATED_REACH_KINDS.includes(reach.kind))
     err.line(
       `${err.colors.dim('→')} other nodes may be unable to reach this one: ${plain(reach.text)}. Run \`swarm doctor\` for advice`
     )
 }
 
-/** Advice is optional: a job from the API has no stored flags, and its directory may be gone. */
-async function adviceFromHere(client: ApiClient, view: JobView): Promise<string | undefined> {
+/**
+ * Advice from inspecting local files. Errors are ignored: a job submitted through the API has no stored flags, and its
+ * directory may be gone.
+ */
+async function loadLocalAdvice(client: ApiClient, view: JobView): Promise<string | undefined> {
   const cause = view.outcome?.cause
   if (cause !== EndCause.failed && cause !== EndCause.environmentFailed) return undefined
   const { localAdviceFor } = await import('./local-advice.ts')
@@ -191,8 +204,10 @@ async function adviceFromHere(client: ApiClient, view: JobView): Promise<string 
   )
 }
 
-/** Causes that clock skew can explain. Older versions also drop a running job's messages for their timestamps. */
-const BY_WRONG_CLOCK: readonly EndCause[] = [
+/**
+ * Causes that clock skew can explain. Older versions also drop a running job's messages because of their timestamps.
+ */
+const CLOCK_SKEW_CAUSES: readonly EndCause[] = [
   EndCause.noProvider,
   EndCause.notStarted,
   EndCause.driverLost,
@@ -208,42 +223,42 @@ function slowSearchAdvice({ funnel }: JobView, connectedPeers: number): string {
 }
 
 /** Reachability states in which no peer outside the local network can answer this node's offers. */
-const LONELY: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
+const ISOLATED_REACH_KINDS: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
 
 /**
- * Why a job failed, and what the user can do. Empty for a success.
- * @param who this requester's peer id
- * @param elsewhere advice about other regions, for a job without providers
- * @param local advice that replaces the general one about the program's error
+ * Explains why a job failed, and what the user can do. Empty for a success.
+ * @param requesterPeer this requester's peer ID
+ * @param alternativeAdvice advice about other regions or GPUs, for a job that found no provider
+ * @param localAdvice advice from inspecting local files, which replaces the general advice about the program's error
  */
 export function failureLines(
   { colors }: Pick<Sink, 'colors'>,
   view: JobView,
-  who: string,
-  elsewhere = '',
-  local?: string
+  requesterPeer: string,
+  alternativeAdvice = '',
+  localAdvice?: string
 ): string[] {
   const { outcome, funnel } = view
   if (outcome === undefined || outcome.cause === EndCause.succeeded || outcome.cause === EndCause.stopped) return []
-  // No provider was asked, and the outcome has the next step.
+  // The job was refused before any provider received the offer, and its outcome already includes the advice.
   if (view.refusal !== undefined) return []
   const lines: string[] = []
-  if (isApart(outcome))
+  if (isConnectivityFailure(outcome))
     lines.push(`${colors.dim('→')} ${UDP_ADVICE}. \`swarm job show ${view.job} --network\` shows what was tried`)
   else if (outcome.cause === EndCause.noProvider && funnel.shortfall !== undefined) {
-    // The outcome says what is missing. The model's size is given, so advice about --gpus would not help.
+    // The outcome already says what is missing. The model's size is fixed, so advice about --gpus would not help.
     const refusals = funnel.refusals.filter(({ code }) => code !== RefusalCode.gpuMemory)
-    lines.push(...refusalLines({ refusals }, who).map((line) => `  ${line}`))
+    lines.push(...refusalLines({ refusals }, requesterPeer).map((line) => `  ${line}`))
   } else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
-    lines.push(funnelLine(funnel), ...refusalLines(funnel, who).map((line) => `  ${line}`))
+    lines.push(funnelLine(funnel), ...refusalLines(funnel, requesterPeer).map((line) => `  ${line}`))
     if (funnel.refusals.some(({ code }) => code === RefusalCode.price))
       lines.push(...priceLines(view).map((line) => `  ${line}`))
     lines.push(...poolProblemLines(funnel).map((line) => `  ${line}`))
-    const advice = funnelAdvice(funnel, view.nodes, elsewhere)
+    const advice = funnelAdvice(funnel, view.nodes, alternativeAdvice)
     lines.push(...restrictionLines(view))
     if (advice !== '') lines.push(`${colors.dim('→')} ${advice}`)
   }
-  // The exit code does not show this cause, and the last step may have named another provider.
+  // The exit code does not show this cause, and the last progress line may have named another provider.
   const wasCutShort = outcome.cause === EndCause.unpaid && view.startedAt !== undefined
   if (outcome.cause === EndCause.outOfMemory || wasCutShort) lines.push(colors.red(outcomeText(view, outcome)))
   if (outcome.lastLines.length > 0) {
@@ -251,15 +266,20 @@ export function failureLines(
   }
   // Builds are isolated, so advice about their missing modules would not help.
   const missingTools = outcome.lastLines.filter((line) => line.includes('failed: No such file'))
-  const said = { [EndCause.failed]: outcome.lastLines, [EndCause.environmentFailed]: [...missingTools, outcome.detail] }
-  const advice = local ?? programAdvice(said[outcome.cause as keyof typeof said] ?? [], view.image !== undefined)
+  const errorLinesByCause = {
+    [EndCause.failed]: outcome.lastLines,
+    [EndCause.environmentFailed]: [...missingTools, outcome.detail]
+  }
+  const advice =
+    localAdvice ??
+    programAdvice(errorLinesByCause[outcome.cause as keyof typeof errorLinesByCause] ?? [], view.image !== undefined)
   if (advice !== undefined) lines.push(`${colors.yellow('→')} ${advice}`)
   return lines
 }
 
 /** Prints the commands for a job that continues in the background. */
-export function printJobGoesOn(err: Sink, job: string): void {
-  printHowToReturn(err, 'the job continues in the background', job, {
+export function printJobDetached(err: Sink, job: string): void {
+  printReattachHint(err, 'the job continues in the background', job, {
     'job wait': 'follow it until it finishes',
     'job logs -f': 'follow only its log',
     'job stop': 'stop it'

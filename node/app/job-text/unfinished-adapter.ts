@@ -1,4 +1,4 @@
-/** What the summary and `--json` report about the adapter of a stopped `swarm finetune`. */
+/** The adapter of a stopped `swarm finetune`, as reported in the summary and in `--json`. */
 import { join } from 'node:path'
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import { shellWord } from '../format/text.ts'
@@ -14,7 +14,7 @@ export interface UnfinishedAdapter {
 
 export async function unfinishedAdapter(view: JobView, result?: JobResult): Promise<UnfinishedAdapter | undefined> {
   if (result === undefined || !isFinetune(view)) return undefined
-  // Other jobs do not pay for loading its schema.
+  // Imported lazily, so that other jobs do not load its schema.
   const { readUnfinished } = await import('../../workloads/fine-tuning/unfinished.ts')
   for (const { folder } of result.providers) {
     const adapter = join(folder, 'adapter')

@@ -2,12 +2,12 @@
 import { queuedAt } from '../../../protocol/requester/job.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { hourlyCost } from '../../workloads/base/replicas/budget.ts'
-import { answer, type ApiClient, NodeAnswerError } from '../http/client.ts'
+import { responseJson, type ApiClient, NodeAnswerError } from '../http/client.ts'
 import { HOUR_MS } from '../format/units.ts'
-import { type CostOf, END_MS, type Expense } from './spending.ts'
+import { type CostOf, BILLED_SHUTDOWN_MS, type Expense } from './spending.ts'
 
 /** A receipt that has not arrived within this time is assumed never to arrive. */
-const RECEIPT_MS = 10 * 60_000
+const RECEIPT_TIMEOUT_MS = 10 * 60_000
 const MAX_JOBS = 1000
 
 export function costsOf(client: () => Promise<ApiClient>): CostOf {
@@ -24,51 +24,58 @@ export function costsOf(client: () => Promise<ApiClient>): CostOf {
 }
 
 async function costOfJob(client: ApiClient, expense: Expense): ReturnType<CostOf> {
-  const view = await answer(client.jobs[':job'].$get({ param: { job: expense.name } }))
+  const view = await responseJson(client.jobs[':job'].$get({ param: { job: expense.name } }))
   const delayMs = (view.waitsFor === undefined ? queuedAt(view) : Date.now()) - view.submittedAt
   return { ...(await costOfView(client, expense, view)), delayMs }
 }
 
 async function costOfView(client: ApiClient, expense: Expense, view: JobView): ReturnType<CostOf> {
   const { startedAt, endsAt, mostMicro, currency, isElastic = false } = expense
-  if (view.phase === 'ended') return await paid(client, view, currency)
+  if (view.phase === 'ended') return await costOfEndedJob(client, view, currency)
   // Until the program starts, the providers and their prices can still change.
   if (view.startedAt === undefined || isElastic) return { micro: mostMicro, isOver: false }
-  const most = (hourlyCost(view.members, currency) * (endsAt - startedAt + END_MS)) / HOUR_MS
-  return { micro: Math.min(mostMicro, Math.ceil(most)), isOver: false }
+  const worstCaseMicro = (hourlyCost(view.members, currency) * (endsAt - startedAt + BILLED_SHUTDOWN_MS)) / HOUR_MS
+  return { micro: Math.min(mostMicro, Math.ceil(worstCaseMicro)), isOver: false }
 }
 
-/** The amount billed. A provider without a receipt is counted for the job's full duration. */
-async function paid(client: ApiClient, view: JobView, currency: Expense['currency']): ReturnType<CostOf> {
-  const { receipts } = await answer(client.receipts.$get({ query: { job: view.job } }))
+/** The amount billed for an ended job. A provider without a receipt is counted for the job's full duration. */
+async function costOfEndedJob(client: ApiClient, view: JobView, currency: Expense['currency']): ReturnType<CostOf> {
+  const { receipts } = await responseJson(client.receipts.$get({ query: { job: view.job } }))
   const billed = receipts
     .filter(({ payment }) => payment?.currency === currency)
     .reduce((sum, { amountMicro }) => sum + amountMicro, 0)
   if (view.startedAt === undefined) return { micro: billed, isOver: true }
   const endedAt = view.endedAt ?? Date.now()
-  const unsigned = view.members.filter(({ peer }) => !receipts.some(({ provider }) => provider === peer))
-  const more = (hourlyCost(unsigned, currency) * (endedAt - queuedAt(view))) / HOUR_MS
-  return { micro: billed + Math.ceil(more), isOver: more === 0 || Date.now() > endedAt + RECEIPT_MS }
+  const withoutReceipt = view.members.filter(({ peer }) => !receipts.some(({ provider }) => provider === peer))
+  const unbilledMicro = (hourlyCost(withoutReceipt, currency) * (endedAt - queuedAt(view))) / HOUR_MS
+  return {
+    micro: billed + Math.ceil(unbilledMicro),
+    isOver: unbilledMicro === 0 || Date.now() > endedAt + RECEIPT_TIMEOUT_MS
+  }
 }
 
 async function costOfService(client: ApiClient, { name, startedAt, endsAt, currency }: Expense): ReturnType<CostOf> {
   const query = { name, sinceAt: String(startedAt), limit: String(MAX_JOBS) }
-  const { jobs } = await answer(client.jobs.$get({ query }))
+  const { jobs } = await responseJson(client.jobs.$get({ query }))
   const costs = await Promise.all(
     jobs.map(async (view) => {
-      if (view.phase === 'ended') return await paid(client, view, currency)
+      if (view.phase === 'ended') return await costOfEndedJob(client, view, currency)
       return { micro: (hourlyCost(view.members, currency) * (Date.now() - queuedAt(view))) / HOUR_MS, isOver: false }
     })
   )
-  const soFar = Math.ceil(costs.reduce((sum, { micro }) => sum + micro, 0))
-  const left = await perHour(client, name)
-  const later = left === 0 ? 0 : (left * Math.max(0, endsAt + END_MS - Date.now())) / HOUR_MS
-  return { micro: soFar + Math.ceil(later), isOver: left === 0 && costs.every(({ isOver }) => isOver) }
+  const spentMicro = Math.ceil(costs.reduce((sum, { micro }) => sum + micro, 0))
+  const microPerHour = await maxHourlyCost(client, name)
+  const futureMicro =
+    microPerHour === 0 ? 0 : (microPerHour * Math.max(0, endsAt + BILLED_SHUTDOWN_MS - Date.now())) / HOUR_MS
+  return {
+    micro: spentMicro + Math.ceil(futureMicro),
+    isOver: microPerHour === 0 && costs.every(({ isOver }) => isOver)
+  }
 }
 
 /** A service's maximum hourly cost from now on. 0 if it has ended. */
-async function perHour(client: ApiClient, service: string): Promise<number> {
-  const { services } = await answer(client.services.$get())
+async function maxHourlyCost(client: ApiClient, service: string): Promise<number> {
+  const { services } = await responseJson(client.services.$get())
   const view = services.find(({ name }) => name === service)
   return view === undefined || view.state === 'resting' || view.state === 'failed'
     ? 0

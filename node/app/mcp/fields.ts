@@ -2,11 +2,11 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
 import { image as imageKind, isLocal, isNone } from '../../jobs/fields/kinds.ts'
-import { type JobFile, reworded } from '../../jobs/fields/parts.ts'
+import { type JobFile, withDescriptions } from '../../jobs/fields/parts.ts'
 import { fileShape, jobSchema } from '../../jobs/fields/schema.ts'
 import { UsageError } from '../command/errors.ts'
 
-const WITHHELD = {
+const FORBIDDEN_FIELDS = {
   // The tool has its own arguments for these.
   workingDir: true,
   maxTime: true,
@@ -31,9 +31,9 @@ const WITHHELD = {
 } as const
 
 export const FieldShape = {
-  ...jobSchema().omit(WITHHELD).shape,
+  ...jobSchema().omit(FORBIDDEN_FIELDS).shape,
   ...fileShape(
-    reworded({
+    withDescriptions({
       nodes: 'number of providers, which become one Ray cluster (default: 1)',
       minNodes: 'keep running after losing providers, as long as this many remain. The program is never restarted',
       image: "container image from a registry, like python:3.12 (default: the provider's own system)",
@@ -43,10 +43,13 @@ export const FieldShape = {
   )
 }
 
-/** Paths, URLs, archives and variables, which this machine would read, download or build. */
+/** Matches packages given as paths, URLs, archives or variables, which this machine would read, download or build. */
 const LOCAL_PACKAGE = /[/@$]|(^|,)\s*\.|\.(whl|zip|tar|tgz)\b/i
 
-/** @throws UsageError for a value that makes this machine read or run more than the uploaded directory does */
+/**
+ * @throws UsageError for a value that would make this machine read or run anything beyond what the uploaded directory
+ * already involves
+ */
 export function refuseLocalAccess({ image, with: added = [], requirements }: JobFile, folder: string): void {
   if (image !== undefined && isAbsolute(imageKind.read?.(image) ?? ''))
     throw new UsageError('image: agents cannot build or upload local images', 'name an image in a registry')
@@ -55,8 +58,8 @@ export function refuseLocalAccess({ image, with: added = [], requirements }: Job
   if (requirements === undefined || isNone(requirements, folder) || isLocal(requirements, folder)) return
   for (const file of [requirements].flat()) {
     const path = resolve(folder, file)
-    const real = existsSync(path) ? realpathSync(path) : ''
-    if (!real.endsWith('.txt') || !real.startsWith(`${realpathSync(folder)}/`))
+    const realPath = existsSync(path) ? realpathSync(path) : ''
+    if (!realPath.endsWith('.txt') || !realPath.startsWith(`${realpathSync(folder)}/`))
       throw new UsageError(`requirements: ${file} is not a .txt file in ${folder}`, 'name one, or none')
   }
 }

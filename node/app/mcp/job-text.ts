@@ -1,16 +1,16 @@
 /** Formats a job for agents: its state, its latest output, and which tool to call next. */
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
-import { answer, type ApiClient, bytes } from '../http/client.ts'
+import { responseJson, type ApiClient, responseBytes } from '../http/client.ts'
 import { duration, listed, metricsText } from '../format/units.ts'
 import { labelLine } from '../job-text/labels.ts'
 import { exitCodeOf, hasRun, outcomeText } from '../job-text/outcome.ts'
 import { programAdvice } from '../job-text/program-advice.ts'
 import { funnelAdvice, funnelLine, poolProblemLines, refusalLines } from '../job-text/refusals.ts'
 import { resultNotices } from '../job-text/summary.ts'
-import { fittingLines, MAX_ANSWER_BYTES } from './long-answers.ts'
+import { fittingLines, MAX_TOOL_RESPONSE_BYTES } from './long-answers.ts'
 import { nameText, quoted } from './program-output.ts'
-import { inToolWords } from './tool-words.ts'
+import { flagsToToolArguments } from './tool-words.ts'
 import { withRelation } from '../job-text/plan.ts'
 import { totalCost } from '../job-text/cost.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
@@ -21,28 +21,29 @@ import { priceLines } from '../job-text/prices.ts'
 /** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
 /** The size of a log page, which leaves room for its header and footer. */
-const PAGE_BYTES = MAX_ANSWER_BYTES - 2000
+const PAGE_BYTES = MAX_TOOL_RESPONSE_BYTES - 2000
 
 /**
- * The last lines of a log, and the number of the last one. With several providers, each line starts with its provider.
- * @param before the number of the first line that is left out. The log begins with line 1
+ * Returns the last lines of a log, and the line number of the last one. With several providers, each line is prefixed
+ * with its provider.
+ * @param before only lines before this line number are read. The first line is 1
  */
 async function lastLines(
   client: ApiClient,
   view: JobView,
-  most: number,
+  maxLines: number,
   before = Infinity
 ): Promise<{ lines: string[]; last: number }> {
-  if (view.startedAt === undefined || most === 0) return { lines: [], last: 0 }
+  if (view.startedAt === undefined || maxLines === 0) return { lines: [], last: 0 }
   const log = client.jobs[':job'].logs.$get({ param: { job: view.job }, query: { follow: 'false' } })
   let tail: string[] = []
   let last = 0
-  for await (const line of linesIn(bytes(log))) {
+  for await (const line of linesIn(responseBytes(log))) {
     if (last + 1 >= before) break
     last++
-    if (tail.push(line) >= 2 * most) tail = tail.slice(-most)
+    if (tail.push(line) >= 2 * maxLines) tail = tail.slice(-maxLines)
   }
-  const lines = tail.slice(-most).map((line) => {
+  const lines = tail.slice(-maxLines).map((line) => {
     const { provider, text } = labelLine(line, view.members)
     return view.members.length > 1 ? `${nameText(provider)}: ${text}` : text
   })
@@ -53,7 +54,7 @@ async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<strin
   const decoder = new TextDecoder()
   let line = ''
   for await (const chunk of chunks) {
-    const lines = (line + decoder.decode(chunk, { stream: true })).split('\n').map(bounded)
+    const lines = (line + decoder.decode(chunk, { stream: true })).split('\n').map(truncateLine)
     line = lines.pop() ?? ''
     yield* lines
   }
@@ -61,15 +62,15 @@ async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<strin
 }
 
 /** A progress bar can produce a line of megabytes. Keeps its start, which names the provider, and its last state. */
-function bounded(line: string): string {
+function truncateLine(line: string): string {
   const cut = (text: string): string => (text.length > MAX_LINE_CHARS ? `${text.slice(0, MAX_LINE_CHARS)}…` : text)
   const lastState = line.lastIndexOf('\r', line.length - 2)
   return lastState === -1 ? cut(line) : cut(line.slice(0, line.indexOf('\r'))) + cut(line.slice(lastState))
 }
 
 /** The tail of a log that fits in one response, and how to get earlier lines. */
-export async function logText(client: ApiClient, view: JobView, most: number, before?: number): Promise<string> {
-  const { lines, last } = await lastLines(client, view, most, before)
+export async function logText(client: ApiClient, view: JobView, maxLines: number, before?: number): Promise<string> {
+  const { lines, last } = await lastLines(client, view, maxLines, before)
   if (last === 0) return `${jobLine(view)}\nits program has written nothing`
   const count = fittingLines(lines.map((line) => `| ${line}`).reverse(), PAGE_BYTES)
   const first = last - count + 1
@@ -86,28 +87,28 @@ export function jobLine(view: JobView): string {
 
 function stateText(view: JobView): string {
   const { phase, startedAt, progress, preparing, waiting, outcome, members } = view
-  const where = listed(members.map(({ name }) => nameText(name)))
+  const providerNames = listed(members.map(({ name }) => nameText(name)))
   if (view.dryRun === true) return 'is a dry run, which starts nothing'
   if (phase === JobPhase.ended && outcome !== undefined)
     return `has ended: ${outcomeText(view, outcome)} (exit code ${exitCodeOf(outcome, startedAt !== undefined)})`
   if (view.unreachableSinceAt !== undefined)
-    return `has been ${unreachableText(view.unreachableSinceAt)}, and may still be running on ${where}`
-  if (phase === JobPhase.finishing) return `has ended on ${where}, and its files are being downloaded`
+    return `has been ${unreachableText(view.unreachableSinceAt)}, and may still be running on ${providerNames}`
+  if (phase === JobPhase.finishing) return `has ended on ${providerNames}, and its files are being downloaded`
   if (phase === JobPhase.running) {
     const report = progress === undefined ? '' : `; its program reports ${metricsText(progress)}`
-    return `has run for ${duration(Date.now() - (startedAt ?? Date.now()))} on ${where}${report}${view.cost === undefined ? '' : `; cost: ${costText(view)}`}`
+    return `has run for ${duration(Date.now() - (startedAt ?? Date.now()))} on ${providerNames}${report}${view.cost === undefined ? '' : `; cost: ${costText(view)}`}`
   }
   if (view.waitsFor !== undefined) return `is waiting for ${listed(view.waitsFor.map(({ job }) => job))} to succeed`
   if (waiting?.pools !== undefined) return 'is waiting for a pool to start providers'
   if (waiting !== undefined) return `is queued for a free provider: ${nameText(waiting.why)}`
-  if (preparing !== undefined) return `is being prepared on ${where}: ${nameText(preparing)}`
-  return where === '' ? 'is looking for providers' : `is starting on ${where}`
+  if (preparing !== undefined) return `is being prepared on ${providerNames}: ${nameText(preparing)}`
+  return providerNames === '' ? 'is looking for providers' : `is starting on ${providerNames}`
 }
 
 /** A job's status and the tail of its log. */
-export async function jobText(client: ApiClient, job: string, mostLines: number): Promise<string> {
-  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
-  const { lines } = await lastLines(client, view, mostLines).catch(() => ({ lines: view.outcome?.lastLines ?? [] }))
+export async function jobText(client: ApiClient, job: string, maxLines: number): Promise<string> {
+  const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
+  const { lines } = await lastLines(client, view, maxLines).catch(() => ({ lines: view.outcome?.lastLines ?? [] }))
   const providers = view.members.map((member) => withRelation(nameText(member.name), member))
   const log = [
     ...(providers.length === 0 ? [] : [`providers: ${providers.join(', ')}`]),
@@ -119,22 +120,22 @@ export async function jobText(client: ApiClient, job: string, mostLines: number)
     return [jobLine(view), ...priceLines(view), ...log, `next: wait for ${job}, or stop it`].join('\n')
   if (view.refusal !== undefined) return jobLine(view)
   const { cause } = view.outcome ?? {}
-  if (cause === EndCause.noProvider || cause === EndCause.notStarted) return await whyNone(client, view)
+  if (cause === EndCause.noProvider || cause === EndCause.notStarted) return await noProviderText(client, view)
   const advice = programAdvice(lines, view.image !== undefined)
   return [
     jobLine(view),
     ...log,
     ...(advice === undefined ? [] : [`advice: ${advice}`]),
-    ...(await absentText(client, view)),
+    ...(await missingResultLines(client, view)),
     `cost: ${await finalCost(client, view)}`,
     `next: files of ${job} lists the downloaded files (in ${view.output}); logs shows more of its output`
   ].join('\n')
 }
 
-async function absentText(client: ApiClient, view: JobView): Promise<string[]> {
+async function missingResultLines(client: ApiClient, view: JobView): Promise<string[]> {
   if (!hasRun(view)) return []
   const param = { job: view.job }
-  const result = await answer(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
+  const result = await responseJson(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
   return quoted('about its files', resultNotices(view.job, result))
 }
 
@@ -142,23 +143,23 @@ async function finalCost(client: ApiClient, view: JobView): Promise<string> {
   if (view.cost !== undefined) return costText(view)
   if (view.isPriceCeiling !== undefined) return 'nothing'
   // Releases up to 0.5.0 kept only the receipts.
-  const { receipts } = await answer(client.receipts.$get({ query: { job: view.job } }))
+  const { receipts } = await responseJson(client.receipts.$get({ query: { job: view.job } }))
   return totalCost(receipts)
 }
 
 /** Explains why no provider ran the job, and what to change. */
-async function whyNone(client: ApiClient, view: JobView): Promise<string> {
-  const { peer } = await answer(client.status.$get())
+async function noProviderText(client: ApiClient, view: JobView): Promise<string> {
+  const { peer } = await responseJson(client.status.$get())
   const advice = funnelAdvice(view.funnel, view.nodes)
   return [
     jobLine(view),
-    ...(await absentText(client, view)),
+    ...(await missingResultLines(client, view)),
     `providers: ${funnelLine(view.funnel)}`,
     ...quoted('why they refused', [
-      ...refusalLines(view.funnel, peer).map(inToolWords),
+      ...refusalLines(view.funnel, peer).map(flagsToToolArguments),
       ...poolProblemLines(view.funnel)
     ]),
-    ...(advice === '' ? [] : [`advice: ${inToolWords(advice)}`]),
+    ...(advice === '' ? [] : [`advice: ${flagsToToolArguments(advice)}`]),
     `next: ${nextRequest(view)}`
   ].join('\n')
 }

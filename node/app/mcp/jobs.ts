@@ -1,12 +1,12 @@
 /** The tools of `swarm mcp` that run programs. */
 import * as z from 'zod'
 import { paidUnits } from '../../jobs/prices/units.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { JobFile } from '../../jobs/fields/parts.ts'
 import { fileShape } from '../../jobs/fields/schema.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
 import type { JobView } from '../../jobs/job.ts'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
@@ -19,7 +19,7 @@ import { jobRequest } from '../submit/requests.ts'
 import { FieldShape, refuseLocalAccess } from './fields.ts'
 import { agentFolder } from './folder.ts'
 import { jobText } from './job-text.ts'
-import { lookUntil, type Session } from './session.ts'
+import { pollUntil, type Session } from './session.ts'
 import { labelOf } from './tool-words.ts'
 import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
@@ -28,7 +28,7 @@ import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
 import { costMicro } from '../../../protocol/payment/money.ts'
 
 /** Refusals and mistyped commands surface within seconds, so wait this long to report them in the same call. */
-const START_MS = 10_000
+const START_WAIT_MS = 10_000
 
 export const MachineShape = {
   gpus: z
@@ -69,7 +69,7 @@ export const RunShape = z.strictObject({
     .describe(
       'files, directories, models (hf:OWNER/MODEL) or results of earlier jobs (job:ID) by name; the program finds them in $SWARM_DATA/NAME'
     ),
-  // Unlike in job files, a name without a value is refused: it would copy the user's variable.
+  // Unlike in job files, a name without a value is rejected: it would copy the user's own variable.
   env: z
     .record(z.string(), z.string())
     .optional()
@@ -84,53 +84,58 @@ export const RunShape = z.strictObject({
   name: z.string().optional().describe("name of the job (default: the program's)")
 })
 
-export async function run(session: Session, asked: z.output<typeof RunShape>, signal: AbortSignal): Promise<string> {
+export async function run(session: Session, input: z.output<typeof RunShape>, signal: AbortSignal): Promise<string> {
   const { invocation, place, spending } = session
-  const folder = agentFolder(asked.folder, invocation.env)
-  const forMs = asked.minutes * 60_000
-  const fields = fieldsOf({ ...asked, only: await agentOnly(session, asked.only) })
+  const folder = agentFolder(input.folder, invocation.env)
+  const forMs = input.minutes * 60_000
+  const fields = fieldsOf({ ...input, only: await agentOnly(session, input.only) })
   refuseLocalAccess(fields, folder)
   const request = jobRequest({ job: fields, folder }, invocation.env)
   const { body, notes, warnings: differences } = await describeJob({ ...request, label: labelOf })
-  // The recipe has no price limit, so `swarm job again` would run the job at any price.
-  const { recipe: _, ...read } = body
+  // Drop the recipe: it has no price limit, so `swarm job again` would run the job at any price.
+  const { recipe: _, ...described } = body
   const client = await session.client()
   await waitForProviders(client, place, invocation.output.err)
-  const exposure = await findExposure(client, [{ job: read, variables: Object.keys(read.env) }])
-  const units = paidUnits(read.needs)
+  const exposure = await findExposure(client, [{ job: described, variables: Object.keys(described.env) }])
+  const units = paidUnits(described.needs)
   const isElastic = fields.minNodes !== undefined
-  const plan = { kind: 'job', isElastic, units, forMs, requestedMicro: microOf(asked.max_cost) } as const
-  let most = 0
+  const plan = { kind: 'job', isElastic, units, forMs, requestedMicro: microOf(input.max_cost) } as const
+  let maxPriceMicro = 0
   const { name: job, archive } = await spending.spend(plan, async ({ priceMicro }) => {
-    most = priceMicro
-    const limit = given({ maxPriceMicroPerGpuHour: priceMicro, limitUnit: spending.currency })
-    // Price and minutes already keep `max_cost`. This lets the job run unattended, and must not stop it earlier.
-    const isUnattended = asked.max_cost !== undefined && spending.currency !== undefined
+    maxPriceMicro = priceMicro
+    const limit = omitUndefined({ maxPriceMicroPerGpuHour: priceMicro, limitUnit: spending.currency })
+    // The price limit and `minutes` already enforce `max_cost`. A cost limit only lets the job run unattended, so it is
+    // set high enough never to stop the job earlier.
+    const isUnattended = input.max_cost !== undefined && spending.currency !== undefined
     const maxCostMicro = isUnattended
       ? costMicro(priceMicro, units * Math.ceil(forMs + 2 * MAX_UNPAID_MS)) + units
       : undefined
-    const submission: Submission = { ...read, ...given({ maxCostMicro }), needs: { ...read.needs, ...limit } }
-    const say = (text: string): void => invocation.output.err.line(text)
+    const submission: Submission = {
+      ...described,
+      ...omitUndefined({ maxCostMicro }),
+      needs: { ...described.needs, ...limit }
+    }
+    const print = (text: string): void => invocation.output.err.line(text)
     const send = async () => await postJob(client, submission)
-    const onRefused = await keepOutOfArchives(read.output, folder, folder)
-    const { job: name, archive } = await withHubNotices(client, submission, say, send).catch(onRefused)
+    const onRefused = await keepOutOfArchives(described.output, folder, folder)
+    const { job: name, archive } = await withHubNotices(client, submission, print, send).catch(onRefused)
     return { name, archive }
   })
-  await lookUntil(START_MS, signal, async () => hasBegun(await viewOf(client, job)))
-  const sent = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${formatAmount(most, spending.currency)} per GPU hour, for at most ${count(asked.minutes, 'minute')}`
+  await pollUntil(START_WAIT_MS, signal, async () => hasBegun(await viewOf(client, job)))
+  const uploadSummary = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${formatAmount(maxPriceMicro, spending.currency)} per GPU hour, for at most ${count(input.minutes, 'minute')}`
   const leftOut = [...archive.leftOut, ...notes].map((reason) => `left out ${plain(reason)}`)
   const warnings =
     exposure === undefined ? [] : [`warning: ${exposure}; tell the user, and restrict jobs with only: mine or friends`]
   for (const warning of [...differences, ...(archive.uploadWarnings ?? [])]) warnings.push(`warning: ${plain(warning)}`)
-  return [await jobText(client, job, 10), sent, ...warnings, ...leftOut].join('\n')
+  return [await jobText(client, job, 10), uploadSummary, ...warnings, ...leftOut].join('\n')
 }
 
-function fieldsOf(asked: z.output<typeof RunShape>): JobFile {
-  const { folder: _folder, max_cost: _cost, internet, minutes, ...fields } = asked
+function fieldsOf(input: z.output<typeof RunShape>): JobFile {
+  const { folder: _folder, max_cost: _cost, internet, minutes, ...fields } = input
   return {
-    ...given(fields),
+    ...omitUndefined(fields),
     maxTime: `${minutes}m`,
-    // Each restart would get the whole time limit again, and exceed the budget.
+    // Disable restarts: each would get the full time limit again, and exceed the budget.
     ...(fields.minNodes === undefined ? {} : { restarts: 0 }),
     ...(internet === undefined ? {} : { egress: internet ? 'internet' : 'none' })
   }
@@ -141,7 +146,7 @@ export function microOf(amount: number | undefined): number | undefined {
 }
 
 export async function viewOf(client: ApiClient, job: string): Promise<JobView> {
-  return await answer(client.jobs[':job'].$get({ param: { job } }))
+  return await responseJson(client.jobs[':job'].$get({ param: { job } }))
 }
 
 /** Whether the job has reached a state that lasts long enough to be worth reporting. */

@@ -1,4 +1,4 @@
-/** `swarm mcp`: lets agents run programs and serve models, as tools of the Model Context Protocol over standard input and output. */
+/** `swarm mcp`: a Model Context Protocol server on stdio, with tools that let agents run programs and serve models. */
 import { McpServer } from '@modelcontextprotocol/server'
 import { serveStdio } from '@modelcontextprotocol/server/stdio'
 import { swarmVersion } from '../../core/installation.ts'

@@ -2,14 +2,14 @@
 import * as z from 'zod'
 import { paidUnits } from '../../jobs/prices/units.ts'
 import type { ServiceView } from '../../workloads/serving/setup.ts'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import { waitForProviders } from '../connection/background.ts'
 import { dateTime } from '../format/units.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
 import type { ServeFlags } from '../engines/flags.ts'
-import { knownModel } from '../engines/service/model.ts'
+import { fetchModelMetadata } from '../engines/service/model.ts'
 import { readService } from '../engines/service/submission.ts'
-import { nowText } from '../format/service.ts'
+import { serviceActivityText } from '../format/service.ts'
 import { changesOfJobs } from '../job-text/package-changes.ts'
 import { CostShape, MachineShape, microOf } from './jobs.ts'
 import { nameText, quoted } from './program-output.ts'
@@ -17,7 +17,7 @@ import type { Session } from './session.ts'
 import { findExposure } from '../connection/strangers.ts'
 import { agentOnly, PrivacyShape } from './privacy.ts'
 import { formatAmount } from '../../core/text/money.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { costText } from '../format/cost.ts'
 import { priceLines } from '../job-text/prices.ts'
 
@@ -31,49 +31,49 @@ export const ServeShape = z.object({
   name: z.string().optional().describe("name of the service (default: the model's name)")
 })
 
-export async function serve(session: Session, asked: z.output<typeof ServeShape>): Promise<string> {
+export async function serve(session: Session, input: z.output<typeof ServeShape>): Promise<string> {
   const { invocation, place, spending } = session
-  const { minutes, max_cost: maxCost, gpus, memory, name, forget } = asked
-  const only = await agentOnly(session, asked.only)
-  const model = asked.model.startsWith('hf:') ? asked.model : `hf:${asked.model}`
+  const { minutes, max_cost: maxCost, gpus, memory, name, forget } = input
+  const only = await agentOnly(session, input.only)
+  const model = input.model.startsWith('hf:') ? input.model : `hf:${input.model}`
   const flags: ServeFlags = { maxTime: '24h', gpus, memory, name, only, forget }
   const { env, output } = invocation
-  const read = readService(flags, [model], env, await knownModel([model], place.config, env, flags))
+  const request = readService(flags, [model], env, await fetchModelMetadata([model], place.config, env, flags))
   const client = await session.client()
-  const known = (await servicesOf(client)).services.find((service) => service.name === read.name)
-  if (known !== undefined && known.state !== 'resting' && known.state !== 'failed')
-    return `a service named ${read.name} already exists:\n${await serviceText(client, read.name)}`
+  const existing = (await servicesOf(client)).services.find((service) => service.name === request.name)
+  if (existing !== undefined && existing.state !== 'resting' && existing.state !== 'failed')
+    return `a service named ${request.name} already exists:\n${await serviceText(client, request.name)}`
   await waitForProviders(client, place, output.err)
   // A model needs no privacy warning, but this call also ensures that an old node does not ignore `forget`.
-  await findExposure(client, [{ job: read.job, variables: [] }])
-  const units = paidUnits(read.job.needs)
+  await findExposure(client, [{ job: request.job, variables: [] }])
+  const units = paidUnits(request.job.needs)
   const forMs = minutes * 60_000
   const plan = { kind: 'service', units, forMs, requestedMicro: microOf(maxCost) } as const
   await spending.spend(plan, async ({ perHourMicro }) => {
-    const job = { ...read.job, needs: { ...read.job.needs, ...given({ limitUnit: spending.currency }) } }
-    const body = { ...read, job, budgetMicroPerHour: perHourMicro, endsAt: Date.now() + forMs }
-    const send = async () => await answer(client.services.$post({ json: body }))
+    const job = { ...request.job, needs: { ...request.job.needs, ...omitUndefined({ limitUnit: spending.currency }) } }
+    const body = { ...request, job, budgetMicroPerHour: perHourMicro, endsAt: Date.now() + forMs }
+    const send = async () => await responseJson(client.services.$post({ json: body }))
     await withHubNotices(client, body.job, (text) => output.err.line(text), send)
-    return { name: read.name }
+    return { name: request.name }
   })
-  return await serviceText(client, read.name)
+  return await serviceText(client, request.name)
 }
 
 export async function servicesOf(
   client: ApiClient
 ): Promise<{ address: string; key: string; services: ServiceView[] }> {
-  const { address, key, services } = await answer(client.services.$get())
+  const { address, key, services } = await responseJson(client.services.$get())
   return { address, key, services: services as ServiceView[] }
 }
 
 export function serviceLine(view: ServiceView): string {
   const { name, state, endsAt, budget } = view
-  const now = nowText(view, Date.now())
-  const end = endsAt === undefined ? '' : `; it stops at ${dateTime(endsAt)}`
+  const activity = serviceActivityText(view, Date.now())
+  const endText = endsAt === undefined ? '' : `; it stops at ${dateTime(endsAt)}`
   const cost =
     budget === undefined ? '' : `; costs ${formatAmount(budget.mostMicroPerHour, budget.currency)} per hour at most`
   const spent = view.cost === undefined ? '' : `; cost: ${costText(view)}`
-  return `service ${name} is ${state}${now === '' ? '' : `: ${nameText(now)}`}${end}${cost}${spent}`
+  return `service ${name} is ${state}${activity === '' ? '' : `: ${nameText(activity)}`}${endText}${cost}${spent}`
 }
 
 export async function serviceText(client: ApiClient, name: string): Promise<string> {

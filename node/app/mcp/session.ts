@@ -4,19 +4,19 @@ import { until } from '../../machine/privileged/host/wait.ts'
 import type { ApiClient } from '../http/client.ts'
 import { ensureNode } from '../connection/background.ts'
 import type { Invocation } from '../command/command.ts'
-import { findNode, type NodePlace } from '../connection/connect.ts'
+import { findNode, type NodeLocation } from '../connection/connect.ts'
 import { costsOf } from './costs.ts'
-import { LongAnswers } from './long-answers.ts'
+import { ResponsePager } from './long-answers.ts'
 import { Spending } from './spending.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
 
 export interface Session {
   invocation: Invocation<unknown>
-  place: NodePlace
-  /** Starts a requester-only node if none is running. */
+  place: NodeLocation
+  /** Returns a client, and first starts a requester-only node if none is running. */
   client: () => Promise<ApiClient>
   spending: Spending
-  answers: LongAnswers
+  answers: ResponsePager
 }
 
 export async function openSession(
@@ -37,12 +37,12 @@ export async function openSession(
     currency,
     costOf: costsOf(client)
   })
-  return { invocation, place, client, spending, answers: new LongAnswers() }
+  return { invocation, place, client, spending, answers: new ResponsePager() }
 }
 
-/** Polls `look` until it returns true, `forMs` has passed, or the agent cancels the call. */
-export async function lookUntil(forMs: number, signal: AbortSignal, look: () => Promise<boolean>): Promise<void> {
-  await until(async () => signal.aborted || (await look()), forMs, LOOK_MS)
+/** Polls `isDone` until it returns true, `forMs` has passed, or the agent cancels the call. */
+export async function pollUntil(forMs: number, signal: AbortSignal, isDone: () => Promise<boolean>): Promise<void> {
+  await until(async () => signal.aborted || (await isDone()), forMs, POLL_MS)
 }
 
-const LOOK_MS = 500
+const POLL_MS = 500

@@ -14,9 +14,9 @@ import type { Currency } from '../../../protocol/messages/payment.ts'
 /** The limit applies to a sliding window of this length. */
 export const WINDOW_MS = DAY_MS
 /** Billable time after a job's time limit, in which it saves its work and packs its files. */
-export const END_MS = 5 * 60_000
+export const BILLED_SHUTDOWN_MS = 5 * 60_000
 /** The lowest possible price limit, since 0 means unlimited. */
-const LEAST_PRICE_MICRO = 1
+const MIN_PRICE_MICRO = 1
 
 /** A job or a service that an agent has started. */
 export interface Expense {
@@ -26,13 +26,13 @@ export interface Expense {
   name: string
   startedAt: number
   endsAt: number
-  /** Absent: its costs are in credits. */
+  /** Undefined if its costs are in credits. */
   currency?: Currency | undefined
   /** The worst-case cost. */
   mostMicro: number
   /** Whether its providers, and so its price, can change while it runs. */
   isElastic?: boolean | undefined
-  /** How much later it ends, because it has waited for other jobs. */
+  /** How much later it ends, because it waited for other jobs. */
   delayMs?: number | undefined
   /** The final cost. Absent until it is settled. */
   paidMicro?: number
@@ -44,7 +44,7 @@ export type CostOf = (expense: Expense) => Promise<{ micro: number; isOver: bool
 export interface SpendingOptions {
   file: string
   limitMicro: number
-  /** Absent: the limit is in credits, and agents spend no money. */
+  /** If undefined, the limit is in credits, and agents spend no money. */
   currency?: Currency | undefined
   costOf: CostOf
 }
@@ -64,46 +64,56 @@ export class Spending {
 
   /** The remaining budget. Running work counts at its worst-case cost. */
   async leftMicro(): Promise<number> {
-    return await this.#change((expenses) => ({ expenses, result: this.#left(expenses) }))
+    return await this.#updateExpenses((expenses) => ({ expenses, result: this.#remainingMicro(expenses) }))
   }
 
   /**
-   * Reserves an amount for a job or a service, and starts it with the highest price of a GPU hour that it allows. If it is not
-   * started, the amount is free again.
-   * @param requestedMicro default: half of what is left, so that another one can start beside it
-   * @param start resolves with its id or name
-   * @throws CliError if nothing is left, or less than `requestedMicro`
+   * Reserves budget for a job or a service, and starts it with the highest price per GPU hour that the reservation
+   * allows. If it fails to start, the reservation is released.
+   * @param plan `requestedMicro` defaults to half of the remaining budget, so that a second job can start too
+   * @param start resolves with the job's ID or the service's name
+   * @throws CliError if the remaining budget is less than `requestedMicro`
    */
   async spend<T extends { name: string }>(
     plan: Pick<Expense, 'kind' | 'isElastic'> & { units: number; forMs: number; requestedMicro?: number | undefined },
     start: (limit: { priceMicro: number; perHourMicro: number }) => Promise<T>
   ): Promise<T> {
     const { kind, units, forMs, requestedMicro, isElastic } = plan
-    const unitHours = (units * (forMs + END_MS)) / HOUR_MS
+    const unitHours = (units * (forMs + BILLED_SHUTDOWN_MS)) / HOUR_MS
     const id = randomUUID()
-    const priceMicro = await this.#change((expenses) => {
-      const left = this.#left(expenses)
-      const requested = requestedMicro ?? Math.floor(left / 2)
-      if (requested > left) throw this.#tooMuch(requested, left)
-      const price = Math.max(LEAST_PRICE_MICRO, Math.floor(requested / unitHours))
+    const priceMicro = await this.#updateExpenses((expenses) => {
+      const remaining = this.#remainingMicro(expenses)
+      const requested = requestedMicro ?? Math.floor(remaining / 2)
+      if (requested > remaining) throw this.#overBudgetError(requested, remaining)
+      const price = Math.max(MIN_PRICE_MICRO, Math.floor(requested / unitHours))
       const startedAt = Date.now()
-      const made = { id, kind, name: '', startedAt, endsAt: startedAt + forMs, mostMicro: Math.ceil(price * unitHours) }
-      return { expenses: [...expenses, { ...made, isElastic, currency: this.currency }], result: price }
+      const expense = {
+        id,
+        kind,
+        name: '',
+        startedAt,
+        endsAt: startedAt + forMs,
+        mostMicro: Math.ceil(price * unitHours)
+      }
+      return { expenses: [...expenses, { ...expense, isElastic, currency: this.currency }], result: price }
     })
     try {
       const started = await start({ priceMicro, perHourMicro: priceMicro * units })
-      await this.#change((expenses) => ({
+      await this.#updateExpenses((expenses) => ({
         expenses: expenses.map((one) => (one.id === id ? { ...one, name: started.name } : one)),
         result: undefined
       }))
       return started
     } catch (error) {
-      await this.#change((expenses) => ({ expenses: expenses.filter((one) => one.id !== id), result: undefined }))
+      await this.#updateExpenses((expenses) => ({
+        expenses: expenses.filter((one) => one.id !== id),
+        result: undefined
+      }))
       throw error
     }
   }
 
-  #left(expenses: readonly Expense[]): number {
+  #remainingMicro(expenses: readonly Expense[]): number {
     const counted = expenses.filter(({ currency }) => currency === this.currency)
     return Math.max(
       0,
@@ -111,7 +121,7 @@ export class Spending {
     )
   }
 
-  #tooMuch(requestedMicro: number, leftMicro: number): CliError {
+  #overBudgetError(requestedMicro: number, leftMicro: number): CliError {
     const message = `${formatAmount(requestedMicro, this.currency)} exceed the ${priceText(leftMicro, this.currency)} left of the agents' 24-hour budget of ${priceText(this.limitMicro, this.currency)}`
     const hint =
       'request less, stop what is no longer needed, or ask the user to start `swarm mcp` with a higher --max-cost'
@@ -119,13 +129,13 @@ export class Spending {
   }
 
   /** Refreshes and modifies the expenses under a file lock that all MCP servers share. */
-  async #change<T>(decide: (expenses: Expense[]) => { expenses: Expense[]; result: T }): Promise<T> {
+  async #updateExpenses<T>(update: (expenses: Expense[]) => { expenses: Expense[]; result: T }): Promise<T> {
     return await withFileLock(
       `${this.#file}.lock`,
       async () => {
-        const before = readLists<{ expenses: Expense[] }>(this.#file, { expenses: [] })
-        const known = await Promise.all(before.expenses.map(async (one) => await this.#updated(one)))
-        const { expenses, result } = decide(known.filter(isRecent))
+        const stored = readLists<{ expenses: Expense[] }>(this.#file, { expenses: [] })
+        const refreshed = await Promise.all(stored.expenses.map(async (one) => await this.#refreshed(one)))
+        const { expenses, result } = update(refreshed.filter(isRecent))
         saveLists(this.#file, { expenses })
         return result
       },
@@ -133,7 +143,7 @@ export class Spending {
     )
   }
 
-  async #updated(expense: Expense): Promise<Expense> {
+  async #refreshed(expense: Expense): Promise<Expense> {
     if (expense.paidMicro !== undefined || expense.name === '') return expense
     const { micro, isOver, delayMs } = await this.#costOf(expense)
     return isOver

@@ -15,7 +15,7 @@ export const labelOf: LabelOf = (key) =>
   ownValue(LABELS, key) ?? (Object.hasOwn(JOB_FIELDS, key) ? key : flagLabel(key).replace('--', ''))
 
 /** `--max-time` → `minutes` */
-export function inToolWords(text: string): string {
+export function flagsToToolArguments(text: string): string {
   return text.replaceAll(/--([a-z]+(?:-[a-z]+)*)/g, (_, flag: string) =>
     labelOf(flag.replaceAll(/-([a-z])/g, (_dash, letter: string) => letter.toUpperCase()))
   )

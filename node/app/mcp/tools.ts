@@ -1,8 +1,8 @@
-/** The tools that `swarm mcp` offers to agents. Each answers with a few lines of text that say what to call next. */
+/** The tools that `swarm mcp` offers to agents. Each returns a few lines of text that say which tool to call next. */
 import type { McpServer } from '@modelcontextprotocol/server'
 import * as z from 'zod'
 import type { JobView } from '../../jobs/job.ts'
-import { answer, type ApiClient } from '../http/client.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
 import { describeFailure, UsageError } from '../command/errors.ts'
 import { spentText } from '../format/cost.ts'
 import { coresAndMemory, units } from '../format/gpus.ts'
@@ -14,35 +14,40 @@ import { fileListText, fileText } from './files.ts'
 import { jobLine, jobText, logText } from './job-text.ts'
 import { MachineShape, run, RunShape, viewOf } from './jobs.ts'
 import { nameText, quoted } from './program-output.ts'
-import { inToolWords, labelOf } from './tool-words.ts'
+import { flagsToToolArguments, labelOf } from './tool-words.ts'
 import { serve, serviceLine, ServeShape, servicesOf, serviceText } from './services.ts'
-import { lookUntil, type Session } from './session.ts'
+import { pollUntil, type Session } from './session.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import { hasProtoKey, PROTO_KEY_PROBLEM } from '../../core/text/schema-fields.ts'
 import { whileReachable } from '../connection/unreachable.ts'
-import { CANCELED_UNHEARD } from '../../core/text/unreachable.ts'
+import { CANCELED_WHILE_UNREACHABLE } from '../../core/text/unreachable.ts'
 
 /** Clients time out after a minute, and some show no progress until then. */
 const MAX_WAIT_SECONDS = 50
 /** The interval between progress notifications. */
-const TELL_MS = 3000
+const PROGRESS_INTERVAL_MS = 3000
 const MAX_LISTED = 200
 
 const Id = z.string().min(1).describe('ID of a job (j-…), or name of a service')
 
 /** Sends a progress notification to the client. */
-type Tell = (text: string) => void
+type ReportProgress = (text: string) => void
 
 interface Tool<Shape extends z.ZodObject> {
   description: string
   shape: Shape
   isReadOnly: boolean
-  call: (session: Session, asked: z.output<Shape>, signal: AbortSignal, tell: Tell) => Promise<string>
+  call: (
+    session: Session,
+    args: z.output<Shape>,
+    signal: AbortSignal,
+    reportProgress: ReportProgress
+  ) => Promise<string>
 }
 
-function tool<Shape extends z.ZodObject>(made: Tool<Shape>): Tool<Shape> {
-  return made
+function tool<Shape extends z.ZodObject>(definition: Tool<Shape>): Tool<Shape> {
+  return definition
 }
 
 const TOOLS = {
@@ -53,16 +58,16 @@ const TOOLS = {
     isReadOnly: true,
     async call({ client: connect, spending }) {
       const client = await connect()
-      const { network, connectedPeers } = await answer(client.status.$get())
-      const active = await answer(client.jobs.$get({ query: { state: 'active', limit: String(MAX_LISTED) } }))
-      const latest = await answer(client.jobs.$get({ query: { limit: '5' } }))
+      const { network, connectedPeers } = await responseJson(client.status.$get())
+      const active = await responseJson(client.jobs.$get({ query: { state: 'active', limit: String(MAX_LISTED) } }))
+      const latest = await responseJson(client.jobs.$get({ query: { limit: '5' } }))
       const ended = latest.jobs.filter(({ phase }) => phase === 'ended')
       const { services } = await servicesOf(client)
-      const left = await spending.leftMicro()
+      const remainingMicro = await spending.leftMicro()
       const running = [...services.map(serviceLine), ...active.jobs.map(jobLine)]
       return [
         `connected to ${count(connectedPeers, 'machine')} in the network ${nameText(network)}`,
-        `agents may still spend ${priceText(left, spending.currency)} of ${formatAmount(spending.limitMicro, spending.currency)} in 24 hours; free machines can always be used`,
+        `agents may still spend ${priceText(remainingMicro, spending.currency)} of ${formatAmount(spending.limitMicro, spending.currency)} in 24 hours; free machines can always be used`,
         ...(running.length === 0 ? ['nothing is running'] : running),
         ...ended.map(jobLine),
         'next: providers shows the available machines, and run starts a program'
@@ -75,11 +80,11 @@ const TOOLS = {
     isReadOnly: true,
     async call({ client: connect }, { gpus, cpus = 0.1, memory }) {
       const flags = { cpus, gpus, memory }
-      const read = readNeeds(flags, labelOf)
-      const needs = { ...read, termMs: 1, ...(read.gpus === undefined ? { acceptClaimed: true } : {}) }
+      const parsedNeeds = readNeeds(flags, labelOf)
+      const needs = { ...parsedNeeds, termMs: 1, ...(parsedNeeds.gpus === undefined ? { acceptClaimed: true } : {}) }
       const client = await connect()
-      const { connectedPeers } = await answer(client.status.$get())
-      const found = await answer(client.providers.search.$post({ json: { needs, limit: MAX_LISTED } }))
+      const { connectedPeers } = await responseJson(client.status.$get())
+      const found = await responseJson(client.providers.search.$post({ json: { needs, limit: MAX_LISTED } }))
       const lines = withoutPoolProviders(found.providers).map((listing) => {
         const { advert, friend, pool } = listing
         const { free, all } = unitCounts(listing)
@@ -98,7 +103,7 @@ const TOOLS = {
       return [
         searchLine(found, connectedPeers),
         ...quoted('self-reported by the providers', lines),
-        ...quoted('why others do not match', refusalLines({ refusals: found.unfit }, '').map(inToolWords))
+        ...quoted('why others do not match', refusalLines({ refusals: found.unfit }, '').map(flagsToToolArguments))
       ].join('\n')
     }
   }),
@@ -117,25 +122,27 @@ const TOOLS = {
       seconds: z.number().min(0).default(30).describe(`timeout in seconds, up to ${MAX_WAIT_SECONDS}`)
     }),
     isReadOnly: true,
-    async call({ client: connect }, { id, seconds }, signal, tell) {
+    async call({ client: connect }, { id, seconds }, signal, reportProgress) {
       const client = await connect()
-      const forMs = Math.min(seconds, MAX_WAIT_SECONDS) * 1000
-      const service = await serviceNamed(client, id)
+      const timeoutMs = Math.min(seconds, MAX_WAIT_SECONDS) * 1000
+      const service = await findServiceName(client, id)
       if (service !== undefined) {
-        await lookUntil(forMs, signal, async () => {
+        await pollUntil(timeoutMs, signal, async () => {
           const view = (await servicesOf(client)).services.find(({ name }) => name === service)
-          if (view !== undefined) tell(serviceLine(view))
+          if (view !== undefined) reportProgress(serviceLine(view))
           return view === undefined || ['ready', 'failed', 'resting'].includes(view.state)
         })
         return await serviceText(client, service)
       }
-      const job = await jobNamed(client, id)
+      const job = await findJobId(client, id)
       const hasEnded = async (): Promise<boolean> => {
         const view = await viewOf(client, job)
-        tell(jobLine(view))
+        reportProgress(jobLine(view))
         return view.phase === 'ended'
       }
-      await whileReachable(client, [job], (over) => lookUntil(forMs, AbortSignal.any([signal, over]), hasEnded))
+      await whileReachable(client, [job], (reachabilitySignal) =>
+        pollUntil(timeoutMs, AbortSignal.any([signal, reachabilitySignal]), hasEnded)
+      )
       return await jobText(client, job, 20)
     }
   }),
@@ -149,9 +156,9 @@ const TOOLS = {
     isReadOnly: true,
     async call({ client: connect }, { id, lines, before }) {
       const client = await connect()
-      const service = await serviceNamed(client, id)
+      const service = await findServiceName(client, id)
       const view =
-        service === undefined ? await viewOf(client, await jobNamed(client, id)) : await newestJob(client, service)
+        service === undefined ? await viewOf(client, await findJobId(client, id)) : await newestJob(client, service)
       if (view === undefined) return `${id} has no log yet; next: wait for ${id}`
       return await logText(client, view, lines, before)
     }
@@ -166,7 +173,7 @@ const TOOLS = {
     isReadOnly: true,
     async call({ client: connect }, { id, file, offset }) {
       const client = await connect()
-      const job = await jobNamed(client, id)
+      const job = await findJobId(client, id)
       return file === undefined ? await fileListText(client, job) : await fileText(client, job, file, offset)
     }
   }),
@@ -178,13 +185,14 @@ const TOOLS = {
       const client = await connect()
       const service = (await servicesOf(client)).services.find(({ name }) => name === id)
       if (service !== undefined) {
-        await answer(client.services[':service'].$delete({ param: { service: id } }))
+        await responseJson(client.services[':service'].$delete({ param: { service: id } }))
         return `service ${id} is stopped${service.cost === undefined ? '' : `; it has cost about ${spentText(service)}`}`
       }
-      const job = await jobNamed(client, id)
-      const { unreachableSinceAt } = await answer(client.jobs[':job'].stop.$post({ param: { job } }))
-      if (unreachableSinceAt !== undefined) return `${job} is canceled; ${inToolWords(CANCELED_UNHEARD)}`
-      await lookUntil(10_000, signal, async () => (await viewOf(client, job)).phase === 'ended')
+      const job = await findJobId(client, id)
+      const { unreachableSinceAt } = await responseJson(client.jobs[':job'].stop.$post({ param: { job } }))
+      if (unreachableSinceAt !== undefined)
+        return `${job} is canceled; ${flagsToToolArguments(CANCELED_WHILE_UNREACHABLE)}`
+      await pollUntil(10_000, signal, async () => (await viewOf(client, job)).phase === 'ended')
       return await jobText(client, job, 0)
     }
   }),
@@ -204,41 +212,43 @@ const TOOLS = {
 }
 
 export function registerTools(server: McpServer, session: Session): void {
-  for (const [name, made] of Object.entries(TOOLS)) {
-    const { description, shape, isReadOnly, call } = made as unknown as Tool<z.ZodObject>
+  for (const [name, definition] of Object.entries(TOOLS)) {
+    const { description, shape, isReadOnly, call } = definition as unknown as Tool<z.ZodObject>
     const config = { description, inputSchema: argumentsSchema(shape), annotations: { readOnlyHint: isReadOnly } }
-    server.registerTool(name, config, async (asked, { mcpReq }) => {
-      const { _meta: about, signal } = mcpReq
-      const token = about?.progressToken
+    server.registerTool(name, config, async (args, { mcpReq }) => {
+      const { _meta: meta, signal } = mcpReq
+      const token = meta?.progressToken
       let progress = 0
-      let toldAt = -TELL_MS
-      const tell: Tell = (message) => {
-        if (token === undefined || performance.now() < toldAt + TELL_MS) return
-        toldAt = performance.now()
+      let lastReportedAt = -PROGRESS_INTERVAL_MS
+      const reportProgress: ReportProgress = (message) => {
+        if (token === undefined || performance.now() < lastReportedAt + PROGRESS_INTERVAL_MS) return
+        lastReportedAt = performance.now()
         const params = { progressToken: token, progress: ++progress, message }
         void mcpReq.notify({ method: 'notifications/progress', params }).catch(() => {})
       }
       try {
-        return { content: [{ type: 'text', text: session.answers.first(await call(session, asked, signal, tell)) }] }
+        return {
+          content: [{ type: 'text', text: session.answers.first(await call(session, args, signal, reportProgress)) }]
+        }
       } catch (error) {
         const { message, hint } = describeFailure(error)
-        const text = session.answers.first(inToolWords(`${message}${hint === '' ? '' : `\nnext: ${hint}`}`))
+        const text = session.answers.first(flagsToToolArguments(`${message}${hint === '' ? '' : `\nnext: ${hint}`}`))
         return { isError: true, content: [{ type: 'text', text }] }
       }
     })
   }
 }
 
-/** Treats `null` as an absent argument, because models often send it for one that they mean to leave out. */
+/** Treats `null` as an absent argument, because models often send `null` for arguments that they mean to omit. */
 function argumentsSchema(shape: z.ZodObject): z.ZodType<z.output<z.ZodObject>> {
-  return z.preprocess((asked: object, context) => {
-    if (hasProtoKey(asked)) context.addIssue({ code: 'custom', message: PROTO_KEY_PROBLEM })
-    return Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== null))
+  return z.preprocess((args: object, context) => {
+    if (hasProtoKey(args)) context.addIssue({ code: 'custom', message: PROTO_KEY_PROBLEM })
+    return Object.fromEntries(Object.entries(args).filter(([, value]) => value !== null))
   }, shape)
 }
 
-/** @throws UsageError */
-async function jobNamed(client: ApiClient, id: string): Promise<string> {
+/** @throws UsageError if no job matches `id` */
+async function findJobId(client: ApiClient, id: string): Promise<string> {
   try {
     return await resolveJob(client, id)
   } catch (cause) {
@@ -247,11 +257,11 @@ async function jobNamed(client: ApiClient, id: string): Promise<string> {
   }
 }
 
-async function serviceNamed(client: ApiClient, id: string): Promise<string | undefined> {
+async function findServiceName(client: ApiClient, id: string): Promise<string | undefined> {
   return (await servicesOf(client)).services.find(({ name }) => name === id)?.name
 }
 
 async function newestJob(client: ApiClient, name: string): Promise<JobView | undefined> {
-  const { jobs } = await answer(client.jobs.$get({ query: { name, limit: '5' } }))
+  const { jobs } = await responseJson(client.jobs.$get({ query: { name, limit: '5' } }))
   return jobs.find(({ startedAt }) => startedAt !== undefined)
 }

@@ -1,20 +1,21 @@
 /** Which commands `--on` and SWARM_ON apply to. */
 import { UsageError } from '../command/errors.ts'
 
-const ON_HOST =
+const REMOTE_COMMANDS =
   'run|ps|logs|cancel|exec|providers|finetune|map|tune|pipeline|job (?:list|show|logs|wait|result|stop|again|replace|exec|debug)'
-/** They are about jobs too, so running them here would ignore SWARM_ON in silence. */
+/** Job-related commands that cannot run remotely. Running them locally would silently ignore SWARM_ON. */
 const UNSUPPORTED = /^(?:job|serve|dev|notebook|mcp|ssh|ssh-config)(?: |$)/
 
 /**
+ * Returns whether the command should run on the remote host.
  * @param command such as `job result`
- * @param isTyped whether the host comes from the flag
- * @throws UsageError if the command can run neither there nor here
+ * @param isFromFlag whether the host comes from `--on` rather than from SWARM_ON
+ * @throws UsageError if the command can run neither remotely nor locally
  */
-export function runsOnHost(command: string, host: string, isTyped: boolean): boolean {
-  const source = isTyped ? '--on' : 'SWARM_ON'
-  const isSupported = new RegExp(`^(?:${ON_HOST})(?: |$)`).test(command)
-  if (!isSupported && !isTyped && !UNSUPPORTED.test(command)) return false
+export function runsOnHost(command: string, host: string, isFromFlag: boolean): boolean {
+  const source = isFromFlag ? '--on' : 'SWARM_ON'
+  const isSupported = new RegExp(`^(?:${REMOTE_COMMANDS})(?: |$)`).test(command)
+  if (!isSupported && !isFromFlag && !UNSUPPORTED.test(command)) return false
   if (!/^\w[\w.@:/%+[\]-]*$/.test(host))
     throw new UsageError(`${source}: '${host}' is not a host`, 'use HOST, USER@HOST or a name from ~/.ssh/config')
   if (isSupported) return true
@@ -24,16 +25,22 @@ export function runsOnHost(command: string, host: string, isTyped: boolean): boo
   )
 }
 
-/** Advice about the node that submits. `swarm doctor --gpu` is advice for a provider's owner. */
-const ABOUT_NODE = /`(swarm (?:peers|doctor|status|(?:limit|wallet|trust)\b[^`]*))`/g
+/**
+ * Suggested commands that must run on the submitting node. Excludes `swarm doctor --gpu`, which is meant for a
+ * provider's owner.
+ */
+const NODE_COMMANDS = /`(swarm (?:peers|doctor|status|(?:limit|wallet|trust)\b[^`]*))`/g
 
-/** Where a plan means the machine that manages the job. Elsewhere, "this machine" is the one with the user's files. */
+/**
+ * Matches "this machine" where a plan means the machine that manages the job. Elsewhere, it means the one with the
+ * user's files.
+ */
 const MANAGING_MACHINE = /(?<=\b(?:without|needs|are copied to) )this machine\b|\bthis machine(?= online| is offline)/g
 
-/** Names the host in a message, and in the commands that it suggests. */
+/** Rewrites a message, and the commands that it suggests, to refer to the remote host. */
 export function withHost(message: string, host: string): string {
   return message
-    .replaceAll(new RegExp(`\\bswarm (?=(?:${ON_HOST})\\b)`, 'g'), `swarm --on ${host} `)
-    .replaceAll(ABOUT_NODE, `\`ssh ${host} $1\``)
+    .replaceAll(new RegExp(`\\bswarm (?=(?:${REMOTE_COMMANDS})\\b)`, 'g'), `swarm --on ${host} `)
+    .replaceAll(NODE_COMMANDS, `\`ssh ${host} $1\``)
     .replaceAll(MANAGING_MACHINE, host)
 }

@@ -1,4 +1,7 @@
-/** Makes a local directory match a result directory of the host. Local files are moved aside, and never deleted. */
+/**
+ * Syncs a result directory from the remote host to a local directory. Replaced local files are backed up, never
+ * deleted.
+ */
 import { randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync } from 'node:fs'
 import { mkdir, rename, rm, rmdir, stat, symlink, utimes, writeFile } from 'node:fs/promises'
@@ -10,7 +13,7 @@ import { bytesOf } from '../../files/archive/byte-names.ts'
 import { pathProblem, targetProblem } from '../../files/archive/names.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { earlierResultsOf } from '../../workloads/maps/results/result-folder.ts'
+import { backupPrefixOf } from '../../workloads/maps/results/result-folder.ts'
 import { bytes, count } from '../format/units.ts'
 import { entryAt } from './entries.ts'
 import { type Entry, transferAll } from './wire.ts'
@@ -22,14 +25,14 @@ export interface Messages {
   warn: (text: string) => void
 }
 
-/** Results that the host has moved aside, and the local directory for them. */
+/** Earlier results that the host has moved to a backup directory, and the matching local directory. */
 export interface EarlierResults {
   folder: string
   entries: ReadonlyMap<string, Entry>
 }
 
 interface DownloadOptions extends Messages {
-  /** The real path of the local directory. */
+  /** The local destination directory, with symlinks resolved. */
   top: string
   earlier: readonly EarlierResults[]
   read: (path: string) => Promise<Readable>
@@ -37,7 +40,7 @@ interface DownloadOptions extends Messages {
 
 export class Download {
   readonly #options: DownloadOptions
-  #aside: Promise<string> | undefined
+  #backupDir: Promise<string> | undefined
   #receivedBytes = 0
 
   constructor(options: DownloadOptions) {
@@ -46,24 +49,25 @@ export class Download {
 
   /** @param previous the entries of the last download into this directory, from any host */
   async run(entries: readonly Entry[], previous: readonly Entry[]): Promise<void> {
-    const { top } = this.#options
+    const { top: root } = this.#options
     const current = byPath(entries)
     for (const old of previous.toReversed()) {
       if (current.get(old.path)?.type === old.type) continue
-      if (old.type === 'folder') await rmdir(bytesOf(await placeOf(top, old))).catch(() => {})
-      else await this.#moveAside(old)
+      if (old.type === 'folder') await rmdir(bytesOf(await safeLocalPath(root, old))).catch(() => {})
+      else await this.#backUp(old)
     }
-    const before = byPath(previous)
-    const wanted: Entry[] = []
+    const previousByPath = byPath(previous)
+    const toDownload: Entry[] = []
     for (const entry of entries) {
-      const path = await placeOf(top, entry)
-      const found = await entryAt(path).catch(() => undefined)
+      const path = await safeLocalPath(root, entry)
+      const localEntry = await entryAt(path).catch(() => undefined)
       // The user's edit stays in place until the result itself changes.
-      const isPresent = found !== undefined && (isSame(entry, found) || isSame(entry, before.get(entry.path)))
+      const isPresent =
+        localEntry !== undefined && (isSame(entry, localEntry) || isSame(entry, previousByPath.get(entry.path)))
       if (entry.type === 'folder') await mkdir(bytesOf(path), { recursive: true })
-      else if (!isPresent) wanted.push(entry)
+      else if (!isPresent) toDownload.push(entry)
     }
-    if (wanted.length > 0) await this.#fetchAll(wanted)
+    if (toDownload.length > 0) await this.#fetchAll(toDownload)
   }
 
   async #fetchAll(entries: readonly Entry[]): Promise<void> {
@@ -77,8 +81,8 @@ export class Download {
   }
 
   async #fetch(entry: Entry): Promise<void> {
-    const to = await placeOf(this.#options.top, entry)
-    const partial = bytesOf(join(dirname(to), `.partial-${randomUUID()}`))
+    const destination = await safeLocalPath(this.#options.top, entry)
+    const partial = bytesOf(join(dirname(destination), `.partial-${randomUUID()}`))
     try {
       if (entry.type === 'link') await symlink(bytesOf(entry.target), partial)
       if (entry.type === 'file') {
@@ -88,36 +92,38 @@ export class Download {
         if ((await stat(partial)).size !== entry.sizeBytes) throw new Error(`${entry.path} arrived incomplete`)
         await utimes(partial, new Date(), new Date(entry.mtimeMs))
       }
-      await this.#moveAside(entry)
-      await rename(partial, bytesOf(to))
+      await this.#backUp(entry)
+      await rename(partial, bytesOf(destination))
     } finally {
       await rm(partial, { force: true })
     }
   }
 
-  async #moveAside(entry: Entry): Promise<void> {
-    const { top, earlier } = this.#options
-    const found = await entryAt(await placeOf(top, entry)).catch(() => undefined)
-    if (found === undefined) return
-    // Repeating the host's move saves a download and a second copy.
-    const moved = earlier.find(
-      ({ folder, entries }) => isSame(found, entries.get(entry.path)) && !existsSync(bytesOf(join(folder, entry.path)))
+  async #backUp(entry: Entry): Promise<void> {
+    const { top: root, earlier } = this.#options
+    const localEntry = await entryAt(await safeLocalPath(root, entry)).catch(() => undefined)
+    if (localEntry === undefined) return
+    // If the host moved this same file to a backup directory, mirror that move. This saves a download and a second
+    // copy.
+    const hostBackup = earlier.find(
+      ({ folder, entries }) =>
+        isSame(localEntry, entries.get(entry.path)) && !existsSync(bytesOf(join(folder, entry.path)))
     )
-    const to = join(moved?.folder ?? (await (this.#aside ??= this.#makeAside())), entry.path)
-    await mkdir(bytesOf(dirname(to)), { recursive: true })
-    await rename(bytesOf(found.path), bytesOf(to))
+    const destination = join(hostBackup?.folder ?? (await (this.#backupDir ??= this.#createBackupDir())), entry.path)
+    await mkdir(bytesOf(dirname(destination)), { recursive: true })
+    await rename(bytesOf(localEntry.path), bytesOf(destination))
   }
 
-  /** Numbered by the time, since the host counts its own from 1. */
-  async #makeAside(): Promise<string> {
-    const { top, warn } = this.#options
-    const prefix = earlierResultsOf(top)
+  /** Uses a timestamp as the suffix, because the host numbers its own backup directories from 1. */
+  async #createBackupDir(): Promise<string> {
+    const { top: root, warn } = this.#options
+    const prefix = backupPrefixOf(root)
     let number = Date.now()
     while (existsSync(`${prefix}-${number}`)) number++
     const folder = `${prefix}-${number}`
     await mkdir(folder)
     await writeFile(join(folder, '.gitignore'), RESULT_MARK)
-    warn(`earlier or edited results in ${top} were moved to ${folder}`)
+    warn(`earlier or edited results in ${root} were moved to ${folder}`)
     return folder
   }
 }
@@ -126,12 +132,12 @@ export function byPath(entries: readonly Entry[]): Map<string, Entry> {
   return new Map(entries.map((entry) => [entry.path, entry]))
 }
 
-async function placeOf(top: string, entry: Entry): Promise<string> {
-  const path = join(top, entry.path)
+async function safeLocalPath(root: string, entry: Entry): Promise<string> {
+  const path = join(root, entry.path)
   const problem =
     pathProblem(entry.path) ?? (entry.type === 'link' ? targetProblem(entry.path, entry.target) : undefined)
-  if (problem === undefined && isWithin(await realPathOf(dirname(path)), top)) return path
-  throw new Error(`${entry.path} cannot be written: ${problem ?? `a link leads out of ${top}`}`)
+  if (problem === undefined && isWithin(await realPathOf(dirname(path)), root)) return path
+  throw new Error(`${entry.path} cannot be written: ${problem ?? `a link leads out of ${root}`}`)
 }
 
 function isSame(one: Entry, other: Entry | undefined): boolean {

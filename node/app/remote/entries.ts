@@ -12,7 +12,7 @@ export async function entryAt(path: string, followsLink = false): Promise<Entry>
   return { type: 'file', path, sizeBytes: info.size, mode: info.mode & 0o777, mtimeMs: Math.round(info.mtimeMs) }
 }
 
-/** Each N for which `FOLDER.earlier-N` exists. */
+/** Returns each N for which the backup directory `FOLDER.earlier-N` exists. */
 export async function earlierNumbers(folder: string): Promise<number[]> {
   const prefix = `${basename(folder)}.earlier-`
   const names = existsSync(dirname(folder)) ? await readdir(dirname(folder)) : []

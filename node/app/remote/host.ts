@@ -1,4 +1,4 @@
-/** `swarm remote-host`, which ssh starts for `--on`: passes requests to this machine's node, and moves files. */
+/** `swarm remote-host`, which ssh starts for `--on`. Proxies requests to this machine's node, and transfers files. */
 import { once } from 'node:events'
 import { createReadStream } from 'node:fs'
 import { performServerHandshake, type ServerHttp2Stream } from 'node:http2'
@@ -26,7 +26,7 @@ import {
   WINDOW_BYTES
 } from './wire.ts'
 
-interface Exchange {
+interface RequestContext {
   socket: string
   store: SnapshotStore
   stream: ServerHttp2Stream
@@ -35,23 +35,23 @@ interface Exchange {
 }
 
 export async function serveRemote(invocation: Invocation<object>): Promise<void> {
-  const place = await findNode(invocation.flags, invocation.env)
-  const { socket } = place
+  const nodeLocation = await findNode(invocation.flags, invocation.env)
+  const { socket } = nodeLocation
   const { err } = invocation.output
   const output = { ...invocation.output, err: { ...err, line: (text = '') => err.line(`on the host: ${text.trim()}`) } }
-  const client = await ensureNode(place, { ...invocation, output })
-  await waitForProviders(client, place, output.err)
+  const client = await ensureNode(nodeLocation, { ...invocation, output })
+  await waitForProviders(client, nodeLocation, output.err)
   const status = await client.status.$get()
   await status.arrayBuffer()
   const [version = ''] = (status.headers.get(VERSION_HEADER) ?? '0.1.0').split(' ')
-  // A node uploads nothing from inside its data directory.
-  const root = `${place.dataDir}-remote`
+  // Snapshots live outside the data directory, because a node refuses to upload files from inside it.
+  const root = `${nodeLocation.dataDir}-remote`
   const store = new SnapshotStore(root)
   await store.open()
   process.stdout.write(`${GREETING}${JSON.stringify({ version, root } satisfies Greeting)}\n`)
-  // The other side reads the greeting as text, so it speaks first.
+  // The client reads the greeting as text, so wait for its first bytes before sending any HTTP/2 frames.
   await once(process.stdin, 'readable')
-  // A closed pipe ends other commands at once, but this one must still settle its claim.
+  // Other commands exit at once on a closed pipe, but this one must still record or release its snapshot claim.
   process.stdout.removeAllListeners('error').on('error', () => {})
   const connection = Duplex.from({ readable: process.stdin, writable: process.stdout })
   const session = performServerHandshake(connection, SESSION_OPTIONS)
@@ -74,8 +74,8 @@ export async function serveRemote(invocation: Invocation<object>): Promise<void>
   await store.close()
 }
 
-async function handle(exchange: Exchange): Promise<void> {
-  const { socket, store, stream, method, url } = exchange
+async function handle(context: RequestContext): Promise<void> {
+  const { socket, store, stream, method, url } = context
   const argument: unknown = JSON.parse(url.searchParams.get('json') ?? 'null')
   switch (`${method} ${url.pathname}`) {
     case 'POST /snapshots':
@@ -100,18 +100,19 @@ async function handle(exchange: Exchange): Promise<void> {
       return await pipeline(stream, node, stream)
     }
     default:
-      return await askNode(exchange)
+      return await forwardToNode(context)
   }
 }
 
-export async function askNode({ socket, store, stream, method, url }: Exchange): Promise<void> {
-  const left = new AbortController()
-  stream.once('close', () => left.abort())
+export async function forwardToNode({ socket, store, stream, method, url }: RequestContext): Promise<void> {
+  const disconnected = new AbortController()
+  stream.once('close', () => disconnected.abort())
   const body = await bodyOf(stream)
   const isSubmission = SUBMISSION.test(`${method} ${url.pathname}`)
   const content = body === '' ? {} : { body, headers: { 'content-type': 'application/json' } }
-  // The node drops a job whose caller has left, but starts a workload anyway, whose name the claim needs.
-  const signal = isSubmission && url.pathname !== '/v1/jobs' ? null : left.signal
+  // The node drops a job if the client disconnects, but starts a workload regardless. Workload submissions are
+  // therefore not aborted: the snapshot claim needs the name from the response.
+  const signal = isSubmission && url.pathname !== '/v1/jobs' ? null : disconnected.signal
   const send = async (): Promise<{ response: NodeResponse; read?: string; owner: string | undefined }> => {
     const response = await nodeRequest(socket, url.href, { method, signal, ...content })
     if (!isSubmission || !response.ok) return { response, owner: undefined }

@@ -1,75 +1,91 @@
-/** This machine's `only` and `strict` settings and dataset rules, of which the host's node knows nothing. */
+/**
+ * Applies this machine's `only` and `strict` settings and dataset restrictions, which the remote host's node cannot
+ * see.
+ */
 import { isWithin, stricterOf } from '../../core/text/only.ts'
 import { isNodeFolder } from '../../files/archive/node-folder.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { ensureNode } from '../connection/background.ts'
-import type { NodePlace } from '../connection/connect.ts'
-import { answer, type ApiClient } from '../http/client.ts'
-import { type Job, notSent } from './upload.ts'
+import type { NodeLocation } from '../connection/connect.ts'
+import { responseJson, type ApiClient } from '../http/client.ts'
+import { type Job, unsupportedWithOnError } from './upload.ts'
 
 const PATHS_PER_REQUEST = 1000
 
 export class LocalRules {
-  readonly #place: NodePlace
+  readonly #nodeLocation: NodeLocation
   readonly #invocation: Invocation<object>
 
-  constructor(place: NodePlace, invocation: Invocation<object>) {
-    this.#place = place
+  constructor(nodeLocation: NodeLocation, invocation: Invocation<object>) {
+    this.#nodeLocation = nodeLocation
     this.#invocation = invocation
   }
 
   get strict(): boolean {
-    return this.#place.config.strict
+    return this.#nodeLocation.config.strict
   }
 
-  /** Empty if the user has not chosen. */
+  /** The `only` setting, which restricts the providers that may run jobs. Empty if the user has not set it. */
   async only(): Promise<string> {
     const node = await this.#node()
-    const running = node && (await answer(node.privacy.$get())).only
-    return strictest(this.#place.config.only, running, "this machine's running node")
+    const runningNodeRule = node && (await responseJson(node.privacy.$get())).only
+    return strictest(this.#nodeLocation.config.only, runningNodeRule, "this machine's running node")
   }
 
   async saveOnly(only: string): Promise<object> {
-    const node = await ensureNode(this.#place, this.#invocation)
-    return await answer(node.privacy.$put({ json: { only } }))
+    const node = await ensureNode(this.#nodeLocation, this.#invocation)
+    return await responseJson(node.privacy.$put({ json: { only } }))
   }
 
-  /** @throws UsageError for a name of this machine's datasets, and the node's error for a restricted file */
+  /**
+   * @throws UsageError if a job uses one of this machine's named datasets, or the node's error if a file is restricted
+   */
   async checkDatasets(jobs: readonly Job[], files: readonly string[]): Promise<void> {
     const node = await this.#node()
     if (node === undefined) return
-    const { sets } = await answer(node.data.$get())
+    const { sets } = await responseJson(node.data.$get())
     for (const { name, path } of jobs.flatMap(({ data = [] }) => data)) {
-      const own = path === undefined ? sets.find((set) => set.name === name) : undefined
-      if (own === undefined) continue
+      const localDataset = path === undefined ? sets.find((set) => set.name === name) : undefined
+      if (localDataset === undefined) continue
       const hint =
-        own.only === undefined
-          ? `upload it with --data ${name}=${own.path}`
+        localDataset.only === undefined
+          ? `upload it with --data ${name}=${localDataset.path}`
           : 'its rule would be lost; run without --on'
-      throw notSent(`this machine's named dataset ${name}`, hint)
+      throw unsupportedWithOnError(`this machine's named dataset ${name}`, hint)
     }
     if (sets.every(({ only }) => only === undefined)) return
-    for (let at = 0; at < files.length; at += PATHS_PER_REQUEST) {
-      const [path = '', ...morePaths] = files.slice(at, at + PATHS_PER_REQUEST)
-      await answer(node.data.admit.$post({ json: { path, morePaths } }))
+    for (let offset = 0; offset < files.length; offset += PATHS_PER_REQUEST) {
+      const [path = '', ...morePaths] = files.slice(offset, offset + PATHS_PER_REQUEST)
+      await responseJson(node.data.admit.$post({ json: { path, morePaths } }))
     }
   }
 
-  /** A machine that never had a node has no datasets, and needs no node now. */
+  /** Starts the local node if needed. Returns undefined on a machine that never had a node, and so has no datasets. */
   async #node(): Promise<ApiClient | undefined> {
-    return (await isNodeFolder(this.#place.dataDir)) ? await ensureNode(this.#place, this.#invocation) : undefined
+    return (await isNodeFolder(this.#nodeLocation.dataDir))
+      ? await ensureNode(this.#nodeLocation, this.#invocation)
+      : undefined
   }
 }
 
-/** A job's `only` replaces the host's setting, also a later one, so it is sent only if that setting is too wide. */
-export function onlyToSend(own: string, ofHost: string, host: string): string | undefined {
-  return isWithin(ofHost, own) ? undefined : strictest(own, ofHost, host)
+/**
+ * A job's `only` overrides the host's setting, even if that changes later. So it is sent only if the host's setting is
+ * less strict than the local one.
+ */
+export function onlyToSend(localRule: string, hostRule: string, host: string): string | undefined {
+  return isWithin(hostRule, localRule) ? undefined : strictest(localRule, hostRule, host)
 }
 
-/** @throws UsageError if neither rule includes the other */
-function strictest(own: string | undefined, other: string | undefined, whose: string): string {
-  const only = own && other ? stricterOf(own, other) : own || other || ''
+/**
+ * Returns the stricter of two `only` rules.
+ * @throws UsageError if neither rule includes the other
+ */
+function strictest(localRule: string | undefined, otherRule: string | undefined, otherOwner: string): string {
+  const only = localRule && otherRule ? stricterOf(localRule, otherRule) : localRule || otherRule || ''
   if (only !== undefined) return only
-  throw new UsageError(`your setting 'only ${own}' conflicts with 'only ${other}' of ${whose}`, 'choose with --only')
+  throw new UsageError(
+    `your setting 'only ${localRule}' conflicts with 'only ${otherRule}' of ${otherOwner}`,
+    'choose with --only'
+  )
 }

@@ -1,4 +1,4 @@
-/** `swarm --on HOST`: the command runs here as always, but its API socket leads to the host's node. */
+/** `swarm --on HOST`: the command runs locally as usual, but its API socket is proxied to the host's node. */
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { mkdtemp } from 'node:fs/promises'
@@ -18,9 +18,9 @@ import { HostProxy } from './proxy.ts'
 import { Results } from './results.ts'
 import { SshLink } from './ssh-link.ts'
 
-/** After this, the host finishes its cleanup alone. */
-const CLEANUP_MS = 1000
-const STATUS_MS = 3000
+/** How long to wait for snapshot cleanup. After that, the host finishes it in the background. */
+const CLEANUP_WAIT_MS = 1000
+const STATUS_TIMEOUT_MS = 3000
 
 export async function runOnHost(
   host: string,
@@ -33,7 +33,7 @@ export async function runOnHost(
   const rules = new LocalRules(await findNode(flags, env), { ...invocation, env: { ...env } })
   using link = await SshLink.open(host)
   const note = (text: string): void => {
-    // A terminal shows the current step in this line.
+    // On a terminal, clear the progress line first.
     if (flags.quiet !== true) err.line(err.isTerminal ? `\r\u001b[K${text}` : text)
   }
   const results = new Results(link, join(stateDir(), 'remote'), { note, warn: (text) => warn(err, plain(text)) })
@@ -52,16 +52,16 @@ export async function runOnHost(
   } catch (cause) {
     const hint = proxy.followCommand === undefined ? 'see what runs: swarm ps' : `follow it: ${proxy.followCommand}`
     if (await hasNodeStopped(link)) {
-      const next = withHost(`any command with --on starts it again; ${hint}`, host)
-      throw internalError('ERR_NODE_UNREACHABLE', `the node on ${host} has stopped`, next, { cause })
+      const restartHint = withHost(`any command with --on starts it again; ${hint}`, host)
+      throw internalError('ERR_NODE_UNREACHABLE', `the node on ${host} has stopped`, restartHint, { cause })
     }
     if (!link.isBroken) throw proxy.downloadFailure ?? cause
     const problem = `the connection to ${host} was lost; what was submitted continues there`
     throw internalError('ERR_HOST_LOST', problem, withHost(hint, host), { cause })
   } finally {
     server.close().closeAllConnections()
-    // The next command repeats a cleanup that fails.
-    await Promise.race([link.call('DELETE', '/snapshots').catch(() => {}), delay(CLEANUP_MS, 0, { ref: false })])
+    // If the cleanup fails, the next command retries it.
+    await Promise.race([link.call('DELETE', '/snapshots').catch(() => {}), delay(CLEANUP_WAIT_MS, 0, { ref: false })])
   }
 }
 
@@ -70,5 +70,5 @@ async function hasNodeStopped(link: SshLink): Promise<boolean> {
     () => false,
     ({ code }: { code?: string }) => code === 'ERR_NODE_UNREACHABLE'
   )
-  return await Promise.race([hasStopped, delay(STATUS_MS, false, { ref: false })])
+  return await Promise.race([hasStopped, delay(STATUS_TIMEOUT_MS, false, { ref: false })])
 }

@@ -1,4 +1,7 @@
-/** Stands in for a node on this machine: uploads what a request names, asks the host, and downloads what the answer names. */
+/**
+ * A local proxy for the host's node: uploads the files that a request refers to, forwards the request, and downloads
+ * the results that the response refers to.
+ */
 import { createReadStream, existsSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
@@ -16,12 +19,12 @@ import type { JobContents } from '../http/exposure.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
 import type { SshLink } from './ssh-link.ts'
-import { notSent, partsOf, type Submission, Upload } from './upload.ts'
+import { unsupportedWithOnError, partsOf, type Submission, Upload } from './upload.ts'
 import { type FileEntry, SUBMISSION, transferAll, withArgument } from './wire.ts'
 
-const RESULT = /^POST \/v1\/jobs\/[^/]+\/result$/
-const WORKLOAD = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
-const FOLLOW: Readonly<Record<string, string>> = {
+const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/
+const WORKLOAD_ROUTE = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
+const FOLLOW_COMMANDS: Readonly<Record<string, string>> = {
   jobs: 'job wait',
   maps: 'map watch',
   studies: 'tune watch',
@@ -33,7 +36,7 @@ interface UploadNotes {
   uploadWarnings?: string[]
 }
 
-/** What the proxy reads of the answers about a job or workload. */
+/** The fields of a job or workload response that the proxy reads. */
 interface View extends UploadNotes {
   job?: string
   name?: string
@@ -52,9 +55,9 @@ interface ProxyOptions {
 }
 
 export class HostProxy {
-  /** The command that follows the work that was last asked about. */
+  /** The command that follows the most recently requested job or workload. Used in error hints. */
   followCommand: string | undefined
-  /** Commands tolerate a job without a result, but must not succeed if only its download failed. */
+  /** Commands tolerate a job without results, so a failed download is recorded here to make the command fail. */
   downloadFailure: CliError | undefined
   readonly #options: ProxyOptions
   #hasNotedRunning = false
@@ -86,37 +89,43 @@ export class HostProxy {
     const { link, rules } = this.#options
     const { method = 'GET', url = '' } = request
     const route = `${method} ${url.split('?')[0]}`
-    const left = new AbortController()
-    response.once('close', () => left.abort())
-    const sent = await text(request)
-    const body: unknown = sent === '' ? undefined : JSON.parse(sent)
-    // "Remember this for all jobs?" changes a setting, and those stay on this machine.
+    const disconnected = new AbortController()
+    response.once('close', () => disconnected.abort())
+    const bodyText = await text(request)
+    const body: unknown = bodyText === '' ? undefined : JSON.parse(bodyText)
+    // The "Remember this for all jobs?" prompt changes a setting, and settings are stored locally.
     if (route === 'PUT /v1/privacy')
       return void response.end(JSON.stringify(await rules.saveOnly((body as { only: string }).only)))
-    const upload = SUBMISSION.test(route) ? await this.#upload(body as Submission, left.signal) : undefined
-    const answer = await link.send(method, url, JSON.stringify(await this.#forHost(route, body)), left.signal)
-    const headers = Object.fromEntries(Object.entries(answer.headers).filter(([name]) => name !== ':status'))
-    if (answer.headers['content-type']?.startsWith('application/json') !== true) {
-      response.writeHead(answer.status, headers).flushHeaders()
-      return await pipeline(answer.body, response)
+    const upload = SUBMISSION.test(route) ? await this.#upload(body as Submission, disconnected.signal) : undefined
+    const hostResponse = await link.send(
+      method,
+      url,
+      JSON.stringify(await this.#rewriteBodyForHost(route, body)),
+      disconnected.signal
+    )
+    const headers = Object.fromEntries(Object.entries(hostResponse.headers).filter(([name]) => name !== ':status'))
+    if (hostResponse.headers['content-type']?.startsWith('application/json') !== true) {
+      response.writeHead(hostResponse.status, headers).flushHeaders()
+      return await pipeline(hostResponse.body, response)
     }
-    const view = JSON.parse(await text(answer.body)) as View
+    const view = JSON.parse(await text(hostResponse.body)) as View
     if (upload !== undefined) {
       const notes = view.archive ?? view
       notes.leftOut = [...upload.leftOut, ...(notes.leftOut ?? [])]
       if (upload.warnings.size > 0) notes.uploadWarnings = [...upload.warnings, ...(notes.uploadWarnings ?? [])]
     }
-    await this.#collect(route, view)
+    await this.#downloadResults(route, view)
     const local = JSON.parse(this.#withLocalPaths(view)) as View
-    if (RESULT.test(route)) markDeleted(local, link.host)
-    response.writeHead(answer.status, headers).end(JSON.stringify(local))
+    if (RESULT_ROUTE.test(route)) markDeleted(local, link.host)
+    response.writeHead(hostResponse.status, headers).end(JSON.stringify(local))
   }
 
-  async #forHost(route: string, body: unknown): Promise<unknown> {
+  async #rewriteBodyForHost(route: string, body: unknown): Promise<unknown> {
     const { rules, results } = this.#options
     const { output, caBundle, jobs = [] } = (body ?? {}) as { output?: string; caBundle?: string; jobs?: JobContents[] }
-    if (caBundle !== undefined) throw notSent(`the CA bundle ${caBundle}`, 'log in to the host, and submit there')
-    // A user with a rule has chosen already.
+    if (caBundle !== undefined)
+      throw unsupportedWithOnError(`the CA bundle ${caBundle}`, 'log in to the host, and submit there')
+    // A user who has set an `only` rule needs no privacy prompt, so no jobs are checked.
     if (route === 'POST /v1/privacy/check')
       return {
         jobs: jobs.length > 0 && (await rules.only()) === '' ? await Promise.all(jobs.map(withInputsAsData)) : []
@@ -131,9 +140,9 @@ export class HostProxy {
     this.followCommand = undefined
     const jobs = partsOf(body).map(({ job }) => job)
     for (const job of jobs.filter(({ only }) => only === undefined)) {
-      const own = await rules.only()
-      if (own === '') break
-      const only = onlyToSend(own, (await link.call<{ only: string }>('GET', '/v1/privacy')).only, link.host)
+      const localRule = await rules.only()
+      if (localRule === '') break
+      const only = onlyToSend(localRule, (await link.call<{ only: string }>('GET', '/v1/privacy')).only, link.host)
       if (only !== undefined) job.only = only
     }
     if (rules.strict) for (const job of jobs) job.strict ??= true
@@ -150,16 +159,16 @@ export class HostProxy {
   }
 
   /** Downloads the results of a job, or of a workload that has ended. */
-  async #collect(route: string, { job, name, state, output }: View): Promise<void> {
+  async #downloadResults(route: string, { job, name, state, output }: View): Promise<void> {
     const [, , kind = ''] = route.split('/')
-    if (FOLLOW[kind] === undefined || output === undefined) return
-    this.followCommand = `swarm ${FOLLOW[kind]} ${plain(job ?? name ?? '')}`
-    if (state === 'running' && WORKLOAD.test(route) && !this.#hasNotedRunning) {
+    if (FOLLOW_COMMANDS[kind] === undefined || output === undefined) return
+    this.followCommand = `swarm ${FOLLOW_COMMANDS[kind]} ${plain(job ?? name ?? '')}`
+    if (state === 'running' && WORKLOAD_ROUTE.test(route) && !this.#hasNotedRunning) {
       this.#hasNotedRunning = true
       const { note, link } = this.#options
       note(`the results are still on ${link.host}; \`show\` and \`watch\` download them once the work has ended`)
     }
-    if (kind === 'jobs' ? !RESULT.test(route) : state === 'running') return
+    if (kind === 'jobs' ? !RESULT_ROUTE.test(route) : state === 'running') return
     await this.#options.results.download(output).catch((cause: Error) => {
       const problem = `the results could not be downloaded from ${this.#options.link.host}: ${plain(cause.message)}`
       const hint = `they are still there; try again: ${this.followCommand}`
@@ -182,19 +191,22 @@ export class HostProxy {
   }
 }
 
-/** Makes a downloaded result incomplete if its files exist on neither machine. */
+/** Marks a downloaded result as incomplete if its files exist on neither machine. */
 function markDeleted({ job, upload, providers = [] }: View, host: string): void {
-  // The files of such a result are in a bucket.
+  // The result was uploaded to a bucket, so no local files are expected.
   if (upload !== undefined) return
-  const again = `swarm --on ${host} job result ${job} --output DIR`
+  const retryCommand = `swarm --on ${host} job result ${job} --output DIR`
   for (const provider of providers)
     if (provider.folder !== '' && provider.sizeBytes > 0 && !existsSync(provider.folder))
-      provider.reason ||= `its files are neither here nor on ${host}; try to unpack them again: ${again}`
+      provider.reason ||= `its files are neither here nor on ${host}; try to unpack them again: ${retryCommand}`
 }
 
-/** The host cannot tell which inputs are files, but must warn before strangers get them. */
+/**
+ * Lists a map's input files as datasets. The host cannot tell which inputs are files, but must warn before untrusted
+ * providers receive them.
+ */
 async function withInputsAsData(job: JobContents): Promise<JobContents> {
-  // The submission reports inputs that are wrong.
+  // Invalid inputs are reported later, on submission.
   const files = inputFiles(await findSources(job.inputs, { from: job.from }).catch(() => []))
   return { ...job, inputs: [], data: [...job.data, ...files.map(({ name, path }) => ({ name, path }))] }
 }

@@ -1,4 +1,4 @@
-/** Where the host keeps results, and their download into the directory that the user asked for. */
+/** Maps result directories between the remote host and this machine, and downloads them. */
 import { hash, randomUUID } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, realpath } from 'node:fs/promises'
@@ -16,71 +16,81 @@ type Link = Pick<SshLink, 'root' | 'call' | 'read'>
 
 export class Results {
   readonly #link: Link
-  readonly #records: string
+  readonly #stateDir: string
   readonly #messages: Messages
 
-  /** @param records a directory for what was asked for and downloaded */
-  constructor(link: Link, records: string, messages: Messages) {
+  /** @param stateDir stores the requested output paths, and the lists of downloaded files */
+  constructor(link: Link, stateDir: string, messages: Messages) {
     this.#link = link
-    this.#records = records
+    this.#stateDir = stateDir
     this.#messages = messages
   }
 
-  /** The same for each re-run, since maps and pipelines resume in their directory. */
+  /**
+   * Returns the host's directory for `output`. It is stable across re-runs, since maps and pipelines resume from it.
+   */
   async hostFolder(output: string): Promise<string> {
-    // A laptop's hostname can change with its network.
+    // Use a random ID, because a laptop's hostname can change with its network.
     if (this.#load(MACHINE_ID) === undefined) await this.#save(MACHINE_ID, randomUUID())
     const id = idOf(`${this.#load<string>(MACHINE_ID)} ${output}`)
     await this.#save(id, output)
     return join(this.#link.root, 'results', id, output)
   }
 
-  /** The host cannot choose where this machine writes: what was not asked for here goes to `swarm-results`. */
-  localFolder(onHost: string): string {
-    const [, id = 'none', path = ''] = /\/results\/([0-9a-f]{32})(\/.*)/s.exec(resolve(onHost)) ?? []
-    const asked = this.#load<string>(id)
-    // Jobs of the same second get numbered directories.
-    const isAsked = asked !== undefined && (isWithin(path, asked) || path.replace(/-\d+$/, '') === asked)
-    return isAsked ? path : resolve('swarm-results', `${basename(resolve(onHost))}-${idOf(onHost).slice(0, 6)}`)
+  /**
+   * The host must not choose where this machine writes, so a path that was not requested locally maps to
+   * `swarm-results`.
+   */
+  localFolder(hostPath: string): string {
+    const [, id = 'none', path = ''] = /\/results\/([0-9a-f]{32})(\/.*)/s.exec(resolve(hostPath)) ?? []
+    const requestedPath = this.#load<string>(id)
+    // Jobs submitted in the same second get a numeric suffix on their directories.
+    const isRequested =
+      requestedPath !== undefined && (isWithin(path, requestedPath) || path.replace(/-\d+$/, '') === requestedPath)
+    return isRequested ? path : resolve('swarm-results', `${basename(resolve(hostPath))}-${idOf(hostPath).slice(0, 6)}`)
   }
 
-  /** Downloads what is new, and the earlier results that the host keeps beside the directory. */
-  async download(onHost: string): Promise<void> {
-    const folder = this.localFolder(onHost)
-    const numbers = await this.#link.call<number[]>('GET', withArgument('/earlier', onHost))
+  /** Downloads new and changed files, and the backups of earlier results that the host keeps beside the directory. */
+  async download(hostPath: string): Promise<void> {
+    const folder = this.localFolder(hostPath)
+    const numbers = await this.#link.call<number[]>('GET', withArgument('/earlier', hostPath))
     const earlier = await Promise.all(
       numbers.map(async (number) => {
         const suffix = `.earlier-${Math.trunc(number)}`
-        return { from: onHost + suffix, folder: folder + suffix, entries: byPath(await this.#list(onHost + suffix)) }
+        return {
+          from: hostPath + suffix,
+          folder: folder + suffix,
+          entries: byPath(await this.#list(hostPath + suffix))
+        }
       })
     )
-    await this.#copy(onHost, folder, await this.#list(onHost), earlier)
-    for (const one of earlier) await this.#copy(one.from, one.folder, [...one.entries.values()], [])
+    await this.#copy(hostPath, folder, await this.#list(hostPath), earlier)
+    for (const backup of earlier) await this.#copy(backup.from, backup.folder, [...backup.entries.values()], [])
   }
 
-  async #list(onHost: string): Promise<Entry[]> {
-    return await this.#link.call<Entry[]>('GET', withArgument('/entries', onHost))
+  async #list(hostPath: string): Promise<Entry[]> {
+    return await this.#link.call<Entry[]>('GET', withArgument('/entries', hostPath))
   }
 
-  async #copy(onHost: string, folder: string, entries: Entry[], earlier: EarlierResults[]): Promise<void> {
+  async #copy(hostPath: string, folder: string, entries: Entry[], earlier: EarlierResults[]): Promise<void> {
     if (entries.length === 0) return
     await keepOutOfArchives(folder, resolve('.'))
     await mkdir(folder, { recursive: true })
     const top = await realpath(folder)
-    const record = `${idOf(top)}.files`
-    const read = async (path: string) => await this.#link.read('GET', withArgument('/file', join(onHost, path)))
-    await new Download({ ...this.#messages, top, earlier, read }).run(entries, this.#load<Entry[]>(record) ?? [])
-    await this.#save(record, entries)
+    const manifestName = `${idOf(top)}.files`
+    const read = async (path: string) => await this.#link.read('GET', withArgument('/file', join(hostPath, path)))
+    await new Download({ ...this.#messages, top, earlier, read }).run(entries, this.#load<Entry[]>(manifestName) ?? [])
+    await this.#save(manifestName, entries)
   }
 
   #load<T>(name: string): T | undefined {
-    const file = join(this.#records, name)
+    const file = join(this.#stateDir, name)
     return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as T) : undefined
   }
 
   async #save(name: string, value: unknown): Promise<void> {
-    await mkdir(this.#records, { recursive: true })
-    await replaceFile(join(this.#records, name), JSON.stringify(value))
+    await mkdir(this.#stateDir, { recursive: true })
+    await replaceFile(join(this.#stateDir, name), JSON.stringify(value))
   }
 }
 

@@ -16,7 +16,7 @@ import { Readable } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { scratch } from '../../files/data/_sets.ts'
-import { askNode } from './host.ts'
+import { forwardToNode } from './host.ts'
 import { SnapshotStore } from './snapshot-store.ts'
 import { Upload } from './upload.ts'
 
@@ -94,7 +94,9 @@ test('a workload keeps its snapshot if the link breaks as the node accepts it', 
   t.teardown(() => node.close().closeAllConnections())
   const socket = join(root, 'api.sock')
   await once(node.listen(socket), 'listening')
-  await t.throwsAsync(askNode({ socket, store, stream, method: 'POST', url: new URL('http://localhost/v1/maps') }))
+  await t.throwsAsync(
+    forwardToNode({ socket, store, stream, method: 'POST', url: new URL('http://localhost/v1/maps') })
+  )
   await store.close()
   await store.sweep(async () => 'running', NEXT_WEEK)
   t.deepEqual(list(), ids)

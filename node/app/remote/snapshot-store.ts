@@ -1,4 +1,7 @@
-/** The host's snapshots: trees of hard links into a cache of files. A claim keeps a snapshot for a job or workload. */
+/**
+ * Stores uploaded snapshots on the host, as trees of hard links into a file cache. A claim protects a snapshot from
+ * garbage collection while a job or workload needs it.
+ */
 import { createHash, hash, randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { chmod, link, lutimes, mkdir, readdir, rename, rm, stat, symlink, utimes } from 'node:fs/promises'
@@ -11,13 +14,15 @@ import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { UsageError } from '../command/errors.ts'
 import type { Entry, FileEntry, Snapshots } from './wire.ts'
 
-/** How long unused files stay for a repeat, and the remains of an interrupted upload for its next try. */
-const UNUSED_MS = 3 * 86_400_000
+/** How long to keep unused files for a re-run, and an interrupted upload for a retry. */
+const UNUSED_TTL_MS = 3 * 86_400_000
 
 interface Claim {
   snapshots: string[]
   claimedAt: number
-  /** Such as `/v1/maps/NAME`. Absent until the node has accepted the submission. */
+  /**
+   * The API path of the job or workload, such as `/v1/maps/NAME`. Absent until the node has accepted the submission.
+   */
   owner?: string
 }
 
@@ -44,12 +49,12 @@ export class SnapshotStore {
     await replaceFile(file, JSON.stringify(claim))
     this.#pending = { file, claim, snapshots }
     const files = Object.values(snapshots).flatMap((entries) => entries.filter((entry) => entry.type === 'file'))
-    const distinct = new Map(files.map((entry) => [this.#cached(entry), entry]))
+    const distinct = new Map(files.map((entry) => [this.#cachePath(entry), entry]))
     return [...distinct].flatMap(([cached, entry]) => (existsSync(cached) ? [] : entry))
   }
 
   async receive(entry: FileEntry, content: Readable): Promise<void> {
-    const partial = this.#partial()
+    const partial = this.#newPartialPath()
     const digest = createHash('sha256')
     try {
       content.on('data', (chunk: Buffer) => digest.update(chunk))
@@ -58,15 +63,16 @@ export class SnapshotStore {
         throw new UsageError(`${entry.path} changed while it was uploaded`, 'run the command again')
       await chmod(partial, entry.mode | 0o400)
       await utimes(partial, new Date(), new Date(entry.mtimeMs))
-      await rename(partial, this.#cached(entry))
+      await rename(partial, this.#cachePath(entry))
     } finally {
       await rm(partial, { force: true })
     }
   }
 
   /**
-   * Builds the claimed snapshots and submits them. If `send` fails, the node may have accepted them, so the claim stays.
-   * @param send resolves with the owner, or with none if the node refused
+   * Builds the claimed snapshots and submits them. If `send` fails, the node may still have accepted them, so the claim
+   * is kept.
+   * @param send resolves with the owner, which is undefined if the node rejected the submission
    */
   async submit<T extends { owner: string | undefined }>(send: () => Promise<T>): Promise<T> {
     if (this.#pending === undefined) return await send()
@@ -79,7 +85,7 @@ export class SnapshotStore {
     return sent
   }
 
-  /** Gives up an upload that was not submitted. */
+  /** Releases the claim of an upload that was never submitted. */
   async close(): Promise<void> {
     if (this.#pending !== undefined) await rm(this.#pending.file, { force: true })
   }
@@ -88,17 +94,17 @@ export class SnapshotStore {
     for (const [id, entries] of Object.entries(snapshots)) {
       const snapshot = join(this.#root, SNAPSHOTS_FOLDER, id)
       if (existsSync(snapshot)) continue
-      const partial = this.#partial()
+      const partial = this.#newPartialPath()
       try {
-        for (const entry of entries) await this.#place(entry, join(partial, entry.path))
-        // Archives contain these times. They are set last, since adding a file changes its directory's.
+        for (const entry of entries) await this.#createEntry(entry, join(partial, entry.path))
+        // Archives include these mtimes. Set them last, since adding a file changes its directory's mtime.
         for (const { type, path, mtimeMs } of entries)
           if (type !== 'file' && mtimeMs !== undefined)
             await lutimes(bytesOf(join(partial, path)), new Date(), new Date(mtimeMs))
         await rename(partial, snapshot)
       } catch (error) {
         await rm(partial, { recursive: true, force: true })
-        // Another command may have built the same one meanwhile.
+        // Another command may have built the same snapshot concurrently.
         if (!existsSync(snapshot)) throw error
       }
     }
@@ -106,35 +112,35 @@ export class SnapshotStore {
 
   /** Removes the snapshots that no owner needs, and files that have long been unused. */
   async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now()): Promise<void> {
-    for (const [owner, claims] of Map.groupBy(this.#claims(), (claim) => claim.owner)) {
+    for (const [owner, claims] of Map.groupBy(this.#readClaims(), (claim) => claim.owner)) {
       const state = owner === undefined ? undefined : await stateOf(owner)
-      // Its jobs may still read the snapshots of an earlier submission.
+      // A running workload's jobs may still read the snapshots of an earlier submission.
       if (state === 'running') continue
       const latestAt = Math.max(...claims.map(({ claimedAt }) => claimedAt))
-      const keptFromAt = state === 'idle' ? latestAt : now - UNUSED_MS
+      const cutoffAt = state === 'idle' ? latestAt : now - UNUSED_TTL_MS
       for (const { file, claimedAt } of claims)
-        if (state === 'gone' || claimedAt < keptFromAt) await rm(file, { force: true })
+        if (state === 'gone' || claimedAt < cutoffAt) await rm(file, { force: true })
     }
     for (const id of await readdir(join(this.#root, SNAPSHOTS_FOLDER))) {
       // Another command may have claimed it a moment ago.
-      if (this.#claims().some(({ snapshots }) => snapshots.includes(id))) continue
-      // Nobody must find half of a snapshot.
-      const removed = this.#partial()
-      renameSync(join(this.#root, SNAPSHOTS_FOLDER, id), removed)
-      await rm(removed, { recursive: true })
+      if (this.#readClaims().some(({ snapshots }) => snapshots.includes(id))) continue
+      // Rename first, so that no other command sees a half-deleted snapshot.
+      const trashPath = this.#newPartialPath()
+      renameSync(join(this.#root, SNAPSHOTS_FOLDER, id), trashPath)
+      await rm(trashPath, { recursive: true })
     }
-    // An upload in progress counts on the cache.
-    const unsubmitted = this.#claims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
+    // Skip cache cleanup during an upload, which relies on the cached files.
+    const unsubmitted = this.#readClaims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
     if (unsubmitted.some((id) => !existsSync(join(this.#root, SNAPSHOTS_FOLDER, id)))) return
     for (const folder of ['cache', 'partial'])
       for (const name of await readdir(join(this.#root, folder))) {
         const path = join(this.#root, folder, name)
         const { nlink, ctimeMs } = await stat(path)
-        if ((folder === 'partial' || nlink === 1) && now - ctimeMs > UNUSED_MS) await rm(path, { recursive: true })
+        if ((folder === 'partial' || nlink === 1) && now - ctimeMs > UNUSED_TTL_MS) await rm(path, { recursive: true })
       }
   }
 
-  #claims(): Array<Claim & { file: string }> {
+  #readClaims(): Array<Claim & { file: string }> {
     const folder = join(this.#root, 'claims')
     return readdirSync(folder)
       .filter((name) => name.endsWith('.json'))
@@ -142,18 +148,18 @@ export class SnapshotStore {
       .map((file) => ({ ...(JSON.parse(readFileSync(file, 'utf8')) as Claim), file }))
   }
 
-  async #place(entry: Entry, path: string): Promise<void> {
+  async #createEntry(entry: Entry, path: string): Promise<void> {
     await mkdir(bytesOf(entry.type === 'folder' ? path : dirname(path)), { recursive: true })
     if (entry.type === 'link') await symlink(bytesOf(entry.target), bytesOf(path))
-    if (entry.type === 'file') await link(this.#cached(entry), bytesOf(path))
+    if (entry.type === 'file') await link(this.#cachePath(entry), bytesOf(path))
   }
 
-  /** Hard links share their mode, so it is part of the key. A file keeps the time of its first upload. */
-  #cached({ path, sha256, mode }: FileEntry): string {
+  /** Hard links share their mode, so it is part of the cache key. A file keeps the mtime of its first upload. */
+  #cachePath({ path, sha256, mode }: FileEntry): string {
     return join(this.#root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode])))
   }
 
-  #partial(): string {
+  #newPartialPath(): string {
     return join(this.#root, 'partial', randomUUID())
   }
 }

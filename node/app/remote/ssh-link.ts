@@ -11,15 +11,19 @@ import { NodeAnswerError } from '../http/client.ts'
 import type { ErrorBody } from '../schema/errors.ts'
 import { GREETING, type Greeting, SESSION_OPTIONS, WINDOW_BYTES } from './wire.ts'
 
-/** The host's shell sees nothing but this. Many accounts set their PATH only in a login shell. */
+/**
+ * The only command that the host's shell runs. It falls back to a login shell, because many accounts set their PATH
+ * only there.
+ */
 const HOST_COMMAND = `sh -c 'command -v swarm >/dev/null && exec swarm remote-host; PATH="$PATH:$HOME/.local/bin" exec "$SHELL" -lc "swarm remote-host"'`
 const SSH_OPTIONS = ['ConnectTimeout=30', 'ServerAliveInterval=15', 'RemoteCommand=none', 'ClearAllForwardings=yes']
-/** Ctrl+C reaches ssh too, but the command still needs the link to finish. */
-const SSH = 'command -v ssh >/dev/null || { echo "ssh is not installed" >&2; exit 255; }; trap "" INT; exec ssh "$@"'
-/** Includes typing a password, and the start of the host's node. */
-const GREETING_MS = 5 * 60_000
+/** Runs ssh with SIGINT ignored: Ctrl+C reaches ssh too, but the command still needs the connection to finish. */
+const SSH_WRAPPER =
+  'command -v ssh >/dev/null || { echo "ssh is not installed" >&2; exit 255; }; trap "" INT; exec ssh "$@"'
+/** Allows time to type a password, and for the host's node to start. */
+const GREETING_TIMEOUT_MS = 5 * 60_000
 
-export interface Answer {
+export interface HostResponse {
   status: number
   headers: IncomingHttpHeaders
   body: Readable
@@ -37,29 +41,29 @@ export class SshLink implements Disposable {
     this.#endSsh = endSsh
     this.#session = connect('http://localhost', { ...SESSION_OPTIONS, createConnection: () => connection })
     this.#session.once('connect', () => this.#session.setLocalWindowSize(WINDOW_BYTES))
-    // Each open request fails too.
+    // Safe to ignore, because each open request gets the error too.
     this.#session.on('error', () => {})
     connection.once('end', () => this.#session.destroy(new Error('ssh has ended')))
   }
 
   /** @throws CliError if the host cannot be reached, or its Swarm is missing or too old */
   static async open(host: string): Promise<SshLink> {
-    const words = ['-T', ...SSH_OPTIONS.flatMap((option) => ['-o', option]), '--', host, HOST_COMMAND]
-    const ssh = spawn('/bin/sh', ['-c', SSH, 'ssh', ...words], { stdio: ['pipe', 'pipe', 'inherit'] })
+    const args = ['-T', ...SSH_OPTIONS.flatMap((option) => ['-o', option]), '--', host, HOST_COMMAND]
+    const ssh = spawn('/bin/sh', ['-c', SSH_WRAPPER, 'ssh', ...args], { stdio: ['pipe', 'pipe', 'inherit'] })
     const endSsh = (): void => void ssh.kill()
-    const greeted = Promise.withResolvers<string>()
+    const greeting = Promise.withResolvers<string>()
     let output = ''
-    const read = (chunk: Buffer): void => {
+    const onData = (chunk: Buffer): void => {
       output += chunk.toString()
       const line = new RegExp(`${GREETING}(.*)\n`).exec(output)?.[1]
-      if (line !== undefined) greeted.resolve(line)
+      if (line !== undefined) greeting.resolve(line)
     }
-    ssh.stdout.on('data', read)
-    ssh.on('error', greeted.reject)
-    ssh.on('exit', (code) => greeted.reject(startFailure(host, code)))
-    const deadline = setTimeout(endSsh, GREETING_MS)
-    const line = await greeted.promise.finally(() => clearTimeout(deadline))
-    ssh.stdout.off('data', read).pause()
+    ssh.stdout.on('data', onData)
+    ssh.on('error', greeting.reject)
+    ssh.on('exit', (code) => greeting.reject(startFailure(host, code)))
+    const deadline = setTimeout(endSsh, GREETING_TIMEOUT_MS)
+    const line = await greeting.promise.finally(() => clearTimeout(deadline))
+    ssh.stdout.off('data', onData).pause()
     const { version, root } = JSON.parse(line) as Greeting
     if (!isAtLeast(releaseOf(version), releaseOf(swarmVersion()))) {
       endSsh()
@@ -72,12 +76,17 @@ export class SshLink implements Disposable {
     return this.#session.destroyed || this.#session.closed
   }
 
-  async send(method: string, path: string, content: string | Readable = '', signal?: AbortSignal): Promise<Answer> {
+  async send(
+    method: string,
+    path: string,
+    content: string | Readable = '',
+    signal?: AbortSignal
+  ): Promise<HostResponse> {
     const head = { ':method': method, ':path': path }
     const stream = this.#session.request(head, { endStream: false, ...(signal && { signal }) })
     if (typeof content === 'string') stream.end(content)
     else content.on('error', (error) => stream.destroy(error)).pipe(stream)
-    // Node reports a premature close if reading begins only after the whole response has arrived.
+    // Node.js reports a premature close if reading begins only after the whole response has arrived.
     const body = pipeline(stream, new PassThrough(), () => {})
     return await new Promise((resolve, reject) => {
       stream.on('response', (headers) => resolve({ status: headers[':status'] ?? 500, headers, body }))

@@ -1,6 +1,6 @@
 /**
- * Replaces the paths of a submission with those of snapshots on the host. The working directory, each dataset and a map's
- * inputs get a snapshot each, named by its content, so that a re-run finds what is unchanged at the same path.
+ * Rewrites the local paths in a submission to point into snapshots on the host. The working directory, each dataset and
+ * a map's inputs each get a content-addressed snapshot, so unchanged content keeps its path across re-runs.
  */
 import { hash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
@@ -39,19 +39,21 @@ export interface Job {
 
 interface Folder {
   dir: string
+  /** Paths to exclude from the upload. */
   without?: string[]
   alsoFrom?: string[]
 }
 
 interface Inputs {
   inputs: string[]
+  /** The directory that relative inputs are resolved against. */
   from: string
 }
 
 type Variables = Record<string, string>
 type Program = Folder & { job: Job; env: Variables }
 
-/** The request for a job, a study, a map or a pipeline, as far as it names files. */
+/** The fields of a job, study, map or pipeline request that refer to files. */
 export type Submission = { output: string; check?: { program?: string[] } } & (
   | (Job & { source: Folder; env: Variables })
   | Program
@@ -59,6 +61,7 @@ export type Submission = { output: string; check?: { program?: string[] } } & (
   | { file?: string; steps: Array<Program & { name: string; map?: Inputs }> }
 )
 
+/** One job of a submission. Only a pipeline has several. */
 interface Part {
   job: Job
   folder: Folder
@@ -72,7 +75,7 @@ export function partsOf(body: Submission): Part[] {
   return [{ job: body.job, folder: body, env: body.env, map: 'inputs' in body ? body : undefined }]
 }
 
-export function notSent(what: string, hint: string): UsageError {
+export function unsupportedWithOnError(what: string, hint: string): UsageError {
   return new UsageError(`${what} cannot be used with --on`, hint)
 }
 
@@ -80,6 +83,7 @@ export class Upload {
   readonly snapshots: Snapshots = {}
   /** All files whose content would leave this machine. */
   readonly files = new Set<string>()
+  /** Notes about files that were excluded from the upload. */
   readonly leftOut = new Set<string>()
   readonly warnings = new Set<string>()
   readonly #digests = new Map<string, string>()
@@ -91,25 +95,30 @@ export class Upload {
     this.#signal = signal
   }
 
-  /** Changes all paths of the body but `output`. Nothing is sent yet. @throws UsageError, and errors about files */
+  /**
+   * Rewrites all paths in the body except `output`. Sends nothing yet.
+   * @throws UsageError, or a file system error
+   */
   async add(body: Submission): Promise<void> {
-    if (body.check?.program !== undefined) throw notSent('--compare', 'it would run on the host; use --tolerance')
+    if (body.check?.program !== undefined)
+      throw unsupportedWithOnError('--compare', 'it would run on the host; use --tolerance')
     const results = resultPaths(body.output, 'steps' in body ? body.steps : undefined)
     const pipelineFile = 'steps' in body ? body.file : undefined
     for (const part of partsOf(body)) {
       const { job, folder } = part
       const { dir } = folder
       if (isAbsolute(job.image ?? ''))
-        throw notSent(`the image ${job.image}`, 'push it to a registry, and pass its name')
+        throw unsupportedWithOnError(`the image ${job.image}`, 'push it to a registry, and pass its name')
       await this.#addPackages(job)
-      const apart = [...(await this.#addData(job)), ...(await this.#addInputs(part, results))]
-      apart.push(body.output)
+      const excludedPaths = [...(await this.#addData(job)), ...(await this.#addInputs(part, results))]
+      excludedPaths.push(body.output)
       if (!('source' in body)) {
         for (const note of await outputNote(dir, body.output)) this.leftOut.add(note)
       }
-      if (dir !== '') folder.dir = await this.#addProject(dir, [...(folder.without ?? []), ...apart])
+      if (dir !== '') folder.dir = await this.#addProject(dir, [...(folder.without ?? []), ...excludedPaths])
       folder.without = []
-      if (folder.alsoFrom) folder.alsoFrom = await Promise.all(folder.alsoFrom.map((one) => this.#addWhole(one)))
+      if (folder.alsoFrom)
+        folder.alsoFrom = await Promise.all(folder.alsoFrom.map((one) => this.#addUnfilteredDir(one)))
       if (
         'steps' in body &&
         pipelineFile !== undefined &&
@@ -124,13 +133,13 @@ export class Upload {
     for (const note of selection.leftOut) this.leftOut.add(note)
     for (const warning of selection.warnings) this.warnings.add(warning)
     const paths = selection.entries.map(({ path }) => join(dir, path))
-    // The host needs their `!` lines, even if git ignores the files.
+    // Include `.swarmignore` files even if git ignores them, because the host needs their `!` patterns.
     const folders = ['', ...selection.entries.flatMap(({ type, path }) => (type === 'folder' ? path : []))]
-    const rules = folders.map((path) => join(dir, path, '.swarmignore')).filter((file) => existsSync(file))
-    return join(await this.#snapshot([dir], [...paths, ...rules], false), dir)
+    const ignoreFiles = folders.map((path) => join(dir, path, '.swarmignore')).filter((file) => existsSync(file))
+    return join(await this.#snapshot([dir], [...paths, ...ignoreFiles], false), dir)
   }
 
-  async #addWhole(dir: string): Promise<string> {
+  async #addUnfilteredDir(dir: string): Promise<string> {
     const paths = (await entriesBelow(dir)).map(({ path }) => join(dir, path))
     return join(await this.#snapshot([dir], paths, false), dir)
   }
@@ -140,7 +149,7 @@ export class Upload {
       const files = [job.requirements]
       await readRequirementsFile(job.requirements, (path, namedIn) => {
         if (readFileSync(namedIn, 'utf8').includes(path))
-          throw notSent(`the absolute path ${path} in ${namedIn}`, 'make it relative')
+          throw unsupportedWithOnError(`the absolute path ${path} in ${namedIn}`, 'make it relative')
         files.push(path)
       })
       job.requirements = join(await this.#snapshot([], files), job.requirements)
@@ -150,53 +159,55 @@ export class Upload {
     const lines = [text]
     for (const { folder, copyOf } of sent) {
       if (copyOf !== undefined) this.files.add(copyOf)
-      lines.push(sendLine({ folder: await this.#addWhole(folder) }))
+      lines.push(sendLine({ folder: await this.#addUnfilteredDir(folder) }))
     }
     job.packages.text = lines.join('\n')
   }
 
-  /** Returns the paths of the datasets, which are no part of the working directory. */
+  /** Snapshots the datasets. Returns their local paths, to exclude them from the working directory. */
   async #addData({ data = [], command }: Job): Promise<string[]> {
     const roots: string[] = []
-    for (const set of data) {
-      const root = set.path ?? ''
+    for (const dataset of data) {
+      const root = dataset.path ?? ''
       if (!isAbsolute(root)) continue
-      // The original stays here, but its rules count. On the host, the snapshot lasts as long as the job.
-      if (set.convertedFrom !== undefined && isAbsolute(set.convertedFrom)) this.files.add(set.convertedFrom)
-      delete set.convertedFrom
+      // The unconverted original is not uploaded, but its restrictions still apply. On the host, the snapshot lasts as
+      // long as the job.
+      if (dataset.convertedFrom !== undefined && isAbsolute(dataset.convertedFrom))
+        this.files.add(dataset.convertedFrom)
+      delete dataset.convertedFrom
       const found = await scan(root)
       const files = statSync(root).isFile() ? [root] : found.map(({ path }) => join(root, path))
-      set.path = join(await this.#snapshot([], files), root)
-      for (const note of await leftOutOfSet(root, isMounted(set.name, command)))
-        this.leftOut.add(`of the dataset ${set.name} (${root}): ${note}`)
+      dataset.path = join(await this.#snapshot([], files), root)
+      for (const note of await leftOutOfSet(root, isMounted(dataset.name, command)))
+        this.leftOut.add(`of the dataset ${dataset.name} (${root}): ${note}`)
       roots.push(root)
     }
     return roots
   }
 
-  /** Returns the files that only their own piece gets. */
+  /** Snapshots a map's inputs. Returns the files that are sent only to the piece that processes them. */
   async #addInputs({ map, job, env }: Part, results: string[]): Promise<string[]> {
-    if (map === undefined || map.inputs.some((word) => word.startsWith('job:'))) return []
-    const place = { from: map.from, results }
-    const sources = await findSources(map.inputs, { ...place, warn: (warning) => this.warnings.add(warning) })
-    for (const note of await leftOutOfInputs(map.inputs, place)) this.leftOut.add(note)
+    if (map === undefined || map.inputs.some((input) => input.startsWith('job:'))) return []
+    const sourceOptions = { from: map.from, results }
+    const sources = await findSources(map.inputs, { ...sourceOptions, warn: (warning) => this.warnings.add(warning) })
+    for (const note of await leftOutOfInputs(map.inputs, sourceOptions)) this.leftOut.add(note)
     const snapshot = await this.#snapshot([map.from], filesOf(sources))
     map.from = join(snapshot, map.from)
-    // The host lacks the rules that chose among a pattern's matches, so it gets the names.
-    const words: string[][] = []
-    for (const word of map.inputs) {
-      const files = inputFiles(await findSources([word], place))
-      words.push(
+    // Expand glob patterns here, because the host lacks the rules that filtered their matches.
+    const expandedInputs: string[][] = []
+    for (const input of map.inputs) {
+      const files = inputFiles(await findSources([input], sourceOptions))
+      expandedInputs.push(
         files.length === 0
-          ? [word]
-          : files.map((file) => `${file.word === undefined ? '' : './'}${relative(place.from, file.path)}`)
+          ? [input]
+          : files.map((file) => `${file.word === undefined ? '' : './'}${relative(sourceOptions.from, file.path)}`)
       )
     }
-    map.inputs = words.flat()
+    map.inputs = expandedInputs.flat()
     return filesOfPieces(sources, job.command, env)
   }
 
-  /** Returns the directory on the host that stands for `/`. */
+  /** Records a snapshot. Returns its root on the host, which corresponds to the local `/`. */
   async #snapshot(folders: string[], paths: string[], followsLinks = true): Promise<string> {
     const entries: Entry[] = folders.map((path) => ({ type: 'folder', path }))
     for (const path of new Set(paths)) {
@@ -212,8 +223,8 @@ export class Upload {
   }
 
   async #digestOf(path: string): Promise<string> {
-    const known = this.#digests.get(path)
-    if (known !== undefined) return known
+    const cached = this.#digests.get(path)
+    if (cached !== undefined) return cached
     const sha256 = await digestOfFile(bytesOf(path), this.#signal)
     this.#digests.set(path, sha256)
     return sha256

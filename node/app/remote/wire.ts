@@ -1,10 +1,10 @@
-/** What both ends of `--on` agree on. They speak HTTP/2 over the standard input and output of one ssh session. */
+/** The wire protocol of `--on`: HTTP/2 over the standard input and output of one ssh session. */
 
 /** Begins the host's first line. Anything before it comes from the shell's startup files. */
 export const GREETING = 'swarm-remote-1 '
 
 export interface Greeting {
-  /** Of the running node. */
+  /** The version of the host's running node. */
   version: string
   /** The directory for snapshots and results. */
   root: string
@@ -20,7 +20,7 @@ export type Entry =
   | { type: 'file'; path: string; sizeBytes: number; mode: number; mtimeMs: number; sha256?: string }
 export type FileEntry = Extract<Entry, { type: 'file' }>
 
-/** The entries of snapshots by their IDs. Paths are the absolute ones of the user's machine. */
+/** Snapshot entries, keyed by snapshot ID. Paths are absolute paths on the user's machine. */
 export type Snapshots = Record<string, Entry[]>
 
 /** Requests that start a job or workload. */
@@ -38,7 +38,7 @@ export async function transferAll<T>(files: readonly T[], transfer: (file: T) =>
     if (worker.status === 'rejected') throw worker.reason
 }
 
-/** JSON also carries file names that are not UTF-8. */
+/** Adds a JSON-encoded query parameter. JSON can also carry file names that are not valid UTF-8. */
 export function withArgument(path: string, argument: unknown): string {
   return `${path}?json=${encodeURIComponent(JSON.stringify(argument))}`
 }

@@ -1,4 +1,4 @@
-/** What a request for a connection into a running job asks to be upgraded to. */
+/** The `Upgrade` header value of a request to connect into a running job. */
 export const ATTACH_PROTOCOL = 'swarm-attach'
-/** Names the provider in the answer, percent-encoded. */
+/** The response header with the provider's name, percent-encoded. */
 export const PROVIDER_HEADER = 'swarm-provider'

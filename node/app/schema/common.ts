@@ -1,4 +1,4 @@
-/** Zod schemas that several routes share. What the fields mean stands in `protocol/messages/messages.ts`. */
+/** Zod schemas that several routes share. The fields are documented in `protocol/messages/messages.ts`. */
 import { isAbsolute } from 'node:path'
 import * as z from 'zod'
 import { Egress, type Requirements } from '../../../protocol/messages/messages.ts'
@@ -9,7 +9,7 @@ import { CurrencySchema } from '../../jobs/limit/schema.ts'
 /** A job's id in the path of a request. */
 export const JobParam = z.object({ job: z.string().regex(/^j-[0-9a-f]{16}$/, 'must be j- and 16 hex digits') })
 
-/** A path on this machine, on which the command line and the node both run. */
+/** A local path. The CLI and the node run on the same machine. */
 export const AbsolutePath = z.string().refine(isAbsolute, 'must be an absolute path')
 
 const Gpus = z.object({
@@ -22,7 +22,10 @@ const Gpus = z.object({
 
 const { perNode, egress, minNodes, ...required } = apiShape('needs')
 
-/** What a job needs. The node adds the size of the archive itself. Requests of 0.1.0 may lack what has a default here. */
+/**
+ * A job's resource requirements. The node adds the archive size itself. Fields with defaults may be missing in requests
+ * from version 0.1.0.
+ */
 export const Needs = z
   .object({
     ...required,
@@ -36,12 +39,12 @@ export const Needs = z
     egress: egress.default(Egress.none),
     minNodes: minNodes.default(0)
   })
-  // The node wants to be told that a job needs no GPUs.
+  // The node's type requires the `gpus` key, even if it is undefined.
   .transform((needs) => ({ ...needs, gpus: needs.gpus }))
 
 export type NeedsInput = Omit<Requirements, 'archiveBytes' | 'requirements' | 'packageSketch' | 'dataBytes' | 'image'>
 
-/** A wait is answered after this time even if nothing has changed, so that no connection stays silent for a minute. */
+/** A long poll returns after this time even if nothing has changed, so that no connection is idle for a minute. */
 export const MAX_WAIT_MS = 20_000
 
 /** `since` is the version that the caller has. The response comes when there is a newer one, or after `MAX_WAIT_MS`. */

@@ -4,7 +4,7 @@ import { AbsolutePath } from './common.ts'
 import { only } from '../../jobs/fields/kinds.ts'
 import { apiSchema } from '../../jobs/fields/schema.ts'
 
-/** The node checks the name, because its error says which names are accepted. */
+/** The node validates the name, not this schema, because the node's error explains which names are accepted. */
 export const DataAddSchema = z.object({
   name: z.string().max(256),
   path: AbsolutePath,
@@ -16,9 +16,9 @@ export const DataAdmitSchema = z.object({
   morePaths: z.array(AbsolutePath).max(1000).optional(),
   rank: z.int().min(0).optional()
 })
-/** The hub is that of `HF_ENDPOINT`, if the person named one. */
+/** `hub` is the value of `HF_ENDPOINT`, if the user set it. */
 export const HubTokenSchema = z.object({ token: z.string().min(1).max(1024), hub: z.string().max(1024).optional() })
-/** `login` is what `loginText` writes of the login that docker or podman has. */
+/** `login` holds the docker or podman registry credentials, serialized by `loginText`. */
 export const ImageLoginSchema = z.object({ image: z.string().min(1).max(4096), login: z.string().min(1).max(65_536) })
 export const BucketUrl = z
   .string()

@@ -1,8 +1,8 @@
-/** How the API reports errors: as `{name, code, message, hint}`, with a status by the error's code. */
+/** The API's error format: `{name, code, message, hint}`, with an HTTP status that depends on the code. */
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/** Body of every response that is not a success. `hint` says what to type or change next, unless the message does. */
+/** The body of every error response. `hint` says what to type or change next, unless the message already does. */
 export interface ErrorBody {
   name: string
   code: string
@@ -10,7 +10,7 @@ export interface ErrorBody {
   hint: string
 }
 
-/** The code with which a wait ends although its job may continue. */
+/** The error code of a wait that ended because the job is unreachable. The job may still be running. */
 export const JOB_UNREACHABLE = 'ERR_JOB_UNREACHABLE'
 
 /** An error with its own status and hint. */
@@ -25,8 +25,8 @@ export class ApiError extends SwarmError {
   }
 }
 
-/** The node's errors by their status. All others are faults of the node and have status 500. */
-const CODES: Readonly<Record<number, string>> = {
+/** Error codes, keyed by HTTP status. All other codes are internal errors, with status 500. */
+const CODES_BY_STATUS: Readonly<Record<number, string>> = {
   400: `
     ERR_STATEMENT ERR_ATTESTATION
     ERR_ARCHIVE_DAMAGED ERR_ARCHIVE_SOURCE ERR_ARCHIVE_UNSAFE ERR_CONFIG ERR_ENV_FILE ERR_NETWORK_NAME
@@ -55,22 +55,22 @@ const CODES: Readonly<Record<number, string>> = {
   503: `ERR_NODE_STOPPING`,
   507: `ERR_DISK_FULL ERR_PEOPLE_UNSAVED`
 }
-const STATUS = new Map(
-  Object.entries(CODES).flatMap(
+const STATUS_BY_CODE = new Map(
+  Object.entries(CODES_BY_STATUS).flatMap(
     ([status, codes]) =>
       codes.match(/\w+/g)?.map((code) => [code, Number(status) as ContentfulStatusCode] as const) ?? []
   )
 )
 
-const DISK_FULL = 'free some space (`df -h` shows the full disk), then repeat the command'
-/** For errors of the system that no part has put into words. */
+const DISK_FULL_HINT = 'free some space (`df -h` shows the full disk), then repeat the command'
+/** Fallback hints for OS errors that carry no hint of their own. */
 const SYSTEM_HINTS = new Map([
-  ['ENOSPC', DISK_FULL],
-  ['EDQUOT', DISK_FULL],
+  ['ENOSPC', DISK_FULL_HINT],
+  ['EDQUOT', DISK_FULL_HINT],
   ['EROFS', 'look for disk errors (sudo dmesg | tail) and mount the disk for writing, then repeat the command']
 ])
 
-interface Coded {
+interface ErrorFields {
   name?: string
   code?: unknown
   message?: string
@@ -80,15 +80,15 @@ interface Coded {
 /** Turns an error into a response. The stack is left out and goes to the node's log instead. */
 export function describeError(error: unknown): { status: ContentfulStatusCode; body: ErrorBody } {
   const fields = typeof error === 'object' && error !== null ? error : { message: String(error) }
-  const { name, code, message, hint } = fields as Coded
-  const text = typeof code === 'string' ? code : 'ERR_INTERNAL'
+  const { name, code, message, hint } = fields as ErrorFields
+  const errorCode = typeof code === 'string' ? code : 'ERR_INTERNAL'
   return {
-    status: error instanceof ApiError ? error.status : (STATUS.get(text) ?? 500),
+    status: error instanceof ApiError ? error.status : (STATUS_BY_CODE.get(errorCode) ?? 500),
     body: {
       name: name ?? 'Error',
-      code: text,
+      code: errorCode,
       message: message ?? 'unknown error',
-      hint: typeof hint === 'string' ? hint : (SYSTEM_HINTS.get(text) ?? '')
+      hint: typeof hint === 'string' ? hint : (SYSTEM_HINTS.get(errorCode) ?? '')
     }
   }
 }

@@ -5,7 +5,7 @@ import { ParentSchema, WorkloadRowSchema } from '../../workloads/list/schema.ts'
 import { JobParam } from './common.ts'
 import { JobsQuery } from './jobs.ts'
 
-/** The `next` of a grouped page. Its last row need not be a job. */
+/** The pagination cursor (`next`) of a grouped list. It is not a job ID, because the last row may be a workload. */
 const ROW_CURSOR = /^\d{1,15}:[\w./-]{1,64}$/
 
 export const JobListQuery = JobsQuery.extend({

@@ -1,9 +1,9 @@
-/** Schemas of requests about jobs, and of the responses that their routes assemble. */
+/** Request and response schemas of the job routes. */
 import { isAbsolute } from 'node:path'
 import { Declarations } from '../../lease/environment/check/declarations.ts'
 import { CondaSpec, isTooLarge } from '../../lease/environment/conda/spec.ts'
 import * as z from 'zod'
-import { type EarlierSubmission, OF_ONE_JOB, type OfOneJob } from '../../jobs/job.ts'
+import { type EarlierSubmission, SINGLE_JOB_FIELDS, type SingleJobField } from '../../jobs/job.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { MAX_SCRIPT_CHARS, plainName } from '../../jobs/fields/kinds.ts'
 import { apiSchema, apiShape } from '../../jobs/fields/schema.ts'
@@ -20,7 +20,7 @@ import { Port, Rank } from './forward.ts'
 
 export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
 
-/** A name that a shell accepts for a variable. Others could not reach the program. */
+/** A valid shell variable name. Variables with other names would not reach the program. */
 const EnvName = z
   .string()
   .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'must be letters, digits and _, and not start with a digit')
@@ -29,14 +29,17 @@ const PhaseTimes = Object.fromEntries(
   Object.entries(PHASES).map(([phase, { kind }]) => [`${phase}Ms`, apiSchema(kind).optional()])
 ) as Record<`${keyof typeof PHASES}Ms`, z.ZodOptional<z.ZodType<number, number>>>
 
-/** How long phases may take. Those that providers accept are in `protocol/limits.ts`. */
+/** Timeouts of the job's phases. `protocol/limits.ts` defines the values that providers accept. */
 const TimesSchema = z.object({ ...PhaseTimes, ...apiShape('times') })
 
 /** The name of a study, a service or a data set. */
 export const ProgramName = apiSchema(plainName)
 
-/** The address of a model on a hub. The node reads it, because its errors say what is accepted. */
-const Address = z
+/**
+ * A remote dataset source: a URL, a hub model or a job's result. The node parses it, because its errors explain what is
+ * accepted.
+ */
+const DataAddress = z
   .string()
   .max(MAX_URL_CHARS)
   .refine(
@@ -44,12 +47,12 @@ const Address = z
     'must be an absolute path, a URL, the address of a model like hf:OWNER/MODEL, or the result of an earlier job as job:JOB'
   )
 
-/** The folder of a program. '' if none travels with its image. */
+/** The working directory to upload. Empty if the job runs only from its image. */
 export const PackedFolder = z.string().refine((path) => path === '' || isAbsolute(path), 'must be an absolute path')
 
 /**
- * A working directory to pack. `without` names files in it that hold secrets and are never packed, and `alsoFrom` folders
- * whose files are packed too, as if they lay at its top.
+ * A working directory to pack. `without` lists files that hold secrets and are never packed. `alsoFrom` lists extra
+ * directories whose files are packed as if they were at its root.
  */
 export const FolderSchema = z
   .object({
@@ -59,7 +62,7 @@ export const FolderSchema = z
   })
   .strict()
 
-/** The flags of `swarm run`. The node keeps them and does not look at them. */
+/** The flags of `swarm run`. The node stores them without interpreting them. */
 const RecipeSchema = z.object({
   flags: z
     .record(
@@ -77,6 +80,7 @@ const UploadTo = z.object({ url: BucketUrl })
 
 const Mib = z.number().min(0)
 
+/** The memory layout of a model that may be split across GPUs. */
 const SplitSchema = z.object({
   layers: z.number().int().min(1).max(4096),
   layerMib: z.number().positive(),
@@ -135,9 +139,9 @@ const SubmitFields = z.object({
     .array(
       z.object({
         name: ProgramName,
-        path: z.union([AbsolutePath, Address]).optional(),
+        path: z.union([AbsolutePath, DataAddress]).optional(),
         convertedFrom: z
-          .union([AbsolutePath, Address])
+          .union([AbsolutePath, DataAddress])
           .optional()
           .describe(
             'the original of the file `path`, whose rules apply; the node keeps a copy of `path` until the job ends'
@@ -174,12 +178,12 @@ export const SubmitSchema = SubmitFields.extend({
   error: 'must name a program, unless an image has one'
 })
 
-/** What all jobs of a program have in common that is started again and again: a submission without the fields that differ. */
+/** The job template of a study, map or service: a submission without the fields that differ per job. */
 export const ProgramJobSchema = SubmitFields.omit(
-  Object.fromEntries(OF_ONE_JOB.map((name) => [name, true])) as Record<OfOneJob, true>
+  Object.fromEntries(SINGLE_JOB_FIELDS.map((name) => [name, true])) as Record<SingleJobField, true>
 ).refine(({ needs }) => needs.sync === undefined, { path: ['needs', 'sync'], error: SYNC_ONLY_IN_JOBS })
 
-/** The job of a step. Its own name, folder and results come from the step. */
+/** The job of a pipeline step. The step supplies its name, working directory and output. */
 export const StepJobSchema = SubmitFields.omit({
   name: true,
   source: true,
@@ -219,7 +223,9 @@ export const ValueHashesSchema = z.object({
 
 const CURVE_NAME = all(z.string(), 'run', 'tag')
 
-/** `gpu` is such as `rtx4090`, or `cpu`; `bytes` is what has to be sent to the providers. */
+/**
+ * A forecast request. `gpu` is a model such as `rtx4090`, or `cpu`. `bytes` is the size of the upload to the providers.
+ */
 export const ForecastAskSchema = z.object({
   command: z.array(z.string()).min(1).max(1024),
   gpu: z.string().max(64).default('cpu'),
@@ -228,7 +234,7 @@ export const ForecastAskSchema = z.object({
   bytes: Count.default(0)
 })
 
-/** `output` is a folder into which the result is unpacked once more. */
+/** A request for a job's result. With `output`, the result is unpacked again into that directory. */
 export const ResultAskSchema = z.object({
   output: AbsolutePath.optional(),
   folder: AbsolutePath.optional().describe(
@@ -236,14 +242,17 @@ export const ResultAskSchema = z.object({
   ),
   uploadTo: UploadTo.optional()
 })
-/** Flags of `swarm run` that another run of the same job may have otherwise. None of them names a file of this machine. */
-export const CHANGEABLE = [
+/** The `swarm run` flags that a re-run may override. None of them refers to a local file. */
+export const OVERRIDABLE_FLAGS = [
   ...(['nodes', 'minNodes', 'gpus', 'cpus', 'memory', 'region', 'maxPrice', 'acceptClaimed'] as const),
   ...(['maxTime', 'maxCost', 'duration', 'wait', 'prefer', 'name', 'note'] as const)
 ]
-/** By their names, as they would be typed. Null leaves one out. */
+/**
+ * A request to re-run a job. `flags` holds overrides by flag name, with values as on the command line. Null removes a
+ * flag.
+ */
 export const AgainSchema = z.object({
-  flags: z.partialRecord(z.enum(CHANGEABLE), z.union([z.string().max(256), z.boolean(), z.null()])).default({}),
+  flags: z.partialRecord(z.enum(OVERRIDABLE_FLAGS), z.union([z.string().max(256), z.boolean(), z.null()])).default({}),
   dryRun: z.boolean().default(false).describe('only plan the job, and list its `differences`')
 })
 export const ReportsSchema = z.object({
@@ -271,7 +280,7 @@ export const ConfirmSchema = z.object({
 export const ReplaceSchema = z.object({ provider: z.string().min(1).max(128), now: z.boolean().default(false) })
 export const DashboardSchema = z.object({ url: z.string(), page: z.string() })
 
-/** Ports of this machine that lead into a job. Without `local` they have the same number, and 0 means any free one. */
+/** Local ports to forward into a job. `local` defaults to the job's port number, and 0 picks any free port. */
 export const ForwardSchema = z.object({
   ports: z
     .array(z.object({ port: Port, rank: Rank.optional(), local: z.number().int().min(0).max(65_535).optional() }))
@@ -279,18 +288,18 @@ export const ForwardSchema = z.object({
     .max(64)
 })
 
-/** A whole number in a query, whose values are text. */
-const Whole = z
+/** A non-negative integer in a query string. */
+const QueryInteger = z
   .string()
   .regex(/^\d{1,15}$/, 'must be a whole number')
   .transform(Number)
 const Flag = z.enum(['true', 'false']).transform((value) => value === 'true')
 
-/** At most this many jobs are in a page. */
+/** The maximum number of jobs per page. */
 export const MAX_PAGE = 1000
 
-const PageLimit = Whole.refine((value) => value >= 1 && value <= MAX_PAGE, `must be from 1 to ${MAX_PAGE}`)
-/** Several states with commas between them. */
+const PageLimit = QueryInteger.refine((value) => value >= 1 && value <= MAX_PAGE, `must be from 1 to ${MAX_PAGE}`)
+/** A comma-separated list of job states. */
 const States = z
   .string()
   .transform(commaList)
@@ -303,7 +312,7 @@ export const JobsQuery = z.object({
   limit: PageLimit.optional(),
   before: JobParam.shape.job.optional(),
   state: States.optional(),
-  sinceAt: Whole.optional(),
+  sinceAt: QueryInteger.optional(),
   name: z.string().max(64).optional(),
   text: z.string().max(256).optional(),
   plans: Flag.optional(),
@@ -311,23 +320,28 @@ export const JobsQuery = z.object({
 })
 const KeepWaiting = Flag.optional().describe('do not fail when the job has been unreachable for ten minutes')
 export const LogsQuery = z.object({
-  offset: Whole.optional(),
+  offset: QueryInteger.optional(),
   follow: Flag.optional(),
   marks: Flag.optional(),
   keepWaiting: KeepWaiting
 })
 /** `peer` is the provider whose folder has the file. */
-export const FileQuery = z.object({ peer: z.string(), path: z.string().min(1).max(4096), limit: Whole.optional() })
+export const FileQuery = z.object({
+  peer: z.string(),
+  path: z.string().min(1).max(4096),
+  limit: QueryInteger.optional()
+})
 export const WaitQuery = z.object({
   until: z.enum(['planned', 'running', 'ended']).optional(),
   keepWaiting: KeepWaiting
 })
-export const AttachQuery = z.object({ program: z.enum(['shell', 'ssh']), rank: Whole.optional() })
-export const EventsQuery = z.object({ job: z.string().optional(), sinceAt: Whole.optional() })
-export const GivenTakenQuery = z.object({ sinceAt: Whole.optional() })
+export const AttachQuery = z.object({ program: z.enum(['shell', 'ssh']), rank: QueryInteger.optional() })
+export const EventsQuery = z.object({ job: z.string().optional(), sinceAt: QueryInteger.optional() })
+/** The query for the totals of compute provided and consumed. */
+export const GivenTakenQuery = z.object({ sinceAt: QueryInteger.optional() })
 export const ReceiptsQuery = z.object({
   job: z.string().optional(),
-  sinceAt: Whole.optional(),
+  sinceAt: QueryInteger.optional(),
   order: z.enum(['newest', 'oldest']).optional(),
   limit: PageLimit.optional(),
   after: z.string().optional()

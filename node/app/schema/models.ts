@@ -1,4 +1,4 @@
-/** Requests that serve or fine-tune a model of a hub. No field names a file of this machine or a command. */
+/** Requests to serve or fine-tune a model from a hub. No field refers to a local file or a command. */
 import * as z from 'zod'
 import { Count } from '../../core/schema.ts'
 import { CurrencySchema } from '../../jobs/limit/schema.ts'
@@ -7,7 +7,10 @@ const Flag = z.string().max(256).optional()
 
 const PricesSchema = z.array(z.object({ currency: CurrencySchema.optional(), lowestMicro: Count, highestMicro: Count }))
 
-/** The fields other than `model` and `prices` are flags of `swarm serve` and `swarm finetune`, as they would be typed. */
+/**
+ * The fields other than `model` and `prices` are flags of `swarm serve` and `swarm finetune`, with values as on the
+ * command line.
+ */
 const ModelSchema = z.strictObject({
   model: z.string().max(1024).startsWith('hf:', 'must be a model name such as hf:Qwen/Qwen3-0.6B'),
   name: Flag,

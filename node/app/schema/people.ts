@@ -8,23 +8,26 @@ import { Count } from '../../core/schema.ts'
 
 const Name = z.string().regex(FRIEND_NAME, { error: '1 to 32 letters, digits, dots, dashes or underscores' })
 /** A friend's name, or a peer id. */
-const Who = z.string().min(1).max(128)
+const FriendOrPeerId = z.string().min(1).max(128)
 
 export const FriendInviteSchema = z.object({ name: Name, expiresAt: Count })
 export const FriendJoinSchema = z.object({ invitation: z.string().max(16_384), name: Name.optional() })
-export const WhoParam = z.object({ who: Who })
-/** `endJobs`: their jobs that run here are asked to end too. */
-export const BanSchema = z.object({ who: Who, endJobs: z.boolean().default(false) })
+export const WhoParam = z.object({ who: FriendOrPeerId })
+/** With `endJobs`, the banned user's jobs on this machine are asked to stop too. */
+export const BanSchema = z.object({ who: FriendOrPeerId, endJobs: z.boolean().default(false) })
 
 export const OwnMachinesSchema = z.object({
   machines: z.array(z.object({ peer: z.string(), friend: z.string().optional() }))
 })
 
 export const PrivacyChangeSchema = z.strictObject({ only: apiSchema(only) })
-/** `only` is empty until the owner has chosen, which allows anyone. */
+/** `only` restricts which providers may run jobs. It is empty until the owner sets it, which allows any provider. */
 export const PrivacySchema = z.object({ only: z.string() })
 
-/** Jobs without `only`. `variables` are names, and `inputs` those of a map, relative to `from`. */
+/**
+ * The jobs to check for data exposure: those without an `only` rule. `variables` lists environment variable names.
+ * `inputs` are a map's inputs, relative to `from`.
+ */
 export const PrivacyCheckSchema = z.object({
   callerOnly: z.string().optional().describe("the caller's SWARM_ONLY; the check fails if the node would ignore it"),
   jobs: z.array(
@@ -38,10 +41,10 @@ export const PrivacyCheckSchema = z.object({
 })
 export const ExposureSchema = z.object({ warning: z.string().optional() })
 
-/** `unitMs`: how long its jobs may have GPUs on each machine. */
+/** `unitMs` is the project's quota of GPU time on each machine. */
 export const ProjectAddSchema = z.object({ name: Name, unitMs: Count.positive(), endsAt: Count })
 
-/** `mine`: its machines count for `--only mine`. */
+/** With `mine`, machines that join with this token match `--only mine`. */
 export const TokenCreateSchema = z.object({
   expiresAt: Count.max(8.64e15),
   mine: z.boolean().default(false),

@@ -5,6 +5,6 @@ import { Needs } from './common.ts'
 export const ProviderQuerySchema = z.object({
   needs: Needs,
   limit: z.number().int().positive().max(1024).optional(),
-  /** Measures the units of those that are not known yet. */
+  /** Whether to benchmark the units of providers that have not been measured yet. */
   measure: z.boolean().optional()
 })

@@ -1,4 +1,4 @@
-/** Receipts as JSON. `envelope` holds the signed bytes in base64, from which all other fields are read. */
+/** Receipts as JSON. `envelope` holds the signed bytes in base64, and all other fields are decoded from it. */
 import * as z from 'zod'
 import type { ReceiptVerdict, ReceiptView } from '../../jobs/job.ts'
 import type { ReceiptSchema, ReceiptsSchema, VerdictSchema } from '../../jobs/job-schema.ts'
@@ -14,10 +14,10 @@ export function receiptJson({ bytes, ...fields }: ReceiptView): ReceiptJson {
   return { ...fields, envelope: Buffer.from(bytes).toString('base64') }
 }
 
-/** With the name of the other side. */
+/** Like `receiptJson`, and adds the counterparty's name. */
 export function namedReceiptJson(receipt: ReceiptView, parties: Parties): ReceiptJson {
-  const other = receipt.role === 'provider' ? receipt.requester : receipt.provider
-  return { ...receiptJson(receipt), ...parties.knownAs(other) }
+  const counterparty = receipt.role === 'provider' ? receipt.requester : receipt.provider
+  return { ...receiptJson(receipt), ...parties.knownAs(counterparty) }
 }
 
 export function verdictJson({ valid, problems, receipt }: ReceiptVerdict): z.output<typeof VerdictSchema> {

@@ -1,4 +1,4 @@
-/** Schemas of what people run, with the fields that job files have. */
+/** Schemas of requests to run a job, map, study or service. They use the same fields as job files. */
 import * as z from 'zod'
 import { fileSchema, fileShape, jobSchema, ReplicasSchema } from '../../jobs/fields/schema.ts'
 import { StudyFileSchema } from '../../jobs/fields/study-file.ts'
@@ -10,9 +10,10 @@ import { SubmittedSchema } from '../../jobs/submitted-schema.ts'
 import { MAX_COST } from '../../jobs/fields/kinds.ts'
 
 /**
- * Paths in `job` are relative to `folder`, which is also the default working directory. `alsoFrom` are folders whose files travel
- * too, as if they lay in that one, and `imports` the modules that the program needs, if its files do not tell.
- * `callerPython` is preferred unless the job or its project asks for another version.
+ * Paths in `job` are relative to `folder`, which is also the default working directory. `alsoFrom` lists extra
+ * directories whose files are uploaded as if they were in it. `imports` lists the modules that the program needs, if
+ * they cannot be detected from its files. `callerPython` is preferred unless the job or its project requires another
+ * version.
  */
 export const RunJobSchema = z.strictObject({
   folder: AbsolutePath,
@@ -21,7 +22,7 @@ export const RunJobSchema = z.strictObject({
   imports: z.array(z.string().regex(/^\w+$/, 'must be the name of a module')).max(10_000).optional(),
   callerPython: PythonVersion.optional()
 })
-/** `inputs` are what stands before the two dashes of `swarm map`, and `chunk` and `header` are its flags. */
+/** `inputs` are the arguments of `swarm map` before `--`. `chunk` and `header` match its flags. */
 export const RunMapSchema = RunJobSchema.extend({
   inputs: MapSubmitSchema.shape.inputs,
   chunk: MapSubmitSchema.shape.chunk,
@@ -32,7 +33,7 @@ export const RunMapSchema = RunJobSchema.extend({
 })
 /** The fields of a study file. */
 export const RunStudySchema = StudyFileSchema.safeExtend({ folder: AbsolutePath })
-/** The fields of a service file, and `model`: for a model of a hub, the node finds an engine itself. */
+/** The fields of a service file, plus `model`. For a hub model, the node picks the inference engine. */
 export const RunServiceSchema = z.strictObject({
   folder: AbsolutePath,
   name: z.string().max(32).optional().describe("name of the service (default: the model's or the program's)"),
@@ -41,7 +42,7 @@ export const RunServiceSchema = z.strictObject({
   replicas: ReplicasSchema,
   ...fileShape(SERVICE_FIELDS)
 })
-/** Answers have it if the node has described the job itself. */
+/** Included in a response if the node built the submission itself, from job file fields. */
 export const WARNINGS = {
   warnings: z.array(z.string()).optional().describe('where the command behaves differently than on this machine')
 }

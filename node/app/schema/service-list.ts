@@ -1,4 +1,7 @@
-/** The list of services. It is apart from the requests, so that routes do not load the schemas of responses. */
+/**
+ * The response that lists services. Kept separate from the request schemas, so that routes do not load response
+ * schemas.
+ */
 import * as z from 'zod'
 import { BatchSchema, JoinedSchema, ServiceSchema } from '../../workloads/serving/schema.ts'
 import { ListenSchema } from './sharing.ts'

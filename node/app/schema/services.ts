@@ -43,7 +43,7 @@ export const ChatSchema = z.object({
     .max(1000)
 })
 export const ServiceParam = z.object({ service: ProgramName })
-/** What changes while the replicas go on. With 0 replicas a service rests. */
+/** Settings that can change without restarting the replicas. 0 replicas scales the service to zero. */
 export const ServiceScaleSchema = z.object({
   replicas: z.union([z.number().int().min(0).max(MAX_REPLICAS), Range]),
   parallelRequests: ServiceSubmitSchema.shape.parallelRequests

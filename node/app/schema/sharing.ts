@@ -10,7 +10,7 @@ const Limits = z.object({
   maxRequests: z.number().int().min(1).max(100_000).optional(),
   expiresAt: Count.optional()
 })
-/** `services`: which ones the key is for. Empty: all. */
+/** `services` lists the services that the key may access. Empty means all. */
 export const KeyAddSchema = Limits.extend({ services: z.array(ProgramName).max(1000).default([]) })
 export const InviteSchema = Limits.extend({ service: ProgramName })
 export const JoinSchema = z.object({ invitation: z.string().max(16_384), name: ProgramName.optional() })

@@ -9,12 +9,15 @@ import { DATA_HOSTS, parseDataHosts } from '../../core/offering/data-hosts.ts'
 import { all, Count } from '../../core/schema.ts'
 import { parseAmount } from '../../core/text/money.ts'
 
-/** The signed file in base64, as maintainers send it to each other. */
+/** The signed network file in base64, the format in which maintainers exchange it. */
 export const PackedFileSchema = z.object({ file: z.base64().max(2 * MAX_LIST_BYTES) })
 
-const Allowed = z.string().refine((entry) => allowedEntry(entry) === entry, `must be one of: ${ALLOWED}`)
+const AllowEntry = z.string().refine((entry) => allowedEntry(entry) === entry, `must be one of: ${ALLOWED}`)
 
-/** What `swarm provider set` can change. Fields that are left out stay as they are. With `save`, the change also holds for later starts. */
+/**
+ * The settings that `swarm provider set` can change. Omitted fields are unchanged. With `save`, the change persists
+ * across restarts.
+ */
 export const ProviderPatchSchema = z
   .object({
     ...all(z.boolean(), 'offering', 'attach', 'chargeFriends', 'save'),
@@ -25,20 +28,20 @@ export const ProviderPatchSchema = z
       .string()
       .refine((code) => parseAmount(`1${code}`)?.currency === code, 'must be a code like USD or EUR, or TEST')
       .describe('of the price in the same request; a price without it is in credits'),
-    allow: z.array(Allowed).max(1024),
+    allow: z.array(AllowEntry).max(1024),
     maxTermMs: z.number().int().positive(),
     maxArchiveBytes: z.number().int().positive(),
     powerLimit: z.string().refine((text) => parsePowerLimits(text) !== undefined, `must be ${POWER_LIMITS}`),
     images: z
       .array(z.string())
       .max(100)
-      .refine((words) => parseImages(words.join(',')) !== undefined, `must be ${IMAGES}`)
-      .transform((words) => parseImages(words.join(','))!),
+      .refine((entries) => parseImages(entries.join(',')) !== undefined, `must be ${IMAGES}`)
+      .transform((entries) => parseImages(entries.join(','))!),
     dataHosts: z
       .array(z.string())
       .max(100)
-      .refine((words) => parseDataHosts(words.join(',')) !== undefined, `must be ${DATA_HOSTS}`)
-      .transform((words) => parseDataHosts(words.join(','))!),
+      .refine((entries) => parseDataHosts(entries.join(',')) !== undefined, `must be ${DATA_HOSTS}`)
+      .transform((entries) => parseDataHosts(entries.join(','))!),
     hours: z
       .string()
       .max(1000)
@@ -51,18 +54,19 @@ export const ProviderPatchSchema = z
     error: 'needs priceMicroPerGpuHour too'
   })
 
+/** The period of the report on jobs that this provider could have run at a lower price. */
 export const MissedQuery = z.object({ days: z.coerce.number().int().min(1).max(3650).default(30) })
 
-/** Times of the wall clock, in ms. */
+/** The time range of the report on hosted jobs, as Unix timestamps in ms. */
 export const HostedQuery = z.object({
   fromAt: z.coerce.number().int().nonnegative().default(0),
   toAt: z.coerce.number().int().nonnegative().max(Number.MAX_SAFE_INTEGER).default(Number.MAX_SAFE_INTEGER)
 })
 
-/** A job of somebody else that runs here. */
+/** Identifies another user's job that runs on this machine. */
 export const EndJobSchema = z.object({ job: z.string().min(1).max(64) })
 
-/** Without `forMs`, a pause lasts until it is ended. With `now`, jobs of others that run here are ended too. */
+/** Without `forMs`, the provider stays paused until it is resumed. With `now`, hosted jobs are stopped too. */
 export const PauseSchema = z.object({
   forMs: z
     .number()
@@ -73,7 +77,10 @@ export const PauseSchema = z.object({
   now: z.boolean().default(false)
 })
 
-/** Jobs that still run after `deadlineMs` are ended. With `stop`, the node stops when no job is left, and with `restart` too, it then starts again. */
+/**
+ * Jobs still running after `deadlineMs` are stopped. With `stop`, the node shuts down once no job is left. With
+ * `restart` as well, it then starts again.
+ */
 export const DrainSchema = z.object({
   deadlineMs: z
     .number()
@@ -86,13 +93,13 @@ export const DrainSchema = z.object({
 })
 
 /**
- * With `force`, jobs of others that run here are ended first. Without it they prevent the shutdown. With `restart`, the node
- * starts again, with the version that is installed by then.
+ * With `force`, hosted jobs are stopped first. Without it, they block the shutdown. With `restart`, the node starts
+ * again, using the version installed at that time.
  */
 export const ShutdownSchema = z.object({ force: z.boolean(), restart: z.boolean().default(false) })
 
 export const NodeDashboardSchema = z.object({ url: z.string() })
-/** An address of this machine. */
+/** The local address on which the dashboard listens. */
 export const DashboardListenSchema = z.object({
   host: z.string().regex(/^[\w.:-]{1,253}$/, 'must be an address of this machine')
 })

@@ -8,7 +8,7 @@ import {
 } from '../../../protocol/tune/space.ts'
 import { SEARCHERS } from '../../../protocol/tune/searcher.ts'
 import type { StudyPlan } from '../../../protocol/tune/study.ts'
-import { valueIn } from '../../core/text/json.ts'
+import { tryParseJson } from '../../core/text/json.ts'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, PackedFolder, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
 import { Count } from '../../core/schema.ts'
@@ -29,7 +29,7 @@ const DistributionSchema: z.ZodType<Distribution> = z.union([
   z.object({
     type: z.literal('choice'),
     values: z.array(Value).min(1),
-    written: z.array(z.string().refine((text) => Value.safeParse(valueIn(text)).success)).optional()
+    written: z.array(z.string().refine((text) => Value.safeParse(tryParseJson(text)).success)).optional()
   }) as unknown as z.ZodType<Distribution>
 ])
 

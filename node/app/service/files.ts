@@ -1,23 +1,29 @@
-/** The files that tell systemd and launchd to start a node at boot, after a crash, and how to stop it. */
+/**
+ * Generates the systemd unit and launchd agent files, which start a node at boot, restart it after a crash, and stop
+ * it.
+ */
 import { DELEGATED } from '../../machine/privileged/cgroup-delegation.ts'
 
 export interface ServiceOptions {
   /** Command that runs `swarm`, as an absolute path. */
   swarm: string
   dataDir: string
-  /** Variables of the node, such as HOME and PATH, which a service does not have by itself. */
+  /** Environment variables for the node, such as HOME and PATH, which a service does not inherit. */
   env: Readonly<Record<string, string>>
-  /** How long jobs of others may go on when the service is stopped. */
+  /** How long hosted jobs may keep running when the service is stopped. */
   deadlineMs: number
 }
 
-/** A stopping node needs this long at most after its jobs (running/closing.ts). */
+/** The maximum time that a node needs to shut down once its jobs have ended (see running/closing.ts). */
 const CLOSE_SECONDS = 210
 
-/** Services that load firewall rules, which decide whether jobs reach the internet. systemd ignores those that are absent. */
+/**
+ * Services that load firewall rules, which determine whether jobs can reach the internet. systemd ignores any that are
+ * not installed.
+ */
 const FIREWALLS = ['docker', 'firewalld', 'iptables', 'netfilter-persistent', 'nftables', 'ufw']
 
-/** What only root's node needs, for the full sandbox. */
+/** Directives that only a node running as root needs, for the full sandbox. */
 const SYSTEM_UNIT = `Wants=network-online.target
 After=network-online.target ${FIREWALLS.map((name) => `${name}.service`).join(' ')}
 `
@@ -29,16 +35,16 @@ TasksMax=infinity
 `
 
 /**
- * A unit for systemd. `swarm stop` by hand ends the node with 0, after which it stays stopped; everything else starts it
- * again, for as long as it takes, since a full disk or a missing driver may be mended in a week.
+ * Returns the systemd unit. A manual `swarm stop` exits with code 0, so the node stays stopped. Any other exit restarts
+ * it, with no retry limit, since a full disk or a missing driver may be fixed a week later.
  */
-export function systemdUnit({ swarm, dataDir, env, deadlineMs }: ServiceOptions, system: boolean): string {
+export function systemdUnit({ swarm, dataDir, env, deadlineMs }: ServiceOptions, isSystem: boolean): string {
   const deadline = Math.ceil(deadlineMs / 1000)
   const variables = Object.entries(env).map(([name, value]) => `Environment=${quoted(`${name}=${value}`)}`)
   return `# Written by \`swarm service install\`, which replaces it.
 [Unit]
 Description=Swarm node in ${dataDir.replaceAll('%', '%%')}
-${system ? SYSTEM_UNIT : ''}StartLimitIntervalSec=0
+${isSystem ? SYSTEM_UNIT : ''}StartLimitIntervalSec=0
 
 [Service]
 Type=exec
@@ -54,31 +60,34 @@ RestartSec=10
 LimitCORE=0
 # A job that takes too much memory must not end the node.
 OOMPolicy=continue
-${system ? SYSTEM_SERVICE : ''}
+${isSystem ? SYSTEM_SERVICE : ''}
 [Install]
-WantedBy=${system ? 'multi-user.target' : 'default.target'}
+WantedBy=${isSystem ? 'multi-user.target' : 'default.target'}
 `
 }
 
-/** A word of a unit file. Percent signs would be replaced there. */
+/** Quotes a value for a unit file. Percent signs are doubled, because systemd expands them. */
 function quoted(word: string): string {
   const text = word.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('%', '%%').replaceAll('\n', '\\n')
   return `"${text}"`
 }
 
-/** An agent for launchd. It starts at the user's login. Jobs run on Linux only, so that there are none to wait for. */
+/**
+ * Returns the launchd agent, which starts at the user's login. It does not drain jobs on stop, because jobs run only on
+ * Linux.
+ */
 export function launchdAgent({ swarm, env, dataDir }: ServiceOptions, label: string): string {
   const variables = Object.entries(env).map(
-    ([name, value]) => `    <key>${xml(name)}</key><string>${xml(value)}</string>`
+    ([name, value]) => `    <key>${escapeXml(name)}</key><string>${escapeXml(value)}</string>`
   )
-  const log = xml(`${dataDir}/node.log`)
+  const log = escapeXml(`${dataDir}/node.log`)
   return `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
 <plist version="1.0">
 <dict>
-  <key>Label</key><string>${xml(label)}</string>
+  <key>Label</key><string>${escapeXml(label)}</string>
   <key>ProgramArguments</key>
-  <array><string>${xml(swarm)}</string><string>start</string></array>
+  <array><string>${escapeXml(swarm)}</string><string>start</string></array>
   <key>EnvironmentVariables</key>
   <dict>
 ${variables.join('\n')}
@@ -94,6 +103,6 @@ ${variables.join('\n')}
 `
 }
 
-function xml(text: string): string {
+function escapeXml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 }

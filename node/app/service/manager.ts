@@ -1,4 +1,4 @@
-/** Installs and removes the service of a node with what this machine has for that: systemd, or launchd on macOS. */
+/** Installs and removes a node's system service, using systemd, or launchd on macOS. */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
@@ -27,7 +27,7 @@ export interface OperatingSystem {
   platform: NodeJS.Platform
   uid: number
   home: string
-  /** Folder of the units of the whole machine. */
+  /** The directory of system-wide systemd units. */
   systemUnits: string
   hasSystemd: () => boolean
   /** Runs a command. Resolves with its output, and rejects if it fails. */
@@ -43,26 +43,26 @@ export interface ServiceState {
   running: boolean
 }
 
-/** Systemd waits for jobs of others when it stops a node. */
-const COMMAND_MS = 8 * 86_400_000
+/** This timeout is long, because stopping the service waits for hosted jobs to finish. */
+const COMMAND_TIMEOUT_MS = 8 * 86_400_000
 
 export const THIS_OS: OperatingSystem = {
   platform: process.platform,
   uid: process.getuid?.() ?? 0,
   home: homeFolder(),
   systemUnits: '/etc/systemd/system',
-  // The test that systemd's own manual names, sd_booted(3).
+  // The check that sd_booted(3) documents.
   hasSystemd: () => existsSync('/run/systemd/system'),
   run: (file, args) =>
     new Promise((resolve, reject) => {
-      execFile(file, args, { timeout: COMMAND_MS }, (error, stdout, stderr) => {
+      execFile(file, args, { timeout: COMMAND_TIMEOUT_MS }, (error, stdout, stderr) => {
         if (error === null) resolve(stdout.trim())
         else reject(new Error(stderr.trim() || error.message, { cause: error }))
       })
     })
 }
 
-/** The service of one data folder. Another folder has a service of its own. */
+/** The system service for one data directory. Each data directory has its own. */
 export class Service {
   readonly name: string
   readonly file: string
@@ -83,18 +83,18 @@ export class Service {
       : join(units, `${this.name}.service`)
   }
 
-  /** The file's content. */
+  /** The content of the unit or agent file. */
   text(options: ServiceOptions): string {
     return this.#isMac ? launchdAgent(options, this.name) : systemdUnit(options, this.#isSystem)
   }
 
-  /** What a user types to see the log and to start the service. */
-  get typed(): { log: string; start: string; restart: string } {
+  /** Commands that the user can run to view the log, and to start or restart the service. */
+  get manualCommands(): { log: string; start: string; restart: string } {
     if (this.#isMac)
       return {
         log: 'node.log in the data directory',
-        start: `launchctl bootstrap gui/${this.#os.uid} ${this.file} || launchctl kickstart ${this.#target}`,
-        restart: `launchctl kickstart -k ${this.#target}`
+        start: `launchctl bootstrap gui/${this.#os.uid} ${this.file} || launchctl kickstart ${this.#launchdTarget}`,
+        restart: `launchctl kickstart -k ${this.#launchdTarget}`
       }
     const user = this.#isSystem ? '' : ' --user'
     return {
@@ -104,43 +104,43 @@ export class Service {
     }
   }
 
-  get #target(): string {
+  get #launchdTarget(): string {
     return `gui/${this.#os.uid}/${this.name}`
   }
 
   /**
-   * Writes the file and switches the service on. Doing it again replaces the file.
-   * @param start whether to start it now too; not if a node runs that was started by hand
+   * Writes the file and enables the service. Replaces an existing file.
+   * @param start whether to also start it now; false if a manually started node is running
    */
   async install(options: ServiceOptions, start: boolean): Promise<void> {
-    this.throwWithoutManager(options)
+    this.assertHasServiceManager(options)
     makeFolderSync(dirname(this.file), 0o777)
     replaceFileSync(this.file, this.text(options), { mode: 0o644 })
     if (this.#isMac) {
-      await this.#os.run('launchctl', ['enable', this.#target])
+      await this.#os.run('launchctl', ['enable', this.#launchdTarget])
       if (!start) return
       // Launchd refuses to load an agent twice.
-      const isLoaded = await this.#os.run('launchctl', ['print', this.#target]).then(
+      const isLoaded = await this.#os.run('launchctl', ['print', this.#launchdTarget]).then(
         () => true,
         () => false
       )
-      const words = isLoaded ? ['kickstart', this.#target] : ['bootstrap', `gui/${this.#os.uid}`, this.file]
-      await this.#os.run('launchctl', words)
+      const args = isLoaded ? ['kickstart', this.#launchdTarget] : ['bootstrap', `gui/${this.#os.uid}`, this.file]
+      await this.#os.run('launchctl', args)
       return
     }
     await this.#systemctl('daemon-reload')
     await this.#systemctl('enable', this.name)
-    // Systemd does not sync the link that enables the unit.
+    // systemd does not fsync the symlink that enables the unit.
     await syncTree(dirname(this.file))
-    // Without this, a user's services end at the logout and begin at the login.
+    // Without lingering, a user's services run only while the user is logged in.
     if (!this.#isSystem) await this.#os.run('loginctl', ['enable-linger'])
     if (start) await this.#systemctl('start', this.name)
   }
 
-  /** Stops the service, which lets jobs of others end first, and removes it. Returns false if there was none. */
+  /** Stops the service, letting hosted jobs finish first, and removes it. Returns false if it was not installed. */
   async remove(): Promise<boolean> {
     if (!existsSync(this.file)) return false
-    if (this.#isMac) await this.#os.run('launchctl', ['bootout', this.#target]).catch(() => '')
+    if (this.#isMac) await this.#os.run('launchctl', ['bootout', this.#launchdTarget]).catch(() => '')
     else if (this.#os.hasSystemd()) await this.#systemctl('disable', '--now', this.name)
     rmSync(this.file, { force: true })
     if (!this.#isMac && this.#os.hasSystemd()) await this.#systemctl('daemon-reload')
@@ -150,9 +150,9 @@ export class Service {
   async state(): Promise<ServiceState> {
     const { name, file } = this
     const installed = existsSync(file)
-    const answers = async (...words: string[]): Promise<boolean> =>
-      await (this.#isMac ? this.#os.run('launchctl', ['print', this.#target]) : this.#systemctl(...words)).then(
-        (text) => !this.#isMac || words[0] === 'is-enabled' || text.includes('state = running'),
+    const checkState = async (...args: string[]): Promise<boolean> =>
+      await (this.#isMac ? this.#os.run('launchctl', ['print', this.#launchdTarget]) : this.#systemctl(...args)).then(
+        (text) => !this.#isMac || args[0] === 'is-enabled' || text.includes('state = running'),
         () => false
       )
     if (!installed) return { name, file, installed, enabled: false, running: false }
@@ -160,40 +160,46 @@ export class Service {
       name,
       file,
       installed,
-      enabled: await answers('is-enabled', name),
-      running: await answers('is-active', name)
+      enabled: await checkState('is-enabled', name),
+      running: await checkState('is-active', name)
     }
   }
 
-  /** The end of what the service wrote to systemd's journal. Empty without such a service, or the right to read it. */
+  /**
+   * The last lines of the service's systemd journal. Empty if there is no such service, or no permission to read the
+   * journal.
+   */
   async journal(lines: number): Promise<string[]> {
     if (this.#isMac || !existsSync(this.file)) return []
-    const words = [this.#isSystem ? '--unit' : '--user-unit', this.name, '--lines', String(lines), '--output', 'cat']
-    return (await this.#os.run('journalctl', words).catch(() => '')).split('\n')
+    const args = [this.#isSystem ? '--unit' : '--user-unit', this.name, '--lines', String(lines), '--output', 'cat']
+    return (await this.#os.run('journalctl', args).catch(() => '')).split('\n')
   }
 
-  /** Whether the installed file is the one that these options give. */
+  /** Whether the installed file matches what these options would generate. */
   isCurrent(options: ServiceOptions): boolean {
     return existsSync(this.file) && readFileSync(this.file, 'utf8') === this.text(options)
   }
 
-  /** Whether root's unit is one of version 0.3.0 or older, whose jobs run outside the service. */
+  /**
+   * Whether the system unit is from version 0.3.0 or older. It lacks cgroup delegation, so jobs run outside the
+   * service.
+   */
   get lacksDelegation(): boolean {
     return this.#isSystem && existsSync(this.file) && !readFileSync(this.file, 'utf8').includes(DELEGATED)
   }
 
-  /** What this system may keep the service from doing, although a node in a terminal can do it. */
+  /** A warning about OS restrictions that apply to the service, but not to a node started in a terminal. */
   get caveat(): string | undefined {
     if (!this.#isMac) return undefined
     return 'macOS 15 and newer can block a service from the local network without asking. If nodes nearby are unreachable (EHOSTUNREACH), allow node in System Settings > Privacy & Security > Local Network, or run `swarm service remove` and start the node in Terminal'
   }
 
-  async #systemctl(...words: string[]): Promise<string> {
-    return await this.#os.run('systemctl', this.#isSystem ? words : ['--user', ...words])
+  async #systemctl(...args: string[]): Promise<string> {
+    return await this.#os.run('systemctl', this.#isSystem ? args : ['--user', ...args])
   }
 
-  /** @throws ServiceError if this machine has nothing that starts services */
-  throwWithoutManager({ swarm, dataDir }: ServiceOptions): void {
+  /** @throws ServiceError if this machine has no supported service manager */
+  assertHasServiceManager({ swarm, dataDir }: ServiceOptions): void {
     if (this.#isMac || (this.#os.platform === 'linux' && this.#os.hasSystemd())) return
     throw new ServiceError(
       'systemd is needed to start services at boot, and this machine does not have it',

@@ -1,4 +1,7 @@
-/** Hands a data directory over to a confined node, and takes it back. */
+/**
+ * Hands a data directory over to a confined node, and takes it back. A confined node runs unprivileged under a root
+ * monitor process, whose trusted files are in the `host` subdirectory.
+ */
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorsWith } from '../../../protocol/errors.ts'
@@ -26,32 +29,35 @@ import { killLeftovers, nodeUidOf } from '../../machine/privileged/monitor/user.
 class MonitorRunsError extends errorsWith('MonitorRunsError', 'ERR_NODE_RUNS') {}
 
 const monitorFile = (dataDir: string): string => join(dataDir, 'host', 'monitor-process')
-const startFile = (dataDir: string): string => join(dataDir, 'host', 'start-settings.json')
+const startSettingsFile = (dataDir: string): string => join(dataDir, 'host', 'start-settings.json')
 
-/** For each start, in the process that becomes the monitor. Only the first one imports anything. */
+/** Called on every start, in the process that will be the monitor. Only the first start imports settings. */
 export function importRootSettings(dataDir: string, loaded: LoadedConfig): void {
   refuseWhileConfinedNodeRuns(dataDir)
   takeOwnership(dataDir)
   refusePlanted(dataDir)
   markConfined(dataDir)
   replaceFileSync(monitorFile(dataDir), identityOf(process.pid) ?? '', { isDurable: false })
-  replaceFileSync(startFile(dataDir), JSON.stringify(listConfig(loaded)), { isDurable: false })
+  replaceFileSync(startSettingsFile(dataDir), JSON.stringify(listConfig(loaded)), { isDurable: false })
   if (loaded.config.apiSocket !== undefined) markSocket(loaded.config.apiSocket, dataDir)
 }
 
-/** From now on, root's commands distrust this directory. */
+/** Marks the directory as confined. From then on, commands run as root do not trust its contents. */
 export function markConfined(dataDir: string): void {
   if (hasRootSettings(dataDir)) return
   makeFolderSync(join(dataDir, 'host'), 0o700)
-  copySetupNote(dataDir, join(dataDir, 'host'))
+  copySetupRecord(dataDir, join(dataDir, 'host'))
   saveRootSettings(dataDir, readConfigFile(configFileOf(dataDir)))
 }
 
-/** Replaces what commands and a node with root would act on. The mark goes last, so that this can be repeated after a crash. */
+/**
+ * Replaces the untrusted files that commands or a node running as root would act on. The confinement marker (the root
+ * settings file) is removed last, so that this can be retried after a crash.
+ */
 export async function endConfinement(dataDir: string): Promise<void> {
   await excludeConfinedNode(dataDir)
   patchConfigFile(configFileOf(dataDir), { confine: undefined })
-  copySetupNote(join(dataDir, 'host'), dataDir)
+  copySetupRecord(join(dataDir, 'host'), dataDir)
   for (const name of ['dev-sync', 'slurm', 'restoring'])
     if (existsSync(join(dataDir, name)))
       renameSync(join(dataDir, name), join(dataDir, 'host', `untrusted-${name}-${Date.now()}`))
@@ -59,31 +65,43 @@ export async function endConfinement(dataDir: string): Promise<void> {
   rmSync(rootSettingsFile(dataDir))
   forgetOwnerName(dataDir)
   syncToDiskSync(join(dataDir, 'host'))
-  // Only now, or a repetition would take root's own sessions for the node's.
+  // Restore root's dev-sync sessions last. Otherwise a retry would mistake them for the confined node's.
   const sessions = join(dataDir, 'host', 'dev-sync')
   if (existsSync(sessions)) renameSync(sessions, join(dataDir, 'dev-sync'))
 }
 
-/** Lets the next confined start name the node's parts of the host after its key again. */
+/**
+ * Deletes the saved owner name, so that the next confined start derives the names of its host resources from the node's
+ * key again.
+ */
 export function forgetOwnerName(dataDir: string): void {
   rmSync(join(dataDir, 'host', 'owner'), { force: true })
 }
 
-/** The settings of a running node. For a confined one, root's come from root's note of the start and not from its answer. */
-export function trustedSettings(dataDir: string, answered: readonly ConfigRow[]): readonly ConfigRow[] {
-  if (!hasRootSettings(dataDir)) return answered
-  const started = readJsonSync<ConfigRow[]>(startFile(dataDir)) ?? []
-  return [...started.filter(({ key }) => isRootSetting(key)), ...answered.filter(({ key }) => !isRootSetting(key))]
+/**
+ * Returns the settings of a running node. For a confined node, root-only settings come from the file that root wrote at
+ * startup, not from the node's response.
+ */
+export function trustedSettings(dataDir: string, reportedRows: readonly ConfigRow[]): readonly ConfigRow[] {
+  if (!hasRootSettings(dataDir)) return reportedRows
+  const startupRows = readJsonSync<ConfigRow[]>(startSettingsFile(dataDir)) ?? []
+  return [
+    ...startupRows.filter(({ key }) => isRootSetting(key)),
+    ...reportedRows.filter(({ key }) => !isRootSetting(key))
+  ]
 }
 
 /** The pid of the running monitor. Unlike the API socket and the store's lock, the node can neither hide nor fake it. */
 export function monitorOf(dataDir: string): number | undefined {
-  const noted = readText(monitorFile(dataDir)).trim()
-  const pid = Number.parseInt(noted, 10)
-  return identityOf(pid) === noted ? pid : undefined
+  const savedIdentity = readText(monitorFile(dataDir)).trim()
+  const pid = Number.parseInt(savedIdentity, 10)
+  return identityOf(pid) === savedIdentity ? pid : undefined
 }
 
-/** For commands that follow links. Afterwards no confined process can plant one, not even after its monitor was killed. */
+/**
+ * Call before a command that follows symlinks. Afterwards no confined process can plant one, not even a process that
+ * outlived its monitor.
+ */
 export async function excludeConfinedNode(dataDir: string): Promise<void> {
   if (!hasRootSettings(dataDir)) return
   refuseWhileConfinedNodeRuns(dataDir)
@@ -100,14 +118,17 @@ function refuseWhileConfinedNodeRuns(dataDir: string): void {
   )
 }
 
-/** Pids are reused, but not with the same start time and boot. Undefined if the process has ended. */
+/**
+ * Identifies a process by pid, start time and boot ID, because pids alone are reused. Undefined if the process has
+ * exited.
+ */
 function identityOf(pid: number): string | undefined {
   const running = identify(pid)
   if (running === undefined) return undefined
   return `${pid} ${running.startTime} ${readText('/proc/sys/kernel/random/boot_id')}`.trim()
 }
 
-function copySetupNote(from: string, to: string): void {
+function copySetupRecord(from: string, to: string): void {
   const source = join(from, 'setup.json')
   const target = join(to, 'setup.json')
   rmSync(target, { force: true, recursive: true })

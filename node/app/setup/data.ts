@@ -1,15 +1,18 @@
-/** Removes the files of a node from its data folder. */
+/** Removes a node's files from its data directory. */
 import { existsSync } from 'node:fs'
 import { readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CONFIG_KEYS, configFileOf, readConfigFile } from '../../core/config/index.ts'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
-import { isOfNode, MARKER_FILE, OWN_WORK } from '../../core/store/node-files.ts'
+import { isNodeFileName, MARKER_FILE, NODE_WORK_ENTRY } from '../../core/store/node-files.ts'
 import { foreignNames, hasNodeStarted, namesOlderThanNode } from '../../core/store/ownership.ts'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 
-/** Only the owner deletes a wallet's key. Even that of a test wallet can hold money, since it is valid on every chain. */
+/**
+ * Throws if there is a wallet key, which only the owner may delete. Even a test wallet's key can hold money, since it
+ * is valid on every chain.
+ */
 export function checkNoWallet(dataDir: string): void {
   const file = join(dataDir, 'wallet.key')
   if (!existsSync(file)) return
@@ -21,52 +24,56 @@ export function checkNoWallet(dataDir: string): void {
 }
 
 /**
- * Removes what nodes make there, and the data folder too if it is then empty.
- * @returns the absolute paths of what was removed, and of what is the user's own
+ * Removes the files that a node creates, and then the data directory if it is empty.
+ * @returns the absolute paths of the removed entries, and of the kept ones, which belong to the user
  */
 export async function removeData(dataDir: string): Promise<{ removed: string[]; kept: string[] }> {
   checkNoWallet(dataDir)
   const names = await readdir(dataDir).catch((): string[] => [])
-  // After a mistyped --data-dir, even config.json is the user's.
+  // With a mistyped --data-dir, every file belongs to the user, even config.json.
   const isConfined = hasRootSettings(dataDir)
-  const isOwnDir =
+  const isNodeDir =
     isConfined || hasNodeStarted(dataDir) || (dataDir === defaultDataDir() && foreignNames(dataDir).length === 0)
-  // A confined node could make its config.json look like the user's, which would then outlast the mark in `host`.
-  const users = isConfined ? [] : isOwnDir ? namesOlderThanNode(dataDir) : names
-  if (isOwnDir && !isConfined && isOthersConfig(dataDir)) users.push('config.json')
+  // Keep nothing for a confined node: it could disguise its config.json as the user's, which would then outlive the
+  // confinement marker in `host`.
+  const userEntries = isConfined ? [] : isNodeDir ? namesOlderThanNode(dataDir) : names
+  if (isNodeDir && !isConfined && isForeignConfig(dataDir)) userEntries.push('config.json')
   const removed: string[] = []
   const kept: string[] = []
-  const last = ['events.ndjson', 'store', 'identity.key', MARKER_FILE, ...(isConfined ? ['host'] : [])]
-  // The signs of a node go last, so that an interrupted removal can be repeated.
-  for (const name of names.toSorted((a, b) => last.indexOf(a) - last.indexOf(b))) {
+  const removeLast = ['events.ndjson', 'store', 'identity.key', MARKER_FILE, ...(isConfined ? ['host'] : [])]
+  // The files that identify a data directory are removed last, so that an interrupted removal can be retried.
+  for (const name of names.toSorted((a, b) => removeLast.indexOf(a) - removeLast.indexOf(b))) {
     const path = join(dataDir, name)
-    const isOwn = isOfNode(name) && !users.includes(name)
-    const isRemoved = isOwn && (name !== 'work' || (await clearWork(path)))
+    const isNodeEntry = isNodeFileName(name) && !userEntries.includes(name)
+    const isRemoved = isNodeEntry && (name !== 'work' || (await clearWork(path)))
     if (isRemoved) await rm(path, { recursive: true, force: true })
     const list = isRemoved ? removed : kept
     list.push(path)
   }
-  if (isOwnDir) await rmdir(dataDir).catch(() => {})
+  if (isNodeDir) await rmdir(dataDir).catch(() => {})
   await rmdir(defaultDataDir()).catch(() => {})
   await removeEmpty(stateDir(), STATE_DEPTH)
   return { removed, kept }
 }
 
-/** A start accepts any config.json, such as that of a model, and only warns of its keys. */
-function isOthersConfig(dataDir: string): boolean {
-  const known: readonly string[] = CONFIG_KEYS
-  return Object.keys(readConfigFile(configFileOf(dataDir))).some((key) => !known.includes(key))
+/**
+ * Whether config.json has unknown keys, and so belongs to something else, such as a model. A node starts with any
+ * config.json, and only warns about unknown keys.
+ */
+function isForeignConfig(dataDir: string): boolean {
+  const knownKeys: readonly string[] = CONFIG_KEYS
+  return Object.keys(readConfigFile(configFileOf(dataDir))).some((key) => !knownKeys.includes(key))
 }
 
-/** Removes the files of leases, and returns whether nothing else is there. */
+/** Removes the files of leases, and returns whether the directory is now empty. */
 async function clearWork(folder: string): Promise<boolean> {
   const names = await readdir(folder).catch(() => undefined)
-  const own = names?.filter((name) => OWN_WORK.test(name)) ?? []
-  for (const name of own) await rm(join(folder, name), { recursive: true, force: true })
-  return own.length === names?.length
+  const leaseEntries = names?.filter((name) => NODE_WORK_ENTRY.test(name)) ?? []
+  for (const name of leaseEntries) await rm(join(folder, name), { recursive: true, force: true })
+  return leaseEntries.length === names?.length
 }
 
-/** `running/<machine>`. Deeper folders are copies that other nodes still use. */
+/** The depth of `running/<machine>`. Deeper directories are copies that other nodes still use. */
 const STATE_DEPTH = 2
 
 async function removeEmpty(folder: string, depth: number): Promise<void> {

@@ -1,4 +1,4 @@
-/** Installs and removes what a provider needs: the system's programs, and the managed Python environment with Ray. */
+/** Installs and removes what a provider needs: system packages, and the managed Python environment with Ray. */
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { EnvironmentError } from '../../lease/environment/errors.ts'
 import { installSshPackage } from '../../lease/environment/install.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import { TYPED } from '../../core/installation.ts'
+import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { say, SetupError } from './progress.mjs'
 import { installSystem, removeSystem } from './system.ts'
 import type { Config } from '../../core/config/index.ts'
@@ -27,62 +27,66 @@ export interface SetUp {
   python: PythonEnvironment
 }
 
-/** The result of a removal. `staying` are Debian packages that another one needs. */
-export interface Removed {
+/**
+ * The result of a removal. `staying` lists the Debian packages that were kept because another package depends on them.
+ */
+export interface SetupRemoval {
   paths: string[]
   packages: string[]
   staying: string[]
 }
 
-/** Lists the Debian packages that Swarm installed. Only these are removed again. */
-const noteFile = (): string => commandsPath(defaultDataDir(), 'setup.json')
+/** The file that lists the Debian packages Swarm installed. Only these are ever removed. */
+const setupRecordFile = (): string => commandsPath(defaultDataDir(), 'setup.json')
 
-/** @throws PeopleError if the file is damaged: without it, nobody would know what to remove */
-const installedPackages = (): string[] => readLists(noteFile(), { packages: [] as string[] }).packages
+/** @throws PeopleError if the file is corrupt, since it is the only record of what to remove */
+const installedPackages = (): string[] => readLists(setupRecordFile(), { packages: [] as string[] }).packages
 
 /**
  * Installs what is missing. Progress goes to stderr.
- * @throws SetupError with every part that could not be installed, and what to type for it
+ * @throws SetupError that lists each part that could not be installed, with the command to install it
  */
 export async function setUp({
   python,
   condaMirror,
   sandbox = 'full',
-  dataDir: ownDir = defaultDataDir()
+  dataDir: nodeDataDir = defaultDataDir()
 }: Partial<Pick<Config, 'python' | 'condaMirror' | 'sandbox' | 'dataDir'>> = {}): Promise<SetUp> {
   if (process.platform !== 'linux')
-    throw new SetupError(`only Linux can host jobs: this machine can request jobs (\`${TYPED.start}\`, \`swarm run\`)`)
-  // A node also finds the environment in its own data directory.
-  const dataDir = [defaultDataDir(), ownDir].find(canWriteOrCreate)
-  if (dataDir === undefined) throw new SetupError(`${ownDir} cannot be written: ${USE_LOCAL_DISK}`)
+    throw new SetupError(
+      `only Linux can host jobs: this machine can request jobs (\`${SUGGESTED_COMMANDS.start}\`, \`swarm run\`)`
+    )
+  // Prefer the default data directory. A node also looks for the environment in its own.
+  const dataDir = [defaultDataDir(), nodeDataDir].find(canWriteOrCreate)
+  if (dataDir === undefined) throw new SetupError(`${nodeDataDir} cannot be written: ${USE_LOCAL_DISK}`)
   if (dataDir !== defaultDataDir()) takeOwnership(dataDir, 'environments')
   const problems: string[] = []
-  const note = (error: unknown): undefined => {
+  const recordProblem = (error: unknown): undefined => {
     if (!(error instanceof SetupError) && !(error instanceof EnvironmentError)) throw error
     problems.push(error.message)
   }
-  const installed = (await installSystem(sandbox === 'full' && process.getuid?.() === 0).catch(note)) ?? []
+  const installed = (await installSystem(sandbox === 'full' && process.getuid?.() === 0).catch(recordProblem)) ?? []
   if (installed.length > 0) {
     await makeFolder(defaultDataDir(), 0o700)
     const packages = [...new Set([...installedPackages(), ...installed])]
-    saveLists(noteFile(), { packages })
+    saveLists(setupRecordFile(), { packages })
   }
   const onProgress = (line: string): void => say(`  ${line}`)
-  const environment = await ensureEnvironment({ dataDir, python, condaMirror, onProgress }).catch(note)
+  const environment = await ensureEnvironment({ dataDir, python, condaMirror, onProgress }).catch(recordProblem)
   if (environment === undefined || problems.length > 0) throw new SetupError(problems.join('\n\n'))
   const warning = python === undefined ? otherPythonWarning(environment) : undefined
   if (warning !== undefined)
-    say(`Warning: ${warning}. To use a mirror of conda-forge: SWARM_CONDA_MIRROR=URL ${TYPED.setup}`)
+    say(`Warning: ${warning}. To use a mirror of conda-forge: SWARM_CONDA_MIRROR=URL ${SUGGESTED_COMMANDS.setup}`)
   await installSshPackage(environment, onProgress).catch((error: unknown) => {
     if (!(error instanceof EnvironmentError)) throw error
-    // Everything else works without it, and a mirror of packages may lack it.
+    // Not fatal: everything else works without the ssh package, and a package mirror may lack it.
     say(`  jobs here cannot be reached with ssh: ${error.message}`)
   })
   return { installed, python: environment }
 }
 
-/** Removes what `setUp` installed, and the environments of jobs, which need it. */
-export async function removeSetUp(): Promise<Removed> {
+/** Removes what `setUp` installed, and the job environments that depend on it. */
+export async function removeSetUp(): Promise<SetupRemoval> {
   await excludeConfinedNode(defaultDataDir())
   const packages = installedPackages()
   if (packages.length > 0 && process.getuid?.() !== 0)
@@ -91,7 +95,7 @@ export async function removeSetUp(): Promise<Removed> {
   const environments = join(defaultDataDir(), 'environments')
   const paths = existsSync(environments) ? [environments] : []
   await rm(environments, { recursive: true, force: true })
-  await rm(noteFile(), { force: true })
+  await rm(setupRecordFile(), { force: true })
   await removeCopies(join(stateDir(), 'running'), () => true)
   return { paths, packages: packages.filter((name) => !staying.includes(name)), staying }
 }

@@ -1,37 +1,39 @@
-/** Finds, installs and removes the system's programs that a provider needs. */
+/** Detects, installs and removes the system packages that a provider needs. */
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { findTool } from '../../machine/privileged/host/command.ts'
 import { quietly, say, SetupError, step } from './progress.mjs'
 
-/** On Debian, `python3 -m venv` does not work without another package. So this asks Python itself whether it can. */
+/** On Debian, `python3 -m venv` needs an extra package, so this checks that the modules can be imported. */
 function hasVenv(): boolean {
   return spawnSync('python3', ['-c', 'import venv, ensurepip'], { stdio: 'ignore' }).status === 0
 }
 
-/** Whether C programs can be compiled that use Python, as Triton does for jobs. */
+/** Whether `Python.h` is installed. Triton needs it to compile C extensions in jobs. */
 function hasPythonHeaders(): boolean {
   const program =
     "import os, sys, sysconfig; sys.exit(not os.path.exists(sysconfig.get_paths()['include'] + '/Python.h'))"
   return spawnSync('python3', ['-c', program], { stdio: 'ignore' }).status === 0
 }
 
-/** The programs that a provider needs, by the names of their Debian packages. Only some jobs need those `forSome`. */
-const NEEDS: ReadonlyArray<{ name: string; isPresent: () => boolean; forSome?: true }> = [
+/**
+ * The programs that a provider needs, by Debian package name. Those marked `isOptional` are needed only by some jobs.
+ */
+const REQUIRED_PACKAGES: ReadonlyArray<{ name: string; isPresent: () => boolean; isOptional?: true }> = [
   { name: 'python3-venv', isPresent: hasVenv },
   { name: 'wireguard-tools', isPresent: () => findTool('wg') !== undefined },
   { name: 'wireguard-go', isPresent: () => findTool('wireguard-go') !== undefined },
   { name: 'bubblewrap', isPresent: () => findTool('bwrap') !== undefined },
   { name: 'nftables', isPresent: () => findTool('nft') !== undefined },
   { name: 'iproute2', isPresent: () => findTool('ip') !== undefined },
-  { name: 'g++', isPresent: () => findTool('g++') !== undefined, forSome: true },
-  { name: 'python3-dev', isPresent: hasPythonHeaders, forSome: true }
+  { name: 'g++', isPresent: () => findTool('g++') !== undefined, isOptional: true },
+  { name: 'python3-dev', isPresent: hasPythonHeaders, isOptional: true }
 ]
 
-type Family = 'debian' | 'fedora' | 'arch'
+type DistroFamily = 'debian' | 'fedora' | 'arch'
 
-/** The command that installs packages on each family of Linux, and the names there that differ from Debian's. */
-const INSTALLERS: Record<Family, { command: string; rename: Record<string, string> }> = {
+/** The install command of each distro family, and the package names that differ from Debian's. */
+const INSTALLERS: Record<DistroFamily, { command: string; rename: Record<string, string> }> = {
   debian: { command: 'apt-get install -y --no-install-recommends', rename: {} },
   fedora: {
     command: 'dnf install -y',
@@ -49,24 +51,24 @@ const INSTALLERS: Record<Family, { command: string; rename: Record<string, strin
   }
 }
 
-function family(): Family | undefined {
+function distroFamily(): DistroFamily | undefined {
   let text = ''
   try {
     text = readFileSync('/etc/os-release', 'utf8')
   } catch {
     return undefined
   }
-  const words = [...text.matchAll(/^ID(?:_LIKE)?=(.*)$/gm)].flatMap(
+  const distroIds = [...text.matchAll(/^ID(?:_LIKE)?=(.*)$/gm)].flatMap(
     ([, value]) => value?.replaceAll('"', '').split(' ') ?? []
   )
-  if (words.some((word) => word === 'debian' || word === 'ubuntu')) return 'debian'
-  if (words.some((word) => word === 'fedora' || word === 'rhel')) return 'fedora'
-  return words.includes('arch') ? 'arch' : undefined
+  if (distroIds.some((id) => id === 'debian' || id === 'ubuntu')) return 'debian'
+  if (distroIds.some((id) => id === 'fedora' || id === 'rhel')) return 'fedora'
+  return distroIds.includes('arch') ? 'arch' : undefined
 }
 
 /** Says which command installs the missing programs, or which packages to look for on an unknown system. */
-function advice(missing: readonly string[]): string {
-  const kind = family()
+function installAdvice(missing: readonly string[]): string {
+  const kind = distroFamily()
   if (kind === undefined)
     return `install your system's packages for ${missing.join(', ')}, then run the same command again`
   const { command, rename } = INSTALLERS[kind]
@@ -76,7 +78,7 @@ function advice(missing: readonly string[]): string {
   return `run this, then repeat the command:\n\n  ${update}${sudo}${command} ${names}\n`
 }
 
-/** With recommended packages, wireguard-tools would also install a kernel. */
+/** Skips recommended packages, because wireguard-tools would otherwise pull in a kernel. */
 async function aptInstall(missing: readonly string[]): Promise<void> {
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
   const update = (): Promise<void> => step('apt-get update', () => quietly('apt-get', ['update'], { env }))
@@ -84,35 +86,35 @@ async function aptInstall(missing: readonly string[]): Promise<void> {
     step(`apt-get install ${missing.join(' ')}`, () =>
       quietly('apt-get', ['install', '-y', '--no-install-recommends', ...missing], { env })
     )
-  const listed = readdirSync('/var/lib/apt/lists').some((name) => name.includes('_Packages'))
-  if (!listed) await update()
+  const hasPackageLists = readdirSync('/var/lib/apt/lists').some((name) => name.includes('_Packages'))
+  if (!hasPackageLists) await update()
   try {
     await install()
   } catch (error) {
-    if (!listed) throw error
+    if (!hasPackageLists) throw error
     await update()
     await install()
   }
 }
 
 /**
- * Installs the missing programs, as root on Debian and systems like it.
- * @param isRequired whether jobs will run in the full sandbox. Others do without these programs.
+ * Installs the missing programs. Works only as root on Debian and its derivatives.
+ * @param isRequired whether jobs will run in the full sandbox. The other sandboxes work without these programs.
  * @returns the Debian packages that were installed
- * @throws SetupError with the command to type if this process cannot install them
+ * @throws SetupError with the command to run manually, if this process cannot install them
  */
 export async function installSystem(isRequired: boolean): Promise<string[]> {
-  const needs = NEEDS.filter(({ isPresent }) => !isPresent())
+  const needs = REQUIRED_PACKAGES.filter(({ isPresent }) => !isPresent())
   const missing = needs.map(({ name }) => name)
   if (missing.length === 0) return []
   try {
-    if (family() !== 'debian' || process.getuid?.() !== 0)
-      throw new SetupError(`missing packages: ${missing.join(', ')}; ${advice(missing)}`)
+    if (distroFamily() !== 'debian' || process.getuid?.() !== 0)
+      throw new SetupError(`missing packages: ${missing.join(', ')}; ${installAdvice(missing)}`)
     await aptInstall(missing)
     return missing
   } catch (error) {
     if (!(error instanceof SetupError)) throw error
-    if (needs.every(({ forSome }) => forSome === true))
+    if (needs.every(({ isOptional: forSome }) => forSome === true))
       say(`Jobs with torch.compile, Triton or vLLM will fail on this machine. ${error.message}`)
     else if (isRequired)
       throw new SetupError(`${error.message}\nTo do without the full sandbox, set SWARM_SANDBOX=auto.`)
@@ -125,18 +127,18 @@ export async function installSystem(isRequired: boolean): Promise<string[]> {
 }
 
 /**
- * Removes packages that `installSystem` installed. dpkg refuses to remove a package that another one needs. apt-get would
- * remove the other one too.
- * @returns those that are still needed
+ * Removes packages that `installSystem` installed. Uses dpkg, which refuses to remove a dependency of another package.
+ * apt-get would remove the dependent package too.
+ * @returns the packages that are still needed
  */
 export async function removeSystem(packages: readonly string[]): Promise<string[]> {
-  const staying: string[] = []
+  const stillNeeded: string[] = []
   for (const name of packages) {
     const removed = await step(`dpkg --remove ${name}`, () => quietly('dpkg', ['--remove', name])).then(
       () => true,
       () => false
     )
-    if (!removed) staying.push(name)
+    if (!removed) stillNeeded.push(name)
   }
-  return staying
+  return stillNeeded
 }

@@ -7,8 +7,8 @@ import { swarmVersion } from '../../core/installation.ts'
 import { TestNetwork, unit } from '../../jobs/running/_network.ts'
 import { valueHash } from '../../jobs/running/requester/job-inputs.ts'
 import { makePlace, swarm } from '../cli/_harness.ts'
-import { mayLook, mayUse } from '../dashboard/rights.ts'
-import { answer, apiClient } from '../http/client.ts'
+import { mayUseRemotely, mayUse } from '../dashboard/rights.ts'
+import { responseJson, apiClient } from '../http/client.ts'
 import { serveApi } from '../http/server.ts'
 import { socketPath } from '../http/socket.ts'
 import { earlierVariables } from './earlier-variables.ts'
@@ -68,7 +68,7 @@ async function setUp(t: ExecutionContext, files: Files, beforeExit = async (): P
   const again = {
     CLI: async (job: string) => await cli(`job again ${job} --detach`),
     async API(job: string) {
-      const made = await answer(client.jobs[':job'].again.$post({ param: { job }, json: {} }))
+      const made = await responseJson(client.jobs[':job'].again.$post({ param: { job }, json: {} }))
       return await finish(made.job, made.differences.join('\n').replaceAll(`${workDir}/`, ''))
     }
   }
@@ -211,7 +211,8 @@ test.serial('a name that means another job by now is reported, also while the jo
   t.is((await again.API(job)).said, '')
   const { promise, resolve } = Promise.withResolvers<void>()
   held = promise
-  const submit = async (job: string) => await answer(client.jobs[':job'].again.$post({ param: { job }, json: {} }))
+  const submit = async (job: string) =>
+    await responseJson(client.jobs[':job'].again.$post({ param: { job }, json: {} }))
   const latest = await submit(old.job)
   const waiting = await submit(job)
   resolve()
@@ -226,11 +227,11 @@ test.serial('a name that means another job by now is reported, also while the jo
 test.serial("a client's job gets its env file again, and a dry run only lists the differences", async (t) => {
   const { node, client, workDir, write, finish, again } = await setUp(t, { vars: 'TOKEN=abc' })
   const fields = { command: 'python main.py', envFile: 'vars', cpus: 1, memory: '300MB' }
-  const { job } = await answer(client.run.job.$post({ json: { folder: workDir, job: fields } }))
+  const { job } = await responseJson(client.run.job.$post({ json: { folder: workDir, job: fields } }))
   await finish(job, '')
   t.like(await again.API(job), { env: { TOKEN: 'abc' }, files: ['main.py'], said: '' })
   write({ 'main.py': 'print(2)' })
-  const planned = await answer(client.jobs[':job'].again.$post({ param: { job }, json: { dryRun: true } }))
+  const planned = await responseJson(client.jobs[':job'].again.$post({ param: { job }, json: { dryRun: true } }))
   t.regex(planned.differences.join(), /has changed/)
   t.like(await node.wait(planned.job), { dryRun: true, startedAt: undefined })
 })
@@ -268,7 +269,7 @@ test.serial("only the node's owner can test a guess of a value", async (t) => {
   const { job } = await cli(`run ${SMALL} -e TOKEN=${value} ${PROGRAM}`)
   const right = valueHash(job, 'TOKEN', value)
   t.deepEqual(await node.matchVariables(job, [valueHash(job, 'TOKEN', 'wrong'), right]), [right])
-  for (const may of [mayUse, mayLook]) t.false(may('POST', `/v1/jobs/${job}/variables/match`))
+  for (const may of [mayUse, mayUseRemotely]) t.false(may('POST', `/v1/jobs/${job}/variables/match`))
   const shown = JSON.stringify([await node.submission(job), (await node.story(job)).view])
   await node.close()
   const stored = readdirSync(network.dir, { recursive: true, withFileTypes: true })

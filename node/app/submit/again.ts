@@ -1,4 +1,4 @@
-/** Repeats an earlier job for every interface, and lists what differs from it. */
+/** Builds a re-run of an earlier job, and lists what differs from it. Shared by all front ends. */
 import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isDevSession } from '../../../protocol/fit/features.ts'
@@ -14,7 +14,7 @@ import { type Described, describeJob, type JobOptions } from './describe.ts'
 import { withFlags } from './job-file.ts'
 import { type Caller, earlierVariables } from './earlier-variables.ts'
 import { flagLabel } from './job/needs.ts'
-import { isFinetune, LOST_WEBHOOK } from './job/recipe.ts'
+import { isFinetune, REDACTED_WEBHOOK } from './job/recipe.ts'
 import { outputFolder } from './job/result-folder.ts'
 import type { RunFlags, Submission } from './job/submission.ts'
 import { earlierWithoutUnset } from './job/unset.ts'
@@ -22,7 +22,7 @@ import { changedFields, type FieldChange } from './requests.ts'
 
 export interface Repeat {
   fields: RunFlags
-  /** For `describeJob`. */
+  /** The options to pass to `describeJob`. */
   options: JobOptions
   /** Takes the new job as the node has stored it, so that it compares exactly what will run. */
   differences: (submitted: EarlierSubmission) => string[]
@@ -37,20 +37,23 @@ export async function repeatOf(stored: EarlierSubmission, caller: Caller): Promi
   const { flags, hasLostWebhook } = flagsAgain(earlier)
   const { flags: fields, label } = withFlags({ flags, label: (key) => `${flagLabel(key)} of ${job}` }, caller.typed)
   const variables = await earlierVariables(earlier, caller)
-  const secretFiles = [...(await leftOutOf(stored)), ...variables.options.secretFiles]
-  const isUnnotified = hasLostWebhook && caller.typed.notify === undefined
+  const secretFiles = [...(await excludedPathsOf(stored)), ...variables.options.secretFiles]
+  const isWebhookMissing = hasLostWebhook && caller.typed.notify === undefined
   return {
     fields,
     options: { ...variables.options, label, variables: variables.values, secretFiles, jobFile },
     differences: (submitted) => [
       ...variables.differences,
       ...changedInputs(earlier, submitted),
-      ...(isUnnotified ? [`the webhook URL of ${job} is not stored; pass it again with --notify`] : [])
+      ...(isWebhookMissing ? [`the webhook URL of ${job} is not stored; pass it again with --notify`] : [])
     ]
   }
 }
 
-/** For callers without a shell or a current directory: default results go beside the earlier ones. */
+/**
+ * Re-runs a job for a caller without a shell or a current directory. By default, the results go next to the earlier
+ * ones.
+ */
 export async function repeatedJob(
   node: Pick<SwarmNode, 'submission' | 'findJob' | 'matchVariables'>,
   job: string,
@@ -60,7 +63,8 @@ export async function repeatedJob(
   const [earlier, { output, name }] = await Promise.all([node.submission(job), node.findJob(job)])
   const { fields, options, differences } = await repeatOf(earlier, {
     typed: {},
-    // A request can set variables of `env`, and could guess their earlier values that way.
+    // Use the node's environment, not `env`: a request can set variables in `env`, and could use that to guess their
+    // earlier values.
     own: process.env,
     match: async (hashes) => await node.matchVariables(job, hashes),
     commandWith: (flags) => `swarm job again ${job} ${flags}`
@@ -68,16 +72,19 @@ export async function repeatedJob(
   const request = { ...options, fields: changedFields(fields, change), command: earlier.command, env }
   const described = { ...(await describeJob(request)), differences }
   if (described.body.reserveOutput !== true) return described
-  const beside = join(dirname(output), basename(outputFolder(undefined, name, new Date())))
-  return { ...described, body: { ...described.body, output: beside } }
+  const siblingOutput = join(dirname(output), basename(outputFolder(undefined, name, new Date())))
+  return { ...described, body: { ...described.body, output: siblingOutput } }
 }
 
 /** The earlier job's flags, except variables, which `earlierVariables` finds, and webhooks, whose URLs are not stored. */
 export function flagsAgain({ flags }: EarlierSubmission): { flags: RunFlags; hasLostWebhook: boolean } {
-  const { notify = [], env: _env, envFile: _envFile, ...same } = flags as RunFlags
-  const left = notify.filter((how) => how !== LOST_WEBHOOK)
+  const { notify = [], env: _env, envFile: _envFile, ...otherFlags } = flags as RunFlags
+  const remainingTargets = notify.filter((target) => target !== REDACTED_WEBHOOK)
   // If no target is left, omit `notify`, so that the node's default targets are notified.
-  return { flags: left.length > 0 ? { ...same, notify: left } : same, hasLostWebhook: left.length < notify.length }
+  return {
+    flags: remainingTargets.length > 0 ? { ...otherFlags, notify: remainingTargets } : otherFlags,
+    hasLostWebhook: remainingTargets.length < notify.length
+  }
 }
 
 function refuseOtherKinds(earlier: EarlierSubmission): void {
@@ -105,29 +112,29 @@ function refuseLostUpload({ job, flags }: EarlierSubmission, { typed }: Caller):
   )
 }
 
-/** The paths that the earlier job did not upload. They stay out even if new flags no longer name them. */
-async function leftOutOf({ flags, without = [], jobFile = '' }: EarlierSubmission): Promise<string[]> {
+/** The paths that the earlier job did not upload. They stay excluded even if the new flags no longer mention them. */
+async function excludedPathsOf({ flags, without = [], jobFile = '' }: EarlierSubmission): Promise<string[]> {
   const { data = [], envFile = [], output = '', image } = flags as RunFlags
   const datasets = data.map((pair) => pair.slice(pair.indexOf('=') + 1))
-  // Providers run a Slurm batch script from the upload.
+  // Exclude only a YAML job file. A Slurm batch script must be uploaded, because providers run it.
   const file = isYamlFile(jobFile) ? [jobFile] : []
   return [...without, ...file, ...envFile, ...datasets, output, ...(await imageFiles(image))].filter((path) =>
     isAbsolute(path)
   )
 }
 
-function changedInputs(before: EarlierSubmission, now: EarlierSubmission): string[] {
-  const { job } = before
-  const flags = before.flags as RunFlags
+function changedInputs(earlierJob: EarlierSubmission, newJob: EarlierSubmission): string[] {
+  const { job } = earlierJob
+  const flags = earlierJob.flags as RunFlags
   const changes: string[] = []
-  const unknown: string[] = []
+  const incomparable: string[] = []
   const compare = (what: string, earlier: string | undefined, current: string | undefined, change: string): void => {
-    if (earlier === undefined || current === undefined) unknown.push(what)
+    if (earlier === undefined || current === undefined) incomparable.push(what)
     else if (earlier !== current) changes.push(change)
   }
 
-  const { workingDir: dir = 'no directory' } = now.flags as RunFlags
-  if (before.archive !== now.archive)
+  const { workingDir: dir = 'no directory' } = newJob.flags as RunFlags
+  if (earlierJob.archive !== newJob.archive)
     changes.push(
       dir === flags.workingDir
         ? `${dir} has changed since ${job}; its current files are uploaded`
@@ -136,46 +143,52 @@ function changedInputs(before: EarlierSubmission, now: EarlierSubmission): strin
   if (flags.image === undefined)
     compare(
       'packages',
-      before.inputs?.packages,
-      now.inputs?.packages,
+      earlierJob.inputs?.packages,
+      newJob.inputs?.packages,
       `the requested packages or their Python version have changed since ${job}`
     )
   if (flags.image !== undefined || flags.apt !== undefined) {
     const what = flags.image === undefined ? 'set of Debian packages' : 'image'
-    const change = `the ${what} has changed since ${job}: it was ${before.image?.name}, and is now ${now.image?.name}`
-    compare(what, before.image?.sha256, now.image?.sha256, change)
+    const change = `the ${what} has changed since ${job}: it was ${earlierJob.image?.name}, and is now ${newJob.image?.name}`
+    compare(what, earlierJob.image?.sha256, newJob.image?.sha256, change)
   }
   for (const pair of flags.data ?? []) {
     const [name = ''] = pair.split('=', 1)
     const path = pair.slice(name.length + 1)
-    if (!((now.flags as RunFlags).data ?? []).includes(pair) && isAbsolute(path) && isBelow(path, dir))
+    if (!((newJob.flags as RunFlags).data ?? []).includes(pair) && isAbsolute(path) && isBelow(path, dir))
       changes.push(`${path} is not uploaded with the code, because it was a dataset of ${job}`)
-    const from = resultIn(before, name)
-    const to = resultIn(now, name)
-    if (from !== undefined && to !== undefined && from !== to)
-      changes.push(`the dataset ${name} is now the result of ${to}; for ${job}, it was the result of ${from}`)
+    const earlierSourceJob = sourceJobOf(earlierJob, name)
+    const newSourceJob = sourceJobOf(newJob, name)
+    if (earlierSourceJob !== undefined && newSourceJob !== undefined && earlierSourceJob !== newSourceJob)
+      changes.push(
+        `the dataset ${name} is now the result of ${newSourceJob}; for ${job}, it was the result of ${earlierSourceJob}`
+      )
     // A result has no digest while its job runs.
-    else if (from === undefined || to === undefined || (digestIn(before, name) && digestIn(now, name)))
+    else if (
+      earlierSourceJob === undefined ||
+      newSourceJob === undefined ||
+      (datasetDigestOf(earlierJob, name) && datasetDigestOf(newJob, name))
+    )
       compare(
         `dataset ${name}`,
-        digestIn(before, name),
-        digestIn(now, name),
+        datasetDigestOf(earlierJob, name),
+        datasetDigestOf(newJob, name),
         `the dataset ${name} has changed since ${job}`
       )
   }
   if (flags.after !== undefined) {
-    const earlier = before.inputs?.after.join(', ')
-    const current = now.inputs?.after.join(', ')
+    const earlier = earlierJob.inputs?.after.join(', ')
+    const current = newJob.inputs?.after.join(', ')
     compare('jobs of --after', earlier, current, `this job runs after ${current}; ${job} ran after ${earlier}`)
   }
-  if (unknown.length > 0) changes.push(`could not be compared with ${job}: ${unknown.join(', ')}`)
+  if (incomparable.length > 0) changes.push(`could not be compared with ${job}: ${incomparable.join(', ')}`)
   return changes
 }
 
-function resultIn({ inputs }: EarlierSubmission, dataset: string): string | undefined {
+function sourceJobOf({ inputs }: EarlierSubmission, dataset: string): string | undefined {
   return inputs?.results.find(({ name }) => name === dataset)?.job
 }
 
-function digestIn({ data }: EarlierSubmission, dataset: string): string | undefined {
+function datasetDigestOf({ data }: EarlierSubmission, dataset: string): string | undefined {
   return data?.find(({ name }) => name === dataset)?.sha256
 }

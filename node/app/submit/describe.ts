@@ -1,5 +1,8 @@
-/** Describes a job: every interface gets its submission and its warnings here, and only parses and prints. */
-import { given } from '../../core/given.ts'
+/**
+ * Builds a job's submission and warnings from its flags. All front ends share this, and only parse input and print
+ * output themselves.
+ */
+import { omitUndefined } from '../../core/given.ts'
 import { jobAddress } from '../../files/data/address.ts'
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
@@ -13,11 +16,14 @@ import { type FieldOrigin, readSubmission, type RunFlags, type Submission } from
 export interface JobOptions extends FieldOrigin, RecipeOrigin {
   /** Shown in job lists instead of a generated command. */
   typedCommand?: string[] | undefined
-  /** Whether anything in the directory may be imported later, as in a notebook. */
+  /** Whether the job is interactive, like a notebook, so that any file in the directory may be imported later. */
   isOpen?: boolean
   /** The modules that the program needs. Default: those that its files import */
   imports?: readonly string[] | undefined
-  /** The originals of converted datasets, by the datasets' names. The recipe names them instead of the copies. */
+  /**
+   * The original paths of converted datasets, keyed by dataset name. The recipe (the flags saved for a re-run) refers
+   * to these instead of the copies.
+   */
   convertedFrom?: Readonly<Record<string, string>>
   /** Whether the user confirms the plan. */
   confirm?: boolean
@@ -43,30 +49,40 @@ export interface Described<Body> {
 /** Needs no node, and creates no result directory. @throws UsageError */
 export async function describeJob(request: JobRequest): Promise<Described<Submission>> {
   const { fields, command, env, imports } = request
-  const read = withOriginals(
+  const parsed = withConvertedFrom(
     readSubmission(fields, command, env, request.confirm === true, { naming: jobName, ...request }),
     request
   )
-  const dir = workingDirOf(read)
-  const probe = imports && { command: ['python', '-c', imports.map((name) => `import ${name}`).join('\n')] }
-  const { job, project, notes } = await withProject({ ...read, ...probe }, dir, request.isOpen, env)
-  const program = { command: probe === undefined ? job.command : read.command }
-  const recipe = recipeOf(fields, request.typedCommand ?? command, { ...read, ...program }, request)
-  const isDefaultOutput = fields.output === undefined || read.uploadTo !== undefined
-  const warnings = [...commandWarnings(read, dir, read.env), ...mountWarnings(read), ...nameWarnings(fields, read)]
+  const dir = workingDirOf(parsed)
+  const importProbe = imports && { command: ['python', '-c', imports.map((name) => `import ${name}`).join('\n')] }
+  const { job, project, notes } = await withProject({ ...parsed, ...importProbe }, dir, request.isOpen, env)
+  const program = { command: importProbe === undefined ? job.command : parsed.command }
+  const recipe = recipeOf(fields, request.typedCommand ?? command, { ...parsed, ...program }, request)
+  const isDefaultOutput = fields.output === undefined || parsed.uploadTo !== undefined
+  const warnings = [
+    ...commandWarnings(parsed, dir, parsed.env),
+    ...mountWarnings(parsed),
+    ...nameWarnings(fields, parsed)
+  ]
   const body = { ...job, ...program, recipe, ...(isDefaultOutput && { reserveOutput: true }) }
   return { body, project, notes, warnings }
 }
 
-function withOriginals(job: Submission, { convertedFrom }: JobOptions): Submission {
+function withConvertedFrom(job: Submission, { convertedFrom }: JobOptions): Submission {
   if (convertedFrom === undefined) return job
   return {
     ...job,
-    data: (job.data ?? []).map((set) => ({ ...set, ...given({ convertedFrom: convertedFrom[set.name] }) }))
+    data: (job.data ?? []).map((dataset) => ({
+      ...dataset,
+      ...omitUndefined({ convertedFrom: convertedFrom[dataset.name] })
+    }))
   }
 }
 
-/** A shell line is named after its last path, which can be the dataset `$SWARM_DATA/train` of `job:train`. */
+/**
+ * Warns if the job's default name shadows a job that it reads from. A shell command is named after its last path, which
+ * can be `$SWARM_DATA/train`, the dataset from `job:train`.
+ */
 function nameWarnings(fields: RunFlags, { name, command, data = [] }: Submission): string[] {
   if (fields.name !== undefined || command[1] !== '-c' || !data.some(({ path }) => path === jobAddress(name))) return []
   return [`this job is named ${name} too, so ${jobAddress(name)} will mean it from now on: choose a name with --name`]
@@ -77,13 +93,13 @@ type Program = Pick<Submission, 'command' | 'needs'>
 /** Like `describeJob`, for a study or pipeline step already parsed by `readSubmission`. @throws UsageError */
 export async function describeWorkload<
   Body extends { job: ProjectFields & Program & Pick<Submission, 'data'>; dir: string; env: Submission['env'] }
->(read: Body, env: NodeJS.ProcessEnv): Promise<Described<Body>> {
-  const { job, project, notes } = await withProject(read.job, read.dir, false, env)
+>(parsed: Body, env: NodeJS.ProcessEnv): Promise<Described<Body>> {
+  const { job, project, notes } = await withProject(parsed.job, parsed.dir, false, env)
   return {
-    body: { ...read, job },
+    body: { ...parsed, job },
     project,
     notes,
-    warnings: [...commandWarnings(read.job, read.dir, read.env), ...mountWarnings(read.job)]
+    warnings: [...commandWarnings(parsed.job, parsed.dir, parsed.env), ...mountWarnings(parsed.job)]
   }
 }
 

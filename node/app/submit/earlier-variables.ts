@@ -1,4 +1,7 @@
-/** Finds the values of an earlier job's variables again. The node has only their digests, and says which values match. */
+/**
+ * Recovers the values of an earlier job's environment variables. The node stores only their digests, and reports which
+ * candidate values match.
+ */
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { SwarmError } from '../../../protocol/errors.ts'
@@ -12,14 +15,14 @@ import { UsageError } from '../command/errors.ts'
 import { isDescriptor, readGivenText } from '../command/given-file.ts'
 import { readYamlFile } from '../command/yaml-file.ts'
 import { shellWord } from '../format/text.ts'
-import { AS_WRITTEN } from './job-file.ts'
+import { VERBATIM_FIELDS } from './job-file.ts'
 import { JobFileSchema } from './job-schema.ts'
 import { convert } from './task-files/convert.ts'
 import { toolOf } from './task-files/detect.ts'
 import { readEnvironment } from './job/environment.ts'
 import type { RunFlags } from './job/submission.ts'
 
-/** Whoever repeats a job. */
+/** The front end that re-runs a job. */
 export interface Caller {
   /** The flags that were given for the new job. */
   typed: RunFlags
@@ -27,29 +30,32 @@ export interface Caller {
   own: NodeJS.ProcessEnv
   /** `SwarmNode.matchVariables` for the earlier job. */
   match: (hashes: string[]) => Promise<string[]>
-  /** A confined node could claim a match for any variable of `own`, so it gets only those that the job took from there. */
+  /**
+   * Set for a confined node, which could claim a match for any variable in the caller's environment. It is then sent
+   * only the variables that the earlier job took from there.
+   */
   distrustsNode?: boolean
-  /** The command that repeats the job with these additional flags. */
+  /** Returns the command that re-runs the job with these additional flags. */
   commandWith: (flags: string) => string
 }
 
 export interface EarlierVariables {
   /** The values of the variables that the caller did not pass. */
   values: Record<string, string>
-  /** For `describeJob`: the env files stay out of the upload, and the next repeat looks at the same sources. */
+  /** Options for `describeJob`, so that the env files are not uploaded, and the next re-run checks the same sources. */
   options: { secretFiles: string[]; variableSources: Pick<RunFlags, 'env' | 'envFile'> }
   /** Sentences about what differs or could not be compared. */
   differences: string[]
 }
 
 interface Source {
-  /** A path, or a phrase for the shell. */
+  /** A file path, or `SHELL_LABEL` for the shell environment. */
   label: string
   /** Undefined if the file is missing or invalid. */
   values: ReadonlyMap<string, string | undefined> | undefined
 }
 
-const SHELL = 'the environment'
+const SHELL_LABEL = 'the environment'
 
 /**
  * @param generated variables that the command sets itself
@@ -83,12 +89,12 @@ export async function earlierVariables(
   const missing = unmatched.filter((name) => !isPassed(name))
   const unreadable = sources.filter(({ values }) => values === undefined).map(({ label }) => label)
   if (missing.length > 0) {
-    const others = Map.groupBy(
+    const mismatchesBySource = Map.groupBy(
       candidates.filter(({ name }) => missing.includes(name)),
       ({ label }) => label
     )
     const reasons = [
-      ...[...others].map(
+      ...[...mismatchesBySource].map(
         ([label, rows]) => `${label} has another value for ${rows.map(({ name }) => name).join(', ')}`
       ),
       ...unreadable.map(fileProblem)
@@ -97,7 +103,7 @@ export async function earlierVariables(
       [`the values of these environment variables of ${job} are not stored: ${missing.join(', ')}`, ...reasons].join(
         '; '
       ),
-      `pass them again: ${caller.commandWith(missing.map((name) => `-e ${name}=…`).join(' '))}${currentValuesHint(others, envFiles)}`
+      `pass them again: ${caller.commandWith(missing.map((name) => `-e ${name}=…`).join(' '))}${currentValuesHint(mismatchesBySource, envFiles)}`
     )
   }
 
@@ -111,8 +117,8 @@ export async function earlierVariables(
       )
   }
   if (!canCompare && recovered.length > 0) {
-    const taken = recovered.map(({ name, label }) => `${name} from ${label}`).join(', ')
-    differences.push(`${job} is from an older version, so these values could not be compared: ${taken}`)
+    const recoveredList = recovered.map(({ name, label }) => `${name} from ${label}`).join(', ')
+    differences.push(`${job} is from an older version, so these values could not be compared: ${recoveredList}`)
   }
   if (earlier.without === undefined && variables.length > 0 && jobFile !== undefined && unreadable.includes(jobFile))
     differences.push(
@@ -126,10 +132,13 @@ export async function earlierVariables(
   }
 }
 
-/** A token that was rotated should not have to be typed on a command line. */
-function currentValuesHint(others: ReadonlyMap<string, Array<{ name: string }>>, envFiles: readonly string[]): string {
-  const flags = [...others].flatMap(([label, rows]) => {
-    if (label === SHELL) return rows.map(({ name }) => `-e ${name}`)
+/** Suggests flags that use the current values, so that a rotated token need not be typed on a command line. */
+function currentValuesHint(
+  mismatchesBySource: ReadonlyMap<string, Array<{ name: string }>>,
+  envFiles: readonly string[]
+): string {
+  const flags = [...mismatchesBySource].flatMap(([label, rows]) => {
+    if (label === SHELL_LABEL) return rows.map(({ name }) => `-e ${name}`)
     return envFiles.includes(label) ? [`--env-file ${shellWord(label)}`] : []
   })
   return flags.length === 0 ? '' : `; or take the current values with ${flags.join(' ')}`
@@ -140,46 +149,56 @@ function fileProblem(file: string): string {
   return `${file} ${existsSync(file) ? 'cannot be read' : 'no longer exists'}`
 }
 
-/** In the order of their precedence in `swarm run`, which decides for a job without digests. */
+/**
+ * Lists the sources in `swarm run`'s order of precedence. If the job has no digests, the first source with a value
+ * wins.
+ */
 function sourcesOf(
   earlier: EarlierSubmission,
-  { own, distrustsNode }: Caller
+  { own: callerEnv, distrustsNode }: Caller
 ): { sources: Source[]; envFiles: string[] } {
   const { jobFile, variables, inputs } = earlier
   const flags = earlier.flags as RunFlags
-  // `-e KEY=$KEY` is not recorded, but a digest recognizes the value.
+  // `-e KEY=$KEY` is not recorded in the flags, but its value can still be matched by digest.
   const fromShell = inputs === undefined || distrustsNode === true ? (flags.env ?? []) : variables
-  const shell = new Map(fromShell.filter((name) => variables.includes(name)).map((name) => [name, ownValue(own, name)]))
-  const ofEnvFile = (file: string): Source => {
+  const shell = new Map(
+    fromShell.filter((name) => variables.includes(name)).map((name) => [name, ownValue(callerEnv, name)])
+  )
+  const envFileSource = (file: string): Source => {
     const entries = ifReadable(file, () => parseEnvFile(readGivenText(file), file))
     return {
       label: file,
-      values: entries && new Map(entries.map(({ name, value }) => [name, value ?? ownValue(own, name)]))
+      values: entries && new Map(entries.map(({ name, value }) => [name, value ?? ownValue(callerEnv, name)]))
     }
   }
   const envFiles = [...(flags.envFile ?? [])]
-  const sources = [{ label: SHELL, values: shell }, ...envFiles.toReversed().map(ofEnvFile)]
+  const sources = [{ label: SHELL_LABEL, values: shell }, ...envFiles.toReversed().map(envFileSource)]
   if (jobFile === undefined) return { sources, envFiles }
 
-  const fields = ifReadable(jobFile, () => readFileFields(jobFile, flags, own))
+  const fields = ifReadable(jobFile, () => readFileFields(jobFile, flags, callerEnv))
   const pairs = Object.entries(fields?.env ?? {}).map(
-    ([name, value]) => [name, value === null ? ownValue(own, name) : String(value)] as const
+    ([name, value]) => [name, value === null ? ownValue(callerEnv, name) : String(value)] as const
   )
-  const named = [fields?.envFile ?? []].flat().map((path) => resolve(dirname(jobFile), path))
-  sources.push({ label: jobFile, values: fields && new Map(pairs) }, ...named.toReversed().map(ofEnvFile))
-  return { sources, envFiles: [...envFiles, ...named] }
+  const referencedEnvFiles = [fields?.envFile ?? []].flat().map((path) => resolve(dirname(jobFile), path))
+  sources.push(
+    { label: jobFile, values: fields && new Map(pairs) },
+    ...referencedEnvFiles.toReversed().map(envFileSource)
+  )
+  return { sources, envFiles: [...envFiles, ...referencedEnvFiles] }
 }
 
 /** Reads a job file or task file, without requiring that its variables are set. */
-export function readFileFields(file: string, flags: RunFlags, own: NodeJS.ProcessEnv): JobFile {
+export function readFileFields(file: string, flags: RunFlags, callerEnv: NodeJS.ProcessEnv): JobFile {
   const tool = toolOf(file)
-  if (tool === undefined) return readYamlFile(file, JobFileSchema, { asWritten: AS_WRITTEN }).value
-  return convert(tool, file, { flags, args: [], variables: {}, own }).job
+  if (tool === undefined) return readYamlFile(file, JobFileSchema, { asWritten: VERBATIM_FIELDS }).value
+  return convert(tool, file, { flags, args: [], variables: {}, own: callerEnv }).job
 }
 
-/** A file may be broken by now. That matters only if no other source has its values. */
+/**
+ * Returns undefined if the file can no longer be read or parsed. That matters only if no other source has its values.
+ */
 function ifReadable<T>(file: string, read: () => T): T | undefined {
-  // It was a pipe of the earlier command, and is now something else, such as a terminal.
+  // The earlier command read a pipe from this path. It now refers to something else, such as a terminal.
   if (isDescriptor(file)) return undefined
   try {
     checkGranted(file)

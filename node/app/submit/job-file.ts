@@ -28,66 +28,71 @@ export interface JobFileParts {
   secretFiles: string[]
 }
 
-/** Fields that keep a number's source text, so that 12.10 does not become 12.1. */
-export const AS_WRITTEN: readonly string[] = ALL_FIELDS.filter(([, field]) => isAsWritten(field)).map(([name]) => name)
+/** Fields whose numbers are kept as source text, so that 12.10 does not become 12.1. */
+export const VERBATIM_FIELDS: readonly string[] = ALL_FIELDS.filter(([, field]) => isVerbatim(field)).map(
+  ([name]) => name
+)
 
-function isAsWritten({ kind }: Field): boolean {
+function isVerbatim({ kind }: Field): boolean {
   const { written } = kind
   return written.type === 'written' || ('of' in written && written.of.type === 'written')
 }
 
 /**
- * Reads and checks a job file. Paths in it are relative to its folder, which is also the default working directory.
- * @param own this process's environment, for variables without a value
- * @param flags of the command line, whose variables are used for those without a value too
- * @throws UsageError with the file, the line, the field and what is accepted
+ * Reads and validates a job file. Its paths are relative to its directory, which is also the default working directory.
+ * @param callerEnv supplies the variables that the file lists without a value
+ * @param flags the command-line flags, which can also supply those variables
+ * @throws UsageError with the file, the line, the field and the accepted values
  */
 export function readJobFile(
   file: string,
-  own: NodeJS.ProcessEnv,
+  callerEnv: NodeJS.ProcessEnv,
   flags: Pick<RunFlags, 'env' | 'envFile' | 'unset'> = {}
 ): JobFileParts {
-  const { value, at } = readYamlFile(file, JobFileSchema, { asWritten: AS_WRITTEN, secret: ['env'] })
-  const set = readEnvironment(flags.env ?? [], flags.envFile ?? [], own)
-  return jobParts(jobWithoutUnset(value, flags), resolve(file), at, { ...own, ...set })
+  const { value, at } = readYamlFile(file, JobFileSchema, { asWritten: VERBATIM_FIELDS, secret: ['env'] })
+  const flagVariables = readEnvironment(flags.env ?? [], flags.envFile ?? [], callerEnv)
+  return jobParts(jobWithoutUnset(value, flags), resolve(file), at, { ...callerEnv, ...flagVariables })
 }
 
 /** Reads a converted task like a job file in the current directory. */
-export function taskParts({ job, at }: Pick<Conversion, 'job' | 'at'>, own: NodeJS.ProcessEnv): JobFileParts {
-  return { ...jobParts(job, resolve('job.yaml'), at, own), secretFiles: [] }
+export function taskParts({ job, at }: Pick<Conversion, 'job' | 'at'>, callerEnv: NodeJS.ProcessEnv): JobFileParts {
+  return { ...jobParts(job, resolve('job.yaml'), at, callerEnv), secretFiles: [] }
 }
 
 /**
- * Reads the content of a job file, which can also be a part of a study file.
- * @param file absolute
- * @param at returns file, line and field of a path, for messages
+ * Parses the content of a job file, which can also be embedded in a study file.
+ * @param file an absolute path
+ * @param at formats the file, line and name of a field, for error messages
  */
 export function jobParts(
   { unreadEnvFiles = [], ...value }: JobFile & UnreadFiles,
   file: string,
   at: (path: FieldPath) => string,
-  own: NodeJS.ProcessEnv
+  callerEnv: NodeJS.ProcessEnv
 ): JobFileParts {
   const folder = dirname(file)
   const label: LabelOf = (key) => at([(JOB_FIELDS as Record<string, Field>)[key]?.inFiles ?? key])
   const flags = flagsOf(value, folder)
-  // These are read again later, with the flags of the command line. Reading them here reports mistakes with their line.
+  // Validate now, so that errors include the line number. These are parsed again after the command-line flags are
+  // merged.
   readNeeds(flags, label)
   readExtras(flags, label)
   const { env = {}, envFile = [] } = value
-  const missing = Object.keys(env).find((name) => env[name] === null && ownValue(own, name) === undefined)
+  const missing = Object.keys(env).find((name) => env[name] === null && ownValue(callerEnv, name) === undefined)
   if (missing !== undefined)
     throw new UsageError(
       `${at(['env', missing])}: this environment variable is not set`,
       'set it, or give its value in the file'
     )
-  const pairs = Object.entries(env).map(([name, set]) => (set === null ? name : `${name}=${String(set)}`))
+  const pairs = Object.entries(env).map(([name, variableValue]) =>
+    variableValue === null ? name : `${name}=${String(variableValue)}`
+  )
   const files = [envFile].flat().map((path) => resolve(folder, path))
   for (const path of files) checkGranted(path)
   return {
     flags,
     command: commandWords(value.command, at(['command'])),
-    env: readEnvironment(pairs, files, own, at(['envFile'])),
+    env: readEnvironment(pairs, files, callerEnv, at(['envFile'])),
     label,
     secretFiles: [file, ...files, ...unreadEnvFiles.map((path) => resolve(folder, path))]
   }
@@ -102,14 +107,16 @@ export function warnOfIgnored({ flags, label }: JobFileParts, warn?: Warn): void
 }
 
 /** Fields that are read directly instead of being converted to flags. */
-const NO_FLAGS: ReadonlySet<FieldName> = new Set(['command', 'env', 'envFile'])
+const NON_FLAG_FIELDS: ReadonlySet<FieldName> = new Set(['command', 'env', 'envFile'])
 
 function flagsOf(file: JobFile, folder: string): RunFlags {
-  const given = ALL_FIELDS.flatMap(([flag, { kind, inFiles = flag }]) => {
-    const written = file[inFiles as keyof JobFile] as never
-    return written === undefined || NO_FLAGS.has(flag) ? [] : [[flag, kind.flagOf?.(written, folder) ?? written]]
+  const entries = ALL_FIELDS.flatMap(([flag, { kind, inFiles = flag }]) => {
+    const fileValue = file[inFiles as keyof JobFile] as never
+    return fileValue === undefined || NON_FLAG_FIELDS.has(flag)
+      ? []
+      : [[flag, kind.flagOf?.(fileValue, folder) ?? fileValue]]
   })
-  return { workingDir: folder, ...(Object.fromEntries(given) as RunFlags) }
+  return { workingDir: folder, ...(Object.fromEntries(entries) as RunFlags) }
 }
 
 /**
@@ -119,15 +126,15 @@ export function withFlags<F extends RunFlags>(
   file: Pick<JobFileParts, 'flags' | 'label'>,
   flags: F
 ): { flags: F; label: LabelOf } {
-  const given = defined({ ...flags })
+  const cliFlags = defined({ ...flags })
   const nameOf = (pair: string): string => pair.split('=', 1)[0] ?? ''
   const merged = (key: 'data' | 'timeout'): string[] => {
-    const replaced = new Set((given[key] ?? []).map(nameOf))
-    return [...(file.flags[key] ?? []).filter((pair) => !replaced.has(nameOf(pair))), ...(given[key] ?? [])]
+    const replaced = new Set((cliFlags[key] ?? []).map(nameOf))
+    return [...(file.flags[key] ?? []).filter((pair) => !replaced.has(nameOf(pair))), ...(cliFlags[key] ?? [])]
   }
   return {
-    flags: { ...file.flags, ...given, data: merged('data'), timeout: merged('timeout') },
-    label: (key) => (Object.hasOwn(given, key) || !Object.hasOwn(file.flags, key) ? flagLabel(key) : file.label(key))
+    flags: { ...file.flags, ...cliFlags, data: merged('data'), timeout: merged('timeout') },
+    label: (key) => (Object.hasOwn(cliFlags, key) || !Object.hasOwn(file.flags, key) ? flagLabel(key) : file.label(key))
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * The zod schema of job files, from the table of fields. `job-file.ts` reads files with it, and `npm run gen` writes
- * `job.schema.json` from it, for editors.
+ * The zod schema of job files, built from the table of job fields. `job-file.ts` validates files with it, and `npm run
+ * gen` generates `job.schema.json` from it, for editors.
  */
 import * as z from 'zod'
 import { jobSchema } from '../../jobs/fields/schema.ts'
@@ -9,8 +9,8 @@ export const JobFileSchema = jobSchema()
 
 /** The JSON Schema for editors, which find it by `# yaml-language-server: $schema=…` in the first line of a file. */
 export function editorSchema(schema: z.ZodType, title: string): unknown {
-  const made = z.toJSONSchema(schema, { io: 'input' }) as Record<string, unknown>
-  return { $schema: made['$schema'], title, ...made }
+  const jsonSchema = z.toJSONSchema(schema, { io: 'input' }) as Record<string, unknown>
+  return { $schema: jsonSchema['$schema'], title, ...jsonSchema }
 }
 
 export function jobJsonSchema(): unknown {

@@ -1,8 +1,8 @@
-/** Describes a map: a job that runs once for each piece of its inputs. */
+/** Builds the request for a map: a job that runs once for each piece of its inputs. */
 import { join, resolve } from 'node:path'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import { MAX_COST, plainName } from '../../jobs/fields/kinds.ts'
-import { programJob } from '../../jobs/job.ts'
+import { withoutSingleJobFields } from '../../jobs/job.ts'
 import { workloadName } from './job/source.ts'
 import { describeJob, type JobRequest } from './describe.ts'
 import { outputFolder } from './job/result-folder.ts'
@@ -18,11 +18,14 @@ interface MapFields {
   maxCostMicro?: number | undefined
 }
 
-/** @param plan the inputs, and how they are split, checked and paid for @throws UsageError */
-export async function describeMap<Plan extends MapFields>(request: JobRequest, { maxCost: ofMap, ...plan }: Plan) {
-  // Wherever it is given, the limit is that of the whole map, and not of each worker.
-  const { maxCost: ofJob, ...fields } = request.fields
-  const maxCost = ofMap ?? ofJob
+/**
+ * @param plan the inputs, and how they are split, checked and paid for
+ * @throws UsageError
+ */
+export async function describeMap<Plan extends MapFields>(request: JobRequest, { maxCost: mapMaxCost, ...plan }: Plan) {
+  // Even if it is set on the job, the cost limit applies to the whole map, not to each worker.
+  const { maxCost: jobMaxCost, ...fields } = request.fields
+  const maxCost = mapMaxCost ?? jobMaxCost
   if (maxCost !== undefined && plan.maxCostMicro !== undefined)
     throw new UsageError('give maxCost or maxCostMicro, not both')
   const maxCostMicro: number | undefined =
@@ -39,6 +42,6 @@ export async function describeMap<Plan extends MapFields>(request: JobRequest, {
   const folder = 'dir' in source ? source : { dir: '' }
   return {
     ...described,
-    body: { ...plan, ...folder, maxCostMicro, name, job: programJob(job), env, doneBy, from, output }
+    body: { ...plan, ...folder, maxCostMicro, name, job: withoutSingleJobFields(job), env, doneBy, from, output }
   }
 }

@@ -12,7 +12,7 @@ export const JUPYTERLAB = 'jupyterlab>=4.4,<5'
 /** Enough for JupyterLab, a kernel and Ray, excluding the notebook's data. */
 export const MEMORY = '2GB'
 /** Matches the default of `--idle`. */
-const IDLE_MS = 30 * 60_000
+const DEFAULT_IDLE_TIMEOUT_MS = 30 * 60_000
 const PROGRAM = ['python', '-m', 'swarm._notebook']
 
 export function variablesFor(idleMs: number): Record<string, string> {
@@ -22,7 +22,7 @@ export function variablesFor(idleMs: number): Record<string, string> {
   }
 }
 
-/** Describes a notebook started from the dashboard, in an empty temporary directory. */
+/** Builds the submission for a notebook started from the dashboard. `dir` is an empty temporary directory. */
 export async function notebookIn(
   dir: string,
   change: FieldChange,
@@ -31,5 +31,5 @@ export async function notebookIn(
   const requirements = join(dir, 'requirements.txt')
   writeFileSync(requirements, `${JUPYTERLAB}\n`)
   const fields = { name: 'notebook', memory: MEMORY, minNodes: '1', requirements, ...change }
-  return await uploadedJob(dir, fields, { command: PROGRAM, env, variables: variablesFor(IDLE_MS) })
+  return await uploadedJob(dir, fields, { command: PROGRAM, env, variables: variablesFor(DEFAULT_IDLE_TIMEOUT_MS) })
 }

@@ -1,6 +1,6 @@
 /**
- * Describes jobs for API clients and the dashboard. They have no shell, so paths are relative to the request's
- * `folder`.
+ * Builds submissions for API clients and the dashboard. They have no current directory, so paths are relative to the
+ * request's `folder`.
  */
 import { homedir } from 'node:os'
 import { basename, join } from 'node:path'
@@ -27,7 +27,7 @@ export interface RunRequest {
   callerPython?: string | undefined
 }
 
-/** A description whose result directory is prepared. */
+/** A submission whose result directory has been prepared. `onRefused` undoes that if the node rejects it. */
 export type Requested<Body> = Described<Body> & { onRefused: OnRefused }
 
 /** Field overrides by name. Null removes a field. */
@@ -37,7 +37,10 @@ export function changedFields(fields: RunFlags, change: FieldChange): RunFlags {
   return Object.fromEntries(Object.entries({ ...fields, ...change }).filter(([, value]) => value !== null))
 }
 
-/** Reads the fields of a job file for `describeJob`. Variables get no values from `env`. @throws UsageError */
+/**
+ * Parses job file fields for `describeJob`. Variables without a value are not filled in from `env`.
+ * @throws UsageError
+ */
 export function jobRequest({ job, folder, imports }: RunRequest, env: NodeJS.ProcessEnv): JobRequest {
   if (job.command === undefined && job.image === undefined)
     throw new UsageError('command: the program to run is missing', 'add one, such as "command": "python train.py"')
@@ -48,9 +51,9 @@ export function jobRequest({ job, folder, imports }: RunRequest, env: NodeJS.Pro
   return { ...origin, fields: flags, command, directory: folder, env, imports }
 }
 
-export async function requestedJob(asked: RunRequest, env: NodeJS.ProcessEnv): Promise<Requested<Submission>> {
-  const { folder, alsoFrom = [], callerPython } = asked
-  const described = await describeJob(jobRequest(asked, env))
+export async function requestedJob(request: RunRequest, env: NodeJS.ProcessEnv): Promise<Requested<Submission>> {
+  const { folder, alsoFrom = [], callerPython } = request
+  const described = await describeJob(jobRequest(request, env))
   const body = preferringPython(described.body, callerPython)
   const dir = workingDirOf(body)
   const onRefused = await keepOutOfArchives(body.output, dir === '' ? [] : dir, folder)
@@ -74,14 +77,17 @@ export async function requestedStudy(
   env: NodeJS.ProcessEnv
 ): Promise<Requested<StudyBody>> {
   const file = { value, at: (path: ReadonlyArray<string | number>) => path.join('.'), digits: () => undefined }
-  // Only the hub, because variables without a value must not get the node's.
-  const read = studyBody(file, join(folder, 'study'), {}, { HF_ENDPOINT: env['HF_ENDPOINT'] })
-  if (value.output === undefined) read.output = outputFolder(undefined, value.name, new Date(), 'output', folder)
-  const described = await describeWorkload(read, env)
-  return { ...described, onRefused: await keepOutOfArchives(read.output, read.dir, folder) }
+  // Pass only HF_ENDPOINT, so that variables without a value cannot read the node's environment.
+  const parsed = studyBody(file, join(folder, 'study'), {}, { HF_ENDPOINT: env['HF_ENDPOINT'] })
+  if (value.output === undefined) parsed.output = outputFolder(undefined, value.name, new Date(), 'output', folder)
+  const described = await describeWorkload(parsed, env)
+  return { ...described, onRefused: await keepOutOfArchives(parsed.output, parsed.dir, folder) }
 }
 
-/** A program in a folder that a browser has uploaded. Its results go to the home directory. */
+/**
+ * Builds a job from a directory that a browser has uploaded. Its results go to the home directory. `isKept` means that
+ * the upload outlives the job, so the job can be re-run.
+ */
 export async function uploadedJob(
   dir: string,
   change: FieldChange,
@@ -97,7 +103,7 @@ export function withResultsAtHome(job: Submission): Submission {
   return { ...job, output: join(homeResults(), basename(job.output)), reserveOutput: true }
 }
 
-/** A job cannot run again once its temporary folders are gone. */
+/** Drops the flags saved for a re-run, which is impossible once the job's temporary directories are gone. */
 function withoutRecipe({ recipe: _, ...job }: Submission): Submission {
   return job
 }

@@ -18,7 +18,7 @@ export function listenForInterrupt(): Disposable & { signal: AbortSignal } {
   }
 }
 
-/** Whether it was Ctrl+C that aborted this signal, and not a closed terminal or a shutdown. */
+/** Whether this signal was aborted by Ctrl+C, rather than by a closed terminal or a shutdown. */
 export function isCtrlC({ reason }: AbortSignal): boolean {
   return reason instanceof DOMException && reason.message === 'SIGINT'
 }

@@ -21,8 +21,8 @@ export function liveLines(sink: Sink): LiveLines {
     timer = undefined
     drawnAt = Date.now()
     if (latest === undefined) return
-    // A wrapped line could not be updated in place.
-    const lines = latest().map((line) => cut(line, sink.width - 1))
+    // Truncate, because a wrapped line cannot be updated in place.
+    const lines = latest().map((line) => truncate(line, sink.width - 1))
     sink.write(
       `${height === 0 ? '' : `\u001b[${height}A`}${lines.map((line) => `\u001b[2K${line}\n`).join('')}\u001b[0J`
     )
@@ -38,7 +38,7 @@ export function liveLines(sink: Sink): LiveLines {
 }
 
 /** Truncates a line to `width`, not counting colour escape sequences. */
-function cut(line: string, width: number): string {
+function truncate(line: string, width: number): string {
   let shown = 0
   let result = ''
   for (const part of line.split(/(\u001b\[[0-9;]*m)/)) {

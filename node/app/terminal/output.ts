@@ -29,7 +29,7 @@ export function warn(err: Sink, text: string): void {
 
 let rewrite = (message: string): string => message
 
-/** Changes all later lines on stderr. `--on` adds itself to the commands that they suggest. */
+/** Installs a transform for all later stderr lines. `--on` uses it to add its flag to suggested commands. */
 export function rewriteMessages(change: typeof rewrite): void {
   rewrite = change
 }
@@ -52,7 +52,7 @@ function sink(stream: NodeJS.WriteStream, env: NodeJS.ProcessEnv): Sink {
   }
 }
 
-/** Adds a detail to the step that was printed before. */
+/** Prints an indented detail line under the previous progress step. */
 export function printDetail({ line, colors }: Sink, text: string): void {
   line(colors.dim(`          ${text}`))
 }
@@ -66,13 +66,13 @@ export function plainSink(write: Sink['write'], colors = picocolors.createColors
 const CLOSED_PIPE_EXIT_CODE = 141
 
 /**
- * Exits quietly on a broken pipe, as in `swarm providers | head`. With `staysUp`, all write errors are ignored: a node
+ * Exits quietly on a broken pipe, as in `swarm providers | head`. With `isDaemon`, all write errors are ignored: a node
  * must survive a closed pipe, a closed terminal and a full log disk.
  */
-export function exitOnClosedPipe(staysUp: boolean): void {
+export function exitOnClosedPipe(isDaemon: boolean): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (staysUp) return
+      if (isDaemon) return
       if (error.code !== 'EPIPE') throw error
       process.exit(CLOSED_PIPE_EXIT_CODE)
     })

@@ -5,7 +5,7 @@ import { setImmediate as yieldToEventLoop, setTimeout as delay } from 'node:time
 import type { Output, Sink } from './output.ts'
 
 /** Time to drain type-ahead, which arrives as soon as the terminal is read. */
-const TYPED_BEFORE_MS = 50
+const TYPE_AHEAD_DRAIN_MS = 50
 
 export const YES_NO: Readonly<Record<string, boolean>> = { y: true, yes: true, n: false, no: false }
 
@@ -15,17 +15,17 @@ export function canAsk({ err, json }: Output): boolean {
 }
 
 /**
- * Asks until one of the words is typed, and returns what it stands for. Undefined after Ctrl+C and Ctrl+D.
- * @param fallback the answer if the user only presses Enter
- * @param over cancels the prompt, which then returns undefined
+ * Prompts until the user types a key of `choices`, and returns its value. Returns undefined on Ctrl+C or Ctrl+D.
+ * @param fallback the result if the user only presses Enter
+ * @param cancelSignal cancels the prompt, which then returns undefined
  * @param isConsent discards type-ahead, and makes Ctrl+C end the command
  */
 export async function askWord<T>(
   sink: Sink,
   question: string,
-  words: Readonly<Record<string, T>>,
+  choices: Readonly<Record<string, T>>,
   fallback: T,
-  over: AbortSignal,
+  cancelSignal: AbortSignal,
   isConsent = false
 ): Promise<T | undefined> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
@@ -38,18 +38,18 @@ export async function askWord<T>(
   terminal.on('close', () => closed.abort())
   try {
     if (isConsent) {
-      await delay(TYPED_BEFORE_MS)
+      await delay(TYPE_AHEAD_DRAIN_MS)
       // On a busy machine, the timer can fire before the terminal has been read.
       await yieldToEventLoop()
       terminal.write(null, { ctrl: true, name: 'u' })
     }
     for (;;) {
       const reply = await terminal.question(`${sink.colors.bold(question)} `, {
-        signal: AbortSignal.any([closed.signal, over])
+        signal: AbortSignal.any([closed.signal, cancelSignal])
       })
       const word = reply.trim().toLowerCase()
       if (word === '') return fallback
-      if (Object.hasOwn(words, word)) return words[word]
+      if (Object.hasOwn(choices, word)) return choices[word]
     }
   } catch {
     sink.line()
@@ -64,15 +64,15 @@ export async function askWord<T>(
  * Asks for consent. If whole lines are already buffered, such as pasted commands, leaves them for the shell and returns
  * undefined.
  */
-export const askConsent: typeof askWord = async (sink, question, words, fallback, over) => {
-  if (linesWait()) {
+export const askConsent: typeof askWord = async (sink, question, choices, fallback, cancelSignal) => {
+  if (hasBufferedLines()) {
     sink.line('skipping the question because more input is already waiting, and it is not an answer')
     return undefined
   }
-  return await askWord(sink, question, words, fallback, over, true)
+  return await askWord(sink, question, choices, fallback, cancelSignal, true)
 }
 
 /** Node.js cannot peek at terminal input, so bash does it. On macOS bash cannot either, and the result is false. */
-function linesWait(): boolean {
+function hasBufferedLines(): boolean {
   return spawnSync('bash', ['-c', 'read -t 0'], { stdio: ['inherit', 'ignore', 'ignore'] }).status === 0
 }

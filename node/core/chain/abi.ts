@@ -1,4 +1,7 @@
-/** The functions of `x402BatchSettlement` and of the token that Swarm calls. chains.ts names the source. */
+/**
+ * ABI encoding for the functions that Swarm calls on `x402BatchSettlement` and the token. See chains.ts for the
+ * upstream source.
+ */
 import { ethHex } from 'micro-eth-signer'
 import { createContract, parseAbi } from 'micro-eth-signer/abi.js'
 

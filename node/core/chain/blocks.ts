@@ -1,15 +1,15 @@
-/** Reads a chain at one block, so that the values of several calls belong together. */
+/** Reads chain state pinned to one block, so that the results of several calls are consistent. */
 import type { Address } from '../../../protocol/messages/payment.ts'
 import { type Chain, COLLECTOR, SETTLEMENT } from './chains.ts'
 import { ChainErrorCode } from './errors.ts'
 import { hex, type Rpc } from './rpc.ts'
 
-/** An endpoint that has stopped following its chain would hide withdrawals. */
+/** The maximum age of the latest block. An endpoint that has stopped syncing would hide withdrawals. */
 const MAX_AGE_MS = 3_600_000
 const CATCH_UP_TRIES = 20
 
 export interface Block {
-  /** Its number, as calls take it. */
+  /** The block number in hex, as RPC calls take it. */
   tag: string
   timeMs: number
   baseFeeWei: bigint
@@ -18,42 +18,48 @@ export interface Block {
 export class Blocks {
   readonly #chain: Chain
   readonly #rpc: Rpc
-  #isChecked = false
-  #highest = 0n
-  #highestMono = 0
+  #isChainVerified = false
+  #highestSeen = 0n
+  #highestSeenAtMono = 0
 
   constructor(chain: Chain, rpc: Rpc) {
     this.#chain = chain
     this.#rpc = rpc
   }
 
-  /** The servers behind one URL may differ by a few blocks. `latest` waits for one that has this block. */
+  /**
+   * Records a block number. Servers behind one URL may differ by a few blocks, so `latest` waits for one that has
+   * reached it.
+   */
   seen(number: bigint): void {
-    if (number < this.#highest) return
-    this.#highest = number
-    this.#highestMono = performance.now()
+    if (number < this.#highestSeen) return
+    this.#highestSeen = number
+    this.#highestSeenAtMono = performance.now()
   }
 
   async latest(): Promise<Block> {
     const rpc = this.#rpc
-    if (!this.#isChecked) await this.#check()
-    // One wrong number must not disable the wallet for good. By now, a block before a real one is too old anyway.
-    if (performance.now() - this.#highestMono > MAX_AGE_MS) this.#highest = 0n
+    if (!this.#isChainVerified) await this.#verifyChain()
+    // Expire the high-water mark, so that one bogus block number cannot disable the wallet forever. Blocks older than a
+    // genuine mark now fail the age check anyway.
+    if (performance.now() - this.#highestSeenAtMono > MAX_AGE_MS) this.#highestSeen = 0n
     for (let tries = 0; tries < CATCH_UP_TRIES; tries++) {
-      const lowest = this.#highest
+      const minBlock = this.#highestSeen
       const block = (await rpc.call('eth_getBlockByNumber', 'latest', false)) as Record<string, unknown> | null
       const number = rpc.quantity(block?.['number'])
       const timeMs = Number(rpc.quantity(block?.['timestamp'])) * 1000
-      // anvil makes blocks only for transactions.
+      // Skip the age check for anvil, which mines blocks only when there are transactions.
       if (this.#chain.name !== 'local' && timeMs < Date.now() - MAX_AGE_MS)
         throw rpc.unusable("its newest block is over an hour old by this machine's clock")
       this.seen(number)
-      if (number >= lowest) return { tag: hex(number), timeMs, baseFeeWei: rpc.quantity(block?.['baseFeePerGas']) }
+      if (number >= minBlock) return { tag: hex(number), timeMs, baseFeeWei: rpc.quantity(block?.['baseFeePerGas']) }
       await rpc.pause(500)
     }
-    this.#isChecked = false
+    this.#isChainVerified = false
     const reset = '; if you have reset the chain, delete wallet-transaction.json and restart the node'
-    throw rpc.unusable(`it went back to a block before ${this.#highest}${this.#chain.name === 'local' ? reset : ''}`)
+    throw rpc.unusable(
+      `it went back to a block before ${this.#highestSeen}${this.#chain.name === 'local' ? reset : ''}`
+    )
   }
 
   /** Calls a view function that returns `count` integers. Those too large for a number are capped. */
@@ -67,17 +73,17 @@ export class Blocks {
     })
   }
 
-  async #check(): Promise<void> {
+  async #verifyChain(): Promise<void> {
     const { name, id, token } = this.#chain
-    const wrong = (fact: string): Error =>
+    const wrongChainError = (fact: string): Error =>
       this.#rpc.error(ChainErrorCode.wrongChain, `${fact}: check --chain and --rpc of \`swarm wallet setup\``)
-    const served = await this.#rpc.number('eth_chainId')
-    if (served !== BigInt(id)) throw wrong(`serves chain ${served}, but ${name} is chain ${id}`)
+    const servedChainId = await this.#rpc.number('eth_chainId')
+    if (servedChainId !== BigInt(id)) throw wrongChainError(`serves chain ${servedChainId}, but ${name} is chain ${id}`)
     // A transaction to an address without code succeeds, and does nothing.
     for (const address of [SETTLEMENT, COLLECTOR, token.address]) {
       const code = await this.#rpc.call('eth_getCode', address, 'latest')
-      if (typeof code !== 'string' || code.length <= 2) throw wrong(`has no contract at ${address}`)
+      if (typeof code !== 'string' || code.length <= 2) throw wrongChainError(`has no contract at ${address}`)
     }
-    this.#isChecked = true
+    this.#isChainVerified = true
   }
 }

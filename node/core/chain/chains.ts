@@ -1,6 +1,5 @@
 /**
- * The fixed list of chains, contracts and tokens. A peer names only a chain, never an address from this file.
- *
+ * The fixed list of chains, contracts and tokens. A peer can specify only a chain's name, never a contract address.
  * Source: coinbase/x402 at 84ffb641. Contracts are in `contracts/evm/README.md`, and tokens in `defaultAssets.ts` of
  * `typescript/packages/mechanisms/evm`.
  */
@@ -16,16 +15,16 @@ export const COLLECTOR: Address = '0x4020806089470a89826cb9fb1f4059150b550004'
 export const CHAIN_NAMES = ['base', 'arbitrum', 'base-sepolia', 'local'] as const
 export type ChainName = (typeof CHAIN_NAMES)[number]
 
-/** Fees are paid in ETH on all of them. */
+/** A supported chain. Gas is paid in ETH on all of them. */
 export interface Chain {
   name: ChainName
   id: number
   currency: Currency
-  /** USDC, which counts in millionths. Name and version are those of its EIP-712 domain. */
+  /** USDC, with six decimals. `name` and `version` belong to its EIP-712 domain. */
   token: { address: Address; name: string; version: string }
-  /** The most that the gas of one transaction may cost, whatever the RPC endpoint suggests. */
+  /** The maximum gas fee of one transaction, whatever the RPC endpoint suggests. */
   maxFeeWei: bigint
-  /** The most that a provider spends in a day on refund fees that its earnings do not cover. */
+  /** A provider's daily budget for refund fees that its earnings do not cover. */
   dailyRefundWei: bigint
 }
 
@@ -60,7 +59,7 @@ export const CHAINS: Readonly<Record<ChainName, Chain>> = {
     maxFeeWei: MAX_FEE_WEI,
     dailyRefundWei: DAILY_REFUND_WEI
   },
-  // anvil, whose gas costs more.
+  // A local anvil test chain, where gas costs more.
   local: {
     name: 'local',
     id: 31_337,
@@ -75,7 +74,7 @@ export function chainNamed(name: string): Chain | undefined {
   return Object.values(CHAINS).find((chain) => chain.name === name)
 }
 
-/** `0.0005 ETH`, rounded down to nine places. */
+/** Formats wei as in `0.0005 ETH`, rounded down to nine decimals. */
 export function formatEther(wei: bigint): string {
   const digits = String(wei / 10n ** 9n).padStart(10, '0')
   return `${`${digits.slice(0, -9)}.${digits.slice(-9)}`.replace(/\.?0+$/, '')} ETH`

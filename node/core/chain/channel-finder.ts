@@ -1,8 +1,8 @@
 /**
- * Finds a payer's channels in the contract's events.
- *
- * Endpoints limit the block range of `eth_getLogs`, some to ten blocks. A payer sends its deposits itself, so only
- * blocks in which its nonce rises matter. An endpoint that keeps old state reveals those; with others, all are read.
+ * Finds a payer's payment channels in the contract's event logs.
+ * Endpoints limit the block range of `eth_getLogs`, some to ten blocks. A payer sends its own deposits, so only blocks
+ * in which its nonce increases matter. If the endpoint keeps historical state, a binary search finds those blocks.
+ * Otherwise all blocks are scanned.
  */
 import type { Address } from '../../../protocol/messages/payment.ts'
 import type { Channel } from '../../../protocol/payment/channel.ts'
@@ -13,17 +13,22 @@ import { ChainError, isRefusal } from './errors.ts'
 import { hex, isRateLimit, type Rpc } from './rpc.ts'
 import { CHANNEL_CREATED, createdChannel } from './signatures.ts'
 
-/** The usual limits of endpoints, in blocks. */
+/** Common `eth_getLogs` range limits, in blocks. */
 const SPANS = [100_000, 10_000, 2_000, 1_000, 500, 100, 10, 5, 1]
-/** A wider span is tried again after so many ranges, since a refusal may have had another cause. */
+/**
+ * After this many successful requests, a wider range is tried again, since the rejection may have had another cause.
+ */
 const WIDEN_AFTER = 50
 /** A lagging server silently omits the events of blocks that it lacks, so the newest blocks never count as searched. */
 const RECENT_BLOCKS = 64
 const MAX_LAG_MS = 300_000
-/** Swarm made no channel before. */
+/** No Swarm channel predates this time. */
 const FIRST_CHANNEL_AT = Date.UTC(2026, 11, 1)
 
-/** The channels of the payer's first `nonce` transactions are known, and its other transactions come after `block`. */
+/**
+ * The search position. The channels of the payer's first `nonce` transactions are known, and its remaining transactions
+ * come after `block`.
+ */
 export interface SearchCursor {
   block: number
   nonce: number
@@ -51,41 +56,45 @@ export class ChannelFinder {
     this.#blocks = blocks
   }
 
-  /** The newest block, and the payer's nonce there. */
+  /** The latest block, and the payer's nonce at that block. */
   async head(): Promise<SearchCursor> {
     const { tag, timeMs } = await this.#blocks.latest()
-    // A restored node has seen no block that would reveal this. anvil makes blocks only for transactions.
+    // Detect a lagging endpoint by timestamp: a node restored from backup has no known block number to compare with.
+    // anvil is exempt, because it mines blocks only for transactions.
     if (this.#chain.name !== 'local' && timeMs < Date.now() - MAX_LAG_MS)
       throw this.#rpc.unusable("its newest block is over five minutes old by this machine's clock")
     return { block: Number(tag), nonce: Number(await this.#rpc.number('eth_getTransactionCount', this.#payer, tag)) }
   }
 
-  /** Yields after each range of blocks, also a refused one, oldest first. The search is complete when this returns. */
+  /**
+   * Scans oldest first, and yields after each block range, even a rejected one. The search is complete when this
+   * returns.
+   */
   async *search(from: SearchCursor | undefined, head: SearchCursor): AsyncGenerator<SearchStep> {
     let { block, nonce } = from ?? { block: await this.#blockBeforeSwarm(head.block), nonce: 0 }
-    const settled = head.block - RECENT_BLOCKS
-    let hasOldState = true
-    const nonceAt = async (at: number): Promise<number | undefined> => {
-      const found = hasOldState ? await this.#nonceAt(at) : undefined
-      hasOldState = found !== undefined
-      return found
+    const lastStableBlock = head.block - RECENT_BLOCKS
+    let hasHistoricalState = true
+    const nonceAt = async (blockNumber: number): Promise<number | undefined> => {
+      const foundNonce = hasHistoricalState ? await this.#nonceAt(blockNumber) : undefined
+      hasHistoricalState = foundNonce !== undefined
+      return foundNonce
     }
     while (nonce < head.nonce && block < head.block) {
-      const end = block < settled ? settled : head.block
+      const end = block < lastStableBlock ? lastStableBlock : head.block
       for (let high = end; high - block > this.#span; ) {
         const middle = Math.floor((block + high) / 2)
-        const found = await nonceAt(middle)
-        if (found === undefined) break
-        if (found > nonce) high = middle
+        const foundNonce = await nonceAt(middle)
+        if (foundNonce === undefined) break
+        if (foundNonce > nonce) high = middle
         else block = middle
       }
       const last = Math.min(end, block + this.#span)
-      const channels = await this.#created(block + 1, last)
+      const channels = await this.#channelsCreatedIn(block + 1, last)
       if (channels !== undefined) {
         block = last
-        nonce = Math.max(nonce, (await (block === settled ? this.#nonceAt(block) : nonceAt(block))) ?? 0)
+        nonce = Math.max(nonce, (await (block === lastStableBlock ? this.#nonceAt(block) : nonceAt(block))) ?? 0)
       }
-      const cursor = block <= settled ? { block, nonce } : undefined
+      const cursor = block <= lastStableBlock ? { block, nonce } : undefined
       yield { channels: channels ?? [], cursor, leftBlocks: head.block - block }
     }
   }
@@ -96,7 +105,8 @@ export class ChannelFinder {
     try {
       const nonce = Number(this.#rpc.quantity(await this.#rpc.probe('eth_getTransactionCount', this.#payer, tag)))
       if (nonce > 0) return nonce
-      // Some endpoints answer as if pruned state were empty. Then the token has no code either.
+      // Some endpoints treat pruned state as empty. In that case the token contract has no code either, which this call
+      // detects.
       const call = { to: this.#chain.token.address, data: callData('balanceOf', this.#payer) }
       return (await this.#rpc.probe('eth_call', call, tag)) === '0x' ? undefined : 0
     } catch (error) {
@@ -105,8 +115,11 @@ export class ChannelFinder {
     }
   }
 
-  /** Undefined if a narrower range must be tried. Endpoints word their limits too differently to recognize them. */
-  async #created(first: number, last: number): Promise<Channel[] | undefined> {
+  /**
+   * Returns undefined if a narrower range must be tried. Any rejection counts, because endpoints' range limit errors
+   * vary too much to match.
+   */
+  async #channelsCreatedIn(first: number, last: number): Promise<Channel[] | undefined> {
     const range = { fromBlock: hex(BigInt(first)), toBlock: hex(BigInt(last)) }
     let logs: unknown
     try {
@@ -131,7 +144,10 @@ export class ChannelFinder {
     })
   }
 
-  /** Some endpoints decline a request with a timeout or a server error. Then they still answer other requests. */
+  /**
+   * Some endpoints decline a request with a timeout or a server error. Unlike in an outage, other requests then still
+   * succeed.
+   */
   async #isDeclined(error: unknown): Promise<boolean> {
     if (isRefusal(error)) return true
     if (!(error instanceof ChainError) || isRateLimit(error)) return false
@@ -139,13 +155,16 @@ export class ChannelFinder {
     return true
   }
 
-  /** Goes back from the head, since endpoints may lack the oldest blocks. */
+  /**
+   * Finds a block before `FIRST_CHANNEL_AT`. Searches backward from the head, since endpoints may lack the oldest
+   * blocks.
+   */
   async #blockBeforeSwarm(head: number): Promise<number> {
     if (this.#chain.name === 'local') return 0
-    for (let back = 10_000; back < head; back = Math.ceil(back * 1.5)) {
-      const block = await this.#rpc.call('eth_getBlockByNumber', hex(BigInt(head - back)), false)
+    for (let distance = 10_000; distance < head; distance = Math.ceil(distance * 1.5)) {
+      const block = await this.#rpc.call('eth_getBlockByNumber', hex(BigInt(head - distance)), false)
       const seconds = this.#rpc.quantity((block as { timestamp?: unknown } | null)?.timestamp)
-      if (Number(seconds) * 1000 < FIRST_CHANNEL_AT) return head - back
+      if (Number(seconds) * 1000 < FIRST_CHANNEL_AT) return head - distance
     }
     return 0
   }

@@ -18,17 +18,17 @@ import { Rpc, type RpcOptions } from './rpc.ts'
 import { channelId, collectorData, configOf } from './signatures.ts'
 import { type Call, type Observer, type OnSigned, Sender, type SenderOptions, type Sent } from './transactions.ts'
 
-/** A claim and its settlement, as measured with the real contract. */
+/** The gas of a claim plus its settlement, measured on the real contract. */
 const CLAIM_GAS = 130_000n
-const AUTHORIZATION_MS = 3_600_000
+const AUTHORIZATION_TTL_MS = 3_600_000
 
 type ChannelPlan = (funds: ChannelFunds, config: unknown[]) => Call | undefined
 
 export type ChainClientOptions = RpcOptions & SenderOptions
 
 /**
- * Methods that send a transaction wait for its block, and resolve with undefined if there is nothing to do. All but
- * `sendTokens` name a target state, so they can be repeated after any failure. Errors are `ChainError`s.
+ * Methods that send a transaction wait until it is mined, and resolve with undefined if there is nothing to do. All
+ * except `sendTokens` specify a target state, so they are safe to retry after any failure. Errors are `ChainError`s.
  */
 export class ChainClient {
   readonly address: Address
@@ -54,7 +54,7 @@ export class ChainClient {
     await this.#blocks.latest()
   }
 
-  /** The chain's clock. */
+  /** The timestamp of the latest block. */
   async nowMs(): Promise<number> {
     return (await this.#blocks.latest()).timeMs
   }
@@ -62,20 +62,23 @@ export class ChainClient {
   async balances(address: Address = this.address): Promise<{ tokenMicro: number; gasWei: bigint }> {
     const block = await this.#blocks.latest()
     const gasWei = await this.#rpc.number('eth_getBalance', address, block.tag)
-    return { tokenMicro: await this.#tokens(block, address), gasWei }
+    return { tokenMicro: await this.#tokenBalance(block, address), gasWei }
   }
 
-  /** Whether a transaction of this wallet waits for its block. */
+  /** Whether this wallet has a transaction that is not mined yet. */
   async isPending(): Promise<boolean> {
     return (await this.#sender.state()).isPending
   }
 
-  /** Completes a transaction that an outage or a restart has left unconfirmed. Rejects if it stays open. */
+  /** Resends a transaction that an outage or a restart left unconfirmed. Rejects if it is still pending. */
   async resend(): Promise<void> {
     await this.#sender.resend()
   }
 
-  /** The same for this channel's refund or withdrawal, so that no lease starts on a deposit that is about to leave. */
+  /**
+   * Like `resend`, for this channel's refund or withdrawal, so that no lease starts on a deposit that is about to be
+   * withdrawn.
+   */
   async resendOutflow(channel: Channel): Promise<void> {
     await this.#sender.resendOutflow(this.#idOf(channel))
   }
@@ -84,50 +87,53 @@ export class ChainClient {
     this.#sender.observer = observer
   }
 
-  /** Tells the observer if the last transaction got into a block while nobody waited for it. */
+  /** Notifies the observer if the last transaction was mined while no caller was waiting for it. */
   async checkLastTransaction(): Promise<void> {
     await this.#sender.checkLast()
   }
 
   async read(channel: Channel): Promise<ChannelFunds> {
-    return await this.#funds(await this.#blocks.latest(), channel)
+    return await this.#readFunds(await this.#blocks.latest(), channel)
   }
 
-  /** Claimed, but still in the contract. */
+  /** The amount that the receiver has claimed, but that has not been paid out yet. */
   async unsettledMicro(receiver: Address): Promise<number> {
     return await this.#unsettled(await this.#blocks.latest(), receiver)
   }
 
-  /** An estimate for a claim and its settlement. */
+  /** The estimated fee of a claim plus its settlement. */
   async claimFeeWei(): Promise<bigint> {
     const { baseFeeWei } = await this.#blocks.latest()
     return CLAIM_GAS * (baseFeeWei + (await this.#rpc.number('eth_maxPriorityFeePerGas')))
   }
 
-  /** Deposits what the channel lacks to this balance. */
+  /** Tops the channel up to `balanceMicro`. */
   async fund(channel: Channel, balanceMicro: number): Promise<Sent | undefined> {
     return await this.#sender.send(async (block, nonce) => {
-      const funds = await this.#funds(block, channel)
+      const funds = await this.#readFunds(block, channel)
       const micro = balanceMicro - funds.balanceMicro
       if (micro <= 0) return undefined
       await this.#requireTokens(block, micro)
       const value = BigInt(micro)
-      // Anybody who sees an authorization can submit it. A retry has the same salt, so the token accepts only one.
+      // Anyone who sees an authorization can submit it. A retry uses the same salt, so the token accepts only one of
+      // them.
       const salt = (nonce << 128n) + BigInt(funds.balanceMicro)
-      const validBefore = BigInt(Math.max(block.timeMs, Date.now()) + AUTHORIZATION_MS) / 1000n
+      const validBefore = BigInt(Math.max(block.timeMs, Date.now()) + AUTHORIZATION_TTL_MS) / 1000n
       const authorization = collectorData(this.#chain, this.#key, channel, { value, validBefore, salt })
       return contractCall(micro, 'deposit', configOf(this.#chain, channel), value, COLLECTOR, authorization)
     })
   }
 
-  /** Claims what was earned, as far as voucher and balance cover it. The payer can no longer withdraw that. */
+  /**
+   * Claims the earned amount, capped by the voucher and the balance. The payer can no longer withdraw claimed funds.
+   */
   async claim({ channel, voucher, earnedMicro }: IncomingChannel, onSigned?: OnSigned): Promise<Sent | undefined> {
     const plan: ChannelPlan = ({ balanceMicro, claimedMicro }, config) => {
       const total = Math.min(earnedMicro, voucher.totalMicro, balanceMicro)
       const row = [[config, BigInt(voucher.totalMicro)], ethHex.decode(voucher.signature), BigInt(total)]
       return total > claimedMicro ? contractCall(total - claimedMicro, 'claim', [row]) : undefined
     }
-    return await this.#change(channel, plan, onSigned)
+    return await this.#updateChannel(channel, plan, onSigned)
   }
 
   /** Pays out all claims of a receiver. */
@@ -145,12 +151,12 @@ export class ChainClient {
       if (micro <= 0) return undefined
       return { ...contractCall(micro, 'refund', config, BigInt(micro)), takesFrom: this.#idOf(channel) }
     }
-    return await this.#change(channel, plan, onSigned)
+    return await this.#updateChannel(channel, plan, onSigned)
   }
 
-  /** For a payer: starts the delay for the balance above `keepMicro`. */
+  /** For a payer: starts a delayed withdrawal of the balance above `keepMicro`. */
   async startWithdrawal(channel: Channel, keepMicro = 0): Promise<Sent | undefined> {
-    return await this.#change(channel, (funds, config) => {
+    return await this.#updateChannel(channel, (funds, config) => {
       const micro = funds.withdrawableAt === undefined ? surplus(funds, keepMicro) : 0
       if (micro <= 0) return undefined
       return { ...contractCall(micro, 'initiateWithdraw', config, BigInt(micro)), takesFrom: this.#idOf(channel) }
@@ -160,7 +166,7 @@ export class ChainClient {
   /** Does nothing before the delay has passed. */
   async finishWithdrawal(channel: Channel): Promise<Sent | undefined> {
     return await this.#sender.send(async (block) => {
-      const funds = await this.#funds(block, channel)
+      const funds = await this.#readFunds(block, channel)
       if (funds.withdrawableAt === undefined || funds.withdrawableAt > block.timeMs) return undefined
       const micro = Math.min(funds.withdrawalMicro ?? 0, surplus(funds, 0))
       return contractCall(micro, 'finalizeWithdraw', configOf(this.#chain, channel))
@@ -169,14 +175,14 @@ export class ChainClient {
 
   async sendTokens(to: Address, amount: number | 'all'): Promise<Sent | undefined> {
     return await this.#sender.send(async (block) => {
-      const micro = amount === 'all' ? await this.#tokens(block, this.address) : amount
+      const micro = amount === 'all' ? await this.#tokenBalance(block, this.address) : amount
       if (micro === 0) return undefined
       await this.#requireTokens(block, micro)
       return { to: this.#chain.token.address, data: callData('transfer', to, BigInt(micro)), micro, isTransfer: true }
     })
   }
 
-  /** Sends all ETH, less the highest fee that this may cost. */
+  /** Sends all ETH, minus the maximum fee of this transaction. */
   async sendEther(to: Address): Promise<Sent | undefined> {
     return await this.#sender.send(() => Promise.resolve({ to, data: '0x', micro: 0, sendsAllEther: true }))
   }
@@ -185,43 +191,43 @@ export class ChainClient {
     this.#rpc.close()
   }
 
-  async #change(channel: Channel, plan: ChannelPlan, onSigned?: OnSigned): Promise<Sent | undefined> {
+  async #updateChannel(channel: Channel, plan: ChannelPlan, onSigned?: OnSigned): Promise<Sent | undefined> {
     const config = configOf(this.#chain, channel)
-    return await this.#sender.send(async (block) => plan(await this.#funds(block, channel), config), onSigned)
+    return await this.#sender.send(async (block) => plan(await this.#readFunds(block, channel), config), onSigned)
   }
 
   #idOf(channel: Channel): string {
     return ethHex.encode(channelId(this.#chain, channel))
   }
 
-  async #funds(block: Block, channel: Channel): Promise<ChannelFunds> {
+  async #readFunds(block: Block, channel: Channel): Promise<ChannelFunds> {
     if (channel.chain !== this.#chain.name)
       throw new ChainError(ChainErrorCode.wrongChain, `the channel is not on ${this.#chain.name}, the wallet's chain`)
     const id = channelId(this.#chain, channel)
     const [[balanceMicro, claimedMicro], [withdrawalMicro, sinceSeconds]] = await Promise.all([
-      this.#pair(block, 'channels', id),
-      this.#pair(block, 'pendingWithdrawals', id)
+      this.#readUintPair(block, 'channels', id),
+      this.#readUintPair(block, 'pendingWithdrawals', id)
     ])
     if (sinceSeconds === 0) return { balanceMicro, claimedMicro }
     return { balanceMicro, claimedMicro, withdrawableAt: sinceSeconds * 1000 + WITHDRAW_DELAY_MS, withdrawalMicro }
   }
 
   async #unsettled(block: Block, receiver: Address): Promise<number> {
-    const [claimed, settled] = await this.#pair(block, 'receivers', receiver, this.#chain.token.address)
+    const [claimed, settled] = await this.#readUintPair(block, 'receivers', receiver, this.#chain.token.address)
     return claimed - settled
   }
 
-  async #pair(block: Block, name: FunctionName, ...values: unknown[]): Promise<[number, number]> {
+  async #readUintPair(block: Block, name: FunctionName, ...values: unknown[]): Promise<[number, number]> {
     return (await this.#blocks.view(block, SETTLEMENT, callData(name, ...values), 2)) as [number, number]
   }
 
-  async #tokens(block: Block, address: Address): Promise<number> {
+  async #tokenBalance(block: Block, address: Address): Promise<number> {
     return (await this.#blocks.view(block, this.#chain.token.address, callData('balanceOf', address), 1))[0]!
   }
 
   async #requireTokens(block: Block, micro: number): Promise<void> {
     const { name, currency } = this.#chain
-    const held = await this.#tokens(block, this.address)
+    const held = await this.#tokenBalance(block, this.address)
     if (held < micro)
       throw new ChainError(
         ChainErrorCode.noTokens,

@@ -1,4 +1,4 @@
-/** Why a chain could not be read or changed. */
+/** Errors from reading a chain or sending a transaction. */
 import { errorsNamed } from '../../../protocol/errors.ts'
 
 export const ChainErrorCode = {

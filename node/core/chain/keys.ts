@@ -3,7 +3,7 @@ import { addr } from 'micro-eth-signer'
 import type { Address } from '../../../protocol/messages/payment.ts'
 import { CHAINS, COLLECTOR, SETTLEMENT } from './chains.ts'
 
-/** `0x` and 64 hex digits. */
+/** Returns a random private key: `0x` and 64 hex digits. */
 export function newKey(): string {
   return addr.random().privateKey
 }
@@ -13,12 +13,15 @@ export function addressOf(key: string): Address {
   return addr.fromPrivateKey(key).toLowerCase()
 }
 
-/** The mixed-case form of EIP-55, for people to copy. */
+/** The EIP-55 mixed-case form, for users to copy. */
 export function checksummed(address: Address): string {
   return addr.addChecksum(address)
 }
 
-/** Undefined without the checksum, which catches typos, and for addresses at which money is known to be lost. */
+/**
+ * Returns undefined if the address lacks a valid checksum, which catches typos. Also rejects the zero address and the
+ * known contracts, where funds would be lost.
+ */
 export function parseAddress(text: string): Address | undefined {
   if (!/^0x[\da-fA-F]{40}$/.test(text)) return undefined
   const address = text.toLowerCase()

@@ -1,4 +1,4 @@
-/** JSON-RPC to the endpoint that the user named. Redirects are not followed. */
+/** A JSON-RPC client for the user's configured endpoint. Redirects are not followed. */
 import { addAbortListener } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
@@ -9,22 +9,25 @@ import { pause } from '../waiting.ts'
 import { ChainError, ChainErrorCode } from './errors.ts'
 
 const TIMEOUT_MS = 15_000
-/** For failures that name no time to wait. */
+/** The backoff for failures without a `Retry-After` header. */
 const RETRY_DELAYS_MS = [300, 1000, 2000, 4000] as const
-/** One wrong header must not disable the wallet for good. */
+/** Caps `Retry-After`, so that one bogus header cannot disable the wallet indefinitely. */
 const MAX_RETRY_AFTER_MS = 600_000
 const MAX_RESPONSE_BYTES = 4 << 20
-/** Endpoints send JSON-RPC errors with these too. */
+/** HTTP statuses that may carry a JSON-RPC body, since endpoints also send errors with 400 and 413. */
 const JSON_STATUSES = new Set([200, 400, 413])
 const REVERTED = /revert/i
-/** No answer to a probe. By message, since the code -32005 also stands for a range of logs that is too large. */
+/**
+ * Rate limit errors, which are retried even for a probe. Matched by message, since code -32005 also means that a log
+ * range is too large.
+ */
 const OVERLOADED =
   /rate.?limit|too many requests|request (?:rate|limit)|per second|credits limited|no backend|temporarily/i
-/** No answer either: a server behind a load balancer lacks the newest block. */
+/** Errors from a load-balanced server that lacks the newest block. These are retried for a probe too. */
 const LAGGING =
   /(?:header|block) not found|unknown block|unsupported block number|block ?(?:is )?out ?of ?range|beyond current head/i
 
-/** A response that repeating the request would not change. */
+/** A failure that a retry would not fix. */
 class Unusable extends Error {}
 
 /** A response with `Retry-After`. */
@@ -32,9 +35,12 @@ class Busy extends Error {}
 
 export interface RpcOptions {
   rpcUrl: string
-  /** Names proxies and certificates. @default process.env */
+  /**
+   * The environment with proxy and certificate settings.
+   * @default process.env
+   */
   env?: NodeJS.ProcessEnv
-  /** For one call, with its retries. */
+  /** The timeout of one call, including its retries. */
   timeoutMs?: number
 }
 
@@ -44,7 +50,7 @@ export class Rpc {
   readonly #agent: http.Agent
   readonly #timeoutMs: number
   readonly #closed = new AbortController()
-  /** What `Retry-After` told one call holds for all. */
+  /** A `Retry-After` received by one call delays all calls until this monotonic time. */
   #busyUntilMono = 0
 
   constructor({ rpcUrl, env = process.env, timeoutMs = TIMEOUT_MS }: RpcOptions) {
@@ -68,20 +74,23 @@ export class Rpc {
     return await this.#request(method, params, false)
   }
 
-  /** For a request that an endpoint may decline, such as a wide range. That rejects at once, with the code `refused`. */
+  /**
+   * Like `call`, for a request that an endpoint may decline, such as a wide log range. If declined, it rejects at once
+   * with the code `refused`.
+   */
   async probe(method: string, ...params: unknown[]): Promise<unknown> {
     return await this.#request(method, params, true)
   }
 
   async #request(method: string, params: unknown[], isProbe: boolean): Promise<unknown> {
     const refusal = (message: string): ChainError =>
-      this.error(ChainErrorCode.refused, `refused ${method}: ${this.#printable(message)}`)
+      this.error(ChainErrorCode.refused, `refused ${method}: ${this.#sanitize(message)}`)
     const deadline = AbortSignal.timeout(this.#timeoutMs)
     const signal = AbortSignal.any([deadline, this.#closed.signal])
-    const endMono = performance.now() + this.#timeoutMs
+    const deadlineMono = performance.now() + this.#timeoutMs
     const delaysMs: number[] = [...RETRY_DELAYS_MS]
     for (;;) {
-      await this.#waitWhileBusy(endMono)
+      await this.#waitWhileBusy(deadlineMono)
       try {
         const { result, error } = await this.#post(JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }), signal)
         if (result !== undefined && !error) return result
@@ -97,18 +106,18 @@ export class Rpc {
         if (error instanceof Unusable && isProbe) throw refusal(error.message)
         const { message, code = '' } = error as NodeJS.ErrnoException
         const delayMs = error instanceof Unusable ? Infinity : (delaysMs.shift() ?? Infinity)
-        // The errors of a proxy quote its URL with the password.
+        // For proxy errors use only the code, because their message includes the proxy's URL and password.
         const reason = message === '' || code.startsWith('ERR_PROXY') ? code : message
-        if (performance.now() + delayMs >= endMono) throw this.unusable(this.#printable(reason))
+        if (performance.now() + delayMs >= deadlineMono) throw this.unusable(this.#sanitize(reason))
         await this.pause(delayMs)
       }
     }
   }
 
-  async #waitWhileBusy(endMono: number): Promise<void> {
+  async #waitWhileBusy(deadlineMono: number): Promise<void> {
     while (this.#busyUntilMono > performance.now()) {
       const leftMs = Math.ceil(this.#busyUntilMono - performance.now())
-      if (this.#busyUntilMono >= endMono)
+      if (this.#busyUntilMono >= deadlineMono)
         throw this.unusable(`it is busy, and asks to wait ${Math.ceil(leftMs / 1000)} s`)
       await this.pause(leftMs)
     }
@@ -123,8 +132,8 @@ export class Rpc {
     throw this.unusable('its response is malformed')
   }
 
-  error(code: ChainErrorCode, predicate: string): ChainError {
-    return new ChainError(code, `the RPC endpoint ${this.#url.host} ${predicate}`)
+  error(code: ChainErrorCode, detail: string): ChainError {
+    return new ChainError(code, `the RPC endpoint ${this.#url.host} ${detail}`)
   }
 
   unusable(reason: string): ChainError {
@@ -146,7 +155,7 @@ export class Rpc {
     const headers = { 'content-type': 'application/json', 'user-agent': 'swarm' }
     const options = { method: 'POST', agent: this.#agent, headers, signal }
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
-    // A request that still waits for its socket does not report an abort.
+    // A request that is still waiting for a socket does not report an abort.
     using _ = addAbortListener(signal, () => reject(signal.reason))
     this.#protocol.request(this.#url, options, resolve).on('error', reject).end(body)
     const response = await promise
@@ -174,8 +183,8 @@ export class Rpc {
     return new Busy(text)
   }
 
-  /** An endpoint may quote the API key from its URL. */
-  #printable(text: string): string {
+  /** Redacts and truncates an error message, since an endpoint may echo the API key from its URL. */
+  #sanitize(text: string): string {
     const { username, password, pathname, searchParams } = this.#url
     return [username, password, ...pathname.split('/'), ...searchParams.values()]
       .flatMap((part) => (part.length < 6 ? [] : [part, unescape(part)]))

@@ -35,15 +35,15 @@ function hashText(text: string): Uint8Array {
   return keccak(Buffer.from(text))
 }
 
-/** The library signs typed data, but does not export its hash. Strings come hashed. */
+/** EIP-712 `hashStruct`, which the library does not export. String values must be passed already hashed. */
 function hashStruct(struct: Struct, values: unknown[]): Uint8Array {
   const types = fieldsOf(struct).map(({ type }) => (type === 'string' ? 'bytes32' : type))
   return keccak(abiEncode(`bytes32,${types.join(',')}`, hashText(`${struct}(${FIELDS[struct]})`), ...values))
 }
 
 /**
- * The contract's `ChannelConfig`. Any change to it strands the deposits of existing channels.
- * The payer is its own authorizer: without one, a payer could add code to its address that disowns its vouchers.
+ * The contract's `ChannelConfig`. Any change to it strands the deposits of existing channels. The payer is set as its
+ * own authorizer: without one, a payer could add contract code to its address that repudiates its vouchers.
  */
 export function configOf(chain: Chain, channel: Channel): unknown[] {
   const { payer, receiver, authorizer } = channel
@@ -54,26 +54,26 @@ function saltOf({ requester, provider, salt }: Channel): Uint8Array {
   return salt === undefined ? hashText(`swarm/channel/1/${requester}/${provider}`) : ethHex.decode(salt)
 }
 
-/** A channel that was found on the chain has no peer ids, but only their hash. */
+/** Whether the channel was recovered from the chain, and so has only the hash of the peer IDs (`salt`), not the IDs. */
 export function isAnonymous({ salt }: Channel): boolean {
   return salt !== undefined
 }
 
-/** Whether both are one channel in the contract, even if one of them is anonymous. */
+/** Whether both refer to the same channel in the contract, even if one of them is anonymous. */
 export function isSameChannel(one: Channel, other: Channel): boolean {
   const isAlike = (['chain', 'payer', 'receiver', 'authorizer'] as const).every((name) => one[name] === other[name])
   return isAlike && Buffer.compare(saltOf(one), saltOf(other)) === 0
 }
 
-/** The topic of the event of a channel's first deposit. */
+/** The log topic of `ChannelCreated`, which is emitted on a channel's first deposit. */
 export const CHANNEL_CREATED: string = ethHex.encode(hashText(`ChannelCreated(bytes32,${CONFIG})`))
 
-/** The channel in the data of that event. Undefined unless Swarm made it for this payer. */
+/** Decodes the data of a `ChannelCreated` event. Returns undefined unless it is a Swarm channel of this payer. */
 export function createdChannel(chain: Chain, payer: Address, data: string): Channel | undefined {
   const word = (index: number): string => data.slice(2 + 64 * index, 66 + 64 * index).toLowerCase()
   const address = (index: number): Address => `0x${word(index).slice(24)}`
-  const isOwn = address(0) === payer && address(1) === payer && address(4) === chain.token.address
-  if (!isOwn || Number(`0x${word(5)}`) !== WITHDRAW_DELAY_MS / 1000) return undefined
+  const isPayersChannel = address(0) === payer && address(1) === payer && address(4) === chain.token.address
+  if (!isPayersChannel || Number(`0x${word(5)}`) !== WITHDRAW_DELAY_MS / 1000) return undefined
   return {
     chain: chain.name,
     payer,
@@ -98,7 +98,7 @@ export function voucherSigner(chain: Chain, key: string): VoucherSigner {
   return {
     sign(channel, totalMicro) {
       if (channel.chain !== chain.name || channel.payer !== address) return undefined
-      // No extra entropy, since state machines are deterministic.
+      // Sign without extra entropy, because the protocol's state machines must be deterministic.
       return { totalMicro, signature: signTyped(voucher(channel, totalMicro), key, false) }
     },
     verify(channel, { totalMicro, signature }) {

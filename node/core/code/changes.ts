@@ -1,4 +1,4 @@
-/** Tells whether files have changed since they were copied. */
+/** Detects whether source files have changed since they were copied. */
 import { lstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -8,8 +8,9 @@ import { readManifest, readStamps, type Source, writeStamps } from './manifest.t
 import { areSame, stamp, type Stamps } from './stamps.ts'
 
 /**
- * Whether a copy has the files of its source as they are now.
- * @param isThorough reads files that look new: after `git switch` or another `npm install`, their contents can be as before
+ * Whether a copy matches the current files of its source.
+ * @param isThorough also compares contents if the stamps (file metadata) differ, as after a `git switch` or `npm
+ * install` that changed nothing
  */
 export function isUpToDate(
   list: (source: Source) => Listing,
@@ -22,19 +23,22 @@ export function isUpToDate(
   if (manifest === undefined || stamps === undefined) return false
   if (areSame(source.root, stamps)) return true
   if (!isThorough) return false
-  const now = look(source.root, list(source), manifest.isLinked)
+  const currentStamps = stampListing(source.root, list(source), manifest.isLinked)
   const isEqual = areEqual(list, source, { ...source, root: copy })
   // A confined node cannot write to its copy.
-  if (isEqual && isWritable(copy)) writeStamps(copy, now)
+  if (isEqual && isWritable(copy)) writeStamps(copy, currentStamps)
   return isEqual
 }
 
-/** A link needs no stamp: if its file is replaced, the folder changes. Without them, each start looks at half as many. */
-export function look(root: string, { files, links, folders }: Listing, isLinked: boolean): Stamps {
+/**
+ * Stamps the listed paths. Hard-linked files are skipped, because replacing one changes its directory's stamp. That
+ * halves the paths checked at each start.
+ */
+export function stampListing(root: string, { files, links, folders }: Listing, isLinked: boolean): Stamps {
   return [...folders, ...links, ...(isLinked ? [] : files)].map((path) => stamp(root, path))
 }
 
-/** Whether both places have the same files with the same content. */
+/** Whether both directories have the same files with the same content. */
 function areEqual(listFiles: (source: Source) => Listing, source: Source, copy: Source): boolean {
   const listing = listFiles(source)
   return (

@@ -1,24 +1,24 @@
-/** Finds the bundle from which commands run. It loads in a fraction of the time that their 450 modules take. */
+/** Locates the CLI bundle, which loads in a fraction of the time of its 450 source modules. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { areSame, type Stamps } from './stamps.ts'
 
-/** Below `dist` of a package. */
+/** The bundle's directory, relative to the npm package's `dist`. */
 export const PACKAGE_BUNDLE = 'cli-bundle'
-/** Below a clone. It has a folder for each recent build, and `CURRENT_BUILD`. */
+/** The bundle cache, relative to a git clone. It holds a directory for each recent build, and `CURRENT_BUILD`. */
 export const CLONE_BUNDLES = 'node_modules/.cache/cli'
 export const CURRENT_BUILD = 'current.json'
 
 export interface CliBuild {
-  /** Its name in `CLONE_BUNDLES`. */
+  /** The build's directory name in `CLONE_BUNDLES`. */
   folder: string
-  /** Of the files that it was made from. */
+  /** Metadata of the source files at build time, to detect changes. */
   stamps: Stamps
 }
 
 /**
- * Returns the bundle's entry, or undefined if there is none or a file of the clone has changed since it was made.
- * @param codeFolder the clone, or `dist` of the package
+ * Returns the bundle's entry point. Undefined if there is no bundle, or a source file has changed since it was built.
+ * @param codeFolder the git clone, or the npm package's `dist`
  */
 export function findCliBundle(codeFolder: string): string | undefined {
   const packaged = join(codeFolder, PACKAGE_BUNDLE, 'entry.js')
@@ -29,7 +29,7 @@ export function findCliBundle(codeFolder: string): string | undefined {
     const entry = join(bundles, folder, 'entry.js')
     return existsSync(entry) && areSame(codeFolder, stamps) ? entry : undefined
   } catch {
-    // The sources work without it.
+    // The CLI falls back to running from source.
     return undefined
   }
 }

@@ -12,41 +12,47 @@ import { existsSync, readdirSync, readlinkSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { isUpToDate, look } from './changes.ts'
+import { isUpToDate, stampListing } from './changes.ts'
 import * as files from './files.ts'
 import { readManifest, type Source, writeManifest, writeStamps } from './manifest.ts'
-import { type Content, foldersIn, leave, removeUnused, useFolder } from './shared-folder.ts'
+import { type Content, foldersIn, releaseFolder, removeUnused, useFolder } from './shared-folder.ts'
 import { areSame } from './stamps.ts'
 
-/** The environment variable that points to an existing copy, or to an image's files. Only settings begin with SWARM_. */
+/**
+ * The environment variable that points to an existing copy, or to a container image's files. It has no SWARM_ prefix,
+ * which is reserved for settings.
+ */
 export const GIVEN_COPY = 'COPY_OF_SWARM'
 
-/** Relative to a clone. It needs a development dependency. */
+/** The bundler script, relative to a git clone. It needs a dev dependency. */
 const BUNDLER = 'scripts/bundle.ts'
 /** The entry point of a node's process. */
 const ENTRY = 'node/app/cli/entry.ts'
 
 /**
  * Returns the root of an up-to-date copy of `source`. The copy does not change until this process ends.
- * @param home the folder for all copies of this user
+ * @param copiesDir the folder for all copies of this user
  * @param version returns the version and commit for the manifest; called only if Swarm's own files must be copied
  */
-export async function useCopy(source: Source, home: string, version: () => string): Promise<string> {
-  const cacheFolder = join(home, machineFolder(), `${basename(source.root)}-${digest(source.root)}`)
+export async function useCopy(source: Source, copiesDir: string, version: () => string): Promise<string> {
+  const cacheFolder = join(copiesDir, machineFolder(), `${basename(source.root)}-${digest(source.root)}`)
   const packages = await useFolder(
     cacheFolder,
-    copyOf(source, files.packageFiles, true, () => '')
+    copyContent(source, files.packageFiles, true, () => '')
   )
   // Remove the copies whose source no longer exists.
-  await removeCopies(home, (root) => !existsSync(root)).catch(() => {})
-  return await useFolder(join(packages, 'swarm'), bundled(source, copyOf(source, files.ownFiles, false, version)))
+  await removeCopies(copiesDir, (root) => !existsSync(root)).catch(() => {})
+  return await useFolder(
+    join(packages, 'swarm'),
+    withBundling(source, copyContent(source, files.ownFiles, false, version))
+  )
 }
 
 /**
  * Bundles the code in a copy of a clone, which takes several seconds. The npm package is already bundled. A node also
  * works without bundles, but needs more memory.
  */
-function bundled({ root, isPackage }: Source, content: Content): Content {
+function withBundling({ root, isPackage }: Source, content: Content): Content {
   const bundler = join(root, BUNDLER)
   const fill: Content['fill'] = (folder) => {
     if (!content.fill(folder)) return false
@@ -57,7 +63,7 @@ function bundled({ root, isPackage }: Source, content: Content): Content {
   return { ...content, fill }
 }
 
-/** Whether a copy that `useCopy` made, on any machine, still has the files of `source`. */
+/** Whether a copy made by `useCopy`, on any machine, still matches `source`. */
 export function isCopyOf(source: Source, copy: string): boolean {
   return (
     readManifest(copy)?.root === source.root &&
@@ -67,12 +73,12 @@ export function isCopyOf(source: Source, copy: string): boolean {
 }
 
 /** Releases the copy with this root. Modules that this process has already loaded keep working. */
-export function leaveCopy(root: string): void {
-  leave(root)
-  leave(dirname(dirname(root)))
+export function releaseCopy(root: string): void {
+  releaseFolder(root)
+  releaseFolder(dirname(dirname(root)))
 }
 
-function copyOf(
+function copyContent(
   source: Source,
   list: (source: Source) => files.Listing,
   mayLink: boolean,
@@ -83,11 +89,11 @@ function copyOf(
     isIn: (folder, isThorough) => isUpToDate(list, source, folder, isThorough),
     fill(folder) {
       const listing = list(source)
-      const before = look(root, listing, false)
+      const stampsBeforeCopy = stampListing(root, listing, false)
       const isLinked = files.copyFiles(listing, root, folder, mayLink)
       writeManifest(folder, { ...source, version: version(), isLinked })
-      writeStamps(folder, look(root, listing, isLinked))
-      return areSame(root, before)
+      writeStamps(folder, stampListing(root, listing, isLinked))
+      return areSame(root, stampsBeforeCopy)
     }
   }
 }
@@ -96,9 +102,9 @@ function copyOf(
  * Removes copies that no process on this machine uses.
  * @param shouldRemove whether to remove the copies of the clone or package at this root
  */
-export async function removeCopies(home: string, shouldRemove: (root: string) => boolean): Promise<void> {
-  const legacyFolder = join(home, machineName())
-  const cacheFolders = [join(home, machineFolder()), legacyFolder].flatMap((folder) =>
+export async function removeCopies(copiesDir: string, shouldRemove: (root: string) => boolean): Promise<void> {
+  const legacyFolder = join(copiesDir, machineName())
+  const cacheFolders = [join(copiesDir, machineFolder()), legacyFolder].flatMap((folder) =>
     existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : []
   )
   for (const cacheFolder of cacheFolders) {

@@ -1,10 +1,10 @@
-/** Tells whether the folder from which this node was started has another version by now. */
+/** Detects whether the installation that this node was started from has been updated since. */
 import type * as z from 'zod'
 import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { isUpToDate, look as stampsOf } from './changes.ts'
+import { isUpToDate, stampListing as stampsOf } from './changes.ts'
 import { ownFiles } from './files.ts'
 import { readManifest, type Source } from './manifest.ts'
 import { areSame, type Stamps } from './stamps.ts'
@@ -15,25 +15,29 @@ const execute = promisify(execFile)
 /** The running and the installed version of Swarm. */
 export type InstalledView = z.infer<typeof InstalledSchema>
 
-/** An answer counts for this long. Some programs ask for a node's status ten times a second, and each look takes 3 ms. */
-const FRESH_MS = 250
-
-/** What the folder was like when it was found to have other files. To read them all takes ten times as long as to look. */
-let changed: Stamps | undefined
-
-let latest: { atMs: number; view: Promise<InstalledView | undefined> } | undefined
+/** How long a result is cached. Some clients poll a node's status ten times a second, and each check takes 3 ms. */
+const CACHE_TTL_MS = 250
 
 /**
- * @param copy the folder of the files that this process uses. Resolves with undefined if that is no copy.
- * @param freshMs how old an earlier answer may be
+ * The installation's stamps (file metadata) from when it was last found to differ. Comparing contents takes ten times
+ * as long as comparing stamps.
  */
-export async function installedView(copy: string, freshMs = FRESH_MS): Promise<InstalledView | undefined> {
+let stampsWhenChanged: Stamps | undefined
+
+let cached: { atMs: number; view: Promise<InstalledView | undefined> } | undefined
+
+/**
+ * Resolves with undefined if this process does not run from a copy.
+ * @param copy the directory that this process runs from
+ * @param maxAgeMs the maximum age of a cached result
+ */
+export async function installedView(copy: string, maxAgeMs = CACHE_TTL_MS): Promise<InstalledView | undefined> {
   const nowMs = performance.now()
-  if (latest === undefined || nowMs - latest.atMs > freshMs) latest = { atMs: nowMs, view: look(copy) }
-  return await latest.view
+  if (cached === undefined || nowMs - cached.atMs > maxAgeMs) cached = { atMs: nowMs, view: readInstalledView(copy) }
+  return await cached.view
 }
 
-async function look(copy: string): Promise<InstalledView | undefined> {
+async function readInstalledView(copy: string): Promise<InstalledView | undefined> {
   const manifest = readManifest(copy)
   if (manifest === undefined) return undefined
   const view = { folder: manifest.root, running: manifest.version }
@@ -43,34 +47,34 @@ async function look(copy: string): Promise<InstalledView | undefined> {
 function hasChanged(source: Source, copy: string): boolean {
   try {
     if (isUpToDate(ownFiles, source, copy, false)) return false
-    if (changed !== undefined && areSame(source.root, changed)) return true
-    const before = stampsOf(source.root, ownFiles(source), false)
+    if (stampsWhenChanged !== undefined && areSame(source.root, stampsWhenChanged)) return true
+    const currentStamps = stampsOf(source.root, ownFiles(source), false)
     if (isUpToDate(ownFiles, source, copy, true)) return false
-    changed = before
+    stampsWhenChanged = currentStamps
     return true
   } catch {
-    // The folder is being changed, or is gone.
+    // The installation is being updated, or has been removed.
     return true
   }
 }
 
-/** Version and commit, as far as they can be read. */
+/** The installation's version, with its commit if that can be read. */
 export async function versionIn({ root, isPackage }: Source): Promise<string> {
   try {
     const { version } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as { version: string }
-    const commit = await (isPackage ? builtFrom(root) : checkedOut(root)).catch(() => '')
+    const commit = await (isPackage ? packageCommit(root) : checkedOutCommit(root)).catch(() => '')
     return commit === '' ? version : `${version} (${commit.slice(0, 12)})`
   } catch {
     return 'no version'
   }
 }
 
-async function builtFrom(root: string): Promise<string> {
+async function packageCommit(root: string): Promise<string> {
   return (JSON.parse(await readFile(join(root, 'dist', 'source.json'), 'utf8')) as { commit: string }).commit
 }
 
-async function checkedOut(root: string): Promise<string> {
-  // Without `safe.directory`, git refuses to read a user's clone for root.
+async function checkedOutCommit(root: string): Promise<string> {
+  // Without `safe.directory`, git run as root refuses to read another user's clone.
   const { stdout } = await execute('git', ['-c', 'safe.directory=*', 'rev-parse', 'HEAD'], { cwd: root })
   return stdout.trim()
 }

@@ -7,30 +7,30 @@ import type { Stamps } from './stamps.ts'
 
 /** Where Swarm is installed. */
 export interface Source {
-  /** The clone, or the folder of the npm package. */
+  /** The git clone, or the directory of the npm package. */
   root: string
   isPackage: boolean
 }
 
 export interface CopyManifest extends Source {
-  /** Version and commit, for people. Empty for packages. */
+  /** Version and commit, for display. Empty for a copy of the npm dependencies. */
   version: string
-  /** Whether the files are hard links, so that a change inside of one is seen in both places. */
+  /** Whether the files are hard links, so that an in-place edit affects both the source and the copy. */
   isLinked: boolean
 }
 
 const MANIFEST = 'copied-from.json'
 const STAMPS = 'stamps.json'
 
-/** Undefined if this folder is no copy. */
+/** Returns undefined if the directory is not a copy. */
 export function readManifest(folder: string): CopyManifest | undefined {
   return readJsonSync<CopyManifest>(join(folder, MANIFEST))
 }
 
-/** What the files were like where they come from. Undefined if this folder is no copy. */
+/** The source files' metadata at copy time. Returns undefined if the directory is not a copy. */
 export function readStamps(folder: string): Stamps | undefined {
   const stamps = readJsonSync<Stamps>(join(folder, STAMPS))
-  // Another version of Swarm may have made the copy.
+  // Another version of Swarm may have written a different format.
   return Array.isArray(stamps) ? stamps : undefined
 }
 
@@ -38,7 +38,7 @@ export function writeManifest(folder: string, manifest: CopyManifest): void {
   writeFileSync(join(folder, MANIFEST), JSON.stringify(manifest))
 }
 
-/** Other processes may read the file at this moment. */
+/** Replaces the file atomically, because other processes may be reading it. */
 export function writeStamps(folder: string, stamps: Stamps): void {
   replaceFileSync(join(folder, STAMPS), JSON.stringify(stamps), { mode: 0o644, isDurable: false })
 }

@@ -1,11 +1,9 @@
 /**
- * Folders that several processes use, and that go when none does.
- *
- * Such a folder has a subfolder `users` with a file for each process. It may be removed only after `rmdir users`, which the
- * system refuses while a file is in there: so no process can begin to use a folder that another one is about to remove. The
- * lock only keeps processes that start together from doing the same work.
- *
- * The folders have numbers as names. Node's compile cache knows a module by its path, so paths should come again.
+ * Reference-counted directories that several processes share, and that are removed once unused.
+ * Each has a `users` subdirectory with one file per process. It may be removed only after `rmdir users` succeeds, which
+ * fails while any file is in there. So no process can acquire a directory that another is about to remove. The lock
+ * only prevents duplicate work by processes that start together.
+ * Directories are named by number, so that paths are reused: the Node.js compile cache is keyed by path.
  */
 import { randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -16,55 +14,56 @@ import { isAlive as isPidAlive, withFileLock } from '../disk/file-lock.ts'
 import { identify, isAlive } from '../../machine/privileged/host/process-table.ts'
 import { moveIntoPlace } from '../disk/sync.ts'
 
-/** What is kept in the folders of one place. */
+/** The content that a shared directory should have. */
 export interface Content {
-  /** Whether a folder has what is wanted now. The first question, without `isThorough`, has to be answered quickly. */
+  /** Whether a directory already has the current content. The first check, without `isThorough`, must be fast. */
   isIn: (folder: string, isThorough: boolean) => boolean
-  /** Fills a new folder. Returns false if what it has copied changed in the meantime: it is called again then. */
+  /** Populates a new directory. Returns false if the source changed during the copy, in which case it is retried. */
   fill: (folder: string) => boolean
 }
 
-/** How often to fill a folder anew while a `git pull` or `npm install` is under way. */
-const ATTEMPTS = 20
+/** The maximum number of tries to populate a directory while a `git pull` or `npm install` is in progress. */
+const MAX_ATTEMPTS = 20
 const RETRY_MS = 250
-/** How the names of folders begin that are being deleted. */
-const REMOVED = 'removed-'
+/** The name prefix of directories that are being deleted. */
+const REMOVED_PREFIX = 'removed-'
 
-/** Returns a folder with this content. It stays until this process ends. */
-export async function useFolder(place: string, content: Content): Promise<string> {
+/** Acquires a directory with this content, and holds it until this process exits. */
+export async function useFolder(parentDir: string, content: Content): Promise<string> {
   const folder =
-    find(place, (one) => content.isIn(one, false)) ??
+    acquireMatching(parentDir, (one) => content.isIn(one, false)) ??
     (await withFileLock(
-      join(place, 'lock'),
-      async () => find(place, (one) => content.isIn(one, true)) ?? (await make(place, content)),
+      join(parentDir, 'lock'),
+      async () =>
+        acquireMatching(parentDir, (one) => content.isIn(one, true)) ?? (await createFolder(parentDir, content)),
       () => {}
     ))
-  process.on('exit', () => leave(folder))
-  await removeUnused(place, folder).catch(() => {})
+  process.on('exit', () => releaseFolder(folder))
+  await removeUnused(parentDir, folder).catch(() => {})
   return folder
 }
 
-/** Finds a folder and begins to use it. */
-function find(place: string, fits: (folder: string) => boolean): string | undefined {
-  return foldersIn(place).find((folder) => {
-    if (!enter(folder)) return false
-    if (fits(folder)) return true
-    leave(folder)
+/** Acquires the first directory that matches. */
+function acquireMatching(parentDir: string, matches: (folder: string) => boolean): string | undefined {
+  return foldersIn(parentDir).find((folder) => {
+    if (!acquireFolder(folder)) return false
+    if (matches(folder)) return true
+    releaseFolder(folder)
     return false
   })
 }
 
-async function make(place: string, content: Content): Promise<string> {
-  await removeUnused(place)
-  const next = join(place, 'next')
-  for (let attempt = 1; !isFilled(next, content); attempt++) {
-    if (attempt === ATTEMPTS) throw new Error('the files keep changing')
+async function createFolder(parentDir: string, content: Content): Promise<string> {
+  await removeUnused(parentDir)
+  const stagingDir = join(parentDir, 'next')
+  for (let attempt = 1; !tryFill(stagingDir, content); attempt++) {
+    if (attempt === MAX_ATTEMPTS) throw new Error('the files keep changing')
     await sleep(RETRY_MS)
   }
   for (let number = 0; ; number++) {
-    const folder = join(place, String(number))
+    const folder = join(parentDir, String(number))
     try {
-      await moveIntoPlace(next, folder)
+      await moveIntoPlace(stagingDir, folder)
       return folder
     } catch (error) {
       if (!['ENOTEMPTY', 'EEXIST'].includes(codeOf(error))) throw error
@@ -72,12 +71,12 @@ async function make(place: string, content: Content): Promise<string> {
   }
 }
 
-function isFilled(next: string, { fill }: Content): boolean {
-  rmSync(next, { recursive: true, force: true })
-  mkdirSync(join(next, 'users'), { recursive: true })
-  enter(next)
+function tryFill(stagingDir: string, { fill }: Content): boolean {
+  rmSync(stagingDir, { recursive: true, force: true })
+  mkdirSync(join(stagingDir, 'users'), { recursive: true })
+  acquireFolder(stagingDir)
   try {
-    return fill(next)
+    return fill(stagingDir)
   } catch (error) {
     // A file was removed after it had been listed.
     if (codeOf(error) === 'ENOENT') return false
@@ -86,45 +85,47 @@ function isFilled(next: string, { fill }: Content): boolean {
 }
 
 /**
- * Removes the folders that no process uses, also those whose users were killed.
- * @param own the folder that this process uses. Before a restart, in which a process keeps its pid, it was another one
+ * Removes unused directories, including those whose processes were killed.
+ * @param currentFolder the directory that this process uses. Its markers elsewhere are left from before a restart,
+ * which keeps the pid
  */
-export async function removeUnused(place: string, own?: string): Promise<void> {
-  for (const folder of foldersIn(place)) {
+export async function removeUnused(parentDir: string, currentFolder?: string): Promise<void> {
+  for (const folder of foldersIn(parentDir)) {
     const users = join(folder, 'users')
     try {
       for (const name of readdirSync(users))
-        if (!isRunning(name) || (name === ownName() && folder !== own)) rmSync(join(users, name), { force: true })
+        if (!isRunning(name) || (name === processMarkerName() && folder !== currentFolder))
+          rmSync(join(users, name), { force: true })
       rmdirSync(users)
     } catch (error) {
-      // Without `users`, a process ended before it could rename the folder.
+      // If `users` is missing, a process exited before it could rename the directory. Finish the removal.
       if (codeOf(error) !== 'ENOENT') continue
     }
     try {
-      // Another process may need the number for a new folder before all files are deleted.
-      renameSync(folder, join(place, `${REMOVED}${randomUUID()}`))
+      // Rename first, because another process may need the number before all files are deleted.
+      renameSync(folder, join(parentDir, `${REMOVED_PREFIX}${randomUUID()}`))
     } catch (error) {
       if (codeOf(error) !== 'ENOENT') throw error
     }
   }
-  for (const name of namesIn(place))
-    if (name.startsWith(REMOVED)) await rm(join(place, name), { recursive: true, force: true })
+  for (const name of namesIn(parentDir))
+    if (name.startsWith(REMOVED_PREFIX)) await rm(join(parentDir, name), { recursive: true, force: true })
 }
 
-export function foldersIn(place: string): string[] {
-  return namesIn(place)
+export function foldersIn(parentDir: string): string[] {
+  return namesIn(parentDir)
     .filter((name) => /^\d+$/.test(name))
-    .map((name) => join(place, name))
+    .map((name) => join(parentDir, name))
 }
 
-function namesIn(place: string): string[] {
-  return existsSync(place) ? readdirSync(place) : []
+function namesIn(parentDir: string): string[] {
+  return existsSync(parentDir) ? readdirSync(parentDir) : []
 }
 
-/** Returns false if the folder is being removed. */
-function enter(folder: string): boolean {
+/** Registers this process as a user of the directory. Returns false if it is being removed. */
+function acquireFolder(folder: string): boolean {
   try {
-    writeFileSync(join(folder, 'users', ownName()), '')
+    writeFileSync(join(folder, 'users', processMarkerName()), '')
     return true
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return false
@@ -132,13 +133,13 @@ function enter(folder: string): boolean {
   }
 }
 
-/** Notes that this process no longer uses a folder, which may then go at any moment. */
-export function leave(folder: string): void {
-  rmSync(join(folder, 'users', ownName()), { force: true })
+/** Unregisters this process. The directory may then be removed at any moment. */
+export function releaseFolder(folder: string): void {
+  rmSync(join(folder, 'users', processMarkerName()), { force: true })
 }
 
-/** Pid and, on Linux, start time, since a pid is used again. */
-function ownName(): string {
+/** The pid and, on Linux, the start time, since pids are reused. */
+function processMarkerName(): string {
   return `${process.pid}-${identify(process.pid)?.startTime ?? ''}`
 }
 

@@ -1,18 +1,21 @@
-/** Notices changes of files without reading them. Every command of a clone loads this first, so it imports little. */
+/**
+ * Detects file changes from metadata, without reading contents. Every command run from a git clone loads this first, so
+ * it has few imports.
+ */
 import { lstatSync } from 'node:fs'
 
 /**
- * What files and folders were like: `inode size time/path` for each. An object with 2,000 keys would cost every node
- * some memory for good.
+ * One `inode size mtime/path` string per file or directory. An array, because an object with 2,000 keys would
+ * permanently cost every node memory.
  */
 export type Stamps = string[]
 
-/** Whether all these paths are as they were. */
+/** Whether all stamped paths are unchanged. */
 export function areSame(root: string, stamps: Stamps): boolean {
-  return stamps.every((before) => stamp(root, pathOf(before)) === before)
+  return stamps.every((saved) => stamp(root, pathOf(saved)) === saved)
 }
 
-/** Begins with a slash if there is no such file. */
+/** Returns a path's stamp, which is just `/path` if the file does not exist. */
 export function stamp(root: string, path: string): string {
   const stats = lstatSync(`${root}/${path}`, { throwIfNoEntry: false })
   return stats === undefined ? `/${path}` : `${stats.ino} ${stats.size} ${stats.mtimeMs}/${path}`

@@ -1,4 +1,4 @@
-/** The types of settings that name places in a network. */
+/** Setting types for network addresses. */
 import { isIPv4, isIPv6 } from 'node:net'
 import * as z from 'zod'
 import { PEER_ID } from '../text/peer-id.ts'
@@ -6,7 +6,7 @@ import { type Kind, list } from './kinds.ts'
 
 const WEBSOCKET = /(?<=\/tcp\/\d+)(\/tls)?\/ws(?=\/|$)/
 
-/** Whether a multiaddr is one that this node's transports can use. `needsPeer` also demands a peer id at its end. */
+/** Whether this node's transports support a multiaddr. `needsPeer` also requires a trailing peer ID. */
 export function isAddress(value: string, needsPeer: boolean): boolean {
   const [empty, net, host = '', tcp, port = '', p2p, peer = '', ...rest] = value.replace(WEBSOCKET, '').split('/')
   const hosts: Record<string, boolean> = {
@@ -21,13 +21,13 @@ export function isAddress(value: string, needsPeer: boolean): boolean {
   return p2p === undefined ? !needsPeer : p2p === 'p2p' && PEER_ID.test(peer)
 }
 
-/** The address of a node behind a router: that of its relay, and then its own id. */
+/** The relayed address of a node behind NAT: the relay's address, followed by the node's peer ID. */
 function isRelayedAddress(value: string): boolean {
   const [relay = '', peer = '', ...rest] = value.split('/p2p-circuit/p2p/')
   return rest.length === 0 && PEER_ID.test(peer) && isAddress(relay, true)
 }
 
-/** A name whose TXT records list addresses. */
+/** A `/dnsaddr` multiaddr: a DNS name whose TXT records list addresses. */
 function isAddressList(value: string): boolean {
   const [empty, net, host = '', p2p, peer = '', ...rest] = value.split('/')
   if (empty !== '' || net !== 'dnsaddr' || !isHostName(host) || rest.length > 0) return false
@@ -47,7 +47,7 @@ export const addresses: Kind<string[]> = list(
   'ADDR,…'
 )
 
-/** Addresses of peers to join through. The peer id says which node is expected to answer. */
+/** Addresses of bootstrap nodes. The peer ID identifies the node expected at each address. */
 export const peerAddresses: Kind<string[]> = list(
   z.string().refine((value) => isAddress(value, true) || isRelayedAddress(value) || isAddressList(value)),
   "addresses with a peer ID, like /ip4/192.0.2.7/tcp/4101/p2p/12D3KooW…, or a DNS name that resolves to a list of them, like /dnsaddr/example.org, separated by commas (the other node's `swarm start` prints its own)",
@@ -66,7 +66,7 @@ function isEndpoint(value: string): boolean {
   return port >= 1 && port <= 65_535
 }
 
-/** Where programs listen, as `HOST:PORT`. */
+/** A list of `HOST:PORT` endpoints. */
 export const endpoints: Kind<string[]> = list(
   z.string().refine((value) => isEndpoint(value)),
   'a host and a port like 192.0.2.7:6881, separated by commas',

@@ -1,6 +1,6 @@
 import type { Kind } from './kinds.ts'
 
-/** The headings of `swarm start --help`, in order. A setting stands under that of its group unless it names a topic. */
+/** The headings of `swarm start --help`, in order. A setting is listed under its `topic`, or else under its group. */
 export const HELP_HEADINGS = {
   common: 'Common options:',
   provider: 'Provider limits:',
@@ -15,12 +15,12 @@ export const HELP_HEADINGS = {
 
 /** One setting. */
 export interface Setting<T> {
-  /** Its name in commands, if its key without the unit would be unclear. */
+  /** The setting's name on the command line. Set if the default, the key without its unit suffix, would be unclear. */
   name?: string
   kind: Kind<NonNullable<T>>
   /** A function if the default depends on the machine. */
   default: T | ((env: NodeJS.ProcessEnv) => T)
-  /** The default in words, needed if it is a function or absent. */
+  /** A description of the default, required if it is a function or undefined. */
   defaultText?: string
   topic?: keyof typeof HELP_HEADINGS
   /** One sentence without a final period. For a switch that is on by default, it has to read well after "do not". */
@@ -31,7 +31,7 @@ export function setting<T>(value: Setting<T>): Setting<T> {
   return value
 }
 
-/** A setting that may be absent, in which case the node decides by itself. */
+/** A setting that may be unset, in which case the node chooses a value. */
 export function optional<T>(
   value: Omit<Setting<T | undefined>, 'default' | 'kind'> & { kind: Kind<T>; defaultText: string }
 ): Setting<T | undefined> {

@@ -1,19 +1,19 @@
-/** Settings in the file `.env` of a clone. */
+/** Loads settings from the `.env` file of a git clone. */
 import { ownValue } from '../../../protocol/own-value.ts'
 import { parseEnvFile } from '../disk/env-file.ts'
 import { readTextFile } from '../disk/text-file.ts'
 
-/** Says where the file is. `scripts/setup/launch` and `npm start` set it if there is one. */
-const VARIABLE = 'SWARM_DOT_ENV'
+/** The variable with the file's path. `scripts/setup/launch` and `npm start` set it if the file exists. */
+const DOT_ENV_VARIABLE = 'SWARM_DOT_ENV'
 
 /**
- * Adds the file's variables to `env`. Those that are set already stay. The variable that names the file is removed, so that
- * programs started by this one do not read it again.
+ * Adds the file's variables to `env`, without overriding existing ones. Removes the variable with the file's path, so
+ * that child processes do not load the file again.
  * @throws TextFileError, EnvFileError
  */
 export function takeDotEnv(env: NodeJS.ProcessEnv): void {
-  const file = env[VARIABLE]
-  delete env[VARIABLE]
+  const file = env[DOT_ENV_VARIABLE]
+  delete env[DOT_ENV_VARIABLE]
   if (file === undefined) return
   for (const { name, value } of parseEnvFile(readTextFile(file), file))
     if (value !== undefined) env[name] = ownValue(env, name) ?? value

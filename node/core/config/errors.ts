@@ -1,6 +1,6 @@
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/** A setting with a value that is not accepted. The message names the setting as the user wrote it, and what is accepted. */
+/** An invalid setting value. The message names the setting as the user wrote it, and the accepted values. */
 export class ConfigError extends SwarmError {
   /** @param field `SWARM_LISTEN`, `--listen`, or `listen in …/config.json` */
   constructor(field: string, value: string, accepted: string, options: { cause?: unknown; problem?: string } = {}) {
@@ -16,7 +16,7 @@ export function nearestName(name: string, names: readonly string[]): string | un
   return best !== undefined && best.edits <= Math.max(2, Math.floor(name.length / 3)) ? best.other : undefined
 }
 
-/** Levenshtein distance: how many insertions, deletions and replacements lead from one to the other. */
+/** The Levenshtein distance: the minimum number of insertions, deletions and substitutions. */
 export function editDistance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, index) => index)
   for (let i = 1; i <= from.length; i++) {

@@ -1,17 +1,20 @@
-/** Reads and changes config.json, which people and `swarm provider set` write. Keys of other versions stay in it. */
+/**
+ * Reads and updates config.json, which users and `swarm provider set` write. Keys from other Swarm versions are
+ * preserved.
+ */
 import { dirname } from 'node:path'
 import { makeFolderSync } from '../disk/folder.ts'
 import { ConfigError } from './errors.ts'
 import { parseSetting, settingOf } from './setting.ts'
 import type { Config, ConfigKey } from './table.ts'
 import { pastedJson } from '../text/pasted.ts'
-import { valueIn } from '../text/json.ts'
+import { tryParseJson } from '../text/json.ts'
 import { goodCopyPath, readStateText, saveState } from '../disk/last-good.ts'
 import { checkDisk } from '../disk/unwritable.ts'
 import { hasRootSettings, readRootSettings, saveRootSettings, withRootSettings } from './root-settings.ts'
 
 /**
- * Reads config.json. A missing file counts as an empty object, and a damaged one as its last good copy.
+ * Reads config.json. Returns an empty object if it is missing, and its last good copy if it is corrupt.
  * @throws ConfigError if the file is not a JSON object
  */
 export function readConfigFile(path: string): Record<string, unknown> {
@@ -24,7 +27,7 @@ export function readConfigFile(path: string): Record<string, unknown> {
   }
   let value: unknown
   try {
-    value = valueIn(text) ?? JSON.parse(pastedJson(text))
+    value = tryParseJson(text) ?? JSON.parse(pastedJson(text))
   } catch (cause) {
     const problem = `its JSON is not accepted (${(cause as Error).message.replaceAll(/\s+/g, ' ')})`
     throw new ConfigError(path, text, adviceFor(path), { cause, problem })
@@ -33,12 +36,14 @@ export function readConfigFile(path: string): Record<string, unknown> {
   throw new ConfigError(path, text.slice(0, 40), adviceFor(path))
 }
 
-/** Like `readConfigFile`, without what a confined node wrote about root's settings. */
+/** Like `readConfigFile`, but ignores any values that a confined node wrote for root-only settings. */
 export function readSavedSettings(path: string): Record<string, unknown> {
   return withRootSettings(readConfigFile(path), readRootSettings(dirname(path)))
 }
 
-/** An edited file that was then cut off looks like a typo, so only its owner can choose the copy. */
+/**
+ * A hand-edited file that was later truncated looks like a typo, so the last good copy is only suggested, not restored.
+ */
 function adviceFor(path: string): string {
   const copy = goodCopyPath(path)
   const restore = copy === undefined ? '' : `restore its last good copy from ${copy}, `
@@ -46,9 +51,9 @@ function adviceFor(path: string): string {
 }
 
 /**
- * Changes settings in config.json. `undefined` removes one, and unknown keys stay. The file is replaced as a whole, so that a
- * crash leaves either the old or the new one.
- * @throws ConfigError for a value that is not accepted, before anything is written
+ * Updates settings in config.json. `undefined` removes one, and unknown keys are preserved. The file is replaced
+ * atomically.
+ * @throws ConfigError for an invalid value, before anything is written
  */
 export function patchConfigFile(path: string, patch: Partial<Config>): void {
   const next = patchedSettings(path, patch)
@@ -62,7 +67,10 @@ export function patchConfigFile(path: string, patch: Partial<Config>): void {
   }
 }
 
-/** For a command that changes something else first. @throws ConfigError if `patchConfigFile` would */
+/**
+ * Validates a patch without writing it, for a command that must change something else first.
+ * @throws ConfigError if `patchConfigFile` would
+ */
 export function checkConfigPatch(path: string, patch: Partial<Config>): void {
   patchedSettings(path, patch)
 }
@@ -80,7 +88,7 @@ function patchedSettings(path: string, patch: Partial<Config>): Record<string, u
   return next
 }
 
-/** Numbers, booleans and lists are written as JSON has them, everything else as the text that a flag would take. */
+/** Numbers, booleans and lists are stored as native JSON, and everything else in its command-line form. */
 function toJson(key: ConfigKey, value: unknown): unknown {
   const parsed: unknown = parseSetting(key, value, key)
   return typeof parsed === 'object' && !Array.isArray(parsed) ? settingOf(key).kind.write(parsed as object) : parsed

@@ -1,4 +1,6 @@
-/** The settings of a node. One table defines them, and flags, variables, documents and messages are derived from it. */
+/**
+ * A node's settings. One table defines them, and flags, environment variables, docs and messages are derived from it.
+ */
 export { ConfigError } from './errors.ts'
 export { checkConfigPatch, patchConfigFile, readConfigFile } from './file.ts'
 export type { PortRange } from './kinds.ts'

@@ -22,13 +22,15 @@ export interface Kind<T> {
   schema: z.ZodType<T>
   /** Completes the sentence "use …" in messages. */
   accepted: string
-  /** Stands for the value in `--help`. */
+  /** The value's placeholder in `--help`. */
   placeholder: string
   /** Returns text that parses back to the value. */
   write: (value: T) => string
-  /** Whether nobody may read its value in lists and messages. */
+  /** Whether the value must be hidden in listings and messages. */
   isSecret?: true
-  /** For a time or size: `accepted` and `write` under a name that does not say the unit. */
+  /**
+   * For a duration or size: the variants of `accepted` and `write` to use when the setting's name has no unit suffix.
+   */
   withUnit?: { accepted: string; write: (value: number) => string }
 }
 
@@ -50,22 +52,25 @@ export const projectKey: Kind<string> = {
   isSecret: true
 }
 
-/** Text that stays as it is and that `reads` understands: it neither throws nor returns undefined. */
-function readBy(reads: (value: string) => unknown, accepted: string, placeholder: string): Kind<string> {
-  const isRead = (value: string): boolean => {
+/**
+ * A string setting that is validated by `parse` and stored as text. It is valid unless `parse` throws or returns
+ * undefined.
+ */
+function validatedBy(parse: (value: string) => unknown, accepted: string, placeholder: string): Kind<string> {
+  const isValid = (value: string): boolean => {
     try {
-      return reads(value) !== undefined
+      return parse(value) !== undefined
     } catch {
       return false
     }
   }
-  return { schema: z.string().trim().refine(isRead), accepted, placeholder, write: String }
+  return { schema: z.string().trim().refine(isValid), accepted, placeholder, write: String }
 }
 
-/** What `read` makes of a text. It returns undefined for what is not accepted. */
-function readAs<T>(read: (text: string) => T | undefined): z.ZodType<T, string> {
+/** A schema that converts text with `parse`, which returns undefined for invalid input. */
+function parsedWith<T>(parse: (text: string) => T | undefined): z.ZodType<T, string> {
   return z.string().transform((text, context) => {
-    const value = read(text)
+    const value = parse(text)
     if (value === undefined) context.addIssue({ code: 'custom' })
     return value ?? z.NEVER
   })
@@ -139,9 +144,11 @@ export const packageIndexes: Kind<string[]> = list(
   'URL,…'
 )
 
-/** Where images of jobs may come from. */
+/** The registries that jobs may use images from. */
 export const images: Kind<string[]> = {
-  schema: z.union([z.string(), z.array(z.string()).transform((words) => words.join(','))]).pipe(readAs(parseImages)),
+  schema: z
+    .union([z.string(), z.array(z.string()).transform((words) => words.join(','))])
+    .pipe(parsedWith(parseImages)),
   accepted: IMAGES,
   placeholder: 'WHICH',
   write: (value) => value.join(',')
@@ -150,14 +157,16 @@ export const images: Kind<string[]> = {
 /** Which hosts this node contacts when a job names them. */
 export const dataHosts: Kind<string[]> = {
   ...images,
-  schema: z.union([z.string(), z.array(z.string()).transform((words) => words.join(','))]).pipe(readAs(parseDataHosts)),
+  schema: z
+    .union([z.string(), z.array(z.string()).transform((words) => words.join(','))])
+    .pipe(parsedWith(parseDataHosts)),
   accepted: DATA_HOSTS
 }
 
 /** Whose jobs may run here. */
-export const allowed: Kind<string[]> = list(readAs(allowedEntry), ALLOWED, 'WHO,…')
+export const allowed: Kind<string[]> = list(parsedWith(allowedEntry), ALLOWED, 'WHO,…')
 
-/** Where web pages come from, or `*` for everywhere. A browser sends it in small letters and without a slash at its end. */
+/** Web origins, or `*` for all. Normalized to the form that browsers send: lowercase, without a trailing slash. */
 export const webOrigins: Kind<string[]> = list(
   z
     .string()
@@ -180,31 +189,36 @@ export const gpuIds: Kind<string[]> = list(
   'ID,…'
 )
 
-/** GPUs that a test declares without having them. */
-const anyGpus = readBy(parseClaimedGpus, 'MODEL:MEMORY:COUNT, like A100:80GB:2, separated by commas', 'GPUS')
-/** The text is empty without GPUs. */
+/** Fake GPUs that a node declares for testing. */
+const rawClaimedGpus = validatedBy(
+  parseClaimedGpus,
+  'MODEL:MEMORY:COUNT, like A100:80GB:2, separated by commas',
+  'GPUS'
+)
+/** Like `rawClaimedGpus`, with "no GPUs" normalized to ''. */
 export const claimedGpus: Kind<string> = {
-  ...anyGpus,
-  schema: z.preprocess((value) => (isNoGpu(String(value)) ? '' : value), anyGpus.schema)
+  ...rawClaimedGpus,
+  schema: z.preprocess((value) => (isNoGpu(String(value)) ? '' : value), rawClaimedGpus.schema)
 }
 
-const anyHours = readBy(parseHours, HOURS, 'HOURS')
-/** Hours of the day. The text is empty without a limit. */
+const rawHours = validatedBy(parseHours, HOURS, 'HOURS')
+/** A schedule of time ranges, with "no restriction" normalized to ''. */
 export const hours: Kind<string> = {
-  ...anyHours,
-  schema: anyHours.schema.transform((value) => (parseHours(value)?.length === 0 ? '' : value))
+  ...rawHours,
+  schema: rawHours.schema.transform((value) => (parseHours(value)?.length === 0 ? '' : value))
 }
 
-export const money: Kind<string> = readBy(
+export const money: Kind<string> = validatedBy(
   (value) => parseAmount(value)?.currency,
   'an amount with its currency, like 50USD',
   'AMOUNT'
 )
 
-/** The power that jobs may draw. */
-export const price: Kind<string> = readBy(parsePrice, PRICE, 'AMOUNT')
+/** A price per GPU hour. */
+export const price: Kind<string> = validatedBy(parsePrice, PRICE, 'AMOUNT')
 
-export const powerLimits = readBy(parsePowerLimits, POWER_LIMITS, 'WATTS')
+/** The power that jobs may draw. */
+export const powerLimits = validatedBy(parsePowerLimits, POWER_LIMITS, 'WATTS')
 
 /** UDP ports for the WireGuard devices of jobs, one port for each job. */
 export interface PortRange {
@@ -237,7 +251,7 @@ export const portRange: Kind<PortRange> = {
 
 /** Notification targets. A comma separates targets, except within quotes. */
 export const notifyTargets: Kind<string[]> = list(
-  readAs(absoluteTarget),
+  parsedWith(absoluteTarget),
   `${TARGETS}; several are separated by commas, and an argument with a comma needs quotes`,
   'HOW',
   splitTargets

@@ -1,11 +1,11 @@
-/** Combines the sources of settings. Flags take precedence over variables, these over config.json, and that over defaults. */
+/** Merges the sources of settings. In order of precedence: flags, environment variables, config.json, defaults. */
 import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { ConfigError, nearestName } from './errors.ts'
 import { readConfigFile } from './file.ts'
 import { membershipFile, readMembership, TOKEN_FILE_VARIABLE, TOKEN_VARIABLE } from './membership.ts'
 import { configFileOf } from './paths.ts'
-import { entrancesOf, readProjectKey } from './project-key.ts'
+import { projectBootstrapAddresses, readProjectKey } from './project-key.ts'
 import { defaultOf, parseSetting } from './setting.ts'
 import { CONFIG_KEYS, type Config, type ConfigKey, keyFlagOf, nameOf, variableOf } from './table.ts'
 import { damageOf } from '../disk/last-good.ts'
@@ -22,14 +22,14 @@ export interface LoadedConfig {
   sources: Record<ConfigKey, ConfigSource>
   /** Path of the config.json that was read. */
   file: string
-  /** One sentence for each unknown key of config.json, and one if it is damaged. */
+  /** One warning for each unknown key in config.json, and one if the file is corrupt. */
   warnings: string[]
 }
 
 /** The sources of settings. */
 export interface ConfigInputs {
   env?: NodeJS.ProcessEnv
-  /** The flags that were given, by the setting's key. */
+  /** The command-line flags, keyed by setting key. */
   flags?: Record<string, unknown>
   /** Content of config.json. */
   file?: Record<string, unknown>
@@ -37,8 +37,8 @@ export interface ConfigInputs {
   fileName?: string
 }
 
-/** Variables that Swarm sets for the programs of jobs, and SWARM_ON. They are not settings. */
-const PROGRAM_VARIABLES = [
+/** SWARM_* variables that are not settings: those that Swarm sets inside jobs, and SWARM_ON. */
+const NON_SETTING_VARIABLES = [
   'SWARM_API',
   'SWARM_DATA',
   'SWARM_DATA_URL',
@@ -68,8 +68,8 @@ const PROGRAM_VARIABLES = [
 ]
 
 /**
- * Combines settings without touching the disk. Empty variables count as absent.
- * @throws ConfigError for a value that is not accepted, and for a SWARM_* variable that is not a setting
+ * Merges settings without touching the disk. Empty variables count as unset.
+ * @throws ConfigError for an invalid value, and for a SWARM_* variable that is not a setting
  */
 export function resolveConfig(inputs: ConfigInputs): LoadedConfig {
   const env = inputs.env ?? {}
@@ -77,24 +77,29 @@ export function resolveConfig(inputs: ConfigInputs): LoadedConfig {
   const sources = {} as Record<ConfigKey, ConfigSource>
   const values = {} as Record<ConfigKey, unknown>
   for (const key of CONFIG_KEYS) {
-    const { source, field, raw } = pick(key, inputs, env)
+    const { source, field, raw } = pickSource(key, inputs, env)
     sources[key] = source
     values[key] = source === 'default' ? defaultOf(key, env) : parseSetting(key, raw, field)
   }
-  enterProject(values as Config, sources)
-  const loaded = { config: values as Config, sources, file: inputs.fileName ?? '', warnings: unknownInFile(inputs) }
-  keepSavedRule(loaded, inputs)
+  applyProjectKey(values as Config, sources)
+  const loaded = {
+    config: values as Config,
+    sources,
+    file: inputs.fileName ?? '',
+    warnings: unknownKeyWarnings(inputs)
+  }
+  enforceSavedOnlyRule(loaded, inputs)
   return loaded
 }
 
-/** A flag or variable that was left in a script must not undo `swarm only`. */
-function keepSavedRule({ config, sources, warnings }: LoadedConfig, inputs: ConfigInputs): void {
-  const stored = pick('only', { ...inputs, flags: {} }, {})
+/** A stale flag or variable in a script must not loosen the restriction saved by `swarm only`. */
+function enforceSavedOnlyRule({ config, sources, warnings }: LoadedConfig, inputs: ConfigInputs): void {
+  const stored = pickSource('only', { ...inputs, flags: {} }, {})
   if (stored.source !== 'file') return
   const saved = parseSetting('only', stored.raw, stored.field)
   const stricter = stricterOf(config.only, saved)
   if (stricter === config.only) return
-  const { field } = pick('only', inputs, inputs.env ?? {})
+  const { field } = pickSource('only', inputs, inputs.env ?? {})
   const problem = `${config.only} would widen the saved setting only=${saved}`
   if (stricter === undefined)
     throw new ConfigError(field, config.only, `\`swarm only\` without ${field} to change it`, { problem })
@@ -103,20 +108,20 @@ function keepSavedRule({ config, sources, warnings }: LoadedConfig, inputs: Conf
   sources.only = 'file'
 }
 
-/** Like `resolveConfig`, with the config.json of the data folder. A missing file counts as empty. */
+/** Like `resolveConfig`, and also reads config.json from the data directory. A missing file counts as empty. */
 export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.ProcessEnv = process.env): LoadedConfig {
   const { config } = resolveConfig({ env, flags })
   const fileName = configFileOf(config.dataDir)
-  const roots = readRootSettings(config.dataDir)
-  if (roots !== undefined) refusePlanted(config.dataDir)
-  const written = readConfigFile(fileName)
-  const file = withRootSettings(written, roots)
-  // The file lies in the data folder, so it cannot choose another one.
+  const rootSettings = readRootSettings(config.dataDir)
+  if (rootSettings !== undefined) refusePlanted(config.dataDir)
+  const fileSettings = readConfigFile(fileName)
+  const file = withRootSettings(fileSettings, rootSettings)
+  // The file is inside the data directory, so it cannot select a different one.
   delete file['dataDir']
   const loaded = resolveConfig({ env, flags, file, fileName })
-  if (roots !== undefined) keepConfined(loaded, written, roots)
+  if (rootSettings !== undefined) enforceConfinement(loaded, fileSettings, rootSettings)
   if (config.apiSocket !== undefined) checkSocket(config.apiSocket, config.dataDir)
-  enterOwnersNetwork(loaded)
+  applyJoinToken(loaded)
   const damage = damageOf(fileName)
   if (damage !== undefined)
     loaded.warnings.push(
@@ -125,34 +130,38 @@ export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.Proc
   return loaded
 }
 
-/** A node with root would trust what the confined one wrote, so only one command goes back. */
-function keepConfined(
+/**
+ * Only `swarm config set confine false` can end confinement. Otherwise a node running as root would trust files that
+ * the confined one wrote.
+ */
+function enforceConfinement(
   { config, file, warnings }: LoadedConfig,
-  written: Record<string, unknown>,
-  roots: Record<string, unknown>
+  fileSettings: Record<string, unknown>,
+  rootSettings: Record<string, unknown>
 ): void {
   if (!config.confine)
     throw new ConfigError(variableOf('confine'), 'false', '`swarm config set confine false` without it', {
       problem: `it cannot turn off the confinement of ${config.dataDir}`
     })
   for (const key of CONFIG_KEYS.filter((each) => isRootSetting(each) && each !== 'dataDir')) {
-    if (isDeepStrictEqual(written[key], roots[key]) || (key === 'confine' && !(key in written))) continue
+    if (isDeepStrictEqual(fileSettings[key], rootSettings[key]) || (key === 'confine' && !(key in fileSettings)))
+      continue
     warnings.push(
       `${file}: ignoring the change to '${key}', because the confined node can write this file; use \`swarm config set ${nameOf(key)} VALUE\` or \`swarm config unset ${nameOf(key)}\``
     )
   }
 }
 
-/** A key says in which network its project is, and where to enter it. */
-function enterProject(config: Config, sources: LoadedConfig['sources']): void {
+/** Applies the network name and bootstrap nodes from a project key. */
+function applyProjectKey(config: Config, sources: LoadedConfig['sources']): void {
   const project = config.projectKey === undefined ? undefined : readProjectKey(config.projectKey)
   if (project === undefined) return
   if (sources.network === 'default') config.network = project.network
-  config.bootstrap = [...config.bootstrap, ...entrancesOf(project)]
+  config.bootstrap = [...config.bootstrap, ...projectBootstrapAddresses(project)]
 }
 
-/** So does a join token, which the node's first start has saved. */
-function enterOwnersNetwork({ config, sources, warnings }: LoadedConfig): void {
+/** Applies the network name and bootstrap nodes from the join token that the node saved on its first start. */
+function applyJoinToken({ config, sources, warnings }: LoadedConfig): void {
   const file = membershipFile(config.dataDir)
   if (!existsSync(file)) return
   const membership = readMembership(config.dataDir)
@@ -162,7 +171,7 @@ function enterOwnersNetwork({ config, sources, warnings }: LoadedConfig): void {
   else warnings.push(`this node does not serve its join token's owner, who is in the network ${membership.network}`)
 }
 
-function pick(
+function pickSource(
   key: ConfigKey,
   inputs: ConfigInputs,
   env: NodeJS.ProcessEnv
@@ -179,17 +188,17 @@ function pick(
 }
 
 function refuseUnknownVariables(env: NodeJS.ProcessEnv): void {
-  const known = [...CONFIG_KEYS.map(variableOf), TOKEN_VARIABLE, TOKEN_FILE_VARIABLE]
+  const knownVariables = [...CONFIG_KEYS.map(variableOf), TOKEN_VARIABLE, TOKEN_FILE_VARIABLE]
   for (const [name, value] of Object.entries(env)) {
-    if (!name.startsWith('SWARM_') || known.includes(name) || PROGRAM_VARIABLES.includes(name)) continue
-    const nearest = nearestName(name, known)
-    const accepted = nearest === undefined ? `one of ${known.join(', ')}` : `${nearest}, the closest match`
+    if (!name.startsWith('SWARM_') || knownVariables.includes(name) || NON_SETTING_VARIABLES.includes(name)) continue
+    const nearest = nearestName(name, knownVariables)
+    const accepted = nearest === undefined ? `one of ${knownVariables.join(', ')}` : `${nearest}, the closest match`
     throw new ConfigError(name, value ?? '', accepted, { problem: 'there is no such setting' })
   }
 }
 
-/** Unknown keys of config.json belong to a newer version or are mistyped. They stay in the file and cause a warning. */
-function unknownInFile({ file = {}, fileName = 'config.json' }: ConfigInputs): string[] {
+/** Unknown keys in config.json are typos or come from a newer version. They stay in the file and cause a warning. */
+function unknownKeyWarnings({ file = {}, fileName = 'config.json' }: ConfigInputs): string[] {
   const keys: readonly string[] = CONFIG_KEYS
   return Object.keys(file)
     .filter((key) => !keys.includes(key))

@@ -1,17 +1,20 @@
-/** What a node that was started with a join token keeps of it: whose provider it is, and how it reaches her. */
+/**
+ * The state that a node saves when it is started with a join token: which owner it provides for, and how to reach that
+ * owner.
+ */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { replaceFileSync } from '../disk/replace-file.ts'
-import { fieldsIn } from '../text/json.ts'
+import { tryParseJsonObject } from '../text/json.ts'
 
-/** They are not settings, because a flag shows in `ps`, and config.json goes into backups. */
+/** These variables are not settings, because a flag would show up in `ps`, and config.json is included in backups. */
 export const TOKEN_VARIABLE = 'SWARM_JOIN_TOKEN'
 export const TOKEN_FILE_VARIABLE = 'SWARM_JOIN_TOKEN_FILE'
 
 const Peers = z.array(z.string().max(128))
 
-/** Whom the owner wants her providers to serve. */
+/** The peers that the owner's providers should serve or reject. `own` lists the owner's machines. */
 export const RosterSchema = z.object({ name: z.string().max(64), own: Peers, friends: Peers, banned: Peers })
 export type Roster = z.infer<typeof RosterSchema>
 
@@ -20,12 +23,14 @@ const MembershipSchema = z.object({
   token: z.string(),
   owner: z.string(),
   network: z.string(),
-  /** Of a private network. It stays out of networks.json, from which `swarm network` prints invitations. */
+  /**
+   * The secret of a private network. It is not stored in networks.json, from which `swarm network` prints invitations.
+   */
   secret: z.base64url().optional(),
   bootstrap: z.array(z.string()),
-  /** The token's secret, until the owner has exchanged it for a pass. */
+  /** The token's secret. Kept only until the owner has exchanged it for `pass`. */
   key: z.string().optional(),
-  /** The owner's signature for this node's peer id. It is of no use to other machines. */
+  /** The owner's signature over this node's peer ID. It is useless on other machines. */
   pass: z.string().optional(),
   roster: RosterSchema.optional()
 })
@@ -38,7 +43,7 @@ export function membershipFile(dataDir: string): string {
 /** Undefined if the file is missing or damaged. */
 export function readMembership(dataDir: string): Membership | undefined {
   const file = membershipFile(dataDir)
-  return existsSync(file) ? MembershipSchema.safeParse(fieldsIn(readFileSync(file))).data : undefined
+  return existsSync(file) ? MembershipSchema.safeParse(tryParseJsonObject(readFileSync(file))).data : undefined
 }
 
 export function saveMembership(dataDir: string, membership: Membership): void {

@@ -1,4 +1,4 @@
-/** Shows settings as flags of a command, and as the rows of `swarm config`. */
+/** Exposes settings as command-line flags, and as the rows of `swarm config`. */
 import { HELP_HEADINGS } from './definition.ts'
 import { ConfigError } from './errors.ts'
 import type { ConfigSource, LoadedConfig } from './load.ts'
@@ -19,7 +19,7 @@ import {
 export interface ConfigOption {
   key: ConfigKey
   flags: string
-  /** The spelling with the unit in its name, which help does not show. */
+  /** An alias with the unit in its name, such as `--memory-mib`. Hidden in `--help`. */
   hiddenFlags?: string
   description: string
   /** Its heading in `--help`. */
@@ -54,36 +54,40 @@ interface ParsedCommand {
 }
 
 /**
- * The settings that were given as flags, without commander's own defaults, such as `mdns: true` for a flag `--no-mdns`.
- * @throws ConfigError if a time or size is not accepted, or is given under both of its names
+ * The settings that were passed as flags, excluding commander's implicit defaults, such as `mdns: true` for
+ * `--no-mdns`.
+ * @throws ConfigError if a duration or size is invalid, or is passed under both of its names
  */
 export function givenFlags(command: ParsedCommand): Record<string, unknown> {
   const valueOf = (name: string): unknown =>
     command.getOptionValueSource(name) === 'cli' ? command.opts()[name] : undefined
-  const given: Record<string, unknown> = {}
+  const settings: Record<string, unknown> = {}
   for (const key of CONFIG_KEYS) {
-    if (valueOf(key) !== undefined) given[key] = valueOf(key)
+    if (valueOf(key) !== undefined) settings[key] = valueOf(key)
     const attribute = nameOf(key).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
     const text = valueOf(attribute)
     if (attribute === key || typeof text !== 'string') continue
-    if (key in given)
+    if (key in settings)
       throw new ConfigError(flagOf(key), text, 'only one of them', { problem: `${keyFlagOf(key)} is the same setting` })
-    given[key] = parseWithUnit(key, text, flagOf(key))
+    settings[key] = parseWithUnit(key, text, flagOf(key))
   }
-  return given
+  return settings
 }
 
-/** Some settings read a bare number as milliseconds, as they were released. Somebody who types one may mean seconds. */
-export function bareTimeWarnings(typed: Readonly<Record<string, unknown>>): string[] {
+/**
+ * For backward compatibility, some settings read a unitless number as milliseconds. Warns, because the user may mean
+ * seconds.
+ */
+export function bareTimeWarnings(rawValues: Readonly<Record<string, unknown>>): string[] {
   return CONFIG_KEYS.flatMap((key) => {
-    const text = typed[key]
+    const text = rawValues[key]
     const isBare = typeof text === 'string' && /^[\d.]+$/.test(text) && Number(text) !== 0
     if (!isBare || settingOf(key).kind.placeholder !== 'TIME' || keyFlagOf(key) !== flagOf(key)) return []
     return `${nameOf(key)} ${text} means ${text} milliseconds; for seconds, write ${text}s`
   })
 }
 
-/** The default, in words that are true on every machine. */
+/** A machine-independent description of the default. */
 export function defaultText(key: ConfigKey): string {
   const setting = settingOf(key)
   if (setting.defaultText !== undefined) return setting.defaultText
@@ -96,7 +100,7 @@ export function defaultWithUnit(key: ConfigKey): string {
   return addUnit(key, defaultText(key))
 }
 
-/** Makes the `value` of a row fit the setting's name: `2048` → `2GiB`. */
+/** Formats a row's `value` with its unit, for display under the unitless setting name: `2048` → `2GiB`. */
 export function addUnit(key: ConfigKey, value: string): string {
   const { withUnit } = settingOf(key).kind
   return withUnit !== undefined && /^\d+$/.test(value) ? withUnit.write(Number(value)) : value
@@ -136,8 +140,11 @@ export function shownValue(key: ConfigKey, value: Config[ConfigKey]): string {
   return text === '' ? emptyText(key) : text
 }
 
-/** What stands for an empty value. An empty list may replace a default that has entries. */
+/**
+ * The text shown for an empty value: "none" if an empty list overrides a non-empty default, and otherwise the default's
+ * description.
+ */
 function emptyText(key: ConfigKey): string {
-  const usual = defaultOf(key, {})
-  return Array.isArray(usual) && usual.length > 0 ? 'none' : defaultText(key)
+  const defaultValue = defaultOf(key, {})
+  return Array.isArray(defaultValue) && defaultValue.length > 0 ? 'none' : defaultText(key)
 }

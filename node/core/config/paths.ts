@@ -3,8 +3,8 @@ import { isAbsolute, join, resolve } from 'node:path'
 import { homeFolder } from '../disk/user-folders.ts'
 
 /**
- * `$XDG_DATA_HOME/swarm`, or `~/.local/share/swarm`. As the XDG specification demands, a relative value is ignored. It holds
- * the managed Python environments, and the files of a node that has no other data folder.
+ * `$XDG_DATA_HOME/swarm`, or `~/.local/share/swarm`. As the XDG specification requires, a relative value is ignored. It
+ * holds the managed Python environments, and is a node's default data directory.
  */
 export function defaultDataDir(env: NodeJS.ProcessEnv = process.env): string {
   return join(baseFolder(env, 'XDG_DATA_HOME', 'share'), 'swarm')
@@ -25,12 +25,12 @@ export function configFileOf(dataDir: string): string {
   return join(dataDir, 'config.json')
 }
 
-/** Makes a typed path absolute. `~` is the home folder, and relative paths start at the current folder. */
+/** Resolves a user-supplied path against the current directory, expanding `~`. */
 export function expandPath(path: string, env: NodeJS.ProcessEnv = process.env): string {
   return resolve(path === '~' || path.startsWith('~/') ? join(homeFolder(env), path.slice(1)) : path)
 }
 
-/** The replicas of each service have their results below this directory. */
+/** The parent directory of all service replicas' results. */
 export function replicasDir(dataDir: string): string {
   return join(dataDir, 'replicas')
 }

@@ -1,20 +1,24 @@
-/** The types of settings that are times or sizes. People write them with any unit, and config.json has one fixed unit. */
+/**
+ * Setting types for durations and sizes. Users can write any unit, but config.json stores each setting in a fixed one.
+ */
 import { totalmem } from 'node:os'
 import * as z from 'zod'
 import { DAY_MS, formatDuration, parseDuration } from '../text/duration.ts'
 import { formatSize, parseSize } from '../text/size.ts'
 import type { Kind } from './kinds.ts'
 
-/** 365 days. Timers could take more, but a longer duration is a typing error. */
+/** 365 days. Timers support more, but a longer duration is almost certainly a typo. */
 const MAX_DURATION_MS = 365 * DAY_MS
-/** Enough to round up any whole number of GB to GiB. A value that would grow more is refused. */
+/**
+ * The largest factor by which rounding up may increase a value. It is enough to round any whole number of GB to GiB.
+ */
 const MAX_ROUNDING = 1.1
 
 /** The unit in which a setting is stored. */
 interface Unit {
   name: string
   placeholder: string
-  /** Text with any unit, as a number of this one. NaN for other text. */
+  /** Parses text with any unit, and converts it to this unit. NaN for invalid text. */
   read: (text: string) => number
   write: (value: number) => string
 }
@@ -44,7 +48,7 @@ function quantity(unit: Unit, min: number, max: number, accepted: string): Kind<
     schema: z.union([z.number(), z.string().trim().transform(read)]).pipe(z.number().int().min(min).max(max)),
     accepted: `${accepted}, or a whole number of ${unit.name}`,
     placeholder: unit.placeholder,
-    // Older nodes read a bare number from variables and backups.
+    // Write a unitless number, which older nodes expect in variables and backups.
     write: String,
     withUnit: { accepted, write: unit.write }
   }
@@ -55,7 +59,7 @@ export function duration(minMs: number, maxMs: number = MAX_DURATION_MS): Kind<n
   const examples = `90s, 10m${maxMs < MAX_DURATION_MS ? ' or 1h' : ', 24h or 7d'}`
   const accepted = `a duration from ${formatDuration(minMs)} to ${formatDuration(maxMs)}, like ${examples}`
   const kind = quantity(MS, minMs, maxMs, accepted)
-  // A bare number of milliseconds may have a fraction.
+  // Append `ms` to a unitless number, so that fractions are accepted too.
   const schema = z.preprocess((raw) => (typeof raw === 'string' ? raw.replace(/\d(?=\s*$)/, '$&ms') : raw), kind.schema)
   return { ...kind, schema, accepted, write: formatDuration }
 }

@@ -1,19 +1,21 @@
 /**
- * A confined node can write config.json, so root keeps the settings that it acts on in `host/`, which the node cannot reach.
- * That file also marks the data directory as confined.
+ * A confined (unprivileged) node can write config.json, so the settings that root acts on are stored in
+ * `host/settings.json`, which the node cannot access. That file also marks the data directory as confined.
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { replaceFileSync } from '../disk/replace-file.ts'
-import { fieldsIn, readJsonSync, textIn } from '../text/json.ts'
+import { tryParseJsonObject, readJsonSync, stringOrEmpty } from '../text/json.ts'
 import { ConfigError } from './errors.ts'
 import type { ConfigKey } from './table.ts'
 import { makeFolderSync } from '../disk/folder.ts'
 
-type Saved = Record<string, unknown>
+type SavedSettings = Record<string, unknown>
 
-/** What the node saves through its API. Every other setting is root's, so a new one is safe by default. */
-const OF_NODE: ReadonlySet<string> = new Set<ConfigKey>([
+/**
+ * The settings that the node may save through its API. All others are root-only, so a new setting is safe by default.
+ */
+const NODE_WRITABLE_KEYS: ReadonlySet<string> = new Set<ConfigKey>([
   'monthlyLimit',
   ...(['allow', 'attach', 'dataHosts', 'hours', 'images', 'maxArchiveMib', 'maxTermMs', 'name', 'network'] as const),
   ...(['chargeFriends', 'price'] as const),
@@ -21,64 +23,71 @@ const OF_NODE: ReadonlySet<string> = new Set<ConfigKey>([
 ])
 
 export function isRootSetting(key: string): boolean {
-  return !OF_NODE.has(key)
+  return !NODE_WRITABLE_KEYS.has(key)
 }
 
 export function rootSettingsFile(dataDir: string): string {
   return join(dataDir, 'host', 'settings.json')
 }
 
-/** Whether a confined node may have written to this directory. False inside that node. */
+/** Whether a confined node may have written to this directory. Always false inside the confined node itself. */
 export function hasRootSettings(dataDir: string): boolean {
   return existsSync(rootSettingsFile(dataDir))
 }
 
-/** Notes whose socket this is, for commands that are given only `--api-socket`. */
+/** Records the socket's data directory in a file beside it, for commands that are given only `--api-socket`. */
 export function markSocket(socket: string, dataDir: string): void {
   if (confinedDirAbove(socket) !== undefined) return
   makeFolderSync(dirname(socket), 0o700)
   replaceFileSync(`${socket}.confined`, JSON.stringify(dataDir))
 }
 
-/** The outermost one, because the node can make its subdirectories look confined. */
+/** Returns the outermost confined ancestor, because the node can make its subdirectories look confined. */
 function confinedDirAbove(path: string): string | undefined {
   const parent = dirname(path)
   if (parent === path || parent === '/') return undefined
   return confinedDirAbove(parent) ?? (hasRootSettings(parent) ? parent : undefined)
 }
 
-/** With another data directory, a command would not know that it must distrust the node. @throws ConfigError */
+/**
+ * Rejects a confined node's socket combined with a different data directory, since the command would not know to
+ * distrust the node.
+ * @throws ConfigError
+ */
 export function checkSocket(socket: string, dataDir: string): void {
-  const its = confinedDirAbove(socket) ?? textIn(readJsonSync(`${socket}.confined`))
-  if (its === '' || !hasRootSettings(its)) return
-  if (hasRootSettings(dataDir) && realpathSync(its) === realpathSync(dataDir)) return
-  throw new ConfigError('--api-socket', socket, `it with --data-dir ${its}`, {
+  const socketDataDir = confinedDirAbove(socket) ?? stringOrEmpty(readJsonSync(`${socket}.confined`))
+  if (socketDataDir === '' || !hasRootSettings(socketDataDir)) return
+  if (hasRootSettings(dataDir) && realpathSync(socketDataDir) === realpathSync(dataDir)) return
+  throw new ConfigError('--api-socket', socket, `it with --data-dir ${socketDataDir}`, {
     problem: `${socket} belongs to a confined node`
   })
 }
 
-/** Where commands keep files that they act on and that the node does not need. */
+/** The path of a file that commands act on and the node does not need. For a confined node it is in `host/`. */
 export function commandsPath(dataDir: string, name: 'setup.json' | 'dev-sync' | '' = ''): string {
   return join(dataDir, hasRootSettings(dataDir) ? 'host' : '', name)
 }
 
-/** Undefined if the directory is not confined. @throws ConfigError if they are damaged, since config.json is no substitute */
-export function readRootSettings(dataDir: string): Saved | undefined {
+/**
+ * Returns undefined if the directory is not confined.
+ * @throws ConfigError if the file is corrupt, since config.json cannot be trusted as a fallback
+ */
+export function readRootSettings(dataDir: string): SavedSettings | undefined {
   const file = rootSettingsFile(dataDir)
   if (!hasRootSettings(dataDir)) return undefined
-  const saved = fieldsIn(readFileSync(file))
+  const saved = tryParseJsonObject(readFileSync(file))
   if (saved !== undefined) return { ...saved, confine: true }
   throw new ConfigError(file, '', 'one JSON object of settings, or {} for the defaults', { problem: 'it is damaged' })
 }
 
-/** Saves those of the settings that are root's. */
-export function saveRootSettings(dataDir: string, settings: Saved): void {
-  const own = Object.entries(settings).filter(([key]) => isRootSetting(key))
-  replaceFileSync(rootSettingsFile(dataDir), `${JSON.stringify(Object.fromEntries(own), null, 2)}\n`)
+/** Saves the root-only subset of `settings`. */
+export function saveRootSettings(dataDir: string, settings: SavedSettings): void {
+  const rootEntries = Object.entries(settings).filter(([key]) => isRootSetting(key))
+  replaceFileSync(rootSettingsFile(dataDir), `${JSON.stringify(Object.fromEntries(rootEntries), null, 2)}\n`)
 }
 
-/** The content of config.json, with root's settings in place of whatever it says about them. */
-export function withRootSettings(file: Saved, roots: Saved | undefined): Saved {
-  if (roots === undefined) return file
-  return { ...roots, ...Object.fromEntries(Object.entries(file).filter(([key]) => !isRootSetting(key))) }
+/** The content of config.json, with all root-only settings taken from `rootSettings` instead. */
+export function withRootSettings(file: SavedSettings, rootSettings: SavedSettings | undefined): SavedSettings {
+  if (rootSettings === undefined) return file
+  return { ...rootSettings, ...Object.fromEntries(Object.entries(file).filter(([key]) => !isRootSetting(key))) }
 }

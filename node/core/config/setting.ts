@@ -4,10 +4,10 @@ import { ConfigError } from './errors.ts'
 import { CONFIG_TABLE, type Config, type ConfigKey } from './table.ts'
 import { pastedValue } from '../text/pasted.ts'
 
-/** Stands for a value that nobody may read. */
+/** The placeholder shown instead of a secret value. */
 export const HIDDEN = '…'
 
-/** A setting whose type of value is not known. */
+/** A setting with an unknown value type. */
 export type AnySetting = Setting<string | number | boolean | object>
 
 /**
@@ -16,28 +16,28 @@ export type AnySetting = Setting<string | number | boolean | object>
  */
 export function parseSetting<K extends ConfigKey>(key: K, raw: unknown, field: string): Config[K] {
   const { kind } = settingOf(key)
-  const result = kind.schema.safeParse(Array.isArray(raw) ? raw.map(cleaned) : cleaned(raw))
+  const result = kind.schema.safeParse(Array.isArray(raw) ? raw.map(cleanPasted) : cleanPasted(raw))
   if (result.success) return result.data as Config[K]
   const value = kind.isSecret === true ? HIDDEN : typeof raw === 'string' ? raw : JSON.stringify(raw)
   throw new ConfigError(field, value, kind.accepted, { cause: result.error })
 }
 
 /**
- * Parses what was typed under a setting's name. The name has no unit, so a time or size other than 0 needs one.
+ * Parses a value given under a setting's unitless name, so a nonzero duration or size must include a unit.
  * @throws ConfigError
  */
 export function parseWithUnit<K extends ConfigKey>(key: K, text: string, field: string): Config[K] {
   const { schema, withUnit } = settingOf(key).kind
   if (withUnit === undefined) return parseSetting(key, text, field)
-  const typed = pastedValue(text).trim()
-  if (/^[\d.]+$/.test(typed) && Number(typed) !== 0)
-    throw new ConfigError(field, text, withUnit.accepted, { problem: `'${typed}' has no unit` })
-  const result = schema.safeParse(typed)
+  const input = pastedValue(text).trim()
+  if (/^[\d.]+$/.test(input) && Number(input) !== 0)
+    throw new ConfigError(field, text, withUnit.accepted, { problem: `'${input}' has no unit` })
+  const result = schema.safeParse(input)
   if (!result.success) throw new ConfigError(field, text, withUnit.accepted, { cause: result.error })
   return result.data as Config[K]
 }
 
-function cleaned(raw: unknown): unknown {
+function cleanPasted(raw: unknown): unknown {
   return typeof raw === 'string' ? pastedValue(raw) : raw
 }
 

@@ -1,6 +1,7 @@
 /**
- * The table of all settings. Types, defaults, variables (`SWARM_MESH_PORTS`), flags (`--mesh-ports`), documents and error
- * messages are derived from it. A new setting is an entry in `groups/`, and `npm run gen` updates the documents.
+ * The table of all settings. Types, defaults, environment variables (`SWARM_MESH_PORTS`), flags (`--mesh-ports`), docs
+ * and error messages are derived from it. To add a setting, add an entry in `groups/`, and run `npm run gen` to update
+ * the docs.
  */
 import type { Setting } from './definition.ts'
 import { jobs } from './groups/jobs.ts'
@@ -13,12 +14,12 @@ const GROUPS = { node, network, provider, jobs }
 export type ConfigGroup = keyof typeof GROUPS
 export const CONFIG_GROUPS = Object.keys(GROUPS) as ConfigGroup[]
 
-/** Every setting by its key, from which its variable and flag follow (`meshPorts`: SWARM_MESH_PORTS, --mesh-ports). */
+/** All settings by key. The key determines the variable and the flag (`meshPorts`: SWARM_MESH_PORTS, --mesh-ports). */
 export const CONFIG_TABLE = { ...node, ...network, ...provider, ...jobs }
 
 export type ConfigKey = keyof typeof CONFIG_TABLE
 
-/** The values of all settings. Those that can be undefined are decided by the node then. */
+/** The values of all settings. For an undefined one, the node chooses a value. */
 export type Config = { [K in ConfigKey]: (typeof CONFIG_TABLE)[K] extends Setting<infer T> ? T : never }
 
 /** All keys in the table's order. */
@@ -33,9 +34,11 @@ export function variableOf(key: ConfigKey): string {
   return `SWARM_${key.replaceAll(/[A-Z]/g, '_$&').toUpperCase()}`
 }
 
-/** The name in commands, which has no unit: `meshPorts` → `mesh-ports`, `maxTermMs` → `max-term`. */
+/**
+ * The setting's name on the command line, without a unit suffix: `meshPorts` → `mesh-ports`, `maxTermMs` → `max-term`.
+ */
 export function nameOf(key: ConfigKey): string {
-  return CONFIG_TABLE[key].name ?? dashed(key.replace(/(Ms|Days|Mib|Gib)$/, ''))
+  return CONFIG_TABLE[key].name ?? kebabCase(key.replace(/(Ms|Days|Mib|Gib)$/, ''))
 }
 
 /** `meshPorts` → `--mesh-ports`. The flag of a setting that is on by default switches it off: `mdns` → `--no-mdns`. */
@@ -43,15 +46,18 @@ export function flagOf(key: ConfigKey): string {
   return flagNamed(key, nameOf(key))
 }
 
-/** The flag that spells out the key, such as `--memory-mib`. Where it is not `flagOf`, it works as a hidden alias. */
+/**
+ * The flag for the full key, including its unit, such as `--memory-mib`. If it differs from `flagOf`, it is a hidden
+ * alias.
+ */
 export function keyFlagOf(key: ConfigKey): string {
-  return flagNamed(key, dashed(key))
+  return flagNamed(key, kebabCase(key))
 }
 
 function flagNamed(key: ConfigKey, name: string): string {
   return `--${CONFIG_TABLE[key].default === true ? 'no-' : ''}${name}`
 }
 
-function dashed(key: string): string {
+function kebabCase(key: string): string {
   return key.replaceAll(/[A-Z]/g, '-$&').toLowerCase()
 }

@@ -1,24 +1,28 @@
-/** Free space of a disk, and how much of it leases and data sets must leave free. */
+/** Free disk space, and the reserve that leases and datasets must leave free. */
 import { statfs } from 'node:fs/promises'
 
 const MIB = 1024 * 1024
-/** The reserve is the larger one of this and a share of 5 % of the disk. */
+/** The minimum reserve. On a large disk, `RESERVE_SHARE` of its size applies instead. */
 const RESERVE_MIB = 2048
 const RESERVE_SHARE = 0.05
-/** What the owner of this machine wants for himself. A disk is that of the whole machine, so the whole process knows it. */
-let ownersFreeMib = 0
+/**
+ * The reserve that the machine's owner has configured. It is process-wide, since the disk is shared by the whole
+ * machine.
+ */
+let ownerReserveMib = 0
 
-/** Leaves at least this much free from now on. */
-export function leaveFree(mib: number): void {
-  ownersFreeMib = mib
+export function setOwnerReserveMib(mib: number): void {
+  ownerReserveMib = mib
 }
 
-/** What `leaveFree` was told last. */
-export function ownersMib(): number {
-  return ownersFreeMib
+export function getOwnerReserveMib(): number {
+  return ownerReserveMib
 }
 
-/** Space on a disk. A file system without a fixed number of files, such as Btrfs, has 0 in both counts of files. */
+/**
+ * Disk usage. `freeFiles` and `totalFiles` count inodes, and are 0 on a file system without an inode limit, such as
+ * Btrfs.
+ */
 export interface DiskSpace {
   freeMib: number
   totalMib: number
@@ -26,7 +30,10 @@ export interface DiskSpace {
   totalFiles: number
 }
 
-/** Space on the disk that holds a folder. @throws what `statfs` throws */
+/**
+ * The space on the disk that holds a directory.
+ * @throws errors from `statfs`
+ */
 export async function diskSpace(dir: string): Promise<DiskSpace> {
   const { bavail, blocks, bsize, ffree: freeFiles, files: totalFiles } = await statfs(dir)
   return { freeMib: (bavail * bsize) / MIB, totalMib: (blocks * bsize) / MIB, freeFiles, totalFiles }
@@ -34,20 +41,23 @@ export async function diskSpace(dir: string): Promise<DiskSpace> {
 
 /** How much has to stay free on a disk of this size, in MiB. */
 export function reserveMibOf({ totalMib }: Pick<DiskSpace, 'totalMib'>): number {
-  return Math.max(RESERVE_MIB, totalMib * RESERVE_SHARE, ownersFreeMib)
+  return Math.max(RESERVE_MIB, totalMib * RESERVE_SHARE, ownerReserveMib)
 }
 
-/** Free bytes on the disk of a folder that caches may use. Below the reserve, `disk-watch` ends leases. */
+/**
+ * The free bytes above the reserve, which caches may use. If free space falls below the reserve, `disk-watch` ends
+ * leases.
+ */
 export async function usableBytes(dir: string): Promise<number> {
   const space = await diskSpace(dir)
   return Math.max(0, space.freeMib - reserveMibOf(space)) * MIB
 }
 
-/** Errors of a full disk and an exhausted quota. Level has only one code for all errors of the disk. */
-const FULL = ['ENOSPC', 'EDQUOT', 'LEVEL_IO_ERROR']
+/** Error codes for a full disk or an exceeded quota. LevelDB has a single code for all I/O errors. */
+const DISK_FULL_CODES = ['ENOSPC', 'EDQUOT', 'LEVEL_IO_ERROR']
 
 /** Whether an error, or one of its causes, comes from a full disk. */
 export function isDiskFull(error: unknown): boolean {
   if (!(error instanceof Error)) return false
-  return FULL.includes((error as NodeJS.ErrnoException).code ?? '') || isDiskFull(error.cause)
+  return DISK_FULL_CODES.includes((error as NodeJS.ErrnoException).code ?? '') || isDiskFull(error.cause)
 }

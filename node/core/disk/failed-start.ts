@@ -1,4 +1,7 @@
-/** Remembers why the last start of a node failed, for `swarm doctor`. Only a start in the background has a log. */
+/**
+ * Records why a node's last start failed, for `swarm doctor`. The log is not enough, since only background starts have
+ * one.
+ */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { readJsonSync } from '../text/json.ts'
@@ -9,17 +12,17 @@ export interface FailedStart {
   message: string
 }
 
-function noteIn(dataDir: string): string {
+function recordFile(dataDir: string): string {
   return join(dataDir, 'failed-start.json')
 }
 
 /** Undefined if the last start succeeded. */
 export function failedStart(dataDir: string): FailedStart | undefined {
-  const { code = '', message } = readJsonSync<Partial<FailedStart>>(noteIn(dataDir)) ?? {}
+  const { code = '', message } = readJsonSync<Partial<FailedStart>>(recordFile(dataDir)) ?? {}
   return typeof message === 'string' ? { code: String(code), message } : undefined
 }
 
-/** Waits for a start, and notes how it ended. */
+/** Awaits a node's startup, and records or clears its failure. */
 export async function noteStart<T>(dataDir: string, starting: Promise<T>): Promise<T> {
   let failure: NodeJS.ErrnoException | undefined
   try {
@@ -28,17 +31,17 @@ export async function noteStart<T>(dataDir: string, starting: Promise<T>): Promi
     failure = error as NodeJS.ErrnoException
     throw error
   } finally {
-    note(dataDir, failure)
+    writeRecord(dataDir, failure)
   }
 }
 
-function note(dataDir: string, failure: NodeJS.ErrnoException | undefined): void {
-  // The directory belongs to another node, which has started.
+function writeRecord(dataDir: string, failure: NodeJS.ErrnoException | undefined): void {
+  // Another node is already running in this directory, so leave its record alone.
   if (failure?.code === 'ERR_STORE_LOCKED') return
   try {
-    if (failure === undefined) rmSync(noteIn(dataDir), { force: true })
-    else replaceFileSync(noteIn(dataDir), JSON.stringify({ code: failure.code, message: failure.message }))
+    if (failure === undefined) rmSync(recordFile(dataDir), { force: true })
+    else replaceFileSync(recordFile(dataDir), JSON.stringify({ code: failure.code, message: failure.message }))
   } catch {
-    // The doctor finds a directory that cannot be written by itself.
+    // `swarm doctor` detects an unwritable directory on its own.
   }
 }

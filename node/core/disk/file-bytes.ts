@@ -12,8 +12,8 @@ export async function digestOfFile(file: string | Buffer, signal?: AbortSignal):
   return hash.digest('hex')
 }
 
-/** Writes all bytes. The system may take only a part of them at a time. */
-export async function writeAll(handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
+/** Writes all bytes, continuing after partial writes. */
+export async function writeAll(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
   for (let done = 0; done < bytes.length; )
-    done += (await handle.write(bytes, done, bytes.length - done, at + done)).bytesWritten
+    done += (await handle.write(bytes, done, bytes.length - done, position + done)).bytesWritten
 }

@@ -1,17 +1,18 @@
 /**
- * System calls on many small files. A trip through Node's thread pool costs ten times as much as such a call on a local
- * disk, so they block while the disk is fast. On a slow one, such as a network mount, they go to the pool.
+ * File system calls for many small files. On a local disk, going through the Node.js thread pool costs ten times as
+ * much as the call itself, so calls are synchronous while the disk is fast. On a slow one, such as a network mount,
+ * they use the pool.
  */
 import fs from 'node:fs'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 
 /** How often to yield to the event loop. */
 const SLICE_MS = 10
-/** How long calls may block on average, and how much of that can be saved up for a slow one. */
-const CALL_MS = 0.5
+/** A token bucket for blocking time: the average allowed per call, and the maximum burst. */
+const CREDIT_PER_CALL_MS = 0.5
 const MAX_CREDIT_MS = 100
 
-/** The calls, as `node:fs` has them with and without `Sync`. */
+/** The supported calls. `node:fs` has a callback and a `Sync` variant of each. */
 interface Calls {
   open: (path: fs.PathLike, flags: string) => number
   close: (fd: number) => void
@@ -31,14 +32,17 @@ export type FileCall = <Name extends keyof Calls>(
   ...args: Parameters<Calls[Name]>
 ) => Promise<ReturnType<Calls[Name]>>
 
-/** Never blocks. For calls that can take long on any disk. */
+/** Always uses the thread pool. For calls that can be slow on any disk. */
 export const pooledCall: FileCall = async (name, ...args) =>
   await new Promise((resolve, reject) => {
     const done = (error: Error | null, value: never): void => (error ? reject(error) : resolve(value))
     Reflect.apply(fs[name], fs, [...args, done])
   })
 
-/** For a loop of blocking calls. Await the result in each round, so that the node keeps answering. */
+/**
+ * Returns a function to await in each iteration of a blocking loop. It periodically yields to the event loop, so that
+ * the node stays responsive.
+ */
 export function pacer(nowMs = (): number => performance.now()): () => Promise<void> | undefined {
   let yieldedAtMs = nowMs()
   const pause = async (): Promise<void> => {
@@ -48,12 +52,15 @@ export function pacer(nowMs = (): number => performance.now()): () => Promise<vo
   return () => (nowMs() - yieldedAtMs > SLICE_MS ? pause() : undefined)
 }
 
-/** For one series of short calls on one disk. */
+/**
+ * Returns a `FileCall` for one batch of short calls on one disk. It blocks until the time budget runs out, then uses
+ * the thread pool.
+ */
 export function quickCalls(nowMs = (): number => performance.now()): FileCall {
   let creditMs = MAX_CREDIT_MS
   const pause = pacer(nowMs)
   return async (name, ...args) => {
-    creditMs = Math.min(MAX_CREDIT_MS, creditMs + CALL_MS)
+    creditMs = Math.min(MAX_CREDIT_MS, creditMs + CREDIT_PER_CALL_MS)
     if (creditMs <= 0) return await pooledCall(name, ...args)
     await pause()
     const startMs = nowMs()

@@ -1,6 +1,6 @@
 /**
- * A lock between processes: a file with the pid of its holder. If that process is gone, another one takes the lock
- * over.
+ * An inter-process lock: a file that contains its holder's pid. If that process has exited, another one takes over the
+ * lock.
  */
 import { mkdir, open, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -10,16 +10,16 @@ import { setTimeout as wait } from 'node:timers/promises'
 const STALE_MS = 15 * 60_000
 const RETRY_MS = 5
 const MAX_RETRY_MS = 300
-/** How long a file without a pid counts as held. Its holder is about to write the pid. */
+/** How long an empty lock file counts as held, since its holder is about to write the pid. */
 const EMPTY_FILE_MS = 5_000
 /** How often the holder touches the file. */
 const TOUCH_MS = 60_000
 
 /**
- * Runs `work` while this process has the lock at `path`. The lock only saves work: `work` has to be correct even if two
- * processes run it at once, which can happen for an instant when the lock of a dead process is taken over.
+ * Runs `work` while holding the lock at `path`. The lock only avoids duplicate work: `work` must be correct even if two
+ * processes run it at once, which can briefly happen when a dead process's lock is taken over.
  * @param onWait called once with the holder's pid if another process has the lock
- * @param signal ends the wait, which rejects with its reason. It does not end `work`.
+ * @param signal aborts waiting for the lock, but does not abort `work`
  */
 export async function withFileLock<T>(
   path: string,
@@ -31,8 +31,8 @@ export async function withFileLock<T>(
   let isWaiting = false
   let waitMs = RETRY_MS
   signal?.throwIfAborted()
-  while (!(await take(path))) {
-    const pid = await holder(path)
+  while (!(await tryAcquire(path))) {
+    const pid = await holderPid(path)
     if (pid === undefined) {
       await rm(path, { force: true })
       continue
@@ -57,7 +57,7 @@ async function touch(path: string): Promise<void> {
   await utimes(path, now, now).catch(() => {})
 }
 
-async function take(path: string): Promise<boolean> {
+async function tryAcquire(path: string): Promise<boolean> {
   try {
     const file = await open(path, 'wx', 0o644)
     await file.writeFile(String(process.pid))
@@ -70,13 +70,13 @@ async function take(path: string): Promise<boolean> {
 }
 
 /** The pid of the lock's holder, or 0 if it is not known yet. Undefined if the lock is stale. */
-async function holder(path: string): Promise<number | undefined> {
+async function holderPid(path: string): Promise<number | undefined> {
   try {
     const [text, { mtimeMs }] = await Promise.all([readFile(path, 'utf8'), stat(path)])
     const ageMs = Date.now() - mtimeMs
     if (ageMs > STALE_MS) return undefined
     if (text === '') return ageMs < EMPTY_FILE_MS ? 0 : undefined
-    return isMakerAlive(Number(text), mtimeMs) ? Number(text) : undefined
+    return isCreatorAlive(Number(text), mtimeMs) ? Number(text) : undefined
   } catch (error) {
     // The lock was just released. If this counted as stale, the caller would remove the file of the next holder.
     return (error as NodeJS.ErrnoException).code === 'ENOENT' ? 0 : undefined
@@ -84,11 +84,11 @@ async function holder(path: string): Promise<number | undefined> {
 }
 
 /**
- * Whether the process with this pid that made a file at `madeMs` is alive. In a container an earlier process can have
- * had this process's own pid.
+ * Whether the process with this pid that created a file at `createdAtMs` is alive. In a container, an earlier process
+ * may have had the same pid as this one.
  */
-export function isMakerAlive(pid: number, madeMs: number): boolean {
-  return isAlive(pid) && (pid !== process.pid || madeMs >= performance.timeOrigin)
+export function isCreatorAlive(pid: number, createdAtMs: number): boolean {
+  return isAlive(pid) && (pid !== process.pid || createdAtMs >= performance.timeOrigin)
 }
 
 /** Whether a process with this pid exists, even one of another user. */

@@ -1,4 +1,4 @@
-/** Makes folders on this machine. They are there after a power cut, like the files that are synced in them. */
+/** Creates directories durably, so that they survive a power loss along with the synced files in them. */
 import { mkdirSync, statSync } from 'node:fs'
 import { access, constants, mkdir, rmdir, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -6,14 +6,14 @@ import { NodeError, NodeErrorCode } from '../errors.ts'
 import { syncToDisk, syncToDiskSync } from './sync.ts'
 import { checkGranted } from './granted.ts'
 
-/** How often a folder is tried that vanishes each time, or whose parent does. */
+/** The maximum number of attempts if a directory or its parent keeps being removed concurrently. */
 const MAX_TRIES = 20
 
 /**
- * Makes a folder, and those above it that are missing. Node's own `recursive` option loops for ever if nothing can be made in
- * an existing folder, as in `/proc`: it takes the ENOENT for a missing parent.
- * @param mode of the folders that are made, less the process's umask. Default: 0o777
- * @throws what `mkdir` throws, also where a file has the name
+ * Creates a directory and its missing parents. The `recursive` option of Node.js loops forever if nothing can be
+ * created in an existing directory, as in `/proc`, because it mistakes the ENOENT for a missing parent.
+ * @param mode the mode of new directories, before the umask. Default: 0o777
+ * @throws errors from `mkdir`, including if a file has that name
  */
 export async function makeFolder(path: string, mode?: number): Promise<void> {
   for (let tries = 1; !(await isFolder(path)); tries++) {
@@ -22,29 +22,32 @@ export async function makeFolder(path: string, mode?: number): Promise<void> {
       await mkdir(path, { mode })
       await syncToDisk(dirname(path))
     } catch (error) {
-      // Another process may have made it in the meantime. Or `checkResultFolder` has removed the parent again, for
-      // another job whose results come there too, and a third job may have made that parent anew since.
+      // Another process may have created the directory concurrently. Or `checkResultFolder` removed the parent for
+      // another job with the same output location, and a third job may have recreated it since.
       const isParentLost = (error as NodeJS.ErrnoException).code === 'ENOENT' && tries < MAX_TRIES
       if (!isParentLost && !(await isFolder(path))) throw error
     }
   }
 }
 
-/** Like `makeFolder`, for files that are written synchronously while a node starts. @throws what `mkdir` throws */
+/**
+ * The synchronous version of `makeFolder`, for use during node startup.
+ * @throws errors from `mkdir`
+ */
 export function makeFolderSync(path: string, mode: number): void {
-  const isThere = (): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
-  if (isThere()) return
+  const exists = (): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
+  if (exists()) return
   if (dirname(path) !== path) makeFolderSync(dirname(path), mode)
   try {
     mkdirSync(path, { mode })
     syncToDiskSync(dirname(path))
   } catch (error) {
-    if (!isThere()) throw error
+    if (!exists()) throw error
   }
 }
 
 /**
- * Makes the folder for a job's results, and checks that it can be written: better an error before the run than after it.
+ * Creates a job's result directory and checks that it is writable, to fail before the run rather than after it.
  * @throws NodeError outputBlocked
  */
 export async function makeResultFolder(path: string): Promise<void> {
@@ -65,8 +68,8 @@ export async function makeResultFolder(path: string): Promise<void> {
 }
 
 /**
- * Checks that the folder for a job's results can be made and written, and leaves nothing behind. The results make it: a
- * job that never starts has none.
+ * Checks that a job's result directory can be created and written, and then removes what it created. A job that never
+ * starts should leave no directory behind.
  * @throws NodeError outputBlocked
  */
 export async function checkResultFolder(path: string): Promise<void> {
@@ -78,7 +81,7 @@ export async function checkResultFolder(path: string): Promise<void> {
   }
 }
 
-/** The folders that `makeFolder` would make, the deepest first. */
+/** The directories that `makeFolder` would create, deepest first. */
 export async function missingFolders(path: string): Promise<string[]> {
   const missing: string[] = []
   for (let folder = path; !(await isFolder(folder)) && dirname(folder) !== folder; folder = dirname(folder))
@@ -86,7 +89,7 @@ export async function missingFolders(path: string): Promise<string[]> {
   return missing
 }
 
-/** Another job may have put something there in the meantime, and then it stays. */
+/** Skips directories that are not empty, since another job may have written to them in the meantime. */
 export async function removeEmptyFolders(folders: readonly string[]): Promise<void> {
   for (const folder of folders) await rmdir(folder).catch(() => {})
 }
@@ -98,7 +101,7 @@ async function isFolder(path: string): Promise<boolean> {
   )
 }
 
-/** A folder and all those above it, the nearest first. */
+/** A directory and all its ancestors, nearest first. */
 export function withParents(dir: string): string[] {
   return dirname(dir) === dir ? [dir] : [dir, ...withParents(dirname(dir))]
 }

@@ -1,4 +1,7 @@
-/** A confined node must not take what is hidden from it for missing or empty. Its mounts show what it has been granted. */
+/**
+ * Checks from the mount table whether a confined node has been granted a path, so that a hidden path is not mistaken
+ * for a missing or empty one.
+ */
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { errorsWith } from '../../../protocol/errors.ts'
@@ -9,32 +12,40 @@ import { resolveLinks } from '../../machine/privileged/monitor/grants/paths.ts'
 
 export class GrantError extends errorsWith('GrantError', 'ERR_NOT_GRANTED') {}
 
-/** Does nothing unless the node is confined. @param named absolute; it need not exist @throws GrantError */
-export function checkGranted(named: string, access: Access = 'read', more = ''): void {
+/**
+ * Does nothing unless the node is confined.
+ * @param requestedPath an absolute path, which need not exist
+ * @throws GrantError
+ */
+export function checkGranted(requestedPath: string, access: Access = 'read', messageSuffix = ''): void {
   if (!isConfined()) return
-  const { path } = resolveLinks(named)
+  const { path } = resolveLinks(requestedPath)
   const options = mountOptionsAt(path)
   const isMapped = options.includes('idmapped')
   if (access === 'write' ? isMapped && options.includes('rw') : isMapped || options.includes('nodiratime')) return
-  const what = path === named ? path : `${named} leads to ${path}, which`
+  const subject = path === requestedPath ? path : `${requestedPath} leads to ${path}, which`
   const problem = access === 'write' ? 'is not granted for writing to' : 'does not exist, or is not granted to'
   const command = grantCommand(access === 'write' ? outputGrant(path) : path, access)
-  throw new GrantError(`${what} ${problem} this confined node: grant it with \`${command}\`${more}`)
+  throw new GrantError(`${subject} ${problem} this confined node: grant it with \`${command}\`${messageSuffix}`)
 }
 
-/** What the node must be able to write for an output directory. In `swarm-results`, it also writes beside it. */
+/**
+ * The path that needs a write grant for an output directory. Inside `swarm-results` that is the parent, because the
+ * node also writes sibling directories.
+ */
 export function outputGrant(output: string): string {
   return dirname(output).endsWith('/swarm-results') ? dirname(output) : output
 }
 
 function mountOptionsAt(path: string): string[] {
-  let found = { point: '', options: '' }
+  let deepestMount = { point: '', options: '' }
   for (const line of readFileSync('/proc/self/mountinfo', 'utf8').trimEnd().split('\n')) {
     const [, , , source = '', escaped = '', options = ''] = line.split(' ')
     const point = escaped.replaceAll(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)))
-    // What the host has deleted or replaced would be empty or out of date.
-    if (isWithin(path, point) && point.length >= found.point.length)
-      found = { point, options: source.endsWith('//deleted') ? '' : options }
+    // A mount whose source was deleted or replaced on the host would be empty or stale, so it does not count as
+    // granted.
+    if (isWithin(path, point) && point.length >= deepestMount.point.length)
+      deepestMount = { point, options: source.endsWith('//deleted') ? '' : options }
   }
-  return found.options.split(',')
+  return deepestMount.options.split(',')
 }

@@ -1,19 +1,22 @@
-/** Gives a file a second name without a second copy of its bytes, where the file system can do that. */
+/** Hard-links files, with a copy as the fallback. */
 import { constants } from 'node:fs'
 import { copyFile, link } from 'node:fs/promises'
 
-/** Errors of file systems without hard links, of links to another disk, and of files that have too many links already. */
+/** The errors for a file system without hard links, a cross-device link, and too many links. */
 const NO_LINK_CODES = ['EXDEV', 'EPERM', 'ENOTSUP', 'ENOSYS', 'EMLINK']
 
-/** Makes a hard link, or a copy where there can be none. Nobody may write to either. @throws what `link` or `copyFile` throws */
+/**
+ * Creates a hard link, or a copy if that is impossible. Neither path may be written to afterward.
+ * @throws errors from `link` or `copyFile`
+ */
 export async function linkOrCopy(from: string, to: string): Promise<void> {
   await link(from, to).catch(async (error: NodeJS.ErrnoException) => {
-    if (!isNoLink(error)) throw error
+    if (!isLinkUnsupported(error)) throw error
     await copyFile(from, to, constants.COPYFILE_FICLONE)
   })
 }
 
-/** Whether a link failed because there can be none, so that only a copy helps. */
-export function isNoLink(error: unknown): boolean {
+/** Whether a link failed for a reason that copying avoids. */
+export function isLinkUnsupported(error: unknown): boolean {
   return NO_LINK_CODES.includes((error as NodeJS.ErrnoException).code ?? '')
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { patchConfigFile, readConfigFile } from '../config/index.ts'
-import { checkNotStray, chooseNetwork, keepNetwork, knownNetwork, newSecret } from '../networks/networks.ts'
+import { checkNetworkNotLost, chooseNetwork, keepNetwork, knownNetwork, newSecret } from '../networks/networks.ts'
 import { missingFileWarnings, recoverAll, saveState, takeMissingFileWarnings } from './last-good.ts'
 import { confirmRecoveries, recoveryWarnings, unconfirmedRecoveries } from './recoveries.ts'
 
@@ -105,16 +105,22 @@ test('damaged secrets come back as those of the network that was joined last', (
 
 test('without its secret, a node does not enter the public network of the same name', (t) => {
   const { dir, networks } = dataFolder(t)
-  t.notThrows(() => checkNotStray(dir, 'lab'))
+  t.notThrows(() => checkNetworkNotLost(dir, 'lab'))
   writeFileSync(networks, '')
-  t.throws(() => checkNotStray(dir, 'lab'), undefined, 'doctor asks before the start')
+  t.throws(() => checkNetworkNotLost(dir, 'lab'), undefined, 'doctor asks before the start')
   recoverAll(dir)
   confirmRecoveries(dir)
-  t.throws(() => checkNotStray(dir, 'lab'), { message: /secret of the network lab is missing.*swarm join INVITATION/ })
-  for (const name of ['open', 'swarm']) t.notThrows(() => checkNotStray(dir, name))
+  t.throws(() => checkNetworkNotLost(dir, 'lab'), {
+    message: /secret of the network lab is missing.*swarm join INVITATION/
+  })
+  for (const name of ['open', 'swarm']) t.notThrows(() => checkNetworkNotLost(dir, name))
   rmSync(`${networks}.damaged`)
   mkdirSync(join(dir, 'peers-lab'))
-  t.throws(() => checkNotStray(dir, 'lab'), { message: /peers-lab/ }, 'also if its owner has deleted the damaged file')
+  t.throws(
+    () => checkNetworkNotLost(dir, 'lab'),
+    { message: /peers-lab/ },
+    'also if its owner has deleted the damaged file'
+  )
 })
 
 test('a node of a private network whose settings are lost does not enter the default network', (t) => {
@@ -122,9 +128,9 @@ test('a node of a private network whose settings are lost does not enter the def
   keepNetwork(dir, 'lab', { secret: newSecret(), addresses: [] })
   writeFileSync(config, '')
   recoverAll(dir)
-  t.throws(() => checkNotStray(dir, 'swarm'), { message: /choose one of lab, open, swarm: swarm join NAME/ })
+  t.throws(() => checkNetworkNotLost(dir, 'swarm'), { message: /choose one of lab, open, swarm: swarm join NAME/ })
   chooseNetwork(dir, 'swarm')
-  t.notThrows(() => checkNotStray(dir, 'swarm'))
+  t.notThrows(() => checkNetworkNotLost(dir, 'swarm'))
 })
 
 test('a file that cannot be read keeps its copy in place, and one that was deleted does not', (t) => {
@@ -214,7 +220,7 @@ test('the error for deleted secrets names their copy, before and after a start h
   const good = readFileSync(networks)
   rmSync(networks)
   for (const _ of ['before', 'after']) {
-    const [, copy = ''] = /last good copy (\S+) to/.exec(t.throws(() => checkNotStray(dir, 'lab')).message) ?? []
+    const [, copy = ''] = /last good copy (\S+) to/.exec(t.throws(() => checkNetworkNotLost(dir, 'lab')).message) ?? []
     t.deepEqual(readFileSync(copy), good)
     recoverAll(dir)
   }

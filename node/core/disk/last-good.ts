@@ -1,11 +1,12 @@
 /**
- * The files of a data directory that say who a node is, where it belongs and whom it serves. Each has a copy in `last-good/`,
- * which replaces it if it is damaged. The copy is written with the file, so it has every acknowledged change.
- * A missing file may have been deleted to reset it, or lost by the disk, so its copy is set aside and the owner is told.
+ * Corruption recovery for a node's critical state files: its identity, settings, networks and access lists. Each has a
+ * copy in `last-good/`, which replaces it if it is corrupt. The copy is written together with the file, so it includes
+ * every acknowledged change.
+ * A missing file may have been deleted on purpose or lost by the disk, so its copy is archived and the owner is warned.
  */
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { fieldsIn } from '../text/json.ts'
+import { tryParseJsonObject } from '../text/json.ts'
 import { type DamageTest, isDamagedKey, isDamagedSecrets, isDamagedSettings, isJson, lacksLists } from './damage.ts'
 import { makeFolderSync } from './folder.ts'
 import { noteRecovery, unconfirmedRecoveries } from './recoveries.ts'
@@ -16,11 +17,11 @@ import { decodeText, readTextFile } from './text-file.ts'
 const KEY_FILE = 'identity.key'
 const SETTINGS_FILE = 'config.json'
 const PEOPLE_FILE = 'people.json'
-const FOLDER = 'last-good'
-/** Ends the name of an empty file beside a copy that was set aside, until a start has told the owner. */
-const UNREPORTED = '.unreported'
+const COPIES_FOLDER = 'last-good'
+/** The suffix of an empty marker file beside an archived copy. It is removed once a start has warned the owner. */
+const UNREPORTED_SUFFIX = '.unreported'
 
-const FILES: ReadonlyMap<string, DamageTest> = new Map([
+const DAMAGE_TESTS: ReadonlyMap<string, DamageTest> = new Map([
   [KEY_FILE, isDamagedKey],
   [SETTINGS_FILE, isDamagedSettings],
   ['networks.json', isDamagedSecrets],
@@ -32,17 +33,17 @@ const FILES: ReadonlyMap<string, DamageTest> = new Map([
 
 export interface Damage {
   file: string
-  /** What is left of the file, or of its copy if the file is missing. */
+  /** The corrupt content of the file, or of its copy if the file is missing. */
   bytes: Buffer
   /** Undefined if there is no good copy. */
   copy: Buffer | undefined
 }
 
-function copyOf(file: string): string {
-  return join(dirname(file), FOLDER, basename(file))
+function copyPathOf(file: string): string {
+  return join(dirname(file), COPIES_FOLDER, basename(file))
 }
 
-/** Undefined if the file is missing. Whoever needs the file reports why else it cannot be read. */
+/** Returns undefined on any read error. The code that needs the file reports the error itself. */
 function bytesOf(file: string): Buffer | undefined {
   try {
     return readFileSync(file)
@@ -54,61 +55,66 @@ function bytesOf(file: string): Buffer | undefined {
 function isGood(file: string, bytes: Buffer): boolean {
   const name = basename(file)
   // Settings with a typo are neither damaged nor good.
-  return name === SETTINGS_FILE ? isJson(bytes) && bytes.includes('{') : FILES.get(name)?.(bytes) === false
+  return name === SETTINGS_FILE ? isJson(bytes) && bytes.includes('{') : DAMAGE_TESTS.get(name)?.(bytes) === false
 }
 
 function goodCopyOf(file: string): Buffer | undefined {
-  const kept = bytesOf(copyOf(file))
-  return kept !== undefined && isGood(file, kept) ? kept : undefined
+  const copyBytes = bytesOf(copyPathOf(file))
+  return copyBytes !== undefined && isGood(file, copyBytes) ? copyBytes : undefined
 }
 
-/** Where the last good copy of a file is. Undefined if it has none. */
+/** The path of a file's last good copy. Undefined if it has none. */
 export function goodCopyPath(file: string): string | undefined {
-  return goodCopyOf(file) === undefined ? undefined : copyOf(file)
+  return goodCopyOf(file) === undefined ? undefined : copyPathOf(file)
 }
 
-/** Where the copy of a missing file is, also after a start that has set it aside and then failed. */
+/** The path of a missing file's copy, even if a start archived it and then failed. */
 export function keptCopyPath(file: string): string | undefined {
-  const setAside = unreportedCopies(dirname(file)).filter((copy) => copy.startsWith(copyOf(file)) && existsSync(copy))
-  return goodCopyPath(file) ?? setAside.sort().at(-1)
+  const archivedCopies = unreportedCopies(dirname(file)).filter(
+    (copy) => copy.startsWith(copyPathOf(file)) && existsSync(copy)
+  )
+  return goodCopyPath(file) ?? archivedCopies.sort().at(-1)
 }
 
 /** Undefined unless the file is damaged, or is missing and has a damaged copy. Changes nothing. */
 export function damageOf(file: string): Damage | undefined {
-  const isDamaged = FILES.get(basename(file))
-  const bytes = bytesOf(existsSync(file) ? file : copyOf(file))
+  const isDamaged = DAMAGE_TESTS.get(basename(file))
+  const bytes = bytesOf(existsSync(file) ? file : copyPathOf(file))
   if (isDamaged === undefined || bytes === undefined) return undefined
   const copy = goodCopyOf(file)
   return isDamaged(bytes, copy) ? { file, bytes, copy } : undefined
 }
 
-/** Whether the node does not start with this damage. Only its owner can decide that it becomes another peer. */
+/** Whether this damage prevents the node from starting. Only the owner may decide to give the node a new identity. */
 export function isFatal({ file, copy }: Damage): boolean {
   return copy === undefined && basename(file) === KEY_FILE && existsSync(file)
 }
 
-/** Reads a JSON file like `readTextFile`. A damaged one counts as its last good copy, or else as an empty object. */
+/** Reads a JSON file like `readTextFile`. If it is corrupt, returns its last good copy, or else an empty object. */
 export function readStateText(file: string): string {
   const damage = damageOf(file)
   return damage === undefined ? readTextFile(file) : decodeText(damage.copy ?? Buffer.from('{}'), file)
 }
 
 export function damageIn(dataDir: string): Damage[] {
-  return [...FILES.keys()].flatMap((name) => damageOf(join(dataDir, name)) ?? [])
+  return [...DAMAGE_TESTS.keys()].flatMap((name) => damageOf(join(dataDir, name)) ?? [])
 }
 
-/** Replaces a file durably, and its copy if it is one of those that have one. If this throws, the file is as before. */
+/** Replaces a file durably, and updates its last good copy if it has one. If this throws, the file is unchanged. */
 export function saveState(file: string, content: string): void {
   recover(file)
   replaceFileSync(file, content)
-  if (FILES.has(basename(file))) keepCopy(file)
+  if (DAMAGE_TESTS.has(basename(file))) keepCopy(file)
 }
 
-/** Brings the copy of a file up to date. A copy that cannot be written is removed, because an outdated one would undo a change. */
+/**
+ * Updates a file's last good copy. If that fails, the copy is removed, because restoring a stale one would undo a
+ * change.
+ */
 export function keepCopy(file: string): void {
   const bytes = bytesOf(file)
-  const copy = copyOf(file)
-  // A file that is missing, or that a failing disk cannot read, needs its copy most.
+  const copy = copyPathOf(file)
+  // Keep the copy if the file is missing or unreadable, which is when it is needed most.
   if (bytes === undefined || bytesOf(copy)?.equals(bytes) === true) return
   try {
     if (!isGood(file, bytes)) return rmSync(copy, { force: true })
@@ -119,48 +125,56 @@ export function keepCopy(file: string): void {
   }
 }
 
-/** Whether a missing file comes back by itself. A node without its bans would let anybody in. */
-function comesBack(file: string, copy: Buffer): boolean {
-  // If it has come back and is missing again, its owner wants to reset it.
+/**
+ * Whether a missing file is restored automatically. Only people.json is, because a node without its bans would admit
+ * anyone.
+ */
+function shouldAutoRestore(file: string, copy: Buffer): boolean {
+  // If it was restored once and is missing again, the owner wants to reset it.
   if (basename(file) !== PEOPLE_FILE || unconfirmedRecoveries(dirname(file))?.[PEOPLE_FILE] === 'missing') return false
-  const { friends, bans, invitations } = fieldsIn(new TextDecoder().decode(copy)) ?? {}
+  const { friends, bans, invitations } = tryParseJsonObject(new TextDecoder().decode(copy)) ?? {}
   return [friends, bans, invitations].flat().length > 0
 }
 
-/** Restores a missing file, or renames its copy to `NAME.TIME`, which no later write replaces. */
+/** Restores a missing file, or archives its copy as `NAME.TIME`, which no later write replaces. */
 function recoverMissing(file: string): void {
   const copy = existsSync(file) ? undefined : goodCopyOf(file)
   if (copy === undefined) return
-  if (comesBack(file, copy)) {
+  if (shouldAutoRestore(file, copy)) {
     noteRecovery(file, 'missing')
     return replaceFileSync(file, copy)
   }
-  const kept = `${copyOf(file)}.${new Date().toISOString().replaceAll(/[-:.]/g, '')}`
-  replaceFileSync(kept + UNREPORTED, '')
-  renameSync(copyOf(file), kept)
-  syncToDiskSync(dirname(kept))
+  const archivePath = `${copyPathOf(file)}.${new Date().toISOString().replaceAll(/[-:.]/g, '')}`
+  replaceFileSync(archivePath + UNREPORTED_SUFFIX, '')
+  renameSync(copyPathOf(file), archivePath)
+  syncToDiskSync(dirname(archivePath))
 }
 
 function unreportedCopies(dataDir: string): string[] {
-  const folder = join(dataDir, FOLDER)
+  const folder = join(dataDir, COPIES_FOLDER)
   try {
-    const marks = readdirSync(folder).filter((name) => name.endsWith(UNREPORTED))
-    return marks.map((name) => join(folder, basename(name, UNREPORTED)))
+    const marks = readdirSync(folder).filter((name) => name.endsWith(UNREPORTED_SUFFIX))
+    return marks.map((name) => join(folder, basename(name, UNREPORTED_SUFFIX)))
   } catch {
     return []
   }
 }
 
-/** Tells how to restore the files that are missing, or were until they were made anew. Changes nothing. */
+/**
+ * Warnings with restore instructions for files that are missing, or were missing and have been recreated. Changes
+ * nothing.
+ */
 export function missingFileWarnings(dataDir: string): string[] {
   const advice = (file: string, copy: string): string =>
     `unless you deleted it on purpose, stop the node and copy its last good copy ${copy} to ${file}`
-  const missing = [...FILES.keys()].flatMap((name) => {
+  const missing = [...DAMAGE_TESTS.keys()].flatMap((name) => {
     const file = join(dataDir, name)
     const copy = existsSync(file) ? undefined : goodCopyOf(file)
     if (copy === undefined) return []
-    const next = comesBack(file, copy) ? 'the next start restores its last good copy' : advice(file, copyOf(file))
-    return `${file} is missing; ${next}`
+    const nextStep = shouldAutoRestore(file, copy)
+      ? 'the next start restores its last good copy'
+      : advice(file, copyPathOf(file))
+    return `${file} is missing; ${nextStep}`
   })
   const reset = unreportedCopies(dataDir).flatMap((copy) => {
     const name = basename(copy).replace(/\.\w+$/, '')
@@ -171,35 +185,41 @@ export function missingFileWarnings(dataDir: string): string[] {
   return [...missing, ...reset]
 }
 
-/** For the start of a node, after `recoverAll`. Later starts do not repeat these warnings. */
+/**
+ * Returns the warnings and marks them as reported, so that later starts do not repeat them. Call at startup, after
+ * `recoverAll`.
+ */
 export function takeMissingFileWarnings(dataDir: string): string[] {
   const warnings = missingFileWarnings(dataDir)
-  for (const copy of unreportedCopies(dataDir)) rmSync(copy + UNREPORTED, { force: true })
+  for (const copy of unreportedCopies(dataDir)) rmSync(copy + UNREPORTED_SUFFIX, { force: true })
   return warnings
 }
 
-/** Replaces a damaged file by its copy, or removes it. What is left of it stays beside it, as `NAME.damaged`. */
+/**
+ * Replaces a corrupt file with its copy, or removes it if there is none. The corrupt content is saved as
+ * `NAME.damaged`.
+ */
 function recover(file: string): void {
   const damage = damageOf(file)
   if (damage === undefined) return recoverMissing(file)
   if (isFatal(damage)) return
   const { bytes, copy } = damage
-  // The note comes first, so that no crash leaves a recovered file without it.
+  // Record the recovery first, so that a crash cannot leave a recovered file without a record.
   noteRecovery(file, copy === undefined ? 'lost' : 'restored')
   replaceFileSync(`${file}.damaged`, bytes)
   if (copy !== undefined) return replaceFileSync(file, copy)
-  // A damaged copy that stayed would report the same loss again.
-  if (bytesOf(copyOf(file)) !== undefined) {
-    rmSync(copyOf(file))
-    syncToDiskSync(dirname(copyOf(file)))
+  // Remove a corrupt copy too, or the same loss would be reported again.
+  if (bytesOf(copyPathOf(file)) !== undefined) {
+    rmSync(copyPathOf(file))
+    syncToDiskSync(dirname(copyPathOf(file)))
   }
   rmSync(file, { force: true })
   syncToDiskSync(dirname(file))
 }
 
-/** For the start of a node. It also copies what people have edited, and what an older version has written. */
+/** Call at startup. Also refreshes the copies of files that were edited by hand or written by an older version. */
 export function recoverAll(dataDir: string): void {
-  for (const name of FILES.keys()) {
+  for (const name of DAMAGE_TESTS.keys()) {
     recover(join(dataDir, name))
     keepCopy(join(dataDir, name))
   }

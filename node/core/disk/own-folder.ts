@@ -1,14 +1,20 @@
-/** Default result folders are named after the second, so jobs that start together would share one. */
+/**
+ * Reserves a unique result directory. Default names have one-second timestamps, so jobs that start together would
+ * otherwise share one.
+ */
 import { mkdir, rmdir } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { makeFolder, missingFolders, removeEmptyFolders } from './folder.ts'
 import { syncToDisk } from './sync.ts'
 
-/** Creates `wanted`, or else `wanted-2` and so on, for `use`. If that fails, the empty folders are removed. */
-export async function withOwnFolder<T>(wanted: string, use: (folder: string) => Promise<T>): Promise<T> {
-  const parents = await missingFolders(dirname(wanted))
-  let folder = wanted
-  for (let number = 2; await isTaken(folder); number++) folder = `${wanted}-${number}`
+/**
+ * Creates `preferredPath`, or else `wanted-2` and so on, and passes it to `use`. If that throws, the new directories
+ * are removed if empty.
+ */
+export async function withOwnFolder<T>(preferredPath: string, use: (folder: string) => Promise<T>): Promise<T> {
+  const parents = await missingFolders(dirname(preferredPath))
+  let folder = preferredPath
+  for (let number = 2; await existsOrCreate(folder); number++) folder = `${preferredPath}-${number}`
   await syncToDisk(dirname(folder)).catch(() => {})
   try {
     return await use(folder)
@@ -18,20 +24,23 @@ export async function withOwnFolder<T>(wanted: string, use: (folder: string) => 
   }
 }
 
-/** Removes a default folder that has stayed empty, as that of a job without a provider. */
+/** Removes a default result directory if it is still empty, such as that of a job that found no provider. */
 export async function releaseOwnFolder(folder: string): Promise<void> {
   if (/\/swarm-results\/[^/]+-\d{8}-\d{6}(-\d+)?$/.test(folder)) await rmdir(folder).catch(() => {})
 }
 
-/** Takes it otherwise. The caller's `use` reports a folder that cannot be written. */
-async function isTaken(folder: string, tries = 3): Promise<boolean> {
+/**
+ * Tries to create the directory, and returns true if it already exists. Other errors are left for the caller's `use` to
+ * report.
+ */
+async function existsOrCreate(folder: string, tries = 3): Promise<boolean> {
   await makeFolder(dirname(folder)).catch(() => {})
   try {
     await mkdir(folder)
     return false
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    // A refused job may have removed the parent just now.
-    return code === 'ENOENT' && tries > 1 ? await isTaken(folder, tries - 1) : code === 'EEXIST'
+    // A rejected job may have just removed the parent.
+    return code === 'ENOENT' && tries > 1 ? await existsOrCreate(folder, tries - 1) : code === 'EEXIST'
   }
 }

@@ -1,22 +1,28 @@
-/** Finds links and special files where root's commands expect the plain files of a node. */
+/**
+ * Detects symlinks and special files that a confined node may have planted where commands running as root expect
+ * regular files.
+ */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorsWith } from '../../../protocol/errors.ts'
 
 class PlantedError extends errorsWith('PlantedError', 'ERR_DATA_DIR_LINK') {}
 
-/** The directories whose files are opened by name. Others hold files of jobs, which may be links. */
+/** The subdirectories whose files are opened by name. Others hold job files, which may legitimately be symlinks. */
 const PLAIN_FOLDERS = ['last-good', 'store', 'restoring']
 
-function plantedIn(folder: string, below: readonly string[]): string[] {
+function plantedIn(folder: string, subdirsToCheck: readonly string[]): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name)
-    if (entry.isDirectory()) return below.includes(entry.name) ? plantedIn(path, []) : []
+    if (entry.isDirectory()) return subdirsToCheck.includes(entry.name) ? plantedIn(path, []) : []
     return entry.isFile() || entry.isSocket() ? [] : [path]
   })
 }
 
-/** A running node can add one right afterwards, which `app/command/no-links.ts` makes harmless. @throws PlantedError */
+/**
+ * A running node can still plant one after this check, but `app/command/no-links.ts` makes that harmless.
+ * @throws PlantedError
+ */
 export function refusePlanted(dataDir: string): void {
   const paths = plantedIn(dataDir, PLAIN_FOLDERS).map((path) => path.replaceAll(/[^\p{L}\p{N} ./@_-]/gu, '?'))
   if (paths.length === 0) return

@@ -1,7 +1,8 @@
-/** Reads parts of files. */
+/** Reads byte ranges of files. */
 import { type FileHandle, open } from 'node:fs/promises'
 
 export interface Range {
+  /** The byte offset. */
   at: number
   length: number
 }
@@ -15,7 +16,7 @@ export function* piecesOf({ at, length }: Range, pieceBytes: number): Generator<
     yield { at: at + done, length: Math.min(pieceBytes, length - done) }
 }
 
-/** Zeros stand for what a damaged file lacks, so the caller has to verify a digest. */
+/** A short read is padded with zeros, so the caller must verify a digest. */
 export async function readRange(handle: FileHandle, { at, length }: Range): Promise<Buffer> {
   return (await handle.read(Buffer.alloc(length), 0, length, at)).buffer
 }

@@ -1,6 +1,6 @@
 /**
- * Remembers which damaged files were replaced, until the owner has confirmed the result. A ban or a setting may be missing from
- * it, so meanwhile the node serves nobody else. The same holds for a node that was restored from a backup.
+ * Records which corrupt files were recovered, until the owner confirms the result. A ban or a setting may have been
+ * lost, so until then the node serves only its owner. The same applies to a node restored from a backup.
  */
 import { existsSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -9,7 +9,10 @@ import { replaceFileSync } from './replace-file.ts'
 import { isUnconfirmedRestore, restoredNote } from './restored.ts'
 import { syncToDiskSync } from './sync.ts'
 
-/** What became of each damaged file, by its name. It is `lost` if it had no good copy, and `missing` if it was gone and restored. */
+/**
+ * The outcome for each file name: `restored` from its copy, `lost` if it had no good copy, or `missing` if it was
+ * absent and then restored.
+ */
 export type Recoveries = Record<string, 'restored' | 'lost' | 'missing'>
 
 const OUTCOMES: Record<Recoveries[string], string> = {
@@ -21,34 +24,34 @@ const OUTCOMES: Record<Recoveries[string], string> = {
 export const CONFIRM = 'swarm friend confirm'
 export const CONFIRM_RESTORE = `turn the old node off, check \`swarm friends\`, then run: ${CONFIRM}`
 
-function noteIn(dataDir: string): string {
+function recordFile(dataDir: string): string {
   return join(dataDir, 'recovered.json')
 }
 
-/** Undefined if no file was replaced. A note that is damaged itself still counts. */
+/** Returns undefined if no file was recovered. A record that is itself corrupt still counts as unconfirmed. */
 export function unconfirmedRecoveries(dataDir: string): Recoveries | undefined {
-  return existsSync(noteIn(dataDir)) ? { ...readJsonSync<Recoveries>(noteIn(dataDir)) } : undefined
+  return existsSync(recordFile(dataDir)) ? { ...readJsonSync<Recoveries>(recordFile(dataDir)) } : undefined
 }
 
 export function isOwnerOnly(dataDir: string): boolean {
-  return existsSync(noteIn(dataDir)) || isUnconfirmedRestore(dataDir)
+  return existsSync(recordFile(dataDir)) || isUnconfirmedRestore(dataDir)
 }
 
 export function noteRecovery(file: string, outcome: Recoveries[string]): void {
-  const before = unconfirmedRecoveries(dirname(file))
+  const previous = unconfirmedRecoveries(dirname(file))
   const name = basename(file)
-  // A later copy does not bring back what was lost before.
-  const all = { ...before, [name]: before?.[name] === 'lost' ? 'lost' : outcome }
-  replaceFileSync(noteIn(dirname(file)), `${JSON.stringify(all)}\n`)
+  // `lost` is sticky: a later restore does not bring back the lost content.
+  const updated = { ...previous, [name]: previous?.[name] === 'lost' ? 'lost' : outcome }
+  replaceFileSync(recordFile(dirname(file)), `${JSON.stringify(updated)}\n`)
 }
 
 export function confirmRecoveries(dataDir: string): void {
-  rmSync(noteIn(dataDir), { force: true })
+  rmSync(recordFile(dataDir), { force: true })
   rmSync(restoredNote(dataDir), { force: true })
   syncToDiskSync(dataDir)
 }
 
-/** What the owner has to know. Empty if there is nothing to confirm. */
+/** Warnings for the owner. Empty if there is nothing to confirm. */
 export function recoveryWarnings(dataDir: string): string[] {
   const restored = `this node was restored from a backup, so it offers nothing, places no jobs and resumes no workloads; ${CONFIRM_RESTORE}`
   return [...(isUnconfirmedRestore(dataDir) ? [restored] : []), ...damageWarnings(dataDir)]
@@ -58,8 +61,8 @@ function damageWarnings(dataDir: string): string[] {
   const recoveries = unconfirmedRecoveries(dataDir)
   if (recoveries === undefined) return []
   const parts = Object.entries(recoveries).map(([name, outcome]) => `${join(dataDir, name)} ${OUTCOMES[outcome]}`)
-  const what = parts.join('; ') || `a file in ${dataDir} was damaged`
+  const summary = parts.join('; ') || `a file in ${dataDir} was damaged`
   return [
-    `${what}; this node serves only you until you have checked \`swarm friends\` and \`swarm config\`, and run: ${CONFIRM}`
+    `${summary}; this node serves only you until you have checked \`swarm friends\` and \`swarm config\`, and run: ${CONFIRM}`
   ]
 }

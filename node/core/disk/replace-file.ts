@@ -1,6 +1,6 @@
 /**
- * Replaces small files as a whole. Readers find the old or the new one, also after a crash or a power cut, and while several
- * processes write.
+ * Replaces small files atomically. Readers see either the old or the new content, even after a crash or a power loss,
+ * or with concurrent writers.
  */
 import { randomUUID } from 'node:crypto'
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,41 +11,41 @@ import { syncToDisk, syncToDiskSync } from './sync.ts'
 export interface ReplaceOptions {
   /** Default: only its owner can read the file. */
   mode?: number
-  /** False does not wait for the disk, so a power cut may leave the file empty. Only for files that can be made again. */
+  /** If false, skips fsync, so a power loss may leave the file empty. Use it only for files that can be regenerated. */
   isDurable?: boolean
 }
 
-const OWN = 0o600
+const OWNER_ONLY_MODE = 0o600
 
 /** The folder has to exist. */
 export async function replaceFile(
   file: string,
   content: string | Uint8Array | Iterable<string>,
-  { mode = OWN, isDurable = true }: ReplaceOptions = {}
+  { mode = OWNER_ONLY_MODE, isDurable = true }: ReplaceOptions = {}
 ): Promise<void> {
-  const fresh = `${file}.${randomUUID()}.new`
+  const tempFile = `${file}.${randomUUID()}.new`
   try {
-    await writeFile(fresh, content, { mode, flush: isDurable })
-    await rename(fresh, file)
+    await writeFile(tempFile, content, { mode, flush: isDurable })
+    await rename(tempFile, file)
   } catch (error) {
-    await rm(fresh, { force: true })
+    await rm(tempFile, { force: true })
     throw error
   }
   if (isDurable) await syncToDisk(dirname(file))
 }
 
-/** Like `replaceFile`, at once. */
+/** The synchronous version of `replaceFile`. */
 export function replaceFileSync(
   file: string,
   content: string | Uint8Array,
-  { mode = OWN, isDurable = true }: ReplaceOptions = {}
+  { mode = OWNER_ONLY_MODE, isDurable = true }: ReplaceOptions = {}
 ): void {
-  const fresh = `${file}.${randomUUID()}.new`
+  const tempFile = `${file}.${randomUUID()}.new`
   try {
-    writeFileSync(fresh, content, { mode, flush: isDurable })
-    renameSync(fresh, file)
+    writeFileSync(tempFile, content, { mode, flush: isDurable })
+    renameSync(tempFile, file)
   } catch (error) {
-    rmSync(fresh, { force: true })
+    rmSync(tempFile, { force: true })
     throw error
   }
   if (isDurable) syncToDiskSync(dirname(file))

@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { NodeError, NodeErrorCode } from '../errors.ts'
 
-/** Has the files of a backup until all of them are in place. */
+/** The staging directory, which holds a backup's files until all of them are in place. */
 export function restoringFolder(dataDir: string): string {
   return join(dataDir, 'restoring')
 }
 
-/** Exists until the owner has confirmed the restored node. */
+/** A marker file that exists until the owner has confirmed the restored node. */
 export function restoredNote(dataDir: string): string {
   return join(dataDir, 'restored.json')
 }
@@ -17,7 +17,7 @@ export function isUnconfirmedRestore(dataDir: string): boolean {
   return existsSync(restoredNote(dataDir))
 }
 
-/** @throws NodeError if the directory may have only a part of a node */
+/** @throws NodeError if a restore is running or was interrupted, so that the directory may be incomplete */
 export function checkNotRestoring(dataDir: string): void {
   if (!existsSync(restoringFolder(dataDir))) return
   throw new NodeError(

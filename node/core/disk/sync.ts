@@ -1,4 +1,4 @@
-/** Waits until the disk has what was written, so that it is there after a power cut. */
+/** fsync helpers, so that written data survives a power loss. */
 import { execFile } from 'node:child_process'
 import { closeSync, constants, fsyncSync, openSync } from 'node:fs'
 import { lstat, open, readdir, rename } from 'node:fs/promises'
@@ -6,25 +6,25 @@ import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 
 /**
- * Some file systems cannot sync a folder, and a folder that may be written need not be readable. Other errors mean that the
- * disk is full or failing.
+ * Errors to ignore: some file systems cannot sync a directory, and a writable directory may not be readable. Other
+ * errors mean that the disk is full or failing.
  */
-const CANNOT_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM']
+const CANNOT_SYNC_CODES = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM']
 
-/** A file was removed, or something else has taken its place or that of its folder. */
-const GONE = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO']
+/** Errors that mean a file was removed, or that it or its directory was replaced. */
+const REMOVED_CODES = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO']
 
 /** Each sync waits for the disk. For more files than this, one sync of their whole file system is faster. */
 const MAX_SINGLE_SYNCS = 200
 
 function throwIfFailing(error: unknown): void {
-  if (!CANNOT_SYNC.includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+  if (!CANNOT_SYNC_CODES.includes((error as NodeJS.ErrnoException).code ?? '')) throw error
 }
 
-/** Syncs the content of a file, or the names in a folder. */
+/** Syncs a file's content, or a directory's entries. */
 export async function syncToDisk(path: string | Buffer): Promise<void> {
   try {
-    // A named pipe would otherwise wait for a writer.
+    // Use O_NONBLOCK, or opening a named pipe would wait for a writer.
     await using handle = await open(path, constants.O_RDONLY | constants.O_NONBLOCK)
     await handle.sync()
   } catch (error) {
@@ -32,7 +32,7 @@ export async function syncToDisk(path: string | Buffer): Promise<void> {
   }
 }
 
-/** Like `syncToDisk`, at once. */
+/** The synchronous version of `syncToDisk`. */
 export function syncToDiskSync(path: string): void {
   let fd: number | undefined
   try {
@@ -45,16 +45,16 @@ export function syncToDiskSync(path: string): void {
   }
 }
 
-/** Syncs files and folders that lie below `folder`. Those that somebody has removed meanwhile need no sync. */
+/** Syncs files and directories under `folder`, skipping any that have been removed in the meantime. */
 export async function syncAll(folder: string, paths: ReadonlyArray<string | Buffer>): Promise<void> {
   if (paths.length > MAX_SINGLE_SYNCS && (await syncFileSystem(folder))) return
   for (const path of paths)
     await syncToDisk(path).catch((error: NodeJS.ErrnoException) => {
-      if (!GONE.includes(error.code ?? '')) throw error
+      if (!REMOVED_CODES.includes(error.code ?? '')) throw error
     })
 }
 
-/** Node.js has no syncfs(2). Resolves with false where `sync` cannot do it either. */
+/** Runs `sync -f`, because Node.js has no syncfs(2). Resolves with false if that is unavailable or fails. */
 async function syncFileSystem(folder: string): Promise<boolean> {
   if (process.platform !== 'linux') return false
   return await promisify(execFile)('sync', ['-f', '--', folder]).then(
@@ -63,17 +63,17 @@ async function syncFileSystem(folder: string): Promise<boolean> {
   )
 }
 
-/** Syncs a file, or a folder with all that is in it. Links are not followed. */
+/** Syncs a file, or a directory recursively. Symlinks are not followed. */
 export async function syncTree(root: string): Promise<void> {
   if (!(await lstat(root)).isDirectory()) return await syncToDisk(root)
-  // As bytes, because a name need not be UTF-8.
+  // Paths are buffers, because a file name need not be valid UTF-8.
   const folders: Buffer[] = [Buffer.from(root)]
   const files: Buffer[] = []
   let isLarge = false
   for (const folder of folders) {
     if (!isLarge && files.length + folders.length > MAX_SINGLE_SYNCS) {
       isLarge = true
-      // The rest of the tree then need not be listed.
+      // Syncing the whole file system saves listing the rest of the tree.
       if (await syncFileSystem(root)) return
     }
     const entries = await readdir(folder, { withFileTypes: true, encoding: 'buffer' }).catch(() => [])
@@ -87,8 +87,8 @@ export async function syncTree(root: string): Promise<void> {
 }
 
 /**
- * Gives a finished file or folder the name by which it is trusted from then on. After a plain `rename`, a power cut can leave
- * that name with empty files.
+ * Durably renames a finished file or directory to its final path. After a plain `rename`, a power loss can leave empty
+ * files at that path.
  */
 export async function moveIntoPlace(from: string, to: string): Promise<void> {
   await syncTree(from)

@@ -1,12 +1,12 @@
 /**
- * The folders that the system gives a user. Shells, cron and containers can leave their variables empty. Such a value, or a
- * relative one, would lead into the current folder, which `swarm run` sends to providers.
+ * Resolves the user's home and XDG directories. Shells, cron and containers can leave their variables empty. An empty
+ * or relative value would resolve into the current directory, which `swarm run` uploads to providers.
  */
 import { homedir, userInfo } from 'node:os'
 import { isAbsolute, join } from 'node:path'
 
-/** Programs have defaults for those that are missing. */
-const WITH_DEFAULTS = [
+/** Variables that are safe to unset, because programs have defaults for them. */
+const VARIABLES_WITH_DEFAULTS = [
   'XDG_DATA_HOME',
   'XDG_STATE_HOME',
   'XDG_CACHE_HOME',
@@ -19,16 +19,22 @@ const WITH_DEFAULTS = [
 
 /** The user's home folder, which is always an absolute path. */
 export function homeFolder(env: NodeJS.ProcessEnv = process.env): string {
-  return [() => env['HOME'], homedir, () => userInfo().homedir].map(pathOf).find((path) => path !== undefined) ?? '/'
+  return (
+    [() => env['HOME'], homedir, () => userInfo().homedir].map(absolutePathFrom).find((path) => path !== undefined) ??
+    '/'
+  )
 }
 
 /** The user's cache directory, which is always an absolute path. */
 export function cacheFolder(env: NodeJS.ProcessEnv = process.env): string {
-  return pathOf(() => env['XDG_CACHE_HOME']) ?? join(homeFolder(env), '.cache')
+  return absolutePathFrom(() => env['XDG_CACHE_HOME']) ?? join(homeFolder(env), '.cache')
 }
 
-/** Undefined if it is not absolute, and for a user whom the system does not know, as in some containers. */
-function pathOf(read: () => string | undefined): string | undefined {
+/**
+ * Returns undefined if the path is not absolute, or if `read` throws, as for a user without a passwd entry in some
+ * containers.
+ */
+function absolutePathFrom(read: () => string | undefined): string | undefined {
   try {
     const path = read()
     return path !== undefined && isAbsolute(path) ? path : undefined
@@ -37,8 +43,8 @@ function pathOf(read: () => string | undefined): string | undefined {
   }
 }
 
-/** Mends the variables, for everything in this process and for the programs that it starts. */
+/** Unsets empty or relative directory variables and fixes HOME, for this process and its children. */
 export function mendUserFolders(env: NodeJS.ProcessEnv = process.env): void {
-  for (const name of WITH_DEFAULTS) if (env[name] !== undefined && !isAbsolute(env[name])) delete env[name]
+  for (const name of VARIABLES_WITH_DEFAULTS) if (env[name] !== undefined && !isAbsolute(env[name])) delete env[name]
   env['HOME'] = homeFolder(env)
 }

@@ -1,12 +1,12 @@
-/** Notices when a file changes. */
+/** Watches a file for changes. */
 import { type FSWatcher, watch } from 'node:fs'
 
-/** Events of the file system may get lost, so `onChange` is also called this often. */
+/** File system events can be lost, so `onChange` is also called at this interval. */
 const CHECK_EVERY_MS = 2000
 
 /**
- * Calls `onChange` right after each change of a file, and every two seconds in any case. That alone has to do where other
- * programs have taken all watches that the system allows a user. Returns a function that ends it.
+ * Calls `onChange` after each change to a file, and also every two seconds. That polling is the fallback if other
+ * programs have used up the user's limit of file watches. Returns a function that stops watching.
  */
 export function watchFile(path: string, onChange: () => void): () => void {
   const timer = setInterval(onChange, CHECK_EVERY_MS)

@@ -19,21 +19,22 @@ import { redactFile } from './redact.ts'
 export interface EventFileOptions {
   file: string
   maxBytes: number
+  /** The number of files to keep, including the current one. */
   keep: number
   onFailure: (message: string) => void
 }
 
-/** More than any event has. */
-const LINE_BYTES = 64 * 1024
+/** An upper bound on the size of one event. */
+const MAX_LINE_BYTES = 64 * 1024
 
-/** The size of a file without an incomplete last line. */
-function wholeLines(fd: number): number {
+/** The size of a file, excluding an incomplete last line. */
+function completeLinesSize(fd: number): number {
   const { size } = fstatSync(fd)
   if (size === 0) return 0
-  const from = Math.max(0, size - LINE_BYTES)
-  const end = Buffer.alloc(size - from)
-  readSync(fd, end, 0, end.length, from)
-  const newline = end.lastIndexOf('\n')
+  const from = Math.max(0, size - MAX_LINE_BYTES)
+  const tail = Buffer.alloc(size - from)
+  readSync(fd, tail, 0, tail.length, from)
+  const newline = tail.lastIndexOf('\n')
   return newline === -1 && from > 0 ? size : from + newline + 1
 }
 
@@ -46,7 +47,7 @@ export class EventFile {
 
   constructor(options: EventFileOptions) {
     this.#options = options
-    this.#guard(() => {
+    this.#attempt(() => {
       makeFolderSync(dirname(options.file), 0o700)
       this.#open()
     })
@@ -58,17 +59,17 @@ export class EventFile {
 
   #open(): void {
     this.#fd = openSync(this.#path(0), 'a+', 0o600)
-    this.#size = wholeLines(this.#fd)
-    this.#cut()
+    this.#size = completeLinesSize(this.#fd)
+    this.#truncatePartialLine()
   }
 
-  /** Removes a line that a crash or a full disk has left incomplete, so that no other is joined to it. */
-  #cut(): void {
+  /** Removes an incomplete line left by a crash or a full disk, so that the next line is not appended to it. */
+  #truncatePartialLine(): void {
     if (this.#fd !== undefined && fstatSync(this.#fd).size > this.#size) ftruncateSync(this.#fd, this.#size)
   }
 
-  /** Whether `action` worked. The first failure in a row is reported. */
-  #guard(action: () => void): boolean {
+  /** Runs `action` and returns whether it succeeded. Only the first of consecutive failures is reported. */
+  #attempt(action: () => void): boolean {
     try {
       action()
       this.#failed = false
@@ -81,15 +82,15 @@ export class EventFile {
     }
   }
 
-  /** Appends complete lines in one write. Returns false if the disk took none of them. */
+  /** Appends complete lines in one write. Returns false if that failed, in which case none was written. */
   append(text: string): boolean {
-    return this.#guard(() => {
+    return this.#attempt(() => {
       if (this.#size > this.#options.maxBytes) this.#rotate()
       if (this.#fd === undefined) this.#open()
       try {
         writeFileSync(this.#fd!, text)
       } catch (error) {
-        this.#cut()
+        this.#truncatePartialLine()
         throw error
       }
       this.#size += Buffer.byteLength(text)
@@ -102,18 +103,18 @@ export class EventFile {
     for (let age = this.#options.keep - 2; age >= 0; age--) {
       if (existsSync(this.#path(age))) renameSync(this.#path(age), this.#path(age + 1))
     }
-    // If the disk has no room for a new file, the next try must not move the old ones again.
+    // Reset the size first: if the new file cannot be created, the next attempt must not rotate the old ones again.
     this.#size = 0
     this.#open()
   }
 
-  /** Lines of all files that contain `part`, oldest first. */
-  async *lines(part: string): AsyncGenerator<string> {
+  /** Lines of all files that contain `substring`, oldest first. */
+  async *lines(substring: string): AsyncGenerator<string> {
     for (let age = this.#options.keep - 1; age >= 0; age--) {
       const path = this.#path(age)
       if (!existsSync(path)) continue
       for await (const line of createInterface({ input: createReadStream(path), crlfDelay: Infinity })) {
-        if (line.includes(part)) yield line
+        if (line.includes(substring)) yield line
       }
     }
   }

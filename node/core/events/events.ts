@@ -7,9 +7,11 @@ import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Clock } from '../clock.ts'
 import { EventFile } from './event-file.ts'
 import { redacted } from './redact.ts'
-import { valueIn } from '../text/json.ts'
+import { tryParseJson } from '../text/json.ts'
 
-/** A line of the event log. `t` is wall clock and `mono` monotonic clock in ms, `node` the peer id. */
+/**
+ * One line of the event log. `t` is the wall clock and `mono` the monotonic clock, both in ms. `node` is the peer ID.
+ */
 export interface LogEvent extends SwarmEvent {
   t: number
   mono: number
@@ -30,7 +32,7 @@ export interface EventLogOptions {
   node: string
   clock: Clock
   /**
-   * A new file is begun at this size.
+   * The size at which the file is rotated.
    * @default 16 MiB
    */
   maxBytes?: number
@@ -44,12 +46,12 @@ export interface EventLogOptions {
    * @default 4096
    */
   ring?: number
-  /** Called once if the files cannot be written. The node goes on. */
+  /** Called once if the files cannot be written. The node keeps running. */
   onFailure?: (message: string) => void
 }
 
-/** So many lines wait in memory while the disk is full. */
-const MAX_WAITING_LINES = 2048
+/** The maximum number of lines buffered in memory while the disk is full. */
+const MAX_BUFFERED_LINES = 2048
 
 function matches(event: LogEvent, filter: EventFilter): boolean {
   return (
@@ -59,7 +61,7 @@ function matches(event: LogEvent, filter: EventFilter): boolean {
 }
 
 /**
- * Writing is synchronous and small. What happened before a message was sent is therefore in the file when the message
+ * Writes are small and synchronous, so every event that precedes a message is in the file by the time the message
  * arrives.
  */
 export class EventLog {
@@ -69,10 +71,10 @@ export class EventLog {
   #ringSize: number
   #emitter = new EventEmitter().setMaxListeners(0)
   /** Lines that are not in the file yet. */
-  #lines: string[] = []
-  #isFull = false
-  /** How many more lines there were than could wait. */
-  #lost = 0
+  #pendingLines: string[] = []
+  #isDiskFull = false
+  /** The number of lines dropped because the buffer was full. */
+  #droppedCount = 0
   #flushing: NodeJS.Immediate | undefined
   #closed = new AbortController()
 
@@ -85,14 +87,14 @@ export class EventLog {
     }
   }
 
-  /** Adds time stamps and this node's id to an event, and passes it to the file, the memory and the listeners. */
+  /** Adds timestamps and this node's ID to an event, and sends it to the file, the ring buffer and the listeners. */
   emit(event: SwarmEvent): void {
     const line = this.#stamp(event)
     this.#ring.push(line)
     if (this.#ring.length > this.#ringSize * 2) this.#ring.splice(0, this.#ringSize)
     if (this.#file !== undefined) {
-      if (this.#isFull && this.#lines.length >= MAX_WAITING_LINES) this.#lost++
-      else this.#lines.push(stringify(line))
+      if (this.#isDiskFull && this.#pendingLines.length >= MAX_BUFFERED_LINES) this.#droppedCount++
+      else this.#pendingLines.push(stringify(line))
       this.#flushing ??= setImmediate(() => this.flush())
     }
     this.#emitter.emit('event', line)
@@ -104,19 +106,20 @@ export class EventLog {
   }
 
   /**
-   * Writes buffered events. Called before messages are sent, so that the log of a killed node has everything that
-   * others saw of it. What a full disk does not take waits in its order: a log that goes on without some of its lines
-   * would tell of things that never happened.
+   * Writes buffered events. Called before messages are sent, so that a killed node's log includes everything that its
+   * peers saw. If the disk is full, events stay buffered in order, because a log with silent gaps would misrepresent
+   * what happened.
    */
   flush(): void {
     clearImmediate(this.#flushing)
     this.#flushing = undefined
-    if (this.#lines.length === 0) return
-    const lost = this.#lost === 0 ? [] : [stringify(this.#stamp({ event: 'events:lost', lines: this.#lost }))]
-    this.#isFull = this.#file?.append(`${[...this.#lines, ...lost].join('\n')}\n`) === false
-    if (this.#isFull) return
-    this.#lines = []
-    this.#lost = 0
+    if (this.#pendingLines.length === 0) return
+    const lost =
+      this.#droppedCount === 0 ? [] : [stringify(this.#stamp({ event: 'events:lost', lines: this.#droppedCount }))]
+    this.#isDiskFull = this.#file?.append(`${[...this.#pendingLines, ...lost].join('\n')}\n`) === false
+    if (this.#isDiskFull) return
+    this.#pendingLines = []
+    this.#droppedCount = 0
   }
 
   /** Events in memory, oldest first. */
@@ -124,13 +127,13 @@ export class EventLog {
     return this.#ring.filter((event) => matches(event, filter))
   }
 
-  /** Calls `listener` for every new event, at once. Returns a function that ends the subscription. */
+  /** Calls `listener` synchronously for every new event. Returns a function that unsubscribes. */
   subscribe(listener: (event: LogEvent) => void): () => void {
     this.#emitter.on('event', listener)
     return () => void this.#emitter.off('event', listener)
   }
 
-  /** All events about a job that the files (or the memory) have, oldest first. */
+  /** All events of a job, oldest first. Reads the files, or the ring buffer if there are none. */
   async history(job: string): Promise<LogEvent[]> {
     return await this.#find('job', job)
   }
@@ -145,16 +148,16 @@ export class EventLog {
     if (this.#file === undefined) return this.#ring.filter((event) => event[field] === value)
     const events: LogEvent[] = []
     for await (const line of this.#file.lines(`"${field}":${JSON.stringify(value)}`)) {
-      const event = valueIn(line) as LogEvent | undefined
+      const event = tryParseJson(line) as LogEvent | undefined
       if (event?.[field] === value) events.push(event)
     }
     return events
   }
 
-  /** Removes the text from a job's events, in memory and in all files. Throws if a file cannot be written. */
+  /** Removes free text from a job's events, in memory and in all files. Throws if a file cannot be written. */
   redact(job: string): void {
     this.#ring = this.#ring.map((event) => (event.job === job ? redacted(event) : event))
-    this.#lines = this.#lines.map((line) =>
+    this.#pendingLines = this.#pendingLines.map((line) =>
       line.includes(job) ? stringify(redacted(JSON.parse(line) as LogEvent)) : line
     )
     this.#file?.redact(job)
@@ -164,28 +167,28 @@ export class EventLog {
   async *stream(filter: EventFilter = {}, signal?: AbortSignal): AsyncGenerator<LogEvent> {
     const ended = AbortSignal.any([this.#closed.signal, ...(signal === undefined ? [] : [signal])])
     if (ended.aborted) return yield* filter.sinceAt === undefined ? [] : this.recent(filter)
-    const coming = on(this.#emitter, 'event', { signal: ended }) as AsyncIterableIterator<[LogEvent]>
+    const liveEvents = on(this.#emitter, 'event', { signal: ended }) as AsyncIterableIterator<[LogEvent]>
     try {
       if (filter.sinceAt !== undefined) yield* this.recent(filter)
-      for await (const [event] of coming) if (matches(event, filter)) yield event
+      for await (const [event] of liveEvents) if (matches(event, filter)) yield event
     } catch (error) {
       if (!ended.aborted) throw error
     } finally {
-      // Whoever leaves during the recent events has not begun to read the others.
-      await coming.return?.()
+      // Close the iterator explicitly: if the consumer stops during the replay, the loop over it never started.
+      await liveEvents.return?.()
     }
   }
 
   close(): void {
     this.flush()
     this.#file?.close()
-    // A later event would create the file again, in a folder that may have another owner by now.
+    // A later event would recreate the file, in a directory that another node may own by then.
     this.#file = undefined
     this.#closed.abort()
   }
 }
 
-/** Bytes do not belong into the log, so an array is replaced by its length. */
+/** Binary data is not logged: byte arrays are replaced by their length. */
 function stringify(event: LogEvent): string {
   return JSON.stringify(event, (_, value: unknown) => (value instanceof Uint8Array ? `<${value.length} bytes>` : value))
 }

@@ -1,6 +1,6 @@
 /**
- * The text that lets others into a closed network: `swarm://join/lab#…`. Behind the name follow, in base58, the secret, a sum that
- * notices mistyped letters, and addresses of members as far as there is room. It is short, so that its QR code fits a terminal.
+ * Invitations to a private network: `swarm://join/lab#…`. The fragment encodes, in base58, the secret, a checksum, and
+ * as many member addresses as fit. It is kept short, so that its QR code fits in a terminal.
  */
 import { createHash } from 'node:crypto'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -11,27 +11,30 @@ import { SECRET_BYTES } from '../disk/secrets-file.ts'
 import { pastedToken } from '../text/pasted.ts'
 import { usesWebSocket } from '../text/websocket-address.ts'
 
-/** Who begins a network: its name, and what takes others in. */
+/** A decoded invitation: the network's name, secret and addresses. */
 export interface NetworkInvitation extends ClosedNetwork {
   name: string
 }
 
-export const NETWORK_BEGINNING = 'swarm://join/'
+export const NETWORK_INVITATION_PREFIX = 'swarm://join/'
 export const MAX_TEXT_CHARS = 100
-/** With a WebSocket address, whose name can have 253 characters. Version 0.3.0 reads only `MAX_TEXT_CHARS`. */
+/**
+ * The longest invitation that is parsed. It allows for a WebSocket address, whose hostname can have 253 characters.
+ * Version 0.3.0 accepts only `MAX_TEXT_CHARS`.
+ */
 const MAX_READ_CHARS = 500
 const MAX_ADDRESSES = 3
-const SUM_BYTES = 2
+const CHECKSUM_BYTES = 2
 
 /**
- * Leaves out the last TCP addresses if the text would get too long. A name of 32 characters leaves room for none. One
- * WebSocket address is added whatever its length.
+ * Encodes an invitation. Drops trailing TCP addresses if it would be too long: with a 32-character name, none fit. One
+ * WebSocket address is always included, whatever its length.
  */
 export function writeNetworkText({ name, secret, addresses }: NetworkInvitation): string {
   const textWith = (chosen: string[]): string => {
     const addressBytes = chosen.map((address) => multiaddr(address).bytes)
-    const body = Buffer.concat([secret, sumOf(name, Buffer.concat([secret, ...addressBytes])), ...addressBytes])
-    return `${NETWORK_BEGINNING}${name}#${toString(body, 'base58btc')}`
+    const body = Buffer.concat([secret, checksumOf(name, Buffer.concat([secret, ...addressBytes])), ...addressBytes])
+    return `${NETWORK_INVITATION_PREFIX}${name}#${toString(body, 'base58btc')}`
   }
   const tcp = addresses.filter((address) => !usesWebSocket(address)).slice(0, MAX_ADDRESSES)
   while (tcp.length > 0 && textWith(tcp).length > MAX_TEXT_CHARS) tcp.pop()
@@ -40,12 +43,13 @@ export function writeNetworkText({ name, secret, addresses }: NetworkInvitation)
 
 /** @throws NetworkError */
 export function readNetworkText(text: string): NetworkInvitation {
-  const [, name = '', word = ''] = /^swarm:\/\/join\/([^#]*)#(\w+)$/i.exec(pastedToken(text).replace('%23', '#')) ?? []
-  const bytes = bytesOf(word)
+  const [, name = '', encoded = ''] =
+    /^swarm:\/\/join\/([^#]*)#(\w+)$/i.exec(pastedToken(text).replace('%23', '#')) ?? []
+  const bytes = decodeBase58(encoded)
   const secret = bytes.subarray(0, SECRET_BYTES)
-  const addressBytes = bytes.subarray(SECRET_BYTES + SUM_BYTES)
-  const sum = bytes.subarray(SECRET_BYTES, SECRET_BYTES + SUM_BYTES)
-  if (secret.length < SECRET_BYTES || !sumOf(name, Buffer.concat([secret, addressBytes])).equals(sum))
+  const addressBytes = bytes.subarray(SECRET_BYTES + CHECKSUM_BYTES)
+  const checksum = bytes.subarray(SECRET_BYTES, SECRET_BYTES + CHECKSUM_BYTES)
+  if (secret.length < SECRET_BYTES || !checksumOf(name, Buffer.concat([secret, addressBytes])).equals(checksum))
     throw new NetworkError(
       NetworkErrorCode.text,
       'the invitation is incomplete: copy all of the text that `swarm network` prints on a node of that network, and put it in quotes'
@@ -54,15 +58,18 @@ export function readNetworkText(text: string): NetworkInvitation {
   return { name, secret, addresses: addressesIn(addressBytes) }
 }
 
-function bytesOf(word: string): Buffer {
+function decodeBase58(encoded: string): Buffer {
   try {
-    return word.length > MAX_READ_CHARS ? Buffer.alloc(0) : Buffer.from(fromString(word, 'base58btc'))
+    return encoded.length > MAX_READ_CHARS ? Buffer.alloc(0) : Buffer.from(fromString(encoded, 'base58btc'))
   } catch {
     return Buffer.alloc(0)
   }
 }
 
-/** One multiaddr after the other is itself a multiaddr. Each of ours ends with its port or with /ws. */
+/**
+ * Concatenated multiaddrs form a valid multiaddr. They can be split again, because each of ours ends with its port or
+ * with /ws.
+ */
 function addressesIn(bytes: Uint8Array): string[] {
   if (bytes.length === 0) return []
   return (
@@ -72,6 +79,6 @@ function addressesIn(bytes: Uint8Array): string[] {
   )
 }
 
-function sumOf(name: string, bytes: Uint8Array): Buffer {
-  return createHash('sha256').update(name).update('#').update(bytes).digest().subarray(0, SUM_BYTES)
+function checksumOf(name: string, bytes: Uint8Array): Buffer {
+  return createHash('sha256').update(name).update('#').update(bytes).digest().subarray(0, CHECKSUM_BYTES)
 }

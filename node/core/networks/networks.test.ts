@@ -8,7 +8,7 @@ import {
   knownNetworks,
   knownNetwork,
   keepNetwork,
-  markOf,
+  networkFingerprintOf,
   newSecret,
   peersFolder,
   NetworkErrorCode
@@ -71,7 +71,7 @@ test('secrets are kept for their owner alone, and a damaged file is no empty one
   t.deepEqual(knownNetworks(dir), ['lab', 'club'])
   t.deepEqual(knownNetwork(dir, 'lab'), { secret: Buffer.from(lab), addresses })
   t.is(knownNetwork(dir, 'constructor'), undefined)
-  t.not(markOf(lab), markOf(club))
+  t.not(networkFingerprintOf(lab), networkFingerprintOf(club))
   for (const damaged of ['{"lab": {}}', '[]', '{}']) {
     writeFileSync(join(dir, 'networks.json'), damaged)
     t.deepEqual(knownNetworks(dir), ['lab', 'club'])
@@ -85,12 +85,12 @@ test('a secret that another one of this name replaces stays known, and comes bac
   t.is(keepNetwork(dir, 'lab', { secret: mine, addresses }).replaced, undefined)
   t.is(keepNetwork(dir, 'lab', { secret: mine, addresses: [] }).replaced, undefined, 'only its addresses are new')
   const { replaced = '', undo } = keepNetwork(dir, 'lab', { secret: theirs, addresses })
-  t.is(replaced, `lab@${markOf(mine)}`)
+  t.is(replaced, `lab@${networkFingerprintOf(mine)}`)
   t.deepEqual(knownNetworks(dir), ['lab', replaced])
   const back = knownNetwork(dir, replaced)
   t.deepEqual(back?.secret, Buffer.from(mine))
   keepNetwork(dir, 'lab', back ?? { secret: theirs, addresses })
-  t.deepEqual(knownNetworks(dir), ['lab', `lab@${markOf(theirs)}`])
+  t.deepEqual(knownNetworks(dir), ['lab', `lab@${networkFingerprintOf(theirs)}`])
   undo()
   t.deepEqual(knownNetworks(dir), ['lab'])
   t.deepEqual(knownNetwork(dir, 'lab')?.secret, Buffer.from(mine))

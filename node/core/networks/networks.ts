@@ -1,6 +1,7 @@
 /**
- * The closed networks that this node knows. Whoever has a network's secret is in it. So secrets lie in a file that only the owner
- * can read, and never in a command line or a variable, which other users or programs may see.
+ * The private ("closed") networks that this node knows. Anyone with a network's secret can join it, so secrets are
+ * stored in an owner-only file, and never in a command line or an environment variable, which other users or programs
+ * may see.
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -12,11 +13,11 @@ import { makeFolderSync } from '../disk/folder.ts'
 import { errorsNamed } from '../../../protocol/errors.ts'
 import { damageOf, keptCopyPath, readStateText, saveState } from '../disk/last-good.ts'
 import { unconfirmedRecoveries } from '../disk/recoveries.ts'
-import { SECRET_BYTES, Stored } from '../disk/secrets-file.ts'
+import { SECRET_BYTES, StoredNetworkSecrets } from '../disk/secrets-file.ts'
 
 export interface ClosedNetwork {
   secret: Uint8Array
-  /** Where the invitation's writer could be reached: multiaddrs without a peer id. */
+  /** The inviter's addresses, as multiaddrs without a peer ID. */
   addresses: string[]
 }
 
@@ -35,48 +36,54 @@ export function newSecret(): Uint8Array {
   return randomBytes(SECRET_BYTES)
 }
 
-/** Tells closed networks of one name apart, and gives nothing of the secret away. */
-export function markOf(secret: Uint8Array): string {
+/** A short fingerprint that distinguishes private networks of the same name, without revealing the secret. */
+export function networkFingerprintOf(secret: Uint8Array): string {
   return createHash('sha256').update('mark').update(secret).digest('hex').slice(0, 6)
 }
 
-/** The closed network with this name, or undefined if the node has no secret for it. @throws NetworkError */
+/**
+ * The private network with this name, or undefined if the node has no secret for it.
+ * @throws NetworkError
+ */
 export function knownNetwork(dataDir: string, name: string): ClosedNetwork | undefined {
-  const stored = read(fileIn(dataDir))
+  const stored = readSecrets(secretsFile(dataDir))
   const found = ownValue(stored, name)
   return found && { secret: Buffer.from(found.secret, 'base64url'), addresses: found.addresses }
 }
 
-/** Closed networks with their names. One that another of the same name has replaced is there as `lab@3f9a1c`. */
+/**
+ * The names of the known private networks. One that was replaced by another of the same name is listed like
+ * `lab@3f9a1c`.
+ */
 export function knownNetworks(dataDir: string): string[] {
-  return Object.keys(read(fileIn(dataDir)))
+  return Object.keys(readSecrets(secretsFile(dataDir)))
 }
 
 /**
- * For the start of a node that has no secret for its network. Makes sure that no lost file is the reason.
- * It changes nothing, and gives the same answer before and after damaged files are recovered.
- * @throws NetworkError if the node would enter another network than it was in
+ * Called at startup if the node has no secret for its network, to check that a lost file is not the cause. It changes
+ * nothing, and gives the same result before and after corrupt files are recovered.
+ * @throws NetworkError if the node would join a different network than before
  */
-export function checkNotStray(dataDir: string, name: string): void {
+export function checkNetworkNotLost(dataDir: string, name: string): void {
   if (name === OPEN_NETWORK) return
-  const file = fileIn(dataDir)
-  const remains = [`${file}.damaged`].filter((path) => existsSync(path) || isLost(file))
+  const file = secretsFile(dataDir)
+  const damagedFiles = [`${file}.damaged`].filter((path) => existsSync(path) || isLost(file))
   if (name === DEFAULT_NETWORK) {
     const settings = configFileOf(dataDir)
     const wasLost = isLost(settings) || unconfirmedRecoveries(dataDir)?.['config.json'] === 'lost'
     if (!wasLost || 'network' in readConfigFile(settings)) return
-    const known = knownNetworks(dataDir)
-    if (known.length === 0 && remains.length === 0) return
-    const names = [...known, OPEN_NETWORK, DEFAULT_NETWORK].join(', ')
+    const knownNames = knownNetworks(dataDir)
+    if (knownNames.length === 0 && damagedFiles.length === 0) return
+    const names = [...knownNames, OPEN_NETWORK, DEFAULT_NETWORK].join(', ')
     const message = `${settings} was damaged and had no good copy, so this node does not know its network; choose one of ${names}: swarm join NAME`
     throw new NetworkError(NetworkErrorCode.file, message)
   }
-  // Only a closed network has a folder of its own for its peers.
-  const traces = [join(dataDir, `peers-${name}`)].filter((path) => existsSync(path)).concat(remains)
-  if (traces.length === 0) return
+  // Apart from the open network, only a private network has its own peer directory, so this is evidence of one.
+  const leftovers = [join(dataDir, `peers-${name}`)].filter((path) => existsSync(path)).concat(damagedFiles)
+  if (leftovers.length === 0) return
   const copy = keptCopyPath(file)
   const restore = copy === undefined ? '' : `copy its last good copy ${copy} to ${file}, or `
-  const message = `the secret of the network ${name} is missing because ${file} was damaged or deleted; ${restore}join it again with \`swarm join INVITATION\`, or, if it is not private, delete ${traces.join(' and ')}`
+  const message = `the secret of the network ${name} is missing because ${file} was damaged or deleted; ${restore}join it again with \`swarm join INVITATION\`, or, if it is not private, delete ${leftovers.join(' and ')}`
   throw new NetworkError(NetworkErrorCode.file, message)
 }
 
@@ -86,55 +93,61 @@ function isLost(file: string): boolean {
 }
 
 /**
- * Where the node remembers the peers of a network. Those of another one would not answer, and be forgotten for that. All networks
- * that a node could be in before there were closed ones share a folder.
+ * The directory of a network's known peers. It is per network, because another network's peers would not respond and
+ * would be pruned. Networks of the kinds that predate private networks share one directory.
  */
 export function peersFolder(dataDir: string, name: string): string {
-  const isOwn = name === OPEN_NETWORK || knownNetwork(dataDir, name) !== undefined
-  return join(dataDir, isOwn ? `peers-${name}` : 'peers')
+  const hasOwnFolder = name === OPEN_NETWORK || knownNetwork(dataDir, name) !== undefined
+  return join(dataDir, hasOwnFolder ? `peers-${name}` : 'peers')
 }
 
 /**
- * Keeps the secret of a closed network. An earlier one with the same name stays known under its name and mark: it may be that of
- * another network, to which the user wants to return.
+ * Saves a private network's secret. An earlier network with the same name is kept as `NAME@FINGERPRINT`, in case the
+ * user wants to return to it.
  * @throws NetworkError
  */
-export function keepNetwork(dataDir: string, name: string, { secret, addresses }: ClosedNetwork): Kept {
-  const file = fileIn(dataDir)
-  const before = read(file)
+export function keepNetwork(dataDir: string, name: string, { secret, addresses }: ClosedNetwork): SavedNetworkResult {
+  const file = secretsFile(dataDir)
+  const previousNetworks = readSecrets(file)
   const earlier = knownNetwork(dataDir, name)
-  const isReplaced = earlier !== undefined && markOf(earlier.secret) !== markOf(secret)
-  const replaced = isReplaced ? `${name}@${markOf(earlier.secret)}` : undefined
-  const next: Stored = { ...before, [name]: { secret: Buffer.from(secret).toString('base64url'), addresses } }
+  const isReplaced = earlier !== undefined && networkFingerprintOf(earlier.secret) !== networkFingerprintOf(secret)
+  const replaced = isReplaced ? `${name}@${networkFingerprintOf(earlier.secret)}` : undefined
+  const next: StoredNetworkSecrets = {
+    ...previousNetworks,
+    [name]: { secret: Buffer.from(secret).toString('base64url'), addresses }
+  }
   if (replaced !== undefined) {
     for (const other of Object.keys(next)) if (other.startsWith(`${name}@`)) delete next[other]
-    next[replaced] = before[name] as Stored[string]
+    next[replaced] = previousNetworks[name] as StoredNetworkSecrets[string]
   }
-  write(file, next)
-  return { replaced, undo: () => write(file, before) }
+  writeSecrets(file, next)
+  return { replaced, undo: () => writeSecrets(file, previousNetworks) }
 }
 
-/** What has become of the file with the secrets. */
-export interface Kept {
-  /** Under which name the network is known from now on that had this name before. */
+/** The result of saving a network's secret. */
+export interface SavedNetworkResult {
+  /** The new name of the network that previously had this name, if any. */
   replaced: string | undefined
   undo: () => void
 }
 
-/** Writes down in which network the node is from its next start on. Undefined: the one of its other settings. @throws NetworkError */
+/**
+ * Sets the network that the node joins on its next start. With undefined, its other settings decide.
+ * @throws NetworkError
+ */
 export function chooseNetwork(dataDir: string, network: string | undefined): void {
   const file = configFileOf(dataDir)
-  writing(file, () => patchConfigFile(file, { network }))
+  withWriteError(file, () => patchConfigFile(file, { network }))
 }
 
-function write(file: string, networks: Stored): void {
-  writing(file, () => {
+function writeSecrets(file: string, networks: StoredNetworkSecrets): void {
+  withWriteError(file, () => {
     makeFolderSync(dirname(file), 0o700)
     saveState(file, `${JSON.stringify(networks, null, 2)}\n`)
   })
 }
 
-function writing(file: string, work: () => void): void {
+function withWriteError(file: string, work: () => void): void {
   try {
     work()
   } catch (cause) {
@@ -143,30 +156,30 @@ function writing(file: string, work: () => void): void {
   }
 }
 
-function fileIn(dataDir: string): string {
+function secretsFile(dataDir: string): string {
   return join(dataDir, 'networks.json')
 }
 
-function read(file: string): Stored {
+function readSecrets(file: string): StoredNetworkSecrets {
   try {
-    return Stored.parse(JSON.parse(readStateText(file)))
+    return StoredNetworkSecrets.parse(JSON.parse(readStateText(file)))
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return {}
-    // Without its secret, the node would enter a network of the same name that everybody can join.
+    // Fail, because without its secret the node would join a public network of the same name.
     const message = `${file} cannot be read (${(cause as Error).message}): restore it from a backup, or delete it and join your private networks again`
     throw new NetworkError(NetworkErrorCode.file, message, { cause })
   }
 }
 
 export const NetworkErrorCode = {
-  /** This is no name for a closed network, or there is no such network. */
+  /** The name is not valid for a private network, or there is no such network. */
   name: 'ERR_NETWORK_NAME',
-  /** This is not a whole invitation to a network. */
+  /** The invitation is malformed or truncated. */
   text: 'ERR_NETWORK_TEXT',
   /** The file with the secrets cannot be read or written. */
   file: 'ERR_NETWORK_SECRETS'
 } as const
 export type NetworkErrorCode = (typeof NetworkErrorCode)[keyof typeof NetworkErrorCode]
 
-/** A network that cannot be made or entered. The message says what to do next. */
+/** A network cannot be created or joined. The message says what to do next. */
 export class NetworkError extends errorsNamed<NetworkErrorCode>('NetworkError') {}

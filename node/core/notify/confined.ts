@@ -1,4 +1,7 @@
-/** A confined node has no desktop session, and sees few programs. A job learns that now, and not when it has ended. */
+/**
+ * Rejects notification targets that a confined node cannot reach: it has no desktop session, and sees few programs.
+ * This fails on submission, rather than when the job ends.
+ */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { SwarmError } from '../../../protocol/errors.ts'
@@ -24,6 +27,6 @@ function problemOf(text: string): string | undefined {
   if (target?.type === 'desktop') return 'a confined node cannot reach the desktop'
   if (target?.type !== 'command') return undefined
   const [program = ''] = target.words
-  const isThere = (process.env['PATH'] ?? '').split(':').some((folder) => existsSync(resolve(folder, program)))
-  return isThere ? undefined : `a confined node cannot see ${program}`
+  const isVisible = (process.env['PATH'] ?? '').split(':').some((folder) => existsSync(resolve(folder, program)))
+  return isVisible ? undefined : `a confined node cannot see ${program}`
 }

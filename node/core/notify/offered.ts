@@ -4,19 +4,19 @@ import { join } from 'node:path'
 
 /**
  * Called at each start.
- * @param missing what keeps the machine from being offered
- * @returns why it is no longer offered. Undefined if it is, if its user does not want it, or if it never was
+ * @param missing the problems that keep the machine from being offered
+ * @returns why it is no longer offered. Undefined if it still is, if offering is disabled, or if it never was offered
  */
 export function noLongerOffered(
   { dataDir, offer }: { dataDir: string; offer: boolean },
   missing: readonly string[]
 ): string | undefined {
-  const mark = join(dataDir, 'offered')
+  const markerFile = join(dataDir, 'offered')
   try {
-    if (!offer) rmSync(mark, { force: true })
-    else if (missing.length === 0) writeFileSync(mark, '')
+    if (!offer) rmSync(markerFile, { force: true })
+    else if (missing.length === 0) writeFileSync(markerFile, '')
   } catch {
     // On a full disk, the next start may not know that the machine was offered.
   }
-  return offer && missing.length > 0 && existsSync(mark) ? missing.join('; ') : undefined
+  return offer && missing.length > 0 && existsSync(markerFile) ? missing.join('; ') : undefined
 }

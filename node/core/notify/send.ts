@@ -5,16 +5,15 @@ import { promisify } from 'node:util'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Target } from './target.ts'
 
-/** Something that its user wants to know. */
 export interface Notification {
   event: 'job-ended' | 'not-offered' | 'alert'
-  /** A sentence for people. */
+  /** A human-readable message. */
   text: string
-  /** Details for programs, such as `job` and `cause`. */
+  /** Machine-readable details, such as `job` and `cause`. */
   details: Readonly<Record<string, string | number>>
 }
 
-/** A notification that did not arrive. `again`: it may arrive if it is sent once more. */
+/** A failed delivery. `again` is true if a retry may succeed. */
 export class NotifyError extends SwarmError<'ERR_NOTIFY'> {
   readonly again: boolean
 
@@ -24,7 +23,10 @@ export class NotifyError extends SwarmError<'ERR_NOTIFY'> {
   }
 }
 
-/** @param timeoutMs after which the request or the program is ended. @throws NotifyError */
+/**
+ * @param timeoutMs the timeout of the request or the program
+ * @throws NotifyError
+ */
 export async function send(
   target: Exclude<Target, { type: 'none' }>,
   notification: Notification,
@@ -40,7 +42,7 @@ export async function send(
   }
 }
 
-/** Redirects are not followed: a notification goes to the address that the user named, and to no other. */
+/** Redirects are not followed, so a notification goes only to the URL that the user configured. */
 async function post(
   { url, authorization }: Extract<Target, { type: 'webhook' }>,
   { event, text, details }: Notification,
@@ -65,8 +67,8 @@ async function post(
 }
 
 /**
- * The fields that chats show. Mattermost and others show `text`, and Discord shows `content`. Names and reasons come from other
- * people, so they must not call everybody in a channel or lead anywhere.
+ * The payload fields that chat services display: `text` for Mattermost and others, and `content` for Discord. Names and
+ * reasons are untrusted, so mentions and links are neutralized.
  */
 export function asPlainText(host: string, text: string): Record<string, unknown> {
   if (host === 'hooks.slack.com') {
@@ -78,12 +80,12 @@ export function asPlainText(host: string, text: string): Record<string, unknown>
   return { text, content, allowed_mentions: { parse: [] } }
 }
 
-/** `fetch` has the reason in the cause of its error. */
+/** `fetch` puts the real reason in its error's `cause`. */
 function reasonOf({ message, cause }: Error): string {
   return cause instanceof Error && cause.message !== '' ? cause.message : message
 }
 
-/** The text is an argument and a variable, and never a part of a command line. */
+/** Runs without a shell, so the text is passed only as an argument and a variable, and is never interpreted. */
 async function runProgram([program = '', ...args]: string[], env: Record<string, string>, timeout: number) {
   try {
     await promisify(execFile)(program, args, {
@@ -94,18 +96,18 @@ async function runProgram([program = '', ...args]: string[], env: Record<string,
     })
   } catch (cause) {
     const { code, killed, stderr = '' } = cause as { code?: unknown; killed?: boolean; stderr?: string }
-    const last = stderr.trim().split('\n').at(-1) ?? ''
+    const lastErrorLine = stderr.trim().split('\n').at(-1) ?? ''
     const why =
       code === 'ENOENT'
         ? `command not found: ${program}`
         : killed === true
           ? `${program} did not exit within ${timeout / 1000} s`
-          : `${program} exited with ${String(code)}${last === '' ? '' : `: ${last.slice(0, 200)}`}`
+          : `${program} exited with ${String(code)}${lastErrorLine === '' ? '' : `: ${lastErrorLine.slice(0, 200)}`}`
     throw new NotifyError(why, false, { cause })
   }
 }
 
-/** `NOTIFY_TEXT`, `NOTIFY_JOB` and so on. Variables that begin with `SWARM_` would be settings. */
+/** `NOTIFY_TEXT`, `NOTIFY_JOB` and so on. The `SWARM_` prefix is reserved for settings. */
 function variablesOf({ event, text, details }: Notification): Record<string, string> {
   const name = (key: string): string => `NOTIFY_${key.replaceAll(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`
   const all = Object.entries({ event, text, ...details })
@@ -117,12 +119,15 @@ function desktopCommand(text: string): string[] {
     const script = ['on run argv', 'display notification (item 1 of argv) with title "Swarm"', 'end run']
     return ['osascript', ...script.flatMap((line) => ['-e', line]), text]
   }
-  // Desktops read the text as markup.
+  // Escape the text, because notification daemons parse it as markup.
   const body = text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
   return ['notify-send', '--app-name=Swarm', '--', 'Swarm', body]
 }
 
-/** A node that runs in the background may not know where the desktop of its user listens. */
+/**
+ * Falls back to the user's default D-Bus session socket, whose address a background node may not have in its
+ * environment.
+ */
 function desktopBus(): Record<string, string> {
   const path = `/run/user/${process.getuid?.() ?? 0}/bus`
   if (process.env['DBUS_SESSION_BUS_ADDRESS'] !== undefined || !existsSync(path)) return {}

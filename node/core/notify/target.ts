@@ -3,14 +3,14 @@ import { join, resolve } from 'node:path'
 import { homeFolder } from '../disk/user-folders.ts'
 
 export type Target =
-  /** Nobody is told, whatever the setting says. */
+  /** Disables notifications, overriding the setting. */
   | { type: 'none' }
   | { type: 'desktop' }
-  /** `authorization` comes from a user and password in the address, which a request cannot have there. */
+  /** `authorization` is built from the URL's username and password, because `fetch` rejects URLs with credentials. */
   | { type: 'webhook'; url: string; authorization?: string }
   | { type: 'command'; words: string[] }
 
-/** What `parseTarget` accepts, for messages. */
+/** Describes the accepted formats in error messages. */
 export const TARGETS = 'desktop, a webhook URL like https://ntfy.sh/my-topic, a program with its arguments, or none'
 
 /** Splits at spaces, except within quotes. No shell is involved. Undefined if a quote is not closed. */
@@ -18,16 +18,21 @@ function wordsOf(text: string): string[] | undefined {
   const quoted = /'([^']*)'|"([^"]*)"/g
   if (/['"]/.test(text.replaceAll(quoted, ''))) return undefined
   const found = text.match(/(?:[^\s'"]+|'[^']*'|"[^"]*")+/g) ?? []
-  return found.map((word) => word.replaceAll(quoted, (_, one?: string, two?: string) => one ?? two ?? ''))
+  return found.map((word) =>
+    word.replaceAll(quoted, (_, singleQuoted?: string, doubleQuoted?: string) => singleQuoted ?? doubleQuoted ?? '')
+  )
 }
 
-/** Splits a list of targets at its commas, except within quotes. An open quote stays, so that its target is refused. */
+/**
+ * Splits a list of targets at commas, except within quotes. An unclosed quote is kept, so that its target is rejected
+ * later.
+ */
 export function splitTargets(text: string): string[] {
   const found = text.match(/(?:[^,'"]|'[^']*'|"[^"]*"|['"])+/g) ?? []
   return found.map((target) => target.trim()).filter((target) => target !== '')
 }
 
-/** Undefined if the text is none of `TARGETS`. */
+/** Returns undefined if the text is not a valid target. */
 export function parseTarget(text: string): Target | undefined {
   if (text === 'desktop' || text === 'none') return { type: text }
   if (/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) return webhook(text)
@@ -41,21 +46,22 @@ function webhook(text: string): Target | undefined {
   const { username, password } = url
   url.username = ''
   url.password = ''
-  let user: string
+  let credentials: string
   try {
-    user = decodeURIComponent(`${username}:${password}`)
+    credentials = decodeURIComponent(`${username}:${password}`)
   } catch {
-    // A percent sign that encodes nothing.
+    // Invalid percent-encoding.
     return undefined
   }
-  const authorization = user === ':' ? {} : { authorization: `Basic ${Buffer.from(user).toString('base64')}` }
+  const authorization =
+    credentials === ':' ? {} : { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }
   return { type: 'webhook', url: url.href, ...authorization }
 }
 
 /**
- * The same target, for a node that runs in another folder: a program that is named by a path gets the absolute one.
- * Undefined if the text is not accepted.
- * @param folder what such a path is relative to
+ * Makes a program target's path absolute, because the node runs in a different directory. Returns undefined if the
+ * target is invalid.
+ * @param folder the base directory for a relative path
  */
 export function absoluteTarget(text: string, folder = '.'): string | undefined {
   const target = parseTarget(text.trim())
@@ -67,13 +73,13 @@ export function absoluteTarget(text: string, folder = '.'): string | undefined {
 }
 
 function quoted(word: string): string {
-  // A word can have both quotes, if it was written in several parts.
+  // A word can contain both kinds of quote, if it was written as several quoted parts.
   return (word === '' ? [''] : (word.match(/[^']+|'+/g) ?? []))
     .map((part) => (part.startsWith("'") ? `"${part}"` : `'${part}'`))
     .join('')
 }
 
-/** A short name for logs. Addresses of webhooks often hold a secret, so only their host is named. */
+/** A short name for logs. Webhook URLs often contain a secret, so only their host is shown. */
 export function targetName(text: string): string {
   const target = parseTarget(text)
   if (target?.type === 'webhook') return new URL(target.url).host

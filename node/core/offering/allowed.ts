@@ -1,30 +1,30 @@
 /**
- * Whose jobs may run on a machine, as its owner says it: one word for all, and peer ids for single machines. The node's own
- * jobs always may.
+ * The `allow` setting, which controls whose jobs may run on a machine: one keyword (`me`, `friends` or `*`), plus peer
+ * IDs for individual nodes. The node's own jobs are always allowed.
  */
 import { PEER_ID } from '../text/peer-id.ts'
 import { pastedValue } from '../text/pasted.ts'
 
-/** Nobody else, not even friends. */
+/** Only the owner, not even friends. */
 export const ME = 'me'
-/** The usual case, also without any word. */
+/** The default if the list has no keyword. */
 export const FRIENDS = 'friends'
 /** Everybody in the same network. */
 export const EVERYBODY = '*'
 
 export const ALLOWED = "me, friends, everyone or '*', or peer IDs like 12D3KooW…, separated by commas"
 
-/** Typed by owners who serve only themselves so far. */
+/** The command to suggest to owners who currently allow only themselves. */
 export const LET_FRIENDS_IN = 'swarm provider set --allow friends'
 
-/** The form in which an entry is kept, or undefined if it is none. */
+/** Normalizes an entry. Returns undefined if it is invalid. */
 export function allowedEntry(pasted: string): string | undefined {
-  const typed = pastedValue(pasted)
-  const word = typed === 'everyone' ? EVERYBODY : typed
-  return isWord(word) || PEER_ID.test(word) ? word : undefined
+  const input = pastedValue(pasted)
+  const normalized = input === 'everyone' ? EVERYBODY : input
+  return isKeyword(normalized) || PEER_ID.test(normalized) ? normalized : undefined
 }
 
-/** The list that a node goes by, at its start and after each change: the owner's entries and the node itself. */
+/** The effective allowlist: the owner's entries plus the node itself. Used at startup and after each change. */
 export function withSelf(allow: readonly string[], self: string): string[] {
   return [...new Set(allow.includes(EVERYBODY) ? allow : [self, ...allow])]
 }
@@ -35,16 +35,20 @@ export function servesFriends(allow: readonly string[]): boolean {
 }
 
 /**
- * Adds and removes entries. A word replaces the one before it. Who says `me` means it: single machines that were let in
- * earlier go too.
+ * Adds and removes entries. A new keyword replaces the previous one. Adding `me` also removes all previously allowed
+ * peer IDs.
  */
-export function changeAllowed(before: readonly string[], more: readonly string[], less: readonly string[]): string[] {
-  const stays = (entry: string): boolean => (isWord(entry) ? !more.some(isWord) : !more.includes(ME))
-  // Without friends, only the node itself is left.
-  const narrowed = less.includes(FRIENDS) ? [ME] : []
-  return [...new Set([...before.filter(stays), ...narrowed, ...more])].filter((entry) => !less.includes(entry))
+export function changeAllowed(
+  current: readonly string[],
+  added: readonly string[],
+  removed: readonly string[]
+): string[] {
+  const isKept = (entry: string): boolean => (isKeyword(entry) ? !added.some(isKeyword) : !added.includes(ME))
+  // Removing `friends` leaves only the node itself.
+  const narrowed = removed.includes(FRIENDS) ? [ME] : []
+  return [...new Set([...current.filter(isKept), ...narrowed, ...added])].filter((entry) => !removed.includes(entry))
 }
 
-function isWord(entry: string): boolean {
+function isKeyword(entry: string): boolean {
   return entry === ME || entry === FRIENDS || entry === EVERYBODY
 }

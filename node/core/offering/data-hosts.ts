@@ -6,24 +6,27 @@ import { parseImages } from './images.ts'
 
 export const DATA_HOSTS = 'friends, on, off, or hosts like friends,s3.example.com,http://10.0.0.5:9000'
 
-/** The words of the setting `images`, and `friends` wherever `on` may stand. Undefined for any other text. */
+/**
+ * Accepts the same entries as the `images` setting, plus `friends` wherever `on` is valid. Returns undefined for
+ * invalid text.
+ */
 export function parseDataHosts(text: string): string[] | undefined {
-  const words = commaList(text.toLowerCase())
-  return parseImages(words.map((word) => (word === FRIENDS ? ANY_IMAGE : word)).join(',')) && words
+  const entries = commaList(text.toLowerCase())
+  return parseImages(entries.map((entry) => (entry === FRIENDS ? ANY_IMAGE : entry)).join(',')) && entries
 }
 
-/** The setting for one requester, in which `friends` has become `on` or nothing. */
-export function dataHostsFor(words: readonly string[], isFriend: boolean): string[] {
-  return words.flatMap((word) => (word === FRIENDS ? (isFriend ? [ANY_IMAGE] : []) : [word]))
+/** Resolves the setting for one requester: `friends` becomes `on` for a friend, and is dropped otherwise. */
+export function dataHostsFor(entries: readonly string[], isFriend: boolean): string[] {
+  return entries.flatMap((entry) => (entry === FRIENDS ? (isFriend ? [ANY_IMAGE] : []) : [entry]))
 }
 
-export function dataHostsText(words: readonly string[]): string {
-  const listed = words.filter((word) => ![ANY_IMAGE, NO_IMAGE, FRIENDS].includes(word))
-  const isOpen = words.includes(ANY_IMAGE)
-  const forAll = isOpen ? ['public HTTPS hosts', ...listed] : listed
+export function dataHostsText(entries: readonly string[]): string {
+  const listed = entries.filter((entry) => ![ANY_IMAGE, NO_IMAGE, FRIENDS].includes(entry))
+  const allowsPublicHosts = entries.includes(ANY_IMAGE)
+  const hostsForEveryJob = allowsPublicHosts ? ['public HTTPS hosts', ...listed] : listed
   const parts = [
-    ...(!isOpen && words.includes(FRIENDS) ? ["public HTTPS hosts for your own and friends' jobs"] : []),
-    ...(forAll.length > 0 ? [`${forAll.join(', ')} for every job`] : [])
+    ...(!allowsPublicHosts && entries.includes(FRIENDS) ? ["public HTTPS hosts for your own and friends' jobs"] : []),
+    ...(hostsForEveryJob.length > 0 ? [`${hostsForEveryJob.join(', ')} for every job`] : [])
   ]
   return `${parts.join('; ') || 'none; data passes through its requester'} (--data-hosts)`
 }

@@ -7,22 +7,25 @@
 export const HOURS =
   'always, or ranges of hours in local time, like 22-8 or 12:30-14, each optionally preceded by days, as in: mon-fri 18-8, sat-sun'
 
-/** The word that stands for no limit. */
+/** The keyword for no restriction. */
 const ALWAYS = 'always'
 
 const DAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'] as const
 const DAY_MINUTES = 24 * 60
-/** Hours without a gap in this many days have no end. */
+/** A schedule with no gap in this many days counts as always open. */
 const HORIZON_DAYS = 8
 
-/** One range, for each day of the week on which it begins. `to` is larger than `from`, and above 24 h after midnight. */
+/**
+ * A time range that starts on each of `days` (0 is Sunday). `toMinute` is greater than `fromMinute`, and exceeds 24
+ * hours if the range crosses midnight.
+ */
 export interface HourRange {
   days: readonly number[]
   fromMinute: number
   toMinute: number
 }
 
-/** Undefined if the text is not accepted. Empty if there is no limit. */
+/** Returns undefined for invalid text, and an empty list if there is no restriction. */
 export function parseHours(text: string): HourRange[] | undefined {
   const clean = text.trim().toLowerCase()
   if (clean === '' || clean === ALWAYS) return []
@@ -40,7 +43,7 @@ function parseRange(text: string): HourRange | undefined {
   return { days, fromMinute: from, toMinute: to > from ? to : to + DAY_MINUTES }
 }
 
-/** `fri-mon` passes the end of the week. */
+/** A range such as `fri-mon` wraps around the end of the week. */
 function daysBetween(first: string, last: string): number[] | undefined {
   const [from, to] = [first, last].map((name) => (DAYS as readonly string[]).indexOf(name)) as [number, number]
   if (from === -1 || to === -1) return undefined
@@ -53,15 +56,15 @@ function parseMinute(text: string): number | undefined {
   return minutes <= DAY_MINUTES ? minutes : undefined
 }
 
-/** Whether a moment is within the hours, and when that changes. Without `untilAt` it does not. */
+/** Whether the schedule is open at a given time, and until when. Without `untilAt`, it never changes. */
 export interface HoursView {
   isOpen: boolean
   untilAt?: number
 }
 
 /**
- * Looks at real moments and not at the clock's digits, so that the hours also hold on days on which the clock is changed:
- * `22-8` lasts 9 hours in one night of spring and 11 in one of autumn.
+ * Compares timestamps rather than local clock readings, so that the schedule is correct across daylight saving changes:
+ * `22-8` lasts 9 hours on one spring night, and 11 on one autumn night.
  */
 export function hoursAt(ranges: readonly HourRange[], nowAt: number): HoursView {
   if (ranges.length === 0) return { isOpen: true }
@@ -72,13 +75,13 @@ export function hoursAt(ranges: readonly HourRange[], nowAt: number): HoursView 
     return { isOpen: false, untilAt: next }
   }
   let untilAt = nowAt
-  // Ranges that touch are one: `22-24, 0-8` ends at 8.
+  // Merge adjacent ranges: `22-24, 0-8` ends at 8.
   for (const { beginsAt, endsAt } of spans) if (beginsAt <= untilAt) untilAt = Math.max(untilAt, endsAt)
   const horizonAt = localTime(nowAt, HORIZON_DAYS - 1, 0)
   return untilAt >= horizonAt ? { isOpen: true } : { isOpen: true, untilAt }
 }
 
-/** All ranges from yesterday on, which may still last, in the order of their beginning. */
+/** The schedule's intervals up to the horizon, sorted by start. Includes yesterday's, which may still be open. */
 function spansAround(ranges: readonly HourRange[], nowAt: number): Array<{ beginsAt: number; endsAt: number }> {
   const offsets = Array.from({ length: HORIZON_DAYS + 1 }, (_, index) => index - 1)
   return offsets
@@ -94,7 +97,7 @@ function spansAround(ranges: readonly HourRange[], nowAt: number): Array<{ begin
     .toSorted((a, b) => a.beginsAt - b.beginsAt)
 }
 
-/** The moment at which local clocks show this minute of the day, some days after that of `nowAt`. */
+/** The timestamp of a local minute of the day, `dayOffset` days after the day of `nowAt`. */
 function localTime(nowAt: number, dayOffset: number, minute: number): number {
   const now = new Date(nowAt)
   return new Date(now.getFullYear(), now.getMonth(), now.getDate() + dayOffset, 0, minute).getTime()

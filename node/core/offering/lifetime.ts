@@ -1,10 +1,16 @@
 /** When a node with `--for` stops its jobs and exits. */
 import { MINUTE_MS } from '../text/duration.ts'
 
-/** Keeps the end in place when a node detaches or restarts. It is no setting, and so it does not begin with SWARM_. */
+/**
+ * The variable with the time of the first start, so that detaching or restarting does not move the deadline. It has no
+ * SWARM_ prefix, because it is not a setting.
+ */
 export const FIRST_START = 'FIRST_START_OF_SWARM'
 
-/** Programs save their work and results are downloaded in this time, or in a quarter of a short lifetime. */
+/**
+ * The time reserved for programs to save their work and for results to be downloaded. For a short lifetime, a quarter
+ * of it is used instead.
+ */
 const SHUTDOWN_MS = 5 * MINUTE_MS
 
 export interface Lifetime {

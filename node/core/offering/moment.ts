@@ -1,8 +1,8 @@
-/** Writes a moment of the next days for people, in local time. */
+/** Formats an upcoming time for display, in local time. */
 
 const DAYS = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday']
 
-/** `22:00`, `Tuesday 8:00` or `2027-01-14 8:00`: as much as is needed to tell the day. */
+/** `22:00`, `Tuesday 8:00` or `2027-01-14 8:00`: the shortest form that identifies the day. */
 export function momentText(at: number, nowAt: number): string {
   const date = new Date(at)
   const time = `${date.getHours()}:${String(date.getMinutes()).padStart(2, '0')}`

@@ -1,14 +1,14 @@
-/** The power that jobs may draw, as the owner writes it: `250W` for each GPU, or `0:250W,2:300W` for some. */
+/** The GPU power limit setting: `250W` for every GPU, or `0:250W,2:300W` for specific ones. */
 
 /** What `parsePowerLimits` accepts, for messages. */
 export const POWER_LIMITS = 'watts for each GPU, like 250W, or for some of them, like 0:250W,2:300W'
 
-/** Watts by index or UUID of a GPU, in lower case, or for all. */
+/** Watts, keyed by GPU index, by lowercase UUID, or by `all`. */
 export type PowerLimits = ReadonlyMap<string | 'all', number>
 
 const MAX_W = 5000
 
-/** Undefined if the text is not accepted. Empty without a limit. */
+/** Returns undefined for invalid text, and an empty map if there is no limit. */
 export function parsePowerLimits(text: string): PowerLimits | undefined {
   const limits = new Map<string, number>()
   for (const part of text.toLowerCase().split(',')) {
@@ -27,7 +27,7 @@ interface Gpu {
   mig: ReadonlyArray<{ uuid: string }>
 }
 
-/** The limits of the GPUs to which these units belong. Slices of a GPU share its limit. */
+/** The limits of the GPUs that these leased units belong to. MIG slices share their GPU's limit. */
 export function limitsFor(
   units: ReadonlyArray<{ unit: string }>,
   gpus: readonly Gpu[],
@@ -35,8 +35,8 @@ export function limitsFor(
 ): Array<{ gpu: string; watts: number }> {
   const limits = parsePowerLimits(setting) ?? new Map<string, number>()
   return gpus.flatMap(({ index, uuid, mig }) => {
-    const own = [uuid, ...mig.map((slice) => slice.uuid)]
+    const unitIds = [uuid, ...mig.map((slice) => slice.uuid)]
     const watts = limits.get(uuid.toLowerCase()) ?? limits.get(String(index)) ?? limits.get('all')
-    return watts === undefined || !units.some(({ unit }) => own.includes(unit)) ? [] : [{ gpu: uuid, watts }]
+    return watts === undefined || !units.some(({ unit }) => unitIds.includes(unit)) ? [] : [{ gpu: uuid, watts }]
   })
 }

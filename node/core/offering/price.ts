@@ -1,4 +1,4 @@
-/** A provider's price as its owner sets and reads it. */
+/** Parses and formats a provider's own price. */
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { formatAmount, parseAmount } from '../text/money.ts'
 
@@ -14,7 +14,10 @@ export function parsePrice(text: string): OwnPrice | undefined {
   return { priceMicroPerGpuHour: micro, ...currency }
 }
 
-/** One setting holds amount and currency, so that credits from a flag never get the currency of a saved price. */
+/**
+ * `price` holds both amount and currency, so that an amount in credits from a flag never picks up the currency of a
+ * saved price.
+ */
 export function configuredPrice(config: { price?: string | undefined; priceMicroPerGpuHour: number }): OwnPrice {
   return parsePrice(config.price ?? '') ?? { priceMicroPerGpuHour: config.priceMicroPerGpuHour }
 }

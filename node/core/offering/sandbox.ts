@@ -1,4 +1,4 @@
-/** The setting `sandbox`: the owner's consent to run jobs with less than root and WireGuard give. */
+/** The `sandbox` setting: the owner's consent to run jobs with weaker isolation than root and WireGuard provide. */
 import type { Guarantee } from '../../../protocol/fit/isolation.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { Versions } from '../../../protocol/messages/messages.ts'
@@ -21,36 +21,36 @@ export const CONSENT = [
   'Through a service such as tmux, systemd or Jupyter, a job may run any command as you and read all your files.'
 ]
 
-/** The consent in the hint that names the flag. */
+/** A short form of `CONSENT`, for hints that suggest the flag. */
 export const CONSENT_HINT =
   "your own and friends' jobs may then reach the local network, and at worst run any command as you"
 
-/** Whom a sandbox is fit for, whatever `allow` says. */
+/** The widest group of users for whom a sandbox is safe, regardless of `allow`. */
 export function sandboxAudience(isolation: Isolation = FULL_ISOLATION): 'anyone' | 'friends' | 'owner' {
   if (isolation.sandbox === 'full') return 'anyone'
   return isolation.hasOwnUser || isolation.hidesFiles ? 'friends' : 'owner'
 }
 
-/** Narrows whom the owner allows to those for whom the sandbox is fit. It lets nobody in. */
+/** Restricts the owner's allowlist to the peers for whom the sandbox is safe. It never widens access. */
 export function narrowAudience(
   { allow, friends = [] }: Pick<ProviderSettings, 'allow' | 'friends'>,
   isolation: Isolation | undefined,
-  known: { owners: readonly string[]; friends: readonly string[] }
+  trusted: { owners: readonly string[]; friends: readonly string[] }
 ): { allow: string[]; friends: string[] } {
   const audience = sandboxAudience(isolation)
   if (audience === 'anyone') return { allow, friends }
-  const fit = new Set([...known.owners, ...(audience === 'friends' ? known.friends : [])])
+  const eligiblePeers = new Set([...trusted.owners, ...(audience === 'friends' ? trusted.friends : [])])
   return {
-    allow: [...fit].filter((peer) => allow.includes(EVERYBODY) || allow.includes(peer)),
-    friends: friends.filter((peer) => fit.has(peer))
+    allow: [...eligiblePeers].filter((peer) => allow.includes(EVERYBODY) || allow.includes(peer)),
+    friends: friends.filter((peer) => eligiblePeers.has(peer))
   }
 }
 
-/** What adverts and bids say of a sandbox: nothing if it is the full one with WireGuard. */
+/** The sandbox fields of adverts and bids. Empty for the full sandbox with WireGuard. */
 export function sandboxVersions(isolation: Isolation = FULL_ISOLATION): Pick<Versions, 'sandbox' | 'lacks'> {
   const { sandbox, network } = isolation
   if (sandbox === 'full' && network === 'wireguard') return {}
-  const has: Record<Guarantee | 'wireguard', boolean> = {
+  const guarantees: Record<Guarantee | 'wireguard', boolean> = {
     network: isolation.hasOwnNetwork,
     memory: isolation.limitsMemory,
     paths: !levelHas(sandbox, 'copies'),
@@ -60,15 +60,15 @@ export function sandboxVersions(isolation: Isolation = FULL_ISOLATION): Pick<Ver
   }
   return {
     sandbox,
-    lacks: Object.entries(has)
-      .flatMap(([what, isThere]) => (isThere ? [] : what))
+    lacks: Object.entries(guarantees)
+      .flatMap(([guarantee, isProvided]) => (isProvided ? [] : guarantee))
       .join()
   }
 }
 
 /** `process (separate user, Landlock); network: streams` */
 export function isolationText({ sandbox, network, hasOwnUser, hidesFiles }: Isolation): string {
-  const means = `${hasOwnUser ? 'separate' : 'your'} user, ${hidesFiles ? '' : 'no '}Landlock`
-  const name = LEVELS[sandbox].title + (levelHas(sandbox, 'copies') ? ` (${means})` : '')
+  const mechanisms = `${hasOwnUser ? 'separate' : 'your'} user, ${hidesFiles ? '' : 'no '}Landlock`
+  const name = LEVELS[sandbox].title + (levelHas(sandbox, 'copies') ? ` (${mechanisms})` : '')
   return `${name}; network: ${network === 'wireguard' ? 'WireGuard' : 'streams'}`
 }

@@ -1,6 +1,6 @@
 /**
- * When this machine takes jobs: not during a pause, which outlives a restart of the node, and only in its hours. Jobs that run
- * already are no concern of this file.
+ * Decides when this machine accepts new jobs: within its scheduled hours, and not during a pause. A pause persists
+ * across restarts. Running jobs are not handled here.
  */
 import { readFileSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -10,20 +10,20 @@ import { type HourRange, hoursAt, parseHours } from './hours.ts'
 import { momentText } from './moment.ts'
 import { syncToDiskSync } from '../disk/sync.ts'
 
-/** Why the machine takes no jobs for now, as its owner wants it. Without `untilAt` this ends when the owner says so. */
+/** Why the machine currently accepts no jobs. Without `untilAt`, that lasts until the owner resumes it. */
 export interface Closed {
   by: 'pause' | 'hours'
   untilAt?: number
 }
 
 export interface OfferTimesOptions {
-  /** Keeps a pause. */
+  /** The file that persists a pause. */
   file: string
-  /** As the setting has them. Empty: always. */
+  /** The value of the `hours` setting. Empty means always. */
   hours: string
-  /** How long jobs may go on after the end of the hours. */
+  /** How long jobs may keep running after the scheduled hours end. */
   overtimeMs: number
-  /** When jobs have to be over because the node exits. Overtime does not extend it. */
+  /** When jobs must end because the node exits. Overtime does not extend it. */
   lastAt?: number | undefined
 }
 
@@ -38,18 +38,18 @@ export class OfferTimes {
     this.#pause = readPause(options.file)
   }
 
-  /** As the setting has them. Empty: always. */
+  /** The value of the `hours` setting. Empty means always. */
   get hours(): string {
     return this.#options.hours
   }
 
-  /** Changes the hours. The text has been checked. */
+  /** Changes the schedule. The caller has already validated it. */
   setHours(hours: string): void {
     this.#options = { ...this.#options, hours }
     this.#ranges = parseHours(hours) ?? []
   }
 
-  /** @throws NodeError if it holds only until the node ends, because it cannot be written */
+  /** @throws NodeError if the pause cannot be saved. It then still applies until the node stops. */
   pause(untilAt: number | undefined): void {
     const { file } = this.#options
     this.#pause = untilAt === undefined ? {} : { untilAt }
@@ -69,7 +69,7 @@ export class OfferTimes {
     syncToDiskSync(dirname(file))
   }
 
-  /** Undefined if jobs are taken now. */
+  /** Returns undefined if jobs are accepted now. */
   closed(nowAt: number): Closed | undefined {
     const { untilAt } = this.#pause ?? {}
     if (this.#pause !== undefined && (untilAt === undefined || nowAt < untilAt)) return { by: 'pause', ...this.#pause }
@@ -83,7 +83,7 @@ export class OfferTimes {
     return hoursAt(this.#ranges, nowAt).isOpen
   }
 
-  /** When the last job has to be over. Undefined if neither the hours nor the node have an end. */
+  /** When all jobs must have ended. Undefined if neither the schedule nor the node's lifetime has an end. */
   jobsEndAt(nowAt: number): number | undefined {
     const { isOpen, untilAt } = hoursAt(this.#ranges, nowAt)
     const { overtimeMs, lastAt } = this.#options
@@ -91,7 +91,7 @@ export class OfferTimes {
     return untilAt === undefined ? lastAt : Math.min(untilAt + overtimeMs, lastAt ?? Infinity)
   }
 
-  /** `closed` in words, with what ends it. */
+  /** Describes a `Closed` state, and when or how it ends. */
   reason({ by, untilAt }: Closed, nowAt: number): string {
     const until = untilAt === undefined ? '' : momentText(untilAt, nowAt)
     if (by === 'hours') return `outside its scheduled hours (${this.#options.hours}); it is offered again at ${until}`
@@ -101,7 +101,7 @@ export class OfferTimes {
   }
 }
 
-/** A file that cannot be read counts as a pause without an end, because the owner did ask for one. */
+/** An unreadable file counts as an indefinite pause, because the owner did request a pause. */
 function readPause(file: string): { untilAt?: number } | undefined {
   try {
     const { untilAt } = JSON.parse(readFileSync(file, 'utf8')) as { untilAt?: unknown }

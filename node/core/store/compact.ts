@@ -1,12 +1,12 @@
 /** Removes deleted and overwritten values from LevelDB's files, where they otherwise stay indefinitely. */
 import { type Database, type SectionName, writeSynced } from './database.ts'
 
-/** In Node.js, `level` is `classic-level`, whose method its types omit. */
+/** In Node.js, `level` is `classic-level`, which has this method although `level`'s types omit it. */
 interface Compactable {
   compactRange(start: string, end: string): Promise<void>
 }
 
-/** Writes the memtable to a file, and deletes the write-ahead log and all files that nobody reads any more. */
+/** Flushes the memtable to a file, and deletes the write-ahead log and all obsolete files. */
 export async function flush(db: Database): Promise<void> {
   await (db as unknown as Compactable).compactRange('~', '~')
 }
@@ -16,14 +16,15 @@ export async function compact(db: Database, names: readonly SectionName[]): Prom
   await db.readersClosed()
   await flush(db)
   for (const name of names) {
-    // A file in the deepest level is rewritten only if a newer one overlaps it. These keys enclose the section.
+    // A file in the deepest level is rewritten only if a newer one overlaps it, so write dummy keys at both ends of the
+    // section.
     const bounds = [`!${name}`, `!${name}#`] as const
     await writeSynced(
       db,
       bounds.map((key) => ({ type: 'put', key, value: new Uint8Array(1) }))
     )
     await (db as unknown as Compactable).compactRange(...bounds)
-    // `compactRange` reports no errors, but the next write fails after one.
+    // `compactRange` does not report errors, but after one this write fails.
     await writeSynced(
       db,
       bounds.map((key) => ({ type: 'del', key }))

@@ -4,9 +4,9 @@ import { within } from '../waiting.ts'
 
 type Resource = Parameters<Level['attachResource']>[0]
 
-const READERS_MS = 30_000
+const READERS_TIMEOUT_MS = 30_000
 
-/** Knows its open iterators and snapshots, because they keep deleted values on the disk. */
+/** Tracks its open iterators and snapshots, because they keep deleted values on disk. */
 export class Database extends Level<string, Uint8Array> {
   readonly #readers = new Map<Resource, PromiseWithResolvers<void>>()
 
@@ -21,15 +21,17 @@ export class Database extends Level<string, Uint8Array> {
     this.#readers.delete(resource)
   }
 
-  /** Waits for those that are open now. */
+  /** Waits until the currently open iterators and snapshots are closed. */
   async readersClosed(): Promise<void> {
     const closed = Promise.all([...this.#readers.values()].map(({ promise }) => promise))
-    if ((await within(READERS_MS, closed)) === undefined)
+    if ((await within(READERS_TIMEOUT_MS, closed)) === undefined)
       throw new Error('a long read keeps the store from being compacted')
   }
 }
 
-/** The sections. Each key belongs to one of them. A name is never used for something else later. */
+/**
+ * The database's sections (sublevels). Each key belongs to one. A section name must never be reused for something else.
+ */
 export const SectionName = {
   /** sequence number → journal entry */
   journal: 'journal',
@@ -41,23 +43,24 @@ export const SectionName = {
   receipts: 'receipts',
   /** time and receipt id → whether its signatures were checked */
   receiptTimes: 'receipt-times',
-  /** receipt id → id of the statement that has paid it */
+  /** receipt id → id of the statement that paid it */
   paidReceipts: 'paid-receipts',
-  /** job → what its user asked for and received, without secrets */
+  /** job → its submission and result, without secrets */
   jobs: 'jobs',
-  /** Jobs that have ended, for years; `node/jobs/history/history.ts` has the keys */
+  /** Finished jobs, kept for years. See `node/jobs/history/history.ts` for the keys. */
   history: 'history',
-  /** end and job → what others have run here, for years: `node/jobs/hosted/hosted-jobs.ts` */
+  /** end time and job → a job that another user ran here, kept for years. See `node/jobs/hosted/hosted-jobs.ts`. */
   hosted: 'hosted',
-  /** Which requester brought which content: `node/jobs/hosted/claims.ts` */
+  /** Which requester supplied which content. See `node/jobs/hosted/claims.ts`. */
   claims: 'claims',
-  /** Which providers got this node's jobs: `node/jobs/audit/trail.ts` */
+  /** Which providers received this node's jobs. See `node/jobs/audit/trail.ts`. */
   audit: 'audit',
   /** SHA-256 → owners of a file in `blobs/` */
   blobs: 'blobs',
   /**
-   * `name NAME` → path of a data set; `file PATH` → digests of its chunks, and the file's stamp when they were made;
-   * `set DIGEST ROOT` → manifest of a set that a job uses
+   * `name NAME` → path of a dataset
+   * `file PATH` → digests of its chunks, and the file's metadata when they were computed
+   * `set DIGEST ROOT` → manifest of a dataset that a job uses
    */
   data: 'data'
 } as const
@@ -71,7 +74,7 @@ export function section(db: Database, name: SectionName) {
   return db.sublevel<string, Uint8Array>(name, { keyEncoding: 'utf8', valueEncoding: 'view' })
 }
 
-/** A time as a key. Its fixed width makes keys sort like numbers. */
+/** Encodes a timestamp as a fixed-width key, so that keys sort numerically. */
 export function timeKey(at: number): string {
   return String(Math.max(0, Math.floor(at))).padStart(16, '0')
 }
@@ -81,14 +84,14 @@ export function createDatabase(location: string): Database {
   return new Database(location, { keyEncoding: 'utf8', valueEncoding: 'view' })
 }
 
-/** Options for a write to one section that has to be on the disk when it resolves. */
+/** Options for a durable (fsynced) write to one section. */
 export const SYNCED = { keyEncoding: 'utf8', sync: true } as const
 
 export type Change = BatchOperation<Database, string, Uint8Array>
 
 /**
- * Writes all changes or none. Resolves once they are on the disk: without `sync`, a write survives a crash of the
- * process, but not of the host.
+ * Writes all changes atomically and durably. Without `sync`, a write would survive a process crash, but not a host
+ * crash.
  */
 export async function writeSynced(db: Database, changes: Change[]): Promise<void> {
   await db.batch(changes, { sync: true })

@@ -1,20 +1,20 @@
-/** The whole database as text, for backups: one line `["KEY","BASE64"]` for each entry, whatever its section. */
+/** Dumps the whole database as text, for backups: one `["KEY","BASE64"]` line per entry, across all sections. */
 import type { Database } from './database.ts'
 import type { Entry } from './slices.ts'
 
-/** The last line, without which a dump was cut off. */
+/** The last line. A dump without it is truncated. */
 export const DUMP_END = '"end"'
 
 const SLICE_ENTRIES = 1000
 const SLICE_BYTES = 256 * 1024
-/** An open iterator keeps deleted entries on the disk, so a reader that stalls loses it. */
-const STALL_MS = 60_000
+/** The iterator is closed if its reader stalls this long, because an open iterator keeps deleted entries on disk. */
+const STALL_TIMEOUT_MS = 60_000
 
-/** An iterator reads from a snapshot, so the dump shows one moment even while the node writes. */
+/** An iterator reads from a snapshot, so the dump is consistent even while the node writes. */
 export async function* dumpDatabase(db: Database): AsyncGenerator<Buffer> {
   const options = { keyEncoding: 'utf8', highWaterMarkBytes: SLICE_BYTES }
   await using iterator = db.iterator(options)
-  using stall = setTimeout(() => void iterator.close().catch(() => {}), STALL_MS).unref()
+  using stall = setTimeout(() => void iterator.close().catch(() => {}), STALL_TIMEOUT_MS).unref()
   for (;;) {
     const entries = await iterator.nextv(SLICE_ENTRIES)
     if (entries.length === 0) break

@@ -9,11 +9,13 @@ import { hash } from 'node:crypto'
 import { deserialize, serialize } from 'node:v8'
 import { crc32 } from 'node:zlib'
 
-/** The hash of the previous entry in the first entry of a journal. */
+/** The "previous hash" of a journal's first entry. */
 export const FIRST_HASH: Buffer = Buffer.alloc(32)
 const HEADER_BYTES = 36
 
-/** A sequence number as a key. Its fixed width makes keys sort like numbers; safe integers have 16 digits. */
+/**
+ * Encodes a sequence number as a fixed-width key, so that keys sort numerically. Safe integers have at most 16 digits.
+ */
 export function sequenceKey(seq: number): string {
   return String(seq).padStart(16, '0')
 }
@@ -51,7 +53,7 @@ export function checkEntry(seq: number, bytes: Uint8Array, previous: Uint8Array 
   return previous !== undefined && view.compare(previous, 0, 32, 4, HEADER_BYTES) !== 0 ? 'chain' : undefined
 }
 
-/** The records of an entry. Check it first. */
+/** Decodes an entry's records. Call `checkEntry` first. */
 export function decodeEntry(bytes: Uint8Array): unknown[] {
   return deserialize(bytes.subarray(HEADER_BYTES)) as unknown[]
 }

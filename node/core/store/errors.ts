@@ -6,11 +6,11 @@ export const StoreErrorCode = {
   newer: 'ERR_STORE_NEWER',
   /** Another process uses the data folder. */
   locked: 'ERR_STORE_LOCKED',
-  /** The store is damaged before the end of the journal. It is not repaired automatically. */
+  /** The store is corrupt, other than by an incomplete last journal entry. It is not repaired automatically. */
   damaged: 'ERR_STORE_DAMAGED',
   /** The folder cannot be created, read or written. */
   access: 'ERR_STORE_ACCESS',
-  /** The data folder has the user's files under names that a node uses. */
+  /** The data directory contains user files with names that a node uses. */
   foreign: 'ERR_STORE_FOREIGN',
   /** A write has failed, and the node must stop. */
   write: 'ERR_STORE_WRITE',
@@ -26,7 +26,10 @@ export function storeFolder(dataDir: string): string {
   return join(dataDir, 'store')
 }
 
-/** Names only the database's folder, because the rest of the data directory holds the node's identity and its people. */
+/**
+ * The message names only the database's directory, because the rest of the data directory holds the node's identity,
+ * friends and bans.
+ */
 export function damagedStore(dataDir: string, reason: string, cause?: unknown): StoreError {
   return new StoreError(
     StoreErrorCode.damaged,
@@ -39,8 +42,8 @@ export function damagedStore(dataDir: string, reason: string, cause?: unknown): 
 
 /** The `code` of an error or of its cause, or ''. The `level` package has LevelDB's own code in the cause. */
 export function codeOf(error: unknown): string {
-  for (let at = error; at instanceof Error; at = at.cause) {
-    const code = (at as Error & { code?: unknown }).code
+  for (let current = error; current instanceof Error; current = current.cause) {
+    const code = (current as Error & { code?: unknown }).code
     if (typeof code === 'string' && code !== 'LEVEL_DATABASE_NOT_OPEN') return code
   }
   return ''

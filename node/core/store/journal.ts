@@ -1,6 +1,6 @@
 /**
- * The journal with all durable records of a node, as a chain of entries. Writes are grouped: the first one starts at
- * once, and entries that arrive meanwhile are written together in the next synced batch.
+ * The journal of all durable records of a node, as a hash chain of entries. It uses group commit: the first write
+ * starts at once, and entries that arrive meanwhile are written together in the next synced batch.
  */
 import { checkEntry, decodeEntry, encodeEntry, entryHash, FIRST_HASH, sequenceKey } from './entry.ts'
 import { damagedStore, StoreError, StoreErrorCode } from './errors.ts'
@@ -26,13 +26,13 @@ interface QueuedEntry {
   seq: number
   bytes: Buffer
   changes: Change[]
-  done: () => void
-  failed: (error: unknown) => void
+  resolve: () => void
+  reject: (error: unknown) => void
 }
 
 const READ_AHEAD = 512
 
-/** Made by `openStore`. */
+/** Created by `openStore`. */
 export class Journal {
   #db: Database
   #section: Section
@@ -64,29 +64,29 @@ export class Journal {
    * Throws ERR_STORE_DAMAGED for any other fault.
    */
   async replay(from: JournalPosition, onRecords: (records: unknown[]) => void): Promise<Replay> {
-    const found: Replay = { position: from, entries: 0, records: 0, truncated: false }
+    const result: Replay = { position: from, entries: 0, records: 0, truncated: false }
     let expected = from.seq + 1
     let hash = from.hash
     for await (const rows of entrySlices(this.#section, READ_AHEAD, { gt: sequenceKey(from.seq) }))
       for (const [key, bytes] of rows) {
         const fault = key === sequenceKey(expected) ? checkEntry(expected, bytes, hash) : 'gap'
         if (fault !== undefined) {
-          // Nothing follows it, or this throws.
+          // `#truncate` throws unless this is the last entry.
           await this.#truncate(key, expected, fault)
-          found.truncated = true
+          result.truncated = true
           break
         }
         const records = decodeEntry(bytes)
         onRecords(records)
         hash = entryHash(bytes)
-        found.entries += 1
-        found.records += records.length
+        result.entries += 1
+        result.records += records.length
         expected += 1
       }
     this.#seq = expected - 1
     this.#hash = hash
-    found.position = { seq: this.#seq, hash }
-    return found
+    result.position = { seq: this.#seq, hash }
+    return result
   }
 
   /** Removes a broken entry if it is the last one. Throws otherwise. */
@@ -111,7 +111,7 @@ export class Journal {
     this.#seq = seq
     this.#hash = entry.hash
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    this.#queue.push({ seq, bytes: entry.bytes, changes, done: resolve, failed: reject })
+    this.#queue.push({ seq, bytes: entry.bytes, changes, resolve: resolve, reject: reject })
     this.#writing ??= this.#write()
     return promise
   }
@@ -132,19 +132,19 @@ export class Journal {
         const rest = this.#queue
         this.#queue = []
         const disk = diskProblem(this.#dir)
-        const next =
+        const advice =
           disk === undefined
             ? 'Check the disk and start again'
             : `Before you start it again: ${disk.problem}; ${disk.fix}`
         this.#failure ??= new StoreError(
           StoreErrorCode.write,
-          `cannot write to the journal in ${this.#dir} (${(cause as Error).message}): the node is stopping because it cannot persist its state. ${next}`,
+          `cannot write to the journal in ${this.#dir} (${(cause as Error).message}): the node is stopping because it cannot persist its state. ${advice}`,
           { cause }
         )
-        for (const entry of [...group, ...rest]) entry.failed(this.#failure)
+        for (const entry of [...group, ...rest]) entry.reject(this.#failure)
         break
       }
-      for (const entry of group) entry.done()
+      for (const entry of group) entry.resolve()
     }
     this.#writing = undefined
   }
@@ -154,7 +154,7 @@ export class Journal {
     while (this.#writing !== undefined) await this.#writing
   }
 
-  /** Deletes the entries up to and including `seq`, which are in a snapshot. */
+  /** Deletes the entries up to and including `seq`, which a snapshot covers. */
   async forget(seq: number): Promise<void> {
     await this.#section.clear({ lte: sequenceKey(seq) })
   }

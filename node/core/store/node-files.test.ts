@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { isOfNode, MARKER_FILE } from './node-files.ts'
+import { isNodeFileName, MARKER_FILE } from './node-files.ts'
 
 const NODE = join(import.meta.dirname, '..', '..')
 
@@ -21,9 +21,9 @@ test('every name that the sources use in a data folder is known, so that a first
     `people.json.${crypto.randomUUID()}.new`
   ]
   t.deepEqual(
-    [...names, ...made].filter((name) => !isOfNode(name)),
+    [...names, ...made].filter((name) => !isNodeFileName(name)),
     [],
     'add these to node-files.ts'
   )
-  t.false(isOfNode('thesis.txt'))
+  t.false(isNodeFileName('thesis.txt'))
 })

@@ -1,6 +1,6 @@
 /**
- * Decides whether a data directory is Swarm's. A node empties and removes what has one of its names, so its first start must find
- * none of them. Only a start that has passed this check marks the directory.
+ * Decides whether a data directory belongs to Swarm. A node overwrites and deletes entries with its reserved names, so
+ * none of those may exist before its first start. The directory is marked only after this check has passed.
  */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,49 +9,53 @@ import { makeFolderSync } from '../disk/folder.ts'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { checkNotRestoring } from '../disk/restored.ts'
 import { StoreError, StoreErrorCode, storeFolder } from './errors.ts'
-import { isOfNode, MARKER_FILE, mayPrecedeStart } from './node-files.ts'
+import { isNodeFileName, MARKER_FILE, mayPrecedeStart } from './node-files.ts'
 
 const MARKER_TEXT = 'Swarm manages this directory, and deletes files in it. Keep your own files elsewhere.\n'
 
 export function hasNodeStarted(dataDir: string): boolean {
   const has = (path: string): boolean => existsSync(join(dataDir, path))
   if (has(MARKER_FILE)) return true
-  // Releases up to 0.4.0 wrote no marker. One sign proves nothing, and some may be lost or, like the log, elsewhere.
+  // Releases up to 0.4.0 wrote no marker, so require two indicators. One alone proves nothing, and some may be lost or,
+  // like the log, stored elsewhere.
   const isDatabase = (folder: string) => namesIn(folder)?.some((name) => /^MANIFEST-\d+$/.test(name))
   const hasPeers = namesIn(dataDir)?.some((name) => /^peers(-|$)/.test(name) && isDatabase(join(dataDir, name)))
   const hasKey = has('identity.key') || has('last-good/identity.key')
-  const signs = [hasKey, isDatabase(storeFolder(dataDir)), hasPeers, has('events.ndjson')]
-  return signs.filter(Boolean).length >= 2
+  const indicators = [hasKey, isDatabase(storeFolder(dataDir)), hasPeers, has('events.ndjson')]
+  return indicators.filter(Boolean).length >= 2
 }
 
-/** What a first start would mistake for its own. */
+/** The user's files that a first start would mistake for the node's own. */
 export function foreignNames(dataDir: string): string[] {
   const found = (namesIn(dataDir) ?? []).filter((name) => {
-    // On macOS, `Images` is `images`.
+    // On macOS, file names are case-insensitive: `Images` is `images`.
     const lower = name.toLowerCase()
-    return isOfNode(lower) && existsSync(join(dataDir, lower)) && !isExpectedBeforeStart(dataDir, lower)
+    return isNodeFileName(lower) && existsSync(join(dataDir, lower)) && !isExpectedBeforeStart(dataDir, lower)
   })
-  // Asked last, because another process may be starting there.
+  // Checked last, because another process may be starting a node there.
   return hasNodeStarted(dataDir) ? [] : found.sort()
 }
 
-/** Whether an entry is empty, or comes from a command that needs no node. */
+/** Whether an entry is empty, or was created by a command that needs no node. */
 function isExpectedBeforeStart(dataDir: string, name: string): boolean {
   if (mayPrecedeStart(name)) return true
   const path = join(dataDir, name)
-  const inside = namesIn(path)?.filter((each) => each !== 'lost+found')
-  // People copy their key to a new machine, with such files as people.json.
-  if (inside === undefined) return name.includes('.json') && existsSync(join(dataDir, 'identity.key'))
-  if (name === 'host') return inside.every((each) => each === 'doctor')
-  if (name === 'restoring') return inside.every((each) => each === 'files' || each.startsWith('moving.json'))
-  if (inside.length === 0) return true
+  const children = namesIn(path)?.filter((each) => each !== 'lost+found')
+  // Users copy their key to a new machine, along with files such as people.json.
+  if (children === undefined) return name.includes('.json') && existsSync(join(dataDir, 'identity.key'))
+  if (name === 'host') return children.every((each) => each === 'doctor')
+  if (name === 'restoring') return children.every((each) => each === 'files' || each.startsWith('moving.json'))
+  if (children.length === 0) return true
   if (name !== 'environments' && name !== 'slurm') return false
-  if (dataDir === defaultDataDir() || inside.includes(MARKER_FILE)) return true
-  // What releases without markers have made there.
-  return inside.some((each) => /^ray-.+-py3\.\d+-\w+$/.test(each)) || existsSync(join(path, 'code', 'current'))
+  if (dataDir === defaultDataDir() || children.includes(MARKER_FILE)) return true
+  // Recognize what older releases, which wrote no marker, created there.
+  return children.some((each) => /^ray-.+-py3\.\d+-\w+$/.test(each)) || existsSync(join(path, 'code', 'current'))
 }
 
-/** Undefined if a node may use the directory. @param except names that are known to be Swarm's */
+/**
+ * Returns undefined if a node may use the directory.
+ * @param except names that are known to belong to Swarm
+ */
 export function ownershipProblem(
   dataDir: string,
   except: readonly string[] = []
@@ -68,39 +72,44 @@ export function ownershipProblem(
 export function checkOwnership(dataDir: string, except?: readonly string[]): void {
   const found = ownershipProblem(dataDir, except)
   if (found === undefined) return
-  // An interrupted restore has moved only some files into place, and has its own advice.
+  // An interrupted restore has moved only some files into place, and has its own error message.
   if (except === undefined && isExpectedBeforeStart(dataDir, 'restoring')) checkNotRestoring(dataDir)
   throw new StoreError(StoreErrorCode.foreign, `${found.problem}; ${found.fix}`)
 }
 
 /**
- * Marks the directory before a node writes to it, so that a first start that crashes can be repeated.
- * @param part marks only this folder, for a command that needs no node
- * @throws StoreError as `checkOwnership`
+ * Marks the directory before a node writes to it, so that a first start that crashes can be retried.
+ * @param subdir marks only this subdirectory, for a command that needs no node
+ * @throws StoreError as `checkOwnership` does
  */
-export function takeOwnership(dataDir: string, part?: 'environments' | 'slurm'): void {
+export function takeOwnership(dataDir: string, subdir?: 'environments' | 'slurm'): void {
   checkOwnership(dataDir)
-  const folder = join(dataDir, part ?? '')
+  const folder = join(dataDir, subdir ?? '')
   if (existsSync(join(folder, MARKER_FILE))) return
   try {
     makeFolderSync(dataDir, 0o700)
-    makeFolderSync(folder, part === 'environments' ? 0o755 : 0o700)
+    makeFolderSync(folder, subdir === 'environments' ? 0o755 : 0o700)
     replaceFileSync(join(folder, MARKER_FILE), MARKER_TEXT)
   } catch {
-    // The caller's own first write fails too, with better advice.
+    // The caller's first write fails too, with a better error message.
   }
 }
 
-/** Releases up to 0.4.0 started among the user's files. Only their age tells these apart, where the file system records it. */
+/**
+ * Finds user files that have reserved names. Releases up to 0.4.0 could start in a directory with such files, and only
+ * their creation time identifies them, where the file system records it.
+ */
 export function namesOlderThanNode(dataDir: string): string[] {
   const names = namesIn(dataDir) ?? []
-  // Ages mean nothing in a copy, so they count only if the directory is visibly shared.
-  if (names.every((name) => isOfNode(name) || name === 'lost+found')) return []
-  const bornAt = (name: string): number =>
+  // Creation times are meaningless in a copied directory, so use them only if the directory also has unrelated files.
+  if (names.every((name) => isNodeFileName(name) || name === 'lost+found')) return []
+  const createdAt = (name: string): number =>
     statSync(join(dataDir, name), { throwIfNoEntry: false })?.birthtimeMs ?? Infinity
-  const startedAt = Math.min(...[MARKER_FILE, 'store', 'identity.key', 'events.ndjson'].map(bornAt))
-  const isUsers = (name: string): boolean => !isExpectedBeforeStart(dataDir, name) || name.endsWith('.json')
-  return names.filter((name) => isOfNode(name) && !mayPrecedeStart(name) && bornAt(name) < startedAt && isUsers(name))
+  const startedAt = Math.min(...[MARKER_FILE, 'store', 'identity.key', 'events.ndjson'].map(createdAt))
+  const isUserEntry = (name: string): boolean => !isExpectedBeforeStart(dataDir, name) || name.endsWith('.json')
+  return names.filter(
+    (name) => isNodeFileName(name) && !mayPrecedeStart(name) && createdAt(name) < startedAt && isUserEntry(name)
+  )
 }
 
 function namesIn(folder: string): string[] | undefined {

@@ -1,68 +1,68 @@
 /**
- * `serialize` of `node:v8` for a large state, in slices, so that the node can do other work in between. `deserialize` reads
- * the result as it reads any other, also in version 0.1.0.
+ * An incremental version of `serialize` from `node:v8` for large states, which yields to the event loop between slices.
+ * The output can be read by the ordinary `deserialize`, including in version 0.1.0.
  */
 import { deepStrictEqual } from 'node:assert'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { DefaultSerializer, deserialize, serialize } from 'node:v8'
 
 const SLICE_MS = 10
-/** How deep the tables of leases and jobs lie in a snapshot. Everything below is written in one piece. */
+/** The nesting depth of the lease and job tables in a snapshot. Deeper values are serialized in one piece. */
 const TABLE_DEPTH = 5
-/** How V8 marks the begin and the end of an object. Its properties lie between, and their number behind. */
+/** V8's tags for the start and end of an object. Its properties go between them, and the property count follows. */
 const BEGIN = Buffer.from('o')
 const END = Buffer.from('{')
-/** Has what a snapshot has: tables, rows below them, byte arrays, and text that V8 aligns. */
+/** A self-test value with the features of a snapshot: nested tables, rows, byte arrays, and strings that V8 aligns. */
 const SAMPLE = { hash: Uint8Array.of(1), a: { b: { c: { d: { row: ['ü€', { key: Uint8Array.of(2, 3) }] } } } }, z: 1 }
 
-let checked: Promise<void> | undefined
+let formatCheck: Promise<void> | undefined
 
 /**
- * Resolves with the bytes in pieces, because joining them takes time too. If slices are not possible, all is written at
- * once: the value may have more than plain data, or this version of V8 other marks.
- * @param value nobody changes it meanwhile
- * @param sliceMs how long a slice may take. 0: each part of the tables is a slice
+ * Resolves with the bytes in chunks, because joining them takes time too. Falls back to a single `serialize` if the
+ * value is not plain data, or this version of V8 uses different tags.
+ * @param value must not be mutated until this resolves
+ * @param sliceMs the time budget of a slice. With 0, each table entry is its own slice
  */
 export async function serializeInSlices(value: unknown, sliceMs = SLICE_MS): Promise<Buffer[]> {
-  checked ??= checkMarks()
+  formatCheck ??= checkFormat()
   try {
-    await checked
+    await formatCheck
     return await slicesOf(value, sliceMs)
   } catch {
     return [serialize(value)]
   }
 }
 
-/** Rejects if `deserialize` does not read what is written here. */
-async function checkMarks(): Promise<void> {
+/** Rejects unless `deserialize` can read this module's output. */
+async function checkFormat(): Promise<void> {
   deepStrictEqual(deserialize(Buffer.concat(await slicesOf(SAMPLE, 0))), SAMPLE)
 }
 
 async function slicesOf(value: unknown, sliceMs: number): Promise<Buffer[]> {
   const slices: Buffer[] = []
-  let out = new DefaultSerializer()
-  let sinceMs = performance.now()
+  let serializer = new DefaultSerializer()
+  let sliceStartMs = performance.now()
   const write = async (part: unknown, depth: number): Promise<void> => {
-    if (performance.now() - sinceMs >= sliceMs) {
-      // One for everything would sort the objects that it has seen again after each garbage collection.
-      slices.push(out.releaseBuffer())
-      out = new DefaultSerializer()
+    if (performance.now() - sliceStartMs >= sliceMs) {
+      // Start a new serializer. A single one would reindex all the objects it has seen after each garbage collection.
+      slices.push(serializer.releaseBuffer())
+      serializer = new DefaultSerializer()
       await yieldToEventLoop()
-      sinceMs = performance.now()
+      sliceStartMs = performance.now()
     }
-    if (depth === TABLE_DEPTH || !isPlain(part)) return void out.writeValue(withoutSharing(part))
+    if (depth === TABLE_DEPTH || !isPlain(part)) return void serializer.writeValue(withoutSharing(part))
     const entries = Object.entries(part)
-    out.writeRawBytes(BEGIN)
+    serializer.writeRawBytes(BEGIN)
     for (const [key, property] of entries) {
-      out.writeValue(key)
+      serializer.writeValue(key)
       await write(property, depth + 1)
     }
-    out.writeRawBytes(END)
-    out.writeUint32(entries.length)
+    serializer.writeRawBytes(END)
+    serializer.writeUint32(entries.length)
   }
-  out.writeHeader()
+  serializer.writeHeader()
   await write(value, 0)
-  return [...slices, out.releaseBuffer()]
+  return [...slices, serializer.releaseBuffer()]
 }
 
 function isPlain(value: unknown): value is Record<string, unknown> {
@@ -70,15 +70,15 @@ function isPlain(value: unknown): value is Record<string, unknown> {
 }
 
 /**
- * A copy in which no object appears twice. V8 would refer to the first one by its number, and it has not counted the
- * objects that were begun above.
+ * A deep copy in which no object appears twice. V8 would encode a repeat as a back-reference by number, and its
+ * numbering misses the objects that were written as raw bytes.
  */
 function withoutSharing(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(withoutSharing)
   if (value instanceof Uint8Array) return value.subarray()
   if (!isPlain(value)) throw new TypeError(`a slice cannot have a ${value.constructor.name}`)
-  // The spread keeps a key `__proto__` as a property, which the assignment then changes.
+  // The spread keeps a `__proto__` key as an own property, so the assignment below does not set the prototype.
   const copy = { ...value }
   for (const key of Object.keys(copy)) copy[key] = withoutSharing(copy[key])
   return copy

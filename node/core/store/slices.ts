@@ -1,4 +1,4 @@
-/** Reads many entries of the store in slices, so that the node can do other work in between. */
+/** Reads many store entries in batches, and yields to the event loop between them. */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { Section } from './database.ts'
 

@@ -13,7 +13,7 @@ export interface Snapshot<S> {
   state: S
 }
 
-/** How records change the state. Both functions are pure, like `StateMachine.apply`. */
+/** The reducer that applies records to the state. Its functions are pure, like `StateMachine.apply`. */
 export interface Fold<S> {
   initial: () => S
   apply: (state: S, record: unknown) => S
@@ -26,7 +26,7 @@ export function foldAll<S>(fold: Fold<S>, state: S, records: readonly unknown[])
   return fold.applyAll?.(state, records) ?? records.reduce<S>((folded, record) => fold.apply(folded, record), state)
 }
 
-/** The CRC-32 of the snapshot, then the snapshot itself. The event loop runs between passes over the bytes. */
+/** Encodes a snapshot, prefixed with its CRC-32. Yields to the event loop between passes over the bytes. */
 async function encode(snapshot: Snapshot<unknown>): Promise<Buffer> {
   const slices = await serializeInSlices(snapshot)
   let checksum = 0
@@ -60,7 +60,10 @@ export async function latestSnapshot<S>(section: Section, fold: Fold<S>): Promis
   return { position: { seq: 0, hash: FIRST_HASH }, state: fold.initial() }
 }
 
-/** Writes a snapshot, and deletes what neither it nor the one at entry `previous` needs. */
+/**
+ * Writes a snapshot, and deletes the snapshots and journal entries that are older than the snapshot at sequence number
+ * `previous`.
+ */
 export async function writeSnapshot(
   db: Database,
   section: Section,
@@ -74,15 +77,18 @@ export async function writeSnapshot(
   await journal.forget(previous)
 }
 
-/** The entries of a snapshot that replaces all history: two copies, since no older one is left in case it is damaged. */
+/**
+ * The store entries for a snapshot that replaces all history. It is stored twice, since there is no older snapshot to
+ * fall back to.
+ */
 export async function soleSnapshot(snapshot: Snapshot<unknown>): Promise<Array<[key: string, value: Buffer]>> {
   const key = sequenceKey(snapshot.position.seq)
   const value = await encode(snapshot)
-  // Both keys read as the same number, also for older versions.
+  // Both keys parse as the same number, in older versions too.
   return [key, `${key}.0`].map((each) => [each, value])
 }
 
-/** Writes a snapshot and deletes all before it. */
+/** Writes a snapshot, and deletes all older snapshots and journal entries. */
 export async function replaceHistory(
   db: Database,
   section: Section,

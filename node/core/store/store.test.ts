@@ -133,7 +133,7 @@ test('a snapshot replaces old entries of the journal', async (t) => {
   for (let i = 0; i < 200; i++) {
     state = fold.apply(state, added(1))
     await store.journal.append([added(1)])
-    store.written(
+    store.onRecordsWritten(
       1,
       () => state,
       (error) => t.fail(String(error))
@@ -155,7 +155,7 @@ test('the previous snapshot is used if the last one is damaged', async (t) => {
     const records = Array.from({ length: 10 }, () => added(value))
     await Promise.all(records.map(async (record) => await store.journal.append([record])))
     const after = records.reduce(fold.apply, state)
-    store.written(
+    store.onRecordsWritten(
       10,
       () => after,
       (error) => t.fail(String(error))

@@ -18,13 +18,13 @@ import { holderOf } from './holder.ts'
 import { Journal, type Replay } from './journal.ts'
 import { type Fold, foldAll, latestSnapshot, replaceHistory, writeSnapshot } from './snapshot.ts'
 
-/** Records between two snapshots. 10,000 are replayed within a second (`recover_10k_ms`). */
+/** The number of records between snapshots. 10,000 replay within a second (benchmark `recover_10k_ms`). */
 export const SNAPSHOT_EVERY = 10_000
 
-/** Records that a replay collects before it applies them. */
+/** The batch size in which a replay applies records. */
 const RECORDS_PER_FOLD = 2_000
 
-/** All but `dir` is for tests. */
+/** All options except `dir` are for tests. */
 export interface StoreOptions {
   dir: string
   version?: number
@@ -32,7 +32,7 @@ export interface StoreOptions {
   snapshotEvery?: number
 }
 
-/** The recovered state, and how it was found. */
+/** The recovered state, and statistics of the replay. */
 export interface Recovered<S> {
   state: S
   replay: Replay
@@ -51,19 +51,19 @@ export class Store {
   readonly paidReceipts: Section
   readonly blobs: Section
   readonly data: Section
-  /** Raises the store to `PAID_STORE_VERSION`. */
+  /** The write that raises the store's version to `PAID_STORE_VERSION`. */
   readonly paidStamp: Change
   #db: Database
   #snapshots: Section
   #pidFile: string
-  #every: number
-  #sinceSnapshot = 0
+  #snapshotEvery: number
+  #recordsSinceSnapshot = 0
   #snapshotting: Promise<void> | undefined
 
-  constructor(db: Database, dir: string, pidFile: string, every: number) {
+  constructor(db: Database, dir: string, pidFile: string, snapshotEvery: number) {
     this.#db = db
     this.#pidFile = pidFile
-    this.#every = every
+    this.#snapshotEvery = snapshotEvery
     this.#snapshots = section(db, SectionName.snapshots)
     this.receipts = section(db, SectionName.receipts)
     this.receiptTimes = section(db, SectionName.receiptTimes)
@@ -75,7 +75,7 @@ export class Store {
     this.audit = section(db, SectionName.audit)
     this.blobs = section(db, SectionName.blobs)
     this.data = section(db, SectionName.data)
-    this.paidStamp = stampOf(section(db, SectionName.meta), PAID_STORE_VERSION)
+    this.paidStamp = versionChange(section(db, SectionName.meta), PAID_STORE_VERSION)
     this.journal = new Journal(db, section(db, SectionName.journal), dir)
   }
 
@@ -84,41 +84,44 @@ export class Store {
     const snapshot = await latestSnapshot(this.#snapshots, fold)
     let { state } = snapshot
     let records: unknown[] = []
-    const replay = await this.journal.replay(snapshot.position, (read) => {
-      records.push(...read)
+    const replay = await this.journal.replay(snapshot.position, (entryRecords) => {
+      records.push(...entryRecords)
       if (records.length < RECORDS_PER_FOLD) return
       state = foldAll(fold, state, records)
       records = []
     })
     state = foldAll(fold, state, records)
-    this.#sinceSnapshot = replay.records
+    this.#recordsSinceSnapshot = replay.records
     return { state, replay }
   }
 
   /**
-   * Counts records that were written. Makes a snapshot in the background when there are enough.
+   * Counts written records, and takes a snapshot in the background once there are enough.
    * @param stateOf returns the state after the journal's last entry, without volatile parts
    */
-  written(records: number, stateOf: () => unknown, failed: (error: unknown) => void): void {
-    this.#sinceSnapshot += records
-    if (this.#sinceSnapshot < this.#every || this.#snapshotting !== undefined) return
+  onRecordsWritten(records: number, stateOf: () => unknown, onError: (error: unknown) => void): void {
+    this.#recordsSinceSnapshot += records
+    if (this.#recordsSinceSnapshot < this.#snapshotEvery || this.#snapshotting !== undefined) return
     this.#snapshotting = this.snapshot(stateOf())
-      .catch(failed)
+      .catch(onError)
       .finally(() => {
         this.#snapshotting = undefined
       })
   }
 
-  /** Writes a snapshot of the state after the journal's last entry. The previous one stays, in case this is damaged. */
+  /**
+   * Writes a snapshot of the state after the journal's last entry. The previous one is kept, in case this one gets
+   * corrupted.
+   */
   async snapshot(state: unknown): Promise<void> {
     const { position } = this.journal
-    this.#sinceSnapshot = 0
+    this.#recordsSinceSnapshot = 0
     await this.journal.settled()
     const [previous = '0'] = await this.#snapshots.keys({ reverse: true, limit: 1 }).all()
     await writeSnapshot(this.#db, this.#snapshots, this.journal, { position, state }, Number(previous))
   }
 
-  /** Removes all earlier states of the protocol, and overwritten hosted jobs, from the database's files. */
+  /** Physically removes all earlier protocol states, and overwritten hosted job records, from the database's files. */
   async purge(stateOf: () => unknown): Promise<void> {
     while (this.#snapshotting !== undefined) await this.#snapshotting
     const purging = this.#purge(stateOf())
@@ -129,15 +132,15 @@ export class Store {
 
   async #purge(state: unknown): Promise<void> {
     const { position } = this.journal
-    this.#sinceSnapshot = 0
+    this.#recordsSinceSnapshot = 0
     await this.journal.settled()
-    // A value and its deletion in the same file would both be kept.
+    // Flush first: a value and its tombstone in the same file would both be kept.
     await flush(this.#db)
     await replaceHistory(this.#db, this.#snapshots, this.journal, { position, state })
     await compact(this.#db, [SectionName.hosted, SectionName.journal, SectionName.snapshots])
   }
 
-  /** All sections at one moment, for a backup. */
+  /** A consistent dump of all sections, for a backup. */
   dump(): AsyncGenerator<Buffer> {
     return dumpDatabase(this.#db)
   }
@@ -191,7 +194,7 @@ export async function openStore(options: StoreOptions): Promise<Store> {
   if (await isCurrentMissing(location)) throw damagedStore(dir, 'its CURRENT file is missing')
   let db: Database
   try {
-    // The database would create the folder itself, but wait for ever if that is impossible.
+    // LevelDB would create the directory itself, but it hangs forever if that is impossible.
     await makeFolder(location, 0o700)
     db = createDatabase(location)
     await db.open()
@@ -209,31 +212,29 @@ export async function openStore(options: StoreOptions): Promise<Store> {
   return new Store(db, dir, pidFile, options.snapshotEvery ?? SNAPSHOT_EVERY)
 }
 
-/** For each version, the function that migrates a store to the next one. It must be repeatable after a crash. */
+/** For each version, the function that migrates a store to the next one. It must be safe to rerun after a crash. */
 export type Migrations = ReadonlyMap<number, (db: Database) => Promise<void>>
 
 /** The version that this code writes. Raise it and add a migration whenever an older Swarm could misread the store. */
 export const STORE_VERSION = 2
 
 /**
- * A store gets this version with its first paid lease: 0.4.0 would take money for credits, and drop the accounts from its
- * snapshots. Nodes that never use money can still be downgraded. The next `STORE_VERSION` must be higher.
+ * A store is raised to this version with its first paid lease, because 0.4.0 would mistake money for credits, and drop
+ * the accounts from its snapshots. Nodes that never use money can still be downgraded. The next `STORE_VERSION` must be
+ * higher than this.
  */
 export const PAID_STORE_VERSION = 3
 
-/**
- * Version 2 has kinds of journal entries that version 1 did not know: 0.1.0 would lose the job of such an entry. What version 1
- * wrote is read as it is.
- */
+/** Version 2 adds kinds of journal entries, whose jobs Swarm 0.1.0 would lose. Version 1 data needs no conversion. */
 export const MIGRATIONS: Migrations = new Map([[1, async () => {}]])
 
-const KEY = 'version'
+const VERSION_KEY = 'version'
 
 /** The version's key in a dump. */
-export const VERSION_DUMP_KEY: string = `!${SectionName.meta}!${KEY}`
+export const VERSION_DUMP_KEY: string = `!${SectionName.meta}!${VERSION_KEY}`
 
-function stampOf(meta: Section, version: number): Change {
-  return { type: 'put', sublevel: meta, key: KEY, value: Buffer.from(String(version)) }
+function versionChange(meta: Section, version: number): Change {
+  return { type: 'put', sublevel: meta, key: VERSION_KEY, value: Buffer.from(String(version)) }
 }
 
 /** Checks the version of a store, and migrates it if needed. Throws ERR_STORE_NEWER or ERR_STORE_DAMAGED. */
@@ -241,32 +242,32 @@ export async function ensureVersion(
   db: Database,
   dir: string,
   version = STORE_VERSION,
-  steps = MIGRATIONS
+  migrations = MIGRATIONS
 ): Promise<void> {
   const meta = section(db, SectionName.meta)
-  const put = (at: number): Promise<void> => writeSynced(db, [stampOf(meta, at)])
-  const stamp = await meta.get(KEY)
+  const put = (storeVersion: number): Promise<void> => writeSynced(db, [versionChange(meta, storeVersion)])
+  const stamp = await meta.get(VERSION_KEY)
   const text = stamp === undefined ? undefined : Buffer.from(stamp).toString()
   if (text === undefined) return put(version)
-  const found = Number(text)
-  if (!Number.isSafeInteger(found) || found < 1) {
+  const storedVersion = Number(text)
+  if (!Number.isSafeInteger(storedVersion) || storedVersion < 1) {
     throw damagedStore(dir, `its version stamp is ${JSON.stringify(text)}, which no version of Swarm writes`)
   }
   const newest = Math.max(version, PAID_STORE_VERSION)
-  if (found > newest) {
+  if (storedVersion > newest) {
     throw new StoreError(
       StoreErrorCode.newer,
-      `${dir} was written by a newer Swarm (store version ${found}, this one reads up to ${newest}). Update Swarm, or use another data directory (SWARM_DATA_DIR)`
+      `${dir} was written by a newer Swarm (store version ${storedVersion}, this one reads up to ${newest}). Update Swarm, or use another data directory (SWARM_DATA_DIR)`
     )
   }
-  for (let at = found; at < version; at++) {
-    const step = steps.get(at)
-    if (step === undefined)
+  for (let storeVersion = storedVersion; storeVersion < version; storeVersion++) {
+    const migrate = migrations.get(storeVersion)
+    if (migrate === undefined)
       throw new StoreError(
         StoreErrorCode.damaged,
-        `there is no migration from store version ${at} to ${at + 1} (${dir})`
+        `there is no migration from store version ${storeVersion} to ${storeVersion + 1} (${dir})`
       )
-    await step(db)
-    await put(at + 1)
+    await migrate(db)
+    await put(storeVersion + 1)
   }
 }

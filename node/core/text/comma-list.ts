@@ -1,4 +1,4 @@
-/** The words of a list with commas. Blanks around them, empty ones and repetitions do not count. */
+/** Splits a comma-separated list, trims its items, and drops empty ones and duplicates. */
 export function commaList(text: string): string[] {
   const words = text.split(',').map((word) => word.trim())
   return [...new Set(words)].filter((word) => word !== '')

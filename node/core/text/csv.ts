@@ -1,14 +1,19 @@
-/** Tables as CSV by RFC 4180, for spreadsheets too. */
+/** Writes RFC 4180 CSV that is safe to open in spreadsheets. */
 
 type Cell = string | number | undefined
 
 const NUMBER = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?$/i
-/** Tables are printed to terminals too, where these would move the cursor or set a title. */
+/**
+ * Control characters are stripped, because CSV is also printed to terminals, where they could move the cursor or set
+ * the title.
+ */
 const CONTROL = /[^\P{Cc}\t\r\n]/gu
-/** A spreadsheet takes a cell that begins so for a formula, and formulas can start programs. */
+/** Spreadsheets treat a cell that starts with one of these as a formula, and formulas can run programs. */
 const FORMULA = /^[=+\-@\t\r]/
 
-/** A line without its end. Text of other people stays text: an apostrophe keeps spreadsheets from running it. */
+/**
+ * Formats a row, without a line terminator. Formula-like text is prefixed with an apostrophe, to prevent CSV injection.
+ */
 export function csvLine(cells: readonly Cell[]): string {
   return cells.map(csvCell).join(',')
 }

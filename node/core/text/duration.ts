@@ -1,4 +1,4 @@
-/** Durations as people type and read them. */
+/** Parses and formats durations. */
 
 export const SECOND_MS = 1000
 export const MINUTE_MS = 60 * SECOND_MS
@@ -26,17 +26,19 @@ export function formatDuration(ms: number): string {
 export function duration(ms: number): string {
   if (ms < 10) return `${Math.round(ms * 10) / 10} ms`
   if (ms < MINUTE_MS) return `${(ms / SECOND_MS).toFixed(ms < 10 * SECOND_MS ? 2 : 1)} s`
-  if (ms < HOUR_MS) return pair(ms, MINUTE_MS, 'min', SECOND_MS, 's')
-  return ms < DAY_MS ? pair(ms, HOUR_MS, 'h', MINUTE_MS, 'min') : pair(ms, DAY_MS, 'd', HOUR_MS, 'h')
+  if (ms < HOUR_MS) return formatTwoUnits(ms, MINUTE_MS, 'min', SECOND_MS, 's')
+  return ms < DAY_MS
+    ? formatTwoUnits(ms, HOUR_MS, 'h', MINUTE_MS, 'min')
+    : formatTwoUnits(ms, DAY_MS, 'd', HOUR_MS, 'h')
 }
 
-/** An estimate, in whole seconds below two minutes, then in minutes, and in hours from two hours on. */
+/** Formats an estimate: in whole seconds below two minutes, in minutes below two hours, and otherwise in hours. */
 export function roughly(ms: number): string {
   if (ms < 120_000) return `${Math.ceil(ms / 1000)} s`
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
 }
 
-function pair(ms: number, large: number, largeName: string, small: number, smallName: string): string {
+function formatTwoUnits(ms: number, large: number, largeName: string, small: number, smallName: string): string {
   const rest = Math.floor((ms % large) / small)
   return `${Math.floor(ms / large)} ${largeName}${rest === 0 ? '' : ` ${rest} ${smallName}`}`
 }

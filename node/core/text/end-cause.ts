@@ -1,4 +1,7 @@
-/** Why a job ended, for people. A job that this node stops at a limit has the cause `unpaid`, although it is billed. */
+/**
+ * Describes why a job ended. A job that this node stops at a spending limit has the cause `unpaid`, although it is
+ * billed.
+ */
 import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
 import { OBSTACLES } from '../../../protocol/requester/payment/obstacles.ts'
@@ -14,7 +17,7 @@ const LIMITS = [
 
 export function reachedLimit({ cause, detail, peer }: End): string | undefined {
   if (cause !== EndCause.unpaid || peer !== '') return undefined
-  // The advice after the semicolon may name a provider.
+  // Compare only up to the semicolon, because the advice after it may include a provider's name.
   return LIMITS.find(([text]) => detail.startsWith(text.replace(/;.*/, '')))?.[1]
 }
 
@@ -39,7 +42,7 @@ const CAUSE_NAMES: Readonly<Record<EndCause, string>> = {
   [EndCause.dataFailed]: 'dataset transfer failed'
 }
 
-/** A cause in words. It may come from an event, or from a newer version. */
+/** The display name of a cause. Accepts unknown causes, which may come from an event or a newer version. */
 export function causeName(cause: string): string {
   return ownValue(CAUSE_NAMES, cause) ?? cause.replaceAll('-', ' ')
 }

@@ -1,4 +1,4 @@
-/** Reads JSON of people and programs that is stored or passed on, where a rounded number would go unseen. */
+/** Parses external JSON that is stored or forwarded, and rejects integers that would be silently rounded. */
 import { SwarmError } from '../../../protocol/errors.ts'
 
 export class RoundedNumberError extends SwarmError {
@@ -7,10 +7,10 @@ export class RoundedNumberError extends SwarmError {
   }
 }
 
-/** TypeScript does not know yet that a reviver gets the text of a number. */
+/** TypeScript's types do not yet include the reviver's third argument, which has a number's source text. */
 type Reviver = (this: unknown, key: string, value: unknown) => unknown
 
-/** @throws RoundedNumberError for a whole number that JavaScript cannot hold; SyntaxError if the text is no JSON */
+/** @throws RoundedNumberError for an integer that JavaScript cannot represent exactly; SyntaxError for invalid JSON */
 export function parseExactly(text: string): unknown {
   const check = (_key: string, value: unknown, { source = '' }: { source?: string }): unknown => {
     if (typeof value === 'number' && /^-?\d{16,}$/.test(source) && BigInt(value) !== BigInt(source))

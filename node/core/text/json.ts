@@ -1,9 +1,9 @@
-/** Reads JSON that may be damaged, cut off or written by a stranger. */
+/** Non-throwing helpers for JSON that may be corrupt, truncated or untrusted. */
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 
-/** The value of a text, or undefined if that is no JSON. */
-export function valueIn(text: string): unknown {
+/** Parses JSON. Returns undefined if it is invalid. */
+export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
@@ -11,23 +11,23 @@ export function valueIn(text: string): unknown {
   }
 }
 
-/** The fields of an object or a list, or undefined if there is none. */
-export function fieldsIn(json: string | Uint8Array): Record<string, unknown> | undefined {
-  const value = valueIn(typeof json === 'string' ? json : Buffer.from(json).toString('utf8'))
+/** Parses a JSON object or array. Returns undefined for anything else. */
+export function tryParseJsonObject(json: string | Uint8Array): Record<string, unknown> | undefined {
+  const value = tryParseJson(typeof json === 'string' ? json : Buffer.from(json).toString('utf8'))
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined
 }
 
-/** A value that has to be a text. Empty if it is none. */
-export function textIn(value: unknown): string {
+/** Returns the value if it is a string, and '' otherwise. */
+export function stringOrEmpty(value: unknown): string {
   return typeof value === 'string' ? value : ''
 }
 
-/** What a file has that this program wrote, or undefined if it is missing or damaged. */
+/** Reads a JSON file that Swarm wrote, without validating it. Returns undefined if it is missing or corrupt. */
 export async function readJson<T>(file: string): Promise<T | undefined> {
-  return valueIn(await readFile(file, 'utf8').catch(() => '')) as T | undefined
+  return tryParseJson(await readFile(file, 'utf8').catch(() => '')) as T | undefined
 }
 
-/** Like `readJson`, at once. */
+/** The synchronous version of `readJson`. */
 export function readJsonSync<T>(file: string): T | undefined {
   try {
     return JSON.parse(readFileSync(file, 'utf8')) as T

@@ -1,19 +1,22 @@
 /**
- * Finds out from the end of a program's log why it failed. The last line often does not say it: programs of several processes end
- * with an error that only points to the one before ("see root cause above"), and others print warnings while they end.
+ * Extracts the cause of a failure from the tail of a program's log. The last line is often not it: multi-process
+ * programs end with an error that only refers to an earlier one ("see root cause above"), and others print warnings on
+ * exit.
  */
 import { stripVTControlCharacters } from 'node:util'
 
-/** An error further from the end was probably dealt with, and the program went on. */
-const IN_SIGHT = 30
-/** So many lines of a log are remembered. */
-const MOST_LINES = 20
-/** If the error is further up, so many of them are for its place in the code and its message. */
+/** An error more than this many lines from the end was probably handled, and the program continued. */
+const MAX_ERROR_DISTANCE = 30
+/** The number of log lines to keep. */
+const MAX_KEPT_LINES = 20
+/** If the error precedes the kept tail, this many of the kept lines are used for its source location and message. */
 const PROBLEM_LINES = 9
-const REASON_CHARS = 400
-const GAP = '…'
+const MAX_REASON_CHARS = 400
+const ELLIPSIS = '…'
 
-/** What processes and loggers put before each line, such as `(EngineCore pid=113) ERROR 08-27 22:16:31 [core.py:1365] `. */
+/**
+ * Line prefixes added by launchers and loggers, such as `(EngineCore pid=113) ERROR 08-27 22:16:31 [core.py:1365] `.
+ */
 const PREFIXES = [
   /^\([^()]*\b(?:pid|ip|rank)[= ][^()]*\) /,
   /^\[(?:rank|default)\d+\]: ?/,
@@ -25,69 +28,74 @@ const TRACE = /^\s+File ".+", line \d+|Traceback \(most recent call last\):$/
 /** The line after a traceback: `torch.OutOfMemoryError: CUDA out of memory`. */
 const EXCEPTION = /^[A-Za-z_][\w.]*(?:\(\w+\))?(?::|$)/
 
-/** Errors that follow from others: their texts say so, or only that another process has ended. */
-const POINTING = [
+/** Secondary errors, which only refer to an earlier error or report that another process has exited. */
+const SECONDARY_ERRORS = [
   /\b(?:see|check)\b.{0,60}\b(?:above|root cause|stack ?trace|traceback|logs?)\b/i,
   /\(\d+ sub-exceptions?\)$/,
   /connection (?:closed|reset|refused) by peer|broken pipe/i,
   /^(?:\w+\.)*(?:ChildFailedError|CalledProcessError|ProcessExitedException|BrokenProcessPool|BrokenPipeError|ConnectionResetError|KeyboardInterrupt|SystemExit|EngineDeadError|ActorDiedError)\b/,
   /^EOFError$/
 ]
-/** Last words of programs without tracebacks that say only that they end. */
-const ENDING =
+/** Final lines that only say that the program is exiting, for programs without tracebacks. */
+const EXIT_MESSAGE =
   /\b(?:exiting|shutting down|cleaning up|abort(?:ed|ing)|core dumped|killed|terminated|exit (?:code|status))\b/i
-const TROUBLE =
+const ERROR_MESSAGE =
   /\b(?:error|fatal|panic(?:ked)?|exception|failed|failure|cannot|could not|unable|no such|not found|out of memory)\b|what\(\):/i
-/** So many lines may stand between those that tell of the same trouble. */
-const MOST_BETWEEN = 2
+/** The maximum number of unrelated lines between error lines that belong to the same failure. */
+const MAX_GAP_LINES = 2
 
 interface LogLine {
-  /** The process and logger that wrote it, so that lines of several can be told apart. */
+  /** The prefix of the process and logger that wrote the line, to separate interleaved output. */
   source: string
   text: string
 }
 
 interface Problem {
-  /** Place of its message in the log. */
+  /** The index of the error message's line. */
   at: number
-  /** Place of the line before that names the file, if there is one. */
+  /** The index of the preceding traceback line that names a file, if there is one. */
   from: number
-  /** Its first line, and the next one if the first only introduces it. */
+  /** The message's first line, plus the next one if the first is only a heading. */
   reason: string
 }
 
-/** The one line that says best why a program failed. Undefined if it said nothing. */
+/** The single line that best explains why a program failed. Undefined if the log is empty. */
 export function reasonIn(log: readonly string[]): string | undefined {
   const reason = findProblem(log)?.reason
-  return reason === undefined || reason.length <= REASON_CHARS ? reason : `${reason.slice(0, REASON_CHARS)}${GAP}`
+  return reason === undefined || reason.length <= MAX_REASON_CHARS
+    ? reason
+    : `${reason.slice(0, MAX_REASON_CHARS)}${ELLIPSIS}`
 }
 
-/** The lines to remember of a log: the last ones, and before them what explains the failure. `reasonIn` finds it in them too. */
+/**
+ * The log excerpt to keep: the last lines, preceded by those that explain the failure. `reasonIn` also works on the
+ * excerpt.
+ */
 export function lastWords(log: readonly string[]): string[] {
-  const last = log.slice(-MOST_LINES)
+  const last = log.slice(-MAX_KEPT_LINES)
   const { from, at } = findProblem(log) ?? {}
-  if (from === undefined || at === undefined || from >= log.length - MOST_LINES) return last
+  if (from === undefined || at === undefined || from >= log.length - MAX_KEPT_LINES) return last
   const { source } = parse(log[from])
-  const next = log.findIndex((line, place) => place > at && TRACE.test(parse(line).text))
-  const isSame = (line: string): boolean => parse(line).source === source
+  const nextTraceIndex = log.findIndex((line, index) => index > at && TRACE.test(parse(line).text))
+  const isSameSource = (line: string): boolean => parse(line).source === source
   const problem = log
-    .slice(from, next < 0 ? undefined : next)
-    .filter(isSame)
+    .slice(from, nextTraceIndex < 0 ? undefined : nextTraceIndex)
+    .filter(isSameSource)
     .slice(0, PROBLEM_LINES)
-  return [...problem, GAP, ...last.slice(problem.length + 1 - MOST_LINES)]
+  return [...problem, ELLIPSIS, ...last.slice(problem.length + 1 - MAX_KEPT_LINES)]
 }
 
 function findProblem(log: readonly string[]): Problem | undefined {
   const lines = log.map(parse)
   const errors = errorsIn(lines)
   const last = errors.at(-1)
-  if (last === undefined || last.at < lines.length - IN_SIGHT) return plainProblem(lines)
-  return errors.findLast(({ reason }) => !POINTING.some((pattern) => pattern.test(reason))) ?? last
+  if (last === undefined || last.at < lines.length - MAX_ERROR_DISTANCE) return problemWithoutTraceback(lines)
+  return errors.findLast(({ reason }) => !SECONDARY_ERRORS.some((pattern) => pattern.test(reason))) ?? last
 }
 
 /** The exceptions at the ends of all tracebacks. */
 function errorsIn(lines: readonly LogLine[]): Problem[] {
-  /** By source, the last line that names a file. */
+  /** For each source, the index of its latest traceback line. */
   const traces = new Map<string, number>()
   return lines.flatMap(({ source, text }, at) => {
     if (TRACE.test(text)) traces.set(source, at)
@@ -99,7 +107,7 @@ function errorsIn(lines: readonly LogLine[]): Problem[] {
   })
 }
 
-/** Some messages begin with a heading, and an indented line says what is wrong. */
+/** Some messages start with a heading, followed by an indented line with the actual error. */
 function withDetail(lines: readonly LogLine[], at: number): string {
   const { source = '', text = '' } = lines[at] ?? {}
   const next = lines.slice(at + 1).find((line) => line.source === source)
@@ -108,15 +116,18 @@ function withDetail(lines: readonly LogLine[], at: number): string {
     : text.trimEnd()
 }
 
-/** The last line, or where the trouble began if that says only that the program ends. */
-function plainProblem(lines: readonly LogLine[]): Problem | undefined {
+/**
+ * The fallback without a traceback: the last line, or the first of the preceding error lines if the last only reports
+ * an exit.
+ */
+function problemWithoutTraceback(lines: readonly LogLine[]): Problem | undefined {
   const end = lines.findLastIndex(({ text }) => text.trim() !== '')
   const text = lines[end]?.text.trim()
   if (text === undefined) return undefined
   let at = end
-  if (ENDING.test(text))
-    for (let place = end; place >= 0 && at - place <= MOST_BETWEEN + 1; place--)
-      if (TROUBLE.test(lines[place]?.text ?? '')) at = place
+  if (EXIT_MESSAGE.test(text))
+    for (let index = end; index >= 0 && at - index <= MAX_GAP_LINES + 1; index--)
+      if (ERROR_MESSAGE.test(lines[index]?.text ?? '')) at = index
   return { at, from: at, reason: lines[at]?.text.trim() ?? text }
 }
 
@@ -126,7 +137,7 @@ function parse(line = ''): LogLine {
   for (const prefix of PREFIXES) {
     const [found = ''] = prefix.exec(text) ?? []
     text = text.slice(found.length)
-    // The time differs from line to line.
+    // Strip timestamps, which differ from line to line.
     source += found.replaceAll(/\d\d[-:][\d:.-]+/g, '')
   }
   return { source, text }

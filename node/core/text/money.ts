@@ -1,14 +1,14 @@
-/** Prices and limits as people write them: `0.40USD`, or `2` for credits. */
+/** Parses and formats prices and limits: `0.40USD`, or `2` for credits. */
 import type { Currency } from '../../../protocol/messages/payment.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 
-/** Millionths of a currency, or of a credit if there is none. */
+/** An amount in millionths of `currency`, or of a credit if that is absent. */
 export interface Amount {
   micro: number
   currency?: Currency
 }
 
-/** Undefined for an unknown currency, and for a part of a millionth. */
+/** Returns undefined for an unknown currency, or more than six decimal places. */
 export function parseAmount(text: string): Amount | undefined {
   const match = /^(?=\.?\d)(\d{0,9})(?:\.(\d{0,6})0*)?\s*([A-Z]*)$/.exec(text.trim().toUpperCase())
   if (match === null) return undefined
@@ -25,7 +25,7 @@ export function decimalOf(micro: number): string {
   return `${micro < 0 ? '-' : ''}${digits.slice(0, -6)}.${digits.slice(-6).replace(/0{1,4}$/, '')}`
 }
 
-/** Exact, for prices per hour, limits and saved settings: `0.406667 USD` or `1.5 credits`. */
+/** Formats without rounding, for hourly prices, limits and saved settings: `0.406667 USD` or `1.5 credits`. */
 export function formatAmount(micro: number, currency?: Currency): string {
   return currency === undefined ? `${Number(decimalOf(micro))} credits` : `${decimalOf(micro)} ${currency}`
 }
@@ -37,7 +37,10 @@ export function roundedToCents(micro: number): number {
   return Math.sign(micro) * Math.round(Math.abs(micro) / CENT_MICRO) * CENT_MICRO
 }
 
-/** A cost or total for people: `4.13 USD`. What would round to zero keeps its digits: `0.0004 USD`. */
+/**
+ * Formats a cost or total, rounded to cents: `4.13 USD`. An amount that would round to zero is shown exactly: `0.0004
+ * USD`.
+ */
 export function formatTotal(micro: number, currency?: Currency): string {
   return formatAmount(roundedToCents(micro) || micro, currency)
 }

@@ -1,18 +1,24 @@
-/** The syntax of `--only`, which the job field, the setting and the rules of datasets share. */
+/**
+ * The syntax of `--only`, which restricts the providers that may run a job. The job field, the setting and dataset
+ * rules share it.
+ */
 import { commaList } from './comma-list.ts'
 import { PEER_ID } from './peer-id.ts'
 
 export const ANYONE = 'anyone'
 
-/** These words never mean a friend with the same name. */
+/** These keywords take precedence over a friend with the same name. */
 export const ONLY_KEYWORDS: readonly string[] = ['mine', 'friends', ANYONE]
 
 export const ONLY = "mine, friends, anyone, or friends' names and peer IDs separated by commas"
 
-/** Words separated by commas. The node checks that each word means somebody. */
+/** Comma-separated entries. The node checks that each one is a keyword, a friend or a peer ID. */
 export const ONLY_PATTERN = /^[^\s,]{1,128}( *, *[^\s,]{1,128}){0,999}$/
 
-/** Whether `limit` allows all that `rule` does. It compares words, so the result still holds when friends change. */
+/**
+ * Whether `limit` allows everyone that `rule` allows. The comparison is symbolic, so the result still holds when the
+ * friend list changes.
+ */
 export function isWithin(rule: string, limit: string): boolean {
   const allowed = wordsOf(limit)
   const isFriend = (word: string): boolean => word !== ANYONE && !PEER_ID.test(word)
@@ -20,7 +26,7 @@ export function isWithin(rule: string, limit: string): boolean {
   return wordsOf(rule).every((word) => allowed.includes(word) || (allowed.includes('friends') && isFriend(word)))
 }
 
-/** Undefined if each rule allows somebody whom the other excludes. */
+/** Returns the stricter rule, or undefined if neither includes the other. */
 export function stricterOf(one: string, other: string): string | undefined {
   if (isWithin(one, other)) return one
   return isWithin(other, one) ? other : undefined
@@ -30,7 +36,7 @@ function wordsOf(rule: string): string[] {
   return commaList(rule || ANYONE).map((word) => (PEER_ID.test(word) ? word : nameKey(word)))
 }
 
-/** Names match whatever their case and Unicode form. */
+/** Normalizes a name, so that matching ignores case and Unicode form. */
 export function nameKey(name: string): string {
   return name.normalize().toLowerCase()
 }

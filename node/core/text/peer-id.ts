@@ -1,3 +1,6 @@
-/** What a peer id in base58 looks like. Nodes have Ed25519 keys, and so ids that begin with 12D3KooW; libp2p knows two more kinds. */
+/**
+ * Matches a base58 peer ID. Nodes use Ed25519 keys, whose IDs start with 12D3KooW. The other two prefixes are libp2p's
+ * other key types.
+ */
 export const PEER_ID =
   /^(12D3KooW[1-9A-HJ-NP-Za-km-z]{44}|16Uiu2HA[1-9A-HJ-NP-Za-km-z]{45}|Qm[1-9A-HJ-NP-Za-km-z]{44})$/

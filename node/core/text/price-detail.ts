@@ -1,29 +1,31 @@
-/** The detail of a refusal with the code `price`, in the user's words. The API keeps the protocol's. */
+/** Translates the detail of a `price` refusal into a user-facing message. The API returns the protocol's raw form. */
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import { decimalOf, formatAmount, parseAmount } from './money.ts'
 
 export interface PriceRefusal {
+  /** The raw detail of one refusal, such as `FIELD: asked X, have Y`. */
   example: string
-  /** Absent if the job has no limit, and in the views of nodes up to 0.5.0. */
+  /** The currency of the job's limit. Absent if the job has none, and in responses from nodes up to 0.5.0. */
   limitUnit?: string | undefined
 }
 
-/** The prices per GPU hour in a refusal of a price that is simply too high. */
+/** Parses the allowed and actual prices per GPU hour from a refusal. Undefined unless the price was simply too high. */
 export function excessIn(example: string): { allowedMicro: number; priceMicro: number } | undefined {
   const match = /^(?:p|maxP)riceMicroPerGpuHour: asked (\d{1,15}), have (\d{1,15})$/.exec(example)
   return match === null ? undefined : { allowedMicro: Number(match[1]), priceMicro: Number(match[2]) }
 }
 
-/** Why a provider cannot be paid, in one text. Undefined if its price is simply too high. */
+/** Explains why a provider cannot be paid. Undefined if its price is simply too high. */
 export function obstacleText({ example, limitUnit }: PriceRefusal): string | undefined {
   const obstacle = obstacleIn(example, limitUnit)
-  // The user has to decide about the new price. Other details change while a job waits, and would repeat the message.
+  // Include the detail only for a price ceiling, where the user must decide on the new price. Other details change
+  // while a job waits, so the message would be repeated.
   const detail = example.startsWith('ceiling:') ? priceDetail(example) : ''
   return detail === '' ? obstacle : `${obstacle} (${detail})`
 }
 
-/** @returns empty if the explanation says it all */
+/** @returns '' if the general explanation needs no detail */
 export function priceDetail(example: string, limitUnit?: string): string {
   const [, field = '', asked = '', have = ''] = /^(\w+): (?:asked (.*), )?have (.*)$/.exec(example) ?? []
   const excess = excessIn(example)
@@ -62,7 +64,10 @@ function chainText(who: string, chain: string): string {
   return chain === '' || chain === 'none' ? `${who} has no wallet for this currency` : `${who} uses the chain ${chain}`
 }
 
-/** Formats the amount at the start of `0.4 USD (less with a shorter --grace)`. Rounding could make a need equal the rest. */
+/**
+ * Formats the amount at the start of a text such as `0.4 USD (less with a shorter --grace)`. It is not rounded, or the
+ * needed and remaining amounts could look equal.
+ */
 function withAmount(text: string): string {
   return text.replace(/^[\d.]+ [A-Z]+/, (exact) => {
     const amount = parseAmount(exact)

@@ -1,4 +1,4 @@
-/** The name of a node whose owner has chosen none. It follows from the node's key, and says nothing about machine or owner. */
+/** A node's default name. It is derived from the node's key, and reveals nothing about the machine or its owner. */
 import { createHash } from 'node:crypto'
 
 const COLOURS =
@@ -10,9 +10,10 @@ const ANIMALS =
     ' '
   )
 
-/** Such as `amber-newt`. Some nodes share one, as people do. */
+/** Returns a name such as `amber-newt`. Names are not unique. */
 export function publicName(peer: string): string {
   const digest = createHash('sha256').update(peer).digest()
-  const pick = (words: readonly string[], at: number): string => words[digest.readUInt16BE(at) % words.length] ?? ''
+  const pick = (words: readonly string[], offset: number): string =>
+    words[digest.readUInt16BE(offset) % words.length] ?? ''
   return `${pick(COLOURS, 0)}-${pick(ANIMALS, 2)}`
 }

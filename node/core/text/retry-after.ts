@@ -1,4 +1,4 @@
-/** How many seconds an HTTP `Retry-After` header asks to wait. It has seconds or a date. */
+/** Parses an HTTP `Retry-After` header, which holds seconds or a date, into the number of seconds to wait. */
 export function retrySeconds(header: string | undefined, wallMs: number): number | undefined {
   if (header === undefined) return undefined
   if (/^\s*\d{1,9}\s*$/.test(header)) return Number(header)

@@ -1,19 +1,22 @@
-/** Finds the fields of a zod schema and what is wrong with a value, for messages that help. */
+/** Inspects zod schemas and issues, to produce helpful validation messages. */
 import type * as z from 'zod'
 import { ownValue } from '../../../protocol/own-value.ts'
 
 /** The path of a value: keys and indices from the root. */
 export type FieldPath = ReadonlyArray<string | number>
 
-/** If no alternative of a field matches, returns the issues within the one that matched furthest, if any did so at all. */
+/**
+ * For a failed union, returns the issues of the first alternative that partly matched. Otherwise returns the issue
+ * itself.
+ */
 export function innerIssues(issue: z.core.$ZodIssue): z.core.$ZodIssue[] {
   if (issue.code !== 'invalid_union') return [issue]
-  const within = issue.errors
+  const partialMatches = issue.errors
     .map((issues) => issues.map((one) => ({ ...one, path: [...issue.path, ...one.path] })).flatMap(innerIssues))
     .filter(
       ([first]) => first !== undefined && (first.path.length > issue.path.length || first.code === 'unrecognized_keys')
     )
-  return within[0] ?? [issue]
+  return partialMatches[0] ?? [issue]
 }
 
 export const PROTO_KEY_PROBLEM = 'the name __proto__ is reserved; choose another one'
@@ -31,22 +34,22 @@ export function hasProtoKey(input: unknown): boolean {
 
 /** The names of the fields that the schema has at a path. */
 export function keysAt(schema: z.ZodType, path: FieldPath): string[] {
-  let here: unknown = schema
-  // Indices of lists are skipped, because `inner` unwraps a list to its elements.
+  let current: unknown = schema
+  // Array indices are skipped, because `unwrapSchema` unwraps an array to its element schema.
   for (const key of path)
     if (typeof key === 'string')
-      here = ownValue(fieldsOf(here), key) ?? (inner(here) as { valueType?: unknown }).valueType
-  return Object.keys(fieldsOf(here))
+      current = ownValue(fieldsOf(current), key) ?? (unwrapSchema(current) as { valueType?: unknown }).valueType
+  return Object.keys(fieldsOf(current))
 }
 
-/** The fields of an object. If there are alternatives, those of all of them. */
+/** An object schema's fields. For a union, the fields of all alternatives. */
 function fieldsOf(schema: unknown): Record<string | number, unknown> {
-  const { shape, options = [] } = inner(schema) as { shape?: Record<string, unknown>; options?: unknown[] }
+  const { shape, options = [] } = unwrapSchema(schema) as { shape?: Record<string, unknown>; options?: unknown[] }
   return shape ?? Object.assign({}, ...options.map(fieldsOf))
 }
 
-/** The schema within one that is optional, has a default, or is a list. */
-function inner(schema: unknown): unknown {
+/** Unwraps optional, default and array schemas. */
+function unwrapSchema(schema: unknown): unknown {
   const { unwrap } = (schema ?? {}) as { unwrap?: () => unknown }
-  return typeof unwrap === 'function' ? inner(unwrap.call(schema)) : (schema ?? {})
+  return typeof unwrap === 'function' ? unwrapSchema(unwrap.call(schema)) : (schema ?? {})
 }

@@ -1,4 +1,4 @@
-/** A base URL that ends in a slash gives paths like `//v1/jobs`, which mean `/v1/jobs`. */
+/** Collapses repeated slashes. A base URL with a trailing slash produces paths like `//v1/jobs`. */
 export function withSingleSlashes(path: string): string {
   return path.replace(/\/{2,}/g, '/')
 }

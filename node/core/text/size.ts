@@ -1,4 +1,4 @@
-/** Sizes as people type them. */
+/** Parses and formats sizes such as `4GB`. */
 
 const UNIT_BYTES: Record<string, number> = { MB: 1e6, GB: 1e9, TB: 1e12, MIB: 2 ** 20, GIB: 2 ** 30, TIB: 2 ** 40 }
 

@@ -1,4 +1,4 @@
-/** How every interface describes a job whose provider does not answer. */
+/** Messages about a job whose provider is unreachable, shared by all front ends. */
 import { duration, MINUTE_MS, SECOND_MS } from './duration.ts'
 
 /** `unreachable for 12 min` */
@@ -7,6 +7,6 @@ export function unreachableText(sinceAt: number, now = Date.now()): string {
   return `unreachable for ${ms < MINUTE_MS ? `${Math.floor(ms / SECOND_MS)} s` : duration(ms - (ms % MINUTE_MS))}`
 }
 
-/** What becomes of a job that was canceled without an answer from its provider. */
-export const CANCELED_UNHEARD =
+/** The message for a job that was canceled while its provider was unreachable. */
+export const CANCELED_WHILE_UNREACHABLE =
   'its provider is unreachable, so the program may run on until this node reaches it, at most until --max-time'

@@ -1,10 +1,11 @@
-/** Says why a job waits, for people: everybody who could run it is busy, or has yet to be started by a pool. */
+/** Explains why a job is waiting: all matching providers are busy, or a pool has yet to start them. */
 import { roughly } from './duration.ts'
 import type { AwaitedPool, JobQueue } from '../../../protocol/requester/state.ts'
 
 export interface WaitingForBusy {
-  /** Providers that fit and are busy, and how many of them call this node once they are free. */
+  /** The number of matching providers that are busy. */
   busy: number
+  /** The number of busy providers that have queued the job, and will notify this node once they are free. */
   calls: number
   pools?: AwaitedPool[] | undefined
   queue?: (Omit<JobQueue, 'place'> & { place?: number | undefined }) | undefined
@@ -23,31 +24,32 @@ export function poolWaitText(waiting: WaitingForBusy | undefined, { withTime = f
   if (active.length === 0) return cause && `a pool cannot start providers${cause}`
   const total = active.reduce((sum, { starting }) => sum + starting, 0)
   const expectedMs = Math.max(...active.map((pool) => pool.expectedMs))
-  const who = active.length === 1 ? 'a pool is' : `${active.length} pools are`
+  const subject = active.length === 1 ? 'a pool is' : `${active.length} pools are`
   const time = withTime && expectedMs > 0 ? ` (a start takes about ${roughly(expectedMs)})` : ''
-  return `${who} starting ${total} ${total === 1 ? 'provider' : 'providers'}${time}${cause && `, pending${cause}`}`
+  return `${subject} starting ${total} ${total === 1 ? 'provider' : 'providers'}${time}${cause && `, pending${cause}`}`
 }
 
 /** `all 7 providers are busy; the job is queued and starts when one is free` */
 export function busyText(waiting: WaitingForBusy): string {
   const pools = poolWaitText(waiting, { withTime: true })
   if (isPoolStarting(waiting)) return pools
-  // The pools count as busy too.
+  // `busy` includes the pools, so subtract them.
   const others = { ...waiting, busy: waiting.busy - (waiting.pools?.length ?? 0) }
   if (others.busy <= 0) return pools || 'waiting for a provider of a pool'
   return pools === '' ? queueText(others) : `${queueText(others)}; ${pools}`
 }
 
 function queueText({ busy, calls, queue }: WaitingForBusy): string {
-  const [who, it] =
+  const [busyClause, freeSubject] =
     busy === 1 ? ['the only provider that fits is busy', 'it is'] : [`all ${busy} providers are busy`, 'one is']
-  // The place comes first, because a narrow terminal cuts the line.
-  if (queue !== undefined) return `queued: ${placeText(queue)}${busy === 1 ? '' : ' at one provider'}; ${who}`
-  return `${who}; ${calls > 0 ? 'the job is queued and starts' : 'this node keeps retrying and starts the job'} when ${it} free`
+  // Put the queue position first, because a narrow terminal truncates the line.
+  if (queue !== undefined)
+    return `queued: ${queuePositionText(queue)}${busy === 1 ? '' : ' at one provider'}; ${busyClause}`
+  return `${busyClause}; ${calls > 0 ? 'the job is queued and starts' : 'this node keeps retrying and starts the job'} when ${freeSubject} free`
 }
 
-function placeText({ resource, jobs, place }: NonNullable<WaitingForBusy['queue']>): string {
-  const what = resource === 'gpu' ? 'GPUs' : 'the CPU'
-  if (jobs === 1) return `the only job waiting for ${what}`
-  return `${place === undefined ? 'one' : `number ${place}`} of ${jobs} jobs waiting for ${what}`
+function queuePositionText({ resource, jobs, place }: NonNullable<WaitingForBusy['queue']>): string {
+  const resourceName = resource === 'gpu' ? 'GPUs' : 'the CPU'
+  if (jobs === 1) return `the only job waiting for ${resourceName}`
+  return `${place === undefined ? 'one' : `number ${place}`} of ${jobs} jobs waiting for ${resourceName}`
 }

@@ -1,11 +1,11 @@
-/** Whether a multiaddr leads over a WebSocket, to a node or to its relay. */
+/** Whether a multiaddr uses a WebSocket, either to a node or to its relay. */
 export function usesWebSocket(address: { toString: () => string }): boolean {
   return /^\/[^/]+\/[^/]+\/tcp\/\d+(\/tls)?\/ws(\/|$)/.test(address.toString())
 }
 
 /**
- * Moves the first WebSocket address to the second place, so that a list that is cut short still works from behind a proxy.
- * Older versions can dial only the others, so one of those comes first.
+ * Moves the first WebSocket address to second position, so that a truncated list still works from behind a proxy. A
+ * plain address stays first, because older versions cannot dial WebSockets.
  */
 export function withWebSocketSecond<T extends { toString: () => string }>(addresses: readonly T[]): T[] {
   const web = addresses.filter(usesWebSocket)

@@ -1,10 +1,10 @@
-/** Tells a job's requester how busy the job's GPUs, cores and memory are on this member, while its lease lasts. */
+/** Streams this member's GPU, CPU and memory utilization to the job's requester while the lease lasts. */
 import { Progressing } from '../changes.ts'
 import type { Meter } from './meter.ts'
 import type { StepTimes } from './step-times.ts'
 import type { UsageMeter, UsagePiece, UsagePoint } from './view.ts'
 
-/** With 90 bytes each, they fit into one answer of a transfer stream. */
+/** At 90 bytes each, this many points fit into one response of a transfer stream. */
 const MAX_POINTS_SENT = 2000
 
 export class UsageFeed {
@@ -14,7 +14,7 @@ export class UsageFeed {
   #now: () => number
   readonly #updates = new Progressing()
 
-  /** @param now the wall clock with which values are added to the meters */
+  /** @param now the wall clock that timestamps the meters' samples */
   constructor(
     meters: readonly Meter[],
     now: () => number,
@@ -31,33 +31,35 @@ export class UsageFeed {
     return this.#meters.map((meter) => meter.view())
   }
 
-  /** There are new values in the meters. */
-  tell(): void {
+  /** Signals that the meters have new samples. */
+  notify(): void {
     this.#updates.tell()
   }
 
-  /** Readers still get the last values. */
+  /** Ends the feed. Subscribers still receive the last samples. */
   end(): void {
     this.#updates.end()
   }
 
-  /** All that is known, then the newest values after each change, until the end or the signal. */
+  /** Yields the full history, then the latest samples after each change, until the feed ends or the signal aborts. */
   async *read(signal: AbortSignal): AsyncGenerator<UsagePiece> {
     let isFirst = true
     for await (const _ of this.#updates.read(signal)) {
-      yield this.#piece(isFirst)
+      yield this.#buildUpdate(isFirst)
       isFirst = false
     }
   }
 
-  #piece(isFirst: boolean): UsagePiece {
+  #buildUpdate(isFirst: boolean): UsagePiece {
     const dataPct = this.#dataPct()
     const stepTimes = this.#stepTimes()
-    const each = Math.floor(MAX_POINTS_SENT / this.#meters.length)
+    const maxPointsPerMeter = Math.floor(MAX_POINTS_SENT / this.#meters.length)
     return {
       meters: this.#meters.map((meter) => {
         const summary = meter.summary()
-        const points = isFirst ? thinned(meter.points(this.#now()), each) : [{ agoMs: 0, ...summary.now }]
+        const points = isFirst
+          ? downsample(meter.points(this.#now()), maxPointsPerMeter)
+          : [{ agoMs: 0, ...summary.now }]
         return { ...summary, points }
       }),
       ...(dataPct === undefined ? {} : { dataPct }),
@@ -66,8 +68,8 @@ export class UsageFeed {
   }
 }
 
-/** At most `most` of the points, evenly spread. */
-function thinned(points: UsagePoint[], most: number): UsagePoint[] {
-  const step = Math.max(1, Math.ceil(points.length / most))
+/** Keeps at most `maxPoints` evenly spaced points. */
+function downsample(points: UsagePoint[], maxPoints: number): UsagePoint[] {
+  const step = Math.max(1, Math.ceil(points.length / maxPoints))
   return points.filter((_, at) => at % step === 0)
 }

@@ -1,8 +1,8 @@
 /** Why the GPUs of a job are idle. */
 export const IdleReason = {
-  /** The data sets have not come yet. */
+  /** The datasets are still downloading. */
   data: 'data',
-  /** Other members compute, and these wait for them. */
+  /** These members are waiting for others, which are computing. */
   behind: 'behind',
   /** No program has opened a GPU since the start. */
   unused: 'unused',

@@ -1,21 +1,21 @@
-/** How busy the GPUs, the cores and the memory of this machine are and were in the last day, whoever uses them. */
+/** Records this machine's total GPU, CPU and memory utilization over the last day, including use outside Swarm. */
 import { cpus, freemem, totalmem } from 'node:os'
 import type { Clock } from '../clock.ts'
 import { Meter } from './meter.ts'
-import { rounded, Series } from './series.ts'
+import { roundToOneDecimal, Series } from './series.ts'
 import { CPU_METER, type Levels, type UsageMeter, type UsageSeries, MAX_POINTS } from './view.ts'
 import * as z from 'zod'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { readJsonSync } from '../text/json.ts'
 
-const EVERY_MS = 10_000
-/** Entries of five minutes are the longest, so that a day of one GPU takes some 50 kB. */
+const SAMPLE_INTERVAL_MS = 10_000
+/** The minimum history to keep. It caps buckets at about five minutes, so that a day of one GPU takes about 50 kB. */
 const KEEP_MS = 20 * 3_600_000
-/** A crash loses so much. */
-const SAVE_MS = 10 * 60_000
+/** A crash loses at most this much history. */
+const SAVE_INTERVAL_MS = 10 * 60_000
 const MIB = 2 ** 20
 
-/** A GPU by the name of its unit, and how it is doing. */
+/** A sample of one GPU, identified by its unit name. */
 export interface GpuLevels {
   unit: string
   model: string
@@ -26,36 +26,36 @@ export interface GpuLevels {
 export class MachineUsage {
   readonly #clock: Clock
   readonly #file: string
-  /** Of the time before this start. */
-  readonly #before: ReadonlyMap<string, UsageSeries>
+  /** The time series saved before this start, keyed by unit. */
+  readonly #savedSeries: ReadonlyMap<string, UsageSeries>
   readonly #cpu: Meter
   readonly #gpus = new Map<string, Meter>()
   readonly #timers: NodeJS.Timeout[]
-  #last = coreTimes()
+  #lastCoreTimes = coreTimes()
 
-  /** @param file keeps the curves over restarts */
+  /** @param file persists the time series across restarts */
   constructor(clock: Clock, file: string) {
     this.#clock = clock
     this.#file = file
-    this.#before = readSeries(file, clock.wallMs() - KEEP_MS, clock.wallMs())
+    this.#savedSeries = readSeries(file, clock.wallMs() - KEEP_MS, clock.wallMs())
     this.#cpu = this.#meterFor(CPU_METER, 'cpu')
     this.#timers = [
-      setInterval(() => this.measure(), EVERY_MS).unref(),
-      setInterval(() => this.save(), SAVE_MS).unref()
+      setInterval(() => this.measure(), SAMPLE_INTERVAL_MS).unref(),
+      setInterval(() => this.save(), SAVE_INTERVAL_MS).unref()
     ]
   }
 
   #meterFor(unit: string, model: string): Meter {
-    return new Meter({ unit, model }, new Series(KEEP_MS, this.#before.get(unit)))
+    return new Meter({ unit, model }, new Series(KEEP_MS, this.#savedSeries.get(unit)))
   }
 
-  /** Writes the curves down, which the node does by itself every ten minutes. */
+  /** Saves the time series. Called automatically every ten minutes. */
   save(): void {
     const current = this.view().flatMap(({ unit, series }) => (series === undefined ? [] : [[unit, series] as const]))
-    saveSeries(this.#file, new Map([...this.#before, ...current]))
+    saveSeries(this.#file, new Map([...this.#savedSeries, ...current]))
   }
 
-  /** Takes over what the driver says. */
+  /** Records GPU samples from the driver. */
   addGpus(gpus: readonly GpuLevels[]): void {
     for (const { unit, model, levels, memoryTotalMib } of gpus) {
       const meter = this.#gpus.get(unit) ?? this.#meterFor(unit, model)
@@ -64,7 +64,7 @@ export class MachineUsage {
     }
   }
 
-  /** The GPUs, then the cores with the memory. */
+  /** The GPU meters, followed by the meter for CPU and memory. */
   view(): UsageMeter[] {
     if (this.#cpu.summary().now.memoryMib === undefined) this.measure()
     return [...this.#gpus.values(), this.#cpu].map((meter) => meter.view())
@@ -75,19 +75,20 @@ export class MachineUsage {
     this.save()
   }
 
-  /** Looks at the cores and the memory, which the node does by itself every ten seconds. */
+  /** Samples CPU and memory. Called automatically every ten seconds. */
   measure(): void {
-    const before = this.#last
+    const previous = this.#lastCoreTimes
     const now = coreTimes()
-    this.#last = now
-    const allMs = now.allMs - before.allMs
-    const busy = allMs === 0 ? {} : { utilisationPct: rounded((100 * (now.busyMs - before.busyMs)) / allMs) }
+    this.#lastCoreTimes = now
+    const allMs = now.allMs - previous.allMs
+    const busy =
+      allMs === 0 ? {} : { utilisationPct: roundToOneDecimal((100 * (now.busyMs - previous.busyMs)) / allMs) }
     const memoryMib = Math.round((totalmem() - freemem()) / MIB)
     this.#cpu.add(this.#clock.wallMs(), { ...busy, memoryMib }, Math.round(totalmem() / MIB))
   }
 }
 
-/** Of all cores together, since the machine was started. */
+/** Cumulative CPU time of all cores since boot. */
 function coreTimes(): { busyMs: number; allMs: number } {
   let busyMs = 0
   let allMs = 0
@@ -100,7 +101,7 @@ function coreTimes(): { busyMs: number; allMs: number } {
 }
 
 const Values = z.array(z.number().nonnegative().nullable()).max(MAX_POINTS).optional()
-const Saved = z.record(
+const SavedSeriesSchema = z.record(
   z.string(),
   z.object({
     startAt: z.number().nonnegative(),
@@ -113,11 +114,13 @@ const Saved = z.record(
 )
 
 /**
- * The curves of the time before this start, by the unit. A file that is missing or broken has nothing,
- * and what is from the future would stop the curves.
+ * Loads the saved time series, keyed by unit. A missing or corrupt file yields none. Series that start in the future
+ * are dropped, because they would not advance.
  */
 export function readSeries(file: string, sinceAt: number, now: number): Map<string, UsageSeries> {
-  const saved = Object.entries(Saved.safeParse(readJsonSync(file)).data ?? {}) as Array<[string, UsageSeries]>
+  const saved = Object.entries(SavedSeriesSchema.safeParse(readJsonSync(file)).data ?? {}) as Array<
+    [string, UsageSeries]
+  >
   return new Map(saved.filter(([, series]) => series.startAt <= now && endOf(series) >= sinceAt))
 }
 
@@ -125,7 +128,7 @@ export function saveSeries(file: string, series: ReadonlyMap<string, UsageSeries
   try {
     replaceFileSync(file, `${JSON.stringify(Object.fromEntries(series))}\n`, { isDurable: false })
   } catch {
-    // On a full disk, only the curves would be lost.
+    // Ignore a full disk: only the usage history is lost.
   }
 }
 

@@ -1,25 +1,25 @@
-/** Measures one GPU, or the cores and the memory of a lease: the values now, their mean and peak, and their history. */
-import { joined, meansOf, Series, type Sums, sumsOf } from './series.ts'
+/** Tracks one GPU, or a lease's CPU and memory: the current values, their mean and peak, and their history. */
+import { mergeSums, meansOf, Series, type Sums, sumsOf } from './series.ts'
 import { type Levels, LEVELS, type UsageMeter, type UsagePoint } from './view.ts'
 
 export class Meter {
-  readonly #about: Pick<UsageMeter, 'unit' | 'model'>
+  readonly #identity: Pick<UsageMeter, 'unit' | 'model'>
   #memoryTotalMib: number | undefined
   readonly #series: Series
-  #now: Levels = {}
+  #latest: Levels = {}
   #peak: Levels = {}
   #sums: Sums = {}
 
-  constructor(about: Pick<UsageMeter, 'unit' | 'model'>, series = new Series()) {
-    this.#about = about
+  constructor(identity: Pick<UsageMeter, 'unit' | 'model'>, series = new Series()) {
+    this.#identity = identity
     this.#series = series
   }
 
   add(at: number, levels: Levels, memoryTotalMib?: number): void {
-    this.#now = levels
+    this.#latest = levels
     this.#memoryTotalMib = memoryTotalMib ?? this.#memoryTotalMib
     this.#series.add(at, levels)
-    this.#sums = joined(this.#sums, sumsOf(levels))
+    this.#sums = mergeSums(this.#sums, sumsOf(levels))
     for (const name of LEVELS)
       if (levels[name] !== undefined) this.#peak[name] = Math.max(this.#peak[name] ?? 0, levels[name])
   }
@@ -30,9 +30,9 @@ export class Meter {
 
   summary(): Omit<UsageMeter, 'series'> {
     return {
-      ...this.#about,
+      ...this.#identity,
       ...(this.#memoryTotalMib === undefined ? {} : { memoryTotalMib: this.#memoryTotalMib }),
-      now: this.#now,
+      now: this.#latest,
       mean: meansOf(this.#sums),
       peak: { ...this.#peak }
     }

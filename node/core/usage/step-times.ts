@@ -1,7 +1,10 @@
-/** How long the steps of a multi-node torch script compute and wait, as `node/python/_swarm_timing` measures it. */
+/**
+ * The compute and wait times of a multi-node PyTorch script's training steps, as measured by
+ * `node/python/_swarm_timing`.
+ */
 import * as z from 'zod'
 
-/** Sums over some steps. `sentBytes` is that of the whole member. */
+/** Totals over several steps. `sentBytes` covers the whole member, not just this process. */
 export interface StepPeriod {
   steps: number
   computeMs: number
@@ -12,8 +15,9 @@ export interface StepPeriod {
 /** What one process has measured. */
 export interface StepTimes {
   rank: number
+  /** The world size: the total number of ranks. */
   world: number
-  /** `other` includes FSDP and ZeRO. `pipeline`: no DDP, and point-to-point messages. */
+  /** `other` includes FSDP and ZeRO. `pipeline` means point-to-point messages without DDP. */
   strategy: 'ddp' | 'compressed' | 'local' | 'pipeline' | 'other'
   /** 0 without DDP. */
   gradientBytes: number
@@ -24,7 +28,7 @@ export interface StepTimes {
   recent: StepPeriod
   /** The unfinished step. */
   current: StepPeriod
-  /** Of the last 15 steps. */
+  /** The median compute time of the last 15 steps. */
   medianComputeMs: number
 }
 

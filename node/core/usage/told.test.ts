@@ -2,7 +2,7 @@ import test from 'ava'
 import { MAX_JSON_BYTES } from '../../files/transfer/wire.ts'
 import { UsageFeed } from './feed.ts'
 import { Meter } from './meter.ts'
-import { keptUsage, ToldUsage } from './told.ts'
+import { keptUsage, ReportedUsage } from './told.ts'
 import { checkPiece, type UsagePiece } from './view.ts'
 
 const piece = (utilisationPct: number | undefined, agoMs = 0): UsagePiece => {
@@ -11,7 +11,7 @@ const piece = (utilisationPct: number | undefined, agoMs = 0): UsagePiece => {
 }
 
 test('a GPU idles since it was busy, or since the program started', (t) => {
-  const told = new ToldUsage()
+  const told = new ReportedUsage()
   told.add(piece(80), 100_000)
   told.add(piece(1), 400_000)
   t.is(told.idleMs(0, 400_000), 300_000)
@@ -21,10 +21,10 @@ test('a GPU idles since it was busy, or since the program started', (t) => {
 })
 
 test('nothing is known of a silent member, and of one without GPUs', (t) => {
-  const silent = new ToldUsage()
+  const silent = new ReportedUsage()
   silent.add(piece(1), 100_000)
   t.is(silent.idleMs(0, 200_000), undefined)
-  const cpu = new ToldUsage()
+  const cpu = new ReportedUsage()
   cpu.add({ meters: [{ unit: 'cpu', model: 'cpu', now: {}, mean: {}, peak: {}, points: [] }] }, 0)
   t.is(cpu.idleMs(0, 0), undefined)
 })
@@ -39,8 +39,8 @@ test('a reader gets all that is known, then the updates, and the last values aft
     () => now,
     () => 34
   )
-  feed.tell()
-  const told = new ToldUsage()
+  feed.notify()
+  const told = new ReportedUsage()
   const sizes = []
   for await (const piece of feed.read(new AbortController().signal)) {
     const sent = checkPiece(JSON.parse(JSON.stringify(piece)))
@@ -50,7 +50,7 @@ test('a reader gets all that is known, then the updates, and the last values aft
     if (sizes.length > 1) continue
     now = 30_000
     meter.add(now, { utilisationPct: 30 })
-    feed.tell()
+    feed.notify()
     feed.end()
   }
   t.deepEqual(sizes, [2, 1])
@@ -62,7 +62,7 @@ test('the long history of many GPUs fits into one answer', async (t) => {
   const levels = { utilisationPct: 99.9, memoryMib: 143_771, temperatureC: 71, powerW: 612.7 }
   for (const meter of meters) for (let at = 0; at < 2_400_000; at += 10_000) meter.add(at, levels)
   const feed = new UsageFeed(meters, () => 2_400_000)
-  feed.tell()
+  feed.notify()
   const { value } = await feed.read(new AbortController().signal).next()
   t.true(JSON.stringify(value).length < MAX_JSON_BYTES, `${JSON.stringify(value).length} bytes`)
   t.true((value?.meters[0]?.points.length ?? 0) > 20)

@@ -1,6 +1,6 @@
 /**
- * How much this machine has exchanged with others for Swarm in a month: jobs, relays, files and models together, as the limit of
- * a household's line counts it.
+ * Meters this machine's monthly Swarm traffic: jobs, relays, files and models combined, as a home connection's data cap
+ * would count it.
  */
 import { subscribe } from 'node:diagnostics_channel'
 import type { ClientRequest } from 'node:http'
@@ -8,37 +8,40 @@ import type { Socket } from 'node:net'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { readJsonSync } from '../text/json.ts'
 
-/** What is counted where it happens, since this process has no TCP socket for it. */
+/** Bytes from closed sockets, and from `countTraffic`. */
 let countedBytes = 0
-/** Open connections of this process, with whether they lead to another machine: a closed socket forgets that. */
+/**
+ * This process's open sockets, each mapped to whether it is remote. That is stored because a closed socket loses its
+ * address.
+ */
 const sockets = new Map<Socket, boolean>()
 
-/** Counts bytes that went another way than over a TCP socket of this process. */
+/** Counts traffic that did not pass through a TCP socket of this process. */
 export function countTraffic(bytes: number): void {
   countedBytes += bytes
 }
 
-/** What goes to an address of a job's mesh is counted at its tunnel or stream. */
+/** Loopback and job mesh addresses. Mesh traffic is counted at its tunnel or stream instead. */
 const isLocal = (address = ''): boolean =>
   address === '' || /^(?:::ffff:)?(?:127|100\.64\.(?:0|255))\.|^::1$/.test(address)
 
-/** Counts a connection, unless it stays on this machine. */
+/** Counts a socket's traffic, unless it is local. */
 export function followSocket(socket: Socket): void {
   if (sockets.has(socket)) return
-  const look = (): void => void sockets.set(socket, !isLocal(socket.remoteAddress))
-  look()
-  socket.once('connect', look)
+  const updateIsRemote = (): void => void sockets.set(socket, !isLocal(socket.remoteAddress))
+  updateIsRemote()
+  socket.once('connect', updateIsRemote)
   socket.once('close', () => {
     if (sockets.get(socket) === true) countedBytes += socket.bytesRead + socket.bytesWritten
     sockets.delete(socket)
   })
 }
 
-/** Counts all connections that this process makes or takes from now on. */
+/** Counts all connections that this process opens or accepts from now on. */
 function followSockets(): void {
   for (const name of ['net.client.socket', 'net.server.socket'])
     subscribe(name, (message) => followSocket((message as { socket: Socket }).socket))
-  // Those with TLS, as to a hub of models, are told of nowhere else.
+  // Outgoing TLS sockets, such as those to a model hub, are not published on any other diagnostics channel.
   subscribe('http.client.response.finish', (message) => {
     const { socket } = (message as { request: ClientRequest }).request
     if (socket !== null) followSocket(socket)
@@ -52,7 +55,7 @@ function processBytes(): number {
 }
 
 export interface MonthlyTrafficOptions {
-  /** Keeps the count over restarts. */
+  /** Persists the count across restarts. */
   file: string
   /** 0: no limit. */
   limitBytes: number
@@ -65,16 +68,16 @@ export interface MonthlyTrafficOptions {
 export class MonthlyTraffic {
   readonly #options: Required<MonthlyTrafficOptions>
   #month: string
-  /** Bytes of this month until the last look. */
+  /** This month's bytes, as of the last update. */
   #used: number
-  #before: number
+  #lastTotal: number
 
   constructor(options: MonthlyTrafficOptions) {
     this.#options = { total: processBytes, ...options }
     if (options.total === undefined && options.limitBytes > 0) followSockets()
-    this.#before = this.#options.total()
+    this.#lastTotal = this.#options.total()
     this.#month = monthOf(options.now())
-    this.#used = read(options.file, this.#month)
+    this.#used = readUsedBytes(options.file, this.#month)
   }
 
   /** Bytes of this month. */
@@ -82,9 +85,9 @@ export class MonthlyTraffic {
     const { total, now } = this.#options
     const bytes = total()
     const month = monthOf(now())
-    this.#used = (month === this.#month ? this.#used : 0) + Math.max(0, bytes - this.#before)
+    this.#used = (month === this.#month ? this.#used : 0) + Math.max(0, bytes - this.#lastTotal)
     this.#month = month
-    this.#before = bytes
+    this.#lastTotal = bytes
     return this.#used
   }
 
@@ -98,7 +101,7 @@ export class MonthlyTraffic {
     return limitBytes > 0 && this.usedBytes >= limitBytes
   }
 
-  /** Why the machine takes no jobs, as the end of a sentence. Undefined while there is something left. */
+  /** Why the machine accepts no jobs, as a clause for a message. Undefined while the limit is not reached. */
   get reason(): string | undefined {
     const gib = Math.round(this.#options.limitBytes / 2 ** 30)
     return this.isUsedUp
@@ -106,7 +109,7 @@ export class MonthlyTraffic {
       : undefined
   }
 
-  /** Writes the count down. A crash loses what came since the last time. */
+  /** Persists the count. A crash loses the traffic since the last save. */
   save(): void {
     const { file, limitBytes } = this.#options
     if (limitBytes === 0) return
@@ -114,7 +117,7 @@ export class MonthlyTraffic {
     try {
       replaceFileSync(file, `${JSON.stringify({ month: this.#month, usedBytes })}\n`)
     } catch {
-      // A full disk keeps the machine from being offered anyway.
+      // Safe to ignore: a machine with a full disk is not offered anyway.
     }
   }
 }
@@ -124,7 +127,7 @@ function monthOf(at: number): string {
   return `${date.getFullYear()}-${String(date.getMonth() + 1).padStart(2, '0')}`
 }
 
-function read(file: string, month: string): number {
+function readUsedBytes(file: string, month: string): number {
   const saved = readJsonSync<{ month?: string; usedBytes?: number }>(file)
   return saved?.month === month ? (saved.usedBytes ?? 0) : 0
 }

@@ -1,6 +1,6 @@
 /**
- * How busy the GPUs, cores and memory of a lease are, as people and other nodes see it. Each member measures itself and
- * tells its requester, which has to take its word.
+ * Types for a lease's GPU, CPU and memory utilization, as shown to users and sent to other nodes. The values are
+ * self-reported by each member, and the requester cannot verify them.
  */
 import type * as z from 'zod'
 import type { LevelsSchema, MemberUsageSchema, MeterSchema, SeriesSchema } from './schema.ts'
@@ -13,24 +13,24 @@ export const LEVELS = ['utilisationPct', 'memoryMib', 'temperatureC', 'powerW'] 
 /** Samples over time. */
 export type UsageSeries = z.infer<typeof SeriesSchema>
 
-/** Name of the meter for all cores and the memory of a lease. Those of GPUs have the names of their units. */
+/** The name of the meter for a lease's CPU and memory. GPU meters are named after their units. */
 export const CPU_METER = 'cpu'
 
-/** One GPU, or the cores and the memory of a lease, since the job's program could start. */
+/** The usage of one GPU, or of a lease's CPU and memory, since the job's program was able to start. */
 export type UsageMeter = z.infer<typeof MeterSchema>
 
 export type MemberUsage = z.infer<typeof MemberUsageSchema>
 
-/** What a member says: first all it knows, then what is new. */
+/** A usage report from a member. The first has the full history, and later ones only new samples. */
 export interface UsagePiece {
   meters: Array<Omit<UsageMeter, 'series'> & { points: UsagePoint[] }>
-  /** How much of the job's data sets the member has. Absent if there are none, or all is there. */
+  /** The download progress of the job's datasets. Absent if there are none, or they are complete. */
   dataPct?: number
-  /** Not checked yet. */
+  /** Not validated yet. */
   stepTimes?: unknown
 }
 
-/** Some values, and how long ago they were measured: the clocks of two nodes may differ. */
+/** A sample and its age. The time is relative, because the clocks of two nodes may differ. */
 export interface UsagePoint extends Levels {
   agoMs: number
 }
@@ -39,12 +39,12 @@ const MAX_METERS = 64
 export const MAX_POINTS = 240
 const MAX_TEXT = 100
 
-/** The sound part of what a member says. */
+/** Sanitizes an untrusted usage report, keeping only its valid parts. */
 export function checkPiece(value: unknown): UsagePiece {
   const { meters, dataPct, stepTimes } = (value ?? {}) as Partial<UsagePiece>
-  const given = Array.isArray(meters) ? meters.slice(0, MAX_METERS) : []
+  const rawMeters = Array.isArray(meters) ? meters.slice(0, MAX_METERS) : []
   return {
-    meters: given.flatMap((each: unknown) => {
+    meters: rawMeters.flatMap((each: unknown) => {
       const { unit, model, memoryTotalMib, now, mean, peak, points } = (each ?? {}) as UsagePiece['meters'][number]
       if (typeof unit !== 'string' || typeof model !== 'string') return []
       return [
@@ -68,11 +68,14 @@ export function checkPiece(value: unknown): UsagePiece {
 }
 
 function checkLevels(value: unknown): Levels {
-  const given = (value ?? {}) as Levels
-  return Object.fromEntries(LEVELS.flatMap((name) => (isLevel(given[name]) ? [[name, given[name]]] : [])))
+  const rawLevels = (value ?? {}) as Levels
+  return Object.fromEntries(LEVELS.flatMap((name) => (isLevel(rawLevels[name]) ? [[name, rawLevels[name]]] : [])))
 }
 
-/** No real value comes near the limit. Sums of larger ones could become infinite, which JSON cannot hold. */
+/**
+ * No real value comes near the upper bound. Sums of larger ones could overflow to Infinity, which JSON cannot
+ * represent.
+ */
 function isLevel(value: unknown): value is number {
   return typeof value === 'number' && value >= 0 && value < 1e12
 }

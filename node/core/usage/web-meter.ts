@@ -10,7 +10,7 @@ export interface HostTraffic {
   sentBytes: number
 }
 
-/** Called at the end of each request, also of a failed one. */
+/** Called when each request ends, even if it failed. */
 export type Meter = (traffic: HostTraffic) => void
 
 const current = new AsyncLocalStorage<Meter | undefined>()
@@ -23,7 +23,7 @@ export function meterRequest(request: ClientRequest, host: string): void {
   const meter = current.getStore()
   if (meter === undefined) return
   request.once('socket', (socket) => {
-    // The monthly limit would miss a TLS upload that is never answered.
+    // Track the socket now, or the monthly limit would miss a TLS upload that never gets a response.
     followSocket(socket)
     const { bytesRead, bytesWritten } = socket
     let isConnected = !socket.connecting

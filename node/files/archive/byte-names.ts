@@ -1,31 +1,34 @@
 /**
- * File names on Linux are bytes, and not all of them are UTF-8. Here a name is a string all the same: each byte that is
- * not UTF-8 becomes one of the code units U+DC80 to U+DCFF, as in Python (`surrogateescape`). No valid name has these,
- * so `bytesOf` always returns the bytes that were read.
+ * Linux file names are bytes, and need not be UTF-8. This module represents them as strings: each invalid byte becomes
+ * a code unit from U+DC80 to U+DCFF, like Python's `surrogateescape`. No valid name contains these, so `bytesOf` always
+ * restores the original bytes.
  */
 import { isUtf8 } from 'node:buffer'
 import { crc32 } from 'node:zlib'
 import { MAX_NAME_BYTES } from './limits.ts'
 
-const ESCAPES = 0xdc00
+const SURROGATE_BASE = 0xdc00
 const MAX_CHARACTER_BYTES = 4
 
-/** The name with these bytes. */
+/** Decodes a file name from its bytes. */
 export function nameOf(bytes: Buffer): string {
   if (isUtf8(bytes)) return bytes.toString('utf8')
   let name = ''
-  for (let at = 0; at < bytes.length; ) {
-    const length = characterBytes(bytes, at)
-    name += length === 0 ? String.fromCharCode(ESCAPES + (bytes[at] ?? 0)) : bytes.toString('utf8', at, at + length)
-    at += Math.max(1, length)
+  for (let offset = 0; offset < bytes.length; ) {
+    const length = characterBytes(bytes, offset)
+    name +=
+      length === 0
+        ? String.fromCharCode(SURROGATE_BASE + (bytes[offset] ?? 0))
+        : bytes.toString('utf8', offset, offset + length)
+    offset += Math.max(1, length)
   }
   return name
 }
 
 /** Length of the UTF-8 character at an offset, or 0 if there is none. */
-function characterBytes(bytes: Buffer, at: number): number {
-  for (let length = 1; length <= MAX_CHARACTER_BYTES && at + length <= bytes.length; length++)
-    if (isUtf8(bytes.subarray(at, at + length))) return length
+function characterBytes(bytes: Buffer, offset: number): number {
+  for (let length = 1; length <= MAX_CHARACTER_BYTES && offset + length <= bytes.length; length++)
+    if (isUtf8(bytes.subarray(offset, offset + length))) return length
   return 0
 }
 
@@ -33,26 +36,26 @@ function characterBytes(bytes: Buffer, at: number): number {
 export function bytesOf(name: string): Buffer {
   if (name.isWellFormed()) return Buffer.from(name)
   return Buffer.concat(
-    Array.from(name, (character) => (isEscape(character) ? escaped(character) : Buffer.from(character)))
+    Array.from(name, (character) => (isEscape(character) ? escapedByte(character) : Buffer.from(character)))
   )
 }
 
-/** The path of `name` in a folder of this machine, for the functions of `node:fs`. */
+/** Joins a local directory and a name, in a form that `node:fs` accepts. */
 export function pathIn(folder: string, name: string): string | Buffer {
   const path = name === '' ? folder : `${folder}/${name}`
   return path.isWellFormed() ? path : bytesOf(path)
 }
 
-/** A name as one line that can be printed: `Mu\xf1oz.txt`. */
+/** Escapes a name for printing on one line: `Mu\xf1oz.txt`. */
 export function shownName(name: string): string {
   return Array.from(name, (character) => {
-    if (isEscape(character)) return hex(escaped(character)[0] ?? 0)
+    if (isEscape(character)) return hex(escapedByte(character)[0] ?? 0)
     const code = character.codePointAt(0) ?? 0
     return code < 0x20 || code === 0x7f ? hex(code) : character
   }).join('')
 }
 
-/** A path with a code in place of every unusual character, as in URLs: `Mu%F1oz.txt`. */
+/** Percent-encodes every unusual character of a path: `Mu%F1oz.txt`. */
 export function plainPath(path: string): string {
   return path.split('/').map(plainName).join('/')
 }
@@ -63,7 +66,7 @@ function plainName(name: string): string {
     const character = String.fromCharCode(byte)
     return /[A-Za-z0-9._ +=@~-]/.test(character) ? character : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`
   }).join('')
-  // The codes can make it too long for a file system. The checksum keeps names apart that begin alike.
+  // Encoding can exceed the file system's name limit. The checksum distinguishes truncated names with the same prefix.
   return plain.length <= MAX_NAME_BYTES ? plain : `${plain.slice(0, 200)}~${crc32(bytes).toString(16)}`
 }
 
@@ -71,8 +74,8 @@ function isEscape(character: string): boolean {
   return /^[\udc80-\udcff]$/.test(character)
 }
 
-function escaped(character: string): Buffer {
-  return Buffer.of(character.charCodeAt(0) - ESCAPES)
+function escapedByte(character: string): Buffer {
+  return Buffer.of(character.charCodeAt(0) - SURROGATE_BASE)
 }
 
 function hex(code: number): string {

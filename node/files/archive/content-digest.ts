@@ -1,4 +1,4 @@
-/** Compares archives by their files, so that a new modification time alone repeats no work. */
+/** Compares archives by content, so that a changed mtime alone does not cause work to be repeated. */
 import { createHash } from 'node:crypto'
 import { trimPath } from './names.ts'
 import { readTar } from './read-tar.ts'
@@ -7,30 +7,32 @@ const LIMITS = { maxUnpackedBytes: Infinity }
 
 /**
  * The SHA-256 of the names, modes, link targets and contents in an archive that this node has packed.
- * @param without paths of entries that count as if they had not been packed
+ * @param excludedPaths paths to exclude from the digest
  */
-export async function digestOfContent(file: string, without: ReadonlySet<string> = new Set()): Promise<string> {
+export async function digestOfContent(file: string, excludedPaths: ReadonlySet<string> = new Set()): Promise<string> {
   const hash = createHash('sha256')
   await readTar(file, LIMITS, async ({ flag, path, target, mode, sizeBytes, content }) => {
-    if (without.has(trimPath(path))) return
+    if (excludedPaths.has(trimPath(path))) return
     hash.update(JSON.stringify([flag, path, target, mode, sizeBytes]))
-    for await (const piece of content()) hash.update(piece)
+    for await (const chunk of content()) hash.update(chunk)
   })
   return hash.digest('hex')
 }
 
 /** The paths that only one of two archives has, or whose content differs. */
-export async function changedFiles(before: string, after: string): Promise<string[]> {
-  const old = await digestsByPath(before)
-  const fresh = await digestsByPath(after)
-  return [...new Set([...old.keys(), ...fresh.keys()])].filter((path) => old.get(path) !== fresh.get(path))
+export async function changedFiles(oldArchive: string, newArchive: string): Promise<string[]> {
+  const oldDigests = await digestsByPath(oldArchive)
+  const newDigests = await digestsByPath(newArchive)
+  return [...new Set([...oldDigests.keys(), ...newDigests.keys()])].filter(
+    (path) => oldDigests.get(path) !== newDigests.get(path)
+  )
 }
 
 async function digestsByPath(file: string): Promise<Map<string, string>> {
   const digests = new Map<string, string>()
   await readTar(file, LIMITS, async ({ path, content }) => {
     const hash = createHash('sha256')
-    for await (const piece of content()) hash.update(piece)
+    for await (const chunk of content()) hash.update(chunk)
     digests.set(path, hash.digest('hex'))
   })
   return digests

@@ -1,4 +1,4 @@
-/** Finds credential files on the disk, and says which were left out of an upload. */
+/** Detects credential files on disk, and reports which were excluded from an upload. */
 import { readFile, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
@@ -6,66 +6,78 @@ import { bytesOf, shownName } from './byte-names.ts'
 import { credentialNames, IS_REQUIREMENTS, isCredential, isCredentialPath, NamedCredentials } from './credentials.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
 
-/** @param file an absolute path, since the folders above an upload matter too, as for `~/.docker/config.json` */
+/** @param file an absolute path, because directories above the upload matter too, as in `~/.docker/config.json` */
 export async function isCredentialFile(file: string): Promise<boolean> {
   return await isCredential(file, async (maxBytes) => {
     const found = await stat(bytesOf(file)).catch(() => undefined)
     if (found?.isFile() !== true || found.size > maxBytes) return ''
-    // What cannot be read cannot be uploaded either.
+    // An unreadable file cannot be uploaded either.
     const text = await readFile(bytesOf(file), 'latin1').catch(() => '')
-    // PowerShell writes UTF-16.
+    // Strip NUL bytes, so that patterns also match the UTF-16 that PowerShell writes.
     return text.replaceAll('\0', '')
   })
 }
 
-/** One sentence for each credential file that was left out. @param paths relative to the folder with the `.swarmignore` */
+/**
+ * One message for each excluded credential file.
+ * @param paths relative to the directory with the `.swarmignore`
+ */
 export function credentialNotes(paths: readonly string[]): string[] {
   return credentialNames(paths).map((path) => {
     const name = shownName(path)
     if (IS_REQUIREMENTS.test(path) && !isCredentialPath(path))
-      return `${name}: a URL in it has a password. Swarm still reads it on this machine; if the job needs the file itself, write the password as \${VARIABLE}, or include it with !${belowTop(name)} in .swarmignore`
-    const instead = /(?:^|\/)\.env[^/]*$/.test(path) ? 'pass its variables to the program with --env-file, or ' : ''
-    return `${name}: it may contain secrets; ${instead}include it with !${belowTop(name)} in .swarmignore`
+      return `${name}: a URL in it has a password. Swarm still reads it on this machine; if the job needs the file itself, write the password as \${VARIABLE}, or include it with !${stripLeadingDirs(name)} in .swarmignore`
+    const envFileHint = /(?:^|\/)\.env[^/]*$/.test(path) ? 'pass its variables to the program with --env-file, or ' : ''
+    return `${name}: it may contain secrets; ${envFileHint}include it with !${stripLeadingDirs(name)} in .swarmignore`
   })
 }
 
-/** Keeps credential files out of a folder that is otherwise uploaded whole, such as a data set. */
+/** Excludes credential files from a directory that is otherwise uploaded in full, such as a dataset. */
 export class CredentialFilter {
-  /** Relative to the folder. */
+  /** The excluded files, relative to the directory. */
   readonly leftOut: string[] = []
   readonly #root: string
-  readonly #named: NamedCredentials | undefined
+  readonly #explicitlyIncluded: NamedCredentials | undefined
 
-  private constructor(root: string, named: NamedCredentials | undefined) {
+  private constructor(root: string, explicitlyIncluded: NamedCredentials | undefined) {
     this.#root = root
-    this.#named = named
+    this.#explicitlyIncluded = explicitlyIncluded
   }
 
   /**
-   * A user who names a folder such as `~/.aws` has named its files. Others are named by `!` lines in its `.swarmignore`.
-   * What lies in `swarm-results` has come from providers, and later steps need all of it.
-   * @param more further lines of that kind
+   * Nothing is excluded if the user explicitly chose a directory such as `~/.aws`. The same holds in `swarm-results`,
+   * whose files came from providers and are needed by later steps. Elsewhere, `!` lines in `.swarmignore` include
+   * specific credential files.
+   * @param extraPatterns additional `!` lines
    */
-  static async of(root: string, more = ''): Promise<CredentialFilter> {
+  static async of(root: string, extraPatterns = ''): Promise<CredentialFilter> {
     if (isCredentialPath(`${root}/`) || root.split('/').includes('swarm-results'))
       return new CredentialFilter(root, undefined)
     const file = join(root, '.swarmignore')
     const text = decodeText(await readFile(file).catch(() => new Uint8Array()), file)
-    return new CredentialFilter(root, new NamedCredentials(pastedPatterns(`${text}\n${more}`)))
+    return new CredentialFilter(root, new NamedCredentials(pastedPatterns(`${text}\n${extraPatterns}`)))
   }
 
-  /** For the files that a pattern matches in a folder. One such as `*.pem` or `.ssh/*` names them, and `*.json` does not. */
+  /**
+   * A filter for the files that a glob matches. A specific glob such as `*.pem` or `.ssh/*` includes credential files,
+   * but `*.json` does not.
+   */
   static async ofPattern(root: string, pattern: string): Promise<CredentialFilter> {
-    return await CredentialFilter.of(root, `!${belowTop(pattern)}`)
+    return await CredentialFilter.of(root, `!${stripLeadingDirs(pattern)}`)
   }
 
-  /** @param path of a file, relative to the folder @param real its absolute path without links, if those are followed */
-  async leavesOut(path: string, real?: string): Promise<boolean> {
-    if (this.#named === undefined) return false
+  /**
+   * Whether a file is excluded. If so, it is recorded in `leftOut`.
+   * @param path the file, relative to the directory
+   * @param realPath its resolved absolute path, if symlinks are followed
+   */
+  async leavesOut(path: string, realPath?: string): Promise<boolean> {
+    if (this.#explicitlyIncluded === undefined) return false
     const file = resolve(this.#root, path)
     const isSecret =
-      (await isCredentialFile(file)) || (real !== undefined && real !== file && (await isCredentialFile(real)))
-    if (!isSecret || this.#named.has(belowTop(path))) return false
+      (await isCredentialFile(file)) ||
+      (realPath !== undefined && realPath !== file && (await isCredentialFile(realPath)))
+    if (!isSecret || this.#explicitlyIncluded.has(stripLeadingDirs(path))) return false
     this.leftOut.push(path)
     return true
   }
@@ -75,7 +87,7 @@ export class CredentialFilter {
   }
 }
 
-/** Patterns of ignore files cannot lead out of their folder. */
-function belowTop(path: string): string {
+/** Strips leading `/`, `./` and `../`, because ignore patterns cannot refer outside their directory. */
+function stripLeadingDirs(path: string): string {
   return path.replace(/^(?:\.{0,2}\/)+/, '')
 }

@@ -1,10 +1,13 @@
 /**
- * Recognises the files in which well-known programs keep passwords, tokens and private keys. Every upload leaves them out
- * unless the user names them. The dashboard uses this in the browser too.
+ * Recognizes the files in which well-known programs store passwords, tokens and private keys. Every upload excludes
+ * them unless the user includes them explicitly. The dashboard also runs this in the browser.
  */
 import ignore, { type Ignore } from 'ignore'
 
-/** All files in these folders count. Like the lists below, it has the ends of paths, where `*` is any part of a name. */
+/**
+ * All files in these directories are credentials. Entries here and in the lists below are path suffixes, where `*`
+ * matches any part of a name.
+ */
 const FOLDERS = `
   .env .env.* .ssh .aws .azure .gnupg .kube .oci .password-store .gsutil .aliyun .runpod .lambda_cloud
   .config/gcloud .config/doctl .config/op .config/sops .config/github-copilot .local/share/keyrings Library/Keychains`
@@ -24,7 +27,7 @@ const FILES = `
 /** Templates of `.env`, which projects commit. */
 const TEMPLATE = /(?:^|\/)\.env\.(?:example|sample|template)$/i
 
-/** Files that are credentials only if they have a secret in them: `ca.pem` is public, and `server.pem` may not be. */
+/** Files that are credentials only if they contain a secret: `ca.pem` is public, but `server.pem` may not be. */
 const SUSPECTS = `
   *.pem *.key *.p8 *.asc id_* *_rsa *_ed25519 *_ecdsa *[-_]key *key*.json *cred*.json *secret*.json *service*account*.json sa.json
   *.env token.json *-${'[0-9a-f]'.repeat(12)}.json .git/config pip.conf pip.ini .condarc .yarnrc.yml`
@@ -39,21 +42,21 @@ const REQUIREMENTS =
 export const LITERAL_LOGIN: RegExp =
   /:\/\/(?:[^\s/:]{0,256}:(?![{<]|\$\{|(?:\$[A-Z_]+|x-oauth-basic|password|pass|token)@)[^\s/@]{1,4096}|[\w-]{16,256}:|[\w-]{32,256}(?::[^\s/@]{0,256})?)@/
 
-/** Keys are much smaller. Larger files are not read. */
+/** Larger candidate files are not read, because keys are much smaller. */
 const MAX_SUSPECT_BYTES = 64 * 1024
-/** Hashes make a requirements file long. */
+/** A higher limit, because hashes make requirements files long. */
 const MAX_REQUIREMENTS_BYTES = 2 << 20
 const MAX_NAMED_IN_FOLDER = 3
 
-export function anyOf(list: string, end: string): RegExp {
+export function anyOf(list: string, suffixPattern: string): RegExp {
   const sources = (list.match(/\S+/g) ?? []).map((each) => each.replaceAll('.', '\\.').replaceAll('*', '[^/]*'))
-  return new RegExp(`(?:^|/)(?:${sources.join('|')})${end}`, 'i')
+  return new RegExp(`(?:^|/)(?:${sources.join('|')})${suffixPattern}`, 'i')
 }
 
 const IN_FOLDER = anyOf(FOLDERS, '(?=/)')
 const IS_FILE = anyOf(FILES, '$')
 const IS_SUSPECT = anyOf(SUSPECTS, '$')
-/** It is of no use without `.git`, which no job gets. */
+/** Safe to exclude, because it is useless without `.git`, which is never uploaded. */
 const IS_GIT_MODULES = anyOf('.gitmodules', '$')
 export const IS_REQUIREMENTS: RegExp = anyOf(REQUIREMENTS, '$')
 
@@ -63,8 +66,8 @@ export function isCredentialPath(path: string): boolean {
 }
 
 /**
- * @param path with as many of its folders as are known
- * @param read the file's text, or '' if it is larger than `maxBytes`. Few files are read
+ * @param path the file's path, with as many parent directories as are known
+ * @param read returns the file's text, or '' if it is larger than `maxBytes`. It is called for few files
  */
 export async function isCredential(path: string, read: (maxBytes: number) => Promise<string>): Promise<boolean> {
   if (
@@ -75,7 +78,10 @@ export async function isCredential(path: string, read: (maxBytes: number) => Pro
   return isCredentialPath(path) || (IS_SUSPECT.test(path) && SECRET_TEXT.test(await read(MAX_SUSPECT_BYTES)))
 }
 
-/** The credential files that the `!` lines of ignore files name. A broad line such as `!*.json` or `!data/` names none. */
+/**
+ * The credential files that `!` lines in ignore files explicitly include. A broad pattern such as `!*.json` or `!data/`
+ * includes none.
+ */
 export class NamedCredentials {
   readonly #lines: Array<{ pattern: Ignore; name: string; isSpecific: boolean }>
 
@@ -92,15 +98,15 @@ export class NamedCredentials {
 
   /** @param path relative to the folder of the ignore files */
   has(path: string): boolean {
-    const own = path.slice(path.lastIndexOf('/') + 1)
+    const fileName = path.slice(path.lastIndexOf('/') + 1)
     return this.#lines.some(
       ({ pattern, name, isSpecific }) =>
-        (isSpecific || name === own) && ignore.isPathValid(path) && pattern.ignores(path)
+        (isSpecific || name === fileName) && ignore.isPathValid(path) && pattern.ignores(path)
     )
   }
 }
 
-/** The names under which files are reported: a folder such as `.ssh/` stands for its files if they are many. */
+/** The names to report. A directory such as `.ssh/` is listed instead of its files if there are many. */
 export function credentialNames(paths: readonly string[]): string[] {
   const names = paths.map((path) => {
     const folder = IN_FOLDER.exec(path)

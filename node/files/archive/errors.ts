@@ -6,16 +6,16 @@ export const ArchiveErrorCode = {
   tooLarge: 'ERR_ARCHIVE_TOO_LARGE',
   /** The file does not match its digest. */
   digest: 'ERR_ARCHIVE_DIGEST',
-  /** The file is not a tar archive in zstd, or is incomplete. */
+  /** The file is not a zstd-compressed tar archive, or is truncated. */
   damaged: 'ERR_ARCHIVE_DAMAGED',
-  /** An entry leads out of the folder, or is neither file, folder nor link. */
+  /** An entry escapes the directory, or is not a file, directory or link. */
   unsafe: 'ERR_ARCHIVE_UNSAFE',
-  /** The archive cannot be unpacked to this place. */
+  /** The archive cannot be unpacked to this destination. */
   destination: 'ERR_ARCHIVE_DESTINATION',
-  /** There is no room for the archive. */
+  /** There is not enough disk space for the archive. */
   diskFull: 'ERR_DISK_FULL'
 } as const
 export type ArchiveErrorCode = (typeof ArchiveErrorCode)[keyof typeof ArchiveErrorCode]
 
-/** An archive could not be made or unpacked. No partial result is left. */
+/** An archive could not be created or unpacked. No partial result is left. */
 export class ArchiveError extends errorsNamed<ArchiveErrorCode>('ArchiveError') {}

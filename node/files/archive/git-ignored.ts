@@ -1,6 +1,6 @@
 /**
- * Reports what only git's rules keep out of an upload. That is often data or weights, and a program that looks for them with
- * `glob` or `exists` succeeds without them.
+ * Reports the files that are excluded from an upload only because git ignores them. These are often data or weights,
+ * and a program that looks for them with `glob` or `exists` silently runs without them.
  */
 import { readdir, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -8,54 +8,61 @@ import { peekText } from '../../core/disk/text-file.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
-import { ENVIRONMENT_FILE, type GitRule, type IgnoreRules } from './ignore-rules.ts'
+import { VENV_MARKER_FILE, type GitRule, type IgnoreRules } from './ignore-rules.ts'
 import { ruleText } from './ignore-files.ts'
 
-/** Hidden files, and what tools make for themselves. */
-const OF_TOOLS = /^\.|^(__pycache__|node_modules|swarm-results)$|\.(pyc|egg-info)$/
+/** Hidden files, and caches or artifacts that tools generate. */
+const TOOL_ARTIFACTS = /^\.|^(__pycache__|node_modules|swarm-results)$|\.(pyc|egg-info)$/
 const MAX_NAMES = 10
 
-/** The `.gitignore` of a result directory. The comment tells it from the bare `*` with which users mark their data. */
+/**
+ * The `.gitignore` of a result directory. The comment distinguishes it from the bare `*` that users put in their data
+ * directories.
+ */
 export const RESULT_MARK = '# Results of Swarm jobs\n*\n'
 
 export class GitIgnored {
-  /** Ignored credential files, which have advice of their own. */
+  /** Ignored credential files, which get a separate message. */
   readonly credentials: string[] = []
   readonly #paths: Array<{ path: string; rule: GitRule }> = []
-  readonly #top: string
-  readonly #apart: ReadonlySet<string>
-  /** The folders above the paths in `#apart`. */
-  readonly #above: ReadonlySet<string>
+  readonly #root: string
+  readonly #uploadedSeparately: ReadonlySet<string>
+  /** The ancestor directories of the separately uploaded paths. */
+  readonly #separateAncestors: ReadonlySet<string>
 
-  /** @param apart absolute paths that travel by themselves, such as a map's inputs */
-  constructor(top: string, apart: ReadonlySet<string>) {
-    const above = new Set<string>()
-    for (const path of apart) for (let at = dirname(path); !above.has(at); at = dirname(at)) above.add(at)
-    this.#top = top
-    this.#apart = apart
-    this.#above = above
+  /** @param uploadedSeparately absolute paths that are uploaded separately, such as a map's inputs */
+  constructor(root: string, uploadedSeparately: ReadonlySet<string>) {
+    const ancestors = new Set<string>()
+    for (const path of uploadedSeparately)
+      for (let dir = dirname(path); !ancestors.has(dir); dir = dirname(dir)) ancestors.add(dir)
+    this.#root = root
+    this.#uploadedSeparately = uploadedSeparately
+    this.#separateAncestors = ancestors
   }
 
-  /** Takes an ignored entry. @param rules those of the folder that it lies in */
+  /**
+   * Records an ignored entry.
+   * @param rules the rules of its parent directory
+   */
   async add(path: string, isFolder: boolean, rules: IgnoreRules, rule: GitRule): Promise<void> {
     const slash = isFolder ? '/' : ''
-    const whole = join(this.#top, path)
+    const absolutePath = join(this.#root, path)
     if (rules.isIgnoredForSwarm(basename(path) + slash)) return
-    const isPartly = this.#above.has(whole)
-    if (isPartly && !(await this.#holdsMore(whole))) return
-    if (!isFolder && (await isCredentialFile(whole))) this.credentials.push(path)
-    else if (!(await this.isOfTool(path, isFolder)))
-      this.#paths.push({ path: `${isPartly ? 'the rest of ' : ''}${path}${slash}`, rule })
+    const isPartlyUploaded = this.#separateAncestors.has(absolutePath)
+    if (isPartlyUploaded && !(await this.#hasOtherFiles(absolutePath))) return
+    if (!isFolder && (await isCredentialFile(absolutePath))) this.credentials.push(path)
+    else if (!(await this.isToolArtifact(path, isFolder)))
+      this.#paths.push({ path: `${isPartlyUploaded ? 'the rest of ' : ''}${path}${slash}`, rule })
   }
 
-  /** Whether nobody misses an entry: it is hidden, a cache, a virtual environment or a result directory. */
-  async isOfTool(path: string, isFolder: boolean): Promise<boolean> {
-    if (OF_TOOLS.test(basename(path))) return true
+  /** Whether an entry is not worth reporting: it is hidden, a cache, a virtual environment or a result directory. */
+  async isToolArtifact(path: string, isFolder: boolean): Promise<boolean> {
+    if (TOOL_ARTIFACTS.test(basename(path))) return true
     if (!isFolder) return false
-    return peekText(join(this.#top, path, '.gitignore')) === RESULT_MARK || (await this.#isEnvironment(path))
+    return peekText(join(this.#root, path, '.gitignore')) === RESULT_MARK || (await this.#isVirtualEnv(path))
   }
 
-  /** One sentence, or none. The paths nearest to the top come first. */
+  /** Returns at most one message. It lists the shallowest paths first. */
   notes(): string[] {
     const depth = (path: string): number => path.slice(0, -1).split('/').length
     const sorted = this.#paths.toSorted((a, b) => depth(a.path) - depth(b.path))
@@ -69,17 +76,19 @@ export class GitIgnored {
     ]
   }
 
-  /** Whether a folder holds more than what travels by itself, such as the labels beside a map's images. */
-  async #holdsMore(folder: string): Promise<boolean> {
+  /**
+   * Whether a directory contains anything that is not uploaded separately, such as the labels beside a map's images.
+   */
+  async #hasOtherFiles(folder: string): Promise<boolean> {
     for (const name of await readdir(folder).catch((): string[] => [])) {
       const path = join(folder, name)
-      if (this.#apart.has(path) || OF_TOOLS.test(name)) continue
-      if (!this.#above.has(path) || (await this.#holdsMore(path))) return true
+      if (this.#uploadedSeparately.has(path) || TOOL_ARTIFACTS.test(name)) continue
+      if (!this.#separateAncestors.has(path) || (await this.#hasOtherFiles(path))) return true
     }
     return false
   }
 
-  async #isEnvironment(path: string): Promise<boolean> {
-    return (await stat(pathIn(this.#top, `${path}/${ENVIRONMENT_FILE}`)).catch(() => undefined)) !== undefined
+  async #isVirtualEnv(path: string): Promise<boolean> {
+    return (await stat(pathIn(this.#root, `${path}/${VENV_MARKER_FILE}`)).catch(() => undefined)) !== undefined
   }
 }

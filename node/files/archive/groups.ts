@@ -1,19 +1,22 @@
-/** Finds the groups of `pack-groups.ts` in an archive. Each holds whole entries, so any selection of them is an archive too. */
+/**
+ * Indexes an archive's groups of entries (see `pack-groups.ts`). Each group holds complete tar entries, so any subset
+ * of groups is a valid archive.
+ */
 import { createHash } from 'node:crypto'
 import { open, writeFile } from 'node:fs/promises'
 import { piecesOf, readRange } from '../../core/disk/ranges.ts'
 import { ARCHIVE_LIMITS } from './limits.ts'
 import { blockBytes, FRAME_END, FRAME_START, isGroupStart, isSegmented } from './segments.ts'
 
-const PIECE_BYTES = 1 << 20
-/** More than it takes to recognize the start of a group. */
+const CHUNK_BYTES = 1 << 20
+/** Enough bytes to recognize the start of a group. */
 const LOOKAHEAD_BYTES = 64
 
 export interface GroupedArchive {
   file: string
-  /** Has the groups that were added since `file` was received. */
+  /** Holds the groups that were added since `file` was received. */
   patchFile?: string
-  /** By the SHA-256 of their bytes, in the order of the archive. */
+  /** The byte range of each group, keyed by its SHA-256, in archive order. */
   groups: Map<string, { at: number; length: number; isInPatch?: boolean }>
 }
 
@@ -21,17 +24,17 @@ export interface GroupedArchive {
 export async function readGroups(file: string): Promise<GroupedArchive> {
   await using handle = await open(file)
   const end = (await handle.stat()).size - FRAME_END.length
-  const buffer = Buffer.allocUnsafe(PIECE_BYTES + LOOKAHEAD_BYTES)
+  const buffer = Buffer.allocUnsafe(CHUNK_BYTES + LOOKAHEAD_BYTES)
   const groups: GroupedArchive['groups'] = new Map()
   let start = FRAME_START.length
   let block = FRAME_START.length
   let hash = createHash('sha256')
-  for (let offset = 0; offset < end; offset += PIECE_BYTES) {
+  for (let offset = 0; offset < end; offset += CHUNK_BYTES) {
     const bytes = buffer.subarray(0, (await handle.read(buffer, 0, buffer.length, offset)).bytesRead)
     if (offset === 0 && !isSegmented(bytes)) return { file, groups }
     const hashUpTo = (at: number): unknown => hash.update(bytes.subarray(Math.max(0, start - offset), at - offset))
-    const pieceEnd = Math.min(end, offset + PIECE_BYTES)
-    for (; block < pieceEnd; block += blockBytes(bytes, block - offset)) {
+    const chunkEnd = Math.min(end, offset + CHUNK_BYTES)
+    for (; block < chunkEnd; block += blockBytes(bytes, block - offset)) {
       if (block === start || !isGroupStart(bytes, block - offset)) continue
       hashUpTo(block)
       groups.set(hash.digest('base64'), { at: start, length: block - start })
@@ -39,13 +42,16 @@ export async function readGroups(file: string): Promise<GroupedArchive> {
       start = block
       hash = createHash('sha256')
     }
-    hashUpTo(pieceEnd)
+    hashUpTo(chunkEnd)
   }
   if (end > start) groups.set(hash.digest('base64'), { at: start, length: end - start })
   return { file, groups }
 }
 
-/** Writes an archive with the groups of `source` that `other` lacks. @throws Error if they have changed on the disk */
+/**
+ * Writes an archive with the groups of `source` that `other` lacks.
+ * @throws Error if a group has changed on disk
+ */
 export async function writeDifference(source: GroupedArchive, other: GroupedArchive, file: string): Promise<void> {
   await using base = await open(source.file)
   await using patch = source.patchFile === undefined ? undefined : await open(source.patchFile)
@@ -54,10 +60,10 @@ export async function writeDifference(source: GroupedArchive, other: GroupedArch
     for (const [digest, { at, length, isInPatch }] of source.groups) {
       if (other.groups.has(digest)) continue
       const hash = createHash('sha256')
-      for (const range of piecesOf({ at, length }, PIECE_BYTES)) {
-        const piece = await readRange(isInPatch === true ? (patch ?? base) : base, range)
-        hash.update(piece)
-        yield piece
+      for (const range of piecesOf({ at, length }, CHUNK_BYTES)) {
+        const chunk = await readRange(isInPatch === true ? (patch ?? base) : base, range)
+        hash.update(chunk)
+        yield chunk
       }
       if (hash.digest('base64') !== digest) throw new Error('the cached archive is damaged')
     }

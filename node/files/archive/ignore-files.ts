@@ -5,25 +5,38 @@ import { dirname, join, relative } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, nameOf, shownName } from './byte-names.ts'
 import { gitSettings, isRepository, repositoryOf, trackedPaths } from './git-repository.ts'
-import { type Above, type GitFile, type GitRule, IGNORE_FILES, IgnoreRules, type OuterRules } from './ignore-rules.ts'
+import {
+  type ParentRules,
+  type GitFile,
+  type GitRule,
+  IGNORE_FILES,
+  IgnoreRules,
+  type OuterRules
+} from './ignore-rules.ts'
 
-/** A name that only patterns such as `*` match. */
+/** A probe name that only catch-all patterns such as `*` match. */
 const ANY_NAME = '\u0001'.repeat(16)
 
-/** Holds what `swarm --on` has uploaded. Git's rules were applied at the source, which alone knows the tracked files. */
+/**
+ * The directory that `swarm --on` uploads into. Git's rules do not apply there: they were applied on the source
+ * machine, which alone knows the tracked files.
+ */
 export const SNAPSHOTS_FOLDER = 'swarm-on-snapshots'
 
-/** Where a file of such a snapshot came from. Other paths stay as they are. */
+/** Maps a path in such a snapshot back to its path on the source machine. Other paths are unchanged. */
 export function originalPath(path: string): string {
   return path.replace(new RegExp(`^.*/${SNAPSHOTS_FOLDER}/[^/]+`), '')
 }
 
-/** @param isOwn false for a folder that a node has made, to which no repository's rules apply */
-export async function readRules(path: string, above?: Above, isOwn = true): Promise<IgnoreRules> {
+/**
+ * @param above the rules inherited from the parent directory
+ * @param isUserFolder false for a directory that a node created, to which no repository's rules apply
+ */
+export async function readRules(path: string, above?: ParentRules, isUserFolder = true): Promise<IgnoreRules> {
   if (path.includes(`/${SNAPSHOTS_FOLDER}/`))
     return IgnoreRules.of(['', await readPatterns(`${path}/.swarmignore`)], above)
   const texts = await Promise.all(IGNORE_FILES.map(async (name) => await readPatterns(`${path}/${name}`)))
-  const hasOuter = isOwn && (above === undefined || isRepository(path))
+  const hasOuter = isUserFolder && (above === undefined || isRepository(path))
   const outer = hasOuter ? await outerRules(await realpath(path).catch(() => path), above === undefined) : undefined
   return IgnoreRules.of(texts, above, outer)
 }
@@ -34,8 +47,8 @@ export function ruleText({ file, pattern }: Pick<GitRule, 'file' | 'pattern'>): 
 }
 
 /**
- * The text of an ignore file; '' if there is none.
- * @throws TextFileError if a pattern would match nothing in its encoding, so that what it names would be packed
+ * Reads an ignore file. Returns '' if it does not exist.
+ * @throws TextFileError if its encoding would keep a pattern from matching, so that ignored files would be packed
  */
 export async function readPatterns(file: string): Promise<string> {
   if (!existsSync(bytesOf(file))) return ''
@@ -43,7 +56,7 @@ export async function readPatterns(file: string): Promise<string> {
   try {
     return decodeText(bytes, shownName(file))
   } catch (error) {
-    // Git compares bytes. A NUL shows UTF-16, which matches no name.
+    // Git compares bytes, so any encoding works, except UTF-16 (recognized by its NUL bytes), which matches no name.
     if (file.endsWith('/.gitignore') && !bytes.includes(0)) return nameOf(Buffer.from(bytes))
     const text = new TextDecoder().decode(bytes)
     const isComment = (line: string): boolean => line.startsWith('#')
@@ -52,17 +65,20 @@ export async function readPatterns(file: string): Promise<string> {
   }
 }
 
+/**
+ * Git's ignore rules from outside a directory: its ancestors' `.gitignore` files, `info/exclude` and the global files.
+ */
 async function outerRules(dir: string, isWorkingDir: boolean): Promise<OuterRules | undefined> {
-  const top = repositoryOf(dir)
-  if (top === undefined) return undefined
-  const { excludeFiles, ignoresCase, problem } = await gitSettings(top)
+  const repoRoot = repositoryOf(dir)
+  if (repoRoot === undefined) return undefined
+  const { excludeFiles, ignoresCase, problem } = await gitSettings(repoRoot)
   const outer: OuterRules = { files: [], ignoresCase, warnings: [] }
   const warn = (what: string, why: string): void => {
     outer.warnings.push(shownName(`cannot read ${what} (${why}), so files that git ignores may be uploaded`))
   }
-  if (problem !== undefined) warn(`git's settings for ${top}`, problem)
+  if (problem !== undefined) warn(`git's settings for ${repoRoot}`, problem)
   const add = async (path: string, base: string): Promise<void> => {
-    const file = isWorkingDir && path.startsWith(`${top}/`) ? relative(dir, path) : path
+    const file = isWorkingDir && path.startsWith(`${repoRoot}/`) ? relative(dir, path) : path
     const prefix = base === dir ? '' : `${relative(base, dir)}/`
     try {
       if ((await stat(bytesOf(path))).isFile())
@@ -72,20 +88,21 @@ async function outerRules(dir: string, isWorkingDir: boolean): Promise<OuterRule
       if (!['ENOENT', 'ENOTDIR'].includes(code)) warn(file, code)
     }
   }
-  for (let at = dir; at !== top; at = dirname(at)) await add(join(dirname(at), '.gitignore'), dirname(at))
-  for (const path of new Set(excludeFiles)) await add(path, top)
+  for (let current = dir; current !== repoRoot; current = dirname(current))
+    await add(join(dirname(current), '.gitignore'), dirname(current))
+  for (const path of new Set(excludeFiles)) await add(path, repoRoot)
   const rule = isWorkingDir
-    ? (ruleAgainstFolder(outer, relative(top, dir)) ?? (await ruleAgainstFiles(outer, dir)))
+    ? (ruleIgnoringFolder(outer, relative(repoRoot, dir)) ?? (await ruleIgnoringAllFiles(outer, dir)))
     : undefined
   if (rule === undefined) return outer
-  // Whoever runs a job in such a folder does not want an empty upload.
+  // A user who runs a job in a fully ignored directory does not want an empty upload.
   outer.warnings.push(
     `the working directory is uploaded although ${ruleText(rule)} ignores all of it; list what must stay here in .swarmignore`
   )
   return { ...outer, files: outer.files.map((file) => withoutCatchAll(file, outer)) }
 }
 
-/** Git compares bytes, so it refuses no encoding. */
+/** Decodes leniently, because git compares bytes and accepts any encoding. */
 function textOf(bytes: Buffer): string {
   try {
     return decodeText(bytes, '')
@@ -94,8 +111,11 @@ function textOf(bytes: Buffer): string {
   }
 }
 
-/** The rule that ignores a folder or one above it. @param path from the top of its repository */
-function ruleAgainstFolder(outer: OuterRules, path: string): GitRule | undefined {
+/**
+ * The rule that ignores a directory or one of its ancestors.
+ * @param path relative to the repository root
+ */
+function ruleIgnoringFolder(outer: OuterRules, path: string): GitRule | undefined {
   let { files } = outer
   for (const name of path.split('/').filter(Boolean).reverse()) {
     files = files.flatMap((file) =>
@@ -107,8 +127,11 @@ function ruleAgainstFolder(outer: OuterRules, path: string): GitRule | undefined
   return undefined
 }
 
-/** A rule such as `scratch/*`, unless exceptions or tracked files show that it is meant to choose among the folder's files. */
-async function ruleAgainstFiles(outer: OuterRules, dir: string): Promise<GitRule | undefined> {
+/**
+ * A rule such as `scratch/*` that ignores all of a directory's files, unless exceptions or tracked files show that it
+ * is meant to select among them.
+ */
+async function ruleIgnoringAllFiles(outer: OuterRules, dir: string): Promise<GitRule | undefined> {
   const rules = IgnoreRules.of([await readPatterns(`${dir}/.gitignore`)], undefined, outer)
   const rule = rules.gitRule(ANY_NAME, false)
   if (rule?.isOuter !== true) return undefined

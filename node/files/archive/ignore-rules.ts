@@ -1,16 +1,16 @@
 /**
- * Applies git's ignore rules and `.swarmignore`. `git check-ignore` cannot do it: it has no answers inside a folder that only
- * `.swarmignore` includes, outside a repository, or in the dashboard, which uses this in the browser.
+ * Applies git's ignore rules and `.swarmignore`. `git check-ignore` is not enough: it does not work inside a folder
+ * that only `.swarmignore` includes, outside a repository, or in the dashboard, which runs this module in the browser.
  */
 import ignore, { type Ignore } from 'ignore'
 import { NamedCredentials } from './credentials.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
 
-/** Files with patterns. Later ones decide, so `.swarmignore` can include (`!data/`) what `.gitignore` leaves out. */
+/** Later files take precedence, so `.swarmignore` can re-include (`!data/`) a path that `.gitignore` excludes. */
 export const IGNORE_FILES = ['.gitignore', '.swarmignore']
 
-/** Python puts it into each virtual environment. */
-export const ENVIRONMENT_FILE = 'pyvenv.cfg'
+/** The marker file of a Python virtual environment. */
+export const VENV_MARKER_FILE = 'pyvenv.cfg'
 
 /** Never packed, whatever the ignore files say: git's own folder is large and may contain credentials. */
 const NEVER_PACKED = ['.git']
@@ -19,20 +19,20 @@ const NEVER_PACKED = ['.git']
 export interface GitRule {
   file: string
   pattern: string
-  /** Whether the file is another one than a `.gitignore` in the upload. */
+  /** True unless the rule comes from a `.gitignore` inside the upload. */
   isOuter: boolean
 }
 
-/** One of git's files with patterns. */
+/** A git ignore file. */
 export interface GitFile extends Omit<GitRule, 'pattern'> {
   text: string
-  /** The path from where its patterns start to the folder in question: '' or `a/b/`. */
+  /** The path from the base directory of the patterns to the current folder: '' or `a/b/`. */
   prefix: string
 }
 
-/** What applies in a folder besides the ignore files of the upload. */
+/** The rules that apply to a folder in addition to the upload's own ignore files. */
 export interface OuterRules {
-  /** The first with a matching pattern decides. */
+  /** The first file with a matching pattern wins. */
   files: GitFile[]
   ignoresCase: boolean
   warnings: string[]
@@ -49,7 +49,10 @@ class GitPatterns {
     this.#patterns = ignore({ ignoreCase }).add(pastedPatterns(source.text))
   }
 
-  /** Looks at the path alone. The library would also judge its parents, which another file may have included. */
+  /**
+   * Tests only the path itself. By default the library also tests its parents, which another ignore file may have
+   * re-included.
+   */
   test(path: string): ReturnType<Ignore['test']> {
     const depth = path.slice(0, -1).split('/').length - 1
     this.#byDepth[depth] ??= ignore()
@@ -59,8 +62,8 @@ class GitPatterns {
   }
 }
 
-/** The rules of a folder's parent, and the folder's name there. */
-export interface Above {
+/** The rules of the parent folder, and the name of the current folder within it. */
+export interface ParentRules {
   rules: IgnoreRules
   name: string
 }
@@ -69,82 +72,94 @@ type Layer = { patterns: GitPatterns; prefix: string }
 
 /** The patterns that apply in one folder: its own, and those of the folders above it. */
 export class IgnoreRules {
-  /** Sentences on rules of git that do not apply from this folder on. */
+  /** Warnings about git rules that are not applied in this folder and below. */
   readonly warnings: readonly string[]
-  /** From the top of the upload: '' or `a/b/`. */
+  /** Relative to the root of the upload: '' or `a/b/`. */
   readonly #path: string
   readonly #ignoresCase: boolean
-  readonly #forGit: Layer[]
-  readonly #forSwarm: Ignore | undefined
-  readonly #named: NamedCredentials
-  readonly #above: Above | undefined
+  readonly #gitLayers: Layer[]
+  readonly #swarmPatterns: Ignore | undefined
+  readonly #namedCredentials: NamedCredentials
+  readonly #parent: ParentRules | undefined
 
-  private constructor([forGit = '', forSwarm = '']: readonly string[], above?: Above, outer?: OuterRules) {
+  private constructor(
+    [gitignoreText = '', swarmignoreText = '']: readonly string[],
+    parent?: ParentRules,
+    outer?: OuterRules
+  ) {
     this.warnings = outer?.warnings ?? []
-    this.#path = above === undefined ? '' : `${above.rules.#path}${above.name}/`
-    this.#ignoresCase = outer?.ignoresCase ?? (above === undefined || above.rules.#ignoresCase)
-    const own = { file: `${this.#path}.gitignore`, text: forGit, prefix: '', isOuter: false }
-    this.#forGit = [own, ...(outer?.files ?? [])]
+    this.#path = parent === undefined ? '' : `${parent.rules.#path}${parent.name}/`
+    this.#ignoresCase = outer?.ignoresCase ?? (parent === undefined || parent.rules.#ignoresCase)
+    const localFile = { file: `${this.#path}.gitignore`, text: gitignoreText, prefix: '', isOuter: false }
+    this.#gitLayers = [localFile, ...(outer?.files ?? [])]
       .filter(({ text }) => text.trim() !== '')
       .map((file) => ({ patterns: new GitPatterns(file, this.#ignoresCase), prefix: file.prefix }))
-      .concat(above === undefined ? [] : above.rules.#layersIn(`${above.name}/`))
-    this.#forSwarm = forSwarm.trim() === '' ? undefined : ignore().add(pastedPatterns(forSwarm))
-    // `!requirements.txt` follows `*.txt` in many a `.gitignore`, and is no consent to upload a password.
-    const naming = forGit.replaceAll(/^!.*\.(txt|in|gitmodules)\s*$/gm, '')
-    this.#named = new NamedCredentials(pastedPatterns(`${naming}\n${forSwarm}`))
-    this.#above = above
+      .concat(parent === undefined ? [] : parent.rules.#layersIn(`${parent.name}/`))
+    this.#swarmPatterns = swarmignoreText.trim() === '' ? undefined : ignore().add(pastedPatterns(swarmignoreText))
+    // Many `.gitignore` files have `!requirements.txt` after `*.txt`. Such a line is not consent to upload a password.
+    const filteredGitignore = gitignoreText.replaceAll(/^!.*\.(txt|in|gitmodules)\s*$/gm, '')
+    this.#namedCredentials = new NamedCredentials(pastedPatterns(`${filteredGitignore}\n${swarmignoreText}`))
+    this.#parent = parent
   }
 
-  /** The rules of a folder, by the texts of its ignore files. */
-  static of(texts: readonly string[], above?: Above, outer?: OuterRules): IgnoreRules {
-    return new IgnoreRules(texts, above, outer)
+  /** Builds a folder's rules from the contents of its ignore files, in the order of `IGNORE_FILES`. */
+  static of(texts: readonly string[], parent?: ParentRules, outer?: OuterRules): IgnoreRules {
+    return new IgnoreRules(texts, parent, outer)
   }
 
   /**
-   * Whether an entry of this folder is left out. A folder that is left out is not searched, as in git.
-   * @param byGit whether git ignores it, where its patterns do not decide that
+   * Whether an entry of this folder is excluded. As in git, an excluded folder is not traversed.
+   * @param isIgnoredByGit overrides the result of git's patterns
    */
-  ignores(name: string, isFolder: boolean, byGit?: boolean): boolean {
+  ignores(name: string, isFolder: boolean, isIgnoredByGit?: boolean): boolean {
     if (NEVER_PACKED.includes(name)) return true
     return (
       this.#verdictForSwarm(isFolder ? `${name}/` : name)?.ignored ??
-      byGit ??
+      isIgnoredByGit ??
       this.gitRule(name, isFolder) !== undefined
     )
   }
 
-  /** The rule by which git ignores an entry of this folder, unless it is tracked. */
+  /** The git rule that matches an entry of this folder. Git ignores the entry unless it is tracked. */
   gitRule(name: string, isFolder: boolean): GitRule | undefined {
     return this.#verdictForGit(isFolder ? `${name}/` : name) || undefined
   }
 
-  /** Whether a `.swarmignore` leaves this path out, so that it was meant for jobs and not only for git. */
+  /**
+   * Whether a `.swarmignore` excludes this path, which shows that the user meant to exclude it from jobs and not only
+   * from git.
+   */
   isIgnoredForSwarm(path: string): boolean {
-    if (this.#forSwarm?.ignores(path) === true) return true
-    return this.#above?.rules.isIgnoredForSwarm(`${this.#above.name}/${path}`) === true
+    if (this.#swarmPatterns?.ignores(path) === true) return true
+    return this.#parent?.rules.isIgnoredForSwarm(`${this.#parent.name}/${path}`) === true
   }
 
   /** Whether an ignore file names a credential file (`!.env`), so that it is packed. */
   namesCredential(path: string): boolean {
-    return this.#named.has(path) || this.#above?.rules.namesCredential(`${this.#above.name}/${path}`) === true
+    return (
+      this.#namedCredentials.has(path) || this.#parent?.rules.namesCredential(`${this.#parent.name}/${path}`) === true
+    )
   }
 
-  /** Whether an ignore file leaves out this entry, or includes it on purpose. */
+  /** Whether an ignore file explicitly excludes or includes this entry. */
   mentions(name: string, isFolder: boolean): boolean {
     const path = isFolder ? `${name}/` : name
     return (this.#verdictForSwarm(path) ?? this.#verdictForGit(path)) !== undefined
   }
 
-  /** A `.swarmignore` decides before any rule of git. `path` starts at the one that did. */
+  /**
+   * The `.swarmignore` verdict, which takes precedence over git's rules. The returned `path` is relative to the
+   * `.swarmignore` that matched.
+   */
   #verdictForSwarm(path: string): { ignored: boolean; path: string } | undefined {
-    const { ignored, unignored } = this.#forSwarm?.test(path) ?? { ignored: false, unignored: false }
+    const { ignored, unignored } = this.#swarmPatterns?.test(path) ?? { ignored: false, unignored: false }
     if (ignored || unignored) return { ignored, path }
-    return this.#above === undefined ? undefined : this.#above.rules.#verdictForSwarm(`${this.#above.name}/${path}`)
+    return this.#parent === undefined ? undefined : this.#parent.rules.#verdictForSwarm(`${this.#parent.name}/${path}`)
   }
 
-  /** False if a `!` line includes the path. */
+  /** Returns the matching rule, false if a `!` line re-includes the path, or undefined if nothing matches. */
   #verdictForGit(path: string): GitRule | false | undefined {
-    for (const { patterns, prefix } of this.#forGit) {
+    for (const { patterns, prefix } of this.#gitLayers) {
       const { ignored, unignored, rule } = patterns.test(prefix + path)
       if (ignored) return { file: patterns.source.file, isOuter: patterns.source.isOuter, pattern: rule?.pattern ?? '' }
       if (unignored) return false
@@ -152,7 +167,10 @@ export class IgnoreRules {
     return undefined
   }
 
-  /** A `.swarmignore` that includes a folder against a deeper `.gitignore`, such as DVC writes, includes its files too. */
+  /**
+   * The git patterns that a subfolder inherits. If a `.swarmignore` re-includes a folder that a deeper `.gitignore`
+   * (e.g. one written by DVC) excludes, that `.gitignore` is dropped, so the folder's files are included too.
+   */
   #layersIn(folder: string): Layer[] {
     const verdict = this.#verdictForSwarm(folder)
     const isOverruled = ({ patterns, prefix }: Layer): boolean =>
@@ -160,7 +178,7 @@ export class IgnoreRules {
       !patterns.source.isOuter &&
       prefix.length < verdict.path.length &&
       patterns.test(prefix).ignored
-    return this.#forGit
+    return this.#gitLayers
       .map(({ patterns, prefix }) => ({ patterns, prefix: prefix + folder }))
       .filter((layer) => !isOverruled(layer))
   }

@@ -15,9 +15,9 @@ export interface InspectOptions extends Partial<ArchiveLimits> {
   /** SHA-256 that the file must have, as lower-case hex digits. Checked before anything else is read. */
   sha256?: string
   /**
-   * What happens if an entry may not be unpacked. `refuse` refuses the archive, for working directories. `leaveOut`
-   * leaves the entry out and reports it, for results: a single bad link must not cost the rest. Exceeded limits always
-   * refuse the archive.
+   * How to handle an unsafe entry. `refuse` rejects the whole archive, and is used for working directories. `leaveOut`
+   * skips and reports the entry, and is used for results, where one bad link must not lose the other files. Exceeding a
+   * limit always rejects the archive.
    * @default 'refuse'
    */
   unsafe?: 'refuse' | 'leaveOut'
@@ -26,19 +26,19 @@ export interface InspectOptions extends Partial<ArchiveLimits> {
 
 /** The content of an archive. */
 export interface ArchiveContents {
-  /** In the order of the archive, without those that are left out. */
+  /** In archive order, without skipped entries. */
   entries: ArchiveEntry[]
   /** Positions of these entries among all entries of the archive. */
   positions: Set<number>
   /** Sum of the file sizes. */
   unpackedBytes: number
-  /** One sentence for each entry that is left out. */
+  /** One message for each skipped entry. */
   leftOut: string[]
 }
 
-/** Type flags of tar entries that are unpacked. `7` is a file that should lie on the disk in one piece. */
+/** Type flags of the tar entries that are unpacked. `7` is a contiguous file. */
 const TYPES: Record<string, EntryType> = { 0: 'file', 7: 'file', 5: 'folder', 2: 'link', 1: 'hardLink' }
-/** The others, in words. */
+/** Descriptions of the unsupported types, for error messages. */
 const REFUSED_TYPES: Record<string, string> = {
   3: 'a device',
   4: 'a device',
@@ -58,7 +58,7 @@ export async function inspectArchive(file: string, options: InspectOptions = {})
 }
 
 /**
- * Checks the file itself, for a caller that reads its entries.
+ * Checks the archive's size and digest, and returns a scan to which the caller adds the entries.
  * @throws ArchiveError digest, tooLarge
  */
 export async function beginScan(file: string, options: InspectOptions): Promise<ArchiveScan> {
@@ -69,9 +69,12 @@ export async function beginScan(file: string, options: InspectOptions): Promise<
       ArchiveErrorCode.tooLarge,
       `the archive has ${formatMib(size)}; at most ${formatMib(maxBytes)} are allowed`
     )
-  const found = sha256 === undefined ? undefined : await digestOfFile(file)
-  if (found !== sha256)
-    throw new ArchiveError(ArchiveErrorCode.digest, `the archive's SHA-256 is ${found}, but ${sha256} was expected`)
+  const actualSha256 = sha256 === undefined ? undefined : await digestOfFile(file)
+  if (actualSha256 !== sha256)
+    throw new ArchiveError(
+      ArchiveErrorCode.digest,
+      `the archive's SHA-256 is ${actualSha256}, but ${sha256} was expected`
+    )
   return new ArchiveScan(maxEntries, unsafe ?? 'refuse')
 }
 
@@ -84,14 +87,14 @@ export function entryOf({ flag, path: rawPath, target, sizeBytes }: TarHeader): 
   return { type, path, sizeBytes: 0, target }
 }
 
-/** Collects the entries of an archive and decides about each. */
+/** Collects and validates the entries of an archive. */
 export class ArchiveScan {
   readonly contents: ArchiveContents = { entries: [], positions: new Set(), unpackedBytes: 0, leftOut: [] }
   readonly #tree = new ArchiveTree()
   readonly #maxEntries: number
   readonly #unsafe: 'refuse' | 'leaveOut'
-  /** Number of entries, including those that are left out. */
-  #seen = 0
+  /** Number of entries, including skipped ones. */
+  #entryCount = 0
 
   constructor(maxEntries: number, unsafe: 'refuse' | 'leaveOut') {
     this.#maxEntries = maxEntries
@@ -100,16 +103,16 @@ export class ArchiveScan {
 
   /** @throws ArchiveError tooLarge, unsafe */
   add(header: TarHeader): void {
-    const position = this.#seen++
+    const position = this.#entryCount++
     const entry = entryOf(header)
     if (entry === undefined) this.#refuse(header.path, `it is ${REFUSED_TYPES[header.flag] ?? 'of an unknown type'}`)
-    else if (entry.type !== 'folder' || entry.path !== '') this.#take(entry, position)
-    // The tree may have more than the archive, since folders can exist only as part of paths.
-    if (this.#seen > this.#maxEntries || this.#tree.size > this.#maxEntries)
+    else if (entry.type !== 'folder' || entry.path !== '') this.#addEntry(entry, position)
+    // The tree can have more entries than the archive, because it also counts implicit parent folders.
+    if (this.#entryCount > this.#maxEntries || this.#tree.size > this.#maxEntries)
       throw new ArchiveError(ArchiveErrorCode.tooLarge, `the archive has more than ${this.#maxEntries} entries`)
   }
 
-  #take(entry: ArchiveEntry, position: number): void {
+  #addEntry(entry: ArchiveEntry, position: number): void {
     const problem = this.#tree.add(entry)
     if (problem !== undefined) return this.#refuse(entry.path, problem)
     this.contents.entries.push(entry)

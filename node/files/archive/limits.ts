@@ -1,5 +1,5 @@
 /**
- * Limits for archives. They apply to those from other nodes, and to those that are packed here, so that others accept
+ * Limits for archives. They apply to received archives, and also to locally packed ones so that other nodes accept
  * them.
  */
 
@@ -11,7 +11,7 @@ export interface ArchiveLimits {
   maxBytes: number
   /** Size of the tar stream: a zstd frame of a few KiB can contain terabytes. */
   maxUnpackedBytes: number
-  /** Number of files, links and folders, including folders that are only part of paths. Each costs an inode. */
+  /** Number of files, links and folders, including implicit parent folders. Each costs an inode. */
   maxEntries: number
 }
 
@@ -29,8 +29,8 @@ export function limitsFor(sizeBytes: number): Pick<ArchiveLimits, 'maxBytes' | '
 }
 
 /**
- * Longest path, and longest part of one. Both are within the limits of all file systems, also below the folders of a
- * node.
+ * The maximum length of a path and of a path component. Both fit the limits of all file systems, even after a node's
+ * directory is prepended.
  */
 export const MAX_PATH_BYTES = 1024
 export const MAX_NAME_BYTES = 255

@@ -1,14 +1,14 @@
-/**
- * Decides which paths and links an archive may contain. Nothing may lead out of the folder that it is unpacked into, on
- * Linux or macOS.
- */
+/** Validates the paths and links in an archive. None may escape the destination folder, on Linux or macOS. */
 import { bytesOf, shownName } from './byte-names.ts'
 import { MAX_NAME_BYTES, MAX_PATH_BYTES } from './limits.ts'
 
 /** `link` is a symbolic link, `hardLink` another name for a file that comes earlier in the archive. */
 export type EntryType = 'file' | 'folder' | 'link' | 'hardLink'
 
-/** One entry of an archive. Names are strings as `byte-names.ts` makes them. `path` has no leading `./` and no trailing `/`. Only links have a `target`. */
+/**
+ * One entry of an archive. Names are encoded as in `byte-names.ts`. `path` has no leading `./` and no trailing `/`.
+ * Only links have a `target`.
+ */
 export interface ArchiveEntry {
   type: EntryType
   path: string
@@ -24,7 +24,7 @@ export function trimPath(path: string): string {
     .replace(/^\.$/, '')
 }
 
-/** Why an entry may not have this path, or undefined. */
+/** Returns the reason why a path is invalid, or undefined if it is valid. */
 export function pathProblem(path: string): string | undefined {
   if (path.startsWith('/')) return 'it is absolute'
   if (path.includes('\0')) return 'it contains a NUL byte'
@@ -38,17 +38,18 @@ export function pathProblem(path: string): string | undefined {
 }
 
 /**
- * Why a symbolic link at `path` may not point to `target`, or undefined. Steps upwards may only be at the beginning of
- * the target. After a name that is a link itself, they would start somewhere else than the text says.
+ * Returns the reason why a symlink at `path` may not point to `target`, or undefined if it may. `..` is allowed only at
+ * the start of the target: after a component that is itself a symlink, it would resolve differently than the text
+ * suggests.
  */
 export function targetProblem(path: string, target: string): string | undefined {
   if (target === '' || target.includes('\0') || byteLength(target) > MAX_PATH_BYTES)
     return 'its target is not a valid path'
   if (target.startsWith('/')) return `it points to an absolute path, ${shownName(target)}`
-  const steps = target.split('/').filter((name) => name !== '' && name !== '.')
-  const ups = steps.findIndex((name) => name !== '..')
-  const first = ups < 0 ? steps.length : ups
-  if (steps.slice(first).includes('..') || first > path.split('/').length - 1)
+  const components = target.split('/').filter((name) => name !== '' && name !== '.')
+  const firstNameIndex = components.findIndex((name) => name !== '..')
+  const levelsUp = firstNameIndex < 0 ? components.length : firstNameIndex
+  if (components.slice(levelsUp).includes('..') || levelsUp > path.split('/').length - 1)
     return `it points outside, to ${shownName(target)}`
   return undefined
 }
@@ -57,7 +58,7 @@ function byteLength(name: string): number {
   return name.isWellFormed() ? Buffer.byteLength(name) : bytesOf(name).length
 }
 
-/** Names with the same result are one name on a file system that ignores case or decomposes accents (macOS). */
+/** Normalizes a path to detect collisions on file systems that ignore case or decompose accents (macOS). */
 function fold(path: string): string {
   return path.normalize('NFC').toLowerCase()
 }
@@ -73,12 +74,12 @@ export class ArchiveTree {
   /** For each folded name, whether it is a symbolic link. */
   readonly #folded = new Map<string, 'link' | 'other'>()
 
-  /** Number of files, folders and links, including folders that are only part of paths. */
+  /** Number of files, folders and links, including implicit parent folders. */
   get size(): number {
     return this.#types.size
   }
 
-  /** Adds an entry, or returns why it may not be unpacked and changes nothing. */
+  /** Adds an entry. If the entry is unsafe, returns the reason and leaves the tree unchanged. */
   add(entry: ArchiveEntry): string | undefined {
     const problem = this.#problem(entry)
     if (problem !== undefined) return problem
@@ -88,25 +89,27 @@ export class ArchiveTree {
   }
 
   #problem({ path, type, target = '' }: ArchiveEntry): string | undefined {
-    const wrong = pathProblem(path) ?? (type === 'link' ? targetProblem(path, target) : undefined)
-    if (wrong !== undefined) return wrong
+    const nameProblem = pathProblem(path) ?? (type === 'link' ? targetProblem(path, target) : undefined)
+    if (nameProblem !== undefined) return nameProblem
     for (const parent of this.#newParents(path)) {
-      const above = this.#types.get(parent)
-      if ((above !== undefined && above !== 'folder') || this.#folded.get(fold(parent)) === 'link')
+      const parentType = this.#types.get(parent)
+      if ((parentType !== undefined && parentType !== 'folder') || this.#folded.get(fold(parent)) === 'link')
         return `it is inside ${shownName(parent)}, which is not a directory`
     }
-    const before = this.#types.get(path)
-    if (before !== undefined)
-      return before === 'folder' && type === 'folder' ? undefined : 'it appears twice in the archive'
-    const alike = this.#folded.get(fold(path))
-    if (alike !== undefined && (alike === 'link' || type === 'link'))
+    const existingType = this.#types.get(path)
+    if (existingType !== undefined)
+      return existingType === 'folder' && type === 'folder' ? undefined : 'it appears twice in the archive'
+    const collidingType = this.#folded.get(fold(path))
+    if (collidingType !== undefined && (collidingType === 'link' || type === 'link'))
       return 'it only differs from another name in case or accents, and one of them is a link'
     if (type === 'hardLink' && this.#types.get(trimPath(target)) !== 'file')
       return `it is a hard link to ${shownName(target)}, which is not an earlier file of the archive`
     return undefined
   }
 
-  /** The parents of a path from the top down, without those that are folders of the tree and so were checked before. */
+  /**
+   * The ancestors of a path, outermost first. Omits those already in the tree as folders, which were checked earlier.
+   */
   #newParents(path: string): string[] {
     const parents: string[] = []
     for (let at = parentOf(path); at !== '' && this.#types.get(at) !== 'folder'; at = parentOf(at)) parents.push(at)

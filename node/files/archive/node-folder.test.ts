@@ -7,7 +7,7 @@ import { extract } from 'tar'
 import { openUpload } from '../../app/cli/copy/upload.ts'
 import { scan } from '../data/scan.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
-import { isOfNode } from '../../core/store/node-files.ts'
+import { isNodeFileName } from '../../core/store/node-files.ts'
 import { isNodeFolder, nodeFolderOf } from './node-folder.ts'
 import { selectEntries } from './select.ts'
 
@@ -40,7 +40,7 @@ test('the data folders of all releases are recognised, with all that nodes make 
   for (const node of nodes) {
     t.true(await isNodeFolder(join(dir, node)), node)
     t.deepEqual(
-      readdirSync(join(dir, node)).filter((name) => !isOfNode(name)),
+      readdirSync(join(dir, node)).filter((name) => !isNodeFileName(name)),
       []
     )
   }

@@ -1,4 +1,4 @@
-/** Remembers the last archive of a few directories, so that unchanged files are neither read nor compressed again. */
+/** Caches the last archive of a few directories, so that unchanged files are neither read nor compressed again. */
 import { randomUUID } from 'node:crypto'
 import { closeSync, linkSync, openSync, readSync, rmSync, type Stats, statfsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,69 +9,75 @@ import type { ListedGroup } from './patch/group-list.ts'
 import { damagedError, type Run } from './patch/patch-file.ts'
 
 const MAX_DIRECTORIES = 4
-const KEEP_MS = 3_600_000
-const PIECE_BYTES = 1 << 20
+const CACHE_TTL_MS = 3_600_000
+const CHUNK_BYTES = 1 << 20
 
 /**
- * A file that changed this shortly before it was read can change again without a new timestamp: within one tick of the
- * clock (git's "racy" files), or through a memory map until the kernel has written the page back, after about 35 s.
+ * A file modified less than this long before it was read can change again without getting a new timestamp: within one
+ * clock tick (git's "racy" files), or through a memory map until the kernel writes the page back, after about 35 s.
  */
 export const SETTLE_MS = 60_000
 /** ext4, XFS, Btrfs, ZFS, F2FS and overlayfs. Others have no real ctime, another machine's clock, or cached attributes. */
-const RELIABLE_TYPES = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x794c7630]
+const RELIABLE_FS_TYPES = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0xf2f52010, 0x794c7630]
 
-/** A few consecutive entries in an archive. */
+/** A group of consecutive archive entries that are compressed together. */
 export interface PackedGroup extends Run, ListedGroup {
-  /** The paths and stamps of its entries. Absent if one of them changed while it was read. */
+  /** The cache key: the paths and stamps (see `stampOf`) of the entries. Undefined if one changed while it was read. */
   key: string | undefined
-  /** CRC-32 of those bytes, and of the files' content. */
+  /** CRC-32 of the compressed bytes, and of the uncompressed file contents. */
   packedCrc: number
   contentCrc: number
-  /** Whether any later change of its files gives them another stamp. */
+  /** Whether any later change to its files is guaranteed to change their stamps. */
   isSettled: boolean
 }
 
-/** A program can restore the mtime, but not the ctime. */
+/**
+ * A file's stamp: a fingerprint of its metadata. It includes the ctime, which a program cannot restore, unlike the
+ * mtime.
+ */
 export function stampOf({ dev, ino, mode, size, mtimeMs, ctimeMs }: Stats): string {
   return `${dev} ${ino} ${mode} ${size} ${mtimeMs} ${ctimeMs}`
 }
 
-/** Returns a test for `PackedGroup.isSettled`, for files that are read after `nowAt`. */
-export function settledAt(nowAt: number): (file: string | Buffer, info: Stats) => boolean {
-  const reliable = new Map<number, boolean>()
+/** Returns a predicate that computes `PackedGroup.isSettled` for files read after `nowAt`. */
+export function createSettledCheck(nowAt: number): (file: string | Buffer, info: Stats) => boolean {
+  const isReliableByDevice = new Map<number, boolean>()
   return (file, info) => {
     const { dev, ctimeMs } = info
     // `statfs` follows links, and a dangling one says nothing about the disk.
-    if (!reliable.has(dev) && !info.isSymbolicLink()) reliable.set(dev, hasReliableStamps(file))
-    return reliable.get(dev) === true && ctimeMs < nowAt - SETTLE_MS
+    if (!isReliableByDevice.has(dev) && !info.isSymbolicLink()) isReliableByDevice.set(dev, hasReliableStamps(file))
+    return isReliableByDevice.get(dev) === true && ctimeMs < nowAt - SETTLE_MS
   }
 }
 
 function hasReliableStamps(file: string | Buffer): boolean {
   try {
-    return process.platform === 'linux' && RELIABLE_TYPES.includes(statfsSync(file).type)
+    return process.platform === 'linux' && RELIABLE_FS_TYPES.includes(statfsSync(file).type)
   } catch {
     return false
   }
 }
 
-/** Holds the file open, so it outlives its job, and nothing is left after a crash. */
+/**
+ * Reads packed groups from a file. The descriptor keeps the data readable after the job deletes the file, and leaves
+ * nothing behind after a crash.
+ */
 export class GroupFile implements Disposable {
   readonly #fd: number
-  readonly #buffer = Buffer.allocUnsafe(PIECE_BYTES)
+  readonly #buffer = Buffer.allocUnsafe(CHUNK_BYTES)
 
   constructor(file: string) {
     this.#fd = openSync(file, 'r')
   }
 
-  /** The bytes of a group; each piece overwrites the last. @throws ArchiveError damaged */
+  /** Yields the bytes of a group. All chunks share one buffer. @throws ArchiveError damaged */
   *read({ at, length, packedCrc }: PackedGroup): Generator<Buffer> {
     let crc = 0
-    for (let done = 0; done < length; done += PIECE_BYTES) {
-      const piece = this.#buffer.subarray(0, Math.min(PIECE_BYTES, length - done))
-      if (readSync(this.#fd, piece, 0, piece.length, at + done) < piece.length) break
-      crc = crc32(piece, crc)
-      yield piece
+    for (let bytesRead = 0; bytesRead < length; bytesRead += CHUNK_BYTES) {
+      const chunk = this.#buffer.subarray(0, Math.min(CHUNK_BYTES, length - bytesRead))
+      if (readSync(this.#fd, chunk, 0, chunk.length, at + bytesRead) < chunk.length) break
+      crc = crc32(chunk, crc)
+      yield chunk
     }
     if (crc !== packedCrc) throw damagedError()
   }
@@ -81,10 +87,10 @@ export class GroupFile implements Disposable {
   }
 }
 
-/** The last archive of a directory that was written whole. */
+/** A directory's most recent archive that was written in full, not as a patch. */
 export class BaseArchive extends GroupFile {
   readonly blob: Blob
-  /** A hard link, from which later jobs get their own. Without it, there are no patches. */
+  /** A hard link to the archive, from which later jobs create their own links. Patches require it. */
   readonly link: string | undefined
 
   constructor(file: string, blob: Blob, linkDir: string | undefined) {
@@ -98,7 +104,7 @@ export class BaseArchive extends GroupFile {
     try {
       if (this.link !== undefined) rmSync(this.link)
     } catch {
-      // The next start of the node deletes it.
+      // The node deletes it on its next start.
     }
   }
 }
@@ -112,16 +118,16 @@ function tryLink(file: string, link: string): string | undefined {
   }
 }
 
-export class EarlierArchive implements Disposable {
+export class CachedArchive implements Disposable {
   readonly groups: ReadonlyMap<string | undefined, PackedGroup>
   readonly digest: ArchiveDigest
-  /** See `PasswordOptions`. */
+  /** The stamps of the files that contained no secrets, by path. See `PasswordOptions`. */
   readonly clean: Map<string, string>
   readonly patch: GroupFile | undefined
-  /** The next archive takes it over, if that is a patch too. */
+  /** Ownership passes to the next archive if that one is a patch too. */
   base: BaseArchive | undefined
 
-  constructor(groups: readonly PackedGroup[], parts: Pick<EarlierArchive, 'digest' | 'clean' | 'patch' | 'base'>) {
+  constructor(groups: readonly PackedGroup[], parts: Pick<CachedArchive, 'digest' | 'clean' | 'patch' | 'base'>) {
     this.groups = new Map(groups.map((group) => [group.key, group]))
     this.digest = parts.digest
     this.clean = parts.clean
@@ -138,25 +144,25 @@ export class EarlierArchive implements Disposable {
 export class PackCache {
   readonly now: () => number
   readonly linkDir: string | undefined
-  readonly #archives = new Map<string, { archive: EarlierArchive; timer: NodeJS.Timeout }>()
+  readonly #archives = new Map<string, { archive: CachedArchive; timer: NodeJS.Timeout }>()
 
-  /** @param linkDir for the links to bases. Its owner deletes those that a crash has left */
+  /** @param linkDir the directory for hard links to base archives. The caller cleans up links left there by a crash */
   constructor(now: () => number = Date.now, linkDir?: string) {
     this.now = now
     this.linkDir = linkDir
   }
 
-  /** The caller then owns the archive. */
-  take(dir: string): EarlierArchive | undefined {
+  /** Removes a directory's archive from the cache. The caller must dispose of it. */
+  take(dir: string): CachedArchive | undefined {
     const { archive, timer } = this.#archives.get(dir) ?? {}
     clearTimeout(timer)
     this.#archives.delete(dir)
     return archive
   }
 
-  put(dir: string, archive: EarlierArchive): void {
+  put(dir: string, archive: CachedArchive): void {
     this.#drop(dir)
-    this.#archives.set(dir, { archive, timer: setTimeout(() => this.#drop(dir), KEEP_MS).unref() })
+    this.#archives.set(dir, { archive, timer: setTimeout(() => this.#drop(dir), CACHE_TTL_MS).unref() })
     for (const old of [...this.#archives.keys()].slice(0, -MAX_DIRECTORIES)) this.#drop(old)
   }
 

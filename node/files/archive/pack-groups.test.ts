@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { zstdDecompressSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
-import { PackCache, settledAt } from './pack-cache.ts'
+import { PackCache, createSettledCheck } from './pack-cache.ts'
 import { GroupPacker } from './pack-groups.ts'
 import { packDirectory } from './pack.ts'
 import { selectEntries } from './select.ts'
@@ -80,7 +80,7 @@ for (const [age, aheadMs] of [
 test('the timestamps of a file that has just changed are not trusted, whatever its mtime', (t) => {
   const { dir } = folders(t)
   fs.utimesSync(dir, 1e9, 1e9)
-  t.false(settledAt(Date.now())(dir, fs.statSync(dir)))
+  t.false(createSettledCheck(Date.now())(dir, fs.statSync(dir)))
 })
 
 test('a file that is overwritten while it is read is packed again, and one that only grows is named', async (t) => {

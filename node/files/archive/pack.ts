@@ -1,4 +1,7 @@
-/** Packs a folder as tar + zstd, named by its SHA-256. That depends on modification times; `digestOfContent` does not. */
+/**
+ * Packs a folder as tar + zstd, named by its SHA-256. This hash depends on modification times, unlike
+ * `digestOfContent`.
+ */
 import { randomUUID } from 'node:crypto'
 import { link, mkdir, open, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,7 +13,7 @@ import { shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { archiveBytesOf, groupListOf, lengthOf } from './patch/group-list.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limits.ts'
-import { BaseArchive, EarlierArchive, GroupFile, type PackCache, type PackedGroup } from './pack-cache.ts'
+import { BaseArchive, CachedArchive, GroupFile, type PackCache, type PackedGroup } from './pack-cache.ts'
 import { GroupPacker } from './pack-groups.ts'
 import { appendRuns } from './patch/patch-file.ts'
 import { FRAME_END, FRAME_START } from './segments.ts'
@@ -19,35 +22,39 @@ import { ChangedError, type WrittenFiles } from './write-tar.ts'
 import { passwordWarnings } from './passwords.ts'
 
 export interface PackedArchive {
-  /** Absolute path, `<into>/<sha256>.tar.zst`. With `parts`, it is not written. */
+  /** Absolute path, `<into>/<sha256>.tar.zst`. The file is not written if `parts` is set. */
   file: string
   /** SHA-256 of the file, as lower-case hex digits. */
   sha256: string
   sizeBytes: number
   /** Number of files, without folders and links. */
   files: number
-  /** One sentence for each socket, pipe, device, file that may contain secrets, and file that changed meanwhile. */
+  /**
+   * One message for each skipped entry: sockets, pipes, devices, files that may contain secrets, and files that changed
+   * during packing.
+   */
   leftOut: string[]
-  /** About what the upload does contain, such as a password. */
+  /** Warnings about the uploaded content, such as a password in a file. */
   uploadWarnings?: string[] | undefined
-  /** With `mayPatch`, for a large archive: see `group-list.ts`. */
+  /** Set for a large archive if `mayPatch` is true. See `group-list.ts`. */
   groupList?: Buffer
-  /** With `mayPatch`, if little has changed: the files in `into` that `patch-file.ts` makes the archive from. */
+  /**
+   * Set if `mayPatch` is true and little has changed: the files in `into` from which `patch-file.ts` assembles the
+   * archive.
+   */
   parts?: Record<'base' | 'patch', Blob & { file: string }>
 }
 
 export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'maxEntries'>> {
-  /**
-   * Folder for the archive, which is created if needed. It may only be inside the packed folder if it is ignored there.
-   */
+  /** The output folder, created if needed. It may be inside the packed folder only if it is ignored there. */
   into: string
   /** Absolute paths that are never packed. */
   without?: readonly string[]
-  /** Folders whose files are packed too, as if they lay at the top of the packed one. */
+  /** Additional folders, whose files are added at the root of the archive. */
   alsoFrom?: readonly string[] | undefined
-  /** See `SelectOptions`. */
+  /** Whether the user chose the folder, rather than the node creating it. See `SelectOptions`. */
   isOwn?: boolean
-  /** Makes packing the same folder again faster. The archive is the same without it. */
+  /** Speeds up repacking the same folder. It does not affect the result. */
   cache?: PackCache
   /** Whether the caller can use `parts` in place of `file`. */
   mayPatch?: boolean
@@ -56,18 +63,21 @@ export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'm
 
 const WRITE_BYTES = 1 << 20
 
-/** A smaller archive is written and verified in a few milliseconds. */
+/** Smaller archives are not patched: they are written and verified in a few milliseconds. */
 const MIN_BASE_BYTES = 1 << 20
-/** Assembling a larger one could take longer than a provider waits for its first bytes. */
+/** Larger archives are not patched: assembling one could exceed the provider's timeout for the first bytes. */
 const MAX_BASE_BYTES = 1 << 30
-/** Once more than this share of a base was added or removed, the archive is written whole and becomes the next base. */
+/**
+ * Once more than this fraction of the base was added or removed, the archive is written in full and becomes the new
+ * base.
+ */
 const MAX_CHANGED_SHARE = 1 / 8
 
-/** So often a folder is packed anew if a file in it changed while it was read. */
+/** The maximum number of attempts to pack a folder whose files change while they are read. */
 const MAX_TRIES = 3
 
 /**
- * Packs a folder without what git's rules and `.swarmignore` leave out. If it fails, no file is left.
+ * Packs a folder, excluding paths ignored by git's rules and `.swarmignore`. Leaves no file behind on failure.
  * @param dir '' for an archive without any files
  * @throws ArchiveError source, unsafe, tooLarge, diskFull
  */
@@ -76,7 +86,7 @@ export async function packDirectory(dir: string, options: PackOptions): Promise<
     try {
       return await packOnce(dir, options)
     } catch (error) {
-      // The next try has no earlier archive.
+      // A damaged cache is worth a retry, because the next attempt runs without the cached archive.
       const isDamaged = error instanceof ArchiveError && error.code === ArchiveErrorCode.damaged
       if (!(error instanceof ChangedError || isDamaged) || tries === MAX_TRIES) throw error
     }
@@ -109,19 +119,19 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     await mkdir(into, { recursive: true })
     async function* source(): AsyncGenerator<Buffer> {
       for (const folder of alsoFrom) {
-        const { entries: more } = await selectEntries(folder, { maxEntries, isOwn: false })
-        yield* packer.pack(folder, more)
+        const { entries: extraEntries } = await selectEntries(folder, { maxEntries, isOwn: false })
+        yield* packer.pack(folder, extraEntries)
       }
       yield* packer.pack(dir, entries)
     }
-    const check = (packedBytes: number): void => {
-      if (packedBytes > maxBytes) throw tooLarge(dir, entries, maxBytes)
+    const checkSize = (packedBytes: number): void => {
+      if (packedBytes > maxBytes) throw tooLargeError(dir, entries, maxBytes)
     }
-    await write(source(), partial, signal, check)
+    await write(source(), partial, signal, checkSize)
     const sizeBytes = archiveBytesOf(packer.groups)
-    check(sizeBytes)
+    checkSize(sizeBytes)
     const { maxUnpackedBytes } = limitsFor(sizeBytes)
-    if (written.bytes > maxUnpackedBytes) throw tooLarge(dir, entries, maxUnpackedBytes, 'unpacks')
+    if (written.bytes > maxUnpackedBytes) throw tooLargeError(dir, entries, maxUnpackedBytes, 'unpacks')
     const stored = await store({ dir, partial, groups: packer.groups, sizeBytes, earlier, clean }, options)
     return {
       ...stored,
@@ -130,61 +140,63 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
       ...(warnings.length > 0 && { uploadWarnings: warnings })
     }
   } catch (cause) {
-    throw isDiskFull(cause) ? noRoom(into, cause) : cause
+    throw isDiskFull(cause) ? diskFullError(into, cause) : cause
   } finally {
     for (const file of [partial, `${partial}-whole`]) await rm(file, { force: true })
   }
 }
 
-interface PackedGroups extends Pick<EarlierArchive, 'clean'> {
+interface PackedGroups extends Pick<CachedArchive, 'clean'> {
   dir: string
   /** An archive of the groups that are not in the base. */
   partial: string
   groups: PackedGroup[]
   sizeBytes: number
-  earlier: EarlierArchive | undefined
+  /** The cached previous archive of this folder. */
+  earlier: CachedArchive | undefined
 }
 
-/** Keeps the archive as a patch or whole, and gives it to the cache. */
+/** Stores the archive, as a patch or in full, and adds it to the cache. */
 async function store(
   { dir, partial, groups, sizeBytes, earlier, clean }: PackedGroups,
   { into, cache, mayPatch = false, signal }: PackOptions
 ): Promise<Pick<PackedArchive, 'file' | 'sha256' | 'sizeBytes' | 'groupList' | 'parts'>> {
-  using added = new GroupFile(partial)
+  using newGroupsFile = new GroupFile(partial)
   const base = earlier?.base
-  const read = (group: PackedGroup): Iterable<Buffer> => (group.isInBase ? (base as GroupFile) : added).read(group)
+  const read = (group: PackedGroup): Iterable<Buffer> =>
+    (group.isInBase ? (base as GroupFile) : newGroupsFile).read(group)
   const digest = await digestOfGroups(groups, read, earlier?.digest)
   const blob = { sha256: digest.sha256, sizeBytes }
   const file = join(into, `${blob.sha256}.tar.zst`)
   const isLarge = sizeBytes >= MIN_BASE_BYTES
   const archive = { file, ...blob, ...(mayPatch && isLarge && { groupList: groupListOf(groups) }) }
 
-  const parts = mayPatch && base !== undefined ? await asPatch(partial, groups, base, into) : undefined
+  const parts = mayPatch && base !== undefined ? await storeAsPatch(partial, groups, base, into) : undefined
   if (parts !== undefined && earlier !== undefined) {
-    cache?.put(dir, new EarlierArchive(groups, { digest, clean, base, patch: new GroupFile(parts.patch.file) }))
+    cache?.put(dir, new CachedArchive(groups, { digest, clean, base, patch: new GroupFile(parts.patch.file) }))
     earlier.base = undefined
     return { ...archive, parts }
   }
 
-  const whole = groups.some(({ isInBase }) => isInBase) ? `${partial}-whole` : partial
+  const fullArchivePath = groups.some(({ isInBase }) => isInBase) ? `${partial}-whole` : partial
   function* blocks(): Generator<Buffer> {
     for (const group of groups) yield* read(group)
   }
-  if (whole !== partial) await write(blocks(), whole, signal)
-  await rename(whole, file)
+  if (fullArchivePath !== partial) await write(blocks(), fullArchivePath, signal)
+  await rename(fullArchivePath, file)
   if (dir === '' || cache === undefined) return archive
   let at = FRAME_START.length
   for (const group of groups) {
     Object.assign(group, { isInBase: true, at })
     at += group.length
   }
-  const next = new BaseArchive(file, blob, isLarge && sizeBytes <= MAX_BASE_BYTES ? cache.linkDir : undefined)
-  cache.put(dir, new EarlierArchive(groups, { digest, clean, base: next, patch: undefined }))
+  const newBase = new BaseArchive(file, blob, isLarge && sizeBytes <= MAX_BASE_BYTES ? cache.linkDir : undefined)
+  cache.put(dir, new CachedArchive(groups, { digest, clean, base: newBase, patch: undefined }))
   return archive
 }
 
-/** Undefined if too much has changed, or if the base cannot get another name. */
-async function asPatch(
+/** Stores the archive as a patch. Returns undefined if too much has changed, or if the base cannot be hard-linked. */
+async function storeAsPatch(
   partial: string,
   groups: readonly PackedGroup[],
   base: BaseArchive,
@@ -206,27 +218,27 @@ async function asPatch(
   return { base: { ...base.blob, file: baseFile }, patch: { ...blob, file } }
 }
 
-/** Writes groups as an archive. `check` gets the number of bytes so far. */
+/** Writes groups as an archive. `checkSize` is called with the number of bytes so far, and may throw. */
 async function write(
   blocks: AsyncIterable<Buffer> | Iterable<Buffer>,
   file: string,
   signal: AbortSignal | undefined,
-  check: (packedBytes: number) => void = () => {}
+  checkSize: (packedBytes: number) => void = () => {}
 ): Promise<void> {
   await using target = await open(file, 'wx', 0o600)
   const batch = Buffer.allocUnsafe(WRITE_BYTES)
   let sizeBytes = 0
   let filled = FRAME_START.copy(batch)
   const flush = async (): Promise<void> => {
-    check(sizeBytes + filled)
+    checkSize(sizeBytes + filled)
     await writeAll(target, batch.subarray(0, filled), sizeBytes)
     sizeBytes += filled
     filled = 0
   }
-  for await (const piece of blocks) {
+  for await (const chunk of blocks) {
     signal?.throwIfAborted()
-    for (let at = 0; at < piece.length; ) {
-      const copied = piece.copy(batch, filled, at)
+    for (let at = 0; at < chunk.length; ) {
+      const copied = chunk.copy(batch, filled, at)
       at += copied
       filled += copied
       if (filled === batch.length) await flush()
@@ -236,7 +248,7 @@ async function write(
   await writeAll(target, FRAME_END, sizeBytes)
 }
 
-function noRoom(into: string, cause: unknown): ArchiveError {
+function diskFullError(into: string, cause: unknown): ArchiveError {
   return new ArchiveError(
     ArchiveErrorCode.diskFull,
     `the disk is full, so nothing can be packed in '${into}'; free some space there, or keep Swarm's data elsewhere with --data-dir`,
@@ -244,11 +256,11 @@ function noRoom(into: string, cause: unknown): ArchiveError {
   )
 }
 
-function tooLarge(dir: string, entries: SelectedEntry[], maxBytes: number, does = 'packs'): ArchiveError {
+function tooLargeError(dir: string, entries: SelectedEntry[], maxBytes: number, verb = 'packs'): ArchiveError {
   const largest = [...entries].sort((a, b) => b.sizeBytes - a.sizeBytes).slice(0, 3)
-  const named = largest.map(({ path, sizeBytes }) => `${shownName(path)} ${formatMib(sizeBytes)}`).join(', ')
+  const largestText = largest.map(({ path, sizeBytes }) => `${shownName(path)} ${formatMib(sizeBytes)}`).join(', ')
   return new ArchiveError(
     ArchiveErrorCode.tooLarge,
-    `working directory: '${dir}' ${does} to more than ${formatMib(maxBytes)}; list what the job does not need in .swarmignore (largest: ${named})`
+    `working directory: '${dir}' ${verb} to more than ${formatMib(maxBytes)}; list what the job does not need in .swarmignore (largest: ${largestText})`
   )
 }

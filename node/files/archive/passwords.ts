@@ -1,4 +1,7 @@
-/** Finds passwords in URLs, and join tokens, in files that are uploaded all the same, because the job may need them. */
+/**
+ * Warns about join tokens and URL passwords in uploaded files. The files are still uploaded, because the job may need
+ * them.
+ */
 import { readFileSync, type Stats } from 'node:fs'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
@@ -8,82 +11,88 @@ import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
 import { anyOf, LITERAL_LOGIN, NamedCredentials } from './credentials.ts'
 import { readPatterns } from './ignore-files.ts'
-import { settledAt, stampOf } from './pack-cache.ts'
+import { createSettledCheck, stampOf } from './pack-cache.ts'
 
-/** Files of package and build tools are read first, and also if they are long. */
-const OF_TOOL = anyOf(
+/** Config files of package managers and build tools. They are scanned first, and have a higher size limit. */
+const TOOL_CONFIG_PATTERN = anyOf(
   `*.toml *.lock *lock.json *.yml *.yaml *.cfg *.ini *.conf *.config *.properties *.gradle *.kts *.sbt *.mk *.cmake *.bazel *.bzl
   *.nix *.def *.sh .*rc Pipfile Gemfile Makefile justfile *Dockerfile* Containerfile* CMakeLists.txt WORKSPACE setup.py
   package.json npm-shrinkwrap.json pom.xml *requirements* *conda*.txt *spec*.txt .dvc/config`,
   '$'
 )
-/** The URLs in manuals, tests and other people's packages are examples. */
-const HAS_EXAMPLES = /\.(?:md|rst|html)$|(?:^|\/)(?:tests?|docs?)\//i
-const IS_INSTALLED = /(?:^|\/)(?:node_modules|site-packages)\//
+/** URLs in documentation, tests and third-party packages are only examples. */
+const EXAMPLE_PATH_PATTERN = /\.(?:md|rst|html)$|(?:^|\/)(?:tests?|docs?)\//i
+const INSTALLED_PACKAGE_PATTERN = /(?:^|\/)(?:node_modules|site-packages)\//
 
 const MAX_TOOL_BYTES = 16 << 20
 const MAX_OTHER_BYTES = 64 << 10
-/** Reading all of a large upload would cost what its cache saves. */
+/** Scanning every file of a large upload would cancel the benefit of the pack cache. */
 const MAX_FILES = 2000
 const MAX_NAMES = 20
 
 const JOIN_TOKEN = /swarm-token-[A-Za-z0-9]{64}/
-/** Variables of shells, make and templates, masks, and text that only follows a URL with a port. */
-const NO_PASSWORD =
+/**
+ * Matches non-passwords: shell, make and template variables, masked values, and text that merely follows a URL with a
+ * port.
+ */
+const PLACEHOLDER_PATTERN =
   /["`{}<>]|'[,+]|^(?:\$\w+|\$+\(.*|%(?:\(\w+\))?s|%[a-z_]+%|[*x.]+|(?:your|my)?[-_]?(?:password|token|api[-_]?key))$/i
 
 export interface PasswordOptions {
-  /** How to take a file out of this kind of upload. */
+  /** Returns advice on how to exclude a file from this kind of upload. */
   keepHere?: (name: string) => string
-  /** The stamps, by path, of the files in which the last check found nothing. This check replaces them. */
+  /** The stamps of the files in which the previous scan found nothing, by path. This scan updates the map in place. */
   clean?: Map<string, string> | undefined
   nowAt?: number | undefined
 }
 
 /**
- * One sentence for each kind of secret, which names the files and nothing of their content.
- * @param files those of the upload. One that `.swarmignore` names with `!` is uploaded on purpose
+ * Returns one warning per kind of secret. A warning names the files but never quotes their content.
+ * @param files the files of the upload. Those that `.swarmignore` includes with `!` are intentional and cause no
+ * warning
  */
 export async function passwordWarnings(
   dir: string,
   files: ReadonlyArray<{ path: string; sizeBytes: number; info?: Stats | undefined }>,
   { keepHere = ignoreAdvice, clean, nowAt = 0 }: PasswordOptions = {}
 ): Promise<string[]> {
-  const wasClean = new Map(clean)
-  const isSettled = settledAt(nowAt)
+  const previousCleanStamps = new Map(clean)
+  const isSettled = createSettledCheck(nowAt)
   clean?.clear()
   const candidates = files
     .map(({ path, sizeBytes, info }) => ({
       path,
       sizeBytes,
       info,
-      isOfTool: OF_TOOL.test(path),
+      isOfTool: TOOL_CONFIG_PATTERN.test(path),
       depth: path.split('/').length
     }))
     .filter(
       ({ path, sizeBytes, isOfTool }) =>
-        sizeBytes > 0 && sizeBytes <= (isOfTool ? MAX_TOOL_BYTES : MAX_OTHER_BYTES) && !IS_INSTALLED.test(path)
+        sizeBytes > 0 &&
+        sizeBytes <= (isOfTool ? MAX_TOOL_BYTES : MAX_OTHER_BYTES) &&
+        !INSTALLED_PACKAGE_PATTERN.test(path)
     )
     .sort((a, b) => Number(b.isOfTool) - Number(a.isOfTool) || a.depth - b.depth)
     .filter(({ isOfTool }, at) => isOfTool || at < MAX_FILES)
   if (candidates.length === 0) return []
-  const named = new NamedCredentials(pastedPatterns(await readPatterns(join(dir, '.swarmignore'))))
+  const explicitlyIncluded = new NamedCredentials(pastedPatterns(await readPatterns(join(dir, '.swarmignore'))))
   const found: Array<{ path: string; secret: string }> = []
   const pause = pacer()
   for (const { path, info, isOfTool } of candidates) {
     const stamp = info && stampOf(info)
-    if (stamp !== undefined && wasClean.get(path) === stamp) {
+    if (stamp !== undefined && previousCleanStamps.get(path) === stamp) {
       clean?.set(path, stamp)
       continue
     }
     await pause()
     const file = pathIn(dir, path)
     const text = textOf(file)
-    const secret = secretIn(text, isOfTool || !HAS_EXAMPLES.test(path))
+    const secret = secretIn(text, isOfTool || !EXAMPLE_PATH_PATTERN.test(path))
     if (text !== '' && secret === undefined && info !== undefined && isSettled(file, info))
       clean?.set(path, stampOf(info))
-    // A credential file is only here if the user has named it.
-    if (secret !== undefined && !named.has(path) && !(await isCredentialFile(join(dir, path))))
+    // A credential file is in the upload only if the user included it explicitly.
+    if (secret !== undefined && !explicitlyIncluded.has(path) && !(await isCredentialFile(join(dir, path))))
       found.push({ path, secret })
   }
   return [...Map.groupBy(found, ({ secret }) => secret)].map(([secret, group]) => {
@@ -91,8 +100,8 @@ export async function passwordWarnings(
       group.map(({ path }) => shownName(path)),
       MAX_NAMES
     )
-    const [has, name] = group.length === 1 ? ['has', names] : ['have', 'NAME']
-    return `${names} ${has} ${secret}, which providers can read; remove that secret, or ${keepHere(name)} to allow its upload`
+    const [verb, name] = group.length === 1 ? ['has', names] : ['have', 'NAME']
+    return `${names} ${verb} ${secret}, which providers can read; remove that secret, or ${keepHere(name)} to allow its upload`
   })
 }
 
@@ -105,7 +114,7 @@ function textOf(file: string | Buffer): string {
     // PowerShell writes UTF-16.
     return readFileSync(file, 'latin1').replaceAll('\0', '')
   } catch {
-    // What cannot be read cannot be uploaded either.
+    // An unreadable file cannot be uploaded either.
     return ''
   }
 }
@@ -117,7 +126,7 @@ function secretIn(text: string, checksUrls: boolean): string | undefined {
     const [user = '', ...rest] = login.slice('://'.length, -1).split(':')
     const password = rest.join(':')
     // Local services have logins such as postgres:postgres.
-    return user !== password && !NO_PASSWORD.test(password)
+    return user !== password && !PLACEHOLDER_PATTERN.test(password)
   }
   return logins.some(isReal) ? 'a password in a URL' : undefined
 }

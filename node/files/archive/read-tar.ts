@@ -18,17 +18,17 @@ import { decompressZstd } from './zstd.ts'
 /** Length of an empty archive: a tar stream ends with two blocks of zeros. */
 const END_BYTES = 2 * BLOCK_BYTES
 
-/** Each piece that goes through a stream of Node costs as much as unpacking 64 KiB, so these are large. */
-const PIECE_BYTES = 1024 * 1024
+/** Chunks are large, because passing one through a Node stream costs as much as unpacking 64 KiB. */
+const CHUNK_BYTES = 1024 * 1024
 
-/** One entry of an archive. What is not read of its content is skipped. */
+/** One entry of an archive. Any unread content is skipped. */
 export interface TarEntry extends TarHeader {
   content: () => AsyncGenerator<Buffer>
 }
 
 /**
- * Reads an archive to its end. `onEntry` is called for one entry after the other.
- * @throws ArchiveError tooLarge, damaged, and the ones that `onEntry` throws
+ * Reads an archive to its end, calling `onEntry` for each entry in order.
+ * @throws ArchiveError tooLarge, damaged, or any error from `onEntry`
  */
 export async function readTar(
   file: string,
@@ -36,14 +36,14 @@ export async function readTar(
   onEntry: (entry: TarEntry) => Promise<void> | void
 ): Promise<void> {
   const params = { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX }
-  const zstd = decompressZstd({ params, chunkSize: PIECE_BYTES })
+  const zstd = decompressZstd({ params, chunkSize: CHUNK_BYTES })
   const read = async (source: AsyncIterable<Buffer>): Promise<void> =>
     await readEntries(source, maxUnpackedBytes, onEntry)
   try {
-    await pipeline(createReadStream(file, { highWaterMark: PIECE_BYTES }), zstd, read, { signal })
+    await pipeline(createReadStream(file, { highWaterMark: CHUNK_BYTES }), zstd, read, { signal })
   } catch (cause) {
     if (cause instanceof ArchiveError || signal?.aborted === true) throw cause
-    throw damaged((cause as Error).message, cause)
+    throw invalidArchiveError((cause as Error).message, cause)
   }
 }
 
@@ -59,10 +59,10 @@ export async function readEntries(
 }
 
 /** The error for a file that is not an archive, or incomplete. */
-function damaged(why: string, cause?: unknown): ArchiveError {
+function invalidArchiveError(reason: string, cause?: unknown): ArchiveError {
   return new ArchiveError(
     ArchiveErrorCode.damaged,
-    `the archive is damaged, or not a zstd-compressed tar archive: ${why}`,
+    `the archive is damaged, or not a zstd-compressed tar archive: ${reason}`,
     {
       cause
     }
@@ -77,17 +77,17 @@ async function* limitBytes(source: AsyncIterable<Buffer>, maxBytes: number): Asy
       throw new ArchiveError(ArchiveErrorCode.tooLarge, `the archive unpacks to more than ${formatMib(maxBytes)}`)
     yield chunk
   }
-  if (total < END_BYTES) throw damaged('it is empty')
+  if (total < END_BYTES) throw invalidArchiveError('it is empty')
 }
 
 /** Splits a stream into entries. */
 class TarStream {
   readonly #source: AsyncGenerator<Buffer>
-  /** The latest bytes that have arrived, and how many of them are read. */
+  /** The current chunk, and the read offset within it. */
   #chunk: Buffer = Buffer.alloc(0)
-  #at = 0
-  /** What is left of the current entry, with the zeros behind it. */
-  #left = { content: 0, padding: 0 }
+  #offset = 0
+  /** The unread bytes of the current entry's content and of its zero padding. */
+  #remaining = { content: 0, padding: 0 }
 
   constructor(source: AsyncGenerator<Buffer>) {
     this.#source = source
@@ -96,101 +96,104 @@ class TarStream {
   /** The next entry, or undefined when the whole stream was read. */
   async next(): Promise<TarEntry | undefined> {
     const overrides: TarOverrides = {}
-    for (let zeros = 0; zeros < 2; ) {
-      if (!this.#skipArrived()) await this.#skipRest()
-      const block = this.#arrived(BLOCK_BYTES) ?? (await this.#exactly(BLOCK_BYTES))
+    for (let zeroBlocks = 0; zeroBlocks < 2; ) {
+      if (!this.#skipBuffered()) await this.#skipRest()
+      const block = this.#readBuffered(BLOCK_BYTES) ?? (await this.#readExactly(BLOCK_BYTES))
       if (block === undefined) return undefined
       if (block.every((byte) => byte === 0)) {
-        zeros += 1
+        zeroBlocks += 1
         continue
       }
-      zeros = 0
+      zeroBlocks = 0
       const head = readHeader(block)
-      if (head === undefined) throw damaged('a header is not valid')
+      if (head === undefined) throw invalidArchiveError('a header is not valid')
       if (isOverride(head.flag)) {
         Object.assign(overrides, await this.#overridesOf(head))
         continue
       }
       const entry = readHeader(block, overrides)
-      if (entry === undefined) throw damaged('an extended header is not valid')
+      if (entry === undefined) throw invalidArchiveError('an extended header is not valid')
       this.#begin(entry.sizeBytes)
       return Object.assign(entry, { content: () => this.#content() })
     }
-    // The rest is read too, so that the limit holds for it and a file that was cut off is noticed.
-    while (await this.#piece(Number.MAX_SAFE_INTEGER));
+    // Drain the rest, so that the size limit covers it and truncation is detected.
+    while (await this.#readUpTo(Number.MAX_SAFE_INTEGER));
     return undefined
   }
 
-  /** Reads a header that describes the next entry. */
+  /** Reads an extended header, which applies to the next entry. */
   async #overridesOf({ flag, sizeBytes }: TarHeader): Promise<TarOverrides> {
-    if (sizeBytes > MAX_META_BYTES) throw damaged(`an extended header of ${sizeBytes} bytes`)
+    if (sizeBytes > MAX_META_BYTES) throw invalidArchiveError(`an extended header of ${sizeBytes} bytes`)
     this.#begin(sizeBytes)
-    const content = this.#arrived(sizeBytes) ?? Buffer.concat(await Array.fromAsync(this.#content()))
-    this.#left.content = 0
+    const content = this.#readBuffered(sizeBytes) ?? Buffer.concat(await Array.fromAsync(this.#content()))
+    this.#remaining.content = 0
     const fields = readOverrides(flag, content)
-    if (fields === undefined) throw damaged('an extended header is not valid')
+    if (fields === undefined) throw invalidArchiveError('an extended header is not valid')
     return fields
   }
 
   #begin(sizeBytes: number): void {
-    this.#left = { content: sizeBytes, padding: (BLOCK_BYTES - (sizeBytes % BLOCK_BYTES)) % BLOCK_BYTES }
+    this.#remaining = { content: sizeBytes, padding: (BLOCK_BYTES - (sizeBytes % BLOCK_BYTES)) % BLOCK_BYTES }
   }
 
   async *#content(): AsyncGenerator<Buffer> {
-    while (this.#left.content > 0) {
-      const piece = await this.#piece(this.#left.content)
-      if (piece === undefined) throw damaged('it ends in the middle of a file')
-      this.#left.content -= piece.length
-      yield piece
+    while (this.#remaining.content > 0) {
+      const part = await this.#readUpTo(this.#remaining.content)
+      if (part === undefined) throw invalidArchiveError('it ends in the middle of a file')
+      this.#remaining.content -= part.length
+      yield part
     }
   }
 
-  /** The next bytes, if all have arrived. That is the rule with small files, for which each `await` counts. */
-  #arrived(length: number): Buffer | undefined {
-    if (this.#at + length > this.#chunk.length) return undefined
-    this.#at += length
-    return this.#chunk.subarray(this.#at - length, this.#at)
+  /**
+   * Returns the next bytes synchronously if all are buffered. This is the common case for small files, where each
+   * `await` is costly.
+   */
+  #readBuffered(length: number): Buffer | undefined {
+    if (this.#offset + length > this.#chunk.length) return undefined
+    this.#offset += length
+    return this.#chunk.subarray(this.#offset - length, this.#offset)
   }
 
-  /** Skips the rest of the current entry, if all of it has arrived. */
-  #skipArrived(): boolean {
-    const end = this.#at + this.#left.content + this.#left.padding
+  /** Skips the rest of the current entry if all of it is buffered. */
+  #skipBuffered(): boolean {
+    const end = this.#offset + this.#remaining.content + this.#remaining.padding
     if (end > this.#chunk.length) return false
-    this.#at = end
+    this.#offset = end
     this.#begin(0)
     return true
   }
 
   async #skipRest(): Promise<void> {
-    for (let left = this.#left.content + this.#left.padding; left > 0; ) {
-      const piece = await this.#piece(left)
-      if (piece === undefined) throw damaged('it ends in the middle of a file')
-      left -= piece.length
+    for (let remainingBytes = this.#remaining.content + this.#remaining.padding; remainingBytes > 0; ) {
+      const part = await this.#readUpTo(remainingBytes)
+      if (part === undefined) throw invalidArchiveError('it ends in the middle of a file')
+      remainingBytes -= part.length
     }
     this.#begin(0)
   }
 
   /** The next bytes, at least one and at most `max`. Undefined at the end. */
-  async #piece(max: number): Promise<Buffer | undefined> {
-    while (this.#at === this.#chunk.length) {
+  async #readUpTo(max: number): Promise<Buffer | undefined> {
+    while (this.#offset === this.#chunk.length) {
       const { value, done } = await this.#source.next()
       if (done === true) return undefined
       this.#chunk = value
-      this.#at = 0
+      this.#offset = 0
     }
-    return this.#arrived(Math.min(max, this.#chunk.length - this.#at))
+    return this.#readBuffered(Math.min(max, this.#chunk.length - this.#offset))
   }
 
-  async #exactly(length: number): Promise<Buffer | undefined> {
-    const first = await this.#piece(length)
+  async #readExactly(length: number): Promise<Buffer | undefined> {
+    const first = await this.#readUpTo(length)
     if (first === undefined || first.length === length) return first
-    const pieces = [first]
-    for (let left = length - first.length; left > 0; ) {
-      const piece = await this.#piece(left)
-      if (piece === undefined) throw damaged('it ends in the middle of a header')
-      pieces.push(piece)
-      left -= piece.length
+    const parts = [first]
+    for (let remainingBytes = length - first.length; remainingBytes > 0; ) {
+      const part = await this.#readUpTo(remainingBytes)
+      if (part === undefined) throw invalidArchiveError('it ends in the middle of a header')
+      parts.push(part)
+      remainingBytes -= part.length
     }
-    return Buffer.concat(pieces)
+    return Buffer.concat(parts)
   }
 }

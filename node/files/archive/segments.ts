@@ -1,9 +1,10 @@
 /**
- * Joins independently compressed segments into one zstd frame (RFC 8878), so that an edit changes only a few bytes of an
- * archive. It has to be one frame, because release 0.3.0 ignores all that follows the first.
+ * Joins independently compressed segments into one zstd frame (RFC 8878), so that an edit changes only a few bytes of
+ * an archive. It has to be one frame, because release 0.3.0 ignores everything after the first.
  *
- * The blocks of a frame can follow any others, except that they expect the three "repeat offsets" to be 1, 4 and 8
- * (section 3.1.1.5). `RESET` restores these by copying zeros, so a segment can begin wherever a tar header has enough zeros.
+ * The blocks of one frame can be appended to any other blocks, except that they expect the three "repeat offsets" to be
+ * 1, 4 and 8 (section 3.1.1.5). `RESET` restores these offsets by copying zeros, so a segment can begin wherever a tar
+ * header has enough zeros.
  */
 import { pipeline, Readable } from 'node:stream'
 import { constants, createZstdCompress, zstdCompressSync } from 'node:zlib'
@@ -16,9 +17,9 @@ export const FRAME_START: Buffer = Buffer.from('28b52ffd0058', 'hex')
 /** Two blocks that copy 3 bytes each from the offsets 8, 4 and 1. After 8 zeros, they add 9 more. */
 export const RESET: Buffer = Buffer.from('3c00000001540003000b3c00000002540002001c', 'hex')
 const RESET_ZEROS = 9
-const ZEROS_AT_CUT = Buffer.alloc(8 + RESET_ZEROS)
-/** How each entry of `write-tar.ts` begins, and the same as a raw block and `RESET`. */
-const ENTRY_START = Buffer.concat([Buffer.from('PaxHeader'), ZEROS_AT_CUT])
+const SEGMENT_BOUNDARY_ZEROS = Buffer.alloc(8 + RESET_ZEROS)
+/** The prefix of every entry that `write-tar.ts` writes, and its encoding as a raw block followed by `RESET`. */
+const ENTRY_START = Buffer.concat([Buffer.from('PaxHeader'), SEGMENT_BOUNDARY_ZEROS])
 const ENTRY_START_BLOCKS = Buffer.concat([Buffer.from('880000', 'hex'), ENTRY_START.subarray(0, -RESET_ZEROS), RESET])
 /** The last block: the 1,024 zeros that end a tar archive. */
 export const FRAME_END: Buffer = Buffer.from('03200000', 'hex')
@@ -34,15 +35,16 @@ export function blockBytes(bytes: Buffer, at: number): number {
 }
 
 /**
- * Compresses whole tar entries into blocks that can follow any others.
- * @param content of the last entry, if `head` ends with its header. As a segment of its own, it is the same under any name
+ * Compresses complete tar entries into blocks that can be appended to any other blocks.
+ * @param content the content of the last entry, if `head` ends with its header. It becomes a separate segment, so
+ * renaming the file does not change its compressed bytes
  */
 export function compressEntries(head: Buffer, content?: Buffer): Buffer {
   const { blocks, rest } = compressHead(head, content !== undefined)
   return Buffer.concat([...blocks, compress(content === undefined ? rest : Buffer.concat([rest, content]))])
 }
 
-/** The same for content that does not fit into memory. */
+/** Like `compressEntries`, for content that does not fit into memory. */
 export async function* compressLongEntries(head: Buffer, content: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const { blocks, rest } = compressHead(head, true)
   yield Buffer.concat(blocks)
@@ -53,18 +55,18 @@ export async function* compressLongEntries(head: Buffer, content: AsyncIterable<
   yield* compressStream(source())
 }
 
-function compressHead(head: Buffer, wantsCut: boolean): { blocks: Buffer[]; rest: Buffer } {
+function compressHead(head: Buffer, shouldEndSegment: boolean): { blocks: Buffer[]; rest: Buffer } {
   if (!head.subarray(0, ENTRY_START.length).equals(ENTRY_START)) throw new TypeError('not the start of a tar entry')
   const rest = head.subarray(ENTRY_START.length)
-  // A long path can fill the header.
-  if (!wantsCut || !rest.subarray(-ZEROS_AT_CUT.length).equals(ZEROS_AT_CUT))
+  // A long path can fill the header, leaving too few zeros to start a new segment.
+  if (!shouldEndSegment || !rest.subarray(-SEGMENT_BOUNDARY_ZEROS.length).equals(SEGMENT_BOUNDARY_ZEROS))
     return { blocks: [ENTRY_START_BLOCKS], rest }
   return { blocks: [ENTRY_START_BLOCKS, compress(rest.subarray(0, -RESET_ZEROS)), RESET], rest: Buffer.alloc(0) }
 }
 
 function compress(bytes: Buffer): Buffer {
   const frame = zstdCompressSync(bytes, { params, chunkSize: bytes.length + 1024 })
-  return openBlocks(frame.subarray(frameHeaderBytes(frame))).blocks
+  return appendableBlocks(frame.subarray(frameHeaderBytes(frame))).blocks
 }
 
 /** Blocks that can follow `FRAME_START` or `RESET`. */
@@ -72,9 +74,9 @@ async function* compressStream(source: AsyncIterable<Buffer>): AsyncGenerator<Bu
   const zstd = createZstdCompress({ params, chunkSize: 256 * 1024 })
   let rest: Buffer | undefined
   // An error destroys the encoder, and so reaches this loop.
-  for await (const piece of pipeline(Readable.from(source), zstd, () => {}) as AsyncIterable<Buffer>) {
-    const bytes = rest === undefined ? piece.subarray(frameHeaderBytes(piece)) : Buffer.concat([rest, piece])
-    const { blocks, isEnd } = openBlocks(bytes)
+  for await (const chunk of pipeline(Readable.from(source), zstd, () => {}) as AsyncIterable<Buffer>) {
+    const bytes = rest === undefined ? chunk.subarray(frameHeaderBytes(chunk)) : Buffer.concat([rest, chunk])
+    const { blocks, isEnd } = appendableBlocks(bytes)
     yield blocks
     if (isEnd) return
     rest = bytes.subarray(blocks.length)
@@ -88,8 +90,8 @@ function frameHeaderBytes(frame: Buffer): number {
   return (isSingleSegment ? 5 : 6) + ([isSingleSegment ? 1 : 0, 2, 4, 8][flags >> 6] ?? 0)
 }
 
-/** The complete blocks at the start. The last one of a frame loses its mark, so that more can follow. */
-function openBlocks(bytes: Buffer): { blocks: Buffer; isEnd: boolean } {
+/** Returns the complete blocks at the start of `bytes`. Clears the last-block flag, so that more blocks can follow. */
+function appendableBlocks(bytes: Buffer): { blocks: Buffer; isEnd: boolean } {
   let at = 0
   let isEnd = false
   while (!isEnd && at + blockBytes(bytes, at) <= bytes.length) {
@@ -108,7 +110,7 @@ export function isSegmented(start: Buffer): boolean {
   return start.subarray(0, FRAME_START.length).equals(FRAME_START) && isGroupStart(start, FRAME_START.length)
 }
 
-/** Whether the block at this offset is the first of a `compressEntries` or `compressLongEntries`. */
+/** Whether the block at this offset starts the output of a `compressEntries` or `compressLongEntries` call. */
 export function isGroupStart(bytes: Buffer, at: number): boolean {
   const { 0: first, length } = ENTRY_START_BLOCKS
   return bytes[at] === first && bytes.subarray(at, at + length).equals(ENTRY_START_BLOCKS)

@@ -1,4 +1,4 @@
-/** Selects what is packed of a folder, in an order that only depends on the names. */
+/** Selects the entries of a folder to pack, in an order that depends only on their names. */
 import { type Dirent, lstatSync, type Stats } from 'node:fs'
 import { readdir, readlink, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,25 +11,25 @@ import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { GitIgnored } from './git-ignored.ts'
 import { TrackedFiles } from './git-repository.ts'
 import { readRules } from './ignore-files.ts'
-import { ENVIRONMENT_FILE, type GitRule, type IgnoreRules } from './ignore-rules.ts'
+import { VENV_MARKER_FILE, type GitRule, type IgnoreRules } from './ignore-rules.ts'
 import { pathProblem, targetProblem } from './names.ts'
-import { isNodeFolder, KEY_FILE, NODE_STAYS, nodeFolderProblem } from './node-folder.ts'
+import { isNodeFolder, KEY_FILE, NODE_FOLDER_SKIP_REASON, nodeFolderProblem } from './node-folder.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 
-/** `entries` are relative to the folder, parents first. `leftOut` has a sentence for everything else. */
+/** `entries` are relative to the folder, parents first. `leftOut` has messages about the skipped ones. */
 export interface Selection {
   entries: SelectedEntry[]
   leftOut: string[]
-  /** About rules of git that were not applied. */
+  /** Warnings about git rules that were not applied. */
   warnings: string[]
 }
 
-/** One path that is packed, as `byte-names.ts` makes it. The size of folders and links is 0. */
+/** One path to pack, encoded as in `byte-names.ts`. The size of folders and links is 0. */
 export interface SelectedEntry {
   path: string
   type: 'file' | 'folder' | 'link'
   sizeBytes: number
-  /** Of a file, as it was when it was selected. */
+  /** The stats at selection time. Set only for files. */
   info?: Stats | undefined
 }
 
@@ -37,14 +37,18 @@ export interface SelectOptions {
   maxEntries: number
   /** Absolute paths that are left out whatever the ignore files say, because they contain secrets. */
   without?: readonly string[] | undefined
-  /** Whether a user has named the folder. One that a node has made for a job may lie in the node's own folder. Default: true */
+  /**
+   * Whether the user chose the folder. If false, the node created it for a job, and it may be inside the node's data
+   * directory. Default: true
+   */
   isOwn?: boolean | undefined
   signal?: AbortSignal | undefined
 }
 
 /**
  * Selects the entries of a folder.
- * @throws ArchiveError source (missing, not readable, or of a node), unsafe (a link that leads out), tooLarge (too many entries)
+ * @throws ArchiveError source (missing, unreadable, or part of a node's data directory), unsafe (a link that escapes
+ * the folder), tooLarge (too many entries)
  */
 export async function selectEntries(
   dir: string,
@@ -63,63 +67,64 @@ export async function selectEntries(
       ArchiveErrorCode.source,
       `working directory: '${dir}' is not a directory; use its parent directory`
     )
-  const belongs = isOwn ? await nodeFolderProblem(dir) : undefined
-  if (belongs !== undefined)
-    throw new ArchiveError(ArchiveErrorCode.source, `working directory: ${belongs}; use a directory outside it`)
+  const dataDirProblem = isOwn ? await nodeFolderProblem(dir) : undefined
+  if (dataDirProblem !== undefined)
+    throw new ArchiveError(ArchiveErrorCode.source, `working directory: ${dataDirProblem}; use a directory outside it`)
   const selection: Selection = { entries: [], leftOut: [], warnings: [] }
-  const top = await realpath(dir)
-  const never = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
+  const rootDir = await realpath(dir)
+  const excludedPaths = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
-  const ignored = new GitIgnored(top, never)
+  const ignored = new GitIgnored(rootDir, excludedPaths)
   const pause = pacer()
-  const tracked = new TrackedFiles(top)
+  const tracked = new TrackedFiles(rootDir)
   const isKeptByGit = async (path: string, child: Child, rules: IgnoreRules, rule?: GitRule): Promise<boolean> => {
     if (rule === undefined || rules.ignores(child.name, child.isFolder, false)) return false
-    return (await tracked.exempts(path, rule)) && !(child.entry.isSymbolicLink() && (await leadsOut(dir, path)))
+    return (await tracked.exempts(path, rule)) && !(child.entry.isSymbolicLink() && (await linkEscapes(dir, path)))
   }
   /** @param inherited the rule that ignores the folder, if it is searched only for its tracked files */
   const walk = async (path: string, rules: IgnoreRules, inherited?: GitRule): Promise<void> => {
     selection.warnings.push(...rules.warnings)
     const isInIgnored = inherited !== undefined
-    const children = await list(dir, path, selection)
+    const children = await listChildren(dir, path, selection)
     if (path !== '' && children.some(({ name }) => name === KEY_FILE) && (await isNodeFolder(join(dir, path)))) {
-      // The folder itself was added last.
+      // Remove the entry for the folder itself, which was added last.
       selection.entries.pop()
-      selection.leftOut.push(`${shownName(path)}: ${NODE_STAYS}`)
+      selection.leftOut.push(`${shownName(path)}: ${NODE_FOLDER_SKIP_REASON}`)
       return
     }
-    // Tools, Swarm too, mark their own folders with a `.gitignore` that leaves out even itself. Users mark data that way.
+    // Tools, including Swarm, mark their generated folders with a `.gitignore` that ignores even itself. But users mark
+    // data folders that way too.
     const isMarked = children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
-    const isGenerated = path !== '' && (isInIgnored || isMarked) && (await ignored.isOfTool(path, true))
+    const isGenerated = path !== '' && (isInIgnored || isMarked) && (await ignored.isToolArtifact(path, true))
     for (const child of children) {
       await pause()
       signal?.throwIfAborted()
       const name = path === '' ? child.name : `${path}/${child.name}`
-      if (never.has(join(top, name))) continue
+      if (excludedPaths.has(join(rootDir, name))) continue
       const isIgnored = isInIgnored || rules.ignores(child.name, child.isFolder)
-      const own = isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined
-      // A rule inside the upload exempts fewer tracked files.
-      const rule = own?.isOuter === false ? own : (inherited ?? own)
+      const matchedRule = isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined
+      // Prefer a rule inside the upload, because it exempts fewer tracked files.
+      const rule = matchedRule?.isOuter === false ? matchedRule : (inherited ?? matchedRule)
       if (isIgnored && !(await isKeptByGit(name, child, rules, rule))) {
         if (isOwn && !isGenerated && rule !== undefined) await ignored.add(name, child.isFolder, rules, rule)
         continue
       }
-      if (!child.isFolder && (await isCredentialFile(join(top, name))) && !rules.namesCredential(child.name)) {
+      if (!child.isFolder && (await isCredentialFile(join(rootDir, name))) && !rules.namesCredential(child.name)) {
         credentials.push(name)
         continue
       }
-      const before = selection.entries.length
-      const added = await addEntry(dir, name, child.entry, selection)
-      if (selection.entries.length > maxEntries) throw tooMany(dir, maxEntries, selection)
-      if (!added || !child.isFolder) continue
+      const previousCount = selection.entries.length
+      const wasAdded = await addEntry(dir, name, child.entry, selection)
+      if (selection.entries.length > maxEntries) throw tooManyEntriesError(dir, maxEntries, selection)
+      if (!wasAdded || !child.isFolder) continue
       try {
         await walk(name, await readRules(join(dir, name), { rules, name: child.name }, isOwn), rule)
-        // Nothing is left of a folder such as `.ssh`, unless a file in it was named.
-        if (isCredentialPath(`${name}/`) && selection.entries.length === before + 1) selection.entries.pop()
+        // Drop a folder such as `.ssh` entirely, unless a file in it was explicitly included.
+        if (isCredentialPath(`${name}/`) && selection.entries.length === previousCount + 1) selection.entries.pop()
       } catch (error) {
         if (!isUnsafe(error) || !(await isVirtualEnvironment(join(dir, name)))) throw error
-        // It has links to the Python of this machine.
-        selection.entries.length = before
+        // A virtual environment has links to this machine's Python.
+        selection.entries.length = previousCount
         selection.leftOut.push(`${shownName(name)}: a virtual environment only works on this machine`)
       }
     }
@@ -140,15 +145,15 @@ interface Child {
 }
 
 /** Entries of a folder, sorted by code units, which does not depend on the locale. */
-async function list(dir: string, path: string, { leftOut }: Selection): Promise<Child[]> {
+async function listChildren(dir: string, path: string, { leftOut }: Selection): Promise<Child[]> {
   try {
     const children = await readdir(pathIn(dir, path), { withFileTypes: true, encoding: 'buffer' })
     return children
       .map((entry) => ({ name: nameOf(entry.name), isFolder: entry.isDirectory(), entry }))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   } catch (cause) {
-    if (path === '' || !isGone(cause)) throw unreadable(dir, path, cause)
-    leftOut.push(goneText(path))
+    if (path === '' || !isGone(cause)) throw unreadableFileError(dir, path, cause)
+    leftOut.push(deletedFileMessage(path))
     return []
   }
 }
@@ -160,7 +165,7 @@ async function addEntry(
   { entries, leftOut }: Selection
 ): Promise<boolean> {
   const problem = pathProblem(path)
-  if (problem !== undefined) throw unsafe(path, problem)
+  if (problem !== undefined) throw unsafeError(path, problem)
   if (!child.isFile() && !child.isDirectory() && !child.isSymbolicLink()) {
     leftOut.push(`${shownName(path)}: not a regular file, directory or symlink`)
     return false
@@ -168,15 +173,15 @@ async function addEntry(
   const type = child.isFile() ? 'file' : child.isDirectory() ? 'folder' : 'link'
   try {
     const target = type === 'link' ? nameOf(await readlink(pathIn(dir, path), { encoding: 'buffer' })) : undefined
-    const wrong = target === undefined ? undefined : targetProblem(path, target)
-    if (wrong !== undefined) throw unsafe(path, wrong, await linkAdvice(dir, path))
+    const linkProblem = target === undefined ? undefined : targetProblem(path, target)
+    if (linkProblem !== undefined) throw unsafeError(path, linkProblem, await linkAdvice(dir, path))
     const info = type === 'file' ? lstatSync(pathIn(dir, path)) : undefined
     entries.push({ path, type, sizeBytes: info?.size ?? 0, info })
     return true
   } catch (cause) {
     if (cause instanceof ArchiveError) throw cause
-    if (!isGone(cause)) throw unreadable(dir, path, cause)
-    leftOut.push(goneText(path))
+    if (!isGone(cause)) throw unreadableFileError(dir, path, cause)
+    leftOut.push(deletedFileMessage(path))
     return false
   }
 }
@@ -186,11 +191,11 @@ export function isGone(error: unknown): boolean {
   return ['ENOENT', 'ENOTDIR', 'EINVAL'].includes((error as NodeJS.ErrnoException).code ?? '')
 }
 
-export function goneText(path: string): string {
+export function deletedFileMessage(path: string): string {
   return `${shownName(path)}: it was deleted while the directory was packed`
 }
 
-export function unreadable(dir: string, path: string, cause: unknown): ArchiveError {
+export function unreadableFileError(dir: string, path: string, cause: unknown): ArchiveError {
   const { code = (cause as Error).message } = cause as NodeJS.ErrnoException
   return new ArchiveError(
     ArchiveErrorCode.source,
@@ -199,13 +204,13 @@ export function unreadable(dir: string, path: string, cause: unknown): ArchiveEr
   )
 }
 
-async function leadsOut(dir: string, link: string): Promise<boolean> {
+async function linkEscapes(dir: string, link: string): Promise<boolean> {
   const target = await readlink(pathIn(dir, link), { encoding: 'buffer' }).catch(() => undefined)
   return target !== undefined && targetProblem(link, nameOf(target)) !== undefined
 }
 
 async function isVirtualEnvironment(dir: string): Promise<boolean> {
-  return (await stat(join(dir, ENVIRONMENT_FILE)).catch(() => undefined))?.isFile() === true
+  return (await stat(join(dir, VENV_MARKER_FILE)).catch(() => undefined))?.isFile() === true
 }
 
 function isUnsafe(error: unknown): boolean {
@@ -218,16 +223,16 @@ async function linkAdvice(dir: string, link: string): Promise<string | undefined
   if (`${target}/`.startsWith(`${await realpath(dir)}/`))
     return 'make it a direct, relative link, or list it in .swarmignore'
   const value = `input=${shownName(target)}`
-  const word = /^[\w=/.-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`
-  return `send its target with \`--data ${word}\`, read that from $SWARM_DATA/input, and list the link in .swarmignore`
+  const shellArgument = /^[\w=/.-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`
+  return `send its target with \`--data ${shellArgument}\`, read that from $SWARM_DATA/input, and list the link in .swarmignore`
 }
 
-function unsafe(path: string, problem: string, advice = 'replace it, or list it in .swarmignore'): ArchiveError {
+function unsafeError(path: string, problem: string, advice = 'replace it, or list it in .swarmignore'): ArchiveError {
   return new ArchiveError(ArchiveErrorCode.unsafe, `'${shownName(path)}' cannot be packed: ${problem}; ${advice}`)
 }
 
-/** Names the top-level folders with the most entries, which are probably the ones to leave out. */
-function tooMany(dir: string, maxEntries: number, { entries }: Selection): ArchiveError {
+/** The error names the top-level folders with the most entries, which are probably the ones to exclude. */
+function tooManyEntriesError(dir: string, maxEntries: number, { entries }: Selection): ArchiveError {
   const folders = [...Map.groupBy(entries, ({ path }) => path.split('/', 1)[0] ?? path)]
   const largest = folders.sort((a, b) => b[1].length - a[1].length).slice(0, 3)
   return new ArchiveError(

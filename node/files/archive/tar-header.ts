@@ -1,6 +1,6 @@
 /**
- * The header blocks of tar archives: ustar, the long names of GNU tar, and the extended headers of pax. Names are read as
- * bytes, which the `tar` package cannot do: it would give two files one name if they only differ in what is not UTF-8.
+ * Parses tar header blocks: ustar, GNU long names and pax extended headers. Names are read as bytes, which the `tar`
+ * package cannot do: it would give two files the same name if they differ only in invalid UTF-8.
  */
 import { nameOf } from './byte-names.ts'
 
@@ -9,7 +9,7 @@ export const BLOCK_BYTES = 512
 /** Type flags of entries that describe the next one. */
 const TypeFlag = { pax: 'x', solarisPax: 'X', globalPax: 'g', longPath: 'L', longTarget: 'K' } as const
 
-/** Largest extended header. Two paths and a few numbers fit. */
+/** Maximum size of an extended header: enough for two paths and a few numbers. */
 export const MAX_META_BYTES: number = 64 * 1024
 
 const SPACE = 0x20
@@ -18,18 +18,21 @@ const OVERRIDE_FLAGS: ReadonlySet<string> = new Set(Object.values(TypeFlag))
 
 const PAX_TIME = /^\d{1,11}(\.\d+)?$/
 
-/** What one header block says. */
+/** A parsed header block. */
 export interface TarHeader {
-  /** The type flag. A file is `0`, also where old programs wrote a zero byte. */
+  /** The type flag. A regular file is always `0`, even if an old tar wrote a NUL byte. */
   flag: string
   path: string
-  /** Where a link leads; '' for everything else. */
+  /** The link target, or '' for other types. */
   target: string
   sizeBytes: number
   isExecutable: boolean
-  /** Who may read, write and execute it. */
+  /** The permission bits. */
   mode: number
-  /** The modification time in seconds, if an extended header has it. Release 0.3.0 wrote a made-up one elsewhere. */
+  /**
+   * The modification time in seconds, only from an extended header. Release 0.3.0 wrote a dummy time in the regular
+   * header.
+   */
   mtime?: number
 }
 
@@ -38,21 +41,22 @@ export type TarOverrides = Partial<Pick<TarHeader, 'path' | 'target' | 'sizeByte
 
 /** Reads a header block, or returns undefined if its checksum or size is wrong. */
 export function readHeader(block: Buffer, overrides: TarOverrides = {}): TarHeader | undefined {
-  const sizeBytes = overrides.sizeBytes ?? number(block, 124, 12)
-  if (number(block, 148, 8) !== checksumOf(block) || !Number.isSafeInteger(sizeBytes) || sizeBytes < 0) return undefined
-  const name = text(block, 0, 100)
-  // GNU tar has other fields where ustar has the beginning of a long path.
-  const prefix = block[345] !== 0 && block.toString('latin1', 257, 263) === 'ustar\0' ? text(block, 345, 155) : ''
+  const sizeBytes = overrides.sizeBytes ?? readNumber(block, 124, 12)
+  if (readNumber(block, 148, 8) !== checksumOf(block) || !Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
+    return undefined
+  const name = readString(block, 0, 100)
+  // GNU tar stores other fields at the offset of ustar's path prefix.
+  const prefix = block[345] !== 0 && block.toString('latin1', 257, 263) === 'ustar\0' ? readString(block, 345, 155) : ''
   const path = overrides.path ?? (prefix === '' ? name : `${prefix}/${name}`)
-  const written = String.fromCharCode(block[156] ?? 0)
-  const flag = written === '\0' ? '0' : written
+  const rawFlag = String.fromCharCode(block[156] ?? 0)
+  const flag = rawFlag === '\0' ? '0' : rawFlag
   const isFolder = flag === '5' || (flag === '0' && path.endsWith('/'))
-  const mode = number(block, 100, 8) & 0o777
+  const mode = readNumber(block, 100, 8) & 0o777
   const header: TarHeader = {
     flag: isFolder ? '5' : flag,
     path,
-    target: overrides.target ?? text(block, 157, 100),
-    // Some programs give folders a size, but never a content.
+    target: overrides.target ?? readString(block, 157, 100),
+    // Some programs record a size for folders, but no content follows.
     sizeBytes: isFolder ? 0 : sizeBytes,
     isExecutable: (mode & 0o100) !== 0,
     mode
@@ -66,11 +70,11 @@ export function isOverride(flag: string): boolean {
   return OVERRIDE_FLAGS.has(flag)
 }
 
-/** What such an entry says about the next one. Undefined if it is damaged. */
+/** Parses an extended header into overrides for the next entry. Returns undefined if it is malformed. */
 export function readOverrides(flag: string, content: Buffer): TarOverrides | undefined {
-  if (flag === TypeFlag.longPath) return { path: text(content, 0, content.length) }
-  if (flag === TypeFlag.longTarget) return { target: text(content, 0, content.length) }
-  // A name or size for all entries makes no sense, and other fields are not used.
+  if (flag === TypeFlag.longPath) return { path: readString(content, 0, content.length) }
+  if (flag === TypeFlag.longTarget) return { target: readString(content, 0, content.length) }
+  // A global header is only validated: a global name or size makes no sense, and its other fields are unused.
   return flag === TypeFlag.globalPax ? readPax(content) && {} : readPax(content)
 }
 
@@ -81,10 +85,10 @@ function readPax(content: Buffer): TarOverrides | undefined {
     const [digits = ''] = /^[0-9]{1,9}(?= )/.exec(content.toString('latin1', at, at + 10)) ?? []
     const end = at + Number(digits)
     const record = content.subarray(at + digits.length + 1, end - 1)
-    const equals = record.indexOf('=')
-    if (digits === '' || end > content.length || content[end - 1] !== 0x0a || equals < 0) return undefined
-    const key = record.toString('latin1', 0, equals)
-    const value = record.subarray(equals + 1)
+    const equalsIndex = record.indexOf('=')
+    if (digits === '' || end > content.length || content[end - 1] !== 0x0a || equalsIndex < 0) return undefined
+    const key = record.toString('latin1', 0, equalsIndex)
+    const value = record.subarray(equalsIndex + 1)
     if (key === 'path') overrides.path = nameOf(value)
     else if (key === 'linkpath') overrides.target = nameOf(value)
     else if (key === 'size') overrides.sizeBytes = Number(value.toString('latin1'))
@@ -103,7 +107,7 @@ function checksumOf(block: Buffer): number {
   return sum
 }
 
-function text(block: Buffer, from: number, length: number): string {
+function readString(block: Buffer, from: number, length: number): string {
   let end = from
   let bits = 0
   while (end < from + length && block[end] !== 0) bits |= block[end++] ?? 0
@@ -112,7 +116,7 @@ function text(block: Buffer, from: number, length: number): string {
 }
 
 /** A number in octal digits, or in binary if the first bit is set. NaN if it is neither. */
-function number(block: Buffer, from: number, length: number): number {
+function readNumber(block: Buffer, from: number, length: number): number {
   const end = from + length
   if (((block[from] ?? 0) & 0x80) !== 0) return block.subarray(from + 1, end).reduce((sum, byte) => sum * 256 + byte, 0)
   let at = from

@@ -9,23 +9,22 @@ import { trimPath } from './names.ts'
 import { readTar } from './read-tar.ts'
 import { EntryWriter } from './write-entries.ts'
 
-/** What was unpacked. */
 export interface UnpackedContents extends ArchiveContents {
-  /** One sentence for each entry that has another name on this disk, with `leaveOut` only. */
+  /** One message for each entry that had to be renamed on this file system. Only with `leaveOut`. */
   renamed: string[]
 }
 
 export interface UnpackOptions extends InspectOptions {
-  /** The largest size of all files without their holes. @default `maxUnpackedBytes` */
+  /** The maximum total size of the files, excluding sparse holes. @default `maxUnpackedBytes` */
   maxDataBytes?: number
-  /** Whether entries keep the modes of the archive, except that only their owner can write. @default false */
+  /** Whether to keep the archive's modes, minus write permission for group and others. @default false */
   keepsModes?: boolean
 }
 
 /**
- * Unpacks into `dest`, which must not exist, in a folder that does. Folders and programs get mode 0755 and files 0644,
- * whatever the umask says and unless `keepsModes` is set, since the job's user has to read them. Entries keep their
- * modification times. If it fails, nothing is left.
+ * Unpacks into `dest`, which must not exist, though its parent must. Unless `keepsModes` is set, folders and
+ * executables get mode 0755 and other files 0644 regardless of the umask, because the job's user has to read them.
+ * Modification times are preserved. Leaves nothing behind on failure.
  * @throws ArchiveError digest, tooLarge, damaged, unsafe, destination
  */
 export async function unpackArchive(
@@ -37,13 +36,13 @@ export async function unpackArchive(
   const scan = await beginScan(file, options)
   const { contents } = scan
   await mkdir(dest).catch((cause: unknown) => {
-    throw destination(dest, cause)
+    throw destinationError(dest, cause)
   })
   const writer = new EntryWriter(dest, unsafe === 'leaveOut', options.keepsModes)
   const fail = (error: unknown): never => {
-    throw error instanceof ArchiveError || signal?.aborted === true ? error : destination(dest, error)
+    throw error instanceof ArchiveError || signal?.aborted === true ? error : destinationError(dest, error)
   }
-  const times = new Map<string, number>()
+  const mtimeByPath = new Map<string, number>()
   let position = 0
   try {
     await chmod(dest, 0o755).catch((error: unknown) => {
@@ -54,11 +53,11 @@ export async function unpackArchive(
       const mode = (entry.mode & 0o755) | 0o400
       if (!contents.positions.has(position++)) return
       await writer.add({ ...entry, mode }).catch(fail)
-      if (entry.mtime !== undefined) times.set(trimPath(entry.path), entry.mtime)
-      if (writer.dataBytes > maxDataBytes) throw tooMuchData(maxDataBytes)
+      if (entry.mtime !== undefined) mtimeByPath.set(trimPath(entry.path), entry.mtime)
+      if (writer.dataBytes > maxDataBytes) throw tooMuchDataError(maxDataBytes)
     })
-    // Last, because each new entry changes the time of its folder.
-    for (const [path, time] of times) await writer.setTime(path, time)
+    // Set times last, because adding an entry changes the mtime of its folder.
+    for (const [path, time] of mtimeByPath) await writer.setTime(path, time)
   } catch (error) {
     await rm(dest, { recursive: true, force: true })
     return fail(error)
@@ -66,22 +65,22 @@ export async function unpackArchive(
   return { ...contents, leftOut: [...contents.leftOut, ...writer.leftOut], renamed: writer.renamed }
 }
 
-/** Fills a folder that cannot be replaced, such as one that is mounted, with the entries of another. */
+/** Moves all entries of `from` into `to`. For destinations that cannot be replaced, such as mount points. */
 export async function moveEntries(from: string, to: string): Promise<void> {
-  const call = quickCalls()
+  const fsCall = quickCalls()
   for (const name of (await readdir(from, 'buffer')).map(nameOf))
-    await call('rename', pathIn(from, name), pathIn(to, name))
+    await fsCall('rename', pathIn(from, name), pathIn(to, name))
 }
 
-function tooMuchData(maxBytes: number): ArchiveError {
+function tooMuchDataError(maxBytes: number): ArchiveError {
   return new ArchiveError(ArchiveErrorCode.tooLarge, `the archive has files of more than ${formatMib(maxBytes)}`)
 }
 
-function destination(dest: string, cause: unknown): ArchiveError {
-  const why = (cause as Error).message
+function destinationError(dest: string, cause: unknown): ArchiveError {
+  const reason = (cause as Error).message
   return new ArchiveError(
     ArchiveErrorCode.destination,
-    `cannot unpack to '${dest}': ${why}; use a directory that does not exist yet, on a disk with free space`,
+    `cannot unpack to '${dest}': ${reason}; use a directory that does not exist yet, on a disk with free space`,
     { cause }
   )
 }

@@ -1,4 +1,6 @@
-/** Turns the unpacked files of one archive into those of another, by replacing the groups in which they differ. */
+/**
+ * Updates an unpacked archive in place to match another archive, by replacing only the groups of entries that differ.
+ */
 import { chmodSync, lstatSync, lutimesSync, mkdirSync, renameSync, rmdirSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
@@ -9,13 +11,15 @@ import { type ArchiveEntry, parentOf } from './names.ts'
 import { unpackArchive } from './unpack.ts'
 
 export interface TreeUpdate extends Pick<InspectOptions, 'maxBytes' | 'maxUnpackedBytes' | 'signal'> {
+  /** The archive that the tree currently matches. */
   before: GroupedArchive
+  /** The archive that the tree must match afterwards. */
   after: GroupedArchive
   /** A directory for temporary files, on the same disk. */
   scratch: string
 }
 
-/** Nothing else may use the tree meanwhile. After an error it is neither of the two. */
+/** Requires exclusive access to the tree. After an error, the tree matches neither archive. */
 export async function updateTree(tree: string, { before, after, scratch, ...limits }: TreeUpdate): Promise<void> {
   const difference = join(scratch, 'difference')
   const staged = join(scratch, 'staged')
@@ -33,22 +37,22 @@ async function replaceEntries(
   staged: string
 ): Promise<void> {
   const pause = pacer()
-  /** Real directories, never links, with the modification time that they must have in the end. */
+  /** Paths verified to be real directories (not links), with the modification time to set at the end. */
   const folders = new Map<string, number>()
-  const enter = (path: string): void => {
+  const checkFolder = (path: string): void => {
     if (path === '' || folders.has(path)) return
-    enter(parentOf(path))
+    checkFolder(parentOf(path))
     const info = lstatSync(pathIn(tree, path))
     if (!info.isDirectory()) throw new Error('an entry is inside a file or link')
     folders.set(path, info.mtimeMs)
   }
 
-  const staying = new Set(added.flatMap(({ type, path }) => (type === 'folder' ? path : [])))
-  const kept = new Set<string>()
+  const addedFolders = new Set(added.flatMap(({ type, path }) => (type === 'folder' ? path : [])))
+  const keptFolders = new Set<string>()
   for (const { type, path } of removed.toReversed()) {
-    enter(parentOf(path))
+    checkFolder(parentOf(path))
     if (type !== 'folder') unlinkSync(pathIn(tree, path))
-    else if (staying.has(path)) kept.add(path)
+    else if (addedFolders.has(path)) keptFolders.add(path)
     else {
       rmdirSync(pathIn(tree, path))
       folders.delete(path)
@@ -56,11 +60,11 @@ async function replaceEntries(
     await pause()
   }
   for (const { type, path } of added) {
-    enter(parentOf(path))
+    checkFolder(parentOf(path))
     const from = pathIn(staged, path)
     const to = pathIn(tree, path)
     const existing = lstatSync(to, { throwIfNoEntry: false })
-    if (existing !== undefined && !(type === 'folder' && existing.isDirectory() && kept.delete(path)))
+    if (existing !== undefined && !(type === 'folder' && existing.isDirectory() && keptFolders.delete(path)))
       throw new Error('an entry appears twice')
     if (type === 'folder') {
       if (existing === undefined) mkdirSync(to)

@@ -4,33 +4,38 @@ import { type FileHandle, lstat, open, readlink, stat } from 'node:fs/promises'
 import { Header, type HeaderData } from 'tar/header'
 import { bytesOf, nameOf, pathIn, plainPath, shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
-import { goneText, isGone, type SelectedEntry, unreadable } from './select.ts'
+import { deletedFileMessage, isGone, type SelectedEntry, unreadableFileError } from './select.ts'
 import { BLOCK_BYTES } from './tar-header.ts'
 
 const CHUNK_BYTES = 256 * 1024
 
-/** Earlier times are raised to this one: programs that zip their sources, as Ray does, refuse times before 1980. */
+/** Earlier mtimes are clamped to this one: programs that zip their sources, as Ray does, reject times before 1980. */
 const EARLIEST_MS = Date.UTC(1980, 0, 2)
 
-export const GREW = 'it grew while it was packed, so its end is missing'
-const MIXED = 'it was written to while it was packed, and may mix old and new content'
+export const FILE_GREW_WARNING = 'it grew while it was packed, so its end is missing'
+const FILE_MODIFIED_WARNING = 'it was written to while it was packed, and may mix old and new content'
 
 type EntryData = HeaderData & { path: string }
 
-const EXTENDED: EntryData = { path: 'PaxHeader', type: 'ExtendedHeader', mode: 0o644, mtime: new Date(EARLIEST_MS) }
-/** By the length of their records, in which alone they differ. */
-const EXTENDED_HEADERS = new Map<number, Buffer>()
+const PAX_HEADER_FIELDS: EntryData = {
+  path: 'PaxHeader',
+  type: 'ExtendedHeader',
+  mode: 0o644,
+  mtime: new Date(EARLIEST_MS)
+}
+/** Cached pax header blocks, keyed by the length of their records, which is the only field that varies. */
+const PAX_HEADER_CACHE = new Map<number, Buffer>()
 
-/** What was written. */
+/** Statistics about the written files. */
 export interface WrittenFiles {
   files: number
   /** Sum of the file sizes. */
   bytes: number
-  /** One sentence for each file that was deleted or written to in the meantime. */
+  /** One message for each file that was deleted or modified during packing. */
   leftOut: string[]
 }
 
-/** A file changed while it was packed, or another one took its place. Packing may work at the next try. */
+/** A file was modified or replaced while it was packed. A retry may succeed. */
 export class ChangedError extends ArchiveError {
   constructor(path: string) {
     super(
@@ -41,9 +46,9 @@ export class ChangedError extends ArchiveError {
 }
 
 /**
- * Streams the entries as tar (ustar, with pax headers for long names and exact times). Hard links become separate files: which of them
- * would be the link depends on inodes. Of a file's mode, only whether it can be executed is kept.
- * @param keepsModes whether the whole mode of each entry is kept
+ * Streams the entries as tar (ustar, with pax headers for long names and exact times). Hard links become separate
+ * files, because otherwise the output would depend on inodes. Only the executable bit of a file's mode is kept.
+ * @param keepsModes whether to keep the full mode of each entry
  * @throws ArchiveError source, if a file cannot be read or has changed since it was selected
  */
 export async function* writeTar(
@@ -56,7 +61,7 @@ export async function* writeTar(
   yield Buffer.alloc(2 * BLOCK_BYTES)
 }
 
-/** Like `writeTar`, without the end of the archive, so that more entries can follow. */
+/** Like `writeTar`, without the end-of-archive marker, so that more entries can follow. */
 export async function* writeEntries(
   dir: string,
   entries: Iterable<SelectedEntry>,
@@ -70,8 +75,8 @@ export async function* writeEntries(
       else yield await linkHeader(dir, path)
     } catch (cause) {
       if (cause instanceof ArchiveError) throw cause
-      if (!isGone(cause)) throw unreadable(dir, path, cause)
-      written.leftOut.push(goneText(path))
+      if (!isGone(cause)) throw unreadableFileError(dir, path, cause)
+      written.leftOut.push(deletedFileMessage(path))
     }
   }
 }
@@ -85,16 +90,16 @@ async function linkHeader(dir: string, path: string): Promise<Buffer> {
   return entryHeader({ path, type: 'link', sizeBytes: 0, target }, await lstat(pathIn(dir, path)))
 }
 
-/** All that comes before the content of an entry. */
+/** The header blocks that precede an entry's content. */
 export function entryHeader(entry: SelectedEntry & { target?: string }, info: Stats, keepsModes = false): Buffer {
   const { path, type, sizeBytes: size, target: linkpath = '' } = entry
-  if (type === 'link') return header({ path, type: 'SymbolicLink', mode: 0o777, size, linkpath }, info)
+  if (type === 'link') return encodeHeaders({ path, type: 'SymbolicLink', mode: 0o777, size, linkpath }, info)
   const mode = keepsModes ? info.mode & 0o777 : type === 'file' && (info.mode & 0o100) === 0 ? 0o644 : 0o755
-  if (type === 'folder') return header({ path: `${path}/`, type: 'Directory', mode, size }, info)
-  return header({ path, type: 'File', mode, size }, info)
+  if (type === 'folder') return encodeHeaders({ path: `${path}/`, type: 'Directory', mode, size }, info)
+  return encodeHeaders({ path, type: 'File', mode, size }, info)
 }
 
-/** The zeros after content of this size. */
+/** The zero padding after content of this size. */
 export function paddingOf(size: number): Buffer {
   return Buffer.allocUnsafe((BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES).fill(0)
 }
@@ -108,16 +113,16 @@ async function* writeFile(
   await using handle = await openFile(dir, path)
   const info = await handle.stat()
   if (!info.isFile()) throw new ChangedError(path)
-  // Programs rewrite small files again and again. One that fits into memory is read before its size is announced.
-  const whole = info.size <= CHUNK_BYTES ? await readChunk(handle, info.size) : undefined
-  const size = whole?.length ?? info.size
+  // Programs often rewrite small files, so read a small file completely before writing its size into the header.
+  const smallContent = info.size <= CHUNK_BYTES ? await readChunk(handle, info.size) : undefined
+  const size = smallContent?.length ?? info.size
   yield entryHeader({ path, type: 'file', sizeBytes: size }, info, keepsModes)
-  if (whole === undefined) yield* content(handle, path, size)
-  else yield whole
+  if (smallContent === undefined) yield* streamContent(handle, path, size)
+  else yield smallContent
   if (size % BLOCK_BYTES !== 0) yield paddingOf(size)
   written.files += 1
   written.bytes += size
-  const change = changeOf(info, size, await handle.stat())
+  const change = changeWarning(info, size, await handle.stat())
   if (change !== '') written.leftOut.push(`${shownName(path)}: ${change}`)
 }
 
@@ -125,7 +130,7 @@ async function openFile(dir: string, path: string): Promise<FileHandle> {
   try {
     return await open(pathIn(dir, path), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   } catch (cause) {
-    // A link has taken the place of the file.
+    // The file was replaced by a symlink.
     if ((cause as NodeJS.ErrnoException).code === 'ELOOP') throw new ChangedError(path)
     throw cause
   }
@@ -134,57 +139,57 @@ async function openFile(dir: string, path: string): Promise<FileHandle> {
 /** The next bytes of a file, fewer than `length` only at its end. */
 async function readChunk(handle: FileHandle, length: number): Promise<Buffer> {
   const buffer = Buffer.allocUnsafe(length)
-  let have = 0
-  while (have < length) {
-    const { bytesRead } = await handle.read(buffer, have, length - have)
+  let totalRead = 0
+  while (totalRead < length) {
+    const { bytesRead } = await handle.read(buffer, totalRead, length - totalRead)
     if (bytesRead === 0) break
-    have += bytesRead
+    totalRead += bytesRead
   }
-  return buffer.subarray(0, have)
+  return buffer.subarray(0, totalRead)
 }
 
-/** Exactly as many bytes as the header announces. */
-async function* content(handle: FileHandle, path: string, size: number): AsyncGenerator<Buffer> {
-  for (let left = size; left > 0; ) {
-    // The header is written, so the file cannot be left out any more.
-    const chunk = await readChunk(handle, Math.min(left, CHUNK_BYTES)).catch((cause: unknown) => {
+/** Yields exactly the `size` bytes declared in the header. */
+async function* streamContent(handle: FileHandle, path: string, size: number): AsyncGenerator<Buffer> {
+  for (let remaining = size; remaining > 0; ) {
+    // The header is already written, so the file can no longer be skipped.
+    const chunk = await readChunk(handle, Math.min(remaining, CHUNK_BYTES)).catch((cause: unknown) => {
       throw isGone(cause) ? new ChangedError(path) : cause
     })
     if (chunk.length === 0) throw new ChangedError(path)
-    left -= chunk.length
+    remaining -= chunk.length
     yield chunk
   }
 }
 
-/** Says what a program wrote to a file while it was packed; '' if nothing. */
-function changeOf(before: Stats, packedBytes: number, after: Stats): string {
-  if (after.size > packedBytes) return GREW
-  if (after.mtimeMs !== before.mtimeMs) return MIXED
+/** Returns a warning if the file was modified while it was packed, otherwise ''. */
+function changeWarning(before: Stats, packedBytes: number, after: Stats): string {
+  if (after.size > packedBytes) return FILE_GREW_WARNING
+  if (after.mtimeMs !== before.mtimeMs) return FILE_MODIFIED_WARNING
   return ''
 }
 
 /**
- * The header of an entry, after an extended one. That has the time in microseconds, since whole seconds would not tell
- * which of two files is newer, and names that are not UTF-8 as bytes. Programs that cannot read those, such as older
- * versions of Swarm, take the plain names of the header itself.
+ * Encodes a pax extended header followed by the regular header. The pax header has the mtime in microseconds, because
+ * whole seconds cannot show which of two files is newer, and non-UTF-8 names as raw bytes. Readers without support for
+ * those, such as older Swarm versions, use the sanitized names in the regular header.
  */
-function header(data: EntryData, { mtimeMs }: Stats): Buffer {
+function encodeHeaders(data: EntryData, { mtimeMs }: Stats): Buffer {
   const { path, linkpath } = data
-  // Each run touches this directory, which must not make an unchanged project look changed.
+  // Every run touches `swarm-results`, so pin its mtime. Otherwise an unchanged project would look changed.
   const timeMs = /(^|\/)swarm-results\/?$/.test(path) ? EARLIEST_MS : Math.max(EARLIEST_MS, mtimeMs)
   const mtime = new Date(timeMs)
-  const isText = path.isWellFormed() && linkpath?.isWellFormed() !== false
+  const isUtf8 = path.isWellFormed() && linkpath?.isWellFormed() !== false
   const target = linkpath === undefined ? {} : { linkpath: plainPath(linkpath) }
-  const { block, needsPax } = encode({ ...data, ...(isText ? {} : { ...target, path: plainPath(path) }), mtime })
+  const { block, needsPax } = encode({ ...data, ...(isUtf8 ? {} : { ...target, path: plainPath(path) }), mtime })
   const records = [paxRecord('mtime', Buffer.from((timeMs / 1000).toFixed(6)))]
-  if (!isText) records.push(paxRecord('hdrcharset', Buffer.from('BINARY')))
-  if (needsPax || !isText) {
+  if (!isUtf8) records.push(paxRecord('hdrcharset', Buffer.from('BINARY')))
+  if (needsPax || !isUtf8) {
     records.push(paxRecord('path', bytesOf(path)), paxRecord('size', Buffer.from(String(data.size))))
     if (linkpath !== undefined) records.push(paxRecord('linkpath', bytesOf(linkpath)))
   }
   const pax = Buffer.concat(records)
-  const extended = EXTENDED_HEADERS.get(pax.length) ?? encode({ ...EXTENDED, size: pax.length }).block
-  EXTENDED_HEADERS.set(pax.length, extended)
+  const extended = PAX_HEADER_CACHE.get(pax.length) ?? encode({ ...PAX_HEADER_FIELDS, size: pax.length }).block
+  PAX_HEADER_CACHE.set(pax.length, extended)
   return Buffer.concat([extended, pax, paddingOf(pax.length), block])
 }
 

@@ -1,29 +1,29 @@
 /**
- * Decompresses all frames of a zstd stream (RFC 8878). `zstd:chunked` layers and pzstd have many. Node's decoder silently
- * drops what follows a frame in the same write, so the stream is cut where its frames end.
+ * Decompresses all frames of a zstd stream (RFC 8878). `zstd:chunked` layers and pzstd output have many frames. Node's
+ * decoder silently drops any bytes that follow a frame in the same write, so the input is split at frame boundaries.
  */
 import { pipeline, Readable } from 'node:stream'
 import { createZstdDecompress, type ZstdOptions } from 'node:zlib'
 
-/** The first bytes of a zstd stream in hex: those of a frame, or of a skippable frame. */
+/** Matches the magic number of a zstd frame or skippable frame, in hex. */
 export const ZSTD_START = /^(28b52ffd|5.2a4d18)/
 
 const RLE_BLOCK = 1
 const NO_BYTES = Buffer.alloc(0)
 
-/** A step of a pipeline. It fails if the stream ends inside a frame. */
+/** A transform for `stream.pipeline`. It fails if the stream ends inside a frame. */
 export function decompressZstd(options: ZstdOptions = {}): (source: AsyncIterable<Buffer>) => AsyncGenerator<Buffer> {
   return async function* (source) {
     // An error destroys the decoder, and so reaches its reader.
-    yield* pipeline(Readable.from(cutAtFrames(source), { highWaterMark: 1 }), createZstdDecompress(options), () => {})
+    yield* pipeline(Readable.from(splitAtFrames(source), { highWaterMark: 1 }), createZstdDecompress(options), () => {})
   }
 }
 
-/** The same bytes, in pieces of which none goes beyond the end of a frame. */
-async function* cutAtFrames(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+/** Splits the input so that no chunk crosses a frame boundary. */
+async function* splitAtFrames(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let frame: ReturnType<typeof frameFields> | undefined
   let field: Field = { bytes: 0 }
-  let read: Buffer[] = []
+  let fieldChunks: Buffer[] = []
   for await (const chunk of source) {
     let from = 0
     for (let at = 0; at < chunk.length; ) {
@@ -32,12 +32,12 @@ async function* cutAtFrames(source: AsyncIterable<Buffer>): AsyncGenerator<Buffe
         field = frame.next().value as Field
       }
       const end = Math.min(chunk.length, at + field.bytes)
-      if (field.isRead === true) read.push(chunk.subarray(at, end))
+      if (field.isRead === true) fieldChunks.push(chunk.subarray(at, end))
       field.bytes -= end - at
       at = end
       while (frame !== undefined && field.bytes === 0) {
-        const next = frame.next(read.length > 1 ? Buffer.concat(read) : (read[0] ?? NO_BYTES))
-        read = []
+        const next = frame.next(fieldChunks.length > 1 ? Buffer.concat(fieldChunks) : (fieldChunks[0] ?? NO_BYTES))
+        fieldChunks = []
         if (next.done === true) frame = undefined
         else field = next.value
       }
@@ -49,13 +49,16 @@ async function* cutAtFrames(source: AsyncIterable<Buffer>): AsyncGenerator<Buffe
   if (frame !== undefined) throw new Error('it ends in the middle of a zstd frame')
 }
 
-/** The next bytes of a frame. Only headers are read. */
+/**
+ * The next field of a frame. If `isRead` is set (headers only), its content is passed to the parser. Otherwise it is
+ * skipped.
+ */
 interface Field {
   bytes: number
   isRead?: true
 }
 
-/** Walks over one frame. It gets the content of each field that is read. */
+/** Parses one frame. Yields each field, and receives its content if `isRead` is set. */
 function* frameFields(): Generator<Field, void, Buffer> {
   const magic = (yield { bytes: 4, isRead: true }).toString('hex')
   if (!ZSTD_START.test(magic)) throw new Error('it has bytes that are not a zstd frame')

@@ -56,8 +56,8 @@ export class Bitfield {
 }
 
 function bitCount(byte: number): number {
-  let left = byte
+  let remainingBits = byte
   let count = 0
-  for (; left !== 0; left &= left - 1) count += 1
+  for (; remainingBits !== 0; remainingBits &= remainingBits - 1) count += 1
   return count
 }

@@ -1,38 +1,38 @@
 /**
- * A pool of buffers for chunks. Fresh memory for each chunk costs 8 ms of CPU for a MiB, in page faults, zeroing and
- * garbage collection. That is more than the network takes (3 ms).
+ * A pool of buffers for chunks. Allocating fresh memory costs 8 ms of CPU per MiB in page faults, zeroing and garbage
+ * collection, which is more than the network transfer costs (3 ms).
  */
 
 /** Smaller buffers do not go into the pool. */
 const MIN_POOLED_BYTES = 64 * 1024
-const UNIT_BYTES = 1024 * 1024
-/** Most bytes in the pool. */
-const MAX_POOL_BYTES = 16 * UNIT_BYTES
+const SIZE_STEP_BYTES = 1024 * 1024
+/** Maximum total size of the idle buffers. */
+const MAX_POOL_BYTES = 16 * SIZE_STEP_BYTES
 
-const kept = new Map<number, ArrayBuffer[]>()
+const idleBuffersBySize = new Map<number, ArrayBuffer[]>()
 /** Buffers that were taken and not returned. */
-const lent = new WeakSet<ArrayBuffer>()
-let keptBytes = 0
+const buffersInUse = new WeakSet<ArrayBuffer>()
+let idleBytes = 0
 
 /**
- * A buffer with arbitrary content, which the caller overwrites completely. Its last user may return it with
+ * Returns an uninitialized buffer, which the caller must overwrite completely. Its last user may release it with
  * `returnBuffer`.
  */
 export function takeBuffer(length: number): Uint8Array<ArrayBuffer> {
   if (length < MIN_POOLED_BYTES) return new Uint8Array(new ArrayBuffer(length))
-  const size = Math.ceil(length / UNIT_BYTES) * UNIT_BYTES
-  const memory = kept.get(size)?.pop()
-  if (memory !== undefined) keptBytes -= size
+  const size = Math.ceil(length / SIZE_STEP_BYTES) * SIZE_STEP_BYTES
+  const memory = idleBuffersBySize.get(size)?.pop()
+  if (memory !== undefined) idleBytes -= size
   const buffer = memory ?? Buffer.allocUnsafeSlow(size).buffer
-  lent.add(buffer)
+  buffersInUse.add(buffer)
   return new Uint8Array(buffer, 0, length)
 }
 
 /** Returns a buffer that nobody uses any more. Ignores buffers that are not from the pool or were returned before. */
 export function returnBuffer({ buffer }: Uint8Array): void {
-  if (!(buffer instanceof ArrayBuffer) || !lent.delete(buffer)) return
+  if (!(buffer instanceof ArrayBuffer) || !buffersInUse.delete(buffer)) return
   const size = buffer.byteLength
-  if (keptBytes + size > MAX_POOL_BYTES) return
-  keptBytes += size
-  kept.set(size, [...(kept.get(size) ?? []), buffer])
+  if (idleBytes + size > MAX_POOL_BYTES) return
+  idleBytes += size
+  idleBuffersBySize.set(size, [...(idleBuffersBySize.get(size) ?? []), buffer])
 }

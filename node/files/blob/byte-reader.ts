@@ -1,61 +1,61 @@
-/** Reads numbers, frames and chunks from bytes that arrive in pieces of any size. */
+/** Reads numbers, frames and blob chunks from a byte stream. */
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { takeBuffer } from './buffer-pool.ts'
 
-/** A piece as libp2p streams and HTTP bodies deliver it. */
+/** A buffer of any size, as delivered by libp2p streams and HTTP bodies. */
 export type Piece = Uint8Array | { subarray: () => Uint8Array; length: number }
 
 /**
- * A sequence of pieces. A source with `fill` can write bytes directly where they belong, and uses the memory of its
- * pieces again.
+ * A sequence of buffers. A source with `fill` can write directly into the destination, and reuses the memory of its
+ * buffers.
  */
 export interface PieceSource {
   next: () => Promise<IteratorResult<Piece, unknown>>
-  /** Fills all of `target`. Rejects if the bytes end before. */
+  /** Fills all of `target`. Rejects if the stream ends first. */
   fill?: (target: Uint8Array) => Promise<void>
 }
 
-/** Shorter reads take the next piece instead of `fill`. */
-const FILL_BYTES = 16 * 1024
+/** Shorter reads use `next` instead of `fill`. */
+const MIN_FILL_BYTES = 16 * 1024
 
-/** Throws `cut` if the bytes end too early. */
+/** Reads throw a `BlobError` with the code `cut` if the stream ends early. */
 export class ByteReader {
-  #pieces: PieceSource
-  #rest: Uint8Array = new Uint8Array(0)
-  #onPiece: () => void
+  #source: PieceSource
+  #buffered: Uint8Array = new Uint8Array(0)
+  #onData: () => void
 
-  /** `onPiece` is called for each piece that arrives. */
-  constructor(pieces: AsyncIterable<Piece> | PieceSource, onPiece: () => void = () => {}) {
-    this.#pieces = Symbol.asyncIterator in pieces ? pieces[Symbol.asyncIterator]() : pieces
-    this.#onPiece = onPiece
+  /** `onData` is called whenever data arrives. */
+  constructor(source: AsyncIterable<Piece> | PieceSource, onData: () => void = () => {}) {
+    this.#source = Symbol.asyncIterator in source ? source[Symbol.asyncIterator]() : source
+    this.#onData = onData
   }
 
-  /** Exactly `length` bytes in a buffer of their own, which may go back to the pool with `returnBuffer`. */
+  /** Reads exactly `length` bytes into a separate buffer, which can be released with `returnBuffer`. */
   async bytes(length: number): Promise<Uint8Array<ArrayBuffer>> {
     const bytes = takeBuffer(length)
-    for (let have = 0; have < length; ) {
-      if (this.#rest.length === 0) {
-        if (this.#pieces.fill !== undefined && length - have >= FILL_BYTES) {
-          await this.#pieces.fill(bytes.subarray(have))
+    for (let filled = 0; filled < length; ) {
+      if (this.#buffered.length === 0) {
+        if (this.#source.fill !== undefined && length - filled >= MIN_FILL_BYTES) {
+          await this.#source.fill(bytes.subarray(filled))
           return bytes
         }
         if (!(await this.#next())) throw new BlobError(BlobErrorCode.cut, 'the answer ended early')
       }
-      const part = this.#rest.subarray(0, length - have)
-      bytes.set(part, have)
-      this.#rest = this.#rest.subarray(part.length)
-      have += part.length
+      const part = this.#buffered.subarray(0, length - filled)
+      bytes.set(part, filled)
+      this.#buffered = this.#buffered.subarray(part.length)
+      filled += part.length
     }
     return bytes
   }
 
-  /** A big-endian number of four bytes. */
+  /** Reads a big-endian 32-bit unsigned integer. */
   async uint32(): Promise<number> {
     const [a = 0, b = 0, c = 0, d = 0] = await this.bytes(4)
     return ((a << 24) | (b << 16) | (c << 8) | d) >>> 0
   }
 
-  /** A frame, whose length stands before it as a varint. Throws `malformed` if it is longer than `maxBytes`. */
+  /** Reads a frame with a varint length prefix. Throws `malformed` if it is longer than `maxBytes`. */
   async frame(maxBytes: number): Promise<Uint8Array<ArrayBuffer>> {
     let length = 0
     for (let shift = 0; ; shift += 7) {
@@ -67,30 +67,30 @@ export class ByteReader {
     }
   }
 
-  /** Everything that is left. Throws `malformed` if it is more than `maxBytes`. */
+  /** Reads all remaining bytes. Throws `malformed` if there are more than `maxBytes`. */
   async all(maxBytes: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = []
     let length = 0
     for (;;) {
-      if (this.#rest.length === 0 && !(await this.#next())) return Buffer.concat(parts)
-      parts.push(new Uint8Array(this.#rest))
-      length += this.#rest.length
-      this.#rest = new Uint8Array(0)
+      if (this.#buffered.length === 0 && !(await this.#next())) return Buffer.concat(parts)
+      parts.push(new Uint8Array(this.#buffered))
+      length += this.#buffered.length
+      this.#buffered = new Uint8Array(0)
       if (length > maxBytes) throw new BlobError(BlobErrorCode.malformed, `the answer has more than ${maxBytes} bytes`)
     }
   }
 
   /** Checks that nothing is left. Throws `malformed`. */
   async end(): Promise<void> {
-    if (this.#rest.length > 0 || (await this.#next()))
+    if (this.#buffered.length > 0 || (await this.#next()))
       throw new BlobError(BlobErrorCode.malformed, 'the answer has more bytes than were asked for')
   }
 
   async #next(): Promise<boolean> {
-    const next = await this.#pieces.next()
+    const next = await this.#source.next()
     if (next.done === true) return false
-    this.#rest = next.value.subarray()
-    this.#onPiece()
+    this.#buffered = next.value.subarray()
+    this.#onData()
     return true
   }
 }

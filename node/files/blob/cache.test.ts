@@ -99,10 +99,10 @@ test('after a restart of the machine a blob is verified once', async (t) => {
   const blob = memoryBlob({ a: lengths(4) })
   await fill(first.cache, blob, 'job')
   const folder = await rebooted(first)
-  t.false(await CachedBlob.isKnown(folder))
+  t.false(await CachedBlob.isTrusted(folder))
   const { cache } = await opened(t, undefined, first.dir)
   t.true((await cache.hold(blob.manifest, 'job')).have.isFull)
-  t.true(await CachedBlob.isKnown(folder))
+  t.true(await CachedBlob.isTrusted(folder))
   await cache.close()
 })
 

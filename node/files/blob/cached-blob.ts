@@ -1,7 +1,7 @@
 /**
- * One blob in the cache. It can be read and served while it is being fetched. `have` records which chunks have arrived,
- * and at which boot of the machine. What a process has written survives its end but not a crash of the machine, so the
- * chunks are only verified after another boot.
+ * One blob in the cache. It can be read and served while it is being fetched. The `have` file records which chunks have
+ * arrived, and the machine's boot ID. Written data survives a process exit but not a machine crash, so chunks are
+ * verified again only after a reboot.
  */
 import { randomUUID } from 'node:crypto'
 import { chmodSync, closeSync, constants, ftruncateSync, linkSync, openSync, statSync } from 'node:fs'
@@ -18,30 +18,32 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 
 /** How often the arrived chunks are recorded. After a crash at most this much is fetched again. */
-const SAVE_MS = 1_000
-/** The boot's id, at the start of `have`. */
-const BOOT_BYTES = 40
+const SAVE_INTERVAL_MS = 1_000
+/** The length of the boot ID at the start of the `have` file. */
+const BOOT_ID_BYTES = 40
 /**
- * Follows the boot's id. Release 0.4.0 wrote none, and could record a cut-off object as complete. Its records count as
- * those of another boot: chunks with digests are verified, and objects are downloaded again.
+ * Appended to the boot ID. Release 0.4.0 wrote no version, and could record a truncated object as complete. Its records
+ * are treated as if from another boot: chunks with digests are verified, and objects are downloaded again.
  */
 const RECORD_VERSION = '/2'
 /**
- * What each file counts beside its bytes. ext4 has one inode for each 16 KiB of the disk by default: a cache that stays
- * within its share of the bytes then stays within the same share of the inodes.
+ * The overhead charged for each file. ext4 has one inode per 16 KiB by default, so a cache that stays within its share
+ * of the disk's bytes also stays within the same share of its inodes.
  */
-export const FILE_BYTES: number = 16 * 1024
-/** Two folders, `manifest` and `have`. */
-const OWN_FILES = 4
+export const FILE_OVERHEAD_BYTES: number = 16 * 1024
+/** The inodes that every blob needs: two folders, `manifest` and `have`. */
+const FIXED_INODES = 4
 
 /** Bytes that a blob takes on the disk once it is complete. */
 export function diskBytesOf({ sizeBytes, bytes, files }: Manifest): number {
-  return sizeBytes + bytes.length + (files.length + OWN_FILES) * FILE_BYTES
+  return sizeBytes + bytes.length + (files.length + FIXED_INODES) * FILE_OVERHEAD_BYTES
 }
 
-/** Made by `BlobCache.hold`. */
+/** Created by `BlobCache.hold`. */
 export class CachedBlob implements Holding, ChunkTarget {
+  /** The chunks that are on disk. */
   readonly have: Bitfield
+  /** The blob's manifest. */
   readonly sealed: Manifest
   #folder: string
   #timer: NodeJS.Timeout | undefined
@@ -49,9 +51,9 @@ export class CachedBlob implements Holding, ChunkTarget {
   /** Whether chunks have arrived since the last save. */
   #isUnsaved = false
   #isClosed = false
-  /** The running writes, with their chunks. */
+  /** Writes in progress, mapped to their chunk index. */
   #writing = new Map<Promise<void>, number>()
-  /** Resolve when a file is no longer open. */
+  /** One promise per open file handle, resolved when it closes. */
   #inUse = new Set<Promise<void>>()
 
   private constructor(folder: string, manifest: Manifest, have: Bitfield) {
@@ -74,19 +76,19 @@ export class CachedBlob implements Holding, ChunkTarget {
 
   /** Opens a blob with the chunks that were recorded. */
   static async load(folder: string, manifest: Manifest): Promise<CachedBlob> {
-    const saved = await readFile(join(folder, 'have')).catch(() => new Uint8Array(BOOT_BYTES))
-    const recorded = new Bitfield(manifest.chunks.length, saved.subarray(BOOT_BYTES))
+    const saved = await readFile(join(folder, 'have')).catch(() => new Uint8Array(BOOT_ID_BYTES))
+    const recorded = new Bitfield(manifest.chunks.length, saved.subarray(BOOT_ID_BYTES))
     const blob = new CachedBlob(folder, manifest, recorded)
-    if (await isOfThisBoot(saved)) return blob
-    const verified = new CachedBlob(folder, manifest, await blob.#verified())
+    if (await isFromCurrentBoot(saved)) return blob
+    const verified = new CachedBlob(folder, manifest, await blob.#findIntactChunks())
     await verified.save()
     return verified
   }
 
   /** Whether the recorded chunks can be trusted without verifying them. */
-  static async isKnown(folder: string): Promise<boolean> {
+  static async isTrusted(folder: string): Promise<boolean> {
     const saved = await readFile(join(folder, 'have')).catch(() => undefined)
-    return saved !== undefined && (await isOfThisBoot(saved))
+    return saved !== undefined && (await isFromCurrentBoot(saved))
   }
 
   /** Forgets the missing or damaged chunks, so that they are fetched again. */
@@ -96,25 +98,26 @@ export class CachedBlob implements Holding, ChunkTarget {
     const checked = this.sealed.chunks.filter(({ index, file, sha256: digest }) =>
       digest === '' ? complete.has(file) : this.have.has(index)
     )
-    const right = await this.#verified()
+    const intactChunks = await this.#findIntactChunks()
     if (this.#isClosed) return
-    for (const { index } of checked) if (!right.has(index)) this.have.unset(index)
+    for (const { index } of checked) if (!intactChunks.has(index)) this.have.unset(index)
     await this.save()
   }
 
-  /** The chunks that are right on the disk. */
-  async #verified(): Promise<Bitfield> {
-    const right = new Bitfield(this.have.length)
-    for (const [file, { firstChunk, chunkCount, sha256: whole }] of this.sealed.files.entries()) {
-      if (whole === undefined || !this.hasFile(file) || !(await this.#isWhole(file).catch(() => false))) continue
-      for (let index = firstChunk; index < firstChunk + chunkCount; index++) right.set(index)
+  /** Returns the chunks that are intact on disk. */
+  async #findIntactChunks(): Promise<Bitfield> {
+    const intactChunks = new Bitfield(this.have.length)
+    for (const [file, { firstChunk, chunkCount, sha256: fileDigest }] of this.sealed.files.entries()) {
+      if (fileDigest === undefined || !this.hasFile(file) || !(await this.#matchesDigest(file).catch(() => false)))
+        continue
+      for (let index = firstChunk; index < firstChunk + chunkCount; index++) intactChunks.set(index)
     }
     for (const { index, sha256: digest } of this.sealed.chunks) {
       if (digest === '') continue
       const bytes = await this.read(index).catch(() => undefined)
-      if (bytes !== undefined && (await sha256(bytes)) === digest) right.set(index)
+      if (bytes !== undefined && (await sha256(bytes)) === digest) intactChunks.set(index)
     }
-    return right
+    return intactChunks
   }
 
   manifest(): Promise<Manifest> {
@@ -130,15 +133,15 @@ export class CachedBlob implements Holding, ChunkTarget {
     return join(this.#folder, 'files', String(file))
   }
 
-  /** Whether all of a file is here. */
+  /** Whether a file is complete. */
   hasFile(file: number): boolean {
     const { firstChunk, chunkCount } = this.sealed.files[file]!
     return this.have.hasAll(firstChunk, chunkCount)
   }
 
   /**
-   * Makes a complete file available elsewhere, by a hard link or, on another file system, by a copy. Nobody there may
-   * write to it. Rejects with `disk-full` or the file system's error.
+   * Hard-links a complete file to `to`, or copies it if that is on another file system. The destination must not be
+   * written to. Rejects with `disk-full` or the file system's error.
    */
   async linkFile(file: number, to: string): Promise<void> {
     await mkdir(dirname(to), { recursive: true })
@@ -146,24 +149,24 @@ export class CachedBlob implements Holding, ChunkTarget {
   }
 
   /**
-   * Makes a file available elsewhere before it is complete. It has its full size from then on, and holes where chunks are
-   * missing. Throws where there can be no hard link.
+   * Hard-links a file to `to` before it is complete. The file is extended to its full size, with holes for missing
+   * chunks. Throws if a hard link is not possible.
    */
   linkEarly(file: number, to: string): void {
     const path = this.filePath(file)
     const { sizeBytes } = this.sealed.files[file]!
-    const found = statSync(path, { throwIfNoEntry: false })
-    // A file with its full size may be held by a gate (`privileged/mounts/gate.py`), and must not be opened by this thread.
-    if (found?.size !== sizeBytes) {
+    const stats = statSync(path, { throwIfNoEntry: false })
+    // Opening a full-size file may block in the gate (`privileged/mounts/gate.py`), so this thread must not open it.
+    if (stats?.size !== sizeBytes) {
       const handle = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644)
       ftruncateSync(handle, sizeBytes)
       closeSync(handle)
     }
-    if (((found?.mode ?? 0) & 0o777) !== 0o644) chmodSync(path, 0o644)
+    if (((stats?.mode ?? 0) & 0o777) !== 0o644) chmodSync(path, 0o644)
     linkSync(path, to)
   }
 
-  /** Takes in a complete file whose bytes are known to be right. Rejects with `disk-full` or the file system's error. */
+  /** Imports a complete file whose content is already verified. Rejects with `disk-full` or the file system's error. */
   async takeFile(file: number, from: string): Promise<void> {
     const path = this.filePath(file)
     await rm(path, { force: true })
@@ -174,20 +177,20 @@ export class CachedBlob implements Holding, ChunkTarget {
   }
 
   /**
-   * Links the files that another blob has complete and that this one has too. Later writes to either are harmless:
-   * equal digests mean equal bytes at the same places.
+   * Links the complete files of another blob that are identical to files of this one. Later writes to either are
+   * harmless: equal digests mean equal bytes at the same offsets.
    */
   async linkFrom(other: CachedBlob): Promise<void> {
-    // With a false size, `linkEarly` would truncate the other blob's file.
+    // The key includes the size: with a wrong size, `linkEarly` would truncate the other blob's file.
     const keyOf = ({ sealed }: CachedBlob, file: number): string =>
       `${sealed.files[file]!.sizeBytes} ${contentOf(sealed, file)}`
-    const theirs = new Map<string, number>()
-    for (const file of other.sealed.files.keys()) if (other.hasFile(file)) theirs.set(keyOf(other, file), file)
+    const otherFilesByKey = new Map<string, number>()
+    for (const file of other.sealed.files.keys()) if (other.hasFile(file)) otherFilesByKey.set(keyOf(other, file), file)
     for (const [file, { firstChunk, chunkCount }] of this.sealed.files.entries()) {
-      const same = theirs.get(keyOf(this, file))
-      if (same === undefined || this.hasFile(file)) continue
+      const otherFile = otherFilesByKey.get(keyOf(this, file))
+      if (otherFile === undefined || this.hasFile(file)) continue
       // A file that cannot be linked is fetched.
-      const linked = other.linkFile(same, this.filePath(file)).then(() => {
+      const linked = other.linkFile(otherFile, this.filePath(file)).then(() => {
         for (let index = firstChunk; index < firstChunk + chunkCount; index++) this.have.set(index)
       })
       await linked.catch(() => {})
@@ -202,14 +205,14 @@ export class CachedBlob implements Holding, ChunkTarget {
   async read(index: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
     const chunk = this.sealed.chunks[index]
     if (chunk === undefined || !this.have.has(index)) return undefined
-    return await this.#use(chunk.file, (handle) => readExactly(handle, chunk.at, chunk.length))
+    return await this.#withFile(chunk.file, (handle) => readExactly(handle, chunk.at, chunk.length))
   }
 
   write(index: number, bytes: Uint8Array): Promise<void> {
-    // Bytes that cannot be verified by themselves must not replace others, which may be part of a verified file by then.
+    // Never overwrite a chunk that has no digest of its own: it may already be part of a verified file.
     if (this.sealed.chunks[index]?.sha256 === '') {
       if (this.have.has(index)) return Promise.resolve()
-      for (const [earlier, written] of this.#writing) if (written === index) return earlier
+      for (const [pendingWrite, pendingIndex] of this.#writing) if (pendingIndex === index) return pendingWrite
     }
     const writing = this.#write(index, bytes)
     this.#writing.set(writing, index)
@@ -220,16 +223,16 @@ export class CachedBlob implements Holding, ChunkTarget {
 
   async #write(index: number, bytes: Uint8Array): Promise<void> {
     const { file, at } = this.sealed.chunks[index]!
-    await this.#use(file, (handle) => writeAll(handle, bytes, at)).catch(asDiskError)
-    if (this.#completes(file, index) && !(await this.#isWhole(file))) this.#drop(file)
+    await this.#withFile(file, (handle) => writeAll(handle, bytes, at)).catch(asDiskError)
+    if (this.#completesFile(file, index) && !(await this.#matchesDigest(file))) this.#discardCorruptFile(file)
     this.have.set(index)
     this.#isUnsaved = true
-    // After the close, the folder may belong to a newer blob with the same digest. Only `close` itself may still save
-    // there.
-    if (!this.#isClosed) this.#timer ??= setTimeout(() => void this.save(), this.have.isFull ? 0 : SAVE_MS).unref()
+    // After `close`, the folder may belong to a newer blob with the same digest, so only `close` itself may still save.
+    if (!this.#isClosed)
+      this.#timer ??= setTimeout(() => void this.save(), this.have.isFull ? 0 : SAVE_INTERVAL_MS).unref()
   }
 
-  async #use<T>(file: number, work: (handle: FileHandle) => Promise<T>): Promise<T> {
+  async #withFile<T>(file: number, work: (handle: FileHandle) => Promise<T>): Promise<T> {
     if (this.#isClosed) throw new Error('the blob is closed')
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#inUse.add(promise)
@@ -242,32 +245,32 @@ export class CachedBlob implements Holding, ChunkTarget {
     }
   }
 
-  /** Whether this chunk is the last one of a file that has to be verified as a whole. */
-  #completes(file: number, index: number): boolean {
+  /** Whether this is the last missing chunk of a file that is verified by a whole-file digest. */
+  #completesFile(file: number, index: number): boolean {
     const { firstChunk, chunkCount, sha256: digest } = this.sealed.files[file]!
-    const after = index + 1
+    const nextIndex = index + 1
     return (
       digest !== undefined &&
-      this.have.hasAll(after, firstChunk + chunkCount - after) &&
+      this.have.hasAll(nextIndex, firstChunk + chunkCount - nextIndex) &&
       this.have.hasAll(firstChunk, index - firstChunk)
     )
   }
 
-  /** Whether a file has the digest that its manifest names. */
-  async #isWhole(file: number): Promise<boolean> {
+  /** Whether a file matches the digest in the manifest. */
+  async #matchesDigest(file: number): Promise<boolean> {
     const { sha256: digest } = this.sealed.files[file]!
     return (await digestOfFile(this.filePath(file))) === digest
   }
 
-  /** Forgets all chunks of a file, since nobody knows which of them is wrong. */
-  #drop(file: number): never {
+  /** Discards all chunks of a file and throws, since it is unknown which chunk is corrupt. */
+  #discardCorruptFile(file: number): never {
     const { path, firstChunk, chunkCount } = this.sealed.files[file]!
     for (let index = firstChunk; index < firstChunk + chunkCount; index++) this.have.unset(index)
     this.#isUnsaved = true
     throw new BlobError(BlobErrorCode.digest, `${path} does not match its digest after download`)
   }
 
-  /** Records which chunks are here. Never rejects: chunks that are not recorded are fetched again. */
+  /** Saves the bitfield. Never rejects: unrecorded chunks are simply fetched again. */
   save(): Promise<void> {
     clearTimeout(this.#timer)
     this.#timer = undefined
@@ -277,7 +280,7 @@ export class CachedBlob implements Holding, ChunkTarget {
 
   async #save(): Promise<void> {
     const { bytes } = this.have.copy()
-    await replaceFile(join(this.#folder, 'have'), Buffer.concat([await thisBoot(), bytes]), { isDurable: false })
+    await replaceFile(join(this.#folder, 'have'), Buffer.concat([await currentBootId(), bytes]), { isDurable: false })
   }
 
   /** Refuses new reads and writes, waits for running ones, and records the chunks. */
@@ -291,9 +294,9 @@ export class CachedBlob implements Holding, ChunkTarget {
 
 /** Identifies a file's content by its digest, by those of its chunks, or by its URL and ETag. */
 export function contentOf({ files, chunks }: Pick<Manifest, 'files' | 'chunks'>, file: number): string {
-  const { firstChunk, chunkCount, sha256: whole, object, path } = files[file]!
+  const { firstChunk, chunkCount, sha256: fileDigest, object, path } = files[file]!
   if (object !== undefined) return JSON.stringify([object.store, path, object.etag])
-  if (whole !== undefined) return whole
+  if (fileDigest !== undefined) return fileDigest
   return chunks
     .slice(firstChunk, firstChunk + chunkCount)
     .map(({ sha256 }) => sha256)
@@ -301,15 +304,15 @@ export function contentOf({ files, chunks }: Pick<Manifest, 'files' | 'chunks'>,
 }
 
 /**
- * Whether `have` was saved at this boot of the machine.
+ * Whether the `have` file was saved during the current boot.
  * @param saved content of `have`
  */
-async function isOfThisBoot(saved: Uint8Array): Promise<boolean> {
-  return Buffer.from(saved.subarray(0, BOOT_BYTES)).equals(await thisBoot())
+async function isFromCurrentBoot(saved: Uint8Array): Promise<boolean> {
+  return Buffer.from(saved.subarray(0, BOOT_ID_BYTES)).equals(await currentBootId())
 }
 
-/** Id of this boot. Without one from the system it differs each time, so that everything is verified. */
-async function thisBoot(): Promise<Buffer> {
+/** The current boot ID. If the system has none, a random one is used each time, so that everything is verified. */
+async function currentBootId(): Promise<Buffer> {
   const text = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => randomUUID())
-  return Buffer.alloc(BOOT_BYTES, `${text.trim()}${RECORD_VERSION}`.padEnd(BOOT_BYTES))
+  return Buffer.alloc(BOOT_ID_BYTES, `${text.trim()}${RECORD_VERSION}`.padEnd(BOOT_ID_BYTES))
 }

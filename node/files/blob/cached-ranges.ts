@@ -1,14 +1,15 @@
 /**
- * The byte ranges of a blob that a member of a split job has read. Each is a file `CHUNK-START-END-SHA256` and is verified
- * at every read, so there is no index that a crash could outdate. Offsets count from the start of the chunk.
+ * Caches the byte ranges of a blob that a member of a split job has read. Each is a file `CHUNK-START-END-SHA256` and
+ * is verified on every read, so there is no index that a crash could leave stale. Offsets are relative to the start of
+ * the chunk.
  */
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
-import { FILE_BYTES } from './cached-blob.ts'
-import { asDiskError, sha256, sha256Now } from './file-io.ts'
+import { FILE_OVERHEAD_BYTES } from './cached-blob.ts'
+import { asDiskError, sha256, sha256Sync } from './file-io.ts'
 
-const NAME = /^(\d+)-(\d+)-(\d+)-([0-9a-f]{64})$/
+const FILE_NAME_PATTERN = /^(\d+)-(\d+)-(\d+)-([0-9a-f]{64})$/
 
 /** Bytes [start, end) of a chunk. */
 export interface ChunkRange {
@@ -21,26 +22,26 @@ export interface StoredRange extends ChunkRange {
   sha256: Digest
 }
 
-/** Made by `BlobCache.holdRanges`. */
+/** Created by `BlobCache.holdRanges`. */
 export class CachedRanges {
   readonly #folder: string
-  /** By chunk. */
+  /** Keyed by chunk index. */
   readonly #stored = new Map<number, Set<StoredRange>>()
-  /** What no current holder has asked for, such as the layers of an earlier partition. */
+  /** Ranges that no current holder has requested, such as the model layers of an earlier partition. */
   readonly #unused = new Set<StoredRange>()
   #diskBytes: number
 
   private constructor(folder: string, manifestBytes: number) {
     this.#folder = folder
-    this.#diskBytes = manifestBytes + FILE_BYTES
+    this.#diskBytes = manifestBytes + FILE_OVERHEAD_BYTES
   }
 
   static async load(folder: string, manifestBytes: number): Promise<CachedRanges> {
     const ranges = new CachedRanges(folder, manifestBytes)
     for (const name of await readdir(folder)) {
-      const [, index, start, end, digest] = NAME.exec(name) ?? []
+      const [, index, start, end, digest] = FILE_NAME_PATTERN.exec(name) ?? []
       if (digest !== undefined)
-        ranges.#count({ index: Number(index), start: Number(start), end: Number(end), sha256: digest })
+        ranges.#register({ index: Number(index), start: Number(start), end: Number(end), sha256: digest })
     }
     return ranges
   }
@@ -64,8 +65,11 @@ export class CachedRanges {
     return range !== undefined
   }
 
-  /** The stored range that has the first of these bytes, which counts as used from now on. Otherwise the gap up to the next one. */
-  first({ index, start, end }: ChunkRange): StoredRange | ChunkRange {
+  /**
+   * Returns the stored range that contains `start`, and marks it as used. If there is none, returns the gap up to the
+   * next stored range.
+   */
+  findRangeOrGap({ index, start, end }: ChunkRange): StoredRange | ChunkRange {
     let gapEnd = end
     for (const range of this.#stored.get(index) ?? []) {
       if (range.start > start) gapEnd = Math.min(gapEnd, range.start)
@@ -77,7 +81,7 @@ export class CachedRanges {
     return { index, start, end: gapEnd }
   }
 
-  /** Undefined if its file is missing or damaged. The range is then a gap again. */
+  /** Returns undefined and drops the range if its file is missing or damaged. */
   async read(range: StoredRange): Promise<Uint8Array | undefined> {
     const bytes = await readFile(this.#path(range)).catch(() => undefined)
     if (bytes?.length === range.end - range.start && (await sha256(bytes)) === range.sha256) return bytes
@@ -85,21 +89,21 @@ export class CachedRanges {
     return undefined
   }
 
-  /** Only for `BlobCache.addRange`, which makes room first. */
+  /** Call only from `BlobCache.addRange`, which frees space first. */
   async add(range: ChunkRange, bytes: Uint8Array): Promise<StoredRange> {
     // Another lease may have downloaded it at the same time.
-    const known = this.first(range)
-    if ('sha256' in known && known.end >= range.end) return known
-    const stored = { ...range, sha256: sha256Now(bytes) }
+    const existing = this.findRangeOrGap(range)
+    if ('sha256' in existing && existing.end >= range.end) return existing
+    const stored = { ...range, sha256: sha256Sync(bytes) }
     await writeFile(this.#path(stored), bytes, { mode: 0o600 }).catch(async (error: unknown) => {
       await rm(this.#path(stored), { force: true })
       asDiskError(error)
     })
-    this.#count(stored)
+    this.#register(stored)
     return stored
   }
 
-  #count(range: StoredRange): void {
+  #register(range: StoredRange): void {
     this.#stored.set(range.index, (this.#stored.get(range.index) ?? new Set()).add(range))
     this.#diskBytes += diskBytesOfRange(range)
   }
@@ -117,5 +121,5 @@ export class CachedRanges {
 }
 
 export function diskBytesOfRange({ start, end }: ChunkRange): number {
-  return end - start + FILE_BYTES
+  return end - start + FILE_OVERHEAD_BYTES
 }

@@ -1,7 +1,6 @@
 /**
- * Makes manifests of files on this disk. All chunks have the same size. Cutting by content would find no repeated
- * chunks, since outputs are compressed as a whole and data sets are shards that are written once, and it
- * would take seven times as long.
+ * Builds manifests of local files, with fixed-size chunks. Content-defined chunking would take seven times as long and
+ * find no duplicate chunks, since outputs are compressed as a whole and datasets are write-once shards.
  */
 import { type FileHandle, open, stat } from 'node:fs/promises'
 import type { Blob } from '../../../protocol/messages/messages.ts'
@@ -23,11 +22,11 @@ import type { Holding } from './source.ts'
 const CONCURRENCY = 3
 const DIGEST_BYTES = 32
 
-/** A file on this disk, and its path in the manifest. */
+/** A local file, and its path in the manifest. */
 export interface SourceFile {
   path: string
   file: string
-  /** Where its bytes lie, if they are a part of a larger file. */
+  /** The byte range to use, if it is only part of `file`. */
   part?: { start: number; sizeBytes: number }
 }
 
@@ -35,7 +34,7 @@ export interface SourceFile {
  * Hashes files and lists their chunks. A single file with the path '' gives a manifest without names. Rejects with
  * `changed` if a file's size changes meanwhile, with `manifest` if there are too many or too large files, or with the
  * file system's error.
- * @param name shown to people
+ * @param name the display name
  */
 export async function buildManifest(files: readonly SourceFile[], name = '', signal?: AbortSignal): Promise<Manifest> {
   const sized = await Promise.all(
@@ -59,7 +58,7 @@ export async function buildManifest(files: readonly SourceFile[], name = '', sig
 
 /**
  * The SHA-256 digests of a file's chunks, concatenated. Undefined if the file is shorter than `sizeBytes`.
- * @param start where the bytes begin, if they are a part of the file
+ * @param start the offset in the file at which to start
  */
 export async function hashChunks(
   handle: FileHandle,
@@ -70,7 +69,7 @@ export async function hashChunks(
   const count = Math.ceil(sizeBytes / chunkBytes)
   const digests = Buffer.alloc(count * DIGEST_BYTES)
   let next = 0
-  const work = async (): Promise<boolean> => {
+  const worker = async (): Promise<boolean> => {
     while (next < count) {
       const index = next++
       const length = Math.min(chunkBytes, sizeBytes - index * chunkBytes)
@@ -81,8 +80,8 @@ export async function hashChunks(
     }
     return true
   }
-  const isWhole = await Promise.all(Array.from({ length: Math.min(CONCURRENCY, count) }, work))
-  return isWhole.every(Boolean) ? digests : undefined
+  const workerResults = await Promise.all(Array.from({ length: Math.min(CONCURRENCY, count) }, worker))
+  return workerResults.every(Boolean) ? digests : undefined
 }
 
 /** Splits the digests of `hashChunks`, and adds the length of each chunk. */
@@ -94,8 +93,7 @@ export function chunksFrom(digests: Uint8Array, sizeBytes: number, chunkBytes: n
 }
 
 /**
- * A file on this disk that others know by its own digest: an archive, an output, a log or a lock file. Such files are never
- * changed.
+ * An immutable local file that peers request by the digest of its content: an archive, an output, a log or a lock file.
  */
 export class WholeFile implements Holding {
   #file: string
@@ -109,7 +107,7 @@ export class WholeFile implements Holding {
     this.#chunkBytes = chunkBytesFor([{ path: '', sizeBytes: blob.sizeBytes }])
   }
 
-  /** Reads a file of more than one chunk once, to hash it. */
+  /** Builds the manifest once. A file of more than one chunk has to be read and hashed for this. */
   manifest(): Promise<Manifest> {
     const implied = impliedManifest(this.#blob)
     this.#manifest ??=

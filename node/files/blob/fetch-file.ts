@@ -1,7 +1,7 @@
 /**
- * Fetches a file that is known by its own digest, such as an archive or an output. The digests of its chunks come from
- * one of the sources and may be wrong, so the complete file is verified at the end. If it is wrong, that source's
- * manifest is not used again. A file of one chunk needs no manifest and takes one round trip.
+ * Fetches a file that is addressed by its content digest, such as an archive or an output. The chunk digests come from
+ * one source's manifest and may be wrong, so the complete file is verified at the end. On a mismatch, that source's
+ * manifest is not used again. A single-chunk file needs no manifest and takes one round trip.
  */
 import { constants } from 'node:fs'
 import { type FileHandle, open, rm } from 'node:fs/promises'
@@ -9,7 +9,7 @@ import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
-import { askUntilAnswered } from './fetch-manifest.ts'
+import { trySources } from './fetch-manifest.ts'
 import type { FetchEvent } from './fetch-types.ts'
 import { fetchBlob } from './fetch.ts'
 import { asDiskError, readExactly, sha256 } from './file-io.ts'
@@ -19,47 +19,64 @@ import { chunkBytesFor, impliedManifest, type Manifest, openManifest } from './m
 /** What to fetch, from whom, and into which file. */
 export interface FetchFileOptions {
   blob: Blob
-  /** Asked for the manifest one after the other, and for chunks all at once. */
+  /** The manifest is requested from them sequentially, and chunks in parallel. */
   sources: readonly BlobSource[]
-  /** Right chunks that are in the file already are kept. */
+  /** The destination. Valid chunks that it already contains are kept. */
   file: string
   signal: AbortSignal
-  /** A source is only reported as banned if it is certain that it sent wrong bytes. */
+  /** A source is reported as banned only if it provably sent corrupt data. */
   onEvent?: (event: FetchEvent) => void
 }
 
 /**
- * Resolves when the file is complete and right. Rejects with `BlobError`, the signal's reason, or a file system error.
+ * Resolves when the file is complete and verified. Rejects with `BlobError`, the signal's reason, or a file system
+ * error.
  */
 export async function fetchFile(options: FetchFileOptions): Promise<void> {
   const { blob, signal } = options
   const implied = impliedManifest(blob)
   if (implied !== undefined) return await fetchInto(implied, options)
-  await askUntilAnswered(blob.sha256, options.sources, signal, async (author, sources) => {
+  await trySources(blob.sha256, options.sources, signal, async (manifestSource, sources) => {
     try {
-      await fetchWith(await askManifest(author, blob, signal), author, { ...options, sources })
+      await fetchWithManifest(await requestManifest(manifestSource, blob, signal), manifestSource, {
+        ...options,
+        sources
+      })
     } catch (error) {
       if (error instanceof WrongManifest)
-        options.onEvent?.({ type: 'banned', source: author.id, index: 0, expected: blob.sha256, got: error.got })
+        options.onEvent?.({
+          type: 'banned',
+          source: manifestSource.id,
+          index: 0,
+          expected: blob.sha256,
+          got: error.got
+        })
       throw error
     }
   })
 }
 
-/** Fetches with the manifest of one source. Reports of wrong chunks only count if the complete file is right. */
-async function fetchWith(manifest: Manifest, author: BlobSource, options: FetchFileOptions): Promise<void> {
-  const events: FetchEvent[] = []
+/**
+ * Fetches using one source's manifest. `banned` events are deferred until the complete file is verified, since the
+ * manifest itself may be wrong.
+ */
+async function fetchWithManifest(
+  manifest: Manifest,
+  manifestSource: BlobSource,
+  options: FetchFileOptions
+): Promise<void> {
+  const deferredBans: FetchEvent[] = []
   const onEvent = (event: FetchEvent): void => {
-    if (event.type === 'banned') events.push(event)
+    if (event.type === 'banned') deferredBans.push(event)
     else options.onEvent?.(event)
   }
   await fetchInto(manifest, { ...options, onEvent })
   const got = await digestOfFile(options.file)
   if (got !== options.blob.sha256) {
     await rm(options.file, { force: true })
-    throw new WrongManifest(author, options.blob, got)
+    throw new WrongManifest(manifestSource, options.blob, got)
   }
-  for (const event of events) options.onEvent?.(event)
+  for (const event of deferredBans) options.onEvent?.(event)
 }
 
 async function fetchInto(manifest: Manifest, { blob, file, ...options }: FetchFileOptions): Promise<void> {
@@ -71,7 +88,7 @@ async function fetchInto(manifest: Manifest, { blob, file, ...options }: FetchFi
   }
 }
 
-async function askManifest(source: BlobSource, blob: Blob, signal: AbortSignal): Promise<Manifest> {
+async function requestManifest(source: BlobSource, blob: Blob, signal: AbortSignal): Promise<Manifest> {
   const manifest = openManifest(await source.manifest(blob.sha256, signal))
   const { files, sizeBytes, chunks } = manifest
   if (sizeBytes !== blob.sizeBytes)
@@ -79,14 +96,14 @@ async function askManifest(source: BlobSource, blob: Blob, signal: AbortSignal):
       BlobErrorCode.digest,
       `${source.id} has ${sizeBytes} bytes for ${blob.sha256}, expected ${blob.sizeBytes}`
     )
-  // The chunk size follows from the file's size, so that holders agree on the chunks without knowing of each other.
+  // The chunk size is derived from the file size, so that all sources agree on it without coordination.
   const chunkBytes = chunkBytesFor([{ path: '', sizeBytes }])
   if (files.length !== 1 || chunks.some(({ index, at }) => at !== index * chunkBytes))
     throw new WrongManifest(source, blob, manifest.digest)
   return manifest
 }
 
-/** The manifest of a source does not belong to the file. */
+/** A source's manifest does not match the requested file. */
 class WrongManifest extends BlobError {
   readonly got: Digest
 
@@ -97,8 +114,8 @@ class WrongManifest extends BlobError {
 }
 
 /**
- * Writes one file without a name, such as an archive. If a part of it is there already, right chunks are kept. Made by
- * `FileTarget.open`. The file has mode 0600, and is created with its first chunk.
+ * Writes a single-file blob, such as an archive, keeping any valid chunks already on disk. Created by
+ * `FileTarget.open`. The file has mode 0600, and is created when the first chunk arrives.
  */
 class FileTarget implements ChunkTarget {
   readonly have: Bitfield
@@ -112,7 +129,7 @@ class FileTarget implements ChunkTarget {
     this.have = new Bitfield(manifest.chunks.length)
   }
 
-  /** Opens the file and verifies the chunks in it. Only right ones count. */
+  /** Opens the file and marks the chunks that pass verification as present. */
   static async open(path: string, manifest: Manifest): Promise<FileTarget> {
     const target = new FileTarget(path, manifest)
     const handle = await open(path, constants.O_RDWR).catch((error: NodeJS.ErrnoException) => {

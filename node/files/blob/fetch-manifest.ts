@@ -5,12 +5,12 @@ import { BlobError, BlobErrorCode, isTransient, sourceError } from './errors.ts'
 import { type Manifest, openManifest } from './manifest.ts'
 import type { BlobSource } from './source.ts'
 
-/** Rounds through the sources, and the pause after the first, which doubles. */
+/** The maximum number of rounds over the sources, and the initial delay of the exponential backoff between them. */
 const MAX_ROUNDS = 5
 const RETRY_MS = 200
 
 /**
- * Asks one source after the other, and repeats those that may answer later. Rejects with the problems of all sources, or the
+ * Tries the sources in order, and retries those with transient errors. Rejects with the errors of all sources, or the
  * signal's reason.
  */
 export async function fetchManifest(
@@ -18,7 +18,7 @@ export async function fetchManifest(
   sources: readonly BlobSource[],
   signal: AbortSignal
 ): Promise<Manifest> {
-  return await askUntilAnswered(`the manifest ${address}`, sources, signal, async (source) => {
+  return await trySources(`the manifest ${address}`, sources, signal, async (source) => {
     try {
       return openManifest(await source.manifest(address, signal), address)
     } catch (cause) {
@@ -29,37 +29,37 @@ export async function fetchManifest(
 }
 
 /**
- * Calls `ask` for one source after the other until one succeeds. After an error that is not transient, a source is not asked
- * again. Any error but a `BlobError` ends this at once.
- * @param ask gets the source, and all that are left
- * @param what is missing if there is no source
+ * Calls `request` for each source in turn until one succeeds. A source is not retried after a permanent error. Any
+ * error other than a `BlobError` is rethrown immediately.
+ * @param request receives the source and all remaining sources
+ * @param description names the requested item in the error if there is no source
  */
-export async function askUntilAnswered<T>(
-  what: string,
+export async function trySources<T>(
+  description: string,
   sources: readonly BlobSource[],
   signal: AbortSignal,
-  ask: (source: BlobSource, left: readonly BlobSource[]) => Promise<T>
+  request: (source: BlobSource, remainingSources: readonly BlobSource[]) => Promise<T>
 ): Promise<T> {
-  const problems = new Map<string, BlobError>()
-  let left = [...sources]
-  for (let round = 0; left.length > 0 && round < MAX_ROUNDS; round++) {
+  const errorsBySource = new Map<string, BlobError>()
+  let remainingSources = [...sources]
+  for (let round = 0; remainingSources.length > 0 && round < MAX_ROUNDS; round++) {
     if (round > 0) await delay(RETRY_MS * 2 ** (round - 1), undefined, { signal })
-    for (const source of left) {
+    for (const source of remainingSources) {
       signal.throwIfAborted()
       try {
-        return await ask(source, left)
+        return await request(source, remainingSources)
       } catch (error) {
         signal.throwIfAborted()
-        // Where there is no room on this disk, another source would not help.
+        // If the local disk is full, another source would not help.
         const isLocal = ['disk-full', 'cache-full'].includes((error as BlobError).code)
         if (!(error instanceof BlobError) || isLocal) throw error
-        problems.set(source.id, error)
-        if (!isTransient(error)) left = left.filter((each) => each !== source)
+        errorsBySource.set(source.id, error)
+        if (!isTransient(error)) remainingSources = remainingSources.filter((each) => each !== source)
       }
     }
   }
-  const [first] = problems.values()
-  if (first === undefined) throw new BlobError(BlobErrorCode.unavailable, `there is no source for ${what}`)
-  const messages = new Set([...problems.values()].map(({ message }) => message))
+  const [first] = errorsBySource.values()
+  if (first === undefined) throw new BlobError(BlobErrorCode.unavailable, `there is no source for ${description}`)
+  const messages = new Set([...errorsBySource.values()].map(({ message }) => message))
   throw new BlobError(first.code, [...messages].join('; '), { cause: first })
 }

@@ -5,20 +5,20 @@ import type { Manifest } from './manifest.ts'
 
 /** An event of a fetch. Indices are those of the manifest. */
 export type FetchEvent =
-  /** A chunk was verified and written. Not sent for chunks that were there before. */
+  /** A chunk was verified and written. Not emitted for chunks that were already present. */
   | { type: 'chunk'; index: number; sizeBytes: number; source: string }
-  /** A file is complete. Also sent for empty files, and for those that were complete before. */
+  /** A file is complete. Also emitted for empty files, and for those that were already complete. */
   | { type: 'file'; file: number }
-  /** A source sent wrong bytes and is not asked again. `got` is the digest of what it sent. */
+  /** A source sent corrupt data and is not used again. `got` is the digest of that data. */
   | { type: 'banned'; source: string; index: number; expected: Digest; got: Digest }
-  /** A source broke off or is too slow. It is tried again later unless `isFinal`. */
+  /** A source disconnected or is too slow. It is retried later unless `isFinal`. */
   | { type: 'dropped'; source: string; reason: string; isFinal: boolean }
 
 export interface FetchOptions {
   manifest: Manifest
   /**
-   * The address that sources are asked for.
-   * @default the manifest's digest. A file without a name is known by its own digest instead.
+   * The address to request from the sources.
+   * @default the manifest's digest. An unnamed single file is addressed by its content digest instead.
    */
   address?: Digest
   sources: readonly BlobSource[]
@@ -26,7 +26,7 @@ export interface FetchOptions {
   into: ChunkTarget
   /** Called in order, and never before `fetchBlob` has returned. */
   onEvent?: ((event: FetchEvent) => void) | undefined
-  /** Ends the fetch; `done` then rejects with its reason. */
+  /** Aborts the fetch. `BlobFetch.done` then rejects with the signal's reason. */
   signal?: AbortSignal
   /** Monotonic clock, for tests. */
   monoMs?: () => number
@@ -43,7 +43,7 @@ export interface SourceProgress {
 export interface FetchProgress {
   /** Bytes that are verified and written, including those from before the fetch. */
   haveBytes: number
-  /** Bytes that arrived over the network, including wrong ones and those that arrived twice. */
+  /** Bytes that arrived over the network, including corrupt and duplicate ones. */
   receivedBytes: number
   sources: SourceProgress[]
 }

@@ -1,25 +1,27 @@
 /**
- * Fetches a blob: a set of files, cut into chunks that are verified one by one and come from several sources at once.
+ * Fetches a blob: a set of files, split into chunks that are downloaded from several sources in parallel and verified
+ * individually.
  *
- * Who has a blob offers it as a `Holding`: over libp2p (`server.ts`) or over a job's mesh (`http-route.ts`). Who needs
- * it asks `StreamSource`s and `HttpSource`s for what `Schedule` decides, and writes into a `BlobCache` or a
- * `FileTarget`. A cached blob is a `Holding` too, so a member passes on what it has so far.
+ * A node serves a blob through the `Holding` interface, over libp2p (`server.ts`) or a job's mesh (`http-route.ts`).
+ * The downloader requests the chunks that `Schedule` picks from `StreamSource`s and `HttpSource`s, and writes them into
+ * a `BlobCache` or a `FileTarget`. A cached blob is a `Holding` too, so a member can serve its chunks while it is still
+ * downloading.
  */
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { FetchTracker } from './fetch-tracker.ts'
 import type { FetchOptions, FetchProgress } from './fetch-types.ts'
-import { sha256Now } from './file-io.ts'
+import { sha256Sync } from './file-io.ts'
 import { returnBuffer } from './buffer-pool.ts'
 import { Schedule } from './schedule.ts'
 import { SourceState } from './source-state.ts'
 import type { BlobSource, ReceivedChunk } from './source.ts'
 
-/** Most requests to one source at the same time. */
-const MAX_READS = 4
-/** How often the fetch looks for late chunks. */
+/** Maximum concurrent requests to one source. */
+const MAX_REQUESTS_PER_SOURCE = 4
+/** How often the fetch checks for late chunks. */
 const TICK_MS = 200
-/** A fetch fails if sources may still get the missing chunks, but nothing has arrived for this long. */
-const PATIENCE_MS = 20_000
+/** A fetch fails after this long without progress, even if the sources might still obtain the missing chunks. */
+const STALL_TIMEOUT_MS = 20_000
 
 /** Starts a fetch. */
 export function fetchBlob(options: FetchOptions): BlobFetch {
@@ -29,9 +31,9 @@ export function fetchBlob(options: FetchOptions): BlobFetch {
 /** A running fetch. */
 export class BlobFetch {
   /**
-   * Resolves when the last chunk is written, without waiting for slower sources. Rejects with `BlobError` if no source
-   * is left that has the missing chunks; the message names file and number of chunks, and the last problem of each
-   * source. Also rejects with the error of the target's `write`, or the signal's reason. Never causes an unhandled
+   * Resolves when the last chunk is written, without waiting for slower sources. Rejects with `BlobError` if no
+   * remaining source has the missing chunks; the message names the file, the number of chunks and each source's last
+   * error. Also rejects with the error of the target's `write`, or the signal's reason. Never causes an unhandled
    * rejection.
    */
   readonly done: Promise<void>
@@ -66,19 +68,19 @@ export class BlobFetch {
    * written, and rejects as `done` does.
    */
   ensure(file: number, start: number, end: number): Promise<void> {
-    const waiting = this.#tracker.wait(file, start, end)
-    if (waiting.count > 0) {
-      this.#schedule.prioritize(waiting.first, waiting.count)
-      queueMicrotask(() => this.#guarded(() => this.#pump()))
+    const waiter = this.#tracker.wait(file, start, end)
+    if (waiter.count > 0) {
+      this.#schedule.prioritize(waiter.first, waiter.count)
+      queueMicrotask(() => this.#guarded(() => this.#sendRequests()))
     }
-    return waiting.promise
+    return waiter.promise
   }
 
   /** Adds a source, at any time. It replaces one with the same id, unless that was banned. */
   addSource(source: BlobSource): void {
-    const earlier = this.#sources.get(source.id)
-    if (earlier?.state === 'banned' || this.#ended.signal.aborted) return
-    earlier?.stop('another source replaced it')
+    const previous = this.#sources.get(source.id)
+    if (previous?.state === 'banned' || this.#ended.signal.aborted) return
+    previous?.stop('another source replaced it')
     const { manifest, address = manifest.digest } = this.#options
     const state = new SourceState(source, {
       address,
@@ -88,11 +90,11 @@ export class BlobFetch {
     })
     state.onChunks = () => {
       if (!state.isFailing) this.#progressAtMs = this.#now()
-      this.#pump()
+      this.#sendRequests()
     }
     state.onDropped = (reason, isFinal) => {
       this.#tracker.emit({ type: 'dropped', source: source.id, reason, isFinal })
-      this.#failIfHopeless()
+      this.#failIfUnavailable()
     }
     this.#sources.set(source.id, state)
     queueMicrotask(() => this.#guarded(() => state.start()))
@@ -108,45 +110,45 @@ export class BlobFetch {
     if (this.#options.signal?.aborted === true) return this.#onAbort()
     this.#tracker.begin()
     if (this.#schedule.isDone) return this.#finish()
-    this.#failIfHopeless()
-    this.#pump()
+    this.#failIfUnavailable()
+    this.#sendRequests()
   }
 
   #tick(): void {
-    if (this.#tracker.addOthers()) {
+    if (this.#tracker.syncExternalWrites()) {
       this.#schedule.isShared = true
       this.#progressAtMs = this.#now()
     }
     if (this.#schedule.isDone) return this.#finish()
-    this.#pump()
-    if (this.#schedule.pending === 0 && this.#now() - this.#progressAtMs > PATIENCE_MS) this.#fail()
+    this.#sendRequests()
+    if (this.#schedule.pending === 0 && this.#now() - this.#progressAtMs > STALL_TIMEOUT_MS) this.#fail()
   }
 
-  #pump(): void {
+  #sendRequests(): void {
     if (this.#ended.signal.aborted) return
     for (const state of this.#sources.values()) {
-      while (state.state === 'active' && state.reads < MAX_READS) {
-        const pack = this.#schedule.take(state.id, this.#now())
-        if (pack.length === 0) break
-        void this.#read(state, pack)
+      while (state.state === 'active' && state.reads < MAX_REQUESTS_PER_SOURCE) {
+        const batch = this.#schedule.take(state.id, this.#now())
+        if (batch.length === 0) break
+        void this.#read(state, batch)
       }
     }
   }
 
   /** Sends one request to a source. Chunks that do not arrive are requested from others. */
-  async #read(state: SourceState, pack: number[]): Promise<void> {
-    const checks: Array<Promise<void>> = []
+  async #read(state: SourceState, batch: number[]): Promise<void> {
+    const verifications: Array<Promise<void>> = []
     try {
-      await state.read(pack, async (chunk) => {
-        checks.push(this.#onChunk(state, chunk))
+      await state.read(batch, async (chunk) => {
+        verifications.push(this.#onChunk(state, chunk))
         // One chunk is verified while the next arrives. More would pile up if the disk is slow.
-        if (checks.length > 1) await checks.shift()
+        if (verifications.length > 1) await verifications.shift()
       })
     } finally {
-      await Promise.all(checks)
+      await Promise.all(verifications)
       this.#guarded(() => {
-        this.#failIfHopeless()
-        this.#pump()
+        this.#failIfUnavailable()
+        this.#sendRequests()
       })
     }
   }
@@ -167,37 +169,37 @@ export class BlobFetch {
     }
     this.#guarded(() => {
       if (this.#schedule.isDone) return this.#finish()
-      this.#pump()
+      this.#sendRequests()
     })
   }
 
   async #verify(state: SourceState, index: number, bytes: Uint8Array<ArrayBuffer>): Promise<void> {
     const { manifest, into } = this.#options
     const { sha256: expected, length } = manifest.chunks[index]!
-    // Some files are only verified as a whole, by whoever they are written to.
-    const got = expected === '' ? '' : sha256Now(bytes)
+    // Some chunks have no digest. The target verifies their file as a whole.
+    const got = expected === '' ? '' : sha256Sync(bytes)
     if (this.#ended.signal.aborted || into.have.has(index)) return
     if (got !== expected || bytes.length !== length) {
-      const where = `chunk ${index} of ${manifest.name === '' ? manifest.digest : manifest.name}`
-      state.ban(`${state.id} sent corrupt data for ${where}`)
+      const chunkLabel = `chunk ${index} of ${manifest.name === '' ? manifest.digest : manifest.name}`
+      state.ban(`${state.id} sent corrupt data for ${chunkLabel}`)
       this.#tracker.emit({ type: 'banned', source: state.id, index, expected, got })
       return
     }
     this.#progressAtMs = this.#now()
-    state.verified(bytes.length)
+    state.onVerified(bytes.length)
     if (this.#writing.has(index)) return
     this.#writing.add(index)
     await into.write(index, bytes)
     this.#writing.delete(index)
-    if (!this.#ended.signal.aborted) this.#tracker.written(index, state.id)
+    if (!this.#ended.signal.aborted) this.#tracker.onChunkWritten(index, state.id)
   }
 
-  /** Fails the fetch as soon as no source may have the missing chunks. */
-  #failIfHopeless(): void {
+  /** Fails the fetch as soon as no source can supply the missing chunks. */
+  #failIfUnavailable(): void {
     if (this.#ended.signal.aborted || this.#schedule.isDone || this.#schedule.pending > 0) return
     const alive = [...this.#sources.values()].filter(({ isAlive }) => isAlive)
-    const mayGrow = alive.some(({ state, grows }) => grows || state === 'waiting')
-    if (alive.length === 0 || (!mayGrow && this.#schedule.unavailable() !== undefined)) this.#fail()
+    const mayGetMoreChunks = alive.some(({ state, grows }) => grows || state === 'waiting')
+    if (alive.length === 0 || (!mayGetMoreChunks && this.#schedule.unavailable() !== undefined)) this.#fail()
   }
 
   #fail(): void {
@@ -205,15 +207,17 @@ export class BlobFetch {
     const missing = manifest.chunks.find(({ index }) => !into.have.has(index))
     const states = [...this.#sources.values()]
     const problems = states.flatMap(({ problem }) => problem ?? [])
-    // Sources that sent wrong bytes are gone for good. The problems of the others decide whether another try may
-    // succeed.
-    const honest = states.flatMap(({ state, problem }) => (state === 'banned' ? [] : (problem ?? [])))
+    // Sources that sent corrupt data are banned permanently, so the errors of the other sources determine whether a
+    // retry may succeed.
+    const unbannedProblems = states.flatMap(({ state, problem }) => (state === 'banned' ? [] : (problem ?? [])))
     const path = manifest.files[missing?.file ?? 0]?.path ?? ''
-    const what = [path, manifest.name].find((text) => text !== '') ?? manifest.digest
-    const left = `${manifest.chunks.length - into.have.count} of ${manifest.chunks.length} chunks of ${what} are unavailable`
-    const why = problems.length === 0 ? 'no source has them' : problems.map(({ message }) => message).join('; ')
+    const blobLabel = [path, manifest.name].find((text) => text !== '') ?? manifest.digest
+    const summary = `${manifest.chunks.length - into.have.count} of ${manifest.chunks.length} chunks of ${blobLabel} are unavailable`
+    const reason = problems.length === 0 ? 'no source has them' : problems.map(({ message }) => message).join('; ')
     this.#finish(
-      new BlobError(mainCode(honest.length > 0 ? honest : problems), `${left}: ${why}`, { cause: problems[0] })
+      new BlobError(mainCode(unbannedProblems.length > 0 ? unbannedProblems : problems), `${summary}: ${reason}`, {
+        cause: problems[0]
+      })
     )
   }
 
@@ -244,7 +248,7 @@ export class BlobFetch {
   }
 }
 
-/** The code that explains best why a fetch has failed. */
+/** The error code that best explains why a fetch failed. */
 function mainCode(problems: readonly Error[]): BlobErrorCode {
   const codes = problems.map((problem) => (problem instanceof BlobError ? problem.code : BlobErrorCode.unavailable))
   const order: BlobErrorCode[] = ['changed', 'digest', 'refused', 'gone']

@@ -1,4 +1,4 @@
-/** Reads and writes whole ranges of files, with an error that says what to do if the disk is full. */
+/** Helpers for blob files: exact reads, hashing, and an actionable error for a full disk. */
 import { hash, subtle } from 'node:crypto'
 import type { FileHandle } from 'node:fs/promises'
 import type { Digest } from '../../../protocol/messages/messages.ts'
@@ -9,8 +9,8 @@ import { BlobError, BlobErrorCode } from './errors.ts'
 const DISK_FULL_CODES = ['ENOSPC', 'EDQUOT', 'EFBIG']
 
 /**
- * Reads `length` bytes at an offset, in a buffer that may go back to the pool with `returnBuffer`. Undefined if the
- * file ends before.
+ * Reads `length` bytes at an offset, into a buffer that can be released with `returnBuffer`. Returns undefined if the
+ * file ends first.
  */
 export async function readExactly(
   handle: FileHandle,
@@ -18,11 +18,11 @@ export async function readExactly(
   length: number
 ): Promise<Uint8Array<ArrayBuffer> | undefined> {
   const bytes = takeBuffer(length)
-  let have = 0
-  while (have < length) {
-    const { bytesRead } = await handle.read(bytes, have, length - have, at + have)
+  let totalRead = 0
+  while (totalRead < length) {
+    const { bytesRead } = await handle.read(bytes, totalRead, length - totalRead, at + totalRead)
     if (bytesRead === 0) return undefined
-    have += bytesRead
+    totalRead += bytesRead
   }
   return bytes
 }
@@ -38,19 +38,19 @@ export function asDiskError(cause: unknown): never {
   )
 }
 
-/** Below this size, the way to the thread pool takes longer than the hash. */
-const SMALL_BYTES = 64 * 1024
+/** Below this size, dispatching to the thread pool takes longer than hashing. */
+const MIN_ASYNC_HASH_BYTES = 64 * 1024
 
 /**
- * SHA-256 of chunks, as hex digits: 900 MB/s with the CPU's own instructions. Hashes in the thread pool, which copies the
- * bytes. For whoever reads whole files, so that the main thread stays free.
+ * Returns the SHA-256 as hex digits, at 900 MB/s with hardware SHA instructions. Runs in the thread pool, at the cost
+ * of a copy. Use it when reading whole files, to keep the main thread free.
  */
 export async function sha256(bytes: Uint8Array<ArrayBuffer>): Promise<Digest> {
-  if (bytes.length < SMALL_BYTES) return sha256Now(bytes)
+  if (bytes.length < MIN_ASYNC_HASH_BYTES) return sha256Sync(bytes)
   return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex')
 }
 
-/** Hashes at once, a millisecond for each MiB. This takes the least CPU for bytes that have just arrived. */
-export function sha256Now(bytes: Uint8Array): Digest {
+/** Hashes synchronously, at 1 ms per MiB. This uses the least CPU for bytes that have just arrived. */
+export function sha256Sync(bytes: Uint8Array): Digest {
   return hash('sha256', bytes)
 }

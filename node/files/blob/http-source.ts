@@ -1,4 +1,4 @@
-/** A source that reads another member's blobs over the job's mesh, with plain HTTP on connections that stay open. */
+/** A source that reads another member's blobs over the job's mesh, using plain HTTP with keep-alive. */
 import { addAbortListener } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Digest } from '../../../protocol/messages/messages.ts'
@@ -10,14 +10,13 @@ import { MAX_MANIFEST_BYTES } from './manifest.ts'
 import type { BlobSource, ReceivedChunk, WantedChunk } from './source.ts'
 import { receiveChunks, refusalOf, writeRanges } from './wire.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
-import { fieldsIn, textIn } from '../../core/text/json.ts'
+import { tryParseJsonObject, stringOrEmpty } from '../../core/text/json.ts'
 
 /**
- * Most connections. Other answers arrive while the chunks of one are verified, so more would not be faster over one
- * tunnel.
+ * Other responses keep arriving while one is verified, so more connections would not be faster over a single tunnel.
  */
 const MAX_CONNECTIONS = 4
-/** Longest wait for a free connection: the longest that a timer can have, since the fetch has limits of its own. */
+/** The timeout for getting a free connection. It is the maximum timer value, because the fetch has its own timeouts. */
 const SLOT_WAIT_MS = 2 ** 31 - 1
 const MAX_ERROR_BYTES = 4096
 
@@ -38,8 +37,8 @@ export class HttpSource implements BlobSource {
   readonly isComplete: boolean
   #connect: () => Promise<Socket>
   #slots = new Semaphore(MAX_CONNECTIONS)
-  #open = new Set<MeshConnection>()
-  #free: MeshConnection[] = []
+  #connections = new Set<MeshConnection>()
+  #idleConnections: MeshConnection[] = []
   #isClosed = false
   #headers: () => Record<string, string>
 
@@ -51,48 +50,52 @@ export class HttpSource implements BlobSource {
   }
 
   async manifest(address: Digest, signal: AbortSignal): Promise<Uint8Array> {
-    return await this.#all(`/blob/${address}/manifest`, MAX_MANIFEST_BYTES, signal)
+    return await this.#getBody(`/blob/${address}/manifest`, MAX_MANIFEST_BYTES, signal)
   }
 
   async have(address: Digest, signal: AbortSignal): Promise<Uint8Array> {
-    return await this.#all(`/blob/${address}/have`, MAX_MANIFEST_BYTES, signal)
+    return await this.#getBody(`/blob/${address}/have`, MAX_MANIFEST_BYTES, signal)
   }
 
   async *read(address: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncGenerator<ReceivedChunk> {
     const path = `/blob/${address}/chunks?ranges=${writeRanges(chunks.map(({ index }) => index))}`
-    yield* this.#ask(path, signal, (reader) => receiveChunks(reader, chunks, this.id))
+    yield* this.#request(path, signal, (reader) => receiveChunks(reader, chunks, this.id))
   }
 
   close(): void {
     this.#isClosed = true
-    for (const connection of this.#open) connection.close()
+    for (const connection of this.#connections) connection.close()
   }
 
-  async #all(path: string, maxBytes: number, signal: AbortSignal): Promise<Uint8Array> {
+  async #getBody(path: string, maxBytes: number, signal: AbortSignal): Promise<Uint8Array> {
     const [bytes] = await Array.fromAsync(
-      this.#ask(path, signal, async function* (reader) {
+      this.#request(path, signal, async function* (reader) {
         yield await reader.all(maxBytes)
       })
     )
     return bytes!
   }
 
-  /** Sends a request and yields what `read` makes of its answer. */
-  async *#ask<T>(path: string, signal: AbortSignal, read: (reader: ByteReader) => AsyncIterable<T>): AsyncGenerator<T> {
+  /** Sends a request, and yields the values that `read` parses from the response. */
+  async *#request<T>(
+    path: string,
+    signal: AbortSignal,
+    read: (reader: ByteReader) => AsyncIterable<T>
+  ): AsyncGenerator<T> {
     if (!(await this.#slots.acquire(1, SLOT_WAIT_MS, signal))) throw signal.reason
     let connection: MeshConnection | undefined
     using _ = addAbortListener(signal, () => connection?.close())
     try {
-      connection = this.#takeFree() ?? (await this.#connected(signal))
+      connection = this.#takeIdle() ?? (await this.#openConnection(signal))
       signal.throwIfAborted()
       const { status, body } = await connection.get(path, this.#headers())
       const reader = new ByteReader(body)
       if (status !== 200) {
-        const { code, message } = fieldsIn(await reader.all(MAX_ERROR_BYTES)) ?? {}
-        throw refusalOf(textIn(code), textIn(message) || `status ${status}`, this.id)
+        const { code, message } = tryParseJsonObject(await reader.all(MAX_ERROR_BYTES)) ?? {}
+        throw refusalOf(stringOrEmpty(code), stringOrEmpty(message) || `status ${status}`, this.id)
       }
       yield* read(reader)
-      // The answer is read to its end, so that the connection can be used again.
+      // Read the response to its end, so that the connection can be reused.
       await reader.end()
     } catch (error) {
       throw sourceError(error, this.id, signal)
@@ -104,22 +107,23 @@ export class HttpSource implements BlobSource {
   /** Keeps a connection for the next request, or closes it. */
   #release(connection: MeshConnection | undefined): void {
     if (connection?.isFree === true && !this.#isClosed) {
-      connection.rest()
-      this.#free.push(connection)
+      connection.clearIdleTimeout()
+      this.#idleConnections.push(connection)
     } else connection?.close()
     this.#slots.release()
   }
 
-  #takeFree(): MeshConnection | undefined {
-    for (let next = this.#free.pop(); next !== undefined; next = this.#free.pop()) if (next.isFree) return next
+  #takeIdle(): MeshConnection | undefined {
+    for (let next = this.#idleConnections.pop(); next !== undefined; next = this.#idleConnections.pop())
+      if (next.isFree) return next
     return undefined
   }
 
-  /** Connects. Rejects as soon as the signal aborts; a connection that is made after that is closed. */
-  async #connected(signal: AbortSignal): Promise<MeshConnection> {
+  /** Opens a connection. Rejects as soon as the signal aborts, and closes a connection that completes later. */
+  async #openConnection(signal: AbortSignal): Promise<MeshConnection> {
     const connecting = this.#connect().then((socket) => {
-      const connection = new MeshConnection(socket, (closed) => this.#open.delete(closed))
-      this.#open.add(connection)
+      const connection = new MeshConnection(socket, (closed) => this.#connections.delete(closed))
+      this.#connections.add(connection)
       if (this.#isClosed || signal.aborted) connection.close()
       return connection
     })

@@ -1,32 +1,31 @@
 /**
  * The manifest of a blob: its files, and the SHA-256 of each of their chunks. The blob's address is the SHA-256 of the
- * encoded manifest. A manifest from another node is checked before anything is done with it, since its paths become
- * files.
+ * encoded manifest. A manifest from another node is validated before use, since its paths become files.
  */
 import { hash } from 'node:crypto'
 import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
 import { wire } from '../../../proto/wire.ts'
 import { pathProblem } from '../archive/names.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 
 const MIB = 1024 * 1024
 
 /**
- * Largest encoded manifest. A chunk takes 40 bytes of it, so 1 MiB chunks suffice for 100 GiB. Larger sets have larger
- * chunks.
+ * Maximum size of an encoded manifest. Each chunk takes 40 bytes, so 1 MiB chunks suffice for 100 GiB. Larger blobs use
+ * larger chunks.
  */
 export const MAX_MANIFEST_BYTES: number = 4 * MIB
-/** Smallest chunk of a file that has more than one. */
+/** The default and minimum chunk size. */
 export const CHUNK_BYTES: number = MIB
-/** Largest chunk, which stays in memory until it is verified. It suffices for 1.6 TiB. */
+/** The maximum chunk size, enough for 1.6 TiB. A chunk stays in memory until it is verified. */
 export const MAX_CHUNK_BYTES: number = 16 * MIB
-/** Estimates of the encoded size, a little too high: for each chunk, and for each file without its path. */
+/** Slight overestimates of the encoded size of a chunk, and of a file without its path. */
 const ENCODED_CHUNK_BYTES = 44
 const ENCODED_FILE_BYTES = 24
-/** As many chunks as a manifest that lists them can have. */
+/** The number of chunks that fit into a manifest. */
 export const MAX_CHUNKS: number = MAX_MANIFEST_BYTES / 40
-/** The folders are created in a lease before any byte arrives. */
+/** Limited because the folders are created in a lease before any data arrives. */
 const MAX_FOLDERS = 100_000
 
 /** One chunk: the unit that is transferred and verified. */
@@ -52,21 +51,24 @@ export interface ManifestFile {
   firstChunk: number
   chunkCount: number
   /**
-   * Digest of the whole file, if nobody knows those of its chunks. A model hub names no others. The file is verified when
-   * its last chunk arrives.
+   * The digest of the whole file, set if the chunk digests are unknown, as for files from a model hub. The file is
+   * verified when its last chunk arrives.
    */
   sha256?: Digest
-  /** Set for an object of a store that has no digests. Its bytes cannot be verified, so no other provider may send them. */
+  /**
+   * Set for a file from an object store that provides no digests. Its bytes cannot be verified, so no other provider
+   * may send them.
+   */
   object?: { store: string; etag: string }
 }
 
-/** A checked manifest. `chunks` has the chunks of all files, in order. */
+/** A validated manifest. `chunks` has the chunks of all files, in order. */
 export interface Manifest {
   /** SHA-256 of `bytes` as hex digits: the blob's address. */
   digest: Digest
   /** The encoded manifest, as it is sent. */
   bytes: Uint8Array
-  /** Shown to people; may be ''. */
+  /** The display name. May be ''. */
   name: string
   sizeBytes: number
   files: readonly ManifestFile[]
@@ -77,16 +79,16 @@ export interface Manifest {
   store?: string
 }
 
-/** A chunk as the encoded manifest has it. */
+/** A chunk as stored in the encoded manifest. */
 export interface ManifestChunk {
   sha256: Uint8Array
   length: number
 }
 
-/** The content of a manifest that is being made. */
+/** The input for building a manifest. */
 export interface ManifestParts {
   name: string
-  /** How the files were cut, such as `fixed-1048576`. */
+  /** How the files were split into chunks, such as `fixed-1048576`. */
   chunker: string
   /** A file with a digest of its own is verified as a whole. */
   files: ReadonlyArray<
@@ -100,10 +102,10 @@ export interface ManifestParts {
 
 /** Chunk size for files of these sizes: `CHUNK_BYTES`, doubled until the manifest fits. Throws `manifest`. */
 export function chunkBytesFor(files: ReadonlyArray<{ path: string; sizeBytes: number }>): number {
-  const fixed = files.reduce((sum, { path }) => sum + ENCODED_FILE_BYTES + Buffer.byteLength(path), 512)
+  const overheadBytes = files.reduce((sum, { path }) => sum + ENCODED_FILE_BYTES + Buffer.byteLength(path), 512)
   for (let chunkBytes = CHUNK_BYTES; chunkBytes <= MAX_CHUNK_BYTES; chunkBytes *= 2) {
     const chunks = files.reduce((sum, { sizeBytes }) => sum + Math.ceil(sizeBytes / chunkBytes), 0)
-    if (fixed + chunks * ENCODED_CHUNK_BYTES <= MAX_MANIFEST_BYTES) return chunkBytes
+    if (overheadBytes + chunks * ENCODED_CHUNK_BYTES <= MAX_MANIFEST_BYTES) return chunkBytes
   }
   throw new BlobError(
     BlobErrorCode.manifest,
@@ -111,7 +113,7 @@ export function chunkBytesFor(files: ReadonlyArray<{ path: string; sizeBytes: nu
   )
 }
 
-/** Encodes and checks a manifest. Throws `manifest`. */
+/** Encodes and validates a manifest. Throws `manifest`. */
 export function sealManifest({ name, chunker, files, hub, store }: ManifestParts): Manifest {
   const rows = files.map((file) =>
     'sizeBytes' in file
@@ -120,68 +122,73 @@ export function sealManifest({ name, chunker, files, hub, store }: ManifestParts
   )
   const sizeBytes = rows.reduce((total, row) => total + row.sizeBytes, 0)
   return openManifest(
-    wire.BlobManifest.encode({ name, sizeBytes, chunker, files: rows, ...given({ hub, store }) }).finish()
+    wire.BlobManifest.encode({ name, sizeBytes, chunker, files: rows, ...omitUndefined({ hub, store }) }).finish()
   )
 }
 
-/** Decodes and checks a manifest, and its digest if one is given. Throws `manifest`. */
+/** Decodes and validates a manifest, and checks its digest if one is given. Throws `manifest`. */
 export function openManifest(bytes: Uint8Array, digest?: Digest): Manifest {
   if (bytes.length > MAX_MANIFEST_BYTES)
-    throw bad(`it has ${bytes.length} bytes, and at most ${MAX_MANIFEST_BYTES} are allowed`)
-  const found = hash('sha256', bytes)
-  if (digest !== undefined && digest !== found) throw bad(`its digest is ${found}, but ${digest} was asked for`)
+    throw invalidManifestError(`it has ${bytes.length} bytes, and at most ${MAX_MANIFEST_BYTES} are allowed`)
+  const actualDigest = hash('sha256', bytes)
+  if (digest !== undefined && digest !== actualDigest)
+    throw invalidManifestError(`its digest is ${actualDigest}, but ${digest} was asked for`)
   const decoded = decode(bytes)
   const { name, hub, store } = decoded
-  // Files of hubs can be shared between requesters, so they need digests.
-  if (hub !== '' && store !== '') throw bad('it names both a hub and a store')
+  // Hub files can be shared between requesters, so they need digests, which store objects lack.
+  if (hub !== '' && store !== '') throw invalidManifestError('it names both a hub and a store')
   const files: ManifestFile[] = []
   const chunks: Chunk[] = []
-  for (const { path, sizeBytes, chunks: listed, sha256: whole, etag } of decoded.files) {
+  for (const { path, sizeBytes, chunks: listedChunks, sha256: fileDigest, etag } of decoded.files) {
     const firstChunk = chunks.length
-    const isWhole = whole.length === 32 && listed.length === 0
-    const isObject = store !== '' && etag !== '' && whole.length + listed.length === 0
-    const hasNoDigests = isWhole || isObject
-    const parts = hasNoDigests ? unverifiedChunks(sizeBytes, decoded.chunker, MAX_CHUNKS - firstChunk) : listed
+    const hasFileDigest = fileDigest.length === 32 && listedChunks.length === 0
+    const isObject = store !== '' && etag !== '' && fileDigest.length + listedChunks.length === 0
+    const hasNoChunkDigests = hasFileDigest || isObject
+    const fileChunks = hasNoChunkDigests
+      ? unverifiedChunks(sizeBytes, decoded.chunker, MAX_CHUNKS - firstChunk)
+      : listedChunks
     let at = 0
-    for (const { sha256, length } of parts) {
-      const isDigest = sha256.length === 32 || hasNoDigests
-      if (!isDigest || length < 1 || length > MAX_CHUNK_BYTES) throw bad(`a chunk of '${path}' is not valid`)
+    for (const { sha256, length } of fileChunks) {
+      const isDigestValid = sha256.length === 32 || hasNoChunkDigests
+      if (!isDigestValid || length < 1 || length > MAX_CHUNK_BYTES)
+        throw invalidManifestError(`a chunk of '${path}' is not valid`)
       const index = chunks.length
       chunks.push({ index, sha256: Buffer.from(sha256).toString('hex'), length, file: files.length, at })
       at += length
     }
-    if (at !== sizeBytes) throw bad(`'${path}' has ${sizeBytes} bytes, but its chunks have ${at}`)
-    const ofWhole = isWhole ? { sha256: Buffer.from(whole).toString('hex') } : {}
+    if (at !== sizeBytes) throw invalidManifestError(`'${path}' has ${sizeBytes} bytes, but its chunks have ${at}`)
+    const digestField = hasFileDigest ? { sha256: Buffer.from(fileDigest).toString('hex') } : {}
     files.push({
       path,
       sizeBytes,
       firstChunk,
-      chunkCount: parts.length,
-      ...ofWhole,
+      chunkCount: fileChunks.length,
+      ...digestField,
       ...(isObject && { object: { store, etag } })
     })
   }
   checkPaths(files)
   const sizeBytes = files.reduce((total, file) => total + file.sizeBytes, 0)
   if (sizeBytes !== decoded.sizeBytes)
-    throw bad(`it announces ${decoded.sizeBytes} bytes, but its files have ${sizeBytes}`)
+    throw invalidManifestError(`it announces ${decoded.sizeBytes} bytes, but its files have ${sizeBytes}`)
   return {
-    digest: found,
+    digest: actualDigest,
     bytes,
     name,
     sizeBytes,
     files,
     chunks,
-    ...given({ hub: hub || undefined, store: store || undefined })
+    ...omitUndefined({ hub: hub || undefined, store: store || undefined })
   }
 }
 
-/** The chunks of a file without digests for them, which are all as large as the chunker says. Throws `manifest`. */
+/** Derives the fixed-size chunks of a file that has no chunk digests. Throws `manifest`. */
 function unverifiedChunks(sizeBytes: number, chunker: string, maxChunks: number): ManifestChunk[] {
   const chunkBytes = Number(/^fixed-(\d{1,9})$/.exec(chunker)?.[1] ?? 0)
-  if (chunkBytes < CHUNK_BYTES || chunkBytes > MAX_CHUNK_BYTES) throw bad(`'${chunker}' is not a valid chunk size`)
+  if (chunkBytes < CHUNK_BYTES || chunkBytes > MAX_CHUNK_BYTES)
+    throw invalidManifestError(`'${chunker}' is not a valid chunk size`)
   const count = Math.ceil(sizeBytes / chunkBytes)
-  if (count > maxChunks) throw bad('it has too many chunks')
+  if (count > maxChunks) throw invalidManifestError('it has too many chunks')
   return Array.from({ length: count }, (_, index) => ({
     sha256: new Uint8Array(0),
     length: Math.min(chunkBytes, sizeBytes - index * chunkBytes)
@@ -189,8 +196,8 @@ function unverifiedChunks(sizeBytes: number, chunker: string, maxChunks: number)
 }
 
 /**
- * The manifest of a file without a name that fits into one chunk. It follows from digest and size, so nobody has to be
- * asked. Undefined for a larger file.
+ * Derives the manifest of an unnamed single-chunk file from its digest and size, which saves a request. Returns
+ * undefined for a larger file.
  */
 export function impliedManifest(blob: Blob): Manifest | undefined {
   if (blob.sizeBytes > CHUNK_BYTES) return undefined
@@ -199,12 +206,12 @@ export function impliedManifest(blob: Blob): Manifest | undefined {
   return sealManifest({ name: '', chunker: fixedChunker(CHUNK_BYTES), files: [{ path: '', chunks }] })
 }
 
-/** Name of the chunker that makes chunks of one size. */
+/** The name of the fixed-size chunker. */
 export function fixedChunker(chunkBytes: number): string {
   return `fixed-${chunkBytes}`
 }
 
-/** The chunks that bytes [start, end) of a file lie in: index of the first, and their number. */
+/** The chunks that cover bytes [start, end) of a file, as the first index and a count. */
 export function chunksOf(
   manifest: Manifest,
   file: number,
@@ -213,13 +220,13 @@ export function chunksOf(
 ): { first: number; count: number } {
   const row = manifest.files[file]
   if (row === undefined || start >= Math.min(end, row.sizeBytes)) return { first: 0, count: 0 }
-  const last = lastAt(manifest, row, Math.min(end, row.sizeBytes) - 1)
-  const first = lastAt(manifest, row, start)
+  const last = chunkIndexAt(manifest, row, Math.min(end, row.sizeBytes) - 1)
+  const first = chunkIndexAt(manifest, row, start)
   return { first, count: last - first + 1 }
 }
 
-/** Index of the chunk with this byte. */
-function lastAt({ chunks }: Manifest, { firstChunk, chunkCount }: ManifestFile, at: number): number {
+/** The index of the chunk that contains the byte at offset `at`. */
+function chunkIndexAt({ chunks }: Manifest, { firstChunk, chunkCount }: ManifestFile, at: number): number {
   let low = firstChunk
   let high = firstChunk + chunkCount - 1
   while (low < high) {
@@ -230,7 +237,7 @@ function lastAt({ chunks }: Manifest, { firstChunk, chunkCount }: ManifestFile, 
   return low
 }
 
-interface Decoded {
+interface DecodedManifest {
   name: string
   sizeBytes: number
   chunker: string
@@ -239,12 +246,12 @@ interface Decoded {
   store: string
 }
 
-function decode(bytes: Uint8Array): Decoded {
+function decode(bytes: Uint8Array): DecodedManifest {
   try {
     const options = { defaults: true, longs: Number }
-    return wire.BlobManifest.toObject(wire.BlobManifest.decode(bytes), options) as Decoded
+    return wire.BlobManifest.toObject(wire.BlobManifest.decode(bytes), options) as DecodedManifest
   } catch (cause) {
-    throw bad('it is not a protobuf message', cause)
+    throw invalidManifestError('it is not a protobuf message', cause)
   }
 }
 
@@ -253,28 +260,28 @@ function decode(bytes: Uint8Array): Decoded {
  * a folder.
  */
 function checkPaths(files: readonly ManifestFile[]): void {
-  if (files.length === 0) throw bad('it has no files')
+  if (files.length === 0) throw invalidManifestError('it has no files')
   if (files.length === 1 && files[0]?.path === '') return
   const paths = new Set<string>()
   for (const { path } of files) {
     if (pathProblem(path) !== undefined || /[\u0000-\u001f\u007f]/.test(path))
-      throw bad(`${JSON.stringify(path.slice(0, 100))} is not a relative path`)
-    if (paths.has(path)) throw bad(`${JSON.stringify(path)} appears twice`)
+      throw invalidManifestError(`${JSON.stringify(path.slice(0, 100))} is not a relative path`)
+    if (paths.has(path)) throw invalidManifestError(`${JSON.stringify(path)} appears twice`)
     paths.add(path)
   }
   const folders = new Set<string>()
   for (const path of paths) {
     for (let end = path.indexOf('/'); end >= 0; end = path.indexOf('/', end + 1)) folders.add(path.slice(0, end))
-    if (folders.size > MAX_FOLDERS) throw bad(`it has more than ${MAX_FOLDERS} directories`)
+    if (folders.size > MAX_FOLDERS) throw invalidManifestError(`it has more than ${MAX_FOLDERS} directories`)
   }
   for (const folder of folders)
-    if (paths.has(folder)) throw bad(`${JSON.stringify(folder)} is both a file and a directory`)
+    if (paths.has(folder)) throw invalidManifestError(`${JSON.stringify(folder)} is both a file and a directory`)
 }
 
 function totalLength(chunks: ReadonlyArray<{ length: number }>): number {
   return chunks.reduce((total, { length }) => total + length, 0)
 }
 
-function bad(reason: string, cause?: unknown): BlobError {
+function invalidManifestError(reason: string, cause?: unknown): BlobError {
   return new BlobError(BlobErrorCode.manifest, `not a manifest: ${reason}`, { cause })
 }

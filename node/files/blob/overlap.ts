@@ -1,29 +1,33 @@
-/** Finds cached blobs with files in common, from their manifests alone: loading a blob may verify all of its bytes. */
+/**
+ * Finds cached blobs that share files. It reads only their manifests, because loading a blob may verify all of its
+ * bytes.
+ */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { contentOf } from './cached-blob.ts'
 import { openManifest } from './manifest.ts'
 
-/** @param folders of all cached blobs */
-export async function overlapping(digest: Digest, folders: ReadonlyMap<Digest, string>): Promise<Digest[]> {
+/** @param folders the folder of every cached blob, keyed by digest */
+export async function findOverlappingBlobs(digest: Digest, folders: ReadonlyMap<Digest, string>): Promise<Digest[]> {
   const folder = folders.get(digest)
   if (folder === undefined) return []
-  const own = new Set(await contentsIn(folder, digest))
-  const found: Digest[] = []
-  for (const [other, at] of folders)
-    if (other !== digest && (await contentsIn(at, other)).some((content) => own.has(content))) found.push(other)
-  return found
+  const contentIds = new Set(await readContentIds(folder, digest))
+  const matches: Digest[] = []
+  for (const [other, otherFolder] of folders)
+    if (other !== digest && (await readContentIds(otherFolder, other)).some((content) => contentIds.has(content)))
+      matches.push(other)
+  return matches
 }
 
-async function contentsIn(folder: string, digest: Digest): Promise<string[]> {
+async function readContentIds(folder: string, digest: Digest): Promise<string[]> {
   try {
     const manifest = openManifest(await readFile(join(folder, 'manifest')), digest)
     return manifest.files.flatMap(({ sizeBytes }, file) => (sizeBytes > 0 ? [contentOf(manifest, file)] : []))
   } catch (cause) {
-    // It was evicted meanwhile.
+    // The blob was evicted in the meantime.
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return []
-    const why = `cannot read the manifest in ${folder} (${(cause as Error).message})`
-    throw new Error(`${why}: remove that directory and restart the node, so that deletions can finish`, { cause })
+    const reason = `cannot read the manifest in ${folder} (${(cause as Error).message})`
+    throw new Error(`${reason}: remove that directory and restart the node, so that deletions can finish`, { cause })
   }
 }

@@ -1,30 +1,33 @@
 /**
- * Decides which chunk is requested from which source. Urgent chunks come first, then late ones, then the next in order
- * (the rarest of them first), so that one file after the other is complete. At the end, chunks that slow sources still
- * owe are requested a second time. No clock, randomness or network of its own.
+ * Decides which chunk to request from which source. Urgent chunks come first, then late ones, then the rarest of the
+ * next few in order, so that files complete one after another. Near the end, chunks still pending at slow sources are
+ * requested again from faster ones. It does no I/O, and the caller supplies time and randomness.
  */
 import type { Bitfield } from './bitfield.ts'
 import { Pace } from './pace.ts'
 
-/** Most chunks in one request to a fast source. */
-export const PACK_CHUNKS = 4
+/** Maximum chunks in one request to a fast source. */
+export const MAX_CHUNKS_PER_REQUEST = 4
 /** The rarest chunk is chosen among this many that are next in order. */
 const LOOKAHEAD = 32
-/** A second source is asked if it would deliver the chunk within this share of the expected time. */
+/**
+ * A chunk is also requested from a second source if that would deliver it within this fraction of the expected time.
+ */
 const FASTER_SHARE = 0.75
 /**
- * If the next chunk in order is further away than this, a second source is asked at once if it is this much faster.
- * Otherwise that only happens when no other chunk is left.
+ * A chunk is late if it is expected to take longer than `LATE_MS`. It is then requested immediately from a second
+ * source that needs less than `LATE_SHARE` of that time. Otherwise, duplicates are requested only when no other chunk
+ * is left.
  */
 const LATE_MS = 1500
 const LATE_SHARE = 0.25
-/** Most sources that are asked for the same chunk at the same time. */
+/** Maximum concurrent requests for the same chunk. */
 const MAX_COPIES = 3
 
 export interface ScheduleOptions {
   /** Size of each chunk. */
   lengths: readonly number[]
-  /** Chunks that are there. Read again at each decision, since other fetches may fill the same target. */
+  /** The chunks already downloaded. Reread for each decision, since other fetches may fill the same target. */
   have: Bitfield
   /** Returns 0 ≤ x < 1. Spreads several fetches from one source over different chunks. */
   random: () => number
@@ -46,8 +49,8 @@ export class Schedule {
   isShared = false
   #options: ScheduleOptions
   #sources = new Map<string, Source>()
-  /** For each chunk that was requested and has not arrived, the sources that were asked. */
-  #asked = new Map<number, string[]>()
+  /** For each pending chunk, the sources that it was requested from. */
+  #requestedFrom = new Map<number, string[]>()
   /** Number of copies of each chunk that are being verified or written. */
   #verifying = new Map<number, number>()
   #sourceCounts: Uint16Array
@@ -66,36 +69,36 @@ export class Schedule {
 
   /** Number of chunks that were requested, or are being verified. */
   get pending(): number {
-    return this.#asked.size + this.#verifying.size
+    return this.#requestedFrom.size + this.#verifying.size
   }
 
   addSource(id: string, have: Bitfield, grows: boolean): void {
     this.removeSource(id)
     this.#sources.set(id, { have, grows, pace: new Pace(this.#options.lengths) })
-    this.#count(have, 1)
+    this.#adjustSourceCounts(have, 1)
   }
 
   /** Updates the chunks of a source. Returns whether it has more than before. */
   update(id: string, have: Bitfield, grows: boolean): boolean {
     const source = this.#sources.get(id)
     if (source === undefined) return false
-    const isMore = have.count > source.have.count
-    this.#count(source.have, -1)
+    const hasMore = have.count > source.have.count
+    this.#adjustSourceCounts(source.have, -1)
     source.have = have
     source.grows = grows
-    this.#count(have, 1)
-    return isMore
+    this.#adjustSourceCounts(have, 1)
+    return hasMore
   }
 
   removeSource(id: string): void {
     const source = this.#sources.get(id)
     if (source === undefined) return
     this.release(id)
-    this.#count(source.have, -1)
+    this.#adjustSourceCounts(source.have, -1)
     this.#sources.delete(id)
   }
 
-  /** These chunks, or without a list all that were requested from the source, will not arrive. */
+  /** Cancels the given chunk requests to a source, or all of them if `chunks` is omitted. */
   release(id: string, chunks?: readonly number[]): void {
     const pace = this.#sources.get(id)?.pace
     for (const index of chunks ?? pace?.asked.slice() ?? []) {
@@ -116,28 +119,28 @@ export class Schedule {
   }
 
   /**
-   * The chunks to request from a source now, in one request. Empty if it has enough to do or no needed chunk. They
-   * count as requested.
+   * Picks the chunks for the next request to a source, and marks them as requested. Empty if the source is saturated or
+   * has no needed chunk.
    */
   take(id: string, nowMs: number): number[] {
     const source = this.#sources.get(id)
     if (source === undefined) return []
-    const pack: number[] = []
+    const batch: number[] = []
     for (;;) {
       const index = this.#pick(id, source, nowMs)
-      if (index === undefined) return pack
+      if (index === undefined) return batch
       const length = this.#options.lengths[index]!
-      if (!source.pace.hasRoom(length)) return pack
-      source.pace.ask(index, nowMs)
-      this.#asked.set(index, [...(this.#asked.get(index) ?? []), id])
-      pack.push(index)
-      if (pack.length === PACK_CHUNKS || !source.pace.isFast(length, PACK_CHUNKS)) return pack
+      if (!source.pace.hasRoom(length)) return batch
+      source.pace.request(index, nowMs)
+      this.#requestedFrom.set(index, [...(this.#requestedFrom.get(index) ?? []), id])
+      batch.push(index)
+      if (batch.length === MAX_CHUNKS_PER_REQUEST || !source.pace.isFast(length, MAX_CHUNKS_PER_REQUEST)) return batch
     }
   }
 
   /**
-   * A chunk has arrived and will be verified. Nobody else is asked for it until `settle`. Returns false if it was not
-   * requested or is there already.
+   * Records that a chunk has arrived and is being verified. It is not requested again until `settle`. Returns false if
+   * it was not requested or is already present.
    */
   received(id: string, index: number, nowMs: number): boolean {
     if (this.#sources.get(id)?.pace.received(index, nowMs) !== true) return false
@@ -147,14 +150,14 @@ export class Schedule {
     return true
   }
 
-  /** A chunk has been verified. `have` tells whether it was right. */
+  /** Records that a chunk's verification has finished. The `have` bitfield shows whether it passed. */
   settle(index: number): void {
-    const left = (this.#verifying.get(index) ?? 1) - 1
-    if (left > 0) this.#verifying.set(index, left)
+    const remaining = (this.#verifying.get(index) ?? 1) - 1
+    if (remaining > 0) this.#verifying.set(index, remaining)
     else this.#verifying.delete(index)
     // Other sources may still send the chunk, but nobody waits for it.
-    if (this.#options.have.has(index)) this.#asked.delete(index)
-    this.#reopen(index)
+    if (this.#options.have.has(index)) this.#requestedFrom.delete(index)
+    this.#rewindCursor(index)
   }
 
   /** A source does not have a chunk that it had announced. */
@@ -180,7 +183,7 @@ export class Schedule {
     for (const range of this.#urgent) {
       while (range.first < range.end && have.has(range.first)) range.first += 1
       for (let index = range.first; index < range.end; index++) {
-        if (this.#isOpen(index) && source.have.has(index)) return index
+        if (this.#needsRequest(index) && source.have.has(index)) return index
         if (this.#isFaster(id, source, index, nowMs, FASTER_SHARE)) return index
       }
     }
@@ -188,43 +191,42 @@ export class Schedule {
     return undefined
   }
 
-  /** An early chunk whose source takes much too long. */
+  /** A pending chunk before the cursor whose source is much too slow. */
   #pickLate(id: string, source: Source, nowMs: number): number | undefined {
-    for (const [index, holders] of this.#asked) {
-      if (index >= this.#cursor || holders.length > 1) continue
+    for (const [index, sourceIds] of this.#requestedFrom) {
+      if (index >= this.#cursor || sourceIds.length > 1) continue
       if (this.#expectedMs(index, nowMs) > LATE_MS && this.#isFaster(id, source, index, nowMs, LATE_SHARE)) return index
     }
     return undefined
   }
 
   /**
-   * The rarest of the next chunks. Among equally rare ones the choice is random if other nodes or fetches may have the
-   * rest.
+   * The rarest of the next chunks. Ties are broken at random if other nodes or fetches are downloading the blob too.
    */
   #pickNext(source: Source): number | undefined {
     const { lengths, random } = this.#options
-    while (this.#cursor < lengths.length && !this.#isOpen(this.#cursor)) this.#cursor += 1
+    while (this.#cursor < lengths.length && !this.#needsRequest(this.#cursor)) this.#cursor += 1
     const isRandom = this.isShared || [...this.#sources.values()].some(({ grows }) => grows)
     let best: number | undefined
-    let seen = 0
-    let same = 0
+    let candidateCount = 0
+    let tieCount = 0
     for (let index = this.#cursor; index < lengths.length; index++) {
-      if (!this.#isOpen(index)) continue
-      if (++seen > LOOKAHEAD && best !== undefined) break
+      if (!this.#needsRequest(index)) continue
+      if (++candidateCount > LOOKAHEAD && best !== undefined) break
       if (!source.have.has(index)) continue
-      const rarer = best === undefined ? 1 : this.#sourceCounts[best]! - this.#sourceCounts[index]!
-      if (rarer < 0 || (rarer === 0 && !isRandom)) continue
-      same = rarer > 0 ? 1 : same + 1
-      if (rarer > 0 || random() * same < 1) best = index
+      const rarityGain = best === undefined ? 1 : this.#sourceCounts[best]! - this.#sourceCounts[index]!
+      if (rarityGain < 0 || (rarityGain === 0 && !isRandom)) continue
+      tieCount = rarityGain > 0 ? 1 : tieCount + 1
+      if (rarityGain > 0 || random() * tieCount < 1) best = index
     }
     return best
   }
 
-  /** The chunk that others were asked for and that would arrive last. */
+  /** The chunk pending at other sources that would arrive last. */
   #pickDuplicate(id: string, source: Source, nowMs: number): number | undefined {
     let best: number | undefined
     let bestMs = 0
-    for (const index of this.#asked.keys()) {
+    for (const index of this.#requestedFrom.keys()) {
       const ms = this.#expectedMs(index, nowMs)
       if (ms > bestMs && this.#isFaster(id, source, index, nowMs, FASTER_SHARE)) {
         best = index
@@ -234,37 +236,37 @@ export class Schedule {
     return best
   }
 
-  /** Whether this source would deliver a chunk within `share` of the time that those who were asked need. */
+  /** Whether this source would deliver a pending chunk within `share` of its currently expected time. */
   #isFaster(id: string, source: Source, index: number, nowMs: number, share: number): boolean {
-    const holders = this.#asked.get(index)
-    if (holders === undefined || holders.length >= MAX_COPIES || holders.includes(id)) return false
+    const sourceIds = this.#requestedFrom.get(index)
+    if (sourceIds === undefined || sourceIds.length >= MAX_COPIES || sourceIds.includes(id)) return false
     if (this.#options.have.has(index) || this.#verifying.has(index) || !source.have.has(index)) return false
     return source.pace.etaMs(index, nowMs) < share * this.#expectedMs(index, nowMs)
   }
 
-  /** Time until the first of those who were asked has sent the chunk. */
+  /** The expected time until the fastest pending request delivers the chunk. */
   #expectedMs(index: number, nowMs: number): number {
-    const holders = this.#asked.get(index) ?? []
-    return Math.min(...holders.map((id) => this.#sources.get(id)?.pace.etaMs(index, nowMs) ?? Infinity))
+    const sourceIds = this.#requestedFrom.get(index) ?? []
+    return Math.min(...sourceIds.map((id) => this.#sources.get(id)?.pace.etaMs(index, nowMs) ?? Infinity))
   }
 
-  #isOpen(index: number): boolean {
-    return !this.#options.have.has(index) && !this.#asked.has(index) && !this.#verifying.has(index)
+  #needsRequest(index: number): boolean {
+    return !this.#options.have.has(index) && !this.#requestedFrom.has(index) && !this.#verifying.has(index)
   }
 
   #removeRequest(id: string, index: number): void {
-    const left = (this.#asked.get(index) ?? []).filter((each) => each !== id)
-    if (left.length > 0) this.#asked.set(index, left)
-    else this.#asked.delete(index)
-    this.#reopen(index)
+    const remaining = (this.#requestedFrom.get(index) ?? []).filter((each) => each !== id)
+    if (remaining.length > 0) this.#requestedFrom.set(index, remaining)
+    else this.#requestedFrom.delete(index)
+    this.#rewindCursor(index)
   }
 
-  #reopen(index: number): void {
-    if (this.#isOpen(index)) this.#cursor = Math.min(this.#cursor, index)
+  #rewindCursor(index: number): void {
+    if (this.#needsRequest(index)) this.#cursor = Math.min(this.#cursor, index)
   }
 
-  #count(have: Bitfield, by: 1 | -1): void {
+  #adjustSourceCounts(have: Bitfield, delta: 1 | -1): void {
     for (let index = 0; index < this.#sourceCounts.length; index++)
-      if (have.has(index)) this.#sourceCounts[index]! += by
+      if (have.has(index)) this.#sourceCounts[index]! += delta
   }
 }

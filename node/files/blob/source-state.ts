@@ -1,4 +1,4 @@
-/** One source during a fetch: which chunks it has, whether it can be asked, and when it is tried again. */
+/** The state of one source during a fetch: which chunks it has, whether it is usable, and when to retry it. */
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode, sourceError } from './errors.ts'
@@ -7,18 +7,18 @@ import type { Chunk } from './manifest.ts'
 import type { Schedule } from './schedule.ts'
 import type { BlobSource, ReceivedChunk } from './source.ts'
 
-/** Pause between two tries; doubles up to `MAX_RETRY_MS`. */
+/** The delay between retries. It doubles up to `MAX_RETRY_MS`. */
 const RETRY_MS = 200
 const MAX_RETRY_MS = 5_000
-/** After this many failures in a row, a fetch does not wait for this source alone. */
+/** After this many consecutive failures, a source is still retried, but no longer keeps the fetch from failing. */
 const MAX_FAILURES = 5
-/** How often an incomplete source is asked which chunks it has. The interval doubles while it gets no new ones. */
+/** The interval for polling an incomplete source's bitfield. It doubles while the source gets no new chunks. */
 const POLL_MS = 200
 const MAX_POLL_MS = 2_000
-/** A source that answers with one of these codes is not asked again. */
+/** A source that responds with one of these codes is not retried. */
 const FINAL_CODES: readonly BlobErrorCode[] = ['refused', 'changed', 'malformed', 'digest']
 
-/** What a source needs of its fetch. */
+/** The state of the fetch that all its sources share. */
 export interface SourceContext {
   address: Digest
   schedule: Schedule
@@ -30,13 +30,13 @@ export interface SourceContext {
 export class SourceState {
   readonly id: string
   state: SourceProgress['state'] = 'waiting'
-  /** Requests that are running. */
+  /** The number of requests in flight. */
   reads = 0
-  /** Bytes that arrived, right or wrong. */
+  /** Bytes received, including corrupt ones. */
   received = 0
-  /** The last problem with this source. */
+  /** The last error from this source. */
   problem: Error | undefined
-  /** Whether it may get more chunks. */
+  /** Whether the source is incomplete and may get more chunks. */
   grows: boolean
   /** Called when there may be chunks to request from it. */
   onChunks: () => void = () => {}
@@ -45,8 +45,8 @@ export class SourceState {
   #context: SourceContext
   #stop = new AbortController()
   #signal: AbortSignal
-  #bytes = 0
-  /** Tries in a row that brought no chunk. */
+  #verifiedBytes = 0
+  /** Consecutive attempts that delivered no chunk. */
   #failures = 0
   #timer: NodeJS.Timeout | undefined
 
@@ -63,7 +63,7 @@ export class SourceState {
     return this.state === 'active' || this.state === 'waiting'
   }
 
-  /** Whether it has broken off and sent nothing since. Its return alone does not count as progress. */
+  /** Whether the source has failed and sent nothing since. Merely reconnecting does not count as progress. */
   get isFailing(): boolean {
     return this.#failures > 0
   }
@@ -78,45 +78,45 @@ export class SourceState {
     else this.onChunks()
   }
 
-  /** Requests chunks. Never rejects; those that did not arrive are released. */
-  async read(pack: readonly number[], onChunk: (chunk: ReceivedChunk) => Promise<void>): Promise<void> {
+  /** Requests chunks. Never rejects: chunks that do not arrive are returned to the schedule. */
+  async read(batch: readonly number[], onChunk: (chunk: ReceivedChunk) => Promise<void>): Promise<void> {
     const { address, schedule, chunks } = this.#context
-    const wanted = pack.map((index) => ({ index, length: chunks[index]!.length }))
-    const open = new Set(pack)
+    const wanted = batch.map((index) => ({ index, length: chunks[index]!.length }))
+    const outstanding = new Set(batch)
     this.reads += 1
     try {
       for await (const chunk of this.#source.read(address, wanted, this.#signal)) {
-        if (open.delete(chunk.index)) await onChunk(chunk)
+        if (outstanding.delete(chunk.index)) await onChunk(chunk)
         if (this.#signal.aborted) return
       }
-      if (open.size > 0) throw new BlobError(BlobErrorCode.cut, `${this.id} aborted the transfer`)
+      if (outstanding.size > 0) throw new BlobError(BlobErrorCode.cut, `${this.id} aborted the transfer`)
     } catch (error) {
       if (!this.#signal.aborted) this.#onError(error)
     } finally {
       this.reads -= 1
-      if (!this.#signal.aborted) schedule.release(this.id, [...open])
+      if (!this.#signal.aborted) schedule.release(this.id, [...outstanding])
     }
   }
 
-  verified(bytes: number): void {
-    this.#bytes += bytes
+  onVerified(bytes: number): void {
+    this.#verifiedBytes += bytes
     this.#failures = 0
   }
 
-  /** Excludes the source for good, since it sent wrong bytes. */
+  /** Permanently excludes the source for sending corrupt data. */
   ban(reason: string): void {
-    this.#leave('banned', new BlobError(BlobErrorCode.digest, reason))
+    this.#retire('banned', new BlobError(BlobErrorCode.digest, reason))
   }
 
   stop(reason: string): void {
-    if (!this.#signal.aborted) this.#leave('gone', new BlobError(BlobErrorCode.gone, `${this.id}: ${reason}`))
+    if (!this.#signal.aborted) this.#retire('gone', new BlobError(BlobErrorCode.gone, `${this.id}: ${reason}`))
   }
 
   progress(): SourceProgress {
-    return { id: this.id, bytes: this.#bytes, state: this.state }
+    return { id: this.id, bytes: this.#verifiedBytes, state: this.state }
   }
 
-  /** Asks the source which chunks it has, again and again until it has all. */
+  /** Polls the source's bitfield until it has all chunks. */
   async #poll(waitMs: number): Promise<void> {
     const { address, schedule, chunks } = this.#context
     let nextMs = waitMs
@@ -131,13 +131,13 @@ export class SourceState {
       }
     } catch (error) {
       if (this.#signal.aborted) return
-      // A source that has nothing yet answers `gone`.
+      // A source that has nothing yet responds with `gone`.
       if (!(error instanceof BlobError) || error.code !== BlobErrorCode.gone) return this.#onError(error)
     }
     if (!this.grows) return
-    const afterMs = Math.min(MAX_POLL_MS, nextMs * 2)
+    const backoffMs = Math.min(MAX_POLL_MS, nextMs * 2)
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => void this.#poll(afterMs), nextMs)
+    this.#timer = setTimeout(() => void this.#poll(backoffMs), nextMs)
   }
 
   #onError(error: unknown): void {
@@ -146,7 +146,7 @@ export class SourceState {
     this.problem = sourceError(error, this.id)
     this.#failures += 1
     const isFinal = this.problem instanceof BlobError && FINAL_CODES.includes(this.problem.code)
-    if (isFinal) this.#leave('gone', this.problem)
+    if (isFinal) this.#retire('gone', this.problem)
     else {
       this.state = this.#failures < MAX_FAILURES ? 'waiting' : 'gone'
       schedule.removeSource(this.id)
@@ -157,7 +157,7 @@ export class SourceState {
     this.onDropped(this.problem.message, isFinal)
   }
 
-  #leave(state: 'banned' | 'gone', problem: Error): void {
+  #retire(state: 'banned' | 'gone', problem: Error): void {
     this.state = state
     this.problem = problem
     this.#context.schedule.removeSource(this.id)

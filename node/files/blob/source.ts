@@ -1,10 +1,10 @@
-/** A peer that chunks can be fetched from, whatever the transport. */
+/** Transport-independent interfaces for fetching and serving blob chunks. */
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { Bitfield } from './bitfield.ts'
 import { returnBuffer, takeBuffer } from './buffer-pool.ts'
 import type { Chunk, Manifest } from './manifest.ts'
 
-/** A chunk to read, with the size that it must have. */
+/** A chunk to read, with its expected size. */
 export interface WantedChunk extends Pick<Chunk, 'index' | 'length'> {
   /** Only for `WebSource`, which can read a part of a chunk. */
   skipBytes?: number
@@ -29,9 +29,9 @@ export interface BlobSource {
    * @default false
    */
   readonly isComplete?: boolean
-  /** Why it sends nothing at the moment, if the requests wait for something. */
+  /** The reason why its requests are currently blocked, if they are. */
   readonly waitsFor?: string | undefined
-  /** Whether its last failure was a connection that stayed silent. */
+  /** Whether its last failure was an idle timeout. */
   readonly hasTimedOut?: boolean
   /** The encoded manifest, not verified. */
   manifest(address: Digest, signal: AbortSignal): Promise<Uint8Array>
@@ -39,34 +39,34 @@ export interface BlobSource {
   have(address: Digest, signal: AbortSignal): Promise<Uint8Array>
   /** Chunks in the order of the request, each as soon as it is complete. */
   read(address: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncIterable<ReceivedChunk>
-  /** See `Holding`. */
+  /** Download URLs for files. See `Holding`. */
   links?(address: Digest, files: readonly number[], signal: AbortSignal): Promise<string[]>
   /** Releases its connections. Idempotent. */
   close?(): void
 }
 
-/** A blob, complete or in part, that others can read. */
+/** A complete or partial blob that this node can serve. */
 export interface Holding {
-  /** The manifest. For a file without a name it is made at the first call, which may read the whole file. */
+  /** The manifest. For an unnamed single file it is built on the first call, which may read the whole file. */
   manifest(): Promise<Manifest>
-  /** The chunks that are here now. */
+  /** The chunks that are currently present. */
   bitfield(): Bitfield | Promise<Bitfield>
   /**
-   * One chunk in memory that nobody else uses, or undefined if it is not here. The reader verifies it. Rejects with
-   * `changed` if the file no longer matches the manifest.
+   * Returns one chunk in a buffer that the caller owns, or undefined if it is not present. The receiver verifies it.
+   * Rejects with `changed` if the file no longer matches the manifest.
    */
   read(index: number): Promise<Uint8Array | undefined>
-  /** URLs from which these files can be downloaded for a while, if they are in a bucket or on a web server. */
+  /** Temporary download URLs for these files, if they are in a bucket or on a web server. */
   links?(files: readonly number[]): Promise<string[]>
 }
 
 /** Receives the verified chunks of a fetch. */
 export interface ChunkTarget {
-  /** The chunks that are there, verified by whoever wrote them. */
+  /** The chunks that are present. They were verified before they were written. */
   readonly have: Bitfield
   /**
-   * Called once for each chunk with verified bytes, in any order and several at a time. The caller uses the buffer
-   * again when this has resolved. Rejects with `disk-full`.
+   * Called once for each verified chunk, concurrently and in any order. The caller reuses the buffer once this
+   * resolves. Rejects with `disk-full`.
    */
   write(index: number, bytes: Uint8Array): Promise<void>
 }
@@ -99,22 +99,25 @@ export class LocalSource implements BlobSource {
   }
 }
 
-/** The longest download of one chunk, and for how long a slow one is kept. */
-const READ_MS = 60_000
-/** A provider may have given up its stream during a download that takes longer. */
-const SLOW_MS = 10_000
+/** The timeout for downloading one chunk, and how long the result of a slow download is cached. */
+const READ_TIMEOUT_MS = 60_000
+/** A download that takes longer counts as slow: the provider that requested it may have timed out. */
+const SLOW_DOWNLOAD_MS = 10_000
 
 /**
- * A data set that its job's owner does not have: a list of files, which providers fetch from a hub. If not everybody can get
- * them there, since it is the hub of a company or the model is gated, this node passes them on to the providers that need it.
+ * A dataset for which the requester has only the manifest, because providers download the files from a hub. If the hub
+ * is private or the model is gated, this node proxies the files to the providers that need them.
  */
 export class ListedSet implements Holding {
   readonly #manifest: Manifest
   readonly #hub: BlobSource | undefined
-  /** By chunk. If each request started its own download, no chunk of a slow server would ever arrive in time. */
+  /**
+   * Shared downloads, keyed by chunk index. If each request started its own, no chunk from a slow server would ever
+   * arrive in time.
+   */
   readonly #downloads = new Map<number, Promise<Uint8Array | undefined>>()
 
-  /** @param hub where files come from if a provider asks for them */
+  /** @param hub the source from which to proxy files that providers request */
   constructor(manifest: Manifest, hub?: BlobSource) {
     this.#manifest = manifest
     this.#hub = hub
@@ -132,14 +135,14 @@ export class ListedSet implements Holding {
   async read(index: number): Promise<Uint8Array | undefined> {
     const bytes = await (this.#downloads.get(index) ?? this.#start(index))
     if (bytes === undefined) return undefined
-    // Each reader owns what it gets.
+    // Each caller gets its own copy.
     const copy = takeBuffer(bytes.length)
     copy.set(bytes)
     return copy
   }
 
   #start(index: number): Promise<Uint8Array | undefined> {
-    const slowMonoMs = performance.now() + SLOW_MS
+    const slowAfterMonoMs = performance.now() + SLOW_DOWNLOAD_MS
     const download = this.#download(index)
     const forget = (bytes?: Uint8Array): void => {
       this.#downloads.delete(index)
@@ -148,7 +151,8 @@ export class ListedSet implements Holding {
     }
     this.#downloads.set(index, download)
     download.then(
-      (bytes) => (performance.now() < slowMonoMs ? forget(bytes) : void setTimeout(forget, READ_MS, bytes).unref()),
+      (bytes) =>
+        performance.now() < slowAfterMonoMs ? forget(bytes) : void setTimeout(forget, READ_TIMEOUT_MS, bytes).unref(),
       () => forget()
     )
     return download
@@ -157,7 +161,8 @@ export class ListedSet implements Holding {
   async #download(index: number): Promise<Uint8Array | undefined> {
     const { digest, chunks } = this.#manifest
     const { length } = chunks[index]!
-    for await (const { bytes } of this.#hub?.read(digest, [{ index, length }], AbortSignal.timeout(READ_MS)) ?? [])
+    for await (const { bytes } of this.#hub?.read(digest, [{ index, length }], AbortSignal.timeout(READ_TIMEOUT_MS)) ??
+      [])
       return bytes
     return undefined
   }

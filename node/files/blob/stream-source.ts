@@ -1,5 +1,5 @@
 /**
- * A source that reads a peer's blobs over libp2p. Requests are sent ahead on one stream, and the replies arrive in the
+ * A source that reads a peer's blobs over libp2p. Requests are pipelined on one stream, and the replies arrive in the
  * same order.
  */
 import { addAbortListener } from 'node:events'
@@ -22,8 +22,8 @@ import {
 } from './wire.ts'
 import { Queue } from '../../core/queues.ts'
 
-/** A peer that owes an answer and sends nothing for this long is given up. */
-const STALL_MS = 20_000
+/** The stream is aborted if a reply is pending and the peer sends nothing for this long. */
+const STALL_TIMEOUT_MS = 20_000
 
 export interface StreamSourceOptions {
   peer: PeerId
@@ -40,6 +40,7 @@ interface Connection {
   reader: ByteReader
   /** Replies are read in the order of the requests. */
   replies: Queue
+  /** The number of requests that await a reply. */
   pending: number
   stall: NodeJS.Timeout
 }
@@ -59,20 +60,20 @@ export class StreamSource implements BlobSource {
   }
 
   async manifest(address: Digest, signal: AbortSignal): Promise<Uint8Array> {
-    return (await this.#ask({ ...this.#request(address), manifest: true }, signal)).manifest
+    return (await this.#send({ ...this.#baseRequest(address), manifest: true }, signal)).manifest
   }
 
   async have(address: Digest, signal: AbortSignal): Promise<Uint8Array> {
-    return (await this.#ask({ ...this.#request(address), have: true }, signal)).have
+    return (await this.#send({ ...this.#baseRequest(address), have: true }, signal)).have
   }
 
   async links(address: Digest, files: readonly number[], signal: AbortSignal): Promise<string[]> {
-    return (await this.#ask({ ...this.#request(address), links: [...files] }, signal)).links ?? []
+    return (await this.#send({ ...this.#baseRequest(address), links: [...files] }, signal)).links ?? []
   }
 
   async *read(address: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncGenerator<ReceivedChunk> {
-    const asked = { ...this.#request(address), chunks: chunks.map(({ index }) => index) }
-    for await (const reply of this.#exchange(asked, signal)) yield* receiveChunks(reply.reader, chunks, this.id)
+    const request = { ...this.#baseRequest(address), chunks: chunks.map(({ index }) => index) }
+    for await (const reply of this.#exchange(request, signal)) yield* receiveChunks(reply.reader, chunks, this.id)
   }
 
   /** Closes the stream. The next request opens another. */
@@ -85,20 +86,21 @@ export class StreamSource implements BlobSource {
     this.#stream = undefined
   }
 
-  #request(address: Digest): BlobRequest {
+  #baseRequest(address: Digest): BlobRequest {
     return { ...this.#options.scope, address, manifest: false, have: false, chunks: [] }
   }
 
-  async #ask(request: BlobRequest, signal: AbortSignal): Promise<BlobReply> {
-    let got: BlobReply | undefined
+  async #send(request: BlobRequest, signal: AbortSignal): Promise<BlobReply> {
+    let response: BlobReply | undefined
     // The loop runs to its end, since leaving it early would close the stream.
-    for await (const { reply } of this.#exchange(request, signal)) got = reply
-    if (got === undefined) throw new BlobError(BlobErrorCode.cut, `${this.id} did not answer`)
-    return got
+    for await (const { reply } of this.#exchange(request, signal)) response = reply
+    if (response === undefined) throw new BlobError(BlobErrorCode.cut, `${this.id} did not answer`)
+    return response
   }
 
   /**
-   * Yields the reply once, with the reader at the first byte after it. The caller reads what follows before it goes on.
+   * Sends a request and yields its reply once, with the reader positioned just after it. The caller must read the
+   * chunks that follow before resuming the generator.
    */
   async *#exchange(
     request: BlobRequest,
@@ -107,33 +109,34 @@ export class StreamSource implements BlobSource {
     signal.throwIfAborted()
     const connection = await this.#open(signal)
     signal.throwIfAborted()
-    const before = connection.replies.idle()
+    const earlierRepliesRead = connection.replies.idle()
     const replyRead = Promise.withResolvers<void>()
     void connection.replies.run(() => replyRead.promise)
     using _ = addAbortListener(signal, () => connection.stream.abort(new Error('no longer wanted')))
-    let isWhole = false
+    let isReplyConsumed = false
     try {
       if (connection.pending++ === 0) connection.stall.refresh()
       connection.stream.send(encode.single(encodeRequest(request)))
-      await before
+      await earlierRepliesRead
       connection.stall.refresh()
       const frame = await connection.reader.frame(MAX_REPLY_BYTES)
-      isWhole = true
+      isReplyConsumed = true
       const reply = decodeReply(frame, this.id)
-      isWhole = false
+      isReplyConsumed = false
       yield { reply, reader: connection.reader }
-      isWhole = true
+      isReplyConsumed = true
     } catch (error) {
       throw sourceError(error, this.id, signal)
     } finally {
       connection.pending -= 1
-      if (!isWhole) connection.stream.abort(new Error('the reply was not read to its end'))
+      if (!isReplyConsumed) connection.stream.abort(new Error('the reply was not read to its end'))
       replyRead.resolve()
     }
   }
 
   #open(signal: AbortSignal): Promise<Connection> {
-    // The rest of a long transfer takes the direct way. Replies that are under way still arrive on the old stream.
+    // Move the rest of a long transfer to a direct connection once there is one. Pending replies still arrive on the
+    // old stream.
     if (this.#stream !== undefined && isOutdated(this.#stream)) this.close()
     if (this.#connection !== undefined) return this.#connection
     const connection = this.#dial(signal)
@@ -157,14 +160,14 @@ export class StreamSource implements BlobSource {
       throw new BlobError(BlobErrorCode.unavailable, (cause as Error).message, { cause })
     })
     const onStall = (): void => {
-      if (connection.pending > 0) stream.abort(new Error(`no data received for ${STALL_MS / 1000} s`))
+      if (connection.pending > 0) stream.abort(new Error(`no data received for ${STALL_TIMEOUT_MS / 1000} s`))
     }
     const connection: Connection = {
       stream,
       reader: new ByteReader(piecesOf(stream), () => connection.stall.refresh()),
       replies: new Queue(),
       pending: 0,
-      stall: setTimeout(onStall, STALL_MS).unref()
+      stall: setTimeout(onStall, STALL_TIMEOUT_MS).unref()
     }
     stream.addEventListener('close', () => clearTimeout(connection.stall))
     return connection

@@ -1,63 +1,63 @@
 /**
- * The format in which blobs are transferred.
+ * The wire format for blob transfers.
  *
- * `/swarm/blob/1.0.0` over libp2p has any number of requests and replies on a stream, as protobuf with a length before
- * it, answered in order. Chunks follow their reply. In HTTP they are the body of the answer. Each chunk is its index
- * and its length (4 bytes each, big-endian), then its bytes. Everything from other nodes is checked field by field.
+ * A `/swarm/blob/1.0.0` stream over libp2p carries any number of requests, and their replies in the same order, as
+ * length-prefixed protobuf. Chunks follow their reply. Over HTTP they are the response body. Each chunk is its index
+ * and its length (4 bytes each, big-endian), then its bytes. All input from other nodes is validated field by field.
  */
 import * as z from 'zod'
 import { wire } from '../../../proto/wire.ts'
 import type { ByteReader } from './byte-reader.ts'
-import { BlobError, BlobErrorCode, unreadable } from './errors.ts'
+import { BlobError, BlobErrorCode, blobReadError } from './errors.ts'
 import type { Holding, ReceivedChunk, WantedChunk } from './source.ts'
 import { MAX_CHUNK_BYTES, MAX_MANIFEST_BYTES } from './manifest.ts'
 
-/** Room for an address, a job and 64 ranges. */
+/** Enough for an address, a job ID and 64 ranges. */
 export const MAX_REQUEST_BYTES = 4096
-/** Room for a manifest and a little more. */
+/** Enough for a manifest, plus some headroom. */
 export const MAX_REPLY_BYTES: number = MAX_MANIFEST_BYTES + 65_536
-/** Most chunks in one request. */
+/** Maximum chunks per request. */
 export const MAX_REQUEST_CHUNKS = 64
-/** Most files whose URLs one request asks for. */
+/** Maximum file URLs per request. */
 export const MAX_REQUEST_LINKS = 256
 
 /** Index and length, before each chunk. */
 const HEADER_BYTES = 8
 /**
- * Values in the place of a length. `NOT_HERE`: the source does not have the chunk. `FAILED`: it cannot read it; a reply
- * with the reason follows, and then nothing more.
+ * Sentinel values for the length field. `CHUNK_MISSING`: the source does not have the chunk. `CHUNK_READ_FAILED`: it
+ * cannot read the chunk, and ends the response with a reply that gives the reason.
  */
-const NOT_HERE = 0xff_ff_ff_ff
-const FAILED = 0xff_ff_ff_fe
+const CHUNK_MISSING = 0xff_ff_ff_ff
+const CHUNK_READ_FAILED = 0xff_ff_ff_fe
 
-/** Codes that a holder may answer with. */
+/** The error codes that a source may respond with. */
 const REFUSAL_CODES: readonly BlobErrorCode[] = ['refused', 'gone', 'busy', 'changed', 'malformed']
 
 /**
- * The right under which something is requested: `work` for a job's archive, `blob` for an output or log, `data` for a
- * data set, `wheel` for a package of its environment, `kept` for the result of an earlier job. Versions before 0.3.0 do not
- * know `kept`.
+ * The kind of blob requested, which determines how the request is authorized: `work` for a job's archive, `blob` for an
+ * output or log, `data` for a dataset, `wheel` for a package of its environment, `kept` for the result of an earlier
+ * job. Versions before 0.3.0 do not support `kept`.
  */
 export const BlobKind = { work: 'work', blob: 'blob', data: 'data', wheel: 'wheel', kept: 'kept' } as const
 export type BlobKind = (typeof BlobKind)[keyof typeof BlobKind]
 
-const RANGES = z.array(z.object({ first: z.int(), count: z.int() })).transform(fromRanges)
-/** One request for any of manifest, bitfield and chunks. */
-const REQUEST = z.object({
-  /** The right that it claims, and the attempt of a job that it is for. */
+const RANGES_SCHEMA = z.array(z.object({ first: z.int(), count: z.int() })).transform(fromRanges)
+/** A request for any combination of the manifest, the bitfield (`have`), chunks and download URLs (`links`). */
+const REQUEST_SCHEMA = z.object({
+  /** `kind`, `job` and `attempt` determine whether the request is authorized. */
   kind: z.enum(BlobKind),
   job: z.string().regex(/^j-[0-9a-f]{16}$/),
   attempt: z.int().min(1),
   address: z.string().refine(isDigest),
   manifest: z.boolean(),
   have: z.boolean(),
-  chunks: RANGES,
+  chunks: RANGES_SCHEMA,
   links: z.array(z.int()).max(MAX_REQUEST_LINKS).optional()
 })
-export type BlobRequest = z.infer<typeof REQUEST>
+export type BlobRequest = z.infer<typeof REQUEST_SCHEMA>
 export type BlobScope = Pick<BlobRequest, 'kind' | 'job' | 'attempt'>
 
-/** The reply, which the chunks follow. With a `code` it is a refusal. */
+/** The reply that precedes the chunks. A non-empty `code` means an error. */
 export interface BlobReply {
   code: string
   message: string
@@ -72,7 +72,7 @@ export function encodeRequest(request: BlobRequest): Uint8Array {
 
 /** Decodes and checks a request. Throws `malformed`. */
 export function decodeRequest(bytes: Uint8Array): BlobRequest {
-  const { data, error } = REQUEST.safeParse(decodeWith(wire.BlobRequest, bytes))
+  const { data, error } = REQUEST_SCHEMA.safeParse(decodeWith(wire.BlobRequest, bytes))
   if (data === undefined) throw malformed(String(error.issues[0]?.path[0]))
   const { links, ...request } = data
   return links?.length === 0 ? request : data
@@ -82,17 +82,17 @@ export function encodeReply(reply: Partial<BlobReply>): Uint8Array {
   return wire.BlobReply.encode(reply).finish()
 }
 
-/** Decodes a reply. Throws `malformed`, or the error that a refusal stands for, with `from` in its message. */
+/** Decodes a reply. Throws `malformed`, or the error that the peer reported, with `from` in its message. */
 export function decodeReply(bytes: Uint8Array, from: string): BlobReply {
   const reply = decodeWith(wire.BlobReply, bytes) as BlobReply
   if (reply.code !== '') throw refusalOf(reply.code, reply.message, from)
   return reply
 }
 
-/** The error for a peer's refusal. */
+/** Converts a peer's error reply into a `BlobError`. */
 export function refusalOf(code: string, message: string, from: string): BlobError {
-  const known = REFUSAL_CODES.find((each) => each === code) ?? BlobErrorCode.cut
-  return new BlobError(known, `${from} answers: ${message.slice(0, 500)}`)
+  const errorCode = REFUSAL_CODES.find((each) => each === code) ?? BlobErrorCode.cut
+  return new BlobError(errorCode, `${from} answers: ${message.slice(0, 500)}`)
 }
 
 /** Whether a text is a SHA-256 in hex digits. */
@@ -100,14 +100,14 @@ export function isDigest(text: string): boolean {
   return /^[0-9a-f]{64}$/.test(text)
 }
 
-/** Chunks as ranges in a URL: `0-3,8`. */
+/** Formats chunk indices as ranges for a URL: `0-3,8`. */
 export function writeRanges(chunks: readonly number[]): string {
   return toRanges(chunks)
     .map(({ first, count }) => (count === 1 ? String(first) : `${first}-${first + count - 1}`))
     .join(',')
 }
 
-/** The chunks of such ranges. Throws `malformed`. */
+/** Parses the output of `writeRanges` into chunk indices. Throws `malformed`. */
 export function readRanges(text: string): number[] {
   const ranges = text.split(',').map((part) => {
     const [, first, last = first] = /^(\d{1,9})(?:-(\d{1,9}))?$/.exec(part) ?? []
@@ -117,29 +117,29 @@ export function readRanges(text: string): number[] {
   return fromRanges(ranges)
 }
 
-/** Bytes that a chunk takes when it is sent. */
+/** The size of a chunk on the wire. */
 export function sentLength(chunkBytes: number): number {
   return HEADER_BYTES + chunkBytes
 }
 
 /** Yields chunks in the format above. The next one is read while one is sent. */
 export async function* sendChunks(holding: Holding, chunks: readonly number[]): AsyncGenerator<Uint8Array> {
-  let next = begin(holding, chunks[0])
-  for (const [place, index] of chunks.entries()) {
-    const read = await next
-    if (read instanceof BlobError) {
-      const reply = encodeReply({ code: read.code, message: read.message })
-      yield Buffer.concat([uint32(index, FAILED, reply.length), reply])
+  let next = startRead(holding, chunks[0])
+  for (const [position, index] of chunks.entries()) {
+    const result = await next
+    if (result instanceof BlobError) {
+      const reply = encodeReply({ code: result.code, message: result.message })
+      yield Buffer.concat([uint32(index, CHUNK_READ_FAILED, reply.length), reply])
       return
     }
-    next = begin(holding, chunks[place + 1])
-    yield uint32(index, read?.length ?? NOT_HERE)
-    if (read !== undefined) yield read
+    next = startRead(holding, chunks[position + 1])
+    yield uint32(index, result?.length ?? CHUNK_MISSING)
+    if (result !== undefined) yield result
   }
 }
 
 /**
- * Reads what `sendChunks` wrote. Throws `malformed` for chunks that were not requested, or the error of a holder that
+ * Parses the output of `sendChunks`. Throws `malformed` for chunks that were not requested, or the source's error if it
  * could not read one.
  */
 export async function* receiveChunks(
@@ -150,7 +150,7 @@ export async function* receiveChunks(
   for (const { index, length } of chunks) {
     const gotIndex = await reader.uint32()
     const gotLength = await reader.uint32()
-    if (gotLength === FAILED) {
+    if (gotLength === CHUNK_READ_FAILED) {
       const size = await reader.uint32()
       if (size > MAX_REQUEST_BYTES) throw malformed('the reply')
       decodeReply(await reader.bytes(size), from)
@@ -158,7 +158,7 @@ export async function* receiveChunks(
     }
     if (gotIndex !== index)
       throw new BlobError(BlobErrorCode.malformed, `${from} sent chunk ${gotIndex} instead of ${index}`)
-    if (gotLength === NOT_HERE) yield { index, bytes: undefined }
+    if (gotLength === CHUNK_MISSING) yield { index, bytes: undefined }
     else if (gotLength !== length || length > MAX_CHUNK_BYTES)
       throw new BlobError(BlobErrorCode.digest, `${from} has ${gotLength} bytes for chunk ${index}, expected ${length}`)
     else yield { index, bytes: await reader.bytes(length) }
@@ -170,8 +170,8 @@ interface Range {
   count: number
 }
 
-function begin(holding: Holding, index: number | undefined): Promise<Uint8Array | BlobError | undefined> {
-  return index === undefined ? Promise.resolve(undefined) : holding.read(index).catch(unreadable)
+function startRead(holding: Holding, index: number | undefined): Promise<Uint8Array | BlobError | undefined> {
+  return index === undefined ? Promise.resolve(undefined) : holding.read(index).catch(blobReadError)
 }
 
 function uint32(...values: number[]): Uint8Array {

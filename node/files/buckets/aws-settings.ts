@@ -1,17 +1,20 @@
-/** Reads the `AWS_*` variables and profiles of a shell, in the order of the AWS CLI. It never asks for instance metadata. */
+/**
+ * Reads a shell's `AWS_*` variables and profiles, with the same precedence as the AWS CLI. It never queries instance
+ * metadata.
+ */
 import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { resolve } from 'node:path'
 import { execa } from 'execa'
 import { searchableText } from '../../core/disk/text-file.ts'
-import { fieldsIn } from '../../core/text/json.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 import { refused } from './errors.ts'
 import type { BucketKeys, BucketLogin } from './logins.ts'
 
-const HELPER_MS = 60_000
+const HELPER_TIMEOUT_MS = 60_000
 /** Only the AWS CLI can get the keys of profiles with these settings. */
-const NEEDS_CLI = ['role_arn', 'sso_session', 'sso_start_url', 'login_session']
-const EXPORT = 'aws configure export-credentials --format process'
+const CLI_ONLY_SETTINGS = ['role_arn', 'sso_session', 'sso_start_url', 'login_session']
+const EXPORT_CREDENTIALS_COMMAND = 'aws configure export-credentials --format process'
 
 type Section = Record<string, string | undefined>
 type Sections = Record<string, Section | undefined>
@@ -28,7 +31,7 @@ export async function readAwsSettings(env: NodeJS.ProcessEnv): Promise<BucketLog
   return {
     endpoint: checkedEndpoint([...endpoints, profile['s3/endpoint_url'], profile['endpoint_url']].find(Boolean)),
     region: [env['AWS_REGION'], env['AWS_DEFAULT_REGION'], profile['region']].find(Boolean) ?? 'us-east-1',
-    keys: keysIn((name) => env[name]) ?? (await profileKeys(profile, env)),
+    keys: readKeys((name) => env[name]) ?? (await profileKeys(profile, env)),
     addressing: (['path', 'virtual'] as const).find((style) => style === profile['s3/addressing_style']),
     caBundle: caBundle ? pathOf(caBundle) : undefined
   }
@@ -46,7 +49,7 @@ function checkedEndpoint(text = ''): string {
   throw refused('AWS_ENDPOINT_URL, or endpoint_url in the AWS profile, must be a URL like https://s3.example.com')
 }
 
-function keysIn(valueOf: (name: string) => string | undefined): BucketKeys | undefined {
+function readKeys(valueOf: (name: string) => string | undefined): BucketKeys | undefined {
   const names = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN']
   const [accessKeyId, secretAccessKey, sessionToken] = names.map((name) => valueOf(name)?.trim() || undefined)
   if (accessKeyId && secretAccessKey) return { accessKeyId, secretAccessKey, sessionToken }
@@ -55,18 +58,29 @@ function keysIn(valueOf: (name: string) => string | undefined): BucketKeys | und
 }
 
 async function profileKeys(profile: Section, env: NodeJS.ProcessEnv): Promise<BucketKeys | undefined> {
-  if (env['AWS_WEB_IDENTITY_TOKEN_FILE'] || NEEDS_CLI.some((name) => name in profile))
-    return await helperKeys(EXPORT, `\`${EXPORT}\``, env)
-  const keys = keysIn((name) => profile[name.toLowerCase()])
+  if (env['AWS_WEB_IDENTITY_TOKEN_FILE'] || CLI_ONLY_SETTINGS.some((name) => name in profile))
+    return await helperKeys(EXPORT_CREDENTIALS_COMMAND, `\`${EXPORT_CREDENTIALS_COMMAND}\``, env)
+  const keys = readKeys((name) => profile[name.toLowerCase()])
   const helper = profile['credential_process']
   return keys ?? (helper ? await helperKeys(helper, "the AWS profile's credential_process", env) : undefined)
 }
 
-async function helperKeys(command: string, name: string, shell: NodeJS.ProcessEnv): Promise<BucketKeys> {
-  const env = { ...shell, AWS_EC2_METADATA_DISABLED: 'true' }
-  const options = { env, extendEnv: false, shell: true, stdin: 'ignore', reject: false, timeout: HELPER_MS } as const
+async function helperKeys(command: string, name: string, shellEnv: NodeJS.ProcessEnv): Promise<BucketKeys> {
+  const env = { ...shellEnv, AWS_EC2_METADATA_DISABLED: 'true' }
+  const options = {
+    env,
+    extendEnv: false,
+    shell: true,
+    stdin: 'ignore',
+    reject: false,
+    timeout: HELPER_TIMEOUT_MS
+  } as const
   const { stdout, failed } = await execa(command, { ...options, stderr: 'inherit' })
-  const { AccessKeyId: accessKeyId, SecretAccessKey: secretAccessKey, SessionToken: token } = fieldsIn(stdout) ?? {}
+  const {
+    AccessKeyId: accessKeyId,
+    SecretAccessKey: secretAccessKey,
+    SessionToken: token
+  } = tryParseJsonObject(stdout) ?? {}
   if (failed || typeof accessKeyId !== 'string' || typeof secretAccessKey !== 'string')
     throw refused(`${name} returned no keys: log in again, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`)
   return { accessKeyId, secretAccessKey, sessionToken: typeof token === 'string' ? token : undefined }
@@ -77,11 +91,14 @@ async function readSections(file: string): Promise<Sections> {
     if (code === 'ENOENT' || code === 'ENOTDIR') return ''
     throw refused(`${file} cannot be read (${code}): check its permissions`)
   })
-  return sectionsIn(text)
+  return parseSections(text)
 }
 
-/** INI libraries cut values at `#`, and do not know that indented settings belong to a parent: here `s3/endpoint_url`. */
-function sectionsIn(text: string): Sections {
+/**
+ * A custom parser, because INI libraries truncate values at `#` and do not support nested settings. Those get keys such
+ * as `s3/endpoint_url`.
+ */
+function parseSections(text: string): Sections {
   const sections = Object.create(null) as Sections
   let section: Section = {}
   let parent: { name: string; depth: number } | undefined

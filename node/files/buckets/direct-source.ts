@@ -1,4 +1,7 @@
-/** A store as a source for a lease. The requester chooses the host, so the host policy applies. */
+/**
+ * Lets a provider download a dataset directly from an object store or web server. The requester chooses the host, so
+ * the provider's host policy applies.
+ */
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
@@ -7,7 +10,7 @@ import { type Links, ObjectSource } from './object-source.ts'
 import { hostAccess } from '../web/host-policy.ts'
 
 /**
- * Undefined if this node may not ask that server. The caller closes the source.
+ * Returns undefined if the host policy forbids the server. The caller must close the source.
  * @param hosts from `HostPolicy.hostsFor`
  */
 export function directSource(
@@ -26,14 +29,14 @@ export function directSource(
   })
 }
 
-/** Undefined if this node may not ask the server of that URL. The caller closes the client. */
+/** Returns undefined if the host policy forbids the URL's server. The caller must close the client. */
 export function directClient(url: string, hosts: readonly string[], spoolDir: string): WebClient | undefined {
   const store = URL.parse(url)
   if (store === null || hostAccess(hosts, store) === 'refused') return undefined
   return new WebClient(store.host, { access: (to) => hostAccess(hosts, to), spoolDir })
 }
 
-/** Owns its connections, so that nothing that one server was allowed carries over to another. */
+/** Owns its connections, so that access granted for one server never carries over to another. */
 class DirectSource extends ObjectSource {
   readonly #web: WebClient
 

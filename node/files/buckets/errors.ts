@@ -8,7 +8,7 @@ export const BucketErrorCode = {
 } as const
 export type BucketErrorCode = (typeof BucketErrorCode)[keyof typeof BucketErrorCode]
 
-/** A bucket or URL that cannot be read or written. The message has no key and no signed URL. */
+/** A bucket or URL cannot be read or written. The message never contains credentials or a signed URL. */
 export class BucketError extends errorsNamed<BucketErrorCode>('BucketError') {}
 
 /** The server does not accept the credentials. */
@@ -22,6 +22,6 @@ export function refused(message: string): BucketError {
   return new BucketError(BucketErrorCode.refused, message)
 }
 
-export function serverFault(host: string, why: string): BucketError {
-  return new BucketError(BucketErrorCode.server, `${host}: ${why}; check that server, or try again later`)
+export function serverFault(host: string, reason: string): BucketError {
+  return new BucketError(BucketErrorCode.server, `${host}: ${reason}; check that server, or try again later`)
 }

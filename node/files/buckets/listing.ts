@@ -1,4 +1,4 @@
-/** Lists what a URL has now as a manifest. Its ETags fix the version of each object for the whole job. */
+/** Lists the current contents of a URL as a manifest. The ETags pin the version of each object for the whole job. */
 import { createHash, hash } from 'node:crypto'
 import { once } from 'node:events'
 import { posix } from 'node:path'
@@ -23,10 +23,10 @@ import { refused, serverFault } from './errors.ts'
 import { etagOf, TRANSCODED_MARK } from './object-source.ts'
 import { childrenOf, type S3Client, textOf } from './s3-client.ts'
 
-/** What an object takes in a manifest beside its path and its ETag. */
+/** The size of an object's manifest row, excluding its path and ETag. */
 const ROW_BYTES = 11
-const SPLIT = 'give its subdirectories as separate datasets'
-/** Beyond this, chunks of the usual size would not fit into a manifest. */
+const SPLIT_ADVICE = 'give its subdirectories as separate datasets'
+/** Beyond this, chunks of the default size would not fit into a manifest. */
 const MAX_HASHED_CHUNKS = 90_000
 
 interface StoredObject {
@@ -36,32 +36,33 @@ interface StoredObject {
 }
 
 /**
- * The object with this key, or else all objects below it. The manifest's name is the prefix of their keys.
+ * Lists the object with this key, or else all objects under it. The manifest's name is the prefix of their keys.
  * @throws BucketError, BlobError
  */
 export async function listBucket(client: S3Client, key: string, signal: AbortSignal): Promise<Manifest> {
   const single = key === asPrefix(key) ? undefined : await findObject(client, key, signal)
   const prefix = single === undefined ? asPrefix(key) : key.slice(0, -single.path.length)
-  const objects = single === undefined ? withoutMarkers(await listPrefix(client, prefix, signal)) : [single]
+  const objects = single === undefined ? withoutDirectoryMarkers(await listPrefix(client, prefix, signal)) : [single]
   const sample = objects.find(({ sizeBytes }) => sizeBytes > 0)
   if (sample === undefined)
     throw refused('there are no objects, or only empty ones: check the prefix, which takes no wildcards')
   if (objects.some(({ etag, sizeBytes }) => sizeBytes > 0 && etag === ''))
     throw refused('the server names no ETags, so changes would go unnoticed: download the files, and pass their path')
   const files = objects.toSorted((a, b) => (a.path < b.path ? -1 : 1))
-  const manifest = seal(client.urlOf(prefix), prefix, files, chunkBytesOf(files))
-  // Keys that may list but not read would fail only once a provider is paid for.
-  const { headers } = await client.ask({ method: 'HEAD', key: prefix + sample.path, signal })
+  const manifest = buildListing(client.urlOf(prefix), prefix, files, chunkBytesOf(files))
+  // Test read access now. Otherwise, credentials that can list but not read would fail only after a provider is being
+  // paid.
+  const { headers } = await client.sendOrThrow({ method: 'HEAD', key: prefix + sample.path, signal })
   if (headers['content-length'] !== undefined) return manifest
   const marked = files.map((file) => ({ ...file, etag: file.etag + TRANSCODED_MARK }))
-  return seal(client.urlOf(prefix), prefix, marked, chunkBytesOf(files))
+  return buildListing(client.urlOf(prefix), prefix, marked, chunkBytesOf(files))
 }
 
 async function findObject(client: S3Client, key: string, signal: AbortSignal): Promise<StoredObject | undefined> {
   let found: StoredObject | undefined
-  // A store that decompresses an object names its size and ETag only to clients that accept gzip.
-  for (const accepted of [{}, ACCEPT_GZIP]) {
-    const { status, headers } = await client.send({ method: 'HEAD', key, headers: accepted, signal })
+  // A store that decompresses objects on the fly reports their size and ETag only to clients that accept gzip.
+  for (const acceptHeaders of [{}, ACCEPT_GZIP]) {
+    const { status, headers } = await client.send({ method: 'HEAD', key, headers: acceptHeaders, signal })
     const sizeBytes = Number(headers['content-length'])
     if (status !== 200 || sizeBytes === 0) break
     if (sizeBytes > 0) found = { path: posix.basename(key), sizeBytes, etag: etagOf(headers.etag) }
@@ -76,14 +77,14 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
   const query: Record<string, string> = { 'list-type': '2', 'encoding-type': 'url', prefix }
   const invalid = (): Error => serverFault(client.urlOf().host, 'its answer is not a valid S3 listing')
   for (let listBytes = 0; ; ) {
-    const { xml } = await client.ask({ query, signal })
+    const { xml } = await client.sendOrThrow({ query, signal })
     if (xml?.name !== 'ListBucketResult') throw invalid()
     const isEncoded = textOf(xml, 'EncodingType') === 'url'
     for (const row of childrenOf(xml, 'Contents')) {
-      const written = textOf(row, 'Key')
+      const rawKey = textOf(row, 'Key')
       const size = textOf(row, 'Size')
       const etag = etagOf(textOf(row, 'ETag'))
-      const key = isEncoded ? unescape(written.replaceAll('+', ' ')) : written
+      const key = isEncoded ? unescape(rawKey.replaceAll('+', ' ')) : rawKey
       if (!key.startsWith(prefix) || !/^\d+$/.test(size)) throw invalid()
       const path = key.slice(prefix.length)
       objects.push({ path, sizeBytes: Number(size), etag })
@@ -91,7 +92,7 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
     }
     if (listBytes > MAX_MANIFEST_BYTES || objects.length > MAX_CHUNKS)
       throw refused(
-        `${objects.length} objects or more are too many for one dataset: ${SPLIT}, or pack files into shards`
+        `${objects.length} objects or more are too many for one dataset: ${SPLIT_ADVICE}, or pack files into shards`
       )
     if (textOf(xml, 'IsTruncated') !== 'true') return objects
     const token = textOf(xml, 'NextContinuationToken')
@@ -101,8 +102,8 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
   }
 }
 
-/** Consoles and file system adapters mark directories with empty objects. */
-function withoutMarkers(objects: readonly StoredObject[]): StoredObject[] {
+/** Drops the empty objects that web consoles and file system adapters create as directory markers. */
+function withoutDirectoryMarkers(objects: readonly StoredObject[]): StoredObject[] {
   const folders = new Set(
     objects.flatMap(({ path }) => [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index)))
   )
@@ -110,9 +111,9 @@ function withoutMarkers(objects: readonly StoredObject[]): StoredObject[] {
 }
 
 /**
- * One file on a web server. Without a strong ETag and a size, only its content tells its version, so it is read and hashed.
- * So is one that the server compresses.
- * @param onHashed called with the bytes that were read so far
+ * Lists one file on a web server. The file is downloaded and hashed to identify its version if it lacks a strong ETag
+ * or a size, or if the server compresses it.
+ * @param onHashed called with the number of bytes read so far
  */
 export async function listFile(
   web: WebClient,
@@ -131,19 +132,21 @@ export async function listFile(
     if (isHtml && !/\.[sx]?html?$/i.test(path) && (await isWebPage(content)))
       throw refused('the server sends a web page, such as a preview, an index or a login: use the URL of the raw file')
     const file = { path, sizeBytes: Number(body.headers['content-length']), etag: etagOf(body.headers.etag) }
-    // A redirect may later lead to another file with the same ETag, unless that is a digest.
-    const namesVersion = target.href === url.href || /[\da-f]{32}/i.test(body.headers.etag ?? '')
-    if (file.sizeBytes > 0 && file.etag !== '' && namesVersion && !needsGunzip)
-      return seal(url, '', [file], chunkBytesOf([file]))
+    // A redirect may later point to a different file with the same ETag, unless the ETag is a digest.
+    const isEtagReliable = target.href === url.href || /[\da-f]{32}/i.test(body.headers.etag ?? '')
+    if (file.sizeBytes > 0 && file.etag !== '' && isEtagReliable && !needsGunzip)
+      return buildListing(url, '', [file], chunkBytesOf([file]))
     const chunks = await hashChunks(content, onHashed)
     if (chunks.length === 0) throw refused('the file is empty: check the URL')
-    return seal(url, '', [{ path, chunks }], MIN_CHUNK_BYTES)
+    return buildListing(url, '', [{ path, chunks }], MIN_CHUNK_BYTES)
   } finally {
     body.destroy()
   }
 }
 
-/** The type alone does not tell: web frameworks give it to everything by default. Consumes nothing. */
+/**
+ * Sniffs the content without consuming it. Content-Type is not enough, because web frameworks default to `text/html`.
+ */
 async function isWebPage(content: Readable): Promise<boolean> {
   // An empty stream may end without becoming readable.
   await Promise.race([once(content, 'readable'), finished(content)])
@@ -175,10 +178,18 @@ async function hashChunks(body: AsyncIterable<Buffer>, onHashed: (bytes: number)
 function chunkBytesOf(objects: readonly StoredObject[]): number {
   for (let bytes = MIN_CHUNK_BYTES; bytes <= MAX_CHUNK_BYTES; bytes *= 2)
     if (objects.reduce((sum, { sizeBytes }) => sum + Math.ceil(sizeBytes / bytes), 0) <= MAX_CHUNKS) return bytes
-  throw refused(`it is too large for one dataset: ${SPLIT}`)
+  throw refused(`it is too large for one dataset: ${SPLIT_ADVICE}`)
 }
 
-/** An ETag means nothing without its URL, which may hold a secret and so counts by its digest. */
-function seal({ origin, href }: URL, name: string, files: ManifestParts['files'], chunkBytes: number): Manifest {
+/**
+ * Builds the manifest. An ETag is only meaningful together with its URL, which is stored as a digest because it may
+ * contain a secret.
+ */
+function buildListing(
+  { origin, href }: URL,
+  name: string,
+  files: ManifestParts['files'],
+  chunkBytes: number
+): Manifest {
   return sealManifest({ name, files, chunker: fixedChunker(chunkBytes), store: `${origin}#${hash('sha256', href)}` })
 }

@@ -1,6 +1,6 @@
 /**
- * The AWS settings that commands have given to this node, by the URL that they are for. Jobs outlive a restart, so they are
- * in a file that only the owner can read.
+ * Stores the AWS settings that CLI commands have passed to this node, keyed by URL. Jobs outlive a restart, so the
+ * settings are saved in a file that only its owner can read.
  */
 import { rmSync } from 'node:fs'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
@@ -22,11 +22,14 @@ export interface BucketLogin {
   /** Absent for public buckets. */
   keys?: BucketKeys | undefined
   addressing?: 'path' | 'virtual' | undefined
-  /** Absolute path of more certificates to trust. */
+  /** The absolute path of a file with additional CA certificates. */
   caBundle?: string | undefined
 }
 
-/** A URL on one server. The same URL means other objects on another. Without an endpoint, the last login counts. */
+/**
+ * A URL and its endpoint: the same URL names different objects on different servers. Without an endpoint, the most
+ * recent login applies.
+ */
 export interface Location {
   url: string
   endpoint?: string | undefined
@@ -35,7 +38,7 @@ export interface Location {
 export class BucketLogins {
   readonly #file: string
   #logins: Array<BucketLogin & Location>
-  /** For each login, what the call of `set` that stored it has replaced. */
+  /** For each login, a map from the logins stored by the same `set` call to the ones they replaced. */
   readonly #replaced = new WeakMap<BucketLogin, Map<BucketLogin, BucketLogin & Location>>()
 
   constructor(file: string) {
@@ -57,14 +60,17 @@ export class BucketLogins {
     const replaced = new Map<BucketLogin, BucketLogin & Location>()
     for (const each of added) {
       this.#replaced.set(each, replaced)
-      const before = this.#logins.find(({ url, endpoint }) => url === each.url && endpoint === each.endpoint)
-      if (before !== undefined) replaced.set(each, { ...before })
+      const previous = this.#logins.find(({ url, endpoint }) => url === each.url && endpoint === each.endpoint)
+      if (previous !== undefined) replaced.set(each, { ...previous })
     }
     this.#save([...others, ...added].slice(-MAX_LOGINS))
   }
 
-  /** Undoes the `set` that stored this login. A command with wrong keys must not take the right ones from running jobs. */
-  withdraw(login: BucketLogin): void {
+  /**
+   * Restores the logins replaced by the `set` call that stored this one, so that a command with wrong keys cannot break
+   * running jobs.
+   */
+  revert(login: BucketLogin): void {
     const replaced = this.#replaced.get(login)
     this.#save(this.#logins.map((each) => replaced?.get(each) ?? each))
   }

@@ -1,53 +1,57 @@
-/** Reads objects by URLs that expire, and accepts only the versions that their manifest lists. */
+/** Reads objects through expiring URLs, and accepts only the versions listed in the manifest. */
 import { hash } from 'node:crypto'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
-import { sha256Now } from '../blob/file-io.ts'
+import { sha256Sync } from '../blob/file-io.ts'
 import type { Manifest, ManifestFile } from '../blob/manifest.ts'
 import type { ReceivedChunk, WantedChunk } from '../blob/source.ts'
 import { MAX_REQUEST_LINKS } from '../blob/wire.ts'
 import { ACCEPT_GZIP, isGzipped } from '../web/content-encoding.ts'
-import type { WebAnswer, WebClient } from '../web/web-client.ts'
-import { type AnswerRules, announcedBytes, WebSource } from '../web/web-source.ts'
+import type { WebResponse, WebClient } from '../web/web-client.ts'
+import { type ResponseRules, announcedBytes, WebSource } from '../web/web-source.ts'
 
 /** How long a presigned URL is valid. */
-export const LINK_MS = 3_600_000
+export const PRESIGNED_URL_TTL_MS = 3_600_000
 
-/** The URLs of these files of a manifest. */
+/** Returns the URLs of the given files of a manifest. */
 export type Links = (files: readonly number[], signal: AbortSignal) => Promise<string[]>
 
-/** 66 bits of its digest, so that a manifest has room for more objects. Empty for a weak ETag, which can stay the same when bytes change. */
+/**
+ * Shortens an ETag to 66 bits of its hash, so that more objects fit into a manifest. Returns '' for a weak ETag, which
+ * can stay the same when the bytes change.
+ */
 export function etagOf(text = ''): string {
   const etag = text.replaceAll('"', '')
   return etag === '' || text.startsWith('W/') ? '' : hash('sha256', etag, 'base64').slice(0, 11)
 }
 
 /**
- * Follows the listed ETags of a store that decompresses objects. Providers of release 0.4.0 would cut those off. With
- * this mark they recognize neither the store's answer nor their cached copy, and ask the requester.
+ * Appended to the listed ETags of a store that decompresses objects on the fly. Providers of release 0.4.0 would
+ * truncate such objects. With this suffix, neither the store's response nor their cached copy matches, so they fall
+ * back to the requester.
  */
 export const TRANSCODED_MARK = '~'
 
-function isSameEtag(listed: string, header: string | undefined): boolean {
-  return listed.replace(TRANSCODED_MARK, '') === etagOf(header)
+function isSameEtag(listedEtag: string, header: string | undefined): boolean {
+  return listedEtag.replace(TRANSCODED_MARK, '') === etagOf(header)
 }
 
 export class ObjectSource extends WebSource {
   readonly #manifest: Manifest
-  readonly #links: Links
+  readonly #fetchUrls: Links
   readonly #urls: Map<ManifestFile, string>
-  /** The requests for URLs, by their first file. */
+  /** Batched URL requests, keyed by the index of their first file. */
   readonly #batches = new Map<number, Promise<void>>()
 
   constructor(server: WebClient, manifest: Manifest, links: Links) {
     const urls = new Map<ManifestFile, string>()
     super(server, manifest, (file) => urls.get(file) ?? '', {
-      get: negotiating(server),
-      check: checkAnswer,
+      get: withEncodingNegotiation(server),
+      check: checkResponse,
       needsGunzip
     })
     this.#manifest = manifest
-    this.#links = links
+    this.#fetchUrls = links
     this.#urls = urls
   }
 
@@ -56,29 +60,29 @@ export class ObjectSource extends WebSource {
     chunks: readonly WantedChunk[],
     signal: AbortSignal
   ): AsyncGenerator<ReceivedChunk> {
-    const { files, chunks: listed } = this.#manifest
-    for (let done = 0, renewedAt = -1; done < chunks.length; ) {
+    const { files, chunks: allChunks } = this.#manifest
+    for (let doneCount = 0, doneAtRenewal = -1; doneCount < chunks.length; ) {
       try {
-        const rest = chunks.slice(done)
-        for (const { index } of rest) await this.#link(listed[index]!.file, signal)
+        const rest = chunks.slice(doneCount)
+        for (const { index } of rest) await this.#ensureUrl(allChunks[index]!.file, signal)
         for await (const chunk of super.read(address, rest, signal)) {
-          const { sha256, file } = listed[chunk.index]!
-          if (sha256 !== '' && sha256 !== sha256Now(chunk.bytes!)) throw changed(files[file]!)
-          done += 1
+          const { sha256, file } = allChunks[chunk.index]!
+          if (sha256 !== '' && sha256 !== sha256Sync(chunk.bytes!)) throw changedError(files[file]!)
+          doneCount += 1
           yield chunk
         }
       } catch (error) {
-        // A refused URL may only have expired.
-        if (renewedAt === done || (error as BlobError).code !== BlobErrorCode.refused) throw error
-        renewedAt = done
+        // The URL may just have expired, so renew it and retry once.
+        if (doneAtRenewal === doneCount || (error as BlobError).code !== BlobErrorCode.refused) throw error
+        doneAtRenewal = doneCount
         this.#batches.clear()
       }
     }
   }
 
-  async #link(file: number, signal: AbortSignal): Promise<void> {
+  async #ensureUrl(file: number, signal: AbortSignal): Promise<void> {
     const first = file - (file % MAX_REQUEST_LINKS)
-    const batch = this.#batches.get(first) ?? this.#askForBatch(first, signal)
+    const batch = this.#batches.get(first) ?? this.#requestUrlBatch(first, signal)
     this.#batches.set(first, batch)
     await batch.catch((error: unknown) => {
       this.#batches.delete(first)
@@ -86,72 +90,72 @@ export class ObjectSource extends WebSource {
     })
   }
 
-  async #askForBatch(first: number, signal: AbortSignal): Promise<void> {
+  async #requestUrlBatch(first: number, signal: AbortSignal): Promise<void> {
     const files = this.#manifest.files.slice(first, first + MAX_REQUEST_LINKS)
     const indices = files.map((_, at) => first + at)
-    const urls = await this.#links(indices, signal)
+    const urls = await this.#fetchUrls(indices, signal)
     for (const [at, file] of files.entries()) this.#urls.set(file, urls[at] ?? '')
   }
 }
 
 /**
- * Asks for the encoding that was listed. Some stores decompress an object unless the client accepts gzip, and others
- * compress it if the client does, so no one header suits all.
+ * Requests the encoding that the manifest lists. Some stores decompress an object unless the client accepts gzip, and
+ * others compress it if the client does, so no single header works for all.
  */
-function negotiating(server: WebClient): AnswerRules['get'] {
+function withEncodingNegotiation(server: WebClient): ResponseRules['get'] {
   const storedAsGzip = new Set<ManifestFile>()
   return async (url, request, file) => {
-    const asGzip = { ...request, headers: ACCEPT_GZIP }
-    const first = await server.get(url, storedAsGzip.has(file) ? asGzip : request)
-    if (![200, 206, 416].includes(first.status) || isAsListed(first, file)) return first
+    const gzipRequest = { ...request, headers: ACCEPT_GZIP }
+    const first = await server.get(url, storedAsGzip.has(file) ? gzipRequest : request)
+    if (![200, 206, 416].includes(first.status) || matchesListing(first, file)) return first
     if (file.object === undefined && first.status === 200) return first
     first.body.destroy()
     if (file.object !== undefined) {
-      const second = await server.get(url, asGzip)
-      if (isAsListed(second, file)) storedAsGzip.add(file)
-      if (isAsListed(second, file) || second.status >= 500) return second
+      const second = await server.get(url, gzipRequest)
+      if (matchesListing(second, file)) storedAsGzip.add(file)
+      if (matchesListing(second, file) || second.status >= 500) return second
       second.body.destroy()
       if (second.status === 206 && hasListedEtag(second, file) && 'content-encoding' in second.body.headers)
-        return await server.get(url, { ...asGzip, range: undefined })
+        return await server.get(url, { ...gzipRequest, range: undefined })
     }
-    // Only the whole file can be decompressed, or shows its size.
+    // Drop the range: only the whole file can be decompressed, or reveals its size.
     return await server.get(url, hasListedEtag(first, file) ? { ...request, range: undefined } : request)
   }
 }
 
-/** An object is listed as it is stored, and a file with digests by its content. */
-function needsGunzip({ body }: WebAnswer, { object, path }: ManifestFile): boolean {
+/** The manifest describes an object as it is stored, but a file with digests by its decompressed content. */
+function needsGunzip({ body }: WebResponse, { object, path }: ManifestFile): boolean {
   return object === undefined && isGzipped(body, path)
 }
 
-function hasListedEtag({ body }: WebAnswer, { object }: ManifestFile): boolean {
+function hasListedEtag({ body }: WebResponse, { object }: ManifestFile): boolean {
   return object === undefined || isSameEtag(object.etag, body.headers.etag)
 }
 
-function isAsListed(answer: WebAnswer, file: ManifestFile): boolean {
-  const hasSize = answer.status < 300 && announcedBytes(answer) === file.sizeBytes
-  return hasSize && hasListedEtag(answer, file) && !needsGunzip(answer, file)
+function matchesListing(response: WebResponse, file: ManifestFile): boolean {
+  const hasSize = response.status < 300 && announcedBytes(response) === file.sizeBytes
+  return hasSize && hasListedEtag(response, file) && !needsGunzip(response, file)
 }
 
-function checkAnswer(answer: WebAnswer, file: ManifestFile): BlobError | undefined {
-  const { status, body, url } = answer
-  if (status === 404 || status === 410) return changed(file, 'was deleted')
-  if (status === 416) return changed(file)
+function checkResponse(response: WebResponse, file: ManifestFile): BlobError | undefined {
+  const { status, body, url } = response
+  if (status === 404 || status === 410) return changedError(file, 'was deleted')
+  if (status === 416) return changedError(file)
   if (status === 400 || status === 401 || status === 403)
     return new BlobError(
       BlobErrorCode.refused,
       `${url.host} answers ${status} for ${file.path}: the credentials or the URL have expired, or do not allow reading it, or it is archived; \`swarm data login\` renews the keys of a bucket`
     )
-  if (status >= 300 || needsGunzip(answer, file)) return undefined
-  if (hasListedEtag(answer, file) && (announcedBytes(answer) ?? file.sizeBytes) === file.sizeBytes) return undefined
+  if (status >= 300 || needsGunzip(response, file)) return undefined
+  if (hasListedEtag(response, file) && (announcedBytes(response) ?? file.sizeBytes) === file.sizeBytes) return undefined
   if (file.object === undefined || !isSameEtag(file.object.etag, body.headers.etag?.replace(/^W\//, '')))
-    return changed(file)
+    return changedError(file)
   return new BlobError(
     BlobErrorCode.refused,
     `${url.host} sends ${file.path} with another size or encoding than it lists: download it, and pass its path`
   )
 }
 
-function changed({ path }: ManifestFile, how = 'changed'): BlobError {
-  return new BlobError(BlobErrorCode.changed, `${path} ${how} on its server after the job was submitted; run again`)
+function changedError({ path }: ManifestFile, verb = 'changed'): BlobError {
+  return new BlobError(BlobErrorCode.changed, `${path} ${verb} on its server after the job was submitted; run again`)
 }

@@ -1,4 +1,7 @@
-/** The listings of workloads. Their later jobs need them after a dataset has grown, and after a restart. */
+/**
+ * Persists the bucket listings of workloads, so that their later jobs use the same files even after a dataset has grown
+ * or the node has restarted.
+ */
 import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
@@ -6,7 +9,7 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { Queue } from '../../core/queues.ts'
 import { type Manifest, openManifest } from '../blob/manifest.ts'
 
-/** Those that were used last stay. */
+/** The least recently used listings are deleted first. */
 const MAX_LISTINGS = 100
 
 export class PinnedListings {

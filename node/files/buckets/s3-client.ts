@@ -7,24 +7,24 @@ import { ByteReader } from '../blob/byte-reader.ts'
 import { release, STALLED, type WebClient, type WebRequest } from '../web/web-client.ts'
 import { type BucketError, DeniedError, refused, serverFault } from './errors.ts'
 import type { BucketLogin } from './logins.ts'
-import { LINK_MS } from './object-source.ts'
+import { PRESIGNED_URL_TTL_MS } from './object-source.ts'
 
-const TRIES = 3
+const DEFAULT_TRIES = 3
 const RETRY_MS = 250
-const MAX_ANSWER_BYTES = 16 * 2 ** 20
-const PUT_LINK_MS = 15 * 60_000
-const ANSWER_MS = 60_000
+const MAX_RESPONSE_BYTES = 16 * 2 ** 20
+const PUT_URL_TTL_MS = 15 * 60_000
+const RESPONSE_TIMEOUT_MS = 60_000
 /** A store may take minutes to join the parts of a large object. */
-const JOIN_MS = 20 * 60_000
+const MULTIPART_TIMEOUT_MS = 20 * 60_000
 
 export interface S3Request extends Pick<WebRequest, 'method' | 'headers' | 'content' | 'signal'> {
   key?: string
   query?: Record<string, string>
-  /** How often it is sent if the server or the connection fails. */
+  /** The maximum number of attempts after server or connection errors. */
   tries?: number
 }
 
-export interface S3Answer {
+export interface S3Response {
   status: number
   headers: IncomingHttpHeaders
   xml: XmlElement | undefined
@@ -41,18 +41,18 @@ export function textOf(parent: XmlElement | undefined, name: string): string {
 export class S3Client {
   readonly #bucket: string
   readonly #login: () => BucketLogin
-  readonly #webOf: (host: string) => WebClient
-  /** The bucket's region, if the server has named another than the login. */
+  readonly #webClientFor: (host: string) => WebClient
+  /** The bucket's region, if the server reported a different one than the login has. */
   #region: string | undefined
 
   /** @param login is read for each request, since a later command can renew the keys */
-  constructor(bucket: string, login: () => BucketLogin, webOf: (host: string) => WebClient) {
+  constructor(bucket: string, login: () => BucketLogin, webClientFor: (host: string) => WebClient) {
     this.#bucket = bucket
     this.#login = login
-    this.#webOf = webOf
+    this.#webClientFor = webClientFor
   }
 
-  /** Without a signature. */
+  /** The unsigned URL of a key. */
   urlOf(key = '', query: Record<string, string> = {}): URL {
     const { endpoint, addressing } = this.#login()
     const region = this.#region ?? this.#login().region
@@ -67,72 +67,72 @@ export class S3Client {
     return url
   }
 
-  /** A URL with which anybody can read this one object for a while. */
+  /** A presigned URL for reading this object. */
   presign(key: string): string {
-    const url = this.urlOf(key, { 'X-Amz-Expires': String(LINK_MS / 1000) })
+    const url = this.urlOf(key, { 'X-Amz-Expires': String(PRESIGNED_URL_TTL_MS / 1000) })
     return `${url.origin}${this.#sign(url, { signQuery: true })?.path ?? url.pathname}`
   }
 
-  /** A URL with which anybody can write this one object or part for a while, with exactly these headers. */
+  /** A presigned URL for writing this object or part, with exactly these headers. */
   presignPut(key: string, query: Record<string, string>, headers: Record<string, string>): string {
-    const url = this.urlOf(key, { ...query, 'X-Amz-Expires': String(PUT_LINK_MS / 1000) })
+    const url = this.urlOf(key, { ...query, 'X-Amz-Expires': String(PUT_URL_TTL_MS / 1000) })
     const signed = this.#sign(url, { method: 'PUT', headers, signQuery: true })
     return signed === undefined ? this.urlOf(key, query).href : `${url.origin}${signed.path}`
   }
 
-  /** Like `send`, but a refusal is an error too. @throws BucketError */
-  async ask(request: S3Request): Promise<S3Answer> {
-    const answer = await this.send(request)
-    if (answer.status >= 300) throw this.#refusal(answer)
-    return answer
+  /** Like `send`, but also throws on a status of 300 or above. @throws BucketError */
+  async sendOrThrow(request: S3Request): Promise<S3Response> {
+    const response = await this.send(request)
+    if (response.status >= 300) throw this.#errorFor(response)
+    return response
   }
 
-  /** @throws BucketError if the server fails again and again */
-  async send(request: S3Request): Promise<S3Answer> {
-    const { signal, tries = TRIES } = request
-    for (let tried = 1, stalls = 0; ; tried++) {
+  /** @throws BucketError if all retries fail */
+  async send(request: S3Request): Promise<S3Response> {
+    const { signal, tries = DEFAULT_TRIES } = request
+    for (let attempt = 1, stalls = 0; ; attempt++) {
       try {
-        const answer = await this.#sendInRegion(request)
-        // The answer to a long request begins with 200 even if it fails later.
-        const hasFailed = answer.status >= 500 || (answer.status < 300 && answer.xml?.name === 'Error')
-        if (hasFailed || textOf(answer.xml, 'Code') === 'RequestTimeout')
-          throw new Error(`it answers ${statusOf(answer)}`)
-        return answer
+        const response = await this.#sendInRegion(request)
+        // A long-running request gets status 200 even if it fails later.
+        const hasFailed = response.status >= 500 || (response.status < 300 && response.xml?.name === 'Error')
+        if (hasFailed || textOf(response.xml, 'Code') === 'RequestTimeout')
+          throw new Error(`it answers ${statusOf(response)}`)
+        return response
       } catch (error) {
         signal.throwIfAborted()
         const { code, message } = error as NodeJS.ErrnoException
         if (code === STALLED) stalls += 1
-        if (tried >= tries || stalls >= tries / 2) throw serverFault(this.urlOf().host, message || String(code))
+        if (attempt >= tries || stalls >= tries / 2) throw serverFault(this.urlOf().host, message || String(code))
       }
-      await delay(RETRY_MS * 2 ** (tried - 1), undefined, { signal })
+      await delay(RETRY_MS * 2 ** (attempt - 1), undefined, { signal })
     }
   }
 
-  async #sendInRegion(request: S3Request): Promise<S3Answer> {
-    const asked = this.#region ?? this.#login().region
-    const answer = await this.#send(request)
-    const region = String(answer.headers['x-amz-bucket-region'] ?? textOf(answer.xml, 'Region'))
-    if (answer.status < 300 || region === asked || !/^[\w-]+$/.test(region)) return answer
+  async #sendInRegion(request: S3Request): Promise<S3Response> {
+    const requestRegion = this.#region ?? this.#login().region
+    const response = await this.#send(request)
+    const region = String(response.headers['x-amz-bucket-region'] ?? textOf(response.xml, 'Region'))
+    if (response.status < 300 || region === requestRegion || !/^[\w-]+$/.test(region)) return response
     this.#region = region
     return await this.#send(request)
   }
 
-  async #send({ method = 'GET', key, query, headers: unsigned, content, signal }: S3Request): Promise<S3Answer> {
+  async #send({ method = 'GET', key, query, headers: unsigned, content, signal }: S3Request): Promise<S3Response> {
     const url = this.urlOf(key, query)
     const type = content === undefined ? {} : { 'Content-Type': 'application/octet-stream' }
     const headers = (this.#sign(url, { method, headers: type, body: content })?.headers ?? type) as Record<
       string,
       string
     >
-    // A redirect would take the session token to another host.
-    const asked = { method, headers: { ...unsigned, ...headers }, content, signal, isAnswer: () => true }
-    const { status, body } = await this.#webOf(url.host).get(url, asked)
+    // Do not follow redirects, which would leak the session token to another host.
+    const webRequest = { method, headers: { ...unsigned, ...headers }, content, signal, isAnswer: () => true }
+    const { status, body } = await this.#webClientFor(url.host).get(url, webRequest)
     using _ = setTimeout(
       () => body.destroy(new Error('its answer does not end')),
-      method === 'POST' ? JOIN_MS : ANSWER_MS
+      method === 'POST' ? MULTIPART_TIMEOUT_MS : RESPONSE_TIMEOUT_MS
     )
     try {
-      return { status, headers: body.headers, xml: xmlIn(await new ByteReader(body).all(MAX_ANSWER_BYTES)) }
+      return { status, headers: body.headers, xml: tryParseXml(await new ByteReader(body).all(MAX_RESPONSE_BYTES)) }
     } finally {
       release(body)
     }
@@ -144,25 +144,25 @@ export class S3Client {
     return keys && aws4.sign({ ...request, ...target }, keys)
   }
 
-  #refusal(answer: S3Answer): BucketError {
-    const code = textOf(answer.xml, 'Code')
-    const what = `${this.urlOf().host} answers ${statusOf(answer)}`
-    if (code === 'RequestTimeTooSkewed') return refused(`${what}: set this machine's clock`)
-    if (answer.status !== 401 && answer.status !== 403 && !code.includes('Token'))
-      return refused(`${what}: check the bucket's name, AWS_ENDPOINT_URL and AWS_REGION`)
+  #errorFor(response: S3Response): BucketError {
+    const code = textOf(response.xml, 'Code')
+    const summary = `${this.urlOf().host} answers ${statusOf(response)}`
+    if (code === 'RequestTimeTooSkewed') return refused(`${summary}: set this machine's clock`)
+    if (response.status !== 401 && response.status !== 403 && !code.includes('Token'))
+      return refused(`${summary}: check the bucket's name, AWS_ENDPOINT_URL and AWS_REGION`)
     const settings = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE'
     return this.#login().keys === undefined
-      ? new DeniedError(`${what}, and no credentials were found: set ${settings}`)
-      : new DeniedError(`${what}: the credentials are wrong, have expired or lack permission; check ${settings}`)
+      ? new DeniedError(`${summary}, and no credentials were found: set ${settings}`)
+      : new DeniedError(`${summary}: the credentials are wrong, have expired or lack permission; check ${settings}`)
   }
 }
 
-/** The rest of an error can repeat the request with its token. */
-function statusOf({ status, xml }: S3Answer): string {
+/** Returns only the status and error code. The rest of an error body can echo the request, including its token. */
+function statusOf({ status, xml }: S3Response): string {
   return `${status} ${/^\w{0,64}/.exec(textOf(xml, 'Code'))?.[0]}`.trim()
 }
 
-function xmlIn(bytes: Uint8Array): XmlElement | undefined {
+function tryParseXml(bytes: Uint8Array): XmlElement | undefined {
   try {
     return parseXml(Buffer.from(bytes).toString().trim()).root ?? undefined
   } catch {

@@ -1,4 +1,7 @@
-/** A dataset in a store, as its requester serves it: URLs for providers that reach the store, and the bytes for others. */
+/**
+ * Serves a dataset from a bucket or web server on the requester: as URLs to providers that can reach the store, and as
+ * proxied bytes to the others.
+ */
 import { BlobError, BlobErrorCode, isTransient, sourceError } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import { ListedSet } from '../blob/source.ts'
@@ -9,12 +12,15 @@ import { ObjectSource } from './object-source.ts'
 export class StoredSet extends ListedSet {
   readonly links: (files: readonly number[]) => Promise<string[]>
   readonly #host: string
-  readonly #patienceMs: number
-  /** By chunk: when its reads began to fail, and when one failed last. */
-  readonly #failing = new Map<number, { sinceMonoMs: number; lastMonoMs: number }>()
+  readonly #maxOutageMs: number
+  /** The times of the first and the latest failed read, keyed by chunk index. */
+  readonly #outages = new Map<number, { sinceMonoMs: number; lastMonoMs: number }>()
 
-  /** @param patienceMs for how long the store may fail. Providers alone would wait as for a requester that is offline */
-  constructor(manifest: Manifest, web: WebClient, urlOf: (path: string) => string, patienceMs: number) {
+  /**
+   * @param maxOutageMs how long the store may keep failing before the error becomes permanent. Otherwise providers
+   * would keep waiting, as they do for an offline requester
+   */
+  constructor(manifest: Manifest, web: WebClient, urlOf: (path: string) => string, maxOutageMs: number) {
     const links = async (files: readonly number[]): Promise<string[]> => {
       try {
         return files.flatMap((file) => manifest.files[file] ?? []).map(({ path }) => urlOf(path))
@@ -25,23 +31,23 @@ export class StoredSet extends ListedSet {
     super(manifest, new ObjectSource(web, manifest, links))
     this.links = links
     this.#host = web.name
-    this.#patienceMs = patienceMs
+    this.#maxOutageMs = maxOutageMs
   }
 
   override async read(index: number): Promise<Uint8Array | undefined> {
     const startMonoMs = performance.now()
     try {
       const bytes = await super.read(index)
-      this.#failing.delete(index)
+      this.#outages.delete(index)
       return bytes
     } catch (cause) {
       const error = sourceError(cause, this.#host)
-      const before = this.#failing.get(index)
-      const isSameOutage = before !== undefined && startMonoMs - before.lastMonoMs < this.#patienceMs
-      const sinceMonoMs = isSameOutage ? before.sinceMonoMs : startMonoMs
+      const outage = this.#outages.get(index)
+      const isSameOutage = outage !== undefined && startMonoMs - outage.lastMonoMs < this.#maxOutageMs
+      const sinceMonoMs = isSameOutage ? outage.sinceMonoMs : startMonoMs
       const lastMonoMs = performance.now()
-      this.#failing.set(index, { sinceMonoMs, lastMonoMs })
-      if (!isTransient(error) || !isSameOutage || lastMonoMs - sinceMonoMs < this.#patienceMs) throw error
+      this.#outages.set(index, { sinceMonoMs, lastMonoMs })
+      if (!isTransient(error) || !isSameOutage || lastMonoMs - sinceMonoMs < this.#maxOutageMs) throw error
       throw new BlobError(BlobErrorCode.refused, `${error.message}; check that server, or try again later`, { cause })
     }
   }

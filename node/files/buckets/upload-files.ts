@@ -1,4 +1,7 @@
-/** Which objects and parts a result becomes. Requesters and providers share this, so both upload the same. */
+/**
+ * Maps result files to objects and multipart parts. Requesters and providers share this code, so their uploads are
+ * identical.
+ */
 import { open, readdir, realpath, stat } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { refused } from './errors.ts'
@@ -6,10 +9,10 @@ import { refused } from './errors.ts'
 const PART_BYTES = 8 * 2 ** 20
 /** The limit of S3. */
 const MAX_PARTS = 10_000
-/** Requests at a time, each with a part in memory. */
+/** Maximum concurrent requests. Each holds a part in memory. */
 export const CONCURRENCY = 8
 
-/** Directories, each with the prefix that its keys get. */
+/** Directories, each with the key prefix for its files. */
 export type Folders = ReadonlyArray<{ folder: string; prefix: string }>
 
 export interface LocalFile {
@@ -27,13 +30,13 @@ export async function findFiles(folders: Folders): Promise<{ files: LocalFile[];
   const skipped: string[] = []
   for (const { folder, prefix } of folders) {
     const root = await realpath(folder)
-    for (const entry of await readdir(root, { recursive: true, withFileTypes: true }).catch(explain)) {
+    for (const entry of await readdir(root, { recursive: true, withFileTypes: true }).catch(explainInvalidName)) {
       if (entry.isDirectory()) continue
       const path = join(entry.parentPath, entry.name)
       const key = prefix + relative(root, path)
-      // A job has made these links, and they must not publish other files of this machine.
+      // The job created these symlinks, so they must not expose other files on this machine.
       const file = entry.isSymbolicLink() ? await realpath(path).catch(() => '') : path
-      const stats = file.startsWith(`${root}/`) ? await stat(file).catch(explain) : undefined
+      const stats = file.startsWith(`${root}/`) ? await stat(file).catch(explainInvalidName) : undefined
       if (stats?.isFile() === true) files.push({ file, key, sizeBytes: stats.size })
       else skipped.push(key)
     }
@@ -41,8 +44,8 @@ export async function findFiles(folders: Folders): Promise<{ files: LocalFile[];
   return { files, skipped }
 }
 
-/** Node replaces the invalid bytes of a name, and then does not find the file. */
-function explain(error: NodeJS.ErrnoException): never {
+/** Explains the ENOENT for a non-UTF-8 name: Node replaces the invalid bytes, and then cannot find the file. */
+function explainInvalidName(error: NodeJS.ErrnoException): never {
   if (error.code !== 'ENOENT' || error.path?.includes('\uFFFD') !== true) throw error
   throw refused(`the name of ${error.path} is not UTF-8, which keys must be: rename it, and upload with rclone`)
 }

@@ -1,18 +1,18 @@
-/** Uploads directories to a bucket, large files in parts. */
+/** Uploads directories to a bucket, using multipart uploads for large files. */
 import { Semaphore } from '../../core/semaphore.ts'
 import { refused, serverFault } from './errors.ts'
 import { CONCURRENCY, findFiles, type Folders, partBytesOf, readPart } from './upload-files.ts'
 import { type S3Client, textOf } from './s3-client.ts'
 
 const SLOT_WAIT_MS = 86_400_000
-/** With doubling pauses, these outlast an outage of half a minute. */
-const TRIES = 8
-const ABORT_MS = 10_000
+/** With exponential backoff, this is enough to survive a 30 s outage. */
+const MAX_TRIES = 8
+const ABORT_TIMEOUT_MS = 10_000
 
 export interface UploadedFiles {
   files: number
   sizeBytes: number
-  /** Symbolic links that lead to no file of their directory. */
+  /** The keys of symlinks that do not resolve to a file inside their directory. */
   skipped: string[]
 }
 
@@ -22,21 +22,24 @@ export interface UploadOptions {
 }
 
 /** Sends a part of a file, and resolves with its ETag. */
-type Put = (at: number, length: number, query: Record<string, string>) => Promise<string>
+type PutPart = (at: number, length: number, query: Record<string, string>) => Promise<string>
 
 /** A file on this machine or on a provider. */
 export interface SourceFile {
   key: string
   sizeBytes: number
-  put: Put
-  /** Rejects unless the object has arrived. There is no ETag after a multipart upload, where the store checks those of the parts. */
+  put: PutPart
+  /**
+   * Rejects unless the object was stored. `etag` is undefined after a multipart upload, where the store itself checks
+   * the ETags of the parts.
+   */
   check?: (etag: string | undefined) => Promise<void>
 }
 
-/** Begins an upload and aborts it, which needs the right to write and leaves no object. @throws BucketError */
+/** Tests write permission by starting and aborting a multipart upload, which leaves no object. @throws BucketError */
 export async function checkWritable(client: S3Client, prefix: string, signal: AbortSignal): Promise<void> {
   const key = `${prefix}.swarm-check`
-  await abortParts(client, key, await beginParts(client, { key, signal }))
+  await abortMultipartUpload(client, key, await createMultipartUpload(client, { key, signal }))
 }
 
 /** @throws BucketError, or the error of the file system */
@@ -51,27 +54,27 @@ export async function uploadFolders(
       ...file,
       async put(at, length, query) {
         const request = { key: file.key, query, content: await readPart(file, at, length), signal: options.signal }
-        return (await client.ask({ ...request, method: 'PUT', tries: TRIES })).headers.etag ?? ''
+        return (await client.sendOrThrow({ ...request, method: 'PUT', tries: MAX_TRIES })).headers.etag ?? ''
       }
     })
   )
   return await uploadFiles(client, { files: sources, skipped }, options)
 }
 
-/** @throws BucketError, or the error of a file */
+/** @throws BucketError, or the error from a file's `put` or `check` */
 export async function uploadFiles(
   client: S3Client,
   { files, skipped }: { files: readonly SourceFile[]; skipped: string[] },
   { signal, onProgress }: UploadOptions
 ): Promise<UploadedFiles> {
   // Providers choose the names, which must stay below the prefix. Some stores read a backslash as a slash.
-  const bad = files.find(({ key }) => key.split('/').includes('') || /(^|[/\\])\.\.?($|[/\\])/.test(key))
-  if (bad !== undefined) throw refused(`'${bad.key}' cannot be the key of an object`)
+  const invalidFile = files.find(({ key }) => key.split('/').includes('') || /(^|[/\\])\.\.?($|[/\\])/.test(key))
+  if (invalidFile !== undefined) throw refused(`'${invalidFile.key}' cannot be the key of an object`)
   const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0)
   const slots = new Semaphore(CONCURRENCY)
   let sentBytes = 0
-  await forEach(files, async (file) => {
-    const put: Put = async (at, length, query) => {
+  await forEachConcurrently(files, async (file) => {
+    const put: PutPart = async (at, length, query) => {
       if (!(await slots.acquire(1, SLOT_WAIT_MS, signal))) throw new Error('the upload was interrupted')
       const etag = await file.put(at, length, query).finally(() => slots.release())
       sentBytes += length
@@ -89,15 +92,15 @@ export async function uploadFiles(
 async function uploadParts(
   client: S3Client,
   { key, sizeBytes }: SourceFile,
-  put: Put,
+  put: PutPart,
   signal: AbortSignal
 ): Promise<void> {
   const partBytes = partBytesOf(sizeBytes)
   const parts = Array.from({ length: Math.ceil(sizeBytes / partBytes) }, () => '')
-  const request = { key, signal, tries: TRIES }
-  const uploadId = await beginParts(client, request)
+  const request = { key, signal, tries: MAX_TRIES }
+  const uploadId = await createMultipartUpload(client, request)
   try {
-    await forEach([...parts.keys()], async (index) => {
+    await forEachConcurrently([...parts.keys()], async (index) => {
       const at = index * partBytes
       const partNumber = String(index + 1)
       const etag = await put(at, Math.min(partBytes, sizeBytes - at), { partNumber, uploadId })
@@ -105,31 +108,33 @@ async function uploadParts(
       parts[index] = `<Part><PartNumber>${partNumber}</PartNumber><ETag>${escaped}</ETag></Part>`
     })
     const content = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`
-    const { xml } = await client.ask({ ...request, method: 'POST', query: { uploadId }, content })
+    const { xml } = await client.sendOrThrow({ ...request, method: 'POST', query: { uploadId }, content })
     if (xml?.name !== 'CompleteMultipartUploadResult')
       throw serverFault(client.urlOf().host, `it did not confirm ${key}`)
   } catch (error) {
-    await abortParts(client, key, uploadId)
+    await abortMultipartUpload(client, key, uploadId)
     throw error
   }
 }
 
-async function beginParts(client: S3Client, request: { key: string; signal: AbortSignal }): Promise<string> {
-  const { xml } = await client.ask({ ...request, method: 'POST', query: { uploads: '' } })
+async function createMultipartUpload(client: S3Client, request: { key: string; signal: AbortSignal }): Promise<string> {
+  const { xml } = await client.sendOrThrow({ ...request, method: 'POST', query: { uploads: '' } })
   const uploadId = textOf(xml, 'UploadId')
   if (uploadId === '') throw serverFault(client.urlOf().host, 'its answer is not that of an S3 server')
   return uploadId
 }
 
-/** Stores charge for the parts of unfinished uploads. Never rejects. */
-async function abortParts(client: S3Client, key: string, uploadId: string): Promise<void> {
+/** Aborts a multipart upload, because stores charge for unfinished parts. Never rejects. */
+async function abortMultipartUpload(client: S3Client, key: string, uploadId: string): Promise<void> {
   await client
-    .send({ method: 'DELETE', key, query: { uploadId }, signal: AbortSignal.timeout(ABORT_MS) })
+    .send({ method: 'DELETE', key, query: { uploadId }, signal: AbortSignal.timeout(ABORT_TIMEOUT_MS) })
     .catch(() => {})
 }
 
-/** Several at a time. After a failure nothing new begins, and it rejects once the running ones have ended. */
-async function forEach<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+/**
+ * Processes items concurrently. After a failure it starts no new ones, and rejects once the running ones have finished.
+ */
+async function forEachConcurrently<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
   const next = items.values()
   const failures: Error[] = []
   const worker = async (): Promise<void> => {

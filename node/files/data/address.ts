@@ -1,19 +1,22 @@
-/** How data sets are named that are no files of this machine: models by `hf:OWNER/MODEL`, results of earlier jobs by `job:NAME`. */
+/**
+ * Addresses of datasets that are not local files: `hf:OWNER/MODEL` for models, and `job:NAME` for the results of
+ * earlier jobs.
+ */
 import { isHubAddress } from '../models/address.ts'
 import { isUrl } from '../buckets/address.ts'
 
-const JOB = 'job:'
+const JOB_PREFIX = 'job:'
 
-/** The name or id of the job whose result is meant. Undefined for everything else. */
+/** Returns the job name or ID in a `job:` address, or undefined for any other address. */
 export function jobInAddress(text: string): string | undefined {
-  return text.startsWith(JOB) ? text.slice(JOB.length) : undefined
+  return text.startsWith(JOB_PREFIX) ? text.slice(JOB_PREFIX.length) : undefined
 }
 
 export function jobAddress(job: string): string {
-  return `${JOB}${job}`
+  return `${JOB_PREFIX}${job}`
 }
 
-/** Whether a data set is a file or folder of this machine. */
-export function isPlace(text: string): boolean {
+/** Whether a dataset address is a local file or folder. */
+export function isLocalDataPath(text: string): boolean {
   return !isHubAddress(text) && !isUrl(text) && jobInAddress(text) === undefined
 }

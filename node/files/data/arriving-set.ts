@@ -1,6 +1,6 @@
 /**
- * One data set on its way into a lease. It is fetched into the node's cache, whose files the sandbox's folder shows. If
- * the set cannot be fetched, everything that waits for it rejects with the set's name and the reason.
+ * Downloads one dataset for a lease. It is fetched into the node's cache, and its files are exposed in the sandbox's
+ * folder. If the download fails, all waiters reject with the dataset's name and the reason.
  */
 import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -8,7 +8,7 @@ import type { Dataset, Digest, PeerId } from '../../../protocol/messages/message
 import { unlessAborted } from '../../core/shared-work.ts'
 import type { BlobCache } from '../blob/cache.ts'
 import type { CachedBlob } from '../blob/cached-blob.ts'
-import { isTransient, isWrongBytes } from '../blob/errors.ts'
+import { isTransient, isDigestMismatch } from '../blob/errors.ts'
 import { type BlobFetch, fetchBlob } from '../blob/fetch.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import type { FetchEvent, SourceProgress } from '../blob/fetch-types.ts'
@@ -19,49 +19,57 @@ import type { SetProgress } from './progress.ts'
 import type { ServedSet } from './route.ts'
 import { checkPaths } from './scan.ts'
 import { SetFolder, type SetFolderOptions } from './set-folder.ts'
-import { SilenceWatch } from './silence-watch.ts'
+import { StallWatchdog } from './silence-watch.ts'
 
-export const PATIENCE_MS = 600_000
-/** For files of a model hub, which another provider may reach, and for results of earlier jobs, which can be made again. */
-export const OTHERS_PATIENCE_MS = 120_000
-/** Pause before a fetch that ran out of sources is tried again; doubles up to `MAX_RETRY_MS`. */
+export const DATA_STALL_TIMEOUT_MS = 600_000
+/**
+ * A shorter timeout for hub files, which another provider may be able to reach, and for results of earlier jobs, which
+ * can be recomputed.
+ */
+export const ORIGIN_STALL_TIMEOUT_MS = 120_000
+/** The delay before retrying a fetch that ran out of sources. It doubles up to `MAX_RETRY_MS`. */
 const RETRY_MS = 500
 const MAX_RETRY_MS = 15_000
 
-/** What `ArrivingSet` needs of the lease around it. */
+/** The context that the lease provides to `ArrivingSet`. */
 export interface ArrivingSetOptions {
   dataset: Dataset
   /** Host folder that the sandbox sees as `$SWARM_DATA/NAME`. */
   folder: string
-  /** Host folder on the same disk, where the folder is made. */
+  /** Host folder on the same disk, in which `folder` is prepared. */
   staging: string
-  /** See `SetFolderOptions`. */
+  /** Blocks programs from opening a file until it is complete. See `SetFolderOptions`. */
   gate: SetFolderOptions['gate']
   cache: BlobCache
-  /** Under this name the cache keeps the set until the lease ends. */
+  /** The name under which the dataset is pinned in the cache until the lease ends. */
   holder: string
   /** Nodes that may have the set, by peer id. */
   sources: readonly BlobSource[]
-  /** The source that is the job's requester. */
+  /** The ID of the source that is the job's requester. */
   requester: string
-  /** The set's holders, if it is the result of an earlier job. The requester is asked only if these do not answer. */
+  /**
+   * For the result of an earlier job: the providers that store it. The requester is used only if they do not respond.
+   */
   holderSources?: readonly BlobSource[]
-  /** The model hub as a source, for a set whose files are there. Undefined if this node asks none. */
+  /** Creates the source for a dataset on a model hub. Undefined if this node does not download from hubs. */
   hub?: ((manifest: Manifest) => BlobSource | undefined) | undefined
-  /** The bucket or web server as a source. Undefined if this node may not ask it: the requester then passes the files on. */
+  /**
+   * Creates the source for a bucket or web server. Returns undefined if this node may not contact it, in which case the
+   * requester proxies the files.
+   */
   store?: (manifest: Manifest) => BlobSource | undefined
-  /** Whether files of this list may come from the hub alone, and from no node. Default: they may come from everywhere. */
+  /** Whether this manifest's files may come only from the hub, never from a node. Default: no. */
   isHubAlone?: (manifest: Manifest) => boolean
-  /** Whether this node must not contact the hub of this list, so that the requester passes the files on. Default: no. */
+  /** Whether this node must not contact this manifest's hub, so that the requester proxies the files. Default: no. */
   isRelayed?: (manifest: Manifest) => boolean
   /** Whether other requesters may reuse the cached files. Default: no. */
   isShared?: (manifest: Manifest) => Promise<boolean>
   /** Whether a cached copy is hashed again. By default, that happens only after a reboot. */
   verifiesCache?: boolean
   signal: AbortSignal
-  /** For how long nothing may arrive after a request to the hub has timed out. */
+  /** How long to wait for any data after a request to the hub has timed out. */
   silencePatienceMs?: number
-  /** Called when a source has sent wrong bytes. It is not asked again. */
+  /** Called when a source has sent corrupt data. That source is not used again. */
   onBadSource?: (event: Extract<FetchEvent, { type: 'banned' }>) => void
 }
 
@@ -74,29 +82,32 @@ export class ArrivingSet implements ServedSet {
   readonly #options: ArrivingSetOptions
   readonly #sources: Map<string, BlobSource>
   readonly #folder: SetFolder
-  readonly #silence: SilenceWatch
+  readonly #stallWatch: StallWatchdog
   /** Resolves when the manifest is known and the first fetch has begun. */
   readonly #opened = Promise.withResolvers<CachedBlob>()
-  readonly #shown = Promise.withResolvers<void>()
+  readonly #filesVisible = Promise.withResolvers<void>()
   readonly #completed = Promise.withResolvers<void>()
-  /** Aborted with the reason of the failure. A rejected promise in its place would keep every waiter until the lease ends. */
+  /**
+   * Aborted with the failure reason. Racing against a promise instead would retain every waiter in memory until the
+   * lease ends.
+   */
   readonly #failed = new AbortController()
-  /** All fetches that were begun. One that ends early is followed by another. */
+  /** All fetches started so far. A retry starts a new one. */
   readonly #fetches: BlobFetch[] = []
   #nextFetch = Promise.withResolvers<void>()
   #blob: CachedBlob | undefined
   #cachedBytes = 0
   #isComplete = false
   #privateTo: PeerId | undefined
-  /** Whether the files come from a model hub. Known once their list has arrived. */
+  /** Whether the files come from a model hub. Set once the manifest has arrived. */
   #isFromHub = false
-  /** The model hub or the store as a source. */
-  #hub: BlobSource | undefined
-  /** Set from the start, or because a file was wrong, which a member may have sent. */
-  #isHubAlone = false
-  /** Whether the requester is asked for files that it does not have itself. It passes them on. */
-  #asksRequester = false
-  /** Whether the store has refused this provider for good. The requester's answers alone count then. */
+  /** The origin server: a model hub, bucket or web server. */
+  #origin: BlobSource | undefined
+  /** Whether to use only the origin server. Set by the options, or after a corrupt file that a member may have sent. */
+  #isOriginOnly = false
+  /** Whether to fall back to the requester, which proxies files that it does not have itself. */
+  #usesRequester = false
+  /** Whether the store has permanently refused this provider. It is then no longer used as a source. */
   #isStoreRefused = false
   #failure: DataError | undefined
 
@@ -105,10 +116,11 @@ export class ArrivingSet implements ServedSet {
     this.#sources = new Map(options.sources.map((source) => [source.id, source]))
     this.#folder = new SetFolder({
       ...options,
-      // Engines read every file of a model when they start, so their program starts when all are complete.
+      // Inference engines read all model files at startup, so the program waits for the whole download instead of using
+      // the gate.
       gate: async () => (this.#isFromHub ? undefined : await options.gate())
     })
-    this.#silence = new SilenceWatch({
+    this.#stallWatch = new StallWatchdog({
       chunks: () => this.#blob?.have.count ?? 0,
       onGivenUp: () => this.#giveUp(),
       patienceMs: options.silencePatienceMs
@@ -123,24 +135,25 @@ export class ArrivingSet implements ServedSet {
   async run(): Promise<void> {
     try {
       const blob = await this.#open()
-      const arrived = this.#fetchAll(blob)
-      await Promise.all([arrived, this.#folder.show(blob, arrived).then(() => this.#shown.resolve())])
+      const download = this.#fetchAll(blob)
+      await Promise.all([download, this.#folder.show(blob, download).then(() => this.#filesVisible.resolve())])
       await this.#folder.finish()
       this.#isComplete = true
       this.#completed.resolve()
     } catch (error) {
       throw this.#fail(error)
     } finally {
-      this.#silence.close()
-      this.#hub?.close?.()
+      this.#stallWatch.close()
+      this.#origin?.close?.()
     }
   }
 
   async #fetchAll(blob: CachedBlob): Promise<void> {
     await this.#retry(async () => await this.#fetch(blob).done).catch(async (error: unknown) => {
-      if (this.#hub === undefined || !isWrongBytes(error)) throw error
-      // Chunks of such files are not verified one by one, so nobody knows who sent the wrong one.
-      this.#isHubAlone = true
+      if (this.#origin === undefined || !isDigestMismatch(error)) throw error
+      // These files have no chunk digests, so the source of the corrupt chunk is unknown. Retry from the origin server
+      // only.
+      this.#isOriginOnly = true
       await this.#retry(async () => await this.#fetch(blob).done)
     })
   }
@@ -148,10 +161,10 @@ export class ArrivingSet implements ServedSet {
   /** Adds a node that may have the set. */
   addSource(source: BlobSource): void {
     this.#sources.set(source.id, source)
-    if (!this.#isHubAlone && this.#trusts(source)) this.#fetches.at(-1)?.addSource(source)
+    if (!this.#isOriginOnly && this.#trusts(source)) this.#fetches.at(-1)?.addSource(source)
   }
 
-  /** Nothing would show that another member has altered an object without digests. */
+  /** Other members are not trusted for objects without digests, because tampering would be undetectable. */
   #trusts({ id }: BlobSource): boolean {
     return (
       id === this.#options.requester || this.#blob?.sealed.files.some(({ object }) => object !== undefined) !== true
@@ -164,8 +177,8 @@ export class ArrivingSet implements ServedSet {
 
   async ensure(file: number, from: number, to: number): Promise<void> {
     const { sealed } = await this.#opened.promise
-    const { sha256: whole, sizeBytes } = sealed.files[file]!
-    const [start, end] = whole === undefined || from >= to ? [from, to] : [0, sizeBytes]
+    const { sha256: fileDigest, sizeBytes } = sealed.files[file]!
+    const [start, end] = fileDigest === undefined || from >= to ? [from, to] : [0, sizeBytes]
     while (start < end) {
       const fetch = this.#fetches.at(-1)
       const next = this.#nextFetch.promise
@@ -192,32 +205,32 @@ export class ArrivingSet implements ServedSet {
     await unlessAborted(this.#folder.whenComplete(file), this.#failed.signal)
   }
 
-  /** Fetches a file of the cache first, if it belongs to this set. */
-  want(path: string): void {
+  /** Prioritizes the file at this cache path, if it belongs to this dataset. */
+  prioritizeFile(path: string): void {
     const file = Number(basename(path))
     if (this.#blob?.filePath(file) === path) this.whenComplete(file).catch(() => {})
   }
 
   /**
-   * Resolves once a program can start: when the folder shows all files, and with files of a model hub once all of them
-   * are complete.
+   * Resolves once a program can start: when all files are visible in the folder or, for a hub model, when all are
+   * complete.
    */
   async whenReady(): Promise<void> {
-    await unlessAborted(this.#shown.promise, this.#failed.signal)
+    await unlessAborted(this.#filesVisible.promise, this.#failed.signal)
     if (this.#isFromHub) await this.whenComplete()
   }
 
-  /** The requester for whom alone it is cached, or undefined if it is shared. Known once a file is complete. */
+  /** The requester to which the cached copy is private, or undefined if it is shared. Valid once a file is complete. */
   get privateTo(): PeerId | undefined {
     return this.#privateTo
   }
 
-  /** The chunks that are here. Undefined until the cache has made room. */
+  /** The cached blob, for serving to other members. Undefined until cache space is reserved. */
   get holding(): Holding | undefined {
     return this.#blob
   }
 
-  /** Host file with the content of a complete file. */
+  /** The host path of a complete file. */
   path(file: number): string | undefined {
     return this.#blob?.filePath(file)
   }
@@ -230,10 +243,10 @@ export class ArrivingSet implements ServedSet {
     return this.#fetches.at(-1)?.progress().haveBytes ?? this.#cachedBytes
   }
 
-  /** Why nothing comes from the model hub at the moment, if that is known. */
+  /** The reason why the download from the origin server is stalled, if known. */
   get waitsFor(): string | undefined {
-    if (this.#isComplete || this.#hub === undefined) return undefined
-    return this.#hub.waitsFor ?? (this.#silence.isSilent ? `${this.#hub.id} does not answer` : undefined)
+    if (this.#isComplete || this.#origin === undefined) return undefined
+    return this.#origin.waitsFor ?? (this.#stallWatch.isStalled ? `${this.#origin.id} does not answer` : undefined)
   }
 
   progress(): SetProgress {
@@ -245,14 +258,14 @@ export class ArrivingSet implements ServedSet {
       cachedBytes: this.#cachedBytes,
       fetchedBytes: fetched.reduce((sum, { receivedBytes }) => sum + receivedBytes, 0),
       fromMembersBytes: fetched.reduce(
-        (sum, { sources }) => sum + fromMembers(sources, [this.#options.requester, this.#hub?.id]),
+        (sum, { sources }) => sum + bytesFromMembers(sources, [this.#options.requester, this.#origin?.id]),
         0
       ),
       state: this.#failure === undefined ? (this.#isComplete ? 'complete' : 'coming') : 'failed'
     }
   }
 
-  /** Fetches and checks the manifest, and reserves room for the set in the cache. */
+  /** Fetches and validates the manifest, and reserves space for the dataset in the cache. */
   async #open(): Promise<CachedBlob> {
     const { dataset, cache, requester, signal } = this.#options
     const cached = await cache.find(dataset.manifest.sha256, requester)
@@ -262,9 +275,9 @@ export class ArrivingSet implements ServedSet {
     checkPaths(manifest)
     signal.throwIfAborted()
     this.#isFromHub = manifest.hub !== undefined
-    this.#isHubAlone = this.#options.isHubAlone?.(manifest) === true
-    if (this.#isFromHub || this.#isHubAlone) this.#hub = this.#openHub(manifest)
-    else if (manifest.store !== undefined) this.#hub = this.#options.store?.(manifest)
+    this.#isOriginOnly = this.#options.isHubAlone?.(manifest) === true
+    if (this.#isFromHub || this.#isOriginOnly) this.#origin = this.#openHub(manifest)
+    else if (manifest.store !== undefined) this.#origin = this.#options.store?.(manifest)
     this.#blob = await this.#hold(manifest, cached)
     if (this.#options.verifiesCache === true) await unlessAborted(this.#blob.verify(), signal)
     const { have } = this.#blob
@@ -281,8 +294,8 @@ export class ArrivingSet implements ServedSet {
       // It may have been evicted meanwhile.
       if (held.have.isFull) return held
     }
-    const hasOwn = cached !== undefined && cached !== shared
-    const isPrivate = hasOwn || (await isShared?.(manifest)) !== true
+    const hasPrivateCopy = cached !== undefined && cached !== shared
+    const isPrivate = hasPrivateCopy || (await isShared?.(manifest)) !== true
     signal.throwIfAborted()
     if (isPrivate) this.#privateTo = requester
     return await cache.hold(manifest, holder, this.#privateTo)
@@ -295,19 +308,21 @@ export class ArrivingSet implements ServedSet {
     return hub
   }
 
-  /** Whom chunks are fetched from. */
+  /** The sources to fetch chunks from. */
   #chunkSources(): BlobSource[] {
-    const first = this.#firstSources
-    if (this.#isHubAlone) return [...first]
-    const asksAll = first.length === 0 || this.#asksRequester
+    const preferred = this.#preferredSources
+    if (this.#isOriginOnly) return [...preferred]
+    const usesAllNodes = preferred.length === 0 || this.#usesRequester
     const nodes = [...this.#sources.values()].filter((source) => this.#trusts(source))
-    return [...first, ...nodes.filter(({ id }) => asksAll || id !== this.#options.requester)]
+    return [...preferred, ...nodes.filter(({ id }) => usesAllNodes || id !== this.#options.requester)]
   }
 
-  /** The hub, or the holders of an earlier job's result. With these, the files need not pass through the requester. */
-  get #firstSources(): readonly BlobSource[] {
+  /**
+   * The origin server, or the providers that store an earlier job's result. They avoid proxying through the requester.
+   */
+  get #preferredSources(): readonly BlobSource[] {
     if (this.#isStoreRefused) return []
-    return this.#hub === undefined ? (this.#options.holderSources ?? []) : [this.#hub]
+    return this.#origin === undefined ? (this.#options.holderSources ?? []) : [this.#origin]
   }
 
   async #fetchManifest(): Promise<Manifest> {
@@ -317,28 +332,29 @@ export class ArrivingSet implements ServedSet {
   }
 
   /**
-   * Repeats `work` while its sources are away and new chunks arrive often enough. A requester that comes back within
-   * that time finds its job still running.
+   * Retries `work` after transient errors, until no new chunk has arrived for too long. So a job survives a short
+   * outage of its requester.
    */
   async #retry<T>(work: () => Promise<T>): Promise<T> {
     const { signal } = this.#options
-    const isStored = this.#blob?.sealed.store !== undefined
-    const patienceMs = this.#firstSources.length > 0 && !isStored ? OTHERS_PATIENCE_MS : PATIENCE_MS
+    const isFromStore = this.#blob?.sealed.store !== undefined
+    const stallTimeoutMs =
+      this.#preferredSources.length > 0 && !isFromStore ? ORIGIN_STALL_TIMEOUT_MS : DATA_STALL_TIMEOUT_MS
     let progressMonoMs = performance.now()
-    let chunks = this.#blob?.have.count ?? 0
+    let lastChunkCount = this.#blob?.have.count ?? 0
     for (let tries = 0; ; tries++) {
       try {
         return await work()
       } catch (error) {
         signal.throwIfAborted()
-        const now = this.#blob?.have.count ?? 0
-        if (now > chunks) [chunks, progressMonoMs, tries] = [now, performance.now(), 0]
-        if (this.#firstSources.length > 0 && !this.#asksRequester && !isWrongBytes(error)) {
-          this.#asksRequester = true
-          this.#isStoreRefused = isStored && !isTransient(error)
+        const chunkCount = this.#blob?.have.count ?? 0
+        if (chunkCount > lastChunkCount) [lastChunkCount, progressMonoMs, tries] = [chunkCount, performance.now(), 0]
+        if (this.#preferredSources.length > 0 && !this.#usesRequester && !isDigestMismatch(error)) {
+          this.#usesRequester = true
+          this.#isStoreRefused = isFromStore && !isTransient(error)
           continue
         }
-        if (!isTransient(error) || performance.now() - progressMonoMs > patienceMs) throw error
+        if (!isTransient(error) || performance.now() - progressMonoMs > stallTimeoutMs) throw error
       }
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** Math.min(tries, 10)), undefined, { signal })
     }
@@ -365,24 +381,25 @@ export class ArrivingSet implements ServedSet {
       this.#options.onBadSource?.(event)
     }
     if (event.type === 'file') this.#folder.complete(event.file)
-    if (event.type === 'dropped' && event.source === this.#hub?.id && this.#hub.hasTimedOut === true) this.#onSilence()
+    if (event.type === 'dropped' && event.source === this.#origin?.id && this.#origin.hasTimedOut === true)
+      this.#onOriginTimeout()
   }
 
-  /** The requester may reach the hub where this provider does not. */
-  #onSilence(): void {
-    this.#silence.note()
+  /** Falls back to the requester, which may be able to reach the hub when this provider cannot. */
+  #onOriginTimeout(): void {
+    this.#stallWatch.recordTimeout()
     const requester = this.#sources.get(this.#options.requester)
-    if (!this.#asksRequester && requester !== undefined) this.addSource(requester)
-    this.#asksRequester = true
+    if (!this.#usesRequester && requester !== undefined) this.addSource(requester)
+    this.#usesRequester = true
   }
 
   #giveUp(): void {
-    const what = `cannot download ${withoutDigest(this.name)}: ${this.#hub?.id} has stopped sending data`
-    this.#failure ??= new DataError(DataErrorCode.hub, `${what}; check that server, or try again later`)
+    const summary = `cannot download ${withoutDigest(this.name)}: ${this.#origin?.id} has stopped sending data`
+    this.#failure ??= new DataError(DataErrorCode.hub, `${summary}; check that server, or try again later`)
     this.#fail(this.#failure)
   }
 
-  /** Rejects everything that waits. Returns the error that `run` rejects with. */
+  /** Rejects all waiters. Returns the error that `run` rejects with. */
   #fail(error: unknown): unknown {
     const isStopped = this.#options.signal.aborted
     if (!isStopped) this.#failure ??= failureOf(this.name, error, this.#isFromHub)
@@ -393,6 +410,6 @@ export class ArrivingSet implements ServedSet {
   }
 }
 
-function fromMembers(sources: readonly SourceProgress[], others: ReadonlyArray<string | undefined>): number {
-  return sources.reduce((sum, { id, bytes }) => sum + (others.includes(id) ? 0 : bytes), 0)
+function bytesFromMembers(sources: readonly SourceProgress[], nonMemberIds: ReadonlyArray<string | undefined>): number {
+  return sources.reduce((sum, { id, bytes }) => sum + (nonMemberIds.includes(id) ? 0 : bytes), 0)
 }

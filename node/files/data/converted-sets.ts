@@ -1,4 +1,7 @@
-/** Keeps the files that a client has converted for a job, so that the client can delete its own at once. */
+/**
+ * Stores copies of the datasets that a client has converted for a job, so that the client can delete its files
+ * immediately.
+ */
 import { constants } from 'node:fs'
 import { copyFile, readdir, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -6,10 +9,10 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 import { syncTree } from '../../core/disk/sync.ts'
-import { isPlace } from './address.ts'
+import { isLocalDataPath } from './address.ts'
 import type { JobOrigin } from './dataset-use.ts'
 import { realPathOf } from './disk-files.ts'
-import { DataError, DataErrorCode, ofDataset } from './errors.ts'
+import { DataError, DataErrorCode, withDatasetName } from './errors.ts'
 import { checkName } from './library.ts'
 import type { RequestedData } from './own-sets.ts'
 import { scan } from './scan.ts'
@@ -27,14 +30,17 @@ export class ConvertedSets {
     this.#dir = dir
   }
 
-  /** Returns a submission that reads the node's own copies, and inherits the rules of their originals. @throws DataError */
+  /**
+   * Copies the converted datasets, and returns a submission that reads the copies and inherits the `--only` rules of
+   * the originals. @throws DataError
+   */
   async adopt<S extends Submission>(job: JobId, submission: S): Promise<S> {
     if (submission.data?.some(({ convertedFrom }) => convertedFrom !== undefined) !== true) return submission
     const paths = [...(submission.origin?.paths ?? [])]
     const results = [...(submission.origin?.results ?? [])]
     const data: RequestedData[] = []
     for (const { convertedFrom, ...set } of submission.data) {
-      if (convertedFrom !== undefined && isPlace(convertedFrom)) {
+      if (convertedFrom !== undefined && isLocalDataPath(convertedFrom)) {
         checkGranted(convertedFrom)
         paths.push(await realPathOf(convertedFrom))
       }
@@ -59,14 +65,14 @@ export class ConvertedSets {
 
   async #copy(job: JobId, { name, path = '' }: RequestedData): Promise<string> {
     checkName(name)
-    // The copy must not get around the checks of the file itself.
-    const [first] = await ofDataset(name, scan(path))
+    // Scan the source first, so that copying cannot bypass its checks.
+    const [first] = await withDatasetName(name, scan(path))
     if (first?.file !== path)
       throw new DataError(DataErrorCode.unreadable, `dataset ${name}: a converted dataset must be a single file`)
     const folder = join(this.#dir, job, name)
     await makeFolder(folder, 0o700)
     const copy = join(folder, basename(path))
-    // A hard link would count as changed once the client deletes its file.
+    // Copy, because a hard link would appear changed once the client deletes its file.
     await copyFile(path, copy, constants.COPYFILE_FICLONE)
     await syncTree(join(this.#dir, job))
     return copy

@@ -1,40 +1,40 @@
-/** A named dataset whose content a job carries, or from which its input is derived. */
+/** A named dataset that a job's input contains or is derived from. */
 export interface DatasetUse {
   name: string
-  /** The dataset's rule, written as for `--only`. Absent if it has none. */
+  /** The providers that may receive the dataset, in `--only` syntax. Absent if it is unrestricted. */
   only?: string | undefined
-  /** A file or result that brings the dataset into a job that does not name it. Only for datasets with a rule. */
+  /** The file or result through which the job uses the dataset without naming it. Set only for restricted datasets. */
   via?: string | undefined
 }
 
-/** Where a job's content comes from, as far as its data and its archive do not show that. It never leaves this node. */
+/** The provenance of a job's input, beyond what its datasets and archive show. It never leaves this node. */
 export interface JobOrigin {
-  /** The directories from which its archive was packed. */
+  /** The directories from which the job's archive was packed. */
   dirs?: string[]
-  /** Its workload's copy of that archive. */
+  /** The workload's copy of that archive. */
   archive?: string
-  /** Other files and directories whose content reaches it. */
+  /** Other files and directories whose content goes into the job. */
   paths?: string[]
-  /** A JSON file with more such paths. The inputs of a map are too many to store with each worker. */
+  /** A JSON file with more such paths. A map has too many inputs to store with each worker. */
   inputList?: string
-  /** The jobs whose results it reads. */
+  /** The jobs whose results this job reads. */
   jobs?: string[]
-  /** Where its workload stores what it returns. */
+  /** The paths where the workload stores the job's results. */
   results?: string[]
-  /** The setting `only` when its workload was submitted. Absent for a job without a workload. */
+  /** The value of the `only` setting when the workload was submitted. Absent for a job without a workload. */
   setting?: string | undefined
-  /** Its workload replaces it if it is stopped. */
+  /** Whether the workload replaces the job if it is stopped. */
   isReplica?: boolean
-  /** Its workload submits it again if its provider is lost. */
+  /** Whether the workload resubmits the job if its provider is lost. */
   isRetried?: boolean
-  /** The pipeline and step towards whose costs the jobs of a step's map count too. */
+  /** For a job of a map that runs as a pipeline step: the pipeline and step that its cost also counts towards. */
   partOf?: string[]
-  /** The study of which it is a trial. */
+  /** The study of which the job is a trial. */
   study?: string
-  /** Its workload's file with the commits of the models that are loaded by name, relative to the data directory. */
+  /** The workload's file that pins the commits of models loaded by name, relative to the data directory. */
   pins?: string | undefined
-  /** The `DataLibrary.version` with which its datasets were found. */
+  /** The `DataLibrary.version` at the time when the job's datasets were determined. */
   checkedWith?: string
-  /** The datasets that had a name by then, each with its `addedAt`. */
+  /** The `addedAt` of each named dataset at that time, keyed by name. */
   checkedFor?: Record<string, number>
 }

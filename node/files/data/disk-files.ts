@@ -1,4 +1,4 @@
-/** Lists files by where they really are, so that no link hides that two paths are the same file. */
+/** Lists files with their real paths and inodes, to detect when two paths are links to the same file. */
 import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { bytesOf, nameOf } from '../archive/byte-names.ts'
@@ -14,28 +14,34 @@ export interface DiskFile {
   stamp: FileStamp
 }
 
-const AT_ONCE = 256
-/** This node cannot upload what it cannot read. Any other error fails the submission. */
-const OUT_OF_REACH = ['ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES', 'EPERM', 'ENAMETOOLONG']
+const BATCH_SIZE = 256
+/**
+ * Errors that are safe to skip, since this node cannot upload a file that it cannot read. Any other error fails the
+ * submission.
+ */
+const UNREACHABLE_CODES = ['ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES', 'EPERM', 'ENAMETOOLONG']
 
 export function skipUnreachable(error: NodeJS.ErrnoException): undefined {
-  if (OUT_OF_REACH.includes(error.code ?? '')) return undefined
+  if (UNREACHABLE_CODES.includes(error.code ?? '')) return undefined
   throw error
 }
 
-/** The files at or below these paths. Unlike `scan`, it refuses nothing: a broken link must not disable a dataset's rule. */
+/**
+ * The files at or below these paths. Unlike `scan`, it rejects no entries: a broken link must not disable a dataset's
+ * `--only` rule.
+ */
 export async function filesAt(paths: readonly string[]): Promise<DiskFile[]> {
   const files: DiskFile[] = []
-  const folders = new Set<string>()
+  const visitedFolders = new Set<string>()
   const queue: Array<{ file: string; real?: string }> = paths.map((file) => ({ file }))
   while (queue.length > 0) {
-    const visits = queue.splice(-AT_ONCE).map(async ({ file, real: known }) => {
+    const visits = queue.splice(-BATCH_SIZE).map(async ({ file, real: knownRealPath }) => {
       const info = await stat(bytesOf(file), { bigint: true }).catch(skipUnreachable)
       if (info === undefined) return
-      const real = known ?? (await realPathOf(file))
+      const real = knownRealPath ?? (await realPathOf(file))
       if (info.isFile()) files.push({ file, real, id: `${info.dev}:${info.ino}`, stamp: stampOf(info) })
-      if (!info.isDirectory() || folders.has(real)) return
-      folders.add(real)
+      if (!info.isDirectory() || visitedFolders.has(real)) return
+      visitedFolders.add(real)
       const entries = await readdir(bytesOf(file), { withFileTypes: true, encoding: 'buffer' }).catch(skipUnreachable)
       for (const entry of entries ?? []) {
         const name = nameOf(entry.name)
@@ -55,9 +61,11 @@ export async function realPathOf(path: string): Promise<string> {
   )
 }
 
-/** These paths and all directories above them, each with one of the paths that lies in it. */
+/** Maps each of these paths, and each of their ancestors, to one of the given paths at or below it. */
 export function withParents(paths: Iterable<string>): Map<string, string> {
-  const all = new Map<string, string>()
-  for (const path of paths) for (let at = path; !all.has(at); at = dirname(at)) all.set(at, path)
-  return all
+  const pathByAncestor = new Map<string, string>()
+  for (const path of paths)
+    for (let ancestor = path; !pathByAncestor.has(ancestor); ancestor = dirname(ancestor))
+      pathByAncestor.set(ancestor, path)
+  return pathByAncestor
 }

@@ -5,28 +5,28 @@ import { errorsNamed } from '../../../protocol/errors.ts'
 export const DataErrorCode = {
   /** The path does not exist. */
   missing: 'ERR_DATA_MISSING',
-  /** There is no file in it, or all files are empty. */
+  /** The dataset has no files, or only empty ones. */
   empty: 'ERR_DATA_EMPTY',
   /** The name is not valid, or already used. */
   name: 'ERR_DATA_NAME',
   /** No data set has this name. */
   unknown: 'ERR_DATA_UNKNOWN',
-  /** The result of an earlier job is neither with its provider nor here. */
+  /** The result of an earlier job is available neither from its provider nor locally. */
   gone: 'ERR_DATA_GONE',
   /** A file has changed since it was hashed. */
   changed: 'ERR_DATA_CHANGED',
   /** A file cannot be read, or is neither a file nor a folder. */
   unreadable: 'ERR_DATA_UNREADABLE',
   tooLarge: 'ERR_DATA_TOO_LARGE',
-  /** A manifest does not match its digest, or breaks the rules for manifests. */
+  /** A manifest is invalid, or does not match its digest. */
   manifest: 'ERR_DATA_MANIFEST',
   /** No source could send the bytes. */
   source: 'ERR_DATA_SOURCE',
-  /** The model hub that this host asks does not send the files. */
+  /** The download from this host's model hub failed. */
   hub: 'ERR_DATA_HUB',
-  /** What makes programs of this host wait for files has died. */
+  /** The gate process, which blocks programs from opening incomplete files, has died. */
   gate: 'ERR_DATA_GATE',
-  /** This host's disk has no room. */
+  /** This host's disk or cache is full. */
   full: 'ERR_DATA_FULL'
 } as const
 export type DataErrorCode = (typeof DataErrorCode)[keyof typeof DataErrorCode]
@@ -34,7 +34,7 @@ export type DataErrorCode = (typeof DataErrorCode)[keyof typeof DataErrorCode]
 /** A data set that cannot be named, read or fetched. The message names the set and the file, and says what to do. */
 export class DataError extends errorsNamed<DataErrorCode>('DataError') {}
 
-/** The result of an earlier job is gone with the provider that kept it. */
+/** The provider that stored an earlier job's result is offline or no longer has it. */
 export class ResultGoneError extends DataError {
   readonly job: JobId
 
@@ -49,8 +49,8 @@ export function isChangedData(error: unknown): boolean {
   return error instanceof DataError && error.code === DataErrorCode.changed
 }
 
-/** Names the dataset in the `DataError` of some work on its files. */
-export async function ofDataset<T>(name: string, work: Promise<T>): Promise<T> {
+/** Prefixes the dataset's name to any `DataError` that `work` rejects with. */
+export async function withDatasetName<T>(name: string, work: Promise<T>): Promise<T> {
   return await work.catch((error: unknown) => {
     throw error instanceof DataError
       ? new DataError(error.code, `dataset ${name}: ${error.message}`, { cause: error })
@@ -58,19 +58,19 @@ export async function ofDataset<T>(name: string, work: Promise<T>): Promise<T> {
   })
 }
 
-/** The name of a set for people. That of an image ends with its digest. */
+/** A dataset's display name. Strips the digest from an image name. */
 export function withoutDigest(name: string): string {
   return name.replace(/@sha256:\w+$/, '')
 }
 
-/** The failure of a data set, by the error that stopped its fetch. */
+/** Wraps the error that stopped a dataset's download in a `DataError`. */
 export function failureOf(name: string, error: unknown, isFromHub: boolean): DataError {
   const { code, message } = error as { code?: string; message: string }
-  const own: Record<string, DataErrorCode> = {
+  const hostErrorCodes: Record<string, DataErrorCode> = {
     'cache-full': DataErrorCode.full,
     'disk-full': DataErrorCode.full,
     'gate-failed': DataErrorCode.gate
   }
-  const kind = ownValue(own, code ?? '') ?? (isFromHub ? DataErrorCode.hub : DataErrorCode.source)
+  const kind = ownValue(hostErrorCodes, code ?? '') ?? (isFromHub ? DataErrorCode.hub : DataErrorCode.source)
   return new DataError(kind, `dataset ${name}: ${message}`, { cause: error })
 }

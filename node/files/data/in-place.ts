@@ -1,6 +1,6 @@
 /**
- * A data set on its owner's disk. Members of a job read it chunk by chunk from the files where they are; nothing is
- * copied.
+ * Serves a dataset from the requester's disk. A job's members read it chunk by chunk from the original files, and
+ * nothing is copied.
  */
 import { type FileHandle, open } from 'node:fs/promises'
 import { Bitfield } from '../blob/bitfield.ts'
@@ -12,38 +12,39 @@ import type { Holding } from '../blob/source.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { type FileStamp, sameStamp, stampOf } from './scan.ts'
 
-/** Where a file of the set is. */
+/** The location of a dataset file on disk. */
 export interface PlacedFile {
   file: string
   /**
-   * Where it begins, if it is a part of a larger file.
+   * The start offset, if it is part of a larger file.
    * @default 0
    */
   start?: number
 }
 
-/** A reader of a changed file gets an error with the file's name, and `onChanged` is called once for each such file. */
+/** Reading a changed file throws an error with the file's name, and calls `onChanged` once per file. */
 export class InPlaceSet implements Holding {
   readonly root: string
   readonly files: readonly PlacedFile[]
+  /** The dataset's manifest. */
   readonly sealed: Manifest
   onChanged: (file: string) => void = () => {}
   #have: Bitfield
-  #changed = new Set<string>()
-  #forget: (file: string) => Promise<void>
+  #changedFiles = new Set<string>()
+  #forgetDigests: (file: string) => Promise<void>
 
   /**
    * @param files in the manifest's order
-   * @param forget drops the stored digests of a changed file, so that the next run reads it again
+   * @param forgetDigests drops the stored digests of a changed file, so that the next run reads it again
    */
   constructor(
     root: string,
     manifest: Manifest,
     files: readonly PlacedFile[],
-    forget: (file: string) => Promise<void> = async () => {}
+    forgetDigests: (file: string) => Promise<void> = async () => {}
   ) {
     this.root = root
-    this.#forget = forget
+    this.#forgetDigests = forgetDigests
     this.files = files
     this.sealed = manifest
     this.#have = Bitfield.full(manifest.chunks.length)
@@ -59,45 +60,46 @@ export class InPlaceSet implements Holding {
 
   async read(index: number): Promise<Uint8Array | undefined> {
     const chunk = this.sealed.chunks[index]
-    const placed = chunk === undefined ? undefined : this.files[chunk.file]
-    if (chunk === undefined || placed === undefined) return undefined
+    const location = chunk === undefined ? undefined : this.files[chunk.file]
+    if (chunk === undefined || location === undefined) return undefined
     try {
-      return await readChunk(placed.file, chunk, placed.start)
+      return await readChunk(location.file, chunk, location.start)
     } catch (error) {
-      if (error instanceof BlobError && error.code === BlobErrorCode.changed) await this.#reportChange(placed.file)
+      if (error instanceof BlobError && error.code === BlobErrorCode.changed) await this.#reportChange(location.file)
       throw error
     }
   }
 
   async #reportChange(file: string): Promise<void> {
-    if (this.#changed.has(file)) return
-    this.#changed.add(file)
-    await this.#forget(file)
+    if (this.#changedFiles.has(file)) return
+    this.#changedFiles.add(file)
+    await this.#forgetDigests(file)
     this.onChanged(file)
   }
 }
 
 /**
- * The digests of a file's chunks, as `hashChunks` gives them. The file must still have this stamp afterwards.
+ * Returns the digests of a file's chunks, as `hashChunks` does. Throws if the file no longer matches `stamp`
+ * afterwards.
  * @throws DataError changed, unreadable
  */
 export async function hashFile(file: string, stamp: FileStamp, chunkBytes: number): Promise<Uint8Array> {
   await using handle = await openFile(file)
   const digests = await hashChunks(handle, stamp.sizeBytes, chunkBytes)
-  if (digests === undefined || !sameStamp(stampOf(await handle.stat({ bigint: true })), stamp)) throw changed(file)
+  if (digests === undefined || !sameStamp(stampOf(await handle.stat({ bigint: true })), stamp)) throw changedError(file)
   return digests
 }
 
 /**
  * Reads one chunk of a file and verifies it.
- * @param start where the chunks begin, if they are a part of the file
+ * @param start the offset of the first chunk in the file
  * @throws BlobError changed; DataError unreadable
  */
 async function readChunk(file: string, chunk: Chunk, start = 0): Promise<Uint8Array> {
   try {
     await using handle = await openFile(file)
     const bytes = await readExactly(handle, start + chunk.at, chunk.length)
-    if (bytes === undefined || (await sha256(bytes)) !== chunk.sha256) throw changed(file)
+    if (bytes === undefined || (await sha256(bytes)) !== chunk.sha256) throw changedError(file)
     return bytes
   } catch (error) {
     if (!(error instanceof DataError) || error.code !== DataErrorCode.changed) throw error
@@ -109,14 +111,14 @@ async function openFile(file: string): Promise<FileHandle> {
   try {
     return await open(file)
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw changed(file, 'it no longer exists')
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') throw changedError(file, 'it no longer exists')
     throw new DataError(DataErrorCode.unreadable, `${file} cannot be read: ${(cause as Error).message}`, { cause })
   }
 }
 
-function changed(file: string, how = 'its size, time or content differs'): DataError {
+function changedError(file: string, reason = 'its size, time or content differs'): DataError {
   return new DataError(
     DataErrorCode.changed,
-    `${file} changed while it was read (${how}): wait until nothing is writing to it, then run again`
+    `${file} changed while it was read (${reason}): wait until nothing is writing to it, then run again`
   )
 }

@@ -1,4 +1,4 @@
-/** A result that stays with its provider, because a later job needs it. */
+/** A job result that remains stored on its provider, because a later job needs it. */
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
@@ -12,28 +12,28 @@ import { checkPaths } from './scan.ts'
 export const MAX_NOTE_LENGTH = 1000
 
 const COUNT = z.int().min(0)
-const KEPT = z.object({
-  /** The list of its files. Whoever knows its digest may fetch them from the provider. */
+const KEPT_RESULT_SCHEMA = z.object({
+  /** Identifies the manifest. Anyone who knows its digest may fetch the files from the provider. */
   manifest: z.object({ sha256: z.string().regex(DIGEST_PATTERN), sizeBytes: COUNT }),
-  /** The size of its files. */
+  /** The total size of the files. */
   sizeBytes: COUNT,
-  /** Until when it is kept, wall clock in ms. */
+  /** The expiry time, in epoch ms. */
   untilAt: COUNT,
-  /** Where its provider can be reached. */
+  /** The provider's network addresses. */
   addrs: z.array(z.string().max(512)).max(64),
-  /** What its list cannot hold, see `leftOutOfResult`. Providers of 0.3.0 do not say. */
+  /** Notes on entries that the manifest cannot represent, see `leftOutOfResult`. Providers of 0.3.0 omit this. */
   leftOut: z.array(z.string().max(MAX_NOTE_LENGTH)).max(8).optional()
 })
-export type KeptResult = z.infer<typeof KEPT>
+export type KeptResult = z.infer<typeof KEPT_RESULT_SCHEMA>
 
-/** Reads what a provider has answered. Undefined if that is no description of a result. */
+/** Parses a provider's response. Returns undefined if it is not a valid `KeptResult`. */
 export function checkKept(value: unknown): KeptResult | undefined {
-  return KEPT.safeParse(value).data
+  return KEPT_RESULT_SCHEMA.safeParse(value).data
 }
 
 /**
- * Brings a result that its provider keeps into a folder of this machine.
- * @param folder does not exist yet. If this rejects, a part of the result may be there
+ * Downloads a result from the provider that stores it.
+ * @param folder must not exist yet. On failure, it may contain a partial result
  */
 export async function fetchResult(
   { manifest }: Pick<KeptResult, 'manifest'>,
@@ -41,20 +41,20 @@ export async function fetchResult(
   folder: string,
   signal: AbortSignal
 ): Promise<void> {
-  const arriving = `${folder}.chunks`
+  const downloadDir = `${folder}.chunks`
   try {
-    const sealed = await fetchManifest(manifest.sha256, [source], signal)
-    checkPaths(sealed)
-    const blob = await CachedBlob.create(arriving, sealed)
+    const resultManifest = await fetchManifest(manifest.sha256, [source], signal)
+    checkPaths(resultManifest)
+    const blob = await CachedBlob.create(downloadDir, resultManifest)
     try {
-      await fetchBlob({ manifest: sealed, sources: [source], into: blob, signal }).done
+      await fetchBlob({ manifest: resultManifest, sources: [source], into: blob, signal }).done
       await mkdir(folder, { recursive: true })
-      for (const [file, { path }] of sealed.files.entries()) await blob.linkFile(file, join(folder, path))
+      for (const [file, { path }] of resultManifest.files.entries()) await blob.linkFile(file, join(folder, path))
     } finally {
       await blob.close()
     }
   } finally {
     source.close?.()
-    await rm(arriving, { recursive: true, force: true })
+    await rm(downloadDir, { recursive: true, force: true })
   }
 }

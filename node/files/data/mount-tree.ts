@@ -1,4 +1,7 @@
-/** Lists a mounted directory, with what its upload as a dataset loses: links, empty directories and executable bits. */
+/**
+ * Lists a mounted directory, including the metadata that a dataset upload loses: links, empty directories and
+ * executable bits.
+ */
 import { readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { targetProblem } from '../archive/names.ts'
@@ -6,43 +9,52 @@ import { targetProblem } from '../archive/names.ts'
 /** Paths are relative to the mount. */
 export interface MountTree {
   files: string[]
-  /** The executable ones among `files`. */
+  /** The executables among `files`. */
   programs: string[]
-  /** Directories that have nothing but links, if anything. */
+  /** Directories that are empty or contain only links. */
   emptyFolders: string[]
   /** Links whose targets are in the mount. */
   links: Array<{ path: string; target: string }>
-  /** Links that lead out of the mount. The other lists have their targets under their names. */
+  /**
+   * Links that point outside the mount. They are followed, so the other lists include their targets under the link's
+   * path.
+   */
   outwardLinks: string[]
 }
 
-/** The tree of a single file has the path ''. What cannot be read counts as a file, and the node reports it. */
+/**
+ * If `source` is a single file, its path is ''. An unreadable entry is listed as a file, so that the node reports the
+ * error.
+ */
 export function readMountTree(source: string): MountTree {
   const tree: MountTree = { files: [], programs: [], emptyFolders: [], links: [], outwardLinks: [] }
-  /** @param top the directory that links must not leave @param above real paths of the enclosing directories */
-  const add = (path: string, top: string, above: readonly string[]): void => {
-    const stats = attempt(() => statSync(join(source, path)))
+  /**
+   * @param linkRoot the directory that links must not leave
+   * @param ancestors real paths of the enclosing directories
+   */
+  const add = (path: string, linkRoot: string, ancestors: readonly string[]): void => {
+    const stats = tryOrUndefined(() => statSync(join(source, path)))
     if (stats?.isDirectory() !== true) {
       tree.files.push(path)
       if (stats !== undefined && (stats.mode & 0o100) !== 0) tree.programs.push(path)
       return
     }
-    const real = realpathSync(join(source, path))
-    if (above.includes(real)) return
-    const entries = attempt(() => readdirSync(real, { withFileTypes: true }))
+    const realPath = realpathSync(join(source, path))
+    if (ancestors.includes(realPath)) return
+    const entries = tryOrUndefined(() => readdirSync(realPath, { withFileTypes: true }))
     if (entries === undefined) return void tree.files.push(path)
-    const enclosing = [...above, real]
+    const enclosing = [...ancestors, realPath]
     let isEmpty = true
     for (const entry of entries) {
       const child = posix.join(path, entry.name)
-      const target = entry.isSymbolicLink() ? readlinkSync(join(real, entry.name)) : undefined
-      if (target !== undefined && targetProblem(posix.relative(top, child), target) === undefined) {
+      const target = entry.isSymbolicLink() ? readlinkSync(join(realPath, entry.name)) : undefined
+      if (target !== undefined && targetProblem(posix.relative(linkRoot, child), target) === undefined) {
         tree.links.push({ path: child, target })
         continue
       }
       isEmpty = false
       if (target !== undefined) tree.outwardLinks.push(child)
-      add(child, target === undefined ? top : child, enclosing)
+      add(child, target === undefined ? linkRoot : child, enclosing)
     }
     if (isEmpty && path !== '') tree.emptyFolders.push(path)
   }
@@ -50,7 +62,7 @@ export function readMountTree(source: string): MountTree {
   return tree
 }
 
-function attempt<T>(read: () => T): T | undefined {
+function tryOrUndefined<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch {

@@ -1,5 +1,6 @@
 /**
- * The data sets of this node's own jobs: hashed when the job is submitted, and sent to its members until it is over.
+ * The datasets of jobs that this node submits. They are hashed at submission, and served to the job's members until it
+ * ends.
  */
 import type { Blob, Dataset, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { type BlobSource, type Holding, ListedSet } from '../blob/source.ts'
@@ -9,53 +10,54 @@ import type { Manifest } from '../blob/manifest.ts'
 import { isHubAddress } from '../models/address.ts'
 import type { Models } from '../models/models.ts'
 import { jobAddress } from './address.ts'
-import { DataError, DataErrorCode, ofDataset, ResultGoneError } from './errors.ts'
+import { DataError, DataErrorCode, withDatasetName, ResultGoneError } from './errors.ts'
 import type { InPlaceSet } from './in-place.ts'
 import type { KeptResult } from './kept-result.ts'
 import { checkName, type DataLibrary, keyOf } from './library.ts'
-import { isUrl, shownUrl } from '../buckets/address.ts'
+import { isUrl, redactedUrl } from '../buckets/address.ts'
 import type { Buckets } from '../buckets/buckets.ts'
 import type { PinnedSets } from './pinned-sets.ts'
 import { checkPaths } from './scan.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 
-/** A data set as a job's user names it. Without a path it is one that has this name on the node. */
+/** A dataset as the user specifies it for a job. Without a path, `name` refers to a named dataset on this node. */
 export interface RequestedData {
   name: string
   /** A file or folder, a URL, or the address of a model on a hub. */
   path?: string | undefined
-  /** The address of the hub that the user named for it. */
+  /** The URL of the hub, if the user specified one. */
   hub?: string | undefined
-  /** The file or hub address from which the client has made `path`. See `ConvertedSets`. */
+  /** The file or hub address that the client converted into `path`. See `ConvertedSets`. */
   convertedFrom?: string | undefined
-  /** The server of its bucket, see `Location`. */
+  /** The bucket's endpoint, see `Location`. */
   endpoint?: string | undefined
-  /** The digest of its files at the submission, if they were pinned then. */
+  /** The manifest digest, if the files were pinned at submission. */
   listing?: Digest | undefined
-  /** Whether providers have written the folder, so that no file of it is left out. */
+  /** Whether the folder is a job's result, in which case no files are excluded. */
   isResult?: boolean
-  /** An earlier job has yet to write it, so it is left out for now. */
+  /** An earlier job has not produced it yet, so it is skipped for now. */
   isPending?: true
-  /** The job whose result it is. `path` has it if it came here. */
+  /** The job that produced it. `path` is set if the result was downloaded. */
   from?: JobId
-  /** That result, if it has stayed with its provider. */
+  /** Set if that result is still stored on its provider. */
   kept?: KeptResult & { peer: PeerId }
 }
 
-/** What is stored with the job, so that the set is found again after a restart. */
+/** Stored with the job, so that the dataset can be reopened after a restart. */
 export interface JobData extends Dataset {
-  /** Its path on this disk, or its address on a hub, with the commit. */
+  /** Its local path, or its hub address including the commit. */
   root: string
-  /** The hub's address, if the user or this node's owner named one. */
+  /** The hub's URL, if the user or this node's owner specified one. */
   hub?: string
-  /** The server of its bucket. */
+  /** The bucket's endpoint. */
   endpoint?: string
 }
 
-/** How long the provider of a result may take to answer. */
-const ASK_MS = 20_000
+/** The timeout for fetching a result's manifest from its provider. */
+const RESULT_MANIFEST_TIMEOUT_MS = 20_000
 
 interface FoundSet extends Pick<JobData, 'root' | 'keptBy'> {
+  /** The dataset's manifest. */
   sealed: Manifest
   holding: Holding
   hub?: string | undefined
@@ -70,9 +72,9 @@ export interface OwnSetsOptions {
   buckets?: Pick<Buckets, 'list' | 'holding' | 'locate' | 'pinned'>
   /** Absent only in tests. */
   pinnedSets?: Pick<PinnedSets, 'open'>
-  /** The results that a provider keeps. Absent only in tests. */
+  /** Creates a source for the results stored on a provider. Absent only in tests. */
   keptSource?: (peer: PeerId) => BlobSource
-  /** What was stored of a job's sets; undefined if the job is not known. */
+  /** Returns a job's stored datasets, or undefined for an unknown job. */
   dataOf: (job: JobId) => readonly JobData[] | undefined
   /** Called for a file that has changed since its job was submitted. */
   onChanged?: (file: string) => void
@@ -82,8 +84,8 @@ export interface OwnSetsOptions {
 export class OwnSets {
   #options: OwnSetsOptions
   /** Open sets by root and digest. */
-  #open = new Map<string, Promise<Holding>>()
-  /** The running deletion of old file lists. New ones are stored after it. */
+  #openSets = new Map<string, Promise<Holding>>()
+  /** The running deletion of old manifests. New ones are saved only after it finishes. */
   #pruning: Promise<void> = Promise.resolve()
 
   constructor(options: OwnSetsOptions) {
@@ -91,43 +93,44 @@ export class OwnSets {
   }
 
   /**
-   * Hashes the sets of a new job, as far as needed, and returns what belongs into the job. @throws DataError that names
-   * the set
+   * Resolves the datasets of a new job, hashing them if needed, and returns the records to store with the job.
    * @param command the program that reads them
+   * @throws DataError with the dataset's name
    */
   async resolve(
-    asked: readonly RequestedData[],
+    requested: readonly RequestedData[],
     command: readonly string[] = [],
     signal?: AbortSignal
   ): Promise<JobData[]> {
     const { library } = this.#options
-    const twice = asked.find(({ name }, at) => asked.findIndex((each) => each.name === name) !== at)
-    if (twice !== undefined)
+    const duplicate = requested.find(({ name }, at) => requested.findIndex((dataset) => dataset.name === name) !== at)
+    if (duplicate !== undefined)
       throw new DataError(
         DataErrorCode.name,
-        `the dataset ${twice.name} is given twice: use a different name for each dataset`
+        `the dataset ${duplicate.name} is given twice: use a different name for each dataset`
       )
     const sets: JobData[] = []
-    for (const each of asked) {
-      const { name, path, from } = each
+    for (const dataset of requested) {
+      const { name, path, from } = dataset
       checkName(name)
-      if (each.isPending === true) continue
+      if (dataset.isPending === true) continue
       const found =
         from === undefined
-          ? ((await this.#findStored(each, signal)) ?? (await this.#find(each, path ?? library.path(name), command)))
-          : await this.#findResult(each, from)
+          ? ((await this.#findAtUrl(dataset, signal)) ??
+            (await this.#find(dataset, path ?? library.path(name), command)))
+          : await this.#findResult(dataset, from)
       const { root, sealed, holding, hub, keptBy, endpoint } = found
       const manifest: Blob = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
-      this.#open.set(keyOf(root, manifest.sha256), Promise.resolve(holding))
+      this.#openSets.set(keyOf(root, manifest.sha256), Promise.resolve(holding))
       await this.#pruning
       await library.save({ root, sealed })
-      sets.push({ name, root, manifest, sizeBytes: sealed.sizeBytes, ...given({ hub, keptBy, endpoint }) })
+      sets.push({ name, root, manifest, sizeBytes: sealed.sizeBytes, ...omitUndefined({ hub, keptBy, endpoint }) })
     }
     return sets
   }
 
   /** Lists a bucket or URL. Undefined for other sets. */
-  async #findStored(
+  async #findAtUrl(
     { name, path: url = '', endpoint, listing }: RequestedData,
     signal?: AbortSignal
   ): Promise<FoundSet | undefined> {
@@ -136,53 +139,56 @@ export class OwnSets {
     const location = buckets.locate({ url, endpoint })
     const pinned = listing === undefined ? undefined : await buckets.pinned.get(listing)
     const sealed = pinned ?? (await buckets.list(location, signal))
-    const what = `dataset ${name} (${shownUrl(url)})`
+    const label = `dataset ${name} (${redactedUrl(url)})`
     if ((listing ?? sealed.digest) !== sealed.digest)
-      throw new DataError(DataErrorCode.changed, `${what} changed after this run began: run the command again`)
+      throw new DataError(DataErrorCode.changed, `${label} changed after this run began: run the command again`)
     try {
       checkPaths(sealed)
     } catch (cause) {
-      throw new DataError(DataErrorCode.unreadable, `${what}: ${(cause as Error).message}; rename that object`, {
+      throw new DataError(DataErrorCode.unreadable, `${label}: ${(cause as Error).message}; rename that object`, {
         cause
       })
     }
     return { root: url, sealed, holding: await buckets.holding(location, sealed), endpoint: location.endpoint }
   }
 
-  /** Hashes the files at a path, or asks the hub for the list of a model's files. */
-  async #find(asked: RequestedData, path: string, command: readonly string[] = []): Promise<FoundSet> {
+  /** Hashes the files at a path, or requests a model's file list from the hub. */
+  async #find(requested: RequestedData, path: string, command: readonly string[] = []): Promise<FoundSet> {
     const { library, models, pinnedSets } = this.#options
-    const { name, listing, isResult } = asked
-    const asking = { command, hub: asked.hub }
+    const { name, listing, isResult } = requested
+    const requestContext = { command, hub: requested.hub }
     if (isHubAddress(path) && models !== undefined) {
-      // The files of a commit never change. So another replica of a service starts even while the hub is away.
-      const known = await library.listAt(path)
+      // A commit is immutable, so reuse its saved manifest. This lets another replica of a service start while the hub
+      // is down.
+      const savedManifest = await library.savedManifestAt(path)
       const { address, manifest } =
-        known === undefined ? await models.list(path, asking) : { address: path, manifest: known }
-      const hub = models.hubOf(asking.hub)
-      return { root: address, sealed: manifest, holding: this.#listed(manifest, hub), hub }
+        savedManifest === undefined
+          ? await models.list(path, requestContext)
+          : { address: path, manifest: savedManifest }
+      const hub = models.hubOf(requestContext.hub)
+      return { root: address, sealed: manifest, holding: this.#hubSet(manifest, hub), hub }
     }
     const pinned = listing === undefined ? undefined : pinnedSets?.open(path, listing, isResult)
-    const set = await ofDataset(name, pinned ?? library.hash(path, isResult))
+    const set = await withDatasetName(name, pinned ?? library.hash(path, isResult))
     return { root: path, sealed: set.sealed, holding: this.#watch(set) }
   }
 
-  /** Asks the provider that keeps the result of a job for the list of its files. If that is gone, the copy on this disk counts. */
+  /** Fetches the manifest of a job's result from the provider that stores it. Falls back to the local copy. */
   async #findResult({ name, path, kept, listing }: RequestedData, job: JobId): Promise<FoundSet> {
     const { keptSource } = this.#options
-    let gone: unknown
+    let fetchError: unknown
     if (kept !== undefined && keptSource !== undefined) {
       const { peer, addrs, manifest } = kept
       const source = keptSource(peer)
       try {
-        const sealed = await fetchManifest(manifest.sha256, [source], AbortSignal.timeout(ASK_MS))
+        const sealed = await fetchManifest(manifest.sha256, [source], AbortSignal.timeout(RESULT_MANIFEST_TIMEOUT_MS))
         return { root: jobAddress(job), sealed, holding: new ListedSet(sealed, source), keptBy: [{ peer, addrs }] }
       } catch (error) {
         source.close?.()
-        gone = error
+        fetchError = error
       }
     }
-    if (path === undefined) throw new ResultGoneError(name, job, { cause: gone })
+    if (path === undefined) throw new ResultGoneError(name, job, { cause: fetchError })
     return await this.#find({ name, listing, isResult: true }, path).catch((error: unknown) => {
       if (!(error instanceof DataError) || error.code !== DataErrorCode.empty) throw error
       const message = `dataset ${name}: the job ${job} produced no files: write files that later jobs need to $SWARM_OUTPUT`
@@ -190,52 +196,57 @@ export class OwnSets {
     })
   }
 
-  /** A job's data set for its members; undefined if the job has none with this digest. @throws BlobError changed */
+  /**
+   * Opens a job's dataset for serving to its members. Returns undefined if the job has none with this digest. @throws
+   * BlobError changed
+   */
   async holding(job: JobId, digest: Digest): Promise<Holding | undefined> {
     const found = this.#options.dataOf(job)?.find(({ manifest }) => manifest.sha256 === digest)
     if (found === undefined) return undefined
     const key = keyOf(found.root, digest)
-    const opened = this.#open.get(key) ?? this.#reopen(found)
-    this.#open.set(key, opened)
-    opened.catch(() => this.#open.delete(key))
+    const opened = this.#openSets.get(key) ?? this.#reopen(found)
+    this.#openSets.set(key, opened)
+    opened.catch(() => this.#openSets.delete(key))
     return await opened
   }
 
-  /** Forgets the sets that none of these jobs needs. What cannot be deleted now is deleted at the next call. */
+  /** Drops the datasets that none of these jobs needs. Failed deletions are retried on the next call. */
   retain(jobs: readonly JobId[]): void {
     const { dataOf, library } = this.#options
     const needed = new Set(
       jobs.flatMap((job) => (dataOf(job) ?? []).map((data) => keyOf(data.root, data.manifest.sha256)))
     )
     // An open set may belong to a job that is being submitted, so it stays until the next call.
-    const open = [...this.#open.keys()]
-    for (const key of open) if (!needed.has(key)) this.#open.delete(key)
-    this.#pruning = library.prune(new Set([...needed, ...open])).catch(() => {})
+    const openKeys = [...this.#openSets.keys()]
+    for (const key of openKeys) if (!needed.has(key)) this.#openSets.delete(key)
+    this.#pruning = library.prune(new Set([...needed, ...openKeys])).catch(() => {})
   }
 
   /**
-   * Opens a set after a restart. For jobs of older versions no list of files was stored: their folder must be
+   * Reopens a dataset after a restart. Jobs from older versions have no saved manifest, so their folder must be
    * unchanged.
    */
   async #reopen({ name, root, manifest, hub, endpoint, keptBy = [] }: JobData): Promise<Holding> {
     const { library, keptSource, buckets } = this.#options
     try {
       const [holder] = keptBy
-      const isElsewhere = holder !== undefined || isHubAddress(root) || isUrl(root)
-      const listed = isElsewhere ? await library.list(root, manifest.sha256) : undefined
-      if (listed?.store !== undefined && isUrl(root) && buckets !== undefined)
-        return await buckets.holding({ url: root, endpoint }, listed)
-      if (listed !== undefined)
-        return holder === undefined ? this.#listed(listed, hub) : new ListedSet(listed, keptSource?.(holder.peer))
-      const set = (await library.saved(root, manifest.sha256)) ?? (await library.hash(root))
+      const isRemote = holder !== undefined || isHubAddress(root) || isUrl(root)
+      const savedManifest = isRemote ? await library.list(root, manifest.sha256) : undefined
+      if (savedManifest?.store !== undefined && isUrl(root) && buckets !== undefined)
+        return await buckets.holding({ url: root, endpoint }, savedManifest)
+      if (savedManifest !== undefined)
+        return holder === undefined
+          ? this.#hubSet(savedManifest, hub)
+          : new ListedSet(savedManifest, keptSource?.(holder.peer))
+      const set = (await library.openSaved(root, manifest.sha256)) ?? (await library.hash(root))
       if (set.sealed.digest === manifest.sha256) return this.#watch(set)
     } catch (cause) {
-      throw changed(name, root, (cause as Error).message, cause)
+      throw changedError(name, root, (cause as Error).message, cause)
     }
-    throw changed(name, root, 'its list of files is different')
+    throw changedError(name, root, 'its list of files is different')
   }
 
-  #listed(manifest: Manifest, hub: string | undefined): ListedSet {
+  #hubSet(manifest: Manifest, hub: string | undefined): ListedSet {
     return new ListedSet(manifest, this.#options.models?.passedOn(manifest, hub))
   }
 
@@ -245,10 +256,10 @@ export class OwnSets {
   }
 }
 
-function changed(name: string, root: string, how: string, cause?: unknown): BlobError {
+function changedError(name: string, root: string, reason: string, cause?: unknown): BlobError {
   return new BlobError(
     BlobErrorCode.changed,
-    `dataset ${name} (${root}) changed since its job was submitted: ${how}; run again`,
+    `dataset ${name} (${root}) changed since its job was submitted: ${reason}; run again`,
     { cause }
   )
 }

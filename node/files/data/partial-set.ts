@@ -1,6 +1,6 @@
 /**
- * The model of a split job on a member that downloads only what its program reads through the job API. It has no folder in
- * the sandbox, where a file with holes would read as zeros.
+ * The model of a job that is split across members. Each member downloads only the byte ranges that its program reads
+ * through the job API. The model has no folder in the sandbox, because missing ranges of a file would read as zeros.
  */
 import { addAbortListener } from 'node:events'
 import { unlessAborted } from '../../core/shared-work.ts'
@@ -12,13 +12,13 @@ import { returnBuffer } from '../blob/buffer-pool.ts'
 import { isTransient } from '../blob/errors.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import { chunksOf, type Manifest } from '../blob/manifest.ts'
-import { type ArrivingSetOptions, PATIENCE_MS } from './arriving-set.ts'
+import { type ArrivingSetOptions, DATA_STALL_TIMEOUT_MS } from './arriving-set.ts'
 import { DataError, DataErrorCode, failureOf } from './errors.ts'
 import { type SetProgress, SetState } from './progress.ts'
 import { RangeDownloader } from './range-download.ts'
 import type { ServedSet } from './route.ts'
 
-/** Each takes up to a chunk of memory. */
+/** Each download holds up to one chunk in memory. */
 const MAX_DOWNLOADS = 4
 
 export type PartialSetOptions = Pick<
@@ -33,14 +33,14 @@ export class PartialSet implements ServedSet {
   readonly #options: PartialSetOptions
   readonly #opened: Promise<{ manifest: Manifest; ranges: CachedRanges; downloader: RangeDownloader }>
   readonly #failed = new AbortController()
-  /** By chunk, so that overlapping reads download nothing twice. */
+  /** One queue per chunk, so that overlapping reads download nothing twice. */
   readonly #queues = new KeyedQueue()
-  readonly #downloads = new Semaphore(MAX_DOWNLOADS)
-  /** The ranges that this lease has used, and whether an earlier one downloaded them. */
-  readonly #used = new Map<StoredRange, boolean>()
+  readonly #downloadSlots = new Semaphore(MAX_DOWNLOADS)
+  /** The ranges that this lease has used, mapped to whether they were already cached. */
+  readonly #usedRanges = new Map<StoredRange, boolean>()
   #downloader: RangeDownloader | undefined
-  /** A complete copy that an earlier job has left. */
-  #whole: CachedBlob | undefined
+  /** A complete cached copy from an earlier job, if there is one. */
+  #fullCopy: CachedBlob | undefined
   #inFlight = 0
 
   constructor(options: PartialSetOptions) {
@@ -67,33 +67,34 @@ export class PartialSet implements ServedSet {
   async ensure(file: number, from: number, to: number): Promise<void> {
     const { manifest } = await this.#opened
     const { first, count } = chunksOf(manifest, file, from, to)
-    const filling = manifest.chunks.slice(first, first + count).map(async ({ index, at, length }) => {
-      if (this.#whole?.have.has(index) === true) return
+    const chunkDownloads = manifest.chunks.slice(first, first + count).map(async ({ index, at, length }) => {
+      if (this.#fullCopy?.have.has(index) === true) return
       const end = Math.min(length, to - at)
       await this.#enqueue(index, async () => {
-        for (let start = Math.max(0, from - at); start < end; ) start = (await this.#first({ index, start, end })).end
+        for (let start = Math.max(0, from - at); start < end; )
+          start = (await this.#ensureRangeAt({ index, start, end })).end
       })
     })
-    await Promise.all(filling)
+    await Promise.all(chunkDownloads)
   }
 
   async read(index: number, from: number, end: number): Promise<Uint8Array> {
     const { ranges } = await this.#opened
-    const chunk = await this.#whole?.read(index)
+    const chunk = await this.#fullCopy?.read(index)
     if (chunk !== undefined) return chunk.subarray(from, end)
     const parts: Uint8Array[] = []
     await this.#enqueue(index, async () => {
-      for (let start = from, damaged = 0; start < end; ) {
-        const range = await this.#first({ index, start, end })
+      for (let start = from, damagedReads = 0; start < end; ) {
+        const range = await this.#ensureRangeAt({ index, start, end })
         const bytes = await ranges.read(range)
         if (bytes === undefined) {
-          if (this.#used.get(range) === false && ++damaged > 2)
+          if (this.#usedRanges.get(range) === false && ++damagedReads > 2)
             throw new Error("downloads do not read back from this provider's cache: check its disk")
-          this.#used.delete(range)
+          this.#usedRanges.delete(range)
         } else {
           parts.push(bytes.subarray(start - range.start, end - range.start))
           start = range.end
-          damaged = 0
+          damagedReads = 0
         }
       }
     })
@@ -122,7 +123,7 @@ export class PartialSet implements ServedSet {
     const { fetchedBytes = 0, fromMembersBytes = 0 } = this.#downloader ?? {}
     let haveBytes = 0
     let cachedBytes = 0
-    for (const [{ start, end }, wasCached] of this.#used) {
+    for (const [{ start, end }, wasCached] of this.#usedRanges) {
       haveBytes += end - start
       if (wasCached) cachedBytes += end - start
     }
@@ -133,17 +134,20 @@ export class PartialSet implements ServedSet {
   async #open() {
     const { cache, holder, requester, signal } = this.#options
     const manifest = await this.#fetchManifest()
-    this.#whole = await cache.holdComplete(manifest, holder, requester)
-    if (this.#whole !== undefined) await unlessAborted(this.#whole.verify(), signal)
+    this.#fullCopy = await cache.holdComplete(manifest, holder, requester)
+    if (this.#fullCopy !== undefined) await unlessAborted(this.#fullCopy.verify(), signal)
     const ranges = await cache.holdRanges(manifest, holder, requester)
     this.#downloader = new RangeDownloader(manifest, this.#options)
     return { manifest, ranges, downloader: this.#downloader }
   }
 
-  /** Outlasts a restart of the requester. Each try takes some seconds. */
+  /**
+   * Retries long enough to survive a restart of the requester. No delay is needed, since each attempt takes a few
+   * seconds.
+   */
   async #fetchManifest(): Promise<Manifest> {
     const { dataset, sources, signal } = this.#options
-    for (const deadline = performance.now() + PATIENCE_MS; ; ) {
+    for (const deadline = performance.now() + DATA_STALL_TIMEOUT_MS; ; ) {
       try {
         return await fetchManifest(dataset.manifest.sha256, sources, signal)
       } catch (error) {
@@ -152,27 +156,28 @@ export class PartialSet implements ServedSet {
     }
   }
 
-  /** The range that has the first of these bytes, which is downloaded if it is missing. */
-  async #first(wanted: ChunkRange): Promise<StoredRange> {
+  /** Returns the stored range that contains `wanted.start`, downloading it if necessary. */
+  async #ensureRangeAt(wanted: ChunkRange): Promise<StoredRange> {
     const { cache, signal } = this.#options
     const { ranges, downloader } = await this.#opened
     signal.throwIfAborted()
-    const found = ranges.first(wanted)
-    if ('sha256' in found) {
-      this.#used.set(found, this.#used.get(found) ?? true)
-      return found
+    const rangeOrGap = ranges.findRangeOrGap(wanted)
+    if ('sha256' in rangeOrGap) {
+      this.#usedRanges.set(rangeOrGap, this.#usedRanges.get(rangeOrGap) ?? true)
+      return rangeOrGap
     }
-    if (!(await this.#downloads.acquire(1, 2 * PATIENCE_MS, signal))) throw new Error('earlier downloads take too long')
+    if (!(await this.#downloadSlots.acquire(1, 2 * DATA_STALL_TIMEOUT_MS, signal)))
+      throw new Error('earlier downloads take too long')
     this.#inFlight++
     try {
-      const { range, bytes } = await downloader.download(found)
+      const { range, bytes } = await downloader.download(rangeOrGap)
       const stored = await cache.addRange(ranges, range, bytes)
       returnBuffer(bytes)
-      this.#used.set(stored, false)
+      this.#usedRanges.set(stored, false)
       return stored
     } finally {
       this.#inFlight--
-      this.#downloads.release()
+      this.#downloadSlots.release()
     }
   }
 

@@ -1,4 +1,6 @@
-/** Pins local datasets by digest, so that later jobs get the files of the submission or none. Nothing is copied. */
+/**
+ * Pins local datasets by digest, so that later jobs either get exactly the submitted files or fail. Nothing is copied.
+ */
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { PinnedListings } from '../buckets/pinned-listings.ts'
 import { DataError, DataErrorCode } from './errors.ts'
@@ -14,29 +16,33 @@ export class PinnedSets {
     this.#listings = new PinnedListings(dir)
   }
 
-  /** The digest of the files as they are now. @param isResult see `scan` @throws DataError */
+  /**
+   * Pins the current files and returns their manifest digest.
+   * @param isResult whether it is a job's result, see `scan`
+   * @throws DataError
+   */
   async pin(root: string, isResult?: boolean): Promise<Digest> {
     const { sealed } = await this.#library.hash(root, isResult)
     await this.#listings.add(sealed)
     return sealed.digest
   }
 
-  /** The pinned files, without those that were added since. @throws DataError changed, which names the file */
+  /** Opens the pinned files, ignoring any added since. @throws DataError changed, which names the file */
   async open(root: string, digest: Digest, isResult?: boolean): Promise<InPlaceSet> {
     const pinned = await this.#listings.get(digest)
     if (pinned !== undefined) {
       const file = await this.#library.firstChanged(root, pinned)
-      if (file !== undefined) throw changed(file)
-      return await this.#library.placed(root, pinned)
+      if (file !== undefined) throw changedError(file)
+      return await this.#library.openFromManifest(root, pinned)
     }
-    // Maps and pipelines of 0.5.0 stored only the digest, and old listings are evicted.
+    // The manifest may be missing: 0.5.0 stored only the digest for maps and pipelines, and old manifests are evicted.
     const set = await this.#library.hash(root, isResult)
-    if (set.sealed.digest !== digest) throw changed(root)
+    if (set.sealed.digest !== digest) throw changedError(root)
     return set
   }
 }
 
-function changed(path: string): DataError {
+function changedError(path: string): DataError {
   return new DataError(
     DataErrorCode.changed,
     `${path} was changed or removed after the submission: restore it if you want the same data, then run the command again`

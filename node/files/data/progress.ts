@@ -1,12 +1,9 @@
-/**
- * How much of a data set a member has. Each member counts for itself and tells its requester, which has to take its
- * word.
- */
+/** A member's download progress for a dataset. Members report it themselves, and the requester cannot verify it. */
 import * as z from 'zod'
 import { DATASET_PATTERN, MAX_DATASETS } from '../../../protocol/messages/shape.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 
-/** `stopped`: the lease ended before the set was complete. */
+/** `coming`: still downloading. `stopped`: the lease ended before the dataset was complete. */
 export const SetState = { coming: 'coming', complete: 'complete', failed: 'failed', stopped: 'stopped' } as const
 export type SetState = (typeof SetState)[keyof typeof SetState]
 
@@ -18,7 +15,7 @@ export const SetProgressSchema = z.object({
   haveBytes: BYTES,
   /** Part of `haveBytes` that earlier jobs had left in the member's cache. */
   cachedBytes: BYTES,
-  /** Received over the network for this set, including wrong bytes and bytes that came twice. */
+  /** Received over the network for this dataset, including corrupt and duplicate bytes. */
   fetchedBytes: BYTES,
   /** Part of `fetchedBytes` that came from other members and not from the requester. */
   fromMembersBytes: BYTES,
@@ -26,20 +23,20 @@ export const SetProgressSchema = z.object({
 })
 export type SetProgress = z.infer<typeof SetProgressSchema>
 
-/** Events that carry a whole `SetProgress`, and the state that each stands for. */
+/** Events that carry a full `SetProgress`, and the state that each implies. */
 const STATE_OF_EVENT: Readonly<Record<string, SetState>> = {
   'data:complete': SetState.complete,
   'data:failed': SetState.failed,
   'data:stopped': SetState.stopped
 }
 
-/** The valid entries of what a member sent. */
+/** Parses a member's progress report, dropping invalid entries. */
 export function checkProgress(value: unknown): SetProgress[] {
-  const given = Array.isArray(value) ? value.slice(0, MAX_DATASETS) : []
-  return given.flatMap((each) => SetProgressSchema.safeParse(each).data ?? [])
+  const entries = Array.isArray(value) ? value.slice(0, MAX_DATASETS) : []
+  return entries.flatMap((each) => SetProgressSchema.safeParse(each).data ?? [])
 }
 
-/** How much of its sets an attempt had when it ended, from the events that recorded it. */
+/** Reconstructs the final progress of an attempt's datasets from the event log. */
 export function progressIn(events: readonly LogEvent[], attempt: number): SetProgress[] {
   const sets = new Map<string, SetProgress>()
   for (const event of events) {

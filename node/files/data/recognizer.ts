@@ -1,4 +1,7 @@
-/** Recognizes the files of named datasets in what a job uploads: by path, by inode, and by content. */
+/**
+ * Detects files of named datasets in a job's upload, by path, inode or content, so that the datasets' `--only` rules
+ * can be enforced.
+ */
 import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -10,12 +13,12 @@ import { type DiskFile, filesAt, realPathOf, skipUnreachable, withParents } from
 import type { DataLibrary, NamedData } from './library.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 
-/** Shorter contents, such as `0` or `{}`, occur by chance. They count only under the same file name. */
+/** Shorter contents, such as `0` or `{}`, can be equal by chance. They match only if the file name matches too. */
 const MIN_UNIQUE_BYTES = 16
 const MAX_CACHED = 100_000
 
 export interface Upload {
-  /** Files and directories of this machine. */
+  /** Local files and directories. */
   paths: readonly string[]
   /** A packed working directory, and the directories that it was packed from. */
   archive?: string | undefined
@@ -23,26 +26,29 @@ export interface Upload {
 }
 
 export interface Recognized {
-  /** For each dataset in the upload, one of the files that show it. */
+  /** One matching file for each dataset in the upload, keyed by dataset name. */
   found: Map<string, string>
-  /** The real paths of the uploaded files, see `withParents`. */
+  /** The real paths of the uploaded files and of their ancestors, see `withParents`. */
   places: Map<string, string>
 }
 
-/** `print` is undefined if the file has vanished. */
+/** An uploaded file to compare. `print` returns its fingerprint, or undefined if the file was deleted. */
 interface Candidate {
   file: string
   sizeBytes: number
   print: () => Promise<string | undefined>
 }
 
-/** `remembered` has fingerprints of files that may have been changed or moved since. */
-interface Listed extends NamedData {
+/**
+ * A dataset with its current files. `remembered` has the stored fingerprints, whose files may have changed or moved
+ * since.
+ */
+interface ListedDataset extends NamedData {
   files: DiskFile[]
   remembered: string[]
 }
 
-/** Keys of its section in the store: `prints NAME`. */
+/** Stores fingerprints under the key `prints NAME`. */
 export class Recognizer {
   readonly #library: DataLibrary
   readonly #section: Section
@@ -53,13 +59,13 @@ export class Recognizer {
     this.#section = section
   }
 
-  /** Stores the fingerprints of a dataset, so that its rule outlasts a move of its files. */
+  /** Stores the fingerprints of a dataset, so that its rule still applies after its files are moved. */
   async remember({ name, path }: Pick<NamedData, 'name' | 'path'>): Promise<void> {
-    await this.#add(name, await this.#printsOf(await filesAt([path])))
+    await this.#addFingerprints(name, await this.#fingerprintsOf(await filesAt([path])))
   }
 
   async recognize({ paths, archive, dirs = [] }: Upload): Promise<Recognized> {
-    // The rule of a hidden dataset would miss its newer files.
+    // Fail if this node cannot read a restricted dataset, because its rule would then miss newer files.
     for (const { name, path, only } of this.#library.names())
       if (only !== undefined)
         checkGranted(
@@ -67,16 +73,16 @@ export class Recognizer {
           'read',
           `. Every job is checked against the dataset ${name}; if its files are gone, create an empty directory there to keep its rule`
         )
-    const sets = await Promise.all(this.#library.names().map(async (named) => await this.#list(named)))
-    const packed = archive === undefined ? [] : await filesIn(archive, new Set(sets.flatMap(sizesOf)))
-    // A packed file may have been edited or deleted since, so the place that it came from counts too.
-    const tops = await Promise.all(dirs.map(realPathOf))
-    const sources = tops.flatMap((top) => packed.map(({ file }) => join(top, file)))
-    const loose = await filesAt(paths)
-    const onDisk = [...loose, ...(await filesAt(sources))]
+    const sets = await Promise.all(this.#library.names().map(async (dataset) => await this.#list(dataset)))
+    const packed = archive === undefined ? [] : await archiveCandidates(archive, new Set(sets.flatMap(sizesOf)))
+    // A packed file may have been edited or deleted since, so also check the path that it was packed from.
+    const realDirs = await Promise.all(dirs.map(realPathOf))
+    const sources = realDirs.flatMap((dir) => packed.map(({ file }) => join(dir, file)))
+    const directFiles = await filesAt(paths)
+    const onDisk = [...directFiles, ...(await filesAt(sources))]
     const places = withParents([...sources, ...onDisk.map(({ real }) => real)])
     const inodes = new Map(onDisk.map(({ id, file }) => [id, file]))
-    const candidates = packed.concat(this.#candidates(loose))
+    const candidates = packed.concat(this.#candidates(directFiles))
     const found = new Map<string, string>()
     for (const set of sets) {
       const file =
@@ -88,67 +94,67 @@ export class Recognizer {
     return { found, places }
   }
 
-  /** Those of these files and directories that hold a copy of one of the dataset's files, or a link to one. */
-  async holdersOf(named: NamedData, paths: Iterable<string>): Promise<string[]> {
-    const set = await this.#list(named)
-    const holders: string[] = []
+  /** Returns the paths that contain a copy of, or a link to, one of the dataset's files. */
+  async pathsContaining(dataset: NamedData, paths: Iterable<string>): Promise<string[]> {
+    const set = await this.#list(dataset)
+    const matchingPaths: string[] = []
     for (const path of paths)
-      if ((await this.#findCopy(set, this.#candidates(await filesAt([path])))) !== undefined) holders.push(path)
-    return holders
+      if ((await this.#findCopy(set, this.#candidates(await filesAt([path])))) !== undefined) matchingPaths.push(path)
+    return matchingPaths
   }
 
   #candidates(files: readonly DiskFile[]): Candidate[] {
-    return files.map((one) => ({
-      file: one.file,
-      sizeBytes: one.stamp.sizeBytes,
-      print: async () => await this.#print(one)
+    return files.map((diskFile) => ({
+      file: diskFile.file,
+      sizeBytes: diskFile.stamp.sizeBytes,
+      print: async () => await this.#fingerprintOf(diskFile)
     }))
   }
 
-  /** Reads only files whose size occurs on both sides. */
-  async #findCopy(set: Listed, candidates: readonly Candidate[]): Promise<string | undefined> {
+  /** Finds a candidate with the same content as a dataset file. Hashes only files whose size occurs on both sides. */
+  async #findCopy(set: ListedDataset, candidates: readonly Candidate[]): Promise<string | undefined> {
     const sizes = new Set(sizesOf(set))
-    const alike = candidates.filter(({ sizeBytes }) => sizes.has(sizeBytes))
-    const shared = new Set(alike.map(({ sizeBytes }) => sizeBytes))
-    const current = await this.#printsOf(set.files.filter(({ stamp }) => shared.has(stamp.sizeBytes)))
-    const prints = new Set([...set.remembered, ...current])
-    for (const candidate of alike) {
-      const print = await candidate.print()
-      if (print === undefined || !prints.has(print)) continue
-      // A workload submits the same copy again after the original has changed.
-      if (!set.remembered.includes(print)) await this.#add(set.name, [print])
+    const sameSizeCandidates = candidates.filter(({ sizeBytes }) => sizes.has(sizeBytes))
+    const commonSizes = new Set(sameSizeCandidates.map(({ sizeBytes }) => sizeBytes))
+    const current = await this.#fingerprintsOf(set.files.filter(({ stamp }) => commonSizes.has(stamp.sizeBytes)))
+    const fingerprints = new Set([...set.remembered, ...current])
+    for (const candidate of sameSizeCandidates) {
+      const fileFingerprint = await candidate.print()
+      if (fileFingerprint === undefined || !fingerprints.has(fileFingerprint)) continue
+      // Store the match, because a workload may resubmit the same copy after the original has changed.
+      if (!set.remembered.includes(fileFingerprint)) await this.#addFingerprints(set.name, [fileFingerprint])
       return candidate.file
     }
     return undefined
   }
 
-  async #list(named: NamedData): Promise<Listed> {
-    return { ...named, files: await filesAt([named.path]), remembered: await this.#remembered(named.name) }
+  async #list(dataset: NamedData): Promise<ListedDataset> {
+    return { ...dataset, files: await filesAt([dataset.path]), remembered: await this.#loadFingerprints(dataset.name) }
   }
 
-  async #remembered(name: string): Promise<string[]> {
+  async #loadFingerprints(name: string): Promise<string[]> {
     const bytes = await this.#section.get(`prints ${name}`)
     return bytes === undefined ? [] : (JSON.parse(Buffer.from(bytes).toString()) as string[])
   }
 
-  async #add(name: string, added: readonly string[]): Promise<void> {
-    const prints = [...new Set([...(await this.#remembered(name)), ...added])]
-    await this.#section.put(`prints ${name}`, Buffer.from(JSON.stringify(prints)), SYNCED)
+  async #addFingerprints(name: string, added: readonly string[]): Promise<void> {
+    const fingerprints = [...new Set([...(await this.#loadFingerprints(name)), ...added])]
+    await this.#section.put(`prints ${name}`, Buffer.from(JSON.stringify(fingerprints)), SYNCED)
   }
 
-  async #printsOf(files: readonly DiskFile[]): Promise<string[]> {
-    const prints: Array<string | undefined> = []
-    for (const file of files) prints.push(await this.#print(file))
-    return prints.filter((print) => print !== undefined)
+  async #fingerprintsOf(files: readonly DiskFile[]): Promise<string[]> {
+    const fingerprints: Array<string | undefined> = []
+    for (const file of files) fingerprints.push(await this.#fingerprintOf(file))
+    return fingerprints.filter((fileFingerprint) => fileFingerprint !== undefined)
   }
 
-  async #print({ file, id, stamp }: DiskFile): Promise<string | undefined> {
+  async #fingerprintOf({ file, id, stamp }: DiskFile): Promise<string | undefined> {
     const key = `${id} ${stamp.sizeBytes} ${stamp.ctimeNs}`
     let digest = this.#digests.get(key)
     if (digest === undefined) {
-      const known = await this.#library.known({ file, stamp }, CHUNK_BYTES)
-      digest = known
-        ? hash('sha256', known)
+      const chunkDigests = await this.#library.cachedDigests({ file, stamp }, CHUNK_BYTES)
+      digest = chunkDigests
+        ? hash('sha256', chunkDigests)
         : await digestOfChunks(createReadStream(bytesOf(file))).catch(skipUnreachable)
       if (digest === undefined) return undefined
       this.#digests.set(key, digest)
@@ -162,13 +168,19 @@ function fingerprint(file: string, sizeBytes: number, digest: string): string {
 }
 
 /** Empty files have no content to recognize. */
-function sizesOf({ files, remembered }: Listed): number[] {
-  const sizes = [...files.map(({ stamp }) => stamp.sizeBytes), ...remembered.map((print) => Number.parseInt(print, 10))]
+function sizesOf({ files, remembered: storedFingerprints }: ListedDataset): number[] {
+  const sizes = [
+    ...files.map(({ stamp }) => stamp.sizeBytes),
+    ...storedFingerprints.map((fileFingerprint) => Number.parseInt(fileFingerprint, 10))
+  ]
   return sizes.filter((size) => size > 0)
 }
 
-/** @param sizes only files of these sizes are hashed */
-async function filesIn(archive: string, sizes: ReadonlySet<number>): Promise<Candidate[]> {
+/**
+ * Lists the files in an archive.
+ * @param sizes only files of these sizes are hashed
+ */
+async function archiveCandidates(archive: string, sizes: ReadonlySet<number>): Promise<Candidate[]> {
   const [{ readTar }, { entryOf }] = await Promise.all([
     import('../archive/read-tar.ts'),
     import('../archive/inspect.ts')
@@ -178,29 +190,31 @@ async function filesIn(archive: string, sizes: ReadonlySet<number>): Promise<Can
     const entry = entryOf(header)
     if (entry?.type !== 'file') return
     const { path: file, sizeBytes } = entry
-    const print = sizes.has(sizeBytes)
+    const fileFingerprint = sizes.has(sizeBytes)
       ? fingerprint(file, sizeBytes, await digestOfChunks(header.content()))
       : undefined
-    files.push({ file, sizeBytes, print: async () => print })
+    files.push({ file, sizeBytes, print: async () => fileFingerprint })
   })
   return files
 }
 
-/** The SHA-256 of the digests of all chunks. The library has those already, so datasets need not be read again. */
+/**
+ * The SHA-256 over the digests of all chunks. `DataLibrary` caches those digests, so datasets need not be read again.
+ */
 async function digestOfChunks(content: AsyncIterable<Buffer>): Promise<string> {
-  const whole = createHash('sha256')
-  let chunk = createHash('sha256')
+  const fileHash = createHash('sha256')
+  let chunkHash = createHash('sha256')
   let filled = 0
-  for await (const piece of content)
-    for (let at = 0; at < piece.length; ) {
-      const part = piece.subarray(at, at + CHUNK_BYTES - filled)
-      chunk.update(part)
+  for await (const buffer of content)
+    for (let at = 0; at < buffer.length; ) {
+      const part = buffer.subarray(at, at + CHUNK_BYTES - filled)
+      chunkHash.update(part)
       at += part.length
       filled = (filled + part.length) % CHUNK_BYTES
       if (filled > 0) continue
-      whole.update(chunk.digest())
-      chunk = createHash('sha256')
+      fileHash.update(chunkHash.digest())
+      chunkHash = createHash('sha256')
     }
-  if (filled > 0) whole.update(chunk.digest())
-  return whole.digest('hex')
+  if (filled > 0) fileHash.update(chunkHash.digest())
+  return fileHash.digest('hex')
 }

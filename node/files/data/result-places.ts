@@ -1,20 +1,23 @@
-/** Remembers where results lie on this disk, so that the rules of their datasets also hold for their paths. */
+/** Records the locations of job results, so that the `--only` rules of the input datasets also apply to those paths. */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 
 export interface ResultPlace {
-  /** The datasets from which all of it derives. */
+  /** The datasets from which the entire location is derived. */
   names?: string[]
-  /** The latest job from which all of it derives, for datasets that are named later. */
+  /** The latest job that produced the entire location. Used for datasets that are named later. */
   writer?: JobId
-  /** The jobs that have it as their `output`, oldest first. Only their own folders in it derive from them. */
+  /** The jobs with this location as their `output`, oldest first. Each produced only its own subfolder. */
   jobs?: JobId[]
-  /** The datasets of all those jobs. They count for the whole place once the history has dropped one of the jobs. */
+  /**
+   * The datasets of all those `jobs`. They apply to the entire location once one of the jobs is dropped from the
+   * history.
+   */
   namesOfJobs?: string[]
 }
 
-/** Keys of its section in the store: `result PLACE`, with a real path or the digest of a built image. */
+/** Stores records under the key `result LOCATION`, where the location is a real path or the digest of a built image. */
 export class ResultPlaces {
   readonly #section: Section
   readonly #queue = new Queue()
@@ -23,17 +26,17 @@ export class ResultPlaces {
     this.#section = section
   }
 
-  async get(places: readonly string[]): Promise<Map<string, ResultPlace>> {
-    const values = await this.#section.getMany(places.map((place) => `result ${place}`))
+  async get(locations: readonly string[]): Promise<Map<string, ResultPlace>> {
+    const values = await this.#section.getMany(locations.map((location) => `result ${location}`))
     const found = new Map<string, ResultPlace>()
-    for (const [at, place] of places.entries()) {
-      const bytes = values[at]
-      if (bytes !== undefined) found.set(place, JSON.parse(Buffer.from(bytes).toString()) as ResultPlace)
+    for (const [index, location] of locations.entries()) {
+      const bytes = values[index]
+      if (bytes !== undefined) found.set(location, JSON.parse(Buffer.from(bytes).toString()) as ResultPlace)
     }
     return found
   }
 
-  /** The places that derive as a whole from one job. */
+  /** The locations that were produced entirely by one job, keyed by that job. */
   async byWriter(): Promise<Map<JobId, string[]>> {
     const found = new Map<JobId, string[]>()
     for await (const [key, bytes] of this.#section.iterator({ gt: 'result ', lt: 'result!' })) {
@@ -43,20 +46,20 @@ export class ResultPlaces {
     return found
   }
 
-  /** Adds to what is known of a place. */
-  async add(place: string, { names = [], jobs = [], namesOfJobs = [], ...rest }: ResultPlace): Promise<void> {
+  /** Merges new information into a location's record. */
+  async add(location: string, { names = [], jobs = [], namesOfJobs = [], ...rest }: ResultPlace): Promise<void> {
     await this.#queue.run(async () => {
-      const before = (await this.get([place])).get(place)
+      const previous = (await this.get([location])).get(location)
       const value: ResultPlace = {
-        ...before,
+        ...previous,
         ...rest,
-        names: [...new Set([...(before?.names ?? []), ...names])],
-        namesOfJobs: [...new Set([...(before?.namesOfJobs ?? []), ...namesOfJobs])],
-        jobs: [...new Set([...(before?.jobs ?? []), ...jobs])]
+        names: [...new Set([...(previous?.names ?? []), ...names])],
+        namesOfJobs: [...new Set([...(previous?.namesOfJobs ?? []), ...namesOfJobs])],
+        jobs: [...new Set([...(previous?.jobs ?? []), ...jobs])]
       }
-      // Most maps have no named dataset, and their workers should not wait for the disk.
+      // Skip the fsync when possible: most maps have no named dataset, and their workers should not wait for the disk.
       const options = names.length + jobs.length > 0 ? SYNCED : {}
-      await this.#section.put(`result ${place}`, Buffer.from(JSON.stringify(value)), options)
+      await this.#section.put(`result ${location}`, Buffer.from(JSON.stringify(value)), options)
     })
   }
 }

@@ -1,4 +1,4 @@
-/** Finds the files of a data set on its owner's disk: one file, or everything below a folder. Links are followed. */
+/** Lists the files of a local dataset: a single file, or everything under a folder. Follows symlinks. */
 import type { BigIntStats, Dirent } from 'node:fs'
 import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -11,20 +11,22 @@ import type { Manifest } from '../blob/manifest.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 
-/** In a job this file stands beside those of a set once all of them are there. */
+/** The marker file that appears in a job's dataset folder once all files are complete. */
 export const COMPLETE_MARK = '.complete'
-/** Most files of one set. The manifest, of at most 4 MiB, could not list more; this notices it early. */
+/** Maximum files per dataset. A 4 MiB manifest could not list more, and this limit fails early. */
 const MAX_FILES = 100_000
-/** Most paths that a note names. */
-const MAX_NAMED = 3
+/** Maximum paths listed in a note. */
+const MAX_PATHS_IN_NOTE = 3
 
-/** Tells a file from a changed one without reading it. All fields but the size are whole numbers, written as text. */
+/**
+ * Metadata for detecting changes to a file without reading it. All fields but the size are integers stored as strings.
+ */
 export interface FileStamp {
   sizeBytes: number
   mtimeNs: string
   /**
-   * Time of the last change of content or inode. Programs can reset `mtimeNs`, but not this one. Absent in what older
-   * versions stored; such a file counts as changed.
+   * The time of the last content or inode change. Unlike `mtimeNs`, programs cannot reset it. Absent in records from
+   * older versions, whose files count as changed.
    */
   ctimeNs?: string
   inode: string
@@ -41,27 +43,30 @@ export function stampOf({ size, mtimeNs, ctimeNs, ino }: BigIntStats): FileStamp
   return { sizeBytes: Number(size), mtimeNs: String(mtimeNs), ctimeNs: String(ctimeNs), inode: String(ino) }
 }
 
-/** Whether a file still has the stamp that it had. */
+/** Whether two stamps are equal. */
 export function sameStamp(a: FileStamp, b: FileStamp): boolean {
   return (['sizeBytes', 'mtimeNs', 'ctimeNs', 'inode'] as const).every((key) => a[key] === b[key])
 }
 
 /**
- * All files of a set but its credential files, sorted. @throws DataError: missing, empty, unreadable, too-large
- * @param isOwn whether a node has put these files into its own folder. All others that lie there stay there.
- * @param isResult whether a job has written these files. They have been at a provider, so all of them belong to the set
+ * Lists all files of a dataset except credential files, sorted.
+ * @param isNodeManaged whether the node itself put these files into its data directory. Any other files from there are
+ * rejected
+ * @param isResult whether a job wrote these files. A provider has already seen them, so none are excluded
+ * @throws DataError: missing, empty, unreadable, too-large
  */
-export async function scan(root: string, isOwn = false, isResult = isOwn): Promise<FoundFile[]> {
+export async function scan(root: string, isNodeManaged = false, isResult = isNodeManaged): Promise<FoundFile[]> {
   checkGranted(root)
-  const found = await statOf(root)
-  if (found === undefined)
+  const stats = await statOf(root)
+  if (stats === undefined)
     throw new DataError(DataErrorCode.missing, `${root} does not exist: specify a file or directory on this machine`)
-  const refuse = isOwn ? async (): Promise<void> => {} : refuseNodes
-  await refuse(root, 'specify a file or directory outside it')
+  const checkPath = isNodeManaged ? async (): Promise<void> => {} : rejectNodeData
+  await checkPath(root, 'specify a file or directory outside it')
   const files: FoundFile[] = []
-  const filter = isResult || !found.isDirectory() ? undefined : await CredentialFilter.of(root)
-  if (found.isFile()) files.push(foundFile(basename(root), root, found))
-  else if (found.isDirectory()) await walk(root, '', { above: new Set([await realpath(root)]), files, refuse, filter })
+  const filter = isResult || !stats.isDirectory() ? undefined : await CredentialFilter.of(root)
+  if (stats.isFile()) files.push(foundFile(basename(root), root, stats))
+  else if (stats.isDirectory())
+    await walk(root, '', { above: new Set([await realpath(root)]), files, refuse: checkPath, filter })
   else throw new DataError(DataErrorCode.unreadable, `${root} is neither a file nor a directory`)
   // An empty file is valid data, such as a marker or a search without matches.
   if (files.length === 0)
@@ -72,43 +77,47 @@ export async function scan(root: string, isOwn = false, isResult = isOwn): Promi
   return files.sort((a, b) => (a.path < b.path ? -1 : 1))
 }
 
-interface Walk {
-  /** Real paths of the enclosing folders: following a link to one of them would never end. */
+interface WalkContext {
+  /** Real paths of the enclosing folders, to detect symlink cycles. */
   above: Set<string>
   files: FoundFile[]
-  refuse: typeof refuseNodes
+  refuse: typeof rejectNodeData
   filter: CredentialFilter | undefined
 }
 
-async function walk(folder: string, path: string, { above, files, refuse, filter }: Walk): Promise<void> {
+async function walk(
+  folder: string,
+  path: string,
+  { above: ancestors, files, refuse: checkPath, filter }: WalkContext
+): Promise<void> {
   const entries = await readdir(folder, { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
-    throw unreadable(folder, cause)
+    throw unreadableError(folder, cause)
   })
   const realFolder = await realpath(folder)
   for (const entry of entries) {
     const name = nameOf(entry.name)
     const file = join(folder, name)
-    if (name === KEY_FILE) await refuse(folder, 'move it out of the dataset')
-    if (entry.isSymbolicLink()) await refuse(file, 'remove this link from the dataset')
-    // The list of a set's files is text.
+    if (name === KEY_FILE) await checkPath(folder, 'move it out of the dataset')
+    if (entry.isSymbolicLink()) await checkPath(file, 'remove this link from the dataset')
+    // Manifests store paths as UTF-8.
     if (!name.isWellFormed())
       throw new DataError(
         DataErrorCode.unreadable,
         `the name of ${shownName(file)} is not UTF-8: rename it, or remove it from the dataset`
       )
-    const inside = path === '' ? name : `${path}/${name}`
-    const found = await statOf(file)
-    if (found?.isDirectory() !== true && (await filter?.leavesOut(inside, await realPathOf(entry, realFolder))))
+    const relativePath = path === '' ? name : `${path}/${name}`
+    const stats = await statOf(file)
+    if (stats?.isDirectory() !== true && (await filter?.leavesOut(relativePath, await realPathOf(entry, realFolder))))
       continue
     if (entry.isSymbolicLink()) checkGranted(file)
-    if (found === undefined)
+    if (stats === undefined)
       throw new DataError(DataErrorCode.missing, `${file} is a broken symlink: remove it from the dataset`)
-    if (found.isFile()) files.push(foundFile(inside, file, found))
-    else if (found.isDirectory()) {
+    if (stats.isFile()) files.push(foundFile(relativePath, file, stats))
+    else if (stats.isDirectory()) {
       const real = await realpath(file)
-      if (above.has(real))
+      if (ancestors.has(real))
         throw new DataError(DataErrorCode.unreadable, `${file} is a symlink to one of its parent directories`)
-      await walk(file, inside, { above: new Set([...above, real]), files, refuse, filter })
+      await walk(file, relativePath, { above: new Set([...ancestors, real]), files, refuse: checkPath, filter })
     } else
       throw new DataError(
         DataErrorCode.unreadable,
@@ -123,44 +132,46 @@ async function walk(folder: string, path: string, { above, files, refuse, filter
 }
 
 /**
- * What `scan` leaves out: one sentence for each credential file, and one for the empty directories. It is much quicker,
- * and leaves all errors to `scan`.
- * @param isMount whether the job's command makes the empty directories
+ * Describes what `scan` excludes: one note for each credential file, and one for the empty directories. Much faster
+ * than `scan`, and ignores errors, which `scan` reports.
+ * @param isMount whether the job's command recreates the empty directories
  */
 export async function leftOutOfSet(root: string, isMount = false): Promise<string[]> {
   const filter = await CredentialFilter.of(root)
-  const empty: string[] = []
-  let seen = 0
-  const search = async (path: string, real: string, above: readonly string[]): Promise<void> => {
+  const emptyDirs: string[] = []
+  let fileCount = 0
+  const search = async (path: string, real: string, ancestors: readonly string[]): Promise<void> => {
     const entries = await readdir(real, { encoding: 'buffer', withFileTypes: true }).catch(() => undefined)
-    // Hidden ones belong to tools, such as .git/refs/tags.
-    if (entries?.length === 0 && path !== '' && !/(?:^|\/)\./.test(path)) empty.push(`${shownName(path)}/`)
+    // Skip hidden directories, which belong to tools, such as .git/refs/tags.
+    if (entries?.length === 0 && path !== '' && !/(?:^|\/)\./.test(path)) emptyDirs.push(`${shownName(path)}/`)
     for (const entry of entries ?? []) {
-      if (seen - filter.leftOut.length > MAX_FILES) return
-      const inside = join(path, nameOf(entry.name))
+      if (fileCount - filter.leftOut.length > MAX_FILES) return
+      const relativePath = join(path, nameOf(entry.name))
       const target = await realPathOf(entry, real)
-      const found = entry.isSymbolicLink() ? await stat(target).catch(() => entry) : entry
-      if (found.isDirectory()) {
-        if (!above.includes(target)) await search(inside, target, [...above, target])
+      const stats = entry.isSymbolicLink() ? await stat(target).catch(() => entry) : entry
+      if (stats.isDirectory()) {
+        if (!ancestors.includes(target)) await search(relativePath, target, [...ancestors, target])
       } else {
-        seen += 1
-        await filter.leavesOut(inside, target)
+        fileCount += 1
+        await filter.leavesOut(relativePath, target)
       }
     }
   }
-  const top = await realpath(root).catch(() => root)
-  await search('', top, [top])
-  return [...filter.notes(), ...(isMount ? [] : emptyNotes(empty))]
+  const realRoot = await realpath(root).catch(() => root)
+  await search('', realRoot, [realRoot])
+  return [...filter.notes(), ...(isMount ? [] : emptyNotes(emptyDirs))]
 }
 
-/** A program that numbers its classes by their directories gets other labels without the empty ones. */
+/**
+ * Warns about empty directories: a program that numbers its classes by directory gets different labels without them.
+ */
 export function emptyNotes(paths: readonly string[]): string[] {
   if (paths.length === 0) return []
   return [`${somePaths(paths)}: empty directories are not transferred; to keep one, add a file such as .keep to it`]
 }
 
 export function somePaths(paths: readonly string[]): string {
-  return someNames(paths.toSorted(), MAX_NAMED)
+  return someNames(paths.toSorted(), MAX_PATHS_IN_NOTE)
 }
 
 async function realPathOf(entry: Dirent<Buffer>, realFolder: string): Promise<string> {
@@ -168,17 +179,17 @@ async function realPathOf(entry: Dirent<Buffer>, realFolder: string): Promise<st
   return entry.isSymbolicLink() ? await realpath(file).catch(() => file) : file
 }
 
-/** @throws DataError unreadable */
-async function refuseNodes(path: string, next: string): Promise<void> {
+/** Throws if the path belongs to a node's data directory. @throws DataError unreadable */
+async function rejectNodeData(path: string, advice: string): Promise<void> {
   const problem = await nodeFolderProblem(path)
-  if (problem !== undefined) throw new DataError(DataErrorCode.unreadable, `${problem}: ${next}`)
+  if (problem !== undefined) throw new DataError(DataErrorCode.unreadable, `${problem}: ${advice}`)
 }
 
-function foundFile(path: string, file: string, found: BigIntStats): FoundFile {
+function foundFile(path: string, file: string, stats: BigIntStats): FoundFile {
   const problem = fileProblem(path)
   if (problem !== undefined)
     throw new DataError(DataErrorCode.unreadable, `${JSON.stringify(file)} cannot be part of a dataset: ${problem}`)
-  return { path, file, stamp: stampOf(found) }
+  return { path, file, stamp: stampOf(stats) }
 }
 
 async function statOf(file: string): Promise<BigIntStats | undefined> {
@@ -186,15 +197,15 @@ async function statOf(file: string): Promise<BigIntStats | undefined> {
     return await stat(file, { bigint: true })
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw unreadable(file, cause)
+    throw unreadableError(file, cause)
   }
 }
 
-function unreadable(file: string, cause: unknown): DataError {
+function unreadableError(file: string, cause: unknown): DataError {
   return new DataError(DataErrorCode.unreadable, `${file} cannot be read: ${(cause as Error).message}`, { cause })
 }
 
-/** @throws Error for a list from another node with a path that no file of a set may have */
+/** Validates the paths in a manifest from another node. @throws Error if one is not allowed in a dataset */
 export function checkPaths({ files }: Pick<Manifest, 'files'>): void {
   for (const { path } of files) {
     const problem = fileProblem(path)
@@ -202,7 +213,10 @@ export function checkPaths({ files }: Pick<Manifest, 'files'>): void {
   }
 }
 
-/** Why a file in a set may not have this path, or undefined. Listings and messages show paths as they are. */
+/**
+ * Returns the reason why a path is not allowed in a dataset, or undefined. Control characters are rejected because
+ * listings and messages print paths unescaped.
+ */
 function fileProblem(path: string): string | undefined {
   if (/[\u0000-\u001f\u007f]/.test(path)) return 'it contains a control character'
   if (path === COMPLETE_MARK) return 'this name is reserved to mark a complete dataset'

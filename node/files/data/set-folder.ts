@@ -1,38 +1,38 @@
 /**
- * The folder of one data set in a job's sandbox, `$SWARM_DATA/NAME`. All names and sizes are there from its first moment.
- * Its files are those of the node's cache, which are filled while the job runs; the gate makes a program that opens one
- * wait until it is complete. Where programs cannot wait, the folder appears once all files are complete.
+ * The folder of one dataset in a job's sandbox, `$SWARM_DATA/NAME`. It appears with all file names and sizes. The files
+ * are hard links into the node's cache and are filled while the job runs. The gate (`FileGate`) blocks a program that
+ * opens a file until it is complete. Without a gate, the folder appears only once all files are complete.
  */
 import { chmodSync, mkdirSync } from 'node:fs'
 import { rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { CachedBlob } from '../blob/cached-blob.ts'
-import { isNoLink } from '../../core/disk/hard-link.ts'
+import { isLinkUnsupported } from '../../core/disk/hard-link.ts'
 import type { FileGate } from '../../machine/privileged/mounts/gate.ts'
 import { COMPLETE_MARK } from './scan.ts'
 
-/** How long names are made before the node does something else. */
+/** How long to create files before yielding to the event loop. */
 const SLICE_MS = 5
 
 export interface SetFolderOptions {
   /** Host path of the folder. */
   folder: string
-  /** Host folder on the same disk, where the names are made. */
+  /** Host folder on the same disk, in which the files are created before it is renamed to `folder`. */
   staging: string
-  /** Resolves with what makes programs wait, or with undefined where nothing can. */
+  /** Resolves with the gate, or with undefined if none is available. */
   gate: () => Promise<FileGate | undefined>
-  /** Nothing is made after this aborts. */
+  /** Stops the creation of the folder. */
   signal: AbortSignal
 }
 
 /** Call `show` once. */
 export class SetFolder {
   readonly #options: SetFolderOptions
-  /** Files that are complete, by their index. */
-  readonly #complete = new Set<number>()
-  readonly #waiting = new Map<number, PromiseWithResolvers<void>>()
-  /** Lets programs open a file. Undefined until the folder is there. */
+  /** The indices of the complete files. */
+  readonly #completeFiles = new Set<number>()
+  readonly #waiters = new Map<number, PromiseWithResolvers<void>>()
+  /** Unblocks a file. Undefined until the folder exists. */
   #release: ((file: number) => void) | undefined
 
   constructor(options: SetFolderOptions) {
@@ -40,48 +40,48 @@ export class SetFolder {
   }
 
   /**
-   * Makes the folder with all its names.
-   * @param arrived resolves once all files are complete
+   * Creates the folder with all its files.
+   * @param allFilesComplete resolves once all files are complete
    */
-  async show(blob: CachedBlob, arrived: Promise<void>): Promise<void> {
+  async show(blob: CachedBlob, allFilesComplete: Promise<void>): Promise<void> {
     const { folder, staging, signal } = this.#options
-    // It takes a moment to make, so that begins first.
-    const making = blob.have.isFull ? undefined : this.#options.gate()
+    // Start the gate first, because it takes a moment.
+    const gateStarting = blob.have.isFull ? undefined : this.#options.gate()
     const hasLinks = await this.#link(blob)
-    const gate = hasLinks ? await making : undefined
-    const held = new Set<number>()
-    if (gate === undefined) await arrived
+    const gate = hasLinks ? await gateStarting : undefined
+    const blockedFiles = new Set<number>()
+    if (gate === undefined) await allFilesComplete
     else {
-      for (const file of blob.sealed.files.keys()) if (!blob.hasFile(file)) held.add(file)
-      await gate.hold([...held].map((file) => blob.filePath(file)))
+      for (const file of blob.sealed.files.keys()) if (!blob.hasFile(file)) blockedFiles.add(file)
+      await gate.hold([...blockedFiles].map((file) => blob.filePath(file)))
     }
-    if (!hasLinks) await this.#make(blob, async (file, to) => await blob.linkFile(file, to))
+    if (!hasLinks) await this.#populate(blob, async (file, to) => await blob.linkFile(file, to))
     signal.throwIfAborted()
     await rename(staging, folder)
     this.#release = (file) => {
-      if (held.delete(file)) gate?.release(blob.filePath(file))
-      this.#waiting.get(file)?.resolve()
-      this.#waiting.delete(file)
+      if (blockedFiles.delete(file)) gate?.release(blob.filePath(file))
+      this.#waiters.get(file)?.resolve()
+      this.#waiters.delete(file)
     }
-    for (const file of this.#complete) this.#release(file)
+    for (const file of this.#completeFiles) this.#release(file)
   }
 
   /** Whether programs can open a file without waiting. */
   has(file: number): boolean {
-    return this.#release !== undefined && this.#complete.has(file)
+    return this.#release !== undefined && this.#completeFiles.has(file)
   }
 
   /** Resolves when a file can be opened. If that never happens, the promise stays pending. */
   async whenComplete(file: number): Promise<void> {
     if (this.has(file)) return
-    const waiting = this.#waiting.get(file) ?? Promise.withResolvers<void>()
-    this.#waiting.set(file, waiting)
-    await waiting.promise
+    const waiter = this.#waiters.get(file) ?? Promise.withResolvers<void>()
+    this.#waiters.set(file, waiter)
+    await waiter.promise
   }
 
-  /** A file is complete. A fetch that continues an earlier one says so again. */
+  /** Marks a file as complete. A resumed fetch reports the same file again. */
   complete(file: number): void {
-    this.#complete.add(file)
+    this.#completeFiles.add(file)
     this.#release?.(file)
   }
 
@@ -93,40 +93,43 @@ export class SetFolder {
   /** Links all files from the cache. Resolves with false if the file system has no hard links. */
   async #link(blob: CachedBlob): Promise<boolean> {
     try {
-      await this.#make(blob, (file, to) => blob.linkEarly(file, to))
+      await this.#populate(blob, (file, to) => blob.linkEarly(file, to))
       return true
     } catch (error) {
-      if (isNoLink(error)) return false
+      if (isLinkUnsupported(error)) return false
       throw error
     }
   }
 
   /**
-   * Makes the names in `staging`. The job's start waits for them, and synchronous calls in short slices take a tenth of the
-   * time of asynchronous ones.
+   * Creates the files in `staging`. This delays the job's start, so it uses synchronous calls in short time slices,
+   * which take a tenth of the time of asynchronous ones.
    */
-  async #make(blob: CachedBlob, add: (file: number, to: string) => Promise<void> | void): Promise<void> {
+  async #populate(blob: CachedBlob, add: (file: number, to: string) => Promise<void> | void): Promise<void> {
     const { staging, signal } = this.#options
     await rm(staging, { recursive: true, force: true })
     const makeFolder = folderMaker(staging)
-    let sliceMonoMs = performance.now()
+    let sliceStartMonoMs = performance.now()
     for (const [file, { path }] of blob.sealed.files.entries()) {
       makeFolder(dirname(path))
       await add(file, join(staging, path))
-      if (performance.now() - sliceMonoMs < SLICE_MS) continue
+      if (performance.now() - sliceStartMonoMs < SLICE_MS) continue
       await yieldToEventLoop()
       signal.throwIfAborted()
-      sliceMonoMs = performance.now()
+      sliceStartMonoMs = performance.now()
     }
   }
 }
 
-/** Makes folders below `root`, each once. The job's user has to enter them, whatever the umask of this process is. */
+/**
+ * Returns a function that creates each folder under `root` once. The job's user must be able to enter them, regardless
+ * of this process's umask.
+ */
 function folderMaker(root: string): (path: string) => void {
-  const made = new Set<string>()
+  const created = new Set<string>()
   const make = (path: string): void => {
-    if (made.has(path)) return
-    made.add(path)
+    if (created.has(path)) return
+    created.add(path)
     if (path !== '.') make(dirname(path))
     mkdirSync(join(root, path), { recursive: true })
     chmodSync(join(root, path), 0o755)

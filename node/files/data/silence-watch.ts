@@ -1,43 +1,43 @@
 /**
- * Limits the wait for a hub, registry or mirror that accepts requests and then sends nothing. Each try takes as long as a
- * connection may be silent, so the usual number of tries would take a quarter of an hour.
+ * A stall watchdog for a hub, registry or mirror that accepts requests and then sends nothing. Each attempt lasts a
+ * full idle timeout, so the normal number of retries would take 15 minutes.
  */
 
-/** Counts from the first request that timed out, which took 30 s. */
-const PATIENCE_MS = 90_000
+/** Measured from the first request timeout, which itself takes 30 s. */
+const STALL_TIMEOUT_MS = 90_000
 
-export interface SilenceWatchOptions {
-  /** How many chunks are here, from whatever source. */
+export interface StallWatchdogOptions {
+  /** Returns the number of chunks downloaded so far, from any source. */
   chunks: () => number
-  /** Called if none has arrived in time. */
+  /** Called if no chunk arrives within `patienceMs` after a request timed out. */
   onGivenUp: () => void
   patienceMs?: number | undefined
 }
 
 /** Close it after use. */
-export class SilenceWatch {
-  readonly #options: SilenceWatchOptions
-  /** How many chunks were here when the silence was noticed. */
-  #chunks: number | undefined
+export class StallWatchdog {
+  readonly #options: StallWatchdogOptions
+  /** The chunk count when the stall was detected. */
+  #chunksAtStall: number | undefined
   #timer: NodeJS.Timeout | undefined
 
-  constructor(options: SilenceWatchOptions) {
+  constructor(options: StallWatchdogOptions) {
     this.#options = options
   }
 
   /** Whether a request has timed out, and no chunk has arrived since. */
-  get isSilent(): boolean {
-    return this.#chunks === this.#options.chunks()
+  get isStalled(): boolean {
+    return this.#chunksAtStall === this.#options.chunks()
   }
 
-  /** A request has timed out. */
-  note(): void {
-    if (this.isSilent) return
-    const { chunks, onGivenUp, patienceMs = PATIENCE_MS } = this.#options
-    this.#chunks = chunks()
+  /** Records that a request has timed out. */
+  recordTimeout(): void {
+    if (this.isStalled) return
+    const { chunks, onGivenUp, patienceMs = STALL_TIMEOUT_MS } = this.#options
+    this.#chunksAtStall = chunks()
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => {
-      if (this.isSilent) onGivenUp()
+      if (this.isStalled) onGivenUp()
     }, patienceMs)
   }
 

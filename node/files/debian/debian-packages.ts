@@ -1,6 +1,6 @@
 /**
- * Packages of Debian that jobs add to the systems of their providers. A job names packages, and its node finds out which
- * files these are and what they need. All members get exactly these files, from the mirror that each of them uses.
+ * Resolves the Debian packages that jobs install on their providers. The requester turns package names into a manifest
+ * of `.deb` files, including dependencies. Every member downloads exactly these files, each from its own mirror.
  */
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { commaList } from '../../core/text/comma-list.ts'
@@ -15,120 +15,120 @@ import { PackageError, PackageErrorCode } from './errors.ts'
 import { Mirror } from './mirror.ts'
 import { RELEASE } from './release.ts'
 
-/** What a list says about where its files are. */
-const HUB = `debian:${RELEASE.suite}`
-const PATH = /^pool\/[\w.+~/-]+\.deb$/
-/** What packages take unpacked, compared with their files. */
+/** The `hub` value that identifies a manifest of Debian packages. */
+const DEBIAN_HUB = `debian:${RELEASE.suite}`
+const DEB_PATH_PATTERN = /^pool\/[\w.+~/-]+\.deb$/
+/** The estimated ratio of a package's unpacked size to its download size. */
 const UNPACKED_RATIO = 5
 const MAX_NAME_CHARS = 250
-/** It is part of the name, so that it is shown wherever the packages are. */
-const NO_SECURITY = ' (without security updates: set SWARM_APT_MIRROR to a mirror that has debian-security)'
-/** To look names up again takes a second, which the next run of the same program need not wait. */
-const KNOWN_MS = 3600_000
-/** The next trial of a study or replica of a service finds its packages for this long. */
-const KEPT_MS = 30 * 24 * 3600_000
+/** Appended to the manifest's name, so that the warning appears wherever the packages are shown. */
+const NO_SECURITY_WARNING = ' (without security updates: set SWARM_APT_MIRROR to a mirror that has debian-security)'
+/** How long a resolution is cached in memory. Resolving takes a second, which repeated runs should not wait for. */
+const RESOLVE_CACHE_TTL_MS = 3600_000
+/** How long a manifest is stored, so that later trials of a study or replicas of a service get the same packages. */
+const MANIFEST_TTL_MS = 30 * 24 * 3600_000
 
 export interface DebianPackagesOptions {
-  /** Where lists are kept. */
+  /** The directory for manifests and package indexes. */
   dir: string
   /** The setting `aptMirror`. */
   mirror: string
-  /** The node's variables, which count for its own jobs. */
+  /** The node's environment, which applies to the jobs that it submits. */
   env?: NodeJS.ProcessEnv
-  /** Called with a text for people when a busy mirror has to be waited for. */
+  /** Called with a message for the user while waiting for a busy mirror. */
   onWait?: (text: string) => void
 }
 
 /** One for each node. Close it after use. */
 export class DebianPackages implements PackageFinder {
   readonly #options: DebianPackagesOptions
-  readonly #lists: StoredImages
-  #own: Mirror | undefined
-  /** What was looked up lately, by the names. */
-  readonly #known = new Map<string, { list: Manifest; untilMs: number }>()
-  readonly #foreign: Mirror
+  readonly #manifests: StoredImages
+  #requesterMirror: Mirror | undefined
+  /** Recently resolved manifests, keyed by the sorted package names. */
+  readonly #resolveCache = new Map<string, { list: Manifest; untilMs: number }>()
+  readonly #providerMirror: Mirror
 
   constructor(options: DebianPackagesOptions) {
     this.#options = options
-    this.#lists = new StoredImages(options.dir, KEPT_MS)
-    this.#foreign = new Mirror(options.mirror, { spoolDir: options.dir })
+    this.#manifests = new StoredImages(options.dir, MANIFEST_TTL_MS)
+    this.#providerMirror = new Mirror(options.mirror, { spoolDir: options.dir })
   }
 
   /**
-   * What these words mean now.
-   * @param asked `ffmpeg,git`, or what an earlier call returned as `asked`
-   * @throws PackageError with what to do
+   * Resolves package names to their current files.
+   * @param spec `ffmpeg,git`, or a pinned value that an earlier call returned
+   * @throws PackageError with advice for the user
    */
-  async resolve(asked: string, signal: AbortSignal = new AbortController().signal): Promise<PinnedPackages> {
-    const [words = '', digest = ''] = asked.split('@')
-    const { list } = (await this.#lists.read(digest)) ?? { list: await this.#list(words, signal) }
-    await this.#lists.save({ list })
+  async resolve(spec: string, signal: AbortSignal = new AbortController().signal): Promise<PinnedPackages> {
+    const [nameList = '', digest = ''] = spec.split('@')
+    const { list } = (await this.#manifests.read(digest)) ?? { list: await this.#resolveCached(nameList, signal) }
+    await this.#manifests.save({ list })
     return {
-      asked: `${words}@${list.digest}`,
+      asked: `${nameList}@${list.digest}`,
       list,
       holding: this.#holding(list),
       diskBytes: UNPACKED_RATIO * list.sizeBytes
     }
   }
 
-  /** The packages of a job that went on while this node was away. @throws PackageError */
+  /** Reopens the packages of a job that kept running while this node was down. @throws PackageError */
   async reopen(digest: Digest): Promise<Holding> {
-    const stored = await this.#lists.read(digest)
+    const stored = await this.#manifests.read(digest)
     if (stored !== undefined) return this.#holding(stored.list)
     throw new PackageError(PackageErrorCode.unknown, "the job's package list no longer exists: run the job again")
   }
 
-  /** Forgets old lists, but not these. */
+  /** Deletes expired manifests, except those with these digests. */
   async retain(digests: ReadonlySet<Digest>, wallMs = Date.now()): Promise<void> {
-    await this.#lists.retain(digests, wallMs)
+    await this.#manifests.retain(digests, wallMs)
   }
 
-  /** The mirror as a source for leases on this node. Undefined if the files are no packages. */
+  /** The mirror as a source for leases on this node. Undefined if the manifest does not list Debian packages. */
   source(list: Manifest): BlobSource | undefined {
-    const isRight = list.hub === HUB && list.files.every(({ path }) => PATH.test(path))
-    return isRight ? this.#foreign.source(list) : undefined
+    const isPackageManifest = list.hub === DEBIAN_HUB && list.files.every(({ path }) => DEB_PATH_PATTERN.test(path))
+    return isPackageManifest ? this.#providerMirror.source(list) : undefined
   }
 
   close(): void {
-    this.#own?.close()
-    this.#foreign.close()
+    this.#requesterMirror?.close()
+    this.#providerMirror.close()
   }
 
-  async #list(words: string, signal: AbortSignal): Promise<Manifest> {
-    const names = commaList(words).toSorted()
-    const known = this.#known.get(names.join())
-    if (known !== undefined && Date.now() < known.untilMs) return known.list
+  async #resolveCached(nameList: string, signal: AbortSignal): Promise<Manifest> {
+    const names = commaList(nameList).toSorted()
+    const cached = this.#resolveCache.get(names.join())
+    if (cached !== undefined && Date.now() < cached.untilMs) return cached.list
     const list = await this.#lookUp(names, signal)
-    this.#known.set(names.join(), { list, untilMs: Date.now() + KNOWN_MS })
+    this.#resolveCache.set(names.join(), { list, untilMs: Date.now() + RESOLVE_CACHE_TTL_MS })
     return list
   }
 
   async #lookUp(names: readonly string[], signal: AbortSignal): Promise<Manifest> {
-    const { index, hasSecurity } = await this.#ownMirror().index(this.#options.dir, signal)
+    const { index, hasSecurity } = await this.#getRequesterMirror().index(this.#options.dir, signal)
     const packages = closureOf(index, names)
     const files = packages.map(({ path, sizeBytes, sha256 }) => ({
       path,
       sizeBytes,
       sha256: new Uint8Array(Buffer.from(sha256, 'hex'))
     }))
-    return sealListed(files, nameOf(packages, names, hasSecurity ? '' : NO_SECURITY), HUB)
+    return sealListed(files, displayNameOf(packages, names, hasSecurity ? '' : NO_SECURITY_WARNING), DEBIAN_HUB)
   }
 
   #holding(list: Manifest): Holding {
-    return new ListedSet(list, this.#ownMirror().source(list))
+    return new ListedSet(list, this.#getRequesterMirror().source(list))
   }
 
-  #ownMirror(): Mirror {
+  #getRequesterMirror(): Mirror {
     const { dir, mirror, env = {}, onWait } = this.#options
-    this.#own ??= new Mirror(mirror, { ...ownWebOptions(env), onWait, spoolDir: dir })
-    return this.#own
+    this.#requesterMirror ??= new Mirror(mirror, { ...ownWebOptions(env), onWait, spoolDir: dir })
+    return this.#requesterMirror
   }
 }
 
 /** `ffmpeg 7:5.1.6-0+deb12u1, git 1:2.39.5-0+deb12u2` */
-function nameOf(packages: readonly IndexedPackage[], names: readonly string[], note: string): string {
-  const asked = packages.filter(({ name }) => names.includes(name))
-  const text = asked.map(({ name, version }) => `${name} ${version}`).join(', ')
-  const room = MAX_NAME_CHARS - note.length
-  return (text.length <= room ? text : names.join(', ').slice(0, room)) + note
+function displayNameOf(packages: readonly IndexedPackage[], names: readonly string[], note: string): string {
+  const requested = packages.filter(({ name }) => names.includes(name))
+  const text = requested.map(({ name, version }) => `${name} ${version}`).join(', ')
+  const maxLength = MAX_NAME_CHARS - note.length
+  return (text.length <= maxLength ? text : names.join(', ').slice(0, maxLength)) + note
 }

@@ -30,8 +30,9 @@ export class PackageIndex {
     this.#text = text
     const versionAt = (start: number): string => field(this.#stanzaAt(start), 'Version')
     for (const { index, 1: name = '' } of text.matchAll(/^Package: (\S+)$/gm)) {
-      const known = this.#offsets.get(name)
-      if (known === undefined || compareVersions(versionAt(index), versionAt(known)) > 0) this.#offsets.set(name, index)
+      const previousOffset = this.#offsets.get(name)
+      if (previousOffset === undefined || compareVersions(versionAt(index), versionAt(previousOffset)) > 0)
+        this.#offsets.set(name, index)
     }
     for (const { index, 1: provided = '' } of text.matchAll(/^Provides: (.+)$/gm)) {
       const provider = this.#nameAt(index)

@@ -1,11 +1,14 @@
-/** The release of Debian that jobs get packages of. With another one for each provider, members would have other versions. */
+/**
+ * The Debian release from which jobs get packages. It is the same for all providers, so that all members get the same
+ * versions.
+ */
 export const RELEASE = {
-  /** As people call it. */
+  /** The display name. */
   title: 'Debian 12',
   suite: 'bookworm',
-  /** The C library for which its programs are made. They run with newer ones too. */
+  /** The libc version that its programs are built against. They also run with newer ones. */
   libc: '2.36',
-  /** The processor, by its names in Debian and in Node. */
+  /** The CPU architecture, as Debian and Node name it. */
   debianArch: 'amd64',
   arch: 'x64'
 } as const

@@ -1,9 +1,9 @@
-/** The order of versions, as section 5.6.12 of the Debian Policy Manual defines it. */
+/** Compares Debian versions, as defined in section 5.6.12 of the Debian Policy Manual. */
 
 /** Negative if `a` is older than `b`, and 0 if they are equal. */
 export function compareVersions(a: string, b: string): number {
-  const others = partsOf(b)
-  return partsOf(a).reduce((order, part, at) => order || comparePart(part, others[at]!), 0)
+  const partsOfB = partsOf(b)
+  return partsOf(a).reduce((order, part, at) => order || comparePart(part, partsOfB[at]!), 0)
 }
 
 /** `1:2.39.5-0+deb12u2` has an epoch, an upstream version and a revision. */
@@ -12,14 +12,14 @@ function partsOf(version: string): string[] {
   return [epoch, upstream, revision]
 }
 
-/** A part is text and numbers in turn. */
+/** A part consists of alternating text and numbers. */
 function comparePart(a: string, b: string): number {
-  const ours = a.split(/(\d+)/)
-  const theirs = b.split(/(\d+)/)
-  for (let at = 0; at < Math.max(ours.length, theirs.length); at++) {
-    const one = ours[at] ?? ''
-    const other = theirs[at] ?? ''
-    const order = at % 2 === 0 ? compareText(one, other) : Number(BigInt(one) - BigInt(other))
+  const tokensA = a.split(/(\d+)/)
+  const tokensB = b.split(/(\d+)/)
+  for (let at = 0; at < Math.max(tokensA.length, tokensB.length); at++) {
+    const tokenA = tokensA[at] ?? ''
+    const tokenB = tokensB[at] ?? ''
+    const order = at % 2 === 0 ? compareText(tokenA, tokenB) : Number(BigInt(tokenA) - BigInt(tokenB))
     if (order !== 0) return order
   }
   return 0

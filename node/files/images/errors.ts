@@ -1,20 +1,20 @@
 import { errorsNamed } from '../../../protocol/errors.ts'
 
 export const ImageErrorCode = {
-  /** It is no name of an image, and no file or folder either. */
+  /** The value is neither a valid image name nor an existing file or folder. */
   name: 'ERR_IMAGE_NAME',
-  /** The registry has no such image, or shows it only to some. */
+  /** The image does not exist in the registry, or is private. */
   unknown: 'ERR_IMAGE_UNKNOWN',
-  /** Linux cannot run it, or it is none for the asked architecture, or no image of a container at all. */
+  /** It is not a Linux image, is not available for the requested architecture, or is not a container image. */
   kind: 'ERR_IMAGE_KIND',
-  /** The registry cannot be reached, or sends something else than a registry does. */
+  /** The registry is unreachable, or its response is invalid. */
   registry: 'ERR_IMAGE_REGISTRY',
-  /** A file or folder that is no image, or damaged. */
+  /** The file or folder is not an image, or is damaged. */
   file: 'ERR_IMAGE_FILE',
   /** A `Dockerfile` that cannot be built here. */
   build: 'ERR_IMAGE_BUILD'
 } as const
 export type ImageErrorCode = (typeof ImageErrorCode)[keyof typeof ImageErrorCode]
 
-/** An image that cannot be had. The message names it, and says what to do. */
+/** An image is unavailable. The message names it, and says what to do. */
 export class ImageError extends errorsNamed<ImageErrorCode>('ImageError') {}

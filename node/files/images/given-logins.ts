@@ -1,6 +1,7 @@
 /**
- * The registry logins that commands have given to this node, by repository. Those from a file such as Docker's `config.json`
- * are stored, since services go on after a restart. Those from a credential helper stay in memory.
+ * The registry logins that CLI commands have passed to this node, keyed by repository. Logins from a file such as
+ * Docker's `config.json` are persisted, since services continue after a restart. Those from a credential helper stay in
+ * memory.
  */
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,9 +10,9 @@ import { readJsonSync } from '../../core/text/json.ts'
 import { type Login, parseLogin } from './login.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 
-/** Version 0.3.0 stored all logins in it, without saying which came from a helper. */
-const EARLIER_FILE = 'logins.json'
-const FILE = 'file-logins.json'
+/** Version 0.3.0 stored all logins here, without marking those from a helper. */
+const LEGACY_LOGINS_FILE = 'logins.json'
+const LOGINS_FILE = 'file-logins.json'
 
 export class GivenLogins {
   readonly #dir: string
@@ -20,23 +21,26 @@ export class GivenLogins {
 
   constructor(dir: string) {
     this.#dir = dir
-    this.#stored = new StoredTokens(join(dir, FILE))
-    const earlier = join(dir, EARLIER_FILE)
-    if (!existsSync(earlier)) return
-    for (const [repository, text] of Object.entries(readJsonSync<object>(earlier) ?? {}))
+    this.#stored = new StoredTokens(join(dir, LOGINS_FILE))
+    const legacyPath = join(dir, LEGACY_LOGINS_FILE)
+    if (!existsSync(legacyPath)) return
+    for (const [repository, text] of Object.entries(readJsonSync<object>(legacyPath) ?? {}))
       this.#inMemory.set(repository, String(text))
-    rmSync(earlier, { force: true })
+    rmSync(legacyPath, { force: true })
   }
 
   get(repository: string): Login | undefined {
     return parseLogin(this.#textOf(repository) ?? '')
   }
 
-  /** @param text as `loginText` writes it @returns whether it is another login than before */
+  /**
+   * @param text the output of `loginText`
+   * @returns whether the login changed
+   */
   set(repository: string, text: string): boolean {
     const login = parseLogin(text)
     if (login === undefined) return false
-    const before = this.#textOf(repository)
+    const previous = this.#textOf(repository)
     if (login.isFromHelper) {
       this.#inMemory.set(repository, text)
       this.#stored.delete(repository)
@@ -45,7 +49,7 @@ export class GivenLogins {
       this.#stored.set(repository, text)
       this.#inMemory.delete(repository)
     }
-    return this.#textOf(repository) !== before
+    return this.#textOf(repository) !== previous
   }
 
   #textOf(repository: string): string | undefined {

@@ -1,6 +1,6 @@
 /**
- * The container images of this node: those that its own jobs name, and those that leases here fetch. Whoever runs a job here
- * chooses the registry, so leases reach registries at public addresses alone, unless the owner of this node named one.
+ * Container images on this node: those of the jobs that it submits, and those that its leases download. The requester
+ * chooses the registry, so leases may contact only public addresses, unless this node's owner has listed the registry.
  */
 import { isAbsolute } from 'node:path'
 import { allowsRegistry, ANY_IMAGE, namesRegistry } from '../../../protocol/fit/image.ts'
@@ -10,8 +10,8 @@ import type { Manifest } from '../blob/manifest.ts'
 import { type BlobSource, type Holding, ListedSet } from '../blob/source.ts'
 import { InPlaceSet } from '../data/in-place.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
-import { buildImage, type BuildOptions, isBuilt } from './file/build.ts'
-import { takeImageFile } from './file/image-file.ts'
+import { buildImage, type BuildOptions, needsImageBuild } from './file/build.ts'
+import { importImageFile } from './file/image-file.ts'
 import type { ImageConfig } from './image-manifest.ts'
 import { resolveImage } from './image-reader.ts'
 import { imageNameText, parseImageName, parsePinnedAddress } from './name.ts'
@@ -20,45 +20,45 @@ import { Registry } from './registry.ts'
 import { type LocalImage, StoredImages } from './stored-images.ts'
 import { contactsRegistry } from '../web/host-policy.ts'
 
-/** Registries that strangers' jobs named, of which the last ones are remembered. */
+/** The maximum number of cached clients for registries named by other nodes' jobs. */
 const MAX_REGISTRIES = 64
-/** Stands behind a path if its image must be the one that it was. */
-const PINNED = /@(?=sha256:[0-9a-f]{64}$)/
-const ACCESS_CHECK_MS = 10_000
+/** Matches the `@` between a path and the digest that pins its image. */
+const DIGEST_SEPARATOR = /@(?=sha256:[0-9a-f]{64}$)/
+const ACCESS_CHECK_TIMEOUT_MS = 10_000
 
-/** An image as it is now. All members of a job get this one, whatever its name means later. */
+/** A resolved image. All members of a job get this exact image, even if its tag moves later. */
 export interface PinnedImage {
   /** `docker.io/library/python:3.12`, or the path of the file. */
   name: string
   /** `sha256:…` of the image's own manifest. */
   digest: string
-  /** `config.json` and the layers, as `layers/000.tar.gz`. */
+  /** The blob manifest: `config.json` and the layers, as `layers/000.tar.gz`. */
   list: Manifest
-  /** The registry that providers ask; '' if only the requester has the layers. */
+  /** The registry that providers pull from, or '' if only the requester has the layers. */
   host: string
-  /** What is stored with the job, so that this node finds the image after a restart: an address or a path. */
+  /** The address or path that is stored with the job, to reopen the image after a restart. */
   root: string
-  /** What this node answers to the members of the job. */
+  /** Serves the image's files to the job's members. */
   holding: Holding
   config: ImageConfig
-  /** What the layers take unpacked, as well as it is known. */
+  /** The estimated unpacked size of the layers. */
   diskBytes: number
-  /** Whether it can only be had with a login. This node then passes its layers on, and the providers can read them. */
+  /** Whether pulling it requires a login. This node then proxies the layers, which the providers can read. */
   isPrivate?: true
 }
 
 export interface ImagesOptions {
-  /** Where the lists of images are kept while jobs need them. */
+  /** The directory for the blob manifests of images that jobs need. */
   dir: string
-  /** The words of the setting `images`: `on`, `off`, or registries. */
+  /** The value of the `images` setting: `on`, `off`, or registries. */
   registries?: readonly string[]
-  /** The node's variables, which count for its own jobs. */
+  /** The node's environment, which applies to the jobs that it submits. */
   env?: NodeJS.ProcessEnv
-  /** Called with a text for people when a busy registry has to be waited for. */
+  /** Called with a message for the user while waiting for a busy registry. */
   onWait?: (text: string) => void
   /** Called with each line that the builder of a `Dockerfile` prints. */
   onBuild?: (line: string) => void
-  /** For which providers a `Dockerfile` is built. */
+  /** Returns the providers' architectures, which determine the platform of a `Dockerfile` build. */
   architectures?: BuildOptions['architectures']
 }
 
@@ -67,9 +67,11 @@ export class Images {
   readonly #options: ImagesOptions
   #allowed: AllowedRegistries
   readonly #stored: StoredImages
-  readonly #own: OwnRegistries
-  /** For leases. They have no login: whoever runs jobs here must not read what only the owner can. */
-  readonly #foreign = new RecentMap<string, Registry>(MAX_REGISTRIES)
+  readonly #ownRegistries: OwnRegistries
+  /**
+   * Registry clients for leases. They have no login, so that other nodes' jobs cannot read the owner's private images.
+   */
+  readonly #leaseRegistries = new RecentMap<string, Registry>(MAX_REGISTRIES)
 
   constructor(options: ImagesOptions) {
     this.#options = options
@@ -77,20 +79,20 @@ export class Images {
     this.#stored = new StoredImages(options.dir)
     const { dir, env = {}, onWait } = options
     const isPlain = (host: string): boolean => this.#allowed.isPlain(host)
-    this.#own = new OwnRegistries({ dir, env, isPlain, onWait })
+    this.#ownRegistries = new OwnRegistries({ dir, env, isPlain, onWait })
   }
 
-  /** The image that a name means now. @throws ImageError with what to do */
-  async resolve(asked: string, signal = new AbortController().signal): Promise<PinnedImage> {
-    if (isAbsolute(asked)) return openFile(asked, await this.#take(asked, signal))
-    const name = parseImageName(asked)
-    const registry = this.#own.get(name.host)
+  /** Resolves a name or path to its current image. @throws ImageError with advice for the user */
+  async resolve(reference: string, signal = new AbortController().signal): Promise<PinnedImage> {
+    if (isAbsolute(reference)) return pinLocalImage(reference, await this.#loadLocal(reference, signal))
+    const name = parseImageName(reference)
+    const registry = this.#ownRegistries.get(name.host)
     const image = await resolveImage(registry, name, signal).catch((error: unknown) => {
-      // Before the next try, the person may follow the advice in the error.
-      this.#own.renew()
+      // Reset the clients, because the user may change settings or certificates before retrying.
+      this.#ownRegistries.resetClients()
       throw error
     })
-    const isPrivate = await this.#own.isPrivate(name, image.digest, signal)
+    const isPrivate = await this.#ownRegistries.isPrivate(name, image.digest, signal)
     const root = image.list.hub!
     await this.#stored.save(image)
     const holding = new ListedSet(image.list, registry.source(image.list))
@@ -98,24 +100,24 @@ export class Images {
   }
 
   /**
-   * From now on, this node's own jobs read an image with this login, as `loginText` writes it. The node may run as another
-   * user than the person.
+   * Sets the login, in `loginText` format, with which this node's own jobs pull an image. The CLI passes it because the
+   * node may run as a different user.
    */
-  useLogin(asked: string, login: string): void {
-    this.#own.useLogin(parseImageName(asked), login)
+  useLogin(reference: string, login: string): void {
+    this.#ownRegistries.useLogin(parseImageName(reference), login)
   }
 
-  /** An image of a job that went on while this node was away. @throws ImageError file */
+  /** Reopens the image of a job that kept running while this node was down. @throws ImageError file */
   async reopen(root: string, digest: Digest): Promise<Holding> {
     const { list, placed } = (await this.#stored.read(digest)) ?? {}
     if (list !== undefined && placed !== undefined) return new InPlaceSet(root, list, placed.files)
     const pinned = parsePinnedAddress(root)
     if (list === undefined || pinned === undefined)
       throw new ImageError(ImageErrorCode.file, `the layer list of ${root} no longer exists: run the job again`)
-    return new ListedSet(list, this.#own.get(pinned.host).source(list))
+    return new ListedSet(list, this.#ownRegistries.get(pinned.host).source(list))
   }
 
-  /** Forgets all images but these, a day after they were used last. */
+  /** Deletes all images except these, a day after their last use. */
   async retain(digests: ReadonlySet<Digest>, wallMs = Date.now()): Promise<void> {
     await this.#stored.retain(digests, wallMs)
   }
@@ -124,48 +126,48 @@ export class Images {
    * The registry as a source for leases on this node. Undefined if only the requester has the image, or this node's owner did
    * not allow the registry.
    */
-  source(list: Manifest): BlobSource | undefined {
-    const pinned = parsePinnedAddress(list.hub ?? '')
+  source(manifest: Manifest): BlobSource | undefined {
+    const pinned = parsePinnedAddress(manifest.hub ?? '')
     if (pinned === undefined || !this.#allowed.allows(pinned.host)) return undefined
-    return this.#foreignRegistry(pinned.host).source(list)
+    return this.#leaseRegistry(pinned.host).source(manifest)
   }
 
-  /** Whether a registry that leases may use serves this image without a login. False if it does not answer. */
-  async isPublic(list: Manifest, signal: AbortSignal): Promise<boolean> {
-    const pinned = parsePinnedAddress(list.hub ?? '')
+  /** Whether a registry that leases may use serves this image without a login. False if it does not respond. */
+  async isPublic(manifest: Manifest, signal: AbortSignal): Promise<boolean> {
+    const pinned = parsePinnedAddress(manifest.hub ?? '')
     if (pinned === undefined || !this.#allowed.allows(pinned.host)) return false
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(ACCESS_CHECK_MS)])
-    return await this.#foreignRegistry(pinned.host).serves(pinned.repository, pinned.digest, deadline)
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(ACCESS_CHECK_TIMEOUT_MS)])
+    return await this.#leaseRegistry(pinned.host).serves(pinned.repository, pinned.digest, deadline)
   }
 
-  /** Whether the image may run here, but has to come through its requester. @param hosts from `HostPolicy.hostsFor` */
-  isRelayed(list: Manifest, hosts: readonly string[]): boolean {
-    const host = parsePinnedAddress(list.hub ?? '')?.host
+  /** Whether the image may run here, but must be proxied by its requester. @param hosts from `HostPolicy.hostsFor` */
+  isRelayed(manifest: Manifest, hosts: readonly string[]): boolean {
+    const host = parsePinnedAddress(manifest.hub ?? '')?.host
     return host !== undefined && this.takesAny && !this.#allowed.isNamed(host) && !contactsRegistry(hosts, host)
   }
 
-  /** Whether leases here may have images from everywhere, also from their requester alone. */
+  /** Whether leases may use images from any source, including those that only the requester has. */
   get takesAny(): boolean {
     return this.#allowed.isAny
   }
 
-  /** Takes over the setting `images`. Leases that run go on with their registry. */
+  /** Applies a new value of the `images` setting. Running leases keep their registry client. */
   allow(registries: readonly string[]): void {
     this.#allowed = new AllowedRegistries(registries)
-    this.#foreign.clear()
-    this.#own.renew()
+    this.#leaseRegistries.clear()
+    this.#ownRegistries.resetClients()
   }
 
   close(): void {
-    this.#own.close()
-    for (const registry of this.#foreign.values()) registry.close()
+    this.#ownRegistries.close()
+    for (const registry of this.#leaseRegistries.values()) registry.close()
   }
 
-  /** An image of this disk. With its digest behind the path, it must still be the same. */
-  async #take(asked: string, signal: AbortSignal): Promise<LocalImage> {
-    const [path = '', digest] = asked.split(PINNED)
-    if (digest === undefined) return await this.#takeNow(asked, signal)
-    const image = (await this.#stored.findOwn(digest)) ?? (await this.#takeNow(path, signal))
+  /** Loads a local image. If the path ends with a digest, the image must match it. */
+  async #loadLocal(reference: string, signal: AbortSignal): Promise<LocalImage> {
+    const [path = '', digest] = reference.split(DIGEST_SEPARATOR)
+    if (digest === undefined) return await this.#importOrBuild(reference, signal)
+    const image = (await this.#stored.findOwn(digest)) ?? (await this.#importOrBuild(path, signal))
     if (image.placed.digest === digest) return image
     throw new ImageError(
       ImageErrorCode.file,
@@ -173,62 +175,63 @@ export class Images {
     )
   }
 
-  /** An image file, or the folder of one, or one with a `Dockerfile`. */
-  async #takeNow(path: string, signal: AbortSignal): Promise<LocalImage> {
+  /** Imports an image file or OCI layout, or builds a folder with a `Dockerfile`. */
+  async #importOrBuild(path: string, signal: AbortSignal): Promise<LocalImage> {
     const { env = {}, onBuild: onLine = () => {}, architectures = async () => [] } = this.#options
-    return (await isBuilt(path))
+    return (await needsImageBuild(path))
       ? await buildImage(this.#stored, { folder: path, env, signal, onLine, architectures })
-      : await takeImageFile(this.#stored, path, signal)
+      : await importImageFile(this.#stored, path, signal)
   }
 
-  #foreignRegistry(host: string): Registry {
+  #leaseRegistry(host: string): Registry {
     const isChosen = this.#allowed.isNamed(host)
     const isPlain = isChosen && this.#allowed.isPlain(host)
-    const registry = this.#foreign.get(host) ?? new Registry(host, { isChosen, isPlain, spoolDir: this.#options.dir })
-    // A lease may still use the one that is forgotten for it. Its connections end with their last answer.
-    this.#foreign.set(host, registry)
+    const registry =
+      this.#leaseRegistries.get(host) ?? new Registry(host, { isChosen, isPlain, spoolDir: this.#options.dir })
+    // This may evict a client that a lease still uses. Its connections close after their last response.
+    this.#leaseRegistries.set(host, registry)
     return registry
   }
 }
 
-/** @param asked as the user named it */
-function openFile(asked: string, { list, placed }: LocalImage): PinnedImage {
+/** @param reference the path as the user gave it */
+function pinLocalImage(reference: string, { list, placed }: LocalImage): PinnedImage {
   const { files, digest, config, diskBytes } = placed
-  const [path = ''] = asked.split(PINNED)
+  const [path = ''] = reference.split(DIGEST_SEPARATOR)
   const holding = new InPlaceSet(path, list, files)
   return { name: path, digest, list, host: '', root: path, holding, config, diskBytes }
 }
 
 /**
- * The registries that the owner of a node chose with the setting `images`: `on`, `off`, or their names.
- * `on` beside names means all others too. A registry in the owner's own network can only be used if it is named, and one
- * without encryption has `http://` before its name.
+ * The registries allowed by the `images` setting: `on`, `off`, or a list of names. `on` together with names allows all
+ * other registries too. A registry in a private network must be named explicitly, and one without TLS needs the prefix
+ * `http://`.
  */
 export class AllowedRegistries {
-  readonly #words: readonly string[]
+  readonly #entries: readonly string[]
 
-  constructor(words: readonly string[] = [ANY_IMAGE]) {
-    this.#words = words
+  constructor(entries: readonly string[] = [ANY_IMAGE]) {
+    this.#entries = entries
   }
 
   /** Whether images of any registry may run here. */
   get isAny(): boolean {
-    return this.#words.includes(ANY_IMAGE)
+    return this.#entries.includes(ANY_IMAGE)
   }
 
-  /** Whether leases here may fetch from it. */
+  /** Whether leases may pull from this registry. */
   allows(host: string): boolean {
-    return allowsRegistry(this.#words, host)
+    return allowsRegistry(this.#entries, host)
   }
 
-  /** Whether it may be in a private network. */
+  /** Whether the registry is named explicitly, and so may be in a private network. */
   isNamed(host: string): boolean {
-    return namesRegistry(this.#words, host)
+    return namesRegistry(this.#entries, host)
   }
 
-  /** Whether it is asked without encryption. As for Docker, those on this machine are. */
+  /** Whether to use plain HTTP. As in Docker, that is the default for localhost. */
   isPlain(host: string): boolean {
-    const isHere = /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/.test(host)
-    return this.#words.includes(`http://${host}`) || (isHere && !this.#words.includes(`https://${host}`))
+    const isLocalhost = /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/.test(host)
+    return this.#entries.includes(`http://${host}`) || (isLocalhost && !this.#entries.includes(`https://${host}`))
   }
 }

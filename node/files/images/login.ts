@@ -1,37 +1,37 @@
 /**
- * The login that a person already has for a registry: from `docker login`, `podman login` and others, or from the helper
- * programs that these use. It goes to that registry and its token server, and to no provider.
+ * Finds the user's existing registry login: from `docker login`, `podman login` and similar tools, or from their
+ * credential helpers. It is sent only to that registry and its token server, never to a provider.
  */
 import { execFile, type ExecFileException } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
-import { fieldsIn, textIn } from '../../core/text/json.ts'
+import { tryParseJsonObject, stringOrEmpty } from '../../core/text/json.ts'
 import { DOCKER_HUB, type ImageName } from './name.ts'
 
-/** With a password, or with an identity token, which stands for one. */
+/** A username and password, or an identity token. */
 export type Login = ({ username: string; password: string } | { identityToken: string }) & {
-  /** A credential helper keeps it off the disk, and so does Swarm. */
+  /** Set if it came from a credential helper. Like the helper, Swarm keeps it off the disk. */
   isFromHelper?: true
 }
 
 type OnProblem = (problem: string) => void
 
-/** Helpers of clouds may ask a server. */
-const HELPER_MS = 30_000
+/** Long, because the helpers of cloud providers may make network requests. */
+const HELPER_TIMEOUT_MS = 30_000
 const MAX_HELPER_BYTES = 1024 * 1024
 const MAX_PROBLEM_CHARS = 300
-/** How a helper that works says that it has no login. */
-const NO_LOGIN = /credentials not found in native keychain/
-/** What Docker calls its own registry. */
+/** The output of a working helper that has no login. */
+const NO_LOGIN_PATTERN = /credentials not found in native keychain/
+/** The key under which Docker stores the Docker Hub login. */
 const HUB_KEY = 'https://index.docker.io/v1/'
-/** The user name that stands before an identity token. */
+/** The username that marks the secret as an identity token. */
 const TOKEN_USER = '<token>'
 
 /**
- * Undefined if the person has none for this image.
- * @param onProblem gets a sentence about a credential helper that does not work
+ * Returns undefined if the user has no login for this image.
+ * @param onProblem called with a message if a credential helper fails
  */
 export async function findLogin(
   { host, repository }: Pick<ImageName, 'host' | 'repository'>,
@@ -40,44 +40,47 @@ export async function findLogin(
 ): Promise<Login | undefined> {
   for (const file of loginFiles(env)) {
     const config =
-      fieldsIn(
+      tryParseJsonObject(
         await readFile(file)
           .then((bytes) => decodeText(bytes, file))
           .catch(() => '')
       ) ?? {}
-    const login = await loginIn(config, host, repository, env, onProblem)
+    const login = await loginFromConfig(config, host, repository, env, onProblem)
     if (login !== undefined) return login
   }
   return undefined
 }
 
-/** As one text, in which it can be passed on. Nodes of 0.3.0 would store a helper's secret, and do not accept its text. */
+/**
+ * Serializes a login. The `helper-` prefix makes 0.3.0 nodes reject a helper's secret, which they would otherwise store
+ * on disk.
+ */
 export function loginText(login: Login): string {
   const [kind, text] =
     'identityToken' in login ? ['identity', login.identityToken] : ['basic', `${login.username}:${login.password}`]
   return `${login.isFromHelper ? 'helper-' : ''}${kind}:${Buffer.from(text).toString('base64')}`
 }
 
-/** Reads what `loginText` wrote. Undefined for anything else. */
+/** Parses the output of `loginText`. Returns undefined for anything else. */
 export function parseLogin(text: string): Login | undefined {
-  const [, helper, kind, coded = ''] = /^(helper-)?(identity|basic):([A-Za-z0-9+/=]+)$/.exec(text) ?? []
-  const login = kind === 'identity' ? { identityToken: decoded(coded) } : passwordIn(decoded(coded))
+  const [, helper, kind, encoded = ''] = /^(helper-)?(identity|basic):([A-Za-z0-9+/=]+)$/.exec(text) ?? []
+  const login = kind === 'identity' ? { identityToken: decodeBase64(encoded) } : parseCredentials(decodeBase64(encoded))
   return login !== undefined && helper !== undefined ? { ...login, isFromHelper: true } : login
 }
 
-/** Where podman, skopeo and buildah look, in their order. Docker's own file is the last. */
+/** The auth files of podman, skopeo and buildah, in their lookup order. Docker's file comes last. */
 function loginFiles(env: NodeJS.ProcessEnv): string[] {
   const home = env['HOME'] || homedir()
-  const { REGISTRY_AUTH_FILE: named, XDG_RUNTIME_DIR: runtime, XDG_CONFIG_HOME, DOCKER_CONFIG } = env
+  const { REGISTRY_AUTH_FILE: authFile, XDG_RUNTIME_DIR: runtimeDir, XDG_CONFIG_HOME, DOCKER_CONFIG } = env
   return [
-    ...(named ? [named] : []),
-    ...(runtime ? [join(runtime, 'containers', 'auth.json')] : []),
+    ...(authFile ? [authFile] : []),
+    ...(runtimeDir ? [join(runtimeDir, 'containers', 'auth.json')] : []),
     join(XDG_CONFIG_HOME || join(home, '.config'), 'containers', 'auth.json'),
     join(DOCKER_CONFIG || join(home, '.docker'), 'config.json')
   ]
 }
 
-async function loginIn(
+async function loginFromConfig(
   config: Record<string, unknown>,
   host: string,
   repository: string,
@@ -86,15 +89,15 @@ async function loginIn(
 ): Promise<Login | undefined> {
   const { auths, credHelpers, credsStore } = config
   const helpers = (credHelpers ?? {}) as Record<string, unknown>
-  const names = namesOf(host)
-  const helper = textIn(names.map((name) => helpers[name]).find((each) => each !== undefined) ?? credsStore)
-  const helped =
-    helper === '' ? undefined : await askHelper(helper, host === DOCKER_HUB ? HUB_KEY : host, env, onProblem)
-  if (helped !== undefined) return { ...helped, isFromHelper: true }
+  const names = hostAliases(host)
+  const helper = stringOrEmpty(names.map((name) => helpers[name]).find((each) => each !== undefined) ?? credsStore)
+  const helperLogin =
+    helper === '' ? undefined : await runHelper(helper, host === DOCKER_HUB ? HUB_KEY : host, env, onProblem)
+  if (helperLogin !== undefined) return { ...helperLogin, isFromHelper: true }
   const stored = new Map(
-    Object.entries((auths ?? {}) as Record<string, unknown>).map(([key, value]) => [plainKey(key), value])
+    Object.entries((auths ?? {}) as Record<string, unknown>).map(([key, value]) => [normalizeAuthKey(key), value])
   )
-  // Podman can have logins for a part of a registry, such as `quay.io/owner`. The nearest one counts.
+  // Podman can scope a login to a part of a registry, such as `quay.io/owner`. The most specific one wins.
   const path = repository.split('/')
   for (let length = path.length; length >= 0; length--)
     for (const name of names) {
@@ -104,25 +107,25 @@ async function loginIn(
   return undefined
 }
 
-function namesOf(host: string): string[] {
+function hostAliases(host: string): string[] {
   return host === DOCKER_HUB ? [DOCKER_HUB, 'index.docker.io', 'registry-1.docker.io', HUB_KEY] : [host]
 }
 
-/** Docker's own keys may be whole addresses, of which only the host counts. */
-function plainKey(key: string): string {
+/** Normalizes a key of `auths`. Docker's keys may be full URLs, of which only the host matters. */
+function normalizeAuthKey(key: string): string {
   const [, host] = /^https?:\/\/([^/]+)/.exec(key) ?? []
   return host ?? key.replace(/\/+$/, '')
 }
 
 function storedLogin(value: unknown): Login | undefined {
   const { auth, identitytoken, username, password } = (value ?? {}) as Record<string, unknown>
-  if (textIn(identitytoken) !== '') return { identityToken: textIn(identitytoken) }
-  if (textIn(username) !== '' && textIn(password) !== '')
-    return { username: textIn(username), password: textIn(password) }
-  return passwordIn(decoded(textIn(auth)))
+  if (stringOrEmpty(identitytoken) !== '') return { identityToken: stringOrEmpty(identitytoken) }
+  if (stringOrEmpty(username) !== '' && stringOrEmpty(password) !== '')
+    return { username: stringOrEmpty(username), password: stringOrEmpty(password) }
+  return parseCredentials(decodeBase64(stringOrEmpty(auth)))
 }
 
-function passwordIn(text: string): Login | undefined {
+function parseCredentials(text: string): Login | undefined {
   const colon = text.indexOf(':')
   if (colon <= 0) return undefined
   const username = text.slice(0, colon)
@@ -130,13 +133,13 @@ function passwordIn(text: string): Login | undefined {
   return username === TOKEN_USER ? { identityToken: password } : { username, password }
 }
 
-function decoded(text: string): string {
-  // Docker fills some up with zeros.
+function decodeBase64(text: string): string {
+  // Docker pads some values with NUL bytes.
   return Buffer.from(text, 'base64').toString().replace(/\0+$/, '')
 }
 
-/** Undefined if the helper knows no login, or does not work here: most images can be had without one. */
-async function askHelper(
+/** Returns undefined if the helper has no login or fails, since most images can be pulled without one. */
+async function runHelper(
   helper: string,
   server: string,
   env: NodeJS.ProcessEnv,
@@ -144,23 +147,25 @@ async function askHelper(
 ): Promise<Login | undefined> {
   if (!/^[\w.-]+$/.test(helper)) return undefined
   const { promise, resolve } = Promise.withResolvers<string>()
-  const options = { env, timeout: HELPER_MS, maxBuffer: MAX_HELPER_BYTES }
+  const options = { env, timeout: HELPER_TIMEOUT_MS, maxBuffer: MAX_HELPER_BYTES }
   const program = `docker-credential-${helper}`
   const child = execFile(program, ['get'], options, (error, out, err) => {
-    if (error !== null && !NO_LOGIN.test(out + err))
-      onProblem(`The credential helper ${program} ${failureOf(error, out, err)}`)
+    if (error !== null && !NO_LOGIN_PATTERN.test(out + err))
+      onProblem(`The credential helper ${program} ${describeFailure(error, out, err)}`)
     resolve(error === null ? out : '')
   })
   child.stdin?.on('error', () => {})
   child.stdin?.end(server)
-  const { Username, Secret } = fieldsIn(await promise) ?? {}
-  return textIn(Secret) === '' ? undefined : passwordIn(`${textIn(Username)}:${textIn(Secret)}`)
+  const { Username, Secret } = tryParseJsonObject(await promise) ?? {}
+  return stringOrEmpty(Secret) === ''
+    ? undefined
+    : parseCredentials(`${stringOrEmpty(Username)}:${stringOrEmpty(Secret)}`)
 }
 
-function failureOf({ code, killed, signal }: ExecFileException, out: string, err: string): string {
+function describeFailure({ code, killed, signal }: ExecFileException, out: string, err: string): string {
   if (code === 'ENOENT') return 'is not installed, or not on PATH'
-  if (killed === true) return `did not answer within ${HELPER_MS / 1000} s`
+  if (killed === true) return `did not answer within ${HELPER_TIMEOUT_MS / 1000} s`
   // Helpers print their errors on either stream, but stdout may also have a secret.
-  const said = `${/secret"/i.test(out) ? '' : out} ${err}`.replace(/[\s\p{Cc}]+/gu, ' ').trim()
-  return `failed: ${said.slice(0, MAX_PROBLEM_CHARS) || (signal ?? `exit code ${code}`)}`
+  const output = `${/secret"/i.test(out) ? '' : out} ${err}`.replace(/[\s\p{Cc}]+/gu, ' ').trim()
+  return `failed: ${output.slice(0, MAX_PROBLEM_CHARS) || (signal ?? `exit code ${code}`)}`
 }

@@ -1,6 +1,6 @@
 /**
- * The registries that this node's own jobs name. They are reached as the person's other programs reach them: with the person's
- * logins, proxies and certificates, and also in the person's own network.
+ * Registry clients for the jobs that this node submits. Like the user's other tools, they use the user's logins,
+ * proxies and certificates, and may reach private networks.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
@@ -18,7 +18,7 @@ export interface OwnRegistriesOptions {
   /** The folder for `GivenLogins`, and for temporary copies of layers. */
   dir: string
   env: NodeJS.ProcessEnv
-  /** Whether a registry is asked without encryption. */
+  /** Whether a registry uses plain HTTP. */
   isPlain: (host: string) => boolean
   onWait: ((text: string) => void) | undefined
 }
@@ -27,11 +27,11 @@ export interface OwnRegistriesOptions {
 export class OwnRegistries {
   readonly #options: OwnRegistriesOptions
   readonly #logins: GivenLogins
-  readonly #open = new Map<string, Registry>()
-  /** How each is reached. */
-  readonly #web = new Map<string, Pick<WebOptions, 'ca' | 'proxyEnv'>>()
-  /** Images that everybody can have, by address. */
-  readonly #public = new Set<string>()
+  readonly #clients = new Map<string, Registry>()
+  /** TLS and proxy options, keyed by host. */
+  readonly #webOptionsByHost = new Map<string, Pick<WebOptions, 'ca' | 'proxyEnv'>>()
+  /** The addresses of images known to be public. */
+  readonly #publicImages = new Set<string>()
 
   constructor(options: OwnRegistriesOptions) {
     this.#options = options
@@ -41,39 +41,45 @@ export class OwnRegistries {
   /** @throws ImageError registry */
   get(host: string): Registry {
     const registry =
-      this.#open.get(host) ?? this.#make(host, (repository, onProblem) => this.#loginsFor(host, repository, onProblem))
-    this.#open.set(host, registry)
+      this.#clients.get(host) ??
+      this.#createClient(host, (repository, onProblem) => this.#loginsFor(host, repository, onProblem))
+    this.#clients.set(host, registry)
     return registry
   }
 
-  /** Settings or certificates may be others now. Jobs that run go on with what they have. */
-  renew(): void {
-    this.#open.clear()
-    this.#web.clear()
+  /**
+   * Drops the cached clients, so that changed settings or certificates take effect. Running jobs keep their clients.
+   */
+  resetClients(): void {
+    this.#clients.clear()
+    this.#webOptionsByHost.clear()
   }
 
-  /** From now on, an image is read with this login, as `loginText` writes it. */
+  /** Sets the login for an image, in `loginText` format. */
   useLogin({ host, repository }: ImageName, login: string): void {
-    if (this.#logins.set(`${host}/${repository}`, login)) this.#open.get(host)?.forget(repository)
+    if (this.#logins.set(`${host}/${repository}`, login)) this.#clients.get(host)?.forget(repository)
   }
 
-  /** Whether an image that was just read can only be had with a login. Registries do not count such a request. */
+  /**
+   * Whether an image that was just resolved requires a login. This check does not count towards a registry's pull
+   * limit.
+   */
   async isPrivate({ host, repository }: ImageName, digest: string, signal: AbortSignal): Promise<boolean> {
     const address = `${host}/${repository}@${digest}`
-    if (!this.get(host).hasLogin(repository) || this.#public.has(address)) return false
-    const registry = this.#make(host)
+    if (!this.get(host).hasLogin(repository) || this.#publicImages.has(address)) return false
+    const registry = this.#createClient(host)
     const isPublic = await registry.serves(repository, digest, signal)
     registry.close()
     signal.throwIfAborted()
-    if (isPublic) this.#public.add(address)
+    if (isPublic) this.#publicImages.add(address)
     return !isPublic
   }
 
   close(): void {
-    for (const registry of this.#open.values()) registry.close()
+    for (const registry of this.#clients.values()) registry.close()
   }
 
-  #make(host: string, logins: RegistryOptions['logins'] = () => []): Registry {
+  #createClient(host: string, logins: RegistryOptions['logins'] = () => []): Registry {
     const { dir, isPlain, onWait } = this.#options
     try {
       return new Registry(host, {
@@ -92,28 +98,32 @@ export class OwnRegistries {
 
   #webOptions(host: string): Pick<WebOptions, 'ca' | 'proxyEnv'> {
     const { env } = this.#options
-    const known = this.#web.get(host)
-    if (known !== undefined) return known
+    const cached = this.#webOptionsByHost.get(host)
+    if (cached !== undefined) return cached
     const web = ownWebOptions(env)
-    const trusted = registryCertificates(host, env)
-    const ca = trusted.length === 0 ? web.ca : [...(web.ca ?? getCACertificates()), ...trusted]
+    const registryCerts = registryCertificates(host, env)
+    const ca = registryCerts.length === 0 ? web.ca : [...(web.ca ?? getCACertificates()), ...registryCerts]
     const options = { ...web, ...(ca === undefined ? {} : { ca }) }
-    this.#web.set(host, options)
+    this.#webOptionsByHost.set(host, options)
     return options
   }
 
-  /** A login that a command gave may have expired since: ECR's lasts 12 hours. Then files and helpers are asked again. */
+  /**
+   * Yields the login passed by the CLI, then the one from auth files and helpers, because the first may have expired:
+   * ECR's lasts 12 hours.
+   */
   async *#loginsFor(host: string, repository: string, onProblem: (problem: string) => void): AsyncGenerator<Login> {
-    const given = this.#logins.get(`${host}/${repository}`)
-    if (given !== undefined) yield given
-    const found = await findLogin({ host, repository }, this.#options.env, onProblem)
-    if (found !== undefined && (given === undefined || loginText(found) !== loginText(given))) yield found
+    const cliLogin = this.#logins.get(`${host}/${repository}`)
+    if (cliLogin !== undefined) yield cliLogin
+    const discoveredLogin = await findLogin({ host, repository }, this.#options.env, onProblem)
+    if (discoveredLogin !== undefined && (cliLogin === undefined || loginText(discoveredLogin) !== loginText(cliLogin)))
+      yield discoveredLogin
   }
 }
 
 /**
- * The certificates that a person trusts for one registry, where docker and podman look for them.
- * @param host with its port, as in the name of an image
+ * Reads the user's CA certificates for a registry, from the directories that docker and podman use.
+ * @param host including its port, as in an image name
  */
 export function registryCertificates(host: string, env: NodeJS.ProcessEnv): string[] {
   const home = env['HOME'] || homedir()

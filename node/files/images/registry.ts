@@ -1,51 +1,54 @@
 /**
- * Asks one registry of container images, with the protocol of Docker and OCI (`/v2/…`). It answers after a login, or after
- * somebody without one has fetched a token from a server that it names.
+ * A client for one container registry, using the Docker/OCI distribution API (`/v2/…`). Requests need either a login,
+ * or an anonymous token from the token server that the registry names.
  */
 import { unlessAborted } from '../../core/shared-work.ts'
-import { fieldsIn, textIn } from '../../core/text/json.ts'
+import { tryParseJsonObject, stringOrEmpty } from '../../core/text/json.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
-import { contentOf, release, type WebAnswer, WebClient, type WebOptions, type WebRequest } from '../web/web-client.ts'
+import { contentOf, release, type WebResponse, WebClient, type WebOptions, type WebRequest } from '../web/web-client.ts'
 import { WebSource } from '../web/web-source.ts'
 import { MANIFEST_TYPES } from './image-manifest.ts'
 import type { Login } from './login.ts'
 import { DOCKER_HUB, parsePinnedAddress } from './name.ts'
 
 const MAX_TOKEN_BYTES = 1024 * 1024
-/** For a token, a manifest or a config, which are a few KiB. A server that drips them is never silent. */
-export const SMALL_FILE_MS = 60_000
-/** What registries answer to a token that has expired: most of them 401, ECR 403, and ECR Public 400. */
-const REFUSALS = [400, 401, 403]
-/** What can stand in a header. */
-const TOKEN = /^[\x21-\x7e]{1,65536}$/
+/**
+ * The total timeout for a token, manifest or config, each a few KiB. A server that trickles bytes would never hit the
+ * idle timeout.
+ */
+export const SMALL_FILE_TIMEOUT_MS = 60_000
+/** The statuses for an expired token: 401 from most registries, 403 from ECR, and 400 from ECR Public. */
+const AUTH_FAILURE_STATUSES = [400, 401, 403]
+/** Matches tokens that are valid in a header. */
+const TOKEN_PATTERN = /^[\x21-\x7e]{1,65536}$/
 
 export interface RegistryOptions extends Omit<WebOptions, 'chosen'> {
-  /** Whether it may be in a private network, since the owner of this node or its user chose it. */
+  /** Whether this node's owner or user chose the registry, in which case it may be in a private network. */
   isChosen: boolean
-  /** Whether it is asked without encryption. */
+  /** Whether to use plain HTTP. */
   isPlain: boolean
   /**
-   * The person's logins for a repository. The next one is only asked for if the registry refuses the one before. They go to
-   * the registry and its token server alone.
+   * The user's logins for a repository. The next one is fetched only if the registry rejects the previous one. They are
+   * sent only to the registry and its token server.
    */
   logins?: (repository: string, onProblem: (problem: string) => void) => AsyncIterable<Login> | Iterable<Login>
 }
 
-/** What opens a repository: the header `Authorization`. */
-type Pass = string
+/** The value of the `Authorization` header for a repository. */
+type AuthHeader = string
 
 /** Close it after use. */
 export class Registry extends WebClient {
-  /** Without a slash at its end. */
+  /** Has no trailing slash. */
   readonly url: string
   readonly #logins: NonNullable<RegistryOptions['logins']>
-  /** By repository. Undefined if nothing opens it. */
-  readonly #passes = new Map<string, Promise<Pass | undefined>>()
+  /** Keyed by repository. Resolves to undefined if no credentials were accepted. */
+  readonly #authHeaders = new Map<string, Promise<AuthHeader | undefined>>()
   /** Repositories for which a login was tried. */
-  readonly #withLogin = new Set<string>()
-  /** By repository. */
+  readonly #loginTried = new Set<string>()
+  /** Errors from looking up logins, keyed by repository. */
   readonly #loginProblems = new Map<string, string>()
 
   constructor(host: string, { isChosen, isPlain, logins = () => [], ...options }: RegistryOptions) {
@@ -56,16 +59,16 @@ export class Registry extends WebClient {
   }
 
   /**
-   * The registry as a source of an image's layers, beside the other members of a job. Throws `malformed` if the list does not
-   * say which of its images it belongs to.
+   * The registry as a source of an image's layers, in addition to the job's other members. Throws `malformed` if the
+   * manifest does not refer to an image on this registry.
    */
-  source(list: Manifest): BlobSource {
-    const pinned = parsePinnedAddress(list.hub ?? '')
+  source(manifest: Manifest): BlobSource {
+    const pinned = parsePinnedAddress(manifest.hub ?? '')
     if (pinned === undefined || pinned.host !== this.name)
-      throw new BlobError(BlobErrorCode.malformed, `'${list.hub}' is not an image on ${this.name}`)
-    return new WebSource(this, list, ({ sha256, firstChunk }) =>
+      throw new BlobError(BlobErrorCode.malformed, `'${manifest.hub}' is not an image on ${this.name}`)
+    return new WebSource(this, manifest, ({ sha256, firstChunk }) =>
       // The digest of a file with one chunk is that of the chunk.
-      this.blobUrl(pinned.repository, sha256 ?? list.chunks[firstChunk]!.sha256)
+      this.blobUrl(pinned.repository, sha256 ?? manifest.chunks[firstChunk]!.sha256)
     )
   }
 
@@ -82,101 +85,116 @@ export class Registry extends WebClient {
   }
 
   /**
-   * Gets an address of the registry, or one that it redirected to earlier. Asks again with a new token or login if the
-   * registry wants one. Rejects if there is no answer.
+   * Requests a registry URL, or one that it redirected to earlier. Retries with a new token or login if the registry
+   * requires one. Rejects if there is no response.
    */
-  override async get(from: string | URL, request: WebRequest): Promise<WebAnswer> {
+  override async get(from: string | URL, request: WebRequest): Promise<WebResponse> {
     const url = new URL(from)
     const [, repository] = /^\/v2\/(.+)\/(?:blobs|manifests|tags)\//.exec(url.pathname) ?? []
     if (url.origin !== new URL(this.url).origin || repository === undefined) return await super.get(url, request)
-    const ask = async (pass?: Pass): Promise<WebAnswer> => await super.get(url, { ...request, authorization: pass })
-    const isRefused = (answer: WebAnswer): boolean =>
-      REFUSALS.includes(answer.status) && answer.url.origin === url.origin
-    const known = this.#passes.get(repository)
-    const old = known && (await unlessAborted(known, request.signal))
-    let answer = await ask(old)
-    if (old !== undefined && isRefused(answer)) {
-      // The refusal of an old token has no challenge, or (NGC) one that only works with a login.
-      release(answer.body)
-      answer = await ask()
-      if (answer.status !== 401 && this.#passes.get(repository) === known) this.#passes.delete(repository)
+    const send = async (authHeader?: AuthHeader): Promise<WebResponse> =>
+      await super.get(url, { ...request, authorization: authHeader })
+    const isRefused = (response: WebResponse): boolean =>
+      AUTH_FAILURE_STATUSES.includes(response.status) && response.url.origin === url.origin
+    const cachedAuth = this.#authHeaders.get(repository)
+    const cachedHeader = cachedAuth && (await unlessAborted(cachedAuth, request.signal))
+    let response = await send(cachedHeader)
+    if (cachedHeader !== undefined && isRefused(response)) {
+      // Retry without the token to get a challenge. The response to an expired token has none, or (on NGC) one that
+      // only works with a login.
+      release(response.body)
+      response = await send()
+      if (response.status !== 401 && this.#authHeaders.get(repository) === cachedAuth)
+        this.#authHeaders.delete(repository)
     }
-    if (answer.status !== 401 || !isRefused(answer)) return answer
-    answer.body.resume()
+    if (response.status !== 401 || !isRefused(response)) return response
+    response.body.resume()
 
-    // Of several requests that are refused together, one renews the token.
-    const renewed = this.#passes.get(repository)
-    if (renewed !== undefined && renewed !== known) {
-      const pass = await unlessAborted(renewed, request.signal)
-      if (this.#passes.get(repository) !== renewed) return await this.get(url, request)
-      return pass === undefined ? answer : await ask(pass)
+    // If several requests are rejected concurrently, only one renews the token.
+    const latestAuth = this.#authHeaders.get(repository)
+    if (latestAuth !== undefined && latestAuth !== cachedAuth) {
+      const authHeader = await unlessAborted(latestAuth, request.signal)
+      if (this.#authHeaders.get(repository) !== latestAuth) return await this.get(url, request)
+      return authHeader === undefined ? response : await send(authHeader)
     }
-    const fresh = Promise.withResolvers<Pass | undefined>()
-    this.#passes.set(repository, fresh.promise)
+    const renewal = Promise.withResolvers<AuthHeader | undefined>()
+    this.#authHeaders.set(repository, renewal.promise)
     try {
-      for await (const pass of this.#candidates(repository, answer.body.headers['www-authenticate'], request.signal)) {
-        answer = await ask(pass)
-        if (!isRefused(answer)) {
-          fresh.resolve(pass)
+      for await (const authHeader of this.#authCandidates(
+        repository,
+        response.body.headers['www-authenticate'],
+        request.signal
+      )) {
+        response = await send(authHeader)
+        if (!isRefused(response)) {
+          renewal.resolve(authHeader)
           break
         }
-        release(answer.body)
+        release(response.body)
       }
-      return answer
+      return response
     } catch (error) {
-      // The others share a failure of the token server. If only this request was given up, one of them goes on.
-      fresh.promise.catch(() => {})
-      if (!request.signal.aborted) fresh.reject(error)
-      this.#passes.delete(repository)
+      // Waiting requests share a token server failure. If this request was merely aborted, one of them takes over the
+      // renewal.
+      renewal.promise.catch(() => {})
+      if (!request.signal.aborted) renewal.reject(error)
+      this.#authHeaders.delete(repository)
       throw error
     } finally {
-      fresh.resolve(undefined)
+      renewal.resolve(undefined)
     }
   }
 
-  /** Whether it serves an image to this client. False if it does not answer. A HEAD request does not count as a pull. */
+  /**
+   * Whether the registry serves an image to this client. False if it does not respond. A HEAD request does not count as
+   * a pull.
+   */
   async serves(repository: string, digest: string, signal: AbortSignal): Promise<boolean> {
     const request = { method: 'HEAD', headers: { accept: MANIFEST_TYPES }, signal } as const
-    const answer = await this.get(this.manifestUrl(repository, digest), request).catch(() => undefined)
-    answer?.body.destroy()
-    return answer?.status === 200
+    const response = await this.get(this.manifestUrl(repository, digest), request).catch(() => undefined)
+    response?.body.destroy()
+    return response?.status === 200
   }
 
-  /** Whether the person has a login that was tried for a repository, with or without success. */
+  /** Whether a login was tried for a repository, successfully or not. */
   hasLogin(repository: string): boolean {
-    return this.#withLogin.has(repository)
+    return this.#loginTried.has(repository)
   }
 
-  /** What went wrong in the last search for a repository's login, as a sentence. */
+  /** The error message from the last lookup of a repository's login. */
   loginProblem(repository: string): string | undefined {
     return this.#loginProblems.get(repository)
   }
 
-  /** From now on, another login counts for a repository. */
+  /** Drops a repository's cached authorization, after its login has changed. */
   forget(repository: string): void {
-    this.#passes.delete(repository)
+    this.#authHeaders.delete(repository)
   }
 
-  /** What may open a repository, the best first. */
-  async *#candidates(repository: string, header: string | undefined, signal: AbortSignal): AsyncGenerator<Pass> {
+  /** Yields the `Authorization` values to try, best first. */
+  async *#authCandidates(
+    repository: string,
+    header: string | undefined,
+    signal: AbortSignal
+  ): AsyncGenerator<AuthHeader> {
     const [challenge] = parseChallenges(header)
     if (challenge === undefined) return
-    const asked = { ...challenge, scope: challenge.scope || `repository:${repository}:pull` }
+    const scopedChallenge = { ...challenge, scope: challenge.scope || `repository:${repository}:pull` }
     const isBasic = challenge.scheme === 'basic'
     this.#loginProblems.delete(repository)
     for await (const login of this.#logins(repository, (problem) => this.#loginProblems.set(repository, problem))) {
-      this.#withLogin.add(repository)
+      this.#loginTried.add(repository)
       if (isBasic && 'password' in login) yield basicAuthorization(login)
-      const token = isBasic ? undefined : await this.#token(asked, login, signal)
+      const token = isBasic ? undefined : await this.#fetchToken(scopedChallenge, login, signal)
       if (token !== undefined) yield `Bearer ${token}`
     }
-    // A login that has expired must not close what everybody can read.
-    const token = isBasic ? undefined : await this.#token(asked, undefined, signal)
+    // Fall back to an anonymous token, so that an expired login does not block public images.
+    const token = isBasic ? undefined : await this.#fetchToken(scopedChallenge, undefined, signal)
     if (token !== undefined) yield `Bearer ${token}`
   }
 
-  /** Undefined if the server refuses it. */
-  async #token(
+  /** Requests a bearer token. Returns undefined if the server refuses. */
+  async #fetchToken(
     { realm, service, scope }: Challenge,
     login: Login | undefined,
     signal: AbortSignal
@@ -185,24 +203,24 @@ export class Registry extends WebClient {
     if (url.protocol !== 'https:' && !this.url.startsWith('http:'))
       throw new Error(`it asks for a token from ${url.origin}, which does not use TLS`)
     const request = tokenRequest(url, { service, scope }, login, signal)
-    const { status, bytes } = await contentOf(await super.get(url, request), MAX_TOKEN_BYTES, SMALL_FILE_MS)
+    const { status, bytes } = await contentOf(await super.get(url, request), MAX_TOKEN_BYTES, SMALL_FILE_TIMEOUT_MS)
     if (status >= 500) throw new Error(`its token server ${url.host} returned HTTP ${status}`)
     if (status !== 200) return undefined
-    const { token, access_token: other } = fieldsIn(bytes) ?? {}
-    const found = textIn(token) || textIn(other)
-    if (TOKEN.test(found)) return found
+    const { token, access_token: accessToken } = tryParseJsonObject(bytes) ?? {}
+    const bearerToken = stringOrEmpty(token) || stringOrEmpty(accessToken)
+    if (TOKEN_PATTERN.test(bearerToken)) return bearerToken
     throw new Error(`${url.host} returned no token`)
   }
 }
 
-/** An identity token is exchanged by a form, a password stands in a header. Both may be absent. */
+/** Builds a token request: a form POST for an identity token, Basic auth for a password, or anonymous. */
 function tokenRequest(
   url: URL,
-  asked: { service: string; scope: string },
+  params: { service: string; scope: string },
   login: Login | undefined,
   signal: AbortSignal
 ): WebRequest {
-  const fields = new URLSearchParams(asked)
+  const fields = new URLSearchParams(params)
   if (login !== undefined && 'identityToken' in login) {
     fields.set('grant_type', 'refresh_token')
     fields.set('client_id', 'swarm')
@@ -218,29 +236,34 @@ function basicAuthorization({ username, password }: { username: string; password
   return `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`
 }
 
-/** What a registry wants to see before it answers, as its header `WWW-Authenticate` says. */
+/** An authentication challenge from the `WWW-Authenticate` header. */
 interface Challenge {
   scheme: 'basic' | 'bearer'
-  /** Where a token for `bearer` is to be had. */
+  /** The token server's URL, for `bearer`. */
   realm: string
   service: string
   scope: string
 }
 
-/** A value, with the scheme in front of the first one of each challenge. The lookbehind keeps a long word from taking quadratic time. */
-const VALUE = /(?<![\w-])(?:([A-Za-z]+)\s+)?([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s",]*))/g
-const MAX_CHARS = 2048
+/**
+ * Matches one `name=value` parameter. The first of each challenge is preceded by its scheme. The lookbehind avoids
+ * quadratic time on a long word.
+ */
+const CHALLENGE_PARAM_PATTERN = /(?<![\w-])(?:([A-Za-z]+)\s+)?([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s",]*))/g
+const MAX_HEADER_CHARS = 2048
 
-/** Reads the challenges that Swarm can answer. One with a token comes first. */
+/** Parses the challenges that Swarm supports, `bearer` first. */
 export function parseChallenges(header = ''): Challenge[] {
-  const found: Array<{ scheme: string; values: Record<string, string> }> = []
-  for (const [, scheme, name = '', quoted, bare = ''] of header.slice(0, MAX_CHARS).matchAll(VALUE)) {
-    if (scheme !== undefined) found.push({ scheme: scheme.toLowerCase(), values: {} })
-    const last = found.at(-1)
+  const challenges: Array<{ scheme: string; values: Record<string, string> }> = []
+  for (const [, scheme, name = '', quoted, bare = ''] of header
+    .slice(0, MAX_HEADER_CHARS)
+    .matchAll(CHALLENGE_PARAM_PATTERN)) {
+    if (scheme !== undefined) challenges.push({ scheme: scheme.toLowerCase(), values: {} })
+    const last = challenges.at(-1)
     if (last !== undefined) last.values[name.toLowerCase()] = quoted ?? bare
   }
   return ['bearer', 'basic'].flatMap((scheme) =>
-    found
+    challenges
       .filter((each) => each.scheme === scheme)
       .map(({ values: { realm = '', service = '', scope = '' } }) => ({
         scheme: scheme as Challenge['scheme'],

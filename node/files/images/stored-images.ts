@@ -1,6 +1,7 @@
 /**
- * What this node remembers of the images and packages of its jobs, so that they go on after a restart: the list of files, and for image
- * files where on the disk these lie. Tar archives that it has unpacked or built stay here too until no job needs them.
+ * Persists the images and packages of this node's jobs across restarts: the blob manifest, and for local images the
+ * locations of their files. Also stores the tar archives that the node has decompressed or built, until no job needs
+ * them.
  */
 import { randomUUID } from 'node:crypto'
 import { readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
@@ -15,16 +16,16 @@ import type { ImageConfig } from './image-manifest.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 
-const LIST = '.list'
-const PLACES = '.json'
-const TAR = '.tar'
-const NEW = 'new-'
+const MANIFEST_SUFFIX = '.list'
+const METADATA_SUFFIX = '.json'
+const TAR_SUFFIX = '.tar'
+const TEMP_PREFIX = 'new-'
 
-/** An image of which this machine has the files. */
+/** The location and metadata of a local image. */
 export interface PlacedImage {
-  /** Where it came from, with all that changes if its content does. */
+  /** A cache key: the image's source, plus metadata that changes whenever its content does. */
   origin: string
-  /** In the order of the list. */
+  /** In manifest order. */
   files: PlacedFile[]
   digest: string
   config: ImageConfig
@@ -32,6 +33,7 @@ export interface PlacedImage {
 }
 
 export interface StoredImage {
+  /** The blob manifest of the image's files. */
   list: Manifest
   /** Absent if a registry has the files. */
   placed?: PlacedImage | undefined
@@ -42,57 +44,57 @@ export type LocalImage = StoredImage & { placed: PlacedImage }
 
 export class StoredImages {
   readonly #dir: string
-  readonly #keptMs: number
+  readonly #ttlMs: number
   /** Archives that are being written. */
-  readonly #arriving = new Set<string>()
+  readonly #pendingArchives = new Set<string>()
 
-  /** @param keptMs for how long they stay after their last use. @default a day */
-  constructor(dir: string, keptMs = DAY_MS) {
+  /** @param ttlMs how long images are retained after their last use. @default a day */
+  constructor(dir: string, ttlMs = DAY_MS) {
     this.#dir = dir
-    this.#keptMs = keptMs
+    this.#ttlMs = ttlMs
   }
 
   async save({ list, placed }: StoredImage): Promise<void> {
-    await this.#make()
-    if (placed !== undefined) await replaceFile(this.#path(list.digest, PLACES), JSON.stringify(placed))
-    await replaceFile(this.#path(list.digest, LIST), list.bytes)
+    await this.#ensureDir()
+    if (placed !== undefined) await replaceFile(this.#path(list.digest, METADATA_SUFFIX), JSON.stringify(placed))
+    await replaceFile(this.#path(list.digest, MANIFEST_SUFFIX), list.bytes)
   }
 
-  /** Undefined if it is not here, or damaged. */
+  /** Returns undefined if the image is missing or damaged. */
   async read(digest: Digest): Promise<StoredImage | undefined> {
     try {
-      const list = openManifest(await readFile(this.#path(digest, LIST)), digest)
-      return { list, placed: await readJson<PlacedImage>(this.#path(digest, PLACES)) }
+      const list = openManifest(await readFile(this.#path(digest, MANIFEST_SUFFIX)), digest)
+      return { list, placed: await readJson<PlacedImage>(this.#path(digest, METADATA_SUFFIX)) }
     } catch {
       return undefined
     }
   }
 
-  /** The image that came from there before, if it is still here. */
+  /** Finds a stored image by its `origin`. */
   async find(origin: string): Promise<LocalImage | undefined> {
     return await this.#search(({ placed }) => placed.origin === origin)
   }
 
-  /** The image with this digest, if its archive is one of those here, which never change. */
+  /** Finds an image by digest, but only if its archive is in this store and therefore immutable. */
   async findOwn(digest: string): Promise<LocalImage | undefined> {
     return await this.#search(
-      ({ list, placed }) => placed.digest === digest && placed.files[0]?.file === this.#path(list.digest, TAR)
+      ({ list, placed }) => placed.digest === digest && placed.files[0]?.file === this.#path(list.digest, TAR_SUFFIX)
     )
   }
 
   /**
-   * Lets `work` write an archive of its own.
-   * @param work returns the image in the archive, or rejects; then nothing is left
+   * Calls `work` to write an archive, and adds it to the store.
+   * @param work returns the image in the archive. If it rejects, the file is deleted
    */
   async withArchive(work: (file: string) => Promise<LocalImage>): Promise<LocalImage> {
-    await this.#make()
-    const name = `${NEW}${randomUUID()}${TAR}`
-    const fresh = join(this.#dir, name)
-    this.#arriving.add(name)
+    await this.#ensureDir()
+    const name = `${TEMP_PREFIX}${randomUUID()}${TAR_SUFFIX}`
+    const tempFile = join(this.#dir, name)
+    this.#pendingArchives.add(name)
     try {
-      const { list, placed } = await work(fresh)
-      const file = this.#path(list.digest, TAR)
-      await moveIntoPlace(fresh, file)
+      const { list, placed } = await work(tempFile)
+      const file = this.#path(list.digest, TAR_SUFFIX)
+      await moveIntoPlace(tempFile, file)
       const stored = {
         list,
         placed: { ...placed, files: placed.files.map((each) => ({ ...each, file })) }
@@ -100,29 +102,29 @@ export class StoredImages {
       await this.save(stored)
       return stored
     } finally {
-      await rm(fresh, { force: true })
-      this.#arriving.delete(name)
+      await rm(tempFile, { force: true })
+      this.#pendingArchives.delete(name)
     }
   }
 
   /**
-   * Forgets all images but these, some time after they were used last: the next replica of a service, or the next run of the same
-   * program, then finds its image here.
+   * Deletes all images except these, once their retention time has passed. Until then, a service's next replica or a
+   * rerun of the program can reuse them.
    */
   async retain(digests: ReadonlySet<Digest>, wallMs: number): Promise<void> {
     for (const name of await this.#files()) {
       const file = join(this.#dir, name)
       const [, digest = ''] = /^([0-9a-f]{64})\.\w+$/.exec(name) ?? []
       if (digests.has(digest)) await utimes(file, wallMs / 1000, wallMs / 1000).catch(() => {})
-      else if (digest !== '' || (name.startsWith(NEW) && !this.#arriving.has(name)))
-        if ((await usedAtMs(file)) + this.#keptMs < wallMs) await rm(file, { force: true })
+      else if (digest !== '' || (name.startsWith(TEMP_PREFIX) && !this.#pendingArchives.has(name)))
+        if ((await usedAtMs(file)) + this.#ttlMs < wallMs) await rm(file, { force: true })
     }
   }
 
   async #search(isWanted: (image: LocalImage) => boolean): Promise<LocalImage | undefined> {
     for (const file of await this.#files()) {
       if (!/^[0-9a-f]{64}\.json$/.test(file)) continue
-      const { list, placed } = (await this.read(file.slice(0, -PLACES.length))) ?? {}
+      const { list, placed } = (await this.read(file.slice(0, -METADATA_SUFFIX.length))) ?? {}
       if (list !== undefined && placed !== undefined && isWanted({ list, placed })) return { list, placed }
     }
     return undefined
@@ -132,16 +134,16 @@ export class StoredImages {
     return await readdir(this.#dir).catch(() => [])
   }
 
-  async #make(): Promise<void> {
+  async #ensureDir(): Promise<void> {
     await makeFolder(this.#dir, 0o700)
   }
 
-  #path(digest: Digest, ending: string): string {
-    return join(this.#dir, `${digest}${ending}`)
+  #path(digest: Digest, suffix: string): string {
+    return join(this.#dir, `${digest}${suffix}`)
   }
 }
 
-/** Of a file that is gone: never. */
+/** Returns 0 if the file no longer exists. */
 async function usedAtMs(file: string): Promise<number> {
   return await stat(file).then(
     ({ mtimeMs }) => mtimeMs,

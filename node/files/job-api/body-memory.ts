@@ -4,8 +4,8 @@ import type { Semaphore } from '../../core/semaphore.ts'
 import { JobApiRefusal } from './refusal.ts'
 
 /**
- * The memory of one job API server. Responses have a limit of their own, so that a client that reads slowly does not
- * keep others from sending requests.
+ * The memory budgets of one job API server. Responses have a separate one, so that a slow reader does not block other
+ * clients' requests.
  */
 export interface BodyMemory {
   requests: Semaphore
@@ -14,6 +14,7 @@ export interface BodyMemory {
 
 interface TrackedRequest extends BodyMemory {
   waitMs: number
+  /** Aborts when the client is no longer reading the response. */
   gone: AbortSignal
   reservedBytes: number
 }
@@ -21,9 +22,8 @@ interface TrackedRequest extends BodyMemory {
 const tracked = new WeakMap<IncomingMessage, TrackedRequest>()
 
 /**
- * Counts the memory of a request from now on. Call the returned function when the request is done, to release all of
- * it.
- * @param gone aborts when nobody reads the response any more
+ * Starts tracking a request's memory. Call the returned function when the request is done, to release all of it.
+ * @param gone aborts when the client is no longer reading the response
  */
 export function trackBodies(
   request: IncomingMessage,
@@ -46,7 +46,7 @@ export function trackBodies(
 export function reserveBody(request: IncomingMessage, bytes: number): void {
   const info = tracked.get(request)
   if (info === undefined) return
-  if (!info.requests.tryAcquire(bytes)) throw tooMuch(info.requests)
+  if (!info.requests.tryAcquire(bytes)) throw memoryLimitError(info.requests)
   info.reservedBytes += bytes
 }
 
@@ -62,7 +62,7 @@ export async function withResponseMemory<T>(
   const info = tracked.get(request)
   if (info === undefined) return await work()
   const { responses, waitMs, gone } = info
-  if (!(await responses.acquire(bytes, waitMs, gone))) throw tooMuch(responses)
+  if (!(await responses.acquire(bytes, waitMs, gone))) throw memoryLimitError(responses)
   try {
     return await work()
   } finally {
@@ -70,7 +70,7 @@ export async function withResponseMemory<T>(
   }
 }
 
-function tooMuch({ capacity }: Semaphore): JobApiRefusal {
+function memoryLimitError({ capacity }: Semaphore): JobApiRefusal {
   return new JobApiRefusal(
     503,
     `the job API is already buffering ${capacity} bytes of request bodies; try again in a moment`

@@ -11,8 +11,8 @@ import type { JobName } from '../../machine/privileged/names.ts'
 /** The port of every member's job API at its mesh address. */
 export const MESH_JOB_API_PORT = 20081
 const MAX_SOCKETS = 16
-/** How long a member may send nothing before the request fails. */
-const SILENCE_MS = 20_000
+/** The default idle timeout of a request. */
+const IDLE_TIMEOUT_MS = 20_000
 
 /** A request to another member. */
 export interface MeshRequest {
@@ -22,11 +22,11 @@ export interface MeshRequest {
   headers?: Record<string, string>
   body?: Buffer | Readable
   signal?: AbortSignal
-  /** How long the member may send nothing. Default 20 s. */
+  /** The idle timeout. Default 20 s. */
   silenceMs?: number
 }
 
-/** Sends requests to members by their mesh address, with the attempt's bearer. */
+/** Sends requests to members by their mesh address, with the bearer token of the job's current attempt. */
 export class MeshAgent {
   readonly #agent: Agent
   readonly #bearer: () => string | undefined
@@ -34,7 +34,7 @@ export class MeshAgent {
   constructor(privileged: Privileged, name: JobName, bearer: () => string | undefined) {
     this.#agent = new Agent({ keepAlive: true, maxSockets: MAX_SOCKETS })
     this.#bearer = bearer
-    // Connections begin inside of the job's namespace.
+    // Open connections from inside the job's network namespace.
     this.#agent.createConnection = ({ host, port }, done) => {
       privileged.connect(name, Number(port), host ?? '').then(
         // The HTTP client does not resume a paused socket.
@@ -47,26 +47,28 @@ export class MeshAgent {
 
   /** Resolves with the response once its headers have arrived. The caller has to read or destroy its body. */
   async ask(address: string, options: MeshRequest): Promise<IncomingMessage> {
-    const { method, path, body, signal, headers = {}, silenceMs = SILENCE_MS } = options
-    const sent = request({
+    const { method, path, body, signal, headers = {}, silenceMs = IDLE_TIMEOUT_MS } = options
+    const outgoing = request({
       agent: this.#agent,
       host: address,
       port: MESH_JOB_API_PORT,
       method,
       path,
-      headers: { ...headers, ...lengthOf(body), authorization: `Bearer ${this.#bearer() ?? ''}` },
+      headers: { ...headers, ...contentLengthHeader(body), authorization: `Bearer ${this.#bearer() ?? ''}` },
       ...(signal === undefined ? {} : { signal })
     })
-    sent.setTimeout(silenceMs, () => sent.destroy(new Error(`${address} sent nothing for ${silenceMs / 1000} s`)))
-    const answer = new Promise<IncomingMessage>((resolve, reject) => {
-      sent.once('response', resolve)
-      sent.on('error', reject)
+    outgoing.setTimeout(silenceMs, () =>
+      outgoing.destroy(new Error(`${address} sent nothing for ${silenceMs / 1000} s`))
+    )
+    const response = new Promise<IncomingMessage>((resolve, reject) => {
+      outgoing.once('response', resolve)
+      outgoing.on('error', reject)
     })
-    answer.catch(() => {})
-    if (body === undefined || Buffer.isBuffer(body)) sent.end(body)
-    // A member can refuse the body before all of it is sent. Then its response counts, and not the broken pipe.
-    else await Promise.race([pipeline(body, sent).catch(() => {}), answer])
-    return await answer
+    response.catch(() => {})
+    if (body === undefined || Buffer.isBuffer(body)) outgoing.end(body)
+    // A member can reject the body before all of it is sent. In that case use its response, not the broken pipe error.
+    else await Promise.race([pipeline(body, outgoing).catch(() => {}), response])
+    return await response
   }
 
   /** Closes all connections. */
@@ -75,12 +77,12 @@ export class MeshAgent {
   }
 }
 
-/** Whether `ask` failed because the member's job API is closed, although its host answers. */
+/** Whether a request failed because the member's host is reachable but its job API is closed. */
 export function isConnectionRefused(error: unknown): boolean {
   const { code, cause } = error as { code?: unknown; cause?: { code?: unknown } }
   return [code, cause?.code].includes('ECONNREFUSED')
 }
 
-function lengthOf(body: MeshRequest['body']): Record<string, string> {
+function contentLengthHeader(body: MeshRequest['body']): Record<string, string> {
   return Buffer.isBuffer(body) ? { 'content-length': String(body.length) } : {}
 }

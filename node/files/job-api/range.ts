@@ -1,4 +1,4 @@
-/** The `Range` header of HTTP for one file (RFC 9110, section 14), as far as fsspec and pyarrow use it. */
+/** Parses the HTTP `Range` header (RFC 9110, section 14), as far as fsspec and pyarrow use it. */
 
 /** Bytes from `start` up to, but not including, `end`. */
 export interface ByteRange {
@@ -7,9 +7,9 @@ export interface ByteRange {
 }
 
 /**
- * The range that a request asks for. Undefined stands for the whole file: there is no header, or one with another unit
- * or several ranges, which a server may answer with everything. 'beyond' means that the file has no byte in the range,
- * 'reversed' that the range ends before it begins. Some clients ask for everything up to byte 2^63 - 1.
+ * Returns the requested range, clamped to the file size, since some clients request up to byte 2^63 - 1. Undefined
+ * means the whole file: the header is missing, or has another unit or several ranges, which a server may ignore.
+ * 'beyond' means that the range is outside the file, and 'reversed' that it ends before it begins.
  */
 export function parseRange(
   header: string | undefined,

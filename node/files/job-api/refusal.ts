@@ -1,6 +1,6 @@
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/** A request is refused. The message tells the sender what to do about it. */
+/** An HTTP error response of the job API. The message tells the client what to do about it. */
 export class JobApiRefusal extends SwarmError {
   /** The HTTP status, such as 404 or 507. */
   readonly status: number

@@ -10,7 +10,7 @@ test('the first report is sent at once, then only the newest one follows, and fl
     if (sent.length === 2) next.resolve()
   })
   t.teardown(() => reporter.stop())
-  for (const step of [1, 2, 3]) reporter.take({ step, metrics: {} })
+  for (const step of [1, 2, 3]) reporter.submit({ step, metrics: {} })
   t.deepEqual(
     sent.map(({ step }) => step),
     [1]
@@ -20,7 +20,7 @@ test('the first report is sent at once, then only the newest one follows, and fl
     sent.map(({ step }) => step),
     [1, 3]
   )
-  reporter.take({ step: 4, metrics: {} })
+  reporter.submit({ step: 4, metrics: {} })
   reporter.flush()
   t.deepEqual(
     sent.map(({ step }) => step),
@@ -34,9 +34,9 @@ test('a limited number of urgent reports is sent without delay, with the one tha
   const sent: number[] = []
   const reporter = new Reporter(({ step }) => void sent.push(step))
   t.teardown(() => reporter.stop())
-  reporter.take({ step: 1, metrics: {} })
-  reporter.take({ step: 2, metrics: {} })
-  for (let step = 3; step < 40; step++) reporter.take({ step, metrics: {} }, true)
+  reporter.submit({ step: 1, metrics: {} })
+  reporter.submit({ step: 2, metrics: {} })
+  for (let step = 3; step < 40; step++) reporter.submit({ step, metrics: {} }, true)
   t.deepEqual(sent, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
 })
 

@@ -1,78 +1,74 @@
 /**
- * Receives the progress reports of a program and sends them to the requester. A report is `POST /report {"step": 12,
- * "metrics": {"loss": 0.25}}`. Only the newest one matters, so at most one is sent each half second. A report with
- * `"now": true`, which a trial of a tuning study sends at a rung, is not delayed, as long as there are not too many of
- * them.
+ * Receives a program's progress reports and forwards them to the requester. A report is `POST /report {"step": 12,
+ * "metrics": {"loss": 0.25}}`. Only the newest one matters, so they are throttled to one per half second. A report with
+ * `"now": true`, which a study's trial sends at an early-stopping rung, bypasses the throttle, up to a rate limit.
  */
 import { MAX_METRICS, METRIC_PATTERN } from '../../../protocol/messages/shape.ts'
 import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'
 
-/** Two reports a second are enough for people and for studies. */
+/** Two reports per second are enough for users and studies. */
 const INTERVAL_MS = 500
 const MAX_BODY_BYTES = 16 * 1024
 /** How many urgent reports may be sent without delay within `URGENT_WINDOW_MS`. */
 const MAX_URGENT = 8
 const URGENT_WINDOW_MS = 10_000
 
-/** A report. JSON has no NaN and Infinity, so these come as strings and are converted to numbers. */
+/** A progress report. JSON has no NaN or Infinity, so these arrive as strings and are converted to numbers. */
 export interface ProgramReport {
   step: number
   metrics: Record<string, number>
 }
 
-/** Limits the rate of reports, and keeps only the newest of those that wait. */
+/** Throttles reports, keeping only the newest pending one. */
 export class Reporter {
   readonly #send: (report: ProgramReport) => void
-  #waiting: ProgramReport | undefined
+  #pending: ProgramReport | undefined
   #timer: NodeJS.Timeout | undefined
-  #urgentAt: number[] = []
+  #urgentTimesMs: number[] = []
 
   constructor(send: (report: ProgramReport) => void) {
     this.#send = send
   }
 
-  take(report: ProgramReport, isUrgent = false): void {
+  submit(report: ProgramReport, isUrgent = false): void {
     if (isUrgent && this.#allowsUrgent()) this.flush()
     if (this.#timer !== undefined) {
-      this.#waiting = report
+      this.#pending = report
       return
     }
     this.#send(report)
-    this.#timer = setTimeout(() => this.#next(), INTERVAL_MS)
+    this.#timer = setTimeout(() => this.#onIntervalEnd(), INTERVAL_MS)
   }
 
-  /**
-   * Sends the report that waits, if there is one. Called when the program has ended, because its last report matters
-   * most.
-   */
+  /** Sends the pending report, if any. Called when the program ends, because its last report matters most. */
   flush(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    const last = this.#waiting
-    this.#waiting = undefined
+    const last = this.#pending
+    this.#pending = undefined
     if (last !== undefined) this.#send(last)
   }
 
-  /** Whether another urgent report may be sent now. A program that calls every report urgent gains nothing. */
+  /** Rate-limits urgent reports, so that marking every report as urgent gains nothing. */
   #allowsUrgent(): boolean {
     const now = performance.now()
-    this.#urgentAt = this.#urgentAt.filter((at) => now - at < URGENT_WINDOW_MS)
-    if (this.#urgentAt.length >= MAX_URGENT) return false
-    this.#urgentAt.push(now)
+    this.#urgentTimesMs = this.#urgentTimesMs.filter((at) => now - at < URGENT_WINDOW_MS)
+    if (this.#urgentTimesMs.length >= MAX_URGENT) return false
+    this.#urgentTimesMs.push(now)
     return true
   }
 
-  /** Discards the report that waits. */
+  /** Discards the pending report. */
   stop(): void {
     clearTimeout(this.#timer)
-    this.#waiting = undefined
+    this.#pending = undefined
   }
 
-  #next(): void {
+  #onIntervalEnd(): void {
     this.#timer = undefined
-    const next = this.#waiting
-    this.#waiting = undefined
-    if (next !== undefined) this.take(next)
+    const next = this.#pending
+    this.#pending = undefined
+    if (next !== undefined) this.submit(next)
   }
 }
 
@@ -83,7 +79,7 @@ export function reportRoute(reporter: Reporter): JobApiRoute {
     async handle(request, response) {
       if (request.method !== 'POST') throw new JobApiRefusal(405, 'reports must use POST')
       const body = await jsonOf(request, MAX_BODY_BYTES)
-      reporter.take(parseReport(body), (body as { now?: unknown } | null)?.now === true)
+      reporter.submit(parseReport(body), (body as { now?: unknown } | null)?.now === true)
       reply(response, 204)
     }
   }
@@ -91,7 +87,7 @@ export function reportRoute(reporter: Reporter): JobApiRoute {
 
 const SPECIAL_NUMBERS: Readonly<Record<string, number>> = { NaN, Infinity, '-Infinity': -Infinity }
 
-/** Checks the body of a report. Throws a `JobApiRefusal` 400 that says what is wrong. */
+/** Validates the body of a report. Throws a `JobApiRefusal` 400 that says what is wrong. */
 export function parseReport(value: unknown): ProgramReport {
   const { step = 0, metrics = {} } = (value ?? {}) as { step?: unknown; metrics?: unknown }
   if (typeof step !== 'number' || !Number.isSafeInteger(step) || step < 0)

@@ -12,12 +12,9 @@ export { JobApiRefusal }
  * any other error a 500.
  */
 export interface JobApiRoute {
-  /**
-   * A path such as `/report`, which stands for everything below it too. The route with the longest matching prefix is
-   * used.
-   */
+  /** A path such as `/report`, which also matches all its subpaths. The longest matching prefix wins. */
   prefix: string
-  /** How many requests are handled at a time. Further ones wait for a moment. Default 32. */
+  /** Maximum concurrent requests. Further ones are queued briefly. Default 32. */
   maxRequests?: number
   handle(request: IncomingMessage, response: ServerResponse): Promise<void> | void
 }
@@ -39,15 +36,15 @@ export function queryOf(request: IncomingMessage): URLSearchParams {
   return new URLSearchParams(at < 0 ? '' : url.slice(at + 1))
 }
 
-/** The length of a request's body according to its headers. Undefined if they do not contain it. */
+/** The request's Content-Length, or undefined if it has none. */
 export function lengthOf({ headers }: IncomingMessage): number | undefined {
   const length = headers['content-length']
   return length === undefined ? undefined : Number(length)
 }
 
 /**
- * Reads a body into memory. Rejects with a `JobApiRefusal`: 413 if it is larger than `maxBytes`, 400 if it breaks off,
- * and 503 if the job API has no memory left for it.
+ * Reads a body into memory. Rejects with a `JobApiRefusal`: 413 if it is larger than `maxBytes`, 400 if it is
+ * truncated, and 503 if the job API has no memory left for it.
  */
 export async function bodyOf(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = []
@@ -89,41 +86,41 @@ export function reply(response: ServerResponse, status: number, value?: unknown)
 }
 
 /**
- * Writes a part of a response. Resolves when the client can take the next part, or has left. The event loop runs
- * meanwhile.
+ * Writes part of a response, with backpressure: resolves when the client can accept more data or has disconnected.
+ * Always yields to the event loop.
  */
-export async function sendPart(response: ServerResponse, piece: Uint8Array | string): Promise<void> {
-  if (response.write(piece)) return await yieldToEventLoop()
+export async function sendPart(response: ServerResponse, chunk: Uint8Array | string): Promise<void> {
+  if (response.write(chunk)) return await yieldToEventLoop()
   if (response.destroyed) return
-  const left = new AbortController()
-  const leave = (): void => left.abort()
-  response.once('close', leave)
-  await once(response, 'drain', { signal: left.signal }).catch(() => {})
-  response.off('close', leave)
+  const disconnected = new AbortController()
+  const onClose = (): void => disconnected.abort()
+  response.once('close', onClose)
+  await once(response, 'drain', { signal: disconnected.signal }).catch(() => {})
+  response.off('close', onClose)
 }
 
 /** The size of the parts in which a long list is sent. */
 const PART_CHARS = 32 * 1024
 
 /**
- * Sends a JSON list in parts, so that it is never in memory as a whole.
- * @param around the text before the first row and after the last one
+ * Streams a JSON array, so that it is never entirely in memory. The last parameter is the text before the first row and
+ * after the last one.
  */
 export async function replyRows(
   response: ServerResponse,
   rows: Iterable<unknown>,
-  [before, after]: readonly [string, string] = ['[', ']']
+  [prefix, suffix]: readonly [string, string] = ['[', ']']
 ): Promise<void> {
   response.writeHead(200, { 'content-type': 'application/json' })
-  let piece = before
+  let chunk = prefix
   let separator = ''
   for (const row of rows) {
-    piece += separator + JSON.stringify(row)
+    chunk += separator + JSON.stringify(row)
     separator = ','
-    if (piece.length < PART_CHARS) continue
-    await sendPart(response, piece)
+    if (chunk.length < PART_CHARS) continue
+    await sendPart(response, chunk)
     if (response.destroyed) return
-    piece = ''
+    chunk = ''
   }
-  response.end(piece + after)
+  response.end(chunk + suffix)
 }

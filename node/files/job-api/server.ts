@@ -1,14 +1,14 @@
 /**
- * The job API is an HTTP server of the node that listens inside a job's network namespace. Its clients are strangers'
- * programs, and their requests use the node's own memory and time, outside of the job's cgroup. So there are limits for
- * headers, connections, concurrent requests, bodies in memory and idle time, invalid requests get a 400, and nothing
- * that a client sends can end the node.
+ * The job API is an HTTP server that the node runs inside a job's network namespace. Its clients are untrusted
+ * programs, and their requests use the node's own memory and CPU time, outside the job's cgroup. So headers,
+ * connections, concurrent requests, buffered bodies and idle time are all limited, invalid requests get a 400, and no
+ * input can crash the node.
  */
 import { createServer, type IncomingMessage, type Server as Http, type ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type BodyMemory, trackBodies } from './body-memory.ts'
-import { closeIfSilent, JobApiConnection } from './connection.ts'
+import { closeIfIdle, JobApiConnection } from './connection.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { JobApiRefusal, type JobApiRoute, pathOf, reply } from './route.ts'
 import { type Meter, metered } from '../../core/usage/web-meter.ts'
@@ -22,29 +22,31 @@ export interface JobApiOptions {
   bearer?: () => string | undefined
   /** Called with unexpected errors of routes, for the event log. */
   onError?: (path: string, error: unknown) => void
-  /** Gets the web requests that routes make for the job. */
+  /** Meters the web requests that routes make on behalf of the job. */
   meter?: Meter | undefined
-  /** Replaces some of the limits, for tests. */
-  bounds?: Partial<typeof BOUNDS>
+  /** Overrides some of the limits, for tests. */
+  bounds?: Partial<typeof DEFAULT_LIMITS>
 }
 
 /** The limits of one job API server. */
-const BOUNDS = {
-  /** A process of a job keeps one or two connections, and a job has at most some hundreds of processes on a member. */
+const DEFAULT_LIMITS = {
+  /**
+   * Each of a job's processes keeps one or two connections, and a job has at most a few hundred processes on a member.
+   */
   connections: 512,
-  /** How many requests are handled at a time. Each route also has a limit of its own. */
+  /** Maximum concurrent requests. Each route also has its own limit. */
   requests: 384,
-  /** The memory for request bodies, and the same again for responses. */
+  /** The memory limit for request bodies. Responses have a separate limit of the same size. */
   bodyBytes: 64 * 1024 * 1024,
   /** How long a request may be queued before it gets a 503. */
   waitMs: 10_000,
   /** A connection without traffic for this long is closed, even in the middle of a request. */
   idleMs: 120_000,
-  /** How long a client may go on sending a body after it was answered. */
+  /** How long a client may keep sending a body after the response was sent. */
   lingerMs: 5000
 }
 
-interface OpenRoute {
+interface RegisteredRoute {
   route: JobApiRoute
   limit: Semaphore
 }
@@ -54,27 +56,27 @@ export class JobApiServer {
   /** The prefixes of the routes that got a request. */
   readonly usedRoutes: Set<string> = new Set()
   readonly #options: JobApiOptions
-  readonly #bounds: typeof BOUNDS
-  readonly #routes: OpenRoute[] = []
-  readonly #requests: Semaphore
+  readonly #limits: typeof DEFAULT_LIMITS
+  readonly #routes: RegisteredRoute[] = []
+  readonly #requestSlots: Semaphore
   readonly #memory: BodyMemory
   readonly #http: Http
-  readonly #open = new Map<Socket, JobApiConnection>()
+  readonly #connections = new Map<Socket, JobApiConnection>()
   readonly #listeners = new Set<Server>()
 
   constructor(options: JobApiOptions = {}) {
     this.#options = options
-    this.#bounds = { ...BOUNDS, ...options.bounds }
-    const { requests, bodyBytes, idleMs } = this.#bounds
-    this.#requests = new Semaphore(requests)
+    this.#limits = { ...DEFAULT_LIMITS, ...options.bounds }
+    const { requests, bodyBytes, idleMs } = this.#limits
+    this.#requestSlots = new Semaphore(requests)
     this.#memory = { requests: new Semaphore(bodyBytes), responses: new Semaphore(bodyBytes) }
     this.#http = createServer({ maxHeaderSize: MAX_HEADER_BYTES, keepAliveTimeout: idleMs }, (request, response) => {
-      const answer = async (): Promise<void> =>
-        await metered(this.#options.meter, async () => await this.#answer(request, response))
-      this.#open.get(request.socket)?.add(request, response, answer)
+      const handle = async (): Promise<void> =>
+        await metered(this.#options.meter, async () => await this.#handleRequest(request, response))
+      this.#connections.get(request.socket)?.add(request, response, handle)
     })
     this.#http.timeout = idleMs
-    this.#http.on('timeout', closeIfSilent)
+    this.#http.on('timeout', closeIfIdle)
     this.#http.on('clientError', refuseInvalid)
     this.#http.on('upgrade', (_: IncomingMessage, socket: Duplex) => void socket.destroy())
     this.#http.on('connect', (_: IncomingMessage, socket: Duplex) => void socket.destroy())
@@ -88,17 +90,17 @@ export class JobApiServer {
   }
 
   /**
-   * Serves the connections of a listener. Call it as soon as the listener exists, because it accepts connections
-   * already.
+   * Serves the connections of a listener. Call it as soon as the listener exists, because it is already accepting
+   * connections.
    */
   serve(listener: Server): void {
-    const { connections, idleMs } = this.#bounds
+    const { connections, idleMs } = this.#limits
     this.#listeners.add(listener)
     listener.on('error', () => {})
     listener.on('connection', (socket: Socket) => {
-      if (this.#open.size >= connections) return refuseConnection(socket, connections)
-      this.#open.set(socket, new JobApiConnection(socket, idleMs))
-      socket.once('close', () => this.#open.delete(socket))
+      if (this.#connections.size >= connections) return refuseConnection(socket, connections)
+      this.#connections.set(socket, new JobApiConnection(socket, idleMs))
+      socket.once('close', () => this.#connections.delete(socket))
       this.#http.emit('connection', socket)
     })
   }
@@ -106,54 +108,54 @@ export class JobApiServer {
   /** Closes all listeners and connections. */
   close(): void {
     for (const listener of this.#listeners) listener.close()
-    for (const socket of this.#open.keys()) socket.destroy()
+    for (const socket of this.#connections.keys()) socket.destroy()
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     request.on('error', () => {})
     response.on('error', () => {})
-    // A route that pipes adds up to ten listeners to those of the job API.
+    // A route that pipes a stream adds up to ten listeners to the server's own.
     response.setMaxListeners(16)
     response.once('finish', () => {
-      if (!request.complete) linger(request, this.#bounds.lingerMs)
+      if (!request.complete) linger(request, this.#limits.lingerMs)
     })
-    const gone = new AbortController()
-    response.once('close', () => gone.abort())
-    const releaseMemory = trackBodies(request, gone.signal, this.#memory, this.#bounds.waitMs)
+    const clientGone = new AbortController()
+    response.once('close', () => clientGone.abort())
+    const releaseMemory = trackBodies(request, clientGone.signal, this.#memory, this.#limits.waitMs)
     using _ =
       request.method === 'PUT'
-        ? setInterval(() => sendContinue(request, response), this.#bounds.idleMs / 2).unref()
+        ? setInterval(() => sendContinue(request, response), this.#limits.idleMs / 2).unref()
         : undefined
     try {
       this.#checkBearer(request)
       const path = pathOf(request)
-      const found = this.#routes.find(({ route: { prefix } }) => path === prefix || path.startsWith(`${prefix}/`))
-      if (found === undefined) throw new JobApiRefusal(404, `nothing is at ${JSON.stringify(path)}`)
-      this.usedRoutes.add(found.route.prefix)
-      await this.#enqueue(found, gone.signal, async () => await found.route.handle(request, response))
+      const matched = this.#routes.find(({ route: { prefix } }) => path === prefix || path.startsWith(`${prefix}/`))
+      if (matched === undefined) throw new JobApiRefusal(404, `nothing is at ${JSON.stringify(path)}`)
+      this.usedRoutes.add(matched.route.prefix)
+      await this.#enqueue(matched, clientGone.signal, async () => await matched.route.handle(request, response))
     } catch (error) {
-      this.#refuse(request, response, error)
+      this.#sendError(request, response, error)
     } finally {
       releaseMemory()
     }
   }
 
   /**
-   * Does `work` within the limits of the route and of the job API. The route's limit comes first, so that requests that
-   * wait for one route do not block the others.
+   * Runs `work` within the concurrency limits of the route and of the server. The route's slot is acquired first, so
+   * that requests queued for one route do not block the others.
    */
-  async #enqueue({ limit, route }: OpenRoute, gone: AbortSignal, work: () => Promise<void>): Promise<void> {
-    const { waitMs } = this.#bounds
-    if (!(await limit.acquire(1, waitMs, gone))) throw tooMany(limit, `to ${route.prefix}`)
-    if (!(await this.#requests.acquire(1, waitMs, gone))) {
+  async #enqueue({ limit, route }: RegisteredRoute, clientGone: AbortSignal, work: () => Promise<void>): Promise<void> {
+    const { waitMs } = this.#limits
+    if (!(await limit.acquire(1, waitMs, clientGone))) throw tooManyRequestsError(limit, `to ${route.prefix}`)
+    if (!(await this.#requestSlots.acquire(1, waitMs, clientGone))) {
       limit.release()
-      throw tooMany(this.#requests, 'to this job API')
+      throw tooManyRequestsError(this.#requestSlots, 'to this job API')
     }
     try {
       await work()
     } finally {
       limit.release()
-      this.#requests.release()
+      this.#requestSlots.release()
     }
   }
 
@@ -165,29 +167,29 @@ export class JobApiServer {
       throw new JobApiRefusal(401, 'this job API only serves the nodes of this attempt')
   }
 
-  #refuse(request: IncomingMessage, response: ServerResponse, error: unknown): void {
-    const known = error instanceof JobApiRefusal
-    if (!known) this.#options.onError?.((request.url ?? '').slice(0, 200), error)
+  #sendError(request: IncomingMessage, response: ServerResponse, error: unknown): void {
+    const isRefusal = error instanceof JobApiRefusal
+    if (!isRefusal) this.#options.onError?.((request.url ?? '').slice(0, 200), error)
     if (response.headersSent) return void response.destroy()
-    if (known && error.status === 503) response.setHeader('retry-after', '1')
-    reply(response, known ? error.status : 500, {
-      error: known ? error.message : 'the node failed to handle the request'
+    if (isRefusal && error.status === 503) response.setHeader('retry-after', '1')
+    reply(response, isRefusal ? error.status : 500, {
+      error: isRefusal ? error.message : 'the node failed to handle the request'
     })
   }
 }
 
 /**
- * Sends "100 Continue" while a body is being processed, because that can take longer than a connection may be silent.
- * Otherwise the sender would think that the connection is lost and send everything again. Python's and most other
- * clients ignore this status before a response.
+ * Sends "100 Continue" as a keep-alive while a body is processed, which can take longer than the idle timeout.
+ * Otherwise the client would assume that the connection is lost and resend everything. Python and most other clients
+ * ignore this interim status.
  */
 function sendContinue(request: IncomingMessage, response: ServerResponse): void {
   if (request.complete && !response.headersSent && !response.destroyed) response.writeContinue()
 }
 
 /**
- * Reads and discards the rest of a body that was answered early. Most clients read the response only after they have
- * sent everything, and would lose it if the connection were closed (RFC 9112, section 9.6).
+ * Drains the rest of a request body after an early response. Most clients read the response only after they have sent
+ * everything, and would lose it if the connection were closed (RFC 9112, section 9.6).
  */
 function linger(request: IncomingMessage, ms: number): void {
   const timer = setTimeout(() => request.destroy(), ms).unref()
@@ -195,8 +197,8 @@ function linger(request: IncomingMessage, ms: number): void {
   request.unpipe().resume()
 }
 
-function tooMany({ capacity }: Semaphore, where: string): JobApiRefusal {
-  return new JobApiRefusal(503, `${capacity} requests ${where} are in progress on this member; try again in a moment`)
+function tooManyRequestsError({ capacity }: Semaphore, scope: string): JobApiRefusal {
+  return new JobApiRefusal(503, `${capacity} requests ${scope} are in progress on this member; try again in a moment`)
 }
 
 function refuseInvalid(_: Error, socket: Duplex): void {

@@ -1,6 +1,6 @@
 /**
- * Collects the step times that a job's processes post to `/step-times`. If rank 0 mostly waits, its node compares the
- * times of all members, and returns a warning for the log in a later response.
+ * Collects the training step times that a job's processes post to `/step-times`. If rank 0 spends most of its time
+ * waiting, its node compares the times of all members, and returns a warning for the log in a later response.
  */
 import { longWaitWarning, mostlyWaits, slowStepsWarning } from '../../core/usage/slow-network.ts'
 import { type StepTimes, StepTimesSchema } from '../../core/usage/step-times.ts'
@@ -10,26 +10,27 @@ import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'
 const PATH = '/step-times'
 const MAX_BODY_BYTES = 1024
 const MAX_PROCESSES = 256
-const ANSWER_MS = 15_000
+const REQUEST_TIMEOUT_MS = 15_000
 
 export class StepTimesCollector {
   readonly #agent: Pick<MeshAgent, 'ask'>
-  readonly #others: () => string[]
+  readonly #otherAddresses: () => string[]
   readonly #streamedBytes: (() => number | undefined) | undefined
   readonly #byRank = new Map<number, StepTimes>()
-  /** Each warns once. */
+  /** A check is removed once it has produced a warning. */
   readonly #checks = new Set([longWaitWarning, slowStepsWarning])
   readonly #warnings: string[] = []
   #isComparing = false
 
   /**
-   * @param others returns the mesh addresses of the other members
-   * @param streamedBytes returns what this member has sent over streams, which no interface of the job counts
+   * @param otherAddresses returns the mesh addresses of the other members
+   * @param streamedBytes returns the bytes that this member has sent over streams, which the job's network interfaces
+   * do not count
    */
-  constructor(agent: Pick<MeshAgent, 'ask'>, others: () => string[], streamedBytes?: () => number | undefined) {
+  constructor(agent: Pick<MeshAgent, 'ask'>, otherAddresses: () => string[], streamedBytes?: () => number | undefined) {
     this.#streamedBytes = streamedBytes
     this.#agent = agent
-    this.#others = others
+    this.#otherAddresses = otherAddresses
   }
 
   readonly route: JobApiRoute = {
@@ -51,19 +52,21 @@ export class StepTimesCollector {
     handle: (_, response) => reply(response, 200, [...this.#byRank.values()])
   }
 
-  /** The process that sets this member's pace. */
+  /** The step times of this member's slowest process. */
   slowest(): StepTimes | undefined {
     return [...this.#byRank.values()].sort((a, b) => b.medianComputeMs - a.medianComputeMs)[0]
   }
 
-  async #compare(world: number): Promise<void> {
+  async #compare(worldSize: number): Promise<void> {
     if (this.#isComparing || !this.#checks.has(slowStepsWarning)) return
     this.#isComparing = true
-    const others = await Promise.all(this.#others().map((address) => this.#ask(address).catch(() => [])))
+    const remoteTimes = await Promise.all(
+      this.#otherAddresses().map((address) => this.#fetchTimes(address).catch(() => []))
+    )
     this.#isComparing = false
-    const members = [[...this.#byRank.values()], ...others].filter((processes) => processes.length > 0)
-    // A process that has not reported may be the one for which the others wait.
-    if (members.length < 2 || members.flat().length !== world) return
+    const members = [[...this.#byRank.values()], ...remoteTimes].filter((processes) => processes.length > 0)
+    // Compare only complete data: a process that has not reported may be the straggler.
+    if (members.length < 2 || members.flat().length !== worldSize) return
     for (const check of this.#checks) {
       const warning = check(members.flat(), members.length)
       if (warning === undefined) continue
@@ -72,8 +75,8 @@ export class StepTimesCollector {
     }
   }
 
-  async #ask(address: string): Promise<StepTimes[]> {
-    const signal = AbortSignal.timeout(ANSWER_MS)
+  async #fetchTimes(address: string): Promise<StepTimes[]> {
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
     const response = await this.#agent.ask(address, { method: 'GET', path: PATH, signal })
     const body = await jsonOf(response, MAX_PROCESSES * MAX_BODY_BYTES).finally(() => response.destroy())
     return StepTimesSchema.array().parse(body)

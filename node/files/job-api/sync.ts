@@ -1,4 +1,4 @@
-/** `POST /sync`: the events of `node/python/_swarm_sync`. */
+/** `POST /sync`: receives events from the Python package `node/python/_swarm_sync`. */
 import * as z from 'zod'
 import type { SyncEvent } from '../../../protocol/messages/sync.ts'
 import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'

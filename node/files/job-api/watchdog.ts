@@ -1,4 +1,7 @@
-/** `POST /watchdog`: heartbeats from the monitors of `node/python/_swarm_watchdog`. A silent one means a hung program. */
+/**
+ * `POST /watchdog`: receives heartbeats from the monitors of `node/python/_swarm_watchdog`. If a monitor stops sending
+ * them, the program has hung.
+ */
 import * as z from 'zod'
 import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'
 
@@ -8,9 +11,9 @@ const MAX_MONITORS = 64
 const Heartbeat = z.object({ monitor: z.int(), limitSeconds: z.int().min(1) })
 
 export class Watchdog {
-  readonly #monitors = new Map<number, { limitSeconds: number; silentSeconds: number }>()
+  readonly #monitors = new Map<number, { limitSeconds: number; secondsSinceHeartbeat: number }>()
   readonly #hung = Promise.withResolvers<string>()
-  /** Resolves with the reason, and never after `close`. */
+  /** Resolves with the reason when the program hangs. Never resolves after `close`. */
   readonly hung: Promise<string> = this.#hung.promise
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
@@ -23,7 +26,7 @@ export class Watchdog {
       if (error !== undefined) throw new JobApiRefusal(400, z.prettifyError(error))
       if (this.#monitors.size >= MAX_MONITORS && !this.#monitors.has(data.monitor))
         throw new JobApiRefusal(429, `a program can have at most ${MAX_MONITORS} monitors`)
-      this.#monitors.set(data.monitor, { limitSeconds: data.limitSeconds, silentSeconds: 0 })
+      this.#monitors.set(data.monitor, { limitSeconds: data.limitSeconds, secondsSinceHeartbeat: 0 })
       if (!this.#isClosed) this.#timer ??= setInterval(() => this.#tick(), 1000).unref()
       reply(response, 204)
     }
@@ -37,8 +40,8 @@ export class Watchdog {
   /** Counts ticks instead of reading a clock, so that a pause of this node is not blamed on the program. */
   #tick(): void {
     for (const monitor of this.#monitors.values()) {
-      monitor.silentSeconds += 1
-      if (monitor.silentSeconds > monitor.limitSeconds)
+      monitor.secondsSinceHeartbeat += 1
+      if (monitor.secondsSinceHeartbeat > monitor.limitSeconds)
         this.#hung.resolve(`its process hung for ${monitor.limitSeconds} s`)
     }
   }

@@ -1,4 +1,4 @@
-/** Finds the content of a listed file: in the job's `--data`, at its requester, in the cache, or at the hub. */
+/** Gets the content of a hub file from the job's `--data`, the requester, the cache or the hub. */
 import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { RecentMap } from '../../core/recent-map.ts'
@@ -11,9 +11,12 @@ import type { ListedFile } from '../web/web-source.ts'
 import type { Catalog, CatalogOptions, NamedSet } from './catalog.ts'
 import { HubFailure, refusalCode, retrying } from './failure.ts'
 import { checkTraffic, type LargeFiles, type LargeFilesOptions } from './large-files.ts'
-import { MAX_SMALL_BYTES, readSmallFile, verified } from './snapshot.ts'
+import { MAX_SMALL_BYTES, readSmallFile, verifyHubFile } from './snapshot.ts'
 
-/** Smaller files pass through memory: a dataset with thousands of images would slow down the cache for everyone. */
+/**
+ * Smaller files are served from memory and bypass the cache, which a dataset with thousands of images would slow down
+ * for everyone.
+ */
 const MIN_CACHED_BYTES = 4 * 2 ** 20
 const MEMORY_BYTES = 32 * 2 ** 20
 const MEMORY_WAIT_MS = 3_600_000
@@ -30,28 +33,31 @@ type ContentsOptions = CatalogOptions & Pick<LargeFilesOptions, 'trafficLeftByte
 export class Contents {
   readonly #options: ContentsOptions
   readonly #catalog: Catalog
-  readonly #large: LargeFiles
+  readonly #largeFiles: LargeFiles
   readonly #memory = new Semaphore(MEMORY_BYTES)
-  /** Parquet readers ask for several ranges of one file. */
+  /** Recently read small files. Parquet readers request several ranges of one file. */
   readonly #recent = new RecentMap<HubFile, Buffer>(2)
   readonly #hashes = new WeakMap<HubFile, Promise<ListedFile>>()
 
-  constructor(options: ContentsOptions, catalog: Catalog, large: LargeFiles) {
+  constructor(options: ContentsOptions, catalog: Catalog, largeFiles: LargeFiles) {
     this.#options = options
     this.#catalog = catalog
-    this.#large = large
+    this.#largeFiles = largeFiles
   }
 
-  /** Reads the file only if its hub lists no size or digest. */
+  /** Returns a file's size and ETag. Downloads the file only if the hub lists no size or digest. */
   async describe(wanted: WantedFile): Promise<{ sizeBytes: number; etag: string }> {
     const { sizeBytes, git, sha256: etag = git } = wanted.file
     if (sizeBytes !== undefined && etag !== undefined) return { sizeBytes, etag }
-    const own = await this.#inSet(wanted)
-    if (own !== undefined) {
-      const manifest = await own.set.manifest()
-      return { sizeBytes: manifest.files[own.index]!.sizeBytes, etag: contentOf(manifest, own.index) || 'empty' }
+    const inDataset = await this.#findInDatasets(wanted)
+    if (inDataset !== undefined) {
+      const manifest = await inDataset.set.manifest()
+      return {
+        sizeBytes: manifest.files[inDataset.index]!.sizeBytes,
+        etag: contentOf(manifest, inDataset.index) || 'empty'
+      }
     }
-    const hashed = await this.#hashed(wanted)
+    const hashed = await this.#withSha256(wanted)
     return { sizeBytes: hashed.sizeBytes, etag: Buffer.from(hashed.sha256).toString('hex') }
   }
 
@@ -60,39 +66,45 @@ export class Contents {
     const { repository, commit, file } = wanted
     const sendFile = async (path: string): Promise<void> =>
       await send(({ start, end }) => createReadStream(path, { start, end: end - 1 }))
-    const own = await this.#inSet(wanted)
-    if (own !== undefined) {
-      await own.set.whenComplete(own.index)
-      return await sendFile(own.set.path(own.index)!)
+    const inDataset = await this.#findInDatasets(wanted)
+    if (inDataset !== undefined) {
+      await inDataset.set.whenComplete(inDataset.index)
+      return await sendFile(inDataset.set.path(inDataset.index)!)
     }
-    const isNamed = (await this.#catalog.named(repository)).some((named) => named.commit === commit)
+    const isDataCommit = (await this.#catalog.datasetsFrom(repository)).some((dataset) => dataset.commit === commit)
     const { sizeBytes = Infinity, sha256, git } = file
-    const isSmall = sizeBytes <= (isNamed || sha256 === undefined ? MAX_SMALL_BYTES : MIN_CACHED_BYTES)
+    const isSmall = sizeBytes <= (isDataCommit || sha256 === undefined ? MAX_SMALL_BYTES : MIN_CACHED_BYTES)
     try {
-      if (isSmall && (sha256 ?? git) !== undefined) return await this.#useSmall(wanted, isNamed, send)
-      const listed = (await this.#catalog.atHub(repository, commit)).files.find(({ path }) => path === file.path)
-      if (listed === undefined) throw notIncluded(repository)
-      await this.#large.use(repository, commit, await this.#hashed({ ...wanted, file: listed }), sendFile)
+      if (isSmall && (sha256 ?? git) !== undefined) return await this.#serveSmall(wanted, isDataCommit, send)
+      const publicFile = (await this.#catalog.publicSnapshot(repository, commit)).files.find(
+        ({ path }) => path === file.path
+      )
+      if (publicFile === undefined) throw notInDataError(repository)
+      await this.#largeFiles.use(repository, commit, await this.#withSha256({ ...wanted, file: publicFile }), sendFile)
     } catch (error) {
-      throw isNamed && refusalCode(error) !== undefined ? notIncluded(repository) : error
+      throw isDataCommit && refusalCode(error) !== undefined ? notInDataError(repository) : error
     }
   }
 
-  async #inSet({ repository, commit, file }: WantedFile): Promise<{ set: NamedSet; index: number } | undefined> {
-    for (const named of await this.#catalog.named(repository)) {
-      const index = (await named.set.manifest()).files.findIndex(({ path }) => path === file.path)
-      if (named.commit === commit && index >= 0) return { set: named.set, index }
+  async #findInDatasets({
+    repository,
+    commit,
+    file
+  }: WantedFile): Promise<{ set: NamedSet; index: number } | undefined> {
+    for (const dataset of await this.#catalog.datasetsFrom(repository)) {
+      const index = (await dataset.set.manifest()).files.findIndex(({ path }) => path === file.path)
+      if (dataset.commit === commit && index >= 0) return { set: dataset.set, index }
     }
     return undefined
   }
 
-  async #useSmall(wanted: WantedFile, isNamed: boolean, send: Send): Promise<void> {
+  async #serveSmall(wanted: WantedFile, isDataCommit: boolean, send: Send): Promise<void> {
     const { file } = wanted
     const { sizeBytes = 0 } = file
     if (!(await this.#memory.acquire(sizeBytes, MEMORY_WAIT_MS, this.#options.signal)))
       throw new Error('other downloads took too long')
     try {
-      const read = async (): Promise<Buffer> => verified(await this.#readSmall(wanted, isNamed), file)
+      const read = async (): Promise<Buffer> => verifyHubFile(await this.#readSmall(wanted, isDataCommit), file)
       const bytes = this.#recent.get(file) ?? (await retrying(this.#options, read))
       this.#recent.set(file, bytes)
       await send(({ start, end }) => Readable.from(bytes.subarray(start, end)))
@@ -101,19 +113,20 @@ export class Contents {
     }
   }
 
-  async #readSmall({ repository, commit, file }: WantedFile, isNamed: boolean): Promise<Buffer> {
+  async #readSmall({ repository, commit, file }: WantedFile, isDataCommit: boolean): Promise<Buffer> {
     const { askRequester, trafficLeftBytes } = this.#options
     checkTraffic(file.sizeBytes ?? 0, trafficLeftBytes())
     try {
       return await readSmallFile(this.#options.repository(repository), commit, file.path)
     } catch (error) {
-      const answer = isNamed && (await askRequester({ ask: 'file', repository, revision: commit, path: file.path }))
-      if (typeof answer !== 'string') throw error
-      return Buffer.from(answer, 'base64')
+      const response =
+        isDataCommit && (await askRequester({ ask: 'file', repository, revision: commit, path: file.path }))
+      if (typeof response !== 'string') throw error
+      return Buffer.from(response, 'base64')
     }
   }
 
-  async #hashed({ repository, commit, file }: WantedFile): Promise<ListedFile> {
+  async #withSha256({ repository, commit, file }: WantedFile): Promise<ListedFile> {
     const read = async (): Promise<ListedFile> => {
       if (file.sha256 === undefined) checkTraffic(file.sizeBytes ?? 1, this.#options.trafficLeftBytes())
       return await listFile(this.#options.repository(repository), commit, file)
@@ -124,6 +137,6 @@ export class Contents {
   }
 }
 
-function notIncluded(repository: string): HubFailure {
+function notInDataError(repository: string): HubFailure {
   return new HubFailure(`\`--data\` does not include this file: add it, or all files with 'hf:${repository}/*'`)
 }

@@ -5,58 +5,61 @@ import type { Digest } from '../../../protocol/messages/messages.ts'
 import { usableBytes } from '../../core/disk/disk-space.ts'
 import type { BlobCache } from '../blob/cache.ts'
 import { type CachedBlob, diskBytesOf } from '../blob/cached-blob.ts'
-import { BlobError, BlobErrorCode, isWrongBytes } from '../blob/errors.ts'
+import { BlobError, BlobErrorCode, isDigestMismatch } from '../blob/errors.ts'
 import { fetchBlob } from '../blob/fetch.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource, Holding } from '../blob/source.ts'
 import type { Repository } from '../models/hub-client.ts'
 import { type ListedFile, sealListed } from '../web/web-source.ts'
-import { HubFailure, type Patience, retrying } from './failure.ts'
+import { HubFailure, type HubRetryOptions, retrying } from './failure.ts'
 
-const ROOM_POLL_MS = 500
+const SPACE_POLL_MS = 500
 
-export interface LargeFilesOptions extends Patience {
+export interface LargeFilesOptions extends HubRetryOptions {
   cache: BlobCache
   repository: (name: string) => Repository
   members: () => readonly BlobSource[]
-  /** What remains of the owner's monthly traffic. */
+  /** The remaining bytes of the provider's monthly traffic limit. */
   trafficLeftBytes: () => number
   /** Called before a file enters the cache or is read from it, so that it can be deleted with the job. */
   onUse: (manifest: Digest) => void
 }
 
-/** A file is held only while it is sent, since the job keeps its own copy. So a model may be larger than the cache. */
+/**
+ * A file is pinned in the cache only while it is sent, since the job keeps its own copy. So a model may be larger than
+ * the cache.
+ */
 export class LargeFiles {
   readonly #options: LargeFilesOptions
-  /** Files that the hub gives to everyone. */
-  readonly #allowed = new Set<Digest>()
+  /** The manifest digests of files that are confirmed to be public on the hub. */
+  readonly #publicFiles = new Set<Digest>()
   readonly #downloads = new Map<CachedBlob, Promise<void>>()
-  #holds = 0
+  #holdCount = 0
 
   constructor(options: LargeFilesOptions) {
     this.#options = options
   }
 
-  /** For the other members: only files that this job has asked for. */
+  /** Serves a file to the other members, but only if this job has requested it. */
   async holding(address: Digest): Promise<Holding | undefined> {
-    return this.#allowed.has(address) ? await this.#options.cache.find(address) : undefined
+    return this.#publicFiles.has(address) ? await this.#options.cache.find(address) : undefined
   }
 
   /** Calls `send` with the path of the complete, verified file. */
   async use(name: string, commit: string, file: ListedFile, send: (path: string) => Promise<void>): Promise<void> {
     const { cache, repository, onUse } = this.#options
-    // Without names, all repositories and commits with this content share one entry.
+    // The manifest omits all names, so that every repository and commit with this content shares one cache entry.
     const manifest = sealListed([{ ...file, path: 'content' }], '', '')
     const url = repository(name).fileUrl(commit, file.path)
-    if (!this.#allowed.has(manifest.digest)) {
+    if (!this.#publicFiles.has(manifest.digest)) {
       // Hubs list the digests of gated files too, and those must not enter the shared cache.
       await retrying(this.#options, async () => await repository(name).checkAccess(url))
-      this.#allowed.add(manifest.digest)
+      this.#publicFiles.add(manifest.digest)
       onUse(manifest.digest)
     }
     const holder = `hub ${randomUUID()}`
     const blob = await this.#hold(manifest, holder)
-    this.#holds += 1
+    this.#holdCount += 1
     try {
       if (!blob.have.isFull && !this.#downloads.has(blob)) {
         const download = this.#download(blob, repository(name).source(manifest, url))
@@ -69,36 +72,39 @@ export class LargeFiles {
       await send(blob.filePath(0))
     } finally {
       await cache.release(holder)
-      this.#holds -= 1
+      this.#holdCount -= 1
     }
   }
 
-  /** Clients download several shards at once. One that does not fit waits for the others, which have deadlines. */
+  /**
+   * Pins a file in the cache. Clients download several shards at once, so one that does not fit waits for the others,
+   * which have their own timeouts.
+   */
   async #hold(manifest: Manifest, holder: string): Promise<CachedBlob> {
     const { cache, signal, patienceMs } = this.#options
-    for (let waitedMs = 0; ; waitedMs = this.#holds > 0 ? 0 : waitedMs + ROOM_POLL_MS) {
+    for (let waitedMs = 0; ; waitedMs = this.#holdCount > 0 ? 0 : waitedMs + SPACE_POLL_MS) {
       try {
         return await cache.hold(manifest, holder)
       } catch (error) {
         if (!(error instanceof BlobError) || error.code !== BlobErrorCode.cacheFull) throw error
-        if (diskBytesOf(manifest) > cache.maxBytes || waitedMs > patienceMs + ROOM_POLL_MS)
-          throw overLimit(manifest.sizeBytes, 'cache (SWARM_BLOB_CACHE_MIB)')
+        if (diskBytesOf(manifest) > cache.maxBytes || waitedMs > patienceMs + SPACE_POLL_MS)
+          throw overLimitError(manifest.sizeBytes, 'cache (SWARM_BLOB_CACHE_MIB)')
       }
-      await delay(ROOM_POLL_MS, undefined, { signal })
+      await delay(SPACE_POLL_MS, undefined, { signal })
     }
   }
 
   async #download(blob: CachedBlob, hub: BlobSource): Promise<void> {
     const { cache, signal, members, trafficLeftBytes } = this.#options
-    const comingBytes = [blob, ...this.#downloads.keys()].reduce((sum, each) => sum + each.missingBytes, 0)
-    checkTraffic(comingBytes, trafficLeftBytes())
-    if (comingBytes > (await usableBytes(cache.dir))) throw overLimit(comingBytes, 'disk')
+    const pendingBytes = [blob, ...this.#downloads.keys()].reduce((sum, each) => sum + each.missingBytes, 0)
+    checkTraffic(pendingBytes, trafficLeftBytes())
+    if (pendingBytes > (await usableBytes(cache.dir))) throw overLimitError(pendingBytes, 'disk')
     let sources = [hub, ...members()]
     const fetch = async (): Promise<void> =>
       await fetchBlob({ manifest: blob.sealed, sources, into: blob, signal }).done.catch(async (error: unknown) => {
-        if (!isWrongBytes(error)) throw error
+        if (!isDigestMismatch(error)) throw error
         if (sources.length === 1) throw new HubFailure(`${hub.id} sent corrupt data: use another provider`)
-        // Only the whole file has a digest, so any member may have sent the wrong part.
+        // Only the whole file has a digest, so any member may have sent the corrupt chunk. Retry from the hub alone.
         sources = [hub]
         await fetch()
       })
@@ -106,11 +112,11 @@ export class LargeFiles {
   }
 }
 
-export function checkTraffic(sizeBytes: number, leftBytes: number): void {
-  if (sizeBytes > leftBytes) throw overLimit(sizeBytes, 'monthly traffic (SWARM_MONTHLY_TRAFFIC_GIB)')
+export function checkTraffic(sizeBytes: number, remainingBytes: number): void {
+  if (sizeBytes > remainingBytes) throw overLimitError(sizeBytes, 'monthly traffic (SWARM_MONTHLY_TRAFFIC_GIB)')
 }
 
-function overLimit(sizeBytes: number, limit: string): HubFailure {
+function overLimitError(sizeBytes: number, limit: string): HubFailure {
   return new HubFailure(
     `${Math.ceil(sizeBytes / 2 ** 20)} MiB exceed what is left of the provider's ${limit}: use another provider, or ask its owner for more`
   )

@@ -1,4 +1,6 @@
-/** A snapshot in the formats of Hugging Face's API. Xet fields are left out, so clients download over plain HTTP. */
+/**
+ * Formats a snapshot as Hugging Face API responses. Xet fields are omitted, so that clients download over plain HTTP.
+ */
 import { hash } from 'node:crypto'
 import type { HubFile } from '../models/file-list.ts'
 import type { Snapshot } from './snapshot.ts'
@@ -18,7 +20,7 @@ export function* siblingsOf({ commit, files }: Snapshot): Generator<object> {
   }
 }
 
-/** The files and directories whose paths pass the test. */
+/** The files and directories whose paths satisfy `isWanted`. */
 export function* entriesOf({ commit, files }: Snapshot, isWanted: (path: string) => boolean): Generator<TreeEntry> {
   const seen = new Set<string>()
   for (const file of files) {

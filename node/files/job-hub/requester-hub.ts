@@ -1,4 +1,7 @@
-/** The requester's part in a job's hub: it pins revisions, and reads the repositories of `--data` with its own token. */
+/**
+ * The requester's side of the job's hub proxy. It pins revisions, and reads the `--data` repositories with its own
+ * token.
+ */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -15,8 +18,8 @@ import { refusalCode } from './failure.ts'
 import { readSmallFile, readSnapshot } from './snapshot.ts'
 
 const MAX_PINS = 4096
-/** Shorter than the silence after which a member gives up. */
-const ASK_MS = 18_000
+/** Shorter than the member's idle timeout. */
+const HUB_TIMEOUT_MS = 18_000
 
 export interface RequesterHubOptions {
   config: { dataDir: string }
@@ -29,26 +32,26 @@ export interface RequesterHubOptions {
 
 export class RequesterHub {
   readonly #options: RequesterHubOptions
-  readonly #pinning = new Queue()
+  readonly #pinQueue = new Queue()
 
   constructor(options: RequesterHubOptions) {
     this.#options = options
   }
 
-  /** Answers a member of the job. Null means that the job has no access to what it asked for. */
-  async answer(job: JobId, question: HubQuestion): Promise<unknown> {
-    if (question.ask === 'pin') return await this.#pinning.run(async () => await this.#pin(job, question))
-    return await this.#read(job, question).catch((error: Error) => {
+  /** Handles a request from a member of the job. Null means that the job has no access to the requested resource. */
+  async answer(job: JobId, request: HubQuestion): Promise<unknown> {
+    if (request.ask === 'pin') return await this.#pinQueue.run(async () => await this.#pin(job, request))
+    return await this.#read(job, request).catch((error: Error) => {
       if (refusalCode(error) !== undefined) return null
-      throw new TransferError(TransferErrorCode.failed, `no answer from its hub for hf:${question.repository}`)
+      throw new TransferError(TransferErrorCode.failed, `no answer from its hub for hf:${request.repository}`)
     })
   }
 
-  /** The first proposal wins, among all jobs of a workload. */
+  /** Pins a revision to a commit. The first commit proposed by any job of a workload wins. */
   async #pin(job: JobId, { repository, revision, commit }: HubQuestion & { ask: 'pin' }): Promise<string> {
     const { config, files } = this.#options
-    const ofWorkload = files.get(job)?.origin?.pins
-    const file = ofWorkload === undefined ? files.pinsFile(job) : join(config.dataDir, ofWorkload)
+    const workloadPinsFile = files.get(job)?.origin?.pins
+    const file = workloadPinsFile === undefined ? files.pinsFile(job) : join(config.dataDir, workloadPinsFile)
     const pins = JSON.parse((await readFile(file, 'utf8').catch(unlessMissing)) ?? '{}') as Record<string, string>
     const name = `${repository.toLowerCase()}@${revision}`
     const pinned = pins[name]
@@ -59,20 +62,21 @@ export class RequesterHub {
     return commit
   }
 
-  async #read(job: JobId, question: Exclude<HubQuestion, { ask: 'pin' }>): Promise<unknown> {
+  async #read(job: JobId, request: Exclude<HubQuestion, { ask: 'pin' }>): Promise<unknown> {
     const { files, models } = this.#options
-    const named = (files.get(job)?.data ?? [])
+    const datasets = (files.get(job)?.data ?? [])
       .flatMap(({ root, hub }) => (isHubAddress(root) ? [{ ...parseHubAddress(root), hub }] : []))
-      .filter(({ repository }) => repository.toLowerCase() === question.repository.toLowerCase())
-    const [first] = named
-    if (first === undefined || !isRevision(question.revision)) return null
-    const repository = models.ownRepository(first.repository, first.hub, AbortSignal.timeout(ASK_MS))
-    const snapshot = await readSnapshot(repository, question.revision)
-    const sets = named.filter(({ revision }) => revision === snapshot.commit)
-    if (sets.length === 0) return null
-    if (question.ask === 'list') return snapshot
-    // Whoever chose files with a pattern has not agreed to send the others.
-    const isAllowed = sets.some((set) => set.files === '') && snapshot.files.some(({ path }) => path === question.path)
-    return isAllowed ? (await readSmallFile(repository, snapshot.commit, question.path)).toString('base64') : null
+      .filter(({ repository }) => repository.toLowerCase() === request.repository.toLowerCase())
+    const [first] = datasets
+    if (first === undefined || !isRevision(request.revision)) return null
+    const repository = models.ownRepository(first.repository, first.hub, AbortSignal.timeout(HUB_TIMEOUT_MS))
+    const snapshot = await readSnapshot(repository, request.revision)
+    const datasetsAtCommit = datasets.filter(({ revision }) => revision === snapshot.commit)
+    if (datasetsAtCommit.length === 0) return null
+    if (request.ask === 'list') return snapshot
+    // If the user selected files with a pattern, they have not agreed to send the others.
+    const isAllowed =
+      datasetsAtCommit.some((set) => set.files === '') && snapshot.files.some(({ path }) => path === request.path)
+    return isAllowed ? (await readSmallFile(repository, snapshot.commit, request.path)).toString('base64') : null
   }
 }

@@ -8,7 +8,7 @@ import { contentOf } from '../web/web-client.ts'
 
 /** Hugging Face keeps larger files in LFS, and lists their SHA-256. */
 export const MAX_SMALL_BYTES = 10 * 2 ** 20
-/** From this length on, the list in a hub's first answer may be incomplete. */
+/** A `siblings` list (the files in a revision response) of at least this length may be truncated. */
 const MAX_SIBLINGS = 50_000
 
 export interface Snapshot {
@@ -27,7 +27,7 @@ const FILE = z.object({
 })
 const SNAPSHOT = z.object({ commit: GIT_DIGEST, info: z.record(z.string(), z.unknown()), files: z.array(FILE) })
 
-/** Checks a snapshot from another node. */
+/** Validates a snapshot from another node. */
 export function parseSnapshot(value: unknown): Snapshot {
   return SNAPSHOT.parse(value) as Snapshot
 }
@@ -35,19 +35,19 @@ export function parseSnapshot(value: unknown): Snapshot {
 /** @throws ModelError */
 export async function readSnapshot(repository: Repository, revision: string): Promise<Snapshot> {
   const { commit, files, info } = await filesOf(repository, revision)
-  const all = files.length < MAX_SIBLINGS ? files : await treeOf(repository, commit)
-  if (all === undefined) throw repository.fault(`does not list all files of ${repository.wanted}`)
-  return { commit, info, files: await describeFiles(repository, commit, all) }
+  const allFiles = files.length < MAX_SIBLINGS ? files : await treeOf(repository, commit)
+  if (allFiles === undefined) throw repository.hubError(`does not list all files of ${repository.wanted}`)
+  return { commit, info, files: await describeFiles(repository, commit, allFiles) }
 }
 
 /** @throws ModelError */
 export async function readSmallFile(repository: Repository, commit: string, path: string): Promise<Buffer> {
   const url = repository.fileUrl(commit, path)
-  return (await repository.read(url, async (answer) => await contentOf(answer, MAX_SMALL_BYTES))).bytes
+  return (await repository.read(url, async (response) => await contentOf(response, MAX_SMALL_BYTES))).bytes
 }
 
-/** Returns the bytes if they are those of the listed file, and throws otherwise. */
-export function verified(bytes: Buffer, { sizeBytes, sha256, git }: HubFile): Buffer {
+/** Returns the bytes if they match the listed size and digest, and throws otherwise. */
+export function verifyHubFile(bytes: Buffer, { sizeBytes, sha256, git }: HubFile): Buffer {
   const digest =
     sha256 === undefined
       ? createHash('sha1').update(`blob ${bytes.length}\0`).update(bytes).digest('hex')

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { chooseFiles, patternsFor, usualGguf } from './choice.ts'
+import { chooseFiles, patternsFor, defaultGgufPatterns } from './choice.ts'
 import { ModelErrorCode } from './errors.ts'
 
 const choose = (paths: string[], patterns = ''): string[] => chooseFiles(paths, patterns, 'hf:a/b')
@@ -32,11 +32,11 @@ test('a repository with several GGUF models has to be narrowed down, and the par
 
 test('of several GGUF models the usual size is known, with what it needs to see images', (t) => {
   const sizes = ['m-Q2_K.gguf', 'm-Q4_K_M-00001-of-00002.gguf', 'm-Q4_K_M-00002-of-00002.gguf', 'm-Q8_0.gguf']
-  t.is(usualGguf(sizes), 'm-Q4_K_M*')
-  t.deepEqual(choose(sizes, usualGguf(sizes)), sizes.slice(1, 3))
-  t.is(usualGguf([...sizes, 'mmproj-BF16.gguf', 'mmproj-F16.gguf']), 'm-Q4_K_M*,mmproj-F16.gguf')
-  t.is(usualGguf(['m.gguf', 'config.json']), '')
-  t.is(usualGguf(['one.gguf', 'other.gguf']), '')
+  t.is(defaultGgufPatterns(sizes), 'm-Q4_K_M*')
+  t.deepEqual(choose(sizes, defaultGgufPatterns(sizes)), sizes.slice(1, 3))
+  t.is(defaultGgufPatterns([...sizes, 'mmproj-BF16.gguf', 'mmproj-F16.gguf']), 'm-Q4_K_M*,mmproj-F16.gguf')
+  t.is(defaultGgufPatterns(['m.gguf', 'config.json']), '')
+  t.is(defaultGgufPatterns(['one.gguf', 'other.gguf']), '')
 })
 
 test('patterns choose among all files, and one that matches nothing says what there is', (t) => {

@@ -7,33 +7,38 @@ import type { Repository } from './hub-client.ts'
 import { readHubFile } from './resolve.ts'
 import { chooseSplit, type SplitKind } from './splits.ts'
 
-const CARD = 'README.md'
+const DATASET_CARD = 'README.md'
 
 export interface HubSplit {
-  /** With the commit, so that it means the same files later. */
+  /** Includes the commit, so that it always refers to the same files. */
   address: string
   commit: string
   name: string
   files: HubFile[]
 }
 
-/** @param kind the split to take if the address names none @throws ModelError */
-export async function findSplit(repository: Repository, asked: HubAddress, kind: SplitKind): Promise<HubSplit> {
-  const { commit, files } = await filesOf(repository, asked.revision)
-  const all = files.map(({ path }) => path)
-  const card = all.includes(CARD) ? frontMatter(await repository.text(repository.fileUrl(commit, CARD))) : undefined
-  const { name, paths } = chooseSplit(all, card, { asked: asked.files, wanted: repository.wanted, kind })
+/**
+ * @param kind the default split, if the address names none
+ * @throws ModelError
+ */
+export async function findSplit(repository: Repository, requested: HubAddress, kind: SplitKind): Promise<HubSplit> {
+  const { commit, files } = await filesOf(repository, requested.revision)
+  const allPaths = files.map(({ path }) => path)
+  const card = allPaths.includes(DATASET_CARD)
+    ? frontMatter(await repository.text(repository.fileUrl(commit, DATASET_CARD)))
+    : undefined
+  const { name, paths } = chooseSplit(allPaths, card, { asked: requested.files, wanted: repository.wanted, kind })
   const byPath = new Map(files.map((file) => [file.path, file]))
   const chosen = paths.flatMap((path) => byPath.get(path) ?? [])
   return {
-    address: hubAddressText({ ...asked, revision: commit, files: name }),
+    address: hubAddressText({ ...requested, revision: commit, files: name }),
     commit,
     name,
     files: await describeFiles(repository, commit, chosen)
   }
 }
 
-/** @throws ModelError, or the error of the disk */
+/** @throws ModelError, or a file system error */
 export async function downloadFile(
   repository: Repository,
   commit: string,
@@ -52,7 +57,7 @@ export async function downloadFile(
     bytes += part.length
     onProgress(bytes)
   }
-  // The repository would blame the hub for a full disk.
+  // Rethrow the disk error itself, because `Repository` would report it as a hub failure.
   await readHubFile(repository, commit, file, write).catch((error: unknown) => {
     throw diskError ?? error
   })

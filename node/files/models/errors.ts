@@ -1,13 +1,13 @@
 import { errorsNamed } from '../../../protocol/errors.ts'
 
 export const ModelErrorCode = {
-  /** It does not name a repository of a hub. */
+  /** The address is not a valid hub repository. */
   address: 'ERR_MODEL_ADDRESS',
-  /** The hub has no such repository, revision or file, or shows it only to some. */
+  /** The repository, revision or file does not exist, or is private or gated. */
   unknown: 'ERR_MODEL_UNKNOWN',
-  /** The files have to be chosen. */
+  /** The user has to choose among the files. */
   choice: 'ERR_MODEL_CHOICE',
-  /** The hub cannot be reached, or sends something else than a hub does. */
+  /** The hub is unreachable, or its response is invalid. */
   hub: 'ERR_MODEL_HUB'
 } as const
 export type ModelErrorCode = (typeof ModelErrorCode)[keyof typeof ModelErrorCode]

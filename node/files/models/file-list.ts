@@ -1,17 +1,17 @@
 /**
- * What a hub says about the files of a repository. Hugging Face's own tells everything in its first answer. Mirrors and
- * caches have only names there, and the rest in the tree of the repository, or in the headers of each file.
+ * Lists a repository's files with their sizes and digests. Hugging Face returns all of this in the revision response.
+ * Mirrors and caches return only names there, so the rest comes from the tree API or from each file's headers.
  */
-import { fieldsIn, valueIn } from '../../core/text/json.ts'
+import { tryParseJsonObject, tryParseJson } from '../../core/text/json.ts'
 import type { Repository } from './hub-client.ts'
 
-/** Hubs list up to 1000 files in one answer. */
+/** Hubs list up to 1000 files per page. */
 const MAX_PAGES = 1000
 const SHA256 = /^[0-9a-f]{64}$/
-/** Of commits and of small files. */
-const GIT = /^[0-9a-f]{40}$/
+/** Git's SHA-1, for commits and small files. */
+const GIT_SHA1 = /^[0-9a-f]{40}$/
 
-/** One file. Of large ones hubs know the SHA-256, of small ones only Git's own digest. */
+/** One file. Hubs report the SHA-256 of large files, and only the Git blob hash of small ones. */
 export interface HubFile {
   path: string
   sizeBytes: number | undefined
@@ -19,8 +19,11 @@ export interface HubFile {
   git: string | undefined
 }
 
-/** A file as the hub's API lists it. The fields of a revision are `rfilename` and `blobId`, those of a tree `path` and `oid`. */
-interface Listed {
+/**
+ * A file as the hub's API lists it. The revision endpoint uses `rfilename` and `blobId`, and the tree endpoint `path`
+ * and `oid`.
+ */
+interface ApiFile {
   rfilename?: unknown
   path?: unknown
   type?: unknown
@@ -30,8 +33,8 @@ interface Listed {
   lfs?: { sha256?: unknown; oid?: unknown; size?: unknown } | null
 }
 
-/** Whether enough is known to check a file's bytes. */
-function isDescribed({ sizeBytes, sha256, git }: HubFile): boolean {
+/** Whether a file has the size and digest needed to verify it. */
+function hasSizeAndDigest({ sizeBytes, sha256, git }: HubFile): boolean {
   return sizeBytes !== undefined && (sha256 ?? git) !== undefined
 }
 
@@ -41,53 +44,55 @@ export async function filesOf(
   revision: string
 ): Promise<{ commit: string; files: readonly HubFile[]; info: Record<string, unknown> }> {
   const url = `${repository.api}/revision/${encodeURIComponent(revision)}?blobs=true`
-  const { siblings, ...info } = fieldsIn(await repository.text(url)) ?? {}
+  const { siblings, ...info } = tryParseJsonObject(await repository.text(url)) ?? {}
   const { sha, gated } = info
-  const commit = digestOf(GIT, sha)
-  const noList = (): Error =>
-    repository.fault(`is not a model hub: its response for ${repository.wanted} lists no files`)
-  if (commit === undefined) throw noList()
-  const files = Array.isArray(siblings) ? readFiles(siblings) : await treeOf(repository, commit)
-  if (files === undefined) throw noList()
+  const commit = digestOf(GIT_SHA1, sha)
+  const noFileListError = (): Error =>
+    repository.hubError(`is not a model hub: its response for ${repository.wanted} lists no files`)
+  if (commit === undefined) throw noFileListError()
+  const files = Array.isArray(siblings) ? parseFiles(siblings) : await treeOf(repository, commit)
+  if (files === undefined) throw noFileListError()
   const isGated = gated !== undefined && gated !== false && gated !== null
-  if (isGated && !repository.hasToken) throw repository.gated()
+  if (isGated && !repository.hasToken) throw repository.gatedError()
   return { commit, files, info }
 }
 
-/** These files with all that the hub tells about them. @throws ModelError */
+/** Fills in the sizes and digests of these files, as far as the hub reports them. @throws ModelError */
 export async function describeFiles(
   repository: Repository,
   commit: string,
   files: readonly HubFile[]
 ): Promise<HubFile[]> {
-  if (files.every(isDescribed)) return [...files]
+  if (files.every(hasSizeAndDigest)) return [...files]
   const tree = new Map(((await treeOf(repository, commit)) ?? []).map((file) => [file.path, file]))
   const described = files.map(async (file) => {
     const found = tree.get(file.path) ?? file
-    return isDescribed(found) ? found : await headersOf(repository, repository.fileUrl(commit, file.path), file.path)
+    return hasSizeAndDigest(found)
+      ? found
+      : await describeFromHeaders(repository, repository.fileUrl(commit, file.path), file.path)
   })
   return await Promise.all(described)
 }
 
-/** All files of a commit with sizes and digests. Undefined if the hub has no such list. @throws ModelError */
+/** All files of a commit with sizes and digests. Undefined if the hub has no tree API. @throws ModelError */
 export async function treeOf(repository: Repository, commit: string): Promise<HubFile[] | undefined> {
   const url = new URL(`${repository.api}/tree/${commit}?recursive=true`)
   const files: HubFile[] = []
   for (let page = 0; page < MAX_PAGES; page++) {
     const { headers, bytes } = await repository.ask(url)
-    const listed = valueIn(bytes.toString())
-    if (!Array.isArray(listed)) return undefined
-    files.push(...readFiles(listed))
+    const apiFiles = tryParseJson(bytes.toString())
+    if (!Array.isArray(apiFiles)) return undefined
+    files.push(...parseFiles(apiFiles))
     const next = /<([^>]+)>\s*;\s*rel="?next"?/.exec(String(headers.link ?? ''))?.[1]
     if (next === undefined) return files
-    // A mirror may pass on an address of the hub that it copies, so only the place in the list is taken from it.
+    // A mirror may pass through the upstream hub's URL, so use only its pagination cursor.
     url.search = new URL(next, url).search
   }
-  throw repository.fault(`returned an endless file list for ${repository.wanted}`)
+  throw repository.hubError(`returned an endless file list for ${repository.wanted}`)
 }
 
-/** What the headers of a file say about it. @throws ModelError */
-async function headersOf(repository: Repository, url: string, path: string): Promise<HubFile> {
+/** Reads a file's size and digest with a HEAD request. @throws ModelError */
+async function describeFromHeaders(repository: Repository, url: string, path: string): Promise<HubFile> {
   const { status, headers } = await repository.ask(url, 'HEAD')
   const isFile = status === 200
   const digest = String(headers['x-linked-etag'] ?? (isFile && headers.etag)).replace(/^(?:W\/)?"(.*)"$/, '$1')
@@ -95,23 +100,23 @@ async function headersOf(repository: Repository, url: string, path: string): Pro
     path,
     sizeBytes: sizeOf(headers['x-linked-size'] ?? (isFile ? headers['content-length'] : undefined)),
     sha256: digestOf(SHA256, digest),
-    git: digestOf(GIT, digest)
+    git: digestOf(GIT_SHA1, digest)
   }
 }
 
-function readFiles(listed: readonly Listed[]): HubFile[] {
-  return listed.flatMap((file) => {
+function parseFiles(apiFiles: readonly ApiFile[]): HubFile[] {
+  return apiFiles.flatMap((file) => {
     const { rfilename, path = rfilename, type = 'file', size, blobId, oid = blobId, lfs } = file ?? {}
     if (typeof path !== 'string' || type !== 'file') return []
     const sha256 = digestOf(SHA256, lfs?.sha256 ?? lfs?.oid)
-    // Git has only a pointer to a large file.
-    const git = lfs ? undefined : digestOf(GIT, oid)
+    // For an LFS file, the Git hash covers only the pointer.
+    const git = lfs ? undefined : digestOf(GIT_SHA1, oid)
     return [{ path, sizeBytes: sizeOf(lfs?.size ?? size), sha256, git }]
   })
 }
 
-function digestOf(kind: RegExp, value: unknown): string | undefined {
-  return typeof value === 'string' && kind.test(value) ? value : undefined
+function digestOf(pattern: RegExp, value: unknown): string | undefined {
+  return typeof value === 'string' && pattern.test(value) ? value : undefined
 }
 
 function sizeOf(value: unknown): number | undefined {

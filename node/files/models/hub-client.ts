@@ -1,11 +1,11 @@
-/** Asks a model hub, which speaks HTTP as Hugging Face's does. Only the owner of a node chooses its hub. */
+/** An HTTP client for a Hugging Face-compatible model hub. Only a node's owner chooses its hub. */
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
 import {
   contentOf,
   release,
-  type WebAnswer,
+  type WebResponse,
   WebClient,
   type WebContent,
   type WebOptions,
@@ -15,15 +15,15 @@ import { WebSource } from '../web/web-source.ts'
 import { parsePinned } from './address.ts'
 import { ModelError, ModelErrorCode } from './errors.ts'
 
-/** How a hub is reached. */
+/** Connection options for a hub. */
 export interface HubOptions extends Omit<WebOptions, 'chosen'> {
-  /** The person's token, which goes to the hub itself and to no host that it redirects to. */
+  /** The user's token. It is sent only to the hub, never to a host that the hub redirects to. */
   token?: () => string | undefined
 }
 
 /** Close it after use. */
 export class HubClient extends WebClient {
-  /** The hub's address, without a slash at its end. */
+  /** The hub's URL, without a trailing slash. */
   readonly hub: string
   readonly #token: () => string | undefined
 
@@ -34,29 +34,29 @@ export class HubClient extends WebClient {
     this.#token = token
   }
 
-  /** Whether it asks in a person's name. */
+  /** Whether requests are authenticated. */
   get hasToken(): boolean {
     return this.#token() !== undefined
   }
 
-  /** Where a file of a repository is. */
+  /** The download URL of a repository's file. */
   fileUrl(repository: string, commit: string, path: string): string {
     return `${this.hub}/${repository}/resolve/${commit}/${path.split('/').map(encodeURIComponent).join('/')}`
   }
 
-  override async get(from: string | URL, request: WebRequest): Promise<WebAnswer> {
+  override async get(from: string | URL, request: WebRequest): Promise<WebResponse> {
     const token = new URL(from).origin === new URL(this.hub).origin ? this.#token() : undefined
     return await super.get(from, {
       ...request,
       authorization: token && `Bearer ${token}`,
-      // Such a redirect tells what was asked about a file. Where it leads knows only the bytes.
+      // Do not follow such a redirect: it already has the file's metadata, which its target lacks.
       isAnswer: (headers) => request.method === 'HEAD' && headers['x-linked-etag'] !== undefined
     })
   }
 
   /**
-   * The hub as a source of a model's chunks, beside the other members of a job. Throws `malformed` if the manifest does not
-   * say which repository and commit it belongs to.
+   * The hub as a source of a model's chunks, in addition to the job's other members. Throws `malformed` if the manifest
+   * does not name a repository and commit.
    */
   source(manifest: Manifest): BlobSource {
     const pinned = parsePinned(manifest.hub ?? '')
@@ -66,13 +66,15 @@ export class HubClient extends WebClient {
   }
 }
 
-const MAX_ANSWER_BYTES = 32 * 1024 * 1024
+const MAX_RESPONSE_BYTES = 32 * 1024 * 1024
 
-/** Asks a hub about one repository, and says in the user's words what went wrong. All methods reject with `ModelError`. */
+/**
+ * Reads one repository on a hub, and turns failures into user-friendly errors. All methods reject with `ModelError`.
+ */
 export class Repository {
-  /** How messages call it. */
+  /** The repository's name for messages: `hf:OWNER/MODEL`. */
   readonly wanted: string
-  /** Its address in the hub's API. */
+  /** The repository's URL in the hub's API. */
   readonly api: string
   readonly #client: HubClient
   readonly #name: string
@@ -87,26 +89,28 @@ export class Repository {
     this.#signal = signal
   }
 
-  /** Whether the hub is asked in a person's name. */
+  /** Whether requests are authenticated. */
   get hasToken(): boolean {
     return this.#client.hasToken
   }
 
-  /** Where a file is. */
+  /** The download URL of a file. */
   fileUrl(commit: string, path: string): string {
     return this.#client.fileUrl(this.#name, commit, path)
   }
 
-  /** Any answer of the hub. */
+  /** Sends a request and returns the response, whatever its status. */
   async ask(url: string | URL, method: 'GET' | 'HEAD' = 'GET'): Promise<WebContent> {
     const request = { method, signal: this.#signal }
-    return await this.#named(async () => await contentOf(await this.#client.get(url, request), MAX_ANSWER_BYTES))
+    return await this.#withModelError(
+      async () => await contentOf(await this.#client.get(url, request), MAX_RESPONSE_BYTES)
+    )
   }
 
-  /** Rejects unless the hub would send this file. */
+  /** Rejects unless the hub allows downloading this file. */
   async checkAccess(url: string): Promise<void> {
     const { status, headers } = await this.ask(url, 'HEAD')
-    if (status >= 400) throw this.#refusal(status, headers['x-error-code'])
+    if (status >= 400) throw this.#errorForStatus(status, headers['x-error-code'])
   }
 
   /** The hub as a source for a manifest with one file. */
@@ -114,45 +118,48 @@ export class Repository {
     return new WebSource(this.#client, manifest, () => url)
   }
 
-  /** Passes a successful answer to `read`. */
-  async read<T>(url: string, read: (answer: WebAnswer) => Promise<T>): Promise<T> {
-    return await this.#named(async () => {
-      const answer = await this.#client.get(url, { signal: this.#signal })
+  /** Passes a successful response to `read`. */
+  async read<T>(url: string, read: (response: WebResponse) => Promise<T>): Promise<T> {
+    return await this.#withModelError(async () => {
+      const response = await this.#client.get(url, { signal: this.#signal })
       try {
-        if (answer.status === 200) return await read(answer)
-        throw this.#refusal(answer.status, answer.body.headers['x-error-code'])
+        if (response.status === 200) return await read(response)
+        throw this.#errorForStatus(response.status, response.body.headers['x-error-code'])
       } finally {
-        release(answer.body)
+        release(response.body)
       }
     })
   }
 
-  /** The text of a successful answer. */
+  /** The body of a successful response, as text. */
   async text(url: string): Promise<string> {
-    const { bytes } = await this.read(url, async (answer) => await contentOf(answer, MAX_ANSWER_BYTES))
+    const { bytes } = await this.read(url, async (response) => await contentOf(response, MAX_RESPONSE_BYTES))
     return bytes.toString()
   }
 
-  /** What the hub sends is not what a hub has to send. */
-  fault(what: string): ModelError {
-    return new ModelError(ModelErrorCode.hub, `${this.#client.name} ${what}`)
+  /** The error for an invalid response from the hub. */
+  hubError(problem: string): ModelError {
+    return new ModelError(ModelErrorCode.hub, `${this.#client.name} ${problem}`)
   }
 
-  /** The hub shows it only to people who have accepted its terms. */
-  gated(): ModelError {
-    return this.#hidden('is gated: accept its terms at', 'GatedRepo')
+  /** The error for a gated repository, which requires accepting its terms. */
+  gatedError(): ModelError {
+    return this.#noAccessError('is gated: accept its terms at', 'GatedRepo')
   }
 
-  /** @param why what comes before the address of its page */
-  #hidden(why: string, code?: string): ModelError {
+  /**
+   * The error for an inaccessible repository.
+   * @param reason the message text that precedes the repository's URL
+   */
+  #noAccessError(reason: string, code?: string): ModelError {
     const fix = this.hasToken
       ? 'your token has no access to it'
       : "log in with `hf auth login` or set HF_TOKEN. This machine then sends the model's files to the providers; they never receive your token"
-    const page = `${this.#client.hub}/${this.#name}`
-    return new ModelError(ModelErrorCode.unknown, `${this.wanted} ${why} ${page}; ${fix}`, { cause: code })
+    const repositoryUrl = `${this.#client.hub}/${this.#name}`
+    return new ModelError(ModelErrorCode.unknown, `${this.wanted} ${reason} ${repositoryUrl}; ${fix}`, { cause: code })
   }
 
-  #refusal(status: number, code: unknown): ModelError {
+  #errorForStatus(status: number, code: unknown): ModelError {
     const { name, waitsFor } = this.#client
     if (status === 404)
       return new ModelError(
@@ -160,14 +167,14 @@ export class Repository {
         `${name} has no ${this.wanted} with this revision: check both names`,
         { cause: code }
       )
-    if (code === 'GatedRepo') return this.gated()
-    if (status === 401 || status === 403) return this.#hidden('does not exist, or is private: check its name at')
-    return this.fault(
+    if (code === 'GatedRepo') return this.gatedError()
+    if (status === 401 || status === 403) return this.#noAccessError('does not exist, or is private: check its name at')
+    return this.hubError(
       `returned HTTP ${status} for ${this.wanted}: ${waitsFor === undefined ? '' : `${waitsFor}; `}try again later`
     )
   }
 
-  async #named<T>(work: () => Promise<T>): Promise<T> {
+  async #withModelError<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work()
     } catch (cause) {

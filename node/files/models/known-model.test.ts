@@ -1,7 +1,7 @@
 import test from 'ava'
 import { noise } from '../data/_sets.ts'
 import { testHub } from './_hub.ts'
-import { objectIn, sizeOfModel } from './known-model.ts'
+import { modelConfigIn, sizeOfModel } from './known-model.ts'
 import { Models } from './models.ts'
 
 const FILES = {
@@ -23,8 +23,8 @@ test('a model is known by its small files, with the sizes of those that a progra
   for (const telling of ['revision', 'tree', 'headers'] as const) {
     hub.telling = telling
     const model = await models.describe('hf:a/b')
-    t.deepEqual(objectIn(model!, 'config.json'), { model_type: 'qwen3' }, telling)
-    t.deepEqual(objectIn(model!, 'tokenizer_config.json'), {}, 'a file that is no JSON says nothing')
+    t.deepEqual(modelConfigIn(model!, 'config.json'), { model_type: 'qwen3' }, telling)
+    t.deepEqual(modelConfigIn(model!, 'tokenizer_config.json'), {}, 'a file that is no JSON says nothing')
     t.is(model!.texts.get('1_Pooling/config.json'), FILES['1_Pooling/config.json'].toString())
     t.is(sizeOfModel(model!), 5000 + 3000 + 23 + 34, telling)
   }

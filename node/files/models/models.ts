@@ -1,6 +1,6 @@
 /**
- * The model hubs of this node. Its owner chooses the one from which leases here fetch. For their own jobs, people can name
- * another, see `named-hub.ts`.
+ * This node's model hubs. The owner chooses the hub that leases download from. Users can choose another for the jobs
+ * that they submit, see `named-hub.ts`.
  */
 import { loginRelayIn } from '../../core/login-relay-url.ts'
 import type { BlobSource } from '../blob/source.ts'
@@ -13,22 +13,31 @@ import { type KnownModel, readKnownModel } from './known-model.ts'
 import { hubOptions, namedHub, PUBLIC_HUB } from './named-hub.ts'
 import { type PinnedModel, resolveModel } from './resolve.ts'
 
-/** The setting `modelHub` of a node that asks no hub. */
+/** The value of the `modelHub` setting that disables hub access. */
 export const NO_HUB = 'none'
-/** The most that a list of files takes: a busy hub is waited for, and large files are read if it does not know their digests. */
-const LIST_MS = 30 * 60_000
-/** A command that asks what a model is goes on without an answer after this time, or somewhat later for hubs known as slow. */
-const DESCRIBE_MS = 15_000
-const MAX_DESCRIBE_MS = 120_000
-/** A hub restricts whole repositories, except for a few files such as the model card and the license. */
+/**
+ * The timeout for listing files. It allows for waiting on a busy hub, and for hashing large files whose digests the hub
+ * lacks.
+ */
+const LIST_TIMEOUT_MS = 30 * 60_000
+/**
+ * The timeout for `describe`, after which the command continues without the metadata. A longer configured hub timeout
+ * raises it, up to `MAX_DESCRIBE_TIMEOUT_MS`.
+ */
+const DESCRIBE_TIMEOUT_MS = 15_000
+const MAX_DESCRIBE_TIMEOUT_MS = 120_000
+/**
+ * Checking the largest files is enough: a hub restricts whole repositories, except for a few files such as the model
+ * card and the license.
+ */
 const ACCESS_CHECK_FILES = 8
-const ACCESS_CHECK_MS = 10_000
+const ACCESS_CHECK_TIMEOUT_MS = 10_000
 
-/** Who asks for a model. */
-export interface Asking {
+/** The context in which a model is requested. */
+export interface ModelRequestContext {
   /** The program that loads it, which may prefer one of several formats. */
   command?: readonly string[]
-  /** The hub that the person has named. */
+  /** The hub that the user specified. */
   hub?: string | undefined
 }
 
@@ -37,18 +46,18 @@ export class Models {
   readonly #setting: string | undefined
   readonly #env: NodeJS.ProcessEnv
   readonly #onWait: (text: string) => void
-  /** Has no token: whoever runs jobs here must not read what only its owner can. */
-  #provider: HubClient | undefined
-  #isRelayed = false
+  /** The client for leases. It has no token, so that other nodes' jobs cannot read the owner's private models. */
+  #leaseClient: HubClient | undefined
+  #usesLoginRelay = false
   readonly #tokens: StoredTokens
-  /** For this node's own jobs, by the hub's address. */
+  /** Clients for this node's own jobs, keyed by hub URL. */
   readonly #clients = new Map<string, HubClient>()
 
   /**
-   * @param setting `modelHub`, which counts for everything if it is set
-   * @param env the node's variables, which count for its own jobs
-   * @param onWait called with a text for people when a list has to wait for a busy hub
-   * @param tokens for this node's own jobs
+   * @param setting the `modelHub` setting, which overrides every other choice of hub
+   * @param env the node's environment, which applies to its own jobs
+   * @param onWait called with a message for the user while waiting for a busy hub
+   * @param tokens the hub tokens for this node's own jobs
    */
   constructor(
     setting: string | undefined,
@@ -60,60 +69,64 @@ export class Models {
     this.#onWait = onWait
     this.#setting = setting
     this.#env = env
-    this.#provider = setting === NO_HUB ? undefined : new HubClient(setting ?? PUBLIC_HUB)
+    this.#leaseClient = setting === NO_HUB ? undefined : new HubClient(setting ?? PUBLIC_HUB)
   }
 
-  /** The files of `hf:OWNER/MODEL` as they are now. @throws ModelError */
-  async list(text: string, { command = [], hub }: Asking = {}): Promise<PinnedModel> {
+  /** Resolves `hf:OWNER/MODEL` to its current files. @throws ModelError */
+  async list(text: string, { command = [], hub }: ModelRequestContext = {}): Promise<PinnedModel> {
     const address = parseHubAddress(text)
-    return await resolveModel(this.#client(this.hubOf(hub)), address, command, AbortSignal.timeout(LIST_MS))
+    return await resolveModel(this.#client(this.hubOf(hub)), address, command, AbortSignal.timeout(LIST_TIMEOUT_MS))
   }
 
-  /** What the model's own files say about it. Undefined if the hub does not tell it soon: `list` then says why. */
+  /** Reads a model's metadata. Returns undefined on a hub error or timeout, which a later `list` call reports. */
   async describe(text: string, token?: string, hub?: string): Promise<KnownModel | undefined> {
     const address = parseHubAddress(text)
     try {
       if (token !== undefined) this.useToken(token, hub)
-      const { silentMs = DESCRIBE_MS } = hubOptions(this.#env)
-      const signal = AbortSignal.timeout(Math.min(MAX_DESCRIBE_MS, Math.max(DESCRIBE_MS, silentMs)))
+      const { silentMs = DESCRIBE_TIMEOUT_MS } = hubOptions(this.#env)
+      const signal = AbortSignal.timeout(Math.min(MAX_DESCRIBE_TIMEOUT_MS, Math.max(DESCRIBE_TIMEOUT_MS, silentMs)))
       return await readKnownModel(new Repository(this.#client(this.hubOf(hub)), address.repository, signal), address)
     } catch {
       return undefined
     }
   }
 
-  /** The hub that somebody named for a job of this node. Undefined if it is the public one. @throws ModelError */
-  hubOf(asked?: string): string | undefined {
-    const named = this.#setting ?? asked ?? asModelError(() => namedHub(this.#env)) ?? PUBLIC_HUB
-    const hub = named.replace(/\/+$/, '')
+  /** The hub to use for this node's own jobs. Undefined for the public one. @throws ModelError */
+  hubOf(requestedHub?: string): string | undefined {
+    const configured = this.#setting ?? requestedHub ?? asModelError(() => namedHub(this.#env)) ?? PUBLIC_HUB
+    const hub = configured.replace(/\/+$/, '')
     return hub === PUBLIC_HUB ? undefined : hub
   }
 
-  /** The hub for leases on this node, without a token. Undefined if it asks none. */
+  /** The hub client for leases on this node, without a token. Undefined if hub access is disabled. */
   get providerHub(): HubClient | undefined {
-    // Leases use no proxy of the owner, but a compute node has no other way out than its login node.
-    if (this.#provider !== undefined && !this.#isRelayed && loginRelayIn(this.#env) !== undefined) {
-      this.#isRelayed = true
-      this.#provider = new HubClient(this.#setting ?? PUBLIC_HUB, hubOptions(this.#env))
+    // Leases normally do not use the owner's proxy, but a compute node can reach the internet only through its login
+    // node.
+    if (this.#leaseClient !== undefined && !this.#usesLoginRelay && loginRelayIn(this.#env) !== undefined) {
+      this.#usesLoginRelay = true
+      this.#leaseClient = new HubClient(this.#setting ?? PUBLIC_HUB, hubOptions(this.#env))
     }
-    return this.#provider
+    return this.#leaseClient
   }
 
-  /** A repository that a job of this node has named, read with the user's token. @param hub as `hubOf` gives it */
+  /** Opens a repository for one of this node's own jobs, with the user's token. @param hub the result of `hubOf` */
   ownRepository(name: string, hub: string | undefined, signal: AbortSignal): Repository {
     return new Repository(this.#client(hub), name, signal)
   }
 
-  /** The hub as a source for leases on this node. Undefined if it asks none. Throws `BlobError` for a list of no hub. */
+  /**
+   * The hub as a source for leases on this node. Undefined if hub access is disabled. Throws `BlobError` if the
+   * manifest is not from a hub.
+   */
   source(manifest: Manifest): BlobSource | undefined {
     return this.providerHub?.source(manifest)
   }
 
-  /** Whether the hub for leases serves the largest of these files without a token. False if it does not answer. */
+  /** Whether the hub for leases serves the largest of these files without a token. False if it does not respond. */
   async isPublic({ hub = '', files }: Manifest, signal: AbortSignal): Promise<boolean> {
     const pinned = parsePinned(hub)
     if (pinned === undefined || this.providerHub === undefined) return false
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(ACCESS_CHECK_MS)])
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(ACCESS_CHECK_TIMEOUT_MS)])
     const repository = new Repository(this.providerHub, pinned.repository, deadline)
     const checks = files
       .toSorted((a, b) => b.sizeBytes - a.sizeBytes)
@@ -123,22 +136,22 @@ export class Models {
   }
 
   /**
-   * The hub of a job of this node, as a source for providers that cannot get a model there: only this node's owner may know
-   * the hub, or have a token for the model. Undefined if it is the public one, and there is no token.
-   * @param hub as `hubOf` gives it
+   * The source from which this node proxies a model to providers that cannot download it, because the hub is private or
+   * the model needs a token. Undefined for the public hub without a token.
+   * @param hub the result of `hubOf`
    */
   passedOn(manifest: Manifest, hub = PUBLIC_HUB): BlobSource | undefined {
     const client = this.#setting === NO_HUB && hub === PUBLIC_HUB ? undefined : this.#client(hub)
     return hub === PUBLIC_HUB && client?.hasToken !== true ? undefined : client?.source(manifest)
   }
 
-  /** From now on, this node's own jobs read models with this token. */
-  useToken(token: string, asked?: string): void {
-    this.#tokens.set(this.hubOf(asked) ?? PUBLIC_HUB, token)
+  /** Sets the token with which this node's own jobs read models. */
+  useToken(token: string, requestedHub?: string): void {
+    this.#tokens.set(this.hubOf(requestedHub) ?? PUBLIC_HUB, token)
   }
 
   close(): void {
-    for (const client of [this.#provider, ...this.#clients.values()]) client?.close()
+    for (const client of [this.#leaseClient, ...this.#clients.values()]) client?.close()
   }
 
   #client(hub = PUBLIC_HUB): HubClient {

@@ -1,7 +1,6 @@
 /**
- * The hub that a person names for their own jobs, as for Hugging Face's own client: with `HF_ENDPOINT`, and with the
- * variables for slow hubs, proxies and certificates. Only the node whose job it is heeds them. Providers ask the hub that
- * their owners chose.
+ * Reads the user's hub settings from the same variables as Hugging Face's client: `HF_ENDPOINT`, timeouts, proxies and
+ * certificates. They apply only on the requester. Providers use the hub that their owners chose.
  */
 import { join } from 'node:path'
 import { HUB_ADDRESS } from '../../core/config/groups/provider.ts'
@@ -14,10 +13,10 @@ import { peekText } from '../../core/disk/text-file.ts'
 
 export const PUBLIC_HUB = 'https://huggingface.co'
 const HUB_URL = new RegExp(`^${HUB_ADDRESS}$`)
-/** The longest silence that such a variable may allow. The standard client knows no limit. */
-const MAX_SILENT_MS = 20 * 60_000
+/** The maximum idle timeout that the variables can set. Hugging Face's client has no such cap. */
+const MAX_IDLE_TIMEOUT_MS = 20 * 60_000
 
-/** The hub of `HF_ENDPOINT`. Undefined if none is set. Throws for a text that is no address. */
+/** The hub from `HF_ENDPOINT`, or undefined if it is not set. Throws if it is not a valid URL. */
 export function namedHub(env: NodeJS.ProcessEnv): string | undefined {
   const hub = env['HF_ENDPOINT']?.trim() ?? ''
   if (hub === '') return undefined
@@ -25,19 +24,19 @@ export function namedHub(env: NodeJS.ProcessEnv): string | undefined {
   throw new Error(`HF_ENDPOINT: '${hub}' is not accepted; use a URL like ${PUBLIC_HUB}`)
 }
 
-/** How the hub is reached. Throws if a file that a variable names cannot be read. */
+/** The connection options for the hub. Throws if a file that a variable names cannot be read. */
 export function hubOptions(env: NodeJS.ProcessEnv): HubOptions {
   const seconds = [env['HF_HUB_DOWNLOAD_TIMEOUT'], env['HF_HUB_ETAG_TIMEOUT']].map(Number).filter((each) => each > 0)
   return {
-    ...(seconds.length === 0 ? {} : { silentMs: Math.min(MAX_SILENT_MS, Math.max(...seconds) * 1000) }),
+    ...(seconds.length === 0 ? {} : { silentMs: Math.min(MAX_IDLE_TIMEOUT_MS, Math.max(...seconds) * 1000) }),
     ...ownWebOptions(env)
   }
 }
 
 /**
- * The token with which a person reads gated and private models. It is found where Hugging Face's own client has it. Only the
- * person's own node knows it: it goes to the hub for which it is, and to no provider. Undefined if the person has none, or
- * does not want it to be sent by itself.
+ * The user's token for gated and private models, from the same locations as Hugging Face's client. It stays on the
+ * user's own node, and is sent only to its hub, never to a provider. Undefined if the user has none, or has disabled
+ * implicit token use.
  */
 export function personalToken(env: NodeJS.ProcessEnv): string | undefined {
   if (/^(1|true|yes|on)$/i.test(env['HF_HUB_DISABLE_IMPLICIT_TOKEN'] ?? '')) return undefined
@@ -45,7 +44,7 @@ export function personalToken(env: NodeJS.ProcessEnv): string | undefined {
   return TOKEN.test(token) ? token : undefined
 }
 
-/** What `hf auth login` has stored. */
+/** Reads the token that `hf auth login` stored. */
 function readToken(env: NodeJS.ProcessEnv): string {
   const file = env['HF_TOKEN_PATH'] || join(env['HF_HOME'] || join(cacheFolder(env), 'huggingface'), 'token')
   return peekText(file)

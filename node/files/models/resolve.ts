@@ -1,6 +1,6 @@
 /**
- * Makes the list of a model's files: names, sizes and digests at one commit. The job names this list by its digest, so
- * that all providers get the same bytes, and no hub or provider can give others.
+ * Builds the manifest of a model: file names, sizes and digests at one commit. The job refers to this manifest by
+ * digest, so all providers get the same bytes, and no hub or provider can substitute others.
  */
 import { createHash } from 'node:crypto'
 import type { Manifest } from '../blob/manifest.ts'
@@ -13,42 +13,45 @@ import { type HubClient, Repository } from './hub-client.ts'
 
 const CONCURRENCY = 4
 
-/** A model at one commit. `address` is its name from now on. */
+/** A model at one commit. `address` includes that commit. */
 export interface PinnedModel {
   address: string
   manifest: Manifest
 }
 
 /**
- * Asks the hub for the files of a model.
- * @param command the program that loads it, if that is known
+ * Resolves a model's address to its files.
+ * @param command the program that loads it, if known
  * @throws ModelError
  */
 export async function resolveModel(
   client: HubClient,
-  asked: HubAddress,
+  requested: HubAddress,
   command: readonly string[],
   signal: AbortSignal
 ): Promise<PinnedModel> {
-  const repository = new Repository(client, asked.repository, signal)
-  const { commit, files } = await filesOf(repository, asked.revision)
+  const repository = new Repository(client, requested.repository, signal)
+  const { commit, files } = await filesOf(repository, requested.revision)
   const paths = files.map(({ path }) => path)
-  const patterns = asked.files === '' ? patternsFor(command, paths) : asked.files
+  const patterns = requested.files === '' ? patternsFor(command, paths) : requested.files
   const chosen = new Set(chooseFiles(paths, patterns, repository.wanted))
-  const wanted = files.filter(({ path }) => chosen.has(path))
-  const listed: ListedFile[] = []
-  const next = (await describeFiles(repository, commit, wanted)).values()
-  const work = async (): Promise<void> => {
-    for (const file of next) listed.push(await listFile(repository, commit, file))
+  const chosenFiles = files.filter(({ path }) => chosen.has(path))
+  const hashedFiles: ListedFile[] = []
+  const pendingFiles = (await describeFiles(repository, commit, chosenFiles)).values()
+  const worker = async (): Promise<void> => {
+    for (const file of pendingFiles) hashedFiles.push(await listFile(repository, commit, file))
   }
-  await Promise.all(Array.from({ length: CONCURRENCY }, work))
-  listed.sort((a, b) => (a.path < b.path ? -1 : 1))
-  const pinned = { repository: asked.repository, revision: commit, files: patterns }
-  const hub = `${asked.repository}@${commit}`
-  return { address: hubAddressText(pinned), manifest: sealListed(listed, hub, hub) }
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker))
+  hashedFiles.sort((a, b) => (a.path < b.path ? -1 : 1))
+  const pinned = { repository: requested.repository, revision: commit, files: patterns }
+  const hub = `${requested.repository}@${commit}`
+  return { address: hubAddressText(pinned), manifest: sealListed(hashedFiles, hub, hub) }
 }
 
-/** Hubs know the SHA-256 of large files. A file without one is read, checked against what the hub says, and hashed. */
+/**
+ * Returns a file's size and SHA-256. Hubs report the SHA-256 only for large files, so any other file is downloaded,
+ * verified and hashed.
+ */
 export async function listFile(repository: Repository, commit: string, file: HubFile): Promise<ListedFile> {
   const { path, sizeBytes, sha256 } = file
   if (sizeBytes !== undefined && sha256 !== undefined)
@@ -56,7 +59,7 @@ export async function listFile(repository: Repository, commit: string, file: Hub
   return await readHubFile(repository, commit, file)
 }
 
-/** Reads a whole file, and rejects at its end if it differs from what the hub says. @throws ModelError */
+/** Downloads and hashes a whole file, and rejects if it does not match the hub's size or digest. @throws ModelError */
 export async function readHubFile(
   repository: Repository,
   commit: string,
@@ -65,21 +68,21 @@ export async function readHubFile(
 ): Promise<ListedFile> {
   return await repository.read(repository.fileUrl(commit, path), async ({ body }) => {
     if (isGzipped(body, path))
-      throw repository.fault(`sends ${path} of ${repository.wanted} compressed: check that server`)
-    const whole = createHash('sha256')
-    const ofGit = createHash('sha1').update(`blob ${sizeBytes}\0`)
+      throw repository.hubError(`sends ${path} of ${repository.wanted} compressed: check that server`)
+    const sha256Hash = createHash('sha256')
+    const gitHash = createHash('sha1').update(`blob ${sizeBytes}\0`)
     let readBytes = 0
     for await (const part of body as AsyncIterable<Buffer>) {
       readBytes += part.length
-      whole.update(part)
-      ofGit.update(part)
+      sha256Hash.update(part)
+      gitHash.update(part)
       await onPart?.(part)
     }
-    const found = ofGit.digest('hex')
-    const digest = whole.digest()
-    const hasOtherDigest = sha256 !== undefined && sha256 !== digest.toString('hex')
-    if (hasOtherDigest || (sizeBytes !== undefined && (readBytes !== sizeBytes || (git ?? found) !== found)))
-      throw repository.fault(`sent data for ${path} of ${repository.wanted} that does not match its file list`)
+    const gitDigest = gitHash.digest('hex')
+    const digest = sha256Hash.digest()
+    const isSha256Mismatch = sha256 !== undefined && sha256 !== digest.toString('hex')
+    if (isSha256Mismatch || (sizeBytes !== undefined && (readBytes !== sizeBytes || (git ?? gitDigest) !== gitDigest)))
+      throw repository.hubError(`sent data for ${path} of ${repository.wanted} that does not match its file list`)
     return { path, sizeBytes: readBytes, sha256: new Uint8Array(digest) }
   })
 }

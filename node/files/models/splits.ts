@@ -8,7 +8,10 @@ import { ModelError, ModelErrorCode } from './errors.ts'
 export type SplitKind = 'train' | 'validation' | 'test'
 
 export interface Split {
-  /** What follows the repository in its address: `SPLIT`, `SUBSET/SPLIT`, or a path without shard number and extension. */
+  /**
+   * The part of the address after the repository: `SPLIT`, `SUBSET/SPLIT`, or a path without shard number and
+   * extension.
+   */
   name: string
   paths: string[]
   /** Whether the dataset card makes its subset the default. */
@@ -20,17 +23,17 @@ export interface Split {
 const MAX_CHOICES = 20
 const DATA_EXTENSION = /\.(parquet|(jsonl?|ndjson|csv|tsv|txt)(\.gz)?)$/i
 const NOT_DATA = /(^|\/)(\.|(dataset_infos?|dataset_dict|state|config)\.json$|(readme|license|requirements)\.txt$)/i
-const SHARD = /([-_.]\d+-of-\d+(-[0-9a-f]+)?|\/\d+)$/
-/** The words by which Hugging Face's own library tells splits. */
-const KINDS: ReadonlyArray<[SplitKind, RegExp]> = [
+const SHARD_SUFFIX = /([-_.]\d+-of-\d+(-[0-9a-f]+)?|\/\d+)$/
+/** The keywords by which Hugging Face's `datasets` library recognizes splits. */
+const SPLIT_KEYWORDS: ReadonlyArray<[SplitKind, RegExp]> = [
   ['test', /(?<![a-z])(test|testing|eval|evaluation)(?![a-z])/i],
   ['validation', /(?<![a-z])(validation|valid|val|dev)(?![a-z])/i],
   ['train', /(?<![a-z])(train|training)(?![a-z])/i]
 ]
 
-const KIND_WORD = KINDS.map(([, words]) => words.source).join('|')
-/** The parts of one split, as in `train_1` and `train/a`. */
-const PART = new RegExp(`(?<=${KIND_WORD})[-_.]?\\d+$|(?<=(^|/)(${KIND_WORD}))/[^/]+$`, 'i')
+const ANY_SPLIT_KEYWORD = SPLIT_KEYWORDS.map(([, words]) => words.source).join('|')
+/** Matches the suffix that marks one part of a split, as in `train_1` and `train/a`. */
+const PART_SUFFIX = new RegExp(`(?<=${ANY_SPLIT_KEYWORD})[-_.]?\\d+$|(?<=(^|/)(${ANY_SPLIT_KEYWORD}))/[^/]+$`, 'i')
 
 const Patterns = z.union([z.string(), z.array(z.string())])
 const CardSchema = z.object({
@@ -47,9 +50,9 @@ type Subset = z.infer<typeof CardSchema>['configs'][number]
 
 /**
  * @param card the parsed front matter of the dataset's README.md
- * @param asked what follows the repository in the address: a split, a subset, or patterns of files
- * @param wanted how messages call the repository
- * @param kind the split to take if none is named
+ * @param asked the part of the address after the repository: a split, a subset, or file patterns
+ * @param wanted the repository's name, for messages
+ * @param kind the default split
  * @throws ModelError
  */
 export function chooseSplit(
@@ -67,7 +70,7 @@ export function chooseSplit(
       `${wanted} has no Parquet, JSON, CSV or text files: load it with the datasets library, and save it with to_json()`
     )
   const splits = declared.length > 0 ? declared : splitsByName(paths)
-  const refuse = (problem: string, choices: readonly Split[]): ModelError =>
+  const choiceError = (problem: string, choices: readonly Split[]): ModelError =>
     new ModelError(
       ModelErrorCode.choice,
       `${wanted}${asked && `/${asked}`} ${problem}: add one of ${someNames(
@@ -76,57 +79,67 @@ export function chooseSplit(
       )} to the address, or the path of a file`
     )
 
-  const words = subsets.length > 1 ? asked : withoutSubset(asked, subsets[0]?.config_name ?? 'default', splits)
-  const chosen = namedSplit(splits, words) ?? usualSplit(splits, words, kind) ?? splitOfKind(splits, words)
+  const selector = subsets.length > 1 ? asked : withoutSubset(asked, subsets[0]?.config_name ?? 'default', splits)
+  const chosen = namedSplit(splits, selector) ?? defaultSplit(splits, selector, kind) ?? splitOfKind(splits, selector)
   if (chosen !== undefined) {
     const kinds = new Set(chosen.paths.map(kindOf))
     if (chosen.isDeclared !== true && kinds.has('train') && (kinds.has('validation') || kinds.has('test')))
-      throw refuse('mixes training and held-out files', splitsByName(chosen.paths))
+      throw choiceError('mixes training and held-out files', splitsByName(chosen.paths))
     return chosen
   }
-  const below = splits.filter(({ name }) => words === '' || name.startsWith(`${words}/`) || name.endsWith(`/${words}`))
-  if (below.length > 0) throw refuse(`has no single split for ${kind === 'train' ? 'training' : kind}`, below)
-  const matched = matching(paths, asked)
-  if (matched.length === 0) throw refuse('is no split, subset or file', splits)
-  const ownerOf = (path: string): string =>
+  const candidates = splits.filter(
+    ({ name }) => selector === '' || name.startsWith(`${selector}/`) || name.endsWith(`/${selector}`)
+  )
+  if (candidates.length > 0)
+    throw choiceError(`has no single split for ${kind === 'train' ? 'training' : kind}`, candidates)
+  const matched = matchPatterns(paths, asked)
+  if (matched.length === 0) throw choiceError('is no split, subset or file', splits)
+  const splitNameOf = (path: string): string =>
     declared.findLast((split) => split.paths.includes(path))?.name ?? dirname(path)
-  if (isMixed(matched, kindOf) || isMixed(matched, ownerOf)) throw refuse('matches several splits or subsets', splits)
+  if (isMixed(matched, kindOf) || isMixed(matched, splitNameOf))
+    throw choiceError('matches several splits or subsets', splits)
   return { name: asked, paths: matched }
 }
 
-/** The names of splits lack the subset if there is only one, but an address may have it. */
-function withoutSubset(asked: string, subset: string, splits: readonly Split[]): string {
-  const isOwnName = splits.some(({ name }) => `${name}/`.startsWith(`${asked}/`))
-  return !isOwnName && `${asked}/`.startsWith(`${subset}/`) ? asked.slice(subset.length + 1) : asked
+/**
+ * Strips the subset from a selector. With a single subset, split names omit it, but an address may still include it.
+ */
+function withoutSubset(selector: string, subset: string, splits: readonly Split[]): string {
+  const matchesSplitName = splits.some(({ name }) => `${name}/`.startsWith(`${selector}/`))
+  return !matchesSplitName && `${selector}/`.startsWith(`${subset}/`) ? selector.slice(subset.length + 1) : selector
 }
 
-/** Finds `valid.jsonl` for `/validation`. */
-function splitOfKind(splits: readonly Split[], asked: string): Split | undefined {
-  const [kind] = KINDS.find(([each]) => each === basename(asked)) ?? []
-  return kind && usualSplit(splits, asked.slice(0, -kind.length), kind)
+/** Finds a split by its kind, such as `valid.jsonl` for `/validation`. */
+function splitOfKind(splits: readonly Split[], selector: string): Split | undefined {
+  const [kind] = SPLIT_KEYWORDS.find(([each]) => each === basename(selector)) ?? []
+  return kind && defaultSplit(splits, selector.slice(0, -kind.length), kind)
 }
 
-function namedSplit(splits: readonly Split[], asked: string): Split | undefined {
-  const ending = splits.filter(({ name }) => name.endsWith(`/${asked}`))
-  return splits.find(({ name }) => name === asked) ?? onlyOne(ofDefaultSubset(ending))
+function namedSplit(splits: readonly Split[], selector: string): Split | undefined {
+  const suffixMatches = splits.filter(({ name }) => name.endsWith(`/${selector}`))
+  return splits.find(({ name }) => name === selector) ?? onlyOne(preferDefaultSubset(suffixMatches))
 }
 
-/** @param subset empty for the whole dataset */
-function usualSplit(splits: readonly Split[], subset: string, kind: SplitKind): Split | undefined {
+/**
+ * The only split of this kind in a subset, if there is exactly one.
+ * @param subset empty for the whole dataset
+ */
+function defaultSplit(splits: readonly Split[], subset: string, kind: SplitKind): Split | undefined {
   const prefix = `${subset.replace(/\/$/, '')}/`
-  const own = subset === '' ? ofDefaultSubset(splits) : splits.filter(({ name }) => name.startsWith(prefix))
-  // A lone text file is mostly a list or a note beside data that cannot be read.
-  const unnamed = onlyOne(own)?.paths.some((path) => /\.txt$/i.test(path)) === true ? undefined : onlyOne(own)
-  if (kind === 'train' && unnamed !== undefined && kindOf(unnamed.name) === undefined) return unnamed
-  return onlyOne(own.filter(({ name }) => kindOf(name) === kind))
+  const inSubset = subset === '' ? preferDefaultSubset(splits) : splits.filter(({ name }) => name.startsWith(prefix))
+  // A lone text file is usually just a list or a note, next to data in an unsupported format.
+  const soleSplit =
+    onlyOne(inSubset)?.paths.some((path) => /\.txt$/i.test(path)) === true ? undefined : onlyOne(inSubset)
+  if (kind === 'train' && soleSplit !== undefined && kindOf(soleSplit.name) === undefined) return soleSplit
+  return onlyOne(inSubset.filter(({ name }) => kindOf(name) === kind))
 }
 
-function ofDefaultSubset(splits: readonly Split[]): readonly Split[] {
-  const own = splits.filter(({ isDefault }) => isDefault === true)
-  return own.length > 0 ? own : splits
+function preferDefaultSubset(splits: readonly Split[]): readonly Split[] {
+  const defaults = splits.filter(({ isDefault }) => isDefault === true)
+  return defaults.length > 0 ? defaults : splits
 }
 
-function splitsOfSubset(subset: Subset, paths: readonly string[], isAlone: boolean): Split[] {
+function splitsOfSubset(subset: Subset, paths: readonly string[], isOnlySubset: boolean): Split[] {
   const { config_name: name, data_dir: dir, data_files: files } = subset
   // For the datasets library, `**.parquet` also matches in subfolders.
   const globOf = (pattern: string): string => join(dir, pattern).replace(/\*\*(?=[^/])/, '**/*')
@@ -140,7 +153,7 @@ function splitsOfSubset(subset: Subset, paths: readonly string[], isAlone: boole
           .map((entry) => (typeof entry === 'string' ? ['train', find(entry)] : [entry.split, find(entry.path)]))
   return [...Map.groupBy(groups, ([split]) => split)]
     .map(([split, parts]) => ({
-      name: isAlone ? split : `${name}/${split}`,
+      name: isOnlySubset ? split : `${name}/${split}`,
       paths: [...new Set(parts.flatMap(([, found]) => found))],
       isDefault: subset.default ?? name === 'default',
       isDeclared: [files].flat().some((entry) => typeof entry === 'object')
@@ -148,30 +161,36 @@ function splitsOfSubset(subset: Subset, paths: readonly string[], isAlone: boole
     .filter((split) => split.paths.length > 0)
 }
 
-/** Without a card, only the shards of one file or split belong together. The same name in two formats is two choices. */
+/**
+ * Infers splits from file names, for a dataset without a card. Only shards of the same file or split are grouped. The
+ * same name in two formats gives two splits.
+ */
 function splitsByName(paths: readonly string[]): Split[] {
-  const nameOf = (path: string): string => path.replace(DATA_EXTENSION, '').replace(SHARD, '')
+  const nameOf = (path: string): string => path.replace(DATA_EXTENSION, '').replace(SHARD_SUFFIX, '')
   const names = new Set(paths.map(nameOf))
-  // Beside `train`, `train_100` is a sample, not a part.
+  // If `train` exists, `train_100` is a sample of it, not a part.
   const stemOf = (path: string): string => {
-    const whole = nameOf(path).replace(PART, '')
-    return names.has(whole) ? nameOf(path) : whole
+    const baseName = nameOf(path).replace(PART_SUFFIX, '')
+    return names.has(baseName) ? nameOf(path) : baseName
   }
   const extensionOf = (path: string): string => DATA_EXTENSION.exec(path)?.[0] ?? ''
   return [...Map.groupBy(paths, stemOf)].flatMap(([name, found]) =>
     isMixed(found, extensionOf)
-      ? [...Map.groupBy(found, extensionOf)].map(([extension, same]) => ({ name: name + extension, paths: same }))
+      ? [...Map.groupBy(found, extensionOf)].map(([extension, sameFormat]) => ({
+          name: name + extension,
+          paths: sameFormat
+        }))
       : { name, paths: found }
   )
 }
 
-/** The last part of the path that names a split counts, so `eval-tasks/train` is for training. */
+/** The last path component that names a split wins, so `eval-tasks/train` is a training split. */
 function kindOf(path: string): SplitKind | undefined {
-  const kinds = path.split('/').map((part) => KINDS.find(([, words]) => words.test(part))?.[0])
+  const kinds = path.split('/').map((part) => SPLIT_KEYWORDS.find(([, words]) => words.test(part))?.[0])
   return kinds.findLast((kind) => kind !== undefined)
 }
 
-function matching(paths: readonly string[], patterns: string): string[] {
+function matchPatterns(paths: readonly string[], patterns: string): string[] {
   try {
     return chooseFiles(paths, patterns, '')
   } catch {

@@ -1,4 +1,7 @@
-/** A job that ends while it waits for a new provider has no result. It returns the requester's backup of its files. */
+/**
+ * A job that ends while waiting for a new provider has no result, so the requester's backup of its files is returned
+ * instead.
+ */
 import { constants } from 'node:fs'
 import { copyFile, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -14,10 +17,13 @@ const MAX_INDEX_BYTES = 64 * 1024 * 1024
 /** Written by `_swarm_saving/index.py`. Links have no key. */
 const IndexSchema = z.object({ files: z.record(z.string(), z.object({ key: z.string().optional() })) })
 /** As in any result, $SWARM_OUTPUT overrides the working directory. */
-const AREAS = ['work/', 'output/']
-const ENDED = 'the job ended before it could restart'
+const SOURCE_PREFIXES = ['work/', 'output/']
+const ENDED_REASON = 'the job ended before it could restart'
 
-/** Copies the files of a job's only provider to a new folder in `parent`. Undefined if the backup has none. */
+/**
+ * Restores the backed-up files of a single-provider job into a new folder in `parent`. Returns undefined if the backup
+ * has no files.
+ */
 export async function unpackBackup(
   store: DiskStore,
   { peer, name }: Provider,
@@ -37,13 +43,17 @@ export async function unpackBackup(
       }
       return {}
     })
-    return { ...row, folder, sizeBytes, missing: false, reason: `${ENDED}, so these files are its last backup` }
+    return { ...row, folder, sizeBytes, missing: false, reason: `${ENDED_REASON}, so these files are its last backup` }
   } catch (error) {
-    return { ...row, missing: true, reason: `${ENDED}, and its backup cannot be restored: ${(error as Error).message}` }
+    return {
+      ...row,
+      missing: true,
+      reason: `${ENDED_REASON}, and its backup cannot be restored: ${(error as Error).message}`
+    }
   }
 }
 
-/** The regular files of the latest attempt, by their paths in the result. */
+/** The regular files of the latest attempt, keyed by their path in the result. */
 async function listFiles(store: DiskStore): Promise<Map<string, StorageEntry>> {
   const attemptOf = (key: string): number => Number(key.split('/')[1])
   const [latest = ''] = store
@@ -51,17 +61,17 @@ async function listFiles(store: DiskStore): Promise<Map<string, StorageEntry>> {
     .filter((key) => !key.endsWith('/'))
     .toSorted((a, b) => attemptOf(b) - attemptOf(a))
   const index = store.get(latest)
-  const found = new Map<string, StorageEntry>()
-  if (index === undefined) return found
+  const filesByPath = new Map<string, StorageEntry>()
+  if (index === undefined) return filesByPath
   if (index.sizeBytes > MAX_INDEX_BYTES) throw new Error('it lists too many files')
   const { files } = IndexSchema.parse(JSON.parse(await readFile(store.path(index.sha256), 'utf8')))
-  for (const area of AREAS)
-    for (const [saved, { key }] of Object.entries(files)) {
-      const path = saved.slice(area.length)
-      if (!saved.startsWith(area) || key === undefined || pathProblem(path) !== undefined) continue
+  for (const prefix of SOURCE_PREFIXES)
+    for (const [savedPath, { key }] of Object.entries(files)) {
+      const path = savedPath.slice(prefix.length)
+      if (!savedPath.startsWith(prefix) || key === undefined || pathProblem(path) !== undefined) continue
       const entry = store.get(key)
       if (entry === undefined) throw new Error('it is incomplete')
-      found.set(path, entry)
+      filesByPath.set(path, entry)
     }
-  return found
+  return filesByPath
 }

@@ -8,7 +8,7 @@ import type { ExecutionContext } from 'ava'
 import { JobApiRefusal } from '../job-api/refusal.ts'
 import { checkKey, isEntry } from './entry.ts'
 import { DiskStore } from './disk-store.ts'
-import { spareDisk } from './object-writer.ts'
+import { checkDiskHeadroom } from './object-writer.ts'
 
 async function folder(t: ExecutionContext): Promise<string> {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-storage-'))
@@ -245,6 +245,6 @@ test('only clean relative paths are valid keys', (t) => {
 
 test('what is saved leaves the disk to the program, which soon writes another checkpoint', async (t) => {
   const spaceOf = async () => ({ freeMib: 20_000, totalMib: 100_000, freeFiles: 0, totalFiles: 0 })
-  await spareDisk('/', 7000 * 2 ** 20, spaceOf)
-  await refused(t, spareDisk('/', 8000 * 2 ** 20, spaceOf), 507, /has only 20000 MiB left/)
+  await checkDiskHeadroom('/', 7000 * 2 ** 20, spaceOf)
+  await refused(t, checkDiskHeadroom('/', 8000 * 2 ** 20, spaceOf), 507, /has only 20000 MiB left/)
 })

@@ -1,4 +1,7 @@
-/** The entries of a run's storage, the changes to them, and their checks: both come from other nodes too. */
+/**
+ * Schemas for the entries of a job's storage and for changes to them. Both need validation, since they also come from
+ * other nodes.
+ */
 import * as z from 'zod'
 import { JobApiRefusal } from '../job-api/route.ts'
 
@@ -11,7 +14,7 @@ const ENTRY = z
     /** Digest of the bytes; empty for a folder. */
     sha256: z.string().regex(/^([0-9a-f]{64})?$/),
     sizeBytes: COUNT,
-    /** Wall clock, in ms, of the member that received it. */
+    /** The time when a member received it, in epoch ms. */
     at: z.int()
   })
   .refine(({ key, sha256, sizeBytes }) => (key.endsWith('/') ? sha256 === '' && sizeBytes === 0 : sha256 !== ''))
@@ -27,8 +30,8 @@ export type StorageOp = z.infer<typeof OP>
 
 const VERSION = z.object({ attempt: COUNT, seq: COUNT })
 /**
- * How recent a storage is. `seq` counts the changes. Any version of a later attempt is newer than all of an earlier
- * one: a holder that was cut off and continued alone never wins against the next attempt.
+ * The version of a storage. `seq` counts the changes. A later attempt always wins, so a partitioned node that continued
+ * alone never overrides the next attempt.
  */
 export type StorageVersion = z.infer<typeof VERSION>
 
@@ -37,12 +40,13 @@ export function compareVersions(a: StorageVersion, b: StorageVersion): number {
   return a.attempt - b.attempt || a.seq - b.seq
 }
 
-/** Longest key, and the most parts that it may have. */
+/** The maximum length of a key, and its maximum number of components. */
 const MAX_KEY_BYTES = 1024
 const MAX_DEPTH = 32
 
 /**
- * Checks a key that a program gave: no empty, `.` or `..` parts and no control characters. Throws `JobApiRefusal` 400.
+ * Validates a key from a program: no empty, `.` or `..` components and no control characters. Throws `JobApiRefusal`
+ * 400.
  */
 export function checkKey(text: string): string {
   const key = text.replace(/^\/+/, '')
@@ -75,16 +79,19 @@ export function isVersion(value: unknown): value is StorageVersion {
 }
 
 const INDEX = z.object({ version: VERSION, entries: z.array(ENTRY) })
-/** A holder's version and entries. */
+/** The version and entries of one copy of a storage. */
 export type StorageIndex = z.infer<typeof INDEX>
 
-/** Reads an index that another node sent. Undefined if it is none. */
+/** Parses an index that another node sent. Returns undefined if it is invalid. */
 export function indexIn(value: unknown): StorageIndex | undefined {
   return INDEX.safeParse(value).data
 }
 
-/** The keys of `all` that a delete removes: its own key, as file or folder, and with `deep` everything below it. */
-export function keysOf({ key, deep }: Extract<StorageOp, { op: 'delete' }>, all: Iterable<string>): string[] {
+/**
+ * The keys in `allKeys` that a delete removes: the key itself, as a file or folder, and with `deep` everything below
+ * it.
+ */
+export function keysOf({ key, deep }: Extract<StorageOp, { op: 'delete' }>, allKeys: Iterable<string>): string[] {
   const folder = key.endsWith('/') ? key : `${key}/`
-  return [...all].filter((each) => each === key || each === folder || (deep && each.startsWith(folder)))
+  return [...allKeys].filter((each) => each === key || each === folder || (deep && each.startsWith(folder)))
 }

@@ -1,29 +1,29 @@
 /**
- * The journal of a storage, `index.ndjson`: one line with all entries, then one line for each change. It is rewritten
- * when most of its lines are outdated, so that its size follows the number of entries.
+ * The journal of a storage, `index.ndjson`: one line with all entries, then one line for each change. It is compacted
+ * when most of its lines are outdated, so that its size stays proportional to the number of entries.
  */
 import { type FileHandle, open, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { isEntry, isOp, isVersion, keysOf, type StorageEntry, type StorageOp, type StorageVersion } from './entry.ts'
 
-const NAME = 'index.ndjson'
-/** A shorter journal is never rewritten. */
+const JOURNAL_FILE = 'index.ndjson'
+/** A shorter journal is never compacted. */
 const MIN_CHANGES = 64
 
-/** What a journal amounts to. */
+/** The state after replaying the journal. */
 export interface IndexContent {
   version: StorageVersion
   entries: Map<string, StorageEntry>
 }
 
-/** The caller runs the calls one after the other. */
+/** The caller must serialize all calls. */
 export class IndexFile {
   readonly #dir: string
   #handle: FileHandle | undefined
-  #changes = 0
+  #changeCount = 0
 
-  /** @param dir folder of the storage; has a `tmp/` on the same file system */
+  /** @param dir the storage's folder, which must contain a `tmp/` on the same file system */
   constructor(dir: string) {
     this.#dir = dir
   }
@@ -32,8 +32,8 @@ export class IndexFile {
    * Reads the journal; empty if there is none. A half-written last line is dropped. Rejects if the file cannot be read.
    */
   async read(): Promise<IndexContent> {
-    const text = await readFile(join(this.#dir, NAME), 'utf8').catch((error: NodeJS.ErrnoException) => {
-      // A file that cannot be read must not pass for an empty storage: all its objects would be deleted.
+    const text = await readFile(join(this.#dir, JOURNAL_FILE), 'utf8').catch((error: NodeJS.ErrnoException) => {
+      // An unreadable file must not be treated as an empty storage: all its objects would be deleted.
       if (error.code !== 'ENOENT') throw error
       return ''
     })
@@ -43,24 +43,24 @@ export class IndexFile {
     return content
   }
 
-  /** Adds a change, which counts once this resolves. */
+  /** Appends a change, which is durable once this resolves. */
   async append(version: StorageVersion, op: StorageOp): Promise<void> {
-    this.#handle ??= await open(join(this.#dir, NAME), 'a', 0o600)
+    this.#handle ??= await open(join(this.#dir, JOURNAL_FILE), 'a', 0o600)
     const { size } = await this.#handle.stat()
     try {
       await this.#handle.appendFile(`${JSON.stringify({ ...version, ...op })}\n`)
       await this.#handle.datasync()
     } catch (error) {
-      // Half a line, written to a full disk, would spoil the next one.
+      // A partial line, left by a full disk, would corrupt the next one.
       await this.#handle.truncate(size).catch(() => {})
       throw error
     }
-    this.#changes += 1
+    this.#changeCount += 1
   }
 
   /** Whether most lines are outdated. */
-  isWasteful(entries: number): boolean {
-    return this.#changes > Math.max(MIN_CHANGES, 2 * entries)
+  needsCompaction(entryCount: number): boolean {
+    return this.#changeCount > Math.max(MIN_CHANGES, 2 * entryCount)
   }
 
   /** Replaces the journal by one line with all entries. The old file stays until the new one is on the disk. */
@@ -71,14 +71,14 @@ export class IndexFile {
     try {
       await handle.appendFile(`${JSON.stringify({ ...version, entries })}\n`)
       await handle.datasync()
-      await rename(file, join(this.#dir, NAME))
+      await rename(file, join(this.#dir, JOURNAL_FILE))
     } catch (error) {
       await handle.close()
       throw error
     }
     await this.#handle?.close()
     this.#handle = handle
-    this.#changes = 0
+    this.#changeCount = 0
     await syncToDisk(this.#dir)
   }
 
@@ -90,10 +90,11 @@ export class IndexFile {
 
 function replay(line: unknown, content: IndexContent): void {
   if (!isVersion(line)) return
-  const all = content.entries
+  const entriesByKey = content.entries
   const { entries } = line as { entries?: unknown }
-  if (Array.isArray(entries)) for (const entry of entries.filter(isEntry)) all.set(entry.key, entry)
-  else if (isOp(line) && line.op === 'put') all.set(line.entry.key, line.entry)
-  else if (isOp(line) && line.op === 'delete') for (const key of keysOf(line, all.keys())) all.delete(key)
+  if (Array.isArray(entries)) for (const entry of entries.filter(isEntry)) entriesByKey.set(entry.key, entry)
+  else if (isOp(line) && line.op === 'put') entriesByKey.set(line.entry.key, line.entry)
+  else if (isOp(line) && line.op === 'delete')
+    for (const key of keysOf(line, entriesByKey.keys())) entriesByKey.delete(key)
   content.version = { attempt: line.attempt, seq: line.seq }
 }

@@ -1,4 +1,4 @@
-/** Writes and hashes an object that is arriving, within the space that is reserved for it. */
+/** Writes and hashes an incoming object, within the space reserved for it. */
 import { createHash } from 'node:crypto'
 import { open } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
@@ -6,29 +6,30 @@ import { diskSpace, reserveMibOf } from '../../core/disk/disk-space.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
 import { JobApiRefusal } from '../job-api/route.ts'
 
-/** Smaller objects fill no disk. */
-const SMALL_BYTES = 16 * 1024 * 1024
+/** Smaller objects skip the free space check. */
+const MIN_CHECKED_BYTES = 16 * 1024 * 1024
 
 /**
- * Rejects with `JobApiRefusal` 507 if an object would take space that programs need. One that saves a checkpoint soon writes
- * another of the same size. If the disk gets full, its lease is ended (`work/disk-watch.ts`).
+ * Rejects with `JobApiRefusal` 507 if an object would use disk space that programs need. It requires twice the size,
+ * because a program that saves a checkpoint soon writes another. If the disk fills up, the lease is ended
+ * (`work/disk-watch.ts`).
  */
-export async function spareDisk(dir: string, sizeBytes: number, spaceOf = diskSpace): Promise<void> {
-  if (sizeBytes < SMALL_BYTES) return
+export async function checkDiskHeadroom(dir: string, sizeBytes: number, spaceOf = diskSpace): Promise<void> {
+  if (sizeBytes < MIN_CHECKED_BYTES) return
   const space = await spaceOf(dir)
   if ((2 * sizeBytes) / 2 ** 20 + reserveMibOf(space) > space.freeMib)
     throw new JobApiRefusal(507, `the disk of this provider has only ${Math.floor(space.freeMib)} MiB left`)
 }
 
 /**
- * Writes a body to a new file. Rejects with `JobApiRefusal`: 400 if the body ends early, 503 if `closing` aborts, which also
- * destroys the body.
- * @param claim called before each write with the size so far. Throws if there is no space for that
+ * Writes a body to a new file. Rejects with `JobApiRefusal`: 400 if the body ends early, 503 if `closing` aborts, which
+ * also destroys the body.
+ * @param reserve called before each write with the size so far. Throws if there is not enough space
  */
 export async function writeBody(
   body: Readable,
   file: string,
-  claim: (sizeBytes: number) => void,
+  reserve: (sizeBytes: number) => void,
   closing: AbortSignal
 ): Promise<{ sha256: string; sizeBytes: number }> {
   const hash = createHash('sha256')
@@ -37,7 +38,7 @@ export async function writeBody(
   try {
     for await (const chunk of chunksOf(body, closing)) {
       sizeBytes += chunk.length
-      claim(sizeBytes)
+      reserve(sizeBytes)
       hash.update(chunk)
       await handle.appendFile(chunk)
     }
@@ -48,29 +49,29 @@ export async function writeBody(
   return { sha256: hash.digest('hex'), sizeBytes }
 }
 
-/** The refusal of a closed storage. A later attempt opens it anew. */
+/** The error for a closed storage. A later attempt reopens it. */
 export function storageClosed(): JobApiRefusal {
   return new JobApiRefusal(503, 'the storage is closed: this attempt of the job is over')
 }
 
 /**
- * Gives the chunks of a body. Throws if the body ends early: half a file is no object. The body is not destroyed when
- * the loop ends, since a refusal has to be sent on the same connection. Only when `closing` aborts, nobody waits for a sender
- * that is silent.
+ * Yields the chunks of a body, and throws if it is truncated. The body is not destroyed when the loop ends, because an
+ * error response must be sent on the same connection. It is destroyed only if `closing` aborts, so that closing does
+ * not wait for a stalled sender.
  */
 async function* chunksOf(body: Readable, closing: AbortSignal): AsyncGenerator<Buffer> {
-  const pieces = body.iterator({ destroyOnReturn: false }) as AsyncIterableIterator<Buffer>
+  const iterator = body.iterator({ destroyOnReturn: false }) as AsyncIterableIterator<Buffer>
   try {
     for (;;) {
-      const piece = await unlessAborted(pieces.next(), closing)
-      if (piece.done === true) return
-      yield piece.value
+      const next = await unlessAborted(iterator.next(), closing)
+      if (next.done === true) return
+      yield next.value
     }
   } catch {
     if (!closing.aborted) throw new JobApiRefusal(400, 'the request body is incomplete')
     body.on('error', () => {}).destroy(storageClosed())
     throw storageClosed()
   } finally {
-    if (!closing.aborted) await pieces.return?.()
+    if (!closing.aborted) await iterator.return?.()
   }
 }

@@ -1,12 +1,12 @@
 /**
- * The storage of a running attempt, on the head's member. It takes the files of the job's processes and confirms them
- * once a second member has them too.
+ * The primary copy of a running attempt's storage, on the job's head member. It accepts files from the job's processes,
+ * and acknowledges them once a second member has them too.
  */
 import type { Readable } from 'node:stream'
 import type { Clock } from '../../core/clock.ts'
 import { JobApiRefusal } from '../job-api/route.ts'
 import type { StorageEntry, StorageOp } from './entry.ts'
-import { type Listed, listFolder } from './listing.ts'
+import { type StorageListingRow, listFolder } from './listing.ts'
 import type { Replicas } from './replicas.ts'
 import { MAX_ENTRIES, type DiskStore } from './disk-store.ts'
 import { Queue } from '../../core/queues.ts'
@@ -17,28 +17,28 @@ export interface PrimaryStorageOptions {
   clock: Clock
   /** Limit for all objects together. */
   maxBytes: number
-  /** See `StorageRoom`. */
+  /** Whether to reject files that would leave too little disk space for programs. See `StorageRoom`. */
   sparesDisk?: boolean
-  /** Resolves when the files of earlier attempts are here; until then every call waits. */
+  /** Resolves when the files of earlier attempts are restored. All calls wait for it. */
   restored: Promise<void>
-  /** Called after each change with how many there were in all attempts. */
+  /** Called after each change, with the total number of changes across all attempts. */
   onChange?: (changes: number) => void
-  /** Fetches a missing object from another holder. Rejects with the reason. */
+  /** Fetches a missing object from another node that has a copy. Rejects with the reason. */
   fetch: (entry: StorageEntry) => Promise<void>
 }
 
-/** The caller checks the keys (`checkKey`). */
+/** The caller must validate keys with `checkKey`. */
 export class PrimaryStorage {
   readonly #options: PrimaryStorageOptions
   /** Missing objects that are being fetched, by digest. */
   readonly #fetching = new Map<string, Promise<void>>()
-  readonly #changing = new Queue()
+  readonly #changeQueue = new Queue()
 
   constructor(options: PrimaryStorageOptions) {
     this.#options = options
   }
 
-  /** How many changes there were in all attempts. */
+  /** The total number of changes across all attempts. */
   get changes(): number {
     return this.#options.store.version.seq
   }
@@ -50,7 +50,7 @@ export class PrimaryStorage {
   async put(key: string, body: Readable, sizeBytes?: number): Promise<number> {
     const { store, maxBytes, sparesDisk, clock } = this.#options
     await this.#options.restored
-    this.#checkPlace(key)
+    this.#checkNoConflict(key)
     if (sparesDisk === true) await store.spareDisk(sizeBytes)
     const received = await store.receive(body, maxBytes, { sizeBytes })
     try {
@@ -62,11 +62,11 @@ export class PrimaryStorage {
     }
   }
 
-  /** Creates a folder, which exists while it is empty too. Resolves like `put`. */
+  /** Creates a folder, which may stay empty. Resolves like `put`. */
   async makeFolder(key: string): Promise<number> {
     await this.#options.restored
     const folder = key.endsWith('/') ? key : `${key}/`
-    this.#checkPlace(folder)
+    this.#checkNoConflict(folder)
     if (this.#options.store.get(folder) !== undefined) return 1
     const at = this.#options.clock.wallMs()
     return await this.#commit({ op: 'put', entry: { key: folder, sha256: '', sizeBytes: 0, at } })
@@ -82,18 +82,18 @@ export class PrimaryStorage {
   }
 
   /**
-   * Has another member copy what is here, without waiting for the next change. Resolves with whether one has
-   * everything.
+   * Replicates the current contents to another member, without waiting for the next change. Resolves with whether one
+   * has a full copy.
    */
   async replicate(): Promise<boolean> {
     const { restored, store, replicas } = this.#options
     await restored
-    return await this.#changing.run(async () => store.entries().length === 0 || (await replicas.replicate()))
+    return await this.#changeQueue.run(async () => store.entries().length === 0 || (await replicas.replicate()))
   }
 
   /**
-   * The entry of a key, with its bytes on this disk. Rejects with `JobApiRefusal` 503 if they are missing and no holder
-   * can send them now.
+   * Returns a key's entry, after making sure that its object is on this disk. Rejects with `JobApiRefusal` 503 if the
+   * object is missing and no other node can send it now.
    */
   async get(key: string): Promise<StorageEntry | undefined> {
     await this.#options.restored
@@ -107,25 +107,25 @@ export class PrimaryStorage {
     return this.#options.store.path(entry.sha256)
   }
 
-  /** What is at a key: a file, or a folder that was created or has something in it. */
-  async stat(key: string): Promise<Listed | undefined> {
+  /** Describes the file or folder at a key. A folder exists if it was created explicitly or is not empty. */
+  async stat(key: string): Promise<StorageListingRow | undefined> {
     await this.#options.restored
     const { store } = this.#options
-    const bare = key.replace(/\/$/, '')
-    const file = bare === key ? store.get(key) : undefined
-    if (file !== undefined) return { name: bare, type: 'file', size: file.sizeBytes, mtime: file.at }
-    if (bare !== '' && !store.hasBelow(`${bare}/`)) return undefined
-    return { name: bare, type: 'directory', size: 0, mtime: store.get(`${bare}/`)?.at ?? 0 }
+    const trimmedKey = key.replace(/\/$/, '')
+    const file = trimmedKey === key ? store.get(key) : undefined
+    if (file !== undefined) return { name: trimmedKey, type: 'file', size: file.sizeBytes, mtime: file.at }
+    if (trimmedKey !== '' && !store.hasBelow(`${trimmedKey}/`)) return undefined
+    return { name: trimmedKey, type: 'directory', size: 0, mtime: store.get(`${trimmedKey}/`)?.at ?? 0 }
   }
 
-  /** The contents of a folder, with `deep` everything below it. Names are whole keys, sorted. */
-  async list(key: string, deep: boolean): Promise<Iterable<Listed>> {
+  /** Lists a folder, recursively if `deep` is set. Names are full keys, sorted. */
+  async list(key: string, deep: boolean): Promise<Iterable<StorageListingRow>> {
     await this.#options.restored
     const folder = key === '' || key.endsWith('/') ? key : `${key}/`
     return listFolder(this.#options.store, folder, deep)
   }
 
-  /** Fetches a missing object for its reader, once for all who are reading it now. */
+  /** Fetches a missing object. Concurrent readers share one fetch. */
   async #fetchObject(entry: StorageEntry): Promise<void> {
     const { fetch, replicas } = this.#options
     const { sha256, key } = entry
@@ -140,23 +140,27 @@ export class PrimaryStorage {
     void replicas.sendRestored(sha256)
   }
 
-  /** Refuses a key below a file, a file in the place of a folder, and a folder in the place of a file. */
-  #checkPlace(key: string): void {
+  /** Rejects a key below a file, a file that would replace a folder, and a folder that would replace a file. */
+  #checkNoConflict(key: string): void {
     const { store } = this.#options
-    const bare = key.replace(/\/$/, '')
-    const parts = bare.split('/')
-    const above = parts.map((_, at) => parts.slice(0, at).join('/')).find((each) => store.get(each) !== undefined)
-    if (above !== undefined) throw new JobApiRefusal(409, `${above} is a file`)
-    if (key === bare && store.hasBelow(`${bare}/`)) throw new JobApiRefusal(409, `${bare} is a directory`)
-    if (key !== bare && store.get(bare) !== undefined) throw new JobApiRefusal(409, `${bare} is a file`)
+    const trimmedKey = key.replace(/\/$/, '')
+    const parts = trimmedKey.split('/')
+    const ancestorFile = parts
+      .map((_, at) => parts.slice(0, at).join('/'))
+      .find((each) => store.get(each) !== undefined)
+    if (ancestorFile !== undefined) throw new JobApiRefusal(409, `${ancestorFile} is a file`)
+    if (key === trimmedKey && store.hasBelow(`${trimmedKey}/`))
+      throw new JobApiRefusal(409, `${trimmedKey} is a directory`)
+    if (key !== trimmedKey && store.get(trimmedKey) !== undefined)
+      throw new JobApiRefusal(409, `${trimmedKey} is a file`)
   }
 
-  /** Makes a change at the other member first, then here. */
+  /** Applies a change on the replica first, then locally. */
   #commit(op: StorageOp): Promise<number> {
     const { store, replicas } = this.#options
-    return this.#changing.run(async () => {
-      // Another file may have taken the place while the bytes arrived.
-      if (op.op === 'put') this.#checkPlace(op.entry.key)
+    return this.#changeQueue.run(async () => {
+      // Check again, because a conflicting key may have been created during the upload.
+      if (op.op === 'put') this.#checkNoConflict(op.entry.key)
       const isNew = op.op === 'put' && store.get(op.entry.key) === undefined
       if (isNew && store.entries().length >= MAX_ENTRIES)
         throw new JobApiRefusal(507, `the storage already holds ${MAX_ENTRIES} files; delete old checkpoints first`)

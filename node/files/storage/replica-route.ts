@@ -1,6 +1,6 @@
 /**
- * `/replica` and `/saved-replica` of a job API server in the job's mesh: here the head's member keeps the second copy
- * of a storage.
+ * The job API routes `/replica` and `/saved-replica` on the job's mesh, through which the head member replicates a
+ * storage to this member.
  */
 import { JobApiRefusal, type JobApiRoute, jsonOf, lengthOf, pathOf, reply } from '../job-api/route.ts'
 import { isEntry, isOp, isVersion } from './entry.ts'
@@ -8,39 +8,38 @@ import type { ReceivedObject, DiskStore } from './disk-store.ts'
 import { PROGRAM_ROOM } from './room.ts'
 
 const MAX_INDEX_BYTES = 8 * 1024 * 1024
-/** The head's member sends one change after the other, and a ping every second. */
+/** The head member sends changes sequentially, plus a ping every second. */
 const MAX_REQUESTS = 16
 
-/** Most objects that wait for the change that names them; the oldest is dropped first. */
-const MAX_WAITING = 64
+/** Maximum received objects that no change refers to yet. The oldest is dropped first. */
+const MAX_PENDING_OBJECTS = 64
 
 /**
- * The route.
- * @param storeOf opens this member's store, at the first request
- * @param maxBytes limit for one storage on this member's disk
+ * @param storeOf opens this member's store on the first request
+ * @param maxBytes the size limit for one storage on this member's disk
  */
 export function replicaRoute(
   storeOf: () => Promise<DiskStore>,
   maxBytes: number,
   { replicaPath: prefix, sparesDisk } = PROGRAM_ROOM
 ): JobApiRoute {
-  const waiting = new Map<string, ReceivedObject>()
+  const pendingObjects = new Map<string, ReceivedObject>()
   /**
-   * Number of objects that this member has asked for to complete a whole copy. They wait for its index, however many
-   * they are.
+   * The number of objects that this member has requested for a full sync. All of them are kept until the index arrives,
+   * in addition to `MAX_PENDING_OBJECTS`.
    */
-  let requested = 0
-  const keep = async (received: ReceivedObject): Promise<void> => {
-    await waiting.get(received.sha256)?.release()
-    waiting.set(received.sha256, received)
-    if (waiting.size <= MAX_WAITING + requested) return
-    const [[oldest, first] = []] = waiting
-    if (oldest !== undefined) waiting.delete(oldest)
-    await first?.release()
+  let requestedCount = 0
+  const addPending = async (received: ReceivedObject): Promise<void> => {
+    await pendingObjects.get(received.sha256)?.release()
+    pendingObjects.set(received.sha256, received)
+    if (pendingObjects.size <= MAX_PENDING_OBJECTS + requestedCount) return
+    const [[oldestDigest, oldestObject] = []] = pendingObjects
+    if (oldestDigest !== undefined) pendingObjects.delete(oldestDigest)
+    await oldestObject?.release()
   }
-  const settle = async (): Promise<void> => {
-    for (const [sha256, received] of waiting) {
-      waiting.delete(sha256)
+  const releasePending = async (): Promise<void> => {
+    for (const [sha256, received] of pendingObjects) {
+      pendingObjects.delete(sha256)
       await received.release()
     }
   }
@@ -49,41 +48,41 @@ export function replicaRoute(
     maxRequests: MAX_REQUESTS,
     async handle(request, response) {
       const store = await storeOf()
-      const [, , what = '', sha256 = ''] = pathOf(request).split('/')
-      if (what === 'object' && request.method === 'PUT' && /^[0-9a-f]{64}$/.test(sha256)) {
+      const [, , action = '', sha256 = ''] = pathOf(request).split('/')
+      if (action === 'object' && request.method === 'PUT' && /^[0-9a-f]{64}$/.test(sha256)) {
         const sizeBytes = lengthOf(request)
         if (sparesDisk) await store.spareDisk(sizeBytes)
-        await keep(await store.receive(request, maxBytes, { sizeBytes, sha256 }))
+        await addPending(await store.receive(request, maxBytes, { sizeBytes, sha256 }))
         return reply(response, 204)
       }
       if (request.method !== 'POST') throw new JobApiRefusal(405, 'not a call of a replica')
-      const body = what === 'version' ? {} : ((await jsonOf(request, MAX_INDEX_BYTES)) as Record<string, unknown>)
-      const answer = await answerTo(store, what, body)
-      if (what === 'missing') requested = (answer as { missing: string[] }).missing.length
-      if (what === 'reset') requested = 0
-      if (what === 'op' || what === 'reset') await settle()
-      reply(response, answer === undefined ? 204 : 200, answer)
+      const body = action === 'version' ? {} : ((await jsonOf(request, MAX_INDEX_BYTES)) as Record<string, unknown>)
+      const result = await handleAction(store, action, body)
+      if (action === 'missing') requestedCount = (result as { missing: string[] }).missing.length
+      if (action === 'reset') requestedCount = 0
+      if (action === 'op' || action === 'reset') await releasePending()
+      reply(response, result === undefined ? 204 : 200, result)
     }
   }
 }
 
-async function answerTo(store: DiskStore, what: string, body: Record<string, unknown>): Promise<unknown> {
+async function handleAction(store: DiskStore, action: string, body: Record<string, unknown>): Promise<unknown> {
   const { version, op, entries, missing = [] } = body
-  switch (what) {
+  switch (action) {
     case 'version':
       return store.version
     case 'missing': {
-      const digests = new Set(entriesOf(entries).map(({ sha256 }) => sha256))
+      const digests = new Set(parseEntries(entries).map(({ sha256 }) => sha256))
       return { missing: [...digests].filter((sha256) => sha256 !== '' && !store.has(sha256)) }
     }
     case 'reset': {
-      const all = entriesOf(entries)
+      const newEntries = parseEntries(entries)
       if (!isVersion(version)) throw new JobApiRefusal(400, 'the version is not valid')
-      // Objects that the first copy lacks too are recorded as missing here.
-      const excused = new Set(Array.isArray(missing) ? (missing as unknown[]) : [])
-      if (all.some(({ sha256 }) => sha256 !== '' && !store.has(sha256) && !excused.has(sha256)))
+      // Objects that the primary also lacks are recorded as missing here.
+      const missingOnPrimary = new Set(Array.isArray(missing) ? (missing as unknown[]) : [])
+      if (newEntries.some(({ sha256 }) => sha256 !== '' && !store.has(sha256) && !missingOnPrimary.has(sha256)))
         throw new JobApiRefusal(409, 'objects are missing')
-      await store.reset(version, all)
+      await store.reset(version, newEntries)
       return undefined
     }
     case 'op': {
@@ -101,7 +100,7 @@ async function answerTo(store: DiskStore, what: string, body: Record<string, unk
   }
 }
 
-function entriesOf(value: unknown): ReturnType<DiskStore['entries']> {
+function parseEntries(value: unknown): ReturnType<DiskStore['entries']> {
   if (!Array.isArray(value) || !value.every(isEntry)) throw new JobApiRefusal(400, 'the entries are not valid')
   return value
 }

@@ -1,8 +1,8 @@
 /**
- * The second copy of a run's storage: every change goes to one other member before it counts. That member is given up
- * if it is silent for as long as the protocol waits for members, and at once if its job API is closed. The next member
- * then gets a whole copy. If none is left, the head's member goes on with one copy. A member that was given up may be
- * used again once it has answered.
+ * Replicates a job's storage: every change goes to one other member before it is committed. That member is marked as
+ * down after the protocol's heartbeat timeout, or immediately if its job API is closed. The next member then gets a
+ * full copy. If none is left, the head member continues with a single copy. A member that was marked as down may be
+ * used again once it has responded.
  */
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -16,23 +16,22 @@ import { isConnectionRefused, type MeshAgent, type MeshRequest } from '../job-ap
 import { compareVersions, isVersion, type StorageOp } from './entry.ts'
 import type { DiskStore } from './disk-store.ts'
 
-/** As long as the protocol waits for a member's heartbeats (protocol/README.md, section 9). */
-const SILENCE_MS = 10_000
-/** How often members are asked whether they are there, from the first change on. */
-const PING_MS = 1_000
+/** Equal to the protocol's heartbeat timeout for members (protocol/README.md, section 9). */
+const MEMBER_TIMEOUT_MS = 10_000
+/** The ping interval. Pings start with the first change. */
+const PING_INTERVAL_MS = 1_000
 const RETRY_MS = 250
-/** A member that was given up is used again after this time if it has answered since. */
+/** A member that was marked as down is used again after this time, if it has responded since. */
 const RETRY_MEMBER_AFTER_MS = 30_000
-/** A member that answers but refuses a change this many times in a row is given up too. */
+/** A member that rejects a change this many times in a row is marked as down too. */
 const MAX_TRIES = 8
-const MAX_ANSWER_BYTES = 8 * 1024 * 1024
+const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 /**
- * Longest silence while a member writes the end of a large file to its disk. A member that is gone is noticed earlier,
- * by its silence to pings.
+ * The idle timeout while a member flushes the end of a large file to disk. A dead member is detected earlier, by pings.
  */
-const OBJECT_SILENCE_MS = 90_000
+const OBJECT_IDLE_TIMEOUT_MS = 90_000
 
-/** A member that may have the second copy. */
+/** A member that can hold the replica. */
 export interface ReplicaMember {
   peer: PeerId
   /** Address in the job's mesh. */
@@ -44,11 +43,11 @@ export interface ReplicasOptions {
   agent: Pick<MeshAgent, 'ask'>
   /** In the order in which they are used. */
   members: readonly ReplicaMember[]
-  /** Where members keep this storage's copy. */
+  /** The job API route through which members store this replica. */
   path: string
   clock: Clock
   /**
-   * Silence after which a member is given up.
+   * The time without a response after which a member is marked as down.
    * @default 10000
    */
   silenceMs?: number
@@ -60,58 +59,56 @@ interface Candidate extends ReplicaMember {
   heardMonoMs: number
   isSynced: boolean
   givenUpMonoMs: number | undefined
-  /**
-   * Aborts the requests to the member when it is given up. A connection to a host that is gone would hang for longer.
-   */
+  /** Aborts pending requests when the member is marked as down. A connection to a dead host would hang for longer. */
   requests: AbortController
 }
 
-/** On the head's member, one for each attempt. */
+/** Runs on the head member, with one instance per attempt. */
 export class Replicas {
   readonly #options: ReplicasOptions
   #candidates: Candidate[]
-  /** The member that has the second copy. */
+  /** The member that currently has the replica. */
   #holder: PeerId | undefined
   #isPinging = false
 
   constructor(options: ReplicasOptions) {
     this.#options = options
-    const heardMonoMs = options.clock.monoMs()
+    const lastSeenMonoMs = options.clock.monoMs()
     this.#candidates = options.members.map((member) => ({
       ...member,
-      heardMonoMs,
+      heardMonoMs: lastSeenMonoMs,
       isSynced: false,
       givenUpMonoMs: undefined,
       requests: new AbortController()
     }))
   }
 
-  /** A member has left the job for good: no request waits for it, and it gets none. */
+  /** Removes a member that has left the job permanently, and aborts its requests. */
   lost(peer: PeerId): void {
     const candidate = this.#candidates.find((each) => each.peer === peer)
     if (candidate === undefined) return
     this.#candidates = this.#candidates.filter((each) => each !== candidate)
-    this.#giveUp(candidate)
+    this.#markDown(candidate)
   }
 
-  /** Sends a change that is not in the store yet to another member. Resolves with whether one has it. */
+  /** Replicates a change before it is applied to the local store. Resolves with whether another member has it. */
   async apply(op: StorageOp): Promise<boolean> {
     this.#startPings()
     for (;;) {
-      const candidate = this.#next()
+      const candidate = this.#nextCandidate()
       if (candidate === undefined) return false
       if (await this.#replicateTo(candidate, op)) return true
     }
   }
 
   /**
-   * Has another member copy what is in the store. Resolves with whether one has it. A member that does not answer is
-   * not given up for it: when an attempt begins, some job API servers are not open yet.
+   * Copies the store to another member. Resolves with whether one has it. An unresponsive member is not marked as down
+   * here, because some job API servers are not open yet when an attempt begins.
    */
   async replicate(): Promise<boolean> {
     if (this.#candidates.some(({ isSynced }) => isSynced)) return true
     for (const candidate of this.#usable()) {
-      if (!(await this.#answers(candidate))) continue
+      if (!(await this.#isReachable(candidate))) continue
       this.#startPings()
       if (await this.#replicateTo(candidate)) return true
     }
@@ -119,45 +116,46 @@ export class Replicas {
   }
 
   /**
-   * Sends an object that was missing here and has now been fetched to the second copy. Never rejects: if this fails,
-   * the object is missing there.
+   * Forwards a previously missing object to the replica, after it has been fetched. Never rejects: on failure, the
+   * object stays missing there.
    */
   async sendRestored(sha256: string): Promise<void> {
     const candidate = this.#candidates.find(({ peer, isSynced }) => peer === this.#holder && isSynced)
     if (candidate !== undefined) await this.#sendObject(candidate, sha256).catch(() => {})
   }
 
-  /** Pings the members from the first change on; before it there is nothing to keep. */
+  /** Starts the pings. Before the first change there is nothing to replicate. */
   #startPings(): void {
     if (!this.#isPinging) for (const candidate of this.#candidates) void this.#ping(candidate)
     this.#isPinging = true
   }
 
-  /** Members that were not given up, or long enough ago and have answered since. */
+  /** Members that are not down, or that went down long enough ago and have responded since. */
   #usable(): Candidate[] {
     const now = this.#options.clock.monoMs()
     return this.#candidates.filter(
-      ({ givenUpMonoMs, heardMonoMs }) =>
-        givenUpMonoMs === undefined || (now - givenUpMonoMs > RETRY_MEMBER_AFTER_MS && heardMonoMs > givenUpMonoMs)
+      ({ givenUpMonoMs: downSinceMonoMs, heardMonoMs: lastSeenMonoMs }) =>
+        downSinceMonoMs === undefined ||
+        (now - downSinceMonoMs > RETRY_MEMBER_AFTER_MS && lastSeenMonoMs > downSinceMonoMs)
     )
   }
 
-  #next(): Candidate | undefined {
+  #nextCandidate(): Candidate | undefined {
     const usable = this.#usable()
     return usable.find(({ peer }) => peer === this.#holder) ?? usable[0]
   }
 
   /**
-   * Sends a change, or without one all that the store has, until the member takes it or is given up. Resolves with
-   * whether it has it.
+   * Sends a change, or the whole store if `op` is omitted. Retries until the member accepts it or is marked as down.
+   * Resolves with whether it succeeded.
    */
   async #replicateTo(candidate: Candidate, op?: StorageOp): Promise<boolean> {
     const { clock, signal } = this.#options
-    // One try shows whether a member that was given up before is back.
-    const isSecondTry = candidate.givenUpMonoMs !== undefined
+    // A member that was down gets only one try.
+    const wasDown = candidate.givenUpMonoMs !== undefined
     for (let tries = 1; ; tries++) {
       signal.throwIfAborted()
-      if (candidate.givenUpMonoMs !== undefined && !isSecondTry) return false
+      if (candidate.givenUpMonoMs !== undefined && !wasDown) return false
       try {
         await this.#send(candidate, op)
         candidate.heardMonoMs = clock.monoMs()
@@ -169,13 +167,12 @@ export class Replicas {
         signal.throwIfAborted()
         candidate.isSynced = false
         const isFull = error instanceof ReplicaRefusal && error.status === 507
-        // Its job API was open before. A refused connection is therefore not a short silence: the member has left the
-        // job.
+        // The member's job API was open before, so a refused connection is not transient: it has left the job.
         const hasLeft = candidate.peer === this.#holder && isConnectionRefused(error)
-        const isOver =
-          isSecondTry || isFull || hasLeft || tries >= MAX_TRIES * (error instanceof ReplicaRefusal ? 1 : 5)
-        if (isOver || this.#isSilent(candidate) || candidate.givenUpMonoMs !== undefined) {
-          this.#giveUp(candidate, (error as Error).message)
+        const shouldStop =
+          wasDown || isFull || hasLeft || tries >= MAX_TRIES * (error instanceof ReplicaRefusal ? 1 : 5)
+        if (shouldStop || this.#hasTimedOut(candidate) || candidate.givenUpMonoMs !== undefined) {
+          this.#markDown(candidate, (error as Error).message)
           return false
         }
         await delay(RETRY_MS, undefined, { signal })
@@ -183,11 +180,11 @@ export class Replicas {
     }
   }
 
-  #isSilent({ heardMonoMs }: Candidate): boolean {
-    return this.#options.clock.monoMs() - heardMonoMs > (this.#options.silenceMs ?? SILENCE_MS)
+  #hasTimedOut({ heardMonoMs: lastSeenMonoMs }: Candidate): boolean {
+    return this.#options.clock.monoMs() - lastSeenMonoMs > (this.#options.silenceMs ?? MEMBER_TIMEOUT_MS)
   }
 
-  #giveUp(candidate: Candidate, reason = 'lost'): void {
+  #markDown(candidate: Candidate, reason = 'lost'): void {
     candidate.isSynced = false
     candidate.givenUpMonoMs = this.#options.clock.monoMs()
     candidate.requests.abort()
@@ -201,8 +198,8 @@ export class Replicas {
     if (!candidate.isSynced) await this.#sync(candidate)
     if (op === undefined) return
     const { store } = this.#options
-    // A program that got no answer sends its file again. The member has the object from the first time. If it does not,
-    // it refuses the change and gets a whole copy.
+    // A program that got no response resends its file, and the member already has that object. If not, it rejects the
+    // change and gets a full copy.
     const isNew = op.op === 'put' && store.get(op.entry.key)?.sha256 !== op.entry.sha256
     if (isNew && op.entry.sha256 !== '') await this.#sendObject(candidate, op.entry.sha256)
     const { attempt, seq } = store.version
@@ -214,18 +211,18 @@ export class Replicas {
     const { store } = this.#options
     const version = store.version
     const entries = store.entries()
-    const theirs: unknown = await this.#post(candidate, 'version', {})
-    if (!isVersion(theirs)) throw new Error('it sent no valid version')
-    if (compareVersions(theirs, version) !== 0 || version.seq > 0) {
+    const remoteVersion: unknown = await this.#post(candidate, 'version', {})
+    if (!isVersion(remoteVersion)) throw new Error('it sent no valid version')
+    if (compareVersions(remoteVersion, version) !== 0 || version.seq > 0) {
       const { missing } = (await this.#post(candidate, 'missing', { entries })) as {
         missing: unknown
       }
-      // Only objects of this storage are sent, whatever digests the other member names.
-      const ours = new Set(entries.map(({ sha256 }) => sha256).filter((sha256) => store.has(sha256)))
-      const wanted = Array.isArray(missing) ? missing.filter((each) => ours.has(each as string)) : []
-      for (const sha256 of new Set(wanted as string[])) await this.#sendObject(candidate, sha256)
-      const lacking = store.missing().map(({ sha256 }) => sha256)
-      await this.#post(candidate, 'reset', { version, entries, missing: lacking })
+      // Send only this storage's objects, whatever digests the other member requests.
+      const localDigests = new Set(entries.map(({ sha256 }) => sha256).filter((sha256) => store.has(sha256)))
+      const digestsToSend = Array.isArray(missing) ? missing.filter((each) => localDigests.has(each as string)) : []
+      for (const sha256 of new Set(digestsToSend as string[])) await this.#sendObject(candidate, sha256)
+      const missingLocally = store.missing().map(({ sha256 }) => sha256)
+      await this.#post(candidate, 'reset', { version, entries, missing: missingLocally })
     }
     candidate.isSynced = true
   }
@@ -235,42 +232,47 @@ export class Replicas {
     const file = this.#options.store.path(sha256)
     const headers = { 'content-length': String((await stat(file)).size) }
     const body = createReadStream(file, { highWaterMark: 256 * 1024 })
-    const request = { method: 'PUT', path: `object/${sha256}`, headers, body, silenceMs: OBJECT_SILENCE_MS }
-    await this.#ask(candidate, request, signal)
+    const request = { method: 'PUT', path: `object/${sha256}`, headers, body, silenceMs: OBJECT_IDLE_TIMEOUT_MS }
+    await this.#request(candidate, request, signal)
   }
 
   async #post(candidate: Candidate, path: string, value: unknown): Promise<unknown> {
     const body = Buffer.from(JSON.stringify(value))
-    return await this.#ask(candidate, { method: 'POST', path, body }, candidate.requests.signal)
+    return await this.#request(candidate, { method: 'POST', path, body }, candidate.requests.signal)
   }
 
-  /** Whether the member answers now. */
-  async #answers(candidate: Candidate): Promise<boolean> {
-    const asked = this.#ask(candidate, { method: 'POST', path: 'version' }, AbortSignal.timeout(2 * PING_MS))
-    return await asked.then(isVersion, () => false)
+  /** Whether the member responds to a ping. */
+  async #isReachable(candidate: Candidate): Promise<boolean> {
+    const ping = this.#request(
+      candidate,
+      { method: 'POST', path: 'version' },
+      AbortSignal.timeout(2 * PING_INTERVAL_MS)
+    )
+    return await ping.then(isVersion, () => false)
   }
 
-  async #ask({ address }: Candidate, request: MeshRequest, wanted: AbortSignal): Promise<unknown> {
+  async #request({ address }: Candidate, request: MeshRequest, requestSignal: AbortSignal): Promise<unknown> {
     const path = `${this.#options.path}/${request.path}`
-    const signal = AbortSignal.any([this.#options.signal, wanted])
-    return await readAnswer(await this.#options.agent.ask(address, { ...request, path, signal }))
+    const signal = AbortSignal.any([this.#options.signal, requestSignal])
+    return await readResponse(await this.#options.agent.ask(address, { ...request, path, signal }))
   }
 
   /**
-   * Asks a member every second whether it is there. A change that comes minutes after the member was lost then need not
-   * wait for it, and a member that is back is noticed.
+   * Pings a member every second, so that a later change does not wait for a member that died minutes ago, and so that a
+   * recovered member is noticed.
    */
   async #ping(candidate: Candidate): Promise<void> {
     const { clock, signal } = this.#options
     while (!signal.aborted && this.#candidates.includes(candidate)) {
-      if (await this.#answers(candidate)) candidate.heardMonoMs = clock.monoMs()
-      else if (candidate.givenUpMonoMs === undefined && this.#isSilent(candidate)) this.#giveUp(candidate, 'silent')
-      await delay(PING_MS, undefined, { signal, ref: false }).catch(() => {})
+      if (await this.#isReachable(candidate)) candidate.heardMonoMs = clock.monoMs()
+      else if (candidate.givenUpMonoMs === undefined && this.#hasTimedOut(candidate))
+        this.#markDown(candidate, 'silent')
+      await delay(PING_INTERVAL_MS, undefined, { signal, ref: false }).catch(() => {})
     }
   }
 }
 
-/** The member answered and refused. */
+/** An error response from a member. */
 class ReplicaRefusal extends SwarmError {
   readonly status: number
 
@@ -280,15 +282,15 @@ class ReplicaRefusal extends SwarmError {
   }
 }
 
-/** Reads the JSON of an answer. Rejects with `ReplicaRefusal` if its status is an error. */
-async function readAnswer(answer: IncomingMessage): Promise<unknown> {
+/** Parses a JSON response. Rejects with `ReplicaRefusal` for an error status. */
+async function readResponse(response: IncomingMessage): Promise<unknown> {
   try {
-    const text = Buffer.from(await new ByteReader(answer).all(MAX_ANSWER_BYTES)).toString('utf8')
-    const { statusCode = 0 } = answer
+    const text = Buffer.from(await new ByteReader(response).all(MAX_RESPONSE_BYTES)).toString('utf8')
+    const { statusCode = 0 } = response
     if (statusCode < 200 || statusCode > 299) throw new ReplicaRefusal(statusCode, text)
     return text === '' ? undefined : (JSON.parse(text) as unknown)
   } finally {
-    // Closes the connection of an answer that is too large. After a whole answer, the next request uses it again.
-    answer.destroy()
+    // Closes the connection if the response was too large. After a complete response, the connection is reused.
+    response.destroy()
   }
 }

@@ -1,7 +1,7 @@
 /**
- * The requester's copy of a run's storage. A job on one provider has no second member for a copy, so its requester
- * makes one: each time that the program reports its progress, and at an interval for a program that never reports. If
- * the provider is lost, a later attempt finds the copy here.
+ * The requester's copy of a job's storage. A single-provider job has no second member to replicate to, so the requester
+ * makes the copy: after each progress report, and periodically for programs that never report. If the provider is lost,
+ * a later attempt restores from this copy.
  */
 import { KeyedQueue } from '../../core/queues.ts'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
@@ -12,45 +12,46 @@ import { PROGRAM_ROOM, type StorageRoom } from './room.ts'
 import type { StorageService } from './service.ts'
 
 /**
- * If a job has stored nothing, or the copy was incomplete, the next reports are skipped: 1, then twice as many each
- * time, up to this number. Those at an interval are only skipped after an incomplete one, which costs a transfer.
+ * Exponential backoff: if a job has stored nothing, or the copy was incomplete, the next reports are skipped, starting
+ * with 1 and doubling up to this number. Periodic copies are skipped only after an incomplete copy, which costs a
+ * transfer.
  */
 const MAX_SKIPPED = 64
-/** How often a program that does not report is copied. */
+/** The interval of periodic copies. */
 const COPY_EVERY_MS = 60_000
-/** If this node never hears that the job has ended, its copy is deleted this long after the last change. */
+/** If this node never learns that the job has ended, its copy is deleted this long after the last change. */
 const RETENTION_MS = 7 * 86_400_000
-/** How often a copy that has not changed is opened. Otherwise it would count as unused, and others could take its room. */
+/** How often an unchanged copy is opened to refresh its last-use time. Otherwise it could be evicted as unused. */
 const OPEN_EVERY_MS = 600_000
-/** Requests to a provider that leaves: one to copy, one to confirm, and one in case either fails. */
-const LAST_ROUNDS = 3
+/** Maximum requests to a departing provider: one to copy, one to confirm, and one in case either fails. */
+const MAX_FINAL_COPY_ROUNDS = 3
 
 export interface RequesterCopiesOptions {
   self: PeerId
   storages: Pick<StorageService, 'stores' | 'maxBytes' | 'source'>
-  /** Which of a run's two storages is copied. Default: the program's own. */
+  /** Which of a job's two storages to copy. Default: the program's own. */
   room?: StorageRoom
   events: Pick<EventLog, 'subscribe' | 'emit'>
-  /** The provider of a job that has only one and may continue on another. Undefined for all other jobs. */
+  /** Returns the provider of a single-provider job that may resume on another. Undefined for all other jobs. */
   onlyProvider: (job: JobId) => PeerId | undefined
-  /** Runs when a job has ended, after its last copy and before that is deleted. */
+  /** Runs when a job has ended, after its last copy and before that copy is deleted. */
   onEnded?: (job: JobId) => Promise<void>
-  /** How often a program that does not report is copied. @default 60000 */
+  /** The interval of periodic copies. @default 60000 */
   copyEveryMs?: number
-  /** For tests. @default 600000 */
+  /** Overrides `OPEN_EVERY_MS`, for tests. @default 600000 */
   openEveryMs?: number
 }
 
 class CopyState {
-  /** A report that arrived during the copy; it leads to another one. */
-  next: LogEvent | undefined
-  toSkip = 0
-  skipped = 0
-  /** Whether the provider had stored nothing when it was last asked. */
+  /** The report that triggers the next copy. */
+  pendingReport: LogEvent | undefined
+  reportsToSkip = 0
+  reportsSkipped = 0
+  /** Whether the provider had stored nothing at the last check. */
   isEmpty = false
-  /** The version of which everything is here. */
-  whole?: StorageVersion
-  /** When the copy was last found to be here. */
+  /** The latest version that was copied completely. */
+  completeVersion?: StorageVersion
+  /** When the local copy was last confirmed to be complete. */
   openedMs = 0
 }
 
@@ -61,8 +62,8 @@ export class RequesterCopies {
   readonly #timers = new Map<JobId, NodeJS.Timeout>()
   readonly #stopping = new AbortController()
   readonly #unsubscribe: () => void
-  /** The copies of a job, and at last their removal. */
-  readonly #work = new KeyedQueue()
+  /** Serializes each job's copies, and their final removal. */
+  readonly #queue = new KeyedQueue()
 
   constructor(options: RequesterCopiesOptions) {
     this.#options = options
@@ -73,12 +74,12 @@ export class RequesterCopies {
     this.#unsubscribe()
     this.#stopping.abort()
     for (const timer of this.#timers.values()) clearInterval(timer)
-    await this.#work.idle()
+    await this.#queue.idle()
   }
 
-  /** Resolves once the copies that have begun, and `onEnded`, are done. */
+  /** Resolves once all started copies and `onEnded` have finished. */
   async settled(job: JobId): Promise<void> {
-    await this.#work.run(job, async () => {})
+    await this.#queue.run(job, async () => {})
   }
 
   #onEvent(event: LogEvent): void {
@@ -98,81 +99,90 @@ export class RequesterCopies {
     const { copyEveryMs = COPY_EVERY_MS, onlyProvider } = this.#options
     const peer = onlyProvider(job)
     const copy = (): void => {
-      const known = this.#jobs.get(job)
-      if (known?.isEmpty === true) known.skipped = known.toSkip
+      const state = this.#jobs.get(job)
+      if (state?.isEmpty === true) state.reportsSkipped = state.reportsToSkip
       this.#onProgress(job, { ...event, ...(peer && { peer }) })
     }
     clearInterval(this.#timers.get(job))
     this.#timers.set(job, setInterval(copy, copyEveryMs).unref())
   }
 
-  /** The provider may be about to exit with its disk. It waits for a request which shows that everything is here. */
+  /**
+   * The provider may be about to shut down and lose its disk. It waits for a request that confirms that the copy is
+   * complete.
+   */
   #onWithdrawn(job: JobId, { attempt = 1, peer = '' }: LogEvent): void {
     if (peer === this.#options.self) return
     const state = this.#jobs.get(job) ?? new CopyState()
     this.#jobs.set(job, state)
     const copyAndConfirm = async (): Promise<void> => {
-      for (let round = 0; round < LAST_ROUNDS; round++) {
-        const before = state.whole
-        if ((await this.#copyFrom(peer, job, attempt, state)) === 'all' && state.whole === before) return
+      for (let round = 0; round < MAX_FINAL_COPY_ROUNDS; round++) {
+        const previousVersion = state.completeVersion
+        if ((await this.#copyFrom(peer, job, attempt, state)) === 'all' && state.completeVersion === previousVersion)
+          return
       }
     }
-    this.#work.run(job, copyAndConfirm).catch(() => {})
+    this.#queue.run(job, copyAndConfirm).catch(() => {})
   }
 
   #onEnded(job: JobId): void {
     clearInterval(this.#timers.get(job))
     this.#timers.delete(job)
-    this.#work.run(job, async () => await this.#options.onEnded?.(job)).catch(() => {})
+    this.#queue.run(job, async () => await this.#options.onEnded?.(job)).catch(() => {})
     if (!this.#jobs.delete(job)) return
-    this.#work.run(job, async () => await this.#options.storages.stores.forget(job)).catch(() => {})
+    this.#queue.run(job, async () => await this.#options.storages.stores.forget(job)).catch(() => {})
   }
 
   #onProgress(job: JobId, event: LogEvent): void {
-    const known = this.#jobs.get(job) ?? new CopyState()
-    if (known.skipped < known.toSkip) {
-      known.skipped++
+    const state = this.#jobs.get(job) ?? new CopyState()
+    if (state.reportsSkipped < state.reportsToSkip) {
+      state.reportsSkipped++
       return
     }
-    const isIdle = known.next === undefined
-    known.next = event
-    this.#jobs.set(job, known)
-    if (isIdle) this.#work.run(job, async () => await this.#copy(job, known)).catch(() => {})
+    const isIdle = state.pendingReport === undefined
+    state.pendingReport = event
+    this.#jobs.set(job, state)
+    if (isIdle) this.#queue.run(job, async () => await this.#copy(job, state)).catch(() => {})
   }
 
   async #copy(job: JobId, state: CopyState): Promise<void> {
-    const { attempt = 1, peer = '' } = state.next ?? {}
-    state.next = undefined
+    const { attempt = 1, peer = '' } = state.pendingReport ?? {}
+    state.pendingReport = undefined
     if (peer === this.#options.self || this.#stopping.signal.aborted) return
     const copied = await this.#copyFrom(peer, job, attempt, state)
     const isEmpty = copied === 'nothing'
-    // The first incomplete copy is soon repeated, however long there was nothing before.
-    const before = isEmpty === state.isEmpty ? state.toSkip : 0
-    state.skipped = 0
+    // Reset the backoff when the storage stops being empty, so that the first incomplete copy is retried soon.
+    const previousSkips = isEmpty === state.isEmpty ? state.reportsToSkip : 0
+    state.reportsSkipped = 0
     state.isEmpty = isEmpty
-    state.toSkip = copied === 'all' ? 0 : Math.min(MAX_SKIPPED, before * 2 + 1)
+    state.reportsToSkip = copied === 'all' ? 0 : Math.min(MAX_SKIPPED, previousSkips * 2 + 1)
   }
 
-  /** Resolves with how much of what the provider has stored is here. `nothing`: it has stored nothing, or is silent. */
+  /**
+   * Resolves with how much of the provider's storage was copied. `nothing` means that it is empty, or the provider did
+   * not respond.
+   */
   async #copyFrom(peer: PeerId, job: JobId, attempt: number, state: CopyState): Promise<'all' | 'some' | 'nothing'> {
     const { self, storages, events, room = PROGRAM_ROOM } = this.#options
     const source = storages.source(self, job, attempt)
     const index = await source
-      .index(peer, AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(10_000)]), state.whole)
+      .index(peer, AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(10_000)]), state.completeVersion)
       .catch(() => undefined)
     if (index === undefined) return 'nothing'
-    const isKnown = state.whole !== undefined && compareVersions(index.version, state.whole) === 0
-    if (isKnown && performance.now() - state.openedMs < (this.#options.openEveryMs ?? OPEN_EVERY_MS)) return 'all'
-    if (!isKnown && index.entries.length === 0) return 'nothing'
+    const isUnchanged =
+      state.completeVersion !== undefined && compareVersions(index.version, state.completeVersion) === 0
+    if (isUnchanged && performance.now() - state.openedMs < (this.#options.openEveryMs ?? OPEN_EVERY_MS)) return 'all'
+    if (!isUnchanged && index.entries.length === 0) return 'nothing'
     const store = await storages.stores.acquire(job, { requester: self, retentionMs: RETENTION_MS })
-    const isHere = (): boolean => compareVersions(store.version, index.version) === 0 && store.missing().length === 0
-    const noteWhole = (): 'all' => {
-      state.whole = index.version
+    const isUpToDate = (): boolean =>
+      compareVersions(store.version, index.version) === 0 && store.missing().length === 0
+    const markComplete = (): 'all' => {
+      state.completeVersion = index.version
       state.openedMs = performance.now()
       return 'all'
     }
     try {
-      if (isHere()) return noteWhole()
+      if (isUpToDate()) return markComplete()
       await restoreStorage({
         job,
         attempt: index.version.attempt,
@@ -189,7 +199,7 @@ export class RequesterCopies {
             events.emit({ event: 'storage:copied', job, attempt, room: room.kind, ...fields })
         }
       })
-      return isHere() ? noteWhole() : 'some'
+      return isUpToDate() ? markComplete() : 'some'
     } finally {
       await storages.stores.release(job)
     }

@@ -1,26 +1,29 @@
-/** Fetches what earlier attempts left in a job's storage, from the holder that has the newest version. */
+/**
+ * Restores a job's storage from earlier attempts. Of the holders (the nodes that have a copy), it uses the one with the
+ * newest version.
+ */
 import { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { compareVersions, type StorageEntry, type StorageIndex, type StorageVersion } from './entry.ts'
 import type { ReceivedObject, DiskStore } from './disk-store.ts'
 
-/** Longest wait for a holder's index. */
-const INDEX_MS = 10_000
-/** Higher than any attempt can count. A holder that claims more would leave no room to count on. */
+/** The timeout for fetching a holder's index. */
+const INDEX_TIMEOUT_MS = 10_000
+/** Higher than any real sequence number. Accepting a larger one from a holder would leave no room to increment it. */
 const MAX_SEQ = 2 ** 48
-/**
- * If no holder answers and there is nothing on this disk, the holders are asked again, with growing pauses, for this
- * long.
- */
+/** If no holder responds and the local store is empty, the holders are retried with backoff for this long. */
 const RESTORE_TIMEOUT_MS = 30_000
-/** Tries of each object at all holders. An object that does not arrive in these is fetched when it is read. */
-const TRIES = 3
-const PAUSE_MS = 200
+/** Attempts per object, each across all holders. An object that still fails is fetched when it is read. */
+const MAX_TRIES = 3
+const RETRY_DELAY_MS = 200
 
-/** How holders are asked: over libp2p on a real node. Both methods reject if the holder is away or has nothing. */
+/**
+ * The transport to the holders, which is libp2p outside of tests. Both methods reject if the holder is unreachable or
+ * lacks the data.
+ */
 export interface StorageSource {
-  index(holder: PeerId, signal: AbortSignal, have?: StorageVersion): Promise<StorageIndex>
+  index(holder: PeerId, signal: AbortSignal, localVersion?: StorageVersion): Promise<StorageIndex>
   object(holder: PeerId, sha256: string, signal: AbortSignal): Promise<Readable>
 }
 
@@ -29,15 +32,15 @@ export interface RestoreOptions {
   attempt: number
   store: DiskStore
   source: StorageSource
-  /** Best first, without this node. */
+  /** In order of preference, excluding this node. */
   holders: readonly PeerId[]
   maxBytes: number
   /**
-   * Set for the requester's copy of a storage that is in use. Its version is then of the same attempt and not of an
-   * earlier one. It replaces the previous copy only when it is complete, since the provider may leave in the middle.
+   * Set for the requester's copy of a storage that is in use, whose version belongs to the current attempt instead of
+   * an earlier one. It replaces the previous copy only once complete, since the provider may leave midway.
    */
   isCopy?: true
-  /** Whether this member takes the place of a lost head, so that versions of the same attempt count too. */
+  /** Whether this member replaces a lost head, in which case versions of the current attempt are accepted too. */
   isTakeover?: boolean
   /** @default 30000 */
   restoreTimeoutMs?: number | undefined
@@ -46,51 +49,51 @@ export interface RestoreOptions {
 }
 
 /**
- * Brings the store to the newest version that any holder has, and stamps it with the number of the new attempt. Objects
- * that no holder can send now stay in the index as missing; `fetchMissing` asks for them again.
+ * Updates the store to the newest version that any holder has, and stamps it with the new attempt's number. Objects
+ * that no holder can send now stay in the index as missing, for `fetchMissing` to retry.
  */
 export async function restoreStorage(options: RestoreOptions): Promise<void> {
   const { attempt, store, emit } = options
-  const found = await askPatiently(options)
-  const [best] = found
-  const isNewer = best !== undefined && compareVersions(best.index.version, store.version) > 0
-  const { version, entries } = isNewer ? best.index : { version: store.version, entries: store.entries() }
-  const held = await fetchObjects({ ...options, holders: found.map(({ holder }) => holder) }, entries)
+  const indexes = await fetchIndexesWithRetry(options)
+  const [newest] = indexes
+  const isNewer = newest !== undefined && compareVersions(newest.index.version, store.version) > 0
+  const { version, entries } = isNewer ? newest.index : { version: store.version, entries: store.entries() }
+  const receivedObjects = await fetchObjects({ ...options, holders: indexes.map(({ holder }) => holder) }, entries)
   const isIncomplete = options.isCopy === true && entries.some(({ sha256 }) => sha256 !== '' && !store.has(sha256))
   if (!isIncomplete) await store.reset({ attempt, seq: version.seq }, entries)
-  for (const received of held) await received.release()
+  for (const received of receivedObjects) await received.release()
   if (isIncomplete) return
   const missing = store.missing()
   for (const { key } of missing) emit('storage:missing', { key })
-  const about = { files: entries.length, missing: missing.length, bytes: store.bytes }
-  if (isNewer) emit('storage:restored', { peer: best.holder, ...about })
-  else if (entries.length > 0) emit('storage:kept', about)
+  const stats = { files: entries.length, missing: missing.length, bytes: store.bytes }
+  if (isNewer) emit('storage:restored', { peer: newest.holder, ...stats })
+  else if (entries.length > 0) emit('storage:kept', stats)
 }
 
-/** Asks all holders once more for a missing object. Rejects with the reason of each. */
+/** Tries all holders again for a missing object. Rejects with each holder's error. */
 export async function fetchMissing(options: RestoreOptions, entry: StorageEntry): Promise<void> {
-  const { peer, received } = await receive(options, entry)
+  const { peer, received } = await receiveFromHolders(options, entry)
   await received.release()
   options.emit('storage:found', { peer, key: entry.key })
 }
 
 /**
- * Asks the holders until one answers, within the limit above. The requester gives the ticket that opens all holders; if
- * it is away for a moment, the run must not begin with an empty storage. Whatever that stored would count as newer than
- * everything that was there before.
+ * Retries until a holder responds or the restore timeout passes. Holders require a ticket from the requester, and a
+ * brief requester outage must not start the job with an empty storage: its writes would then supersede all earlier
+ * data.
  */
-async function askPatiently(options: RestoreOptions): ReturnType<typeof askAll> {
+async function fetchIndexesWithRetry(options: RestoreOptions): ReturnType<typeof fetchIndexes> {
   const { store, holders, signal, restoreTimeoutMs = RESTORE_TIMEOUT_MS } = options
   for (let pauseMs = 500, pausedMs = 0; ; pausedMs += pauseMs, pauseMs *= 2) {
-    const found = await askAll(options)
-    const isSettled = found.length > 0 || holders.length === 0 || store.entries().length > 0
-    if (isSettled || pausedMs + pauseMs > restoreTimeoutMs) return found
+    const indexes = await fetchIndexes(options)
+    const isDone = indexes.length > 0 || holders.length === 0 || store.entries().length > 0
+    if (isDone || pausedMs + pauseMs > restoreTimeoutMs) return indexes
     await delay(pauseMs, undefined, { signal })
   }
 }
 
-/** The indexes of all holders that answer: newest first, equal ones in the order of `holders`. */
-async function askAll({
+/** The indexes of all holders that respond, newest first. Ties keep the order of `holders`. */
+async function fetchIndexes({
   attempt,
   isCopy,
   isTakeover,
@@ -99,12 +102,12 @@ async function askAll({
   signal,
   emit
 }: RestoreOptions): Promise<Array<{ holder: PeerId; index: StorageIndex }>> {
-  const last = isCopy === true || isTakeover === true ? attempt : attempt - 1
-  const asked = holders.map(async (holder) => {
+  const maxAttempt = isCopy === true || isTakeover === true ? attempt : attempt - 1
+  const requests = holders.map(async (holder) => {
     try {
-      const index = await source.index(holder, AbortSignal.any([signal, AbortSignal.timeout(INDEX_MS)]))
+      const index = await source.index(holder, AbortSignal.any([signal, AbortSignal.timeout(INDEX_TIMEOUT_MS)]))
       const { version } = index
-      if (version.attempt > last || version.seq > MAX_SEQ)
+      if (version.attempt > maxAttempt || version.seq > MAX_SEQ)
         throw new Error('it claims a later version than there can be')
       return [{ holder, index }]
     } catch (error) {
@@ -112,34 +115,34 @@ async function askAll({
       return []
     }
   })
-  const found = (await Promise.all(asked)).flat()
-  return found.sort((a, b) => compareVersions(b.index.version, a.index.version))
+  const indexes = (await Promise.all(requests)).flat()
+  return indexes.sort((a, b) => compareVersions(b.index.version, a.index.version))
 }
 
-/** Fetches the objects that are not on this disk. The caller releases them once entries name them. */
+/** Fetches the objects that are not on this disk. The caller releases them once entries refer to them. */
 async function fetchObjects(options: RestoreOptions, entries: readonly StorageEntry[]): Promise<ReceivedObject[]> {
   const wanted = new Map(entries.map((entry) => [entry.sha256, entry]))
-  const held: ReceivedObject[] = []
+  const receivedObjects: ReceivedObject[] = []
   for (const [sha256, entry] of wanted) {
     if (sha256 === '' || options.store.has(sha256)) continue
     const received = await fetchObject(options, entry)
-    if (received !== undefined) held.push(received)
+    if (received !== undefined) receivedObjects.push(received)
   }
-  return held
+  return receivedObjects
 }
 
-/** Undefined if no holder can send it now. */
+/** Returns undefined if no holder can send the object now. */
 async function fetchObject(options: RestoreOptions, entry: StorageEntry): Promise<ReceivedObject | undefined> {
   for (let tries = 1; options.holders.length > 0; tries++) {
-    const found = await receive(options, entry).catch(() => undefined)
-    if (found !== undefined || tries === TRIES) return found?.received
-    await delay(PAUSE_MS * tries, undefined, { signal: options.signal })
+    const result = await receiveFromHolders(options, entry).catch(() => undefined)
+    if (result !== undefined || tries === MAX_TRIES) return result?.received
+    await delay(RETRY_DELAY_MS * tries, undefined, { signal: options.signal })
   }
   return undefined
 }
 
-/** Asks one holder after the other. Rejects with the reason of each. */
-async function receive(
+/** Tries each holder in turn. Rejects with each holder's error. */
+async function receiveFromHolders(
   { holders, store, source, maxBytes, signal }: RestoreOptions,
   { sha256, sizeBytes }: StorageEntry
 ): Promise<{ peer: PeerId; received: ReceivedObject }> {

@@ -1,18 +1,21 @@
 /**
- * A run has two storages. One is its program's own (`$SWARM_STORAGE`). In the other, Swarm saves the files that the program
- * writes anywhere else, so that a later attempt finds them too. They have separate limits, and only the first shows how far
- * a program has got.
+ * Describes one of a job's two storages. One is the program's own (`$SWARM_STORAGE`). In the other, Swarm automatically
+ * backs up the files that the program writes elsewhere, so that a later attempt has them too. They have separate
+ * limits, and only changes to the first count as the program's progress.
  */
 export interface StorageRoom {
-  /** The kind of request with which other nodes ask for it, and the name of its folder on the disk. */
+  /** The request kind with which other nodes fetch it, and the name of its folder on disk. */
   kind: 'storage' | 'saved'
-  /** The setting with its limit on one node. */
+  /** The setting that limits its size on one node. */
   limit: 'storageMib' | 'savedMib'
-  /** Where it is at the job API servers of a job. */
+  /** Its route in the job API. */
   path: string
-  /** Where a member keeps the second copy. */
+  /** The job API route through which it is replicated to another member. */
   replicaPath: string
-  /** Whether it leaves the disk to programs. Nobody has asked for what is saved, so that must not end a job. */
+  /**
+   * Whether writes are rejected when disk space is low. The user did not ask for the automatic backup, so it must not
+   * fill the disk and end the job.
+   */
   sparesDisk: boolean
 }
 

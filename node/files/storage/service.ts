@@ -1,11 +1,11 @@
 /**
- * The storage of a run: files that a job's program puts at `/storage`, such as checkpoints, and that outlive a lost
- * provider. This file is the node's one service for them.
+ * The node's service for job storage: files such as checkpoints that a job's program writes to `/storage`, and that
+ * survive the loss of a provider.
  *
- * The program writes to its member's job API (`storage-route.ts`). The head's member serves all members (`primary.ts`)
- * from its disk (`disk-store.ts`) and has one other member keep a second copy (`replicas.ts`, `replica-route.ts`). The
- * next attempt of the job fetches what the earlier ones left (`restore.ts`). For a job
- * on a single provider, the requester keeps the second copy (`requester-copy.ts`).
+ * The program writes to its member's job API (`storage-route.ts`). The head member serves all members (`primary.ts`)
+ * from its disk (`disk-store.ts`), and replicates to one other member (`replicas.ts`, `replica-route.ts`). The job's
+ * next attempt restores the files of earlier ones (`restore.ts`). For a single-provider job, the requester keeps the
+ * second copy (`requester-copy.ts`).
  */
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
@@ -15,7 +15,7 @@ import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Config } from '../../core/config/index.ts'
-import { ask, askJson, type Dialler, readAnswer } from '../transfer/ask.ts'
+import { sendTransferRequest, requestTransferJson, type Dialler, readTransferBody } from '../transfer/ask.ts'
 import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
 import type { StorageAccess } from '../transfer/server.ts'
 import { sendBytes, sendJson, sendLine, type StorageRequest } from '../transfer/wire.ts'
@@ -24,11 +24,11 @@ import type { StorageSource } from './restore.ts'
 import type { StorageRoom } from './room.ts'
 import { StoreRegistry } from './store-registry.ts'
 
-/** What the requester of a job has of its storage here. */
-export interface RequesterHas {
-  /** It has all changes up to this one. */
+/** The status of the requester's copy of a storage on this node. */
+export interface RequesterCopyStatus {
+  /** The sequence number of the last change that the requester has. */
   changes: number
-  /** How long it has asked for nothing. */
+  /** The time since the requester's last request. */
   silentMs: number
 }
 
@@ -37,7 +37,6 @@ const MAX_TICKET_BYTES = 1024
 const MAX_INDEX_BYTES = 8 * 1024 * 1024
 const MIB = 1024 * 1024
 
-/** What `StorageService` needs. */
 export interface StorageServiceOptions {
   self: PeerId
   room: StorageRoom
@@ -48,7 +47,10 @@ export interface StorageServiceOptions {
   verify: Verify
 }
 
-/** Opens the stores on this node's disk, fetches storages from other nodes, and serves them to nodes with a ticket. */
+/**
+ * Opens the stores on this node's disk, fetches storages from other nodes, and serves them to nodes with a ticket (a
+ * permission signed by the job's requester).
+ */
 export class StorageService implements StorageAccess {
   readonly stores: StoreRegistry
   /** Limit for one storage on this node. */
@@ -57,8 +59,8 @@ export class StorageService implements StorageAccess {
   sentBytes = 0
   readonly #options: StorageServiceOptions
   readonly #timer: NodeJS.Timeout
-  /** What requesters have of the storages that they copy, by job. */
-  readonly #copied = new Map<JobId, { changes: number; requests: number; askedMono: number }>()
+  /** The status of each requester's copy, keyed by job. */
+  readonly #copyStatusByJob = new Map<JobId, { changes: number; requests: number; askedMono: number }>()
 
   constructor(options: StorageServiceOptions) {
     this.#options = options
@@ -71,14 +73,16 @@ export class StorageService implements StorageAccess {
     sweep()
   }
 
-  /** Where a member of a later attempt gets what earlier attempts left on other nodes. */
+  /** The source from which a member fetches the storage of earlier attempts from other nodes. */
   source(requester: PeerId, job: JobId, attempt: number): StorageSource {
     const { self, network, room } = this.#options
     const fetchTicket = async (signal: AbortSignal): Promise<string> =>
       requester === self
         ? this.ticket(self, job, attempt)
-        : String(await askJson(network, requester, { kind: 'ticket', job, attempt }, signal, MAX_TICKET_BYTES))
-    // One ticket opens all holders.
+        : String(
+            await requestTransferJson(network, requester, { kind: 'ticket', job, attempt }, signal, MAX_TICKET_BYTES)
+          )
+    // One ticket is valid at all holders.
     let ticket: Promise<string> | undefined
     const requestOf = async (sha256: string, signal: AbortSignal, have?: StorageVersion): Promise<StorageRequest> => {
       ticket ??= fetchTicket(signal)
@@ -89,31 +93,33 @@ export class StorageService implements StorageAccess {
     }
     return {
       async index(holder, signal, have) {
-        const asked = await requestOf('', signal, have)
-        const index = indexIn(await askJson(network, holder, asked, signal, MAX_INDEX_BYTES))
+        const request = await requestOf('', signal, have)
+        const index = indexIn(await requestTransferJson(network, holder, request, signal, MAX_INDEX_BYTES))
         if (index !== undefined) return index
         throw new TransferError(TransferErrorCode.failed, 'the answer is not an index of a storage')
       },
       async object(holder, sha256, signal) {
-        return Readable.from(readAnswer(await ask(network, holder, await requestOf(sha256, signal), signal), signal))
+        return Readable.from(
+          readTransferBody(await sendTransferRequest(network, holder, await requestOf(sha256, signal), signal), signal)
+        )
       }
     }
   }
 
   /**
-   * This node's permission, as the job's requester, for a member to fetch the storage. The caller has checked that
-   * `peer` is a member.
+   * Issues a ticket: this node's permission, as the job's requester, for a member to fetch the storage. The caller must
+   * check that `peer` is a member.
    */
   ticket(peer: PeerId, job: JobId, attempt: number): string {
-    return Buffer.from(this.#options.sign(this.#textOf(peer, job, attempt))).toString('base64url')
+    return Buffer.from(this.#options.sign(this.#ticketPayload(peer, job, attempt))).toString('base64url')
   }
 
   /**
-   * What the requester signs: that this member of a later attempt may fetch what an earlier one left. Its holder cannot know
-   * who is a member, but knows the requester's key from its peer id. No envelope of a message begins like this text, so neither
-   * signature can pass for the other.
+   * The bytes that the requester signs for a ticket. A node with an earlier attempt's storage does not know the current
+   * members, but can derive the requester's key from its peer ID. No message envelope starts with this prefix, so the
+   * two kinds of signature cannot be confused.
    */
-  #textOf(peer: PeerId, job: JobId, attempt: number): Uint8Array {
+  #ticketPayload(peer: PeerId, job: JobId, attempt: number): Uint8Array {
     const { network } = this.#options.config
     return new Uint8Array(Buffer.from(`swarm/storage/1/${network}/${job}/${attempt}/${peer}`))
   }
@@ -121,40 +127,43 @@ export class StorageService implements StorageAccess {
   /** Sends a storage to another node, if its ticket was signed by the job's requester. */
   async serve(stream: Stream, request: StorageRequest, from: PeerId, signal: AbortSignal): Promise<void> {
     const { job, attempt } = request
-    const note = await this.stores.note(job)
+    const metadata = await this.stores.note(job)
     const ticket = new Uint8Array(Buffer.from(request.ticket, 'base64url'))
-    if (note === undefined || !this.#options.verify(note.requester, this.#textOf(from, job, attempt), ticket))
+    if (
+      metadata === undefined ||
+      !this.#options.verify(metadata.requester, this.#ticketPayload(from, job, attempt), ticket)
+    )
       throw new TransferError(TransferErrorCode.refused, `no storage of ${job} is here for this peer`)
     const serving = serveStorage(stream, request, this.stores, signal, (bytes) => {
       this.sentBytes += bytes
     })
-    await (from === note.requester ? this.#noteCopy(request, serving) : serving)
+    await (from === metadata.requester ? this.#trackRequesterCopy(request, serving) : serving)
   }
 
-  async #noteCopy({ job, sha256, have }: StorageRequest, serving: Promise<void>): Promise<void> {
-    const known = this.#copied.get(job) ?? { changes: 0, requests: 0, askedMono: 0 }
-    this.#copied.set(job, known)
-    if (sha256 === '') known.changes = have?.seq ?? 0
-    known.requests += 1
+  async #trackRequesterCopy({ job, sha256, have }: StorageRequest, serving: Promise<void>): Promise<void> {
+    const status = this.#copyStatusByJob.get(job) ?? { changes: 0, requests: 0, askedMono: 0 }
+    this.#copyStatusByJob.set(job, status)
+    if (sha256 === '') status.changes = have?.seq ?? 0
+    status.requests += 1
     try {
       await serving
     } finally {
-      known.requests -= 1
-      known.askedMono = this.#options.clock.monoMs()
+      status.requests -= 1
+      status.askedMono = this.#options.clock.monoMs()
     }
   }
 
-  /** Undefined if the requester has never asked. */
-  copied(job: JobId): RequesterHas | undefined {
-    const known = this.#copied.get(job)
-    if (known === undefined) return undefined
-    const { changes, requests, askedMono } = known
+  /** The status of the requester's copy. Undefined if the requester has never sent a request. */
+  copied(job: JobId): RequesterCopyStatus | undefined {
+    const status = this.#copyStatusByJob.get(job)
+    if (status === undefined) return undefined
+    const { changes, requests, askedMono } = status
     return { changes, silentMs: requests > 0 ? 0 : this.#options.clock.monoMs() - askedMono }
   }
 
-  /** Forgets what `copied` told, when the lease has ended. */
+  /** Drops the status that `copied` reports. Called when the lease has ended. */
   forgetCopied(job: JobId): void {
-    this.#copied.delete(job)
+    this.#copyStatusByJob.delete(job)
   }
 
   stop(): void {
@@ -162,7 +171,7 @@ export class StorageService implements StorageAccess {
   }
 }
 
-/** Answers as a holder. The caller has checked the ticket. */
+/** Responds with a storage's index, or with one object. The caller must check the ticket. */
 async function serveStorage(
   stream: Stream,
   { job, sha256, have }: StorageRequest,
@@ -173,8 +182,8 @@ async function serveStorage(
   const found = await stores.withStore(job, async (store) => {
     if (sha256 === '') {
       const { version } = store
-      const isKnown = have !== undefined && compareVersions(version, have) === 0
-      await sendJson(stream, { version, entries: isKnown ? [] : store.entries() }, signal)
+      const isUnchanged = have !== undefined && compareVersions(version, have) === 0
+      await sendJson(stream, { version, entries: isUnchanged ? [] : store.entries() }, signal)
       return true
     }
     const entry = store.entries().find((each) => each.sha256 === sha256)

@@ -1,8 +1,8 @@
 /**
- * `/storage` and `/saved` of a job API server: all members of a job see the same files there. The head's member serves
- * them, the others forward to it. PUT answers once the change counts, and creates a folder if the path ends in `/`. GET
- * takes one range. HEAD tells what is there. `?list` lists a folder (with `&deep` everything below it). DELETE (with
- * `?deep`) removes.
+ * `/storage` and `/saved` of the job API, where all members of a job see the same files. The head member serves them,
+ * and the others forward to it. PUT responds once the change is committed, and creates a folder if the path ends in
+ * `/`. GET supports a single range. HEAD returns metadata. `?list` lists a folder (recursively with `&deep`). DELETE
+ * removes a path (recursively with `?deep`).
  */
 import { createReadStream } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -14,22 +14,22 @@ import { JobApiRefusal, type JobApiRoute, lengthOf, pathOf, queryOf, reply, repl
 import { checkKey } from './entry.ts'
 import type { PrimaryStorage } from './primary.ts'
 import { PROGRAM_ROOM } from './room.ts'
-import type { RequesterHas } from './service.ts'
-import type { Listed } from './listing.ts'
+import type { RequesterCopyStatus } from './service.ts'
+import type { StorageListingRow } from './listing.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
 
-/** Most requests at one time. Each has a file open, and a connection to the head's member where it is forwarded. */
+/** Maximum concurrent requests. Each holds an open file, or a connection to the head member if it is forwarded. */
 const MAX_REQUESTS = 64
 
 /**
- * The route on the head's member.
- * @param open gives the storage; the first request may open it
- * @param copied what the requester has of it; `?copied` answers with that
+ * The route on the head member.
+ * @param open returns the storage, opening it on the first request
+ * @param copyStatus returns the status of the requester's copy, which `?copied` responds with
  */
 export function storageRoute(
   open: () => Promise<PrimaryStorage>,
   prefix = PROGRAM_ROOM.path,
-  copied: () => RequesterHas | undefined = () => undefined
+  copyStatus: () => RequesterCopyStatus | undefined = () => undefined
 ): JobApiRoute {
   return {
     prefix,
@@ -40,7 +40,7 @@ export function storageRoute(
       const query = queryOf(request)
       switch (request.method) {
         case 'GET':
-          if (query.has('copied')) return reply(response, 200, copied() ?? {})
+          if (query.has('copied')) return reply(response, 200, copyStatus() ?? {})
           if (query.has('list')) return await sendList(storage, path, query.has('deep'), response)
           return await sendObject(storage, checkKey(path), response)
         case 'HEAD':
@@ -53,8 +53,8 @@ export function storageRoute(
           return reply(response, 201, { copies, changes: storage.changes })
         }
         case 'DELETE': {
-          const wasThere = await storage.remove(checkKey(path), query.has('deep'))
-          if (!wasThere) throw new JobApiRefusal(404, `there is nothing at ${path}`)
+          const existed = await storage.remove(checkKey(path), query.has('deep'))
+          if (!existed) throw new JobApiRefusal(404, `there is nothing at ${path}`)
           return reply(response, 204)
         }
         default:
@@ -66,19 +66,19 @@ export function storageRoute(
 
 async function sendList(storage: PrimaryStorage, path: string, deep: boolean, response: ServerResponse): Promise<void> {
   const key = path === '' ? '' : checkKey(path)
-  const at = await storage.stat(key)
-  if (at?.type !== 'directory') throw new JobApiRefusal(404, `there is no directory at ${path}`)
+  const info = await storage.stat(key)
+  if (info?.type !== 'directory') throw new JobApiRefusal(404, `there is no directory at ${path}`)
   await replyRows(response, await storage.list(key, deep))
 }
 
 async function sendHead(storage: PrimaryStorage, key: string, response: ServerResponse): Promise<void> {
-  const at = await storage.stat(key)
-  if (at === undefined) response.writeHead(404)
-  else response.writeHead(200, headOf(at))
+  const info = await storage.stat(key)
+  if (info === undefined) response.writeHead(404)
+  else response.writeHead(200, metadataHeaders(info))
   response.end()
 }
 
-function headOf({ type, size, mtime }: Listed): Record<string, string> {
+function metadataHeaders({ type, size, mtime }: StorageListingRow): Record<string, string> {
   return {
     'content-length': String(size),
     'x-swarm-type': type,
@@ -106,18 +106,21 @@ async function sendObject(storage: PrimaryStorage, key: string, response: Server
 }
 
 /**
- * Longest silence of the head's member. It may be waiting for the files of an earlier attempt; the client then asks
- * again. While it works on a body that has arrived, it says so more often than this.
+ * The idle timeout for the head member. It may be waiting for the files of an earlier attempt, in which case the client
+ * retries. While it processes a received body, it sends keep-alives more often than this.
  */
-const FORWARD_SILENCE_MS = 90_000
+const FORWARD_IDLE_TIMEOUT_MS = 90_000
 const FORWARDED_HEADERS = ['content-length', 'content-type', 'range', 'transfer-encoding'] as const
 
-/** The route on every other member: forwards requests to the head's member, and its answers back. */
+/**
+ * The route on every other member, which proxies requests to the head member.
+ * @param headChanged aborts when another member becomes the head
+ */
 export function forwardRoute(
   agent: Pick<MeshAgent, 'ask'>,
   headAddress: () => string | undefined,
   prefix = PROGRAM_ROOM.path,
-  moved = new AbortController().signal
+  headChanged = new AbortController().signal
 ): JobApiRoute {
   return {
     prefix,
@@ -126,28 +129,31 @@ export function forwardRoute(
       const address = headAddress()
       if (address === undefined) throw new JobApiRefusal(503, "the job's head node is not known yet; try again")
       const hasBody = request.method === 'PUT'
-      const gone = new AbortController()
-      response.once('close', () => gone.abort())
-      const asked = agent.ask(address, {
+      const clientGone = new AbortController()
+      response.once('close', () => clientGone.abort())
+      const forwarded = agent.ask(address, {
         method: request.method ?? 'GET',
         path: request.url ?? '/',
-        headers: headersOf(request),
-        silenceMs: FORWARD_SILENCE_MS,
-        signal: gone.signal,
-        // The request is piped through a stream of its own. That one ends with the forwarded request, and the
-        // client's connection stays.
+        headers: forwardedHeaders(request),
+        silenceMs: FORWARD_IDLE_TIMEOUT_MS,
+        signal: clientGone.signal,
+        // Pipe the body through a separate stream, so that ending the forwarded request does not close the client's
+        // connection.
         ...(hasBody ? { body: request.pipe(new PassThrough()) } : {})
       })
-      const answer = await unlessAborted(asked, moved).catch((error: unknown) => {
+      const upstreamResponse = await unlessAborted(forwarded, headChanged).catch((error: unknown) => {
         throw new JobApiRefusal(503, `the head node is not responding: ${(error as Error).message}`)
       })
-      response.writeHead(answer.statusCode ?? 502, answer.headers)
-      await pipeline(answer, response).catch(() => {})
+      response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers)
+      await pipeline(upstreamResponse, response).catch(() => {})
     }
   }
 }
 
-/** For a replacement, whose script is at another step than the job: it reads as usual, and its changes are dropped. */
+/**
+ * Wraps a route so that reads work but writes are discarded. For a replacement member, whose script is at a different
+ * training step than the rest of the job.
+ */
 export function withoutWrites(route: JobApiRoute): JobApiRoute {
   return {
     ...route,
@@ -160,7 +166,7 @@ export function withoutWrites(route: JobApiRoute): JobApiRoute {
   }
 }
 
-function headersOf({ headers }: IncomingMessage): Record<string, string> {
+function forwardedHeaders({ headers }: IncomingMessage): Record<string, string> {
   return Object.fromEntries(
     FORWARDED_HEADERS.flatMap((name) => (headers[name] === undefined ? [] : [[name, headers[name]]]))
   )

@@ -1,6 +1,6 @@
 /**
- * The stores on this node's disk, one for each job. They are in use while a lease of the job runs. Afterwards they stay
- * for as long as the job's result is kept, so that a later attempt of the job can continue from them.
+ * The stores on this node's disk, one per job. A store is in use while a lease of its job runs. Afterwards it is
+ * retained as long as the job's result, so that a later attempt can resume from it.
  */
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,35 +12,35 @@ import { KeyedQueue } from '../../core/queues.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 
-/** What is recorded about a store beside its content, in `note.json`. */
+/** A store's metadata, saved in `note.json`. */
 export interface StoreNote {
   requester: PeerId
   retentionMs: number
-  /** Wall clock when a lease last had it open. */
+  /** When a lease last had it open, in epoch ms. */
   usedAt: number
-  /** Size when it was closed. Absent while it is open, and in notes that older versions wrote. */
+  /** The size when it was closed. Absent while it is open, and in metadata from older versions. */
   bytes?: number
 }
 
-/** Limits for the stores of ended runs, whatever their requesters ask for. */
+/** Limits for closed stores, regardless of what their requesters ask for. */
 export interface RetentionLimits {
-  /** For all of them together; the least recently used ones are deleted first. */
+  /** The limit for their total size. The least recently used ones are deleted first. */
   maxBytes: number
   retentionMs: number
 }
 
-interface Opened {
+interface OpenStore {
   store: DiskStore
   users: number
 }
 
-/** A job has one store here, whatever the number of its attempts. */
+/** All attempts of a job share one store. */
 export class StoreRegistry {
   readonly #dir: string
   readonly #clock: Clock
   readonly #limits: RetentionLimits
-  readonly #open = new Map<JobId, Opened>()
-  /** In which the store of a job is opened, closed and deleted. */
+  readonly #openStores = new Map<JobId, OpenStore>()
+  /** Serializes opening, closing and deleting each job's store. */
   readonly #queues = new KeyedQueue()
 
   constructor(dir: string, clock: Clock, limits: RetentionLimits = { maxBytes: Infinity, retentionMs: Infinity }) {
@@ -50,21 +50,21 @@ export class StoreRegistry {
   }
 
   /** Opens the store of a job. Each `acquire` needs a `release`. */
-  async acquire(job: JobId, about: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
-    return await this.#queues.run(job, async () => await this.#acquire(job, about))
+  async acquire(job: JobId, metadata: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
+    return await this.#queues.run(job, async () => await this.#acquire(job, metadata))
   }
 
   async release(job: JobId): Promise<void> {
     const hasNewSize = await this.#queues.run(job, async () => {
-      const opened = this.#open.get(job)
+      const opened = this.#openStores.get(job)
       if (opened === undefined || --opened.users > 0) return false
-      this.#open.delete(job)
+      this.#openStores.delete(job)
       return await this.#close(job, opened.store)
     })
     if (hasNewSize) await this.sweep()
   }
 
-  /** Runs `work` with a store if it is here; resolves with undefined otherwise. */
+  /** Runs `work` with the job's store. Resolves with undefined if there is none. */
   async withStore<T>(job: JobId, work: (store: DiskStore) => Promise<T>): Promise<T | undefined> {
     const store = await this.#queues.run(job, async () => {
       const note = await this.note(job)
@@ -78,7 +78,7 @@ export class StoreRegistry {
     }
   }
 
-  /** Reads a store's note; undefined if the store is not here. */
+  /** Reads a store's metadata. Returns undefined if the store does not exist. */
   async note(job: JobId): Promise<StoreNote | undefined> {
     return await readJson(join(this.#dir, job, 'note.json'))
   }
@@ -93,35 +93,35 @@ export class StoreRegistry {
     return await this.#queues.run(job, async () => {
       if (((await this.note(job))?.requester ?? requester) !== requester) return true
       await this.#remove(job)
-      return !this.#open.has(job)
+      return !this.#openStores.has(job)
     })
   }
 
-  /** Deletes closed stores that are past their retention time, or that exceed the limit for all. */
+  /** Deletes closed stores that are past their retention time, or that exceed the total size limit. */
   async sweep(): Promise<void> {
     const { maxBytes, retentionMs } = this.#limits
     const jobs = await readdir(this.#dir).catch(() => [])
-    const closed = jobs.filter((each) => !this.#open.has(each))
+    const closed = jobs.filter((each) => !this.#openStores.has(each))
     const notes = await Promise.all(closed.map(async (job) => ({ job, note: await this.note(job) })))
-    let room = maxBytes
+    let remainingBytes = maxBytes
     for (const { job, note } of notes.sort((a, b) => (b.note?.usedAt ?? 0) - (a.note?.usedAt ?? 0))) {
       const age = this.#clock.wallMs() - (note?.usedAt ?? 0)
-      const isOver = note === undefined || age > Math.min(note.retentionMs, retentionMs)
-      if (!isOver) room -= note.bytes ?? 0
-      if (!isOver && room >= 0) continue
+      const isExpired = note === undefined || age > Math.min(note.retentionMs, retentionMs)
+      if (!isExpired) remainingBytes -= note.bytes ?? 0
+      if (!isExpired && remainingBytes >= 0) continue
       const removing = this.#queues.run(job, async () => {
-        // An attempt may have used it since its note was read.
+        // An attempt may have used the store since its metadata was read.
         if ((await this.note(job))?.usedAt === note?.usedAt) await this.#remove(job)
       })
-      // What cannot be deleted now is left for the next sweep. The lease that has just ended must not fail for it.
+      // A failed deletion is retried in the next sweep, and must not fail the lease that has just ended.
       await removing.catch(() => {})
     }
   }
 
-  async #acquire(job: JobId, about: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
-    const opened = this.#open.get(job) ?? { store: await this.#begin(job, about), users: 0 }
+  async #acquire(job: JobId, metadata: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
+    const opened = this.#openStores.get(job) ?? { store: await this.#openStore(job, metadata), users: 0 }
     opened.users += 1
-    this.#open.set(job, opened)
+    this.#openStores.set(job, opened)
     return opened.store
   }
 
@@ -130,25 +130,24 @@ export class StoreRegistry {
     await store.close()
     const note = await this.note(job)
     if (note === undefined) return false
-    // An empty store is deleted, folder and all.
+    // Delete an empty store, including its folder.
     if (store.entries().length === 0) await this.#remove(job)
-    else await this.#write(job, { ...note, usedAt: this.#clock.wallMs(), bytes: store.bytes })
+    else await this.#writeNote(job, { ...note, usedAt: this.#clock.wallMs(), bytes: store.bytes })
     return store.bytes !== note.bytes
   }
 
   async #remove(job: JobId): Promise<void> {
-    if (!this.#open.has(job)) await rm(join(this.#dir, job), { recursive: true, force: true })
+    if (!this.#openStores.has(job)) await rm(join(this.#dir, job), { recursive: true, force: true })
   }
 
-  async #begin(job: JobId, about: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
-    // A store that could not be closed or deleted cleanly is opened as it is: it finds out itself which objects are
-    // missing.
+  async #openStore(job: JobId, metadata: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
+    // A store that was not closed or deleted cleanly can be opened as is: it detects missing objects itself.
     await makeFolder(join(this.#dir, job), 0o700)
-    await this.#write(job, { ...about, usedAt: this.#clock.wallMs() })
+    await this.#writeNote(job, { ...metadata, usedAt: this.#clock.wallMs() })
     return await DiskStore.open(join(this.#dir, job))
   }
 
-  async #write(job: JobId, { requester, retentionMs, usedAt, bytes }: StoreNote): Promise<void> {
+  async #writeNote(job: JobId, { requester, retentionMs, usedAt, bytes }: StoreNote): Promise<void> {
     const note = JSON.stringify({ requester, retentionMs, usedAt, bytes })
     await replaceFile(join(this.#dir, job, 'note.json'), note)
   }

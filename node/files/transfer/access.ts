@@ -1,30 +1,27 @@
-/** Which peer may ask this node for what of a job. */
+/** Authorization of other peers' requests about a job. */
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { TransferRequest } from './wire.ts'
 
-/**
- * Whether a peer may have something of an attempt. "Own job" is one that this node requested, "lease here" one that it
- * provides for.
- */
+/** Access checks for an attempt of a job. Each comment says on which node the check applies, and who is allowed. */
 export interface Access {
-  /** Own job: the archive, for providers with an award or commitment in the current attempt. */
+  /** On the requester: providers with an award or commitment in the current attempt may fetch the archive. */
   mayFetchWork(peer: PeerId, job: JobId, attempt: number, sha256: string): boolean
-  /** Own job: its committed members. */
+  /** On the requester: the job's committed members. */
   mayFetchEnv(peer: PeerId, job: JobId, attempt: number): boolean
-  /** Lease here: the members of the attempt. They may also have the wheels that the lock names. */
+  /** On a provider: the members of the attempt. They may also fetch the wheels in the lock file. */
   mayFetchLock(peer: PeerId, job: JobId, attempt: number): boolean
-  /** Lease here, or a result kept here: its requester, its lead, its delegates. */
+  /** On a provider with the lease or its result: the requester, the lead and the job's delegates. */
   mayFetchBlob(peer: PeerId, job: JobId, attempt: number): boolean
-  /** Lease here: its requester. With a process on each member also the lead, which merges their logs. */
+  /** On a provider: the requester. If every member runs a process, also the lead, which merges their logs. */
   mayReadLog(peer: PeerId, job: JobId, attempt: number): boolean
-  /** Lease here: its requester. */
+  /** On a provider: the requester. */
   mayFollow(peer: PeerId, job: JobId, attempt: number): boolean
-  /** Running lease here: its requester, who may connect to what runs in it. */
+  /** On a provider with a running lease: the requester, which may connect to the programs in it. */
   mayAttach(peer: PeerId, job: JobId, attempt: number): boolean
 }
 
-/** What decides whether a request may be answered. */
-const RIGHTS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'mayFetchWork'> | 'elsewhere'>> = {
+/** The access check for each kind of request. `elsewhere` means that its handler does the authorization. */
+const ACCESS_CHECKS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'mayFetchWork'> | 'elsewhere'>> = {
   env: 'mayFetchEnv',
   hub: 'mayFetchEnv',
   ticket: 'mayFetchEnv',
@@ -40,25 +37,25 @@ const RIGHTS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Access, 'ma
   port: 'mayAttach',
   shell: 'mayAttach',
   ssh: 'mayAttach',
-  // The request carries a ticket of its requester, which is checked against the storage's note.
+  // The request carries a ticket signed by the requester, which is checked against the storage's metadata.
   storage: 'elsewhere',
   saved: 'elsewhere',
   // `mayFetchWork` is checked with the archive's digest.
   upload: 'elsewhere',
   patch: 'elsewhere',
-  // The key of the invitation is checked.
+  // The key from the service's invitation is checked.
   service: 'elsewhere',
-  // What it brings is signed, and the answer says nothing of this node's own jobs.
+  // A double-lease check. Its content is signed, and the response reveals nothing about this node's own jobs.
   promise: 'elsewhere',
-  // Only what the asking peer has brought is deleted.
+  // A peer can delete only its own data.
   forget: 'elsewhere',
   volumes: 'elsewhere',
   // The provider's own rules decide.
   measure: 'elsewhere'
 }
 
-/** Whether a request may be answered, as far as that depends on who asks. */
+/** Whether this peer is authorized to make the request. */
 export function isAllowed(access: Access, { kind, job, attempt }: TransferRequest, from: PeerId): boolean {
-  const right = RIGHTS[kind]
-  return right === 'elsewhere' || access[right](from, job, attempt)
+  const check = ACCESS_CHECKS[kind]
+  return check === 'elsewhere' || access[check](from, job, attempt)
 }

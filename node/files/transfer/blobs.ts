@@ -1,6 +1,7 @@
 /**
- * Files named by their SHA-256: archives, outputs and logs. Each is owned by one or more attempts of jobs, and deleted
- * with its last owner. A download is written to `NAME.part`, so that it can be continued, after a restart too.
+ * A content-addressed store for archives, outputs and logs. Each file is owned by one or more job attempts, and is
+ * deleted when its last owner drops it. Downloads are written to `NAME.part`, so that they can resume even after a
+ * restart.
  */
 import { copyFile, link, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,30 +13,31 @@ import { digestOfFile } from '../../core/disk/file-bytes.ts'
 import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 
-/** Parts of downloads that nobody has continued for this long are deleted. */
+/** Partial downloads that have not been resumed for this long are deleted. */
 const PART_RETENTION_MS = 86_400_000
 
-interface Owned {
+interface Ownership {
   sizeBytes: number
+  /** When the owner acquired the file, in epoch ms. */
   sinceAt: number
 }
 
-/** Owner of a provider's blobs of an attempt. */
+/** The owner ID for a provider's blobs of an attempt. */
 export function attemptOwner(job: JobId, attempt: number): string {
   return `${job}/${attempt}`
 }
 
-/** Owner of the archive of a requester's job. */
+/** The owner ID for a job's archive on the requester. */
 export const archiveOwner = (job: JobId): string => job
 
-/** Call `open` first. Owners are texts like `j-…/1`. */
+/** Call `open` first. Owners are strings like `j-…/1`. */
 export class BlobStore {
   readonly dir: string
   #section: Section
-  #owners = new Map<Digest, Map<string, Owned>>()
+  #owners = new Map<Digest, Map<string, Ownership>>()
   /**
-   * One queue for each digest: while one owner adds a file, another may be the last to drop it. Downloads are queued
-   * by digest and owner.
+   * One queue per digest, because one owner may add a file while its last other owner drops it. Downloads are queued by
+   * digest and owner.
    */
   #queues = new KeyedQueue()
 
@@ -45,24 +47,24 @@ export class BlobStore {
   }
 
   /**
-   * Reads the owners and deletes files without one. A file with the wrong size is forgotten: a power cut may have taken
-   * bytes that were not on the disk yet.
+   * Loads the owners and deletes unowned files. A file with the wrong size is dropped, since a power failure may have
+   * lost unflushed bytes.
    */
   async open(wallMs: number): Promise<void> {
     await makeFolder(this.dir, 0o700)
     for await (const [key, value] of this.#section.iterator()) {
       const [sha256 = '', owner = ''] = key.split(' ')
-      const owned = JSON.parse(Buffer.from(value).toString()) as Owned
+      const ownership = JSON.parse(Buffer.from(value).toString()) as Ownership
       const { size } = await stat(this.path(sha256)).catch(() => ({ size: -1 }))
-      if (size === owned.sizeBytes) this.#setOwner(sha256, owner, owned)
+      if (size === ownership.sizeBytes) this.#setOwner(sha256, owner, ownership)
       else await this.#section.del(key)
     }
     for (const name of await readdir(this.dir)) {
       const file = join(this.dir, name)
-      const stale = name.endsWith('.part')
+      const isStale = name.endsWith('.part')
         ? wallMs - (await stat(file)).mtimeMs > PART_RETENTION_MS
         : !this.#owners.has(name)
-      if (stale) await rm(file, { recursive: true, force: true })
+      if (isStale) await rm(file, { recursive: true, force: true })
     }
   }
 
@@ -70,36 +72,41 @@ export class BlobStore {
     return join(this.dir, sha256)
   }
 
-  /** Size of a file that `owner` has here; without an owner, of one that anybody has. */
+  /** The size of a file if `owner` owns it or, without `owner`, if anyone does. */
   sizeOf(sha256: Digest, owner?: string): number | undefined {
     const owners = this.#owners.get(sha256)
-    const owned = owner === undefined ? owners?.values().next().value : owners?.get(owner)
-    return owned?.sizeBytes
+    const ownership = owner === undefined ? owners?.values().next().value : owners?.get(owner)
+    return ownership?.sizeBytes
   }
 
   /** Moves a file into the store. The caller knows its digest. */
   async adopt(file: string, blob: Blob, owner: string, wallMs: number): Promise<void> {
     await this.#queues.run(blob.sha256, async () => {
       await moveIntoPlace(file, this.path(blob.sha256))
-      await this.#own(blob, owner, wallMs)
+      await this.#addOwner(blob, owner, wallMs)
     })
   }
 
   /**
-   * Downloads a file for an owner who does not have it. `fetch` gets the name of the partial file and completes it,
-   * including what an earlier try left. Concurrent calls share one download. The file is on the disk when this
-   * resolves, so its holders may delete theirs.
+   * Downloads a file unless the owner already has it. `fetch` receives the path of the partial file, which may have
+   * data from an earlier try, and completes it. Concurrent calls share one download. The file is durable when this
+   * resolves, so its sources may delete their copies.
    */
-  async obtain(blob: Blob, owner: string, wallMs: number, fetch: (part: string) => Promise<void>): Promise<void> {
+  async obtain(
+    blob: Blob,
+    owner: string,
+    wallMs: number,
+    fetch: (partialPath: string) => Promise<void>
+  ): Promise<void> {
     await this.#queues.run(`${blob.sha256} ${owner}`, async () => {
       if (this.sizeOf(blob.sha256, owner) !== undefined) return
-      const part = join(this.dir, `${blob.sha256}.${owner.replaceAll('/', '.')}.part`)
-      await fetch(part)
-      await this.adopt(part, blob, owner, wallMs)
+      const partialPath = join(this.dir, `${blob.sha256}.${owner.replaceAll('/', '.')}.part`)
+      await fetch(partialPath)
+      await this.adopt(partialPath, blob, owner, wallMs)
     })
   }
 
-  /** Adds a copy of a file, which stays where it is, and returns its digest and size. */
+  /** Copies a file into the store, and returns its digest and size. */
   async copyIn(file: string, owner: string, wallMs: number): Promise<Blob> {
     const blob = { sha256: await digestOfFile(file), sizeBytes: (await stat(file)).size }
     const path = this.path(blob.sha256)
@@ -108,23 +115,23 @@ export class BlobStore {
         if (error.code !== 'EEXIST') await copyFile(file, path)
       })
       await syncAll(this.dir, [path, this.dir])
-      await this.#own(blob, owner, wallMs)
+      await this.#addOwner(blob, owner, wallMs)
     })
     return blob
   }
 
-  async #own(blob: Blob, owner: string, wallMs: number): Promise<void> {
-    const owned = { sizeBytes: blob.sizeBytes, sinceAt: wallMs }
-    this.#setOwner(blob.sha256, owner, owned)
-    await this.#section.put(`${blob.sha256} ${owner}`, Buffer.from(JSON.stringify(owned)), SYNCED)
+  async #addOwner(blob: Blob, owner: string, wallMs: number): Promise<void> {
+    const ownership = { sizeBytes: blob.sizeBytes, sinceAt: wallMs }
+    this.#setOwner(blob.sha256, owner, ownership)
+    await this.#section.put(`${blob.sha256} ${owner}`, Buffer.from(JSON.stringify(ownership)), SYNCED)
   }
 
-  /** Drops one file that this owner has. */
+  /** Drops this owner's reference to one file. */
   async release(sha256: Digest, owner: string): Promise<void> {
     if (this.sizeOf(sha256, owner) !== undefined) await this.#drop(sha256, owner)
   }
 
-  /** Drops everything that this owner has. */
+  /** Drops all of this owner's references. */
   async disown(owner: string): Promise<void> {
     for (const [sha256, owners] of this.#owners) if (owners.has(owner)) await this.#drop(sha256, owner)
   }
@@ -141,17 +148,17 @@ export class BlobStore {
     }
   }
 
-  /** Drops what other owners than those to keep have had since before `sinceAt`. */
+  /** Drops references created before `sinceAt`, unless `isKept` returns true for them. */
   async sweep(sinceAt: number, isKept: (owner: string, sinceAt: number) => boolean): Promise<void> {
     for (const [sha256, owners] of this.#owners) {
-      for (const [owner, owned] of owners)
-        if (owned.sinceAt < sinceAt && !isKept(owner, owned.sinceAt)) await this.#drop(sha256, owner)
+      for (const [owner, ownership] of owners)
+        if (ownership.sinceAt < sinceAt && !isKept(owner, ownership.sinceAt)) await this.#drop(sha256, owner)
     }
   }
 
-  #setOwner(sha256: Digest, owner: string, owned: Owned): void {
-    const owners = this.#owners.get(sha256) ?? new Map<string, Owned>()
-    owners.set(owner, owned)
+  #setOwner(sha256: Digest, owner: string, ownership: Ownership): void {
+    const owners = this.#owners.get(sha256) ?? new Map<string, Ownership>()
+    owners.set(owner, ownership)
     this.#owners.set(sha256, owners)
   }
 

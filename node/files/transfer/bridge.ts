@@ -1,30 +1,33 @@
-/** Connects libp2p streams with Node's sockets and streams, in both directions and at the pace of the slower side. */
+/** Bridges libp2p streams with Node's sockets and streams, in both directions and with backpressure. */
 import { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { TransferError, TransferErrorCode } from './errors.ts'
-import { sendBytes, sendLine, type StreamReader, type TransferAnswer } from './wire.ts'
-
-/** A program may write any amount at once, and libp2p aborts a stream with 4 MiB unsent. */
-const PIECE_BYTES = 256 * 1024
+import { sendBytes, sendLine, type StreamReader, type TransferResponse } from './wire.ts'
 
 /**
- * Passes bytes between two duplexes. Either side can end its direction and still receive. If one is cut, the other is
- * cut too, so that nobody takes a part for the whole. Resolves when both are closed.
+ * Writes are split into chunks, because a program may write any amount at once and libp2p aborts a stream with 4 MiB
+ * unsent.
+ */
+const CHUNK_BYTES = 256 * 1024
+
+/**
+ * Pipes two duplexes into each other, with half-close support. If one is aborted, the other is reset too, so that
+ * truncated data is not mistaken for complete. Resolves when both are closed.
  */
 export async function join(one: Duplex, other: Duplex): Promise<void> {
-  const follow = async (side: Duplex, next: Duplex): Promise<void> => {
+  const forward = async (side: Duplex, destination: Duplex): Promise<void> => {
     // Otherwise Node ends the other direction too, as soon as this one has ended.
     side.allowHalfOpen = true
-    side.pipe(next)
+    side.pipe(destination)
     const closed = new Promise<void>((resolve) => side.once('close', resolve))
     side.on('error', () => {})
     if (!side.destroyed) await closed
-    if (!side.readableEnded || !side.writableFinished) cut(next)
+    if (!side.readableEnded || !side.writableFinished) resetStream(destination)
   }
-  await Promise.all([follow(one, other), follow(other, one)])
+  await Promise.all([forward(one, other), forward(other, one)])
 }
 
-function cut(side: Duplex): void {
+function resetStream(side: Duplex): void {
   if (side.destroyed) return
   // Only TCP has a reset. For a unix socket Node would throw.
   if (side instanceof Socket && side.remoteAddress !== undefined) side.resetAndDestroy()
@@ -42,13 +45,13 @@ export function duplexOf(reader: StreamReader): Duplex {
     duplex.push(null)
   }
   const write = async (bytes: Buffer): Promise<void> => {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) await sendBytes(stream, bytes.subarray(at, at + PIECE_BYTES))
-    // A socket is read in many small pieces at once. While this waits they gather, and the next write has all of them: each
-    // one that is sent alone is encrypted as two messages, a large and a tiny one.
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) await sendBytes(stream, bytes.subarray(at, at + CHUNK_BYTES))
+    // Yield, so that a socket's many small reads are batched into the next write. Each one sent alone would be
+    // encrypted as two messages, a large and a tiny one.
     await new Promise(setImmediate)
   }
   const duplex: Duplex = new Duplex({
-    highWaterMark: PIECE_BYTES,
+    highWaterMark: CHUNK_BYTES,
     read: () => void read().catch((error: Error) => duplex.destroy(error)),
     write(chunk: Buffer, _encoding, done) {
       write(chunk).then(() => done(), done)
@@ -60,7 +63,7 @@ export function duplexOf(reader: StreamReader): Duplex {
       stream.close().then(() => done(), done)
     },
     destroy(error, done) {
-      // Changes nothing if both directions have ended.
+      // A no-op if both directions have ended.
       stream.abort(error ?? new Error('no longer wanted'))
       done(error)
     }
@@ -69,29 +72,32 @@ export function duplexOf(reader: StreamReader): Duplex {
 }
 
 /**
- * Answers once there is a connection, and then passes bytes both ways.
- * @param connect its signal aborts if the other side leaves before
+ * Connects, sends the response, and then forwards bytes in both directions.
+ * @param connect its signal aborts if the peer disconnects first
  */
 export async function servePort(
   reader: StreamReader,
   connect: (signal: AbortSignal) => Promise<Duplex>
 ): Promise<void> {
   const { stream } = reader
-  const gone = new AbortController()
-  const leave = (): void => gone.abort(new Error('the remote side disconnected'))
-  stream.addEventListener('close', leave)
-  const socket = await connect(gone.signal).finally(() => stream.removeEventListener('close', leave))
+  const peerGone = new AbortController()
+  const onClose = (): void => peerGone.abort(new Error('the remote side disconnected'))
+  stream.addEventListener('close', onClose)
+  const socket = await connect(peerGone.signal).finally(() => stream.removeEventListener('close', onClose))
   await serveSocket(reader, socket)
 }
 
-/** Answers, and then passes bytes between the stream and a socket. The socket is closed if the other side has left. */
+/**
+ * Sends the response, and then forwards bytes between the stream and a socket. The socket is closed if the peer has
+ * disconnected.
+ */
 export async function serveSocket(
   reader: StreamReader,
   socket: Duplex,
-  answer: TransferAnswer = { ok: true, sizeBytes: 0 }
+  response: TransferResponse = { ok: true, sizeBytes: 0 }
 ): Promise<void> {
   try {
-    await sendLine(reader.stream, answer)
+    await sendLine(reader.stream, response)
   } catch (error) {
     socket.destroy()
     throw error

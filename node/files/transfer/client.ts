@@ -1,6 +1,6 @@
 /**
- * The client of bulk transfers. It fetches files in chunks from all nodes that have them, and asks nodes about their
- * part of a job: environment, log, timings, data sets, dashboard, ports.
+ * The client for node-to-node transfers. It fetches files in chunks from all nodes that have them, and queries nodes
+ * about their part of a job: environment, log, timings, datasets, dashboard and ports.
  */
 import { addAbortListener } from 'node:events'
 import { copyFile, stat } from 'node:fs/promises'
@@ -18,13 +18,13 @@ import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { PairView } from '../../network/paths/view.ts'
 import { StoredVolume } from '../stored-volume.ts'
 import { checkPiece, type UsagePiece } from '../../core/usage/view.ts'
-import { ask, askJson, type Dialler } from './ask.ts'
+import { sendTransferRequest, requestTransferJson, type Dialler } from './ask.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
-import { askToForget, type ForgetAnswer, type ForgetScope } from './deletion.ts'
+import { requestDeletion, type DeletionResponse, type DeletionScope } from './deletion.ts'
 import { duplexOf } from './bridge.ts'
-import { forgetIn, leaseIn, type Local } from './local.ts'
-import { askToKeep } from './kept-results.ts'
-import { askLock } from './lock.ts'
+import { forgetLocalJob, requireLocalLease, type Local } from './local.ts'
+import { requestKeepResult } from './kept-results.ts'
+import { requestLockFile } from './lock.ts'
 import { checkPairs } from './pair-feed.ts'
 import { type KeepRequest, MAX_JSON_BYTES, type StepSpan, type TransferRequest, type UploadRequest } from './wire.ts'
 import { withChannel, withPipe } from './upload/channel.ts'
@@ -32,11 +32,11 @@ import type { Channel } from './upload/difference.ts'
 import { findWheels } from './wheel-holders.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
 
-/** Most spans that are read from one member. */
+/** Maximum timing spans accepted from one member. */
 const MAX_SPANS = 500
-const MAX_HUB_ANSWER_BYTES = 16 * 2 ** 20
+const MAX_HUB_RESPONSE_BYTES = 16 * 2 ** 20
 
-/** What a client needs of the network. */
+/** The part of the network layer that the client needs. */
 export interface StreamOpener extends Dialler {
   readonly self: PeerId
   openBlobStream(to: PeerId, signal?: AbortSignal): Promise<Stream>
@@ -56,7 +56,7 @@ export class TransferClient {
   #local: Local
   #metrics: Metrics
   #emit: EmitTo
-  #open = (to: PeerId, signal: AbortSignal): Promise<Stream> => this.#network.openBlobStream(to, signal)
+  #openBlobStream = (to: PeerId, signal: AbortSignal): Promise<Stream> => this.#network.openBlobStream(to, signal)
 
   constructor(network: StreamOpener, local: Local, metrics: Metrics, emit: EmitTo = () => {}) {
     this.#network = network
@@ -66,9 +66,9 @@ export class TransferClient {
   }
 
   /**
-   * Fetches a blob into `file` from all holders at once, and keeps the chunks that are there and right. Resolves once
-   * size and digest are right. A holder that sent wrong bytes is reported and not asked again. Rejects with
-   * `TransferError`. The caller decides whether the blob is too large.
+   * Fetches a blob into `file` from all holders in parallel, keeping any valid chunks already in it. Resolves once size
+   * and digest are verified. A holder that sends corrupt data is reported and not used again. Rejects with
+   * `TransferError`. The caller must enforce any size limit.
    * @param onBytes called with the length of each chunk that has arrived
    */
   async fetchBlob(
@@ -81,11 +81,14 @@ export class TransferClient {
     const { kind, job, attempt, blob } = request
     const isHolder = holders.includes(this.#network.self)
     if (isHolder && kind === 'work') await this.#local.uploader?.assemble(job, blob.sha256)
-    const own = isHolder ? this.#local.blob(blob.sha256) : undefined
-    if (own !== undefined) return await copyLocal(own, blob, file)
+    const localPath = isHolder ? this.#local.blob(blob.sha256) : undefined
+    if (localPath !== undefined) return await copyLocal(localPath, blob, file)
     const sources = holders
       .filter((peer) => peer !== this.#network.self)
-      .map((peer) => new StreamSource({ peer, isComplete: true, scope: { kind, job, attempt }, open: this.#open }))
+      .map(
+        (peer) =>
+          new StreamSource({ peer, isComplete: true, scope: { kind, job, attempt }, open: this.#openBlobStream })
+      )
     try {
       const onEvent = (event: FetchEvent): void => {
         this.#onEvent(request, event)
@@ -100,7 +103,10 @@ export class TransferClient {
     }
   }
 
-  /** Runs the provider's side of an incremental upload. Undefined if the requester does not want its archive kept here. */
+  /**
+   * Runs the provider's side of an incremental upload. Undefined if the requester does not want its archive cached
+   * here.
+   */
   async upload<T>(
     requester: PeerId,
     request: UploadRequest,
@@ -111,7 +117,7 @@ export class TransferClient {
       const sender = await this.#local.uploader?.senderOf(request)
       return sender && (await withPipe(sender.send, receive))
     }
-    const { reader, sizeBytes } = await ask(this.#network, requester, request, signal)
+    const { reader, sizeBytes } = await sendTransferRequest(this.#network, requester, request, signal)
     return await withChannel(
       reader,
       signal,
@@ -120,18 +126,18 @@ export class TransferClient {
     )
   }
 
-  /** Which of these wheels the members of a job have, see `findWheels`. */
+  /** Finds the members of a job that have each of these wheels, see `findWheels`. */
   async wheelHolders(
     scope: Pick<BlobRequest, 'job' | 'attempt'>,
     wheels: readonly Digest[],
     members: readonly PeerId[],
     signal: AbortSignal,
-    onOld?: (member: PeerId) => void
+    onOutdatedMember?: (member: PeerId) => void
   ): Promise<Map<Digest, PeerId[]>> {
     const sources = members.map(
-      (peer) => new StreamSource({ peer, scope: { ...scope, kind: 'wheel' }, open: this.#open })
+      (peer) => new StreamSource({ peer, scope: { ...scope, kind: 'wheel' }, open: this.#openBlobStream })
     )
-    return await findWheels(sources, wheels, signal, onOld)
+    return await findWheels(sources, wheels, signal, onOutdatedMember)
   }
 
   #onEvent({ kind, job, attempt, blob }: BlobRequest, event: FetchEvent): void {
@@ -143,13 +149,13 @@ export class TransferClient {
 
   async askHub(requester: PeerId, request: TransferRequest & { kind: 'hub' }, signal: AbortSignal): Promise<unknown> {
     if (requester === this.#network.self) return await this.#local.hub?.answer(request.job, request.question)
-    return await askJson(this.#network, requester, request, signal, MAX_HUB_ANSWER_BYTES)
+    return await requestTransferJson(this.#network, requester, request, signal, MAX_HUB_RESPONSE_BYTES)
   }
 
-  /** The variables of a job's program. The caller keeps them in memory. */
+  /** Fetches the environment variables of a job's program. The caller keeps them in memory. */
   async fetchEnv(requester: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<Record<string, string>> {
     if (requester === this.#network.self) return await this.#local.env(job, requester)
-    const value = await askJson(this.#network, requester, { kind: 'env', job, attempt }, signal)
+    const value = await requestTransferJson(this.#network, requester, { kind: 'env', job, attempt }, signal)
     const entries = typeof value === 'object' && value !== null ? Object.entries(value) : []
     if (entries.some(([, text]) => typeof text !== 'string'))
       throw new TransferError(TransferErrorCode.badRequest, 'the environment has values that are not text')
@@ -157,106 +163,112 @@ export class TransferClient {
   }
 
   /**
-   * The lock file of an attempt's environment. The lead (the member that runs the program) makes it; this waits until
-   * it has.
+   * Fetches the lock file of an attempt's environment, waiting until the lead (the member that runs the program) has
+   * created it.
    */
-  async fetchLock(driver: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<string> {
-    return await askLock(
-      async () => await askJson(this.#network, driver, { kind: 'lock', job, attempt }, signal),
+  async fetchLock(lead: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<string> {
+    return await requestLockFile(
+      async () => await requestTransferJson(this.#network, lead, { kind: 'lock', job, attempt }, signal),
       signal
     )
   }
 
-  /** Leaves the result of an attempt with its provider, for a later job. Rejects if it cannot be kept there. */
+  /** Asks a provider to keep an attempt's result for a later job. Rejects if it cannot. */
   async keepResult(provider: PeerId, request: Omit<KeepRequest, 'kind'>, signal: AbortSignal): Promise<KeptResult> {
     const keep = { kind: 'keep', ...request } as const
-    const ask = async (): Promise<unknown> =>
+    const send = async (): Promise<unknown> =>
       provider === this.#network.self
         ? await this.#local.keep(keep)
-        : await askJson(this.#network, provider, keep, signal)
-    return await askToKeep(ask, signal)
-  }
-
-  /** Asks a provider once to delete a job of this node. Idempotent. Rejects if it is away, refuses or fails. */
-  async forget(provider: PeerId, { job, digests }: ForgetScope, signal: AbortSignal): Promise<ForgetAnswer> {
-    const { self } = this.#network
-    const request = { kind: 'forget' as const, job, attempt: 1, digests: [...digests] }
-    const ask = async (): Promise<unknown> =>
-      await (provider === self
-        ? forgetIn(this.#local, request, self)
-        : askJson(this.#network, provider, request, signal))
-    return await askToForget(ask, { provider, requester: self, job, digests })
-  }
-
-  /** This node's volumes at a provider, or those that it has removed. */
-  async volumes(provider: PeerId, remove: string | undefined, signal: AbortSignal): Promise<StoredVolume[]> {
-    const found = await (provider === this.#network.self
-      ? this.#local.volumes?.(provider, remove)
-      : askJson(this.#network, provider, { kind: 'volumes', job: '', attempt: 0, remove }, signal))
-    return StoredVolume.array().parse(found)
-  }
-
-  /** How long each step took on a member, as that member says; only shown to people. */
-  async fetchSpans(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<StepSpan[]> {
-    const value = await askJson(this.#network, member, { kind: 'spans', job, attempt }, signal)
-    return Array.isArray(value) ? value.filter(isSpan).slice(0, MAX_SPANS) : []
-  }
-
-  /** How much of the job's data sets a member has, as that member says; only shown to people. */
-  async fetchData(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<SetProgress[]> {
-    return checkProgress(await askJson(this.#network, member, { kind: 'data', job, attempt }, signal))
+        : await requestTransferJson(this.#network, provider, keep, signal)
+    return await requestKeepResult(send, signal)
   }
 
   /**
-   * The program's log from `offset` on, piece by piece. Returns when the log is complete. Throws `cut` if only the
-   * stream ended.
+   * Sends one request to a provider to delete a job of this node. Idempotent. Rejects if the provider is unreachable,
+   * refuses or fails.
+   */
+  async forget(provider: PeerId, { job, digests }: DeletionScope, signal: AbortSignal): Promise<DeletionResponse> {
+    const { self } = this.#network
+    const request = { kind: 'forget' as const, job, attempt: 1, digests: [...digests] }
+    const send = async (): Promise<unknown> =>
+      await (provider === self
+        ? forgetLocalJob(this.#local, request, self)
+        : requestTransferJson(this.#network, provider, request, signal))
+    return await requestDeletion(send, { provider, requester: self, job, digests })
+  }
+
+  /** Lists this node's volumes on a provider. With `remove`, returns the ones that the provider deleted. */
+  async volumes(provider: PeerId, remove: string | undefined, signal: AbortSignal): Promise<StoredVolume[]> {
+    const found = await (provider === this.#network.self
+      ? this.#local.volumes?.(provider, remove)
+      : requestTransferJson(this.#network, provider, { kind: 'volumes', job: '', attempt: 0, remove }, signal))
+    return StoredVolume.array().parse(found)
+  }
+
+  /** A member's self-reported step timings, for display only. */
+  async fetchSpans(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<StepSpan[]> {
+    const value = await requestTransferJson(this.#network, member, { kind: 'spans', job, attempt }, signal)
+    return Array.isArray(value) ? value.filter(isSpan).slice(0, MAX_SPANS) : []
+  }
+
+  /** A member's self-reported dataset download progress, for display only. */
+  async fetchData(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<SetProgress[]> {
+    return checkProgress(await requestTransferJson(this.#network, member, { kind: 'data', job, attempt }, signal))
+  }
+
+  /**
+   * Streams the program's log from `offset`. Returns when the log is complete. Throws `cut` if the stream ends before
+   * that.
    */
   async *followLog(
-    driver: PeerId,
+    lead: PeerId,
     job: JobId,
     attempt: number,
     offset: number,
     signal: AbortSignal
   ): AsyncGenerator<Buffer> {
-    if (driver === this.#network.self) {
+    if (lead === this.#network.self) {
       const log = this.#local.liveLog(job, attempt)
       if (log === undefined) throw new TransferError(TransferErrorCode.gone, `the log of ${job}/${attempt} is not here`)
       return yield* log.read(offset, signal)
     }
-    for await (const bytes of this.#pieces(driver, { kind: 'log', job, attempt, offset }, 1 << 20, signal)) {
+    for await (const bytes of this.#readFrames(lead, { kind: 'log', job, attempt, offset }, 1 << 20, signal)) {
       this.#metrics.transferredBytes.inc({ kind: 'log', direction: 'in' }, bytes.length)
       yield bytes
     }
   }
 
   /**
-   * How a member reaches the others, as that member says, now and after each change. Returns when its part in the
-   * attempt is over.
+   * Streams a member's self-reported network paths to the other members, initially and after each change. Returns when
+   * its part in the attempt is over.
    */
   async *followPaths(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): AsyncGenerator<PairView[]> {
     if (member === this.#network.self) {
       for await (const pairs of this.#local.lease(job, attempt)?.paths.read(signal) ?? []) yield [...pairs]
       return
     }
-    const pieces = this.#pieces(member, { kind: 'paths', job, attempt }, MAX_JSON_BYTES, signal)
-    for await (const bytes of pieces) yield checkPairs(JSON.parse(bytes.toString('utf8')))
+    const frames = this.#readFrames(member, { kind: 'paths', job, attempt }, MAX_JSON_BYTES, signal)
+    for await (const bytes of frames) yield checkPairs(JSON.parse(bytes.toString('utf8')))
   }
 
   /** Streams a member's usage in an attempt: first all known values, then updates. Returns when its part is over. */
   async *followUsage(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): AsyncGenerator<UsagePiece> {
     if (member === this.#network.self) return yield* this.#local.lease(job, attempt)?.usage.feed.read(signal) ?? []
-    const pieces = this.#pieces(member, { kind: 'usage', job, attempt }, MAX_JSON_BYTES, signal)
-    for await (const bytes of pieces) yield checkPiece(JSON.parse(bytes.toString('utf8')))
+    const frames = this.#readFrames(member, { kind: 'usage', job, attempt }, MAX_JSON_BYTES, signal)
+    for await (const bytes of frames) yield checkPiece(JSON.parse(bytes.toString('utf8')))
   }
 
-  /** An answer that comes in pieces, until its end. Throws `cut` if only the stream ended. */
-  async *#pieces(
+  /**
+   * Streams a response of length-prefixed frames, up to the empty frame that ends it. Throws `cut` if the stream ends
+   * before that.
+   */
+  async *#readFrames(
     from: PeerId,
     request: TransferRequest,
     maxBytes: number,
     signal: AbortSignal
   ): AsyncGenerator<Buffer> {
-    const { reader } = await ask(this.#network, from, request, signal)
+    const { reader } = await sendTransferRequest(this.#network, from, request, signal)
     const { stream } = reader
     const stop = (): void => stream.abort(new Error('no longer wanted'))
     using _ = addAbortListener(signal, stop)
@@ -271,7 +283,8 @@ export class TransferClient {
         yield await reader.exactly(length)
       }
     } finally {
-      // `close` ends only this side: the other would go on sending, and count the stream among this node's few.
+      // Abort an unfinished stream, because `close` ends only this side: the peer would keep sending, and count it
+      // against this node's stream limit.
       if (isComplete) stream.close().catch(() => {})
       else stop()
     }
@@ -284,23 +297,29 @@ export class TransferClient {
     attempt: number,
     signal: AbortSignal
   ): Promise<{ socket: Duplex; headers: Record<string, string> }> {
-    if (head === this.#network.self) return await leaseIn(this.#local, job, attempt).ray.dashboard()
-    const { reader, headers } = await ask(this.#network, head, { kind: 'dashboard', job, attempt }, signal)
+    if (head === this.#network.self) return await requireLocalLease(this.#local, job, attempt).ray.dashboard()
+    const { reader, headers } = await sendTransferRequest(
+      this.#network,
+      head,
+      { kind: 'dashboard', job, attempt },
+      signal
+    )
     return { socket: duplexOf(reader), headers }
   }
 
-  /** Opens a TCP connection to a port inside a member's lease. Waits a little for a program that does not listen yet. */
+  /** Opens a TCP connection to a port inside a member's lease. Waits briefly if the program is not listening yet. */
   async port(member: PeerId, job: JobId, attempt: number, port: number, signal: AbortSignal): Promise<Duplex> {
-    if (member === this.#network.self) return await leaseIn(this.#local, job, attempt).ports.connect(port, signal)
+    if (member === this.#network.self)
+      return await requireLocalLease(this.#local, job, attempt).ports.connect(port, signal)
     return await this.#connect(member, { kind: 'port', job, attempt, port }, signal)
   }
 
-  /** Opens a connection to the services of a node that has given this one a key. */
+  /** Opens a connection to a node's services, using a key that it issued. */
   async service(node: PeerId, key: string, signal: AbortSignal): Promise<Duplex> {
     return await this.#connect(node, { kind: 'service', job: '', attempt: 0, key }, signal)
   }
 
-  /** Opens a connection over which a provider's units can be measured. */
+  /** Opens a connection for benchmarking a provider's units. */
   async measure(provider: PeerId, signal: AbortSignal): Promise<Duplex> {
     return await this.#connect(provider, { kind: 'measure', job: '', attempt: 0 }, signal)
   }
@@ -313,12 +332,13 @@ export class TransferClient {
     program: 'shell' | 'ssh',
     signal: AbortSignal
   ): Promise<Duplex> {
-    if (member === this.#network.self) return await leaseIn(this.#local, job, attempt).attachments.open(program, signal)
+    if (member === this.#network.self)
+      return await requireLocalLease(this.#local, job, attempt).attachments.open(program, signal)
     return await this.#connect(member, { kind: program, job, attempt }, signal)
   }
 
   async #connect(to: PeerId, request: TransferRequest, signal: AbortSignal): Promise<Duplex> {
-    return duplexOf((await ask(this.#network, to, request, signal)).reader)
+    return duplexOf((await sendTransferRequest(this.#network, to, request, signal)).reader)
   }
 }
 
@@ -326,9 +346,9 @@ export class TransferClient {
 function asTransferError(error: unknown): TransferError {
   if (error instanceof TransferError) return error
   const { message, code } = error as Error & { code?: string }
-  const known = Object.values(TransferErrorCode).find((each) => each === code)
+  const matchingCode = Object.values(TransferErrorCode).find((each) => each === code)
   const fallback = error instanceof BlobError ? TransferErrorCode.unreachable : TransferErrorCode.failed
-  return new TransferError(known ?? fallback, message, { cause: error })
+  return new TransferError(matchingCode ?? fallback, message, { cause: error })
 }
 
 /** Copies a blob from this node's own store, unless `file` is that blob already. */

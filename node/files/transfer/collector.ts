@@ -23,19 +23,18 @@ import { KeyedQueue } from '../../core/queues.ts'
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
 
-/** Pause before the log is asked for again; doubles up to `MAX_RETRY_MS`. */
+/** The delay before requesting the log again. It doubles up to `MAX_RETRY_MS`. */
 const RETRY_MS = 100
 const MAX_RETRY_MS = 3_000
-/**
- * Most bytes of a log that are kept. The lead ends a program at 64 MiB of log, so only a dishonest provider sends more.
- */
+/** The maximum log size. The lead stops a program at 64 MiB of log, so only a dishonest provider sends more. */
 const MAX_LOG_BYTES = 256 * 1024 * 1024
 /**
- * Longest round of fetching, for logs and small outputs. Large ones get as long as they take at `SLOWEST_FETCH_BYTES_PER_MS`. The requester's
- * state machine then asks for another round, which goes on where this one was.
+ * The base timeout for one round of fetching, extended by the time that the outputs take at
+ * `SLOWEST_FETCH_BYTES_PER_MS`. After a timeout, the requester's state machine starts another round, which resumes the
+ * download.
  */
-const FETCH_MS = 600_000
-const INCOMPLETE_LOG = '\n[swarm: the end of this log could not be downloaded]\n'
+const FETCH_TIMEOUT_MS = 600_000
+const INCOMPLETE_LOG_NOTICE = '\n[swarm: the end of this log could not be downloaded]\n'
 export interface CollectorOptions extends OutputFetcherOptions {
   report: ReportTo
   /** Uploads a result to its bucket, if it has one. */
@@ -43,28 +42,29 @@ export interface CollectorOptions extends OutputFetcherOptions {
     tryDirect: (effect: FetchResult, signal: AbortSignal) => Promise<void>
     finish: (job: JobId) => Promise<void>
   }
-  /** The providers of an attempt, as long as they are known. */
+  /** Returns the providers of an attempt, if they are still known. */
   membersOf?: (job: JobId, attempt: number) => LogPart['members'] | undefined
   /** Whether the lead of an attempt has changed since its start. */
   hasNewLead?: (job: JobId, attempt: number) => boolean
 }
 
-interface Following {
+interface LogFollower {
   attempt: number
+  /** The peer that the log is streamed from. */
   from: string
   stop: AbortController
   ended: Promise<void>
 }
 
-/** Handles the effects `followLogs` and `fetchResult`. Repeating one changes nothing. */
+/** Handles the effects `followLogs` and `fetchResult`. Both are idempotent. */
 export class Collector {
   #options: CollectorOptions
   #outputs: OutputFetcher
-  #following = new Map<JobId, Following>()
+  #followers = new Map<JobId, LogFollower>()
   #fetching = new Set<JobId>()
-  /** The digests of logs that are in their place, of jobs whose files are asked for again and again. */
-  #placedLogs = new Map<JobId, string>()
-  /** A late result can arrive while the log is being copied. */
+  /** The digest of each job's fully downloaded log, so that later rounds do not fetch it again. */
+  #completeLogDigests = new Map<JobId, string>()
+  /** Serializes log copies, because a late result can arrive during one. */
   #logCopies = new KeyedQueue()
   #stopping = new AbortController()
 
@@ -76,38 +76,39 @@ export class Collector {
   /** Resolves when the log is no longer followed. */
   async follow(effect: FollowLogs): Promise<void> {
     const { job, attempt, from } = effect
-    const before = this.#following.get(job)
-    if ((before?.attempt === attempt && before.from === from) || this.#fetching.has(job)) return await before?.ended
-    before?.stop.abort()
+    const previous = this.#followers.get(job)
+    if ((previous?.attempt === attempt && previous.from === from) || this.#fetching.has(job))
+      return await previous?.ended
+    previous?.stop.abort()
     const stop = new AbortController()
     const signal = AbortSignal.any([stop.signal, this.#stopping.signal])
-    const ended = (before?.ended ?? Promise.resolve())
+    const ended = (previous?.ended ?? Promise.resolve())
       .then(async () => await this.#follow(effect, signal))
       .catch(() => {})
-    const following = { attempt, from, stop, ended }
-    this.#following.set(job, following)
+    const follower = { attempt, from, stop, ended }
+    this.#followers.set(job, follower)
     await ended
-    if (this.#following.get(job) === following) this.#following.delete(job)
+    if (this.#followers.get(job) === follower) this.#followers.delete(job)
   }
 
   /**
-   * Appends the log to its file as it arrives. After a lost connection it continues at the next byte, unless the job has
-   * ended: if its lead is lost, there may be no result to fetch, and nobody else ends this.
+   * Appends the log to its file as it arrives, and resumes after a lost connection. It stops once the job has ended: if
+   * the lead is lost, there may be no result fetch that would stop it.
    */
   async #follow({ job, attempt, from }: FollowLogs, signal: AbortSignal): Promise<void> {
     const { client, files, emit } = this.#options
-    const base = await files.beginLog(job, attempt, this.#options.membersOf?.(job, attempt))
+    const startOffset = await files.beginLog(job, attempt, this.#options.membersOf?.(job, attempt))
     const file = files.logFile(job)
     const log = files.log(job)
     for (let tries = 0; !signal.aborted && !log.isComplete; tries++) {
       try {
         let { size } = await stat(file)
         const read = (offset = 0): AsyncIterable<Uint8Array> => client.followLog(from, job, attempt, offset, signal)
-        const isMergedAgain = this.#options.hasNewLead?.(job, attempt) === true
-        for await (const piece of isMergedAgain ? missingLines(file, base, read) : read(size - base)) {
-          size += piece.length
+        const hasNewLead = this.#options.hasNewLead?.(job, attempt) === true
+        for await (const chunk of hasNewLead ? missingLines(file, startOffset, read) : read(size - startOffset)) {
+          size += chunk.length
           if (size > MAX_LOG_BYTES) return emit({ event: 'log:cut', job, attempt, peer: from, sizeBytes: size })
-          await appendFile(file, piece)
+          await appendFile(file, chunk)
           log.wake()
           tries = 0
         }
@@ -124,8 +125,8 @@ export class Collector {
     if (this.#fetching.has(job)) return
     this.#fetching.add(job)
     const bytes = effect.outputs.reduce((sum, { blob }) => sum + blob.sizeBytes, 0)
-    const longestMs = Math.min(FETCH_MS + Math.ceil(bytes / SLOWEST_FETCH_BYTES_PER_MS), 2 ** 31 - 1)
-    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(longestMs)])
+    const timeoutMs = Math.min(FETCH_TIMEOUT_MS + Math.ceil(bytes / SLOWEST_FETCH_BYTES_PER_MS), 2 ** 31 - 1)
+    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(timeoutMs)])
     void this.#fetch(effect, signal)
       .catch((error: unknown) => {
         this.#reportFailure(effect, error)
@@ -141,12 +142,12 @@ export class Collector {
     const { files } = this.#options
     const record = files.get(effect.job)
     if (record === undefined) return { missing: [], isFinal: true }
-    // A problem with the log or its folder must not keep the outputs from being fetched: their providers delete them
-    // after this.
+    // An error with the log or its folder must not prevent fetching the outputs, because their providers delete them
+    // afterwards.
     const { job, log } = effect
     const fetchLog = async (): Promise<'interrupted' | 'done' | void> =>
       await this.#fetchLog(effect, signal).catch((error: unknown) => this.#reportFailure(effect, error))
-    const isLogInterrupted = this.#placedLogs.get(job) !== log.sha256 && (await fetchLog()) === 'interrupted'
+    const isLogInterrupted = this.#completeLogDigests.get(job) !== log.sha256 && (await fetchLog()) === 'interrupted'
     await this.#options.resultUploads?.tryDirect(effect, signal)
     const fetched = await Promise.all(
       effect.outputs.map(async (output) => await this.#outputs.fetch(effect, output, files.get(job) ?? record, signal))
@@ -154,44 +155,45 @@ export class Collector {
     await files.save({ ...(files.get(effect.job) ?? record), unpacked: fetched.map(({ row }) => row) })
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
     const isFinal = !fetched.some(({ isRetryable }) => isRetryable)
-    // The link may have come back between the log and the outputs, and no further round follows.
+    // Retry the log once more: the connection may have recovered while the outputs were fetched, and this is the last
+    // round.
     if (isFinal && isLogInterrupted && (await fetchLog()) === 'interrupted')
       await this.#markLogIncomplete(job).catch((error: unknown) => this.#reportFailure(effect, error))
-    if (isFinal) this.#placedLogs.delete(job)
-    // The job ends after the upload, so a restart repeats it.
+    if (isFinal) this.#completeLogDigests.delete(job)
+    // The job ends only after the upload, so a restart repeats it.
     if (isFinal) await this.#options.resultUploads?.finish(job)
     return { missing, isFinal }
   }
 
   /**
-   * Fetches the rest of the log and verifies the whole. If it has no digest, because its holder is gone, the log is
-   * what arrived live.
+   * Fetches the rest of the log and verifies all of it. If there is no digest, because its provider is gone, the part
+   * that was streamed live is kept as is.
    */
   async #fetchLog(
     { job, attempt, log, holders, outputs }: FetchResult,
     signal: AbortSignal
   ): Promise<'interrupted' | 'done'> {
     const { client, files } = this.#options
-    const following = this.#following.get(job)
-    following?.stop.abort()
-    await following?.ended
-    this.#following.delete(job)
-    const base = await files.beginLog(job, attempt, this.#options.membersOf?.(job, attempt))
+    const follower = this.#followers.get(job)
+    follower?.stop.abort()
+    await follower?.ended
+    this.#followers.delete(job)
+    const startOffset = await files.beginLog(job, attempt, this.#options.membersOf?.(job, attempt))
     const file = files.logFile(job)
     try {
       let isInterrupted = false
-      let isWhole = log.sizeBytes > 0 && log.sizeBytes <= MAX_LOG_BYTES && log.sha256 !== ''
-      const complete = async (tail: string): Promise<void> =>
-        await client.fetchBlob({ kind: 'blob', job, attempt, blob: log }, holders, tail, signal)
+      let isLogVerified = log.sizeBytes > 0 && log.sizeBytes <= MAX_LOG_BYTES && log.sha256 !== ''
+      const downloadInto = async (tempFile: string): Promise<void> =>
+        await client.fetchBlob({ kind: 'blob', job, attempt, blob: log }, holders, tempFile, signal)
       const finish = this.#options.hasNewLead?.(job, attempt) === true ? continueLog : completeLog
-      if (isWhole)
-        await finish(file, base, complete).catch((error: unknown) => {
-          isWhole = false
+      if (isLogVerified)
+        await finish(file, startOffset, downloadInto).catch((error: unknown) => {
+          isLogVerified = false
           isInterrupted = isTransient(error)
           this.#reportFailure({ job, attempt }, error, log.sha256)
         })
       await this.copyLog(job, outputs)
-      if (isWhole) this.#placedLogs.set(job, log.sha256)
+      if (isLogVerified) this.#completeLogDigests.set(job, log.sha256)
       return isInterrupted ? 'interrupted' : 'done'
     } finally {
       files.log(job).complete()
@@ -200,10 +202,10 @@ export class Collector {
 
   async #markLogIncomplete(job: JobId): Promise<void> {
     const record = this.#options.files.get(job)
-    if (record?.logName !== undefined) await appendFile(join(record.output, record.logName), INCOMPLETE_LOG)
+    if (record?.logName !== undefined) await appendFile(join(record.output, record.logName), INCOMPLETE_LOG_NOTICE)
   }
 
-  /** Copies the log into the result's folder. When it is fetched again, it keeps the name that it got there. */
+  /** Copies the log into the result's folder. Later copies reuse the file name chosen the first time. */
   async copyLog(job: JobId, outputs: readonly Provider[]): Promise<void> {
     const { files } = this.#options
     await this.#logCopies.run(job, async () => {
@@ -225,8 +227,8 @@ export class Collector {
   }
 
   #reportFailure({ job, attempt }: Pick<FetchResult, 'job' | 'attempt'>, error: unknown, sha256?: string): void {
-    const what = sha256 === undefined ? {} : { sha256 }
-    this.#options.emit({ event: 'transfer:failed', job, attempt, ...what, reason: (error as Error).message })
+    const digestField = sha256 === undefined ? {} : { sha256 }
+    this.#options.emit({ event: 'transfer:failed', job, attempt, ...digestField, reason: (error as Error).message })
   }
 
   stop(): void {
@@ -235,29 +237,34 @@ export class Collector {
 }
 
 /**
- * Completes the log of an attempt, which begins at `base` in the file. The work happens in a copy: if the result is
- * wrong, the log stays as it is, and its readers see no gap. The completed bytes are then written into the same file,
- * since it is being read.
+ * Completes the log of an attempt, which starts at offset `startOffset` in the file. The download goes into a temporary
+ * copy, so that a failure leaves the log intact for its readers. The verified bytes are then written back in place,
+ * since the file is being read.
  */
-async function completeLog(file: string, base: number, complete: (tail: string) => Promise<void>): Promise<void> {
-  const tail = `${file}.tail`
+async function completeLog(
+  file: string,
+  startOffset: number,
+  downloadInto: (tempFile: string) => Promise<void>
+): Promise<void> {
+  const tempFile = `${file}.tail`
   try {
-    await pipeline(createReadStream(file, { start: base }), createWriteStream(tail))
-    await complete(tail)
-    const { size } = await stat(tail)
-    if ((await stat(file)).size > base + size) await truncate(file, base + size)
-    await pipeline(createReadStream(tail), createWriteStream(file, { flags: 'r+', start: base }))
+    await pipeline(createReadStream(file, { start: startOffset }), createWriteStream(tempFile))
+    await downloadInto(tempFile)
+    const { size } = await stat(tempFile)
+    if ((await stat(file)).size > startOffset + size) await truncate(file, startOffset + size)
+    await pipeline(createReadStream(tempFile), createWriteStream(file, { flags: 'r+', start: startOffset }))
   } finally {
-    await rm(tail, { force: true })
+    await rm(tempFile, { force: true })
   }
 }
 
-/** Adds what only the log of a new lead has. The lines of lost members stay. */
-async function continueLog(file: string, base: number, fetch: (into: string) => Promise<void>): Promise<void> {
+/** Appends the lines that only the new lead's log has, keeping the lines of lost members. */
+async function continueLog(file: string, startOffset: number, fetch: (into: string) => Promise<void>): Promise<void> {
   const merged = `${file}.tail`
   try {
     await fetch(merged)
-    for await (const piece of missingLines(file, base, () => createReadStream(merged))) await appendFile(file, piece)
+    for await (const chunk of missingLines(file, startOffset, () => createReadStream(merged)))
+      await appendFile(file, chunk)
   } finally {
     await rm(merged, { force: true })
   }

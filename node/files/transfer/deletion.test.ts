@@ -1,6 +1,6 @@
 import test from 'ava'
 import { createIdentity } from '../../network/p2p/identity.ts'
-import { askToForget, signDeletion } from './deletion.ts'
+import { requestDeletion, signDeletion } from './deletion.ts'
 import { checkRequest } from './wire.ts'
 
 const provider = createIdentity()
@@ -10,7 +10,7 @@ const statement = { ...asked, deletedAt: 1, remaining: [] }
 
 test("only the provider's signed answer to this very request counts", async (t) => {
   const signed = signDeletion(statement, provider.sign)
-  t.deepEqual(await askToForget(async () => signed, asked), { status: 'deleted', statement, signed })
+  t.deepEqual(await requestDeletion(async () => signed, asked), { status: 'deleted', statement, signed })
   for (const wrong of [
     null,
     { ...signed, signature: '' },
@@ -21,16 +21,16 @@ test("only the provider's signed answer to this very request counts", async (t) 
     signDeletion({ ...statement, digests: [] }, provider.sign)
   ])
     await t.throwsAsync(
-      askToForget(async () => wrong, asked),
+      requestDeletion(async () => wrong, asked),
       { message: /no valid statement/ }
     )
 })
 
 test('a provider that does not know the request is unsupported, and a malformed request is an error', async (t) => {
-  t.deepEqual(await askToForget(async () => checkRequest({ kind: 'unknown' }), asked), { status: 'unsupported' })
+  t.deepEqual(await requestDeletion(async () => checkRequest({ kind: 'unknown' }), asked), { status: 'unsupported' })
   const request = { kind: 'forget', job: asked.job, attempt: 1, digests: ['../x'] }
   await t.throwsAsync(
-    askToForget(async () => checkRequest(request), asked),
+    requestDeletion(async () => checkRequest(request), asked),
     { message: /digests/ }
   )
 })

@@ -3,19 +3,21 @@ import * as z from 'zod'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
-import { valueIn } from '../../core/text/json.ts'
+import { tryParseJson } from '../../core/text/json.ts'
 import { createVerify } from '../../network/p2p/identity.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 
-/** Keeps these signatures apart from all others that the same key makes. */
+/** Domain separator: distinguishes these signatures from all others made with the same key. */
 const SIGNED_PREFIX = 'swarm/deletion/1/'
 const DIGEST = z.string().regex(DIGEST_PATTERN)
 
 const REMAINING = z.object({
-  /** `data`: a dataset, image or kept result, by its manifest. `environment`: by its lock. */
+  /**
+   * `data`: a dataset, image or stored result, identified by its manifest. `environment`: identified by its lock file.
+   */
   kind: z.enum(['data', 'environment']),
   digest: DIGEST,
-  /** `other-requester` is final. `in-use` ends when the job that uses it does, so ask again. */
+  /** `other-requester` is permanent. `in-use` lasts until the job that uses the content ends, so retry. */
   reason: z.enum(['other-requester', 'in-use'])
 })
 /** Content of the job that the provider still has. */
@@ -27,26 +29,26 @@ const STATEMENT = z.object({
   job: z.string(),
   /** The provider's wall clock, in ms. */
   deletedAt: z.int().min(0).max(8.64e15),
-  /** The manifests that the request named. */
+  /** The manifests listed in the request. */
   digests: z.array(DIGEST),
   remaining: z.array(REMAINING)
 })
-/** The provider has nothing of the job and of `digests` any more, except for receipts and `remaining`. */
+/** States that the provider has deleted all data of the job and of `digests`, except for receipts and `remaining`. */
 export type DeletionStatement = z.infer<typeof STATEMENT>
 
 const SIGNED = z.object({ text: z.string(), signature: z.base64() })
 /** The statement as the JSON text that was signed, for storage and export. */
 export type SignedDeletion = z.infer<typeof SIGNED>
 
-export interface ForgetScope {
+export interface DeletionScope {
   job: JobId
-  /** Manifests of the job's datasets, image and kept results. */
+  /** Manifests of the job's datasets, image and stored results. */
   digests: readonly Digest[]
 }
 
-export type ForgetAnswer =
+export type DeletionResponse =
   | { status: 'deleted'; statement: DeletionStatement; signed: SignedDeletion }
-  /** A lease still runs, its result is not acknowledged, or the deletion takes longer. Ask again. */
+  /** A lease is still running, its result is not acknowledged, or the deletion is still in progress. Retry later. */
   | { status: 'not-yet'; reason: string }
   /** The provider runs 0.3.0 or older. */
   | { status: 'unsupported' }
@@ -56,36 +58,36 @@ export function signDeletion(statement: DeletionStatement, sign: Sign): SignedDe
   return { text, signature: Buffer.from(sign(Buffer.from(SIGNED_PREFIX + text))).toString('base64') }
 }
 
-/** The statement, if it is well-formed and signed by the provider that it names. */
-export function openDeletion(signed: SignedDeletion, verify: Verify = createVerify()): DeletionStatement | undefined {
-  const statement = STATEMENT.safeParse(valueIn(signed.text)).data
+/** Returns the statement if it is well-formed and signed by the provider that it names. */
+export function verifyDeletion(signed: SignedDeletion, verify: Verify = createVerify()): DeletionStatement | undefined {
+  const statement = STATEMENT.safeParse(tryParseJson(signed.text)).data
   const signature = Buffer.from(signed.signature, 'base64')
   return statement && verify(statement.provider, Buffer.from(SIGNED_PREFIX + signed.text), signature)
     ? statement
     : undefined
 }
 
-/** Sends one request, and checks that the statement answers exactly that request. */
-export async function askToForget(
-  ask: () => Promise<unknown>,
-  asked: ForgetScope & { provider: PeerId; requester: PeerId }
-): Promise<ForgetAnswer> {
-  let answer: unknown
+/** Sends one deletion request, and checks that the returned statement matches it. */
+export async function requestDeletion(
+  sendRequest: () => Promise<unknown>,
+  request: DeletionScope & { provider: PeerId; requester: PeerId }
+): Promise<DeletionResponse> {
+  let response: unknown
   try {
-    answer = await ask()
+    response = await sendRequest()
   } catch (error) {
     if (!(error instanceof TransferError)) throw error
     if (error.code === TransferErrorCode.busy) return { status: 'not-yet', reason: error.message }
     if (error.code === TransferErrorCode.badRequest && /\bkind\b/.test(error.message)) return { status: 'unsupported' }
     throw error
   }
-  const signed = SIGNED.safeParse(answer).data
-  const statement = signed && openDeletion(signed)
+  const signed = SIGNED.safeParse(response).data
+  const statement = signed && verifyDeletion(signed)
   const fields = ['provider', 'requester', 'job', 'digests'] as const
-  if (signed && statement && fields.every((field) => String(statement[field]) === String(asked[field])))
+  if (signed && statement && fields.every((field) => String(statement[field]) === String(request[field])))
     return { status: 'deleted', statement, signed }
   throw new TransferError(
     TransferErrorCode.failed,
-    `${asked.provider} sent no valid statement that it deleted ${asked.job}`
+    `${request.provider} sent no valid statement that it deleted ${request.job}`
   )
 }

@@ -1,6 +1,6 @@
 /**
- * What a requester stores of its jobs: what the user asked for (section `jobs` of the store), the program's variables
- * (a file with mode 0600 that is deleted at the job's end), and its log. The store contains no secrets.
+ * A requester's storage for its jobs: the user's request (section `jobs` of the store), the program's environment
+ * variables (a file with mode 0600, deleted when the job ends), and its log. The store contains no secrets.
  */
 import type * as z from 'zod'
 import { existsSync } from 'node:fs'
@@ -19,23 +19,26 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { LogPartSchema, ResultUploadSchema } from '../output-schema.ts'
 
-/** How the command line was asked for a job, without the values of variables. It is kept, so that `job again` can repeat it. */
+/**
+ * The CLI invocation that submitted a job, without the values of environment variables. Stored so that `job again` can
+ * repeat it.
+ */
 export interface JobRecipe {
-  /** Flags of `swarm run`, by the names that commander gives them. Paths are absolute. */
+  /** Flags of `swarm run`, keyed by commander's option names. Paths are absolute. */
   flags: Record<string, string | boolean | string[]>
-  /** Absolute path of the job file, whose variables are read from it again. */
+  /** Absolute path of the job file, from which the environment variables are read again. */
   jobFile?: string | undefined
-  /** The command as typed, if it begins with a runner such as `uv run`, which decides about the packages. */
+  /** The command as typed, if it begins with a runner such as `uv run` that determines the packages. */
   command?: string[] | undefined
   /** For `JobView.typedCommand`. */
   typedCommand?: string[] | undefined
-  /** Absolute paths that were kept out of the upload, such as env files. */
+  /** Absolute paths that were excluded from the upload, such as env files. */
   without?: string[] | undefined
 }
 
-/** What a job ran with, beside its archive, datasets and image. */
+/** A job's inputs other than its archive, datasets and image. */
 export interface JobInputs {
-  /** Keyed digests of the values, by name. */
+  /** Keyed digests of the environment variables' values, by variable name. */
   variables: Record<string, string>
   /** Keyed digest of the requested packages and their Python version. */
   packages: string
@@ -49,7 +52,7 @@ export interface JobInputs {
 export interface UnpackedOutput {
   peer: PeerId
   name: string
-  /** '' if it is missing, stays with its provider, or went from there to a bucket. */
+  /** '' if the output is missing, stays with its provider, or was uploaded directly to a bucket. */
   folder: string
   /** Digest of the archive. */
   sha256: string
@@ -57,9 +60,9 @@ export interface UnpackedOutput {
   sizeBytes: number
   missing: boolean
   reason: string
-  /** The result stays with its provider, also if `folder` has a copy of it. */
+  /** Set if the result stays with its provider, even if `folder` has a copy of it. */
   kept?: KeptResult
-  /** What the provider had no room for in the working directory. Absent if all of it is here. */
+  /** Describes the files of the working directory that did not fit in the result. Absent if there are none. */
   leftBehind?: string
 }
 
@@ -69,79 +72,87 @@ export type LogPart = z.infer<typeof LogPartSchema>
 /** The upload of a result to a bucket. */
 export type ResultUpload = z.infer<typeof ResultUploadSchema>
 
-/** What is stored of a job beside the protocol's journal. */
+/** The data stored for a job in addition to the protocol's journal. */
 export interface JobRecord {
   job: JobId
   /** Absolute path of the folder for the result. */
   output: string
   upload?: ResultUpload
   archive: Blob
-  /** The job owns these two blobs, and `archive` only once somebody has needed it whole. */
+  /** The job owns these two blobs. It owns `archive` only once the complete archive has had to be assembled. */
   archiveParts?: { base: Digest; patch: Digest }
+  /** The number of files in the archive. */
   files: number
   /**
-   * Its data sets, which are read where they are.
+   * The job's datasets, which are read in place.
    * @default none
    */
   data?: JobData[]
-  /** The named datasets whose content it carries or derives from. */
+  /** The named datasets whose content the job contains or derives from. */
   datasets?: DatasetUse[]
   origin?: JobOrigin
   /** The image in which its program runs. Absent if it needs none. */
   image?: JobImage
-  /** For how long its provider keeps the result for later jobs, and whether it comes here too. Absent if it only comes here. */
+  /**
+   * How long the provider stores the result for later jobs, and whether it is also downloaded (`comesToo`). Absent if
+   * it is only downloaded.
+   */
   keep?: { ms: number; comesToo: boolean }
-  /** Names of the program's variables. */
+  /** Names of the program's environment variables. */
   variables?: string[]
   /** Providers are asked to install its working directory as a package. */
   installsProject?: true
   /** It was submitted with wheels in place of its conda environment. */
   lostConda?: true
-  /** Providers were sent what the project declares. */
+  /** Providers were sent the project's declared requirements. */
   isDeclared?: true
-  /** How the packages that it was submitted with differ from those of its project. */
+  /** How the submitted packages differ from the project's. */
   packageChanges?: string[]
-  /** How to ask for the same again. Absent if the job was not submitted by the command line. */
+  /** How to resubmit the job. Absent if it was not submitted from the CLI. */
   recipe?: JobRecipe
   /** Absent without a recipe, and in jobs of 0.5.0 and older. */
   inputs?: JobInputs
   /** Why a job that waited for other jobs was refused afterwards. */
   refusal?: { code: string; message: string }
-  /** What is missing from the results that it waited for. */
+  /** Files missing from the results of the jobs that it depends on. */
   leftOut?: string[]
   /** The attempt whose log is at the end of the log file. */
   logAttempt: number
   /**
-   * Where that log begins in the file. Before it are the logs of earlier attempts.
+   * The file offset where that log begins. The logs of earlier attempts precede it.
    * @default 0
    */
   logBase?: number
   /** @default none */
   logParts?: LogPart[]
-  /** The log file may have marks around stderr. `logBase` counts them, and the offsets of `logParts` do not. */
+  /**
+   * The log file may have markers around stderr output. `logBase` counts them, and the offsets of `logParts` do not.
+   */
   hasLogMarks?: true
-  /** Name of the log in `output`, which differs from `LOG_NAME` if that was taken. Absent until the log is there. */
+  /**
+   * Name of the log in `output`, which differs from `LOG_NAME` if that was taken. Absent until the log is copied there.
+   */
   logName?: string
   unpacked: UnpackedOutput[]
-  /** How busy the providers of the last attempt were. Absent if none of them said so. */
+  /** Resource usage of the last attempt's providers. Absent if none reported it. */
   usage?: MemberUsage[]
 }
 
-/** The URL of a result that its providers have uploaded directly, so that it is nowhere else. */
+/** Returns the bucket URL if the providers uploaded the result directly, so that no other copy exists. */
 export function onlyInBucket(record: JobRecord | undefined): string | undefined {
   const { upload, unpacked = [] } = record ?? {}
   const isDirect = unpacked.some(({ folder, missing, kept }) => folder === '' && !missing && kept === undefined)
   return isDirect ? upload?.url : undefined
 }
 
-/** The files of a job that may have secrets: the program's variables, and who is told of its end. */
-const ENV = 'env.json'
-const NOTIFY = 'notify.json'
+/** A job's files that may contain secrets: its environment variables and its notification targets. */
+const ENV_FILE = 'env.json'
+const NOTIFY_FILE = 'notify.json'
 /** The directory with the submission of a job that waits for other jobs. */
-const DEFERRED = 'deferred'
-const ACCEPTED = 'plans-accepted'
+const DEFERRED_DIR = 'deferred'
+const PLANS_ACCEPTED_FILE = 'plans-accepted'
 
-/** The least that a file or folder takes on most disks. */
+/** The minimum space that a file or folder occupies on most disks. */
 const BLOCK_BYTES = 4096
 
 /** Name of the log in a job's result, unless the folder has a file with that name. */
@@ -168,9 +179,9 @@ export class JobFiles {
   async create(record: JobRecord, env: Record<string, string>, notify?: readonly string[]): Promise<void> {
     await makeFolder(join(this.#dir, record.job), 0o700)
     await writeFile(this.logFile(record.job), '', { flag: 'a', mode: 0o600 })
-    await replaceFile(this.#file(record.job, ENV), JSON.stringify(env))
-    // Web addresses often hold a secret, so they are kept as the variables are.
-    if (notify !== undefined) await replaceFile(this.#file(record.job, NOTIFY), JSON.stringify(notify))
+    await replaceFile(this.#file(record.job, ENV_FILE), JSON.stringify(env))
+    // Webhook URLs often contain a secret, so they are stored like the environment variables.
+    if (notify !== undefined) await replaceFile(this.#file(record.job, NOTIFY_FILE), JSON.stringify(notify))
     await this.save(record)
   }
 
@@ -187,38 +198,38 @@ export class JobFiles {
     return [...this.#records.keys()]
   }
 
-  /** The program's variables. Rejects once they are deleted. */
+  /** Reads the program's environment variables. Rejects once they are deleted. */
   async env(job: JobId): Promise<Record<string, string>> {
-    return JSON.parse(await readFile(this.#file(job, ENV), 'utf8')) as Record<string, string>
+    return JSON.parse(await readFile(this.#file(job, ENV_FILE), 'utf8')) as Record<string, string>
   }
 
-  /** Who is told of the job's end, once. Undefined if the job has nobody of its own. */
+  /** Reads and deletes the job's notification targets. Returns undefined if it has none of its own. */
   async takeNotify(job: JobId): Promise<string[] | undefined> {
-    const text = await readFile(this.#file(job, NOTIFY), 'utf8').catch(() => undefined)
+    const text = await readFile(this.#file(job, NOTIFY_FILE), 'utf8').catch(() => undefined)
     if (text === undefined) return undefined
-    await rm(this.#file(job, NOTIFY), { force: true })
+    await rm(this.#file(job, NOTIFY_FILE), { force: true })
     return JSON.parse(text) as string[]
   }
 
-  /** Deletes the program's variables, and a deferred submission, when the job is over. */
+  /** Deletes the program's environment variables, and any deferred submission, when the job ends. */
   async forgetEnv(job: JobId): Promise<void> {
-    for (const name of [ENV, DEFERRED]) await rm(this.#file(job, name), { recursive: true, force: true })
+    for (const name of [ENV_FILE, DEFERRED_DIR]) await rm(this.#file(job, name), { recursive: true, force: true })
   }
 
-  /** Notes that the user accepts whatever plan the job gets. */
+  /** Records that the user accepts any plan for the job. */
   async acceptPlans(job: JobId): Promise<void> {
-    await replaceFile(this.#file(job, ACCEPTED), '')
+    await replaceFile(this.#file(job, PLANS_ACCEPTED_FILE), '')
   }
 
   acceptsPlans(job: JobId): boolean {
-    return existsSync(this.#file(job, ACCEPTED))
+    return existsSync(this.#file(job, PLANS_ACCEPTED_FILE))
   }
 
   deferredDir(job: JobId): string {
-    return this.#file(job, DEFERRED)
+    return this.#file(job, DEFERRED_DIR)
   }
 
-  /** The commits of the models that the job has loaded by name. */
+  /** The file that pins the commits of the models that the job has loaded by name. */
   pinsFile(job: JobId): string {
     return this.#file(job, 'hub-pins.json')
   }
@@ -234,7 +245,7 @@ export class JobFiles {
     return log
   }
 
-  /** Notes that the log of an attempt begins, behind those of earlier ones. Resolves with its offset in the file. */
+  /** Records the start of an attempt's log, after those of earlier attempts. Resolves with its offset in the file. */
   async beginLog(job: JobId, attempt: number, members?: LogPart['members']): Promise<number> {
     const record = this.#records.get(job)
     if (record === undefined) return 0
@@ -246,9 +257,12 @@ export class JobFiles {
     return logBase
   }
 
-  /** The history has these jobs now. Their logs stay until `remove`, and nothing that may be secret does. */
+  /**
+   * Call after these jobs have moved to the history. Deletes all files that may contain secrets; the logs stay until
+   * `remove`.
+   */
   async release(jobs: readonly JobId[]): Promise<void> {
-    const secrets = jobs.flatMap((job) => [ENV, NOTIFY, DEFERRED].map((name) => this.#file(job, name)))
+    const secrets = jobs.flatMap((job) => [ENV_FILE, NOTIFY_FILE, DEFERRED_DIR].map((name) => this.#file(job, name)))
     await Promise.all(secrets.map(async (file) => await rm(file, { recursive: true, force: true })))
     await this.#section.batch(jobs.map((key) => ({ type: 'del', key })))
     for (const job of jobs) this.#forget(job)
@@ -260,7 +274,7 @@ export class JobFiles {
     this.#logs.delete(job)
   }
 
-  /** How much disk the files of a job take, in whole blocks. */
+  /** The disk usage of a job's files, rounded up to whole blocks. */
   async diskBytes(job: JobId): Promise<number> {
     const { size } = await stat(this.logFile(job)).catch(() => ({ size: 0 }))
     return (1 + Math.ceil(size / BLOCK_BYTES)) * BLOCK_BYTES

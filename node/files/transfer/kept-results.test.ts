@@ -11,7 +11,7 @@ import { fetchManifest } from '../blob/fetch-manifest.ts'
 import { LocalSource } from '../blob/source.ts'
 import { blobs, bytes, folder, JOB } from './_network.ts'
 import { attemptOwner } from './blobs.ts'
-import { askToKeep, KeptResults } from './kept-results.ts'
+import { requestKeepResult, KeptResults } from './kept-results.ts'
 
 const MIB = 1024 * 1024
 
@@ -44,7 +44,10 @@ test('a kept result has all files of the packed one, and stays over a restart an
   })
   const ask = { kind: 'keep', job: JOB, attempt: 1, sha256 } as const
   const { signal } = new AbortController()
-  const { manifest, addrs, ...more } = await askToKeep(async () => await kept.keep({ ...ask, keepMs: 60_000 }), signal)
+  const { manifest, addrs, ...more } = await requestKeepResult(
+    async () => await kept.keep({ ...ask, keepMs: 60_000 }),
+    signal
+  )
   t.deepEqual([addrs, more.sizeBytes], [['/ip4/192.0.2.1/tcp/1'], 6 * MIB])
   t.regex(more.leftOut?.join('\n') ?? '', /^bee\/: empty directories .*\nshards\/run: executable bits .*$/)
   t.is((await readdir(dir)).length, 1, 'the unpacked files are moved, not copied')

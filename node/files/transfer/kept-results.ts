@@ -1,6 +1,6 @@
 /**
- * Results that stay with their provider, because a later job needs them. They are unpacked into the cache of data sets, from
- * which the providers of that job fetch them in chunks. Their requester only learns the list of the files.
+ * Results that stay with their provider because a later job needs them. They are unpacked into the dataset cache, from
+ * which that job's providers fetch them in chunks. The requester gets only the manifest.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, realpath, rm } from 'node:fs/promises'
@@ -15,15 +15,15 @@ import { buildManifest, type SourceFile } from '../blob/chunker.ts'
 import { checkKept, type KeptResult, MAX_NOTE_LENGTH } from '../data/kept-result.ts'
 import { leftOutOfResult } from '../data/result-notes.ts'
 import { scan } from '../data/scan.ts'
-import { askUntilReady } from './ask.ts'
+import { pollUntilReady } from './ask.ts'
 import { attemptOwner, type BlobStore } from './blobs.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import type { KeepRequest } from './wire.ts'
 
-/** How long a request is held open while the result is unpacked. It is shorter than the silence after which a client gives up. */
-const ANSWER_WITHIN_MS = 10_000
-/** How long the answer is known for requesters that ask again. */
-const REMEMBERED_MS = 60_000
+/** How long a request is held open while the result is unpacked. Shorter than the client's idle timeout. */
+const LONG_POLL_MS = 10_000
+/** How long the response is cached for requesters that retry. */
+const RESPONSE_CACHE_MS = 60_000
 
 export interface KeptResultsOptions {
   cache: BlobCache
@@ -36,32 +36,35 @@ export interface KeptResultsOptions {
 
 export class KeptResults {
   readonly #options: KeptResultsOptions
-  /** By job and digest of the packed result, for requesters that ask again. Each job's result can be deleted separately. */
+  /** Cached responses, keyed by job and archive digest. Each job's result can be deleted separately. */
   readonly #kept = new Map<string, Promise<KeptResult>>()
   readonly #pending = new Set<KeepRequest>()
-  /** One is unpacked after the other, since all of them need the same room. */
-  readonly #unpacking = new Queue()
+  /** Unpacks one result at a time, since all of them compete for the same free space. */
+  readonly #unpackQueue = new Queue()
 
   constructor(options: KeptResultsOptions) {
     this.#options = options
   }
 
-  /** Rejects with `busy` if it takes longer, and the requester asks again; with other errors if the result cannot be kept. */
+  /**
+   * Stores a result. Rejects with `busy` if it is still being unpacked, so that the requester retries, and with other
+   * errors if it cannot be stored.
+   */
   async keep(request: KeepRequest): Promise<KeptResult> {
     const { job, attempt, sha256 } = request
     const key = `${job} ${sha256}`
     const { blobs } = this.#options
     if (blobs.sizeOf(sha256, attemptOwner(job, attempt)) === undefined)
       throw new TransferError(TransferErrorCode.refused, `${job}/${attempt} has no result ${sha256} here`)
-    const keeping = this.#kept.get(key) ?? this.#unpacking.run(async () => await this.#keep(request))
+    const keeping = this.#kept.get(key) ?? this.#unpackQueue.run(async () => await this.#keep(request))
     this.#kept.set(key, keeping)
     this.#pending.add(request)
     const forget = (): void => {
       this.#pending.delete(request)
-      setTimeout(() => this.#kept.delete(key), REMEMBERED_MS).unref()
+      setTimeout(() => this.#kept.delete(key), RESPONSE_CACHE_MS).unref()
     }
     keeping.then(forget, forget)
-    const kept = await within(ANSWER_WITHIN_MS, keeping)
+    const kept = await within(LONG_POLL_MS, keeping)
     if (kept === undefined) throw new TransferError(TransferErrorCode.busy, 'the result is still being unpacked')
     return kept
   }
@@ -73,15 +76,16 @@ export class KeptResults {
   async #keep(request: KeepRequest): Promise<KeptResult> {
     const { sha256, keepMs } = request
     const { cache, blobs, clock, addrs } = this.#options
-    const into = await mkdtemp(join(cache.dir, '.unpacking-'))
+    const tempDir = await mkdtemp(join(cache.dir, '.unpacking-'))
     try {
       const { unpackArchive } = await import('../archive/unpack.ts')
-      const folder = join(into, 'result')
-      // A small archive can hold so much that the disk would be full before anybody knows the size.
+      const folder = join(tempDir, 'result')
+      // A small archive can expand enough to fill the disk before its size is known.
       const maxUnpackedBytes = await cache.roomToKeep(blobs.sizeOf(sha256) ?? 0)
       const limits = { maxBytes: Infinity, maxUnpackedBytes, unsafe: 'leaveOut' as const }
       await unpackArchive(blobs.path(sha256), folder, limits)
-      // Whoever knows the digest of the list may fetch the files. So it has a secret, or strangers could guess at the content.
+      // Anyone who knows the manifest's digest may fetch the files. A random salt prevents deriving the digest from
+      // guessed content.
       const sealed = await buildManifest(await filesIn(folder), randomBytes(16).toString('hex'))
       const leftOut = (await leftOutOfResult(folder)).map((note) => note.slice(0, MAX_NOTE_LENGTH))
       const untilAt = clock.wallMs() + Math.min(keepMs, MAX_RETENTION_MS)
@@ -96,28 +100,31 @@ export class KeptResults {
         ...(leftOut.length === 0 ? {} : { leftOut })
       }
     } catch (cause) {
-      // The requester learns the reason.
+      // This error type passes the reason on to the requester.
       throw new TransferError(TransferErrorCode.failed, (cause as Error).message, { cause })
     } finally {
-      await rm(into, { recursive: true, force: true })
+      await rm(tempDir, { recursive: true, force: true })
     }
   }
 }
 
-/** Others get these files, so none of them may be a link to a file of this machine. */
+/** Lists the files. Rejects symlinks that point outside the folder, because other peers can fetch these files. */
 async function filesIn(folder: string): Promise<SourceFile[]> {
   const files = await scan(folder, true)
-  const top = await realpath(folder)
+  const root = await realpath(folder)
   for (const { path, file } of files)
-    if (!(await realpath(file)).startsWith(`${top}${sep}`))
+    if (!(await realpath(file)).startsWith(`${root}${sep}`))
       throw new Error(`${path} is a symlink that points outside the result`)
   return files
 }
 
-/** Asks a provider until the result is unpacked. Rejects with the reason if it cannot be kept there. */
-export async function askToKeep(ask: () => Promise<unknown>, signal: AbortSignal): Promise<KeptResult> {
-  const isLater = (error: unknown): boolean => error instanceof TransferError && error.code === TransferErrorCode.busy
-  const kept = checkKept(await askUntilReady(ask, isLater, signal))
+/**
+ * Retries the request until the provider has unpacked the result. Rejects with the reason if it cannot be stored there.
+ */
+export async function requestKeepResult(sendRequest: () => Promise<unknown>, signal: AbortSignal): Promise<KeptResult> {
+  const shouldRetry = (error: unknown): boolean =>
+    error instanceof TransferError && error.code === TransferErrorCode.busy
+  const kept = checkKept(await pollUntilReady(sendRequest, shouldRetry, signal))
   if (kept !== undefined) return kept
   throw new TransferError(TransferErrorCode.badRequest, 'the answer does not describe a result')
 }

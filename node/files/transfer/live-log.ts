@@ -1,25 +1,22 @@
-/** A log file that grows while others read it from any offset. Readers are told when it is complete. */
+/** A growing log file that can be read from any offset. Readers are notified when it is complete. */
 import { open } from 'node:fs/promises'
 import { watchFile } from '../../core/disk/watch-file.ts'
 
 const CHUNK_BYTES = 64 * 1024
 /**
- * After each piece, new output is gathered for this long. A line in a quiet log is sent at once. In a log that grows
- * all the time, not every line wakes three nodes, which takes 7 ms of CPU together.
+ * After each chunk, new output is batched for this long. A line in a quiet log is sent immediately. In a busy log,
+ * batching avoids waking three nodes for every line, which costs 7 ms of CPU in total.
  */
-const GATHER_MS = 250
+const BATCH_MS = 250
 
-/** Whoever knows that nothing more will be written calls `complete`. */
+/** Call `complete` once nothing more will be written. */
 export class LiveLog {
   readonly file: string
   #complete = false
   #maxBytes: number
   #wakers = new Set<() => void>()
 
-  /**
-   * @param maxBytes bytes behind this are not read: a program can make its file longer than any disk without writing to
-   * it
-   */
+  /** @param maxBytes bytes past this offset are not read: a program can create a sparse file larger than any disk */
   constructor(file: string, complete = false, maxBytes = Infinity) {
     this.file = file
     this.#complete = complete
@@ -36,7 +33,7 @@ export class LiveLog {
     this.wake()
   }
 
-  /** Lets readers look at once. For writers in this process. */
+  /** Makes readers check for new data immediately. For writers in this process. */
   wake(): void {
     for (const waker of this.#wakers) waker()
   }
@@ -52,37 +49,38 @@ export class LiveLog {
     })
     if (handle === undefined) return
     let woken = Promise.withResolvers<void>()
-    let gatheredAt = 0
-    let gathering: NodeJS.Timeout | undefined
+    let batchEndsAt = 0
+    let batchTimer: NodeJS.Timeout | undefined
     const waker = (): void => {
-      clearTimeout(gathering)
-      gathering = undefined
+      clearTimeout(batchTimer)
+      batchTimer = undefined
       woken.resolve()
     }
     const stopWatching = watchFile(this.file, () => {
-      gathering ??= setTimeout(waker, Math.max(0, gatheredAt - performance.now()))
+      batchTimer ??= setTimeout(waker, Math.max(0, batchEndsAt - performance.now()))
     })
     this.#wakers.add(waker)
     signal.addEventListener('abort', waker, { once: true })
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES)
-    let at = offset
+    let position = offset
     try {
       while (!signal.aborted) {
-        const last = this.#complete
+        const wasComplete = this.#complete
         woken = Promise.withResolvers<void>()
-        const { bytesRead } = await handle.read(buffer, 0, Math.min(CHUNK_BYTES, this.#maxBytes - at), at)
-        at += bytesRead
+        const { bytesRead } = await handle.read(buffer, 0, Math.min(CHUNK_BYTES, this.#maxBytes - position), position)
+        position += bytesRead
         if (bytesRead > 0) {
-          gatheredAt = performance.now() + GATHER_MS
+          batchEndsAt = performance.now() + BATCH_MS
           yield Buffer.from(buffer.subarray(0, bytesRead))
-        } else if (last) return
-        if (at >= this.#maxBytes) return
-        // A full buffer means that there is more. Anything else is gathered, however slow the reader is.
-        if (!last && bytesRead < CHUNK_BYTES) await woken.promise
+        } else if (wasComplete) return
+        if (position >= this.#maxBytes) return
+        // A full buffer means that more data is available. Otherwise wait for the next batch, however slow the reader
+        // is.
+        if (!wasComplete && bytesRead < CHUNK_BYTES) await woken.promise
       }
     } finally {
       stopWatching()
-      clearTimeout(gathering)
+      clearTimeout(batchTimer)
       this.#wakers.delete(waker)
       signal.removeEventListener('abort', waker)
       await handle.close()

@@ -1,10 +1,10 @@
-/** What a node has itself of its jobs and of the leases on its machine. Others ask for it over streams. */
+/** A node's local resources for its own jobs and for the leases on its machine. Peers request them over streams. */
 import type { Duplex } from 'node:stream'
 import type { Blob, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { UsageFeed } from '../../core/usage/feed.ts'
 import type { KeptResult } from '../data/kept-result.ts'
 import type { SetProgress } from '../data/progress.ts'
-import type { ForgetScope, SignedDeletion } from './deletion.ts'
+import type { DeletionScope, SignedDeletion } from './deletion.ts'
 import type { StoredVolume } from '../stored-volume.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import type { LiveLog } from './live-log.ts'
@@ -15,35 +15,35 @@ import type { HubQuestion, KeepRequest, UploadRequest } from './wire.ts'
 export interface Local {
   /** Path of a blob in this node's store. */
   blob(sha256: string): string | undefined
-  /** The archives of own jobs. Absent only in tests. */
+  /** Serves the archives of this node's jobs. Absent only in tests. */
   uploader?: {
     assemble: (job: JobId, sha256: Digest) => Promise<void>
     senderOf: (request: UploadRequest) => Promise<Sender | undefined>
   }
-  /** The variables of an own job's program. */
+  /** The environment variables for one of this node's jobs. */
   env(job: JobId, member: PeerId): Promise<Record<string, string>>
   /** The log of a program on this node, growing or complete. */
   liveLog(job: JobId, attempt: number): LiveLog | undefined
-  /** Keeps the result of a lease for a later job. */
+  /** Stores the result of a lease for a later job. */
   keep(request: KeepRequest): Promise<KeptResult>
   /** Deletes a job that `from` requested. Absent until the node has started. */
-  forget?: (scope: ForgetScope, from: PeerId) => Promise<SignedDeletion>
+  forget?: (scope: DeletionScope, from: PeerId) => Promise<SignedDeletion>
   /** Lists the volumes of `from`, or removes one. Absent until the node has started. */
   volumes?: (from: PeerId, remove: string | undefined) => Promise<StoredVolume[]>
-  /** Answers a member of an own job about a model. Absent only in tests. */
-  hub?: { answer(job: JobId, question: HubQuestion): Promise<unknown> }
-  /** A lease that is prepared or runs here. */
+  /** Handles model hub requests from members of this node's jobs. Absent only in tests. */
+  hub?: { answer(job: JobId, request: HubQuestion): Promise<unknown> }
+  /** A lease that is being prepared or is running here. */
   lease(job: JobId, attempt: number): LocalLease | undefined
 }
 
-/** The parts of a lease that others may ask for. */
+/** The parts of a lease that peers can request. */
 export interface LocalLease {
   readonly program: { readonly log: LiveLog | undefined }
-  /** How this member reaches the others. */
+  /** The network paths from this member to the others. */
   readonly paths: PairFeed
-  /** How busy its GPUs, cores and memory are. */
+  /** Its GPU, CPU and memory usage. */
   readonly usage: { readonly feed: UsageFeed }
-  /** Its data sets. Absent on a node that cannot fetch any. */
+  /** Its datasets. Absent on a node that cannot fetch any. */
   readonly data?: { progress(): SetProgress[] }
   readonly environment: {
     /** The lock file that the lead resolved the requirements to, once it is known. */
@@ -55,21 +55,21 @@ export interface LocalLease {
   readonly ray: { dashboard(): Promise<{ socket: Duplex; headers: Record<string, string> }> }
   /** Connects to a new shell or to the SSH server in the sandbox. */
   readonly attachments: { open(program: 'shell' | 'ssh', caller: AbortSignal): Promise<Duplex> }
-  /** Connects to a port inside the lease's network. Waits a little for a program that does not listen yet. */
+  /** Connects to a port inside the lease's network. Waits briefly if the program is not listening yet. */
   readonly ports: { connect(port: number, caller: AbortSignal): Promise<Duplex> }
 }
 
 /** @throws TransferError if the lease is not here */
-export function leaseIn(local: Pick<Local, 'lease'>, job: JobId, attempt: number): LocalLease {
+export function requireLocalLease(local: Pick<Local, 'lease'>, job: JobId, attempt: number): LocalLease {
   const lease = local.lease(job, attempt)
   if (lease === undefined) throw new TransferError(TransferErrorCode.gone, `${job}/${attempt} is not running here`)
   return lease
 }
 
-/** @throws TransferError, with `busy` if the requester should ask again */
-export async function forgetIn(
+/** @throws TransferError, with `busy` if the requester should retry */
+export async function forgetLocalJob(
   local: Pick<Local, 'forget'>,
-  scope: ForgetScope,
+  scope: DeletionScope,
   from: PeerId
 ): Promise<SignedDeletion> {
   if (local.forget === undefined) throw new TransferError(TransferErrorCode.busy, 'the node is starting')

@@ -1,12 +1,12 @@
 import test from 'ava'
 import { TransferError, TransferErrorCode } from './errors.ts'
-import { askLock, lockAnswer } from './lock.ts'
+import { requestLockFile, lockResponse } from './lock.ts'
 import { JOB, refuseAll, startNetwork } from './_network.ts'
 
 test('the answer is the lock, "not yet" or "never"', async (t) => {
-  t.deepEqual(await lockAnswer(Promise.resolve('x==1')), { lock: 'x==1' })
-  await t.throwsAsync(lockAnswer(undefined), { code: TransferErrorCode.gone })
-  await t.throwsAsync(lockAnswer(Promise.reject(new Error('no such package'))), {
+  t.deepEqual(await lockResponse(Promise.resolve('x==1')), { lock: 'x==1' })
+  await t.throwsAsync(lockResponse(undefined), { code: TransferErrorCode.gone })
+  await t.throwsAsync(lockResponse(Promise.reject(new Error('no such package'))), {
     code: TransferErrorCode.failed,
     message: 'no such package'
   })
@@ -24,17 +24,17 @@ test('the lock is asked for again until there is one or it has failed', async (t
     if (answer instanceof Error) throw answer
     return answer
   }
-  t.is(await askLock(ask, AbortSignal.timeout(10_000)), 'x==1')
+  t.is(await requestLockFile(ask, AbortSignal.timeout(10_000)), 'x==1')
   const failed = async (): Promise<unknown> => {
     throw new TransferError(TransferErrorCode.failed, 'no such package')
   }
-  await t.throwsAsync(askLock(failed, AbortSignal.timeout(10_000)), { message: 'no such package' })
+  await t.throwsAsync(requestLockFile(failed, AbortSignal.timeout(10_000)), { message: 'no such package' })
   await t.throwsAsync(
-    askLock(async () => ({}), AbortSignal.timeout(10_000)),
+    requestLockFile(async () => ({}), AbortSignal.timeout(10_000)),
     { code: TransferErrorCode.badRequest }
   )
   const left = new AbortController()
-  const asking = askLock(async () => {
+  const asking = requestLockFile(async () => {
     left.abort(new Error('the lease is over'))
     throw new TransferError(TransferErrorCode.gone, 'not yet')
   }, left.signal)

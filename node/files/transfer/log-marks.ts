@@ -1,12 +1,12 @@
 /**
- * If a job asks for it, its providers put marks around what the program writes to stderr. The log travels and is stored
- * with them, so they need no transfer of their own. Readers get it without them, and count offsets without them.
+ * If a job requests it, its providers put markers around the program's stderr output. The log is transferred and stored
+ * with the markers, so they need no separate transfer. Readers get the log without them, and offsets exclude them.
  */
 import { createReadStream, createWriteStream } from 'node:fs'
 import { constants, copyFile } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 
-/** Each names the stream of the bytes after it. Terminals show neither, and both have the same length. */
+/** Each marker names the stream of the bytes after it. Terminals show neither, and both have the same length. */
 const STDERR_MARK = Buffer.from('\x1b_swarm:2\x1b\\')
 export const STDOUT_MARK = Buffer.from('\x1b_swarm:1\x1b\\')
 
@@ -18,10 +18,10 @@ export function withoutMarks(line: string): string {
   return line.replaceAll(STDERR_MARK.toString(), '').replaceAll(STDOUT_MARK.toString(), '')
 }
 
-/** Splits a log into its streams, wherever its pieces were cut. A log without marks is all stdout. */
+/** Splits a log into stdout and stderr, regardless of chunk boundaries. A log without markers is all stdout. */
 export class StreamSplitter {
-  /** What may be the beginning of a mark. */
-  #held: Buffer = Buffer.alloc(0)
+  /** Trailing bytes that may be the start of a marker. */
+  #partialMark: Buffer = Buffer.alloc(0)
   #isStderr = false
   #onBytes: (bytes: Buffer, isStderr: boolean) => void
 
@@ -30,7 +30,7 @@ export class StreamSplitter {
   }
 
   write(bytes: Uint8Array): void {
-    const all = Buffer.concat([this.#held, bytes])
+    const all = Buffer.concat([this.#partialMark, bytes])
     let from = 0
     let to = all.length
     for (let at = all.indexOf(0x1b); at >= 0; at = all.indexOf(0x1b, Math.max(at + 1, from))) {
@@ -41,36 +41,39 @@ export class StreamSplitter {
         to = at
         break
       }
-      this.#pass(all.subarray(from, at))
+      this.#emit(all.subarray(from, at))
       this.#isStderr = mark === STDERR_MARK
       from = at + mark.length
     }
-    this.#pass(all.subarray(from, to))
-    this.#held = all.subarray(to)
+    this.#emit(all.subarray(from, to))
+    this.#partialMark = all.subarray(to)
   }
 
   end(): void {
-    this.#pass(this.#held)
-    this.#held = Buffer.alloc(0)
+    this.#emit(this.#partialMark)
+    this.#partialMark = Buffer.alloc(0)
   }
 
-  #pass(bytes: Buffer): void {
+  #emit(bytes: Buffer): void {
     if (bytes.length > 0) this.#onBytes(bytes, this.#isStderr)
   }
 }
 
-/** Both streams of a log, in its order. @param isWhole asked at the end: a log that still grows may end within a mark */
+/**
+ * Yields the log with its markers removed.
+ * @param isComplete called at the end: a log that is still growing may end in the middle of a marker
+ */
 export async function* unmarked(
   log: AsyncIterable<Uint8Array>,
-  isWhole: () => boolean = () => true
+  isComplete: () => boolean = () => true
 ): AsyncGenerator<Buffer> {
   const parts: Buffer[] = []
   const splitter = new StreamSplitter((bytes) => void parts.push(bytes))
-  for await (const piece of log) {
-    splitter.write(piece)
+  for await (const chunk of log) {
+    splitter.write(chunk)
     if (parts.length > 0) yield Buffer.concat(parts.splice(0))
   }
-  if (isWhole()) splitter.end()
+  if (isComplete()) splitter.end()
   yield* parts
 }
 
@@ -80,7 +83,7 @@ export async function unmarkedSize(file: string): Promise<number> {
   return size
 }
 
-/** Copies a stored log for people to read. With `isNew`, rejects with EEXIST if the target exists. */
+/** Copies a stored log for the user, without markers. With `isNew`, rejects with EEXIST if the target exists. */
 export async function copyLogFile(file: string, target: string, hasMarks: boolean, isNew = false): Promise<void> {
   if (!hasMarks) return await copyFile(file, target, isNew ? constants.COPYFILE_EXCL : 0)
   await pipeline(
@@ -90,9 +93,11 @@ export async function copyLogFile(file: string, target: string, hasMarks: boolea
 }
 
 const RANK_PREFIX = /^\(rank \d{1,3}, ip=[\d.]{1,15}\) /
-/** Ends an unfinished line of a lost lead. It is not counted, so that the whole line follows. */
-const CUT = ' [cut off: the lead was lost]'
-/** Leads cut lines far below this. */
+/**
+ * Terminates a line left unfinished by a lost lead. That line is not counted, so the complete line is appended later.
+ */
+const CUT_OFF_SUFFIX = ' [cut off: the lead was lost]'
+/** Leads split lines well below this length. */
 const MAX_LINE_BYTES = 1024 * 1024
 
 class RankLines {
@@ -101,23 +106,24 @@ class RankLines {
   isStderr = false
   readonly splitter: StreamSplitter
 
-  /** @param onLine `source` names the line's member and stream */
+  /** @param onLine `source` identifies the line's member and stream */
   constructor(onLine: (source: string, bytes: Buffer) => void) {
     this.splitter = new StreamSplitter((bytes, isStderr) => {
       const lines = (this.rest + bytes.toString('latin1')).split('\n')
       this.rest = lines.pop()?.slice(0, MAX_LINE_BYTES) ?? ''
       this.isStderr = isStderr
-      for (const line of lines.filter((each) => !each.endsWith(CUT))) {
-        const whole = Buffer.from(`${line}\n`, 'latin1')
-        onLine(`${isStderr} ${RANK_PREFIX.exec(line)?.[0] ?? ''}`, isStderr ? markAsStderr(whole) : whole)
+      for (const line of lines.filter((each) => !each.endsWith(CUT_OFF_SUFFIX))) {
+        const lineBytes = Buffer.from(`${line}\n`, 'latin1')
+        onLine(`${isStderr} ${RANK_PREFIX.exec(line)?.[0] ?? ''}`, isStderr ? markAsStderr(lineBytes) : lineBytes)
       }
     })
   }
 }
 
 /**
- * A new lead merges the ranks' logs again, in another order. Each rank's own lines keep their order, so they are counted.
- * Yields what to append to `file`, whose attempt begins at `base`, so that it has every line of `merged`.
+ * A new lead merges the ranks' logs again, in a different order. Each rank's own lines keep their order, so counting
+ * them shows which are missing. Yields the lines of `merged` to append to `file`, in which the attempt begins at offset
+ * `base`.
  */
 export async function* missingLines(
   file: string,
@@ -125,18 +131,18 @@ export async function* missingLines(
   merged: () => AsyncIterable<Uint8Array>
 ): AsyncGenerator<Buffer> {
   const counts = new Map<string, number>()
-  const known = new RankLines((source) => counts.set(source, (counts.get(source) ?? 0) + 1))
-  for await (const piece of createReadStream(file, { start: base })) known.splitter.write(piece as Buffer)
-  // The old lead may have broken off within a line, or within stderr.
-  if (known.rest !== '') yield Buffer.from(`${CUT}\n`)
-  const missing: Buffer[] = known.isStderr ? [STDOUT_MARK] : []
+  const existingLines = new RankLines((source) => counts.set(source, (counts.get(source) ?? 0) + 1))
+  for await (const chunk of createReadStream(file, { start: base })) existingLines.splitter.write(chunk as Buffer)
+  // The old lead may have stopped in the middle of a line or of stderr output.
+  if (existingLines.rest !== '') yield Buffer.from(`${CUT_OFF_SUFFIX}\n`)
+  const missing: Buffer[] = existingLines.isStderr ? [STDOUT_MARK] : []
   const { splitter } = new RankLines((source, bytes) => {
     const count = counts.get(source) ?? 0
     if (count === 0) missing.push(bytes)
     else counts.set(source, count - 1)
   })
-  for await (const piece of merged()) {
-    splitter.write(piece)
+  for await (const chunk of merged()) {
+    splitter.write(chunk)
     if (missing.length > 0) yield Buffer.concat(missing.splice(0))
   }
 }

@@ -1,19 +1,19 @@
-/** How the lines begin that a provider adds to the log of a program. */
+/** Prefixes of the lines that a provider adds to a program's log. */
 
-/** Before the program starts, for example about restored checkpoints. */
+/** Written before the program starts, for example about restored checkpoints. */
 export const NOTE = 'swarm: '
-/** While the program runs, and so possibly in the middle of one of its lines. */
+/** Written while the program runs, so possibly in the middle of one of its lines. */
 export const SAVING_NOTE = `${NOTE}saving checkpoints: `
 export const VOLUME_NOTE = `${NOTE}volume `
 export const HUB_NOTE = `${NOTE}model hub: `
-/** A process waits at a breakpoint. `_swarm_debug` writes such lines too. */
+/** Written when a process waits at a breakpoint. `_swarm_debug` writes such lines too. */
 export const DEBUGGER_NOTE = `${NOTE}debugger: `
 
-/** Begins the detail of an outcome whose exit code is that of the setup script. */
+/** Prefix of an outcome's `detail` when the exit code comes from the setup script. */
 export const SETUP_FAILURE = 'the setup script failed: '
-/** Begins the detail of an outcome that lists differences from the project. */
+/** Prefix of an outcome's `detail` when it lists how the job differs from its project. */
 export const STRICT_FAILURE = 'the job is strict, and differs from its project: '
 
-/** These enclose the output of a setup script and the differences from the project, which follow it. */
+/** These two lines enclose the setup script's output and the subsequent list of differences from the project. */
 export const CHECK_PENDING = `${NOTE}the packages are checked after the setup script`
 export const CHECK_DONE = `${NOTE}the packages are checked`

@@ -1,6 +1,6 @@
 /**
- * This node's part in `/swarm/blob/1.0.0`: which files it serves to whom, sources for what it fetches, and the cache
- * for its leases' data sets.
+ * This node's side of `/swarm/blob/1.0.0`: access control for the files it serves, sources for its downloads, and the
+ * cache for its leases' datasets.
  */
 import { join } from 'node:path'
 import type { Stream } from '@libp2p/interface'
@@ -19,7 +19,7 @@ import type { BlobStore } from './blobs.ts'
 import type { Access } from './access.ts'
 
 const MIB = 1024 * 1024
-/** Number of files whose chunk digests are remembered, so that they are not hashed for each request. */
+/** Number of files whose chunk digests are cached, so that they are not hashed for each request. */
 const MAX_HASHED_FILES = 64
 
 export interface NodeBlobsOptions {
@@ -27,11 +27,11 @@ export interface NodeBlobsOptions {
   network: { openBlobStream: (to: PeerId, signal?: AbortSignal) => Promise<Stream> }
   access: Access
   blobs: BlobStore
-  /** A data set of one of this node's jobs; undefined if the job has none with this digest. */
+  /** A dataset of one of this node's jobs; undefined if the job has none with this digest. */
   dataOf: (job: JobId, digest: Digest) => Promise<Holding | undefined>
   /** A wheel on this disk that a lease's environment needs. Undefined if there is none with this digest. */
   wheelOf?: (job: JobId, attempt: number, digest: Digest) => Promise<(Blob & { file: string }) | undefined>
-  /** Puts the archive of an own job into `blobs`, if that has only its parts. */
+  /** Assembles the archive of one of this node's jobs in `blobs`, if only its parts are stored. */
   assemble?: (job: JobId, sha256: Digest) => Promise<void>
   /** The node's data folder. */
   dataDir: string
@@ -41,11 +41,11 @@ export interface NodeBlobsOptions {
 }
 
 export class NodeBlobs {
-  /** Data sets that leases fetched. Call `openCache` first. */
+  /** Datasets that leases fetched. Call `openCache` first. */
   readonly cache: BlobCache
   #options: NodeBlobsOptions
   #server: BlobServer
-  #whole = new RecentMap<Digest, { file: WholeFile; sentBytes: number }>(MAX_HASHED_FILES)
+  #hashedFiles = new RecentMap<Digest, { file: WholeFile; sentBytes: number }>(MAX_HASHED_FILES)
   #sentBytes = 0
   #opening: Promise<void> | undefined
 
@@ -58,14 +58,14 @@ export class NodeBlobs {
       onSent: ({ kind, address }, bytes) => {
         metrics.transferredBytes.inc({ kind, direction: 'out' }, bytes)
         this.#sentBytes += bytes
-        const whole = this.#whole.get(address)
-        if (whole !== undefined) whole.sentBytes += bytes
+        const entry = this.#hashedFiles.get(address)
+        if (entry !== undefined) entry.sentBytes += bytes
       },
       onRefused: (peer, { code, message }) => emit({ event: 'transfer:refused', peer, code, reason: message })
     })
   }
 
-  /** Opens the cache. Only a node that provides needs it. */
+  /** Opens the cache. Only providers need it. */
   async openCache(): Promise<void> {
     this.#opening ??= this.cache.open().catch((error: unknown) => {
       this.#opening = undefined
@@ -84,13 +84,13 @@ export class NodeBlobs {
     return this.#sentBytes
   }
 
-  /** Whether somebody has fetched all of an archive, log or output. */
+  /** Whether a peer has fetched all of an archive, log or output. */
   wasFetched({ sha256, sizeBytes }: Blob): boolean {
-    return (this.#whole.get(sha256)?.sentBytes ?? 0) >= sizeBytes && !this.#server.isSending(sha256)
+    return (this.#hashedFiles.get(sha256)?.sentBytes ?? 0) >= sizeBytes && !this.#server.isSending(sha256)
   }
 
   /**
-   * The data sets of a job, as `peer` has them: over libp2p, or directly if that is this node. The caller closes the
+   * A source for the job's datasets on `peer`: over libp2p, or directly if that is this node. The caller closes the
    * source.
    */
   dataSource(peer: PeerId, job: JobId, attempt: number, isComplete: boolean): BlobSource {
@@ -98,9 +98,9 @@ export class NodeBlobs {
     return this.#source(peer, scope, isComplete, async (address) => await this.#data(job, address))
   }
 
-  /** The results of earlier jobs that a provider keeps. The caller closes the source. */
+  /** A source for the results of earlier jobs that a provider stores. The caller closes the source. */
   keptSource(peer: PeerId): BlobSource {
-    // The address alone counts. Older versions would refuse a request without a job.
+    // Only the address matters. The job ID is a placeholder, because older versions refuse a request without one.
     const scope = { kind: BlobKind.kept, job: 'j-0000000000000000', attempt: 1 }
     return this.#source(peer, scope, true, async (address) => await this.#find(peer, { ...scope, address }))
   }
@@ -109,14 +109,14 @@ export class NodeBlobs {
     peer: PeerId,
     scope: BlobScope,
     isComplete: boolean,
-    findHere: (address: Digest) => Promise<Holding>
+    findLocal: (address: Digest) => Promise<Holding>
   ): BlobSource {
     const { self, network } = this.#options
-    if (peer === self) return new LocalSource(self, findHere, isComplete)
+    if (peer === self) return new LocalSource(self, findLocal, isComplete)
     return new StreamSource({ peer, isComplete, scope, open: (to, signal) => network.openBlobStream(to, signal) })
   }
 
-  /** Ends transfers and saves what the cache has. */
+  /** Ends transfers and persists the cache. */
   async stop(): Promise<void> {
     this.#server.stop()
     await this.cache.close()
@@ -145,7 +145,7 @@ export class NodeBlobs {
         // Only the requester, and the members of its jobs, know the address.
         const kept = await this.cache.findKept(address)
         if (kept !== undefined) return kept
-        // The requester takes a refusal for a loss, and may then have the only copy deleted.
+        // The requester treats a refusal as data loss, and might then have the only copy deleted.
         if (this.cache.isKept(address)) throw new BlobError(BlobErrorCode.gone, 'the stored result cannot be read')
         break
       }
@@ -157,20 +157,20 @@ export class NodeBlobs {
     const { blobs } = this.#options
     const sizeBytes = blobs.sizeOf(sha256, owner)
     if (sizeBytes === undefined) throw new BlobError(BlobErrorCode.gone, `${sha256} of ${owner} is not here`)
-    return this.#hold({ sha256, sizeBytes }, blobs.path(sha256))
+    return this.#cachedFile({ sha256, sizeBytes }, blobs.path(sha256))
   }
 
   async #wheel(job: JobId, attempt: number, digest: Digest): Promise<Holding> {
     const wheel = await this.#options.wheelOf?.(job, attempt, digest)
     if (wheel === undefined) throw new BlobError(BlobErrorCode.gone, `the wheel ${digest} is not here`)
-    return this.#hold(wheel, wheel.file)
+    return this.#cachedFile(wheel, wheel.file)
   }
 
-  /** Remembers the chunk digests of the files that were asked for last. */
-  #hold({ sha256, sizeBytes }: Blob, path: string): Holding {
-    const whole = this.#whole.get(sha256) ?? { file: new WholeFile(path, { sha256, sizeBytes }), sentBytes: 0 }
-    this.#whole.set(sha256, whole)
-    return whole.file
+  /** Caches the chunk digests of the most recently requested files. */
+  #cachedFile({ sha256, sizeBytes }: Blob, path: string): Holding {
+    const entry = this.#hashedFiles.get(sha256) ?? { file: new WholeFile(path, { sha256, sizeBytes }), sentBytes: 0 }
+    this.#hashedFiles.set(sha256, entry)
+    return entry.file
   }
 
   async #data(job: JobId, digest: Digest): Promise<Holding> {

@@ -13,47 +13,47 @@ import { checkGranted } from '../../core/disk/granted.ts'
 export type Provider = Pick<Output, 'peer' | 'name'>
 
 /**
- * Files in a result that name what is missing from it. The packer (`pack.py`) writes them, or the provider if packing
- * failed. This node adds to the second what it does not unpack.
+ * Notes in a result that list its missing files. The packer (`pack.py`) writes them, or the provider if packing failed.
+ * This node appends the entries that it does not unpack to the second one.
  */
 export const LOST_NOTE = 'swarm-lost.txt'
 const LEFT_OUT_NOTE = 'swarm-left-out.txt'
 /**
- * Names what `pack.py` had no room for in the working directory. A program may leave anything there, such as a data set
- * that it has fetched, so the result is complete without it.
+ * Lists the files of the working directory that `pack.py` could not fit in the result. A program may leave anything
+ * there, such as a downloaded dataset, so the result counts as complete without them.
  */
 const LEFT_BEHIND_NOTE = 'swarm-left-behind.txt'
-/** Names the uploaded files that the program deleted or renamed. */
+/** Lists the uploaded files that the program deleted or renamed. */
 const DELETED_NOTE = 'swarm-deleted.txt'
-/** Names the files that have other names here than at the provider. */
+/** Lists the files whose local names differ from their names on the provider. */
 const RENAMED_NOTE = 'swarm-renamed.txt'
 
-/** Holes are zeros in the archive, so it can unpack to so many times what its files take. */
-export const MAX_WITH_HOLES = 8
+/** The maximum ratio of unpacked size to actual data. Holes in sparse files are stored as zeros in the archive. */
+export const MAX_SPARSE_RATIO = 8
 
-/** So many missing files are named by the reason, and the others by the notes alone. */
-const MAX_NAMED = 10
+/** The maximum number of missing files listed in `reason`. The rest appear only in the notes. */
+const MAX_LISTED_FILES = 10
 const MAX_REASON_LENGTH = 2000
-/** So much of a note is read. `pack.py` writes no longer ones, but a provider can send anything. */
+/** The read limit for a note. `pack.py` stays below it, but a provider can send anything. */
 const MAX_NOTE_BYTES = 1024 * 1024
 
-/** What is missing from a result, in one line; '' if nothing is. */
+/** A one-line summary of the files missing from a result; '' if there are none. */
 async function missingFrom(folder: string, leftOut: readonly string[]): Promise<string> {
   const texts = await Promise.all([LOST_NOTE, LEFT_OUT_NOTE].map(async (note) => await readNote(folder, note)))
-  return inOneLine([...texts.join('\n').split('\n'), ...leftOut], `${LOST_NOTE} and ${LEFT_OUT_NOTE}`)
+  return summarize([...texts.join('\n').split('\n'), ...leftOut], `${LOST_NOTE} and ${LEFT_OUT_NOTE}`)
 }
 
-/** What the result lacks of the working directory, in one line; '' if nothing. */
+/** A one-line summary of the working directory's files that the result omits; '' if there are none. */
 async function leftBehindIn(folder: string): Promise<string> {
-  const lineOf = async (note: string): Promise<string> => inOneLine((await readNote(folder, note)).split('\n'), note)
+  const lineOf = async (note: string): Promise<string> => summarize((await readNote(folder, note)).split('\n'), note)
   const [left, deleted] = await Promise.all([lineOf(LEFT_BEHIND_NOTE), lineOf(DELETED_NOTE)])
   return joinLeftBehind(left, deleted)
 }
 
-function inOneLine(all: readonly string[], notes: string): string {
+function summarize(all: readonly string[], notes: string): string {
   const lines = all.filter((line) => line !== '')
-  const more = lines.length > MAX_NAMED ? `; ${notes} name all ${lines.length}` : ''
-  return `${lines.slice(0, MAX_NAMED).join('; ').slice(0, MAX_REASON_LENGTH)}${more}`
+  const suffix = lines.length > MAX_LISTED_FILES ? `; ${notes} name all ${lines.length}` : ''
+  return `${lines.slice(0, MAX_LISTED_FILES).join('; ').slice(0, MAX_REASON_LENGTH)}${suffix}`
 }
 
 async function readNote(folder: string, note: string): Promise<string> {
@@ -86,15 +86,15 @@ function nthName(count: number, name: string, extension = ''): string {
 const MAX_NAME_LENGTH = 64
 
 /**
- * The folder's name for one of `outputs`: the provider's own name without unsafe characters. If two providers share one,
- * the end of the peer id follows. Both are a stranger's words and must not lead out of the result.
+ * The folder name for one of `outputs`: the provider's name without unsafe characters. If two providers share a name,
+ * the end of the peer ID is appended. Both values are untrusted, and must not allow path traversal.
  */
 export function outputFolderName(output: Provider, outputs: readonly Provider[]): string {
   const name = safeName(output)
   const isShared = outputs.some(
     (other) => other.peer !== output.peer && safeName(other).toLowerCase() === name.toLowerCase()
   )
-  return isShared ? `${name}-${endOf(output.peer)}` : name
+  return isShared ? `${name}-${peerSuffix(output.peer)}` : name
 }
 
 function safeName({ name, peer }: Provider): string {
@@ -102,16 +102,17 @@ function safeName({ name, peer }: Provider): string {
     .replaceAll(/[^A-Za-z0-9._-]/g, '-')
     .replace(/^[.-]+/, '')
     .slice(0, MAX_NAME_LENGTH)
-  return safe === '' || safe.toLowerCase() === 'log.txt' ? `provider-${endOf(peer)}` : safe
+  return safe === '' || safe.toLowerCase() === 'log.txt' ? `provider-${peerSuffix(peer)}` : safe
 }
 
-function endOf(peer: string): string {
+function peerSuffix(peer: string): string {
   return peer.replaceAll(/[^A-Za-z0-9]/g, '').slice(-6)
 }
 
 /**
- * Copies the log of a result to `parent/log.txt`, or to `log-2.txt` and so on if that or one of the result's `folders` is
- * taken. So it is plain which log belongs to which folder. Resolves with the name, of which `numberOf` gives the number.
+ * Copies a result's log to `parent/log.txt`, or to `log-2.txt` and so on if that name or one of the result's `folders`
+ * is taken. Matching numbers show which log belongs to which folder. Resolves with the file name; `logNumberOf`
+ * extracts its number.
  */
 export async function placeLog(
   file: string,
@@ -135,7 +136,7 @@ export async function placeLog(
 }
 
 /** The number in the name of a log. */
-export function numberOf(logName = LOG_NAME): number {
+export function logNumberOf(logName = LOG_NAME): number {
   return Number(/-([0-9]+)\.txt$/.exec(logName)?.[1] ?? 1)
 }
 
@@ -143,7 +144,7 @@ async function exists(path: string): Promise<boolean> {
   return (await lstat(path).catch(() => undefined)) !== undefined
 }
 
-/** A queue for each temporary folder: results of two jobs may go into the same place. */
+/** One queue per temporary folder, since two jobs' results may have the same destination. */
 const queues = new KeyedQueue()
 
 /** An output that was unpacked. */
@@ -151,32 +152,32 @@ export interface FreshOutput {
   folder: string
   /** The size of the files. */
   sizeBytes: number
-  /** What is missing from it; '' if nothing is. */
+  /** A summary of the missing files; '' if there are none. */
   reason: string
-  /** What did not come back of the working directory. Absent if all of it came back. */
+  /** A summary of the working directory's files that were not returned. Absent if there are none. */
   leftBehind?: string
 }
 
 /**
  * Unpacks an archive into `parent/name`, or `name-2` and so on if that exists. Creates `parent` if needed. Unsafe
- * entries, such as links that lead out of the folder, are left out and named.
- * @param first the first number to try
- * @param maxBytes the largest size of its files, without their holes
+ * entries, such as links that point outside the folder, are skipped and reported.
+ * @param firstNumber the first number to try
+ * @param maxBytes the size limit for its files, excluding holes in sparse files
  */
 export async function unpackFresh(
   archive: string,
   parent: string,
   name: string,
-  first = 1,
+  firstNumber = 1,
   maxBytes = Infinity
 ): Promise<FreshOutput> {
-  return await fillFresh(parent, name, first, async (partial) => await unpackInto(archive, partial, maxBytes))
+  return await fillFresh(parent, name, firstNumber, async (tempDir) => await unpackInto(archive, tempDir, maxBytes))
 }
 
-/** Copies an output that was unpacked, to a folder as `unpackFresh` chooses it. Resolves with its path. */
-export async function copyFresh(folder: string, parent: string, name: string, first: number): Promise<string> {
-  const copy = async (partial: string): Promise<object> => {
-    await cp(folder, partial, {
+/** Copies an unpacked output to a new folder, named as in `unpackFresh`. Resolves with its path. */
+export async function copyFresh(folder: string, parent: string, name: string, firstNumber: number): Promise<string> {
+  const copy = async (tempDir: string): Promise<object> => {
+    await cp(folder, tempDir, {
       recursive: true,
       verbatimSymlinks: true,
       preserveTimestamps: true,
@@ -184,26 +185,26 @@ export async function copyFresh(folder: string, parent: string, name: string, fi
     })
     return {}
   }
-  return (await fillFresh(parent, name, first, copy)).folder
+  return (await fillFresh(parent, name, firstNumber, copy)).folder
 }
 
-/** Fills a temporary folder, which then gets the first free name. */
+/** Fills a temporary folder, then renames it to the first free name. */
 export async function fillFresh<T extends object>(
   parent: string,
   name: string,
-  first: number,
-  fill: (partial: string) => Promise<T>
+  firstNumber: number,
+  fill: (tempDir: string) => Promise<T>
 ): Promise<T & { folder: string }> {
   checkGranted(parent, 'write', '; if it was deleted, run `swarm job result JOB --output DIR`')
-  const partial = join(parent, `.${name}.unpacking`)
-  return await queues.run(partial, async () => {
+  const tempDir = join(parent, `.${name}.unpacking`)
+  return await queues.run(tempDir, async () => {
     await makeFolder(parent)
-    let folder = join(parent, nthName(first, name))
-    for (let next = first + 1; await exists(folder); next++) folder = join(parent, nthName(next, name))
-    await rm(partial, { recursive: true, force: true })
-    const filled = await fill(partial)
-    // Its providers delete their copies once it is here.
-    await moveIntoPlace(partial, folder)
+    let folder = join(parent, nthName(firstNumber, name))
+    for (let next = firstNumber + 1; await exists(folder); next++) folder = join(parent, nthName(next, name))
+    await rm(tempDir, { recursive: true, force: true })
+    const filled = await fill(tempDir)
+    // The providers delete their copies once the result is stored here.
+    await moveIntoPlace(tempDir, folder)
     return { ...filled, folder }
   })
 }
@@ -211,21 +212,21 @@ export async function fillFresh<T extends object>(
 /** Unpacks a result into a folder that does not exist yet. */
 export async function unpackInto(
   archive: string,
-  partial: string,
+  tempDir: string,
   maxBytes: number,
   signal?: AbortSignal
 ): Promise<Omit<FreshOutput, 'folder'>> {
   const { unpackArchive } = await import('../archive/unpack.ts')
-  const limits = { maxBytes: Infinity, maxUnpackedBytes: MAX_WITH_HOLES * maxBytes, maxDataBytes: maxBytes }
-  const { unpackedBytes, leftOut, renamed } = await unpackArchive(archive, partial, {
+  const limits = { maxBytes: Infinity, maxUnpackedBytes: MAX_SPARSE_RATIO * maxBytes, maxDataBytes: maxBytes }
+  const { unpackedBytes, leftOut, renamed } = await unpackArchive(archive, tempDir, {
     ...limits,
     ...(signal && { signal }),
     unsafe: 'leaveOut',
     keepsModes: true
   })
-  const reason = await missingFrom(partial, leftOut)
-  const leftBehind = await leftBehindIn(partial)
-  await addToNote(partial, LEFT_OUT_NOTE, leftOut)
-  await addToNote(partial, RENAMED_NOTE, renamed)
+  const reason = await missingFrom(tempDir, leftOut)
+  const leftBehind = await leftBehindIn(tempDir)
+  await addToNote(tempDir, LEFT_OUT_NOTE, leftOut)
+  await addToNote(tempDir, RENAMED_NOTE, renamed)
   return { sizeBytes: unpackedBytes, reason, ...(leftBehind === '' ? {} : { leftBehind }) }
 }

@@ -1,14 +1,14 @@
 /**
- * What a member of a job knows of its ways to the others, as it changes. The job's requester follows it and shows it to
- * people, so what arrives there is text of a stranger.
+ * A live feed of a member's network paths to the other members. The job's requester subscribes to it and shows it to
+ * the user, so the requester must treat the data as untrusted.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import * as z from 'zod'
 import { Progressing } from '../../core/changes.ts'
 import { type CandidateView, type PairView, relayNameOf, usedCandidate } from '../../network/paths/view.ts'
 
-/** Changes of paths come in bursts while a mesh forms. They are gathered for this long. */
-const GATHER_MS = 250
+/** Path changes come in bursts while a mesh forms. They are batched for this long. */
+const BATCH_MS = 250
 
 const MAX_PAIRS = 256
 const MAX_CANDIDATES = 16
@@ -18,9 +18,9 @@ export class PairFeed {
   #pairs: readonly PairView[] = []
   readonly #updates = new Progressing()
 
-  /** Replaces what is known. */
-  tell(pairs: readonly PairView[]): void {
-    this.#pairs = pairs.slice(0, MAX_PAIRS).map(withFewCandidates)
+  /** Replaces the current state and notifies readers. */
+  publish(pairs: readonly PairView[]): void {
+    this.#pairs = pairs.slice(0, MAX_PAIRS).map(limitCandidates)
     this.#updates.tell()
   }
 
@@ -29,18 +29,18 @@ export class PairFeed {
     this.#updates.end()
   }
 
-  /** The state now, and again after each change, until the end or the signal. */
+  /** Yields the current state, and again after each change, until the feed ends or the signal aborts. */
   async *read(signal: AbortSignal): AsyncGenerator<readonly PairView[]> {
     for await (const _ of this.#updates.read(signal)) {
       const pairs = this.#pairs
       yield pairs
-      if (!this.#updates.isOver) await delay(GATHER_MS, undefined, { signal }).catch(() => {})
+      if (!this.#updates.isOver) await delay(BATCH_MS, undefined, { signal }).catch(() => {})
     }
   }
 }
 
-/** Keeps the candidate in use, which may be any. */
-function withFewCandidates(pair: PairView): PairView {
+/** Truncates the candidate list, but keeps the candidate in use, which may be at any index. */
+function limitCandidates(pair: PairView): PairView {
   if (pair.candidates.length <= MAX_CANDIDATES) return pair
   const inUse = usedCandidate(pair)
   const others = pair.candidates.filter((each) => each !== inUse)
@@ -51,7 +51,7 @@ function withFewCandidates(pair: PairView): PairView {
 
 const PEER = z.string().regex(/^[1-9A-HJ-NP-Za-km-z]{1,80}$/)
 const TEXT = z.string().transform((text) => text.slice(0, MAX_TEXT))
-/** With two decimals, which is all that people read, and keeps events short. */
+/** Rounded to two decimals, which is enough for display and keeps events short. */
 const NUMBER = z
   .number()
   .min(0)
@@ -78,10 +78,10 @@ const PAIR = z.object({
   candidates: z.array(z.unknown()).catch([])
 })
 
-/** The sound part of what a member says. */
+/** Validates a member's report, and drops its invalid entries. */
 export function checkPairs(value: unknown): PairView[] {
-  const given = Array.isArray(value) ? value.slice(0, MAX_PAIRS) : []
-  return given
+  const entries = Array.isArray(value) ? value.slice(0, MAX_PAIRS) : []
+  return entries
     .flatMap((each) => PAIR.safeParse(each).data ?? [])
     .map(({ used, ...pair }) => {
       const checked = pair.candidates.slice(0, MAX_CANDIDATES).map(checkCandidate)

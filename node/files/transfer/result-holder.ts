@@ -12,11 +12,11 @@ import type { TransferClient } from './client.ts'
 type KeepOutputs = Extract<Effect, { type: 'keepOutputs' }>
 
 /** A member's output that does not arrive within this time is left out (protocol/README.md, section 10). */
-const KEEP_MS = 60_000
+const FETCH_TIMEOUT_MS = 60_000
 
 /**
- * The largest output that is taken from another member. A larger one is fetched by the requester from that member itself:
- * on its way over this disk it would take twice the time and the room.
+ * The largest output that is fetched from another member. The requester fetches a larger one directly from that member,
+ * since passing it through this node would double the time and disk usage.
  */
 const MAX_KEPT_BYTES = 544 * 1024 * 1024
 
@@ -42,7 +42,7 @@ export class ResultHolder {
     if (this.#running.has(owner)) return
     const stop = new AbortController()
     this.#running.set(owner, stop)
-    void this.#keep(effect, AbortSignal.any([stop.signal, AbortSignal.timeout(KEEP_MS)])).finally(() =>
+    void this.#keep(effect, AbortSignal.any([stop.signal, AbortSignal.timeout(FETCH_TIMEOUT_MS)])).finally(() =>
       this.#running.delete(owner)
     )
   }

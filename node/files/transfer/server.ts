@@ -1,6 +1,6 @@
 /**
- * Serves `/swarm/job/1.0.0`: logs, variables, timings and more of the jobs on this node. `Access` decides what a peer
- * may have.
+ * Serves `/swarm/job/1.0.0`: logs, environment variables, timings and other data of the jobs on this node. `Access`
+ * authorizes each request.
  */
 import type { Duplex } from 'node:stream'
 import type { Stream } from '@libp2p/interface'
@@ -12,10 +12,10 @@ import type { EmitTo } from '../../network/interpreter/world.ts'
 import { type Access, isAllowed } from './access.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { duplexOf, servePort, serveSocket } from './bridge.ts'
-import { forgetIn, leaseIn, type Local } from './local.ts'
+import { forgetLocalJob, requireLocalLease, type Local } from './local.ts'
 import type { Uploader } from './upload/uploader.ts'
 import type { DirectUploads } from './direct-upload/provider.ts'
-import { lockAnswer } from './lock.ts'
+import { lockResponse } from './lock.ts'
 import { Slots, type Slot } from '../../core/slots.ts'
 import {
   checkRequest,
@@ -29,46 +29,52 @@ import {
   type TransferRequest
 } from './wire.ts'
 
-/** Most streams that are served at the same time, for one peer and for all. */
+/** Limits on concurrent streams, per peer and in total. */
 const MAX_PER_PEER = 16
 const MAX_STREAMS = 256
-/** The same for TCP connections into leases. One page in a browser opens many. */
+/** Limits on TCP connections into leases. A single browser page opens many. */
 const MAX_CONNECTIONS_PER_PEER = 128
 const MAX_CONNECTIONS = 1024
-/** These stay open while a job runs. They count separately, so that a requester with many jobs here can still send requests. */
-const FEEDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usage', 'bucket']
+/**
+ * Long-lived requests that stay open while a job runs. They have their own limit, so that a requester with many jobs
+ * here can still send other requests.
+ */
+const FEED_KINDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usage', 'bucket']
 /** How long a peer may take to send its request. */
-const REQUEST_MS = 10_000
+const REQUEST_TIMEOUT_MS = 10_000
 
-/** What other nodes may ask about the storages of runs on this node. */
+/** Remote access to the run storages on this node. */
 export interface StorageAccess {
-  /** This node's permission, as a job's requester, for a member to fetch the storage. */
+  /** Issues a ticket with which this node, as the job's requester, authorizes a member to fetch the storage. */
   ticket(peer: PeerId, job: JobId, attempt: number): string
   /** Sends a storage to a node with such a ticket. */
   serve(stream: Stream, request: StorageRequest, from: PeerId, signal: AbortSignal): Promise<void>
 }
 
-/** What `TransferServer` serves. */
+/** Dependencies and request handlers of `TransferServer`. */
 export interface ServerOptions {
   access: Access
   local: Local
-  /** Whether requesters may connect to what runs in their leases here. */
+  /** Whether requesters may attach to their running jobs here. */
   letsIn: () => boolean
-  /** Takes a connection to this node's services. Rejects with `refused` if the key lets this peer in nowhere. */
+  /**
+   * Returns the handler for a connection to this node's services. Rejects with `refused` if the key grants this peer no
+   * access.
+   */
   service: (key: string, from: PeerId) => Promise<(connection: Duplex) => void>
-  /** Lets a peer measure this node's units. Rejects if it may not, or not now. */
+  /** Lets a peer benchmark this node's units. Rejects if that is not allowed, or not possible now. */
   measure: (from: PeerId) => Promise<(connection: Duplex) => Promise<void>>
-  /** Compares what a provider signed for this node and for others. */
+  /** Detects double leases by comparing what a provider signed for this node and for others. */
   promises: (request: DoubleLeaseRequest, from: PeerId) => object
-  /** What attempts left in a run's storage on this node. */
+  /** Serves the files that attempts left in a run's storage on this node. */
   storages: StorageAccess
-  /** What was saved of the files that programs wrote elsewhere. */
+  /** Serves the saved copies of files that programs wrote outside the run's storage. */
   saved: Pick<StorageAccess, 'serve'>
   uploader: Pick<Uploader, 'serve'>
   directUploads: Pick<DirectUploads, 'serve'>
   /** How long each step of an attempt took on this node. */
   spans: (job: JobId, attempt: number) => Promise<StepSpan[]>
-  /** How much of the attempt's data sets this node has. */
+  /** Download progress of the attempt's datasets on this node. */
   data: (job: JobId, attempt: number) => Promise<SetProgress[]>
   emit: EmitTo
   metrics: Metrics
@@ -79,9 +85,9 @@ export class TransferServer {
   #options: ServerOptions
   #requests = new Slots(MAX_PER_PEER, MAX_STREAMS)
   #connections = new Slots(MAX_CONNECTIONS_PER_PEER, MAX_CONNECTIONS)
-  #feeds = new Slots(FEEDS.length * MAX_SLOTS_PER_REQUESTER, MAX_CONNECTIONS)
+  #feeds = new Slots(FEED_KINDS.length * MAX_SLOTS_PER_REQUESTER, MAX_CONNECTIONS)
   #stopping = new AbortController()
-  /** The streams of requesters that are in their jobs, or about to get in. */
+  /** The streams of requesters that are attached, or attaching, to their jobs. */
   #attached = new Set<Stream>()
 
   constructor(options: ServerOptions) {
@@ -95,7 +101,7 @@ export class TransferServer {
       return
     }
     try {
-      await this.#answer(stream, from, slot)
+      await this.#handleRequest(stream, from, slot)
     } catch (error) {
       const { code, message } =
         error instanceof TransferError
@@ -111,33 +117,33 @@ export class TransferServer {
     }
   }
 
-  /** Ends all answers. */
+  /** Aborts all responses. */
   stop(): void {
     this.#stopping.abort()
   }
 
-  /** Ends the connections of all requesters into their jobs. The jobs go on. */
+  /** Detaches all requesters from their jobs. The jobs keep running. */
   closeAttachments(): void {
     for (const stream of this.#attached)
       stream.abort(new Error('this provider no longer allows attaching to running jobs'))
   }
 
-  #throwIfClosed(): void {
+  #assertAttachAllowed(): void {
     if (this.#options.letsIn()) return
     throw new TransferError(TransferErrorCode.noAttach, 'this provider does not allow attaching to running jobs')
   }
 
-  async #answer(stream: Stream, from: PeerId, slot: Slot): Promise<void> {
+  async #handleRequest(stream: Stream, from: PeerId, slot: Slot): Promise<void> {
     const reader = new StreamReader(stream)
-    const late = setTimeout(() => stream.abort(new Error('no request arrived')), REQUEST_MS)
+    const requestTimeout = setTimeout(() => stream.abort(new Error('no request arrived')), REQUEST_TIMEOUT_MS)
     const request = await reader
       .json()
-      .finally(() => clearTimeout(late))
+      .finally(() => clearTimeout(requestTimeout))
       .then(checkRequest)
     const { job, attempt } = request
     if (!isAllowed(this.#options.access, request, from))
       throw new TransferError(TransferErrorCode.refused, `${request.kind} of ${job}/${attempt} is not for this peer`)
-    using feed = FEEDS.includes(request.kind) ? this.#feeds.take(from) : undefined
+    using feed = FEED_KINDS.includes(request.kind) ? this.#feeds.take(from) : undefined
     if (feed !== undefined) slot.free()
     const { local } = this.#options
     switch (request.kind) {
@@ -148,7 +154,7 @@ export class TransferServer {
       case 'hub':
         return await sendJson(stream, await local.hub?.answer(job, request.question))
       case 'lock':
-        return await sendJson(stream, await lockAnswer(local.lease(job, attempt)?.environment.lock))
+        return await sendJson(stream, await lockResponse(local.lease(job, attempt)?.environment.lock))
       case 'spans':
         return await sendJson(stream, await this.#options.spans(job, attempt))
       case 'keep':
@@ -156,7 +162,7 @@ export class TransferServer {
       case 'volumes':
         return await sendJson(stream, (await local.volumes?.(from, request.remove)) ?? null)
       case 'forget':
-        return await sendJson(stream, await forgetIn(local, request, from))
+        return await sendJson(stream, await forgetLocalJob(local, request, from))
       case 'data':
         return await sendJson(stream, await this.#options.data(job, attempt))
       case 'ticket':
@@ -177,11 +183,11 @@ export class TransferServer {
       case 'usage':
         return await this.#feed(stream, request, local.lease(job, attempt)?.usage.feed)
       case 'dashboard': {
-        // Ray takes commands there, so it is a way into the job like a shell.
-        this.#throwIfClosed()
+        // Ray's dashboard accepts commands, so it gives the same access to the job as a shell.
+        this.#assertAttachAllowed()
         this.#attached.add(stream)
         try {
-          const { socket, headers } = await leaseIn(local, job, attempt).ray.dashboard()
+          const { socket, headers } = await requireLocalLease(local, job, attempt).ray.dashboard()
           return await serveSocket(reader, socket, { ok: true, sizeBytes: 0, headers })
         } finally {
           this.#attached.delete(stream)
@@ -190,12 +196,12 @@ export class TransferServer {
       case 'service': {
         using connection = this.#connections.take(from)
         if (connection === undefined) throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
-        const take = await this.#options.service(request.key, from)
+        const accept = await this.#options.service(request.key, from)
         slot.free()
         await sendLine(stream, { ok: true, sizeBytes: 0 })
         const incoming = duplexOf(reader)
         const closed = new Promise<void>((resolve) => incoming.once('close', resolve))
-        take(incoming)
+        accept(incoming)
         return await closed
       }
       case 'measure': {
@@ -206,13 +212,13 @@ export class TransferServer {
       case 'shell':
       case 'ssh':
       case 'port': {
-        this.#throwIfClosed()
+        this.#assertAttachAllowed()
         using connection = this.#connections.take(from)
         if (connection === undefined) throw new TransferError(TransferErrorCode.busy, 'too many concurrent connections')
         slot.free()
         this.#attached.add(stream)
         return await servePort(reader, async (signal) => {
-          const { ports, attachments } = leaseIn(local, job, attempt)
+          const { ports, attachments } = requireLocalLease(local, job, attempt)
           return request.kind === 'port'
             ? await ports.connect(request.port, signal)
             : await attachments.open(request.kind, signal)
@@ -224,38 +230,38 @@ export class TransferServer {
   async #log(stream: Stream, { job, attempt, offset }: TransferRequest & { kind: 'log' }): Promise<void> {
     const log = this.#options.local.liveLog(job, attempt)
     if (log === undefined) throw new TransferError(TransferErrorCode.gone, `the log of ${job}/${attempt} is not here`)
-    await this.#sendPieces(
+    await this.#sendChunks(
       stream,
       (signal) => log.read(offset, signal),
-      (piece) => this.#options.metrics.transferredBytes.inc({ kind: 'log', direction: 'out' }, piece.length)
+      (chunk) => this.#options.metrics.transferredBytes.inc({ kind: 'log', direction: 'out' }, chunk.length)
     )
   }
 
-  /** Sends what a feed tells as it changes, as JSON. */
+  /** Streams a feed's updates as JSON. */
   async #feed(
     stream: Stream,
     { job, attempt }: TransferRequest,
     feed: { read: (signal: AbortSignal) => AsyncIterable<unknown> } | undefined
   ): Promise<void> {
     if (feed === undefined) throw new TransferError(TransferErrorCode.gone, `${job}/${attempt} has no lease here`)
-    await this.#sendPieces(stream, async function* (signal) {
+    await this.#sendChunks(stream, async function* (signal) {
       for await (const value of feed.read(signal)) yield Buffer.from(JSON.stringify(value))
     })
   }
 
-  /** Sends pieces as they come, each after its length in 4 bytes. Length 0 means that nothing more will come. */
-  async #sendPieces(
+  /** Streams chunks, each with a 4-byte length prefix. Length 0 marks the end. */
+  async #sendChunks(
     stream: Stream,
     read: (signal: AbortSignal) => AsyncIterable<Buffer>,
-    onSent: (piece: Buffer) => void = () => {}
+    onSent: (chunk: Buffer) => void = () => {}
   ): Promise<void> {
-    const gone = new AbortController()
-    const signal = AbortSignal.any([gone.signal, this.#stopping.signal])
-    stream.addEventListener('close', () => gone.abort())
+    const streamClosed = new AbortController()
+    const signal = AbortSignal.any([streamClosed.signal, this.#stopping.signal])
+    stream.addEventListener('close', () => streamClosed.abort())
     await sendLine(stream, { ok: true, sizeBytes: 0 })
-    for await (const piece of read(signal)) {
-      await sendBytes(stream, frame(piece), signal)
-      onSent(piece)
+    for await (const chunk of read(signal)) {
+      await sendBytes(stream, frame(chunk), signal)
+      onSent(chunk)
     }
     if (!signal.aborted) await sendBytes(stream, frame(new Uint8Array(0)))
     await stream.close()
@@ -269,7 +275,7 @@ function frame(bytes: Uint8Array): Buffer {
   return framed
 }
 
-/** Tries to send a refusal. The stream may be closed already, or in the middle of an answer. */
+/** Tries to send an error response. The stream may be closed already, or in the middle of a response. */
 async function refuse(stream: Stream, code: TransferErrorCode, message: string): Promise<void> {
   try {
     if (stream.status === 'open') {

@@ -1,9 +1,9 @@
 /**
- * The frames between `swarm job exec` and the program `_swarm_attach/shell.py` in the job's sandbox: a letter, the length of
- * the content in four bytes, and the content. The nodes between them pass the bytes on.
+ * The frames between `swarm job exec` and `_swarm_attach/shell.py` in the job's sandbox: a type letter, a 4-byte
+ * length, and the content. The nodes in between only forward the bytes.
  */
 
-/** What `swarm job exec` sends. The first frame is always `start`. */
+/** Frame types that `swarm job exec` sends. The first frame is always `start`. */
 export const Sent = {
   /** JSON with `argv`, `variables` and, for a terminal, `size`: its rows and columns. */
   start: 's',
@@ -16,7 +16,7 @@ export const Sent = {
 } as const
 type Sent = (typeof Sent)[keyof typeof Sent]
 
-/** What it receives. The last frame is always `exit`. */
+/** Frame types that `swarm job exec` receives. The last frame is always `exit`. */
 export const Received = {
   output: 'o',
   errors: 'e',
@@ -24,23 +24,26 @@ export const Received = {
   exit: 'x'
 } as const
 
-const HEAD_BYTES = 5
+const HEADER_BYTES = 5
 
 export function frame(letter: Sent, content: Uint8Array | string = ''): Buffer {
   const bytes = Buffer.from(content)
-  const head = Buffer.alloc(HEAD_BYTES)
-  head.write(letter, 'latin1')
-  head.writeUInt32BE(bytes.length, 1)
-  return Buffer.concat([head, bytes])
+  const header = Buffer.alloc(HEADER_BYTES)
+  header.write(letter, 'latin1')
+  header.writeUInt32BE(bytes.length, 1)
+  return Buffer.concat([header, bytes])
 }
 
-/** Puts received bytes together to frames. Content is passed on as it comes, except for that of short frames like `exit`. */
+/**
+ * Parses frames from received bytes. Content is passed on as it arrives, except that `exit` frames are buffered until
+ * complete.
+ */
 export class FrameReader {
   #onFrame: (letter: string, content: Buffer) => void
-  #head = Buffer.alloc(0)
+  #header = Buffer.alloc(0)
   #letter = ''
-  #left = 0
-  #whole: Buffer[] = []
+  #remainingBytes = 0
+  #exitChunks: Buffer[] = []
 
   constructor(onFrame: (letter: string, content: Buffer) => void) {
     this.#onFrame = onFrame
@@ -49,27 +52,27 @@ export class FrameReader {
   push(bytes: Buffer): void {
     let rest = bytes
     while (rest.length > 0) {
-      if (this.#left === 0) {
-        const taken = rest.subarray(0, HEAD_BYTES - this.#head.length)
-        this.#head = Buffer.concat([this.#head, taken])
+      if (this.#remainingBytes === 0) {
+        const taken = rest.subarray(0, HEADER_BYTES - this.#header.length)
+        this.#header = Buffer.concat([this.#header, taken])
         rest = rest.subarray(taken.length)
-        if (this.#head.length < HEAD_BYTES) return
-        this.#letter = this.#head.toString('latin1', 0, 1)
-        this.#left = this.#head.readUInt32BE(1)
-        this.#head = Buffer.alloc(0)
+        if (this.#header.length < HEADER_BYTES) return
+        this.#letter = this.#header.toString('latin1', 0, 1)
+        this.#remainingBytes = this.#header.readUInt32BE(1)
+        this.#header = Buffer.alloc(0)
       }
-      const content = rest.subarray(0, this.#left)
-      this.#left -= content.length
+      const content = rest.subarray(0, this.#remainingBytes)
+      this.#remainingBytes -= content.length
       rest = rest.subarray(content.length)
-      this.#take(content)
+      this.#onContent(content)
     }
   }
 
-  #take(content: Buffer): void {
+  #onContent(content: Buffer): void {
     if (this.#letter !== Received.exit) return this.#onFrame(this.#letter, content)
-    this.#whole.push(content)
-    if (this.#left > 0) return
-    this.#onFrame(this.#letter, Buffer.concat(this.#whole))
-    this.#whole = []
+    this.#exitChunks.push(content)
+    if (this.#remainingBytes > 0) return
+    this.#onFrame(this.#letter, Buffer.concat(this.#exitChunks))
+    this.#exitChunks = []
   }
 }

@@ -266,11 +266,11 @@ test.serial(
     const candidates = Array.from({ length: 20 }, (_, port) => ({ kind: 'lan' as const, address: '10.0.0.2', port }))
     const searching = { peer: 'bob', state: 'searching' as const, why: '', mtu: 0, candidates: [] }
     const heard: string[] = []
-    paths.tell([searching])
+    paths.publish([searching])
     for await (const [pair] of client.followPaths(servers[0]!.self, JOB, 1, quiet())) {
       heard.push(`${pair?.state} ${pair?.candidates[pair.used ?? -1]?.port}`)
       if (heard.length > 1) continue
-      paths.tell([{ ...searching, state: 'up', candidates, used: 19 }])
+      paths.publish([{ ...searching, state: 'up', candidates, used: 19 }])
       paths.end()
     }
     t.deepEqual(heard, ['searching undefined', 'up 19'])
@@ -282,7 +282,7 @@ test.serial('a requester hears how busy a member is, and a stranger does not', a
   const meter = new Meter({ unit: 'GPU-a', model: 'rtx4090' })
   meter.add(Date.now(), { utilisationPct: 97 })
   const usage = new UsageFeed([meter], Date.now)
-  usage.tell()
+  usage.notify()
   usage.end()
   const { client, servers } = await startNetwork(t, [{ usage }, { usage, access: refuseAll }])
   const pieces = await Array.fromAsync(client.followUsage(servers[0]!.self, JOB, 1, quiet()))

@@ -1,34 +1,35 @@
-/** Asks the members of a job which packages of its environment they have as files. */
+/** Finds out which members of a job have wheel files for its environment. */
 import type { Digest, PeerId } from '../../../protocol/messages/messages.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { BlobSource } from '../blob/source.ts'
 
-/** A member that has not answered by then counts as one that has nothing. */
-const ANSWER_MS = 5_000
+/** A member that does not respond within this time is assumed to have no wheels. */
+const RESPONSE_TIMEOUT_MS = 5_000
 
 /**
- * The members that have each of these wheels. Closes the sources. Rejects only with the signal's reason.
- * @param onOld called for members of older versions, which know no such requests. They log each one, so ask them only once.
+ * Returns the members that have each of these wheels. Closes the sources. Rejects only with the signal's reason.
+ * @param onUnsupported called for members whose version does not support these requests. They log each one, so query
+ * them only once.
  */
 export async function findWheels(
   sources: readonly BlobSource[],
   wheels: readonly Digest[],
   signal: AbortSignal,
-  onOld: (member: PeerId) => void = () => {}
+  onUnsupported: (member: PeerId) => void = () => {}
 ): Promise<Map<Digest, PeerId[]>> {
   const holders = new Map<Digest, PeerId[]>()
-  const answering = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)])
-  const ask = async (source: BlobSource): Promise<void> => {
+  const querySignal = AbortSignal.any([signal, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
+  const query = async (source: BlobSource): Promise<void> => {
     try {
       for (const wheel of wheels)
-        if (await hasBlob(source, wheel, answering)) holders.set(wheel, [...(holders.get(wheel) ?? []), source.id])
+        if (await hasBlob(source, wheel, querySignal)) holders.set(wheel, [...(holders.get(wheel) ?? []), source.id])
     } catch (error) {
-      if (error instanceof BlobError && error.code === BlobErrorCode.malformed) onOld(source.id)
+      if (error instanceof BlobError && error.code === BlobErrorCode.malformed) onUnsupported(source.id)
     } finally {
       source.close?.()
     }
   }
-  await Promise.all(sources.map(ask))
+  await Promise.all(sources.map(query))
   signal.throwIfAborted()
   return holders
 }

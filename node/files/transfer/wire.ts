@@ -1,28 +1,28 @@
 /**
- * The format of `/swarm/job/1.0.0` streams: the client sends one line of JSON, the server answers with one line and
- * then bytes. libp2p has authenticated both peers, so nothing here is signed.
+ * The wire format of `/swarm/job/1.0.0` streams: the client sends one line of JSON, and the server responds with one
+ * line and then the body. libp2p has authenticated both peers, so nothing here is signed.
  */
 import type { Stream } from '@libp2p/interface'
 import * as z from 'zod'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
 import { chunks, sendAll } from '../../network/p2p/frames.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
-import { fieldsIn } from '../../core/text/json.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 
 const DIGEST = z.string().regex(DIGEST_PATTERN)
 const COUNT = z.int().min(0)
 const SHORT_TEXT = z.string().max(128)
 /** The attempt that a request is about. */
-const OF_JOB = { job: z.string().regex(/^j-[0-9a-f]{16}$/), attempt: z.int().min(1) }
-const OF_NO_JOB = { job: z.literal(''), attempt: z.literal(0) }
+const JOB_FIELDS = { job: z.string().regex(/^j-[0-9a-f]{16}$/), attempt: z.int().min(1) }
+const NO_JOB_FIELDS = { job: z.literal(''), attempt: z.literal(0) }
 
-const OF_REPOSITORY = { repository: z.string().max(256), revision: SHORT_TEXT }
-const HUB_QUESTION = z.discriminatedUnion('ask', [
-  z.object({ ask: z.literal('pin'), ...OF_REPOSITORY, commit: z.string().regex(/^[0-9a-f]{40}$/) }),
-  z.object({ ask: z.literal('list'), ...OF_REPOSITORY }),
-  z.object({ ask: z.literal('file'), ...OF_REPOSITORY, path: z.string() })
+const REPOSITORY_FIELDS = { repository: z.string().max(256), revision: SHORT_TEXT }
+const HUB_REQUEST = z.discriminatedUnion('ask', [
+  z.object({ ask: z.literal('pin'), ...REPOSITORY_FIELDS, commit: z.string().regex(/^[0-9a-f]{40}$/) }),
+  z.object({ ask: z.literal('list'), ...REPOSITORY_FIELDS }),
+  z.object({ ask: z.literal('file'), ...REPOSITORY_FIELDS, path: z.string() })
 ])
-export type HubQuestion = z.infer<typeof HUB_QUESTION>
+export type HubQuestion = z.infer<typeof HUB_REQUEST>
 
 /**
  * One request. Files (archives, outputs and complete logs) are fetched over `/swarm/blob/1.0.0`.
@@ -30,7 +30,7 @@ export type HubQuestion = z.infer<typeof HUB_QUESTION>
 const REQUEST = z.discriminatedUnion('kind', [
   z.object({
     kind: z.enum([
-      /** The program's variables, for members only. */
+      /** The program's environment variables, for members only. */
       'env',
       /** The lock file that the lead resolved the requirements to, for members only. */
       'lock',
@@ -38,65 +38,64 @@ const REQUEST = z.discriminatedUnion('kind', [
       'ticket',
       /** How long each step took on this node. */
       'spans',
-      /** How much of its data sets this node has. */
+      /** This node's download progress for the job's datasets. */
       'data',
-      /** How this node reaches the other members, as that changes. Versions before 0.2.0 do not know it. */
+      /** A live feed of this node's network paths to the other members. Since 0.2.0. */
       'paths',
-      /** How busy the lease's GPUs, cores and memory are, as that changes. Versions before 0.2.0 do not know it. */
+      /** A live feed of the lease's GPU, CPU and memory usage. Since 0.2.0. */
       'usage',
       /** A TCP connection to Ray's dashboard. */
       'dashboard'
     ]),
-    ...OF_JOB
+    ...JOB_FIELDS
   }),
-  /** The program's log while it grows. */
-  z.object({ kind: z.literal('log'), ...OF_JOB, offset: COUNT }),
+  /** Follows the program's log. */
+  z.object({ kind: z.literal('log'), ...JOB_FIELDS, offset: COUNT }),
   /**
-   * An object of one of a run's two storages, or with an empty digest its index. Versions before 0.3.0 do not know `saved`,
-   * where Swarm saved the files that the program wrote elsewhere.
+   * An object from one of a run's two storages, or the storage's index if the digest is empty. `saved` (since 0.3.0)
+   * holds Swarm's copies of files that the program wrote elsewhere.
    */
   z.object({
     kind: z.enum(['storage', 'saved']),
-    ...OF_JOB,
+    ...JOB_FIELDS,
     sha256: z.union([z.literal(''), DIGEST]),
     ticket: z.string().regex(/^[\w-]{1,512}$/),
-    /** The version of the index that the asking node has. If it is still the latest, it comes without its entries. */
+    /** The index version that the client has. If it is still the latest, the response omits the entries. */
     have: z.object({ attempt: z.int(), seq: z.int() }).optional()
   }),
-  /** A TCP connection to a port inside the lease's network. Versions before 0.2.0 do not know it. */
-  z.object({ kind: z.literal('port'), ...OF_JOB, port: z.int().min(1).max(65_535) }),
+  /** A TCP connection to a port inside the lease's network. Since 0.2.0. */
+  z.object({ kind: z.literal('port'), ...JOB_FIELDS, port: z.int().min(1).max(65_535) }),
   /**
-   * A new program in the lease's sandbox (see `_swarm_attach/shell.py`), or a connection to its SSH server. Versions before 0.2.0
-   * do not know them.
+   * A new program in the lease's sandbox (see `_swarm_attach/shell.py`), or a connection to its SSH server. Since
+   * 0.2.0.
    */
-  z.object({ kind: z.enum(['shell', 'ssh']), ...OF_JOB }),
-  /** A connection to the services of this node, with the key of an invitation. Versions before 0.2.0 do not know it. */
-  z.object({ kind: z.literal('service'), ...OF_NO_JOB, key: SHORT_TEXT }),
+  z.object({ kind: z.enum(['shell', 'ssh']), ...JOB_FIELDS }),
+  /** A connection to this node's services, using the key from an invitation. Since 0.2.0. */
+  z.object({ kind: z.literal('service'), ...NO_JOB_FIELDS, key: SHORT_TEXT }),
   /**
-   * Shows a time that a provider signed, or a proof against it, both as base64 or empty (`node/jobs/double-leases/`). The answer has
-   * the proof that is known. Versions before 0.3.0 do not know it.
+   * Submits a lease time that a provider signed, or a double-lease proof against it, each as base64 or empty
+   * (`node/jobs/double-leases/`). The response contains any known proof. Since 0.3.0.
    */
-  z.object({ kind: z.literal('promise'), ...OF_NO_JOB, provider: SHORT_TEXT, time: z.string(), proof: z.string() }),
-  /** The packed result with this digest is to stay with its provider, see `kept-results.ts`. Versions before 0.3.0 do not know it. */
-  z.object({ kind: z.literal('keep'), ...OF_JOB, sha256: DIGEST, keepMs: COUNT }),
+  z.object({ kind: z.literal('promise'), ...NO_JOB_FIELDS, provider: SHORT_TEXT, time: z.string(), proof: z.string() }),
+  /** Tells the provider to store the packed result with this digest, see `kept-results.ts`. Since 0.3.0. */
+  z.object({ kind: z.literal('keep'), ...JOB_FIELDS, sha256: DIGEST, keepMs: COUNT }),
   /**
-   * Uploads the packed result with this digest to the store at `origin`, see `direct-upload/messages.ts`. `totalBytes` is the
-   * packed size of all members' results. Versions up to 0.3.0 do not know it.
+   * Uploads the packed result with this digest to the store at `origin`, see `direct-upload/messages.ts`. `totalBytes`
+   * is the packed size of all members' results. Unsupported up to 0.3.0.
    */
-  z.object({ kind: z.literal('bucket'), ...OF_JOB, sha256: DIGEST, origin: z.string(), totalBytes: COUNT }),
-  /** Deletes all attempts of a job, see `deletion.ts`. Versions up to 0.3.0 do not know it. `attempt` is ignored. */
-  z.object({ kind: z.literal('forget'), ...OF_JOB, digests: z.array(DIGEST) }),
+  z.object({ kind: z.literal('bucket'), ...JOB_FIELDS, sha256: DIGEST, origin: z.string(), totalBytes: COUNT }),
+  /** Deletes all attempts of a job, see `deletion.ts`. `attempt` is ignored. Unsupported up to 0.3.0. */
+  z.object({ kind: z.literal('forget'), ...JOB_FIELDS, digests: z.array(DIGEST) }),
   /**
-   * A job's archive as a difference or a patch, see `upload/`. Versions up to 0.3.0 do not know `upload`, and those up to
-   * 0.5.0 do not know `patch`.
+   * A job's archive as a delta or a patch, see `upload/`. `upload` is unsupported up to 0.3.0, and `patch` up to 0.5.0.
    */
-  z.object({ kind: z.enum(['upload', 'patch']), ...OF_JOB, sha256: DIGEST }),
-  /** A member asks the requester about a model, see `job-hub/requester-hub.ts`. Versions up to 0.3.0 do not know it. */
-  z.object({ kind: z.literal('hub'), ...OF_JOB, question: HUB_QUESTION }),
-  /** Lists the asking peer's volumes, or removes one and lists that. Versions up to 0.3.0 do not know it. */
-  z.object({ kind: z.literal('volumes'), ...OF_NO_JOB, remove: SHORT_TEXT.optional() }),
-  /** Measures how fast the units of this node are (`node/lease/gpus/meter.ts`). Versions before 0.3.0 do not know it. */
-  z.object({ kind: z.literal('measure'), ...OF_NO_JOB })
+  z.object({ kind: z.enum(['upload', 'patch']), ...JOB_FIELDS, sha256: DIGEST }),
+  /** A member's model hub request to the requester, see `job-hub/requester-hub.ts`. Unsupported up to 0.3.0. */
+  z.object({ kind: z.literal('hub'), ...JOB_FIELDS, question: HUB_REQUEST }),
+  /** Lists the client's volumes, or removes one and returns it. Unsupported up to 0.3.0. */
+  z.object({ kind: z.literal('volumes'), ...NO_JOB_FIELDS, remove: SHORT_TEXT.optional() }),
+  /** Benchmarks this node's units (`node/lease/gpus/meter.ts`). Since 0.3.0. */
+  z.object({ kind: z.literal('measure'), ...NO_JOB_FIELDS })
 ])
 export type TransferRequest = z.infer<typeof REQUEST>
 export type StorageRequest = Extract<TransferRequest, { kind: 'storage' | 'saved' }>
@@ -105,8 +104,10 @@ export type UploadRequest = Extract<TransferRequest, { kind: 'upload' | 'patch' 
 export type BucketRequest = Extract<TransferRequest, { kind: 'bucket' }>
 export type KeepRequest = Extract<TransferRequest, { kind: 'keep' }>
 
-/** First line of the answer. `sizeBytes` is the size of the whole answer. One that is not valid becomes a failure. */
-const ANSWER = z.union([
+/**
+ * The first line of a response. `sizeBytes` is the size of the complete body. An invalid line is parsed as a failure.
+ */
+const RESPONSE = z.union([
   z.object({ ok: z.literal(true), sizeBytes: COUNT, headers: z.record(z.string(), z.string()).optional() }),
   z.object({
     ok: z.literal(false).catch(false),
@@ -117,7 +118,7 @@ const ANSWER = z.union([
       .catch('no reason given')
   })
 ])
-export type TransferAnswer = z.infer<typeof ANSWER>
+export type TransferResponse = z.infer<typeof RESPONSE>
 
 /** How long a step took on one node. `startAt` is wall clock in ms. */
 export interface StepSpan {
@@ -128,13 +129,13 @@ export interface StepSpan {
 
 /** Longest first line in either direction. */
 export const MAX_LINE_BYTES = 4096
-/** Largest answer in JSON, such as an environment or a list of spans. */
+/** The maximum size of a JSON response, such as an environment or a list of spans. */
 export const MAX_JSON_BYTES = 256 * 1024
 
 /** Bytes in one part or in several. */
 type Chunk = Uint8Array | (Iterable<Uint8Array> & { subarray: () => Uint8Array })
 
-/** Reads a libp2p stream in pieces of any length. Bytes that were read too far stay for the next call. */
+/** A buffered reader for a libp2p stream. Unconsumed bytes are kept for the next call. */
 export class StreamReader {
   readonly stream: Stream
   #chunks: AsyncIterator<Chunk>
@@ -147,7 +148,7 @@ export class StreamReader {
     stream.addEventListener('remoteCloseWrite', () => (this.#hasEnded = true))
   }
 
-  /** After the last byte: whether the connection was lost, and not ended by the other side. */
+  /** After the last byte: whether the connection was lost rather than closed by the peer. */
   get wasCut(): boolean {
     return !this.#hasEnded
   }
@@ -158,7 +159,7 @@ export class StreamReader {
     return parts?.subarray()
   }
 
-  /** The same in the parts in which they are in memory, without a copy. */
+  /** Like `read`, but returns the underlying buffers without copying them. */
   async parts(): Promise<Iterable<Uint8Array> | undefined> {
     const parts = await this.#next()
     return parts instanceof Uint8Array ? [parts] : parts
@@ -177,14 +178,14 @@ export class StreamReader {
   /** Exactly `length` bytes. Throws `cut` if the stream ends before. */
   async exactly(length: number): Promise<Buffer> {
     const parts: Uint8Array[] = []
-    let have = 0
-    while (have < length) {
+    let receivedBytes = 0
+    while (receivedBytes < length) {
       const bytes = await this.read()
       if (bytes === undefined) throw new TransferError(TransferErrorCode.cut, 'the stream ended early')
       parts.push(bytes)
-      have += bytes.length
+      receivedBytes += bytes.length
     }
-    // One part is not copied. Otherwise each of many short pieces would copy all that waits behind it.
+    // Do not copy a single part. Otherwise every short read would copy all the buffered bytes after it.
     const [first = new Uint8Array(0)] = parts
     const all = parts.length > 1 ? Buffer.concat(parts) : Buffer.from(first.buffer, first.byteOffset, first.length)
     this.#rest = all.subarray(length)
@@ -203,7 +204,7 @@ export class StreamReader {
         throw new TransferError(TransferErrorCode.badRequest, 'the first line is too long')
       if (end >= 0) {
         this.#rest = line.subarray(end + 1)
-        const fields = fieldsIn(line.subarray(0, end))
+        const fields = tryParseJsonObject(line.subarray(0, end))
         if (fields !== undefined) return fields
         throw new TransferError(TransferErrorCode.badRequest, 'the first line is not a JSON object')
       }
@@ -211,17 +212,17 @@ export class StreamReader {
   }
 }
 
-/** Sends bytes and waits if the other side is slow: yamux would buffer without a limit. */
+/** Sends bytes with backpressure, since yamux would buffer without a limit. */
 export async function sendBytes(stream: Stream, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
   await sendAll(stream, bytes, signal)
 }
 
 /** Sends an object as a line of JSON. */
-export async function sendLine(stream: Stream, value: TransferRequest | TransferAnswer): Promise<void> {
+export async function sendLine(stream: Stream, value: TransferRequest | TransferResponse): Promise<void> {
   await sendBytes(stream, Buffer.from(`${JSON.stringify(value)}\n`))
 }
 
-/** Answers with a value as JSON, and ends the stream. */
+/** Responds with a JSON value, and closes the stream. */
 export async function sendJson(stream: Stream, value: unknown, signal?: AbortSignal): Promise<void> {
   const text = Buffer.from(JSON.stringify(value))
   await sendLine(stream, { ok: true, sizeBytes: text.length })
@@ -236,6 +237,6 @@ export function checkRequest(value: unknown): TransferRequest {
   throw new TransferError(TransferErrorCode.badRequest, `${String(error.issues[0]?.path[0])} is missing or not valid`)
 }
 
-export function checkAnswer(value: unknown): TransferAnswer {
-  return ANSWER.safeParse(value).data ?? { ok: false, code: TransferErrorCode.failed, message: 'no reason given' }
+export function parseTransferResponse(value: unknown): TransferResponse {
+  return RESPONSE.safeParse(value).data ?? { ok: false, code: TransferErrorCode.failed, message: 'no reason given' }
 }

@@ -1,29 +1,29 @@
-/** Waits for busy servers as long as they ask for. */
+/** Backoff for rate-limited servers, honoring the delay that they request. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import { retrySeconds } from '../../core/text/retry-after.ts'
 
-/** For how long a request waits for a busy server in all. Hubs count requests in windows of 5 minutes. */
+/** The longest total wait for one request. Model hubs use rate limit windows of 5 minutes. */
 const MAX_BUSY_MS = 10 * 60_000
 
-/** Waiting times where the server names none. They double. */
+/** Exponential backoff, used if the server specifies no delay. */
 const FIRST_WAIT_MS = 1000
 const MAX_WAIT_MS = 8000
-/** Servers count in whole seconds. */
+/** Added to a server's delay, which is rounded to whole seconds. */
 const ROUNDING_MS = 1000
 
-/** The servers that want no requests before some time. What one request was told counts for the others too. */
+/** Tracks rate-limited servers. A delay given to one request applies to all requests to that host. */
 export class BusyServers {
-  /** Monotonic times by host. */
+  /** When each host may be contacted again, on the monotonic clock. */
   readonly #until = new Map<string, number>()
   readonly #onWait: ((text: string) => void) | undefined
 
-  /** @param onWait called with a text for people when a server has to be waited for */
+  /** @param onWait called with a message for the user when a wait begins */
   constructor(onWait?: (text: string) => void) {
     this.#onWait = onWait
   }
 
-  /** Which one has to be waited for, and for how long. Undefined if none has. */
+  /** A message that names a rate-limited server and the remaining wait. Undefined if there is none. */
   get text(): string | undefined {
     for (const [host, until] of this.#until) {
       const ms = until - performance.now()
@@ -32,34 +32,38 @@ export class BusyServers {
     return undefined
   }
 
-  /** Sends a request again while the server is busy, unless that takes too long. */
-  async ask(host: string, signal: AbortSignal, send: () => Promise<IncomingMessage>): Promise<IncomingMessage> {
+  /** Sends a request, and retries while the server is rate limiting, for up to `MAX_BUSY_MS`. */
+  async sendWithRetry(
+    host: string,
+    signal: AbortSignal,
+    send: () => Promise<IncomingMessage>
+  ): Promise<IncomingMessage> {
     const endMonoMs = performance.now() + MAX_BUSY_MS
     for (let tries = 0; ; tries++) {
       const until = this.#until.get(host) ?? 0
       if (until < endMonoMs) await delay(Math.max(0, until - performance.now()), undefined, { signal })
-      const answer = await send()
-      const { statusCode = 0, headers } = answer
-      if (!isBusy(statusCode, headers)) return answer
-      const next = performance.now() + waitMsOf(headers, tries, Date.now())
-      const isKnown = this.text !== undefined
-      this.#until.set(host, Math.max(next, this.#until.get(host) ?? 0))
-      if (next > endMonoMs) return answer
-      if (!isKnown) this.#onWait?.(this.text ?? '')
-      answer.resume()
+      const response = await send()
+      const { statusCode = 0, headers } = response
+      if (!isBusy(statusCode, headers)) return response
+      const retryAt = performance.now() + waitMsOf(headers, tries, Date.now())
+      const wasWaiting = this.text !== undefined
+      this.#until.set(host, Math.max(retryAt, this.#until.get(host) ?? 0))
+      if (retryAt > endMonoMs) return response
+      if (!wasWaiting) this.#onWait?.(this.text ?? '')
+      response.resume()
     }
   }
 }
 
-/** Answers after which the same request may work a little later. 503 also stands for other troubles, without a time. */
+/** Whether a response indicates rate limiting. A 503 without `Retry-After` can have other causes. */
 export function isBusy(status: number, headers: IncomingHttpHeaders): boolean {
   return status === 429 || (status === 503 && headers['retry-after'] !== undefined)
 }
 
 /**
- * The time to wait before the request is sent again: as `RateLimit` says (`"resolvers";r=0;t=123`, a draft of the IETF),
- * `Retry-After`, or else the whole time for which Docker Hub counts (`ratelimit-remaining: 0;w=21600`).
- * @param tries how often this request was refused before
+ * The delay before a retry, taken from `RateLimit` (`"resolvers";r=0;t=123`, an IETF draft), `Retry-After`, or else
+ * Docker Hub's entire rate limit window (`ratelimit-remaining: 0;w=21600`).
+ * @param tries how many times this request was already refused
  */
 export function waitMsOf(headers: IncomingHttpHeaders, tries: number, wallMs: number): number {
   const seconds =
@@ -69,7 +73,7 @@ export function waitMsOf(headers: IncomingHttpHeaders, tries: number, wallMs: nu
   return seconds === undefined ? Math.min(MAX_WAIT_MS, FIRST_WAIT_MS * 2 ** tries) : seconds * 1000 + ROUNDING_MS
 }
 
-/** The longest time among the limits that are used up. */
+/** The longest reset time among the exhausted limits. */
 function resetSeconds(header: string | string[] | undefined): number | undefined {
   const limits = String(header ?? '').split(',')
   const resets = limits.flatMap((limit) => {

@@ -1,16 +1,16 @@
-/** Files that a server compresses although nobody asked it to. */
+/** For files that a server compresses even though the client did not request it. */
 import type { IncomingMessage } from 'node:http'
 import { pipeline, type Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 
 export const ACCEPT_GZIP = { 'accept-encoding': 'gzip' }
 
-/** Whether the body has to be decompressed. Servers also give this header to files that are archives themselves. */
+/** Whether the body must be decompressed. Servers also send this header for files that are gzip archives themselves. */
 export function isGzipped({ headers }: IncomingMessage, path: string): boolean {
   return /^(x-)?gzip$/i.test(headers['content-encoding'] ?? '') && !/\.\w*gz(ip)?$/i.test(path)
 }
 
-/** Owns the body, and fails if that fails or is cut off. */
+/** Decompresses the body, and takes ownership of it. Fails if the body fails or is truncated. */
 export function gunzipped(body: Readable): Readable {
   return pipeline(body, createGunzip(), () => {})
 }

@@ -2,7 +2,7 @@
 import { type Meter, metered } from '../../core/usage/web-meter.ts'
 import type { BlobSource } from '../blob/source.ts'
 
-/** Makes the reads of a source count for `meter`, whatever causes them. The source must belong to one job. */
+/** Attributes all reads of a source to `meter`, regardless of the caller. The source must belong to one job. */
 export function meterSource(meter: Meter | undefined, source: BlobSource | undefined): BlobSource | undefined {
   if (source === undefined) return undefined
   const read = source.read.bind(source)

@@ -1,6 +1,6 @@
 /**
- * How the programs of a person reach the web: the usual variables for proxies and certificates. Only a person's own jobs
- * heed them.
+ * Web client options from the user's standard proxy and certificate environment variables. They apply only to the
+ * user's own jobs.
  */
 import { trustedCertificates } from '../../core/trusted-certificates.ts'
 import type { WebOptions } from './web-client.ts'

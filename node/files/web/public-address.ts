@@ -1,4 +1,4 @@
-/** The addresses at which this node reaches hosts that its owner has not chosen. */
+/** SSRF protection: hosts that the node's owner did not choose may be reached only at public addresses. */
 import { BlockList, isIP, isIPv4, type LookupFunction } from 'node:net'
 import type { LookupAddress } from 'node:dns'
 import { lookup as systemLookup } from 'node:dns/promises'
@@ -7,14 +7,17 @@ import { publicAddressTest } from '../../machine/privileged/egress/egress-ranges
 import { isInOwnNetwork } from '../../machine/egress/own-networks.ts'
 
 const isPublic4 = publicAddressTest()
-/** Global unicast, without tunnels that lead to addresses of the older internet. */
+/** Global unicast addresses, excluding the tunnel ranges (Teredo, 6to4) that lead to IPv4 addresses. */
 const global6 = new BlockList()
 global6.addSubnet('2000::', 3, 'ipv6')
 const tunnels6 = new BlockList()
 tunnels6.addSubnet('2001::', 32, 'ipv6')
 tunnels6.addSubnet('2002::', 16, 'ipv6')
 
-/** Whether an address is on the internet, and not one of this machine, of its networks, or of its cloud's metadata. */
+/**
+ * Whether an address is on the internet, rather than on this machine, its local networks or its cloud's metadata
+ * service.
+ */
 export function isPublicAddress(address: string): boolean {
   return isGlobalAddress(address) && !isInOwnNetwork(address)
 }
@@ -28,20 +31,20 @@ export function isGlobalAddress(address: string): boolean {
 }
 
 /**
- * A `lookup` for connections that finds public addresses alone. The connection goes to what it found, so a name cannot
- * change its address in between.
+ * A DNS `lookup` that returns only public addresses. The connection uses the checked address, which prevents DNS
+ * rebinding.
  */
 export function publicLookup(
-  find: (host: string) => Promise<LookupAddress[]> = async (host) => await systemLookup(host, { all: true }),
+  resolveHost: (host: string) => Promise<LookupAddress[]> = async (host) => await systemLookup(host, { all: true }),
   isAllowed: (address: string) => boolean = isPublicAddress
 ): LookupFunction {
   return (host, { all }, callback) => {
-    find(host).then(
+    resolveHost(host).then(
       (found) => {
-        const right = found.filter(({ address }) => isAllowed(address))
-        const [first] = right
+        const allowed = found.filter(({ address }) => isAllowed(address))
+        const [first] = allowed
         if (first === undefined) callback(notPublic(host), [])
-        else if (all === true) callback(null, right)
+        else if (all === true) callback(null, allowed)
         else callback(null, first.address, first.family)
       },
       (error: Error) => callback(error, [])
@@ -49,7 +52,7 @@ export function publicLookup(
   }
 }
 
-/** Asking again would not help. */
+/** Uses the code `refused`, because a retry would not help. */
 export function notPublic(host: string): Error {
   return new BlobError(BlobErrorCode.refused, `it points to ${host}, which is not a public address`)
 }

@@ -1,6 +1,6 @@
 /**
- * A temporary copy of a file from a server that ignores `Range`, as pull-through caches do for what they do not have yet.
- * The file is downloaded once, and its chunks can be read in any order as soon as they are here.
+ * A temporary copy of a file from a server that ignores `Range`, as pull-through caches do on a cache miss. The file is
+ * downloaded once, and its chunks can be read in any order as soon as they have arrived.
  */
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
@@ -10,27 +10,30 @@ import { takeBuffer } from '../blob/buffer-pool.ts'
 
 /** A copy that nobody has read for this long is removed. */
 const IDLE_MS = 60_000
-/** A copy does not take the last of a disk. */
+/** Disk space that must remain free. */
 const RESERVE_BYTES = 2 ** 28
 
 export interface SpoolOptions {
-  /** The copy is on the disk of this folder. It has no name there, so a crash leaves nothing behind. */
+  /** The copy is created in this folder and unlinked at once, so a crash leaves nothing behind. */
   dir: string
   sizeBytes: number
-  /** Whether all reads wait for the end of the download. That of the last bytes always does. */
+  /** Whether all reads wait for the download to finish. A read of the last bytes always does. */
   waitsForEnd: boolean
-  /** Called once, when it can no longer be read: it was idle or closed, or its download failed. Has to end the body. */
+  /**
+   * Called once, when the copy can no longer be read: it was idle or closed, or its download failed. Must abort the
+   * body.
+   */
   onClosed: () => void
 }
 
-/** It closes itself. */
+/** Closes itself when idle, or if the download fails. */
 export class Spool {
   readonly #body: AsyncIterable<Buffer>
   readonly #options: SpoolOptions
   readonly #changes = new EventEmitter().setMaxListeners(0)
-  readonly #idle: NodeJS.Timeout
+  readonly #idleTimer: NodeJS.Timeout
   #file: FileHandle | undefined
-  #haveBytes = 0
+  #receivedBytes = 0
   #hasEnded = false
   #readers = 0
   #failure: Error | undefined
@@ -40,7 +43,7 @@ export class Spool {
     this.#body = body
     this.#options = options
     const onIdle = (): void => (this.#readers === 0 ? this.#close(new Error('it was not read')) : undefined)
-    this.#idle = setTimeout(onIdle, IDLE_MS).unref()
+    this.#idleTimer = setTimeout(onIdle, IDLE_MS).unref()
     this.#download().catch((error: Error) => this.#close(error))
   }
 
@@ -49,7 +52,7 @@ export class Spool {
     const needsEnd = this.#options.waitsForEnd || at + length === this.#options.sizeBytes
     this.#readers += 1
     try {
-      while (this.#failure === undefined && !this.#hasEnded && (needsEnd || this.#haveBytes < at + length))
+      while (this.#failure === undefined && !this.#hasEnded && (needsEnd || this.#receivedBytes < at + length))
         await once(this.#changes, 'change', { signal })
       if (this.#failure !== undefined) throw this.#failure
       const bytes = takeBuffer(length)
@@ -58,7 +61,7 @@ export class Spool {
       return bytes
     } finally {
       this.#readers -= 1
-      this.#idle.refresh()
+      this.#idleTimer.refresh()
     }
   }
 
@@ -78,9 +81,9 @@ export class Spool {
     if (this.#failure === undefined) this.#file = file
     else await file.close()
     await unlink(path)
-    for await (const piece of this.#body) {
-      await file.appendFile(piece)
-      this.#haveBytes += piece.length
+    for await (const chunk of this.#body) {
+      await file.appendFile(chunk)
+      this.#receivedBytes += chunk.length
       this.#changes.emit('change')
     }
     this.#hasEnded = true
@@ -90,7 +93,7 @@ export class Spool {
   #close(reason: Error): void {
     if (this.#failure !== undefined) return
     this.#failure = reason
-    clearTimeout(this.#idle)
+    clearTimeout(this.#idleTimer)
     this.#file?.close().catch(() => {})
     this.#changes.emit('change')
     this.#options.onClosed()

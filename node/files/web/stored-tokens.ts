@@ -1,29 +1,29 @@
 /**
- * Tokens that a person's commands have given to this node, by the server for which each is. They outlive a restart, since
- * services go on after it, in a file that only the owner can read. They go to that server alone, and to no provider.
+ * Auth tokens that the user's commands passed to this node, keyed by server. They are persisted in a file that only the
+ * owner can read, because services resume after a restart. A token is sent only to its server, never to a provider.
  */
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 
-/** What can stand in a header. Clouds have tokens of several KiB. */
+/** Matches tokens that are valid in an HTTP header. Cloud tokens can be several KiB long. */
 export const TOKEN: RegExp = /^[\x21-\x7e]{1,8192}$/
 
 export class StoredTokens {
   readonly #file: string | undefined
   readonly #tokens: Map<string, string>
 
-  /** @param file without one, nothing outlives the process */
+  /** @param file if omitted, tokens are kept only in memory */
   constructor(file?: string) {
     this.#file = file
-    const found = file === undefined ? {} : readJsonSync<Record<string, string>>(file)
-    this.#tokens = new Map(Object.entries(found ?? {}).filter(([, token]) => TOKEN.test(token)))
+    const stored = file === undefined ? {} : readJsonSync<Record<string, string>>(file)
+    this.#tokens = new Map(Object.entries(stored ?? {}).filter(([, token]) => TOKEN.test(token)))
   }
 
   get(server: string): string | undefined {
     return this.#tokens.get(server)
   }
 
-  /** Returns whether it is another one than before. */
+  /** Returns whether the stored token changed. */
   set(server: string, token: string): boolean {
     if (!TOKEN.test(token) || this.#tokens.get(server) === token) return false
     this.#tokens.set(server, token)

@@ -1,8 +1,7 @@
 /**
- * Asks servers on the web for files: model hubs and registries of container images. Large files often lie on other hosts,
- * to which these servers redirect. So that no answer leads into the owner's network, every host is reached at public
- * addresses alone, except for one that the owner of this node chose. If that one is in a private network, the hosts that it
- * leads to may be there too.
+ * An HTTP client for model hubs and container registries. These often redirect to other hosts for large files. So that
+ * no redirect leads into the owner's network, only public addresses are allowed, except for the host that the node's
+ * owner configured. If that host is on a private network, its redirect targets may be too.
  */
 import http, {
   type ClientRequest,
@@ -22,21 +21,21 @@ import type { HostAccess } from './host-policy.ts'
 import { meterRequest } from '../../core/usage/web-meter.ts'
 
 const MAX_REDIRECTS = 5
-/** A connection that is silent for this long is given up. */
-const SILENT_MS = 30_000
+/** The default idle timeout of a connection. */
+const IDLE_TIMEOUT_MS = 30_000
 /** More connections would not be faster, and servers limit them. */
 const MAX_CONNECTIONS = 8
 const REDIRECTS = [301, 302, 303, 307, 308]
 
-/** The code of the error for a server that is silent, or nearly so. */
+/** The error code for a server that sends no data, or sends it too slowly. */
 export const STALLED = 'ERR_WEB_STALLED'
 
-function stalled(message: string): Error {
+function stalledError(message: string): Error {
   return Object.assign(new Error(message), { code: STALLED })
 }
 
 /** Node ends a body at its `Content-Length`, and reports the bytes after it only to the request, as a parse error. */
-function failOnSurplus(request: ClientRequest, host: string): void {
+function failOnExcessBytes(request: ClientRequest, host: string): void {
   request.on('response', (body) =>
     request.on('error', ({ code }: NodeJS.ErrnoException) => {
       if (!body.complete || code?.startsWith('HPE_') !== true) return
@@ -47,29 +46,29 @@ function failOnSurplus(request: ClientRequest, host: string): void {
   )
 }
 
-/** An answer that is no redirect. Its body has to be read or destroyed. */
-export interface WebAnswer {
+/** The final response, after redirects. Its body must be read or destroyed. */
+export interface WebResponse {
   status: number
   body: IncomingMessage
-  /** Where it came from, after all redirects. */
+  /** The final URL, after all redirects. */
   url: URL
 }
 
-/** An answer with its content, which is only read if the status is 200. */
+/** A response with its body, which is read only if the status is 200. */
 export interface WebContent {
   status: number
   headers: IncomingHttpHeaders
   bytes: Buffer
 }
 
-/** Reads an answer to its end. Rejects if its content is larger than `maxBytes`, or takes longer than `withinMs`. */
+/** Reads a response's entire body. Rejects if it is larger than `maxBytes`, or takes longer than `timeoutMs`. */
 export async function contentOf(
-  { status, body }: WebAnswer,
+  { status, body }: WebResponse,
   maxBytes: number,
-  withinMs = Infinity
+  timeoutMs = Infinity
 ): Promise<WebContent> {
-  const reason = `its answer did not end within ${withinMs / 1000} s`
-  using _ = withinMs === Infinity ? undefined : setTimeout(() => body.destroy(stalled(reason)), withinMs)
+  const reason = `its answer did not end within ${timeoutMs / 1000} s`
+  using _ = timeoutMs === Infinity ? undefined : setTimeout(() => body.destroy(stalledError(reason)), timeoutMs)
   try {
     const bytes = Buffer.from(status === 200 ? await new ByteReader(body).all(maxBytes) : '')
     return { status, headers: body.headers, bytes }
@@ -78,7 +77,7 @@ export async function contentOf(
   }
 }
 
-/** Lets the connection be used again if all of an answer has arrived, and closes it otherwise. */
+/** Keeps the connection for reuse if the response is complete, and closes it otherwise. */
 export function release(body: IncomingMessage): void {
   if (body.complete) body.resume()
   else body.destroy()
@@ -90,64 +89,69 @@ export interface WebRequest {
   /** Bytes [start, end) of a file. */
   range?: { start: number; end: number } | undefined
   headers?: Record<string, string>
-  /** The header of this name. It goes to the server that is asked, and to no other to which that redirects. */
+  /** The `Authorization` header. It is dropped on cross-origin redirects. */
   authorization?: string | undefined
-  /** What a POST or PUT sends. It goes to no server to which the asked one redirects, since it may be a login. */
+  /**
+   * The body of a POST or PUT. It is never sent to a cross-origin redirect target, since it may contain credentials.
+   */
   content?: string | Buffer | undefined
-  /** Whether a redirect with these headers is already the answer. */
+  /** Whether to return a redirect with these headers instead of following it. */
   isAnswer?: (headers: IncomingHttpHeaders) => boolean
-  /** Called each time before it is sent, also to a server that was busy. Throws to prevent that. */
+  /** Called before every send, including retries after rate limiting. Throw to cancel the request. */
   onSend?: () => void
   signal: AbortSignal
 }
 
-/** How servers are reached. */
+/** Connection options. */
 export interface WebOptions {
-  /** Host and port that the owner of this node chose, which are reached wherever they are. */
+  /** The host and port that the node's owner configured. It may have a private address. */
   chosen?: string | undefined
-  /** Replaces `chosen` where a job names the URL. It decides on each request and redirect. */
+  /** Used instead of `chosen` if the URL comes from a job. Checked for each request and redirect. */
   access?: (url: URL) => HostAccess
-  /** Whether this node asks as a requester. Such requests stay out of the provider's history. */
+  /** Whether this node is acting as a requester. Such requests are not recorded in the provider's history. */
   isRequester?: boolean
-  /** For how long a connection may be silent. */
+  /** The idle timeout of a connection. */
   silentMs?: number
-  /** Where a file is kept for a while if the server ignores `Range`. */
+  /** Where a file is stored temporarily if the server ignores `Range`. */
   spoolDir?: string
   /** Certificates that are trusted instead of the usual ones. */
   ca?: string[]
   /** Replaces `ca` where a client certificate is needed, or some hosts are not verified. */
   tls?: (url: URL) => { secureContext: SecureContext; rejectUnauthorized: boolean }
-  /** Variables that name proxies. A proxy finds the hosts itself. */
+  /** Proxy environment variables. With a proxy, the proxy resolves host names. */
   proxyEnv?: NodeJS.ProcessEnv
-  /** Called with a text for people when a busy server has to be waited for. */
+  /** Called with a message for the user when waiting for a rate-limited server. */
   onWait?: ((text: string) => void) | undefined
 }
 
-/** To read hundreds of certificates takes 100 ms, which each connection would take anew. */
+/** Cached, because parsing hundreds of certificates would take 100 ms for each connection. */
 const contexts = new WeakMap<readonly string[], SecureContext>()
 
-function trusting(ca: string[]): SecureContext {
+function secureContextFor(ca: string[]): SecureContext {
   const context = contexts.get(ca) ?? createSecureContext({ ca })
   contexts.set(ca, context)
   return context
 }
 
-/** One server, with all to which it redirects. Close it after use. */
+/** A client for one server and its redirect targets. Close it after use. */
 export class WebClient {
-  /** For messages. */
+  /** The server's name, for messages. */
   readonly name: string
   readonly spoolDir: string
-  readonly #chosen: string | undefined
+  readonly #configuredHost: string | undefined
   readonly #access: WebOptions['access']
   readonly #isRequester: boolean
   readonly #isPublic: (address: string) => boolean
   readonly #lookup: LookupFunction | undefined
   readonly #tls: WebOptions['tls']
-  readonly #silentMs: number
+  readonly #idleTimeoutMs: number
   readonly #agents: { 'http:': http.Agent; 'https:': https.Agent }
-  /** An agent reads the variables once, but a login node's relay has a new address after each restart. */
-  readonly #followProxy: () => void
-  /** Whether the chosen server is not on the internet. Known after its first answer. */
+  /**
+   * Replaces the HTTPS agent if the proxy changed. An agent reads the proxy variables once, but the relay on a
+   * cluster's login node gets a new address at each restart.
+   */
+  readonly #refreshProxyAgent: () => void
+  /** Whether the configured server has a private address. Known after its first response. */
   #isPrivate = false
   readonly #busy: BusyServers
 
@@ -157,7 +161,7 @@ export class WebClient {
       chosen,
       access,
       isRequester = false,
-      silentMs = SILENT_MS,
+      silentMs = IDLE_TIMEOUT_MS,
       spoolDir = tmpdir(),
       ca,
       tls,
@@ -167,20 +171,21 @@ export class WebClient {
   ) {
     this.name = name
     this.spoolDir = spoolDir
-    this.#chosen = chosen
+    this.#configuredHost = chosen
     this.#access = access
     this.#isRequester = isRequester
-    // A VPN or a campus may have a route to the CDN of the owner's hub or index, for which there is no other way.
+    // For the owner's hub or index, allow any global address: a VPN or campus network may have its own route to the
+    // CDN, and there is no other way to reach it.
     this.#isPublic = chosen === undefined ? isPublicAddress : isGlobalAddress
     this.#tls = tls
     this.#busy = new BusyServers(onWait)
     this.#lookup = proxyEnv === undefined ? publicLookup(undefined, this.#isPublic) : undefined
-    this.#silentMs = silentMs
+    this.#idleTimeoutMs = silentMs
     const options = { keepAlive: true, maxSockets: MAX_CONNECTIONS, ...(proxyEnv === undefined ? {} : { proxyEnv }) }
-    const secure = { ...options, ...(ca === undefined ? {} : { secureContext: trusting(ca) }) }
+    const secure = { ...options, ...(ca === undefined ? {} : { secureContext: secureContextFor(ca) }) }
     this.#agents = { 'http:': new http.Agent(options), 'https:': new https.Agent(secure) }
     let proxy = proxyEnv?.['https_proxy']
-    this.#followProxy = () => {
+    this.#refreshProxyAgent = () => {
       if (proxy === proxyEnv?.['https_proxy']) return
       proxy = proxyEnv?.['https_proxy']
       this.#agents['https:'].destroy()
@@ -188,33 +193,35 @@ export class WebClient {
     }
   }
 
-  /** Why requests wait, if they do. */
+  /** Why requests are currently waiting, or undefined. */
   get waitsFor(): string | undefined {
     return this.#busy.text
   }
 
-  /** Waits for a busy server as long as it asks for. Rejects if there is no answer. */
-  async get(from: string | URL, request: WebRequest): Promise<WebAnswer> {
-    const first = new URL(from)
-    let url = first
+  /** Sends a request, following redirects and waiting out rate limits. Rejects if there is no response. */
+  async get(from: string | URL, request: WebRequest): Promise<WebResponse> {
+    const initialUrl = new URL(from)
+    let url = initialUrl
     for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-      const to = url
-      const authorization = to.origin === first.origin ? request.authorization : undefined
-      const body = await this.#busy.ask(
-        to.host,
+      const target = url
+      const authorization = target.origin === initialUrl.origin ? request.authorization : undefined
+      const body = await this.#busy.sendWithRetry(
+        target.host,
         request.signal,
-        async () => await this.#ask(to, { ...request, authorization })
+        async () => await this.#send(target, { ...request, authorization })
       )
       const { statusCode: status = 0, headers } = body
-      if (url.host === this.#chosen) this.#isPrivate = !this.#isPublic(body.socket.remoteAddress ?? '')
+      if (url.host === this.#configuredHost) this.#isPrivate = !this.#isPublic(body.socket.remoteAddress ?? '')
       const isRedirect = REDIRECTS.includes(status) && headers.location !== undefined
       if (!isRedirect || request.isAnswer?.(headers) === true) return { status, body, url }
       body.resume()
       const next = new URL(headers.location!, url)
       if (next.protocol !== 'https:' && (next.protocol !== 'http:' || url.protocol === 'https:'))
         throw new Error(`it redirects to ${next.protocol}//${next.host}, which does not use TLS`)
-      if (request.content !== undefined && next.origin !== first.origin)
-        throw new Error(`it redirects to ${next.host}, and requests meant for ${first.host} are not forwarded there`)
+      if (request.content !== undefined && next.origin !== initialUrl.origin)
+        throw new Error(
+          `it redirects to ${next.host}, and requests meant for ${initialUrl.host} are not forwarded there`
+        )
       url = next
     }
     throw new Error('too many redirects')
@@ -224,22 +231,22 @@ export class WebClient {
     for (const agent of Object.values(this.#agents)) agent.destroy()
   }
 
-  async #ask(
+  async #send(
     url: URL,
     { method = 'GET', range, headers, authorization, content, onSend, signal }: WebRequest
   ): Promise<IncomingMessage> {
     const access = this.#access?.(url)
     if (access === 'refused') throw new BlobError(BlobErrorCode.refused, `SWARM_DATA_HOSTS excludes ${url.host}`)
-    const isElsewhere = access !== 'listed' && url.host !== this.#chosen && !this.#isPrivate
+    const mustBePublic = access !== 'listed' && url.host !== this.#configuredHost && !this.#isPrivate
     const host = url.hostname.replace(/^\[|\]$/g, '')
-    if (isElsewhere && isIP(host) !== 0 && !this.#isPublic(host)) throw notPublic(host)
+    if (mustBePublic && isIP(host) !== 0 && !this.#isPublic(host)) throw notPublic(host)
     const protocol = url.protocol === 'https:' ? 'https:' : 'http:'
-    this.#followProxy()
+    this.#refreshProxyAgent()
     const options: RequestOptions = {
       method,
       agent: this.#agents[protocol],
       signal,
-      timeout: this.#silentMs,
+      timeout: this.#idleTimeoutMs,
       headers: {
         'user-agent': 'swarm',
         'accept-encoding': 'identity',
@@ -248,23 +255,23 @@ export class WebClient {
         ...(range === undefined ? {} : { range: `bytes=${range.start}-${range.end - 1}` })
       },
       ...(protocol === 'https:' ? this.#tls?.(url) : {}),
-      ...(isElsewhere && this.#lookup !== undefined ? { lookup: this.#lookup } : {})
+      ...(mustBePublic && this.#lookup !== undefined ? { lookup: this.#lookup } : {})
     }
     for (;;) {
       onSend?.()
       const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
       const request = (protocol === 'https:' ? https : http).request(url, options, resolve).end(content)
       if (!this.#isRequester) meterRequest(request, url.host)
-      // Once the answer has begun, its reader would only be told `aborted`.
+      // Once the response has begun, destroy its body instead of the request, or its reader would only see `aborted`.
       let stream: { destroy: (error: Error) => unknown } = request
       request.on('response', (body) => (stream = body.on('error', () => {})))
-      request.on('timeout', () => stream.destroy(stalled(`no data received for ${this.#silentMs / 1000} s`)))
+      request.on('timeout', () => stream.destroy(stalledError(`no data received for ${this.#idleTimeoutMs / 1000} s`)))
       request.on('error', reject)
-      if (method === 'GET') failOnSurplus(request, url.host)
+      if (method === 'GET') failOnExcessBytes(request, url.host)
       try {
         return await promise
       } catch (error) {
-        // The other side had just closed a connection that was idle. Each such one fails only once.
+        // Retry if the server had just closed an idle keep-alive connection. Each such connection fails only once.
         if (!request.reusedSocket || (error as NodeJS.ErrnoException).code !== 'ECONNRESET') throw error
       }
     }

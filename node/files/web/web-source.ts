@@ -1,6 +1,6 @@
 /**
- * A server on the web as a source of the chunks of a blob, beside the other members of a job: a model hub, or a registry of
- * container images.
+ * A web server, such as a model hub or container registry, as a source of blob chunks in addition to the job's other
+ * members.
  */
 import { addAbortListener } from 'node:events'
 import { addAbortSignal, type Readable } from 'node:stream'
@@ -19,24 +19,24 @@ import {
 import type { BlobSource, ReceivedChunk, WantedChunk } from '../blob/source.ts'
 import { gunzipped } from './content-encoding.ts'
 import { Spool } from './spool.ts'
-import { STALLED, type WebAnswer, type WebClient, type WebRequest } from './web-client.ts'
+import { STALLED, type WebResponse, type WebClient, type WebRequest } from './web-client.ts'
 
-/** Chunks that follow each other in one file, and so take one request. */
-interface Run {
+/** Consecutive chunks of one file, fetched in a single request. */
+interface ChunkRange {
   file: number
   start: number
   end: number
   chunks: WantedChunk[]
 }
 
-/** For servers that may have other versions or encodings of a file than the listed one. */
-export interface AnswerRules {
+/** Hooks for servers that may return a different version or encoding of a file than the manifest lists. */
+export interface ResponseRules {
   /** Replaces the client's `get`. */
-  get: (url: string | URL, request: WebRequest, file: ManifestFile) => Promise<WebAnswer>
-  /** Why an answer is not accepted, if it is not. */
-  check: (answer: WebAnswer, file: ManifestFile) => Error | undefined
-  /** Whether the listed bytes are those of the decompressed answer. */
-  needsGunzip: (answer: WebAnswer, file: ManifestFile) => boolean
+  get: (url: string | URL, request: WebRequest, file: ManifestFile) => Promise<WebResponse>
+  /** Returns an error if the response is unacceptable. */
+  check: (response: WebResponse, file: ManifestFile) => Error | undefined
+  /** Whether the response must be decompressed to match the manifest. */
+  needsGunzip: (response: WebResponse, file: ManifestFile) => boolean
 }
 
 export class WebSource implements BlobSource {
@@ -45,18 +45,18 @@ export class WebSource implements BlobSource {
   hasTimedOut = false
   readonly #server: WebClient
   readonly #manifest: Manifest
-  readonly #rules: AnswerRules | undefined
+  readonly #rules: ResponseRules | undefined
   readonly #urlOf: (file: ManifestFile) => string
   /**
-   * Where the server redirected to, by file. Servers count how often they are asked for it, and sign it for an hour or so.
-   * Undefined if the request that asks for it fails.
+   * Cached redirect targets, by file index. Servers rate-limit requests for them, and sign them for about an hour.
+   * Resolves with undefined if the request fails.
    */
-  readonly #places = new Map<number, Promise<URL | undefined>>()
-  /** Files that the server sent whole although a range was asked for. */
+  readonly #redirectUrls = new Map<number, Promise<URL | undefined>>()
+  /** Files that the server sent in full despite a range request. */
   readonly #spools = new Map<number, Spool>()
 
   /** @param urlOf the address of a file on the server itself */
-  constructor(server: WebClient, manifest: Manifest, urlOf: (file: ManifestFile) => string, rules?: AnswerRules) {
+  constructor(server: WebClient, manifest: Manifest, urlOf: (file: ManifestFile) => string, rules?: ResponseRules) {
     this.#rules = rules
     this.id = server.name
     this.#server = server
@@ -77,12 +77,12 @@ export class WebSource implements BlobSource {
   }
 
   async *read(_: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncGenerator<ReceivedChunk> {
-    for (const run of this.#runs(chunks)) {
+    for (const chunkRange of this.#coalesce(chunks)) {
       try {
-        const from = await this.#open(run, signal)
-        if (!(from instanceof Spool)) yield* this.#chunksOf(addAbortSignal(signal, from), run)
+        const from = await this.#open(chunkRange, signal)
+        if (!(from instanceof Spool)) yield* this.#chunksOf(addAbortSignal(signal, from), chunkRange)
         else
-          for (const { index, length, skipBytes = 0 } of run.chunks)
+          for (const { index, length, skipBytes = 0 } of chunkRange.chunks)
             yield { index, bytes: await from.read(this.#manifest.chunks[index]!.at + skipBytes, length, signal) }
       } catch (error) {
         this.hasTimedOut = (error as NodeJS.ErrnoException).code === STALLED
@@ -91,152 +91,165 @@ export class WebSource implements BlobSource {
     }
   }
 
-  /** Ends the downloads of whole files, which outlast their readers. */
+  /** Stops the full-file downloads, which outlive their readers. */
   close(): void {
     for (const spool of this.#spools.values()) spool.close()
   }
 
-  #runs(chunks: readonly WantedChunk[]): Run[] {
-    const runs: Run[] = []
+  #coalesce(chunks: readonly WantedChunk[]): ChunkRange[] {
+    const ranges: ChunkRange[] = []
     for (const chunk of chunks) {
       const { file, at: chunkAt } = this.#manifest.chunks[chunk.index]!
       const at = chunkAt + (chunk.skipBytes ?? 0)
-      const last = runs.at(-1)
+      const last = ranges.at(-1)
       if (last?.file === file && last.end === at) {
         last.chunks.push(chunk)
         last.end += chunk.length
-      } else runs.push({ file, start: at, end: at + chunk.length, chunks: [chunk] })
+      } else ranges.push({ file, start: at, end: at + chunk.length, chunks: [chunk] })
     }
-    return runs
+    return ranges
   }
 
-  /** Asks where the file was last, until that fails. Then one request asks the server anew, and the others wait for it. */
-  async #open(run: Run, signal: AbortSignal): Promise<Readable | Spool> {
-    const { file } = run
-    for (let known = this.#places.get(file); known !== undefined; known = this.#places.get(file)) {
-      const place = await known
+  /**
+   * Reuses the cached redirect URL until it fails. Then one request goes to the server again, and the others wait for
+   * it.
+   */
+  async #open(chunkRange: ChunkRange, signal: AbortSignal): Promise<Readable | Spool> {
+    const { file } = chunkRange
+    for (
+      let cachedUrl = this.#redirectUrls.get(file);
+      cachedUrl !== undefined;
+      cachedUrl = this.#redirectUrls.get(file)
+    ) {
+      const redirectUrl = await cachedUrl
       const spool = this.#spools.get(file)
       if (spool !== undefined) return spool
-      const answer = place && (await this.#get(place, run, signal).catch(() => undefined))
-      if (answer !== undefined && answer.status < 400) return this.#accept(answer, run)
-      answer?.body.destroy()
+      const response = redirectUrl && (await this.#get(redirectUrl, chunkRange, signal).catch(() => undefined))
+      if (response !== undefined && response.status < 400) return this.#accept(response, chunkRange)
+      response?.body.destroy()
       signal.throwIfAborted()
-      if (this.#places.get(file) === known) this.#places.delete(file)
+      if (this.#redirectUrls.get(file) === cachedUrl) this.#redirectUrls.delete(file)
     }
     const { promise, resolve } = Promise.withResolvers<URL | undefined>()
-    this.#places.set(file, promise)
+    this.#redirectUrls.set(file, promise)
     try {
-      const answer = await this.#get(this.#urlOf(this.#manifest.files[file]!), run, signal)
-      resolve(answer.status < 400 ? answer.url : undefined)
-      return this.#accept(answer, run)
+      const response = await this.#get(this.#urlOf(this.#manifest.files[file]!), chunkRange, signal)
+      resolve(response.status < 400 ? response.url : undefined)
+      return this.#accept(response, chunkRange)
     } finally {
       resolve(undefined)
     }
   }
 
-  /** The signal counts until the answer begins. A whole file goes on arriving for the other readers. */
-  async #get(url: string | URL, run: Run, signal: AbortSignal): Promise<WebAnswer> {
+  /**
+   * The signal applies only until the response begins, so that a full-file download continues for the other readers.
+   */
+  async #get(url: string | URL, chunkRange: ChunkRange, signal: AbortSignal): Promise<WebResponse> {
     signal.throwIfAborted()
-    const asking = new AbortController()
-    using _ = addAbortListener(signal, () => asking.abort(signal.reason))
-    const range = this.#isWhole(run) ? undefined : { start: run.start, end: run.end }
-    const request = { range, signal: asking.signal }
-    return await (this.#rules?.get(url, request, this.#manifest.files[run.file]!) ?? this.#server.get(url, request))
+    const controller = new AbortController()
+    using _ = addAbortListener(signal, () => controller.abort(signal.reason))
+    const range = this.#isEntireFile(chunkRange) ? undefined : { start: chunkRange.start, end: chunkRange.end }
+    const request = { range, signal: controller.signal }
+    return await (this.#rules?.get(url, request, this.#manifest.files[chunkRange.file]!) ??
+      this.#server.get(url, request))
   }
 
-  #isWhole({ file, start, end }: Run): boolean {
+  #isEntireFile({ file, start, end }: ChunkRange): boolean {
     return start === 0 && end === this.#manifest.files[file]!.sizeBytes
   }
 
-  /** What the chunks are read from. Throws if the answer does not have them. */
-  #accept(answer: WebAnswer, run: Run): Readable | Spool {
-    const { status, body, url } = answer
-    const listed = this.#manifest.files[run.file]!
+  /** Returns the stream or spool to read the chunks from. Throws if the response does not contain them. */
+  #accept(response: WebResponse, chunkRange: ChunkRange): Readable | Spool {
+    const { status, body, url } = response
+    const listed = this.#manifest.files[chunkRange.file]!
     const { path, sizeBytes } = listed
     const [, sent] = /^bytes (\d+-\d+)\/(\d+|\*)$/.exec(body.headers['content-range'] ?? '') ?? []
-    const isRange = status === 206 && sent === `${run.start}-${run.end - 1}`
-    const problem = this.#rules?.check(answer, listed)
+    const isRange = status === 206 && sent === `${chunkRange.start}-${chunkRange.end - 1}`
+    const problem = this.#rules?.check(response, listed)
     if (problem !== undefined || (!isRange && status !== 200)) {
       body.destroy()
       throw problem ?? refusal(this.id, path, status, url.host === new URL(this.#urlOf(listed)).host)
     }
-    const needsGunzip = this.#rules?.needsGunzip(answer, listed) === true
-    const total = needsGunzip ? undefined : announcedBytes(answer)
+    const needsGunzip = this.#rules?.needsGunzip(response, listed) === true
+    const total = needsGunzip ? undefined : announcedBytes(response)
     if (total !== undefined && total !== sizeBytes) {
       body.destroy()
       throw new BlobError(BlobErrorCode.refused, `${this.id} has ${total} bytes for ${path}, and lists ${sizeBytes}`)
     }
     const content = needsGunzip ? gunzipped(body) : body
-    if (isRange || this.#isWhole(run)) return content
-    return this.#spool(run.file, content, total === undefined && listed.object !== undefined)
+    if (isRange || this.#isEntireFile(chunkRange)) return content
+    return this.#spool(chunkRange.file, content, total === undefined && listed.object !== undefined)
   }
 
-  /** The last chunk waits for the end of the answer. So do all chunks of an object, which only their length verifies. */
-  async *#chunksOf(body: Readable, { file, start, end, chunks }: Run): AsyncGenerator<ReceivedChunk> {
+  /**
+   * The last chunk is held back until the response ends. For an object in a store, all chunks are, because only its
+   * length can be verified.
+   */
+  async *#chunksOf(body: Readable, { file, start, end, chunks }: ChunkRange): AsyncGenerator<ReceivedChunk> {
     const { path, object } = this.#manifest.files[file]!
     try {
-      const reader = new ByteReader(exactly(body, end - start, this.id, path))
-      const held: ReceivedChunk[] = []
+      const reader = new ByteReader(withExactLength(body, end - start, this.id, path))
+      const pendingChunks: ReceivedChunk[] = []
       for (const { index, length } of chunks) {
-        if (object === undefined) yield* held.splice(0)
-        held.push({ index, bytes: await reader.bytes(length) })
+        if (object === undefined) yield* pendingChunks.splice(0)
+        pendingChunks.push({ index, bytes: await reader.bytes(length) })
       }
       await reader.end()
-      yield* held
+      yield* pendingChunks
     } finally {
-      // After its end, this leaves the connection open.
+      // If the body has been fully read, this leaves the connection open.
       body.destroy()
     }
   }
 
   #spool(file: number, body: Readable, waitsForEnd: boolean): Spool {
-    const known = this.#spools.get(file)
-    if (known !== undefined) {
+    const existing = this.#spools.get(file)
+    if (existing !== undefined) {
       body.destroy()
-      return known
+      return existing
     }
     const { path, sizeBytes } = this.#manifest.files[file]!
     const onClosed = (): void => {
       body.destroy()
       this.#spools.delete(file)
-      // So that only one request asks for the whole file again.
-      this.#places.delete(file)
+      // Ensures that only one request downloads the full file again.
+      this.#redirectUrls.delete(file)
     }
-    const pieces = exactly(body, sizeBytes, this.id, path)
+    const pieces = withExactLength(body, sizeBytes, this.id, path)
     const spool = new Spool(pieces, { dir: this.#server.spoolDir, sizeBytes, waitsForEnd, onClosed })
     this.#spools.set(file, spool)
     return spool
   }
 }
 
-/** The size of the whole file, if the answer names it. */
-export function announcedBytes({ status, body: { headers } }: WebAnswer): number | undefined {
+/** The size of the complete file, if the response states it. */
+export function announcedBytes({ status, body: { headers } }: WebResponse): number | undefined {
   const size = status === 206 ? /\/(\d+)$/.exec(headers['content-range'] ?? '')?.[1] : headers['content-length']
   return size === undefined ? undefined : Number(size)
 }
 
-/** Throws if the body has another length. Only one that is too short is worth another try. */
-async function* exactly(body: Readable, length: number, server: string, path: string): AsyncGenerator<Buffer> {
-  const what = `the ${length} bytes that it announced for ${path}`
+/** Yields the body, and throws if its length differs. Only a body that is too short is worth a retry. */
+async function* withExactLength(body: Readable, length: number, server: string, path: string): AsyncGenerator<Buffer> {
+  const description = `the ${length} bytes that it announced for ${path}`
   let count = 0
   for await (const piece of body as AsyncIterable<Buffer>) {
     count += piece.length
     if (count > length)
-      throw new BlobError(BlobErrorCode.refused, `${server} sends more than ${what}: check that server`)
+      throw new BlobError(BlobErrorCode.refused, `${server} sends more than ${description}: check that server`)
     yield piece
   }
-  if (count < length) throw new BlobError(BlobErrorCode.cut, `${server} sends only ${count} of ${what}`)
+  if (count < length) throw new BlobError(BlobErrorCode.cut, `${server} sends only ${count} of ${description}`)
 }
 
-/** What the server itself refuses stays refused. The hosts that it redirects to may only be busy. */
+/** A refusal by the server itself is permanent. Errors from its redirect targets may be temporary. */
 function refusal(server: string, path: string, status: number, isFinal: boolean): BlobError {
-  const what = `${server} answers ${status} for ${path}`
+  const description = `${server} answers ${status} for ${path}`
   if (isFinal && (status === 401 || status === 403 || status === 404))
-    return new BlobError(BlobErrorCode.refused, `${what}: this provider cannot download it`)
-  return new BlobError(BlobErrorCode.busy, what)
+    return new BlobError(BlobErrorCode.refused, `${description}: this provider cannot download it`)
+  return new BlobError(BlobErrorCode.busy, description)
 }
 
-/** A request for each MiB would take servers longer than the bytes. */
+/** With smaller chunks, the overhead per request would exceed the transfer time. */
 export const MIN_CHUNK_BYTES: number = 4 * 1024 * 1024
 
 export interface ListedFile {
@@ -246,13 +259,13 @@ export interface ListedFile {
 }
 
 /**
- * Makes the list of files that a server on the web has, and of which it tells only the digests of whole files.
- * @param hub what the list says about where the files are
+ * Builds a manifest for files on a web server that provides only whole-file digests.
+ * @param hub the files' location, as recorded in the manifest
  */
 export function sealListed(listed: readonly ListedFile[], name: string, hub: string): Manifest {
   const chunkBytes = Math.max(MIN_CHUNK_BYTES, chunkBytesFor(listed))
   const files: ManifestParts['files'] = listed.map(({ path, sizeBytes, sha256 }) =>
-    // The digest of a file with one chunk is that of the chunk too.
+    // For a single-chunk file, the file's digest is also the chunk's.
     sizeBytes > chunkBytes
       ? { path, sizeBytes, sha256 }
       : { path, chunks: sizeBytes === 0 ? [] : [{ sha256, length: sizeBytes }] }

@@ -1,7 +1,7 @@
 import test from 'ava'
 import type { JobView } from '../job.ts'
 import type { AlertView, NodeStatus } from '../node.ts'
-import type { Facts } from './rules.ts'
+import type { AlertFacts } from './rules.ts'
 import { Alerts } from './watch.ts'
 
 const MINUTE_MS = 60_000
@@ -10,11 +10,11 @@ const DAY_MS = 86_400_000
 interface Change {
   status?: object
   settings?: object
-  rest?: Partial<Facts>
+  rest?: Partial<AlertFacts>
 }
 
 /** Of a node where all is well. */
-function factsOf({ status = {}, settings = {}, rest = {} }: Change = {}): Facts {
+function factsOf({ status = {}, settings = {}, rest = {} }: Change = {}): AlertFacts {
   const provider = { settings: { offering: true, diskMib: 1e6, ...settings }, leases: [] }
   const whole = { startedAt: 0, dataDir: '/data', provider, ...status } as unknown as NodeStatus
   return {

@@ -1,4 +1,4 @@
-/** The same rules for Prometheus, which reads what they found from the node's metrics. */
+/** Generates Prometheus alerting rules that mirror the node's alert rules, based on its `swarm_alert` metric. */
 import { type Rule, RULES } from './rules.ts'
 
 export function prometheusRules(): string {

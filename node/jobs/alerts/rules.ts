@@ -1,6 +1,6 @@
 /**
- * What a node tells its owner without being asked. Each rule looks at the same facts and names what is wrong. The page, `swarm
- * status`, `swarm doctor`, `--notify` and the rules for Prometheus all follow from this table.
+ * The node's alert rules. Each rule checks the same snapshot of the node's state. The dashboard, `swarm status`, `swarm
+ * doctor`, `--notify` and the Prometheus rules all derive from this table.
  */
 import { queuedAt } from '../../../protocol/requester/job.ts'
 import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
@@ -14,48 +14,48 @@ import type { HostedView, NodeStatus } from '../node.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import type { WalletWarnings } from '../wallet/account.ts'
 
-/** What rules look at. */
-export interface Facts {
+/** The input of the rules. */
+export interface AlertFacts {
   nowAt: number
   status: NodeStatus
   usage: readonly UsageMeter[]
   /** This node's own jobs of the last day, and those that have not ended. */
   jobs: readonly JobView[]
-  /** Jobs whose GPUs do nothing. */
+  /** Jobs whose GPUs are idle. */
   idle: ReadonlyArray<{ job: JobView; idle: Idle }>
   /** What others have run here in the last seven days. */
   hosted: readonly HostedView[]
-  /** Jobs of these days that asked for a lower price. */
+  /** Jobs of the last seven days that wanted a lower price. */
   missed: Missed
   wallet?: WalletWarnings
 }
 
-/** What is wrong, in a sentence, and the command that helps. */
-export interface Found {
+/** A one-sentence description of a problem, and a command that helps to fix it. */
+export interface AlertFinding {
   text: string
   fix: string
 }
 
 export interface Rule {
-  /** For the rules of Prometheus. */
+  /** The summary in the Prometheus rules. */
   summary: string
-  /** `note`: worth knowing, and no reason to disturb anybody. @default warning */
+  /** A `note` is informational, and not a reason to interrupt anybody. @default warning */
   severity?: 'warning' | 'note'
-  /** It is told once it has held for this long. @default 0 */
+  /** The alert fires once the condition has held for this long. @default 0 */
   forMs?: number
-  find: (facts: Facts) => Found | undefined
+  find: (facts: AlertFacts) => AlertFinding | undefined
 }
 
-const HOT_C = 88
-const LEAST_DISK_MIB = 5 * 1024
-const FULL_MEMORY = 0.97
-const MUCH_TRAFFIC = 0.9
-/** So many failures are no accident. */
-const FAILURES = 3
-const QUIET_DAYS = 7
+const MAX_GPU_TEMPERATURE_C = 88
+const MIN_FREE_DISK_MIB = 5 * 1024
+const MEMORY_ALERT_RATIO = 0.97
+const TRAFFIC_ALERT_RATIO = 0.9
+/** The number of failures that triggers an alert. */
+const FAILURE_THRESHOLD = 3
+const UNUSED_DAYS = 7
 const LONG_WAIT_MS = 30 * MINUTE_MS
 
-function found(text: string, fix = ''): Found {
+function finding(text: string, fix = ''): AlertFinding {
   return { text, fix }
 }
 
@@ -65,24 +65,24 @@ export const RULES = {
     find: ({ status: { joining } }) =>
       (joining?.alone?.forMs ?? 0) < 10 * MINUTE_MS
         ? undefined
-        : found('no peer has responded for more than ten minutes', 'swarm status')
+        : finding('no peer has responded for more than ten minutes', 'swarm status')
   },
   'no-relay': {
     summary: 'The node has lost its relays, and others cannot reach it',
     forMs: 3 * MINUTE_MS,
     find: ({ status: { reach } }) =>
       reach?.kind === ReachKind.unreached
-        ? found('others cannot reach this node: it has lost its relays and cannot find another', 'swarm doctor')
+        ? finding('others cannot reach this node: it has lost its relays and cannot find another', 'swarm doctor')
         : undefined
   },
   'gpu-hot': {
     summary: 'A GPU is too hot',
     forMs: 2 * MINUTE_MS,
     find: ({ usage }) => {
-      const hot = usage.find(({ now }) => (now.temperatureC ?? 0) >= HOT_C)
+      const hot = usage.find(({ now }) => (now.temperatureC ?? 0) >= MAX_GPU_TEMPERATURE_C)
       return (
         hot &&
-        found(
+        finding(
           `${hot.model.toUpperCase()} is at ${hot.now.temperatureC} °C: check its fans and clean out dust`,
           'swarm provider set --power-limit 250W'
         )
@@ -93,16 +93,18 @@ export const RULES = {
     summary: 'A GPU is not offered, because it failed its self-test or its power limit cannot be set',
     find: ({ status }) => {
       const failing = status.provider.settings.withheld?.find(({ ownUse }) => ownUse === undefined)
-      return failing && found(`${failing.model.toUpperCase()} is not offered: ${failing.reason}`, 'swarm doctor --gpu')
+      return (
+        failing && finding(`${failing.model.toUpperCase()} is not offered: ${failing.reason}`, 'swarm doctor --gpu')
+      )
     }
   },
   'disk-low': {
     summary: 'The disk is nearly full',
     find: ({ status: { provider, dataDir } }) =>
-      // A node that offers nothing does not know its disk.
-      !provider.settings.offering || provider.pool !== undefined || provider.settings.diskMib >= LEAST_DISK_MIB
+      // Only a node that offers its machine knows its free disk space.
+      !provider.settings.offering || provider.pool !== undefined || provider.settings.diskMib >= MIN_FREE_DISK_MIB
         ? undefined
-        : found(
+        : finding(
             `only ${(provider.settings.diskMib / 1024).toFixed(1)} GiB are free for jobs on the disk of ${dataDir}`,
             `du -sh ${dataDir}/*`
           )
@@ -112,17 +114,19 @@ export const RULES = {
     forMs: 5 * MINUTE_MS,
     find: ({ usage }) => {
       const { now, memoryTotalMib = Infinity } = usage.find(({ unit }) => unit === CPU_METER) ?? { now: {} }
-      return (now.memoryMib ?? 0) < FULL_MEMORY * memoryTotalMib
+      return (now.memoryMib ?? 0) < MEMORY_ALERT_RATIO * memoryTotalMib
         ? undefined
-        : found('the memory of this machine is nearly full', 'swarm status')
+        : finding('the memory of this machine is nearly full', 'swarm status')
     }
   },
   'traffic-high': {
     summary: 'The monthly traffic limit is nearly used up',
     find: ({ status: { limits } }) =>
-      limits === undefined || limits.trafficBytes === 0 || limits.trafficUsedBytes < MUCH_TRAFFIC * limits.trafficBytes
+      limits === undefined ||
+      limits.trafficBytes === 0 ||
+      limits.trafficUsedBytes < TRAFFIC_ALERT_RATIO * limits.trafficBytes
         ? undefined
-        : found(
+        : finding(
             `${Math.floor((100 * limits.trafficUsedBytes) / limits.trafficBytes)} % of this machine's monthly traffic limit is used up`
           )
   },
@@ -137,10 +141,10 @@ export const RULES = {
         failures.set(outcome.peer, [job, ...(failures.get(outcome.peer) ?? [])])
       }
       const [worst] = [...failures].sort(([, a], [, b]) => b.length - a.length)
-      if (worst === undefined || worst[1].length < FAILURES) return undefined
+      if (worst === undefined || worst[1].length < FAILURE_THRESHOLD) return undefined
       const [peer, failed] = worst
       const name = failed[0]?.members.find((member) => member.peer === peer)?.name ?? peer
-      return found(
+      return finding(
         `${failed.length} of your jobs failed on ${name} in a day; new jobs will try it last`,
         `swarm job show ${failed[0]?.job}`
       )
@@ -152,9 +156,9 @@ export const RULES = {
       const failed = hosted.filter(
         ({ cause, endedAt }) => nowAt - endedAt < DAY_MS && ['runtime-failed', 'not-started'].includes(cause)
       )
-      return failed.length < FAILURES
+      return failed.length < FAILURE_THRESHOLD
         ? undefined
-        : found(`${failed.length} jobs from other nodes could not run on this machine in a day`, 'swarm doctor')
+        : finding(`${failed.length} jobs from other nodes could not run on this machine in a day`, 'swarm doctor')
     }
   },
   'pool-fails': {
@@ -162,7 +166,7 @@ export const RULES = {
     forMs: 5 * MINUTE_MS,
     find: ({ status: { name, provider, pools = [] } }) => {
       const failing = [{ name, ...provider.pool }, ...pools].find(({ problem }) => problem !== undefined)
-      return failing && found(`the pool ${failing.name} cannot start providers`, 'swarm status')
+      return failing && finding(`the pool ${failing.name} cannot start providers`, 'swarm status')
     }
   },
   'job-waits': {
@@ -171,42 +175,42 @@ export const RULES = {
       const waiting = jobs.find((job) => job.waiting !== undefined && nowAt - queuedAt(job) > LONG_WAIT_MS)
       return (
         waiting &&
-        found(`${waiting.name} has waited for a provider for more than half an hour`, `swarm job show ${waiting.job}`)
+        finding(`${waiting.name} has waited for a provider for more than half an hour`, `swarm job show ${waiting.job}`)
       )
     }
   },
   'gpus-idle': {
     summary: 'The GPUs of one of your jobs are idle',
     find: ({ idle: [first] }) =>
-      first && found(`the GPUs of ${first.job.name} are idle`, `swarm job show ${first.job.job}`)
+      first && finding(`the GPUs of ${first.job.name} are idle`, `swarm job show ${first.job.job}`)
   },
   'claim-due': {
     summary: 'Earnings will be lost unless they are claimed',
-    find: ({ wallet }) => (wallet?.claimDue === undefined ? undefined : found(wallet.claimDue, 'swarm wallet claim'))
+    find: ({ wallet }) => (wallet?.claimDue === undefined ? undefined : finding(wallet.claimDue, 'swarm wallet claim'))
   },
   'chain-unreadable': {
     summary: 'The node refuses jobs that pay through a channel, because it cannot read the chain',
     forMs: MINUTE_MS,
-    find: ({ wallet }) => (wallet?.noBids === undefined ? undefined : found(wallet.noBids, 'swarm wallet'))
+    find: ({ wallet }) => (wallet?.noBids === undefined ? undefined : finding(wallet.noBids, 'swarm wallet'))
   },
   'wallet-fails': {
     summary: 'The wallet is damaged, or cannot use its chain',
     forMs: 15 * MINUTE_MS,
-    find: ({ wallet }) => (wallet?.failing === undefined ? undefined : found(wallet.failing, 'swarm wallet'))
+    find: ({ wallet }) => (wallet?.failing === undefined ? undefined : finding(wallet.failing, 'swarm wallet'))
   },
   'gas-low': {
     summary: 'The wallet has too little ETH for fees',
     forMs: 15 * MINUTE_MS,
-    find: ({ wallet }) => (wallet?.lowGas === undefined ? undefined : found(wallet.lowGas, 'swarm wallet'))
+    find: ({ wallet }) => (wallet?.lowGas === undefined ? undefined : finding(wallet.lowGas, 'swarm wallet'))
   },
   'nobody-comes': {
     summary: 'The machine is offered but unused',
     severity: 'note',
     find: ({ status: { provider, startedAt }, hosted, missed, nowAt }) => {
       if (!provider.settings.offering || hosted.length + provider.leases.length > 0) return undefined
-      if (provider.pool !== undefined || nowAt - startedAt < QUIET_DAYS * DAY_MS) return undefined
+      if (provider.pool !== undefined || nowAt - startedAt < UNUSED_DAYS * DAY_MS) return undefined
       const why = missed.jobs === 0 ? '' : `; ${missed.jobs} wanted such a machine at a lower price`
-      return found(`nobody has used this machine for ${QUIET_DAYS} days${why}`, 'swarm provider price')
+      return finding(`nobody has used this machine for ${UNUSED_DAYS} days${why}`, 'swarm provider price')
     }
   },
   'newer-version': {
@@ -215,7 +219,7 @@ export const RULES = {
     find: ({ status: { installed } }) =>
       installed?.newer === undefined
         ? undefined
-        : found(`version ${installed.newer} is installed but not running yet`, 'swarm update')
+        : finding(`version ${installed.newer} is installed but not running yet`, 'swarm update')
   }
 } satisfies Record<string, Rule>
 

@@ -1,10 +1,10 @@
-/** Looks at the rules now and then, and remembers what they have found. */
+/** Evaluates the alert rules periodically, and tracks the active alerts. */
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Metrics } from '../../core/events/metrics.ts'
 import type { AlertView } from '../node.ts'
-import { type Facts, type Rule, type RuleName, RULES } from './rules.ts'
+import { type AlertFacts, type Rule, type RuleName, RULES } from './rules.ts'
 
-const EVERY_MS = 30_000
+const INTERVAL_MS = 30_000
 
 export interface AlertOptions {
   emit: (event: SwarmEvent) => void
@@ -14,7 +14,7 @@ export interface AlertOptions {
 
 export class Alerts {
   readonly #options: AlertOptions
-  /** When a rule began to hold, also while it is too early to tell. */
+  /** When each rule's condition began to hold, including rules that have not fired yet. */
   readonly #since = new Map<RuleName, number>()
   #views: readonly AlertView[] = []
   #timer: NodeJS.Timeout | undefined
@@ -28,12 +28,12 @@ export class Alerts {
   }
 
   /** @param facts rejects while the node stops */
-  start(facts: () => Promise<Facts>): void {
-    const { everyMs = EVERY_MS } = this.#options
+  start(facts: () => Promise<AlertFacts>): void {
+    const { everyMs = INTERVAL_MS } = this.#options
     this.#timer = setInterval(
       () =>
         void facts().then(
-          (known) => this.look(known),
+          (snapshot) => this.look(snapshot),
           () => {}
         ),
       everyMs
@@ -44,27 +44,27 @@ export class Alerts {
     clearInterval(this.#timer)
   }
 
-  look(facts: Facts): void {
-    const before = new Set(this.#views.map(({ rule }) => rule))
+  look(facts: AlertFacts): void {
+    const previousRules = new Set(this.#views.map(({ rule }) => rule))
     this.#views = (Object.entries(RULES) as Array<[RuleName, Rule]>).flatMap(
       ([rule, { find, forMs = 0, severity = 'warning' }]) => {
-        const found = find(facts)
-        if (found === undefined) this.#since.delete(rule)
+        const finding = find(facts)
+        if (finding === undefined) this.#since.delete(rule)
         const sinceAt = this.#since.get(rule) ?? facts.nowAt
-        if (found !== undefined) this.#since.set(rule, sinceAt)
-        return found === undefined || facts.nowAt - sinceAt < forMs ? [] : [{ rule, severity, ...found, sinceAt }]
+        if (finding !== undefined) this.#since.set(rule, sinceAt)
+        return finding === undefined || facts.nowAt - sinceAt < forMs ? [] : [{ rule, severity, ...finding, sinceAt }]
       }
     )
-    this.#tell(before)
+    this.#publish(previousRules)
   }
 
-  #tell(before: Set<string>): void {
+  #publish(previousRules: Set<string>): void {
     const { emit, gauge } = this.#options
     gauge.reset()
     for (const { rule, severity, text, fix } of this.#views) {
       gauge.set({ rule }, 1)
-      if (!before.delete(rule)) emit({ event: 'alert:raised', rule, severity, text, fix })
+      if (!previousRules.delete(rule)) emit({ event: 'alert:raised', rule, severity, text, fix })
     }
-    for (const rule of before) emit({ event: 'alert:ended', rule })
+    for (const rule of previousRules) emit({ event: 'alert:ended', rule })
   }
 }

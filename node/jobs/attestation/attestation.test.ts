@@ -34,26 +34,26 @@ test('a refusal names each register that differs', async (t) => {
   for (const pcr of QUOTED_PCRS) {
     const before = tpm.pcrs[pcr]
     tpm.pcrs[pcr] = '0123'.repeat(16)
-    t.regex(attestation.take('peer', await answer('peer')) ?? '', new RegExp(`^PCR ${pcr} `))
+    t.regex(attestation.verifyEvidence('peer', await answer('peer')) ?? '', new RegExp(`^PCR ${pcr} `))
     tpm.pcrs[pcr] = before
   }
-  t.is(attestation.take('peer', await answer('peer')), undefined)
+  t.is(attestation.verifyEvidence('peer', await answer('peer')), undefined)
 })
 
 test('a replayed or relayed quote is refused', async (t) => {
   const { attestation, answer } = setUp(t)
   const old = await answer('peer')
   attestation.challenge('peer')
-  t.truthy(attestation.take('peer', old), 'of an earlier challenge')
-  t.truthy(attestation.take('peer', old), 'without a challenge')
+  t.truthy(attestation.verifyEvidence('peer', old), 'of an earlier challenge')
+  t.truthy(attestation.verifyEvidence('peer', old), 'without a challenge')
   for (const ids of [{ peer: 'honest' }, { owner: 'operator' }, { network: 'other' }])
-    t.truthy(attestation.take('peer', await answer('peer', ids)), JSON.stringify(ids))
+    t.truthy(attestation.verifyEvidence('peer', await answer('peer', ids)), JSON.stringify(ids))
   t.deepEqual(attestation.verdicts, [])
 })
 
 test('a new boot replaces the verdict of the one before, and removing the machine ends it', async (t) => {
   const { attestation, answer } = setUp(t)
-  for (const peer of ['first', 'second']) attestation.take(peer, await answer(peer))
+  for (const peer of ['first', 'second']) attestation.verifyEvidence(peer, await answer(peer))
   t.like(attestation.verdicts, { length: 1, 0: { peer: 'second', machine: 'rack', image: 'v1' } })
   attestation.remove('rack')
   t.deepEqual(attestation.verdicts, [])

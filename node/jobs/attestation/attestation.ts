@@ -1,4 +1,7 @@
-/** The requester's side of attestation: the images and machines that it accepts, and which nodes have proved to be such. */
+/**
+ * The requester's side of attestation: the images and machines that it accepts, and the nodes that have proved to match
+ * them. A verdict records one such proof.
+ */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -8,19 +11,19 @@ import { AttestationError } from './evidence/errors.ts'
 import { keyFingerprint, qualifyingData } from './evidence/quote.ts'
 import type { Evidence, Measurements } from './evidence/schema.ts'
 import { checkHardwareReport } from './evidence/snp.ts'
-import { judge } from './judge.ts'
+import { verifyAttestation } from './judge.ts'
 import type { AttestationView, Enrolment, ListedImage, ListedMachine, Verdict } from './schema.ts'
 
 const FILE = 'attestation.json'
 export const RENEW_MS = HOUR_MS
 export const VALID_MS = 2 * HOUR_MS
 /** A TPM can take a minute to derive its key. */
-const CHALLENGE_MS = 3 * MINUTE_MS
-/** Whoever holds a token can check in under many peer IDs. */
-const MAX_REMEMBERED = 1024
+const CHALLENGE_TIMEOUT_MS = 3 * MINUTE_MS
+/** Bounded, because anyone with a join token can check in under many peer IDs. */
+const MAX_CHALLENGES = 1024
 const MAX_REFUSALS = 32
 
-interface Stored {
+interface AttestationFile {
   images: ListedImage[]
   machines: ListedMachine[]
   /** Saved so that a restart of this node does not leave its workloads without providers. */
@@ -32,20 +35,20 @@ export interface AttestationOptions {
   network: string
   self: PeerId
   now: () => number
-  /** Called when other nodes may be attested than before. */
+  /** Called when the set of attested nodes may have changed. */
   onChange: () => void
 }
 
 /** @throws PeopleError damaged */
-export function readAttestationFile(dataDir: string): Stored {
-  return readLists<Stored>(join(dataDir, FILE), { images: [], machines: [], verdicts: [] })
+export function readAttestationFile(dataDir: string): AttestationFile {
+  return readLists<AttestationFile>(join(dataDir, FILE), { images: [], machines: [], verdicts: [] })
 }
 
 export class Attestation {
   readonly #options: AttestationOptions
   readonly #challenges = new Map<PeerId, { nonce: string; atMono: number }>()
   readonly #refusals = new Map<PeerId, { reason: string; at: number }>()
-  #stored: Stored
+  #stored: AttestationFile
 
   /** @throws PeopleError damaged */
   constructor(options: AttestationOptions) {
@@ -59,7 +62,7 @@ export class Attestation {
     return { images, machines, attested: this.verdicts, refused }
   }
 
-  /** Those that have not expired. A clock that was set back does not prolong one. */
+  /** The unexpired verdicts. Setting the clock back does not extend one. */
   get verdicts(): Verdict[] {
     const nowAt = this.#options.now()
     return this.#stored.verdicts.filter(({ at }) => at - MINUTE_MS <= nowAt && nowAt < at + VALID_MS)
@@ -72,9 +75,9 @@ export class Attestation {
   /** @throws AttestationError */
   addImage(name: string, { pcr4, pcr11 }: Measurements): void {
     const { images } = this.#stored
-    const same = images.find((image) => image.pcr11 === pcr11 && image.pcr4.join() === pcr4.join())
-    if (same?.name === name) return
-    if (same !== undefined) throw new AttestationError(`this image is already listed as ${same.name}`)
+    const duplicate = images.find((image) => image.pcr11 === pcr11 && image.pcr4.join() === pcr4.join())
+    if (duplicate?.name === name) return
+    if (duplicate !== undefined) throw new AttestationError(`this image is already listed as ${duplicate.name}`)
     this.#checkUnused(name)
     this.#save({ images: [...images, { name, pcr4, pcr11 }] })
   }
@@ -84,10 +87,10 @@ export class Attestation {
     const { machines } = this.#stored
     const { key, pcrs, hardwareReport } = identity
     const fingerprint = keyFingerprint(key)
-    const same = machines.find((machine) => machine.fingerprint === fingerprint)
-    if (same !== undefined)
+    const duplicate = machines.find((machine) => machine.fingerprint === fingerprint)
+    if (duplicate !== undefined)
       throw new AttestationError(
-        `this machine is already listed as ${same.name}; to enrol it again, first run: swarm attest remove ${same.name}`
+        `this machine is already listed as ${duplicate.name}; to enrol it again, first run: swarm attest remove ${duplicate.name}`
       )
     this.#checkUnused(name)
     if (amdChain !== undefined) checkHardwareReport(identity, amdChain, { nowAt: this.#options.now() })
@@ -98,7 +101,7 @@ export class Attestation {
     this.#save({ machines: [...machines, { name, key, pcrs, fingerprint, hasSnpReport: amdChain !== undefined }] })
   }
 
-  /** Ends the verdicts that rest on this image or machine. @throws AttestationError */
+  /** Removes an image or machine, and revokes the verdicts based on it. @throws AttestationError */
   remove(name: string): void {
     const { images, machines, verdicts } = this.#stored
     if (!this.#isListed(name))
@@ -110,34 +113,37 @@ export class Attestation {
     })
   }
 
-  /** A fresh nonce for a node whose verdict is missing or due. It replaces that node's earlier one. */
+  /**
+   * Returns a fresh nonce if the node's verdict is missing or due for renewal. It replaces that node's earlier nonce.
+   */
   challenge(peer: PeerId): string | undefined {
     const verdict = this.verdictOf(peer)
     if (verdict !== undefined && this.#options.now() - verdict.at < RENEW_MS) return undefined
     const nonce = randomBytes(32).toString('base64url')
-    remember(this.#challenges, peer, { nonce, atMono: performance.now() }, MAX_REMEMBERED)
+    setBounded(this.#challenges, peer, { nonce, atMono: performance.now() }, MAX_CHALLENGES)
     return nonce
   }
 
   /**
-   * Takes the answer to a challenge, which counts once. A refusal also ends the node's earlier verdict.
-   * @returns why it is refused
+   * Verifies the response to a challenge. Each challenge can be used once. A refusal also revokes the node's earlier
+   * verdict.
+   * @returns the reason for a refusal, or undefined on success
    */
-  take(peer: PeerId, evidence: Evidence): string | undefined {
+  verifyEvidence(peer: PeerId, evidence: Evidence): string | undefined {
     const { network, self, now } = this.#options
     const challenge = this.#challenges.get(peer)
     this.#challenges.delete(peer)
-    // This node may have restarted since. That says nothing against the machine.
-    if (challenge === undefined || performance.now() - challenge.atMono > CHALLENGE_MS)
+    // This node may have restarted since the challenge, so do not hold it against the machine.
+    if (challenge === undefined || performance.now() - challenge.atMono > CHALLENGE_TIMEOUT_MS)
       return 'its quote answers no current challenge'
     const others = this.verdicts.filter((verdict) => verdict.peer !== peer)
     try {
       const qualifying = qualifyingData({ network, owner: self, peer, nonce: challenge.nonce })
-      const found = judge(evidence, qualifying, this.#stored)
+      const match = verifyAttestation(evidence, qualifying, this.#stored)
       this.#refusals.delete(peer)
       // Each boot has a new peer ID, and a machine runs only its latest boot.
-      const elsewhere = others.filter(({ machine }) => machine !== found.machine)
-      this.#setVerdicts([...elsewhere, { peer, ...found, at: now() }])
+      const otherMachines = others.filter(({ machine }) => machine !== match.machine)
+      this.#setVerdicts([...otherMachines, { peer, ...match, at: now() }])
       return undefined
     } catch (error) {
       if (!(error instanceof AttestationError)) throw error
@@ -148,10 +154,10 @@ export class Attestation {
   }
 
   noteRefusal(peer: PeerId, reason: string): void {
-    remember(this.#refusals, peer, { reason, at: this.#options.now() }, MAX_REFUSALS)
+    setBounded(this.#refusals, peer, { reason, at: this.#options.now() }, MAX_REFUSALS)
   }
 
-  /** Call it now and then, so that placing notices the verdicts that have expired. */
+  /** Call periodically, so that the scheduler notices expired verdicts. */
   sweep(): void {
     const { verdicts } = this
     if (verdicts.length < this.#stored.verdicts.length) this.#setVerdicts(verdicts)
@@ -162,7 +168,7 @@ export class Attestation {
     try {
       saveLists(join(this.#options.dataDir, FILE), this.#stored)
     } catch {
-      // The disk is full, which the node reports. A verdict holds or ends all the same.
+      // The disk is full, which the node reports. The change still applies in memory.
     }
     this.#options.onChange()
   }
@@ -178,7 +184,7 @@ export class Attestation {
       )
   }
 
-  #save(changes: Partial<Stored>): void {
+  #save(changes: Partial<AttestationFile>): void {
     const stored = { ...this.#stored, ...changes }
     saveLists(join(this.#options.dataDir, FILE), stored)
     this.#stored = stored
@@ -187,7 +193,7 @@ export class Attestation {
 }
 
 /** Sets a key as the newest, and drops the oldest beyond the limit. */
-function remember<Value>(map: Map<PeerId, Value>, peer: PeerId, value: Value, limit: number): void {
+function setBounded<Value>(map: Map<PeerId, Value>, peer: PeerId, value: Value, limit: number): void {
   map.delete(peer)
   map.set(peer, value)
   const [oldest] = map.keys()

@@ -1,4 +1,4 @@
-/** Answers where a dataset has been, and takes requests to delete it there. */
+/** Reports which providers have held a dataset, and accepts requests to delete it from them. */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import type { DataLibrary } from '../../files/data/library.ts'
@@ -19,7 +19,7 @@ export type AuditOptions = DeletionRequestsOptions & PastJobs & { library: Pick<
 export class Audit {
   readonly #options: AuditOptions
   readonly #requests: DeletionRequests
-  #importedWith = ''
+  #importedNamesJson = ''
 
   constructor(options: AuditOptions) {
     this.#options = options
@@ -30,7 +30,7 @@ export class Audit {
     await this.#requests.stop()
   }
 
-  /** The named datasets, and all names under which a job has had data. */
+  /** The named datasets, and all names under which any job has used data. */
   async names(): Promise<string[]> {
     const { trail, library, stateOf } = this.#options
     await trail.catchUp(stateOf())
@@ -48,7 +48,10 @@ export class Audit {
     return { name, sinceAt: this.#options.trail.sinceAt, ...(gaps.length === 0 ? {} : { gaps }), holders }
   }
 
-  /** Resolves once the request is on disk; answers come later. @throws DataError unknown */
+  /**
+   * Requests deletion from all holders. Resolves once the request is on disk; confirmations arrive later. @throws
+   * DataError unknown
+   */
   async forget(name: string): Promise<void> {
     for (const { job } of await this.#entriesOf(name))
       await this.#options.trail.update(
@@ -61,7 +64,7 @@ export class Audit {
             holders: entry.holders.map(reopenShared)
           }
       )
-    this.#requests.askNow()
+    this.#requests.retryNow()
   }
 
   async ofJob(job: JobId): Promise<HolderView[]> {
@@ -71,7 +74,7 @@ export class Audit {
     return entry === undefined ? [] : await this.#views(entry)
   }
 
-  /** A result that the job's provider stores defers a deletion unless it is released. */
+  /** Allows deleting a result that the job's provider stores. Until it is released, such a result defers deletion. */
   async releaseResult(job: JobId, isReleased: boolean = true): Promise<void> {
     await this.#options.trail.releaseResult(job, isReleased)
   }
@@ -84,20 +87,23 @@ export class Audit {
     )
   }
 
-  /** Once per process, because an older version may have used the store in between, and after names have changed. */
+  /**
+   * Imports the job history into the audit trail. Runs once per process, because an older version may have used the
+   * store in between, and again whenever the named datasets change.
+   */
   async #importHistory(): Promise<void> {
     const { history, trail, library } = this.#options
-    const named = library.names()
-    if (this.#importedWith === JSON.stringify(named)) return
+    const namedDatasets = library.names()
+    if (this.#importedNamesJson === JSON.stringify(namedDatasets)) return
     for await (const slice of history.newestFirst()) {
       const entries = slice.map(fromHistory).filter(({ datasets }) => datasets.length > 0)
-      await Promise.all(entries.map(async (entry) => await trail.update(entry.job, (known) => known ?? entry)))
+      await Promise.all(entries.map(async (entry) => await trail.update(entry.job, (existing) => existing ?? entry)))
     }
-    const flows = named.length === 0 ? [] : await dataFlows(this.#options)
-    for (const set of named)
-      for (const { job } of await derivedFrom(set, flows))
-        await trail.update(job, (entry) => entry && withDatasets(entry, [{ name: set.name }]))
-    this.#importedWith = JSON.stringify(named)
+    const flows = namedDatasets.length === 0 ? [] : await dataFlows(this.#options)
+    for (const dataset of namedDatasets)
+      for (const { job } of await derivedFrom(dataset, flows))
+        await trail.update(job, (entry) => entry && withDatasets(entry, [{ name: dataset.name }]))
+    this.#importedNamesJson = JSON.stringify(namedDatasets)
   }
 
   async #views(entry: TrailEntry, dataset?: string): Promise<HolderView[]> {
@@ -105,8 +111,16 @@ export class Audit {
     const digest = entry.datasets.find(({ name }) => name === dataset)?.digest
     return await Promise.all(
       entry.holders.map(async (holder) => {
-        const { isUnable: _, ...shown } = holder
-        return { ...shown, job, jobName, jobEndedAt, digest, isFromHistory, ...(await this.#deletionOf(entry, holder)) }
+        const { isUnable: _, ...publicFields } = holder
+        return {
+          ...publicFields,
+          job,
+          jobName,
+          jobEndedAt,
+          digest,
+          isFromHistory,
+          ...(await this.#deletionOf(entry, holder))
+        }
       })
     )
   }
@@ -122,7 +136,10 @@ export class Audit {
   }
 }
 
-/** The other requester may have had the shared content deleted since. The last statement stays until the next arrives. */
+/**
+ * Reopens the deletion request for a holder that kept shared content: the other requester may have had it deleted
+ * since. The last statement stays until the next arrives.
+ */
 function reopenShared(holder: Holder): Holder {
   return (holder.remaining ?? []).length === 0 ? holder : { ...holder, confirmedAt: undefined }
 }

@@ -1,4 +1,4 @@
-/** Asks holders to delete jobs until they confirm it, but never while a job or its result is still needed. */
+/** Retries deletion requests until the holders confirm them, but never while a job or its result is still needed. */
 import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -17,8 +17,8 @@ import type { Trail } from './trail.ts'
 
 const TICK_MS = 1000
 const MAX_BACKOFF_MS = 300_000
-const REQUEST_MS = 30_000
-/** A lost lead that returns sends its receipt first, and its Result a little later. */
+const REQUEST_TIMEOUT_MS = 30_000
+/** A lost lead that reconnects sends its receipt first, and its Result message a little later. */
 const LATE_RESULT_MS = 60_000
 /** A study submits its next trial within this time. */
 const NEXT_TRIAL_MS = 5000
@@ -44,10 +44,10 @@ export class DeletionRequests {
   readonly #options: DeletionRequestsOptions
   readonly #stopping = new AbortController()
   readonly #timer = setInterval(() => this.#tick(), TICK_MS).unref()
-  /** By `JOB/PEER`. */
+  /** Keyed by `JOB/PEER`. */
   readonly #retries = new Map<string, Retry>()
-  /** One request at a time for each provider, so an absent one does not hold up the others. */
-  readonly #asking = new Map<PeerId, Promise<void>>()
+  /** One request at a time per provider, so that an offline provider does not block the others. */
+  readonly #inFlight = new Map<PeerId, Promise<void>>()
   #connected = new Set<PeerId>()
 
   constructor(options: DeletionRequestsOptions) {
@@ -57,11 +57,11 @@ export class DeletionRequests {
   async stop(): Promise<void> {
     clearInterval(this.#timer)
     this.#stopping.abort()
-    await Promise.all(this.#asking.values())
+    await Promise.all(this.#inFlight.values())
   }
 
   /** Skips the backoff of all open requests. */
-  askNow(): void {
+  retryNow(): void {
     this.#retries.clear()
     this.#tick()
   }
@@ -70,7 +70,7 @@ export class DeletionRequests {
     return this.#retries.get(`${job}/${peer}`)?.reason ?? 'no answer yet'
   }
 
-  /** Why this holder must not be asked yet, or undefined. */
+  /** Returns why deletion at this holder must be deferred, or undefined. */
   async whyDeferred(entry: TrailEntry, peer: PeerId): Promise<string | undefined> {
     const { stateOf, clock } = this.#options
     const job = stateOf().requester.jobs[entry.job]
@@ -87,11 +87,11 @@ export class DeletionRequests {
       return 'the result has not been downloaded yet'
     const { kept, folder, reason } = (await this.#outputOf(entry.job, peer)) ?? {}
     if (kept === undefined || kept.untilAt <= clock.wallMs()) return undefined
-    const reader = Object.values(stateOf().requester.jobs).find(
+    const dependentJob = Object.values(stateOf().requester.jobs).find(
       ({ state, spec }) =>
         state !== JobState.ended && spec.data?.some(({ manifest }) => manifest.sha256 === kept.manifest.sha256)
     )
-    if (reader !== undefined) return `${reader.job} reads its result`
+    if (dependentJob !== undefined) return `${dependentJob.job} reads its result`
     if (entry.isResultReleased === true || (folder !== '' && reason === '')) return undefined
     if (entry.resultGoneAt !== undefined) return undefined
     if (entry.downloadedTo !== undefined)
@@ -116,39 +116,39 @@ export class DeletionRequests {
   #tick(): void {
     const { trail, p2p, clock } = this.#options
     if (trail.pending.size === 0 || this.#stopping.signal.aborted) return
-    const before = this.#connected
+    const previouslyConnected = this.#connected
     this.#connected = new Set(p2p.peers().flatMap(({ peer, connected }) => (connected ? peer : [])))
     const due = new Map<PeerId, TrailEntry[]>()
     for (const entry of trail.pending.values())
       for (const { peer, confirmedAt } of entry.holders) {
         const key = `${entry.job}/${peer}`
-        if (this.#connected.has(peer) && !before.has(peer)) this.#retries.delete(key)
+        if (this.#connected.has(peer) && !previouslyConnected.has(peer)) this.#retries.delete(key)
         if (confirmedAt !== undefined || (this.#retries.get(key)?.dueMonoMs ?? 0) > clock.monoMs()) continue
         if (!due.has(peer)) due.set(peer, [])
         due.get(peer)?.push(entry)
       }
     // Shuffled, so that the same providers do not take all slots each time.
     for (const [peer, entries] of shuffled([...due])) {
-      if (this.#asking.has(peer) || this.#asking.size >= MAX_PEERS_AT_ONCE) continue
-      this.#asking.set(
+      if (this.#inFlight.has(peer) || this.#inFlight.size >= MAX_PEERS_AT_ONCE) continue
+      this.#inFlight.set(
         peer,
-        this.#askAll(peer, entries).finally(() => this.#asking.delete(peer))
+        this.#requestAll(peer, entries).finally(() => this.#inFlight.delete(peer))
       )
     }
   }
 
-  async #askAll(peer: PeerId, entries: readonly TrailEntry[]): Promise<void> {
-    let absence: string | undefined
+  async #requestAll(peer: PeerId, entries: readonly TrailEntry[]): Promise<void> {
+    let offlineReason: string | undefined
     for (const entry of entries) {
       if (this.#stopping.signal.aborted) return
       let reason: string | undefined
       try {
         if ((await this.whyDeferred(entry, peer)) !== undefined) continue
-        reason = absence ?? (await this.#ask(entry, peer))
+        reason = offlineReason ?? (await this.#request(entry, peer))
       } catch (error) {
         if (!this.#connected.has(peer) && peer !== this.#options.p2p.self)
-          absence = 'not reachable; it will be asked when it returns'
-        reason = absence ?? (error as Error).message
+          offlineReason = 'not reachable; it will be asked when it returns'
+        reason = offlineReason ?? (error as Error).message
       }
       const key = `${entry.job}/${peer}`
       const backoffMs = Math.min(2 * (this.#retries.get(key)?.backoffMs ?? TICK_MS / 4), MAX_BACKOFF_MS)
@@ -157,20 +157,20 @@ export class DeletionRequests {
     }
   }
 
-  /** @returns why it has to be asked again, if so */
-  async #ask({ job, digests }: TrailEntry, peer: PeerId): Promise<string | undefined> {
+  /** Sends one deletion request. @returns the reason if it must be retried */
+  async #request({ job, digests }: TrailEntry, peer: PeerId): Promise<string | undefined> {
     const { client, clock } = this.#options
     const kept = (await this.#outputOf(job, peer))?.kept?.manifest.sha256
-    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_MS)])
-    const answer = await client.forget(peer, { job, digests: [...new Set(digests.concat(kept ?? []))] }, signal)
-    if (answer.status !== 'deleted') {
-      await this.#save(job, peer, { isUnable: answer.status === 'unsupported' })
-      return answer.status === 'not-yet' ? answer.reason : 'it has not been upgraded'
+    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
+    const response = await client.forget(peer, { job, digests: [...new Set(digests.concat(kept ?? []))] }, signal)
+    if (response.status !== 'deleted') {
+      await this.#save(job, peer, { isUnable: response.status === 'unsupported' })
+      return response.status === 'not-yet' ? response.reason : 'it has not been upgraded'
     }
-    const { remaining } = answer.statement
+    const { remaining } = response.statement
     const isInUse = remaining.some(({ reason }) => reason === 'in-use')
     const confirmedAt = isInUse ? undefined : clock.wallMs()
-    await this.#save(job, peer, { isUnable: false, statement: answer.signed, remaining, confirmedAt })
+    await this.#save(job, peer, { isUnable: false, statement: response.signed, remaining, confirmedAt })
     return isInUse ? 'it says that another job still uses some of the content' : undefined
   }
 

@@ -1,4 +1,4 @@
-/** What the audit trail stores of one job. */
+/** The audit trail's record of one job. */
 import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
 import { type Job, memberOf } from '../../../protocol/requester/job.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
@@ -19,20 +19,23 @@ export interface TrailEntry {
   isResultReleased?: boolean
   /** The directory of that result's latest download. */
   downloadedTo?: string
-  /** When the provider answered that it no longer has that result. */
+  /** When the provider reported that it no longer has that result. */
   resultGoneAt?: number | undefined
-  /** Its deletion waits for the other trials of this study, which reuse its environment and data. */
+  /** Deletion waits for the other trials of this study, which reuse the job's environment and data. */
   awaitedStudy?: string | undefined
 }
 
-/** Adds what the protocol's state knows of a job. Idempotent. @param at the time for new holders */
+/**
+ * Merges the protocol's state of a job into its entry. Idempotent.
+ * @param at the `fromAt` time for new holders
+ */
 export function withJob(
-  before: TrailEntry | undefined,
+  previous: TrailEntry | undefined,
   job: Job,
   record: JobRecord | undefined,
   at: number
 ): TrailEntry {
-  const holders = new Map(before?.holders.map((holder) => [holder.peer, holder]))
+  const holders = new Map(previous?.holders.map((holder) => [holder.peer, holder]))
   const gangs = Object.values(job.gangs)
   const awards = [
     ...gangs.flatMap(({ attempt, members }) => members.map(({ peer, name }) => ({ peer, name, attempt }))),
@@ -40,17 +43,17 @@ export function withJob(
   ]
   for (const { peer, name, attempt } of awards) {
     const row = job.plan.find((each) => each.peer === peer)
-    const known = holders.get(peer)
+    const existing = holders.get(peer)
     holders.set(peer, {
       peer,
       name: row?.name ?? name,
       region: row?.region ?? '',
       fromAt: at,
       relation: row?.relation ?? 'unknown',
-      ...(known === undefined && row?.attestedImage !== undefined && { attestedImage: row.attestedImage }),
-      ...known,
+      ...(existing === undefined && row?.attestedImage !== undefined && { attestedImage: row.attestedImage }),
+      ...existing,
       role: gangs.some((gang) => memberOf(gang, peer) !== undefined) ? 'member' : 'spare',
-      attempts: [...new Set([...(known?.attempts ?? []), attempt])]
+      attempts: [...new Set([...(existing?.attempts ?? []), attempt])]
     })
   }
   const content = contentOf(record)
@@ -60,20 +63,22 @@ export function withJob(
     ...content,
     isFromHistory: job.plan.some(({ relation }) => relation === undefined),
     isDeletionRequested: job.spec.needs.forget === true,
-    ...(before ?? { awaitedStudy: record?.origin?.study }),
+    ...(previous ?? { awaitedStudy: record?.origin?.study }),
     endedAt: job.endedAt,
     holders: [...holders.values()]
   }
   return withDatasets(entry, content.datasets)
 }
 
-/** A job can get more datasets after its Award, for example by `swarm job copy` or a batch. */
-export function withDatasets(entry: TrailEntry, more: TrailEntry['datasets']): TrailEntry {
-  const added = more.filter(({ name }) => !entry.datasets.some((known) => known.name === name))
+/**
+ * Adds datasets to an entry. A job can gain datasets after its Award, for example through `swarm job copy` or a batch.
+ */
+export function withDatasets(entry: TrailEntry, datasets: TrailEntry['datasets']): TrailEntry {
+  const added = datasets.filter(({ name }) => !entry.datasets.some((existing) => existing.name === name))
   return { ...entry, datasets: [...entry.datasets, ...added] }
 }
 
-/** The history knows only the members of a job's last attempt. */
+/** Builds an entry from the job history, which records only the members of a job's last attempt. */
 export function fromHistory({ view, record }: HistoryEntry): TrailEntry {
   // Members without an epoch were only planned, as in a dry run.
   const members = view.members.filter(({ epoch }) => epoch > 0 || view.startedAt !== undefined)

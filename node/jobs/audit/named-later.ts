@@ -1,4 +1,4 @@
-/** Finds the jobs that had a dataset before it got its name. */
+/** Finds the jobs that used a dataset before it was given a name. */
 import { isAbsolute, join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { jobInAddress } from '../../files/data/address.ts'
@@ -20,11 +20,11 @@ export interface DataFlow {
   inputJobs: JobId[]
   inputs: string[]
   results: string[]
-  /** See `JobOrigin`. */
+  /** Dataset name → `addedAt` of each dataset that the submission was checked against. See `JobOrigin`. */
   checkedFor: Record<string, number>
 }
 
-/** All jobs, the oldest first. */
+/** The data flows of all jobs, oldest first. */
 export async function dataFlows({ files, history, resultPlaces }: PastJobs): Promise<DataFlow[]> {
   const copies = await resultPlaces.byWriter()
   const live = files.jobs().flatMap((job) => files.get(job) ?? [])
@@ -37,8 +37,8 @@ export async function dataFlows({ files, history, resultPlaces }: PastJobs): Pro
 }
 
 /**
- * The jobs that read a dataset, or the result of an earlier one of them.
- * @param holders inputs that are known to have files of the dataset
+ * Returns the jobs that read a dataset, directly or through the results of earlier jobs.
+ * @param holders input paths that are known to contain files of the dataset
  */
 export async function derivedFrom(
   { name, path, addedAt }: NamedData,
@@ -46,19 +46,20 @@ export async function derivedFrom(
   holders: readonly string[] = []
 ): Promise<DataFlow[]> {
   const derived = new Map<JobId, DataFlow>()
-  const places = new Set([await realPathOf(path)])
-  const containing = new Set([...withParents(places).keys(), ...holders])
+  const derivedPaths = new Set([await realPathOf(path)])
+  const containingDirs = new Set([...withParents(derivedPaths).keys(), ...holders])
   for (const flow of flows) {
-    // Its submission saw the files themselves, whereas a path may have had other content since.
+    // The submission was checked against the files themselves. That is more reliable than paths, whose content may have
+    // changed since.
     if (flow.checkedFor[name] === addedAt) continue
     const isDerived =
       flow.inputJobs.some((job) => derived.has(job)) ||
-      flow.inputs.some((input) => containing.has(input)) ||
-      [...withParents(flow.inputs).keys()].some((parent) => places.has(parent))
+      flow.inputs.some((input) => containingDirs.has(input)) ||
+      [...withParents(flow.inputs).keys()].some((parent) => derivedPaths.has(parent))
     if (!isDerived) continue
     derived.set(flow.job, flow)
-    for (const result of flow.results) places.add(result)
-    for (const parent of withParents(flow.results).keys()) containing.add(parent)
+    for (const result of flow.results) derivedPaths.add(result)
+    for (const parent of withParents(flow.results).keys()) containingDirs.add(parent)
   }
   return [...derived.values()]
 }

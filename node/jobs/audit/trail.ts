@@ -1,8 +1,8 @@
 /**
- * The audit trail: every provider that got an Award from this node. Nothing is ever removed from it.
+ * The audit trail: a record of every provider that this node awarded a job to. Nothing is ever removed from it.
  *
  * Keys: `job/JOB` → entry; `data/NAME/JOB`, `name/NAME` and `open/JOB` are indexes; `since` → when the trail began;
- * `gap/FROM/UNTIL` for each restore from a backup. `volumes/own-volumes.ts` has the keys below `volume/`.
+ * `gap/FROM/UNTIL` for each restore from a backup. The keys under `volume/` belong to `volumes/own-volumes.ts`.
  */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
@@ -14,16 +14,16 @@ import type { JobFiles } from '../../files/transfer/job-files.ts'
 import type { JournalPort } from '../../network/interpreter/interpreter.ts'
 import { type TrailEntry, withJob } from './entry.ts'
 
-const MARK = Buffer.from('1')
+const INDEX_VALUE = Buffer.from('1')
 
-/** The time between a backup and its restore, of which the trail has nothing. */
+/** The period between a backup and its restore, for which the trail has no records. */
 export interface TrailGap {
   fromAt: number
   untilAt: number
 }
 
 export async function noteGap(section: Section, { fromAt, untilAt }: TrailGap): Promise<void> {
-  await section.put(`gap/${fromAt}/${untilAt}`, MARK, SYNCED)
+  await section.put(`gap/${fromAt}/${untilAt}`, INDEX_VALUE, SYNCED)
 }
 
 export class Trail {
@@ -55,7 +55,9 @@ export class Trail {
     await Promise.all(Object.values(requester.jobs).map(async (job) => await this.#observe(job, job.submittedAt)))
   }
 
-  /** A journal whose entries count as written only once the trail has them, so no Award is sent unrecorded. */
+  /**
+   * Wraps the journal so that an append completes only once the trail is updated too. No Award is thus sent unrecorded.
+   */
   guard(journal: JournalPort, stateOf: () => PeerState): JournalPort {
     let previous: Promise<void> = Promise.resolve()
     return {
@@ -84,7 +86,7 @@ export class Trail {
     }
   }
 
-  /** Waits for the writes that have begun. */
+  /** Waits for the writes in progress. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#writes)
   }
@@ -110,9 +112,9 @@ export class Trail {
   /** Resolves once the change is on disk. Entries without holders are not stored. */
   async update(job: JobId, change: (entry: TrailEntry | undefined) => TrailEntry | undefined): Promise<void> {
     const write = this.#queues.run(job, async () => {
-      const before = await this.get(job)
-      const entry = change(before)
-      if (entry !== undefined && entry.holders.length > 0 && JSON.stringify(entry) !== JSON.stringify(before))
+      const stored = await this.get(job)
+      const entry = change(stored)
+      if (entry !== undefined && entry.holders.length > 0 && JSON.stringify(entry) !== JSON.stringify(stored))
         await this.#put(entry)
     })
     this.#writes.add(write)
@@ -125,7 +127,7 @@ export class Trail {
 
   async #observe(job: Job, at: number): Promise<void> {
     const record = this.#files.get(job.job)
-    await this.update(job.job, (before) => withJob(before, job, record, at))
+    await this.update(job.job, (stored) => withJob(stored, job, record, at))
   }
 
   async #put(entry: TrailEntry): Promise<void> {
@@ -135,8 +137,8 @@ export class Trail {
     await this.#section.batch(
       [
         { type: 'put', key: `job/${job}`, value: Buffer.from(JSON.stringify(entry)) },
-        ...indexes.map((key) => ({ type: 'put' as const, key, value: MARK })),
-        isPending ? { type: 'put', key: `open/${job}`, value: MARK } : { type: 'del', key: `open/${job}` }
+        ...indexes.map((key) => ({ type: 'put' as const, key, value: INDEX_VALUE })),
+        isPending ? { type: 'put', key: `open/${job}`, value: INDEX_VALUE } : { type: 'del', key: `open/${job}` }
       ],
       SYNCED
     )

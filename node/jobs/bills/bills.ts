@@ -1,4 +1,4 @@
-/** Writes and checks statements, and remembers which receipts are paid. It moves no money. */
+/** Creates and checks billing statements, and records which receipts are paid. It moves no money. */
 import type * as z from 'zod'
 import { errorsWith } from '../../../protocol/errors.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -22,14 +22,14 @@ import {
   totalsOf
 } from './statement.ts'
 
-export type Checked = z.infer<typeof CheckedSchema>
-export type Marked = z.infer<typeof MarkedSchema>
+export type StatementCheckResult = z.infer<typeof CheckedSchema>
+export type StatementMarkResult = z.infer<typeof MarkedSchema>
 export type Statements = z.infer<typeof StatementsSchema>
 
 class StatementError extends errorsWith('StatementError', 'ERR_STATEMENT') {}
 
 export interface BillsOptions extends EarningsSources, Pick<Records, 'verify'> {
-  /** receipt id → id of the statement that has paid it */
+  /** Maps a receipt's ID to the ID of the statement that paid it. */
   paid: Section
   receipts: (query: ReceiptQuery) => AsyncIterable<ReceiptView>
   people: Pick<PeopleNode, 'contacts' | 'parties'>
@@ -38,27 +38,30 @@ export interface BillsOptions extends EarningsSources, Pick<Records, 'verify'> {
 
 export class Bills {
   readonly #options: BillsOptions
-  readonly #marking = new Queue()
+  readonly #markQueue = new Queue()
 
   constructor(options: BillsOptions) {
     this.#options = options
   }
 
-  /** @param who a name for all of that person's machines, or a peer ID or its end for one @throws PeopleError unknown, own */
+  /**
+   * @param who a user's name, for all of their machines, or a peer ID or its suffix, for one machine
+   * @throws PeopleError unknown, own
+   */
   async statement(who: string, month: string = monthOf(this.#options.now())): Promise<Statement> {
     const { self, people } = this.#options
     if (who === self) throw new PeopleError(PeopleErrorCode.own, 'that is this node; name the other side')
-    const billed = await Array.fromAsync(this.#ofMonth(month), ({ peer }) => peer)
+    const billed = await Array.fromAsync(this.#receiptsOfMonth(month), ({ peer }) => peer)
     const party = people.parties.find(who, billed)
-    return statementOf({ month, issuer: self, ...party }, await this.#between(party.peers, month))
+    return statementOf({ month, issuer: self, ...party }, await this.#receiptsWith(party.peers, month))
   }
 
-  /** One for everybody with a receipt in this month, sorted by name. */
+  /** One statement for each counterparty with a receipt in this month, sorted by name. */
   async statements(month: string = monthOf(this.#options.now())): Promise<Statements> {
     const { self, people } = this.#options
     const { parties } = people
     const byParty = new Map<string, { party: Party; own: OwnReceipt[] }>()
-    for await (const { peer, receipt } of this.#ofMonth(month)) {
+    for await (const { peer, receipt } of this.#receiptsOfMonth(month)) {
       const party = parties.of(peer)
       const entry = byParty.get(party.name) ?? { party, own: [] }
       entry.own.push(receipt)
@@ -70,26 +73,26 @@ export class Bills {
     return { month, statements: statements.sort((a, b) => a.name.localeCompare(b.name)) }
   }
 
-  async check(statement: Statement): Promise<Checked> {
+  async check(statement: Statement): Promise<StatementCheckResult> {
     const records = await this.#recordsFor(statement)
     const faults = await contentProblems(statement, records)
     const summary = this.#summary(statement)
     if (faults.length > 0) return { ...summary, totals: [], valid: false, problems: faults, warnings: [] }
     const { problems, warnings } = differences(statement, records)
-    for (const id of new Set(await this.#marks(statement)))
+    for (const id of new Set(await this.#payingStatementIds(statement)))
       if (id !== undefined) problems.push(id === statement.id ? 'it is already marked as paid' : overlapText(id))
     return { ...summary, valid: problems.length === 0, problems, warnings }
   }
 
-  /** Marks all receipts that the statement bills, or none. Repeating it changes nothing. @throws StatementError */
-  async mark(statement: Statement, isPaid: boolean): Promise<Marked> {
+  /** Marks all of the statement's billed receipts as paid or unpaid, atomically. Idempotent. @throws StatementError */
+  async mark(statement: Statement, isPaid: boolean): Promise<StatementMarkResult> {
     const [fault] = await contentProblems(statement, await this.#recordsFor(statement))
     if (fault !== undefined) throw new StatementError(`the statement was not marked: ${fault}`)
-    return await this.#marking.run(async () => {
-      const marks = await this.#marks(statement)
-      const other = marks.find((id) => id !== undefined && id !== statement.id)
+    return await this.#markQueue.run(async () => {
+      const statementIds = await this.#payingStatementIds(statement)
+      const other = statementIds.find((id) => id !== undefined && id !== statement.id)
       if (other !== undefined) throw new StatementError(`the statement was not marked: ${overlapText(other)}`)
-      const changed = statement.receipts.filter((_, at) => (marks[at] === undefined) === isPaid)
+      const changed = statement.receipts.filter((_, index) => (statementIds[index] === undefined) === isPaid)
       const value = Buffer.from(statement.id)
       await this.#options.paid.batch(
         changed.map(({ id: key }) => (isPaid ? { type: 'put', key, value } : { type: 'del', key })),
@@ -100,10 +103,10 @@ export class Bills {
   }
 
   async earnings(): Promise<Earnings> {
-    return await earningsOf(this.#since(0), this.#options, this.#options.people.parties)
+    return await earningsOf(this.#receiptsSince(0), this.#options, this.#options.people.parties)
   }
 
-  #summary({ issuer, peers, receipts }: Statement): Pick<Checked, 'name' | 'totals'> {
+  #summary({ issuer, peers, receipts }: Statement): Pick<StatementCheckResult, 'name' | 'totals'> {
     const { self, people } = this.#options
     const { parties } = people
     // The name in the file is not signed.
@@ -116,32 +119,32 @@ export class Bills {
 
   async #recordsFor({ issuer, peers, month }: Statement): Promise<Records> {
     const { self, people, verify } = this.#options
-    const own = await this.#between(issuer === self ? peers : [issuer], month)
+    const own = await this.#receiptsWith(issuer === self ? peers : [issuer], month)
     return { self, verify, mine: people.contacts.mine, own: new Map(own.map((receipt) => [receipt.id, receipt])) }
   }
 
-  async #between(peers: readonly PeerId[], month: string): Promise<OwnReceipt[]> {
-    const found: OwnReceipt[] = []
-    for await (const { peer, receipt } of this.#ofMonth(month)) if (peers.includes(peer)) found.push(receipt)
-    return found
+  async #receiptsWith(peers: readonly PeerId[], month: string): Promise<OwnReceipt[]> {
+    const matches: OwnReceipt[] = []
+    for await (const { peer, receipt } of this.#receiptsOfMonth(month)) if (peers.includes(peer)) matches.push(receipt)
+    return matches
   }
 
-  /** The receipts that statements list, each with its other side. */
-  async *#ofMonth(month: string): AsyncGenerator<{ peer: PeerId; receipt: OwnReceipt }> {
-    for await (const receipt of this.#since(Math.max(0, Date.parse(month)))) {
+  /** The month's receipts that belong on statements, each with its counterparty. */
+  async *#receiptsOfMonth(month: string): AsyncGenerator<{ peer: PeerId; receipt: OwnReceipt }> {
+    for await (const receipt of this.#receiptsSince(Math.max(0, Date.parse(month)))) {
       if (monthOfReceipt(receipt) !== month) return
       const peer = otherSide(receipt, this.#options.self)
       if (isForStatement(receipt) && peer !== undefined) yield { peer, receipt }
     }
   }
 
-  async *#since(sinceAt: number): AsyncGenerator<OwnReceipt> {
+  async *#receiptsSince(sinceAt: number): AsyncGenerator<OwnReceipt> {
     const { receipts, paid } = this.#options
     for await (const receipt of receipts({ sinceAt, oldestFirst: true }))
       yield { ...receipt, paidWith: isForStatement(receipt) ? textOf(await paid.get(receipt.id)) : undefined }
   }
 
-  async #marks({ receipts }: Statement): Promise<Array<string | undefined>> {
+  async #payingStatementIds({ receipts }: Statement): Promise<Array<string | undefined>> {
     return (await this.#options.paid.getMany(receipts.map(({ id }) => id))).map(textOf)
   }
 }

@@ -1,4 +1,4 @@
-/** Checks a statement. Anybody can edit its file, so only the signed receipts in it count. */
+/** Validates a billing statement. Anybody can edit the file, so only the signed receipts in it are trusted. */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -21,12 +21,12 @@ export interface Records {
   self: PeerId
   /** The owner's machines. */
   mine: readonly PeerId[]
-  /** This node's receipts of the statement's month with the other side, by id. */
+  /** This node's receipts with the counterparty for the statement's month, by ID. */
   own: ReadonlyMap<string, OwnReceipt>
   verify: (bytes: Uint8Array) => ReceiptVerdict
 }
 
-/** What is wrong with the file itself. */
+/** Returns the problems in the statement file itself. */
 export async function contentProblems(statement: Statement, records: Records): Promise<string[]> {
   const { issuer, peers, receipts } = statement
   if (![issuer, ...peers].includes(records.self)) return ['it is neither from this node nor for it']
@@ -34,7 +34,7 @@ export async function contentProblems(statement: Statement, records: Records): P
   const seen = new Set<string>()
   for (const line of receipts) {
     const problem = seen.has(line.id) ? 'is listed twice' : lineProblem(line, statement, records)
-    if (problem !== undefined) problems.push(`${named(line)} ${problem}`)
+    if (problem !== undefined) problems.push(`${describeLine(line)} ${problem}`)
     seen.add(line.id)
     await yieldToEventLoop()
   }
@@ -49,9 +49,9 @@ function lineProblem(
   { issuer, peers, month }: Statement,
   { own, verify }: Records
 ): string | undefined {
-  const known = own.get(line.id)
-  // What this node has accepted stays valid, even if the provider's clock jumped during the lease.
-  if (known?.signed === 'both' && isDeepStrictEqual(lineOf(known), line)) return undefined
+  const localReceipt = own.get(line.id)
+  // A receipt that this node has accepted stays valid, even if the provider's clock jumped during the lease.
+  if (localReceipt?.signed === 'both' && isDeepStrictEqual(lineOf(localReceipt), line)) return undefined
   const { valid, problems, receipt } = verify(new Uint8Array(Buffer.from(line.envelope, 'base64')))
   if (!valid || receipt === undefined) return `is not valid: ${problems.join('; ')}`
   if (!isDeepStrictEqual(lineOf(receipt), line)) return 'differs from what was signed'
@@ -61,7 +61,10 @@ function lineProblem(
   return monthOfReceipt(receipt) === month ? undefined : 'is of another month'
 }
 
-/** How the statement differs from this node's records. A problem is a difference that could cost its owner money. */
+/**
+ * Compares the statement with this node's records. A difference that could cost the node's owner money is a problem;
+ * others are warnings.
+ */
 export function differences(
   { issuer, receipts }: Statement,
   { self, mine, own }: Records
@@ -73,10 +76,10 @@ export function differences(
     if (otherSide(line, self) === undefined) machines.add(otherSide(line, issuer) ?? '')
     else if (!own.has(line.id))
       problems.push(
-        `${named(line)} has this node's signature but is not in its records, as after a restore: make sure that it is still unpaid`
+        `${describeLine(line)} has this node's signature but is not in its records, as after a restore: make sure that it is still unpaid`
       )
   }
-  // The issuer could have made up a machine, and countersigned with its key.
+  // The issuer could have invented a machine, and countersigned with that machine's key.
   for (const peer of machines) {
     if (mine.includes(peer))
       warnings.push(`only signatures were checked for your machine ${peer}: check the file there too`)
@@ -85,13 +88,13 @@ export function differences(
   const billed = new Set(receipts.map(({ id }) => id))
   for (const receipt of own.values()) {
     if (billed.has(receipt.id) || listOf(receipt) !== 'receipts') continue
-    const missing = `${named(lineOf(receipt))} is unpaid by this node's records, but is not billed`
+    const missing = `${describeLine(lineOf(receipt))} is unpaid by this node's records, but is not billed`
     if (receipt.provider === self) problems.push(`${missing}: it is owed to you`)
     else warnings.push(`${missing}: you still owe it`)
   }
   return { problems, warnings }
 }
 
-function named({ job, amountMicro, currency }: StatementLine): string {
+function describeLine({ job, amountMicro, currency }: StatementLine): string {
   return `the receipt for ${job} (${formatAmount(amountMicro, currency || undefined)})`
 }

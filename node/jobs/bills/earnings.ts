@@ -20,12 +20,12 @@ export type MonthMoney = EarningsMonth['money'][number]
 
 export interface EarningsSources {
   self: PeerId
-  /** What counts against the monthly limit. Receipts would miss the leases of providers that vanished. */
+  /** The spending that counts against the monthly limit. Receipts would miss the leases of providers that vanished. */
   spending: () => Array<Money & { month: string }>
   claims: () => Array<{ month: string; currency: string; claimedMicro: number }>
 }
 
-const NO_MONEY = { earnedMicro: 0, spentMicro: 0, receivableMicro: 0, payableMicro: 0, claimedMicro: 0 }
+const ZERO_AMOUNTS = { earnedMicro: 0, spentMicro: 0, receivableMicro: 0, payableMicro: 0, claimedMicro: 0 }
 
 export async function earningsOf(
   receipts: AsyncIterable<OwnReceipt>,
@@ -39,7 +39,7 @@ export async function earningsOf(
     const peer = otherSide(receipt, self)
     if (peer === undefined || peer === self) continue
     const isProvider = role === 'provider'
-    // A receipt that this node has not signed is only the provider's word.
+    // A receipt that this node has not signed is only the provider's claim.
     if (!isProvider && receipt.signed !== 'both') continue
     const month = monthOfReceipt(receipt)
     months.get(month)[isProvider ? 'providedMs' : 'usedMs'] += receipt.unitMs
@@ -52,18 +52,21 @@ export async function earningsOf(
   }
   for (const { month, currency, micro } of spending()) months.add(month, currency, 'spentMicro', micro)
   for (const { month, currency, claimedMicro } of claims()) months.add(month, currency, 'claimedMicro', claimedMicro)
-  const unpaid = [...Map.groupBy(charges, ({ month }) => month)].flatMap(([month, ofMonth]) =>
-    [...Map.groupBy(ofMonth, ({ party }) => party.name)].map(([name, ofName]) => ({
+  const unpaid = [...Map.groupBy(charges, ({ month }) => month)].flatMap(([month, monthCharges]) =>
+    [...Map.groupBy(monthCharges, ({ party }) => party.name)].map(([name, partyCharges]) => ({
       month,
       name,
-      peers: ofName[0]?.party.peers ?? [],
-      totals: totalsOf(ofName, (provider) => provider === self)
+      peers: partyCharges[0]?.party.peers ?? [],
+      totals: totalsOf(partyCharges, (provider) => provider === self)
     }))
   )
   return { months: months.sorted(), unpaid, hasTestTokens: months.hasTestTokens }
 }
 
-/** Without a countersignature, vouchers have still paid for the renewals. A statement bills nothing then. */
+/**
+ * The amount earned with a receipt. Without a countersignature, payment vouchers still cover the renewed time, but a
+ * statement bills nothing.
+ */
 function earnedMicro(receipt: OwnReceipt): number {
   if (receipt.signed === 'both' || receipt.paidWith !== undefined) return receipt.amountMicro
   return isForStatement(receipt) ? 0 : costMicro(receipt.priceMicroPerGpuHour, receipt.signedUnitMs)
@@ -79,12 +82,12 @@ class Months {
     return row
   }
 
-  add(month: string, currency: string, field: keyof typeof NO_MONEY, micro: number): void {
+  add(month: string, currency: string, field: keyof typeof ZERO_AMOUNTS, micro: number): void {
     this.hasTestTokens ||= currency === TEST_CURRENCY
     if (currency === TEST_CURRENCY || micro === 0) return
     const { money } = this.get(month)
     const row = money.find((each) => each.currency === currency)
-    if (row === undefined) money.push({ currency, ...NO_MONEY, [field]: micro })
+    if (row === undefined) money.push({ currency, ...ZERO_AMOUNTS, [field]: micro })
     else row[field] += micro
   }
 

@@ -3,11 +3,11 @@ import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
 
 const Month = z.string().regex(/^\d{4}-(0[1-9]|1[0-2])$/, 'a month such as 2026-12')
-/** These fields of somebody else's file appear in error messages. */
-const Word = z.string().regex(/^[!-~]*$/, 'printable ASCII')
+/** Restricted to printable ASCII, because these fields come from an untrusted file and appear in error messages. */
+const PrintableText = z.string().regex(/^[!-~]*$/, 'printable ASCII')
 
 export const StatementLineSchema = z.object({
-  ...all(Word, 'id', 'job', 'provider', 'requester', 'currency'),
+  ...all(PrintableText, 'id', 'job', 'provider', 'requester', 'currency'),
   ...all(Count, 'endedAt', 'unitMs', 'priceMicroPerGpuHour', 'amountMicro'),
   dispute: z.string(),
   envelope: z.string().describe('the signed receipt in base64')

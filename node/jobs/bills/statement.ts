@@ -1,4 +1,4 @@
-/** A statement: what two people owe each other for one month, with the receipts that prove it. */
+/** A billing statement: what two users owe each other for one month, with the receipts that prove it. */
 import { createHash } from 'node:crypto'
 import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -13,23 +13,26 @@ export type Total = z.infer<typeof TotalSchema>
 /** A receipt in this node's records. `paidWith` is the id of the statement that has settled it. */
 export type OwnReceipt = ReceiptView & { paidWith: string | undefined }
 
-/** A provider may write any time into a receipt, even one that is no date. */
-const LATEST_AT = Date.UTC(9999, 11)
+/** The cap for receipt timestamps. A provider can write any number, even one that is not a valid date. */
+const MAX_TIMESTAMP = Date.UTC(9999, 11)
 
 export function monthOfReceipt({ endedAt }: Pick<ReceiptView, 'endedAt'>): string {
-  return monthOf(Math.min(endedAt, LATEST_AT))
+  return monthOf(Math.min(endedAt, MAX_TIMESTAMP))
 }
 
-/** Credits and test tokens are not money, and a channel has paid its receipts already. */
+/**
+ * Whether a receipt is billed by statement. Credits and test tokens are not money, and payment channel receipts are
+ * already paid.
+ */
 export function isForStatement({ payment, role }: ReceiptView): boolean {
   return payment !== undefined && payment.chain === undefined && payment.currency !== TEST_CURRENCY && role !== 'both'
 }
 
 export function otherSide(
   { provider, requester }: Pick<ReceiptView, 'provider' | 'requester'>,
-  of: PeerId
+  peer: PeerId
 ): PeerId | undefined {
-  return provider === of ? requester : requester === of ? provider : undefined
+  return provider === peer ? requester : requester === peer ? provider : undefined
 }
 
 export function lineOf(receipt: ReceiptView): StatementLine {
@@ -39,7 +42,7 @@ export function lineOf(receipt: ReceiptView): StatementLine {
     job,
     provider,
     requester,
-    endedAt: Math.min(receipt.endedAt, LATEST_AT),
+    endedAt: Math.min(receipt.endedAt, MAX_TIMESTAMP),
     unitMs,
     priceMicroPerGpuHour,
     amountMicro,
@@ -49,7 +52,7 @@ export function lineOf(receipt: ReceiptView): StatementLine {
   }
 }
 
-/** The list of a statement to which a receipt belongs. */
+/** The section of a statement in which a receipt is listed. */
 export function listOf({ paidWith, signed, dispute }: OwnReceipt): 'receipts' | 'paid' | 'disputed' | 'unsigned' {
   if (paidWith !== undefined) return 'paid'
   if (signed === 'both') return 'receipts'
@@ -58,7 +61,7 @@ export function listOf({ paidWith, signed, dispute }: OwnReceipt): 'receipts' | 
 
 export type Charge = Pick<StatementLine, 'provider' | 'currency' | 'amountMicro'>
 
-/** Nets both directions, for each currency. */
+/** Totals the charges in both directions and nets them, per currency. */
 export function totalsOf(charges: readonly Charge[], isOurs: (provider: PeerId) => boolean): Total[] {
   return [...new Set(charges.map(({ currency }) => currency))].sort().map((currency) => {
     const sums = { providedMicro: 0, usedMicro: 0 }
@@ -83,10 +86,10 @@ export function statementId(billed: readonly StatementLine[]): string {
 
 export function statementOf(
   head: Pick<Statement, 'month' | 'issuer' | 'name' | 'peers'>,
-  own: readonly OwnReceipt[]
+  receipts: readonly OwnReceipt[]
 ): Statement {
   const lists: Pick<Statement, ReturnType<typeof listOf>> = { receipts: [], paid: [], disputed: [], unsigned: [] }
-  for (const receipt of own) lists[listOf(receipt)].push(lineOf(receipt))
+  for (const receipt of receipts) lists[listOf(receipt)].push(lineOf(receipt))
   const totals = totalsOf(lists.receipts, (provider) => provider === head.issuer)
   return { version: 1, id: statementId(lists.receipts), ...head, totals, ...lists }
 }

@@ -1,42 +1,42 @@
-/** What a job has cost so far, and what it costs per hour. Credits and each currency are counted apart. */
+/** A job's cost so far, and its hourly rate. Credits and each currency are totaled separately. */
 import type * as z from 'zod'
 import { costMicro } from '../../../protocol/payment/money.ts'
 import { endKey, type Gang, type GangMember, type Job } from '../../../protocol/requester/job.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
-import { ownMs } from '../../../protocol/requester/running/receipts.ts'
-import { given } from '../../core/given.ts'
+import { memberTimeMs } from '../../../protocol/requester/running/receipts.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { CostSchema } from './schema.ts'
 
 export type Cost = z.infer<typeof CostSchema>
 
-const BILLING: readonly JobState[] = [JobState.running, JobState.finishing]
+const BILLED_STATES: readonly JobState[] = [JobState.running, JobState.finishing]
 
 /** Counts all attempts and members. Empty for a free job, and before the program starts. */
 export function jobCost(job: Job, wallMs: number): Cost[] {
   return sumCosts(
     Object.values(job.gangs).flatMap((gang) =>
       gang.members.map((member) => ({
-        ...given({ currency: member.payment?.currency }),
+        ...omitUndefined({ currency: member.payment?.currency }),
         ...leaseCost(job, gang, member, wallMs)
       }))
     )
   )
 }
 
-/** Adds up the costs of each unit, and leaves out those of zero. Money comes before credits. */
+/** Sums the costs by currency, omitting zero totals. Money is sorted before credits. */
 export function sumCosts(costs: readonly Cost[]): Cost[] {
   const charged = costs.filter(({ spentMicro, microPerHour }) => spentMicro + microPerHour > 0)
   return [...Map.groupBy(charged, ({ currency }) => currency)]
     .map(([currency, all]) => ({
-      ...given({ currency }),
+      ...omitUndefined({ currency }),
       spentMicro: all.reduce((sum, { spentMicro }) => sum + spentMicro, 0),
       microPerHour: all.reduce((sum, { microPerHour }) => sum + microPerHour, 0),
-      ...given({ isEstimate: all.find(({ isEstimate }) => isEstimate)?.isEstimate })
+      ...omitUndefined({ isEstimate: all.find(({ isEstimate }) => isEstimate)?.isEstimate })
     }))
     .sort((a, b) => (b.currency ?? '').localeCompare(a.currency ?? ''))
 }
 
-/** The field of a view. Free work has none. */
+/** The `cost` field of an API view. Omitted if the work was free. */
 export function costField(cost: Cost[]): { cost?: Cost[] } {
   return cost.length === 0 ? {} : { cost }
 }
@@ -45,11 +45,11 @@ function leaseCost(job: Job, gang: Gang, member: GangMember, wallMs: number): Co
   const { peer, units, priceMicroPerGpuHour: price } = member
   const ended = job.ends[endKey(gang.attempt, peer)]
   if (ended !== undefined) {
-    // Without a receipt that it accepts, this node owes only what it has renewed.
+    // Without an undisputed receipt, this node owes only for the time that it renewed.
     const receipt = ended.dispute === '' ? ended.end.receipt?.body : undefined
     return { spentMicro: receipt?.amountMicro ?? costMicro(price, gang.unitMs[peer] ?? 0), microPerHour: 0 }
   }
-  const isRunning = gang.attempt === job.attempt && BILLING.includes(job.state) && gang.lost?.[peer] === undefined
+  const isRunning = gang.attempt === job.attempt && BILLED_STATES.includes(job.state) && gang.lost?.[peer] === undefined
   return {
     spentMicro: costMicro(price, estimatedUnitMs(job, gang, member, wallMs)),
     microPerHour: isRunning ? price * units.length : 0,
@@ -62,13 +62,13 @@ function estimatedUnitMs(job: Job, gang: Gang, member: GangMember, wallMs: numbe
   const renewedUnitMs = gang.unitMs[member.peer] ?? 0
   if (gang.startedAt === undefined || gang.attempt !== job.attempt) return renewedUnitMs
   const goneAt = gang.lost?.[member.peer]?.at ?? job.endedAt
-  // Only an advance lets a provider that is gone bill more than was renewed.
+  // A lost provider can bill more than the renewed time only if the lease had an advance.
   if (goneAt !== undefined && member.advanceMs === undefined) return renewedUnitMs
-  const ranUnitMs = member.units.length * ownMs(member, (goneAt ?? wallMs) - gang.startedAt)
-  // While this node was away, the lease has lapsed unless it had an advance.
-  const mostUnitMs = Math.max(
+  const ranUnitMs = member.units.length * memberTimeMs(member, (goneAt ?? wallMs) - gang.startedAt)
+  // While this node was offline, the lease expired unless it had an advance.
+  const maxUnitMs = Math.max(
     renewedUnitMs + member.units.length * gang.terms.leaseTtlMs,
     member.units.length * (member.advanceMs ?? 0)
   )
-  return Math.max(renewedUnitMs, Math.round(Math.min(ranUnitMs, mostUnitMs)))
+  return Math.max(renewedUnitMs, Math.round(Math.min(ranUnitMs, maxUnitMs)))
 }

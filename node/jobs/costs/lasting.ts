@@ -1,7 +1,12 @@
-/** How long money lasts. A new month is not predicted: it frees nothing of a running lease that is billed by statement. */
+/**
+ * How long a budget lasts at a given rate. The monthly reset is ignored, because it frees nothing for a running lease
+ * that is billed by statement.
+ */
 import { HOUR_MS } from '../../core/text/duration.ts'
 
-/** @param reservedMs the time whose cost is kept for the end of the leases, unless `micro` is without it already */
+/**
+ * @param reservedMs time whose cost is reserved for ending the leases; omit it if `micro` already excludes that cost
+ */
 export function lastingMs(micro: number, microPerHour: number, reservedMs = 0): number {
   return Math.max(0, Math.round((micro / microPerHour) * HOUR_MS) - reservedMs)
 }

@@ -1,6 +1,6 @@
 /**
- * What each workload has cost over all its jobs. A job counts from the protocol's state until that forgets it, and from
- * then on as part of a stored sum, which outlasts the job history.
+ * The total cost of each workload over all its jobs. A job's cost is computed from the protocol's state while the job
+ * is in it. After that it is part of a stored sum, which outlives the job history.
  *
  * Keys in the history's section: `cost/WORKLOAD` → its `Account`, `parent/JOB` → the workload of a job in the state.
  */
@@ -11,9 +11,9 @@ import { Queue } from '../../core/queues.ts'
 import { type Cost, jobCost, sumCosts } from './job-cost.ts'
 import { parentNoteKey, parentOfAccounts } from '../parent.ts'
 import { lastingMs } from './lasting.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
-import { limitRoom } from '../../../protocol/requester/payment/allowance.ts'
+import { remainingLimitMicro } from '../../../protocol/requester/payment/allowance.ts'
 
 const PREFIX = 'cost/'
 
@@ -28,8 +28,8 @@ export interface WorkloadCosts {
   /** Counts a job towards these workloads, and lists it under them. It may be called again for the same job. */
   add: (job: JobId, workloads: readonly string[]) => void
   /**
-   * Starts the account of a workload that an older release ran. Does nothing if it has one.
-   * @param spent its own estimate, which includes the jobs that still run
+   * Initializes the account of a workload that was started by an older release. Does nothing if it has an account.
+   * @param spent the workload's own estimate, which includes its running jobs
    */
   seed: (workload: string, spent: readonly Cost[], running?: readonly JobId[]) => void
   of: (workload: string) => Cost[]
@@ -42,7 +42,7 @@ export class CostLedger {
   readonly #onFailure: (error: Error) => void
   readonly #accounts = new Map<string, Account>()
   readonly #unsaved = new Set<string>()
-  readonly #saving = new Queue()
+  readonly #saveQueue = new Queue()
 
   constructor(section: Section, onFailure: (error: Error) => void) {
     this.#section = section
@@ -62,44 +62,47 @@ export class CostLedger {
     return {
       add: (job, workloads) => {
         // An ended job may be in the stored sums already.
-        const found = stateOf().jobs[job]
-        if (found !== undefined) this.#noteParent(job, workloads)
-        if (found !== undefined && found.endedAt === undefined) this.#add(job, workloads)
+        const liveJob = stateOf().jobs[job]
+        if (liveJob !== undefined) this.#recordParent(job, workloads)
+        if (liveJob !== undefined && liveJob.endedAt === undefined) this.#add(job, workloads)
       },
       seed: (workload, spent, running = []) => {
-        const open = running.flatMap((job) => stateOf().jobs[job] ?? [])
-        this.#seed(workload, spent, open, now())
+        const unsettledJobs = running.flatMap((job) => stateOf().jobs[job] ?? [])
+        this.#seed(workload, spent, unsettledJobs, now())
       },
       of: (workload) => {
         const { jobs = [], settled = [] } = this.#accounts.get(workload) ?? {}
-        const open = jobs.flatMap((job) => stateOf().jobs[job] ?? [])
-        const costs = sumCosts([...settled, ...open.flatMap((job) => jobCost(job, now()))])
-        return costs.map((cost) => ({ ...cost, ...given({ limitLastsMs: limitLastsMs(stateOf(), cost, now()) }) }))
+        const unsettledJobs = jobs.flatMap((job) => stateOf().jobs[job] ?? [])
+        const costs = sumCosts([...settled, ...unsettledJobs.flatMap((job) => jobCost(job, now()))])
+        return costs.map((cost) => ({
+          ...cost,
+          ...omitUndefined({ limitLastsMs: limitLastsMs(stateOf(), cost, now()) })
+        }))
       },
       remove: (workload) => this.#remove(workload)
     }
   }
 
-  /** Adds jobs to the stored sums before the state forgets them. Each counts once, even if this is repeated. */
+  /** Adds jobs to the stored sums before they are dropped from the state. Idempotent. */
   async settle(jobs: readonly Job[], wallMs: number): Promise<void> {
     const costs = new Map(jobs.map((job) => [job.job, jobCost(job, wallMs)]))
     for (const [workload, account] of this.#accounts) {
-      const open = account.jobs.filter((job) => !costs.has(job))
-      if (open.length === account.jobs.length) continue
+      const unsettledJobs = account.jobs.filter((job) => !costs.has(job))
+      if (unsettledJobs.length === account.jobs.length) continue
       const settled = sumCosts([...account.settled, ...account.jobs.flatMap((job) => costs.get(job) ?? [])])
-      this.#set(workload, open.length + settled.length === 0 ? undefined : { jobs: open, settled })
+      this.#set(workload, unsettledJobs.length + settled.length === 0 ? undefined : { jobs: unsettledJobs, settled })
     }
     await this.#save()
     await this.#section.batch(jobs.map(({ job }) => ({ type: 'del', key: parentNoteKey(job) })))
   }
 
-  /** Unlike the account, the note outlasts a removed workload. */
-  #noteParent(job: JobId, workloads: readonly string[]): void {
+  /** Records the job's parent workload. Unlike the account, this record outlives a removed workload. */
+  #recordParent(job: JobId, workloads: readonly string[]): void {
     const parent = parentOfAccounts(workloads)
     if (parent === undefined) return
     const note = async (): Promise<void> =>
       await this.#section.put(parentNoteKey(job), Buffer.from(JSON.stringify(parent)))
-    this.#saving.run(note).catch(this.#onFailure)
+    this.#saveQueue.run(note).catch(this.#onFailure)
   }
 
   #add(job: JobId, workloads: readonly string[]): void {
@@ -110,14 +113,14 @@ export class CostLedger {
     this.#save().catch(this.#onFailure)
   }
 
-  #seed(workload: string, spent: readonly Cost[], open: readonly Job[], wallMs: number): void {
+  #seed(workload: string, spent: readonly Cost[], unsettledJobs: readonly Job[], wallMs: number): void {
     if (this.#accounts.has(workload) || sumCosts(spent).length === 0) return
-    const counted = sumCosts(open.flatMap((job) => jobCost(job, wallMs)))
+    const counted = sumCosts(unsettledJobs.flatMap((job) => jobCost(job, wallMs)))
     const settled = spent.map((cost) => {
       const openMicro = counted.find(({ currency }) => currency === cost.currency)?.spentMicro ?? 0
       return { ...cost, spentMicro: Math.max(0, cost.spentMicro - openMicro) }
     })
-    this.#set(workload, { jobs: open.map(({ job }) => job), settled })
+    this.#set(workload, { jobs: unsettledJobs.map(({ job }) => job), settled })
     this.#save().catch(this.#onFailure)
   }
 
@@ -133,9 +136,9 @@ export class CostLedger {
     this.#unsaved.add(workload)
   }
 
-  /** What a full disk refuses is written with the next change. */
+  /** If a write fails, for example on a full disk, it is retried with the next change. */
   async #save(): Promise<void> {
-    await this.#saving.run(async () => {
+    await this.#saveQueue.run(async () => {
       const workloads = [...this.#unsaved]
       if (workloads.length === 0) return
       this.#unsaved.clear()
@@ -156,11 +159,11 @@ export class CostLedger {
   }
 }
 
-/** All jobs of the node share the monthly limit, so this goes by their rate together. */
+/** How long the rest of the monthly limit lasts. All jobs of the node share it, so this uses their combined rate. */
 function limitLastsMs(state: RequesterState, { currency, microPerHour }: Cost, wallMs: number): number | undefined {
   const limit = state.policy?.monthlyLimit
   if (limit === undefined || limit.currency !== currency || microPerHour === 0) return undefined
   const all = sumCosts(Object.values(state.jobs).flatMap((job) => jobCost(job, wallMs)))
   const rate = all.find((cost) => cost.currency === currency)?.microPerHour ?? microPerHour
-  return lastingMs(limitRoom({ state, at: { wallMs } }, limit.currency), rate)
+  return lastingMs(remainingLimitMicro({ state, at: { wallMs } }, limit.currency), rate)
 }

@@ -76,7 +76,7 @@ class Nodes {
       }
     })
     const server = new TransferServer({
-      promises: (request, from) => promises.answer(request, from),
+      promises: (request, from) => promises.handleRequest(request, from),
       emit: () => {}
     } as Partial<ServerOptions> as ServerOptions)
     this.#servers.set(self, server)
@@ -139,7 +139,7 @@ test('an honest provider and forged messages give no proof', (t) => {
       time: shown,
       proof: shown
     } as const
-    t.deepEqual(witness.promises.answer(request, liar.peer), { proof: '', latest: '' })
+    t.deepEqual(witness.promises.handleRequest(request, liar.peer), { proof: '', latest: '' })
   }
   t.deepEqual(witness.emitted, [])
 })

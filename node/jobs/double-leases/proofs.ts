@@ -1,4 +1,4 @@
-/** Proofs of broken promises that this node has seen and checked. They are kept in a small file until they count no more. */
+/** The double-lease proofs that this node has verified. They are stored in a small file until they expire. */
 import { readFileSync } from 'node:fs'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -13,12 +13,12 @@ export interface ProofsOptions {
   now: () => number
 }
 
-/** A proof, and what it shows. */
+/** A double lease, with the bytes that prove it. */
 export interface Proof extends DoubleLease {
   bytes: Uint8Array
 }
 
-/** One for each provider is enough. */
+/** One proof per provider is enough. */
 const MAX_PROOFS = 1_000
 
 export class Proofs {
@@ -27,10 +27,10 @@ export class Proofs {
 
   constructor(options: ProofsOptions) {
     this.#options = options
-    for (const text of stored(options.file)) this.#read(Buffer.from(text, 'base64'))
+    for (const text of readProofFile(options.file)) this.#verifyAndAdd(Buffer.from(text, 'base64'))
   }
 
-  /** The proof against a provider, if there is one that still counts. */
+  /** The unexpired proof against a provider, if any. */
   of(peer: PeerId): Proof | undefined {
     const proof = this.#proofs.get(peer)
     return proof !== undefined && proof.untilAt > this.#options.now() ? proof : undefined
@@ -40,38 +40,38 @@ export class Proofs {
     return [...this.#proofs.keys()].flatMap((peer) => this.of(peer) ?? [])
   }
 
-  /** Takes a proof from anybody. Returns it if it is right and tells something new. */
+  /** Accepts a proof from any source. Returns it if it is valid and new. */
   add(bytes: Uint8Array): Proof | undefined {
-    const proof = this.#read(bytes)
+    const proof = this.#verifyAndAdd(bytes)
     if (proof === undefined) return undefined
     const texts = this.all.map((each) => Buffer.from(each.bytes).toString('base64'))
     try {
       replaceFileSync(this.#options.file, `${JSON.stringify(texts)}\n`)
     } catch {
-      // It still counts until the next restart, and others have it too.
+      // The proof still applies until the next restart, and other nodes have it too.
     }
     return proof
   }
 
-  #read(bytes: Uint8Array): Proof | undefined {
-    const read = readProof(bytes, this.#options)
-    if (!read.ok || read.promise.untilAt <= this.#options.now()) return undefined
-    const { peer, untilAt } = read.promise
-    const known = this.of(peer)
-    if ((known !== undefined && known.untilAt >= untilAt) || this.#proofs.size >= MAX_PROOFS) return undefined
-    const proof = { ...read.promise, bytes: new Uint8Array(bytes) }
+  #verifyAndAdd(bytes: Uint8Array): Proof | undefined {
+    const parsed = readProof(bytes, this.#options)
+    if (!parsed.ok || parsed.promise.untilAt <= this.#options.now()) return undefined
+    const { peer, untilAt } = parsed.promise
+    const existing = this.of(peer)
+    if ((existing !== undefined && existing.untilAt >= untilAt) || this.#proofs.size >= MAX_PROOFS) return undefined
+    const proof = { ...parsed.promise, bytes: new Uint8Array(bytes) }
     this.#proofs.set(peer, proof)
     return proof
   }
 }
 
-/** A proof as people and the maintainers of a network get it. */
-export function shownProof({ bytes, ...promise }: Proof): DoubleLease & { proof: string } {
-  return { ...promise, proof: Buffer.from(bytes).toString('base64') }
+/** A proof in the form given to users and network maintainers. */
+export function shownProof({ bytes, ...doubleLease }: Proof): DoubleLease & { proof: string } {
+  return { ...doubleLease, proof: Buffer.from(bytes).toString('base64') }
 }
 
-/** A file that is missing or damaged has no proofs. Others bring them again. */
-function stored(file: string): string[] {
+/** A missing or corrupt file counts as empty. Other nodes will send the proofs again. */
+function readProofFile(file: string): string[] {
   try {
     const texts: unknown = JSON.parse(readFileSync(file, 'utf8'))
     return Array.isArray(texts) ? texts.filter((text) => typeof text === 'string') : []

@@ -1,13 +1,14 @@
 /**
- * Compares what providers signed for their units (protocol README, 6.1). Requesters do not know each other, so each of them
- * shows the times of a provider to the same few nodes. Whoever sees two that contradict each other has a proof.
+ * Compares the lease intervals (UnitTime messages) that providers signed for their units (protocol README, 6.1).
+ * Requesters do not know each other, so they all send a provider's intervals to the same few witnesses. Two intervals
+ * that contradict each other form a double-lease proof.
  */
 import { ANY_TIME, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId, Signed, UnitTime } from '../../../protocol/messages/messages.ts'
 import { contradictionOf, makeProof, PROOF_COUNTS_MS } from '../../../protocol/reputation/proof.ts'
 import type { Proof, Proofs } from './proofs.ts'
 
-/** What is remembered for others: so many times of so many providers, the latest. That is 10 MB at most. */
+/** A witness keeps the latest `MAX_TIMES` intervals of the latest `MAX_PROVIDERS` providers, at most 10 MB. */
 const MAX_PROVIDERS = 1_024
 const MAX_TIMES = 16
 
@@ -18,55 +19,55 @@ export interface WitnessOptions {
   proofs: Proofs
 }
 
-/** A time with the envelope that came, and who showed it. */
-export interface ShownTime extends Signed<UnitTime> {
+/** A signed interval, with its raw envelope and the peer that submitted it. */
+export interface ReportedUnitTime extends Signed<UnitTime> {
   bytes: Uint8Array
   by: PeerId
 }
 
 /** A new proof. */
-export interface Found {
+export interface NewProof {
   proof: Proof
-  /** Those who have shown other times of this provider, and should hear of it. */
+  /** The peers that submitted other intervals of this provider, and should be notified. */
   partners: PeerId[]
 }
 
 export class Witness {
   readonly #options: WitnessOptions
-  readonly #times = new Map<PeerId, ShownTime[]>()
+  readonly #times = new Map<PeerId, ReportedUnitTime[]>()
 
   constructor(options: WitnessOptions) {
     this.#options = options
   }
 
-  /** Takes the envelope of a UnitTime, if it is one. Returns the proof that it completes. */
-  see(bytes: Uint8Array, by: PeerId): Found | undefined {
+  /** Records an envelope if it contains a UnitTime. Returns a new proof if it contradicts an earlier one. */
+  observe(bytes: Uint8Array, by: PeerId): NewProof | undefined {
     const { network, verify, now, proofs } = this.#options
     const opened = openEnvelope(bytes, { network, wallMs: ANY_TIME, verify })
     if (!opened.ok || opened.message.body.type !== 'unitTime') return undefined
     const { from, body } = opened.message
     if (body.untilAt < now() - PROOF_COUNTS_MS) return undefined
-    const time: ShownTime = { ...opened.message, body, bytes, by }
-    const known = this.#times.get(from) ?? []
-    const partners = [...new Set(known.map((each) => each.by))].filter((peer) => peer !== by)
-    const other = contradictionOf(time, known)?.bytes
-    this.#remember(time, known)
-    const proof = other && proofs.add(makeProof(other, bytes))
+    const time: ReportedUnitTime = { ...opened.message, body, bytes, by }
+    const earlierTimes = this.#times.get(from) ?? []
+    const partners = [...new Set(earlierTimes.map((each) => each.by))].filter((peer) => peer !== by)
+    const conflicting = contradictionOf(time, earlierTimes)?.bytes
+    this.#remember(time, earlierTimes)
+    const proof = conflicting && proofs.add(makeProof(conflicting, bytes))
     return proof && { proof, partners }
   }
 
-  /** The last time of this provider that anybody has shown here. */
-  latestOf(provider: PeerId): ShownTime | undefined {
+  /** This provider's latest interval among those submitted here. */
+  latestOf(provider: PeerId): ReportedUnitTime | undefined {
     return this.#times
       .get(provider)
       ?.toSorted((a, b) => a.body.untilAt - b.body.untilAt)
       .at(-1)
   }
 
-  /** Those whose times came last are kept. */
-  #remember(time: ShownTime, known: readonly ShownTime[]): void {
+  /** Evicts the least recently reported providers. */
+  #remember(time: ReportedUnitTime, earlierTimes: readonly ReportedUnitTime[]): void {
     this.#times.delete(time.from)
-    const others = known.filter(({ body }) => body.commit !== time.body.commit)
+    const others = earlierTimes.filter(({ body }) => body.commit !== time.body.commit)
     this.#times.set(time.from, [...others, time].slice(-MAX_TIMES))
     for (const oldest of this.#times.keys()) {
       if (this.#times.size <= MAX_PROVIDERS) break

@@ -8,16 +8,19 @@ interface Job {
   setup?: string | undefined
 }
 
-/** `swarm serve` passes this word to its engine, and providers adapt it. */
+/** `swarm serve` passes this argument to its engine, and providers rewrite it. */
 const MODEL_FOLDER = '/data/model'
 const FIXED_PATH =
   /(?:(?<![\w.~})/*-]|(?:\$\w+|[})])")|\{\w+:?-|file:\/\/|sqlite:\/\/\/)\/(work|data|ray|env|swarm)(?![\w.-])/
 
-/** A job that names a path like /data needs it, unless its user says `any`. Providers adapt PYTHONPATH and Swarm's variables. */
+/**
+ * A job that mentions a fixed path like /data requires the `paths` guarantee, unless the user specifies `any`.
+ * PYTHONPATH and Swarm's variables are exempt, because providers rewrite them.
+ */
 export function isolationOf({ needs, command, env, setup = '' }: Job): string {
   const values = Object.entries(env).flatMap(([name, value]) => (/^(PYTHONPATH$|SWARM_)/.test(name) ? [] : value))
-  const words = command.filter((word) => word !== MODEL_FOLDER)
-  const namesPath =
-    needs.isolation !== ANY_SANDBOX && [...words, setup, ...values].some((text) => FIXED_PATH.test(text))
-  return (namesPath ? withGuarantee(needs, 'paths') : needs).isolation ?? ANY_SANDBOX
+  const args = command.filter((arg) => arg !== MODEL_FOLDER)
+  const usesFixedPath =
+    needs.isolation !== ANY_SANDBOX && [...args, setup, ...values].some((text) => FIXED_PATH.test(text))
+  return (usesFixedPath ? withGuarantee(needs, 'paths') : needs).isolation ?? ANY_SANDBOX
 }

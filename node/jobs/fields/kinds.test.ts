@@ -12,11 +12,11 @@ test('a job can have a name in any script, and none that is no name of a folder 
 })
 
 test('numbers are the same as a flag, in quotes, and as a file has them without', (t) => {
-  for (const written of ['2', 2]) t.is(kinds.whole(1, 256).read?.(written), 2)
+  for (const written of ['2', 2]) t.is(kinds.integer(1, 256).read?.(written), 2)
   for (const written of ['2.5', 2.5]) t.is(kinds.amount(8).read?.(written), 2.5)
   for (const written of ['0.25', 0.25]) t.is(price.read?.(written), 250_000)
   for (const written of ['2.5', 2.5, 0, '', ' ', '1e1', 257, Number.NaN])
-    t.is(kinds.whole(1, 256).read?.(written), undefined)
+    t.is(kinds.integer(1, 256).read?.(written), undefined)
 })
 
 test('a price with more digits than can be paid is refused instead of becoming none', (t) => {

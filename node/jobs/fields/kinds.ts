@@ -1,6 +1,7 @@
 /**
- * The kinds of values that fields of jobs have: what a person writes, and what the node gets. Every command loads them with the
- * table of fields for its flags, so they do without zod: `schema.ts` makes schemas from their forms.
+ * The value kinds of job fields: the syntax that the user writes, and the parsed value that the node receives. Every
+ * command loads this module to define its flags, so it avoids zod; `schema.ts` builds zod schemas from each kind's
+ * `Form`.
  */
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -9,62 +10,65 @@ import { absoluteTarget, TARGETS } from '../../core/notify/target.ts'
 import { DURATION, parseDuration } from '../../core/text/duration.ts'
 import { parseSize, SIZE } from '../../core/text/size.ts'
 import { ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
-import { isPlace } from '../../files/data/address.ts'
+import { isLocalDataPath } from '../../files/data/address.ts'
 import { isUrl } from '../../files/buckets/address.ts'
 import { GUARANTEES } from '../../../protocol/fit/isolation.ts'
 import { parseAmount } from '../../core/text/money.ts'
 
-/** What a value looks like. */
+/** The shape of a value. `least` and `most` bound a number, or the length of a string or list. */
 export type Form =
   | { type: 'number'; isWhole: boolean; least: number; most?: number }
   | { type: 'text'; pattern?: RegExp; most?: number; orCount?: true }
   | { type: 'words'; words: readonly string[] }
   | { type: 'switch' }
-  /** Text, or anything else with the digits and letters that were typed: 12.10 is no 12.1. */
+  /** A scalar, kept exactly as typed, so that 12.10 does not become 12.1. */
   | { type: 'written'; pattern?: RegExp }
-  /** One or several. */
+  /** One value or a list of values. */
   | { type: 'list'; of: Form; least: number }
-  /** Values by names of the user's own. Some may have none. `accepted` says what is accepted as a value. */
+  /** A map with user-defined keys, whose values may be null. `accepted` describes the valid values. */
   | { type: 'map'; names: RegExp; of: Form; accepted: string }
   | { type: 'fields'; fields: Readonly<Record<string, Described>> }
 
 /**
- * What a second flag on one command line does. It is refused where it might be meant to add to a restriction, which the
- * last value alone would loosen.
+ * What happens if a flag is repeated. `refused` is for restrictions: the user may mean to combine them, and keeping
+ * only the last would loosen the restriction.
  */
 export type Repeat = 'adds' | 'last wins' | 'refused'
 
-/** What a person writes becomes a value for the node. */
+/** Describes how user input (`Written`) is parsed into a value for the node. */
 export interface Kind<Written, Value> {
   /** Completes the sentence "… is not accepted; use …". */
   accepted: string
-  /** Stands for the value in `--help`. Empty for a flag without one. */
+  /** The value's placeholder in `--help`. Empty for a flag that takes no value. */
   placeholder: string
-  /** How it stands in files. Numbers may also be texts there, as they are in flags. */
+  /** The form of the value in files. Numbers may also be given as strings there, as in flags. */
   written: Form
   repeat: Repeat
   /** How a repeated flag adds its value. Default: the values form a list, even a single one. */
-  add?: (value: string, before: Several | undefined) => Several
-  /** What the node gets. Default: what is written. */
+  add?: (value: string, previous: StringOrList | undefined) => StringOrList
+  /** The form of the parsed value. Default: the same as `written`. */
   value?: Form
-  /** Undefined if it is not accepted. Absent if code of its own reads the field. */
+  /** Parses the input, and returns undefined if it is invalid. Absent if dedicated code parses the field. */
   read?: (written: Written) => Value | undefined
-  /** What a file in this folder says, as a flag that means the same everywhere. Default: the same. */
+  /**
+   * Converts a value from a file in `folder` to a flag value that does not depend on the current directory. Default:
+   * unchanged.
+   */
   flagOf?: (written: Written, folder: string) => string | string[]
 }
 
-type Several = string | string[]
+type StringOrList = string | string[]
 
-/** A single value stays text, as stored recipes and sessions have it. */
-type OneOrSeveral<Value> = Kind<Several, Value> & Required<Pick<Kind<Several, Value>, 'add'>>
+/** A kind for a repeatable flag. A single value stays a string, as in stored recipes and sessions. */
+type OneOrSeveral<Value> = Kind<StringOrList, Value> & Required<Pick<Kind<StringOrList, Value>, 'add'>>
 
-function oneOrSeveral(value: string, before: Several | undefined): Several {
-  return before === undefined ? value : [before, value].flat()
+function oneOrSeveral(value: string, previous: StringOrList | undefined): StringOrList {
+  return previous === undefined ? value : [previous, value].flat()
 }
 
 export interface Described {
   kind: Kind<never, unknown>
-  /** What it is and what holds if it is not given, in words that can stand in `--help`, for editors and in a table. */
+  /** The field's description and default, as shown in `--help`, editors and the reference table. */
   meaning: string
 }
 
@@ -75,19 +79,19 @@ function numberOf(written: string | number): number {
   return typeof written === 'number' || /^\d+(\.\d+)?$/.test(written) ? Number(written) : Number.NaN
 }
 
-function within(number: number, least: number, most: number): number | undefined {
-  return number >= least && number <= most ? number : undefined
+function inRange(number: number, min: number, max: number): number | undefined {
+  return number >= min && number <= max ? number : undefined
 }
 
 /** `a, b or c` */
-function listed(names: readonly string[], last: 'and' | 'or'): string {
-  return names.join(', ').replace(/, ([^,]+)$/, ` ${last} $1`)
+function formatList(names: readonly string[], conjunction: 'and' | 'or'): string {
+  return names.join(', ').replace(/, ([^,]+)$/, ` ${conjunction} $1`)
 }
 
 const TEXT: Form = { type: 'text', pattern: /./ }
-const WHOLE = { type: 'number', isWhole: true, least: 0 } as const
+const INTEGER = { type: 'number', isWhole: true, least: 0 } as const
 
-/** @param value what the node gets. Default: what is written */
+/** @param value the form of the parsed value. Default: the same as `written` */
 function kind<Written, Value>(
   accepted: string,
   placeholder: string,
@@ -98,11 +102,11 @@ function kind<Written, Value>(
   return { accepted, placeholder, written, repeat: 'last wins', value, read }
 }
 
-export function whole(least: number, most: number): Kind<string | number, number> {
+export function integer(least: number, most: number): Kind<string | number, number> {
   const accepted = `a whole number from ${least} to ${most}`
-  return kind(accepted, 'N', { ...WHOLE, least, most }, (written) => {
+  return kind(accepted, 'N', { ...INTEGER, least, most }, (written) => {
     const number = numberOf(written)
-    return Number.isInteger(number) ? within(number, least, most) : undefined
+    return Number.isInteger(number) ? inRange(number, least, most) : undefined
   })
 }
 
@@ -110,19 +114,25 @@ export function whole(least: number, most: number): Kind<string | number, number
 export function amount(most: number): Kind<string | number, number> {
   const form: Form = { type: 'number', isWhole: false, least: 0, most }
   return kind(`a number above 0 and up to ${most}`, 'N', form, (written) =>
-    within(numberOf(written), Number.MIN_VALUE, most)
+    inRange(numberOf(written), Number.MIN_VALUE, most)
   )
 }
 
-/** A limit in credits, such as `0.5`, or in a currency. The value is in millionths; `limit-unit.ts` has its unit. */
+/**
+ * A limit in credits, such as `0.5`, or in a currency. The value is in millionths; `limit-unit.ts` determines its
+ * currency.
+ */
 export function cost(what: string, leastMicro: number): Kind<string | number, number> {
   const read = (written: string | number): number | undefined => {
-    const found = COST.test(String(written)) ? parseAmount(String(written)) : undefined
+    const parsed = COST.test(String(written)) ? parseAmount(String(written)) : undefined
     // The node reads 0 as no limit, which nobody means by 0USD.
-    return found && within(found.micro, found.currency === undefined ? leastMicro : 1, 1e15 - 1)
+    return parsed && inRange(parsed.micro, parsed.currency === undefined ? leastMicro : 1, 1e15 - 1)
   }
   const accepted = `${what}, like 2 or 0.25, or an amount of money above 0, like 0.50USD`
-  return kind(accepted, 'AMOUNT', { type: 'text', pattern: COST, orCount: true }, read, { ...WHOLE, least: leastMicro })
+  return kind(accepted, 'AMOUNT', { type: 'text', pattern: COST, orCount: true }, read, {
+    ...INTEGER,
+    least: leastMicro
+  })
 }
 
 /** The cost limit of a job or a map. */
@@ -133,13 +143,15 @@ export function time(least?: string, most = '365d'): Kind<string, number> {
   const leastMs = parseDuration(least ?? '1ms')
   const mostMs = parseDuration(most)
   const accepted = `a number with a unit, like 90s, 10m, 2h or 1d, ${least === undefined ? 'up' : `from ${least}`} to ${most}`
-  const value = { ...WHOLE, least: 1, ...(least === undefined ? {} : { most: mostMs }) }
-  const read = (written: string): number | undefined => within(parseDuration(written), leastMs, mostMs)
+  const value = { ...INTEGER, least: 1, ...(least === undefined ? {} : { most: mostMs }) }
+  const read = (written: string): number | undefined => inRange(parseDuration(written), leastMs, mostMs)
   return kind(accepted, 'TIME', { type: 'text', pattern: DURATION }, read, value)
 }
 
-/** A time of day like `18:00`, the next one that comes, or a time from now like `3h`. The value is on the wall clock. */
-export function moment(clock = (): Date => new Date()): Kind<string, number> {
+/**
+ * The next occurrence of a time of day like `18:00`, or a time from now like `3h`. The value is a wall-clock timestamp.
+ */
+export function pointInTime(clock = (): Date => new Date()): Kind<string, number> {
   const pattern = /^(\d{1,2}:\d{2}|\d+(\.\d+)?(ms|s|m|h|d))$/
   const read = (written: string): number | undefined => {
     const now = clock()
@@ -151,7 +163,7 @@ export function moment(clock = (): Date => new Date()): Kind<string, number> {
     if (at <= now) at.setDate(at.getDate() + 1)
     return at.getTime()
   }
-  return kind('a time of day like 18:00, or a time from now like 3h', 'TIME', { type: 'text', pattern }, read, WHOLE)
+  return kind('a time of day like 18:00, or a time from now like 3h', 'TIME', { type: 'text', pattern }, read, INTEGER)
 }
 
 /** `4GB`, `512MB` or `4GiB`. The value is in MiB, rounded up. */
@@ -160,10 +172,10 @@ export const memory: Kind<string, number> = kind(
   'SIZE',
   { type: 'text', pattern: SIZE },
   (written) => Math.ceil(parseSize(written) / 2 ** 20) || undefined,
-  WHOLE
+  INTEGER
 )
 
-/** One of a few words, each with what it stands for. */
+/** An enum, given as a map from each accepted word to its value. */
 export function words<const W extends Readonly<Record<string, string>>>(
   meanings: W
 ): Kind<keyof W & string, W[keyof W]> {
@@ -171,25 +183,25 @@ export function words<const W extends Readonly<Record<string, string>>>(
   const read = (written: keyof W & string): W[keyof W] | undefined =>
     Object.hasOwn(meanings, written) ? meanings[written] : undefined
   const value: Form = { type: 'words', words: Object.values(meanings) }
-  return kind(listed(names, 'or'), 'WORD', { type: 'words', words: names }, read, value)
+  return kind(formatList(names, 'or'), 'WORD', { type: 'words', words: names }, read, value)
 }
 
-/** One of a few words, each of which stands for itself. */
+/** An enum whose words are their own values. */
 export function oneOf<const W extends string>(names: readonly W[]): Kind<W, W> {
   return words(Object.fromEntries(names.map((name) => [name, name])))
 }
 
-export const yes: Kind<boolean, boolean> = kind('true or false', '', { type: 'switch' }, (written) => written)
+export const booleanFlag: Kind<boolean, boolean> = kind('true or false', '', { type: 'switch' }, (written) => written)
 
-/** Text that is taken as it is. `value` is for kinds of which the node also takes others. */
+/** A string that is passed on unchanged. Set `value` if the node accepts more strings than `pattern` does. */
 export function text(pattern: RegExp, accepted: string, placeholder: string, value?: Form): Kind<string, string> {
   const read = (written: string): string | undefined => (pattern.test(written) ? written : undefined)
   return kind(accepted, placeholder, { type: 'written', pattern }, read, value ?? { type: 'text', pattern })
 }
 
 /**
- * Letters of all scripts, digits, dots, dashes and underscores. What is left out of the other characters are blanks, marks that
- * turn the direction of a line, and characters for private use. As a JSON Schema has no \p, the pattern lists ranges.
+ * Letters of all scripts, digits, dots, dashes and underscores. The non-ASCII ranges exclude whitespace, bidirectional
+ * marks and private-use characters. The pattern lists ranges because JSON Schema has no \p.
  */
 const NAME =
   /^[A-Za-z0-9\u00ae-\u167f\u1681-\u1fff\u2c00-\u2fff\u3001-\udfff\uf900-\ufefe][\w.\u00ae-\u167f\u1681-\u1fff\u2c00-\u2fff\u3001-\udfff\uf900-\ufefe-]{0,31}$/
@@ -197,11 +209,11 @@ const NAME =
 /** A job's name. It is also the name of a folder, and providers see it. */
 export const jobName: Kind<string, string> = {
   ...text(NAME, '1 to 32 letters, digits, dots, dashes or underscores', 'NAME'),
-  // Keyboards and file systems write some letters differently, such as й.
+  // Normalized, because keyboards and file systems encode some letters differently, such as й.
   read: (written) => (NAME.test(written.normalize()) ? written.normalize() : undefined)
 }
 
-/** The name of a study, a service or a data set. Names of these stand in addresses, or are folders in a sandbox. */
+/** The name of a study, service or dataset. These names appear in URLs, or as folders in a sandbox. */
 export const plainName = text(DATASET_PATTERN, '1 to 32 Latin letters, digits, dots, dashes or underscores', 'NAME')
 
 export const only: Kind<string, string> = { ...text(ONLY_PATTERN, ONLY, 'WHO'), repeat: 'refused' }
@@ -217,7 +229,7 @@ export const isolation: Kind<string, string> = {
 }
 
 const REGION = /^(?=.{1,64}$)[a-z0-9]+(-[a-z0-9]+)*$/
-/** For the node, any region is the empty one. */
+/** `any` is parsed as '', which the node reads as any region. */
 export const region: Kind<string, string> = {
   ...text(REGION, 'lower-case words joined by dashes, like eu or us-west', 'REGION', { type: 'text', most: 64 }),
   read: (written) => (written === 'any' ? '' : REGION.test(written) ? written : undefined)
@@ -229,14 +241,14 @@ export const version: Kind<string, string> = {
   written: { type: 'written' }
 }
 
-/** A version of a program. Whether there is one is for the providers to say. */
+/** A software version. The providers determine whether it exists. */
 export function release(example: string): Kind<string, string> {
   const any = text(/^/, `a version, like ${example}`, 'VERSION', { type: 'text', most: 32 })
   return { ...any, written: { type: 'written' } }
 }
 
-/** What code of its own reads. */
-function other<Written>(
+/** A kind without `read`, for fields that dedicated code parses. */
+function customKind<Written>(
   accepted: string,
   placeholder: string,
   written: Form,
@@ -247,48 +259,57 @@ function other<Written>(
 }
 
 /** The syntax is in `protocol/fit/gpu-grammar.ts`. */
-export const gpus = other<string | number>('GPUs as in A100, A100:40GB, 24GB.. or A100:40GB..80GB:2', 'GPUS', {
+export const gpus = customKind<string | number>('GPUs as in A100, A100:40GB, 24GB.. or A100:40GB..80GB:2', 'GPUS', {
   type: 'text',
   pattern: /./,
   orCount: true
 })
 
 const PATH = "a path, relative to this file's folder"
-/** A URL stays as it is, for its reader to accept or refuse. */
+/** Resolves a path against a folder. URLs are returned unchanged, and validated by their consumer. */
 export const inFolder = (written: string, folder: string): string =>
   isUrl(written) ? written : resolve(folder, written)
 
-export const folder = other(PATH, 'DIR', TEXT, inFolder)
-export const folderOrNone = other(PATH, 'DIR', TEXT, (written: string, at) =>
-  isNone(written, at) ? written : inFolder(written, at)
+export const folder = customKind(PATH, 'DIR', TEXT, inFolder)
+export const folderOrNone = customKind(PATH, 'DIR', TEXT, (written: string, baseDir) =>
+  isNone(written, baseDir) ? written : inFolder(written, baseDir)
 )
 export const requirements: OneOrSeveral<never> = {
-  ...other(`${PATH}, or a list of them`, 'FILE', { type: 'list', of: TEXT, least: 1 }, (written: Several, at) => {
-    const place = (one: string): string => (isNone(one, at) || isLocal(one, at) ? one : inFolder(one, at))
-    return typeof written === 'string' ? place(written) : written.map(place)
-  }),
+  ...customKind(
+    `${PATH}, or a list of them`,
+    'FILE',
+    { type: 'list', of: TEXT, least: 1 },
+    (written: StringOrList, baseDir) => {
+      const resolvePath = (one: string): string =>
+        isNone(one, baseDir) || isLocal(one, baseDir) ? one : inFolder(one, baseDir)
+      return typeof written === 'string' ? resolvePath(written) : written.map(resolvePath)
+    }
+  ),
   add: oneOrSeveral
 }
 
-/** What a file is called that `docker save` and others write. */
+/** Matches the file names of image archives, as written by `docker save` and similar tools. */
 const IMAGE_FILE = /\.(tar|tgz|tar\.\w{1,4})$/
 
-/** As for Docker, a path begins with a dot or a slash. A file of an image is known by its ending too. */
-function imagePlace(written: string, at: string): string {
+/**
+ * Makes an image path absolute. As in Docker, a path begins with a dot or a slash. Archives are also recognized by
+ * their extension.
+ */
+function resolveImagePath(written: string, baseDir: string): string {
   const isPath = /^(\.{0,2}\/|\.{1,2}$)/.test(written) || IMAGE_FILE.test(written)
-  return isPath ? resolve(at, written) : written
+  return isPath ? resolve(baseDir, written) : written
 }
 
 const IMAGE = /^\S.{0,4095}$/
 
-/** A container image by its name, or as an absolute path: of its file, or of a folder with a `Dockerfile`. */
+/** A container image: its name, or the absolute path of an image archive or of a folder with a `Dockerfile`. */
 export const image: Kind<string, string> = {
   ...text(IMAGE, 'the name of an image like python:3.12, an image archive, or a directory with a Dockerfile', 'IMAGE'),
-  read: (written) => (IMAGE.test(written) ? imagePlace(written, '.') : undefined),
-  flagOf: imagePlace
+  read: (written) => (IMAGE.test(written) ? resolveImagePath(written, '.') : undefined),
+  flagOf: resolveImagePath
 }
 
-/** Packages of Debian. What the node has pinned ends with the digest of their list. */
+/** Debian packages. A list that the node has pinned ends with `@DIGEST`. */
 export const apt: Kind<string, string> = {
   ...text(
     /^[a-z0-9][a-z0-9+., -]{0,2000}(@[0-9a-f]{64})?$/,
@@ -296,21 +317,24 @@ export const apt: Kind<string, string> = {
     'NAMES'
   ),
   repeat: 'adds',
-  add: (value, before = []) => [before, value].flat().join()
+  add: (value, previous = []) => [previous, value].flat().join()
 }
 
-/** Whether nothing is to be installed. A file of this name is taken all the same. */
-export function isNone(written: Several, at = '.'): boolean {
-  return [written].flat().every((one) => one === 'none' && !existsSync(resolve(at, one)))
+/** Whether the value is `none`, meaning install nothing. An existing file with that name takes precedence. */
+export function isNone(written: StringOrList, baseDir = '.'): boolean {
+  return [written].flat().every((one) => one === 'none' && !existsSync(resolve(baseDir, one)))
 }
 
-/** Whether the local environment is to be installed. A file of this name is taken all the same, but no directory. */
-export function isLocal(written: Several, at = '.'): boolean {
-  const isFile = statSync(resolve(at, 'local'), { throwIfNoEntry: false })?.isFile() === true
+/**
+ * Whether the value is `local`, meaning install the local environment. A file with that name takes precedence, but a
+ * directory does not.
+ */
+export function isLocal(written: StringOrList, baseDir = '.'): boolean {
+  const isFile = statSync(resolve(baseDir, 'local'), { throwIfNoEntry: false })?.isFile() === true
   return !isFile && [written].flat().includes('local')
 }
 
-type Named = Readonly<Record<string, string | null>>
+type ValuesByName = Readonly<Record<string, string | null>>
 
 /** Linux limits one argument to 128 KiB, and a character takes up to three bytes. */
 export const MAX_SCRIPT_CHARS = 40_000
@@ -329,13 +353,16 @@ export const script: OneOrSeveral<string> = {
   }
 }
 
-/** A script ends as it would alone: its `exit 0` skips no later one, and a failed `a && b` in its last line is a failure. */
+/**
+ * Wraps a script so that it exits as it would alone: its `exit 0` does not skip later scripts, and a failed `a && b` on
+ * its last line is a failure.
+ */
 function inSubshell(script: string): string {
   return `(eval '${script.replaceAll("'", `'\\''`)}')`
 }
 
 const INNER_PATH = /^(?!\/|(.*\/)?\.\.(\/|$))[^\0\n]{1,1024}$/
-export const innerPaths: Kind<Several, Several> = {
+export const innerPaths: Kind<StringOrList, StringOrList> = {
   accepted: 'paths or patterns inside the working directory, like Makefile or src/*.c',
   placeholder: 'PATH',
   repeat: 'adds',
@@ -345,7 +372,7 @@ export const innerPaths: Kind<Several, Several> = {
 }
 
 const VOLUME = /^(none|[A-Za-z0-9][\w.-]{0,31}:(?!~[^/]|\$)[^\0\n:]{1,1024})$/
-export const volumes: Kind<Several, Several> = {
+export const volumes: Kind<StringOrList, StringOrList> = {
   accepted:
     'NAME:PATH like models:/models or tokens:./tokens, with a name of up to 32 Latin letters, digits, dots, dashes or underscores; or none',
   placeholder: 'NAME:PATH',
@@ -355,36 +382,44 @@ export const volumes: Kind<Several, Several> = {
   flagOf: (written) => [written].flat()
 }
 
-export const jobs = other<Several>('the name or id of a job, or a list of them', 'JOB', {
+export const jobs = customKind<StringOrList>('the name or id of a job, or a list of them', 'JOB', {
   type: 'list',
   of: TEXT,
   least: 0
 })
 /** Extras or dependency groups of a project. */
-export const packageSets = other<Several>('a name or a list of names', 'NAME', { type: 'list', of: TEXT, least: 0 })
-export const packages = other<Several>('a requirement or a list of them', 'PACKAGE', {
+export const packageSets = customKind<StringOrList>('a name or a list of names', 'NAME', {
   type: 'list',
   of: TEXT,
   least: 0
 })
-export const files = other(
+export const packages = customKind<StringOrList>('a requirement or a list of them', 'PACKAGE', {
+  type: 'list',
+  of: TEXT,
+  least: 0
+})
+export const files = customKind(
   'a path or a list of paths',
   'FILE',
   { type: 'list', of: TEXT, least: 0 },
-  (written: Several, at) => [written].flat().map((one) => inFolder(one, at))
+  (written: StringOrList, baseDir) => [written].flat().map((one) => inFolder(one, baseDir))
 )
-export const targets = other(
+export const targets = customKind(
   `${TARGETS}; or a list of them`,
   'HOW',
   { type: 'list', of: TEXT, least: 0 },
-  (written: Several, at) => [written].flat().map((how) => absoluteTarget(how, at) ?? how)
+  (written: StringOrList, baseDir) => [written].flat().map((how) => absoluteTarget(how, baseDir) ?? how)
 )
-export const command = other<Several>('the program and its arguments: python train.py, or a list of words', '', {
-  type: 'list',
-  of: { type: 'written' },
-  least: 1
-})
-export const variables = other<Named>(
+export const command = customKind<StringOrList>(
+  'the program and its arguments: python train.py, or a list of words',
+  '',
+  {
+    type: 'list',
+    of: { type: 'written' },
+    least: 1
+  }
+)
+export const variables = customKind<ValuesByName>(
   'a map of variables, like LEVEL: debug; one without a value takes it from the shell that calls swarm run',
   'K=V',
   {
@@ -394,19 +429,22 @@ export const variables = other<Named>(
     accepted: 'text or a number, or nothing to take the value from the shell that calls swarm run'
   }
 )
-export const dataSets = other(
+export const dataSets = customKind(
   'a map of names (1 to 32 letters, digits, dots, dashes or underscores) to paths',
   'NAME=PATH',
   { type: 'map', names: DATASET_PATTERN, of: TEXT, accepted: PATH },
-  (written: Named, at) => pairs(written, (place) => (isPlace(place) ? inFolder(place, at) : place))
+  (written: ValuesByName, baseDir) =>
+    pairs(written, (location) => (isLocalDataPath(location) ? inFolder(location, baseDir) : location))
 )
-/** Times by the names of phases. */
-export function times(phases: Readonly<Record<string, Described>>): Kind<Named, never> {
-  const accepted = `a map of ${listed(Object.keys(phases), 'and')} to times`
-  return other(accepted, 'PHASE=TIME', { type: 'fields', fields: phases }, (written: Named) => pairs(written))
+/** Durations, keyed by phase name. */
+export function times(phases: Readonly<Record<string, Described>>): Kind<ValuesByName, never> {
+  const accepted = `a map of ${formatList(Object.keys(phases), 'and')} to times`
+  return customKind(accepted, 'PHASE=TIME', { type: 'fields', fields: phases }, (written: ValuesByName) =>
+    pairs(written)
+  )
 }
 
 /** `NAME=VALUE`, or `NAME` without a value. */
-function pairs(map: Named, valueOf = (value: string): string => value): string[] {
+function pairs(map: ValuesByName, valueOf = (value: string): string => value): string[] {
   return Object.entries(map).map(([name, value]) => (value === null ? name : `${name}=${valueOf(value)}`))
 }

@@ -1,4 +1,7 @@
-/** All cost limits of a job have one unit, credits or a currency. The job takes only bids in that unit, and free ones. */
+/**
+ * All of a job's cost limits share one denomination (`limitUnit`): credits or a currency. The job accepts only bids in
+ * that denomination, and free ones.
+ */
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
@@ -8,12 +11,12 @@ export { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
 
 export type Limited = Pick<Requirements, 'limitUnit' | 'maxPriceMicroPerGpuHour'>
 
-/** The unit of a limit as it was written. */
+/** The denomination of a limit as the user wrote it. */
 export function writtenUnit(written: string | number): string {
   return parseAmount(String(written))?.currency ?? CREDITS
 }
 
-/** Undefined for credits, and without limits. */
+/** The currency of the limits. Undefined for credits, or if there are no limits. */
 export function limitCurrency({ limitUnit }: Limited): Currency | undefined {
   return limitUnit === CREDITS ? undefined : limitUnit
 }

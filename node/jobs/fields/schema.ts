@@ -1,58 +1,64 @@
-/** Makes zod schemas from the forms of fields: for files that people write, and for what the API takes. */
+/** Builds zod schemas from the fields' forms, for user-written files and for API requests. */
 import * as z from 'zod'
 import type { Described, Form, Kind } from './kinds.ts'
 import { fieldsOf, type InFile, type Part, type PartOf } from './parts.ts'
 import { type Field, JOB_FIELDS, MAX_REPLICAS } from './table.ts'
 
-/** A whole number in a file. `accepted` completes the sentence "… is not accepted; use …". */
-export function wholeNumber(accepted: string, least: number, most?: number): z.ZodType<number, number> {
-  const form: Form = { type: 'number', isWhole: true, least, ...(most === undefined ? {} : { most }) }
-  return withQuotes(schemaOf(form, accepted)) as z.ZodType<number, number>
+/** An integer in a file. `accepted` completes the sentence "… is not accepted; use …". */
+export function wholeNumber(accepted: string, min: number, max?: number): z.ZodType<number, number> {
+  const form: Form = { type: 'number', isWhole: true, least: min, ...(max === undefined ? {} : { most: max }) }
+  return allowQuoted(schemaOf(form, accepted)) as z.ZodType<number, number>
 }
 
-/** A number may stand in quotes. */
-function withQuotes(number: z.ZodType): z.ZodType {
+/** Also accepts the number as a quoted string. */
+function allowQuoted(number: z.ZodType): z.ZodType {
   const isNumber = (written: unknown): boolean => typeof written === 'string' && /^\d+(\.\d+)?$/.test(written)
   return z.preprocess((written) => (isNumber(written) ? Number(written) : written), number)
 }
 
-/** @param error says what is accepted. Default: what zod says */
+/** @param error describes the accepted values. Default: zod's message */
 function schemaOf(form: Form, error?: string): z.ZodType {
-  const told = error === undefined ? {} : { error }
+  const zodParams = error === undefined ? {} : { error }
   switch (form.type) {
     case 'number': {
-      const number = (form.isWhole ? z.number(told).int(told) : z.number(told)).min(form.least, told)
-      return form.most === undefined ? number : number.max(form.most, told)
+      const number = (form.isWhole ? z.number(zodParams).int(zodParams) : z.number(zodParams)).min(
+        form.least,
+        zodParams
+      )
+      return form.most === undefined ? number : number.max(form.most, zodParams)
     }
     case 'text': {
-      const text = form.pattern === undefined ? z.string(told) : z.string(told).regex(form.pattern, told)
-      if (form.orCount === true) return z.union([text, z.number(told)], told)
-      return form.most === undefined ? text : text.max(form.most, told)
+      const text = form.pattern === undefined ? z.string(zodParams) : z.string(zodParams).regex(form.pattern, zodParams)
+      if (form.orCount === true) return z.union([text, z.number(zodParams)], zodParams)
+      return form.most === undefined ? text : text.max(form.most, zodParams)
     }
     case 'words':
-      return z.enum(form.words, told)
+      return z.enum(form.words, zodParams)
     case 'switch':
-      return z.boolean(told)
+      return z.boolean(zodParams)
     case 'written':
       return form.pattern === undefined
-        ? z.union([z.string(), z.number(), z.boolean()], told)
-        : z.string(told).regex(form.pattern, told)
+        ? z.union([z.string(), z.number(), z.boolean()], zodParams)
+        : z.string(zodParams).regex(form.pattern, zodParams)
     case 'list':
-      return z.union([z.string(told).min(1, told), z.array(schemaOf(form.of, error)).min(form.least, told)], told)
+      return z.union(
+        [z.string(zodParams).min(1, zodParams), z.array(schemaOf(form.of, error)).min(form.least, zodParams)],
+        zodParams
+      )
     case 'map':
-      return z.record(z.string().regex(form.names, told), schemaOf(form.of, form.accepted).nullable(), told)
+      return z.record(z.string().regex(form.names, zodParams), schemaOf(form.of, form.accepted).nullable(), zodParams)
     case 'fields':
-      return z.strictObject(fileShape(form.fields), told)
+      return z.strictObject(fileShape(form.fields), zodParams)
   }
 }
 
-/** A field as it stands in a file. */
+/** The schema of a field in a file. */
 export function fileSchema<W>({ written, accepted }: Kind<W, unknown>): z.ZodType<W, W> {
   const schema = schemaOf(written, accepted)
-  return (written.type === 'number' ? withQuotes(schema) : schema) as z.ZodType<W, W>
+  return (written.type === 'number' ? allowQuoted(schema) : schema) as z.ZodType<W, W>
 }
 
-/** Fields as they stand in a file. All of them are optional. */
+/** The schemas of fields in a file. All of them are optional. */
 export function fileShape<Fields extends Readonly<Record<string, Described & { inFiles?: string }>>>(
   fields: Fields
 ): { [K in keyof InFile<Fields>]-?: z.ZodOptional<z.ZodType<NonNullable<InFile<Fields>[K]>>> } {
@@ -63,11 +69,16 @@ export function fileShape<Fields extends Readonly<Record<string, Described & { i
   return Object.fromEntries(shape) as never
 }
 
-/** The job in a file. @param use the kind of file, unless it is a job file */
-export function jobSchema(use?: 'study' | 'service'): z.ZodObject<ReturnType<typeof fileShape<typeof JOB_FIELDS>>> {
+/**
+ * The schema of a job in a file.
+ * @param fileKind the kind of file; omit it for a job file
+ */
+export function jobSchema(
+  fileKind?: 'study' | 'service'
+): z.ZodObject<ReturnType<typeof fileShape<typeof JOB_FIELDS>>> {
   const fields = Object.entries<Field>(JOB_FIELDS).flatMap(([name, field]): Array<[string, Field]> => {
-    if (use === undefined) return [[name, field]]
-    return field.not?.includes(use) ? [] : [[name, { ...field, meaning: field.ignored ?? field.meaning }]]
+    if (fileKind === undefined) return [[name, field]]
+    return field.not?.includes(fileKind) ? [] : [[name, { ...field, meaning: field.ignored ?? field.meaning }]]
   })
   return z.strictObject(fileShape(Object.fromEntries(fields)), { error: 'a map of fields' }) as never
 }
@@ -83,16 +94,16 @@ export const ReplicasSchema = z
   .optional()
   .describe('The number of replicas, or a minimum and maximum for autoscaling. Default: 1.')
 
-/** The value of a field, as the API takes it. */
+/** The schema of a field's value in the API. */
 export function apiSchema<V>({ value, written, accepted }: Kind<never, V>, unset?: unknown): z.ZodType<V, V> {
   const form = value ?? written
-  // Where 0 stands for nothing, it is accepted too.
+  // Also accept 0 if it means "unset".
   if (form.type === 'number' && unset === 0) return schemaOf({ ...form, least: 0 }) as z.ZodType<V, V>
   const error = form.type === 'text' && form.pattern !== undefined ? `must be ${accepted}` : undefined
   return schemaOf(form, error) as z.ZodType<V, V>
 }
 
-/** The fields of one part of the API's request. Those with a value for `unset` have to be there. */
+/** The schemas for one section of the API request. Fields with an `unset` value are required. */
 export function apiShape<P extends Part>(
   part: P
 ): {

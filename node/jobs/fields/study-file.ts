@@ -1,6 +1,6 @@
 /**
- * The zod schema of study files. `swarm tune` and the API read them with it, and `npm run gen` writes `study.schema.json` from it,
- * for editors. Each field has a message that says what is accepted.
+ * The zod schema of study files, used by `swarm tune` and the API. `npm run gen` generates `study.schema.json` from it,
+ * for editors. Each field's error message describes the accepted values.
  */
 import * as z from 'zod'
 import { SEARCHERS } from '../../../protocol/tune/searcher.ts'
@@ -27,8 +27,8 @@ const ASHA_MAX = 'a step above grace, at which a trial is complete'
 
 const bound = z.number({ error: BOUND })
 const steps = wholeNumber(STEPS, 1)
-const wholeFrom = (least: number, most: number) => wholeNumber(`a whole number from ${least} to ${most}`, least, most)
-const points = wholeFrom(2, 1000)
+const integerRange = (min: number, max: number) => wholeNumber(`a whole number from ${min} to ${max}`, min, max)
+const points = integerRange(2, 1000)
   .optional()
   .describe('For grid search: the number of values to try for this parameter, including min and max.')
 
@@ -48,19 +48,19 @@ const distribution = z
   .discriminatedUnion('type', [float, log, int, choice], {
     error: ({ code }) => (code === 'invalid_union' ? TYPE : PARAMETER)
   })
-  .superRefine((given, context) => {
-    if (given.type === 'choice') return
-    const wrong = (path: string, accepted: string): void =>
+  .superRefine((value, context) => {
+    if (value.type === 'choice') return
+    const reject = (path: string, accepted: string): void =>
       context.addIssue({ code: 'custom', path: [path], message: accepted })
-    const problem = rangeProblem(given as RangeDistribution)
-    if (problem !== undefined) return wrong(problem.bound, problem.accepted)
-    if (given.max === given.min) return wrong('max', `a number above min (${given.min})`)
+    const problem = rangeProblem(value as RangeDistribution)
+    if (problem !== undefined) return reject(problem.bound, problem.accepted)
+    if (value.max === value.min) return reject('max', `a number above min (${value.min})`)
   })
 
 const parameter = z.string().regex(/^[A-Za-z_][A-Za-z0-9_.-]{0,63}$/, { error: SPACE })
 const space = z
   .record(parameter, distribution, { error: SPACE })
-  .refine((given) => Object.keys(given).length > 0, { error: SPACE })
+  .refine((value) => Object.keys(value).length > 0, { error: SPACE })
 
 const searcherName = z.enum(SEARCHERS, { error: SEARCHER })
 const searcher = z.union(
@@ -68,7 +68,7 @@ const searcher = z.union(
     searcherName,
     z.strictObject({
       name: searcherName,
-      seed: wholeFrom(0, 2 ** 32 - 1).default(0)
+      seed: integerRange(0, 2 ** 32 - 1).default(0)
     })
   ],
   { error: `${SEARCHER}, or a map like {name: tpe, seed: 7}` }
@@ -80,7 +80,7 @@ const asha = z
       name: z.literal('asha', { error: 'asha' }),
       grace: steps.default(1).describe('No trial is stopped before this step, which is the first rung. Default: 1.'),
       max: steps.describe('The step at which a trial is complete and its program exits.'),
-      eta: wholeFrom(2, 10)
+      eta: integerRange(2, 10)
         .default(3)
         .describe(
           'At each rung the best 1/eta of the trials continue, and the next rung is at eta times as many steps. Default: 3.'
@@ -108,7 +108,7 @@ export const StudyFileSchema = z
         .enum(['min', 'max'], { error: 'min or max' })
         .default('min')
         .describe('Whether to minimize or maximize the metric. Default: min.'),
-      trials: wholeFrom(1, 10_000).describe('The total number of trials.'),
+      trials: integerRange(1, 10_000).describe('The total number of trials.'),
       scheduler: z
         .union([z.literal('none'), asha], { error: SCHEDULER })
         .default('none')
@@ -133,11 +133,11 @@ export const StudyFileSchema = z
   )
   .superRefine(({ space, searcher }, context) => {
     const name = typeof searcher === 'string' ? searcher : searcher.name
-    const infinite = name === 'grid' ? parameterWithoutPoints(space as Space) : undefined
-    if (infinite === undefined) return
+    const unboundedParameter = name === 'grid' ? parameterWithoutPoints(space as Space) : undefined
+    if (unboundedParameter === undefined) return
     context.addIssue({
       code: 'custom',
-      path: ['space', infinite],
+      path: ['space', unboundedParameter],
       message: 'points: how many values the grid has of it, like {type: log, min: 1e-4, max: 1, points: 5}'
     })
   })

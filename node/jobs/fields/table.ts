@@ -1,14 +1,14 @@
 /**
- * The table of all fields of a job. From it follow the flags of `swarm run` and their completion, job files, the jobs in study
- * and service files, what the API takes, and the table in docs/reference/job-files.md. A new field is one more entry here, and one line
- * that uses it; `npm run gen` updates the documents.
+ * The table of all job fields. These are derived from it: the flags of `swarm run` and their completion, job files, the
+ * jobs in study and service files, the API schema, and the table in docs/reference/job-files.md. To add a field, add an
+ * entry here and the code that uses it; `npm run gen` updates the docs.
  */
 import { DEFAULT_TERM_MS, MAX_GRACE_MS, TERMS_BOUNDS } from '../../../protocol/limits.ts'
 import { FAMILY_PATTERN } from '../../../protocol/messages/shape.ts'
 import { TARGETS } from '../../core/notify/target.ts'
 import { formatDuration, HOUR_MS } from '../../core/text/duration.ts'
 import * as kinds from './kinds.ts'
-import { cost, type Described, text, time, whole, yes } from './kinds.ts'
+import { cost, type Described, text, time, integer, booleanFlag } from './kinds.ts'
 import { SYNC_MODES } from '../../../protocol/messages/common.ts'
 
 /** The headings under which `--help` lists the flags, in order. */
@@ -24,38 +24,45 @@ export const FIELD_HEADINGS = {
   results: 'Results and notifications:'
 } as const
 
-/** What is said of a field beside its kind and meaning. */
-interface More {
+/** A field's metadata, apart from its kind and description. */
+interface FieldOptions {
   /** Its heading in `--help`. */
   topic?: keyof typeof FIELD_HEADINGS
   short?: string
   /** Its name in files, if it differs from that of its flag. */
   inFiles?: string
   /**
-   * Where the node gets it: in what the job needs of providers or of their GPUs, in the times of its phases, in the job itself,
-   * or in its service. Absent if code of its own reads the field.
+   * The field's path in the API request: under the job's provider or GPU requirements, its phase timeouts, the job
+   * itself, or its service. Absent if dedicated code parses the field.
    */
   to?: `${'needs' | 'gpus' | 'times' | 'job' | 'service'}.${string}`
-  /** What the node gets if it is not given. Default: nothing. */
+  /** The value sent to the node if the field is omitted. Default: none. */
   unset?: string | number | boolean
-  /** What has no such field, because it sets it itself or has no use for it. */
+  /** The workloads that lack this field, because they set it themselves or have no use for it. */
   not?: ReadonlyArray<'study' | 'service' | 'notebook'>
-  /** Set if study and service files take the field without using it, as a release did. Says so, and what to do. */
+  /**
+   * Set if study and service files accept the field but ignore it, for compatibility with an earlier release. The text
+   * explains this, and what to do instead.
+   */
   ignored?: string
-  /** The place in the manual that says more. */
+  /** The manual page with details. */
   page?: string
 }
 
-export interface Field extends Described, More {}
+export interface Field extends Described, FieldOptions {}
 
-function field<K, const M extends More>(kind: K, meaning: string, more: M = {} as M): { kind: K; meaning: string } & M {
-  return { kind, meaning, ...more }
+function field<K, const M extends FieldOptions>(
+  kind: K,
+  meaning: string,
+  options: M = {} as M
+): { kind: K; meaning: string } & M {
+  return { kind, meaning, ...options }
 }
 
 /**
- * The phases of a job, with the least and the most time for each. `bids` has to end within the 60 s for which an offer is valid,
- * the others within what providers accept (`protocol/limits.ts`). The phases for awards and commits depend on how long a
- * hold lasts, and cannot be set.
+ * The phases of a job, with the minimum and maximum timeout of each. `bids` must end within the 60 s for which an offer
+ * is valid, the others within what providers accept (`protocol/limits.ts`). The timeouts for awards and commits depend
+ * on how long a hold lasts, and cannot be set.
  */
 export const PHASES = {
   bids: field(time('100ms', '50s'), 'timeout for collecting bids (default: 3s)'),
@@ -115,14 +122,14 @@ export const MACHINE_FIELDS = {
     'minimum GPU compute capability, like 8.0; 0 accepts any (default: derived from the requirements)',
     { topic: 'selection', to: 'gpus.minCompute' }
   ),
-  acceptClaimed: field(yes, 'also accept fake GPUs that providers advertise for testing', {
+  acceptClaimed: field(booleanFlag, 'also accept fake GPUs that providers advertise for testing', {
     topic: 'selection',
     to: 'needs.acceptClaimed',
     unset: false
   })
 }
 
-/** What the program finds there. `swarm serve` has these flags too. */
+/** The program's runtime environment. `swarm serve` has these flags too. */
 export const PROGRAM_FIELDS = {
   only: field(
     kinds.only,
@@ -130,7 +137,7 @@ export const PROGRAM_FIELDS = {
     { topic: 'selection', to: 'job.only', page: '../guides/privacy.md' }
   ),
   forget: field(
-    yes,
+    booleanFlag,
     'have providers delete the data, image, results, command and log after the job, and sign that they did',
     {
       topic: 'selection',
@@ -163,7 +170,7 @@ export const PROGRAM_FIELDS = {
     'file that lists the packages to install in addition to Ray and numpy; local takes those of your virtualenv or conda environment, and none installs nothing (default: the lock file, requirements.txt, … in the working directory)',
     { topic: 'packages', page: '../guides/environments.md' }
   ),
-  ignoreLocal: field(yes, 'take no packages or versions from your virtualenv or conda environment', {
+  ignoreLocal: field(booleanFlag, 'take no packages or versions from your virtualenv or conda environment', {
     topic: 'packages',
     page: '../guides/environments.md#your-local-environment'
   }),
@@ -182,7 +189,7 @@ export const PROGRAM_FIELDS = {
     { topic: 'packages', page: '../guides/environments.md#extras-and-groups' }
   ),
   strict: field(
-    yes,
+    booleanFlag,
     'fail before the program starts if the packages or Python differ from what the project declares (default: the strict setting, or else report the differences)',
     { topic: 'packages', to: 'job.strict', page: '../reference/package-sources.md#differences-from-the-project' }
   ),
@@ -233,28 +240,28 @@ export const PROGRAM_FIELDS = {
   )
 }
 
-/** How long a job may run if nobody says, as people write it. */
+/** The default time limit of a job, as the user would write it. */
 export const DEFAULT_TERM = `${DEFAULT_TERM_MS / HOUR_MS}h`
 
-/** Every field by the name of its flag (`maxPrice`: `--max-price`). */
+/** Every field, keyed by flag name (`maxPrice`: `--max-price`). */
 export const JOB_FIELDS = {
   name: field(kinds.jobName, "job name (default: the program's name)", { topic: 'common', not: ['study', 'service'] }),
   command: field(kinds.command, 'program and arguments; a string is split on spaces, except inside quotes', {
     page: '#command-syntax'
   }),
-  nodes: field(whole(1, 256), 'number of providers (default: 1)', {
+  nodes: field(integer(1, 256), 'number of providers (default: 1)', {
     topic: 'common',
     to: 'needs.nodes',
     unset: 1,
     not: ['study']
   }),
   minNodes: field(
-    whole(1, 256),
+    integer(1, 256),
     'keep running after losing providers, as long as this many remain (default: all are required)',
     { topic: 'multiNode', to: 'needs.minNodes', unset: 0, not: ['study', 'service', 'notebook'] }
   ),
   perNode: field(
-    yes,
+    booleanFlag,
     'run the program on every provider, as torchrun and similar launchers require (default: run it once)',
     { topic: 'multiNode', to: 'needs.perNode', unset: false, not: ['study', 'notebook'], page: '../guides/torchrun.md' }
   ),
@@ -291,7 +298,7 @@ export const JOB_FIELDS = {
     'fast optimizes for the earliest finish, cheap for the lowest cost (default: fast)',
     { topic: 'selection', to: 'job.prefer', page: '../guides/scheduling.md#how-providers-are-selected' }
   ),
-  by: field(kinds.moment(), 'deadline, like 18:00 or 3h; selects the cheapest provider that can meet it', {
+  by: field(kinds.pointInTime(), 'deadline, like 18:00 or 3h; selects the cheapest provider that can meet it', {
     topic: 'selection',
     to: 'job.doneBy',
     ignored: 'has no effect in studies and services; remove it, and choose providers with prefer: fast or cheap'
@@ -329,12 +336,12 @@ export const JOB_FIELDS = {
     page: '../guides/debugging.md#debug-a-failed-job'
   }),
   restarts: field(
-    whole(0, 10_000),
+    integer(0, 10_000),
     'with --min-nodes: fail after this many consecutive restarts without progress (default: 10)',
     { topic: 'multiNode', to: 'job.maxRestarts', not: ['study', 'service', 'notebook'] }
   ),
   replaceSlow: field(
-    yes,
+    booleanFlag,
     'with --min-nodes: automatically replace a provider that slows down the others (a straggler)',
     {
       topic: 'multiNode',
@@ -374,13 +381,13 @@ export const JOB_FIELDS = {
   )
 }
 
-/** More than anybody can lease, and a typing error of a digit too many stays affordable. */
+/** More than anybody can lease, yet low enough that a typo with an extra digit stays affordable. */
 export const MAX_REPLICAS = 1000
 
-/** The fields that a service has beside its job. `replicas` is read by code of its own. */
+/** A service's fields in addition to those of its job. `replicas` is parsed by dedicated code. */
 export const SERVICE_FIELDS = {
-  // Lower ones need root, which programs in jobs are not.
-  port: field(whole(1024, 65_535), 'port that the program listens on, also set as $PORT (default: 8000)', {
+  // Lower ports need root, and jobs do not run as root.
+  port: field(integer(1024, 65_535), 'port that the program listens on, also set as $PORT (default: 8000)', {
     topic: 'server',
     to: 'service.port',
     unset: 8000
@@ -391,7 +398,7 @@ export const SERVICE_FIELDS = {
     { topic: 'server', to: 'service.health' }
   ),
   targetRequests: field(
-    whole(1, 100_000),
+    integer(1, 100_000),
     'with a replica range: scale up when each replica has more than this many concurrent requests (default: 10)',
     { topic: 'scaling', to: 'service.targetRequests' }
   ),
@@ -409,7 +416,7 @@ export const SERVICE_FIELDS = {
     }
   ),
   until: field(
-    kinds.moment(),
+    kinds.pointInTime(),
     'scale the service to zero at this time, like 18:00 or 3h; `swarm serve scale` resumes it (default: never)',
     {
       topic: 'scaling',
@@ -417,12 +424,12 @@ export const SERVICE_FIELDS = {
     }
   ),
   maxRequests: field(
-    whole(1, 100_000),
+    integer(1, 100_000),
     'maximum concurrent requests per replica; further requests get HTTP 429 (default: 100; providers allow about 120)',
     { topic: 'server', to: 'service.maxRequests', unset: 100 }
   ),
   parallelRequests: field(
-    whole(1, 100_000),
+    integer(1, 100_000),
     'how many of those requests a replica processes in parallel; the rest are queued, and API keys take turns (default: all)',
     {
       topic: 'server',

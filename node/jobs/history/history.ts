@@ -1,8 +1,8 @@
 /**
- * The jobs of this node that have ended, for years. The state of the protocol forgets them after minutes, so neither a
- * transition nor a snapshot costs more because there were many jobs.
+ * Long-term storage for this node's ended jobs. The protocol's state drops them after minutes, so that transitions and
+ * snapshots do not get slower as jobs accumulate.
  *
- * Keys of the section: `at/TIME/JOB` → the job, `id/JOB` → the time in its key, `log/TIME/JOB` → disk that its log takes.
+ * Keys of the section: `at/TIME/JOB` → the job, `id/JOB` → the time in its key, `log/TIME/JOB` → its log's disk usage.
  */
 import type { SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -14,19 +14,19 @@ import { ParentIndex } from './parent-index.ts'
 import type { Position } from './query.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
 
-/** What is kept of a job: how people see it, and where its files are. Never its variables. */
+/** The stored data of a job: its API view and the locations of its files. Never its environment variables. */
 export interface HistoryEntry {
   view: JobView
   record: JobRecord | undefined
-  /** How much disk its log took when the job ended. */
+  /** Its log's disk usage when the job ended. */
   diskBytes: number
-  /** What it showed about its provider's speed. */
+  /** The provider speed observed in this job. */
   run?: SeenRun | undefined
 }
 
 /**
- * How many entries are read or written in one iteration of the event loop. An entry has about 1 kB, and the node has to
- * answer others meanwhile.
+ * How many entries are read or written per event loop iteration, so that the node stays responsive. An entry is about 1
+ * kB.
  */
 export const ENTRIES_PER_SLICE = 200
 
@@ -38,7 +38,7 @@ export class History {
     this.#section = section
   }
 
-  /** Stores a slice of entries, or replaces them. All or none of them are written. */
+  /** Stores or replaces a batch of entries, atomically. */
   async put(entries: readonly HistoryEntry[]): Promise<void> {
     await this.#section.batch(
       entries.flatMap((entry) => [
@@ -48,11 +48,11 @@ export class History {
       ])
     )
     this.#updateIndex((index) => {
-      for (const entry of entries) index.put(listed(entry))
+      for (const entry of entries) index.put(toListedJob(entry))
     })
   }
 
-  /** The first call reads the whole history. From then on, the index follows each change. */
+  /** The first call reads the whole history. After that, the index is updated with each change. */
   async index(): Promise<ParentIndex> {
     this.#index ??= this.#readIndex()
     try {
@@ -66,7 +66,7 @@ export class History {
   async #readIndex(): Promise<ParentIndex> {
     const index = new ParentIndex()
     for await (const rows of this.#slices({ gt: 'at/', lt: 'at/~' }))
-      for (const [, bytes] of rows) index.put(listed(decode(bytes)))
+      for (const [, bytes] of rows) index.put(toListedJob(decode(bytes)))
     return index
   }
 
@@ -83,7 +83,7 @@ export class History {
     return bytes && decode(bytes)
   }
 
-  /** The workloads of jobs that are in the state, in the same order. */
+  /** The parent workloads of jobs that are still in the protocol's state, in the order of `jobs`. */
   async notedParents(jobs: readonly JobId[]): Promise<Array<Parent | undefined>> {
     const notes = await this.#section.getMany(jobs.map(parentNoteKey))
     return notes.map((bytes) => bytes && (JSON.parse(textOf(bytes)) as Parent))
@@ -100,7 +100,7 @@ export class History {
   }
 
   /** The ids that begin with `prefix`, in order, at most `limit`. */
-  async idsFrom(prefix: string, limit: number): Promise<JobId[]> {
+  async idsWithPrefix(prefix: string, limit: number): Promise<JobId[]> {
     const keys = await this.#section.keys({ gte: `id/${prefix}`, lt: `id/${prefix}~`, limit }).all()
     return keys.map((key) => key.slice(3))
   }
@@ -113,7 +113,7 @@ export class History {
   }
 
   /**
-   * Removes the oldest logs until the others take at most `maxBytes`. The entries stay.
+   * Removes the oldest logs until the rest use at most `maxBytes`. The entries stay.
    * @param remove resolves with false if the log is still needed
    */
   async trimLogs(maxBytes: number, remove: (job: JobId) => Promise<boolean>): Promise<void> {
@@ -147,7 +147,7 @@ export class History {
   }
 }
 
-export function listed({ view, record }: HistoryEntry): ListedJob {
+export function toListedJob({ view, record }: HistoryEntry): ListedJob {
   const parent = parentOfOrigin(record?.origin)
   return parent === undefined ? view : { ...view, parent }
 }

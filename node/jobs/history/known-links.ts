@@ -7,7 +7,7 @@ import { RecentMap } from '../../core/recent-map.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 
 const MAX_LINKS = 4096
-const REMEMBERED_MS = 7 * 24 * 3_600_000
+const TTL_MS = 7 * 24 * 3_600_000
 const SAVE_AFTER_MS = 5_000
 
 const ENTRY = z.object({
@@ -29,7 +29,7 @@ export class KnownLinks {
   }
 
   all(nowAt: number): PastLinks {
-    return Object.fromEntries([...this.#links].filter(([, { at }]) => nowAt - at < REMEMBERED_MS))
+    return Object.fromEntries([...this.#links].filter(([, { at }]) => nowAt - at < TTL_MS))
   }
 
   onEvent({ event, t: at, peer = '', other, kind, rttMs, receiveMbps }: LogEvent): void {
@@ -37,9 +37,9 @@ export class KnownLinks {
     const entry = ENTRY.safeParse({ at, kind, rttMs, mbps: receiveMbps }).data
     if (entry === undefined) return
     const key = linkKey(String(other), peer)
-    const before = this.#links.get(key)
-    const isStillValid = before?.mbps !== undefined && before.kind === kind && at - before.at < REMEMBERED_MS
-    // A short job ends before its bandwidth is measured.
+    const previous = this.#links.get(key)
+    const isStillValid = previous?.mbps !== undefined && previous.kind === kind && at - previous.at < TTL_MS
+    // Keep the earlier measurement, because a short job ends before its bandwidth is measured.
     if (entry.mbps === undefined && isStillValid) return
     this.#links.set(key, entry)
     this.#timer ??= setTimeout(() => this.flush(), SAVE_AFTER_MS).unref()

@@ -1,4 +1,4 @@
-/** What this node has seen of providers itself: the jobs that ran there, and how fast they were. */
+/** This node's own experience with providers: the jobs that ran there, and how fast they were. */
 import type * as z from 'zod'
 import { isProviderFault } from '../../../protocol/market/past-failures.ts'
 import { learnSpeeds, type SeenRun } from '../../../protocol/market/speeds.ts'
@@ -9,7 +9,7 @@ import type { KnownProviderSchema } from './schema.ts'
 /** What is known of one provider. */
 export type KnownProvider = z.infer<typeof KnownProviderSchema>
 
-/** The newest receipts say enough, and are read within a moment. */
+/** The number of recent receipts to read. This many are representative, and quick to read. */
 export const RECEIPTS_READ = 2_000
 
 export async function knownProviders(
@@ -17,20 +17,20 @@ export async function knownProviders(
   runs: readonly SeenRun[]
 ): Promise<ReadonlyMap<PeerId, KnownProvider>> {
   const jobs = new Map<PeerId, Map<JobId, boolean>>()
-  const used = new Map<PeerId, number>()
+  const unitMsByProvider = new Map<PeerId, number>()
   for await (const { role, provider, job, cause, unitMs } of receipts) {
     if (role === 'provider') continue
-    const own = jobs.get(provider) ?? new Map<JobId, boolean>()
-    jobs.set(provider, own.set(job, own.get(job) === true || isProviderFault(cause)))
-    used.set(provider, (used.get(provider) ?? 0) + unitMs)
+    const faultByJob = jobs.get(provider) ?? new Map<JobId, boolean>()
+    jobs.set(provider, faultByJob.set(job, faultByJob.get(job) === true || isProviderFault(cause)))
+    unitMsByProvider.set(provider, (unitMsByProvider.get(provider) ?? 0) + unitMs)
   }
   const { providers: speeds } = learnSpeeds(runs)
   return new Map(
-    [...jobs].map(([peer, own]) => {
+    [...jobs].map(([peer, faultByJob]) => {
       const speed = speeds.get(peer)
-      const lost = [...own.values()].filter(Boolean).length
-      const known = { jobs: own.size, lost, unitMs: used.get(peer) ?? 0 }
-      return [peer, speed === undefined ? known : { ...known, speed: Math.exp(speed.log) }]
+      const lost = [...faultByJob.values()].filter(Boolean).length
+      const stats = { jobs: faultByJob.size, lost, unitMs: unitMsByProvider.get(peer) ?? 0 }
+      return [peer, speed === undefined ? stats : { ...stats, speed: Math.exp(speed.log) }]
     })
   )
 }

@@ -1,36 +1,41 @@
-/** The history by workload, in memory, so that listing a workload or adding up its cost reads no other jobs. */
+/**
+ * An in-memory index of the history by workload, so that listing a workload or summing its cost reads no other jobs.
+ */
 import { type Cost, sumCosts } from '../costs/job-cost.ts'
 import type { JobQuery, ListedJob } from '../job.ts'
-import { isCalled, type Parent, parentKey } from '../parent.ts'
+import { matchesParent, type Parent, parentKey } from '../parent.ts'
 import { factsOf, type JobFacts, matchesFacts, newestFirst, type Position } from './query.ts'
 
-/** Stands for the jobs that belong to no workload, where a `parentKey` is expected. */
+/** The group key of jobs that belong to no workload. */
 export const NO_PARENT = ''
 
-/** What the jobs of a workload add up to. */
+/** The totals of a workload's jobs. */
 export interface ParentTotal extends Parent {
   lastJobAt: number
-  /** Of its last job. */
+  /** The command of its last job. */
   command: string[]
   cost: Cost[]
 }
 
-interface Indexed extends JobFacts {
+interface IndexedJob extends JobFacts {
   cost: Cost[] | undefined
   group: Group
 }
 
 interface Group {
   parent: Parent | undefined
-  /** The oldest first. */
-  jobs: Indexed[]
+  /** Oldest first. */
+  jobs: IndexedJob[]
   command: string[]
   /** Every state that one of its jobs has had. */
   states: Set<string>
   spent: Spent
 }
 
-/** By currency. Estimates are counted, so that a job can be taken out again. */
+/**
+ * Amounts in millionths, keyed by currency. `estimates` is a count rather than a flag, so that a job can be subtracted
+ * again.
+ */
 type Spent = Map<string | undefined, { micro: number; estimates: number }>
 
 export function groupKey({ parent }: Pick<ListedJob, 'parent'>): string {
@@ -39,7 +44,7 @@ export function groupKey({ parent }: Pick<ListedJob, 'parent'>): string {
 
 export class ParentIndex {
   readonly #groups = new Map<string, Group>()
-  readonly #jobs = new Map<string, Indexed>()
+  readonly #jobs = new Map<string, IndexedJob>()
 
   /** Adds a job, or replaces it. */
   put(job: ListedJob): void {
@@ -54,9 +59,9 @@ export class ParentIndex {
     }
     this.#groups.set(key, group)
     const indexed = { ...factsOf(job), parent: group.parent, cost: job.cost, group }
-    const at = countOlder(group.jobs, job)
-    if (at === group.jobs.length) group.command = job.command
-    group.jobs.splice(at, 0, indexed)
+    const index = countOlder(group.jobs, job)
+    if (index === group.jobs.length) group.command = job.command
+    group.jobs.splice(index, 0, indexed)
     for (const state of indexed.states) group.states.add(state)
     addSpent(group.spent, job.cost, 1)
     this.#jobs.set(job.job, indexed)
@@ -72,7 +77,10 @@ export class ParentIndex {
     if (group.jobs.length === 0) this.#groups.delete(groupKey(group))
   }
 
-  /** The newest `count` jobs that fit and are older than `before`. @param within `groupKey`s; by default all */
+  /**
+   * The newest `count` matching jobs that are older than `before`.
+   * @param within the `groupKey`s to search; by default all
+   */
   find(
     query: JobQuery,
     within: readonly string[] | undefined,
@@ -86,7 +94,7 @@ export class ParentIndex {
       .slice(0, count)
   }
 
-  /** @param live the jobs in the state, which count in place of their entries */
+  /** @param live the jobs in the protocol's state, which override their indexed entries */
   totals(live: readonly ListedJob[]): ParentTotal[] {
     const totals = new Map<string, ParentTotal>()
     const replaced = Map.groupBy(
@@ -102,34 +110,35 @@ export class ParentIndex {
     }
     for (const { parent, submittedAt, command, cost = [] } of live) {
       if (parent === undefined) continue
-      const known = totals.get(parentKey(parent))
-      const last = known !== undefined && known.lastJobAt > submittedAt ? known : { lastJobAt: submittedAt, command }
-      totals.set(parentKey(parent), { ...parent, ...last, cost: sumCosts([...(known?.cost ?? []), ...cost]) })
+      const existing = totals.get(parentKey(parent))
+      const last =
+        existing !== undefined && existing.lastJobAt > submittedAt ? existing : { lastJobAt: submittedAt, command }
+      totals.set(parentKey(parent), { ...parent, ...last, cost: sumCosts([...(existing?.cost ?? []), ...cost]) })
     }
     return [...totals.values()]
   }
 }
 
-function newestIn(group: Group, query: JobQuery, before: Position | undefined, count: number): Indexed[] {
+function newestIn(group: Group, query: JobQuery, before: Position | undefined, count: number): IndexedJob[] {
   const { jobs, parent, states } = group
-  if (query.parent !== undefined && !isCalled(parent, query.parent)) return []
+  if (query.parent !== undefined && !matchesParent(parent, query.parent)) return []
   if (query.states?.some((state) => states.has(state)) === false) return []
-  const found: Indexed[] = []
+  const found: IndexedJob[] = []
   const end = before === undefined ? jobs.length : countOlder(jobs, before)
-  for (let at = end - 1; found.length < count; at--) {
-    const job = jobs[at]
+  for (let index = end - 1; found.length < count; index--) {
+    const job = jobs[index]
     if (job === undefined || job.submittedAt < (query.sinceAt ?? 0)) break
     if (matchesFacts(job, query)) found.push(job)
   }
   return found
 }
 
-function countOlder(jobs: readonly Position[], than: Position): number {
+function countOlder(jobs: readonly Position[], position: Position): number {
   let low = 0
   let high = jobs.length
   while (low < high) {
     const middle = (low + high) >>> 1
-    if (newestFirst(than, jobs[middle] as Position) < 0) low = middle + 1
+    if (newestFirst(position, jobs[middle] as Position) < 0) low = middle + 1
     else high = middle
   }
   return low

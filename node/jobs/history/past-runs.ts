@@ -1,13 +1,16 @@
-/** How fast providers were in this node's earlier jobs. The protocol ranks bids by it, and forgets ended jobs. */
+/**
+ * Provider speeds observed in this node's earlier jobs. The protocol ranks bids by them, but does not keep ended jobs
+ * itself.
+ */
 import type { SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
 import { seenRun } from '../../../protocol/requester/running/seen-run.ts'
 import type { History } from './history.ts'
 
-/** So many runs are enough to learn from, and are learned from within milliseconds. */
+/** Enough runs to estimate speeds, and few enough to process in milliseconds. */
 const MAX_RUNS = 400
-/** Jobs that are looked through for them, the newest first. */
+/** The maximum number of history entries to scan for runs, newest first. */
 const MAX_ENTRIES = 2_000
 
 export class PastRuns {
@@ -22,21 +25,21 @@ export class PastRuns {
     return [...(await this.byJob(requester)).values()]
   }
 
-  /** The newest runs: those of jobs in the state, and those of the history, which is read once. */
+  /** The newest runs, from the protocol's state and from the history. The history is read only once. */
   async byJob(requester: RequesterState): Promise<ReadonlyMap<JobId, SeenRun>> {
-    // Without earlier runs, providers are ranked by data sheets. That is no reason to refuse a job.
+    // A failed load must not block jobs. Without earlier runs, providers are ranked by their hardware specs.
     this.#loaded ??= this.#load().catch(() => new Map<JobId, SeenRun>())
     const runs = await this.#loaded
     for (const job of Object.values(requester.jobs)) {
       const run = job.endedAt === undefined ? undefined : seenRun(job, requester.progress[job.job])
-      // A restart forgets what a program reported. What the history has may be more.
+      // Progress reports are lost on restart, so keep the history's run if it has a speed.
       if (run !== undefined && runs.get(job.job)?.stepsPerSecond === undefined) runs.set(job.job, run)
     }
     for (const job of [...runs.keys()].slice(0, -MAX_RUNS)) runs.delete(job)
     return runs
   }
 
-  /** In the order in which the jobs were submitted. */
+  /** Loads the runs in submission order. */
   async #load(): Promise<Map<JobId, SeenRun>> {
     const found: Array<[JobId, SeenRun]> = []
     let entries = 0

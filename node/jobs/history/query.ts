@@ -1,9 +1,9 @@
-/** Selects jobs, in memory or from the history. The node and the command line both use it, so it does no IO. */
+/** Job filters, for jobs in memory or in the history. The node and the CLI both use this module, so it does no IO. */
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobQuery, type JobView, type ListedJob } from '../job.ts'
-import { isCalled, type Parent } from '../parent.ts'
+import { matchesParent, type Parent } from '../parent.ts'
 
-/** Words that stand for several phases or causes. `failed` is every bad end that the user did not ask for. */
+/** Aliases for several phases or causes. `failed` covers every unsuccessful end except a stop by the user. */
 const GROUPS = ['active', 'failed'] as const
 
 /** What `JobQuery.states` accepts: the phase of a job or, after its end, the cause of the end. */
@@ -11,10 +11,10 @@ export const JOB_STATES: readonly string[] = [
   ...new Set([...GROUPS, ...Object.values(JobPhase), ...Object.values(EndCause)])
 ]
 
-/** A place in the order of jobs. */
+/** A job's position in the sort order. */
 export type Position = Pick<JobView, 'submittedAt' | 'job'>
 
-/** All that a query looks at. */
+/** The fields that a query can match. */
 export interface JobFacts extends Position {
   name: string
   parent: Parent | undefined
@@ -29,7 +29,7 @@ export function factsOf(view: ListedJob): JobFacts {
   return { job, submittedAt, name, parent, states: statesOf(view), isPlan: isOnlyPlan(view), commands }
 }
 
-/** Whether a job fits everything in the query but `limit` and `before`. */
+/** Whether a job matches the query, ignoring `limit` and `before`. */
 export function matchesQuery(view: ListedJob, query: JobQuery): boolean {
   return matchesFacts(factsOf(view), query)
 }
@@ -41,20 +41,20 @@ export function matchesFacts(facts: JobFacts, query: JobQuery): boolean {
     (plans !== false || !facts.isPlan) &&
     (sinceAt === undefined || facts.submittedAt >= sinceAt) &&
     (untilAt === undefined || facts.submittedAt <= untilAt) &&
-    (parent === undefined || isCalled(facts.parent, parent)) &&
+    (parent === undefined || matchesParent(facts.parent, parent)) &&
     (name === undefined || facts.name === name) &&
     (id === undefined || facts.job.startsWith(id)) &&
     (text === undefined || `${facts.name}\n${facts.commands}`.toLowerCase().includes(text.toLowerCase()))
   )
 }
 
-/** Reads the outcome too, which is all that the history of older versions has. */
+/** Whether the job was only planned. Also checks the outcome, the only evidence in the history of older versions. */
 function isOnlyPlan({ dryRun, phase, outcome, startedAt, logParts = [] }: JobView): boolean {
   if (startedAt !== undefined || logParts.length > 0) return false
   return dryRun === true || phase === JobPhase.planned || /^(dry run:|the plan was )/.test(outcome?.detail ?? '')
 }
 
-/** Older versions did not mark them, but only a dry run succeeds without starting a program. */
+/** Older versions did not set `dryRun`, but only a dry run succeeds without starting a program. */
 export function isDryRun({ dryRun, outcome, startedAt }: Pick<JobView, 'dryRun' | 'outcome' | 'startedAt'>): boolean {
   return dryRun === true || (outcome?.cause === EndCause.succeeded && startedAt === undefined)
 }

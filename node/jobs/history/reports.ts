@@ -1,4 +1,4 @@
-/** What a program reported over time, in as few points as a chart needs. */
+/** A program's progress reports over time, downsampled for a chart. */
 import type { LogEvent } from '../../core/events/events.ts'
 
 /** One report of a program (`swarm.report`). */
@@ -7,18 +7,18 @@ export interface Report {
   /** The member that reported it. */
   peer: string
   step: number
-  /** By name. Null stands for a number that is not finite. */
+  /** Values by metric name. Null represents a non-finite number. */
   metrics: Record<string, number | null>
 }
 
-/** At most so many reports are returned, evenly spread, with the last one among them. */
-const MOST = 1000
+/** The maximum number of reports returned. They are evenly spaced, and include the last one. */
+const MAX_REPORTS = 1000
 
-export function reportsIn(events: readonly LogEvent[], most = MOST): Report[] {
+export function reportsIn(events: readonly LogEvent[], limit = MAX_REPORTS): Report[] {
   const all = events.filter(({ event }) => event === 'job:progress')
-  const every = Math.max(1, Math.ceil(all.length / most))
+  const stride = Math.max(1, Math.ceil(all.length / limit))
   return all
-    .filter((_, at) => (all.length - 1 - at) % every === 0)
+    .filter((_, index) => (all.length - 1 - index) % stride === 0)
     .map(({ t, peer = '', step, metrics }) => ({
       at: t,
       peer,

@@ -1,53 +1,62 @@
-/** The scalars that a program logged, from its events. The node and the command line both use it, so it does no IO. */
+/**
+ * Extracts the scalars that a program logged from its events. The node and the CLI both use this module, so it does no
+ * IO.
+ */
 import {
   curveKey,
   type LatestScalar,
   latestScalars,
   lossesFirst,
   type ScalarCurve,
-  thinned
+  downsampleCurve
 } from '../../../protocol/messages/scalars.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 
-/** Null stands for a number that is not finite. */
+/** Null represents a non-finite number. */
 export type LoggedCurve = ScalarCurve<number | null>
-type Part = LoggedCurve & { isSummary: boolean }
+type CurvePart = LoggedCurve & { isSummary: boolean }
 
 const MAX_CURVE_POINTS = 1000
 const MAX_POINTS = 100_000
 
-/** Ordered by step. As in TensorBoard, a step that goes back replaces the curve from there on. */
+/**
+ * Returns the curves, with points ordered by step. As in TensorBoard, a point with an earlier step replaces the curve
+ * from there on.
+ */
 export function scalarsIn(events: readonly LogEvent[]): LoggedCurve[] {
   const all = Map.groupBy(batchesIn(events).flat(), curveKey)
-  const most = Math.max(2, Math.min(MAX_CURVE_POINTS, MAX_POINTS / all.size))
-  return lossesFirst([...all.values()].map((parts) => thinned(joined(parts), most)))
+  const maxPointsPerCurve = Math.max(2, Math.min(MAX_CURVE_POINTS, MAX_POINTS / all.size))
+  return lossesFirst([...all.values()].map((parts) => downsampleCurve(joinParts(parts), maxPointsPerCurve)))
 }
 
 export function latestIn(events: readonly LogEvent[]): LatestScalar[] {
   return batchesIn(events).reduce<LatestScalar[]>((latest, curves) => latestScalars(latest, curves), [])
 }
 
-function joined(parts: readonly Part[]): LoggedCurve {
+function joinParts(parts: readonly CurvePart[]): LoggedCurve {
   let points: Array<readonly [number, number | null]> = []
   for (const { steps, values, isSummary } of parts) {
     const added = steps.map((step, at) => [step, values[at] ?? null] as const)
-    // A summary repeats the curve with less detail, so only its end cuts off what is known.
+    // A summary repeats the curve at lower resolution. Merge its points, and let only its last one truncate the curve.
     if (isSummary) points = [...new Map([...points, ...added])].sort(([a], [b]) => a - b)
     for (const point of isSummary ? added.slice(-1) : added) {
       points.length = points.findLastIndex(([step]) => step < point[0]) + 1
       points.push(point)
     }
   }
-  const { run, tag } = parts[0] as Part
+  const { run, tag } = parts[0] as CurvePart
   return { run, tag, steps: points.map(([step]) => step), values: points.map(([, value]) => value) }
 }
 
-/** In the order of logging, since a summary can arrive after newer points. A program that reports has none. */
-function batchesIn(events: readonly LogEvent[]): Part[][] {
+/**
+ * Returns the batches in logging order, since a summary can arrive after newer points. Empty if the program uses
+ * `swarm.report`.
+ */
+function batchesIn(events: readonly LogEvent[]): CurvePart[][] {
   if (events.some(({ event }) => event === 'job:progress')) return []
   const batches = events.filter(({ event }) => event === 'job:scalars')
   return [...Map.groupBy(batches, ({ attempt, peer }) => `${attempt} ${peer}`).values()]
-    .flatMap((ofMember) => ofMember.sort((a, b) => Number(a['number']) - Number(b['number'])))
+    .flatMap((memberBatches) => memberBatches.sort((a, b) => Number(a['number']) - Number(b['number'])))
     .map(({ curves = [], summary }) =>
       (curves as LoggedCurve[]).map((curve) => ({ ...curve, isSummary: summary === true }))
     )

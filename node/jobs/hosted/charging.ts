@@ -1,7 +1,7 @@
-/** Whether this node can collect a price in a currency. */
+/** Returns why this node cannot charge a price in a currency, or undefined if it can. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
-import { isExempt, ownPrice } from '../../../protocol/provider/price.ts'
+import { isExempt, configuredPrice } from '../../../protocol/provider/price.ts'
 import type { ProviderLive } from '../../../protocol/provider/state.ts'
 import { ConfigError } from '../../core/config/errors.ts'
 import type { Config } from '../../core/config/index.ts'
@@ -20,10 +20,10 @@ export function checkChargeable(config: Config, price: Partial<OwnPrice>): void 
   if (problem !== undefined) throw new ConfigError('price', '', 'a price in credits', { problem })
 }
 
-/** Warns of a price that nobody pays, or that some of the allowed requesters cannot pay. */
+/** Warns about a price that applies to nobody, or that some of the allowed requesters cannot pay. */
 export function priceWarnings(live: ProviderLive, self: PeerId): string[] {
   const { settings, isPrivate = false } = live
-  const { payment } = ownPrice(live)
+  const { payment } = configuredPrice(live)
   if (settings?.offering !== true || payment === undefined) return []
   const payers = settings.allow.filter((entry) => ![self, ME, FRIENDS].includes(entry) && !isExempt(settings, entry))
   if (payers.length === 0 && settings.chargeFriends !== true)
@@ -32,8 +32,8 @@ export function priceWarnings(live: ProviderLive, self: PeerId): string[] {
     ]
   const needsChannel = payment.currency === TEST_CURRENCY || (payers.includes(EVERYBODY) && !isPrivate)
   if (!needsChannel || payment.chain !== undefined) return []
-  const who = payment.currency === TEST_CURRENCY ? 'paid jobs' : "strangers' jobs"
+  const refusedJobs = payment.currency === TEST_CURRENCY ? 'paid jobs' : "strangers' jobs"
   return [
-    `${who} are refused: this node has no wallet with a payout address for ${payment.currency} (channels pay USD or TEST); see: swarm wallet setup --help`
+    `${refusedJobs} are refused: this node has no wallet with a payout address for ${payment.currency} (channels pay USD or TEST); see: swarm wallet setup --help`
   ]
 }

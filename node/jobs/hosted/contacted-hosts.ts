@@ -1,6 +1,7 @@
 /**
- * The hosts that this node has contacted for jobs, by day. They are kept apart from the hosted jobs, because downloads also
- * happen for programs that never start, and uploads follow the end of a lease. Paths and queries are never stored.
+ * The hosts that this node has contacted for jobs, by day. They are stored separately from the hosted jobs, because
+ * downloads also happen for programs that never start, and uploads happen after a lease ends. Paths and queries are
+ * never stored.
  */
 import { type Section, timeKey } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
@@ -9,9 +10,9 @@ import type { HostUser } from '../../files/web/host-policy.ts'
 import type { HostTraffic } from '../../core/usage/web-meter.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
 
-const SAVE_MS = 2000
+const SAVE_DELAY_MS = 2000
 const ROWS_PER_SLICE = 500
-/** For one attempt and day. Redirects can name any number of hosts. */
+/** The limit per attempt and day, since redirects can lead to any number of hosts. */
 const MAX_HOSTS = 64
 const OTHER_HOSTS = 'other hosts'
 
@@ -23,7 +24,7 @@ export class ContactedHosts {
   readonly #now: () => number
   readonly #onFailure: (error: Error) => void
   readonly #unsaved = new Map<string, ContactedHost[]>()
-  readonly #writing = new Queue()
+  readonly #writeQueue = new Queue()
   #timer: NodeJS.Timeout | undefined
 
   constructor(section: Section, now: () => number, onFailure: (error: Error) => void) {
@@ -36,10 +37,10 @@ export class ContactedHosts {
     const firstAt = this.#now()
     const key = `${dayKey(firstAt)}/${job}/${attempt}/${requester}`
     this.#unsaved.set(key, addRow(this.#unsaved.get(key) ?? [], { job, attempt, requester, firstAt, ...traffic }))
-    this.#timer ??= setTimeout(() => void this.save(), SAVE_MS).unref()
+    this.#timer ??= setTimeout(() => void this.save(), SAVE_DELAY_MS).unref()
   }
 
-  /** The oldest first. */
+  /** Oldest first. */
   async list(fromAt: number, toAt: number): Promise<ContactedHost[]> {
     await this.save()
     const found: ContactedHost[] = []
@@ -63,16 +64,16 @@ export class ContactedHosts {
         await this.#section.put(key, Buffer.from(JSON.stringify(all)))
       }
     }
-    await this.#writing.run(write).catch(this.#onFailure)
+    await this.#writeQueue.run(write).catch(this.#onFailure)
   }
 }
 
 function addRow(rows: ContactedHost[], row: ContactedHost): ContactedHost[] {
   const host = rows.length < MAX_HOSTS || rows.some((each) => each.host === row.host) ? row.host : OTHER_HOSTS
-  const known = rows.find((each) => each.host === host)
-  if (known === undefined) return [...rows, { ...row, host }]
-  known.receivedBytes += row.receivedBytes
-  known.sentBytes += row.sentBytes
+  const existing = rows.find((each) => each.host === host)
+  if (existing === undefined) return [...rows, { ...row, host }]
+  existing.receivedBytes += row.receivedBytes
+  existing.sentBytes += row.sentBytes
   return rows
 }
 
@@ -80,7 +81,7 @@ function rowsIn(bytes: Uint8Array | undefined): ContactedHost[] {
   return bytes === undefined ? [] : (JSON.parse(Buffer.from(bytes).toString()) as ContactedHost[])
 }
 
-/** Hosted jobs have keys of digits in the same section. */
+/** The prefix avoids collisions with hosted jobs, whose keys in the same section start with digits. */
 function dayKey(at: number): string {
   return `web/${timeKey(at - (at % DAY_MS))}`
 }

@@ -1,6 +1,6 @@
 /**
- * What others have run on this machine, for years: who, when, on which GPUs and how much it took. Never the command, the
- * files, the variables or the log, which are theirs.
+ * The long-term record of jobs that ran on this machine: requester, time, GPUs and resource usage. It never contains
+ * the command, files, environment variables or log, which belong to the requester.
  */
 import type * as z from 'zod'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -25,50 +25,50 @@ const JOBS_PER_SLICE = 500
 
 export class HostedJobs {
   readonly #options: HostedJobsOptions
-  /** What leases have taken that are about to end. */
-  readonly #taken = new Map<string, UsedResources>()
-  readonly #writing = new Queue()
+  /** The resource usage of leases that are about to end. */
+  readonly #pendingUsage = new Map<string, UsedResources>()
+  readonly #writeQueue = new Queue()
 
   constructor(options: HostedJobsOptions) {
     this.#options = options
   }
 
-  /** Follows the events of the node. A lease tells what it took before it ends. */
+  /** Handles the node's events. A lease emits `lease:used` before `lease:ended`. */
   onEvent(event: LogEvent, { provider }: PeerState): void {
     const { job, attempt = 0, epoch } = event
     if (job === undefined) return
     const lease = `${job}/${attempt}`
-    if (event.event === 'lease:used') this.#taken.set(`${lease}/${epoch}`, takenIn(event))
+    if (event.event === 'lease:used') this.#pendingUsage.set(`${lease}/${epoch}`, usageOf(event))
     if (event.event !== 'lease:ended') return
-    const taken = this.#taken.get(`${lease}/${epoch}`) ?? {}
-    this.#taken.delete(`${lease}/${epoch}`)
+    const usage = this.#pendingUsage.get(`${lease}/${epoch}`) ?? {}
+    this.#pendingUsage.delete(`${lease}/${epoch}`)
     const row = provider.table.leases[lease]
     const receipt = row?.end?.receipt?.body
-    // A lease whose program never started took nothing worth a line.
+    // Do not record a lease whose program never started.
     if (row === undefined || receipt === undefined) return
     const { startedAt, endedAt, unitMs, amountMicro, payment } = receipt
-    // Readers add up `amountMicro` as credits.
+    // Readers sum `amountMicro` as credits, so money goes in a separate field.
     const amount =
       payment === undefined
         ? { amountMicro }
         : { amountMicro: 0, money: { micro: amountMicro, currency: payment.currency } }
     const ranMs = Math.round(unitMs / row.grant.units.length)
     const gpus = row.grant.units.filter(({ vramMib }) => vramMib > 0).map(({ model }) => model)
-    const about = { job, attempt, name: row.name, requester: row.requester, cause: receipt.cause }
-    this.#write({ ...about, startedAt, endedAt, ranMs, gpus, ...amount, ...taken })
+    const identity = { job, attempt, name: row.name, requester: row.requester, cause: receipt.cause }
+    this.#write({ ...identity, startedAt, endedAt, ranMs, gpus, ...amount, ...usage })
   }
 
   #write(hosted: HostedJob): void {
     const { section, onFailure } = this.#options
     const key = `${timeKey(hosted.endedAt)}/${hosted.job}/${hosted.attempt}`
     const write = async (): Promise<void> => await section.put(key, Buffer.from(JSON.stringify(hosted)))
-    void this.#writing.run(async () => await write().catch(onFailure))
+    void this.#writeQueue.run(async () => await write().catch(onFailure))
   }
 
-  /** Removes the names of jobs. Their usage stays, as their receipts do. */
+  /** Erases the names of these jobs. Their usage records stay, like their receipts. */
   async eraseNames(jobs: readonly RequestedJob[]): Promise<void> {
     const { section } = this.#options
-    await this.#writing.idle()
+    await this.#writeQueue.idle()
     for await (const slice of entrySlices(section, JOBS_PER_SLICE, {}))
       for (const [key, bytes] of slice.filter(([each]) => jobs.some(({ job }) => each.includes(`/${job}/`)))) {
         const hosted = JSON.parse(Buffer.from(bytes).toString()) as HostedJob
@@ -77,9 +77,9 @@ export class HostedJobs {
       }
   }
 
-  /** Those that ended in this time, the oldest first. */
+  /** The jobs that ended in this period, oldest first. */
   async list(fromAt: number, toAt: number): Promise<HostedJob[]> {
-    await this.#writing.idle()
+    await this.#writeQueue.idle()
     const range = { gte: timeKey(fromAt), lt: timeKey(toAt) }
     const found: HostedJob[] = []
     for await (const slice of entrySlices(this.#options.section, JOBS_PER_SLICE, range))
@@ -87,13 +87,13 @@ export class HostedJobs {
     return found
   }
 
-  /** Resolves when all is written. */
+  /** Resolves when all pending writes are done. */
   async close(): Promise<void> {
-    await this.#writing.idle()
+    await this.#writeQueue.idle()
   }
 }
 
-function takenIn(event: LogEvent): UsedResources {
+function usageOf(event: LogEvent): UsedResources {
   const fields = ['cpuMs', 'memoryMib', 'diskMib', 'receivedBytes', 'sentBytes'] as const
   return Object.fromEntries(fields.filter((field) => event[field] !== undefined).map((field) => [field, event[field]]))
 }

@@ -5,7 +5,7 @@ import test from 'ava'
 import type { Message, Signed } from '../../../protocol/messages/messages.ts'
 import { NEEDS, SETTINGS } from '../../../protocol/provider/_fixtures.ts'
 import { openStore } from '../../core/store/store.ts'
-import { PassedBy } from './passed-by.ts'
+import { MissedJobCounter } from './passed-by.ts'
 
 const DAY_MS = 86_400_000
 
@@ -17,10 +17,10 @@ test('jobs that would have fitted for less are counted once each, with the best 
     await rm(dir, { recursive: true })
   })
   let now = 400 * DAY_MS
-  const passedBy = new PassedBy(store.hosted, 'me', () => now)
+  const passedBy = new MissedJobCounter(store.hosted, 'me', () => now)
   const settings = { ...SETTINGS, priceMicroPerGpuHour: 100, allow: ['*'], banned: ['bad'] }
   const offer = (job: string, maxPriceMicroPerGpuHour: number, more = {}, from = 'anna'): void =>
-    passedBy.see(
+    passedBy.observe(
       {
         from,
         body: { type: 'jobOffer', job, needs: { ...NEEDS, maxPriceMicroPerGpuHour, ...more } }
@@ -53,6 +53,6 @@ test('jobs that would have fitted for less are counted once each, with the best 
   t.deepEqual(await passedBy.list(30), { jobs: 2, withoutLimit: 1, bestMicro: 10 })
 
   const body = { type: 'jobOffer', job: 'only a question', needs: NEEDS, isInquiry: true }
-  passedBy.see({ from: 'anna', body } as Signed<Message>, settings)
+  passedBy.observe({ from: 'anna', body } as Signed<Message>, settings)
   t.like(await passedBy.list(30, 'USD'), { jobs: 4 })
 })

@@ -1,26 +1,26 @@
-/** The jobs that wait for this provider, for its owner. */
+/** The jobs queued at this provider, as shown to its owner. */
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import type { GpuRequest, PeerId } from '../../../protocol/messages/messages.ts'
-import { placesOf } from '../../../protocol/provider/bidding/places.ts'
+import { queuePositionsOf } from '../../../protocol/provider/bidding/places.ts'
 import type { ProviderLive } from '../../../protocol/provider/state.ts'
 import type { Clock } from '../../core/clock.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { QueuedView } from '../node-schema.ts'
 
-/** A requester chooses the model names in its request. */
+/** A length limit, because the GPU model names come from the requester. */
 const MAX_REQUEST_CHARS = 60
 
-/** In the order of service, as far as that is known. */
+/** The queued jobs, in the order in which they will run, as far as that is known. */
 export function queueViews(live: ProviderLive, self: PeerId, clock: Clock): QueuedView[] {
   const monoMs = clock.monoMs()
   const wallMs = clock.wallMs()
-  return [...placesOf(live, self, monoMs)].map(([{ job, requester, needs, sinceMono }, { place }]) => ({
+  return [...queuePositionsOf(live, self, monoMs)].map(([{ job, requester, needs, sinceMono }, { place }]) => ({
     job,
     requester,
     sinceAt: Math.round(wallMs - (monoMs - sinceMono)),
     nodes: needs.nodes,
     gpus: needs.gpus?.count ?? 0,
-    ...given({ place, gpuKind: needs.gpus && kindOf(needs.gpus) })
+    ...omitUndefined({ place, gpuKind: needs.gpus && kindOf(needs.gpus) })
   }))
 }
 

@@ -1,11 +1,11 @@
 /**
- * The text with which the owner of a node invites another node to use services. It is signed, so whoever gets it knows that it
- * comes from that node and was not changed on its way.
+ * A service invitation: the string with which a node's owner lets another node use its services. It is signed, so the
+ * recipient can verify its origin and integrity.
  */
 import * as z from 'zod'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
-import { valueIn } from '../../core/text/json.ts'
+import { tryParseJson } from '../../core/text/json.ts'
 import { pastedToken } from '../../core/text/pasted.ts'
 
 const InvitationSchema = z.object({
@@ -13,12 +13,12 @@ const InvitationSchema = z.object({
   /** The inviting node, and where it can be dialled. */
   peer: z.string(),
   addrs: z.array(z.string()),
-  /** Lets the holder in. */
+  /** The access key. */
   key: z.string(),
   service: z.string(),
   expiresAt: z.int().optional()
 })
-/** What an invitation says. */
+/** The content of an invitation. */
 export type Invitation = z.infer<typeof InvitationSchema>
 
 /** An invitation that cannot be used. The message says why, and what to do. */
@@ -28,22 +28,22 @@ export class InvitationError extends SwarmError {
   }
 }
 
-const BEGINNING = 'swarm-invitation-'
-/** A text that somebody pastes must not make this node work for long. */
+const PREFIX = 'swarm-invitation-'
+/** Limits the work that a pasted string can cause. */
 const MAX_CHARS = 8192
 
-/** One word without special characters, so that it can be pasted anywhere. */
+/** Signs and encodes an invitation as a single token without special characters, so that it can be pasted anywhere. */
 export function sealInvitation(invitation: Invitation, sign: Sign): string {
   const text = JSON.stringify(invitation)
   const signature = Buffer.from(sign(signedBytes(text))).toString('base64url')
-  return `${BEGINNING}${Buffer.from(text).toString('base64url')}.${signature}`
+  return `${PREFIX}${Buffer.from(text).toString('base64url')}.${signature}`
 }
 
 /** @throws InvitationError */
 export function openInvitation(sealed: string, network: string, verify: Verify): Invitation {
-  const [body = '', signature = ''] = pastedToken(sealed).replace(BEGINNING, '').split('.')
+  const [body = '', signature = ''] = pastedToken(sealed).replace(PREFIX, '').split('.')
   const text = Buffer.from(body, 'base64url').toString('utf8')
-  const invitation = sealed.length > MAX_CHARS ? undefined : InvitationSchema.safeParse(valueIn(text)).data
+  const invitation = sealed.length > MAX_CHARS ? undefined : InvitationSchema.safeParse(tryParseJson(text)).data
   const bytes = new Uint8Array(Buffer.from(signature, 'base64url'))
   if (invitation === undefined || !verify(invitation.peer, signedBytes(text), bytes))
     throw new InvitationError('the invitation is incomplete: copy all of the text that `swarm serve invite` printed')
@@ -54,7 +54,7 @@ export function openInvitation(sealed: string, network: string, verify: Verify):
   return invitation
 }
 
-/** No envelope of a message begins like it, so neither signature can pass for the other. */
+/** Adds a domain separator, so that invitation and message signatures cannot be used for each other. */
 function signedBytes(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(`swarm/invitation/1/${text}`))
 }

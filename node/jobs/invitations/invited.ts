@@ -1,4 +1,4 @@
-/** Connections between invited nodes and services: those that this node makes, and those that come to it. */
+/** Outgoing and incoming connections between invited nodes and services. */
 import type { Duplex } from 'node:stream'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -7,18 +7,18 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import { type Invitation, InvitationError, openInvitation, sealInvitation } from './invitation.ts'
 
-/** Decides about a node that comes with a key. Returns what takes its connection, or undefined if it may not come in. */
+/** Authorizes a node by its key. Returns the handler for its connection, or undefined if access is denied. */
 export type Admit = (key: string, from: PeerId) => Promise<((connection: Duplex) => void) | undefined>
 
-/** Addresses in an invitation. More would hardly help, and make it long. */
+/** The maximum number of addresses in an invitation. More would make it longer for little benefit. */
 const MAX_ADDRS = 6
-const CONNECT_MS = 20_000
+const CONNECT_TIMEOUT_MS = 20_000
 
 export interface InvitedOptions {
   network: string
   p2p: Pick<P2p, 'self' | 'addrs' | 'learn'>
   client: Pick<TransferClient, 'service'>
-  /** Whether this machine's owner keeps somebody out, whatever key they have. */
+  /** Whether this machine's owner has banned a peer. A ban overrides any key. */
   isBanned: (peer: PeerId) => boolean
   sign: Sign
   verify: Verify
@@ -33,16 +33,16 @@ export class Invited {
     this.#options = options
   }
 
-  /** An invitation to this node. */
-  invite(about: Pick<Invitation, 'key' | 'service' | 'expiresAt'>): string {
+  /** Creates an invitation to this node. */
+  invite(details: Pick<Invitation, 'key' | 'service' | 'expiresAt'>): string {
     const { network, p2p, sign } = this.#options
     return sealInvitation(
-      { ...about, network, peer: p2p.self, addrs: p2p.addrs('invitation').slice(0, MAX_ADDRS) },
+      { ...details, network, peer: p2p.self, addrs: p2p.addrs('invitation').slice(0, MAX_ADDRS) },
       sign
     )
   }
 
-  /** What an invitation says. @throws InvitationError */
+  /** Parses and verifies an invitation. @throws InvitationError */
   read(text: string): Invitation {
     const { network, verify, p2p } = this.#options
     const invitation = openInvitation(text, network, verify)
@@ -55,23 +55,23 @@ export class Invited {
     const { p2p, client } = this.#options
     p2p.learn(peer, addrs)
     try {
-      return await client.service(peer, key, AbortSignal.any([signal, AbortSignal.timeout(CONNECT_MS)]))
+      return await client.service(peer, key, AbortSignal.any([signal, AbortSignal.timeout(CONNECT_TIMEOUT_MS)]))
     } catch (cause) {
       signal.throwIfAborted()
       throw new InvitationError(`no connection to the node that serves ${service}: ${reasonOf(cause)}`, { cause })
     }
   }
 
-  /** Sets who comes in. Until then nobody does. */
+  /** Sets the authorization callback. Until then, all connections are refused. */
   onConnection(admit: Admit): void {
     this.#admit = admit
   }
 
-  /** Asks about a node that wants to come in. @throws TransferError refused */
+  /** Authorizes an incoming connection, and returns its handler. @throws TransferError refused */
   async admit(key: string, from: PeerId): Promise<(connection: Duplex) => void> {
-    const take = this.#options.isBanned(from) ? undefined : await this.#admit(key, from)
-    if (take === undefined) throw new TransferError(TransferErrorCode.refused, 'this invitation is not valid')
-    return take
+    const handler = this.#options.isBanned(from) ? undefined : await this.#admit(key, from)
+    if (handler === undefined) throw new TransferError(TransferErrorCode.refused, 'this invitation is not valid')
+    return handler
   }
 }
 

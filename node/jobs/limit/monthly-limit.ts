@@ -1,4 +1,4 @@
-/** The owner's monthly limit. The protocol enforces it, so it binds every job, whoever submits it. */
+/** The owner's monthly spending limit. The protocol enforces it, so it applies to every job, whoever submits it. */
 import type * as z from 'zod'
 import type { Report } from '../../../protocol/inputs.ts'
 import { type Money, monthOf } from '../../../protocol/payment/money.ts'
@@ -6,7 +6,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { spending } from '../../../protocol/requester/payment/accounts.ts'
 import { type Config, configFileOf, patchConfigFile } from '../../core/config/index.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { formatAmount, parseAmount } from '../../core/text/money.ts'
 import type { LimitSchema } from './schema.ts'
 
@@ -14,13 +14,15 @@ export type LimitView = z.infer<typeof LimitSchema>
 
 export interface MonthlyLimit {
   view: () => LimitView
-  /** Saves the limit, which binds running jobs too. Undefined: no money is spent. @throws NodeError */
+  /**
+   * Saves the limit, which also applies to running jobs. Undefined means that no money may be spent. @throws NodeError
+   */
   set: (limit: Money | undefined) => LimitView
 }
 
 export interface LimitOptions {
   config: Pick<Config, 'dataDir' | 'monthlyLimit' | 'projectKey'>
-  /** Whether the network admits only those who have its secret. */
+  /** Whether this is a private network. */
   isPrivate: boolean
   stateOf: () => PeerState
   report: (report: Report) => void
@@ -36,10 +38,10 @@ export function openMonthlyLimit({ config, isPrivate, stateOf, report, now }: Li
 
   const view = (): LimitView => {
     const month = monthOf(now())
-    const spent = spending(stateOf().requester, month).flatMap(({ month: its, ...money }) =>
-      its === month ? money : []
+    const spent = spending(stateOf().requester, month).flatMap(({ month: entryMonth, ...money }) =>
+      entryMonth === month ? money : []
     )
-    return { month, ...given({ limit }), spent }
+    return { month, ...omitUndefined({ limit }), spent }
   }
   const set = (next: Money | undefined): LimitView => {
     refuseForProject(config, next)

@@ -1,11 +1,11 @@
 import { PassThrough } from 'node:stream'
 import test from 'ava'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
-import { type Answer, askForReport } from './ask.ts'
+import { type ReportResponse, requestMachineReport } from './ask.ts'
 
 const REPORT = { name: 'Büro-🖥', version: '0.6.0', units: [], warnings: ['a-later-code'] }
 
-async function answerTo(sent: string | Error): Promise<Answer> {
+async function answerTo(sent: string | Error): Promise<ReportResponse> {
   const service = async (): Promise<PassThrough> => {
     if (sent instanceof Error) throw sent
     const bytes = Buffer.from(`${sent}\n`)
@@ -15,7 +15,7 @@ async function answerTo(sent: string | Error): Promise<Answer> {
     setImmediate(() => connection.end(bytes.subarray(11)))
     return connection
   }
-  return await askForReport({ service }, 'peer', new AbortController().signal)
+  return await requestMachineReport({ service }, 'peer', new AbortController().signal)
 }
 
 test('a report arrives whole, without the fields of later versions', async (t) => {

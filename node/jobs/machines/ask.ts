@@ -1,4 +1,4 @@
-/** Asks another machine for its report. */
+/** Requests a status report from another machine. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
@@ -6,18 +6,18 @@ import { type Report, ReportSchema } from '../machine-schema.ts'
 import { readOneLine } from '../people/one-line.ts'
 import { REPORT_KEY } from './reporter.ts'
 
-const ANSWER_MS = 8_000
+const TIMEOUT_MS = 8_000
 const MAX_REPORT_CHARS = 512 * 1024
 
-/** `none`: it sends this node no valid report, like releases up to 0.5.0. `busy`: it may next time. */
-export type Answer = Report | 'none' | 'busy' | 'offline'
+/** `none`: the machine sends this node no valid report, as with releases up to 0.5.0. `busy`: a retry may succeed. */
+export type ReportResponse = Report | 'none' | 'busy' | 'offline'
 
-export async function askForReport(
+export async function requestMachineReport(
   client: Pick<TransferClient, 'service'>,
   peer: PeerId,
   stop: AbortSignal
-): Promise<Answer> {
-  const signal = AbortSignal.any([stop, AbortSignal.timeout(ANSWER_MS)])
+): Promise<ReportResponse> {
+  const signal = AbortSignal.any([stop, AbortSignal.timeout(TIMEOUT_MS)])
   try {
     signal.throwIfAborted()
     const connection = await client.service(peer, REPORT_KEY, signal)

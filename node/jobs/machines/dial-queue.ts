@@ -1,4 +1,4 @@
-/** Limits how many machines are dialed at once, so that the dials of jobs do not have to wait. */
+/** Limits how many machines are dialed at once, so that dials for jobs do not have to wait. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { Queue } from '../../core/queues.ts'
 
@@ -7,8 +7,8 @@ export class DialQueue {
   readonly #queued = new Map<PeerId, Promise<void>>()
   #count = 0
 
-  constructor(width: number) {
-    this.#lanes = Array.from({ length: width }, () => new Queue())
+  constructor(concurrency: number) {
+    this.#lanes = Array.from({ length: concurrency }, () => new Queue())
   }
 
   /** A peer that is queued already is not dialed twice. */

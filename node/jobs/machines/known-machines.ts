@@ -1,4 +1,7 @@
-/** The last contact and report of each machine. A file keeps them, so that offline machines survive a restart. */
+/**
+ * The last contact time and report of each machine. Stored in a file, so that offline machines stay listed after a
+ * restart.
+ */
 import { readFileSync } from 'node:fs'
 import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -15,10 +18,10 @@ export class KnownMachines {
   readonly #file: string
   readonly #network: string
   readonly #machines = new Map<PeerId, KnownMachine>()
-  readonly #writing = new Queue()
+  readonly #writeQueue = new Queue()
   #isChanged = false
 
-  /** @param network what the file has of another network is dropped */
+  /** @param network stored entries from a different network are dropped */
   constructor(file: string, network: string) {
     this.#file = file
     this.#network = network
@@ -29,7 +32,7 @@ export class KnownMachines {
         if (data !== undefined) this.#machines.set(peer, data)
       }
     } catch {
-      // A missing or damaged file is filled again as machines answer.
+      // A missing or corrupt file is rebuilt as machines respond.
     }
   }
 
@@ -37,9 +40,9 @@ export class KnownMachines {
     return this.#machines
   }
 
-  /** What is not given stays as it was. */
-  note(peer: PeerId, seen: KnownMachine): void {
-    this.#machines.set(peer, { ...this.#machines.get(peer), ...seen })
+  /** Updates a machine's entry. Omitted fields keep their values. */
+  note(peer: PeerId, update: KnownMachine): void {
+    this.#machines.set(peer, { ...this.#machines.get(peer), ...update })
     this.#isChanged = true
     if (this.#machines.size <= MAX_MACHINES) return
     const [oldest] = [...this.#machines].reduce((a, b) => (b[1].lastContactAt < a[1].lastContactAt ? b : a))
@@ -51,13 +54,13 @@ export class KnownMachines {
   }
 
   async save(): Promise<void> {
-    await this.#writing.run(async () => {
+    await this.#writeQueue.run(async () => {
       if (!this.#isChanged) return
       this.#isChanged = false
       const machines = Object.fromEntries(
-        [...this.#machines].map(([peer, known]) => [
+        [...this.#machines].map(([peer, machine]) => [
           peer,
-          { ...known, report: known.report && lastingPart(known.report) }
+          { ...machine, report: machine.report && withoutLiveFields(machine.report) }
         ])
       )
       await replaceFile(this.#file, JSON.stringify({ network: this.#network, machines }), { mode: 0o600 })
@@ -65,7 +68,7 @@ export class KnownMachines {
   }
 }
 
-/** What may still be true of a machine that is offline. */
-export function lastingPart({ use: _use, details: _details, ...report }: Report): Report {
+/** The part of a report that stays valid while a machine is offline. */
+export function withoutLiveFields({ use: _use, details: _details, ...report }: Report): Report {
   return report
 }

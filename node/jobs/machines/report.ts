@@ -1,12 +1,12 @@
-/** What this machine tells another about itself. Everything that leaves for the list of machines is chosen here. */
+/** Builds this machine's reports for other nodes' machine lists. All data shared for those lists is selected here. */
 import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
 import type { PeerId, ResourceAdvert, UnitOffer } from '../../../protocol/messages/messages.ts'
 import { monthOf } from '../../../protocol/payment/money.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
-import { isExempt, ownPrice } from '../../../protocol/provider/price.ts'
+import { isExempt, configuredPrice } from '../../../protocol/provider/price.ts'
 import type { ProviderLive } from '../../../protocol/provider/state.ts'
 import { POOL_OF_NOTE } from '../../../protocol/pool/types.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { RuleName } from '../alerts/rules.ts'
 import type { Earnings } from '../bills/earnings.ts'
 import type { NodeStatus, ProviderView } from '../node.ts'
@@ -19,7 +19,7 @@ import {
   type Report
 } from '../machine-schema.ts'
 
-/** The alerts about the machine. Those about the owner's jobs and wallet are nobody else's business. */
+/** The alerts about the machine itself. Alerts about the owner's jobs and wallet are private. */
 export const SHARED_ALERTS = [
   'no-relay',
   'gpu-hot',
@@ -36,13 +36,13 @@ const CPU_MODEL = 'cpu'
 
 export interface OwnState {
   status: NodeStatus
-  /** The settings in force, which may admit fewer peers than those that the owner has chosen. */
+  /** `live` has the effective settings, which may admit fewer peers than the owner configured. */
   live: ProviderLive
-  /** It works for a CI project. */
+  /** Whether this node is a guest of a CI project. */
   isGuest: boolean
 }
 
-/** What an advert or a bid would tell this peer too. */
+/** The minimal report: only what an advert or a bid would also reveal to this peer. */
 export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): Report {
   const { settings } = status.provider
   const isTemporary = isGuest || settings.exitsAt !== undefined || POOL_OF_NOTE in settings.notes
@@ -58,11 +58,13 @@ export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): R
   }
 }
 
-/** Adds Swarm's own use of the units, and fixed codes. The hardware of a machine that is never offered stays private. */
-export function sharedReport(own: OwnState, to: PeerId): Report {
-  const { status, live } = own
+/**
+ * Adds Swarm's own usage of the units, and status codes. The hardware of a machine that is never offered stays private.
+ */
+export function sharedReport(state: OwnState, to: PeerId): Report {
+  const { status, live } = state
   const notOffered = status.provider.notOfferedCode
-  const report = publicReport(own, to)
+  const report = publicReport(state, to)
   const alerts = new Set(status.alerts?.map(({ rule }) => rule))
   const warnings = SHARED_ALERTS.filter((rule) => alerts.has(rule))
   if (notOffered === 'disabled') return { ...report, notOffered, warnings }
@@ -72,16 +74,16 @@ export function sharedReport(own: OwnState, to: PeerId): Report {
     units: allUnits(status.provider),
     use: useOf(status.provider),
     warnings,
-    ...given({ notOffered, price: isAllowed ? priceFor(live, status.peer, to) : undefined })
+    ...omitUndefined({ notOffered, price: isAllowed ? priceFor(live, status.peer, to) : undefined })
   }
 }
 
-export function ownerReport(own: OwnState, to: PeerId, earnings: Earnings, nowAt: number): Report {
-  const { status } = own
-  return { ...sharedReport(own, to), units: allUnits(status.provider), details: detailsOf(status, earnings, nowAt) }
+export function ownerReport(state: OwnState, to: PeerId, earnings: Earnings, nowAt: number): Report {
+  const { status } = state
+  return { ...sharedReport(state, to), units: allUnits(status.provider), details: detailsOf(status, earnings, nowAt) }
 }
 
-/** For releases up to 0.5.0, which send no report. An advert is too old to say what is in use. */
+/** For releases up to 0.5.0, which send no report. An advert is too stale to show current usage. */
 export function advertReport(advert: ResourceAdvert): Report {
   const { name, versions, units, priceMicroPerGpuHour, payment, notes } = advert
   const money = payment && { currency: payment.currency }
@@ -97,7 +99,7 @@ export function advertReport(advert: ResourceAdvert): Report {
 }
 
 function priceFor(live: ProviderLive, self: PeerId, to: PeerId): NonNullable<Report['price']> {
-  const { priceMicroPerGpuHour, payment } = ownPrice(live)
+  const { priceMicroPerGpuHour, payment } = configuredPrice(live)
   if (payment === undefined) return { microPerHour: priceMicroPerGpuHour }
   const isFree = to === self || (live.settings !== undefined && isExempt(live.settings, to))
   return isFree ? { microPerHour: 0 } : { microPerHour: priceMicroPerGpuHour, currency: payment.currency }
@@ -117,7 +119,7 @@ function gpusOrCpu(units: Report['units']): Report['units'] {
   return gpus.length === 0 ? units : gpus
 }
 
-/** Only the meters of leases count, so the owner's own programs stay unseen. */
+/** Uses only the meters of leases, so that the owner's own programs are not revealed. */
 function useOf(provider: ProviderView): NonNullable<Report['use']> {
   const { leases } = provider
   const models = new Set(allUnits(provider).map(({ model }) => model))
@@ -142,7 +144,7 @@ function detailsOf(
   const { providedMs = 0, money = [] } = earnings.months.find((one) => one.month === month) ?? {}
   const texts = [...warnings, ...alerts.map(({ text, fix }) => (fix === '' ? text : `${text}; see: ${fix}`))]
   return {
-    ...given({ notOffered: provider.notOffered?.slice(0, MAX_TEXT_CHARS) }),
+    ...omitUndefined({ notOffered: provider.notOffered?.slice(0, MAX_TEXT_CHARS) }),
     warnings: texts.slice(0, MAX_WARNINGS).map((text) => text.slice(0, MAX_TEXT_CHARS)),
     jobs: provider.leases.slice(0, MAX_ROWS).map(({ job, name, requester, friend, knownAs, units }) => ({
       job,

@@ -1,4 +1,4 @@
-/** Answers the machines that ask for this one's report. It alone decides how much each of them learns. */
+/** Serves this machine's status report to other machines, and decides how much detail each of them gets. */
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Earnings } from '../bills/earnings.ts'
@@ -9,7 +9,7 @@ import type { Report } from '../machine-schema.ts'
 
 export const REPORT_KEY = 'machine-report'
 /** Earnings are summed from all receipts, which is too slow for every request. */
-const EARNINGS_FRESH_MS = 60_000
+const EARNINGS_TTL_MS = 60_000
 
 export interface ReporterOptions {
   self: PeerId
@@ -31,9 +31,9 @@ export class Reporter {
     this.#options = options
   }
 
-  /** Takes the connection of a machine that asks for the report. Undefined for other keys, and for strangers. */
+  /** Returns the handler for a report request. Returns undefined for other keys, and for strangers. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== REPORT_KEY || !this.#knows(from)) return undefined
+    if (key !== REPORT_KEY || !this.#isAuthorized(from)) return undefined
     return (connection) => {
       connection.on('error', () => {})
       this.reportFor(from).then(
@@ -45,14 +45,14 @@ export class Reporter {
 
   async reportFor(peer: PeerId): Promise<Report> {
     const { self, people, sharesStatus, state, now } = this.#options
-    const own = await state()
-    // A machine that has merely joined with this node's token is not among these: it may be a rented one.
+    const ownState = await state()
+    // Machines that merely joined with this node's token do not get the owner's report: they may be rented.
     if ([self, ...people.owners, ...people.marked].includes(peer))
-      return ownerReport(own, peer, await this.#recentEarnings(), now())
-    return sharesStatus ? sharedReport(own, peer) : publicReport(own, peer)
+      return ownerReport(ownState, peer, await this.#recentEarnings(), now())
+    return sharesStatus ? sharedReport(ownState, peer) : publicReport(ownState, peer)
   }
 
-  #knows(peer: PeerId): boolean {
+  #isAuthorized(peer: PeerId): boolean {
     const { people, isPrivate, isBanned } = this.#options
     const { friends, banned } = people.contacts
     if (isBanned(peer) || banned.includes(peer)) return false
@@ -61,7 +61,7 @@ export class Reporter {
 
   async #recentEarnings(): Promise<Earnings> {
     const at = this.#options.now()
-    if (this.#earnings === undefined || Math.abs(at - this.#earnings.at) > EARNINGS_FRESH_MS)
+    if (this.#earnings === undefined || Math.abs(at - this.#earnings.at) > EARNINGS_TTL_MS)
       this.#earnings = { at, value: await this.#options.earnings() }
     return this.#earnings.value
   }

@@ -8,7 +8,7 @@ import test, { type ExecutionContext } from 'ava'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { NO_REQUIREMENTS, type UnitOffer } from '../../../protocol/messages/messages.ts'
 import { findEnvironment } from '../../lease/environment/environment.ts'
-import { meterArguments, type RunProgram, serveMeter, talkTo } from '../../lease/gpus/meter.ts'
+import { meterArguments, type RunProgram, serveMeter, withProgramIo } from '../../lease/gpus/meter.ts'
 import { measure, WrongProductError } from './measure.ts'
 import { MeasuredProviders } from './measured-providers.ts'
 
@@ -25,7 +25,7 @@ function provider(t: ExecutionContext, units: number, change = (line: string): s
     const program = spawn(PYTHON, meterArguments(unit, place), { stdio: ['pipe', openSync(logFile, 'w'), 'ignore'] })
     const exited = once(program, 'exit')
     try {
-      await talkTo({ stdin: program.stdin, exited } as never, logFile, async ({ say, answer }) => {
+      await withProgramIo({ stdin: program.stdin, exited } as never, logFile, async ({ say, answer }) => {
         await use({ say, answer: async (signal) => change(await answer(signal)) })
       })
     } finally {

@@ -1,6 +1,6 @@
 /**
- * How fast the units of providers were when this node measured them. That is done before its first job there, and
- * remembered. Providers whose GPUs are slower than their kind can be are asked last.
+ * Cached benchmark results of providers' units. A provider is benchmarked before this node's first job there. Providers
+ * whose GPUs are too slow for their model are tried last.
  */
 import { readFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
@@ -12,16 +12,16 @@ import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { measure, WrongProductError } from './measure.ts'
 
-/** What was found out about a provider. */
+/** A provider's benchmark result. */
 export interface MeasuredProvider {
   at: number
-  /** The units at that time. Others are measured anew. */
+  /** The IDs of the benchmarked units. If they change, the provider is benchmarked again. */
   units: string
-  /** `wrong`: it computed something else. */
+  /** `wrong`: it returned incorrect results. */
   verdict: SpeedVerdict | 'wrong'
-  /** Of each unit, while all of them worked. 0 if the product was wrong. */
+  /** The speed per unit while all were working. 0 if the product was wrong. */
   teraflops: number
-  /** How many units worked. Absent in the files of 0.4.0. */
+  /** The number of units benchmarked. Absent in files written by 0.4.0. */
   count?: number
 }
 
@@ -29,30 +29,30 @@ export interface MeasuredProvidersOptions {
   file: string
   connect: (provider: PeerId, signal: AbortSignal) => Promise<Duplex>
   /** Finds providers for a job. */
-  find: (needs: Requirements, limit: number, signal: AbortSignal) => Promise<Found[]>
-  /** Whether providers are strangers, who are measured before the first job there. */
+  find: (needs: Requirements, limit: number, signal: AbortSignal) => Promise<Candidate[]>
+  /** Whether providers are strangers, and must be benchmarked before the first job there. */
   areStrangers: boolean
   /** Wall clock, ms. */
   now: () => number
   emit: (event: SwarmEvent) => void
-  /** How long one provider may take. A sandbox and the products need a few seconds. @default 15 s */
+  /** The timeout per provider. Starting a sandbox and multiplying take a few seconds. @default 15 s */
   limitMs?: number
 }
 
-/** How long a result counts. A busy GPU may be idle an hour later, and a bad one may have been replaced. */
-const COUNTS_MS = {
+/** How long each verdict is valid. A busy GPU may be idle an hour later, and a bad one may have been replaced. */
+const VERDICT_TTL_MS = {
   fits: 30 * DAY_MS,
   unknown: 30 * DAY_MS,
   busy: DAY_MS / 24,
   slow: 3 * DAY_MS,
   wrong: 3 * DAY_MS
 } as const
-const LIMIT_MS = 15_000
-const MOST_AT_ONCE = 8
-const FIND_MS = 5_000
-/** A provider serves each requester once a minute. */
-const ASK_AGAIN_MS = 60_000
-const MAX_REMEMBERED = 2_000
+const BENCHMARK_TIMEOUT_MS = 15_000
+const MAX_CONCURRENT = 8
+const LOOKUP_TIMEOUT_MS = 5_000
+/** A provider accepts one benchmark request per minute from each requester. */
+const RETRY_MS = 60_000
+const MAX_RESULTS = 2_000
 
 const PROBLEMS: Partial<Record<MeasuredProvider['verdict'], string>> = {
   busy: 'something else was using them during the benchmark',
@@ -61,131 +61,137 @@ const PROBLEMS: Partial<Record<MeasuredProvider['verdict'], string>> = {
 }
 
 /** A provider with its advert. */
-type Found = { peer: PeerId; advert: Pick<ResourceAdvert, 'units'> }
+type Candidate = { peer: PeerId; advert: Pick<ResourceAdvert, 'units'> }
 
 export class MeasuredProviders {
   readonly #options: MeasuredProvidersOptions
-  readonly #known: Map<PeerId, MeasuredProvider>
+  readonly #results: Map<PeerId, MeasuredProvider>
   readonly #running = new Map<PeerId, Promise<string | undefined>>()
-  /** Providers that want to be paid, and could not be measured. */
-  readonly #missed = new Map<PeerId, { at: number; reason: string }>()
+  /** Paid providers whose benchmark could not run. */
+  readonly #failedToRun = new Map<PeerId, { at: number; reason: string }>()
 
   constructor(options: MeasuredProvidersOptions) {
     this.#options = options
-    this.#known = read(options.file)
+    this.#results = readResults(options.file)
   }
 
-  /** What is known of a provider that has these units. */
+  /** The provider's unexpired result. With `units`, only if it is for those units. */
   of(peer: PeerId, units?: readonly UnitOffer[]): MeasuredProvider | undefined {
-    const known = this.#known.get(peer)
-    if (known === undefined || this.#options.now() - known.at > COUNTS_MS[known.verdict]) return undefined
-    return units === undefined || namesOf(units) === known.units ? known : undefined
+    const result = this.#results.get(peer)
+    if (result === undefined || this.#options.now() - result.at > VERDICT_TTL_MS[result.verdict]) return undefined
+    return units === undefined || namesOf(units) === result.units ? result : undefined
   }
 
-  /** Providers that are not what they say. */
+  /** Providers that were too slow for their advertised GPUs, or returned wrong results. */
   get bad(): PeerId[] {
-    return [...this.#known.keys()].filter((peer) => ['slow', 'wrong'].includes(this.of(peer)?.verdict ?? ''))
+    return [...this.#results.keys()].filter((peer) => ['slow', 'wrong'].includes(this.of(peer)?.verdict ?? ''))
   }
 
   /** The results that decide whether a provider's GPUs are paid for. */
   get benchmarks(): Record<PeerId, GpuBenchmark> {
     const all: Record<PeerId, GpuBenchmark> = {}
-    for (const [peer, { verdict, teraflops, count = 0 }] of this.#known)
+    for (const [peer, { verdict, teraflops, count = 0 }] of this.#results)
       if (this.of(peer) !== undefined) all[peer] = verdict in PROBLEMS ? 'failed' : { count, teraflops }
-    for (const [peer, { at }] of this.#missed)
-      if (Math.abs(this.#options.now() - at) < ASK_AGAIN_MS) all[peer] = 'failed'
+    for (const [peer, { at }] of this.#failedToRun)
+      if (Math.abs(this.#options.now() - at) < RETRY_MS) all[peer] = 'failed'
     return all
   }
 
   /** Why providers did not pass their last benchmark. */
   get problems(): Map<PeerId, string> {
-    const all = new Map([...this.#missed].map(([peer, { reason }]) => [peer, `the benchmark did not run: ${reason}`]))
-    for (const peer of this.#known.keys()) {
+    const all = new Map(
+      [...this.#failedToRun].map(([peer, { reason }]) => [peer, `the benchmark did not run: ${reason}`])
+    )
+    for (const peer of this.#results.keys()) {
       const problem = PROBLEMS[this.of(peer)?.verdict ?? 'unknown']
       if (problem !== undefined) all.set(peer, problem)
     }
     return all
   }
 
-  /** Measures a bidder in any network, unless too many are being measured. Never rejects. */
+  /** Benchmarks a bidder before paying it, in any network, unless too many benchmarks are running. Never rejects. */
   async beforePayment(peer: PeerId, units: UnitOffer[], signal: AbortSignal): Promise<void> {
-    if (this.#running.has(peer) || this.#running.size >= MOST_AT_ONCE) return
+    if (this.#running.has(peer) || this.#running.size >= MAX_CONCURRENT) return
     const reason = await this.#measureOnce({ peer, advert: { units } }, signal)
     if (signal.aborted) return
     if (reason === undefined) return this.#save()
-    if (this.#missed.size >= MAX_REMEMBERED) this.#missed.clear()
-    this.#missed.set(peer, { at: this.#options.now(), reason })
+    if (this.#failedToRun.size >= MAX_RESULTS) this.#failedToRun.clear()
+    this.#failedToRun.set(peer, { at: this.#options.now(), reason })
   }
 
-  /** Its results were wrong, as other providers have shown. */
+  /** Marks a provider whose results were shown to be wrong by other providers. */
   foundWrong(peer: PeerId): void {
     const { now, emit } = this.#options
-    this.#known.delete(peer)
-    this.#known.set(peer, { at: now(), units: '', verdict: 'wrong', teraflops: 0 })
+    this.#results.delete(peer)
+    this.#results.set(peer, { at: now(), units: '', verdict: 'wrong', teraflops: 0 })
     emit({ event: 'provider:wrong', peer })
     this.#save()
   }
 
   #save(): void {
     try {
-      replaceFileSync(this.#options.file, `${JSON.stringify([...this.#known].slice(-MAX_REMEMBERED))}\n`)
+      replaceFileSync(this.#options.file, `${JSON.stringify([...this.#results].slice(-MAX_RESULTS))}\n`)
     } catch {
-      // Without the file they are measured again after the next start.
+      // Without the file, providers are benchmarked again after a restart.
     }
   }
 
-  /** Measures the GPUs of strangers that fit a job, if they are new. A job never fails for that. */
+  /** Benchmarks the strangers that match a GPU job and have no result yet. A failure never fails the job. */
   async beforeJob(
     needs: Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes'>,
-    given?: AbortSignal
+    callerSignal?: AbortSignal
   ): Promise<void> {
     const { areStrangers, find } = this.#options
     if (!areStrangers || needs.gpus === undefined) return
-    const signal = given ?? new AbortController().signal
-    const asked = { ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 }
-    const late = AbortSignal.any([signal, AbortSignal.timeout(FIND_MS)])
-    const found = await find(asked, MOST_AT_ONCE, late).catch(() => [])
-    await this.meet(found, signal)
+    const signal = callerSignal ?? new AbortController().signal
+    const requirements = { ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 }
+    const lookupSignal = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)])
+    const candidates = await find(requirements, MAX_CONCURRENT, lookupSignal).catch(() => [])
+    await this.measureNew(candidates, signal)
   }
 
-  /** Measures the first of these providers that are not known, unless jobs run there. Takes some seconds, and never rejects. */
-  async meet(providers: readonly Found[], signal: AbortSignal): Promise<void> {
+  /**
+   * Benchmarks up to `MAX_CONCURRENT` of these providers that have no result yet, unless they are running jobs. Takes a
+   * few seconds, and never rejects.
+   */
+  async measureNew(providers: readonly Candidate[], signal: AbortSignal): Promise<void> {
     const strangers = providers.filter(({ peer, advert }) => this.of(peer, advert.units) === undefined)
     if (strangers.length === 0) return
-    await Promise.all(strangers.slice(0, MOST_AT_ONCE).map(async (found) => await this.#measureOnce(found, signal)))
+    await Promise.all(strangers.slice(0, MAX_CONCURRENT).map(async (found) => await this.#measureOnce(found, signal)))
     this.#save()
   }
 
-  /** A provider would refuse a second request while it serves the first. */
-  async #measureOnce(found: Found, signal: AbortSignal): Promise<string | undefined> {
-    const { peer } = found
-    const running = this.#running.get(peer) ?? this.#measure(found, signal).finally(() => this.#running.delete(peer))
+  /** Shares a benchmark in progress, because a provider would refuse a second concurrent request. */
+  async #measureOnce(candidate: Candidate, signal: AbortSignal): Promise<string | undefined> {
+    const { peer } = candidate
+    const running =
+      this.#running.get(peer) ?? this.#measure(candidate, signal).finally(() => this.#running.delete(peer))
     this.#running.set(peer, running)
     return await running
   }
 
   /** Resolves with the reason if there is no result. */
-  async #measure({ peer, advert: { units } }: Found, given: AbortSignal): Promise<string | undefined> {
-    const { connect, now, emit, limitMs = LIMIT_MS } = this.#options
-    const signal = AbortSignal.any([given, AbortSignal.timeout(limitMs)])
-    const note = (verdict: MeasuredProvider['verdict'], teraflops: number, count = 0): undefined => {
-      this.#missed.delete(peer)
-      this.#known.delete(peer)
-      this.#known.set(peer, { at: now(), units: namesOf(units), verdict, teraflops, count })
+  async #measure({ peer, advert: { units } }: Candidate, callerSignal: AbortSignal): Promise<string | undefined> {
+    const { connect, now, emit, limitMs = BENCHMARK_TIMEOUT_MS } = this.#options
+    const signal = AbortSignal.any([callerSignal, AbortSignal.timeout(limitMs)])
+    const record = (verdict: MeasuredProvider['verdict'], teraflops: number, count = 0): undefined => {
+      this.#failedToRun.delete(peer)
+      this.#results.delete(peer)
+      this.#results.set(peer, { at: now(), units: namesOf(units), verdict, teraflops, count })
       emit({ event: 'provider:measured', peer, verdict, teraflops })
     }
     try {
       const connection = await connect(peer, signal)
       signal.addEventListener('abort', () => connection.destroy(), { once: true })
       const measured = await measure(connection)
-      // One that answers for fewer units than it offers has them only on paper.
-      if (measured.units < units.length) return note('wrong', 0)
+      // A provider that benchmarks fewer units than it advertises does not really have them.
+      if (measured.units < units.length) return record('wrong', 0)
       const verdicts = units.map(({ model }) => judgeSpeed(model, measured.teraflops))
       const verdict = (['slow', 'busy', 'fits'] as const).find((each) => verdicts.includes(each)) ?? 'unknown'
-      return note(verdict, Math.max(...measured.teraflops), measured.units)
+      return record(verdict, Math.max(...measured.teraflops), measured.units)
     } catch (error) {
-      if (error instanceof WrongProductError) return note('wrong', 0)
-      // It may be busy, gone, or of an older version. That says nothing of its GPUs.
+      if (error instanceof WrongProductError) return record('wrong', 0)
+      // It may be busy, offline or on an older version, none of which reflects on its GPUs.
       emit({ event: 'provider:not-measured', peer, reason: (error as Error).message })
       return (error as Error).message
     }
@@ -199,7 +205,7 @@ function namesOf(units: readonly UnitOffer[]): string {
     .join()
 }
 
-function read(file: string): Map<PeerId, MeasuredProvider> {
+function readResults(file: string): Map<PeerId, MeasuredProvider> {
   try {
     return new Map(JSON.parse(readFileSync(file, 'utf8')) as Array<[PeerId, MeasuredProvider]>)
   } catch {

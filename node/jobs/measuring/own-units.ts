@@ -1,4 +1,4 @@
-/** Lets requesters measure this machine before their first job here. No job gets a unit meanwhile. */
+/** Lets requesters benchmark this machine before their first job here. No unit is leased in the meantime. */
 import type { Duplex } from 'node:stream'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId, UnitId } from '../../../protocol/messages/messages.ts'
@@ -6,18 +6,18 @@ import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import { type MeasuredUnit, type RunProgram, serveMeter } from '../../lease/gpus/meter.ts'
 
-/** So long nobody measures again who has done so: what was measured is remembered. */
-const AGAIN_MS = 60_000
-/** So many requesters are told apart. */
-const MAX_REMEMBERED = 1_000
+/** The minimum time between two benchmarks by one requester. Requesters cache the result. */
+const COOLDOWN_MS = 60_000
+/** The maximum number of requesters tracked for this limit. */
+const MAX_TRACKED_REQUESTERS = 1_000
 
 export interface OwnUnitsOptions {
   settings: () => ProviderSettings | undefined
-  /** Units on which jobs run or are about to. */
+  /** Units on which jobs are running or about to run. */
   leased: () => ReadonlySet<UnitId>
-  /** What can be measured now. */
+  /** The units that can currently be benchmarked. */
   units: () => readonly MeasuredUnit[]
-  /** How programs are run. Undefined if this machine can run none. */
+  /** Returns the program runner, or undefined if this machine cannot run programs. */
   run: () => RunProgram | undefined
   now: () => number
   /** Called when `measured` has changed. */
@@ -26,7 +26,7 @@ export interface OwnUnitsOptions {
 
 export class OwnUnits {
   readonly #options: OwnUnitsOptions
-  readonly #asked = new Map<PeerId, number>()
+  readonly #lastBenchmarkAt = new Map<PeerId, number>()
   #measured: readonly UnitId[] = []
 
   constructor(options: OwnUnitsOptions) {
@@ -42,21 +42,22 @@ export class OwnUnits {
   admit(from: PeerId): (connection: Duplex) => Promise<void> {
     const { settings, run, now, onChange } = this.#options
     const offered = settings()
-    const program = run()
-    if (offered === undefined || !offered.offering || !isWelcome(offered, from) || program === undefined)
+    const runProgram = run()
+    if (offered === undefined || !offered.offering || !isWelcome(offered, from) || runProgram === undefined)
       throw new TransferError(TransferErrorCode.refused, 'this node does not accept your jobs')
-    if (now() - (this.#asked.get(from) ?? -Infinity) < AGAIN_MS)
+    if (now() - (this.#lastBenchmarkAt.get(from) ?? -Infinity) < COOLDOWN_MS)
       throw new TransferError(TransferErrorCode.busy, 'you already benchmarked this machine a moment ago')
-    if (this.#idle() === undefined) throw new TransferError(TransferErrorCode.busy, 'jobs are running on these units')
+    if (this.#unitsIfIdle() === undefined)
+      throw new TransferError(TransferErrorCode.busy, 'jobs are running on these units')
     return async (connection) => {
-      const units = this.#idle()
+      const units = this.#unitsIfIdle()
       if (units === undefined) return void connection.destroy()
-      if (this.#asked.size >= MAX_REMEMBERED) this.#asked.clear()
-      this.#asked.set(from, now())
+      if (this.#lastBenchmarkAt.size >= MAX_TRACKED_REQUESTERS) this.#lastBenchmarkAt.clear()
+      this.#lastBenchmarkAt.set(from, now())
       this.#measured = units.map(({ unit }) => unit)
       onChange()
       try {
-        await serveMeter(units, connection, program)
+        await serveMeter(units, connection, runProgram)
       } finally {
         this.#measured = []
         onChange()
@@ -64,8 +65,8 @@ export class OwnUnits {
     }
   }
 
-  /** All units, if nobody uses any of them. */
-  #idle(): readonly MeasuredUnit[] | undefined {
+  /** Returns all units if all are idle, and undefined otherwise. */
+  #unitsIfIdle(): readonly MeasuredUnit[] | undefined {
     const units = this.#options.units()
     const leased = this.#options.leased()
     const isIdle = this.#measured.length === 0 && units.length > 0 && !units.some(({ unit }) => leased.has(unit))

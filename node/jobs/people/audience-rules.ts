@@ -1,9 +1,9 @@
-/** Turns `--only`, the setting and the rules of datasets into the rules that the protocol enforces. */
+/** Converts `--only`, the `only` setting and dataset rules into the audience rules that the protocol enforces. */
 import type { Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { audienceOf, describeAudience, needsAttested } from '../../../protocol/requester/audience.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { ANYONE, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
@@ -17,13 +17,13 @@ export function parseRule(text: string, label: string = `--only ${text}`): Audie
   const keys = words.filter((word) => !PEER_ID.test(word)).map(nameKey)
   return {
     label,
-    ...given({ group: (['friends', 'mine'] as const).find((group) => keys.includes(group)) }),
+    ...omitUndefined({ group: (['friends', 'mine'] as const).find((group) => keys.includes(group)) }),
     names: keys.filter((key) => !ONLY_KEYWORDS.includes(key)),
     peers: words.filter((word) => PEER_ID.test(word))
   }
 }
 
-/** Checks that each word of a rule means somebody. @throws PeopleError badRule */
+/** Checks that each entry of a rule is a known keyword, friend or peer ID. @throws PeopleError badRule */
 export function checkRule(text: string, contacts: Contacts, label: string = `--only ${text}`): void {
   const rule = parseRule(text)
   if (rule === undefined) return
@@ -39,17 +39,18 @@ export function checkRule(text: string, contacts: Contacts, label: string = `--o
       `${label}: attested cannot be combined with others, because a comma means "or"; use attested alone`
     )
   }
-  const known = [...new Set(Object.values(contacts.friends))]
-  const unknown = rule.names.find((name) => !known.includes(name))
+  const friendNames = [...new Set(Object.values(contacts.friends))]
+  const unknown = rule.names.find((name) => !friendNames.includes(name))
   if (unknown === undefined) return
-  const others = known.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${known.join(', ')}`
+  const suggestion =
+    friendNames.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${friendNames.join(', ')}`
   throw new PeopleError(
     PeopleErrorCode.badRule,
-    `${label}: you have no friend named ${unknown}; use mine, friends, anyone, a peer ID, or ${others}`
+    `${label}: you have no friend named ${unknown}; use mine, friends, anyone, a peer ID, or ${suggestion}`
   )
 }
 
-export interface RuledJob {
+export interface JobWithRules {
   only?: string | undefined
   datasets?: readonly DatasetUse[] | undefined
   origin?: JobOrigin | undefined
@@ -72,24 +73,26 @@ export interface RuleContext {
 }
 
 /**
- * All rules of a job. In stored rules a name that is no longer a friend allows nobody, and the other names still count.
+ * All rules of a job. In stored rules, a name that is no longer a friend matches nobody, and the other names still
+ * apply.
  * @throws PeopleError badRule if no machine meets them all
  */
 export function rulesOfJob(
-  { only, datasets = [], origin }: RuledJob,
+  { only, datasets = [], origin }: JobWithRules,
   { contacts, setting, self, isProvider }: RuleContext
 ): AudienceRule[] {
   const pinned = origin?.setting
   if (only !== undefined && pinned === undefined) checkRule(only, contacts)
-  const earlier = only === undefined && pinned !== setting ? pinned : undefined
+  const settingAtStart = only === undefined && pinned !== setting ? pinned : undefined
   const rules = [
     only === undefined ? parseRule(setting || ANYONE, `the setting only=${setting}`) : parseRule(only),
-    parseRule(earlier || ANYONE, `the setting only=${earlier} at the workload's start`),
+    parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
     ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
   const isAttested = needsAttested(contacts, rules)
-  // A workload waits while its machines reboot, or renew their verdicts after this node has slept.
+  // A workload waits instead of failing: its machines may be rebooting, or renewing their attestation after this node
+  // slept.
   if (isAttested && pinned !== undefined) return rules
   const help = isAttested
     ? '`swarm attest` lists the attested machines, and why others were refused'

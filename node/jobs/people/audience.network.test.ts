@@ -110,7 +110,7 @@ test('what members show to a relay admits them without the name or command, and 
   t.true(shown.splice(0).some((bytes) => bytes.includes('canary')))
   t.is((await run(`${a},${b}`)).outcome?.cause, 'succeeded')
   t.false(shown.some((bytes) => bytes.includes('canary')))
-  const [first, second] = shown.slice(-2).map((bytes) => new Gangs(network.name, createVerify()).of(bytes, a))
+  const [first, second] = shown.slice(-2).map((bytes) => new Gangs(network.name, createVerify()).verifyCommit(bytes, a))
   t.deepEqual([...(first?.members ?? [])].sort(), [a, b].sort())
   t.is(first?.digest, second?.digest)
 

@@ -12,7 +12,7 @@ export const PeopleErrorCode = {
 } as const
 export type PeopleErrorCode = (typeof PeopleErrorCode)[keyof typeof PeopleErrorCode]
 
-/** A request about friends or bans that cannot be carried out. The message says what to do next. */
+/** A failed request about friends or bans. The message says what to do next. */
 export class PeopleError extends SwarmError<PeopleErrorCode> {
   constructor(code: PeopleErrorCode, message: string, options?: ErrorOptions) {
     super('PeopleError', code, message, options)

@@ -1,6 +1,6 @@
 /**
- * The text with which a friend joins: as short as it can be, because people read it to each other, and without characters that
- * look alike. It needs no signature: only the node with this peer id can answer at the other end.
+ * The encoding of friend invitations. It is as short as possible and avoids look-alike characters, because users read
+ * it aloud to each other. It needs no signature: only the node with this peer ID can accept the connection.
  */
 import { createHash } from 'node:crypto'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -12,68 +12,68 @@ import { SECRET_BYTES } from '../../core/disk/secrets-file.ts'
 import { InvitationError } from '../invitations/invitation.ts'
 import { pastedToken } from '../../core/text/pasted.ts'
 
-/** What the text says. */
+/** The content of a friend invitation. */
 export interface FriendInvitation {
   network: string
-  /** If that network is closed. Without it, the friend could not reach this node. */
+  /** Set for a private network. Without it, the friend could not reach this node. */
   secret?: Uint8Array | undefined
   peer: PeerId
   /** Where the node can be dialled, without its peer id. */
   addrs: string[]
-  /** Lets the holder in, once. */
+  /** A single-use access key. */
   key: string
 }
 
-export const FRIEND_BEGINNING = 'swarm-friend-'
+export const FRIEND_INVITATION_PREFIX = 'swarm-friend-'
 const VERSION = 1
-/** As version 1, with the secret of a closed network behind the key. */
-const CLOSED_VERSION = 2
-/** An Ed25519 key as a peer id begins with these bytes. All nodes have such keys. */
-const PEER_BEGINNING = Uint8Array.of(0x00, 0x24, 0x08, 0x01, 0x12, 0x20)
+/** Like version 1, with the private network's secret after the key. */
+const PRIVATE_NETWORK_VERSION = 2
+/** The prefix of an Ed25519 peer ID. All nodes have Ed25519 keys. */
+const PEER_ID_PREFIX = Uint8Array.of(0x00, 0x24, 0x08, 0x01, 0x12, 0x20)
 const PEER_BYTES = 32
-/** Of the key in a text. */
+/** The length of the access key. */
 export const KEY_BYTES = 12
-const SUM_BYTES = 4
+const CHECKSUM_BYTES = 4
 const MAX_CHARS = 5000
 const EMPTY = Buffer.alloc(0)
 
 export function writeFriendText(
   { network, secret, peer, addrs, key }: FriendInvitation,
-  beginning: string = FRIEND_BEGINNING
+  prefix: string = FRIEND_INVITATION_PREFIX
 ): string {
   const body = [
-    Uint8Array.of(secret === undefined ? VERSION : CLOSED_VERSION),
-    fromString(peer, 'base58btc').subarray(PEER_BEGINNING.length),
+    Uint8Array.of(secret === undefined ? VERSION : PRIVATE_NETWORK_VERSION),
+    fromString(peer, 'base58btc').subarray(PEER_ID_PREFIX.length),
     fromString(key, 'base64url'),
     ...(secret === undefined ? [] : [secret]),
-    // The usual name takes no room in the text.
+    // The default network is encoded as an empty name, to save space.
     withLength(fromString(network === DEFAULT_NETWORK ? '' : network)),
     ...addrs.map((address) => withLength(multiaddr(address).bytes))
   ]
   const bytes = Buffer.concat(body)
-  return `${beginning}${toString(Buffer.concat([bytes, sumOf(bytes)]), 'base58btc')}`
+  return `${prefix}${toString(Buffer.concat([bytes, checksumOf(bytes)]), 'base58btc')}`
 }
 
 /** @throws InvitationError */
-export function readFriendText(text: string, beginning: string = FRIEND_BEGINNING): FriendInvitation {
-  const word = pastedToken(text).replace(new RegExp(beginning, 'i'), '')
+export function readFriendText(text: string, prefix: string = FRIEND_INVITATION_PREFIX): FriendInvitation {
+  const encoded = pastedToken(text).replace(new RegExp(prefix, 'i'), '')
   try {
-    if (word.length > MAX_CHARS) throw new Error('too long')
-    const all = Buffer.from(fromString(word, 'base58btc'))
-    const bytes = all.subarray(0, -SUM_BYTES)
-    const isClosed = bytes[0] === CLOSED_VERSION
-    if (!sumOf(bytes).equals(all.subarray(-SUM_BYTES)) || !(isClosed || bytes[0] === VERSION))
+    if (encoded.length > MAX_CHARS) throw new Error('too long')
+    const all = Buffer.from(fromString(encoded, 'base58btc'))
+    const bytes = all.subarray(0, -CHECKSUM_BYTES)
+    const isPrivate = bytes[0] === PRIVATE_NETWORK_VERSION
+    if (!checksumOf(bytes).equals(all.subarray(-CHECKSUM_BYTES)) || !(isPrivate || bytes[0] === VERSION))
       throw new Error('mistyped')
     const keyAt = 1 + PEER_BYTES
     const secretAt = keyAt + KEY_BYTES
-    const partsAt = isClosed ? secretAt + SECRET_BYTES : secretAt
-    const [network = EMPTY, ...addrs] = parts(bytes.subarray(partsAt))
+    const partsAt = isPrivate ? secretAt + SECRET_BYTES : secretAt
+    const [network = EMPTY, ...addrs] = splitLengthPrefixed(bytes.subarray(partsAt))
     return {
-      peer: toString(Buffer.concat([PEER_BEGINNING, bytes.subarray(1, keyAt)]), 'base58btc'),
+      peer: toString(Buffer.concat([PEER_ID_PREFIX, bytes.subarray(1, keyAt)]), 'base58btc'),
       key: toString(bytes.subarray(keyAt, secretAt), 'base64url'),
       network: network.length === 0 ? DEFAULT_NETWORK : toString(network),
       addrs: addrs.map((address) => multiaddr(address).toString()),
-      ...(isClosed ? { secret: bytes.subarray(secretAt, partsAt) } : {})
+      ...(isPrivate ? { secret: bytes.subarray(secretAt, partsAt) } : {})
     }
   } catch (cause) {
     const message = 'the invitation is incomplete: copy all of the text that `swarm invite` printed'
@@ -85,14 +85,14 @@ function withLength(bytes: Uint8Array): Uint8Array {
   return Buffer.concat([Uint8Array.of(bytes.length), bytes])
 }
 
-function parts(bytes: Buffer): Buffer[] {
-  const found: Buffer[] = []
+function splitLengthPrefixed(bytes: Buffer): Buffer[] {
+  const fields: Buffer[] = []
   for (let at = 0; at < bytes.length; at += 1 + (bytes[at] ?? 0))
-    found.push(bytes.subarray(at + 1, at + 1 + (bytes[at] ?? 0)))
-  return found
+    fields.push(bytes.subarray(at + 1, at + 1 + (bytes[at] ?? 0)))
+  return fields
 }
 
-/** Notices a mistyped letter. */
-function sumOf(bytes: Uint8Array): Buffer {
-  return createHash('sha256').update(bytes).digest().subarray(0, SUM_BYTES)
+/** A checksum that detects typos. */
+function checksumOf(bytes: Uint8Array): Buffer {
+  return createHash('sha256').update(bytes).digest().subarray(0, CHECKSUM_BYTES)
 }

@@ -1,17 +1,18 @@
-/** A small file with lists, such as friends or projects. It is read and written as a whole. */
+/** A small JSON file of lists, such as friends or projects. It is always read and written in full. */
 import { existsSync, readFileSync } from 'node:fs'
-import { fieldsIn } from '../../core/text/json.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { goodCopyPath, saveState } from '../../core/disk/last-good.ts'
 
 /**
- * @param empty what there is without a file. A damaged one counts for more: without its bans, a node would let anybody in
+ * @param empty the result if the file is missing. A damaged file throws instead, because without its bans a node would
+ * admit anybody.
  * @throws PeopleError damaged
  */
 export function readLists<Lists extends object>(file: string, empty: Lists): Lists {
   if (!existsSync(file)) return empty
   const listsIn = (path: string): Lists | undefined => {
-    const lists = fieldsIn(new TextDecoder().decode(readFileSync(path))) ?? {}
+    const lists = tryParseJsonObject(new TextDecoder().decode(readFileSync(path))) ?? {}
     return Object.keys(empty).every((name) => Array.isArray(lists[name])) ? (lists as Lists) : undefined
   }
   const lists = listsIn(file)
@@ -25,7 +26,7 @@ export function readLists<Lists extends object>(file: string, empty: Lists): Lis
   throw new PeopleError(PeopleErrorCode.damaged, message)
 }
 
-/** Throws if there is no space, and then the file is as before. */
+/** Throws if the disk is full, and leaves the file unchanged. */
 export function saveLists(file: string, lists: object): void {
   saveState(file, `${JSON.stringify(lists, null, 2)}\n`)
 }

@@ -1,4 +1,4 @@
-/** What the members of a private network call their nodes. Nobody checks these names. */
+/** The self-reported node names of a private network's members. They are not verified. */
 import type { Duplex } from 'node:stream'
 import type { Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import type { LogEvent } from '../../core/events/events.ts'
@@ -12,12 +12,12 @@ const SERVICE_KEY = 'member-name'
 /** The section's other keys are those of hosted jobs. */
 const PREFIX = 'name/'
 const MAX_MEMBERS = 10_000
-const ANSWER_MS = 10_000
+const REQUEST_TIMEOUT_MS = 10_000
 
 export interface MemberNamesOptions {
   section: Section
   self: PeerId
-  /** On an open network, names are neither asked for nor given. Those learned earlier stay on their receipts. */
+  /** In an open network, names are neither requested nor served. Those learned earlier stay on their receipts. */
   isPrivate: boolean
   ownName: () => string
   client: Pick<TransferClient, 'service'>
@@ -26,7 +26,7 @@ export interface MemberNamesOptions {
 export class MemberNames {
   readonly #options: MemberNamesOptions
   readonly #names = new Map<PeerId, string>()
-  readonly #asking = new Set<PeerId>()
+  readonly #inFlight = new Set<PeerId>()
   readonly #writing = new Queue()
   readonly #closing = new AbortController()
 
@@ -43,24 +43,24 @@ export class MemberNames {
     return this.#names
   }
 
-  /** A provider's bid has its name. */
-  see({ from, body }: Signed<Message>): void {
-    if (body.type === 'bid') this.#note(from, body.name)
+  /** Records a provider's name from its bid. */
+  observe({ from, body }: Signed<Message>): void {
+    if (body.type === 'bid') this.#recordName(from, body.name)
   }
 
-  /** A requester's messages have none, so it is asked when it is queued or gets a lease. */
+  /** A requester's messages contain no name, so request it when the requester is queued or gets a lease. */
   onEvent({ event, peer }: LogEvent): void {
     if (event !== 'lease:granted' && event !== 'waiting:member') return
     if (peer === undefined || peer === this.#options.self) return
-    if (!this.#options.isPrivate || this.#asking.has(peer)) return
-    this.#asking.add(peer)
+    if (!this.#options.isPrivate || this.#inFlight.has(peer)) return
+    this.#inFlight.add(peer)
     // Releases up to 0.5.0 refuse, and stay known by their peer IDs.
-    void this.#ask(peer)
+    void this.#requestName(peer)
       .catch(() => {})
-      .finally(() => this.#asking.delete(peer))
+      .finally(() => this.#inFlight.delete(peer))
   }
 
-  /** Takes the connection of a member that asks for this node's name. Undefined if the key is for something else. */
+  /** Returns the handler for a request for this node's name. Returns undefined for other keys. */
   admit(key: string): ((connection: Duplex) => void) | undefined {
     const { isPrivate, ownName } = this.#options
     if (key !== SERVICE_KEY || !isPrivate) return undefined
@@ -75,30 +75,30 @@ export class MemberNames {
     await this.#writing.idle()
   }
 
-  async #ask(peer: PeerId): Promise<void> {
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(ANSWER_MS)])
+  async #requestName(peer: PeerId): Promise<void> {
+    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
     const connection = await this.#options.client.service(peer, SERVICE_KEY, signal)
     connection.on('error', () => {})
-    const answer = await readOneLine(connection, signal).finally(() => connection.resume().end())
-    const { name } = answer as { name?: unknown }
-    if (typeof name === 'string') this.#note(peer, name)
+    const response = await readOneLine(connection, signal).finally(() => connection.resume().end())
+    const { name } = response as { name?: unknown }
+    if (typeof name === 'string') this.#recordName(peer, name)
   }
 
-  #note(peer: PeerId, claimed: string): void {
+  #recordName(peer: PeerId, claimed: string): void {
     const { isPrivate, self, section } = this.#options
     if (!isPrivate || peer === self || this.#closing.signal.aborted) return
     const name = safeName(claimed)
-    const before = this.#names.get(peer)
-    if (name === '' || name === before || (before === undefined && this.#names.size >= MAX_MEMBERS)) return
+    const previous = this.#names.get(peer)
+    if (name === '' || name === previous || (previous === undefined && this.#names.size >= MAX_MEMBERS)) return
     this.#names.set(peer, name)
-    // A name is worth no trouble if the disk is full.
+    // Ignore write errors such as a full disk: a name is not important.
     void this.#writing.run(async () => await section.put(PREFIX + peer, Buffer.from(name))).catch(() => {})
   }
 }
 
-/** Keeps the characters of a friend's name, which mean nothing to a terminal, a spreadsheet or a file system. */
+/** Keeps only the characters allowed in a friend's name, which are safe in terminals, spreadsheets and file systems. */
 export function safeName(claimed: string): string {
-  const words = claimed.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '')
-  const name = words.replace(/[^\p{L}\p{M}\p{N}._-]+/gu, '-').replace(/^[^\p{L}\p{N}]+/u, '')
+  const normalized = claimed.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '')
+  const name = normalized.replace(/[^\p{L}\p{M}\p{N}._-]+/gu, '-').replace(/^[^\p{L}\p{N}]+/u, '')
   return Array.from(name).slice(0, MAX_NAME_CHARS).join('').replace(/-+$/, '')
 }

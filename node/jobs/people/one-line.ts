@@ -1,4 +1,4 @@
-/** One line of JSON each way over a connection between two nodes. */
+/** A minimal protocol between two nodes: one line of JSON in each direction. */
 import type { Duplex } from 'node:stream'
 
 const MAX_LINE_CHARS = 8192
@@ -13,8 +13,8 @@ export async function readOneLine(
   signal.addEventListener('abort', abort, { once: true })
   try {
     let text = ''
-    for await (const piece of connection.iterator({ destroyOnReturn: false })) {
-      text += String(piece)
+    for await (const chunk of connection.iterator({ destroyOnReturn: false })) {
+      text += String(chunk)
       if (text.includes('\n') || text.length > maxChars) break
     }
     return JSON.parse(text.slice(0, maxChars))

@@ -1,20 +1,23 @@
-/** Who is on the other side of a receipt, and whom a name means. A name that the owner has given always wins. */
+/**
+ * Maps the counterparties of receipts to names, and names back to machines. A name that the owner assigned always takes
+ * precedence.
+ */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 
-/** A person or a machine. No two have the same name. */
+/** A user or a machine. Names are unique. */
 export interface Party {
   name: string
   peers: PeerId[]
 }
 
 export interface KnownNames {
-  /** By machine, as in `Contacts`. */
+  /** Friend names by peer ID, as in `Contacts`. */
   friends: Readonly<Record<PeerId, string>>
   removed: readonly Party[]
-  /** What members of a private network call themselves. */
+  /** The self-reported names of a private network's members. */
   claimed: ReadonlyMap<PeerId, string>
 }
 
@@ -22,32 +25,32 @@ const SHOWN_ID_CHARS = 8
 
 export class Parties {
   readonly #byPeer = new Map<PeerId, Party>()
-  /** By the key of the name without its mark. */
+  /** Keyed by the normalized name, without its `(removed, …)` or `(unverified, …)` suffix. */
   readonly #byName = new Map<string, Party[]>()
 
   constructor({ friends, removed, claimed }: KnownNames) {
     for (const [name, peers] of Map.groupBy(Object.keys(friends), (peer) => friends[peer] ?? ''))
       this.#add(name, { name, peers })
-    const ofFriends = new Set(this.#byName.keys())
+    const friendNames = new Set(this.#byName.keys())
 
     const former = removed
       .map(({ name, peers }) => ({ name: nameKey(name), peers: peers.filter((peer) => !this.#byPeer.has(peer)) }))
       .filter(({ peers }) => peers.length > 0)
     for (const [name, namesakes] of Map.groupBy(former, (party) => party.name))
       for (const { peers } of namesakes) {
-        const isUnique = namesakes.length === 1 && !ofFriends.has(name)
-        const party = { name: isUnique ? name : marked(name, 'removed', peers[0] ?? ''), peers }
-        this.#add(ofFriends.has(name) ? party.name : name, party)
+        const isUnique = namesakes.length === 1 && !friendNames.has(name)
+        const party = { name: isUnique ? name : withSuffix(name, 'removed', peers[0] ?? ''), peers }
+        this.#add(friendNames.has(name) ? party.name : name, party)
       }
-    const given = new Set(this.#byName.keys())
+    const assignedNames = new Set(this.#byName.keys())
 
-    // The quotes come first, so that they remain when a narrow column cuts off the rest.
+    // An unverified name is quoted, so that it is recognizable even if a narrow column cuts off its suffix.
     for (const [peer, name] of claimed)
-      if (!this.#byPeer.has(peer) && !given.has(nameKey(name)))
-        this.#add(nameKey(name), { name: marked(`"${name}"`, 'unverified', peer), peers: [peer] })
+      if (!this.#byPeer.has(peer) && !assignedNames.has(nameKey(name)))
+        this.#add(nameKey(name), { name: withSuffix(`"${name}"`, 'unverified', peer), peers: [peer] })
   }
 
-  /** A machine without a name is called by its peer ID. */
+  /** The party of a machine. An unnamed machine uses its peer ID as its name. */
   of(peer: PeerId): Party {
     return this.#byPeer.get(peer) ?? { name: peer, peers: [peer] }
   }
@@ -59,8 +62,9 @@ export class Parties {
   }
 
   /**
-   * @param who a name, with or without its mark, or a peer ID or its shown end for that machine alone
-   * @param others machines that may have no name
+   * @param who a name, with or without its suffix; or a peer ID or its displayed last characters, for that machine
+   * alone
+   * @param others additional machines, which may have no name
    * @throws PeopleError unknown
    */
   find(who: string, others: readonly PeerId[] = []): Party {
@@ -72,18 +76,18 @@ export class Parties {
       this.#byName.get(nameKey(who)) ?? [...new Set(this.#byPeer.values())].filter(({ name }) => name === who)
     const idEnd = who.replace(/^…/, '')
     const machines = idEnd.length < SHOWN_ID_CHARS ? [] : [...new Set([...this.#byPeer.keys(), ...others])]
-    // A member that calls itself like the end of another's ID makes it ambiguous.
-    const found = [
+    // If a member's name equals the end of another's peer ID, the lookup is ambiguous.
+    const matches = [
       ...new Set([...named, ...machines.filter((peer) => peer.endsWith(idEnd)).map((peer) => this.find(peer))])
     ]
-    const [party, another] = found
+    const [party, another] = matches
     if (party === undefined)
       throw new PeopleError(
         PeopleErrorCode.unknown,
         `no friend or member is named ${who}; \`swarm earnings\` lists the names and peer IDs with unpaid receipts`
       )
     if (another === undefined) return party
-    const choices = found.map(({ name, peers }) => (peers.length === 1 ? peers[0] : `'${name}'`))
+    const choices = matches.map(({ name, peers }) => (peers.length === 1 ? peers[0] : `'${name}'`))
     throw new PeopleError(PeopleErrorCode.unknown, `${who} is ambiguous; use one of: ${choices.join(', ')}`)
   }
 
@@ -95,6 +99,6 @@ export class Parties {
   }
 }
 
-function marked(name: string, mark: string, peer: PeerId): string {
-  return `${name} (${mark}, …${peer.slice(-SHOWN_ID_CHARS)})`
+function withSuffix(name: string, label: string, peer: PeerId): string {
+  return `${name} (${label}, …${peer.slice(-SHOWN_ID_CHARS)})`
 }

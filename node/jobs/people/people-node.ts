@@ -1,4 +1,7 @@
-/** Friends and bans as the API sees them: invites people, accepts invitations, and tells the node's other parts. */
+/**
+ * The API for friends and bans: creates and accepts invitations, and provides the contact lists for the node's other
+ * components.
+ */
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { ATTESTED, type Contacts, type Relation } from '../../../protocol/contacts.ts'
@@ -20,46 +23,46 @@ import type { MemberNames } from './member-names.ts'
 import { Parties } from './parties.ts'
 import { type Ban, type Friend, FRIEND_NAME, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
 
-/** Each address makes the text longer. The first ones are the best. */
+/** Each address makes the invitation longer. The best addresses come first. */
 const MAX_ADDRS = 2
-const MEET_MS = 20_000
+const HANDSHAKE_TIMEOUT_MS = 20_000
 
 export interface PeopleNodeOptions {
   people: People
   members: Pick<MemberNames, 'all'>
   config: Pick<Config, 'dataDir' | 'only'>
   network: string
-  /** Of a closed network. */
+  /** The private network's secret. */
   secret?: Uint8Array | undefined
-  /** What this machine's owner lets others call it. */
+  /** This machine's public name. */
   name: () => string
   p2p: Pick<P2p, 'self' | 'addrs' | 'learn' | 'peers'>
   client: Pick<TransferClient, 'service'>
-  /** Fresh nodes that work for projects of friends. */
+  /** Ephemeral nodes that work for friends' projects. */
   guests: Guests
-  /** Whom this node serves because it has joined with a token. */
+  /** The link to the owner whose join token this node used. */
   ownerLink: { readonly roster: Roster; checkMayInvite: () => void }
-  /** Machines that have joined with this node's tokens. They take its jobs, and may not submit any. */
+  /** Machines that have joined with this node's tokens. They run its jobs, and may not submit any. */
   ownTokens: {
     readonly machines: Array<{ peer: PeerId; name: string; token: string; mine: boolean }>
     readonly revoked: readonly PeerId[]
     readmit: (peer: PeerId) => void
   }
-  /** Those of them whose TPM quotes hold now. */
+  /** The joined machines whose TPM quotes are currently valid. */
   attested: () => ReadonlyArray<{ peer: PeerId; image: string }>
-  /** Machines that take the jobs of this node because it works for a project itself. */
+  /** Machines that run this node's jobs because this node works for a project. */
   hosts: () => Array<{ peer: PeerId; name: string }>
 }
 
 /** See `node/jobs/projects/guests.ts`. */
 interface Guests {
-  /** Those whose jobs may run here. */
+  /** The guests whose jobs may run here. */
   readonly peers: PeerId[]
   peersOf: (owners: readonly PeerId[]) => PeerId[]
   projectOf: (peer: PeerId) => { name: string; owner: PeerId } | undefined
 }
 
-/** What two machines tell each other when their owners become friends. */
+/** The message that two machines exchange when their owners become friends. */
 interface Greeting {
   name: string
   addrs: string[]
@@ -75,15 +78,18 @@ export class PeopleNode {
     this.only = options.config.only
   }
 
-  /** Notes where friends are reached now. Who came by himself did so from a port that takes no calls. */
+  /**
+   * Saves friends' current addresses. Only outbound connections count, because an inbound one comes from a port that
+   * accepts no connections.
+   */
   renew(): void {
     const { people, p2p } = this.#options
     for (const { peer, addrs, connected, direction } of p2p.peers())
       if (connected && direction === 'outbound') people.seen(peer, addrs.slice(0, MAX_ADDRS).map(withoutPeer))
   }
 
-  /** Lets the node find its friends again, however long it was off. */
-  remember(): void {
+  /** Passes friends' stored addresses to the network layer, so that the node finds them however long it was offline. */
+  restoreAddresses(): void {
     const { people, p2p } = this.#options
     for (const { machines } of people.view.friends) for (const { peer, addrs } of machines) p2p.learn(peer, addrs)
   }
@@ -92,7 +98,7 @@ export class PeopleNode {
     return this.#options.people.view
   }
 
-  /** A text for one machine of a friend. @throws PeopleError */
+  /** Creates an invitation for one machine of a friend. @throws PeopleError */
   invite(name: string, expiresAt: number): string {
     const { people, network, secret, p2p } = this.#options
     this.#options.ownerLink.checkMayInvite()
@@ -100,7 +106,7 @@ export class PeopleNode {
     return writeFriendText({ network, secret, peer: p2p.self, addrs: this.#addrs(), key })
   }
 
-  /** Accepts an invitation: the jobs of both sides may run at the other one. @throws InvitationError, PeopleError */
+  /** Accepts an invitation, after which each side can run jobs on the other. @throws InvitationError, PeopleError */
   async join(text: string, name?: string): Promise<Friend> {
     const { people, network, secret, p2p } = this.#options
     this.#options.ownerLink.checkMayInvite()
@@ -121,29 +127,32 @@ export class PeopleNode {
       people.checkNotReserved(name)
     }
     p2p.learn(invitation.peer, invitation.addrs)
-    const theirs = await this.#meet(invitation)
-    const known = name ?? people.nameOf(invitation.peer) ?? this.#freeName(theirs.name)
+    const greeting = await this.#handshake(invitation)
+    const friendName = name ?? people.nameOf(invitation.peer) ?? this.#uniqueName(greeting.name)
     this.#options.ownTokens.readmit(invitation.peer)
-    return people.befriend(known, { peer: invitation.peer, addrs: theirs.addrs })
+    return people.befriend(friendName, { peer: invitation.peer, addrs: greeting.addrs })
   }
 
-  /** Nobody may take the place of another by calling himself the same, nor be banned for that. */
-  #freeName(called: string): string {
+  /**
+   * Makes a self-reported name unique, so that a new friend neither impersonates another user nor inherits a ban on
+   * that name.
+   */
+  #uniqueName(claimedName: string): string {
     const { friends, bans, invitations } = this.view
     const taken = new Set([
       ...ONLY_KEYWORDS,
       ATTESTED,
       ...[...friends, ...bans, ...invitations].map(({ name }) => nameKey(name))
     ])
-    const requested = FRIEND_NAME.test(called) ? called : 'friend'
+    const requested = FRIEND_NAME.test(claimedName) ? claimedName : 'friend'
     for (let number = 2; ; number++) {
       const name = taken.has(nameKey(requested)) ? `${requested.slice(0, MAX_NAME_CHARS - 5)}-${number}` : requested
       if (!taken.has(nameKey(name))) return name
     }
   }
 
-  async #meet({ peer, key }: FriendInvitation): Promise<Greeting> {
-    const signal = AbortSignal.timeout(MEET_MS)
+  async #handshake({ peer, key }: FriendInvitation): Promise<Greeting> {
+    const signal = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS)
     try {
       const connection = await this.#options.client.service(peer, key, signal)
       connection.write(this.#greeting())
@@ -157,17 +166,17 @@ export class PeopleNode {
     }
   }
 
-  /** Takes the connection of a machine that comes with the key of an invitation. Undefined if the key is none of those. */
+  /** Returns the handler for a machine that presents an invitation's key. Returns undefined for other keys. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
     const { people, p2p, ownTokens } = this.#options
     const isUnused = people.isUnused(key)
     const friend = people.admit(key, { peer: from, addrs: [] })
     if (friend === undefined) return undefined
-    // An invitation that was used before the revocation does not undo it.
+    // Only a new invitation readmits a machine whose token was revoked.
     if (isUnused) ownTokens.readmit(from)
     return (connection) => {
       connection.on('error', () => {})
-      readGreeting(connection, AbortSignal.timeout(MEET_MS))
+      readGreeting(connection, AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS))
         .then(({ addrs }) => {
           people.seen(from, addrs)
           p2p.learn(from, addrs)
@@ -181,7 +190,7 @@ export class PeopleNode {
     return this.#options.people.remove(name)
   }
 
-  /** Also says which nodes work for projects of that person. */
+  /** Bans a user. The result also lists the nodes that work for that user's projects. */
   ban(who: string): Ban {
     const { people, guests, p2p } = this.#options
     const ban = people.ban(who, p2p.self)
@@ -192,12 +201,12 @@ export class PeopleNode {
     return this.#options.people.unban(who)
   }
 
-  /** The other machines that the owner has marked as her own. */
+  /** The owner's other machines: marked manually, or joined with a `mine` token. */
   get own(): Array<{ peer: PeerId; friend?: string }> {
-    return this.#own().map((peer) => ({ peer, ...this.friendWith(peer) }))
+    return this.#ownPeers().map((peer) => ({ peer, ...this.friendWith(peer) }))
   }
 
-  #own(): PeerId[] {
+  #ownPeers(): PeerId[] {
     const { people, ownTokens } = this.#options
     return [...new Set([...people.own, ...ownTokens.machines.flatMap(({ peer, mine }) => (mine ? peer : []))])]
   }
@@ -216,15 +225,18 @@ export class PeopleNode {
     else people.removeOwn(who)
   }
 
-  /** What decides where this node's jobs may go. Machines that host its project or have its tokens count as friends. */
+  /**
+   * The lists that determine where this node's jobs may run. Machines that host its project or hold its tokens count as
+   * friends.
+   */
   get contacts(): Contacts {
     const { p2p, hosts, config, ownTokens } = this.#options
     const joined = ownTokens.machines.map(({ peer, token }) => ({ peer, name: token }))
     const attested = this.#options.attested().filter((verdict) => joined.some(({ peer }) => peer === verdict.peer))
     return {
-      mine: [p2p.self, ...this.#own()],
+      mine: [p2p.self, ...this.#ownPeers()],
       friends: Object.fromEntries(
-        [...hosts(), ...joined, ...this.#machines()].map(({ peer, name }) => [peer, nameKey(name)])
+        [...hosts(), ...joined, ...this.#friendMachines()].map(({ peer, name }) => [peer, nameKey(name)])
       ),
       banned: [...this.banned, ...ownTokens.revoked],
       ...(attested.length > 0 && { attested: Object.fromEntries(attested.map(({ peer, image }) => [peer, image])) }),
@@ -232,7 +244,7 @@ export class PeopleNode {
     }
   }
 
-  /** The names for receipts and bills, as they are now. */
+  /** The current names for receipts and bills. */
   get parties(): Parties {
     const { people, members } = this.#options
     return new Parties({ friends: this.contacts.friends, removed: people.removed, claimed: members.all })
@@ -242,16 +254,16 @@ export class PeopleNode {
     return relationOf(this.contacts, peer)
   }
 
-  /** Checks the text of an `--only`. @throws PeopleError badRule */
+  /** Validates an `--only` value. @throws PeopleError badRule */
   checkRule(text: string): void {
     checkRule(text, this.contacts)
   }
 
-  #machines(): Array<{ peer: PeerId; name: string }> {
+  #friendMachines(): Array<{ peer: PeerId; name: string }> {
     return this.view.friends.flatMap(({ name, machines }) => machines.map(({ peer }) => ({ peer, name })))
   }
 
-  /** The friend who has this machine, as a field that is absent for strangers. */
+  /** The name of the friend who owns this machine, as a field that is absent for strangers. */
   friendWith(peer: PeerId): { friend?: string } {
     const { people, guests, p2p } = this.#options
     const project = guests.projectOf(peer)
@@ -280,10 +292,10 @@ export class PeopleNode {
     ]
     const connected = new Set(this.#options.p2p.peers().flatMap((view) => (view.connected ? view.peer : [])))
     for (const peer of this.banned) connected.delete(peer)
-    return [...this.#machines(), ...hosts].filter(({ peer }) => connected.has(peer))
+    return [...this.#friendMachines(), ...hosts].filter(({ peer }) => connected.has(peer))
   }
 
-  /** The machines of the person whose join token this node has used. Their jobs may always run here. */
+  /** The machines of the user whose join token this node used. Their jobs may always run here. */
   get owners(): PeerId[] {
     return this.#options.ownerLink.roster.own
   }
@@ -294,7 +306,7 @@ export class PeopleNode {
     return [...people.friendly, ...guests.peers, ...this.#options.ownerLink.roster.friends]
   }
 
-  /** The machines that the owner has marked as hers by hand. */
+  /** The machines that the owner has manually marked as their own. */
   get marked(): PeerId[] {
     return this.#options.people.own
   }
@@ -314,7 +326,7 @@ export class PeopleNode {
   }
 }
 
-/** Reads the line that the other machine sends. @throws Error if it sends something else */
+/** Reads the other machine's greeting. @throws Error if it is malformed */
 async function readGreeting(connection: Duplex, signal: AbortSignal): Promise<Greeting> {
   const { name, addrs } = (await readOneLine(connection, signal)) as Partial<Greeting>
   const isList = Array.isArray(addrs) && addrs.every((address) => typeof address === 'string')

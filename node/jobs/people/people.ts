@@ -1,6 +1,6 @@
 /**
- * The people whom this machine's owner knows: friends, whose jobs may run here, and those whom she has banned. A person can
- * have several machines, and whatever is said of a person goes for all of them.
+ * The stored friends and bans of this machine's owner. Friends' jobs may run here. A user can have several machines,
+ * and a friendship or ban applies to all of them.
  */
 import type * as z from 'zod'
 import { hash, randomBytes } from 'node:crypto'
@@ -19,24 +19,24 @@ export type Machine = z.infer<typeof MachineSchema>
 
 export type Friend = z.infer<typeof FriendSchema>
 
-/** Somebody whose jobs do not run here. */
+/** A user whose jobs may not run here. */
 export type Ban = z.infer<typeof BanViewSchema>
 
 /** An invitation that can still be used. */
 export type OpenInvitation = z.infer<typeof OpenInvitationSchema>
 
 interface StoredInvitation extends OpenInvitation {
-  /** SHA-256 of the key: who reads the file cannot use it. */
+  /** SHA-256 of the key, so that reading the file does not reveal it. */
   digest: string
-  /** The machine that came with it. It may come again, since the answer may have been lost. */
+  /** The machine that used it. That machine may retry, since the response may have been lost. */
   usedBy?: PeerId
 }
 
-interface Stored {
+interface PeopleFile {
   friends: Friend[]
   bans: Ban[]
   invitations: StoredInvitation[]
-  /** The machines that the owner has marked as her own. Absent in files of older versions. */
+  /** The machines that the owner has marked as their own. Absent in files of older versions. */
   own?: PeerId[]
   /** Removed friends, whose receipts keep their names. Absent in files of older versions. */
   removed?: Party[]
@@ -45,10 +45,10 @@ interface Stored {
 export type PeopleView = z.infer<typeof PeopleSchema>
 
 export const MAX_NAME_CHARS = 32
-/** A person's name, in any script. */
+/** A friend's name, in any script. */
 export const FRIEND_NAME = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]{0,31}$/u
 
-/** More would be no household. The file is read and written as a whole. */
+/** Generous for personal use. Bounded because the file is always read and written in full. */
 const MAX_FRIENDS = 1000
 const MAX_MACHINES = 64
 const MAX_INVITATIONS = 100
@@ -63,7 +63,7 @@ export interface PeopleOptions {
 
 export class People {
   readonly #options: PeopleOptions
-  #stored: Stored
+  #stored: PeopleFile
 
   /** @throws PeopleError damaged */
   constructor(options: PeopleOptions) {
@@ -79,7 +79,7 @@ export class People {
     return { friends, bans, invitations }
   }
 
-  /** What the owner calls the person who has this machine. */
+  /** The owner's name for the friend who has this machine. */
   nameOf(peer: PeerId): string | undefined {
     return this.#ownerOf(peer)?.name
   }
@@ -102,7 +102,7 @@ export class People {
     return this.#stored.own ?? []
   }
 
-  /** Marks a peer ID, or the machines that a friend's name has now, as the owner's. @throws PeopleError unknown, banned */
+  /** Marks a peer ID, or a friend's current machines, as the owner's. @throws PeopleError unknown, banned */
   addOwn(who: string): void {
     const peers = this.#machinesOf(who)
     for (const peer of peers) this.checkNotBanned(peer)
@@ -120,12 +120,12 @@ export class People {
 
   #machinesOf(who: string): PeerId[] {
     const friend = this.#find(who)
-    if (friend === undefined && !PEER_ID.test(who)) throw this.#unknown(who)
+    if (friend === undefined && !PEER_ID.test(who)) throw this.#unknownFriendError(who)
     return friend?.machines.map(({ peer }) => peer) ?? [who]
   }
 
   /**
-   * Makes an invitation for one machine, and returns its key.
+   * Creates an invitation for one machine, and returns its key.
    * @throws PeopleError tooMany, banned
    */
   invite(name: string, expiresAt: number): string {
@@ -137,26 +137,26 @@ export class People {
       )
     this.checkNotBanned(name)
     this.checkNotReserved(name)
-    const known = this.#find(name)?.name ?? name
+    const friendName = this.#find(name)?.name ?? name
     const key = randomBytes(KEY_BYTES)
-    const made = { name: known, digest: hash('sha256', key), createdAt: this.#options.now(), expiresAt }
-    this.#save({ ...this.#stored, invitations: [...invitations, made] })
+    const invitation = { name: friendName, digest: hash('sha256', key), createdAt: this.#options.now(), expiresAt }
+    this.#save({ ...this.#stored, invitations: [...invitations, invitation] })
     return key.toString('base64url')
   }
 
-  /** Whether the key is that of an invitation that no machine has used yet. */
+  /** Whether the key belongs to an invitation that no machine has used yet. */
   isUnused(key: string): boolean {
     const digest = hash('sha256', Buffer.from(key, 'base64url'))
     return this.#invitations().some((each) => each.digest === digest && each.usedBy === undefined)
   }
 
-  /** Lets a machine in that comes with the key of an invitation. Returns whose it is, or undefined if the key is not valid. */
+  /** Redeems an invitation's key for a machine. Returns the friend, or undefined if the key is not valid. */
   admit(key: string, machine: Machine): Friend | undefined {
     const digest = hash('sha256', Buffer.from(key, 'base64url'))
     const invitation = this.#invitations().find((each) => each.digest === digest)
     if (invitation === undefined || (invitation.usedBy ?? machine.peer) !== machine.peer) return undefined
     if (this.#banOf(machine.peer) !== undefined || this.#banOf(invitation.name) !== undefined) return undefined
-    // An older version may have made the invitation.
+    // An older version may have created an invitation with a name that is now reserved.
     if (this.#isReserved(invitation.name)) return undefined
     const invitations = this.#stored.invitations.map((each) =>
       each.digest === digest ? { ...each, usedBy: machine.peer } : each
@@ -164,7 +164,10 @@ export class People {
     return this.#befriend(invitation.name, machine, invitations)
   }
 
-  /** A new friend with this name would get the jobs and datasets of attested machines. @throws PeopleError badRule */
+  /**
+   * Rejects the name `attested`: a new friend with that name would get the jobs and datasets meant for attested
+   * machines. @throws PeopleError badRule
+   */
   checkNotReserved(name: string): void {
     if (this.#isReserved(name))
       throw new PeopleError(PeopleErrorCode.badRule, `the name ${name} is reserved for --only attested; choose another`)
@@ -174,20 +177,24 @@ export class People {
     return nameKey(name) === ATTESTED && this.#find(name) === undefined
   }
 
-  /** Takes a machine as that of a friend. @throws PeopleError tooMany */
+  /** Adds a machine to a friend, who is created if necessary. @throws PeopleError tooMany */
   befriend(name: string, machine: Machine): Friend {
     return this.#befriend(name, machine, this.#stored.invitations)
   }
 
-  #befriend(asked: string, machine: Machine, invitations: StoredInvitation[]): Friend {
-    const name = this.#find(asked)?.name ?? asked
-    // A machine belongs to one person: the one who was named last.
+  #befriend(requestedName: string, machine: Machine, invitations: StoredInvitation[]): Friend {
+    const name = this.#find(requestedName)?.name ?? requestedName
+    // A machine belongs to one friend only, so remove it from any previous one.
     const others = this.#stored.friends.map((friend) => ({
       ...friend,
       machines: friend.machines.filter(({ peer }) => peer !== machine.peer)
     }))
-    const before = others.find((friend) => friend.name === name) ?? { name, machines: [], sinceAt: this.#options.now() }
-    const friend = { ...before, machines: [...before.machines, machine] }
+    const existing = others.find((friend) => friend.name === name) ?? {
+      name,
+      machines: [],
+      sinceAt: this.#options.now()
+    }
+    const friend = { ...existing, machines: [...existing.machines, machine] }
     if (others.length >= MAX_FRIENDS || friend.machines.length > MAX_MACHINES)
       throw new PeopleError(
         PeopleErrorCode.tooMany,
@@ -201,10 +208,12 @@ export class People {
     return friend
   }
 
-  /** Notes where a friend's machine is reached now. */
+  /** Updates the addresses of a friend's machine. */
   seen(peer: PeerId, addrs: string[]): void {
-    const known = this.#stored.friends.flatMap(({ machines }) => machines).find((machine) => machine.peer === peer)
-    if (known === undefined || addrs.length === 0 || known.addrs.join() === addrs.join()) return
+    const storedMachine = this.#stored.friends
+      .flatMap(({ machines }) => machines)
+      .find((machine) => machine.peer === peer)
+    if (storedMachine === undefined || addrs.length === 0 || storedMachine.addrs.join() === addrs.join()) return
     const friends = this.#stored.friends.map((friend) => ({
       ...friend,
       machines: friend.machines.map((machine) => (machine.peer === peer ? { peer, addrs } : machine))
@@ -212,22 +221,25 @@ export class People {
     this.#save({ ...this.#stored, friends })
   }
 
-  /** Also takes back an invitation that nobody has used yet. @throws PeopleError unknown */
+  /** Removes a friend, or revokes an unused invitation. @throws PeopleError unknown */
   remove(name: string): Friend {
     const friend = this.#find(name) ?? this.#invited(name)
-    if (friend === undefined) throw this.#unknown(name)
+    if (friend === undefined) throw this.#unknownFriendError(name)
     const friends = this.#stored.friends.filter((each) => each !== friend)
-    const invitations = this.#stored.invitations.filter((each) => !isSame(each.name, friend.name))
+    const invitations = this.#stored.invitations.filter((each) => !isSameName(each.name, friend.name))
     const own = this.own.filter((peer) => !friend.machines.some((machine) => machine.peer === peer))
     this.#save({ ...this.#stored, friends, invitations, own, removed: this.#removedWith(friend) })
     return friend
   }
 
-  /** Somebody who was removed before, and came back with one of her machines, is one person. A namesake is not. */
+  /**
+   * Adds a friend to the removed list. An earlier entry with the same name is merged only if it shares a machine;
+   * otherwise it is a different user.
+   */
   #removedWith({ name, machines }: Friend): Party[] {
     const peers = machines.map(({ peer }) => peer)
     const earlier = this.removed.filter(
-      (each) => isSame(each.name, name) && each.peers.some((peer) => peers.includes(peer))
+      (each) => isSameName(each.name, name) && each.peers.some((peer) => peers.includes(peer))
     )
     const others = this.removed
       .filter((each) => !earlier.includes(each))
@@ -236,17 +248,17 @@ export class People {
     return [...others, person].filter((each) => each.peers.length > 0).slice(-MAX_FRIENDS)
   }
 
-  /** Bans a friend with all machines, or one machine by its peer id. @throws PeopleError unknown, own */
+  /** Bans a friend with all their machines, or one machine by its peer ID. @throws PeopleError unknown, own */
   ban(who: string, self: PeerId): Ban {
     const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invited(who)
-    if (friend === undefined && !PEER_ID.test(who)) throw this.#unknown(who)
+    if (friend === undefined && !PEER_ID.test(who)) throw this.#unknownFriendError(who)
     if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer ID")
     const name = friend?.name ?? who
     const peers = friend?.machines.map(({ peer }) => peer) ?? [who]
-    const before = this.#stored.bans.find((each) => each.name === name)
-    const ban = before ?? { name, peers, sinceAt: this.#options.now() }
-    const bans = [...this.#stored.bans.filter((each) => each !== before), ban]
-    const invitations = this.#stored.invitations.filter((each) => !isSame(each.name, name))
+    const existing = this.#stored.bans.find((each) => each.name === name)
+    const ban = existing ?? { name, peers, sinceAt: this.#options.now() }
+    const bans = [...this.#stored.bans.filter((each) => each !== existing), ban]
+    const invitations = this.#stored.invitations.filter((each) => !isSameName(each.name, name))
     this.#save({ ...this.#stored, bans, invitations })
     return ban
   }
@@ -262,7 +274,10 @@ export class People {
     return ban
   }
 
-  /** @param who a name, or a peer id @throws PeopleError banned */
+  /**
+   * @param who a name or a peer ID
+   * @throws PeopleError banned
+   */
   checkNotBanned(who: string): void {
     const ban = this.#banOf(who)
     if (ban === undefined) return
@@ -270,17 +285,17 @@ export class People {
   }
 
   #banOf(who: string): Ban | undefined {
-    return this.#stored.bans.find(({ name, peers }) => isSame(name, who) || peers.includes(who))
+    return this.#stored.bans.find(({ name, peers }) => isSameName(name, who) || peers.includes(who))
   }
 
-  /** Somebody who has not come yet. */
+  /** An invited user who has not joined yet. */
   #invited(name: string): Friend | undefined {
-    const invitation = this.#invitations().find((each) => isSame(each.name, name))
+    const invitation = this.#invitations().find((each) => isSameName(each.name, name))
     return invitation && { name: invitation.name, machines: [], sinceAt: invitation.createdAt }
   }
 
   #find(name: string): Friend | undefined {
-    return this.#stored.friends.find((friend) => isSame(friend.name, name))
+    return this.#stored.friends.find((friend) => isSameName(friend.name, name))
   }
 
   #ownerOf(peer: string): Friend | undefined {
@@ -292,14 +307,14 @@ export class People {
     return this.#stored.invitations.filter(({ expiresAt }) => expiresAt > now)
   }
 
-  #unknown(name: string): PeopleError {
+  #unknownFriendError(name: string): PeopleError {
     const names = this.#stored.friends.map((friend) => friend.name).join(', ')
-    const known = names === '' ? 'invite one with `swarm invite NAME`' : `your friends are ${names}`
-    return new PeopleError(PeopleErrorCode.unknown, `no friend named ${name}: ${known}`)
+    const hint = names === '' ? 'invite one with `swarm invite NAME`' : `your friends are ${names}`
+    return new PeopleError(PeopleErrorCode.unknown, `no friend named ${name}: ${hint}`)
   }
 
-  /** What cannot be saved is not true: a ban must hold after a restart too. @throws PeopleError unsaved */
-  #save(stored: Stored): void {
+  /** A change applies only once it is saved, because a ban must survive a restart. @throws PeopleError unsaved */
+  #save(stored: PeopleFile): void {
     const { file, onChange } = this.#options
     try {
       saveLists(file, stored)
@@ -312,7 +327,7 @@ export class People {
   }
 }
 
-/** People do not remember how they wrote a name. */
-export function isSame(name: string, other: string): boolean {
+/** Compares names case-insensitively. */
+export function isSameName(name: string, other: string): boolean {
   return name === other || name.toLowerCase() === other.toLowerCase()
 }

@@ -2,11 +2,11 @@
 import type { ClusterSlot } from '../../../protocol/pool/types.ts'
 
 /**
- * The cluster is the only record of a pool's providers, so a pool finds them again after a crash. Calls come one at a time,
- * and end with their signal. An error's message is shown to the owner and to waiting jobs.
+ * The cluster is the only record of a pool's providers, so a pool finds them again after a crash. Calls are serialized,
+ * and abort with their signal. Error messages are shown to the owner and to waiting jobs.
  */
 export interface PoolBackend {
-  /** All slots that are in use, also those beyond the pool's current limit. */
+  /** All slots in use, including those beyond the pool's current limit. */
   list: (signal: AbortSignal) => Promise<ClusterSlot[]>
   /**
    * Requests a provider with the pool's join token, `SWARM_POOL_SLOT` and `SWARM_POOL_NODE`. The slot is listed from then on.
@@ -14,6 +14,6 @@ export interface PoolBackend {
    * @param poolAddrs the pool node's addresses with its peer ID, for a cluster that has no fixed address for it
    */
   start: (slot: number, poolAddrs: readonly string[], signal: AbortSignal) => Promise<void>
-  /** Empties a slot, in any phase. A running provider gets SIGTERM and its grace period. Does not wait for its end. */
+  /** Frees a slot, in any phase. A running provider gets SIGTERM and its grace period. Does not wait for it to exit. */
   stop: (slot: number, signal: AbortSignal) => Promise<void>
 }

@@ -1,4 +1,4 @@
-/** Calls a pool's backend, one call at a time: first the actions of the state machine, and then a listing. */
+/** Serializes the calls to a pool's backend: first the state machine's pending actions, then a listing of the slots. */
 import { isDeepStrictEqual } from 'node:util'
 import type { ClusterSlot, PoolInput } from '../../../protocol/pool/types.ts'
 import { Changes } from '../../core/changes.ts'
@@ -6,12 +6,18 @@ import { within } from '../../core/waiting.ts'
 import type { PoolBackend } from './backend.ts'
 import { MAX_REASON_CHARS } from './messages.ts'
 
-const CALL_MS = 30_000
+const CALL_TIMEOUT_MS = 30_000
 const TICK_MS = 1000
-/** Frequent queries burden a Slurm controller. So the pause is a fifth of the time since the last change, up to this. */
-const CALM_MS = 60_000
-/** The state machine repeats a stop with each listing that still has the slot. */
-const STOP_AGAIN_MS = 15_000
+/**
+ * The maximum polling interval. Frequent queries burden a Slurm controller, so the interval is a fifth of the time
+ * since the last change, up to this.
+ */
+const MAX_POLL_INTERVAL_MS = 60_000
+/**
+ * The minimum time between stops of one slot. The state machine repeats a stop with each listing that still has the
+ * slot.
+ */
+const STOP_RETRY_MS = 15_000
 
 export interface ClusterOptions {
   backend: PoolBackend
@@ -27,11 +33,11 @@ type Listing = Extract<PoolInput, { type: 'listed' | 'unavailable' }>
 export class Cluster {
   readonly #options: ClusterOptions
   readonly #stopped = new AbortController()
-  readonly #woken = new Changes()
+  readonly #wakeUp = new Changes()
   readonly #failedStops = new Map<number, string>()
   readonly #stoppedMono = new Map<number, number>()
   #actions: Action[] = []
-  /** Undefined while actions have outdated it. */
+  /** The current listing. Undefined while an action has made it stale. */
   #listing: Listing | undefined
   #lastListing: Listing | undefined
   #listedMono = -Infinity
@@ -57,7 +63,7 @@ export class Cluster {
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    this.#woken.tell()
+    this.#wakeUp.tell()
     await this.#running
   }
 
@@ -65,18 +71,18 @@ export class Cluster {
     if (this.#actions.findLast(({ slot }) => slot === action.slot)?.type === action.type) return
     const now = this.#options.monoMs()
     if (action.type === 'start') this.#stoppedMono.delete(action.slot)
-    else if (now - (this.#stoppedMono.get(action.slot) ?? -Infinity) < STOP_AGAIN_MS) return
+    else if (now - (this.#stoppedMono.get(action.slot) ?? -Infinity) < STOP_RETRY_MS) return
     else this.#stoppedMono.set(action.slot, now)
     this.#actions.push(action)
     this.#listing = undefined
-    this.#woken.tell()
+    this.#wakeUp.tell()
   }
 
   cancelStarts(): void {
     this.#actions = this.#actions.filter(({ type }) => type !== 'start')
   }
 
-  /** Lists often for a while, because something suggests a change. */
+  /** Polls more often for a while, because a change is likely. */
   expectChange(): void {
     this.#changedMono = this.#options.monoMs()
   }
@@ -89,9 +95,9 @@ export class Cluster {
         await this.#perform(action)
         continue
       }
-      const pauseMs = Math.min(CALM_MS, (monoMs() - this.#changedMono) / 5)
+      const pauseMs = Math.min(MAX_POLL_INTERVAL_MS, (monoMs() - this.#changedMono) / 5)
       if (this.#listing === undefined || monoMs() - this.#listedMono >= pauseMs) await this.#list()
-      const woken = this.#woken.next
+      const woken = this.#wakeUp.next
       if (this.#listing === undefined || this.#stopped.signal.aborted) continue
       // The state machine has no timers, so it gets the same listing again until the next one is due.
       input(this.#listing)
@@ -121,7 +127,7 @@ export class Cluster {
     this.#listedMono = this.#options.monoMs()
     if (!isDeepStrictEqual(phasesOf(listing), phasesOf(this.#lastListing))) this.expectChange()
     this.#lastListing = listing
-    // It would lack a slot that the state machine has asked for meanwhile.
+    // Discard the listing if actions were queued meanwhile: it would lack a slot that the state machine has requested.
     if (this.#actions.length > 0) return
     this.#listing = listing
     for (const slot of this.#failedStops.keys())
@@ -129,7 +135,7 @@ export class Cluster {
   }
 
   async #call<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const { callMs = CALL_MS } = this.#options
+    const { callMs = CALL_TIMEOUT_MS } = this.#options
     const timeout = AbortSignal.timeout(callMs)
     try {
       return await call(AbortSignal.any([this.#stopped.signal, timeout]))
@@ -139,7 +145,7 @@ export class Cluster {
   }
 }
 
-/** Without the reasons, which may contain times. */
+/** The slots' phases, for detecting changes. Omits the reasons, which may contain timestamps. */
 function phasesOf(listing: Listing | undefined): unknown {
   return listing?.type === 'listed' ? new Map(listing.slots.map(({ slot, phase }) => [slot, phase])) : listing?.type
 }

@@ -1,4 +1,7 @@
-/** The file that `SWARM_POOL` names: what one provider has, how many there may be, and the cluster that runs them. */
+/**
+ * The pool configuration file that `SWARM_POOL` points to: the resources of one provider, the maximum number of
+ * providers, and the cluster that runs them.
+ */
 import * as z from 'zod'
 import { ConfigError } from '../../core/config/errors.ts'
 import * as kinds from '../../core/config/kinds.ts'
@@ -20,7 +23,7 @@ function field<T>({ schema, accepted }: kinds.Kind<T>): z.ZodType<T> {
 }
 
 const FileSchema = z.strictObject({
-  // The pool is one of its token's machines.
+  // The pool node itself counts as one of its token's machines.
   max: field(kinds.integer(1, MAX_MACHINES - 1)),
   idle: field(duration(1000)).default(2 * MINUTE_MS),
   startTimeout: field(duration(1000)).default(10 * MINUTE_MS),
@@ -35,7 +38,10 @@ const FileSchema = z.strictObject({
 /** Durations are in ms. */
 export type PoolFile = Omit<z.infer<typeof FileSchema>, keyof typeof BACKENDS> & { backend: PoolBackend }
 
-/** @param replacement stands in for the cluster in tests @throws ConfigError */
+/**
+ * @param replacement a fake backend for tests
+ * @throws ConfigError
+ */
 export function readPoolFile(path: string, replacement?: PoolBackend): PoolFile {
   try {
     const { kubernetes, slurm, ...file } = FileSchema.parse(JSON.parse(readTextFile(path)))

@@ -1,48 +1,51 @@
-/** What a pool and its providers send each other. Both show their pass, which proves that they have the same join token. */
+/**
+ * The messages between a pool and its providers. Both sides send a `pass`, which proves that they have the same join
+ * token.
+ */
 import * as z from 'zod'
 import { LEVEL_NAMES } from '../../machine/privileged/isolation.ts'
 
-/** Keys of services, like those of check-ins. */
+/** The keys that select these handlers in a `service` request, as for check-ins. */
 export const REPORT = 'pool-report'
 export const REPORT_PROMPT = 'pool-prompt'
 
 export const MAX_REASON_CHARS = 500
 export const MAX_LEASES = 64
-/** Room for the most units and leases. */
+/** Large enough for the maximum number of units and leases. */
 export const MAX_REPORT_CHARS = 2 ** 16
 
-const Word = z.string().max(128)
-const Words = z.array(Word).max(64)
+const ShortText = z.string().max(128)
+const ShortTextList = z.array(ShortText).max(64)
 const Count = z.uint32()
 const Flag = z.boolean().exactOptional()
 
-/** What a provider has turned out to be able to run. */
+/** A provider's actual capabilities. */
 const OfferSchema = z.object({
   units: z.array(
     z.object({
-      unit: Word,
-      model: Word,
+      unit: ShortText,
+      model: ShortText,
       vramMib: Count,
       memoryGb: z.number().min(0),
       claimed: z.boolean(),
       cpus: z.number().min(0),
       memoryMib: Count,
-      compute: Word.exactOptional()
+      compute: ShortText.exactOptional()
     })
   ),
   versions: z.object({
-    swarm: Word,
-    ray: Word,
-    python: Word,
-    arch: Word,
-    driver: Word.exactOptional(),
-    cuda: Word.exactOptional(),
-    libc: Word.exactOptional(),
-    sandbox: Word.exactOptional(),
-    lacks: Word.exactOptional(),
-    dataFiles: Word.exactOptional(),
-    pythons: Words.exactOptional(),
-    features: Words.exactOptional(),
+    swarm: ShortText,
+    ray: ShortText,
+    python: ShortText,
+    arch: ShortText,
+    driver: ShortText.exactOptional(),
+    cuda: ShortText.exactOptional(),
+    libc: ShortText.exactOptional(),
+    sandbox: ShortText.exactOptional(),
+    lacks: ShortText.exactOptional(),
+    dataFiles: ShortText.exactOptional(),
+    pythons: ShortTextList.exactOptional(),
+    features: ShortTextList.exactOptional(),
     indexes: Flag,
     mixedArch: Flag,
     hub: Flag,
@@ -58,8 +61,8 @@ const OfferSchema = z.object({
     hasOwnNetwork: z.boolean(),
     limitsMemory: z.boolean()
   }),
-  together: z.array(Word).exactOptional(),
-  withoutNccl: z.array(Word).exactOptional(),
+  together: z.array(ShortText).exactOptional(),
+  withoutNccl: z.array(ShortText).exactOptional(),
   maxSlots: z.int(),
   egress: z.enum(['', 'internet']),
   builds: z.boolean()
@@ -67,21 +70,23 @@ const OfferSchema = z.object({
 export type Offer = z.infer<typeof OfferSchema>
 
 export const ReportSchema = z.object({
-  pass: Word,
+  pass: ShortText,
   slot: z.int().min(0).max(65_535),
   phase: z.enum(['starting', 'idle', 'busy', 'draining', 'drained']),
   reason: z.string().max(MAX_REASON_CHARS).exactOptional(),
-  leases: z.array(z.object({ job: Word, attempt: Count, requester: Word })).max(MAX_LEASES),
-  // A report counts even if a newer version offers something that this one cannot read.
+  leases: z.array(z.object({ job: ShortText, attempt: Count, requester: ShortText })).max(MAX_LEASES),
+  // A report is accepted even if its offer, from a newer version, cannot be parsed.
   offer: OfferSchema.optional().catch(undefined)
 })
 export type Report = z.infer<typeof ReportSchema>
 
 export const ReplySchema = z.object({
   /** Empty until the owner has admitted the pool. */
-  pass: Word,
+  pass: ShortText,
   drain: z.boolean(),
-  /** Who has asked the pool lately. A new provider behind NAT cannot be dialed yet, so it dials them. */
-  requesters: z.array(z.object({ peer: Word, addrs: z.array(z.string()) }))
+  /**
+   * The requesters that recently contacted the pool. A new provider behind NAT cannot be dialed yet, so it dials them.
+   */
+  requesters: z.array(z.object({ peer: ShortText, addrs: z.array(z.string()) }))
 })
 export type Reply = z.infer<typeof ReplySchema>

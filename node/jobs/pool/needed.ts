@@ -6,33 +6,34 @@ import { gangOf, type Job, memberOf } from '../../../protocol/requester/job.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import type { NodeParts } from '../running/parts.ts'
-import { answering, ask } from '../tokens/check-in.ts'
+import { lineRequestHandler, sendLineRequest } from '../tokens/check-in.ts'
 
-const NEEDED = 'pool-needed'
-/** By then, those who go on without a member have begun to fetch its checkpoints. */
-const RESTORE_MS = 60_000
+const SERVICE_KEY = 'pool-needed'
+/** Time for the remaining members to start fetching the checkpoints of a member that was lost or replaced. */
+const RESTORE_GRACE_MS = 60_000
 
-const QuestionSchema = z.object({ job: z.string().startsWith('j-'), attempt: z.int() })
-const AnswerSchema = z.object({ isNeeded: z.boolean() })
+const RequestSchema = z.object({ job: z.string().startsWith('j-'), attempt: z.int() })
+const ResponseSchema = z.object({ isNeeded: z.boolean() })
 
 export async function askIfNeeded(
   client: Pick<TransferClient, 'service'>,
   { requester, job, attempt }: { requester: PeerId; job: JobId; attempt: number },
   signal: AbortSignal
 ): Promise<boolean> {
-  return AnswerSchema.parse(await ask(client, { peer: requester, key: NEEDED, body: { job, attempt } }, signal))
-    .isNeeded
+  return ResponseSchema.parse(
+    await sendLineRequest(client, { peer: requester, key: SERVICE_KEY, body: { job, attempt } }, signal)
+  ).isNeeded
 }
 
-/** The requester's side. Undefined if the connection comes for something else. */
-export function admitQuestion(
+/** The requester's handler. Returns undefined for other keys. */
+export function admitNeededCheck(
   { interpreter, clock }: Pick<NodeParts, 'interpreter' | 'clock'>,
   key: string,
   from: PeerId
 ): ((connection: Duplex) => void) | undefined {
-  if (key !== NEEDED) return undefined
-  return answering((body) => {
-    const { job, attempt } = QuestionSchema.parse(body)
+  if (key !== SERVICE_KEY) return undefined
+  return lineRequestHandler((body) => {
+    const { job, attempt } = RequestSchema.parse(body)
     return { isNeeded: isNeeded(interpreter.state.requester.jobs[job], attempt, from, clock.wallMs()) }
   })
 }
@@ -43,5 +44,5 @@ function isNeeded(job: Job | undefined, attempt: number, peer: PeerId, nowAt: nu
   if (job.state !== JobState.running) return true
   const gang = gangOf(job)
   const replacedAt = job.attempt === attempt ? gang?.lost?.[peer]?.at : gang?.startedAt
-  return nowAt < (replacedAt ?? Infinity) + RESTORE_MS
+  return nowAt < (replacedAt ?? Infinity) + RESTORE_GRACE_MS
 }

@@ -1,4 +1,7 @@
-/** What a pool's provider still owes its requesters. Its disk may be deleted with it, so it stays until nothing is left. */
+/**
+ * Tracks what a pool's provider still owes its requesters. Its disk may be deleted when it exits, so it keeps running
+ * until nothing is outstanding.
+ */
 import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
 import type { LeaseKey } from '../../../protocol/effects.ts'
 import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
@@ -9,29 +12,29 @@ import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts
 import type { NodeParts } from '../running/parts.ts'
 import { askIfNeeded } from './needed.ts'
 
-/** The pause between questions to a requester is a tenth of the time since the lease ended, within these bounds. */
-const LEAST_PAUSE_MS = 500
-const MAX_PAUSE_MS = 30_000
-/** A download of checkpoints is over after so much silence. */
-const QUIET_MS = 10_000
+/** The polling interval for a requester is a tenth of the time since the lease ended, within these bounds. */
+const MIN_POLL_MS = 500
+const MAX_POLL_MS = 30_000
+/** A checkpoint download counts as finished after this long without traffic. */
+const DOWNLOAD_IDLE_MS = 10_000
 
 export type ObligationParts = Pick<NodeParts, 'interpreter' | 'clock' | 'client' | 'storages' | 'saved'>
 
-/** It outlives the lease's row, which the protocol forgets within minutes. */
-interface Ended {
+/** An ended lease. This record outlives the lease's row, which the protocol drops within minutes. */
+interface EndedLease {
   row: LeaseRow
   endedAt: number
-  /** An output that the lead may not have, or checkpoints for a later attempt. */
+  /** Whether this provider holds an output that the lead may lack, or checkpoints for a later attempt. */
   hasFiles: boolean
-  /** The job has `--forget`. */
+  /** Whether a deletion statement is still due, because the job has `--forget`. */
   owesStatement: boolean
-  askAt: number
+  nextPollAt: number
 }
 
 export class Obligations {
   readonly #parts: ObligationParts
   readonly #signal: AbortSignal
-  readonly #ended = new Map<LeaseKey, Ended>()
+  readonly #ended = new Map<LeaseKey, EndedLease>()
   #sent = { bytes: 0, at: 0 }
 
   constructor(parts: ObligationParts, signal: AbortSignal) {
@@ -49,7 +52,7 @@ export class Obligations {
       if (ended.row.job === job && ended.row.requester === peer) ended.owesStatement = false
   }
 
-  /** Whether anything is left. Call it every second or so: it also asks the requesters. */
+  /** Whether any obligation remains. Call it about once a second, since it also polls the requesters. */
   check(): boolean {
     const nowAt = this.#parts.clock.wallMs()
     this.#update(nowAt)
@@ -62,7 +65,7 @@ export class Obligations {
       // An evicted lead relies on the copy of its result.
       Object.keys(copies).length > 0 ||
       [...this.#ended.values()].some(({ hasFiles, owesStatement }) => hasFiles || owesStatement) ||
-      nowAt - this.#sent.at < QUIET_MS
+      nowAt - this.#sent.at < DOWNLOAD_IDLE_MS
     )
   }
 
@@ -76,25 +79,25 @@ export class Obligations {
       const hasOutput = end?.output !== undefined && gangs[lease] === undefined
       const hasFiles = hasOutput || (needs.minNodes > 0 && startedAt !== undefined)
       const owesStatement = needs.forget === true && row.erased !== true
-      this.#ended.set(lease, { row, endedAt, hasFiles, owesStatement, askAt: nowAt })
+      this.#ended.set(lease, { row, endedAt, hasFiles, owesStatement, nextPollAt: nowAt })
     }
     for (const [lease, ended] of this.#ended) {
       if (nowAt > ended.endedAt + (ended.row.commit?.terms.retentionMs ?? MAX_RETENTION_MS))
         ended.hasFiles = ended.owesStatement = false
-      if (ended.hasFiles && nowAt >= ended.askAt) void this.#ask(ended)
+      if (ended.hasFiles && nowAt >= ended.nextPollAt) void this.#pollRequester(ended)
       if (!ended.hasFiles && !ended.owesStatement && leases[lease] === undefined) this.#ended.delete(lease)
     }
   }
 
-  async #ask(ended: Ended): Promise<void> {
+  async #pollRequester(ended: EndedLease): Promise<void> {
     const { client, clock } = this.#parts
-    ended.askAt = Infinity
+    ended.nextPollAt = Infinity
     ended.hasFiles = await askIfNeeded(client, ended.row, this.#signal).catch((error: unknown) => {
-      // Requesters of 0.3.0 do not know the question.
-      const isOlder = error instanceof TransferError && error.code === TransferErrorCode.refused
-      return !isOlder || this.#table.leases[ended.row.lease] !== undefined
+      // Requesters on 0.3.0 do not support this request.
+      const isUnsupported = error instanceof TransferError && error.code === TransferErrorCode.refused
+      return !isUnsupported || this.#table.leases[ended.row.lease] !== undefined
     })
     const nowAt = clock.wallMs()
-    ended.askAt = nowAt + Math.min(MAX_PAUSE_MS, Math.max(LEAST_PAUSE_MS, (nowAt - ended.endedAt) / 10))
+    ended.nextPollAt = nowAt + Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, (nowAt - ended.endedAt) / 10))
   }
 }

@@ -1,7 +1,10 @@
-/** What a pool offers until a provider has reported: the best that one could have with the same settings. */
+/**
+ * What a pool advertises until one of its providers has reported: the best that a provider with these settings could
+ * offer.
+ */
 import { DEFAULT_PYTHON, RAY_VERSION } from '../../lease/environment/versions.ts'
 import type { Config } from '../../core/config/index.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { LOCKED_PYTHONS } from '../../lease/environment/python-lock.ts'
 import { makeUnits } from '../../machine/gpu/units.ts'
 import { type Isolation, LEVELS } from '../../machine/privileged/isolation.ts'
@@ -26,7 +29,7 @@ export function expectedOffer(config: Config, file: PoolFile, version: string): 
     missing: [],
     swept: [],
     isolation,
-    ...given({ libc: ownLibc() })
+    ...omitUndefined({ libc: ownLibc() })
   }
   const { versions, egress = '', maxSlots = 1 } = hostSettings(config, host, version)
   const python = LOCKED_PYTHONS.find((minor) => config.python?.includes(minor)) ?? DEFAULT_PYTHON
@@ -40,15 +43,18 @@ export function expectedOffer(config: Config, file: PoolFile, version: string): 
       ? units
       : units.map((one) => ({ ...one, unit: one.unit.replace('claimed', 'gpu'), claimed: false })),
     versions: { ...versions, ray: RAY_VERSION, python, pythons, mixedArch: true },
-    // `auto` may end up in the host's network.
+    // `auto` may fall back to a sandbox that uses the host's network.
     egress: config.sandbox === 'auto' ? 'internet' : egress,
     builds: config.build
   }
 }
 
-/** Providers run from the same image as their pool, or on the same cluster. */
+/**
+ * This process's glibc version. It applies to the providers too, since they run from the same image or on the same
+ * cluster.
+ */
 function ownLibc(): string | undefined {
-  // Otherwise the report looks up the names of all connected hosts.
+  // Without `excludeNetwork`, the report does reverse DNS lookups for all connected hosts.
   const report = Object.assign(process.report, { excludeNetwork: true }).getReport()
   return (report as { header: { glibcVersionRuntime?: string } }).header.glibcVersionRuntime
 }

@@ -1,4 +1,7 @@
-/** Picks a node's part in a pool from its settings. Other nodes load none of it. */
+/**
+ * Selects a node's role from its settings: pool, pool provider or neither. The code for a role is loaded only if
+ * needed.
+ */
 import { ConfigError } from '../../core/config/errors.ts'
 import { TOKEN_VARIABLE } from '../../core/config/membership.ts'
 import type { PoolBackend } from './backend.ts'
@@ -9,7 +12,7 @@ import type { PoolRole } from '../running/pool-role.ts'
 /** For tests. */
 export interface PoolOverrides {
   poolBackend?: PoolBackend
-  /** How long an idle provider stays without its pool. */
+  /** How long an idle provider keeps running while its pool is unreachable. */
   poolAbsenceMs?: number
 }
 
@@ -21,21 +24,21 @@ export async function openPoolRole(
   const { pool, poolSlot, poolNode } = parts.config
   const isProvider = poolSlot !== undefined || poolNode.length > 0
   if (pool === undefined && !isProvider) return undefined
-  const refused = (problem: string, accepted: string): ConfigError =>
+  const configError = (problem: string, accepted: string): ConfigError =>
     new ConfigError(pool === undefined ? 'SWARM_POOL_NODE' : 'SWARM_POOL', '', accepted, { problem })
   if (parts.membership === undefined)
-    throw refused(
+    throw configError(
       'a pool and its providers need a join token',
       `${TOKEN_VARIABLE} with one from \`swarm token create\``
     )
   if (pool !== undefined) {
     if (isProvider)
-      throw refused('a pool runs no jobs itself', 'SWARM_POOL_SLOT and SWARM_POOL_NODE only for its providers')
+      throw configError('a pool runs no jobs itself', 'SWARM_POOL_SLOT and SWARM_POOL_NODE only for its providers')
     const [{ PoolNode }, { readPoolFile }] = await Promise.all([import('./pool-node.ts'), import('./file.ts')])
     return new PoolNode(parts, readPoolFile(pool, poolBackend))
   }
   if (poolSlot === undefined || poolNode.length === 0)
-    throw refused("a pool's provider needs its slot and its pool", 'both SWARM_POOL_SLOT and SWARM_POOL_NODE')
+    throw configError("a pool's provider needs its slot and its pool", 'both SWARM_POOL_SLOT and SWARM_POOL_NODE')
   const { PoolProvider } = await import('./pool-provider.ts')
   return new PoolProvider(parts, poolSlot, poolAbsenceMs)
 }

@@ -8,11 +8,11 @@ import { type PoolAction, type PoolInput, type PoolView, REPORT_EVERY_MS } from 
 import { poolViewOf } from '../../../protocol/provider/bidding/pool.ts'
 import { isAddress } from '../../core/config/address-kinds.ts'
 import type { LogEvent } from '../../core/events/events.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import type { Isolation } from '../../machine/privileged/isolation.ts'
 import type { NodeParts } from '../running/parts.ts'
-import { answering, ask } from '../tokens/check-in.ts'
+import { lineRequestHandler, sendLineRequest } from '../tokens/check-in.ts'
 import { Cluster } from './cluster.ts'
 import type { PoolFile } from './file.ts'
 import {
@@ -27,12 +27,15 @@ import {
 import { expectedOffer } from './offer.ts'
 import type { PoolRole, RoleNode } from '../running/pool-role.ts'
 
-/** A cluster changes, and a pool that refuses a job starts no provider that could show it. */
-const OFFER_KEPT_MS = 30 * MINUTE_MS
-const REQUESTER_KEPT_MS = 2 * MINUTE_MS
+/**
+ * How long a provider's reported offer is used. It must expire: the cluster may change, and a pool that refuses jobs
+ * starts no provider that would reveal this.
+ */
+const OFFER_TTL_MS = 30 * MINUTE_MS
+const REQUESTER_TTL_MS = 2 * MINUTE_MS
 const MAX_REQUESTERS = 32
-const SILENT_MS = 2 * REPORT_EVERY_MS
-const RELEASE_MS = 12_000
+const REPORT_TIMEOUT_MS = 2 * REPORT_EVERY_MS
+const RELEASE_TIMEOUT_MS = 12_000
 const RELEASE_POLL_MS = 50
 
 export type PoolNodeParts = Pick<
@@ -43,18 +46,18 @@ export type PoolNodeParts = Pick<
 export class PoolNode implements PoolRole {
   readonly #parts: PoolNodeParts
   readonly #file: PoolFile
-  readonly #expected: Offer
+  readonly #expectedOffer: Offer
   readonly #cluster: Cluster
   readonly #stopped = new AbortController()
-  /** The last report from each slot, unless its provider has fallen silent. */
+  /** The last report from each slot, unless it has timed out. */
   readonly #providers = new Map<number, { peer: PeerId; phase: Report['phase']; mono: number }>()
-  /** By slot. */
+  /** The providers being drained, by slot. */
   readonly #draining = new Map<number, PeerId>()
-  /** Slots that this process has started and not heard from. Their providers accept no jobs yet. */
-  readonly #unheard = new Set<number>()
-  /** When each one last asked, the latest last. */
+  /** Slots that this process has started and that have not reported yet. Their providers accept no jobs yet. */
+  readonly #awaitingFirstReport = new Set<number>()
+  /** When each requester last contacted the pool, oldest first. */
   readonly #requesters = new Map<PeerId, number>()
-  #reported: { offer: Offer; peer: PeerId; mono: number } | undefined
+  #reportedOffer: { offer: Offer; peer: PeerId; mono: number } | undefined
   #lastView: PoolView | undefined
   #isReleasing = false
   #node: RoleNode | undefined
@@ -62,7 +65,7 @@ export class PoolNode implements PoolRole {
   constructor(parts: PoolNodeParts, file: PoolFile) {
     this.#parts = parts
     this.#file = file
-    this.#expected = expectedOffer(parts.config, file, parts.version)
+    this.#expectedOffer = expectedOffer(parts.config, file, parts.version)
     this.#cluster = new Cluster({
       backend: file.backend,
       addrs: () => parts.p2p.addrs().filter((address) => isAddress(address, true)),
@@ -71,29 +74,29 @@ export class PoolNode implements PoolRole {
     })
   }
 
-  settings({ poolProblem: _, ...own }: ProviderSettings): ProviderSettings {
+  settings({ poolProblem: _, ...baseSettings }: ProviderSettings): ProviderSettings {
     const { config, ownerLink } = this.#parts
     const { max, idle: idleMs, startTimeout: startTimeoutMs, maxTime: maxTimeMs } = this.#file
-    const { isolation: __, ...offer } = this.#reported?.offer ?? this.#expected
+    const { isolation: __, ...offer } = this.#reportedOffer?.offer ?? this.#expectedOffer
     return {
-      ...own,
+      ...baseSettings,
       together: [],
       withoutNccl: [],
       ...offer,
-      // Only a provider knows its disk.
+      // Only a provider knows its free disk space, so use the configured limits.
       diskMib: config.blobCacheMib + config.imageMib,
       indexes: config.packageIndexes,
-      pool: { max, idleMs, startTimeoutMs, ...given({ maxTimeMs }) },
-      ...given({ poolProblem: ownerLink.whyNoAdmission })
+      pool: { max, idleMs, startTimeoutMs, ...omitUndefined({ maxTimeMs }) },
+      ...omitUndefined({ poolProblem: ownerLink.whyNoAdmission })
     }
   }
 
   get isolation(): Isolation {
-    return (this.#reported?.offer ?? this.#expected).isolation
+    return (this.#reportedOffer?.offer ?? this.#expectedOffer).isolation
   }
 
   get about(): PoolRole['about'] {
-    return given({ pool: poolViewOf(this.#parts.interpreter.state.provider, this.#parts.clock.monoMs()) })
+    return omitUndefined({ pool: poolViewOf(this.#parts.interpreter.state.provider, this.#parts.clock.monoMs()) })
   }
 
   get warnings(): string[] {
@@ -111,7 +114,7 @@ export class PoolNode implements PoolRole {
     if (action.type === 'drain') return this.#drain(action.slot, action.peer)
     if (action.type === 'start') {
       if (this.#isReleasing) return
-      this.#unheard.add(action.slot)
+      this.#awaitingFirstReport.add(action.slot)
       this.#draining.delete(action.slot)
     }
     this.#providers.delete(action.slot)
@@ -120,25 +123,25 @@ export class PoolNode implements PoolRole {
 
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
     if (key !== REPORT) return undefined
-    return answering(async (body) => await this.#onReport(ReportSchema.parse(body), from), MAX_REPORT_CHARS)
+    return lineRequestHandler(async (body) => await this.#onReport(ReportSchema.parse(body), from), MAX_REPORT_CHARS)
   }
 
-  /** Stops the providers that have no work. The others exit by themselves once idle, unless a pool is back by then. */
+  /** Stops the idle providers. The others exit on their own once idle, unless a pool has returned by then. */
   async release(): Promise<void> {
     const { clock } = this.#parts
     this.#isReleasing = true
     this.#cluster.cancelStarts()
     const stopped = new Set<number>()
-    for (const endMono = clock.monoMs() + RELEASE_MS; clock.monoMs() < endMono; await delay(RELEASE_POLL_MS)) {
-      const open = this.#cluster.slots?.filter(({ slot, phase }) => {
+    for (const endMono = clock.monoMs() + RELEASE_TIMEOUT_MS; clock.monoMs() < endMono; await delay(RELEASE_POLL_MS)) {
+      const remainingSlots = this.#cluster.slots?.filter(({ slot, phase }) => {
         const reported = this.#providers.get(slot)?.phase
         return phase !== 'stopping' && !stopped.has(slot) && reported !== 'busy' && reported !== 'draining'
       })
-      if (open?.length === 0) return
-      for (const { slot, phase } of open ?? []) {
+      if (remainingSlots?.length === 0) return
+      for (const { slot, phase } of remainingSlots ?? []) {
         const provider = this.#providers.get(slot)
         if (provider !== undefined && provider.phase !== 'drained') this.#drain(slot, provider.peer)
-        else if (provider !== undefined || phase !== 'running' || this.#unheard.has(slot)) {
+        else if (provider !== undefined || phase !== 'running' || this.#awaitingFirstReport.has(slot)) {
           stopped.add(slot)
           this.act({ type: 'stop', slot })
         }
@@ -159,7 +162,7 @@ export class PoolNode implements PoolRole {
 
   /** Asks the provider to report now. Otherwise it learns of the change with its next report. */
   #prompt(peer: PeerId): void {
-    ask(this.#parts.client, { peer, key: REPORT_PROMPT, body: {} }, this.#stopped.signal).catch(() => {})
+    sendLineRequest(this.#parts.client, { peer, key: REPORT_PROMPT, body: {} }, this.#stopped.signal).catch(() => {})
   }
 
   async #onReport({ pass, offer, ...report }: Report, peer: PeerId): Promise<Reply> {
@@ -168,25 +171,28 @@ export class PoolNode implements PoolRole {
     const { slot, phase } = report
     if (this.#providers.get(slot)?.peer !== peer) this.#cluster.expectChange()
     this.#providers.set(slot, { peer, phase, mono: clock.monoMs() })
-    this.#unheard.delete(slot)
-    if (offer !== undefined) this.#learn(offer, peer)
+    this.#awaitingFirstReport.delete(slot)
+    if (offer !== undefined) this.#adoptOffer(offer, peer)
     this.#input({ type: 'reported', report: { ...report, peer } })
     const requesters = await Promise.all(
       [...this.#requesters.keys()].map(async (one) => ({ peer: one, addrs: await p2p.addrsOf(one) }))
     )
     const drain = this.#draining.get(slot) === peer || (this.#isReleasing && phase !== 'busy')
-    // A provider with a lasting data directory returns with the same identity.
+    // A provider with a persistent data directory restarts with the same identity.
     if (phase === 'drained') this.#draining.delete(slot)
     return { pass: ownerLink.pass, drain, requesters }
   }
 
-  /** Follows one provider at a time, so that unequal ones do not change the advert with each report. */
-  #learn(offer: Offer, peer: PeerId): void {
-    const before = this.#reported
+  /**
+   * Adopts a provider's reported offer. Follows one provider at a time, so that differing providers do not change the
+   * advert with each report.
+   */
+  #adoptOffer(offer: Offer, peer: PeerId): void {
+    const previous = this.#reportedOffer
     const mono = this.#parts.clock.monoMs()
-    if (before !== undefined && before.peer !== peer && mono - before.mono < SILENT_MS) return
-    this.#reported = { offer, peer, mono }
-    if (!isDeepStrictEqual(offer, before?.offer)) this.#node?.provider.refreshPeople()
+    if (previous !== undefined && previous.peer !== peer && mono - previous.mono < REPORT_TIMEOUT_MS) return
+    this.#reportedOffer = { offer, peer, mono }
+    if (!isDeepStrictEqual(offer, previous?.offer)) this.#node?.provider.refreshPeople()
   }
 
   #onEvent({ event, type, to }: LogEvent): void {
@@ -211,14 +217,14 @@ export class PoolNode implements PoolRole {
 
   #expire(): void {
     const now = this.#parts.clock.monoMs()
-    for (const [peer, mono] of this.#requesters) if (now - mono > REQUESTER_KEPT_MS) this.#requesters.delete(peer)
+    for (const [peer, mono] of this.#requesters) if (now - mono > REQUESTER_TTL_MS) this.#requesters.delete(peer)
     for (const [slot, { mono }] of this.#providers) {
-      if (now - mono <= SILENT_MS) continue
+      if (now - mono <= REPORT_TIMEOUT_MS) continue
       this.#providers.delete(slot)
       this.#cluster.expectChange()
     }
-    if (this.#reported === undefined || now - this.#reported.mono <= OFFER_KEPT_MS) return
-    this.#reported = undefined
+    if (this.#reportedOffer === undefined || now - this.#reportedOffer.mono <= OFFER_TTL_MS) return
+    this.#reportedOffer = undefined
     this.#node?.provider.refreshPeople()
   }
 }

@@ -1,4 +1,4 @@
-/** The prices of a job that starts later, as its providers state them now. */
+/** Current price quotes for a job that starts later. */
 import { memberMemoryGb, type Split } from '../../../protocol/fit/split.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import { type PeerId, PLAIN_PROGRAM, type Requirements } from '../../../protocol/messages/messages.ts'
@@ -20,27 +20,27 @@ export interface QuotedJob {
 export interface QuoteOptions {
   inquiries: Pick<PriceInquiries, 'ask'>
   state: RequesterState
-  /** The job's own rules. A provider that they name may send a statement. */
+  /** The job's own audience rules. A provider that they name may bill by statement. */
   only: AudienceRule[]
   /** The only peers that may see its requirements. Undefined: anyone. */
   audience: readonly PeerId[] | undefined
 }
 
-/** Packages and files are left out of the question, so a provider may count that will not take the job. */
+/** The inquiry omits packages and files, so the quote may include a provider that will not accept the job. */
 export async function quote(job: QuotedJob, { inquiries, state, only, audience }: QuoteOptions): Promise<PriceRange[]> {
   const { contacts } = state
   const isolation = isolationOf({ ...job, env: {} })
-  const whole: Requirements = { ...PLAIN_PROGRAM, ...job.needs, isolation, ray: '', archiveBytes: 0 }
-  const ask = async (needs: Requirements, peers: readonly PeerId[] | undefined): Promise<Answer[]> =>
+  const fullNeeds: Requirements = { ...PLAIN_PROGRAM, ...job.needs, isolation, ray: '', archiveBytes: 0 }
+  const inquire = async (needs: Requirements, peers: readonly PeerId[] | undefined): Promise<Answer[]> =>
     await inquiries.ask(payingNeeds({ state }, { spec: { needs } }), peers)
 
-  const asking = [ask(whole, audience)]
-  let least = whole
-  if (job.split !== undefined && whole.gpus !== undefined) {
-    least = { ...whole, gpus: { ...whole.gpus, minMemoryGb: memberMemoryGb(job.split) } }
+  const pending = [inquire(fullNeeds, audience)]
+  let minNeeds = fullNeeds
+  if (job.split !== undefined && fullNeeds.gpus !== undefined) {
+    minNeeds = { ...fullNeeds, gpus: { ...fullNeeds.gpus, minMemoryGb: memberMemoryGb(job.split) } }
     const friends = audienceOf(contacts, [SPLIT_RULE]) ?? []
-    asking.push(ask(least, audience?.filter((peer) => friends.includes(peer)) ?? friends))
+    pending.push(inquire(minNeeds, audience?.filter((peer) => friends.includes(peer)) ?? friends))
   }
-  const answers = (await Promise.all(asking)).flat().filter(({ peer }) => isInAudience(contacts, undefined, peer))
-  return answeredPrices({ state }, { spec: { needs: least, only } }, answers)
+  const responses = (await Promise.all(pending)).flat().filter(({ peer }) => isInAudience(contacts, undefined, peer))
+  return answeredPrices({ state }, { spec: { needs: minNeeds, only } }, responses)
 }

@@ -1,4 +1,4 @@
-/** The prices in the views of jobs and workloads. */
+/** The price fields in the API views of jobs and workloads. */
 import * as z from 'zod'
 import { Count } from '../../core/schema.ts'
 

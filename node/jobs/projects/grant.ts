@@ -1,6 +1,6 @@
 /**
- * What the owner of a project signs once, and what each fresh node shows with it. The project's key signs for the peer id of that
- * node, so a pass that somebody has seen is of no use to others.
+ * Project credentials. The project's owner signs a grant once, and each ephemeral node presents it together with a
+ * pass. The pass is the project key's signature over that node's peer ID, so other nodes cannot replay it.
  */
 import * as z from 'zod'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
@@ -12,23 +12,23 @@ const GrantSchema = z.object({
   owner: z.string().max(128),
   name: z.string().max(32),
   network: z.string().max(64),
-  /** The only machines that take its jobs, so that all of them together cannot give more than the owner wants. */
+  /** The only machines that accept the project's jobs. This bounds its total usage to what the owner intends. */
   machines: z.array(z.string().max(128)).max(64),
-  /** How long its jobs may have GPUs on each of these machines, in ms of one GPU. */
+  /** The project's GPU time limit on each of these machines, in GPU-milliseconds. */
   unitMs: z.number().int().positive(),
   endsAt: z.number().int()
 })
 export type Grant = z.infer<typeof GrantSchema>
 
-/** What a fresh node sends to a machine. */
+/** The credentials that an ephemeral node sends to a machine. */
 export interface Pass {
   grant: string
   signature: string
-  /** By the project's key, for the peer id of this node. */
+  /** The project key's signature over this node's peer ID. */
   pass: string
 }
 
-/** No envelope of a message begins like these, so no signature can pass for another one. */
+/** The prefixes are domain separators, so that one kind of signature cannot be used as another. */
 const grantBytes = (grant: string): Uint8Array => new Uint8Array(Buffer.from(`swarm/project/1/${grant}`))
 const passBytes = (id: PeerId, peer: PeerId): Uint8Array =>
   new Uint8Array(Buffer.from(`swarm/project-pass/1/${id}/${peer}`))
@@ -38,12 +38,12 @@ export function signGrant(grant: Grant, sign: Sign): Omit<Pass, 'pass'> {
   return { grant: text, signature: Buffer.from(sign(grantBytes(text))).toString('base64url') }
 }
 
-/** @param sign of the project's key */
+/** @param sign signs with the project's key */
 export function signPass(id: PeerId, peer: PeerId, sign: Sign): string {
   return Buffer.from(sign(passBytes(id, peer))).toString('base64url')
 }
 
-/** What the owner has granted, if the signatures are right and the pass is for this peer. */
+/** Returns the grant if both signatures are valid and the pass is for this peer. */
 export function openPass({ grant: text, signature, pass }: Pass, from: PeerId, verify: Verify): Grant | undefined {
   const grant = readGrant(text)
   if (grant === undefined) return undefined

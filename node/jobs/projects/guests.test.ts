@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import { type Grant, openPass, signGrant, signPass } from './grant.ts'
-import { GUEST_MS, Guests } from './guests.ts'
+import { GUEST_TTL_MS, Guests } from './guests.ts'
 
 const [olga, project, self, runner, other] = [1, 2, 3, 4, 5].map((seed) => createIdentity(Buffer.alloc(32, seed)))
 
@@ -21,7 +21,7 @@ function household(t: ExecutionContext) {
     network: 'swarm',
     machines: [self?.peer ?? ''],
     unitMs: 1000,
-    endsAt: 10 * GUEST_MS
+    endsAt: 10 * GUEST_TTL_MS
   }
   return { open, grant, wait: (ms: number) => void (nowAt += ms) }
 }
@@ -42,16 +42,16 @@ test('what a project has used counts over restarts, and while a job runs for day
   const { open, grant, wait } = household(t)
   const guests = open()
   t.is(guests.admit(grant, 'runner-1'), undefined)
-  guests.use('runner-1', 600)
+  guests.recordUsage('runner-1', 600)
   const later = open()
   t.deepEqual(later.peers, ['runner-1'])
   for (let day = 0; day < 3; day++) {
     t.deepEqual(later.overLimit([{ peer: 'runner-1', unitMs: 300 }]), [])
-    wait(0.9 * GUEST_MS)
+    wait(0.9 * GUEST_TTL_MS)
     t.is(later.admit(grant, 'runner-2'), undefined)
   }
   t.deepEqual(later.overLimit([{ peer: 'runner-1', unitMs: 400 }]), ['runner-1'])
-  later.use('runner-1', 400)
+  later.recordUsage('runner-1', 400)
   t.deepEqual(later.peers, [])
   t.regex(open().admit(grant, 'runner-3') ?? '', /has used all its hours/)
 })
@@ -67,7 +67,7 @@ test('a machine takes projects of friends alone, for itself alone, and none that
   t.deepEqual(guests.withdraw(grant.id, grant.owner, grant.endsAt), ['runner'])
   t.deepEqual(guests.peers, [])
   t.regex(open().admit(grant, 'runner') ?? '', /has revoked/)
-  wait(20 * GUEST_MS)
+  wait(20 * GUEST_TTL_MS)
   t.regex(guests.admit({ ...grant, id: 'next' }, 'runner') ?? '', /has expired/)
 })
 

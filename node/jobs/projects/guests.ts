@@ -1,21 +1,27 @@
 /**
- * The projects of friends whose jobs run on this machine: their fresh nodes, and how long they have had its GPUs. It is kept over
- * restarts, or a limit would begin anew.
+ * Tracks the friends' projects whose jobs run on this machine: their ephemeral nodes (guests) and the GPU time that
+ * they have used. It is persisted, so that a restart does not reset the limits.
  */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { readLists, saveLists } from '../people/lists-file.ts'
 import type { Grant } from './grant.ts'
 
-/** A node shows its pass again every few minutes. One that is gone for a day does not come back. */
-export const GUEST_MS = 24 * 3_600_000
+/**
+ * How long a guest is admitted. Nodes present their pass again every few minutes, so one that is absent for a day will
+ * not return.
+ */
+export const GUEST_TTL_MS = 24 * 3_600_000
 const MAX_PROJECTS = 1000
-/** In a day. Who forgot the oldest would no longer count what they use. */
+/**
+ * The limit of guests per project and day. More are refused, because evicting the oldest would leave their usage
+ * uncounted.
+ */
 const MAX_PEERS = 1000
 
 interface Project extends Pick<Grant, 'id' | 'owner' | 'name' | 'unitMs' | 'endsAt'> {
   isWithdrawn: boolean
   usedMs: number
-  /** By peer id, until when it is a guest. */
+  /** The expiry time of each guest, by peer ID. */
   peers: Record<PeerId, number>
 }
 
@@ -40,84 +46,93 @@ export class Guests {
 
   /** Nodes whose jobs may run here. */
   get peers(): PeerId[] {
-    return this.#projects.filter((project) => this.#isOpen(project)).flatMap(({ peers }) => this.#present(peers))
+    return this.#projects
+      .filter((project) => this.#isActive(project))
+      .flatMap(({ peers }) => this.#unexpiredPeers(peers))
   }
 
-  /** The project of a node, also if it may not run jobs here any more. */
+  /** The project of a node, even if it may no longer run jobs here. */
   projectOf(peer: PeerId): Pick<Project, 'name' | 'owner'> | undefined {
     return this.#projects.find(({ peers }) => Object.hasOwn(peers, peer))
   }
 
-  /** All nodes of somebody's projects. */
+  /** All guest nodes of these owners' projects. */
   peersOf(owners: readonly PeerId[]): PeerId[] {
     return this.#projects.filter(({ owner }) => owners.includes(owner)).flatMap(({ peers }) => Object.keys(peers))
   }
 
-  /** Lets a node in that has shown its pass. @returns why it may not come in, or undefined */
+  /** Admits a node that has presented a valid pass. @returns the reason for a refusal, or undefined */
   admit(grant: Grant, peer: PeerId): string | undefined {
     const { self, network, now, isFriend } = this.#options
     const { id, owner, name, unitMs, endsAt, machines } = grant
-    const known = this.#find(id, owner)
+    const existing = this.#find(id, owner)
     if (grant.network !== network || !machines.includes(self)) return 'the project key is not valid for this machine'
     if (owner !== self && !isFriend(owner)) return 'the project owner is not a friend of this machine'
-    if (known?.isWithdrawn === true) return 'the project owner has revoked the project key'
+    if (existing?.isWithdrawn === true) return 'the project owner has revoked the project key'
     if (endsAt <= now()) return 'the project key has expired'
-    if (known !== undefined && known.usedMs >= unitMs) return 'the project has used all its hours on this machine'
-    // A machine that stays can get another key, and then the end of the first one is not its own.
+    if (existing !== undefined && existing.usedMs >= unitMs) return 'the project has used all its hours on this machine'
+    // A long-lived machine may switch to another key. Remove it from its earlier project, so that this project's end
+    // does not affect it.
     for (const { peers } of this.#projects) delete peers[peer]
-    const before = known ?? { usedMs: 0, isWithdrawn: false, peers: {} }
-    const others = Object.entries(before.peers).filter(([, untilAt]) => untilAt > now())
+    const previous = existing ?? { usedMs: 0, isWithdrawn: false, peers: {} }
+    const others = Object.entries(previous.peers).filter(([, untilAt]) => untilAt > now())
     if (others.length >= MAX_PEERS) return 'too many machines have joined with the project key today'
-    const peers = Object.fromEntries([...others, [peer, now() + GUEST_MS]])
-    this.#replace({ ...before, id, owner, name, unitMs, endsAt, peers })
+    const peers = Object.fromEntries([...others, [peer, now() + GUEST_TTL_MS]])
+    this.#replace({ ...previous, id, owner, name, unitMs, endsAt, peers })
     return undefined
   }
 
-  /** Takes no more jobs of a project, because its owner says so. @returns its nodes */
+  /** Stops accepting a project's jobs, because its owner revoked the key. @returns its nodes */
   withdraw(id: PeerId, owner: PeerId, endsAt: number): PeerId[] {
     const project = this.#find(id, owner) ?? { id, owner, name: '', unitMs: 1, endsAt, usedMs: 0, peers: {} }
     this.#replace({ ...project, isWithdrawn: true })
     return Object.keys(project.peers)
   }
 
-  /** Notes that a lease of a node has ended. */
-  use(peer: PeerId, unitMs: number): void {
+  /** Adds the GPU time of an ended lease to the node's project. */
+  recordUsage(peer: PeerId, unitMs: number): void {
     const project = this.#projects.find(({ peers }) => Object.hasOwn(peers, peer))
     if (project !== undefined) this.#replace({ ...project, usedMs: project.usedMs + unitMs })
   }
 
   /**
-   * Nodes whose jobs have to end: the key of their project has expired, or its hours are used up with what runs here now.
-   * @param running the time that each has had GPUs
+   * Returns the nodes whose jobs must end: their project's key has expired, or its hours are used up, counting the
+   * running leases.
+   * @param running the GPU time of each running lease so far
    */
   overLimit(running: ReadonlyArray<{ peer: PeerId; unitMs: number }>): PeerId[] {
     return this.#projects.flatMap(({ peers, usedMs, unitMs, endsAt }) => {
-      const own = running.filter(({ peer }) => Object.hasOwn(peers, peer))
-      // While its job runs, a node is not forgotten, or what it uses would not count.
-      for (const { peer } of own) peers[peer] = this.#options.now() + GUEST_MS
-      const sum = own.reduce((total, one) => total + one.unitMs, usedMs)
-      return sum < unitMs && endsAt > this.#options.now() ? [] : own.map(({ peer }) => peer)
+      const projectLeases = running.filter(({ peer }) => Object.hasOwn(peers, peer))
+      // Renew a guest while its job runs, or its usage would not be counted.
+      for (const { peer } of projectLeases) peers[peer] = this.#options.now() + GUEST_TTL_MS
+      const sum = projectLeases.reduce((total, one) => total + one.unitMs, usedMs)
+      return sum < unitMs && endsAt > this.#options.now() ? [] : projectLeases.map(({ peer }) => peer)
     })
   }
 
-  #isOpen({ isWithdrawn, usedMs, unitMs, endsAt, owner }: Project): boolean {
+  #isActive({ isWithdrawn, usedMs, unitMs, endsAt, owner }: Project): boolean {
     const { self, now, isFriend } = this.#options
     return !isWithdrawn && usedMs < unitMs && endsAt > now() && (owner === self || isFriend(owner))
   }
 
-  #present(peers: Project['peers']): PeerId[] {
+  #unexpiredPeers(peers: Project['peers']): PeerId[] {
     return Object.entries(peers).flatMap(([peer, untilAt]) => (untilAt > this.#options.now() ? [peer] : []))
   }
 
-  /** By its owner too, since a friend who has seen the id of somebody else's project could withdraw or take it. */
+  /**
+   * Matches the owner too. Otherwise a friend who has seen another user's project ID could revoke or hijack that
+   * project.
+   */
   #find(id: PeerId, owner: PeerId): Project | undefined {
     return this.#projects.find((project) => project.id === id && project.owner === owner)
   }
 
   #replace(project: Project): void {
-    const known = this.#find(project.id, project.owner)
-    // One that has just expired is still needed to end its jobs.
-    const others = this.#projects.filter((each) => each !== known && each.endsAt + GUEST_MS > this.#options.now())
+    const existing = this.#find(project.id, project.owner)
+    // Keep recently expired projects, which are still needed to end their jobs.
+    const others = this.#projects.filter(
+      (each) => each !== existing && each.endsAt + GUEST_TTL_MS > this.#options.now()
+    )
     this.#projects = [...others, project].slice(-MAX_PROJECTS)
     saveLists(this.#options.file, { projects: this.#projects })
   }

@@ -1,4 +1,6 @@
-/** The projects of this node's owner: makes their keys, and remembers whom it still has to tell that one was withdrawn. */
+/**
+ * The projects of this node's owner. For a revoked key, `untold` tracks the machines that have not been notified yet.
+ */
 import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
@@ -18,7 +20,7 @@ export class OwnProjects {
     this.#projects = readLists<{ projects: OwnProject[] }>(file, { projects: [] }).projects
   }
 
-  /** Those whose keys can be used. */
+  /** The projects whose keys are valid. */
   get view(): OwnProject[] {
     return this.#projects.filter(({ untold, endsAt }) => untold === undefined && endsAt > this.#now())
   }
@@ -52,8 +54,8 @@ export class OwnProjects {
     return withdrawn
   }
 
-  /** A machine has heard that a key was withdrawn. */
-  told(id: PeerId, peer: PeerId): void {
+  /** Records that a machine has been notified of a key's revocation. */
+  markNotified(id: PeerId, peer: PeerId): void {
     const project = this.#projects.find((each) => each.id === id)
     if (project?.untold === undefined) return
     this.#replace({ ...project, untold: project.untold.filter((each) => each !== peer) })

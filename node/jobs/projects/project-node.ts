@@ -1,13 +1,13 @@
 /**
- * Projects between nodes. Fresh machines of a project show their pass to friends of its owner, who take their jobs within its
- * limits, and the owner's node tells them when a key was withdrawn.
+ * The project protocol between nodes. A project's ephemeral nodes present their pass to the owner's friends, who then
+ * accept their jobs within the project's limits. The owner's node notifies those friends when a key is revoked.
  */
 import type { Duplex } from 'node:stream'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { takesUnits } from '../../../protocol/provider/lease-phases.ts'
-import { type ProjectKey, UNWELCOME, writeProjectKey } from '../../core/config/project-key.ts'
+import { type ProjectKey, PROJECT_REJECTED_WARNING, writeProjectKey } from '../../core/config/project-key.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
@@ -22,20 +22,23 @@ import { openPass, type Pass, readGrant, signGrant, signPass } from './grant.ts'
 import type { Guests } from './guests.ts'
 import type { OwnProject, OwnProjects } from './own-projects.ts'
 
-/** In place of the key of an invitation. Versions without projects refuse it. */
-const KEY = 'project'
-const MEET_MS = 10_000
-/** How often a node looks whether a project has used up its hours, and tells others what they have not heard. */
-const LOOK_MS = 10_000
-/** A machine that was restarted, or comes back after a while, takes the project's jobs again. */
-const SHOW_MS = 5 * 60_000
-/** More addresses make the key longer. The first ones are the best. */
+/** Sent in place of an invitation's key in a `service` request. Versions without projects refuse it. */
+const SERVICE_KEY = 'project'
+const REQUEST_TIMEOUT_MS = 10_000
+/** The interval of the periodic check, which enforces the projects' hours and retries pending messages. */
+const CHECK_INTERVAL_MS = 10_000
+/**
+ * How often the pass is presented again, so that a machine that restarted or was offline accepts the project's jobs
+ * again.
+ */
+const PASS_RENEWAL_MS = 5 * 60_000
+/** More addresses make the key longer. The best addresses come first. */
 const MAX_ADDRS = 3
 const MAX_MACHINES = 64
 
 export interface ProjectNodeOptions {
   network: string
-  /** Of a closed network. */
+  /** The private network's secret. */
   secret?: Uint8Array | undefined
   /** The key of the project for which this node works. */
   key?: ProjectKey | undefined
@@ -48,23 +51,23 @@ export interface ProjectNodeOptions {
   verify: Verify
   clock: Clock
   stateOf: () => PeerState
-  /** Called when other nodes may run jobs here than before. */
+  /** Called when the set of nodes that may run jobs here changes. */
   onChange: () => void
   /** Ends the jobs of these nodes that run here. */
   endJobs: (requesters: PeerId[]) => void
-  /** For tests: gets the periodic check, which then has no timer. */
+  /** For tests: receives the periodic check, which then runs only when called. */
   takeCheck?: ((check: () => Promise<void>) => void) | undefined
 }
 
-/** What a machine has answered to the pass of this node. `why` is there if it takes no jobs of the project. */
-interface Shown {
+/** A machine's response to this node's pass. `why` is the reason if it refused. */
+interface PassResponse {
   at: number
   why?: string
 }
 
 export class ProjectNode {
   readonly #options: ProjectNodeOptions
-  readonly #shown = new Map<PeerId, Shown>()
+  readonly #passResponses = new Map<PeerId, PassResponse>()
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: ProjectNodeOptions) {
@@ -76,26 +79,26 @@ export class ProjectNode {
     return this.#options.own.view
   }
 
-  /** Machines that take the jobs of this node because it works for a project. */
+  /** Machines that accept this node's jobs because it works for a project. */
   get machines(): Array<{ peer: PeerId; name: string }> {
-    const open = [...this.#shown].filter(([, { why }]) => why === undefined)
-    return open.map(([peer]) => ({ peer, name: `…${peer.slice(-8)}` }))
+    const accepted = [...this.#passResponses].filter(([, { why }]) => why === undefined)
+    return accepted.map(([peer]) => ({ peer, name: `…${peer.slice(-8)}` }))
   }
 
-  /** What is wrong with the project for which this node works, for people. */
+  /** Warnings for the user if no machine accepts the project for which this node works. */
   get warnings(): string[] {
     const { key } = this.#options
     if (key === undefined || this.machines.length > 0) return []
-    const reasons = [...new Set([...this.#shown.values()].map(({ why = '' }) => why))]
-    return [`${UNWELCOME} ${readGrant(key.grant)?.name ?? ''}: ${reasons.join('; ')}`]
+    const reasons = [...new Set([...this.#passResponses.values()].map(({ why = '' }) => why))]
+    return [`${PROJECT_REJECTED_WARNING} ${readGrant(key.grant)?.name ?? ''}: ${reasons.join('; ')}`]
   }
 
-  /** Shows the pass of this node to all machines of its project, and goes on with all that is to be done from time to time. */
+  /** Presents this node's pass to all machines of its project, and starts the periodic check. */
   async start(): Promise<void> {
-    await this.#show()
+    await this.#presentPass()
     const { takeCheck } = this.#options
-    if (takeCheck !== undefined) return takeCheck(async () => await this.#look())
-    this.#timer = setInterval(() => void this.#look().catch(() => {}), LOOK_MS).unref()
+    if (takeCheck !== undefined) return takeCheck(async () => await this.#periodicCheck())
+    this.#timer = setInterval(() => void this.#periodicCheck().catch(() => {}), CHECK_INTERVAL_MS).unref()
   }
 
   stop(): void {
@@ -103,18 +106,19 @@ export class ProjectNode {
   }
 
   /**
-   * Makes a project, whose key lets fresh machines use those of friends, and of this node's owner.
-   * @returns the key @throws PeopleError
+   * Creates a project, whose key lets ephemeral nodes use the machines of this node's owner and their friends.
+   * @returns the key
+   * @throws PeopleError
    */
   add({ name, unitMs, endsAt }: Pick<OwnProject, 'name' | 'unitMs' | 'endsAt'>): string {
     const { network, secret, own, people, p2p, sign, clock, stateOf } = this.#options
     const friends = people.view.friends.flatMap((friend) => friend.machines)
     const self = { peer: p2p.self, addrs: p2p.addrs('invitation').map(withoutPeer) }
-    const entrances: Machine[] = [self, ...friends]
+    const bootstrapNodes: Machine[] = [self, ...friends]
       .slice(0, MAX_MACHINES)
       .map(({ peer, addrs }) => ({ peer, addrs: addrs.slice(0, MAX_ADDRS) }))
     const isOffered = stateOf().provider.live.settings?.offering === true
-    const machines = entrances.filter(({ peer }) => isOffered || peer !== p2p.self)
+    const machines = bootstrapNodes.filter(({ peer }) => isOffered || peer !== p2p.self)
     if (friends.length === 0)
       throw new PeopleError(
         PeopleErrorCode.unknown,
@@ -129,39 +133,48 @@ export class ProjectNode {
       seed: Buffer.from(seed).toString('base64url'),
       ...granted,
       network,
-      machines: entrances,
+      machines: bootstrapNodes,
       ...(secret === undefined ? {} : { secret: Buffer.from(secret).toString('base64url') })
     })
   }
 
-  /** Withdraws the key of a project. @returns machines that have not heard of it yet @throws PeopleError */
+  /**
+   * Revokes a project's key.
+   * @returns the project, and the machines that have not been notified yet
+   * @throws PeopleError
+   */
   async remove(name: string): Promise<{ project: OwnProject; untold: PeerId[] }> {
     const project = this.#options.own.withdraw(name)
-    await this.#tellWithdrawn()
+    await this.#sendRevocations()
     return { project, untold: this.#options.own.withdrawn.find(({ id }) => id === project.id)?.untold ?? [] }
   }
 
-  /** Takes the connection of a node that shows a pass, or withdraws a key. Undefined if it comes for something else. */
+  /** Returns the handler for a node that presents a pass or revokes a key. Returns undefined for other requests. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== KEY) return undefined
+    if (key !== SERVICE_KEY) return undefined
     return (connection) => {
       connection.on('error', () => {})
-      readOneLine(connection, AbortSignal.timeout(MEET_MS))
-        .then((asked) => connection.end(oneLine(this.#answer((asked ?? {}) as Partial<Pass & Withdrawal>, from))))
+      readOneLine(connection, AbortSignal.timeout(REQUEST_TIMEOUT_MS))
+        .then((request) =>
+          connection.end(oneLine(this.#handleRequest((request ?? {}) as Partial<Pass & Revocation>, from)))
+        )
         .catch((error: Error) => connection.destroy(error))
     }
   }
 
-  #answer({ grant, signature, pass, withdraw, endsAt }: Partial<Pass & Withdrawal>, from: PeerId): { why?: string } {
+  #handleRequest(
+    { grant, signature, pass, withdraw, endsAt }: Partial<Pass & Revocation>,
+    from: PeerId
+  ): { why?: string } {
     const { guests, verify, onChange, people, p2p } = this.#options
     if (typeof withdraw === 'string' && Number.isSafeInteger(endsAt)) {
-      // Strangers could fill the disk with withdrawals.
+      // Otherwise strangers could fill the disk with revocations.
       const isKnown =
         from === p2p.self || people.view.friends.some(({ machines }) => machines.some(({ peer }) => peer === from))
       if (!isKnown) return { why: 'you are not a friend of this machine' }
       const peers = guests.withdraw(withdraw, from, Number(endsAt))
       onChange()
-      this.#end(peers)
+      this.#endGuestJobs(peers)
       return {}
     }
     if (typeof grant !== 'string' || typeof signature !== 'string' || typeof pass !== 'string')
@@ -174,7 +187,7 @@ export class ProjectNode {
     return {}
   }
 
-  /** Counts what the nodes of projects use here. */
+  /** Counts the GPU time that projects' nodes use here. */
   onEvent({ event, job, attempt }: LogEvent): void {
     const { guests, stateOf, onChange } = this.#options
     if (event !== 'lease:ended') return
@@ -182,13 +195,14 @@ export class ProjectNode {
     const receipt = row?.end?.receipt?.body
     if (row === undefined || receipt === undefined || guests.projectOf(row.requester) === undefined) return
     const { startedAt, endedAt, unitMs, cause } = receipt
-    // A thief who signs nothing is billed little, and has had the GPUs all the same. After a restart nobody knows for how long.
-    const hadMs = cause === EndCause.restarted ? unitMs : (endedAt - startedAt) * row.grant.units.length
-    guests.use(row.requester, hadMs)
+    // Count elapsed time, because a thief who signs nothing is billed little but still had the GPUs. After a restart
+    // the elapsed time is unknown, so use the billed time.
+    const usedMs = cause === EndCause.restarted ? unitMs : (endedAt - startedAt) * row.grant.units.length
+    guests.recordUsage(row.requester, usedMs)
     onChange()
   }
 
-  async #look(): Promise<void> {
+  async #periodicCheck(): Promise<void> {
     const { guests, stateOf, clock } = this.#options
     const running = Object.values(stateOf().provider.table.leases)
       .filter(({ phase }) => takesUnits(phase))
@@ -196,71 +210,76 @@ export class ProjectNode {
         peer: row.requester,
         unitMs: (clock.monoMs() - (row.startedMono ?? row.heldMono)) * row.grant.units.length
       }))
-    this.#end(guests.overLimit(running))
-    await Promise.all([this.#tellWithdrawn(), this.#show()])
+    this.#endGuestJobs(guests.overLimit(running))
+    await Promise.all([this.#sendRevocations(), this.#presentPass()])
   }
 
-  /** Ends the jobs of nodes that are here for a project alone. */
-  #end(peers: readonly PeerId[]): void {
+  /** Ends the jobs of those nodes whose only access here is through a project. */
+  #endGuestJobs(peers: readonly PeerId[]): void {
     const { stateOf, endJobs } = this.#options
     const { allow = [] } = stateOf().provider.live.settings ?? {}
     const guests = allow.includes('*') ? [] : peers.filter((peer) => !allow.includes(peer))
     if (guests.length > 0) endJobs(guests)
   }
 
-  async #show(): Promise<void> {
+  async #presentPass(): Promise<void> {
     const { key, p2p, clock } = this.#options
     const grant = key && readGrant(key.grant)
     if (key === undefined || grant === undefined) return
     const { sign } = createIdentity(Buffer.from(key.seed, 'base64url'))
     const pass = { grant: key.grant, signature: key.signature, pass: signPass(grant.id, p2p.self, sign) }
     const isDue = ({ peer }: Machine): boolean => {
-      const { at = -Infinity, why } = this.#shown.get(peer) ?? {}
-      return grant.machines.includes(peer) && clock.monoMs() > at + (why === undefined ? SHOW_MS : LOOK_MS)
+      const { at = -Infinity, why } = this.#passResponses.get(peer) ?? {}
+      return (
+        grant.machines.includes(peer) && clock.monoMs() > at + (why === undefined ? PASS_RENEWAL_MS : CHECK_INTERVAL_MS)
+      )
     }
     await Promise.all(
       key.machines.filter(isDue).map(async (machine) => {
-        const why = await this.#say(machine, pass)
-        this.#shown.set(machine.peer, { at: clock.monoMs(), ...(why === undefined ? {} : { why }) })
+        const why = await this.#send(machine, pass)
+        this.#passResponses.set(machine.peer, { at: clock.monoMs(), ...(why === undefined ? {} : { why }) })
       })
     )
   }
 
-  async #tellWithdrawn(): Promise<void> {
+  async #sendRevocations(): Promise<void> {
     const { own, p2p } = this.#options
     for (const { id, endsAt, machines, untold = [] } of own.withdrawn)
       await Promise.all(
         machines
           .filter(({ peer }) => untold.includes(peer))
           .map(async (machine) => {
-            const told: Withdrawal = { withdraw: id, endsAt }
-            const why = machine.peer === p2p.self ? this.#answer(told, p2p.self).why : await this.#say(machine, told)
-            if (why === undefined) own.told(id, machine.peer)
+            const revocation: Revocation = { withdraw: id, endsAt }
+            const why =
+              machine.peer === p2p.self
+                ? this.#handleRequest(revocation, p2p.self).why
+                : await this.#send(machine, revocation)
+            if (why === undefined) own.markNotified(id, machine.peer)
           })
       )
   }
 
-  /** @returns why the other machine does not agree, or undefined if it does */
-  async #say({ peer, addrs }: Machine, said: Pass | Withdrawal): Promise<string | undefined> {
+  /** Sends a pass or a revocation. @returns the reason for a refusal or failure, or undefined on success */
+  async #send({ peer, addrs }: Machine, request: Pass | Revocation): Promise<string | undefined> {
     const { p2p, client } = this.#options
-    const signal = AbortSignal.timeout(MEET_MS)
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
     if (addrs.length > 0) p2p.learn(peer, addrs)
     try {
-      const connection = await client.service(peer, KEY, signal)
+      const connection = await client.service(peer, SERVICE_KEY, signal)
       connection.on('error', () => {})
-      connection.write(oneLine(said))
+      connection.write(oneLine(request))
       const { why } = (await readOneLine(connection, signal)) as { why?: unknown }
       connection.end()
       return typeof why === 'string' ? why.slice(0, 200) : undefined
     } catch (error) {
-      const isOld = error instanceof TransferError && error.code === TransferErrorCode.refused
-      return isOld ? 'a machine has an older version of Swarm' : 'a machine cannot be reached'
+      const isUnsupported = error instanceof TransferError && error.code === TransferErrorCode.refused
+      return isUnsupported ? 'a machine has an older version of Swarm' : 'a machine cannot be reached'
     }
   }
 }
 
-/** What the owner of a project says when its key is withdrawn. The connection proves who says it. */
-interface Withdrawal {
+/** The message with which a project's owner revokes its key. The connection authenticates the sender. */
+interface Revocation {
   withdraw: PeerId
   endsAt: number
 }

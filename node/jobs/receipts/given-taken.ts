@@ -1,4 +1,4 @@
-/** What this machine gave others and what this node took of others, by day. */
+/** The compute that this node provided to others (`gave`) and used from others (`took`), in total and by day. */
 import type * as z from 'zod'
 import type { ReceiptView } from '../job.ts'
 import type { ExchangedSchema, GivenTakenSchema } from './schema.ts'

@@ -1,6 +1,6 @@
 /**
- * Keeps this node's receipts of both roles for good, since the protocol's journal forgets them after a while. In years
- * they become many, so they stay on the disk and are read in slices.
+ * Permanent storage for this node's receipts, as provider and as requester, since the protocol's journal drops them
+ * after a while. They accumulate over years, so they stay on disk and are read in slices.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { ownValue } from '../../../protocol/own-value.ts'
@@ -16,15 +16,15 @@ import { RECEIPTS_PER_SLICE, ReceiptTimes, timeKey } from './times.ts'
 import { verifyReceipt, type VerifyOptions } from './verify.ts'
 import { Queue } from '../../core/queues.ts'
 
-/** A receipt as the protocol knows it. */
+/** A receipt as it appears in the protocol's state. */
 export interface KnownReceipt {
   receipt: Signed<UsageReceipt>
   signature: Signed<ReceiptSignature> | undefined
   dispute: string
 }
 
-/** The value of a receipt in its section, as JSON. */
-interface Stored {
+/** The stored JSON value of a receipt. */
+interface StoredReceipt {
   dispute: string
   signed: boolean
   bytes: string
@@ -41,7 +41,7 @@ export interface ReceiptsOptions extends VerifyOptions {
 export class Receipts {
   #options: ReceiptsOptions
   #times: ReceiptTimes
-  #storing = new Queue()
+  #storeQueue = new Queue()
 
   constructor(options: ReceiptsOptions) {
     this.#options = options
@@ -54,7 +54,7 @@ export class Receipts {
   }
 
   async close(): Promise<void> {
-    await this.#storing.idle()
+    await this.#storeQueue.idle()
     await this.#times.close()
   }
 
@@ -63,12 +63,12 @@ export class Receipts {
     await this.store(receiptsIn(state, job))
   }
 
-  /** Stores receipts that are new or have changed. Calls wait for each other, so that the latest one wins. */
+  /** Stores receipts that are new or have changed. Calls are serialized, so that the latest one wins. */
   async store(receipts: Iterable<KnownReceipt>): Promise<void> {
-    await this.#storing.run(async () => {
-      const left = [...receipts]
-      while (left.length > 0) {
-        await this.#storeSlice(left.splice(0, RECEIPTS_PER_SLICE))
+    await this.#storeQueue.run(async () => {
+      const remaining = [...receipts]
+      while (remaining.length > 0) {
+        await this.#storeSlice(remaining.splice(0, RECEIPTS_PER_SLICE))
         await yieldToEventLoop()
       }
     })
@@ -96,18 +96,18 @@ export class Receipts {
     for await (const keys of this.#times.keys(query)) {
       const ids = new Set(keys.map((key) => key.slice(key.indexOf('/') + 1)))
       const values = await this.#options.section.getMany([...ids])
-      const receipts = await this.#valid(values.flatMap((value) => value ?? []))
-      // A receipt that has replaced one with another time is in the list twice.
+      const receipts = await this.#readVerified(values.flatMap((value) => value ?? []))
+      // A receipt that replaced one with a different end time has two index entries, so match by the full key.
       const byKey = new Map(receipts.map((receipt) => [timeKey(receipt), receipt]))
       yield keys.flatMap((key) => byKey.get(key) ?? [])
     }
   }
 
-  /** Ids begin with the job, so only its own receipts are read. */
+  /** Receipt IDs begin with the job ID, so only that job's receipts are read. */
   async *#ofJob(job: string, { sinceAt = 0, oldestFirst = false, after }: ReceiptQuery): AsyncGenerator<ReceiptView[]> {
     const found: ReceiptView[] = []
     for await (const slice of entrySlices(this.#options.section, RECEIPTS_PER_SLICE, { gt: `${job}/`, lt: `${job}0` }))
-      found.push(...(await this.#valid(slice.map(([, value]) => value))))
+      found.push(...(await this.#readVerified(slice.map(([, value]) => value))))
     const direction = oldestFirst ? 1 : -1
     const compare = (a: string, b: string): number => (a === b ? 0 : a < b ? -direction : direction)
     yield found
@@ -115,37 +115,40 @@ export class Receipts {
       .sort((a, b) => compare(timeKey(a), timeKey(b)))
   }
 
-  /** Leaves out receipts with a wrong signature. Each signature is checked once in the life of the store. */
-  async #valid(values: readonly Uint8Array[]): Promise<ReceiptView[]> {
+  /**
+   * Filters out receipts with an invalid signature. A successful check is recorded in the store, and never repeated.
+   */
+  async #readVerified(values: readonly Uint8Array[]): Promise<ReceiptView[]> {
     const receipts = values.flatMap((value) => this.#read(value) ?? [])
     const checked = await this.#times.checked(receipts)
-    const fresh = new Set(receipts.filter((_, at) => checked[at] !== true))
-    const wrong = new Set([...fresh].filter(({ bytes }) => this.verify(bytes).receipt === undefined))
-    const right = [...fresh].filter((receipt) => !wrong.has(receipt))
-    // A full disk is no reason to show nothing. They are checked again next time.
-    if (right.length > 0) await this.#times.add(right, { checked: true }).catch(() => {})
-    return receipts.filter((receipt) => !wrong.has(receipt))
+    const unchecked = new Set(receipts.filter((_, index) => checked[index] !== true))
+    const invalid = new Set([...unchecked].filter(({ bytes }) => this.verify(bytes).receipt === undefined))
+    const verified = [...unchecked].filter((receipt) => !invalid.has(receipt))
+    // A full disk must not prevent listing. The receipts are then checked again next time.
+    if (verified.length > 0) await this.#times.add(verified, { checked: true }).catch(() => {})
+    return receipts.filter((receipt) => !invalid.has(receipt))
   }
 
-  async #storeSlice(known: readonly KnownReceipt[]): Promise<void> {
+  async #storeSlice(receipts: readonly KnownReceipt[]): Promise<void> {
     const { section, network, sign } = this.#options
-    const ids = known.map(({ receipt }) => receiptId(receipt.body))
-    const before = await section.getMany(ids)
-    const latest = new Map(ids.map((id, at) => [id, parse(before[at])]))
+    const ids = receipts.map(({ receipt }) => receiptId(receipt.body))
+    const storedValues = await section.getMany(ids)
+    const latest = new Map(ids.map((id, index) => [id, parse(storedValues[index])]))
     const changed = new Map<string, { endedAt: number; value: Buffer }>()
-    for (const { receipt, signature, dispute } of known) {
+    for (const { receipt, signature, dispute } of receipts) {
       const id = receiptId(receipt.body)
       const old = latest.get(id)
       // A countersigned receipt may prove a debt, so nothing replaces it.
       if (old !== undefined && (old.signed || (signature === undefined && old.dispute === dispute))) continue
       const proof: Signed<Message> = signature ?? receipt
       const bytes = Buffer.from(sealEnvelope(proof, { network, sign })).toString('base64')
-      const stored: Stored = { dispute, signed: signature !== undefined, bytes }
+      const stored: StoredReceipt = { dispute, signed: signature !== undefined, bytes }
       latest.set(id, stored)
       changed.set(id, { endedAt: receipt.body.endedAt, value: Buffer.from(JSON.stringify(stored)) })
     }
     if (changed.size === 0) return
-    // The protocol has checked their signatures. The list comes first, so that a crash in between leaves none out.
+    // The protocol has checked their signatures. Write the time index first, so that a crash in between leaves no
+    // receipt unindexed.
     await this.#times.add(
       [...changed].map(([id, { endedAt }]) => ({ id, endedAt })),
       { checked: true }
@@ -163,17 +166,17 @@ export class Receipts {
   }
 }
 
-function parse(value: Uint8Array | undefined): Stored | undefined {
-  return value && (JSON.parse(Buffer.from(value).toString()) as Stored)
+function parse(value: Uint8Array | undefined): StoredReceipt | undefined {
+  return value && (JSON.parse(Buffer.from(value).toString()) as StoredReceipt)
 }
 
 function* receiptsIn({ requester, provider }: PeerState, job: string | undefined): Generator<KnownReceipt> {
-  for (const { job: of, end, signature, dispute = '' } of Object.values(provider.table.leases))
-    if ((job === undefined || of === job) && end?.receipt !== undefined)
+  for (const { job: leaseJob, end, signature, dispute = '' } of Object.values(provider.table.leases))
+    if ((job === undefined || leaseJob === job) && end?.receipt !== undefined)
       yield { receipt: end.receipt, signature, dispute: signature === undefined ? dispute : '' }
-  const own = job === undefined ? Object.values(requester.jobs) : [ownValue(requester.jobs, job)]
-  // A receipt in another provider's name could take the place of a real one.
-  for (const { ends } of own.flatMap((each) => each ?? []))
+  const ownJobs = job === undefined ? Object.values(requester.jobs) : [ownValue(requester.jobs, job)]
+  // Skip receipts that name a different provider, which could overwrite a real one.
+  for (const { ends } of ownJobs.flatMap((each) => each ?? []))
     for (const { peer, end, signature, dispute } of Object.values(ends))
       if (end.receipt?.body.provider === peer) yield { receipt: end.receipt, signature, dispute }
 }

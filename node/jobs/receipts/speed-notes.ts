@@ -1,9 +1,9 @@
-/** What requesters wrote about this provider's speed, as its receipts keep it. */
+/** Extracts speed notes, the requesters' signed statements about this provider's speed, from its receipts. */
 import { openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import type { Signed, SpeedNote } from '../../../protocol/messages/messages.ts'
 import type { Receipts } from './receipts.ts'
 
-/** Older receipts are not read: a bid shows few notes, and the newest are the best. */
+/** The number of recent receipts to read. A bid includes only a few notes, and the newest are the most relevant. */
 const RECEIPTS_READ = 200
 
 /** The notes in the newest receipts of this provider. */
@@ -14,7 +14,7 @@ export async function speedNotes(
   const notes: Array<Signed<SpeedNote>> = []
   for await (const { role, speed, bytes } of receipts.list({ limit: RECEIPTS_READ })) {
     if (role !== 'provider' || speed === undefined) continue
-    // No comparison with NaN is true, so an expired note still counts.
+    // NaN disables the expiry check, since every comparison with it is false.
     const opened = openEnvelope(bytes, { ...options, wallMs: Number.NaN })
     if (opened.ok && opened.message.body.type === 'receiptSignature' && opened.message.body.speed !== undefined)
       notes.push(opened.message.body.speed)

@@ -1,7 +1,7 @@
 /**
- * Lists the receipts of a node by the time at which their leases ended, and remembers whose signatures were checked.
- * The list is a section of its own. Stores of release 0.1.0 do not have it, and it may lack entries after a crash; it is
- * completed when somebody asks for it.
+ * An index of a node's receipts by lease end time. It also records whether each receipt's signatures were checked. The
+ * index has its own section of the store. Stores from release 0.1.0 lack it, and a crash can leave entries missing; it
+ * is completed on first use.
  */
 import type { ReceiptView } from '../job.ts'
 import type { Section } from '../../core/store/database.ts'
@@ -15,8 +15,8 @@ import { type Entry, entrySlices } from '../../core/store/slices.ts'
 export const RECEIPTS_PER_SLICE = 16
 const UNCHECKED = Buffer.alloc(0)
 const CHECKED = Buffer.from('1')
-/** Its value tells up to where in the journal the list is complete. It sorts before all times. */
-const COMPLETE_TO = '!complete'
+/** The key that stores the journal position up to which the index is complete. It sorts before all times. */
+const COMPLETE_TO_KEY = '!complete'
 /** Sorts after all digits. */
 const AFTER_ALL = ':'
 
@@ -29,18 +29,18 @@ export interface ReceiptTimesOptions {
   read: (value: Uint8Array) => ReceiptView | undefined
 }
 
-/** Selects a part of the list. `after` is the `timeKey` of the last receipt that the caller has. */
+/** Selects a range of the index. `after` is the `timeKey` of the last receipt that the caller has. */
 export interface TimesQuery {
   sinceAt?: number | undefined
   oldestFirst?: boolean | undefined
   after?: string | undefined
 }
 
-/** What the place of a receipt in the list depends on. */
-type Place = Pick<ReceiptView, 'endedAt' | 'id'>
+/** The fields that determine a receipt's index key. */
+type IndexFields = Pick<ReceiptView, 'endedAt' | 'id'>
 
-/** Sorts by time. Wire times have at most 19 digits. */
-export function timeKey({ endedAt, id }: Place): string {
+/** An index key that sorts by time. Timestamps on the wire have at most 19 digits. */
+export function timeKey({ endedAt, id }: IndexFields): string {
   return `${String(endedAt).padStart(19, '0')}/${id}`
 }
 
@@ -55,7 +55,7 @@ export class ReceiptTimes {
 
   /** Call this after the journal was replayed, and before it is written. */
   async open(): Promise<void> {
-    const found = await this.#options.times.get(COMPLETE_TO)
+    const found = await this.#options.times.get(COMPLETE_TO_KEY)
     this.#isComplete = found !== undefined && Buffer.from(found).toString() === this.#position()
   }
 
@@ -63,17 +63,17 @@ export class ReceiptTimes {
   async close(): Promise<void> {
     await this.#completing?.catch(() => {})
     await this.#options.journal.settled()
-    // If this cannot be written, the list is completed again.
-    if (this.#isComplete) await this.#options.times.put(COMPLETE_TO, Buffer.from(this.#position())).catch(() => {})
+    // If this write fails, the index is completed again after the next start.
+    if (this.#isComplete) await this.#options.times.put(COMPLETE_TO_KEY, Buffer.from(this.#position())).catch(() => {})
   }
 
-  async add(receipts: readonly Place[], { checked }: { checked: boolean }): Promise<void> {
+  async add(receipts: readonly IndexFields[], { checked }: { checked: boolean }): Promise<void> {
     const value = checked ? CHECKED : UNCHECKED
     await this.#options.times.batch(receipts.map((receipt) => ({ type: 'put', key: timeKey(receipt), value })))
   }
 
-  /** For each receipt, whether its signatures were checked; undefined if the list does not have it. */
-  async checked(receipts: readonly Place[]): Promise<Array<boolean | undefined>> {
+  /** For each receipt, whether its signatures were checked; undefined if it is not indexed. */
+  async checked(receipts: readonly IndexFields[]): Promise<Array<boolean | undefined>> {
     const values = await this.#options.times.getMany(receipts.map(timeKey))
     return values.map((value) => value && value.length > 0)
   }
@@ -109,7 +109,10 @@ export class ReceiptTimes {
     this.#isComplete = true
   }
 
-  /** Another version of Swarm may have used the store since, which the journal shows. */
+  /**
+   * The current journal position. It reveals whether another version of Swarm has used the store since the index was
+   * completed.
+   */
   #position(): string {
     return `${this.#options.network} ${this.#options.journal.seq}`
   }

@@ -1,4 +1,4 @@
-/** Checks receipts: their signatures, and whether their content can be true. */
+/** Verifies receipts: their signatures, and whether their content is consistent. */
 import { wire } from '../../../proto/wire.ts'
 import { ANY_TIME, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId, Signed, SpeedNote, UsageReceipt } from '../../../protocol/messages/messages.ts'
@@ -9,21 +9,22 @@ import type { ReceiptVerdict, ReceiptView } from '../job.ts'
 export interface VerifyOptions {
   network: string
   verify: Verify
-  /** Decides which role the receipt is shown with. */
+  /** This node's peer ID, which determines the receipt's `role`. */
   self: PeerId
 }
 
 /**
- * Checks a receipt offline, since peer ids contain the public keys. Credits count only in their own network. A receipt
- * in a currency is valid in all, because a debt does not end when either side moves to another network.
+ * Verifies a receipt offline, since peer IDs contain the public keys. A receipt in credits is valid only in its own
+ * network. A receipt in a currency is valid in any network, because a debt does not end when either side moves to
+ * another one.
  */
 export function verifyReceipt(bytes: Uint8Array, options: VerifyOptions): ReceiptVerdict {
-  const here = verifyInNetwork(bytes, options)
-  if (here.receipt !== undefined) return here
+  const localVerdict = verifyInNetwork(bytes, options)
+  if (localVerdict.receipt !== undefined) return localVerdict
   const network = networkOf(bytes) ?? options.network
-  if (network === options.network) return here
-  const there = verifyInNetwork(bytes, { ...options, network })
-  return there.receipt?.payment === undefined ? here : there
+  if (network === options.network) return localVerdict
+  const foreignVerdict = verifyInNetwork(bytes, { ...options, network })
+  return foreignVerdict.receipt?.payment === undefined ? localVerdict : foreignVerdict
 }
 
 function networkOf(bytes: Uint8Array): string | undefined {
@@ -56,16 +57,16 @@ function verifyInNetwork(bytes: Uint8Array, { network, verify, self }: VerifyOpt
   }
 }
 
-/** What is wrong with a receipt's content, which valid signatures alone do not exclude. */
+/** Finds inconsistencies in a receipt's content, which valid signatures do not rule out. */
 function receiptProblems({ from, body }: Signed<UsageReceipt>, signer: PeerId | undefined): string[] {
   const amount = costMicro(body.priceMicroPerGpuHour, body.unitMs)
-  const most = body.units.length * (body.endedAt - body.startedAt + 1_000)
+  const maxUnitMs = body.units.length * (body.endedAt - body.startedAt + 1_000)
   const problems: string[] = []
   if (from !== body.provider) problems.push(`signed by ${from}, not by its provider ${body.provider}`)
   if (signer !== undefined && signer !== body.requester)
     problems.push(`countersigned by ${signer}, not by its requester ${body.requester}`)
   if (amount !== body.amountMicro) problems.push(`amount ${body.amountMicro} is not price x use (${amount})`)
-  if (body.unitMs > most) problems.push(`use of ${body.unitMs} unit-ms in a lease of at most ${most}`)
+  if (body.unitMs > maxUnitMs) problems.push(`use of ${body.unitMs} unit-ms in a lease of at most ${maxUnitMs}`)
   if (body.signedUnitMs > body.unitMs) problems.push('the signed usage exceeds the actual usage')
   return problems
 }

@@ -11,7 +11,10 @@ const ADDRESS_INTERVAL_MS = 5000
 /** The interval between firewall checks on a provider that allows egress. */
 const EGRESS_INTERVAL_MS = 5000
 
-/** @param canProbe false for a fake host, which never changes @returns a function that stops the updates */
+/**
+ * @param canProbe false for a fake host, which never changes
+ * @returns a function that stops the updates
+ */
 export function keepAnnouncing(
   node: RunningNode,
   parts: Pick<NodeParts, 'hosting' | 'bulk' | 'p2p' | 'relays' | 'traffic' | 'config'>,
@@ -19,7 +22,7 @@ export function keepAnnouncing(
 ): () => void {
   const { hosting, bulk, p2p, relays, traffic, config } = parts
   const { provider } = node
-  const refreshHosting = async (): Promise<void> => provider.refreshHosting(await hosting.changing())
+  const refreshHosting = async (): Promise<void> => provider.refreshHosting(await hosting.dynamicSettings())
   const onChange = (): void => void refreshHosting().catch(() => {})
   hosting.subscribe(onChange)
   // The host may have changed since the probe at startup.

@@ -5,7 +5,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
 
 const POLL_MS = 10_000
-const EVERY_MS = 600_000
+const RESAMPLE_MS = 600_000
 /** Enough peers to tell whose clock is skewed. */
 const SAMPLE_SIZE = 8
 
@@ -14,14 +14,14 @@ export function watchClocks(
   interpreter: Pick<Interpreter<PeerState, PeerRecord>, 'askTime'>,
   p2p: Pick<P2p, 'peers'>
 ): () => void {
-  /** Peers that were asked in the last ten minutes. */
-  const askedAt = new Map<PeerId, number>()
+  /** When each peer was last sampled, for those sampled in the last ten minutes. */
+  const sampledAt = new Map<PeerId, number>()
   const poll = (): void => {
     const now = performance.now()
-    for (const [peer, at] of askedAt) if (now - at >= EVERY_MS) askedAt.delete(peer)
-    const others = p2p.peers().filter(({ peer, connected }) => connected && !askedAt.has(peer))
-    for (const { peer } of others.slice(0, SAMPLE_SIZE - askedAt.size)) {
-      askedAt.set(peer, now)
+    for (const [peer, at] of sampledAt) if (now - at >= RESAMPLE_MS) sampledAt.delete(peer)
+    const unsampled = p2p.peers().filter(({ peer, connected }) => connected && !sampledAt.has(peer))
+    for (const { peer } of unsampled.slice(0, SAMPLE_SIZE - sampledAt.size)) {
+      sampledAt.set(peer, now)
       interpreter.askTime(peer)
     }
   }

@@ -8,11 +8,11 @@ import { within } from '../../core/waiting.ts'
 
 /** How long a stopping node waits for its leases to end, on top of the programs' grace period. */
 const END_LEASES_MS = 15_000
-/** The longest grace period during a shutdown. Programs that still run then are killed. */
-const MAX_SAVING_MS = 60_000
+/** The longest grace period during a shutdown. Programs that are still running after it are killed. */
+const MAX_SHUTDOWN_GRACE_MS = 60_000
 /** How long a stopping node waits for its last messages to be sent. */
 const FLUSH_MS = 2000
-/** How long its parts may take to close. Libp2p alone may take 10 s of it. */
+/** The timeout for closing all parts. Libp2p alone may take 10 s of it. */
 const TEARDOWN_MS = 25_000
 
 type ClosingParts = HandoverParts &
@@ -38,8 +38,8 @@ export async function closeInOrder(
     throw error
   })
   const finish = async (): Promise<void> => {
-    // After a failure, the timer must not keep the process up.
-    await within(END_LEASES_MS + MAX_SAVING_MS, Promise.race([ended, failed]))
+    // Race with `failed`, so that the timer does not keep the process alive after a failure.
+    await within(END_LEASES_MS + MAX_SHUTDOWN_GRACE_MS, Promise.race([ended, failed]))
     await handover(parts, failure.signal, deadlineMono)
     await within(FLUSH_MS, interpreter.flushed())
     await parts.wallet?.claimBeforeStop()
@@ -56,11 +56,11 @@ export async function closeInOrder(
 /** Closes all parts, with a timeout. If a failure caused the shutdown, it is logged first. */
 export async function closeParts({ events, teardown }: ClosingParts, failure?: unknown): Promise<void> {
   if (failure !== undefined) events.emit({ event: 'node:failed', reason: (failure as Error).message })
-  const late = new NodeError(
+  const timeoutError = new NodeError(
     NodeErrorCode.failed,
     `the node did not shut down within ${TEARDOWN_MS / 1000} s; what is left of its jobs is removed at the next start`
   )
   const timer = Promise.withResolvers<never>()
-  const timeout = setTimeout(() => timer.reject(late), TEARDOWN_MS)
+  const timeout = setTimeout(() => timer.reject(timeoutError), TEARDOWN_MS)
   await Promise.race([teardown(), timer.promise]).finally(() => clearTimeout(timeout))
 }

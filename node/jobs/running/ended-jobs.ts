@@ -1,4 +1,4 @@
-/** Moves ended jobs of this node from the state of the protocol into the history, and keeps that within its limits. */
+/** Moves this node's ended jobs from the protocol's state into the history, and enforces the history's limits. */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -18,7 +18,7 @@ import type { CostLedger } from '../costs/ledger.ts'
 
 const MIB = 2 ** 20
 /** Removing fewer jobs than this does not justify a new snapshot. */
-const WORTH_A_SNAPSHOT = 1000
+const SNAPSHOT_THRESHOLD = 1000
 
 export interface EndedJobsOptions {
   history: History
@@ -43,25 +43,25 @@ export class EndedJobs {
    * to `release` so that it does not delay startup.
    */
   async settle(
-    before: PeerState,
+    recovered: PeerState,
     store: Pick<Store, 'journal' | 'snapshot'>,
     applyAll: (state: PeerState, records: readonly PeerRecord[]) => PeerState
   ): Promise<PeerState> {
     const { clock, receipts, costLedger } = this.#options
-    const gone = forgettableJobs(before.requester, clock.wallMs())
+    const forgettable = forgettableJobs(recovered.requester, clock.wallMs())
     try {
-      await this.store(before, Object.values(before.requester.jobs).filter(hasEnded))
-      if (gone.length > 0) await receipts.collect(before)
-      await costLedger.settle(gone, clock.wallMs())
+      await this.store(recovered, Object.values(recovered.requester.jobs).filter(hasEnded))
+      if (forgettable.length > 0) await receipts.collect(recovered)
+      await costLedger.settle(forgettable, clock.wallMs())
     } catch {
       // A full disk must not keep the node from starting. The jobs stay in the state until the next sweep.
-      return before
+      return recovered
     }
-    if (gone.length === 0) return before
-    const records = gone.map(forgottenRecord)
+    if (forgettable.length === 0) return recovered
+    const records = forgettable.map(forgottenRecord)
     await store.journal.append(records)
-    const state = applyAll(before, records)
-    if (gone.length >= WORTH_A_SNAPSHOT) await store.snapshot(state)
+    const state = applyAll(recovered, records)
+    if (forgettable.length >= SNAPSHOT_THRESHOLD) await store.snapshot(state)
     return state
   }
 
@@ -81,15 +81,18 @@ export class EndedJobs {
     }
   }
 
-  /** Removes settled jobs from the state. @param forget hands `forgetJob` to the protocol and waits for its journal */
+  /**
+   * Removes settled jobs from the state.
+   * @param forget sends `forgetJob` to the protocol, and waits for the journal write
+   */
   async moveOut(stateOf: () => PeerState, forget: (jobs: readonly JobId[]) => Promise<void>): Promise<void> {
     const { receipts, costLedger, clock } = this.#options
-    const gone = forgettableJobs(stateOf().requester, clock.wallMs())
-    if (gone.length === 0) return
-    await this.store(stateOf(), gone)
-    for (const { job } of gone) await receipts.collect(stateOf(), job)
-    await costLedger.settle(gone, clock.wallMs())
-    const ids = gone.map(({ job }) => job)
+    const forgettable = forgettableJobs(stateOf().requester, clock.wallMs())
+    if (forgettable.length === 0) return
+    await this.store(stateOf(), forgettable)
+    for (const { job } of forgettable) await receipts.collect(stateOf(), job)
+    await costLedger.settle(forgettable, clock.wallMs())
+    const ids = forgettable.map(({ job }) => job)
     await forget(ids)
     await this.#release(ids.filter((job) => stateOf().requester.jobs[job] === undefined))
   }
@@ -114,7 +117,7 @@ export class EndedJobs {
     }
     await history.trimLogs(config.historyLogsMib * MIB, remove)
     const oldestAt = clock.wallMs() - config.historyDays * DAY_MS
-    // If even the newest job seems to be that old, the clock is probably wrong, and would delete everything.
+    // If even the newest job seems that old, the clock is probably wrong, and trimming would delete everything.
     if (await history.hasSince(oldestAt)) await history.forgetBefore(oldestAt, remove)
   }
 

@@ -11,15 +11,15 @@ import type { NodeParts } from './parts.ts'
  * The handover ends after this long without traffic. Other members first pack their output, which can take a busy
  * machine more than 10 s.
  */
-const QUIET_MS = 20_000
-/** The same for a node with a deadline. Requesters of 0.3.0 ask for a job's storage only once a minute. */
-const LAST_QUIET_MS = 65_000
+const IDLE_TIMEOUT_MS = 20_000
+/** The idle timeout for a node with a deadline. Requesters on 0.3.0 fetch a job's storage only once a minute. */
+const DEADLINE_IDLE_TIMEOUT_MS = 65_000
 /** A node without a deadline stops after this time even if somebody is still fetching. */
-const MAX_MS = 60_000
+const MAX_HANDOVER_MS = 60_000
 const POLL_MS = 50
 
 /** Phases in which this node has a result that nobody else has. */
-const UNSERVED: readonly GangPhase[] = [GangPhase.finishing, GangPhase.keeping, GangPhase.serving]
+const UNSERVED_PHASES: readonly GangPhase[] = [GangPhase.finishing, GangPhase.keeping, GangPhase.serving]
 
 export type HandoverParts = Pick<NodeParts, 'interpreter' | 'p2p' | 'bulk' | 'clock' | 'events' | 'storages' | 'saved'>
 
@@ -48,15 +48,20 @@ export async function handover(
   for (;;) {
     const now = clock.monoMs()
     const deadline = deadlineMono()
-    const left = [...unfetchedResults(parts, deadline === undefined ? MAX_MS : Infinity), ...uncopiedCheckpoints()]
-    if (left.length === 0) return
+    const unfetched = [
+      ...unfetchedResults(parts, deadline === undefined ? MAX_HANDOVER_MS : Infinity),
+      ...uncopiedCheckpoints()
+    ]
+    if (unfetched.length === 0) return
     const sent = bulk.sentBytes + storages.sentBytes + saved.sentBytes
     if (sent !== bytes) [bytes, lastMono] = [sent, now]
     if (deadline === undefined) {
-      const isAwaited = p2p.peers().some(({ peer, connected }) => connected && left.some(({ by }) => by === peer))
-      if (!isAwaited || now - lastMono > QUIET_MS || now - start > MAX_MS) return
-    } else if (now > deadline || now - lastMono > LAST_QUIET_MS) {
-      for (const job of new Set(left.map(({ job }) => job))) events.emit({ event: 'handover:incomplete', job })
+      const hasConnectedFetcher = p2p
+        .peers()
+        .some(({ peer, connected }) => connected && unfetched.some(({ by }) => by === peer))
+      if (!hasConnectedFetcher || now - lastMono > IDLE_TIMEOUT_MS || now - start > MAX_HANDOVER_MS) return
+    } else if (now > deadline || now - lastMono > DEADLINE_IDLE_TIMEOUT_MS) {
+      for (const job of new Set(unfetched.map(({ job }) => job))) events.emit({ event: 'handover:incomplete', job })
       return
     }
     await delay(POLL_MS, undefined, { signal })
@@ -66,7 +71,7 @@ export async function handover(
 function unfetchedResults({ interpreter, bulk, clock }: HandoverParts, maxAgeMs: number): Unfetched[] {
   const { gangs, leases } = interpreter.state.provider.table
   const isUnserved = ({ phase, started, acked }: Gang): boolean =>
-    UNSERVED.includes(phase) && started !== undefined && acked.length === 0
+    UNSERVED_PHASES.includes(phase) && started !== undefined && acked.length === 0
   // The lead fetches the outputs of the other members as soon as all of them have ended.
   const isUnfetched = ({ lease, phase, end, endedAt = 0 }: LeaseRow): boolean =>
     phase === LeasePhase.ended &&
@@ -84,9 +89,12 @@ function unfetchedResults({ interpreter, bulk, clock }: HandoverParts, maxAgeMs:
   ]
 }
 
-/** A job on one provider has its second copy at the requester, which lags behind what the program saved at SIGTERM. */
+/**
+ * Returns a function that lists the jobs whose checkpoints are not fully copied yet. A single-provider job has its
+ * second copy at the requester, and that copy lags behind what the program saved at SIGTERM.
+ */
 async function watchCheckpoints({ interpreter, storages, saved }: HandoverParts): Promise<() => Unfetched[]> {
-  const moving = Object.values(interpreter.state.provider.table.leases).filter(
+  const migratingLeases = Object.values(interpreter.state.provider.table.leases).filter(
     ({ commit, end, endedAt = 0, requester }) =>
       end?.cause === EndCause.withdrawn &&
       mayResume(commit, end.cause) &&
@@ -96,7 +104,7 @@ async function watchCheckpoints({ interpreter, storages, saved }: HandoverParts)
       endedAt >= performance.timeOrigin
   )
   const stores = await Promise.all(
-    moving.flatMap(({ job, requester }) =>
+    migratingLeases.flatMap(({ job, requester }) =>
       [storages, saved].map(async (service) => {
         const changes = await service.stores.withStore(job, async ({ version }) => version.seq).catch(() => 0)
         return { job, by: requester, isCopied: () => (service.copied(job)?.changes ?? 0) >= (changes ?? 0) }

@@ -1,6 +1,6 @@
 /**
- * Reconciles the files on disk with the state: stores receipts, deletes variables and archives of ended jobs, removes
- * orphans.
+ * Reconciles the files on disk with the state: stores receipts, deletes the environment variables and archives of ended
+ * jobs, and removes orphaned files.
  */
 import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -17,7 +17,7 @@ import { Queue } from '../../core/queues.ts'
 const SWEEP_INTERVAL_MS = 600_000
 /** Younger blobs are left alone, because a blob is written shortly before the record that refers to it. */
 const GRACE_MS = 600_000
-const RELEASED_AT_ONCE = 20
+const RELEASE_BATCH_SIZE = 20
 
 type Parts = Pick<
   NodeParts,
@@ -42,7 +42,7 @@ export class Housekeeping {
   #unsubscribe: () => void = () => {}
   #work = new Queue()
   #stopped = false
-  /** Jobs whose files the last sweep found without a job in the state. They may just have been submitted. */
+  /** Jobs that had files but no entry in the state at the last sweep. They may just have been submitted. */
   #orphans = new Set<string>()
 
   constructor(parts: Parts) {
@@ -59,17 +59,17 @@ export class Housekeeping {
     this.#unsubscribe = events.subscribe((event) => this.#onEvent(event))
     this.#timer = setInterval(() => this.tidy(), SWEEP_INTERVAL_MS).unref()
     await receipts.collect(this.#state)
-    const left: JobId[] = []
+    const leftoverJobs: JobId[] = []
     for (const job of files.jobs()) {
-      const known = this.#state.requester.jobs[job]
-      if (known === undefined) left.push(job)
-      else if (known.state === 'ended') await this.#onJobEnd(job)
+      const jobState = this.#state.requester.jobs[job]
+      if (jobState === undefined) leftoverJobs.push(job)
+      else if (jobState.state === 'ended') await this.#onJobEnd(job)
     }
     for (const job of await convertedSets.jobs())
       if (this.#state.requester.jobs[job] === undefined) await convertedSets.remove(job)
     await this.#sweep()
     this.#expireSetups()
-    this.#releaseLater(left)
+    this.#releaseLater(leftoverJobs)
   }
 
   /**
@@ -79,8 +79,8 @@ export class Housekeeping {
   #releaseLater(jobs: readonly JobId[]): void {
     if (jobs.length === 0 || this.#stopped) return
     this.#enqueue(async () => {
-      for (const job of jobs.slice(0, RELEASED_AT_ONCE)) await this.#parts.endedJobs.release(job)
-      this.#releaseLater(jobs.slice(RELEASED_AT_ONCE))
+      for (const job of jobs.slice(0, RELEASE_BATCH_SIZE)) await this.#parts.endedJobs.release(job)
+      this.#releaseLater(jobs.slice(RELEASE_BATCH_SIZE))
     })
   }
 
@@ -91,7 +91,7 @@ export class Housekeeping {
     await this.#work.idle()
   }
 
-  /** Moves ended jobs from the state to the history, then removes files that nobody needs. */
+  /** Moves ended jobs from the state to the history, then removes unused files. */
   tidy(): void {
     const { endedJobs, interpreter } = this.#parts
     const forget = async (jobs: readonly JobId[]): Promise<void> => {
@@ -104,7 +104,10 @@ export class Housekeeping {
     this.#expireSetups()
   }
 
-  /** Checks every possible directory, since the node may have stopped offering or lost its Python. */
+  /**
+   * Expires cached setup results. Checks every possible directory, since the node may have stopped offering or lost its
+   * Python.
+   */
   #expireSetups(): void {
     const { dataDir, environmentsDir } = this.#parts.config
     const defaults = [defaultDataDir(), dataDir].map((dir) => join(dir, 'environments', 'layers'))
@@ -118,7 +121,7 @@ export class Housekeeping {
     if (event === 'job:ended') this.#enqueue(async () => await this.#onJobEnd(job))
   }
 
-  /** Runs one task after the other. A failure, such as a full disk, becomes an event and does not stop the node. */
+  /** Runs tasks sequentially. A failure, such as a full disk, is emitted as an event and does not stop the node. */
   #enqueue(work: () => Promise<void>): void {
     const onError = (error: Error): void =>
       this.#parts.events.emit({ event: 'housekeeping:failed', reason: error.message })

@@ -9,7 +9,7 @@ import type { History } from '../history/history.ts'
 import type { Receipts } from '../receipts/receipts.ts'
 import { outgoingChannels } from '../../../protocol/requester/payment/accounts.ts'
 
-type Late = Signed<Extract<Message, { type: 'leaseEnd' | 'finish' | 'result' }>>
+type LateMessage = Signed<Extract<Message, { type: 'leaseEnd' | 'finish' | 'result' }>>
 
 export interface LateMessagesOptions {
   stateOf: () => PeerState
@@ -18,7 +18,7 @@ export interface LateMessagesOptions {
   network: string
   verify: Verify
   send: (to: PeerId, body: Message) => void
-  /** Forwards a message that cannot be answered here to the protocol. */
+  /** Forwards a message that cannot be acknowledged here to the protocol's state machine. */
   pass: (message: Signed<Message>) => void
 }
 
@@ -34,16 +34,16 @@ export class LateMessages {
    */
   take(message: Signed<Message>): boolean {
     if (!isLate(message, this.#options.stateOf())) return false
-    void this.#answer(message)
+    void this.#acknowledgementsFor(message)
       .catch((): Message[] => [])
-      .then((answers) => {
-        if (answers.length === 0) this.#options.pass(message)
-        for (const answer of answers) this.#options.send(message.from, answer)
+      .then((acks) => {
+        if (acks.length === 0) this.#options.pass(message)
+        for (const reply of acks) this.#options.send(message.from, reply)
       })
     return true
   }
 
-  async #answer({ from, body }: Late): Promise<Message[]> {
+  async #acknowledgementsFor({ from, body }: LateMessage): Promise<Message[]> {
     const { job, attempt } = body
     if (!(await this.#options.history.has(job))) return []
     return body.type === 'leaseEnd' ? await this.#endAck(from, body) : [{ type: 'resultAck', job, attempt }]
@@ -54,25 +54,26 @@ export class LateMessages {
     const { receipts, network, verify } = this.#options
     const ack = { type: 'leaseEndAck', job, attempt, epoch } as const
     if (receipt === undefined) return [{ ...ack, signature: undefined, dispute: '' }]
-    const known = (await Array.fromAsync(receipts.list({ job }))).find(
+    const storedReceipt = (await Array.fromAsync(receipts.list({ job }))).find(
       (one) => one.attempt === attempt && one.epoch === epoch && one.provider === from
     )
-    if (known === undefined) return []
-    if (known.dispute !== '') return [{ ...ack, signature: undefined, dispute: known.dispute }]
+    if (storedReceipt === undefined) return []
+    if (storedReceipt.dispute !== '') return [{ ...ack, signature: undefined, dispute: storedReceipt.dispute }]
     // Receipts never expire. NaN disables the envelope's expiry check.
-    const opened = openEnvelope(known.bytes, { network, wallMs: Number.NaN, verify })
+    const opened = openEnvelope(storedReceipt.bytes, { network, wallMs: Number.NaN, verify })
     if (!opened.ok || opened.message.body.type !== 'receiptSignature') return []
     const countersigned = { ...ack, signature: opened.message as Signed<ReceiptSignature>, dispute: '' }
-    // The lost acknowledgement may have carried the only voucher for the end of the lease. A receipt does not name its
-    // channel, and each payout address has its own, so the provider gets the voucher of each and takes the one that fits.
-    const paid = outgoingChannels(this.#options.stateOf().requester)
+    // The lost acknowledgement may have carried the only payment voucher for the end of the lease. Each payout address
+    // has its own channel, and a receipt does not say which was used. So send every channel's voucher, and let the
+    // provider pick the matching one.
+    const acksWithVouchers = outgoingChannels(this.#options.stateOf().requester)
       .filter(({ channel }) => channel.provider === from && channel.chain === receipt.body.payment?.chain)
       .flatMap(({ voucher }) => (voucher === undefined ? [] : [{ ...countersigned, voucher }]))
-    return paid.length > 0 ? paid : [countersigned]
+    return acksWithVouchers.length > 0 ? acksWithVouchers : [countersigned]
   }
 }
 
-function isLate(message: Signed<Message>, { requester, provider }: PeerState): message is Late {
+function isLate(message: Signed<Message>, { requester, provider }: PeerState): message is LateMessage {
   const { body } = message
   if (body.type !== 'leaseEnd' && body.type !== 'finish' && body.type !== 'result') return false
   const { leases, gangs, copies } = provider.table

@@ -1,4 +1,4 @@
-/** The parts of a running node, in the order in which `create.ts` makes them. */
+/** The components of a running node, in the order in which `create.ts` creates them. */
 import type { Attestation } from '../attestation/attestation.ts'
 import type { AuditNode } from '../audit/audit.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
@@ -31,18 +31,22 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   version: string
   /** Serves peers' requests about the jobs on this node. */
   server: Pick<TransferServer, 'closeAttachments'>
-  /** How the members of this node's jobs reach each other. */
+  /** Tracks the network paths between the members of this node's jobs. */
   paths: PathFollower
-  /** How busy the members of this node's jobs are. */
+  /** Tracks the resource usage of the members of this node's jobs. */
   usage: UsageFollower
   data: DataNode
   attestation: Attestation
   audit: AuditNode
   invited: Invited
+  /** The monthly spending limit. */
   limit: MonthlyLimit
+  /** The list of the user's, friends' and private network's machines. */
   machines: Machines
+  /** Friends, bans and other contacts. */
   people: PeopleNode
   projects: ProjectNode
+  /** Join tokens. */
   tokens: TokenNode
   ownerLink: OwnerLink
   wallet: Wallet
@@ -57,7 +61,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   hosting: Hosting
   /** Warnings for the owner. */
   alerts: Pick<Alerts, 'views'>
-  /** Aborted when the node begins to close. Its methods throw the reason from then on. */
+  /** Aborted when the node begins to close. From then on, the node's methods throw the abort reason. */
   stopping: AbortController
   /** Closes all parts, in reverse order of creation. */
   teardown: () => Promise<void>

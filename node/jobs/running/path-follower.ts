@@ -1,6 +1,6 @@
 /**
- * Records in the requester's event log which network paths the members of its jobs report. Members discard this when
- * their leases end, and may go offline.
+ * Records in the requester's event log the network paths that the members of its jobs report. Members discard their
+ * path data when their leases end, and may go offline.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
@@ -14,7 +14,7 @@ import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts
 
 const RETRY_MS = 500
 const MAX_RETRY_MS = 30_000
-/** Consecutive failures after which a member is no longer asked, unless it is only unreachable. */
+/** Consecutive failures after which requests to a member stop. An unreachable member is retried without limit. */
 const MAX_TRIES = 8
 /** How long after an attempt's end to wait for its members' final reports. */
 const GRACE_MS = 10_000
@@ -108,9 +108,9 @@ export class PathFollower {
   /** Updates a pair. Only a change of path or bandwidth is logged at once, since the RTT changes constantly. */
   #update(followed: Attempt, member: PeerId, reported: MemberPaths, pair: PairView): void {
     if (!followed.members.includes(pair.peer) || pair.peer === member) return
-    const before = reported.pairs.get(pair.peer)?.pair
-    const isFirstSearch = before === undefined && pair.state === 'searching'
-    const isNew = pathKey(before) !== pathKey(pair) && !isFirstSearch && reported.written < MAX_EVENTS
+    const previous = reported.pairs.get(pair.peer)?.pair
+    const isFirstSearch = previous === undefined && pair.state === 'searching'
+    const isNew = pathKey(previous) !== pathKey(pair) && !isFirstSearch && reported.written < MAX_EVENTS
     reported.pairs.set(pair.peer, { pair, isWritten: isNew })
     if (!isNew) return
     reported.written += 1

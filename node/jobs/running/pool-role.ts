@@ -13,19 +13,19 @@ export interface RoleNode {
 
 export interface PoolRole {
   /** Adjusts the settings that the node advertises. */
-  settings: (own: ProviderSettings) => ProviderSettings
+  settings: (base: ProviderSettings) => ProviderSettings
   /** Why the node must not accept jobs. */
   readonly notOffered?: string | undefined
   /** The isolation of the pool's providers. */
   readonly isolation?: Isolation
-  /** For the check-in with the owner. */
+  /** Pool details that the node includes in its check-in with its owner. */
   readonly about: { pool?: PoolView; poolOf?: PeerId }
   readonly warnings?: string[]
   /** Returns the handler for a connection between a pool and its provider, or undefined for any other connection. */
   admit: (key: string, from: PeerId) => ((connection: Duplex) => void) | undefined
   act?: (action: PoolAction) => void
   start: (node: RoleNode) => void
-  /** Called at an orderly stop, while the node is still connected. */
+  /** Called during a graceful shutdown, while the node is still connected. */
   release?: () => Promise<void>
   stop: () => Promise<void>
 }

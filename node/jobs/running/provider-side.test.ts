@@ -14,7 +14,7 @@ test('a new advert follows when the way in which this node is reached changes, a
     settings: { offering: false, diskMib: 1, allow: [] },
     bulk: { cache: { forJobs: { usedBytes: 0, maxBytes: 0 } } },
     people: { owners: [], marked: [], friendly: [], banned: [], contacts: { mine: [] } },
-    maintainers: { excludedBut: () => [] },
+    maintainers: { excludedExcept: () => [] },
     interpreter: {
       report() {},
       input(input: Input) {

@@ -1,13 +1,13 @@
-/** The provider of a running node: what it offers, and how it stops offering. */
+/** The provider role of a running node: manages its offer, including pausing, draining and shutdown. */
 import { join, sep } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { has } from '../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../machine/privileged/abilities.ts'
 import { subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { isLive, LeasePhase } from '../../../protocol/provider/lease-phases.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { Egress, EndCause } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { Missed } from '../hosted/passed-by.ts'
 import type { ContactedView, HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, ProviderView } from '../node.ts'
@@ -19,10 +19,10 @@ import { OfferTimes } from '../../core/offering/times.ts'
 import type { UsageMeter } from '../../core/usage/view.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { NodeParts } from './parts.ts'
-import { cacheRoomMib, type HostingChange } from './host/settings.ts'
+import { cacheSpaceMib, type HostingChange } from './host/settings.ts'
 import { queueViews } from '../hosted/queue-view.ts'
 import { leaseViews } from './views.ts'
-import { type WhyNot, whyNotOffered } from './why-not-offered.ts'
+import { type NotOfferedReason, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
 import { replicasDir } from '../../core/config/paths.ts'
@@ -32,14 +32,14 @@ import { checkChargeable } from '../hosted/charging.ts'
 const MAX_ADVERTISED_RELAYS = 3
 
 /** Free disk space is advertised again when it has changed by this fraction. */
-const DISK_CHANGE_SHARE = 0.1
+const DISK_CHANGE_FRACTION = 0.1
 
 /** Reserved at the end of a shutdown for the last messages and the journal. */
-const CLOSE_MS = 4000
+const CLOSE_RESERVE_MS = 4000
 
-/** Holds the provider's settings, and gives them to the state machine and the network whenever they change. */
+/** Holds the provider's settings, and passes them to the state machine and the network whenever they change. */
 export class ProviderSide implements Provider {
-  /** Until when others may download from a node that has a deadline for its shutdown. */
+  /** During a time-limited shutdown, the monotonic time until which peers may still download from this node. */
   handoverEndsMono: number | undefined
   #parts: NodeParts
   #settings: ProviderSettings
@@ -49,31 +49,31 @@ export class ProviderSide implements Provider {
   #leasesEndAt: number | undefined
   #deadline: { at: number; timer: NodeJS.Timeout } | undefined
 
-  #isUsedUp = false
+  #isTrafficUsedUp = false
   #isOwnerOnly = false
   /** Whether the owner wants this machine to be offered. */
-  #wanted: boolean
+  #isOfferEnabled: boolean
 
   constructor(parts: NodeParts) {
     this.#parts = parts
     const { dataDir, hours, overtime: overtimeMs, offer } = parts.config
-    this.#wanted = offer
+    this.#isOfferEnabled = offer
     const { jobsEndAt: lastAt, exitsAt } = lifetimeOf(parts.config) ?? {}
     this.#times = new OfferTimes({ file: join(dataDir, 'pause.json'), hours, overtimeMs, lastAt })
     this.#settings = { ...parts.settings, offering: false }
-    this.#apply({ ...parts.settings, ...given({ exitsAt }) })
+    this.#apply({ ...parts.settings, ...omitUndefined({ exitsAt }) })
   }
 
   view(): ProviderView {
     const { state } = this.#parts.interpreter
-    const { reason, code, closed } = this.#whyNot(this.#settings)
+    const { reason, code, closed } = this.#whyNotOffered(this.#settings)
     const { imageSpace, host } = this.#parts.hosting
     const notOffered = reason === '' ? undefined : reason
     const hours = this.#times.hours === '' ? undefined : this.#times.hours
     const leases = leaseViews(state)
     const queue = queueViews(state.provider.live, this.#parts.self, this.#parts.clock)
     const parties = leases.length + queue.length === 0 ? undefined : this.#parts.people.parties
-    const who = (requester: string): Pick<LeaseView, 'friend' | 'knownAs' | 'isOwn'> => ({
+    const describeRequester = (requester: string): Pick<LeaseView, 'friend' | 'knownAs' | 'isOwn'> => ({
       ...this.#parts.people.friendWith(requester),
       ...parties?.knownAs(requester),
       ...(requester === this.#parts.self && { isOwn: true as const })
@@ -82,14 +82,15 @@ export class ProviderSide implements Provider {
       settings: this.#settings,
       leases: leases.map((lease) => ({
         ...lease,
-        ...who(lease.requester),
+        ...describeRequester(lease.requester),
         ...this.#usageOf(lease),
         ...(this.#isOwnService(lease) && { isOwnService: true as const })
       })),
       draining: this.#draining,
       dataHosts: this.#parts.config.dataHosts,
-      ...given({
-        queue: queue.length === 0 ? undefined : queue.map((entry) => ({ ...entry, ...who(entry.requester) })),
+      ...omitUndefined({
+        queue:
+          queue.length === 0 ? undefined : queue.map((entry) => ({ ...entry, ...describeRequester(entry.requester) })),
         drainsUntilAt: this.#deadline?.at,
         imageSpace,
         isolation: this.#isolation,
@@ -124,10 +125,10 @@ export class ProviderSide implements Provider {
     const { stopping, config, self } = this.#parts
     stopping.signal.throwIfAborted()
     checkChargeable(config, settings)
-    if (offering !== undefined) this.#wanted = offering
+    if (offering !== undefined) this.#isOfferEnabled = offering
     if (hours !== undefined) this.#times.setHours(hours)
     // Update the config too, so that parts that are opened later see the same values as after a restart.
-    Object.assign(config, given(savedOffer(patch)), patch.name === '' ? { name: publicName(self) } : {})
+    Object.assign(config, omitUndefined(savedOffer(patch)), patch.name === '' ? { name: publicName(self) } : {})
     if (settings.name !== undefined) settings.name = config.name
     if (settings.allow !== undefined) settings.allow = withSelf(settings.allow, self)
     if (offering === true) {
@@ -136,8 +137,8 @@ export class ProviderSide implements Provider {
       await this.#probeAgain()
     }
     // A new price never inherits the currency of the old one.
-    const { currency: _currency, ...inCredits } = this.#settings
-    this.#apply({ ...(settings.priceMicroPerGpuHour === undefined ? this.#settings : inCredits), ...settings })
+    const { currency: _currency, ...withoutCurrency } = this.#settings
+    this.#apply({ ...(settings.priceMicroPerGpuHour === undefined ? this.#settings : withoutCurrency), ...settings })
     if (settings.images !== undefined) this.#parts.images.allow(settings.images)
     if (settings.attach === false) await this.#closeAttachments()
     if (settings.powerLimit !== undefined) await this.#limitPower(settings.powerLimit)
@@ -148,13 +149,13 @@ export class ProviderSide implements Provider {
   async #limitPower(setting: string): Promise<void> {
     const { hosting } = this.#parts
     await hosting.limitPower(setting)
-    this.refreshHosting(await hosting.changing())
+    this.refreshHosting(await hosting.dynamicSettings())
   }
 
   /** Disabling attach also disconnects the open sessions. */
   async #closeAttachments(): Promise<void> {
     const { interpreter, server } = this.#parts
-    // Once the setting is written, no new session is accepted.
+    // Once the setting is persisted, no new session is accepted.
     await interpreter.written()
     server.closeAttachments()
   }
@@ -182,18 +183,19 @@ export class ProviderSide implements Provider {
     return this.view()
   }
 
-  /** Probes a host again that should be offered but cannot run jobs, for example because a driver was missing. */
+  /** Probes the host again if it should be offered but cannot run jobs, for example because a driver was missing. */
   async retry(): Promise<void> {
-    if (!this.#wanted || this.#settings.runtimeMissing === '') return
+    if (!this.#isOfferEnabled || this.#settings.runtimeMissing === '') return
     await this.#probeAgain()
     this.#apply(this.#settings)
   }
 
-  /** Offers the internet to jobs only while the host's firewall and routes let them reach it. */
+  /** Advertises internet egress only while the host's firewall and routes allow it. */
   async checkEgress(): Promise<void> {
     const { hosting, stopping } = this.#parts
     const { host } = hosting
-    if (host.missing.length > 0 || host.isolation?.hasOwnNetwork === false || !has(host.privileged, 'egress')) return
+    if (host.missing.length > 0 || host.isolation?.hasOwnNetwork === false || !hasAbility(host.privileged, 'egress'))
+      return
     const missing = await host.privileged.egressMissing()
     if (missing === undefined) delete host.egressMissing
     else host.egressMissing = missing
@@ -206,59 +208,62 @@ export class ProviderSide implements Provider {
     const { hosting } = this.#parts
     if ((this.#settings.withheld ?? []).length === 0) return
     await hosting.testGpus()
-    this.refreshHosting(await hosting.changing())
+    this.refreshHosting(await hosting.dynamicSettings())
   }
 
   async #probeAgain(): Promise<void> {
     if (this.#settings.runtimeMissing === '') return
     const { hosting } = this.#parts
     await hosting.retry()
-    const found = await hosting.settings()
-    this.#settings = { ...this.#settings, ...found }
+    const hostSettings = await hosting.settings()
+    this.#settings = { ...this.#settings, ...hostSettings }
   }
 
-  #whyNot(settings: ProviderSettings): WhyNot {
-    const owner = { wanted: this.#wanted, isDraining: this.#draining, times: this.#times }
+  #whyNotOffered(settings: ProviderSettings): NotOfferedReason {
+    const owner = { wanted: this.#isOfferEnabled, isDraining: this.#draining, times: this.#times }
     return whyNotOffered(settings, owner, this.#parts)
   }
 
-  #apply(own: ProviderSettings, whyNot?: WhyNot): void {
+  #apply(baseSettings: ProviderSettings, whyNot?: NotOfferedReason): void {
     const { interpreter, p2p, bulk, people, maintainers, hosting, poolRole } = this.#parts
-    const settings = poolRole?.settings(own) ?? own
-    const { reason, isPlanned } = whyNot ?? this.#whyNot(settings)
-    const dataMib = cacheRoomMib(settings.diskMib, bulk.cache.forJobs)
+    const settings = poolRole?.settings(baseSettings) ?? baseSettings
+    const { reason, isPlanned } = whyNot ?? this.#whyNotOffered(settings)
+    const dataMib = cacheSpaceMib(settings.diskMib, bulk.cache.forJobs)
     const { imageSpace } = hosting
     const friends = [...new Set([...people.owners, ...(servesFriends(settings.allow) ? people.friendly : [])])]
-    const before = this.#settings.offering
+    const wasOffering = this.#settings.offering
     const offering = reason === ''
-    const { leasesEndAt: _, offeredAgainAt: __, leaving: ___, ...lasting } = settings
+    const { leasesEndAt: _, offeredAgainAt: __, leaving: ___, ...stableSettings } = settings
     const leaving = this.#draining || this.#times.closed(this.#parts.clock.wallMs())?.by === 'pause'
     this.#settings = {
-      ...lasting,
+      ...stableSettings,
       offering,
       dataMib,
       maxOrphanMs: this.#parts.config.maxOrphanMs ?? 0,
       ...addressesOf(p2p),
       friends,
-      banned: [...new Set([...people.banned, ...maintainers.excludedBut([...settings.allow, ...friends])])],
+      banned: [...new Set([...people.banned, ...maintainers.excludedExcept([...settings.allow, ...friends])])],
       ...this.#timeSettings(),
-      ...given({
-        imageMib: imageSpace && cacheRoomMib(settings.diskMib, imageSpace),
+      ...omitUndefined({
+        imageMib: imageSpace && cacheSpaceMib(settings.diskMib, imageSpace),
         strangersPart: maintainers.rules && maintainers.rules.strangersPercent / 100,
         leaving: leaving || undefined
       })
     }
     const { config, self } = this.#parts
     this.#isOwnerOnly = isOwnerOnly(config.dataDir)
-    const inForce = this.#isOwnerOnly
+    const effectiveSettings = this.#isOwnerOnly
       ? { ...this.#settings, allow: [self], friends: [] }
       : { ...this.#settings, ...this.#audience() }
     const { contacts } = people
     const queueing = { friendNames: contacts.friends, tellsPlaces: true }
-    interpreter.input({ type: 'command', command: { type: 'setProvider', settings: { ...inForce, ...queueing } } })
+    interpreter.input({
+      type: 'command',
+      command: { type: 'setProvider', settings: { ...effectiveSettings, ...queueing } }
+    })
     interpreter.report({ type: 'contacts', contacts })
     p2p.subscribe(offering ? subscriptionTopics(this.#settings) : [])
-    if (offering !== before)
+    if (offering !== wasOffering)
       this.#parts.events.emit(
         offering ? { event: 'provider:offered' } : { event: 'provider:withdrawn', reason, isPlanned }
       )
@@ -270,16 +275,16 @@ export class ProviderSide implements Provider {
     const owners = [self, ...people.owners, ...people.marked]
     const { allow, friends } = narrowAudience(this.#settings, this.#isolation, { owners, friends: people.friendly })
     // A friend who is allowed only by peer id is still charged as a friend.
-    const named = people.friendly.filter((peer) => allow.includes(peer) && !friends.includes(peer))
-    return { allow, friends: [...friends, ...named], owners: [...owners, ...people.contacts.mine] }
+    const friendsAllowedById = people.friendly.filter((peer) => allow.includes(peer) && !friends.includes(peer))
+    return { allow, friends: [...friends, ...friendsAllowedById], owners: [...owners, ...people.contacts.mine] }
   }
 
   #timeSettings(): Pick<ProviderSettings, 'leasesEndAt' | 'offeredAgainAt'> {
     const nowAt = this.#parts.clock.wallMs()
     const closed = this.#times.closed(nowAt)
     return closed === undefined
-      ? given({ leasesEndAt: this.#times.jobsEndAt(nowAt) })
-      : given({ offeredAgainAt: closed.untilAt })
+      ? omitUndefined({ leasesEndAt: this.#times.jobsEndAt(nowAt) })
+      : omitUndefined({ offeredAgainAt: closed.untilAt })
   }
 
   /** Updates the advertised addresses and hours, and the free resources if a new probe is given. */
@@ -291,9 +296,12 @@ export class ProviderSide implements Provider {
     if (machine !== undefined) this.#refreshMachine(machine)
   }
 
-  /** Notices a disk that has become read-only, full or usable again, and a recovery that a command has made or confirmed. */
+  /**
+   * Detects a disk that has become read-only, full or usable again, and a recovery that a command has performed or
+   * confirmed.
+   */
   #refreshDisk(): void {
-    const isOffered = this.#whyNot(this.#settings).reason === ''
+    const isOffered = this.#whyNotOffered(this.#settings).reason === ''
     if (isOffered !== this.#settings.offering || isOwnerOnly(this.#parts.config.dataDir) !== this.#isOwnerOnly)
       this.#apply(this.#settings)
   }
@@ -301,8 +309,8 @@ export class ProviderSide implements Provider {
   /** Withdraws the offer and ends running jobs at the monthly traffic limit. Offers again in the next month. */
   #refreshTraffic(): void {
     const { isUsedUp } = this.#parts.traffic
-    if (isUsedUp === this.#isUsedUp) return
-    this.#isUsedUp = isUsedUp
+    if (isUsedUp === this.#isTrafficUsedUp) return
+    this.#isTrafficUsedUp = isUsedUp
     this.#apply(this.#settings)
     if (isUsedUp) this.#endLeases()
   }
@@ -316,7 +324,8 @@ export class ProviderSide implements Provider {
     }
     this.#leasesEndAt = this.#times.jobsEndAt(nowAt) ?? this.#leasesEndAt
     const { leasesEndAt, offeredAgainAt } = this.#settings
-    if (!isDeepStrictEqual(given({ leasesEndAt, offeredAgainAt }), this.#timeSettings())) this.#apply(this.#settings)
+    if (!isDeepStrictEqual(omitUndefined({ leasesEndAt, offeredAgainAt }), this.#timeSettings()))
+      this.#apply(this.#settings)
   }
 
   /** Applies changes to friends, bans and the pool role. */
@@ -354,9 +363,9 @@ export class ProviderSide implements Provider {
 
   endJobs(which: JobsToEnd): LeaseView[] {
     this.#parts.stopping.signal.throwIfAborted()
-    const isMeant = (lease: LeaseView): boolean =>
+    const isSelected = (lease: LeaseView): boolean =>
       'job' in which ? lease.job === which.job : which.requesters.includes(lease.requester)
-    const leases = leaseViews(this.#parts.interpreter.state).filter(isMeant)
+    const leases = leaseViews(this.#parts.interpreter.state).filter(isSelected)
     if (leases.length === 0 && 'job' in which)
       throw new NodeError(
         NodeErrorCode.jobUnknown,
@@ -375,13 +384,13 @@ export class ProviderSide implements Provider {
   /** Applies a new probe of the machine, if the difference is worth a new advert. */
   #refreshMachine({ diskMib, notes }: Pick<ProviderSettings, 'diskMib' | 'notes'>): void {
     const { diskMib: lastDiskMib, notes: lastNotes } = this.#settings
-    const hasDiskChanged = Math.abs(diskMib - lastDiskMib) > lastDiskMib * DISK_CHANGE_SHARE
+    const hasDiskChanged = Math.abs(diskMib - lastDiskMib) > lastDiskMib * DISK_CHANGE_FRACTION
     if (hasDiskChanged || !isDeepStrictEqual(notes, lastNotes)) this.#apply({ ...this.#settings, diskMib, notes })
   }
 
   /** Applies changes to the built environments and offered GPUs. The next bid reflects them. */
-  refreshHosting(found: HostingChange): void {
-    const settings = { ...this.#settings, ...found }
+  refreshHosting(hostSettings: HostingChange): void {
+    const settings = { ...this.#settings, ...hostSettings }
     if (!isDeepStrictEqual(settings, this.#settings)) this.#apply(settings)
   }
 
@@ -391,7 +400,8 @@ export class ProviderSide implements Provider {
     this.#draining = true
     this.#apply(this.#settings)
     if (deadlineMs !== undefined) this.#setDeadline(deadlineMs)
-    // Services stop last: they answer for as long as possible, and may move to another provider meanwhile.
+    // The node's own services stop last, so they serve requests for as long as possible and can move to another
+    // provider meanwhile.
     if (!(await this.#drainUntil((leases) => leases.every((lease) => this.#isOwnService(lease)), signal))) return false
     for (const { job } of leaseViews(this.#parts.interpreter.state)) this.#endLeases({ job })
     return await this.#drainUntil((leases) => leases.length === 0, signal)
@@ -428,10 +438,13 @@ export class ProviderSide implements Provider {
     await waiters.until((state) => (hasLease(state, isEnding) ? undefined : true))
   }
 
-  /** Programs get half of the time. Packing and downloads get the rest, except what the node needs to close. */
+  /**
+   * Divides the shutdown time. Running programs get half of it to exit. Packing and downloading their results get the
+   * rest, minus the time that the node needs to close.
+   */
   limitShutdown(withinMs: number): void {
     const { clock, hosting } = this.#parts
-    this.handoverEndsMono = clock.monoMs() + withinMs - Math.min(CLOSE_MS, withinMs / 5)
+    this.handoverEndsMono = clock.monoMs() + withinMs - Math.min(CLOSE_RESERVE_MS, withinMs / 5)
     hosting.work.limitGrace?.(withinMs / 2)
   }
 
@@ -450,6 +463,6 @@ function addressesOf(p2p: P2p): Required<Pick<ProviderSettings, 'addrs' | 'udp' 
   }
 }
 
-function hasLease({ provider }: PeerState, is: (phase: LeasePhase) => boolean): boolean {
-  return Object.values(provider.table.leases).some(({ phase }) => is(phase))
+function hasLease({ provider }: PeerState, matchesPhase: (phase: LeasePhase) => boolean): boolean {
+  return Object.values(provider.table.leases).some(({ phase }) => matchesPhase(phase))
 }

@@ -1,13 +1,13 @@
 /**
- * Tracks this node's reachability. Behind NAT it requests port mappings. Once the status is stable, it reports it to
- * the user in one line.
+ * Tracks this node's reachability, and requests port mappings if it is behind NAT. Once the status is stable, reports
+ * it to the user in one line.
  */
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { Config } from '../../core/config/index.ts'
 import { CONFIG_TABLE } from '../../core/config/table.ts'
-import { TYPED } from '../../core/installation.ts'
+import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { PublicDht } from '../../network/p2p/public-dht/public-dht.ts'
 import type { PortMapper, PortMappingView } from '../../network/p2p/port-mapping/port-mapper.ts'
@@ -17,11 +17,13 @@ import { ReachKind } from '../../network/reach-kind.ts'
 const POLL_MS = 1000
 /** A status is stable after this many consecutive polls. */
 const SETTLED_POLLS = 3
-/** The same for statuses that are often transient after startup, while address and relay discovery still run. */
+/**
+ * The polls needed for statuses that are often transient after startup, while address and relay discovery still run.
+ */
 const TRANSIENT_POLLS = 15
 /** The factor by which polling slows down once the status is stable. */
 const SETTLED_SLOWDOWN = 10
-const TRANSIENT: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
+const TRANSIENT_KINDS: readonly ReachKind[] = [ReachKind.unknown, ReachKind.local, ReachKind.unreached]
 
 export interface ReachWatchOptions {
   config: Pick<Config, 'bootstrap' | 'listen' | 'mapPorts' | 'meshPorts' | 'network' | 'offer' | 'profile'>
@@ -41,7 +43,7 @@ export class ReachWatch {
   #options: ReachWatchOptions
   #timer: NodeJS.Timeout | undefined
   #mapper: PortMapper | undefined
-  #hasAskedForMeshPort = false
+  #hasRequestedMeshPort = false
   #loading: Promise<PortMapper> | undefined
   /** The public address at the last mapping request. */
   #mappedFor: string | undefined
@@ -71,29 +73,31 @@ export class ReachWatch {
     const facts = {
       ...reach,
       connectedPeers,
-      ...given({ forwardedPort: this.#forwarded()?.port, publicDht: this.#options.publicDht?.view() })
+      ...omitUndefined({ forwardedPort: this.#forwardedEndpoint()?.port, publicDht: this.#options.publicDht?.view() })
     }
-    return { ...reach, ...describeReach(facts), ...given({ router: this.#router() }) }
+    return { ...reach, ...describeReach(facts), ...omitUndefined({ router: this.#mappingStatus() }) }
   }
 
   /**
    * The port mapping status. If peers observe an address other than the router's external one, this is a double NAT.
    */
-  #router(): PortMappingView | undefined {
+  #mappingStatus(): PortMappingView | undefined {
     const view = this.#mapper?.view
     const { seenAs } = this.#options.p2p.reach()
-    const isBehindAnother = view?.state === 'works' && seenAs !== undefined && seenAs !== view.externalAddress
-    return isBehindAnother ? { ...view, state: 'behind-another' } : view
+    const isDoubleNat = view?.state === 'works' && seenAs !== undefined && seenAs !== view.externalAddress
+    return isDoubleNat ? { ...view, state: 'behind-another' } : view
   }
 
   /** The public address that the router forwards to this node. */
-  #forwarded(): Endpoint | undefined {
+  #forwardedEndpoint(): Endpoint | undefined {
     const port = this.#tcpPort()
-    const isUseless = port === undefined || this.#router()?.state === 'behind-another'
+    const isUseless = port === undefined || this.#mappingStatus()?.state === 'behind-another'
     return isUseless ? undefined : this.#mapper?.endpoint('tcp', port)
   }
 
-  /** The command with which others join the network. Empty if it is private, or no dialable address is known. */
+  /**
+   * The command with which others join the network. Empty if the network is private, or no dialable address is known.
+   */
   joinLine(): string {
     const { config, p2p, isClosed = false } = this.#options
     if (isClosed) return ''
@@ -101,14 +105,14 @@ export class ReachWatch {
     if (config.bootstrap.length > 0 && this.view().kind === ReachKind.unknown) return ''
     const network = config.network === CONFIG_TABLE.network.default ? '' : `SWARM_NETWORK=${config.network} `
     const addresses = p2p.joinAddresses()
-    return addresses.length === 0 ? '' : `${network}SWARM_BOOTSTRAP=${addresses.join(',')} ${TYPED.start}`
+    return addresses.length === 0 ? '' : `${network}SWARM_BOOTSTRAP=${addresses.join(',')} ${SUGGESTED_COMMANDS.start}`
   }
 
   /** Maps a tunnel's UDP port until `closeUdp`. Resolves within a second, with the public endpoint or undefined. */
   async openUdp(port: number): Promise<Endpoint | undefined> {
-    if (this.#mapper === undefined || this.#router()?.state !== 'works') return undefined
+    if (this.#mapper === undefined || this.#mappingStatus()?.state !== 'works') return undefined
     const opened = this.#mapper.open('udp', port)
-    // Ports are allocated in order, so map the next one now: the router can take a second to answer.
+    // Ports are allocated in order, so map the next one now: the router can take a second to respond.
     const { first, last } = this.#options.config.meshPorts
     if (first !== last) void this.#mapper.open('udp', port === last ? first : port + 1)
     return await opened
@@ -125,25 +129,29 @@ export class ReachWatch {
   #poll(): void {
     const view = this.view()
     if (view.seenAs !== undefined && !view.isPublic) this.#startMapping()
-    this.#askForMeshPort()
+    this.#requestMeshPortMapping()
     this.#announce(view.seenAs)
     this.#announceOnDht(view.isPublic)
     this.#last = { kind: view.kind, polls: this.#last.kind === view.kind ? this.#last.polls + 1 : 1 }
-    const needed = TRANSIENT.includes(view.kind) ? TRANSIENT_POLLS : SETTLED_POLLS
-    const isOpen = view.kind === ReachKind.unknown || view.router?.state === 'asking'
-    const isSettled = this.#last.polls >= needed && !isOpen
+    const requiredPolls = TRANSIENT_KINDS.includes(view.kind) ? TRANSIENT_POLLS : SETTLED_POLLS
+    const isUndetermined = view.kind === ReachKind.unknown || view.router?.state === 'asking'
+    const isSettled = this.#last.polls >= requiredPolls && !isUndetermined
     this.#pollIn((this.#options.pollMs ?? POLL_MS) * (isSettled ? SETTLED_SLOWDOWN : 1))
-    if (this.#last.polls !== needed || view.kind === this.#reported.kind || view.kind === ReachKind.unknown) return
+    if (this.#last.polls !== requiredPolls || view.kind === this.#reported.kind || view.kind === ReachKind.unknown)
+      return
     const joinLine = this.joinLine()
     const join = joinLine === this.#reported.joinLine ? {} : { joinLine }
     this.#reported = { kind: view.kind, joinLine }
     this.#options.emit({ event: 'node:reach', kind: view.kind, text: view.text, ...join })
   }
 
-  /** Announces the mapped port. Renews the mapping if the public address has changed, or it expired during sleep. */
+  /**
+   * Announces the mapped port. Renews the mapping if the public address has changed, or if the mapping expired while
+   * the machine slept.
+   */
   #announce(seenAs: string | undefined): void {
     if (this.#mapper === undefined) return
-    const endpoint = this.#forwarded()
+    const endpoint = this.#forwardedEndpoint()
     const address = endpoint === undefined ? '' : `${endpoint.address}:${endpoint.port}`
     const hasNewAddress = seenAs !== undefined && seenAs !== this.#mappedFor
     const hasSlept = address === '' && this.#announced !== ''
@@ -157,8 +165,8 @@ export class ReachWatch {
   /** Testnet nodes always announce themselves: all are reachable, and the first has no peer to confirm that. */
   #announceOnDht(isPublic: boolean): void {
     const { config, p2p, publicDht } = this.#options
-    const isOpen = isPublic || config.profile === 'testnet'
-    const port = isOpen
+    const shouldAnnounce = isPublic || config.profile === 'testnet'
+    const port = shouldAnnounce
       ? /^\/(?:ip4|dns4?)\/[^/]+\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(p2p.joinAddresses()[0] ?? '')?.[1]
       : undefined
     publicDht?.announce(port === undefined ? undefined : Number(port))
@@ -175,16 +183,16 @@ export class ReachWatch {
       void this.#mapper.open('tcp', port)
       // Peers use this UDP port to learn their mapped address (`node/network/paths/stun-client.ts`).
       void this.#mapper.open('udp', port)
-      this.#askForMeshPort()
+      this.#requestMeshPortMapping()
       return this.#mapper
     })
   }
 
   /** Runs once, when the machine is first offered, which can be long after startup. */
-  #askForMeshPort(): void {
+  #requestMeshPortMapping(): void {
     const { config } = this.#options
-    if (this.#hasAskedForMeshPort || this.#mapper === undefined || !config.offer) return
-    this.#hasAskedForMeshPort = true
+    if (this.#hasRequestedMeshPort || this.#mapper === undefined || !config.offer) return
+    this.#hasRequestedMeshPort = true
     void this.#mapper.open('udp', config.meshPorts.first)
   }
 

@@ -1,6 +1,6 @@
 /**
- * Uploads the results of jobs to buckets: directly from their providers, or else from the download. That copy stays, so a
- * failed upload loses nothing.
+ * Uploads job results to buckets, directly from the providers or else from the local download. The download is kept, so
+ * a failed upload loses nothing.
  */
 import { isDevSession } from '../../../protocol/fit/features.ts'
 import { EndCause, type JobId, type Output, type PeerId } from '../../../protocol/messages/messages.ts'
@@ -17,9 +17,9 @@ import { outputFolderName } from '../../files/transfer/output-folder.ts'
 import type { Dialler } from '../../files/transfer/ask.ts'
 import { asPrefix, parseBucketUrl } from '../../files/buckets/address.ts'
 
-const PROGRESS_MS = 2000
+const PROGRESS_INTERVAL_MS = 2000
 
-type Rows = ReadonlyArray<Pick<UnpackedOutput, 'peer' | 'name' | 'folder' | 'missing' | 'reason'>>
+type OutputRows = ReadonlyArray<Pick<UnpackedOutput, 'peer' | 'name' | 'folder' | 'missing' | 'reason'>>
 
 export interface ResultUploadsOptions {
   buckets: Pick<Buckets, 'upload' | 'writer'>
@@ -45,7 +45,10 @@ export class ResultUploads {
     this.#options = options
   }
 
-  /** If the providers can upload the result, the job's record has all outputs afterward, and none is downloaded. */
+  /**
+   * Tries to have the providers upload the result directly. On success, the job's record lists all outputs and nothing
+   * is downloaded.
+   */
   async tryDirect(
     { job, attempt, outputs }: { job: JobId; attempt: number; outputs: readonly Output[] },
     signal: AbortSignal
@@ -53,15 +56,15 @@ export class ResultUploads {
     const { buckets, files, self, p2p, maxBytes, jobOf, emit } = this.#options
     const record = files.get(job)
     if (record?.upload?.problem === undefined || record.unpacked.length > 0 || !isPublishable(jobOf(job))) return
-    // The return value of a Python function is a file of its result.
-    const isWantedHere = record.keep !== undefined || jobOf(job)?.spec.command.includes(CALL_FOLDER) === true
-    if (isWantedHere || outputs.some(({ peer }) => peer === self)) return
+    // A Python function's return value is a file in its result, so that result must be downloaded.
+    const needsDownload = record.keep !== undefined || jobOf(job)?.spec.command.includes(CALL_FOLDER) === true
+    if (needsDownload || outputs.some(({ peer }) => peer === self)) return
     const { problem: _, ...location } = record.upload
-    const top = asPrefix(parseBucketUrl(location.url).key)
-    const placed = outputs.map((output) => ({ ...output, prefix: top + prefixOf(output, outputs) }))
-    const result = { job, attempt, outputs: placed, maxBytes: maxBytes() }
+    const rootPrefix = asPrefix(parseBucketUrl(location.url).key)
+    const prefixedOutputs = outputs.map((output) => ({ ...output, prefix: rootPrefix + prefixOf(output, outputs) }))
+    const result = { job, attempt, outputs: prefixedOutputs, maxBytes: maxBytes() }
     const { uploadFromProviders } = await import('../../files/transfer/direct-upload/requester.ts')
-    const done = await buckets
+    const directUpload = await buckets
       .writer(location)
       .then(
         async (client) =>
@@ -71,15 +74,15 @@ export class ResultUploads {
         emit({ event: 'result:not-direct', job, attempt, reason: message })
         return undefined
       })
-    if (done !== undefined)
+    if (directUpload !== undefined)
       await files.save({
         ...(files.get(job) ?? record),
-        unpacked: done.rows,
-        upload: { ...location, ...done.uploaded }
+        unpacked: directUpload.rows,
+        upload: { ...location, ...directUpload.uploaded }
       })
   }
 
-  /** Does the upload that a job was submitted with, unless it is done. */
+  /** Performs the upload that the job was submitted with, unless it has already succeeded. */
   async finish(job: JobId): Promise<void> {
     const { upload, unpacked = [] } = this.#options.files.get(job) ?? {}
     if (upload?.problem !== undefined && isPublishable(this.#options.jobOf(job)))
@@ -92,15 +95,15 @@ export class ResultUploads {
   }
 
   /** Reports a failed upload in `problem` instead of rejecting. */
-  async upload(job: JobId, { url, endpoint }: Location, rows: Rows): Promise<ResultUpload> {
+  async upload(job: JobId, { url, endpoint }: Location, rows: OutputRows): Promise<ResultUpload> {
     const { files } = this.#options
     return await this.#queues.run(job, async () => {
       const upload = await this.#send(job, { url, endpoint }, rows).catch(
         ({ message }: Error): ResultUpload => ({ url, endpoint, problem: message || 'the upload failed' })
       )
       const record = files.get(job)
-      const isOwed = record?.upload?.problem !== undefined && asPrefix(record.upload.url) === asPrefix(url)
-      if (isOwed && !this.#stopping.signal.aborted) await files.save({ ...record, upload })
+      const isPendingUpload = record?.upload?.problem !== undefined && asPrefix(record.upload.url) === asPrefix(url)
+      if (isPendingUpload && !this.#stopping.signal.aborted) await files.save({ ...record, upload })
       return upload
     })
   }
@@ -109,7 +112,7 @@ export class ResultUploads {
     this.#stopping.abort()
   }
 
-  async #send(job: JobId, location: Location, rows: Rows): Promise<ResultUpload> {
+  async #send(job: JobId, location: Location, rows: OutputRows): Promise<ResultUpload> {
     const { buckets } = this.#options
     if (rows.length === 0 || rows.some(({ missing, reason }) => missing || reason !== ''))
       throw new Error('the result is incomplete')
@@ -122,19 +125,19 @@ export class ResultUploads {
   #progressReporter(job: JobId): (sentBytes: number, sizeBytes: number) => void {
     let reportedMs = -Infinity
     return (sentBytes, sizeBytes) => {
-      if (performance.now() - reportedMs < PROGRESS_MS) return
+      if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) return
       reportedMs = performance.now()
       this.#options.emit({ event: 'result:uploading', job, sentBytes, sizeBytes })
     }
   }
 }
 
-/** A stop is the ordinary end of a `swarm dev` session. */
+/** Stopping a `swarm dev` session is its normal end, so it counts as success. */
 export function isSuccess({ spec }: Job, cause: string | undefined): boolean {
   return cause === EndCause.succeeded || (cause === EndCause.stopped && isDevSession(spec.command))
 }
 
-/** A job that has failed, or that lacks the output of a member, must not replace good objects. */
+/** A job that has failed, or that lacks a member's output, must not overwrite good objects in the bucket. */
 function isPublishable(job: Job | undefined): boolean {
   if (job?.result === undefined || !isSuccess(job, checkedOutcome(job, job.result, []).cause)) return false
   const { members = [], lost } = gangOf(job) ?? {}

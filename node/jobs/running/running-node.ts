@@ -1,4 +1,4 @@
-/** Implements `SwarmNode` on the parts that `create.ts` made. */
+/** Implements `SwarmNode` with the components that `create.ts` creates. */
 import type { AuditNode } from '../audit/audit.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
@@ -7,10 +7,10 @@ import { spending } from '../../../protocol/requester/payment/accounts.ts'
 import { clockWarnings } from '../../network/clocks.ts'
 import type { Maintainers } from '../../network/maintainers/maintainers.ts'
 import { twinWarning } from '../../network/twin.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { installedView } from '../../core/code/installed.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import { markOf } from '../../core/networks/networks.ts'
+import { networkFingerprintOf } from '../../core/networks/networks.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { ROOT } from '../../core/installation.ts'
 import type { VolumesNode } from '../volumes/own-volumes.ts'
@@ -19,7 +19,7 @@ import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnerLink } from '../tokens/owner-link.ts'
 import type { TokenNode } from '../tokens/token-node.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
-import type { Facts } from '../alerts/rules.ts'
+import type { AlertFacts } from '../alerts/rules.ts'
 import type * as Job from '../job.ts'
 import type * as Node from '../node.ts'
 import { closeInOrder, closeParts } from './closing.ts'
@@ -37,10 +37,14 @@ import type { Wallet } from '../wallet/wallet.ts'
 import { monthOf } from '../../../protocol/payment/money.ts'
 import { paidJobs } from '../../../protocol/requester/payment/accounts.ts'
 
+/** How many days of provider history the alert rules see. */
 const HOSTED_DAYS = 7
-const MOST_JOBS = 200
-/** Alerts are evaluated twice a minute, and scanning Swarm's installed files is the slowest part, so it is cached. */
-export const INSTALLED_FRESH_MS = 600_000
+const MAX_ALERT_JOBS = 200
+/**
+ * The maximum age of the cached scan of Swarm's installed files. Alerts are evaluated twice a minute, and this scan is
+ * the slowest part.
+ */
+export const INSTALL_SCAN_MAX_AGE_MS = 600_000
 
 export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly peer: PeerId
@@ -95,14 +99,15 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     })
   }
 
-  /** @param installedFreshMs the maximum age of the cached scan of Swarm's installed files */
-  async status(installedFreshMs?: number): Promise<Node.NodeStatus> {
+  /** @param installScanMaxAgeMs the maximum age of the cached scan of Swarm's installed files */
+  async status(installScanMaxAgeMs?: number): Promise<Node.NodeStatus> {
     this.parts.stopping.signal.throwIfAborted()
     const provider = this.provider.view()
     const { p2p, reach, relays, config, closedNetwork, version, startedAt, warnings, hosting, maintainers } = this.parts
     const networkFile = maintainers.view
-    const [installed, relaying] = await Promise.all([installedView(ROOT, installedFreshMs), relays?.usage()])
+    const [installed, relaying] = await Promise.all([installedView(ROOT, installScanMaxAgeMs), relays?.usage()])
     const clock = this.parts.clocks.view()
+    // Set if another running node uses the same identity.
     const twin = this.parts.twins.view()
     const jobs = this.jobs()
     return {
@@ -152,13 +157,21 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       },
       clock,
       standing: reputationView(this.parts.interpreter.state.standing, this.parts.clock.wallMs()),
-      ...given({ owner: this.ownerLink.view, pools: ownPools(this.tokens.view) }),
-      ...given({ networkMark: closedNetwork && markOf(closedNetwork.secret), twin, networkFile, installed }),
+      ...omitUndefined({ owner: this.ownerLink.view, pools: ownPools(this.tokens.view) }),
+      ...omitUndefined({
+        networkMark: closedNetwork && networkFingerprintOf(closedNetwork.secret),
+        twin,
+        networkFile,
+        installed
+      }),
       ...(relaying === undefined || relaying.bytes === 0 ? {} : { relaying })
     }
   }
 
-  /** Until the alert takes over. */
+  /**
+   * Warns that the node places no bids because it cannot read the payment chain. Omitted once the `chain-unreadable`
+   * alert reports this.
+   */
   #chainWarnings(): string[] {
     const { noBids } = this.wallet.warnings
     return noBids === undefined || this.parts.alerts.views.some(({ rule }) => rule === 'chain-unreadable')
@@ -167,11 +180,11 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   }
 
   /** The input of the alert rules. */
-  async facts(): Promise<Facts> {
+  async facts(): Promise<AlertFacts> {
     const nowAt = this.parts.clock.wallMs()
     const [status, { jobs }, hosted, missed] = await Promise.all([
-      this.status(INSTALLED_FRESH_MS),
-      this.listJobs({ sinceAt: nowAt - DAY_MS, limit: MOST_JOBS }),
+      this.status(INSTALL_SCAN_MAX_AGE_MS),
+      this.listJobs({ sinceAt: nowAt - DAY_MS, limit: MAX_ALERT_JOBS }),
       this.provider.history(nowAt - HOSTED_DAYS * DAY_MS, nowAt),
       this.provider.missed(HOSTED_DAYS)
     ])
@@ -232,10 +245,10 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   }
 
   async #close(): Promise<void> {
-    const ended = this.provider.endLeases().then(async () => await this.parts.poolRole?.release?.())
+    const leasesEnded = this.provider.endLeases().then(async () => await this.parts.poolRole?.release?.())
     this.#refuseCalls()
     try {
-      await closeInOrder(this.parts, ended, () => this.provider.handoverEndsMono)
+      await closeInOrder(this.parts, leasesEnded, () => this.provider.handoverEndsMono)
       this.#closed.resolve()
     } catch (error) {
       this.#closed.reject(error)

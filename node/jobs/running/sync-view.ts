@@ -1,4 +1,4 @@
-/** What a job's summary says about `--sync`. */
+/** Builds the `--sync` section of a job's summary. */
 import { gangOf, type Job } from '../../../protocol/requester/job.ts'
 import type { JobView } from '../job.ts'
 import { type JobRecord, onlyInBucket } from '../../files/transfer/job-files.ts'
@@ -12,33 +12,36 @@ export function syncView(job: Job, record: JobRecord | undefined): Pick<JobView,
     sync: {
       mode,
       started,
-      notes: [...notes, ...(started ? [...changes(job), ...weights(job, record)] : noEffect(job))]
+      notes: [
+        ...notes,
+        ...(started ? [...membershipNotes(job), ...finalWeightsNotes(job, record)] : noEffectNotes(job))
+      ]
     }
   }
 }
 
-function changes(job: Job): string[] {
+function membershipNotes(job: Job): string[] {
   const gang = gangOf(job)
   if (gang?.commit === undefined) return []
-  const lines = gang.members.flatMap(({ peer, name, replaces, hasJoined }, place) => {
+  const lines = gang.members.flatMap(({ peer, name, replaces, hasJoined }, rank) => {
     const loss = gang.lost?.[peer]
     const joined = hasJoined ? [`${name} joined as the replacement for rank ${replaces}`] : []
     const why = loss?.detail ? `: ${loss.detail}` : ''
-    return loss === undefined ? joined : [...joined, `continued without ${name} (rank ${replaces ?? place})${why}`]
+    return loss === undefined ? joined : [...joined, `continued without ${name} (rank ${replaces ?? rank})${why}`]
   })
   return hasGivenUp(gang)
     ? [...lines, `no more replacements are tried after ${MAX_FAILED_RECRUITS} that have not joined`]
     : lines
 }
 
-function weights({ result }: Job, record: JobRecord | undefined): string[] {
+function finalWeightsNotes({ result }: Job, record: JobRecord | undefined): string[] {
   const row = record?.unpacked.find(({ peer, missing }) => peer === result?.sync?.savedBy && !missing)
   return row === undefined
     ? []
     : [`the final weights are in ${row.folder || onlyInBucket(record) || `the result that is stored on ${row.name}`}`]
 }
 
-function noEffect(job: Job): string[] {
+function noEffectNotes(job: Job): string[] {
   const gang = gangOf(job)
   if (job.outcome === undefined || gang?.startedAt === undefined) return []
   const when = Object.values(job.gangs).some(({ sync }) => sync?.started) ? ' in the last attempt' : ''

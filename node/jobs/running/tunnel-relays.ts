@@ -10,7 +10,7 @@ import type { ReachWatch } from './reach-watch.ts'
 export function createTunnelRelays(
   config: Pick<Config, 'meshPorts' | 'name' | 'network' | 'relayMbps'>,
   reach: Pick<ReachWatch, 'openUdp' | 'closeUdp'>,
-  given: Pick<TunnelRelaysOptions, 'verify' | 'privileged' | 'mayRelay'>
+  options: Pick<TunnelRelaysOptions, 'verify' | 'privileged' | 'mayRelay'>
 ): TunnelRelays {
   const { network, name, relayMbps: mbps, meshPorts: range } = config
   const ports = new MeshPorts(range)
@@ -23,7 +23,7 @@ export function createTunnelRelays(
     reach.closeUdp(port)
     ports.release(port)
   }
-  // The other half stays free for this node's own jobs.
+  // Relays use at most half of the range. The rest stays free for this node's own jobs.
   const maxPorts = Math.floor((range.last - range.first + 1) / 2)
-  return new TunnelRelays({ ...given, network, name, mbps, ports: { take, release }, maxPorts })
+  return new TunnelRelays({ ...options, network, name, mbps, ports: { take, release }, maxPorts })
 }

@@ -1,7 +1,7 @@
 /** Starts the background tasks: housekeeping and notifications. */
 import { Notifier } from '../../core/notify/notifier.ts'
 import { Housekeeping } from './housekeeping.ts'
-import { isWhole } from './requester/results/results.ts'
+import { isResultComplete } from './requester/results/results.ts'
 import { jobView } from './views.ts'
 import type { Exchange } from './assembly/exchange.ts'
 import type { Foundation } from './assembly/foundation.ts'
@@ -20,7 +20,7 @@ export async function startUpkeep(
     describe(id) {
       const job = interpreter.state.requester.jobs[id]
       const record = files.get(id)
-      const isComplete = job === undefined || isWhole(jobView(interpreter.state, job, record), record)
+      const isComplete = job === undefined || isResultComplete(jobView(interpreter.state, job, record), record)
       return { name: job?.spec.name ?? '', output: record?.output ?? '', isComplete }
     },
     get node() {

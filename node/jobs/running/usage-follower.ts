@@ -11,7 +11,7 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { JobFiles } from '../../files/transfer/job-files.ts'
 import { findIdle, type GpuMember, type Idle } from '../../core/usage/idle.ts'
-import { keptUsage, ToldUsage } from '../../core/usage/told.ts'
+import { keptUsage, ReportedUsage } from '../../core/usage/told.ts'
 import type { MemberUsage } from '../../core/usage/view.ts'
 import type { IdleReason } from '../../core/usage/idle-reason.ts'
 
@@ -31,8 +31,8 @@ export interface UsageFollowerOptions {
 
 interface Attempt {
   attempt: number
-  reported: Map<PeerId, ToldUsage>
-  /** The idle reasons that have been reported. */
+  reported: Map<PeerId, ReportedUsage>
+  /** The idle reasons that have already been emitted as events. */
   reasons: Set<IdleReason>
   stop: AbortController
   ended: Promise<void>
@@ -61,7 +61,7 @@ export class UsageFollower {
     return usage.length === 0 ? undefined : usage
   }
 
-  /** Set while GPUs of a running attempt have done nothing for minutes. */
+  /** Returns details while GPUs of a running attempt have been idle for minutes, and undefined otherwise. */
   idle(job: JobId, attempt: number): Idle | undefined {
     const followed = this.#attempts.get(job)
     const startedAt = this.#options.stateOf().requester.jobs[job]?.gangs[attempt]?.startedAt
@@ -82,9 +82,9 @@ export class UsageFollower {
   }
 
   #begin(job: JobId, attempt: number): void {
-    const before = this.#attempts.get(job)
-    if (before?.attempt === attempt) return
-    before?.stop.abort()
+    const previous = this.#attempts.get(job)
+    if (previous?.attempt === attempt) return
+    previous?.stop.abort()
     const members = this.#options.stateOf().requester.jobs[job]?.gangs[attempt]?.members ?? []
     const followed: Attempt = {
       attempt,
@@ -105,13 +105,13 @@ export class UsageFollower {
     for (let tries = 0; !signal.aborted; tries++) {
       try {
         // Each new stream starts with the member's full history.
-        const reported = new ToldUsage()
-        for await (const piece of client.followUsage(member, job, followed.attempt, signal)) {
+        const reported = new ReportedUsage()
+        for await (const update of client.followUsage(member, job, followed.attempt, signal)) {
           tries = 0
-          reported.add(piece, clock.wallMs())
+          reported.add(update, clock.wallMs())
           followed.reported.set(member, reported)
           this.#warnIfIdle(job, followed)
-          this.#reportPace(job, followed.attempt, member, reported)
+          this.#reportStepTime(job, followed.attempt, member, reported)
         }
         if (followed.reported.has(member)) return
       } catch (error) {
@@ -122,8 +122,8 @@ export class UsageFollower {
     }
   }
 
-  #reportPace(job: JobId, attempt: number, peer: PeerId, { stepTimes }: ToldUsage): void {
-    // The stages of a pipeline do different work, so their times say nothing about their providers.
+  #reportStepTime(job: JobId, attempt: number, peer: PeerId, { stepTimes }: ReportedUsage): void {
+    // With pipeline parallelism, stages do different work, so their step times do not reflect their providers' speed.
     if (stepTimes === undefined || stepTimes.strategy === 'pipeline') return
     const { total, medianComputeMs: computeMs } = stepTimes
     this.#options.report({ type: 'stepsMeasured', job, attempt, peer, step: total.steps, computeMs })
@@ -143,9 +143,9 @@ export class UsageFollower {
     const { files } = this.#options
     const followed = this.#attempts.get(job)
     if (followed === undefined) return
-    const late = setTimeout(() => followed.stop.abort(), GRACE_MS)
+    const graceTimer = setTimeout(() => followed.stop.abort(), GRACE_MS)
     await followed.ended
-    clearTimeout(late)
+    clearTimeout(graceTimer)
     const record = files.get(job)
     const usage = usageOf(followed)
     if (record !== undefined && usage.length > 0) await files.save({ ...record, usage: keptUsage(usage) })

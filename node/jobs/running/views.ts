@@ -21,7 +21,7 @@ import {
   type UnitOffer
 } from '../../../protocol/messages/messages.ts'
 import { minorVersion, sharedPython } from '../../../protocol/fit/versions.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { busyText } from '../../core/text/waiting-for-busy.ts'
 import type { JobFunnel, JobMember, JobPhase, JobView } from '../job.ts'
 import type { LeaseView } from '../node.ts'
@@ -37,23 +37,23 @@ import { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
 import { obstacleText } from '../../core/text/price-detail.ts'
 import { unitsField } from '../prices/units.ts'
 
-/** States that make no difference to users share a phase. */
+/** Maps a job's state to its user-facing phase. States that look the same to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
   if (state === JobState.withdrawing) return 'waiting'
   return state === JobState.fetching || state === JobState.salvaging ? 'finishing' : state
 }
 
-/** Shows one job. `record` holds what the state does not, such as the folder of the results. */
+/** Builds the view of one job. `record` holds data that the state lacks, such as the result folder. */
 export function jobView(state: PeerState, job: Job, record: JobRecord | undefined, wallMs = Date.now()): JobView {
   const live = liveOf(state.requester, job.job)
   const gang = gangOf(job)
   const { gpus, cpus, memoryMib, nodes } = asUnsplit(job).spec.needs
-  const isLookingAgain = job.again === true && job.state === JobState.salvaging
+  const isRestarting = job.again === true && job.state === JobState.salvaging
   return {
     job: job.job,
     name: job.spec.name,
     attempt: job.attempt,
-    phase: isLookingAgain ? 'waiting' : phaseOf(job.state),
+    phase: isRestarting ? 'waiting' : phaseOf(job.state),
     trace: job.trace,
     submittedAt: job.submittedAt,
     startedAt: gang?.startedAt,
@@ -63,7 +63,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
     ...(job.spec.dryRun && { dryRun: true }),
     ...systemOf(job.spec),
-    ...given({
+    ...omitUndefined({
       waitsFor: awaitedJobs(state, job),
       readyAt: job.readyAt,
       refusal: job.state === JobState.ended ? record?.refusal : undefined,
@@ -78,16 +78,16 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...lossView(job),
     ...priceFields(job),
     ...unitsField(job.spec.needs),
-    ...given({ isPriceCeiling: job.spec.hasCeiling, maxCostMicro: job.spec.maxCostMicro }),
-    ...given({ limitUnit: limitUnitOf(job.spec.needs) }),
+    ...omitUndefined({ isPriceCeiling: job.spec.hasCeiling, maxCostMicro: job.spec.maxCostMicro }),
+    ...omitUndefined({ limitUnit: limitUnitOf(job.spec.needs) }),
     ...costField(jobCost(job, wallMs)),
     output: record?.output ?? '',
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
-    ...given({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
-    funnel: withSharing(job, funnelView(job, live)),
-    outcome: job.outcome ?? (isLookingAgain ? undefined : job.finish && withUnpaidReason(job, job.finish)),
+    ...omitUndefined({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
+    funnel: withSharingHint(job, funnelView(job, live)),
+    outcome: job.outcome ?? (isRestarting ? undefined : job.finish && withUnpaidReason(job, job.finish)),
     ...progressOf(state.requester.progress[job.job]),
-    ...given({ scalars: job.job in state.requester.progress ? undefined : live.scalars?.latest }),
+    ...omitUndefined({ scalars: job.job in state.requester.progress ? undefined : live.scalars?.latest }),
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),
     ...(live.inspection === undefined || job.state !== JobState.running ? {} : { held: live.inspection }),
     ...unreachableView(job, live),
@@ -96,7 +96,10 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
   }
 }
 
-/** Those that have ended are left out, except in the moment between the end of the last one and the offer. */
+/**
+ * The unfinished jobs that a deferred job waits for. Briefly, after the last one ends and before the offer is sent, it
+ * lists all of them.
+ */
 function awaitedJobs({ requester }: PeerState, job: Job): JobView['waitsFor'] {
   if (!isDeferred(job)) return undefined
   const unfinished = job.waitsFor.filter(
@@ -105,7 +108,7 @@ function awaitedJobs({ requester }: PeerState, job: Job): JobView['waitsFor'] {
   return unfinished.length > 0 ? unfinished : [...job.waitsFor]
 }
 
-/** What explains the absent files of an ended job. */
+/** The fields that explain why an ended job's files are missing. */
 function lossView(job: Job): Pick<JobView, 'lastRanOn' | 'mayGetFiles'> {
   const gang = job.gangs[lastStarted(job)]
   if (job.state !== JobState.ended || gang === undefined) return {}
@@ -119,14 +122,15 @@ function lossView(job: Job): Pick<JobView, 'lastRanOn' | 'mayGetFiles'> {
   return end === undefined || end.output !== undefined ? { mayGetFiles: true } : {}
 }
 
-/** Adds replacements that joined after the log's last part began. */
+/** The log's parts, with the last one updated to include replacement members that joined after it began. */
 function logPartsOf(job: Job, record: JobRecord | undefined): LogPart[] | undefined {
   const members = logWriters(job, record?.logAttempt ?? 0)
   const last = record?.logParts?.at(-1)
   return members && last ? record?.logParts?.with(-1, { ...last, members }) : record?.logParts
 }
 
-function withSharing({ spec: { needs } }: Job, funnel: JobFunnel): JobFunnel {
+/** Marks a CPU job that found providers busy, and that could have shared a machine with other jobs. */
+function withSharingHint({ spec: { needs } }: Job, funnel: JobFunnel): JobFunnel {
   const isBusy = funnel.refusals.some(({ code }) => code === RefusalCode.busy)
   return isBusy && needs.gpus === undefined && needs.packed !== true ? { ...funnel, couldShare: true } : funnel
 }
@@ -137,7 +141,10 @@ function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noL
   return excluded.length === 0 ? {} : { noLongerAllowed: excluded.map(({ name }) => name) }
 }
 
-/** Providers up to 0.5.0 do not check the packages. For them, this names the differences that follow from the plan. */
+/**
+ * Providers up to 0.5.0 do not verify packages. For them, this lists the environment differences that can be inferred
+ * from the plan.
+ */
 function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
   const isChecked = job.plan.every(({ versions }) => versions.features?.includes(Feature.strict))
   if (isChecked && record?.isDeclared === true) return undefined
@@ -164,11 +171,16 @@ function projectChange({ plan }: Job): string | undefined {
   return 'the project itself is not installed on providers with Swarm 0.3.0 or older'
 }
 
-const AWAITS_LEAD: readonly JobState[] = [JobState.forming, JobState.running, JobState.finishing, JobState.fetching]
+const STATES_AWAITING_LEAD: readonly JobState[] = [
+  JobState.forming,
+  JobState.running,
+  JobState.finishing,
+  JobState.fetching
+]
 
 function unreachableView({ state }: Job, { unreachableSinceAt }: JobLive): Pick<JobView, 'unreachableSinceAt'> {
-  const isAwaited = AWAITS_LEAD.includes(state)
-  return isAwaited ? given({ unreachableSinceAt }) : {}
+  const isAwaited = STATES_AWAITING_LEAD.includes(state)
+  return isAwaited ? omitUndefined({ unreachableSinceAt }) : {}
 }
 
 function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting'> {
@@ -176,20 +188,23 @@ function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting
   return { waiting: { ...waits, why: busyText(waits) } }
 }
 
-/** Goes by the last finished search, so that the reason stays while the next one runs. */
+/**
+ * Why the job cannot pay any provider. Uses the last finished search, so that the reason stays visible while the next
+ * one runs.
+ */
 function unpayableView({ state, funnel, spec }: Job): Pick<JobView, 'unpayable'> {
   const isSearching = state === JobState.waiting || state === JobState.offered
   if (!isSearching || (funnel.refused[RefusalCode.busy] ?? 0) > 0) return {}
   const example = funnel.examples?.[RefusalCode.price] ?? ''
-  return given({ unpayable: obstacleText({ example, limitUnit: limitUnitOf(spec.needs) }) })
+  return omitUndefined({ unpayable: obstacleText({ example, limitUnit: limitUnitOf(spec.needs) }) })
 }
 
-/** A refusal names prices without their unit. */
+/** Adds the currency to a price refusal, whose text gives amounts only. */
 function withLimitUnit<Row extends { code: string }>(row: Row, { spec }: Job): Row {
-  return row.code === RefusalCode.price ? { ...row, ...given({ limitUnit: limitUnitOf(spec.needs) }) } : row
+  return row.code === RefusalCode.price ? { ...row, ...omitUndefined({ limitUnit: limitUnitOf(spec.needs) }) } : row
 }
 
-/** The newest report. A number that is not finite becomes null, because JSON cannot hold it. */
+/** The latest progress report. A number that is not finite becomes null, because JSON cannot represent it. */
 function progressOf(last: JobProgress | undefined): Pick<JobView, 'progress'> {
   if (last === undefined) return {}
   const { peer, step, metrics, at } = last
@@ -211,7 +226,7 @@ function plannedMembers(job: Job): JobMember[] {
       name,
       index: 0,
       region,
-      ...given({ relation, layers, payment }),
+      ...omitUndefined({ relation, layers, payment }),
       roles: [],
       units: units.map((unit) => partialUnit(unit, model)),
       priceMicroPerGpuHour,
@@ -233,7 +248,7 @@ function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
       units: grant?.units ?? units.map((unit) => partialUnit(unit, row?.model ?? '')),
       priceMicroPerGpuHour,
       epoch,
-      ...given({
+      ...omitUndefined({
         relation: row?.relation,
         layers: row?.layers,
         lost: gang.lost?.[peer],
@@ -264,7 +279,10 @@ function partialUnit(unit: string, model: string): UnitOffer {
   return { unit, model, vramMib: 0, memoryGb: 0, claimed: unit.startsWith('claimed:'), cpus: 0, memoryMib: 0 }
 }
 
-/** While bids are collected, the funnel of the current attempt; after that, the one that the job kept. */
+/**
+ * The provider counts at each stage of the search. Live while bids are being collected, and afterwards as stored in the
+ * job.
+ */
 function funnelView(job: Job, live: JobLive): JobFunnel {
   const funnel: Funnel =
     job.state === 'offered' ? funnelOf(live, Object.keys(live.bids).length, job.spec.needs) : job.funnel
@@ -280,10 +298,10 @@ function funnelView(job: Job, live: JobLive): JobFunnel {
     asked,
     answered,
     bids,
-    ...given({ pools: funnel.pools, shortfall: job.funnel.shortfall }),
+    ...omitUndefined({ pools: funnel.pools, shortfall: job.funnel.shortfall }),
     refusals: [
       ...[...refused.filter(({ count }) => count > 0), ...(funnel.unfit ?? [])].map((row) =>
-        withReason(withLimitUnit(row, job), job.spec.driverReason)
+        withDriverReason(withLimitUnit(row, job), job.spec.driverReason)
       ),
       ...versionRefusals(funnel),
       ...udpRefusals(funnel)
@@ -297,20 +315,23 @@ function withoutPools(busy: number, { pools = [], bids }: Funnel): number {
   return Math.max(full.length, busy - pools.length)
 }
 
-/** Says why the job needs a newer driver or another GPU, if that follows from its requirements file. */
-function withReason(row: JobFunnel['refusals'][number], reason: string | undefined): JobFunnel['refusals'][number] {
+/** Appends why the job needs a newer driver or another GPU, if its requirements file is the cause. */
+function withDriverReason(
+  row: JobFunnel['refusals'][number],
+  reason: string | undefined
+): JobFunnel['refusals'][number] {
   if ((row.code !== RefusalCode.driver && row.code !== RefusalCode.gpuCompute) || reason === undefined) return row
   return { ...row, example: [row.example, reason].filter((text) => text !== '').join('; ') }
 }
 
-/** Bids that were left out because their versions differ from those of the rest of the gang. */
+/** Bids that were excluded because their versions differ from those of the other members. */
 function versionRefusals({ excludedByVersions: count }: Funnel): JobFunnel['refusals'] {
   const example =
     'all providers of a job need the same minor versions of Ray and Python; with --requirements, older providers also need the same architecture'
   return count === 0 ? [] : [{ code: RefusalCode.versions, count, example }]
 }
 
-/** Bids that were left out because no tunnel can join their providers with the rest of the gang. */
+/** Bids that were excluded because no tunnel can connect their providers to the other members. */
 function udpRefusals({ excludedByUdp: count = 0 }: Funnel): JobFunnel['refusals'] {
   return count === 0 ? [] : [{ code: RefusalCode.udp, count, example: '' }]
 }
@@ -320,8 +341,8 @@ export function leaseViews(state: PeerState): LeaseView[] {
   return Object.values(state.provider.table.leases)
     .filter(({ phase }) => takesUnits(phase))
     .map(({ job, attempt, epoch, requester, name, phase, grant: { units, priceMicroPerGpuHour, payment } }) => {
-      const shown = { job, attempt, epoch, requester, phase: leasePhase(phase) }
-      return { ...shown, units, priceMicroPerGpuHour, name, ...given({ payment }) }
+      const identity = { job, attempt, epoch, requester, phase: leasePhase(phase) }
+      return { ...identity, units, priceMicroPerGpuHour, name, ...omitUndefined({ payment }) }
     })
 }
 

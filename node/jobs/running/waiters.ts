@@ -2,13 +2,13 @@
 export class Waiters<S> {
   #waiting = new Set<() => void>()
   #stateOf: () => S
-  #closed: Error | undefined
+  #closeError: Error | undefined
 
   constructor(stateOf: () => S) {
     this.#stateOf = stateOf
   }
 
-  /** Checks all conditions. To be called after each change of the state. */
+  /** Checks all conditions. Call this after each state change. */
   check(): void {
     for (const check of this.#waiting) check()
   }
@@ -25,7 +25,7 @@ export class Waiters<S> {
     }
     const check = (): void => {
       try {
-        if (this.#closed !== undefined) throw this.#closed
+        if (this.#closeError !== undefined) throw this.#closeError
         const value = find(this.#stateOf())
         if (value === undefined) return
         resolve(value)
@@ -49,7 +49,7 @@ export class Waiters<S> {
 
   /** Rejects all current and future waiters. */
   close(error: Error): void {
-    this.#closed = error
+    this.#closeError = error
     this.check()
   }
 }

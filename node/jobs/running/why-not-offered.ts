@@ -5,10 +5,10 @@ import type { NodeParts } from './parts.ts'
 import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
 import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
-import { LEAST_DISK_MIB } from './host/disks.ts'
+import { MIN_OFFERED_DISK_MIB } from './host/disks.ts'
 import { whyNotChargeable } from '../hosted/charging.ts'
 
-/** The reason without its details, for other people's lists of machines. */
+/** Why a machine is not offered, without details. Shown in other users' machine lists. */
 export type NotOfferedCode =
   | 'disabled'
   | 'restored'
@@ -24,13 +24,13 @@ export type NotOfferedCode =
   | 'pool'
 
 /** Why this machine is not offered, for the user. */
-export interface WhyNot {
-  /** Empty if it is offered. */
+export interface NotOfferedReason {
+  /** Empty if the machine is offered. */
   reason: string
   code?: NotOfferedCode
   /** Present during a pause, and outside the machine's hours. */
   closed?: Closed
-  /** Whether the owner expects it, and so needs no notification. */
+  /** Whether the owner expects this state, and so needs no notification. */
   isPlanned?: boolean
 }
 
@@ -38,7 +38,7 @@ export interface WhyNot {
 export interface OwnerSettings {
   /** Whether offering is enabled. */
   wanted: boolean
-  /** Whether it takes no new jobs until the owner offers it again. */
+  /** Whether the machine accepts no new jobs until the owner resumes it. */
   isDraining: boolean
   times: OfferTimes
 }
@@ -53,7 +53,7 @@ export function whyNotOffered(
     poolRole,
     hosting
   }: Pick<NodeParts, 'clock' | 'traffic' | 'config'> & Partial<Pick<NodeParts, 'poolRole' | 'hosting'>>
-): WhyNot {
+): NotOfferedReason {
   if (!wanted) return { code: 'disabled', reason: 'offering is disabled; enable it with: swarm provider set --offer' }
   if (isUnconfirmedRestore(config.dataDir))
     return { code: 'restored', reason: `it was restored from a backup; ${CONFIRM_RESTORE}` }
@@ -82,13 +82,13 @@ export function whyNotOffered(
       reason: withheld.map(withheldText).join('; '),
       isPlanned: withheld.every(({ ownUse }) => ownUse !== undefined)
     }
-  if (diskMib >= LEAST_DISK_MIB) {
+  if (diskMib >= MIN_OFFERED_DISK_MIB) {
     const reason = poolRole?.notOffered ?? ''
     return reason === '' ? { reason } : { code: 'pool', reason }
   }
-  const kept = config.leaveFreeGib > 0 ? ` beyond the ${config.leaveFreeGib} GiB reserved for you` : ''
+  const reserveNote = config.leaveFreeGib > 0 ? ` beyond the ${config.leaveFreeGib} GiB reserved for you` : ''
   return {
     code: 'disk-full',
-    reason: `only ${diskMib} MiB are free on the disk of ${hosting?.host.disks?.full ?? config.dataDir}${kept}; it is offered again once there is enough space`
+    reason: `only ${diskMib} MiB are free on the disk of ${hosting?.host.disks?.full ?? config.dataDir}${reserveNote}; it is offered again once there is enough space`
   }
 }

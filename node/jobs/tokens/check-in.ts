@@ -1,7 +1,8 @@
 /**
- * A machine that joins with a token checks in with its owner: first with the token's key, and from then on with the pass that
- * it got for it. The owner answers with her friends and bans, and prompts a check-in when they change. The connection proves
- * each side's peer id.
+ * The check-in protocol. A machine that joins with a token checks in with its owner, first with the token's key, and
+ * afterwards with a pass: the owner's signature over the token ID and the machine's peer ID. The owner responds with
+ * its roster of friends and bans, and requests a check-in when the roster changes. The connection authenticates both
+ * peer IDs.
  */
 import { hash } from 'node:crypto'
 import type { Duplex } from 'node:stream'
@@ -12,15 +13,15 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { EvidenceSchema } from '../attestation/evidence/schema.ts'
 import { oneLine, readOneLine } from '../people/one-line.ts'
 
-/** In place of the key of an invitation. Versions without tokens refuse them. */
-export const CHECK_IN = 'token-check-in'
-export const PROMPT = 'token-prompt'
+/** These two keys are sent in place of an invitation key. Versions without token support reject them. */
+export const CHECK_IN_KEY = 'token-check-in'
+export const CHECK_IN_PROMPT_KEY = 'token-prompt'
 
 export const CHECK_IN_MS = 15_000
-const ANSWER_MS = 10_000
-/** Room for the most machines that friends can have. */
-const MAX_ANSWER_CHARS = 8 * 2 ** 20
-/** Room for the most providers that a pool can have. */
+const RESPONSE_TIMEOUT_MS = 10_000
+/** Large enough for the maximum number of friends' machines. */
+const MAX_RESPONSE_CHARS = 8 * 2 ** 20
+/** Large enough for the maximum number of providers in a pool. */
 export const MAX_CHECK_IN_CHARS = 2 ** 15
 
 export const MAX_PROBLEM_CHARS = 200
@@ -46,17 +47,17 @@ export const CheckInSchema = z.object({
   pass: z.string().optional(),
   name: z.string().max(64),
   addrs: z.array(z.string()),
-  /** The digest of the roster that the machine has. */
+  /** The digest of the machine's copy of the roster. */
   roster: z.string().optional(),
   isLeaving: z.boolean().optional(),
   pool: PoolViewSchema.optional(),
   poolOf: z.string().max(128).optional(),
-  /** The answer to a challenge: a TPM quote, or why the machine has none. */
+  /** The response to a challenge: a TPM quote, or why the machine has none. */
   evidence: z.union([EvidenceSchema, z.object({ problem: z.string().max(MAX_PROBLEM_CHARS) })]).optional()
 })
 export type CheckIn = z.infer<typeof CheckInSchema>
 
-export const AnswerSchema = z.union([
+export const CheckInResponseSchema = z.union([
   z.object({
     pass: z.string().max(128),
     roster: RosterSchema.optional(),
@@ -66,40 +67,43 @@ export const AnswerSchema = z.union([
   }),
   z.object({ refusal: z.string().max(300), isFinal: z.boolean(), challenge: Challenge })
 ])
-export type Answer = z.infer<typeof AnswerSchema>
+export type CheckInResponse = z.infer<typeof CheckInResponseSchema>
 
 export function rosterDigest({ name, own, friends, banned }: Roster): string {
   return hash('sha256', JSON.stringify([name, own, friends, banned]))
 }
 
-/** Sends one line, and reads one. */
-export async function ask(
+/** Sends a one-line JSON request, and reads the one-line response. */
+export async function sendLineRequest(
   client: Pick<TransferClient, 'service'>,
   { peer, key, body }: { peer: PeerId; key: string; body: object },
   stop: AbortSignal
 ): Promise<unknown> {
-  const signal = AbortSignal.any([stop, AbortSignal.timeout(ANSWER_MS)])
+  const signal = AbortSignal.any([stop, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
   const connection = await client.service(peer, key, signal)
   connection.on('error', () => {})
   connection.write(oneLine(body))
-  return await readOneLine(connection, signal, MAX_ANSWER_CHARS).finally(() => connection.resume().end())
+  return await readOneLine(connection, signal, MAX_RESPONSE_CHARS).finally(() => connection.resume().end())
 }
 
-/** The other side of `ask`. */
-export function answering(
-  answer: (body: unknown) => object | Promise<object>,
+/** The server side of `sendLineRequest`. Returns a connection handler. */
+export function lineRequestHandler(
+  respond: (body: unknown) => object | Promise<object>,
   maxChars?: number
 ): (connection: Duplex) => void {
   return (connection) => {
     connection.on('error', () => {})
-    readOneLine(connection, AbortSignal.timeout(ANSWER_MS), maxChars)
-      .then(answer)
+    readOneLine(connection, AbortSignal.timeout(RESPONSE_TIMEOUT_MS), maxChars)
+      .then(respond)
       .then((body) => connection.resume().end(oneLine(body)))
       .catch((error: Error) => connection.destroy(error))
   }
 }
 
-/** No envelope of a message begins like this, so no other signature can serve as a pass. */
+/**
+ * The bytes that the owner signs to issue a pass. No message envelope has this prefix, so no other signature can be
+ * used as a pass.
+ */
 export function passBytes(token: string, peer: PeerId): Uint8Array {
   return Buffer.from(`swarm/token-pass/1/${token}/${peer}`)
 }

@@ -1,4 +1,7 @@
-/** The join tokens that this node has created, the machines of each, and those whose token was revoked. */
+/**
+ * Stores the join tokens that this node has created, the machines that joined with each, and the machines whose token
+ * was revoked.
+ */
 import type * as z from 'zod'
 import { hash, randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
@@ -10,9 +13,11 @@ import type { Machine } from '../people/people.ts'
 import { idOf } from './token.ts'
 import type { TokenMachineSchema, TokenSchema } from './schema.ts'
 
-/** The file is read and written as a whole. */
+/** Limited because the entire file is rewritten on each change. */
 const MAX_TOKENS = 1000
-/** Each container has a new key, so the lists of absent and revoked machines keep only the latest. */
+/**
+ * Each container joins with a new identity, so the lists of absent and revoked machines keep only the latest entries.
+ */
 const MAX_REMEMBERED = 10_000
 
 export type TokenMachine = z.infer<typeof TokenMachineSchema>
@@ -20,7 +25,7 @@ export type TokenMachine = z.infer<typeof TokenMachineSchema>
 export type TokenView = z.infer<typeof TokenSchema>
 
 interface StoredToken extends TokenView {
-  /** SHA-256 of the key: who reads the file cannot use it. */
+  /** The SHA-256 of the key, so that reading the file does not reveal the key. */
   digest: string
   /** Machines that have joined and left. Revoking the token covers them too. */
   absent?: PeerId[]
@@ -28,7 +33,10 @@ interface StoredToken extends TokenView {
 
 interface Stored {
   tokens: StoredToken[]
-  /** Kept apart, because an older version would admit their machines unchecked. To it, they are revoked. */
+  /**
+   * Stored separately, because an older version would admit their machines without attestation. It treats these tokens
+   * as revoked instead.
+   */
   attestedTokens?: StoredToken[]
   revoked?: PeerId[]
 }
@@ -93,12 +101,12 @@ export class OwnTokens {
     if (revoked.length < this.#revoked.length) this.#save(this.#tokens, revoked)
   }
 
-  /** A machine belongs to one token: the one that it has shown last. */
-  enter(id: string, machine: TokenMachine): void {
-    const known = this.find(id)?.machines.find(({ peer }) => peer === machine.peer)
-    // A pool's state changes too often to be written each time.
-    if (known?.pool !== undefined && machine.pool !== undefined) known.pool = machine.pool
-    if (isDeepStrictEqual(known, machine)) return
+  /** Adds or updates a token's machine. A machine belongs only to the token that it presented last. */
+  addMachine(id: string, machine: TokenMachine): void {
+    const existing = this.find(id)?.machines.find(({ peer }) => peer === machine.peer)
+    // A pool's state changes too often to save each time, so update it in memory only.
+    if (existing?.pool !== undefined && machine.pool !== undefined) existing.pool = machine.pool
+    if (isDeepStrictEqual(existing, machine)) return
     const isOther = (peer: PeerId): boolean => peer !== machine.peer
     const tokens = this.#tokens.map(({ machines, absent = [], ...token }) => ({
       ...token,
@@ -109,13 +117,13 @@ export class OwnTokens {
   }
 
   drop(peers: readonly PeerId[]): void {
-    const leaves = ({ peer }: Machine): boolean => peers.includes(peer)
-    if (!this.machines.some(leaves)) return
+    const isDropped = ({ peer }: Machine): boolean => peers.includes(peer)
+    if (!this.machines.some(isDropped)) return
     this.#save(
       this.#tokens.map(({ machines, absent = [], ...token }) => ({
         ...token,
-        machines: machines.filter((machine) => !leaves(machine)),
-        absent: [...absent, ...machines.filter(leaves).map(({ peer }) => peer)].slice(-MAX_REMEMBERED)
+        machines: machines.filter((machine) => !isDropped(machine)),
+        absent: [...absent, ...machines.filter(isDropped).map(({ peer }) => peer)].slice(-MAX_REMEMBERED)
       }))
     )
   }

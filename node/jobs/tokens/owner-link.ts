@@ -1,4 +1,7 @@
-/** A provider's side of join tokens: checks in with its owner, and keeps her friends and bans for when she is offline. */
+/**
+ * The provider's side of join tokens: checks in with the owner's node, and caches the owner's friends and bans for when
+ * that node is offline.
+ */
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -13,25 +16,28 @@ import type { P2p } from '../../network/p2p/p2p.ts'
 import { qualifyingData } from '../attestation/evidence/quote.ts'
 import { takeQuote } from '../attestation/evidence/tpm.ts'
 import {
-  type Answer,
-  answering,
-  AnswerSchema,
-  ask,
-  CHECK_IN,
+  type CheckInResponse,
+  lineRequestHandler,
+  CheckInResponseSchema,
+  sendLineRequest,
+  CHECK_IN_KEY,
   type CheckIn,
   MAX_PROBLEM_CHARS,
   passBytes,
-  PROMPT,
+  CHECK_IN_PROMPT_KEY,
   rosterDigest
 } from './check-in.ts'
 import { JoinTokenError } from './token.ts'
 import type { OwnerSchema } from './schema.ts'
 
-/** How long a stop waits for the owner to take note. */
-const LEAVE_MS = 2000
+/** How long shutdown waits for the owner to acknowledge that this machine is leaving. */
+const LEAVE_TIMEOUT_MS = 2000
 const FIRST_RETRY_MS = 250
-const NOBODY: Roster = { name: '', own: [], friends: [], banned: [] }
-const UNREACHABLE: Answer = { refusal: "the node of the join token's owner is offline or unreachable", isFinal: false }
+const EMPTY_ROSTER: Roster = { name: '', own: [], friends: [], banned: [] }
+const UNREACHABLE: CheckInResponse = {
+  refusal: "the node of the join token's owner is offline or unreachable",
+  isFinal: false
+}
 
 export type OwnerView = z.infer<typeof OwnerSchema>
 
@@ -45,10 +51,12 @@ export interface OwnerLinkOptions {
   verify: Verify
   /** Default: this machine's TPM. */
   quote?: typeof takeQuote | undefined
+  /** Returns the pool details to include in a check-in. */
   about: () => Pick<CheckIn, 'pool' | 'poolOf'> | undefined
-  /** Called when other nodes may run jobs here than before, or a pool's `whyNoAdmission` has changed. */
+  /** Called when the set of nodes that may run jobs here changes, or when a pool's `whyNoAdmission` changes. */
   onChange: () => void
   onJoined: (owner: OwnerView) => void
+  /** Called when the membership cannot be saved. */
   onUnwritten: (reason: string) => void
 }
 
@@ -56,10 +64,10 @@ export class OwnerLink {
   readonly #options: OwnerLinkOptions
   readonly #stopped = new AbortController()
   readonly #refused = Promise.withResolvers<JoinTokenError>()
-  readonly #answered = Promise.withResolvers<void>()
-  #prompted = new AbortController()
+  readonly #firstResponse = Promise.withResolvers<void>()
+  #wakeUp = new AbortController()
   #membership: Membership | undefined
-  #last = UNREACHABLE
+  #lastResponse = UNREACHABLE
   #whyNoAdmission: string | undefined
 
   constructor(options: OwnerLinkOptions) {
@@ -67,7 +75,10 @@ export class OwnerLink {
     this.#membership = options.membership
   }
 
-  /** Resolves if the owner turns this machine away for good. A pool stays, to release its providers and to say why. */
+  /**
+   * Resolves if the owner permanently rejects this machine. Never resolves on a pool, which keeps running to release
+   * its providers and report the reason.
+   */
   get refused(): Promise<JoinTokenError> {
     return this.#refused.promise
   }
@@ -78,15 +89,15 @@ export class OwnerLink {
     return { peer: owner, name: this.roster.name, token, hasJoined: pass !== undefined }
   }
 
-  /** `own` includes the node that created the token. */
+  /** The owner's machines (`own`), friends and bans. `own` includes the node that created the token. */
   get roster(): Roster {
     const { config, membership } = this.#options
-    // A pool that is not admitted still tells its owner's jobs so.
-    const roster = this.#membership?.roster ?? (config.pool === undefined ? undefined : NOBODY)
-    return roster === undefined ? NOBODY : { ...roster, own: [membership?.owner ?? '', ...roster.own] }
+    // A pool that is not admitted still recognizes its owner, so that it can report this to the owner's jobs.
+    const roster = this.#membership?.roster ?? (config.pool === undefined ? undefined : EMPTY_ROSTER)
+    return roster === undefined ? EMPTY_ROSTER : { ...roster, own: [membership?.owner ?? '', ...roster.own] }
   }
 
-  /** Empty unless this machine has joined. */
+  /** The owner's signed proof that this machine has joined. Empty until then. */
   get pass(): string {
     return this.#membership?.pass ?? ''
   }
@@ -103,13 +114,13 @@ export class OwnerLink {
   }
 
   checkInSoon(): void {
-    this.#prompted.abort()
+    this.#wakeUp.abort()
   }
 
   get warnings(): string[] {
-    if (this.#membership === undefined || !('refusal' in this.#last)) return []
+    if (this.#membership === undefined || !('refusal' in this.#lastResponse)) return []
     const state = this.#membership.pass === undefined ? 'has not joined yet' : "still serves the owner's friends"
-    return [`${this.#last.refusal}; this machine ${state}, and keeps trying`]
+    return [`${this.#lastResponse.refusal}; this machine ${state}, and keeps trying`]
   }
 
   /** @throws JoinTokenError */
@@ -120,7 +131,10 @@ export class OwnerLink {
     )
   }
 
-  /** Providers in a private network may take everyone in it for a member. @throws JoinTokenError */
+  /**
+   * A token holder may not submit jobs in a private network, because providers there may trust every peer as a member.
+   * @throws JoinTokenError
+   */
   checkMaySubmit(): void {
     const { membership, config } = this.#options
     if (membership?.secret === undefined || knownNetwork(config.dataDir, membership.network) !== undefined) return
@@ -129,54 +143,58 @@ export class OwnerLink {
     )
   }
 
-  /** Waits a while for the first answer, and goes on in the background. @throws JoinTokenError if that is a final refusal */
+  /**
+   * Starts the check-in loop, and waits briefly for the first response.
+   * @throws JoinTokenError if that response is a permanent refusal
+   */
   async start(): Promise<void> {
     if (this.#membership === undefined) return
     void this.#run()
-    const timer = setTimeout(this.#answered.resolve, this.#options.checkInMs / 2)
-    const refusal = await Promise.race([this.refused, this.#answered.promise])
+    const timer = setTimeout(this.#firstResponse.resolve, this.#options.checkInMs / 2)
+    const refusal = await Promise.race([this.refused, this.#firstResponse.promise])
     clearTimeout(timer)
     if (refusal !== undefined) throw refusal
   }
 
   async stop(): Promise<void> {
     this.#stopped.abort()
-    if (this.#membership !== undefined && 'pass' in this.#last)
-      await this.#checkIn(this.#membership, AbortSignal.timeout(LEAVE_MS), { isLeaving: true })
+    if (this.#membership !== undefined && 'pass' in this.#lastResponse)
+      await this.#checkIn(this.#membership, AbortSignal.timeout(LEAVE_TIMEOUT_MS), { isLeaving: true })
   }
 
-  /** Takes the connection of the owner, who asks for a check-in. Undefined for all others. */
+  /** Returns the handler for the owner's request for a check-in, or undefined for any other connection. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== PROMPT || from !== this.#options.membership?.owner) return undefined
-    this.#prompted.abort()
-    return answering(() => ({}))
+    if (key !== CHECK_IN_PROMPT_KEY || from !== this.#options.membership?.owner) return undefined
+    this.#wakeUp.abort()
+    return lineRequestHandler(() => ({}))
   }
 
   async #run(): Promise<void> {
     const { checkInMs } = this.#options
     const { signal } = this.#stopped
     for (let failures = 0; this.#membership !== undefined && !signal.aborted; ) {
-      this.#prompted = new AbortController()
-      const answer = await this.#checkInWithProof(this.#membership, signal)
+      this.#wakeUp = new AbortController()
+      const response = await this.#checkInWithProof(this.#membership, signal)
       if (signal.aborted) return
-      this.#take(this.#membership, answer)
-      failures = answer === UNREACHABLE ? failures + 1 : 0
-      // A single failure may be a connection that has just broken.
-      if (failures !== 1) this.#noteAdmission('refusal' in answer ? answer.refusal : answer.closed)
-      if (failures === 0) this.#answered.resolve()
+      this.#handleResponse(this.#membership, response)
+      failures = response === UNREACHABLE ? failures + 1 : 0
+      // Ignore a single failure, which may be just a dropped connection.
+      if (failures !== 1) this.#setAdmissionProblem('refusal' in response ? response.refusal : response.closed)
+      if (failures === 0) this.#firstResponse.resolve()
       const waitMs = failures === 0 ? checkInMs : Math.min(checkInMs, FIRST_RETRY_MS * 2 ** (failures - 1))
-      await delay(waitMs, undefined, { signal: AbortSignal.any([signal, this.#prompted.signal]) }).catch(() => {})
+      await delay(waitMs, undefined, { signal: AbortSignal.any([signal, this.#wakeUp.signal]) }).catch(() => {})
     }
   }
 
-  async #checkInWithProof(membership: Membership, signal: AbortSignal): Promise<Answer> {
-    const answer = await this.#checkIn(membership, signal)
-    if (answer.challenge === undefined) return answer
+  async #checkInWithProof(membership: Membership, signal: AbortSignal): Promise<CheckInResponse> {
+    const response = await this.#checkIn(membership, signal)
+    if (response.challenge === undefined) return response
     const { p2p, quote = takeQuote } = this.#options
-    // This machine inserts both peer IDs itself. Otherwise another could pass its challenge on, and use the quote.
+    // This machine inserts both peer IDs itself. Otherwise another machine could forward its own challenge here and
+    // reuse the quote.
     const { network, owner } = membership
-    const qualifying = qualifyingData({ network, owner, peer: p2p.self, nonce: answer.challenge })
-    const evidence = await quote(qualifying, signal).catch((error: Error) => ({
+    const quoteData = qualifyingData({ network, owner, peer: p2p.self, nonce: response.challenge })
+    const evidence = await quote(quoteData, signal).catch((error: Error) => ({
       problem: error.message.slice(0, MAX_PROBLEM_CHARS)
     }))
     return await this.#checkIn(membership, signal, { evidence })
@@ -185,47 +203,50 @@ export class OwnerLink {
   async #checkIn(
     membership: Membership,
     signal: AbortSignal,
-    more: Pick<CheckIn, 'isLeaving' | 'evidence'> = {}
-  ): Promise<Answer> {
+    extraFields: Pick<CheckIn, 'isLeaving' | 'evidence'> = {}
+  ): Promise<CheckInResponse> {
     const { config, p2p, client } = this.#options
     const { owner, token, key, pass, roster, bootstrap } = membership
     try {
-      if (this.#last === UNREACHABLE)
+      if (this.#lastResponse === UNREACHABLE)
         p2p.learn(owner, bootstrap.filter((address) => address.endsWith(owner)).map(withoutPeer))
-      const about = { name: config.name, addrs: p2p.addrs().map(withoutPeer), ...more, ...this.#options.about() }
+      const about = { name: config.name, addrs: p2p.addrs().map(withoutPeer), ...extraFields, ...this.#options.about() }
       const body: CheckIn = { token, key, pass, roster: roster && rosterDigest(roster), ...about }
-      return AnswerSchema.parse(await ask(client, { peer: owner, key: CHECK_IN, body }, signal))
+      return CheckInResponseSchema.parse(
+        await sendLineRequest(client, { peer: owner, key: CHECK_IN_KEY, body }, signal)
+      )
     } catch {
       return UNREACHABLE
     }
   }
 
-  #noteAdmission(problem: string | undefined): void {
+  #setAdmissionProblem(problem: string | undefined): void {
     if (this.#options.config.pool === undefined || problem === this.#whyNoAdmission) return
     this.#whyNoAdmission = problem
     this.#options.onChange()
   }
 
-  #take(before: Membership, answer: Answer): void {
+  #handleResponse(previous: Membership, response: CheckInResponse): void {
     const { config } = this.#options
-    this.#last = answer
-    if ('refusal' in answer) {
-      if (!answer.isFinal) return
-      // Without the file, a service manager's restart would offer this machine in the open network.
-      this.#change({ ...before, roster: undefined })
+    this.#lastResponse = response
+    if ('refusal' in response) {
+      if (!response.isFinal) return
+      // Keep the membership file. Without it, a restart by a service manager would offer this machine in the open
+      // network.
+      this.#updateMembership({ ...previous, roster: undefined })
       this.#membership = undefined
       if (config.pool !== undefined) return
-      const way = `to run this node without a token, delete ${membershipFile(config.dataDir)}`
-      this.#refused.resolve(new JoinTokenError(`${answer.refusal.replaceAll(/\p{C}/gu, ' ')}; ${way}`))
-    } else if (answer.roster !== undefined) {
-      this.#change({ ...before, pass: answer.pass, roster: answer.roster, key: undefined })
+      const hint = `to run this node without a token, delete ${membershipFile(config.dataDir)}`
+      this.#refused.resolve(new JoinTokenError(`${response.refusal.replaceAll(/\p{C}/gu, ' ')}; ${hint}`))
+    } else if (response.roster !== undefined) {
+      this.#updateMembership({ ...previous, pass: response.pass, roster: response.roster, key: undefined })
       const { view } = this
-      if (before.pass === undefined && view !== undefined) this.#options.onJoined(view)
+      if (previous.pass === undefined && view !== undefined) this.#options.onJoined(view)
     }
   }
 
-  /** A ban holds even if it cannot be saved. */
-  #change(membership: Membership): void {
+  /** Applies and saves a membership. Bans take effect even if saving fails. */
+  #updateMembership(membership: Membership): void {
     const { config, onChange, onUnwritten } = this.#options
     this.#membership = membership
     try {

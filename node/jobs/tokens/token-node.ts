@@ -9,7 +9,7 @@ import { gangOf, memberOf } from '../../../protocol/requester/job.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'
 import { isOwnerOnly } from '../../core/disk/recoveries.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { EVERYBODY, LET_FRIENDS_IN } from '../../core/offering/allowed.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { addressKind } from '../../network/p2p/addresses.ts'
@@ -17,36 +17,40 @@ import type { P2p } from '../../network/p2p/p2p.ts'
 import type { Attestation } from '../attestation/attestation.ts'
 import type { Machine, People } from '../people/people.ts'
 import {
-  type Answer,
-  answering,
-  ask,
-  CHECK_IN,
+  type CheckInResponse,
+  lineRequestHandler,
+  sendLineRequest,
+  CHECK_IN_KEY,
   type CheckIn,
   CheckInSchema,
   MAX_CHECK_IN_CHARS,
   passBytes,
-  PROMPT,
+  CHECK_IN_PROMPT_KEY,
   rosterDigest
 } from './check-in.ts'
 import type { OwnerLink } from './owner-link.ts'
 import type { OwnTokens, TokenView } from './own-tokens.ts'
 import { idOf, JoinTokenError, writeToken } from './token.ts'
 
-/** Missed check-ins are counted, not timed, so that none is missed while this machine sleeps. */
-const GONE_AFTER = 6
-/** By then, the last advert of a machine has expired. */
-const FORGOTTEN_AFTER = 60
+/**
+ * The number of missed check-ins after which a machine counts as gone. Check-ins are counted rather than timed, so that
+ * none is missed while this machine sleeps.
+ */
+const GONE_AFTER_MISSES = 6
+/** The number of missed check-ins after which a machine is forgotten. By then, its last advert has expired. */
+const FORGET_AFTER_MISSES = 60
 export const MAX_MACHINES = 256
 const MAX_ADDRS = 12
-const SILENT_POOL = 'its node does not answer, so its counts may be outdated'
-/** The text has one byte for the length of an address. */
+const UNRESPONSIVE_POOL_PROBLEM = 'its node does not answer, so its counts may be outdated'
+/** The token's encoding has one byte for the length of an address. */
 const MAX_ADDR_BYTES = 255
-const NEW_TOKEN = 'its owner can create a new one with `swarm token create`'
+const NEW_TOKEN_HINT = 'its owner can create a new one with `swarm token create`'
 
 export interface TokenNodeOptions {
   config: Pick<Config, 'dataDir' | 'network' | 'bootstrap' | 'listen' | 'name'>
-  /** Of a private network. */
+  /** The private network's secret, if any. */
   secret?: Uint8Array | undefined
+  /** The store of this node's tokens. */
   own: OwnTokens
   attestation: Attestation
   ownerLink: Pick<OwnerLink, 'checkMayInvite'>
@@ -63,7 +67,7 @@ export interface TokenNodeOptions {
 
 export class TokenNode {
   readonly #options: TokenNodeOptions
-  readonly #missed = new Map<PeerId, number>()
+  readonly #missedCheckIns = new Map<PeerId, number>()
   readonly #stopped = new AbortController()
   #timer: NodeJS.Timeout | undefined
 
@@ -75,22 +79,22 @@ export class TokenNode {
     return this.#options.own.view.map((token) => ({
       ...token,
       machines: token.machines.map((machine) =>
-        machine.pool !== undefined && this.#isSilent(machine.peer)
-          ? { ...machine, pool: { ...machine.pool, problem: SILENT_POOL, retryInMs: 0 } }
+        machine.pool !== undefined && this.#isUnresponsive(machine.peer)
+          ? { ...machine, pool: { ...machine.pool, problem: UNRESPONSIVE_POOL_PROBLEM, retryInMs: 0 } }
           : machine
       )
     }))
   }
 
-  #isSilent(peer: PeerId): boolean {
+  #isUnresponsive(peer: PeerId): boolean {
     const isConnected = this.#options.p2p.peers().some((view) => view.peer === peer && view.connected)
-    return (this.#missed.get(peer) ?? 0) > (isConnected ? 2 : 0)
+    return (this.#missedCheckIns.get(peer) ?? 0) > (isConnected ? 2 : 0)
   }
 
   start(): void {
-    for (const { peer } of this.#options.own.machines) this.#missed.set(peer, 0)
+    for (const { peer } of this.#options.own.machines) this.#missedCheckIns.set(peer, 0)
     this.#timer = setInterval(() => this.#sweep(), this.#options.checkInMs).unref()
-    // This node may have another address than before its start.
+    // This node's address may have changed since it last ran.
     this.promptAll()
   }
 
@@ -112,7 +116,8 @@ export class TokenNode {
       throw new JoinTokenError(
         `a token lets its holder into the private network ${config.network}, where this machine accepts jobs from everyone; first run: ${LET_FRIENDS_IN}`
       )
-    // A relay can be reached where this node cannot, and knows where this node is by then.
+    // Use the relay's own address: it is reachable where this node is not, and it will know this node's current
+    // address.
     const direct = p2p.addrs('invitation').map((address) => address.replace(/\/p2p-circuit.*/, ''))
     const addrs = [...new Set([...direct, ...config.bootstrap, ...p2p.joinAddresses()])]
       .filter((address) => multiaddr(address).bytes.length <= MAX_ADDR_BYTES)
@@ -134,41 +139,44 @@ export class TokenNode {
       yield 'this node has a random port, so new machines cannot find it after its restart; for a fixed one: swarm stop && swarm start --detach'
   }
 
-  /** @returns the token, and those of its machines that could not be told @throws PeopleError unknown */
+  /**
+   * @returns the token, and its machines that could not be notified
+   * @throws PeopleError unknown
+   */
   async revoke(id: string): Promise<{ token: TokenView; untold: PeerId[] }> {
     const token = this.#options.own.revoke(id)
-    for (const { peer } of token.machines) this.#missed.set(peer, GONE_AFTER)
-    return { token, untold: await this.#prompt(token.machines) }
+    for (const { peer } of token.machines) this.#missedCheckIns.set(peer, GONE_AFTER_MISSES)
+    return { token, untold: await this.#requestCheckIn(token.machines) }
   }
 
-  /** Makes all machines fetch the friends and bans. */
+  /** Asks all machines to check in, which updates their friends and bans. */
   promptAll(): void {
-    void this.#prompt(this.#options.own.machines)
+    void this.#requestCheckIn(this.#options.own.machines)
   }
 
-  /** Whether a machine has gone lately. Its advert outlives it if it was killed. */
+  /** Whether a machine has recently left. If it was killed, its advert may still be visible. */
   isGone(peer: PeerId): boolean {
-    if ((this.#missed.get(peer) ?? 0) < GONE_AFTER) return false
+    if ((this.#missedCheckIns.get(peer) ?? 0) < GONE_AFTER_MISSES) return false
     return !this.#options.p2p.peers().some((view) => view.peer === peer && view.connected)
   }
 
-  /** Takes the connection of a machine that checks in. Undefined if it comes for something else. */
+  /** Returns the handler for a machine's check-in, or undefined for any other connection. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    return key === CHECK_IN
-      ? answering((body) => this.#answer(CheckInSchema.parse(body), from), MAX_CHECK_IN_CHARS)
+    return key === CHECK_IN_KEY
+      ? lineRequestHandler((body) => this.#handleCheckIn(CheckInSchema.parse(body), from), MAX_CHECK_IN_CHARS)
       : undefined
   }
 
-  #answer(checkIn: CheckIn, peer: PeerId): Answer {
+  #handleCheckIn(checkIn: CheckIn, peer: PeerId): CheckInResponse {
     const { own, p2p, sign } = this.#options
     const { token, name, addrs, pool, poolOf, isLeaving = false } = checkIn
     const isAttested = own.find(token)?.attested === true
-    const refusal = this.#refusal(checkIn, peer) ?? (isAttested ? this.#unattested(checkIn, peer) : undefined)
+    const refusal = this.#refusal(checkIn, peer) ?? (isAttested ? this.#attestationRefusal(checkIn, peer) : undefined)
     if (refusal !== undefined) return refusal
-    this.#missed.set(peer, isLeaving ? GONE_AFTER : 0)
+    this.#missedCheckIns.set(peer, isLeaving ? GONE_AFTER_MISSES : 0)
     if (isLeaving) this.#dropGone()
     else {
-      own.enter(token, { peer, name, addrs: addrs.slice(0, MAX_ADDRS), ...given({ pool, poolOf }) })
+      own.addMachine(token, { peer, name, addrs: addrs.slice(0, MAX_ADDRS), ...omitUndefined({ pool, poolOf }) })
       p2p.learn(peer, addrs.slice(0, MAX_ADDRS))
     }
     // An attested machine serves one requester, so that nobody else can attack it with a job.
@@ -179,42 +187,46 @@ export class TokenNode {
     return { pass, closed, challenge, ...(rosterDigest(roster) !== checkIn.roster && { roster }) }
   }
 
-  /** A pass replaces no quote. No refusal is final, since the owner may still list the image or the machine. */
-  #unattested({ evidence, pool, poolOf }: CheckIn, peer: PeerId): Answer | undefined {
+  /**
+   * Returns a refusal unless the machine is attested. A pass does not replace a TPM quote. A failed attestation is
+   * never final, since the owner may still allowlist the image or the machine.
+   */
+  #attestationRefusal({ evidence, pool, poolOf }: CheckIn, peer: PeerId): CheckInResponse | undefined {
     const { attestation } = this.#options
     if (pool !== undefined || poolOf !== undefined)
       return { refusal: 'a pool cannot use a join token for attested machines', isFinal: true }
     if (evidence !== undefined && 'problem' in evidence)
       attestation.noteRefusal(peer, `it reports: ${evidence.problem}`)
-    const reason = evidence && ('problem' in evidence ? evidence.problem : attestation.take(peer, evidence))
+    const reason = evidence && ('problem' in evidence ? evidence.problem : attestation.verifyEvidence(peer, evidence))
     if (attestation.verdictOf(peer) !== undefined) return undefined
     if (reason !== undefined) return { refusal: `this machine is not attested: ${reason}`, isFinal: false }
     const challenge = attestation.challenge(peer)
     return { refusal: 'the join token admits only attested machines', isFinal: false, challenge }
   }
 
-  #refusal({ token: id, key = '', pass = '' }: CheckIn, peer: PeerId): Answer | undefined {
+  #refusal({ token: id, key = '', pass = '' }: CheckIn, peer: PeerId): CheckInResponse | undefined {
     const { config, own, people, p2p, verify } = this.#options
-    const final = (refusal: string): Answer => ({ refusal, isFinal: true })
-    // A backup can lack tokens, and have revoked ones.
+    const finalRefusal = (refusal: string): CheckInResponse => ({ refusal, isFinal: true })
+    // After a restore from a backup, tokens may be missing, and revoked ones may be back.
     if (isOwnerOnly(config.dataDir))
       return { refusal: "the join token's owner has to run `swarm friend confirm` first", isFinal: false }
     const token = own.find(id)
-    if (token === undefined) return final(`the join token was revoked; ${NEW_TOKEN}`)
+    if (token === undefined) return finalRefusal(`the join token was revoked; ${NEW_TOKEN_HINT}`)
     const hasPass = pass !== '' && verify(p2p.self, passBytes(id, peer), Buffer.from(pass, 'base64url'))
     if (!hasPass && hash('sha256', key) !== token.digest)
-      return final('this node joined with another identity key; start it with the join token again')
+      return finalRefusal('this node joined with another identity key; start it with the join token again')
     if (people.banned.includes(peer)) {
       own.drop([peer])
-      return final("the join token's owner has banned this machine")
+      return finalRefusal("the join token's owner has banned this machine")
     }
     return token.machines.some((machine) => machine.peer === peer) ? undefined : this.#newcomerRefusal(id, hasPass)
   }
 
-  #newcomerRefusal(id: string, hasPass: boolean): Extract<Answer, { refusal: string }> | undefined {
+  #newcomerRefusal(id: string, hasPass: boolean): Extract<CheckInResponse, { refusal: string }> | undefined {
     const { own, now } = this.#options
     const { expiresAt = 0, machines = [] } = own.find(id) ?? {}
-    if (!hasPass && expiresAt <= now()) return { refusal: `the join token has expired; ${NEW_TOKEN}`, isFinal: true }
+    if (!hasPass && expiresAt <= now())
+      return { refusal: `the join token has expired; ${NEW_TOKEN_HINT}`, isFinal: true }
     if (machines.length < MAX_MACHINES) return undefined
     return { refusal: `the join token has reached its limit of ${MAX_MACHINES} machines`, isFinal: false }
   }
@@ -228,35 +240,42 @@ export class TokenNode {
 
   #sweep(): void {
     this.#options.attestation.sweep()
-    for (const [peer, missed] of this.#missed) this.#missed.set(peer, missed + 1)
+    for (const [peer, missed] of this.#missedCheckIns) this.#missedCheckIns.set(peer, missed + 1)
     try {
       this.#dropGone()
     } catch {
       // The disk is full, which the node reports. The next sweep tries again.
     }
     const { machines } = this.#options.own
-    for (const [peer, missed] of this.#missed)
-      if (missed > FORGOTTEN_AFTER && !machines.some((machine) => machine.peer === peer)) this.#missed.delete(peer)
-    void this.#prompt(machines.filter(({ peer }) => (this.#missed.get(peer) ?? 0) > 2))
+    for (const [peer, missed] of this.#missedCheckIns)
+      if (missed > FORGET_AFTER_MISSES && !machines.some((machine) => machine.peer === peer))
+        this.#missedCheckIns.delete(peer)
+    void this.#requestCheckIn(machines.filter(({ peer }) => (this.#missedCheckIns.get(peer) ?? 0) > 2))
   }
 
-  /** The members of a job stay until it ends, or the job would count them as strangers. */
+  /**
+   * Removes the machines that are gone. A job's members are kept until it ends, or the job would treat them as
+   * strangers.
+   */
   #dropGone(): void {
-    const gone = [...this.#missed].flatMap(([peer, missed]) => (missed >= GONE_AFTER ? peer : []))
+    const gone = [...this.#missedCheckIns].flatMap(([peer, missed]) => (missed >= GONE_AFTER_MISSES ? peer : []))
     if (gone.length === 0) return
     const jobs = Object.values(this.#options.stateOf().requester.jobs).filter(({ state }) => state !== 'ended')
     this.#options.own.drop(gone.filter((peer) => jobs.every((job) => memberOf(gangOf(job), peer) === undefined)))
   }
 
-  /** @returns the machines that did not answer */
-  async #prompt(machines: readonly Machine[]): Promise<PeerId[]> {
+  /**
+   * Asks machines to check in.
+   * @returns the machines that did not respond
+   */
+  async #requestCheckIn(machines: readonly Machine[]): Promise<PeerId[]> {
     const { p2p, client } = this.#options
-    const answers = await Promise.allSettled(
+    const responses = await Promise.allSettled(
       machines.map(async ({ peer, addrs }) => {
         p2p.learn(peer, addrs)
-        await ask(client, { peer, key: PROMPT, body: {} }, this.#stopped.signal)
+        await sendLineRequest(client, { peer, key: CHECK_IN_PROMPT_KEY, body: {} }, this.#stopped.signal)
       })
     )
-    return machines.filter((_, at) => answers[at]?.status === 'rejected').map(({ peer }) => peer)
+    return machines.filter((_, at) => responses[at]?.status === 'rejected').map(({ peer }) => peer)
   }
 }

@@ -1,11 +1,14 @@
-/** The text of a join token. It is encoded like a friend's invitation, but its addresses are bootstrap addresses. */
+/**
+ * Encodes and decodes join tokens. The format is that of a friend invitation, but the addresses are bootstrap
+ * addresses.
+ */
 import { hash } from 'node:crypto'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Membership } from '../../core/config/membership.ts'
 import { pastedToken } from '../../core/text/pasted.ts'
 import { type FriendInvitation, readFriendText, writeFriendText } from '../people/friend-text.ts'
 
-export const TOKEN_BEGINNING = 'swarm-token-'
+export const JOIN_TOKEN_PREFIX = 'swarm-token-'
 
 /** A token that cannot be created or used. The message says what to do next. */
 export class JoinTokenError extends SwarmError {
@@ -14,20 +17,20 @@ export class JoinTokenError extends SwarmError {
   }
 }
 
-/** The public name of the token with this key. */
+/** Derives a token's public ID from its secret key. */
 export function idOf(key: string): string {
   return `token-${hash('sha256', key).slice(0, 8)}`
 }
 
 export function writeToken(token: FriendInvitation): string {
-  return writeFriendText(token, TOKEN_BEGINNING)
+  return writeFriendText(token, JOIN_TOKEN_PREFIX)
 }
 
-/** Undefined if the text is not a whole token. */
+/** Returns undefined if the text is not a complete token. */
 export function readToken(text: string): Membership | undefined {
-  if (!pastedToken(text).startsWith(TOKEN_BEGINNING)) return undefined
+  if (!pastedToken(text).startsWith(JOIN_TOKEN_PREFIX)) return undefined
   try {
-    const { network, secret, peer, addrs, key } = readFriendText(text, TOKEN_BEGINNING)
+    const { network, secret, peer, addrs, key } = readFriendText(text, JOIN_TOKEN_PREFIX)
     const encoded = secret && Buffer.from(secret).toString('base64url')
     return { token: idOf(key), owner: peer, network, secret: encoded, bootstrap: addrs, key }
   } catch {

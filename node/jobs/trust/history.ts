@@ -1,4 +1,4 @@
-/** This node's history with the providers that it pays through channels, and the file that keeps it. */
+/** Loads and updates this node's history with the providers that it pays through payment channels. */
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
 import {
@@ -14,7 +14,7 @@ import type { RequesterState } from '../../../protocol/requester/state.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
 import { readLists } from '../people/lists-file.ts'
 
-/** There is one per currency, so that test tokens earn no trust with real money. */
+/** A provider has one record per currency, so that work paid in test tokens earns no trust for real money. */
 export interface ProviderRecord extends TrustRecord {
   peer: PeerId
   currency: Currency
@@ -24,11 +24,11 @@ export interface ProviderRecord extends TrustRecord {
 
 export interface TrustHistory {
   providers: ProviderRecord[]
-  /** The leases that have been counted, as long as their jobs are in the protocol's state. */
+  /** The leases that have already been counted. Each is kept while its job is in the protocol's state. */
   leases: string[]
 }
 
-/** Services, notebooks and the workers of maps end by being stopped. */
+/** A stop counts as a good end, because services, notebooks and map workers normally end that way. */
 const GOOD_ENDS: readonly EndCause[] = [EndCause.succeeded, EndCause.stopped, EndCause.termOver]
 
 /** @throws PeopleError damaged, since an empty history would forgive every violation */
@@ -57,8 +57,8 @@ function isIntact(record: Partial<ProviderRecord> | null): boolean {
   return numbers.every(Number.isSafeInteger) && [peer, currency, name].every((text) => typeof text === 'string')
 }
 
-/** Adds an empty record if there is none. */
-export function recordIn({ providers }: TrustHistory, peer: PeerId, currency: Currency): ProviderRecord {
+/** Returns a provider's record, adding an empty one if there is none. */
+export function ensureProviderRecord({ providers }: TrustHistory, peer: PeerId, currency: Currency): ProviderRecord {
   const found = providers.find((each) => each.peer === peer && each.currency === currency)
   if (found !== undefined) return found
   const record = { peer, currency, name: '', skipsBenchmark: false, ...NO_HISTORY }
@@ -66,7 +66,10 @@ export function recordIn({ providers }: TrustHistory, peer: PeerId, currency: Cu
   return record
 }
 
-/** Adds payments and ended jobs. It goes by the job's outcome, because a receipt's cause is the provider's word. */
+/**
+ * Adds payments and ended jobs to the history. Uses the job's outcome, because the cause in a receipt is only the
+ * provider's claim.
+ */
 export function updateHistory(history: TrustHistory, state: RequesterState, wallMs: number): void {
   const counted = new Set(history.leases)
   history.leases = []
@@ -74,19 +77,20 @@ export function updateHistory(history: TrustHistory, state: RequesterState, wall
     const gang = gangOf(job)
     for (const { peer, name, payment } of gang?.members ?? []) {
       if (payment?.chain === undefined) continue
-      const record = Object.assign(recordIn(history, peer, payment.currency), { name })
+      const record = Object.assign(ensureProviderRecord(history, peer, payment.currency), { name })
       const receipt = job.ends[endKey(job.attempt, peer)]?.signature?.body.receipt.body
       if (job.outcome === undefined || receipt === undefined || gang?.lost?.[peer] !== undefined) continue
       const lease = `${job.job}/${peer}`
       history.leases.push(lease)
-      // A map stops the job of a provider that it has caught.
+      // Skip jobs submitted before the last violation: a map stops the job of a provider that it catches cheating,
+      // which would count as a good end.
       if (counted.has(lease) || job.submittedAt <= (record.violation?.at ?? -1)) continue
       if (job.unpaid !== undefined) Object.assign(record, afterCutShortJob(record, receipt.amountMicro))
       else if (GOOD_ENDS.includes(job.outcome.cause) && job.missing.length === 0)
         Object.assign(record, afterGoodJob(record, receipt.amountMicro))
     }
   }
-  for (const { channel, currency } of outgoingChannels(state)) recordIn(history, channel.provider, currency)
+  for (const { channel, currency } of outgoingChannels(state)) ensureProviderRecord(history, channel.provider, currency)
   for (const record of history.providers)
     Object.assign(record, withPayments(record, paidMicro(state, record.peer, record.currency), wallMs))
 }

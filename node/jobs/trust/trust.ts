@@ -1,4 +1,4 @@
-/** Applies the trust rule to this node's jobs, and tells the protocol how much each provider may be paid. */
+/** Applies the trust rule to this node's jobs, and reports to the state machine how much each provider may be paid. */
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { PeerId, UnitOffer } from '../../../protocol/messages/messages.ts'
@@ -7,10 +7,10 @@ import type { PolicyReport, TrustLimits } from '../../../protocol/payment/policy
 import * as rule from '../../../protocol/payment/trust.ts'
 import { paidMicro } from '../../../protocol/requester/payment/accounts.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import { saveLists } from '../people/lists-file.ts'
-import { type ProviderRecord, readHistory, recordIn, type TrustHistory, updateHistory } from './history.ts'
+import { type ProviderRecord, readHistory, ensureProviderRecord, type TrustHistory, updateHistory } from './history.ts'
 import type { TrustChange, TrustView } from './schema.ts'
 
 export interface TrustOptions {
@@ -18,6 +18,7 @@ export interface TrustOptions {
   stateOf: () => { requester: RequesterState }
   report: (report: PolicyReport) => void
   events: { emit: (event: SwarmEvent) => void; subscribe: (listener: (event: SwarmEvent) => void) => () => void }
+  /** Benchmark results for providers' GPUs. */
   measured: MeasuredProviders
   measureGpus: boolean
   /** Wall clock, ms. */
@@ -26,8 +27,11 @@ export interface TrustOptions {
 
 export type TrustNode = Pick<Trust, 'view' | 'set'>
 
-/** The limits change with time too. These events precede every use of them, so no timer is needed. */
-const REFRESHING = /^(?:job:(?:offered|ended)|receipt:countersigned|payment:signed|provider:measured)$/
+/**
+ * The events that trigger a refresh. Limits also change over time, but one of these events precedes every use of them,
+ * so no timer is needed.
+ */
+const REFRESH_EVENTS = /^(?:job:(?:offered|ended)|receipt:countersigned|payment:signed|provider:measured)$/
 
 class TrustError extends SwarmError<'ERR_USAGE'> {
   constructor(message: string) {
@@ -40,13 +44,13 @@ export class Trust {
   readonly #stopping = new AbortController()
   readonly #unsubscribe: () => void
   #history: TrustHistory
-  #saved: string
+  #savedJson: string
 
   /** @throws PeopleError if the file is damaged */
   constructor(options: TrustOptions) {
     this.#options = options
     this.#history = readHistory(options.file)
-    this.#saved = JSON.stringify(this.#history)
+    this.#savedJson = JSON.stringify(this.#history)
     this.#unsubscribe = options.events.subscribe((event) => this.#onEvent(event))
   }
 
@@ -55,7 +59,9 @@ export class Trust {
     this.#stopping.abort()
   }
 
-  /** Call it first once the payment policy has been reported. */
+  /**
+   * Updates the history and reports the limits. The first call must come after the payment policy has been reported.
+   */
   refresh(): void {
     if (this.#stopping.signal.aborted) return
     const { stateOf, report, events, now } = this.#options
@@ -63,7 +69,7 @@ export class Trust {
     try {
       this.#save(this.#history)
     } catch (error) {
-      // It still counts, and the next call tries again.
+      // The history in memory still applies, and the next call retries the save.
       events.emit({ event: 'trust:not-saved', reason: (error as Error).message })
     }
     if (this.#currency !== undefined) report({ type: 'trust', limits: this.#limits() })
@@ -75,9 +81,9 @@ export class Trust {
     const currency = this.#currency
     if (currency === undefined) return { newcomerMicro: rule.NEWCOMER_MICRO, providers: [] }
     const problems = measureGpus ? measured.problems : new Map<PeerId, string>()
-    const shown = { providers: this.#records, leases: [] }
-    for (const peer of problems.keys()) recordIn(shown, peer, currency)
-    const providers = shown.providers.map((record) => {
+    const displayHistory = { providers: this.#records, leases: [] }
+    for (const peer of problems.keys()) ensureProviderRecord(displayHistory, peer, currency)
+    const providers = displayHistory.providers.map((record) => {
       const { peer, name, goodMicro, skipsBenchmark, violation, atRiskSince } = record
       const paid = paidMicro(stateOf().requester, peer, currency)
       const allowanceMicro = rule.allowanceMicro(record, now())
@@ -90,17 +96,17 @@ export class Trust {
         paidMicro: paid,
         leftMicro: Math.max(0, rule.ceilingMicro(record, now()) - paid),
         isOverridden: record.overrideMicro !== undefined,
-        ...given({
+        ...omitUndefined({
           violation,
           renewsAt: atRiskSince === undefined || allowanceMicro === 0 ? undefined : atRiskSince + rule.AT_RISK_MS,
           gpuProblem: skipsBenchmark ? undefined : problems.get(peer)
         })
       }
     })
-    return { currency, newcomerMicro: rule.NEWCOMER_MICRO, ...given({ waryUntil: this.#waryUntil }), providers }
+    return { currency, newcomerMicro: rule.NEWCOMER_MICRO, ...omitUndefined({ waryUntil: this.#waryUntil }), providers }
   }
 
-  /** Replaces what the user has set for a provider. Nothing changes if it cannot be saved. */
+  /** Replaces the user's overrides for a provider. Nothing changes if they cannot be saved. */
   set({ peer, allowance, skipBenchmark = false }: TrustChange): TrustView {
     const currency = this.#currency
     if (currency === undefined)
@@ -108,12 +114,15 @@ export class Trust {
     if (allowance !== undefined && allowance.currency !== currency)
       throw new TrustError(`this node pays in ${currency}: give the amount like 5${currency}`)
     const history = structuredClone(this.#history)
-    Object.assign(recordIn(history, peer, currency), { overrideMicro: allowance?.micro, skipsBenchmark: skipBenchmark })
+    Object.assign(ensureProviderRecord(history, peer, currency), {
+      overrideMicro: allowance?.micro,
+      skipsBenchmark: skipBenchmark
+    })
     this.#save(history)
     return this.view()
   }
 
-  /** The limit stands in while the wallet loads. */
+  /** The wallet's currency, or the monthly limit's currency while the wallet loads. */
   get #currency(): Currency | undefined {
     const { wallet, policy } = this.#options.stateOf().requester
     return wallet?.currency ?? policy?.monthlyLimit?.currency
@@ -123,10 +132,13 @@ export class Trust {
     return this.#history.providers.filter(({ currency }) => currency === this.#currency)
   }
 
-  /** Only providers that were paid count, or anybody could shut out newcomers by failing a benchmark. */
+  /**
+   * Until when unproven providers are ranked last because of a recent violation. Only providers that were paid count,
+   * or anybody could shut out newcomers by failing a benchmark.
+   */
   get #waryUntil(): number | undefined {
     const paid = this.#records.filter(wasPaid)
-    const until = Math.max(...paid.map(({ violation }) => (violation?.at ?? -Infinity) + rule.WARY_MS))
+    const until = Math.max(...paid.map(({ violation }) => (violation?.at ?? -Infinity) + rule.PREFER_PROVEN_MS))
     return until > this.#options.now() ? until : undefined
   }
 
@@ -147,7 +159,7 @@ export class Trust {
     const peer = event['peer'] as PeerId
     const violation = violationIn(event)
     if (violation !== undefined) this.#penalize(peer, violation)
-    else if (REFRESHING.test(event.event)) this.refresh()
+    else if (REFRESH_EVENTS.test(event.event)) this.refresh()
     else if (event.event === 'provider:unmeasured')
       void this.#options.measured
         .beforePayment(peer, event['units'] as UnitOffer[], this.#stopping.signal)
@@ -156,7 +168,7 @@ export class Trust {
 
   #penalize(peer: PeerId, kind: rule.Violation): void {
     const { now, events } = this.#options
-    // Identities are free, so those that were never paid are kept only while they are suspended.
+    // New identities cost nothing, so records of providers that were never paid are kept only while they are suspended.
     this.#history.providers = this.#history.providers.filter(
       (each) =>
         wasPaid(each) ||
@@ -164,7 +176,7 @@ export class Trust {
         each.overrideMicro !== undefined ||
         rule.allowanceMicro(each, now()) === 0
     )
-    if (this.#currency !== undefined) recordIn(this.#history, peer, this.#currency)
+    if (this.#currency !== undefined) ensureProviderRecord(this.#history, peer, this.#currency)
     const records = this.#history.providers.filter((each) => each.peer === peer)
     // The user has already judged the GPUs of a provider that skips the benchmark.
     for (const record of records.filter(({ skipsBenchmark }) => kind !== 'false-gpu' || !skipsBenchmark)) {
@@ -176,9 +188,9 @@ export class Trust {
 
   #save(history: TrustHistory): void {
     const text = JSON.stringify(history)
-    if (text !== this.#saved) saveLists(this.#options.file, history)
+    if (text !== this.#savedJson) saveLists(this.#options.file, history)
     this.#history = history
-    this.#saved = text
+    this.#savedJson = text
   }
 }
 

@@ -1,4 +1,4 @@
-/** The volumes that a submitted job asks for. */
+/** Resolves the volumes that a submitted job requests, including the default one. */
 import { hash } from 'node:crypto'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import type { Dataset } from '../../../protocol/messages/messages.ts'
@@ -27,12 +27,12 @@ export function jobVolumes(
   const volumes = parseVolumes(volume)
   const problem = volumesProblem(volumes)
   if (problem !== undefined) throw new NodeError(NodeErrorCode.volumeRefused, problem.join(': '))
-  const isReplaced = volumes.some(
+  const overridesDefault = volumes.some(
     ({ name, path }) => name === DEFAULT_VOLUME.name || overlap(mountPath(path), mountPath(DEFAULT_VOLUME.path))
   )
-  // A stranger may join such a job while it runs.
-  const mayRecruit = needs.nodes > 1 && needs.sync === 'local'
-  if (!isReplaced && !mayRecruit && needs.forget !== true && ![volume].flat().includes(NO_DEFAULT_VOLUME)) {
+  // An untrusted provider may join such a job while it runs, so it gets no default volume.
+  const mayAddMembers = needs.nodes > 1 && needs.sync === 'local'
+  if (!overridesDefault && !mayAddMembers && needs.forget !== true && ![volume].flat().includes(NO_DEFAULT_VOLUME)) {
     const inputs = data.map(({ name, manifest }) => [name, manifest.sha256])
     const dirs = 'dir' in source ? [source.dir] : (origin?.dirs ?? [source.archive])
     volumes.push({ ...DEFAULT_VOLUME, defaultFor: digestOf([dirs, inputs]) })

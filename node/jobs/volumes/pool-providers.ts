@@ -1,4 +1,7 @@
-/** Providers of pools that had this node's volumes. Most have gone with their disk, but one with a persistent disk returns. */
+/**
+ * Tracks the pool providers that had this node's volumes. Most disappear along with their disk, but one with a
+ * persistent disk can come back.
+ */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Section } from '../../core/store/database.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
@@ -6,7 +9,10 @@ import { DAY_MS } from '../../core/text/duration.ts'
 /** Twice as long as a provider keeps an unused volume, since a job can run for weeks. */
 const REMEMBERED_MS = 60 * DAY_MS
 
-/** Has the time of the provider's last job. The keys below it name volumes that it still has to remove. */
+/**
+ * This key stores the time of the provider's last job. Keys with it as a prefix name the volumes that the provider
+ * still has to remove.
+ */
 const keyOf = (peer: PeerId): string => `pool-volumes/${peer}/`
 
 export class PoolProviders {

@@ -6,22 +6,22 @@ import type { WalletInfo } from '../../../protocol/payment/policy.ts'
 import { CHAINS } from '../../core/chain/chains.ts'
 import { addressOf, ChainClient, checksummed, newKey, voucherSigner } from '../../core/chain/index.ts'
 import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { DAY_MS, HOUR_MS } from '../../core/text/duration.ts'
 import { formatAmount, parseAmount } from '../../core/text/money.ts'
 import { ChainWatch } from './chain-watch.ts'
 import { Channels, holdsMoney, tryEach, type WalletOptions } from './channels.ts'
-import { atRisk, claim, isClaimDue, lostMicro, type Occasion, refundIdle, unsettledMicro } from './claims.ts'
+import { atRisk, claim, isClaimDue, lostMicro, type ClaimTrigger, refundIdle, unsettledMicro } from './claims.ts'
 import { deposit, finishWithdrawal, withdraw } from './deposits.ts'
-import { refused, SETUP, WalletError } from './errors.ts'
-import { readKey, readSaved, type Saved, writeKey } from './files.ts'
+import { refused, WALLET_SETUP_COMMAND, WalletError } from './errors.ts'
+import { readKey, readWalletFile, type SavedWallet, writeKey } from './files.ts'
 import type { Claimed, Sent, WalletSend, WalletSetup, WalletView, Withdrawn } from './schema.ts'
-import { otherAddress, settingsOf } from './settings.ts'
+import { parseExternalAddress, settingsOf } from './settings.ts'
 
-/** The owner is warned when the ETH pays for fewer claims. */
+/** The owner is warned when the ETH balance covers the fees of no more than this many claims. */
 const LOW_GAS_CLAIMS = 3n
 
-/** Sentences for the owner. */
+/** Warning messages for the owner. */
 export interface WalletWarnings {
   failing?: string | undefined
   claimDue?: string | undefined
@@ -33,20 +33,20 @@ export class Account {
   readonly signer: VoucherSigner
   readonly channels: Channels
   readonly #info: WalletInfo
-  /** Only for a wallet that is paid. */
+  /** Set only for a wallet that receives payments. */
   readonly #watch: ChainWatch | undefined
   readonly #openedAt: number
-  /** When the daily work last succeeded. */
-  #dailyAt = -Infinity
+  /** When the daily maintenance last succeeded. */
+  #lastDailyUpkeepAt = -Infinity
   #failure: string | undefined
   #isGasLow = false
 
-  private constructor(options: WalletOptions, key: string, saved: Saved, isChecked: boolean) {
+  private constructor(options: WalletOptions, key: string, saved: SavedWallet, isChainChecked: boolean) {
     const { chain: name, rpc, payout } = saved.settings
     const chain = CHAINS[name]
     const address = addressOf(key)
     const payee = payout === undefined ? undefined : { receiver: payout.toLowerCase(), authorizer: address }
-    this.#info = { chain: name, currency: chain.currency, address, ...given({ payee }) }
+    this.#info = { chain: name, currency: chain.currency, address, ...omitUndefined({ payee }) }
     this.signer = voucherSigner(chain, key)
     const transactionFile = join(options.dataDir, 'wallet-transaction.json')
     this.channels = new Channels(options, new ChainClient({ chain, rpcUrl: rpc, key, transactionFile }), saved)
@@ -55,7 +55,7 @@ export class Account {
     this.#watch = new ChainWatch(
       async () => await this.channels.client.unsettledMicro(payee.receiver),
       () => options.report({ type: 'wallet', wallet: this.info }),
-      isChecked
+      isChainChecked
     )
   }
 
@@ -71,9 +71,9 @@ export class Account {
   /** @throws WalletError */
   static open(options: WalletOptions): Account {
     const key = readKey(options.dataDir)
-    const saved = readSaved(options.dataDir)
+    const saved = readWalletFile(options.dataDir)
     const unusable = (why: string): WalletError =>
-      new WalletError('ERR_WALLET_DAMAGED', `wallet.json in ${options.dataDir} ${why}: run \`${SETUP}\``)
+      new WalletError('ERR_WALLET_DAMAGED', `wallet.json in ${options.dataDir} ${why}: run \`${WALLET_SETUP_COMMAND}\``)
     if (key === undefined || saved === undefined) throw unusable('is missing')
     try {
       settingsOf({}, saved.settings, addressOf(key))
@@ -83,17 +83,20 @@ export class Account {
     return new Account(options, key, saved, false)
   }
 
-  /** Saves nothing unless the endpoint serves the chain. @throws WalletError, ChainError */
-  static async setUp(options: WalletOptions, asked: WalletSetup, before: Account | undefined): Promise<Account> {
+  /**
+   * Saves nothing unless the RPC endpoint serves the configured chain.
+   * @throws WalletError, ChainError
+   */
+  static async setUp(options: WalletOptions, setup: WalletSetup, previous: Account | undefined): Promise<Account> {
     const oldKey = readKey(options.dataDir)
-    const saved = before?.channels.saved ?? readSaved(options.dataDir)
+    const saved = previous?.channels.saved ?? readWalletFile(options.dataDir)
     const key = oldKey ?? newKey()
-    before?.checkKey()
-    const settings = settingsOf(asked, saved?.settings, addressOf(key))
+    previous?.checkKey()
+    const settings = settingsOf(setup, saved?.settings, addressOf(key))
     const account = new Account(options, key, { channels: [], claims: [], ...saved, settings }, true)
     try {
       await account.channels.client.check()
-      if (before !== undefined && before.info.chain !== settings.chain) await before.#checkLeaving()
+      if (previous !== undefined && previous.info.chain !== settings.chain) await previous.#checkCanLeaveChain()
       if (oldKey === undefined) writeKey(options.dataDir, key)
       account.channels.save()
       return account
@@ -103,14 +106,18 @@ export class Account {
     }
   }
 
-  /** A user who has copied her old key in must not get the answers of the key before. @throws WalletError */
+  /**
+   * Checks that wallet.key has not changed, so that a user who restored an old key does not see results for the key
+   * that is still loaded.
+   * @throws WalletError
+   */
   checkKey(): void {
     const key = readKey(this.channels.options.dataDir)
     if (key === undefined || addressOf(key) !== this.#info.address)
       throw refused('wallet.key has changed since this node started: put it back, or restart the node')
   }
 
-  async #checkLeaving(): Promise<void> {
+  async #checkCanLeaveChain(): Promise<void> {
     const { channels, info } = this
     if (info.currency !== TEST_CURRENCY && (await this.#ownsMoney()))
       throw refused(`money is left on ${info.chain}: first run \`swarm wallet claim\`, \`withdraw\` and \`send\``)
@@ -127,7 +134,7 @@ export class Account {
     )
   }
 
-  /** Resolves with whether the channel needs a claim at once. */
+  /** Funds or reads a channel. Resolves to whether the channel needs an immediate claim. */
   async run(effect: ChannelEffect): Promise<boolean> {
     const { channels } = this
     const { channel } = effect
@@ -144,22 +151,22 @@ export class Account {
     return isClaimDue(channels, channel, 'urgent')
   }
 
-  /** Does whatever is due. What fails is tried again by the next call. */
+  /** Runs the maintenance that is due: resends, claims, withdrawals and refunds. The next call retries failures. */
   async upkeep(): Promise<void> {
     const { channels } = this
     const { now, dataDir, emit } = channels.options
     // The wall clock can be set back.
-    const isDaily = Math.abs(now() - this.#dailyAt) >= DAY_MS
+    const isDaily = Math.abs(now() - this.#lastDailyUpkeepAt) >= DAY_MS
     await this.#watch?.check()
     const failures = await tryEach([channels.client], async (client) => await client.resend())
     failures.push(...(await claim(channels, isDaily ? 'daily' : 'urgent')).failures)
-    if (isDaily && failures.length === 0) this.#dailyAt = now()
+    if (isDaily && failures.length === 0) this.#lastDailyUpkeepAt = now()
     const deposits = channels.list('requester').filter((channel) => {
       const view = channels.view(channel)
       return view.withdrawableAt !== undefined || (isDaily && view.unusedMicro > 0)
     })
     failures.push(...(await tryEach(deposits, async (channel) => await finishWithdrawal(channels, channel))))
-    // After a start, requesters get time to deliver their last vouchers.
+    // After startup, requesters get time to deliver their last vouchers.
     if (now() - this.#openedAt >= HOUR_MS && !isUnconfirmedRestore(dataDir))
       failures.push(...(await refundIdle(channels)))
     await this.#balances().catch((error: Error) => failures.push(error.message))
@@ -177,7 +184,7 @@ export class Account {
     return balances
   }
 
-  /** What can be lost without a claim, and when. */
+  /** A message that says how much can be lost without a claim, and when. */
   get risk(): string | undefined {
     const risk = atRisk(this.channels)
     if (risk === undefined) return undefined
@@ -206,7 +213,7 @@ export class Account {
   async view(): Promise<WalletView> {
     const { channels } = this
     const { chain, rpc, payout } = channels.saved.settings
-    // Before the balances, so that a transaction shows in at least one of the two.
+    // Check this before the balances, so that a transaction appears in at least one of the two.
     const isPending = await channels.client.isPending()
     const { tokenMicro, gasWei } = await this.#balances()
     const all = [
@@ -229,7 +236,7 @@ export class Account {
       chain,
       currency: channels.currency,
       rpcHost: new URL(rpc).host,
-      ...given({ payout }),
+      ...omitUndefined({ payout }),
       address: checksummed(this.info.address),
       token: checksummed(CHAINS[chain].token.address),
       balanceMicro: tokenMicro,
@@ -239,7 +246,7 @@ export class Account {
     }
   }
 
-  async claim(occasion: Occasion): Promise<Claimed> {
+  async claim(occasion: ClaimTrigger): Promise<Claimed> {
     const claimed = await claim(this.channels, occasion)
     this.#failure = claimed.failures[0]
     return claimed
@@ -251,7 +258,7 @@ export class Account {
 
   async send({ to, amount }: WalletSend): Promise<Sent> {
     const { client, currency } = this.channels
-    const address = otherAddress(to, this.info.address)
+    const address = parseExternalAddress(to, this.info.address)
     if (amount === 'eth' && (await this.#ownsMoney()))
       throw refused('the wallet needs its ETH to move the money that is left: see `swarm wallet`')
     const sent = await (amount === 'eth'

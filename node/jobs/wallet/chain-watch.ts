@@ -1,7 +1,10 @@
-/** Whether a provider can read its chain. Otherwise requesters would deposit for jobs that it cannot start. */
+/**
+ * Monitors whether a provider can read its blockchain. If it cannot, requesters would deposit money for jobs that it
+ * cannot start.
+ */
 
-const READABLE_EVERY_MS = 30_000
-const FAILING_EVERY_MS = 10_000
+const HEALTHY_INTERVAL_MS = 30_000
+const FAILING_INTERVAL_MS = 10_000
 
 export class ChainWatch {
   readonly #read: () => Promise<unknown>
@@ -12,7 +15,7 @@ export class ChainWatch {
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
 
-  /** @param isReadable whether that is known already */
+  /** @param isReadable whether the chain is already known to be readable */
   constructor(read: () => Promise<unknown>, onChange: () => void, isReadable: boolean) {
     this.#read = read
     this.#onChange = onChange
@@ -27,7 +30,7 @@ export class ChainWatch {
     return this.#failure
   }
 
-  /** Reads the chain now, and from then on regularly. */
+  /** Reads the chain now, and then periodically. */
   async check(): Promise<void> {
     this.#checking ??= this.#check().finally(() => (this.#checking = undefined))
     await this.#checking
@@ -48,7 +51,10 @@ export class ChainWatch {
     const wasReadable = this.#isReadable
     this.#failure = failure
     this.#isReadable = failure === undefined
-    this.#timer = setTimeout(() => void this.check(), this.#isReadable ? READABLE_EVERY_MS : FAILING_EVERY_MS).unref()
+    this.#timer = setTimeout(
+      () => void this.check(),
+      this.#isReadable ? HEALTHY_INTERVAL_MS : FAILING_INTERVAL_MS
+    ).unref()
     if (this.#isReadable !== wasReadable) this.#onChange()
   }
 }

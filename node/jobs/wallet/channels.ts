@@ -1,4 +1,4 @@
-/** What a wallet knows about its channels, from the chain and from the state machines. */
+/** Tracks a wallet's payment channels, using data from the chain and from the state machines. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
 import {
@@ -12,10 +12,10 @@ import { monthOf } from '../../../protocol/payment/money.ts'
 import { CHAINS } from '../../core/chain/chains.ts'
 import { ChainErrorCode } from '../../core/chain/errors.ts'
 import { type ChainClient, checksummed, isAnonymous, isSameChannel, type SearchCursor } from '../../core/chain/index.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import type { EmitTo, ReportTo } from '../../network/interpreter/world.ts'
-import { type KnownChannel, type Saved, writeSaved } from './files.ts'
+import { type KnownChannel, type SavedWallet, writeWalletFile } from './files.ts'
 import type { WalletChannel } from './schema.ts'
 
 export interface WalletOptions {
@@ -31,25 +31,26 @@ export interface WalletOptions {
   emit: EmitTo
 }
 
+/** The outcome of a scan of the chain for this wallet's channels. */
 export interface Search {
   /** Whether the wallet has sent transactions that this node has no record of. */
   wasNeeded: boolean
-  /** Set if it is incomplete: a sentence with the next step. */
+  /** Set if the search is incomplete: a message with the next step. */
   problem?: string
-  /** Set if it only ran out of time. */
+  /** The number of blocks left to scan. Set if the search merely ran out of time. */
   leftBlocks?: number
 }
 
 export class Channels {
   readonly options: WalletOptions
   readonly client: ChainClient
-  readonly saved: Saved
+  readonly saved: SavedWallet
   readonly currency: Currency
   /** How the last search for channels ended. */
   lastSearch: Search | undefined
   readonly #queues = new KeyedQueue()
 
-  constructor(options: WalletOptions, client: ChainClient, saved: Saved) {
+  constructor(options: WalletOptions, client: ChainClient, saved: SavedWallet) {
     this.options = options
     this.client = client
     this.saved = saved
@@ -71,20 +72,23 @@ export class Channels {
     return `${this.saved.settings.chain}/${this.client.address}`
   }
 
-  /** How far the list of channels is known to be complete. */
+  /** The block and nonce up to which the list of channels is known to be complete. */
   get cursor(): SearchCursor | undefined {
     return this.saved.searched?.[this.#cursorKey]
   }
 
   advance({ block, nonce }: SearchCursor): void {
-    const before = this.cursor
-    const cursor = { block: Math.max(block, before?.block ?? 0), nonce: Math.max(nonce, before?.nonce ?? 0) }
-    if (cursor.block === before?.block && cursor.nonce === before.nonce) return
+    const previous = this.cursor
+    const cursor = { block: Math.max(block, previous?.block ?? 0), nonce: Math.max(nonce, previous?.nonce ?? 0) }
+    if (cursor.block === previous?.block && cursor.nonce === previous.nonce) return
     this.saved.searched = { ...this.saved.searched, [this.#cursorKey]: cursor }
     this.trySave()
   }
 
-  /** Undefined for a channel of another chain or key. Peer ids do not count, since `swarm key new` changes this node's. */
+  /**
+   * This node's role in a channel, or undefined for a channel of another chain or key. Peer IDs are ignored, since
+   * `swarm key new` changes this node's.
+   */
   roleIn({ chain, payer, authorizer }: Channel): WalletChannel['role'] | undefined {
     if (chain !== this.saved.settings.chain) return undefined
     // A provider can name any authorizer, and a requester any payer, but only this node deposits as this payer.
@@ -96,7 +100,7 @@ export class Channels {
     const records = [...this.saved.channels, ...this.options.incoming(), ...this.options.outgoing()]
     const unique = new Map(records.map(({ channel }) => [channelKey(channel), channel]))
     const all = [...unique.values()].filter((channel) => this.roleIn(channel) === role)
-    // A job can name a channel that was found on the chain before.
+    // Drop a channel that was found on the chain without peer IDs if a job has since identified the same channel.
     return all.filter((one) => !isAnonymous(one) || !all.some((other) => other !== one && isSameChannel(one, other)))
   }
 
@@ -117,27 +121,30 @@ export class Channels {
       claimedMicro,
       unclaimedMicro,
       unusedMicro: Math.max(0, balanceMicro - claimedMicro - unclaimedMicro),
-      ...given({ withdrawableAt })
+      ...omitUndefined({ withdrawableAt })
     }
   }
 
   async read(channel: Channel): Promise<void> {
-    await this.#queues.run(channelKey(channel), async () => this.#note(channel, await this.client.read(channel)))
+    await this.#queues.run(channelKey(channel), async () => this.#recordFunds(channel, await this.client.read(channel)))
   }
 
-  /** Reads wait for a change of the balance, so that no lease starts on a deposit that is about to leave. */
+  /**
+   * Runs `work`, which changes a channel's balance. Reads wait for it, so that no lease starts on a deposit that is
+   * about to be withdrawn.
+   */
   async change<T>(channel: Channel, work: () => Promise<T>): Promise<T> {
     return await this.#queues.run(channelKey(channel), async () => {
       const result = await work()
-      this.#note(channel, await this.client.read(channel))
+      this.#recordFunds(channel, await this.client.read(channel))
       return result
     })
   }
 
-  /** Remembers a channel, and that it is not idle. */
+  /** Records a channel if it is new, and marks it as used now. */
   touch(channel: Channel): KnownChannel {
     const now = this.options.now()
-    const known = this.known(channel) ?? {
+    const record = this.known(channel) ?? {
       channel,
       balanceMicro: 0,
       claimedMicro: 0,
@@ -145,16 +152,19 @@ export class Channels {
       readAt: now,
       usedAt: now
     }
-    if (!this.saved.channels.includes(known)) this.saved.channels.push(known)
-    known.usedAt = now
-    return known
+    if (!this.saved.channels.includes(record)) this.saved.channels.push(record)
+    record.usedAt = now
+    return record
   }
 
   save(): void {
-    writeSaved(this.options.dataDir, this.saved)
+    writeWalletFile(this.options.dataDir, this.saved)
   }
 
-  /** A full disk must not prevent a claim. What is not saved is read from the chain again after a restart. */
+  /**
+   * Saves without throwing, since a full disk must not prevent a claim. Unsaved data is read from the chain again after
+   * a restart.
+   */
   trySave(): void {
     try {
       this.save()
@@ -164,32 +174,32 @@ export class Channels {
     }
   }
 
-  #note(channel: Channel, funds: ChannelFunds): void {
-    // Strangers can name empty channels for free.
-    const known = this.known(channel) ?? (funds.balanceMicro > 0 ? this.touch(channel) : undefined)
-    if (known !== undefined) this.#update(known, funds)
+  #recordFunds(channel: Channel, funds: ChannelFunds): void {
+    // Anyone can refer to an empty channel at no cost, so record only funded ones.
+    const record = this.known(channel) ?? (funds.balanceMicro > 0 ? this.touch(channel) : undefined)
+    if (record !== undefined) this.#update(record, funds)
     this.options.report({ type: 'channelRead', channel, funds })
   }
 
   /** Claims are counted from the chain's total, so that a crash neither loses nor repeats one. */
-  #update(known: KnownChannel, { balanceMicro, claimedMicro, withdrawableAt, withdrawalMicro }: ChannelFunds): void {
+  #update(record: KnownChannel, { balanceMicro, claimedMicro, withdrawableAt, withdrawalMicro }: ChannelFunds): void {
     const now = this.options.now()
     const isSame =
-      claimedMicro === known.claimedMicro &&
-      balanceMicro === known.balanceMicro &&
-      withdrawableAt === known.withdrawableAt
-    Object.assign(known, { balanceMicro, claimedMicro, withdrawableAt, withdrawalMicro, readAt: now })
+      claimedMicro === record.claimedMicro &&
+      balanceMicro === record.balanceMicro &&
+      withdrawableAt === record.withdrawableAt
+    Object.assign(record, { balanceMicro, claimedMicro, withdrawableAt, withdrawalMicro, readAt: now })
     if (isSame) return
-    known.usedAt = now
-    // An endpoint that lags, or a reorganization, can report less than before.
-    if (claimedMicro > known.countedMicro && this.roleIn(known.channel) === 'provider') {
+    record.usedAt = now
+    // A lagging RPC endpoint, or a chain reorganization, can report a lower total than before.
+    if (claimedMicro > record.countedMicro && this.roleIn(record.channel) === 'provider') {
       const { claims } = this.saved
       const { currency } = this
       const month = monthOf(now)
       const row = claims.find((one) => one.month === month && one.currency === currency)
-      if (row === undefined) claims.push({ month, currency, claimedMicro: claimedMicro - known.countedMicro })
-      else row.claimedMicro += claimedMicro - known.countedMicro
-      known.countedMicro = claimedMicro
+      if (row === undefined) claims.push({ month, currency, claimedMicro: claimedMicro - record.countedMicro })
+      else row.claimedMicro += claimedMicro - record.countedMicro
+      record.countedMicro = claimedMicro
     }
     this.trySave()
   }
@@ -200,27 +210,27 @@ export function recordOf<T extends { channel: Channel }>(records: readonly T[], 
   return records.find((one) => one.channel.requester === channel.requester && channelKey(one.channel) === key)
 }
 
-/** Its peer id, or else the address of its wallet. */
+/** The provider's peer ID, or its wallet address if the peer ID is unknown. */
 export function providerOf(channel: Channel): string {
   return isAnonymous(channel) ? checksummed(channel.authorizer) : channel.provider
 }
 
-/** A payer's withdrawal counts even if claims have emptied it, since it still blocks the channel. */
+/** A payer's pending withdrawal counts even if claims have emptied the channel, since it still blocks the channel. */
 export function holdsMoney({ role, unclaimedMicro, unusedMicro, withdrawableAt }: WalletChannel): boolean {
   return unclaimedMicro + unusedMicro > 0 || (role === 'requester' && withdrawableAt !== undefined)
 }
 
-/** Returns the reasons of those that failed. One bad channel does not hold up the others. */
+/** Runs `work` on each item, and returns the distinct error messages. One bad channel does not block the others. */
 export async function tryEach<T>(items: Iterable<T>, work: (item: T) => Promise<unknown>): Promise<string[]> {
   const failures = new Set<string>()
-  let unanswered = 0
+  let timeoutCount = 0
   for (const item of items) {
     await work(item).catch((error: Error & { code?: string }) => {
       failures.add(error.message)
-      if (error.code === ChainErrorCode.unreachable || error.code === ChainErrorCode.pending) unanswered += 1
+      if (error.code === ChainErrorCode.unreachable || error.code === ChainErrorCode.pending) timeoutCount += 1
     })
-    // All others would wait for their deadlines too.
-    if (unanswered === 3) break
+    // The endpoint is not responding, so the remaining items would time out too.
+    if (timeoutCount === 3) break
   }
   return [...failures]
 }

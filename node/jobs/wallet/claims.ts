@@ -1,45 +1,53 @@
-/** The provider's side of its channels: claims, payouts, and refunds of idle deposits. */
+/** The provider's side of payment channels: claims, payouts, and refunds of idle deposits. */
 import { type Channel, WITHDRAW_DELAY_MS } from '../../../protocol/payment/channel.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import { DAY_MS } from '../../core/text/duration.ts'
 import { type Channels, holdsMoney, recordOf, tryEach } from './channels.ts'
 import type { Claimed } from './schema.ts'
 
-/** A claim and its payout cost about this much at Base's lowest fee. The node does not know the price of ETH. */
+/**
+ * The approximate cost of a claim and its payout at Base's lowest fee. It is a constant because the node does not know
+ * the price of ETH.
+ */
 const DUST_MICRO = 2000
-/** Less than this waits for more, unless the requester withdraws. */
-const DAILY_MICRO = 20_000
+/** The minimum for a daily claim. Smaller amounts accumulate, unless the requester starts a withdrawal. */
+const MIN_DAILY_CLAIM_MICRO = 20_000
 const IDLE_MS = 7 * DAY_MS
 
-/** `urgent` claims only from channels with a withdrawal, and `asked` claims dust too. */
-export type Occasion = 'urgent' | 'daily' | 'asked'
+/**
+ * What triggered a claim. `urgent` claims only from channels with a pending withdrawal. `asked` (the user's command)
+ * claims even dust.
+ */
+export type ClaimTrigger = 'urgent' | 'daily' | 'asked'
 
-function isWorth({ currency }: Channels, micro: number, leastMicro: number): boolean {
-  return micro >= (currency === TEST_CURRENCY ? 1 : leastMicro)
+function meetsMinimum({ currency }: Channels, micro: number, minMicro: number): boolean {
+  return micro >= (currency === TEST_CURRENCY ? 1 : minMicro)
 }
 
-export function isClaimDue(channels: Channels, channel: Channel, occasion: Occasion): boolean {
+export function isClaimDue(channels: Channels, channel: Channel, trigger: ClaimTrigger): boolean {
   const { role, unclaimedMicro, withdrawableAt } = channels.view(channel)
   if (role !== 'provider') return false
-  if (occasion === 'asked') return unclaimedMicro > 0
-  if (withdrawableAt !== undefined) return isWorth(channels, unclaimedMicro, DUST_MICRO)
-  return occasion === 'daily' && isWorth(channels, unclaimedMicro, DAILY_MICRO)
+  if (trigger === 'asked') return unclaimedMicro > 0
+  if (withdrawableAt !== undefined) return meetsMinimum(channels, unclaimedMicro, DUST_MICRO)
+  return trigger === 'daily' && meetsMinimum(channels, unclaimedMicro, MIN_DAILY_CLAIM_MICRO)
 }
 
-/** A withdrawal can have begun right after the last read. */
-function claimBy(channels: Channels, channel: Channel): number {
-  const known = channels.known(channel)
-  return known === undefined ? channels.options.now() : (known.withdrawableAt ?? known.readAt + WITHDRAW_DELAY_MS)
+/** The deadline for a claim. Assumes the worst case: a withdrawal that began right after the last read. */
+function claimDeadline(channels: Channels, channel: Channel): number {
+  const record = channels.known(channel)
+  return record === undefined ? channels.options.now() : (record.withdrawableAt ?? record.readAt + WITHDRAW_DELAY_MS)
 }
 
-/** What is worth a claim, and when the first of it can be lost. */
+/** The total of the unclaimed earnings that are worth claiming, and the earliest time at which some can be lost. */
 export function atRisk(channels: Channels): { micro: number; byAt: number } | undefined {
   const unclaimed = (channel: Channel): number => channels.view(channel).unclaimedMicro
-  const open = channels.list('provider').filter((channel) => isWorth(channels, unclaimed(channel), DUST_MICRO))
-  if (open.length === 0) return undefined
+  const claimable = channels
+    .list('provider')
+    .filter((channel) => meetsMinimum(channels, unclaimed(channel), DUST_MICRO))
+  if (claimable.length === 0) return undefined
   return {
-    micro: open.reduce((sum, channel) => sum + unclaimed(channel), 0),
-    byAt: Math.min(...open.map((channel) => claimBy(channels, channel)))
+    micro: claimable.reduce((sum, channel) => sum + unclaimed(channel), 0),
+    byAt: Math.min(...claimable.map((channel) => claimDeadline(channels, channel)))
   }
 }
 
@@ -53,7 +61,7 @@ export async function claimChannel(channels: Channels, channel: Channel, onSigne
   return sent.micro
 }
 
-/** Returns to the payer what this node has not earned. */
+/** Refunds the unearned part of the deposit to the payer. */
 export async function refundChannel(channels: Channels, channel: Channel, onSigned?: () => void): Promise<void> {
   const { client, currency, options } = channels
   const sent = await client.refund(channel, earnedMicro(channels, channel), onSigned)
@@ -61,22 +69,22 @@ export async function refundChannel(channels: Channels, channel: Channel, onSign
   options.emit({ event: 'wallet:refunded', peer: channel.requester, micro: sent.micro, currency })
 }
 
-export async function claim(channels: Channels, occasion: Occasion): Promise<Claimed> {
+export async function claim(channels: Channels, trigger: ClaimTrigger): Promise<Claimed> {
   const { client, currency } = channels
   const all = channels.list('provider')
-  const open = all
+  const claimable = all
     .filter((channel) => earnedMicro(channels, channel) > (channels.known(channel)?.claimedMicro ?? 0))
-    .filter((channel) => occasion !== 'urgent' || holdsMoney(channels.view(channel)))
-    .sort((a, b) => claimBy(channels, a) - claimBy(channels, b))
+    .filter((channel) => trigger !== 'urgent' || holdsMoney(channels.view(channel)))
+    .sort((a, b) => claimDeadline(channels, a) - claimDeadline(channels, b))
   let claimedMicro = 0
-  const failures = await tryEach(open, async (channel) => {
+  const failures = await tryEach(claimable, async (channel) => {
     await channels.read(channel)
-    if (!isClaimDue(channels, channel, occasion)) return
+    if (!isClaimDue(channels, channel, trigger)) return
     claimedMicro += await claimChannel(channels, channel)
     await channels.read(channel)
   })
-  // A crash can come between a claim and its payout, so this does not depend on a claim just now.
-  const receivers = occasion === 'urgent' && claimedMicro === 0 ? [] : all.map(({ receiver }) => receiver)
+  // A crash can happen between a claim and its payout, so non-urgent runs attempt payouts even if they claimed nothing.
+  const receivers = trigger === 'urgent' && claimedMicro === 0 ? [] : all.map(({ receiver }) => receiver)
   let paidOutMicro = 0
   const payoutFailures = await tryEach(new Set(receivers), async (receiver) => {
     paidOutMicro += (await client.settle(receiver))?.micro ?? 0
@@ -84,7 +92,7 @@ export async function claim(channels: Channels, occasion: Occasion): Promise<Cla
   return { currency, claimedMicro, paidOutMicro, failures: [...new Set([...failures, ...payoutFailures])] }
 }
 
-/** Claims that are still in the contract, since a payout is a second transaction. */
+/** The amount that is claimed but still in the contract, since a payout is a second transaction. */
 export async function unsettledMicro(channels: Channels): Promise<number> {
   let micro = 0
   for (const receiver of new Set(channels.list('provider').map((channel) => channel.receiver)))
@@ -92,7 +100,7 @@ export async function unsettledMicro(channels: Channels): Promise<number> {
   return micro
 }
 
-/** Earnings that their deposits no longer cover. */
+/** The earnings that the channels' remaining deposits no longer cover. */
 export function lostMicro(channels: Channels): number {
   const lost = (channel: Channel): number =>
     earnedMicro(channels, channel) - (channels.known(channel)?.balanceMicro ?? Infinity)
@@ -103,7 +111,9 @@ export function earnedMicro({ options }: Channels, channel: Channel): number {
   return recordOf(options.incoming(), channel)?.earnedMicro ?? 0
 }
 
-/** A requester that has used many providers would otherwise have its money locked with all of them. */
+/**
+ * Refunds idle deposits. Otherwise a requester that has used many providers would have money locked with all of them.
+ */
 export async function refundIdle(channels: Channels): Promise<string[]> {
   const { options } = channels
   const isIdle = (channel: Channel): boolean =>
@@ -111,8 +121,8 @@ export async function refundIdle(channels: Channels): Promise<string[]> {
     !options.isInUse(channel) &&
     // A copy of a data directory with a new identity does not know what the original has earned since.
     channel.provider === options.self &&
-    // Otherwise strangers could make this node pay fees for nothing.
-    isWorth(channels, Math.min(earnedMicro(channels, channel), channels.view(channel).unusedMicro), DUST_MICRO)
+    // Require some earnings, or strangers could make this node pay fees for nothing.
+    meetsMinimum(channels, Math.min(earnedMicro(channels, channel), channels.view(channel).unusedMicro), DUST_MICRO)
   return await tryEach(channels.list('provider').filter(isIdle), async (channel) => {
     await channels.change(channel, async () => {
       if (isIdle(channel)) await refundChannel(channels, channel)

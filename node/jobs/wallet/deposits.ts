@@ -1,18 +1,21 @@
-/** The requester's side of its channels: deposits and withdrawals. */
+/** The requester's side of payment channels: deposits and withdrawals. */
 import type { Channel, ChannelFunds } from '../../../protocol/payment/channel.ts'
 import { ChainErrorCode } from '../../core/chain/errors.ts'
 import { type Channels, providerOf, recordOf, tryEach } from './channels.ts'
 import { refused } from './errors.ts'
 import type { Withdrawn } from './schema.ts'
 
-/** A wallet with too little deposits what it has before this rejects, since the job may need no more. */
+/**
+ * Raises a channel's balance to `balanceMicro`. If the wallet has too little, deposits all of it and then rejects,
+ * since the job may need no more.
+ */
 export async function deposit(channels: Channels, channel: Channel, balanceMicro: number): Promise<void> {
   const { client, currency, options } = channels
   const raiseTo = async (target: (funds: ChannelFunds) => Promise<number> | number): Promise<void> =>
     await channels.change(channel, async () => {
       const funds = await client.read(channel)
       if (funds.withdrawableAt !== undefined || funds.balanceMicro >= balanceMicro) return
-      // Nobody can withdraw from a channel without knowing it.
+      // Save the channel before funding it: a deposit in a forgotten channel cannot be withdrawn.
       channels.touch(channel)
       channels.save()
       const sent = await client.fund(channel, Math.min(balanceMicro, await target(funds)))
@@ -28,7 +31,10 @@ export async function deposit(channels: Channels, channel: Channel, balanceMicro
     throw refused('your deposit with this provider is being withdrawn: `swarm wallet` shows until when')
 }
 
-/** Completes the withdrawals that are due, and starts one for every other unused deposit. What providers have earned stays. */
+/**
+ * Completes the withdrawals that are due, and starts one for every other unused deposit. Providers' earnings stay in
+ * their channels.
+ */
 export async function withdraw(channels: Channels): Promise<Withdrawn> {
   const { client, currency, options } = channels
   const all = channels.list('requester')
@@ -46,13 +52,13 @@ export async function withdraw(channels: Channels): Promise<Withdrawn> {
   const pending = all.flatMap((channel) => {
     const view = channels.view(channel)
     if (view.withdrawableAt === undefined) return []
-    // One that began before a restore leaves what was owed then.
+    // A withdrawal that began before a restore from backup may cover less: it excludes what was owed at the time.
     return { ...view, unusedMicro: Math.min(view.unusedMicro, channels.known(channel)?.withdrawalMicro ?? Infinity) }
   })
   return { currency, returnedMicro, pending, failures }
 }
 
-/** Reads a channel, and completes its withdrawal if one is due. Returns what came back. */
+/** Reads a channel, and completes its withdrawal if one is due. Returns the amount withdrawn. */
 export async function finishWithdrawal(channels: Channels, channel: Channel): Promise<number> {
   const { client, currency, options } = channels
   await channels.read(channel)

@@ -1,4 +1,4 @@
-/** Why the wallet does not do what it was asked. Each message has the next step. */
+/** Wallet errors. Each message includes the next step. */
 import { errorsNamed } from '../../../protocol/errors.ts'
 
 export class WalletError extends errorsNamed<'ERR_WALLET_REFUSED' | 'ERR_WALLET_DAMAGED'>('WalletError') {}
@@ -7,4 +7,4 @@ export function refused(message: string): WalletError {
   return new WalletError('ERR_WALLET_REFUSED', message)
 }
 
-export const SETUP = 'swarm wallet setup --chain NAME --rpc URL'
+export const WALLET_SETUP_COMMAND = 'swarm wallet setup --chain NAME --rpc URL'

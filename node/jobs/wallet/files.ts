@@ -1,4 +1,7 @@
-/** The wallet's two files. The key is written once. The settings are not in config.json, since an RPC URL is a secret. */
+/**
+ * Reads and writes wallet.key and wallet.json. The key is written once. The settings are not in config.json, since an
+ * RPC URL is a secret.
+ */
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import * as z from 'zod'
@@ -6,20 +9,20 @@ import { CHAIN_NAMES } from '../../core/chain/chains.ts'
 import { addressOf } from '../../core/chain/index.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { all, Count } from '../../core/schema.ts'
-import { valueIn } from '../../core/text/json.ts'
-import { SETUP, WalletError } from './errors.ts'
+import { tryParseJson } from '../../core/text/json.ts'
+import { WALLET_SETUP_COMMAND, WalletError } from './errors.ts'
 
 const Address = z.string().regex(/^0x[0-9a-f]{40}$/)
 
 const Settings = z.object({
   chain: z.enum(CHAIN_NAMES),
   rpc: z.string(),
-  /** With its checksum, so that a damaged digit is noticed. */
+  /** The payout address, checksummed so that a corrupted digit is detected. */
   payout: z.string().optional(),
   realMoney: z.boolean()
 })
 
-/** A channel as it was last read. */
+/** A channel's state at the last read from the chain. */
 const KnownChannel = z.object({
   channel: z.object({
     ...all(z.string(), 'chain', 'requester', 'provider'),
@@ -30,11 +33,11 @@ const KnownChannel = z.object({
       .optional()
   }),
   ...all(Count, 'balanceMicro', 'claimedMicro', 'readAt', 'usedAt'),
-  /** How much of it is in the monthly claims. */
+  /** How much of `claimedMicro` is already included in the monthly totals. */
   countedMicro: Count,
   withdrawableAt: Count.optional(),
   withdrawalMicro: Count.optional(),
-  /** What the provider had earned at its last refund on request. */
+  /** The provider's earnings at the time of the last requested refund. */
   earnedAtRefundMicro: Count.optional()
 })
 
@@ -44,40 +47,43 @@ const Saved = z.object({
   settings: Settings,
   channels: z.array(KnownChannel),
   claims: z.array(MonthlyClaims),
-  /** By `CHAIN/ADDRESS`, since wallet.key can be replaced: how far `channels` is known to be complete. */
+  /**
+   * The block and nonce up to which `channels` is known to be complete. Keyed by `CHAIN/ADDRESS`, since wallet.key can
+   * be replaced.
+   */
   searched: z.record(z.string(), z.object(all(Count, 'block', 'nonce'))).optional(),
-  /** The hash of the last transaction that this file knows of. A restored file may be older than the wallet's last. */
+  /** The hash of the last recorded transaction. After a restore from backup, the wallet may have sent later ones. */
   lastTransaction: z.string().optional(),
-  /** By chain: the refund fees of one UTC day that earnings did not cover. */
+  /** The refund fees of one UTC day that earnings did not cover, keyed by chain. */
   refundFees: z.record(z.string(), z.object({ day: z.string(), wei: z.string().regex(/^\d+$/) })).optional()
 })
 
 export type Settings = z.infer<typeof Settings>
 export type KnownChannel = z.infer<typeof KnownChannel>
 export type MonthlyClaims = z.infer<typeof MonthlyClaims>
-export type Saved = z.infer<typeof Saved>
+export type SavedWallet = z.infer<typeof Saved>
 
 /** Undefined if there is no such file. @throws WalletError */
-export function readSaved(dataDir: string): Saved | undefined {
+export function readWalletFile(dataDir: string): SavedWallet | undefined {
   const file = join(dataDir, 'wallet.json')
   if (!existsSync(file)) return undefined
-  const { data } = Saved.safeParse(valueIn(readFileSync(file, 'utf8')))
+  const { data } = Saved.safeParse(tryParseJson(readFileSync(file, 'utf8')))
   if (data !== undefined) return data
-  const next = `copy it from a backup and restart the node, or move it away and run \`${SETUP}\`, which keeps the key`
-  throw new WalletError('ERR_WALLET_DAMAGED', `${file} is damaged: ${next}`)
+  const nextStep = `copy it from a backup and restart the node, or move it away and run \`${WALLET_SETUP_COMMAND}\`, which keeps the key`
+  throw new WalletError('ERR_WALLET_DAMAGED', `${file} is damaged: ${nextStep}`)
 }
 
-export function writeSaved(dataDir: string, saved: Saved): void {
+export function writeWalletFile(dataDir: string, saved: SavedWallet): void {
   replaceFileSync(join(dataDir, 'wallet.json'), `${JSON.stringify(saved, null, 2)}\n`)
 }
 
 /** Undefined if this node never had a wallet. @throws WalletError, since a new key would hide that money is lost */
 export function readKey(dataDir: string): string | undefined {
   const file = join(dataDir, 'wallet.key')
-  const lost = (what: string): WalletError =>
-    new WalletError('ERR_WALLET_DAMAGED', `${file} is ${what}: copy it from a backup and restart the node`)
+  const keyError = (problem: string): WalletError =>
+    new WalletError('ERR_WALLET_DAMAGED', `${file} is ${problem}: copy it from a backup and restart the node`)
   if (!existsSync(file)) {
-    if (existsSync(join(dataDir, 'wallet.json'))) throw lost('missing')
+    if (existsSync(join(dataDir, 'wallet.json'))) throw keyError('missing')
     return undefined
   }
   if ((statSync(file).mode & 0o077) !== 0) chmodSync(file, 0o600)
@@ -85,12 +91,12 @@ export function readKey(dataDir: string): string | undefined {
   try {
     if (addressOf(key) === address) return key
   } catch {
-    // The library's message could quote the key.
+    // Discard the library's error, which could quote the key.
   }
-  throw lost('damaged')
+  throw keyError('damaged')
 }
 
-/** The second line has the address, because a key with a damaged digit is still a valid key. */
+/** The second line holds the address as a checksum, because a key with a corrupted digit is still a valid key. */
 export function writeKey(dataDir: string, key: string): void {
   replaceFileSync(join(dataDir, 'wallet.key'), `${key}\n${addressOf(key)}\n`)
 }

@@ -1,4 +1,7 @@
-/** A requester's request for an immediate refund. It can be repeated, and the connection proves each side's peer id. */
+/**
+ * The protocol with which a requester asks for an immediate refund. Requests are idempotent, and the connection
+ * authenticates both peer IDs.
+ */
 import type { Duplex } from 'node:stream'
 import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -6,20 +9,20 @@ import type { Channel } from '../../../protocol/payment/channel.ts'
 import { all } from '../../core/schema.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
-import { answering, ask } from '../tokens/check-in.ts'
+import { lineRequestHandler, sendLineRequest } from '../tokens/check-in.ts'
 
-/** In place of the key of an invitation. Older versions refuse it. */
-const REFUND = 'channel-refund'
+/** Sent in place of an invitation key. Older versions reject it. */
+const REFUND_KEY = 'channel-refund'
 
 const RequestSchema = z.object({
   chain: z.string().max(64),
   ...all(z.string().regex(/^0x[0-9a-f]{40}$/), 'payer', 'receiver', 'authorizer')
 })
-const AnswerSchema = z.object({ status: z.enum(['done', 'working', 'inUse', 'capped', 'failed', 'refused']) })
+const ResponseSchema = z.object({ status: z.enum(['done', 'working', 'inUse', 'capped', 'failed', 'refused']) })
 
-/** What a provider answers. */
-export type RefundAnswer = z.infer<typeof AnswerSchema>['status']
-export type RefundStatus = RefundAnswer | 'offline' | 'unsupported'
+/** The status in a provider's response. */
+export type RefundResponse = z.infer<typeof ResponseSchema>['status']
+export type RefundStatus = RefundResponse | 'offline' | 'unsupported'
 
 /** How a wallet reaches its providers. */
 export interface Providers {
@@ -37,22 +40,23 @@ export async function askRefund(
   try {
     const body = { chain, payer, receiver, authorizer }
     return (
-      AnswerSchema.safeParse(await ask(client, { peer: provider, key: REFUND, body }, signal)).data?.status ?? 'refused'
+      ResponseSchema.safeParse(await sendLineRequest(client, { peer: provider, key: REFUND_KEY, body }, signal)).data
+        ?.status ?? 'refused'
     )
   } catch (error) {
     return error instanceof TransferError && error.code === TransferErrorCode.refused ? 'unsupported' : 'offline'
   }
 }
 
-/** The provider's side. Undefined if the connection comes for something else. */
+/** Returns the provider's handler for a refund request, or undefined for any other connection. */
 export function admitRefund(
-  { self, wallet }: { self: PeerId; wallet: { refund: (channel: Channel) => Promise<RefundAnswer> } },
+  { self, wallet }: { self: PeerId; wallet: { refund: (channel: Channel) => Promise<RefundResponse> } },
   key: string,
   from: PeerId
 ): ((connection: Duplex) => void) | undefined {
-  if (key !== REFUND) return undefined
-  // Both peer ids enter a channel's id, so a peer can name only its own channels.
-  return answering(async (body) => ({
+  if (key !== REFUND_KEY) return undefined
+  // A channel's ID is derived from both peer IDs, so a peer can refer only to its own channels.
+  return lineRequestHandler(async (body) => ({
     status: await wallet.refund({ ...RequestSchema.parse(body), requester: from, provider: self })
   }))
 }

@@ -4,15 +4,15 @@ import { CHAINS } from '../../core/chain/chains.ts'
 import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { type Channels, recordOf } from './channels.ts'
 import { claimChannel, earnedMicro, refundChannel } from './claims.ts'
-import type { RefundAnswer } from './refund-request.ts'
+import type { RefundResponse } from './refund-request.ts'
 
-/** The node does not know the price of ETH. It assumes 10,000 USD, so that it rather overrates a fee. */
+/** The node does not know the price of ETH. It assumes 10,000 USD, so that it errs toward overestimating fees. */
 const WEI_PER_MICRO = 10n ** 8n
 
 class CapReached extends Error {}
 
 /** Claims what this node has earned in the channel, and returns the rest to its payer. @throws ChainError */
-export async function refund(channels: Channels, channel: Channel): Promise<RefundAnswer> {
+export async function refund(channels: Channels, channel: Channel): Promise<RefundResponse> {
   const { client, options } = channels
   // A restored node may not know its leases and earnings.
   if (!paysThisNode(channels, channel) || isUnconfirmedRestore(options.dataDir)) return 'refused'
@@ -28,47 +28,51 @@ export async function refund(channels: Channels, channel: Channel): Promise<Refu
     isBooked = true
   }
   let claimedMicro = 0
-  const claimAndRefund = async (): Promise<RefundAnswer> => {
-    // A lease that is granted from here on waits for its first read until this has ended.
+  const claimAndRefund = async (): Promise<RefundResponse> => {
+    // A lease that is granted after this check cannot read the channel until the refund has finished.
     if (options.isInUse(channel)) return 'inUse'
     claimedMicro = await claimChannel(channels, channel, bookOnce)
     await refundChannel(channels, channel, bookOnce)
     return 'done'
   }
-  const answer = await channels.change(channel, claimAndRefund).catch((error: unknown): RefundAnswer => {
+  const status = await channels.change(channel, claimAndRefund).catch((error: unknown): RefundResponse => {
     if (error instanceof CapReached) return 'capped'
     throw error
   })
-  // The daily claim repeats a payout that fails.
+  // If the payout fails, the daily claim retries it.
   if (claimedMicro > 0) await client.settle(channel.receiver).catch(() => undefined)
-  return answer
+  return status
 }
 
-/** Anybody can open a channel with this node as its authorizer and himself as its receiver. */
+/**
+ * Whether the channel's payouts go to this node's owner. Anybody can open a channel with this node as the authorizer
+ * and themselves as the receiver.
+ */
 function paysThisNode(channels: Channels, channel: Channel): boolean {
   if (channels.roleIn(channel) !== 'provider') return false
   if (channel.receiver === channels.saved.settings.payout?.toLowerCase()) return true
-  // Its leases were granted with an earlier payout address.
+  // A known channel with another receiver is from leases granted under an earlier payout address.
   return channels.known(channel) !== undefined || recordOf(channels.options.incoming(), channel) !== undefined
 }
 
 /**
- * Counts the part of a fee that the channel has not earned since its last refund against the daily cap. It is saved
- * before the fee is paid, so that neither a crash nor a full disk lifts the cap. @throws CapReached
+ * Charges a fee to the daily cap, minus what the channel has earned since its last refund. The charge is saved before
+ * the fee is paid, so that neither a crash nor a full disk bypasses the cap.
+ * @throws CapReached
  */
 function bookFee(channels: Channels, channel: Channel, feeWei: bigint): void {
   const { saved, options } = channels
-  const known = channels.touch(channel)
-  const paidMicro = Math.min(earnedMicro(channels, channel), known.balanceMicro)
-  const coveredWei = BigInt(Math.max(0, paidMicro - (known.earnedAtRefundMicro ?? 0))) * WEI_PER_MICRO
+  const record = channels.touch(channel)
+  const paidMicro = Math.min(earnedMicro(channels, channel), record.balanceMicro)
+  const coveredWei = BigInt(Math.max(0, paidMicro - (record.earnedAtRefundMicro ?? 0))) * WEI_PER_MICRO
   if (feeWei > coveredWei) {
     const { chain } = saved.settings
     const day = new Date(options.now()).toISOString().slice(0, 10)
-    const before = saved.refundFees?.[chain]
-    const wei = (before?.day === day ? BigInt(before.wei) : 0n) + feeWei - coveredWei
+    const previousFees = saved.refundFees?.[chain]
+    const wei = (previousFees?.day === day ? BigInt(previousFees.wei) : 0n) + feeWei - coveredWei
     if (wei > CHAINS[chain].dailyRefundWei) throw new CapReached()
     saved.refundFees = { ...saved.refundFees, [chain]: { day, wei: String(wei) } }
   }
-  known.earnedAtRefundMicro = paidMicro
+  record.earnedAtRefundMicro = paidMicro
   channels.save()
 }

@@ -1,4 +1,4 @@
-/** API schema of the wallet. Amounts are millionths of its currency, and addresses have their checksum. */
+/** API schemas of the wallet. Amounts are in millionths of its currency, and addresses are checksummed. */
 import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
 

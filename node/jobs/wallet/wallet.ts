@@ -10,32 +10,35 @@ import { Queue } from '../../core/queues.ts'
 import { settleWithin, within } from '../../core/waiting.ts'
 import type { Account, WalletWarnings } from './account.ts'
 import type { WalletOptions } from './channels.ts'
-import { refused, SETUP } from './errors.ts'
+import { refused, WALLET_SETUP_COMMAND } from './errors.ts'
 import type { MonthlyClaims } from './files.ts'
-import type { Providers, RefundAnswer } from './refund-request.ts'
+import type { Providers, RefundResponse } from './refund-request.ts'
 import type { Claimed, Sent, WalletSend, WalletSetup, WalletView, Withdrawn } from './schema.ts'
 
-const UPKEEP_MS = 10 * MINUTE_MS
-const LAST_CLAIM_MS = 10_000
-/** A requester waits ten seconds for an answer, and then asks again. */
-const REFUND_ANSWER_MS = 5_000
-/** Anybody can ask, and each request reads the chain. */
-const MAX_REFUNDS = 4
+const UPKEEP_INTERVAL_MS = 10 * MINUTE_MS
+const LAST_CLAIM_TIMEOUT_MS = 10_000
+/**
+ * How long a refund may take before the response is `working`. A requester times out after ten seconds, and then
+ * retries.
+ */
+const REFUND_RESPONSE_MS = 5_000
+/** Limits concurrent refunds, because anybody can request one and each request reads the chain. */
+const MAX_CONCURRENT_REFUNDS = 4
 
 export class Wallet {
   readonly #options: WalletOptions
-  /** Commands and upkeep. Effects do not wait for them. */
+  /** Serializes commands and periodic maintenance. Effects bypass it. */
   readonly #queue = new Queue()
-  /** Upkeep's search for deposits, for which no claim or command waits. */
+  /** Serializes the periodic search for deposits, so that claims and commands do not wait for it. */
   readonly #searches = new Queue()
-  /** The state machines repeat an effect while it is under way. */
+  /** The effects in progress. Deduplicates them, since the state machines repeat an effect until it completes. */
   readonly #effects = new Map<string, Promise<void>>()
-  readonly #refunds = new Map<string, Promise<RefundAnswer>>()
+  readonly #refunds = new Map<string, Promise<RefundResponse>>()
   readonly #closed = new AbortController()
   #providers: Providers = { askRefund: () => Promise.resolve('offline'), peers: () => [] }
   #account: Account | undefined
   /** Why the wallet's files cannot be used. Unpaid jobs still run. */
-  #damage: Error | undefined
+  #loadError: Error | undefined
   #refundFailure: string | undefined
   #timer: NodeJS.Timeout | undefined
   #nextUpkeep: Promise<void> | undefined
@@ -56,21 +59,21 @@ export class Wallet {
     try {
       wallet.#account = (await import('./account.ts')).Account.open(options)
     } catch (error) {
-      wallet.#damage = error as Error
+      wallet.#loadError = error as Error
     }
     return wallet
   }
 
-  /** Call it once the node has a network. */
+  /** Call this once the node's network is up. */
   connect(providers: Providers): void {
     this.#providers = providers
   }
 
-  /** Call it once the state machines run. */
+  /** Call this once the state machines are running. */
   start(): void {
     if (this.#account === undefined) return
     this.#options.report({ type: 'wallet', wallet: this.info })
-    this.#timer ??= setInterval(() => void this.upkeep(), UPKEEP_MS).unref()
+    this.#timer ??= setInterval(() => void this.upkeep(), UPKEEP_INTERVAL_MS).unref()
     void this.upkeep()
   }
 
@@ -79,45 +82,48 @@ export class Wallet {
   }
 
   get damage(): string | undefined {
-    return this.#damage?.message
+    return this.#loadError?.message
   }
 
   get warnings(): WalletWarnings {
     return this.#account?.warnings ?? { failing: this.damage }
   }
 
-  /** By the month in which this node saw them on the chain. Includes test tokens. @throws WalletError */
+  /**
+   * Claim totals, grouped by the month in which this node saw them on the chain. Includes test tokens.
+   * @throws WalletError
+   */
   claims(): MonthlyClaims[] {
-    if (this.#damage !== undefined) throw this.#damage
+    if (this.#loadError !== undefined) throw this.#loadError
     return structuredClone(this.#account?.channels.saved.claims ?? [])
   }
 
-  /** Returns at once, and reports later. */
+  /** Starts an effect and returns immediately. The outcome is reported through `report`. */
   handle(effect: ChannelEffect): void {
     const { channel } = effect
     const key = `${channelKey(channel)} ${effect.type === 'fundChannel' ? effect.balanceMicro : ''}`
     if (this.#effects.has(key) || this.#isClosed) return
-    const done = this.#run(effect)
+    const pending = this.#run(effect)
       .finally(() => this.#effects.delete(key))
       .catch((error: Error) => {
         if (this.#isClosed) return
         this.#options.report({ type: 'channelFailed', channel, reason: error.message, isTransient: isTransient(error) })
       })
-    this.#effects.set(key, done)
+    this.#effects.set(key, pending)
   }
 
   async #run(effect: ChannelEffect): Promise<void> {
-    const account = this.#usable()
+    const account = this.#requireAccount()
     try {
       if (await account.run(effect)) void this.upkeep()
     } catch (error) {
       if (account === this.#account) throw error
-      // New settings have interrupted it.
+      // A settings change replaced the account and interrupted the effect, so retry it.
       await this.#run(effect)
     }
   }
 
-  /** Claims, refunds and completes withdrawals, as far as they are due. */
+  /** Runs the claims, refunds and withdrawal completions that are due. */
   upkeep(): Promise<void> {
     this.#nextUpkeep ??= this.#queue
       .run(async () => {
@@ -134,17 +140,17 @@ export class Wallet {
     await (await import('./recovery.ts')).recover(account.channels)
   }
 
-  async setup(asked: WalletSetup): Promise<WalletView> {
+  async setup(request: WalletSetup): Promise<WalletView> {
     if (this.#options.isEphemeral)
       throw refused('a node with a join token or a project key would lose its wallet: set it up on a permanent node')
     await this.#queue.run(async () => {
       const { Account } = await import('./account.ts')
       const { chain, currency = TEST_CURRENCY } = this.info ?? {}
-      if (currency !== TEST_CURRENCY && (asked.chain ?? chain) !== chain) await this.#requireAllChannels()
-      const account = await Account.setUp(this.#options, asked, this.#account)
+      if (currency !== TEST_CURRENCY && (request.chain ?? chain) !== chain) await this.#requireAllChannels()
+      const account = await Account.setUp(this.#options, request, this.#account)
       this.#account?.close()
       this.#account = account
-      this.#damage = undefined
+      this.#loadError = undefined
       if (this.#isClosed) account.close()
       else this.start()
     })
@@ -152,7 +158,7 @@ export class Wallet {
   }
 
   async view(): Promise<WalletView> {
-    const account = this.#usable()
+    const account = this.#requireAccount()
     account.checkKey()
     const problem = await (await import('./recovery.ts')).searchProblem(account.channels)
     const view = await account.view()
@@ -160,63 +166,66 @@ export class Wallet {
   }
 
   async claim(): Promise<Claimed> {
-    return await this.#queue.run(async () => await this.#usable().claim('asked'))
+    return await this.#queue.run(async () => await this.#requireAccount().claim('asked'))
   }
 
   async withdraw(): Promise<Withdrawn> {
     return await this.#queue.run(async () => {
-      const account = this.#usable()
+      const account = this.#requireAccount()
       account.checkKey()
       return await (await import('./withdrawal.ts')).withdrawAll(account, this.#providers, this.#closed.signal)
     })
   }
 
-  /** Answers the request of a channel's requester. A refund that takes longer goes on. */
-  async refund(channel: Channel): Promise<RefundAnswer> {
+  /** Handles a requester's refund request. A slow refund continues in the background after the response. */
+  async refund(channel: Channel): Promise<RefundResponse> {
     const account = this.#account
     if (account === undefined || this.#isClosed) return 'refused'
     const key = channelKey(channel)
-    let done = this.#refunds.get(key)
-    if (done === undefined) {
-      if (this.#refunds.size >= MAX_REFUNDS) return 'working'
-      done = import('./refunds.ts')
+    let pending = this.#refunds.get(key)
+    if (pending === undefined) {
+      if (this.#refunds.size >= MAX_CONCURRENT_REFUNDS) return 'working'
+      pending = import('./refunds.ts')
         .then(async ({ refund }) => await refund(account.channels, channel))
-        .catch((error: Error & { code?: string }): RefundAnswer => {
-          // Only the owner learns the reason, since it names the endpoint.
+        .catch((error: Error & { code?: string }): RefundResponse => {
+          // Only the owner sees the reason, since it names the RPC endpoint.
           const reason = `a refund failed: ${error.message}`
           if (!this.#isClosed && reason !== this.#refundFailure) this.#options.emit({ event: 'wallet:failed', reason })
           this.#refundFailure = reason
-          // The requester then asks again, for as long as it waits.
+          // `working` makes the requester retry until its own deadline.
           return error.code === ChainErrorCode.unreachable ? 'working' : 'failed'
         })
         .finally(() => this.#refunds.delete(key))
-      this.#refunds.set(key, done)
+      this.#refunds.set(key, pending)
     }
-    return (await within(REFUND_ANSWER_MS, done)) ?? 'working'
+    return (await within(REFUND_RESPONSE_MS, pending)) ?? 'working'
   }
 
-  async send(asked: WalletSend): Promise<Sent> {
+  async send(request: WalletSend): Promise<Sent> {
     return await this.#queue.run(async () => {
-      if (asked.amount === 'eth') await this.#requireAllChannels()
-      return await this.#usable().send(asked)
+      if (request.amount === 'eth') await this.#requireAllChannels()
+      return await this.#requireAccount().send(request)
     })
   }
 
   async #requireAllChannels(): Promise<void> {
-    const { channels } = this.#usable()
+    const { channels } = this.#requireAccount()
     await (await import('./recovery.ts')).requireAllChannels(channels)
   }
 
-  /** Tells the owner by when the node must be back, if anything stays unclaimed. */
+  /**
+   * Attempts a last claim before shutdown. If anything stays unclaimed, warns the owner by when the node must run
+   * again.
+   */
   async claimBeforeStop(): Promise<void> {
     const account = this.#account
     if (account?.risk === undefined) return
     await settleWithin(
-      LAST_CLAIM_MS,
+      LAST_CLAIM_TIMEOUT_MS,
       this.#queue.run(async () => await account.claim('daily'))
     )
     account.channels.trySave()
-    const { risk, warnings } = this.#usable()
+    const { risk, warnings } = this.#requireAccount()
     if (risk === undefined) return
     const text = [`${risk}: start this node again before then`, warnings.failing ?? []].flat().join('; ')
     this.#options.emit({ event: 'alert:raised', rule: 'claim-due', severity: 'warning', text, fix: 'swarm start' })
@@ -230,8 +239,8 @@ export class Wallet {
     await Promise.all([this.#queue.idle(), this.#searches.idle(), ...this.#effects.values(), ...this.#refunds.values()])
   }
 
-  #usable(): Account {
+  #requireAccount(): Account {
     if (this.#account !== undefined) return this.#account
-    throw this.#damage ?? refused(`this node has no wallet: create one with \`${SETUP}\``)
+    throw this.#loadError ?? refused(`this node has no wallet: create one with \`${WALLET_SETUP_COMMAND}\``)
   }
 }

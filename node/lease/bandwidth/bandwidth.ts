@@ -1,4 +1,4 @@
-/** Decides when a member measures the bandwidth from the others, and adds the results to what it reports of its paths. */
+/** Schedules a member's bandwidth probes to the other members, and adds the results to its path reports. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { pause } from '../../core/waiting.ts'
 import type { MeshAgent } from '../../files/job-api/mesh-agent.ts'
@@ -6,12 +6,12 @@ import { type PairView, usedCandidate } from '../../network/paths/view.ts'
 import { measureDownload, PROBE_ROUTE, probeMs } from './probe.ts'
 
 const POLL_MS = 500
-/** Bounds a lease's traffic, however many members it has and however often their paths change. */
+/** Bounds a lease's probe traffic, regardless of the number of members and of path changes. */
 const MAX_PROBES = 8
 const PROBE_TIMEOUT_MS = 20_000
 const REUSE_MS = 10 * 60_000
 
-/** A node's results by path, which its next leases reuse. */
+/** A node's recent results, keyed by path. Later leases reuse them. */
 export type RecentBandwidths = Map<string, { mbps: number; atMs: number }>
 
 export interface LeaseBandwidthOptions {
@@ -31,9 +31,9 @@ export interface LeaseBandwidthOptions {
 
 export class LeaseBandwidth {
   readonly #options: LeaseBandwidthOptions
-  /** Mbit/s by path. Undefined where the probe failed. */
+  /** Mbit/s, keyed by path. Undefined where the probe failed. */
   readonly #results = new Map<string, number | undefined>()
-  #probes = 0
+  #probeCount = 0
 
   constructor(options: LeaseBandwidthOptions) {
     this.#options = options
@@ -46,31 +46,33 @@ export class LeaseBandwidth {
     })
   }
 
-  /** Measures each new path until the lease stops. It waits for the job's start, so that it does not slow any download. */
+  /**
+   * Measures each new path until the lease stops. Waits for the job to start, so that probes do not slow its downloads.
+   */
   async run(): Promise<void> {
     const { self, network, isRunning, signal } = this.#options
-    while (network.members.length > 1 && this.#probes < MAX_PROBES && !signal.aborted) {
+    while (network.members.length > 1 && this.#probeCount < MAX_PROBES && !signal.aborted) {
       await pause(POLL_MS, signal).catch(() => {})
       if (!isRunning()) continue
       const { members } = network
-      const own = members.findIndex(({ peer }) => peer === self)
+      const ownRank = members.findIndex(({ peer }) => peer === self)
       const pairs = new Map(network.pairs().map((pair) => [pair.peer, pair]))
-      // In this order, two members get to each other at about the same time.
-      for (const { peer, address, rank } of members.toSorted((a, b) => (a.rank ^ own) - (b.rank ^ own))) {
+      // Sorting by XOR of the ranks makes two members reach each other at about the same time.
+      for (const { peer, address, rank } of members.toSorted((a, b) => (a.rank ^ ownRank) - (b.rank ^ ownRank))) {
         const pair = pairs.get(peer)
-        if (pair?.state === 'up' && !signal.aborted) await this.#learn(pair, address, own < rank)
+        if (pair?.state === 'up' && !signal.aborted) await this.#measurePath(pair, address, ownRank < rank)
       }
     }
   }
 
-  async #learn(pair: PairView, address: string, isFirst: boolean): Promise<void> {
+  async #measurePath(pair: PairView, address: string, isFirst: boolean): Promise<void> {
     const { recentBandwidths, emit, signal } = this.#options
     const key = pathKey(pair)
     if (this.#results.has(key)) return
     const recent = recentBandwidths.get(key)
     if (recent !== undefined && performance.now() - recent.atMs < REUSE_MS) return this.#report(key, recent.mbps)
-    if (this.#probes++ >= MAX_PROBES) return
-    // The two take turns, because a download delays the ACKs of one in the opposite direction.
+    if (this.#probeCount++ >= MAX_PROBES) return
+    // The two members probe one after the other, because a download delays the ACKs of one in the opposite direction.
     const slotMs = probeMs(usedCandidate(pair)?.rttMs ?? 0) + POLL_MS
     const bothSlots = pause(2 * slotMs, signal).catch(() => {})
     try {
@@ -84,7 +86,7 @@ export class LeaseBandwidth {
       this.#report(key, undefined)
     }
     await bothSlots
-    // The first round trips were timed while the nodes were busy with the job's start.
+    // Report again to refresh the RTTs, which were first measured while the nodes were busy starting the job.
     if (!signal.aborted) this.#options.onMeasured()
   }
 
@@ -98,7 +100,7 @@ export class LeaseBandwidth {
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)])
     const response = await agent.ask(address, { method: 'GET', path: PROBE_ROUTE.prefix, signal })
     try {
-      // Older versions answer 404.
+      // Older versions respond with 404.
       if (response.statusCode !== 200) throw new Error(`the member answered with status ${response.statusCode}`)
       const tunnelBytes = async (): Promise<number> => await network.receivedBytes(pair.peer)
       const mbps = await measureDownload(response, usedCandidate(pair)?.rttMs ?? 0, tunnelBytes)
@@ -110,7 +112,7 @@ export class LeaseBandwidth {
   }
 }
 
-/** Without the port, which differs between jobs. */
+/** Identifies a path. Omits the port, which differs between jobs. */
 function pathKey(pair: PairView): string {
   const used = usedCandidate(pair)
   return `${pair.peer} ${used?.relay ?? used?.address}${pair.streams ?? ''}`

@@ -6,7 +6,7 @@ import { type JobApiRoute, sendPart } from '../../files/job-api/route.ts'
 const MAX_BYTES = 16 * 2 ** 20
 const PART_BYTES = 256 * 1024
 /** Only the second half of a download counts, because TCP needs about eight round trips to fill a link. */
-const HALF_MS = { min: 750, max: 3_000 }
+const HALF_DURATION_MS = { min: 750, max: 3_000 }
 const SLOW_START_ROUNDS = 8
 
 export const PROBE_ROUTE: JobApiRoute = {
@@ -21,14 +21,15 @@ export const PROBE_ROUTE: JobApiRoute = {
   }
 }
 
-/** How long a download lasts at most. */
+/** The maximum duration of a probe download. */
 export function probeMs(rttMs: number): number {
-  return 2 * Math.min(HALF_MS.max, Math.max(HALF_MS.min, SLOW_START_ROUNDS * rttMs))
+  return 2 * Math.min(HALF_DURATION_MS.max, Math.max(HALF_DURATION_MS.min, SLOW_START_ROUNDS * rttMs))
 }
 
 /**
- * Resolves with Mbit/s, and rejects if the download breaks off or stalls. The caller destroys the body.
- * @param tunnelBytes all that has arrived from the member. It includes the job's traffic, with which the probe shares the link
+ * Resolves with Mbit/s, and rejects if the download is interrupted or stalls. The caller destroys the body.
+ * @param tunnelBytes returns the total bytes received from the member, including the job's traffic, which shares the
+ * link with the probe
  */
 export async function measureDownload(
   body: Readable,
@@ -36,36 +37,36 @@ export async function measureDownload(
   tunnelBytes: () => Promise<number>
 ): Promise<number> {
   const halfMs = probeMs(rttMs) / 2
-  const whole = rateOfWhole(body)
-  const counts: Count[] = []
-  while (counts.length < 2) {
+  const fullDownloadRate = rateOfFullDownload(body)
+  const samples: Sample[] = []
+  while (samples.length < 2) {
     // On a fast link the download ends too soon to time it with the tunnel's counter.
-    const mbps = await within(halfMs, whole)
+    const mbps = await within(halfMs, fullDownloadRate)
     if (mbps !== undefined) return mbps
-    counts.push({ bytes: await tunnelBytes(), atMs: performance.now() })
+    samples.push({ bytes: await tunnelBytes(), atMs: performance.now() })
   }
-  return rateBetween(...(counts as [Count, Count]))
+  return rateBetween(...(samples as [Sample, Sample]))
 }
 
-interface Count {
+interface Sample {
   bytes: number
   atMs: number
 }
 
-async function rateOfWhole(body: AsyncIterable<Buffer>): Promise<number> {
-  let half: Count | undefined
+async function rateOfFullDownload(body: AsyncIterable<Buffer>): Promise<number> {
+  let midpoint: Sample | undefined
   let bytes = 0
   for await (const { length } of body) {
     bytes += length
     if (bytes < MAX_BYTES / 2) continue
     const now = { bytes, atMs: performance.now() }
-    half ??= now
-    if (bytes >= MAX_BYTES) return rateBetween(half, now)
+    midpoint ??= now
+    if (bytes >= MAX_BYTES) return rateBetween(midpoint, now)
   }
   throw new Error('the download ended early')
 }
 
-function rateBetween(from: Count, to: Count): number {
+function rateBetween(from: Sample, to: Sample): number {
   if (to.bytes <= from.bytes) throw new Error('the download stalled')
   return ((to.bytes - from.bytes) * 8) / 1000 / (to.atMs - from.atMs)
 }

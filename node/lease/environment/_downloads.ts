@@ -12,7 +12,7 @@ import { HubClient, Repository } from '../../files/models/hub-client.ts'
 import { PUBLIC_HUB } from '../../files/models/named-hub.ts'
 import { findEnvironment } from './environment.ts'
 import { takeIndexes } from './packages/indexes.ts'
-import { findOwnPython, findPython } from './python.ts'
+import { findSystemPython, findPython } from './python.ts'
 import { standalonePython } from './standalone.ts'
 
 export const DOWNLOADS: string = join(cacheFolder(), 'swarm-downloads')
@@ -123,5 +123,5 @@ export async function downloadPython(minor: string): Promise<string> {
     onProgress: () => {},
     signal: AbortSignal.timeout(DOWNLOAD_MS)
   }
-  return ((await findOwnPython(minor)) ?? (await standalonePython(minor, options))).executable
+  return ((await findSystemPython(minor)) ?? (await standalonePython(minor, options))).executable
 }

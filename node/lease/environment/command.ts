@@ -3,39 +3,39 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 
-/** Called with a line for a person, such as `downloading ray 2.60.0 (78.3 MB)`. */
+/** Called with a progress line for the user, such as `downloading ray 2.60.0 (78.3 MB)`. */
 export type Progress = (line: string) => void
 
-/** How an installation is followed and canceled. */
-export interface Work {
+/** An installation's progress callback and abort signal. */
+export interface InstallControls {
   onProgress: Progress
   signal?: AbortSignal | undefined
 }
 
 interface CommandOptions {
   onLine?: (line: string) => void
-  /** Added to the variables of this process. */
+  /** Added to this process's environment variables. */
   env?: Record<string, string>
   /** Kills the program. */
   signal?: AbortSignal | undefined
 }
 
-/** How many of pip's last lines an error message has. */
-const LAST_LINES = 15
+/** How many of the last output lines an error message includes. */
+const TAIL_LINES = 15
 
-/** Variables that could make pip or venv install to another place. */
-const MISLEADING = /^(PYTHON(HOME|PATH|STARTUP)|VIRTUAL_ENV|PIP_(TARGET|PREFIX|ROOT|USER))$/
+/** Environment variables that could make pip or venv install to another location. */
+const REDIRECTING_ENV_VARS = /^(PYTHON(HOME|PATH|STARTUP)|VIRTUAL_ENV|PIP_(TARGET|PREFIX|ROOT|USER))$/
 
 /**
- * Runs a program, and returns its last line. Its umask is 022, because the users of sandboxes have to read the files that it
- * makes.
+ * Runs a program, and returns its last line of output. The umask is 022, because sandbox users must be able to read the
+ * files that it creates.
  * @throws EnvironmentError pipFailed
  */
 export async function command(file: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
   const { onLine, signal } = options
   signal?.throwIfAborted()
-  const kept = Object.entries(process.env).filter(([name]) => !MISLEADING.test(name))
-  const env = { ...Object.fromEntries(kept), PYTHONUNBUFFERED: '1', ...options.env }
+  const inheritedEnv = Object.entries(process.env).filter(([name]) => !REDIRECTING_ENV_VARS.test(name))
+  const env = { ...Object.fromEntries(inheritedEnv), PYTHONUNBUFFERED: '1', ...options.env }
   const child = spawn('/bin/sh', ['-c', 'umask 022; exec "$0" "$@"', file, ...args], {
     env,
     signal,
@@ -45,12 +45,12 @@ export async function command(file: string, args: readonly string[], options: Co
   const tail: string[] = []
   const add = (line: string): void => {
     tail.push(line)
-    if (tail.length > LAST_LINES) tail.shift()
+    if (tail.length > TAIL_LINES) tail.shift()
     onLine?.(line)
   }
   for (const input of [child.stdout, child.stderr]) createInterface({ input }).on('line', add)
   child.on('error', (error) => tail.push(error.message))
-  // Also after a kill, so that the program no longer writes when its folder is removed.
+  // Wait for the exit even after a kill, so that the program is not still writing when its folder is removed.
   const status = await new Promise((resolve) => child.on('close', (code, killed) => resolve(code ?? killed)))
   signal?.throwIfAborted()
   if (status === 0) return tail.at(-1) ?? ''
@@ -60,7 +60,7 @@ export async function command(file: string, args: readonly string[], options: Co
   )
 }
 
-/** The last line of an error. For a program that failed it is what the program printed last. */
+/** The last line of an error's message. For a failed program, that is its last line of output. */
 export function lastLineOf(error: unknown): string {
   return (error as Error).message.trim().split('\n').at(-1) ?? ''
 }

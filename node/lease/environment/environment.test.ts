@@ -6,7 +6,7 @@ import { findEnvironment } from './environment.ts'
 import { relocate } from './install.ts'
 import { buildPhase } from './packages/pip.ts'
 import { withFileLock } from '../../core/disk/file-lock.ts'
-import { explain, findPython, isAccepted, minorOf } from './python.ts'
+import { noSuitablePythonError, findPython, isAccepted, minorOf } from './python.ts'
 import { environmentKey, NUMPY_VERSION, RAY_VERSION } from './versions.ts'
 
 const python = {
@@ -27,14 +27,17 @@ test('only Python 3.11 and newer versions of Python 3 are accepted', (t) => {
 })
 
 test('the error for a missing venv module names the Debian package', (t) => {
-  const error = explain([python], ['python3'])
+  const error = noSuitablePythonError([python], ['python3'])
   t.is(error.code, 'ERR_NO_VENV')
   t.regex(error.message, /sudo apt-get install -y python3\.11-venv$/)
 })
 
 test('the error for a missing or too old Python says what was found', (t) => {
-  t.regex(explain([], ['python3']).message, /none found; tried python3.*apt-get install -y python3 python3-venv/)
-  const old = explain([{ ...python, version: '3.9.2' }], ['python3'])
+  t.regex(
+    noSuitablePythonError([], ['python3']).message,
+    /none found; tried python3.*apt-get install -y python3 python3-venv/
+  )
+  const old = noSuitablePythonError([{ ...python, version: '3.9.2' }], ['python3'])
   t.is(old.code, 'ERR_NO_PYTHON')
   t.regex(old.message, /found 3\.9\.2 at.*apt-get install -y python3\.11 python3\.11-venv/)
 })

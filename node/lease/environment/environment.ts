@@ -1,22 +1,22 @@
 /**
- * Finds or builds the managed Python environment: a folder with exact versions of `ray[default]` and numpy. It is built
- * once in the user's data folder. Every sandbox of every node of this user then sees it, read-only.
+ * Finds or builds the managed Python environment: a venv with exact versions of `ray[default]` and numpy. It is built
+ * once in the user's data folder, and mounted read-only in the sandboxes of all of the user's nodes.
  */
 import { mkdir, readFile, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defaultDataDir } from '../../core/config/paths.ts'
-import type { Progress, Work } from './command.ts'
+import type { Progress, InstallControls } from './command.ts'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 import { install, relocate } from './install.ts'
 import { isAlive, withFileLock } from '../../core/disk/file-lock.ts'
 import { lockTag } from './layer-names.ts'
-import { findOwnPython, findPython, minorOf, type PythonEnvironment, type PythonInfo } from './python.ts'
+import { findSystemPython, findPython, minorOf, type PythonEnvironment, type PythonInfo } from './python.ts'
 import { LOCKED_PYTHONS } from './python-lock.ts'
 import { standalonePython } from './standalone.ts'
 import { DEFAULT_PYTHON, environmentKey, NUMPY_VERSION, RAY_VERSION } from './versions.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 
-/** Describes an environment, and shows that it is complete. */
+/** An environment's metadata file. Its presence marks the environment as complete. */
 // `node/python/_swarm_startup` recognizes a managed environment by this name.
 const STAMP_FILE = 'swarm-environment.json'
 
@@ -28,16 +28,17 @@ export interface EnvironmentOptions {
   onProgress?: Progress
   /** The path, name or version of the Python to use. By default `DEFAULT_PYTHON`. */
   python?: string | undefined
-  /** Where a Python is downloaded that the machine lacks: the setting of this name. */
+  /** The conda mirror from which to download a Python version that the machine lacks. */
   condaMirror?: string | undefined
   /** Cancels a build. */
   signal?: AbortSignal
 }
 
 /**
- * Finds an existing environment in about a millisecond. Undefined if there is none. If `options.python` is set, the
- * environment has its minor version. That Python is started only if its name does not contain the version, as in `3.12`
- * or `/opt/bin/python3.12`. Otherwise it is that of `DEFAULT_PYTHON`, or else the first that was built.
+ * Finds an existing environment in about a millisecond, or returns undefined. If `options.python` is set, the
+ * environment must have the same minor version. That Python is executed only if the version cannot be read from its
+ * name, as it can from `3.12` or `/opt/bin/python3.12`. If the option is unset, prefers `DEFAULT_PYTHON`, and then the
+ * oldest environment.
  */
 export async function findEnvironment(options: EnvironmentOptions = {}): Promise<PythonEnvironment | undefined> {
   const root = environmentsDir(options)
@@ -45,17 +46,21 @@ export async function findEnvironment(options: EnvironmentOptions = {}): Promise
   if (minor === undefined) return undefined
   const prefix = `${environmentKey('', '').split('-py')[0] ?? ''}-py${minor === '' ? '' : `${minor}-`}`
   const names = await oldestFirst(root, prefix)
-  // An environment of another lock works too, but its packages differ from those of other providers.
+  // Prefer the current lock file. An environment built from another one works too, but its packages differ from other
+  // providers'.
   const tag = lockTag()
-  const byLock = [...names.filter((each) => each.endsWith(tag)), ...names]
-  for (const name of [...byLock.filter((each) => each.includes(`-py${DEFAULT_PYTHON}-`)), ...byLock]) {
+  const currentLockFirst = [...names.filter((each) => each.endsWith(tag)), ...names]
+  for (const name of [
+    ...currentLockFirst.filter((each) => each.includes(`-py${DEFAULT_PYTHON}-`)),
+    ...currentLockFirst
+  ]) {
     const found = await readStamp(join(root, name))
     if (found !== undefined) return found
   }
   return undefined
 }
 
-/** By age, so that a version that a job has requested does not replace the one that the owner set up. */
+/** Sorts by build time, so that a version installed for a job does not displace the one that the owner set up. */
 async function oldestFirst(root: string, prefix: string): Promise<string[]> {
   const names = (await readdir(root).catch(() => [])).filter((name) => name.startsWith(prefix)).sort()
   const stamps = await Promise.all(names.map((name) => stat(join(root, name, STAMP_FILE)).catch(() => undefined)))
@@ -63,7 +68,7 @@ async function oldestFirst(root: string, prefix: string): Promise<string[]> {
   return names.toSorted((a, b) => builtMs(a) - builtMs(b))
 }
 
-/** Finds the environment of a node with these settings: that of its user, or one in the node's own data folder. */
+/** Finds a node's environment: the user's shared one, or else one in the node's own data folder. */
 export async function environmentOfNode(
   node: Pick<EnvironmentOptions, 'python'> & { dataDir: string }
 ): Promise<PythonEnvironment | undefined> {
@@ -71,9 +76,9 @@ export async function environmentOfNode(
 }
 
 /**
- * Finds an environment, or builds one in about 20 s. Several processes can call it at the same time. An interrupted
- * build never counts as an environment. If no Python is named and `DEFAULT_PYTHON` cannot be had, the machine's own is
- * used, and `onProgress` is told why.
+ * Finds an environment, or builds one in about 20 s. Safe to call from several processes at once. An interrupted build
+ * is never used. If no Python is specified and `DEFAULT_PYTHON` is unavailable, falls back to the system's Python and
+ * reports the reason to `onProgress`.
  * @throws EnvironmentError noPython, noVenv, noStandalone, pipFailed, broken
  */
 export async function ensureEnvironment(options: EnvironmentOptions = {}): Promise<PythonEnvironment> {
@@ -87,16 +92,17 @@ export async function ensureEnvironment(options: EnvironmentOptions = {}): Promi
   }
 }
 
-async function ensureFor(named: string, options: EnvironmentOptions): Promise<PythonEnvironment> {
-  const find = (): Promise<PythonEnvironment | undefined> => findCurrent({ ...options, python: named })
-  const ready = await find()
-  if (ready !== undefined) return ready
+async function ensureFor(requestedPython: string, options: EnvironmentOptions): Promise<PythonEnvironment> {
+  const find = (): Promise<PythonEnvironment | undefined> => findCurrent({ ...options, python: requestedPython })
+  const existing = await find()
+  if (existing !== undefined) return existing
   const { onProgress = () => {}, signal, condaMirror } = options
   const root = environmentsDir(options)
   await removeAbandoned(root)
-  const python = LOCKED_PYTHONS.includes(named)
-    ? ((await findOwnPython(named)) ?? (await standalonePython(named, { root, condaMirror, onProgress, signal })))
-    : await findPython(named)
+  const python = LOCKED_PYTHONS.includes(requestedPython)
+    ? ((await findSystemPython(requestedPython)) ??
+      (await standalonePython(requestedPython, { root, condaMirror, onProgress, signal })))
+    : await findPython(requestedPython)
   const key = `${environmentKey(python.minor, python.arch)}-${lockTag()}`
   return await withFileLock(
     join(root, `${key}.lock`),
@@ -106,19 +112,19 @@ async function ensureFor(named: string, options: EnvironmentOptions): Promise<Py
   )
 }
 
-/** What it costs that a machine was set up with another Python than the default. Undefined if it was not. */
+/** Returns a warning if the machine was set up with a Python version other than the default. */
 export function otherPythonWarning({ pythonMinor }: PythonEnvironment): string | undefined {
   if (pythonMinor === DEFAULT_PYTHON) return undefined
   return `this machine has Python ${pythonMinor} and not the default ${DEFAULT_PYTHON}, so it can share a job only with providers that can run ${pythonMinor}`
 }
 
-/** Finds an environment that was made from the current lock. */
+/** Finds an environment that was built from the current lock file. */
 async function findCurrent(options: EnvironmentOptions): Promise<PythonEnvironment | undefined> {
   const found = await findEnvironment(options)
   return found !== undefined && isCurrent(found) ? found : undefined
 }
 
-/** Whether an environment was made from the current lock. Older ones still work. */
+/** Whether an environment was built from the current lock file. Older ones still work. */
 export function isCurrent({ key }: Pick<PythonEnvironment, 'key'>): boolean {
   return key.endsWith(lockTag())
 }
@@ -127,13 +133,18 @@ function environmentsDir(options: EnvironmentOptions): string {
   return join(options.dataDir ?? defaultDataDir(), 'environments')
 }
 
-async function build(root: string, key: string, python: PythonInfo, work: Work): Promise<PythonEnvironment> {
+async function build(
+  root: string,
+  key: string,
+  python: PythonInfo,
+  controls: InstallControls
+): Promise<PythonEnvironment> {
   const target = join(root, key)
   const temporary = join(root, `.building-${process.pid}-${key}`)
   try {
     await rm(temporary, { recursive: true, force: true })
     await mkdir(root, { recursive: true })
-    await install(python, temporary, work)
+    await install(python, temporary, controls)
     await relocate(temporary, temporary, target)
     const environment = {
       key,
@@ -154,7 +165,7 @@ async function build(root: string, key: string, python: PythonInfo, work: Work):
   }
 }
 
-/** Reads the description of an environment. Undefined if the environment was moved, or if its Python is gone. */
+/** Reads an environment's metadata. Returns undefined if the environment was moved, or if its Python is gone. */
 async function readStamp(path: string): Promise<PythonEnvironment | undefined> {
   try {
     const stamp = JSON.parse(await readFile(join(path, STAMP_FILE), 'utf8')) as PythonEnvironment
@@ -166,8 +177,8 @@ async function readStamp(path: string): Promise<PythonEnvironment | undefined> {
 }
 
 /**
- * Removes the folders of killed builds, whose names contain their pids. If a pip is still running and writes to one, a
- * later build removes the rest.
+ * Removes the folders of killed builds, identified by the pid in their names. If an orphaned pip is still writing to
+ * one, a later build removes the rest.
  */
 export async function removeAbandoned(root: string): Promise<void> {
   for (const name of await readdir(root).catch(() => [])) {

@@ -5,13 +5,13 @@ import { SwarmError } from '../../../protocol/errors.ts'
 export const EnvironmentErrorCode = {
   /** This machine has no Python of an accepted version. */
   noPython: 'ERR_NO_PYTHON',
-  /** Python has no venv module. On Debian that is a package of its own. */
+  /** Python has no venv module. On Debian it is a separate package. */
   noVenv: 'ERR_NO_VENV',
   /** A Python that this machine lacks could not be downloaded. */
   noStandalone: 'ERR_NO_STANDALONE_PYTHON',
-  /** pip ended with an error. The message has its last lines. */
+  /** pip failed. The message includes its last lines of output. */
   pipFailed: 'ERR_PIP_FAILED',
-  /** The installed packages cannot be imported, or have other versions than expected. */
+  /** The installed packages cannot be imported, or have unexpected versions. */
   broken: 'ERR_ENVIRONMENT_BROKEN'
 } as const
 
@@ -25,15 +25,15 @@ export class EnvironmentError extends SwarmError<EnvironmentErrorCode> {
   }
 }
 
-/** Why a job's environment could not be made. */
+/** Why a job's environment could not be built. */
 export const LayerErrorCode = {
   /** A line of the requirements file is not accepted. */
   requirements: 'ERR_REQUIREMENTS',
   /** No such package or version. */
   missing: 'ERR_REQUIREMENT_MISSING',
-  /** There is a source package and no wheel. Its code would run while it is installed. */
+  /** The package has a source distribution but no wheel, so installing it would run its code. */
   sourceOnly: 'ERR_REQUIREMENT_SOURCE_ONLY',
-  /** Two requirements exclude each other, or one excludes a package that Ray needs. */
+  /** Two requirements conflict, or one conflicts with a package that Ray needs. */
   clash: 'ERR_REQUIREMENT_CLASH',
   /** The file in the index does not have the hash in the lock. */
   hash: 'ERR_REQUIREMENT_HASH',
@@ -41,14 +41,14 @@ export const LayerErrorCode = {
   unreachable: 'ERR_INDEX_UNREACHABLE',
   /** The environment exceeds the provider's limit, or does not fit on its disk. */
   full: 'ERR_ENVIRONMENTS_FULL',
-  /** pip ended with another error. The message has its last lines. */
+  /** pip failed for another reason. The message includes its last lines of output. */
   failed: 'ERR_ENVIRONMENT_BUILD'
 } as const
 
 /** One of the values of `LayerErrorCode`. */
 export type LayerErrorCode = (typeof LayerErrorCode)[keyof typeof LayerErrorCode]
 
-/** Codes of problems that are those of the packages as the index has them. */
+/** The codes for problems with the packages that the index offers. */
 export const PACKAGE_PROBLEMS: readonly LayerErrorCode[] = [
   LayerErrorCode.missing,
   LayerErrorCode.sourceOnly,
@@ -56,9 +56,9 @@ export const PACKAGE_PROBLEMS: readonly LayerErrorCode[] = [
   LayerErrorCode.hash
 ]
 
-/** The environment of a job cannot be made. The message names the line or package. */
+/** A job's environment cannot be built. The message names the line or package. */
 export class LayerError extends SwarmError<LayerErrorCode> {
-  /** Whether the job's own files are the reason, so that no other provider can make it either. */
+  /** Whether the job's own files are the cause, so that the build would fail on other providers too. */
   readonly isFinal: boolean
 
   constructor(
@@ -67,12 +67,12 @@ export class LayerError extends SwarmError<LayerErrorCode> {
     { isFinal, ...options }: ErrorOptions & { isFinal?: boolean } = {}
   ) {
     super('LayerError', code, message, options)
-    // Another provider may not have any other problem.
+    // Any other problem may be specific to this provider.
     this.isFinal = isFinal ?? (code === LayerErrorCode.requirements || PACKAGE_PROBLEMS.includes(code))
   }
 }
 
-/** The error for requirements that cannot be used as they are. */
-export function refusal(message: string, cause?: unknown): LayerError {
+/** Creates the error for invalid or unsupported requirements. */
+export function requirementsError(message: string, cause?: unknown): LayerError {
   return new LayerError(LayerErrorCode.requirements, message, { cause })
 }

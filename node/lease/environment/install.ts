@@ -1,10 +1,10 @@
 /**
- * Builds the managed environment: makes a venv, installs the locked packages, and checks that they can be imported. pip
- * installs uv first, and uv the others.
+ * Builds the managed environment: creates a venv, installs the locked packages, and checks that they can be imported.
+ * pip installs uv, and uv installs the rest.
  */
 import { lstat, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { command, type Progress, type Work } from './command.ts'
+import { command, type Progress, type InstallControls } from './command.ts'
 import type { PythonEnvironment, PythonInfo } from './python.ts'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 import { buildPhase } from './packages/pip.ts'
@@ -16,54 +16,58 @@ import { NUMPY_VERSION, RAY_VERSION, REQUIREMENTS } from './versions.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 /**
- * Makes a complete environment in `folder`, which must not exist yet.
+ * Builds a complete environment in `folder`, which must not exist yet.
  * @throws EnvironmentError pipFailed or broken
  */
-export async function install(python: PythonInfo, folder: string, { onProgress, signal }: Work): Promise<void> {
+export async function install(
+  python: PythonInfo,
+  folder: string,
+  { onProgress, signal }: InstallControls
+): Promise<void> {
   onProgress(`making a Python ${python.version} environment`)
   await command(python.executable, ['-I', '-m', 'venv', folder], { signal })
-  const inside = join(folder, 'bin', 'python')
+  const venvPython = join(folder, 'bin', 'python')
   const onLine = (line: string): void => {
     const phase = buildPhase(line)
     if (phase !== undefined) onProgress(phase)
   }
-  const why = isLocked(python.minor, python.arch)
-    ? await installLocked(folder, inside, { onLine, signal })
+  const unlockedReason = isLocked(python.minor, python.arch)
+    ? await installLocked(folder, venvPython, { onLine, signal })
     : `the lock has no wheels for Python ${python.minor} on ${python.arch}`
-  if (why !== undefined) {
-    onProgress(`installing the newest packages instead of the locked ones: ${why}`)
-    await command(inside, [...PIP_INSTALL, ...REQUIREMENTS], { onLine, signal })
+  if (unlockedReason !== undefined) {
+    onProgress(`installing the newest packages instead of the locked ones: ${unlockedReason}`)
+    await command(venvPython, [...PIP_INSTALL, ...REQUIREMENTS], { onLine, signal })
   }
   onProgress('checking that Ray imports')
-  await check(inside)
+  await checkImports(venvPython)
 }
 
 /**
- * Installs the SSH server for running jobs if it is missing, in about a second.
+ * Installs the SSH server that gives access to running jobs, if it is missing. Takes about a second.
  * @throws EnvironmentError pipFailed
  */
 export async function installSshPackage(environment: PythonEnvironment, onProgress: Progress): Promise<void> {
   if (hasSshPackage(environment)) return
   const folder = sshPackageFolder(environment)
-  // The next build of an environment removes such a folder if its process was killed.
-  const building = join(dirname(folder), `.building-${process.pid}-${basename(folder)}`)
-  const list = join(building, 'list.txt')
+  // If this process is killed, the next environment build removes folders named like this.
+  const buildDir = join(dirname(folder), `.building-${process.pid}-${basename(folder)}`)
+  const requirementsFile = join(buildDir, 'list.txt')
   onProgress('installing the SSH server for SSH access to running jobs')
   try {
-    await mkdir(building, { recursive: true, mode: 0o755 })
-    await writeFile(list, SSH_REQUIREMENT)
-    await command(environment.python, [...PIP_INSTALL, '--target', building, ...LOCKED, list])
-    await rm(list)
-    await moveIntoPlace(building, folder)
+    await mkdir(buildDir, { recursive: true, mode: 0o755 })
+    await writeFile(requirementsFile, SSH_REQUIREMENT)
+    await command(environment.python, [...PIP_INSTALL, '--target', buildDir, ...LOCKED_INSTALL_ARGS, requirementsFile])
+    await rm(requirementsFile)
+    await moveIntoPlace(buildDir, folder)
   } catch (error) {
-    // Another process may have been faster.
+    // Another process may have installed it first.
     if (!hasSshPackage(environment)) throw error
   } finally {
-    await rm(building, { recursive: true, force: true })
+    await rm(buildDir, { recursive: true, force: true })
   }
 }
 
-/** Arguments for pip. It uses the host's own index settings, and never asks questions. */
+/** Arguments for a non-interactive `pip install`, which uses the host's own index settings. */
 export const PIP_INSTALL = [
   '-m',
   'pip',
@@ -73,37 +77,50 @@ export const PIP_INSTALL = [
   '--progress-bar',
   'off'
 ]
-export const LOCKED = ['--no-deps', '--require-hashes', '--only-binary=:all:', '-r']
+export const LOCKED_INSTALL_ARGS = ['--no-deps', '--require-hashes', '--only-binary=:all:', '-r']
 
-type Follow = Pick<Work, 'signal'> & { onLine: Progress }
+type RunOptions = Pick<InstallControls, 'signal'> & { onLine: Progress }
 
 /**
- * Installs exactly what the lock names. Returns the reason if this host's index does not have all of it, as a mirror
- * that is behind. @throws EnvironmentError pipFailed, for any other reason
+ * Installs exactly the locked packages. Returns the reason if this host's index lacks one, for example because a mirror
+ * is out of date.
+ * @throws EnvironmentError pipFailed, for any other failure
  */
-async function installLocked(folder: string, inside: string, follow: Follow): Promise<string | undefined> {
-  const first = join(folder, 'uv.txt')
+async function installLocked(folder: string, venvPython: string, runOptions: RunOptions): Promise<string | undefined> {
+  const uvRequirementsFile = join(folder, 'uv.txt')
   const cache = join(folder, '.uv-cache')
   try {
     const lines = (await readFile(LOCK_FILE, 'utf8')).split('\n')
-    await writeFile(first, `${lines.find((line) => line.startsWith('uv==')) ?? ''}\n`)
-    await command(inside, [...PIP_INSTALL, ...LOCKED, first], { signal: follow.signal })
-    const { env } = await pipSettings({ python: inside }, process.env)
-    const uv = ['pip', 'install', '--python', inside, '--cache-dir', cache, '--compile-bytecode', ...LOCKED, LOCK_FILE]
-    await command(join(folder, 'bin', 'uv'), uv, { ...follow, env: uvEnvironment(env) })
+    await writeFile(uvRequirementsFile, `${lines.find((line) => line.startsWith('uv==')) ?? ''}\n`)
+    await command(venvPython, [...PIP_INSTALL, ...LOCKED_INSTALL_ARGS, uvRequirementsFile], {
+      signal: runOptions.signal
+    })
+    const { env } = await pipSettings({ python: venvPython }, process.env)
+    const uv = [
+      'pip',
+      'install',
+      '--python',
+      venvPython,
+      '--cache-dir',
+      cache,
+      '--compile-bytecode',
+      ...LOCKED_INSTALL_ARGS,
+      LOCK_FILE
+    ]
+    await command(join(folder, 'bin', 'uv'), uv, { ...runOptions, env: uvEnvironment(env) })
     return undefined
   } catch {
-    return await installLockedWithPip(inside, follow)
+    return await installLockedWithPip(venvPython, runOptions)
   } finally {
-    await rm(first, { force: true })
+    await rm(uvRequirementsFile, { force: true })
     await rm(cache, { recursive: true, force: true })
   }
 }
 
-/** pip has the last word if uv fails, and its message is the one that people know. */
-async function installLockedWithPip(inside: string, follow: Follow): Promise<string | undefined> {
+/** The fallback if uv fails. Users are also more familiar with pip's error messages. */
+async function installLockedWithPip(venvPython: string, runOptions: RunOptions): Promise<string | undefined> {
   try {
-    await command(inside, [...PIP_INSTALL, ...LOCKED, LOCK_FILE], follow)
+    await command(venvPython, [...PIP_INSTALL, ...LOCKED_INSTALL_ARGS, LOCK_FILE], runOptions)
     return undefined
   } catch (error) {
     const [, missing] = /No matching distribution found for (\S+)/.exec((error as Error).message) ?? []
@@ -112,7 +129,7 @@ async function installLockedWithPip(inside: string, follow: Follow): Promise<str
   }
 }
 
-async function check(python: string): Promise<void> {
+async function checkImports(python: string): Promise<void> {
   const source = 'import ray, ray.scripts.scripts, numpy; print(ray.__version__, numpy.__version__)'
   const lastLine = await command(python, ['-I', '-c', source])
   if (lastLine !== `${RAY_VERSION} ${NUMPY_VERSION}`) {

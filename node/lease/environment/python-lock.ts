@@ -1,13 +1,16 @@
 /**
- * The exact packages of the managed environment. They are the same on all providers, so that what a job's requirements
- * lead to does not depend on the day on which a provider was set up. `scripts/lock-python.ts` writes the file.
+ * The lock file of the managed Python environment. All providers use the same versions, so a job's requirements resolve
+ * the same way whenever the provider was set up. `scripts/lock-python.ts` generates the file.
  */
 import { fileURLToPath } from 'node:url'
 
-/** Lines that pip and uv can install, with a hash for each kind of machine. */
+/** A requirements file for pip and uv, with hashes for every supported platform. */
 export const LOCK_FILE: string = fileURLToPath(new URL('python-lock.txt', import.meta.url))
 
-/** For these the lock has wheels. Other machines get the newest packages with which Ray runs. */
+/**
+ * The Python versions for which the lock has wheels. Other machines get the newest packages that are compatible with
+ * Ray.
+ */
 export const LOCKED_PYTHONS: readonly string[] = ['3.11', '3.12', '3.13', '3.14']
 export const LOCKED_ARCHITECTURES: readonly string[] = ['x86_64', 'aarch64']
 

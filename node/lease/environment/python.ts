@@ -1,18 +1,18 @@
 /** Finds a Python for the managed environment. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { HELPER_MS } from '../../machine/privileged/host/awake.ts'
+import { HELPER_TIMEOUT_MS } from '../../machine/privileged/host/awake.ts'
 import { EnvironmentError, EnvironmentErrorCode } from './errors.ts'
 import { LOCKED_PYTHONS } from './python-lock.ts'
 import { OLDEST_PYTHON } from './versions.ts'
 
 const run = promisify(execFile)
 
-/** A complete environment. */
+/** A fully installed managed environment. */
 export interface PythonEnvironment {
   /** The name of its folder, see `environmentKey`. */
   key: string
-  /** The absolute path of the venv. Sandboxes have it at the same path. */
+  /** The absolute path of the venv. Sandboxes see it at the same path. */
   path: string
   /** The absolute path of its interpreter. */
   python: string
@@ -29,7 +29,7 @@ export interface PythonEnvironment {
 
 /** A Python installation. */
 export interface PythonInfo {
-  /** The absolute path of the real interpreter, and not of a pyenv shim or venv. */
+  /** The absolute path of the real interpreter, not of a pyenv shim or venv. */
   executable: string
   /** `sys.base_prefix`: the folder of the installation, which a sandbox has to see too. */
   basePrefix: string
@@ -39,7 +39,7 @@ export interface PythonInfo {
   minor: string
   /** `platform.machine()`, such as `x86_64`. */
   arch: string
-  /** Whether it has `venv` and `ensurepip`. On Debian they are packages of their own. */
+  /** Whether it has `venv` and `ensurepip`, which Debian packages separately. */
   venv: boolean
   /** Whether it is a final release of CPython with the GIL and TLS. Ubuntu 22.04's 3.11 is a release candidate. */
   isStandard?: boolean
@@ -66,22 +66,22 @@ print(json.dumps({
     and bool(find_spec('_ssl')) and not sysconfig.get_config_var('Py_GIL_DISABLED')
 }))`
 
-/** Runs a script, which prints JSON, with the packages of this Python. */
-export async function askPython<T>(python: string, script: string, ...args: string[]): Promise<T> {
-  const { stdout } = await run(python, ['-I', '-c', script, ...args], { timeout: HELPER_MS })
+/** Runs a script with this Python and its packages, and parses the JSON that it prints. */
+export async function queryPython<T>(python: string, script: string, ...args: string[]): Promise<T> {
+  const { stdout } = await run(python, ['-I', '-c', script, ...args], { timeout: HELPER_TIMEOUT_MS })
   return JSON.parse(stdout) as T
 }
 
-/** Starts a Python to describe it. Undefined if it cannot be started or does not answer. */
+/** Runs a Python to get its details. Returns undefined if it fails to start or times out. */
 export async function probePython(command: string): Promise<PythonInfo | undefined> {
   try {
-    return await askPython<PythonInfo>(command, PROBE)
+    return await queryPython<PythonInfo>(command, PROBE)
   } catch {
     return undefined
   }
 }
 
-/** The minor version of a Python that a person named by version, name or path. Undefined if there is no such Python. */
+/** Returns the minor version of a Python given by version, name or path, or undefined if there is no such Python. */
 export async function minorOf(python: string): Promise<string | undefined> {
   const named = /^(?:(?:.*\/)?python)?([23]\.\d{1,2})$/.exec(python)?.[1]
   return named ?? (await probePython(python))?.minor
@@ -98,9 +98,9 @@ function isAtLeast(version: string, oldestMinor: number): boolean {
 }
 
 /**
- * The first Python of an accepted version that can make environments.
- * @param preferred a path, name or version such as `3.12` to try instead of the usual commands
- * @throws EnvironmentError noPython or noVenv, with the command that helps
+ * Returns the first Python that has an accepted version and can create venvs.
+ * @param preferred a path, name or version such as `3.12` to try instead of the default commands
+ * @throws EnvironmentError noPython or noVenv, with a command that fixes the problem
  */
 export async function findPython(preferred?: string, oldestMinor: number = OLDEST_PYTHON[1]): Promise<PythonInfo> {
   const candidates = preferred === undefined ? CANDIDATES : commandsOf(preferred)
@@ -111,11 +111,11 @@ export async function findPython(preferred?: string, oldestMinor: number = OLDES
     if (isAtLeast(info.version, oldestMinor) && info.venv) return info
     seen.push(info)
   }
-  throw explain(seen, candidates)
+  throw noSuitablePythonError(seen, candidates)
 }
 
-/** The machine's own Python of a minor version, if it has one that runs jobs as those of other providers do. */
-export async function findOwnPython(minor: string): Promise<PythonInfo | undefined> {
+/** Finds a system Python of this minor version that is a standard build, so that jobs behave as on other providers. */
+export async function findSystemPython(minor: string): Promise<PythonInfo | undefined> {
   for (const candidate of ['python3', '/usr/bin/python3', ...commandsOf(minor)]) {
     const info = await probePython(candidate)
     if (info?.minor === minor && info.venv && info.isStandard === true) return info
@@ -128,7 +128,7 @@ function commandsOf(preferred: string): string[] {
 }
 
 /** The error for a machine on which no candidate is suitable. */
-export function explain(seen: readonly PythonInfo[], candidates: readonly string[]): EnvironmentError {
+export function noSuitablePythonError(seen: readonly PythonInfo[], candidates: readonly string[]): EnvironmentError {
   const oldest = OLDEST_PYTHON.join('.')
   const withoutVenv = seen.find((info) => isAccepted(info.version))
   if (withoutVenv !== undefined) {

@@ -1,6 +1,6 @@
 /**
- * The SSH server for running jobs, as a folder beside the managed environment. It is not part of it, because that would
- * change what the environments of jobs are made for.
+ * The SSH server package for connecting to running jobs. It is installed in a directory next to the managed
+ * environment, because adding it would change the base that job environments are built against.
  */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -9,7 +9,10 @@ import { handover } from '../../machine/privileged/monitor/confined.ts'
 
 const VERSION = '2.24.1'
 
-/** A line for pip. The package is pure Python, so one file fits all machines. The managed environment has what it needs. */
+/**
+ * A pip requirement. The package is pure Python, so one wheel fits all machines. The managed environment has its
+ * dependencies.
+ */
 export const SSH_REQUIREMENT = `asyncssh==${VERSION} --hash=sha256:fc560b4f43be0f0c602d184783e5e3876f5d24d933a25359d86e5a50a5f46fe5`
 
 /** The folder on the host, which all environments of a user share. */

@@ -4,32 +4,38 @@ import { join } from 'node:path'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import type { PythonEnvironment } from './python.ts'
 
-/** Options of Python for Swarm's own programs in a sandbox, which must see neither a job's files nor its packages. */
+/** Python flags for Swarm's own scripts in a sandbox, which must not import a job's files or packages. */
 export const MANAGED_ONLY: readonly string[] = ['-I', '-X', 'swarm-managed-only']
 
 /**
- * Writes the files that are missing or differ.
- * @param swarm where sandboxes have `node/python`. Outside of them, and in those of 0.3.0, the `.pth` file does nothing.
+ * Writes the startup files that are missing or out of date.
+ * @param swarmPythonDir the path of `node/python` inside sandboxes. The `.pth` file does nothing outside a sandbox, or
+ * in a sandbox of Swarm 0.3.0.
  */
 export async function addStartupFiles(
   environment: Pick<PythonEnvironment, 'path' | 'pythonMinor' | 'basePrefix'>,
-  swarm: string
+  swarmPythonDir: string
 ): Promise<void> {
   const { path, pythonMinor, basePrefix } = environment
-  // Python reads these files by name. Those of packages may import modules, so the path has to be right by then.
+  // Python processes `.pth` files in name order. Ours must come first, since those of other packages may import
+  // modules.
   await ensureFile(
     join(path, 'lib', `python${pythonMinor}`, 'site-packages', '00-swarm.pth'),
-    [`"${swarm}"`, 'os.path.dirname(sys.prefix) + "/swarm"'].map(importFrom).join(''),
+    [`"${swarmPythonDir}"`, 'os.path.dirname(sys.prefix) + "/swarm"'].map(pthImportLine).join(''),
     0o644
   )
-  // A venv lacks these, so a job would find those of the host's Python. Through a link they would name the venv's folders.
+  // A venv has no `python-config`, so a job would find the host's. Use a wrapper script: through a symlink it would
+  // report the venv's directories.
   const config = join(basePrefix, 'bin', `python${pythonMinor}-config`).replaceAll("'", "'\\''")
   for (const version of ['', '3', pythonMinor])
     await ensureFile(join(path, 'bin', `python${version}-config`), `#!/bin/sh\nexec '${config}' "$@"\n`, 0o755)
 }
 
-/** @param folder in Python. A sandbox without a mount namespace has it beside the venv. */
-function importFrom(folder: string): string {
+/**
+ * Builds a `.pth` line that imports `_swarm_site` from a directory, if it exists there.
+ * @param folder a Python expression. In a sandbox without a mount namespace, the directory is next to the venv.
+ */
+function pthImportLine(folder: string): string {
   return `import os, sys; "_swarm_site" in sys.modules or os.path.isfile(${folder} + "/_swarm_site.py") and (sys.path.append(${folder}), __import__("_swarm_site"))\n`
 }
 

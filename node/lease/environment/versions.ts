@@ -1,14 +1,12 @@
 /**
- * The versions in the managed Python environment. All providers have one version of Ray, because Ray refuses nodes of
- * another version. It also compares the minor version of Python, as Swarm configures it.
+ * Pinned versions of the managed Python environment. All providers use the same Ray version, because Ray rejects nodes
+ * with a different one. As Swarm configures it, Ray also requires the same minor Python version.
  */
 
-/**
- * The version of Ray that this version of Swarm uses. Adverts contain it, and all members of a job must have the same.
- */
+/** The Ray version of this Swarm release. Providers advertise it, and all members of a job must match. */
 export const RAY_VERSION = '2.60.0'
 
-/** The oldest Ray that a job can bring. Older releases have no token authentication, which every cluster needs. */
+/** The oldest Ray that a job may install. Older releases lack token authentication, which every cluster needs. */
 export const OLDEST_RAY = '2.52'
 
 /**
@@ -25,7 +23,7 @@ export const OLDEST_PYTHON: readonly [number, number] = [3, 11]
 /** uv builds the environments of jobs. */
 export const UV_VERSION = '0.13.15'
 
-/** What the managed environment has. `scripts/lock-python.ts` adds what these need. */
+/** The direct dependencies of the managed environment. `scripts/lock-python.ts` resolves the transitive ones. */
 export const REQUIREMENTS: readonly string[] = [
   `ray[default]==${RAY_VERSION}`,
   `numpy==${NUMPY_VERSION}`,

@@ -1,6 +1,6 @@
 /**
- * Keeps one program running that prints lines for as long as it lives. If it ends, it is started again after a pause,
- * which grows as long as nothing comes. It cannot outlive this process.
+ * Supervises a long-running child process that prints lines. Restarts it when it exits, with exponential backoff that
+ * resets on output. The child cannot outlive this process.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -9,36 +9,40 @@ import { WSL_FOLDER } from '../../machine/privileged/gpu/smi.ts'
 import { findTool } from '../../machine/privileged/host/command.ts'
 import { within } from '../../core/waiting.ts'
 
-const FIRST_PAUSE_MS = 1000
-const MAX_PAUSE_MS = 5 * 60_000
-/** A program that hangs in the driver cannot be killed before the driver answers, and nobody waits for it. */
-const CLOSE_MS = 2000
+const INITIAL_BACKOFF_MS = 1000
+const MAX_BACKOFF_MS = 5 * 60_000
+/**
+ * How long `close` waits for the child to exit. A process stuck in the GPU driver cannot be killed until the driver
+ * returns.
+ */
+const CLOSE_TIMEOUT_MS = 2000
 
-export interface EndlessProgramOptions {
+export interface SupervisedProcessOptions {
   argv: readonly [string, ...string[]]
   onLine: (line: string) => void
-  /** If nothing is printed for this long, the program counts as stuck and is started again. */
+  /** Idle timeout: a child that prints nothing for this long is killed and restarted. */
   silenceMs: number
+  /** The initial restart backoff. */
   firstPauseMs?: number
 }
 
-export class EndlessProgram {
-  #options: EndlessProgramOptions
+export class SupervisedProcess {
+  #options: SupervisedProcessOptions
   #child: ChildProcess | undefined
-  #pauseMs: number
-  #restart: NodeJS.Timeout | undefined
-  #silence: NodeJS.Timeout | undefined
+  #backoffMs: number
+  #restartTimer: NodeJS.Timeout | undefined
+  #idleTimer: NodeJS.Timeout | undefined
   #isClosed = false
 
-  constructor(options: EndlessProgramOptions) {
+  constructor(options: SupervisedProcessOptions) {
     this.#options = options
-    this.#pauseMs = options.firstPauseMs ?? FIRST_PAUSE_MS
+    this.#backoffMs = options.firstPauseMs ?? INITIAL_BACKOFF_MS
     this.#start()
   }
 
   #start(): void {
-    const { argv, onLine, silenceMs, firstPauseMs = FIRST_PAUSE_MS } = this.#options
-    const [file, ...args] = withParent(argv)
+    const { argv, onLine, silenceMs, firstPauseMs = INITIAL_BACKOFF_MS } = this.#options
+    const [file, ...args] = withParentDeathSignal(argv)
     // On some machines only LD_LIBRARY_PATH says where the driver's libraries are.
     const { PATH = '', LD_LIBRARY_PATH } = process.env
     const child = spawn(file, args, {
@@ -47,41 +51,41 @@ export class EndlessProgram {
       stdio: ['ignore', 'pipe', 'ignore']
     })
     this.#child = child
-    const watch = setTimeout(() => child.kill('SIGKILL'), silenceMs).unref()
-    this.#silence = watch
+    const idleTimer = setTimeout(() => child.kill('SIGKILL'), silenceMs).unref()
+    this.#idleTimer = idleTimer
     createInterface({ input: child.stdout }).on('line', (line) => {
       if (this.#isClosed) return
-      watch.refresh()
-      this.#pauseMs = firstPauseMs
+      idleTimer.refresh()
+      this.#backoffMs = firstPauseMs
       onLine(line)
     })
-    child.once('error', () => this.#startLater(child))
-    child.once('exit', () => this.#startLater(child))
+    child.once('error', () => this.#scheduleRestart(child))
+    child.once('exit', () => this.#scheduleRestart(child))
   }
 
-  #startLater(ended: ChildProcess): void {
-    if (this.#child !== ended) return
+  #scheduleRestart(exitedChild: ChildProcess): void {
+    if (this.#child !== exitedChild) return
     this.#child = undefined
-    clearTimeout(this.#silence)
+    clearTimeout(this.#idleTimer)
     if (this.#isClosed) return
-    this.#restart = setTimeout(() => this.#start(), this.#pauseMs)
-    this.#pauseMs = Math.min(this.#pauseMs * 2, MAX_PAUSE_MS)
+    this.#restartTimer = setTimeout(() => this.#start(), this.#backoffMs)
+    this.#backoffMs = Math.min(this.#backoffMs * 2, MAX_BACKOFF_MS)
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
-    clearTimeout(this.#restart)
-    clearTimeout(this.#silence)
+    clearTimeout(this.#restartTimer)
+    clearTimeout(this.#idleTimer)
     const child = this.#child
     if (child?.pid === undefined) return
     const ended = once(child, 'exit')
     child.kill('SIGKILL')
-    await within(CLOSE_MS, ended)
+    await within(CLOSE_TIMEOUT_MS, ended)
   }
 }
 
-/** The kernel ends the program together with this process, also if that is killed. */
-function withParent(argv: readonly [string, ...string[]]): readonly [string, ...string[]] {
+/** Wraps a command so that the kernel kills it when this process exits, even if this process is killed. */
+function withParentDeathSignal(argv: readonly [string, ...string[]]): readonly [string, ...string[]] {
   const setpriv = findTool('setpriv')
   return setpriv === undefined ? argv : [setpriv, '--pdeathsig=KILL', '--', ...argv]
 }

@@ -1,6 +1,6 @@
 /**
- * The GPUs of a provider while its node runs: which of them may be offered right now, and how they are doing. A machine
- * without GPUs has none of this.
+ * Tracks a running provider's GPUs: their health, and which of them may currently be offered. Not used on a machine
+ * without GPUs.
  */
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { EndCause, type UnitId } from '../../../protocol/messages/messages.ts'
@@ -27,7 +27,7 @@ export interface GpusOptions {
   resources: Resources
   /** This node's name in the cgroups of its jobs, and the units on which jobs run now. */
   jobs: { node: string; leased: () => ReadonlySet<UnitId> }
-  /** What the tests of the GPUs need. Absent if no sandbox can be made here. */
+  /** Dependencies of the GPU health tests. Absent if this machine cannot create sandboxes. */
   tests?: GpuTests
 }
 
@@ -37,8 +37,8 @@ interface GpuTests {
   events: Pick<EventLog, 'emit' | 'subscribe'>
 }
 
-/** Ends of leases after which their GPUs are tested: the program or its runtime failed, perhaps because of a GPU. */
-const SUSPICIOUS: readonly unknown[] = [EndCause.failed, EndCause.runtimeFailed, EndCause.notStarted]
+/** Lease end causes that trigger a test of the lease's GPUs, since a faulty GPU may have caused the failure. */
+const SUSPICIOUS_END_CAUSES: readonly unknown[] = [EndCause.failed, EndCause.runtimeFailed, EndCause.notStarted]
 
 export class Gpus {
   #options: GpusOptions
@@ -46,16 +46,16 @@ export class Gpus {
   #powerLimit: string
   #onChange = (): void => {}
   #sampler: SmiSampler
-  #owner: OwnerWatch
+  #ownerWatch: OwnerWatch
   #tester: GpuTester | undefined
-  /** The GPUs that the probe of partial leases is about. No job gets one until it has answered or timed out. */
-  readonly #probed: Resources['devices']
+  /** The GPUs covered by the partial-lease probe. No job gets one until the probe finishes or times out. */
+  readonly #probedDevices: Resources['devices']
   #probe: LeaseProbe | undefined
   #probing: Promise<void> | undefined
   readonly #closing = new AbortController()
-  #endings: Array<() => void> = []
+  #unsubscribers: Array<() => void> = []
   readonly withheld = new Withheld(() => this.#onChange())
-  /** Errors of the hardware. */
+  /** Reports hardware errors. */
   readonly faults: FaultWatch
 
   constructor(options: GpusOptions) {
@@ -66,8 +66,8 @@ export class Gpus {
     this.#sampler = new SmiSampler({ gpus: options.resources.gpus, clock: options.clock })
     const { clock, resources, jobs, tests } = options
     const devices = tests !== undefined && resources.gpus.length > 1 ? [...resources.devices] : []
-    this.#probed = new Map(devices.filter(([, device]) => isWholeNvidia(device)))
-    this.#owner = new OwnerWatch({
+    this.#probedDevices = new Map(devices.filter(([, device]) => isWholeNvidia(device)))
+    this.#ownerWatch = new OwnerWatch({
       clock,
       withheld: this.withheld,
       samples: this.#sampler,
@@ -85,7 +85,7 @@ export class Gpus {
     this.withheld.set('power', await powerProblems(resources, this.#powerLimit, tests.sandboxes.privileged))
   }
 
-  /** Withholds the GPUs that cannot have this limit, and no others. */
+  /** Changes the power limit, and withholds exactly the GPUs on which it cannot be set. */
   async limitPower(setting: string): Promise<void> {
     this.#powerLimit = setting
     await this.#checkPowerLimits()
@@ -96,24 +96,24 @@ export class Gpus {
     const tester: GpuTester = new GpuTester({
       devices: resources.devices,
       test: async (device, signal) => await testGpu(sandboxes, device, { signal }),
-      // A game can take all memory, and a test would fail for that.
-      isIdle: (unit) => isIdle(stateOf(), unit) && !this.#owner.uses(unit),
+      // The owner's game may use all GPU memory, which would fail the test.
+      isIdle: (unit) => isIdle(stateOf(), unit) && !this.#ownerWatch.uses(unit),
       onChange: () => {
         this.withheld.set('test', tester.failed)
         this.#onChange()
       },
       emit: (event) => events.emit(event)
     })
-    this.#endings = [
-      this.faults.subscribe(({ units, reason }) => tester.blame(units, reason)),
+    this.#unsubscribers = [
+      this.faults.subscribe(({ units, reason }) => tester.reportFault(units, reason)),
       events.subscribe(({ event, cause, units }) => {
-        if (event === 'lease:ended' && SUSPICIOUS.includes(cause)) tester.request(units as UnitId[])
+        if (event === 'lease:ended' && SUSPICIOUS_END_CAUSES.includes(cause)) tester.request(units as UnitId[])
       })
     ]
     return tester
   }
 
-  /** Tests all GPUs. Until then no job gets one. */
+  /** Starts testing all GPUs. No job gets a GPU until it has been tested. */
   start(): void {
     this.#tester?.start()
     this.#probing ??= this.#probeLeases()
@@ -121,9 +121,9 @@ export class Gpus {
 
   async #probeLeases(): Promise<void> {
     const { tests } = this.#options
-    if (tests === undefined || this.#probed.size === 0) return
+    if (tests === undefined || this.#probedDevices.size === 0) return
     const { signal } = this.#closing
-    const probe = await probeLeases(tests.sandboxes, [...this.#probed.values()], { signal })
+    const probe = await probeLeases(tests.sandboxes, [...this.#probedDevices.values()], { signal })
     if (signal.aborted) return
     this.#probe = probe
     this.#onChange()
@@ -134,20 +134,20 @@ export class Gpus {
     return this.#probe === undefined ? [] : leaseWarnings(this.#probe)
   }
 
-  /** Tests the GPUs that have failed and asks for the power limits again. Resolves when that is done. */
+  /** Retests the failed GPUs and rechecks the power limits. Resolves when both are done. */
   async retry(): Promise<void> {
     await Promise.all([this.#tester?.retry(), this.#checkPowerLimits()])
   }
 
-  /** How the GPUs are doing. */
+  /** Current GPU metrics. */
   get samples(): GpuSamples {
     return this.#sampler
   }
 
   /** The units that are offered now, and those that are not, with the reason. */
   settings(): Pick<ProviderSettings, 'units' | 'withheld' | 'testing' | 'together' | 'withoutNccl'> {
-    const units = this.#owner.offered(this.#options.resources.units)
-    const probed = [...this.#probed.keys()]
+    const units = this.#ownerWatch.offered(this.#options.resources.units)
+    const probed = [...this.#probedDevices.keys()]
     const testing = new Set([...(this.#tester?.testing ?? []), ...(this.#probe === undefined ? probed : [])])
     return {
       ...this.withheld.divide(units),
@@ -157,21 +157,21 @@ export class Gpus {
     }
   }
 
-  /** Sets what is called when `settings` has changed. */
+  /** Sets the callback for changes to `settings`. */
   subscribe(onChange: () => void): void {
     this.#onChange = onChange
   }
 
   async close(): Promise<void> {
     this.#onChange = () => {}
-    for (const end of this.#endings) end()
-    this.#owner.close()
+    for (const unsubscribe of this.#unsubscribers) unsubscribe()
+    this.#ownerWatch.close()
     this.#closing.abort()
     await Promise.all([this.#probing, this.#tester?.close(), this.faults.close(), this.#sampler.close()])
   }
 }
 
-/** Whether no lease has the unit, and no job can get it. */
+/** Whether the unit is neither leased nor available to new jobs. */
 function isIdle({ provider: { live, table } }: PeerState, id: UnitId): boolean {
   const { units = [], testing = [] } = live.settings ?? {}
   const isOffered = units.some(({ unit }) => unit === id) && !testing.includes(id)

@@ -1,11 +1,11 @@
-/** Reads what the kernel adds to its log. */
+/** Reads new messages from the kernel log. */
 import { constants, read } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { handover } from '../../machine/privileged/monitor/confined.ts'
 
 const DEVICE = '/dev/kmsg'
-/** The kernel's longest record. A read with less room fails. */
+/** The kernel's maximum record size. A read into a smaller buffer fails. */
 const MAX_RECORD_BYTES = 8192
 
 export class KernelLog {
@@ -19,10 +19,10 @@ export class KernelLog {
   /** Opens the log at its end. Undefined if this process may not read it, as in some containers. */
   static async open(path = DEVICE): Promise<KernelLog | undefined> {
     try {
-      // A confined node cannot open it again, so it keeps root's descriptor.
+      // A node that has dropped root cannot open the log, so it uses the descriptor that root opened.
       const fd = handover()?.kernelLogFd
-      const handed = fd === undefined ? undefined : { fd, close: async () => {} }
-      const log = new KernelLog(handed ?? (await open(path, constants.O_RDONLY | constants.O_NONBLOCK)))
+      const inherited = fd === undefined ? undefined : { fd, close: async () => {} }
+      const log = new KernelLog(inherited ?? (await open(path, constants.O_RDONLY | constants.O_NONBLOCK)))
       await log.read()
       return log
     } catch {
@@ -30,14 +30,14 @@ export class KernelLog {
     }
   }
 
-  /** The messages since the last call. What programs have written to the log is left out, since it proves nothing. */
+  /** Returns the messages since the last call. Skips messages written from user space, which cannot be trusted. */
   async read(): Promise<string[]> {
     const messages: string[] = []
     for (;;) {
       const record = await this.#next()
       if (record === undefined) return messages
       const [, priority, text = ''] = /^(\d+),[^;]*;(.*)/.exec(record) ?? []
-      // The facility is above the three bits of the level, and the kernel's own is 0.
+      // The low three bits are the level and the rest is the facility, which is 0 for the kernel.
       if (Number(priority) < 8) messages.push(text)
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Lets a requester measure this machine: multiplies matrices on all of its units at the same time, each in a sandbox like
- * that of a job. The requester says what is to be multiplied, takes the time, and checks a part of the product.
+ * Lets a requester benchmark this machine. Multiplies matrices on all units concurrently, each in a sandbox like a
+ * job's. The requester chooses the input, measures the time and spot-checks the product.
  */
 import { open } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
@@ -10,45 +10,48 @@ import type { UnitId } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { type GpuSandboxes, unitProgram, withSandbox } from './sandbox.ts'
 
-/** A unit that is measured. Without a device it is the processor. */
+/** A unit to benchmark. Without a device, it is the CPU. */
 export interface MeasuredUnit {
   unit: UnitId
   device?: GpuDevice
 }
 
-/** Nobody can keep the units busy for longer. */
-const LIMIT_MS = 20_000
-/** How often it is looked whether a program has answered. */
+/** Limits how long a requester can keep the units busy. */
+const SESSION_TIMEOUT_MS = 20_000
+/** How often to poll for a program's output. */
 const POLL_MS = 3
 
-/** Serves one requester, until it has gone or its time is over. Each line of its goes to all units, and their answers come as one line. */
+/**
+ * Serves one requester until it disconnects or times out. Sends each request line to all units, and returns their
+ * responses as one line with a JSON array.
+ */
 export async function serveMeter(units: readonly MeasuredUnit[], connection: Duplex, run: RunProgram): Promise<void> {
-  const late = AbortSignal.timeout(LIMIT_MS)
-  late.addEventListener('abort', () => connection.destroy())
+  const timeout = AbortSignal.timeout(SESSION_TIMEOUT_MS)
+  timeout.addEventListener('abort', () => connection.destroy())
   connection.on('error', () => {})
   const ready = units.map(() => Promise.withResolvers<Program>())
   const done = Promise.withResolvers<void>()
-  const running = units.map(async (unit, at) => {
+  const running = units.map(async (unit, unitIndex) => {
     try {
-      await run(unit, at, async (program) => {
-        ready[at]?.resolve(program)
+      await run(unit, unitIndex, async (program) => {
+        ready[unitIndex]?.resolve(program)
         await done.promise
       })
     } catch (error) {
-      ready[at]?.reject(error)
+      ready[unitIndex]?.reject(error)
     }
   })
   try {
     const programs = await Promise.all(ready.map(async ({ promise }) => await promise))
-    const answers = async (): Promise<string> =>
-      `[${(await Promise.all(programs.map(async (program) => await program.answer(late)))).join()}]\n`
-    connection.write(await answers())
+    const collectResponses = async (): Promise<string> =>
+      `[${(await Promise.all(programs.map(async (program) => await program.answer(timeout)))).join()}]\n`
+    connection.write(await collectResponses())
     const lines = createInterface({ input: connection })
     connection.once('close', () => lines.close())
     if (connection.destroyed) return
     for await (const line of lines) {
       for (const program of programs) program.say(line)
-      connection.write(await answers())
+      connection.write(await collectResponses())
     }
   } finally {
     done.resolve()
@@ -57,36 +60,44 @@ export async function serveMeter(units: readonly MeasuredUnit[], connection: Dup
   }
 }
 
-/** `units.py` on one unit. */
+/** A running `units.py` process for one unit. */
 export interface Program {
+  /** Writes a line to stdin. */
   say: (line: string) => void
-  /** The next line that it prints. */
+  /** Reads the next line of output. */
   answer: (signal: AbortSignal) => Promise<string>
 }
 
-/** Starts the program on a unit, and ends it when `use` has ended. `place` is the unit's number among those that are measured. */
-export type RunProgram = (unit: MeasuredUnit, place: number, use: (program: Program) => Promise<void>) => Promise<void>
+/**
+ * Starts the program on a unit, and stops it when `use` finishes. `place` is the unit's index among the benchmarked
+ * units.
+ */
+export type RunProgram = (
+  unit: MeasuredUnit,
+  unitIndex: number,
+  use: (program: Program) => Promise<void>
+) => Promise<void>
 
-/** The arguments of Python. */
-export function meterArguments({ device }: MeasuredUnit, place: number): string[] {
-  return unitProgram('measure', device?.uuid ?? 'cpu', String(place))
+/** The Python arguments that start the benchmark. */
+export function meterArguments({ device }: MeasuredUnit, unitIndex: number): string[] {
+  return unitProgram('measure', device?.uuid ?? 'cpu', String(unitIndex))
 }
 
-/** Runs it in a sandbox. */
+/** Runs the benchmark program in a sandbox. */
 export const runInSandbox =
   (sandboxes: GpuSandboxes): RunProgram =>
-  async (unit, place, use) => {
+  async (unit, unitIndex, use) => {
     const gpus = unit.device === undefined ? [] : [unit.device]
     await withSandbox(
       sandboxes,
       gpus,
-      meterArguments(unit, place),
-      async ({ program, logFile }) => await talkTo(program, logFile, use)
+      meterArguments(unit, unitIndex),
+      async ({ program, logFile }) => await withProgramIo(program, logFile, use)
     )
   }
 
-/** Talks to a program over its stdin and the file that it prints to. */
-export async function talkTo(
+/** Wraps a process as a `Program` that writes to its stdin and reads from its log file. */
+export async function withProgramIo(
   program: Pick<SandboxProcess, 'stdin' | 'exited'>,
   logFile: string,
   use: (program: Program) => Promise<void>
@@ -95,7 +106,7 @@ export async function talkTo(
   let text = ''
   const hasEnded = program.exited.then(() => true)
   const answer = async (signal: AbortSignal): Promise<string> => {
-    for (let isOver = false; ; ) {
+    for (let hasExited = false; ; ) {
       const end = text.indexOf('\n')
       if (end >= 0) {
         const line = text.slice(0, end)
@@ -105,8 +116,8 @@ export async function talkTo(
       const { bytesRead, buffer } = await log.read({ buffer: Buffer.alloc(65_536) })
       text += buffer.toString('latin1', 0, bytesRead)
       if (bytesRead > 0) continue
-      if (isOver) throw new Error(`the benchmark program exited: ${text.slice(-200)}`)
-      isOver = await Promise.race([hasEnded, delay(POLL_MS, false, { signal })])
+      if (hasExited) throw new Error(`the benchmark program exited: ${text.slice(-200)}`)
+      hasExited = await Promise.race([hasEnded, delay(POLL_MS, false, { signal })])
     }
   }
   program.stdin.on('error', () => {})

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import test from 'ava'
 import { parseGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { selectUnits } from '../../../protocol/fit/units.ts'
-import { isOfJob, OwnerWatch, whoRuns } from './owner.ts'
+import { isJobCgroup, OwnerWatch, whoRuns } from './owner.ts'
 import type { GpuProcess, GpuSample } from './samples.ts'
 import { Withheld } from './withheld.ts'
 
@@ -157,8 +157,8 @@ test('a process is told by its cgroup, and one that has ended is nobody', async 
 })
 
 test('jobs of this node and the tests of the doctor are no use by the owner; another node is', (t) => {
-  t.true(isOfJob('0::/swarm-0a1b2c3d/0123456789\n', '0a1b2c3d'))
-  t.true(isOfJob('0::/swarm-doctor1z4/0123456789\n', '0a1b2c3d'))
-  t.false(isOfJob('0::/swarm-99999999/0123456789\n', '0a1b2c3d'))
-  t.false(isOfJob('0::/user.slice/session-2.scope\n', '0a1b2c3d'))
+  t.true(isJobCgroup('0::/swarm-0a1b2c3d/0123456789\n', '0a1b2c3d'))
+  t.true(isJobCgroup('0::/swarm-doctor1z4/0123456789\n', '0a1b2c3d'))
+  t.false(isJobCgroup('0::/swarm-99999999/0123456789\n', '0a1b2c3d'))
+  t.false(isJobCgroup('0::/user.slice/session-2.scope\n', '0a1b2c3d'))
 })

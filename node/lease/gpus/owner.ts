@@ -1,7 +1,7 @@
 /**
- * The owner of a machine comes first: a GPU on which somebody computes or plays is not offered until it was quiet for a
- * while. A desktop that only draws lowers the memory that is offered. A job that runs on the GPU already goes on, and
- * `swarm status` says how to end it.
+ * Gives the machine's owner priority: a GPU that the owner uses for compute or games is not offered until it has been
+ * idle for a while. A desktop that only renders reduces the offered memory. A job that is already on the GPU keeps
+ * running, and `swarm status` shows how to stop it.
  */
 import { readFileSync } from 'node:fs'
 import type { UnitId, UnitOffer } from '../../../protocol/messages/messages.ts'
@@ -11,10 +11,13 @@ import { OwnerUse } from './owner-use.ts'
 import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
 import type { Reason, Withheld } from './withheld.ts'
 
-/** A desktop takes some of each GPU that has a screen. Up to this share, the GPU still counts with its marketed size. */
+/**
+ * A desktop uses some memory on each GPU with a display. Up to this share, the GPU is still offered with its nominal
+ * size.
+ */
 const DESKTOP_SHARE = 0.1
-/** With less memory left, a GPU is of no use to others. */
-const LEAST_MIB = 2048
+/** A GPU with less free memory than this is not worth offering. */
+const MIN_FREE_MIB = 2048
 
 export interface OwnerWatchOptions {
   units: readonly UnitOffer[]
@@ -32,15 +35,15 @@ export class OwnerWatch {
   #options: OwnerWatchOptions
   #uses = new Map<UnitId, OwnerUse>()
   #unsubscribe: () => void
-  #offered: string
+  #lastMemoryKey: string
 
   constructor(options: OwnerWatchOptions) {
     this.#options = options
-    this.#offered = this.#memoryText()
+    this.#lastMemoryKey = this.#memoryKey()
     this.#unsubscribe = options.samples.subscribe((samples) => this.#onSamples(samples))
   }
 
-  /** The units with the memory that the owner's desktop leaves. */
+  /** Returns the units, minus the memory that the owner's desktop uses. */
   offered(units: readonly UnitOffer[]): UnitOffer[] {
     return units.map((unit) => withoutDesktop(unit, this.#uses.get(unit.unit)?.takenMib ?? 0))
   }
@@ -64,43 +67,44 @@ export class OwnerWatch {
       this.#uses.set(unit, use)
       const sample = samples.find(({ uuid }) => uuid === unit)
       if (sample !== undefined) {
-        const ofJobs = sample.processes?.some(({ pid }) => whoRuns(pid) === 'job') === true
+        const hasJobProcess = sample.processes?.some(({ pid }) => whoRuns(pid) === 'job') === true
         const others = sample.processes?.filter(({ pid }) => whoRuns(pid) === 'owner')
-        use.add(sample, others, ofJobs || leased.has(unit), monoMs)
+        use.add(sample, others, hasJobProcess || leased.has(unit), monoMs)
       }
-      const programs = use.programs(monoMs) ?? (vramMib - use.takenMib < LEAST_MIB && use.takenMib > 0 ? [] : undefined)
+      const programs =
+        use.programs(monoMs) ?? (vramMib - use.takenMib < MIN_FREE_MIB && use.takenMib > 0 ? [] : undefined)
       if (programs !== undefined) reasons.set(unit, reasonFor(programs, leased.has(unit)))
     }
     withheld.set('owner', reasons)
-    const offered = this.#memoryText()
-    if (offered === this.#offered) return
-    this.#offered = offered
+    const memoryKey = this.#memoryKey()
+    if (memoryKey === this.#lastMemoryKey) return
+    this.#lastMemoryKey = memoryKey
     onMemory()
   }
 
-  #memoryText(): string {
+  #memoryKey(): string {
     return this.offered(this.#options.units)
       .map(({ vramMib }) => vramMib)
       .join()
   }
 }
 
-/** Others are told that the GPU is in use, and not for what. */
+/** The network learns only that the GPU is in use, not by which programs. */
 function reasonFor(programs: readonly GpuProcess[], isLeased: boolean): Reason {
   const names = programs.map(({ name, pid }) => `${shortName(name)}, pid ${pid}`).join('; ')
   const job = isLeased ? ['the job on it keeps running; to stop it: swarm provider pause --now'] : []
   return { reason: 'its owner is using it', ownUse: [...(names === '' ? [] : [names]), ...job].join('; ') }
 }
 
-/** `/usr/bin/blender --render` and `Z:\games\Game.exe` without folder and arguments. */
+/** Strips the directory and arguments from a command such as `/usr/bin/blender --render` or `Z:\games\Game.exe`. */
 function shortName(name: string): string {
   const [program = ''] = name.split(' -')
   return (program.split(/[/\\]/).at(-1) || 'a program').slice(0, 40)
 }
 
 /**
- * Whole GB are offered once the desktop takes more than a little. A job that asks for `24GB` or `24GB..` wants all of such a
- * GPU, and then goes elsewhere; one that asks for `16GB..` or the model alone still comes.
+ * If the desktop uses more than `DESKTOP_SHARE`, offers the remaining memory rounded down to GiB. A job that requests
+ * `24GB` or `24GB..` then no longer matches a 24 GB GPU, but one that requests `16GB..` or only the model still does.
  */
 function withoutDesktop(unit: UnitOffer, takenMib: number): UnitOffer {
   if (takenMib <= unit.vramMib * DESKTOP_SHARE) return unit
@@ -109,20 +113,21 @@ function withoutDesktop(unit: UnitOffer, takenMib: number): UnitOffer {
 }
 
 /**
- * Tells whether a process is of a job: by its ancestors, since jobs without root have no cgroup, or by its cgroup.
+ * Determines whether a process belongs to a job. Checks its ancestors as well as its cgroup, since rootless jobs have
+ * no cgroup.
  * @param node this node's name in the cgroups of its jobs
  */
 export function whoRuns(node: string, pid: number): 'job' | 'owner' | 'nobody' {
   if (isSandboxed(pid)) return 'job'
   try {
-    return isOfJob(readFileSync(`/proc/${pid}/cgroup`, 'utf8'), node) ? 'job' : 'owner'
+    return isJobCgroup(readFileSync(`/proc/${pid}/cgroup`, 'utf8'), node) ? 'job' : 'owner'
   } catch {
-    // It has ended, or cannot be seen from the container in which this node runs.
+    // The process has exited, or is not visible from this node's container.
     return 'nobody'
   }
 }
 
-/** The tests of `swarm doctor --gpu` count as jobs: after them a GPU need not rest for its owner. */
-export function isOfJob(cgroups: string, node: string): boolean {
+/** The tests of `swarm doctor --gpu` count as jobs, so that they do not trigger the wait that follows owner use. */
+export function isJobCgroup(cgroups: string, node: string): boolean {
   return cgroups.includes(`/swarm-${node}/`) || cgroups.includes('/swarm-doctor')
 }

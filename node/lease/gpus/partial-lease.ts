@@ -7,9 +7,11 @@ import { type GpuSandboxes, probeProgram } from './sandbox.ts'
 import { runTest, type TestLimits, type TestResult } from './test-gpu.ts'
 
 export interface LeaseProbe {
-  /** The leases in which NCCL can start. */
+  /** The leases in which NCCL can start. `together` means only in a lease of all GPUs. */
   nccl: 'any' | 'together' | 'none' | 'unknown'
-  /** NVML in a lease of only the last GPU, and in one of all. With one GPU they are the same. */
+  /**
+   * NVML test results for a lease of only the last GPU, and for a lease of all GPUs. With one GPU they are the same.
+   */
   last: TestResult
   all: TestResult
 }
@@ -24,17 +26,17 @@ export async function probeLeases(sandboxes: GpuSandboxes, gpus: GpuDevice[], li
   const probe = (leased: GpuDevice[]): Promise<TestResult> =>
     runTest(sandboxes, leased, { kind: 'NVML', program: probeProgram('nvml') }, limits)
   const [last, all = last] = await Promise.all([probe(gpus.slice(-1)), gpus.length > 1 ? probe(gpus) : undefined])
-  return { nccl: leasesOf(last, all), last, all }
+  return { nccl: ncclSupportOf(last, all), last, all }
 }
 
-/** Only an error code of NVML is evidence. A timeout, a crash or a missing library is not. */
-function leasesOf(last: TestResult, all: TestResult): LeaseProbe['nccl'] {
+/** Only an NVML error code counts as evidence, not a timeout, a crash or a missing library. */
+function ncclSupportOf(last: TestResult, all: TestResult): LeaseProbe['nccl'] {
   if (last.works && all.works) return 'any'
   if (last.code !== 0 && all.works) return 'together'
   return last.code !== 0 && all.code !== 0 ? 'none' : 'unknown'
 }
 
-/** What the owner of a provider should know. */
+/** Warnings for the provider's owner. */
 export function leaseWarnings({ nccl, last, all }: LeaseProbe): string[] {
   const advice = 'see `swarm doctor --gpu`'
   if (nccl === 'together')

@@ -1,4 +1,7 @@
-/** Finds GPUs that cannot have the power limit that their owner wants. They are not offered, since nobody else would notice. */
+/**
+ * Finds the GPUs on which the owner's power limit cannot be set. They are withheld, since the failure would otherwise
+ * go unnoticed.
+ */
 import { limitsFor } from '../../core/offering/power-limit.ts'
 import type { Resources } from '../../machine/gpu/resources.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'

@@ -6,7 +6,7 @@ import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import { systemClock } from '../../core/clock.ts'
 import { identify } from '../../machine/privileged/host/process-table.ts'
-import { EndlessProgram } from './endless-program.ts'
+import { SupervisedProcess } from './endless-program.ts'
 import { replayNvidiaSmi } from './_nvidia-smi.ts'
 import { SmiSampler } from './sampler.ts'
 import type { GpuSample } from './samples.ts'
@@ -137,7 +137,7 @@ test.serial('nvidia-smi finds a driver of which only LD_LIBRARY_PATH of the node
   process.env.LD_LIBRARY_PATH = '/nonexistent/driver'
   const { promise: line, resolve: onLine } = Promise.withResolvers<string>()
   const argv = ['sh', '-c', 'echo "$LD_LIBRARY_PATH"; exec sleep 600'] as const
-  const program = new EndlessProgram({ argv, onLine, silenceMs: 60_000 })
+  const program = new SupervisedProcess({ argv, onLine, silenceMs: 60_000 })
   if (before === undefined) delete process.env.LD_LIBRARY_PATH
   else process.env.LD_LIBRARY_PATH = before
   t.teardown(async () => await program.close())

@@ -1,30 +1,32 @@
 /**
- * Watches the GPUs with two `nvidia-smi` that run as long as the node does. A new one for each look would take seconds
- * of a core on machines whose driver does not stay loaded. One prints the values of all GPUs, the other their processes.
+ * Samples the GPUs with two long-running `nvidia-smi` processes: one for metrics, one for process lists. Starting a new
+ * one per sample would cost seconds of CPU time on machines where the driver does not stay loaded.
  */
 import type { Clock } from '../../core/clock.ts'
 import type { NvidiaGpu } from '../../machine/gpu/nvidia-rows.ts'
-import { EndlessProgram } from './endless-program.ts'
+import { SupervisedProcess } from './endless-program.ts'
 import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
 import { GPU_FIELDS, type GpuRow, type InstanceProcess, parseGpuRow, ProcessReader } from './smi-output.ts'
 
-const GPUS_EVERY_S = 5
-const PROCESSES_EVERY_S = 10
-/** The rows of one look come one after the other. They are told together. */
-const GATHER_MS = 200
-/** So much older may a value be than the pause between two looks. A driver that wakes a GPU takes seconds. */
-const LATE_MS = 30_000
-/** Without persistence mode, the first answer of a machine with many GPUs takes half a minute. */
-const SILENCE_MS = 120_000
+const GPU_INTERVAL_S = 5
+const PROCESS_INTERVAL_S = 10
+/** The rows of one sample arrive separately. They are batched for this long before listeners are notified. */
+const BATCH_MS = 200
+/**
+ * How far a value's age may exceed the sampling interval before it is stale. The driver can take seconds to wake a GPU.
+ */
+const STALE_GRACE_MS = 30_000
+/** Without persistence mode, the first output takes half a minute on a machine with many GPUs. */
+const IDLE_TIMEOUT_MS = 120_000
 
 export interface SamplerOptions {
   gpus: ReadonlyArray<Pick<NvidiaGpu, 'uuid' | 'mig'>>
   clock: Clock
-  /** For tests. */
+  /** The initial restart backoff, for tests. */
   firstPauseMs?: number
 }
 
-interface Known<T> {
+interface Timestamped<T> {
   value: T
   monoMs: number
   wallMs: number
@@ -32,32 +34,32 @@ interface Known<T> {
 
 export class SmiSampler implements GpuSamples {
   #options: SamplerOptions
-  #gpus = new Map<string, Known<GpuRow>>()
-  /** By bus id. */
-  #processes = new Map<string, Known<InstanceProcess[]>>()
+  #gpus = new Map<string, Timestamped<GpuRow>>()
+  /** Keyed by PCI bus ID. */
+  #processes = new Map<string, Timestamped<InstanceProcess[]>>()
   #listeners = new Set<(samples: readonly GpuSample[]) => void>()
-  #telling: NodeJS.Timeout | undefined
-  #programs: EndlessProgram[] = []
+  #notifyTimer: NodeJS.Timeout | undefined
+  #programs: SupervisedProcess[] = []
 
   constructor(options: SamplerOptions) {
     this.#options = options
-    const reader = new ProcessReader((busId, processes) => this.#processes.set(busId, this.#known(processes)))
-    const shared = { silenceMs: SILENCE_MS, firstPauseMs: options.firstPauseMs }
-    const query = [`--query-gpu=${GPU_FIELDS.join(',')}`, '--format=csv,noheader,nounits', '-l', `${GPUS_EVERY_S}`]
+    const reader = new ProcessReader((busId, processes) => this.#processes.set(busId, this.#timestamp(processes)))
+    const shared = { silenceMs: IDLE_TIMEOUT_MS, firstPauseMs: options.firstPauseMs }
+    const query = [`--query-gpu=${GPU_FIELDS.join(',')}`, '--format=csv,noheader,nounits', '-l', `${GPU_INTERVAL_S}`]
     // AMD GPUs have no nvidia-smi.
     if (options.gpus.length === 0) return
     this.#programs = [
-      new EndlessProgram({ ...shared, argv: ['nvidia-smi', ...query], onLine: (line) => this.#onGpu(line) }),
-      new EndlessProgram({
+      new SupervisedProcess({ ...shared, argv: ['nvidia-smi', ...query], onLine: (line) => this.#onGpu(line) }),
+      new SupervisedProcess({
         ...shared,
-        argv: ['nvidia-smi', '-q', '-d', 'PIDS', '-l', `${PROCESSES_EVERY_S}`],
+        argv: ['nvidia-smi', '-q', '-d', 'PIDS', '-l', `${PROCESS_INTERVAL_S}`],
         onLine: (line) => reader.read(line)
       })
     ]
   }
 
   latest(uuid: string): GpuSample | undefined {
-    return this.#all().find((sample) => sample.uuid === uuid)
+    return this.#freshSamples().find((sample) => sample.uuid === uuid)
   }
 
   subscribe(onSamples: (samples: readonly GpuSample[]) => void): () => void {
@@ -66,7 +68,7 @@ export class SmiSampler implements GpuSamples {
   }
 
   async close(): Promise<void> {
-    clearTimeout(this.#telling)
+    clearTimeout(this.#notifyTimer)
     this.#listeners.clear()
     await Promise.all(this.#programs.map((program) => program.close()))
   }
@@ -74,31 +76,32 @@ export class SmiSampler implements GpuSamples {
   #onGpu(line: string): void {
     const row = parseGpuRow(line)
     if (row === undefined) return
-    this.#gpus.set(row.uuid, this.#known(row))
-    this.#telling ??= setTimeout(() => {
-      this.#telling = undefined
-      const samples = this.#all()
+    this.#gpus.set(row.uuid, this.#timestamp(row))
+    this.#notifyTimer ??= setTimeout(() => {
+      this.#notifyTimer = undefined
+      const samples = this.#freshSamples()
       for (const listener of this.#listeners) listener(samples)
-    }, GATHER_MS).unref()
+    }, BATCH_MS).unref()
   }
 
-  #known<T>(value: T): Known<T> {
+  #timestamp<T>(value: T): Timestamped<T> {
     const { clock } = this.#options
     return { value, monoMs: clock.monoMs(), wallMs: clock.wallMs() }
   }
 
-  #isFresh({ monoMs }: Known<unknown>, everyS: number): boolean {
-    return this.#options.clock.monoMs() - monoMs <= everyS * 1000 + LATE_MS
+  #isFresh({ monoMs }: Timestamped<unknown>, intervalS: number): boolean {
+    return this.#options.clock.monoMs() - monoMs <= intervalS * 1000 + STALE_GRACE_MS
   }
 
-  /** Whole GPUs, each followed by its slices. */
-  #all(): GpuSample[] {
+  /** Returns the samples of physical GPUs, each followed by those of its MIG slices. */
+  #freshSamples(): GpuSample[] {
     return [...this.#gpus.values()].flatMap((gpu) => {
-      if (!this.#isFresh(gpu, GPUS_EVERY_S)) return []
+      if (!this.#isFresh(gpu, GPU_INTERVAL_S)) return []
       const { busId, ...values } = gpu.value
-      const known = this.#processes.get(busId)
-      const processes = known !== undefined && this.#isFresh(known, PROCESSES_EVERY_S) ? known.value : undefined
-      const sample = { ...values, atMs: gpu.wallMs, ...(processes && { processes: processes.map(publicPart) }) }
+      const processList = this.#processes.get(busId)
+      const processes =
+        processList !== undefined && this.#isFresh(processList, PROCESS_INTERVAL_S) ? processList.value : undefined
+      const sample = { ...values, atMs: gpu.wallMs, ...(processes && { processes: processes.map(toGpuProcess) }) }
       const slices = this.#options.gpus.find(({ uuid }) => uuid === values.uuid)?.mig ?? []
       return [sample, ...slices.map((slice) => sampleOfSlice(sample, slice, processes))]
     })
@@ -106,26 +109,28 @@ export class SmiSampler implements GpuSamples {
 }
 
 /**
- * The driver tells neither how busy a slice is nor how much of its memory is in use, but which programs run in it and
- * what they hold. Temperature and power are those of the whole GPU.
+ * The driver reports neither utilisation nor memory use for a MIG slice, only its processes and their memory.
+ * Temperature and power are those of the whole GPU.
  */
 function sampleOfSlice(
-  { utilisationPct: _, memoryUsedMib: _used, processes: _all, ...whole }: GpuSample,
+  { utilisationPct: _, memoryUsedMib: _used, processes: _all, ...parentGpu }: GpuSample,
   { uuid, vramMib, gpuInstance, computeInstance }: NvidiaGpu['mig'][number],
   all: readonly InstanceProcess[] | undefined
 ): GpuSample {
-  const own = all?.filter((each) => each.gpuInstance === gpuInstance && each.computeInstance === computeInstance)
+  const sliceProcesses = all?.filter(
+    (each) => each.gpuInstance === gpuInstance && each.computeInstance === computeInstance
+  )
   return {
-    ...whole,
+    ...parentGpu,
     uuid,
     memoryTotalMib: vramMib,
-    ...(own && {
-      memoryUsedMib: own.reduce((sum, { memoryMib }) => sum + memoryMib, 0),
-      processes: own.map(publicPart)
+    ...(sliceProcesses && {
+      memoryUsedMib: sliceProcesses.reduce((sum, { memoryMib }) => sum + memoryMib, 0),
+      processes: sliceProcesses.map(toGpuProcess)
     })
   }
 }
 
-function publicPart({ pid, name, memoryMib, kind }: InstanceProcess): GpuProcess {
+function toGpuProcess({ pid, name, memoryMib, kind }: InstanceProcess): GpuProcess {
   return { pid, name, memoryMib, kind }
 }

@@ -1,15 +1,15 @@
-/** How the GPUs of this machine are doing, for all who want to know: the owner's watch, leases, `swarm status`. */
+/** GPU metrics of this machine, as used by owner detection, leases and `swarm status`. */
 
 export interface GpuProcess {
   pid: number
-  /** As the driver tells it: usually a path, sometimes with arguments. */
+  /** As the driver reports it: usually a path, sometimes with arguments. */
   name: string
-  /** 0 if the driver does not tell. */
+  /** 0 if the driver does not report it. */
   memoryMib: number
   kind: 'compute' | 'graphics' | 'both'
 }
 
-/** What is known of one GPU or MIG slice. A value that the driver does not tell is absent. */
+/** The metrics of one GPU or MIG slice. Values that the driver does not report are absent. */
 export interface GpuSample {
   uuid: string
   /** Wall clock. */
@@ -20,12 +20,12 @@ export interface GpuSample {
   temperatureC?: number
   powerW?: number
   powerLimitW?: number
-  /** All programs on the GPU, of jobs and of others. Absent as long as they are not known. */
+  /** All processes on the GPU, whether or not they belong to jobs. Absent while unknown. */
   processes?: GpuProcess[]
 }
 
 export interface GpuSamples {
-  /** Undefined if the GPU has not been heard of lately. */
+  /** Returns undefined if there is no recent sample for the GPU. */
   latest(uuid: string): GpuSample | undefined
   /** Calls `onSamples` with all GPUs after each update. Returns a function that unsubscribes. */
   subscribe(onSamples: (samples: readonly GpuSample[]) => void): () => void

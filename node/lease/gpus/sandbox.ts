@@ -1,4 +1,4 @@
-/** Sandboxes like that of a job, in which GPUs are checked. Each lives as long as its check. */
+/** Creates short-lived sandboxes for GPU checks, configured like a job's sandbox. */
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
@@ -11,19 +11,19 @@ import { gpuEnvironment, readOnlyPaths, rootOf, sandboxEnvironment } from '../sa
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 
-/** What is needed to make them. */
+/** The dependencies needed to create such a sandbox. */
 export interface GpuSandboxes {
   privileged: Privileged
   environment: PythonEnvironment
-  /** A folder of this node for temporary files. It is made if it is missing. */
+  /** The node's directory for temporary files. Created if missing. */
   dir: string
 }
 
 interface CheckSandbox {
   name: JobName
-  /** The first program. */
+  /** The sandbox's main process. */
   program: SandboxProcess
-  /** What that program prints. */
+  /** The file that receives the main process's output. */
   logFile: string
 }
 
@@ -32,12 +32,15 @@ export function unitProgram(...command: string[]): string[] {
   return ['-I', '-c', readFileSync(new URL('units.py', import.meta.url), 'utf8'), ...command]
 }
 
-/** The same for `driver_probe.py`. */
+/** Arguments with which Python runs `driver_probe.py`. */
 export function probeProgram(probe: 'nvml' | 'pinned' | 'managed' | 'ipc'): string[] {
   return ['-I', '-c', readFileSync(new URL('driver_probe.py', import.meta.url), 'utf8'), probe]
 }
 
-/** Makes a sandbox, and removes it when `check` has ended. @param program arguments of Python */
+/**
+ * Creates a sandbox, runs `check`, and then removes the sandbox.
+ * @param program the arguments to pass to Python
+ */
 export async function withSandbox<T>(
   { privileged, environment, dir }: GpuSandboxes,
   gpus: GpuDevice[],
@@ -51,7 +54,7 @@ export async function withSandbox<T>(
   try {
     const { privateKey } = generateWireguardKeys()
     await privileged.createNetwork({ name, privateKey, listenPort: await new MeshPorts().take() })
-    const first = await privileged.createSandbox({
+    const mainProcess = await privileged.createSandbox({
       name,
       limits: leaseLimits(2048, 1),
       gpus,
@@ -65,10 +68,10 @@ export async function withSandbox<T>(
       },
       logFile
     })
-    return await check({ name, program: first, logFile })
+    return await check({ name, program: mainProcess, logFile })
   } finally {
-    // A program that hangs in the driver cannot be killed. What the check has found still counts, and the next sweep
-    // removes the rest.
+    // A process stuck in the GPU driver cannot be killed. The check's result is still valid, and the next cleanup sweep
+    // removes the leftovers.
     await privileged.destroy(name).catch(() => {})
     await rm(folder, { recursive: true, force: true })
   }

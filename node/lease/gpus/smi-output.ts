@@ -1,7 +1,7 @@
-/** Reads what `nvidia-smi` prints in its two loops, line by line. */
+/** Parses the streaming output of the two `nvidia-smi` loops: GPU metrics and process lists. */
 import type { GpuProcess, GpuSample } from './samples.ts'
 
-/** The columns of the loop over all GPUs. */
+/** The columns requested with `--query-gpu`. */
 export const GPU_FIELDS = [
   'uuid',
   'pci.bus_id',
@@ -14,37 +14,37 @@ export const GPU_FIELDS = [
 ]
 
 export interface GpuRow extends Omit<GpuSample, 'atMs' | 'processes'> {
-  /** Such as `00000000:3B:00.0`. The list of processes names GPUs by it. */
+  /** The PCI bus ID, such as `00000000:3B:00.0`. The process list identifies GPUs by it. */
   busId: string
 }
 
-/** One row of `--query-gpu`. Undefined for an error message, and for a GPU that does not answer any more. */
+/** Parses one row of `--query-gpu`. Returns undefined for an error message or an unresponsive GPU. */
 export function parseGpuRow(line: string): GpuRow | undefined {
   const [uuid = '', busId = '', ...rest] = line.split(',').map((part) => part.trim())
   if (!/^GPU-[0-9a-f-]+$/i.test(uuid) || rest.length !== GPU_FIELDS.length - 2) return undefined
   const [utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW, powerLimitW] = rest.map(numberOf)
   const values = { utilisationPct, memoryUsedMib, memoryTotalMib, temperatureC, powerW, powerLimitW }
   if (Object.values(values).every((value) => value === undefined)) return undefined
-  return { uuid, busId, ...known(values) }
+  return { uuid, busId, ...onlyFiniteValues(values) }
 }
 
-/** `[N/A]`, `[Not Supported]` and `[Unknown Error]` are no numbers. */
+/** Returns undefined for `[N/A]`, `[Not Supported]` and `[Unknown Error]`. */
 function numberOf(text: string): number | undefined {
   return /^\d+(\.\d+)?$/.test(text) ? Number(text) : undefined
 }
 
-/** Leaves out what is not known. */
-export function known<K extends string>(values: Record<K, number | undefined>): Partial<Record<K, number>> {
+/** Drops the entries whose value is not a finite number. */
+export function onlyFiniteValues<K extends string>(values: Record<K, number | undefined>): Partial<Record<K, number>> {
   return Object.fromEntries(Object.entries(values).filter(([, value]) => Number.isFinite(value))) as never
 }
 
-/** A program on a GPU. In MIG mode it runs in one instance. */
+/** A process on a GPU. In MIG mode it runs in one instance. */
 export interface InstanceProcess extends GpuProcess {
   gpuInstance?: number
   computeInstance?: number
 }
 
-/** Gathers the processes of each GPU from `nvidia-smi -q -d PIDS`. A GPU's part ends with an empty line. */
+/** Collects each GPU's processes from `nvidia-smi -q -d PIDS`. A blank line ends a GPU's section. */
 export class ProcessReader {
   #onGpu: (busId: string, processes: InstanceProcess[]) => void
   #busId: string | undefined
@@ -58,15 +58,15 @@ export class ProcessReader {
   read(line: string): void {
     const busId = /^GPU ([0-9a-f:.]+)\s*$/i.exec(line)?.[1]
     if (busId !== undefined || line.trim() === '') {
-      this.#end()
+      this.#flushSection()
       this.#busId = busId
       return
     }
     const [, key = '', value = ''] = /^\s+(.*?)\s*:\s?(.*?)\s*$/.exec(line) ?? []
-    this.#set(key, value)
+    this.#applyField(key, value)
   }
 
-  #set(key: string, value: string): void {
+  #applyField(key: string, value: string): void {
     const last = this.#processes.at(-1)
     if (key === 'GPU instance ID') this.#instances = /^\d+$/.test(value) ? { gpuInstance: Number(value) } : {}
     else if (key === 'Compute instance ID' && /^\d+$/.test(value)) this.#instances.computeInstance = Number(value)
@@ -78,7 +78,7 @@ export class ProcessReader {
     else if (key === 'Used GPU Memory') last.memoryMib = Number(/^(\d+) MiB$/.exec(value)?.[1] ?? 0)
   }
 
-  #end(): void {
+  #flushSection(): void {
     if (this.#busId !== undefined) this.#onGpu(this.#busId, this.#processes)
     this.#processes = []
     this.#instances = {}

@@ -4,8 +4,8 @@
  */
 import { readFile } from 'node:fs/promises'
 import { aborted } from 'node:util'
-import { HELPER_MS } from '../../machine/privileged/host/awake.ts'
-import { fieldsIn } from '../../core/text/json.ts'
+import { HELPER_TIMEOUT_MS } from '../../machine/privileged/host/awake.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 import { within } from '../../core/waiting.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
 import { type GpuSandboxes, unitProgram, withSandbox } from './sandbox.ts'
@@ -15,11 +15,11 @@ export interface GpuVerdict {
   works: boolean
   /** What is wrong, as the end of "GPU 0: …". Empty if the GPU works. */
   problem: string
-  /** The command or change that mends it. Empty if the GPU works. */
+  /** The command or change that fixes the problem. Empty if the GPU works. */
   fix: string
   /**
-   * The newest CUDA version that the driver supports, such as `13.0`. Empty if the test did not get so far, and for AMD
-   * GPUs, of which only the driver is tested.
+   * The newest CUDA version that the driver supports, such as `13.0`. Empty if the test failed before reading it, and
+   * for AMD GPUs, where only the driver is tested.
    */
   cuda: string
   ms: number
@@ -28,33 +28,37 @@ export interface GpuVerdict {
 export interface TestResult extends GpuVerdict {
   /** The error that the driver returned, or 0. */
   code: number
-  /** What the program saw on its way. */
+  /** Diagnostic notes printed by the test program. */
   notes: string[]
 }
 
 export interface TestLimits {
+  /** The test's timeout. */
   limitMs?: number
   signal?: AbortSignal
 }
 
 /**
- * A healthy GPU needs a second, and some seconds more if the driver has to wake it first (without persistence mode).
- * Nobody waits for a test, so a slow machine gets time.
+ * A healthy GPU needs a second, or a few more if the driver must wake it first (without persistence mode). Tests run in
+ * the background, so the timeout is generous.
  */
-const LIMIT_MS = HELPER_MS
+const TEST_TIMEOUT_MS = HELPER_TIMEOUT_MS
 
-/** A line of `units.py` or `driver_probe.py`: the step that begins, a note, or the result. */
-interface Line {
+/** A JSON line printed by `units.py` or `driver_probe.py`: the start of a step, a note, or the result. */
+interface OutputLine {
   step?: string
   note?: string
   works?: boolean
   cuda?: string
   problem?: string
-  /** The error of the CUDA driver. */
+  /** The CUDA driver's error code. */
   code?: number
 }
 
-/** Tests a GPU that no job uses. Never rejects: whatever keeps the test from running would stop a job too. */
+/**
+ * Tests an idle GPU. Never rejects: anything that prevents the test from running would break a job too, so it counts as
+ * a failure.
+ */
 export async function testGpu(
   sandboxes: GpuSandboxes,
   device: GpuDevice,
@@ -73,32 +77,35 @@ export async function runTest(
   sandboxes: GpuSandboxes,
   devices: GpuDevice[],
   test: { kind: string; program: string[] },
-  { limitMs = LIMIT_MS, signal = new AbortController().signal }: TestLimits
+  { limitMs = TEST_TIMEOUT_MS, signal = new AbortController().signal }: TestLimits
 ): Promise<TestResult> {
   const start = performance.now()
   const verdict = await withSandbox(sandboxes, devices, test.program, async ({ program, logFile }) => {
-    const end = await within(limitMs, Promise.race([program.exited, aborted(signal, signal)]))
-    return judge(await readFile(logFile, 'utf8'), test.kind, end === undefined ? limitMs : undefined)
+    const exit = await within(limitMs, Promise.race([program.exited, aborted(signal, signal)]))
+    return verdictFromLog(await readFile(logFile, 'utf8'), test.kind, exit === undefined ? limitMs : undefined)
   }).catch((error: Error) => failed(`no sandbox can be made for it: ${error.message}`, ''))
   return { ...verdict, ms: Math.round(performance.now() - start) }
 }
 
 type Verdict = Omit<TestResult, 'ms'>
 
-/** Reads what the program wrote. @param limitMs how long it was waited for, if it did not end */
-function judge(log: string, kind: string, limitMs: number | undefined): Verdict {
+/**
+ * Derives the verdict from the test program's output.
+ * @param limitMs the timeout, set only if the program exceeded it
+ */
+function verdictFromLog(log: string, kind: string, limitMs: number | undefined): Verdict {
   const lines = log.split('\n').filter((line) => line !== '')
-  const told = lines
+  const records = lines
     .filter((line) => line.startsWith('{'))
-    .flatMap((line) => (fieldsIn(line) as Line | undefined) ?? [])
-  const { works, cuda = '', problem, code = 0 } = told.at(-1) ?? {}
-  const notes = told.flatMap(({ note }) => note ?? [])
+    .flatMap((line) => (tryParseJsonObject(line) as OutputLine | undefined) ?? [])
+  const { works, cuda = '', problem, code = 0 } = records.at(-1) ?? {}
+  const notes = records.flatMap(({ note }) => note ?? [])
   if (works === true && limitMs === undefined) return { works, problem: '', fix: '', cuda, code, notes }
-  const step = works === true ? 'its end' : (told.findLast((line) => line.step !== undefined)?.step ?? 'start')
+  const step = works === true ? 'its end' : (records.findLast((line) => line.step !== undefined)?.step ?? 'start')
   if (works !== false && limitMs !== undefined)
     return failed(`the ${kind} test hung in ${step} for ${limitMs / 1000} s`, RESTART, notes)
-  const look = `${kind === 'AMD' ? 'amd' : 'nvidia'}-smi, and if nothing is wrong there, ${RESTART}`
-  const fix = step === 'load' ? INSTALL_DRIVER : look
+  const inspectAdvice = `${kind === 'AMD' ? 'amd' : 'nvidia'}-smi, and if nothing is wrong there, ${RESTART}`
+  const fix = step === 'load' ? INSTALL_DRIVER : inspectAdvice
   if (works === false) return { ...failed(`the ${kind} test failed: ${problem}`, fix, notes), code }
   const output = lines.findLast((line) => !line.startsWith('{')) ?? 'no output'
   return failed(`the ${kind} test ended in ${step} without a result: ${output}`, fix, notes)
@@ -112,13 +119,13 @@ const INSTALL_DRIVER =
   'install the libraries of the NVIDIA driver (Debian: libcuda1, Ubuntu: libnvidia-compute-VERSION), then run ldconfig'
 
 const RESTART = 'restart the machine'
-const LOOK = 'nvidia-smi   (shows who uses it)'
+const SHOW_GPU_USERS = 'nvidia-smi   (shows who uses it)'
 
-/** What an owner does about errors of the CUDA driver. The numbers are those of `CUresult` in NVIDIA's `cuda.h`. */
+/** Suggested fixes, keyed by the `CUresult` error codes in NVIDIA's `cuda.h`. */
 const FIXES: Readonly<Record<number, string>> = {
-  2: LOOK,
+  2: SHOW_GPU_USERS,
   34: 'install the driver’s own libcuda.so.1: the one found is a stub of the CUDA toolkit',
-  46: `nvidia-smi -c DEFAULT   (if it is in another compute mode), or end the program that has the GPU: ${LOOK}`,
+  46: `nvidia-smi -c DEFAULT   (if it is in another compute mode), or end the program that has the GPU: ${SHOW_GPU_USERS}`,
   100: 'nvidia-smi   (if it does not list the GPU, restart the machine)',
   214: 'nvidia-smi --gpu-reset -i GPU   (its memory has errors; replace the GPU if they recur)',
   304: 'the sandbox probably denies a system call or a file that the driver needs; try another --sandbox',

@@ -94,7 +94,7 @@ test('after an error of the hardware a GPU is withheld at once, and tested when 
   await end('a', WORKS)
   await until(() => tester.testing.length === 0)
   busy.add('a')
-  tester.blame(['a'], 'Xid 79')
+  tester.reportFault(['a'], 'Xid 79')
   t.deepEqual([...tester.failed], [['a', 'Xid 79']])
   t.is(tests.size, 0)
   busy.delete('a')

@@ -1,7 +1,7 @@
 /**
- * Tests the GPUs of this machine before their first job, after a job failed on them, and after an error of the hardware.
- * A test runs only while nobody uses the GPU, and no job can get the GPU until it has passed. A GPU that fails is
- * withheld, and tested again after growing pauses.
+ * Tests this machine's GPUs before their first job, after a job failed on them, and after a hardware error. A test runs
+ * only while the GPU is idle, and no job gets the GPU until it passes. A failed GPU is withheld, and retested with
+ * exponential backoff.
  */
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { UnitId } from '../../../protocol/messages/messages.ts'
@@ -23,22 +23,22 @@ export interface TesterOptions {
 
 interface Failure {
   reason: string
-  /** How often in a row. */
+  /** The number of consecutive failures. */
   count: number
   timer?: NodeJS.Timeout
 }
 
-/** Each test makes a sandbox and starts Python, and a machine can have 56 MIG slices. */
-export const MOST_AT_ONCE = 8
-const FIRST_PAUSE_MS = 60_000
-const LONGEST_PAUSE_MS = 3_600_000
-/** How often it is checked whether a GPU has become free. */
-const FREE_POLL_MS = 250
+/** Each test creates a sandbox and starts Python, and a machine can have 56 MIG slices. */
+export const MAX_CONCURRENT_GPU_TESTS = 8
+const INITIAL_BACKOFF_MS = 60_000
+const MAX_BACKOFF_MS = 3_600_000
+/** How often to check whether a GPU has become idle. */
+const IDLE_POLL_MS = 250
 
 export class GpuTester {
   readonly #options: TesterOptions
-  /** GPUs that wait for their test, or that are being tested. */
-  readonly #due: Set<UnitId>
+  /** GPUs that are queued for a test or being tested. */
+  readonly #pending: Set<UnitId>
   readonly #running = new Map<UnitId, Promise<void>>()
   readonly #failures = new Map<UnitId, Failure>()
   readonly #closing = new AbortController()
@@ -46,12 +46,12 @@ export class GpuTester {
 
   constructor(options: TesterOptions) {
     this.#options = options
-    this.#due = new Set(options.devices.keys())
+    this.#pending = new Set(options.devices.keys())
   }
 
-  /** Units that have not failed and are not tested yet. */
+  /** Units whose test is pending, excluding those that failed before. */
   get testing(): UnitId[] {
-    return [...this.#due].filter((unit) => !this.#failures.has(unit))
+    return [...this.#pending].filter((unit) => !this.#failures.has(unit))
   }
 
   /** Units that failed, with the reason. */
@@ -59,25 +59,25 @@ export class GpuTester {
     return new Map([...this.#failures].map(([unit, { reason }]) => [unit, reason]))
   }
 
-  /** Begins with the tests. Until then all GPUs wait for theirs. */
+  /** Starts testing. Until this is called, all GPUs count as pending. */
   start(): void {
-    this.#next()
+    this.#startPendingTests()
   }
 
   /** Tests these units as soon as they are free. */
   request(units: readonly UnitId[]): void {
-    const added = units.filter((unit) => this.#options.devices.has(unit) && !this.#due.has(unit))
+    const added = units.filter((unit) => this.#options.devices.has(unit) && !this.#pending.has(unit))
     if (added.length === 0) return
     for (const unit of added) {
-      this.#due.add(unit)
+      this.#pending.add(unit)
       clearTimeout(this.#failures.get(unit)?.timer)
     }
     this.#options.onChange()
-    this.#next()
+    this.#startPendingTests()
   }
 
-  /** The hardware has reported an error. The units are withheld until they pass a test. */
-  blame(units: readonly UnitId[], reason: string): void {
+  /** Records a hardware error. The units are withheld until they pass a test. */
+  reportFault(units: readonly UnitId[], reason: string): void {
     for (const unit of units) this.#fail(unit, reason, '')
     this.#options.onChange()
     this.request(units)
@@ -86,7 +86,7 @@ export class GpuTester {
   /** Tests all failed units now, and resolves when that is done. */
   async retry(): Promise<void> {
     this.request([...this.#failures.keys()])
-    // The end of one test begins the next.
+    // Each finished test starts the next one.
     while (this.#running.size > 0) await Promise.all(this.#running.values())
   }
 
@@ -97,21 +97,21 @@ export class GpuTester {
     await Promise.all(this.#running.values())
   }
 
-  #next(): void {
+  #startPendingTests(): void {
     clearTimeout(this.#poll)
     if (this.#closing.signal.aborted) return
-    const waiting = [...this.#due].filter((unit) => !this.#running.has(unit))
+    const waiting = [...this.#pending].filter((unit) => !this.#running.has(unit))
     for (const unit of waiting) {
-      if (this.#running.size >= MOST_AT_ONCE) return
+      if (this.#running.size >= MAX_CONCURRENT_GPU_TESTS) return
       if (!this.#options.isIdle(unit)) continue
       const test = this.#test(unit).finally(() => {
         this.#running.delete(unit)
-        this.#next()
+        this.#startPendingTests()
       })
       this.#running.set(unit, test)
     }
     if (waiting.some((unit) => !this.#running.has(unit)))
-      this.#poll = setTimeout(() => this.#next(), FREE_POLL_MS).unref()
+      this.#poll = setTimeout(() => this.#startPendingTests(), IDLE_POLL_MS).unref()
   }
 
   async #test(unit: UnitId): Promise<void> {
@@ -119,7 +119,7 @@ export class GpuTester {
     const { signal } = this.#closing
     const { works, problem, fix, cuda, ms } = await test(devices.get(unit) as GpuDevice, signal)
     if (signal.aborted) return
-    this.#due.delete(unit)
+    this.#pending.delete(unit)
     if (works) {
       this.#failures.delete(unit)
       emit({ event: 'gpu:passed', unit, cuda, ms })
@@ -128,13 +128,13 @@ export class GpuTester {
   }
 
   #fail(unit: UnitId, problem: string, fix: string): void {
-    const { emit, firstPauseMs = FIRST_PAUSE_MS } = this.#options
-    const before = this.#failures.get(unit)
-    clearTimeout(before?.timer)
-    const count = (before?.count ?? 0) + 1
-    const pauseMs = Math.min(LONGEST_PAUSE_MS, firstPauseMs * 2 ** (count - 1))
-    const timer = setTimeout(() => this.request([unit]), pauseMs).unref()
+    const { emit, firstPauseMs = INITIAL_BACKOFF_MS } = this.#options
+    const previous = this.#failures.get(unit)
+    clearTimeout(previous?.timer)
+    const count = (previous?.count ?? 0) + 1
+    const backoffMs = Math.min(MAX_BACKOFF_MS, firstPauseMs * 2 ** (count - 1))
+    const timer = setTimeout(() => this.request([unit]), backoffMs).unref()
     this.#failures.set(unit, { reason: fix === '' ? problem : `${problem}; ${fix}`, count, timer })
-    emit({ event: 'gpu:failed', unit, reason: problem, fix, againMs: pauseMs })
+    emit({ event: 'gpu:failed', unit, reason: problem, fix, againMs: backoffMs })
   }
 }

@@ -1,16 +1,18 @@
 /**
- * GPUs of this machine that are not offered right now, and why. Each watcher (the test of a GPU, the watch for its
- * owner's programs) has its own list, so that one cannot release what another one withholds.
+ * Tracks which GPUs are currently not offered, and why. Each source (GPU tests, power limits, owner use) has its own
+ * list, so one cannot release a GPU that another withholds.
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { WithheldUnit } from '../../../protocol/provider-settings.ts'
 import type { UnitId, UnitOffer } from '../../../protocol/messages/messages.ts'
 
-/** Who withholds units. If several do, the reason of the first in this list is told. */
+/** The sources that can withhold units. If several do, the reason of the first in this list is reported. */
 export const WITHHOLDERS = ['test', 'power', 'owner'] as const
 export type Withholder = (typeof WITHHOLDERS)[number]
 
-/** The end of the sentence "GPU 0 is not offered: …". If its owner uses it, with what only the owner is told. */
+/**
+ * Completes the sentence "GPU 0 is not offered: …". The object form adds `ownUse`, details that only the owner sees.
+ */
 export type Reason = string | Pick<WithheldUnit, 'reason' | 'ownUse'>
 export type Reasons = ReadonlyMap<UnitId, Reason>
 
@@ -24,10 +26,10 @@ export class Withheld {
     this.#onChange = onChange
   }
 
-  /** Replaces all that this watcher withholds. */
-  set(by: Withholder, reasons: Reasons): void {
-    if (isDeepStrictEqual(this.#reasons.get(by) ?? NONE, reasons)) return
-    this.#reasons.set(by, new Map(reasons))
+  /** Replaces the units that one source withholds. */
+  set(source: Withholder, reasons: Reasons): void {
+    if (isDeepStrictEqual(this.#reasons.get(source) ?? NONE, reasons)) return
+    this.#reasons.set(source, new Map(reasons))
     this.#onChange()
   }
 
@@ -42,11 +44,11 @@ export class Withheld {
   }
 
   #reasonOf(unit: UnitId): Reason | undefined {
-    return WITHHOLDERS.map((by) => this.#reasons.get(by)?.get(unit)).find((reason) => reason !== undefined)
+    return WITHHOLDERS.map((source) => this.#reasons.get(source)?.get(unit)).find((reason) => reason !== undefined)
   }
 }
 
-/** `rtx4090: its owner uses it (blender, pid 7)`, for the owner alone. */
+/** Formats text such as `rtx4090: its owner uses it (blender, pid 7)`. Show it only to the owner. */
 export function withheldText({ model, reason, ownUse = '' }: WithheldUnit): string {
   return `${model}: ${reason}${ownUse === '' ? '' : ` (${ownUse})`}`
 }

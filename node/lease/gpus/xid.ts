@@ -7,22 +7,22 @@ export interface Xid {
   code: number
   /** The GPU's PCI address, such as `0000:3b:00`. */
   pci: string
-  /** What the driver says about it. */
+  /** The driver's message. */
   text: string
 }
 
 interface Fault {
   what: string
-  /** Programs on the GPU hang or cannot go on, so there is nothing to wait for. */
+  /** Programs on the GPU hang or cannot continue, so waiting for them is pointless. */
   isFatal: boolean
 }
 
 /**
- * Errors of the hardware or of its firmware: those for which NVIDIA's Xid catalog says to reset the GPU or to restart
- * the machine, and errors of its memory. All others can come from the program that ran (13, 31, 43, 45, 68, 109), are
- * only told (63, 154), or concern links that a job may not use (74, 144-150).
+ * Hardware and firmware errors: memory errors, and those for which NVIDIA's Xid catalog recommends a GPU reset or a
+ * reboot. Other codes can be caused by the running program (13, 31, 43, 45, 68, 109), are informational (63, 154), or
+ * concern NVLinks that a job might not use (74, 144-150).
  */
-const HARDWARE: ReadonlyMap<number, Fault> = new Map([
+const HARDWARE_FAULTS: ReadonlyMap<number, Fault> = new Map([
   [46, { what: 'the GPU stopped processing', isFatal: true }],
   [48, { what: 'uncorrectable error in its memory', isFatal: false }],
   [62, { what: 'a microcontroller in the GPU halted', isFatal: true }],
@@ -39,8 +39,8 @@ const HARDWARE: ReadonlyMap<number, Fault> = new Map([
 ])
 
 /**
- * Reads a line of the kernel's log. Undefined if it is no Xid. Only the start of a line counts: further on, some of the
- * kernel's messages have the name of a program, which a job can choose.
+ * Parses a kernel log line, or returns undefined if it is not an Xid. Matches only at the start of the line, because
+ * some kernel messages contain a process name, which a job could use to forge an Xid.
  */
 export function parseXid(line: string): Xid | undefined {
   const match = /^NVRM: Xid \((?:PCI:)?([0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2})[^)]*\): (\d+),?\s*(.*)/i.exec(line)
@@ -49,13 +49,13 @@ export function parseXid(line: string): Xid | undefined {
   return { code: Number(code), pci: pciKey(address), text: text.trim() }
 }
 
-/** The fault of the hardware that an Xid stands for. Undefined if a program can be the reason. */
+/** Returns the hardware fault that an Xid indicates, or undefined if a program may have caused it. */
 export function faultOf({ code }: Xid): { reason: string; isFatal: boolean } | undefined {
-  const fault = HARDWARE.get(code)
+  const fault = HARDWARE_FAULTS.get(code)
   return fault && { reason: `${fault.what} (Xid ${code})`, isFatal: fault.isFatal }
 }
 
-/** `00000000:3B:00.0` of nvidia-smi and `0000:3b:00.0` of the kernel are the same address. */
+/** Normalizes a PCI address, so that nvidia-smi's `00000000:3B:00.0` matches the kernel's `0000:3b:00.0`. */
 export function pciKey(address: string): string {
   const [domain = '', bus, device = ''] = address.toLowerCase().split(':')
   return `${domain.slice(-4)}:${bus}:${device.slice(0, 2)}`

@@ -1,13 +1,13 @@
 /**
- * Hard links to files of lower layers. Each layer is a folder of its own, so such a link becomes a copy of the file, as it
- * does in an overlay once it is written to.
+ * Handles hard links to files in lower layers. Each layer is a separate directory, so such a link becomes a copy of the
+ * file, as it would in overlayfs on the first write.
  */
 import { chmod, copyFile, mkdir, readlink, writeFile } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { ImageUseError, ImageUseErrorCode } from './errors.ts'
-import { highest, realPathIn } from './layer-files.ts'
+import { findInTopmostLayer, realPathIn } from './layer-files.ts'
 
-/** A layer has hard links to files that it does not have. */
+/** A layer has hard links to files that it does not contain. */
 export class MissingTargets extends ImageUseError {
   readonly targets: readonly string[]
 
@@ -22,35 +22,35 @@ export class MissingTargets extends ImageUseError {
 
 /** Files of lower layers that a layer links to. */
 export interface LinkTargets {
-  /** As the layer names them. */
+  /** The paths as they appear in the layer. */
   paths: readonly string[]
-  /** Host folders, the highest first. */
+  /** The lower layers' host directories, topmost first. */
   layers: readonly string[]
 }
 
 /**
- * Puts the targets where `unpack.py` finds them. Those that the lower layers lack too are left out.
- * @param claim called with the size of each file before it is copied
+ * Copies the link targets to where `unpack.py` expects them. Skips targets that the lower layers lack too.
+ * @param claim reserves disk space; called with each file's size before it is copied
  */
-export async function offerTargets(
+export async function stageLinkTargets(
   { paths, layers }: LinkTargets,
   folder: string,
   claim: (bytes: number) => Promise<void>
 ): Promise<void> {
-  const offered: Array<[string, object]> = []
+  const staged: Array<[string, object]> = []
   await mkdir(join(folder, 'lower'))
   await chmod(join(folder, 'lower'), 0o755)
   for (const [index, path] of paths.entries()) {
-    const real = posix.join(realPathIn(layers, posix.dirname(path)), posix.basename(path))
-    const { layer = '', found } = highest(layers, real) ?? {}
-    if (found?.isSymbolicLink() === true) offered.push([path, { link: await readlink(join(layer, real)) }])
+    const realPath = posix.join(realPathIn(layers, posix.dirname(path)), posix.basename(path))
+    const { layer = '', found } = findInTopmostLayer(layers, realPath) ?? {}
+    if (found?.isSymbolicLink() === true) staged.push([path, { link: await readlink(join(layer, realPath)) }])
     if (found?.isFile() !== true) continue
     await claim(found.size)
     const file = join('lower', String(index))
-    await copyFile(join(layer, real), join(folder, file))
+    await copyFile(join(layer, realPath), join(folder, file))
     await chmod(join(folder, file), 0o644)
-    offered.push([path, { file, mode: found.mode & 0o777, time: found.mtimeMs / 1000 }])
+    staged.push([path, { file, mode: found.mode & 0o777, time: found.mtimeMs / 1000 }])
   }
-  await writeFile(join(folder, 'lower.json'), JSON.stringify(Object.fromEntries(offered)))
+  await writeFile(join(folder, 'lower.json'), JSON.stringify(Object.fromEntries(staged)))
   await chmod(join(folder, 'lower.json'), 0o644)
 }

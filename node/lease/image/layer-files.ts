@@ -1,6 +1,6 @@
 /**
- * Looks into unpacked layers of images. Strangers chose what is in them, so no link is followed: it could lead to files of this
- * host.
+ * Reads files in unpacked image layers. Their content is untrusted, so symlinks are never followed on the host, where
+ * they could point to its files.
  */
 import { lstatSync, readdirSync, readFileSync, readlinkSync, type Stats } from 'node:fs'
 import { join, posix } from 'node:path'
@@ -9,57 +9,68 @@ const MAX_FILE_BYTES = 1 << 20
 const MAX_LINKS = 40
 const MAX_NAME_BYTES = 255
 
-/** The names in a folder of a layer. None if it has no such folder, or a link on the way to it. */
+/** Lists a directory in a layer. Returns an empty list if it does not exist, or its path contains a symlink. */
 export function namesInLayer(layer: string, path: string): string[] {
-  return find(layer, path)?.isDirectory() === true ? readdirSync(join(layer, path)) : []
+  return lstatInLayer(layer, path)?.isDirectory() === true ? readdirSync(join(layer, path)) : []
 }
 
-/** The text of a file in the highest layer that has it. Empty for a link, a large file and one that the layer deletes. */
+/**
+ * Reads a file from the topmost layer that has it. Returns '' for a symlink, a large file, or a file that the layer
+ * deletes.
+ */
 export function readFromLayers(layers: readonly string[], path: string): string {
   for (const layer of layers) {
-    const found = find(layer, path)
+    const found = lstatInLayer(layer, path)
     if (found === undefined) continue
     return found?.isFile() === true && found.size <= MAX_FILE_BYTES ? readFileSync(join(layer, path), 'latin1') : ''
   }
   return ''
 }
 
-/** What the image has at an absolute path without links on the way. */
+/** Like `lstat` in the image. The path must be absolute, with no symlinks in its parent directories. */
 export function statIn(layers: readonly string[], path: string): Stats | undefined {
-  return highest(layers, path)?.found
+  return findInTopmostLayer(layers, path)?.found
 }
 
-/** An absolute path with its links resolved inside the image. */
+/** Resolves the symlinks in an absolute path within the image. */
 export function realPathIn(layers: readonly string[], path: string): string {
   const rest = path.split('/')
-  let real = '/'
+  let resolved = '/'
   for (let links = 0; rest.length > 0; ) {
-    const step = posix.join(real, rest.shift() ?? '')
-    const { layer = '', found } = highest(layers, step) ?? {}
+    const nextPath = posix.join(resolved, rest.shift() ?? '')
+    const { layer = '', found } = findInTopmostLayer(layers, nextPath) ?? {}
     if (found?.isSymbolicLink() === true && links++ < MAX_LINKS) {
-      const target = readlinkSync(join(layer, step))
-      if (target.startsWith('/')) real = '/'
+      const target = readlinkSync(join(layer, nextPath))
+      if (target.startsWith('/')) resolved = '/'
       rest.unshift(...target.split('/'))
-    } else real = step
+    } else resolved = nextPath
   }
-  return real
+  return resolved
 }
 
-/** The highest layer that has something at an absolute path without links on the way. */
-export function highest(layers: readonly string[], path: string): { layer: string; found: Stats } | undefined {
+/**
+ * Finds the topmost layer that has an entry at a path. The path must be absolute, with no symlinks in its parent
+ * directories.
+ */
+export function findInTopmostLayer(
+  layers: readonly string[],
+  path: string
+): { layer: string; found: Stats } | undefined {
   for (const layer of layers) {
-    const found = find(layer, path.slice(1))
-    // A character device marks a deleted file.
+    const found = lstatInLayer(layer, path.slice(1))
+    // A character device is an overlayfs whiteout, which marks a deleted file.
     if (found !== undefined) return found === null || found.isCharacterDevice() ? undefined : { layer, found }
   }
   return undefined
 }
 
-/** What a layer has at a path. Undefined if it says nothing about it, and null if something on the way is no folder. */
-function find(layer: string, path: string): Stats | null | undefined {
+/**
+ * Like `lstat` in one layer. Returns undefined if the layer has no such entry, and null if a parent is not a directory.
+ */
+function lstatInLayer(layer: string, path: string): Stats | null | undefined {
   const [first = '', ...rest] = path.split('/')
   if (Buffer.byteLength(first) > MAX_NAME_BYTES || first.includes('\0')) return undefined
   const found = lstatSync(join(layer, first), { throwIfNoEntry: false })
   if (found === undefined || rest.length === 0) return found
-  return found.isDirectory() ? find(join(layer, first), rest.join('/')) : null
+  return found.isDirectory() ? lstatInLayer(join(layer, first), rest.join('/')) : null
 }

@@ -1,10 +1,11 @@
 /**
- * The unpacked layers of images on this disk. Jobs share them, also those of different images. The least recently used go when
- * room is short, and never one that a lease uses.
+ * The on-disk cache of unpacked image layers, shared across jobs and images. When space is short, the least recently
+ * used layers are evicted, but never one that a lease uses.
  *
- *     layers/KEY        a layer, which belongs to root; the key is short, since the kernel limits the names of all layers of a job
- *     images/DIGEST     what a complete image needs beside them, by the digest of its list: a `StoredImage`
- *     sizes/KEY         the size of a layer in bytes; its modification time is that of the last use
+ * `layers/KEY`: a layer, owned by root. Keys are short because the kernel limits the combined length of a job's layer
+ * paths.
+ * `images/DIGEST`: the `StoredImage` of a complete image, keyed by the digest of its file list.
+ * `sizes/KEY`: a layer's size in bytes. The file's mtime is the layer's last use.
  */
 import { createHash, randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -22,27 +23,27 @@ import type { Privileged } from '../../machine/privileged/verbs.ts'
 import { MissingTargets } from './hard-links.ts'
 import { type PackedLayer, type PackedPackages, unpackLayer } from './unpack.ts'
 
-/** Unpacking goes on for this long after its job has ended, because another attempt may follow. */
+/** Unpacking continues for this long after its job has ended, because another attempt may follow. */
 const LINGER_MS = 5_000
-/** More would only wait for the disk and the processor. */
-const UNPACKED_AT_ONCE = 3
-/** The longest that a timer can have. A job has deadlines of its own. */
+/** More would only contend for the disk and CPU. */
+const MAX_CONCURRENT_UNPACKS = 3
+/** The maximum timer delay, so effectively no timeout. Jobs have their own deadlines. */
 const SLOT_WAIT_MS = 2 ** 31 - 1
-/** Packages usually unpack to less than this many times their size. */
-const USUAL_RATIO = 3
-/** No honest packages unpack to more than this, unless they are small. */
-const MOST_RATIO = 20
-const LEAST_ROOM_BYTES = 256 * 2 ** 20
-const UNPACKING = 'unpacking-'
+/** Debian packages usually unpack to less than this multiple of their size. */
+const TYPICAL_EXPANSION_RATIO = 3
+/** Legitimate packages never unpack to more than this multiple of their size, unless they are small. */
+const MAX_EXPANSION_RATIO = 20
+const MIN_PACKAGES_LIMIT_BYTES = 256 * 2 ** 20
+const UNPACKING_DIR_PREFIX = 'unpacking-'
 const FOLDERS = ['layers', 'images', 'sizes'] as const
 
 /** A complete image. */
 export interface StoredImage {
-  /** The keys of its layers, the lowest first. */
+  /** The keys of its layers, bottom first. */
   layers: string[]
   /** Its own `config.json`. */
   config: string
-  /** Who has supplied all files of a private image. */
+  /** For a private image, the requesters that have each supplied all its files. */
   requesters?: PeerId[] | undefined
   /** Every requester may use it. */
   isPublic?: boolean
@@ -58,7 +59,7 @@ export interface LayerStoreOptions {
   maxBytes: number
   /** Without it, layers can only be deleted. */
   privileged: Pick<Privileged, 'build' | 'destroy'> | undefined
-  /** Called when an image has become complete, or no longer is. */
+  /** Called when an image becomes complete or is removed. */
   onChange?: () => void
 }
 
@@ -68,19 +69,19 @@ export class LayerStore {
   readonly #layers = new Map<string, Layer>()
   readonly #images = new Map<Digest, StoredImage>()
   readonly #unpacking = new SharedWork<void>(LINGER_MS)
-  readonly #changes = new Queue()
-  readonly #slots = new Semaphore(UNPACKED_AT_ONCE)
-  /** The keys that each holder uses or waits for. */
+  readonly #mutationQueue = new Queue()
+  readonly #slots = new Semaphore(MAX_CONCURRENT_UNPACKS)
+  /** The layer keys that each holder uses or waits for. Held layers are never evicted. */
   readonly #held = new Map<string, Set<string>>()
-  readonly #lastRuns = new Map<string, Promise<void>>()
-  /** What each layer that is being unpacked takes so far. */
-  readonly #arriving = new Set<{ bytes: number }>()
+  readonly #unpackRuns = new Map<string, Promise<void>>()
+  /** The space reserved so far by each layer that is being unpacked. */
+  readonly #reservations = new Set<{ bytes: number }>()
 
   constructor(options: LayerStoreOptions) {
     this.#options = options
   }
 
-  /** Host folder with the layers by their keys. */
+  /** The host directory that contains the layers, named by key. */
   get folder(): string {
     return join(this.#options.dir, 'layers')
   }
@@ -93,18 +94,18 @@ export class LayerStore {
     return [...this.#layers.values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   }
 
-  /** The lists of all images that are complete here. */
+  /** The file list digests of all complete images. */
   get images(): Digest[] {
     return [...this.#images.keys()]
   }
 
-  /** Finds the layers from before a restart, and deletes what was not finished. */
+  /** Loads the layers from before a restart, and deletes incomplete ones. */
   async open(): Promise<void> {
     const { dir } = this.#options
     for (const name of FOLDERS) await mkdir(join(dir, name), { recursive: true, mode: 0o700 })
     await emptyTrash(this.#trash)
     for (const name of await readdir(dir))
-      if (name.startsWith(UNPACKING)) await removeFolder(join(dir, name), this.#trash)
+      if (name.startsWith(UNPACKING_DIR_PREFIX)) await removeFolder(join(dir, name), this.#trash)
     const complete = new Set(await readdir(join(dir, 'sizes')))
     for (const name of await readdir(this.folder))
       if (!complete.has(name)) await removeFolder(join(this.folder, name), this.#trash)
@@ -115,17 +116,18 @@ export class LayerStore {
     }
     for (const digest of await readdir(join(dir, 'images'))) {
       const image = await readJson<StoredImage>(join(dir, 'images', digest))
-      // Up to 0.4.0, a record could have neither. Its image may be private, so it has to be supplied again.
-      const hasAudience = image?.isPublic === true || image?.requesters !== undefined
-      if (hasAudience && image.layers.every((key) => this.#layers.has(key))) this.#images.set(digest, image)
+      // Records from 0.4.0 and earlier may have neither field. Such an image may be private, so it must be supplied
+      // again.
+      const hasVisibility = image?.isPublic === true || image?.requesters !== undefined
+      if (hasVisibility && image.layers.every((key) => this.#layers.has(key))) this.#images.set(digest, image)
       else await rm(join(dir, 'images', digest), { force: true })
     }
   }
 
-  /** An image whose layers are all here, unless it is private to other requesters. They stay until `release(holder)`. */
-  async find(list: Digest, holder: string, requester?: PeerId): Promise<StoredImage | undefined> {
-    return await this.#changes.run(async () => {
-      const image = this.#images.get(list)
+  /** Returns a complete image, unless it is private to other requesters. Holds its layers until `release(holder)`. */
+  async find(listDigest: Digest, holder: string, requester?: PeerId): Promise<StoredImage | undefined> {
+    return await this.#mutationQueue.run(async () => {
+      const image = this.#images.get(listDigest)
       if (image?.requesters?.every((other) => other !== requester)) return undefined
       for (const key of image?.layers ?? []) await this.#hold(key, holder)
       return image
@@ -133,8 +135,9 @@ export class LayerStore {
   }
 
   /**
-   * Unpacks a layer unless it is here. Returns its key. It stays until `release(holder)`. @throws ImageUseError
-   * @param content identifies it by digests. All requesters share layers, so the caller must have verified them
+   * Unpacks a layer unless it is cached, and returns its key. Holds the layer until `release(holder)`.
+   * @param content digests that identify the layer. All requesters share layers, so the caller must have verified them.
+   * @throws ImageUseError
    */
   async add(
     content: string,
@@ -145,23 +148,24 @@ export class LayerStore {
     const key = createHash('sha256').update(content).digest().subarray(0, 12).toString('base64url')
     for (;;) {
       signal.throwIfAborted()
-      const isHere = await this.#changes.run(async () => await this.#hold(key, holder))
-      if (isHere) return key
+      const isCached = await this.#mutationQueue.run(async () => await this.#hold(key, holder))
+      if (isCached) return key
       const run = { isOwn: false }
       const start = async (ended: AbortSignal): Promise<void> => {
         run.isOwn = true
         await this.#unpack(key, layer, ended)
       }
       await this.#unpacking.join(key, start, signal).catch((error: unknown) => {
-        // The run of another lease fails if that lease's files go with it.
+        // Retry if the failed run was another lease's, since its files may have been deleted when that lease ended.
         if (run.isOwn) throw error
       })
     }
   }
 
   /**
-   * Like `add`, for a layer of an image. One with hard links to lower layers is unpacked again once those are here.
-   * @param below the keys of the lower layers, the lowest first
+   * Like `add`, for an image layer. A layer with hard links into lower layers is unpacked again once those are
+   * available.
+   * @param below the keys of the lower layers, bottom first
    */
   async addAbove(
     below: ReadonlyArray<Promise<string>>,
@@ -180,50 +184,56 @@ export class LayerStore {
     }
   }
 
-  /** Remembers what a complete image consists of. @param privateTo the requester, unless the image is public */
-  async save(list: Digest, image: StoredImage, privateTo?: PeerId): Promise<void> {
-    await this.#changes.run(async () => {
-      const earlier = this.#images.get(list)?.requesters ?? []
+  /**
+   * Records a complete image.
+   * @param privateTo the requester, unless the image is public
+   */
+  async save(listDigest: Digest, image: StoredImage, privateTo?: PeerId): Promise<void> {
+    await this.#mutationQueue.run(async () => {
+      const earlier = this.#images.get(listDigest)?.requesters ?? []
       const saved = {
         ...image,
         isPublic: privateTo === undefined,
         requesters: privateTo === undefined ? undefined : [...new Set([...earlier, privateTo])]
       }
-      await replaceFile(join(this.#options.dir, 'images', list), JSON.stringify(saved))
-      this.#images.set(list, saved)
+      await replaceFile(join(this.#options.dir, 'images', listDigest), JSON.stringify(saved))
+      this.#images.set(listDigest, saved)
     })
     this.#options.onChange?.()
   }
 
   async release(holder: string): Promise<void> {
-    await this.#changes.run(async () => {
-      if (this.#held.delete(holder)) await this.#makeRoom(0)
+    await this.#mutationQueue.run(async () => {
+      if (this.#held.delete(holder)) await this.#evictFor(0)
     })
   }
 
-  /** The other images that have a layer of this one. */
-  overlapping(list: Digest): Digest[] {
-    const own = this.#images.get(list)?.layers ?? []
+  /** Returns the other images that share a layer with this one. */
+  overlapping(listDigest: Digest): Digest[] {
+    const layerKeys = this.#images.get(listDigest)?.layers ?? []
     return this.images.filter(
-      (other) => other !== list && this.#images.get(other)?.layers.some((key) => own.includes(key))
+      (other) => other !== listDigest && this.#images.get(other)?.layers.some((key) => layerKeys.includes(key))
     )
   }
 
-  /** Resolves with false if a lease holds one of its layers that no other image has. `removeOrphans` deletes the layers. */
-  async removeImage(list: Digest): Promise<boolean> {
-    return await this.#changes.run(async () => {
-      const others = [...this.#images].flatMap(([other, { layers }]) => (other === list ? [] : layers))
-      if (this.#images.get(list)?.layers.some((key) => this.#isHeld(key) && !others.includes(key))) return false
-      await rm(join(this.#options.dir, 'images', list), { force: true })
-      if (this.#images.delete(list)) this.#options.onChange?.()
+  /**
+   * Removes an image's record; `removeOrphans` deletes its layers. Returns false if a lease holds a layer that only
+   * this image has.
+   */
+  async removeImage(listDigest: Digest): Promise<boolean> {
+    return await this.#mutationQueue.run(async () => {
+      const others = [...this.#images].flatMap(([other, { layers }]) => (other === listDigest ? [] : layers))
+      if (this.#images.get(listDigest)?.layers.some((key) => this.#isHeld(key) && !others.includes(key))) return false
+      await rm(join(this.#options.dir, 'images', listDigest), { force: true })
+      if (this.#images.delete(listDigest)) this.#options.onChange?.()
       return true
     })
   }
 
   /** Deletes the layers that belong to no image or lease. Resolves with false while such a layer is being unpacked. */
   async removeOrphans(): Promise<boolean> {
-    return await this.#changes.run(async () => {
-      if ([...this.#lastRuns.keys()].some((key) => !this.#isHeld(key))) return false
+    return await this.#mutationQueue.run(async () => {
+      if ([...this.#unpackRuns.keys()].some((key) => !this.#isHeld(key))) return false
       const used = new Set([...this.#images.values()].flatMap(({ layers }) => layers))
       for (const key of await readdir(this.folder)) if (!used.has(key) && !this.#isHeld(key)) await this.#remove(key)
       return true
@@ -238,15 +248,15 @@ export class LayerStore {
     await this.#unpacking.settle()
   }
 
-  get #arrivingBytes(): number {
-    return [...this.#arriving].reduce((sum, { bytes }) => sum + bytes, 0)
+  get #reservedBytes(): number {
+    return [...this.#reservations].reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
   get #trash(): string {
     return join(this.#options.dir, 'removed')
   }
 
-  /** Returns whether the layer is here. One that comes later is held too. */
+  /** Protects a layer from eviction, even if it is not unpacked yet. Returns whether it is already cached. */
   async #hold(key: string, holder: string): Promise<boolean> {
     this.#held.set(holder, (this.#held.get(holder) ?? new Set<string>()).add(key))
     const layer = this.#layers.get(key)
@@ -257,62 +267,65 @@ export class LayerStore {
     return true
   }
 
-  /** A run that was given up may still be at work on the same folder, so this waits for it. */
+  /** First waits for any abandoned run, which may still be writing to the same directory. */
   async #unpack(key: string, layer: PackedLayer | PackedPackages, signal: AbortSignal): Promise<void> {
-    const run = Promise.allSettled([this.#lastRuns.get(key)]).then(async () => {
+    const run = Promise.allSettled([this.#unpackRuns.get(key)]).then(async () => {
       if (this.#layers.has(key)) return
-      // Packages are unpacked as they arrive, and would hold a slot for as long as a slow download takes.
+      // Packages are unpacked while they download. They take no slot, since a slow download would hold it too long.
       if (!('file' in layer)) return await this.#unpackNow(key, layer, signal)
       if (!(await this.#slots.acquire(1, SLOT_WAIT_MS, signal))) throw signal.reason
       await this.#unpackNow(key, layer, signal).finally(() => this.#slots.release())
     })
-    this.#lastRuns.set(key, run)
-    await run.finally(() => this.#lastRuns.get(key) === run && this.#lastRuns.delete(key))
+    this.#unpackRuns.set(key, run)
+    await run.finally(() => this.#unpackRuns.get(key) === run && this.#unpackRuns.delete(key))
   }
 
-  /** Takes room piece by piece, since nobody knows to how much a layer unpacks. */
+  /** Reserves disk space incrementally, since a layer's unpacked size is not known in advance. */
   async #unpackNow(key: string, layer: PackedLayer | PackedPackages, signal: AbortSignal): Promise<void> {
     const { dir, privileged } = this.#options
     if (privileged === undefined) throw new Error('this host does not unpack images')
     const target = join(this.folder, key)
     const claimed = { bytes: 0 }
-    this.#arriving.add(claimed)
+    this.#reservations.add(claimed)
     const claim = async (bytes: number): Promise<boolean> =>
-      await this.#changes.run(async () => {
-        if ((await this.#makeRoom(bytes)) < bytes) return false
+      await this.#mutationQueue.run(async () => {
+        if ((await this.#evictFor(bytes)) < bytes) return false
         claimed.bytes += bytes
         return true
       })
     try {
       let { maxBytes } = this.#options
       if (!('file' in layer)) {
-        // Their program counts by itself, so they get their room ahead.
-        const usualBytes = USUAL_RATIO * layer.sizeBytes
-        const leftBytes = await this.#changes.run(async () => await this.#makeRoom(usualBytes))
-        maxBytes = Math.max(0, Math.min(leftBytes, Math.max(LEAST_ROOM_BYTES, MOST_RATIO * layer.sizeBytes)))
-        await claim(Math.min(usualBytes, maxBytes))
+        // The script that unpacks packages enforces the size limit itself, so reserve their space up front.
+        const expectedBytes = TYPICAL_EXPANSION_RATIO * layer.sizeBytes
+        const freeBytes = await this.#mutationQueue.run(async () => await this.#evictFor(expectedBytes))
+        maxBytes = Math.max(
+          0,
+          Math.min(freeBytes, Math.max(MIN_PACKAGES_LIMIT_BYTES, MAX_EXPANSION_RATIO * layer.sizeBytes))
+        )
+        await claim(Math.min(expectedBytes, maxBytes))
       }
-      // A run that failed at its very end has left its folder.
+      // A run that failed in its last step may have left the directory behind.
       if (existsSync(target)) await removeFolder(target, this.#trash)
-      const folder = join(dir, `${UNPACKING}${randomUUID()}`)
+      const folder = join(dir, `${UNPACKING_DIR_PREFIX}${randomUUID()}`)
       const sizeBytes = await unpackLayer(layer, { privileged, folder, target, maxBytes, claim, signal })
       await replaceFile(join(dir, 'sizes', key), String(sizeBytes))
       this.#layers.set(key, { sizeBytes, usedAt: Date.now() })
     } finally {
-      this.#arriving.delete(claimed)
+      this.#reservations.delete(claimed)
     }
   }
 
-  /** Removes layers that nobody uses until there is room for so many more bytes. Returns the room that is left. */
-  async #makeRoom(newBytes: number): Promise<number> {
+  /** Evicts unused layers until `newBytes` more fit. Returns the free space in bytes. */
+  async #evictFor(newBytes: number): Promise<number> {
     const { dir, maxBytes } = this.#options
     for (;;) {
-      const leftBytes = Math.min(await usableBytes(dir), maxBytes - this.usedBytes - this.#arrivingBytes)
-      if (leftBytes >= newBytes) return leftBytes
+      const freeBytes = Math.min(await usableBytes(dir), maxBytes - this.usedBytes - this.#reservedBytes)
+      if (freeBytes >= newBytes) return freeBytes
       const [oldest] = [...this.#layers]
         .filter(([key]) => !this.#isHeld(key))
         .sort(([, a], [, b]) => a.usedAt - b.usedAt)
-      if (oldest === undefined) return leftBytes
+      if (oldest === undefined) return freeBytes
       await this.#remove(oldest[0])
     }
   }
@@ -322,10 +335,10 @@ export class LayerStore {
     this.#layers.delete(key)
     await rm(join(dir, 'sizes', key), { force: true })
     await removeFolder(join(this.folder, key), this.#trash)
-    for (const [list, { layers }] of this.#images) {
+    for (const [listDigest, { layers }] of this.#images) {
       if (!layers.includes(key)) continue
-      this.#images.delete(list)
-      await rm(join(dir, 'images', list), { force: true })
+      this.#images.delete(listDigest)
+      await rm(join(dir, 'images', listDigest), { force: true })
     }
     this.#options.onChange?.()
   }

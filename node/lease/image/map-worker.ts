@@ -1,22 +1,24 @@
 /**
- * The worker of a map in an image. It starts without the image's ENTRYPOINT, and puts that before the command of each piece,
- * as `docker run` would.
+ * Starts a map's worker inside an image. The worker itself runs without the image's ENTRYPOINT, and prepends it to each
+ * piece's command, as `docker run` would.
  */
 import type { ImageSettings } from './settings.ts'
 
-/** Python ignores this option, so providers of older releases still start the worker. */
-const MARK = ['-X', 'swarm-worker'] as const
+/**
+ * Marks a command as a map worker. Python ignores this option, so providers on older releases still start the worker.
+ */
+const WORKER_FLAG = ['-X', 'swarm-worker'] as const
 
-/** Images of conda add their Python to PATH only in their ENTRYPOINT. */
+/** conda images add their Python to PATH only in their ENTRYPOINT. */
 export const WORKER_PYTHONS = ['python3', '/opt/conda/bin/python3'] as const
 
 /** The command of a worker, marked for the provider. */
-export function markedAsWorker([python = '', ...words]: readonly string[]): string[] {
-  return [python, ...MARK, ...words]
+export function markedAsWorker([python = '', ...args]: readonly string[]): string[] {
+  return [python, ...WORKER_FLAG, ...args]
 }
 
 export function isMapWorker(command: readonly string[]): boolean {
-  return MARK.every((word, at) => command[at + 1] === word)
+  return WORKER_FLAG.every((word, at) => command[at + 1] === word)
 }
 
 /** The program and the variables with which a worker starts. */

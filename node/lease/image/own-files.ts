@@ -1,4 +1,7 @@
-/** Keeps the files of an image within reach of its programs, although Swarm mounts folders into it and starts them in `/work`. */
+/**
+ * Keeps an image's own files accessible to its programs, even though Swarm mounts directories over them and starts
+ * programs in `/work`.
+ */
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { someNames } from '../../core/text/some-names.ts'
@@ -8,11 +11,11 @@ import { Inside } from '../sandbox/spec.ts'
 import { namesInLayer, readFromLayers, realPathIn, statIn } from './layer-files.ts'
 import type { ImageSettings } from './settings.ts'
 
-/** Only the worker of a map reads these inside an image. */
-const FOR_WORKERS: readonly string[] = [Inside.sent, Inside.changes]
-const MOUNTED: readonly string[] = [Inside.data, Inside.ray, Inside.swarm, Inside.ssh, ...FOR_WORKERS]
+/** Mount points that only a map worker uses inside an image. */
+const WORKER_MOUNTS: readonly string[] = [Inside.sent, Inside.changes]
+const SWARM_MOUNTS: readonly string[] = [Inside.data, Inside.ray, Inside.swarm, Inside.ssh, ...WORKER_MOUNTS]
 
-const MAX_NAMED = 5
+const MAX_NAMES_IN_WARNING = 5
 
 export interface ImageJob {
   command: readonly string[]
@@ -24,38 +27,45 @@ export interface ImageJob {
 
 export interface ImageLayout extends Required<Pick<ImageSpec, 'kept' | 'belowWork'>> {
   settings: ImageSettings
-  /** The image's WORKDIR, without links. */
+  /** The image's WORKDIR, with symlinks resolved. */
   workdir: string
-  /** One sentence for each file or folder of the image that the job cannot see. */
+  /** One warning for each file or directory of the image that the job cannot see. */
   hidden: string[]
 }
 
-/** @param layers host folders of the layers, the highest first */
+/**
+ * Plans how Swarm's mounts combine with the image's files.
+ * @param layers the layers' host directories, topmost first
+ */
 export function layOut(image: ImageSettings, layers: readonly string[], job: ImageJob): ImageLayout {
   const workdir = realPathIn(layers, image.folder)
-  const hasOwn = (path: string): boolean =>
+  const imageUses = (path: string): boolean =>
     isWithin(workdir, path) || layers.some((layer) => namesInLayer(layer, path.slice(1)).length > 0)
-  const own = MOUNTED.map((path) => [path, realPathIn(layers, path)] as const).filter(([, real]) => hasOwn(real))
-  const isCovered = (path: string): boolean => job.isMapWorker && FOR_WORKERS.includes(path)
-  const sets = job.dataSets.map((name) => realPathIn(layers, `${Inside.data}/${name}`))
+  const conflictingMounts = SWARM_MOUNTS.map((path) => [path, realPathIn(layers, path)] as const).filter(([, real]) =>
+    imageUses(real)
+  )
+  const isHiddenByMount = (path: string): boolean => job.isMapWorker && WORKER_MOUNTS.includes(path)
+  const datasetPaths = job.dataSets.map((name) => realPathIn(layers, `${Inside.data}/${name}`))
   const hidden = [
-    ...own.flatMap(([path]) => (isCovered(path) ? [`a map cannot see the image's own ${path}`] : [])),
-    ...sets.flatMap((path) =>
+    ...conflictingMounts.flatMap(([path]) =>
+      isHiddenByMount(path) ? [`a map cannot see the image's own ${path}`] : []
+    ),
+    ...datasetPaths.flatMap((path) =>
       statIn(layers, path) ? [`a dataset hides the image's own ${path}; give it another name to see both`] : []
     )
   ]
-  // The image's own program counts on the files of its WORKDIR, also if it starts in /work.
+  // The image's default program relies on the files in its WORKDIR, even when it starts in /work.
   const program = [...image.entrypoint, ...(isSame(job.command, image.command ?? []) ? job.command : [])]
-  const usesWorkdir = job.hasFiles && workdir !== '/' && program.some((word) => refersTo(layers, workdir, word))
+  const usesWorkdir = job.hasFiles && workdir !== '/' && program.some((arg) => refersTo(layers, workdir, arg))
   const work = realPathIn(layers, Inside.work)
   const belowWork = [...(usesWorkdir ? [workdir] : []), work].filter(
     (path, at, all) =>
       statIn(layers, path)?.isDirectory() === true && !all.slice(at + 1).some((other) => overlap(path, other))
   )
-  const entrypoint = image.entrypoint.map((word, at) => absolute(layers, workdir, word, at === 0))
+  const entrypoint = image.entrypoint.map((arg, at) => toAbsoluteArg(layers, workdir, arg, at === 0))
   return {
     settings: job.hasFiles ? { ...image, entrypoint, folder: Inside.work } : image,
-    kept: Object.fromEntries(own.filter(([path]) => !isCovered(path))),
+    kept: Object.fromEntries(conflictingMounts.filter(([path]) => !isHiddenByMount(path))),
     belowWork,
     workdir,
     hidden
@@ -63,9 +73,9 @@ export function layOut(image: ImageSettings, layers: readonly string[], job: Ima
 }
 
 /**
- * A sentence about the files of the image that uploaded ones with other content hide in `/work`, if there are any.
- * @param belowWork as `layOut` returns it
- * @param upload the host folder with the uploaded files
+ * Returns a warning if uploaded files shadow image files with different content in `/work`.
+ * @param belowWork the image directories that are layered under `/work`, from `layOut`
+ * @param upload the host directory with the uploaded files
  */
 export async function hiddenByUpload(
   layers: readonly string[],
@@ -73,54 +83,57 @@ export async function hiddenByUpload(
   upload: string
 ): Promise<string[]> {
   const hidden: string[] = []
-  const walk = async (below: string, folder: string): Promise<void> => {
+  const walk = async (imageDir: string, folder: string): Promise<void> => {
     for (const entry of await readdir(join(upload, folder), { withFileTypes: true })) {
       const name = posix.join(folder, entry.name)
-      const path = posix.join(below, name)
-      const own = statIn(layers, path)
-      if (own === undefined) continue
+      const path = posix.join(imageDir, name)
+      const imageEntry = statIn(layers, path)
+      if (imageEntry === undefined) continue
       const file = join(upload, name)
-      if (entry.isDirectory() && own.isDirectory()) await walk(below, name)
+      if (entry.isDirectory() && imageEntry.isDirectory()) await walk(imageDir, name)
       else if (
         !entry.isFile() ||
-        !own.isFile() ||
-        !(await isCopy(file, own.size, readFromLayers(layers, path.slice(1))))
+        !imageEntry.isFile() ||
+        !(await isCopy(file, imageEntry.size, readFromLayers(layers, path.slice(1))))
       )
         hidden.push(path)
     }
   }
-  for (const below of belowWork) await walk(below, '')
+  for (const imageDir of belowWork) await walk(imageDir, '')
   if (hidden.length === 0) return []
-  return [`in /work, uploaded files hide the image's own ${someNames(hidden.toSorted(), MAX_NAMED)}`]
+  return [`in /work, uploaded files hide the image's own ${someNames(hidden.toSorted(), MAX_NAMES_IN_WARNING)}`]
 }
 
-/** Many images are built from the uploaded folder. Files that are too large for `readFromLayers` count as different. */
+/**
+ * Whether an uploaded file equals the image's, which is common since many images are built from the uploaded directory.
+ * Files too large for `readFromLayers` count as different.
+ */
 async function isCopy(file: string, size: number, content: string): Promise<boolean> {
   return content.length === size && (await stat(file)).size === size && (await readFile(file, 'latin1')) === content
 }
 
-/** The absolute path of a word that names a file of the WORKDIR, so that no uploaded file takes its place. */
-function absolute(layers: readonly string[], workdir: string, word: string, isProgram: boolean): string {
-  // A program without a slash is looked up in PATH, and a plain word may be a subcommand.
-  if (word.startsWith('/') || !(isProgram ? /\// : /[./]/).test(word)) return word
-  const path = posix.join(workdir, word)
-  return statIn(layers, realPathIn(layers, path))?.isFile() === true ? path : word
+/** Makes an argument absolute if it names a file in the WORKDIR, so that an uploaded file cannot shadow it. */
+function toAbsoluteArg(layers: readonly string[], workdir: string, arg: string, isProgram: boolean): string {
+  // A program without a slash is looked up in PATH, and a bare argument may be a subcommand.
+  if (arg.startsWith('/') || !(isProgram ? /\// : /[./]/).test(arg)) return arg
+  const path = posix.join(workdir, arg)
+  return statIn(layers, realPathIn(layers, path))?.isFile() === true ? path : arg
 }
 
-/** Whether a word names something in the WORKDIR, as `./run.sh`, `app.main:api` and `exec python main.py` do. */
-function refersTo(layers: readonly string[], workdir: string, word: string): boolean {
-  return word.split(/[\s"'=:;&|]+/).some((part) => {
+/** Whether an argument refers to a file in the WORKDIR, as `./run.sh`, `app.main:api` and `exec python main.py` do. */
+function refersTo(layers: readonly string[], workdir: string, arg: string): boolean {
+  return arg.split(/[\s"'=:;&|]+/).some((part) => {
     const [module = ''] = part.split('.')
     const paths = [part, module, `${module}.py`].map((name) => posix.resolve(workdir, name))
     return paths.some((path) => path.startsWith(`${workdir}/`) && statIn(layers, path) !== undefined)
   })
 }
 
-/** An overlay refuses layers of which one contains the other. */
+/** overlayfs rejects layers that are nested in each other. */
 function overlap(one: string, other: string): boolean {
   return isWithin(one, other) || isWithin(other, one)
 }
 
 function isSame(one: readonly string[], other: readonly string[]): boolean {
-  return one.length === other.length && one.every((word, at) => word === other[at])
+  return one.length === other.length && one.every((arg, at) => arg === other[at])
 }

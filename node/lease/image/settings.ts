@@ -1,6 +1,6 @@
-/** Reads what an image says of itself, its `config.json`. */
+/** Parses an image's `config.json`. */
 import { imageArchitecture, imageConfigIn } from '../../files/images/image-manifest.ts'
-import { OWN_ID } from '../../machine/privileged/image.ts'
+import { UID_PLACEHOLDER } from '../../machine/privileged/image.ts'
 import { ImageUseError, ImageUseErrorCode } from './errors.ts'
 import { namesInLayer, readFromLayers } from './layer-files.ts'
 
@@ -9,45 +9,48 @@ export interface ImageUser {
   home: string
 }
 
-/** What an image says of its programs. */
+/** How an image's programs are started. */
 export interface ImageSettings {
-  /** The program before the command. */
+  /** Its ENTRYPOINT, which is prepended to the command. */
   entrypoint: readonly string[]
   /** Its CMD. */
   command?: readonly string[]
-  /** For the worker of a map: its Python, and the image's WORKDIR without links. */
+  /** For a map worker: its Python, and the image's WORKDIR with symlinks resolved. */
   worker?: { python: string; workdir: string }
   variables: Readonly<Record<string, string>>
   /** Its folder with CUDA's forward compatibility libraries, if this provider's driver needs them. */
   cudaCompat?: string | undefined
-  /** Where its programs start. */
+  /** The working directory of its programs. */
   folder: string
   user: ImageUser
 }
 
-/** Where a C library has the program that loads others. In most images, those in `/` are links to those in `/usr`. */
+/** Directories that may hold the C library's dynamic loader. In most images, those in `/` are symlinks into `/usr`. */
 const LOADER_FOLDERS = ['lib', 'lib64', 'usr/lib', 'usr/lib64']
 
 /**
- * @param layers host folders of the layers, the highest first
- * @returns also the files that its root folder gets for this job
+ * @param layers the layers' host directories, topmost first
+ * @returns the settings, and the files to add to the image's root file system for this job
  * @throws ImageUseError broken
  */
 export function readSettings(
   text: string,
   layers: readonly string[]
 ): { settings: ImageSettings; files: Record<string, string> } {
-  const read = imageConfigIn(text)
-  const platform = read === undefined ? 'no platform' : `${read.os}/${read.architecture}`
-  const own = `linux/${imageArchitecture(process.arch)}`
-  if (read === undefined || platform !== own)
-    throw new ImageUseError(ImageUseErrorCode.broken, `the image is for ${platform}, and this provider is ${own}`)
-  const { Env, Entrypoint, Cmd, WorkingDir = '', User } = read.config
+  const image = imageConfigIn(text)
+  const platform = image === undefined ? 'no platform' : `${image.os}/${image.architecture}`
+  const hostPlatform = `linux/${imageArchitecture(process.arch)}`
+  if (image === undefined || platform !== hostPlatform)
+    throw new ImageUseError(
+      ImageUseErrorCode.broken,
+      `the image is for ${platform}, and this provider is ${hostPlatform}`
+    )
+  const { Env, Entrypoint, Cmd, WorkingDir = '', User } = image.config
   const { user, files } = usersOf(layers, User)
   const settings = {
-    entrypoint: words(Entrypoint),
-    ...(Cmd === undefined ? {} : { command: words(Cmd) }),
-    variables: Object.fromEntries(words(Env).flatMap(variableOf)),
+    entrypoint: withoutNul(Entrypoint),
+    ...(Cmd === undefined ? {} : { command: withoutNul(Cmd) }),
+    variables: Object.fromEntries(withoutNul(Env).flatMap(variableOf)),
     folder: WorkingDir.startsWith('/') ? WorkingDir : '/',
     user
   }
@@ -55,8 +58,8 @@ export function readSettings(
 }
 
 /**
- * CUDA's driver needs the usual C library.
- * @param layers host folders of the layers
+ * Rejects musl-based images, since the CUDA driver needs glibc.
+ * @param layers the layers' host directories
  * @throws ImageUseError broken
  */
 export function checkCuda(layers: readonly string[]): void {
@@ -69,37 +72,42 @@ export function checkCuda(layers: readonly string[]): void {
   )
 }
 
-/** No program can get a text with a NUL in it. */
-function words(list: readonly string[] = []): string[] {
+/** Drops strings that contain NUL, which cannot be passed to a process. */
+function withoutNul(list: readonly string[] = []): string[] {
   return list.filter((word) => !word.includes('\0'))
 }
 
-/** As with Docker, a name such as `discovery.type` counts too, although no shell could export it. */
+/** Parses `NAME=value`. Like Docker, accepts names such as `discovery.type`, which no shell could export. */
 function variableOf(text: string): Array<[string, string]> {
   const [, name = '', value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? []
   return name === '' ? [] : [[name, value]]
 }
 
 /**
- * Makes the lists of users and groups. A job has a user of its own in an image too, to whom all files belong. Many programs
- * ask for the name and the home of the user as whom they run, so the image gets a list with that one.
- * @param layers host folders of the layers, the highest first
- * @param asked `User` of the image: a name or a number, maybe with a group after a colon
+ * Generates `/etc/passwd` and `/etc/group`. In an image too, a job runs as its own user, who owns all files. Many
+ * programs look up the current user's name and home, so that user needs an entry.
+ * @param layers the layers' host directories, topmost first
+ * @param userSpec the image's `User`: a name or UID, optionally followed by a colon and a group
  */
-function usersOf(layers: readonly string[], asked = ''): { user: ImageUser; files: Record<string, string> } {
+function usersOf(layers: readonly string[], userSpec = ''): { user: ImageUser; files: Record<string, string> } {
   const [users, groups] = ['passwd', 'group'].map((name) => linesOf(readFromLayers(layers, `etc/${name}`)))
-  const [wanted = ''] = asked.split(':')
-  const known = users?.find((line) => line.split(':').slice(0, 3).includes(wanted) && wanted !== '')?.split(':')
-  const isRoot = known === undefined || known[2] === '0'
-  const name = isRoot ? 'job' : (known[0] ?? 'job')
-  const home = isRoot ? '/root' : known[5] || '/'
-  const shell = known?.[6] ?? '/bin/sh'
-  const others = (lines: readonly string[] = []): string[] => lines.filter((line) => !line.startsWith(`${name}:`))
+  const [nameOrUid = ''] = userSpec.split(':')
+  const passwdEntry = users
+    ?.find((line) => line.split(':').slice(0, 3).includes(nameOrUid) && nameOrUid !== '')
+    ?.split(':')
+  const isRoot = passwdEntry === undefined || passwdEntry[2] === '0'
+  const name = isRoot ? 'job' : (passwdEntry[0] ?? 'job')
+  const home = isRoot ? '/root' : passwdEntry[5] || '/'
+  const shell = passwdEntry?.[6] ?? '/bin/sh'
+  const otherEntries = (lines: readonly string[] = []): string[] => lines.filter((line) => !line.startsWith(`${name}:`))
   return {
     user: { name, home },
     files: {
-      '/etc/passwd': asText([`${name}:x:${OWN_ID}:${OWN_ID}::${home}:${shell}`, ...others(users)]),
-      '/etc/group': asText([`${name}:x:${OWN_ID}:`, ...others(groups)])
+      '/etc/passwd': asText([
+        `${name}:x:${UID_PLACEHOLDER}:${UID_PLACEHOLDER}::${home}:${shell}`,
+        ...otherEntries(users)
+      ]),
+      '/etc/group': asText([`${name}:x:${UID_PLACEHOLDER}:`, ...otherEntries(groups)])
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Unpacks the layers of images, and packages of Debian, each into a folder of its own. */
+/** Unpacks image layers and Debian packages, each into its own directory. */
 import { randomBytes } from 'node:crypto'
 import { addAbortListener } from 'node:events'
 import { createReadStream, readFileSync } from 'node:fs'
@@ -14,95 +14,95 @@ import { run } from '../../machine/privileged/host/command.ts'
 import { isRoot } from '../../machine/privileged/host/user.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import { ImageUseError, ImageUseErrorCode } from './errors.ts'
-import { type LinkTargets, MissingTargets, offerTargets } from './hard-links.ts'
+import { type LinkTargets, MissingTargets, stageLinkTargets } from './hard-links.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 
-const OF_LAYER = readFileSync(new URL('unpack.py', import.meta.url), 'utf8')
-const OF_PACKAGES = readFileSync(new URL('unpack_packages.py', import.meta.url), 'utf8')
+const UNPACK_LAYER_SCRIPT = readFileSync(new URL('unpack.py', import.meta.url), 'utf8')
+const UNPACK_PACKAGES_SCRIPT = readFileSync(new URL('unpack_packages.py', import.meta.url), 'utf8')
 
-/** What a layer of an image may take of the machine while it is unpacked. */
+/** Resource limits for the unpacking sandbox. */
 const LIMITS = { memoryMib: 1024, cpus: 2, pids: 32, shmMib: 1, tmpMib: 0 }
 
-/** Node's usual pieces of 16 and 64 KiB take several times as long. */
-const PIECE_BYTES = 512 * 1024
+/** Node's default chunks of 16 and 64 KiB are several times slower. */
+const CHUNK_BYTES = 512 * 1024
 
-/** Unpacking is given up if it gets no further for this long. */
-const STANDSTILL_MS = 10 * 60_000
+/** Unpacking is aborted if it makes no progress for this long. */
+const STALL_TIMEOUT_MS = 10 * 60_000
 
-/** How a layer is packed, by the ending of its name. */
-const PACKINGS: Readonly<Record<string, () => NodeJS.ReadWriteStream>> = {
+/** Decompressors, keyed by file extension. */
+const DECOMPRESSORS: Readonly<Record<string, () => NodeJS.ReadWriteStream>> = {
   '.tar': () => new PassThrough(),
-  '.tar.gz': () => createGunzip({ chunkSize: PIECE_BYTES }),
-  '.tar.zst': () => Duplex.from(decompressZstd({ chunkSize: PIECE_BYTES }))
+  '.tar.gz': () => createGunzip({ chunkSize: CHUNK_BYTES }),
+  '.tar.zst': () => Duplex.from(decompressZstd({ chunkSize: CHUNK_BYTES }))
 }
 
 export interface PackedLayer {
-  /** Its name in the image's list, such as `layers/000.tar.gz`. */
+  /** Its name in the image's file list, such as `layers/000.tar.gz`. */
   name: string
-  /** Host file with it. */
+  /** Its path on the host. */
   file: string
-  /** What `MissingTargets` asked for. */
+  /** The hard link targets that an earlier attempt reported in `MissingTargets`. */
   targets?: LinkTargets
 }
 
-/** Packages that become one layer for the system of a provider. */
+/** Debian packages that are unpacked into one layer on top of the provider's system. */
 export interface PackedPackages {
   name: string
-  /** Of all files together. */
+  /** The total size of all files. */
   sizeBytes: number
-  /** Their host files, as they arrive. */
+  /** Yields their host paths as they are downloaded. */
   files: () => AsyncIterable<string>
 }
 
-export interface Unpacking {
+export interface UnpackLayerOptions {
   privileged: Pick<Privileged, 'build' | 'destroy'>
-  /** A new folder for it, on the disk of `target`. */
+  /** A new scratch directory, on the same file system as `target`. */
   folder: string
-  /** The folder that it becomes. It appears when it is complete. */
+  /** The final directory. It appears only once the layer is complete. */
   target: string
-  /** The most that it may take. */
+  /** The maximum unpacked size. */
   maxBytes: number
-  /** Asks for room before each piece of a layer is written. Resolves with false if there is none. */
+  /** Reserves disk space before each chunk is written. Resolves with false if there is none. */
   claim?: (bytes: number) => Promise<boolean>
   signal: AbortSignal
 }
 
 /**
- * Unpacks a layer as a user without rights, in a sandbox without network. Returns its size.
+ * Unpacks a layer as an unprivileged user, in a sandbox without network access. Returns its size.
  * @throws ImageUseError `broken`, or `full` if it is larger than allowed; MissingTargets
  */
 export async function unpackLayer(
   layer: PackedLayer | PackedPackages,
-  { privileged, folder, target, maxBytes, claim, signal: wanted }: Unpacking
+  { privileged, folder, target, maxBytes, claim, signal: callerSignal }: UnpackLayerOptions
 ): Promise<number> {
   const { name } = layer
   const stalled = new AbortController()
-  const signal = AbortSignal.any([wanted, stalled.signal])
-  const stall = `${name} made no progress for ${STANDSTILL_MS / 60_000} min while it was unpacked`
-  using standstill = new AwakeTimer(
-    () => stalled.abort(new ImageUseError(ImageUseErrorCode.failed, stall)),
-    STANDSTILL_MS
+  const signal = AbortSignal.any([callerSignal, stalled.signal])
+  const stallMessage = `${name} made no progress for ${STALL_TIMEOUT_MS / 60_000} min while it was unpacked`
+  using stallTimer = new AwakeTimer(
+    () => stalled.abort(new ImageUseError(ImageUseErrorCode.failed, stallMessage)),
+    STALL_TIMEOUT_MS
   )
-  // Packages wait for their download, which has deadlines of its own.
-  if (!('file' in layer)) standstill.clear()
+  // Packages wait for their download, which has its own timeouts.
+  if (!('file' in layer)) stallTimer.clear()
   let bytes = 0
-  // A small layer can unpack to more than any disk.
-  const count = async (more: number): Promise<void> => {
-    if (bytes + more > maxBytes) throw tooLarge(name, maxBytes)
-    if ((await claim?.(more)) === false) throw tooLarge(name, bytes)
-    bytes += more
-    standstill.refresh()
+  // Guards against decompression bombs.
+  const reserve = async (chunkBytes: number): Promise<void> => {
+    if (bytes + chunkBytes > maxBytes) throw tooLarge(name, maxBytes)
+    if ((await claim?.(chunkBytes)) === false) throw tooLarge(name, bytes)
+    bytes += chunkBytes
+    stallTimer.refresh()
   }
-  const build = randomBytes(5).toString('hex')
+  const sandboxName = randomBytes(5).toString('hex')
   const log = `${folder}.log`
   await mkdir(folder, { recursive: true, mode: 0o700 })
-  // The program may have all its input, and still be busy with it.
-  using _ = addAbortListener(signal, () => void privileged.destroy(build).catch(() => {}))
+  // Destroy the sandbox on abort, since the script may still be busy after it has read all its input.
+  using _ = addAbortListener(signal, () => void privileged.destroy(sandboxName).catch(() => {}))
   try {
-    if ('file' in layer && layer.targets !== undefined) await offerTargets(layer.targets, folder, count)
-    const { program, input } = 'file' in layer ? layerInput(layer, count) : packagesInput(layer, maxBytes)
+    if ('file' in layer && layer.targets !== undefined) await stageLinkTargets(layer.targets, folder, reserve)
+    const { program, input } = 'file' in layer ? layerInput(layer, reserve) : packagesInput(layer, maxBytes)
     const child = await privileged.build({
-      name: build,
+      name: sandboxName,
       limits: LIMITS,
       isOffline: true,
       readOnly: [],
@@ -111,16 +111,16 @@ export async function unpackLayer(
       env: { LC_ALL: 'C', PATH: '/usr/bin:/bin' },
       logFile: log
     })
-    const said = text(child.stdout as Readable)
-    const fed = pipeline([...input, child.stdin], { signal }).catch((error: Error) => error)
-    const [problem, { code }, output] = await Promise.all([fed, child.exited, said])
-    standstill.clear()
+    const stdoutText = text(child.stdout as Readable)
+    const inputDone = pipeline([...input, child.stdin], { signal }).catch((error: Error) => error)
+    const [inputError, { code }, output] = await Promise.all([inputDone, child.exited, stdoutText])
+    stallTimer.clear()
     signal.throwIfAborted()
-    if (problem instanceof ImageUseError) throw problem
+    if (inputError instanceof ImageUseError) throw inputError
     if (output.trim() === 'full') throw tooLarge(name, maxBytes)
-    // A stream that breaks between two files or packages looks complete to the program.
+    // A stream that is cut off between two files or packages looks complete to the script.
     if (code !== 0 || output.trim() === '' || !child.stdin.writableEnded) {
-      const reason = (await readFile(log, 'utf8')).trim().split('\n').at(-1) || (problem?.message ?? `exit ${code}`)
+      const reason = (await readFile(log, 'utf8')).trim().split('\n').at(-1) || (inputError?.message ?? `exit ${code}`)
       const isFull = /(No space left on device|Disk quota exceeded)$/.test(reason)
       throw new ImageUseError(
         isFull ? ImageUseErrorCode.full : ImageUseErrorCode.broken,
@@ -128,52 +128,53 @@ export async function unpackLayer(
       )
     }
     if (output.startsWith('[')) throw new MissingTargets(name, (JSON.parse(output) as unknown[]).map(String))
-    await privileged.destroy(build)
-    const made = join(folder, 'layer')
-    // A stranger's file may have got hold of the program. A link would lead root to files of this host.
-    if (!(await lstat(made)).isDirectory())
+    await privileged.destroy(sandboxName)
+    const layerDir = join(folder, 'layer')
+    // A malicious archive may have compromised the script. A symlink here would make root operate on the host's files.
+    if (!(await lstat(layerDir)).isDirectory())
       throw new ImageUseError(ImageUseErrorCode.broken, `${name} cannot be unpacked: it produced no directory`)
-    // Without root, the files are the node's already. -h changes links themselves, and -R follows none.
-    if (isRoot()) await run(['chown', '-hR', '0:0', '--', made])
-    await moveIntoPlace(made, target)
+    // Without root, the node already owns the files. -h changes symlinks themselves, and -R follows none.
+    if (isRoot()) await run(['chown', '-hR', '0:0', '--', layerDir])
+    await moveIntoPlace(layerDir, target)
     return 'file' in layer ? bytes : Number(output)
   } finally {
-    await privileged.destroy(build)
+    await privileged.destroy(sandboxName)
     await Promise.all([folder, log].map(async (path) => await rm(path, { recursive: true, force: true })))
   }
 }
 
 interface Input {
-  /** A Python program, and its arguments. */
+  /** A Python script's source, followed by its arguments. */
   program: string[]
-  /** What passes its bytes on, from first to last. */
+  /** The stream pipeline that feeds the script's stdin. */
   input: Array<Readable | NodeJS.ReadWriteStream>
 }
 
-function layerInput({ name, file }: PackedLayer, count: (bytes: number) => Promise<void>): Input {
-  const [ending = ''] = /\.tar(\.\w+)?$/.exec(name) ?? []
-  const unpacked = PACKINGS[ending]
-  if (unpacked === undefined) throw new ImageUseError(ImageUseErrorCode.broken, `this host cannot unpack ${name}`)
+function layerInput({ name, file }: PackedLayer, reserve: (bytes: number) => Promise<void>): Input {
+  const [extension = ''] = /\.tar(\.\w+)?$/.exec(name) ?? []
+  const createDecompressor = DECOMPRESSORS[extension]
+  if (createDecompressor === undefined)
+    throw new ImageUseError(ImageUseErrorCode.broken, `this host cannot unpack ${name}`)
   const counted = async function* (parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const part of parts) {
-      await count(part.length)
+      await reserve(part.length)
       yield part
     }
   }
-  const input = [createReadStream(file, { highWaterMark: PIECE_BYTES }), unpacked(), Duplex.from(counted)]
-  return { program: [OF_LAYER], input }
+  const input = [createReadStream(file, { highWaterMark: CHUNK_BYTES }), createDecompressor(), Duplex.from(counted)]
+  return { program: [UNPACK_LAYER_SCRIPT], input }
 }
 
-/** The program counts itself, since Node cannot unpack them. */
+/** The script enforces `maxBytes` itself, since Node cannot decompress Debian packages to count their bytes. */
 function packagesInput({ files }: PackedPackages, maxBytes: number): Input {
   const packages = async function* (): AsyncGenerator<Buffer> {
     for await (const file of files()) {
       yield Buffer.from(`${(await stat(file)).size}\n`)
-      yield* createReadStream(file, { highWaterMark: PIECE_BYTES })
+      yield* createReadStream(file, { highWaterMark: CHUNK_BYTES })
     }
   }
   const input = [Readable.from(packages(), { objectMode: false })]
-  return { program: [OF_PACKAGES, String(maxBytes)], input }
+  return { program: [UNPACK_PACKAGES_SCRIPT, String(maxBytes)], input }
 }
 
 function tooLarge(name: string, maxBytes: number): ImageUseError {

@@ -14,7 +14,9 @@ export function isMpiLauncher([program = '']: readonly string[]): boolean {
   return LAUNCHER.test(program)
 }
 
-/** The lines with `mpirun` in the command, in the shell scripts that it names in `dir`, and in those that they name. */
+/**
+ * Finds the lines that call `mpirun` in the command, and recursively in the shell scripts in `dir` that it references.
+ */
 export function mpiLaunches(command: readonly string[], dir: string): string[] {
   const texts = new Set([command.join(' ')])
   const folders = new Set(['.'])
@@ -34,7 +36,7 @@ function wordsOf(text: string): string[] {
   return text.split(/[\s;&|()"'`=]+/)
 }
 
-/** The text without comments. Empty unless `name` is a shell script in `dir`. */
+/** Returns a script's text without comments. Returns '' unless `name` is a shell script in `dir`. */
 function shellScript(dir: string, name: string): string {
   const path = resolve(dir, name)
   if (!path.startsWith(`${resolve(dir)}/`)) return ''
@@ -43,7 +45,7 @@ function shellScript(dir: string, name: string): string {
     const text = stats.isFile() && stats.size <= MAX_SCRIPT_BYTES ? readFileSync(path, 'utf8') : ''
     return /\.(ba)?sh$/.test(name) || /^#!.*sh\b/.test(text) ? text.replaceAll(/(^|\s)#.*/g, '$1') : ''
   } catch {
-    // Most words name no file.
+    // Most arguments are not files.
     return ''
   }
 }
@@ -53,7 +55,7 @@ export function isMpiLocal(env: Readonly<Record<string, string>>): boolean {
   return env['SWARM_MPI'] === 'local' || env['WORLD_SIZE'] === '1'
 }
 
-/** Says where a job on several providers may not start the processes that its user expects. */
+/** Returns a warning if a job on several providers may not start the MPI processes that the user expects. */
 export function mpiWarning(command: readonly string[], dir: string, isPerNode: boolean): string | undefined {
   if (isPerNode && isMpiLauncher(command))
     return 'only rank 0 runs mpirun, for all providers; for a separate run on each, pass --env SWARM_MPI=local'

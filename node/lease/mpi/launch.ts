@@ -14,16 +14,18 @@ import { MPI_FOLDER, MPI_LAUNCH_PORT, mpiFiles, mpiVariables } from './variables
 
 /** Each running `mpirun` has one connection, which costs the node a process and some descriptors. */
 const MAX_LAUNCHES = 32
-const WRITE_MS = 60_000
-/** Its arguments are a folder, and then the name and text of each file. */
-const WRITE_FILES =
+const WRITE_TIMEOUT_MS = 60_000
+/** A shell script whose arguments are a directory, followed by the name and content of each file. */
+const WRITE_FILES_SCRIPT =
   'mkdir -p "$0"; cd "$0"; while [ $# -gt 0 ]; do printf %s "$2" > "$1"; shift 2; done; chmod +x agent'
 
 export interface LeaseMpiOptions {
   self: PeerId
   name: JobName
+  /** The prefix of paths in the sandbox. Empty if it has its own mount namespace. */
   root: string
   info: () => { isPerNode?: boolean; driver: PeerId | undefined } | undefined
+  /** The lease's units. */
   effect: { units: readonly UnitOffer[] }
   /** Aborted when no program of the lease runs any more. */
   ended: AbortSignal
@@ -43,44 +45,54 @@ export class LeaseMpi {
     this.#options = options
   }
 
-  /** For the program and for shells. Not for a setup script, which runs on each member alone. */
+  /**
+   * Adds the MPI variables for the job's program and shells. Not used for the setup script, which runs on each member
+   * independently.
+   */
   withVariables<T extends { own?: Record<string, string> }>(options: T): T {
     return { ...options, own: { ...this.#variables, ...options.own } }
   }
 
-  /** What this member runs of the job's command. With `--per-node`, a second `mpirun` would make a second world. */
+  /**
+   * Returns the command that this member should run. With `--per-node`, followers skip `mpirun`, since it would start a
+   * second MPI world.
+   */
   command(command: string[]): string[] {
     return this.#isFollower && isMpiLauncher(command) ? ['true'] : command
   }
 
-  /** @param env the job's own variables */
+  /** @param env the job's own environment variables */
   async open(env: Record<string, string>): Promise<void> {
     const { self, info, effect, network, root } = this.#options
     const { members } = network
-    const first = info()?.isPerNode === true ? members[0] : members.find(({ peer }) => peer === info()?.driver)
-    const own = members.find(({ peer }) => peer === self)
-    if (members.length < 2 || isMpiLocal(env) || first === undefined || own === undefined) return
+    const launcher = info()?.isPerNode === true ? members[0] : members.find(({ peer }) => peer === info()?.driver)
+    const localMember = members.find(({ peer }) => peer === self)
+    if (members.length < 2 || isMpiLocal(env) || launcher === undefined || localMember === undefined) return
     const cpus = Math.floor(effect.units.reduce((sum, unit) => sum + unit.cpus, 0))
-    const place = {
+    const layout = {
       root,
-      addresses: [first, ...members.filter((member) => member !== first)].map(({ address }) => address),
+      addresses: [launcher, ...members.filter((member) => member !== launcher)].map(({ address }) => address),
       slots: effect.units.filter(isGpu).length || Math.max(1, cpus),
       hasGpus: effect.units.some(isGpu)
     }
-    // Open MPI would not find the launcher's working directory here, and silently run in the home folder.
-    await Promise.all([this.#write(mpiFiles(place)), root === '' && this.#listen(own.address, first.address)])
-    this.#isFollower = own !== first
-    this.#variables = mpiVariables(place)
+    // Listen only if paths are not prefixed by `root`. Otherwise Open MPI would not find the launcher's working
+    // directory here, and would silently run in the home directory.
+    await Promise.all([
+      this.#write(mpiFiles(layout)),
+      root === '' && this.#listen(localMember.address, launcher.address)
+    ])
+    this.#isFollower = localMember !== launcher
+    this.#variables = mpiVariables(layout)
   }
 
-  /** Written by the job's user, because the folder is the job's. */
+  /** Writes as the job's user, who owns the directory. */
   async #write(files: Record<string, string>): Promise<void> {
     const { privileged, name, root } = this.#options
-    const argv = ['/bin/sh', '-ec', WRITE_FILES, root + MPI_FOLDER, ...Object.entries(files).flat()]
+    const argv = ['/bin/sh', '-ec', WRITE_FILES_SCRIPT, root + MPI_FOLDER, ...Object.entries(files).flat()]
     const env = { PATH: '/usr/bin:/bin' }
     const writer = await privileged.exec(name, { argv, env, cwd: '/', stdin: 'ignore', stdout: 'pipe' })
     writer.stdout?.resume()
-    const exit = await within(WRITE_MS, writer.exited)
+    const exit = await within(WRITE_TIMEOUT_MS, writer.exited)
     if (exit?.code !== 0) throw new Error(`could not write the MPI host files to ${MPI_FOLDER}`)
   }
 
@@ -102,7 +114,9 @@ export class LeaseMpi {
     else ended.addEventListener('abort', close, { once: true })
   }
 
-  /** A connection counts until its shell is closed, even if the agent left before that had started. */
+  /**
+   * A connection counts toward the limit until its shell closes, even if the agent disconnects before the shell starts.
+   */
   async #serve(socket: Socket): Promise<void> {
     this.#sockets.add(socket)
     const shell = await this.#options.openShell().catch(() => undefined)

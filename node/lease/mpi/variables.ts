@@ -4,29 +4,29 @@ import { Inside } from '../sandbox/spec.ts'
 
 /** Where a member accepts the launch agent's connections, at its mesh address. */
 export const MPI_LAUNCH_PORT = 20_082
-/** In Ray's temporary folder, which an image sees too and which is not checkpointed. */
+/** Inside Ray's temporary directory, which is visible in images too and is not checkpointed. */
 export const MPI_FOLDER = `${Inside.temp}/mpi`
 
-export interface MpiPlace {
+export interface MpiLayout {
   /** The members' mesh addresses. The first one runs `mpirun`, and gets MPI's rank 0. */
   addresses: readonly string[]
   /** How many processes Open MPI starts on each member if the command has no `-n`. */
   slots: number
   hasGpus: boolean
-  /** See `rootOf`. */
+  /** The prefix of paths in the sandbox; see `rootOf`. */
   root: string
 }
 
 /** The contents of `MPI_FOLDER`, by file name. */
-export function mpiFiles({ addresses, slots, root }: MpiPlace): Record<string, string> {
-  const run = `-I -S ${root}${Inside.swarm}/_swarm_attach/mpi_agent.py ${addresses[0]} ${MPI_LAUNCH_PORT} "$@"`
+export function mpiFiles({ addresses, slots, root }: MpiLayout): Record<string, string> {
+  const agentArgs = `-I -S ${root}${Inside.swarm}/_swarm_attach/mpi_agent.py ${addresses[0]} ${MPI_LAUNCH_PORT} "$@"`
   return {
     'openmpi-hosts': addresses.map((address) => `${address} slots=${slots}\n`).join(''),
     // With slots, Hydra would fill the first member before it uses the second.
     'hydra-hosts': addresses.map((address) => `${address}\n`).join(''),
     agent: `#!/bin/sh
 for python in ${root}${Inside.runtime}/bin/python python3; do
-  "$python" -I -S -c '' 2> /dev/null && exec "$python" ${run}
+  "$python" -I -S -c '' 2> /dev/null && exec "$python" ${agentArgs}
 done
 echo 'swarm: MPI on several providers needs python3. Install it in the image' >&2
 sleep 1; kill -9 $PPID
@@ -36,7 +36,7 @@ exit 255
 }
 
 /** Defaults only: the launcher's flags and the job's own variables take precedence. */
-export function mpiVariables({ addresses, hasGpus, root }: MpiPlace): Record<string, string> {
+export function mpiVariables({ addresses, hasGpus, root }: MpiLayout): Record<string, string> {
   const agent = `${root}${MPI_FOLDER}/agent`
   const hostfile = `${root}${MPI_FOLDER}/openmpi-hosts`
   return {
@@ -71,7 +71,7 @@ export function mpiVariables({ addresses, hasGpus, root }: MpiPlace): Record<str
     OMPI_MCA_rmaps_base_ranking_policy: 'slot',
     // Other jobs share the host's cores.
     OMPI_MCA_hwloc_base_binding_policy: 'none',
-    // A job with internet access has a second interface, which leads to no member.
+    // A job with internet access has a second interface, through which no member is reachable.
     OMPI_MCA_oob_tcp_if_include: TUNNEL_LINK,
     OMPI_MCA_btl_tcp_if_include: TUNNEL_LINK,
     UCX_NET_DEVICES: TUNNEL_LINK,

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { findEnvironment } from '../environment/environment.ts'
 import type { PythonEnvironment } from '../environment/python.ts'
 import type { PrivilegedAt } from '../../machine/privileged/abilities.ts'
-import { findParts } from '../../machine/privileged/capabilities.ts'
+import { findPrerequisites } from '../../machine/privileged/capabilities.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
 import type { TunnelPeer } from '../../machine/privileged/verbs.ts'
 import { leaseLimits } from '../sandbox/limits.ts'
@@ -24,7 +24,7 @@ export const HEAD = '100.64.255.1'
 /** Why real Ray cannot run here. Empty if it can. */
 export async function whyNot(): Promise<string> {
   if (process.platform !== 'linux') return 'needs Linux'
-  const { missing } = await findParts()
+  const { missing } = await findPrerequisites()
   const python = (await findEnvironment()) === undefined ? ['Ray and its Python environment: npm run setup'] : []
   return [...missing, ...python].join('; ')
 }

@@ -1,5 +1,5 @@
 /**
- * Programs beside that of the job. Those that let its requester into the sandbox are in
+ * Helper programs that run alongside the job's program. Those that give the requester shell or SSH access are in
  * `node/python/_swarm_attach`.
  */
 import { fileURLToPath } from 'node:url'
@@ -12,29 +12,29 @@ import { MANAGED_ONLY } from '../environment/startup-files.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import type { DriverOptions } from './driver.ts'
 
-/** How to start such a program. The variables are those of the job's own program. */
+/** Options for starting a shell or SSH helper. It gets the same environment variables as the job's program. */
 export interface AttachmentOptions
   extends Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image' | 'waitsForRay'> {
-  /** `shell` serves one program over standard input and output, `ssh` any number of connections at a port. */
+  /** `shell` serves one program over stdin and stdout. `ssh` serves any number of connections on a port. */
   program: 'shell' | 'ssh'
 }
 
-/** A shell starts where the job's program runs, and SSH in the home folder, as `scp` and `rsync` expect it. */
+/** A shell starts in the job's working directory. SSH starts in the home directory, as `scp` and `rsync` expect. */
 export function attachmentProgram(
   program: AttachmentOptions['program'],
   { python }: Pick<PythonEnvironment, 'python'>,
   root = ''
 ): Pick<DriverOptions, 'argv' | 'logFile' | 'cwd'> {
   const script = `${root}${Inside.swarm}/_swarm_attach/${program}.py`
-  // Without the packages of the environment, Python starts in half the time. SSH needs one of them.
+  // Without site-packages, Python starts in half the time. SSH needs them.
   const flags = program === 'shell' ? ['-I', '-S'] : MANAGED_ONLY
   const cwd = program === 'shell' ? Inside.work : Inside.ray
   return { argv: [python, ...flags, script], logFile: 'pipe', cwd }
 }
 
 /**
- * The same for a job with an image. People get into its root folder, which may have no Python, so these programs are loaded
- * outside of it.
+ * Like `attachmentProgram`, for a job with an image. Users enter the image's root file system, which may have no
+ * Python, so these helpers are loaded outside it.
  */
 export function imageAttachmentSpec(
   { user, folder }: ImageSettings,
@@ -50,12 +50,12 @@ export function imageAttachmentSpec(
 }
 
 /**
- * The program that saves what a job writes, in case a provider is lost. It is in `node/python/_swarm_saving`, runs as
- * the job's user, and takes its orders from standard input.
+ * The helper that saves the job's output in case a provider is lost. It is in `node/python/_swarm_saving`, runs as the
+ * job's user, and reads commands from stdin.
  */
 export function saverSpec(python: string, logFile: string, root = ''): ExecSpec {
   return {
-    // Without the packages of the environment, Python starts in half the time.
+    // Without site-packages, Python starts in half the time.
     argv: [python, '-I', '-S', `${root}${Inside.swarm}/_swarm_saving/main.py`],
     env: {
       LANG: 'C.UTF-8',

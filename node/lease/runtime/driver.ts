@@ -1,6 +1,6 @@
 /**
- * Runs the program of a job. It is an ordinary process in the sandbox of the lead, and finds Ray through
- * RAY_ADDRESS.
+ * Runs a job's program, called the driver as in Ray. It is an ordinary process in the lead's sandbox, and finds Ray
+ * through RAY_ADDRESS.
  */
 import { statSync } from 'node:fs'
 import { LOG_LIMIT_TEXT } from '../../../protocol/limits.ts'
@@ -23,33 +23,38 @@ export interface DriverOptions {
    * with the job's packages and the managed environment.
    */
   argv: string[]
-  /** The job's own variables, including secrets. They reach the program and every actor, and are in no command line. */
+  /**
+   * The job's environment variables, including secrets. They reach the program and every actor, but never appear on a
+   * command line.
+   */
   env: Record<string, string>
   /** The head's address in the job's network, such as `100.64.255.1`. */
   headAddress: string
   /** Host file for stdout and stderr. It is append-only, and the job cannot reach it. */
   logFile: string
-  /** Host file through which stderr goes, to be marked in the log. Default: it goes straight to `logFile`. */
+  /**
+   * A host file that collects stderr, so that it can be marked as stderr in the log. By default, stderr goes straight
+   * to `logFile`.
+   */
   stderrFile?: string
   /** The working directory below the sandbox's root, by default `/work`. */
   cwd?: string
-  /** Metadata for Ray's own list of jobs. It costs nothing. */
+  /** Metadata shown in Ray's job list. It adds no startup time. */
   metadata?: Record<string, string>
-  /** Variables for this process and not for its actors, such as its rank. The job's own variables override them. */
+  /** Variables for this process only, not for its actors, such as its rank. `env` overrides them. */
   own?: Record<string, string>
-  /** The largest size of the log. If it grows beyond, the program is killed. Default 64 MiB. */
+  /** The log size limit. The program is killed if it exceeds it. Default 64 MiB. */
   maxLogBytes?: number
   /**
-   * Starts the program before its time, even before Ray has started. `argv` has to name a Python script of the job's
-   * environment. It does its imports and then waits for `begin`. Only allowed with variables that are `areHarmless`.
-   * Default false.
+   * Prestarts the program, possibly before Ray is up. It runs its imports and then waits for `begin`. `argv` must name
+   * a Python script in the job's environment, and `env` must pass `isStartupSafeEnv`. Default false.
    */
   held?: boolean
-  /** What the job's image says of its programs. Absent for a program of the sandbox itself. */
+  /** The settings of the job's image. Absent if the program runs directly in the sandbox. */
   image?: ImageSettings
   /** Makes `ray.init` and Ray's own commands wait until Ray is up. Default false. */
   waitsForRay?: boolean
-  /** Makes them start Ray first. Default false. */
+  /** Makes `ray.init` and Ray's commands start Ray on demand. Default false. */
   demandsRay?: boolean
   /** Set if the job has no cluster. `ray.init` then starts one, as it does on any machine. Default false. */
   withoutCluster?: boolean
@@ -61,17 +66,20 @@ export interface DriverExit {
   code: number | null
   signal: NodeJS.Signals | null
   /**
-   * Whether the kernel killed a process of the lease for lack of memory while the program ran, or Ray did just before.
-   * It may have been one of the program's actors.
+   * Whether a process of the lease was OOM-killed while the program ran, by the kernel or preemptively by Ray. It may
+   * have been one of the program's actors.
    */
   oomKilled: boolean
-  /** The address of the member whose memory ran out, if it was Ray that noticed. */
+  /** The address of the member that ran out of memory, if Ray detected it. */
   starvedAddress?: string
-  /** Whether it has handled a stop. A `signal` of SIGTERM is then that of its script, or the exit code 143. */
+  /**
+   * Whether the program handled the stop signal. If so, a `signal` of SIGTERM comes from its wrapper script, or from
+   * exit code 143.
+   */
   hasHandledStop?: boolean
   /** Whether it was killed because its log grew beyond `maxLogBytes`. */
   logLimitHit: boolean
-  /** What explains its end: the last lines of its log, and an error further up if they only point to it. At most 20. */
+  /** Up to 20 log lines that explain the exit: the last ones, plus an earlier error if they only refer to it. */
   lastLines: string[]
   /** How it ended in a few words, such as `exit code 3` or `out of memory: limit 800 MiB`. */
   summary: string
@@ -79,71 +87,81 @@ export interface DriverExit {
 
 /** A running program. */
 export interface Driver {
-  /** Pid on the host of the process that runs it. */
+  /** The host PID of the process that runs the program. */
   readonly pid: number
   readonly exited: Promise<DriverExit>
-  /** Lets a program go on that was started with `held`. */
+  /** Releases a program that was started with `held`. */
   begin(): void
   /**
-   * Sends SIGTERM, and SIGKILL after `graceMs` (default 1500). Resolves when the program has ended. A further call can
-   * only shorten the time.
-   * @param isSignaled whether it has had its SIGTERM. A second one would interrupt the handler that saves its work
+   * Sends SIGTERM, then SIGKILL after `graceMs` (default 1500). Resolves when the program has exited. Later calls can
+   * only shorten the grace period.
+   * @param isSignaled whether it has already received SIGTERM. A second one would interrupt the handler that saves its
+   * work.
    */
   stop(graceMs?: number, isSignaled?: boolean): Promise<DriverExit>
 }
 
 /** The largest size of a program's log. A program that writes more is killed, and the rest of its log is ignored. */
 export const MAX_LOG_BYTES = 64 * 1024 * 1024
-/** The reported end of a program whose log grew too large. */
+/** The exit status reported for a program whose log grew too large. */
 const KILLED = { code: null, signal: 'SIGKILL' } as const
 /** The grace period of a program that has nothing to save. Only its first process gets SIGTERM. */
 export const SHORT_GRACE_MS = 1500
-/** Workers of an engine can print hundreds of lines after the error that ended it. */
-const LOOKED_AT_BYTES = 256 * 1024
+/**
+ * How much of the log's tail is searched for errors. An inference engine's workers can print hundreds of lines after
+ * the fatal error.
+ */
+const LOG_TAIL_BYTES = 256 * 1024
 const RAY_MESSAGE_LINES = 20
-/** The end of a program that did not handle Ray's OutOfMemoryError. Its message has more lines than are kept. */
+/**
+ * Detects an unhandled Ray OutOfMemoryError. Also matches the end of its message, which is longer than the lines that
+ * are kept.
+ */
 const RAY_OUT_OF_MEMORY = /\bray\.exceptions\.OutOfMemoryError\b|`RAY_memory_usage_threshold`/
 /** Ray names the member whose memory ran out in a hint at the end of that message. */
-const RAY_STARVED_MEMBER = /`ray logs raylet\.out -ip ([0-9a-f.:]+)`/
-const IN_SANDBOX = /^\/(work|data|ray|env|swarm)(\/|$)/
+const RAY_OOM_MEMBER_ADDRESS = /`ray logs raylet\.out -ip ([0-9a-f.:]+)`/
+const SANDBOX_PATH = /^\/(work|data|ray|env|swarm)(\/|$)/
 const HELD_SCRIPT = `${Inside.swarm}/swarm/_held.py`
 
 /**
- * Variables of the program alone. With Ray's defaults, `ray.init` would try a wrong address such as `127.0.0.1:6379` for
- * 13 minutes, and now does for 20 s. The right one answers at once, because Ray is up before `ray.init` looks for it.
+ * Shorter Ray connection timeouts, for the program only. With a wrong address such as `127.0.0.1:6379`, `ray.init` then
+ * fails after 20 s instead of 13 minutes. The right address responds immediately, because Ray is up before `ray.init`
+ * connects.
  */
-const IMPATIENCE: Readonly<Record<string, string>> = {
+const FAST_FAIL_RAY_ENV: Readonly<Record<string, string>> = {
   RAY_NUM_REDIS_GET_RETRIES: '1',
   RAY_py_gcs_connect_timeout_s: '10'
 }
 
-/** A client without Swarm's hooks starts Ray by connecting, and may then find a GCS that has no session yet. */
-const PATIENCE_ON_DEMAND: Readonly<Record<string, string>> = { RAY_NUM_REDIS_GET_RETRIES: '4' }
+/**
+ * More retries if Ray starts on demand. A client without Swarm's hooks triggers the start by connecting, and may reach
+ * a GCS that has no session yet.
+ */
+const ON_DEMAND_RAY_ENV: Readonly<Record<string, string>> = { RAY_NUM_REDIS_GET_RETRIES: '4' }
 
 /**
- * How to start the program in its sandbox. If some of its variables are missing in Ray's own processes, its actors get
- * them through the job config, which Ray reads from RAY_JOB_CONFIG_JSON_ENV_VAR. That has a price: workers that were
- * started ahead cannot be used, and the runtime-env agent has to answer first. With Ray 2.60.0 the first actor then
- * answers 0.85 s later.
- * @param base environment of the sandbox
- * @param ambient the variables that Ray was started with, see `ambientVariables`
+ * Builds the spec that starts the program in its sandbox. Job variables that Ray's own processes lack reach the actors
+ * through the job config in RAY_JOB_CONFIG_JSON_ENV_VAR. That is slower: prestarted workers cannot be used, and the
+ * runtime-env agent must respond first. With Ray 2.60.0 it delays the first actor by 0.85 s.
+ * @param base the sandbox's environment variables
+ * @param inheritedEnv the job variables that Ray was started with; see `ambientVariables`
  */
 export function driverSpec(
   options: DriverOptions,
   base: Record<string, string>,
-  ambient: Record<string, string>,
+  inheritedEnv: Record<string, string>,
   root = ''
 ): ExecSpec {
-  const own = withPythonPath(options.env, base, root)
-  const missing = Object.fromEntries(Object.entries(own).filter(([key, value]) => ambient[key] !== value))
-  const argv = options.argv.map((word) => placed(word, root))
+  const jobEnv = withPythonPath(options.env, base, root)
+  const notInherited = Object.fromEntries(Object.entries(jobEnv).filter(([key, value]) => inheritedEnv[key] !== value))
+  const argv = options.argv.map((arg) => withRootPrefix(arg, root))
   const { metadata = {} } = options
   // A job may set SWARM_DATA and SWARM_DATA_URL itself.
   const { SWARM_API, SWARM_OUTPUT, SWARM_STORAGE } = serviceVariables(root)
   // Ray's workers run in the Python of the job's conda environment too.
-  const python = own['SWARM_PYTHON'] === undefined ? {} : { py_executable: own['SWARM_PYTHON'] }
+  const python = jobEnv['SWARM_PYTHON'] === undefined ? {} : { py_executable: jobEnv['SWARM_PYTHON'] }
   const config = {
-    ...(Object.keys(missing).length === 0 ? {} : { runtime_env: { env_vars: missing, ...python } }),
+    ...(Object.keys(notInherited).length === 0 ? {} : { runtime_env: { env_vars: notInherited, ...python } }),
     ...(Object.keys(metadata).length === 0 ? {} : { metadata })
   }
   const hasCluster = options.withoutCluster !== true
@@ -159,12 +177,12 @@ export function driverSpec(
     stdout: options.logFile,
     ...(options.stderrFile === undefined ? {} : { stderr: options.stderrFile }),
     env: {
-      ...(hasCluster ? IMPATIENCE : {}),
+      ...(hasCluster ? FAST_FAIL_RAY_ENV : {}),
       ...base,
       ...(options.waitsForRay === true ? { SWARM_WAITS_FOR_RAY: '1' } : {}),
-      ...(options.demandsRay === true ? { SWARM_WAITS_FOR_RAY: 'on-demand', ...PATIENCE_ON_DEMAND } : {}),
+      ...(options.demandsRay === true ? { SWARM_WAITS_FOR_RAY: 'on-demand', ...ON_DEMAND_RAY_ENV } : {}),
       ...options.own,
-      ...own,
+      ...jobEnv,
       ...(hasCluster ? cluster : {}),
       // Turns on the hooks of `_swarm_hooks/program.py`.
       SWARM_IN_PROGRAM: '1',
@@ -179,17 +197,17 @@ export function driverSpec(
 const LAUNCHERS = /(^|\/)(torchrun|accelerate|deepspeed|mpirun)$|^torch\.distributed\.(run|launch)$/
 
 /**
- * Numpy, torch and others start a thread for each core of the host, although the lease may have fewer. This tells them
- * how many it has.
- * @param ofImage the variables of the job's image, which come before this default
+ * Sets the thread count to the lease's CPUs. NumPy, torch and others would otherwise start a thread for each core of
+ * the host.
+ * @param imageEnv the variables of the job's image, which take precedence over this default
  */
 export function threadVariables(
   argv: readonly string[],
   cpus: number,
-  ofImage: ImageSettings['variables'] = {}
+  imageEnv: ImageSettings['variables'] = {}
 ): Record<string, string> {
-  const isSettled = 'OMP_NUM_THREADS' in ofImage || argv.some((word) => LAUNCHERS.test(word))
-  return isSettled ? {} : { OMP_NUM_THREADS: String(Math.max(1, Math.floor(cpus))) }
+  const isSetElsewhere = 'OMP_NUM_THREADS' in imageEnv || argv.some((arg) => LAUNCHERS.test(arg))
+  return isSetElsewhere ? {} : { OMP_NUM_THREADS: String(Math.max(1, Math.floor(cpus))) }
 }
 
 /** Puts the job's own PYTHONPATH before the one that Swarm sets. */
@@ -198,35 +216,36 @@ function withPythonPath(
   base: Record<string, string>,
   root: string
 ): Record<string, string> {
-  const { PYTHONPATH: own } = env
-  const { PYTHONPATH: ours } = base
-  if (own === undefined || ours === undefined) return env
-  return { ...env, PYTHONPATH: [...own.split(':').map((path) => placed(path, root)), ours].join(':') }
-}
-
-/** The requester writes paths such as `/work/src` and `/data/model` without knowing the root. */
-function placed(word: string, root: string): string {
-  return IN_SANDBOX.test(word) && !word.startsWith(`${root}/`) ? root + word : word
+  const { PYTHONPATH: jobPath } = env
+  const { PYTHONPATH: swarmPath } = base
+  if (jobPath === undefined || swarmPath === undefined) return env
+  return { ...env, PYTHONPATH: [...jobPath.split(':').map((path) => withRootPrefix(path, root)), swarmPath].join(':') }
 }
 
 /**
- * Variables that must not reach Ray's own processes, because they could break them or run the job's code in them before
- * the job has started. The program and its actors still get them, through a job config that Ray also writes to its logs
- * on the members' disks. So a secret must not have such a name, as the documentation says.
+ * Prefixes a sandbox path with `root`. The requester writes paths such as `/work/src` and `/data/model` without knowing
+ * the root.
  */
-const NOT_FOR_RAY =
+function withRootPrefix(arg: string, root: string): string {
+  return SANDBOX_PATH.test(arg) && !arg.startsWith(`${root}/`) ? root + arg : arg
+}
+
+/**
+ * Variables that must not reach Ray's own processes, because they could break them or make them run the job's code
+ * before the job starts. The program and its actors still get them through the job config, which Ray also writes to its
+ * logs on the members' disks. So secrets must not use these names, as the documentation warns.
+ */
+const UNSAFE_FOR_RAY =
   /^(PYTHON|LD_|RAY_|GRPC_|OPENSSL|SSL_|GCONV|GLIBC|MALLOC|LC_|CUDA_|NVIDIA_(VISIBLE|DRIVER|REQUIRE)_|(SWARM_API|SWARM_OUTPUT|SWARM_STORAGE|HOME|PATH|TMPDIR|LANG|ENV|BASH_ENV|LOCPATH|NLSPATH|USER|LOGNAME)$)/
 
-/**
- * The variables of a job with which Ray's own processes can be started, so that every worker has them from the start.
- */
+/** Returns the job variables that are safe to start Ray's own processes with, so that every worker inherits them. */
 export function ambientVariables(env: Record<string, string>): Record<string, string> {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !NOT_FOR_RAY.test(name)))
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !UNSAFE_FOR_RAY.test(name)))
 }
 
-/** Whether none of a job's variables can make Python run code of the job when it starts. */
-export function areHarmless(env: Record<string, string>): boolean {
-  return !Object.keys(env).some((name) => NOT_FOR_RAY.test(name))
+/** Whether none of a job's variables can make Python run the job's code at startup. */
+export function isStartupSafeEnv(env: Record<string, string>): boolean {
+  return !Object.keys(env).some((name) => UNSAFE_FOR_RAY.test(name))
 }
 
 /** Watches a started program until it ends, and kills it if its log grows too large. */
@@ -242,7 +261,7 @@ export function followDriver(
   let logLimitHit = false
   const maxBytes = options.maxLogBytes ?? MAX_LOG_BYTES
   const { stderrFile } = options
-  // A flood on stderr outruns its copy.
+  // Check stderr's file too, since a flood of output can grow it faster than it is copied to the log.
   const stderrBytes = (): number => (stderrFile === undefined ? 0 : sizeOf(stderrFile))
   const stopWatching = watchFile(options.logFile, () => {
     if (logLimitHit || Math.max(sizeOf(options.logFile), stderrBytes()) <= maxBytes) return
@@ -253,17 +272,17 @@ export function followDriver(
   const endCopy = stderrFile === undefined ? undefined : copyStderr(stderrFile, options.logFile, maxBytes)
   const exited = running.exited.then(async (exit) => {
     firstExit = exit
-    // The processes below the first one may still be saving, and printing.
+    // Child processes may still be saving and printing.
     const hasHandledStop = await shutdown
     stopWatching()
     await endCopy?.()
-    // The program can end by itself before its long log is noticed. The rest of the log is lost all the same.
+    // The program may exit before its oversized log is noticed. The rest of the log is lost either way.
     logLimitHit ||= sizeOf(options.logFile) > maxBytes
-    const marked = await lastLines(options.logFile, Infinity, LOOKED_AT_BYTES)
-    const log = marked.map(withoutMarks).filter((line) => line !== '')
+    const markedLines = await lastLines(options.logFile, Infinity, LOG_TAIL_BYTES)
+    const log = markedLines.map(withoutMarks).filter((line) => line !== '')
     const lines = log.slice(-RAY_MESSAGE_LINES)
     const rayKilled = !exit.oomKilled && exit.code !== 0 && lines.some((line) => RAY_OUT_OF_MEMORY.test(line))
-    const [, starvedAddress] = (rayKilled && RAY_STARVED_MEMBER.exec(lines.join('\n'))) || []
+    const [, starvedAddress] = (rayKilled && RAY_OOM_MEMBER_ADDRESS.exec(lines.join('\n'))) || []
     const oomKilled = exit.oomKilled || rayKilled
     const ended = {
       ...exit,
@@ -281,7 +300,7 @@ export function followDriver(
     begin: () => void running.stdin.end('\n'),
     async stop(graceMs = SHORT_GRACE_MS, isSignaled = false) {
       using _ = setTimeout(deadline.resolve, graceMs)
-      // Slurm signals every process. A script then exits before this call, while its program is saving.
+      // Slurm signals every process, so a wrapper script can exit before this call while its child is still saving.
       const maySave =
         graceMs > SHORT_GRACE_MS && (isSignaled || firstExit === undefined || firstExit.signal === 'SIGTERM')
       const startHelper = maySave ? startShutdownHelper : undefined
@@ -293,8 +312,8 @@ export function followDriver(
 }
 
 /**
- * The size of a file, or 0 if it cannot be read. Synchronous, because it is called for every line, and a call through
- * libuv's threads would cost more than the work itself.
+ * Returns a file's size, or 0 if it cannot be read. Synchronous because it runs for every log line, and a trip through
+ * libuv's thread pool would cost more than the `stat`.
  */
 function sizeOf(file: string): number {
   try {
@@ -309,7 +328,7 @@ export function outOfMemoryText(memoryMib: number): string {
   return `out of memory: limit ${memoryMib} MiB`
 }
 
-/** Says in a few words how a program ended. Limits that Swarm enforced come before the exit code. */
+/** Summarises how a program exited. A limit that Swarm enforced takes precedence over the exit code. */
 export function summarise(
   exit: Pick<DriverExit, 'code' | 'signal' | 'oomKilled' | 'logLimitHit'>,
   memoryMib: number,

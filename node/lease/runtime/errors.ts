@@ -5,9 +5,9 @@ import { SwarmError } from '../../../protocol/errors.ts'
 export const RayErrorCode = {
   /** The lease was not prepared, or has been stopped. */
   notPrepared: 'ERR_RAY_NOT_PREPARED',
-  /** The sandbox or a part of Ray ended. The message has the last lines of the log. */
+  /** The sandbox or a Ray component exited. The message includes the last lines of the log. */
   died: 'ERR_RAY_DIED',
-  /** The lease ran out of its memory. */
+  /** The lease exceeded its memory limit. */
   outOfMemory: 'ERR_RAY_OUT_OF_MEMORY',
   /** Ray did not start in time. */
   startTimeout: 'ERR_RAY_START_TIMEOUT',

@@ -1,4 +1,4 @@
-/** How a job's program starts in its image, as `docker run` starts one. */
+/** Starts a job's program in its image, the way `docker run` would. */
 import type { ExecSpec } from '../../machine/privileged/verbs.ts'
 import { DRIVER_FOLDER } from '../../machine/privileged/image.ts'
 import { isMapWorker, workerStart } from '../image/map-worker.ts'
@@ -7,36 +7,36 @@ import { Inside, serviceVariables } from '../sandbox/spec.ts'
 import type { DriverOptions } from './driver.ts'
 import { unlessImageHasHub } from '../sandbox/hub-variables.ts'
 
-/** Where programs are if an image does not say so. */
+/** The default PATH, for an image that sets none. */
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-/** Has the `sitecustomize` that gives breakpoints a prompt and forwards logged scalars. */
-const HOOKS = `${Inside.swarm}/_swarm_hooks/image`
+/** Contains the `sitecustomize` module that makes breakpoints interactive and forwards logged scalars. */
+const HOOKS_DIR = `${Inside.swarm}/_swarm_hooks/image`
 
-/** Variables for every program in the image. Those of the job come before its own. */
+/** Builds the environment of a program in the image. The job's variables override the image's. */
 function variablesOf(
   { variables, user, cudaCompat }: ImageSettings,
   { env, own = {} }: Pick<DriverOptions, 'env' | 'own'>,
   hasGpus: boolean
 ): Record<string, string> {
-  const ofJob = unlessImageHasHub(env, variables)
-  const all = { PATH, HOME: user.home, USER: user.name, LOGNAME: user.name, ...variables, ...own, ...ofJob }
-  // Requesters add the project's `src` as a variable of the job, which must not replace the image's folders.
+  const jobEnv = unlessImageHasHub(env, variables)
+  const all = { PATH, HOME: user.home, USER: user.name, LOGNAME: user.name, ...variables, ...own, ...jobEnv }
+  // Requesters set the job's PYTHONPATH to the project's `src`. That must not replace the image's own PYTHONPATH.
   const isSrc = env['PYTHONPATH'] === `${Inside.work}/src`
-  const modules = [isSrc ? variables['PYTHONPATH'] : '', Inside.swarm, HOOKS].filter(Boolean).join(':')
-  const joined = (name: string, last: string, first?: string): Record<string, string> => ({
+  const modules = [isSrc ? variables['PYTHONPATH'] : '', Inside.swarm, HOOKS_DIR].filter(Boolean).join(':')
+  const extendPathVariable = (name: string, last: string, first?: string): Record<string, string> => ({
     [name]: [first, all[name as keyof typeof all], last].filter(Boolean).join(':')
   })
   return {
     ...all,
-    ...joined('PYTHONPATH', modules),
-    ...(hasGpus ? joined('LD_LIBRARY_PATH', DRIVER_FOLDER, cudaCompat) : {}),
+    ...extendPathVariable('PYTHONPATH', modules),
+    ...(hasGpus ? extendPathVariable('LD_LIBRARY_PATH', DRIVER_FOLDER, cudaCompat) : {}),
     ...serviceVariables('')
   }
 }
 
 /**
- * The variables of Ray's own processes in an image.
- * @param base those that they have without one
+ * The environment of Ray's own processes in an image.
+ * @param base their environment without an image
  */
 export function imageRayEnvironment(
   image: ImageSettings,

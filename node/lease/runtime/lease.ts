@@ -12,10 +12,10 @@ import {
   ELASTIC_HEAD_ENVIRONMENT,
   HEAD_ENVIRONMENT,
   Inside,
-  NO_WORKER_AHEAD,
+  NO_WORKER_PRESTART,
   RANKS_ENVIRONMENT,
   RUNTIME_PYTHON,
-  forAnyRay,
+  withoutManagedRayHooks,
   gpuEnvironment,
   launcherEnvironment,
   managedCommand,
@@ -29,7 +29,7 @@ import { headArguments, ownClusterEnvironment, type RayNodeOptions, workerArgume
 import { openDashboard } from './ray/dashboard.ts'
 import {
   ambientVariables,
-  areHarmless,
+  isStartupSafeEnv,
   type Driver,
   type DriverExit,
   type DriverOptions,
@@ -42,11 +42,11 @@ import { RayError, RayErrorCode } from './errors.ts'
 import {
   describeEnd,
   gcsOf,
-  type LauncherWaits,
+  type LauncherDelays,
   parseLauncherLine,
   plainLine,
   type StartMessage,
-  waitsFor
+  launcherDelaysFor
 } from './ray/launcher.ts'
 import { RayPort } from './ray/ports.ts'
 import { programSource } from './programs.ts'
@@ -57,30 +57,31 @@ import { type FileTail, followFile, lastLines } from './tail.ts'
 
 const LAUNCHER = 'ray/launch.py'
 
-/** How long Ray may take to start by default, ms. It takes 2-5 s on a quiet machine. */
+/** The default timeout for starting Ray. A start takes 2-5 s on an idle machine. */
 export const START_TIMEOUT_MS = 60_000
 
-/** What differs between the start messages of a head and a worker. */
-type RoleMessage = Omit<StartMessage, 'token' | keyof LauncherWaits>
+/** The fields of the start message that differ between a head and a worker. */
+type RoleMessage = Omit<StartMessage, 'token' | keyof LauncherDelays>
 
-/** A `RayLease`, or a double of one in tests. */
+/** A `RayLease`, or a test double for one. */
 export type RayNode = Pick<RayLease, keyof RayLease>
 
 /**
- * One lease. A member calls the methods in this order: `prepare` when units are held for the job, while its network is being
- * made; `startHead` or `startWorker` after the commit, as soon as the network has its addresses; `startDriver` on the lead
- * once all members are ready; `packOutput`; `stop`. They reject with a `RayError` or a `PrivilegedError`.
+ * The runtime of one lease. A member calls the methods in this order: `prepare` once units are reserved, while the
+ * job's network is being set up; `startHead` or `startWorker` after the commit, once the network has its addresses;
+ * `startDriver` on the lead once all members are ready; `packOutput`; `stop`. They reject with a `RayError` or a
+ * `PrivilegedError`.
  */
 export class RayLease {
   readonly #host: RayHost
   readonly #key: string
   readonly #onEvent: (event: RayEvent) => void
-  /** What all of its programs depend on. Set by `prepare`, before anything else. */
+  /** Settings shared by all of the lease's programs. `prepare` sets them first. */
   #options!: Omit<RayHost, 'lastStartWorked'> & PrepareOptions
   #logFile = ''
   #root = ''
   readonly #started = Promise.withResolvers<void>()
-  /** Resolves once programs can start, although Ray is not up. */
+  /** Resolves once programs can start, even though Ray is not up yet. */
   readonly #opened = Promise.withResolvers<void>()
   /** Set if Ray starts on demand. */
   #deferredLaunch: (() => Promise<void>) | undefined
@@ -91,14 +92,17 @@ export class RayLease {
   #tail: FileTail | undefined
   #dashboard: Promise<void> | undefined
   #token = ''
-  #ambient: Record<string, string> = {}
-  #elastic: Readonly<Record<string, string>> = {}
+  #inheritedEnv: Record<string, string> = {}
+  #elasticEnv: Readonly<Record<string, string>> = {}
   #isOtherRay = false
   #stopped = false
   /** Types of the events that the launcher has reported. */
   readonly #reported = new Set<string>()
-  /** Set once Ray, a part of it or the sandbox has ended. Only the first end is reported, since others follow from it. */
-  #firstEnd: Promise<void> | undefined
+  /**
+   * Set once Ray, one of its components or the sandbox has exited. Only the first exit is reported, since it causes the
+   * others.
+   */
+  #firstExitReport: Promise<void> | undefined
   /** Set once the sandbox has ended. Resolves when the event `died` has been sent for it. */
   #sandboxEndReported: Promise<void> | undefined
 
@@ -111,16 +115,16 @@ export class RayLease {
   }
 
   /**
-   * Makes the sandbox, which starts to import Ray. Needs the job's network namespace. Resolves once the sandbox runs,
-   * after tens of ms.
+   * Creates the sandbox, which starts importing Ray. Needs the job's network namespace. Resolves once the sandbox is
+   * running, after tens of ms.
    */
-  async prepare(place: PrepareOptions): Promise<void> {
+  async prepare(prepareOptions: PrepareOptions): Promise<void> {
     if (this.#stopped) throw this.#stoppedError()
     const { privileged, environment } = this.#host
-    this.#options = { ...place, privileged, environment }
+    this.#options = { ...prepareOptions, privileged, environment }
     this.#root = rootOf(this.#options)
-    this.#isOtherRay = place.mayBeOtherRay === true
-    this.#logFile = join(place.logDir, 'ray.log')
+    this.#isOtherRay = prepareOptions.mayBeOtherRay === true
+    this.#logFile = join(prepareOptions.logDir, 'ray.log')
     this.#prepared ??= this.#createSandbox()
     await this.#prepared
   }
@@ -129,13 +133,13 @@ export class RayLease {
     return this.#options.withoutRay !== true
   }
 
-  /** Whether Ray is known to be that of the managed environment. */
+  /** Whether the job is known to use the managed environment's Ray. */
   get #isManaged(): boolean {
     return this.#usesRay && this.#options.isRayInImage !== true && this.#options.mayBeOtherRay !== true
   }
 
   /** Whether the launcher starts with the sandbox, as its first program. */
-  get #launchesAhead(): boolean {
+  get #launchesWithSandbox(): boolean {
     return this.#isManaged && this.#options.mayBeOnDemand !== true
   }
 
@@ -144,7 +148,7 @@ export class RayLease {
     return this.#host.lastStartWorked
   }
 
-  /** Starts Ray's head. Resolves once it is up, after about 2.5 s. `listening` comes long before. */
+  /** Starts the Ray head. Resolves once it is up, after about 2.5 s. The `listening` event fires much earlier. */
   async startHead(start: StartOptions): Promise<void> {
     const gcs = gcsOf(start.headAddress)
     await this.#start(start, {
@@ -164,14 +168,17 @@ export class RayLease {
     await this.#start(start, { args, waitFor: gcsOf(start.headAddress) })
   }
 
-  /** Starts the Ray that `onDemand` has left out, and resolves once it is up. Its timeout begins now. Idempotent. */
+  /**
+   * Starts Ray if `onDemand` deferred it, and resolves once it is up. The start timeout counts from this call.
+   * Idempotent.
+   */
   async demand(): Promise<void> {
     await (this.#demanded ??= this.#deferredLaunch?.() ?? this.#started.promise)
   }
 
-  /** Starts the job's program, and resolves while it runs. */
+  /** Starts the job's program. Resolves once it is running. */
   async startDriver(options: DriverOptions): Promise<Driver> {
-    // A job has no input. A program that is held gets /dev/null from `_held.py`.
+    // Jobs have no stdin. A held program needs the pipe for `begin`, and `_held.py` then replaces it with /dev/null.
     const input = options.held === true ? {} : ({ stdin: 'ignore' } as const)
     const running = await this.#exec(() => ({ ...this.#programSpec(options), ...input }))
     running.stdin.on('error', () => {})
@@ -179,7 +186,7 @@ export class RayLease {
     const driver = followDriver(running, options, this.#options.limits.memoryMib, startHelper)
     this.#drivers.add(driver)
     void driver.exited.then(() => this.#drivers.delete(driver))
-    // If the sandbox is killed, its program is too. The end of the sandbox is reported first, because it is the reason.
+    // Killing the sandbox kills the program too. Report the sandbox's exit first, since it is the cause.
     const exited = driver.exited.then(async (exit) => {
       await this.#sandboxEndReported
       return exit
@@ -187,12 +194,12 @@ export class RayLease {
     return { ...driver, exited }
   }
 
-  /** Starts a program that lets the job's requester in, and resolves while it runs. Its standard output is a pipe. */
+  /** Starts a shell or SSH helper for the job's requester. Resolves once it is running. Its stdout is a pipe. */
   async startAttachment(options: AttachmentOptions): Promise<SandboxProcess> {
-    const { image, program, ...surroundings } = options
+    const { image, program, ...programOptions } = options
     return await this.#exec(({ environment }) => {
       const spec = this.#programSpec({
-        ...surroundings,
+        ...programOptions,
         image,
         ...attachmentProgram(program, { python: this.#root + RUNTIME_PYTHON }, this.#root)
       })
@@ -206,7 +213,7 @@ export class RayLease {
   }
 
   /**
-   * Packs `$SWARM_OUTPUT` of this member into a new host file, and what changed in its working directory. This also works
+   * Packs this member's `$SWARM_OUTPUT` and the changes in its working directory into a new host file. This also works
    * after the program has failed.
    */
   async packOutput(options: PackOutputOptions): Promise<PackedOutput> {
@@ -227,9 +234,9 @@ export class RayLease {
   }
 
   /**
-   * Ends the program (SIGTERM, and SIGKILL after 1.5 s) and then removes everything of the job, its network included.
-   * Idempotent.
-   * @param destroys false if the caller destroys the job next
+   * Stops the program (SIGTERM, then SIGKILL after 1.5 s), and removes all of the job's resources, including its
+   * network. Idempotent.
+   * @param destroys false if the caller removes the job's resources itself
    */
   async stop({ destroys = true } = {}): Promise<void> {
     this.#stopped = true
@@ -249,9 +256,9 @@ export class RayLease {
 
   async #createSandbox(): Promise<void> {
     const { privileged, environment } = this.#options
-    // In an environment that cannot be written to, jobs still find their packages through PYTHONPATH.
+    // If the venv is read-only, jobs still find their packages through PYTHONPATH.
     await Promise.all([addStartupFiles(environment, Inside.swarm).catch(() => {}), addBytecode(environment.python)])
-    const isBare = !this.#launchesAhead
+    const isBare = !this.#launchesWithSandbox
     const source = programSource(isBare ? 'plain.py' : LAUNCHER)
     const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source, isBare }, this.#root)
     this.#sandbox = await privileged.createSandbox(spec)
@@ -263,8 +270,8 @@ export class RayLease {
   async #start(start: StartOptions, message: RoleMessage): Promise<void> {
     // These are set before anything else, because a program with `held` can be started before Ray.
     this.#token = start.token
-    this.#ambient = ambientVariables(start.env ?? {})
-    this.#elastic = start.elastic === true ? ELASTIC_ENVIRONMENT : {}
+    this.#inheritedEnv = ambientVariables(start.env ?? {})
+    this.#elasticEnv = start.elastic === true ? ELASTIC_ENVIRONMENT : {}
     if (start.onDemand !== true) return await this.#launch(start, message)
     const standingBy = this.#standBy(start, message)
     this.#deferredLaunch = async () => {
@@ -278,7 +285,8 @@ export class RayLease {
 
   async #standBy(start: StartOptions, { announce }: RoleMessage): Promise<void> {
     const sandbox = await this.#runningSandbox()
-    // With workers, a client that does not wait for them would see only a part of its cluster.
+    // Start on connect only without workers. A client that does not wait for the workers would see an incomplete
+    // cluster.
     const listen = start.isAlone === true ? announce : undefined
     sandbox.stdin.write(plainLine(start.token, ['open'], listen))
     using _ = this.#startTimer(start, 'the sandbox')
@@ -286,8 +294,8 @@ export class RayLease {
     await Promise.race([this.#opened.promise, this.#started.promise])
   }
 
-  #startTimer({ timeoutMs = START_TIMEOUT_MS }: StartOptions, what: string): AwakeTimer {
-    const reason = `${what} did not start within ${timeoutMs / 1000} s`
+  #startTimer({ timeoutMs = START_TIMEOUT_MS }: StartOptions, subject: string): AwakeTimer {
+    const reason = `${subject} did not start within ${timeoutMs / 1000} s`
     return new AwakeTimer(() => void this.#fail(RayErrorCode.startTimeout, reason), timeoutMs)
   }
 
@@ -295,54 +303,62 @@ export class RayLease {
     const sandbox = await this.#runningSandbox()
     if (this.#isOtherRay && start.image === undefined) this.#isOtherRay = (await start.hasRayPackage) === true
     const env = {
-      ...this.#ambient,
-      ...this.#forVersion(this.#elastic),
+      ...this.#inheritedEnv,
+      ...this.#envForRayVersion(this.#elasticEnv),
       ...message.env,
-      ...(start.importsDataAhead === true ? this.#forVersion(DATA_ENVIRONMENT) : {}),
-      ...(start.workerAhead === false ? NO_WORKER_AHEAD : {}),
+      ...(start.importsDataAhead === true ? this.#envForRayVersion(DATA_ENVIRONMENT) : {}),
+      ...(start.workerAhead === false ? NO_WORKER_PRESTART : {}),
       ...(start.perNode === true ? RANKS_ENVIRONMENT : {})
     }
-    const launcher = this.#usesRay && !this.#launchesAhead ? await this.#launchLate(start.image) : sandbox
-    // Variables that Ray does not get reach its workers through a runtime environment.
-    const defersEnvAgent = this.#isManaged && areHarmless(start.env ?? {})
-    const line = `${JSON.stringify({ ...message, token: start.token, env, defersEnvAgent, ...waitsFor(start) })}\n`
+    const launcher = this.#usesRay && !this.#launchesWithSandbox ? await this.#launchLate(start.image) : sandbox
+    // Variables that Ray's processes do not inherit reach workers through a runtime environment, which needs the agent.
+    const defersEnvAgent = this.#isManaged && isStartupSafeEnv(start.env ?? {})
+    const line = `${JSON.stringify({ ...message, token: start.token, env, defersEnvAgent, ...launcherDelaysFor(start) })}\n`
     launcher.stdin.end(this.#usesRay ? line : lineWithoutRay(start, message))
     using _ = this.#startTimer(start, 'Ray')
     try {
       await this.#started.promise
       if (this.#isManaged) this.#host.lastStartWorked = true
     } catch (error) {
-      // The stop of a lease says nothing about Ray.
+      // A lease that was stopped does not count as a failed Ray start.
       const isStopped = (error as RayError).code === RayErrorCode.notPrepared
       if (this.#isManaged && !isStopped) this.#host.lastStartWorked = false
       throw error
     }
   }
 
-  /** Starts a program in the sandbox once that runs. */
+  /** Starts a program in the sandbox once the sandbox is running. */
   async #exec(specOf: (options: PrepareOptions & Pick<RayHost, 'environment'>) => ExecSpec): Promise<SandboxProcess> {
     await this.#runningSandbox()
     const { privileged, name } = this.#options
     return await privileged.exec(name, specOf(this.#options))
   }
 
-  #programSpec(given: DriverOptions): ExecSpec {
-    const { image, argv, own } = given
+  #programSpec(driverOptions: DriverOptions): ExecSpec {
+    const { image, argv, own } = driverOptions
     const { cpus, slot } = this.#options.limits
-    const options = { ...given, own: { ...threadVariables(argv, slot?.threads ?? cpus, image?.variables), ...own } }
-    if (image === undefined) {
-      const sizes = this.#usesRay ? {} : ownClusterEnvironment(this.#options.limits)
-      const base = { ...this.#environment(), ...this.#forVersion(this.#elastic), ...sizes }
-      const cluster = { withoutCluster: !this.#usesRay, demandsRay: this.#deferredLaunch !== undefined }
-      return driverSpec({ ...options, ...cluster }, base, this.#ambient, this.#root)
+    const options = {
+      ...driverOptions,
+      own: { ...threadVariables(argv, slot?.threads ?? cpus, image?.variables), ...own }
     }
-    const alone = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
-    // Where there is no cluster, a program can start a Ray of its own.
-    if (!this.#usesRay) return alone
-    return { ...alone, env: { ...alone.env, ...driverSpec(options, this.#imageEnvironment(image), this.#ambient).env } }
+    if (image === undefined) {
+      const ownClusterEnv = this.#usesRay ? {} : ownClusterEnvironment(this.#options.limits)
+      const base = { ...this.#environment(), ...this.#envForRayVersion(this.#elasticEnv), ...ownClusterEnv }
+      const cluster = { withoutCluster: !this.#usesRay, demandsRay: this.#deferredLaunch !== undefined }
+      return driverSpec({ ...options, ...cluster }, base, this.#inheritedEnv, this.#root)
+    }
+    const imageSpec = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
+    // Without a cluster, the program may start its own Ray.
+    if (!this.#usesRay) return imageSpec
+    return {
+      ...imageSpec,
+      env: { ...imageSpec.env, ...driverSpec(options, this.#imageEnvironment(image), this.#inheritedEnv).env }
+    }
   }
 
-  /** Starts the launcher on demand, or once the job's image or packages are there, with their Ray if they have one. */
+  /**
+   * Starts the launcher on demand, or once the job's image or packages are ready. Uses their Ray if they include one.
+   */
   async #launchLate(image: ImageSettings | undefined): Promise<SandboxProcess> {
     const source = programSource(LAUNCHER)
     const isManaged = image === undefined && !this.#isOtherRay
@@ -354,7 +370,7 @@ export class RayLease {
     }))
     launcher.stdin.on('error', () => {})
     const reason = `the Ray launcher in the ${image === undefined ? "job's environment" : 'image'} exited`
-    void launcher.exited.then(async () => await this.#onPartEnd('ray', RayErrorCode.died, reason))
+    void launcher.exited.then(async () => await this.#onComponentExit('ray', RayErrorCode.died, reason))
     return launcher
   }
 
@@ -369,12 +385,12 @@ export class RayLease {
 
   #environment(): Record<string, string> {
     const { environment, gpus, gpuCount } = this.#options
-    const common = this.#forVersion(sandboxEnvironment(environment, this.#root))
+    const common = this.#envForRayVersion(sandboxEnvironment(environment, this.#root))
     return { ...common, ...gpuEnvironment(gpus, gpuCount, this.#root) }
   }
 
-  #forVersion(env: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-    return this.#usesRay && !this.#isOtherRay ? env : forAnyRay(env)
+  #envForRayVersion(env: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+    return this.#usesRay && !this.#isOtherRay ? env : withoutManagedRayHooks(env)
   }
 
   /** Waits until the sandbox runs. Throws `notPrepared` if the lease was stopped. */
@@ -387,13 +403,14 @@ export class RayLease {
   #onLine(line: string): void {
     const event = parseLauncherLine(line)
     const { memoryMib } = this.#options.limits
-    // Each type counts only once, because the job may find a way to write to this file too.
+    // Handle each event type only once, because the job may find a way to write to this file too.
     if (this.#stopped || this.#reported.has(event.type)) return
     this.#reported.add(event.type)
-    // `ray start` itself would go on for a minute, looking for the entry of the dead raylet.
+    // Report a dead component immediately: `ray start` itself would keep looking for the dead raylet for a minute.
     if (event.type === 'log') return
-    if (event.type === 'died') void this.#onPartEnd(event.process, RayErrorCode.died, `${event.process} ended`)
-    else if (event.type === 'ended') void this.#onPartEnd('ray', RayErrorCode.died, describeEnd(event.code, memoryMib))
+    if (event.type === 'died') void this.#onComponentExit(event.process, RayErrorCode.died, `${event.process} ended`)
+    else if (event.type === 'ended')
+      void this.#onComponentExit('ray', RayErrorCode.died, describeEnd(event.code, memoryMib))
     else this.#onEvent(event)
     if (event.type === 'open') this.#opened.resolve()
     if (event.type === 'started') this.#started.resolve()
@@ -402,20 +419,20 @@ export class RayLease {
   #onSandboxEnd(exit: Pick<DriverExit, 'code' | 'signal' | 'oomKilled'>): void {
     const code = exit.oomKilled ? RayErrorCode.outOfMemory : RayErrorCode.died
     const reason = summarise({ ...exit, logLimitHit: false }, this.#options.limits.memoryMib, 0)
-    this.#sandboxEndReported = this.#onPartEnd('sandbox', code, reason)
+    this.#sandboxEndReported = this.#onComponentExit('sandbox', code, reason)
   }
 
-  async #onPartEnd(part: RayPart, code: RayErrorCode, reason: string): Promise<void> {
-    this.#firstEnd ??= this.#reportEnd(part, code, reason)
-    await this.#firstEnd
+  async #onComponentExit(part: RayPart, code: RayErrorCode, reason: string): Promise<void> {
+    this.#firstExitReport ??= this.#reportExit(part, code, reason)
+    await this.#firstExitReport
   }
 
-  async #reportEnd(part: RayPart, code: RayErrorCode, reason: string): Promise<void> {
+  async #reportExit(part: RayPart, code: RayErrorCode, reason: string): Promise<void> {
     await this.#fail(code, `the Ray node exited: ${reason}`)
     if (!this.#stopped) this.#onEvent({ type: 'died', part, reason })
   }
 
-  /** Ends the wait for Ray, with the last lines of its log. */
+  /** Rejects the pending Ray start, with the last lines of its log in the error. */
   async #fail(code: RayErrorCode, reason: string): Promise<void> {
     this.#started.reject(new RayError(code, [reason, ...(await lastLines(this.#logFile))].join('\n')))
   }
@@ -426,9 +443,10 @@ export class RayLease {
   }
 }
 
-/** Has `plain.py` report what the launcher would. */
+/** Builds the input line that makes `plain.py` report the events that the Ray launcher would. */
 function lineWithoutRay(start: StartOptions, { announce }: RoleMessage): string {
-  // The job API's keys derive from the token. A cluster that the program starts needs only one that all members share.
+  // Hash the token, since the job API's keys derive from it. A cluster that the program starts only needs a token that
+  // all members share.
   const token = hash('sha256', `swarm/own-cluster/v1|${start.token}`)
   return plainLine(token, announce === undefined ? ['started'] : ['listening', 'started'])
 }

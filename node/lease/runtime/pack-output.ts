@@ -24,20 +24,20 @@ export interface PackedOutput {
 }
 
 /**
- * How many files, folders and links an output may have. The packer's four notes come on top, and a requester unpacks
- * only this many in all.
+ * The maximum number of files, directories and links in an output. Leaves room within the requester's limit for the
+ * packer's four metadata files.
  */
 const MAX_ENTRIES = ARCHIVE_LIMITS.maxEntries - 4
-/** How much the packer's notes may take in addition to the output. */
-const NOTES_BYTES = 3 * 1024 * 1024
-/** The stream may be so many times as long as the output is large, because holes become zeros in it. */
-const MAX_WITH_HOLES = 8
+/** Extra bytes allowed for the packer's metadata files. */
+const METADATA_BYTES = 3 * 1024 * 1024
+/** The tar stream may be this many times larger than the output, because holes in sparse files become zeros. */
+const MAX_SPARSE_EXPANSION = 8
 /**
- * Results can have many GB of numbers, which hardly compress. So they get the fastest level, in large pieces: each piece
- * that goes through a stream of Node costs as much as the compression of 64 KiB.
+ * Results can be many GB of numeric data that barely compresses, so use the fastest level. Use large chunks too: each
+ * chunk through a Node stream costs as much as compressing 64 KiB.
  */
 const COMPRESSION_LEVEL = 1
-const PIECE_BYTES = 1 << 20
+const CHUNK_BYTES = 1 << 20
 /** The packer is killed if it sends nothing for `STALL_MS`, or if it takes longer than `PACK_MS`. */
 const STALL_MS = 60_000
 const PACK_MS = 30 * 60_000
@@ -46,9 +46,15 @@ const PACK_MS = 30 * 60_000
 export interface PackOutputOptions {
   /** Host path of the archive. It must not exist. */
   file: string
-  /** The largest size of the output, without the holes of its files. What does not fit is left out, and notes name it. */
+  /**
+   * The maximum output size, not counting holes in sparse files. Files that do not fit are skipped and listed in the
+   * metadata.
+   */
   maxBytes: number
-  /** Why nothing of the working directory is packed, but only `$SWARM_OUTPUT`. The result names this reason. */
+  /**
+   * If set, only `$SWARM_OUTPUT` is packed and not the working directory. The value is the reason, which is recorded in
+   * the result.
+   */
   withoutWork?: string
   /** The WORKDIR of the job's image, whose changes are packed too. */
   workdir?: string | undefined
@@ -61,9 +67,19 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
   const { maxBytes, withoutWork = '', workdir = '' } = options
   const folders = [Inside.output, Inside.work, Inside.swarm, Inside.sent, Inside.changes]
   const [output, work, swarm, sent, layer] = folders.map((path) => root + path)
-  const given = { package: swarm, output, work, sent, layer, workdir, withoutWork, maxBytes, maxEntries: MAX_ENTRIES }
+  const packerConfig = {
+    package: swarm,
+    output,
+    work,
+    sent,
+    layer,
+    workdir,
+    withoutWork,
+    maxBytes,
+    maxEntries: MAX_ENTRIES
+  }
   return {
-    argv: [python, '-I', '-S', '-c', programSource('pack.py'), JSON.stringify(given)],
+    argv: [python, '-I', '-S', '-c', programSource('pack.py'), JSON.stringify(packerConfig)],
     env: { LANG: 'C.UTF-8', PATH: '/usr/bin:/bin' },
     cwd: '/',
     stdout: 'pipe'
@@ -71,8 +87,8 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
 }
 
 /**
- * Writes the packer's stream to `file`, compressed. The file must not exist, and is removed again after a failure.
- * @param options those of the packer. It can exceed `maxBytes` only if the job tampers with it.
+ * Writes the packer's stream to `file`, compressed. The file must not exist, and is removed on failure.
+ * @param options the options that the packer was started with. It exceeds `maxBytes` only if the job tampers with it.
  * @param stallMs the packer is killed if it sends nothing for this long
  * @throws RayError outputTooLarge or packFailed
  */
@@ -84,8 +100,7 @@ export async function receiveOutput(
   if (packer.stdout === undefined) throw new TypeError('the packer was started without a pipe')
   const hash = createHash('sha256')
   const size = { tar: 0, file: 0 }
-  // The packer runs as the job's user, so processes that the job left behind could stop it, and with it the end of the
-  // lease.
+  // The packer runs as the job's user, so the job's leftover processes could suspend it and keep the lease from ending.
   const cancel = new AbortController()
   const giveUp = (reason: string): void => {
     cancel.abort(new RayError(RayErrorCode.packFailed, `the output could not be packed: ${reason}`))
@@ -96,19 +111,19 @@ export async function receiveOutput(
   try {
     await pipeline(
       packer.stdout,
-      gather((bytes) => {
+      batchChunks((bytes) => {
         stall.refresh()
         size.tar += bytes
         onBytes?.(size.tar)
-        if (size.tar > MAX_WITH_HOLES * maxBytes + NOTES_BYTES) throw tooLarge(maxBytes)
+        if (size.tar > MAX_SPARSE_EXPANSION * maxBytes + METADATA_BYTES) throw tooLarge(maxBytes)
       }),
       createZstdCompress({
         params: { [constants.ZSTD_c_compressionLevel]: COMPRESSION_LEVEL },
-        chunkSize: PIECE_BYTES
+        chunkSize: CHUNK_BYTES
       }),
-      inspect((bytes) => {
+      tapChunks((bytes) => {
         size.file += bytes.length
-        if (size.file > maxBytes + NOTES_BYTES) throw tooLarge(maxBytes)
+        if (size.file > maxBytes + METADATA_BYTES) throw tooLarge(maxBytes)
         hash.update(bytes)
       }),
       createWriteStream(file, { flags: 'wx', mode: 0o600 }),
@@ -130,26 +145,29 @@ export async function receiveOutput(
   return { file, sha256: hash.digest('hex'), bytes: size.file, tarBytes: size.tar }
 }
 
-/** Joins the pieces of a pipe, which have 64 KiB at most, to larger ones. `onBytes` gets the length of each. */
-function gather(onBytes: (bytes: number) => void): (source: AsyncIterable<Buffer>) => AsyncGenerator<Buffer> {
+/**
+ * Batches a pipe's chunks, which are at most 64 KiB, into larger ones. Calls `onBytes` with the length of each input
+ * chunk.
+ */
+function batchChunks(onBytes: (bytes: number) => void): (source: AsyncIterable<Buffer>) => AsyncGenerator<Buffer> {
   return async function* (source) {
-    let pieces: Buffer[] = []
+    let chunks: Buffer[] = []
     let length = 0
-    for await (const piece of source) {
-      onBytes(piece.length)
-      pieces.push(piece)
-      length += piece.length
-      if (length < PIECE_BYTES) continue
-      yield Buffer.concat(pieces, length)
-      pieces = []
+    for await (const chunk of source) {
+      onBytes(chunk.length)
+      chunks.push(chunk)
+      length += chunk.length
+      if (length < CHUNK_BYTES) continue
+      yield Buffer.concat(chunks, length)
+      chunks = []
       length = 0
     }
-    yield Buffer.concat(pieces, length)
+    yield Buffer.concat(chunks, length)
   }
 }
 
-/** Passes everything on unchanged, after a call of `onBytes`. */
-function inspect(onBytes: (bytes: Buffer) => void): (source: AsyncIterable<Buffer>) => AsyncGenerator<Buffer> {
+/** Passes chunks through unchanged, calling `onBytes` with each. */
+function tapChunks(onBytes: (bytes: Buffer) => void): (source: AsyncIterable<Buffer>) => AsyncGenerator<Buffer> {
   return async function* (source) {
     for await (const bytes of source) {
       onBytes(bytes)

@@ -11,7 +11,7 @@ import { markAsStderr, StreamSplitter } from '../../files/transfer/log-marks.ts'
 import { LineSplitter } from './tail.ts'
 import { Queue } from '../../core/queues.ts'
 
-/** A member with its rank, which is its place in the signed list, and its address in the mesh. */
+/** A member with its rank, which is its index in the signed member list, and its mesh address. */
 export interface RankMember {
   peer: PeerId
   rank: number
@@ -26,15 +26,15 @@ export function rankPrefix({ rank, address }: Pick<RankMember, 'rank' | 'address
   return `(rank ${rank}, ip=${address}) `
 }
 
-/** The pause between two tries to reach a member's log. It doubles up to `MAX_RETRY_MS`. */
+/** The initial backoff between attempts to reach a member's log. It doubles up to `MAX_RETRY_MS`. */
 const RETRY_MS = 50
 const MAX_RETRY_MS = 1000
 /** How often the last lines of other members are reported, if there are new ones. */
 const REPORT_MS = 1000
 const LAST_LINES = 20
 /**
- * How long to wait for the last lines after all processes were told to end. They have 1.5 s after SIGTERM, and the
- * lines need time to arrive.
+ * How long to wait for the last lines after all processes were signalled to stop. They have 1.5 s after SIGTERM, and
+ * the lines need time to arrive.
  */
 const DRAIN_MS = 4000
 
@@ -43,14 +43,14 @@ export interface RankLogsOptions {
   job: JobId
   attempt: number
   members: readonly RankMember[]
-  /** Members that are not asked again. */
+  /** Lost members, whose logs are no longer requested. */
   lost?: ReadonlySet<PeerId>
   /** The log of this member's own process. */
   own: LiveLog
   /** The host file for the merged log. It has to exist. */
   file: string
   client: Pick<TransferClient, 'followLog'>
-  /** Called with the last lines of another member. If it is lost, nothing else is left of its log. */
+  /** Called with the latest lines of another member. If that member is lost, they are all that remains of its log. */
   onLastLines: (peer: PeerId, lastLines: string[]) => void
   /** Called when the merged log has reached its size limit. Nothing more is written to it. */
   onFull: (message: string) => void
@@ -64,7 +64,7 @@ export class RankLogs {
   readonly merged: LiveLog
   #options: RankLogsOptions
   #stop = new AbortController()
-  /** Aborted when all processes were told to end. A log that cannot be reached is then tried only once more. */
+  /** Aborted once all processes were signalled to stop. An unreachable log is then retried only once. */
   #draining = new AbortController()
   #followers = new Map<PeerId, Promise<void>>()
   #writing = new Queue()
@@ -79,7 +79,7 @@ export class RankLogs {
     this.add(options.members)
   }
 
-  /** Follows those of these members that are new. */
+  /** Starts following the logs of any new members in the list. */
   add(members: readonly RankMember[]): void {
     for (const member of members.filter(({ peer }) => !this.#followers.has(peer))) {
       const following = this.#follow(member).catch(() => {})
@@ -95,7 +95,7 @@ export class RankLogs {
     await Promise.race([Promise.all(others.map(([, following]) => following)), aborted(signal, this)])
   }
 
-  /** Waits for the last lines of processes that were told to end, and completes the merged log. */
+  /** Waits for the last lines of the stopping processes, and completes the merged log. */
   async drain(timeoutMs: number = DRAIN_MS): Promise<void> {
     using _ = setTimeout(() => this.#stop.abort(), timeoutMs)
     this.#draining.abort()
@@ -113,7 +113,7 @@ export class RankLogs {
     const splitter = new StreamSplitter((bytes, isStderr) => (isStderr ? stderr : stdout).write(bytes))
     try {
       if (member.peer !== this.#options.self) return await this.#followOther(member.peer, splitter)
-      for await (const piece of this.#options.own.read(0, this.#stop.signal)) splitter.write(piece)
+      for await (const chunk of this.#options.own.read(0, this.#stop.signal)) splitter.write(chunk)
     } finally {
       for (const each of [splitter, stdout, stderr]) each.end()
     }
@@ -126,16 +126,16 @@ export class RankLogs {
     let offset = 0
     for (let tries = 0; !signal.aborted && this.#options.lost?.has(peer) !== true; tries++) {
       const isLastTry = this.#draining.signal.aborted
-      const before = offset
+      const startOffset = offset
       try {
-        for await (const piece of client.followLog(peer, job, attempt, offset, signal)) {
-          offset += piece.length
-          splitter.write(piece)
+        for await (const chunk of client.followLog(peer, job, attempt, offset, signal)) {
+          offset += chunk.length
+          splitter.write(chunk)
           tries = 0
         }
         return
       } catch {
-        if (isLastTry && offset === before) return
+        if (isLastTry && offset === startOffset) return
         await this.#pause(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** Math.min(tries, 6)))
       }
     }
@@ -159,9 +159,9 @@ export class RankLogs {
   }
 
   #keepLastLines(peer: PeerId, lines: Buffer[]): void {
-    const before = this.#lastLines.get(peer)?.lines ?? []
+    const previous = this.#lastLines.get(peer)?.lines ?? []
     const newest = lines.slice(-LAST_LINES).map((line) => line.toString('utf8'))
-    this.#lastLines.set(peer, { lines: [...before, ...newest].slice(-LAST_LINES), isReported: false })
+    this.#lastLines.set(peer, { lines: [...previous, ...newest].slice(-LAST_LINES), isReported: false })
   }
 
   #reportLastLines(): void {

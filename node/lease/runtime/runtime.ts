@@ -1,6 +1,6 @@
 /**
- * What `RayLease` needs to know. Each lease has a sandbox with a Ray node, or with nothing but the job's program if the job
- * uses no Ray.
+ * The options and events of `RayLease`. Each lease has a sandbox with a Ray node, or with only the job's program if the
+ * job does not use Ray.
  */
 import type { PythonEnvironment } from '../environment/python.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
@@ -23,11 +23,11 @@ export interface PrepareOptions extends Omit<SandboxParts, 'environment' | 'logF
   logDir: string
   /** Makes a sandbox without Ray. `startHead` and `startWorker` then resolve at once. Default false. */
   withoutRay?: boolean
-  /** Whether Ray is that of the job's image, and starts once the image is there. Default false. */
+  /** Whether Ray comes from the job's image, and so starts once the image is ready. Default false. */
   isRayInImage?: boolean
   /** Whether the job's image or packages may have another version of Ray than this host. Default false. */
   mayBeOtherRay?: boolean
-  /** Whether Ray may start on demand, so that it is not imported ahead. Default false. */
+  /** Whether Ray may start on demand, in which case it is not preloaded. Default false. */
   mayBeOnDemand?: boolean
 }
 
@@ -40,38 +40,46 @@ export interface StartOptions {
   /** The peer id of this provider. Ray's node gets it as a label and as a resource. */
   provider: string
   /**
-   * The job's own variables, as in `DriverOptions`. Only with them can the job use the workers that Ray starts ahead,
+   * The job's environment variables, as in `DriverOptions`. Passing them lets the job use Ray's prestarted workers,
    * which saves 0.85 s.
    */
   env?: Record<string, string>
   /**
-   * Whether the job can go on with fewer members. Ray then notices a loss sooner, and Ray Train waits less. Default
-   * false.
+   * Whether the job can continue with fewer members. Ray then detects a lost member sooner, and Ray Train uses shorter
+   * timeouts. Default false.
    */
   elastic?: boolean
   /**
-   * Whether every member runs the job's command (`--per-node`). Ray then leaves the cores to it, and starts no worker
-   * before a driver connects. Default false.
+   * Whether every member runs the job's command (`--per-node`). Ray then yields the CPUs to it, and starts no worker
+   * until a driver connects. Default false.
    */
   perNode?: boolean
-  /** Leaves Ray's start to `demand`, and resolves once programs can start. Needs `mayBeOnDemand`. Default false. */
+  /**
+   * Defers Ray's start until `demand` is called, and resolves once programs can start. Needs `mayBeOnDemand`. Default
+   * false.
+   */
   onDemand?: boolean
   /** Whether the head has no workers. With `onDemand`, a connection to its port then reports `wanted`. */
   isAlone?: boolean
-  /** Whether the job's program starts while Ray still does. Ray's helpers then wait for it. Default false. */
+  /**
+   * Whether the job's program starts while Ray is still starting. Ray's helper processes are then delayed. Default
+   * false.
+   */
   programAhead?: boolean
   /**
-   * Whether Ray starts a worker ahead. Not if the job may bring other versions of packages that Ray imports, because that
-   * worker would keep Ray's own. Default true.
+   * Whether Ray prestarts a worker. Set it to false if the job may install other versions of packages that Ray imports,
+   * because that worker would keep the original versions. Default true.
    */
   workerAhead?: boolean
-  /** Whether the worker that Ray starts ahead imports Ray Data, if the job's environment has it. Default false. */
+  /** Whether the prestarted worker imports Ray Data, if the job's environment has it. Default false. */
   importsDataAhead?: boolean
   /** Further labels, such as `{'swarm/region': 'eu'}`. */
   labels?: Record<string, string>
-  /** The image whose Ray starts. */
+  /** The image to run Ray from. */
   image?: ImageSettings | undefined
-  /** Resolves once the job's packages are installed, with whether Ray is among them. `mayBeOtherRay` waits for it. */
+  /**
+   * Resolves once the job's packages are installed, with whether they include Ray. Awaited if `mayBeOtherRay` is set.
+   */
   hasRayPackage?: Promise<boolean>
   /** How long Ray may take to start. Default 60 s. */
   timeoutMs?: number
@@ -83,7 +91,7 @@ export interface WorkerOptions extends StartOptions {
   nodeIp: string
 }
 
-/** A part without which a lease fails. Output can still be packed after the end of any of them but the sandbox. */
+/** A component whose exit fails the lease. Output can still be packed afterwards, unless it was the sandbox. */
 export type RayPart = 'raylet' | 'gcs_server' | 'ray' | 'sandbox'
 
 /** What happens to a lease. */
@@ -98,5 +106,5 @@ export type RayEvent =
   | { type: 'listening' }
   /** Ray has started. */
   | { type: 'started' }
-  /** A part has ended. This comes at most once for each lease, and never after `stop`. */
+  /** A component has exited. Emitted at most once per lease, and never after `stop`. */
   | { type: 'died'; part: RayPart; reason: string }

@@ -1,12 +1,15 @@
-/** Talks to `node/python/_swarm_setup`. The job can tamper with that process, so the node only stores its bytes. */
+/**
+ * A client for `node/python/_swarm_setup`, which records the changes that a job's setup script makes. The job can
+ * tamper with that process, so the node stores its snapshots as opaque bytes.
+ */
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import * as z from 'zod'
-import { fieldsIn } from '../../core/text/json.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 
-const MAX_ANSWER_BYTES = 1 << 20
+const MAX_RESPONSE_BYTES = 1 << 20
 
 export function recorderSpec(root: string): ExecSpec {
   return {
@@ -17,7 +20,7 @@ export function recorderSpec(root: string): ExecSpec {
   }
 }
 
-/** Call the methods in their order. `restore` and `snapshot` can be left out. */
+/** Call the methods in the order in which they are declared. `restore` and `snapshot` are optional. */
 export class SetupRecorder {
   readonly #process: SandboxProcess
   readonly #output: NodeJS.AsyncIterator<Buffer>
@@ -29,30 +32,36 @@ export class SetupRecorder {
     process.stdin.on('error', () => {})
   }
 
-  /** Notes the state before the script. Returns the digest of its files, and the inputs that match none. */
+  /**
+   * Records the state before the script runs. Returns the digest of the script's input files, and the inputs that match
+   * no file.
+   */
   async begin(setup: { script: string; inputs: string[] }): Promise<{ digest: string; missing: string[] }> {
-    return await this.#ask(setup, z.object({ digest: z.string(), missing: z.array(z.string()) }))
+    return await this.#request(setup, z.object({ digest: z.string(), missing: z.array(z.string()) }))
   }
 
   /** Resolves with false if the snapshot does not apply to this upload. */
   async restore(snapshot: Readable): Promise<boolean> {
-    const answer = this.#ask('restore', z.object({ isRestored: z.boolean() }))
-    // If the process has ended, its answer says why.
+    const response = this.#request('restore', z.object({ isRestored: z.boolean() }))
+    // If the process has exited, its response gives the reason.
     const sent = pipeline(snapshot, this.#process.stdin, { end: false }).catch(() => this.#process.stdin.end())
-    const { isRestored } = await answer
+    const { isRestored } = await response
     await sent
     return isRestored
   }
 
-  /** Marks what has changed as no result. Returns the number of such files in the working directory. */
+  /**
+   * Excludes the files that the script changed from the job's results. Returns how many of them are in the working
+   * directory.
+   */
   async finish(): Promise<number> {
-    return (await this.#ask('finish', z.object({ files: z.int() }))).files
+    return (await this.#request('finish', z.object({ files: z.int() }))).files
   }
 
-  /** Rejects with the reason if no snapshot could replace the script. */
+  /** Snapshots the script's changes. Rejects with the reason if a snapshot cannot substitute for running the script. */
   async snapshot(): Promise<{ sizeBytes: number; content: AsyncIterable<Buffer> }> {
-    const { sizeBytes } = await this.#ask('snapshot', z.object({ sizeBytes: z.int().positive() }))
-    return { sizeBytes, content: this.#rest(sizeBytes) }
+    const { sizeBytes } = await this.#request('snapshot', z.object({ sizeBytes: z.int().positive() }))
+    return { sizeBytes, content: this.#readRemaining(sizeBytes) }
   }
 
   [Symbol.dispose](): void {
@@ -60,29 +69,30 @@ export class SetupRecorder {
     this.#process.stdout?.destroy()
   }
 
-  async *#rest(sizeBytes: number): AsyncGenerator<Buffer> {
-    let leftBytes = sizeBytes - this.#unread.length
+  async *#readRemaining(sizeBytes: number): AsyncGenerator<Buffer> {
+    let remainingBytes = sizeBytes - this.#unread.length
     yield this.#unread
     for await (const part of this.#output) {
-      leftBytes -= part.length
-      if (leftBytes < 0) break
+      remainingBytes -= part.length
+      if (remainingBytes < 0) break
       yield part
     }
-    if (leftBytes !== 0 || (await this.#process.exited).code !== 0) throw new Error('its files could not be copied')
+    if (remainingBytes !== 0 || (await this.#process.exited).code !== 0)
+      throw new Error('its files could not be copied')
   }
 
-  async #ask<T>(order: unknown, schema: z.ZodType<T>): Promise<T> {
-    this.#process.stdin.write(`${JSON.stringify(order)}\n`)
+  async #request<T>(command: unknown, schema: z.ZodType<T>): Promise<T> {
+    this.#process.stdin.write(`${JSON.stringify(command)}\n`)
     while (!this.#unread.includes('\n')) {
       const { done, value } = await this.#output.next()
-      if (done === true || this.#unread.length > MAX_ANSWER_BYTES)
+      if (done === true || this.#unread.length > MAX_RESPONSE_BYTES)
         throw new Error('the process that records the changes of the setup script has ended')
       this.#unread = Buffer.concat([this.#unread, value])
     }
     const end = this.#unread.indexOf('\n')
-    const answer = fieldsIn(this.#unread.toString('utf8', 0, end))
+    const response = tryParseJsonObject(this.#unread.toString('utf8', 0, end))
     this.#unread = this.#unread.subarray(end + 1)
-    if (typeof answer?.['problem'] === 'string') throw new Error(answer['problem'])
-    return schema.parse(answer)
+    if (typeof response?.['problem'] === 'string') throw new Error(response['problem'])
+    return schema.parse(response)
   }
 }

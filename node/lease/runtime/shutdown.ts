@@ -6,15 +6,16 @@ import { namespacePids, parentOf, sessionOf } from '../../machine/privileged/hos
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 
-/** The time that the helper has to kill the program. It runs as the job's user, so the job can keep it from that. */
-const KILL_MS = 2000
-/** An exit code of the helper, see its `main.py`. */
-const HANDLED = 10
+/** How long the helper gets to kill the program. It runs as the job's user, so the job can obstruct it. */
+const KILL_TIMEOUT_MS = 2000
+/** The helper's exit code if the program handled the signal; see its `main.py`. */
+const EXIT_HANDLED = 10
 
 /** A program's processes, by their pids inside the sandbox. */
 export interface ProgramPids {
-  /** Empty if all processes have had SIGTERM already. */
+  /** The PID of the program's main process. Empty if all processes have already received SIGTERM. */
   first: number[]
+  /** All processes in the program's session. */
   session: number[]
 }
 
@@ -31,10 +32,10 @@ export function shutdownSpec(pids: ProgramPids, logFile: string, root: string): 
 }
 
 /**
- * Resolves when all of the program's processes have exited, or were killed at the deadline. If the helper fails, as in a
- * sandbox that is out of pids, only the first process gets SIGTERM.
- * @param isSignaled whether all processes have had SIGTERM. A second one would interrupt their handlers
- * @returns whether a program has handled the signal, and no write was cut off
+ * Resolves when all of the program's processes have exited, or were killed at the deadline. If the helper fails, as in
+ * a sandbox that is out of PIDs, only the main process gets SIGTERM.
+ * @param isSignaled whether all processes have already received SIGTERM. A second one would interrupt their handlers.
+ * @returns whether the program handled the signal, and no write was interrupted
  */
 export async function shutDown(
   program: SandboxProcess,
@@ -44,11 +45,11 @@ export async function shutDown(
 ): Promise<boolean> {
   const helper = startHelper && (await tryToStart(startHelper, program.pid, isSignaled))
   const code = helper && (await followHelper(helper, deadline))
-  const isDone = code === 0 || code === HANDLED
+  const isDone = code === 0 || code === EXIT_HANDLED
   if (!isDone && !isSignaled) program.kill('SIGTERM')
   const hasExited = await Promise.race([program.exited.then(() => true), deadline.then(() => false)])
   if (!hasExited) program.kill('SIGKILL')
-  return code === HANDLED
+  return code === EXIT_HANDLED
 }
 
 async function tryToStart(
@@ -61,11 +62,11 @@ async function tryToStart(
   return await start({ first: isSignaled ? [] : first, session }).catch(() => undefined)
 }
 
-/** The leader of a program's session is its first process, or that one's parent outside the sandbox's PID namespace. */
+/** The session leader is either the program's main process, or its parent outside the sandbox's PID namespace. */
 function programPids(leader: number): ProgramPids {
-  const members = sessionOf(leader).map(({ pid }) => ({ pid, pids: namespacePids(pid) }))
-  const depth = Math.max(...members.map(({ pids }) => pids.length))
-  const inside = members.filter(({ pids }) => pids.length === depth)
+  const processes = sessionOf(leader).map(({ pid }) => ({ pid, pids: namespacePids(pid) }))
+  const depth = Math.max(...processes.map(({ pids }) => pids.length))
+  const inside = processes.filter(({ pids }) => pids.length === depth)
   const first = inside.find(({ pid }) => pid === leader || parentOf(pid) === leader)
   return { first: first?.pids.slice(-1) ?? [], session: inside.flatMap(({ pids }) => pids.slice(-1)) }
 }
@@ -75,6 +76,6 @@ async function followHelper(helper: SandboxProcess, deadline: Promise<void>): Pr
   helper.stdin.on('error', () => {})
   await Promise.race([helper.exited, deadline])
   helper.stdin.end()
-  using _ = setTimeout(() => helper.kill('SIGKILL'), KILL_MS)
+  using _ = setTimeout(() => helper.kill('SIGKILL'), KILL_TIMEOUT_MS)
   return (await helper.exited).code
 }

@@ -1,11 +1,11 @@
-/** Gives the builder of source packages the job's sandbox. */
+/** Runs builds of source packages in the job's sandbox. */
 import { readFile, stat } from 'node:fs/promises'
 import { SourceBuilder, type WheelCache } from '../environment/packages/source-builder.ts'
 import { indexVariables } from '../sandbox/index-variables.ts'
 import { Inside } from '../sandbox/spec.ts'
 import type { DriverExit } from './driver.ts'
 
-/** The lease's preparation, as far as builds use it. */
+/** The part of the lease's preparation that builds use. */
 interface Preparation {
   add: (
     stage: 'sources',
@@ -23,24 +23,24 @@ const MAX_OUTPUT_BYTES = 16 * 2 ** 20
 
 export class LeaseSourceBuilds {
   readonly builder: SourceBuilder
-  /** What this member builds once the shared wheels are there. */
+  /** The requirements that this member builds once the shared wheels have arrived. */
   lines: readonly string[] = []
-  /** The progress line of the command that is running. */
+  /** The progress message of the running command. */
   doing: string | undefined
-  readonly #opened = Promise.withResolvers<unknown>()
+  readonly #inputsReady = Promise.withResolvers<unknown>()
 
   constructor(preparation: Preparation, cache: WheelCache, signal: AbortSignal, root = '') {
-    this.#opened.promise.catch(() => {})
-    signal.addEventListener('abort', () => this.#opened.reject(signal.reason), { once: true })
+    this.#inputsReady.promise.catch(() => {})
+    signal.addEventListener('abort', () => this.#inputsReady.reject(signal.reason), { once: true })
     this.builder = new SourceBuilder({
       root,
       workDir: root + Inside.work,
       // On disk, since /tmp is a small part of the job's memory.
       scratchDir: `${root}${Inside.ray}/.swarm-builds`,
       cache,
-      opened: this.#opened.promise,
+      opened: this.#inputsReady.promise,
       run: async (doing, script, args) => {
-        await this.#opened.promise
+        await this.#inputsReady.promise
         const argv = ['/bin/sh', '-c', script, `${root}${Inside.runtime}/bin/python`, ...args]
         this.doing = doing
         const { code, summary, lastLines, logFile } = await preparation.tryRun({ doing, argv, env: indexVariables() })
@@ -57,8 +57,11 @@ export class LeaseSourceBuilds {
     })
   }
 
-  /** @param inputs resolve once the sandbox has the working directory, the system packages and the package index */
+  /**
+   * Allows builds to start once all `inputs` have resolved.
+   * @param inputs resolve once the sandbox has the working directory, the system packages and the package index
+   */
   openAfter(inputs: ReadonlyArray<Promise<void>>): void {
-    Promise.all(inputs).then(this.#opened.resolve, this.#opened.reject)
+    Promise.all(inputs).then(this.#inputsReady.resolve, this.#inputsReady.reject)
   }
 }

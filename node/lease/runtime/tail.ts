@@ -7,7 +7,7 @@ const CHUNK_BYTES = 64 * 1024
 /** Longer lines are cut into several. */
 const MAX_LINE_BYTES = 16 * 1024
 
-/** Splits bytes into lines without decoding them. `onLines` gets all complete lines of each piece, without their ends. */
+/** Splits bytes into lines without decoding them. `onLines` gets the complete lines of each chunk, without newlines. */
 export class LineSplitter {
   #rest: Buffer = Buffer.alloc(0)
   #onLines: (lines: Buffer[]) => void
@@ -28,7 +28,7 @@ export class LineSplitter {
     if (lines.length > 0) this.#onLines(lines)
   }
 
-  /** Ends the stream. The rest counts as a line even without a line end. */
+  /** Ends the stream, and emits any remainder as a final line. */
   end(): void {
     if (this.#rest.length > 0) this.#onLines([this.#rest])
     this.#rest = Buffer.alloc(0)
@@ -43,8 +43,8 @@ export interface FileTail {
 }
 
 /**
- * Calls `onLine` for each line that the file has or gets. The file must exist. Bytes that are not UTF-8 become U+FFFD.
- * If the file becomes shorter, since a job can truncate its log, reading goes on at its new end.
+ * Calls `onLine` for each existing and new line, like `tail -f`. The file must exist. Invalid UTF-8 becomes U+FFFD. If
+ * a job truncates the file, reading continues at its new end.
  */
 export async function followFile(path: string, onLine: (line: string) => void): Promise<FileTail> {
   const file = await open(path, 'r')
@@ -79,8 +79,7 @@ export async function followFile(path: string, onLine: (line: string) => void): 
 }
 
 /**
- * The last `count` lines of a file that are not empty, as far as they are within its last `bytes`. An empty list if the
- * file cannot be read.
+ * Returns the last `count` non-empty lines within a file's last `bytes`, or an empty list if the file cannot be read.
  */
 export async function lastLines(path: string, count = 20, bytes = 16 * 1024): Promise<string[]> {
   try {

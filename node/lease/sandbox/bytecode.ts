@@ -1,4 +1,7 @@
-/** Compiles the Python modules that most jobs import. A sandbox has them read-only, and would compile them at each start. */
+/**
+ * Precompiles the Python modules that most jobs import. They are read-only in a sandbox, so Python would otherwise
+ * recompile them at every start.
+ */
 import { execFile } from 'node:child_process'
 import { stat } from 'node:fs/promises'
 import { promisify } from 'node:util'
@@ -6,8 +9,8 @@ import { Inside, SWARM_PACKAGE } from './spec.ts'
 
 const TIMEOUT_MS = 10_000
 
-/** Jobs read the bytecode as other users, whatever the umask of this process is. */
-const COMPILE = `
+/** Sets the umask, because jobs read the bytecode as other users. */
+const COMPILE_SCRIPT = `
 import compileall, glob, os, sys
 os.umask(0o022)
 for pattern in ("*.py", "_swarm_hooks/*.py", "_swarm_startup/*.py", "_swarm_files/*.py", "_swarm_ray/*.py", "swarm/*.py"):
@@ -17,7 +20,7 @@ for pattern in ("*.py", "_swarm_hooks/*.py", "_swarm_startup/*.py", "_swarm_file
 
 const compiled = new Map<string, Promise<void>>()
 
-/** Does it once for each Python. Never rejects, since the sources work too. */
+/** Compiles once per Python. Never rejects, since jobs work without the bytecode. */
 export async function addBytecode(python: string, folder = SWARM_PACKAGE): Promise<void> {
   const key = `${python}\0${folder}`
   if (!compiled.has(key))
@@ -29,7 +32,11 @@ export async function addBytecode(python: string, folder = SWARM_PACKAGE): Promi
 }
 
 async function compile(python: string, cwd: string): Promise<void> {
-  // Root must not leave files of its own in a user's clone.
+  // Root must not leave root-owned files in a user's checkout.
   if ((await stat(cwd)).uid !== process.getuid?.()) return
-  await promisify(execFile)(python, ['-I', '-S', '-c', COMPILE, Inside.swarm], { cwd, env: {}, timeout: TIMEOUT_MS })
+  await promisify(execFile)(python, ['-I', '-S', '-c', COMPILE_SCRIPT, Inside.swarm], {
+    cwd,
+    env: {},
+    timeout: TIMEOUT_MS
+  })
 }

@@ -1,10 +1,12 @@
-/** Points Hugging Face's clients at the job's hub. */
+/** Environment variables that point Hugging Face clients at the job's model hub, which the node serves. */
 import { HUB_PREFIX } from '../../files/job-hub/request.ts'
 import { JOB_API_URL } from './spec.ts'
 
 type Variables = Readonly<Record<string, string>>
 
-/** The node sends a file only once it is verified, and has its own deadlines. The clients' default is 10 s. */
+/**
+ * Long, because the node sends a file only after verifying it, and has its own timeouts. The clients' default is 10 s.
+ */
 const TIMEOUT_SECONDS = '86400'
 const HUB_VARIABLES: Variables = {
   HF_ENDPOINT: `${JOB_API_URL}${HUB_PREFIX}`,
@@ -14,12 +16,15 @@ const HUB_VARIABLES: Variables = {
 /** On a GPU, transformers would ask the hub for kernels, which it does not serve. */
 const HUB_DEFAULTS: Variables = { USE_HUB_KERNELS: '0' }
 
-/** The timeouts replace the job's own, because a client that gives up takes an optional file to be absent. */
+/**
+ * Adds the hub variables, unless the job has internet access or its own `HF_ENDPOINT`. The timeouts override the job's,
+ * because a client that times out assumes that an optional file does not exist.
+ */
 export function withHub(env: Variables, hasInternet: boolean): Variables {
   return hasInternet || 'HF_ENDPOINT' in env ? env : { ...HUB_DEFAULTS, ...env, ...HUB_VARIABLES }
 }
 
-/** An image's own `HF_ENDPOINT` takes precedence over the job's hub too. */
+/** Removes the hub variables if the image sets its own `HF_ENDPOINT`. */
 export function unlessImageHasHub(env: Variables, image: Variables): Variables {
   if (!('HF_ENDPOINT' in image)) return env
   return Object.fromEntries(Object.entries(env).filter(([name, value]) => HUB_VARIABLES[name] !== value))

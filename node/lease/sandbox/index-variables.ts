@@ -1,9 +1,9 @@
 import { JOB_API_URL } from './spec.ts'
 
-/** The provider's read-only package index. It answers once the job API is open. */
+/** The provider's read-only package index. It is available once the job API is open. */
 export const PACKAGE_INDEX_URL: string = `${JOB_API_URL}/pypi/simple/`
 
-/** A download can wait behind others on a slow line. The node itself gives up an index that is silent. */
+/** A download can queue behind others on a slow link. The node has its own idle timeout for the upstream index. */
 const TIMEOUT_S = '120'
 
 /** The variables with which pip and uv in a sandbox use that index. */

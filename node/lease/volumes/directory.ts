@@ -1,9 +1,9 @@
 /**
- * One volume on disk. It exists as long as its record does, so deleting the record evicts it in one step.
+ * One volume on disk. The volume exists as long as its record does, so deleting the record evicts it atomically.
  *
- *     volume.json   the record
- *     files/        what jobs see. Untrusted
- *     jobs/JOB      an empty file for each job that has mounted it
+ * `volume.json`: the record.
+ * `files/`: the untrusted content that jobs see.
+ * `jobs/JOB`: an empty marker file for each job that has mounted the volume.
  */
 import { chmod, mkdir, opendir, readFile, realpath, rm, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -11,12 +11,12 @@ import * as z from 'zod'
 import { isPresent } from '../../core/disk/missing.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
-import { valueIn } from '../../core/text/json.ts'
+import { tryParseJson } from '../../core/text/json.ts'
 import { runAny } from '../../machine/privileged/host/command.ts'
 import { removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 
 export const TRASH = 'removed'
-/** Empty files take no blocks, and must not use up the disk's inodes. */
+/** The minimum size charged per file. Empty files take no blocks, but must not exhaust the disk's inodes. */
 const MIN_BYTES_PER_FILE = 4096
 
 const VolumeRecord = z.object({
@@ -24,7 +24,7 @@ const VolumeRecord = z.object({
   name: z.string(),
   sizeBytes: z.number(),
   usedAt: z.number(),
-  /** The boot during which it was written, until its files are known to be on disk. */
+  /** The ID of the boot in which the volume was last written. Cleared once its files are synced to disk. */
   dirtyInBoot: z.string().optional()
 })
 type VolumeRecord = z.infer<typeof VolumeRecord>
@@ -34,7 +34,7 @@ export class VolumeDirectory {
   readonly record: VolumeRecord
   /** The leases that have it mounted. */
   readonly leases: Set<string> = new Set()
-  /** No further job gets it, and its files go with its last lease. */
+  /** An evicted volume is not given to new jobs, and its files are deleted when its last lease ends. */
   isEvicted = false
   readonly #dir: string
 
@@ -46,7 +46,7 @@ export class VolumeDirectory {
 
   static async read(dir: string): Promise<VolumeDirectory | undefined> {
     const text = await readFile(join(dir, 'volume.json'), 'utf8').catch(() => '')
-    const { data } = VolumeRecord.safeParse(valueIn(text))
+    const { data } = VolumeRecord.safeParse(tryParseJson(text))
     return data && new VolumeDirectory(dir, data)
   }
 
@@ -58,11 +58,11 @@ export class VolumeDirectory {
   }
 
   /**
-   * accelerate keeps its default configuration in `~/.cache`, and `accelerate config default` never replaces it. A job
-   * would train with the precision and the number of GPUs of an earlier one.
+   * Deletes accelerate's default configuration. It is cached in `~/.cache`, and `accelerate config default` never
+   * replaces it, so a job would train with an earlier job's precision and GPU count.
    */
   async dropJobSettings(): Promise<void> {
-    // A running job may need them, and could swap a directory for a link.
+    // A running job may need these files, and could swap a directory for a symlink.
     if (this.leases.size > 0) return
     const dir = join(await realpath(this.files), 'huggingface/accelerate')
     if ((await realpath(dir).catch(() => '')) !== dir) return

@@ -5,11 +5,11 @@ import type { JobVolume } from '../../../protocol/market/volumes.ts'
 export const NO_DEFAULT_VOLUME = 'none'
 export const DEFAULT_VOLUME = { name: 'home-cache', path: '~/.cache' } as const
 export const MAX_JOB_VOLUMES = 16
-/** Jobs with restricted datasets have volumes of their own, whose names end with a digest. */
+/** Jobs with restricted datasets get separate volumes, whose names end with a digest. */
 export const VOLUME_NAME: RegExp = /^[A-Za-z0-9][\w.-]{0,31}(@[0-9a-f]{8})?$/
 
-/** What every sandbox has, and what Swarm keeps in the home directory. */
-const RESERVED =
+/** Paths that cannot be mount points: the sandbox's system directories, and Swarm's files in the home directory. */
+const RESERVED_PATH =
   /^\/((bin|changes|data|dev|env|env-changes|etc|image|image-changes|layer|lib|lib64|proc|runtime|sbin|sent|ssh|swarm|sys|usr|ray\/(output|t|token))(\/|$)|(ray|run|tmp|var|work)?$)/
 
 /** Whether a volume has this name, with or without a digest. */
@@ -17,8 +17,8 @@ export function isVariantOf(volume: string, name: string): boolean {
   return `${volume}@`.startsWith(`${name}@`)
 }
 
-export function parseVolumes(written: string | readonly string[] = []): JobVolume[] {
-  return [...new Set([written].flat())]
+export function parseVolumes(specs: string | readonly string[] = []): JobVolume[] {
+  return [...new Set([specs].flat())]
     .filter((text) => text !== NO_DEFAULT_VOLUME)
     .map((text) => ({ name: text.slice(0, text.indexOf(':')), path: text.slice(text.indexOf(':') + 1) }))
 }
@@ -35,7 +35,7 @@ export function overlap(a: string, b: string): boolean {
   return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`)
 }
 
-/** Why a job cannot have these volumes, and what to do. */
+/** Validates a job's volumes. Returns the problem and a suggested fix, or undefined if they are valid. */
 export function volumesProblem(
   volumes: readonly JobVolume[],
   resolve: (path: string) => string = mountPath
@@ -43,7 +43,7 @@ export function volumesProblem(
   if (volumes.length > MAX_JOB_VOLUMES)
     return [`a job can have at most ${MAX_JOB_VOLUMES} volumes`, 'use subdirectories of one']
   for (const [at, { name, path }] of volumes.entries()) {
-    if (RESERVED.test(resolve(path)))
+    if (RESERVED_PATH.test(resolve(path)))
       return [
         `volume ${name} cannot be mounted at ${path}, which the sandbox uses`,
         `choose a path like /mnt/${name}, ~/${name} or ./${name}`

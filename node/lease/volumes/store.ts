@@ -18,7 +18,7 @@ import { DEFAULT_VOLUME, isVariantOf } from './spec.ts'
 const MAX_VOLUMES = 1024
 const MAX_UNUSED_MS = 30 * 86_400_000
 const SWEEP_EVERY_MS = 60_000
-const CLOSE_MS = 5000
+const CLOSE_TIMEOUT_MS = 5000
 
 export interface VolumeStoreOptions {
   dir: string
@@ -26,7 +26,7 @@ export interface VolumeStoreOptions {
   /** Whether a pool has started this provider, and may delete its disk. */
   isInPool?: boolean
   now: () => number
-  /** Volumes of strangers are evicted first. */
+  /** Whether a requester is a stranger to this provider. Strangers' volumes are evicted first. */
   isStranger: (requester: PeerId) => boolean
   onChange: () => void
   onError: (error: Error) => void
@@ -53,7 +53,7 @@ export class VolumeStore {
     this.isInPool = options.isInPool ?? false
   }
 
-  /** Call it once the sandboxes of an earlier process are gone. */
+  /** Call it only after the sandboxes of the previous node process have been removed. */
   async open(): Promise<void> {
     const { dir, bootId, onError } = this.#options
     this.#bootId = bootId ?? (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => randomUUID()))
@@ -61,11 +61,11 @@ export class VolumeStore {
     for (const id of (await readdir(dir).catch(unlessMissing)) ?? []) {
       if (!/^[0-9a-f-]{36}$/.test(id)) continue
       const volume = await VolumeDirectory.read(join(dir, id))
-      // After a power cut, files can have their names but not their content.
+      // Discard volumes that were not synced before a reboot. After a power cut, files can exist without their content.
       if (volume && (volume.record.dirtyInBoot ?? this.#bootId) === this.#bootId) this.#volumes.add(volume)
       else await removeFolder(join(dir, id), join(dir, TRASH), 0)
     }
-    for (const volume of this.#kept) if (volume.record.dirtyInBoot !== undefined) await volume.measure()
+    for (const volume of this.#liveVolumes) if (volume.record.dirtyInBoot !== undefined) await volume.measure()
     this.#published = JSON.stringify(this.held)
     const sweep = async (): Promise<void> => {
       await this.sweep().catch(onError)
@@ -76,28 +76,29 @@ export class VolumeStore {
 
   async close(): Promise<void> {
     clearInterval(this.#timer)
-    await settleWithin(CLOSE_MS, this.#flush())
+    await settleWithin(CLOSE_TIMEOUT_MS, this.#flush())
     await this.#queue.idle()
   }
 
-  /** What bids say, by requester. */
+  /** The non-empty volumes to advertise in bids, keyed by requester. */
   get held(): Record<PeerId, Array<{ name: string; sizeBytes: number }>> {
     const held: VolumeStore['held'] = {}
-    for (const { requester, name, sizeBytes } of this.#kept.map(({ record }) => record))
+    for (const { requester, name, sizeBytes } of this.#liveVolumes.map(({ record }) => record))
       if (sizeBytes > 0) (held[requester] ??= []).push({ name, sizeBytes })
     return held
   }
 
   async acquire({ job, requester }: RequestedJob, name: string, lease: string): Promise<VolumeDirectory> {
     const { dir, now } = this.#options
-    return await this.#change(async () => {
-      const known = this.#of(requester).find(({ record }) => record.name === name)
-      const volume = known ?? new VolumeDirectory(join(dir, randomUUID()), { requester, name, sizeBytes: 0, usedAt: 0 })
+    return await this.#mutate(async () => {
+      const existing = this.#volumesOf(requester).find(({ record }) => record.name === name)
+      const volume =
+        existing ?? new VolumeDirectory(join(dir, randomUUID()), { requester, name, sizeBytes: 0, usedAt: 0 })
       this.#volumes.add(volume)
       Object.assign(volume.record, { usedAt: now(), dirtyInBoot: this.#bootId })
       await volume.addJob(job)
       if (isVariantOf(name, DEFAULT_VOLUME.name)) await volume.dropJobSettings()
-      await volume.save(known !== undefined)
+      await volume.save(existing !== undefined)
       volume.leases.add(lease)
       return volume
     })
@@ -109,7 +110,7 @@ export class VolumeStore {
     const used = [...this.#volumes].filter(({ leases }) => leases.has(lease))
     if (used.length === 0) return
     for (const volume of used) await volume.measure().catch(onError)
-    await this.#change(async () => {
+    await this.#mutate(async () => {
       for (const { leases, record } of used) {
         leases.delete(lease)
         record.usedAt = now()
@@ -120,21 +121,23 @@ export class VolumeStore {
   }
 
   async list(requester: PeerId): Promise<StoredVolume[]> {
-    return await this.#queue.run(async () => this.#of(requester).map(viewOf))
+    return await this.#queue.run(async () => this.#volumesOf(requester).map(viewOf))
   }
 
   /** Also removes the volume's variants for restricted datasets. Returns what it removed. */
   async remove(requester: PeerId, name: string): Promise<StoredVolume[]> {
-    return await this.#change(async () => {
-      const named = this.#of(requester).filter(({ record }) => isVariantOf(record.name, name))
-      for (const volume of named) await volume.evict()
-      return named.map(viewOf)
+    return await this.#mutate(async () => {
+      const matching = this.#volumesOf(requester).filter(({ record }) => isVariantOf(record.name, name))
+      for (const volume of matching) await volume.evict()
+      return matching.map(viewOf)
     })
   }
 
-  /** Removes the volumes that a job could write to. Resolves with false while another job still has their files. */
+  /**
+   * Removes the volumes that a job could write to. Resolves with false if another job still has one of them mounted.
+   */
   async erase({ job, requester }: RequestedJob): Promise<boolean> {
-    return await this.#change(async () => {
+    return await this.#mutate(async () => {
       let isGone = true
       for (const volume of this.#volumes) {
         if (volume.record.requester !== requester || !volume.hasJob(job) || (await volume.isEmpty())) continue
@@ -146,24 +149,24 @@ export class VolumeStore {
   }
 
   async sweep(): Promise<void> {
-    for (const volume of this.#kept) if (volume.leases.size > 0) await volume.measure()
+    for (const volume of this.#liveVolumes) if (volume.leases.size > 0) await volume.measure()
     await this.trim()
     await this.#flush()
   }
 
   async trim(): Promise<void> {
-    await this.#change(async () => await this.#trim())
+    await this.#mutate(async () => await this.#trim())
   }
 
-  get #kept(): VolumeDirectory[] {
+  get #liveVolumes(): VolumeDirectory[] {
     return [...this.#volumes].filter(({ isEvicted }) => !isEvicted)
   }
 
-  #of(requester: PeerId): VolumeDirectory[] {
-    return this.#kept.filter(({ record }) => record.requester === requester)
+  #volumesOf(requester: PeerId): VolumeDirectory[] {
+    return this.#liveVolumes.filter(({ record }) => record.requester === requester)
   }
 
-  async #change<T>(work: () => Promise<T>): Promise<T> {
+  async #mutate<T>(work: () => Promise<T>): Promise<T> {
     return await this.#queue.run(async () => {
       try {
         return await work()
@@ -180,10 +183,13 @@ export class VolumeStore {
     })
   }
 
-  /** Keeps the most valuable volumes that fit, so one that is too large by itself costs no other its place. */
+  /**
+   * Keeps the highest-priority volumes that fit, and evicts the rest. A volume that is too large by itself never
+   * displaces others.
+   */
   async #trim(): Promise<void> {
     const { dir, now, isStranger, spareBytes = async () => await spareBytesIn(dir) } = this.#options
-    if (this.#kept.length === 0) return
+    if (this.#liveVolumes.length === 0) return
     // Evicting a mounted volume frees no space until its job ends.
     const idleBytes = ({ leases, record }: VolumeDirectory): number => (leases.size > 0 ? 0 : record.sizeBytes)
     let diskBytes = Math.max(
@@ -191,11 +197,11 @@ export class VolumeStore {
       [...this.#volumes].reduce((sum, volume) => sum + idleBytes(volume), await spareBytes())
     )
     let quotaBytes = this.maxBytes
-    const at = now()
-    const unusedMs = ({ leases, record }: VolumeDirectory): number => (leases.size > 0 ? -1 : at - record.usedAt)
+    const nowMs = now()
+    const unusedMs = ({ leases, record }: VolumeDirectory): number => (leases.size > 0 ? -1 : nowMs - record.usedAt)
     const rank = ({ record }: VolumeDirectory): number => Number(isStranger(record.requester))
     const owners: PeerId[] = []
-    for (const volume of this.#kept.sort((a, b) => rank(a) - rank(b) || unusedMs(a) - unusedMs(b))) {
+    for (const volume of this.#liveVolumes.sort((a, b) => rank(a) - rank(b) || unusedMs(a) - unusedMs(b))) {
       const { requester, sizeBytes } = volume.record
       const isTooMany =
         owners.length >= MAX_VOLUMES || owners.filter((peer) => peer === requester).length >= MAX_VOLUMES_PER_REQUESTER
@@ -210,16 +216,19 @@ export class VolumeStore {
     }
   }
 
-  /** Makes idle volumes survive a reboot. It syncs the whole disk, so no job waits for it. */
+  /**
+   * Syncs idle volumes so that they survive a reboot. This syncs the whole file system, so it runs outside the queue
+   * where no job waits for it.
+   */
   async #flush(): Promise<void> {
     await this.#queue.idle()
-    const idle = this.#kept.filter(({ leases, record }) => leases.size === 0 && record.dirtyInBoot !== undefined)
+    const idle = this.#liveVolumes.filter(({ leases, record }) => leases.size === 0 && record.dirtyInBoot !== undefined)
     if (idle.length === 0) return
-    const times = idle.map(({ record }) => record.usedAt)
+    const usedAtBeforeSync = idle.map(({ record }) => record.usedAt)
     await run(['sync', '-f', '--', this.#options.dir])
     await this.#queue.run(async () => {
       for (const [at, volume] of idle.entries()) {
-        if (volume.leases.size > 0 || volume.record.usedAt !== times[at]) continue
+        if (volume.leases.size > 0 || volume.record.usedAt !== usedAtBeforeSync[at]) continue
         volume.record.dirtyInBoot = undefined
         await volume.save(true)
       }

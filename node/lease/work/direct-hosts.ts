@@ -4,13 +4,20 @@
  */
 import { HEAD_ADDRESS } from '../../network/wireguard/mesh.ts'
 
-const PROXY = /^(http|https|all|ftp|grpc)_proxy$/i
+const PROXY_VARIABLE = /^(http|https|all|ftp|grpc)_proxy$/i
 
 /**
  * Clients parse `no_proxy` differently. All accept names and single addresses. Ranges are `A/16` for curl, Go and
  * Python's requests, and `A-B` for Node. IPv6 is left out: httpx fails on its ranges, and older versions on `::1`.
  */
-const ALWAYS = ['localhost', '127.0.0.1', HEAD_ADDRESS, '127.0.0.0/8', '100.64.0.0/16', '100.64.0.0-100.64.255.255']
+const ALWAYS_DIRECT = [
+  'localhost',
+  '127.0.0.1',
+  HEAD_ADDRESS,
+  '127.0.0.0/8',
+  '100.64.0.0/16',
+  '100.64.0.0-100.64.255.255'
+]
 /** Linux limits a variable to 128 KiB. The ranges cover any further members. */
 const MAX_HOSTS = 1000
 
@@ -20,12 +27,12 @@ const MAX_HOSTS = 1000
  * @param hosts addresses and names of the members
  */
 export function withDirectHosts(env: Record<string, string>, hosts: readonly string[]): Record<string, string> {
-  if (!Object.keys(env).some((name) => PROXY.test(name))) return env
-  const own = [env['no_proxy'], env['NO_PROXY']]
+  if (!Object.keys(env).some((name) => PROXY_VARIABLE.test(name))) return env
+  const userHosts = [env['no_proxy'], env['NO_PROXY']]
     .flatMap((list = '') => list.split(/[\s,]+/))
     .filter((host) => host !== '')
   // `*` is a wildcard only if it is the only entry.
-  const list = own.includes('*') ? ['*'] : [...own, ...ALWAYS, ...hosts.slice(0, MAX_HOSTS)]
+  const list = userHosts.includes('*') ? ['*'] : [...userHosts, ...ALWAYS_DIRECT, ...hosts.slice(0, MAX_HOSTS)]
   const value = [...new Set(list)].join(',')
   // Clients differ in which spelling they read or prefer.
   return { ...env, no_proxy: value, NO_PROXY: value }

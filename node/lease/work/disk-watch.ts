@@ -1,23 +1,22 @@
 /**
- * Keeps a lease from filling its host's disk. `/ray` is an ordinary folder of the host, and quotas would need a file
- * system that supports them. So the free space is checked every second, and before it is gone, the lease that took it
- * is ended.
+ * Keeps a lease from filling its host's disk. `/ray` is an ordinary host directory, and not every file system supports
+ * quotas. So free space is polled every second, and the lease that is using it up is stopped before it runs out.
  */
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { diskSpace, type DiskSpace, ownersMib, reserveMibOf } from '../../core/disk/disk-space.ts'
+import { diskSpace, type DiskSpace, getOwnerReserveMib, reserveMibOf } from '../../core/disk/disk-space.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 
 const MIB = 1024 * 1024
 const CHECK_MS = 1000
 /**
- * The largest log file of a lease, such as Ray's. The program's own log has a limit of 64 MiB, which is checked
- * elsewhere.
+ * The size limit of each of a lease's log files, such as Ray's. The program's own log has a limit of 64 MiB, which is
+ * checked elsewhere.
  */
 export const MAX_LOG_MIB = 256
 /** The minimum free space. With less, a program cannot even write its log. */
-const LEAST_MIB = 1
+const MIN_FREE_MIB = 1
 /**
  * The fraction of the disk's inodes that is reserved for the host. Empty files use no space, but can exhaust the
  * inodes.
@@ -31,7 +30,7 @@ const CULPRIT_SHARE = 0.25
  */
 const MAX_FULL_CHECKS = 3
 /** How long the files of a lease that filled the disk may take to be removed. Other leases are not ended meanwhile. */
-const CLEARING_MS = 120_000
+const CLEANUP_GRACE_MS = 120_000
 
 /** State shared by all disk watches of a host. */
 export interface DiskWatches {
@@ -50,7 +49,7 @@ export interface DiskWatchOptions {
   logDir: string
   name: JobName
   privileged: Pick<Privileged, 'diskUsageMib'>
-  /** What the lease has added to its volumes. */
+  /** How much the lease's volumes have grown, in MiB. */
   volumesMib?: () => Promise<number>
   /** Evicts volumes from a full disk. */
   makeRoom?: () => Promise<void>
@@ -60,9 +59,9 @@ export interface DiskWatchOptions {
   /** Reads the free space of a folder's disk. For tests. */
   spaceOf?: (dir: string) => Promise<DiskSpace>
   checkMs?: number
-  /** The space that the owner wants left free. Default: the value passed to `leaveFree`. */
+  /** The space that the owner wants left free. Default: the value passed to `setOwnerReserveMib`. */
   ownersFreeMib?: number
-  /** By default those of this process. */
+  /** Defaults to the state shared across this process. */
   watches?: DiskWatches
 }
 
@@ -89,12 +88,17 @@ export async function watchDisks(options: DiskWatchOptions): Promise<DiskWatch> 
 
 async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
   const { dir, name, privileged, signal, onFull, checkMs = CHECK_MS } = options
-  const { spaceOf = diskSpace, watches = SHARED_WATCHES, ownersFreeMib = ownersMib() } = options
-  const start = await spaceOf(dir).catch(() => undefined)
-  if (start === undefined || signal.aborted) return { look: async () => undefined }
-  // If there was little space when the lease began, it may take half of it, but never the owner's reserve.
-  const reserveMib = Math.max(LEAST_MIB, ownersFreeMib, Math.min(reserveMibOf(start), start.freeMib / 2))
-  const reserveFiles = Math.min(start.totalFiles * RESERVED_FILES_SHARE, start.freeFiles / 2)
+  const { spaceOf = diskSpace, watches = SHARED_WATCHES, ownersFreeMib = getOwnerReserveMib() } = options
+  const initialSpace = await spaceOf(dir).catch(() => undefined)
+  if (initialSpace === undefined || signal.aborted) return { look: async () => undefined }
+  // If space was already low when the lease began, the lease may use half of what was free, but never the owner's
+  // reserve.
+  const reserveMib = Math.max(
+    MIN_FREE_MIB,
+    ownersFreeMib,
+    Math.min(reserveMibOf(initialSpace), initialSpace.freeMib / 2)
+  )
+  const reserveFiles = Math.min(initialSpace.totalFiles * RESERVED_FILES_SHARE, initialSpace.freeFiles / 2)
   let fullChecks = 0
   const isFull = ({ freeMib, freeFiles }: DiskSpace): boolean => freeMib < reserveMib || freeFiles < reserveFiles
   const explain = async ({ freeMib, freeFiles }: DiskSpace): Promise<{ usedMib: number; error: Error }> => {
@@ -103,10 +107,10 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
       const error = new Error(`the disk of this host has inodes for only ${freeFiles} more files: create fewer files`)
       return { usedMib: 0, error }
     }
-    const ownMib = (await privileged.diskUsageMib(name).catch(() => undefined)) ?? 0
-    const usedMib = ownMib + ((await options.volumesMib?.()) ?? 0)
-    const left = `the disk of this host is full except for a reserve of ${Math.floor(reserveMib)} MiB`
-    return { usedMib, error: new Error(`${left}, and this lease uses ${usedMib} MiB of it`) }
+    const sandboxMib = (await privileged.diskUsageMib(name).catch(() => undefined)) ?? 0
+    const usedMib = sandboxMib + ((await options.volumesMib?.()) ?? 0)
+    const fullMessage = `the disk of this host is full except for a reserve of ${Math.floor(reserveMib)} MiB`
+    return { usedMib, error: new Error(`${fullMessage}, and this lease uses ${usedMib} MiB of it`) }
   }
   const check = async (): Promise<Error | undefined> => {
     const log = await largestLog(options.logDir)
@@ -122,7 +126,7 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
     }
     fullChecks += 1
     const { usedMib, error } = await explain(space)
-    return usedMib >= start.freeMib * CULPRIT_SHARE || fullChecks >= MAX_FULL_CHECKS ? error : undefined
+    return usedMib >= initialSpace.freeMib * CULPRIT_SHARE || fullChecks >= MAX_FULL_CHECKS ? error : undefined
   }
   let isChecking = false
   const tick = async (): Promise<void> => {
@@ -132,7 +136,7 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
     isChecking = false
     if (problem === undefined || signal.aborted) return
     clearInterval(timer)
-    if (fullChecks > 0) watches.clearingUntil = performance.now() + CLEARING_MS
+    if (fullChecks > 0) watches.clearingUntil = performance.now() + CLEANUP_GRACE_MS
     onFull(problem)
   }
   const timer = setInterval(() => void tick(), checkMs).unref()

@@ -20,6 +20,7 @@ export interface LeaseSteps {
   folders: Promise<void>
   /** The sandbox, with the member's mesh. */
   sandbox: Promise<void>
+  /** Resolves once the member has joined the mesh. */
   joined: Promise<void>
   /** The job's working directory, inside the sandbox. */
   work: Promise<void>
@@ -56,7 +57,7 @@ export class LeaseStart {
     const fetched = steps.folders.then(async () => await parts.program.fetchEnv())
     await Promise.all([fetched, steps.sandbox, steps.joined])
     const env = await parts.program.variables()
-    this.#isAheadOfRay = !parts.setup.isWanted && !parts.ray.isOnDemand && this.#mayStartAhead()
+    this.#isAheadOfRay = !parts.setup.isWanted && !parts.ray.isOnDemand && this.#mayStartBeforeRay()
     let waitsOnlyForRay = false
     const hasRay = Promise.withResolvers<boolean>()
     hasRay.promise.catch(() => {})
@@ -72,7 +73,8 @@ export class LeaseStart {
         .then(async () => await this.#mountVolumes())
         .then(async () => await parts.mpi.open(env))
       hasRay.resolve(prepared.then(() => parts.environment.hasRay))
-      // A setup script runs after Started. Neither prestarting nor restoring checkpoints may come before it.
+      // A setup script runs after the Started message, and must come before prestarting and before restoring
+      // checkpoints.
       if (!parts.setup.isWanted) void this.#prestartProgram(prepared).catch(() => {})
       // Restore last: an earlier attempt's files are newer than those that the preparation writes.
       const restore = async (): Promise<void> => await parts.saving.restore()
@@ -81,7 +83,7 @@ export class LeaseStart {
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)
         void Promise.all([this.#earlyStartAllowed.promise, ...all]).then(
-          () => this.#ready(),
+          () => this.#reportReady(),
           () => {}
         )
       void Promise.allSettled(all).then(() => (waitsOnlyForRay = true))
@@ -90,10 +92,10 @@ export class LeaseStart {
     // A prestarted Ray worker would miss packages that a shell script installs before it runs the program.
     const workerAhead =
       !parts.setup.isWanted &&
-      !this.#mayInstall &&
+      !this.#mayInstallPackages &&
       !parts.environment.mayReplaceRayPackages &&
       !parts.preparation.isWanted(env)
-    // Ray's helpers wait for a driver on their own member, which the other members do not have.
+    // Ray's helper processes wait for a driver on their own member, which the other members do not have.
     const programAhead = this.#isAheadOfRay || (parts.ray.isOnDemand && parts.network.members.length === 1)
     const timing = { workerAhead, programAhead, hasRayPackage: hasRay.promise }
     // Without Ray, only the program has to wait for the image.
@@ -110,17 +112,17 @@ export class LeaseStart {
       'ray',
       async () => await withProgress(reportProgress, async () => await parts.ray.start(start, startParallelSteps))
     )
-    this.#ready()
+    this.#reportReady()
   }
 
-  get #mayInstall(): boolean {
+  get #mayInstallPackages(): boolean {
     return /(^|\/)((ba|da|z)?sh|make|pip3?|uv)$|\.sh$/.test(this.#options.lease.info()?.command?.[0] ?? '')
   }
 
   async #prepare(env: Record<string, string>, inputs: Array<Promise<void>>): Promise<void> {
     const { preparation, reports, environment } = this.#options.parts
     const isWanted = preparation.isWanted(env)
-    if (isWanted || this.#mayInstall || this.#options.lease.effect.egress === 'internet')
+    if (isWanted || this.#mayInstallPackages || this.#options.lease.effect.egress === 'internet')
       await environment.makeWritable()
     if (!isWanted) return
     await Promise.all(inputs)
@@ -130,7 +132,7 @@ export class LeaseStart {
     })
   }
 
-  /** A strict job fails here, before it is started and billed. */
+  /** Checks the job's packages. A strict job fails here, before it is started and billed. */
   async #check(): Promise<void> {
     const { check, reports } = this.#options.parts
     const failure = await check.run()
@@ -149,7 +151,7 @@ export class LeaseStart {
   }
 
   /** Reports that the program can start. Idempotent. */
-  #ready(): void {
+  #reportReady(): void {
     const { usage, reports, saving, setup } = this.#options.parts
     usage.begin()
     if (!setup.isWanted) saving.begin()
@@ -162,7 +164,7 @@ export class LeaseStart {
    * member may never get ready. So do jobs that bring their Ray, whose program could replace packages that Ray is still
    * importing.
    */
-  #mayStartAhead(): boolean {
+  #mayStartBeforeRay(): boolean {
     const { lease, parts } = this.#options
     const { isPerNode = false, wantsImage = false } = lease.info() ?? {}
     const isAlone = parts.network.members.length === 1 && !isPerNode
@@ -183,7 +185,7 @@ export class LeaseStart {
     parts.program.startAhead(command, isPerNode)
   }
 
-  /** Opens this member's job API servers. From then on the other members are asked for datasets, too. */
+  /** Opens this member's job API servers. From then on, datasets are also fetched from the other members. */
   async #openJobApi(token: string): Promise<void> {
     const { lease, parts } = this.#options
     const { members } = parts.network

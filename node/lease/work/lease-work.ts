@@ -1,5 +1,8 @@
-/** Does the work of one lease: network, sandbox, working directory, mesh, Ray, program and output. */
-import { has } from '../../machine/privileged/abilities.ts'
+/**
+ * Runs one lease: sets up its network, sandbox, working directory, mesh and Ray, runs the program, and collects its
+ * output.
+ */
+import { hasAbility } from '../../machine/privileged/abilities.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
 import { type Blob, EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import { SHORT_GRACE_MS } from '../runtime/driver.ts'
@@ -20,20 +23,20 @@ const MESH_FIRST_MS = 250
 
 type StartWork = Extract<Effect, { type: 'startWork' }>
 type StartProgram = Extract<Effect, { type: 'startProgram' }>
-/** The effects between the preparation and the stop of a lease. */
+/** The state machine effects that a lease handles between its preparation and its stop. */
 export type LeaseEffect =
   | Extract<Effect, { type: 'joinMesh' | 'changeMembers' | 'openTunnel' | 'closeTunnel' }>
   | StartWork
   | StartProgram
 
 /** The grace period in which stopped programs save their work. */
-interface Saving {
+interface GracePeriod {
   graceMs: number
-  /** Whether the program at the lead may need this member meanwhile. */
+  /** Whether to wait for the lead, whose program may need this member while it saves. */
   afterLead: boolean
-  /** A member that needs this one until it has saved. */
+  /** A member to wait for, because it needs this one until it has saved. */
   afterMember?: PeerId | undefined
-  /** Whether another attempt may resume from what they save. */
+  /** Whether another attempt may resume from the saved work. */
   goesOn: boolean
 }
 
@@ -53,12 +56,12 @@ export class LeaseWork {
   /** Resolves once the files of the working directory are on this host. */
   #archive: Promise<void> = Promise.resolve()
   /** Resolves once the working directory is mounted in the sandbox. */
-  #work: Promise<void> = Promise.resolve()
+  #workDirMounted: Promise<void> = Promise.resolve()
   #joined: Promise<void> = Promise.resolve()
   #disk: Promise<DiskWatch> | undefined
   #stopping = new AbortController()
   /** Aborted when the grace period ends. */
-  #savingOver = new AbortController()
+  #graceOver = new AbortController()
   /** Aborted when no program of the lease runs any more. */
   #ended = new AbortController()
   #stopped: Promise<void> | undefined
@@ -76,10 +79,10 @@ export class LeaseWork {
     this.#jobIdEnv = { SWARM_JOB: job, SWARM_TRACE: trace }
     this.parts = connectLeaseParts(options, {
       signal: this.#stopping.signal,
-      over: this.#savingOver.signal,
+      over: this.#graceOver.signal,
       ended: this.#ended.signal,
       sandbox: async () => await this.#sandbox,
-      work: async () => await this.#work,
+      work: async () => await this.#workDirMounted,
       isAheadOfRay: () => this.#start.isAheadOfRay,
       jobIdEnv: this.#jobIdEnv
     })
@@ -87,7 +90,8 @@ export class LeaseWork {
   }
 
   /**
-   * Called when units are held for the job. Makes the network first, and then folders, working directory and sandbox.
+   * Called when units are reserved for the job. Creates the network first, and then the directories, working directory
+   * and sandbox.
    */
   prepare(): void {
     const network = this.#makeNetwork()
@@ -105,10 +109,10 @@ export class LeaseWork {
     })
     this.#sandbox = Promise.all([launched, ready.then(async () => await this.limitPower())]).then(() => {})
     this.#archive = this.#folders.then(async () => await this.#fetchWork())
-    this.#work = Promise.all([launched, this.#archive]).then(async () => await this.#attachWork())
+    this.#workDirMounted = Promise.all([launched, this.#archive]).then(async () => await this.#attachWork())
     this.parts.reports.watch(network, EndCause.preparing)
     this.parts.reports.watch(this.#sandbox, EndCause.preparing)
-    this.parts.reports.watch(this.#work, EndCause.preparing)
+    this.parts.reports.watch(this.#workDirMounted, EndCause.preparing)
   }
 
   handle(effect: LeaseEffect): void {
@@ -123,7 +127,7 @@ export class LeaseWork {
         this.parts.jobApi.moveStorage(effect.head)
         return this.parts.reports.watch(this.parts.program.followMembers(), EndCause.runtimeFailed)
       case 'openTunnel':
-        return void this.#open(effect).catch((error: Error) => this.parts.network.failed(effect.peer.peer, error))
+        return void this.#openTunnel(effect).catch((error: Error) => this.parts.network.failed(effect.peer.peer, error))
       case 'closeTunnel':
         this.parts.jobApi.lost(effect.peer)
         this.parts.setup.lost(effect.peer)
@@ -171,8 +175,8 @@ export class LeaseWork {
   /** Call it before a program can use the GPUs. The previous limits are restored when the lease ends. */
   async limitPower(): Promise<void> {
     const { powerLimits, effect, privileged, name } = this.#options
-    // Other levels stop offering a GPU that is given a limit, and let the jobs that already have it finish.
-    if (has(privileged, 'power')) await privileged.limitPower(name, powerLimits?.(effect.units) ?? [])
+    // Sandbox levels that cannot set power limits stop offering the GPU instead, and let its current jobs finish.
+    if (hasAbility(privileged, 'power')) await privileged.limitPower(name, powerLimits?.(effect.units) ?? [])
   }
 
   async #makeSandbox(): Promise<void> {
@@ -181,7 +185,7 @@ export class LeaseWork {
     const onFull = (error: Error): void => {
       if (!this.#stopping.signal.aborted) return this.parts.reports.fail(EndCause.runtimeFailed, error)
       this.parts.reports.emit('work:disk-full', { reason: error.message })
-      this.#endSaving()
+      this.#endGrace()
     }
     const volumesMib = async (): Promise<number> => await this.parts.volumes.grownMib()
     const makeRoom = async (): Promise<void> => await this.parts.volumes.makeRoom()
@@ -189,14 +193,14 @@ export class LeaseWork {
     await this.parts.ray.prepare({ workDir, logDir, dataDir: this.parts.data?.folder })
   }
 
-  async #open(effect: Extract<Effect, { type: 'openTunnel' }>): Promise<void> {
+  async #openTunnel(effect: Extract<Effect, { type: 'openTunnel' }>): Promise<void> {
     const { peer } = effect.peer
     await this.parts.network.open(effect)
     this.parts.reports.send({ type: 'tunnelOpen', peer })
   }
 
   async #startRay(effect: StartWork): Promise<void> {
-    const steps = { folders: this.#folders, sandbox: this.#sandbox, joined: this.#joined, work: this.#work }
+    const steps = { folders: this.#folders, sandbox: this.#sandbox, joined: this.#joined, work: this.#workDirMounted }
     await this.#start.start(effect, steps)
   }
 
@@ -208,11 +212,11 @@ export class LeaseWork {
     const outcome = await this.parts.program.run(effect, async (logFile) => await setup.run(logFile))
     await this.parts.saving.programEnded(outcome, this.parts.program.hasHandledStop)
     this.parts.jobApi.flush()
-    const broken = outcome.cause === EndCause.succeeded ? undefined : await this.parts.gpus.whyFailed()
-    if (broken !== undefined) return this.parts.reports.gpuFailed(broken)
-    const full = outcome.cause === EndCause.failed ? await (await this.#disk)?.look() : undefined
-    if (full === undefined) return this.parts.reports.send({ type: 'programExited', outcome })
-    this.parts.reports.fail(EndCause.runtimeFailed, new Error([full.message, ...outcome.lastLines].join('\n')))
+    const gpuFault = outcome.cause === EndCause.succeeded ? undefined : await this.parts.gpus.whyFailed()
+    if (gpuFault !== undefined) return this.parts.reports.gpuFailed(gpuFault)
+    const diskFullError = outcome.cause === EndCause.failed ? await (await this.#disk)?.look() : undefined
+    if (diskFullError === undefined) return this.parts.reports.send({ type: 'programExited', outcome })
+    this.parts.reports.fail(EndCause.runtimeFailed, new Error([diskFullError.message, ...outcome.lastLines].join('\n')))
   }
 
   onRay(event: RayEvent): void {
@@ -225,13 +229,13 @@ export class LeaseWork {
   }
 
   /**
-   * Ends everything. Resolves, and reports `stopped`, once nothing of the lease is left on this host.
-   * @param pack whether to keep output and log
+   * Stops the lease. Resolves, and reports `stopped`, once nothing of it is left on this host.
+   * @param pack whether to keep the output and log
    * @param saving absent if nothing is worth saving
    */
-  stop(pack: boolean, saving?: Saving): Promise<void> {
+  stop(pack: boolean, saving?: GracePeriod): Promise<void> {
     // The node is shutting down, which cuts the grace period short.
-    if (this.#stopped !== undefined && !pack) this.#endSaving()
+    if (this.#stopped !== undefined && !pack) this.#endGrace()
     this.#stopped ??= this.#stop(pack, saving).catch((error: unknown) => {
       this.#stopped = undefined
       this.parts.reports.emit('work:stop-failed', { reason: (error as Error).message })
@@ -247,23 +251,23 @@ export class LeaseWork {
 
   /** Limits the remaining grace period of a current or future stop to this time. */
   limitGrace(withinMs: number): void {
-    this.#endSavingAfter(withinMs)
+    this.#endGraceAfter(withinMs)
   }
 
   /** Like `limitGrace`, but replaces the previous deadline, which each payment moves. */
   setUnpaidDeadline(withinMs: number): void {
     clearTimeout(this.#unpaidTimer)
-    this.#unpaidTimer = this.#endSavingAfter(withinMs)
+    this.#unpaidTimer = this.#endGraceAfter(withinMs)
   }
 
-  #endSavingAfter(withinMs: number): NodeJS.Timeout {
+  #endGraceAfter(withinMs: number): NodeJS.Timeout {
     // The snapshot before SIGTERM must leave the program most of the time.
     this.#maxFlushMs = Math.min(this.#maxFlushMs, withinMs / 3)
-    return setTimeout(() => this.#endSaving(), withinMs).unref()
+    return setTimeout(() => this.#endGrace(), withinMs).unref()
   }
 
-  #endSaving(): void {
-    this.#savingOver.abort()
+  #endGrace(): void {
+    this.#graceOver.abort()
     void this.parts.program.stop(0)
   }
 
@@ -273,7 +277,7 @@ export class LeaseWork {
     if (member !== undefined && peer !== this.#options.self) await this.parts.jobApi.closedAt(member.address, signal)
   }
 
-  async #stop(pack: boolean, saving: Saving | undefined): Promise<void> {
+  async #stop(pack: boolean, saving: GracePeriod | undefined): Promise<void> {
     const { ray, privileged, name } = this.#options
     this.#stopping.abort()
     if (this.#isKilled) await ray.kill()
@@ -283,19 +287,19 @@ export class LeaseWork {
       this.parts.reports.emit('work:unready', { lastLines: await lastLines(this.parts.files.rayLog) })
     const outOfMemory = await this.parts.results.outOfMemory()
     if (saving?.goesOn === true)
-      await this.parts.saving.flush(Math.min(saving.graceMs, this.#maxFlushMs), this.#savingOver.signal)
-    const over = AbortSignal.any([this.#savingOver.signal, AbortSignal.timeout(saving?.graceMs ?? 0)])
+      await this.parts.saving.flush(Math.min(saving.graceMs, this.#maxFlushMs), this.#graceOver.signal)
+    const graceOver = AbortSignal.any([this.#graceOver.signal, AbortSignal.timeout(saving?.graceMs ?? 0)])
     this.parts.data?.endWaits(saving?.graceMs ?? SHORT_GRACE_MS)
-    const graceMs = this.#savingOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS)
+    const graceMs = this.#graceOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS)
     await this.parts.program.stop(graceMs, this.parts.saving.isSignaled)
     await this.parts.setup.stopped()
-    if (saving?.afterLead === true) await this.#memberEnded(this.#options.info()?.driver, over)
+    if (saving?.afterLead === true) await this.#memberEnded(this.#options.info()?.driver, graceOver)
     // A program that had to be killed may have left half a file.
-    if (saving?.goesOn === true && !over.aborted) await this.parts.saving.finish(over)
+    if (saving?.goesOn === true && !graceOver.aborted) await this.parts.saving.finish(graceOver)
     else await this.parts.saving.end()
     // Other ranks may still be saving, with the lead's Ray, storage and log.
-    if (saving !== undefined) await this.parts.program.ranksEnded(over)
-    await this.#memberEnded(saving?.afterMember, over)
+    if (saving !== undefined) await this.parts.program.ranksEnded(graceOver)
+    await this.#memberEnded(saving?.afterMember, graceOver)
     if (this.#unpaidTimer !== undefined) this.parts.reports.graceOver()
     this.#ended.abort()
     // Abort the downloads: no program needs them now, and they would block the steps below.

@@ -41,8 +41,8 @@ export function hostNames(
 ): Array<{ address: string; names: string[] }> {
   const count = (name: string): number => members.filter((member) => member.name.toLowerCase() === name).length
   return members.map(({ peer, name, rank, address }) => {
-    const own = name.toLowerCase()
-    const provider = PROVIDER_HOST_NAME.test(own) && count(own) === 1 ? [own] : []
+    const lowerName = name.toLowerCase()
+    const provider = PROVIDER_HOST_NAME.test(lowerName) && count(lowerName) === 1 ? [lowerName] : []
     return { address, names: [`swarm-${jobName(peer, job, attempt)}`, `rank${rank}`, ...provider] }
   })
 }

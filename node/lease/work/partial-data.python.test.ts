@@ -239,9 +239,9 @@ test('a split model explains idle GPUs only while it downloads', async (t) => {
   const { data, check } = await member(t, model)
   let awaited = 0
   model.hub.trouble = () => {
-    awaited = data.awaited().length
+    awaited = data.blockingDownloads().length
     return false
   }
   await check(0, MIB)
-  t.deepEqual([awaited, data.awaited().length], [1, 0])
+  t.deepEqual([awaited, data.blockingDownloads().length], [1, 0])
 })

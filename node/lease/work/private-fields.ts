@@ -4,7 +4,7 @@
  */
 import * as z from 'zod'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
-import { valueIn } from '../../core/text/json.ts'
+import { tryParseJson } from '../../core/text/json.ts'
 import { type Declarations, decodeDeclarations, encodeDeclarations } from '../environment/check/declarations.ts'
 import { CondaSpec } from '../environment/conda/spec.ts'
 import { MAX_JOB_VOLUMES, VOLUME_NAME } from '../volumes/spec.ts'
@@ -20,16 +20,19 @@ export interface Setup {
 export interface PrivateFields {
   setup: Setup
   volumes: JobVolume[]
-  /** Undefined also if it is invalid. */
+  /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
   /** Asks providers to install the working directory as a package. The version comes from git, or is empty. */
   project: { version: string } | undefined
-  /** What providers compare the job's packages with. Those up to 0.5.0 ignore it. */
+  /**
+   * The declared packages, which providers compare with the installed ones. Providers up to version 0.5.0 ignore it.
+   */
   declared: Declarations | undefined
-  /** Asks providers to mark stderr in the log. Those of 0.3.0 ignore it. */
+  /** Asks providers to mark stderr in the log. Providers of version 0.3.0 ignore it. */
   marksStderr: boolean
 }
 
+/** The names of the environment variables that carry the fields. */
 export const Reserved = {
   setup: 'SWARM_SETUP',
   setupInputs: 'SWARM_SETUP_INPUTS',
@@ -40,7 +43,7 @@ export const Reserved = {
   marksStderr: 'SWARM_MARK_STDERR'
 } as const
 
-/** Neither the preparation steps nor the program get these. */
+/** Variables that only the node reads. Neither the preparation steps nor the program get them. */
 export const NODE_ONLY: readonly string[] = [Reserved.setup, Reserved.setupInputs, Reserved.volumes, Reserved.declared]
 
 const Volumes = z
@@ -68,7 +71,7 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
       return Volumes.parse(JSON.parse(env[Reserved.volumes] ?? '[]'))
     },
     get conda() {
-      return CondaSpec.safeParse(valueIn(env[Reserved.conda] ?? '')).data
+      return CondaSpec.safeParse(tryParseJson(env[Reserved.conda] ?? '')).data
     },
     get declared() {
       const text = env[Reserved.declared]

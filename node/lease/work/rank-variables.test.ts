@@ -1,7 +1,7 @@
 import test from 'ava'
-import { type RankPlace, rankVariables } from './rank-variables.ts'
+import { type RankInfo, rankVariables } from './rank-variables.ts'
 
-const place: RankPlace = { rank: 1, addresses: ['100.64.0.1', '100.64.0.3'], gpus: 2, isShared: true, env: {} }
+const place: RankInfo = { rank: 1, addresses: ['100.64.0.1', '100.64.0.3'], gpus: 2, isShared: true, env: {} }
 const ALWAYS = {
   SWARM_NODE_RANK: '1',
   SWARM_NUM_NODES: '2',

@@ -8,7 +8,7 @@ import { survivesLosses } from '../../../protocol/messages/roster.ts'
 /** The port on which the process of rank 0 can listen for the others, at its mesh address. Ray does not use it. */
 export const MASTER_PORT = 20_050
 
-export interface RankPlace {
+export interface RankInfo {
   rank: number
   /** The members' mesh addresses by rank. */
   addresses: readonly string[]
@@ -25,19 +25,19 @@ export interface RankPlace {
   layers?: readonly number[] | undefined
 }
 
-export function rankVariables({ rank, addresses, gpus, isShared, env, layers }: RankPlace): Record<string, string> {
+export function rankVariables({ rank, addresses, gpus, isShared, env, layers }: RankInfo): Record<string, string> {
   const isAlone = env['WORLD_SIZE'] === '1'
   const world = isAlone ? [] : addresses
-  const place = isAlone ? 0 : rank
+  const worldRank = isAlone ? 0 : rank
   return {
     SWARM_NODE_RANK: String(rank),
     SWARM_NUM_NODES: String(addresses.length),
     SWARM_NODE_IPS: addresses.join(','),
     SWARM_GPUS_PER_NODE: String(gpus),
     ...(layers && { SWARM_SPLIT_LAYERS: layers.join(',') }),
-    ...torchrunVariables(place, world, gpus),
-    NODE_RANK: String(place),
-    ...(isShared && world.length > 1 ? trainingVariables(place, world.length, gpus) : {})
+    ...torchrunVariables(worldRank, world, gpus),
+    NODE_RANK: String(worldRank),
+    ...(isShared && world.length > 1 ? trainingVariables(worldRank, world.length, gpus) : {})
   }
 }
 
@@ -59,11 +59,12 @@ function trainingVariables(rank: number, nodes: number, gpus: number): Record<st
   return {
     // LLaMA-Factory, ms-swift and others pass it on to torchrun.
     NNODES: String(nodes),
-    // The defaults of Lightning's `Trainer` and `Fabric`. It starts the processes of its own member itself.
+    // The default node count of Lightning's `Trainer` and `Fabric`. Lightning launches each member's local processes
+    // itself.
     PL_TRAINER_NUM_NODES: String(nodes),
     LT_NUM_NODES: String(nodes),
     ...(gpus === 0 ? cpuVariables(rank, nodes) : {}),
-    // The command itself is the only process of its member. With more GPUs, a launcher has to start the others.
+    // With one GPU, the command itself is the member's only process. With more, a launcher must start the processes.
     ...(gpus === 1 ? { RANK: String(rank), WORLD_SIZE: String(nodes), LOCAL_RANK: '0', LOCAL_WORLD_SIZE: '1' } : {})
   }
 }
@@ -80,16 +81,16 @@ function cpuVariables(rank: number, nodes: number): Record<string, string> {
   }
 }
 
-/** A member's part in a job with `--sync`. */
-export interface SyncPlace {
+/** A member's role in a job with `--sync`. */
+export interface SyncRole {
   mode: SyncMode
   minNodes: number
-  /** Counts the attempt's replacements from 1. It is 0 for a member that started the training. */
+  /** The member's number among the attempt's replacements, from 1. It is 0 for an original member. */
   replacement: number
 }
 
-/** For `node/python/_swarm_sync`. */
-export function syncVariables({ mode, minNodes, replacement }: SyncPlace): Record<string, string> {
+/** The variables that `node/python/_swarm_sync` reads. */
+export function syncVariables({ mode, minNodes, replacement }: SyncRole): Record<string, string> {
   return {
     SWARM_SYNC: mode,
     ...(survivesLosses({ sync: mode, minNodes }) ? { SWARM_SYNC_MIN_NODES: String(minNodes) } : {}),

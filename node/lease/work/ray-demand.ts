@@ -1,6 +1,6 @@
 /**
- * Starts Ray on all members when a job that began without it needs it. A program asks its node with `POST /ray`, and
- * that node asks the others in the same way. The answer is 204 once Ray is up, and 202 if the caller should ask again.
+ * Starts Ray on demand, on all members of a job that began without it. A program sends `POST /ray` to its node, which
+ * sends the same request to the other members. The response is 204 once Ray is up, and 202 if the caller should retry.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { within } from '../../core/waiting.ts'
@@ -12,8 +12,8 @@ import type { LeaseContext } from './parts/context.ts'
 import type { LeaseNetwork } from './parts/network.ts'
 
 const PATH = '/ray'
-/** How long a request is held. Well below the time after which the job API gives up on queued or silent ones. */
-const HOLD_MS = 2000
+/** The long-poll duration. Well below the job API's timeouts for queued and idle requests. */
+const LONG_POLL_MS = 2000
 const RETRY_MS = 250
 
 export interface RayDemandOptions extends Pick<LeaseContext, 'self' | 'info' | 'ended'> {
@@ -21,7 +21,7 @@ export interface RayDemandOptions extends Pick<LeaseContext, 'self' | 'info' | '
   agent: Pick<MeshAgent, 'ask'>
   /** Starts Ray on this member, and resolves once it is up. */
   startHere: () => Promise<void>
-  /** Has to end the lease. Programs get no error, since one that handled it could succeed without its cluster. */
+  /** Must end the lease. Programs get no error, since one that caught it could succeed without its cluster. */
   onFailed: (error: Error) => void
 }
 
@@ -31,20 +31,20 @@ export class RayDemand {
   /** For the nodes of the other members. */
   readonly meshRoute: JobApiRoute = this.#routeFor(async () => await this.#startHere())
   readonly #options: RayDemandOptions
-  #here: Promise<void> | undefined
-  #cluster: Promise<void> | undefined
+  #localStart: Promise<void> | undefined
+  #clusterStart: Promise<void> | undefined
 
   constructor(options: RayDemandOptions) {
     this.#options = options
   }
 
-  /** Resolves once Ray is up on all members, so that no program sees a part of its cluster. Idempotent. */
+  /** Resolves once Ray is up on all members, so that no program sees an incomplete cluster. Idempotent. */
   async startCluster(): Promise<void> {
-    await (this.#cluster ??= this.#reportFailure(Promise.all([this.#startHere(), this.#startOthers()])))
+    await (this.#clusterStart ??= this.#reportFailure(Promise.all([this.#startHere(), this.#startOthers()])))
   }
 
   async #startHere(): Promise<void> {
-    await (this.#here ??= this.#reportFailure(this.#options.startHere()))
+    await (this.#localStart ??= this.#reportFailure(this.#options.startHere()))
   }
 
   async #reportFailure(start: Promise<unknown>): Promise<void> {
@@ -56,14 +56,14 @@ export class RayDemand {
     }
   }
 
-  /** The members do not change: a job on several providers that can lose one starts Ray before its program. */
+  /** Membership cannot change here: an elastic job on several providers always starts Ray before its program. */
   async #startOthers(): Promise<void> {
     const { self, network, info, ended } = this.#options
     // Longer than a member's own timeout, whose failure names the cause.
     const timeoutMs = 2 * Math.max(START_TIMEOUT_MS, info()?.startMs ?? 0)
-    const late = new AbortController()
-    using _ = new AwakeTimer(() => late.abort(), timeoutMs)
-    const signal = AbortSignal.any([late.signal, ended])
+    const timeout = new AbortController()
+    using _ = new AwakeTimer(() => timeout.abort(), timeoutMs)
+    const signal = AbortSignal.any([timeout.signal, ended])
     const start = async ({ peer, name = peer, address }: LeaseNetwork['members'][number]): Promise<void> => {
       while (!(await this.#isUp(address, signal))) {
         if (signal.aborted) throw new Error(`Ray did not start on ${name} within ${timeoutMs / 1000} s`)
@@ -87,7 +87,7 @@ export class RayDemand {
           () => true,
           () => false
         )
-        reply(response, (await within(HOLD_MS, started)) === true ? 204 : 202)
+        reply(response, (await within(LONG_POLL_MS, started)) === true ? 204 : 202)
       }
     }
   }

@@ -74,7 +74,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   }
   const files = new LeaseFiles(context)
   const paths = new PairFeed()
-  const publishPaths = (): void => paths.tell(bandwidth.pairs())
+  const publishPaths = (): void => paths.publish(bandwidth.pairs())
   const network = new LeaseNetwork({
     ...context,
     onUp: (peer: PeerId) => reports.send({ type: 'tunnelUp', peer }),
@@ -93,7 +93,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const image: LeaseImage = new LeaseImage({
     ...context,
     layers: images?.layers,
-    fetch: (wanted) => data?.beginImage(wanted),
+    fetch: (dataset) => data?.beginImage(dataset),
     workDir: files.workDir,
     dataReady: async () => await data?.ready(context.onPreparing),
     onNote: (line) => files.notes.push(line),
@@ -230,10 +230,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     }),
     usage: new LeaseUsage({
       ...context,
-      data: () => data?.awaited() ?? [],
+      data: () => data?.blockingDownloads() ?? [],
       streamed: () => network.streamed,
       stepTimes: () => stepTimes.slowest(),
-      onEnd: (taken) => emit('lease:used', { ...taken })
+      onEnd: (totals) => emit('lease:used', { ...totals })
     })
   }
   return parts

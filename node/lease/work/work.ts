@@ -1,6 +1,6 @@
 /**
- * Carries out the protocol's work effects on this host. Each lease has a `LeaseWork`, whose reports contain the lease's
- * key and epoch. A restarted node takes over no leases: the sweep at its start removes everything of earlier ones.
+ * Executes the protocol's work effects on this host. Each lease has a `LeaseWork`, whose reports contain the lease's
+ * key and epoch. A restarted node resumes no leases: its startup cleanup removes all that earlier ones left.
  */
 import { RESTOP_MS } from '../../../protocol/limits.ts'
 import type { LeaseKey } from '../../../protocol/effects.ts'
@@ -17,7 +17,7 @@ import type { WorkOptions } from './parts/options.ts'
 const MAX_RECENT_BANDWIDTHS = 256
 
 export interface WorkRuntime extends WorkHandler {
-  /** A lease that is prepared or runs here. */
+  /** Returns a lease that is being prepared or is running on this host. */
   lease(job: JobId, attempt: number): LocalLease | undefined
   /** Applies the current power limits to the GPUs of running leases. Rejects if a GPU refuses. */
   limitPower(): Promise<void>
@@ -57,7 +57,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
       () => {
         if (works.get(effect.lease) === work) works.delete(effect.lease)
       },
-      // The protocol repeats the stop of a lease, but not that of a hold.
+      // Retry a failed stop. The protocol retries stopping a lease, but not units that are only reserved.
       () => void setTimeout(() => works.get(effect.lease) === work && stop(effect), RESTOP_MS).unref()
     )
   }
@@ -81,7 +81,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
   }
 }
 
-/** Answers a stop for a lease that was never made here, or that was swept after a restart. */
+/** Handles a stop for a lease that never existed here, or that was cleaned up after a restart. */
 function stopUnknown(
   { self, privileged, report, emit }: WorkOptions,
   effect: Extract<WorkEffect, { type: 'stopWork' }>

@@ -2,7 +2,7 @@
  * For tests: like `../privileged/_member.ts`, with a further verb `serveNames(address, own, servers)`. Arguments:
  * owner, stateDir.
  */
-import { NAMES_PORT } from '../privileged/egress/egress-rules.ts'
+import { DNS_FORWARDER_PORT } from '../privileged/egress/egress-rules.ts'
 import { createPrivileged } from '../privileged/privileged.ts'
 import { NameForwarder } from './name-forwarder.ts'
 
@@ -25,5 +25,5 @@ async function answer({ id, verb, args }: { id: number; verb: string; args: unkn
 }
 
 async function serveNames([address, own, servers]: [string, string[], string[]]): Promise<void> {
-  await NameForwarder.open({ address, port: NAMES_PORT, own, servers })
+  await NameForwarder.open({ address, port: DNS_FORWARDER_PORT, own, servers })
 }

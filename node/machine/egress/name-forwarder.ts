@@ -1,9 +1,8 @@
 /**
- * The name server of a job that is connected to the internet. It asks this host's own resolvers, and returns only
- * addresses of the internet. If a name leads elsewhere (to the LAN, loopback or cloud metadata), it refuses to answer,
- * and so it does for every question that is not for an address. This keeps the names of a local network from strangers.
- * It does not decide what a job can reach: the packet filter does. It only makes programs fail early, with an error
- * that resolvers understand.
+ * The DNS forwarder of a job with internet access. It queries this host's resolvers, and returns only public addresses.
+ * It refuses names that resolve elsewhere (LAN, loopback or cloud metadata), and all queries for other record types.
+ * This hides local network names from untrusted jobs. It does not control what a job can reach; the packet filter does.
+ * It only makes programs fail early, with an error that resolvers understand.
  */
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { once } from 'node:events'
@@ -11,19 +10,19 @@ import { Resolver } from 'node:dns/promises'
 import { publicAddressTest } from '../privileged/egress/egress-ranges.ts'
 import { answerTo, Code, readQuestion } from './dns-message.ts'
 
-/** How many questions may be open at a time. Further ones are dropped, and the job's resolver asks again. */
+/** The maximum number of queries in flight. Further ones are dropped, and the job's resolver retries. */
 const MAX_PENDING = 64
 const TIMEOUT_MS = 3_000
 
-/** Names of local networks (RFC 6762, 6761, 8375, ICANN 2024). The forwarder never asks for them. */
+/** Local network domains (RFC 6762, 6761, 8375, ICANN 2024). They are never forwarded. */
 const LOCAL_NAMES =
   /(^|\.)(local|localhost|internal|intranet|lan|home|corp|private|home\.arpa|in-addr\.arpa|ip6\.arpa)$/i
 
 /**
- * Names that the forwarder may ask for. Another one, with a dot at its end or with a backslash, could lead to a local
- * name without looking like it.
+ * The names that may be forwarded. One with a trailing dot or a backslash could resolve to a local name without
+ * matching `LOCAL_NAMES`.
  */
-const ORDINARY_NAMES = /^[\w-]+(\.[\w-]+)+$/
+const VALID_NAME = /^[\w-]+(\.[\w-]+)+$/
 
 /** Options of `NameForwarder.open`. */
 export interface NameForwarderOptions {
@@ -32,36 +31,36 @@ export interface NameForwarderOptions {
   port: number
   /** This host's own networks, as CIDRs or addresses. */
   own: readonly string[]
-  /** Name servers to ask. By default the host's own. */
+  /** Upstream DNS servers. By default the host's own. */
   servers?: readonly string[]
   /**
-   * How long they may take.
+   * The timeout of upstream queries.
    * @default 3 s
    */
   timeoutMs?: number
 }
 
-/** A running name server. */
+/** A running DNS forwarder. */
 export class NameForwarder {
   #socket: Socket
   #resolver: Resolver
-  #own: readonly string[]
-  #allowed: (address: string) => boolean
+  #ownNetworks: readonly string[]
+  #isAllowed: (address: string) => boolean
   #pending = 0
-  /** How many questions were refused because an address of the name is not on the internet. */
+  /** The number of queries refused because the name resolved to a non-public address. */
   refused = 0
 
   private constructor(socket: Socket, { own, servers = [], timeoutMs = TIMEOUT_MS }: NameForwarderOptions) {
     this.#socket = socket
     this.#resolver = new Resolver({ timeout: timeoutMs, tries: 2 })
     if (servers.length > 0) this.#resolver.setServers([...servers])
-    this.#own = own
-    this.#allowed = publicAddressTest(own)
+    this.#ownNetworks = own
+    this.#isAllowed = publicAddressTest(own)
     socket.on('message', (packet, from) => void this.#onMessage(packet, from))
     socket.on('error', () => {})
   }
 
-  /** Starts a name server. Rejects if it cannot listen on the address and port. */
+  /** Starts a forwarder. Rejects if it cannot listen on the address and port. */
   static async open(options: NameForwarderOptions): Promise<NameForwarder> {
     const socket = createSocket('udp4')
     try {
@@ -77,13 +76,13 @@ export class NameForwarder {
     return this.#socket.address().port
   }
 
-  /** Refuses names with these addresses from now on, too. */
+  /** Also refuses names that resolve to these addresses from now on. */
   forbid(addresses: readonly string[]): void {
-    this.#own = [...this.#own, ...addresses]
-    this.#allowed = publicAddressTest(this.#own)
+    this.#ownNetworks = [...this.#ownNetworks, ...addresses]
+    this.#isAllowed = publicAddressTest(this.#ownNetworks)
   }
 
-  /** Stops the name server. Idempotent. */
+  /** Stops the forwarder. Idempotent. */
   close(): void {
     this.#resolver.cancel()
     try {
@@ -106,13 +105,13 @@ export class NameForwarder {
 
   async #answer(question: Parameters<typeof answerTo>[0]): Promise<Buffer> {
     const { name, type } = question
-    if (!ORDINARY_NAMES.test(name) || LOCAL_NAMES.test(name)) return answerTo(question, Code.unknown)
-    // A job has only IPv4. 65 are questions of browsers for HTTPS.
+    if (!VALID_NAME.test(name) || LOCAL_NAMES.test(name)) return answerTo(question, Code.unknown)
+    // Jobs have only IPv4. Type 65 is the HTTPS record that browsers query.
     if (['AAAA', 'UNKNOWN_65'].includes(type)) return answerTo(question, Code.ok)
     if (type !== 'A') return answerTo(question, Code.refused)
     try {
       const found = await this.#resolver.resolve4(name, { ttl: true })
-      if (found.every(({ address }) => this.#allowed(address))) return answerTo(question, Code.ok, found)
+      if (found.every(({ address }) => this.#isAllowed(address))) return answerTo(question, Code.ok, found)
       this.refused += 1
       return answerTo(question, Code.refused)
     } catch (error) {

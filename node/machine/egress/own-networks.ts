@@ -1,16 +1,17 @@
 /**
- * This machine's own networks, which may have public addresses. As for a job's egress, they are the destinations of its
- * routes and the outer addresses of its internet connection. The node also uses IPv6, and may run without `ip`.
+ * Detects this machine's own networks, which may have public addresses. As in a job's egress filter, these are the
+ * destinations of its routes and the external addresses of its internet connection. Unlike that filter, this also
+ * covers IPv6 and works without the `ip` command.
  */
 import { readFileSync } from 'node:fs'
 import { BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 
-const FRESH_MS = 1000
-/** Wider routes, such as 0.0.0.0/1 and 2000::/3, are a VPN's way to the internet. */
-const MIN_BITS = { ipv4: 8, ipv6: 16 }
-/** A home usually gets a /56, of which each link has a /64. */
-const SITE_BITS = 56
+const CACHE_TTL_MS = 1000
+/** Wider routes, such as 0.0.0.0/1 and 2000::/3, are a VPN's default routes rather than local networks. */
+const MIN_PREFIX_BITS = { ipv4: 8, ipv6: 16 }
+/** A home network usually gets a /56, with a /64 for each link. */
+const SITE_PREFIX_BITS = 56
 
 export interface NetworkFacts {
   /** The addresses of the interfaces, as `ADDRESS/BITS`. */
@@ -23,22 +24,25 @@ export interface NetworkFacts {
 }
 
 const sources = new Set<() => string[]>()
-let known: { untilMono: number; has: (address: string) => boolean } | undefined
+let cached: { untilMono: number; has: (address: string) => boolean } | undefined
 
-/** Adds addresses or ranges that the kernel does not know, such as the router's. Returns what removes them. */
+/**
+ * Registers addresses or ranges that the kernel does not know, such as the router's. Returns a function that
+ * unregisters them.
+ */
 export function addOwnNetworks(source: () => string[]): () => void {
   sources.add(source)
-  known = undefined
+  cached = undefined
   return () => {
     sources.delete(source)
-    known = undefined
+    cached = undefined
   }
 }
 
 export function isInOwnNetwork(address: string): boolean {
-  if (known === undefined || performance.now() > known.untilMono)
-    known = { has: ownNetworkTest(readFacts()), untilMono: performance.now() + FRESH_MS }
-  return known.has(address)
+  if (cached === undefined || performance.now() > cached.untilMono)
+    cached = { has: ownNetworkTest(readFacts()), untilMono: performance.now() + CACHE_TTL_MS }
+  return cached.has(address)
 }
 
 export function ownNetworkTest({ interfaces, routes4, routes6, added }: NetworkFacts): (address: string) => boolean {
@@ -46,17 +50,17 @@ export function ownNetworkTest({ interfaces, routes4, routes6, added }: NetworkF
   const add = (range: string): void => {
     const [address = '', bits = isIP(address) === 4 ? 32 : 128] = range.split('/')
     const family = familyOf(address)
-    if (isIP(address) !== 0 && Number(bits) >= MIN_BITS[family]) list.addSubnet(address, Number(bits), family)
+    if (isIP(address) !== 0 && Number(bits) >= MIN_PREFIX_BITS[family]) list.addSubnet(address, Number(bits), family)
   }
   for (const range of [...interfaces, ...added]) add(range)
   for (const [address = ''] of interfaces.map((range) => range.split('/')))
-    add(isGlobal6(address) ? `${address}/${SITE_BITS}` : address)
-  for (const [, to = '', mask = ''] of routes4.matchAll(/^\S+\s+([\dA-F]{8})(?:\s+\S+){5}\s+([\dA-F]{8})/gm)) {
+    add(isGlobal6(address) ? `${address}/${SITE_PREFIX_BITS}` : address)
+  for (const [, destination = '', mask = ''] of routes4.matchAll(/^\S+\s+([\dA-F]{8})(?:\s+\S+){5}\s+([\dA-F]{8})/gm)) {
     const bits = Number.parseInt(mask, 16).toString(2).replaceAll('0', '').length
-    add(`${Buffer.from(to, 'hex').toReversed().join('.')}/${bits}`)
+    add(`${Buffer.from(destination, 'hex').toReversed().join('.')}/${bits}`)
   }
-  for (const [, to = '', bits = ''] of routes6.matchAll(/^([\da-f]{32}) ([\da-f]{2})/gm)) {
-    const address = to.replace(/.{4}(?!$)/g, '$&:')
+  for (const [, destination = '', bits = ''] of routes6.matchAll(/^([\da-f]{32}) ([\da-f]{2})/gm)) {
+    const address = destination.replace(/.{4}(?!$)/g, '$&:')
     if (isGlobal6(address)) add(`${address}/${Number.parseInt(bits, 16)}`)
   }
   return (address) => list.check(address, familyOf(address))

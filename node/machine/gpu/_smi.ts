@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { ExecutionContext } from 'ava'
-import type { NvidiaPlaces } from './nvidia.ts'
+import type { NvidiaDetectionOptions } from './nvidia.ts'
 
 /** What each field of `--query-gpu` prints. A field that is not here prints [N/A]. */
 export type Gpu = Record<string, string>
@@ -32,7 +32,7 @@ export interface StandIn {
   driverFiles?: Record<string, string>
 }
 
-export interface StandInPlaces extends NvidiaPlaces {
+export interface StandInPlaces extends NvidiaDetectionOptions {
   path: string
   /** The arguments of each call so far. */
   calls: () => string[]

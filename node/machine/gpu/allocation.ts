@@ -25,11 +25,11 @@ type Read = (file: string) => string
 /** @param read returns '' for a file that cannot be read */
 export function readAllocation(read: Read = readText, machineBytes: number = totalmem()): Allocation {
   const mounts = read('/proc/self/mountinfo')
-  const own = read('/proc/self/cgroup')
+  const selfCgroups = read('/proc/self/cgroup')
   // "No limit" is `max`, -1 or a missing file.
   const lowest = (controller: string, limits: (file: Read) => Array<string | number | undefined>): number =>
     Math.min(
-      ...cgroupFolders(controller, mounts, own)
+      ...cgroupFolders(controller, mounts, selfCgroups)
         .flatMap((folder) => limits((name) => read(join(folder, name))).map(Number))
         .filter((limit) => limit > 0)
     )
@@ -39,7 +39,7 @@ export function readAllocation(read: Read = readText, machineBytes: number = tot
   })
   const bytes = lowest('memory', (file) => [
     ...['memory.max', 'memory.high', 'memory.limit_in_bytes'].map(file),
-    // Version 1 also reports the limit of ancestors that a container cannot see.
+    // cgroup v1 also reports the limit of ancestors that a container cannot see.
     /^hierarchical_memory_limit (\d+)$/m.exec(file('memory.stat'))?.[1]
   ])
   const userPids = Number(/^Max processes +(\d+)/m.exec(read('/proc/self/limits'))?.[1] ?? Infinity)
@@ -51,7 +51,7 @@ export function readAllocation(read: Read = readText, machineBytes: number = tot
   }
 }
 
-/** Limits that are too low for ordinary jobs, one sentence each. */
+/** Returns a warning for each limit that is too low for ordinary jobs. */
 export function allocationProblems({ cores, pids }: Allocation): string[] {
   const neededPids = RAY_THREADS + RAY_THREADS_PER_CORE * Math.ceil(cores)
   const fewCores = `this node is limited to ${cores} CPUs, so it accepts only jobs with --cpus ${cores} or less`
@@ -59,9 +59,9 @@ export function allocationProblems({ cores, pids }: Allocation): string[] {
   return [...(cores < 1 ? [fewCores] : []), ...(pids < neededPids ? [fewPids] : [])]
 }
 
-/** The folders of this process's cgroup and its visible ancestors, in both versions. */
-function cgroupFolders(controller: string, mounts: string, own: string): string[] {
-  const memberships = [...own.matchAll(/^\d+:([^:]*):(.*)$/gm)]
+/** The directories of this process's cgroup and its visible ancestors, for cgroup v1 and v2. */
+function cgroupFolders(controller: string, mounts: string, selfCgroups: string): string[] {
+  const memberships = [...selfCgroups.matchAll(/^\d+:([^:]*):(.*)$/gm)]
   return [...mounts.matchAll(/^\S+ \S+ \S+ (\S+) (\S+) .* - (cgroup2?) \S+ (\S+)$/gm)].flatMap(
     ([, root = '', mount = '', type, options = '']) => {
       if (type === 'cgroup' && !options.split(',').includes(controller)) return []
@@ -69,9 +69,11 @@ function cgroupFolders(controller: string, mounts: string, own: string): string[
       const path = memberships.find(([, names = '']) => names.split(',').includes(name))?.[2]
       if (path === undefined) return []
       // A container mounts only its own part of the hierarchy.
-      const steps = relative(unescaped(root), path).split('/').filter(Boolean)
-      if (steps[0] === '..') return []
-      return Array.from({ length: steps.length + 1 }, (_, depth) => join(unescaped(mount), ...steps.slice(0, depth)))
+      const segments = relative(unescaped(root), path).split('/').filter(Boolean)
+      if (segments[0] === '..') return []
+      return Array.from({ length: segments.length + 1 }, (_, depth) =>
+        join(unescaped(mount), ...segments.slice(0, depth))
+      )
     }
   )
 }
@@ -80,7 +82,10 @@ function unescaped(path: string): string {
   return path.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)))
 }
 
-/** 0 if unknown. The mask includes cpusets. In a virtual machine it can name more CPUs than are online. */
+/**
+ * The number of CPUs in the affinity mask, or 0 if unknown. The mask reflects cpusets. In a virtual machine it can list
+ * more CPUs than are online.
+ */
 function affinityCores(read: Read): number {
   const allowed = /^Cpus_allowed_list:(.*)$/m.exec(read('/proc/self/status'))?.[1] ?? ''
   return Math.min(cpuCount(allowed), cpuCount(read('/sys/devices/system/cpu/online')))

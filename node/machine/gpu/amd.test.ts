@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { parseGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { selectUnits } from '../../../protocol/fit/units.ts'
-import { type AmdPlaces, detectAmd } from './amd.ts'
+import { type AmdPaths, detectAmd } from './amd.ts'
 import { detectGpus } from './detect.ts'
 import { makeUnits } from './units.ts'
 
@@ -31,7 +31,7 @@ const radeon = (gpu: number, name: string, architecture: string, size: unknown, 
 })
 
 /** An `amd-smi` that prints this, on a machine with a device node for each address. */
-function standIn(t: ExecutionContext, text: string, addresses: string[] = []): AmdPlaces {
+function standIn(t: ExecutionContext, text: string, addresses: string[] = []): AmdPaths {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-amd-'))
   t.teardown(() => rmSync(folder, { recursive: true, force: true }))
   writeFileSync(join(folder, 'output'), text)

@@ -27,9 +27,9 @@ export interface AmdReport {
   problems: string[]
 }
 
-/** Where to look. Tests set these. */
-export interface AmdPlaces {
-  /** Folders with `amd-smi`, separated by colons. */
+/** Paths to probe. Tests override them. */
+export interface AmdPaths {
+  /** The directories to search for `amd-smi`, separated by colons. */
   path?: string
   /** Usually /sys/bus/pci/devices. */
   pciFolder?: string
@@ -37,29 +37,33 @@ export interface AmdPlaces {
   kfd?: string
 }
 
-/** ROCm puts its tools here, and not always on the path. */
+/** ROCm installs its tools here, which is not always on PATH. */
 const ROCM_FOLDER = '/opt/rocm/bin'
 
-/** Finds the AMD GPUs. If there is no `amd-smi`, there are none and no problem. */
-export async function detectAmd(places: AmdPlaces = {}): Promise<AmdReport> {
-  const { path = `${process.env['PATH'] ?? ''}:${ROCM_FOLDER}`, pciFolder = '/sys/bus/pci/devices' } = places
+/** Finds the AMD GPUs. Without `amd-smi`, reports no GPUs and no problems. */
+export async function detectAmd(paths: AmdPaths = {}): Promise<AmdReport> {
+  const { path = `${process.env['PATH'] ?? ''}:${ROCM_FOLDER}`, pciFolder = '/sys/bus/pci/devices' } = paths
   const output = await runSmi('amd-smi', ['static', '--asic', '--bus', '--vram', '--driver', '--json'], path)
   if (output === undefined) return { gpus: [], problems: [] }
   const found = parseAmdStatic(output.stdout)
   if (found === undefined) {
     const lines = output.text.trim().split('\n')
-    const said = lines.find((line) => /error/i.test(line)) ?? (lines.at(-1) || `exit code ${output.code ?? 'none'}`)
-    return { gpus: [], problems: [`no AMD GPU is offered: amd-smi lists none (${said}); repair ROCm until it does`] }
+    const errorLine =
+      lines.find((line) => /error/i.test(line)) ?? (lines.at(-1) || `exit code ${output.code ?? 'none'}`)
+    return {
+      gpus: [],
+      problems: [`no AMD GPU is offered: amd-smi lists none (${errorLine}); repair ROCm until it does`]
+    }
   }
-  const hasKfd = await access(places.kfd ?? '/dev/kfd').then(
+  const hasKfd = await access(paths.kfd ?? '/dev/kfd').then(
     () => true,
     () => false
   )
   const rows = await Promise.all(
     found.map(async (gpu) => {
       const renderMinor = await renderMinorOf(join(pciFolder, gpu.address))
-      const isDivided = found.some((other) => other !== gpu && other.address === gpu.address)
-      const problem = isDivided ? DIVIDED : problemOf(gpu, hasKfd, renderMinor)
+      const isPartitioned = found.some((other) => other !== gpu && other.address === gpu.address)
+      const problem = isPartitioned ? PARTITIONED_PROBLEM : problemOf(gpu, hasKfd, renderMinor)
       if (problem !== undefined) return `GPU ${gpu.index} (${gpu.name}) is not offered: ${problem}`
       const { address, ...rest } = gpu
       return { ...rest, id: `AMD-${address}`, renderMinor: renderMinor ?? 0 }
@@ -71,13 +75,13 @@ export async function detectAmd(places: AmdPlaces = {}): Promise<AmdReport> {
   }
 }
 
-/** A GPU as `amd-smi static` describes it. `address` is that on the PCI bus, such as `0000:83:00.0`. */
+/** A GPU as `amd-smi static` describes it. `address` is its PCI address, such as `0000:83:00.0`. */
 export type AmdRow = Omit<AmdGpu, 'id' | 'renderMinor'> & { address: string }
 
 /**
  * Parses the output of `amd-smi static --json`. Older versions print a list, newer ones an object with the list in
- * `gpu_data`. Warnings may stand before it. Graphics of a processor have no model in their name and are left out.
- * Undefined if it is something else.
+ * `gpu_data`. Warnings may precede it. Integrated graphics have no model in their name and are skipped. Returns
+ * undefined for any other output.
  */
 export function parseAmdStatic(text: string): AmdRow[] | undefined {
   const data = firstJson(text)
@@ -119,13 +123,13 @@ function textOf(value: unknown): string {
   return typeof value === 'string' && value !== 'N/A' ? value : ''
 }
 
-/** `{ value: 196592, unit: 'MB' }`, or `196592 MB` in older versions. They mean MiB. */
+/** Parses `{ value: 196592, unit: 'MB' }`, or `196592 MB` in older versions. The unit is really MiB. */
 function sizeMib(size: unknown): number {
   const value = field(size, 'value') ?? (typeof size === 'string' ? /^\d+(?= MB$)/.exec(size)?.[0] : size)
   return Number.isFinite(Number(value)) ? Math.floor(Number(value)) : 0
 }
 
-const DIVIDED =
+const PARTITIONED_PROBLEM =
   'it is divided into partitions, which jobs cannot lease yet; `sudo amd-smi set --compute-partition SPX` merges them'
 
 function problemOf({ vramMib, architecture }: AmdRow, hasKfd: boolean, renderMinor?: number): string | undefined {

@@ -3,8 +3,8 @@
  * `nvidia-smi` is needed, which can take seconds for each GPU.
  */
 
-/** The first branch of the driver with each CUDA version, as `nvidia-smi` prints both in its header. Newest first. */
-const CUDA_OF_BRANCH: ReadonlyArray<[branch: number, cuda: string]> = [
+/** The first driver branch that supports each CUDA version, as shown in the header of `nvidia-smi`. Newest first. */
+const CUDA_BY_DRIVER_BRANCH: ReadonlyArray<[branch: number, cuda: string]> = [
   [610, '13.3'],
   [595, '13.2'],
   [590, '13.1'],
@@ -39,5 +39,5 @@ const CUDA_OF_BRANCH: ReadonlyArray<[branch: number, cuda: string]> = [
  */
 export function cudaVersionOf(driver: string): string {
   const branch = Number(/^(\d+)\.\d/.exec(driver)?.[1])
-  return CUDA_OF_BRANCH.find(([first]) => branch >= first)?.[1] ?? ''
+  return CUDA_BY_DRIVER_BRANCH.find(([first]) => branch >= first)?.[1] ?? ''
 }

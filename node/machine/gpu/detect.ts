@@ -1,34 +1,34 @@
-/** Finds all GPUs of the machine, and says of those that cannot be offered why. */
+/** Finds all GPUs of the machine, and explains why any of them cannot be offered. */
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { type AmdGpu, type AmdPlaces, detectAmd } from './amd.ts'
+import { type AmdGpu, type AmdPaths, detectAmd } from './amd.ts'
 import type { NvidiaGpu } from './nvidia-rows.ts'
-import { detectNvidia, type NvidiaPlaces } from './nvidia.ts'
+import { detectNvidia, type NvidiaDetectionOptions } from './nvidia.ts'
 
 export interface GpuReport {
   gpus: NvidiaGpu[]
   amdGpus: AmdGpu[]
-  /** What keeps a GPU from being offered and can be mended, one sentence each. */
+  /** Fixable problems that keep a GPU from being offered, one sentence each. */
   problems: string[]
-  /** GPUs that Swarm cannot use, one sentence for each maker. */
+  /** Notes about GPUs that Swarm cannot use, one sentence per vendor. */
   remarks: string[]
 }
 
-export interface Places extends NvidiaPlaces, AmdPlaces {
+export interface GpuDetectionOptions extends NvidiaDetectionOptions, AmdPaths {
   platform?: NodeJS.Platform
 }
 
 const VENDORS = { nvidia: '0x10de', amd: '0x1002', intel: '0x8086' } as const
-/** Display controllers, and the processing accelerators that AMD's Instinct GPUs call themselves. */
+/** PCI classes: display controllers, and processing accelerators, which AMD's Instinct GPUs identify as. */
 const GPU_CLASSES = /^0x(03|12)/
 
-export async function detectGpus(places: Places = {}): Promise<GpuReport> {
-  const { platform = process.platform, pciFolder = '/sys/bus/pci/devices' } = places
+export async function detectGpus(options: GpuDetectionOptions = {}): Promise<GpuReport> {
+  const { platform = process.platform, pciFolder = '/sys/bus/pci/devices' } = options
   if (platform !== 'linux') {
     const remarks = platform === 'darwin' ? ["Apple's GPU cannot be offered: jobs run on Linux only"] : []
     return { gpus: [], amdGpus: [], problems: [], remarks }
   }
-  const [nvidia, amd, vendors] = await Promise.all([detectNvidia(places), detectAmd(places), gpuVendors(pciFolder)])
+  const [nvidia, amd, vendors] = await Promise.all([detectNvidia(options), detectAmd(options), gpuVendors(pciFolder)])
   const hasNvidia = nvidia.gpus.length + nvidia.problems.length > 0
   const hasAmd = amd.gpus.length + amd.problems.length > 0
   return {
@@ -52,7 +52,10 @@ export async function detectGpus(places: Places = {}): Promise<GpuReport> {
   }
 }
 
-/** The makers of the GPUs on the PCI bus, whether or not they have a driver. Those given to a virtual machine do not count. */
+/**
+ * The vendors of the GPUs on the PCI bus, with or without a driver. Skips GPUs that are passed through to a virtual
+ * machine.
+ */
 async function gpuVendors(pciFolder: string): Promise<Set<string>> {
   const devices = await readdir(pciFolder).catch(() => [])
   const read = async (device: string, file: string): Promise<string> =>
@@ -60,8 +63,8 @@ async function gpuVendors(pciFolder: string): Promise<Set<string>> {
   const vendors = await Promise.all(
     devices.map(async (device) => {
       const driver = await readlink(join(pciFolder, device, 'driver')).then(basename, () => '')
-      const isHere = driver !== 'vfio-pci' && GPU_CLASSES.test(await read(device, 'class'))
-      return isHere ? await read(device, 'vendor') : ''
+      const isHostGpu = driver !== 'vfio-pci' && GPU_CLASSES.test(await read(device, 'class'))
+      return isHostGpu ? await read(device, 'vendor') : ''
     })
   )
   return new Set(vendors)

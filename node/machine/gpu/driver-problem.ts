@@ -1,8 +1,8 @@
-/** Says in one sentence what is wrong if `nvidia-smi` lists no GPU, and what helps. */
+/** Explains why `nvidia-smi` lists no GPU, and how to fix it. */
 import type { SmiOutput } from '../privileged/gpu/smi.ts'
 
-/** The driver's words, as nvidia-smi prints them, with what they mean and what to do. */
-const KNOWN: ReadonlyArray<[words: RegExp, sentence: string]> = [
+/** Known `nvidia-smi` error messages, each with an explanation and a fix. */
+const KNOWN_ERRORS: ReadonlyArray<[words: RegExp, sentence: string]> = [
   [
     /Driver\/library version mismatch/i,
     'the NVIDIA driver was updated, but the old version is still loaded; restart the machine'
@@ -19,7 +19,7 @@ const KNOWN: ReadonlyArray<[words: RegExp, sentence: string]> = [
   [/Insufficient Permissions/i, 'the NVIDIA driver denies access to this user; start as root']
 ]
 
-/** Undefined if nothing is wrong, and there just is no GPU. */
+/** Returns undefined if nothing is wrong and the machine simply has no GPU. */
 export function driverProblem({ code, text }: SmiOutput, attachedGpus: number): string | undefined {
   if (code === undefined)
     return 'no NVIDIA GPU is offered: nvidia-smi did not respond within a minute; look for Xid errors in `dmesg`, then restart the machine'
@@ -27,8 +27,8 @@ export function driverProblem({ code, text }: SmiOutput, attachedGpus: number): 
     if (attachedGpus === 0) return undefined
     return `no NVIDIA GPU is offered: the driver sees ${attachedGpus} but cannot initialize any; look for NVRM errors in \`dmesg\`, then restart the machine`
   }
-  const known = KNOWN.find(([words]) => words.test(text))?.[1]
-  if (known !== undefined) return `no NVIDIA GPU is offered: ${known}`
-  const said = text.trim().split('\n')[0] || `exit code ${code}`
-  return `no NVIDIA GPU is offered: nvidia-smi fails (${said}); repair the driver until it lists the GPUs`
+  const explanation = KNOWN_ERRORS.find(([pattern]) => pattern.test(text))?.[1]
+  if (explanation !== undefined) return `no NVIDIA GPU is offered: ${explanation}`
+  const firstLine = text.trim().split('\n')[0] || `exit code ${code}`
+  return `no NVIDIA GPU is offered: nvidia-smi fails (${firstLine}); repair the driver until it lists the GPUs`
 }

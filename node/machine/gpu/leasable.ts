@@ -1,23 +1,24 @@
-/** Turns the GPUs of a machine and their slices into what can be leased, with the devices that a sandbox gets. */
+/** Turns a machine's GPUs and MIG slices into leasable units, with the devices that a sandbox gets. */
 import { gpuClass, marketedGb } from '../../../protocol/fit/gpu-grammar.ts'
 import type { UnitId } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice } from '../privileged/verbs.ts'
 import type { AmdGpu } from './amd.ts'
 import type { NvidiaGpu } from './nvidia-rows.ts'
 
-/** A GPU or a MIG slice that makes one unit. */
+/** A GPU or MIG slice that forms one unit. */
 export interface Gpu {
   unit: UnitId
   model: string
   vramMib: number
   memoryGb: number
+  /** Whether this is a fake GPU declared with `SWARM_CLAIM_GPUS` for tests. It has no device. */
   claimed: boolean
-  /** The compute capability. Absent if the driver is too old to tell, and for AMD GPUs. */
+  /** The compute capability. Absent if the driver is too old to report it, and for AMD GPUs. */
   compute?: string
   device?: GpuDevice
 }
 
-/** GPUs of a machine, by maker. */
+/** A machine's GPUs, by vendor. */
 export interface MachineGpus {
   gpus: readonly NvidiaGpu[]
   amdGpus?: readonly AmdGpu[]
@@ -31,7 +32,7 @@ interface NamedGpu {
   names: string[]
 }
 
-/** The GPUs that the owner offers, and a sentence for each that cannot be offered. */
+/** Returns the GPUs that the owner offers, and a message for each that cannot be offered. */
 export function selectGpus(
   { gpus, amdGpus = [], visible }: MachineGpus,
   gpuIds: readonly string[] | undefined
@@ -42,17 +43,17 @@ export function selectGpus(
     ),
     ...amdGpus.map((gpu) => ({ gpu: amdGpu(gpu), names: [String(gpu.index), gpu.id] }))
   ]
-  const { wanted, unknown } = gpuIds === undefined ? { wanted: all, unknown: [] } : choose(all, gpus, gpuIds)
-  const there = [...gpus, ...amdGpus].map((gpu) => `${gpu.index} (${gpu.name})`).join(', ') || 'none'
+  const { wanted, unknown } = gpuIds === undefined ? { wanted: all, unknown: [] } : matchGpuIds(all, gpus, gpuIds)
+  const installedList = [...gpus, ...amdGpus].map((gpu) => `${gpu.index} (${gpu.name})`).join(', ') || 'none'
   const assigned = visible?.flatMap((unit) => wanted.filter(({ gpu }) => gpu.unit === unit)) ?? wanted
-  const foreign = gpuIds === undefined ? [] : wanted.filter((each) => !assigned.includes(each))
-  const { offered, hidden } = shareable(assigned.map(({ gpu }) => gpu))
+  const unassigned = gpuIds === undefined ? [] : wanted.filter((each) => !assigned.includes(each))
+  const { offered, hidden } = limitToOneInWsl(assigned.map(({ gpu }) => gpu))
   return {
     offered,
     problems: [
-      ...gpus.filter(({ migEnabled, mig }) => migEnabled && mig.length === 0).map(withoutSlice),
-      ...unknown.map((id) => `GPU ${id} is not on this machine; it has ${there}`),
-      ...foreign.map(
+      ...gpus.filter(({ migEnabled, mig }) => migEnabled && mig.length === 0).map(noSliceMessage),
+      ...unknown.map((id) => `GPU ${id} is not on this machine; it has ${installedList}`),
+      ...unassigned.map(
         ({ gpu, names }) =>
           `GPU ${names[0]} (${gpu.unit}) is not offered: CUDA_VISIBLE_DEVICES or a similar variable hides it, and --gpu-ids numbers all GPUs of the machine`
       ),
@@ -61,23 +62,23 @@ export function selectGpus(
   }
 }
 
-function choose(
+function matchGpuIds(
   all: readonly NamedGpu[],
   gpus: readonly NvidiaGpu[],
   gpuIds: readonly string[]
 ): { wanted: NamedGpu[]; unknown: string[] } {
   const ids = new Set(gpuIds.map((id) => id.toLowerCase()))
   // A GPU in MIG mode without slices has no unit, but its owner may name it.
-  const known = [...all.flatMap(({ names }) => names), ...gpus.flatMap((gpu) => [String(gpu.index), gpu.uuid])]
-  const lower = new Set(known.map((name) => name.toLowerCase()))
+  const validNames = [...all.flatMap(({ names }) => names), ...gpus.flatMap((gpu) => [String(gpu.index), gpu.uuid])]
+  const lowerNames = new Set(validNames.map((name) => name.toLowerCase()))
   return {
     wanted: all.filter(({ names }) => names.some((name) => ids.has(name.toLowerCase()))),
-    unknown: gpuIds.filter((id) => !lower.has(id.toLowerCase()))
+    unknown: gpuIds.filter((id) => !lowerNames.has(id.toLowerCase()))
   }
 }
 
 /** In WSL each job can use all GPUs, so only one is offered. */
-function shareable(gpus: Gpu[]): { offered: Gpu[]; hidden: string[] } {
+function limitToOneInWsl(gpus: Gpu[]): { offered: Gpu[]; hidden: string[] } {
   const shared = gpus.filter(({ device }) => device?.driver === 'wsl')
   if (shared.length < 2) return { offered: gpus, hidden: [] }
   const [best, ...others] = shared.toSorted((a, b) => b.vramMib - a.vramMib)
@@ -90,7 +91,7 @@ function shareable(gpus: Gpu[]): { offered: Gpu[]; hidden: string[] } {
   }
 }
 
-function withoutSlice({ index }: NvidiaGpu): string {
+function noSliceMessage({ index }: NvidiaGpu): string {
   return `GPU ${index} is in MIG mode and has no slice, so it is not offered: nvidia-smi mig -cgi … -C creates one`
 }
 

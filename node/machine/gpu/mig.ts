@@ -32,9 +32,9 @@ export function parseMigDevices(list: string, ids: MigIds): MigDevice[] {
   for (const line of list.split('\n')) {
     parent = /^GPU \d+: .*\(UUID: (GPU-[0-9a-f-]+)\)/i.exec(line)?.[1] ?? parent
     const slice = /^\s+MIG (\S+)\s+Device\s+(\d+): \(UUID: (MIG-[0-9a-f/GPU-]+)\)/i.exec(line)
-    const known = ids.get(`${parent}/${slice?.[2]}`)
-    if (slice === null || known === undefined) continue
-    devices.push({ parent, uuid: slice[3] ?? '', profile: slice[1] ?? '', ...known, capabilityPaths: [] })
+    const instance = ids.get(`${parent}/${slice?.[2]}`)
+    if (slice === null || instance === undefined) continue
+    devices.push({ parent, uuid: slice[3] ?? '', profile: slice[1] ?? '', ...instance, capabilityPaths: [] })
   }
   return devices
 }

@@ -8,7 +8,7 @@ import {
   FIELDS,
   type GpuRow,
   type GpuRows,
-  NEWER_FIELD,
+  COMPUTE_CAP_FIELD,
   type NvidiaGpu,
   parseGpuRows,
   STATE_FIELD
@@ -19,13 +19,13 @@ import { parseMinor } from '../privileged/gpu/gpu-proc.ts'
 /** The GPUs of the machine. */
 export interface NvidiaReport {
   gpus: NvidiaGpu[]
-  /** What is wrong with the driver or single GPUs, and what helps, one sentence each. */
+  /** Problems with the driver or individual GPUs, each with its fix. */
   problems: string[]
 }
 
-/** Where to look. Tests set these. */
-export interface NvidiaPlaces {
-  /** Folders with `nvidia-smi`, separated by colons. */
+/** Paths to probe. Tests override them. */
+export interface NvidiaDetectionOptions {
+  /** The directories to search for `nvidia-smi`, separated by colons. */
   path?: string
   /** The driver's folder in /proc. */
   driverFolder?: string
@@ -36,12 +36,12 @@ export interface NvidiaPlaces {
 }
 
 /**
- * Finds the machine's GPUs. If there is no `nvidia-smi`, there are no GPUs and no problem. A call of `nvidia-smi` can
- * take seconds for each GPU, so there is one, and others only beside it or after an error.
+ * Finds the machine's NVIDIA GPUs. Without `nvidia-smi`, reports no GPUs and no problems. A call can take seconds per
+ * GPU, so further calls run only in parallel with the main one, or after an error.
  */
-export async function detectNvidia(places: NvidiaPlaces = {}): Promise<NvidiaReport> {
-  const { driverFolder = '/proc/driver/nvidia', machineMib = 0 } = places
-  const smi = (args: string[]): Promise<SmiOutput | undefined> => runSmi('nvidia-smi', args, places.path)
+export async function detectNvidia(options: NvidiaDetectionOptions = {}): Promise<NvidiaReport> {
+  const { driverFolder = '/proc/driver/nvidia', machineMib = 0 } = options
+  const smi = (args: string[]): Promise<SmiOutput | undefined> => runSmi('nvidia-smi', args, options.path)
   const slices = (await hasSlices(driverFolder)) ? listSlices(smi) : undefined
   const [output, information] = await Promise.all([queryGpus(smi), driverInformation(driverFolder)])
   if (output === undefined) return { gpus: [], problems: [] }
@@ -50,7 +50,7 @@ export async function detectNvidia(places: NvidiaPlaces = {}): Promise<NvidiaRep
     const problem = problems.length === 0 ? driverProblem(output, information.length) : undefined
     return { gpus: [], problems: problem === undefined ? problems : [problem] }
   }
-  const wsl = isWsl(places.deviceFolder ?? '/dev') ? { isWsl: true } : {}
+  const wsl = isWsl(options.deviceFolder ?? '/dev') ? { isWsl: true } : {}
   const gpus = rows.map(({ bus, ...row }) => ({
     ...row,
     minor: minorOf({ ...row, bus }, information) ?? row.index,
@@ -62,7 +62,7 @@ export async function detectNvidia(places: NvidiaPlaces = {}): Promise<NvidiaRep
   return { gpus: withMig(gpus, await (slices ?? listSlices(smi)), minors), problems }
 }
 
-/** Windows reaches its GPUs through /dev/dxg, and has none of the driver's own nodes. */
+/** WSL accesses GPUs through /dev/dxg, and has none of the NVIDIA driver's device nodes. */
 function isWsl(deviceFolder: string): boolean {
   return existsSync(join(deviceFolder, 'dxg')) && !existsSync(join(deviceFolder, 'nvidiactl'))
 }
@@ -70,19 +70,19 @@ function isWsl(deviceFolder: string): boolean {
 type Smi = (args: string[]) => Promise<SmiOutput | undefined>
 
 async function queryGpus(smi: Smi, uuids: readonly string[] = []): Promise<SmiOutput | undefined> {
-  const ask = (fields: string[]): Promise<SmiOutput | undefined> =>
+  const query = (fields: string[]): Promise<SmiOutput | undefined> =>
     smi([
       `--query-gpu=${fields.join(',')}`,
       '--format=csv,noheader,nounits',
       ...(uuids.length === 0 ? [] : ['-i', uuids.join(',')])
     ])
-  const output = await ask([...FIELDS, NEWER_FIELD, STATE_FIELD])
-  return output?.text.includes('not a valid field') === true ? await ask([...FIELDS, STATE_FIELD]) : output
+  const output = await query([...FIELDS, COMPUTE_CAP_FIELD, STATE_FIELD])
+  return output?.text.includes('not a valid field') === true ? await query([...FIELDS, STATE_FIELD]) : output
 }
 
 /**
- * With a GPU that does not answer, nvidia-smi may end before it lists the others. `nvidia-smi -L` names those that
- * answer, and they are asked again by name.
+ * With an unresponsive GPU, nvidia-smi may exit before it lists the others. `nvidia-smi -L` still lists the responsive
+ * ones, which are then queried again by UUID.
  */
 async function readRows(output: SmiOutput, machineMib: number, smi: Smi): Promise<GpuRows> {
   const found = parseGpuRows(output.text, machineMib)
@@ -91,13 +91,13 @@ async function readRows(output: SmiOutput, machineMib: number, smi: Smi): Promis
   const uuids = [...(list?.text ?? '').matchAll(/^GPU \d+: .*\(UUID: (GPU-[0-9a-f-]+)\)/gim)].map(
     ([, uuid = '']) => uuid
   )
-  const answer = uuids.length === 0 ? undefined : await queryGpus(smi, uuids)
-  if (answer === undefined) return found
-  const others = parseGpuRows(answer.text, machineMib)
+  const retryOutput = uuids.length === 0 ? undefined : await queryGpus(smi, uuids)
+  if (retryOutput === undefined) return found
+  const others = parseGpuRows(retryOutput.text, machineMib)
   return { gpus: others.gpus, problems: [...new Set([...found.problems, ...others.problems])] }
 }
 
-/** Whether a GPU is divided. The driver has a folder for each slice, so nvidia-smi need not be asked first. */
+/** Whether any GPU has MIG slices. The driver has a directory for each slice, so this needs no nvidia-smi call. */
 async function hasSlices(driverFolder: string): Promise<boolean> {
   const root = join(driverFolder, 'capabilities')
   const gpus = await readdir(root).catch(() => [])
@@ -134,6 +134,7 @@ async function driverInformation(driverFolder: string): Promise<string[]> {
  * initialized a GPU, its UUID there is question marks, and only the PCI address identifies it.
  */
 export function minorOf({ uuid, bus }: GpuRow, texts: readonly string[]): number | undefined {
-  const isOwn = (text: string): boolean => text.includes(uuid) || /^Bus Location:\s+(\S+)/m.exec(text)?.[1] === bus
-  return parseMinor(texts.find(isOwn) ?? '')
+  const describesThisGpu = (text: string): boolean =>
+    text.includes(uuid) || /^Bus Location:\s+(\S+)/m.exec(text)?.[1] === bus
+  return parseMinor(texts.find(describesThisGpu) ?? '')
 }

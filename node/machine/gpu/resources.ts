@@ -11,27 +11,27 @@ import { assignedGpus, gpusWith, visibleGpus } from './visible.ts'
 
 const MIB = 1024 * 1024
 
-/** What a provider's advert says about its machine. */
+/** The machine's resources, as a provider advertises them. */
 export interface Resources extends Units {
   /** The number of cores that this process may use, according to its affinity and cgroup. */
   cores: number
   /** Memory of the machine, or of the container in which the node runs, MiB. */
   memoryMib: number
-  /** Free space of the file system that holds the data folder, without what its owner wants for himself, MiB. */
+  /** Free space on the data directory's file system, minus the owner's reserve. */
   diskMib: number
   /** All NVIDIA GPUs of the machine, including those that are not offered. */
   gpus: NvidiaGpu[]
-  /** Descriptions for people: `cpu`, and if there are GPUs also `gpu`, `driver`, `compute` and `utilisation`. */
+  /** Human-readable descriptions: `cpu`, and if there are GPUs also `gpu`, `driver`, `compute` and `utilisation`. */
   notes: Record<string, string>
-  /** Why nothing is to be offered. */
+  /** If set, the reason why the machine must not offer anything. */
   missing?: string
 }
 
 /**
- * Examines the machine. This takes a few milliseconds without GPUs, and with them as long as one call of their tool:
- * seconds for each GPU if the driver has to start them. Whatever cannot be
- * found out counts as absent, and `problems` says so.
- * @param dataDir the folder for archives and results, which need not exist yet
+ * Detects the machine's resources. This takes a few milliseconds without GPUs. With GPUs it takes one call of the
+ * vendor's tool, which is seconds per GPU if the driver has to initialize them. Anything that cannot be detected counts
+ * as absent, and is reported in `problems`.
+ * @param dataDir the directory for archives and results, which need not exist yet
  * @throws GpuGrammarError if the claimed GPUs are not valid
  */
 export async function detectResources(
@@ -80,7 +80,9 @@ export async function freeMib(path: string): Promise<number> {
   }
 }
 
-/** Describes the GPUs for people: each product, driver and compute capability once, and how busy each GPU is. */
+/**
+ * Describes the GPUs for display: the distinct products, drivers and compute capabilities, and each GPU's utilisation.
+ */
 export function gpuNotes(gpus: ReadonlyArray<NvidiaGpu | AmdGpu>): Record<string, string> {
   const unique = (values: string[]): string => [...new Set(values.filter((value) => value !== ''))].join(', ')
   const notes = {

@@ -6,12 +6,12 @@ const MAX_MEMORY_SHARE = 0.9
 const DEFAULT_MEMORY_SHARE = 0.8
 
 /**
- * The part of a machine with GPUs that is kept for jobs without GPUs. Loading data for a GPU takes several cores, and a
- * home machine has 8 to 16 in all, so the GPU keeps three quarters.
+ * The share of a GPU machine that is reserved for CPU-only jobs. Loading data for a GPU takes several cores, and a home
+ * machine has only 8 to 16, so the GPU keeps three quarters.
  */
 const CPU_UNIT_SHARE = 1 / 4
 /** Python and Ray need about 1 GB before a program has started. */
-const LEAST_CPU_UNIT_MIB = 2048
+const MIN_CPU_UNIT_MIB = 2048
 
 /** Cores and memory of one unit. */
 export interface Share {
@@ -20,23 +20,24 @@ export interface Share {
 }
 
 export interface Shares {
-  /** Of each GPU. */
+  /** The share of each GPU unit. */
   gpu: Share
-  /** Of the unit without a GPU. Absent if the machine is too small for one. */
+  /** The share of the CPU-only unit. Absent if the machine is too small for one. */
   cpu?: Share
 }
 
 /**
- * Divides what a machine offers. Without GPUs the unit for other jobs gets all. Else each GPU gets the same, and the unit beside them a quarter of the machine or, if that is
- * less, as much as a GPU.
- * @param cpuUnitCores the cores of the unit beside the GPUs, if the owner has set them; 0 for no such unit
+ * Divides a machine's offered cores and memory among its units. Without GPUs, the CPU-only unit gets everything.
+ * Otherwise all GPUs get equal shares, and the CPU-only unit gets a quarter of the machine or one GPU's share,
+ * whichever is less.
+ * @param cpuUnitCores the cores of the CPU-only unit, if the owner has set them; 0 for no such unit
  */
-export function divide({ cpus, memoryMib }: Share, gpus: number, cpuUnitCores?: number): Shares {
+export function divideAmongUnits({ cpus, memoryMib }: Share, gpus: number, cpuUnitCores?: number): Shares {
   if (gpus === 0) return { gpu: { cpus: 0, memoryMib: 0 }, cpu: { cpus, memoryMib } }
-  const part = Math.min(CPU_UNIT_SHARE, 1 / (gpus + 1))
-  const cores = Math.floor(Math.min(cpuUnitCores ?? cpus * part, cpus - gpus))
+  const cpuUnitShare = Math.min(CPU_UNIT_SHARE, 1 / (gpus + 1))
+  const cores = Math.floor(Math.min(cpuUnitCores ?? cpus * cpuUnitShare, cpus - gpus))
   const mib = Math.floor((memoryMib * cores) / cpus)
-  const hasRoom = cores >= 1 && (cpuUnitCores !== undefined || mib >= LEAST_CPU_UNIT_MIB)
+  const hasRoom = cores >= 1 && (cpuUnitCores !== undefined || mib >= MIN_CPU_UNIT_MIB)
   const cpu = hasRoom ? { cpus: cores, memoryMib: mib } : undefined
   const gpu = {
     cpus: equalPart(cpus - (cpu?.cpus ?? 0), gpus, 10),

@@ -3,7 +3,7 @@ import { parseClaimedGpus } from '../../../protocol/fit/gpu-grammar.ts'
 import type { UnitId, UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice } from '../privileged/verbs.ts'
 import { type Gpu, type MachineGpus, selectGpus } from './leasable.ts'
-import { divide, offeredMemoryMib } from './shares.ts'
+import { divideAmongUnits, offeredMemoryMib } from './shares.ts'
 
 /** What the machine has. */
 export interface Hardware extends MachineGpus {
@@ -30,13 +30,13 @@ export interface Units {
   units: UnitOffer[]
   /** The devices of the units. Claimed units and `cpu:0` have none. */
   devices: Map<UnitId, GpuDevice>
-  /** Sentences for the owner, such as one about a GPU id that does not exist. */
+  /** Warnings for the owner, such as about a GPU ID that does not exist. */
   problems: string[]
 }
 
 /**
- * Makes a unit of each GPU, each MIG slice and each claimed GPU, and one without a GPU beside them, so that jobs that need
- * none do not take any. The units share the machine's cores and memory.
+ * Creates a unit for each GPU, MIG slice and claimed GPU, plus a CPU-only unit so that jobs without GPUs do not occupy
+ * one. The units share the machine's cores and memory.
  * @throws GpuGrammarError if the claimed GPUs are not valid
  */
 export function makeUnits(hardware: Hardware, settings: UnitSettings): Units {
@@ -47,15 +47,15 @@ export function makeUnits(hardware: Hardware, settings: UnitSettings): Units {
     cpus: Math.min(settings.cpus ?? hardware.cores, hardware.cores),
     memoryMib: offeredMemoryMib(hardware.memoryMib, settings.memoryMib)
   }
-  const shares = divide(shared, all.length, settings.cpuUnitCores)
+  const shares = divideAmongUnits(shared, all.length, settings.cpuUnitCores)
   return {
     units: [
       ...all.map(({ device: _, ...gpu }) => ({ ...gpu, ...shares.gpu })),
-      ...(shares.cpu === undefined ? [] : [{ ...CPU, ...shares.cpu }])
+      ...(shares.cpu === undefined ? [] : [{ ...CPU_UNIT, ...shares.cpu }])
     ],
     devices: new Map(all.flatMap(({ unit, device }) => (device === undefined ? [] : [[unit, device] as const]))),
     problems
   }
 }
 
-const CPU: Gpu = { unit: 'cpu:0', model: 'cpu', vramMib: 0, memoryGb: 0, claimed: false }
+const CPU_UNIT: Gpu = { unit: 'cpu:0', model: 'cpu', vramMib: 0, memoryGb: 0, claimed: false }

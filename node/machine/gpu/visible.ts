@@ -1,6 +1,7 @@
 /**
- * The GPUs that a scheduler or container runtime assigned to this process. `nvidia-smi` and `amd-smi` ignore the variables
- * that say so, and list other people's GPUs too. If a variable is ambiguous, no GPU counts as assigned.
+ * Determines which GPUs a scheduler or container runtime assigned to this process. `nvidia-smi` and `amd-smi` ignore
+ * variables such as `CUDA_VISIBLE_DEVICES`, and list other users' GPUs too. If a variable is ambiguous, no GPU counts
+ * as assigned.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,12 +16,12 @@ export interface VisibleGpus {
   problems: string[]
 }
 
-interface Found {
+interface DetectedGpus {
   gpus: readonly NvidiaGpu[]
   amdGpus: readonly AmdGpu[]
 }
 
-/** What a variable selects, and why not more. */
+/** The devices that a variable selects, and the problem if it could not be applied fully. */
 interface Selection<T> {
   selected: T[]
   problem?: string
@@ -28,34 +29,34 @@ interface Selection<T> {
 
 const NO_MPS = 'selects MPS, which Swarm does not support, so no GPU is offered; use whole GPUs or MIG slices'
 
-/** @param root where /sys, /dev and /var are; tests set it */
-export function visibleGpus({ gpus, amdGpus }: Found, env: NodeJS.ProcessEnv, root = '/'): VisibleGpus {
+/** @param root the parent of /sys, /dev and /var; tests override it */
+export function visibleGpus({ gpus, amdGpus }: DetectedGpus, env: NodeJS.ProcessEnv, root = '/'): VisibleGpus {
   const problems: string[] = []
-  const apply: Apply = (variable, all, select) => {
+  const applyVariable: ApplyVariable = (variable, all, select) => {
     const value = env[variable]
     if (value === undefined || all.length === 0) return all
     const { selected, problem = selected.length === 0 ? 'hides all GPUs, so none is offered' : '' } = select(value)
     if (problem !== '') problems.push(`${variable}=${value} ${problem}`)
     return selected
   }
-  // With MPS, only its server may open the GPU, and no sandbox reaches that server.
+  // With MPS, only the MPS server may open the GPU, and sandboxes cannot reach that server.
   const detected = gpus.flatMap(unitsOf)
-  const all = apply('CUDA_MPS_PIPE_DIRECTORY', detected, (folder) =>
+  const all = applyVariable('CUDA_MPS_PIPE_DIRECTORY', detected, (folder) =>
     namesIn(join(root, folder)).includes('control') ? { selected: [], problem: NO_MPS } : { selected: detected }
   )
-  const ofContainer = apply('NVIDIA_VISIBLE_DEVICES', all, (value) =>
+  const containerVisible = applyVariable('NVIDIA_VISIBLE_DEVICES', all, (value) =>
     nvidiaContainerUnits(value === 'void' ? mountedList(root) : value, gpus)
   )
-  const ofCuda = apply('CUDA_VISIBLE_DEVICES', all, (value) => cudaUnits(value, gpus, env))
-  const nvidia = ofCuda.filter((unit) => ofContainer.includes(unit))
-  if (nvidia.length === 0 && ofCuda.length > 0 && ofContainer.length > 0)
+  const cudaVisible = applyVariable('CUDA_VISIBLE_DEVICES', all, (value) => cudaUnits(value, gpus, env))
+  const nvidia = cudaVisible.filter((unit) => containerVisible.includes(unit))
+  if (nvidia.length === 0 && cudaVisible.length > 0 && containerVisible.length > 0)
     problems.push('CUDA_VISIBLE_DEVICES and NVIDIA_VISIBLE_DEVICES name different GPUs, so none is offered')
-  return { units: [...nvidia, ...amdUnits(amdGpus, env, root, apply)], problems }
+  return { units: [...nvidia, ...amdUnits(amdGpus, env, root, applyVariable)], problems }
 }
 
 /**
- * Checks the visible GPUs against the number that a scheduler assigned. A privileged container sees all of the machine's, and
- * with CDI no variable names its own.
+ * Checks the visible GPUs against the count that a scheduler assigned. A privileged container sees all of the machine's
+ * GPUs, and with CDI no variable says which are assigned.
  */
 export function assignedGpus(visible: VisibleGpus, count: number | undefined): VisibleGpus & { missing?: string } {
   if (count === 0) return { units: [], problems: [] }
@@ -70,14 +71,14 @@ export function assignedGpus(visible: VisibleGpus, count: number | undefined): V
 }
 
 /** The GPUs to which these units belong. */
-export function gpusWith(units: readonly UnitId[], { gpus, amdGpus }: Found): Array<NvidiaGpu | AmdGpu> {
+export function gpusWith(units: readonly UnitId[], { gpus, amdGpus }: DetectedGpus): Array<NvidiaGpu | AmdGpu> {
   return [
     ...gpus.filter((gpu) => unitsOf(gpu).some((unit) => units.includes(unit))),
     ...amdGpus.filter(({ id }) => units.includes(id))
   ]
 }
 
-type Apply = <T>(variable: string, all: T[], select: (value: string) => Selection<T>) => T[]
+type ApplyVariable = <T>(variable: string, all: T[], select: (value: string) => Selection<T>) => T[]
 
 function unitsOf(gpu: NvidiaGpu): UnitId[] {
   return gpu.migEnabled ? gpu.mig.map(({ uuid }) => uuid) : [gpu.uuid]
@@ -96,7 +97,10 @@ function hasPrefix(name: string, prefix: string): boolean {
   return /^(GPU|MIG)-./.test(prefix) && name.toLowerCase().startsWith(prefix.toLowerCase())
 }
 
-/** A list ends at the first entry that does not name exactly one device, and a repeated device makes all of it invalid. */
+/**
+ * Parses a device list as CUDA does: it ends at the first entry that does not match exactly one device, and a duplicate
+ * invalidates all of it.
+ */
 function readList<T>(value: string, find: (entry: string) => T[]): Selection<T> {
   const selected: T[] = []
   for (const entry of entriesOf(value)) {
@@ -127,42 +131,49 @@ function slicesNamed(entry: string, gpus: readonly NvidiaGpu[]): UnitId[] {
 
 /** Under a device cgroup, CUDA and `nvidia-smi` both number the accessible GPUs from 0. */
 function cudaUnits(value: string, gpus: readonly NvidiaGpu[], env: NodeJS.ProcessEnv): Selection<UnitId> {
-  let indices = 0
+  let indexMatchCount = 0
   const selection = readList(value, (entry) => {
     const numbered = gpus.filter(({ index }) => index === indexIn(entry))
-    indices += numbered.length
+    indexMatchCount += numbered.length
     const named = [...numbered, ...gpus.filter(({ uuid }) => hasPrefix(uuid, entry))]
-    // Of a GPU in MIG mode, CUDA uses the first slice.
+    // For a GPU in MIG mode, CUDA uses the first slice.
     return [...named.flatMap((gpu) => unitsOf(gpu).slice(0, 1)), ...slicesNamed(entry, gpus)]
   })
-  if (indices === 0 || indices === gpus.length) return selection
-  const unclear = (why: string, fix = ''): Selection<UnitId> => ({
+  if (indexMatchCount === 0 || indexMatchCount === gpus.length) return selection
+  const ambiguous = (why: string, fix = ''): Selection<UnitId> => ({
     selected: [],
     problem: `is ambiguous because ${why}, so no GPU is offered; ${fix}use the UUIDs from \`nvidia-smi -L\``
   })
   if (gpus.some(({ index, migEnabled }, at) => index !== at || migEnabled))
-    return unclear('CUDA skips GPUs on a machine with MIG or a failed GPU')
+    return ambiguous('CUDA skips GPUs on a machine with MIG or a failed GPU')
   // CUDA's default order is "fastest first", by a heuristic that is not documented.
   if (env['CUDA_DEVICE_ORDER'] !== 'PCI_BUS_ID' && new Set(gpus.map(({ name }) => name)).size > 1)
-    return unclear('CUDA sorts different models by speed', 'set CUDA_DEVICE_ORDER=PCI_BUS_ID, or ')
+    return ambiguous('CUDA sorts different models by speed', 'set CUDA_DEVICE_ORDER=PCI_BUS_ID, or ')
   return selection
 }
 
 /**
- * The entries of a container runtime's variable that are left to apply, as in a privileged container, which sees all GPUs.
- * Undefined if the runtime has applied it: its indices are the host's, and mean nothing after the renumbering.
+ * Returns the entries of a container runtime's variable that still need to be applied, as in a privileged container,
+ * which sees all GPUs. Returns undefined if the runtime has applied it: its indices are the host's, and are meaningless
+ * after renumbering.
+ * @param visibleCount the number of devices that this process can see
  */
-function containerEntries(value: string, seen: number): string[] | undefined {
+function containerEntries(value: string, visibleCount: number): string[] | undefined {
   // Kubernetes' device plugin can pass the list as a folder. CDI names look like `nvidia.com/gpu=0`.
   const entries = (value.startsWith('/') ? namesIn(value) : entriesOf(value))
     .map((entry) => entry.replace(/^.*=/, ''))
     .filter(Boolean)
-  // `void` remains when the devices were injected in another way.
+  // The value is `void` when the devices were injected by another mechanism.
   if (entries.length === 0 || entries.includes('all') || entries.includes('void')) return undefined
-  return entries.every((entry) => /^\d+(:\d+)?$/.test(entry)) && seen <= new Set(entries).size ? undefined : entries
+  return entries.every((entry) => /^\d+(:\d+)?$/.test(entry)) && visibleCount <= new Set(entries).size
+    ? undefined
+    : entries
 }
 
-/** The list of the device plugin's `volume-mounts` strategy. It remains when the container toolkit sets the variable to `void`. */
+/**
+ * Reads the device list that the device plugin's `volume-mounts` strategy provides. It still exists when the container
+ * toolkit sets the variable to `void`.
+ */
 function mountedList(root: string): string {
   return namesIn(join(root, 'var/run/nvidia-container-devices'))
     .filter((name) => /^(GPU-|MIG-|\d)/.test(name))
@@ -185,26 +196,33 @@ interface RocmDevice {
   uuid: string
 }
 
-/** ROCr filters first. HIP numbers what is left, and obeys the first of its variables that is set. */
-function amdUnits(gpus: readonly AmdGpu[], env: NodeJS.ProcessEnv, root: string, apply: Apply): UnitId[] {
+/** ROCr filters first. HIP then renumbers the remaining GPUs, and applies the first of its variables that is set. */
+function amdUnits(
+  gpus: readonly AmdGpu[],
+  env: NodeJS.ProcessEnv,
+  root: string,
+  applyVariable: ApplyVariable
+): UnitId[] {
   const hip = ['HIP_VISIBLE_DEVICES', 'CUDA_VISIBLE_DEVICES', 'GPU_DEVICE_ORDINAL'].find((name) => name in env)
   const variables = ['ROCR_VISIBLE_DEVICES', hip ?? ''].filter((name) => name in env)
   let devices = gpus.length === 0 ? [] : rocmDevices(root)
-  const ofContainer = apply('AMD_VISIBLE_DEVICES', [...gpus], (value) => {
+  const containerVisible = applyVariable('AMD_VISIBLE_DEVICES', [...gpus], (value) => {
     const entries = containerEntries(value, gpus.length)
     const isNamed = ({ index, renderMinor }: AmdGpu, entry: string): boolean =>
       entry === String(index) ||
       devices.some((device) => device.renderMinor === renderMinor && device.uuid === rocmUuid(entry))
     return { selected: gpus.filter((gpu) => entries?.some((entry) => isNamed(gpu, entry)) ?? true) }
   })
-  let units = ofContainer.map(({ id }) => id)
+  let units = containerVisible.map(({ id }) => id)
   for (const variable of variables)
-    units = apply(variable, units, (value) => {
+    units = applyVariable(variable, units, (value) => {
       const list = readList(value, (entry) =>
         devices.filter(({ uuid }, at) => at === indexIn(entry) || hasPrefix(uuid, entry))
       )
       devices = list.selected
-      const named = devices.flatMap(({ renderMinor }) => ofContainer.filter((gpu) => gpu.renderMinor === renderMinor))
+      const named = devices.flatMap(({ renderMinor }) =>
+        containerVisible.filter((gpu) => gpu.renderMinor === renderMinor)
+      )
       return { ...list, selected: named.map(({ id }) => id) }
     })
   return units

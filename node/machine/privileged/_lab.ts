@@ -8,7 +8,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { findParts } from './capabilities.ts'
+import { findPrerequisites } from './capabilities.ts'
 import { run, runAny } from './host/command.ts'
 import { NETNS_FOLDER } from './names.ts'
 import { allPids, commandLine } from './host/process-table.ts'
@@ -19,7 +19,7 @@ import { until } from './host/wait.ts'
 export async function whyNot(): Promise<string> {
   if (process.platform !== 'linux') return 'needs Linux'
   // No trial job: a fault in the code of jobs has to fail tests, and not skip them.
-  const { missing } = await findParts()
+  const { missing } = await findPrerequisites()
   return missing.join('; ')
 }
 

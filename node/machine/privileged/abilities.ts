@@ -1,4 +1,7 @@
-/** The verbs that only some levels have. `Privileged` does not declare them, so a caller has to use `has` or `need`. */
+/**
+ * The privileged operations that only some sandbox levels support, grouped into abilities. `Privileged` does not
+ * declare them, so a caller has to use `hasAbility` or `requireAbility`.
+ */
 import type { EgressLink, EgressUsage } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
 import { type Ability, levelHas, type LevelName, type LEVELS } from './isolation.ts'
@@ -16,37 +19,38 @@ import type {
   TunnelPeer
 } from './verbs.ts'
 
-/** WireGuard between members, and relaying for others. Without it, streams carry the connections of a job. */
+/**
+ * WireGuard tunnels between members, and relaying for other nodes. Without this ability, a job's connections use libp2p
+ * streams.
+ */
 export interface Tunnels {
-  /**
-   * Makes these the peers of the device, and removes all others. Packets from an address that is not the peer's own are
-   * dropped.
-   */
+  /** Replaces the device's peers. Packets from an address that is not the peer's own are dropped. */
   setPeers(name: JobName, peers: TunnelPeer[]): Promise<void>
   peerStats(name: JobName): Promise<PeerStats[]>
   /**
-   * Gives the tunnel's port a second user, after `createNetwork`: datagrams that arrive there and are not WireGuard's go
-   * to `probePort` on this host, and what is sent from `probePort` leaves from the tunnel's port.
+   * Shares the tunnel's UDP port with path probes. Non-WireGuard datagrams that arrive there are redirected to
+   * `probePort` on this host, and datagrams sent from `probePort` leave from the tunnel's port. Call it after
+   * `createNetwork`.
    */
   openPaths(name: JobName, probePort: number): Promise<void>
   /**
-   * Sends the datagrams to a peer over another path while the tunnel runs, or accepts them from further addresses. Only
-   * packets that are under way can be lost. Each side switches its own direction. Rejects with `path-blocked` if this host
-   * has no default route for IPv6 and the path needs one.
+   * Switches a running tunnel to another path to the peer, or accepts its datagrams from more addresses. Only packets
+   * in flight can be lost. Each side switches its own direction. Rejects with `path-blocked` if the path needs a
+   * default IPv6 route and this host has none.
    */
   switchPath(name: JobName, publicKey: Uint8Array, path: TunnelPath): Promise<void>
-  /** Sets the MTU of the tunnel, which is 1280 at first. */
+  /** Sets the tunnel's MTU, which is initially 1280. */
   setMtu(name: JobName, mtu: number): Promise<void>
   /**
-   * Passes datagrams on between two addresses, in the kernel. Replaces the pair with the same id, which keeps its
-   * counter. Datagrams that begin with `RELAY_BIND` (`relay.ts`) stay on this host. Rejects with `path-blocked` if a side
-   * has no route or is this host itself.
-   * @param totalBytesPerSecond cap for all pairs of this node together; the last one given holds
+   * Forwards datagrams between two addresses, in the kernel. Replaces any pair with the same ID, keeping its byte
+   * counter. Datagrams that begin with `RELAY_BIND` (`relay.ts`) are delivered locally. Rejects with `path-blocked` if
+   * a side has no route or is this host itself.
+   * @param totalBytesPerSecond the combined rate limit of all this node's pairs; the latest value applies
    */
   relay(pair: RelayPair, totalBytesPerSecond: number): Promise<void>
   /** Bytes that all pairs have exchanged so far, IP headers included. */
   relayedBytes(): Promise<number>
-  /** Ends a pair. Idempotent. */
+  /** Stops relaying for a pair. Idempotent. */
   closeRelay(id: string): Promise<void>
 }
 
@@ -55,17 +59,17 @@ interface Egress {
   /** Why this host cannot connect jobs to the internet now, or undefined if it can. Cheap while nothing changes. */
   egressMissing(): Promise<string | undefined>
   /**
-   * Connects a job to the internet through this host, and to nothing else (see `egress.ts`). It comes after
-   * `createNetwork` and before `createSandbox`. The sandbox then asks `host` at port 53 for names. The host redirects
-   * these questions to its `NAMES_PORT`, where the caller has to listen. Without root there is no link: the job moves into
-   * the host's network, and reaches all that the host does.
+   * Connects a job to the internet through this host, and to nothing else (see `egress.ts`). Call it after
+   * `createNetwork` and before `createSandbox`. The sandbox then sends DNS queries to `host` on port 53, which the host
+   * redirects to `DNS_FORWARDER_PORT`, where the caller must listen. Without root there is no link: the job joins the
+   * host's network, and can reach everything that the host can.
    */
   openEgress(name: JobName): Promise<EgressLink | undefined>
 }
 
 /** Rules and counters on the link that `openEgress` returns. */
 interface EgressFilter {
-  /** Blocks further IPv4 addresses for a job that is connected to the internet. The host's own networks always are. */
+  /** Blocks more IPv4 addresses for a job with internet access. The host's own networks are always blocked. */
   forbidAddresses(name: JobName, addresses: string[]): Promise<void>
   /** Bytes that the job has exchanged with the internet so far. */
   egressUsage(name: JobName): Promise<EgressUsage>
@@ -74,18 +78,18 @@ interface EgressFilter {
 /** Images, system packages and volumes. */
 interface Mounts {
   /**
-   * Gives a sandbox the root folder of an image, after `attachWork`. Programs that are started with `inImage` then run in it.
-   * Everything in it belongs to the job, which changes only a copy. Rejects with `attach-failed`.
+   * Mounts an image's root file system in a sandbox. Call it after `attachWork`. Programs started with `inImage` then
+   * run in it. The job owns all its files, and its writes are copy-on-write. Rejects with `attach-failed`.
    */
   attachImage(name: JobName, image: ImageSpec): Promise<void>
   /**
-   * Adds packages to the system files of a sandbox. Where both have a file, that of the host counts. Programs that run
-   * already see them too. Rejects with `attach-failed`.
+   * Adds packages to a sandbox's system files. If both have a file, the host's wins. Programs that are already running
+   * see them too. Rejects with `attach-failed`.
    */
   attachPackages(name: JobName, packages: PackagesSpec): Promise<void>
   /**
-   * Mounts a host folder, writable, at a path of the sandbox or of its image. Several jobs can have it at once. Rejects with
-   * `attach-failed`, and `bad mount point: REASON` in the message if the path is to blame.
+   * Mounts a host directory, writable, at a path in the sandbox or its image. Several jobs can mount it at once.
+   * Rejects with `attach-failed`, with `bad mount point: REASON` in the message if the path is the cause.
    */
   attachVolume(name: JobName, hostDir: string, path: string): Promise<void>
 }
@@ -93,35 +97,46 @@ interface Mounts {
 /** Without a mount namespace, a sandbox's folders are at other paths, and can be copies of the host's. */
 interface Copies {
   /**
-   * Without a mount namespace, the folders of a sandbox, such as `/work`, are below this folder. Paths in `argv`, `env` and
-   * `cwd` then have to begin with it. Known before anything is made.
+   * The prefix of the sandbox's directories, such as `/work`. Paths in `argv`, `env` and `cwd` must start with it. It
+   * is known before the sandbox is created.
    */
   sandboxRoot(name: JobName): string
-  /** Where `readOnly` can be copies: makes that of a managed environment before a job waits for it, until `keepReady(0)`. */
+  /**
+   * If `readOnly` paths are copied rather than mounted, copies a managed environment in advance so that no job waits
+   * for it. This lasts until `keepReady(0)`.
+   */
   prepareVenv(path: string): Promise<void>
-  /** Where `binds` can be copies: adds the files that the host folder has gained since. */
+  /** If `binds` are copied rather than mounted, copies the files that were added to the host directory since. */
   refreshBind(name: JobName, inside: string): Promise<void>
-  /** Where folders of running builds that belong below this one are. Until `destroy`, links take their places. */
+  /**
+   * Returns the actual locations of running builds' directories that were moved out of `below`. Symlinks replace them
+   * until `destroy`.
+   */
   movedFolders(below: string): string[]
 }
 
-/** Without it, a program starts only once its datasets are complete. */
+/**
+ * Blocks reads of dataset files until they are downloaded. Without this ability, a program starts only once its
+ * datasets are complete.
+ */
 export interface Gate {
   /**
-   * Makes programs of a sandbox wait when they open files that the caller names. Rejects with `gate-failed` where the
-   * kernel cannot do that.
-   * @param sandbox resolves once there is the sandbox, so that this can begin before
+   * Makes a sandbox's programs block when they open files that the caller names. Rejects with `gate-failed` if the
+   * kernel does not support that.
+   * @param sandbox resolves once the sandbox exists, so that setup can begin earlier
    */
   makeGate(name: JobName, sandbox: Promise<void>, events: GateEvents): Promise<FileGate>
 }
 
-/** Without it, `powerProblem` has to refuse every limit. */
+/** GPU power limits. Without this ability, `powerProblem` must reject every limit. */
 interface Power {
-  /** Limits the power of GPUs until the job is destroyed, which gives back the earlier limits. */
+  /** Limits the power of GPUs until the job is destroyed, which restores the previous limits. */
   limitPower(name: JobName, limits: readonly PowerLimit[]): Promise<void>
 }
 
-/** For packed jobs, which a provider accepts only if its sandbox reports `limitsMemory`. */
+/**
+ * Memory eviction for jobs that share a unit. A provider accepts such jobs only if its sandbox reports `limitsMemory`.
+ */
 interface Eviction {
   /** Until the job is destroyed, evicts it if it exceeds its reservation while the unit has no memory left. */
   guardMemory(name: JobName, reservation: MemoryReservation): void
@@ -138,17 +153,19 @@ interface Abilities {
   eviction: Eviction
 }
 
-type VerbsOf<List> = List extends readonly [infer First extends Ability, ...infer Rest]
-  ? Abilities[First] & VerbsOf<Rest>
+type OperationsOf<List> = List extends readonly [infer First extends Ability, ...infer Rest]
+  ? Abilities[First] & OperationsOf<Rest>
   : unknown
 
-/** What a level implements: the common verbs, and those of each ability in its row of `LEVELS`. */
-export type PrivilegedAt<L extends LevelName> = Privileged & { level: L } & VerbsOf<(typeof LEVELS)[L]['abilities']>
+/** What a level implements: the common operations, and those of each ability in its row of `LEVELS`. */
+export type PrivilegedAt<L extends LevelName> = Privileged & { level: L } & OperationsOf<
+    (typeof LEVELS)[L]['abilities']
+  >
 
 type WithLevel = Pick<Privileged, 'level'>
 
-/** For callers that have a fallback, or a refusal of their own. */
-export function has<P extends WithLevel, A extends Ability>(
+/** Whether the sandbox level has an ability. For callers that have a fallback, or their own error message. */
+export function hasAbility<P extends WithLevel, A extends Ability>(
   privileged: P | undefined,
   ability: A
 ): privileged is P & Abilities[A] {
@@ -156,7 +173,7 @@ export function has<P extends WithLevel, A extends Ability>(
 }
 
 /** @throws PrivilegedError `missing-ability` */
-export function need<A extends Ability>(privileged: WithLevel, ability: A): Abilities[A] {
-  if (has(privileged, ability)) return privileged
+export function requireAbility<A extends Ability>(privileged: WithLevel, ability: A): Abilities[A] {
+  if (hasAbility(privileged, ability)) return privileged
   throw new PrivilegedError('missing-ability', `the ${privileged.level} sandbox does not support ${ability}`)
 }

@@ -1,4 +1,4 @@
-/** Finds out what this host can do, by trying it, and how to get what is missing. */
+/** Probes which sandbox features this host supports, and explains how to install the missing ones. */
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { type CgroupLayout, detectLayout, memoryVersion } from './host/cgroup-layout.ts'
 import { attachProblem, mountProblem } from './mounts/attach.ts'
@@ -10,18 +10,18 @@ import { isContainer, trialAdvice } from './trial-advice.ts'
 import { tryJob } from './trial.ts'
 import type { Capabilities } from './verbs.ts'
 
-/** Linux capabilities that the verbs need, by bit number: CAP_SETUID, CAP_NET_ADMIN, CAP_SYS_ADMIN. */
+/** The Linux capabilities that privileged operations need, by bit number: CAP_SETUID, CAP_NET_ADMIN, CAP_SYS_ADMIN. */
 const NEEDED_BITS = [7n, 12n, 21n]
 
 /**
  * Probes the host. Never rejects.
- * @param stateDir where the folders of jobs will be. Without it, images are not tried.
+ * @param stateDir the parent of job directories. Without it, image support is not probed.
  * @param device with `none`, WireGuard is not needed
  */
 export async function probe(layout: CgroupLayout, stateDir?: string, device?: DeviceKind): Promise<Capabilities> {
   const root = hasPrivilege()
   const [needs, attachMissing, gateMissing, imagesMissing, libc] = await Promise.all([
-    findParts(layout, device !== 'none').then(tryParts),
+    findPrerequisites(layout, device !== 'none').then(testPrerequisites),
     root ? attachProblem() : undefined,
     root ? gateProblem() : undefined,
     root && stateDir !== undefined ? mountProblem('image', stateDir).catch(({ message }: Error) => message) : undefined,
@@ -31,16 +31,19 @@ export async function probe(layout: CgroupLayout, stateDir?: string, device?: De
   return { root, ...needs, ...isolation, attachMissing, gateMissing, imagesMissing, libc }
 }
 
-type Needs = Pick<
+type CoreCapabilities = Pick<
   Capabilities,
   'wireguard' | 'nftables' | 'bubblewrap' | 'cgroup' | 'limitsCpu' | 'missing' | 'streamsMissing'
 >
 
-/** What the host has of the parts that every job needs, and the kinds of WireGuard device that it can make. */
-type Parts = Needs & { devices: DeviceKind[] }
+/** The state of the prerequisites that every job needs, and the kinds of WireGuard device that the host can create. */
+type Prerequisites = CoreCapabilities & { devices: DeviceKind[] }
 
-/** Looks for the tools and rights that every job needs, without trying a job. */
-export async function findParts(layout: CgroupLayout = detectLayout(), needsWireguard = true): Promise<Parts> {
+/** Checks for the tools and privileges that every job needs, without running a test job. */
+export async function findPrerequisites(
+  layout: CgroupLayout = detectLayout(),
+  needsWireguard = true
+): Promise<Prerequisites> {
   const root = hasPrivilege()
   const [devices, nftMissing] = await Promise.all([
     needsWireguard ? deviceKinds(root) : ['none' as const],
@@ -49,11 +52,11 @@ export async function findParts(layout: CgroupLayout = detectLayout(), needsWire
   const [wireguard = 'none'] = devices
   const bubblewrap = findTool('bwrap') !== undefined
   const cgroup = memoryVersion(layout)
-  const getTun = isContainer() ? 'start the container with --device /dev/net/tun' : 'modprobe tun'
+  const tunAdvice = isContainer() ? 'start the container with --device /dev/net/tun' : 'modprobe tun'
   const needs: Array<[isMissing: boolean, line: string]> = [
     [!root, 'root: run as root, or give CAP_NET_ADMIN and CAP_SYS_ADMIN to the container'],
     [devices.length === 0, 'WireGuard: apt-get install wireguard-tools wireguard-go'],
-    [root && wireguard === 'wireguard-go' && !hasTun(), `/dev/net/tun: ${getTun}`],
+    [root && wireguard === 'wireguard-go' && !hasTun(), `/dev/net/tun: ${tunAdvice}`],
     [!bubblewrap, 'bubblewrap: apt-get install bubblewrap'],
     [cgroup === 'none', 'cgroups: mount cgroup2 at /sys/fs/cgroup with its memory controller']
   ]
@@ -66,8 +69,8 @@ export async function findParts(layout: CgroupLayout = detectLayout(), needsWire
   return { wireguard, nftables: nftMissing.length === 0, bubblewrap, cgroup, limitsCpu, missing, devices }
 }
 
-/** If no part is missing, tries a job with each kind of device until one makes a tunnel. */
-async function tryParts({ devices, ...found }: Parts): Promise<Needs> {
+/** If no prerequisite is missing, runs a test job with each kind of device until one creates a tunnel. */
+async function testPrerequisites({ devices, ...found }: Prerequisites): Promise<CoreCapabilities> {
   if (found.missing.length > 0) return found
   for (const device of devices) {
     const failure = await tryJob(device)
@@ -79,21 +82,23 @@ async function tryParts({ devices, ...found }: Parts): Promise<Needs> {
   return found
 }
 
-/** Where Debian and its relatives look for libraries, by the processor's name in Node. */
-const LIBRARIES: Readonly<Record<string, string>> = {
+/** The library directory of Debian-based systems, keyed by `process.arch`. */
+const DEBIAN_LIB_DIRS: Readonly<Record<string, string>> = {
   x64: '/usr/lib/x86_64-linux-gnu',
   arm64: '/usr/lib/aarch64-linux-gnu'
 }
 
-/** The version of the C library, or undefined where packages of Debian cannot be added or would find no libraries. */
+/**
+ * Returns the glibc version, or undefined if Debian packages cannot be mounted here or would not find their libraries.
+ */
 export async function libcForPackages(stateDir: string): Promise<string | undefined> {
-  if (!existsSync(LIBRARIES[process.arch] ?? '') || (await mountProblem('packages', stateDir)) !== undefined)
+  if (!existsSync(DEBIAN_LIB_DIRS[process.arch] ?? '') || (await mountProblem('packages', stateDir)) !== undefined)
     return undefined
   const { stdout } = await runAny(['getconf', 'GNU_LIBC_VERSION'])
   return /^glibc (\d+\.\d+)/.exec(stdout)?.[1]
 }
 
-/** What can make WireGuard devices here, the faster one first. */
+/** The available WireGuard implementations, fastest first. */
 async function deviceKinds(root: boolean): Promise<DeviceKind[]> {
   const hasTools = findTool('ip') !== undefined && findTool('wg') !== undefined
   const kinds: DeviceKind[] = root && hasTools && (await hasKernelWireguard()) ? ['kernel'] : []
@@ -120,8 +125,8 @@ function hasPrivilege(): boolean {
   if (process.getuid?.() !== 0) return false
   try {
     const match = /^CapEff:\t([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'latin1'))
-    const held = BigInt(`0x${match?.[1] ?? '0'}`)
-    return NEEDED_BITS.every((bit) => ((held >> bit) & 1n) === 1n)
+    const effectiveCaps = BigInt(`0x${match?.[1] ?? '0'}`)
+    return NEEDED_BITS.every((bit) => ((effectiveCaps >> bit) & 1n) === 1n)
   } catch {
     return false
   }

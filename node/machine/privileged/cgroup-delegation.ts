@@ -1,38 +1,45 @@
 /**
- * systemd owns the cgroup tree, and hands a service the subtree below its own cgroup (`Delegate=`). A cgroup that passes
- * controllers on may hold no process, so the node moves into a leaf, beside the cgroups of its jobs.
+ * systemd owns the cgroup tree, and delegates the subtree below a service's cgroup to that service (`Delegate=`). A
+ * cgroup that enables controllers for its children may not contain processes, so the node moves into a leaf next to its
+ * jobs' cgroups.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PrivilegedError } from './error.ts'
 import { readText } from './host/read.ts'
 
-/** A variable that the unit sets beside `Delegate=`. It is no setting, and so it does not begin with SWARM_. */
+/**
+ * An environment variable that the systemd unit sets along with `Delegate=`. It is not a Swarm setting, so it has no
+ * SWARM_ prefix.
+ */
 export const DELEGATED = 'CGROUP_DELEGATED_TO_SWARM'
 
-/** The node makes it itself, because `DelegateSubgroup=` needs systemd 254. */
+/** The leaf cgroup. The node creates it itself, because `DelegateSubgroup=` needs systemd 254. */
 const LEAF = 'node'
 
-/** Node.js reads these in its own cgroup alone, and the node offers no more than it finds there. */
+/**
+ * Limits that are copied to the leaf. Node.js reads them only from its own cgroup, and the node offers no more than
+ * they allow.
+ */
 const INHERITED_LIMITS = ['memory.max', 'memory.high', 'cpu.max']
 
-/** A process can start another one while they are moved. */
+/** Moving is retried, since a process can fork while the others are being moved. */
 const MOVE_ATTEMPTS = 20
 
 /**
- * The folder of the service's cgroup, or undefined if none is delegated to this process.
- * @param mount mount point of the cgroup2 hierarchy
- * @param own the content of /proc/self/cgroup
+ * Returns the directory of the service's cgroup, or undefined if none is delegated to this process.
+ * @param mount the mount point of the cgroup2 hierarchy
+ * @param selfCgroups the content of /proc/self/cgroup
  */
-export function delegatedFolder(mount: string, own: string, env: NodeJS.ProcessEnv): string | undefined {
-  // A privileged pod sees the host's hierarchy, at whose root its jobs would escape the pod's limits.
+export function delegatedFolder(mount: string, selfCgroups: string, env: NodeJS.ProcessEnv): string | undefined {
+  // A privileged pod sees the host's hierarchy. Jobs placed at its root would escape the pod's limits.
   const path = env[DELEGATED] === 'container' ? '.*?' : '/.*\\.service'
   // A node that has restarted itself after an update is in the leaf already.
-  const unit = new RegExp(`^0::(${path})(?:/${LEAF})?$`, 'm').exec(own)?.[1]
+  const unit = new RegExp(`^0::(${path})(?:/${LEAF})?$`, 'm').exec(selfCgroups)?.[1]
   return env[DELEGATED] === undefined || unit === undefined ? undefined : join(mount, unit)
 }
 
-/** Moves the service's processes into the leaf, and passes `controllers` on. Idempotent. */
+/** Moves the service's processes into the leaf, and enables `controllers` for child cgroups. Idempotent. */
 export function moveIntoLeaf(folder: string, controllers: readonly string[]): void {
   const leaf = join(folder, LEAF)
   for (let attempt = 1; ; attempt++) {

@@ -1,7 +1,7 @@
-/** Which values the files of a cgroup get, in both versions. */
+/** Computes the values to write to a job's cgroup files, for cgroup v1 and v2. */
 import type { Limits } from './verbs.ts'
 
-/** A controller in one version, a file of it, and what is written there. */
+/** A controller, its cgroup version, one of its files, and the values to write to it. */
 export type CgroupSetting = [
   name: 'memory' | 'pids' | 'cpu' | 'devices',
   version: 1 | 2,
@@ -16,8 +16,8 @@ export type CgroupSetting = [
 const BASIC_DEVICES = ['c 1:3', 'c 1:5', 'c 1:7', 'c 1:8', 'c 1:9', 'c 5:0', 'c 5:2', 'c 136:*']
 
 /**
- * Packed jobs may together exceed their unit's memory by this much before the kernel acts. It would kill the largest process,
- * whoever is at fault, so the node needs time to evict the right job first.
+ * Jobs that share a unit may together exceed its memory by this much before the kernel's OOM killer acts. That would
+ * kill the largest process, whichever job is at fault, so the node needs time to evict the right job first.
  */
 const EVICTION_MARGIN_MIB = 1024
 
@@ -32,7 +32,7 @@ export function jobSettings({ memoryMib, cpus, pids, slot }: Limits, devices: re
   ]
 }
 
-/** The limits of all packed jobs together. Each of them alone may use the whole unit. */
+/** The combined limits of all jobs that share a unit. Each of them alone may use the whole unit. */
 export function poolSettings({ memoryMib, cpus }: Limits): CgroupSetting[] {
   return ceilings(memoryMib + EVICTION_MARGIN_MIB, cpus)
 }
@@ -51,7 +51,9 @@ function ceilings(memoryMib: number, cpus: number): CgroupSetting[] {
   ]
 }
 
-/** Both versions accept 2 to 10,000, and only the ratios within the pool count. */
+/**
+ * Both cgroup versions accept weights from 2 to 10,000. Only the ratios between the jobs that share the unit matter.
+ */
 function weights(share: number): CgroupSetting[] {
   const weight = String(Math.max(2, Math.round(share * 10_000)))
   return [

@@ -1,7 +1,7 @@
 /**
- * Each job has one cgroup, which limits it and kills it as a whole. `cgroup.kill` and `populated` need the cgroup2
- * hierarchy. Each limit is set in the hierarchy that has its controller on this host: pure v2, v2 beside v1, or v1
- * alone.
+ * Each job has one cgroup, which limits its resources and lets all its processes be killed together. `cgroup.kill` and
+ * `populated` need the cgroup2 hierarchy. Each limit is set in the hierarchy that has its controller on this host: pure
+ * v2, hybrid, or pure v1.
  */
 import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -16,39 +16,42 @@ import type { JobName } from './names.ts'
 import { until } from './host/wait.ts'
 import { namesIn, readText } from './host/read.ts'
 
-/** Controllers of v1 whose files a job sees. `devices` would only tell it about the host. */
-const VISIBLE: readonly Controller[] = ['memory', 'pids', 'cpu', 'cpuacct']
+/** The v1 controllers whose files a job can see. `devices` would only reveal details of the host. */
+const VISIBLE_CONTROLLERS: readonly Controller[] = ['memory', 'pids', 'cpu', 'cpuacct']
 
-/** How long killed processes may take to be gone, ms. A whole Ray tree takes 38-57. */
-const KILL_MS = 10_000
+/** How long killed processes may take to exit. A whole Ray process tree takes 38-57 ms. */
+const KILL_TIMEOUT_MS = 10_000
 
 /** How long `rmdir` may fail with EBUSY after the last process has ended, ms. */
-const REMOVE_MS = 5_000
+const REMOVE_TIMEOUT_MS = 5_000
 
-/** The cgroup between the owner's and those of packed jobs, which keeps them together within their unit. */
+/**
+ * The parent cgroup of jobs that share a unit, which enforces the unit's combined limits. It is inside the node's
+ * `swarm-<owner>` cgroup.
+ */
 const POOL = 'packed'
 
 /**
- * The cgroups of this process's jobs: inside its service if systemd has delegated that, and otherwise at the root of each
- * hierarchy. Hosts that limit memory with v1 have no safe delegation.
+ * Chooses where this process creates job cgroups: inside its service's cgroup if systemd delegated that, otherwise at
+ * the root of each hierarchy. Hosts that limit memory with v1 have no safe delegation.
  */
 export function ownCgroups(
   host: CgroupLayout = detectLayout(),
-  own: string = readText('/proc/self/cgroup'),
+  selfCgroups: string = readText('/proc/self/cgroup'),
   env: NodeJS.ProcessEnv = process.env
 ): Cgroups {
   const atRoot = new Cgroups(host)
-  const folder = host.unified === undefined ? undefined : delegatedFolder(host.unified, own, env)
+  const folder = host.unified === undefined ? undefined : delegatedFolder(host.unified, selfCgroups, env)
   if (folder === undefined) return atRoot
-  const inside = detectLayout(`cgroup2 ${folder} cgroup2`)
-  const controllers = Object.keys(inside.controllers)
-  // A limit that the service cannot set must not be lost.
+  const delegatedLayout = detectLayout(`cgroup2 ${folder} cgroup2`)
+  const controllers = Object.keys(delegatedLayout.controllers)
+  // If the service lacks a controller that the host has, use the root so that no limit is lost.
   if (controllers.length < Object.keys(host.controllers).length) return atRoot
   moveIntoLeaf(folder, controllers)
-  return new Cgroups(inside, atRoot)
+  return new Cgroups(delegatedLayout, atRoot)
 }
 
-/** What a sandbox needs of cgroups, or of what stands in for them. */
+/** The cgroup operations that a sandbox needs. Sandboxes without cgroups provide a substitute. */
 export type ProcessGroups = Pick<Cgroups, 'create' | 'procsFiles' | 'visibleFolders' | 'pids' | 'oomKills' | 'usage'>
 
 /** Makes, reads and removes the cgroups of jobs. `path` is always `swarm-<owner>/<name>`. */
@@ -56,7 +59,10 @@ export class Cgroups {
   readonly layout: CgroupLayout
   readonly #earlier: Cgroups | undefined
 
-  /** @param earlier where an earlier run of the node may have left jobs, which are found and destroyed too */
+  /**
+   * @param earlier the cgroups in which a previous run of the node may have left jobs, which are found and destroyed
+   * too
+   */
   constructor(layout: CgroupLayout = detectLayout(), earlier?: Cgroups) {
     this.layout = layout
     this.#earlier = earlier
@@ -81,12 +87,12 @@ export class Cgroups {
     for (const [name, version, file, ...values] of settings) {
       const controller = this.layout.controllers[name]
       const target = join(controller?.mount ?? '', path, file)
-      if (controller?.version !== version || (OF_SWAP.test(file) && !existsSync(target))) continue
+      if (controller?.version !== version || (SWAP_FILE.test(file) && !existsSync(target))) continue
       for (const value of values) writeSetting(target, value)
     }
   }
 
-  /** Where a job's cgroup is below the mounts. It is read from there, so that it is known after a crash too. */
+  /** Returns a job's cgroup path relative to the mounts. It checks the file system, so it also works after a crash. */
   locate(path: string): string {
     return this.#mounts().some((mount) => existsSync(join(mount, inPool(path)))) ? inPool(path) : path
   }
@@ -99,18 +105,18 @@ export class Cgroups {
   }
 
   /**
-   * The job's own folders, and where programs look for them. Ray, Java and others read there how much memory and how
-   * many cores they have. Otherwise they size themselves by the whole host.
+   * The job's cgroup directories, and where to mount them in the sandbox. Ray, Java and others read their memory and
+   * CPU limits there, and would otherwise size themselves for the whole host.
    */
   visibleFolders(path: string): Array<{ hostDir: string; inside: string }> {
     const { unified, controllers, cpuset } = this.layout
     if (controllers.memory?.version === 2 && unified !== undefined)
       return [{ hostDir: join(unified, this.locate(path)), inside: '/sys/fs/cgroup' }]
-    const own = VISIBLE.flatMap((name) => {
+    const v1Mounts = VISIBLE_CONTROLLERS.flatMap((name) => {
       const controller = controllers[name]
       return controller?.version === 1 ? [[name, controller.mount] as const] : []
     })
-    const all = cpuset === undefined ? own : [...own, ['cpuset', cpuset] as const]
+    const all = cpuset === undefined ? v1Mounts : [...v1Mounts, ['cpuset', cpuset] as const]
     return all.map(([name, mount]) => ({ hostDir: join(mount, this.locate(path)), inside: `/sys/fs/cgroup/${name}` }))
   }
 
@@ -139,34 +145,37 @@ export class Cgroups {
   async destroy(path: string): Promise<void> {
     await this.#earlier?.destroy(path)
     if (this.#folders(path).length === 0) return
-    if (!(await until(() => this.#killOnce(path), KILL_MS, 4))) {
+    if (!(await until(() => this.#killOnce(path), KILL_TIMEOUT_MS, 4))) {
       throw new PrivilegedError(
         'destroy-incomplete',
         `processes in cgroup ${path} cannot be killed: look for state D in ps`
       )
     }
-    if (!(await until(() => this.#killOnce(path) && this.#removeOnce(path), REMOVE_MS, 4))) {
+    if (!(await until(() => this.#killOnce(path) && this.#removeOnce(path), REMOVE_TIMEOUT_MS, 4))) {
       throw new PrivilegedError('destroy-incomplete', `cgroup ${path} stays busy`)
     }
     for (const parent of [dirname(inPool(path)), dirname(path)])
-      for (const mount of this.#mounts()) attempt(() => rmdirSync(join(mount, parent)))
-  }
-
-  /** Names of all jobs of this owner that have a cgroup. The kernel's own files beside them are listed too. */
-  jobs(owner: string): JobName[] {
-    const here = this.#mounts().flatMap((mount) =>
-      ['', POOL].flatMap((pool) => namesIn(join(mount, `swarm-${owner}`, pool)))
-    )
-    return [...here, ...(this.#earlier?.jobs(owner) ?? [])]
+      for (const mount of this.#mounts()) ignoreErrors(() => rmdirSync(join(mount, parent)))
   }
 
   /**
-   * Kills what is in the cgroup. Returns true once nothing in it is alive. Zombies do not count, but threads of dying
-   * processes do, which `populated` reports.
+   * The names of all this owner's jobs that have a cgroup. The list also includes the kernel's control files in the
+   * same directories.
+   */
+  jobs(owner: string): JobName[] {
+    const names = this.#mounts().flatMap((mount) =>
+      ['', POOL].flatMap((pool) => namesIn(join(mount, `swarm-${owner}`, pool)))
+    )
+    return [...names, ...(this.#earlier?.jobs(owner) ?? [])]
+  }
+
+  /**
+   * Kills the cgroup's processes. Returns true once none is alive. Zombies do not count, but the threads of dying
+   * processes do, as `populated` reports.
    */
   #killOnce(path: string): boolean {
     const unified = this.layout.unified === undefined ? undefined : join(this.layout.unified, this.locate(path))
-    if (unified !== undefined) attempt(() => writeFileSync(join(unified, 'cgroup.kill'), '1'))
+    if (unified !== undefined) ignoreErrors(() => writeFileSync(join(unified, 'cgroup.kill'), '1'))
     const alive = this.pids(path)
       .map(identify)
       .filter((id) => id !== undefined)
@@ -197,13 +206,13 @@ export class Cgroups {
     return [...new Set(mounts)]
   }
 
-  /** A new folder of `cpuset` names no cores. It gets those of the host. */
+  /** A new v1 `cpuset` cgroup has no CPUs, so copy the host's. */
   #allowAllCores(path: string): void {
     const { cpuset } = this.layout
     if (cpuset === undefined) return
     for (const file of ['cpuset.cpus', 'cpuset.mems']) {
       const all = readText(join(cpuset, file)).trim()
-      for (const folder of [dirname(path), path]) attempt(() => writeFileSync(join(cpuset, folder, file), all))
+      for (const folder of [dirname(path), path]) ignoreErrors(() => writeFileSync(join(cpuset, folder, file), all))
     }
   }
 
@@ -226,8 +235,8 @@ export class Cgroups {
   }
 }
 
-/** Kernels that do not count swapped memory lack these files. */
-const OF_SWAP = /swap|memsw/
+/** Kernels without swap accounting lack these files. */
+const SWAP_FILE = /swap|memsw/
 
 function writeSetting(file: string, value: string): void {
   try {
@@ -242,8 +251,8 @@ function inPool(path: string): string {
   return join(dirname(path), POOL, basename(path))
 }
 
-/** Does something to a cgroup that can disappear at any moment, or to a file that older kernels lack. */
-function attempt(work: () => void): void {
+/** Ignores errors, since a cgroup can disappear at any moment, and older kernels lack some files. */
+function ignoreErrors(work: () => void): void {
   try {
     work()
   } catch {}

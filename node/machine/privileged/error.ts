@@ -1,4 +1,4 @@
-/** What a verb can fail with. Each code has one cause that a person can act on. */
+/** Error codes of privileged operations. Each has one cause that the user can act on. */
 export type PrivilegedErrorCode =
   | 'bad-argument'
   | 'missing-ability'

@@ -1,4 +1,7 @@
-/** A packed job may exceed its reservation. When their unit's memory runs out, the job that exceeds it most is evicted. */
+/**
+ * Jobs that share a unit may exceed their memory reservations. When the unit runs out of memory, the job with the
+ * largest excess is evicted.
+ */
 import { join } from 'node:path'
 import type { Cgroups } from './cgroup.ts'
 import { identifyAll, signalProcess } from './host/process-table.ts'
@@ -6,23 +9,23 @@ import { readText } from './host/read.ts'
 import type { MemoryReservation } from './verbs.ts'
 
 const CHECK_MS = 100
-/** How long a killed process gets to free its memory before the job's next one is killed. */
+/** How long a killed process gets to free its memory before the job's next process is killed. */
 const KILL_AGAIN_MS = 1000
 
-/** What the guard reads and does in a job's cgroup. */
+/** The cgroup operations that `MemoryGuard` needs. */
 export interface JobMemory {
   usedMib(path: string): number
   killLargest(path: string): void
 }
 
-interface Watched extends MemoryReservation {
+interface WatchedJob extends MemoryReservation {
   path: string
   killedMs?: number
 }
 
 export class MemoryGuard {
   readonly #memory: JobMemory
-  readonly #jobs = new Map<string, Watched>()
+  readonly #jobs = new Map<string, WatchedJob>()
   #timer: NodeJS.Timeout | undefined
 
   constructor(memory: JobMemory) {
@@ -44,14 +47,14 @@ export class MemoryGuard {
   check(nowMs: number): void {
     // The kernel keeps a single job within the unit.
     if (this.#jobs.size < 2) return
-    const uses = [...this.#jobs.values()].map((job) => {
+    const usages = [...this.#jobs.values()].map((job) => {
       const usedMib = this.#memory.usedMib(job.path)
       return { job, usedMib, excessMib: usedMib - job.reservedMib, isEvicted: job.killedMs !== undefined }
     })
-    let totalMib = uses.reduce((sum, { usedMib }) => sum + usedMib, 0)
-    // What an evicted job is about to free must not cost another job its life.
-    uses.sort((a, b) => Number(b.isEvicted) - Number(a.isEvicted) || b.excessMib - a.excessMib)
-    for (const { job, usedMib, excessMib, isEvicted } of uses) {
+    let totalMib = usages.reduce((sum, { usedMib }) => sum + usedMib, 0)
+    // Count already evicted jobs first, so that no other job is killed for memory that is about to be freed.
+    usages.sort((a, b) => Number(b.isEvicted) - Number(a.isEvicted) || b.excessMib - a.excessMib)
+    for (const { job, usedMib, excessMib, isEvicted } of usages) {
       if (totalMib <= job.unitMib || (!isEvicted && excessMib <= 0)) return
       totalMib -= usedMib
       if (!isEvicted) job.onEvicted(usedMib)
@@ -62,7 +65,10 @@ export class MemoryGuard {
   }
 }
 
-/** Like the kernel, it kills one process at a time, so that the sandbox survives and the job's output can be saved. */
+/**
+ * Like the kernel's OOM killer, this kills one process at a time, so that the sandbox survives and the job's output can
+ * be saved.
+ */
 export function jobMemory(cgroups: Cgroups): JobMemory {
   return {
     usedMib(path) {

@@ -14,13 +14,13 @@ export interface HostNames {
 }
 
 /**
- * The text of /etc/hosts. A sandbox's own name stands for loopback until its address in the job is known, and for that
- * address from then on. torchrun needs this: it looks up its own name and tells the other members the address.
+ * The text of /etc/hosts. A sandbox's host name resolves to loopback until its address in the job is known, and to that
+ * address from then on. torchrun needs this: it resolves its own name and advertises the address to the other members.
  */
 export function hostsText(hostname: string, hosts: readonly HostNames[] = []): string {
-  const isNamed = hosts.some(({ names }) => names.includes(hostname))
+  const hasOwnAddress = hosts.some(({ names }) => names.includes(hostname))
   const lines = hosts.map(({ address, names }) => `${address} ${names.join(' ')}`)
-  const loopback = isNamed ? '127.0.0.1 localhost' : `127.0.0.1 localhost ${hostname}`
+  const loopback = hasOwnAddress ? '127.0.0.1 localhost' : `127.0.0.1 localhost ${hostname}`
   return [loopback, '::1 localhost ip6-localhost', ...lines, ''].join('\n')
 }
 

@@ -1,6 +1,7 @@
 /**
- * The root folder of a container image in a sandbox. The sandbox itself keeps the host's system files, with which Swarm's own
- * programs run. Programs of the image get this folder as their root, and what the sandbox has at the same places.
+ * The root filesystem of a container image in a sandbox. The sandbox itself keeps the host's system files, which
+ * Swarm's own programs use. The image's programs get this folder as their root, with some sandbox paths bind-mounted
+ * into it.
  */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,41 +12,44 @@ import type { ImageSpec, SandboxSpec } from './verbs.ts'
 
 /** CUDA images look for the driver here. */
 export const DRIVER_FOLDER = '/usr/local/nvidia/lib64'
-/** The driver's other files: the path of each in an image, and where hosts have it. `nvoptix.bin` is OptiX's denoiser. */
+/**
+ * The driver's other files: each path in an image, mapped to its possible host paths. `nvoptix.bin` is OptiX's
+ * denoiser.
+ */
 const DRIVER_FILES = {
   '/usr/bin/nvidia-smi': ['/usr/bin/nvidia-smi', '/usr/lib/wsl/lib/nvidia-smi', '/usr/local/nvidia/bin/nvidia-smi'],
   '/usr/share/nvidia/nvoptix.bin': ['/usr/share/nvidia/nvoptix.bin', '/usr/local/share/nvidia/nvoptix.bin']
 }
 
-/** Stands for the number of the job's user in files for an image, since nobody knows it before there is a sandbox. */
-export const OWN_ID = '{uid}'
+/** Placeholder for the job's uid in files for an image. The uid is not known until the sandbox exists. */
+export const UID_PLACEHOLDER = '{uid}'
 
-const FOLDERS = ['/proc', '/dev', '/sys', '/work', '/sent', '/changes', '/ray', IMAGE_CHANGES]
-/** What the image says of names and addresses was true on another machine. */
-const FILES = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf']
+const SHARED_FOLDERS = ['/proc', '/dev', '/sys', '/work', '/sent', '/changes', '/ray', IMAGE_CHANGES]
+/** The image's own versions of these files describe another machine's network. */
+const NETWORK_FILES = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf']
 
-/** What an image's root folder has of its sandbox: the path there, that in the image, and whether it is a folder. */
-type SharedPlace = [source: string, target: string, isFolder: boolean]
+/** A bind mount from the sandbox (`source`) into the image's root (`target`). */
+type SharedMount = [source: string, target: string, isFolder: boolean]
 
-/** What the root folder of an image has of its sandbox. */
-export async function sharedPlaces(
+/** The bind mounts from a sandbox into its image's root. */
+export async function sharedMounts(
   { gpus, binds = [] }: Pick<SandboxSpec, 'gpus' | 'binds'>,
   kept: ImageSpec['kept'] = {}
-): Promise<SharedPlace[]> {
-  const folders = [...FOLDERS, ...binds.map(({ inside }) => inside)].flatMap((path): SharedPlace[] => {
-    const real = kept[path]
-    if (real === undefined) return [[path, path, true]]
-    return entriesOf(path, binds).map(([name, isFolder]) => [join(path, name), join(real, name), isFolder])
+): Promise<SharedMount[]> {
+  const folders = [...SHARED_FOLDERS, ...binds.map(({ inside }) => inside)].flatMap((path): SharedMount[] => {
+    const targetDir = kept[path]
+    if (targetDir === undefined) return [[path, path, true]]
+    return entriesOf(path, binds).map(([name, isFolder]) => [join(path, name), join(targetDir, name), isFolder])
   })
   return [
     ...folders,
-    ...FILES.map((path): SharedPlace => [path, path, false]),
-    ...(hasNvidia(gpus) ? await driverPlaces() : [])
+    ...NETWORK_FILES.map((path): SharedMount => [path, path, false]),
+    ...(hasNvidia(gpus) ? await driverMounts() : [])
   ]
 }
 
-/** The files that the root folder of an image gets for its GPUs, as texts by their paths. */
-export function driverTexts({ gpus }: Pick<SandboxSpec, 'gpus'>): Record<string, string> {
+/** Contents of the GPU driver manifests to write into an image's root, keyed by path. */
+export function driverManifests({ gpus }: Pick<SandboxSpec, 'gpus'>): Record<string, string> {
   return hasNvidia(gpus) ? imageManifests() : {}
 }
 
@@ -53,18 +57,18 @@ function hasNvidia(gpus: SandboxSpec['gpus']): boolean {
   return gpus.some(({ driver }) => driver !== 'amd')
 }
 
-async function driverPlaces(): Promise<SharedPlace[]> {
+async function driverMounts(): Promise<SharedMount[]> {
   const { libraries } = await driverLibraries()
   return [
-    ...[...librariesByName(libraries)].map(([name, path]): SharedPlace => [path, `${DRIVER_FOLDER}/${name}`, false]),
-    ...Object.entries(DRIVER_FILES).flatMap(([target, sources]): SharedPlace[] => {
+    ...[...librariesByName(libraries)].map(([name, path]): SharedMount => [path, `${DRIVER_FOLDER}/${name}`, false]),
+    ...Object.entries(DRIVER_FILES).flatMap(([target, sources]): SharedMount[] => {
       const source = sources.find((path) => existsSync(path))
       return source === undefined ? [] : [[source, target, false]]
     })
   ]
 }
 
-/** What programs of an image need from a folder of the sandbox: each name, and whether it is a folder. */
+/** The entries of a sandbox folder that an image's programs need: each name, and whether it is a folder. */
 function entriesOf(path: string, binds: NonNullable<SandboxSpec['binds']>): Array<[string, boolean]> {
   if (path === '/ray') return [['output', true]]
   const { hostDir } = binds.find(({ inside }) => inside === path) ?? {}
@@ -73,8 +77,8 @@ function entriesOf(path: string, binds: NonNullable<SandboxSpec['binds']>): Arra
 }
 
 /**
- * The layers as an overlay takes them. Many images have a layer twice, and the kernel takes it once. The higher one counts,
- * since it hides all of the lower one.
+ * Orders layers for overlayfs, topmost first. Many images repeat a layer, but the kernel accepts it only once. The
+ * higher copy is kept, since it hides the lower one completely.
  */
 export function highestFirst(layers: readonly string[]): string[] {
   return [...new Set(layers.toReversed())]

@@ -1,19 +1,19 @@
 /** The sandbox levels. ARCHITECTURE.md says how to add one. */
 
-/** A group of verbs that a level has completely or not at all: see `abilities.ts`. */
+/** A group of privileged operations that a level supports completely or not at all. See `abilities.ts`. */
 export type Ability = 'tunnels' | 'egress' | 'egressFilter' | 'mounts' | 'copies' | 'gate' | 'power' | 'eviction'
 
-interface LevelRow {
+interface LevelDefinition {
   /** Its name in `swarm status`. */
   title: string
-  /** Below `host` in the data directory. Each level has records of its own, which only it can undo. */
+  /** Relative to `host` in the data directory. Each level has its own records, which only it can clean up. */
   stateDir: string
   abilities: readonly Ability[]
-  /** An upper bound, which a pool offers until a provider reports what its host allows. */
+  /** The best protection possible at this level. A pool advertises it until a provider reports what its host allows. */
   atBest: Protection
 }
 
-/** The best one first. The keys are values of the setting `sandbox`, and are sent to peers. */
+/** Strongest first. The keys are the values of the `sandbox` setting, and are sent to peers. */
 export const LEVELS = {
   full: {
     title: 'full',
@@ -33,14 +33,14 @@ export const LEVELS = {
     abilities: ['copies', 'eviction'],
     atBest: { network: 'streams', hasOwnUser: true, hidesFiles: true, hasOwnNetwork: false, limitsMemory: false }
   }
-} as const satisfies Record<string, LevelRow>
+} as const satisfies Record<string, LevelDefinition>
 
 export type LevelName = keyof typeof LEVELS
 export const LEVEL_NAMES = Object.keys(LEVELS) as LevelName[]
 export const ROOTLESS_LEVELS = LEVEL_NAMES.filter((level) => level !== 'full')
 
 export function levelHas(level: LevelName, ability: Ability): boolean {
-  const { abilities }: LevelRow = LEVELS[level]
+  const { abilities }: LevelDefinition = LEVELS[level]
   return abilities.includes(ability)
 }
 
@@ -49,7 +49,9 @@ export function hasUnfilteredEgress(level: LevelName): boolean {
   return levelHas(level, 'egress') && !levelHas(level, 'egressFilter')
 }
 
-/** What separates jobs from a host. It is found by trying, since hosts allow these in any combination. */
+/**
+ * How jobs are isolated from a host. It is detected by probing, since hosts support these features in any combination.
+ */
 export interface Isolation extends Protection {
   sandbox: LevelName
 }
@@ -65,7 +67,7 @@ interface Protection {
    * access in the sandbox `userns`.
    */
   hasOwnNetwork: boolean
-  /** A cgroup limits each job's memory. Without one, the node polls it. */
+  /** A cgroup limits each job's memory. Without one, the node polls memory usage. */
   limitsMemory: boolean
 }
 

@@ -1,4 +1,4 @@
-/** What this process holds of one job that it made: network, connection to the internet, sandbox and open sockets. */
+/** The resources that this process holds for one job: network, internet link, sandbox and open sockets. */
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type HostPaths, OpenPaths } from './arguments/host-paths.ts'
@@ -16,10 +16,10 @@ import {
 } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
 import { execIn } from './sandbox/exec.ts'
-import { driverTexts, highestFirst, OWN_ID, sharedPlaces } from './image.ts'
+import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './image.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
-import { asRoot, HOST_NETWORK, type Names } from './names.ts'
+import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
 import { type JobUsage, readTraffic } from './usage.ts'
 import type { HostShell } from './network/host-shell.ts'
 import type { NetShell } from './network/net-shell.ts'
@@ -44,11 +44,13 @@ export interface JobHost {
   records: Records
   /** Absent without root. */
   paths?: HostPaths
-  /** Links to the internet are made and removed one at a time, since all jobs share addresses and the guard table. */
+  /**
+   * Internet links are created and removed one at a time, since all jobs share an address range and the guard table.
+   */
   egressQueue: Queue
 }
 
-/** One job, from the making of its network to its teardown. */
+/** One job, from network creation to teardown. */
 export class Job {
   readonly names: Names
   record: JobRecord
@@ -57,9 +59,9 @@ export class Job {
   #egress: EgressLink | undefined
   #sandbox: Sandbox | undefined
   #tunnel: JobTunnel | undefined
-  /** Folders of the sandbox to which something is attached. */
+  /** Sandbox folders that already have a mount attached. */
   readonly #attached = new Set<string>()
-  /** The last one is in use. Earlier ones have ended, but sockets that they handed over can still be open. */
+  /** The last connector is the active one. Earlier ones have exited, but their sockets may still be open. */
   readonly #connectors: Connector[] = []
 
   constructor(host: JobHost, names: Names, record: JobRecord) {
@@ -68,12 +70,12 @@ export class Job {
     this.record = record
   }
 
-  /** Whether its network is complete, so that no device of it is left in the node's own namespace. */
+  /** Whether its network is fully set up, so that none of its devices is left in the node's own namespace. */
   get hasNetwork(): boolean {
     return this.#tunnel !== undefined
   }
 
-  /** Throws `no-network` while the network is being made. */
+  /** Throws `no-network` while the network is being created. */
   get tunnel(): JobTunnel {
     if (this.#tunnel !== undefined) return this.#tunnel
     throw new PrivilegedError('no-network', `the network of job ${this.names.name} is being made`)
@@ -85,19 +87,29 @@ export class Job {
     throw new PrivilegedError('bad-argument', `job ${this.names.name} has a sandbox already${hint}`)
   }
 
-  /** Takes over a network that has just been made. @param shell the shell inside its namespace */
+  /**
+   * Takes ownership of a newly created network.
+   * @param shell the shell inside its namespace
+   */
   useNetwork(shell: NetShell): void {
     const paths = new Paths(this.names, this.record.listenPort, (script) => this.#host.hostShell.nft(script))
     this.#tunnel = new JobTunnel(this.record.device, this.names, paths, shell)
   }
 
-  /** Makes the job's sandbox and returns its first program. */
+  /** Creates the job's sandbox and returns its first process. */
   async createSandbox(spec: SandboxSpec): Promise<SandboxProcess> {
     this.#checkNoSandbox()
-    // Every job's API needs the helper, whose start would otherwise come after that of the sandbox.
+    // Every job's API needs the connector, so start it now, in parallel with the sandbox.
     if (this.names.namespacePath !== HOST_NETWORK) this.connector()
-    using open = this.#openPaths()
-    this.#sandbox = await createSandbox(this.names, this.record.uid, spec, this.#host.cgroups, open, this.#egress?.host)
+    using openPaths = this.#openPaths()
+    this.#sandbox = await createSandbox(
+      this.names,
+      this.record.uid,
+      spec,
+      this.#host.cgroups,
+      openPaths,
+      this.#egress?.host
+    )
     return this.#sandbox.process
   }
 
@@ -105,14 +117,15 @@ export class Job {
   async exec(spec: ExecSpec): Promise<SandboxProcess> {
     const sandbox = this.#requireSandbox()
     if (spec.task === 'serve') this.#host.paths?.checkServed(spec.argv)
-    using open = this.#openPaths()
-    const output = (file: string): string => (file === 'pipe' || file === 'ignore' ? file : open.log(file))
-    const opened = { ...spec, stdout: output(spec.stdout) }
-    if (spec.stderr !== undefined) opened.stderr = spec.stderr === spec.stdout ? opened.stdout : open.log(spec.stderr)
-    return await execIn(this.names, this.record.uid, sandbox, opened, this.#host.cgroups)
+    using openPaths = this.#openPaths()
+    const output = (file: string): string => (file === 'pipe' || file === 'ignore' ? file : openPaths.log(file))
+    const resolvedSpec = { ...spec, stdout: output(spec.stdout) }
+    if (spec.stderr !== undefined)
+      resolvedSpec.stderr = spec.stderr === spec.stdout ? resolvedSpec.stdout : openPaths.log(spec.stderr)
+    return await execIn(this.names, this.record.uid, sandbox, resolvedSpec, this.#host.cgroups)
   }
 
-  /** The shell of a network that this job took and never used, so that another job can have it. */
+  /** The shell of this job's network, if the network was never used and can be reused by another job. */
   get unusedShell(): NetShell | undefined {
     if (this.#sandbox !== undefined || this.#egress !== undefined || this.#connectors.length > 0) return undefined
     const shell = this.#tunnel?.unusedShell
@@ -125,11 +138,11 @@ export class Job {
     await this.#preferMeshAddress()
   }
 
-  async routeStreams(addresses: readonly string[], open: OpenStream): Promise<void> {
-    await this.tunnel.routeStreams(addresses, open, () => this.connector().listen('127.0.0.1', 0))
+  async routeStreams(addresses: readonly string[], openStream: OpenStream): Promise<void> {
+    await this.tunnel.routeStreams(addresses, openStream, () => this.connector().listen('127.0.0.1', 0))
   }
 
-  /** Connects the job to the internet, unless it is. */
+  /** Connects the job to the internet. Idempotent. */
   async openEgress(): Promise<EgressLink> {
     this.#checkNoSandbox(': connect it to the internet first')
     const { egressQueue, records } = this.#host
@@ -155,15 +168,15 @@ export class Job {
     if (this.#egress !== undefined && address !== undefined) await preferMeshAddress(this.names, this.#egress, address)
   }
 
-  /** Mounts a host folder in the sandbox, unless something is attached to `inside` already. */
+  /** Mounts a host folder at the sandbox path `inside`, unless that path already has a mount. */
   async attach(hostDir: string, inside: string): Promise<void> {
     if (!ATTACHABLE.includes(inside))
       throw new PrivilegedError('bad-argument', `${JSON.stringify(inside)} is no directory that can be attached to`)
-    using open = this.#openPaths()
-    const source = open.directory('layer', hostDir)
+    using openPaths = this.#openPaths()
+    const source = openPaths.directory('layer', hostDir)
     if (!source.startsWith('/') || statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true)
       throw new PrivilegedError('bad-argument', `${JSON.stringify(hostDir)} is not the absolute path of a directory`)
-    await this.#once(inside, async ({ init }) => await this.#host.attacher.call('attach', init, source, inside))
+    await this.#attachOnce(inside, async ({ init }) => await this.#host.attacher.call('attach', init, source, inside))
   }
 
   async attachVenv(layer?: VenvLayer, onlyOverlay = false): Promise<void> {
@@ -172,10 +185,13 @@ export class Job {
     if (replaced.some((path) => path.split('/').includes('..')))
       throw new PrivilegedError('bad-argument', 'a replaced path leads out of the venv')
     if (layer !== undefined) await this.attach(layer.path, '/layer')
-    await this.#once('/env', async ({ init, spec: { venv } }) => {
+    await this.#attachOnce('/env', async ({ init, spec: { venv } }) => {
       if (venv === undefined) throw new PrivilegedError('bad-argument', `job ${this.names.name} has no venv`)
-      using open = this.#openPaths()
-      const sources = [open.directory('venv', venv), layer === undefined ? '' : open.directory('layer', layer.path)]
+      using openPaths = this.#openPaths()
+      const sources = [
+        openPaths.directory('venv', venv),
+        layer === undefined ? '' : openPaths.directory('layer', layer.path)
+      ]
       const args = [this.names.folder, venv, ...sources, replaced, this.record.uid]
       await attacher.call('attach_venv', init, ...args).catch(async (error: unknown) => {
         if (onlyOverlay) throw error
@@ -184,41 +200,60 @@ export class Job {
     })
   }
 
-  /** Makes what holds programs of the sandbox when they open certain files. */
+  /** Creates a file gate, which blocks the sandbox's programs when they open certain files. */
   async makeGate(sandbox: Promise<void>, events: GateEvents): Promise<FileGate> {
     const init = sandbox.then(() => this.#requireSandbox().init)
     return await makeGate(init, events, (path) => this.#host.paths?.locate('gate', path) ?? path)
   }
 
-  /** Gives the job its files at `/work`, once. */
+  /** Mounts the job's files at `/work`. Idempotent. */
   async attachWork(): Promise<void> {
     const { attacher } = this.#host
     const exec = (spec: ExecSpec): Promise<SandboxProcess> => this.exec(spec)
-    await this.#once('/work', async ({ init, spec: { workDir } }) => {
-      using open = this.#openPaths()
-      const sent = open.directory('workDir', workDir)
+    await this.#attachOnce('/work', async ({ init, spec: { workDir } }) => {
+      using openPaths = this.#openPaths()
+      const sent = openPaths.directory('workDir', workDir)
       await fillWork({ names: this.names, uid: this.record.uid, init, sent, attacher, exec })
     })
   }
 
-  /** Gives the job the root folder of its image, once. What the job changes in it lies in the job's own folder. */
+  /**
+   * Mounts the root filesystem of the job's image. Idempotent. The job's changes to it are stored in the job's own
+   * folder.
+   */
   async attachImage({ store, layers, files, kept, belowWork = [] }: ImageSpec): Promise<void> {
     this.#requireSandbox()
     if (!this.#attached.has('/work'))
       throw new PrivilegedError('bad-argument', `job ${this.names.name} needs its files before its image`)
     const { uid } = this.record
-    await this.#once(IMAGE_ROOT, async ({ init, spec }) => {
-      using open = this.#openPaths()
-      const source = open.directory('store', store)
-      const sent = open.directory('workDir', spec.workDir)
+    await this.#attachOnce(IMAGE_ROOT, async ({ init, spec }) => {
+      using openPaths = this.#openPaths()
+      const source = openPaths.directory('store', store)
+      const uploadedDir = openPaths.directory('workDir', spec.workDir)
       const binds = (spec.binds ?? []).map(({ hostDir, inside }) => ({
-        hostDir: open.directory('bind', hostDir),
+        hostDir: openPaths.directory('bind', hostDir),
         inside
       }))
-      const texts = { ...driverTexts(spec), ...files }
-      const named = Object.entries(texts).map(([path, text]) => [path, text.replaceAll(OWN_ID, String(uid))])
-      const rest = [highestFirst(layers), uid, await sharedPlaces({ ...spec, binds }, kept), Object.fromEntries(named)]
-      await this.#host.attacher.call('attach_image', init, this.names.folder, source, ...rest, sent, belowWork)
+      const texts = { ...driverManifests(spec), ...files }
+      const filesWithUid = Object.entries(texts).map(([path, text]) => [
+        path,
+        text.replaceAll(UID_PLACEHOLDER, String(uid))
+      ])
+      const imageArgs = [
+        highestFirst(layers),
+        uid,
+        await sharedMounts({ ...spec, binds }, kept),
+        Object.fromEntries(filesWithUid)
+      ]
+      await this.#host.attacher.call(
+        'attach_image',
+        init,
+        this.names.folder,
+        source,
+        ...imageArgs,
+        uploadedDir,
+        belowWork
+      )
     })
   }
 
@@ -226,31 +261,31 @@ export class Job {
     if (path === '/' || path !== resolve('/', path))
       throw new PrivilegedError('bad-argument', `${JSON.stringify(path)} is not a normalized absolute path`)
     const root = this.#attached.has(IMAGE_ROOT) ? IMAGE_ROOT : '/'
-    using open = this.#openPaths()
-    const source = open.directory('volume', hostDir)
+    using openPaths = this.#openPaths()
+    const source = openPaths.directory('volume', hostDir)
     await this.#host.attacher.call('attach_volume', this.#requireSandbox().init, source, root, path, this.record.uid)
   }
 
-  /** Adds packages to the system files that the job sees, once. */
+  /** Adds packages to the system files that the job sees. Idempotent. */
   async attachPackages({ store, layer }: PackagesSpec): Promise<void> {
-    await this.#once('/usr', async ({ init }) => {
-      using open = this.#openPaths()
-      await this.#host.attacher.call('attach_packages', init, open.directory('store', store), layer)
+    await this.#attachOnce('/usr', async ({ init }) => {
+      using openPaths = this.#openPaths()
+      await this.#host.attacher.call('attach_packages', init, openPaths.directory('store', store), layer)
       const cache = join(this.names.folder, 'etc', 'ld.so.cache')
       await writeLibraryCache(cache, async (spec) => await this.exec(spec))
       await this.#host.attacher.call('attach_library_cache', init, cache)
     })
   }
 
-  /** Attaches something to a folder of the sandbox, unless that was done before. */
-  async #once(inside: string, attach: (sandbox: Sandbox) => Promise<void>): Promise<void> {
+  /** Runs `attach` at most once for each sandbox folder. */
+  async #attachOnce(inside: string, attach: (sandbox: Sandbox) => Promise<void>): Promise<void> {
     const sandbox = this.#requireSandbox()
     if (this.#attached.has(inside)) return
     await attach(sandbox)
     this.#attached.add(inside)
   }
 
-  /** What opens sockets in the job's namespace. */
+  /** Returns the helper that opens sockets in the job's namespace, starting one if needed. */
   connector(): Connector {
     const last = this.#connectors.at(-1)
     if (last?.isEnded === false) return last
@@ -260,23 +295,23 @@ export class Job {
   }
 
   /**
-   * MiB that the job's folder takes, according to the host's own `du`. The files are a stranger's, and `du` follows no
-   * links.
+   * Disk usage of the job's folder in MiB, from the host's `du`. The files are untrusted, and `du` does not follow
+   * symlinks.
    */
   async diskUsageMib(): Promise<number> {
     const du: [string, ...string[]] = ['du', '-skx', '--', this.names.folder]
-    const user = asRoot(this.names)
-    const { stdout } = await runAny(user.length === 0 ? du : ['nsenter', ...user, '--', ...du])
+    const nsenterArgs = nsenterRootArgs(this.names)
+    const { stdout } = await runAny(nsenterArgs.length === 0 ? du : ['nsenter', ...nsenterArgs, '--', ...du])
     return Math.ceil(Number(/^[0-9]+/.exec(stdout)?.[0] ?? 0) / 1024)
   }
 
-  /** What the job takes of the cores, the memory and the network. */
+  /** The job's CPU, memory and network usage. */
   usage(): JobUsage {
     const traffic = this.names.namespacePath !== HOST_NETWORK && this.#sandbox && readTraffic(this.#sandbox.init.pid)
     return { ...this.#host.cgroups.usage(this.names.cgroup), ...traffic }
   }
 
-  /** Kills the sandbox, closes all sockets inside, and ends the processes that this node has in the namespace. */
+  /** Kills the sandbox, closes all sockets inside, and stops this node's processes in the namespace. */
   async close(): Promise<void> {
     await Promise.all([
       ...this.#connectors.map((connector) => connector.close()),
@@ -286,8 +321,9 @@ export class Job {
   }
 
   /**
-   * The parents of its programs have to outlive them. Killed together, the programs would go to the host's init, and the
-   * sandbox could not end before that has reaped them, which some take seconds for.
+   * Kills the sandbox first, while the parents of its processes are still alive. If all were killed together, the
+   * processes would be reparented to the host's init. The sandbox cannot exit until they are reaped, which takes some
+   * init systems seconds.
    */
   async #killSandbox(): Promise<void> {
     if (this.#sandbox === undefined) return

@@ -1,4 +1,4 @@
-/** The jobs of one node on this host, from the making of their networks to the teardown. */
+/** Manages one node's jobs on this host, from network creation to teardown. */
 import { HostPaths } from './arguments/host-paths.ts'
 import type { Policy } from './arguments/policy.ts'
 import type { Smi } from './gpu/power.ts'
@@ -23,15 +23,15 @@ import type { BuildSpec, NetworkSpec, SandboxProcess } from './verbs.ts'
 export interface PrivilegedOptions {
   /** A short hash of the node id, 1-16 lower-case letters or digits. Every name on the host contains it. */
   owner: string
-  /** A folder of this node's own for records and the folders of jobs. Made with mode 0700 if it is missing. */
+  /** This node's folder for records and job folders. Created with mode 0700 if it is missing. */
   stateDir: string
-  /** Limits the paths and ports of the full sandbox. Only root's own trials and tests have none. */
+  /** Limits the paths and ports of the full sandbox. Absent only in tests and in root's own self-checks. */
   policy?: Policy
-  /** What makes WireGuard devices. By default the kernel if it can, and wireguard-go otherwise. */
+  /** The WireGuard implementation. By default the kernel's if available, and wireguard-go otherwise. */
   device?: DeviceKind
   /** Runs `nvidia-smi` to change power limits; for tests. */
   smi?: Smi
-  /** How long after a job took a network that was ready the next one is made, ms; for tests. */
+  /** Delay before the warm pool replaces a network that a job took, ms; for tests. */
   refillMs?: number
 }
 
@@ -44,8 +44,8 @@ export class Jobs implements JobHost {
   readonly #owner: string
   readonly #stateDir: string
   readonly #jobs = new Map<JobName, Job>()
-  readonly #ready: ReadyNetworks
-  /** The verbs of one job run one after the other, so that a teardown never meets a half-made network. */
+  readonly #warmPool: ReadyNetworks
+  /** Serializes each job's operations, so that a teardown never sees a partly created network. */
   readonly #queues = new KeyedQueue()
   #cgroups: Cgroups | undefined
   #device: Promise<DeviceKind> | undefined
@@ -56,7 +56,7 @@ export class Jobs implements JobHost {
     this.records = new Records(stateDir)
     this.paths = new HostPaths(stateDir, policy)
     if (device !== undefined) this.#device = Promise.resolve(device)
-    this.#ready = new ReadyNetworks({
+    this.#warmPool = new ReadyNetworks({
       owner,
       records: this.records,
       deviceKind: () => this.#deviceKind(),
@@ -71,12 +71,12 @@ export class Jobs implements JobHost {
     return this.#cgroups
   }
 
-  /** Makes further networks with the kind of device that a trial has shown to work. */
+  /** Sets the WireGuard implementation for new networks, after a self-check has shown that it works. */
   useDevice(kind: DeviceKind): void {
     this.#device = Promise.resolve(kind)
   }
 
-  /** A job that has a network. */
+  /** Throws `no-network` unless the job has a network here. */
   get(name: JobName): Job {
     const job = this.#jobs.get(name)
     if (job === undefined)
@@ -84,7 +84,7 @@ export class Jobs implements JobHost {
     return job
   }
 
-  /** Does something with a job once all earlier work on it has ended. */
+  /** Runs `work` after all earlier operations on the job have finished. */
   enqueue<T>(name: JobName, work: (job: Job) => Promise<T>): Promise<T> {
     return this.#enqueueWithNames(name, async () => await work(this.get(name)))
   }
@@ -92,26 +92,26 @@ export class Jobs implements JobHost {
   async createNetwork(spec: NetworkSpec): Promise<void> {
     await this.#enqueueWithNames(spec.name, async (names) => {
       if (this.#jobs.has(spec.name)) return
-      const ready = this.#ready.take()
-      const device = ready?.record.device ?? (await this.#deviceKind())
+      const warmNetwork = this.#warmPool.take()
+      const device = warmNetwork?.record.device ?? (await this.#deviceKind())
       const record = await this.records.write({
         owner: this.#owner,
         name: spec.name,
         uid: uidOf(this.#owner, spec.name, this.records.uids()),
         listenPort: spec.listenPort,
         device,
-        base: ready?.names.name,
-        daemon: ready?.record.daemon
+        base: warmNetwork?.names.name,
+        daemon: warmNetwork?.record.daemon
       })
-      // A network that was made ahead of time keeps the names of its namespace and its UAPI socket.
-      const { namespace, namespacePath, uapi } = ready?.names ?? names
+      // A network from the warm pool keeps the names of its namespace and its UAPI socket.
+      const { namespace, namespacePath, uapi } = warmNetwork?.names ?? names
       const job = new Job(this, { ...names, namespace, namespacePath, uapi }, record)
       this.#jobs.set(spec.name, job)
       const onSpawn = async (daemon: JobRecord['daemon']): Promise<void> => {
         job.record = await this.records.write({ ...job.record, daemon })
       }
       try {
-        job.useNetwork(ready?.shell ?? (await buildNetwork(device, job.names, onSpawn)))
+        job.useNetwork(warmNetwork?.shell ?? (await buildNetwork(device, job.names, onSpawn)))
         await assignNetwork(device, job.names, spec)
       } catch (error) {
         await this.#teardown(names)
@@ -120,10 +120,14 @@ export class Jobs implements JobHost {
     })
   }
 
-  /** Keeps networks ready, and the programs that jobs need. */
+  /** Keeps `count` networks in the warm pool, and pre-starts the helper processes that jobs need. */
   async keepReady(count: number): Promise<void> {
-    const isWanted = count > 0
-    await Promise.all([this.#ready.keep(count), this.hostShell.keepReady(isWanted), this.attacher.keepReady(isWanted)])
+    const isEnabled = count > 0
+    await Promise.all([
+      this.#warmPool.keep(count),
+      this.hostShell.keepReady(isEnabled),
+      this.attacher.keepReady(isEnabled)
+    ])
   }
 
   /** Starts a build, which is removed like a job. */
@@ -144,12 +148,12 @@ export class Jobs implements JobHost {
     })
   }
 
-  /** Destroys every job that left a trace on the host, but for those in `keep`. Returns the names. */
+  /** Destroys every job that left resources on the host, except those in `keep`. Returns their names. */
   async sweep(keep: readonly JobName[]): Promise<JobName[]> {
     const all = await findJobs(this.#owner, this.#stateDir, this.cgroups, this.records)
-    // A job that is kept keeps the network that it took, too.
+    // Also spare the warm-pool network (`base`) that each kept job took.
     const kept = await Promise.all(keep.map(async (name) => [name, (await this.records.read(name))?.base]))
-    const spared = new Set([...kept.flat(), ...this.#ready.names()])
+    const spared = new Set([...kept.flat(), ...this.#warmPool.names()])
     const names = all.filter((name) => !spared.has(name))
     const results = await Promise.allSettled(names.map((name) => this.destroy(name)))
     await emptyTrash(trashOf(this.#stateDir))
@@ -157,11 +161,14 @@ export class Jobs implements JobHost {
     return names
   }
 
-  /** Returns a network that a job took and never used to those kept ready. Only the job's files are left then. */
+  /**
+   * Returns a job's unused network to the warm pool, which leaves only its files to remove. False if the network cannot
+   * be returned.
+   */
   async #returnNetwork(name: JobName): Promise<boolean> {
     const job = this.#jobs.get(name)
     const shell = job?.unusedShell
-    if (job === undefined || shell === undefined || !this.#ready.isShort) return false
+    if (job === undefined || shell === undefined || !this.#warmPool.isShort) return false
     const base = this.records.get(job.record.base ?? '')
     if (base === undefined) return false
     await job.tunnel.closePaths()
@@ -169,7 +176,7 @@ export class Jobs implements JobHost {
     const { base: _, daemon: __, ...rest } = job.record
     await this.records.write(rest)
     this.#jobs.delete(name)
-    this.#ready.giveBack({ names: this.#names(base.name), record: base, shell })
+    this.#warmPool.giveBack({ names: this.#names(base.name), record: base, shell })
     return true
   }
 
@@ -186,7 +193,7 @@ export class Jobs implements JobHost {
       cgroups: this.cgroups,
       records: this.records,
       closeEgress: async () => {
-        // Without a record nobody knows whether the job was connected to the internet.
+        // Without a record, it is unknown whether the job had an internet link.
         if (record === undefined || record.egress === true) await this.egressQueue.run(() => closeEgress(names))
       }
     })

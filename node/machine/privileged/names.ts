@@ -1,6 +1,6 @@
 /**
- * All names that a job has on a host. They derive from the owner (a short hash of the node id) and the job's name
- * alone, so that a sweep can find and remove everything of a job of which it knows nothing but the name.
+ * The names of a job's host resources. They derive only from the owner (a short hash of the node id) and the job's
+ * name, so that a sweep can find and remove all of a job's resources from its name alone.
  */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
@@ -33,7 +33,7 @@ export const UAPI_FOLDER = '/var/run/wireguard'
  */
 export const TUNNEL_LINK = 'swarm0'
 
-/** Name of the packet filter's table in the namespace of a job that is connected to the internet. */
+/** Name of the nftables table in the namespace of a job with internet access. */
 export const INSIDE_TABLE = 'swarm'
 
 /** All names of one job. Paths are absolute. */
@@ -41,8 +41,8 @@ export interface Names {
   owner: string
   name: JobName
   /**
-   * `sw<name>`: the device until it is moved into the job's namespace. Unique on the host; 12 characters of the 15 that
-   * Linux allows.
+   * `sw<name>`: the WireGuard interface, until it is moved into the job's namespace. Unique on the host; 12 characters
+   * of the 15 that Linux allows.
    */
   link: string
   /** `swarm-<owner>-<name>` */
@@ -50,7 +50,7 @@ export interface Names {
   namespacePath: string
   /** `swarm-<owner>/<name>`, below the mount point of each cgroup hierarchy. */
   cgroup: string
-  /** `swarm_<name>`: the job's tables in the node's own namespace. */
+  /** `swarm_<name>`: the job's nftables tables in the node's own namespace. */
   table: string
   /** Path of the UAPI socket of wireguard-go. */
   uapi: string
@@ -58,32 +58,34 @@ export interface Names {
   folder: string
   /** Host name inside the sandbox. */
   hostname: string
-  /** Only without root. */
+  /** Present only if the node is not root. */
   userNamespaces?: UserNamespaces
 }
 
 /** The two user namespaces of a job whose node is not root. The node's user is the only one in both. */
 export interface UserNamespaces {
-  /** Path of the one in which that user is root, and tools make the sandbox. */
+  /** Path of the outer namespace, in which that user is root and tools create the sandbox. */
   outerPath: string
-  /** Descriptor of the one inside it, in which that user has the job's uid. It gives no right over the sandbox. */
+  /**
+   * Descriptor of the inner namespace, in which that user has the job's uid. It grants no privileges over the sandbox.
+   */
   innerFd: number
 }
 
 /** The path of a job's network namespace if it has none of its own. */
 export const HOST_NETWORK = '/proc/self/ns/net'
 
-/** Options of `nsenter` for the user namespace in which a job's tools are root. */
-export function asRoot({ userNamespaces }: Pick<Names, 'userNamespaces'>): string[] {
+/** `nsenter` options to enter the user namespace in which a job's tools are root. */
+export function nsenterRootArgs({ userNamespaces }: Pick<Names, 'userNamespaces'>): string[] {
   return userNamespaces === undefined ? [] : [`--user=${userNamespaces.outerPath}`, '--preserve-credentials']
 }
 
-/** Options of `nsenter` for a job's network, as root. */
-export function inNetwork(names: Pick<Names, 'namespacePath' | 'userNamespaces'>): string[] {
-  return [...asRoot(names), ...(names.namespacePath === HOST_NETWORK ? [] : [`--net=${names.namespacePath}`])]
+/** `nsenter` options to enter a job's network namespace as root. */
+export function nsenterNetworkArgs(names: Pick<Names, 'namespacePath' | 'userNamespaces'>): string[] {
+  return [...nsenterRootArgs(names), ...(names.namespacePath === HOST_NETWORK ? [] : [`--net=${names.namespacePath}`])]
 }
 
-/** The name of a job, or of a network made ahead of time (`w` and 9 hex characters). */
+/** The name of a job, or of a network in the warm pool (`w` and 9 hex characters). */
 export const NAME_PATTERN = /^[0-9a-fw][0-9a-f]{9}$/
 
 /**

@@ -1,4 +1,4 @@
-/** Implements the verbs of `verbs.ts`, as root on Linux. */
+/** Implements the privileged operations ("verbs") of `verbs.ts`, as root on Linux. */
 import type { PrivilegedAt } from './abilities.ts'
 import { checkBoundPort, checkMeshPort, checkProbePort } from './arguments/ports.ts'
 import { withParsedArguments } from './signatures.ts'
@@ -14,12 +14,12 @@ import { checkOwner } from './names.ts'
 import { Relays } from './network/relay.ts'
 
 /**
- * When a path of another family is set again, ms. The peer's packets that were under way lead WireGuard back to the old
- * one, and if that happens on both sides, it stays there.
+ * Delays at which the endpoint is set again after a switch of address family. In-flight packets from the peer make
+ * WireGuard roam back to the old endpoint, and if that happens on both sides, it stays there.
  */
 const REPEAT_ENDPOINT_MS = [500, 2_000, 8_000]
 
-/** Makes the verbs of one node. They touch nothing on the host before the first call. */
+/** Creates the privileged operations of one node. Nothing on the host changes before the first call. */
 export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full'> {
   const { owner, stateDir, smi, policy } = options
   checkOwner(owner)
@@ -30,9 +30,9 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
   const egress = new EgressCheck()
   return withParsedArguments({
     async capabilities() {
-      const found = await probe(jobs.cgroups.layout, stateDir, options.device)
-      if (options.device === undefined && found.wireguard !== 'none') jobs.useDevice(found.wireguard)
-      return found
+      const capabilities = await probe(jobs.cgroups.layout, stateDir, options.device)
+      if (options.device === undefined && capabilities.wireguard !== 'none') jobs.useDevice(capabilities.wireguard)
+      return capabilities
     },
 
     createNetwork(spec) {

@@ -1,4 +1,4 @@
-/** Runs work one after the other. */
+/** Runs async tasks one at a time, in order. */
 export class Queue {
   #last: Promise<unknown> = Promise.resolve()
   #unfinished = 0
@@ -40,7 +40,7 @@ export class KeyedQueue {
     }
   }
 
-  /** Resolves once all work so far has ended: that for this key, or without one that for all keys. */
+  /** Resolves once all work queued so far has finished: for this key, or for all keys if none is given. */
   async idle(key?: string): Promise<void> {
     const queues = key === undefined ? [...this.#queues.values()] : [this.#queues.get(key)]
     for (const queue of queues) await queue?.idle()

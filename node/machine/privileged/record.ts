@@ -1,6 +1,7 @@
 /**
- * Records what is about to be made for each job, in one small file. The file exists before the first namespace, link,
- * cgroup, table or file of the job, and is removed last, so that a sweep after a crash at any moment finds everything.
+ * A write-ahead record of each job's resources, in one small file. The file is written before the job's first
+ * namespace, link, cgroup, table or file, and is removed last, so that a sweep after a crash at any moment finds
+ * everything.
  */
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,14 +21,11 @@ export interface JobRecord {
   uid: number
   /** UDP port of its WireGuard socket. */
   listenPort: number
-  /** What made its device, and has to remove it. With `none`, the link only holds the job's addresses. */
+  /** The WireGuard implementation of its device. With `none`, the link only holds the job's addresses. */
   device: 'kernel' | 'wireguard-go' | 'none'
   /** The process of wireguard-go, once it has been started. A sweep finds an unrecorded one by its command line. */
   daemon?: ProcessId
-  /**
-   * Name of the network made ahead of time that this job took, if it did. The UAPI socket of the device keeps that
-   * name.
-   */
+  /** Name of the warm-pool network that this job took, if any. The device's UAPI socket keeps that name. */
   base?: string
   /** Set before the job is connected to the internet. */
   egress?: true
@@ -36,33 +34,32 @@ export interface JobRecord {
 /** The records of one owner, in `<stateDir>/records`. */
 export class Records {
   readonly #folder: string
-  readonly #known = new Map<JobName, JobRecord>()
+  readonly #cache = new Map<JobName, JobRecord>()
 
   constructor(stateDir: string) {
     this.#folder = join(stateDir, 'records')
   }
 
   /**
-   * Writes a record and renames it into place, so that a node killed at any moment leaves all of it or nothing. It is
-   * not synced to the disk, since that would delay every hold by 20-70 ms on a busy disk. After a power failure nothing
-   * is left of a job but its folder, which a sweep finds by the folder's own name.
+   * Writes a record atomically. It is not fsynced, since that would delay every lease reservation by 20-70 ms on a busy
+   * disk. After a power failure only a job's folder is left, which a sweep finds by its name.
    */
   async write(record: Omit<JobRecord, 'version'>): Promise<JobRecord> {
-    const full = { version: RECORD_VERSION, ...record }
+    const versioned = { version: RECORD_VERSION, ...record }
     await mkdir(this.#folder, { recursive: true, mode: 0o700 })
-    await replaceFile(this.#path(record.name), JSON.stringify(full))
-    this.#known.set(record.name, full)
-    return full
+    await replaceFile(this.#path(record.name), JSON.stringify(versioned))
+    this.#cache.set(record.name, versioned)
+    return versioned
   }
 
-  /** The record of a job that this process made. Undefined for all others: a restarted node takes over no jobs. */
+  /** The record of a job that this process created. Undefined for all others: a restarted node does not adopt jobs. */
   get(name: JobName): JobRecord | undefined {
-    return this.#known.get(name)
+    return this.#cache.get(name)
   }
 
   /** The uids of all jobs of this process. */
   uids(): Set<number> {
-    return new Set([...this.#known.values()].map((record) => record.uid))
+    return new Set([...this.#cache.values()].map((record) => record.uid))
   }
 
   /** Reads a job's record from the disk, for a sweep. Undefined if there is none or if it is damaged. */
@@ -74,7 +71,7 @@ export class Records {
     }
   }
 
-  /** Names of all records on the disk. Unfinished ones are included, although nothing was made for those jobs yet. */
+  /** Names of all records on disk. Includes partly written ones, although those jobs have no resources yet. */
   async names(): Promise<JobName[]> {
     const entries = await readdir(this.#folder).catch(() => [])
     return [...new Set(entries.map((entry) => entry.split('.')[0] ?? '').filter((name) => NAME_PATTERN.test(name)))]
@@ -82,7 +79,7 @@ export class Records {
 
   /** Removes a record. This is the last step of a teardown. */
   async remove(name: JobName): Promise<void> {
-    this.#known.delete(name)
+    this.#cache.delete(name)
     await rm(this.#path(name), { force: true })
     await rm(`${this.#path(name)}.new`, { force: true })
   }

@@ -1,4 +1,7 @@
-/** The form of each verb's arguments. The type checker demands a parser for every verb, argument and field. */
+/**
+ * Argument parsers for each privileged operation ("verb"). The type checker requires a parser for every verb, argument
+ * and field.
+ */
 import { resolve } from 'node:path'
 import type { PrivilegedAt } from './abilities.ts'
 import type { HostNames } from './hosts.ts'
@@ -9,45 +12,50 @@ import * as is from './arguments/schema.ts'
 type Verbs = Omit<PrivilegedAt<'full'>, 'level'>
 type Signature<Args extends unknown[]> = { [K in keyof Args]-?: is.Parser<Args[K]> }
 
-const word = is.text('a string without NUL')
-const words = is.list(word)
-/** Networks that are kept ready have other names, and are no caller's. */
+const safeString = is.text('a string without NUL')
+const safeStrings = is.list(safeString)
+/** A job name. This excludes the names of warm-pool networks, which callers must not use. */
 const name = is.pattern('10 lower-case hex characters', /^[0-9a-f]{10}$/)
 const port = is.integer(1, 65_535)
 const amount = is.number(0, 2 ** 32)
-const large = is.number(0, Number.MAX_SAFE_INTEGER)
+const largeAmount = is.number(0, Number.MAX_SAFE_INTEGER)
 const env = is.record(is.string, is.string)
 
-/** `HostPaths` checks the rest when it is opened. */
-const hostPath = word
-/** Root joins it to a directory of its own. */
+/** `HostPaths` validates it further when it is opened. */
+const hostPath = safeString
+/** Must be normalized, because root appends it to one of its own directories. */
 const innerPath = is.text('a normalized absolute path', (path) => path === resolve('/', path))
 const venvPath = is.text('a path that stays in the venv', (path) => !/^\/|(^|\/)\.\.(\/|$)/.test(path))
-/** It becomes part of a mount's options. */
+/** Restricted, because it becomes part of a mount's options. */
 const layer = is.pattern('the name of a layer', /^\w[\w.-]{0,254}$/)
 
-const endpoint = is.object<Spec.TunnelPath['to']>({ address: word, port })
+const endpoint = is.object<Spec.TunnelPath['to']>({ address: safeString, port })
 const tunnelPath = is.object<Spec.TunnelPath>({ to: endpoint, candidates: is.list(endpoint) })
 const peer = is.object<Spec.TunnelPeer>({
   publicKey: is.bytes,
   presharedKey: is.optional(is.bytes),
   endpoint: is.optional(endpoint),
   path: is.optional(tunnelPath),
-  handshake: is.optional(large),
-  allowedIps: words
+  handshake: is.optional(largeAmount),
+  allowedIps: safeStrings
 })
-const side = is.object<Spec.RelaySide>({ port, peer: endpoint })
-const pair = is.object<Spec.RelayPair>({ id: word, sides: is.tuple(side, side), bytesPerSecond: large, ttlMs: large })
+const relaySide = is.object<Spec.RelaySide>({ port, peer: endpoint })
+const relayPair = is.object<Spec.RelayPair>({
+  id: safeString,
+  sides: is.tuple(relaySide, relaySide),
+  bytesPerSecond: largeAmount,
+  ttlMs: largeAmount
+})
 
 const gpu = is.object<Spec.GpuDevice>({
-  uuid: word,
+  uuid: safeString,
   minor: is.integer(0, 2 ** 20 - 1),
   migCapabilityPaths: is.optional(
     is.list(is.pattern('the device node of a MIG slice', /^\/dev\/nvidia-caps\/nvidia-cap\d+$/))
   ),
   driver: is.optional(is.oneOf('nvidia', 'amd', 'wsl'))
 })
-/** The driver refuses watts beyond the GPU's own range. */
+/** The driver rejects a wattage outside the GPU's own range. */
 const powerLimit = is.object<Spec.PowerLimit>({ gpu: is.pattern("a GPU's UUID", /^[a-z0-9][\w.:-]*$/i), watts: amount })
 
 const limits = is.object<Spec.Limits>({
@@ -58,19 +66,21 @@ const limits = is.object<Spec.Limits>({
   tmpMib: amount,
   slot: is.optional(is.object<{ cpus: number; threads: number }>({ cpus: amount, threads: amount }))
 })
-const launched = { name, limits, readOnly: is.list(hostPath), argv: words, env, logFile: hostPath }
+const launchFields = { name, limits, readOnly: is.list(hostPath), argv: safeStrings, env, logFile: hostPath }
 const sandbox = is.object<Spec.SandboxSpec>({
-  ...launched,
+  ...launchFields,
   gpus: is.list(gpu),
   writable: is.optional(is.list(hostPath)),
-  binds: is.optional(is.list(is.object<{ hostDir: string; inside: string }>({ hostDir: hostPath, inside: word }))),
+  binds: is.optional(
+    is.list(is.object<{ hostDir: string; inside: string }>({ hostDir: hostPath, inside: safeString }))
+  ),
   venv: is.optional(hostPath),
   workDir: hostPath
 })
 const program = is.object<Spec.ExecSpec>({
-  argv: words,
+  argv: safeStrings,
   env,
-  cwd: word,
+  cwd: safeString,
   inImage: is.optional(is.boolean),
   task: is.optional(is.oneOf('find', 'serve')),
   stdin: is.optional(is.oneOf('ignore')),
@@ -90,28 +100,28 @@ const SIGNATURES: { [Verb in keyof Verbs]: Signature<Parameters<Verbs[Verb]>> } 
   capabilities: [],
   createNetwork: [is.object<Spec.NetworkSpec>({ name, privateKey: is.bytes, listenPort: port })],
   keepReady: [is.integer(0, 16)],
-  assignAddresses: [name, words],
+  assignAddresses: [name, safeStrings],
   setPeers: [name, is.list(peer)],
   peerStats: [name],
   openPaths: [name, port],
   switchPath: [name, is.bytes, tunnelPath],
   setMtu: [name, amount],
-  routeStreams: [name, words, is.callback()],
-  relay: [pair, large],
+  routeStreams: [name, safeStrings, is.callback()],
+  relay: [relayPair, largeAmount],
   relayedBytes: [],
-  closeRelay: [word],
+  closeRelay: [safeString],
   egressMissing: [],
   openEgress: [name],
-  forbidAddresses: [name, words],
+  forbidAddresses: [name, safeStrings],
   egressUsage: [name],
   prepareGpu: [gpu],
   powerProblem: [powerLimit],
   limitPower: [name, is.list(powerLimit)],
   createSandbox: [sandbox],
   exec: [name, program],
-  connect: [name, port, is.optional(word), is.optional(word)],
-  listen: [name, word, port],
-  attach: [name, hostPath, word],
+  connect: [name, port, is.optional(safeString), is.optional(safeString)],
+  listen: [name, safeString, port],
+  attach: [name, hostPath, safeString],
   attachVenv: [name, is.optional(venvLayer), is.optional(is.boolean)],
   makeGate: [
     name,
@@ -122,8 +132,8 @@ const SIGNATURES: { [Verb in keyof Verbs]: Signature<Parameters<Verbs[Verb]>> } 
   attachImage: [name, image],
   attachVolume: [name, hostPath, innerPath],
   attachPackages: [name, is.object<Spec.PackagesSpec>({ store: hostPath, layer })],
-  build: [is.object<Spec.BuildSpec>({ ...launched, isOffline: is.optional(is.boolean), folder: hostPath })],
-  nameHosts: [name, is.list(is.object<HostNames>({ address: word, names: words }))],
+  build: [is.object<Spec.BuildSpec>({ ...launchFields, isOffline: is.optional(is.boolean), folder: hostPath })],
+  nameHosts: [name, is.list(is.object<HostNames>({ address: safeString, names: safeStrings }))],
   oomKills: [name],
   guardMemory: [
     name,
@@ -135,13 +145,13 @@ const SIGNATURES: { [Verb in keyof Verbs]: Signature<Parameters<Verbs[Verb]>> } 
   sweep: [is.list(name)]
 }
 
-/** The same verbs for a caller that may pass anything. */
+/** Wraps the verbs so that they validate their arguments, for an untrusted caller. */
 export function withParsedArguments(verbs: Verbs): PrivilegedAt<'full'> {
-  const parsing = Object.entries<Array<is.Parser<unknown>>>(SIGNATURES).map(([verb, parsers]) => {
+  const wrapped = Object.entries<Array<is.Parser<unknown>>>(SIGNATURES).map(([verb, parsers]) => {
     const parse = is.tuple<unknown[]>(...parsers)
     const call = (...args: unknown[]): unknown => Reflect.apply(verbs[verb as keyof Verbs], verbs, parse(args, verb))
-    // Only this verb returns no promise.
+    // `guardMemory` is the only synchronous verb.
     return [verb, verb === 'guardMemory' ? call : async (...args: unknown[]) => await call(...args)]
   })
-  return { ...(Object.fromEntries(parsing) as Verbs), level: 'full' }
+  return { ...(Object.fromEntries(wrapped) as Verbs), level: 'full' }
 }

@@ -15,17 +15,20 @@ export const ETC_ENTRIES = [
   ...['ssl/certs', 'ssl/openssl.cnf', 'ca-certificates', 'pki', 'crypto-policies', 'fonts']
 ]
 
-/** Folders below the root that are links into /usr on most systems, and real folders on older ones. */
+/** Top-level folders that are symlinks into /usr on most systems, and real folders on older ones. */
 export const SYSTEM_FOLDERS = ['bin', 'sbin', 'lib', 'lib32', 'lib64', 'libx32']
 
-/** Folders that a sandbox has anyway. `bindArguments` makes every other parent of a path. */
+/** Folders that a sandbox always has. `bindArguments` creates every other parent of a path. */
 const EXISTING_FOLDERS = ['/', '/usr', '/etc', '/var', '/run', '/proc', '/dev', '/tmp', '/dev/shm', '/ray', '/work']
 
-/** Arguments of bwrap for the namespaces of every sandbox. It ends with its node, and types into no terminal. */
-export const APART =
+/**
+ * bwrap isolation arguments for every sandbox: it gets its own namespaces, dies with its node, and has no controlling
+ * terminal.
+ */
+export const ISOLATION_ARGUMENTS =
   '--unshare-pid --unshare-ipc --unshare-uts --unshare-cgroup-try --die-with-parent --new-session'.split(' ')
 
-/** Arguments of bwrap that make folders which everybody can read. Others would be root's alone. */
+/** bwrap arguments that create world-readable folders. By default, only root could read them. */
 export function folderArguments(...paths: string[]): string[] {
   return paths.flatMap((path) => ['--perms', '0755', '--dir', path])
 }
@@ -61,7 +64,7 @@ export function etcArguments(names: Names, uid: number, nameServer?: string): st
   return args
 }
 
-/** A job in the host's network asks the host's name servers. */
+/** A job in the host's network uses the host's name servers. */
 function hostResolver(): Record<string, string> {
   return {
     'nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files dns\n',
@@ -70,7 +73,7 @@ function hostResolver(): Record<string, string> {
 }
 
 /**
- * The generated files. They name the job's user, and the sandbox's own host name, which Gloo and others look up.
+ * The generated /etc files. They define the job's user, and the sandbox's host name, which Gloo and others look up.
  * @param nameServer the host's end of the job's link, if the job is connected to the internet
  */
 export function etcFiles(hostname: string, uid: number, nameServer?: string): Record<string, string> {
@@ -88,16 +91,19 @@ export function etcFiles(hostname: string, uid: number, nameServer?: string): Re
 }
 
 /**
- * Arguments of bwrap that mount host paths at the same path inside. Missing parent folders are made first with mode
- * 0755, because bwrap itself would make them 0700 for root. Paths inside of /usr or of another mounted path are left
- * out, since the sandbox sees them anyway.
+ * bwrap arguments that mount host paths at the same path inside. Missing parent folders are created first with mode
+ * 0755, because bwrap itself would make them 0700 for root. Paths inside /usr or another mounted path are skipped,
+ * since the sandbox sees them anyway.
  */
 export function bindArguments(option: '--bind' | '--ro-bind' | '--dev-bind', paths: string[]): string[] {
-  return atOwnPaths(paths, (path) => [option, path, path])
+  return samePathMountArguments(paths, (path) => [option, path, path])
 }
 
-/** The same with other arguments for each mount. As none is made inside another, no link in one leads bwrap elsewhere. */
-export function atOwnPaths(paths: string[], mount: (path: string) => string[]): string[] {
+/**
+ * Like `bindArguments`, with custom arguments for each mount. Mounts are never nested, so a symlink in one cannot
+ * redirect bwrap.
+ */
+export function samePathMountArguments(paths: string[], mount: (path: string) => string[]): string[] {
   const args: string[] = []
   const existing = new Set([...EXISTING_FOLDERS, ...SYSTEM_FOLDERS.map((name) => `/${name}`)])
   const mounted = ['/usr']

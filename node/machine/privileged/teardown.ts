@@ -1,7 +1,7 @@
 /**
- * Removes everything that was made for a job. It needs nothing but the job's name, so that a sweep works after a crash
- * at any moment. The order matters: processes and cgroups first, and the record last. In between, the files go beside
- * the network: the namespace, a device that was not moved yet, tables on the host, and the daemon with its socket.
+ * Removes all of a job's resources. It needs only the job's name, so that a sweep works after a crash at any moment.
+ * The order matters: processes and cgroups first, and the record last. In between, the files are removed in parallel
+ * with the network: the namespace, a device that was not moved yet, tables on the host, and the daemon with its socket.
  */
 import { basename, dirname, join } from 'node:path'
 import type { Cgroups } from './cgroup.ts'
@@ -18,9 +18,9 @@ import { reapDaemon } from './network/wireguard-go.ts'
 import { namesIn } from './host/read.ts'
 
 /** What a teardown needs besides the job's names. */
-export interface Teardown {
+export interface TeardownOptions {
   daemon: ProcessId | undefined
-  /** Names of the network made ahead of time that the job took, if it did. */
+  /** Names of the warm-pool network that the job took, if any. */
   base: Names | undefined
   /** Whether the device is known to be in the job's namespace, with which it disappears. Default false. */
   isDeviceMoved?: boolean
@@ -31,34 +31,35 @@ export interface Teardown {
 }
 
 /**
- * Removes everything of a job. Idempotent. If it rejects with `destroy-incomplete`, the record stays for the next
+ * Removes all of a job's resources. Idempotent. If it rejects with `destroy-incomplete`, the record stays for the next
  * sweep.
  */
-export async function teardown(names: Names, parts: Teardown): Promise<void> {
-  const { base, cgroups, records, closeEgress } = parts
+export async function teardown(names: Names, options: TeardownOptions): Promise<void> {
+  const { base, cgroups, records, closeEgress } = options
   await cgroups.destroy(names.cgroup)
   await closeEgress?.()
   // The network's removal mostly waits for the kernel.
-  const removals = await Promise.allSettled([removeNetwork(names, parts), removeJobFolder(names)])
+  const removals = await Promise.allSettled([removeNetwork(names, options), removeJobFolder(names)])
   for (const removal of removals) if (removal.status === 'rejected') throw removal.reason
   await records.remove(names.name)
   if (base !== undefined) await records.remove(base.name)
 }
 
-async function removeNetwork(names: Names, { daemon, base, isDeviceMoved = false }: Teardown): Promise<void> {
-  const all = base === undefined ? [names] : [names, base]
-  await Promise.all(all.map(deleteNamespace))
-  await Promise.all([...(isDeviceMoved ? [] : all.map(deleteUnmovedDevice)), deleteHostTable(names)])
-  for (const each of all) await reapDaemon(each, daemon)
+async function removeNetwork(names: Names, { daemon, base, isDeviceMoved = false }: TeardownOptions): Promise<void> {
+  const allNames = base === undefined ? [names] : [names, base]
+  await Promise.all(allNames.map(deleteNamespace))
+  await Promise.all([...(isDeviceMoved ? [] : allNames.map(deleteUnmovedDevice)), deleteHostTable(names)])
+  for (const each of allNames) await reapDaemon(each, daemon)
 }
 
-/** Where the files of ended jobs wait for their deletion. */
+/** The folder in which finished jobs' files await deletion. */
 export function trashOf(stateDir: string): string {
   return join(stateDir, 'removed')
 }
 
 /**
- * Removes a job's files and then its record. Nothing else of the job may be left. Rejects with `destroy-incomplete`.
+ * Removes a job's files and then its record. Call it only when all its other resources are gone. Rejects with
+ * `destroy-incomplete`.
  */
 export async function removeFiles(names: Names, records: Records): Promise<void> {
   await removeJobFolder(names)
@@ -76,11 +77,11 @@ async function removeJobFolder({ folder }: Names): Promise<void> {
 /** Tools that a node runs with a job's namespace or link in their arguments. */
 const JOB_TOOLS = new Set(['ip', 'mount', 'nsenter', 'setpriv', 'sh', 'env', 'bwrap'])
 
-/** How long a killed tool may take to be gone, ms. */
+/** How long a killed tool may take to exit, ms. */
 const KILL_MS = 2_000
 
 /**
- * Kills the tools that are still running for a job whose node has died. Otherwise one of them could make something
+ * Kills the tools that are still running for a job whose node has died. Otherwise one of them could create a resource
  * after the sweep.
  */
 export async function killOrphanedTools(names: Names): Promise<void> {

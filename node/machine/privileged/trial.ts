@@ -1,6 +1,7 @@
 /**
- * Runs a small job through the code that runs all jobs: it gets a tunnel with keys, addresses and a peer, a cgroup, a
- * sandbox with its own user, and files. Only that shows what a kernel, a container or a security policy refuses.
+ * The host self-test, called a trial: runs a small job through the real code path, with a tunnel (keys, addresses and a
+ * peer), a cgroup, a sandbox with its own user, and files. Only that reveals what a kernel, a container or a security
+ * policy refuses.
  */
 import { randomBytes } from 'node:crypto'
 import { readlinkSync } from 'node:fs'
@@ -15,25 +16,25 @@ import { Jobs } from './jobs.ts'
 import type { DeviceKind } from './network/device.ts'
 
 /** Only root writes here, and a reboot empties it. */
-const PARENT = '/run'
-/** A trial's folder names its owner, and the PID namespace, pid and start time of its process. */
-const FOLDER = /^swarm-trial-([0-9a-f]+)-([0-9]+)-([0-9]+)-([0-9]+)$/
+const TRIALS_DIR = '/run'
+/** A trial's folder name contains its owner, and the PID namespace, pid and start time of its process. */
+const FOLDER_PATTERN = /^swarm-trial-([0-9a-f]+)-([0-9]+)-([0-9]+)-([0-9]+)$/
 
 const LIMITS = { memoryMib: 128, cpus: 1, pids: 16, shmMib: 1, tmpMib: 1 }
 
-/** The step at which a trial failed, and what the failing tool said. */
+/** The step at which a trial failed, and the failing tool's error output. */
 export interface TrialFailure {
   step: 'tunnel' | 'addresses' | 'sandbox' | 'streams'
   cause: string
 }
 
-/** Tries a job with this kind of device, and removes it. Undefined if it worked. Never rejects. */
+/** Runs a trial job with this kind of device, and removes it. Returns undefined on success. Never rejects. */
 export async function tryJob(device: DeviceKind): Promise<TrialFailure | undefined> {
-  // An owner of its own keeps it apart from the jobs of a running node, and from other trials.
+  // A random owner separates it from the jobs of a running node, and from other trials.
   const owner = randomBytes(5).toString('hex')
   const name = randomBytes(5).toString('hex')
   const folder = join(
-    PARENT,
+    TRIALS_DIR,
     `swarm-trial-${owner}-${pidNamespace()}-${process.pid}-${identify(process.pid)?.startTime}`
   )
   const jobs = new Jobs({ owner, stateDir: folder, device })
@@ -47,13 +48,13 @@ export async function tryJob(device: DeviceKind): Promise<TrialFailure | undefin
     step = 'addresses'
     await job.join(['100.64.0.1/16', 'fd00::1/64'])
     step = 'sandbox'
-    const streams = streamsProblem(job)
+    const streamsCheck = streamsProblem(job)
     try {
       await trySandbox(job, folder)
     } finally {
-      await streams
+      await streamsCheck
     }
-    const cause = await streams
+    const cause = await streamsCheck
     return cause === undefined ? undefined : { step: 'streams', cause }
   } catch (error) {
     return { step, cause: lastLines(readText(join(folder, 'log'))) || (error as Error).message }
@@ -68,12 +69,15 @@ async function tryPeer({ tunnel }: Job): Promise<void> {
   if ((await tunnel.stats()).length !== 1) throw new Error('the WireGuard device does not list its peer')
 }
 
-/** Why the connections of this job, which has the address 100.64.0.1, cannot become streams. Undefined if they can. */
+/**
+ * Why this job's connections cannot be routed over streams, or undefined if they can. The job must have the address
+ * 100.64.0.1.
+ */
 export async function streamsProblem(job: Job): Promise<string | undefined> {
-  const other = '100.64.0.3'
+  const peerAddress = '100.64.0.3'
   try {
-    await job.routeStreams([other], async () => new PassThrough())
-    const socket = await job.connector().connect(1, other)
+    await job.routeStreams([peerAddress], async () => new PassThrough())
+    const socket = await job.connector().connect(1, peerAddress)
     socket.destroy()
     return undefined
   } catch (error) {
@@ -97,7 +101,7 @@ export async function trySandbox(
   if (code !== 0) throw new Error(`its program ended with ${signal ?? `exit code ${code}`}`)
 }
 
-/** If something cannot be removed, the folder stays for a later process. */
+/** If something cannot be removed, the folder stays, so that a later trial can retry. */
 async function remove(jobs: Jobs, folder: string): Promise<void> {
   try {
     await Promise.all([jobs.sweep([]), jobs.attacher.keepReady(false)])
@@ -107,10 +111,10 @@ async function remove(jobs: Jobs, folder: string): Promise<void> {
 
 /** Removes the trials of processes that were killed. */
 async function removeAbandoned(): Promise<void> {
-  for (const entry of namesIn(PARENT)) {
-    const [, owner = '', namespace, pid, startTime = ''] = FOLDER.exec(entry) ?? []
+  for (const entry of namesIn(TRIALS_DIR)) {
+    const [, owner = '', namespace, pid, startTime = ''] = FOLDER_PATTERN.exec(entry) ?? []
     if (namespace !== pidNamespace() || isAlive({ pid: Number(pid), startTime })) continue
-    const stateDir = join(PARENT, entry)
+    const stateDir = join(TRIALS_DIR, entry)
     await remove(new Jobs({ owner, stateDir }), stateDir)
   }
 }

@@ -1,11 +1,13 @@
 /**
  * The interface to everything on a host that needs root: namespaces, WireGuard, nftables, cgroups and bubblewrap. It is
- * a small closed set of verbs with typed, serialisable arguments. This folder imports no npm package, so that it can
- * be a process of its own, while everything that parses strangers' bytes runs unprivileged. The full sandbox therefore
- * trusts no argument: `signatures.ts` checks their forms, and `arguments/` paths and ports against the node's `Policy`.
+ * a small, closed set of operations, called verbs, with typed, serialisable arguments. This folder imports no npm
+ * package, so that it can run as a separate process, while everything that parses untrusted input runs unprivileged.
+ * The full sandbox therefore trusts no argument: `signatures.ts` checks their types, and `arguments/` checks paths and
+ * ports against the node's `Policy`.
  *
- * Every verb is idempotent where that is possible, and every resource is recorded in `stateDir` before it is made. All
- * names on the host derive from `JobName`, so a sweep touches only what its own node made.
+ * Every verb is idempotent where possible, and every resource is recorded in `stateDir` before it is created. All names
+ * on the host derive from `JobName`, so a sweep (the cleanup of leftovers at startup) touches only its own node's
+ * resources.
  */
 import type { Duplex, Readable, Writable } from 'node:stream'
 import type { Server, Socket } from 'node:net'
@@ -25,17 +27,17 @@ export interface Capabilities {
   limitsCpu?: boolean
   /** Where jobs have their folders, if not in the node's data directory. */
   scratch?: string | undefined
-  /** By default the level's `atBest`. */
+  /** Defaults to the sandbox level's `atBest`. */
   isolation?: Isolation
-  /** Why no connections of a job can be carried by streams. Absent if they can. */
+  /** Why a job's connections cannot be routed over streams. Absent if they can. */
   streamsMissing?: string
   /** Why no folder can be attached to a running sandbox, which building environments needs. Absent if it works. */
   attachMissing?: string
-  /** Why programs cannot wait for a file when they open it. Absent if they can. */
+  /** Why file gates, which block a program from opening an incomplete file, do not work. Absent if they do. */
   gateMissing?: string
   /** Why no job can run in a container image. Absent if it can. */
   imagesMissing?: string
-  /** The version of the host's C library, if packages of Debian can be added to its system files. */
+  /** The version of the host's C library, if Debian packages can be added to its system files. */
   libc?: string
   /** One line for each missing part, with the command that installs it. Empty if nothing is missing. */
   missing: string[]
@@ -68,9 +70,9 @@ export interface TunnelPeer {
    */
   path?: TunnelPath
   /**
-   * With `path`: this side starts the handshake as soon as the peer is set, and once more whenever the number changes,
-   * because WireGuard itself repeats a handshake only after 5 s. Without it, this side waits for the peer's. One side of
-   * a pair has it.
+   * With `path`: this side starts the handshake as soon as the peer is set, and again whenever this number changes,
+   * because WireGuard itself retries only after 5 s. If absent, this side waits for the peer's handshake. Set on one
+   * side of each pair.
    */
   handshake?: number
   /** CIDRs such as `100.64.0.2/32` and `fd…/128`. The member with Ray's head also has `100.64.255.1/32`. */
@@ -79,13 +81,13 @@ export interface TunnelPeer {
 
 /** The network path to a peer, over IPv4 or IPv6. */
 export interface TunnelPath {
-  /** Where datagrams to the peer go. */
+  /** The destination of datagrams to the peer. */
   to: { address: string; port: number }
   /**
-   * Where datagrams of the peer may come from, besides `to`. What comes from elsewhere is dropped if all peers of the
-   * job have paths. So an address from which the peer sends has to be listed before the peer uses it for the tunnel.
-   * Both sides should choose the same family. Until the peer has switched too, WireGuard follows it, and the first
-   * candidate of its family is where the datagrams go: list the path that was in use first.
+   * The peer's allowed source addresses, besides `to`. If all of the job's peers have paths, datagrams from other
+   * addresses are dropped, so list an address before the peer uses it for the tunnel. Both sides should choose the same
+   * address family. Until the peer has switched too, WireGuard replies in the peer's family, to the first candidate of
+   * that family: list the previous path first.
    */
   candidates: Array<{ address: string; port: number }>
 }
@@ -93,14 +95,14 @@ export interface TunnelPath {
 /** Opens a stream to a port of another member. Rejects if nothing listens there. */
 export type OpenStream = (address: string, port: number) => Promise<Duplex>
 
-/** Two IPv4 addresses whose datagrams this host passes on to each other. */
+/** Two IPv4 addresses between which this host relays datagrams. */
 export interface RelayPair {
   /** 1 to 32 lower-case letters or digits. */
   id: string
   sides: [RelaySide, RelaySide]
-  /** Cap for both directions together. What exceeds it is dropped. */
+  /** Limit for both directions together. Excess traffic is dropped. */
   bytesPerSecond: number
-  /** The pair ends by itself after this time, also if its node has died by then. */
+  /** The pair expires after this time, even if its node has died by then. */
   ttlMs: number
 }
 
@@ -126,11 +128,14 @@ export interface Limits {
   pids: number
   shmMib: number
   tmpMib: number
-  /** For a packed job, whose other limits are those of the shared unit: its own cores, and how many threads suit it. */
+  /**
+   * For a job that shares a unit with others: its own cores and suggested thread count. The other limits are then those
+   * of the whole unit.
+   */
   slot?: { cpus: number; threads: number }
 }
 
-/** The memory that is reserved for a packed job, and that of the unit which it shares. */
+/** The memory reserved for a job that shares a unit, and the unit's total memory. */
 export interface MemoryReservation {
   reservedMib: number
   unitMib: number
@@ -148,13 +153,13 @@ export interface GpuDevice {
   minor: number
   migCapabilityPaths?: string[]
   /**
-   * The kernel's side of the GPU, by default `nvidia`. `amd` is ROCm with `/dev/kfd`. `wsl` is Windows' `/dev/dxg`, which
-   * all GPUs of the machine share: a job can use all of them, so they have to be leased together.
+   * The kernel driver, by default `nvidia`. `amd` is ROCm with `/dev/kfd`. `wsl` is Windows' `/dev/dxg`, which all GPUs
+   * of the machine share: a job can use all of them, so they have to be leased together.
    */
   driver?: 'nvidia' | 'amd' | 'wsl'
 }
 
-/** The most that a GPU may draw. `gpu` is its UUID, and not that of a MIG slice. */
+/** A GPU's maximum power draw. `gpu` is the UUID of the GPU, not of a MIG slice. */
 export interface PowerLimit {
   gpu: string
   watts: number
@@ -173,11 +178,13 @@ export interface SandboxSpec {
   /** Host folders bound writable at their own path. A `Policy` allows none. */
   writable?: string[]
   /**
-   * Host folders bound read-only at another path inside. The path is one word below the root, such as `/swarm` or
+   * Host folders bound read-only at another path inside. That path must be a top-level folder, such as `/swarm` or
    * `/data`.
    */
   binds?: Array<{ hostDir: string; inside: string }>
-  /** The one of `readOnly` that `attachVenv` makes writable. `/env` links to it, and `/runtime` shows it unchanged. */
+  /**
+   * The entry of `readOnly` that `attachVenv` makes writable. `/env` links to it, and `/runtime` shows it unchanged.
+   */
   venv?: string
   /**
    * Host folder with the job's files, bound read-only at `/sent`. Owned by the node, never writable by the job. It may be
@@ -193,18 +200,18 @@ export interface SandboxSpec {
 }
 
 /**
- * A program that makes files for later jobs. It runs in the host's network as a user of its own, and sees the host's
+ * A program that produces files for later jobs. It runs in the host's network as its own user, and sees the host's
  * system files and one folder.
  */
 export interface BuildSpec {
-  /** 10 random hex characters, in the format of a job's name. `destroy` ends the build and removes what it left. */
+  /** 10 random hex characters, in the format of a job's name. `destroy` stops the build and cleans up after it. */
   name: JobName
   limits: Limits
   /** Whether it has no network at all. Default false. */
   isOffline?: boolean
   /** Host paths bound read-only at their own path. */
   readOnly: string[]
-  /** The host folder that the build may write to, at `/build` inside. It comes to belong to the build's user. */
+  /** The host folder that the build may write to, at `/build` inside. It is chowned to the build's user. */
   folder: string
   argv: string[]
   env: Record<string, string>
@@ -212,7 +219,7 @@ export interface BuildSpec {
   logFile: string
 }
 
-/** A program beside the first one in a running sandbox (the driver, a packer, the dashboard). */
+/** An additional program in a running sandbox (the driver, the output archiver, the dashboard). */
 export interface ExecSpec {
   argv: string[]
   env: Record<string, string>
@@ -220,14 +227,17 @@ export interface ExecSpec {
   /** Whether its root folder is that of the job's image. Default false. */
   inImage?: boolean
   /**
-   * What is done instead of running the program. `find` only looks for it: exit code 0, 126 if it cannot be executed, 127 if it is
-   * not there. With `serve`, `argv` is a managed Python, and Swarm's `image_shell.py`, or its `ssh.py` and the folder
-   * of the SSH package. All of it is loaded outside, so an image needs no Python.
+   * An alternative to running the program. `find` only looks it up: exit code 0, 126 if it cannot be executed, 127 if
+   * it is missing. With `serve`, `argv` is a managed Python followed by Swarm's `image_shell.py`, or by its `ssh.py`
+   * and the folder of the SSH package. These are loaded outside the image, so the image needs no Python.
    */
   task?: 'find' | 'serve'
   /** With 'ignore' it reads /dev/null. By default it reads a socket, which cannot be opened as /dev/stdin. */
   stdin?: 'ignore'
-  /** Host file for stdout and stderr, append-only; or 'pipe' to read stdout, of which the caller limits the size. */
+  /**
+   * Host file for stdout and stderr, append-only; or 'pipe' to read stdout, in which case the caller must limit its
+   * size.
+   */
   stdout: string | 'pipe'
   stderr?: string
 }
@@ -236,20 +246,23 @@ export interface ExecSpec {
 export interface ImageSpec {
   /** Host folder with the unpacked layers, which belong to root. */
   store: string
-  /** Their names in it, the lowest first. */
+  /** The layers' folder names in `store`, lowest first. */
   layers: readonly string[]
-  /** Texts for files of /etc, by their paths. In them, `OWN_ID` stands for the number of the job's user. */
+  /** Contents of files in /etc, keyed by path. `UID_PLACEHOLDER` in them is replaced with the job's uid. */
   files: Readonly<Record<string, string>>
   /**
-   * Folders of the sandbox at which the image has files of its own, each with its real path in the image. What the sandbox has
-   * in them now is mounted beside those files.
+   * Sandbox folders that collide with files of the image, each mapped to its real path in the image. The image's files
+   * are kept, and the sandbox folder's current entries are mounted next to them.
    */
   kept?: Readonly<Record<string, string>>
-  /** Real paths of folders of the image whose files `/work` has too, the highest first. Uploaded files hide them. */
+  /**
+   * Real paths of image folders that become lower overlay layers of `/work`, topmost first. Uploaded files hide their
+   * files.
+   */
   belowWork?: readonly string[]
 }
 
-/** Packages for the system files of a sandbox: a layer of a store like that of `ImageSpec`. */
+/** Packages to add to a sandbox's system files: one layer in a store, as in `ImageSpec`. */
 export interface PackagesSpec {
   store: string
   layer: string
@@ -275,16 +288,19 @@ export interface SandboxProcess {
   kill(signal: NodeJS.Signals): void
 }
 
-/** The verbs of every level; `abilities.ts` has the others. All of them fail with a `PrivilegedError`. */
+/**
+ * The verbs that every sandbox level supports; `abilities.ts` has the optional ones. All of them fail with a
+ * `PrivilegedError`.
+ */
 export interface Privileged {
   readonly level: LevelName
   capabilities(): Promise<Capabilities>
 
   createNetwork(spec: NetworkSpec): Promise<void>
   /**
-   * Keeps `count` networks ready ahead of time (a provider keeps 1), so that `createNetwork` takes 1-3 ms instead of
-   * 50-100. They belong to the owner and to no job, and a sweep removes those of an earlier process. The program that
-   * `attach` needs is kept ready with them. With 0, at the node's stop, all are removed.
+   * Keeps a warm pool of `count` networks (a provider keeps 1), so that `createNetwork` takes 1-3 ms instead of 50-100.
+   * They belong to no job, and a sweep removes those of an earlier process. Also pre-starts the helper that `attach`
+   * needs. With 0, when the node stops, all are removed.
    */
   keepReady(count: number): Promise<void>
   /**
@@ -293,14 +309,14 @@ export interface Privileged {
    */
   assignAddresses(name: JobName, cidrs: string[]): Promise<void>
   /**
-   * Hands the job's TCP connections to these IPv4 mesh addresses to `open`, also those of `connect`. Replaces the earlier
-   * list.
+   * Routes the job's TCP connections to these IPv4 mesh addresses through `open`, including those from `connect`.
+   * Replaces the earlier list.
    */
   routeStreams(name: JobName, addresses: readonly string[], open: OpenStream): Promise<void>
 
   /**
-   * Makes the device nodes of a GPU that are missing, and loads the driver's module for unified memory. `createSandbox`
-   * does the same. Returns why no sandbox can have this GPU, as the end of the sentence "GPU 0 is not offered: …".
+   * Creates a GPU's missing device nodes, and loads the driver's unified memory module. `createSandbox` does the same.
+   * Returns why sandboxes cannot use this GPU, as the end of the sentence "GPU 0 is not offered: …".
    */
   prepareGpu(gpu: GpuDevice): Promise<string | undefined>
   /** Why a GPU cannot have this power limit, as the end of the same sentence. Undefined if it can. Changes nothing. */
@@ -321,19 +337,19 @@ export interface Privileged {
   listen(name: JobName, host: string, port: number): Promise<Server>
 
   /**
-   * Mounts a host folder, read-only, at `inside` of a running sandbox. That is `/layer`, which is empty until then.
-   * Programs that run already see the folder too. It disappears with the sandbox.
+   * Mounts a host folder, read-only, in a running sandbox. `inside` must be `/layer`, which is empty until then.
+   * Programs that are already running see the folder too. It disappears with the sandbox.
    */
   attach(name: JobName, hostDir: string, inside: string): Promise<void>
   /**
-   * Makes the sandbox's `venv` the job's own, once, before any code of the job runs. The host's files stay as they are:
-   * changes go to the job's folder, and `/env-changes` shows them if the host has overlays. Elsewhere it takes a link
-   * for each file, about 0.3 s, or rejects if `onlyOverlay` is set.
+   * Makes the sandbox's `venv` writable for the job, once, before any of the job's code runs. The host's files stay
+   * unchanged: changes go to the job's folder, and `/env-changes` shows them if the host has overlays. Without
+   * overlays, it links each file, which takes about 0.3 s, or rejects if `onlyOverlay` is set.
    */
   attachVenv(name: JobName, layer?: VenvLayer, onlyOverlay?: boolean): Promise<void>
   /**
-   * Fills `/work`, which is empty until then and belongs to root. It begins with the files of `workDir`, and the job can
-   * change and delete them all. Programs that were started with `exec` before this do not see them.
+   * Fills `/work`, which is empty and root-owned until then, with the files of `workDir`. The job can change and delete
+   * them all. Programs that were started with `exec` before this do not see them.
    */
   attachWork(name: JobName): Promise<void>
   /** Starts a build. Unlike `exec` it needs no network and no sandbox. */
@@ -342,22 +358,22 @@ export interface Privileged {
   /** Writes the names of the job's members, the sandbox's own included, to its /etc/hosts. */
   nameHosts(name: JobName, hosts: HostNames[]): Promise<void>
   /**
-   * How often the kernel has killed any process of the job for lack of memory. Exit codes do not tell: a parent can
-   * hide the death of its child.
+   * The number of the job's processes that the kernel has OOM-killed. Exit codes do not show this: a parent can hide
+   * the death of its child.
    */
   oomKills(name: JobName): Promise<number>
 
-  /** How much time on the cores and how much memory the job takes. */
+  /** The job's CPU time and memory usage. */
   usage(name: JobName): Promise<JobUsage>
 
   /**
    * MiB that the job's own folders (`/ray`) take on the host's disk. Deleted files that are still open do not count.
    */
   diskUsageMib(name: JobName): Promise<number>
-  /** Kills every process of the job, waits until none is left, and removes all that was made for it. Idempotent. */
+  /** Kills every process of the job, waits until none is left, and removes all its resources. Idempotent. */
   destroy(name: JobName): Promise<void>
   /**
-   * Destroys every job of this owner that left a trace on the host and is not in `keep`. Called when a node starts.
+   * Destroys every job of this owner that left resources on the host and is not in `keep`. Called when a node starts.
    * Returns the names.
    */
   sweep(keep: JobName[]): Promise<JobName[]>

@@ -1,6 +1,6 @@
 /** Validates incoming envelopes (signature, sender, duplicate offers) and delivers their messages. */
 import { refusal } from '../../../protocol/messages/make.ts'
-import type { Opened, Verify } from '../../../protocol/messages/envelope.ts'
+import type { OpenEnvelopeResult, Verify } from '../../../protocol/messages/envelope.ts'
 import { ANY_TIME, openEnvelope } from '../../../protocol/messages/envelope.ts'
 import { type Message, type PeerId, RefusalCode, type Signed } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
@@ -34,7 +34,7 @@ export interface InboxOptions {
 }
 
 /**
- * Message types that get a refusal when they are dropped for clock skew. The sender would otherwise see only silence.
+ * Message types that get a refusal when they are dropped for clock skew. The sender would otherwise get no response.
  */
 const REFUSED_ON_SKEW: ReadonlySet<string> = new Set(['jobOffer', 'statusAsk', 'refusal'])
 
@@ -58,12 +58,12 @@ export class Inbox {
     }
     const { message } = opened
     const { type } = message.body
-    const problem = via === 'direct' ? message.from !== from && 'from' : type !== 'jobOffer' && 'type'
-    if (problem !== false) {
-      this.#drop(from, problem, `${type} of ${message.from} via ${via}`)
+    const invalidField = via === 'direct' ? message.from !== from && 'from' : type !== 'jobOffer' && 'type'
+    if (invalidField !== false) {
+      this.#drop(from, invalidField, `${type} of ${message.from} via ${via}`)
       return 'reject'
     }
-    if (via === 'direct') this.#options.clocks?.note(from, message.issuedAt)
+    if (via === 'direct') this.#options.clocks?.record(from, message.issuedAt)
     if (via === 'gossip' && (message.from === network.self || !this.#offers.isNew(message))) return 'ignore'
     for (const { peer, addrs } of addressesIn(message)) if (peer !== network.self) network.learn(peer, addrs)
     this.deliver(message, via)
@@ -79,7 +79,7 @@ export class Inbox {
   }
 
   /** A clock jump must not end a running job, so that job's messages skip the timestamp checks. */
-  #open(bytes: Uint8Array, from: PeerId, via: Via): Opened {
+  #open(bytes: Uint8Array, from: PeerId, via: Via): OpenEnvelopeResult {
     const { networkName: network, verify, clock, isTimeless } = this.#options
     const opened = openEnvelope(bytes, { network, wallMs: clock.wallMs(), verify })
     if (via !== 'direct' || !isSkewed(opened)) return opened
@@ -99,8 +99,8 @@ export class Inbox {
     const opened = openEnvelope(bytes, { network: networkName, wallMs: ANY_TIME, verify })
     if (!opened.ok || opened.message.from !== from) return
     const { body, issuedAt } = opened.message
-    if (via === 'direct') clocks.note(from, issuedAt)
-    if (!REFUSED_ON_SKEW.has(body.type) || !('job' in body) || !clocks.mayAnswer(from)) return
+    if (via === 'direct') clocks.record(from, issuedAt)
+    if (!REFUSED_ON_SKEW.has(body.type) || !('job' in body) || !clocks.mayReply(from)) return
     const [asked, have] = [issuedAt, clock.wallMs()].map((at) => new Date(at).toISOString()) as [string, string]
     reply(from, refusal('jobOffer', body, { code: RefusalCode.badRequest, field: 'issuedAt', asked, have }))
   }
@@ -111,6 +111,6 @@ export class Inbox {
   }
 }
 
-function isSkewed(opened: Opened): boolean {
+function isSkewed(opened: OpenEnvelopeResult): boolean {
   return !opened.ok && (opened.field === 'expiresAt' || opened.field === 'issuedAt')
 }

@@ -46,7 +46,8 @@ export interface InterpreterOptions<S, R extends JournalRecord> {
   sign: Sign
   verify: Verify
   /**
-   * Intercepts incoming messages. Returning true means that it answers the message, or passes it to `deliver` later.
+   * Intercepts incoming messages. Returning true means that the hook responds to the message itself, or passes it to
+   * `deliver` later.
    */
   take?: (message: Signed<Message>) => boolean
   /** Records peers' timestamps, to detect clock skew. */
@@ -83,20 +84,20 @@ export class Interpreter<S, R extends JournalRecord> {
   #options: InterpreterOptions<S, R>
   #driver: Driver<S, R>
   #stopped = false
-  #appended: Promise<void> = Promise.resolve()
+  #lastAppend: Promise<void> = Promise.resolve()
   /** Sent as `attempt` in clock probes and echoed in replies, which exposes replies to another process's probes. */
   #probeNonce = 1 + systemRng.below(2 ** 31 - 1)
   #traces = new Traces()
   #timers: Timers
-  #sleep: SleepWatch
+  #sleepWatch: SleepWatch
   #inbox: Inbox
   #outbox: Outbox
 
   constructor(options: InterpreterOptions<S, R>) {
     this.#options = options
-    this.#sleep = new SleepWatch(options.clock, () => this.report({ type: 'woke' }))
+    this.#sleepWatch = new SleepWatch(options.clock, () => this.report({ type: 'woke' }))
     this.#timers = new Timers(options.clock, (key) => {
-      this.#sleep.check()
+      this.#sleepWatch.check()
       this.input({ type: 'timer', key })
     })
     const { network, networkName, sign, verify, clock, events, metrics } = options
@@ -116,8 +117,8 @@ export class Interpreter<S, R extends JournalRecord> {
         const { body, from } = message
         // A refusal for clock skew does not count as a probe reply. The peer may be refusing this node's reply to the
         // peer's probe, and that refusal carries the peer's nonce.
-        const isAnswer = body.type === 'refusal' && body.job === NO_JOB && body.field !== 'issuedAt'
-        if (isAnswer && body.attempt !== this.#probeNonce) options.onOthersAnswer?.(from)
+        const isProbeReply = body.type === 'refusal' && body.job === NO_JOB && body.field !== 'issuedAt'
+        if (isProbeReply && body.attempt !== this.#probeNonce) options.onOthersAnswer?.(from)
         if (options.take?.(message) === true) return
         const origin = body.type === 'jobOffer' && via === 'direct' ? network.originOf?.(from) : undefined
         this.input({ type: 'message', message, via, ...(origin === undefined ? {} : { origin }) })
@@ -142,12 +143,12 @@ export class Interpreter<S, R extends JournalRecord> {
 
   /** Resolves when all records so far are durable. Rejects if they cannot be written. */
   written(): Promise<void> {
-    return this.#appended
+    return this.#lastAppend
   }
 
   /** Resolves when all messages and adverts so far were sent or have failed. */
   async flushed(): Promise<void> {
-    await this.#appended
+    await this.#lastAppend
     await this.#outbox.settled()
   }
 
@@ -194,7 +195,7 @@ export class Interpreter<S, R extends JournalRecord> {
   stop(): void {
     this.#stopped = true
     this.#timers.stop()
-    this.#sleep.stop()
+    this.#sleepWatch.stop()
     this.#driver.stop()
   }
 
@@ -216,12 +217,12 @@ export class Interpreter<S, R extends JournalRecord> {
 
   #append(records: readonly JournalRecord[]): void {
     const { journal, metrics, events, onWritten } = this.#options
-    const timed = metrics.journalSeconds.startTimer()
-    this.#appended = journal.append(records)
+    const stopTimer = metrics.journalSeconds.startTimer()
+    this.#lastAppend = journal.append(records)
     const { seq } = journal
-    this.#appended.then(
+    this.#lastAppend.then(
       () => {
-        timed()
+        stopTimer()
         if (this.#stopped) return
         events.emit({ event: 'journal:written', seq, records: records.map(recordSummary) })
         onWritten?.(records.length)

@@ -1,5 +1,5 @@
 /**
- * Carries out effects that use the network: signs and sends messages, publishes offers, stores adverts, and looks up
+ * Runs the effects that use the network: signs and sends messages, publishes offers, stores adverts, and looks up
  * providers.
  */
 import type { Sign } from '../../../protocol/messages/envelope.ts'
@@ -22,7 +22,7 @@ export interface NamedPeer {
 export const LOOKUP_TIMEOUT_MS = 2_500
 
 /** How many connected peers without an advert are asked per job. */
-export const MAX_UNLISTED = 8
+export const MAX_PEERS_WITHOUT_ADVERT = 8
 
 export interface OutboxOptions {
   network: Network
@@ -95,13 +95,13 @@ export class Outbox {
     const { network, report } = this.#options
     const friends = this.#options.friends()
     // Includes this node, because a provider also sends its own job offers to itself.
-    const asked = [network.self, ...friends.map(({ peer }) => peer)]
-    network.lookup(needs, limit, AbortSignal.timeout(LOOKUP_TIMEOUT_MS), asked).then(
+    const directPeers = [network.self, ...friends.map(({ peer }) => peer)]
+    network.lookup(needs, limit, AbortSignal.timeout(LOOKUP_TIMEOUT_MS), directPeers).then(
       ({ candidates, seen, matched, unfit, failed, misfits = [] }) => {
         const found = candidates.map(({ peer, advert }) => ({ peer, name: advert.body.name }))
-        const known = [...asked, ...misfits, ...found.map(({ peer }) => peer)]
-        const others = found.length < needs.nodes ? [...friends, ...this.#unlisted(known)] : []
-        const peers = [...found, ...others.filter(({ peer }) => !found.some((each) => each.peer === peer))]
+        const coveredPeers = [...directPeers, ...misfits, ...found.map(({ peer }) => peer)]
+        const fallbackPeers = found.length < needs.nodes ? [...friends, ...this.#peersWithoutAdvert(coveredPeers)] : []
+        const peers = [...found, ...fallbackPeers.filter(({ peer }) => !found.some((each) => each.peer === peer))]
         report({ type: 'candidates', job, attempt, seen, matched, unfit, failed, peers })
       },
       (error: unknown) =>
@@ -109,9 +109,9 @@ export class Outbox {
     )
   }
 
-  #unlisted(known: readonly PeerId[]): NamedPeer[] {
-    const peers = this.#options.connected().filter((peer) => !known.includes(peer))
-    return peers.slice(0, MAX_UNLISTED).map((peer) => ({ peer, name: '' }))
+  #peersWithoutAdvert(coveredPeers: readonly PeerId[]): NamedPeer[] {
+    const peers = this.#options.connected().filter((peer) => !coveredPeers.includes(peer))
+    return peers.slice(0, MAX_PEERS_WITHOUT_ADVERT).map((peer) => ({ peer, name: '' }))
   }
 
   /** Resolves when everything so far was sent or has failed. */

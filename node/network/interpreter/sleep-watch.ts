@@ -22,9 +22,9 @@ export class SleepWatch {
 
   /** Call this before acting on a timeout, which may have expired during suspend. */
   check(): void {
-    const before = this.#checkedAt
+    const previousMs = this.#checkedAt
     this.#checkedAt = this.#clock.wallMs()
-    if (this.#checkedAt - before > SUSPEND_GAP_MS) this.#onWake()
+    if (this.#checkedAt - previousMs > SUSPEND_GAP_MS) this.#onWake()
   }
 
   stop(): void {

@@ -6,7 +6,7 @@ const MAX_DELAY_MS = 2_147_483_647
 
 interface Timer {
   dueMs: number
-  waiting: NodeJS.Timeout
+  handle: NodeJS.Timeout
 }
 
 /**
@@ -17,7 +17,7 @@ export class Timers {
   #clock: Clock
   #fire: (key: string) => void
   #timers = new Map<string, Timer>()
-  #awake = new Map<string, AwakeTimer>()
+  #awakeTimers = new Map<string, AwakeTimer>()
   #stopped = false
 
   constructor(clock: Clock, fire: (key: string) => void) {
@@ -26,7 +26,7 @@ export class Timers {
   }
 
   set(key: string, afterMs: number): void {
-    this.#wait(key, this.#clock.monoMs() + Math.max(0, afterMs))
+    this.#schedule(key, this.#clock.monoMs() + Math.max(0, afterMs))
   }
 
   /** Sets a timer that pauses while this process is suspended or stalled. */
@@ -34,32 +34,32 @@ export class Timers {
     this.clear(key)
     if (this.#stopped) return
     const dueMs = this.#clock.monoMs() + afterMs
-    this.#awake.set(key, new AwakeTimer(() => this.#wait(key, dueMs), afterMs))
+    this.#awakeTimers.set(key, new AwakeTimer(() => this.#schedule(key, dueMs), afterMs))
   }
 
   clear(key: string): void {
-    this.#awake.get(key)?.clear()
-    this.#awake.delete(key)
-    clearTimeout(this.#timers.get(key)?.waiting)
+    this.#awakeTimers.get(key)?.clear()
+    this.#awakeTimers.delete(key)
+    clearTimeout(this.#timers.get(key)?.handle)
     this.#timers.delete(key)
   }
 
   stop(): void {
     this.#stopped = true
-    for (const key of [...this.#timers.keys(), ...this.#awake.keys()]) this.clear(key)
+    for (const key of [...this.#timers.keys(), ...this.#awakeTimers.keys()]) this.clear(key)
   }
 
-  #wait(key: string, dueMs: number): void {
+  #schedule(key: string, dueMs: number): void {
     this.clear(key)
     if (this.#stopped) return
     const afterMs = Math.min(MAX_DELAY_MS, Math.max(0, dueMs - this.#clock.monoMs()))
-    this.#timers.set(key, { dueMs, waiting: setTimeout(() => this.#onTime(key, dueMs), afterMs) })
+    this.#timers.set(key, { dueMs, handle: setTimeout(() => this.#onTimeout(key, dueMs), afterMs) })
   }
 
-  #onTime(key: string, dueMs: number): void {
+  #onTimeout(key: string, dueMs: number): void {
     const nowMs = this.#clock.monoMs()
     // Node may be a millisecond early by this clock, and then the state machine would find nothing due.
-    if (nowMs < dueMs) return this.#wait(key, dueMs)
+    if (nowMs < dueMs) return this.#schedule(key, dueMs)
     const due = [...this.#timers].filter(([, timer]) => timer.dueMs <= nowMs).sort(([, a], [, b]) => a.dueMs - b.dueMs)
     for (const [name, timer] of due) {
       // An earlier callback in this loop may have cleared or replaced the timer.

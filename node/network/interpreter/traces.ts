@@ -20,12 +20,12 @@ export class Traces {
 
 /** A message's job, attempt, epoch and trace ID, where present. A receipt signature takes them from its receipt. */
 export function fieldsOf(body: Message): { job?: string; attempt?: number; epoch?: number; trace?: string } {
-  const about = body.type === 'receiptSignature' ? body.receipt.body : body
+  const source = body.type === 'receiptSignature' ? body.receipt.body : body
   const fields: { job?: string; attempt?: number; epoch?: number; trace?: string } = {}
-  if ('job' in about) fields.job = about.job
-  if ('attempt' in about) fields.attempt = about.attempt
-  if ('epoch' in about) fields.epoch = about.epoch
-  if ('trace' in about) fields.trace = about.trace
+  if ('job' in source) fields.job = source.job
+  if ('attempt' in source) fields.attempt = source.attempt
+  if ('epoch' in source) fields.epoch = source.epoch
+  if ('trace' in source) fields.trace = source.trace
   return fields
 }
 
@@ -48,10 +48,17 @@ export function logMessage(
   body: Message,
   fields: Record<string, unknown>
 ): void {
-  const { trace: own, ...about } = fieldsOf(body)
-  traces.learn(about.job, own)
+  const { trace: messageTrace, ...jobFields } = fieldsOf(body)
+  traces.learn(jobFields.job, messageTrace)
   if (body.type === 'heartbeat') return
-  const trace = traces.of(about.job)
-  const why = body.type === 'refusal' ? { of: body.of, code: body.code, field: body.field } : {}
-  events.emit({ event, type: body.type, ...about, ...why, ...fields, ...(trace === undefined ? {} : { trace }) })
+  const trace = traces.of(jobFields.job)
+  const refusalFields = body.type === 'refusal' ? { of: body.of, code: body.code, field: body.field } : {}
+  events.emit({
+    event,
+    type: body.type,
+    ...jobFields,
+    ...refusalFields,
+    ...fields,
+    ...(trace === undefined ? {} : { trace })
+  })
 }

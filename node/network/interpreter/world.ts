@@ -32,6 +32,7 @@ export interface Network {
   publish(topics: string[], envelope: Uint8Array): Promise<number>
   advertise(advert: Uint8Array): Promise<number>
   lookup(needs: Requirements, limit: number, signal: AbortSignal, asked?: readonly PeerId[]): Promise<LookupResult>
+  /** Records a peer's addresses. */
   learn(peer: PeerId, addrs: string[]): void
   originOf?(peer: PeerId): string
 }
@@ -41,7 +42,7 @@ export type ReportTo = (report: Report) => void
 /** Adds an event to the log. */
 export type EmitTo = (event: SwarmEvent) => void
 
-/** Carries out the effects of a lease. `handle` returns at once, reports later, and never throws. */
+/** Runs the effects of a lease. `handle` returns at once, reports later, and never throws. */
 export interface WorkHandler {
   handle(effect: WorkEffect): void
 }

@@ -10,7 +10,7 @@ const RelaySchema = z.object({
   pid: z.number(),
   addresses: z.array(z.union([z.ipv4(), z.ipv6()])),
   port: z.int().min(1).max(65_535),
-  /** New at each start, because another user can take the port of a relay that has ended. */
+  /** Regenerated at each start, because another user can take the port of a relay that has exited. */
   password: z.hex()
 })
 export type Relay = z.infer<typeof RelaySchema>

@@ -6,13 +6,13 @@ import { RELAY_USER } from '../../core/login-relay-url.ts'
 import { authorityOf } from '../p2p/websocket/proxy.ts'
 import { PROOF_HEADER, proofOf, type Relay, readRelay } from './file.ts'
 
-const PROBE_MS = 3000
-const VARIABLES = ['https_proxy', 'HTTPS_PROXY']
+const PROBE_TIMEOUT_MS = 3000
+const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY']
 
-/** Probes all of the relay's addresses, and returns the first that answers with a valid proof. */
+/** Probes all of the relay's addresses, and returns the first that responds with a valid proof. */
 export async function findRelay({ addresses, port, password }: Relay): Promise<string | undefined> {
   const done = new AbortController()
-  using _ = setTimeout(() => done.abort(), PROBE_MS)
+  using _ = setTimeout(() => done.abort(), PROBE_TIMEOUT_MS)
   const probes = addresses.map(async (host) => {
     const path = `/${randomUUID()}`
     const request = get({ host, port, path, agent: false, signal: AbortSignal.any([done.signal]) }).on(
@@ -33,33 +33,33 @@ export async function findRelay({ addresses, port, password }: Relay): Promise<s
 export class RelayLink {
   readonly #file: string
   readonly #env: NodeJS.ProcessEnv
-  readonly #before: NodeJS.ProcessEnv
-  #used: Relay | undefined
+  readonly #originalEnv: NodeJS.ProcessEnv
+  #activeRelay: Relay | undefined
 
   constructor(file: string, env: NodeJS.ProcessEnv) {
     this.#file = file
     this.#env = env
-    this.#before = Object.fromEntries(VARIABLES.map((name) => [name, env[name]]))
+    this.#originalEnv = Object.fromEntries(PROXY_VARIABLES.map((name) => [name, env[name]]))
   }
 
   get isUsed(): boolean {
-    return this.#used !== undefined
+    return this.#activeRelay !== undefined
   }
 
   /** @returns the relay, if it is a new one */
   async refresh(): Promise<Relay | undefined> {
     // A shared file system can fail for a moment.
-    const relay = await readRelay(this.#file).catch(() => this.#used)
-    if (relay?.password === this.#used?.password) return undefined
+    const relay = await readRelay(this.#file).catch(() => this.#activeRelay)
+    if (relay?.password === this.#activeRelay?.password) return undefined
     const host = relay && (await findRelay(relay))
-    this.#used = host === undefined ? undefined : relay
+    this.#activeRelay = host === undefined ? undefined : relay
     const url = relay && host && `http://${RELAY_USER}:${relay.password}@${authorityOf({ host, port: relay.port })}`
-    for (const name of VARIABLES) {
-      const value = url ?? this.#before[name]
+    for (const name of PROXY_VARIABLES) {
+      const value = url ?? this.#originalEnv[name]
       if (value === undefined) delete this.#env[name]
       else this.#env[name] = value
     }
-    return this.#used
+    return this.#activeRelay
   }
 
   /** Advice for the user when this machine has no outbound connectivity. */

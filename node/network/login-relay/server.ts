@@ -1,4 +1,4 @@
-/** The relay on a login node: an HTTP proxy that takes only CONNECT, and only with its password. */
+/** The relay on a cluster's login node: an HTTP proxy that accepts only CONNECT, and only with its password. */
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
@@ -11,14 +11,14 @@ import { ipKind } from '../ip-kinds.ts'
 import { PROOF_HEADER, proofOf, type Relay } from './file.ts'
 
 /** Timeout for the CONNECT request, and for dialing its target. */
-const OPEN_MS = 20_000
+const CONNECT_TIMEOUT_MS = 20_000
 /** Detects compute nodes that lost power without closing their connections. */
 const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 }
 /** Limit on unauthenticated connections per host. */
 const MAX_UNAUTHENTICATED = 256
 
 export interface RelayServerOptions {
-  /** @default all */
+  /** The address to listen on. @default all */
   address?: string | undefined
   port?: number | undefined
   mayReach?: (ip: string) => boolean
@@ -35,14 +35,14 @@ export async function serveRelay({
   mayReach = isRoutable
 }: RelayServerOptions): Promise<{ relay: Relay } & Disposable> {
   const password = randomBytes(24).toString('hex')
-  const login = hash('sha256', `Basic ${btoa(`${RELAY_USER}:${password}`)}`, 'buffer')
+  const expectedAuthHash = hash('sha256', `Basic ${btoa(`${RELAY_USER}:${password}`)}`, 'buffer')
   const sockets = new Set<Socket>()
   const unauthenticated = new Map<Socket, NodeJS.Timeout>()
-  const settle = (socket: Socket): void => {
+  const clearAuthTimer = (socket: Socket): void => {
     clearTimeout(unauthenticated.get(socket))
     unauthenticated.delete(socket)
   }
-  const own = (socket: Socket): Socket => {
+  const track = (socket: Socket): Socket => {
     sockets.add(socket)
     return socket.on('error', () => {}).once('close', () => sockets.delete(socket))
   }
@@ -52,23 +52,25 @@ export async function serveRelay({
     response.writeHead(405, { [PROOF_HEADER]: proof, allow: 'CONNECT', connection: 'close' }).end()
   })
   server.on('connection', (socket) => {
-    own(socket).once('close', () => settle(socket))
-    const others = [...unauthenticated.keys()].filter(({ remoteAddress }) => remoteAddress === socket.remoteAddress)
-    if (others.length >= MAX_UNAUTHENTICATED) others[0]?.destroy()
+    track(socket).once('close', () => clearAuthTimer(socket))
+    const fromSameHost = [...unauthenticated.keys()].filter(
+      ({ remoteAddress }) => remoteAddress === socket.remoteAddress
+    )
+    if (fromSameHost.length >= MAX_UNAUTHENTICATED) fromSameHost[0]?.destroy()
     unauthenticated.set(
       socket,
-      setTimeout(() => socket.destroy(), OPEN_MS)
+      setTimeout(() => socket.destroy(), CONNECT_TIMEOUT_MS)
     )
   })
   server.on('connect', ({ url = '', headers }: IncomingMessage, socket: Socket, head: Buffer) => {
-    if (!timingSafeEqual(hash('sha256', headers['proxy-authorization'] ?? '', 'buffer'), login))
+    if (!timingSafeEqual(hash('sha256', headers['proxy-authorization'] ?? '', 'buffer'), expectedAuthHash))
       return refuse(socket, 407)
-    settle(socket)
+    clearAuthTimer(socket)
     void dial(url, mayReach).then((target) => {
       if (typeof target === 'number') return refuse(socket, target)
       if (socket.destroyed) return void target.destroy()
       socket.write('HTTP/1.1 200 OK\r\n\r\n')
-      own(target).write(head)
+      track(target).write(head)
       splice(socket, target)
     })
   })
@@ -105,7 +107,7 @@ async function dial(authority: string, mayReach: (ip: string) => boolean): Promi
   if (isIP(host) !== 0 && !mayReach(host)) return 403
   let status = 502
   // Connect to exactly the addresses that were checked, to prevent DNS rebinding.
-  const checked: LookupFunction = (name, _, callback) =>
+  const checkedLookup: LookupFunction = (name, _, callback) =>
     void lookup(name, { all: true }).then(
       (found) => {
         const allowed = found.filter(({ address }) => mayReach(address))
@@ -115,9 +117,9 @@ async function dial(authority: string, mayReach: (ip: string) => boolean): Promi
       (error: Error) => callback(error, [])
     )
   const options = { ...KEEP_ALIVE, noDelay: true, allowHalfOpen: true, autoSelectFamily: true }
-  const target = connect({ ...options, host, port: Number(port), lookup: checked })
+  const target = connect({ ...options, host, port: Number(port), lookup: checkedLookup })
   try {
-    await once(target, 'connect', { signal: AbortSignal.timeout(OPEN_MS) })
+    await once(target, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
     return target
   } catch {
     target.destroy()

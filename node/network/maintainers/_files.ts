@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import { FIVE, type Maintainer, signedBy } from '../../../protocol/network/_maintainers.ts'
-import type { FileParcel } from '../../../protocol/network/file-wire.ts'
+import type { NetworkFileBundle } from '../../../protocol/network/file-wire.ts'
 import { createVerify } from '../p2p/identity.ts'
 import { NetworkFiles, type NetworkFilesOptions } from './network-files.ts'
 
@@ -13,7 +13,7 @@ export function version(
   number: number,
   changes: Parameters<typeof signedBy>[1] = {},
   by: readonly Maintainer[] = FIVE.slice(0, 3)
-): FileParcel {
+): NetworkFileBundle {
   return signedBy(by, { version: number, ...changes })
 }
 

@@ -15,7 +15,7 @@ import {
   exclusionsProblem,
   readExclusions
 } from '../../../protocol/network/file-exclusions.ts'
-import { encodeFile, type FileParcel, readFile } from '../../../protocol/network/file-wire.ts'
+import { encodeFile, type NetworkFileBundle, readFile } from '../../../protocol/network/file-wire.ts'
 import type { Identity } from '../p2p/identity.ts'
 import { NetworkFileError, problemText } from './errors.ts'
 
@@ -23,7 +23,9 @@ import { NetworkFileError, problemText } from './errors.ts'
 export interface Draft {
   /** The maintainers. The name is that of the field in the signed network file. */
   keepers: PeerId[]
+  /** How many maintainers must sign. */
   threshold: number
+  /** Bootstrap nodes. */
   seeds: Seed[]
   rules: NetworkRules
   exclusions: Exclusion[]
@@ -32,7 +34,7 @@ export interface Draft {
 export const EMPTY_DRAFT: Draft = { keepers: [], threshold: 0, seeds: [], rules: DEFAULT_RULES, exclusions: [] }
 
 /** Starts a draft from a published version, without its expired exclusions. @throws NetworkFileError */
-export function draftOf({ file, list }: FileParcel, nowMs: number): Draft {
+export function draftOf({ file, list }: NetworkFileBundle, nowMs: number): Draft {
   if (file.exclusions !== undefined && list === undefined)
     throw new NetworkFileError(
       `version ${file.version} has exclusions that this file does not list: use the published file`
@@ -45,34 +47,37 @@ export function draftOf({ file, list }: FileParcel, nowMs: number): Draft {
 
 /** Creates an unsigned file. @throws NetworkFileError if the draft is invalid */
 export function makeFile(
-  { exclusions, ...decided }: Draft,
-  when: Pick<NetworkFile, 'madeAt' | 'endsAt'>,
-  from: { network: string } | { before: FileParcel }
-): FileParcel {
-  const before = 'before' in from ? from.before : undefined
+  { exclusions, ...fields }: Draft,
+  validity: Pick<NetworkFile, 'madeAt' | 'endsAt'>,
+  origin: { network: string } | { before: NetworkFileBundle }
+): NetworkFileBundle {
+  const previous = 'before' in origin ? origin.before : undefined
   const list = exclusions.length === 0 ? undefined : encodeExclusions(exclusions)
   const file: NetworkFile = {
-    network: 'before' in from ? from.before.file.network : from.network,
-    version: (before?.file.version ?? 0) + 1,
-    ...when,
-    ...decided,
+    network: 'before' in origin ? origin.before.file.network : origin.network,
+    version: (previous?.file.version ?? 0) + 1,
+    ...validity,
+    ...fields,
     ...(list === undefined ? {} : { exclusions: new Uint8Array(hash('sha256', list, 'buffer')) })
   }
   const problem = fileProblem(file) ?? exclusionsProblem(exclusions, file)
   if (problem !== undefined) throw new NetworkFileError(`maintainers cannot sign this: ${problemText(problem)}`)
-  const made = readFile(encodeFile(file))
-  if (!('file' in made)) throw new NetworkFileError(`this file cannot be used: ${problemText(made)}`)
+  const parsed = readFile(encodeFile(file))
+  if (!('file' in parsed)) throw new NetworkFileError(`this file cannot be used: ${problemText(parsed)}`)
   return {
-    ...made,
+    ...parsed,
     ...(list === undefined ? {} : { list }),
-    ...(before === undefined
+    ...(previous === undefined
       ? {}
-      : { before: { file: before.file, bytes: before.bytes, signatures: before.signatures } })
+      : { before: { file: previous.file, bytes: previous.bytes, signatures: previous.signatures } })
   }
 }
 
 /** Adds a maintainer's signature. @throws NetworkFileError if the key is not that of a maintainer */
-export function signFile(parcel: FileParcel, { peer, sign }: Pick<Identity, 'peer' | 'sign'>): FileParcel {
+export function signFile(
+  parcel: NetworkFileBundle,
+  { peer, sign }: Pick<Identity, 'peer' | 'sign'>
+): NetworkFileBundle {
   const maintainers = [...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])]
   if (!maintainers.includes(peer))
     throw new NetworkFileError(
@@ -82,10 +87,10 @@ export function signFile(parcel: FileParcel, { peer, sign }: Pick<Identity, 'pee
 }
 
 /** Merges the signatures of separately signed copies. @throws NetworkFileError if their contents differ */
-export function joinSignatures(copies: readonly [FileParcel, ...FileParcel[]]): FileParcel {
+export function joinSignatures(copies: readonly [NetworkFileBundle, ...NetworkFileBundle[]]): NetworkFileBundle {
   const [first] = copies
-  const other = copies.find(({ bytes }) => !Buffer.from(bytes).equals(first.bytes))
-  if (other !== undefined)
+  const mismatch = copies.find(({ bytes }) => !Buffer.from(bytes).equals(first.bytes))
+  if (mismatch !== undefined)
     throw new NetworkFileError(
       'these are different files, not copies of one: agree on one of them, and have everyone sign it (swarm maintainer check shows what is in each)'
     )

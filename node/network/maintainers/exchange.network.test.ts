@@ -54,7 +54,7 @@ test('a node notices that most of its peers have a version that nobody gives to 
   t.is(first.exchange.withheld(), undefined)
   for (const { files } of liars) {
     Object.defineProperty(files, 'newest', { value: { ...files.newest, version: 7 } })
-    files.after = () => []
+    files.versionsAfter = () => []
   }
   await Promise.all(liars.map(async ({ exchange }) => await exchange.ask()))
   await until(() => first.exchange.withheld() !== undefined, 'the node notices it')

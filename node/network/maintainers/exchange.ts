@@ -22,15 +22,15 @@ import type { WithheldSchema } from '../schema.ts'
 
 export const NETWORK_FILE_PROTOCOL = '/swarm/network-file/1.0.0'
 
-const ANSWER_MS = 20_000
-const MAX_ASK_BYTES = 64
-const MAX_ANSWER_BYTES = MAX_LIST_BYTES + 64 * 1024
+const RESPONSE_TIMEOUT_MS = 20_000
+const MAX_REQUEST_BYTES = 64
+const MAX_RESPONSE_BYTES = MAX_LIST_BYTES + 64 * 1024
 /** Fan-out for announcing a new version. */
 const MAX_NOTIFIED = 64
 const MAX_IN_FLIGHT = 64
 /** A few peers are polled at this interval, in case an announcement was missed. */
-const ROUND_MS = 3_600_000
-const PEERS_PER_ROUND = 3
+const POLL_INTERVAL_MS = 3_600_000
+const PEERS_PER_POLL = 3
 /** Minimum interval for sending the exclusion list to one peer, because the list can be large. */
 const LIST_EVERY_MS = 60_000
 const MAX_TRACKED_PEERS = 256
@@ -47,82 +47,84 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
   const peerVersions = new RecentMap<PeerId, number>(MAX_TRACKED_PEERS)
   const listSentAt = new RecentMap<PeerId, number>(MAX_TRACKED_PEERS)
   const inFlight = new Map<PeerId, Promise<void>>()
-  let round: NodeJS.Timeout | undefined
+  let pollTimer: NodeJS.Timeout | undefined
 
   /** Fetches from a peer until this node is up to date or makes no progress. */
   const fetchFrom = async (peer: Libp2pPeerId): Promise<void> => {
     for (;;) {
       const { version } = files.newest
       const { needsList } = files
-      const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(ANSWER_MS)])
-      let theirs = 0
+      const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
+      let peerVersion = 0
       const stream = await node.dialProtocol(peer, NETWORK_FILE_PROTOCOL, { signal })
       try {
-        const frames = lpStream(stream, { maxDataLength: MAX_ANSWER_BYTES })
+        const frames = lpStream(stream, { maxDataLength: MAX_RESPONSE_BYTES })
         await frames.write(wire.NetworkFileAsk.encode({ version, exclusions: needsList }).finish(), { signal })
         const bytes = (await frames.read({ signal })).subarray()
-        const answer = decoded(() => wire.NetworkFileAnswer.decode(bytes))
+        const response = decoded(() => wire.NetworkFileAnswer.decode(bytes))
         await stream.close({ signal })
-        theirs = answer.version
-        peerVersions.set(peer.toString(), theirs)
-        files.take(answer.files.map(unpackFile).filter((parcel) => 'file' in parcel))
-        if (answer.exclusions.length > 0) files.takeList(new Uint8Array(answer.exclusions))
+        peerVersion = response.version
+        peerVersions.set(peer.toString(), peerVersion)
+        files.take(response.files.map(unpackFile).filter((parcel) => 'file' in parcel))
+        if (response.exclusions.length > 0) files.takeList(new Uint8Array(response.exclusions))
       } catch (error) {
         stream.abort(error as Error)
         throw error
       }
       const hasProgress = files.newest.version > version || (needsList && !files.needsList)
-      const hasMore = theirs > files.newest.version || files.needsList
+      const hasMore = peerVersion > files.newest.version || files.needsList
       if (!hasProgress || !hasMore) return
     }
   }
-  const ask = async (peer: PeerId): Promise<void> => {
+  const syncWith = async (peer: PeerId): Promise<void> => {
     const id = peerIdFromString(peer)
-    const known = inFlight.get(peer)
-    if (known !== undefined) return await known
+    const pending = inFlight.get(peer)
+    if (pending !== undefined) return await pending
     if (stopped.signal.aborted || inFlight.size >= MAX_IN_FLIGHT || node.getConnections(id).length === 0) return
     // Failures are ignored, because other peers have the same file.
-    const asked = fetchFrom(id).catch(() => undefined)
-    inFlight.set(peer, asked)
-    await asked.finally(() => inFlight.delete(peer))
+    const sync = fetchFrom(id).catch(() => undefined)
+    inFlight.set(peer, sync)
+    await sync.finally(() => inFlight.delete(peer))
   }
   /** Connected peers that know this protocol, in random order. */
   const samplePeers = async (limit: number): Promise<PeerId[]> => {
     const chosen: PeerId[] = []
     for (const peer of shuffled(node.getPeers())) {
       if (chosen.length === limit) break
-      const known = await node.peerStore.get(peer).catch(node.services.storeErrors.log)
-      if (known?.protocols.includes(NETWORK_FILE_PROTOCOL) === true) chosen.push(peer.toString())
+      const peerInfo = await node.peerStore.get(peer).catch(node.services.storeErrors.log)
+      if (peerInfo?.protocols.includes(NETWORK_FILE_PROTOCOL) === true) chosen.push(peer.toString())
     }
     return chosen
   }
-  const askSome = async (limit: number): Promise<void> => void (await Promise.all((await samplePeers(limit)).map(ask)))
+  const syncWithSample = async (limit: number): Promise<void> =>
+    void (await Promise.all((await samplePeers(limit)).map(syncWith)))
 
   const serve = async (stream: Stream, from: PeerId): Promise<void> =>
-    await serveFrames(stream, { maxBytes: MAX_ASK_BYTES, withinMs: ANSWER_MS }, async (frame) => {
-      const asked = decoded(() => wire.NetworkFileAsk.decode(frame))
-      peerVersions.set(from, asked.version)
+    await serveFrames(stream, { maxBytes: MAX_REQUEST_BYTES, withinMs: RESPONSE_TIMEOUT_MS }, async (frame) => {
+      const request = decoded(() => wire.NetworkFileAsk.decode(frame))
+      peerVersions.set(from, request.version)
       const { version } = files.newest
-      const list = asked.exclusions && asked.version === version && mayHaveList(from) ? files.list : undefined
-      const answer = wire.NetworkFileAnswer.encode({
+      const list = request.exclusions && request.version === version && maySendList(from) ? files.list : undefined
+      const response = wire.NetworkFileAnswer.encode({
         version,
-        files: files.after(asked.version).map(packFile),
+        files: files.versionsAfter(request.version).map(packFile),
         ...(list === undefined ? {} : { exclusions: list })
       })
-      await sendFrame(stream, answer.finish(), AbortSignal.timeout(ANSWER_MS))
-      if (asked.version > version) void ask(from)
+      await sendFrame(stream, response.finish(), AbortSignal.timeout(RESPONSE_TIMEOUT_MS))
+      if (request.version > version) void syncWith(from)
     })
-  const mayHaveList = (peer: PeerId): boolean => {
+  const maySendList = (peer: PeerId): boolean => {
     const now = performance.now()
     if (now - (listSentAt.get(peer) ?? -Infinity) < LIST_EVERY_MS) return false
     listSentAt.set(peer, now)
     return true
   }
 
-  files.onChange((isNewer) => isNewer && void askSome(MAX_NOTIFIED))
+  files.onChange((isNewer) => isNewer && void syncWithSample(MAX_NOTIFIED))
   node.addEventListener('peer:identify', ({ detail: { peerId, protocols, connection } }) => {
-    // Only the dialer asks, or a public node would query every peer that joins.
-    if (connection.direction === 'outbound' && protocols.includes(NETWORK_FILE_PROTOCOL)) void ask(peerId.toString())
+    // Only the dialer sends a request, or a public node would query every peer that joins.
+    if (connection.direction === 'outbound' && protocols.includes(NETWORK_FILE_PROTOCOL))
+      void syncWith(peerId.toString())
   })
 
   return {
@@ -132,15 +134,15 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
         maxInboundStreams: 2,
         maxOutboundStreams: 2
       })
-      round = setInterval(() => void askSome(PEERS_PER_ROUND), ROUND_MS)
-      round.unref()
+      pollTimer = setInterval(() => void syncWithSample(PEERS_PER_POLL), POLL_INTERVAL_MS)
+      pollTimer.unref()
       // Covers peers that connected earlier, without delaying startup.
-      void askSome(PEERS_PER_ROUND)
+      void syncWithSample(PEERS_PER_POLL)
     },
-    /** Asks some peers now. */
-    ask: async () => await askSome(PEERS_PER_ROUND),
+    /** Polls a few peers now. */
+    ask: async () => await syncWithSample(PEERS_PER_POLL),
     stop: async (): Promise<void> => {
-      clearInterval(round)
+      clearInterval(pollTimer)
       stopped.abort(new Error('this node is stopping'))
       await settleWithin(1000, Promise.all(inFlight.values()))
     },

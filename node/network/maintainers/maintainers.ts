@@ -5,7 +5,7 @@ import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { NetworkRules } from '../../../protocol/network/file.ts'
 import type { Exclusion, VerifyProof } from '../../../protocol/network/file-exclusions.ts'
-import { type FileParcel, packFile, unpackFile } from '../../../protocol/network/file-wire.ts'
+import { type NetworkFileBundle, packFile, unpackFile } from '../../../protocol/network/file-wire.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Outside } from '../p2p/outside.ts'
 import type { PublicDht } from '../p2p/public-dht/public-dht.ts'
@@ -27,10 +27,11 @@ export interface MaintainersOptions {
   /** Whether third-party hosts may be contacted by default (`outside.ts`). */
   outside: Pick<Outside, 'closed'>
   /** For tests: replaces the network files that ship with Swarm. */
-  shipped?: (network: string) => FileParcel[]
+  shipped?: (network: string) => NetworkFileBundle[]
   verify: Verify
   verifyProof: VerifyProof
   clock: Clock
+  /** Called if a network file cannot be saved to disk. */
   onUnwritten: (reason: string) => void
   /** Whether this machine's owner has explicitly allowed the peer, which overrides the maintainers' exclusions. */
   isWelcome: (peer: PeerId) => boolean
@@ -109,9 +110,9 @@ export class Maintainers {
   }
 
   /** The excluded peers, whose jobs are refused, minus those that the owner allows. */
-  excludedBut(welcome: readonly PeerId[]): PeerId[] {
+  excludedExcept(allowedPeers: readonly PeerId[]): PeerId[] {
     const peers = this.#files?.exclusions.map(({ peer }) => peer) ?? []
-    return peers.filter((peer) => !welcome.includes(peer))
+    return peers.filter((peer) => !allowedPeers.includes(peer))
   }
 
   /** The network-wide rules. */
@@ -135,9 +136,9 @@ export class Maintainers {
     const { view } = this
     if (view === undefined) return []
     const { version, endsAt, withheld } = view
-    const isOver = endsAt < this.#options.clock.wallMs()
+    const isExpired = endsAt < this.#options.clock.wallMs()
     return [
-      ...(isOver
+      ...(isExpired
         ? [
             `version ${version} of the network file expired on ${new Date(endsAt).toISOString().slice(0, 10)}, and its maintainers have not published a newer one. The network keeps working; check for a Swarm update, or ask the maintainers`
           ]
@@ -152,10 +153,10 @@ export class Maintainers {
 
   /** Serializes the newest version for export. @throws NetworkFileError if this network has none */
   pack(): Uint8Array {
-    return packFile(this.#known().parcel)
+    return packFile(this.#requireFiles().parcel)
   }
 
-  #known(): NetworkFiles {
+  #requireFiles(): NetworkFiles {
     if (this.#files !== undefined) return this.#files
     const { network } = this.#options
     throw new NetworkFileError(
@@ -165,15 +166,15 @@ export class Maintainers {
 
   /** Imports a network file from the owner, and propagates it to peers. @throws NetworkFileError */
   publish(packed: Uint8Array): NetworkFileView {
-    const files = this.#known()
+    const files = this.#requireFiles()
     const parcel = unpackFile(packed)
-    const problem = 'file' in parcel ? this.#take(files, parcel) : problemText(parcel)
+    const problem = 'file' in parcel ? this.#import(files, parcel) : problemText(parcel)
     if (problem !== undefined) throw new NetworkFileError(`this network file cannot be used: ${problem}`)
     return this.view as NetworkFileView
   }
 
   /** Republishing the newest version is allowed, because it can supply a missing exclusion list. */
-  #take(files: NetworkFiles, parcel: FileParcel): string | undefined {
+  #import(files: NetworkFiles, parcel: NetworkFileBundle): string | undefined {
     const isSame = Buffer.from(parcel.bytes).equals(files.parcel.bytes)
     if (!isSame) return files.take([parcel])
     if (parcel.list !== undefined) files.takeList(parcel.list)

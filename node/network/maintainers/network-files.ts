@@ -7,16 +7,16 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { type NetworkFile, newestOf, nextProblem } from '../../../protocol/network/file.ts'
+import { type NetworkFile, verifiedChain, successorProblem } from '../../../protocol/network/file.ts'
 import {
   type Exclusion,
-  exclusionsNow,
+  activeExclusions,
   type FirstSeen,
-  noteSeen,
+  updateFirstSeen,
   readExclusions,
   type VerifyProof
 } from '../../../protocol/network/file-exclusions.ts'
-import { type FileParcel, packFile, unpackFile } from '../../../protocol/network/file-wire.ts'
+import { type NetworkFileBundle, packFile, unpackFile } from '../../../protocol/network/file-wire.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { problemText } from './errors.ts'
@@ -25,9 +25,9 @@ export interface NetworkFilesOptions {
   /** The directory for versions that were received later. */
   folder: string
   /** The trust anchor, which is accepted without a predecessor. */
-  trusted: FileParcel
+  trusted: NetworkFileBundle
   /** Later versions that ship with Swarm. */
-  more?: readonly FileParcel[]
+  more?: readonly NetworkFileBundle[]
   verify: Verify
   verifyProof: VerifyProof
   wallMs: () => number
@@ -35,20 +35,24 @@ export interface NetworkFilesOptions {
   onUnwritten: (reason: string) => void
 }
 
-/** Versions per response. A peer that is further behind asks again. */
+/** Versions per response. A peer that is further behind sends another request. */
 const MAX_VERSIONS = 8
 
 export class NetworkFiles {
   readonly #options: NetworkFilesOptions
   /** From the trusted version to the newest one. */
-  #chain: FileParcel[]
+  #chain: NetworkFileBundle[]
   #exclusions: Exclusion[] = []
   #firstSeen: FirstSeen
   readonly #listeners = new Set<(isNewer: boolean) => void>()
 
   constructor(options: NetworkFilesOptions) {
     this.#options = options
-    this.#chain = newestOf(options.trusted, [...(options.more ?? []), ...this.#stored()], options.verify)
+    this.#chain = verifiedChain(
+      options.trusted,
+      [...(options.more ?? []), ...this.#readStoredVersions()],
+      options.verify
+    )
     this.#firstSeen = this.#readSeen()
     this.#readList()
   }
@@ -58,8 +62,8 @@ export class NetworkFiles {
   }
 
   /** The newest version with its signatures. */
-  get parcel(): FileParcel {
-    return this.#chain.at(-1) as FileParcel
+  get parcel(): NetworkFileBundle {
+    return this.#chain.at(-1) as NetworkFileBundle
   }
 
   /** The newest version's encoded exclusion list. Undefined if it is empty or not yet downloaded. */
@@ -72,7 +76,7 @@ export class NetworkFiles {
   }
 
   /** The successors of a version, without their exclusion lists. Empty if its direct successor is unknown. */
-  after(version: number): FileParcel[] {
+  versionsAfter(version: number): NetworkFileBundle[] {
     const first = this.#chain.findIndex(({ file }) => file.version === version + 1)
     if (first === -1) return []
     return this.#chain
@@ -80,23 +84,23 @@ export class NetworkFiles {
       .map(({ file, bytes, signatures }) => ({ file, bytes, signatures }))
   }
 
-  /** The last versions, each with the maintainers of the one before it. */
-  last(count: number): Array<{ signed: FileParcel; before: PeerId[] }> {
-    const all = this.#chain.map((signed, at) => ({ signed, before: this.#chain[at - 1]?.file.keepers ?? [] }))
+  /** The last `count` versions. `before` lists the maintainers (`keepers` in the file) of each one's predecessor. */
+  last(count: number): Array<{ signed: NetworkFileBundle; before: PeerId[] }> {
+    const all = this.#chain.map((signed, index) => ({ signed, before: this.#chain[index - 1]?.file.keepers ?? [] }))
     return all.slice(-count)
   }
 
   /** Appends the versions that validly extend the chain. If none does, returns why the first was rejected. */
-  take(parcels: readonly FileParcel[]): string | undefined {
+  take(parcels: readonly NetworkFileBundle[]): string | undefined {
     const { verify } = this.#options
-    const more = newestOf(this.parcel, parcels, verify).slice(1)
-    if (more.length === 0) {
+    const newVersions = verifiedChain(this.parcel, parcels, verify).slice(1)
+    if (newVersions.length === 0) {
       const [first] = parcels
-      const problem = first && nextProblem(this.newest, first, verify)
+      const problem = first && successorProblem(this.newest, first, verify)
       return problem && problemText(problem)
     }
-    for (const parcel of more) {
-      const { list, ...signed } = parcel as FileParcel
+    for (const parcel of newVersions) {
+      const { list, ...signed } = parcel as NetworkFileBundle
       this.#chain.push(signed)
       if (list === undefined || !this.#matchesListHash(list)) this.#persist(signed)
       else this.takeList(list)
@@ -133,10 +137,10 @@ export class NetworkFiles {
 
   #inEffect(exclusions: Exclusion[]): Exclusion[] {
     const { wallMs, verifyProof } = this.#options
-    return exclusionsNow(exclusions, { firstSeen: this.#firstSeen, nowMs: wallMs(), verify: verifyProof })
+    return activeExclusions(exclusions, { firstSeen: this.#firstSeen, nowMs: wallMs(), verify: verifyProof })
   }
 
-  /** Calls `listener` after each change, and tells it whether there is a newer version. */
+  /** Calls `listener` after each change. Its argument is true if the change added a newer version. */
   onChange(listener: (isNewer: boolean) => void): void {
     this.#listeners.add(listener)
   }
@@ -147,14 +151,14 @@ export class NetworkFiles {
 
   #readList(): void {
     const { list, file } = this.parcel
-    const read = list === undefined || !this.#matchesListHash(list) ? [] : readExclusions(list, file)
+    const parsed = list === undefined || !this.#matchesListHash(list) ? [] : readExclusions(list, file)
     // An invalid list excludes no one, even if it is signed.
-    this.#exclusions = Array.isArray(read) ? read : []
-    this.#firstSeen = noteSeen(this.#firstSeen, this.#exclusions, this.#options.wallMs())
+    this.#exclusions = Array.isArray(parsed) ? parsed : []
+    this.#firstSeen = updateFirstSeen(this.#firstSeen, this.#exclusions, this.#options.wallMs())
     if (Object.keys(this.#firstSeen).length > 0) this.#write(this.#seenFile, JSON.stringify(this.#firstSeen))
   }
 
-  #persist(parcel: FileParcel): void {
+  #persist(parcel: NetworkFileBundle): void {
     this.#write(`${parcel.file.network}-${parcel.file.version}.network`, packFile(parcel))
   }
 
@@ -173,23 +177,25 @@ export class NetworkFiles {
   }
 
   /** The versions on disk. Corrupt ones are skipped, and fetched again later. */
-  #stored(): FileParcel[] {
-    const start = `${this.#options.trusted.file.network}-`
-    const names = attempt(() => readdirSync(this.#options.folder)) ?? []
+  #readStoredVersions(): NetworkFileBundle[] {
+    const prefix = `${this.#options.trusted.file.network}-`
+    const names = tryOrUndefined(() => readdirSync(this.#options.folder)) ?? []
     return names
-      .filter((name) => name.startsWith(start) && /-\d+\.network$/.test(name))
-      .map((name) => attempt(() => unpackFile(readFileSync(join(this.#options.folder, name)))))
+      .filter((name) => name.startsWith(prefix) && /-\d+\.network$/.test(name))
+      .map((name) => tryOrUndefined(() => unpackFile(readFileSync(join(this.#options.folder, name)))))
       .filter((parcel) => parcel !== undefined && 'file' in parcel)
   }
 
   #readSeen(): FirstSeen {
-    const seen = attempt(() => JSON.parse(readFileSync(join(this.#options.folder, this.#seenFile), 'utf8')) as unknown)
+    const seen = tryOrUndefined(
+      () => JSON.parse(readFileSync(join(this.#options.folder, this.#seenFile), 'utf8')) as unknown
+    )
     if (typeof seen !== 'object' || seen === null) return {}
     return Object.fromEntries(Object.entries(seen).filter((row): row is [string, number] => Number.isFinite(row[1])))
   }
 }
 
-function attempt<T>(read: () => T): T | undefined {
+function tryOrUndefined<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch {

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { FIVE, maintainer } from '../../../protocol/network/_maintainers.ts'
 import { createVerify } from '../p2p/identity.ts'
-import { CLOSED_OUTSIDE, startingAt } from '../p2p/outside.ts'
+import { CLOSED_OUTSIDE, withDhtNodes } from '../p2p/outside.ts'
 import { makeDht } from '../p2p/public-dht/_dht.ts'
 import { createPublicDht } from '../p2p/public-dht/public-dht.ts'
 import { filesIn, scratch, version } from './_files.ts'
@@ -11,7 +11,7 @@ test('a node that has missed versions finds them and their seeds in the public D
   const small = await makeDht()
   t.teardown(small.stop)
   const memberWith = (files = filesIn(scratch(t))) => {
-    const dht = createPublicDht({ key: new Uint8Array(20), outside: startingAt(CLOSED_OUTSIDE, small.nodes) })
+    const dht = createPublicDht({ key: new Uint8Array(20), outside: withDhtNodes(CLOSED_OUTSIDE, small.nodes) })
     t.teardown(dht.close)
     return { files, copies: createPublicCopies({ dht, files, verify: createVerify(), isPublic: () => true }) }
   }

@@ -33,28 +33,32 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
   let timer: NodeJS.Timeout | undefined
 
   /** Fetches each maintainer's signed copy of a version. */
-  const ask = async (maintainers: readonly PeerId[], version: number): Promise<SignedFile[]> => {
+  const fetchCopies = async (maintainers: readonly PeerId[], version: number): Promise<SignedFile[]> => {
     const salt = new TextDecoder().decode(publicNameOf(files.newest.network, version))
-    const found = await Promise.all(
+    const values = await Promise.all(
       maintainers.map(
         async (maintainer) => await dht.get(keyOfPeer(maintainer) ?? new Uint8Array(), salt).catch(() => undefined)
       )
     )
-    return found
+    return values
       .map((value) => value && readFile(new Uint8Array(value.value), [new Uint8Array(value.signature)]))
       .filter((read) => read !== undefined && 'file' in read)
   }
   const fetch = async (): Promise<void> => {
     for (;;) {
       const { keepers: maintainers, version } = files.newest
-      const signed = await ask(maintainers, version + 1)
+      const signed = await fetchCopies(maintainers, version + 1)
       // Maintainers may have signed different contents, so each variant is verified with its own signatures.
-      const texts = Map.groupBy(signed, ({ bytes }) => Buffer.from(bytes).toString('base64'))
-      for (const same of texts.values()) {
-        const [first] = same as [SignedFile, ...SignedFile[]]
-        const joined = first.file.keepers.filter((maintainer) => !maintainers.includes(maintainer))
-        const more = (await ask(joined, version + 1)).filter(({ bytes }) => Buffer.from(bytes).equals(first.bytes))
-        files.take([{ ...first, signatures: [...same, ...more].flatMap(({ signatures }) => signatures) }])
+      const copiesByContent = Map.groupBy(signed, ({ bytes }) => Buffer.from(bytes).toString('base64'))
+      for (const identicalCopies of copiesByContent.values()) {
+        const [first] = identicalCopies as [SignedFile, ...SignedFile[]]
+        const newMaintainers = first.file.keepers.filter((maintainer) => !maintainers.includes(maintainer))
+        const extraCopies = (await fetchCopies(newMaintainers, version + 1)).filter(({ bytes }) =>
+          Buffer.from(bytes).equals(first.bytes)
+        )
+        files.take([
+          { ...first, signatures: [...identicalCopies, ...extraCopies].flatMap(({ signatures }) => signatures) }
+        ])
       }
       if (files.newest.version === version) return
     }
@@ -80,10 +84,10 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
     // The status reports this name as `joining.through.source`.
     name: 'newer seeds in the public DHT',
     delayMs: DELAY_MS,
-    find: async (found) => {
+    find: async (onFound) => {
       const { version } = files.newest
       await fetch()
-      if (files.newest.version > version) for (const seed of files.newest.seeds) found(seedAddress(seed))
+      if (files.newest.version > version) for (const seed of files.newest.seeds) onFound(seedAddress(seed))
     }
   }
 

@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import { signersProblem } from '../../../protocol/network/file.ts'
-import { type FileParcel, unpackFile } from '../../../protocol/network/file-wire.ts'
+import { type NetworkFileBundle, unpackFile } from '../../../protocol/network/file-wire.ts'
 import { NetworkFileError, notFinished, problemText } from './errors.ts'
 import { shippedFiles } from './shipped.ts'
 
 /** Parses a network file without checking its signatures. @throws NetworkFileError */
-export function readNetworkFile(path: string): FileParcel {
+export function readNetworkFile(path: string): NetworkFileBundle {
   let bytes: Buffer
   try {
     bytes = readFileSync(path)
@@ -33,13 +33,13 @@ export function firstFiles(
     shipped = shippedFiles
   }: { network: string; networkFile?: string | undefined; shipped?: typeof shippedFiles },
   verify: Verify
-): FileParcel[] {
+): NetworkFileBundle[] {
   if (networkFile === undefined) return shipped(network)
   const parcel = readNetworkFile(networkFile)
-  const of = parcel.file.network
-  if (of !== network)
+  const fileNetwork = parcel.file.network
+  if (fileNetwork !== network)
     throw new NetworkFileError(
-      `${networkFile} is the file of the network ${of}, and this node is in ${network}: start it with --network ${of}`
+      `${networkFile} is the file of the network ${fileNetwork}, and this node is in ${network}: start it with --network ${fileNetwork}`
     )
   const problem = signersProblem(parcel, parcel.file, verify)
   if (problem === undefined) return [parcel]

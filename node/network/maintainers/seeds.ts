@@ -16,8 +16,8 @@ export function seedAddress({ peer, address }: Seed): Multiaddr {
 export function seedSource(seeds: () => readonly Seed[]): PeerSource {
   return {
     name: 'seeds',
-    find: async (found) => {
-      for (const seed of shuffled(seeds())) found(seedAddress(seed))
+    find: async (onFound) => {
+      for (const seed of shuffled(seeds())) onFound(seedAddress(seed))
     }
   }
 }

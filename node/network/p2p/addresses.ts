@@ -6,7 +6,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { usesWebSocket, withWebSocketSecond } from '../../core/text/websocket-address.ts'
 import { type IpKind, ipKind, type IpList, ipList, JOB_ADDRESSES } from '../ip-kinds.ts'
 import { AddressError, reasonOf } from './errors.ts'
-import { listName } from './names.ts'
+import { dnsaddrDomain } from './names.ts'
 import type { ProfileName } from './profile.ts'
 import type { Connection } from '@libp2p/interface'
 
@@ -44,10 +44,10 @@ export function hasTls(address: Multiaddr): boolean {
 export function isWebSocketOnly(connections: readonly Connection[]): boolean {
   const dialed = connections.filter(({ direction, remoteAddr }) => direction === 'outbound' && !isRelayed(remoteAddr))
   // Connections within the LAN do not show whether outbound TCP is allowed.
-  const isOutside = ({ remoteAddr }: Connection): boolean => ['public', 'name'].includes(addressKind(remoteAddr))
+  const isExternal = ({ remoteAddr }: Connection): boolean => ['public', 'name'].includes(addressKind(remoteAddr))
   const { web = [], tcp = [] } = Object.groupBy(dialed, ({ remoteAddr }) => (usesWebSocket(remoteAddr) ? 'web' : 'tcp'))
   const hasNoTcp = ({ remotePeer }: Connection): boolean => !tcp.some((other) => other.remotePeer.equals(remotePeer))
-  return web.some(hasNoTcp) && !tcp.some(isOutside)
+  return web.some(hasNoTcp) && !tcp.some(isExternal)
 }
 
 /** Kind of a multiaddr. Names of this host or link, and everything that is not TCP, are `unusable`. */
@@ -62,7 +62,7 @@ export function addressKind(address: Multiaddr): AddressKind {
 export function parseAddress(text: string, field: string): Multiaddr {
   try {
     const address = multiaddr(text)
-    if (hostOf(address) !== undefined || (field === 'bootstrap' && listName(address) !== undefined)) return address
+    if (hostOf(address) !== undefined || (field === 'bootstrap' && dnsaddrDomain(address) !== undefined)) return address
   } catch (cause) {
     throw new AddressError(
       `${field}: '${text}' is not an address (${reasonOf(cause)}); use /ip4/203.0.113.5/tcp/4101`,
@@ -108,7 +108,7 @@ export function withoutPeer(address: Multiaddr | string): string {
 /**
  * The announce and dial filters of a profile.
  * - `public`: allows public addresses and DNS names. Private addresses must be in one of this host's local networks, so
- *   that peers cannot make it dial other hosts behind its router. Loopback addresses must be configured.
+ *   that peers cannot make it dial other hosts behind its NAT. Loopback addresses must be configured.
  * - `testnet`: also allows all private and loopback addresses.
  *
  * A circuit address may be dialed if its relay's address may.
@@ -124,22 +124,23 @@ export function createAddressRules(
   localNetworks: readonly string[] = []
 ) {
   let trusted = new Set(configured.map(withoutPeer))
-  const first = new Set(announced.map(withoutPeer))
-  const near = nearby(interfaces, localNetworks)
-  // Peers replace their stored addresses by the announced ones, so these must be right as soon as a link is back.
-  const nearNow = (ip: string): boolean => near(ip) || nearby(interfaces, localNetworks)(ip)
+  const preferred = new Set(announced.map(withoutPeer))
+  const isLocalCached = localSubnetTest(interfaces, localNetworks)
+  // Bypasses the cache. Peers replace their stored addresses with the announced ones, so these must be correct as soon
+  // as an interface comes back up.
+  const isLocalNow = (ip: string): boolean => isLocalCached(ip) || localSubnetTest(interfaces, localNetworks)(ip)
   let vpn = vpnNetworks([...configured, ...announced])
-  const allowed = (address: Multiaddr, isNear: (ip: string) => boolean): boolean => {
+  const allowed = (address: Multiaddr, isLocal: (ip: string) => boolean): boolean => {
     const kind = addressKind(address)
     if (kind === 'public' || kind === 'name') return true
     if (kind === 'unusable') return hostOf(address)?.isName === true && trusted.has(withoutPeer(firstHop(address)))
     if (kind === 'overlay') return vpn.has(hostOf(address)?.host ?? '')
     if (profile === 'testnet' || trusted.has(withoutPeer(firstHop(address)))) return true
-    return kind === 'private' && isNear(hostOf(address)?.host ?? '')
+    return kind === 'private' && isLocal(hostOf(address)?.host ?? '')
   }
-  const rank = (address: Multiaddr): number => (first.has(withoutPeer(address)) ? -1 : dialRank(address))
+  const rank = (address: Multiaddr): number => (preferred.has(withoutPeer(address)) ? -1 : dialRank(address))
   return {
-    mayDial: (address: Multiaddr): boolean => allowed(address, near),
+    mayDial: (address: Multiaddr): boolean => allowed(address, isLocalCached),
     /** The peer store filters a record again on each write, also while this host is away from that peer's LAN. */
     mayStore: (address: Multiaddr): boolean => allowed(address, () => true),
     /** Trusts the addresses that a configured DNS name resolved to. */
@@ -151,7 +152,7 @@ export function createAddressRules(
     announce: (addresses: Multiaddr[]) =>
       withWebSocketSecond(
         [...new Map(addresses.map((address) => [address.toString(), address])).values()]
-          .filter((address) => first.has(withoutPeer(address)) || allowed(address, nearNow))
+          .filter((address) => preferred.has(withoutPeer(address)) || allowed(address, isLocalNow))
           .sort((a, b) => rank(a) - rank(b))
       ).slice(0, MAX_ANNOUNCED)
   }
@@ -178,16 +179,18 @@ export function publicInterfaceAddresses(
   listen: readonly Multiaddr[],
   interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces()
 ): Multiaddr[] {
-  const own = Object.values(interfaces)
+  const publicInterfaces = Object.values(interfaces)
     .flatMap((rows) => rows ?? [])
     .filter(({ family, address }) => family === 'IPv4' && ipKind(address) === 'public')
   return listen
-    .filter((any) => hostOf(any)?.host === '0.0.0.0' && hostOf(any)?.port !== 0 && !hasTls(any))
-    .flatMap((any) => own.map(({ address }) => multiaddr(withoutPeer(any).replace('0.0.0.0', address))))
+    .filter((wildcard) => hostOf(wildcard)?.host === '0.0.0.0' && hostOf(wildcard)?.port !== 0 && !hasTls(wildcard))
+    .flatMap((wildcard) =>
+      publicInterfaces.map(({ address }) => multiaddr(withoutPeer(wildcard).replace('0.0.0.0', address)))
+    )
 }
 
 /** Returns a test for whether an IP is on a local subnet. The interface list is cached for 10 s. */
-export function nearby(
+export function localSubnetTest(
   interfaces: typeof networkInterfaces = networkInterfaces,
   localNetworks: readonly string[] = []
 ): (ip: string) => boolean {

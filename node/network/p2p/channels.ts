@@ -19,7 +19,7 @@ export const CHANNEL_PROTOCOLS: Readonly<Record<Channel, string>> = Object.freez
 
 /** Send queue limits: per peer and channel, and in total. */
 const MAX_WAITING_BYTES = 1 << 20
-const MAX_WAITING_BYTES_IN_ALL = 256 << 20
+const MAX_TOTAL_WAITING_BYTES = 256 << 20
 /** Covers dialing, protocol negotiation and backpressure. */
 const SEND_TIMEOUT_MS = 10_000
 /** How long shutdown waits for streams to flush. */
@@ -42,8 +42,8 @@ interface Outbound {
   queue: Queue
   waitingBytes: number
   /**
-   * Messages with a number up to this one fail with `failure`: they were queued before the peer turned out to be
-   * unreachable.
+   * Messages with a sequence number up to this one fail with `failure`: they were queued before the peer turned out to
+   * be unreachable.
    */
   failedUpTo: number
   failure: UnreachableError | undefined
@@ -53,7 +53,7 @@ export function createChannels(node: Libp2p, options: ChannelOptions) {
   const outbound = new Map<string, Outbound>()
   const stopped = new AbortController()
   let waitingBytes = 0
-  let number = 0
+  let lastSequence = 0
 
   const open = async (to: PeerId, channel: Channel, signal: AbortSignal): Promise<Stream> => {
     const stream = await options.openStream(to, CHANNEL_PROTOCOLS[channel], signal)
@@ -94,10 +94,10 @@ export function createChannels(node: Libp2p, options: ChannelOptions) {
     }
     outbound.set(key, slot)
     const size = envelope.length
-    if (slot.waitingBytes + size > MAX_WAITING_BYTES || waitingBytes + size > MAX_WAITING_BYTES_IN_ALL) {
+    if (slot.waitingBytes + size > MAX_WAITING_BYTES || waitingBytes + size > MAX_TOTAL_WAITING_BYTES) {
       return Promise.reject(new UnreachableError(to, [`${slot.waitingBytes} bytes already wait to be sent`]))
     }
-    const sequence = ++number
+    const sequence = ++lastSequence
     slot.waitingBytes += size
     waitingBytes += size
     return slot.queue.run(async () => {
@@ -106,7 +106,7 @@ export function createChannels(node: Libp2p, options: ChannelOptions) {
         await write(slot, to, channel, envelope)
       } catch (error) {
         if (sequence > slot.failedUpTo && error instanceof UnreachableError) {
-          slot.failedUpTo = number
+          slot.failedUpTo = lastSequence
           slot.failure = error
         }
         throw error

@@ -26,11 +26,13 @@ export interface Closest {
 
 export type ClosestFinder = ReturnType<typeof createClosestFinder>
 
-/** Number of closest peers that are kept for a key. Eight are asked, the others replace those that do not answer. */
+/**
+ * Number of closest peers that are kept for a key. Eight are queried, and the others replace those that do not respond.
+ */
 const MAX_CLOSEST = 16
 /** Timeout for a DHT walk, which normally takes between tens of milliseconds (loopback) and two seconds. */
-const WALK_MS = 4000
-const FRESH_MS = 30_000
+const WALK_TIMEOUT_MS = 4000
+const CACHE_TTL_MS = 30_000
 const MAX_CACHED = 512
 /**
  * If the routing table has at most this many peers and a walk finds no new ones, it holds the whole network. No walk is
@@ -64,16 +66,16 @@ function relativeDistance(a: Buffer, b: Buffer): number {
 export function createClosestFinder(self: PeerId, dht: RoutedDht) {
   const cache = new RecentMap<string, { at: number; found: Closest }>(MAX_CACHED)
   let tableCompleteUntil = -Infinity
-  const table = (key: string, count: number): PeerId[] =>
+  const closestInTable = (key: string, count: number): PeerId[] =>
     sortByDistance(key, [self, ...dht.routingTable.closestPeers(hash('sha256', key, 'buffer'), { count }).map(String)])
-  const local = (key: string): PeerId[] => table(key, MAX_CLOSEST).slice(0, MAX_CLOSEST)
+  const local = (key: string): PeerId[] => closestInTable(key, MAX_CLOSEST).slice(0, MAX_CLOSEST)
 
   const walk = async (key: string, signal: AbortSignal): Promise<Closest> => {
     const found: PeerId[] = []
-    const known = new Set(table(key, SMALL_NETWORK + 1))
+    const tablePeers = new Set(closestInTable(key, SMALL_NETWORK + 1))
     let reason: string | undefined
     try {
-      const options = { signal: AbortSignal.any([signal, AbortSignal.timeout(WALK_MS)]) }
+      const options = { signal: AbortSignal.any([signal, AbortSignal.timeout(WALK_TIMEOUT_MS)]) }
       for await (const event of dht.getClosestPeers(new TextEncoder().encode(key), options)) {
         if (event.name === 'FINAL_PEER') found.push(event.peer.id.toString())
       }
@@ -81,8 +83,13 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
       reason = `walk to ${key}: ${reasonOf(error)}`
     }
     const complete = reason === undefined
-    if (complete && known.size <= SMALL_NETWORK && found.length > 0 && found.every((peer) => known.has(peer))) {
-      tableCompleteUntil = performance.now() + FRESH_MS
+    if (
+      complete &&
+      tablePeers.size <= SMALL_NETWORK &&
+      found.length > 0 &&
+      found.every((peer) => tablePeers.has(peer))
+    ) {
+      tableCompleteUntil = performance.now() + CACHE_TTL_MS
     }
     const peers = sortByDistance(key, [self, ...found, ...(complete ? [] : local(key))]).slice(0, MAX_CLOSEST)
     return reason === undefined ? { peers, complete } : { peers, complete, reason }
@@ -97,9 +104,9 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
      */
     networkNodes: (): number => {
       const kadId = kadIdOf(self)
-      const near = dht.routingTable.closestPeers(kadId, { count: NEIGHBOURS })
-      const farthest = near[NEIGHBOURS - 1]
-      if (farthest === undefined) return near.length + 1
+      const nearest = dht.routingTable.closestPeers(kadId, { count: NEIGHBOURS })
+      const farthest = nearest[NEIGHBOURS - 1]
+      if (farthest === undefined) return nearest.length + 1
       return estimateNodes(NEIGHBOURS, relativeDistance(kadId, kadIdOf(String(farthest))))
     },
     /**
@@ -110,20 +117,20 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
       const { size } = dht.routingTable
       if (size > 0 && size < SMALL_NETWORK && performance.now() >= tableCompleteUntil) await walk(self, signal)
     },
-    /** Forgets earlier walks, because a peer has connected, disconnected or not answered. */
+    /** Clears cached walks, because a peer has connected, disconnected or failed to respond. */
     reset: (): void => {
       cache.clear()
       tableCompleteUntil = -Infinity
     },
     /**
-     * Walks through the DHT. After `WALK_MS`, or if it fails, the answer comes from the routing table. Answers are reused
-     * for `FRESH_MS`, unless `fresh` is set.
+     * Walks the DHT. After `WALK_TIMEOUT_MS`, or on failure, the result comes from the routing table. Results are
+     * cached for `CACHE_TTL_MS`, unless `fresh` is set.
      */
-    find: async (key: string, signal: AbortSignal, fresh = false): Promise<Closest> => {
+    find: async (key: string, signal: AbortSignal, skipCache = false): Promise<Closest> => {
       const cached = cache.get(key)
-      if (!fresh && cached !== undefined && performance.now() - cached.at < FRESH_MS) return cached.found
+      if (!skipCache && cached !== undefined && performance.now() - cached.at < CACHE_TTL_MS) return cached.found
       if (performance.now() < tableCompleteUntil) return { peers: local(key), complete: true }
-      // There is nobody to ask. kad-dht would wait for its first peer until the signal aborts.
+      // There is no peer to query. kad-dht would wait for its first peer until the signal aborts.
       if (dht.routingTable.size === 0) return { peers: [self], complete: true }
       const found = await walk(key, signal)
       if (found.complete && found.peers.length > 1) cache.set(key, { at: performance.now(), found })

@@ -44,7 +44,7 @@ import { createTopicPeering } from './gossip/topic-peering.ts'
 import { createWebSockets } from './websocket/transport.ts'
 
 /** Shutdown timeouts for the services on top of libp2p, and for libp2p itself. */
-const STOP_PARTS_MS = 6000
+const STOP_SERVICES_MS = 6000
 const STOP_NODE_MS = 4000
 /** Carries a job's environment variables, live logs and dashboard. */
 export const JOB_PROTOCOL = '/swarm/job/1.0.0'
@@ -66,16 +66,16 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const announce = (options.announce ?? []).map((text) => parseAddress(text, 'announce'))
   const listen = options.listen ?? ['/ip4/0.0.0.0/tcp/0']
   const listening = listen.map((text) => parseAddress(text, 'listen'))
-  const own = publicInterfaceAddresses(listening)
+  const publicInterfaceAddrs = publicInterfaceAddresses(listening)
 
   const limiter = createLimiter()
   const verify = createVerify()
   const trusted = (options.trusted ?? []).map((text) => parseAddress(text, 'address'))
   const rules = createAddressRules(profileName, [...bootstrap, ...trusted], announce, undefined, options.localNetworks)
-  const ownAddresses = createOwnAddresses(identity.peer, rules, announce, own)
+  const ownAddresses = createOwnAddresses(identity.peer, rules, announce, publicInterfaceAddrs)
   const hangUp = (peer: PeerId): void => void node.hangUp(peerIdFromString(peer)).catch(() => undefined)
   const bans = createBans({ onBan: hangUp })
-  const relaying = options.transport === undefined ? createRelayTransport() : undefined
+  const relayTransport = options.transport === undefined ? createRelayTransport() : undefined
   const webSockets = await createWebSockets(options.webSockets ?? {}, {
     listen: listening,
     announce,
@@ -83,7 +83,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   })
   // libp2p dials a peer's addresses in sequence, and behind a proxy the plain TCP ones only time out.
   if (webSockets.isProxied) bootstrap.sort((a, b) => Number(usesWebSocket(b)) - Number(usesWebSocket(a)))
-  const remembered =
+  const peerStore =
     typeof options.datastore === 'string'
       ? createPeerStore(options.datastore, options.onUnwritten, options.onStoreError)
       : undefined
@@ -95,17 +95,17 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     bans,
     mayDial: options.mayDial,
     listen,
-    announce: [...announce, ...own],
-    datastore: remembered?.datastore ?? (options.datastore as Datastore | undefined),
+    announce: [...announce, ...publicInterfaceAddrs],
+    datastore: peerStore?.datastore ?? (options.datastore as Datastore | undefined),
     onStoreError: options.onStoreError,
     mdns: options.mdns ?? false,
     registry: options.registry,
     version: options.version ?? '0.0.0',
     transport: options.transport,
-    webSocketTransport: relaying && webSockets.transport,
+    webSocketTransport: relayTransport && webSockets.transport,
     env: options.webSockets?.env,
     isProxied: webSockets.isProxied,
-    relayTransport: relaying?.transport
+    relayTransport: relayTransport?.transport
   })
   options.onComposed?.(node)
 
@@ -134,9 +134,9 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   /** Triggers an identify push with this node's current addresses. */
   const pushAddresses = (): void =>
     void node.peerStore.patch(node.peerId, { multiaddrs: node.getMultiaddrs() }).catch(node.services.storeErrors.log)
-  const memory = createPeerMemory(node, rules)
+  const peerMemory = createPeerMemory(node, rules)
   const publicPeers = createPublicPeers(node, profileName)
-  const openStream = createOpenStream(node, memory, publicPeers.relays)
+  const openStream = createOpenStream(node, peerMemory, publicPeers.relays)
   const direct = createDirect(node, { upgrader: node.services.upgrader, stunServers: publicPeers.stunServers })
   const openBulkStream = preferDirect(openStream, direct)
   const views = createPeerViews(node, wallMs)
@@ -150,7 +150,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     announced: ownAddresses.promised,
     localNetworks: options.localNetworks,
     listen: listening,
-    reservations: relaying?.reservations,
+    reservations: relayTransport?.reservations,
     relayMbps: options.relayMbps ?? 20,
     mayRelay: options.mayRelay ?? (() => true),
     udp: options.udp,
@@ -167,35 +167,35 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     bans,
     handle: (envelope, from) => handlers.envelope(envelope, from, 'gossip')
   })
-  const pulse = createPulse(node, [JOB_PROTOCOL, BLOB_PROTOCOL], (peer) => handlers.peerSlow(peer))
+  const livenessMonitor = createPulse(node, [JOB_PROTOCOL, BLOB_PROTOCOL], (peer) => handlers.peerSlow(peer))
   const channels = createChannels(node, {
     limiter,
     bans,
     openStream,
     handle: (envelope, from) => {
-      pulse.heard(from)
+      livenessMonitor.heard(from)
       return handlers.envelope(envelope, from, 'direct')
     }
   })
-  const reader = createAdvertReader({ network, verify, wallMs })
-  const holder = createAdvertHolder({ store: createAdvertStore(), reader, limiter, bans, wallMs })
+  const advertReader = createAdvertReader({ network, verify, wallMs })
+  const advertHolder = createAdvertHolder({ store: createAdvertStore(), reader: advertReader, limiter, bans, wallMs })
   const adverts = createAdverts({
     self: identity.peer,
     onForeign: options.onForeignAdvert,
     closest,
-    reader,
+    reader: advertReader,
     wallMs,
-    ask: createAdvertClient(identity.peer, holder, openStream),
-    remembered: () => memory.providers().filter((peer) => !bans.isBanned(peer)),
+    ask: createAdvertClient(identity.peer, advertHolder, openStream),
+    remembered: () => peerMemory.providers().filter((peer) => !bans.isBanned(peer)),
     remember: (advert) => {
-      memory.learn(advert.from, advert.body.addrs)
+      peerMemory.learn(advert.from, advert.body.addrs)
       // Pool providers are short-lived, and would evict long-lived ones from the list.
-      if (advert.body.notes[POOL_OF_NOTE] === undefined) memory.rememberProvider(advert.from)
+      if (advert.body.notes[POOL_OF_NOTE] === undefined) peerMemory.rememberProvider(advert.from)
     },
-    strike: (peer, why) => void bans.strike(peer, why)
+    strike: (peer, reason) => void bans.strike(peer, reason)
   })
   const topicPeering = createTopicPeering(node, gossip, adverts.providersUnder)
-  const joinerMemory = createJoinerMemory(node, { bans, preferred: memory.providers })
+  const joinerMemory = createJoinerMemory(node, { bans, preferred: peerMemory.providers })
   const joiner = createJoiner(node, {
     bootstrap,
     profile,
@@ -215,7 +215,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   })
   node.addEventListener('peer:disconnect', ({ detail: peer }) => {
     channels.forget(peer.toString())
-    pulse.forget(peer.toString())
+    livenessMonitor.forget(peer.toString())
     closest.reset()
     handlers.peerDown(peer.toString())
   })
@@ -231,25 +231,25 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     addrs: (purpose) => (purpose === 'invitation' ? reach.invitationAddresses() : node.getMultiaddrs().map(String)),
     publicAddresses: () => publicAddresses.list(node.getMultiaddrs()),
     start: async () => {
-      await remembered?.open()
+      await peerStore?.open()
       await admission.start()
       try {
         await node.start()
       } catch (cause) {
-        await remembered?.close()
+        await peerStore?.close()
         throw listenError(listen, cause)
       }
-      await memory.load()
+      await peerMemory.load()
       await joinerMemory.start()
       await channels.start()
-      await serve(ADVERT_PROTOCOL, holder.serve, 16)
+      await serve(ADVERT_PROTOCOL, advertHolder.serve, 16)
       // The limit is high because each browser connection to a job takes one stream.
       await serve(JOB_PROTOCOL, (stream, from) => handlers.stream(stream, from), 192)
       await serve(BLOB_PROTOCOL, (stream, from) => handlers.blobStream(stream, from), 32)
       if (handlers.memberStream !== undefined) await serve(MEMBER_PROTOCOL, handlers.memberStream, 128)
       await serveRelayStreams()
       await direct.start()
-      if (relaying !== undefined) pulse.start()
+      if (relayTransport !== undefined) livenessMonitor.start()
       tableRefresh.start()
       gossipRepair.start()
       joiner.start()
@@ -257,32 +257,32 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       await reach.start()
     },
     stop: async () => {
-      pulse.stop()
+      livenessMonitor.stop()
       joinerMemory.stop()
       admission.stop()
       tableRefresh.stop()
-      const stopParts = async (): Promise<void> => {
+      const stopServices = async (): Promise<void> => {
         await Promise.all([gossipRepair.stop(), topicPeering.stop(), reach.stop(), joiner.stop(), adverts.stop()])
         await channels.stop()
-        await memory.stop()
+        await peerMemory.stop()
         await direct.stop()
       }
       // Unresponsive peers must not block shutdown.
-      await settleWithin(STOP_PARTS_MS, stopParts())
+      await settleWithin(STOP_SERVICES_MS, stopServices())
       await settleWithin(STOP_NODE_MS, Promise.resolve(node.stop()))
       tableRefresh.stop()
-      await remembered?.close()
+      await peerStore?.close()
     },
     send: (to, channel, envelope) => {
-      pulse.sent(to)
+      livenessMonitor.sent(to)
       return channels.send(to, channel, envelope)
     },
     publish: (topics, envelope) => gossip.publish(topics, envelope),
     subscribe: (topics) => {
-      const before = gossip.topics()
+      const previousTopics = gossip.topics()
       gossip.subscribe(topics)
       // Every settings change resubscribes. Only a new topic may restart the peering timer, or rounds would be delayed.
-      if (topics.some((topic) => !before.includes(topic))) topicPeering.wake()
+      if (topics.some((topic) => !previousTopics.includes(topic))) topicPeering.wake()
     },
     onEnvelope: (handler) => {
       handlers.envelope = handler
@@ -295,8 +295,8 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     },
     advertise: (advert) => adverts.advertise(advert),
     lookup: (needs, limit, signal, asked) => adverts.lookup(needs, limit, signal, asked),
-    learn: (peer, addrs) => memory.learn(peer, addrs),
-    addrsOf: (peer) => memory.addrsOf(peer),
+    learn: (peer, addrs) => peerMemory.learn(peer, addrs),
+    addrsOf: (peer) => peerMemory.addrsOf(peer),
     dial: async (address, signal) =>
       (await node.dial(parseAddress(address, 'address'), { signal })).remotePeer.toString(),
     connect: async (to, signal) => (await openStream(to, JOB_PROTOCOL, signal)).abort(new Error('not needed')),

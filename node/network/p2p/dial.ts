@@ -10,21 +10,21 @@ import type { SwarmLibp2p } from './swarm-libp2p.ts'
 import type { PeerMemory } from './peers/memory.ts'
 
 /** Timeout for finding a peer, dialing it and negotiating the protocol. */
-const DIAL_MS = 10_000
+const DIAL_TIMEOUT_MS = 10_000
 /** Limits for rediscovering a peer: how many relays are tried, and the DHT lookup's timeout. */
 const MAX_RELAYS = 8
 const LOOKUP_MS = 4000
 /** Long enough for each address of an advert to time out in turn. */
 const SEARCH_MS = 60_000
-/** Leaves most of libp2p's dial slots to dials that somebody waits for. */
+/** Limits background searches, so that most of libp2p's dial slots stay free for foreground dials. */
 const MAX_SEARCHES = 8
 
 /** Opens a stream to a peer. Throws `UnreachableError`. */
 export type OpenStream = (to: PeerId, protocol: string, signal?: AbortSignal) => Promise<Stream>
 
 /**
- * Uses an existing connection, then the addresses in the peer store, then the DHT. The DHT is only asked if there is a
- * connected peer: kad-dht would wait for its first one until the signal aborts.
+ * Uses an existing connection, then the addresses in the peer store, then the DHT. The DHT is queried only if there is
+ * a connected peer: kad-dht would otherwise wait for one until the signal aborts.
  * @param relays addresses of connected nodes that relay connections
  */
 export function createOpenStream(
@@ -34,21 +34,25 @@ export function createOpenStream(
 ): OpenStream {
   const isUnknown = async (to: Libp2pPeerId): Promise<boolean> => {
     if (node.getPeers().length > 0) return false
-    const known = await node.peerStore.get(to).catch(node.services.storeErrors.log)
-    return (known?.addresses.length ?? 0) === 0
+    const peerInfo = await node.peerStore.get(to).catch(node.services.storeErrors.log)
+    return (peerInfo?.addresses.length ?? 0) === 0
   }
   /**
    * Rediscovers a peer whose known addresses fail, for example because its relay is gone. Tries this node's connected
    * relays, where the peer often has a reservation, and then the DHT.
    */
-  const findAgain = async (to: Libp2pPeerId, signal: AbortSignal): Promise<void> => {
-    const through = relays()
+  const rediscover = async (to: Libp2pPeerId, signal: AbortSignal): Promise<void> => {
+    const circuitAddresses = relays()
       .slice(0, MAX_RELAYS)
       .map((relay) => relay.encapsulate(`/p2p-circuit/p2p/${to.toString()}`))
-    if (through.length > 0 && (await node.dial(through, { signal }).catch(() => undefined)) !== undefined) return
+    if (
+      circuitAddresses.length > 0 &&
+      (await node.dial(circuitAddresses, { signal }).catch(() => undefined)) !== undefined
+    )
+      return
     const found: Multiaddr[] = []
-    const limit = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_MS)])
-    for await (const event of node.services.dht.findPeer(to, { signal: limit, useCache: false }))
+    const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_MS)])
+    for await (const event of node.services.dht.findPeer(to, { signal: timeoutSignal, useCache: false }))
       if (event.name === 'FINAL_PEER') found.push(...event.peer.multiaddrs)
     await node.dial(
       found.map((address) => multiaddr(`${withoutPeer(address)}/p2p/${to.toString()}`)),
@@ -57,8 +61,9 @@ export function createOpenStream(
   }
   const searches = new Set<PeerId>()
   /**
-   * Addresses are dialed in a fixed order, so after a move two dead ones would use up every dial's timeout. This tries
-   * all of them and then the DHT in the background, for the caller's next attempt. Stopping libp2p aborts it.
+   * Addresses are dialed in a fixed order, so if a peer's address has changed, two dead ones would use up every dial's
+   * timeout. This tries all of them and then the DHT in the background, for the caller's next attempt. Stopping libp2p
+   * aborts it.
    */
   const search = (to: Libp2pPeerId): void => {
     const id = to.toString()
@@ -67,7 +72,8 @@ export function createOpenStream(
     node
       .dial(to, { signal: AbortSignal.timeout(SEARCH_MS) })
       .catch(async () => {
-        if (node.status === 'started' && node.getPeers().length > 0) await findAgain(to, AbortSignal.timeout(DIAL_MS))
+        if (node.status === 'started' && node.getPeers().length > 0)
+          await rediscover(to, AbortSignal.timeout(DIAL_TIMEOUT_MS))
       })
       .catch(() => undefined)
       .finally(() => searches.delete(id))
@@ -78,20 +84,20 @@ export function createOpenStream(
     const peer = peerIdFromString(to)
     if (await isUnknown(peer)) throw new UnreachableError(to, [])
     const startedMs = performance.now()
-    const limit = AbortSignal.timeout(DIAL_MS)
+    const timeoutSignal = AbortSignal.timeout(DIAL_TIMEOUT_MS)
     const options = {
-      signal: signal === undefined ? limit : AbortSignal.any([signal, limit]),
+      signal: signal === undefined ? timeoutSignal : AbortSignal.any([signal, timeoutSignal]),
       negotiateFully: false
     }
     try {
       return await node.dialProtocol(peer, protocol, options)
     } catch (cause) {
       // A caller that gives up early, such as a lookup, does not need this particular peer.
-      if (options.signal.aborted && performance.now() - startedMs > DIAL_MS / 2) search(peer)
+      if (options.signal.aborted && performance.now() - startedMs > DIAL_TIMEOUT_MS / 2) search(peer)
       const isLost = node.getConnections(peer).length === 0 && node.getPeers().length > 0
       if (!isLost || options.signal.aborted) throw new UnreachableError(to, [reasonOf(cause)], { cause })
       try {
-        await findAgain(peer, options.signal)
+        await rediscover(peer, options.signal)
         return await node.dialProtocol(peer, protocol, options)
       } catch {
         throw new UnreachableError(to, [reasonOf(cause)], { cause })
@@ -106,9 +112,9 @@ export function createOpenStream(
  */
 export function preferDirect(open: OpenStream, direct: Pick<Direct, 'want'>): OpenStream {
   return async (to, protocol, signal) => {
-    const agreed = direct.want(to)
+    const candidateExchange = direct.want(to)
     const stream = await open(to, protocol, signal)
-    await agreed
+    await candidateExchange
     // The first call did nothing if the peer was not connected yet.
     await direct.want(to)
     return stream

@@ -7,8 +7,8 @@ export class UnreachableError extends SwarmError {
   readonly tried: string[]
 
   constructor(peer: string, tried: string[], options?: { cause?: unknown }) {
-    const how = tried.length === 0 ? 'no address is known for it' : tried.join('; ')
-    super('UnreachableError', 'ERR_UNREACHABLE', `cannot reach ${peer}: ${how}`, options)
+    const details = tried.length === 0 ? 'no address is known for it' : tried.join('; ')
+    super('UnreachableError', 'ERR_UNREACHABLE', `cannot reach ${peer}: ${details}`, options)
     this.peer = peer
     this.tried = tried
   }

@@ -14,9 +14,9 @@ type Uint8ArrayList = Exclude<Chunk, Uint8Array>
  * buffered data when the peer closes. Throws if the stream is reset. A lost connection looks like a normal close.
  */
 export async function* chunks(stream: Stream): AsyncGenerator<Chunk> {
-  const waiting: Chunk[] = []
+  const buffered: Chunk[] = []
   // Protocol negotiation pushes back bytes that it over-read, so even an ended stream may have buffered data.
-  let over =
+  let hasEnded =
     (stream.readableEnded && stream.readBufferLength === 0) || stream.status === 'aborted' || stream.status === 'reset'
   let failure: Error | undefined
   let isResuming = false
@@ -25,8 +25,8 @@ export async function* chunks(stream: Stream): AsyncGenerator<Chunk> {
     if (!isResuming && stream.readStatus === 'readable') stream.pause()
   }
   const onMessage = (event: { data: Chunk }): void => {
-    waiting.push(event.data)
-    over ||= stream.readableEnded
+    buffered.push(event.data)
+    hasEnded ||= stream.readableEnded
     pause()
     wake()
   }
@@ -41,10 +41,10 @@ export async function* chunks(stream: Stream): AsyncGenerator<Chunk> {
       // The connection is closed, so the window update failed. Buffered data was already delivered.
     }
     isResuming = false
-    if (waiting.length > 0) pause()
+    if (buffered.length > 0) pause()
   }
   const onEnd = (): void => {
-    over = true
+    hasEnded = true
     wake()
   }
   const onClose = (event: { error?: Error }): void => {
@@ -56,16 +56,16 @@ export async function* chunks(stream: Stream): AsyncGenerator<Chunk> {
   stream.addEventListener('close', onClose)
   try {
     for (;;) {
-      const chunk = waiting.shift()
+      const chunk = buffered.shift()
       if (chunk !== undefined) {
         yield chunk
         continue
       }
       if (failure !== undefined) throw failure
-      if (over) return
-      const more = new Promise<void>((resolve) => (wake = resolve))
+      if (hasEnded) return
+      const dataAvailable = new Promise<void>((resolve) => (wake = resolve))
       resume()
-      await more
+      await dataAvailable
     }
   } finally {
     stream.removeEventListener('message', onMessage)
@@ -97,11 +97,14 @@ const FRAMES_PER_TICK = 256
  */
 export async function readFrames(stream: Stream, limits: FrameLimits, handle: OnFrame): Promise<void> {
   stream.maxReadBufferLength = limits.bufferBytes ?? limits.maxBytes + 65_536
-  let late: NodeJS.Timeout | undefined
+  let frameTimer: NodeJS.Timeout | undefined
   let frames = 0
   const onLength = (): void => {
-    clearTimeout(late)
-    late = setTimeout(() => stream.abort(new Error(`a frame took longer than ${limits.withinMs} ms`)), limits.withinMs)
+    clearTimeout(frameTimer)
+    frameTimer = setTimeout(
+      () => stream.abort(new Error(`a frame took longer than ${limits.withinMs} ms`)),
+      limits.withinMs
+    )
   }
   try {
     await pipe(
@@ -109,14 +112,14 @@ export async function readFrames(stream: Stream, limits: FrameLimits, handle: On
       (source) => decode(source, { maxDataLength: limits.maxBytes, maxLengthLength: 5, onLength }),
       async (source) => {
         for await (const frame of source) {
-          clearTimeout(late)
+          clearTimeout(frameTimer)
           await handle(frame.subarray())
           if (++frames % FRAMES_PER_TICK === 0) await new Promise((resolve) => setImmediate(resolve))
         }
       }
     )
   } finally {
-    clearTimeout(late)
+    clearTimeout(frameTimer)
   }
 }
 
@@ -141,13 +144,13 @@ const LOW_WATER_BYTES = 256 * 1024
  */
 export async function sendAll(stream: Stream, bytes: Uint8Array | Uint8ArrayList, signal?: AbortSignal): Promise<void> {
   const { byteLength } = bytes
-  if (byteLength <= WINDOW_BYTES) return await sendPiece(stream, bytes, signal)
+  if (byteLength <= WINDOW_BYTES) return await sendChunk(stream, bytes, signal)
   // libp2p aborts a stream with more than 4 MiB unsent.
-  for (let at = 0; at < byteLength; at += WINDOW_BYTES)
-    await sendPiece(stream, bytes.subarray(at, Math.min(at + WINDOW_BYTES, byteLength)), signal)
+  for (let offset = 0; offset < byteLength; offset += WINDOW_BYTES)
+    await sendChunk(stream, bytes.subarray(offset, Math.min(offset + WINDOW_BYTES, byteLength)), signal)
 }
 
-async function sendPiece(
+async function sendChunk(
   stream: Stream,
   bytes: Uint8Array | Uint8ArrayList,
   signal: AbortSignal | undefined

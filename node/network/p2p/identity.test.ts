@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { peerIdFromString } from '@libp2p/peer-id'
 import test from 'ava'
 import { execa } from 'execa'
-import { closeKeyFile, createIdentity, createVerify, loadOrCreateIdentity } from './identity.ts'
+import { restrictKeyFile, createIdentity, createVerify, loadOrCreateIdentity } from './identity.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'swarm-identity-'))
 test.after.always(() => rmSync(folder, { recursive: true }))
@@ -50,9 +50,9 @@ test('a key whose public half does not follow from its private half is refused',
 test('a key that other users could read is taken back from them, and its owner is told', (t) => {
   const file = join(folder, 'open.key')
   loadOrCreateIdentity(file)
-  t.is(closeKeyFile(file), undefined)
+  t.is(restrictKeyFile(file), undefined)
   chmodSync(file, 0o644)
-  t.regex(closeKeyFile(file) ?? '', /swarm key new/)
+  t.regex(restrictKeyFile(file) ?? '', /swarm key new/)
   t.is(statSync(file).mode & 0o777, 0o600)
 })
 

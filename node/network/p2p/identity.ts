@@ -55,22 +55,22 @@ export function createIdentity(seed: Uint8Array = randomBytes(32)): Identity {
  * into place, so that two concurrent starts end up with the same key. Throws `IdentityError`.
  */
 export function loadOrCreateIdentity(file: string): Identity {
-  const found = read(file)
-  if (found !== undefined) return found
-  const made = createIdentity()
+  const existing = read(file)
+  if (existing !== undefined) return existing
+  const created = createIdentity()
   try {
-    writeOnce(file, privateKeyToProtobuf(made.privateKey))
+    writeOnce(file, privateKeyToProtobuf(created.privateKey))
   } catch (cause) {
     throw new IdentityError(`cannot write the node's key to ${file}: ${reasonOf(cause)}`, { cause })
   }
-  return read(file) ?? made
+  return read(file) ?? created
 }
 
 /**
  * Resets the key file to mode 0600 if other users have access, for example after a copy.
  * @returns a warning if the mode was changed
  */
-export function closeKeyFile(file: string): string | undefined {
+export function restrictKeyFile(file: string): string | undefined {
   const { mode } = statSync(file)
   if ((mode & 0o077) === 0) return undefined
   chmodSync(file, 0o600)
@@ -91,22 +91,22 @@ function read(file: string): Identity | undefined {
     if (isDamagedKey(bytes)) throw new Error('it is damaged')
     return fromKey(key)
   } catch (cause) {
-    const next = 'restore it from a backup, or move it away to start as a new peer'
-    throw new IdentityError(`${file} is not a node's key (${reasonOf(cause)}); ${next}`, { cause })
+    const hint = 'restore it from a backup, or move it away to start as a new peer'
+    throw new IdentityError(`${file} is not a node's key (${reasonOf(cause)}); ${hint}`, { cause })
   }
 }
 
-/** Writes the file unless another process was faster. Its key is then read instead. */
+/** Writes the file, unless another process has already created it. The caller then reads that process's key. */
 function writeOnce(file: string, bytes: Uint8Array): void {
   makeFolderSync(dirname(file), 0o700)
-  const beside = `${file}.${process.pid}.${randomBytes(4).toString('hex')}`
-  writeFileSync(beside, bytes, { flag: 'wx', mode: 0o600, flush: true })
+  const tempFile = `${file}.${process.pid}.${randomBytes(4).toString('hex')}`
+  writeFileSync(tempFile, bytes, { flag: 'wx', mode: 0o600, flush: true })
   try {
-    linkSync(beside, file)
+    linkSync(tempFile, file)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
   } finally {
-    unlinkSync(beside)
+    unlinkSync(tempFile)
   }
   syncToDiskSync(dirname(file))
 }

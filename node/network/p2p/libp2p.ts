@@ -17,8 +17,8 @@ import { WINDOW_BYTES } from './frames.ts'
 import { type GossipMetrics, gossipService } from './gossip/gossip.ts'
 import type { Identity } from './identity.ts'
 import { localTagOf, type NetworkKey, prologueOf } from './network-key.ts'
-import { packedTcp } from './connections/packed-tcp.ts'
-import { tunneled } from './connections/tunneled-tcp.ts'
+import { coalescingTcp } from './connections/packed-tcp.ts'
+import { withLoginRelay } from './connections/tunneled-tcp.ts'
 import { cachePeers } from './peers/cache.ts'
 import { createStoreErrors } from './peers/store-errors.ts'
 import type { Profile } from './profile.ts'
@@ -58,8 +58,8 @@ export interface CompositionOptions {
 }
 
 /** Connection limit per relay. A malicious relay could otherwise create any number of fake peers. */
-const MAX_THROUGH_RELAY = 128
-/** More than any `dialRank`. */
+const MAX_CONNECTIONS_PER_RELAY = 128
+/** A rank bonus that is larger than any `dialRank`, to move an address to the front. */
 const AHEAD_OF_ALL = 10
 /**
  * The network's name and secret form the Noise prologue, so handshakes across networks fail. The DHT starts in server
@@ -67,7 +67,7 @@ const AHEAD_OF_ALL = 10
  */
 export async function composeLibp2p(options: CompositionOptions): Promise<SwarmLibp2p> {
   const { profile, rules, bans, identity, network, relayTransport } = options
-  const countThrough = (relay: string): number =>
+  const countRelayedVia = (relay: string): number =>
     node.getConnections().filter(({ remoteAddr }) => isRelayed(remoteAddr) && remoteAddr.toString().includes(relay))
       .length
   /** The dial order. Circuits through connected relays come before those through other relays, which may be gone. */
@@ -97,7 +97,7 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
     peerStore: { maxAddressAge: Infinity, maxPeerAge: Infinity },
     transports: [
       options.transport ??
-        tunneled(packedTcp({ backlog: 511, maxConnections: profile.maxConnections * 2 }), options.env ?? {}),
+        withLoginRelay(coalescingTcp({ backlog: 511, maxConnections: profile.maxConnections * 2 }), options.env ?? {}),
       ...[options.webSocketTransport, relayTransport].filter((transport) => transport !== undefined)
     ],
     connectionEncrypters: [noise({ prologueBytes: prologueOf(network), crypto: noiseCrypto })],
@@ -129,7 +129,7 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       denyDialMultiaddr: (address) => !rules.mayDial(address),
       denyInboundEncryptedConnection: (peer) => bans.isBanned(peer.toString()),
       denyInboundRelayedConnection: (relay, peer) =>
-        bans.isBanned(peer.toString()) || countThrough(relay.toString()) >= MAX_THROUGH_RELAY,
+        bans.isBanned(peer.toString()) || countRelayedVia(relay.toString()) >= MAX_CONNECTIONS_PER_RELAY,
       filterMultiaddrForPeer: (_, address) => rules.mayStore(address)
     },
     ...(await metricsOf(options.registry)),

@@ -41,34 +41,38 @@ export function createLimiter({ verificationsPerSecond = 400, monoMs = () => per
     suspect: { perSecond: 50, burst: 50 }
   }
   type Rate = { perSecond: number; burst: number }
-  const full = (rate: Rate): Bucket => ({ tokens: rate.burst, at: monoMs() })
-  const level = (bucket: Bucket, rate: Rate): number => {
+  const fullBucket = (rate: Rate): Bucket => ({ tokens: rate.burst, at: monoMs() })
+  const refill = (bucket: Bucket, rate: Rate): number => {
     const now = monoMs()
     bucket.tokens = Math.min(rate.burst, bucket.tokens + ((now - bucket.at) / 1000) * rate.perSecond)
     bucket.at = now
     return bucket.tokens
   }
-  const lacking = (bucket: Bucket, rate: Rate, cost: number): number =>
-    Math.max(0, Math.ceil(((Math.min(cost, rate.burst) - level(bucket, rate)) * 1000) / rate.perSecond))
+  const msUntilAvailable = (bucket: Bucket, rate: Rate, cost: number): number =>
+    Math.max(0, Math.ceil(((Math.min(cost, rate.burst) - refill(bucket, rate)) * 1000) / rate.perSecond))
   const costOf = (bytes: number): number => Math.max(1, Math.ceil(bytes / BYTES_PER_TOKEN))
-  const lanes = { clean: full(rates.clean), suspect: full(rates.suspect) }
+  const globalBuckets = { clean: fullBucket(rates.clean), suspect: fullBucket(rates.suspect) }
   const peers = new RecentMap<PeerId, Peer>(MAX_PEERS)
   let checks = 0
 
   const get = (id: PeerId): Peer => {
-    const peer = peers.get(id) ?? { messages: full(rates.messages), bad: full(rates.bad), lastBadAt: -Infinity }
+    const peer = peers.get(id) ?? {
+      messages: fullBucket(rates.messages),
+      bad: fullBucket(rates.bad),
+      lastBadAt: -Infinity
+    }
     peers.set(id, peer)
     return peer
   }
-  const laneOf = (peer: Peer): 'clean' | 'suspect' => (monoMs() - peer.lastBadAt < SUSPECT_MS ? 'suspect' : 'clean')
+  const budgetOf = (peer: Peer): 'clean' | 'suspect' => (monoMs() - peer.lastBadAt < SUSPECT_MS ? 'suspect' : 'clean')
   const waitMs = (id: PeerId, bytes = 0): number => {
     const peer = get(id)
-    const lane = laneOf(peer)
+    const budget = budgetOf(peer)
     const cost = costOf(bytes)
     return Math.max(
-      lacking(peer.messages, rates.messages, cost),
-      lacking(peer.bad, rates.bad, 1),
-      lacking(lanes[lane], rates[lane], cost)
+      msUntilAvailable(peer.messages, rates.messages, cost),
+      msUntilAvailable(peer.bad, rates.bad, 1),
+      msUntilAvailable(globalBuckets[budget], rates[budget], cost)
     )
   }
 
@@ -76,7 +80,7 @@ export function createLimiter({ verificationsPerSecond = 400, monoMs = () => per
     /** Time until `admit` may return true, or 0. Streams can wait this long instead of losing messages. */
     waitMs,
     /**
-     * Takes a message of this size from the peer's allowance. If it returns false, the message must be dropped unread and
+     * Charges a message of this size to the peer's bucket. If it returns false, the message must be dropped unread and
      * costs no signature check.
      */
     admit: (id: PeerId, bytes = 0): boolean => {
@@ -88,9 +92,9 @@ export function createLimiter({ verificationsPerSecond = 400, monoMs = () => per
     checked: (id: PeerId, verdict: Verdict, bytes = 0): void => {
       const peer = get(id)
       checks += 1
-      lanes[laneOf(peer)].tokens -= costOf(bytes)
+      globalBuckets[budgetOf(peer)].tokens -= costOf(bytes)
       if (verdict !== 'reject') return
-      level(peer.bad, rates.bad)
+      refill(peer.bad, rates.bad)
       peer.bad.tokens -= 1
       peer.lastBadAt = monoMs()
     },

@@ -1,7 +1,7 @@
 import { multiaddr } from '@multiformats/multiaddr'
 import test from 'ava'
 import { createIdentity } from './identity.ts'
-import { resolveList } from './names.ts'
+import { resolveDnsaddr } from './names.ts'
 
 const one = createIdentity().peer
 const two = createIdentity().peer
@@ -25,7 +25,7 @@ test('a name stands for the addresses in its records, also through other lists',
     ],
     '_dnsaddr.eu.example.org': [`dnsaddr=/dns4/eu.example.org/tcp/4101/p2p/${two}`]
   })
-  const found = async (text: string) => (await resolveList(multiaddr(text), resolve)).map(String)
+  const found = async (text: string) => (await resolveDnsaddr(multiaddr(text), resolve)).map(String)
   const first = `/ip4/203.0.113.7/tcp/4101/p2p/${one}`
   t.deepEqual(await found('/dnsaddr/example.org'), [first, `/dns4/eu.example.org/tcp/4101/p2p/${two}`])
   t.deepEqual(await found(`/dnsaddr/example.org/p2p/${one}`), [first])
@@ -34,5 +34,5 @@ test('a name stands for the addresses in its records, also through other lists',
 
 test('lists that lead to each other end', async (t) => {
   const resolve = server({ '_dnsaddr.a.org': ['dnsaddr=/dnsaddr/a.org', 'dnsaddr=/dnsaddr/a.org'] })
-  t.deepEqual(await resolveList(multiaddr('/dnsaddr/a.org'), resolve), [])
+  t.deepEqual(await resolveDnsaddr(multiaddr('/dnsaddr/a.org'), resolve), [])
 })

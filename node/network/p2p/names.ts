@@ -9,7 +9,7 @@ const MAX_DEPTH = 3
 export type ResolveTxt = (name: string) => Promise<string[][]>
 
 /** The domain of a `/dnsaddr` multiaddr. Undefined for other addresses. */
-export function listName(address: Multiaddr): string | undefined {
+export function dnsaddrDomain(address: Multiaddr): string | undefined {
   return address.getComponents().find(({ name }) => name === 'dnsaddr')?.value
 }
 
@@ -17,12 +17,12 @@ export function listName(address: Multiaddr): string | undefined {
  * Resolves a `/dnsaddr` recursively, filtered by its peer ID if it has one. Results are not cached, so that bootstrap
  * nodes can be replaced. Rejects if the name does not resolve.
  */
-export async function resolveList(
+export async function resolveDnsaddr(
   address: Multiaddr,
   resolve: ResolveTxt = resolveTxt,
   depth = 0
 ): Promise<Multiaddr[]> {
-  const name = listName(address)
+  const name = dnsaddrDomain(address)
   if (name === undefined) return [address]
   if (depth >= MAX_DEPTH) return []
   const peer = address.getComponents().find((part) => part.name === 'p2p')?.value
@@ -31,7 +31,7 @@ export async function resolveList(
     .flatMap((text) => /^dnsaddr=(.+)$/.exec(text.trim())?.[1] ?? [])
     .flatMap(readAddress)
     .slice(0, MAX_ADDRESSES)
-  const found = await Promise.all(listed.map((one) => resolveList(one, resolve, depth + 1).catch(() => [])))
+  const found = await Promise.all(listed.map((one) => resolveDnsaddr(one, resolve, depth + 1).catch(() => [])))
   return found
     .flat()
     .filter((one) => peer === undefined || one.toString().endsWith(`/p2p/${peer}`))

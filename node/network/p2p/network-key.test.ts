@@ -1,6 +1,6 @@
 import test from 'ava'
 import { SECRET_BYTES } from '../../core/disk/secrets-file.ts'
-import { localTagOf, meetingKeyOf, prologueOf } from './network-key.ts'
+import { localTagOf, rendezvousKeyOf, prologueOf } from './network-key.ts'
 
 const secret = new Uint8Array(SECRET_BYTES).fill(7)
 const other = new Uint8Array(SECRET_BYTES).fill(8)
@@ -12,15 +12,15 @@ test('a network without a secret has the prologue and the local name that it alw
 })
 
 test('closed networks of one name are apart in the handshake, in the local network and in public', (t) => {
-  for (const keyOf of [prologueOf, meetingKeyOf]) {
+  for (const keyOf of [prologueOf, rendezvousKeyOf]) {
     t.not(text(keyOf({ name: 'lab', secret })), text(keyOf({ name: 'lab', secret: other })))
   }
   t.not(localTagOf({ name: 'lab', secret }), localTagOf({ name: 'lab', secret: other }))
 })
 
 test('only the open network and closed ones can be found in public, and neither name nor secret stands there', (t) => {
-  t.is(meetingKeyOf({ name: 'swarm' }), undefined)
-  t.is(meetingKeyOf({ name: 'lab' }), undefined)
-  t.is(meetingKeyOf({ name: 'open' })?.length, 20)
-  t.false(text(meetingKeyOf({ name: 'lab', secret })).includes(text(secret).slice(0, 8)))
+  t.is(rendezvousKeyOf({ name: 'swarm' }), undefined)
+  t.is(rendezvousKeyOf({ name: 'lab' }), undefined)
+  t.is(rendezvousKeyOf({ name: 'open' })?.length, 20)
+  t.false(text(rendezvousKeyOf({ name: 'lab', secret })).includes(text(secret).slice(0, 8)))
 })

@@ -4,7 +4,7 @@ import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 
 export interface NetworkKey {
   name: string
-  /** The pre-shared key of a closed network. Anyone who has it can join. */
+  /** The pre-shared key of a private network. Anyone who has it can join. */
   secret?: Uint8Array | undefined
 }
 
@@ -17,17 +17,17 @@ export function prologueOf({ name, secret = NO_SECRET }: NetworkKey): Uint8Array
 
 /** The mDNS service name. It includes a hash of the secret, so that networks with the same name ignore each other. */
 export function localTagOf({ name, secret }: NetworkKey): string {
-  const word = name.replace(/[^a-z0-9]+/gi, '-').slice(0, 40)
-  const mark =
+  const slug = name.replace(/[^a-z0-9]+/gi, '-').slice(0, 40)
+  const secretSuffix =
     secret === undefined ? '' : `-${createHash('sha256').update('local').update(secret).digest('hex').slice(0, 8)}`
-  return `_swarm-${word}${mark}._udp.local`
+  return `_swarm-${slug}${secretSuffix}._udp.local`
 }
 
 /**
  * The 20-byte rendezvous key in the public DHT. A network without a secret has one only if it is the open network or
  * has maintainers: the nodes of other networks never agreed to be publicly discoverable.
  */
-export function meetingKeyOf({ name, secret, isOpen }: NetworkKey & { isOpen?: boolean }): Uint8Array | undefined {
+export function rendezvousKeyOf({ name, secret, isOpen }: NetworkKey & { isOpen?: boolean }): Uint8Array | undefined {
   if (secret === undefined && name !== OPEN_NETWORK && isOpen !== true) return undefined
   const hash = createHash('sha1').update(`swarm/1/${secret === undefined ? name : 'closed/'}`)
   return (secret === undefined ? hash : hash.update(secret)).digest()

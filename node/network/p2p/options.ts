@@ -12,7 +12,7 @@ import type { WebSocketOptions } from './websocket/transport.ts'
 export interface P2pOptions {
   /** The network's name. Handshakes with peers of other networks fail. */
   network: string
-  /** The pre-shared key of a closed network (`network-key.ts`). */
+  /** The pre-shared key of a private network (`network-key.ts`). */
   secret?: Uint8Array | undefined
   identity: Identity
   /** @default 'public' */
@@ -24,7 +24,7 @@ export interface P2pOptions {
    * @default ['/ip4/0.0.0.0/tcp/0']
    */
   listen?: string[]
-  /** More addresses that lead to this node, such as forwarded ports. They are announced first. */
+  /** Additional addresses of this node, such as forwarded ports. They are announced first. */
   announce?: string[]
   webSockets?: WebSocketOptions
   /** Multiaddrs of peers to join through, with or without `/p2p/<id>`. */
@@ -64,7 +64,7 @@ export interface P2pOptions {
   resolveTxt?: ResolveTxt
   /** Overrides values of the profile. */
   numbers?: Partial<Profile>
-  /** Replaces TCP, for networks in virtual time. They have no relays. */
+  /** Replaces TCP, for simulated networks that run in virtual time. They have no relays. */
   transport?: TransportFactory
   /** Called with the libp2p node before it starts, so that listeners can be attached. */
   onComposed?: (node: SwarmLibp2p) => void

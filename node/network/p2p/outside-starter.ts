@@ -16,6 +16,7 @@ const MAX_ARGS = 16
 
 /** A process's command line and working directory. */
 export interface Ancestor {
+  /** The command line arguments. */
   words: readonly string[]
   folder: string
 }
@@ -42,17 +43,17 @@ export function startingTool(ancestors: Iterable<Ancestor> = ownAncestors()): st
   }
 }
 
-/** Whether one of Swarm's tools has started this process. True if that cannot be found out. */
+/** Whether one of Swarm's tools has started this process. True if that cannot be determined. */
 export function mayBeTest(): boolean {
   return startingTool() !== undefined
 }
 
 /** The script that a command line runs. Symlinks are resolved first, since `node_modules/.bin/ava` has no extension. */
-function programOf(words: readonly string[], folder: string): string | undefined {
-  for (const word of words.slice(0, MAX_ARGS)) {
-    if (word === '' || word.startsWith('-')) continue
+function programOf(args: readonly string[], folder: string): string | undefined {
+  for (const arg of args.slice(0, MAX_ARGS)) {
+    if (arg === '' || arg.startsWith('-')) continue
     try {
-      const path = realpathSync(resolve(folder, word.replace(/^file:\/\//, '')))
+      const path = realpathSync(resolve(folder, arg.replace(/^file:\/\//, '')))
       if (SCRIPT.test(path)) return path
     } catch {
       // This argument is not a path.
@@ -73,9 +74,9 @@ export function* ownAncestors(): Generator<Ancestor> {
   const table = process.platform === 'linux' ? undefined : processesByPs()
   let pid = process.pid
   for (let count = 0; pid > 0 && count < MAX_ANCESTORS; count++) {
-    const known = table?.get(pid)
-    yield { words: known?.words ?? commandLine(pid), folder: folderOf(pid) }
-    pid = known?.parent ?? parentOf(pid) ?? 0
+    const psEntry = table?.get(pid)
+    yield { words: psEntry?.words ?? commandLine(pid), folder: folderOf(pid) }
+    pid = psEntry?.parent ?? parentOf(pid) ?? 0
   }
 }
 

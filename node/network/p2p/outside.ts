@@ -19,8 +19,9 @@ const TEMPORARY_FOLDERS = ['/tmp', '/var/tmp', '/dev/shm', '/private/tmp']
  * Marks a process that a tool started. The variable survives a re-exec of the node, when the tool may have exited. It
  * is not a setting, so it has no SWARM_ prefix.
  */
-const MARK = 'STARTED_BY_TOOL_OF_SWARM'
+const TOOL_MARKER_VARIABLE = 'STARTED_BY_TOOL_OF_SWARM'
 
+/** The policy for contacting third-party hosts. */
 export interface Outside {
   /** Why third-party hosts are not contacted, and how to change that. Undefined if access is enabled. */
   readonly closed: string | undefined
@@ -32,25 +33,25 @@ export interface Outside {
 
 const isLocal = (ip: string): boolean => isIP(ip) !== 0 && ['loopback', 'private'].includes(ipKind(ip))
 
-function closed(why: string): Outside {
-  return { closed: why, dhtNodes: [], mayReach: isLocal }
+function denyAccess(reason: string): Outside {
+  return { closed: reason, dhtNodes: [], mayReach: isLocal }
 }
 
 /** The default: no bootstrap nodes, and only loopback and private addresses. */
-export const CLOSED_OUTSIDE = closed('this node was not started by a user')
+export const CLOSED_OUTSIDE = denyAccess('this node was not started by a user')
 
 /**
  * Uses the DHT bootstrap nodes that the owner configured. If one is private, the private addresses that it returns are
- * allowed too. This works without outside access, so tests use it.
+ * allowed too. This works without access to third-party hosts, so tests use it.
  */
-export function startingAt(outside: Outside, dhtNodes: readonly string[]): Outside {
+export function withDhtNodes(outside: Outside, dhtNodes: readonly string[]): Outside {
   if (dhtNodes.length === 0) return outside
   const hasLocal = dhtNodes.some((node) => isLocal(node.replace(/:\d+$/, '')))
   return { ...outside, dhtNodes, mayReach: (ip) => outside.mayReach(ip) || (hasLocal && isLocal(ip)) }
 }
 
 /** How a node was started. */
-export interface Start {
+export interface StartContext {
   profile: ProfileName
   dataDir: string
   env?: NodeJS.ProcessEnv
@@ -59,19 +60,25 @@ export interface Start {
 }
 
 /** Enables access to third-party hosts if a user started this node. Only for `swarm start`. */
-export function openOutside({ profile, dataDir, env = process.env, ancestors = ownAncestors() }: Start): Outside {
-  if (profile !== 'public') return closed('this node uses the testnet profile')
-  if (isTemporary(dataDir)) return closed(`the data directory ${dataDir} is temporary; choose another with --data-dir`)
-  const tool = env[MARK] ?? startingTool(ancestors)
+export function openOutside({
+  profile,
+  dataDir,
+  env = process.env,
+  ancestors = ownAncestors()
+}: StartContext): Outside {
+  if (profile !== 'public') return denyAccess('this node uses the testnet profile')
+  if (isTemporary(dataDir))
+    return denyAccess(`the data directory ${dataDir} is temporary; choose another with --data-dir`)
+  const tool = env[TOOL_MARKER_VARIABLE] ?? startingTool(ancestors)
   if (tool !== undefined) {
-    env[MARK] = tool
-    return closed(`this node was started by ${tool}; start it from a terminal or as a service`)
+    env[TOOL_MARKER_VARIABLE] = tool
+    return denyAccess(`this node was started by ${tool}; start it from a terminal or as a service`)
   }
   return { closed: undefined, dhtNodes: DHT_NODES, mayReach: (ip) => isIP(ip) !== 0 && ipKind(ip) === 'public' }
 }
 
 function isTemporary(folder: string): boolean {
-  return [handover()?.ownersTmp ?? tmpdir(), ...TEMPORARY_FOLDERS].some((place) =>
-    `${resolve(folder)}${sep}`.startsWith(`${resolve(place)}${sep}`)
+  return [handover()?.ownersTmp ?? tmpdir(), ...TEMPORARY_FOLDERS].some((tempDir) =>
+    `${resolve(folder)}${sep}`.startsWith(`${resolve(tempDir)}${sep}`)
   )
 }

@@ -28,27 +28,27 @@ export interface Candidate {
 /** A lookup's candidates, with statistics that explain why a job finds no provider. */
 export interface LookupResult {
   candidates: Candidate[]
-  /** How many providers the holders knew. If enough match, only those under the job's keys are counted. */
+  /** How many providers the queried DHT nodes knew. If enough match, only those under the job's keys are counted. */
   seen: number
   matched: number
   /** Why the others do not match. Empty if enough do. */
   unfit: MismatchCount[]
   /** The providers whose adverts do not match. Absent if they were not fetched. */
   misfits?: PeerId[]
-  /** One error message per holder or key that could not be queried. */
+  /** One error message per DHT node or key that could not be queried. */
   failed: string[]
 }
 
 /** A known peer. */
 export type PeerView = z.infer<typeof PeerSchema>
 
-/** Whether other nodes can connect to this one, with the observations that say so. */
+/** Whether other nodes can connect to this one, with the supporting observations. */
 export type Reachability = z.infer<typeof ReachabilitySchema>
 
 /** The state of bootstrapping. Both fields are absent right after the start. */
 export type JoiningView = z.infer<typeof JoiningSchema>
 
-/** How this node is reached, as far as it is known. */
+/** This node's NAT status, as far as it is known. */
 export type Reach = z.infer<typeof NatStatusSchema>
 
 /** Serves a stream that a peer has opened. */
@@ -124,7 +124,7 @@ export interface P2p {
   handleBlobStream(handler: StreamHandler): void
   /** Opens a stream of `/swarm/relay/1.0.0`. */
   openRelayStream(to: PeerId, signal?: AbortSignal): Promise<Stream>
-  /** Sets the handler of relay streams. From then on, peers are told that this node relays tunnels. */
+  /** Sets the handler of relay streams. From then on, this node advertises that it relays tunnels. */
   handleRelayStream(handler: StreamHandler): void
   /** Opens a stream of `/swarm/streams/1.0.0`, and returns it with its connection's remote address. */
   openMemberStream(to: PeerId, signal: AbortSignal): Promise<{ stream: Stream; address: Multiaddr | undefined }>

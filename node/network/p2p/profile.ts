@@ -27,7 +27,7 @@ const PUBLIC = {
   /** Initial and maximum backoff between bootstrap attempts. */
   joinBackoffMs: 1000,
   joinBackoffMaxMs: 60_000,
-  /** How often the number of connections is checked, and how many there should be. */
+  /** How often to check whether more peers must be dialed, and the target number of connections. */
   fillEveryMs: 15_000,
   wantedConnections: 12,
   /** For libp2p's connection monitor, which runs only in simulated networks. */

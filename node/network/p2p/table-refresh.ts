@@ -8,27 +8,28 @@ interface RefreshInternals {
 }
 
 /**
- * Refreshes soon after the first peer connects, and then about every `everyMs`. kad-dht 16.4.5 never starts a refresh
+ * Refreshes soon after the first peer connects, and then about every `intervalMs`. kad-dht 16.4.5 never starts a refresh
  * itself, and a manual one leaks a timer, which is cleared here. Peers that switched to DHT client mode are removed
  * from the table.
  */
-export function createTableRefresh(node: SwarmLibp2p, everyMs: number): { start: () => void; stop: () => void } {
+export function createTableRefresh(node: SwarmLibp2p, intervalMs: number): { start: () => void; stop: () => void } {
   const { dht } = node.services
   const stopped = new AbortController()
   let timer: NodeJS.Timeout | undefined
-  const disarm = (): void => clearTimeout((dht as unknown as RefreshInternals).routingTableRefresh?.refreshTimeoutId)
+  const clearLeakedTimer = (): void =>
+    clearTimeout((dht as unknown as RefreshInternals).routingTableRefresh?.refreshTimeoutId)
   const schedule = (ms: number): void => {
     clearTimeout(timer)
     timer = setTimeout(refresh, ms)
     timer.unref()
   }
   const refresh = (): void => {
-    disarm()
+    clearLeakedTimer()
     const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(30_000)])
     dht.refreshRoutingTable({ signal }).catch(() => undefined)
-    schedule(everyMs * (0.75 + Math.random() / 2))
+    schedule(intervalMs * (0.75 + Math.random() / 2))
   }
-  const first = (): void => schedule(2000)
+  const scheduleFirstRefresh = (): void => schedule(2000)
   const dropClient = ({ detail: { peer } }: CustomEvent<PeerUpdate>): void => {
     const isClient = peer.protocols.length > 0 && !peer.protocols.includes(KAD_PROTOCOL)
     if (isClient) dht.routingTable.remove(peer.id).catch(() => undefined)
@@ -36,15 +37,15 @@ export function createTableRefresh(node: SwarmLibp2p, everyMs: number): { start:
 
   return {
     start: () => {
-      node.addEventListener('peer:connect', first, { once: true })
+      node.addEventListener('peer:connect', scheduleFirstRefresh, { once: true })
       node.addEventListener('peer:update', dropClient)
     },
     stop: () => {
-      node.removeEventListener('peer:connect', first)
+      node.removeEventListener('peer:connect', scheduleFirstRefresh)
       node.removeEventListener('peer:update', dropClient)
       stopped.abort(new Error('this node is stopping'))
       clearTimeout(timer)
-      disarm()
+      clearLeakedTimer()
     }
   }
 }

@@ -16,11 +16,11 @@ export interface DatagramPort {
  * count as packet loss.
  */
 export function datagramPort(socket: Socket): DatagramPort {
-  const isDual = socket.address().family === 'IPv6'
+  const isDualStack = socket.address().family === 'IPv6'
   return {
     send: (bytes, { address, port }) => {
       try {
-        socket.send(bytes, port, isDual && isIPv4(address) ? `::ffff:${address}` : address, () => {})
+        socket.send(bytes, port, isDualStack && isIPv4(address) ? `::ffff:${address}` : address, () => {})
       } catch {
         // The socket is closed, or this is a reply to a datagram with source port 0.
       }

@@ -21,7 +21,7 @@ const FULL_RATE_MEMBERS = 16
 const RECOVERY_INTERVAL_MS = 2_000
 
 /** A placeholder for validating a relay's address before the relay has allocated a port. */
-const RELAY_PORT = 51_820
+const PLACEHOLDER_RELAY_PORT = 51_820
 
 /** Another member, with the endpoints and relays that it advertised. */
 export interface PathPeer {
@@ -50,7 +50,7 @@ export interface JobPathsOptions {
   port: DatagramPort
   /** Whether this member has a public address of its own. */
   isPublic: boolean
-  /** Whether a tunnel may go to an address. */
+  /** Whether tunnel traffic may be sent to an endpoint. */
   mayUse: (endpoint: Endpoint) => boolean
   kindOf: (endpoint: Endpoint) => CandidateKind
   /** Reconfigures a peer's tunnel with the current result of `pathOf`. */
@@ -87,7 +87,7 @@ export class JobPaths {
   readonly #remotes = new Map<PeerId, PeerPaths>()
   /** The peer that owns each endpoint. */
   readonly #owners = new Map<string, PeerPaths>()
-  #askAgainAt = 0
+  #nextStunAt = 0
 
   constructor(options: JobPathsOptions) {
     this.#options = options
@@ -121,15 +121,15 @@ export class JobPaths {
       path: '',
       applied: Promise.resolve(),
       accepted: new Set(),
-      relays: this.#relaysTo(pair, spec),
+      relays: this.#createPairRelays(pair, spec),
       recoverAt: performance.now() + RECOVERY_INTERVAL_MS
     }
     this.#remotes.set(peer, remote)
     this.#prober.add(
       peer,
       probeKeys(presharedKey, initiate),
-      (from, own) => this.#onPing(remote, from, own),
-      (named) => remote.relays?.onTold(this.#usable(named))
+      (from, reportedEndpoint) => this.#onPing(remote, from, reportedEndpoint),
+      (advertised) => remote.relays?.onPeerRelays(this.#usableRelays(advertised))
     )
     const { isPublic, relays, kindOf, mayUse } = this.#options
     const usable = endpoints.filter(mayUse)
@@ -139,15 +139,15 @@ export class JobPaths {
     }
     const isDirectUnlikely =
       !isPublic && (relays?.isHard === true || usable.every((endpoint) => kindOf(endpoint) === 'lan'))
-    remote.relays?.begin(!isDirectUnlikely)
+    remote.relays?.start(!isDirectUnlikely)
     await this.#apply(remote)
   }
 
   /** Discovers the tunnel's NAT-mapped endpoint, and includes it in future pings. */
   async findOwnAddress(): Promise<Endpoint | undefined> {
-    const own = await this.#options.askOwnAddress?.()
-    if (own !== undefined) this.#prober.own = own
-    return own
+    const mappedEndpoint = await this.#options.askOwnAddress?.()
+    if (mappedEndpoint !== undefined) this.#prober.own = mappedEndpoint
+    return mappedEndpoint
   }
 
   close(peer: PeerId): void {
@@ -182,47 +182,56 @@ export class JobPaths {
     const remote = this.#remotes.get(peer)
     if (remote === undefined) return undefined
     const { pair, heard } = remote
-    const own = pair.candidates.filter(({ key }) => this.#owners.get(key) === remote)
-    const to = [pair.used, heard, own[0]].find((one) => one !== undefined && own.includes(one)) ?? pair.used
-    return to && { to: plain(to), candidates: own.map(plain) }
+    const ownedCandidates = pair.candidates.filter(({ key }) => this.#owners.get(key) === remote)
+    const to =
+      [pair.used, heard, ownedCandidates[0]].find((one) => one !== undefined && ownedCandidates.includes(one)) ??
+      pair.used
+    return to && { to: toEndpoint(to), candidates: ownedCandidates.map(toEndpoint) }
   }
 
-  /** A pong promises that the tunnel accepts this endpoint, so it is held back until the tunnel is reconfigured. */
-  #onPing(remote: PeerPaths, from: Endpoint, own: Endpoint | undefined): Promise<void> | undefined {
+  /**
+   * Handles a ping. A pong signals that the tunnel accepts this endpoint, so it is delayed until the tunnel is
+   * reconfigured.
+   */
+  #onPing(remote: PeerPaths, from: Endpoint, reportedEndpoint: Endpoint | undefined): Promise<void> | undefined {
     const { pair, accepted } = remote
     // With NAT on both sides, a ping from a new endpoint is filtered. A relayed ping can still report that endpoint.
-    if (own !== undefined && !pair.has(own) && this.#options.mayUse(own)) pair.learn(own, this.#options.kindOf(own))
+    if (reportedEndpoint !== undefined && !pair.has(reportedEndpoint) && this.#options.mayUse(reportedEndpoint))
+      pair.learn(reportedEndpoint, this.#options.kindOf(reportedEndpoint))
     const key = endpointKey(from)
     if (accepted.has(key) && (pair.used ?? remote.heard) !== undefined) return undefined
     if (!this.#options.mayUse(from)) throw new Error(`no tunnel may go to ${key}`)
     const candidate = pair.learn(from, this.#options.kindOf(from))
     // If another peer owns the endpoint, this peer must first answer a ping there. Its next ping then gets a pong.
     if (candidate === undefined || !this.#claim(remote, key, false)) throw new Error(`${key} is not used`)
-    if (remote.heard === undefined) pair.onHeard()
+    if (remote.heard === undefined) pair.onFirstPing()
     remote.heard ??= candidate
     return this.#apply(remote)
   }
 
-  #relaysTo(pair: Pair, { peer, relays: named = [] }: PathPeer): PairRelays | undefined {
+  #createPairRelays(pair: Pair, { peer, relays: advertised = [] }: PathPeer): PairRelays | undefined {
     const { relays, port, isPublic, onMeasured } = this.#options
     if (relays === undefined) return undefined
     return new PairRelays({
       ...relays,
-      theirs: this.#usable(named),
+      theirs: this.#usableRelays(advertised),
       pair,
       port,
       isPublic,
       onJoined: (allocation, label) => void pair.add(allocation, 'relay', label),
-      onReview: (own) => {
-        if (pair.used !== undefined) this.#prober.tellRelays(peer, pair.used, own)
+      onReview: (ownRelays) => {
+        if (pair.used !== undefined) this.#prober.sendRelays(peer, pair.used, ownRelays)
         onMeasured?.()
       }
     })
   }
 
-  /** Relay addresses are validated like endpoints, or a peer could direct datagrams to any host. */
-  #usable(named: readonly RelayPoint[]): RelayPoint[] {
-    return named.filter(({ address }) => this.#options.mayUse({ address, port: RELAY_PORT }))
+  /**
+   * Filters out relays with a forbidden address. They are validated like endpoints, or a peer could direct datagrams to
+   * any host.
+   */
+  #usableRelays(advertised: readonly RelayPoint[]): RelayPoint[] {
+    return advertised.filter(({ address }) => this.#options.mayUse({ address, port: PLACEHOLDER_RELAY_PORT }))
   }
 
   /**
@@ -234,17 +243,17 @@ export class JobPaths {
     const now = performance.now()
     if (now < remote.recoverAt) return
     remote.recoverAt = now + RECOVERY_INTERVAL_MS
-    relays?.onSilence()
-    if (now < this.#askAgainAt) return
-    this.#askAgainAt = now + RECOVERY_INTERVAL_MS
+    relays?.onUnresponsive()
+    if (now < this.#nextStunAt) return
+    this.#nextStunAt = now + RECOVERY_INTERVAL_MS
     await this.findOwnAddress()
   }
 
   /** Assigns an endpoint to a peer. Taking it from another peer requires a pong from that endpoint. */
-  #claim(remote: PeerPaths, key: string, hasAnswered: boolean): boolean {
+  #claim(remote: PeerPaths, key: string, hasPong: boolean): boolean {
     const owner = this.#owners.get(key)
     if (owner !== undefined && owner !== remote) {
-      if (!hasAnswered) return false
+      if (!hasPong) return false
       owner.accepted.delete(key)
     }
     this.#owners.set(key, remote)
@@ -270,6 +279,6 @@ export class JobPaths {
   }
 }
 
-function plain({ address, port }: Endpoint): Endpoint {
+function toEndpoint({ address, port }: Endpoint): Endpoint {
   return { address, port }
 }

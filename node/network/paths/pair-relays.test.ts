@@ -41,7 +41,7 @@ async function joinedWithinAnHour(
     onJoined: () => pair.candidates.push(answering('relay')),
     onReview: () => {}
   })
-  relays.begin(true)
+  relays.start(true)
   t.teardown(() => relays.close())
   for (let ms = 0; ms < HOUR_MS; ms += 1000) {
     mock.timers.tick(1000)

@@ -19,14 +19,15 @@ const INITIAL_RELAYS = 2
  * The head start of direct paths before relays are joined. It is shorter if a direct path is unlikely, as with a hard
  * NAT.
  */
-const DIRECT_FIRST_MS = 300
-const UNLIKELY_DIRECT_FIRST_MS = 50
+const DIRECT_HEAD_START_MS = 300
+const SHORT_HEAD_START_MS = 50
 /**
  * Intervals between reviews of a connected pair's relays; the last one repeats. A review joins a relay if it may be
  * faster, or as a fallback if both members are behind NAT and could not reconnect without one. Good relays often appear
  * late, because they are other members of the job.
  */
 const REVIEW_AFTER_MS = [3_000, 5_000, 10_000, 30_000, 60_000]
+/** A relay counts as faster if its RTT is below this fraction of the active path's. */
 const FASTER_RTT_RATIO = 0.95
 
 /** A port allocated at a relay, as in TURN. Once both members have joined, it forwards to the other member. */
@@ -51,12 +52,12 @@ export type JoinRelay = (
 ) => Promise<RelayAllocation>
 
 /** The relay lists that this member and the peer advertise. */
-export interface NamedRelays {
+export interface AdvertisedRelays {
   own: readonly RelayPoint[]
   theirs: readonly RelayPoint[]
 }
 
-export interface PairRelaysOptions extends NamedRelays {
+export interface PairRelaysOptions extends AdvertisedRelays {
   self: PeerId
   pair: Pair
   /** Whether this member has a public address of its own. */
@@ -76,74 +77,78 @@ export class PairRelays {
   readonly #options: PairRelaysOptions
   readonly #allocations: RelayAllocation[] = []
   readonly #joined = new Set<PeerId>()
-  #named: NamedRelays
+  #advertised: AdvertisedRelays
   #isClosed = false
-  #firstTimer: NodeJS.Timeout | undefined
+  #headStartTimer: NodeJS.Timeout | undefined
   #reviewTimer: NodeJS.Timeout | undefined
 
   constructor(options: PairRelaysOptions) {
     this.#options = options
-    this.#named = options
+    this.#advertised = options
   }
 
   get shortlist(): RelayPoint[] {
-    const { own, theirs } = this.#named
+    const { own, theirs } = this.#advertised
     const { self, pair } = this.#options
     return shortlistRelays(own, theirs, MAX_PAIR_RELAYS, [self, pair.peer])
   }
 
   /** Starts the timers that join relays as needed, until `close`. */
-  begin(isDirectLikely: boolean): void {
+  start(isDirectLikely: boolean): void {
     const { pair } = this.#options
-    const firstMs = isDirectLikely ? DIRECT_FIRST_MS : UNLIKELY_DIRECT_FIRST_MS
-    this.#firstTimer = setTimeout(() => {
-      if (pair.used === undefined) this.#want(INITIAL_RELAYS)
-    }, firstMs)
-    this.#reviewLater(0)
+    const headStartMs = isDirectLikely ? DIRECT_HEAD_START_MS : SHORT_HEAD_START_MS
+    this.#headStartTimer = setTimeout(() => {
+      if (pair.used === undefined) this.#joinFirst(INITIAL_RELAYS)
+    }, headStartMs)
+    this.#scheduleReview(0)
   }
 
   /** Handles an updated relay list from the peer. */
-  onTold(theirs: readonly RelayPoint[]): void {
-    this.#named = { ...this.#named, theirs }
+  onPeerRelays(theirs: readonly RelayPoint[]): void {
+    this.#advertised = { ...this.#advertised, theirs }
     this.#joinSpare(1)
   }
 
   /** Called when no path responds. A relay may have died, so this joins one more and rebinds the others. */
-  onSilence(): void {
-    this.#want(Math.max(INITIAL_RELAYS, this.#joined.size + 1))
+  onUnresponsive(): void {
+    this.#joinFirst(Math.max(INITIAL_RELAYS, this.#joined.size + 1))
     for (const allocation of this.#allocations) allocation.bind()
   }
 
   close(): void {
     this.#isClosed = true
-    clearTimeout(this.#firstTimer)
+    clearTimeout(this.#headStartTimer)
     clearTimeout(this.#reviewTimer)
     for (const allocation of this.#allocations) allocation.close()
   }
 
-  #reviewLater(reviews: number): void {
+  #scheduleReview(reviews: number): void {
     const { find, onReview } = this.#options
     const review = (): void => {
       const own = find()
-      this.#named = { ...this.#named, own }
+      this.#advertised = { ...this.#advertised, own }
       onReview(own)
       this.#joinSpare(this.#joined.size + 1)
-      this.#reviewLater(reviews + 1)
+      this.#scheduleReview(reviews + 1)
     }
     this.#reviewTimer = setTimeout(review, REVIEW_AFTER_MS[Math.min(reviews, REVIEW_AFTER_MS.length - 1)])
   }
 
-  /** @param fallbacks how many relays to try if none responds yet, because the first ones may have refused */
+  /**
+   * Joins more relays if one may be faster than the active path, or if a fallback is needed.
+   * @param fallbacks how many relays to try if none responds yet, because the first ones may have refused
+   */
   #joinSpare(fallbacks: number): void {
     const { pair, isPublic } = this.#options
     if (pair.used === undefined) return
-    const isFaster = this.#bestMs < FASTER_RTT_RATIO * (pair.rttMs ?? 0)
-    // The shortlist's order keeps changing, so without the check for a working relay, ever more would be joined.
-    const needsFallback = !isPublic && !pair.isPeerPublic && pair.used.kind !== 'lan' && !this.#hasAnsweringRelay
-    this.#want(Math.max(isFaster ? INITIAL_RELAYS : 0, needsFallback ? fallbacks : 0))
+    const isFaster = this.#bestRelayRttMs < FASTER_RTT_RATIO * (pair.rttMs ?? 0)
+    // The shortlist's order keeps changing, so without the check for a working relay, the number of joined relays would
+    // keep growing.
+    const needsFallback = !isPublic && !pair.isPeerPublic && pair.used.kind !== 'lan' && !this.#hasResponsiveRelay
+    this.#joinFirst(Math.max(isFaster ? INITIAL_RELAYS : 0, needsFallback ? fallbacks : 0))
   }
 
-  get #hasAnsweringRelay(): boolean {
+  get #hasResponsiveRelay(): boolean {
     const now = performance.now()
     return this.#options.pair.candidates.some(({ kind, meter }) => {
       const { rttMs, missed } = meter.stats(now)
@@ -151,18 +156,18 @@ export class PairRelays {
     })
   }
 
-  /** The shortest round trip over a relay that both members have measured, ms. Infinity if there is none. */
-  get #bestMs(): number {
-    const { own, theirs } = this.#named
+  /** The lowest RTT in ms through a relay that both members have measured. Infinity if there is none. */
+  get #bestRelayRttMs(): number {
+    const { own, theirs } = this.#advertised
     const sums = own.flatMap(({ peer, rttUs }) => {
-      const other = theirs.find((relay) => relay.peer === peer)?.rttUs ?? 0
-      return rttUs > 0 && other > 0 ? [(rttUs + other) / 1000] : []
+      const peerRttUs = theirs.find((relay) => relay.peer === peer)?.rttUs ?? 0
+      return rttUs > 0 && peerRttUs > 0 ? [(rttUs + peerRttUs) / 1000] : []
     })
     return Math.min(...sums)
   }
 
   /** Joins the first `count` relays of the shortlist, skipping those already tried. */
-  #want(count: number): void {
+  #joinFirst(count: number): void {
     for (const relay of this.shortlist.slice(0, count)) {
       if (this.#joined.has(relay.peer) || this.#joined.size >= MAX_JOINED) continue
       this.#joined.add(relay.peer)

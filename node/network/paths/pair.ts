@@ -6,7 +6,7 @@ import type { Endpoint, PeerId } from '../../../protocol/messages/messages.ts'
 import { choosePath, type PathChoice, PathReason } from '../../../protocol/path/choice.ts'
 import { PathMeter } from '../../../protocol/path/meter.ts'
 import { PathMtu, SAFE_TUNNEL_MTU, tunnelMtu } from './path-mtu.ts'
-import { type Answer, endpointKey } from './prober.ts'
+import { type PongInfo, endpointKey } from './prober.ts'
 import type { CandidateKind, PairView, RelayLabel } from './view.ts'
 
 /** Up to ten advertised endpoints, plus some that are discovered later. */
@@ -26,7 +26,7 @@ const LEARN_EVERY_MS = 2_000
 const BURST_INTERVALS_MS = [20, 60, 160, 500, 1500]
 
 /** The ping interval for an endpoint that has never answered. */
-const SILENT_INTERVAL_MS = 15_000
+const NO_PONG_INTERVAL_MS = 15_000
 
 /**
  * When the active path stops responding, all candidates get a new burst of pings. Bursts back off exponentially,
@@ -38,7 +38,7 @@ const MAX_BURST_BACKOFF_MS = 60_000
 /** A timer this late means that the event loop was blocked. Queued pongs are then read before any count as lost. */
 const LATE_MS = 50
 
-const WHY: Record<PathReason, string> = {
+const PATH_REASON_TEXT: Record<PathReason, string> = {
   [PathReason.first]: 'it answered first',
   [PathReason.direct]: 'it needs no relay',
   [PathReason.faster]: 'it is faster than the previous path',
@@ -60,13 +60,13 @@ export interface Candidate extends Endpoint, RelayLabel {
 
 export interface PairOptions {
   peer: PeerId
-  ping: (to: Endpoint, onPong: (answer: Answer) => void, bytes?: number) => void
+  ping: (to: Endpoint, onPong: (pong: PongInfo) => void, bytes?: number) => void
   onAnswer: (candidate: Candidate) => void
   /** Called when the active path changes. */
   onChoice: () => void
   /** Called when an unresponsive candidate is evicted for a new one. */
   onDropped: (candidate: Candidate) => void
-  /** `mtu` may have changed. */
+  /** Called when `mtu` may have changed. */
   onMtu: () => void
   /** Called repeatedly while there is no active path, or it does not respond. */
   onUnresponsive: () => void
@@ -80,8 +80,9 @@ export class Pair {
   readonly #options: PairOptions
   #startedAt = performance.now()
   #choice: PathChoice | undefined
+  /** The time from the start of probing to the first pong. */
   #foundMs: number | undefined
-  #burstAt = 0
+  #nextBurstAt = 0
   #learnBusyUntil = 0
   #burstBackoffMs = MIN_BURST_BACKOFF_MS
   #timer: NodeJS.Timeout | undefined
@@ -95,7 +96,7 @@ export class Pair {
     this.#options = options
   }
 
-  /** The candidate in use. Undefined as long as none has answered. */
+  /** The candidate of the active path. Undefined until one has responded. */
   get used(): Candidate | undefined {
     return this.candidates.find(({ key }) => key === this.#choice?.id)
   }
@@ -106,7 +107,7 @@ export class Pair {
     return used === undefined || used.meter.stats(performance.now()).missed > 1
   }
 
-  /** Round trip of the path in use. */
+  /** The RTT of the active path. */
   get rttMs(): number | undefined {
     return this.used?.meter.stats(performance.now()).rttMs
   }
@@ -115,7 +116,7 @@ export class Pair {
   get mtu(): number {
     const now = performance.now()
     if (this.used?.mtu.packetBytes === undefined) return SAFE_TUNNEL_MTU
-    const usable = this.candidates.filter((candidate) => candidate === this.used || isAnswering(candidate, now))
+    const usable = this.candidates.filter((candidate) => candidate === this.used || isResponsive(candidate, now))
     return tunnelMtu(Math.min(...usable.flatMap(({ mtu }) => mtu.packetBytes ?? [])))
   }
 
@@ -139,19 +140,21 @@ export class Pair {
     return {
       ...(this.#foundMs === undefined ? {} : { foundMs: this.#foundMs }),
       ...(used < 0 ? {} : { used }),
-      why: this.#choice === undefined ? 'no address has answered yet' : WHY[this.#choice.why],
+      why: this.#choice === undefined ? 'no address has answered yet' : PATH_REASON_TEXT[this.#choice.why],
       mtu: this.mtu,
       candidates
     }
   }
 
-  /** Adds an address and pings it at once. If it is known, it is only pinged. */
+  /**
+   * Adds an endpoint and pings it immediately. A known endpoint is only pinged again, and only if it is unresponsive.
+   */
   add(endpoint: Endpoint, kind: CandidateKind, label: RelayLabel = {}): Candidate | undefined {
     const key = endpointKey(endpoint)
     const now = performance.now()
-    let candidate = this.candidates.find((known) => known.key === key)
+    let candidate = this.candidates.find((existing) => existing.key === key)
     if (candidate === undefined) {
-      if (this.candidates.length >= MAX_CANDIDATES && !this.#dropSilent()) return undefined
+      if (this.candidates.length >= MAX_CANDIDATES && !this.#evictUnresponsive()) return undefined
       const { address, port } = endpoint
       const meter = new PathMeter({ id: key, isRelay: kind === 'relay' })
       const { ping, onMtu } = this.#options
@@ -161,13 +164,13 @@ export class Pair {
       // A new endpoint suggests that the peer has moved, so recheck the active path.
       if (this.used !== undefined) this.used.nextPingAt = now
     }
-    if (!isAnswering(candidate, now)) candidate.nextPingAt = now
+    if (!isResponsive(candidate, now)) candidate.nextPingAt = now
     this.#schedule()
     return candidate
   }
 
   /** Restarts the `foundMs` clock at the peer's first ping, because the peer could not answer before then. */
-  onHeard(): void {
+  onFirstPing(): void {
     this.#startedAt = performance.now()
   }
 
@@ -188,8 +191,8 @@ export class Pair {
   /** Restarts the initial burst of pings on all candidates. */
   burst(): void {
     const now = performance.now()
-    if (now < this.#burstAt) return
-    this.#burstAt = now + this.#burstBackoffMs
+    if (now < this.#nextBurstAt) return
+    this.#nextBurstAt = now + this.#burstBackoffMs
     this.#burstBackoffMs = Math.min(2 * this.#burstBackoffMs, MAX_BURST_BACKOFF_MS)
     for (const candidate of this.candidates) {
       candidate.rounds = 0
@@ -205,16 +208,16 @@ export class Pair {
   }
 
   /** Evicts the candidate that has been unresponsive the longest. */
-  #dropSilent(): boolean {
+  #evictUnresponsive(): boolean {
     const now = performance.now()
-    const silence = ({ meter }: Candidate): number => now - (meter.stats(now).waitingSinceMono ?? now)
-    const [silent] = this.candidates
+    const unresponsiveMs = ({ meter }: Candidate): number => now - (meter.stats(now).waitingSinceMono ?? now)
+    const [evicted] = this.candidates
       .filter((candidate) => candidate !== this.used && candidate.meter.stats(now).missed > 0)
-      .toSorted((a, b) => silence(b) - silence(a))
-    if (silent === undefined) return false
-    silent.mtu.stop()
-    this.#options.onDropped(silent)
-    this.candidates.splice(this.candidates.indexOf(silent), 1)
+      .toSorted((a, b) => unresponsiveMs(b) - unresponsiveMs(a))
+    if (evicted === undefined) return false
+    evicted.mtu.stop()
+    this.#options.onDropped(evicted)
+    this.candidates.splice(this.candidates.indexOf(evicted), 1)
     return true
   }
 
@@ -248,25 +251,25 @@ export class Pair {
 
   #ping(candidate: Candidate, now: number): void {
     const { meter } = candidate
-    const number = meter.send(now)
-    const first = BURST_INTERVALS_MS[candidate.rounds]
+    const seq = meter.send(now)
+    const burstIntervalMs = BURST_INTERVALS_MS[candidate.rounds]
     candidate.rounds++
     const { rttMs, missed } = meter.stats(now)
     const intervalFactor = missed === 0 ? this.#options.intervalFactor() : 1
-    const usual =
+    const steadyIntervalMs =
       rttMs === undefined
-        ? SILENT_INTERVAL_MS
+        ? NO_PONG_INTERVAL_MS
         : meter.nextProbeMs(candidate.key === this.#choice?.id, now) * intervalFactor
-    candidate.nextPingAt = now + Math.min(first ?? usual, usual)
+    candidate.nextPingAt = now + Math.min(burstIntervalMs ?? steadyIntervalMs, steadyIntervalMs)
     this.#options.ping(candidate, ({ heldMs, isPublic }) => {
       this.isPeerPublic = isPublic
-      const sentBefore = performance.now() - heldMs
-      if (!this.#isStopped && meter.answer(number, Math.max(now, sentBefore))) this.#onAnswer(candidate)
+      const adjustedPongAt = performance.now() - heldMs
+      if (!this.#isStopped && meter.answer(seq, Math.max(now, adjustedPongAt))) this.#onPong(candidate)
     })
-    if (candidate === this.used && missed === 0) candidate.mtu.onPing(number)
+    if (candidate === this.used && missed === 0) candidate.mtu.onPing(seq)
   }
 
-  #onAnswer(candidate: Candidate): void {
+  #onPong(candidate: Candidate): void {
     this.#foundMs ??= performance.now() - this.#startedAt
     // End this candidate's burst.
     candidate.rounds = BURST_INTERVALS_MS.length
@@ -289,8 +292,8 @@ export class Pair {
   }
 }
 
-/** Whether the last pings of a candidate were answered. */
-export function isAnswering({ meter }: Candidate, now: number): boolean {
+/** Whether a candidate responded to its most recent pings. */
+export function isResponsive({ meter }: Candidate, now: number): boolean {
   const { rttMs, missed } = meter.stats(now)
   return rttMs !== undefined && missed === 0
 }

@@ -9,10 +9,10 @@ import { isIPv6 } from 'node:net'
 export const SAFE_TUNNEL_MTU = 1280
 
 /** The IP packet sizes to probe: jumbo frames, Ethernet, and tunneled links. */
-const SIZES = [9000, 1500, 1400]
-/** Pings of each size, until one is answered. */
-const TRIES = 3
-const PAUSE_MS = 300
+const PROBE_SIZES = [9000, 1500, 1400]
+/** How many rounds of pings are sent if none gets a pong, and the delay between rounds. */
+const MAX_ROUNDS = 3
+const ROUND_INTERVAL_MS = 300
 
 /** WireGuard's maximum overhead: the IPv6, UDP and WireGuard headers. */
 const OVERHEAD_BYTES = 80
@@ -33,7 +33,9 @@ export class PathMtu {
   readonly #address: string
   readonly #ping: (bytes: number, onPong: () => void) => void
   readonly #onChange: () => void
-  /** Largest IP packet that is known to pass, in bytes. 0: smaller than all that were tried. Undefined: not known yet. */
+  /**
+   * The largest IP packet that is known to pass, in bytes. 0 if no probed size passed, and undefined until measured.
+   */
   packetBytes: number | undefined
   #isMeasured = false
   /** Large pings since the last one that was answered. */
@@ -53,9 +55,9 @@ export class PathMtu {
   }
 
   /** Called after each ping on the active path, with its sequence number. */
-  onPing(number: number): void {
+  onPing(seq: number): void {
     const { packetBytes = 0 } = this
-    if (packetBytes === 0 || number % LARGE_PING_EVERY !== 0) return
+    if (packetBytes === 0 || seq % LARGE_PING_EVERY !== 0) return
     if (this.#missed === LARGE_PINGS_MISSED) return this.#measure()
     this.#missed++
     this.#pingSized(packetBytes, () => {
@@ -77,13 +79,13 @@ export class PathMtu {
       // Accept late pongs, such as from a member that is busy starting Ray. Otherwise the MTU would stay low forever.
       if (isOver) this.#set(best)
     }
-    const tryAll = (triesLeft: number): void => {
+    const probeAllSizes = (triesLeft: number): void => {
       isOver = best > 0 || triesLeft === 0
       if (isOver) return this.#set(best)
-      for (const size of SIZES) this.#pingSized(size, () => onPong(size))
-      this.#timer = setTimeout(tryAll, PAUSE_MS, triesLeft - 1)
+      for (const size of PROBE_SIZES) this.#pingSized(size, () => onPong(size))
+      this.#timer = setTimeout(probeAllSizes, ROUND_INTERVAL_MS, triesLeft - 1)
     }
-    tryAll(TRIES)
+    probeAllSizes(MAX_ROUNDS)
   }
 
   #set(packetBytes: number): void {

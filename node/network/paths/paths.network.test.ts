@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import test from 'ava'
 import type { Endpoint, RelayPoint } from '../../../protocol/messages/messages.ts'
 import { makeMember, openSocket, type TestMember, TestRelay } from './_net.ts'
-import { type Answer, endpointKey, Prober } from './prober.ts'
+import { type PongInfo, endpointKey, Prober } from './prober.ts'
 import { decodeProbe, encodePing, encodePong, encodeRelays, PROBE_BYTES, probeKeys, tagOf } from './probe-wire.ts'
 
 const secret = randomBytes(32)
@@ -65,7 +65,7 @@ test('a ping that the receiver refuses gets no answer, and garbage does no harm'
   mayAnswer = true
   for (const bytes of [Buffer.alloc(0), randomBytes(PROBE_BYTES), encodePing(probeKeys(id, true).send, probe)])
     a.port.send(bytes, b.at)
-  const { mapped } = await new Promise<Answer>((resolve) => here.ping('b', b.at, resolve))
+  const { mapped } = await new Promise<PongInfo>((resolve) => here.ping('b', b.at, resolve))
   t.deepEqual(mapped, a.at)
   t.deepEqual(answers, [])
 })
@@ -179,7 +179,7 @@ test('a member cannot have pings sent to any number of addresses', async (t) => 
   }
   const prober = new Prober(b.port, true)
   prober.add('a', probeKeys(secret, false), () => undefined)
-  await new Promise<Answer>((resolve) => prober.ping('a', a.at, resolve))
+  await new Promise<PongInfo>((resolve) => prober.ping('a', a.at, resolve))
   await a.uses({ name: 'b' }, b.at)
   t.true(sent.size < 10, `${sent.size} addresses`)
 })

@@ -2,7 +2,7 @@
  * The socket for path probes. It shares the WireGuard port of a job, so a path that works for probes reaches the
  * tunnel.
  */
-import { has } from '../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../machine/privileged/abilities.ts'
 import { sourceTowards } from '../../machine/privileged/network/path.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
@@ -12,7 +12,7 @@ import { bindUdp, type DatagramPort, datagramPort } from './datagram-port.ts'
  * Used to test for an IPv6 default route. It is in the range of the peers' virtual endpoints, which IPv6 paths need a
  * route to (`node/machine/privileged/network/path.ts`).
  */
-const FAR_IPV6 = { address: '2001:2::1', port: 1 }
+const IPV6_TEST_TARGET = { address: '2001:2::1', port: 1 }
 
 export interface ProbeSocket {
   port: DatagramPort
@@ -23,7 +23,7 @@ export interface ProbeSocket {
 
 /** Opens the socket after `createNetwork`. Undefined if this host cannot share the port. */
 export async function openProbeSocket(privileged: Privileged, name: JobName): Promise<ProbeSocket | undefined> {
-  if (!has(privileged, 'tunnels')) return undefined
+  if (!hasAbility(privileged, 'tunnels')) return undefined
   const socket = await bindUdp(0)
   if (socket === undefined) return undefined
   try {
@@ -34,6 +34,6 @@ export async function openProbeSocket(privileged: Privileged, name: JobName): Pr
   }
   // Without a listener, an error on one datagram would crash the node.
   socket.on('error', () => {})
-  const hasIpv6 = (await sourceTowards(FAR_IPV6)) !== undefined
+  const hasIpv6 = (await sourceTowards(IPV6_TEST_TARGET)) !== undefined
   return { port: datagramPort(socket), hasIpv6, close: () => socket.close() }
 }

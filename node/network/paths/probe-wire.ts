@@ -24,24 +24,27 @@ import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
 import { wire } from '../../../proto/wire.ts'
 import type { Endpoint, RelayPoint } from '../../../protocol/messages/messages.ts'
-import { plainAddress, readAddress } from './stun-wire.ts'
+import { encodeStunAddress, readAddress } from './stun-wire.ts'
 
 /** The probe protocol's version, sent as `paths` in TunnelOffer and TunnelAnswer. */
 export const PATHS_VERSION = 1
 
-/** WireGuard's datagrams begin with 1 to 4 and three zeros, and STUN's with 0 or 1. */
+/**
+ * Distinguishes probes from other traffic on the port: WireGuard datagrams begin with 1 to 4 and three zeros, and STUN
+ * datagrams with 0 or 1.
+ */
 const MAGIC = Buffer.from([0x53, 0x57, 0x50, PATHS_VERSION])
 const PING = 1
 const PONG = 2
 const RELAYS = 3
 
-const TYPE_AT = 4
-const PUBLIC_AT = 5
-const TAG_AT = 6
-const ID_AT = 14
-const HELD_AT = 22
-const ADDRESS_AT = 26
-const LIST_AT = 46
+const TYPE_OFFSET = 4
+const PUBLIC_OFFSET = 5
+const TAG_OFFSET = 6
+const ID_OFFSET = 14
+const HELD_OFFSET = 22
+const ADDRESS_OFFSET = 26
+const LIST_OFFSET = 46
 const MAC_BYTES = 16
 /** STUN's family code for IPv4, and the encoded length of such an address. */
 const IPV4 = 1
@@ -73,7 +76,7 @@ interface Probe {
 
 export interface Ping extends Probe {
   type: 'ping'
-  /** The address at which others see the sender, if it knows that. */
+  /** The sender's NAT-mapped endpoint, if it is known. */
   own?: Endpoint
   /** Length of the datagram. */
   bytes: number
@@ -81,6 +84,7 @@ export interface Ping extends Probe {
 
 export interface Pong extends Probe {
   type: 'pong'
+  /** How long the sender delayed this pong, in µs. */
   heldUs: number
   /** The address from which the ping came. */
   mapped: Endpoint
@@ -101,7 +105,7 @@ export function probeKeys(presharedKey: Uint8Array, isInitiator: boolean): Probe
       tag: createHash('sha256')
         .update(secret)
         .digest()
-        .subarray(0, ID_AT - TAG_AT)
+        .subarray(0, ID_OFFSET - TAG_OFFSET)
     }
   }
   const initiator = keyOf('initiator')
@@ -112,49 +116,50 @@ export function probeKeys(presharedKey: Uint8Array, isInitiator: boolean): Probe
 /** Encodes a ping, padded to `bytes`. */
 export function encodePing(key: ProbeKey, ping: Omit<Ping, 'type' | 'bytes'>, bytes = PROBE_BYTES): Buffer {
   const data = Buffer.alloc(Math.max(bytes, PROBE_BYTES))
-  if (ping.own !== undefined) data.set(inverted(plainAddress(ping.own, ping.own.port)), ADDRESS_AT)
-  return sealed(key, PING, ping, data)
+  if (ping.own !== undefined) data.set(invertBits(encodeStunAddress(ping.own, ping.own.port)), ADDRESS_OFFSET)
+  return addHeaderAndMac(key, PING, ping, data)
 }
 
 export function encodePong(key: ProbeKey, pong: Omit<Pong, 'type'>): Buffer {
   const { heldUs, mapped } = pong
   const data = Buffer.alloc(PROBE_BYTES)
-  data.writeUInt32BE(Math.min(Math.round(heldUs), 0xffffffff), HELD_AT)
-  data.set(inverted(plainAddress(mapped, mapped.port)), ADDRESS_AT)
-  return sealed(key, PONG, pong, data)
+  data.writeUInt32BE(Math.min(Math.round(heldUs), 0xffffffff), HELD_OFFSET)
+  data.set(invertBits(encodeStunAddress(mapped, mapped.port)), ADDRESS_OFFSET)
+  return addHeaderAndMac(key, PONG, pong, data)
 }
 
 /** Encodes the first relays of a list, as many as fit. */
 export function encodeRelays(key: ProbeKey, relays: readonly RelayPoint[]): Buffer {
   const list = wire.RelayList.encode({ relays: relays.slice(0, MAX_RELAYS) }).finish()
   const data = Buffer.alloc(PROBE_BYTES + list.length)
-  data.set(list, LIST_AT)
-  return sealed(key, RELAYS, { id: Buffer.alloc(HELD_AT - ID_AT), isPublic: false }, data)
+  data.set(list, LIST_OFFSET)
+  return addHeaderAndMac(key, RELAYS, { id: Buffer.alloc(HELD_OFFSET - ID_OFFSET), isPublic: false }, data)
 }
 
 /** The tag of a probe. Undefined for any other datagram. */
 export function tagOf(data: Buffer): string | undefined {
   if (data.length < PROBE_BYTES || MAGIC.compare(data, 0, MAGIC.length) !== 0) return undefined
-  return data.toString('latin1', TAG_AT, ID_AT)
+  return data.toString('latin1', TAG_OFFSET, ID_OFFSET)
 }
 
-/** Decodes a probe. Undefined if it was not made with this key. */
+/** Decodes a probe. Undefined if its MAC does not match this key. */
 export function decodeProbe(key: ProbeKey, data: Buffer): Ping | Pong | RelayUpdate | undefined {
-  const macAt = data.length - MAC_BYTES
-  if (!timingSafeEqual(macOf(key, data.subarray(0, macAt)), data.subarray(macAt))) return undefined
-  if (data[TYPE_AT] === RELAYS) return { type: 'relays', relays: relaysIn(data.subarray(LIST_AT, macAt)) }
-  const probe = { id: Buffer.from(data.subarray(ID_AT, HELD_AT)), isPublic: data[PUBLIC_AT] === 1 }
-  const address = inverted(data.subarray(ADDRESS_AT, PROBE_BYTES - MAC_BYTES))
+  const macOffset = data.length - MAC_BYTES
+  if (!timingSafeEqual(macOf(key, data.subarray(0, macOffset)), data.subarray(macOffset))) return undefined
+  if (data[TYPE_OFFSET] === RELAYS)
+    return { type: 'relays', relays: decodeRelays(data.subarray(LIST_OFFSET, macOffset)) }
+  const probe = { id: Buffer.from(data.subarray(ID_OFFSET, HELD_OFFSET)), isPublic: data[PUBLIC_OFFSET] === 1 }
+  const address = invertBits(data.subarray(ADDRESS_OFFSET, PROBE_BYTES - MAC_BYTES))
   const endpoint = readAddress(address[1] === IPV4 ? address.subarray(0, IPV4_BYTES) : address)
-  if (data[TYPE_AT] === PING) {
+  if (data[TYPE_OFFSET] === PING) {
     return { type: 'ping', ...probe, bytes: data.length, ...(endpoint === undefined ? {} : { own: endpoint }) }
   }
-  if (data[TYPE_AT] !== PONG || data.length !== PROBE_BYTES || endpoint === undefined) return undefined
-  return { type: 'pong', ...probe, heldUs: data.readUInt32BE(HELD_AT), mapped: endpoint }
+  if (data[TYPE_OFFSET] !== PONG || data.length !== PROBE_BYTES || endpoint === undefined) return undefined
+  return { type: 'pong', ...probe, heldUs: data.readUInt32BE(HELD_OFFSET), mapped: endpoint }
 }
 
-/** The relays of a list that have a usable address. None if the list is malformed. */
-function relaysIn(list: Uint8Array): RelayPoint[] {
+/** Decodes a relay list, and keeps the relays with a valid address. Empty if the list is malformed. */
+function decodeRelays(list: Uint8Array): RelayPoint[] {
   try {
     const { relays } = wire.RelayList.toObject(wire.RelayList.decode(list), { defaults: true }) as RelayUpdate
     return relays.slice(0, MAX_RELAYS).filter(({ address, port }) => isIP(address) !== 0 && port > 0 && port <= 0xffff)
@@ -163,14 +168,14 @@ function relaysIn(list: Uint8Array): RelayPoint[] {
   }
 }
 
-function sealed(key: ProbeKey, type: number, { id, isPublic }: Probe, data: Buffer): Buffer {
+function addHeaderAndMac(key: ProbeKey, type: number, { id, isPublic }: Probe, data: Buffer): Buffer {
   data.set(MAGIC)
-  data[TYPE_AT] = type
-  data[PUBLIC_AT] = isPublic ? 1 : 0
-  data.set(key.tag, TAG_AT)
-  data.set(id, ID_AT)
-  const macAt = data.length - MAC_BYTES
-  data.set(macOf(key, data.subarray(0, macAt)), macAt)
+  data[TYPE_OFFSET] = type
+  data[PUBLIC_OFFSET] = isPublic ? 1 : 0
+  data.set(key.tag, TAG_OFFSET)
+  data.set(id, ID_OFFSET)
+  const macOffset = data.length - MAC_BYTES
+  data.set(macOf(key, data.subarray(0, macOffset)), macOffset)
   return data
 }
 
@@ -178,6 +183,6 @@ function macOf({ secret }: ProbeKey, data: Uint8Array): Buffer {
   return createHmac('sha256', secret).update(data).digest().subarray(0, MAC_BYTES)
 }
 
-function inverted(data: Buffer): Buffer {
+function invertBits(data: Buffer): Buffer {
   return Buffer.from(data.map((byte) => 255 - byte))
 }

@@ -15,10 +15,10 @@ import {
 } from './probe-wire.ts'
 
 /** Limit on outstanding pings per peer. The oldest is dropped first. */
-const MAX_WAITING = 64
+const MAX_PENDING_PINGS = 64
 
 /** The contents of a pong. */
-export interface Answer {
+export interface PongInfo {
   /** How long the peer delayed the pong. Subtract it from the RTT. */
   heldMs: number
   /** This member's endpoint as the peer observes it on this path. */
@@ -28,8 +28,9 @@ export interface Answer {
 }
 
 /**
- * Called with the source of an authenticated ping. The pong waits for the result, because it promises that the tunnel
- * accepts this endpoint. If this throws, no pong is sent. `own` is the peer's self-reported mapped endpoint.
+ * Called with the source of an authenticated ping. The pong is delayed until the result resolves, because it signals
+ * that the tunnel accepts this endpoint. If this throws, no pong is sent. The second argument is the peer's
+ * self-reported mapped endpoint.
  */
 export type OnPing = (from: Endpoint, own?: Endpoint) => Promise<void> | undefined
 
@@ -37,7 +38,7 @@ interface Remote {
   keys: ProbeKeys
   onPing: OnPing
   onRelays: (relays: RelayPoint[]) => void
-  waiting: RecentMap<string, { to: string; onPong: (answer: Answer) => void }>
+  waiting: RecentMap<string, { to: string; onPong: (pong: PongInfo) => void }>
 }
 
 /** The probes of one job, on a socket that shares the tunnel's port. */
@@ -60,7 +61,7 @@ export class Prober {
   /** @param onRelays called with the peer's updated relay list */
   add(peer: PeerId, keys: ProbeKeys, onPing: OnPing, onRelays: Remote['onRelays'] = () => {}): void {
     this.remove(peer)
-    const remote: Remote = { keys, onPing, onRelays, waiting: new RecentMap(MAX_WAITING) }
+    const remote: Remote = { keys, onPing, onRelays, waiting: new RecentMap(MAX_PENDING_PINGS) }
     this.#remotes.set(peer, remote)
     this.#byTag.set(keys.receive.tag.toString('latin1'), remote)
   }
@@ -73,7 +74,7 @@ export class Prober {
   }
 
   /** Sends a ping. `onPong` is called at most once. @param bytes the padded size, for MTU probes */
-  ping(peer: PeerId, to: Endpoint, onPong: (answer: Answer) => void, bytes?: number): void {
+  ping(peer: PeerId, to: Endpoint, onPong: (pong: PongInfo) => void, bytes?: number): void {
     const remote = this.#remotes.get(peer)
     if (remote === undefined) return
     const { own } = this
@@ -86,7 +87,7 @@ export class Prober {
   }
 
   /** Sends this member's current relay list to a peer. */
-  tellRelays(peer: PeerId, to: Endpoint, relays: readonly RelayPoint[]): void {
+  sendRelays(peer: PeerId, to: Endpoint, relays: readonly RelayPoint[]): void {
     const remote = this.#remotes.get(peer)
     if (remote !== undefined) this.#port.send(encodeRelays(remote.keys.send, relays), to)
   }
@@ -108,10 +109,10 @@ export class Prober {
   async #onPing({ keys, onPing }: Remote, { id, own }: Ping, from: Endpoint): Promise<void> {
     const arrivedAt = performance.now()
     try {
-      const isHeld = onPing(from, own)
-      if (isHeld !== undefined) await isHeld
+      const tunnelReady = onPing(from, own)
+      if (tunnelReady !== undefined) await tunnelReady
     } catch {
-      // The tunnel cannot use the address, so the peer gets no answer there.
+      // The tunnel cannot use this endpoint, so no pong is sent.
       return
     }
     const heldUs = (performance.now() - arrivedAt) * 1000

@@ -13,13 +13,13 @@ import { decodeReply, encodeRequest, type StunReply } from './stun-wire.ts'
 /** The result of NAT detection for one socket. */
 export interface UdpView {
   udp: UdpReach
-  /** The address at which others see the socket. Absent if no STUN server has answered. */
+  /** The socket's NAT-mapped address. Absent if no STUN server responded. */
   mapped?: Endpoint
   /** A user-facing description of unusual NAT behavior. */
   problem?: string
 }
 
-export interface AskOptions {
+export interface StunOptions {
   /** @default 1500 */
   timeoutMs?: number
   signal?: AbortSignal
@@ -29,18 +29,18 @@ export interface AskOptions {
 const MAX_SERVERS = 3
 const RETRANSMIT_AT_MS = [100, 300, 700]
 /** Extra time to wait for a reply from the alternate port before concluding that the NAT filters it. */
-const OPEN_GRACE_MS = 60
+const ALTERNATE_PORT_GRACE_MS = 60
 
-/** The address at which others see the socket: the first answer of any STUN server, or undefined. */
-export async function askMappedAddress(
+/** Returns the socket's NAT-mapped address from the first STUN response, or undefined if there is none. */
+export async function queryMappedAddress(
   port: DatagramPort,
   servers: readonly Endpoint[],
-  options: AskOptions = {}
+  options: StunOptions = {}
 ): Promise<Endpoint | undefined> {
   const transactions = new Transactions(port, options)
   try {
-    const replies = choose(servers).map((server) => transactions.ask(server))
-    return (await firstOf(replies))?.mapped
+    const replies = chooseServers(servers).map((server) => transactions.ask(server))
+    return (await firstDefined(replies))?.mapped
   } finally {
     transactions.end()
   }
@@ -50,31 +50,33 @@ export async function askMappedAddress(
 export async function classifyNat(
   port: DatagramPort,
   servers: readonly Endpoint[],
-  options: AskOptions = {}
+  options: StunOptions = {}
 ): Promise<UdpView> {
   const transactions = new Transactions(port, options)
   try {
-    const chosen = choose(servers)
-    const fromOtherPorts = chosen.map((server) => transactions.ask(server, true))
-    const answers = chosen.map(async (server) => ({ server, reply: await transactions.ask(server) }))
-    const first = await firstOf(
-      answers.map(async (answer) => ((await answer).reply === undefined ? undefined : answer))
+    const chosen = chooseServers(servers)
+    const alternatePortReplies = chosen.map((server) => transactions.ask(server, true))
+    const responses = chosen.map(async (server) => ({ server, reply: await transactions.ask(server) }))
+    const first = await firstDefined(
+      responses.map(async (response) => ((await response).reply === undefined ? undefined : response))
     )
     if (first?.reply === undefined) return { udp: UdpReach.none }
     const { server, reply } = first
     const { mapped } = reply
     const isOpen = await Promise.race([
-      firstOf(fromOtherPorts).then((opened) => opened !== undefined),
-      pause(OPEN_GRACE_MS + transactions.elapsedMs, transactions.ended).catch(() => undefined)
+      firstDefined(alternatePortReplies).then((alternateReply) => alternateReply !== undefined),
+      pause(ALTERNATE_PORT_GRACE_MS + transactions.elapsedMs, transactions.ended).catch(() => undefined)
     ])
-    const again = await transactions.ask(server)
-    if (again !== undefined && again.mapped.port !== mapped.port) {
+    const repeatedReply = await transactions.ask(server)
+    if (repeatedReply !== undefined && repeatedReply.mapped.port !== mapped.port) {
       return { udp: UdpReach.none, mapped, problem: 'the NAT changes the port for each datagram' }
     }
     if (isOpen === true) return { udp: UdpReach.open, mapped }
-    const others = answers.filter((_, i) => chosen[i] !== server).map(async (answer) => (await answer).reply)
+    const otherReplies = responses
+      .filter((_, i) => chosen[i] !== server)
+      .map(async (response) => (await response).reply)
     const second =
-      (await firstOf(others)) ??
+      (await firstDefined(otherReplies)) ??
       (reply.otherPort === undefined ? undefined : await transactions.ask({ ...server, port: reply.otherPort }))
     return { udp: second !== undefined && second.mapped.port !== mapped.port ? UdpReach.hard : UdpReach.easy, mapped }
   } finally {
@@ -85,14 +87,14 @@ export async function classifyNat(
 /**
  * Picks servers of one address family, preferably IPv4, on distinct hosts: one host cannot reliably reveal a hard NAT.
  */
-function choose(servers: readonly Endpoint[]): Endpoint[] {
-  const plain = servers.filter(({ address }) => isIPv4(address))
-  const hosts = new Map((plain.length > 0 ? plain : servers).map((server) => [server.address, server]))
+function chooseServers(servers: readonly Endpoint[]): Endpoint[] {
+  const ipv4Servers = servers.filter(({ address }) => isIPv4(address))
+  const hosts = new Map((ipv4Servers.length > 0 ? ipv4Servers : servers).map((server) => [server.address, server]))
   return [...hosts.values()].slice(0, MAX_SERVERS)
 }
 
 /** The first result that is not undefined, if any. */
-async function firstOf<T>(values: Array<Promise<T | undefined>>): Promise<T | undefined> {
+async function firstDefined<T>(values: Array<Promise<T | undefined>>): Promise<T | undefined> {
   const found = values.map(async (value) => (await value) ?? Promise.reject(new Error('no answer')))
   return await Promise.any(found).catch(() => undefined)
 }
@@ -100,18 +102,18 @@ async function firstOf<T>(values: Array<Promise<T | undefined>>): Promise<T | un
 /** The pending STUN transactions of one socket. They share one timeout. */
 class Transactions {
   readonly #port: DatagramPort
-  readonly #open = new Map<string, (reply: StunReply) => void>()
+  readonly #pending = new Map<string, (reply: StunReply) => void>()
   readonly ended: AbortSignal
   readonly #stop = new AbortController()
   readonly #startedAt = performance.now()
   readonly #unlisten: () => void
 
-  constructor(port: DatagramPort, { timeoutMs = 1500, signal }: AskOptions) {
+  constructor(port: DatagramPort, { timeoutMs = 1500, signal }: StunOptions) {
     this.#port = port
     this.ended = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(timeoutMs), ...(signal ? [signal] : [])])
     this.#unlisten = port.listen((bytes) => {
       const reply = decodeReply(bytes)
-      if (reply !== undefined) this.#open.get(idKey(reply.id))?.(reply)
+      if (reply !== undefined) this.#pending.get(idKey(reply.id))?.(reply)
     })
   }
 
@@ -119,22 +121,22 @@ class Transactions {
     return performance.now() - this.#startedAt
   }
 
-  /** Resolves with undefined on timeout. */
+  /** Sends a binding request, with retransmissions. Resolves with undefined on timeout. */
   async ask(server: Endpoint, fromOtherPort = false): Promise<StunReply | undefined> {
     const id = randomBytes(12)
-    const answer = Promise.withResolvers<StunReply | undefined>()
+    const response = Promise.withResolvers<StunReply | undefined>()
     const send = (): void => {
       if (!this.ended.aborted) this.#port.send(encodeRequest({ id, fromOtherPort }), server)
     }
-    const repeats = RETRANSMIT_AT_MS.map((ms) => setTimeout(send, ms))
-    this.#open.set(idKey(id), answer.resolve)
-    using _ = addAbortListener(this.ended, () => answer.resolve(undefined))
+    const retransmitTimers = RETRANSMIT_AT_MS.map((ms) => setTimeout(send, ms))
+    this.#pending.set(idKey(id), response.resolve)
+    using _ = addAbortListener(this.ended, () => response.resolve(undefined))
     send()
     try {
-      return await answer.promise
+      return await response.promise
     } finally {
-      repeats.forEach(clearTimeout)
-      this.#open.delete(idKey(id))
+      retransmitTimers.forEach(clearTimeout)
+      this.#pending.delete(idKey(id))
     }
   }
 

@@ -13,28 +13,28 @@ const MAX_REPLIES_PER_SECOND = 2_000
 /** Listens on the main port, and on a random alternate port for NAT behavior tests. */
 export class StunServer {
   readonly #main: Socket
-  readonly #other: Socket
-  readonly #otherSender: DatagramPort
-  #second = 0
-  #replies = 0
+  readonly #alternate: Socket
+  readonly #alternateSender: DatagramPort
+  #currentSecond = 0
+  #repliesThisSecond = 0
 
-  private constructor(main: Socket, other: Socket) {
+  private constructor(main: Socket, alternate: Socket) {
     this.#main = main
-    this.#other = other
-    this.#otherSender = datagramPort(other)
-    for (const socket of [main, other]) {
+    this.#alternate = alternate
+    this.#alternateSender = datagramPort(alternate)
+    for (const socket of [main, alternate]) {
       const receiver = datagramPort(socket)
-      receiver.listen((bytes, from) => this.#answer(receiver, bytes, from))
+      receiver.listen((bytes, from) => this.#respond(receiver, bytes, from))
       socket.on('error', () => {})
       socket.unref()
     }
   }
 
-  /** Resolves with undefined if the port is in use. A node also works without one. */
+  /** Resolves with undefined if the port is in use. A node also works without a STUN server. */
   static async start(port: number): Promise<StunServer | undefined> {
     const main = await bindUdp(port)
-    const other = main && (await bindUdp(0))
-    if (main !== undefined && other !== undefined) return new StunServer(main, other)
+    const alternate = main && (await bindUdp(0))
+    if (main !== undefined && alternate !== undefined) return new StunServer(main, alternate)
     main?.close()
     return undefined
   }
@@ -45,21 +45,21 @@ export class StunServer {
 
   stop(): void {
     this.#main.close()
-    this.#other.close()
+    this.#alternate.close()
   }
 
-  #answer(receiver: DatagramPort, bytes: Uint8Array, from: Endpoint): void {
+  #respond(receiver: DatagramPort, bytes: Uint8Array, from: Endpoint): void {
     const request = decodeRequest(bytes)
     if (request === undefined || !this.#mayReply()) return
-    const reply = encodeReply({ id: request.id, mapped: from, otherPort: this.#other.address().port })
-    const sender = request.fromOtherPort ? this.#otherSender : receiver
+    const reply = encodeReply({ id: request.id, mapped: from, otherPort: this.#alternate.address().port })
+    const sender = request.fromOtherPort ? this.#alternateSender : receiver
     sender.send(reply, from)
   }
 
   #mayReply(): boolean {
     const second = Math.floor(performance.now() / 1000)
-    if (second !== this.#second) this.#replies = 0
-    this.#second = second
-    return ++this.#replies <= MAX_REPLIES_PER_SECOND
+    if (second !== this.#currentSecond) this.#repliesThisSecond = 0
+    this.#currentSecond = second
+    return ++this.#repliesThisSecond <= MAX_REPLIES_PER_SECOND
   }
 }

@@ -44,31 +44,31 @@ export function encodeRequest({ id, fromOtherPort }: StunRequest): Buffer {
 
 /** Decodes a request. Undefined for anything else, and for one that is shorter than its reply could be. */
 export function decodeRequest(bytes: Uint8Array): StunRequest | undefined {
-  const found = decode(bytes, BINDING_REQUEST)
-  if (found === undefined || bytes.length < REQUEST_BYTES) return undefined
-  const change = found.attributes.get(Attribute.changeRequest)
-  return { id: found.id, fromOtherPort: change?.length === 4 && ((change[3] ?? 0) & CHANGE_PORT) !== 0 }
+  const decoded = decode(bytes, BINDING_REQUEST)
+  if (decoded === undefined || bytes.length < REQUEST_BYTES) return undefined
+  const change = decoded.attributes.get(Attribute.changeRequest)
+  return { id: decoded.id, fromOtherPort: change?.length === 4 && ((change[3] ?? 0) & CHANGE_PORT) !== 0 }
 }
 
-/** Encodes the reply to a request that came from `mapped`. `otherPort` is the server's own. */
+/** Encodes the reply to a request that came from `mapped`. `otherPort` is the server's alternate port. */
 export function encodeReply({ id, mapped, otherPort }: StunReply): Buffer {
-  const other = otherPort === undefined ? [] : [attribute(Attribute.otherAddress, plainAddress(mapped, otherPort))]
+  const other = otherPort === undefined ? [] : [attribute(Attribute.otherAddress, encodeStunAddress(mapped, otherPort))]
   return message(BINDING_REPLY, id, [
-    attribute(Attribute.xorMapped, xored(plainAddress(mapped, mapped.port), id)),
+    attribute(Attribute.xorMapped, applyXorMask(encodeStunAddress(mapped, mapped.port), id)),
     ...other
   ])
 }
 
 /** Decodes a reply. Undefined for anything else. */
 export function decodeReply(bytes: Uint8Array): StunReply | undefined {
-  const found = decode(bytes, BINDING_REPLY)
-  const mapped = found?.attributes.get(Attribute.xorMapped)
-  if (found === undefined || mapped === undefined) return undefined
-  const endpoint = readAddress(xored(mapped, found.id))
+  const decoded = decode(bytes, BINDING_REPLY)
+  const mapped = decoded?.attributes.get(Attribute.xorMapped)
+  if (decoded === undefined || mapped === undefined) return undefined
+  const endpoint = readAddress(applyXorMask(mapped, decoded.id))
   if (endpoint === undefined) return undefined
-  const other = found.attributes.get(Attribute.otherAddress)
+  const other = decoded.attributes.get(Attribute.otherAddress)
   const otherPort = other === undefined || other.length < 4 ? undefined : other.readUInt16BE(2)
-  return { id: found.id, mapped: endpoint, otherPort }
+  return { id: decoded.id, mapped: endpoint, otherPort }
 }
 
 function message(type: number, id: Uint8Array, attributes: Buffer[]): Buffer {
@@ -92,18 +92,18 @@ function decode(bytes: Uint8Array, type: number): { id: Buffer; attributes: Map<
   const data = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (data.length < HEADER_BYTES || data.readUInt16BE(0) !== type || data.readUInt32BE(4) !== COOKIE) return undefined
   const attributes = new Map<number, Buffer>()
-  for (let at = HEADER_BYTES; at + 4 <= data.length; ) {
-    const length = data.readUInt16BE(at + 2)
-    if (at + 4 + length > data.length) return undefined
-    attributes.set(data.readUInt16BE(at), data.subarray(at + 4, at + 4 + length))
-    // Values are padded to whole words.
-    at += 4 + Math.ceil(length / 4) * 4
+  for (let offset = HEADER_BYTES; offset + 4 <= data.length; ) {
+    const length = data.readUInt16BE(offset + 2)
+    if (offset + 4 + length > data.length) return undefined
+    attributes.set(data.readUInt16BE(offset), data.subarray(offset + 4, offset + 4 + length))
+    // Values are padded to a multiple of 4 bytes.
+    offset += 4 + Math.ceil(length / 4) * 4
   }
   return { id: data.subarray(8, 8 + ID_BYTES), attributes }
 }
 
 /** Encodes an IP address and `port` in STUN's MAPPED-ADDRESS format. */
-export function plainAddress({ address }: Endpoint, port: number): Buffer {
+export function encodeStunAddress({ address }: Endpoint, port: number): Buffer {
   const isIpv6 = isIP(address) === 6
   const value = Buffer.alloc(isIpv6 ? 20 : 8)
   value[1] = isIpv6 ? 2 : 1
@@ -113,14 +113,14 @@ export function plainAddress({ address }: Endpoint, port: number): Buffer {
 }
 
 /** Applies or removes the XOR-MAPPED-ADDRESS mask, which stops NATs from rewriting the address in the payload. */
-function xored(value: Buffer, id: Uint8Array): Buffer {
+function applyXorMask(value: Buffer, id: Uint8Array): Buffer {
   const mask = Buffer.alloc(4 + ID_BYTES)
   mask.writeUInt32BE(COOKIE, 0)
   mask.set(id, 4)
   return Buffer.from(value.map((byte, i) => (i < 2 ? byte : byte ^ (mask[i < 4 ? i - 2 : i - 4] ?? 0))))
 }
 
-/** Decodes what `plainAddress` encodes. */
+/** Decodes an address in STUN's MAPPED-ADDRESS format. */
 export function readAddress(value: Buffer): Endpoint | undefined {
   const port = value.length < 4 ? 0 : value.readUInt16BE(2)
   const bytes = value.subarray(4)
@@ -130,13 +130,17 @@ export function readAddress(value: Buffer): Endpoint | undefined {
   return { address: new URL(`http://[${groups}]`).hostname.slice(1, -1), port }
 }
 
-/** Strips the zone ID (`%eth0`) of a link-local address. */
+/** The 16 bytes of an IPv6 address. The zone ID (`%eth0`) of a link-local address is ignored. */
 function ipv6Bytes(address: string): number[] {
   const [head = '', tail] = new URL(`http://[${address.replace(/%.*/, '')}]`).hostname.slice(1, -1).split('::')
   const groups = (text: string): number[] =>
     text === '' ? [] : text.split(':').map((group) => Number.parseInt(group, 16))
-  const before = groups(head)
-  const after = groups(tail ?? '')
-  const all = [...before, ...Array.from({ length: 8 - before.length - after.length }, () => 0), ...after]
+  const headGroups = groups(head)
+  const tailGroups = groups(tail ?? '')
+  const all = [
+    ...headGroups,
+    ...Array.from({ length: 8 - headGroups.length - tailGroups.length }, () => 0),
+    ...tailGroups
+  ]
   return all.flatMap((group) => [group >> 8, group & 255])
 }

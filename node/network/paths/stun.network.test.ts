@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import test, { type ExecutionContext } from 'ava'
 import type { Endpoint } from '../../../protocol/messages/messages.ts'
 import { type DatagramPort, datagramPort } from './datagram-port.ts'
-import { askMappedAddress, classifyNat } from './stun-client.ts'
+import { queryMappedAddress, classifyNat } from './stun-client.ts'
 import { StunServer } from './stun-server.ts'
 import { decodeReply, decodeRequest, encodeReply, encodeRequest, REQUEST_BYTES } from './stun-wire.ts'
 
@@ -74,7 +74,7 @@ test('a socket learns its own address from a STUN server, and that UDP is open t
   const socket = await socketOf(t)
   const server = await startServer(t)
   const mapped = { address: '127.0.0.1', port: socket.address().port }
-  t.deepEqual(await askMappedAddress(datagramPort(socket), [server], patient), mapped)
+  t.deepEqual(await queryMappedAddress(datagramPort(socket), [server], patient), mapped)
   t.deepEqual(await classifyNat(datagramPort(socket), [server], patient), { udp: 'open', mapped })
 })
 
@@ -95,7 +95,7 @@ test('routers are told apart by the ports that they show and by what they let in
 test('where no datagram comes back, UDP can do nothing', async (t) => {
   const port = behindRouter(datagramPort(await socketOf(t)), { portOf: () => 1, lets: () => false })
   t.deepEqual(await classifyNat(port, [await startServer(t)], { timeoutMs: 50 }), { udp: 'none' })
-  t.is(await askMappedAddress(port, []), undefined)
+  t.is(await queryMappedAddress(port, []), undefined)
 })
 
 test('a datagram that cannot be sent is lost, and does not end the node', async (t) => {

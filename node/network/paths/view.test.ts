@@ -1,12 +1,12 @@
 import test from 'ava'
-import { type PairView, pairWords, relayNameOf } from './view.ts'
+import { type PairView, describePairPath, relayNameOf } from './view.ts'
 
 const nameOf = () => 'kelp-puffin'
 const at = { address: '192.0.2.7', port: 51820 }
 const pair: PairView = { peer: 'b', state: 'up', foundMs: 20.7, used: 0, why: 'nearest', mtu: 1280, candidates: [] }
 
 test('people read how two members reach each other, or why they do not', (t) => {
-  const words = (over: Partial<PairView>) => pairWords({ ...pair, ...over }, nameOf)
+  const words = (over: Partial<PairView>) => describePairPath({ ...pair, ...over }, nameOf)
   t.is(words({ candidates: [{ kind: 'mapped', ...at }] }), 'direct, punched in 21 ms')
   t.is(words({ candidates: [{ kind: 'lan', ...at }] }), 'direct, found in the same network in 21 ms')
   t.is(words({ candidates: [{ kind: 'relay', relay: 'r', ...at }] }), 'relayed by kelp-puffin')

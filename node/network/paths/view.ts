@@ -26,7 +26,7 @@ export function relayNameOf(value: unknown): Pick<CandidateView, 'relayName'> {
 }
 
 /** A relay's display name. */
-export function relayWord(
+export function relayDisplayName(
   { relay, relayName, address }: RelayLabel & Pick<CandidateView, 'address'>,
   nameOf: (peer: PeerId) => string
 ): string {
@@ -34,13 +34,13 @@ export function relayWord(
 }
 
 /** A path's summary, such as `direct, punched in 21 ms` or `relayed by kelp-puffin`. */
-export function pairWords(pair: PairView, nameOf: (peer: PeerId) => string): string {
+export function describePairPath(pair: PairView, nameOf: (peer: PeerId) => string): string {
   const used = usedCandidate(pair)
   if (pair.state === 'failed') return `no path: ${pair.why}`
   if (pair.state === 'searching' || used === undefined) return 'searching'
   const streams = pair.streams === undefined ? '' : `, streams over ${pair.streams === 'tls' ? 'TLS' : 'libp2p'}`
-  if (used.kind === 'relay') return `relayed by ${relayWord(used, nameOf)}${streams}`
+  if (used.kind === 'relay') return `relayed by ${relayDisplayName(used, nameOf)}${streams}`
   if (streams !== '') return `direct${streams}`
-  const how = { lan: 'found in the same network', public: 'reached', mapped: 'punched' }[used.kind]
-  return `direct, ${how}${pair.foundMs === undefined ? '' : ` in ${Math.max(1, Math.round(pair.foundMs))} ms`}`
+  const method = { lan: 'found in the same network', public: 'reached', mapped: 'punched' }[used.kind]
+  return `direct, ${method}${pair.foundMs === undefined ? '' : ` in ${Math.max(1, Math.round(pair.foundMs))} ms`}`
 }

@@ -1,10 +1,16 @@
 import test from 'ava'
-import { type ApartFacts, whyApart } from './why-apart.ts'
+import { type ConnectionDiagnostics, explainNoConnection } from './why-apart.ts'
 
-const facts: ApartFacts = { view: { udp: 'easy' }, isFound: false, isInitiator: true, relays: 1, refusals: [] }
+const facts: ConnectionDiagnostics = {
+  view: { udp: 'easy' },
+  isFound: false,
+  isInitiator: true,
+  relays: 1,
+  refusals: []
+}
 
 test('a person reads what to change here if two members cannot reach each other', (t) => {
-  const why = (over: Partial<ApartFacts>): string => whyApart({ ...facts, ...over })
+  const why = (over: Partial<ConnectionDiagnostics>): string => explainNoConnection({ ...facts, ...over })
   t.is(why({ view: { udp: 'none' } }), 'UDP is blocked here: allow outbound UDP in the router or firewall')
   const problem = 'the NAT changes the port for each datagram'
   t.is(why({ view: { udp: 'none', problem } }), problem)
@@ -16,7 +22,8 @@ test('a person reads what to change here if two members cannot reach each other'
 })
 
 test('a responder names only causes at its own end, since the initiator may just be slow', (t) => {
-  const why = (over: Partial<ApartFacts>): string => whyApart({ ...facts, isInitiator: false, ...over })
+  const why = (over: Partial<ConnectionDiagnostics>): string =>
+    explainNoConnection({ ...facts, isInitiator: false, ...over })
   t.deepEqual([why({ relays: 0 }), why({ isFound: true })], ['', ''])
   t.regex(why({ view: { udp: 'none' } }), /UDP is blocked here/)
 })

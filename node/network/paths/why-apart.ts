@@ -3,7 +3,7 @@ import { UdpReach } from '../../../protocol/messages/messages.ts'
 import type { UdpView } from './stun-client.ts'
 
 /** The diagnostics of a tunnel that timed out. */
-export interface ApartFacts {
+export interface ConnectionDiagnostics {
   /** A fresh NAT detection result. Absent if no STUN server is known. */
   view?: UdpView | undefined
   /** Whether pings succeeded, although the WireGuard handshake did not. */
@@ -19,7 +19,7 @@ export interface ApartFacts {
  * Returns a short reason, or an empty string if this side sees no cause. The requester replaces "here" with this
  * provider's name.
  */
-export function whyApart({ view, isFound, isInitiator, relays, refusals }: ApartFacts): string {
+export function explainNoConnection({ view, isFound, isInitiator, relays, refusals }: ConnectionDiagnostics): string {
   if (isFound) return isInitiator ? 'pings succeed but WireGuard gets no response: a firewall may block it' : ''
   if (view?.problem !== undefined) return view.problem
   if (view?.udp === UdpReach.none) return 'UDP is blocked here: allow outbound UDP in the router or firewall'

@@ -3,7 +3,7 @@ import { streamPair } from '@libp2p/utils'
 import test from 'ava'
 import { sendFrame } from '../p2p/frames.ts'
 import { relayJoiner } from './client.ts'
-import { COOKIE_BYTES, encodeAnswer } from './wire.ts'
+import { COOKIE_BYTES, encodeRelayResponse } from './wire.ts'
 
 test('joining a relay fails if it starts anew before its port has answered', async (t) => {
   // The timers of the client keep no process alive. In a node, sockets do.
@@ -14,7 +14,7 @@ test('joining a relay fails if it starts anew before its port has answered', asy
   const openRelayStream = async (): Promise<Stream> => {
     const [near, far] = await streamPair()
     const cookie = Buffer.alloc(COOKIE_BYTES, ++seats)
-    await sendFrame(far, encodeAnswer({ port: 20_000, cookie }), signal)
+    await sendFrame(far, encodeRelayResponse({ port: 20_000, cookie }), signal)
     if (seats === 1) await far.close()
     return near
   }

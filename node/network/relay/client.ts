@@ -10,19 +10,19 @@ import type { DatagramPort } from '../paths/datagram-port.ts'
 import type { JoinRelay } from '../paths/pair-relays.ts'
 import {
   COOKIE_BYTES,
-  decodeAnswer,
+  decodeRelayResponse,
   decodeBind,
   encodeBind,
   encodeRequest,
-  MAX_ANSWER_BYTES,
-  type RelayAnswer,
+  MAX_RELAY_RESPONSE_BYTES,
+  type RelayResponse,
   type RelayRequest
 } from './wire.ts'
 
 /** Timeout for an allocation request, including the dial. */
-const ANSWER_MS = 5_000
+const ALLOCATE_TIMEOUT_MS = 5_000
 /** Retransmission intervals until the first bind is confirmed. */
-const FIRST_BIND_PAUSES_MS = [100, 200, 400, 800, 1500]
+const BIND_RETRY_DELAYS_MS = [100, 200, 400, 800, 1500]
 /** The keepalive interval. NATs can expire a UDP mapping after 30 s, and the relay must learn any new one. */
 const BIND_EVERY_MS = 15_000
 /** Backoff for reopening a lost control stream; the last value repeats. The relay keeps the port for 30 s. */
@@ -31,21 +31,24 @@ const REJOIN_AFTER_MS = [500, 2_000, 5_000, 10_000, 60_000]
  * The backoff resets only after a stream has lasted this long, so that a relay that drops every stream is rarely
  * retried.
  */
-const STEADY_MS = 60_000
+const STABLE_STREAM_MS = 60_000
 
 /** Timeout for releasing an allocation. */
-const LEAVE_MS = 2_000
+const RELEASE_TIMEOUT_MS = 2_000
 
 export type RelayNetwork = Pick<P2p, 'openRelayStream' | 'learn'>
 
-/** Makes the function that joins relays for a job. @param commit the envelope of its Commit */
+/**
+ * Creates the function that joins relays for a job.
+ * @param commit the signed envelope of the job's Commit message
+ */
 export function relayJoiner(network: RelayNetwork, commit: Uint8Array): JoinRelay {
   return async (relay, peer, port, onMoved) => {
     const { address } = relay
     network.learn(relay.peer, [`/${isIPv4(address) ? 'ip4' : 'ip6'}/${address}/tcp/${relay.port}`])
     const allocation = await allocate(network, relay.peer, { peer, commit })
-    const first = new Binding(port, { address, port: allocation.port }, allocation.cookie)
-    let binding = first
+    const initialBinding = new Binding(port, { address, port: allocation.port }, allocation.cookie)
+    let binding = initialBinding
     const closed = new AbortController()
     const close = (): void => {
       binding.stop()
@@ -55,10 +58,10 @@ export function relayJoiner(network: RelayNetwork, commit: Uint8Array): JoinRela
       binding.stop()
       const to = { address, port: next.port }
       binding = new Binding(port, to, next.cookie)
-      void binding.answered.then((isBound) => isBound && onMoved(to))
+      void binding.confirmed.then((isBound) => isBound && onMoved(to))
     }
     void maintainAllocation(network, relay.peer, { peer, commit }, allocation, onReallocated, closed.signal)
-    if (!(await first.answered)) {
+    if (!(await initialBinding.confirmed)) {
       close()
       throw new Error(`no UDP response from port ${allocation.port} of relay ${relay.peer}`)
     }
@@ -77,18 +80,20 @@ interface Allocation {
 }
 
 async function allocate(network: RelayNetwork, relay: PeerId, request: RelayRequest): Promise<Allocation> {
-  const limit = AbortSignal.timeout(ANSWER_MS)
-  const stream = await network.openRelayStream(relay, limit)
-  const answer = Promise.withResolvers<RelayAnswer>()
-  answer.promise.catch(() => {})
-  const onLate = (): void => answer.reject(new Error(`relay ${relay} does not answer`))
-  using _ = addAbortListener(limit, onLate)
-  const ended = readFrames(stream, { maxBytes: MAX_ANSWER_BYTES, withinMs: ANSWER_MS }, async (frame) =>
-    answer.resolve(decodeAnswer(frame))
-  ).then(onLate, answer.reject)
+  const deadline = AbortSignal.timeout(ALLOCATE_TIMEOUT_MS)
+  const stream = await network.openRelayStream(relay, deadline)
+  const response = Promise.withResolvers<RelayResponse>()
+  response.promise.catch(() => {})
+  const onNoResponse = (): void => response.reject(new Error(`relay ${relay} does not answer`))
+  using _ = addAbortListener(deadline, onNoResponse)
+  const ended = readFrames(
+    stream,
+    { maxBytes: MAX_RELAY_RESPONSE_BYTES, withinMs: ALLOCATE_TIMEOUT_MS },
+    async (frame) => response.resolve(decodeRelayResponse(frame))
+  ).then(onNoResponse, response.reject)
   try {
-    await sendFrame(stream, encodeRequest(request), limit)
-    const allocation = await answer.promise
+    await sendFrame(stream, encodeRequest(request), deadline)
+    const allocation = await response.promise
     if ('refused' in allocation) throw new Error(`relay ${relay} refuses: ${allocation.refused}`)
     return { ...allocation, stream, ended }
   } catch (error) {
@@ -105,36 +110,36 @@ async function maintainAllocation(
   network: RelayNetwork,
   relay: PeerId,
   request: RelayRequest,
-  first: Allocation,
+  initialAllocation: Allocation,
   onReallocated: (allocation: Allocation) => void,
   closed: AbortSignal
 ): Promise<void> {
-  let allocation: Allocation | undefined = first
-  closed.addEventListener('abort', () => void leave(allocation))
-  let { cookie } = first
+  let allocation: Allocation | undefined = initialAllocation
+  closed.addEventListener('abort', () => void release(allocation))
+  let { cookie } = initialAllocation
   let tries = 0
   while (!closed.aborted) {
     const openedAt = performance.now()
     await allocation?.ended
     allocation = undefined
-    if (performance.now() - openedAt >= STEADY_MS) tries = 0
+    if (performance.now() - openedAt >= STABLE_STREAM_MS) tries = 0
     while (allocation === undefined && !closed.aborted) {
       const pauseMs = REJOIN_AFTER_MS[tries++] ?? REJOIN_AFTER_MS.at(-1)
       await delay(pauseMs, undefined, { signal: closed, ref: false }).catch(() => {})
       allocation = closed.aborted ? undefined : await allocate(network, relay, request).catch(() => undefined)
     }
-    if (allocation === undefined || closed.aborted) return await leave(allocation)
+    if (allocation === undefined || closed.aborted) return await release(allocation)
     if (!allocation.cookie.equals(cookie)) onReallocated(allocation)
     cookie = allocation.cookie
   }
 }
 
-/** Tells the relay that its port is no longer needed. */
-async function leave(allocation: Allocation | undefined): Promise<void> {
+/** Releases an allocation by sending an empty frame to the relay. */
+async function release(allocation: Allocation | undefined): Promise<void> {
   if (allocation === undefined) return
   try {
-    await sendFrame(allocation.stream, new Uint8Array(), AbortSignal.timeout(LEAVE_MS))
-    await allocation.stream.close({ signal: AbortSignal.timeout(LEAVE_MS) })
+    await sendFrame(allocation.stream, new Uint8Array(), AbortSignal.timeout(RELEASE_TIMEOUT_MS))
+    await allocation.stream.close({ signal: AbortSignal.timeout(RELEASE_TIMEOUT_MS) })
   } catch (error) {
     allocation.stream.abort(error as Error)
   }
@@ -149,7 +154,7 @@ class Binding {
   #challenge: Buffer = Buffer.alloc(COOKIE_BYTES)
   #timer: NodeJS.Timeout | undefined
   #isBound = false
-  readonly #answered = Promise.withResolvers<boolean>()
+  readonly #confirmed = Promise.withResolvers<boolean>()
 
   constructor(port: DatagramPort, to: Endpoint, cookie: Buffer) {
     this.#port = port
@@ -160,18 +165,18 @@ class Binding {
       if (bind === undefined || !bind.cookie.equals(cookie)) return
       if (bind.type === 'bound') {
         this.#isBound = true
-        this.#answered.resolve(true)
+        this.#confirmed.resolve(true)
       } else if (bind.type === 'challenge' && !bind.challenge.equals(this.#challenge)) {
         this.#challenge = bind.challenge
         this.send()
       }
     })
-    this.#repeat(0)
+    this.#sendPeriodically(0)
   }
 
   /** Resolves with whether the relay confirmed the initial bind in time. */
-  get answered(): Promise<boolean> {
-    return this.#answered.promise
+  get confirmed(): Promise<boolean> {
+    return this.#confirmed.promise
   }
 
   send(): void {
@@ -181,13 +186,13 @@ class Binding {
   stop(): void {
     clearTimeout(this.#timer)
     this.#unlisten()
-    this.#answered.resolve(false)
+    this.#confirmed.resolve(false)
   }
 
-  #repeat(sent: number): void {
-    const firstPause = this.#isBound ? undefined : FIRST_BIND_PAUSES_MS[sent]
-    if (firstPause === undefined) this.#answered.resolve(false)
+  #sendPeriodically(sentCount: number): void {
+    const retryDelayMs = this.#isBound ? undefined : BIND_RETRY_DELAYS_MS[sentCount]
+    if (retryDelayMs === undefined) this.#confirmed.resolve(false)
     this.send()
-    this.#timer = setTimeout(() => this.#repeat(sent + 1), firstPause ?? BIND_EVERY_MS).unref()
+    this.#timer = setTimeout(() => this.#sendPeriodically(sentCount + 1), retryDelayMs ?? BIND_EVERY_MS).unref()
   }
 }

@@ -9,8 +9,8 @@ import { createLimiter } from '../p2p/limiter.ts'
 /** Half of the node's signature verification budget for job messages. */
 const CHECKS_PER_SECOND = 200
 /** Verified Commits are cached, so that each is checked once instead of once per pair. */
-const MAX_KNOWN_COMMITS = 64
-/** Switches the check of an envelope's lifetime off, because any comparison with NaN is false. */
+const MAX_CACHED_COMMITS = 64
+/** Disables the envelope's expiry check, because any comparison with NaN is false. */
 const ANY_TIME = Number.NaN
 
 /** The membership from a verified Commit. */
@@ -29,7 +29,7 @@ export class Refusal extends Error {}
 export class Gangs {
   readonly #network: string
   readonly #verify: Verify
-  readonly #gangs = new RecentMap<string, Gang>(MAX_KNOWN_COMMITS)
+  readonly #gangs = new RecentMap<string, Gang>(MAX_CACHED_COMMITS)
   readonly #limiter = createLimiter({ verificationsPerSecond: CHECKS_PER_SECOND })
 
   constructor(network: string, verify: Verify) {
@@ -38,7 +38,7 @@ export class Gangs {
   }
 
   /** Verifies a Commit, or returns the cached result. Throws `Refusal`. */
-  of(envelope: Uint8Array, from: PeerId): Gang {
+  verifyCommit(envelope: Uint8Array, from: PeerId): Gang {
     const key = hash('sha256', envelope)
     const gang = this.#gangs.get(key) ?? this.#check(envelope, from)
     if (gang.endsAtMonoMs < performance.now()) throw new Refusal('the job is over')
@@ -54,7 +54,7 @@ export class Gangs {
     this.#limiter.checked(from, isValid ? 'accept' : 'reject', envelope.length)
     if (!isValid) throw new Refusal('it cannot verify that this job exists')
     const { termMs, phaseTimeoutMs, graceMs } = commit.body.terms
-    // Ranks save together after the term, so they need their tunnels for the grace period too.
+    // Ranks save a checkpoint together after the lease term ends, so they need their tunnels for the grace period too.
     const lifetimeMs = phaseTimeoutMs + termMs + Math.min(graceMs || GRACE_MS, MAX_GRACE_MS)
     const digest = bodyDigest(
       commit,

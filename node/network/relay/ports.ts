@@ -27,7 +27,7 @@ export interface RelayEnd {
   other: RelayEnd | undefined
   /** The rate limiter: false means that the datagram is dropped. */
   mayPass: (bytes: number) => boolean
-  /** `address` has changed. */
+  /** Called when `address` has changed. */
   onAddress: () => void
 }
 
@@ -91,12 +91,12 @@ export class RelayPort {
 
   #setAddress(end: RelayEnd, address: Endpoint): void {
     const key = endpointKey(address)
-    const before = this.#byAddress.get(key)
-    if (before === end) return
+    const previousOwner = this.#byAddress.get(key)
+    if (previousOwner === end) return
     // A NAT has reassigned another member's external port to this one.
-    if (before !== undefined) {
-      this.#forget(before)
-      before.onAddress()
+    if (previousOwner !== undefined) {
+      this.#forget(previousOwner)
+      previousOwner.onAddress()
     }
     this.#forget(end)
     this.#byAddress.set(key, end)

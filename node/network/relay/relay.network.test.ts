@@ -226,7 +226,8 @@ test.serial('a relay serves a job during the grace period after its term, and no
   const { a, b, requester } = await relayed(t)
   const gangs = new Gangs(network, createVerify())
   const terms = { ...commitOf([grantOf(a, requester)]).terms, termMs: 3_600_000, graceMs: 600_000 }
-  const afterTerm = (ms: number) => gangs.of(commitBytes(requester, [a, b], { terms }, terms.termMs + ms), a.p2p.self)
+  const afterTerm = (ms: number) =>
+    gangs.verifyCommit(commitBytes(requester, [a, b], { terms }, terms.termMs + ms), a.p2p.self)
   t.notThrows(() => afterTerm(terms.graceMs))
   t.throws(() => afterTerm(2 * terms.graceMs), { message: /job is over/ })
 })

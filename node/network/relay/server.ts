@@ -16,7 +16,7 @@ import type { Tunnels } from '../../machine/privileged/abilities.ts'
 import type { RelaySide } from '../../machine/privileged/verbs.ts'
 import { type Gang, Gangs, Refusal } from './gangs.ts'
 import { type PortSource, type RelayEnd, RelayPort } from './ports.ts'
-import { COOKIE_BYTES, decodeRequest, encodeAnswer, type RelayAnswer } from './wire.ts'
+import { COOKIE_BYTES, decodeRequest, encodeRelayResponse, type RelayResponse } from './wire.ts'
 import { Queue } from '../../core/queues.ts'
 import type { RelayUsageSchema } from '../schema.ts'
 
@@ -33,7 +33,7 @@ const REQUEST_MS = 10_000
 const REFRESH_MS = 240_000
 const KERNEL_TTL_MS = 600_000
 /** Minimum interval between kernel updates. Each spawns processes, and a member could change its address constantly. */
-const KERNEL_PAUSE_MS = 250
+const KERNEL_UPDATE_INTERVAL_MS = 250
 /** Timeout for removing the kernel rules at shutdown. Any leftovers expire. */
 const STOP_MS = 3_000
 const REQUEST_LIMIT_BYTES = maxBytesOf('commit') + 256
@@ -56,6 +56,7 @@ export interface TunnelRelaysOptions {
 interface MemberEnd extends RelayEnd {
   /** The member's open control streams, which keep the allocation alive. */
   streams: Set<Stream>
+  /** The timer that closes the pair if the member does not reconnect. */
   grace?: NodeJS.Timeout
 }
 
@@ -64,6 +65,7 @@ export type RelayUsage = z.infer<typeof RelayUsageSchema>
 /** Two members that are relayed to each other. Each has an entry in `ends` once it has requested a port. */
 interface Pair {
   id: string
+  /** The job's members, from its verified Commit. */
   gang: Gang
   mayPass: (bytes: number) => boolean
   ends: Map<PeerId, MemberEnd>
@@ -72,7 +74,7 @@ interface Pair {
 /** Ends the pair at once if `isDone`. Otherwise the stream was lost, and the grace period starts. */
 type Leave = (isDone?: boolean) => void
 
-/** The relay of one node. `serve` never rejects, whatever a peer sends. */
+/** A node's tunnel relay. `serve` never rejects, whatever a peer sends. */
 export class TunnelRelays {
   readonly #options: TunnelRelaysOptions
   readonly #pairs = new Map<string, Pair>()
@@ -81,9 +83,9 @@ export class TunnelRelays {
   readonly #stopping = new AbortController()
   readonly #totalLimiter: (bytes: number) => boolean
   readonly #timer: NodeJS.Timeout
-  #entering = new Queue()
+  #allocationQueue = new Queue()
   /** Pairs whose kernel rules are out of date. */
-  readonly #changed = new Set<string>()
+  readonly #stalePairIds = new Set<string>()
   #syncing: Promise<void> | undefined
   /** Bytes forwarded in user space. */
   #bytes = 0
@@ -95,29 +97,29 @@ export class TunnelRelays {
     this.#timer = setInterval(() => this.#refresh(), REFRESH_MS).unref()
   }
 
-  /** Number of pairs of which both members have bound their ports. */
+  /** The number of pairs in which both members have bound their ports. */
   get count(): number {
     return [...this.#pairs.values()].filter(isBound).length
   }
 
   async usage(): Promise<RelayUsage> {
-    const inKernel = (await this.#options.privileged?.relayedBytes().catch(() => 0)) ?? 0
-    return { pairs: this.count, bytes: this.#bytes + inKernel }
+    const kernelBytes = (await this.#options.privileged?.relayedBytes().catch(() => 0)) ?? 0
+    return { pairs: this.count, bytes: this.#bytes + kernelBytes }
   }
 
   async serve(stream: Stream, from: PeerId): Promise<void> {
     using _ = addAbortListener(this.#stopping.signal, () => stream.abort(new Error('this node is stopping')))
     // Abort streams that do not obtain an allocation in time.
-    using late = setTimeout(() => stream.abort(new Error('this stream is not used')), REQUEST_MS)
+    using allocationTimer = setTimeout(() => stream.abort(new Error('this stream is not used')), REQUEST_MS)
     let leave: Leave | undefined
     await serveFrames(stream, { maxBytes: REQUEST_LIMIT_BYTES, withinMs: REQUEST_MS }, async (frame) => {
       if (leave !== undefined) return leave(true)
-      const answer = await this.#join(stream, from, frame)
-      if ('leave' in answer) {
-        leave = answer.leave
-        clearTimeout(late)
+      const response = await this.#join(stream, from, frame)
+      if ('leave' in response) {
+        leave = response.leave
+        clearTimeout(allocationTimer)
       }
-      await sendFrame(stream, encodeAnswer(answer), this.#stopping.signal)
+      await sendFrame(stream, encodeRelayResponse(response), this.#stopping.signal)
     })
     leave?.()
   }
@@ -126,30 +128,30 @@ export class TunnelRelays {
   async stop(): Promise<void> {
     this.#stopping.abort(new Error('this node is stopping'))
     clearInterval(this.#timer)
-    const end = async (): Promise<void> => {
-      await this.#entering.idle()
-      await Promise.all([...this.#pairs.values()].map((pair) => this.#end(pair)))
+    const closeAll = async (): Promise<void> => {
+      await this.#allocationQueue.idle()
+      await Promise.all([...this.#pairs.values()].map((pair) => this.#closePair(pair)))
       await this.#syncing
     }
-    await settleWithin(STOP_MS, end())
+    await settleWithin(STOP_MS, closeAll())
   }
 
-  async #join(stream: Stream, from: PeerId, frame: Uint8Array): Promise<RelayAnswer & { leave?: Leave }> {
+  async #join(stream: Stream, from: PeerId, frame: Uint8Array): Promise<RelayResponse & { leave?: Leave }> {
     try {
       if (this.#options.mayRelay?.() === false) throw new Refusal('it has reached its monthly traffic limit')
       const { peer, commit } = decodeRequest(frame)
-      const gang = this.#gangs.of(commit, from)
+      const gang = this.#gangs.verifyCommit(commit, from)
       if (from === peer || !gang.members.has(from) || !gang.members.has(peer))
         throw new Refusal('the job does not have both members')
       // Serialized, so that concurrent requests from both members end up in the same pair.
-      const { pair, end } = await this.#entering.run(() => this.#enter(gang, from, peer))
+      const { pair, end } = await this.#allocationQueue.run(() => this.#allocateEnd(gang, from, peer))
       end.streams.add(stream)
       clearTimeout(end.grace)
       const leave: Leave = (isDone = false) => {
         end.streams.delete(stream)
         if (end.streams.size > 0 || this.#pairs.get(pair.id) !== pair) return
-        if (isDone) return void this.#end(pair)
-        end.grace = setTimeout(() => void this.#end(pair), GRACE_MS).unref()
+        if (isDone) return void this.#closePair(pair)
+        end.grace = setTimeout(() => void this.#closePair(pair), GRACE_MS).unref()
       }
       return { port: end.port.number, cookie: end.cookie, relayName: this.#options.name, leave }
     } catch (error) {
@@ -157,18 +159,18 @@ export class TunnelRelays {
     }
   }
 
-  /** Finds or makes a member's end of a pair. */
-  async #enter(gang: Gang, from: PeerId, peer: PeerId): Promise<{ pair: Pair; end: MemberEnd }> {
+  /** Finds or creates a member's end of a pair. */
+  async #allocateEnd(gang: Gang, from: PeerId, peer: PeerId): Promise<{ pair: Pair; end: MemberEnd }> {
     this.#stopping.signal.throwIfAborted()
-    const names = [gang.digest, ...[from, peer].sort()].join('|')
-    const id = createHash('sha256').update(names).digest('hex').slice(0, 32)
-    const known = this.#pairs.get(id)
-    const own = known?.ends.get(from)
-    if (known !== undefined && own !== undefined) return { pair: known, end: own }
-    if (known === undefined) this.#checkCapacity(gang, from)
+    const pairKey = [gang.digest, ...[from, peer].sort()].join('|')
+    const id = createHash('sha256').update(pairKey).digest('hex').slice(0, 32)
+    const existingPair = this.#pairs.get(id)
+    const existingEnd = existingPair?.ends.get(from)
+    if (existingPair !== undefined && existingEnd !== undefined) return { pair: existingPair, end: existingEnd }
+    if (existingPair === undefined) this.#checkCapacity(gang, from)
     const port = this.#freePort(gang, from) ?? (await this.#openPort())
     // The pair may have ended while the port was opened.
-    const pair = this.#pairs.get(id) ?? { id, gang, mayPass: this.#rateLimiter(), ends: new Map() }
+    const pair = this.#pairs.get(id) ?? { id, gang, mayPass: this.#createPairLimiter(), ends: new Map() }
     const other = pair.ends.get(peer)
     const end: MemberEnd = {
       cookie: randomBytes(COOKIE_BYTES),
@@ -196,8 +198,8 @@ export class TunnelRelays {
   }
 
   /**
-   * A port that the member does not use in this job yet. It has one source address, so only the port identifies its
-   * peer.
+   * Finds a port that the member does not use in this job yet. A member has one source address, so only the port
+   * identifies which peer a datagram is for.
    */
   #freePort(gang: Gang, member: PeerId): RelayPort | undefined {
     const pairs = [...this.#pairs.values()].filter((pair) => pair.gang.digest === gang.digest)
@@ -217,17 +219,17 @@ export class TunnelRelays {
    * or ended pair stays in the kernel.
    */
   #syncKernel({ id }: Pair): Promise<void> {
-    this.#changed.add(id)
+    this.#stalePairIds.add(id)
     this.#syncing ??= this.#applyChanges()
     return this.#syncing
   }
 
   async #applyChanges(): Promise<void> {
-    while (this.#changed.size > 0) {
-      const ids = [...this.#changed]
-      this.#changed.clear()
+    while (this.#stalePairIds.size > 0) {
+      const ids = [...this.#stalePairIds]
+      this.#stalePairIds.clear()
       await Promise.all(ids.map((id) => this.#apply(id)))
-      await delay(KERNEL_PAUSE_MS, undefined, { signal: this.#stopping.signal, ref: false }).catch(() => {})
+      await delay(KERNEL_UPDATE_INTERVAL_MS, undefined, { signal: this.#stopping.signal, ref: false }).catch(() => {})
     }
     this.#syncing = undefined
   }
@@ -248,7 +250,7 @@ export class TunnelRelays {
     }
   }
 
-  async #end(pair: Pair): Promise<void> {
+  async #closePair(pair: Pair): Promise<void> {
     if (this.#pairs.get(pair.id) !== pair) return
     this.#pairs.delete(pair.id)
     for (const end of pair.ends.values()) {
@@ -265,10 +267,10 @@ export class TunnelRelays {
 
   #refresh(): void {
     for (const pair of this.#pairs.values())
-      void (pair.gang.endsAtMonoMs < performance.now() ? this.#end(pair) : this.#syncKernel(pair))
+      void (pair.gang.endsAtMonoMs < performance.now() ? this.#closePair(pair) : this.#syncKernel(pair))
   }
 
-  #rateLimiter(): (bytes: number) => boolean {
+  #createPairLimiter(): (bytes: number) => boolean {
     const mayPass = rateLimiter(this.#bytesPerSecond * PAIR_SHARE)
     return (bytes) => {
       const passes = mayPass(bytes) && this.#totalLimiter(bytes)
@@ -288,14 +290,14 @@ function isBound({ ends }: Pair): boolean {
 
 /** A token bucket with a burst of one second. Excess datagrams are dropped, not queued. */
 function rateLimiter(bytesPerSecond: number): (bytes: number) => boolean {
-  let left = bytesPerSecond
-  let at = performance.now()
+  let tokens = bytesPerSecond
+  let updatedAt = performance.now()
   return (bytes) => {
     const now = performance.now()
-    left = Math.min(bytesPerSecond, left + ((now - at) / 1000) * bytesPerSecond)
-    at = now
-    if (left < bytes) return false
-    left -= bytes
+    tokens = Math.min(bytesPerSecond, tokens + ((now - updatedAt) / 1000) * bytesPerSecond)
+    updatedAt = now
+    if (tokens < bytes) return false
+    tokens -= bytes
     return true
   }
 }

@@ -16,17 +16,17 @@
  */
 import { relayNameOf } from '../paths/view.ts'
 import { RELAY_BIND } from '../../machine/privileged/network/relay.ts'
-import { fieldsIn } from '../../core/text/json.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 
-const TYPE_AT = 4
-const COOKIE_AT = 5
-const CHALLENGE_AT = 21
+const TYPE_OFFSET = 4
+const COOKIE_OFFSET = 5
+const CHALLENGE_OFFSET = 21
 /** Length of cookies and challenges. */
 export const COOKIE_BYTES = 16
-const BIND_BYTES = CHALLENGE_AT + COOKIE_BYTES
+const BIND_BYTES = CHALLENGE_OFFSET + COOKIE_BYTES
 
 const MAX_REFUSAL_LENGTH = 200
-export const MAX_ANSWER_BYTES = 1024
+export const MAX_RELAY_RESPONSE_BYTES = 1024
 
 const BIND_TYPES = ['bind', 'challenge', 'bound'] as const
 
@@ -40,23 +40,26 @@ export interface Bind {
 export function encodeBind({ type, cookie, challenge }: Bind): Buffer {
   const data = Buffer.alloc(BIND_BYTES)
   data.writeUInt32BE(RELAY_BIND)
-  data[TYPE_AT] = BIND_TYPES.indexOf(type) + 1
-  data.set(cookie, COOKIE_AT)
-  data.set(challenge, CHALLENGE_AT)
+  data[TYPE_OFFSET] = BIND_TYPES.indexOf(type) + 1
+  data.set(cookie, COOKIE_OFFSET)
+  data.set(challenge, CHALLENGE_OFFSET)
   return data
 }
 
 /** Whether a datagram is a control message. All others are forwarded. */
 export function isBind(bytes: Uint8Array): boolean {
-  return bytes.length >= TYPE_AT && Buffer.from(bytes.buffer, bytes.byteOffset, TYPE_AT).readUInt32BE() === RELAY_BIND
+  return (
+    bytes.length >= TYPE_OFFSET &&
+    Buffer.from(bytes.buffer, bytes.byteOffset, TYPE_OFFSET).readUInt32BE() === RELAY_BIND
+  )
 }
 
-/** Decodes a datagram. Undefined for anything else. */
+/** Decodes a control datagram. Returns undefined for any other datagram. */
 export function decodeBind(bytes: Uint8Array): Bind | undefined {
-  const type = BIND_TYPES[(bytes[TYPE_AT] ?? 0) - 1]
+  const type = BIND_TYPES[(bytes[TYPE_OFFSET] ?? 0) - 1]
   if (bytes.length !== BIND_BYTES || !isBind(bytes) || type === undefined) return undefined
   const data = Buffer.from(bytes)
-  return { type, cookie: data.subarray(COOKIE_AT, CHALLENGE_AT), challenge: data.subarray(CHALLENGE_AT) }
+  return { type, cookie: data.subarray(COOKIE_OFFSET, CHALLENGE_OFFSET), challenge: data.subarray(CHALLENGE_OFFSET) }
 }
 
 /** An allocation request. */
@@ -78,17 +81,17 @@ export function decodeRequest(frame: Uint8Array): RelayRequest {
 }
 
 /** An allocation, or the reason for refusing one. */
-export type RelayAnswer = { port: number; cookie: Buffer; relayName?: string } | { refused: string }
+export type RelayResponse = { port: number; cookie: Buffer; relayName?: string } | { refused: string }
 
-export function encodeAnswer(answer: RelayAnswer): Uint8Array {
-  if ('refused' in answer) return Buffer.from(JSON.stringify(answer))
-  const { port, cookie, relayName: name } = answer
+export function encodeRelayResponse(response: RelayResponse): Uint8Array {
+  if ('refused' in response) return Buffer.from(JSON.stringify(response))
+  const { port, cookie, relayName: name } = response
   return Buffer.from(JSON.stringify({ port, cookie: cookie.toString('hex'), name }))
 }
 
-/** A malformed answer counts as a refusal. */
-export function decodeAnswer(frame: Uint8Array): RelayAnswer {
-  const { port, cookie, name, refused } = fieldsIn(frame) ?? {}
+/** A malformed response counts as a refusal. */
+export function decodeRelayResponse(frame: Uint8Array): RelayResponse {
+  const { port, cookie, name, refused } = tryParseJsonObject(frame) ?? {}
   if (typeof refused === 'string') return { refused: refused.slice(0, MAX_REFUSAL_LENGTH) }
   const isPort = typeof port === 'number' && Number.isInteger(port) && port >= 1024 && port <= 65_535
   if (!isPort || typeof cookie !== 'string' || !/^[0-9a-f]{32}$/.test(cookie))

@@ -23,10 +23,12 @@ export type Side = Pick<PathHints, 'streams'> & { endpoints: Endpoint[] }
 export function whyStreams(a: Side, b: Side): string | undefined {
   const uses = [a.streams, b.streams]
   if (uses.includes(StreamUse.always)) return 'one of the two does not use WireGuard'
-  // UDP that is blocked towards the internet still works within a local network.
-  return uses.includes(StreamUse.noUdp) && !mayShareNetwork(local(a), local(b)) ? 'UDP is blocked' : undefined
+  // UDP may be blocked towards the internet but still work within a local network.
+  return uses.includes(StreamUse.noUdp) && !mayShareNetwork(localAddressesOf(a), localAddressesOf(b))
+    ? 'UDP is blocked'
+    : undefined
 }
 
-function local({ endpoints }: Side): ReturnType<typeof localAddresses> {
+function localAddressesOf({ endpoints }: Side): ReturnType<typeof localAddresses> {
   return localAddresses(endpoints.map(({ address }) => `/ip4/${address}/`))
 }

@@ -24,7 +24,7 @@ export class FramedStream extends Duplex {
   readonly #traffic: Traffic
   readonly #header = Buffer.alloc(HEADER_BYTES)
   #headerBytes = 0
-  #missingBytes = 0
+  #remainingFrameBytes = 0
   #hasReceivedEnd = false
   #hasSentEnd = false
 
@@ -88,19 +88,19 @@ export class FramedStream extends Duplex {
 
   #receive(chunk: Buffer): void {
     this.#traffic.receivedBytes += chunk.length
-    for (let at = 0; at < chunk.length && !this.#hasReceivedEnd && !this.destroyed; ) {
-      if (this.#missingBytes > 0) {
-        const data = chunk.subarray(at, at + this.#missingBytes)
-        at += data.length
-        this.#missingBytes -= data.length
+    for (let offset = 0; offset < chunk.length && !this.#hasReceivedEnd && !this.destroyed; ) {
+      if (this.#remainingFrameBytes > 0) {
+        const data = chunk.subarray(offset, offset + this.#remainingFrameBytes)
+        offset += data.length
+        this.#remainingFrameBytes -= data.length
         if (!this.push(data)) this.#carrier.pause()
         continue
       }
-      this.#header[this.#headerBytes++] = chunk.readUInt8(at++)
+      this.#header[this.#headerBytes++] = chunk.readUInt8(offset++)
       if (this.#headerBytes < HEADER_BYTES) continue
       this.#headerBytes = 0
-      this.#missingBytes = this.#header.readUInt32BE()
-      this.#hasReceivedEnd = this.#missingBytes === 0
+      this.#remainingFrameBytes = this.#header.readUInt32BE()
+      this.#hasReceivedEnd = this.#remainingFrameBytes === 0
       if (this.#hasReceivedEnd) this.push(null)
     }
     // Keep draining the carrier, or it would never emit `end`.

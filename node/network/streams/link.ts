@@ -14,7 +14,10 @@ import { FramedStream, StreamError, type Traffic } from './framed.ts'
 import { MAX_STREAMS, type Session, type Sessions } from './sessions.ts'
 import { type Acceptor, dialTls, type StreamKey, streamKey } from './tls.ts'
 
-/** A stream's destination. It is not an IP address, so a member can reach only the peer's own mesh addresses. */
+/**
+ * A stream's destination: a latency test, the member's own mesh address, or the job's head address. It is not an IP
+ * address, so a member can reach only the peer's own mesh addresses.
+ */
 export const Target = { ping: 0, member: 1, head: 2 } as const
 export type Target = (typeof Target)[keyof typeof Target]
 const REFUSED = 0
@@ -22,8 +25,8 @@ const ACCEPTED = 1
 
 /** How long a direct connection may take before libp2p is tried too. */
 const HEAD_START_MS = 300
-/** Long, because a request can queue behind the job's data at a slow relay. */
-const REQUEST_MS = 60_000
+/** The request timeout. It is long, because a request can queue behind the job's data at a slow relay. */
+const REQUEST_TIMEOUT_MS = 60_000
 /** The retry interval after a direct connection has failed. */
 const RETRY_MS = 30_000
 
@@ -44,14 +47,15 @@ export interface LinkOptions {
 }
 
 export class Link implements Acceptor {
+  /** The key that authenticates the peer's inbound connections. */
   readonly key: StreamKey
   receivedBytes = 0
   readonly #options: LinkOptions
-  readonly #ownKey: StreamKey
+  readonly #outboundKey: StreamKey
   readonly #closed = new AbortController()
   readonly #carriers = new Set<Duplex>()
-  #direct: CandidateView | undefined
-  #overLibp2p: CandidateView | undefined
+  #directPath: CandidateView | undefined
+  #libp2pPath: CandidateView | undefined
   #session: Session | undefined
   #dialing: Promise<Session> | undefined
 
@@ -59,7 +63,7 @@ export class Link implements Acceptor {
     const { secret, self, peer, sessions } = options
     this.#options = options
     this.key = streamKey(secret, peer, self)
-    this.#ownKey = streamKey(secret, self, peer)
+    this.#outboundKey = streamKey(secret, self, peer)
     setMaxListeners(0, this.signal)
     sessions.admit(peer, { key: this.key, accept: (carrier) => this.accept(carrier) }, this.signal)
   }
@@ -70,23 +74,26 @@ export class Link implements Acceptor {
 
   /** The path that new streams use. */
   get currentPath(): { streams: 'tls' | 'libp2p'; candidate: CandidateView | undefined } {
-    return { streams: this.#direct === undefined ? 'libp2p' : 'tls', candidate: this.#direct ?? this.#overLibp2p }
+    return {
+      streams: this.#directPath === undefined ? 'libp2p' : 'tls',
+      candidate: this.#directPath ?? this.#libp2pPath
+    }
   }
 
-  /** Resolves once the peer has answered over TLS or libp2p. */
+  /** Finds a path to the peer. Resolves once it has responded over TLS or libp2p. */
   async find(): Promise<void> {
     const direct = this.#findDirect()
     await settleWithin(HEAD_START_MS, direct)
-    if (this.#direct !== undefined) return
+    if (this.#directPath !== undefined) return
     await Promise.any([direct, this.#currentSession()]).catch(({ errors }: AggregateError) => {
       throw errors.at(-1)
     })
-    // Try TLS once more: the peer may have just started listening, and a job often keeps its first connections to the
-    // end.
-    if (this.#direct === undefined) await settleWithin(HEAD_START_MS, this.#findDirect())
+    // Try TLS once more: the peer may have just started listening, and a job often keeps its first connections open
+    // until it ends.
+    if (this.#directPath === undefined) await settleWithin(HEAD_START_MS, this.#findDirect())
   }
 
-  /** Rejects if nothing listens at the port. */
+  /** Opens a stream to a port of the peer. Rejects if nothing listens there. */
   async open(target: Target, port: number): Promise<Duplex> {
     const carrier = (await this.#dialDirect()) ?? (await (await this.#currentSession()).open())
     return await this.#request(carrier, target, port)
@@ -104,28 +111,28 @@ export class Link implements Acceptor {
   }
 
   async #findDirect(): Promise<void> {
-    const tries = this.#options.endpoints.map(async (endpoint) => {
-      const rttMs = await this.#ping(() => dialTls(endpoint, this.#ownKey, this.signal))
+    const attempts = this.#options.endpoints.map(async (endpoint) => {
+      const rttMs = await this.#ping(() => dialTls(endpoint, this.#outboundKey, this.signal))
       return { ...endpoint, kind: kindOf(endpoint.address), rttMs }
     })
-    this.#direct = await Promise.any(tries)
+    this.#directPath = await Promise.any(attempts)
     this.#options.onChange()
   }
 
   async #dialDirect(): Promise<Duplex | undefined> {
     try {
-      return this.#direct && (await dialTls(this.#direct, this.#ownKey, this.signal))
+      return this.#directPath && (await dialTls(this.#directPath, this.#outboundKey, this.signal))
     } catch {
-      if (this.#direct === undefined) return undefined
-      this.#direct = undefined
+      if (this.#directPath === undefined) return undefined
+      this.#directPath = undefined
       this.#options.onChange()
-      this.#regainDirect().catch(() => {})
+      this.#retryDirect().catch(() => {})
       return undefined
     }
   }
 
-  async #regainDirect(): Promise<void> {
-    while (this.#direct === undefined) {
+  async #retryDirect(): Promise<void> {
+    while (this.#directPath === undefined) {
       await pause(RETRY_MS, this.signal)
       await this.#findDirect().catch(() => {})
     }
@@ -139,8 +146,8 @@ export class Link implements Acceptor {
 
   async #dialSession(): Promise<Session> {
     const { sessions, peer, onChange } = this.#options
-    const session = await sessions.dial(peer, this.#ownKey, this.signal)
-    this.#overLibp2p = { ...candidateOf(session), rttMs: await this.#ping(session.open) }
+    const session = await sessions.dial(peer, this.#outboundKey, this.signal)
+    this.#libp2pPath = { ...candidateOf(session), rttMs: await this.#ping(session.open) }
     this.#session = session
     onChange()
     return session
@@ -161,8 +168,8 @@ export class Link implements Acceptor {
     using _ = deadline(stream)
     stream.write(Buffer.of(target, port >> 8, port & 255))
     try {
-      const [answer] = await stream.readExactly(1)
-      if (answer === ACCEPTED) return stream
+      const [status] = await stream.readExactly(1)
+      if (status === ACCEPTED) return stream
       throw new StreamError(`nothing listens on port ${port}`)
     } catch (error) {
       stream.destroy()
@@ -193,7 +200,7 @@ export class Link implements Acceptor {
 }
 
 function deadline(stream: Duplex): Disposable {
-  return setTimeout(() => stream.destroy(new StreamError('no answer')), REQUEST_MS)
+  return setTimeout(() => stream.destroy(new StreamError('no answer')), REQUEST_TIMEOUT_MS)
 }
 
 function candidateOf({ address }: Session): CandidateView {

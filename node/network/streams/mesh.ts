@@ -17,7 +17,7 @@ import { Link, Target } from './link.ts'
 import type { Sessions } from './sessions.ts'
 import { listenTls } from './tls.ts'
 
-const TRIES = 5
+const MAX_ATTEMPTS = 5
 const RETRY_MS = 1_000
 
 export interface StreamMeshOptions extends Pick<MeshOptions, 'name' | 'vetting' | 'onFailed' | 'onApart' | 'onChange'> {
@@ -48,9 +48,10 @@ export class StreamMesh {
   readonly #pairs = new Map<PeerId, Pair>()
   /** The member at each routed address. */
   readonly #routes = new Map<string, PeerId>()
-  readonly #changes = new Queue()
+  readonly #routeQueue = new Queue()
   readonly #stopped = new AbortController()
   readonly #traffic: Traffic = { receivedBytes: 0, sentBytes: 0 }
+  /** The member that holds `HEAD_ADDRESS`, the fixed address of the job's head node. */
   #head: PeerId | undefined
   #listening: Promise<void> | undefined
 
@@ -85,7 +86,7 @@ export class StreamMesh {
     return this.#pairs.has(peer)
   }
 
-  /** Turns the job's connections to a member into streams. */
+  /** Routes the job's TCP connections to a member through streams. */
   async route(peer: PeerId): Promise<void> {
     const pair = this.#pairs.get(peer)
     if (pair === undefined) return
@@ -98,10 +99,13 @@ export class StreamMesh {
     const pair = this.#pairs.get(peer)
     if (pair === undefined || pair.isStarted === true) return
     pair.isStarted = true
-    this.#search(pair).catch((error: Error) => pair.link.signal.aborted || this.#options.onFailed(peer, error))
+    this.#connectPair(pair).catch((error: Error) => pair.link.signal.aborted || this.#options.onFailed(peer, error))
   }
 
-  /** The member's route stays, so that the job's open connections get their resets and new ones are refused. */
+  /**
+   * Disconnects a member. Its route stays, so that the job's open connections get their resets and new ones are
+   * refused.
+   */
   async close(peer: PeerId): Promise<void> {
     this.#pairs.get(peer)?.link.close()
     this.#pairs.delete(peer)
@@ -110,7 +114,7 @@ export class StreamMesh {
   }
 
   pairs(): PairView[] {
-    return this.#inUse().map(({ peer, state, why, link }) => {
+    return this.#activePairs().map(({ peer, state, why, link }) => {
       const { streams, candidate } = link.currentPath
       return {
         peer,
@@ -126,7 +130,7 @@ export class StreamMesh {
 
   /** Undefined if the pair does not use streams. */
   receivedBytes(peer: PeerId): number | undefined {
-    return this.#inUse().find((pair) => pair.peer === peer)?.link.receivedBytes
+    return this.#activePairs().find((pair) => pair.peer === peer)?.link.receivedBytes
   }
 
   /** Total traffic, including that of members that have left. Undefined until a pair uses streams. */
@@ -140,21 +144,21 @@ export class StreamMesh {
     this.#pairs.clear()
   }
 
-  #inUse(): Pair[] {
+  #activePairs(): Pair[] {
     return [...this.#pairs.values()].filter(({ routed }) => routed !== undefined)
   }
 
-  async #search(pair: Pair): Promise<void> {
+  async #connectPair(pair: Pair): Promise<void> {
     const { onUp, onApart, onChange } = this.#options
     const { peer, link } = pair
     await this.route(peer)
-    for (let tries = 1; pair.state === 'searching'; tries++) {
+    for (let attempt = 1; pair.state === 'searching'; attempt++) {
       try {
         await link.find()
         pair.state = 'up'
       } catch (error) {
         await pause(RETRY_MS, link.signal)
-        if (tries < TRIES) continue
+        if (attempt < MAX_ATTEMPTS) continue
         pair.state = 'failed'
         pair.why = `${pair.why}, and no TCP connection works: ${(error as Error).message}`
       }
@@ -167,24 +171,28 @@ export class StreamMesh {
 
   #listen(): Promise<void> {
     const { port, vetting } = this.#options
-    const where = { host: vetting.allowLoopback ? '127.0.0.1' : undefined, port, signal: this.#stopped.signal }
+    const listenOptions = { host: vetting.allowLoopback ? '127.0.0.1' : undefined, port, signal: this.#stopped.signal }
     const find = (identity: string): Link | undefined =>
       [...this.#pairs.values()].find(({ link }) => link.key.identity === identity)?.link
     // If the port is in use, peers fall back to libp2p.
-    this.#listening ??= listenTls(where, find).catch(() => {})
+    this.#listening ??= listenTls(listenOptions, find).catch(() => {})
     return this.#listening
   }
 
   async #applyRoutes(): Promise<void> {
     const { privileged, name } = this.#options
-    await this.#changes.run(async () => {
-      const before = [...this.#routes.keys()]
+    await this.#routeQueue.run(async () => {
+      const previousAddresses = [...this.#routes.keys()]
       this.#routes.delete(HEAD_ADDRESS)
-      for (const { peer, ipv4 } of this.#inUse()) {
+      for (const { peer, ipv4 } of this.#activePairs()) {
         this.#routes.set(ipv4, peer)
         if (peer === this.#head) this.#routes.set(HEAD_ADDRESS, peer)
       }
-      if (before.length === this.#routes.size && before.every((address) => this.#routes.has(address))) return
+      if (
+        previousAddresses.length === this.#routes.size &&
+        previousAddresses.every((address) => this.#routes.has(address))
+      )
+        return
       await privileged.routeStreams(name, [...this.#routes.keys()], (address, port) => this.#open(address, port))
     })
   }

@@ -17,13 +17,13 @@ import type { Acceptor, StreamKey } from './tls.ts'
 
 /** Limit on open connections between two members. */
 export const MAX_STREAMS = 8192
-const HELLO_MS = 15_000
+const HELLO_TIMEOUT_MS = 15_000
 const HELLO_FRAME_OPTIONS = { maxDataLength: 64 }
 
 export interface Session {
   /** The remote address of the libp2p connection. */
   address: Multiaddr | undefined
-  /** False once it has ended, or a direct connection has replaced its relayed one. */
+  /** False once the session has ended, or a direct connection has replaced its relayed one. */
   isCurrent: () => boolean
   open: () => Promise<Duplex>
 }
@@ -48,7 +48,7 @@ export class Sessions {
   }
 
   async dial(peer: PeerId, { identity }: StreamKey, ended: AbortSignal): Promise<Session> {
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(HELLO_MS)])
+    const signal = AbortSignal.any([ended, AbortSignal.timeout(HELLO_TIMEOUT_MS)])
     const { stream, address } = await this.#network.openMemberStream(peer, signal)
     try {
       const frames = lpStream(stream, HELLO_FRAME_OPTIONS)
@@ -67,7 +67,7 @@ export class Sessions {
   }
 
   async #serve(stream: Stream, from: PeerId): Promise<void> {
-    const signal = AbortSignal.timeout(HELLO_MS)
+    const signal = AbortSignal.timeout(HELLO_TIMEOUT_MS)
     const frames = lpStream(stream, HELLO_FRAME_OPTIONS)
     const identity = Buffer.from((await frames.read({ signal })).subarray()).toString()
     const admitted = this.#admitted.get(`${from} ${identity}`)

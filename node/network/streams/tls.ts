@@ -25,8 +25,8 @@ export interface StreamKey {
 
 /** The key for the streams that `from` opens to `to`. Each direction has its own, so that none can be reflected. */
 export function streamKey(secret: Uint8Array, from: PeerId, to: PeerId): StreamKey {
-  const derive = (use: string): Buffer =>
-    createHmac('sha256', secret).update(`swarm/streams/v1|${use}|${from}|${to}`).digest()
+  const derive = (purpose: string): Buffer =>
+    createHmac('sha256', secret).update(`swarm/streams/v1|${purpose}|${from}|${to}`).digest()
   return { identity: derive('identity').toString('hex'), psk: derive('key') }
 }
 
@@ -36,14 +36,16 @@ export interface Acceptor {
   accept: (carrier: Duplex) => void
 }
 
-/** Shared, because making one costs more than a handshake. */
+/** Shared, because creating a context costs more than a handshake. */
 let secureContext: SecureContext | undefined
 
 export async function dialTls({ address, port }: Endpoint, key: StreamKey, signal: AbortSignal): Promise<TLSSocket> {
   secureContext ??= createSecureContext({ ...OPTIONS, ca: [] })
   const socket = connect({ secureContext, host: address, port, pskCallback: () => key })
   try {
-    await once(tuned(socket), 'secureConnect', { signal: AbortSignal.any([signal, AbortSignal.timeout(HANDSHAKE_MS)]) })
+    await once(configureSocket(socket), 'secureConnect', {
+      signal: AbortSignal.any([signal, AbortSignal.timeout(HANDSHAKE_MS)])
+    })
     // TLS 1.3 reports a PSK handshake as a resumed session. Reject a server that used a certificate instead.
     if (!socket.isSessionReused()) throw new StreamError('the other side does not have the key')
     return socket
@@ -55,20 +57,20 @@ export async function dialTls({ address, port }: Endpoint, key: StreamKey, signa
 
 /** Listens until the signal aborts. Rejects if the port is in use. */
 export async function listenTls(
-  where: { host: string | undefined; port: number; signal: AbortSignal },
-  find: (identity: string) => Acceptor | undefined
+  listenOptions: { host: string | undefined; port: number; signal: AbortSignal },
+  findAcceptor: (identity: string) => Acceptor | undefined
 ): Promise<void> {
   const identities = new WeakMap<TLSSocket, string>()
   const handshakes = new Map<string | undefined, Map<number | undefined, Socket>>()
   const pskCallback = (socket: TLSSocket, identity: string): Buffer | null => {
     identities.set(socket, identity)
-    return find(identity)?.key.psk ?? null
+    return findAcceptor(identity)?.key.psk ?? null
   }
   const server = createServer({ ...OPTIONS, handshakeTimeout: HANDSHAKE_MS, pskCallback }, (socket) => {
     handshakes.get(socket.remoteAddress)?.delete(socket.remotePort)
-    const acceptor = find(identities.get(socket) ?? '')
+    const acceptor = findAcceptor(identities.get(socket) ?? '')
     if (acceptor === undefined) socket.destroy()
-    else acceptor.accept(tuned(socket))
+    else acceptor.accept(configureSocket(socket))
   })
   server.on('connection', (socket: Socket) => {
     const { remoteAddress, remotePort } = socket
@@ -81,10 +83,12 @@ export async function listenTls(
     })
   })
   server.on('tlsClientError', (_, socket) => socket.destroy()).on('error', () => {})
-  await once(server.listen({ ...where, backlog: MAX_HANDSHAKES }), 'listening', { signal: where.signal })
+  await once(server.listen({ ...listenOptions, backlog: MAX_HANDSHAKES }), 'listening', {
+    signal: listenOptions.signal
+  })
 }
 
-function tuned(socket: TLSSocket): TLSSocket {
+function configureSocket(socket: TLSSocket): TLSSocket {
   socket.allowHalfOpen = true
   socket.on('error', () => {})
   return socket.setNoDelay(true).setKeepAlive(true, KEEPALIVE_MS)

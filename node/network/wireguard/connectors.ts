@@ -18,19 +18,19 @@ export interface Connector {
    * @returns whether the device must be reconfigured
    */
   retry: (now: number) => boolean
-  /** When the last attempt began. Soon after it, an answer is likely. */
+  /** When the last attempt began. A response is most likely soon after it. */
   readonly triedAt: number
   /** The status for display. */
   view: (isUp: boolean) => Omit<PairView, 'peer' | 'state'>
 }
 
 /** The handshake timeout. WireGuard itself would retry only after 5 s. */
-const HANDSHAKE_MS = 1_000
+const HANDSHAKE_TIMEOUT_MS = 1_000
 
 /**
  * How long the responder waits before it initiates too. This falls between the initiator's second and third attempts.
  */
-const RESPONDER_MS = 1_500
+const RESPONDER_WAIT_MS = 1_500
 
 /**
  * Tries the peer's endpoints in sequence, with one handshake each. The responder learns the initiator's endpoint from
@@ -40,8 +40,8 @@ export class LegacyConnector implements Connector {
   readonly #candidates: readonly Endpoint[]
   /** Whether this side initiates handshakes now. */
   #isInitiating: boolean
-  /** How many addresses did not answer. */
-  #tried = 0
+  /** The number of attempts that got no response. */
+  #failedAttempts = 0
   triedAt = performance.now()
 
   /** @param candidates the peer's addresses that may be tried */
@@ -51,14 +51,14 @@ export class LegacyConnector implements Connector {
   }
 
   device(): { endpoint?: Endpoint } {
-    const endpoint = this.#isInitiating ? this.#candidates[this.#tried % this.#candidates.length] : undefined
+    const endpoint = this.#isInitiating ? this.#candidates[this.#failedAttempts % this.#candidates.length] : undefined
     return endpoint === undefined ? {} : { endpoint }
   }
 
   retry(now: number): boolean {
-    const isLate = now - this.triedAt > (this.#isInitiating ? HANDSHAKE_MS : RESPONDER_MS)
+    const isLate = now - this.triedAt > (this.#isInitiating ? HANDSHAKE_TIMEOUT_MS : RESPONDER_WAIT_MS)
     if (!isLate || this.#candidates.length <= (this.#isInitiating ? 1 : 0)) return false
-    if (this.#isInitiating) this.#tried++
+    if (this.#isInitiating) this.#failedAttempts++
     this.#isInitiating = true
     this.triedAt = now
     return true
@@ -66,7 +66,7 @@ export class LegacyConnector implements Connector {
 
   view(isUp: boolean): Omit<PairView, 'peer' | 'state'> {
     const candidates = this.#candidates.map((endpoint) => ({ kind: kindOf(endpoint.address), ...endpoint }))
-    const used = isUp && candidates.length > 0 ? { used: this.#tried % candidates.length } : {}
+    const used = isUp && candidates.length > 0 ? { used: this.#failedAttempts % candidates.length } : {}
     return { mtu: SAFE_TUNNEL_MTU, ...used, why: 'an older version, which does not answer pings', candidates }
   }
 }
@@ -80,7 +80,7 @@ export class ProbingConnector implements Connector {
   readonly #peer: string
   readonly #initiate: boolean
   #handshakes = 0
-  /** Where the last handshake went, and when another one is due. */
+  /** The endpoint of the last handshake, and when the next one is due. */
   #handshakeTo = ''
   #retryAt = Infinity
   triedAt = performance.now()
@@ -121,7 +121,7 @@ export class ProbingConnector implements Connector {
   #startHandshake(now: number): void {
     this.#handshakes++
     this.#handshakeTo = this.#address
-    this.#retryAt = now + HANDSHAKE_MS
+    this.#retryAt = now + HANDSHAKE_TIMEOUT_MS
     this.triedAt = now
   }
 

@@ -16,17 +16,17 @@ export interface Endpoint {
 export const MAX_CANDIDATES = 10
 
 /** The benchmarking range, which our virtual endpoints use. */
-const VIRTUAL = ipList(['198.18.0.0/15'])
+const VIRTUAL_ENDPOINT_RANGE = ipList(['198.18.0.0/15'])
 
 /**
  * Whether an address is never a valid tunnel endpoint. IPv4-mapped IPv6 is refused, so that each address has one form.
  */
 function isForbidden(address: string): boolean {
-  return ipKind(address) === 'unusable' || JOB_ADDRESSES.has(address) || VIRTUAL.has(address)
+  return ipKind(address) === 'unusable' || JOB_ADDRESSES.has(address) || VIRTUAL_ENDPOINT_RANGE.has(address)
 }
 
 /** The rules for validating a peer's endpoints. */
-export interface Vetting {
+export interface EndpointRules {
   /**
    * Whether loopback addresses are allowed. True only if this node itself is on loopback, as in a testnet on one
    * machine.
@@ -39,7 +39,7 @@ export interface Vetting {
 }
 
 /** The addresses of a peer that this node may try, in the peer's order. */
-export function vetEndpoints(candidates: Endpoint[], vetting: Vetting): Endpoint[] {
+export function vetEndpoints(candidates: Endpoint[], vetting: EndpointRules): Endpoint[] {
   const overlay = ipList(vetting.overlay ?? [])
   const seen = new Set<string>()
   return candidates.slice(0, MAX_CANDIDATES).filter(({ address, port }) => {
@@ -72,19 +72,22 @@ export interface OwnAddresses {
 export function ownAddresses(
   options: { announce?: string[]; loopback?: boolean; interfaces?: ReturnType<typeof networkInterfaces> } = {}
 ): OwnAddresses {
-  const found = Object.values(options.interfaces ?? networkInterfaces())
+  const interfaceAddresses = Object.values(options.interfaces ?? networkInterfaces())
     .flat()
     .filter((info) => info !== undefined && !info.internal)
     .map((info) => info?.address ?? '')
     .filter((address) => isIP(address) !== 0 && !isForbidden(address))
-  const ranked = [...found.filter((address) => !isPrivate(address)), ...found.filter(isPrivate)]
+  const ranked = [
+    ...interfaceAddresses.filter((address) => !isPrivate(address)),
+    ...interfaceAddresses.filter(isPrivate)
+  ]
   const addresses = [...new Set([...(options.announce ?? []), ...ranked])]
   const onLoopback = options.loopback ?? addresses.length === 0
   return {
     addresses: (onLoopback ? [...addresses, '127.0.0.1'] : addresses).slice(0, MAX_CANDIDATES),
     onLoopback,
     hasIpv6: addresses.some((address) => isIP(address) === 6),
-    isPublic: found.some((address) => isIP(address) === 4 && !isPrivate(address))
+    isPublic: interfaceAddresses.some((address) => isIP(address) === 4 && !isPrivate(address))
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Makes WireGuard keys with node:crypto. The keys that `wg genkey` and `wg pubkey` print are the `d` and `x` of an
+ * Generates WireGuard keys with node:crypto. The keys that `wg genkey` and `wg pubkey` print are the `d` and `x` of an
  * X25519 JWK.
  */
 import { generateKeyPairSync } from 'node:crypto'
@@ -10,13 +10,13 @@ export interface WireguardKeys {
   publicKey: Uint8Array
 }
 
-/** Makes a key pair in 0.2 ms. Each member has one for each job, so deleting the device revokes the key. */
+/** Generates a key pair, which takes 0.2 ms. Each member has one per job, so deleting the device revokes the key. */
 export function generateWireguardKeys(): WireguardKeys {
   const { d, x } = generateKeyPairSync('x25519').privateKey.export({ format: 'jwk' })
   if (d === undefined || x === undefined) throw new Error('this Node has no X25519: use the pinned version')
-  return { privateKey: raw(d), publicKey: raw(x) }
+  return { privateKey: decodeBase64Url(d), publicKey: decodeBase64Url(x) }
 }
 
-function raw(text: string): Uint8Array {
+function decodeBase64Url(text: string): Uint8Array {
   return Uint8Array.from(Buffer.from(text, 'base64url'))
 }

@@ -12,12 +12,12 @@ import type { PathHints } from '../../../protocol/messages/messages.ts'
 import { JobPaths, type JobPathsOptions } from '../paths/job-paths.ts'
 import { SAFE_TUNNEL_MTU } from '../paths/path-mtu.ts'
 import type { PairView } from '../paths/view.ts'
-import type { ApartFacts } from '../paths/why-apart.ts'
-import { need } from '../../machine/privileged/abilities.ts'
+import type { ConnectionDiagnostics } from '../paths/why-apart.ts'
+import { requireAbility } from '../../machine/privileged/abilities.ts'
 import type { Privileged, TunnelPeer } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import { LegacyConnector, ProbingConnector, type Connector } from './connectors.ts'
-import { type Endpoint, kindOf, vetEndpoints, type Vetting } from './endpoints.ts'
+import { type Endpoint, kindOf, vetEndpoints, type EndpointRules } from './endpoints.ts'
 import { pollMs, Sessions } from './sessions.ts'
 import { Queue } from '../../core/queues.ts'
 
@@ -36,12 +36,12 @@ export interface MemberAddresses {
   ipv6: string
 }
 
-/** Another member of the job, and what was negotiated with it. */
+/** Another member of the job, with the negotiated tunnel parameters. */
 export interface MeshPeer extends MemberAddresses, PathHints {
   peer: string
   publicKey: Uint8Array
   presharedKey?: Uint8Array
-  /** The peer's addresses as it sent them. `JobMesh` checks them. */
+  /** The endpoints that the peer advertised, not yet validated. `JobMesh` validates them. */
   endpoints: Endpoint[]
   /** Whether this side initiates the handshake. */
   initiate: boolean
@@ -52,7 +52,7 @@ export interface MeshPeer extends MemberAddresses, PathHints {
 export interface MeshOptions {
   privileged: Privileged
   name: JobName
-  vetting: Vetting
+  vetting: EndpointRules
   /**
    * Called once for each tunnel, when the peer's first authenticated packet has arrived. `ms` is the time since `open`.
    */
@@ -62,7 +62,7 @@ export interface MeshOptions {
   /** Called if a peer is unreachable, with the likely cause. */
   onApart?: (peer: string, reason: string) => void
   /** Diagnoses why a peer is unreachable. */
-  explain?: (facts: Omit<ApartFacts, 'view'>) => Promise<string>
+  explain?: (facts: Omit<ConnectionDiagnostics, 'view'>) => Promise<string>
   /** Called when the result of `pairs` changes, such as a tunnel's state or path. */
   onChange?: () => void
 }
@@ -72,7 +72,7 @@ export interface PathOptions extends Pick<JobPathsOptions, 'port' | 'isPublic' |
   hasIpv6: boolean
 }
 
-/** No address of a peer can be used from here. */
+/** Thrown if this node can use none of a peer's addresses. */
 export class MeshError extends errorsWith('MeshError', 'ERR_MESH_NO_PATH') {}
 
 interface Tunnel {
@@ -91,8 +91,8 @@ export class JobMesh {
   readonly #options: MeshOptions
   readonly #tunnels = new Map<string, Tunnel>()
   readonly #sessions: Sessions
-  readonly #changes = new Queue()
-  #pending: Promise<void> | undefined
+  readonly #updateQueue = new Queue()
+  #pendingUpdate: Promise<void> | undefined
   #paths: JobPaths | undefined
   #mtu = SAFE_TUNNEL_MTU
 
@@ -120,7 +120,7 @@ export class JobMesh {
     return await this.#paths?.findOwnAddress()
   }
 
-  /** Gives the device its addresses. The member that runs Ray's head also gets the head's address. */
+  /** Assigns this member's addresses to the device. The member that runs Ray's head also gets the head's address. */
   join(self: MemberAddresses, isHead: boolean): Promise<void> {
     return this.#options.privileged.assignAddresses(this.#options.name, ownCidrs(self, isHead))
   }
@@ -135,13 +135,13 @@ export class JobMesh {
     // Pings are authenticated with the preshared key.
     const paths = presharedKey.length > 0 && (spec.paths ?? 0) > 0 ? this.#paths : undefined
     if (initiate && candidates.length === 0 && paths === undefined) {
-      const given = spec.endpoints.map(({ address, port }) => `${address} ${port}`).join(', ')
+      const advertised = spec.endpoints.map(({ address, port }) => `${address} ${port}`).join(', ')
       throw new MeshError(
-        `none of the addresses of ${peer} can be used from here: ${given === '' ? 'it gave none' : given}`
+        `none of the addresses of ${peer} can be used from here: ${advertised === '' ? 'it gave none' : advertised}`
       )
     }
     this.#tunnels.get(peer)?.stop.abort()
-    if (spec.isHead) this.#takeHeadAddress()
+    if (spec.isHead) this.#revokeHeadAddress()
     // The device update runs asynchronously, so it sees the tunnel that is added below.
     const applied = paths?.open({ ...spec, presharedKey, endpoints: candidates }) ?? this.#apply()
     const connector =
@@ -164,7 +164,7 @@ export class JobMesh {
   }
 
   /** Removes the head's address from all peers, because only the latest head may have it. */
-  #takeHeadAddress(): void {
+  #revokeHeadAddress(): void {
     for (const tunnel of this.#tunnels.values()) tunnel.spec = { ...tunnel.spec, isHead: false }
   }
 
@@ -175,10 +175,10 @@ export class JobMesh {
     })
   }
 
-  /** How much has arrived from a peer. Rejects if there is no tunnel to it. */
+  /** The number of bytes received from a peer. Rejects if there is no tunnel to it. */
   async receivedBytes(peer: string): Promise<number> {
     const key = Buffer.from(this.#tunnels.get(peer)?.spec.publicKey ?? [])
-    const all = await need(this.#options.privileged, 'tunnels').peerStats(this.#options.name)
+    const all = await requireAbility(this.#options.privileged, 'tunnels').peerStats(this.#options.name)
     const stats = all.find(({ publicKey }) => key.equals(publicKey))
     if (stats === undefined) throw new MeshError(`there is no tunnel to ${peer}`)
     return stats.rxBytes
@@ -191,14 +191,17 @@ export class JobMesh {
     this.#paths?.stop()
   }
 
-  /** Applies the current peers to the device, one change at a time. Calls that come meanwhile share the next change. */
+  /**
+   * Applies the current peers to the device, one update at a time. Calls made during an update are batched into the
+   * next one.
+   */
   #apply(): Promise<void> {
-    this.#pending ??= this.#changes.run(async () => {
-      this.#pending = undefined
+    this.#pendingUpdate ??= this.#updateQueue.run(async () => {
+      this.#pendingUpdate = undefined
       const { privileged, name } = this.#options
-      await need(privileged, 'tunnels').setPeers(name, [...this.#tunnels.values()].flatMap(tunnelPeer))
+      await requireAbility(privileged, 'tunnels').setPeers(name, [...this.#tunnels.values()].flatMap(tunnelPeer))
     })
-    return this.#pending
+    return this.#pendingUpdate
   }
 
   /** Applies a peer's current path, without interrupting an established tunnel. */
@@ -206,9 +209,9 @@ export class JobMesh {
     const { privileged, name } = this.#options
     const { state, spec } = this.#tunnels.get(peer) ?? {}
     if (state !== 'up' || spec === undefined) return this.#apply()
-    return this.#changes.run(async () => {
+    return this.#updateQueue.run(async () => {
       const path = this.#paths?.pathOf(peer)
-      if (path !== undefined) await need(privileged, 'tunnels').switchPath(name, spec.publicKey, path)
+      if (path !== undefined) await requireAbility(privileged, 'tunnels').switchPath(name, spec.publicKey, path)
     })
   }
 
@@ -217,22 +220,22 @@ export class JobMesh {
     const { signal } = tunnel.stop
     const { connector, spec } = tunnel
     let polledAt = openedAt
-    let silentMs = 0
+    let waitedMs = 0
     let isOverdue = false
     try {
       while (!signal.aborted) {
         const isUp = await this.#sessions.has(spec.publicKey)
         const now = performance.now()
-        silentMs += Math.min(now - polledAt, MAX_POLL_GAP_MS)
+        waitedMs += Math.min(now - polledAt, MAX_POLL_GAP_MS)
         polledAt = now
         if (signal.aborted) return
         if (isUp) {
           this.#setState(tunnel, 'up')
           return this.#options.onUp(spec.peer, now - openedAt)
         }
-        if (connector instanceof ProbingConnector && silentMs > UNREACHABLE_MS && !isOverdue) {
+        if (connector instanceof ProbingConnector && waitedMs > UNREACHABLE_MS && !isOverdue) {
           isOverdue = true
-          if (await this.#givesUp(tunnel)) return
+          if (await this.#tryMarkFailed(tunnel)) return
         }
         if (connector.retry(now)) await this.#apply()
         await delay(pollMs(now - connector.triedAt))
@@ -251,7 +254,7 @@ export class JobMesh {
     const mtu = Math.min(...mtus)
     if (mtu === this.#mtu || tunnels.length === 0) return
     this.#mtu = mtu
-    await need(this.#options.privileged, 'tunnels').setMtu(this.#options.name, mtu)
+    await requireAbility(this.#options.privileged, 'tunnels').setMtu(this.#options.name, mtu)
     this.#options.onChange?.()
   }
 
@@ -272,10 +275,10 @@ export class JobMesh {
   }
 
   /**
-   * Marks a tunnel as failed. A responder that finds no local cause keeps waiting instead, and leaves the decision to
-   * the initiator or the protocol's deadline.
+   * Marks a tunnel as failed, and returns whether it did. A responder that finds no local cause keeps waiting instead,
+   * and leaves the decision to the initiator or the protocol's deadline.
    */
-  async #givesUp(tunnel: Tunnel): Promise<boolean> {
+  async #tryMarkFailed(tunnel: Tunnel): Promise<boolean> {
     const { onApart, explain } = this.#options
     const { peer, initiate: isInitiator } = tunnel.spec
     const { shortlist = [], refusals = [] } = this.#paths?.relays(peer) ?? {}

@@ -7,13 +7,14 @@ import { kindOf, MAX_CANDIDATES, type OwnAddresses } from './endpoints.ts'
 import { within } from '../../core/waiting.ts'
 
 /** How long to wait for NAT-mapped endpoints. Pings advertise those that are found later. */
-const ROUTER_MS = 100
+const NAT_MAPPING_WAIT_MS = 100
 /** The DNS timeout for announced names. */
 const LOOKUP_MS = 1_000
 
 export interface OwnEndpointOptions {
   /** The tunnel's port on this host. */
   listenPort: number
+  /** The addresses that this node advertises. */
   own: OwnAddresses
   /** Pending lookups of the tunnel's NAT-mapped endpoints, best first. */
   routed: Array<Promise<Endpoint | undefined> | undefined>
@@ -24,13 +25,13 @@ export interface OwnEndpointOptions {
  * use the same addresses.
  */
 export async function ownEndpoints({ listenPort, own, routed }: OwnEndpointOptions): Promise<Endpoint[]> {
-  const [addresses, atRouter] = await Promise.all([
+  const [addresses, mappedEndpoints] = await Promise.all([
     Promise.all(own.addresses.map(resolveName)),
-    Promise.all(routed.map(async (found) => found && (await within(ROUTER_MS, found))))
+    Promise.all(routed.map(async (found) => found && (await within(NAT_MAPPING_WAIT_MS, found))))
   ])
   const endpoints = addresses.flat().map((address) => ({ address, port: listenPort }))
-  const open = endpoints.filter(({ address }) => kindOf(address) === 'public')
-  const ranked = [...open, ...atRouter.filter((one) => one !== undefined), ...endpoints]
+  const publicEndpoints = endpoints.filter(({ address }) => kindOf(address) === 'public')
+  const ranked = [...publicEndpoints, ...mappedEndpoints.filter((one) => one !== undefined), ...endpoints]
   return [...new Map(ranked.map((endpoint) => [endpointKey(endpoint), endpoint])).values()].slice(0, MAX_CANDIDATES)
 }
 

@@ -27,12 +27,12 @@ export class MeshPorts {
     this.#range = range
   }
 
-  /** Takes a free port. Rejects with a `MeshPortError` if the range has none. */
+  /** Allocates a free port. Rejects with a `MeshPortError` if the range has none. */
   async take(): Promise<number> {
-    return this.#range === undefined ? await this.#anyPort() : await this.#portOf(this.#range)
+    return this.#range === undefined ? await this.#anyPort() : await this.#portInRange(this.#range)
   }
 
-  /** Gives a port back once its device is gone. */
+  /** Releases a port once its device is gone. */
   release(port: number): void {
     this.#taken.delete(port)
   }
@@ -51,7 +51,7 @@ export class MeshPorts {
     }
   }
 
-  async #portOf({ first, last }: PortRange): Promise<number> {
+  async #portInRange({ first, last }: PortRange): Promise<number> {
     const count = last - first + 1
     // Concurrent calls move `#next`, and each must still try every port.
     const start = this.#next

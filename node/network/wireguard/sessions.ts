@@ -1,19 +1,19 @@
 /** Polls the WireGuard device to see whether tunnels are up, because it emits no events. */
-import { need } from '../../machine/privileged/abilities.ts'
+import { requireAbility } from '../../machine/privileged/abilities.ts'
 import type { PeerStats, Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 
 /** Polling is fast right after a handshake attempt, which takes 2 to 15 ms, and then slows down. */
 const FAST_POLL_MS = 3
-const FAST_FOR_MS = 300
+const FAST_PHASE_MS = 300
 const SLOW_POLL_MS = 50
-const SLOW_FOR_MS = 10_000
+const SLOW_PHASE_MS = 10_000
 const IDLE_POLL_MS = 500
 
 /** The polling interval, given the time since the last handshake attempt. */
 export function pollMs(waitedMs: number): number {
-  if (waitedMs < FAST_FOR_MS) return FAST_POLL_MS
-  return waitedMs < SLOW_FOR_MS ? SLOW_POLL_MS : IDLE_POLL_MS
+  if (waitedMs < FAST_PHASE_MS) return FAST_POLL_MS
+  return waitedMs < SLOW_PHASE_MS ? SLOW_POLL_MS : IDLE_POLL_MS
 }
 
 /** The sessions of one job's device. */
@@ -27,11 +27,11 @@ export class Sessions {
     this.#name = name
   }
 
-  /** Whether the handshake with a peer is complete and a packet of it has arrived. */
+  /** Whether the handshake with a peer is complete, and a packet has arrived from it. */
   async has(publicKey: Uint8Array): Promise<boolean> {
     const key = Buffer.from(publicKey)
     // Concurrent polls share one call, because querying a kernel device spawns a process.
-    this.#stats ??= need(this.#privileged, 'tunnels')
+    this.#stats ??= requireAbility(this.#privileged, 'tunnels')
       .peerStats(this.#name)
       .finally(() => {
         this.#stats = undefined

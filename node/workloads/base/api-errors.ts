@@ -1,26 +1,26 @@
-/** Errors as OpenAI's API reports them, so that its clients show them and know when to try again. */
+/** Errors in the format of OpenAI's API, so that its clients display them and know when to retry. */
 import type { ServerResponse } from 'node:http'
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/** An answer that a client of the API understands. */
+/** An error response in OpenAI's format. */
 export interface Refusal {
   status: number
-  /** A word for programs, such as `model_not_found`. */
+  /** A machine-readable error code, such as `model_not_found`. */
   code: string
   message: string
-  /** The field of the request that is wrong. */
+  /** The invalid field of the request. */
   param?: string
-  /** After this time the client may try again. */
+  /** The client may retry after this delay. */
   retryAfterMs?: number
-  /** How many requests the client may have at one time. */
+  /** The client's limit on concurrent requests. */
   mostRequests?: number
 }
 
-/** A request that is answered with an error in the shape of OpenAI's API. */
+/** An error that is sent to the client in OpenAI's format. */
 export class RefusedError extends SwarmError {
   readonly refusal: Refusal
 
-  /** @param param the field of the request that is wrong */
+  /** @param param the invalid field of the request */
   constructor(status: number, code: string, message: string, param?: string) {
     super('RefusedError', code, message)
     this.refusal = { status, code, message, ...(param === undefined ? {} : { param }) }
@@ -32,36 +32,42 @@ export function errorBody({ status, code, message, param }: Refusal): string {
   return JSON.stringify({ error: { message, type, param: param ?? null, code } })
 }
 
-/** Answers with an error, or breaks off an answer that has begun. */
+/** Sends an error response, or aborts the response if its headers have been sent. */
 export function refuse(res: ServerResponse, refusal: Refusal): void {
   if (res.headersSent) return void res.destroy()
   res.writeHead(refusal.status, { 'content-type': 'application/json', ...retryHeaders(refusal) })
   res.end(errorBody(refusal))
 }
 
-/** Clients try again by themselves, and those of OpenAI do that within seconds if the time is longer. */
-const LONG_MS = 60_000
+/**
+ * OpenAI's clients ignore a `retry-after` longer than this, and would retry within seconds. So they are told not to
+ * retry.
+ */
+const MAX_AUTO_RETRY_DELAY_MS = 60_000
 
 function retryHeaders({ status, retryAfterMs, mostRequests }: Refusal): Record<string, string> {
   if (retryAfterMs === undefined) return {}
   return {
     'retry-after': String(Math.max(1, Math.ceil(retryAfterMs / 1000))),
     'retry-after-ms': String(Math.ceil(retryAfterMs)),
-    ...(retryAfterMs > LONG_MS ? { 'x-should-retry': 'false' } : {}),
+    ...(retryAfterMs > MAX_AUTO_RETRY_DELAY_MS ? { 'x-should-retry': 'false' } : {}),
     ...(status === 429 && mostRequests !== undefined ? limitHeaders('requests', mostRequests, 0, retryAfterMs) : {})
   }
 }
 
-/** How much is left of a limit, as OpenAI's API says it. @param resetMs when all of it is there again */
+/**
+ * OpenAI's `x-ratelimit-*` headers.
+ * @param resetMs the time until the full limit is available again
+ */
 export function limitHeaders(
-  of: 'requests' | 'tokens',
-  most: number,
-  left: number,
+  resource: 'requests' | 'tokens',
+  limit: number,
+  remaining: number,
   resetMs: number
 ): Record<string, string> {
   return {
-    [`x-ratelimit-limit-${of}`]: String(most),
-    [`x-ratelimit-remaining-${of}`]: String(Math.max(0, left)),
-    [`x-ratelimit-reset-${of}`]: `${Math.ceil(resetMs / 1000)}s`
+    [`x-ratelimit-limit-${resource}`]: String(limit),
+    [`x-ratelimit-remaining-${resource}`]: String(Math.max(0, remaining)),
+    [`x-ratelimit-reset-${resource}`]: `${Math.ceil(resetMs / 1000)}s`
   }
 }

@@ -1,4 +1,4 @@
-/** Lines that are on the disk before anything is done because of them. */
+/** A write-ahead log: each line is synced to disk before the action that it records is taken. */
 import {
   appendFileSync,
   closeSync,
@@ -20,47 +20,51 @@ export class Journal {
     this.file = file
   }
 
-  /** Reads all lines. An incomplete last one, which a crash has left, is removed, because nothing was done for it yet. */
+  /** Reads all lines. An incomplete last line, left by a crash, is removed, because its action was never taken. */
   lines(): string[] {
     const text = existsSync(this.file) ? readFileSync(this.file, 'utf8') : ''
-    const whole = text.slice(0, text.lastIndexOf('\n') + 1)
-    if (whole.length < text.length) this.#change((open) => ftruncateSync(open, Buffer.byteLength(whole)))
-    return whole.split('\n').filter((line) => line !== '')
+    const completeLines = text.slice(0, text.lastIndexOf('\n') + 1)
+    if (completeLines.length < text.length)
+      this.#withOpenFile((fd) => ftruncateSync(fd, Buffer.byteLength(completeLines)))
+    return completeLines.split('\n').filter((line) => line !== '')
   }
 
-  /** Does all that the lines say once more. @throws EntryError DAMAGED, which names the line that `take` does not understand */
-  replay(kind: WorkloadKind, take: (line: string) => void): void {
-    for (const [at, line] of this.lines().entries())
+  /**
+   * Passes each line to `applyLine`, in order.
+   * @throws WorkloadError DAMAGED, with the line number, if `applyLine` throws
+   */
+  replay(kind: WorkloadKind, applyLine: (line: string) => void): void {
+    for (const [index, line] of this.lines().entries())
       try {
-        take(line)
+        applyLine(line)
       } catch (cause) {
-        const message = `${this.file}:${at + 1} cannot be read: ${(cause as Error).message}`
+        const message = `${this.file}:${index + 1} cannot be read: ${(cause as Error).message}`
         throw new WorkloadError(kind, 'DAMAGED', message, { cause })
       }
   }
 
-  /** Returns when the line is on the disk. Throws if there is no space, and then leaves nothing of the line in the file. */
+  /** Returns once the line is synced to disk. If the disk is full, it removes the partial line and throws. */
   append(line: string): void {
-    this.#change((open) => {
-      const { size } = fstatSync(open)
+    this.#withOpenFile((fd) => {
+      const { size } = fstatSync(fd)
       try {
-        appendFileSync(open, `${line}\n`)
-        fdatasyncSync(open)
+        appendFileSync(fd, `${line}\n`)
+        fdatasyncSync(fd)
         if (size === 0) syncToDiskSync(dirname(this.file))
       } catch (error) {
         // An incomplete line would make the next one unreadable.
-        ftruncateSync(open, size)
+        ftruncateSync(fd, size)
         throw error
       }
     })
   }
 
-  #change(change: (open: number) => void): void {
-    const open = openSync(this.file, 'a', 0o600)
+  #withOpenFile(action: (fd: number) => void): void {
+    const fd = openSync(this.file, 'a', 0o600)
     try {
-      change(open)
+      action(fd)
     } finally {
-      closeSync(open)
+      closeSync(fd)
     }
   }
 }

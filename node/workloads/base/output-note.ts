@@ -3,7 +3,10 @@ import { readdir } from 'node:fs/promises'
 import { isAbsolute, relative, sep } from 'node:path'
 import { isResultFolder } from '../../files/ignored-results.ts'
 
-/** One sentence for `leftOut` if `output` lies in the working directory, has content, and was not created by Swarm. */
+/**
+ * Returns a note for the list of files that were not uploaded (`leftOut`), if `output` is inside the working directory,
+ * is not empty, and was not created by Swarm.
+ */
 export async function outputNote(dir: string, output: string): Promise<string[]> {
   const path = relative(dir, output)
   const parts = path.split(sep)

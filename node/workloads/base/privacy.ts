@@ -6,26 +6,29 @@ import { WorkloadError, type WorkloadKind } from './errors.ts'
 
 export type RulesNode = Pick<SwarmNode, 'datasetRules'>
 
-/** Notes the directory that the job's archive is packed from, and the setting `only`, which may be wider later. */
+/**
+ * Records the directory that the job's archive is packed from, and the current value of the setting `only`, which the
+ * user may relax later.
+ */
 export function withOrigin<Job extends ProgramJob>(node: RulesNode, job: Job, dir: string): Job {
-  // The map of a step has the setting of its pipeline.
+  // A map that runs as a pipeline step inherits the pipeline's setting.
   const setting = job.origin?.setting ?? node.datasetRules.settingFor(job)
   return { ...job, origin: { ...job.origin, setting, ...(dir === '' ? {} : { dirs: [dir] }) } }
 }
 
-/** The rules as a field of the answer to a submission. */
+/** Builds the `restrictedBy` field of a submission's response. */
 export function restrictions(rules: Iterable<string>): { restrictedBy?: string[] } {
   const restrictedBy = [...new Set(rules)]
   return restrictedBy.length === 0 ? {} : { restrictedBy }
 }
 
-/** Its `--only`, or else the setting under which it was submitted. */
+/** The providers that a job may use: its `--only`, or else the setting `only` at the time of its submission. */
 export function ruleOf({ only, origin }: ProgramJob): string {
   return only ?? (origin?.setting || ANYONE)
 }
 
 /** A training job gets its service's model and variables, so by default it is as private as the service. */
-export function asPrivateAs(service: ProgramJob, training: ProgramJob): ProgramJob {
+export function inheritPrivacy(service: ProgramJob, training: ProgramJob): ProgramJob {
   return {
     ...training,
     only: training.only ?? service.only,
@@ -34,33 +37,38 @@ export function asPrivateAs(service: ProgramJob, training: ProgramJob): ProgramJ
   }
 }
 
-/** Whether jobs that were submitted as `before` may break a promise of `now`. */
-export function mayBeStricter(now: ProgramJob, before: ProgramJob): boolean {
-  return !isWithin(ruleOf(before), ruleOf(now)) || (now.needs.forget === true && before.needs.forget !== true)
+/** Whether jobs that were submitted as `previous` may violate the `--only` or `--forget` of `current`. */
+export function mayBeStricter(current: ProgramJob, previous: ProgramJob): boolean {
+  return (
+    !isWithin(ruleOf(previous), ruleOf(current)) || (current.needs.forget === true && previous.needs.forget !== true)
+  )
 }
 
-/** Refuses a re-run or update that drops, by omission, what all jobs in `before` had. @throws WorkloadError DIFFERS */
+/**
+ * Refuses a re-run or update that silently omits an `--only` or `--forget` that all jobs in `previous` had.
+ * @throws WorkloadError DIFFERS
+ */
 export function checkPrivacyKept(
   kind: WorkloadKind,
   name: string,
-  now: ProgramJob,
-  before: readonly ProgramJob[]
+  current: ProgramJob,
+  previous: readonly ProgramJob[]
 ): void {
-  const [first] = before
+  const [first] = previous
   if (first === undefined) return
-  const refuse = (had: string, next: string): never => {
-    const what = `the ${kind === 'steps' ? 'pipeline' : kind} ${name}`
+  const refuse = (previousOption: string, alternative: string): never => {
+    const label = `the ${kind === 'steps' ? 'pipeline' : kind} ${name}`
     throw new WorkloadError(
       kind,
       'DIFFERS',
-      `${what} last ran with ${had}, so nothing was changed: repeat that, or ${next}`
+      `${label} last ran with ${previousOption}, so nothing was changed: repeat that, or ${alternative}`
     )
   }
   // A setting that the user has chosen replaces an earlier setting, but not an earlier `--only`.
   const isWidened = (job: ProgramJob): boolean =>
-    (job.only !== undefined || !now.origin?.setting) && !isWithin(ruleOf(now), ruleOf(job))
-  if (now.only === undefined && before.every(isWidened))
-    refuse(`--only ${ruleOf(first)}`, `allow other providers with --only ${ruleOf(now)}`)
-  if (now.needs.forget !== true && before.every(({ needs }) => needs.forget === true))
+    (job.only !== undefined || !current.origin?.setting) && !isWithin(ruleOf(current), ruleOf(job))
+  if (current.only === undefined && previous.every(isWidened))
+    refuse(`--only ${ruleOf(first)}`, `allow other providers with --only ${ruleOf(current)}`)
+  if (current.needs.forget !== true && previous.every(({ needs }) => needs.forget === true))
     refuse('--forget', 'choose another name')
 }

@@ -1,4 +1,7 @@
-/** Studies, maps and steps: each has a name, runs until it is done, and is shown, followed, stopped and forgotten the same way. */
+/**
+ * The base of studies, maps and pipelines. Each has a name and runs to completion, and all are listed, watched, stopped
+ * and removed in the same way.
+ */
 import { type Workload, Workloads } from './workloads.ts'
 import { WorkloadError, type WorkloadFault } from './errors.ts'
 import { type Cost, costField } from '../../jobs/costs/job-cost.ts'
@@ -7,41 +10,44 @@ import type { WorkloadCosts } from '../../jobs/costs/ledger.ts'
 export interface RunView {
   state: string
   openedAt: number
-  /** Grows with each change, so that `wait` can wait for the next one. */
+  /** Incremented on each change, so that `wait` can wait for the next one. */
   version: number
   cost?: Cost[] | undefined
 }
 
 export interface Run<View> extends Workload {
   readonly view: View
-  /** Resolves when it has ended, or is left. */
+  /** Resolves when the run has ended, or this node has stopped managing it. */
   readonly left: Promise<void>
-  /** Whether nothing of it is left to do, so that its folder can tell of it. That needs no memory. */
+  /** Whether no work remains, so that the run can be dropped from memory and its view read from disk. */
   isOver: () => boolean | Promise<boolean>
-  /** Ends it and its jobs, as its user wants. What is done stays. */
+  /** Stops the run and its jobs at the user's request. Completed work is kept. */
   stop: () => void | Promise<void>
 }
 
-/** What people call them, and the command for them. */
-const WORDS = {
+/** The singular and plural display name of each kind, and its CLI command. */
+const KIND_LABELS = {
   study: { one: 'study', all: 'studies', command: 'tune' },
   map: { one: 'map', all: 'maps', command: 'map' },
   steps: { one: 'pipeline', all: 'pipelines', command: 'pipeline' }
 }
 
 export abstract class Runs<R extends Run<View>, State, View extends RunView> extends Workloads<R, State> {
-  declare protected readonly kind: keyof typeof WORDS
+  declare protected readonly kind: keyof typeof KIND_LABELS
   readonly #costs: WorkloadCosts
 
-  constructor(kind: keyof typeof WORDS, root: string, costs: WorkloadCosts) {
+  constructor(kind: keyof typeof KIND_LABELS, root: string, costs: WorkloadCosts) {
     super(kind, root)
     this.#costs = costs
   }
 
-  /** How one is shown that nobody looks after. */
+  /** The view of a run that is not in memory, built from its saved state. */
   protected abstract viewOf(state: State): View | Promise<View>
 
-  /** All of them, the latest first. @param isActiveOnly skips those that would have to be read from their folders */
+  /**
+   * Lists all runs, newest first.
+   * @param isActiveOnly skips those that would have to be read from disk
+   */
   async list({ isActiveOnly = false } = {}): Promise<View[]> {
     await this.opened()
     const names = (await this.folders()).filter((name) => !isActiveOnly || this.get(name) !== undefined)
@@ -49,7 +55,7 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
     return views.filter((view) => view !== undefined).sort((a, b) => b.openedAt - a.openedAt)
   }
 
-  /** @throws EntryError UNKNOWN, DAMAGED */
+  /** @throws WorkloadError UNKNOWN, DAMAGED */
   async view(name: string): Promise<View> {
     await this.opened()
     return this.withCost(name, this.get(name)?.view ?? (await this.viewOf(await this.read(name))))
@@ -59,18 +65,18 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
     return { ...view, ...costField(this.#costs.of(this.folder(name).workload)) }
   }
 
-  /** Resolves with the view once it is newer than `since`, or at once if nothing runs. */
+  /** Resolves with the view once its version is newer than `since`, or immediately if it is not running. */
   async wait(name: string, since: number, signal: AbortSignal): Promise<View> {
     const hasChanged = ({ version, state }: View): boolean => version > since || state !== 'running'
     return await this.changes.until(async () => await this.view(name), hasChanged, signal)
   }
 
-  /** @throws EntryError UNKNOWN, OVER */
+  /** @throws WorkloadError UNKNOWN, OVER */
   async stop(name: string): Promise<View> {
-    return await this.take(name, async () => {
+    return await this.runExclusive(name, async () => {
       const run = this.get(name)
       const { state } = await this.view(name)
-      const { one } = WORDS[this.kind]
+      const { one } = KIND_LABELS[this.kind]
       if (run === undefined || state !== 'running')
         throw this.error('OVER', `the ${one} ${name} is not running: it is ${state}`)
       await run.stop()
@@ -78,13 +84,13 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
     })
   }
 
-  /** Forgets one that does not run. Its results stay. @throws EntryError UNKNOWN, RUNNING */
+  /** Removes a run that is not running. Its results are kept. @throws WorkloadError UNKNOWN, RUNNING */
   async remove(name: string): Promise<void> {
-    await this.take(name, async () => {
-      const { one, command } = WORDS[this.kind]
+    await this.runExclusive(name, async () => {
+      const { one, command } = KIND_LABELS[this.kind]
       if ((await this.view(name)).state === 'running') {
-        const next = `stop it first with \`swarm ${command} stop ${name}\``
-        throw this.error('RUNNING', `the ${one} ${name} is running: ${next}`)
+        const advice = `stop it first with \`swarm ${command} stop ${name}\``
+        throw this.error('RUNNING', `the ${one} ${name} is running: ${advice}`)
       }
       await this.get(name)?.left
       this.drop(name)
@@ -94,10 +100,13 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
     })
   }
 
-  /** Removes what lies outside of its folder. Called before that goes, so that it can be tried again. */
+  /**
+   * Removes a run's data outside its own directory. Called before that directory is deleted, so that a failure can be
+   * retried.
+   */
   protected async clear(_name: string): Promise<void> {}
 
-  /** Looks after one that has begun, until there is nothing to do any more. */
+  /** Tracks a started run, and drops it from memory once no work remains. */
   protected override add(name: string, run: R): void {
     super.add(name, run)
     void run.left.then(async () => {
@@ -106,20 +115,20 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
     })
   }
 
-  /** @throws EntryError UNKNOWN, DAMAGED */
+  /** @throws WorkloadError UNKNOWN, DAMAGED */
   protected async read(name: string): Promise<State> {
     const state = await this.folder(name).read()
     if (state !== undefined) return state
-    const { one, all, command } = WORDS[this.kind]
+    const { one, all, command } = KIND_LABELS[this.kind]
     throw this.error('UNKNOWN', `this node has no ${one} ${name}; \`swarm ${command} list\` shows its ${all}`)
   }
 
-  /** Refuses to write results elsewhere than before. @throws EntryError DIFFERS */
-  protected checkOutput(name: string, output: string, before = output): void {
-    if (output === before) return
-    const { one, command } = WORDS[this.kind]
-    const next = `pass that directory with --output to resume it, choose another --name, or remove it with \`swarm ${command} remove ${name}\` (its results are kept)`
-    throw this.error('DIFFERS', `there is already a ${one} ${name}, with its results in ${before}: ${next}`)
+  /** Refuses an output directory that differs from the previous run's. @throws WorkloadError DIFFERS */
+  protected checkOutput(name: string, output: string, previousOutput = output): void {
+    if (output === previousOutput) return
+    const { one, command } = KIND_LABELS[this.kind]
+    const advice = `pass that directory with --output to resume it, choose another --name, or remove it with \`swarm ${command} remove ${name}\` (its results are kept)`
+    throw this.error('DIFFERS', `there is already a ${one} ${name}, with its results in ${previousOutput}: ${advice}`)
   }
 
   protected error(fault: WorkloadFault, message: string): WorkloadError {

@@ -33,7 +33,7 @@ test('what has happened is shown once it is saved, which is tried until it succe
   disk.isFull = true
   const told = Promise.withResolvers<void>()
   disk.onChange = told.resolve
-  const settled = state.settle((value) => value * 10)
+  const settled = state.changeWithRetry((value) => value * 10)
   await told.promise
   t.is(state.trouble, FULL)
   t.is(state.value, 1)
@@ -46,7 +46,7 @@ test('what has happened is shown once it is saved, which is tried until it succe
 test('closing does not wait for a disk that stays full', async (t) => {
   const { disk, state } = setUp()
   disk.isFull = true
-  const settled = state.settle((value) => value + 1)
+  const settled = state.changeWithRetry((value) => value + 1)
   await state.close()
   await settled
   t.deepEqual([state.value, disk.saved], [1, 1])

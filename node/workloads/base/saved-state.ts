@@ -1,4 +1,7 @@
-/** The state of an entry. It is on the disk before anybody sees it, so a restart never shows an earlier one. */
+/**
+ * A workload's persistent state. Each change is saved before it becomes visible, so a restart never reverts to an older
+ * state.
+ */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Queue } from '../../core/queues.ts'
 import type { WorkloadFolder, PackedProgram } from './workload-folder.ts'
@@ -6,17 +9,17 @@ import type { WorkloadFolder, PackedProgram } from './workload-folder.ts'
 const RETRY_MS = 1_000
 
 /** Returns the next state, or undefined if nothing changes. */
-export type Decision<State> = (state: State) => State | undefined | Promise<State | undefined>
+export type StateUpdate<State> = (state: State) => State | undefined | Promise<State | undefined>
 
 export class SavedState<State> {
   readonly #folder: Pick<WorkloadFolder<State>, 'save'>
   readonly #onChange: () => void
-  readonly #changes = new Queue()
+  readonly #queue = new Queue()
   readonly #closed = new AbortController()
   #value: State
-  #trouble = ''
+  #saveError = ''
 
-  /** @param onChange called when `settle` has changed the state, or `trouble` */
+  /** @param onChange called when `changeWithRetry` changes the state or `trouble` */
   constructor(folder: Pick<WorkloadFolder<State>, 'save'>, value: State, onChange: () => void = () => {}) {
     this.#folder = folder
     this.#value = value
@@ -27,19 +30,19 @@ export class SavedState<State> {
     return this.#value
   }
 
-  /** Why the state cannot be saved at the moment, for people. Empty if it can. */
+  /** A user-facing message on why the state cannot be saved at the moment. Empty if it can. */
   get trouble(): string {
-    return this.#trouble
+    return this.#saveError
   }
 
   /**
-   * Changes the state as its user has asked for. If it cannot be saved, this rejects, and nothing has changed.
-   * @param program the program that belongs to the next state. Default: the one before
-   * @returns whether something has changed
+   * Applies a change that the user requested. If it cannot be saved, this rejects and the state is unchanged.
+   * @param program the program that belongs to the next state. Default: the current one
+   * @returns whether the state changed
    */
-  async change(decide: Decision<State>, program?: PackedProgram): Promise<boolean> {
-    return await this.#changes.run(async () => {
-      const next = await decide(this.#value)
+  async change(update: StateUpdate<State>, program?: PackedProgram): Promise<boolean> {
+    return await this.#queue.run(async () => {
+      const next = await update(this.#value)
       if (next === undefined) return false
       await this.#folder.save(next, program)
       this.#value = next
@@ -47,27 +50,30 @@ export class SavedState<State> {
     })
   }
 
-  /** Like `change`, for what has happened anyway: tries again until it is saved, or until `close`. Never rejects. */
-  async settle(decide: Decision<State>, program?: PackedProgram): Promise<boolean> {
+  /**
+   * Like `change`, but for an event that has already happened: retries until it is saved, or until `close`. Never
+   * rejects.
+   */
+  async changeWithRetry(update: StateUpdate<State>, program?: PackedProgram): Promise<boolean> {
     while (!this.#closed.signal.aborted) {
-      const before = this.#trouble
+      const previousError = this.#saveError
       try {
-        const hasChanged = await this.change(decide, program)
-        this.#trouble = ''
-        if (hasChanged || before !== '') this.#onChange()
+        const hasChanged = await this.change(update, program)
+        this.#saveError = ''
+        if (hasChanged || previousError !== '') this.#onChange()
         return hasChanged
       } catch (error) {
-        this.#trouble = (error as Error).message
-        if (this.#trouble !== before) this.#onChange()
+        this.#saveError = (error as Error).message
+        if (this.#saveError !== previousError) this.#onChange()
         await delay(RETRY_MS, undefined, { signal: this.#closed.signal }).catch(() => {})
       }
     }
     return false
   }
 
-  /** Resolves when nothing is being saved any more. */
+  /** Resolves once no save is in progress. */
   async close(): Promise<void> {
     this.#closed.abort()
-    await this.#changes.idle()
+    await this.#queue.idle()
   }
 }

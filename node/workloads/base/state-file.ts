@@ -1,4 +1,4 @@
-/** A file with a state in JSON, which only its owner can read. A crash or a power cut leaves the last state that was saved. */
+/** A JSON state file that only its owner can read. After a crash or power loss, it holds the last saved state. */
 import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
@@ -11,13 +11,13 @@ export class StateFile<State> {
   readonly file: string
   protected readonly kind: WorkloadKind
 
-  /** @param kind what the state is of, for errors */
+  /** @param kind the kind of workload, for error codes */
   constructor(file: string, kind: WorkloadKind) {
     this.file = file
     this.kind = kind
   }
 
-  /** Undefined if there is none. @throws EntryError DAMAGED */
+  /** Returns undefined if the file does not exist. @throws WorkloadError DAMAGED */
   async read(): Promise<State | undefined> {
     try {
       return JSON.parse(await readFile(this.file, 'utf8')) as State
@@ -29,19 +29,19 @@ export class StateFile<State> {
     }
   }
 
-  /** Calls have to come one after the other. @throws NodeError diskFull */
+  /** Must not be called concurrently. @throws NodeError diskFull */
   async save(state: State): Promise<void> {
     try {
       await makeFolder(dirname(this.file), 0o700)
       await replaceFile(this.file, `${JSON.stringify(state, undefined, 2)}\n`)
     } catch (error) {
-      throw inWords(this.file, error as Error)
+      throw explainWriteError(this.file, error as Error)
     }
   }
 }
 
-/** The error for a file that could not be written. */
-export function inWords(file: string, cause: Error): Error {
+/** Converts a disk-full error into a user-facing one. Other errors are returned unchanged. */
+export function explainWriteError(file: string, cause: Error): Error {
   if (!isDiskFull(cause)) return cause
   const message = `${file} cannot be written (${cause.message}): free some space on this disk`
   return new NodeError(NodeErrorCode.diskFull, message, { cause })

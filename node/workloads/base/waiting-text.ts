@@ -1,16 +1,17 @@
-/** Says what the job of a map or step waits for while all providers are busy, or cannot be paid. */
+/** Describes what a map's or step's job is waiting for while all providers are busy or cannot be paid. */
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import type { ProgramJob } from './program-job.ts'
-import { crowdText, priceProblemText } from './replicas/replica-progress.ts'
+import { busyProvidersText, priceProblemText } from './replicas/replica-progress.ts'
 import { poolWaitText } from '../../core/text/waiting-for-busy.ts'
 import { waitsForText } from '../../core/text/waits-for.ts'
 
 const MB_PER_MIB = 1.048_576
 
 /**
- * `needs a provider with 2 cores and 4 GB free: 1 that would fit is busy`. Empty if the job does not wait for that.
- * @param jobs all jobs of this node
+ * Returns a text such as `needs a provider with 2 cores and 4 GB free: 1 that would fit is busy`. Empty if the job is
+ * not waiting for such a reason.
+ * @param jobs returns all jobs of this node
  */
 export function waitingText({ needs }: ProgramJob, job: JobView | undefined, jobs: () => readonly JobView[]): string {
   if (job === undefined || (job.phase !== JobPhase.waiting && job.waiting === undefined)) return job?.unpayable ?? ''
@@ -22,11 +23,11 @@ export function waitingText({ needs }: ProgramJob, job: JobView | undefined, job
     needs.gpus === undefined && needs.packed !== true
       ? '; set --memory to share a machine that has the full sandbox'
       : ''
-  const place = job.waiting?.queue === undefined ? '' : `; ${job.waiting.why}`
-  return `needs ${providers} with ${freeText(needs)}${crowdText(job.funnel, jobs())}${place}${hint}`
+  const queueText = job.waiting?.queue === undefined ? '' : `; ${job.waiting.why}`
+  return `needs ${providers} with ${requiredResourcesText(needs)}${busyProvidersText(job.funnel, jobs())}${queueText}${hint}`
 }
 
-function freeText({ gpus, packed, cpus, memoryMib }: ProgramJob['needs']): string {
+function requiredResourcesText({ gpus, packed, cpus, memoryMib }: ProgramJob['needs']): string {
   if (gpus !== undefined) return gpus.count === 1 ? 'a free GPU' : `${gpus.count} free GPUs`
   if (packed !== true) return 'no other CPU job'
   const gb = Number(((memoryMib * MB_PER_MIB) / 1000).toFixed(2))

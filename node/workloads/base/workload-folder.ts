@@ -1,6 +1,7 @@
 /**
- * The folder of an entry. It has a file with the entry's state in JSON and, if the entry starts jobs of one program again and
- * again, `program.tar.zst` (the packed working directory) and `env.json` (the program's variables, with mode 0600).
+ * A workload's directory. It contains the workload's state as JSON. If the workload starts the same program repeatedly,
+ * it also contains `program.tar.zst` (the packed working directory) and `env.json` (the environment variables, with
+ * mode 0600).
  */
 import { rmSync } from 'node:fs'
 import { readdir, readFile, rename, rm, rmdir } from 'node:fs/promises'
@@ -12,10 +13,10 @@ import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import type { WorkloadKind } from './errors.ts'
 import { StateFile } from './state-file.ts'
 
-/** A name is also the name of the folder. */
-export const PROGRAM_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/
+/** The syntax of a workload's name, which is also the name of its directory. */
+export const WORKLOAD_NAME_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,31}$/
 
-/** A packed working directory, and the variables of its program. */
+/** A packed working directory, and the program's environment variables. */
 export interface PackedProgram {
   archive: string
   env: Record<string, string>
@@ -32,7 +33,7 @@ export class WorkloadFolder<State> extends StateFile<State> {
     this.dir = dir
   }
 
-  /** Its name in `WorkloadCosts`. */
+  /** The workload's key in `WorkloadCosts`. */
   get workload(): string {
     return `${this.kind}/${basename(this.dir)}`
   }
@@ -43,7 +44,7 @@ export class WorkloadFolder<State> extends StateFile<State> {
   }
 
   override async read(): Promise<State | undefined> {
-    await this.#finish()
+    await this.#commitStaged()
     return await super.read()
   }
 
@@ -56,7 +57,7 @@ export class WorkloadFolder<State> extends StateFile<State> {
   }
 
   /**
-   * Packs a working directory and passes it to `use`, which can save it. If that fails, all is as before.
+   * Packs a working directory and passes it to `use`, which can save it. On failure, nothing is changed.
    * @throws ArchiveError
    */
   async pack(
@@ -65,7 +66,7 @@ export class WorkloadFolder<State> extends StateFile<State> {
     use: (packed: PackedArchive) => Promise<void>
   ): Promise<Pick<PackedArchive, 'leftOut' | 'uploadWarnings'>> {
     const isNew = (await this.read()) === undefined
-    // A crash may have left a part of an earlier entry with this name.
+    // A crash may have left files of an earlier workload with this name.
     if (isNew) await this.remove()
     await makeFolder(this.dir, 0o700)
     const into = join(this.dir, '.packed')
@@ -78,45 +79,45 @@ export class WorkloadFolder<State> extends StateFile<State> {
       if (isNew) await this.remove()
       throw error
     } finally {
-      // At once, so that the request is answered before what it has started goes on.
+      // Synchronous, so that the response is sent before the work that the request started continues.
       rmSync(into, { recursive: true, force: true })
     }
   }
 
-  /** Saves the state, with its program if that has changed. A crash or a full disk leaves all as it was, or all new. */
+  /** Saves the state, and its program if that has changed. The update is atomic, even on a crash or a full disk. */
   override async save(state: State, program?: PackedProgram): Promise<void> {
     if (program === undefined) return await super.save(state)
-    const draft = `${this.#next}.new`
+    const draft = `${this.#stagingDir}.new`
     await rm(draft, { recursive: true, force: true })
     await new StateFile(join(draft, basename(this.file)), this.kind).save(state)
     await new StateFile(join(draft, ENV), this.kind).save(program.env)
     await linkOrCopy(program.archive, join(draft, ARCHIVE))
     for (const path of [join(draft, ARCHIVE), draft]) await syncToDisk(path)
-    await rename(draft, this.#next)
-    await this.#finish()
+    await rename(draft, this.#stagingDir)
+    await this.#commitStaged()
     for (const path of [this.dir, dirname(this.dir)]) await syncToDisk(path)
   }
 
-  /** Without its state, what a crash leaves of it does not count. */
+  /** Deletes the state file first, because a directory without one is ignored if a crash interrupts the removal. */
   async remove(): Promise<void> {
     await rm(this.file, { force: true })
-    // Otherwise a power cut could bring back an entry that was stopped. The folder may be gone already.
+    // Without the sync, a power loss could bring back a stopped workload. The directory may already be gone.
     await syncToDisk(this.dir).catch(() => {})
     await rm(this.dir, { recursive: true, force: true })
   }
 
-  /** Has the files that belong together, from when all are complete until they are in place. */
-  get #next(): string {
+  /** The staging directory. It holds the complete files of one `save` until they are moved into place. */
+  get #stagingDir(): string {
     return join(this.dir, '.next')
   }
 
-  /** Puts the files of the last `save` in place, also if a crash has kept it from that. */
-  async #finish(): Promise<void> {
-    for (const name of await readdir(this.#next).catch(() => []))
-      await rename(join(this.#next, name), join(this.dir, name)).catch((error: NodeJS.ErrnoException) => {
-        // Somebody else who reads the entry was faster.
+  /** Moves the staged files into place. This also completes a `save` that a crash interrupted. */
+  async #commitStaged(): Promise<void> {
+    for (const name of await readdir(this.#stagingDir).catch(() => []))
+      await rename(join(this.#stagingDir, name), join(this.dir, name)).catch((error: NodeJS.ErrnoException) => {
+        // A concurrent reader has already moved the file.
         if (error.code !== 'ENOENT') throw error
       })
-    await rmdir(this.#next).catch(() => {})
+    await rmdir(this.#stagingDir).catch(() => {})
   }
 }

@@ -23,7 +23,7 @@ class Noted extends Workloads<Named, string> {
   }
 
   async ask(name: string): Promise<string | undefined> {
-    return await this.take(name, async () => this.get(name)?.name)
+    return await this.runExclusive(name, async () => this.get(name)?.name)
   }
 
   get names(): string[] {

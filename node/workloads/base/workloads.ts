@@ -1,31 +1,31 @@
 /**
- * Keeps what outlives a job, such as studies and services. Each is an entry with a name and a folder of that name, and goes on
- * after a restart of the node.
+ * The base class for managing workloads, such as studies and services. Each has a name and a directory of that name,
+ * and resumes after a node restart.
  */
 import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { Changes } from '../../core/changes.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { KeyedQueue } from '../../core/queues.ts'
-import { WorkloadFolder, PROGRAM_NAME } from './workload-folder.ts'
+import { WorkloadFolder, WORKLOAD_NAME_PATTERN } from './workload-folder.ts'
 import type { WorkloadKind } from './errors.ts'
 import type { ProgramJob } from './program-job.ts'
 
-export const PINS = 'hub-pins.json'
+export const HUB_PINS_FILE = 'hub-pins.json'
 
 export interface Workload {
-  /** No longer looks after the entry. Its jobs go on, and the next life of the node finds them. */
+  /** Stops managing the workload. Its jobs keep running, and the node adopts them again after a restart. */
   leave: () => Promise<void>
 }
 
 export abstract class Workloads<E extends Workload, State> {
-  /** To be told of each change of an entry. */
+  /** Must be notified whenever a workload changes. */
   protected readonly changes = new Changes()
   protected readonly kind: WorkloadKind
-  /** The folder with the folders of all entries. */
+  /** The parent directory of all workloads of this kind. */
   protected readonly root: string
-  readonly #entries = new Map<string, E>()
-  /** Requests for one name come one after the other. */
+  readonly #workloads = new Map<string, E>()
+  /** Serializes the requests for each name. */
   readonly #queues = new KeyedQueue()
   #opening: Promise<void> | undefined
   #isClosed = false
@@ -35,15 +35,15 @@ export abstract class Workloads<E extends Workload, State> {
     this.root = root
   }
 
-  /** Goes on with an entry of earlier, if it is one that goes on by itself. */
+  /** Resumes a saved workload, if it is one that resumes automatically. */
   protected abstract reopen(state: State): Promise<void>
 
-  /** What has to be done before the entries of earlier go on. */
+  /** A hook that runs before saved workloads are resumed. */
   protected async prepare(): Promise<void> {}
 
-  /** Those that are looked after. */
+  /** The workloads that are currently managed. */
   protected get all(): E[] {
-    return [...this.#entries.values()]
+    return [...this.#workloads.values()]
   }
 
   protected get isClosed(): boolean {
@@ -51,25 +51,28 @@ export abstract class Workloads<E extends Workload, State> {
   }
 
   get(name: string): E | undefined {
-    return this.#entries.get(name)
+    return this.#workloads.get(name)
   }
 
   protected folder(name: string): WorkloadFolder<State> {
     return new WorkloadFolder(join(this.root, name), this.kind)
   }
 
-  /** Makes the jobs of a workload share the commits of models that they load by name. The map of a step keeps its pipeline's. */
-  protected withPins<Job extends ProgramJob>(name: string, job: Job, file = PINS): Job {
+  /**
+   * Makes all jobs of a workload use the same commit of each model that they load by name. A map that runs as a
+   * pipeline step keeps its pipeline's pins.
+   */
+  protected withPins<Job extends ProgramJob>(name: string, job: Job, file = HUB_PINS_FILE): Job {
     return { ...job, origin: { pins: join(basename(this.root), name, file), ...job.origin } }
   }
 
-  /** The names of all folders, also of those that nobody looks after. */
+  /** The names of all workload directories, including inactive ones. */
   protected async folders(): Promise<string[]> {
     const names = await readdir(this.root).catch(() => [])
-    return names.filter((name) => PROGRAM_NAME.test(name)).sort()
+    return names.filter((name) => WORKLOAD_NAME_PATTERN.test(name)).sort()
   }
 
-  /** Goes on with the entries that there were when the node last ended. Later calls return the same promise. */
+  /** Resumes the workloads that existed when the node last stopped. Later calls wait for the same operation. */
   async open(): Promise<void> {
     this.#opening ??= this.#resumeAll()
     await this.#opening
@@ -81,39 +84,39 @@ export abstract class Workloads<E extends Workload, State> {
     for (const name of await this.folders())
       await this.#queues
         .run(name, async () => {
-          const state = this.#entries.has(name) ? undefined : await this.folder(name).read()
+          const state = this.#workloads.has(name) ? undefined : await this.folder(name).read()
           if (state !== undefined) await this.reopen(state)
         })
-        // One that cannot be read does not keep the others down, and reports the error when it is asked for.
+        // An unreadable workload must not block the others. Its error is reported when it is requested.
         .catch(() => {})
     await prepared
   }
 
-  /** Resolves when the entries of earlier are known, or `open` has failed. Before that they would seem to be gone. */
+  /** Resolves once the saved workloads are loaded, or `open` has failed. Until then they would appear to be missing. */
   async opened(): Promise<void> {
     await this.#opening?.catch(() => {})
   }
 
-  /** Handles a request for this name after all earlier ones. */
-  protected async take<T>(name: string, request: () => Promise<T>): Promise<T> {
+  /** Runs a request after all earlier requests for the same name. */
+  protected async runExclusive<T>(name: string, request: () => Promise<T>): Promise<T> {
     await this.opened()
     return await this.#queues.run(name, request)
   }
 
-  /** Looks after an entry from now on. @throws NodeError stopping */
-  protected add(name: string, entry: E): void {
+  /** Starts managing a workload. @throws NodeError stopping */
+  protected add(name: string, workload: E): void {
     if (this.#isClosed) throw new NodeError(NodeErrorCode.stopping, 'this node is stopping')
-    this.#entries.set(name, entry)
+    this.#workloads.set(name, workload)
   }
 
-  /** Forgets the entry with this name, or only if it is this one. Its folder stays. */
-  protected drop(name: string, entry?: E): void {
-    if (entry === undefined || this.get(name) === entry) this.#entries.delete(name)
+  /** Removes a workload from memory. If `workload` is given, only that instance is removed. Its directory is kept. */
+  protected drop(name: string, workload?: E): void {
+    if (workload === undefined || this.get(name) === workload) this.#workloads.delete(name)
   }
 
-  /** Stops looking after all entries. Their jobs go on. */
+  /** Stops managing all workloads. Their jobs keep running. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await Promise.all(this.all.map(async (entry) => await entry.leave()))
+    await Promise.all(this.all.map(async (workload) => await workload.leave()))
   }
 }

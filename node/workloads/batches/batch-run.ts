@@ -11,10 +11,10 @@ import type { Refusal } from '../base/api-errors.ts'
 import type { ServiceMetrics } from '../serving/metrics.ts'
 import type { Guest } from '../serving/guest.ts'
 import type { Served } from '../serving/gateway/target.ts'
-import type { ShownBatches } from '../serving/shown-batches.ts'
-import { Access } from './access.ts'
+import type { BatchRegistry } from '../serving/shown-batches.ts'
+import { BatchDispatcher } from './access.ts'
 import { type Batch, type BatchError, type BatchRecord, BatchStatus, hasEnded } from './batch.ts'
-import { type Ask, asksOf, checkInput } from './input.ts'
+import { type BatchRequest, readBatchRequests, checkInput } from './input.ts'
 import { type Admission, LineRun } from './line-run.ts'
 import type { ResultFile } from './result-file.ts'
 import { Results } from './results.ts'
@@ -35,14 +35,14 @@ export interface BatchParts {
   /** Finds the service that serves a model, among those that the batch's owner may use. */
   find: (model: string, guest: Guest | undefined) => Served | Refusal
   /** Lists batches whose service was stopped. */
-  orphans: Pick<ShownBatches, 'join'>
+  orphans: Pick<BatchRegistry, 'join'>
   metrics: () => Promise<ServiceMetrics>
   /** Undefined if the API key was removed. */
   guest: (owner: string) => Promise<Guest | undefined>
 }
 
 /** Why a batch ends before all requests have a result. `left` means that the node is shutting down. */
-type End = 'expired' | 'cancelled' | 'left'
+type StopReason = 'expired' | 'cancelled' | 'left'
 const NOT_EXECUTED = {
   expired: {
     code: 'batch_expired',
@@ -56,8 +56,8 @@ export class BatchRun implements Workload {
   readonly #state: SavedState<BatchRecord>
   readonly #results: Results
   readonly #stopped = new AbortController()
-  #access: Access | undefined
-  #end: End | undefined
+  #access: BatchDispatcher | undefined
+  #stopReason: StopReason | undefined
   #running: Promise<void> = Promise.resolve()
 
   constructor(parts: BatchParts, folder: WorkloadFolder<BatchRecord>, record: BatchRecord) {
@@ -86,7 +86,7 @@ export class BatchRun implements Workload {
   start(): void {
     if (hasEnded(this.batch)) return
     this.#running = this.#run().catch(async (error: Error) => {
-      if (this.#end === 'left') return
+      if (this.#stopReason === 'left') return
       await this.#fail([{ code: 'internal_error', message: error.message, param: null, line: null }])
     })
   }
@@ -107,10 +107,10 @@ export class BatchRun implements Workload {
     await this.#running
   }
 
-  #stop(end: End): void {
+  #stop(end: StopReason): void {
     // Shutdown takes precedence: the node finishes the batch after its restart.
-    if (end === 'left') this.#end = end
-    else this.#end ??= end
+    if (end === 'left') this.#stopReason = end
+    else this.#stopReason ??= end
     this.#stopped.abort()
   }
 
@@ -126,8 +126,8 @@ export class BatchRun implements Workload {
     try {
       if (batch.status === BatchStatus.validating && !(await this.#validate(guest))) return
       await this.#results.open()
-      if (this.#end === undefined) await this.#sendRequests(guest)
-      if (this.#end !== 'left') await this.#finish()
+      if (this.#stopReason === undefined) await this.#sendRequests(guest)
+      if (this.#stopReason !== 'left') await this.#finish()
     } finally {
       clearTimeout(expiryTimer)
       guest?.revoked.removeEventListener('abort', onRevoked)
@@ -164,14 +164,14 @@ export class BatchRun implements Workload {
     const { id, endpoint, model: requestedModel, input_file_id: file } = this.batch
     const { signal } = this.#stopped
     const model = requestedModel ?? ''
-    const access = new Access({
+    const access = new BatchDispatcher({
       path: endpoint,
       model,
       guest,
       signal,
       orphans,
       metrics: await metrics(),
-      // A guest must not learn which files this node's datasets have.
+      // Skip the check for a guest, who must not learn which files this node's datasets contain.
       checkRules: async (job) => (guest === undefined ? await this.#parts.admit(job, [files.path(file)]) : undefined),
       find: () => {
         const found = find(model, guest)
@@ -184,14 +184,14 @@ export class BatchRun implements Workload {
     })
     this.#access = access
     const memory = new Semaphore(MAX_IN_FLIGHT_BYTES)
-    const suspects = new Queue()
+    const suspectQueue = new Queue()
     const inFlight = new Set<Promise<void>>()
-    const run = async (request: Ask, admission: Admission): Promise<void> => {
-      const result = await new LineRun(access, suspects).run(request, admission)
+    const run = async (request: BatchRequest, admission: Admission): Promise<void> => {
+      const result = await new LineRun(access, suspectQueue).run(request, admission)
       if (result !== undefined) await this.#results.add(result)
     }
     try {
-      for await (const request of asksOf(files.path(file))) {
+      for await (const request of readBatchRequests(files.path(file))) {
         if (this.#results.has(request.customId)) continue
         const bytes = Math.max(MIN_REQUEST_BYTES, request.body.length)
         const admission = (await memory.acquire(bytes, NO_LIMIT_MS, signal)) ? await access.admit() : undefined
@@ -211,14 +211,14 @@ export class BatchRun implements Workload {
   async #finish(): Promise<void> {
     const { input_file_id: file, request_counts: counts, status } = this.batch
     const isComplete = counts.completed + counts.failed === counts.total && status !== BatchStatus.cancelling
-    const end = this.#end === 'expired' || this.#end === 'cancelled' ? this.#end : undefined
+    const end = this.#stopReason === 'expired' || this.#stopReason === 'cancelled' ? this.#stopReason : undefined
     if (isComplete) await this.#save((batch) => ({ ...batch, status: BatchStatus.finalizing, finalizing_at: nowS() }))
     else if (end !== undefined) await this.#failRemaining(this.#parts.files.path(file), NOT_EXECUTED[end])
     const { outputId, errorId } = this.#state.value
     const output_file_id = await this.#publish(outputId, this.#results.output, 'output')
     const error_file_id = await this.#publish(errorId, this.#results.errors, 'error')
     // The node resumes here after its restart.
-    if (this.#end === 'left') return
+    if (this.#stopReason === 'left') return
     const ended = isComplete ? BatchStatus.completed : (end ?? BatchStatus.cancelled)
     const { request_counts, usage } = this.batch
     const results = { request_counts, usage, output_file_id, error_file_id }
@@ -229,7 +229,7 @@ export class BatchRun implements Workload {
 
   async #failRemaining(path: string, error: { code: string; message: string }): Promise<void> {
     let last: Promise<void> | undefined
-    for await (const { customId } of asksOf(path))
+    for await (const { customId } of readBatchRequests(path))
       if (!this.#results.has(customId)) last = this.#results.add({ customId, error })
     // Results are written in order, so it is enough to wait for the last.
     await last
@@ -240,7 +240,7 @@ export class BatchRun implements Workload {
     if (size === 0) return null
     const { owner, keptS, batch } = this.#state.value
     const file = { filename: `${batch.id}_${kind}.jsonl`, purpose: 'batch_output', owner, keptS }
-    while (this.#end !== 'left')
+    while (this.#stopReason !== 'left')
       try {
         await this.#parts.files.adopt(id, file, path, size)
         return id
@@ -257,6 +257,6 @@ export class BatchRun implements Workload {
   }
 
   async #save(change: (batch: Batch) => Batch): Promise<void> {
-    await this.#state.settle(({ batch, ...record }) => ({ ...record, batch: change(batch) }))
+    await this.#state.changeWithRetry(({ batch, ...record }) => ({ ...record, batch: change(batch) }))
   }
 }

@@ -1,4 +1,4 @@
-/** Batches as OpenAI's API shows them. Times are seconds, and names are those of the API. */
+/** The batch objects of OpenAI's API, with its field names. Times are in seconds. */
 
 export const BatchStatus = {
   validating: 'validating',
@@ -12,7 +12,7 @@ export const BatchStatus = {
 } as const
 export type BatchStatus = (typeof BatchStatus)[keyof typeof BatchStatus]
 
-/** What is wrong with the input file. */
+/** A validation error in the input file. */
 export interface BatchError {
   code: string
   message: string
@@ -38,7 +38,7 @@ export interface Batch {
   id: string
   object: 'batch'
   endpoint: string
-  /** As it stands in the lines. Null until they are read. */
+  /** The model that the requests name. Null until the input file has been read. */
   model: string | null
   errors: { object: 'list'; data: BatchError[] } | null
   input_file_id: string
@@ -58,7 +58,7 @@ export interface Batch {
   request_counts: RequestCounts
   usage: Usage
   metadata: Record<string, string> | null
-  /** Why it does nothing at the moment. OpenAI has no such field, and its clients show it all the same. */
+  /** Why the batch is currently waiting. This is a Swarm extension, which OpenAI's clients still display. */
   waits?: string
 }
 
@@ -66,12 +66,15 @@ export interface Batch {
 export interface BatchRecord {
   batch: Batch
   createdMs?: number
-  /** The checksum of the key with which it came: '' for programs of this machine. */
+  /** The digest of the API key that created the batch, or '' for local clients. */
   owner: string
-  /** The ids that the files with results will have. So a crash while they are put in place leaves no second ones. */
+  /**
+   * The IDs of the result files. They are chosen in advance, so that a crash while publishing the files creates no
+   * duplicates.
+   */
   outputId: string
   errorId: string
-  /** How long these files are kept. */
+  /** How long the result files are kept, in seconds. */
   keptS: number
 }
 

@@ -1,10 +1,10 @@
-/** The batches of this node: files of questions that its services answer while they have nothing else to do. */
+/** The Batch API: files of requests that this node's services process when they have spare capacity. */
 import { join } from 'node:path'
-import { BATCH_FILE_S, type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
+import { BATCH_FILE_TTL_S, type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
 import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
-import type { Asker } from '../serving/gateway/gateway.ts'
+import type { RouteCaller } from '../serving/gateway/gateway.ts'
 import { findTarget, servicesFor } from '../serving/gateway/target.ts'
 import type { Services } from '../serving/services.ts'
 import { type Batch, type BatchRecord, BatchStatus, hasEnded, NO_USAGE } from './batch.ts'
@@ -12,8 +12,8 @@ import { type BatchParts, BatchRun } from './batch-run.ts'
 import type { CreateRequest } from './create-request.ts'
 import type { RulesNode } from '../base/privacy.ts'
 
-/** Of one key at one time. Each has its file open. */
-const MAX_UNDER_WAY = 100
+/** The limit on unfinished batches per API key. Each keeps its input file open. */
+const MAX_ACTIVE_BATCHES = 100
 
 export interface BatchesOptions {
   node: RulesNode
@@ -22,7 +22,7 @@ export interface BatchesOptions {
   dataDir: string
 }
 
-/** All batches, also those that have ended. */
+/** All batches, including finished ones. */
 export class Batches extends Workloads<BatchRun, BatchRecord> {
   readonly #parts: BatchParts
 
@@ -39,10 +39,10 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
       metrics: async () => await services.address.metrics(),
       guest: async (owner) => await services.address.keys.withDigest(owner)
     }
-    files.keepFor(async (file) => {
+    files.addInUseCheck(async (file) => {
       await this.open()
-      const user = this.all.find(({ batch }) => batch.input_file_id === file && !hasEnded(batch))
-      return user && `the batch ${user.batch.id} is using ${file}`
+      const activeRun = this.all.find(({ batch }) => batch.input_file_id === file && !hasEnded(batch))
+      return activeRun && `the batch ${activeRun.batch.id} is using ${file}`
     })
   }
 
@@ -53,7 +53,7 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
   }
 
   /** @throws RefusedError */
-  async create(request: CreateRequest, { owner }: Asker): Promise<Batch> {
+  async create(request: CreateRequest, { owner }: RouteCaller): Promise<Batch> {
     await this.open()
     const { input_file_id, endpoint, completion_window, windowS, metadata, keptS } = request
     const { purpose } = await this.#parts.files.get(input_file_id, 'input_file_id', owner)
@@ -61,9 +61,9 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
       const message = `the file ${input_file_id} was uploaded with the purpose ${purpose}; a batch needs one with the purpose batch`
       throw new RefusedError(400, 'invalid_file', message, 'input_file_id')
     }
-    const others = this.all.filter((run) => run.owner === owner && !hasEnded(run.batch)).length
-    if (others >= MAX_UNDER_WAY) {
-      const message = `${others} batches are already in progress: wait for one to finish, or cancel one`
+    const activeCount = this.all.filter((run) => run.owner === owner && !hasEnded(run.batch)).length
+    if (activeCount >= MAX_ACTIVE_BATCHES) {
+      const message = `${activeCount} batches are already in progress: wait for one to finish, or cancel one`
       throw new RefusedError(429, 'batch_limit_exceeded', message)
     }
     const id = newId('batch_')
@@ -105,22 +105,22 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
     return batch
   }
 
-  /** The newest first. */
-  async list({ owner }: Asker): Promise<Batch[]> {
+  /** The caller's batches, newest first. */
+  async list({ owner }: RouteCaller): Promise<Batch[]> {
     await this.open()
-    const own = this.all.filter((run) => run.owner === owner)
-    own.sort((a, b) => createdMsOf(b.createdMs, b.batch) - createdMsOf(a.createdMs, a.batch))
-    return own.map(({ batch }) => batch)
+    const ownerRuns = this.all.filter((run) => run.owner === owner)
+    ownerRuns.sort((a, b) => createdMsOf(b.createdMs, b.batch) - createdMsOf(a.createdMs, a.batch))
+    return ownerRuns.map(({ batch }) => batch)
   }
 
   /** @throws RefusedError */
-  async view(id: string, asker: Asker): Promise<Batch> {
-    return (await this.#find(id, asker)).batch
+  async view(id: string, caller: RouteCaller): Promise<Batch> {
+    return (await this.#find(id, caller)).batch
   }
 
   /** @throws RefusedError if it has ended */
-  async cancel(id: string, asker: Asker): Promise<Batch> {
-    const run = await this.#find(id, asker)
+  async cancel(id: string, caller: RouteCaller): Promise<Batch> {
+    const run = await this.#find(id, caller)
     const { status } = run.batch
     if (hasEnded(run.batch))
       throw new RefusedError(409, 'batch_ended', `the batch ${id} cannot be cancelled: it is ${status}`, 'id')
@@ -128,18 +128,21 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
     return run.batch
   }
 
-  /** Forgets batches that have ended when their files are gone. @param hasKey whether the key of an owner is still valid */
+  /**
+   * Removes finished batches whose files have expired, or whose API key was removed.
+   * @param hasKey whether an owner's API key is still valid
+   */
   async tidy(hasKey: (owner: string) => Promise<boolean>): Promise<void> {
     await this.open()
     for (const { batch, owner } of this.all) {
-      const isOver = nowS() > batch.expires_at + BATCH_FILE_S
-      if (!hasEnded(batch) || (!isOver && (await hasKey(owner)))) continue
+      const isExpired = nowS() > batch.expires_at + BATCH_FILE_TTL_S
+      if (!hasEnded(batch) || (!isExpired && (await hasKey(owner)))) continue
       this.drop(batch.id)
       await this.folder(batch.id).remove()
     }
   }
 
-  async #find(id: string, { owner }: Asker): Promise<BatchRun> {
+  async #find(id: string, { owner }: RouteCaller): Promise<BatchRun> {
     await this.open()
     const run = this.get(id)
     if (run?.owner !== owner) throw new RefusedError(404, 'batch_not_found', `there is no batch ${id}`, 'id')

@@ -1,8 +1,8 @@
-/** A request for a batch, as OpenAI's clients send it. */
+/** The schema of OpenAI's request to create a batch. */
 import * as z from 'zod'
-import { BATCH_FILE_S } from '../client-files/client-files.ts'
+import { BATCH_FILE_TTL_S } from '../client-files/client-files.ts'
 
-/** Those whose answers are JSON. Which of them a service has depends on its engine. */
+/** The endpoints with JSON responses. Which of them a service supports depends on its engine. */
 const ENDPOINTS = [
   '/v1/chat/completions',
   '/v1/completions',
@@ -14,7 +14,7 @@ const ENDPOINTS = [
   '/v1/images/generations'
 ] as const
 const HOUR_S = 3600
-/** OpenAI has only `24h`. A small machine may need a week. */
+/** OpenAI allows only `24h`, but a small machine may need a week. */
 const MAX_HOURS = 168
 
 export const CreateSchema = z
@@ -30,14 +30,14 @@ export const CreateSchema = z
       .refine((fields) => Object.keys(fields).length <= 16, 'must have at most 16 fields')
       .nullish(),
     output_expires_after: z
-      .object({ anchor: z.literal('created_at'), seconds: z.number().int().min(HOUR_S).max(BATCH_FILE_S) })
+      .object({ anchor: z.literal('created_at'), seconds: z.number().int().min(HOUR_S).max(BATCH_FILE_TTL_S) })
       .nullish()
   })
-  .transform(({ metadata, output_expires_after: kept, ...asked }) => ({
-    ...asked,
-    windowS: Number.parseInt(asked.completion_window, 10) * HOUR_S,
+  .transform(({ metadata, output_expires_after: expiresAfter, ...otherFields }) => ({
+    ...otherFields,
+    windowS: Number.parseInt(otherFields.completion_window, 10) * HOUR_S,
     metadata: metadata ?? null,
-    // How long the files with results are kept.
-    keptS: kept?.seconds ?? BATCH_FILE_S
+    // How long the result files are kept.
+    keptS: expiresAfter?.seconds ?? BATCH_FILE_TTL_S
   }))
 export type CreateRequest = z.infer<typeof CreateSchema>

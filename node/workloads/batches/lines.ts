@@ -1,37 +1,40 @@
-/** Reads the lines of a file one after the other, however large it is. */
+/** Streams the lines of a file of any size. */
 import { createReadStream } from 'node:fs'
 import { asUtf8, withoutUtf8Mark } from '../../core/disk/text-file.ts'
 
-const PIECE_BYTES = 256 * 1024
+const CHUNK_BYTES = 256 * 1024
 const NEWLINE = 0x0a
 
 export interface Line {
-  /** The first one is 1. */
+  /** The line number, starting at 1. */
   number: number
-  /** Undefined if it is longer than allowed. */
+  /** Undefined if the line exceeds the size limit. */
   bytes: Buffer | undefined
-  /** Where the next line begins. */
+  /** The byte offset of the next line. */
   end: number
-  /** Whether a newline ends it. Only the last one of a file may have none. */
+  /** Whether it ends with a newline. Only a file's last line may not. */
   isWhole: boolean
 }
 
-/** Yields all lines, also empty ones. */
+/** Yields all lines, including empty ones. */
 export function linesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
-  return split(piecesOf(path), maxBytes)
+  return splitLines(readChunks(path), maxBytes)
 }
 
-/** The lines of a user's file, converted from UTF-16. Files that were concatenated have several marks. @throws TextFileError */
+/**
+ * Yields the lines of a user's file, converting UTF-16 to UTF-8. The BOM is stripped from every line, because
+ * concatenated files have several. @throws TextFileError
+ */
 export async function* textLinesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
-  for await (const line of split(asUtf8(piecesOf(path), 'The input file'), maxBytes))
+  for await (const line of splitLines(asUtf8(readChunks(path), 'The input file'), maxBytes))
     yield { ...line, bytes: line.bytes && withoutUtf8Mark(line.bytes) }
 }
 
-async function* piecesOf(path: string): AsyncGenerator<Buffer> {
-  yield* createReadStream(path, { highWaterMark: PIECE_BYTES })
+async function* readChunks(path: string): AsyncGenerator<Buffer> {
+  yield* createReadStream(path, { highWaterMark: CHUNK_BYTES })
 }
 
-async function* split(pieces: AsyncIterable<Buffer>, maxBytes: number): AsyncGenerator<Line> {
+async function* splitLines(chunks: AsyncIterable<Buffer>, maxBytes: number): AsyncGenerator<Line> {
   let parts: Buffer[] = []
   let number = 1
   let size = 0
@@ -42,7 +45,7 @@ async function* split(pieces: AsyncIterable<Buffer>, maxBytes: number): AsyncGen
     if (size <= maxBytes) parts.push(part)
     else parts = []
   }
-  const take = (isWhole: boolean): Line => {
+  const finishLine = (isWhole: boolean): Line => {
     const bytes = size > maxBytes ? undefined : Buffer.concat(parts, size)
     const line = { number, bytes, end, isWhole }
     number += 1
@@ -50,15 +53,15 @@ async function* split(pieces: AsyncIterable<Buffer>, maxBytes: number): AsyncGen
     parts = []
     return line
   }
-  for await (const piece of pieces) {
+  for await (const chunk of chunks) {
     let from = 0
-    for (let at = piece.indexOf(NEWLINE); at >= 0; at = piece.indexOf(NEWLINE, from)) {
-      add(piece.subarray(from, at))
+    for (let newlineIndex = chunk.indexOf(NEWLINE); newlineIndex >= 0; newlineIndex = chunk.indexOf(NEWLINE, from)) {
+      add(chunk.subarray(from, newlineIndex))
       end += 1
-      yield take(true)
-      from = at + 1
+      yield finishLine(true)
+      from = newlineIndex + 1
     }
-    add(piece.subarray(from))
+    add(chunk.subarray(from))
   }
-  if (size > 0) yield take(false)
+  if (size > 0) yield finishLine(false)
 }

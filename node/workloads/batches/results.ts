@@ -1,32 +1,35 @@
-/** The results of a batch so far: one for each line, in the order in which they came. */
+/** A batch's results so far: one per request, in order of completion. */
 import { join } from 'node:path'
 import { newId } from '../client-files/client-files.ts'
 import { NO_USAGE, type Usage } from './batch.ts'
 import { digestOf } from './input.ts'
 import { ResultFile } from './result-file.ts'
 
-/** An answer of a replica. */
+/** A replica's response. */
 export interface Response {
   status: number
-  /** JSON in one line. */
+  /** The body as single-line JSON. */
   body: string
-  /** What the body has. */
+  /** The parsed body. */
   fields: object
 }
 
-/** What a line has led to, as it stands in the file. */
+/** The result of one request, as it is written to the output or error file. */
 export interface Result {
   customId: string
-  /** Absent if no replica has answered. */
+  /** Absent if no replica responded. */
   response?: Response
   error?: { code: string; message: string }
 }
 
-/** Errors of lines that were not asked, because the batch ended before. They count neither as completed nor as failed. */
-const NOT_ASKED = ['batch_expired', 'batch_cancelled']
+/**
+ * The error codes of requests that were never sent because the batch ended first. They count as neither completed nor
+ * failed.
+ */
+const NOT_EXECUTED_CODES = ['batch_expired', 'batch_cancelled']
 
 export class Results {
-  /** Of answers, and of all others. */
+  /** Successful responses go to `output`, and all other results to `errors`. */
   readonly output: ResultFile
   readonly errors: ResultFile
   readonly #done = new Set<string>()
@@ -39,7 +42,7 @@ export class Results {
     this.errors = new ResultFile(join(dir, 'errors.jsonl'))
   }
 
-  /** Reads those of earlier. */
+  /** Loads the results that were saved before a restart. */
   async open(): Promise<void> {
     for (const file of [this.output, this.errors])
       await file.open(({ custom_id: customId, response, error }) => {
@@ -53,34 +56,37 @@ export class Results {
     return this.#done.has(digestOf(customId))
   }
 
-  /** Resolves when the result is on the disk. Before that it does not count. */
+  /** Writes a result, and counts it once it is on disk. */
   async add({ customId, response, error }: Result): Promise<void> {
-    const isAnswer = response !== undefined && response.status < 400
-    const request = newId('req_')
-    // The body stays as the engine wrote it: numbers would lose digits otherwise.
-    const answer =
+    const isSuccess = response !== undefined && response.status < 400
+    const requestId = newId('req_')
+    // Embed the body verbatim, because parsing and serializing it could change the precision of numbers.
+    const responseJson =
       response === undefined
         ? 'null'
-        : `{"status_code":${response.status},"request_id":"${request}","body":${response.body}}`
-    const line = `{"id":"${newId('batch_req_')}","custom_id":${JSON.stringify(customId)},"response":${answer},"error":${JSON.stringify(error ?? null)}}`
-    const file = isAnswer ? this.output : this.errors
-    if (await file.add(line)) this.#count(customId, isAnswer, error?.code ?? '', response?.fields)
+        : `{"status_code":${response.status},"request_id":"${requestId}","body":${response.body}}`
+    const line = `{"id":"${newId('batch_req_')}","custom_id":${JSON.stringify(customId)},"response":${responseJson},"error":${JSON.stringify(error ?? null)}}`
+    const file = isSuccess ? this.output : this.errors
+    if (await file.add(line)) this.#count(customId, isSuccess, error?.code ?? '', response?.fields)
   }
 
   async close(): Promise<void> {
     await Promise.all([this.output.close(), this.errors.close()])
   }
 
-  #count(customId: string, isAnswer: boolean, code: string, body: unknown): void {
+  #count(customId: string, isSuccess: boolean, code: string, body: unknown): void {
     this.#done.add(digestOf(customId))
-    if (isAnswer) {
+    if (isSuccess) {
       this.completed += 1
       this.usage = withUsage(this.usage, body)
-    } else if (!NOT_ASKED.includes(code)) this.failed += 1
+    } else if (!NOT_EXECUTED_CODES.includes(code)) this.failed += 1
   }
 }
 
-/** Adds what an engine says of one answer, under the names of chats or those of responses. */
+/**
+ * Adds one response's token usage to the sum. Accepts the field names of both the Chat Completions and the Responses
+ * API.
+ */
 function withUsage(sum: Usage, body: unknown): Usage {
   const { usage } = (body ?? {}) as { usage?: Record<string, unknown> | null }
   const numberOf = (...values: unknown[]): number => values.find((value) => typeof value === 'number') ?? 0

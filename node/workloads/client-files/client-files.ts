@@ -1,6 +1,7 @@
 /**
- * Files that clients of OpenAI's API have uploaded, and those with results. Each has a folder that is named by its id, with
- * `file.json` and the content in `data.jsonl`. Fine-tuning jobs read the content as a data set, and batches line by line.
+ * Storage for OpenAI's Files API: uploads and result files. Each has a directory named after its ID, with the metadata
+ * in `file.json` and the content in `data.jsonl`. Fine-tuning jobs read the content as a dataset, and batches line by
+ * line.
  */
 import { randomBytes } from 'node:crypto'
 import { readdir, rm, writeFile } from 'node:fs/promises'
@@ -14,63 +15,65 @@ import { moveIntoPlace } from '../../core/disk/sync.ts'
 import { createdMsOf, nextCreatedMs } from './creation-order.ts'
 
 const GIB = 1024 * 1024 * 1024
-/** All files of the programs of this machine together, and those of each other key. */
-const MAX_OWN_BYTES = 20 * GIB
+/** The storage quotas: one for all local clients together, and one for each guest API key. */
+const MAX_LOCAL_BYTES = 20 * GIB
 const MAX_GUEST_BYTES = 2 * GIB
-/** As long as OpenAI keeps the files of batches. */
-export const BATCH_FILE_S = 30 * 86_400
-const ID = /^file-[A-Za-z0-9]{1,64}$/
+/** How long batch files are kept, in seconds. It is the same as at OpenAI. */
+export const BATCH_FILE_TTL_S = 30 * 86_400
+const FILE_ID_PATTERN = /^file-[A-Za-z0-9]{1,64}$/
 
-/** A file as OpenAI's API shows it. */
+/** The file object of OpenAI's API. */
 export interface FileObject {
   id: string
   object: 'file'
   bytes: number
-  /** Seconds. */
+  /** Unix time in seconds. */
   created_at: number
   filename: string
   purpose: string
   status: 'processed'
-  /** Seconds. Absent if it stays until somebody deletes it. */
+  /** Unix time in seconds. Absent if the file is kept until it is deleted. */
   expires_at?: number
 }
 
 /** The content of `file.json`. */
 interface FileRecord extends FileObject {
-  /** The checksum of the key with which it came. Absent for programs of this machine. */
+  /** The digest of the API key that uploaded it. Absent for local clients. */
   owner?: string
   createdMs?: number
 }
 
-/** What is known of a file before it is stored. */
+/** The metadata of a file that is about to be stored. */
 export interface NewFile {
   filename: string
   purpose: string
-  /** Of the key with which it came: '' for programs of this machine. */
+  /** The digest of the API key that uploaded it, or '' for local clients. */
   owner?: string
-  /** How long it is kept. Default: until somebody deletes it. */
+  /** How long it is kept, in seconds. Default: until it is deleted. */
   keptS?: number | undefined
 }
 
-/** Says who needs a file, as in `the job ftjob-1 learns from it`. Undefined if nobody does. */
-export type UserOf = (id: string) => Promise<string | undefined>
+/**
+ * Describes what is using a file, such as a fine-tuning job, for an error message. Undefined if the file is not in use.
+ */
+export type InUseCheck = (id: string) => Promise<string | undefined>
 
 export class ClientFiles {
   readonly #root: string
   readonly #maxBytes: number
-  readonly #users: UserOf[] = []
+  readonly #inUseChecks: InUseCheck[] = []
   #opening: Promise<void> | undefined
 
-  /** @param maxBytes for all files of the programs of this machine */
-  constructor(dataDir: string, maxBytes = MAX_OWN_BYTES) {
-    // Where files for fine-tuning lay before there were others.
+  /** @param maxBytes the storage quota of local clients */
+  constructor(dataDir: string, maxBytes = MAX_LOCAL_BYTES) {
+    // The path dates from when only fine-tuning used files.
     this.#root = join(dataDir, 'fine-tuning', 'files')
     this.#maxBytes = maxBytes
   }
 
-  /** Files that somebody needs are not deleted. */
-  keepFor(userOf: UserOf): void {
-    this.#users.push(userOf)
+  /** Registers a check that protects files in use from deletion. */
+  addInUseCheck(inUseCheck: InUseCheck): void {
+    this.#inUseChecks.push(inUseCheck)
   }
 
   async add(file: NewFile, content: Uint8Array): Promise<FileObject> {
@@ -81,18 +84,19 @@ export class ClientFiles {
   }
 
   /**
-   * Stores what `write` has written to a path. @param write returns the number of bytes
-   * @throws RefusedError if there is no room, and what `write` throws
+   * Stores a new file.
+   * @param write writes the content to the given path, and returns its size in bytes
+   * @throws RefusedError if the quota or disk is full, and any error from `write`
    */
   async store(file: NewFile, write: (path: string) => Promise<number>): Promise<FileObject> {
     await this.open()
     const id = newId('file-')
-    // No id begins with a dot, so a crash leaves nothing that counts.
+    // IDs never begin with a dot, so a draft left by a crash is ignored.
     const draft = join(this.#root, `.${id}`)
     try {
       await makeFolder(draft, 0o700)
       const bytes = await write(join(draft, 'data.jsonl'))
-      await this.#checkRoom(file.owner ?? '', bytes)
+      await this.#checkQuota(file.owner ?? '', bytes)
       return await this.#finish(draft, id, file, bytes)
     } catch (error) {
       await rm(draft, { recursive: true, force: true })
@@ -101,7 +105,7 @@ export class ClientFiles {
     }
   }
 
-  /** Takes over a file that is complete, under an id that was chosen before. Does nothing if it has done so already. */
+  /** Adds an existing, complete file under a given ID. Does nothing if that ID already exists. */
   async adopt(id: string, file: NewFile, path: string, bytes: number): Promise<void> {
     await this.open()
     if ((await this.#read(id)) !== undefined) return
@@ -130,52 +134,58 @@ export class ClientFiles {
     }
     await writeFile(join(draft, 'file.json'), JSON.stringify(record), { mode: 0o600 })
     await moveIntoPlace(draft, join(this.#root, id))
-    return shown(record)
+    return toFileObject(record)
   }
 
-  /** The newest first. @param owner whose files: '' for those of programs of this machine */
+  /**
+   * Lists an owner's files, newest first.
+   * @param owner the API key's digest, or '' for local clients
+   */
   async list(owner = ''): Promise<FileObject[]> {
-    const own = (await this.#all()).filter((record) => (record.owner ?? '') === owner)
+    const ownerFiles = (await this.#all()).filter((record) => (record.owner ?? '') === owner)
     const timeOf = (record: FileRecord): number => createdMsOf(record.createdMs, record)
-    return own.sort((a, b) => timeOf(b) - timeOf(a) || order(a.id, b.id)).map(shown)
+    return ownerFiles.sort((a, b) => timeOf(b) - timeOf(a) || compareIds(a.id, b.id)).map(toFileObject)
   }
 
-  /** @throws RefusedError if its owner has none of this id */
+  /** @throws RefusedError if the owner has no file with this ID */
   async get(id: string, param = 'id', owner = ''): Promise<FileObject> {
-    const record = ID.test(id) ? await this.#read(id) : undefined
+    const record = FILE_ID_PATTERN.test(id) ? await this.#read(id) : undefined
     if (record === undefined || (record.owner ?? '') !== owner)
       throw new RefusedError(404, 'file_not_found', `there is no file ${id}`, param)
-    return shown(record)
+    return toFileObject(record)
   }
 
-  /** Where the content is. */
+  /** The path of a file's content. */
   path(id: string): string {
     return join(this.#root, id, 'data.jsonl')
   }
 
-  /** @throws RefusedError if there is none, or somebody needs it */
+  /** @throws RefusedError if the file does not exist or is in use */
   async remove(id: string, owner = ''): Promise<void> {
     await this.get(id, 'id', owner)
-    const user = await this.#userOf(id)
-    if (user !== undefined) throw new RefusedError(409, 'file_in_use', `${user}; cancel it first`, 'id')
+    const inUseReason = await this.#whyInUse(id)
+    if (inUseReason !== undefined) throw new RefusedError(409, 'file_in_use', `${inUseReason}; cancel it first`, 'id')
     await this.#drop(id)
   }
 
-  /** Removes what a crash has left of uploads. Later calls return the same promise. */
+  /** Removes partial uploads left by a crash. Later calls wait for the same operation. */
   async open(): Promise<void> {
     this.#opening ??= this.#removeDrafts()
     await this.#opening
   }
 
-  /** Deletes files whose time is over, and those of removed keys. @param hasKey whether the key of an owner is still valid */
+  /**
+   * Deletes expired files, and those of removed API keys.
+   * @param hasKey whether an owner's API key is still valid
+   */
   async tidy(hasKey: (owner: string) => Promise<boolean>): Promise<void> {
     for (const { id, owner = '' } of await this.#all())
-      if (!(await hasKey(owner)) && (await this.#userOf(id)) === undefined) await this.#drop(id)
+      if (!(await hasKey(owner)) && (await this.#whyInUse(id)) === undefined) await this.#drop(id)
   }
 
-  /** Without those whose time is over, which are deleted. */
+  /** All file records. Expired files are deleted and omitted. */
   async #all(): Promise<FileRecord[]> {
-    const ids = (await readdir(this.#root).catch(() => [])).filter((name) => ID.test(name))
+    const ids = (await readdir(this.#root).catch(() => [])).filter((name) => FILE_ID_PATTERN.test(name))
     const records = await Promise.all(ids.map(async (id) => await this.#read(id)))
     return records.filter((record) => record !== undefined)
   }
@@ -185,10 +195,10 @@ export class ClientFiles {
     await Promise.all(drafts.map(async (name) => await rm(join(this.#root, name), { recursive: true, force: true })))
   }
 
-  async #userOf(id: string): Promise<string | undefined> {
-    for (const userOf of this.#users) {
-      const user = await userOf(id)
-      if (user !== undefined) return user
+  async #whyInUse(id: string): Promise<string | undefined> {
+    for (const inUseCheck of this.#inUseChecks) {
+      const inUseReason = await inUseCheck(id)
+      if (inUseReason !== undefined) return inUseReason
     }
     return undefined
   }
@@ -199,40 +209,40 @@ export class ClientFiles {
 
   async #read(id: string): Promise<FileRecord | undefined> {
     const record = await readJson<FileRecord>(join(this.#root, id, 'file.json'))
-    const isOver = record?.expires_at !== undefined && record.expires_at * 1000 <= Date.now()
-    if (!isOver || (await this.#userOf(id)) !== undefined) return record
+    const isExpired = record?.expires_at !== undefined && record.expires_at * 1000 <= Date.now()
+    if (!isExpired || (await this.#whyInUse(id)) !== undefined) return record
     await this.#drop(id)
     return undefined
   }
 
-  async #checkRoom(owner: string, bytes: number): Promise<void> {
+  async #checkQuota(owner: string, bytes: number): Promise<void> {
     const max = owner === '' ? this.#maxBytes : MAX_GUEST_BYTES
     const used = (await this.list(owner)).reduce((sum, file) => sum + file.bytes, 0)
-    if (used + bytes > max) throw full(used, max)
+    if (used + bytes > max) throw quotaExceededError(used, max)
     if ((await usableBytes(this.#root)) <= 0)
       throw new RefusedError(507, 'disk_full', 'the disk of this node is nearly full; delete files')
   }
 }
 
-/** The time as OpenAI's API has it. */
+/** The current Unix time in seconds, as OpenAI's API uses it. */
 export function nowS(): number {
   return Math.floor(Date.now() / 1000)
 }
 
-/** Letters and digits, as in the ids of OpenAI's API. */
+/** A random alphanumeric ID in the style of OpenAI's API. */
 export function newId(prefix: string): string {
   return prefix + randomBytes(12).toString('hex')
 }
 
-function shown({ owner: _, createdMs: _createdMs, ...file }: FileRecord): FileObject {
+function toFileObject({ owner: _, createdMs: _createdMs, ...file }: FileRecord): FileObject {
   return file
 }
 
-function order(a: string, b: string): number {
+function compareIds(a: string, b: string): number {
   return a < b ? -1 : 1
 }
 
-function full(used: number, max: number): RefusedError {
+function quotaExceededError(used: number, max: number): RefusedError {
   const mib = (bytes: number): number => Math.round(bytes / 1024 / 1024)
   const message = `your files use ${mib(used)} of ${mib(max)} MiB; delete some with DELETE /v1/files/ID`
   return new RefusedError(413, 'storage_full', message, 'file')

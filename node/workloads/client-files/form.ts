@@ -8,7 +8,7 @@ const MAX_HEADER_BYTES = 16 * 1024
 const MAX_FIELD_BYTES = 1024
 
 export interface Form {
-  /** A value that is too long is empty. */
+  /** A value that exceeds the size limit is replaced with an empty string. */
   fields: Map<string, string>
   /** The first file in the field `file`, if there is one. */
   upload: { filename: string; bytes: number } | undefined
@@ -39,9 +39,9 @@ export async function readForm(
   } catch {
     file?.stream.destroy()
     await Promise.allSettled([file?.saved])
-    throw unreadable('it ends too early')
+    throw invalidFormError('it ends too early')
   }
-  return { fields, upload: file && { filename: unescaped(file.filename), bytes: await file.saved } }
+  return { fields, upload: file && { filename: unescapeFilename(file.filename), bytes: await file.saved } }
 }
 
 function parserFor(contentType: string): BusboyInstance {
@@ -58,14 +58,14 @@ function parserFor(contentType: string): BusboyInstance {
       // The content type has no usable boundary.
     }
   }
-  throw unreadable('send it as multipart/form-data, with the fields file and purpose')
+  throw invalidFormError('send it as multipart/form-data, with the fields file and purpose')
 }
 
 /** Browsers percent-encode quotes and line breaks in file names, and nothing else. */
-function unescaped(filename: string): string {
+function unescapeFilename(filename: string): string {
   return filename.replaceAll(/%(22|0A|0D)/gi, (code) => decodeURIComponent(code))
 }
 
-function unreadable(why: string): RefusedError {
+function invalidFormError(why: string): RefusedError {
   return new RefusedError(400, 'invalid_request', `the form cannot be read: ${why}`)
 }

@@ -1,4 +1,4 @@
-/** Sees to it that every replica of a service has the adapters that were trained for it. */
+/** Ensures that every replica of a service has loaded the adapters that were fine-tuned for it. */
 import { createHash } from 'node:crypto'
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -11,13 +11,13 @@ import { Connections } from '../base/replicas/connections.ts'
 import type { Services } from '../serving/services.ts'
 import type { ReplicaView } from '../base/replicas/plan.ts'
 import { type ServiceSetup, TuningEngine } from '../serving/setup.ts'
-import { type Loading, loadAdapter } from './engines.ts'
+import { type AdapterLoadResult, loadAdapter } from './engines.ts'
 import { sendFolder } from './send-folder.ts'
 import { PeopleError } from '../../jobs/people/errors.ts'
 import { ReplicaState } from '../base/replicas/state.ts'
 
 const RETRY_MS = 5_000
-/** How long a fine-tuning job waits for an engine to take its adapter. */
+/** How long a fine-tuning job waits for an engine to load its adapter. */
 const LOAD_MS = 600_000
 
 export type TunedServices = Pick<Services, 'get' | 'setups' | 'wait'>
@@ -34,55 +34,61 @@ export class Adapters {
   readonly #tuning: AdapterSource
   readonly #node: AdapterNode
   readonly #services: TunedServices
-  /** Folder for the data sets of engines that only read adapters when they start. */
-  readonly #served: string
-  readonly #left = new AbortController()
-  /** Services that are looked after. */
+  /** The directory for adapter datasets, for engines that load adapters only at startup. */
+  readonly #datasetsDir: string
+  readonly #closed = new AbortController()
+  /** The watch loop of each service. */
   readonly #watched = new Map<string, Promise<void>>()
-  /** What each replica has, or has refused. */
-  readonly #known = new Map<JobId, Set<string>>()
-  /** Services whose engines turned out to need a restart. */
+  /** The adapters that each replica has loaded or refused. */
+  readonly #handledModels = new Map<JobId, Set<string>>()
+  /** Services whose engines turned out to need a restart to load an adapter. */
   readonly #restarting = new Set<string>()
-  /** The data set that each service was last given. If it is taken back, the engine does not start with it. */
-  readonly #tried = new Map<string, string>()
-  /** Folders of adapters with which an engine did not start. Later ones are given without them. */
+  /**
+   * The adapter dataset that each service was last given. If that update is rolled back, the engine cannot start with
+   * it.
+   */
+  readonly #lastDataset = new Map<string, string>()
+  /** The directories of adapters with which an engine failed to start. They are left out of later datasets. */
   readonly #refused = new Set<string>()
-  /** Why a service last did not get an adapter. */
-  readonly #trouble = new Map<string, string>()
-  /** Calls of `untilLoaded`, by the model. */
+  /** The most recent adapter error of each service. */
+  readonly #lastError = new Map<string, string>()
+  /** Pending `untilLoaded` calls, keyed by model. */
   readonly #waiting = new Map<string, AbortController>()
   #changed = new AbortController()
 
   constructor(
     tuning: AdapterSource,
     { node, services }: { node: AdapterNode; services: TunedServices },
-    served: string
+    datasetsDir: string
   ) {
     this.#tuning = tuning
     this.#node = node
     this.#services = services
-    this.#served = served
+    this.#datasetsDir = datasetsDir
   }
 
-  /** Looks after a service from now on, and brings it what is new. */
-  renew(service: string): void {
+  /** Starts watching a service if necessary, and triggers the loading of new adapters. */
+  refresh(service: string): void {
     this.#changed.abort()
     this.#changed = new AbortController()
-    if (this.#left.signal.aborted || this.#watched.has(service)) return
+    if (this.#closed.signal.aborted || this.#watched.has(service)) return
     const watching = this.#watch(service).finally(() => this.#watched.delete(service))
     this.#watched.set(service, watching)
   }
 
-  /** Resolves with '' once a replica has it. After a refusal, and after ten minutes, it resolves with the reason. */
-  async untilLoaded(service: string, model: string, left: AbortSignal): Promise<string> {
+  /**
+   * Resolves with '' once a replica has loaded the model. After a refusal, or after ten minutes, resolves with the
+   * error message.
+   */
+  async untilLoaded(service: string, model: string, closedSignal: AbortSignal): Promise<string> {
     const refused = new AbortController()
     this.#waiting.set(model, refused)
-    const signal = AbortSignal.any([left, refused.signal, AbortSignal.timeout(LOAD_MS)])
+    const signal = AbortSignal.any([closedSignal, refused.signal, AbortSignal.timeout(LOAD_MS)])
     try {
       for (let since = 0; ; ) {
         const view = await this.#services.wait(service, since, signal)
         if (view.models.includes(model)) return ''
-        if (signal.aborted) return this.#trouble.get(service) ?? 'no replica is ready'
+        if (signal.aborted) return this.#lastError.get(service) ?? 'no replica is ready'
         since = view.version
       }
     } catch (error) {
@@ -94,42 +100,42 @@ export class Adapters {
   }
 
   async close(): Promise<void> {
-    this.#left.abort()
+    this.#closed.abort()
     await Promise.all(this.#watched.values())
   }
 
   async #watch(service: string): Promise<void> {
-    // A service would lose the models whose jobs are not known yet.
+    // Wait until all fine-tuning jobs are loaded, or the service would drop their models.
     await this.#tuning.opened()
-    const left = this.#left.signal
-    for (let since = 0; !left.aborted; ) {
+    const closedSignal = this.#closed.signal
+    for (let since = 0; !closedSignal.aborted; ) {
       const changed = this.#changed.signal
       try {
-        const view = await this.#services.wait(service, since, AbortSignal.any([left, changed]))
+        const view = await this.#services.wait(service, since, AbortSignal.any([closedSignal, changed]))
         since = changed.aborted ? 0 : view.version
         const setup = this.#services.get(service)?.setup
         const ready = view.replicas.filter(({ state }) => state === ReplicaState.ready)
-        const isDone = setup !== undefined && !left.aborted && (await this.#bring(setup, ready))
+        const isDone = setup !== undefined && !closedSignal.aborted && (await this.#syncAdapters(setup, ready))
         if (isDone) continue
       } catch (error) {
-        // The service was stopped, and may start again. Or the disk is full.
-        this.#trouble.set(service, (error as Error).message)
+        // The service was stopped and may start again, or the disk is full.
+        this.#lastError.set(service, (error as Error).message)
       }
-      await delay(RETRY_MS, undefined, { signal: left, ref: false }).catch(() => {})
+      await delay(RETRY_MS, undefined, { signal: closedSignal, ref: false }).catch(() => {})
       since = 0
     }
   }
 
-  /** Resolves with false if it has to be tried again. */
-  async #bring(setup: ServiceSetup, replicas: readonly ReplicaView[]): Promise<boolean> {
+  /** Loads the missing adapters into the replicas. Resolves with false if it must be retried. */
+  async #syncAdapters(setup: ServiceSetup, replicas: readonly ReplicaView[]): Promise<boolean> {
     const adapters = this.#tuning.adaptersOf(setup)
     this.#services.get(setup.name)?.keepTuned(new Set(adapters.keys()))
-    // Such an engine has to start again also when the last adapter was removed.
-    const root = join(this.#served, setup.name)
-    const hasStartedWithSome = setup.job.data?.some(({ path = '' }) => dirname(path) === root) === true
-    if (adapters.size === 0 && !hasStartedWithSome) return true
-    if (hasStartedWithSome || setup.tuning?.engine === TuningEngine.restart || this.#restarting.has(setup.name))
-      return await this.#replace(setup, adapters)
+    // An engine that was started with adapters must restart even when its last adapter is removed.
+    const root = join(this.#datasetsDir, setup.name)
+    const wasStartedWithAdapters = setup.job.data?.some(({ path = '' }) => dirname(path) === root) === true
+    if (adapters.size === 0 && !wasStartedWithAdapters) return true
+    if (wasStartedWithAdapters || setup.tuning?.engine === TuningEngine.restart || this.#restarting.has(setup.name))
+      return await this.#restartWithAdapters(setup, adapters)
     const results = await Promise.all(
       replicas.map(async ({ job }) => {
         for (const [model, folder] of adapters) {
@@ -139,41 +145,41 @@ export class Adapters {
         return 'loaded'
       })
     )
-    if (results.includes('unable')) return await this.#replace(setup, adapters)
+    if (results.includes('unable')) return await this.#restartWithAdapters(setup, adapters)
     return !results.includes('lost')
   }
 
-  async #load(setup: ServiceSetup, job: JobId, model: string, folder: string): Promise<Loading | 'lost'> {
-    const known = this.#known.get(job) ?? new Set()
-    this.#known.set(job, known)
-    if (known.has(model)) return 'loaded'
+  async #load(setup: ServiceSetup, job: JobId, model: string, folder: string): Promise<AdapterLoadResult | 'lost'> {
+    const handledModels = this.#handledModels.get(job) ?? new Set()
+    this.#handledModels.set(job, handledModels)
+    if (handledModels.has(model)) return 'loaded'
     const connections = Connections.toReplica(this.#node, job, setup)
     const { nodes, perNode } = setup.job.needs
-    // Each process of an engine reads it at its own provider.
+    // Each of the engine's processes reads the adapter on its own provider.
     const ranks: Array<number | undefined> = perNode ? Array.from({ length: nodes }, (_, rank) => rank) : [undefined]
     try {
       await this.#node.datasetRules.admit(job, [folder])
       const send = async (rank: number | undefined): Promise<string> =>
-        await sendFolder(this.#node, { job, rank }, folder, this.#left.signal)
+        await sendFolder(this.#node, { job, rank }, folder, this.#closed.signal)
       const [path = ''] = await Promise.all(ranks.map(send))
-      const ask = connections.ask.bind(connections)
-      const loading = await loadAdapter(ask, setup.tuning?.engine ?? 'vllm', model, path, this.#left.signal)
+      const sendRequest = connections.ask.bind(connections)
+      const loading = await loadAdapter(sendRequest, setup.tuning?.engine ?? 'vllm', model, path, this.#closed.signal)
       if (loading === 'unable') {
         this.#restarting.add(setup.name)
         return loading
       }
-      known.add(model)
+      handledModels.add(model)
       if (loading === 'loaded') this.#services.get(setup.name)?.addModel(job, model)
       else this.#refuse(setup.name, model, loading.refused)
       return loading
     } catch (error) {
       if (error instanceof PeopleError) {
-        known.add(model)
+        handledModels.add(model)
         this.#refuse(setup.name, model, error.message)
         return { refused: error.message }
       }
-      // The replica ends, or its provider is busy.
-      this.#trouble.set(setup.name, (error as Error).message)
+      // The replica is shutting down, or its provider is busy.
+      this.#lastError.set(setup.name, (error as Error).message)
       return 'lost'
     } finally {
       connections.close()
@@ -181,27 +187,27 @@ export class Adapters {
   }
 
   #refuse(service: string, model: string, reason: string): void {
-    this.#trouble.set(service, reason)
+    this.#lastError.set(service, reason)
     this.#tuning.onRefused(model, reason)
     this.#waiting.get(model)?.abort()
   }
 
-  /** Gives the service a data set with all adapters. Its replicas are replaced one by one, without a break. */
-  async #replace(setup: ServiceSetup, all: Map<string, string>): Promise<boolean> {
+  /** Updates the service with a dataset of all adapters. Its replicas are replaced one by one, without downtime. */
+  async #restartWithAdapters(setup: ServiceSetup, allAdapters: Map<string, string>): Promise<boolean> {
     const { name, job, takenBack, hasAnswered } = setup
-    const root = join(this.#served, name)
-    const adapters = new Map([...all].filter(([, folder]) => !this.#refused.has(folder)))
+    const root = join(this.#datasetsDir, name)
+    const adapters = new Map([...allAdapters].filter(([, folder]) => !this.#refused.has(folder)))
     const names = [...adapters.values()].map((folder) => basename(folder)).sort()
-    const wanted = join(root, createHash('sha256').update(names.join(' ')).digest('hex').slice(0, 16))
-    const given = job.data?.find((set) => set.name === 'adapters')?.path
-    if (given === undefined && adapters.size === 0) return true
-    if (given === wanted) {
-      // Until the engine has started with it, the service may go back to the one before.
+    const desiredPath = join(root, createHash('sha256').update(names.join(' ')).digest('hex').slice(0, 16))
+    const currentPath = job.data?.find((dataset) => dataset.name === 'adapters')?.path
+    if (currentPath === undefined && adapters.size === 0) return true
+    if (currentPath === desiredPath) {
+      // Until the engine has started with this dataset, the service may roll back to the previous one.
       if (hasAnswered === true) await removeUnused(root, setup)
       return true
     }
-    if (takenBack !== undefined && this.#tried.get(name) === wanted) {
-      const running = given === undefined ? [] : await readdir(given).catch(() => [])
+    if (takenBack !== undefined && this.#lastDataset.get(name) === desiredPath) {
+      const running = currentPath === undefined ? [] : await readdir(currentPath).catch(() => [])
       for (const [model, folder] of adapters) {
         if (running.includes(basename(folder))) continue
         this.#refused.add(folder)
@@ -209,22 +215,22 @@ export class Adapters {
       }
       return true
     }
-    this.#tried.set(name, wanted)
-    await rm(wanted, { recursive: true, force: true })
-    await makeFolder(wanted, 0o700)
+    this.#lastDataset.set(name, desiredPath)
+    await rm(desiredPath, { recursive: true, force: true })
+    await makeFolder(desiredPath, 0o700)
     for (const folder of adapters.values()) {
-      const into = join(wanted, basename(folder))
-      await makeFolder(into, 0o700)
-      for (const file of await readdir(folder)) await linkOrCopy(join(folder, file), join(into, file))
+      const targetDir = join(desiredPath, basename(folder))
+      await makeFolder(targetDir, 0o700)
+      for (const file of await readdir(folder)) await linkOrCopy(join(folder, file), join(targetDir, file))
     }
     const folders = [...adapters].map(([model, folder]) => [model, basename(folder)])
-    await writeFile(join(wanted, 'adapters.json'), JSON.stringify(Object.fromEntries(folders)))
-    await this.#services.get(name)?.setData({ name: 'adapters', path: wanted }, [...adapters.values()])
+    await writeFile(join(desiredPath, 'adapters.json'), JSON.stringify(Object.fromEntries(folders)))
+    await this.#services.get(name)?.setData({ name: 'adapters', path: desiredPath }, [...adapters.values()])
     return true
   }
 }
 
-/** Removes the data sets in a folder that no replica of the service can still need. */
+/** Removes the datasets in `root` that no replica of the service can still need. */
 async function removeUnused(root: string, { job, earlier = [] }: ServiceSetup): Promise<void> {
   const used = new Set(
     [job, ...earlier.map((plan) => plan.job)].flatMap(({ data = [] }) => data.map(({ path }) => path))

@@ -1,23 +1,23 @@
 /** Describes the base model of a service's fine-tuning job, so that its memory can be estimated. */
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isPlace } from '../../files/data/address.ts'
+import { isLocalDataPath } from '../../files/data/address.ts'
 import type { DataNode } from '../../files/data/data-node.ts'
 import { isHubAddress, isRepository } from '../../files/models/address.ts'
 import type { TuningPlan } from '../serving/setup.ts'
 import type { ModelFiles } from './memory.ts'
 
-/** Undefined unless a hub or a local directory has its config. */
+/** Returns undefined unless the model's config is on a hub or in a local directory. */
 export async function describeBase(
   data: Pick<DataNode, 'describe'>,
   { model, job }: TuningPlan
 ): Promise<ModelFiles | undefined> {
-  const set = job.data?.find(({ name }) => name === model)
-  const path = isRepository(model) ? `hf:${model}` : set?.path
+  const dataset = job.data?.find(({ name }) => name === model)
+  const path = isRepository(model) ? `hf:${model}` : dataset?.path
   if (path === undefined) return undefined
-  if (isHubAddress(path)) return await data.describe(path, set?.hub)
-  // The submission reports a directory that cannot be read.
-  return isPlace(path) ? await describeFolder(path).catch(() => undefined) : undefined
+  if (isHubAddress(path)) return await data.describe(path, dataset?.hub)
+  // An unreadable directory is ignored here, because submitting the job reports it.
+  return isLocalDataPath(path) ? await describeFolder(path).catch(() => undefined) : undefined
 }
 
 async function describeFolder(dir: string): Promise<ModelFiles> {

@@ -1,6 +1,6 @@
-/** A request for a fine-tuning job, as OpenAI's clients send it. */
+/** The schema of OpenAI's request to create a fine-tuning job. */
 import * as z from 'zod'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 
 const AUTO = 'auto' as const
 const Auto = z.literal(AUTO)
@@ -34,8 +34,8 @@ export const CreateSchema = z
     integrations: z.array(z.unknown()).max(0, 'must be empty: integrations are not supported').nullish(),
     metadata: z.record(z.string().max(64), z.string().max(512)).nullish()
   })
-  .transform(({ validation_file, suffix, metadata, hyperparameters, method, ...asked }) => ({
-    ...asked,
+  .transform(({ validation_file, suffix, metadata, hyperparameters, method, ...otherFields }) => ({
+    ...otherFields,
     validation_file: validation_file ?? null,
     suffix: suffix ?? '',
     metadata: metadata ?? null,
@@ -43,7 +43,7 @@ export const CreateSchema = z
       n_epochs: AUTO,
       batch_size: AUTO,
       learning_rate_multiplier: AUTO,
-      ...given(method?.supervised?.hyperparameters ?? hyperparameters ?? {})
+      ...omitUndefined(method?.supervised?.hyperparameters ?? hyperparameters ?? {})
     }
   }))
 export type CreateRequest = z.infer<typeof CreateSchema>

@@ -1,26 +1,26 @@
-/** How a running engine is told to load an adapter. */
+/** Loads a LoRA adapter into a running inference engine. */
 import type { IncomingMessage } from 'node:http'
 import { TuningEngine } from '../serving/setup.ts'
-import type { Asked } from '../base/replicas/connections.ts'
+import type { ReplicaRequest } from '../base/replicas/connections.ts'
 
 const LOAD_TIMEOUT_MS = 300_000
 /**
- * An engine without such a path, or one that was started without leave to change its adapters. vLLM also answers 404 if it
- * has the path and cannot read the adapter; then it says so as an error of OpenAI's API.
+ * Whether the engine lacks the endpoint, or was started with runtime adapter loading disabled. vLLM also returns 404 if
+ * it has the endpoint but cannot read the adapter; the body is then an OpenAI-style error.
  */
-const isUnable = (status: number, said: string): boolean =>
-  [404, 405, 501].includes(status) && !/^\{"error":.*\blora\b/is.test(said)
-const MAX_REASON = 300
+const isUnsupported = (status: number, responseText: string): boolean =>
+  [404, 405, 501].includes(status) && !/^\{"error":.*\blora\b/is.test(responseText)
+const MAX_REASON_CHARS = 300
 
-export type Loading =
+export type AdapterLoadResult =
   | 'loaded'
-  /** It has to start with the adapter. */
+  /** The engine must be restarted with the adapter. */
   | 'unable'
   | { refused: string }
 
 /**
- * SGLang takes `BASE:ADAPTER` for a model and looks only at what stands behind the first colon. So it finds `ft:chat:x:id` if the
- * adapter is called `chat:x:id` there.
+ * SGLang parses a model name as `BASE:ADAPTER`, and looks only at the part after the first colon. So it resolves
+ * `ft:chat:x:id` if the adapter is registered as `chat:x:id`.
  */
 const ENGINES = {
   [TuningEngine.vllm]: { path: '/v1/load_lora_adapter', nameOf: (model: string) => model },
@@ -28,29 +28,29 @@ const ENGINES = {
 }
 
 /**
- * @param path the folder of the adapter, as the engine sees it
- * @throws if the replica does not answer
+ * @param path the adapter's directory, as the engine sees it
+ * @throws if the replica does not respond
  */
 export async function loadAdapter(
-  ask: (asked: Asked) => Promise<IncomingMessage>,
+  sendRequest: (request: ReplicaRequest) => Promise<IncomingMessage>,
   engine: TuningEngine,
   model: string,
   path: string,
-  left: AbortSignal
-): Promise<Loading> {
+  cancelSignal: AbortSignal
+): Promise<AdapterLoadResult> {
   if (engine === TuningEngine.restart) return 'unable'
-  const { path: at, nameOf } = ENGINES[engine]
+  const { path: endpoint, nameOf } = ENGINES[engine]
   const body = Buffer.from(JSON.stringify({ lora_name: nameOf(model), lora_path: path }))
   const headers = { host: 'localhost', 'content-type': 'application/json' }
-  const signal = AbortSignal.any([left, AbortSignal.timeout(LOAD_TIMEOUT_MS)])
-  const answer = await ask({ method: 'POST', path: at, headers, body, signal })
-  let said = ''
-  for await (const piece of answer as AsyncIterable<Buffer>) {
-    said = (said + piece.toString()).slice(0, MAX_REASON)
-    if (said.length === MAX_REASON) break
+  const signal = AbortSignal.any([cancelSignal, AbortSignal.timeout(LOAD_TIMEOUT_MS)])
+  const response = await sendRequest({ method: 'POST', path: endpoint, headers, body, signal })
+  let responseText = ''
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    responseText = (responseText + chunk.toString()).slice(0, MAX_REASON_CHARS)
+    if (responseText.length === MAX_REASON_CHARS) break
   }
-  const status = answer.statusCode ?? 500
-  // After a restart of this node, the engine has it already.
-  if (status < 300 || /already/i.test(said)) return 'loaded'
-  return isUnable(status, said) ? 'unable' : { refused: `status ${status}: ${said}` }
+  const status = response.statusCode ?? 500
+  // After a restart of this node, the engine may already have the adapter.
+  if (status < 300 || /already/i.test(responseText)) return 'loaded'
+  return isUnsupported(status, responseText) ? 'unable' : { refused: `status ${status}: ${responseText}` }
 }

@@ -6,7 +6,9 @@ const CountsSchema = z.object({ used: Count, truncated: Count, dropped: Count })
 export const ExampleCountsSchema = z.object({ training: CountsSchema, validation: CountsSchema.optional() })
 export type ExampleCounts = z.infer<typeof ExampleCountsSchema>
 
-/** One line for each set. `isLossy` says whether some of it was not learned. */
+/**
+ * One summary line each for the training and validation set. `isLossy` is true if examples were truncated or dropped.
+ */
 export function countLines(counts: ExampleCounts): Array<{ text: string; isLossy: boolean }> {
   return Object.entries(counts).flatMap(([name, set]) => {
     if (set === undefined) return []

@@ -1,4 +1,4 @@
-/** Applies the rules for examples to the files of the OpenAI API. */
+/** Validates files from the Files API as training data. */
 import { RefusedError } from '../base/api-errors.ts'
 import type { ClientFiles } from '../client-files/client-files.ts'
 import type { Check } from '../client-files/upload.ts'
@@ -11,20 +11,24 @@ import type { ExamplesFile } from './data/rows.ts'
 export const checkUpload: Check = async (path, { filename, purpose }) => {
   if (purpose !== 'fine-tune') return
   await checkContainer({ path, name: filename }).catch((error: unknown) => {
-    throw new RefusedError(400, 'invalid_file', faultOf(error), 'file')
+    throw new RefusedError(400, 'invalid_file', describeExamplesError(error), 'file')
   })
 }
 
-/** Resolves with warnings. @param param the field of the request that names the file @throws RefusedError */
+/**
+ * Validates a file for a fine-tuning job, and resolves with warnings.
+ * @param param the request field that refers to the file
+ * @throws RefusedError
+ */
 export async function checkForJob(files: ClientFiles, id: string, param: string, plan: TuningPlan): Promise<string[]> {
   const file = await uploadedFile(files, id, param)
   try {
     const { warnings } = await checkExamples(file)
     return plan.program === undefined ? warnings.map((warning) => `${file.name}: ${warning}`) : []
   } catch (error) {
-    const fault = faultOf(error)
-    if (plan.program === undefined) throw new RefusedError(400, 'invalid_file', fault, param)
-    return [`The service's program gets the file unchanged. Swarm's own program would refuse it: ${fault}`]
+    const problem = describeExamplesError(error)
+    if (plan.program === undefined) throw new RefusedError(400, 'invalid_file', problem, param)
+    return [`The service's program gets the file unchanged. Swarm's own program would refuse it: ${problem}`]
   }
 }
 
@@ -34,8 +38,8 @@ export async function uploadedFile(files: ClientFiles, id: string, param: string
   return { path: files.path(id), name: filename }
 }
 
-/** Throws all other errors again. */
-function faultOf(error: unknown): string {
+/** The message of an `ExamplesError`, with its hint. Other errors are rethrown. */
+function describeExamplesError(error: unknown): string {
   if (!(error instanceof ExamplesError)) throw error
   return error.hint === '' ? error.message : `${error.message}; ${error.hint}`
 }

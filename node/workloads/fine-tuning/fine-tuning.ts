@@ -1,4 +1,6 @@
-/** Fine-tuning jobs of this node: each is a Swarm job that trains, and then an adapter in the replicas of its service. */
+/**
+ * This node's fine-tuning jobs. Each trains an adapter in a Swarm job, and then loads it into its service's replicas.
+ */
 import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
 import { type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
@@ -22,7 +24,7 @@ export interface FineTuningOptions {
   dataDir: string
 }
 
-/** All jobs, also those that have ended. */
+/** All fine-tuning jobs, including finished ones. */
 export class FineTuning extends Workloads<TuningRun, TuningRecord> {
   readonly #options: FineTuningOptions
   readonly #adapters: Adapters
@@ -32,7 +34,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     super('job', join(folder, 'jobs'))
     this.#options = options
     this.#adapters = new Adapters(this, options, join(folder, 'served'))
-    options.files.keepFor(async (file) => await this.#userOf(file))
+    options.files.addInUseCheck(async (file) => await this.#whyInUse(file))
   }
 
   protected override async reopen(record: TuningRecord): Promise<void> {
@@ -90,7 +92,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     return job
   }
 
-  /** The newest first. */
+  /** Lists the jobs, newest first. */
   async list(): Promise<TuningJob[]> {
     await this.open()
     const createdMs = ({ record }: TuningRun): number => createdMsOf(record.createdMs, record.job)
@@ -115,37 +117,37 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     return run.job
   }
 
-  /** Which job learns from a file. */
-  async #userOf(file: string): Promise<string | undefined> {
-    const user = (await this.list()).find(
+  /** Describes the job that is training on a file, if there is one. */
+  async #whyInUse(file: string): Promise<string | undefined> {
+    const activeJob = (await this.list()).find(
       (job) => !hasEnded(job) && (job.training_file === file || job.validation_file === file)
     )
-    return user && `the job ${user.id} is training on ${file}`
+    return activeJob && `the job ${activeJob.id} is training on ${file}`
   }
 
-  /** Forgets a fine-tuned model. Replicas that have it keep it until they end. @throws RefusedError */
+  /** Removes a fine-tuned model. Replicas that have loaded it keep it until they stop. @throws RefusedError */
   async removeModel(model: string): Promise<void> {
     await this.open()
-    const run = this.#withModel(model)
+    const run = this.#runOfModel(model)
     if (run === undefined)
       throw new RefusedError(404, 'model_not_found', `there is no fine-tuned model ${model}`, 'model')
     await run.removeModel(model)
-    this.#adapters.renew(run.record.service)
+    this.#adapters.refresh(run.record.service)
   }
 
-  /** The jobs go on without this node. */
+  /** Running training jobs continue on their providers. */
   override async close(): Promise<void> {
     await Promise.all([this.#adapters.close(), super.close()])
   }
 
-  /** An engine did not take an adapter. */
+  /** Logs that an engine refused to load an adapter. */
   onRefused(model: string, reason: string): void {
-    const run = this.#withModel(model)
+    const run = this.#runOfModel(model)
     const message = `The engine of ${run?.record.service} did not load ${model}: ${reason}`
     void run?.log({ level: 'error', message })
   }
 
-  #withModel(model: string): TuningRun | undefined {
+  #runOfModel(model: string): TuningRun | undefined {
     return this.all.find(({ record }) => Object.hasOwn(record.adapters, model))
   }
 
@@ -153,21 +155,26 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     const setups = this.#options.services.setups()
     const setup = setups.find(({ name }) => name === model)
     const tunable = setups.filter(({ tuning }) => tuning !== undefined).map(({ name }) => name)
-    const known =
+    const tunableHint =
       tunable.length === 0
         ? 'no service can be fine-tuned yet'
         : `these services can be fine-tuned: ${tunable.join(', ')}`
     if (setup === undefined)
-      throw new RefusedError(404, 'model_not_found', `there is no service ${model} to fine-tune; ${known}`, 'model')
+      throw new RefusedError(
+        404,
+        'model_not_found',
+        `there is no service ${model} to fine-tune; ${tunableHint}`,
+        'model'
+      )
     const { tuning } = setup
     if (tuning !== undefined) return { ...setup, tuning }
-    const message = `the service ${model} cannot be fine-tuned: its service file has no fineTuning section; ${known}`
+    const message = `the service ${model} cannot be fine-tuned: its service file has no fineTuning section; ${tunableHint}`
     throw new RefusedError(400, 'not_tunable', message, 'model')
   }
 
-  /** The folders of a service's adapters, by the names of their models. */
+  /** The directories of a service's adapters, keyed by model name. */
   adaptersOf(setup: ServiceSetup): Map<string, string> {
-    const own = this.all.filter(
+    const serviceRuns = this.all.filter(
       ({ record: { job, service, base } }) =>
         (job.status !== TuningStatus.cancelled || job.unfinished !== undefined) &&
         service === setup.name &&
@@ -175,7 +182,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
         base === baseOf(setup.tuning)
     )
     return new Map(
-      own.flatMap(({ record, folder }) =>
+      serviceRuns.flatMap(({ record, folder }) =>
         Object.entries(record.adapters).map(([model, name]) => [model, folder.adapter(name)] as const)
       )
     )
@@ -187,7 +194,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     const run = new TuningRun(parts, this.folder(job.id), record)
     this.add(job.id, run)
     if (!hasEnded(job) || record.awaitsAdapter === true) run.start()
-    else if (job.fine_tuned_model !== null || job.unfinished !== undefined) this.#adapters.renew(service)
+    else if (job.fine_tuned_model !== null || job.unfinished !== undefined) this.#adapters.refresh(service)
     return run
   }
 }

@@ -1,9 +1,9 @@
 /**
- * The folder of a fine-tuning job: `job.json`, `events.jsonl`, what the Swarm job brought back in `result`, and its adapters, each
- * in a folder of its own, in `adapters`.
+ * A fine-tuning job's directory. It contains `job.json`, `events.jsonl`, the Swarm job's downloaded output in `result`,
+ * and one subdirectory per adapter in `adapters`.
  */
 import { join } from 'node:path'
-import { valueIn } from '../../core/text/json.ts'
+import { tryParseJson } from '../../core/text/json.ts'
 import { WorkloadFolder } from '../base/workload-folder.ts'
 import { Journal } from '../base/journal.ts'
 import type { TuningEvent, TuningRecord } from './tuning-job.ts'
@@ -17,7 +17,7 @@ export class JobFolder extends WorkloadFolder<TuningRecord> {
     this.#events = new Journal(join(this.dir, 'events.jsonl'))
   }
 
-  /** Where an adapter lies, by the name of its folder. */
+  /** The path of an adapter, given its directory name. */
   adapter(folder: string): string {
     return join(this.dir, 'adapters', folder)
   }
@@ -25,7 +25,7 @@ export class JobFolder extends WorkloadFolder<TuningRecord> {
   /** Throws if the disk is full. */
   log(event: Pick<TuningEvent, 'message'> & Partial<TuningEvent>): void {
     const id = newId('ftevent-')
-    const whole: TuningEvent = {
+    const fullEvent: TuningEvent = {
       object: 'fine_tuning.job.event',
       id,
       created_at: nowS(),
@@ -34,13 +34,13 @@ export class JobFolder extends WorkloadFolder<TuningRecord> {
       data: null,
       ...event
     }
-    this.#events.append(JSON.stringify(whole))
+    this.#events.append(JSON.stringify(fullEvent))
   }
 
-  /** The newest first. */
+  /** The events, newest first. */
   events(): TuningEvent[] {
-    // Earlier versions went on behind an incomplete line, which a crash had left.
-    const events = this.#events.lines().flatMap((line) => (valueIn(line) as TuningEvent | undefined) ?? [])
+    // Skip invalid lines: earlier versions kept appending after an incomplete line left by a crash.
+    const events = this.#events.lines().flatMap((line) => (tryParseJson(line) as TuningEvent | undefined) ?? [])
     return events.reverse()
   }
 }

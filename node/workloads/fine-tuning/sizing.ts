@@ -1,4 +1,4 @@
-/** Turns the memory estimate of a fine-tuning into what its job asks of GPUs. */
+/** Turns a fine-tuning job's memory estimate into GPU requirements. */
 import { modelMib, type Split } from '../../../protocol/fit/split.ts'
 import type { GpuRequest } from '../../../protocol/messages/messages.ts'
 import { type BaseBits, gpuGb, type TrainingMemory } from './memory.ts'
@@ -9,13 +9,16 @@ interface Sizable {
   split?: Split | undefined
 }
 
-/** Whether the job wants one GPU, and leaves its memory to Swarm. */
+/** Whether the job requests one GPU without specifying its memory. */
 export function isAutoSized({ needs: { gpus } }: Pick<Sizable, 'needs'>): boolean {
   return gpus?.count === 1 && gpus.minMemoryGb === 0 && gpus.maxMemoryGb === 0
 }
 
-/** Asks for a GPU that fits `BASE_BITS`, or else for a split. With `auto`, 4 bits are enough. */
-export function sized<Job extends Sizable>(job: Job, memory: TrainingMemory): Job {
+/**
+ * Requests a GPU that fits the model at the precision `BASE_BITS`, with a split over several GPUs as the fallback. With
+ * `auto`, 4 bits are enough.
+ */
+export function withGpuSizing<Job extends Sizable>(job: Job, memory: TrainingMemory): Job {
   const { needs } = job
   if (needs.gpus === undefined) return job
   const env = { GPU_MIB_FOR_16_BITS: String(memory.gpuMib[16]), ...job.env }
@@ -32,6 +35,8 @@ function splitOf(
   data: string | undefined
 ): Split | undefined {
   if (data === undefined || unsplittable !== undefined) return undefined
-  const at = (each: BaseBits): Split => ({ ...stages[each], data, firstHasData: false })
-  return bits === 4 ? at(4) : { ...at(16), smaller: [{ label: '--base-bits 4', totalMib: modelMib(at(4)) }] }
+  const splitAt = (precision: BaseBits): Split => ({ ...stages[precision], data, firstHasData: false })
+  return bits === 4
+    ? splitAt(4)
+    : { ...splitAt(16), smaller: [{ label: '--base-bits 4', totalMib: modelMib(splitAt(4)) }] }
 }

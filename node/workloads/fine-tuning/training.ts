@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { RequestedData } from '../../files/data/own-sets.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Adapters, TunedServices } from './adapters.ts'
-import { asPrivateAs } from '../base/privacy.ts'
+import { inheritPrivacy } from '../base/privacy.ts'
 import { trainingName } from '../serving/training-privacy.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import type { TuningPlan } from '../serving/setup.ts'
@@ -16,22 +16,22 @@ import { describeBase } from './base-model.ts'
 import { prepareExamples } from './data/prepare.ts'
 import { uploadedFile } from './examples.ts'
 import { type ModelFiles, trainingMemory } from './memory.ts'
-import { LOADED_AS_TEXT, shapeOf } from './model-shape.ts'
-import { sized } from './sizing.ts'
+import { TEXT_ONLY_MODEL_TYPES, shapeOf } from './model-shape.ts'
+import { withGpuSizing } from './sizing.ts'
 import type { JobFolder } from './job-folder.ts'
 import type { TuningRecord } from './tuning-job.ts'
 import type { ClientFiles } from '../client-files/client-files.ts'
 
-/** The program that trains unless the service names another one, and what it needs. */
-export const PROGRAM_FOLDER = fileURLToPath(new URL('program', import.meta.url))
-/** How long a job looks for providers while all are busy. */
-const WAIT_MS = 86_400_000
+/** The directory of the built-in training program and its requirements. A service can name another program. */
+export const TRAINING_PROGRAM_DIR = fileURLToPath(new URL('program', import.meta.url))
+/** How long the job waits for a provider while all are busy. */
+const PROVIDER_WAIT_MS = 86_400_000
 
 export type TrainingNode = Pick<SwarmNode, 'submit' | 'wait' | 'jobs' | 'events' | 'result' | 'stop' | 'costs'> & {
   data: Pick<SwarmNode['data'], 'describe'>
 }
 
-/** What all fine-tuning jobs of a node use. */
+/** The dependencies that all fine-tuning jobs of a node share. */
 export interface TuningParts {
   node: TrainingNode
   services: TunedServices
@@ -44,13 +44,16 @@ interface ExampleSet {
   longestBytes?: number
 }
 
-/** Submits the job, unless a crash has only kept its id from being saved. */
+/**
+ * Submits the training job. If it was already submitted, but a crash prevented its ID from being saved, returns that
+ * ID.
+ */
 export async function submitTraining(parts: TuningParts, folder: JobFolder, record: TuningRecord): Promise<JobId> {
   const scratch = join(folder.dir, 'converted')
   try {
     return await submit(parts, folder, record, scratch)
   } finally {
-    // The node has its own copies by now.
+    // The node has made its own copies of these files by now.
     await rm(scratch, { recursive: true, force: true })
   }
 }
@@ -62,8 +65,8 @@ async function submit(
   scratch: string
 ): Promise<JobId> {
   const output = join(folder.dir, 'result')
-  const earlier = node.jobs().find((job) => job.output === output)
-  if (earlier !== undefined) return earlier.job
+  const existing = node.jobs().find((job) => job.output === output)
+  if (existing !== undefined) return existing.job
   const service = services.get(name)
   const plan = service?.setup.tuning
   if (service === undefined || plan === undefined) throw new Error(`the service ${name} can no longer be fine-tuned`)
@@ -71,44 +74,47 @@ async function submit(
   refuseIgnoredAdapter(service.setup.job.command, model)
   const dir = join(folder.dir, 'program')
   await makeFolder(dir, 0o700)
-  // An edited copy of `finetune.py` imports the modules beside it.
-  await cp(PROGRAM_FOLDER, dir, { recursive: true })
+  // The built-in modules are always copied, because a user's edited `finetune.py` imports them.
+  await cp(TRAINING_PROGRAM_DIR, dir, { recursive: true })
   if (plan.programText !== undefined) await writeFile(join(dir, 'finetune.py'), plan.programText)
   else if (plan.program !== undefined) await copyFile(plan.program, join(dir, 'finetune.py'))
-  const isData = plan.job.data?.some(({ name }) => name === plan.model) === true
-  const chosen = Object.entries(hyperparameters).filter(([, value]) => value !== 'auto')
-  const job = asPrivateAs(service.setup.job, plan.job)
-  const ids = Object.entries({ training: training_file, ...given({ validation: validation_file ?? undefined }) })
+  const isModelADataset = plan.job.data?.some(({ name }) => name === plan.model) === true
+  const explicitHyperparameters = Object.entries(hyperparameters).filter(([, value]) => value !== 'auto')
+  const job = inheritPrivacy(service.setup.job, plan.job)
+  const ids = Object.entries({
+    training: training_file,
+    ...omitUndefined({ validation: validation_file ?? undefined })
+  })
   const sets: ExampleSet[] = []
-  for (const [set, id] of ids)
+  for (const [setName, id] of ids)
     sets.push(
       plan.program === undefined
-        ? await prepared(files, set, id, scratch)
-        : { data: { name: set, path: files.path(id) } }
+        ? await prepareExampleSet(files, setName, id, scratch)
+        : { data: { name: setName, path: files.path(id) } }
     )
   const submission: JobSubmission = {
     ...job,
     origin: { ...job.origin, pins: service.setup.job.origin?.pins, results: [folder.adapter('')] },
-    requirements: plan.job.requirements ?? join(PROGRAM_FOLDER, 'requirements.txt'),
+    requirements: plan.job.requirements ?? join(TRAINING_PROGRAM_DIR, 'requirements.txt'),
     name: trainingName(name),
     env: {
-      // Such as a token for the Hugging Face Hub.
+      // The service's environment variables, such as a Hugging Face token.
       ...(await service.variables()),
-      [isData ? 'BASE_DATA' : 'BASE_MODEL']: plan.model,
+      [isModelADataset ? 'BASE_DATA' : 'BASE_MODEL']: plan.model,
       SEED: String(seed),
-      ...Object.fromEntries(chosen.map(([name, value]) => [name.toUpperCase(), String(value)]))
+      ...Object.fromEntries(explicitHyperparameters.map(([name, value]) => [name.toUpperCase(), String(value)]))
     },
     data: [...(plan.job.data ?? []), ...sets.map(({ data }) => data)],
     source: { dir },
     output,
-    waitMs: WAIT_MS
+    waitMs: PROVIDER_WAIT_MS
   }
   const longest = Math.max(...sets.map(({ longestBytes = 0 }) => longestBytes))
-  return (await node.submit(sizedFor(plan, model, withTimeLimit(submission), longest))).job
+  return (await node.submit(applyMemoryEstimate(plan, model, withTimeLimit(submission), longest))).job
 }
 
-/** A file as Swarm's own program reads it. */
-async function prepared(files: ClientFiles, name: string, id: string, scratch: string): Promise<ExampleSet> {
+/** Validates an uploaded file, and converts it to the built-in program's format if necessary. */
+async function prepareExampleSet(files: ClientFiles, name: string, id: string, scratch: string): Promise<ExampleSet> {
   const file = await uploadedFile(files, id, `${name}_file`)
   const { path, findings } = await prepareExamples(file, async () => {
     await makeFolder(scratch, 0o700)
@@ -118,22 +124,25 @@ async function prepared(files: ClientFiles, name: string, id: string, scratch: s
   return { data, longestBytes: findings.longestBytes }
 }
 
-/** Lets the program warn if it will not finish in time. */
+/** Passes the time limit to the program, so that it can warn if it will not finish in time. */
 export function withTimeLimit<Job extends { needs: { termMs: number }; env: Record<string, string> }>(job: Job): Job {
   return { ...job, env: { ...job.env, MAX_TIME_SECONDS: String(job.needs.termMs / 1000) } }
 }
 
-/** vLLM loads such an adapter without an error, and then answers like the base model. */
+/** Refuses a combination in which vLLM would load the adapter without an error, but behave like the base model. */
 function refuseIgnoredAdapter(command: readonly string[], model: ModelFiles | undefined): void {
   const type = (model && shapeOf(model))?.modelType ?? ''
-  if (LOADED_AS_TEXT.includes(type) && /\bvllm/.test(command.join(' ')))
+  if (TEXT_ONLY_MODEL_TYPES.includes(type) && /\bvllm/.test(command.join(' ')))
     throw new Error(
       `vLLM would ignore an adapter for the text part of a ${type} model; train it with \`swarm finetune\`, and serve it with \`swarm serve MODEL --adapter DIR\`, which merges it`
     )
 }
 
-/** The estimate holds only for Swarm's own program, and other requirements may lack bitsandbytes. */
-function sizedFor(
+/**
+ * Applies the memory estimate. It is valid only for the built-in program and requirements, because custom ones may lack
+ * bitsandbytes.
+ */
+function applyMemoryEstimate(
   plan: TuningPlan,
   model: ModelFiles | undefined,
   job: JobSubmission,
@@ -141,5 +150,5 @@ function sizedFor(
 ): JobSubmission {
   if (model === undefined || plan.job.requirements !== undefined) return job
   const memory = trainingMemory(model, longestBytes, job.env)
-  return memory === undefined ? job : sized(job, memory)
+  return memory === undefined ? job : withGpuSizing(job, memory)
 }

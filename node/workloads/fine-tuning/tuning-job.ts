@@ -1,4 +1,4 @@
-/** Fine-tuning jobs as OpenAI's API shows them. Times are seconds, and names are those of the API. */
+/** The fine-tuning objects of OpenAI's API, with its field names. Times are in seconds. */
 import type { CreateRequest } from './create-request.ts'
 import type { Unfinished } from './unfinished.ts'
 import type { Cost } from '../../jobs/costs/job-cost.ts'
@@ -28,18 +28,18 @@ export interface TuningJob {
   result_files: string[]
   trained_tokens: number | null
   error: { code: string; message: string; param: string | null } | null
-  /** `auto` leaves the choice to the program that trains. */
+  /** With `auto`, the training program chooses the value. */
   hyperparameters: CreateRequest['hyperparameters']
   method: { type: 'supervised'; supervised: Pick<CreateRequest, 'hyperparameters'> }
   seed: number
   estimated_finish: number | null
   integrations: never[]
   metadata: Record<string, string> | null
-  /** Not in OpenAI's API: why the job does not go on at the moment, such as a full disk. */
+  /** Not in OpenAI's API: why the job is currently blocked, such as a full disk. */
   waits?: string
   /** Not in OpenAI's API: how far a stopped job got. Its adapter is listed as a checkpoint. */
   unfinished?: Unfinished
-  /** Not in OpenAI's API: these four are as for a Swarm job. */
+  /** Not in OpenAI's API: the price and cost fields, with the same meaning as for a Swarm job. */
   prices?: PriceRange[]
   unitsPerJob?: number
   isPriceCeiling?: boolean
@@ -67,20 +67,20 @@ export interface TuningCheckpoint {
   step_number: number
 }
 
-/** What is kept of a job besides what clients see. */
+/** The stored record of a job: the API object, plus internal state. */
 export interface TuningRecord {
   job: TuningJob
   createdMs?: number
   service: string
   suffix: string
-  /** The base model, by which an adapter is known to fit. */
+  /** Identifies the base model, to check that an adapter still matches its service. */
   base: string
-  /** The job that trains, once it is submitted. */
+  /** The ID of the Swarm job that does the training, once it is submitted. */
   swarmJob?: string
-  /** It was cancelled, and its program may still return an adapter. */
+  /** True if the job was cancelled, but its program may still return an adapter. */
   awaitsAdapter?: boolean
   checkpoints: TuningCheckpoint[]
-  /** The adapters by the names of their models, each with its folder in `adapters`. */
+  /** Maps each model name to its adapter's subdirectory in `adapters`. */
   adapters: Record<string, string>
 }
 
@@ -88,7 +88,7 @@ export function hasEnded({ status }: TuningJob): boolean {
   return status === 'succeeded' || status === 'failed' || status === 'cancelled'
 }
 
-/** `ft:chat:support:1a2b3c4d`, as OpenAI names its models. */
+/** A fine-tuned model's name in OpenAI's style, such as `ft:chat:support:1a2b3c4d`. */
 export function modelName({ id }: TuningJob, service: string, suffix: string): string {
   return `ft:${service}:${suffix}:${id.slice(-8)}`
 }

@@ -1,11 +1,11 @@
-/** One fine-tuning job from its submission to the adapter that answers, and what is kept of it. */
+/** Runs one fine-tuning job, from submission until its adapter is served, and persists its state. */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { JobId, Outcome } from '../../../protocol/messages/messages.ts'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import type { LogEvent } from '../../core/events/events.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { JobPhase } from '../../jobs/job.ts'
 import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
@@ -15,7 +15,7 @@ import { countLines } from './example-counts.ts'
 import type { JobFolder } from './job-folder.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { submitTraining, type TuningParts } from './training.ts'
-import { adapterOutput, csvOf, readResult, stepsOf, takeAdapter, type TrainingResult } from './training-result.ts'
+import { adapterOutput, csvOf, readResult, stepsOf, copyAdapter, type TrainingResult } from './training-result.ts'
 import { hasEnded, modelName, type TuningJob, type TuningRecord, TuningStatus } from './tuning-job.ts'
 import { readUnfinished, unfinishedText } from './unfinished.ts'
 import { newId, nowS } from '../client-files/client-files.ts'
@@ -28,9 +28,9 @@ export class TuningRun implements Workload {
   readonly folder: JobFolder
   readonly #parts: TuningParts
   readonly #state: SavedState<TuningRecord>
-  readonly #left = new AbortController()
+  readonly #detached = new AbortController()
   #hasWarnedOfTime = false
-  #ended = Promise.resolve()
+  #running = Promise.resolve()
 
   constructor(parts: TuningParts, folder: JobFolder, record: TuningRecord) {
     this.#parts = parts
@@ -42,7 +42,7 @@ export class TuningRun implements Workload {
     return this.#state.value
   }
 
-  /** The job as its client sees it. */
+  /** The job as API clients see it. */
   get job(): TuningJob {
     const { trouble, value } = this.#state
     const job = { ...value.job, ...costField(this.#parts.node.costs.of(this.folder.workload)) }
@@ -50,21 +50,21 @@ export class TuningRun implements Workload {
   }
 
   start(): void {
-    this.#ended = this.#train(this.#left.signal).catch(async (error: unknown) => {
-      if (!this.#left.signal.aborted && !isStopping(error))
+    this.#running = this.#train(this.#detached.signal).catch(async (error: unknown) => {
+      if (!this.#detached.signal.aborted && !isStopping(error))
         await this.#fail('training_failed', (error as Error).message)
     })
   }
 
   async leave(): Promise<void> {
-    this.#left.abort()
+    this.#detached.abort()
     await this.#state.close()
-    await this.#ended
+    await this.#running
   }
 
   async cancel(): Promise<void> {
     const hasChanged = await this.#state.change((record) =>
-      ended({ ...record, awaitsAdapter: record.swarmJob !== undefined }, { status: TuningStatus.cancelled })
+      markEnded({ ...record, awaitsAdapter: record.swarmJob !== undefined }, { status: TuningStatus.cancelled })
     )
     if (hasChanged) await this.log({ message: 'The job was cancelled' })
     const { swarmJob } = this.record
@@ -77,9 +77,9 @@ export class TuningRun implements Workload {
     if (name !== undefined) await rm(this.folder.adapter(name), { recursive: true, force: true })
   }
 
-  /** Tells of something that has happened. */
+  /** Appends an event to the job's event log. */
   async log(event: Parameters<JobFolder['log']>[0]): Promise<void> {
-    await this.#state.settle(() => {
+    await this.#state.changeWithRetry(() => {
       this.folder.log(event)
       return undefined
     })
@@ -89,12 +89,12 @@ export class TuningRun implements Workload {
     const { node } = this.#parts
     const swarmJob = this.record.swarmJob ?? (await this.#submit())
     node.costs.add(swarmJob, [this.folder.workload])
-    // It was cancelled before there was anything to stop, or before this node restarted.
+    // The job was cancelled before the Swarm job existed, or before this node restarted.
     if (hasEnded(this.record.job)) await node.stop(swarmJob).catch(() => {})
-    const outcome = await this.#follow(swarmJob, signal)
-    if (outcome?.cause !== 'succeeded') await this.#takeUnfinished(swarmJob, signal)
+    const outcome = await this.#waitForJob(swarmJob, signal)
+    if (outcome?.cause !== 'succeeded') await this.#saveUnfinished(swarmJob, signal)
     if (hasEnded(this.record.job)) {
-      await this.#state.settle((record) => ({ ...record, awaitsAdapter: false }))
+      await this.#state.changeWithRetry((record) => ({ ...record, awaitsAdapter: false }))
       return
     }
     if (outcome?.cause === 'stopped') return await this.#end({ status: TuningStatus.cancelled }, 'The job was stopped')
@@ -106,51 +106,56 @@ export class TuningRun implements Workload {
     const { providers } = await node.result(swarmJob)
     const output = adapterOutput({ providers }) ?? providers.find(({ missing }) => !missing)?.folder
     if (output === undefined) return await this.#fail('result_lost', 'the provider did not return the adapter')
-    await this.#take(output, signal)
+    await this.#deployAdapter(output, signal)
   }
 
   async #submit(): Promise<string> {
     const swarmJob = await submitTraining(this.#parts, this.folder, this.record)
-    await this.#state.settle((record) => ({ ...record, swarmJob }))
+    await this.#state.changeWithRetry((record) => ({ ...record, swarmJob }))
     await this.log({ message: `Looking for a provider, as job ${swarmJob}` })
     return swarmJob
   }
 
-  /** Resolves when the job has ended. Rejects if `signal` aborts first, and then the job goes on. */
-  async #follow(job: JobId, signal: AbortSignal): Promise<Outcome | undefined> {
+  /** Resolves when the job has ended. Rejects if `signal` aborts first, in which case the job keeps running. */
+  async #waitForJob(job: JobId, signal: AbortSignal): Promise<Outcome | undefined> {
     const { node } = this.#parts
-    const over = new AbortController()
+    const stopLogging = new AbortController()
     const sinceAt = this.record.job.created_at * 1000
-    const heard = this.#hear(node.events({ job, sinceAt, signal: AbortSignal.any([signal, over.signal]) }))
+    const logging = this.#logEvents(
+      node.events({ job, sinceAt, signal: AbortSignal.any([signal, stopLogging.signal]) })
+    )
     try {
       const { phase } = await node.wait(job, { until: 'running', signal })
       if (phase === JobPhase.running) await this.#onRunning()
       return (await node.wait(job, { signal })).outcome
     } finally {
-      over.abort()
-      await heard
+      stopLogging.abort()
+      await logging
     }
   }
 
-  /** What happened before a restart of this node is not told again, because it is no longer in memory. */
-  async #hear(events: AsyncIterable<LogEvent>): Promise<void> {
+  /**
+   * Logs the Swarm job's progress events. Events from before a node restart are not repeated, because they are no
+   * longer in memory.
+   */
+  async #logEvents(events: AsyncIterable<LogEvent>): Promise<void> {
     const message = 'The provider was lost; the job resumes from its last checkpoint on another provider'
-    let obstacle = ''
+    let priceProblem = ''
     try {
       for await (const { event, step, metrics, job } of events) {
         if (event === 'job:progress') await this.#onStep(Number(step), metrics as Record<string, number | null>)
         if (event === 'job:attempt-lost') await this.log({ level: 'warn', message })
-        if (event !== 'job:attempt-failed' || obstacle !== '') continue
-        obstacle = priceProblemText(this.#parts.node.jobs().find((one) => one.job === job)?.funnel)
-        if (obstacle !== '') await this.log({ level: 'warn', message: `The job is waiting: ${obstacle}` })
+        if (event !== 'job:attempt-failed' || priceProblem !== '') continue
+        priceProblem = priceProblemText(this.#parts.node.jobs().find((one) => one.job === job)?.funnel)
+        if (priceProblem !== '') await this.log({ level: 'warn', message: `The job is waiting: ${priceProblem}` })
       }
     } catch {
-      // The signal has aborted, or the node ends.
+      // The signal was aborted, or the node is shutting down.
     }
   }
 
   async #onRunning(): Promise<void> {
-    const hasChanged = await this.#state.settle(({ job, ...record }) =>
+    const hasChanged = await this.#state.changeWithRetry(({ job, ...record }) =>
       job.status === TuningStatus.queued ? { ...record, job: { ...job, status: TuningStatus.running } } : undefined
     )
     if (hasChanged) await this.log({ message: 'Fine-tuning job started' })
@@ -158,8 +163,8 @@ export class TuningRun implements Workload {
 
   async #onStep(step: number, metrics: Record<string, number | null>): Promise<void> {
     const { train_loss: loss, total_steps: total } = metrics
-    const place = typeof total === 'number' ? `${step}/${total}` : String(step)
-    const message = `Step ${place}: training loss=${typeof loss === 'number' ? loss.toFixed(4) : 'unknown'}`
+    const progress = typeof total === 'number' ? `${step}/${total}` : String(step)
+    const message = `Step ${progress}: training loss=${typeof loss === 'number' ? loss.toFixed(4) : 'unknown'}`
     await this.log({ message, type: 'metrics', data: { step, ...metrics } })
     const { projected_s: projectedS } = metrics
     if (typeof projectedS !== 'number' || this.#hasWarnedOfTime) return
@@ -169,7 +174,7 @@ export class TuningRun implements Workload {
   }
 
   /** Keeps the adapter of a stopped program as a checkpoint. It never becomes the job's `fine_tuned_model`. */
-  async #takeUnfinished(swarmJob: JobId, signal: AbortSignal): Promise<void> {
+  async #saveUnfinished(swarmJob: JobId, signal: AbortSignal): Promise<void> {
     const { node, adapters } = this.#parts
     const result = await node.result(swarmJob).catch((error: unknown) => {
       if (isStopping(error)) throw error
@@ -182,44 +187,44 @@ export class TuningRun implements Workload {
     const { job, service, suffix } = this.record
     const model = `${modelName(job, service, suffix)}:ckpt-step-${unfinished.step}`
     const partial = await readResult(output)
-    if (!(await this.#keep(output, model, partial, signal))) return
+    if (!(await this.#saveAdapters(output, model, partial, signal))) return
     await this.#logCounts(partial)
     await this.log({ level: 'warn', message: `Saved the checkpoint ${model}; ${unfinishedText(unfinished)}` })
-    await this.#state.settle((record) => ({ ...record, job: { ...record.job, unfinished } }))
-    adapters.renew(service)
+    await this.#state.changeWithRetry((record) => ({ ...record, job: { ...record.job, unfinished } }))
+    adapters.refresh(service)
     await rm(join(this.folder.dir, 'result'), { recursive: true, force: true }).catch(() => {})
   }
 
-  /** Takes what the program has written, and brings the adapter into the service. */
-  async #take(output: string, signal: AbortSignal): Promise<void> {
+  /** Stores the program's output, and loads the adapter into the service. */
+  async #deployAdapter(output: string, signal: AbortSignal): Promise<void> {
     const { adapters } = this.#parts
     const { job, service, suffix } = this.record
     const result = await readResult(output)
     await this.#logCounts(result)
     const last = result.metrics.at(-1)
-    const told = this.folder.events().find(({ type }) => type === 'metrics')?.data?.['step'] ?? 0
-    // The program ends right after its last report, which may never have been sent.
-    if (last !== undefined && last.step > told)
+    const lastLoggedStep = this.folder.events().find(({ type }) => type === 'metrics')?.data?.['step'] ?? 0
+    // The program exits right after its last progress report, which may therefore never have been sent.
+    if (last !== undefined && last.step > lastLoggedStep)
       await this.#onStep(last.step, { train_loss: last.train_loss ?? null, total_steps: last.step })
 
     const model = modelName(job, service, suffix)
-    if (!(await this.#keep(output, model, result, signal)))
+    if (!(await this.#saveAdapters(output, model, result, signal)))
       return await this.#fail(
         'no_adapter',
         'there are no weights in $SWARM_OUTPUT/adapter: the program wrote none, or they were too large to download'
       )
     await this.log({ message: `New fine-tuned model created: ${model}` })
 
-    adapters.renew(service)
-    const missing = await adapters.untilLoaded(service, model, signal)
+    adapters.refresh(service)
+    const loadError = await adapters.untilLoaded(service, model, signal)
     if (hasEnded(this.record.job) || signal.aborted) return
-    if (missing !== '') {
-      const message = `No replica of ${service} has the new model yet (${missing}); replicas that start later will also load it`
+    if (loadError !== '') {
+      const message = `No replica of ${service} has the new model yet (${loadError}); replicas that start later will also load it`
       await this.log({ level: 'warn', message })
     }
     const done = { status: TuningStatus.succeeded, fine_tuned_model: model }
     await this.#end(done, 'The job has successfully completed')
-    // All of it that is needed was copied.
+    // Everything needed from the result directory has been copied.
     await rm(join(this.folder.dir, 'result'), { recursive: true, force: true }).catch(() => {})
   }
 
@@ -228,23 +233,26 @@ export class TuningRun implements Workload {
       await this.log({ level: isLossy ? 'warn' : 'info', message: `The ${text}` })
   }
 
-  /** Copies the adapters. What was trained is worth waiting for until the disk has room. @returns false if there are none */
-  async #keep(output: string, model: string, result: TrainingResult, signal: AbortSignal): Promise<boolean> {
+  /**
+   * Copies the adapters. If the disk is full, it retries until there is space, so that the training is not lost.
+   * @returns false if there is no adapter
+   */
+  async #saveAdapters(output: string, model: string, result: TrainingResult, signal: AbortSignal): Promise<boolean> {
     const { id, result_files: files } = this.record.job
     for (;;)
       try {
-        if (!(await takeAdapter(join(output, 'adapter'), this.folder.adapter(id)))) return false
+        if (!(await copyAdapter(join(output, 'adapter'), this.folder.adapter(id)))) return false
         const adapters = { [model]: id }
         for (const step of await stepsOf(output)) {
           const name = `${id}-${step}`
-          const isKept = await takeAdapter(join(output, 'checkpoints', String(step)), this.folder.adapter(name))
+          const isKept = await copyAdapter(join(output, 'checkpoints', String(step)), this.folder.adapter(name))
           if (isKept) adapters[`${model}:ckpt-step-${step}`] = name
         }
         const csv = Buffer.from(csvOf(result))
         const file =
           files[0] ??
           (await this.#parts.files.add({ filename: 'step_metrics.csv', purpose: 'fine-tune-results' }, csv)).id
-        await this.#state.settle((record) => trained(record, model, adapters, result, file))
+        await this.#state.changeWithRetry((record) => withTrainingResult(record, model, adapters, result, file))
         return true
       } catch (error) {
         if (!isDiskFull(error) && !(error instanceof RefusedError && error.code === 'disk_full')) throw error
@@ -258,26 +266,29 @@ export class TuningRun implements Workload {
   }
 
   async #end(end: Partial<TuningJob>, message: string): Promise<void> {
-    const hasChanged = await this.#state.settle((record) => ended(record, end))
+    const hasChanged = await this.#state.changeWithRetry((record) => markEnded(record, end))
     if (hasChanged) await this.log({ level: end.status === TuningStatus.failed ? 'error' : 'info', message })
   }
 }
 
-/** A job ends once: it may have been cancelled meanwhile. */
-function ended({ job, ...record }: TuningRecord, end: Partial<TuningJob>): TuningRecord | undefined {
+/** Marks a job as ended. Returns undefined if it already is, for example because it was cancelled meanwhile. */
+function markEnded({ job, ...record }: TuningRecord, end: Partial<TuningJob>): TuningRecord | undefined {
   return hasEnded(job) ? undefined : { ...record, job: { ...job, ...end, finished_at: nowS() } }
 }
 
-/** @param file the id of the file with the metrics */
-function trained(
+/**
+ * Adds the training results to a record.
+ * @param file the ID of the metrics file
+ */
+function withTrainingResult(
   { job, ...record }: TuningRecord,
   model: string,
   adapters: Record<string, string>,
   { metrics, n_epochs, batch_size, trained_tokens }: TrainingResult,
   file: string
 ): TuningRecord {
-  const { hyperparameters: asked } = job
-  const hyperparameters = { ...asked, ...given({ n_epochs, batch_size }) }
+  const { hyperparameters: requested } = job
+  const hyperparameters = { ...requested, ...omitUndefined({ n_epochs, batch_size }) }
   const checkpoints = Object.keys(adapters).map((name) => {
     const step = name === model ? (metrics.at(-1)?.step ?? 0) : Number(name.split('-').at(-1))
     const { train_loss, valid_loss } = metrics.find((one) => one.step === step) ?? {}
@@ -287,7 +298,7 @@ function trained(
       created_at: nowS(),
       fine_tuned_model_checkpoint: name,
       fine_tuning_job_id: job.id,
-      metrics: { step, ...given({ train_loss: train_loss ?? undefined, valid_loss: valid_loss ?? undefined }) },
+      metrics: { step, ...omitUndefined({ train_loss: train_loss ?? undefined, valid_loss: valid_loss ?? undefined }) },
       step_number: step
     }
   })

@@ -1,8 +1,8 @@
-/** Reads the marker in the adapter of a stopped fine-tuning. */
+/** Reads `unfinished.json`, which marks the adapter of a fine-tuning job that was stopped early. */
 import { lstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as z from 'zod'
-import { valueIn } from '../../core/text/json.ts'
+import { tryParseJson } from '../../core/text/json.ts'
 
 const MAX_JSON_BYTES = 65_536
 const UnfinishedSchema = z.object({ step: z.int().positive(), total_steps: z.int().positive() })
@@ -17,11 +17,11 @@ export function unfinishedText({ step, total_steps }: Unfinished): string {
   return `the adapter is unfinished: training stopped after step ${step} of ${total_steps}`
 }
 
-/** A provider wrote the file, so it may be anything. Undefined unless it is a small regular file with JSON. */
+/** Reads an untrusted file from a provider. Returns undefined unless it is a small regular file with valid JSON. */
 export function readSmallJson(file: string): unknown {
   try {
     const info = lstatSync(file)
-    return info.isFile() && info.size <= MAX_JSON_BYTES ? valueIn(readFileSync(file, 'utf8')) : undefined
+    return info.isFile() && info.size <= MAX_JSON_BYTES ? tryParseJson(readFileSync(file, 'utf8')) : undefined
   } catch {
     return undefined
   }

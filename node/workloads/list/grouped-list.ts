@@ -1,7 +1,7 @@
 /** Lists what the user submitted: single jobs, and one row for each service, map, study and pipeline. */
 import type { HistoryPage, HistoryQuery } from '../../jobs/history/pages.ts'
 import { NO_PARENT } from '../../jobs/history/parent-index.ts'
-import { isCalled, type Parent, parentKey } from '../../jobs/parent.ts'
+import { matchesParent, type Parent, parentKey } from '../../jobs/parent.ts'
 import { newestFirst, type Position } from '../../jobs/history/query.ts'
 import type { JobQuery, ListedJob } from '../../jobs/job.ts'
 import type { Maps } from '../maps/maps.ts'
@@ -12,7 +12,7 @@ import { type GroupedPage, isWorkload, positionOf, type Row, rowsOf } from './pa
 import {
   isActive,
   mapRow,
-  matchesWords,
+  matchesNameAndText,
   pipelineRow,
   removedRow,
   rowMatches,
@@ -23,7 +23,7 @@ import {
   type WorkloadRow
 } from './rows.ts'
 
-const USUAL_LIMIT = 1000
+const DEFAULT_LIMIT = 1000
 
 export interface GroupedListParts {
   node: { listJobs: (query: HistoryQuery) => Promise<HistoryPage> }
@@ -33,10 +33,13 @@ export interface GroupedListParts {
   steps: Pick<Steps, 'list'>
 }
 
-/** The workloads that the node has now. */
-interface Present {
+/** The workloads that currently exist on the node. */
+interface ExistingWorkloads {
   rows: Map<string, WorkloadRow>
-  /** Kinds that could not be listed. Their jobs are shown one by one, since they would seem removed otherwise. */
+  /**
+   * The kinds that could not be listed. Their jobs are shown individually, because their workloads would otherwise
+   * appear removed.
+   */
   unknown: Set<Parent['kind']>
 }
 
@@ -47,11 +50,13 @@ export class GroupedList {
     this.#parts = parts
   }
 
-  /** `limit` counts rows. With `parent`, the page has the jobs of that workload, and its row whatever the filters are. */
+  /**
+   * `limit` counts rows. With `parent`, the page has that workload's jobs, plus its own row regardless of the filters.
+   */
   async page(query: JobQuery): Promise<GroupedPage> {
     if (query.parent !== undefined)
-      return { ...(await this.#parts.node.listJobs(query)), workloads: await this.#called(query.parent) }
-    const { limit = USUAL_LIMIT } = query
+      return { ...(await this.#parts.node.listJobs(query)), workloads: await this.#rowsNamed(query.parent) }
+    const { limit = DEFAULT_LIMIT } = query
     const before = query.before === undefined ? undefined : readCursor(query.before)
     const found = await this.#rows(query, before, limit + 1)
     const rows = found.slice(0, limit)
@@ -63,23 +68,23 @@ export class GroupedList {
     }
   }
 
-  /** The newest `count` rows after `before`, and maybe older ones too, the newest first. */
+  /** Returns at least the `count` newest rows after the cursor `before`, newest first. */
   async #rows(query: JobQuery, before: Position | undefined, count: number): Promise<Row[]> {
-    // The dashboard keeps asking for these, and they do not need the files of ended workloads.
+    // The dashboard polls for active rows constantly, so avoid reading the files of ended workloads for them.
     const isActiveOnly = query.states?.every((state) => state === 'active') === true
     const { rows, unlisted } = await this.#workloads(isActiveOnly)
     const isOnPage = (row: Row): boolean => before === undefined || newestFirst(before, positionOf(row)) < 0
     const find = async (within: string[], states = query.states): Promise<ListedJob[]> => {
       if (within.length === 0 || states?.length === 0) return []
-      const asked = { ...query, states, within, before: undefined, olderThan: before, limit: count }
-      return (await this.#parts.node.listJobs(asked)).jobs
+      const jobQuery = { ...query, states, within, before: undefined, olderThan: before, limit: count }
+      return (await this.#parts.node.listJobs(jobQuery)).jobs
     }
-    // A workload that does not fit shows those of its jobs that fit by something of their own.
+    // If a workload does not match the query, those of its jobs that match on their own are shown individually.
     const hidden = rows.filter((row) => !rowMatches(row, query))
     const jobStates = query.states?.filter((state) => !WORKLOAD_STATES.has(state)) ?? []
     const liveStates = query.states?.filter((state) => state === 'active' || state === 'running') ?? []
     const found = await Promise.all([
-      find([NO_PARENT, ...unlisted, ...hidden.filter((row) => isAskedForJobs(row, query)).map(parentKey)]),
+      find([NO_PARENT, ...unlisted, ...hidden.filter((row) => shouldSearchJobs(row, query)).map(parentKey)]),
       find(hidden.map(parentKey), jobStates),
       // A job that outlives its workload may still cost money.
       find(hidden.filter((row) => !isActive(row)).map(parentKey), liveStates)
@@ -87,14 +92,14 @@ export class GroupedList {
     return rowsOf([{ jobs: found.flat(), workloads: rows.filter((row) => rowMatches(row, query) && isOnPage(row)) }])
   }
 
-  async #called(word: string): Promise<WorkloadRow[]> {
-    return (await this.#workloads(false)).rows.filter((row) => isCalled(row, word))
+  async #rowsNamed(parentName: string): Promise<WorkloadRow[]> {
+    return (await this.#workloads(false)).rows.filter((row) => matchesParent(row, parentName))
   }
 
-  /** The present and the removed ones. `unlisted` has the keys of those whose kind could not be listed. */
+  /** The rows of existing and removed workloads. `unlisted` has the keys of those whose kind could not be listed. */
   async #workloads(isActiveOnly: boolean): Promise<{ rows: WorkloadRow[]; unlisted: string[] }> {
     const { totals = [] } = await this.#parts.node.listJobs({ totals: true })
-    const { rows, unknown } = await this.#present(isActiveOnly)
+    const { rows, unknown } = await this.#listExisting(isActiveOnly)
     const unlisted: string[] = []
     for (const total of totals) {
       const key = parentKey(total)
@@ -104,10 +109,10 @@ export class GroupedList {
     return { rows: [...rows.values()], unlisted }
   }
 
-  async #present(isActiveOnly: boolean): Promise<Present> {
+  async #listExisting(isActiveOnly: boolean): Promise<ExistingWorkloads> {
     const { services, maps, studies, steps } = this.#parts
     const unknown = new Set<Parent['kind']>()
-    const listed = async <View>(kind: Parent['kind'], list: () => Promise<View[]>): Promise<View[]> => {
+    const listOrEmpty = async <View>(kind: Parent['kind'], list: () => Promise<View[]>): Promise<View[]> => {
       try {
         return await list()
       } catch {
@@ -116,18 +121,18 @@ export class GroupedList {
       }
     }
     const [allServices, allMaps, allStudies, pipelines] = await Promise.all([
-      listed('service', async () => (await services.list()).services),
-      listed('map', async () => await maps.list({ isActiveOnly })),
-      listed('study', async () => await studies.list({ isActiveOnly })),
-      listed('pipeline', async () => await steps.list({ isActiveOnly }))
+      listOrEmpty('service', async () => (await services.list()).services),
+      listOrEmpty('map', async () => await maps.list({ isActiveOnly })),
+      listOrEmpty('study', async () => await studies.list({ isActiveOnly })),
+      listOrEmpty('pipeline', async () => await steps.list({ isActiveOnly }))
     ])
     const allSteps = pipelines.flatMap((pipeline) => pipeline.steps)
-    const ownMaps = allMaps.filter(
+    const standaloneMaps = allMaps.filter(
       ({ name, output }) => !allSteps.some((step) => step.map === name && step.output === output)
     )
     const rows = [
       ...allServices.map(serviceRow),
-      ...ownMaps.map(mapRow),
+      ...standaloneMaps.map(mapRow),
       ...allStudies.map(studyRow),
       ...pipelines.map(pipelineRow)
     ]
@@ -135,10 +140,13 @@ export class GroupedList {
   }
 }
 
-/** Whether a filter asks for what only a job in it can have: an ID, or a trial's or step's own words. */
-function isAskedForJobs(workload: WorkloadRow, query: JobQuery): boolean {
-  const hasOwnWords = workload.kind === 'study' || workload.kind === 'pipeline'
-  return query.id !== undefined || (hasOwnWords && !matchesWords(workload, query))
+/**
+ * Whether the query may match only the workload's jobs: it has a job ID, or text that may be specific to a trial or
+ * step.
+ */
+function shouldSearchJobs(workload: WorkloadRow, query: JobQuery): boolean {
+  const hasJobSpecificText = workload.kind === 'study' || workload.kind === 'pipeline'
+  return query.id !== undefined || (hasJobSpecificText && !matchesNameAndText(workload, query))
 }
 
 function cursorOf({ submittedAt, job }: Position): string {

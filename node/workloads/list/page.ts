@@ -1,4 +1,4 @@
-/** A page of the grouped list, and the order of its rows. The command line and the browser use this too. */
+/** A page of the grouped list, and the order of its rows. The CLI and the dashboard use this module too. */
 import { parentKey } from '../../jobs/parent.ts'
 import { newestFirst, type Position } from '../../jobs/history/query.ts'
 import type { JobPage, ListedJob } from '../../jobs/job.ts'
@@ -7,7 +7,7 @@ import type { WorkloadRow } from './rows.ts'
 export type Row = ListedJob | WorkloadRow
 
 export interface GroupedPage extends JobPage {
-  /** Absent from nodes of 0.5.0 and older, which list each job. */
+  /** Absent in responses from nodes of 0.5.0 and older, which list each job individually. */
   workloads?: WorkloadRow[] | undefined
 }
 
@@ -24,7 +24,7 @@ export function newestRowFirst(a: Row, b: Row): number {
   return newestFirst(positionOf(a), positionOf(b))
 }
 
-/** The rows of consecutive pages. A row that has moved to another page in between is listed once. */
+/** Merges consecutive pages. A row that moved to another page between requests is listed once. */
 export function rowsOf(pages: readonly GroupedPage[]): Row[] {
   const all = pages.flatMap(({ jobs, workloads = [] }): Row[] => [...jobs, ...workloads])
   const copies = Map.groupBy(all, (row) => positionOf(row).job)

@@ -1,6 +1,6 @@
-/** What each kind of workload shows in its row, and which filters the row passes. */
+/** Builds the list row of each kind of workload, and matches rows against filters. */
 import type * as z from 'zod'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { type Cost, costField } from '../../jobs/costs/job-cost.ts'
 import type { ParentTotal } from '../../jobs/history/parent-index.ts'
 import type { JobQuery } from '../../jobs/job.ts'
@@ -12,8 +12,8 @@ import type { WorkloadRowSchema } from './schema.ts'
 
 export type WorkloadRow = z.infer<typeof WorkloadRowSchema>
 
-/** The job states under which a filter finds a workload in each of its own states. */
-const FILTERED_AS: Readonly<Record<string, readonly string[]>> = {
+/** For each workload state, the job state filters that match it. */
+const FILTERS_BY_STATE: Readonly<Record<string, readonly string[]>> = {
   starting: ['active', 'running'],
   ready: ['active', 'running'],
   running: ['active', 'running'],
@@ -26,14 +26,16 @@ const FILTERED_AS: Readonly<Record<string, readonly string[]>> = {
   removed: ['ended']
 }
 
-/** Other states, such as `waiting` and `out-of-memory`, are those of single jobs. */
-export const WORKLOAD_STATES: ReadonlySet<string> = new Set(Object.values(FILTERED_AS).flat())
+/**
+ * The state filters that apply to workloads. Others, such as `waiting` and `out-of-memory`, apply only to single jobs.
+ */
+export const WORKLOAD_STATES: ReadonlySet<string> = new Set(Object.values(FILTERS_BY_STATE).flat())
 
 export function serviceRow(view: ServiceView): WorkloadRow {
   const { state, note, replicas, wanted, overBudget = 0, command = [] } = view
   const ready = replicas.filter((replica) => replica.state === 'ready')
   return {
-    ...shared(view),
+    ...commonFields(view),
     kind: 'service',
     state,
     note,
@@ -46,7 +48,7 @@ export function serviceRow(view: ServiceView): WorkloadRow {
 export function mapRow(view: MapView): WorkloadRow {
   const { state, note, reason, done, failed, pieces, workers, command = [] } = view
   return {
-    ...shared(view),
+    ...commonFields(view),
     kind: 'map',
     state,
     note: note || reason,
@@ -58,7 +60,7 @@ export function mapRow(view: MapView): WorkloadRow {
 
 export function studyRow(view: StudyView): WorkloadRow {
   const { state, note, reason, trials, wanted, command = [] } = view
-  // A trial that was pruned has done its part. One that was stopped with its study has not.
+  // A pruned trial counts as done. One that was stopped along with its study does not.
   const done = trials.filter(
     ({ phase, rungs }) =>
       phase === 'completed' ||
@@ -66,7 +68,7 @@ export function studyRow(view: StudyView): WorkloadRow {
   )
   const running = trials.filter(({ phase }) => phase === 'running')
   return {
-    ...shared(view),
+    ...commonFields(view),
     kind: 'study',
     state,
     note: reason || note,
@@ -79,12 +81,12 @@ export function studyRow(view: StudyView): WorkloadRow {
 export function pipelineRow(view: StepsView): WorkloadRow {
   const { state, note, steps } = view
   const inPhase = (phase: string): StepsView['steps'] => steps.filter((step) => step.phase === phase)
-  const telling = [...inPhase('failed'), ...inPhase('running')].find(({ reason }) => reason !== '')
+  const stepWithReason = [...inPhase('failed'), ...inPhase('running')].find(({ reason }) => reason !== '')
   return {
-    ...shared(view),
+    ...commonFields(view),
     kind: 'pipeline',
     state,
-    note: note ?? (telling === undefined ? '' : `${telling.name}: ${telling.reason}`),
+    note: note ?? (stepWithReason === undefined ? '' : `${stepWithReason.name}: ${stepWithReason.reason}`),
     progress: { done: inPhase('done').length, failed: inPhase('failed').length, total: steps.length },
     command: [],
     steps: steps.map(({ name }) => name),
@@ -92,7 +94,7 @@ export function pipelineRow(view: StepsView): WorkloadRow {
   }
 }
 
-/** The row of a workload of which only the jobs are left. */
+/** The row of a removed workload, whose jobs are still in the history. */
 export function removedRow({ kind, name, command, lastJobAt }: ParentTotal): WorkloadRow {
   return {
     kind,
@@ -106,38 +108,42 @@ export function removedRow({ kind, name, command, lastJobAt }: ParentTotal): Wor
   }
 }
 
-/** Its own cost lacks the jobs of an earlier workload of its name, and the total those that the history has dropped. */
+/**
+ * Merges the history's total into a row, using the larger cost per currency. The workload's own cost lacks the jobs of
+ * an earlier workload with the same name, and the total lacks jobs that the history has dropped.
+ */
 export function withTotal(row: WorkloadRow, { lastJobAt, cost }: ParentTotal): WorkloadRow {
   const byCurrency = Map.groupBy([...(row.cost ?? []), ...cost], ({ currency }) => currency)
-  const larger = (own: Cost, all: Cost): Cost => (all.spentMicro > own.spentMicro ? { ...own, ...all } : own)
+  const larger = (workloadCost: Cost, historyCost: Cost): Cost =>
+    historyCost.spentMicro > workloadCost.spentMicro ? { ...workloadCost, ...historyCost } : workloadCost
   return { ...row, lastJobAt, ...costField([...byCurrency.values()].map((costs) => costs.reduce(larger))) }
 }
 
-function shared({
+function commonFields({
   name,
   openedAt,
   endedAt,
   cost
 }: Pick<MapView, 'name' | 'openedAt' | 'endedAt' | 'cost'>): Pick<WorkloadRow, 'name' | 'submittedAt'> {
-  return { name, submittedAt: openedAt, ...given({ endedAt, cost }) }
+  return { name, submittedAt: openedAt, ...omitUndefined({ endedAt, cost }) }
 }
 
 function distinct(names: readonly string[]): string[] {
   return [...new Set(names)].filter((name) => name !== '')
 }
 
-/** Whether a workload itself fits a query. It is recent if it is active, or has been since then. */
+/** Whether a workload itself matches a query. It passes `sinceAt` if it is active, or was active after that time. */
 export function rowMatches(row: WorkloadRow, query: JobQuery): boolean {
   const { states, sinceAt = 0, id } = query
   return (
     id === undefined &&
     (isActive(row) || Math.max(row.submittedAt, row.lastJobAt ?? 0, row.endedAt ?? 0) >= sinceAt) &&
     (states === undefined || filterStates(row).some((state) => states.includes(state))) &&
-    matchesWords(row, query)
+    matchesNameAndText(row, query)
   )
 }
 
-export function matchesWords(row: WorkloadRow, { name, text = '' }: JobQuery): boolean {
+export function matchesNameAndText(row: WorkloadRow, { name, text = '' }: JobQuery): boolean {
   const searched = [row.name, row.command.join(' '), ...(row.steps ?? [])].join('\n')
   return (name === undefined || row.name === name) && searched.toLowerCase().includes(text.toLowerCase())
 }
@@ -152,6 +158,6 @@ export function isActive(row: WorkloadRow): boolean {
 }
 
 function filterStates(row: WorkloadRow): readonly string[] {
-  const states = FILTERED_AS[hasFailed(row) ? 'failed' : row.state] ?? []
+  const states = FILTERS_BY_STATE[hasFailed(row) ? 'failed' : row.state] ?? []
   return (row.progress?.failed ?? 0) > 0 ? [...states, 'failed'] : states
 }

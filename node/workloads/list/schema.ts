@@ -1,4 +1,4 @@
-/** API schema of a workload as one row of the list of jobs. */
+/** The API schema of a workload's row in the job list. */
 import * as z from 'zod'
 import { Count } from '../../core/schema.ts'
 import { CostField } from '../../jobs/costs/schema.ts'

@@ -1,4 +1,4 @@
-/** Runs one map: decides with `protocol/map` who does what, and ends when all pieces are over. */
+/** Runs one map: assigns pieces to workers with `protocol/map`, and ends once every piece has succeeded or failed. */
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Dispatcher } from '../../../protocol/map/dispatcher.ts'
@@ -9,12 +9,12 @@ import type { Run } from '../base/runs.ts'
 import { SavedState } from '../base/saved-state.ts'
 import { Checker } from './checking/checker.ts'
 import { PieceList } from './inputs/piece-list.ts'
-import { Collector, type Final } from './results/collector.ts'
+import { Collector, type FinalResult } from './results/collector.ts'
 import type { MapSetup, MapView } from './setup.ts'
-import type { Arrived } from './workers/worker-link.ts'
+import type { DownloadedResult } from './workers/worker-link.ts'
 import { runningJobs } from './workers/running-jobs.ts'
 import { type MapNode, Workers } from './workers/workers.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { ALL_RESULTS } from './results/result-folder.ts'
 import { MapState } from './state.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
@@ -22,32 +22,32 @@ import { type Costs, costView, estimatedCost, roundedCosts, withUsage } from './
 import { billedGraceMs } from '../../../protocol/fit/paid-grace.ts'
 import { pricesOf } from '../base/program-job.ts'
 
-/** How often slow pieces are looked for, and people see how far it is. */
+/** The interval for detecting stragglers and updating the progress. */
 const TICK_MS = 1_000
-/** The journal has what a map costs no older than this. */
-const COST_MS = 60_000
-/** Jobs take about this long to end, and cost until then. */
-const ENDING_MS = 5_000
-/** A node that ends waits no longer than this for a map that is ending too. */
-const LEAVE_MS = 5_000
-/** If so many of the first pieces fail and none is done, the program is taken to be wrong. */
-const HOPELESS = 10
-/** More than anybody can lease. */
-const MOST_WORKERS = 1_000
-/** Workers can send any number of warnings. */
+/** How often the map's cost is saved to the journal. */
+const COST_SAVE_INTERVAL_MS = 60_000
+/** Jobs take about this long to stop, and are billed until then. */
+const JOB_STOP_MS = 5_000
+/** At node shutdown, the maximum wait for a map that is already ending. */
+const SHUTDOWN_WAIT_MS = 5_000
+/** The program is considered broken if this many pieces fail before any succeeds. */
+const MAX_INITIAL_FAILURES = 10
+/** An upper bound on workers, higher than anyone can lease. */
+const MAX_WORKERS = 1_000
+/** A limit is needed, because workers can send any number of warnings. */
 const MAX_WARNINGS = 20
-const NONE_CHECKED =
+const NOTHING_CHECKED_WARNING =
   '--check compared no results in this run: it checks only a share of the newly done pieces, and needs a second provider with the same GPU model'
 
 export interface MapRunOptions {
   node: MapNode
   folder: WorkloadFolder<MapSetup>
-  /** Folder with a folder for the log of each job. */
+  /** The directory with one log subdirectory per job. */
   logs: string
   setup: MapSetup
-  /** Whether jobs of an earlier life of this node may still run. */
+  /** Whether jobs from before a node restart may still be running. */
   isResumed: boolean
-  /** Monotonic, ms. */
+  /** A monotonic clock, in ms. */
   now: () => number
   onChange: () => void
 }
@@ -60,19 +60,19 @@ export class MapRun implements Run<MapView> {
   readonly #dispatcher: Dispatcher
   readonly #checker: Checker
   readonly #workers: Workers
-  readonly #left = Promise.withResolvers<void>()
+  readonly #closed = Promise.withResolvers<void>()
   readonly #timer: NodeJS.Timeout
   readonly #warnings: Set<string>
   readonly #resultWarnings: Set<string>
   #loopProblem: string | undefined
   #isEnding = false
-  /** Answers to checks that are being compared. Until then, the map is not over. */
+  /** The number of check results that are being compared. The map cannot end until it is 0. */
   #comparing = 0
-  /** What it has cost, and until when. */
+  /** The cost so far, and the time up to which it is counted. */
   #spent: Costs
   #countedAt: number
   #savedAt: number
-  /** Begins with the time, so that it also grows when the node is restarted. */
+  /** Starts at the current time, so that it keeps increasing across node restarts. */
   #version = Date.now()
 
   private constructor(options: MapRunOptions, list: PieceList, collector: Collector) {
@@ -83,7 +83,7 @@ export class MapRun implements Run<MapView> {
     const isReused = collector.outcomes.pieces.total(PiecePhase.done) > 0
     this.#resultWarnings = new Set(isReused ? setup.resultWarnings : [])
     this.#loopProblem = setup.loopProblem
-    this.left = this.#left.promise
+    this.left = this.#closed.promise
     this.#spent = collector.outcomes.spent
     this.#countedAt = this.#savedAt = now()
     this.#state = new SavedState(folder, setup, () => this.#notify())
@@ -106,14 +106,14 @@ export class MapRun implements Run<MapView> {
       dispatcher: this.#dispatcher,
       resultPaths: ALL_RESULTS.map((entry) => join(setup.output, entry)),
       arriving: collector.arriving,
-      wanted: () => this.#wanted(),
+      wanted: () => this.#desiredWorkers(),
       isWanted: (piece) => this.#phaseOf(piece) === PiecePhase.open,
-      onAnswers: async ({ job, provider }, answers) => await this.#onAnswers(job, provider, answers),
+      onAnswers: async ({ job, provider }, answers) => await this.#onResults(job, provider, answers),
       onNoInput: (piece, reason) => {
-        // Another worker may have done it meanwhile.
-        if (this.#phaseOf(piece) === PiecePhase.open) this.#setAside(piece, '', reason)
+        // Another worker may have completed it meanwhile.
+        if (this.#phaseOf(piece) === PiecePhase.open) this.#failPiece(piece, '', reason)
       },
-      onLost: (piece, provider, reason) => this.#setAside(piece, provider, reason),
+      onLost: (piece, provider, reason) => this.#failPiece(piece, provider, reason),
       onWarning: (warning) => {
         if (this.#resultWarnings.size < MAX_WARNINGS) this.#resultWarnings.add(warning)
       },
@@ -122,21 +122,21 @@ export class MapRun implements Run<MapView> {
       },
       onLoopProblem: (problem) => {
         this.#loopProblem ??= problem
-        // Its worker is gone after a restart of the node.
-        void this.#state.settle((saved) => ({ ...saved, loopProblem: this.#loopProblem }))
+        // Persist it, because the worker that reported it is gone after a node restart.
+        void this.#state.changeWithRetry((saved) => ({ ...saved, loopProblem: this.#loopProblem }))
       },
       onChange: () => this.#onChange(),
-      // The end waits for the job that is just being submitted, and that one for this call.
+      // Not awaited, to avoid a deadlock: ending waits for the job submission in progress, which waits for this call.
       giveUp: async (reason) => void this.end(MapState.failed, reason)
     })
     this.#timer = setInterval(() => this.#onTick(), TICK_MS).unref()
   }
 
-  /** Starts a map, or goes on with it. @throws EntryError INPUT, DAMAGED */
+  /** Starts or resumes a map. @throws WorkloadError INPUT, DAMAGED */
   static async start(options: MapRunOptions): Promise<MapRun> {
     const { node, folder, logs, setup, isResumed } = options
     const list = await PieceList.of(setup.sources)
-    // Who enters the command again has perhaps mended what was wrong, so failed pieces are tried again.
+    // A user who re-runs the command may have fixed the problem, so failed pieces are retried.
     const run = new MapRun(options, list, await Collector.open(folder.dir, setup, list, !isResumed))
     node.costs.seed(folder.workload, estimatedCost(costView(run.#spent)), runningJobs(node, logs))
     if (isResumed) run.#workers.resume()
@@ -152,25 +152,26 @@ export class MapRun implements Run<MapView> {
     const { name, output, openedAt, end } = this.setup
     const { pieces } = this.#collector.outcomes
     const workers = this.#workers.views
-    const left = pieces.total(PiecePhase.open)
+    const remaining = pieces.total(PiecePhase.open)
     const ready = workers.filter(({ state }) => state === 'ready').length
     const { meanMs } = this.#dispatcher
-    const leftMs = meanMs === undefined || ready === 0 || left === 0 ? undefined : Math.round((left * meanMs) / ready)
-    const leftCosts = leftMs === undefined ? undefined : withUsage({}, this.#workers.billing, leftMs)
+    const leftMs =
+      meanMs === undefined || ready === 0 || remaining === 0 ? undefined : Math.round((remaining * meanMs) / ready)
+    const remainingCosts = leftMs === undefined ? undefined : withUsage({}, this.#workers.billing, leftMs)
     return {
       name,
       command: this.setup.job.command,
       state: end?.state ?? MapState.running,
       reason: end?.reason ?? '',
-      note: this.#note(ready),
+      note: this.#statusNote(ready),
       pieces: pieces.count,
       done: pieces.total(PiecePhase.done),
       failed: pieces.total(PiecePhase.aside),
       workers,
       output,
       openedAt,
-      ...given({ endedAt: end?.at, leftMs }),
-      ...costView(this.#spent, leftCosts),
+      ...omitUndefined({ endedAt: end?.at, leftMs }),
+      ...costView(this.#spent, remainingCosts),
       ...pricesOf(this.setup.job, this.setup),
       checked: this.#checker.compared,
       redone: this.#checker.redone,
@@ -189,7 +190,7 @@ export class MapRun implements Run<MapView> {
     await this.end(MapState.stopped, 'asked for')
   }
 
-  /** Ends the map and its jobs. What is done stays. */
+  /** Ends the map and stops its jobs. Completed results are kept. */
   async end(state: Exclude<MapState, 'running'>, reason: string): Promise<void> {
     if (this.#isEnding) return await this.left
     this.#isEnding = true
@@ -197,14 +198,16 @@ export class MapRun implements Run<MapView> {
     const isComplete = state === MapState.completed
     if (isComplete) await this.#workers.endLoops()
     this.#countCost()
-    // Jobs cost until they end, and a full disk can delay the rest for long.
+    // Stop the jobs first: they are billed until they end, and a full disk can delay the remaining steps for a long
+    // time.
     const ended = this.#workers.end()
     await this.#collector.finish()
-    // Otherwise a script's next job finds these providers busy.
-    if (isComplete) await this.#workers.ended(ENDING_MS)
+    // Wait for the jobs to end, or a script's next job would find these providers busy.
+    if (isComplete) await this.#workers.ended(JOB_STOP_MS)
     for (const warning of await this.#workers.packageWarnings()) this.#resultWarnings.add(warning)
     for (const warning of this.#checker.disputeWarnings) this.#resultWarnings.add(warning)
-    if (isComplete && this.setup.check !== undefined && this.#checker.compared === 0) this.#warnings.add(NONE_CHECKED)
+    if (isComplete && this.setup.check !== undefined && this.#checker.compared === 0)
+      this.#warnings.add(NOTHING_CHECKED_WARNING)
     const resultWarnings = [...this.#resultWarnings]
     const loopProblem = this.#loopProblem
     const { pieces, done, failed, failures, checked, redone, wrongProviders, warnings } = this.view
@@ -212,31 +215,33 @@ export class MapRun implements Run<MapView> {
     const outcome =
       isComplete && loopProblem !== undefined ? { state: MapState.failed, reason: loopProblem } : { state, reason }
     const end = { ...outcome, at: Date.now(), pieces, done, failed, failures, ...costView(this.#spent), ...checks }
-    await this.#state.settle((setup) => ({ ...setup, warnings, resultWarnings, loopProblem, end }))
+    await this.#state.changeWithRetry((setup) => ({ ...setup, warnings, resultWarnings, loopProblem, end }))
     this.#notify()
     await ended
     await this.#close()
   }
 
   async leave(): Promise<void> {
-    if (this.#isEnding) return await this.#leaveEnding()
+    if (this.#isEnding) return await this.#waitForEndOrClose()
     this.#isEnding = true
     clearInterval(this.#timer)
     await this.#workers.leave()
     await this.#close()
   }
 
-  /** If the disk is full, the next life of this node ends the map. */
-  async #leaveEnding(): Promise<void> {
-    const over = new AbortController()
-    void this.left.then(() => over.abort())
-    if (await delay(LEAVE_MS, true, { signal: over.signal }).catch(() => false)) await this.#close()
+  /**
+   * Waits briefly for the map to finish ending. If it cannot, as with a full disk, it is ended after the node restarts.
+   */
+  async #waitForEndOrClose(): Promise<void> {
+    const cancelWait = new AbortController()
+    void this.left.then(() => cancelWait.abort())
+    if (await delay(SHUTDOWN_WAIT_MS, true, { signal: cancelWait.signal }).catch(() => false)) await this.#close()
   }
 
   async #close(): Promise<void> {
     this.#saveCost()
     await Promise.all([this.#collector.close(), this.#state.close()])
-    this.#left.resolve()
+    this.#closed.resolve()
   }
 
   #phaseOf(piece: number): PiecePhase {
@@ -248,10 +253,10 @@ export class MapRun implements Run<MapView> {
     const { maxCostMicro = Infinity, job } = this.setup
     const unit = job.needs.limitUnit ?? CREDITS
     const graceMs = unit === CREDITS ? 0 : billedGraceMs(job.times?.graceMs)
-    const endingMicro = withUsage({}, this.#workers.billing, ENDING_MS + graceMs)[unit] ?? 0
-    if (this.#options.now() - this.#savedAt > COST_MS) this.#saveCost()
+    const endingMicro = withUsage({}, this.#workers.billing, JOB_STOP_MS + graceMs)[unit] ?? 0
+    if (this.#options.now() - this.#savedAt > COST_SAVE_INTERVAL_MS) this.#saveCost()
     const reserve = graceMs > 0 ? ', including the reserve for --grace' : ''
-    // The jobs need a moment to end.
+    // Stop early enough to cover the cost of shutting the jobs down.
     if (endingMicro > 0 && (this.#spent[unit] ?? 0) + endingMicro >= maxCostMicro)
       void this.end(
         MapState.stopped,
@@ -271,11 +276,11 @@ export class MapRun implements Run<MapView> {
     try {
       this.#collector.outcomes.spent = roundedCosts(this.#spent)
     } catch {
-      // The disk is full, which results say too. The next minute has another try.
+      // The disk is full, which the collector reports too. The save is retried in a minute.
     }
   }
 
-  #wanted(): number {
+  #desiredWorkers(): number {
     if (this.#isEnding) return 0
     return wantedWorkers({
       left: this.#collector.outcomes.pieces.total(PiecePhase.open),
@@ -283,16 +288,16 @@ export class MapRun implements Run<MapView> {
       meanMs: this.#dispatcher.meanMs,
       placed: this.#workers.placed,
       isCrowded: this.#workers.isCrowded,
-      most: MOST_WORKERS,
+      most: MAX_WORKERS,
       untilMs: this.setup.doneBy === undefined ? undefined : this.setup.doneBy - Date.now()
     })
   }
 
-  async #onAnswers(job: string, provider: string, answers: readonly Arrived[]): Promise<void> {
+  async #onResults(job: string, provider: string, answers: readonly DownloadedResult[]): Promise<void> {
     if (this.#checker.isWrong(provider)) return
-    const finals: Final[] = []
-    const checks: Arrived[] = []
-    const unused: Arrived[] = []
+    const finalResults: FinalResult[] = []
+    const checks: DownloadedResult[] = []
+    const unused: DownloadedResult[] = []
     for (const answer of answers) {
       const { piece, exit, tookMs } = answer
       const isCheck = this.#checker.isCheck(piece)
@@ -301,50 +306,50 @@ export class MapRun implements Run<MapView> {
       const verdict = this.#dispatcher.answer(job, piece, end, this.#options.now())
       if (verdict === 'late' || verdict === 'again') unused.push(answer)
       else if (isCheck) {
-        // Another worker may have the same check, and its answer would be one too many.
+        // Close the check now: another worker may be running it too, and its result would be a duplicate.
         this.#collector.outcomes.pieces.set(piece, PiecePhase.none)
         checks.push(answer)
-      } else finals.push({ provider, tries, answer })
+      } else finalResults.push({ provider, tries, answer })
     }
     this.#comparing += checks.length
-    // The next pieces need not wait for the disk.
-    this.#workers.keepUp()
-    await this.#collector.store(finals)
-    const done = finals.flatMap(({ answer }) => (answer.exit === 0 ? answer : []))
+    // Dispatch the next pieces without waiting for the disk.
+    this.#workers.reconcile()
+    await this.#collector.store(finalResults)
+    const done = finalResults.flatMap(({ answer }) => (answer.exit === 0 ? answer : []))
     await this.#checker.onDone(done, provider)
     for (const answer of checks) await this.#checker.onChecked(provider, answer)
     this.#comparing -= checks.length
     await this.#collector.discard(unused)
-    this.#lookForEnd()
+    this.#checkForEnd()
   }
 
-  /** A piece is over without an answer. */
-  #setAside(piece: number, provider: string, log: string): void {
+  /** Marks a piece as failed without a result from a worker. */
+  #failPiece(piece: number, provider: string, log: string): void {
     if (this.#checker.isCheck(piece)) return this.#checker.cancel(piece)
     const { pieces } = this.#collector.outcomes
     pieces.set(piece, PiecePhase.aside)
     const answer = { piece, exit: 1, tookMs: 0, log, output: undefined, outputFile: undefined, arrivedFiles: [] }
     const tries = this.#dispatcher.triesOf(piece)
-    void this.#collector.store([{ provider, tries, answer }]).then(() => this.#lookForEnd())
+    void this.#collector.store([{ provider, tries, answer }]).then(() => this.#checkForEnd())
   }
 
-  #lookForEnd(): void {
+  #checkForEnd(): void {
     if (this.#comparing > 0 || this.#checker.isBusy) return
     this.#checker.giveUpStuck()
     const { pieces, isComplete } = this.#collector.outcomes
-    const aside = pieces.total(PiecePhase.aside)
+    const failedCount = pieces.total(PiecePhase.aside)
     if (isComplete) void this.end(MapState.completed, '')
-    else if (pieces.total(PiecePhase.done) === 0 && aside >= HOPELESS)
+    else if (pieces.total(PiecePhase.done) === 0 && failedCount >= MAX_INITIAL_FAILURES)
       void this.end(
         MapState.failed,
-        `the first ${aside} pieces all failed: fix the program and run the same command again`
+        `the first ${failedCount} pieces all failed: fix the program and run the same command again`
       )
   }
 
   #onChange(): void {
     if (this.#isEnding) return
-    this.#workers.keepUp()
-    this.#lookForEnd()
+    this.#workers.reconcile()
+    this.#checkForEnd()
     this.#notify()
   }
 
@@ -353,12 +358,12 @@ export class MapRun implements Run<MapView> {
     this.#options.onChange()
   }
 
-  #note(ready: number): string {
+  #statusNote(ready: number): string {
     const trouble = ready === 0 && this.#workers.trouble !== '' ? `the last worker ended: ${this.#workers.trouble}` : ''
     return [
       this.#state.trouble,
-      this.#collector.trouble || this.#workers.diskTrouble,
-      this.#checker.trouble,
+      this.#collector.trouble || this.#workers.storeError,
+      this.#checker.problem,
       trouble,
       this.#workers.waitsFor
     ]

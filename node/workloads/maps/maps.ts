@@ -1,22 +1,22 @@
-/** All maps of this node: starts, continues, shows, stops and removes them. */
+/** Manages this node's maps: starts, resumes, lists, stops and removes them. */
 import { copyFile, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
-import { isPlace } from '../../files/data/address.ts'
+import { isLocalDataPath } from '../../files/data/address.ts'
 import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { isStopping } from '../base/errors.ts'
-import { filesBeside, pricesOf } from '../base/program-job.ts'
+import { separatelyUploadedPaths, pricesOf } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
-import { PINS } from '../base/workloads.ts'
+import { HUB_PINS_FILE } from '../base/workloads.ts'
 import { commandWarnings } from './inputs/placeholders.ts'
 import { filesOf, filesOfPieces, findSources, inputFiles, type Source } from './inputs/sources.ts'
 import { inputWarnings } from './inputs/warnings.ts'
 import type { MapRun } from './map-run.ts'
 import { changesBetween, digestOfCode, readsPieceNumber, reuseWarnings } from '../base/reruns/code.ts'
 import { identityOf, priceLimitOf, withStoredContents } from '../base/reruns/identity.ts'
-import { addDigests, hasOtherArguments, isOtherWork } from './reruns/inputs.ts'
+import { addDigests, hasOtherArguments, hasDifferentInputs } from './reruns/inputs.ts'
 import { isDefaultFolder, ResultFolder, resultPaths } from './results/result-folder.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { costView, estimatedCost } from './results/costs.ts'
@@ -27,8 +27,11 @@ import { checkPrivacyKept, restrictions, ruleOf, withOrigin, type RulesNode } fr
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { MapState } from './state.ts'
 
-/** What does the pieces at providers, and `swarm.pieces`. They travel with the program, so that any version of Swarm will do. */
-const OWN_FILES = {
+/**
+ * The worker scripts that run pieces on providers, and `swarm.pieces`. They are uploaded with the program, so that the
+ * provider's Swarm version does not matter.
+ */
+const WORKER_FILES = {
   '_swarm_map.py': fileURLToPath(new URL('worker/_swarm_map.py', import.meta.url)),
   '_swarm_map_files.py': fileURLToPath(new URL('worker/_swarm_map_files.py', import.meta.url)),
   '_swarm_map_program.py': fileURLToPath(new URL('worker/_swarm_map_program.py', import.meta.url)),
@@ -41,23 +44,23 @@ export interface MapSubmission extends MapPlan {
   name: string
   /** The absolute path of the program's working directory. */
   dir: string
-  /** Absolute path of the folder in which the inputs were typed. */
+  /** The absolute path of the directory that the inputs are relative to. */
   from: string
   /** Paths in `dir` that hold secrets and are not packed. */
   without?: string[]
-  /** Absolute paths of folders whose files are packed too, as if they lay at the top of `dir`. */
+  /** The absolute paths of extra directories whose files are packed as if they were at the top level of `dir`. */
   alsoFrom?: string[]
   env: Record<string, string>
   step?: {
     /** The digest of the files that its program can use. */
     code: string | undefined
-    /** Where earlier results go. */
+    /** The path prefix of the backup directories for earlier results. */
     earlier: string
     /** Whether `from` is the result of another step. */
     readsStep: boolean
     /** The `resultPaths` of the pipeline. */
     results: string[]
-    /** The inputs as they were when the pipeline was submitted. Absent if another step makes them. */
+    /** The inputs as they were when the pipeline was submitted. Absent if another step produces them. */
     sources?: Source[] | undefined
   }
 }
@@ -68,7 +71,7 @@ export interface MapsOptions {
   maxArchiveBytes: () => number
 }
 
-/** Maps that run. All others are read from their folders. */
+/** Running maps are kept in memory. All others are read from disk. */
 export class Maps extends Runs<MapRun, MapSetup, MapView> {
   readonly #options: MapsOptions
 
@@ -83,76 +86,89 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       return await this.#endJobs(setup.name)
     }
     await this.#start(setup, true).catch(async (error: Error) => {
-      // For example, an input has changed meanwhile. Who asks for the map is told, and what is done stays.
-      const end = { ...NOTHING, state: MapState.failed, reason: error.message, at: Date.now() }
+      // For example, an input has changed meanwhile. The error is shown in the map's status, and completed results are
+      // kept.
+      const end = { ...EMPTY_COUNTS, state: MapState.failed, reason: error.message, at: Date.now() }
       if (!isStopping(error)) await this.folder(setup.name).save({ ...setup, end })
     })
   }
 
   /**
-   * Starts a map. If there is one with this name, only what is missing or has changed is done.
-   * @throws EntryError INPUT, DIFFERS; ArchiveError
+   * Starts a map. If one with this name exists, only missing or changed pieces are run.
+   * @throws WorkloadError INPUT, DIFFERS; ArchiveError
    */
   async begin(submission: MapSubmission): Promise<MapView> {
-    return await this.take(submission.name, async () => {
-      const { dir, from, without = [], alsoFrom = [], env, step, ...given } = submission
+    return await this.runExclusive(submission.name, async () => {
+      const { dir, from, without = [], alsoFrom = [], env, step, ...requested } = submission
       const { node } = this.#options
-      const asked = withOrigin(node, this.withPins(given.name, await withRequirementsText(given.job)), dir)
-      const plan = { ...given, earlier: step?.earlier, job: asked }
+      const requestedJob = withOrigin(
+        node,
+        this.withPins(requested.name, await withRequirementsText(requested.job)),
+        dir
+      )
+      const plan = { ...requested, earlier: step?.earlier, job: requestedJob }
       const { name, output } = plan
       const folder = this.folder(name)
-      const known = await folder.read()
-      this.checkOutput(name, output, known?.output)
-      if (known !== undefined && step === undefined) checkPrivacyKept('map', name, asked, [known.job])
+      const previous = await folder.read()
+      this.checkOutput(name, output, previous?.output)
+      if (previous !== undefined && step === undefined) checkPrivacyKept('map', name, requestedJob, [previous.job])
       await this.#checkFolder(plan)
-      const place = { from, isResult: step?.readsStep, results: step?.results ?? resultPaths(output) }
+      const patternContext = { from, isResult: step?.readsStep, results: step?.results ?? resultPaths(output) }
       const warnings: string[] = []
       const warn = (warning: string): void => void warnings.push(warning)
       const sources =
-        step?.sources ?? (await findSources(plan.inputs, { ...place, warn, chunk: plan.chunk, header: plan.header }))
-      warnings.push(...(await inputWarnings(sources, from)), ...commandWarnings(asked.command))
+        step?.sources ??
+        (await findSources(plan.inputs, { ...patternContext, warn, chunk: plan.chunk, header: plan.header }))
+      warnings.push(...(await inputWarnings(sources, from)), ...commandWarnings(requestedJob.command))
       const limits = {
         maxBytes: this.#options.maxArchiveBytes(),
-        alsoFrom: [await this.#ownFiles(), ...alsoFrom],
+        alsoFrom: [await this.#copyWorkerFiles(), ...alsoFrom],
         // Each provider gets only the files of its own pieces.
-        without: [...without, ...(await filesBeside(asked)), output, ...filesOfPieces(sources, asked.command, env)]
+        without: [
+          ...without,
+          ...(await separatelyUploadedPaths(requestedJob)),
+          output,
+          ...filesOfPieces(sources, requestedJob.command, env)
+        ]
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
       const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
         const texts = [...Object.values(env), ...plan.inputs]
-        const { command, project } = asked
-        const program = { dir, command, setup: asked.setup, project, given: texts, inputs: inputFiles(sources) }
+        const { command, project } = requestedJob
+        const program = { dir, command, setup: requestedJob.setup, project, given: texts, inputs: inputFiles(sources) }
         const code = step?.code ?? (await digestOfCode(program, archive, limits.without))
         const isNumbered = await readsPieceNumber(command, [dir, ...alsoFrom], limits.without)
-        const pinned = await pinJob(node, asked)
-        if (step?.sources === undefined) await addDigests(sources, known?.sources)
+        const pinned = await pinJob(node, requestedJob)
+        if (step?.sources === undefined) await addDigests(sources, previous?.sources)
         const origin = { ...pinned.origin, paths: filesOf(sources) }
         const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)
         rules = restrictedBy
-        const job = await pinPrices(node, pinned, audience, known?.job)
+        const job = await pinPrices(node, pinned, audience, previous?.job)
         const identity = identityOf({ job, env, code }, sharedByPieces(plan))
         const setup = { ...plan, job, sources, warnings, identity, isNumbered, openedAt: Date.now() }
-        const isSame = known !== undefined && known.identity === identity
+        const isSame = previous !== undefined && previous.identity === identity
         const current = this.get(name)
         const isRunning = current !== undefined && current.setup.end === undefined
-        if (isRunning && isSame && asText(known) === asText(setup) && ruleOf(known.job) === ruleOf(job)) return
+        if (isRunning && isSame && settingsKey(previous) === settingsKey(setup) && ruleOf(previous.job) === ruleOf(job))
+          return
         if (isSame && step === undefined) {
           const changed = await changesBetween(folder.archive, archive)
           warnings.push(...reuseWarnings('the map', changed, [], `swarm map remove ${name}`))
         }
         await makeResultFolder(output)
-        // Its jobs have the earlier program, or other pieces.
+        // The running jobs have the previous program, or different pieces.
         if (isRunning) await current.end(MapState.stopped, 'the command was run again')
         await current?.left
         this.drop(name)
         const results = new ResultFolder(folder.dir, plan)
         await results.upgrade()
-        if (known !== undefined && step === undefined && isOtherMap(known, setup)) await results.keepPresent()
-        if (!isSame) for (const file of ['journal', 'outputs', PINS]) await rm(join(folder.dir, file), { force: true })
+        if (previous !== undefined && step === undefined && isOtherMap(previous, setup)) await results.markForBackup()
+        if (!isSame)
+          for (const file of ['journal', 'outputs', HUB_PINS_FILE]) await rm(join(folder.dir, file), { force: true })
         if (!isSame) node.costs.remove(folder.workload)
-        const kept = isSame ? known : undefined
-        const saved = { ...setup, loopProblem: kept?.loopProblem, resultWarnings: kept?.resultWarnings }
+        const reused = isSame ? previous : undefined
+        const saved = { ...setup, loopProblem: reused?.loopProblem, resultWarnings: reused?.resultWarnings }
         await folder.save(saved, { archive, env })
         await this.#start(saved, false)
       })
@@ -160,41 +176,42 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     })
   }
 
-  /** Goes on with a map that was stopped. Pieces that have failed are tried again. @throws EntryError UNKNOWN, RUNNING, INPUT, DIFFERS */
+  /** Resumes a stopped map, and retries its failed pieces. @throws WorkloadError UNKNOWN, RUNNING, INPUT, DIFFERS */
   async resume(name: string): Promise<MapView> {
-    return await this.take(name, async () => {
+    return await this.runExclusive(name, async () => {
       const { end, ...setup } = await this.read(name)
       if (end === undefined) throw this.error('RUNNING', `the map ${name} is already running`)
       const { data = [] } = withStoredContents(setup.job, setup.contents)
-      for (const set of data) if (isPlace(set.path ?? '')) await this.#options.node.data.pinFiles(set)
+      for (const dataset of data)
+        if (isLocalDataPath(dataset.path ?? '')) await this.#options.node.data.pinFiles(dataset)
       await this.#checkFolder(setup)
       await this.get(name)?.left
       this.drop(name)
-      const renewed = { ...setup, openedAt: Date.now() }
-      await this.folder(name).save(renewed)
-      await this.#start(renewed, false)
+      const resumedSetup = { ...setup, openedAt: Date.now() }
+      await this.folder(name).save(resumedSetup)
+      await this.#start(resumedSetup, false)
       return await this.view(name)
     })
   }
 
-  /** The inputs with which a map ran last. None if there is no such map. */
+  /** The inputs of a map's last run. Empty if the map does not exist. */
   async lastSources(name: string): Promise<Source[]> {
     return (await this.folder(name).read())?.sources ?? []
   }
 
-  /** The warnings about the results that a map has. */
+  /** The warnings about a map's current results. */
   async resultWarnings(name: string): Promise<string[]> {
     return (await this.folder(name).read())?.resultWarnings ?? []
   }
 
-  /** Whether a map has ended, and its results are still as it left them. */
+  /** Whether a map has ended, and its results are unmodified since. */
   async isIntact(name: string): Promise<boolean> {
     const folder = this.folder(name)
     const setup = await folder.read()
     return setup?.end !== undefined && new ResultFolder(folder.dir, setup).isIntact
   }
 
-  /** @throws EntryError DIFFERS if results would replace those of a running map, or a file of the user */
+  /** @throws WorkloadError DIFFERS if the results would overwrite those of a running map, or a user's file */
   async #checkFolder(plan: Pick<MapSetup, 'name' | 'output' | 'earlier'>): Promise<void> {
     const { name, output } = plan
     const other = this.all.find(
@@ -214,7 +231,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     const folder = this.folder(setup.name)
     const inputList = join(folder.dir, INPUT_LIST)
     const inputs = JSON.stringify(filesOf(setup.sources))
-    // After a restart it is there already, and the disk may be full.
+    // Write only if it changed: after a restart the file already exists, and the disk may be full.
     if ((await readFile(inputList, 'utf8').catch(() => '[]')) !== inputs) await replaceFile(inputList, inputs)
     const { MapRun } = await import('./map-run.ts')
     const run = await MapRun.start({
@@ -222,27 +239,27 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       folder,
       setup,
       isResumed,
-      logs: this.#logs(setup.name),
+      logs: this.#logsDir(setup.name),
       now: () => performance.now(),
       onChange: () => this.changes.tell()
     })
     this.add(setup.name, run)
   }
 
-  /** Ends jobs of a map that is over. The node was killed before it could do that. */
+  /** Stops the leftover jobs of a map that has ended, in case the node was killed before it could. */
   async #endJobs(name: string): Promise<void> {
     const { node } = this.#options
-    await Promise.all(runningJobs(node, this.#logs(name)).map(async (job) => await node.stop(job).catch(() => {})))
+    await Promise.all(runningJobs(node, this.#logsDir(name)).map(async (job) => await node.stop(job).catch(() => {})))
   }
 
-  #logs(name: string): string {
+  #logsDir(name: string): string {
     return join(this.#options.dataDir, 'map-jobs', name)
   }
 
-  async #ownFiles(): Promise<string> {
+  async #copyWorkerFiles(): Promise<string> {
     const folder = join(this.root, '.worker')
     await makeFolder(folder, 0o700)
-    for (const [name, file] of Object.entries(OWN_FILES)) await copyFile(file, join(folder, name))
+    for (const [name, file] of Object.entries(WORKER_FILES)) await copyFile(file, join(folder, name))
     return folder
   }
 
@@ -255,15 +272,24 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     return { ...view, ...costView(billed) }
   }
 
-  /** A map that has ended, or could not be continued. */
+  /** The view of a map that has ended, or could not be resumed. */
   protected override viewOf({ name, output, openedAt, end, warnings = [], job, maxCostMicro }: MapSetup): MapView {
     const { state = MapState.stopped, reason = 'it could not continue', at = openedAt, ...counts } = end ?? {}
-    const shown = { command: job.command, note: '', workers: [], warnings, output, openedAt, endedAt: at, version: at }
-    return { name, state, reason, ...NOTHING, ...counts, ...shown, ...pricesOf(job, { maxCostMicro }) }
+    const viewFields = {
+      command: job.command,
+      note: '',
+      workers: [],
+      warnings,
+      output,
+      openedAt,
+      endedAt: at,
+      version: at
+    }
+    return { name, state, reason, ...EMPTY_COUNTS, ...counts, ...viewFields, ...pricesOf(job, { maxCostMicro }) }
   }
 }
 
-const NOTHING = {
+const EMPTY_COUNTS = {
   pieces: 0,
   done: 0,
   failed: 0,
@@ -274,22 +300,33 @@ const NOTHING = {
   wrongProviders: []
 }
 
-/** A map is named after its program by default, so the same name and folder do not prove that a command is a re-run. */
-function isOtherMap(before: MapSetup, now: MapSetup): boolean {
-  return isOtherWork(before, now) || (isDefaultFolder(now.output) && hasOtherArguments(before.job, now.job))
+/**
+ * Whether a submission is a different map rather than a re-run. Maps are named after their program by default, so the
+ * same name and directory prove nothing.
+ */
+function isOtherMap(previousSetup: MapSetup, currentSetup: MapSetup): boolean {
+  return (
+    hasDifferentInputs(previousSetup, currentSetup) ||
+    (isDefaultFolder(currentSetup.output) && hasOtherArguments(previousSetup.job, currentSetup.job))
+  )
 }
 
-/** They say which pieces there are, where results go and what they may cost. The job counts by itself. */
-const NOT_OF_RESULTS = ['name', 'job', 'inputs', 'chunk', 'output', 'earlier', 'maxCostMicro', 'doneBy', 'check']
+/**
+ * The plan fields that only select the pieces, the output location or the cost limits. `job` is part of the identity
+ * separately.
+ */
+const NON_IDENTITY_FIELDS = ['name', 'job', 'inputs', 'chunk', 'output', 'earlier', 'maxCostMicro', 'doneBy', 'check']
 
-/** The fields of a plan that decide about the result of each piece. A new field counts unless it is named above. */
+/** The plan fields that affect every piece's result. A new field is included unless it is listed above. */
 function sharedByPieces(plan: MapPlan): unknown {
-  const fields = Object.entries(plan).filter(([name, value]) => !NOT_OF_RESULTS.includes(name) && value !== undefined)
+  const fields = Object.entries(plan).filter(
+    ([name, value]) => !NON_IDENTITY_FIELDS.includes(name) && value !== undefined
+  )
   return [plan.chunk === undefined, fields]
 }
 
-/** What decides about pieces and results, besides the program. */
-function asText(setup: Omit<MapSetup, 'openedAt'> | undefined): string {
+/** A comparison key for the settings, other than the program, that determine a run's pieces and results. */
+function settingsKey(setup: Omit<MapSetup, 'openedAt'> | undefined): string {
   const limit = [setup?.maxCostMicro, setup && priceLimitOf(setup.job)]
   return JSON.stringify([setup?.sources, setup?.output, limit, setup?.doneBy, setup?.check])
 }

@@ -1,4 +1,7 @@
-/** Maps as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
+/**
+ * The configuration and saved state of a map. Fields that end in `At` are wall clock times, and those in `Ms` are
+ * durations.
+ */
 import type * as z from 'zod'
 import type { ProgramJob } from '../base/program-job.ts'
 import type { Source } from './inputs/sources.ts'
@@ -9,40 +12,40 @@ import type { MapSchema, WorkerSchema } from './schema.ts'
 /** The file in a map's folder that lists the paths of its inputs, for `JobOrigin.inputList`. */
 export const INPUT_LIST = 'inputs.json'
 
-/** How results are compared. Default: by their bytes */
+/** How results are compared. Default: byte for byte. */
 export interface Comparison {
-  /** Numbers may differ by this share of the larger one. */
+  /** The relative tolerance: numbers may differ by this fraction of the larger one. */
   tolerance?: number | undefined
-  /** Its words, after which come the names of two files. It ends with 0 if they are the same. */
+  /** A comparison command, to which two file paths are appended. It exits with 0 if the files are equivalent. */
   program?: string[] | undefined
 }
 
 export interface CheckPlan extends Comparison {
-  /** The share of pieces that are done twice. */
+  /** The fraction of pieces that are run twice. */
   share: number
 }
 
-/** What a map does, and how. */
+/** A map's configuration. */
 export interface MapPlan {
-  /** Its command does one piece: `{}` stands for it. Without `{}`, the piece is the standard input. */
+  /** Its command processes one piece, which replaces `{}`. Without `{}`, the piece is passed on stdin. */
   job: ProgramJob
-  /** What the user has typed as inputs: numbers like `1..100`, files, patterns of files, or words. */
+  /** The input arguments: number ranges like `1..100`, files, glob patterns, or plain strings. */
   inputs: string[]
-  /** How many lines of a file are a piece. Default: a file is a piece */
+  /** The number of lines per piece. Default: each file is one piece. */
   chunk?: number | undefined
   /** Whether each chunk begins with the first line of its file. Default: false */
   header?: boolean | undefined
-  /** Absolute path of the folder for the results. */
+  /** The absolute path of the result directory. */
   output: string
-  /** The most that all pieces together may cost, in millionths of the job's `limitUnit`. Default: no limit */
+  /** The limit on the total cost, in millionths of the job's `limitUnit`. Default: no limit. */
   maxCostMicro?: number | undefined
-  /** Pieces that are done twice, to find out whose results are wrong. Default: none */
+  /** Runs some pieces twice, to detect providers that return wrong results. Default: none. */
   check?: CheckPlan | undefined
-  /** When all should be done. No more providers are taken than that needs. Default: as soon as possible */
+  /** The target completion time. No more providers are leased than needed to meet it. Default: as soon as possible. */
   doneBy?: number | undefined
 }
 
-/** How many pieces there are, and what became of them. */
+/** The total number of pieces, and how many succeeded and failed. */
 export interface PieceCounts {
   pieces: number
   done: number
@@ -54,19 +57,25 @@ export interface MapSetup extends MapPlan {
   name: string
   openedAt: number
   sources: Source[]
-  /** Stands for all that decides about the result of a piece, except for its input. Absent in maps of 0.3.0. */
+  /** A digest of everything that determines a piece's result, except its input. Absent in maps from 0.3.0. */
   identity?: string | undefined
   /** Only in maps of 0.4.0 and 0.5.0, whose jobs were not pinned. */
   contents?: Contents | undefined
   /** Whether the program may read the number of its piece. */
   isNumbered?: boolean | undefined
-  /** With a number behind it, the folder to which earlier results are moved. Default: `earlierResultsOf(output)` */
+  /**
+   * The path prefix of the backup directories for earlier results, to which a number is appended. Default:
+   * `backupPrefixOf(output)`
+   */
   earlier?: string | undefined
   /** As in `MapView`. */
   warnings?: string[] | undefined
-  /** Those of the warnings that are about the results of pieces. They hold as long as any of these is reused. */
+  /** The warnings that concern piece results. They are kept as long as any of those results is reused. */
   resultWarnings?: string[] | undefined
-  /** What the program did after its loop that makes the results incomplete. It holds as long as they are reused. */
+  /**
+   * Why the results are incomplete, if the program misbehaved after its loop over `swarm.pieces()`. It is kept as long
+   * as they are reused.
+   */
   loopProblem?: string | undefined
   /** Absent while it runs. */
   end?: PieceCounts &

@@ -1,11 +1,11 @@
 /** The states of a map. */
 export const MapState = {
   running: 'running',
-  /** All pieces are over. Some may have failed. */
+  /** All pieces have finished. Some may have failed. */
   completed: 'completed',
-  /** Its user has stopped it. */
+  /** The user stopped it. */
   stopped: 'stopped',
-  /** Its program does not run. */
+  /** Its program does not work. */
   failed: 'failed'
 } as const
 export type MapState = (typeof MapState)[keyof typeof MapState]

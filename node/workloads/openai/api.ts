@@ -1,4 +1,4 @@
-/** What this node answers itself of OpenAI's API. Each key sees only its own files and batches. */
+/** The routes of OpenAI's API that this node serves itself. Each API key sees only its own files and batches. */
 import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { Hono } from 'hono'
@@ -8,32 +8,35 @@ import type { Batches } from '../batches/batches.ts'
 import { CreateSchema as NewBatch } from '../batches/create-request.ts'
 import type { ClientFiles, FileObject } from '../client-files/client-files.ts'
 import { errorBody, RefusedError } from '../base/api-errors.ts'
-import { receive, textOf } from '../client-files/upload.ts'
+import { receiveUpload, textOf } from '../client-files/upload.ts'
 import { CreateSchema as NewTuning } from '../fine-tuning/create-request.ts'
 import { checkUpload } from '../fine-tuning/examples.ts'
 import type { FineTuning } from '../fine-tuning/fine-tuning.ts'
-import type { Asker } from '../serving/gateway/gateway.ts'
+import type { RouteCaller } from '../serving/gateway/gateway.ts'
 import { MAX_PAGE, Pages } from './pages.ts'
 
 const MAX_JSON_BYTES = 1024 * 1024
 
-/** Answers with errors as OpenAI does. The gateway has checked the key of each request, and says whose it is. */
-function apiRoutes(): Hono<{ Bindings: Asker }> {
-  const json = { 'content-type': 'application/json' }
-  const unknown = { status: 404, code: 'unknown_path', message: 'there is no such path in this API' }
-  return new Hono<{ Bindings: Asker }>()
-    .notFound(() => new Response(errorBody(unknown), { status: unknown.status, headers: json }))
+/**
+ * A router with OpenAI-style errors. The gateway has already authenticated each request, and passes its owner in the
+ * bindings.
+ */
+function apiRoutes(): Hono<{ Bindings: RouteCaller }> {
+  const jsonHeaders = { 'content-type': 'application/json' }
+  const notFoundError = { status: 404, code: 'unknown_path', message: 'there is no such path in this API' }
+  return new Hono<{ Bindings: RouteCaller }>()
+    .notFound(() => new Response(errorBody(notFoundError), { status: notFoundError.status, headers: jsonHeaders }))
     .onError((error) => {
       if (!(error instanceof RefusedError)) throw error
-      return new Response(errorBody(error.refusal), { status: error.refusal.status, headers: json })
+      return new Response(errorBody(error.refusal), { status: error.refusal.status, headers: jsonHeaders })
     })
 }
 
-/** For everybody with a key. */
-export function sharedRoutes(files: ClientFiles, batches: Batches): Hono<{ Bindings: Asker }> {
+/** The routes for every API key. */
+export function sharedRoutes(files: ClientFiles, batches: Batches): Hono<{ Bindings: RouteCaller }> {
   const pages = new Pages()
   return apiRoutes()
-    .post('/v1/files', async (c) => c.json(await receive(files, c.req.raw, c.env.owner, checkUpload)))
+    .post('/v1/files', async (c) => c.json(await receiveUpload(files, c.req.raw, c.env.owner, checkUpload)))
     .get('/v1/files', async (c) => {
       const { purpose, order, ...query } = c.req.query()
       const isShown = (file: FileObject): boolean => purpose === undefined || file.purpose === purpose
@@ -59,8 +62,11 @@ export function sharedRoutes(files: ClientFiles, batches: Batches): Hono<{ Bindi
     .post('/v1/batches/:id/cancel', async (c) => c.json(await batches.cancel(c.req.param('id'), c.env)))
 }
 
-/** For the owner of the node alone. They are apart from the others, since `/v1/files/../models` leads here too. */
-export function ownRoutes(tuning: FineTuning): Hono<{ Bindings: Asker }> {
+/**
+ * The routes for the node's owner only. They have a separate router, because otherwise a guest could reach them with a
+ * path like `/v1/files/../models`.
+ */
+export function ownerRoutes(tuning: FineTuning): Hono<{ Bindings: RouteCaller }> {
   const pages = new Pages()
   return apiRoutes()
     .post('/v1/fine_tuning/jobs', async (c) => c.json(await tuning.create(await bodyOf(c.req.raw, NewTuning))))
@@ -82,7 +88,7 @@ export function ownRoutes(tuning: FineTuning): Hono<{ Bindings: Asker }> {
     })
 }
 
-/** The body of a request, as the schema makes it. @throws RefusedError */
+/** Parses and validates a request's JSON body. @throws RefusedError */
 async function bodyOf<T>(request: Request, schema: z.ZodType<T>): Promise<T> {
   const { success, data, error } = schema.safeParse(await jsonOf(request))
   if (success) return data

@@ -1,11 +1,12 @@
 /**
- * Pages of the lists of OpenAI's API. Clients ask for what comes `after` the last id that they got, and a loop that deletes what
- * it lists has deleted that item by then. So each list remembers where its deleted items stood.
+ * Cursor pagination for OpenAI's list endpoints. Clients request the items `after` the last ID that they received, but
+ * a loop that deletes what it lists has deleted that item by then. So each list remembers the positions of its deleted
+ * items.
  */
 import { RecentMap } from '../../core/recent-map.ts'
 import { RefusedError } from '../base/api-errors.ts'
 
-/** The longest page of a list. */
+/** The maximum page size. */
 export const MAX_PAGE = 10_000
 /** How many deleted items a list remembers, and how many lists are remembered. */
 const MAX_DELETED = 2 * MAX_PAGE
@@ -20,7 +21,7 @@ export interface Page<T> {
 }
 
 export interface PageOptions<T> {
-  /** The length of a page if the query names none. Default: 20. */
+  /** The page size if the query has no `limit`. Default: 20. */
   fallback?: number
   isReversed?: boolean
   isShown?: (item: T) => boolean
@@ -29,7 +30,7 @@ export interface PageOptions<T> {
 /** The order of a list when it was last read, with its deleted items. */
 interface Order {
   ids: string[]
-  /** In the order in which they were missed. */
+  /** In the order in which their deletion was noticed. */
   deleted: string[]
 }
 
@@ -37,21 +38,21 @@ export class Pages {
   readonly #orders = new RecentMap<string, Order>(MAX_LISTS)
 
   /**
-   * The part of a list that the query asks for.
-   * @param list tells it from other lists, also from those of other keys
-   * @throws RefusedError if the list has never had the item that `after` names
+   * Returns the page that the query requests.
+   * @param listKey a unique key for the list, which must also differ between API keys
+   * @throws RefusedError if the list never contained the item in `after`
    */
   page<T extends { id: string }>(
-    list: string,
+    listKey: string,
     items: readonly T[],
     query: Record<string, string>,
     { fallback = 20, isReversed = false, isShown = () => true }: PageOptions<T> = {}
   ): Page<T> {
-    const asked = Number(query['limit'] ?? fallback)
-    const limit = Number.isInteger(asked) && asked > 0 ? Math.min(asked, MAX_PAGE) : fallback
+    const requestedLimit = Number(query['limit'] ?? fallback)
+    const limit = Number.isInteger(requestedLimit) && requestedLimit > 0 ? Math.min(requestedLimit, MAX_PAGE) : fallback
     const byId = new Map(items.map((item) => [item.id, item]))
-    const known = this.#update(list, [...byId.keys()])
-    const ids = isReversed ? known.toReversed() : known
+    const knownIds = this.#update(listKey, [...byId.keys()])
+    const ids = isReversed ? knownIds.toReversed() : knownIds
     const { after = '' } = query
     const start = ids.indexOf(after) + 1
     if (after !== '' && start === 0)
@@ -66,27 +67,27 @@ export class Pages {
       .flatMap((id) => byId.get(id) ?? [])
       .filter(isShown)
     const data = rest.slice(0, limit)
-    const ends = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null }
-    return { object: 'list', data, ...ends, has_more: rest.length > limit }
+    const boundaryIds = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null }
+    return { object: 'list', data, ...boundaryIds, has_more: rest.length > limit }
   }
 
-  /** The ids of a list, with each deleted one in front of the item that followed it. */
-  #update(list: string, present: readonly string[]): string[] {
-    const last = this.#orders.get(list) ?? { ids: [], deleted: [] }
-    const isPresent = new Set(present)
-    const missing = [...new Set([...last.deleted, ...last.ids])].filter((id) => !isPresent.has(id))
+  /** Returns a list's IDs, with each deleted ID reinserted before the item that followed it. */
+  #update(listKey: string, present: readonly string[]): string[] {
+    const last = this.#orders.get(listKey) ?? { ids: [], deleted: [] }
+    const presentIds = new Set(present)
+    const missing = [...new Set([...last.deleted, ...last.ids])].filter((id) => !presentIds.has(id))
     const deleted = new Set(missing.slice(-MAX_DELETED))
-    const inFrontOf = new Map<string, string[]>()
-    let run: string[] = []
+    const deletedBefore = new Map<string, string[]>()
+    let pendingDeleted: string[] = []
     for (const id of last.ids) {
-      if (deleted.has(id)) run.push(id)
-      else if (isPresent.has(id) && run.length > 0) {
-        inFrontOf.set(id, run)
-        run = []
+      if (deleted.has(id)) pendingDeleted.push(id)
+      else if (presentIds.has(id) && pendingDeleted.length > 0) {
+        deletedBefore.set(id, pendingDeleted)
+        pendingDeleted = []
       }
     }
-    const ids = [...present.flatMap((id) => [...(inFrontOf.get(id) ?? []), id]), ...run]
-    this.#orders.set(list, { ids, deleted: [...deleted] })
+    const ids = [...present.flatMap((id) => [...(deletedBefore.get(id) ?? []), id]), ...pendingDeleted]
+    this.#orders.set(listKey, { ids, deleted: [...deleted] })
     return ids
   }
 }

@@ -1,15 +1,18 @@
-/** The parts of OpenAI's API that this node answers itself, at the address of its services: files, batches and fine-tuning. */
+/**
+ * Registers the parts of OpenAI's API that this node serves itself on its services' endpoint: files, batches and
+ * fine-tuning.
+ */
 import { Batches } from '../batches/batches.ts'
 import { ClientFiles } from '../client-files/client-files.ts'
 import { FineTuning, type FineTuningOptions } from '../fine-tuning/fine-tuning.ts'
 import type { ApiRoute } from '../serving/gateway/gateway.ts'
 import type { Services } from '../serving/services.ts'
 
-/** How soon the files of a removed key are gone. */
-const TIDY_MS = 3_600_000
+/** The cleanup interval, and thus how soon a removed API key's files are deleted. */
+const CLEANUP_INTERVAL_MS = 3_600_000
 
 export interface OpenAiParts {
-  /** Goes on with what there was when the node last ended. To be called after `services.open`. */
+  /** Resumes the batches and fine-tuning jobs from before a node restart. Call it after `services.open`. */
   open: () => Promise<void>
   close: () => Promise<void>
 }
@@ -22,10 +25,10 @@ export function openAiRoutes(
   const files = new ClientFiles(dataDir)
   const tuning = new FineTuning({ ...options, files })
   const batches = new Batches({ node: options.node, services, files, dataDir })
-  const shared = later(async () => (await import('./api.ts')).sharedRoutes(files, batches))
-  const own = later(async () => (await import('./api.ts')).ownRoutes(tuning))
-  for (const path of ['files', 'batches']) address.addRoute(path, { answer: shared, isForGuests: true })
-  for (const path of ['fine_tuning', 'models']) address.addRoute(path, { answer: own })
+  const sharedHandler = lazyHandler(async () => (await import('./api.ts')).sharedRoutes(files, batches))
+  const ownerHandler = lazyHandler(async () => (await import('./api.ts')).ownerRoutes(tuning))
+  for (const path of ['files', 'batches']) address.addRoute(path, { answer: sharedHandler, isForGuests: true })
+  for (const path of ['fine_tuning', 'models']) address.addRoute(path, { answer: ownerHandler })
   const hasKey = async (owner: string): Promise<boolean> =>
     owner === '' || (await address.keys.withDigest(owner)) !== undefined
   const tidy = async (): Promise<void> => {
@@ -33,10 +36,10 @@ export function openAiRoutes(
       await batches.tidy(hasKey)
       await files.tidy(hasKey)
     } catch {
-      // Keys that cannot be read at the moment may still be valid.
+      // Skip this cleanup: API keys that cannot be read right now may still be valid.
     }
   }
-  const timer = setInterval(() => void tidy(), TIDY_MS).unref()
+  const timer = setInterval(() => void tidy(), CLEANUP_INTERVAL_MS).unref()
   return {
     open: async () => {
       await files.open()
@@ -50,8 +53,8 @@ export function openAiRoutes(
   }
 }
 
-/** Few nodes are ever asked, and the libraries for that take 5 MiB. */
-function later(load: () => Promise<{ fetch: ApiRoute['answer'] }>): ApiRoute['answer'] {
+/** Loads a router on its first request. Few nodes ever get one, and the libraries take 5 MiB of memory. */
+function lazyHandler(load: () => Promise<{ fetch: ApiRoute['answer'] }>): ApiRoute['answer'] {
   let app: ReturnType<typeof load> | undefined
-  return async (...asked) => await (await (app ??= load())).fetch(...asked)
+  return async (...args) => await (await (app ??= load())).fetch(...args)
 }

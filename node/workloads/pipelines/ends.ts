@@ -1,48 +1,54 @@
-/** What becomes of steps when their work has ended. */
+/** Computes a step's next state when its job or map has ended. */
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
 import type { MapView } from '../maps/setup.ts'
 import { endDetail, jobEnd } from '../../jobs/job-end.ts'
-import { readBy } from './order.ts'
+import { resultsReadBy } from './order.ts'
 import type { SavedStep } from './setup.ts'
 import { providerOf } from './view.ts'
 import { MapState } from '../maps/state.ts'
 import { unpayableText } from '../base/replicas/replica-progress.ts'
 
-/** So often a step starts again that was lost with its provider. */
+/** How many times a step is retried after its provider is lost. */
 const MAX_LOSSES = 3
-/** For these ends, somebody else can be asked at once. */
-const ANEW = ['lost', 'unplaced']
+/** The job ends after which the step can be retried on another provider immediately. */
+const RETRYABLE_ENDS = ['lost', 'unplaced']
 const BEYOND_MAX_COST = "a new job could exceed the step's maxCost, so run the pipeline again to retry"
 
 export function afterJob(step: SavedStep, view: JobView, { providers }: JobResult): SavedStep {
   const { outcome } = view
-  if (outcome === undefined) return failed(step, 'its job has no outcome')
-  const known = { ...step, provider: providerOf(view), endedAt: Date.now() }
+  if (outcome === undefined) return markFailed(step, 'its job has no outcome')
+  const endedStep = { ...step, provider: providerOf(view), endedAt: Date.now() }
   const end = jobEnd(outcome)
-  const lost = providers.find(({ missing, reason }) => missing || reason !== '')
-  if (end === 'succeeded' && lost !== undefined) return failed(known, `its result is incomplete: ${lost.reason}`)
-  // A provider can decline to keep a result, as those of pools do. Then it was downloaded.
+  const incomplete = providers.find(({ missing, reason }) => missing || reason !== '')
+  if (end === 'succeeded' && incomplete !== undefined)
+    return markFailed(endedStep, `its result is incomplete: ${incomplete.reason}`)
+  // A provider can decline to keep a result, as pool providers do. The result was then downloaded.
   const isOnlyAtProvider = step.isOnlyAtProvider && providers.every(({ folder }) => folder === '')
-  if (end === 'succeeded') return { ...known, phase: StepPhase.done, losses: 0, isOnlyAtProvider }
-  if (end === 'stopped') return { ...known, phase: StepPhase.stopped, reason: 'its job was stopped' }
+  if (end === 'succeeded') return { ...endedStep, phase: StepPhase.done, losses: 0, isOnlyAtProvider }
+  if (end === 'stopped') return { ...endedStep, phase: StepPhase.stopped, reason: 'its job was stopped' }
   const reason = endDetail(outcome)
-  // This node has stopped paying. Another job would pay for the same work again.
-  if (outcome.cause === EndCause.unpaid && outcome.peer === '') return failed(known, reason)
-  const obstacle = outcome.cause === EndCause.noProvider ? unpayableText(view.funnel) : ''
-  if (obstacle !== '') return failed(known, `${reason}; ${obstacle}`)
-  // If data did not arrive, the next submission finds out whether the provider that had it is gone.
-  const isLost = outcome.cause === EndCause.dataFailed ? readBy(step).length > 0 : ANEW.includes(end)
+  // This node stopped paying. A new job would pay for the same work again.
+  if (outcome.cause === EndCause.unpaid && outcome.peer === '') return markFailed(endedStep, reason)
+  const paymentProblem = outcome.cause === EndCause.noProvider ? unpayableText(view.funnel) : ''
+  if (paymentProblem !== '') return markFailed(endedStep, `${reason}; ${paymentProblem}`)
+  // If another step's result failed to transfer, retry: the next submission detects whether the provider that held it
+  // is gone.
+  const isLost = outcome.cause === EndCause.dataFailed ? resultsReadBy(step).length > 0 : RETRYABLE_ENDS.includes(end)
   if (isLost && step.job.maxCostMicro !== undefined && view.startedAt !== undefined)
-    return failed(known, `${reason}; ${BEYOND_MAX_COST}`)
-  return isLost && outcome.cause !== EndCause.noProvider ? again(known, reason) : failed(known, reason)
+    return markFailed(endedStep, `${reason}; ${BEYOND_MAX_COST}`)
+  return isLost && outcome.cause !== EndCause.noProvider
+    ? markForRetry(endedStep, reason)
+    : markFailed(endedStep, reason)
 }
 
-/** What becomes of a step when the result of `source` is gone. If it waits, `source` runs again. */
+/** A step's next state when the result of `source` is lost. If that state is `waiting`, `source` is run again. */
 export function afterLostInput(step: SavedStep, source: SavedStep | undefined, reason: string): SavedStep {
-  if (source === undefined) return failed(step, reason)
-  return source.job.maxCostMicro === undefined ? again(step, reason) : failed(step, `${reason}; ${BEYOND_MAX_COST}`)
+  if (source === undefined) return markFailed(step, reason)
+  return source.job.maxCostMicro === undefined
+    ? markForRetry(step, reason)
+    : markFailed(step, `${reason}; ${BEYOND_MAX_COST}`)
 }
 
 /** Whether a step whose program has started gets a new job if its provider is lost. */
@@ -50,12 +56,15 @@ export function isRetried({ job, losses }: SavedStep): boolean {
   return job.maxCostMicro === undefined && losses < MAX_LOSSES
 }
 
-/** Whether its program did not end by itself. What it saved then may be a checkpoint, which no retry may delete. */
+/**
+ * Whether the job's program did not exit on its own. Its output may then be a checkpoint, which a retry must not
+ * delete.
+ */
 export function wasInterrupted({ outcome }: JobView): boolean {
   return outcome?.cause !== EndCause.succeeded && outcome?.cause !== EndCause.failed
 }
 
-/** What becomes of a step when its map has ended. */
+/** A step's next state when its map has ended. */
 export function afterMap(step: SavedStep, view: MapView): SavedStep {
   const { state, pieces, done, failed, failures } = view
   const ended = { ...step, pieces: { pieces, done, failed }, endedAt: Date.now() }
@@ -67,11 +76,11 @@ export function afterMap(step: SavedStep, view: MapView): SavedStep {
   return { ...ended, phase: StepPhase.failed, reason }
 }
 
-export function again(step: SavedStep, reason: string): SavedStep {
-  if (step.losses >= MAX_LOSSES) return failed(step, `${reason}, and this was the ${MAX_LOSSES + 1}th time`)
+export function markForRetry(step: SavedStep, reason: string): SavedStep {
+  if (step.losses >= MAX_LOSSES) return markFailed(step, `${reason}, and this was the ${MAX_LOSSES + 1}th time`)
   return { ...step, phase: StepPhase.waiting, reason, losses: step.losses + 1 }
 }
 
-export function failed(step: SavedStep, reason: string): SavedStep {
+export function markFailed(step: SavedStep, reason: string): SavedStep {
   return { ...step, phase: StepPhase.failed, reason, endedAt: Date.now() }
 }

@@ -1,7 +1,10 @@
-/** Takes the snapshot of a pipeline: packs and pins each step, and finds out what decides about its result. */
+/**
+ * Takes a snapshot of a pipeline: packs and pins each step, and computes the key that decides whether its result can be
+ * reused.
+ */
 import { rm } from 'node:fs/promises'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { inOrder } from '../../../protocol/steps/order.ts'
+import { sortByDependencies } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 import type { RequestedData } from '../../files/data/own-sets.ts'
 import type { Restriction } from '../../jobs/dataset-rules.ts'
@@ -9,13 +12,13 @@ import type { SwarmNode } from '../../jobs/node.ts'
 import { jobNamed, pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { outputNote } from '../base/output-note.ts'
 import type { RulesNode } from '../base/privacy.ts'
-import { filesBeside, withListingsOf } from '../base/program-job.ts'
+import { separatelyUploadedPaths, withListingsOf } from '../base/program-job.ts'
 import { digestOfCode } from '../base/reruns/code.ts'
 import { digestOf, identityOf } from '../base/reruns/identity.ts'
 import { filesOf, filesOfPieces, inputFiles, type Source } from '../maps/inputs/sources.ts'
 import { addDigests, contentText } from '../maps/reruns/inputs.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
-import { readBy, sourcesOf, stepsBefore } from './order.ts'
+import { resultsReadBy, sourcesOf, dependenciesOf } from './order.ts'
 import type { SavedStep, StepsSubmission, StepSubmission } from './setup.ts'
 import type { StepMaps } from './step-maps.ts'
 import type { StepPrograms } from './step-programs.ts'
@@ -49,29 +52,30 @@ interface Program extends Pick<PackedPipeline, 'leftOut' | 'uploadWarnings'> {
 
 export async function packPipeline(submission: StepsSubmission, options: PackingOptions): Promise<PackedPipeline> {
   const { node, maps, programs } = options
-  // All code comes first: hashing a dataset or building an image can take minutes, in which the user goes on editing.
-  const all: Program[] = []
+  // Pack all code first: hashing a dataset or building an image can take minutes, during which the user may keep
+  // editing.
+  const packedPrograms: Program[] = []
   try {
-    for (const step of submission.steps) all.push(await packProgram(step, submission, options))
+    for (const step of submission.steps) packedPrograms.push(await packProgram(step, submission, options))
   } finally {
     await rm(options.into, { recursive: true, force: true })
   }
 
   const names = submission.steps.map(({ name }) => name)
-  const isOfStep = ({ path = '' }: RequestedData): boolean => names.includes(jobInAddress(path) ?? '')
+  const isStepResult = ({ path = '' }: RequestedData): boolean => names.includes(jobInAddress(path) ?? '')
   const packed: PackedStep[] = []
   const rules: string[] = []
   const restrictions = new Map<string, Restriction>()
-  for (const { step, sources } of all) {
+  for (const { step, sources } of packedPrograms) {
     const { name, env, code, map } = step
     const after = await Promise.all(
-      step.after.map(async (word) => (names.includes(word) ? word : jobNamed(node, word)))
+      step.after.map(async (dependency) => (names.includes(dependency) ? dependency : jobNamed(node, dependency)))
     )
     const others = packed.map(({ job }) => job)
-    const job = await pinJob(node, withListingsOf(step.job, others), isOfStep)
+    const job = await pinJob(node, withListingsOf(step.job, others), isStepResult)
     if (sources.length > 0) await addDigests(sources, await maps.lastSources(name))
-    // The results of other steps do not exist yet. Their rules are added when this one starts.
-    const data = (job.data ?? []).filter((set) => !isOfStep(set))
+    // Other steps' results do not exist yet. Their dataset rules are added when this step starts.
+    const data = (job.data ?? []).filter((dataset) => !isStepResult(dataset))
     const origin = { ...job.origin, paths: filesOf(sources) }
     const restriction = await node.datasetRules.check({ ...job, data, origin }, programs.archive(step.archive))
     rules.push(...restriction.restrictedBy)
@@ -85,12 +89,12 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
       inputList: sources.length > 0 ? await programs.addInputs(sources) : undefined
     })
   }
-  const inputs = all.flatMap(({ sources }) => filesOf(sources))
-  const stale = await checkUnwritten(node, packed, inputs)
+  const inputs = packedPrograms.flatMap(({ sources }) => filesOf(sources))
+  const staleWarnings = await checkUnwritten(node, packed, inputs)
   return {
     packed: withChainedKeys(await withPrices(node, packed, restrictions)),
-    leftOut: [...new Set(all.flatMap(({ leftOut }) => leftOut))],
-    uploadWarnings: [...new Set([...all.flatMap(({ uploadWarnings }) => uploadWarnings), ...stale])],
+    leftOut: [...new Set(packedPrograms.flatMap(({ leftOut }) => leftOut))],
+    uploadWarnings: [...new Set([...packedPrograms.flatMap(({ uploadWarnings }) => uploadWarnings), ...staleWarnings])],
     rules
   }
 }
@@ -107,7 +111,7 @@ async function packProgram(
   const warnings: string[] = []
   const sources = await sourcesOf(step, resultPaths(output, steps), (warning) => warnings.push(warning))
   // Each provider gets only the files of its own pieces.
-  const without = [...secrets, ...(await filesBeside(job)), output, ...filesOfPieces(sources, command, env)]
+  const without = [...secrets, ...(await separatelyUploadedPaths(job)), output, ...filesOfPieces(sources, command, env)]
   const { file, sha256: archive, leftOut, uploadWarnings = [] } = await packDirectory(dir, { maxBytes, without, into })
   await programs.addArchive(file, archive)
   const program = {
@@ -129,40 +133,46 @@ async function packProgram(
   }
 }
 
-/** A step inherits the dataset rules of those whose results it reads, and only allowed providers are asked for prices. */
+/**
+ * Pins each step's prices. A step inherits the dataset rules of the steps whose results it reads, and only allowed
+ * providers are asked for prices.
+ */
 async function withPrices(
   node: PinningNode,
   steps: readonly PackedStep[],
   restrictions: ReadonlyMap<string, Restriction>
 ): Promise<PackedStep[]> {
   const inherited = new Map<string, PeerId[] | undefined>()
-  for (const { step } of ordered(steps)) {
-    const own = restrictions.get(step.name)?.inheritedAudience
-    inherited.set(step.name, inAll([own, ...readBy(step).map((name) => inherited.get(name))]))
+  for (const { step } of topologicalSteps(steps)) {
+    const stepAudience = restrictions.get(step.name)?.inheritedAudience
+    inherited.set(
+      step.name,
+      intersectAudiences([stepAudience, ...resultsReadBy(step).map((name) => inherited.get(name))])
+    )
   }
   return await Promise.all(
     steps.map(async (step) => {
-      const audience = inAll([restrictions.get(step.name)?.audience, inherited.get(step.name)])
+      const audience = intersectAudiences([restrictions.get(step.name)?.audience, inherited.get(step.name)])
       return { ...step, job: await pinPrices(node, step.job, audience) }
     })
   )
 }
 
-/** Undefined stands for anyone. */
-function inAll(audiences: ReadonlyArray<PeerId[] | undefined>): PeerId[] | undefined {
+/** Intersects lists of allowed providers. Undefined means any provider. */
+function intersectAudiences(audiences: ReadonlyArray<PeerId[] | undefined>): PeerId[] | undefined {
   const [first, ...others] = audiences.filter((audience) => audience !== undefined)
   return first?.filter((peer) => others.every((other) => other.includes(peer)))
 }
 
-/** A step is repeated if a step before it is. */
+/** Mixes the keys of each step's dependencies into its own, so that it is re-run whenever one of them is. */
 function withChainedKeys(steps: readonly PackedStep[]): PackedStep[] {
   const keys = new Map<string, string>()
-  for (const { step, after } of ordered(steps))
+  for (const { step, after } of topologicalSteps(steps))
     keys.set(step.name, after.length === 0 ? step.key : digestOf([step.key, after.map((before) => keys.get(before))]))
   return steps.map((step) => ({ ...step, key: keys.get(step.name)! }))
 }
 
-/** Each step comes after those that it needs. */
-export function ordered(steps: readonly PackedStep[]): Array<{ step: PackedStep; after: string[] }> {
-  return inOrder(steps.map((step) => ({ step, name: step.name, after: stepsBefore(step, steps) })))
+/** Sorts the steps topologically. */
+export function topologicalSteps(steps: readonly PackedStep[]): Array<{ step: PackedStep; after: string[] }> {
+  return sortByDependencies(steps.map((step) => ({ step, name: step.name, after: dependenciesOf(step, steps) })))
 }

@@ -1,4 +1,7 @@
-/** Steps as a user asks for them, as they are stored, and as the API shows them. Times in `At` are wall clock. */
+/**
+ * The types of a pipeline's steps: as submitted, as stored, and as shown by the API. Fields that end in `At` are wall
+ * clock times.
+ */
 import type * as z from 'zod'
 import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
 import type { StepPhase } from '../../../protocol/steps/order.ts'
@@ -8,35 +11,35 @@ import type { PieceCounts } from '../maps/setup.ts'
 import type { StepSchema, StepsSchema } from './schema.ts'
 import { MapState } from '../maps/state.ts'
 
-/** The job of a step, without what each of its runs has of its own. */
+/** A step's job template, without the fields that are set for each run. */
 export type StepJob = Omit<
   JobSubmission,
   'name' | 'source' | 'env' | 'output' | 'dryRun' | 'confirm' | 'recipe' | 'after'
 >
 
-/** The pieces for which the program of a step runs. */
+/** The configuration of a step that runs as a map. */
 export interface StepMap {
-  /** As `swarm map` takes them, or files of one earlier step: `job:split/*.txt`. */
+  /** The inputs, as for `swarm map`, or the files of one earlier step, such as `job:split/*.txt`. */
   inputs: string[]
-  /** How many lines of a file are a piece. Default: a file is a piece */
+  /** The number of lines per piece. Default: each file is one piece. */
   chunk?: number | undefined
   /** Whether each chunk begins with the first line of its file. Default: false */
   header?: boolean | undefined
-  /** Absolute path of the folder to which names of files are relative. */
+  /** The absolute path of the directory that the inputs are relative to. */
   from: string
 }
 
-/** A step as a user submits it. Data sets of its job can be `job:STEP`. */
+/** A step as the user submits it. Its job's datasets can refer to another step as `job:STEP`. */
 export interface StepSubmission {
   name: string
-  /** Names of other steps, or of earlier jobs, that have to end well before. */
+  /** The names of the steps or earlier jobs that must succeed first. */
   after: string[]
   job: StepJob
   /** Absent if the program runs once. */
   map?: StepMap | undefined
-  /** The program's working directory. '' if no files go along. */
+  /** The program's working directory, or '' if no files are uploaded. */
   dir: string
-  /** Paths in it that hold secrets, and are not packed. */
+  /** Paths in the working directory that hold secrets, and are not packed. */
   without?: string[]
   env: Record<string, string>
 }
@@ -44,42 +47,48 @@ export interface StepSubmission {
 export interface StepsSubmission {
   name: string
   steps: StepSubmission[]
-  /** Absolute path of the folder in which each step has one for its results. */
+  /** The absolute path of the result directory, which has one subdirectory per step. */
   output: string
-  /** Absolute path of the pipeline file. Editing one step in it repeats no other. */
+  /** The absolute path of the pipeline file. It is tracked so that editing one step does not re-run the others. */
   file?: string | undefined
 }
 
-/** What is stored of a step. */
+/** A step's stored state. */
 export interface SavedStep extends Omit<StepSubmission, 'dir' | 'without'> {
-  /** The packed working directory. */
+  /** The digest of the packed working directory. */
   archive: Digest
-  /** Stands for all that decides about its result. If it is the same, the step is not repeated. */
+  /** A digest of everything that determines its result. If it is unchanged, the step is not re-run. */
   key: string
   /** The digest of the files that its program can use. Absent in pipelines of 0.3.0. */
   code?: string | undefined
-  /** For a map: names its inputs in `StepPrograms`. Absent if another step makes them, and in pipelines of 0.5.0. */
+  /**
+   * For a map: the name of its input list in `StepPrograms`. Absent if another step produces the inputs, and in
+   * pipelines of 0.5.0.
+   */
   inputList?: string | undefined
   /** Only in pipelines of 0.4.0 and 0.5.0, whose jobs were not pinned. */
   contents?: Contents | undefined
-  /** Only there: its contents had changed when it started, so `key` does not describe its result. */
+  /**
+   * Only in pipelines of 0.4.0 and 0.5.0: its `contents` had changed by the time it started, so `key` does not describe
+   * its result.
+   */
   isStale?: true | undefined
-  /** Its result was not downloaded. */
+  /** True if its result was not downloaded. */
   isOnlyAtProvider?: boolean | undefined
   phase: StepPhase
-  /** Why it has failed or did not run. */
+  /** Why it failed or did not run. */
   reason: string
   /** Its latest job. */
   jobId?: JobId | undefined
-  /** The provider that runs it, or did. */
+  /** The provider that is running it, or last ran it. */
   provider?: string | undefined
-  /** The folder with its results. */
+  /** Its result directory. */
   output?: string | undefined
   startedAt?: number | undefined
   endedAt?: number | undefined
-  /** What became of the pieces of a map. Absent until it has ended. */
+  /** A map's piece counts. Absent until it has ended. */
   pieces?: PieceCounts | undefined
-  /** How many jobs it had that were lost for no fault of its own. */
+  /** How many of its jobs were lost through no fault of the step. */
   losses: number
 }
 
@@ -94,7 +103,7 @@ export interface StepsSetup {
   warnings?: string[]
 }
 
-/** `failed`: a step has failed, and all that could run without it is done. */
+/** A pipeline's state. `failed` means that a step has failed, and all steps that do not depend on it have finished. */
 export const StepsState = MapState
 export type StepsState = MapState
 

@@ -1,7 +1,10 @@
-/** The maps of steps. Each step with `map` has one, which does its pieces, and goes on by itself after a restart. */
+/**
+ * Manages the maps of a pipeline's steps. Each step with `map` runs as a regular map, which resumes on its own after a
+ * restart.
+ */
 import { createHash } from 'node:crypto'
 import { rm } from 'node:fs/promises'
-import { programJob } from '../../jobs/job.ts'
+import { withoutSingleJobFields } from '../../jobs/job.ts'
 import type { Source } from '../maps/inputs/sources.ts'
 import type { Maps } from '../maps/maps.ts'
 import type { MapView } from '../maps/setup.ts'
@@ -9,7 +12,7 @@ import { inputOfStep } from './order.ts'
 import type { SavedStep } from './setup.ts'
 import { MapState } from '../maps/state.ts'
 
-/** Longer names would be no names of maps. */
+/** The maximum length of a map's name. */
 const MAX_NAME = 32
 
 type NodeMaps = Pick<
@@ -17,16 +20,16 @@ type NodeMaps = Pick<
   'begin' | 'view' | 'wait' | 'stop' | 'remove' | 'lastSources' | 'isIntact' | 'resultWarnings'
 >
 
-/** What is only known when a step begins. */
-interface Beginning {
+/** The parameters that are known only when a step starts. */
+interface StartParameters {
   /** The packed program. */
   archive: string
-  /** The inputs as they were at the submission. Undefined if another step makes them. */
+  /** The inputs as they were at submission. Undefined if another step produces them. */
   sources: Source[] | undefined
   data: SavedStep['job']['data']
-  /** The folder in which the files of an earlier step lie. Undefined if the inputs are none of these. */
+  /** The directory with an earlier step's files. Undefined if the inputs do not come from a step. */
   from: string | undefined
-  /** Where the map moves earlier results. */
+  /** The backup path prefix for the map's earlier results. */
   earlier: string
   /** The paths to which the pipeline writes. */
   results: string[]
@@ -34,19 +37,19 @@ interface Beginning {
 
 export class StepMaps {
   readonly #maps: NodeMaps
-  /** The name of all steps together. */
-  readonly #steps: string
-  /** The latest views of those that run, by the names of their steps. */
+  /** The pipeline's name. */
+  readonly #pipelineName: string
+  /** The latest view of each running map, keyed by step name. */
   readonly #views = new Map<string, MapView>()
 
-  constructor(maps: NodeMaps, steps: string) {
+  constructor(maps: NodeMaps, pipelineName: string) {
     this.#maps = maps
-    this.#steps = steps
+    this.#pipelineName = pipelineName
   }
 
   /** The name of a step's map, for `swarm map show`. */
   nameOf(step: string): string {
-    const name = `${this.#steps}-${step}`
+    const name = `${this.#pipelineName}-${step}`
     if (name.length <= MAX_NAME) return name
     const digest = createHash('sha256').update(name).digest('hex').slice(0, 8)
     return `${name.slice(0, MAX_NAME - digest.length - 1)}-${digest}`
@@ -56,8 +59,11 @@ export class StepMaps {
     return this.#views.get(step)
   }
 
-  /** Starts the map of a step. If it has one, only what is missing or has changed is done. @throws EntryError, ArchiveError */
-  async begin(step: SavedStep, { archive, sources, data, from, earlier, results }: Beginning): Promise<MapView> {
+  /**
+   * Starts a step's map. If it already exists, only missing or changed pieces are run. @throws WorkloadError,
+   * ArchiveError
+   */
+  async begin(step: SavedStep, { archive, sources, data, from, earlier, results }: StartParameters): Promise<MapView> {
     const { map, env, output = '', name, job, code } = step
     const { inputs = [], ...plan } = map ?? {}
     const program = `${archive}-${name}`
@@ -73,7 +79,7 @@ export class StepMaps {
         doneBy: job.doneBy,
         maxCostMicro: job.maxCostMicro,
         step: { code, earlier, readsStep: from !== undefined, results, sources },
-        job: { ...programJob(job), ...(data === undefined ? {} : { data }) },
+        job: { ...withoutSingleJobFields(job), ...(data === undefined ? {} : { data }) },
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),
         from: from ?? map?.from ?? '',
         dir: '',
@@ -84,12 +90,12 @@ export class StepMaps {
     }
   }
 
-  /** The inputs with which the map of a step ran last. */
+  /** The inputs of the last run of a step's map. */
   async lastSources(step: string): Promise<Source[]> {
     return await this.#maps.lastSources(this.nameOf(step))
   }
 
-  /** Whether the results of a step's map are still as it left them. */
+  /** Whether the results of a step's map are unmodified. */
   async isIntact(step: string): Promise<boolean> {
     return await this.#maps.isIntact(this.nameOf(step))
   }
@@ -98,21 +104,21 @@ export class StepMaps {
     return await this.#maps.resultWarnings(this.nameOf(step))
   }
 
-  /** The map of a step. One of the same name whose results lie elsewhere is another one. */
+  /** Finds a step's map. A map with the same name but a different result directory is unrelated. */
   async #find({ name, output }: Pick<SavedStep, 'name' | 'output'>): Promise<MapView | undefined> {
     const view = await this.#maps.view(this.nameOf(name)).catch(() => undefined)
     return view?.output === output ? view : undefined
   }
 
-  /** The map that a step has begun in an earlier life of this node. */
-  async begun(step: SavedStep): Promise<MapView | undefined> {
+  /** The map that this run of a step started before a node restart, if any. */
+  async findStarted(step: SavedStep): Promise<MapView | undefined> {
     const view = await this.#find(step)
     return view !== undefined && view.openedAt >= (step.startedAt ?? 0) ? view : undefined
   }
 
-  /** Resolves with the map once it has ended, or once the signal aborts. */
-  async toEnd(step: string, first: MapView, signal: AbortSignal, onChange: () => void): Promise<MapView> {
-    let view = first
+  /** Resolves with the map's view once it has ended, or the signal aborts. */
+  async waitForEnd(step: string, initialView: MapView, signal: AbortSignal, onChange: () => void): Promise<MapView> {
+    let view = initialView
     while (view.state === MapState.running && !signal.aborted) {
       this.#views.set(step, view)
       onChange()
@@ -122,14 +128,14 @@ export class StepMaps {
     return view
   }
 
-  /** Stops the map of a step, if it runs. */
+  /** Stops a step's map if it is running. */
   async stop(step: Pick<SavedStep, 'name' | 'output'>): Promise<void> {
     const view = await this.#find(step)
-    // Fails if it ends by itself at this moment.
+    // This fails if the map ends on its own at the same moment.
     if (view?.state === MapState.running) await this.#maps.stop(view.name).catch(() => {})
   }
 
-  /** Forgets the map of a step. */
+  /** Removes a step's map. */
   async remove(step: Pick<SavedStep, 'name' | 'output'>): Promise<void> {
     const view = await this.#find(step)
     if (view !== undefined) await this.#maps.remove(view.name).catch(() => {})

@@ -25,7 +25,10 @@ export class StepPrograms {
     await moveIntoPlace(file, this.archive(digest))
   }
 
-  /** They can be too many to store with each change of the pipeline's state. Returns the `inputList` of their step. */
+  /**
+   * Stores a map's inputs in a separate file, because they can be too many to rewrite with each state change. Returns
+   * the step's `inputList`.
+   */
   async addInputs(sources: readonly Source[]): Promise<string> {
     const name = `${digestOf(sources)}.json`
     await replaceFile(join(this.#dir, name), JSON.stringify(sources))
@@ -37,7 +40,7 @@ export class StepPrograms {
     return JSON.parse(await readFile(join(this.#dir, inputList), 'utf8')) as Source[]
   }
 
-  /** Removes what none of these steps needs. */
+  /** Deletes the files that none of these steps needs. */
   async prune(steps: readonly SavedStep[]): Promise<void> {
     const needed = steps.flatMap(({ archive, inputList = '' }) => [this.archive(archive), join(this.#dir, inputList)])
     for (const name of await readdir(this.#dir))

@@ -1,4 +1,7 @@
-/** Runs steps: starts each once those are done that it needs, and repeats one whose result is lost before it was read. */
+/**
+ * Runs a pipeline: starts each step once its dependencies have succeeded, and re-runs a step whose result is lost
+ * before it was read.
+ */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { nextSteps, StepPhase } from '../../../protocol/steps/order.ts'
 import { Queue } from '../../core/queues.ts'
@@ -13,8 +16,8 @@ import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { resultPaths } from '../maps/results/result-folder.ts'
 import type { MapView } from '../maps/setup.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { afterJob, afterLostInput, afterMap, failed, isRetried, wasInterrupted } from './ends.ts'
-import { isWanted, stepOfInputs, stepsBefore } from './order.ts'
+import { afterJob, afterLostInput, afterMap, markFailed, isRetried, wasInterrupted } from './ends.ts'
+import { isWanted, stepOfInputs, dependenciesOf } from './order.ts'
 import { type SavedStep, type StepsSetup, StepsState, type StepsView } from './setup.ts'
 import type { StepFolders } from './step-folders.ts'
 import type { StepMaps } from './step-maps.ts'
@@ -29,7 +32,7 @@ export interface StepRunOptions {
     SwarmNode,
     'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob' | 'result' | 'costs'
   >
-  /** Reports whether all steps are done with an intermediate result. A re-run can need it again. */
+  /** Reports whether an intermediate result is no longer needed by any step. A re-run can need it again. */
   releaseResult?: ((job: JobId, isReleased: boolean) => Promise<void>) | undefined
   maps: StepMaps
   folders: StepFolders
@@ -43,19 +46,19 @@ export class StepRun implements Run<StepsView> {
   readonly left: Promise<void>
   readonly #options: StepRunOptions
   readonly #state: SavedState<StepsSetup>
-  readonly #left = Promise.withResolvers<void>()
-  readonly #leaving = new AbortController()
+  readonly #closed = Promise.withResolvers<void>()
+  readonly #detached = new AbortController()
   readonly #queue = new Queue()
-  readonly #following = new Set<Promise<void>>()
-  /** Begins with the time, so that it also grows when the node is restarted. */
+  readonly #stepTasks = new Set<Promise<void>>()
+  /** Starts at the current time, so that it keeps increasing across node restarts. */
   #version = Date.now()
 
   constructor(options: StepRunOptions) {
     this.#options = options
-    this.left = this.#left.promise
-    this.#state = new SavedState(options.folder, options.setup, () => this.#tell())
+    this.left = this.#closed.promise
+    this.#state = new SavedState(options.folder, options.setup, () => this.#notify())
     void this.#watch()
-    for (const { name, phase } of this.setup.steps) if (phase === StepPhase.running) this.#follow(name)
+    for (const { name, phase } of this.setup.steps) if (phase === StepPhase.running) this.#runStep(name)
     void this.#advance()
   }
 
@@ -90,66 +93,66 @@ export class StepRun implements Run<StepsView> {
           isOpen(step) ? { ...step, phase: StepPhase.stopped, endedAt: Date.now() } : step
         )
       }))
-      this.#tell()
+      this.#notify()
       await stopWork(this.#options, running)
     })
     await this.leave()
   }
 
   async leave(): Promise<void> {
-    this.#leaving.abort()
-    await Promise.all(this.#following)
+    this.#detached.abort()
+    await Promise.all(this.#stepTasks)
     await this.#queue.idle()
     await this.#state.close()
-    this.#left.resolve()
+    this.#closed.resolve()
   }
 
-  get #running(): JobId[] {
+  get #runningJobIds(): JobId[] {
     return this.setup.steps.flatMap(({ phase, jobId }) => (phase === StepPhase.running ? (jobId ?? []) : []))
   }
 
-  #tell(): void {
+  #notify(): void {
     this.#version += 1
     this.#options.onChange()
   }
 
-  /** People see what the jobs do. */
+  /** Updates the view on each event of a running job, so that users see its progress. */
   async #watch(): Promise<void> {
-    const signal = this.#leaving.signal
+    const signal = this.#detached.signal
     try {
       for await (const { event, job } of this.#options.node.events({ signal }))
-        if (job !== undefined && event.startsWith('job:') && this.#running.includes(job)) this.#tell()
+        if (job !== undefined && event.startsWith('job:') && this.#runningJobIds.includes(job)) this.#notify()
     } catch {
       // The node is stopping.
     }
   }
 
-  /** Starts what can start, and gives up what cannot matter any more. */
+  /** Starts the steps that are ready, and stops or skips those that are no longer useful. */
   async #advance(): Promise<void> {
     await this.#queue.run(async () => {
-      if (this.#leaving.signal.aborted || this.setup.end !== undefined) return
+      if (this.#detached.signal.aborted || this.setup.end !== undefined) return
       const { steps } = this.setup
       const next = nextSteps(
         steps.map((step) => ({
           name: step.name,
           phase: step.phase,
           isWanted: isWanted(step, steps),
-          after: stepsBefore(step, steps)
+          after: dependenciesOf(step, steps)
         }))
       )
       await this.#releaseResults()
       const failed = steps.find(({ phase }) => phase === StepPhase.failed || phase === StepPhase.stopped)?.name
-      await this.#state.settle((state) => {
+      await this.#state.changeWithRetry((state) => {
         const changed = state.steps.map((step): SavedStep => {
-          if (next.start.includes(step.name)) return this.#begun(step)
+          if (next.start.includes(step.name)) return this.#markStarted(step)
           if (![...next.stop, ...next.skip].includes(step.name)) return step
           return { ...step, phase: StepPhase.skipped, reason: `${failed} did not succeed`, endedAt: Date.now() }
         })
         return changed.some(isOpen) ? { ...state, steps: changed } : { ...state, steps: changed, end: endOf(changed) }
       })
-      // The next life of the node finds those that have begun.
-      if (this.#leaving.signal.aborted) return
-      for (const name of next.start) this.#follow(name)
+      // The node is shutting down. After its restart, it resumes the steps that are marked as running.
+      if (this.#detached.signal.aborted) return
+      for (const name of next.start) this.#runStep(name)
       const unneeded = steps.filter(({ name }) => next.stop.includes(name))
       await stopWork(this.#options, unneeded)
       if (this.setup.end !== undefined) void this.leave()
@@ -163,18 +166,19 @@ export class StepRun implements Run<StepsView> {
     }
   }
 
-  #begun(step: SavedStep): SavedStep {
+  #markStarted(step: SavedStep): SavedStep {
     const { jobId: _, provider: __, endedAt: ___, pieces: ____, ...rest } = step
-    const begun = { ...rest, phase: StepPhase.running, reason: '', startedAt: Date.now() }
-    // A map goes on in its folder, and does only what is missing there.
-    if (step.map !== undefined && step.output !== undefined) return begun
+    const started = { ...rest, phase: StepPhase.running, reason: '', startedAt: Date.now() }
+    // A map resumes in its existing directory, and runs only the missing pieces.
+    if (step.map !== undefined && step.output !== undefined) return started
     const output = this.#options.folders.folderOf(step.name)
-    // The start tells the step's next job from its earlier ones, which had the same folder.
-    const earlier = this.#jobsIn(output).map(({ submittedAt }) => submittedAt + 1)
+    // `startedAt` must be later than all earlier jobs with the same directory, because it distinguishes the new job
+    // from them.
+    const earliestStarts = this.#jobsIn(output).map(({ submittedAt }) => submittedAt + 1)
     return {
-      ...begun,
+      ...started,
       output,
-      startedAt: step.map === undefined ? Math.max(begun.startedAt, ...earlier) : begun.startedAt
+      startedAt: step.map === undefined ? Math.max(started.startedAt, ...earliestStarts) : started.startedAt
     }
   }
 
@@ -182,43 +186,43 @@ export class StepRun implements Run<StepsView> {
     return this.#options.node.jobs().filter(({ output }) => output === folder)
   }
 
-  #follow(name: string): void {
-    const following = this.#toEnd(name).then(() => {
-      this.#following.delete(following)
-      // Not awaited, since the last one of these leaves.
+  #runStep(name: string): void {
+    const task = this.#runToEnd(name).then(() => {
+      this.#stepTasks.delete(task)
+      // Not awaited, because the final `#advance` calls `leave`, which waits for this promise.
       void this.#advance()
     })
-    this.#following.add(following)
+    this.#stepTasks.add(task)
   }
 
-  /** Never rejects. */
-  async #toEnd(name: string): Promise<void> {
-    const { signal } = this.#leaving
+  /** Runs a step to its end, and records the outcome. Never rejects. */
+  async #runToEnd(name: string): Promise<void> {
+    const { signal } = this.#detached
     try {
-      if (this.#step(name).map !== undefined) return await this.#mapToEnd(name)
+      if (this.#step(name).map !== undefined) return await this.#runMapToEnd(name)
       const job = await this.#jobOf(name)
       this.#options.node.costs.add(job, this.#workloadsOf(name))
       const view = await this.#options.node.wait(job, { signal })
       if (view.phase !== JobPhase.ended) return
       if (view.refusal !== undefined) throw new Error(view.refusal.message)
       const result = await this.#options.node.result(job)
-      // Without a record, as on a full disk, the next run moves the result aside and does not delete it.
+      // If recording fails, as on a full disk, the next run backs the result up instead of deleting it.
       if (!wasInterrupted(view)) await this.#options.folders.record(name, result).catch(() => {})
       await this.#warn((await packageWarnings(this.#options.node, [job])).map((warning) => `${name}: ${warning}`))
       await this.#change(name, (step) => afterJob(step, view, result))
     } catch (error) {
       if (signal.aborted || isStopping(error)) return
-      if (error instanceof ResultGoneError) return await this.#repeat(name, error.job)
-      await this.#change(name, (step) => failed(step, (error as Error).message))
+      if (error instanceof ResultGoneError) return await this.#rerunLostInput(name, error.job)
+      await this.#change(name, (step) => markFailed(step, (error as Error).message))
     }
   }
 
-  async #mapToEnd(name: string): Promise<void> {
+  async #runMapToEnd(name: string): Promise<void> {
     const { maps, programs, folders } = this.#options
-    const { signal } = this.#leaving
+    const { signal } = this.#detached
     const step = this.#step(name)
     const begin = async (): Promise<MapView> => {
-      const place = {
+      const startParameters = {
         archive: programs.archive(step.archive),
         sources: await programs.inputs(step),
         data: dataOf(step, this.setup.steps),
@@ -229,20 +233,23 @@ export class StepRun implements Run<StepsView> {
       const origin = { ...step.job.origin, partOf: this.#workloadsOf(name), ...(source && { jobs: [source] }) }
       const view = await maps.begin(
         { ...step, job: { ...step.job, origin } },
-        { ...place, earlier: folders.earlierOf(name) }
+        { ...startParameters, earlier: folders.backupPrefixFor(name) }
       )
-      // It was given up in the meantime.
+      // The step was stopped or skipped in the meantime.
       if (this.#step(name).phase !== StepPhase.running) await maps.stop(step)
       return view
     }
-    const first = (await maps.begun(step)) ?? (await begin())
-    const view = await maps.toEnd(name, first, signal, () => this.#tell())
+    const first = (await maps.findStarted(step)) ?? (await begin())
+    const view = await maps.waitForEnd(name, first, signal, () => this.#notify())
     if (view.state === MapState.running) return
     await this.#warn(view.warnings ?? [])
     await this.#change(name, (current) => afterMap(current, view))
   }
 
-  /** Where the files lie that a map reads of an earlier step. That of a job has a folder for each provider. */
+  /**
+   * The directory with the earlier step's files that a map reads. A job step's result has one subdirectory per
+   * provider.
+   */
   async #folderOfInputs(step: SavedStep): Promise<string | undefined> {
     const source = this.setup.steps.find(({ name }) => name === stepOfInputs(step))
     if (source?.jobId === undefined) return source?.output
@@ -251,53 +258,57 @@ export class StepRun implements Run<StepsView> {
     return first === undefined || others.length > 0 ? output : first.folder
   }
 
-  /** Its running job, also one that was submitted just before the node was killed. Or else a new one. */
+  /**
+   * Returns the step's running job, including one submitted just before the node was killed, or else submits a new one.
+   */
   async #jobOf(name: string): Promise<JobId> {
     const { node } = this.#options
     const step = this.#step(name)
     if (step.jobId !== undefined) return step.jobId
-    const described = submissionOf(step, this.setup.steps, this.#options.programs.archive(step.archive))
-    const submission = { ...described, origin: { ...described.origin, isRetried: isRetried(step) } }
-    const own = this.#jobsIn(step.output).find(({ submittedAt }) => submittedAt >= (step.startedAt ?? 0))
-    if (own === undefined) await this.#makeRoom(step)
+    const baseSubmission = submissionOf(step, this.setup.steps, this.#options.programs.archive(step.archive))
+    const submission = { ...baseSubmission, origin: { ...baseSubmission.origin, isRetried: isRetried(step) } }
+    const existingJob = this.#jobsIn(step.output).find(({ submittedAt }) => submittedAt >= (step.startedAt ?? 0))
+    if (existingJob === undefined) await this.#clearResultDir(step)
     const { job: jobId, archive } =
-      own === undefined ? await node.submit(submission, this.#leaving.signal) : { job: own.job, archive: undefined }
-    // At once, so that lists never show the job by itself.
+      existingJob === undefined
+        ? await node.submit(submission, this.#detached.signal)
+        : { job: existingJob.job, archive: undefined }
+    // Register it immediately, so that lists never show the job outside its pipeline.
     node.costs.add(jobId, this.#workloadsOf(name))
     await this.#warn((archive?.leftOut ?? []).map((note) => `${name}: left out ${note}`))
     await this.#change(name, (current) => ({ ...current, jobId, isOnlyAtProvider: submission.result === 'provider' }))
-    // It was given up in the meantime.
+    // The step was stopped or skipped in the meantime.
     if (this.#step(name).phase !== StepPhase.running) await node.stop(jobId).catch(() => {})
     return jobId
   }
 
-  /** Empties the folder of a step, once no earlier job can write into it. */
-  async #makeRoom(step: SavedStep): Promise<void> {
+  /** Empties a step's result directory, after stopping any earlier job that could still write to it. */
+  async #clearResultDir(step: SavedStep): Promise<void> {
     const { node, folders } = this.#options
     for (const { job, phase } of this.#jobsIn(step.output)) {
       if (phase === JobPhase.ended) continue
       await node.stop(job).catch(() => {})
-      await node.wait(job, { signal: this.#leaving.signal })
+      await node.wait(job, { signal: this.#detached.signal })
     }
     await this.#warn(await folders.clear(step))
   }
 
   async #warn(warnings: readonly string[]): Promise<void> {
     if (warnings.length === 0) return
-    await this.#state.settle((state) => ({
+    await this.#state.changeWithRetry((state) => ({
       ...state,
       warnings: [...new Set([...(state.warnings ?? []), ...warnings])]
     }))
   }
 
-  /** The result that a step needs is gone with its provider. So the step before runs once more, and then this one. */
-  async #repeat(name: string, lost: JobId): Promise<void> {
-    const before = this.setup.steps.find(({ jobId }) => jobId === lost)
-    const reason = `the result of ${before?.name ?? lost} was lost with its provider`
-    await this.#state.settle((state) => {
+  /** Handles an input that was lost with its provider: re-runs the step that produced it, and then this one. */
+  async #rerunLostInput(name: string, lost: JobId): Promise<void> {
+    const producer = this.setup.steps.find(({ jobId }) => jobId === lost)
+    const reason = `the result of ${producer?.name ?? lost} was lost with its provider`
+    await this.#state.changeWithRetry((state) => {
       const step = state.steps.find((one) => one.name === name)
       if (step?.phase !== StepPhase.running) return undefined
-      const next = afterLostInput(step, before, reason)
+      const next = afterLostInput(step, producer, reason)
       const steps = state.steps.map((one): SavedStep => {
         if (one.name === name) return next
         return one.jobId === lost && next.phase === StepPhase.waiting ? { ...one, phase: StepPhase.waiting } : one
@@ -306,15 +317,15 @@ export class StepRun implements Run<StepsView> {
     })
   }
 
-  /** Changes a step that still runs. */
+  /** Updates a step if it is still running. */
   async #change(name: string, change: (step: SavedStep) => SavedStep): Promise<void> {
-    await this.#state.settle((state) => {
+    await this.#state.changeWithRetry((state) => {
       if (state.steps.find((step) => step.name === name)?.phase !== StepPhase.running) return undefined
       return { ...state, steps: state.steps.map((step) => (step.name === name ? change(step) : step)) }
     })
   }
 
-  /** What the jobs of a step count towards. */
+  /** The workloads to which a step's costs are attributed. */
   #workloadsOf(step: string): string[] {
     const { workload } = this.#options.folder
     return [workload, `${workload}/${step}`]
@@ -325,14 +336,14 @@ export class StepRun implements Run<StepsView> {
   }
 }
 
-/** Stops the jobs and maps of steps, as far as they run. */
+/** Stops the steps' jobs and maps, if they are running. */
 export async function stopWork(
   { node, maps }: Pick<StepRunOptions, 'maps'> & { node: Pick<SwarmNode, 'stop'> },
   steps: readonly SavedStep[]
 ): Promise<void> {
   const stops = steps.map(async (step) => {
     if (step.map !== undefined) await maps.stop(step)
-    // Fails if its job has ended.
+    // This fails if the job has already ended.
     else if (step.jobId !== undefined) await node.stop(step.jobId).catch(() => {})
   })
   await Promise.all(stops)
@@ -343,6 +354,6 @@ function isOpen({ phase }: SavedStep): boolean {
 }
 
 function endOf(steps: readonly SavedStep[]): StepsSetup['end'] {
-  const isWhole = steps.every(({ phase }) => phase === StepPhase.done)
-  return { state: isWhole ? StepsState.completed : StepsState.failed, at: Date.now() }
+  const allSucceeded = steps.every(({ phase }) => phase === StepPhase.done)
+  return { state: allSucceeded ? StepsState.completed : StepsState.failed, at: Date.now() }
 }

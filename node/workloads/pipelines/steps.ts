@@ -1,4 +1,7 @@
-/** All steps of this node: starts, continues, shows, stops and removes them. Those of one file have a name together. */
+/**
+ * Manages this node's pipelines: starts, resumes, lists, stops and removes them. A pipeline is a named set of steps
+ * from one file.
+ */
 import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
@@ -9,8 +12,8 @@ import { Runs } from '../base/runs.ts'
 import type { Maps } from '../maps/maps.ts'
 import { changesBetween, reuseWarnings } from '../base/reruns/code.ts'
 import { priceLimitOf, withStoredContents } from '../base/reruns/identity.ts'
-import { checkOrder, isNeededHere, isWanted } from './order.ts'
-import { ordered, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
+import { checkOrder, isNeededLocally, isWanted } from './order.ts'
+import { topologicalSteps, type PackedPipeline, type PackedStep, packPipeline } from './packing.ts'
 import type { SavedStep, StepsSetup, StepsSubmission, StepsView } from './setup.ts'
 import { StepFolders } from './step-folders.ts'
 import { StepMaps } from './step-maps.ts'
@@ -28,7 +31,7 @@ export interface StepsOptions extends Pick<StepRunOptions, 'releaseResult'> {
   maxArchiveBytes: () => number
 }
 
-/** Those that run. All others are read from their folders. */
+/** Holds running pipelines in memory. All others are read from their state directories. */
 export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   readonly #options: StepsOptions
 
@@ -38,9 +41,9 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   }
 
   protected override async reopen(setup: StepsSetup): Promise<void> {
-    // The node was killed before it could end these.
-    const left = setup.steps.filter(({ phase }) => phase !== StepPhase.running)
-    await stopWork({ node: this.#options.node, maps: this.#maps(setup.name) }, left)
+    // The node may have been killed before it could stop the jobs and maps of these steps.
+    const inactiveSteps = setup.steps.filter(({ phase }) => phase !== StepPhase.running)
+    await stopWork({ node: this.#options.node, maps: this.#maps(setup.name) }, inactiveSteps)
     const steps = setup.steps.map((step) => ({ ...step, job: withStoredContents(step.job, step.contents) }))
     if (setup.end === undefined) this.#start({ ...setup, steps })
   }
@@ -65,33 +68,34 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   }
 
   /**
-   * Starts steps. If there are some with this name, only those are repeated that have failed or changed, and what comes after
-   * them. @throws EntryError ORDER, DIFFERS; ArchiveError
+   * Starts a pipeline. If one with this name exists, reruns only the steps that failed or changed, and the steps that
+   * depend on them.
+   * @throws WorkloadError ORDER, DIFFERS; ArchiveError
    */
   async begin(submission: StepsSubmission): Promise<StepsView> {
     const { name, output, steps } = submission
-    return await this.take(name, async () => {
+    return await this.runExclusive(name, async () => {
       await checkOrder(steps, async (job) => (await this.#options.node.findNamed(job)) !== undefined)
-      const before = await this.folder(name).read()
-      this.checkOutput(name, output, before?.output)
+      const savedSetup = await this.folder(name).read()
+      this.checkOutput(name, output, savedSetup?.output)
       await checkResultFolder(output)
-      const { packed, leftOut, uploadWarnings, rules } = await this.#packChecked(submission, before)
+      const { packed, leftOut, uploadWarnings, rules } = await this.#packChecked(submission, savedSetup)
       await makeResultFolder(output)
       const current = this.get(name)
       await current?.leave()
       this.drop(name)
-      const known = current?.setup ?? before
-      const all = await this.#merge(submission, packed, known)
-      const setup: StepsSetup = { name, output, openedAt: Date.now(), steps: all }
+      const previousSetup = current?.setup ?? savedSetup
+      const mergedSteps = await this.#merge(submission, packed, previousSetup)
+      const setup: StepsSetup = { name, output, openedAt: Date.now(), steps: mergedSteps }
       await this.folder(name).save(setup)
-      // Those of steps that have changed, or are no longer there.
-      const goesOn = ({ name: step, key }: SavedStep): boolean =>
+      // Stop the work of steps that have changed or were removed.
+      const isKept = ({ name: step, key }: SavedStep): boolean =>
         setup.steps.some((one) => one.name === step && one.key === key && one.phase !== StepPhase.waiting)
-      const left = (known?.steps ?? []).filter((step) => !goesOn(step))
-      await stopWork({ node: this.#options.node, maps: this.#maps(name) }, left)
-      const warnings = [...(await this.#resultWarnings(setup)), ...(await this.#reuseWarnings(setup, known))]
+      const discardedSteps = (previousSetup?.steps ?? []).filter((step) => !isKept(step))
+      await stopWork({ node: this.#options.node, maps: this.#maps(name) }, discardedSteps)
+      const warnings = [...(await this.#resultWarnings(setup)), ...(await this.#reuseWarnings(setup, previousSetup))]
       await this.#programs(name).prune(setup.steps)
-      warnings.push(...(await this.#removeResults(setup, left)))
+      warnings.push(...(await this.#removeResults(setup, discardedSteps)))
       this.#start(warnings.length === 0 ? setup : { ...setup, warnings })
       return {
         ...(await this.view(name)),
@@ -113,7 +117,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     return false
   }
 
-  /** Forgets the maps of steps, and lets requested deletions of intermediate results go ahead. */
+  /** Removes the maps of the pipeline's steps, and lets requested deletions of intermediate results go ahead. */
   protected override async clear(name: string): Promise<void> {
     const { steps } = await this.read(name)
     for (const step of steps) if (step.map !== undefined) await this.#maps(name).remove(step)
@@ -135,41 +139,51 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     this.add(setup.name, run)
   }
 
-  /** The steps as they go on: what is done stays done and what runs goes on, unless it or a step before it has changed. */
-  async #merge(submission: StepsSubmission, packed: readonly PackedStep[], known?: StepsSetup): Promise<SavedStep[]> {
+  /**
+   * Merges the submitted steps with the previous run. A finished or running step is kept unless it or one of its
+   * dependencies has changed.
+   */
+  async #merge(
+    submission: StepsSubmission,
+    packed: readonly PackedStep[],
+    previousSetup?: StepsSetup
+  ): Promise<SavedStep[]> {
     const merged = new Map<string, SavedStep>()
-    for (const { step, after } of ordered(packed)) {
-      const before = known?.steps.find(({ name }) => name === step.name)
-      const isSame = before?.key === step.key && before.isStale !== true
+    for (const { step, after } of topologicalSteps(packed)) {
+      const previous = previousSetup?.steps.find(({ name }) => name === step.name)
+      const isSame = previous?.key === step.key && previous.isStale !== true
       const isKept =
         isSame &&
-        !(before.phase === StepPhase.running && mayBeStricter(step.job, before.job)) &&
-        !(before.phase === StepPhase.running && priceLimitOf(step.job) !== priceLimitOf(before.job)) &&
+        !(previous.phase === StepPhase.running && mayBeStricter(step.job, previous.job)) &&
+        !(previous.phase === StepPhase.running && priceLimitOf(step.job) !== priceLimitOf(previous.job)) &&
         after.every((name) => merged.get(name)?.phase === StepPhase.done) &&
-        (await this.#holds(submission, before, isWanted(step, packed) || isNeededHere(step, packed)))
-      // A map does only the pieces that are missing or have changed, so it stays in its folder.
-      const folder = step.map !== undefined && before?.map !== undefined ? { output: before.output } : {}
-      // A job that goes on keeps its ceiling, and so does a step for which no provider has answered.
-      const goesOn = isKept && before.phase === StepPhase.running
-      const prices = goesOn ? before.job.prices : (step.job.prices ?? before?.job.prices)
+        (await this.#hasResult(submission, previous, isWanted(step, packed) || isNeededLocally(step, packed)))
+      // A map reruns only missing or changed pieces, so it keeps its output directory.
+      const folder = step.map !== undefined && previous?.map !== undefined ? { output: previous.output } : {}
+      // A job that keeps running keeps its price ceiling, and so does a step for which no provider has responded.
+      const isStillRunning = isKept && previous.phase === StepPhase.running
+      const prices = isStillRunning ? previous.job.prices : (step.job.prices ?? previous?.job.prices)
       const priced = { ...step, job: { ...step.job, prices } }
       merged.set(
         step.name,
-        isKept ? { ...before, ...priced } : { ...priced, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
+        isKept ? { ...previous, ...priced } : { ...priced, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
       )
     }
     return packed.map(({ name }) => merged.get(name)!)
   }
 
-  /** Whether a step has its result, or will. @param isNeeded whether that has to be on this machine */
-  async #holds(pipeline: StepsSubmission, step: SavedStep, isNeeded: boolean): Promise<boolean> {
+  /**
+   * Whether a step has its result, or is still producing it.
+   * @param isNeeded whether the result must be on this machine
+   */
+  async #hasResult(pipeline: StepsSubmission, step: SavedStep, isNeeded: boolean): Promise<boolean> {
     if (step.phase === StepPhase.running) return !(isNeeded && step.isOnlyAtProvider === true)
     if (step.phase !== StepPhase.done) return false
     if (step.map === undefined) return await this.#folders(pipeline).isIntact(step, isNeeded)
     return await this.#maps(pipeline.name).isIntact(step.name)
   }
 
-  /** What was said about the results of the steps that stay done. It still holds. */
+  /** Repeats the warnings about the results of finished steps that are kept, since they still apply. */
   async #resultWarnings({ name, steps }: StepsSetup): Promise<string[]> {
     const warnings: string[] = []
     for (const step of steps) {
@@ -182,37 +196,40 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     return [...new Set(warnings)]
   }
 
-  async #reuseWarnings({ name, steps }: StepsSetup, known: StepsSetup | undefined): Promise<string[]> {
+  async #reuseWarnings({ name, steps }: StepsSetup, previousSetup: StepsSetup | undefined): Promise<string[]> {
     const programs = this.#programs(name)
     const commands = steps.map(({ job }) => job.command)
-    // Steps in one directory have the same archives.
+    // Caches the changed files by archive pair, because steps with the same working directory share archives.
     const changes = new Map<string, string[]>()
     const warnings: string[] = []
     for (const step of steps) {
-      const before = known?.steps.find((one) => one.name === step.name)
-      // A map that waits again still keeps the pieces that are done.
-      const isRepeated = step.phase === StepPhase.waiting && step.map === undefined
-      if (before === undefined || before.code !== step.code || isRepeated) continue
-      const pair = `${before.archive} ${step.archive}`
+      const previous = previousSetup?.steps.find((one) => one.name === step.name)
+      // A map that is queued again still reuses its finished pieces.
+      const isRerun = step.phase === StepPhase.waiting && step.map === undefined
+      if (previous === undefined || previous.code !== step.code || isRerun) continue
+      const pair = `${previous.archive} ${step.archive}`
       const changed =
-        changes.get(pair) ?? (await changesBetween(programs.archive(before.archive), programs.archive(step.archive)))
+        changes.get(pair) ?? (await changesBetween(programs.archive(previous.archive), programs.archive(step.archive)))
       changes.set(pair, changed)
       warnings.push(...reuseWarnings(`step ${step.name}`, changed, commands, `swarm pipeline remove ${name}`))
     }
     return warnings
   }
 
-  /** Removes the results of steps that are repeated or gone, also if a failure keeps new ones from coming. @returns warnings */
-  async #removeResults(setup: StepsSetup, left: readonly SavedStep[]): Promise<string[]> {
+  /**
+   * Removes the results of rerun or removed steps, even if a failure prevents new results.
+   * @returns warnings
+   */
+  async #removeResults(setup: StepsSetup, discardedSteps: readonly SavedStep[]): Promise<string[]> {
     const folders = this.#folders(setup)
     const warnings: string[] = []
-    for (const step of left) {
+    for (const step of discardedSteps) {
       const isMap = step.map !== undefined
-      const isGone = !setup.steps.some(({ name, map }) => name === step.name && (map !== undefined) === isMap)
+      const isRemoved = !setup.steps.some(({ name, map }) => name === step.name && (map !== undefined) === isMap)
       try {
-        if (isGone && isMap) await this.#maps(setup.name).remove(step)
-        if (isGone) warnings.push(...(await folders.retire(step)))
-        // The results of a job that was only just stopped may still arrive. They go when the step starts.
+        if (isRemoved && isMap) await this.#maps(setup.name).remove(step)
+        if (isRemoved) warnings.push(...(await folders.retire(step)))
+        // The results of a job that was only just stopped may still arrive. They are removed when the step starts.
         else if (!isMap && step.phase !== StepPhase.running) warnings.push(...(await folders.clear(step)))
       } catch (error) {
         warnings.push(`the earlier results of ${step.name} could not be removed: ${(error as Error).message}`)
@@ -221,20 +238,20 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     return warnings
   }
 
-  /** A refusal removes what was packed up to then. */
-  async #packChecked(submission: StepsSubmission, before: StepsSetup | undefined): Promise<PackedPipeline> {
+  /** Packs the pipeline and checks its privacy settings. On failure, removes the archives packed so far. */
+  async #packChecked(submission: StepsSubmission, savedSetup: StepsSetup | undefined): Promise<PackedPipeline> {
     const { name } = submission
     try {
       const pipeline = await this.#pack(submission)
       for (const step of pipeline.packed) {
-        // A new or renamed step must keep what all steps had.
-        const same = before?.steps.find((one) => one.name === step.name)
-        const jobs = same === undefined ? (before?.steps ?? []).map(({ job }) => job) : [same.job]
+        // A new or renamed step must keep the privacy settings that all previous steps had.
+        const previousStep = savedSetup?.steps.find((one) => one.name === step.name)
+        const jobs = previousStep === undefined ? (savedSetup?.steps ?? []).map(({ job }) => job) : [previousStep.job]
         checkPrivacyKept('steps', `${name} (step ${step.name})`, step.job, jobs)
       }
       return pipeline
     } catch (error) {
-      await (before === undefined ? this.folder(name).remove() : this.#programs(name).prune(before.steps))
+      await (savedSetup === undefined ? this.folder(name).remove() : this.#programs(name).prune(savedSetup.steps))
       throw error
     }
   }

@@ -1,17 +1,17 @@
-/** Turns a step into the submission of its job. */
+/** Builds the job submission for a pipeline step. */
 import { jobAddress, jobInAddress } from '../../files/data/address.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
-import { isNeededHere, readBy } from './order.ts'
+import { isNeededLocally, resultsReadBy } from './order.ts'
 import { withoutDefaultVolume } from '../../lease/volumes/spec.ts'
 import type { SavedStep } from './setup.ts'
 
-/** How long the job of a step waits for a provider if its user does not say. */
-const WAIT_MS = 86_400_000
+/** How long a step's job waits for a provider by default. */
+const DEFAULT_WAIT_MS = 86_400_000
 
-/** @param archive the path of its packed working directory */
+/** @param archive the path of the step's packed working directory */
 export function submissionOf(step: SavedStep, steps: readonly SavedStep[], archive: string): JobSubmission {
   const { name, job, env, output = '', after } = step
-  const isRead = steps.some((other) => readBy(other).includes(name))
+  const isRead = steps.some((other) => resultsReadBy(other).includes(name))
   return {
     ...job,
     name,
@@ -20,19 +20,19 @@ export function submissionOf(step: SavedStep, steps: readonly SavedStep[], archi
     data: dataOf(step, steps),
     source: { archive },
     after: after.filter((other) => !steps.some((one) => one.name === other)),
-    result: job.result ?? (isNeededHere(step, steps) ? 'both' : isRead ? 'provider' : 'here'),
-    waitMs: job.waitMs > 0 ? job.waitMs : WAIT_MS,
+    result: job.result ?? (isNeededLocally(step, steps) ? 'both' : isRead ? 'provider' : 'here'),
+    waitMs: job.waitMs > 0 ? job.waitMs : DEFAULT_WAIT_MS,
     volume: withoutDefaultVolume(job),
     notify: job.notify ?? []
   }
 }
 
-/** Its data sets. Results of jobs may lie with their providers, and those of maps lie here. */
+/** Resolves a step's datasets. A job's result may be stored on its provider, whereas a map's result is always local. */
 export function dataOf({ job }: SavedStep, steps: readonly SavedStep[]): NonNullable<SavedStep['job']['data']> {
-  return (job.data ?? []).map((set) => {
-    const other = jobInAddress(set.path ?? '')
-    if (other === undefined) return set
-    const { map, output, jobId = other } = steps.find(({ name }) => name === other) ?? {}
-    return map === undefined ? { ...set, path: jobAddress(jobId) } : { ...set, path: output, isResult: true }
+  return (job.data ?? []).map((dataset) => {
+    const sourceName = jobInAddress(dataset.path ?? '')
+    if (sourceName === undefined) return dataset
+    const { map, output, jobId = sourceName } = steps.find(({ name }) => name === sourceName) ?? {}
+    return map === undefined ? { ...dataset, path: jobAddress(jobId) } : { ...dataset, path: output, isResult: true }
   })
 }

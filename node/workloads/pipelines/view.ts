@@ -1,16 +1,16 @@
-/** Steps as people see them. */
+/** Builds the user-facing view of a pipeline. */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { waitingText } from '../base/waiting-text.ts'
 import type { MapView } from '../maps/setup.ts'
-import { readBy } from './order.ts'
+import { resultsReadBy } from './order.ts'
 import { type StepsSetup, StepsState, type StepsView, type StepView } from './setup.ts'
 import type { StepMaps } from './step-maps.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { pricesOf } from '../base/program-job.ts'
 
-/** @param jobOf undefined for a job that ended long ago */
+/** @param jobOf returns undefined for a job that ended long ago */
 export function viewOf(
   setup: StepsSetup,
   maps: Pick<StepMaps, 'nameOf' | 'viewOf'>,
@@ -24,14 +24,18 @@ export function viewOf(
     return {
       name: step.name,
       phase,
-      ...given({ provider, output: step.output, startedAt, endedAt, pieces }),
-      ...given({ job: jobId, provider: view && providerOf(view), unreachableSinceAt: view?.unreachableSinceAt }),
-      after: [...new Set([...step.after, ...readBy(step)])],
-      ...given({ waitsFor: view?.waitsFor }),
+      ...omitUndefined({ provider, output: step.output, startedAt, endedAt, pieces }),
+      ...omitUndefined({
+        job: jobId,
+        provider: view && providerOf(view),
+        unreachableSinceAt: view?.unreachableSinceAt
+      }),
+      after: [...new Set([...step.after, ...resultsReadBy(step)])],
+      ...omitUndefined({ waitsFor: view?.waitsFor }),
       ...pricesOf(step.job),
       doing: view?.phase ?? '',
       reason: waitingText(step.job, view, jobs) || reason,
-      ...(map === undefined ? {} : { map: maps.nameOf(step.name), ...running(maps.viewOf(step.name)) })
+      ...(map === undefined ? {} : { map: maps.nameOf(step.name), ...mapProgress(maps.viewOf(step.name)) })
     }
   })
   return {
@@ -40,12 +44,12 @@ export function viewOf(
     steps,
     output,
     openedAt,
-    ...given({ endedAt: end?.at, warnings })
+    ...omitUndefined({ endedAt: end?.at, warnings })
   }
 }
 
-/** How far the map of a step is. */
-function running(map: MapView | undefined): Partial<StepView> {
+/** The progress of a step's map. */
+function mapProgress(map: MapView | undefined): Partial<StepView> {
   if (map === undefined) return {}
   const { pieces, done, failed, note, workers } = map
   const isReady = workers.some(({ state }) => state === 'ready')

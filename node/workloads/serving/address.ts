@@ -1,6 +1,6 @@
 /**
- * The address at which programs reach the services of this node. It opens with the first need, because most nodes never have
- * one. Port and key stay the same after a restart, so that they can stand in the settings of other programs.
+ * The HTTP endpoint for this node's services. It opens on first use, because most nodes never run a service. The port
+ * and API key persist across restarts, so they can be stored in client configuration.
  */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -19,67 +19,70 @@ import { Keys } from './keys.ts'
 import type { Served } from './gateway/target.ts'
 import { isConfined } from '../../machine/privileged/monitor/confined.ts'
 
-/** An address of this machine. */
+/** A host and port on this machine. */
 export interface Listener {
   host: string
   port: number
 }
 
-/** Where programs of this machine reach services, and with which key. */
+/** The port and API key that local clients use. */
 export interface Access {
   port: number
   key: string
-  /** Where programs of other machines reach them, with keys of their own. Absent unless the owner wants it. */
+  /** The listen address for remote clients, which use their own API keys. Absent unless the owner enables it. */
   network?: Listener
 }
 
 export interface ServiceAddressOptions extends Pick<Callers, 'isOwnerOnly'> {
-  /** The folder of all services. */
+  /** The state directory of all services. */
   folder: string
   services: () => readonly Served[]
   webOrigins: readonly string[]
 }
 
-interface Opened {
+interface OpenEndpoint {
   gateway: Gateway
   access: Access
 }
 
 export class ServiceAddress {
-  /** The keys of other people. */
+  /** The API keys of guests. */
   readonly keys: Keys
   readonly #options: ServiceAddressOptions
   readonly #file: StateFile<Access>
   readonly #routes = new Map<string, ApiRoute>()
-  readonly #listening = new Queue()
-  #opened: Promise<Opened> | undefined
-  /** Settles when nothing listens at the port of earlier. */
+  readonly #listenQueue = new Queue()
+  #opened: Promise<OpenEndpoint> | undefined
+  /** Resolves once the previous gateway has released its port. */
   #paused = Promise.resolve()
   #isClosed = false
-  /** They outlast a pause. Undefined before the first request could come. */
+  /** Kept across a pause. Undefined until the endpoint first opens. */
   #metrics: ServiceMetrics | undefined
 
   constructor(options: ServiceAddressOptions) {
     this.#options = options
-    // No service can have a name with a dot in front.
+    // Service names cannot start with a dot, so these file names cannot collide with one.
     this.keys = new Keys(join(options.folder, '.keys.json'))
     this.#file = new StateFile(join(options.folder, '.access.json'), 'service')
   }
 
   /**
-   * Adds paths below `/v1`, for programs that have the key of this node. What handles them needs the address: call `open`.
-   * @param name the first part of the paths: `files` for `/v1/files` and `/v1/files/…`
+   * Adds a route under `/v1` for clients that have this node's API key. It is served only after a call to `open`.
+   * @param name the first path segment: `files` for `/v1/files` and `/v1/files/…`
    */
   addRoute(name: string, route: ApiRoute): void {
     this.#routes.set(name, route)
   }
 
-  /** Opens the address if it is not open yet. @throws NodeError stopping */
+  /**
+   * Opens the endpoint if it is not open yet.
+   * @throws NodeError stopping
+   */
   async open(): Promise<Access> {
     return (await this.#open()).access
   }
 
-  /** Counts requests that come by another way than the address. */
+  /** Returns the metrics, for recording requests that bypass the endpoint. */
   async metrics(): Promise<ServiceMetrics> {
     await this.#open()
     return this.#metrics as ServiceMetrics
@@ -90,7 +93,7 @@ export class ServiceAddress {
     return (await this.#metrics?.of(service)) ?? []
   }
 
-  /** Lets a node in that has an invitation, and returns what takes its connection. */
+  /** Admits a node that has an invitation. Returns the handler for its connection, or undefined if it is refused. */
   async admit(key: string, from: PeerId): Promise<((connection: Duplex) => void) | undefined> {
     const guest = await this.keys.find(key)
     if (guest?.admit(from) !== true) return undefined
@@ -98,29 +101,33 @@ export class ServiceAddress {
     return (connection) => gateway.accept(connection)
   }
 
-  /** Lets programs of other machines in at this address, or at none. @throws EntryError ADDRESS */
-  async listen(wanted: Listener | undefined): Promise<Access> {
-    if (wanted !== undefined) await checkListener(wanted, (await this.#file.read())?.network)
+  /**
+   * Listens for remote clients on this address, or stops listening for them if it is undefined.
+   * @throws WorkloadError ADDRESS
+   */
+  async listen(requested: Listener | undefined): Promise<Access> {
+    if (requested !== undefined) await checkListener(requested, (await this.#file.read())?.network)
     const opened = await this.#open()
-    return await this.#listening.run(async () => {
+    return await this.#listenQueue.run(async () => {
       const { gateway } = opened
-      const { network: before, ...own } = opened.access
+      const { network: previousListener, ...localAccess } = opened.access
       try {
-        if (wanted === undefined) await gateway.closeNetwork()
-        const access = wanted === undefined ? own : { ...own, network: await openNetwork(gateway, wanted) }
+        if (requested === undefined) await gateway.closeNetwork()
+        const access =
+          requested === undefined ? localAccess : { ...localAccess, network: await openNetwork(gateway, requested) }
         await this.#file.save(access)
         opened.access = access
         return access
       } catch (error) {
-        // All is as it was.
+        // Restore the previous listener.
         await gateway.closeNetwork()
-        if (before !== undefined) await openNetwork(gateway, before).catch(() => {})
+        if (previousListener !== undefined) await openNetwork(gateway, previousListener).catch(() => {})
         throw error
       }
     })
   }
 
-  /** Closes the address until it is opened again, at the same port. */
+  /** Closes the endpoint. The next `open` reuses the port. */
   async pause(): Promise<void> {
     const opened = this.#opened
     this.#opened = undefined
@@ -134,33 +141,33 @@ export class ServiceAddress {
     await this.keys.close()
   }
 
-  async #open(): Promise<Opened> {
-    // A request that still waits must not open the address again.
+  async #open(): Promise<OpenEndpoint> {
+    // A pending request must not reopen the endpoint.
     if (this.#isClosed) throw new NodeError(NodeErrorCode.stopping, 'this node is stopping')
     this.#opened ??= this.#start()
     this.#opened.catch(() => (this.#opened = undefined))
     return await this.#opened
   }
 
-  async #start(): Promise<Opened> {
+  async #start(): Promise<OpenEndpoint> {
     await this.#paused
     const { services, webOrigins, isOwnerOnly } = this.#options
-    // Most nodes have no service, and do without the Prometheus client (5 MiB).
+    // Imported lazily: most nodes have no service and do not need the Prometheus client (5 MiB).
     this.#metrics ??= new (await import('./metrics.ts')).ServiceMetrics()
-    const known = (await this.#file.read()) ?? { port: 0, key: `swarm-${randomBytes(24).toString('base64url')}` }
+    const savedAccess = (await this.#file.read()) ?? { port: 0, key: `swarm-${randomBytes(24).toString('base64url')}` }
     const gateway = new Gateway({
       services,
-      key: known.key,
+      key: savedAccess.key,
       keys: this.keys,
       isOwnerOnly,
       routes: this.#routes,
       metrics: this.#metrics,
       webOrigins
     })
-    const access = { ...known, port: await gateway.listen(known.port) }
+    const access = { ...savedAccess, port: await gateway.listen(savedAccess.port) }
     try {
-      if (access.port !== known.port) await this.#file.save(access)
-      // Its address may be gone, for example with the network. Programs of this machine are served all the same.
+      if (access.port !== savedAccess.port) await this.#file.save(access)
+      // The network address may no longer exist, for example if the network is down. Local clients are still served.
       if (access.network !== undefined) await openNetwork(gateway, access.network).catch(() => {})
       return { gateway, access }
     } catch (error) {
@@ -170,15 +177,18 @@ export class ServiceAddress {
   }
 }
 
-/** Tries an address first, because a change ends the requests at the current one. @throws EntryError ADDRESS */
-async function checkListener(wanted: Listener, current: Listener | undefined): Promise<void> {
-  // The current port becomes free with the change.
-  const port = wanted.port === current?.port ? 0 : wanted.port
+/**
+ * Test-binds the new address first, because switching aborts the requests on the current one.
+ * @throws WorkloadError ADDRESS
+ */
+async function checkListener(requested: Listener, current: Listener | undefined): Promise<void> {
+  // The current port is in use until the switch, so test with a free one.
+  const port = requested.port === current?.port ? 0 : requested.port
   const server = createServer((socket) => socket.destroy())
   try {
-    await once(server.listen(port, wanted.host), 'listening')
+    await once(server.listen(port, requested.host), 'listening')
   } catch (cause) {
-    throw cannotListen(wanted, cause)
+    throw cannotListen(requested, cause)
   }
   await once(server.close(), 'close')
 }

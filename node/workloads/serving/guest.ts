@@ -1,4 +1,4 @@
-/** Somebody with a key of their own: what they may use, and what they have used. */
+/** A guest is a user with their own API key. Tracks the key's permissions, rate limits and usage. */
 import type * as z from 'zod'
 import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -6,24 +6,24 @@ import { Semaphore } from '../../core/semaphore.ts'
 import { limitHeaders, type Refusal } from '../base/api-errors.ts'
 import type { KeyPlanSchema, KeySchema } from './schema.ts'
 
-/** When a client with too many requests at one time may try again. */
-const SOON_MS = 1000
+/** The retry delay for a client with too many concurrent requests. */
+const CONCURRENCY_RETRY_MS = 1000
 
 /** What a key allows. */
 export type KeyPlan = z.infer<typeof KeyPlanSchema>
 
-/** As the engines count them. */
+/** Token counts, as the engines report them. */
 export type Tokens = KeyRecord['tokens']
 
-/** A key as it is stored. The key itself is not: who reads the file cannot use it. */
+/** The stored record of a key. The key itself is not stored, so reading the file does not reveal it. */
 export interface KeyRecord extends z.infer<typeof KeySchema> {
   /** SHA-256 of the key. */
   digest: string
-  /** The tokens of the current day. */
-  day?: Spent
+  /** Token usage in the current one-day window. */
+  day?: WindowUsage
 }
 
-/** The bodies of one guest's requests under way: a quarter of the room that there is for all. */
+/** The memory limit for one guest's request bodies: a quarter of the total limit. */
 const MAX_BODIES_BYTES = 128 * 1024 * 1024
 
 export class Guest {
@@ -31,19 +31,19 @@ export class Guest {
   readonly record: KeyRecord
   readonly #now: () => number
   readonly #onUse: () => void
-  readonly #minute: Allowance
-  readonly #day: Allowance
-  /** The requests under way. */
+  readonly #requestLimit: WindowLimit
+  readonly #tokenLimit: WindowLimit
+  /** The requests in progress. */
   readonly #running = new Set<AbortController>()
   readonly #revoked = new AbortController()
 
-  /** @param now wall clock, ms */
+  /** @param now the wall clock, in ms */
   constructor(record: KeyRecord, now: () => number, onUse: () => void) {
     this.record = record
     this.#now = now
     this.#onUse = onUse
-    this.#minute = new Allowance(record.requestsPerMinute ?? Number.POSITIVE_INFINITY, MINUTE_MS)
-    this.#day = new Allowance(record.tokensPerDay ?? Number.POSITIVE_INFINITY, DAY_MS, record.day)
+    this.#requestLimit = new WindowLimit(record.requestsPerMinute ?? Number.POSITIVE_INFINITY, MINUTE_MS)
+    this.#tokenLimit = new WindowLimit(record.tokensPerDay ?? Number.POSITIVE_INFINITY, DAY_MS, record.day)
   }
 
   get isExpired(): boolean {
@@ -60,10 +60,10 @@ export class Guest {
     return services.length === 0 || services.includes(service)
   }
 
-  /** Whether this node may come in. An invitation is for the first one that does. */
+  /** Whether this node may connect. An invitation is bound to the first node that uses it. */
   admit(node: PeerId): boolean {
-    const { kind, node: first = node } = this.record
-    if (kind !== 'invitation' || first !== node || this.isExpired) return false
+    const { kind, node: boundNode = node } = this.record
+    if (kind !== 'invitation' || boundNode !== node || this.isExpired) return false
     if (this.record.node === undefined) {
       this.record.node = node
       this.#onUse()
@@ -71,66 +71,66 @@ export class Guest {
     return true
   }
 
-  /** Which limit keeps it from asking at the moment. */
+  /** The error for the rate limit that currently blocks this key, if any. */
   get refusal(): Refusal | undefined {
     const now = this.#now()
     const { requestsPerMinute, tokensPerDay, maxRequests = Number.POSITIVE_INFINITY } = this.record
-    const tokensMs = this.#day.waitMs(now)
-    if (tokensMs > 0) return exceeded(`${tokensPerDay} tokens per day`, tokensMs)
-    const requestsMs = this.#minute.waitMs(now)
-    if (requestsMs > 0) return exceeded(`${requestsPerMinute} requests per minute`, requestsMs)
+    const tokensMs = this.#tokenLimit.waitMs(now)
+    if (tokensMs > 0) return rateLimitError(`${tokensPerDay} tokens per day`, tokensMs)
+    const requestsMs = this.#requestLimit.waitMs(now)
+    if (requestsMs > 0) return rateLimitError(`${requestsPerMinute} requests per minute`, requestsMs)
     if (this.#running.size < maxRequests) return undefined
-    return { ...exceeded(`${maxRequests} concurrent requests`, SOON_MS), mostRequests: maxRequests }
+    return { ...rateLimitError(`${maxRequests} concurrent requests`, CONCURRENCY_RETRY_MS), mostRequests: maxRequests }
   }
 
   /**
-   * Counts a request, unless a limit is reached.
-   * @param running aborted with a refusal if the key is removed before `end` is called with it
+   * Starts counting a request, or returns the error if a limit is reached.
+   * @param controller is aborted with a `Refusal` if the key is removed before it is passed to `end`
    */
-  begin(running = new AbortController()): Refusal | undefined {
+  begin(controller = new AbortController()): Refusal | undefined {
     const { refusal } = this
     if (refusal !== undefined) return refusal
     const now = this.#now()
-    this.#running.add(running)
-    this.#minute.spend(1, now)
+    this.#running.add(controller)
+    this.#requestLimit.spend(1, now)
     this.record.requests += 1
     this.record.usedAt = now
     this.#onUse()
     return undefined
   }
 
-  /** The request is over. */
-  end(running: AbortController): void {
-    this.#running.delete(running)
+  /** Marks a request as finished. */
+  end(controller: AbortController): void {
+    this.#running.delete(controller)
   }
 
-  /** Ends all requests under way, because the key was removed. */
+  /** Aborts all requests in progress, because the key was removed. */
   revoke(): void {
     this.#revoked.abort()
-    for (const running of this.#running) running.abort(REVOKED)
+    for (const controller of this.#running) controller.abort(REVOKED)
   }
 
-  /** What is left of the limits, for clients that keep to them by themselves. */
+  /** Rate limit headers, for clients that throttle themselves. */
   get limits(): Record<string, string> {
     const now = this.#now()
     const { requestsPerMinute, tokensPerDay } = this.record
-    const headersOf = (of: 'requests' | 'tokens', most: number | undefined, allowance: Allowance) => {
-      if (most === undefined) return {}
-      const { amount, resetMs } = allowance.left(now)
-      return limitHeaders(of, most, amount, resetMs)
+    const headersOf = (unit: 'requests' | 'tokens', limit: number | undefined, window: WindowLimit) => {
+      if (limit === undefined) return {}
+      const { amount, resetMs } = window.left(now)
+      return limitHeaders(unit, limit, amount, resetMs)
     }
     return {
-      ...headersOf('requests', requestsPerMinute, this.#minute),
-      ...headersOf('tokens', tokensPerDay, this.#day)
+      ...headersOf('requests', requestsPerMinute, this.#requestLimit),
+      ...headersOf('tokens', tokensPerDay, this.#tokenLimit)
     }
   }
 
-  /** Counts the tokens of an answer. */
+  /** Records the token usage of a response. */
   count({ prompt, completion }: Tokens): void {
     const { tokens } = this.record
     this.record.tokens = { prompt: tokens.prompt + prompt, completion: tokens.completion + completion }
-    this.#day.spend(prompt + completion, this.#now())
-    this.record.day = this.#day.spent
+    this.#tokenLimit.spend(prompt + completion, this.#now())
+    this.record.day = this.#tokenLimit.spent
     this.#onUse()
   }
 }
@@ -141,48 +141,52 @@ const REVOKED: Refusal = {
   message: 'this API key is no longer valid: ask the owner of this service for a new one'
 }
 
-function exceeded(limit: string, retryAfterMs: number): Refusal {
+function rateLimitError(limit: string, retryAfterMs: number): Refusal {
   const message = `this key is limited to ${limit}; try again in ${Math.ceil(retryAfterMs / 1000)} s`
   return { status: 429, code: 'rate_limit_exceeded', message, retryAfterMs }
 }
 
-/** What was used since the time began. */
-interface Spent {
+/** Usage since the start of a window. */
+interface WindowUsage {
   startedAt: number
   amount: number
 }
 
-/** How much a key may use in some time. It counts anew whenever the time is over. */
-class Allowance {
-  readonly #most: number
+/** A fixed-window rate limit. */
+class WindowLimit {
+  readonly #limit: number
   readonly #periodMs: number
-  #spent: Spent
+  #spent: WindowUsage
 
-  /** @param spent what was used before, if that is known */
-  constructor(most: number, periodMs: number, spent: Spent = { startedAt: Number.NEGATIVE_INFINITY, amount: 0 }) {
-    this.#most = most
+  /** @param spent the saved usage of the current window, if any */
+  constructor(
+    limit: number,
+    periodMs: number,
+    spent: WindowUsage = { startedAt: Number.NEGATIVE_INFINITY, amount: 0 }
+  ) {
+    this.#limit = limit
     this.#periodMs = periodMs
     this.#spent = spent
   }
 
-  get spent(): Spent {
+  get spent(): WindowUsage {
     return this.#spent
   }
 
-  /** How long to wait until something is left. 0 if something is left now. */
+  /** How long until quota is available, or 0 if it is available now. */
   waitMs(now: number): number {
     const { amount, resetMs } = this.left(now)
     return amount > 0 ? 0 : resetMs
   }
 
-  /** What is left now, and how long until all of it is there again. */
+  /** The remaining quota, and the time until the window resets. */
   left(now: number): { amount: number; resetMs: number } {
     this.#renew(now)
     const { startedAt, amount } = this.#spent
-    return { amount: this.#most - amount, resetMs: startedAt + this.#periodMs - now }
+    return { amount: this.#limit - amount, resetMs: startedAt + this.#periodMs - now }
   }
 
-  /** It can take more than is left, because the tokens of an answer are known at its end. */
+  /** Usage can exceed the quota, because a response's tokens are known only when it ends. */
   spend(amount: number, now: number): void {
     this.#renew(now)
     this.#spent = { ...this.#spent, amount: this.#spent.amount + amount }
@@ -190,7 +194,7 @@ class Allowance {
 
   #renew(now: number): void {
     const { startedAt } = this.#spent
-    // A clock that was set back must not lock anybody out.
+    // Also reset if the clock was set back, which must not lock anyone out.
     if (now >= startedAt + this.#periodMs || now < startedAt) this.#spent = { startedAt: now, amount: 0 }
   }
 }

@@ -1,71 +1,71 @@
-/** The services that other nodes have invited this one to use. They are at the same address as those of this node. */
+/** The services that other nodes have invited this one to use. They share the endpoint of this node's own services. */
 import type { SwarmNode } from '../../jobs/node.ts'
 import { Queue } from '../../core/queues.ts'
-import { PROGRAM_NAME } from '../base/workload-folder.ts'
+import { WORKLOAD_NAME_PATTERN } from '../base/workload-folder.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { Joined, type JoinedView } from './joined.ts'
+import { JoinedService, type JoinedView } from './joined.ts'
 
 export class JoinedServices {
   readonly #node: Pick<SwarmNode, 'invited'>
-  /** The invitations that were accepted. They have keys of other nodes. */
+  /** The accepted invitations. They contain API keys issued by other nodes. */
   readonly #file: StateFile<Array<{ name: string; invitation: string }>>
-  readonly #requests = new Queue()
-  readonly #joined = new Map<string, Joined>()
+  readonly #changeQueue = new Queue()
+  readonly #joined = new Map<string, JoinedService>()
 
   constructor(node: Pick<SwarmNode, 'invited'>, file: string) {
     this.#node = node
     this.#file = new StateFile(file, 'service')
   }
 
-  get all(): Joined[] {
+  get all(): JoinedService[] {
     return [...this.#joined.values()]
   }
 
-  /** Goes on with those of earlier. */
+  /** Restores the saved invitations. */
   async open(): Promise<void> {
     for (const { name, invitation } of (await this.#file.read()) ?? []) {
       try {
         this.#add(name, invitation)
       } catch {
-        // This node is in another network than before.
+        // The invitation is for another network: this node has switched since accepting it.
       }
     }
   }
 
   /**
-   * Accepts an invitation. Resolves once the other node lets this one in.
-   * @param name what the service is called here. Default: as on the other node
-   * @param isTaken whether this node has a service of this name itself
-   * @throws InvitationError; EntryError NAME_TAKEN
+   * Accepts an invitation. Resolves once the inviting node has admitted this one.
+   * @param name the service's local name. Defaults to its name on the inviting node
+   * @param isTaken whether this node has its own service with this name
+   * @throws InvitationError; WorkloadError NAME_TAKEN
    */
   async join(text: string, name: string | undefined, isTaken: (name: string) => boolean): Promise<JoinedView> {
-    const called = name ?? this.#node.invited.read(text).service
-    // `v1` begins the paths of OpenAI's API, so it would get the requests to all services.
-    if (!PROGRAM_NAME.test(called) || called === 'v1') {
+    const localName = name ?? this.#node.invited.read(text).service
+    // `v1` is the prefix of the OpenAI API, so a service with that name would capture the requests for all services.
+    if (!WORKLOAD_NAME_PATTERN.test(localName) || localName === 'v1') {
       const message = 'the service cannot have this name here: choose another with --name'
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
-    return await this.#requests.run(async () => {
-      if (isTaken(called) || this.#joined.has(called)) {
-        const message = `this node already has a service ${called}: choose another name for this one with --name`
+    return await this.#changeQueue.run(async () => {
+      if (isTaken(localName) || this.#joined.has(localName)) {
+        const message = `this node already has a service ${localName}: choose another name for this one with --name`
         throw new WorkloadError('service', 'NAME_TAKEN', message)
       }
-      const joined = this.#add(called, text)
+      const joined = this.#add(localName, text)
       try {
-        await joined.askModels()
+        await joined.fetchModels()
         await this.#save(this.all)
         return joined.view
       } catch (error) {
-        this.#remove(called)
+        this.#remove(localName)
         throw error
       }
     })
   }
 
-  /** @returns false if there is none of this name */
+  /** @returns false if no joined service has this name */
   async leave(name: string): Promise<boolean> {
-    return await this.#requests.run(async () => {
+    return await this.#changeQueue.run(async () => {
       if (!this.#joined.has(name)) return false
       await this.#save(this.all.filter((one) => one.name !== name))
       this.#remove(name)
@@ -77,8 +77,8 @@ export class JoinedServices {
     for (const joined of this.all) joined.close()
   }
 
-  #add(name: string, invitation: string): Joined {
-    const joined = new Joined(this.#node, name, invitation)
+  #add(name: string, invitation: string): JoinedService {
+    const joined = new JoinedService(this.#node, name, invitation)
     this.#joined.set(name, joined)
     return joined
   }
@@ -88,7 +88,7 @@ export class JoinedServices {
     this.#joined.delete(name)
   }
 
-  async #save(joined: readonly Joined[]): Promise<void> {
+  async #save(joined: readonly JoinedService[]): Promise<void> {
     await this.#file.save(joined.map(({ name, text }) => ({ name, invitation: text })))
   }
 }

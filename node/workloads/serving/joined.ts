@@ -1,13 +1,13 @@
 /**
- * A service of another node that has invited this one. Requests go to that node and not straight to the replicas: only the
- * requester of their jobs may connect to them, and the inviting node counts what each guest uses.
+ * A remote service that this node was invited to. Requests go through the inviting node, because only the requester of
+ * the replicas' jobs may connect to them, and because that node meters each guest's usage.
  */
 import type * as z from 'zod'
 import type { IncomingMessage } from 'node:http'
 import type { Invitation } from '../../jobs/invitations/invitation.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Refusal } from '../base/api-errors.ts'
-import { type Asked, Connections } from '../base/replicas/connections.ts'
+import { type ReplicaRequest, Connections } from '../base/replicas/connections.ts'
 import type { Backend, Limits } from './gateway/backend.ts'
 import { Load } from '../base/replicas/load.ts'
 import { modelsIn } from '../base/replicas/model-list.ts'
@@ -17,18 +17,18 @@ import type { Served } from './gateway/target.ts'
 import { FairQueue } from './gateway/fair-queue.ts'
 import type { JoinedSchema } from './schema.ts'
 
-/** The other node has its own limits. This one keeps a slow service from filling the memory. */
+/** The inviting node has its own limits. This limit only keeps a slow service from exhausting local memory. */
 const MAX_REQUESTS = 1000
-/** After this time the other node is asked again which models there are. */
-const MODELS_MS = 60_000
-const ASK_MODELS_MS = 20_000
+/** How long the model list is cached. */
+const MODELS_TTL_MS = 60_000
+const MODELS_TIMEOUT_MS = 20_000
 
 /** A service of another node that this node may use. */
 export type JoinedView = z.infer<typeof JoinedSchema>
 
-export class Joined implements Served, Backend {
+export class JoinedService implements Served, Backend {
   readonly name: string
-  /** The invitation as it was given. */
+  /** The invitation in its original text form. */
   readonly text: string
   readonly invitation: Invitation
   readonly id = 'inviting-node'
@@ -40,9 +40,9 @@ export class Joined implements Served, Backend {
   readonly #connections: Connections
   readonly #ended = new AbortController()
   #models: string[]
-  #askedAt = Number.NEGATIVE_INFINITY
+  #modelsFetchedAt = Number.NEGATIVE_INFINITY
 
-  /** @param name what the service is called on this node */
+  /** @param name the service's local name */
   constructor(node: Pick<SwarmNode, 'invited'>, name: string, text: string) {
     const invitation = node.invited.read(text)
     this.name = name
@@ -53,13 +53,13 @@ export class Joined implements Served, Backend {
     this.#connections = new Connections(async () => await node.invited.connect(invitation, this.#ended.signal))
   }
 
-  /** The first is the name of the service on the other node, which takes it as a model. */
+  /** The first entry is the service's name on the inviting node, which accepts it as a model name. */
   get models(): readonly string[] {
-    if (performance.now() > this.#askedAt + MODELS_MS) void this.askModels().catch(() => {})
+    if (performance.now() > this.#modelsFetchedAt + MODELS_TTL_MS) void this.fetchModels().catch(() => {})
     return this.#models
   }
 
-  /** The name in the invitation, which the user has accepted. */
+  /** Only the name in the invitation counts as configured, since the user accepted it. */
   isGiven(model: string): boolean {
     return model === this.invitation.service
   }
@@ -77,37 +77,37 @@ export class Joined implements Served, Backend {
     return { status: 503, code: 'not_ready', message: `${this.name} cannot be reached` }
   }
 
-  failed(): void {
-    // It is the only way to the service, so it is tried again with the next request.
+  onRequestFailed(): void {
+    // The inviting node is the only route to the service, so the next request tries it again.
   }
 
   async isThere(): Promise<boolean> {
     return await this.#connections.isThere()
   }
 
-  async ask(asked: Asked): Promise<IncomingMessage> {
+  async ask(request: ReplicaRequest): Promise<IncomingMessage> {
     const { service, key } = this.invitation
-    // The other node finds the service by the model too, and calls it by its own name.
-    const path = /^\/v1(\/|$)/.test(asked.path) ? asked.path : `/${service}${asked.path}`
-    const headers = { ...asked.headers, authorization: `Bearer ${key}` }
-    const answer = await this.#connections.ask({ ...asked, path, headers })
-    if (answer.statusCode === 401) {
-      answer.resume()
+    // `/v1` paths are routed by model there too. Other paths need the service's remote name as a prefix.
+    const path = /^\/v1(\/|$)/.test(request.path) ? request.path : `/${service}${request.path}`
+    const headers = { ...request.headers, authorization: `Bearer ${key}` }
+    const response = await this.#connections.ask({ ...request, path, headers })
+    if (response.statusCode === 401) {
+      response.resume()
       throw new Error(`the invitation to ${service} is no longer valid; ask for a new one`)
     }
-    const { location } = answer.headers
-    if (location?.startsWith(`/${service}/`) === true) answer.headers.location = location.slice(service.length + 1)
-    return answer
+    const { location } = response.headers
+    if (location?.startsWith(`/${service}/`) === true) response.headers.location = location.slice(service.length + 1)
+    return response
   }
 
-  /** Rejects if the other node cannot be reached, or does not let this one in. */
-  async askModels(): Promise<void> {
-    this.#askedAt = performance.now()
-    const signal = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(ASK_MODELS_MS)])
+  /** Refreshes the model list. Rejects if the inviting node is unreachable or refuses this node. */
+  async fetchModels(): Promise<void> {
+    this.#modelsFetchedAt = performance.now()
+    const signal = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(MODELS_TIMEOUT_MS)])
     const headers = { host: 'localhost', accept: 'application/json' }
-    const answer = await this.ask({ method: 'GET', path: '/v1/models', headers, body: Buffer.alloc(0), signal })
+    const response = await this.ask({ method: 'GET', path: '/v1/models', headers, body: Buffer.alloc(0), signal })
     const { service } = this.invitation
-    this.#models = [service, ...(await modelsIn(answer)).filter((id) => id !== service)]
+    this.#models = [service, ...(await modelsIn(response)).filter((id) => id !== service)]
   }
 
   close(): void {

@@ -1,12 +1,12 @@
-/** The keys with which other people use services of this node. */
+/** The API keys with which guests use this node's services. */
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { Queue } from '../../core/queues.ts'
 import { StateFile } from '../base/state-file.ts'
 import { WorkloadError } from '../base/errors.ts'
 import { Guest, type KeyPlan, type KeyRecord } from './guest.ts'
 
-/** Usage is written at most this often. A crash loses no more of it. */
-const SAVE_MS = 5_000
+/** Usage is saved at most this often, so a crash loses at most this much of it. */
+const SAVE_INTERVAL_MS = 5_000
 
 /** A key as its owner sees it. */
 export type KeyView = Omit<KeyRecord, 'digest' | 'day'>
@@ -14,17 +14,20 @@ export type KeyView = Omit<KeyRecord, 'digest' | 'day'>
 export class Keys {
   readonly #file: StateFile<KeyRecord[]>
   readonly #now: () => number
-  readonly #writing = new Queue()
+  readonly #writeQueue = new Queue()
   #guests: Promise<Map<string, Guest>> | undefined
-  #saving: NodeJS.Timeout | undefined
+  #saveTimer: NodeJS.Timeout | undefined
 
-  /** @param now wall clock, ms */
+  /** @param now the wall clock, in ms */
   constructor(file: string, now: () => number = Date.now) {
     this.#file = new StateFile(file, 'service')
     this.#now = now
   }
 
-  /** Makes a key. It is not stored, so this is the only time that it can be read. @throws EntryError KEY_TAKEN */
+  /**
+   * Creates a key. Only its hash is stored, so it is returned just this once.
+   * @throws WorkloadError KEY_TAKEN
+   */
   async add(plan: KeyPlan, kind: KeyRecord['kind']): Promise<{ key: string; view: KeyView }> {
     const guests = await this.#load()
     if (guests.has(plan.name)) {
@@ -32,9 +35,9 @@ export class Keys {
       throw new WorkloadError('service', 'KEY_TAKEN', message)
     }
     const key = `swarm-${randomBytes(24).toString('base64url')}`
-    const used = { requests: 0, tokens: { prompt: 0, completion: 0 } }
-    const record = { ...plan, ...used, kind, digest: digestOf(key).toString('hex'), createdAt: this.#now() }
-    await this.#replace(plan.name, this.#guest(record))
+    const initialUsage = { requests: 0, tokens: { prompt: 0, completion: 0 } }
+    const record = { ...plan, ...initialUsage, kind, digest: digestOf(key).toString('hex'), createdAt: this.#now() }
+    await this.#replace(plan.name, this.#createGuest(record))
     return { key, view: viewOf(record) }
   }
 
@@ -44,7 +47,10 @@ export class Keys {
     return [...guests.values()].map(({ record }) => viewOf(record)).sort((a, b) => b.createdAt - a.createdAt)
   }
 
-  /** Who has it gets in no more, and requests under way end. @throws EntryError KEY_UNKNOWN */
+  /**
+   * Revokes a key and aborts its requests in progress.
+   * @throws WorkloadError KEY_UNKNOWN
+   */
   async remove(name: string): Promise<void> {
     const guests = await this.#load()
     const guest = guests.get(name)
@@ -56,56 +62,56 @@ export class Keys {
     guest.revoke()
   }
 
-  /** Whose key this is. How long that takes says nothing about other keys. */
+  /** Finds the guest for a key in constant time, so that timing reveals nothing about other keys. */
   async find(key: string): Promise<Guest | undefined> {
     const digest = digestOf(key)
     const guests = [...(await this.#load()).values()]
     return guests.filter(({ record }) => timingSafeEqual(Buffer.from(record.digest, 'hex'), digest))[0]
   }
 
-  /** Whose key has this checksum. */
+  /** Finds the guest whose key has this hash. */
   async withDigest(digest: string): Promise<Guest | undefined> {
     return [...(await this.#load()).values()].find(({ record }) => record.digest === digest)
   }
 
-  /** Writes what is not written yet. */
+  /** Flushes unsaved usage. */
   async close(): Promise<void> {
-    if (this.#saving !== undefined) await this.#save().catch(() => {})
+    if (this.#saveTimer !== undefined) await this.#save().catch(() => {})
   }
 
-  /** Says that a record has changed. It is written soon. */
+  /** Schedules a save after a record has changed. */
   touch(): void {
-    this.#saving ??= setTimeout(() => void this.#save().catch(() => this.touch()), SAVE_MS).unref()
+    this.#saveTimer ??= setTimeout(() => void this.#save().catch(() => this.touch()), SAVE_INTERVAL_MS).unref()
   }
 
   async #load(): Promise<Map<string, Guest>> {
     this.#guests ??= this.#file
       .read()
-      .then((records = []) => new Map(records.map((record) => [record.name, this.#guest(record)])))
+      .then((records = []) => new Map(records.map((record) => [record.name, this.#createGuest(record)])))
     this.#guests.catch(() => (this.#guests = undefined))
     return await this.#guests
   }
 
-  #guest(record: KeyRecord): Guest {
+  #createGuest(record: KeyRecord): Guest {
     return new Guest(record, this.#now, () => this.touch())
   }
 
-  /** Lets somebody in by this name, or nobody. If that cannot be saved, all is as before. */
+  /** Sets or removes the guest with this name. Rolls back if the change cannot be saved. */
   async #replace(name: string, guest: Guest | undefined): Promise<void> {
     const guests = await this.#load()
-    const before = guests.get(name)
+    const previous = guests.get(name)
     const put = (one: Guest | undefined): unknown => (one === undefined ? guests.delete(name) : guests.set(name, one))
     put(guest)
     await this.#save().catch((error: unknown) => {
-      put(before)
+      put(previous)
       throw error
     })
   }
 
   async #save(): Promise<void> {
-    clearTimeout(this.#saving)
-    this.#saving = undefined
-    await this.#writing.run(async () => {
+    clearTimeout(this.#saveTimer)
+    this.#saveTimer = undefined
+    await this.#writeQueue.run(async () => {
       await this.#file.save([...(await this.#load()).values()].map(({ record }) => record))
     })
   }

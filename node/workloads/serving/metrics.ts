@@ -5,7 +5,7 @@
 import type * as z from 'zod'
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { Tokens } from './guest.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { MetricsRowSchema } from './schema.ts'
 
 const LABELS = ['model_name', 'service', 'replica', 'key'] as const
@@ -13,20 +13,22 @@ type Label = (typeof LABELS)[number]
 type Labels = Record<Label, string>
 
 /** The buckets of vLLM. */
-const FIRST_TOKEN_S = [0.001, 0.005, 0.01, 0.02, 0.04, 0.06, 0.08, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10, 20, 40, 80]
-const TOKEN_S = [0.01, 0.025, 0.05, 0.075, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5, 0.75, 1, 2.5, 5, 7.5, 10, 20, 40, 80]
-const REQUEST_S = [0.3, 0.5, 0.8, 1, 1.5, 2, 2.5, 5, 10, 15, 20, 30, 40, 50, 60, 120, 240, 480, 960, 1920, 7680]
+const FIRST_TOKEN_BUCKETS_S = [
+  0.001, 0.005, 0.01, 0.02, 0.04, 0.06, 0.08, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10, 20, 40, 80
+]
+const TOKEN_BUCKETS_S = [0.01, 0.025, 0.05, 0.075, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5, 0.75, 1, 2.5, 5, 7.5, 10, 20, 40, 80]
+const REQUEST_BUCKETS_S = [0.3, 0.5, 0.8, 1, 1.5, 2, 2.5, 5, 10, 15, 20, 30, 40, 50, 60, 120, 240, 480, 960, 1920, 7680]
 /** The most label sets that have metrics (about 5 kB each). The least recently used are evicted first. */
-const MAX_KNOWN = 2000
+const MAX_LABEL_SETS = 2000
 
-/** How a request ended, in the words of vLLM: whole, left by its client, or broken. */
+/** How a request ended, in vLLM's terms: completed, abandoned by the client, or failed. */
 export type FinishedReason = 'stop' | 'abort' | 'error'
 
-/** Follows one request. */
+/** Records the metrics of one request. */
 export interface RequestMetrics {
-  /** A replica gets it, maybe after another one has failed. */
+  /** Called when the request is sent to a replica, including on a retry. */
   sentTo: (replica: string) => void
-  /** A part of a stream has come. */
+  /** Called for each chunk of a stream. */
   received: () => void
   end: (reason: FinishedReason, tokens: Tokens) => void
 }
@@ -34,19 +36,19 @@ export interface RequestMetrics {
 /** The metrics of one key at one replica. Means cover all requests since the node started. */
 export type MetricsRow = z.infer<typeof MetricsRowSchema>
 
-/** How many requests there are at the moment with the same labels. */
-type Known = Map<string, { labels: Labels; count: number }>
+/** The current number of requests per label set. */
+type RequestCounts = Map<string, { labels: Labels; count: number }>
 
 export class ServiceMetrics {
   readonly #registry = new Registry()
-  /** The labels that there are. The least recently used are the first ones. */
-  readonly #running: Known = new Map()
-  readonly #waiting: Known = new Map()
+  /** Label sets are in LRU order, least recently used first. */
+  readonly #running: RequestCounts = new Map()
+  readonly #waiting: RequestCounts = new Map()
   readonly #gauges = [
     this.#gauge('num_requests_running', 'Requests in progress on a replica', this.#running),
     this.#gauge('num_requests_waiting', 'Requests queued for a replica', this.#waiting)
   ]
-  readonly #ended = new Counter({
+  readonly #finished = new Counter({
     name: 'vllm:request_success_total',
     help: 'Finished requests, by outcome',
     labelNames: [...LABELS, 'finished_reason'],
@@ -57,25 +59,36 @@ export class ServiceMetrics {
   readonly #firstToken = this.#histogram(
     'time_to_first_token_seconds',
     'Time to first token of a stream',
-    FIRST_TOKEN_S
+    FIRST_TOKEN_BUCKETS_S
   )
-  readonly #gap = this.#histogram('inter_token_latency_seconds', 'Time between two chunks of a stream', TOKEN_S)
+  readonly #interToken = this.#histogram(
+    'inter_token_latency_seconds',
+    'Time between two chunks of a stream',
+    TOKEN_BUCKETS_S
+  )
   readonly #perToken = this.#histogram(
     'request_time_per_output_token_seconds',
     'Average time per output token of a stream, after the first',
-    TOKEN_S
+    TOKEN_BUCKETS_S
   )
-  readonly #whole = this.#histogram('e2e_request_latency_seconds', 'Time until the response is complete', REQUEST_S)
-  readonly #queue = this.#histogram(
+  readonly #endToEnd = this.#histogram(
+    'e2e_request_latency_seconds',
+    'Time until the response is complete',
+    REQUEST_BUCKETS_S
+  )
+  readonly #queueTime = this.#histogram(
     'request_queue_time_seconds',
     'Time until a replica received the request',
-    REQUEST_S
+    REQUEST_BUCKETS_S
   )
 
-  /** Counts a request. @param key whose it is: '' for programs of this machine */
+  /**
+   * Starts recording a request.
+   * @param key the name of its API key, or '' for local clients
+   */
   begin(service: string, model: string, key: string): RequestMetrics {
     const beganAt = performance.now()
-    const since = (at: number): number => (at - beganAt) / 1000
+    const elapsedS = (at: number): number => (at - beganAt) / 1000
     let labels: Labels = { model_name: model, service, replica: '', key }
     let sentAt: number | undefined
     let firstAt: number | undefined
@@ -92,27 +105,27 @@ export class ServiceMetrics {
       received: () => {
         const now = performance.now()
         if (firstAt === undefined) firstAt = now
-        else this.#gap.observe(labels, (now - lastAt) / 1000)
+        else this.#interToken.observe(labels, (now - lastAt) / 1000)
         lastAt = now
       },
       end: (reason, { prompt, completion }) => {
         leave()
-        this.#ended.inc({ ...labels, finished_reason: reason })
+        this.#finished.inc({ ...labels, finished_reason: reason })
         this.#prompt.inc(labels, prompt)
         this.#generated.inc(labels, completion)
-        if (sentAt !== undefined) this.#queue.observe(labels, since(sentAt))
+        if (sentAt !== undefined) this.#queueTime.observe(labels, elapsedS(sentAt))
         if (reason !== 'stop') return
-        const endS = since(performance.now())
-        this.#whole.observe(labels, endS)
-        // Only of streams: in other answers all tokens come at once.
+        const endS = elapsedS(performance.now())
+        this.#endToEnd.observe(labels, endS)
+        // Only streams have token timings: in other responses, all tokens arrive at once.
         if (firstAt === undefined) return
-        this.#firstToken.observe(labels, since(firstAt))
-        if (completion > 1) this.#perToken.observe(labels, (endS - since(firstAt)) / (completion - 1))
+        this.#firstToken.observe(labels, elapsedS(firstAt))
+        if (completion > 1) this.#perToken.observe(labels, (endS - elapsedS(firstAt)) / (completion - 1))
       }
     }
   }
 
-  /** For Prometheus, with its content type. */
+  /** The metrics in Prometheus text format, with the content type. */
   async text(): Promise<{ type: string; text: string }> {
     return { type: this.#registry.contentType, text: await this.#registry.metrics() }
   }
@@ -136,30 +149,34 @@ export class ServiceMetrics {
     return [...sums.values()].map(({ labels, values }) => rowOf(labels, values))
   }
 
-  /** A service that runs for a year has had thousands of replicas. */
-  #count(known: Known, labels: Labels, change: 1 | -1): void {
+  /**
+   * Updates a count, and evicts an idle label set when over the limit: a service that runs for a year goes through
+   * thousands of replicas.
+   */
+  #count(counts: RequestCounts, labels: Labels, change: 1 | -1): void {
     const id = idOf(labels)
-    const count = (known.get(id)?.count ?? 0) + change
-    known.delete(id)
-    known.set(id, { labels, count })
-    if (known.size <= MAX_KNOWN) return
-    for (const [oldest, { labels: old, count: left }] of known) {
-      if (left > 0) continue
-      known.delete(oldest)
-      return this.#forget(old)
+    const count = (counts.get(id)?.count ?? 0) + change
+    counts.delete(id)
+    counts.set(id, { labels, count })
+    if (counts.size <= MAX_LABEL_SETS) return
+    for (const [oldest, { labels: oldLabels, count: activeCount }] of counts) {
+      if (activeCount > 0) continue
+      counts.delete(oldest)
+      return this.#forget(oldLabels)
     }
   }
 
   #forget(labels: Labels): void {
-    for (const reason of ['stop', 'abort', 'error']) this.#ended.remove({ ...labels, finished_reason: reason })
+    for (const reason of ['stop', 'abort', 'error']) this.#finished.remove({ ...labels, finished_reason: reason })
     for (const metric of [...this.#gauges, this.#prompt, this.#generated]) metric.remove(labels)
-    for (const metric of [this.#firstToken, this.#gap, this.#perToken, this.#whole, this.#queue]) metric.remove(labels)
+    for (const metric of [this.#firstToken, this.#interToken, this.#perToken, this.#endToEnd, this.#queueTime])
+      metric.remove(labels)
   }
 
-  /** Counted only when somebody wants to see it: to keep the gauge itself up to date took each request longer. */
-  #gauge(name: string, help: string, known: Known): Gauge<Label> {
+  /** Creates a gauge that is filled at scrape time, because updating it on every request adds latency. */
+  #gauge(name: string, help: string, counts: RequestCounts): Gauge<Label> {
     const collect = function (this: Gauge<Label>): void {
-      for (const { labels, count } of known.values()) this.set(labels, count)
+      for (const { labels, count } of counts.values()) this.set(labels, count)
     }
     return new Gauge({ name: `vllm:${name}`, help, labelNames: LABELS, registers: [this.#registry], collect })
   }
@@ -195,9 +212,9 @@ function rowOf({ model_name: model, key, replica }: Labels, values: Record<strin
     waiting: valueOf('num_requests_waiting'),
     promptTokens: valueOf('prompt_tokens_total'),
     completionTokens: valueOf('generation_tokens_total'),
-    ...given({
+    ...omitUndefined({
       firstTokenMs: firstS && Math.round(firstS * 1000),
-      // No time at all says nothing.
+      // A duration of zero gives no meaningful rate.
       tokensPerSecond: tokenS ? Math.round(10 / tokenS) / 10 : undefined,
       durationMs: endS && Math.round(endS * 1000)
     })

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { WorkloadFolder, type PackedProgram } from '../base/workload-folder.ts'
 import type { ProgramJob } from '../base/program-job.ts'
-import { inWords } from '../base/state-file.ts'
+import { explainWriteError } from '../base/state-file.ts'
 import { FakeNode } from '../base/_fake-node.ts'
 import { Service } from './service.ts'
 import type { ServiceSetup, ServiceView } from './setup.ts'
@@ -132,7 +132,8 @@ async function onFullDisk(t: ExecutionContext, { ends = false } = {}) {
   const disk = { isFull: false }
   class FullFolder extends WorkloadFolder<ServiceSetup> {
     override async save(setup: ServiceSetup, program?: PackedProgram): Promise<void> {
-      if (disk.isFull) throw inWords(this.file, Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' }))
+      if (disk.isFull)
+        throw explainWriteError(this.file, Object.assign(new Error('ENOSPC: no space left'), { code: 'ENOSPC' }))
       await super.save(setup, program)
     }
   }

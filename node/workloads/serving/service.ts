@@ -1,45 +1,53 @@
-/** Runs one service: keeps up the replicas that its setup and its requests need. */
+/** Runs one service: maintains the replicas that its configuration and load require. */
 import { join } from 'node:path'
 import { WorkloadFolder, type PackedProgram } from '../base/workload-folder.ts'
 import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import type { Refusal } from '../base/api-errors.ts'
-import { isGivenTo, viewOf, whyNone } from './description.ts'
+import { servesModel, viewOf, whyNone } from './description.ts'
 import type { Limits } from './gateway/backend.ts'
 import type { Backends } from './gateway/forward.ts'
 import { HeldRequests } from './gateway/held-requests.ts'
 import { Prefixes } from './gateway/prefixes.ts'
 import { Spare } from './gateway/spare.ts'
 import { FairQueue } from './gateway/fair-queue.ts'
-import { affordable } from '../base/replicas/budget.ts'
+import { affordableReplicas } from '../base/replicas/budget.ts'
 import type { Replica, ReplicaNode } from '../base/replicas/replica.ts'
 import { ReplicaSet } from '../base/replicas/replica-set.ts'
 import { Scaler } from './scaling/scaler.ts'
 import type { Decision } from './scaling/scaling.ts'
 import {
-  isResting,
+  isScaledToZeroByUser,
   rangeOf,
   type ServiceChange,
   type ServicePlan,
   type ServiceSetup,
   type ServiceView
 } from './setup.ts'
-import { changed, givenUp, knownModels, observed, replaced, restingAfterEnd, withData } from './setup-changes.ts'
+import {
+  applySetupChange,
+  rollBackOrFail,
+  knownModels,
+  withObservedState,
+  withNewPlan,
+  scaleToZeroIfExpired,
+  withData
+} from './setup-changes.ts'
 import { mayBeStricter } from '../base/privacy.ts'
 import { costField } from '../../jobs/costs/job-cost.ts'
 
-/** How long replicas take to start, as long as none has. */
-const UNKNOWN_START_MS = 120_000
+/** The assumed replica startup time until one has been measured. */
+const DEFAULT_START_MS = 120_000
 
 export interface ServiceOptions {
   node: ReplicaNode
   folder: WorkloadFolder<ServiceSetup>
-  /** Folder with a folder for the log and the results of each replica. */
+  /** The directory with one subdirectory per replica, for its log and results. */
   results: string
   setup: ServiceSetup
-  /** Whether its program has never run. Else replicas of an earlier life of this node may still run. */
+  /** Whether its program has never run. Otherwise, replicas from before a node restart may still be running. */
   isNew: boolean
-  /** Monotonic, ms. */
+  /** A monotonic clock, in ms. */
   now: () => number
   onChange: () => void
 }
@@ -47,25 +55,26 @@ export interface ServiceOptions {
 export class Service implements Backends, Workload {
   readonly prefixes = new Prefixes()
   readonly queue = new FairQueue()
+  /** Runs batches on the replicas' spare capacity. */
   readonly spare = new Spare(() => this.limits())
   readonly #options: ServiceOptions
   readonly #state: SavedState<ServiceSetup>
-  /** The last program that has answered. It is kept until a changed one answers, and takes its place again if that does not run. */
-  readonly #earlier: WorkloadFolder<ServiceSetup>
+  /** The last version that served requests. It is kept for rollback until the updated version responds. */
+  readonly #rollback: WorkloadFolder<ServiceSetup>
   readonly replicas: ReplicaSet
   readonly scaler: Scaler
   readonly #held: HeldRequests
-  #startMs = UNKNOWN_START_MS
-  /** The fine-tuned models that there are. Undefined until somebody has said it. */
-  #tuned: ReadonlySet<string> | undefined
-  /** Grows with each change. It begins with the time, so that it also grows when the node is restarted. */
+  #startMs = DEFAULT_START_MS
+  /** The fine-tuned models that exist. Undefined until `keepTuned` is called. */
+  #tunedModels: ReadonlySet<string> | undefined
+  /** Incremented on each change. It starts at the current time, so that it keeps increasing across node restarts. */
   version = Date.now()
 
   constructor(options: ServiceOptions) {
     const { node, folder, results, now, setup } = options
     this.#options = options
     this.#state = new SavedState(folder, setup, () => this.#onChange())
-    this.#earlier = new WorkloadFolder(join(folder.dir, 'earlier'), 'service')
+    this.#rollback = new WorkloadFolder(join(folder.dir, 'earlier'), 'service')
     this.#held = new HeldRequests({ most: () => this.setup.maxRequests, whyNone: () => this.whyNone() })
     this.replicas = new ReplicaSet({
       node,
@@ -84,15 +93,18 @@ export class Service implements Backends, Workload {
       held: () => this.#held.count,
       startMs: () => this.#startMs,
       forBatches: () => this.spare.replicas(this.#startMs),
-      affordable: () => affordable(this.setup.budgetMicroPerHour, this.replicas.costs),
+      affordable: () => affordableReplicas(this.setup.budgetMicroPerHour, this.replicas.costs),
       now,
-      onDecision: (decision, before) => this.#onDecision(decision, before)
+      onDecision: (decision, previousWanted) => this.#onDecision(decision, previousWanted)
     })
   }
 
-  /** A service that goes on costs money. So it rests after its end, even while that cannot be saved. */
+  /**
+   * After its end time, the service counts as scaled to zero even if that cannot be saved, because a running service
+   * costs money.
+   */
   get setup(): ServiceSetup {
-    return restingAfterEnd(this.#state.value, Date.now()) ?? this.#state.value
+    return scaleToZeroIfExpired(this.#state.value, Date.now()) ?? this.#state.value
   }
 
   /** Why changes cannot be saved at the moment. Empty if they can. */
@@ -106,11 +118,11 @@ export class Service implements Backends, Workload {
   }
 
   get models(): string[] {
-    return knownModels(this.setup, this.ready(), this.#tuned)
+    return knownModels(this.setup, this.ready(), this.#tunedModels)
   }
 
   isGiven(model: string): boolean {
-    return isGivenTo(this.setup, model)
+    return servesModel(this.setup, model)
   }
 
   start(): void {
@@ -124,13 +136,16 @@ export class Service implements Backends, Workload {
     return this.replicas.ready
   }
 
-  /** Starts a replica if there may be none, and resolves when it is ready. @returns why the request cannot wait for that */
+  /**
+   * Starts a replica if the service is scaled to zero or paused, and resolves when one is ready.
+   * @returns the error if the request cannot wait for a replica
+   */
   async hold(signal: AbortSignal): Promise<Refusal | undefined> {
     const { min, max } = rangeOf(this.setup)
     const mayStart = max > 0 && (min === 0 || this.replicas.isPaused)
     if (!mayStart || this.setup.failure !== undefined || this.ready().length > 0) return this.whyNone()
     const held = this.#held.wait(signal)
-    this.scaler.hurry()
+    this.scaler.decideNow()
     return await held
   }
 
@@ -138,45 +153,44 @@ export class Service implements Backends, Workload {
     return whyNone(this)
   }
 
-  /** @param origin of the address of services */
+  /** @param origin the origin of the services' endpoint */
   view(origin: string): ServiceView {
     const { node, folder } = this.#options
     return { ...viewOf(this, origin), ...costField(node.costs.of(folder.workload)) }
   }
 
-  /** Has another number of replicas, or may pause for a changed program. Also after the service was given up. */
+  /** Changes the replica count, or allows downtime for an update. Also retries a failed service. */
   async change(change: ServiceChange): Promise<void> {
-    await this.#state.change(() => changed(this.setup, change))
-    this.#onAsked()
-    if (isResting(this.setup)) this.#held.release(this.whyNone())
+    await this.#state.change(() => applySetupChange(this.setup, change))
+    this.#onUserChange()
+    if (isScaledToZeroByUser(this.setup)) this.#held.release(this.whyNone())
   }
 
   /**
-   * Replaces the plan, and the program if there is a new one. If that does not run, the program and the plan before take
-   * their place again.
+   * Replaces the plan, and the program if a new one is given. Both are rolled back if the new version fails to start.
    */
-  async replace(planAfter: (setup: ServiceSetup) => ServicePlan, program?: PackedProgram): Promise<void> {
+  async replace(nextPlan: (setup: ServiceSetup) => ServicePlan, program?: PackedProgram): Promise<void> {
     await this.#state.change(async (setup) => {
-      if (setup.hasAnswered === true) await this.#earlier.save(setup, await this.#options.folder.program())
-      return replaced(setup, planAfter(setup), new Set(this.replicas.all.map(({ generation }) => generation)))
+      if (setup.hasAnswered === true) await this.#rollback.save(setup, await this.#options.folder.program())
+      return withNewPlan(setup, nextPlan(setup), new Set(this.replicas.all.map(({ generation }) => generation)))
     }, program)
     this.scaler.wantOne()
-    this.#onAsked()
+    this.#onUserChange()
   }
 
-  /** Gives the program another data set, in the place of one with the same name. */
-  async setData(set: { name: string; path: string }, madeFrom?: string[]): Promise<void> {
-    await this.replace((setup) => withData(setup, set, madeFrom))
+  /** Sets a dataset of the program, replacing any with the same name. */
+  async setData(dataset: { name: string; path: string }, madeFrom?: string[]): Promise<void> {
+    await this.replace((setup) => withData(setup, dataset, madeFrom))
   }
 
-  /** The variables of its program. */
+  /** The program's environment variables. */
   async variables(): Promise<Record<string, string>> {
     return await this.#options.folder.env()
   }
 
-  /** Its user has changed something, so it is tried again. */
-  #onAsked(): void {
-    this.replicas.forgive()
+  /** Clears earlier failures after a change by the user, so that replicas are tried again. */
+  #onUserChange(): void {
+    this.replicas.resetFailures()
     this.#onChange()
   }
 
@@ -187,23 +201,24 @@ export class Service implements Backends, Workload {
     this.#onChange()
   }
 
-  /** Only these fine-tuned models are still given to new replicas. */
+  /** Limits the fine-tuned models that new replicas load to this set. */
   keepTuned(models: ReadonlySet<string>): void {
-    this.#tuned = models
+    this.#tunedModels = models
     this.#observe()
   }
 
-  /** Stops all replicas, and resolves when their jobs are asked to end. */
+  /** Stops all replicas, and resolves once their jobs have been told to stop. */
   async end(): Promise<void> {
     await this.leave()
     await this.replicas.end()
   }
 
+  /** Stops managing the service, and leaves its replicas running. */
   async leave(): Promise<void> {
     this.scaler.close()
     this.spare.close()
     this.#held.release(this.whyNone())
-    // Replicas wait for what they have decided to be saved, and a full disk may keep it from that.
+    // Close both concurrently: replicas wait for their changes to be saved, which a full disk can block.
     await Promise.all([this.replicas.leave(), this.#state.close()])
   }
 
@@ -221,43 +236,46 @@ export class Service implements Backends, Workload {
     this.#options.onChange()
   }
 
-  #onDecision({ wanted, reason }: Decision, before: number): void {
+  #onDecision({ wanted, reason }: Decision, previousWanted: number): void {
     if (this.setup !== this.#state.value) this.#onEnd()
-    if (wanted === before) return this.replicas.keepUp()
+    if (wanted === previousWanted) return this.replicas.keepUp()
     const { name: service } = this.setup
-    this.#options.node.noteEvent({ event: 'service:scaled', service, from: before, to: wanted, reason })
+    this.#options.node.noteEvent({ event: 'service:scaled', service, from: previousWanted, to: wanted, reason })
     this.#onChange()
   }
 
-  /** The time of the service is over, and that is not saved yet. */
+  /** Called when the service's end time has passed, but that is not saved yet. */
   #onEnd(): void {
     this.#held.release(this.whyNone())
-    if (this.trouble === '') void this.#state.settle((setup) => restingAfterEnd(setup, Date.now()))
+    if (this.trouble === '') void this.#state.changeWithRetry((setup) => scaleToZeroIfExpired(setup, Date.now()))
   }
 
-  /** Saves what the replicas show. While that is not possible, `SavedState` looks again and again. */
+  /** Saves the state observed on the replicas. While saving fails, `SavedState` keeps retrying. */
   #observe(): void {
-    const look = (setup: ServiceSetup): ServiceSetup | undefined => observed(setup, this.ready(), this.#tuned)
-    if (this.#state.trouble === '' && look(this.setup) !== undefined) void this.#settle(look)
+    const applyObservations = (setup: ServiceSetup): ServiceSetup | undefined =>
+      withObservedState(setup, this.ready(), this.#tunedModels)
+    if (this.#state.trouble === '' && applyObservations(this.setup) !== undefined) void this.#persist(applyObservations)
   }
 
-  /** Goes back to the program before, whose replicas may still answer, or starts no more replicas if there is none. */
+  /**
+   * Rolls back to the previous version, whose replicas may still be serving. If there is none, stops starting replicas.
+   */
   async #giveUp(failure: string): Promise<void> {
     const { generation, hasAnswered } = this.setup
-    const before = hasAnswered === true ? undefined : await this.#earlier.read().catch(() => undefined)
+    const previousSetup = hasAnswered === true ? undefined : await this.#rollback.read().catch(() => undefined)
     // A rollback must not undo a stricter `--only` or `--forget`.
-    const mayReturn = before !== undefined && !mayBeStricter(this.setup.job, before.job)
-    const program = mayReturn ? await this.#earlier.program().catch(() => undefined) : undefined
-    await this.#settle((setup) => givenUp(setup, generation, failure, program && before), program)
-    if (this.setup.failure === undefined) this.replicas.forgive()
+    const canRollBack = previousSetup !== undefined && !mayBeStricter(this.setup.job, previousSetup.job)
+    const program = canRollBack ? await this.#rollback.program().catch(() => undefined) : undefined
+    await this.#persist((setup) => rollBackOrFail(setup, generation, failure, program && previousSetup), program)
+    if (this.setup.failure === undefined) this.replicas.resetFailures()
     else this.#held.release(this.whyNone())
   }
 
-  async #settle(decide: (setup: ServiceSetup) => ServiceSetup | undefined, program?: PackedProgram): Promise<void> {
-    await this.#state.settle(decide, program)
-    await this.#state.settle(async ({ hasAnswered }) => {
-      // If its user has changed the program meanwhile, the new one may still need it.
-      if (hasAnswered === true) await this.#earlier.remove()
+  async #persist(decide: (setup: ServiceSetup) => ServiceSetup | undefined, program?: PackedProgram): Promise<void> {
+    await this.#state.changeWithRetry(decide, program)
+    await this.#state.changeWithRetry(async ({ hasAnswered }) => {
+      // Keep the rollback version if the user has updated the program again in the meantime.
+      if (hasAnswered === true) await this.#rollback.remove()
       return undefined
     })
   }

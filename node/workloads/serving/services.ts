@@ -1,4 +1,4 @@
-/** All services of this node: starts, changes, shows and stops them, and has one address for all. */
+/** Manages this node's services: starts, updates, lists and stops them. They all share one endpoint. */
 import { randomUUID } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,14 +11,14 @@ import { checkTrainingPrivacy } from './training-privacy.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { filesBeside, withListingsOf } from '../base/program-job.ts'
+import { separatelyUploadedPaths, withListingsOf } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
 import type { ReplicaNode } from '../base/replicas/replica.ts'
 import { Service } from './service.ts'
 import { Sharing } from './sharing.ts'
-import { ShownBatches } from './shown-batches.ts'
+import { BatchRegistry } from './shown-batches.ts'
 import {
   baseOf,
   type BatchView,
@@ -28,7 +28,7 @@ import {
   type ServiceView
 } from './setup.ts'
 import type { Served } from './gateway/target.ts'
-import { asPrivateAs, checkPrivacyKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
+import { inheritPrivacy, checkPrivacyKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
 
 /** A service as a user submits it. */
 export interface ServiceSubmission extends ServicePlan {
@@ -38,7 +38,10 @@ export interface ServiceSubmission extends ServicePlan {
   /** Paths in it that hold secrets and are not packed. */
   without?: string[]
   env: Record<string, string>
-  /** The model of a hub from which its name was made. Other models can have the same name, and keep their services. */
+  /**
+   * The hub model that the service's name was derived from. Different models can yield the same name, and must not
+   * replace each other's service.
+   */
   namedAfter?: string | undefined
 }
 
@@ -46,11 +49,11 @@ export interface ServicesOptions {
   node: ReplicaNode & Pick<SwarmNode, 'invited'> & PinningNode & RulesNode
   dataDir: string
   maxArchiveBytes: () => number
-  /** Web pages that may ask services, besides those of this machine. Default: none */
+  /** Allowed CORS origins, in addition to local ones. Default: none */
   webOrigins?: readonly string[]
 }
 
-/** Services, and how programs of this machine reach them. `address` is for clients of OpenAI's API, and '' without services. */
+/** The services, and how local clients reach them. `address` is the OpenAI base URL, or '' if there are no services. */
 export interface ServiceList {
   address: string
   key: string
@@ -59,17 +62,17 @@ export interface ServiceList {
   joined: JoinedView[]
   /** Batches whose service was stopped. Absent if there are none. */
   batches?: BatchView[]
-  /** Where programs of other machines reach the services. Absent if the owner has not opened it. */
+  /** The listen address for remote clients. Absent unless the owner has enabled it. */
   network?: Listener
 }
 
 export class Services extends Workloads<Service, ServiceSetup> {
-  /** Where programs reach the services. Other parts of the API can add their paths to it. */
+  /** The services' endpoint. Other modules can add routes to it. */
   readonly address: ServiceAddress
   readonly joined: JoinedServices
   readonly sharing: Sharing
-  /** Batches whose service was stopped. They go on when there is one again, and need the address until then. */
-  readonly orphans = new ShownBatches(() => void this.settleAddress().catch(() => {}))
+  /** Batches whose service was stopped. They resume when it is started again, and keep the endpoint open until then. */
+  readonly orphans = new BatchRegistry(() => void this.settleAddress().catch(() => {}))
   readonly #options: ServicesOptions
 
   constructor(options: ServicesOptions) {
@@ -85,7 +88,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     this.sharing = new Sharing(this, options.node)
   }
 
-  /** Goes on with the services that there were when the node last ended. Their replicas have run all the time. */
+  /** Restores the services from before the node last stopped. Their replicas kept running in the meantime. */
   override async open(): Promise<void> {
     this.#options.node.invited.onConnection(async (key, from) => {
       await this.opened()
@@ -110,15 +113,18 @@ export class Services extends Workloads<Service, ServiceSetup> {
     return this.all.length + this.joined.all.length + this.orphans.all.length > 0
   }
 
-  /** Opens the address of services if it is needed, and closes it if not. */
+  /** Opens the endpoint if it is in use, and closes it otherwise. */
   async settleAddress(): Promise<void> {
     if (this.#isUsed) await this.address.open()
     else await this.address.pause()
   }
 
-  /** Starts a service, or changes the one with this name without a break. @throws ArchiveError; EntryError NAME_TAKEN */
+  /**
+   * Starts a service, or updates the one with this name without downtime.
+   * @throws ArchiveError; WorkloadError NAME_TAKEN
+   */
   async begin(submission: ServiceSubmission): Promise<ServiceView> {
-    return await this.take(submission.name, async () => await this.#begin(submission))
+    return await this.runExclusive(submission.name, async () => await this.#begin(submission))
   }
 
   async #begin({ dir, without = [], env, namedAfter, ...plan }: ServiceSubmission): Promise<ServiceView> {
@@ -127,32 +133,32 @@ export class Services extends Workloads<Service, ServiceSetup> {
       const message = `this node uses a service ${name} from another node: choose another name, or leave that one with \`swarm serve leave ${name}\``
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
-    const known = this.get(name)
-    if (namedAfter !== undefined && known?.isGiven(namedAfter) === false) {
+    const existing = this.get(name)
+    if (namedAfter !== undefined && existing?.isGiven(namedAfter) === false) {
       const message = `a service ${name} already exists and does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to update it`
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
-    // An update resolves names anew, and a rollback needs the earlier commits.
+    // Use a new pin file: an update resolves hub names again, and a rollback needs the earlier commits.
     const job = this.withPins(name, await withRequirementsText(plan.job), `hub-pins-${randomUUID()}.json`)
-    const asked = { ...plan, job: withOrigin(this.#options.node, job, dir) }
-    if (known !== undefined) {
-      checkPrivacyKept('service', name, asked.job, [known.setup.job])
-      checkTrainingPrivacy(asked, known.setup, this.#options.node.jobs())
+    const requestedPlan = { ...plan, job: withOrigin(this.#options.node, job, dir) }
+    if (existing !== undefined) {
+      checkPrivacyKept('service', name, requestedPlan.job, [existing.setup.job])
+      checkTrainingPrivacy(requestedPlan, existing.setup, this.#options.node.jobs())
     }
-    // A wrong name must not show only at the first fine-tuning job.
+    // Validate now, so that a wrong name is not first reported by a fine-tuning job.
     if (plan.tuning !== undefined) this.#options.node.datasetRules.settingFor(plan.tuning.job)
     const folder = this.folder(name)
     const limits = {
       maxBytes: this.#options.maxArchiveBytes(),
-      without: [...without, ...(await filesBeside(asked.job))]
+      without: [...without, ...(await separatelyUploadedPaths(requestedPlan.job))]
     }
     let rules: string[] = []
     const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
-      const snapshot = await this.#pinned(asked)
+      const snapshot = await this.#pinInputs(requestedPlan)
       const { restrictedBy, audience } = await this.#options.node.datasetRules.check(snapshot.job, archive)
       rules = restrictedBy
-      const pinned = await this.#priced(snapshot, audience, known?.setup)
-      if (known !== undefined) return await known.replace(() => pinned, { archive, env })
+      const pinned = await this.#pinPrices(snapshot, audience, existing?.setup)
+      if (existing !== undefined) return await existing.replace(() => pinned, { archive, env })
       const setup = { ...pinned, generation: 1, openedAt: Date.now() }
       await folder.save(setup, { archive, env })
       this.#start(folder, setup, true)
@@ -160,8 +166,11 @@ export class Services extends Workloads<Service, ServiceSetup> {
     return { ...(await this.view(name)), uploadWarnings, leftOut, ...restrictions(rules) }
   }
 
-  /** Pins what later replicas and fine-tuning jobs get. @throws SwarmError */
-  async #pinned<Plan extends ServicePlan>(plan: Plan): Promise<Plan> {
+  /**
+   * Pins the inputs of future replicas and fine-tuning jobs.
+   * @throws SwarmError
+   */
+  async #pinInputs<Plan extends ServicePlan>(plan: Plan): Promise<Plan> {
     const { node } = this.#options
     const { tuning } = plan
     const programText = tuning?.program && (await readFile(tuning.program, 'utf8'))
@@ -172,18 +181,18 @@ export class Services extends Workloads<Service, ServiceSetup> {
     return { ...plan, job, tuning: { ...tuning, base: baseOf(tuning), job: training, programText } }
   }
 
-  async #priced<Plan extends ServicePlan>(
+  async #pinPrices<Plan extends ServicePlan>(
     plan: Plan,
     audience: PeerId[] | undefined,
-    earlier: ServicePlan | undefined
+    previousPlan: ServicePlan | undefined
   ): Promise<Plan> {
     const { node } = this.#options
     const { tuning } = plan
-    const job = await pinPrices(node, plan.job, audience, earlier?.job)
+    const job = await pinPrices(node, plan.job, audience, previousPlan?.job)
     if (tuning === undefined) return { ...plan, job }
-    const training = asPrivateAs(job, tuning.job)
+    const training = inheritPrivacy(job, tuning.job)
     const restriction = await node.datasetRules.check(training)
-    const { prices } = await pinPrices(node, training, restriction.audience, earlier?.tuning?.job)
+    const { prices } = await pinPrices(node, training, restriction.audience, previousPlan?.tuning?.job)
     return { ...plan, job, tuning: { ...tuning, job: { ...tuning.job, prices } } }
   }
 
@@ -203,7 +212,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     }
   }
 
-  /** @throws EntryError UNKNOWN */
+  /** @throws WorkloadError UNKNOWN */
   async view(name: string): Promise<ServiceView> {
     return { ...(await this.#view(name)), figures: await this.address.metricsOf(name) }
   }
@@ -220,9 +229,12 @@ export class Services extends Workloads<Service, ServiceSetup> {
     return await this.changes.until(async () => await this.#view(name), hasChanged, signal)
   }
 
-  /** Changes what needs no other program. @throws EntryError UNKNOWN */
+  /**
+   * Applies a change that does not need a new program.
+   * @throws WorkloadError UNKNOWN
+   */
   async change(name: string, change: ServiceChange): Promise<ServiceView> {
-    return await this.take(name, async () => {
+    return await this.runExclusive(name, async () => {
       await this.#find(name).change(change)
       return await this.view(name)
     })
@@ -233,14 +245,17 @@ export class Services extends Workloads<Service, ServiceSetup> {
     return this.setups().map(({ name }) => name)
   }
 
-  /** What the services are to be, in no order. */
+  /** The configurations of all services, in no particular order. */
   setups(): ServiceSetup[] {
     return this.all.map(({ setup }) => setup)
   }
 
-  /** Ends the replicas and forgets the service. Their logs stay. @throws EntryError UNKNOWN */
+  /**
+   * Stops the replicas and removes the service. Their logs are kept.
+   * @throws WorkloadError UNKNOWN
+   */
   async stop(name: string): Promise<void> {
-    await this.take(name, async () => {
+    await this.runExclusive(name, async () => {
       const service = this.#find(name)
       this.drop(name)
       await service.end()
@@ -251,7 +266,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     })
   }
 
-  /** Closes the address. The replicas go on, and calls of `wait` until their signals abort. */
+  /** Closes the endpoint. Replicas keep running, and calls to `wait` stay pending until their signals abort. */
   override async close(): Promise<void> {
     await super.close()
     this.joined.close()
@@ -268,11 +283,11 @@ export class Services extends Workloads<Service, ServiceSetup> {
     service.start()
   }
 
-  /** The services as requests see them. */
+  /** The services as the gateway sees them. */
   served(): Served[] {
-    const own = this.all.map((service) => servedAs(service.setup.name, service))
+    const local = this.all.map((service) => servedAs(service.setup.name, service))
     const joined = this.joined.all.map((one) => ({ ...servedAs(one.name, one), isJoined: true }))
-    return [...own, ...joined]
+    return [...local, ...joined]
   }
 
   #find(name: string): Service {

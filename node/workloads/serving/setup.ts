@@ -1,46 +1,52 @@
-/** Services as a user asks for them, and as the API shows them. Times in `At` are wall clock, those in `Ms` durations. */
+/**
+ * The configuration and API types of services. Fields that end in `At` are wall-clock times, and those that end in `Ms`
+ * are durations.
+ */
 import { basename } from 'node:path'
 import type * as z from 'zod'
 import type { ProgramJob } from '../base/program-job.ts'
 import type { ReplicaRange, ReplicaSetPlan, ReplicaSetSetup } from '../base/replicas/plan.ts'
 import type { BatchSchema, ServiceSchema } from './schema.ts'
 
-/** What a service runs, and how many times. */
+/** What a service runs, and on how many replicas. */
 export interface ServicePlan extends ReplicaSetPlan {
-  /** The most requests that a replica gets at one time. */
+  /** The maximum number of requests per replica, including queued ones. */
   maxRequests: number
-  /** How many of them its program answers at one time. The others wait, and keys take turns. Default: all */
+  /**
+   * How many of those a replica processes concurrently. The rest wait in a queue that is fair across API keys. Default:
+   * all
+   */
   parallelRequests?: number | undefined
-  /** Replicas that follow demand: another one starts if each has more requests than this. Default: see `scaling.ts`. */
+  /** Autoscaling: the concurrency per replica above which another replica starts. Default: see `scaling.ts`. */
   targetRequests?: number | undefined
-  /** Replicas that follow demand: the last one ends after this time without a request, if none has to be kept. */
+  /** Autoscaling: the last replica stops after this long without a request, if the minimum is zero. */
   idleMs?: number | undefined
-  /** When all replicas end, so that the service rests. Default: when its user stops it. */
+  /** When the service scales to zero. Default: it runs until the user stops it. */
   endsAt?: number | undefined
   /** Absent if its model cannot be fine-tuned. */
   tuning?: TuningPlan | undefined
 }
 
-/** What can change while the replicas go on. */
+/** The settings that can change without restarting replicas. */
 export type ServiceChange = Partial<Pick<ServicePlan, 'replicas' | 'parallelRequests' | 'mayPause' | 'endsAt'>>
 
 /** The content of `service.json`. */
 export interface ServiceSetup extends ServicePlan, ReplicaSetSetup {
-  /** Whether this program has ever answered. The one before is kept until then. */
+  /** Whether this generation has ever responded. The previous one is kept for rollback until then. */
   hasAnswered?: boolean
-  /** The last change did not run, and this program took its place again. Absent after another change. */
+  /** Set if the last update failed and was rolled back to this setup. The next update clears it. */
   takenBack?: { generation: number; failure: string }
-  /** Names of its models when a replica was last ready. Requests name them also while no replica runs. */
+  /** The model names from when a replica was last ready. Requests can use them even while no replica runs. */
   models?: string[]
 }
 
-/** The least and the most replicas that a plan allows. */
+/** The minimum and maximum replica count of a plan. */
 export function rangeOf({ replicas }: Pick<ServicePlan, 'replicas'>): ReplicaRange {
   return typeof replicas === 'number' ? { min: replicas, max: replicas } : replicas
 }
 
-/** Whether its user has ended all replicas, and no request starts one. */
-export function isResting(plan: Pick<ServicePlan, 'replicas'>): boolean {
+/** Whether the user has scaled the service to zero, so that requests do not start a replica. */
+export function isScaledToZeroByUser(plan: Pick<ServicePlan, 'replicas'>): boolean {
   return rangeOf(plan).max === 0
 }
 
@@ -49,34 +55,34 @@ export type BatchView = z.infer<typeof BatchSchema>
 
 export type ServiceView = z.infer<typeof ServiceSchema>
 
-/** How an engine gets an adapter. */
+/** How an engine loads a LoRA adapter. */
 export const TuningEngine = {
-  /** At run time by `/v1/load_lora_adapter`, as vLLM has it. */
+  /** At run time, through vLLM's `/v1/load_lora_adapter`. */
   vllm: 'vllm',
-  /** At run time by `/load_lora_adapter`. */
+  /** At run time, through `/load_lora_adapter`. */
   sglang: 'sglang',
-  /** Only when it starts, from the data set `adapters`. Each adapter replaces the replicas one by one. */
+  /** Only at startup, from the dataset `adapters`. Each new adapter causes a rolling restart. */
   restart: 'restart'
 } as const
 export type TuningEngine = (typeof TuningEngine)[keyof typeof TuningEngine]
 
-/** What a service says about its fine-tuning: the section `fineTuning` of a service file. */
+/** The `fineTuning` section of a service file. */
 export interface TuningPlan {
-  /** The base model: a data set of `job`, or a name at the Hugging Face Hub. */
+  /** The base model: a dataset of `job`, or a name on the Hugging Face Hub. */
   model: string
   engine: TuningEngine
-  /** What trains. Its data sets are those of the base model. */
+  /** The training job. Its datasets hold the base model. */
   job: ProgramJob
-  /** Absolute path of a program that is used instead of Swarm's own. */
+  /** The absolute path of a custom training script, used instead of Swarm's own. */
   program?: string | undefined
-  /** Its content when the service was submitted. Absent in services of 0.5.0, like `base`. */
+  /** The script's content when the service was submitted. Like `base`, it is absent in services created by 0.5.0. */
   programText?: string | undefined
-  /** `baseOf` the plan before its model was pinned. */
+  /** The result of `baseOf` before the model was pinned. */
   base?: string | undefined
 }
 
-/** Adapters only fit the model for which they were trained. */
+/** Identifies the base model, since an adapter works only with the model that it was trained on. */
 export function baseOf({ model, job, base }: TuningPlan): string {
-  const set = job.data?.find(({ name }) => name === model)
-  return base ?? `${model} ${set?.path === undefined ? '' : basename(set.path)}`
+  const dataset = job.data?.find(({ name }) => name === model)
+  return base ?? `${model} ${dataset?.path === undefined ? '' : basename(dataset.path)}`
 }

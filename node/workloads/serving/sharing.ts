@@ -1,4 +1,4 @@
-/** Lets other people use the services of this node, and this node use theirs. */
+/** Shares this node's services with other users, and joins theirs. */
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Access, Listener, ServiceAddress } from './address.ts'
 import { WorkloadError } from '../base/errors.ts'
@@ -11,6 +11,7 @@ interface SharedServices {
   address: ServiceAddress
   joined: JoinedServices
   names: () => Promise<string[]>
+  /** Opens the services' endpoint if it is in use, and closes it otherwise. */
   settleAddress: () => Promise<void>
 }
 
@@ -23,16 +24,22 @@ export class Sharing {
     this.#node = node
   }
 
-  /** A key for programs of other machines. It can only be read here. @throws EntryError UNKNOWN, KEY_TAKEN */
+  /**
+   * Creates an API key for remote clients. It is returned only this once.
+   * @throws WorkloadError UNKNOWN, KEY_TAKEN
+   */
   async addKey(plan: KeyPlan): Promise<KeyView & { key: string }> {
-    await this.#check(plan.services)
+    await this.#checkExist(plan.services)
     const { key, view } = await this.#services.address.keys.add(plan, 'key')
     return { ...view, key }
   }
 
-  /** A text with which one other node can use a service. @throws EntryError UNKNOWN, KEY_TAKEN */
+  /**
+   * Creates an invitation with which one other node can use a service.
+   * @throws WorkloadError UNKNOWN, KEY_TAKEN
+   */
   async invite(service: string, plan: Omit<KeyPlan, 'services'>): Promise<KeyView & { invitation: string }> {
-    await this.#check([service])
+    await this.#checkExist([service])
     const { address } = this.#services
     const { key, view } = await address.keys.add({ ...plan, services: [service] }, 'invitation')
     return { ...view, invitation: this.#node.invited.invite({ key, service, expiresAt: plan.expiresAt }) }
@@ -43,12 +50,19 @@ export class Sharing {
     return await this.#services.address.keys.list()
   }
 
-  /** Withdraws a key or an invitation. @throws EntryError KEY_UNKNOWN */
+  /**
+   * Revokes a key or an invitation.
+   * @throws WorkloadError KEY_UNKNOWN
+   */
   async removeKey(name: string): Promise<void> {
     await this.#services.address.keys.remove(name)
   }
 
-  /** Accepts an invitation. @param name what the service is called here. @throws InvitationError; EntryError NAME_TAKEN */
+  /**
+   * Accepts an invitation.
+   * @param name the service's local name
+   * @throws InvitationError; WorkloadError NAME_TAKEN
+   */
   async join(invitation: string, name?: string): Promise<JoinedView> {
     const names = await this.#services.names()
     const view = await this.#services.joined.join(invitation, name, (one) => names.includes(one))
@@ -56,31 +70,34 @@ export class Sharing {
     return view
   }
 
-  /** @throws EntryError UNKNOWN */
+  /** @throws WorkloadError UNKNOWN */
   async leave(name: string): Promise<void> {
     if (!(await this.#services.joined.leave(name)))
-      throw unknown(
+      throw unknownServiceError(
         `this node has not joined a service ${name} of another node; \`swarm serve list\` shows the joined services`
       )
     await this.#services.settleAddress()
   }
 
-  /** Lets programs of other machines in at this address, or at none. @throws EntryError ADDRESS */
+  /**
+   * Listens for remote clients on this address, or stops listening for them if it is undefined.
+   * @throws WorkloadError ADDRESS
+   */
   async listen(listener: Listener | undefined): Promise<Pick<Access, 'network'>> {
     const { network } = await this.#services.address.listen(listener)
     await this.#services.settleAddress()
     return network === undefined ? {} : { network }
   }
 
-  async #check(services: readonly string[]): Promise<void> {
+  async #checkExist(services: readonly string[]): Promise<void> {
     const names = await this.#services.names()
     const missing = services.find((name) => !names.includes(name))
     if (missing === undefined) return
-    const known = names.length === 0 ? 'this node has none' : `the services are ${names.join(', ')}`
-    throw unknown(`this node has no service ${missing}: ${known}`)
+    const hint = names.length === 0 ? 'this node has none' : `the services are ${names.join(', ')}`
+    throw unknownServiceError(`this node has no service ${missing}: ${hint}`)
   }
 }
 
-function unknown(message: string): WorkloadError {
+function unknownServiceError(message: string): WorkloadError {
   return new WorkloadError('service', 'UNKNOWN', message)
 }

@@ -1,7 +1,7 @@
-/** Batches under way, as people see them. */
+/** A registry of the batches in progress, for status output. */
 import type { BatchView } from './setup.ts'
 
-export class ShownBatches {
+export class BatchRegistry {
   readonly #views = new Set<() => BatchView>()
   readonly #onJoin: () => void
 
@@ -13,7 +13,7 @@ export class ShownBatches {
     return [...this.#views].map((view) => view())
   }
 
-  /** Shows a batch until the returned function is called. */
+  /** Registers a batch until the returned function is called. */
   join(view: () => BatchView): () => void {
     this.#views.add(view)
     this.#onJoin()

@@ -1,7 +1,7 @@
 /** An update of a service replaces its replicas, but not the fine-tuning jobs that it has already submitted. */
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { asPrivateAs, checkPrivacyKept, mayBeStricter } from '../base/privacy.ts'
+import { inheritPrivacy, checkPrivacyKept, mayBeStricter } from '../base/privacy.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 
 interface TunedService {
@@ -14,18 +14,21 @@ export function trainingName(service: string): string {
   return `tune-${service}`.slice(0, 32)
 }
 
-/** @throws WorkloadError DIFFERS if the update omits a rule for training, or an unfinished job would break a new one */
+/**
+ * Checks that an update keeps the privacy settings of fine-tuning jobs.
+ * @throws WorkloadError DIFFERS if the update drops a setting, or an unfinished job would violate a new one
+ */
 export function checkTrainingPrivacy(
-  now: TunedService,
-  before: TunedService,
+  updated: TunedService,
+  existing: TunedService,
   jobs: ReadonlyArray<Pick<JobView, 'job' | 'name' | 'phase'>>
 ): void {
-  if (before.tuning === undefined) return
-  const earlier = asPrivateAs(before.job, before.tuning.job)
-  const next = asPrivateAs(now.job, now.tuning?.job ?? now.job)
-  if (now.tuning !== undefined) checkPrivacyKept('service', `${now.name} (fineTuning)`, next, [earlier])
-  const unfinished = jobs.find(({ name, phase }) => name === trainingName(now.name) && phase !== JobPhase.ended)
-  if (unfinished === undefined || !mayBeStricter(next, earlier)) return
-  const message = `a fine-tuning job of ${now.name} still has the earlier --only and --forget, so nothing was changed: wait for it, or stop it with \`swarm job stop ${unfinished.job}\``
+  if (existing.tuning === undefined) return
+  const previousJob = inheritPrivacy(existing.job, existing.tuning.job)
+  const nextJob = inheritPrivacy(updated.job, updated.tuning?.job ?? updated.job)
+  if (updated.tuning !== undefined) checkPrivacyKept('service', `${updated.name} (fineTuning)`, nextJob, [previousJob])
+  const unfinished = jobs.find(({ name, phase }) => name === trainingName(updated.name) && phase !== JobPhase.ended)
+  if (unfinished === undefined || !mayBeStricter(nextJob, previousJob)) return
+  const message = `a fine-tuning job of ${updated.name} still has the earlier --only and --forget, so nothing was changed: wait for it, or stop it with \`swarm job stop ${unfinished.job}\``
   throw new WorkloadError('service', 'DIFFERS', message)
 }

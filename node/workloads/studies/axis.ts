@@ -1,4 +1,4 @@
-/** Scales and ticks for a study's picture. A scale is logarithmic if the values differ too much for an even one. */
+/** Scales and ticks for a study's plot. A scale is logarithmic if the values span too wide a range for a linear one. */
 
 export interface Axis {
   /** Returns the coordinate of a value. */
@@ -8,18 +8,18 @@ export interface Axis {
 
 /** If the largest value is more than this many times the smallest, and both are positive, the scale is logarithmic. */
 const LOG_RATIO = 30
-/** About how many ticks an axis has. */
-const TICKS = 5
+/** The approximate number of ticks on an axis. */
+const TARGET_TICKS = 5
 
 /** A scale for these values between two coordinates, with a little space at both ends. */
 export function axisOf(values: readonly number[], from: number, to: number): Axis {
   const finite = values.filter((value) => Number.isFinite(value))
   const min = finite.length === 0 ? 0 : Math.min(...finite)
   const max = finite.length === 0 ? 1 : Math.max(...finite)
-  return min > 0 && max / min > LOG_RATIO ? logAxis(min, max, from, to) : evenAxis(min, max, from, to)
+  return min > 0 && max / min > LOG_RATIO ? logAxis(min, max, from, to) : linearAxis(min, max, from, to)
 }
 
-/** A logarithmic scale with given ticks, for steps and their rungs. */
+/** A logarithmic scale with the given ticks, for training steps and ASHA rungs. */
 export function rungAxis(ticks: readonly number[], from: number, to: number): Axis {
   const low = Math.log(ticks[0] ?? 1)
   const high = Math.log(ticks.at(-1) ?? 1)
@@ -28,26 +28,26 @@ export function rungAxis(ticks: readonly number[], from: number, to: number): Ax
   return { at, ticks: ticks.map((value) => ({ value, label: String(value) })) }
 }
 
-/** An even scale of whole numbers. */
+/** A linear scale of integers. */
 export function countAxis(first: number, last: number, from: number, to: number): Axis {
   const span = Math.max(1, last - first)
-  const each = Math.max(1, Math.round(tickInterval(span)))
+  const interval = Math.max(1, Math.round(tickInterval(span)))
   const at = (value: number): number => from + ((value - first) / span) * (to - from)
   const ticks = []
-  for (let value = Math.ceil(first / each) * each; value <= last; value += each)
+  for (let value = Math.ceil(first / interval) * interval; value <= last; value += interval)
     ticks.push({ value, label: String(value) })
   return { at, ticks }
 }
 
-function evenAxis(min: number, max: number, from: number, to: number): Axis {
+function linearAxis(min: number, max: number, from: number, to: number): Axis {
   const margin = (max - min || Math.abs(max) || 1) * 0.06
   const low = min - margin
   const high = max + margin
-  const each = tickInterval(high - low)
+  const interval = tickInterval(high - low)
   const at = (value: number): number => from + ((value - low) / (high - low)) * (to - from)
   const ticks = []
-  for (let tick = Math.ceil(low / each); tick * each <= high; tick++)
-    ticks.push({ value: tick * each, label: label(tick * each) })
+  for (let tick = Math.ceil(low / interval); tick * interval <= high; tick++)
+    ticks.push({ value: tick * interval, label: label(tick * interval) })
   return { at, ticks }
 }
 
@@ -67,7 +67,7 @@ function logAxis(min: number, max: number, from: number, to: number): Axis {
 
 /** The distance between ticks: 1, 2 or 5 times a power of ten. */
 function tickInterval(span: number): number {
-  const raw = span / TICKS
+  const raw = span / TARGET_TICKS
   const power = 10 ** Math.floor(Math.log10(raw))
   return ([1, 2, 5, 10].find((digit) => digit * power >= raw) ?? 10) * power
 }

@@ -1,6 +1,6 @@
 /**
- * Makes the Python environment with Optuna for searchers when a study first needs it. It lies beside the managed environment
- * of jobs, and all nodes of a user share it.
+ * Builds the Python environment with Optuna when a study first needs it. It is stored next to the managed environment
+ * for jobs, and is shared by all of a user's nodes.
  */
 import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,19 +12,19 @@ import { withFileLock } from '../../core/disk/file-lock.ts'
 import { findPython } from '../../lease/environment/python.ts'
 import { NUMPY_VERSION } from '../../lease/environment/versions.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
-import { buildsIn } from '../../machine/privileged/monitor/confined.ts'
+import { environmentBuildRoot } from '../../machine/privileged/monitor/confined.ts'
 
-/** The version for which `npm run bench:tune` was measured. */
+/** The version that `npm run bench:tune` was measured with. */
 export const OPTUNA_VERSION = '5.0.0'
 
 /** How many of pip's last lines are shown if it fails. */
 const SHOWN_LINES = 15
 
-/** Scipy and torch, which the searcher gp needs too, take 1 GB. Users install them if they need them. */
+/** Omits SciPy and PyTorch, which take 1 GB and which the `gp` searcher also needs. Users install them on demand. */
 const PACKAGES = [`optuna==${OPTUNA_VERSION}`, `numpy==${NUMPY_VERSION}`]
 
 export interface TuneEnvironmentOptions {
-  /** Swarm's data folder. Default: the user's, which also holds the managed environment */
+  /** Swarm's data directory. Default: the user's, which also holds the managed environment */
   dataDir?: string
   python?: string | undefined
   onProgress: (line: string) => void
@@ -33,7 +33,7 @@ export interface TuneEnvironmentOptions {
 }
 
 /**
- * Returns the absolute path of the environment's interpreter. If there is no environment yet, making it takes about 15 s.
+ * Returns the absolute path of the environment's interpreter. Building a missing environment takes about 15 s.
  * @throws EnvironmentError
  */
 export async function ensureOptuna({
@@ -42,14 +42,14 @@ export async function ensureOptuna({
   onProgress,
   signal
 }: TuneEnvironmentOptions): Promise<string> {
-  const root = join(buildsIn(dataDir), 'environments')
-  const ready = (await findOptuna(join(dataDir, 'environments'))) ?? (await findOptuna(root))
-  if (ready !== undefined) return ready
-  const found = await findPython(python)
-  const key = `${PREFIX}${found.minor}-${found.arch}`
+  const root = join(environmentBuildRoot(dataDir), 'environments')
+  const existing = (await findOptuna(join(dataDir, 'environments'))) ?? (await findOptuna(root))
+  if (existing !== undefined) return existing
+  const basePython = await findPython(python)
+  const key = `${PREFIX}${basePython.minor}-${basePython.arch}`
   return await withFileLock(
     join(root, `${key}.lock`),
-    async () => (await findOptuna(root)) ?? (await build(root, key, found.executable, onProgress, signal)),
+    async () => (await findOptuna(root)) ?? (await build(root, key, basePython.executable, onProgress, signal)),
     (pid) => onProgress(`waiting for another process (${pid}) that is building the same environment`),
     signal
   )
@@ -57,7 +57,7 @@ export async function ensureOptuna({
 
 const PREFIX = `optuna-${OPTUNA_VERSION}-py`
 
-/** Undefined if there is no environment, or if the Python from which it was made is gone. */
+/** Returns the environment's interpreter, or undefined if there is no environment or its base Python is gone. */
 async function findOptuna(root: string): Promise<string | undefined> {
   const names = await readdir(root).catch(() => [])
   for (const name of names.filter((each) => each.startsWith(PREFIX)).sort()) {
@@ -68,8 +68,8 @@ async function findOptuna(root: string): Promise<string | undefined> {
 }
 
 /**
- * Makes the environment under another name and renames it, so that an interrupted build is never used. A moved environment
- * works, because only its interpreter is called and none of its scripts, which contain the old path.
+ * Builds the environment under a temporary name and renames it, so that an interrupted build is never used. The rename
+ * is safe because only the interpreter is used, not the scripts, which contain the old path.
  */
 async function build(
   root: string,
@@ -102,10 +102,10 @@ async function run(file: string, args: readonly string[], signal: AbortSignal | 
   } catch (cause) {
     signal?.throwIfAborted()
     const output = String((cause as ExecaError).all ?? (cause as Error).message)
-    const last = output.trimEnd().split('\n').slice(-SHOWN_LINES).join('\n')
+    const outputTail = output.trimEnd().split('\n').slice(-SHOWN_LINES).join('\n')
     throw new EnvironmentError(
       EnvironmentErrorCode.pipFailed,
-      `Optuna could not be installed (${file} ${args.slice(0, 4).join(' ')} …). Check network and disk space, or use the random searcher, which needs no Python. The end of its output:\n${last}`,
+      `Optuna could not be installed (${file} ${args.slice(0, 4).join(' ')} …). Check network and disk space, or use the random searcher, which needs no Python. The end of its output:\n${outputTail}`,
       { cause }
     )
   }

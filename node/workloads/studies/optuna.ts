@@ -1,6 +1,6 @@
 /**
- * Runs Optuna as a child process (`optuna.py`) that is called over its standard streams. It ends when these are closed, so it
- * also ends if the node is killed.
+ * Runs Optuna as a child process (`optuna.py`), with requests and responses over stdio. It exits when its input closes,
+ * so it also exits if the node is killed.
  */
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { once } from 'node:events'
@@ -20,14 +20,15 @@ const KEPT_CHARACTERS = 2000
 interface Response {
   params?: Params
   error?: string
+  /** The required Python packages that are not installed. */
   missing?: string
 }
 
-/** Proposes points and learns from results. The caller must wait for each call before the next one. */
+/** Proposes hyperparameters and learns from results. Calls must not overlap. */
 export interface Searcher {
-  /** The point for trial `number`, counted from 0. Undefined if there are no more points. */
+  /** The hyperparameters for trial `number`, counted from 0. Undefined if the search space is exhausted. */
   ask: (number: number) => Promise<Params | undefined>
-  /** Takes the result of a trial that has ended. */
+  /** Reports the result of a finished trial. */
   tell: (trial: Trial) => Promise<void>
   close: () => Promise<void>
 }
@@ -36,14 +37,17 @@ export interface SearcherOptions {
   plan: StudyPlan
   /** All earlier trials, including those that still run. */
   trials: readonly Trial[]
-  /** Python from which Optuna's environment is made. Default: the first suitable one */
+  /** The Python that Optuna's environment is built from. Default: the first suitable one */
   python?: string | undefined
   onProgress: (line: string) => void
   /** Cancels the start, which then fails with the signal's reason. */
   signal?: AbortSignal
 }
 
-/** Starts Optuna and passes on all earlier trials. @throws EnvironmentError, SwarmError */
+/**
+ * Starts Optuna and replays all earlier trials.
+ * @throws EnvironmentError, SwarmError
+ */
 export async function startOptuna(options: SearcherOptions): Promise<Searcher> {
   const python = await ensureOptuna(options)
   return await openOptuna(python, options)
@@ -57,10 +61,10 @@ export async function openOptuna(
   const child = new OptunaProcess(python)
   try {
     const { space, searcher, mode } = plan
-    const opened = { op: 'open', sampler: searcher.name, seed: searcher.seed, trials: trials.length, space, mode }
-    await child.call(opened)
+    const openRequest = { op: 'open', sampler: searcher.name, seed: searcher.seed, trials: trials.length, space, mode }
+    await child.call(openRequest)
     for (const trial of trials) {
-      if (isOver(trial.phase)) await child.call(result(trial))
+      if (isOver(trial.phase)) await child.call(tellRequest(trial))
       else await child.call({ op: 'ask', number: trial.number, params: trial.params })
     }
   } catch (error) {
@@ -69,13 +73,13 @@ export async function openOptuna(
   }
   return {
     ask: async (number) => (await child.call({ op: 'ask', number })).params,
-    tell: async (trial) => void (await child.call(result(trial))),
+    tell: async (trial) => void (await child.call(tellRequest(trial))),
     close: async () => await child.close()
   }
 }
 
-/** The result of a trial. JSON turns NaN into null, which Optuna ignores. */
-function result(trial: Trial): object {
+/** The request that reports a trial's result. JSON turns NaN into null, which Optuna ignores. */
+function tellRequest(trial: Trial): object {
   const { number, params, phase, reports } = trial
   const values = reports.map(({ step, value }) => [step, value])
   return { op: 'tell', number, params, state: phase, value: lastValue(trial), reports: values }
@@ -110,15 +114,17 @@ class OptunaProcess {
     this.#child.stdin.write(`${JSON.stringify(request)}\n`)
     const { value, done } = await this.#responses.next()
     if (done === true) {
-      // The reason may come after the end of the responses.
+      // The error output may arrive after stdout has ended.
       this.#child.stdin.end()
       await this.#closed
-      const last = this.#errorOutput.trim().split('\n').slice(-5).join('\n')
-      throw failed(`Optuna ended unexpectedly${last === '' ? '' : `; the end of its output:\n${last}`}`)
+      const outputTail = this.#errorOutput.trim().split('\n').slice(-5).join('\n')
+      throw searcherError(
+        `Optuna ended unexpectedly${outputTail === '' ? '' : `; the end of its output:\n${outputTail}`}`
+      )
     }
     const response = JSON.parse(value) as Response
     if (response.missing !== undefined) throw this.#missingError(response.missing)
-    if (response.error !== undefined) throw failed(`Optuna failed: ${response.error}`)
+    if (response.error !== undefined) throw searcherError(`Optuna failed: ${response.error}`)
     return response
   }
 
@@ -141,6 +147,6 @@ class OptunaProcess {
   }
 }
 
-function failed(message: string): SwarmError {
+function searcherError(message: string): SwarmError {
   return new SwarmError('StudyError', 'ERR_SEARCHER_FAILED', message)
 }

@@ -14,9 +14,9 @@ import {
 import type { ProgramJob } from '../base/program-job.ts'
 import { priceProblemText } from '../base/replicas/replica-progress.ts'
 
-/** How many providers a search returns at most, which is more than a study has trials at a time. */
+/** The maximum number of providers per search. It exceeds the number of concurrent trials in a study. */
 const SEARCH_LIMIT = 64
-/** How often the network is searched for providers, and how often until it finds the first ones. */
+/** The interval between provider searches, and the shorter interval used while none are found. */
 const SEARCH_INTERVAL_MS = 15_000
 const FIRST_SEARCH_INTERVAL_MS = 1_000
 /** A trial without a provider is submitted again after this time, which doubles up to the maximum. */
@@ -27,17 +27,20 @@ const GIVE_UP_MS = 10 * 60_000
 
 /** Times are wall-clock milliseconds, which the caller passes in. */
 export class Placement {
-  /** How many trials each provider could run at the last search, by its name. */
+  /** How many trials each provider could run at the last search, keyed by provider name. */
   leases: ReadonlyMap<string, number> = new Map()
   #misses = 0
-  /** Since when no trial runs and none finds a provider. */
+  /** Since when no trial has been running or able to find a provider. */
   #idleSinceAt: number | undefined
   #retryAt = 0
   #searching: readonly JobId[] = []
-  /** How many jobs had a provider when the last one found all providers busy. */
-  #held = 0
+  /** How many jobs had a provider when a job last found all providers busy. */
+  #placedWhenBusy = 0
 
-  /** How many trials could run at the last search. At least one, because only a trial can find out why there are none. */
+  /**
+   * How many trials could run, as of the last search. At least one, because only a submitted trial reveals why no
+   * provider is available.
+   */
   get slots(): number {
     return Math.max(
       1,
@@ -45,17 +48,17 @@ export class Placement {
     )
   }
 
-  /** To be called when a trial's program runs. */
+  /** Call this when a trial's program starts. */
   placed(): void {
     this.#misses = 0
     this.#idleSinceAt = undefined
   }
 
   /**
-   * To be called when a trial found no provider. Returns how long to wait before the next one.
-   * @param isAlone whether no other trial runs
+   * Call this when a trial found no provider. Returns the backoff before the next attempt.
+   * @param isAlone whether no other trial is running
    */
-  missed(nowAt: number, isAlone: boolean): number {
+  recordMiss(nowAt: number, isAlone: boolean): number {
     this.#idleSinceAt = isAlone ? (this.#idleSinceAt ?? nowAt) : undefined
     const ms = Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** Math.min(this.#misses++, 10))
     this.#retryAt = nowAt + ms
@@ -63,19 +66,19 @@ export class Placement {
   }
 
   /**
-   * How many trials can have a job. The number of adverts can be too high, because adverts outlive their providers, and
-   * providers also work for others. So once a job finds all providers busy, it keeps searching, and besides it there are only
-   * as many jobs as had a provider at that time.
+   * How many trials can have a job. Adverts can overstate capacity, because they outlive their providers and providers
+   * also serve other requesters. So once a job finds all providers busy, it keeps searching, and the other jobs are
+   * capped at the number that had a provider at that time.
    * @param placed how many jobs have a provider
-   * @param searching jobs that found all providers busy and still search
+   * @param searching the jobs that found all providers busy and are still searching
    */
-  room(placed: number, searching: readonly JobId[], nowAt: number): number {
+  maxJobs(placed: number, searching: readonly JobId[], nowAt: number): number {
     if (nowAt < this.#retryAt) return placed + searching.length
-    if (searching.some((job) => !this.#searching.includes(job))) this.#held = placed
+    if (searching.some((job) => !this.#searching.includes(job))) this.#placedWhenBusy = placed
     this.#searching = searching
     if (searching.length === 0) return this.slots
-    this.#held = Math.max(1, this.#held, placed)
-    return this.#held + searching.length
+    this.#placedWhenBusy = Math.max(1, this.#placedWhenBusy, placed)
+    return this.#placedWhenBusy + searching.length
   }
 
   /** Whether no provider took a trial for so long that the study should give up. */
@@ -91,13 +94,13 @@ export class Placement {
     signal: AbortSignal,
     onSearch: (hasChanged: boolean) => void
   ): Promise<void> {
-    // The submission of the first trial reports the error.
+    // Ignore errors here: submitting the first trial reports them.
     const { audience } = await node.datasetRules.check(job, archive).catch(() => ({ audience: [] }))
     while (!signal.aborted) {
-      const before = this.slots
+      const previousSlots = this.slots
       const leases = await availableLeases(node, job, audience).catch(() => new Map<string, number>())
       if (leases.size > 0) this.leases = leases
-      onSearch(this.slots !== before)
+      onSearch(this.slots !== previousSlots)
       const waitMs = leases.size > 0 ? SEARCH_INTERVAL_MS : FIRST_SEARCH_INTERVAL_MS
       await delay(waitMs, undefined, { ref: false, signal }).catch(() => {})
     }
@@ -111,7 +114,7 @@ export function noProviderReason(detail: string, view: Pick<JobView, 'funnel'> |
   return `${detail}; ${why}`
 }
 
-/** The reason of a study that gives up. */
+/** The failure message of a study that gives up. */
 export function noProviderText(name: string, reason: string): string {
   return `no provider accepted a trial for ${GIVE_UP_MS / 60_000} min (${reason}): \`swarm providers\` lists the providers, and \`swarm tune resume ${name}\` resumes the study`
 }
@@ -122,19 +125,23 @@ async function availableLeases(
   { needs }: ProgramJob,
   audience: readonly PeerId[] | undefined
 ): Promise<Map<string, number>> {
-  // A search shows its requirements to DHT servers, which must learn nothing of a restricted study.
-  const asked: Requirements = audience === undefined ? { ...PLAIN_PROGRAM, ...needs, archiveBytes: 0 } : NO_REQUIREMENTS
-  const { providers } = await node.providers(asked, { limit: SEARCH_LIMIT })
+  // A search reveals its requirements to DHT servers, which must learn nothing about a restricted study.
+  const requirements: Requirements =
+    audience === undefined ? { ...PLAIN_PROGRAM, ...needs, archiveBytes: 0 } : NO_REQUIREMENTS
+  const { providers } = await node.providers(requirements, { limit: SEARCH_LIMIT })
   const leases = new Map<string, number>()
   for (const { peer, advert, pool, poolOf = peer } of providers) {
-    // The audience is older than a pool's providers.
+    // A pool's providers start after the audience was computed, so they also match through their pool.
     if (audience !== undefined && !audience.includes(peer) && !audience.includes(poolOf)) continue
     const { name, units, versions } = advert
-    const shared = sharedUnitFor(needs, units)
-    const isPacked = shared !== undefined && versions.features?.includes(Feature.packing) === true
+    const sharedUnit = sharedUnitFor(needs, units)
+    const isPacked = sharedUnit !== undefined && versions.features?.includes(Feature.packing) === true
     // A machine without GPUs has one unit.
-    const each = isPacked ? slotCount(needs, shared) : Math.floor(units.length / (needs.gpus?.count ?? 1))
-    const count = each * (pool === undefined ? 1 : pool.max - providers.filter((one) => one.poolOf === peer).length)
+    const leasesPerMachine = isPacked
+      ? slotCount(needs, sharedUnit)
+      : Math.floor(units.length / (needs.gpus?.count ?? 1))
+    const count =
+      leasesPerMachine * (pool === undefined ? 1 : pool.max - providers.filter((one) => one.poolOf === peer).length)
     if (count > 0) leases.set(name, (leases.get(name) ?? 0) + count)
   }
   return leases

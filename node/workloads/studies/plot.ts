@@ -11,8 +11,8 @@ const HEIGHT = 520
 const TOP = 96
 const BOTTOM = HEIGHT - 86
 /** The left and the right edge of each panel. */
-const VALUES = [72, 500] as const
-const CURVES = [604, 1050] as const
+const VALUES_PANEL = [72, 500] as const
+const CURVES_PANEL = [604, 1050] as const
 
 const COLORS = {
   ink: '#1f2933',
@@ -26,17 +26,17 @@ const COLORS = {
 } as const
 
 /** A complete SVG document without references to other files. */
-export function studyPicture(view: StudyView): string {
+export function studyPlot(view: StudyView): string {
   const shown = view.trials.filter(({ value }) => value !== undefined)
   const values = shown.map(({ value }) => value ?? 0)
-  const inner = [...shown.flatMap(({ reports }) => reports.map(({ value }) => value ?? Number.NaN)), ...values]
+  const reportedValues = [...shown.flatMap(({ reports }) => reports.map(({ value }) => value ?? Number.NaN)), ...values]
   const best = view.trials.find(({ number }) => number === view.best)
   const parts = [
-    text(VALUES[0] - 44, 34, view.name, { size: 20, weight: 600 }),
-    text(VALUES[0] - 44, 58, summary(view), { size: 12.5, color: COLORS.dim }),
+    text(VALUES_PANEL[0] - 44, 34, view.name, { size: 20, weight: 600 }),
+    text(VALUES_PANEL[0] - 44, 58, summary(view), { size: 12.5, color: COLORS.dim }),
     values.length === 0
       ? text(WIDTH / 2, HEIGHT / 2, `no trial has reported ${view.metric} yet`, { anchor: 'middle', color: COLORS.dim })
-      : [valuesPanel(view, values, best), curvesPanel(view, inner, best)].join('\n'),
+      : [valuesPanel(view, values, best), curvesPanel(view, reportedValues, best)].join('\n'),
     legend(view, best)
   ]
   return [
@@ -50,9 +50,9 @@ export function studyPicture(view: StudyView): string {
 
 function valuesPanel(view: StudyView, values: number[], best: TrialView | undefined): string {
   const y = axisOf(values, BOTTOM, TOP)
-  const x = countAxis(0, Math.max(1, view.wanted - 1), VALUES[0] + 10, VALUES[1] - 10)
+  const x = countAxis(0, Math.max(1, view.wanted - 1), VALUES_PANEL[0] + 10, VALUES_PANEL[1] - 10)
   return [
-    frame(VALUES, x, y, `${view.metric} at the end of each trial`, 'trial'),
+    frame(VALUES_PANEL, x, y, `${view.metric} at the end of each trial`, 'trial'),
     bestLine(view, x, y),
     ...view.trials.map((trial) => mark(trial, x.at(trial.number), y, trial.number === best?.number)),
     best === undefined ? '' : bestLabel(best, x, y)
@@ -88,22 +88,22 @@ function mark(trial: TrialView, x: number, y: Axis, isBest: boolean): string {
     const top = TOP + 4
     return `<g stroke="${COLORS.failed}" stroke-width="2">${title}<path d="M${left} ${top}L${right} ${top + 8}M${right} ${top}L${left} ${top + 8}"/></g>`
   }
-  const at = `cx="${px(x)}" cy="${px(y.at(trial.value))}"`
+  const center = `cx="${px(x)}" cy="${px(y.at(trial.value))}"`
   const color = isBest ? COLORS.best : colorOf(trial)
   const dot =
     trial.phase === 'completed'
-      ? `<circle ${at} r="${isBest ? 6.5 : 4.5}" fill="${color}"/>`
-      : `<circle ${at} r="3.5" fill="#ffffff" stroke="${color}" stroke-width="1.6"/>`
-  const lost =
+      ? `<circle ${center} r="${isBest ? 6.5 : 4.5}" fill="${color}"/>`
+      : `<circle ${center} r="3.5" fill="#ffffff" stroke="${color}" stroke-width="1.6"/>`
+  const lossRing =
     trial.losses === 0
       ? ''
-      : `<circle ${at} r="9.5" fill="none" stroke="${COLORS.failed}" stroke-width="1.4" stroke-dasharray="3 2"/>`
-  return `<g>${title}${dot}${lost}</g>`
+      : `<circle ${center} r="9.5" fill="none" stroke="${COLORS.failed}" stroke-width="1.4" stroke-dasharray="3 2"/>`
+  return `<g>${title}${dot}${lossRing}</g>`
 }
 
 function describe({ number, phase, value, step, params, providers }: TrialView): string {
   const parameters = Object.entries(params).map(
-    ([name, given]) => `${name} ${typeof given === 'number' ? shortNumber(given) : given}`
+    ([name, paramValue]) => `${name} ${typeof paramValue === 'number' ? shortNumber(paramValue) : paramValue}`
   )
   return `trial ${number}: ${phase}${value === undefined ? '' : `, ${shortNumber(value)} at step ${step}`}; ${parameters.join(', ')}; ${providers.join(' → ')}`
 }
@@ -111,7 +111,7 @@ function describe({ number, phase, value, step, params, providers }: TrialView):
 function bestLabel(best: TrialView, x: Axis, y: Axis): string {
   const left = x.at(best.number)
   const top = y.at(best.value ?? 0)
-  const isRight = left > VALUES[1] - 130
+  const isRight = left > VALUES_PANEL[1] - 130
   const isLow = top > BOTTOM - 30
   const style = { anchor: isRight ? 'end' : 'start', color: COLORS.best, weight: 600, size: 12.5 } as const
   const content = `trial ${best.number}: ${shortNumber(best.value ?? 0)}`
@@ -119,18 +119,18 @@ function bestLabel(best: TrialView, x: Axis, y: Axis): string {
 }
 
 function curvesPanel(view: StudyView, values: number[], best: TrialView | undefined): string {
-  const most = Math.max(1, view.asha?.max ?? 0, ...view.trials.map(({ step }) => step))
+  const maxStep = Math.max(1, view.asha?.max ?? 0, ...view.trials.map(({ step }) => step))
   const steps = view.trials.flatMap(({ reports }) => reports.map(({ step }) => step))
-  const first = Math.max(1, Math.min(most, ...steps))
+  const firstStep = Math.max(1, Math.min(maxStep, ...steps))
   const x =
     view.asha === undefined
-      ? countAxis(Math.min(first, most - 1), most, CURVES[0] + 10, CURVES[1] - 10)
-      : rungAxis(rungTicks(view, first, most), CURVES[0] + 10, CURVES[1] - 10)
+      ? countAxis(Math.min(firstStep, maxStep - 1), maxStep, CURVES_PANEL[0] + 10, CURVES_PANEL[1] - 10)
+      : rungAxis(rungTicks(view, firstStep, maxStep), CURVES_PANEL[0] + 10, CURVES_PANEL[1] - 10)
   const y = axisOf(values, BOTTOM, TOP)
-  const sorted = view.trials.toSorted((a, b) => order(a, best) - order(b, best))
+  const sorted = view.trials.toSorted((a, b) => zOrder(a, best) - zOrder(b, best))
   return [
     frame(
-      CURVES,
+      CURVES_PANEL,
       x,
       y,
       `${view.metric} by step`,
@@ -141,29 +141,29 @@ function curvesPanel(view: StudyView, values: number[], best: TrialView | undefi
   ].join('\n')
 }
 
-function rungTicks({ asha }: StudyView, first: number, most: number): number[] {
-  const ticks = [first]
-  for (let rung = asha?.grace ?? 1; rung < most; rung *= asha?.eta ?? 3) if (rung > first) ticks.push(rung)
-  return most > first ? [...ticks, most] : ticks
+function rungTicks({ asha }: StudyView, firstStep: number, maxStep: number): number[] {
+  const ticks = [firstStep]
+  for (let rung = asha?.grace ?? 1; rung < maxStep; rung *= asha?.eta ?? 3) if (rung > firstStep) ticks.push(rung)
+  return maxStep > firstStep ? [...ticks, maxStep] : ticks
 }
 
 function rungs({ asha, trials }: StudyView, x: Axis): string[] {
   if (asha === undefined) return []
   const lines: string[] = []
   for (let rung = asha.grace; rung < asha.max; rung *= asha.eta) {
-    const there = trials.flatMap((trial) => trial.rungs.filter((one) => one.rung === rung))
-    const stopped = there.filter(({ verdict }) => verdict === 'stop').length
+    const rungResults = trials.flatMap((trial) => trial.rungs.filter((one) => one.rung === rung))
+    const stopped = rungResults.filter(({ verdict }) => verdict === 'stop').length
     const at = px(x.at(rung))
     lines.push(
       `<line x1="${at}" y1="${TOP}" x2="${at}" y2="${BOTTOM}" stroke="${COLORS.dim}" stroke-dasharray="4 4" stroke-opacity="0.7"/>`,
-      text(x.at(rung) + 4, TOP + 12, `${stopped} of ${there.length} stopped`, { size: 11, color: COLORS.dim })
+      text(x.at(rung) + 4, TOP + 12, `${stopped} of ${rungResults.length} stopped`, { size: 11, color: COLORS.dim })
     )
   }
   return lines
 }
 
-/** The order of drawing. Later curves cover earlier ones: stopped trials, others, completed ones, the best one. */
-function order({ number, phase }: TrialView, best: TrialView | undefined): number {
+/** The z-order of a curve, from back to front: stopped trials, other trials, completed trials, the best trial. */
+function zOrder({ number, phase }: TrialView, best: TrialView | undefined): number {
   if (number === best?.number) return 3
   return phase === 'completed' ? 2 : phase === 'stopped' ? 0 : 1
 }
@@ -186,7 +186,7 @@ function colorOf({ phase }: TrialView): string {
   return COLORS.running
 }
 
-function frame([left, right]: readonly [number, number], x: Axis, y: Axis, title: string, below: string): string {
+function frame([left, right]: readonly [number, number], x: Axis, y: Axis, title: string, xLabel: string): string {
   const rows = y.ticks.flatMap(({ value, label }) => {
     const at = y.at(value)
     return [
@@ -202,7 +202,7 @@ function frame([left, right]: readonly [number, number], x: Axis, y: Axis, title
     ...columns,
     `<line x1="${left}" y1="${BOTTOM}" x2="${right}" y2="${BOTTOM}" stroke="${COLORS.dim}"/>`,
     text(left, TOP - 12, title, { size: 13, weight: 600 }),
-    text((left + right) / 2, BOTTOM + 38, below, { anchor: 'middle', size: 11.5, color: COLORS.dim })
+    text((left + right) / 2, BOTTOM + 38, xLabel, { anchor: 'middle', size: 11.5, color: COLORS.dim })
   ].join('\n')
 }
 
@@ -225,7 +225,7 @@ function legend({ trials }: StudyView, best: TrialView | undefined): string {
     const ring = `<circle cx="5" cy="-4" r="6.5" fill="none" stroke="${COLORS.failed}" stroke-width="1.4" stroke-dasharray="3 2"/>`
     entries.push([ring, 'lost a provider and continued'])
   }
-  let left = VALUES[0] - 44
+  let left = VALUES_PANEL[0] - 44
   return entries
     .map(([shape, label]) => {
       const at = left
@@ -264,5 +264,5 @@ const ENTITIES: Readonly<Record<string, string>> = {
 }
 
 function escape(content: string): string {
-  return content.replaceAll(/[&<>"']/g, (letter) => ENTITIES[letter] ?? '').replaceAll(/\p{Cc}/gu, '')
+  return content.replaceAll(/[&<>"']/g, (character) => ENTITIES[character] ?? '').replaceAll(/\p{Cc}/gu, '')
 }

@@ -1,28 +1,31 @@
-/** Writes the results of a study: its picture, its tables and its best trial. */
+/** Writes the results of a study: its plot, its tables and its best trial. */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile } from '../../core/disk/replace-file.ts'
-import { studyPicture } from './plot.ts'
+import { studyPlot } from './plot.ts'
 import { studyCsv, studyMarkdown } from './tables.ts'
 import type { StudyView } from './view.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 
-/** A disk notes times by a clock that can be so much behind. */
-const TICK_MS = 10
+/** File timestamps can lag the system clock by this much. */
+const MTIME_TOLERANCE_MS = 10
 
-/** Whether the results are there that a study had at its end. If its folder is gone, somebody has taken them. */
+/**
+ * Whether the study's final results were written. A missing directory counts as written, since the user has moved or
+ * deleted it.
+ */
 export async function hasResults({ output, endedAt = 0 }: StudyView): Promise<boolean> {
   const [folder, file] = await Promise.all(
     [output, join(output, 'best.json')].map(async (path) => await stat(path).catch(() => undefined))
   )
-  return folder === undefined || (file !== undefined && file.mtimeMs + TICK_MS >= endedAt)
+  return folder === undefined || (file !== undefined && file.mtimeMs + MTIME_TOLERANCE_MS >= endedAt)
 }
 
 /** Writes `study.svg`, `trials.csv`, `study.md` and `best.json` to the study's folder. */
 export async function writeResults(view: StudyView): Promise<void> {
   const best = view.trials.find(({ number }) => number === view.best)
   const files: Array<[string, string]> = [
-    ['study.svg', studyPicture(view)],
+    ['study.svg', studyPlot(view)],
     ['trials.csv', studyCsv(view)],
     ['study.md', studyMarkdown(view)],
     ['best.json', `${JSON.stringify(best ?? null, undefined, 2)}\n`]

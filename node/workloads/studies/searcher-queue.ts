@@ -1,5 +1,5 @@
 /** Starts a study's searcher, and queues the calls to it, because it can handle only one at a time. */
-import { plainPoint } from '../../../protocol/tune/searcher.ts'
+import { builtInSearchPoint } from '../../../protocol/tune/searcher.ts'
 import type { Params } from '../../../protocol/tune/space.ts'
 import type { Study, StudyPlan, Trial } from '../../../protocol/tune/study.ts'
 import { isOver } from '../../../protocol/tune/trial-phases.ts'
@@ -10,11 +10,11 @@ export interface SearcherQueueOptions {
   plan: StudyPlan
   /** Returns the current state, whose results the searcher gets at its start. */
   study: () => Study
-  /** Python for the searcher. Default: the first suitable one */
+  /** The Python for the searcher. Default: the first suitable one */
   python?: string | undefined
   /** Used instead of the searcher that the plan names. Must reject soon after the signal aborts. */
   searcher?: ((study: Study, signal: AbortSignal) => Promise<Searcher>) | undefined
-  /** Called with what the start is doing, and with an empty text at its end. */
+  /** Called with startup progress, and with an empty string when startup ends. */
   onProgress: (line: string) => void
   /** Called if the searcher did not accept a result. */
   onFailure: (error: unknown) => void
@@ -24,10 +24,10 @@ export interface SearcherQueueOptions {
 export class SearcherQueue {
   readonly #options: SearcherQueueOptions
   #searcher: Searcher | undefined
-  /** Trials that had ended when the searcher was started. It got their results then. */
-  #known = new Set<number>()
+  /** The trials that had ended when the searcher started. It received their results at startup. */
+  #replayedTrials = new Set<number>()
   readonly #calls = new Queue()
-  readonly #unneeded = new AbortController()
+  readonly #startAbort = new AbortController()
 
   constructor(options: SearcherQueueOptions) {
     this.#options = options
@@ -43,17 +43,17 @@ export class SearcherQueue {
     return await this.#calls.run(async () => await (await this.#startOnce()).ask(number))
   }
 
-  /** Passes on the result of a trial. If the searcher is still starting, it gets the result after that. */
+  /** Reports a trial's result. If the searcher is still starting, it gets the result afterwards. */
   tell(trial: Trial): void {
-    const telling = async (): Promise<void> => {
-      if (!this.#known.has(trial.number)) await this.#searcher?.tell(trial)
+    const sendResult = async (): Promise<void> => {
+      if (!this.#replayedTrials.has(trial.number)) await this.#searcher?.tell(trial)
     }
-    this.#calls.run(telling).catch(this.#options.onFailure)
+    this.#calls.run(sendResult).catch(this.#options.onFailure)
   }
 
-  /** To be called when no more points are needed. Cancels the start of a searcher. */
+  /** Call this when no more proposals are needed. Cancels a searcher that is still starting. */
   finish(): void {
-    this.#unneeded.abort(new Error('the study needs no searcher any more'))
+    this.#startAbort.abort(new Error('the study needs no searcher any more'))
   }
 
   /** Resolves when all calls so far are done. */
@@ -70,8 +70,8 @@ export class SearcherQueue {
   async #startOnce(): Promise<Searcher> {
     if (this.#searcher !== undefined) return this.#searcher
     const study = this.#options.study()
-    this.#known = new Set(study.trials.filter(({ phase }) => isOver(phase)).map(({ number }) => number))
-    this.#searcher = await this.#start(study, this.#unneeded.signal)
+    this.#replayedTrials = new Set(study.trials.filter(({ phase }) => isOver(phase)).map(({ number }) => number))
+    this.#searcher = await this.#start(study, this.#startAbort.signal)
     return this.#searcher
   }
 
@@ -83,7 +83,7 @@ export class SearcherQueue {
     const { name, seed } = plan.searcher
     if (name === 'random' || name === 'grid')
       return {
-        ask: async (number) => plainPoint(name, space, seed, number),
+        ask: async (number) => builtInSearchPoint(name, space, seed, number),
         tell: async () => {},
         close: async () => {}
       }

@@ -1,9 +1,9 @@
-/** All studies of this node: starts, continues, shows, stops and removes them. */
+/** Manages this node's studies: starts, resumes, lists, stops and removes them. */
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { makeResultFolder } from '../../core/disk/folder.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
-import { filesBeside, type ProgramJob, withoutPacking } from '../base/program-job.ts'
+import { separatelyUploadedPaths, type ProgramJob, withoutPacking } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -19,7 +19,7 @@ export interface StudySubmission extends Omit<StudySetup, 'openedAt'> {
   dir: string
   /** Paths in it that hold secrets and are not packed. */
   without?: string[]
-  /** Variables of the program besides SWARM_TRIAL. */
+  /** The program's environment variables, in addition to SWARM_TRIAL. */
   env: Record<string, string>
 }
 
@@ -32,7 +32,10 @@ export interface StudiesOptions {
   searcher?: StudyRunOptions['searcher']
 }
 
-/** Studies that run, or that were interrupted and keep the reason. All others are read from their folders. */
+/**
+ * Holds running studies in memory, and interrupted ones with the reason. All others are read from their state
+ * directories.
+ */
 export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
   readonly #options: StudiesOptions
 
@@ -41,43 +44,43 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     this.#options = options
   }
 
-  /** One that was stopping when the node last ended is only stopped. */
+  /** Resumes a study after a node restart. One that was stopping only finishes stopping. */
   protected override async reopen(setup: StudySetup): Promise<void> {
-    const run = await this.#runOf(setup)
+    const run = await this.#createRun(setup)
     if (!(await run.isOver())) this.#start(run, { byItself: true })
   }
 
   protected override async viewOf(setup: StudySetup): Promise<StudyView> {
-    return (await this.#runOf(setup)).view
+    return (await this.#createRun(setup)).view
   }
 
   /**
-   * Starts a study, or continues an earlier one with the same name and search. New trials of that one use the program, the data
-   * and the requirements as they are now.
-   * @throws EntryError DIFFERS; ArchiveError
+   * Starts a study, or resumes an existing one with the same name and search settings. Its new trials use the current
+   * program, data and requirements.
+   * @throws WorkloadError DIFFERS; ArchiveError
    */
   async begin(submission: StudySubmission): Promise<StudyView> {
-    return await this.take(submission.name, async () => {
-      const { dir, without = [], env, ...given } = submission
+    return await this.runExclusive(submission.name, async () => {
+      const { dir, without = [], env, ...fields } = submission
       const { node } = this.#options
-      const described = this.withPins(given.name, await withRequirementsText(given.job))
-      const asked = { ...given, job: withOrigin(node, described, dir) }
-      const { name, plan, job, output, reportTimeoutMs } = asked
+      const jobWithPins = this.withPins(fields.name, await withRequirementsText(fields.job))
+      const requested = { ...fields, job: withOrigin(node, jobWithPins, dir) }
+      const { name, plan, job, output, reportTimeoutMs } = requested
       const folder = this.folder(name)
-      const known = await folder.read()
-      const different = known && difference(known, asked)
-      if (different !== undefined) {
-        const next = `choose another name, or remove it with \`swarm tune remove ${name}\` (its results are kept)`
-        throw this.error('DIFFERS', `a study ${name} already exists with a different ${different}: ${next}`)
+      const existing = await folder.read()
+      const changedField = existing && findChangedField(existing, requested)
+      if (changedField !== undefined) {
+        const hint = `choose another name, or remove it with \`swarm tune remove ${name}\` (its results are kept)`
+        throw this.error('DIFFERS', `a study ${name} already exists with a different ${changedField}: ${hint}`)
       }
-      if (known !== undefined) checkPrivacyKept('study', name, job, [known.job])
-      if (known !== undefined && mayBeStricter(job, known.job) && this.get(name)?.view.state === 'running') {
-        const next = `stop it with \`swarm tune stop ${name}\`, then run this command again`
-        throw this.error('DIFFERS', `the study ${name} is running with another --only or --forget: ${next}`)
+      if (existing !== undefined) checkPrivacyKept('study', name, job, [existing.job])
+      if (existing !== undefined && mayBeStricter(job, existing.job) && this.get(name)?.view.state === 'running') {
+        const hint = `stop it with \`swarm tune stop ${name}\`, then run this command again`
+        throw this.error('DIFFERS', `the study ${name} is running with another --only or --forget: ${hint}`)
       }
       const limits = {
         maxBytes: this.#options.maxArchiveBytes(),
-        without: [...without, ...(await filesBeside(job)), output, known?.output ?? output]
+        without: [...without, ...(await separatelyUploadedPaths(job)), output, existing?.output ?? output]
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
@@ -85,37 +88,41 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         const snapshot = await pinJob(node, job)
         const { restrictedBy, audience } = await node.datasetRules.check(snapshot, archive)
         rules = restrictedBy
-        const pinned = await pinPrices(node, snapshot, audience, known?.job)
+        const pinned = await pinPrices(node, snapshot, audience, existing?.job)
         const program = { archive, env }
-        if (known === undefined) {
+        if (existing === undefined) {
           await makeResultFolder(output)
-          const setup = { ...asked, job: pinned, openedAt: Date.now() }
+          const setup = { ...requested, job: pinned, openedAt: Date.now() }
           await folder.save(setup, program)
-          this.#start(await this.#runOf(setup))
+          this.#start(await this.#createRun(setup))
         } else {
           const { digestOfContent } = await import('../../files/archive/content-digest.ts')
           const hasOtherFiles = (await digestOfContent(folder.archive)) !== (await digestOfContent(archive))
-          const changed = changes(known.job, pinned, hasOtherFiles)
+          const changed = describeChanges(existing.job, pinned, hasOtherFiles)
           if (!isDeepStrictEqual(await folder.env(), env)) changed.push('variables')
-          await this.#continue({ ...known, plan, job: pinned, reportTimeoutMs }, program, changed)
+          await this.#continue({ ...existing, plan, job: pinned, reportTimeoutMs }, program, changed)
         }
       })
       return { ...(await this.view(name)), uploadWarnings, leftOut: [...leftOut, ...notes], ...restrictions(rules) }
     })
   }
 
-  /** Continues a study that has stopped, with the same program. @throws EntryError UNKNOWN */
+  /**
+   * Resumes a stopped study with the same program.
+   * @throws WorkloadError UNKNOWN
+   */
   async resume(name: string): Promise<StudyView> {
-    return await this.take(name, async () => {
+    return await this.runExclusive(name, async () => {
       await this.#continue(await this.read(name))
       return await this.view(name)
     })
   }
 
   /**
-   * Running trials keep the program with which they began. If one loses its provider, its next job has the new program.
-   * @param program replaces the one before
-   * @param changed what differs between new trials and earlier ones, in words
+   * Resumes a study with a new setup. Running trials keep their program, but one that loses its provider restarts with
+   * the new one.
+   * @param program replaces the previous program
+   * @param changed human-readable names of what changed for new trials
    */
   async #continue(setup: StudySetup, program?: PackedProgram, changed: readonly string[] = []): Promise<void> {
     const { name } = setup
@@ -123,38 +130,38 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     const current = this.get(name)
     const isRunning = current?.view.state === 'running'
     const isChanged = changed.length > 0
-    if (isRunning && current?.end === undefined && !isChanged && asText(current?.setup) === asText(setup))
+    if (isRunning && current?.end === undefined && !isChanged && settingsKey(current?.setup) === settingsKey(setup))
       return await folder.save(setup, program)
-    // Its jobs continue, and the next run finds them.
+    // Its jobs keep running, and the next run reattaches to them.
     await current?.leave()
     this.drop(name)
-    const before = await this.#runOf(await this.read(name))
-    const retry = shouldRetry(before, isChanged)
-    const repeated = retry ? '; failed trials are retried' : ''
-    const renewed = `from trial ${before.view.trials.length} on with the changed ${changed.join(', ')}${repeated}`
+    const previousRun = await this.#createRun(await this.read(name))
+    const retry = shouldRetry(previousRun, isChanged)
+    const retryNote = retry ? '; failed trials are retried' : ''
+    const renewed = `from trial ${previousRun.view.trials.length} on with the changed ${changed.join(', ')}${retryNote}`
     try {
       await folder.save(
         { ...setup, ...(isChanged && { renewed, changes: [...(setup.changes ?? []), renewed] }) },
         program
       )
     } catch (error) {
-      if (isRunning) this.#start(before, { byItself: true })
+      if (isRunning) this.#start(previousRun, { byItself: true })
       throw error
     }
-    const run = await this.#runOf(await this.read(name))
+    const run = await this.#createRun(await this.read(name))
     const { state, trials, wanted } = run.view
     if (state === 'completed' && trials.length >= wanted && !retry && (await run.isOver())) return
-    // A waiting job would keep the earlier limit or ceiling for minutes.
-    const withdrawn = priceTermsOf(before.setup) === priceTermsOf(setup) ? [] : await run.withdrawWaiting()
+    // A waiting job would keep the old price limit or ceiling for minutes.
+    const withdrawn = priceTermsOf(previousRun.setup) === priceTermsOf(setup) ? [] : await run.withdrawWaiting()
     this.#start(run, { retry, withdrawn })
   }
 
-  #start(run: StudyRun, how: StudyStart = {}): void {
+  #start(run: StudyRun, startOptions: StudyStart = {}): void {
     this.add(run.setup.name, run)
-    run.start(how)
+    run.start(startOptions)
   }
 
-  async #runOf(setup: StudySetup): Promise<StudyRun> {
+  async #createRun(setup: StudySetup): Promise<StudyRun> {
     const { node, python, searcher } = this.#options
     // Imported for the first study, because most nodes never have one.
     const { StudyRun } = await import('./study-run.ts')
@@ -169,8 +176,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
   }
 }
 
-/** What a running study goes by, besides its program. */
-function asText(setup?: StudySetup): string {
+/** Serializes the settings of a running study, other than its program, for comparison. */
+function settingsKey(setup?: StudySetup): string {
   return JSON.stringify([setup?.plan, setup && withoutPacking(setup.job), setup?.reportTimeoutMs])
 }
 
@@ -178,40 +185,50 @@ function priceTermsOf({ job }: StudySetup): string {
   return JSON.stringify([priceLimitOf(job), job.prices])
 }
 
-/** Studies of earlier versions do not know how a value was written. */
-function contentOf(part: unknown): string {
+/**
+ * Serializes a value for comparison. Ignores `written` (how the user spelled values), which studies from older versions
+ * lack.
+ */
+function comparableJson(part: unknown): string {
   return JSON.stringify(part, (key, value: unknown) => (key === 'written' && Array.isArray(value) ? undefined : value))
 }
 
-/** The first field that decides about the trials of a study and differs, which it must not. Undefined if there is none. */
-function difference(
-  { plan, reportTimeoutMs: _, ...known }: StudySetup,
-  asked: Omit<StudySetup, 'openedAt'>
+/**
+ * Returns the first field that defines the study's trials and has changed, which is not allowed. Undefined if there is
+ * none.
+ */
+function findChangedField(
+  { plan, reportTimeoutMs: _, ...existing }: StudySetup,
+  requested: Omit<StudySetup, 'openedAt'>
 ): string | undefined {
   for (const key of ['space', 'searcher', 'metric', 'mode', 'asha'] as const)
-    if (contentOf(plan[key]) !== contentOf(asked.plan[key])) return key
-  return JSON.stringify(known.job.command) === JSON.stringify(asked.job.command) ? undefined : 'command'
+    if (comparableJson(plan[key]) !== comparableJson(requested.plan[key])) return key
+  return JSON.stringify(existing.job.command) === JSON.stringify(requested.job.command) ? undefined : 'command'
 }
 
 /**
- * Whether trials without a result are repeated. They are if their failures ended the study, or if no trial has a value yet and
- * the program has changed since.
+ * Whether to retry trials without a result: if their failures ended the study, or if no trial has a value yet and the
+ * program has changed.
  */
 function shouldRetry({ end, view: { trials, best } }: StudyRun, isChanged: boolean): boolean {
   return end === 'failed' || (isChanged && best === undefined && trials.some(({ phase }) => phase === 'failed'))
 }
 
 /** Names what differs between new trials and earlier ones. */
-function changes(known: ProgramJob, asked: ProgramJob, isOtherFolder: boolean): string[] {
+function describeChanges(previousJob: ProgramJob, nextJob: ProgramJob, hasOtherFiles: boolean): string[] {
   // Studies of 0.5.0 pinned neither local datasets nor the requirements file, so only their paths can be compared.
   const partsOf = ({ data = [], requirements, requirementsText, image, apt, setup }: ProgramJob) => ({
-    data: data.map(({ listing, ...set }, at) => (known.data?.[at]?.listing === undefined ? set : [set.name, listing])),
-    requirements: known.requirementsText === undefined ? requirements : requirementsText,
+    data: data.map(({ listing, ...dataset }, at) =>
+      previousJob.data?.[at]?.listing === undefined ? dataset : [dataset.name, listing]
+    ),
+    requirements: previousJob.requirementsText === undefined ? requirements : requirementsText,
     image,
     packages: apt,
     'setup script': setup
   })
-  const before: Record<string, unknown> = partsOf(known)
-  const changed = Object.entries(partsOf(asked)).filter(([name, part]) => contentOf(part) !== contentOf(before[name]))
-  return [...(isOtherFolder ? ['program directory'] : []), ...changed.map(([name]) => name)]
+  const previousParts: Record<string, unknown> = partsOf(previousJob)
+  const changed = Object.entries(partsOf(nextJob)).filter(
+    ([name, part]) => comparableJson(part) !== comparableJson(previousParts[name])
+  )
+  return [...(hasOtherFiles ? ['program directory'] : []), ...changed.map(([name]) => name)]
 }

@@ -1,4 +1,4 @@
-/** The state of one study, which follows from the records in its journal: one line for each decision, with its time. */
+/** The state of one study, derived from its journal. Each line holds one decision and its timestamp. */
 import { join } from 'node:path'
 import { decodeRecords, encodeRecords } from '../../../protocol/journal.ts'
 import { applyStudy, EMPTY_STUDY, nextTasks, type Study, type StudyRecord } from '../../../protocol/tune/study.ts'
@@ -13,14 +13,17 @@ export interface TrialTimes {
 
 /** Writes records to the journal first, and then applies them. A study that is killed continues from its journal. */
 export class StudyLog {
-  /** When each trial began and ended, by its number. The protocol's state has no times. */
+  /** Keyed by trial number. */
   readonly trialTimes = new Map<number, TrialTimes>()
   readonly pace = new TrialPace()
   readonly #journal: Journal
   #study: Study = EMPTY_STUDY
   #endedAt: number | undefined
 
-  /** @param dir the folder of the study. @throws EntryError DAMAGED */
+  /**
+   * @param dir the study's state directory
+   * @throws WorkloadError DAMAGED
+   */
   constructor(dir: string) {
     this.#journal = new Journal(join(dir, 'journal'))
     this.#journal.replay('study', (line) => {

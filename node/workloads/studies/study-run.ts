@@ -1,6 +1,6 @@
 /**
- * Runs one study. `protocol/tune` decides what to do next, from the study's state alone, and this module does it. Since
- * decisions are on disk before they are carried out, a study that is killed at any point continues from its journal.
+ * Runs one study. `protocol/tune` decides what to do next from the study's state alone, and this module executes it.
+ * Decisions are journaled before they are executed, so a study that is killed at any point can resume.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
@@ -51,6 +51,7 @@ const CHANGED_DATA_RETRY_MS = 2_000
 
 export class StudyRun implements Run<StudyView> {
   readonly setup: StudySetup
+  /** Resolves when `leave` has finished. */
   readonly left: Promise<void>
   readonly #options: StudyRunOptions
   readonly #log: StudyLog
@@ -58,14 +59,14 @@ export class StudyRun implements Run<StudyView> {
   readonly #timeouts: ReportTimeouts
   readonly #searcher: SearcherQueue
   readonly #placement = new Placement()
-  /** Tasks that are being carried out. */
+  /** The names of the tasks in progress. */
   readonly #tasks = new Set<string>()
   readonly #submitting = new Set<Promise<void>>()
-  readonly #writing = new Queue()
+  readonly #writeQueue = new Queue()
   readonly #leaving = new AbortController()
   readonly #left = Promise.withResolvers<void>()
   #note = ''
-  /** Begins with the time, so that it also grows when the node is restarted. */
+  /** Starts at the current time, so that it keeps increasing across node restarts. */
   #version = Date.now()
   #isStarted = false
 
@@ -75,7 +76,7 @@ export class StudyRun implements Run<StudyView> {
     this.setup = setup
     this.left = this.#left.promise
     this.#log = new StudyLog(folder.dir)
-    this.#timeouts = new ReportTimeouts(setup.reportTimeoutMs, (job, silentMs) => this.#onSilence(job, silentMs))
+    this.#timeouts = new ReportTimeouts(setup.reportTimeoutMs, (job, silentMs) => this.#onReportTimeout(job, silentMs))
     this.#searcher = new SearcherQueue({
       plan: setup.plan,
       python,
@@ -88,7 +89,7 @@ export class StudyRun implements Run<StudyView> {
       onPlaced: (job, providers) => this.#onPlaced(job, providers),
       onEvent: (event, view) => {
         if (event.type === 'jobEnded' && event.end === 'unplaced') this.#onUnplaced(event.detail, view)
-        this.#input(event)
+        this.#dispatch(event)
       },
       onSearchChange: () => this.#runTasks(),
       onWait: (text) => this.#setNote(`a trial is waiting: ${text}`)
@@ -121,11 +122,11 @@ export class StudyRun implements Run<StudyView> {
   }
 
   /** Starts the study, or continues where its journal ends. */
-  start({ withdrawn = [], ...how }: StudyStart = {}): void {
+  start({ withdrawn = [], ...startOptions }: StudyStart = {}): void {
     this.#isStarted = true
-    this.#input({ type: 'open', plan: this.setup.plan, ...how })
+    this.#dispatch({ type: 'open', plan: this.setup.plan, ...startOptions })
     for (const job of withdrawn)
-      this.#input({ type: 'jobEnded', job, end: 'unplaced', detail: 'its price limit changed' })
+      this.#dispatch({ type: 'jobEnded', job, end: 'unplaced', detail: 'its price limit changed' })
     const fail = (error: unknown): void => this.#fail(error)
     void this.#jobs.follow(() => this.#study).catch(fail)
     const { node } = this.#options
@@ -158,25 +159,28 @@ export class StudyRun implements Run<StudyView> {
 
   /** Stops all trials and begins no new ones. */
   stop(): void {
-    this.#input({ type: 'stop', reason: 'asked for' })
+    this.#dispatch({ type: 'stop', reason: 'asked for' })
   }
 
-  /** Stops working on the study, whose jobs continue. A later run finds them, so jobs that are being submitted are awaited. */
+  /**
+   * Detaches from the study and leaves its jobs running. Waits for pending submissions, so that a later run can find
+   * those jobs.
+   */
   async leave(): Promise<void> {
     this.#leaving.abort()
     this.#timeouts.close()
     await Promise.allSettled(this.#submitting)
     await this.#searcher.close()
-    await this.#writing.idle()
+    await this.#writeQueue.idle()
     this.#left.resolve()
   }
 
-  #input(input: StudyInput): void {
+  #dispatch(input: StudyInput): void {
     // After `leave` only submitted jobs are still recorded. Otherwise the next run would submit their trials again.
     if (this.#leaving.signal.aborted && input.type !== 'submitted') return
     const records = decideStudy(this.#study, input)
     if (records.length === 0) return
-    const before = this.#study
+    const previous = this.#study
     try {
       this.#log.append(records)
     } catch (error) {
@@ -184,7 +188,7 @@ export class StudyRun implements Run<StudyView> {
     }
     if (this.#study.end !== undefined) this.#searcher.finish()
     this.#notify()
-    this.#onRecords(before, records)
+    this.#onRecords(previous, records)
     this.#runTasks()
   }
 
@@ -193,10 +197,13 @@ export class StudyRun implements Run<StudyView> {
     const { message } = error as Error
     if (isStopping(error)) void this.leave().catch(() => {})
     else if (isDiskFull(error)) this.#giveUp(`the disk cannot be written (${message})`)
-    else this.#input({ type: 'fail', reason: message })
+    else this.#dispatch({ type: 'fail', reason: message })
   }
 
-  /** Leaves the study as it is. Without its journal nothing can be decided, not even that the study ends. */
+  /**
+   * Interrupts the study when its journal cannot be written. Without the journal nothing can be recorded, not even a
+   * failure.
+   */
   #giveUp(reason: string): void {
     this.#interrupt(
       `${reason}: free some space, then run \`swarm tune resume ${this.setup.name}\`; running trials continue meanwhile`
@@ -213,37 +220,37 @@ export class StudyRun implements Run<StudyView> {
     this.#options.onChange()
   }
 
-  /** The last note before `leave` says why the study was left, so a late event must not replace it. */
+  /** The last note before `leave` explains the interruption, so a late event must not replace it. */
   #setNote(note: string): void {
     if (note === this.#note || this.#leaving.signal.aborted) return
     this.#note = note
     this.#notify()
   }
 
-  /** Restarts or clears report timeouts, and passes on the results of trials that have ended. */
-  #onRecords(before: Study, records: readonly StudyRecord[]): void {
+  /** Restarts or clears report timeouts, and sends the results of finished trials to the searcher. */
+  #onRecords(previous: Study, records: readonly StudyRecord[]): void {
     for (const record of records) {
       if (!('trial' in record)) continue
-      const last = before.trials[record.trial]
+      const previousTrial = previous.trials[record.trial]
       const trial = this.#study.trials[record.trial]
-      if (trial === undefined || last === undefined) continue
+      if (trial === undefined || previousTrial === undefined) continue
       if (record.type === 'trial/reported') this.#timeouts.restart(trial.job ?? '')
-      if (!hasJob(trial.phase) || trial.ends !== undefined) this.#timeouts.clear(last.job ?? '')
+      if (!hasJob(trial.phase) || trial.ends !== undefined) this.#timeouts.clear(previousTrial.job ?? '')
       if (record.type === 'trial/ended' && isOver(trial.phase)) {
         this.#searcher.tell(trial)
-        // The next ones have all that is in these.
+        // Ignore a failed write: the next one includes the same results.
         void this.#write(this.view).catch(() => {})
       }
     }
   }
 
-  /** Starts the tasks that are due and not already being carried out. */
+  /** Starts the tasks that are due and not already running. */
   #runTasks(): void {
     if (this.#leaving.signal.aborted) return
     const { ask, submit, stop, over } = nextTasks(this.#study, this.#slots())
     for (const { job = '' } of stop) this.#runTask(`stop ${job}`, async () => await this.#stopJob(job))
     for (const trial of submit) this.#runTask(`submit ${trial.number}`, async () => await this.#submit(trial))
-    if (ask > 0) this.#runTask('ask', async () => await this.#ask())
+    if (ask > 0) this.#runTask('ask', async () => await this.#proposeTrial())
     if (over) this.#runTask('end', async () => await this.#finish())
   }
 
@@ -269,15 +276,15 @@ export class StudyRun implements Run<StudyView> {
   #slots(): number {
     const jobs = this.#activeJobs
     const searching = this.#jobs.searching(jobs)
-    const room = this.#placement.room(jobs.length - searching.length, searching, Date.now())
-    return Math.min(room, this.#log.pace.wanted(this.#study, this.#placement.leases, trialsLeft(this.#study)))
+    const maxJobs = this.#placement.maxJobs(jobs.length - searching.length, searching, Date.now())
+    return Math.min(maxJobs, this.#log.pace.wanted(this.#study, this.#placement.leases, trialsLeft(this.#study)))
   }
 
-  async #ask(): Promise<void> {
+  async #proposeTrial(): Promise<void> {
     await this.#searcher.open()
     // Starting the searcher may have taken minutes.
     if (nextTasks(this.#study, this.#slots()).ask === 0) return
-    this.#input({ type: 'proposed', params: await this.#searcher.ask(this.#study.trials.length) })
+    this.#dispatch({ type: 'proposed', params: await this.#searcher.ask(this.#study.trials.length) })
   }
 
   async #submit(trial: Trial): Promise<void> {
@@ -286,7 +293,7 @@ export class StudyRun implements Run<StudyView> {
     try {
       await submission.finally(() => this.#submitting.delete(submission))
     } catch (error) {
-      // The trials that run have the right data, so the study fails only after them. The task becomes due again.
+      // The running trials have the original data, so let them finish before failing the study. This task is retried.
       if (!isChangedData(error) || this.#activeJobs.length === 0) throw error
       this.#setNote(`no more trials start: ${(error as Error).message}`)
       await this.#pause(CHANGED_DATA_RETRY_MS)
@@ -295,7 +302,7 @@ export class StudyRun implements Run<StudyView> {
 
   async #submitJob(trial: Trial): Promise<void> {
     const { job, isFound } = await this.#jobs.submit(this.#study, trial)
-    this.#input({ type: 'submitted', trial: trial.number, job })
+    this.#dispatch({ type: 'submitted', trial: trial.number, job })
     if (isFound) await this.#jobs.rejoin([job])
     // If the study has ended in the meantime, or the job could not be recorded, nobody needs this job.
     if (this.#study.trials[trial.number]?.job !== job) await this.#jobs.stop(job)
@@ -310,29 +317,33 @@ export class StudyRun implements Run<StudyView> {
   #onPlaced(job: JobId, providers: string[]): void {
     this.#placement.placed()
     this.#timeouts.restart(job)
-    this.#input({ type: 'placed', job, providers })
+    this.#dispatch({ type: 'placed', job, providers })
     this.#setNote('')
     this.#runTasks()
   }
 
-  /** Tries again later if no provider took a trial, and ends the study if that has been so for long. */
+  /** Schedules a retry when no provider took a trial, and ends the study if that has lasted too long. */
   #onUnplaced(detail: string, view: JobView | undefined): void {
     const isAlone = this.#study.trials.every(({ job }) => this.#jobs.view(job)?.phase !== JobPhase.running)
-    const waitMs = this.#placement.missed(Date.now(), isAlone)
+    const waitMs = this.#placement.recordMiss(Date.now(), isAlone)
     const reason = noProviderReason(detail, view)
     this.#setNote(`no provider is accepting trials now (${reason}); retrying`)
     if (this.#placement.isHopeless(Date.now())) {
       const text = noProviderText(this.setup.name, reason)
-      // A failure would end the trials that a limit has cut short, and a resumed study would not finish them.
+      // Interrupt instead of failing: a failure would end the trials that a spending limit cut short, and resuming
+      // would not finish them.
       if (unpayableText(view?.funnel) === '') this.#fail(new Error(text))
       else this.#interrupt(text)
     }
     void this.#pause(waitMs).then(() => this.#runTasks())
   }
 
-  /** The timeout counts only while the program runs. A job that looks for a provider or prepares has nothing to report. */
-  #onSilence(job: JobId, silentMs: number): void {
-    if (this.#jobs.view(job)?.phase === JobPhase.running) this.#input({ type: 'silent', job, forMs: silentMs })
+  /**
+   * Handles a report timeout. It applies only while the program runs: a job that is searching or preparing has nothing
+   * to report.
+   */
+  #onReportTimeout(job: JobId, silentMs: number): void {
+    if (this.#jobs.view(job)?.phase === JobPhase.running) this.#dispatch({ type: 'silent', job, forMs: silentMs })
     else this.#timeouts.restart(job)
   }
 
@@ -340,17 +351,17 @@ export class StudyRun implements Run<StudyView> {
     await delay(ms, undefined, { ref: false, signal: this.#leaving.signal }).catch(() => {})
   }
 
-  /** Writes the table and the picture. */
+  /** Writes the result tables and the plot. */
   async #write(view: StudyView): Promise<void> {
-    await this.#writing.run(async () => await writeResults(view))
+    await this.#writeQueue.run(async () => await writeResults(view))
   }
 
   async #finish(): Promise<void> {
     await this.#searcher.settled()
     await Promise.all(this.#submitting)
     await this.#write(this.#viewOf(false)).catch(({ message }: Error) => {
-      const next = `free some space, then run \`swarm tune resume ${this.setup.name}\``
-      this.#setNote(`its results cannot be written (${message}): ${next}`)
+      const hint = `free some space, then run \`swarm tune resume ${this.setup.name}\``
+      this.#setNote(`its results cannot be written (${message}): ${hint}`)
     })
     await this.leave()
     this.#notify()

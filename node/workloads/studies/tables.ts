@@ -7,15 +7,15 @@ export function parameterNames({ trials }: Pick<StudyView, 'trials'>): string[] 
   return [...new Set(trials.flatMap(({ params }) => Object.keys(params)))]
 }
 
-/** A number with at most six digits, which is precise enough for any metric. */
+/** Formats a number. Non-integers get six significant digits, which is precise enough for any metric. */
 export function shortNumber(value: number): string {
   return Number.isInteger(value) ? String(value) : String(Number(value.toPrecision(6)))
 }
 
-/** CSV by RFC 4180, with one line for each trial, by its number. Values have all their digits. */
+/** RFC 4180 CSV with one row per trial, ordered by trial number. Values keep their full precision. */
 export function studyCsv(view: StudyView): string {
   const names = parameterNames(view)
-  const head = ['trial', 'phase', view.metric, 'step', ...names, 'provider', 'losses', 'job', 'seconds', 'reason']
+  const header = ['trial', 'phase', view.metric, 'step', ...names, 'provider', 'losses', 'job', 'seconds', 'reason']
   const rows = view.trials.map((trial) => [
     String(trial.number),
     trial.phase,
@@ -28,7 +28,7 @@ export function studyCsv(view: StudyView): string {
     seconds(trial),
     trial.reason
   ])
-  return `${[head, ...rows].map(csvLine).join('\r\n')}\r\n`
+  return `${[header, ...rows].map(csvLine).join('\r\n')}\r\n`
 }
 
 function seconds({ startedAt, endedAt }: TrialView): string {
@@ -55,7 +55,7 @@ export function ranked({ trials, mode, best }: StudyView): TrialView[] {
 /** A summary of the study and a table of its trials, the best first. */
 export function studyMarkdown(view: StudyView): string {
   const names = parameterNames(view)
-  const head = ['trial', view.metric, 'steps', 'end', ...names, 'provider']
+  const header = ['trial', view.metric, 'steps', 'end', ...names, 'provider']
   const rows = ranked(view).map((trial) => [
     `${trial.number}${trial.number === view.best ? ' (best)' : ''}`,
     trial.value === undefined ? '' : shortNumber(trial.value),
@@ -74,8 +74,8 @@ export function studyMarkdown(view: StudyView): string {
     ...(view.changes ?? []).flatMap((change) => [`**Not all trials ran alike:** ${change}`, '']),
     '![Value of each trial, the best so far, and the rungs](study.svg)',
     '',
-    line(head),
-    line(head.map(() => '---')),
+    line(header),
+    line(header.map(() => '---')),
     ...rows.map(line),
     ''
   ].join('\n')

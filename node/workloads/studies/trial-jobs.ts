@@ -23,20 +23,20 @@ export type StudyNode = Pick<
 >
 
 export interface TrialJobsListener {
-  /** A job's program runs on these providers. */
+  /** Called when a job's program starts on these providers. */
   onPlaced: (job: JobId, providers: string[]) => void
-  /** A job has reported something or has ended. `view` is undefined if the node has forgotten it. */
+  /** Called when a job reports metrics or ends. `view` is undefined if the node no longer knows the job. */
   onEvent: (event: Extract<StudyInput, { type: 'reported' | 'jobEnded' }>, view?: JobView) => void
   /** A job began or ended its search for a provider, which can change how many jobs can be submitted. */
   onSearchChange: () => void
-  /** A job waits for a pool, or cannot be paid. */
+  /** Called when a job waits for a pool, or cannot pay a provider's price. */
   onWait: (text: string) => void
 }
 
-/** How long a job searches by itself while all providers are busy. */
+/** How long a job keeps searching while all providers are busy. */
 const WAIT_MS = 5 * 60_000
 
-/** Events at which a job begins to search for a provider, or has found one. */
+/** The events emitted when a job starts searching for a provider, or has found one. */
 const SEARCH_EVENTS = new Set(['job:offered', 'job:attempt-failed', 'job:planned', 'job:driver-lost'])
 
 export interface TrialJobsOptions {
@@ -50,7 +50,7 @@ export interface TrialJobsOptions {
 export class TrialJobs {
   readonly #options: TrialJobsOptions
   readonly #searching = new Set<JobId>()
-  /** New events of jobs whose earlier events are still being read. They are handled after those. */
+  /** Live events of jobs whose history is still being read. They are handled after the history. */
   readonly #deferred = new Map<JobId, LogEvent[]>()
 
   constructor(options: TrialJobsOptions) {
@@ -62,7 +62,10 @@ export class TrialJobs {
     return job === undefined ? undefined : knownJob(this.#options.node, job)
   }
 
-  /** Picks the jobs that found all providers busy and still search. One for which a pool starts a provider has its place. */
+  /**
+   * Returns the jobs that found all providers busy and are still searching. A job for which a pool is starting a
+   * provider counts as placed.
+   */
   searching(jobs: readonly JobId[]): JobId[] {
     for (const job of jobs) {
       const { phase, waiting } = this.view(job) ?? {}
@@ -77,16 +80,19 @@ export class TrialJobs {
   async submit(study: Study, trial: Trial): Promise<{ job: JobId; isFound: boolean }> {
     const { node, folder, setup } = this.#options
     const name = `${setup.name}-${trial.number}`
-    const known = new Set(study.trials.map(({ job }) => job))
+    const recordedJobs = new Set(study.trials.map(({ job }) => job))
     const isOrphan = (one: JobView): boolean =>
-      one.name === name && one.submittedAt >= setup.openedAt && one.phase !== JobPhase.ended && !known.has(one.job)
+      one.name === name &&
+      one.submittedAt >= setup.openedAt &&
+      one.phase !== JobPhase.ended &&
+      !recordedJobs.has(one.job)
     const orphan = node.jobs().find(isOrphan)
     if (orphan !== undefined) return { job: orphan.job, isFound: true }
     const env = { ...(await folder.env()), SWARM_TRIAL: this.#trialVariable(trial) }
     const output = join(setup.output, 'trials', String(trial.number).padStart(3, '0'))
     const source = { archive: folder.archive }
     const origin = { ...setup.job.origin, study: setup.name }
-    // A study has many jobs, so their ends cause no notifications.
+    // A study has many jobs, so they send no notifications when they end.
     const { job } = await node.submit({ ...setup.job, name, env, output, source, origin, waitMs: WAIT_MS, notify: [] })
     node.costs.add(job, [folder.workload])
     return { job, isFound: false }
@@ -97,8 +103,8 @@ export class TrialJobs {
     const { name, plan } = this.#options.setup
     const { metric, mode, asha } = plan
     const steps = asha === undefined ? {} : { maxStep: asha.max, rungs: rungsOf(asha) }
-    const others = JSON.stringify({ study: name, number, metric, mode, ...steps })
-    return `${others.slice(0, -1)},"params":${paramsJson(plan.space, params)}}`
+    const metadataJson = JSON.stringify({ study: name, number, metric, mode, ...steps })
+    return `${metadataJson.slice(0, -1)},"params":${paramsJson(plan.space, params)}}`
   }
 
   /** Stops a trial's job. `onEnded` is called when it has ended. */
@@ -113,13 +119,13 @@ export class TrialJobs {
   async follow(study: () => Study): Promise<void> {
     try {
       for await (const event of this.#options.node.events({ signal: this.#options.signal })) {
-        const isOfStudy = study().trials.some(
+        const isTrialJob = study().trials.some(
           ({ job, phase }) => job !== undefined && job === event.job && hasJob(phase)
         )
-        if (isOfStudy) this.#onEvent(event.job ?? '', event)
+        if (isTrialJob) this.#onEvent(event.job ?? '', event)
       }
     } catch (error) {
-      // The events also end when the node closes, and then the study is left too.
+      // The event stream also ends when the node shuts down, in which case the signal has aborted too.
       if (!this.#options.signal.aborted) throw error
     }
   }
@@ -131,8 +137,8 @@ export class TrialJobs {
     if (event.event === 'job:progress') this.#onReport(job, event)
     if (event.event === 'job:ended') this.#onEnded(job)
     const poolWait = event.event === 'job:waiting' ? poolWaitText(this.view(event.job)?.waiting) : ''
-    const why = event.event === 'job:attempt-failed' ? priceProblemText(this.view(job)?.funnel) : poolWait
-    if (why !== '') this.#options.listener.onWait(why)
+    const waitReason = event.event === 'job:attempt-failed' ? priceProblemText(this.view(job)?.funnel) : poolWait
+    if (waitReason !== '') this.#options.listener.onWait(waitReason)
     if (SEARCH_EVENTS.has(event.event)) this.#options.listener.onSearchChange()
   }
 
@@ -143,10 +149,10 @@ export class TrialJobs {
   /** In an event, null stands for a reported value that is not a finite number. */
   #onReport(job: JobId, { attempt = 1, number, step, metrics }: LogEvent): void {
     const { metric } = this.#options.setup.plan
-    const all = (metrics ?? {}) as Record<string, number | null>
-    const value = Object.hasOwn(all, metric) ? (all[metric] ?? Number.NaN) : undefined
-    const counted = { attempt, number: Number(number), step: Number(step ?? 0) }
-    this.#options.listener.onEvent({ type: 'reported', job, ...counted, value, names: Object.keys(all) })
+    const values = (metrics ?? {}) as Record<string, number | null>
+    const value = Object.hasOwn(values, metric) ? (values[metric] ?? Number.NaN) : undefined
+    const position = { attempt, number: Number(number), step: Number(step ?? 0) }
+    this.#options.listener.onEvent({ type: 'reported', job, ...position, value, names: Object.keys(values) })
   }
 
   #onEnded(job: JobId, view = this.view(job)): void {
@@ -156,7 +162,7 @@ export class TrialJobs {
     this.#options.listener.onEvent({ type: 'jobEnded', job, end, detail }, view)
   }
 
-  /** Handles what jobs did while the study did not run: their reports and their ends. */
+  /** Catches up on the reports and ends of jobs from while the study was not running. */
   async rejoin(jobs: readonly JobId[]): Promise<void> {
     const { node, folder } = this.#options
     for (const job of jobs) {

@@ -1,8 +1,10 @@
-/** A study as the API, the command line and the result files see it. Times that end in `At` are wall-clock milliseconds. */
+/**
+ * The view of a study for the API, the CLI and the result files. Fields that end in `At` are wall-clock milliseconds.
+ */
 import type * as z from 'zod'
-import { bestTrial, lastValue, type StudyPlan, type Trial, trialsInAll } from '../../../protocol/tune/study.ts'
+import { bestTrial, lastValue, type StudyPlan, type Trial, totalTrialCount } from '../../../protocol/tune/study.ts'
 import type { ProgramJob } from '../base/program-job.ts'
-import { given } from '../../core/given.ts'
+import { omitUndefined } from '../../core/given.ts'
 import type { StudyLog, TrialTimes } from './study-log.ts'
 import { StudyState } from './state.ts'
 import type { StudySchema, TrialSchema } from './schema.ts'
@@ -13,14 +15,17 @@ export interface StudySetup {
   name: string
   plan: StudyPlan
   job: ProgramJob
-  /** Absolute path of the folder for the table, the picture and the files of the trials. */
+  /** The absolute path of the directory for the tables, the plot and the trials' files. */
   output: string
   /** A trial that reports nothing for this long has failed. */
   reportTimeoutMs: number
   openedAt: number
-  /** What has changed since which trial, in words. Absent if all trials had the same program and files. */
+  /**
+   * A human-readable note on what changed last, and from which trial on. Absent if all trials had the same program and
+   * files.
+   */
   renewed?: string
-  /** Every `renewed` so far. */
+  /** All `renewed` notes so far. */
   changes?: string[]
 }
 
@@ -28,14 +33,18 @@ export type TrialView = z.infer<typeof TrialSchema>
 
 export type StudyView = z.infer<typeof StudySchema>
 
-/** What is neither in the setup of a study nor in its journal. */
+/** Runtime status that is stored in neither the study's setup nor its journal. */
 interface StudyStatus extends Pick<StudyView, 'note' | 'slots' | 'version'> {
   isRunning: boolean
 }
 
-type Logged = Pick<StudyLog, 'study' | 'trialTimes' | 'endedAt'>
+type JournalState = Pick<StudyLog, 'study' | 'trialTimes' | 'endedAt'>
 
-export function studyView(setup: StudySetup, log: Logged, { isRunning, note, slots, version }: StudyStatus): StudyView {
+export function studyView(
+  setup: StudySetup,
+  log: JournalState,
+  { isRunning, note, slots, version }: StudyStatus
+): StudyView {
   const { name, output, openedAt, plan, renewed = '' } = setup
   const { study, trialTimes, endedAt } = log
   const trials = study.trials.map((trial) => trialView(trial, trialTimes.get(trial.number)))
@@ -49,12 +58,12 @@ export function studyView(setup: StudySetup, log: Logged, { isRunning, note, slo
     mode: plan.mode,
     searcher: plan.searcher.name,
     seed: plan.searcher.seed,
-    wanted: trialsInAll(study, plan),
+    wanted: totalTrialCount(study, plan),
     slots,
     output,
     openedAt,
     trials,
-    ...given({ asha: plan.asha, endedAt, best: bestTrial(study)?.number }),
+    ...omitUndefined({ asha: plan.asha, endedAt, best: bestTrial(study)?.number }),
     ...pricesOf(setup.job),
     command: setup.job.command,
     steps: trials.reduce((sum, { step, redone }) => sum + step + redone, 0),
@@ -62,7 +71,7 @@ export function studyView(setup: StudySetup, log: Logged, { isRunning, note, slo
   }
 }
 
-function stateOf({ study: { end }, endedAt }: Logged): StudyState {
+function stateOf({ study: { end }, endedAt }: JournalState): StudyState {
   return endedAt === undefined ? StudyState.interrupted : (end ?? StudyState.completed)
 }
 
@@ -78,13 +87,13 @@ function trialView(trial: Trial, times: TrialTimes | undefined): TrialView {
     redone,
     reason,
     step: reports.at(-1)?.step ?? 0,
-    reports: reports.map((one) => ({ step: one.step, value: finite(one.value) })),
-    rungs: rungs.map((one) => ({ rung: one.rung, value: finite(one.value), verdict: one.verdict })),
-    ...given({ job, value: Number.isFinite(value) ? value : undefined, ...times })
+    reports: reports.map((one) => ({ step: one.step, value: finiteOrNull(one.value) })),
+    rungs: rungs.map((one) => ({ rung: one.rung, value: finiteOrNull(one.value), verdict: one.verdict })),
+    ...omitUndefined({ job, value: Number.isFinite(value) ? value : undefined, ...times })
   }
 }
 
 /** JSON cannot hold NaN, so null stands for it. */
-function finite(value: number): number | null {
+function finiteOrNull(value: number): number | null {
   return Number.isFinite(value) ? value : null
 }

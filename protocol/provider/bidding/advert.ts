@@ -1,6 +1,6 @@
 /**
- * Publishes this node's advert: every 5 s after the start, then at half of the advert's life, and a tombstone at the
- * end.
+ * Publishes this node's advert: every 5 s right after startup, then at half of its TTL, and as a tombstone when the
+ * node stops offering.
  */
 import { MAX_ADVERT_BYTES } from '../../advert/store.ts'
 import { sealedBytesOf } from '../../messages/codec.ts'
@@ -25,18 +25,18 @@ const MAX_NOTE_CHARS = 200
 
 /** Applies new settings. Publishes a new advert, or a tombstone if nothing is offered any more. */
 export function changeSettings(transition: Transition, settings: ProviderSettings): void {
-  const offered = transition.state.live.settings?.offering ?? false
+  const wasOffering = transition.state.live.settings?.offering ?? false
   transition.updateLive({ settings, announceMono: transition.at.monoMs })
   if (settings.offering) return announce(transition)
   transition.clearTimer(ADVERT_TIMER)
-  if (offered) advertise(transition, settings, 0)
+  if (wasOffering) advertise(transition, settings, 0)
 }
 
-/** The advert of a paid provider names its wallet's chain. */
+/** Applies a new wallet, and republishes if the chain changed, since a paid provider's advert names it. */
 export function changeWallet(transition: Transition, wallet: WalletInfo | undefined): void {
-  const before = listPrice(transition.state.live).payment?.chain
+  const previousChain = listPrice(transition.state.live).payment?.chain
   transition.updateLive({ wallet })
-  if (listPrice(transition.state.live).payment?.chain !== before) announce(transition)
+  if (listPrice(transition.state.live).payment?.chain !== previousChain) announce(transition)
 }
 
 /** Publishes an advert and starts the timer for the next one. */
@@ -44,8 +44,8 @@ export function announce(transition: Transition): void {
   const { settings, announceMono } = transition.state.live
   if (settings === undefined || !settings.offering) return
   advertise(transition, settings, ADVERT_TTL_MS)
-  const eager = transition.at.monoMs - announceMono < ANNOUNCE_FOR_MS
-  transition.setTimer(ADVERT_TIMER, eager ? ANNOUNCE_EVERY_MS : ADVERT_TTL_MS / 2)
+  const isStartupPhase = transition.at.monoMs - announceMono < ANNOUNCE_FOR_MS
+  transition.setTimer(ADVERT_TIMER, isStartupPhase ? ANNOUNCE_EVERY_MS : ADVERT_TTL_MS / 2)
 }
 
 /** The advert note that tells users which GPUs are withheld, and why. */
@@ -67,12 +67,12 @@ function advertise(transition: Transition, settings: ProviderSettings, ttlMs: nu
     ...hoursNote(settings),
     ...(settings.pool && { [POOL_NOTE]: String(settings.pool.max) })
   }
-  const described = { name, region, units, diskMib, ...listPrice(transition.state.live), versions, addrs, notes }
+  const description = { name, region, units, diskMib, ...listPrice(transition.state.live), versions, addrs, notes }
   transition.updateLive({ advertSeq: seq })
   const advert = {
     type: 'resourceAdvert',
     seq,
-    ...described,
+    ...description,
     freeUnits: freeUnits(transition, settings).length,
     ttlMs
   } as const

@@ -17,7 +17,7 @@ import { isSameJob, queueOf } from '../waiting.ts'
 import { isAhead, priorityOf } from './waiting-order.ts'
 
 /** A queued job without GPUs. */
-interface Queued extends Waiting {
+interface QueuedJob extends Waiting {
   fits: boolean
   priority: number
   /** The longest term of a job that may overtake this one. */
@@ -28,42 +28,43 @@ interface Queued extends Waiting {
 export function backfillRule(
   transition: Transition,
   settings: ProviderSettings
-): (asking: Attempt, needs: Requirements) => boolean {
+): (request: Attempt, needs: Requirements) => boolean {
   const { waiting, reservations } = queueOf(transition)
-  let queued: Queued[] | undefined
-  return (asking, needs) => {
+  let queued: QueuedJob[] | undefined
+  return (request, needs) => {
     if (sharedUnit(settings, needs) === undefined) return false
-    if (hasMostSlots(transition, asking)) return true
-    if (reservations.some((reservation) => isSameJob(reservation, asking))) return false
+    if (isAtSlotLimit(transition, request)) return true
+    if (reservations.some((reservation) => isSameJob(reservation, request))) return false
     queued ??= queuedJobs(transition, settings)
-    const own = waiting.find((entry) => isSameJob(entry, asking)) ?? { ...asking, needs, sinceMono: Infinity }
-    const priority = priorityOf(transition, own)
+    const ownEntry = waiting.find((entry) => isSameJob(entry, request)) ?? { ...request, needs, sinceMono: Infinity }
+    const priority = priorityOf(transition, ownEntry)
     const isLarger = ({ packed, cpus, memoryMib }: Requirements): boolean =>
       packed !== true || cpus > needs.cpus || memoryMib > needs.memoryMib
     return queued.some((other) => {
-      const isBefore = other.priority === priority && isAhead(transition, other, own)
-      // The larger job goes first. If it lost the strangers' lottery, the unit would have drained for nothing.
+      const isBefore = other.priority === priority && isAhead(transition, other, ownEntry)
+      // The larger job goes first. Otherwise it could lose the lottery among strangers, after the unit had drained for
+      // it.
       if (other.fits) return isBefore && other.againMono === undefined && isLarger(other.needs)
       return (isBefore || other.priority > priority) && needs.termMs > other.passingTermMs
     })
   }
 }
 
-function hasMostSlots(transition: Transition, { requester }: Attempt): boolean {
+function isAtSlotLimit(transition: Transition, { requester }: Attempt): boolean {
   if (requester === transition.options.self) return false
-  const own = rows(transition).filter(
+  const requesterRows = rows(transition).filter(
     (row) => row.requester === requester && takesUnits(row.phase) && !row.grant.units.some(isGpu)
   )
-  return own.length >= MAX_SLOTS_PER_REQUESTER
+  return requesterRows.length >= MAX_SLOTS_PER_REQUESTER
 }
 
-function queuedJobs(transition: Transition, settings: ProviderSettings): Queued[] {
+function queuedJobs(transition: Transition, settings: ProviderSettings): QueuedJob[] {
   const { waiting, reservations } = queueOf(transition)
   const taken = takenUnits(transition, reservations)
   return waiting
     .filter(({ askedMono }) => transition.at.monoMs - askedMono < WAITING_MS)
     .filter(
-      (entry) => entry.needs.gpus === undefined && !(entry.needs.packed === true && hasMostSlots(transition, entry))
+      (entry) => entry.needs.gpus === undefined && !(entry.needs.packed === true && isAtSlotLimit(transition, entry))
     )
     .map((entry) => ({
       ...entry,
@@ -74,14 +75,14 @@ function queuedJobs(transition: Transition, settings: ProviderSettings): Queued[
 }
 
 /**
- * While leases older than its queue entry block a job anyway, it may be overtaken by jobs whose terms are no longer
- * than theirs.
+ * The longest term of a job that may overtake this entry. If leases older than the entry block it anyway, that is the
+ * longest of their terms, and otherwise 0.
  */
 function passingTermMs(transition: Transition, settings: ProviderSettings, entry: Waiting): number {
-  const earlier = rows(transition).filter(
+  const olderLeases = rows(transition).filter(
     ({ phase, heldMono, grant }) => takesUnits(phase) && heldMono <= entry.sinceMono && !grant.units.some(isGpu)
   )
-  const taken = earlier.flatMap(({ grant }) => grant.units)
+  const taken = olderLeases.flatMap(({ grant }) => grant.units)
   if (allocate(settings, entry.needs, taken) !== undefined) return 0
-  return Math.max(0, ...earlier.map(({ needs }) => needs.termMs))
+  return Math.max(0, ...olderLeases.map(({ needs }) => needs.termMs))
 }

@@ -1,8 +1,8 @@
-/** Bids: compares a job's offer with what this node offers and has free. */
+/** Bidding: compares a job's offer with this node's settings and free units. */
 import { BID_VALID_MS, ENDING_SOON_MS, HOLD_TTL_MS, MAX_BUSY_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { jobIdOf } from '../../job-id.ts'
-import { answersTo } from '../../market/answers.ts'
+import { responderFilter } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
 import { Feature, featureMismatch, needsSplit } from '../../fit/features.ts'
 import { heldArchiveBytes } from '../../messages/held-archives.ts'
@@ -58,59 +58,61 @@ export const ASSUMED_BYTES_PER_SECOND = 12_500_000
 const DISK_PER_ARCHIVE = 4
 
 /**
- * Answers an offer. Asked directly: with a Bid or a Refusal. By gossip: with a Bid, or not at all if the job does not
- * fit or other providers are selected to answer.
+ * Responds to an offer. A direct offer gets a Bid or a Refusal. A gossiped offer gets a Bid, or no response if the job
+ * does not fit or this provider was not sampled.
  */
 export function onJobOffer(transition: Transition, message: MessageOf<'jobOffer'>, via: 'gossip' | 'direct'): void {
   const { from, body } = message
-  if (via === 'gossip' && !answersTo(body)(transition.options.self)) return
+  if (via === 'gossip' && !responderFilter(body)(transition.options.self)) return
   if (via === 'direct') introduce(transition, from, body)
-  const asking = { requester: from, job: body.job, attempt: body.attempt }
-  const known = bidFor(transition.state.live.bids, asking)
-  if (known !== undefined && transition.at.monoMs - known.mono < BID_VALID_MS) {
-    if (via === 'direct') transition.send(from, known.bid)
+  const request = { requester: from, job: body.job, attempt: body.attempt }
+  const cachedBid = bidFor(transition.state.live.bids, request)
+  if (cachedBid !== undefined && transition.at.monoMs - cachedBid.mono < BID_VALID_MS) {
+    if (via === 'direct') transition.send(from, cachedBid.bid)
     return
   }
   const problem = requestProblem(transition, from, body)
-  if (problem === undefined) return makeBid(transition, asking, body, via)
+  if (problem === undefined) return makeBid(transition, request, body, via)
   // The job may start here once its requester has a monthly limit, or this node can read its chain again.
   const mayStartLater = problem.field === 'currency' || problem.field === UNREADABLE_CHAIN_FIELD
   const price = mayStartLater ? statedPrice(transition, from, body) : {}
   if (via === 'direct') transition.send(from, refusal('jobOffer', body, { ...problem, ...price }))
 }
 
-function makeBid(transition: Transition, asking: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
-  const { requester: from } = asking
+function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
+  const { requester: from } = request
   const settings = transition.state.live.settings as ProviderSettings
-  const select = (yields?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
-    unitsFor(transition, offered, asking, body.needs, yields)
-  const isWeak = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, asking)
+  const select = (isEvictable?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
+    unitsFor(transition, offered, request, body.needs, isEvictable)
+  const isPreemptible = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, request)
   // Prefer a free slot, which preempts no hold.
   const slot = body.needs.packed === true ? select() : undefined
-  // Only an Award ends an orphaned lease, so a bid must come first.
-  const units = slot ?? select(isWeak) ?? select((row) => isWeak(row) || isOrphan(transition, row))
+  // Also bid on the units of orphaned leases: only an Award ends such a lease, and an Award needs a bid first.
+  const units = slot ?? select(isPreemptible) ?? select((row) => isPreemptible(row) || isOrphan(transition, row))
   if (units === undefined) {
-    const busy = busyReason(transition, asking)
-    const queued = queueRefused(transition, asking, body, busy.retryAfterMs ?? 0, via)
+    const busy = busyReason(transition, request)
+    const queued = queueRefused(transition, request, body, busy.retryAfterMs ?? 0, via)
     if (via === 'gossip') return
-    const isWaiting = select(isWeak, { ...settings, testing: [] }) !== undefined
+    const isBlockedBySelfTest = select(isPreemptible, { ...settings, testing: [] }) !== undefined
     const price = statedPrice(transition, from, body)
-    return isWaiting ? undefined : transition.send(from, refusal('jobOffer', body, { ...busy, ...queued, ...price }))
+    return isBlockedBySelfTest
+      ? undefined
+      : transition.send(from, refusal('jobOffer', body, { ...busy, ...queued, ...price }))
   }
-  dequeue(transition, asking)
+  dequeue(transition, request)
   const notes = notesFor(transition.state.live.speeds, from, body.needs.family)
   // Speed notes reveal who has used this provider, so a stranger gets only those about its own program.
-  const isOpen =
+  const sharesAllNotes =
     transition.options.edition !== 2 ||
     isOwnerOrFriend(transition, from) ||
     transition.reputation.accounts[from] !== undefined
-  const speeds = isOpen ? notes : notes.filter((note) => note.body.family === body.needs.family)
+  const speeds = sharesAllNotes ? notes : notes.filter((note) => note.body.family === body.needs.family)
   const transferBytesPerSecond = expectedRate(transition, from)
-  const missing = imageBytes(settings, body.needs)
+  const missingImageBytes = imageBytes(settings, body.needs)
   const volumes = settings.heldVolumes?.[from]?.slice(0, MAX_VOLUMES_PER_REQUESTER)
-  const held = heldArchiveBytes(
+  const cachedArchiveBytes = heldArchiveBytes(
     transition.state.live.archives ?? [],
-    { ...asking, self: transition.options.self },
+    { ...request, self: transition.options.self },
     body.needs
   )
   const bid = {
@@ -119,7 +121,8 @@ function makeBid(transition: Transition, asking: Attempt, body: JobOffer, via: '
     attempt: body.attempt,
     units,
     ...priceFor(transition, from, body.needs),
-    // The units are ready, else the offer is refused as busy. Only a Python, an environment or an image may still be missing.
+    // The units are free, or the offer would have been refused as busy. Only a Python, an environment or an image may
+    // still be missing.
     startWaitMs: startWaitMs(settings, body.needs) + imageWaitMs(settings, body.needs, transferBytesPerSecond),
     transferBytesPerSecond,
     validMs: BID_VALID_MS,
@@ -135,9 +138,9 @@ function makeBid(transition: Transition, asking: Attempt, body: JobOffer, via: '
       dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)),
       largerGpuBusy: gpuMib(selectUnits(body.needs, settings.units) ?? []) > gpuMib(units)
     }),
-    ...(held === 0 ? {} : { heldArchiveBytes: held }),
+    ...(cachedArchiveBytes === 0 ? {} : { heldArchiveBytes: cachedArchiveBytes }),
     ...(speeds.length === 0 ? {} : { speeds }),
-    ...(missing === 0 ? {} : { imageBytes: missing })
+    ...(missingImageBytes === 0 ? {} : { imageBytes: missingImageBytes })
   } as const
   transition.updateLive({
     bids: withBid(transition.state.live.bids, { requester: from, bid, mono: transition.at.monoMs })
@@ -145,7 +148,7 @@ function makeBid(transition: Transition, asking: Attempt, body: JobOffer, via: '
   transition.send(from, bid)
 }
 
-/** The price for an answer that is not a bid, if the requester asks for it. */
+/** The price to include in a response other than a bid, if the requester asked for it. */
 export function statedPrice(
   transition: Transition,
   requester: PeerId,
@@ -155,8 +158,8 @@ export function statedPrice(
 }
 
 /**
- * The rate measured with this requester, else with the last one (usually this node's own connection is the limit), else
- * the assumed one.
+ * The download rate measured with this requester, or else with the most recent one (this node's own link is usually the
+ * bottleneck), or else the assumed rate.
  */
 function expectedRate({ state }: Transition, requester: PeerId): number {
   const { rates } = state.live
@@ -170,10 +173,10 @@ export function requestProblem(
   body: Pick<JobOffer, 'job' | 'trace' | 'needs'>
 ): RefusalReason | undefined {
   const { settings } = transition.state.live
-  const own = jobIdOf(transition.options.hash, from, body.trace)
-  if (body.job !== own) {
+  const expectedId = jobIdOf(transition.options.hash, from, body.trace)
+  if (body.job !== expectedId) {
     transition.emitDropped('job', 'not the id that follows from requester and trace', { peer: from })
-    return { code: RefusalCode.badRequest, field: 'job', asked: body.job.slice(0, 64), have: own }
+    return { code: RefusalCode.badRequest, field: 'job', asked: body.job.slice(0, 64), have: expectedId }
   }
   if (settings === undefined || !settings.offering) {
     const field = hasNothingToOffer(settings) ? NO_PROVIDER_FIELD : 'provider'
@@ -204,21 +207,21 @@ export function isWelcome({ allow, friends = [], banned = [] }: ProviderSettings
 }
 
 /** Compares the requirements with the provider's units and settings. */
-export function needsProblem(settings: ProviderSettings, asked: Requirements): RefusalReason | undefined {
-  const needs = settings.pool === undefined ? asked : needsAtPool(asked, settings.versions)
+export function needsProblem(settings: ProviderSettings, requested: Requirements): RefusalReason | undefined {
+  const needs = settings.pool === undefined ? requested : needsAtPool(requested, settings.versions)
   const { region, versions, maxTermMs } = settings
   const gpus = needs.gpus
   if (gpus !== undefined && (!Number.isInteger(gpus.count) || gpus.count < 1)) {
     return mismatch(RefusalCode.badRequest, 'gpus.count', gpus.count, '1 or more')
   }
-  const hardware =
+  const hardwareMismatch =
     unitMismatch(needs, settings.units) ??
     driverMismatch(gpus, versions, settings.units) ??
     ncclProblem(settings, needs)
-  if (hardware !== undefined) return hardware
+  if (hardwareMismatch !== undefined) return hardwareMismatch
   if (needs.region !== '' && needs.region !== region)
     return mismatch(RefusalCode.region, 'region', needs.region, region)
-  // A price in a currency depends on who asks: see `chargeProblem`.
+  // A price in a currency depends on the requester: see `chargeProblem`.
   const price = settings.currency === undefined ? priceMismatch(needs, settings) : undefined
   if (price !== undefined) return price
   if (needs.termMs < 1 || !fitsIn(needs, maxTermMs))
@@ -241,7 +244,10 @@ export function needsProblem(settings: ProviderSettings, asked: Requirements): R
   )
 }
 
-/** Requesters reject a bid with more GPUs than they asked for. Older ones know this code, and print the text. */
+/**
+ * Refuses instead of offering more GPUs, since requesters reject such a bid. Uses the code `gpuCount`, which older
+ * requesters know and print the text of.
+ */
 function ncclProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
   if (settings.together === undefined && settings.withoutNccl === undefined) return undefined
   const limit = ncclLimit(settings, needs, selectUnits(needs, settings.units))
@@ -253,7 +259,7 @@ function attachProblem({ attach }: ProviderSettings, { features = [] }: Requirem
   return mismatch(RefusalCode.feature, 'features', Feature.dev, '--no-attach')
 }
 
-/** Whether an archive of this size is accepted and fits on the disk. */
+/** Returns a refusal if an archive of this size exceeds the limit or does not fit on the disk. */
 export function archiveProblem(settings: ProviderSettings, bytes: number): RefusalReason | undefined {
   const { maxArchiveBytes, diskMib } = settings
   if (bytes > maxArchiveBytes) return mismatch(RefusalCode.archive, 'archiveBytes', bytes, maxArchiveBytes)
@@ -262,10 +268,10 @@ export function archiveProblem(settings: ProviderSettings, bytes: number): Refus
   return undefined
 }
 
-/** A refusal because the units are in use, with the time after which asking again may help. */
-export function busyReason(transition: Transition, asking: Attempt): RefusalReason {
+/** A refusal because the units are in use, with a suggested retry delay. */
+export function busyReason(transition: Transition, request: Attempt): RefusalReason {
   const waits = rows(transition).flatMap((row) =>
-    takesUnits(row.phase) && !isPreemptibleBy(transition, row, asking) ? [remainingMs(transition, row)] : []
+    takesUnits(row.phase) && !isPreemptibleBy(transition, row, request) ? [remainingMs(transition, row)] : []
   )
   const retryAfterMs = Math.min(MAX_BUSY_MS, ...waits, ...reservedMs(transition))
   return { code: RefusalCode.busy, field: 'units', have: `${waits.length} in use`, retryAfterMs, final: false }

@@ -1,4 +1,4 @@
-/** Where each queued job stands, and telling its requester when that changes (README, section 5.1). */
+/** Computes each queued job's position, and notifies its requester when that changes (README, section 5.1). */
 import { MAX_BUSY_MS, WAITING_MS } from '../../limits.ts'
 import { refusal } from '../../messages/make.ts'
 import { type PeerId, type QueuePlace, type Refusal, RefusalCode } from '../../messages/messages.ts'
@@ -8,18 +8,18 @@ import type { Transition } from '../transition.ts'
 import { countWaiting, queueOf, updateQueue } from '../waiting.ts'
 import { inServingOrder } from './round-robin.ts'
 
-export const PLACES_TIMER = 'provider/places'
+export const QUEUE_POSITIONS_TIMER = 'provider/places'
 
-/** Changes are collected for this long, so that a burst of jobs causes one message for each. */
+/** Updates are debounced for this long, so that a burst of jobs causes only one message per job. */
 const UPDATE_MS = 2_000
-/** Only the front of a long queue gets updates. The others learn their places when they repeat their offers. */
+/** Only the front of a long queue gets updates. The other jobs learn their positions when they resend their offers. */
 const MAX_UPDATED = 32
 
 /**
- * The queue in the order of service, followed by the jobs without a known place, oldest first. Jobs with and without
- * GPUs do not compete for units, and are counted apart.
+ * The queue in service order, followed by the jobs whose position is unknown, oldest first. Jobs with and without GPUs
+ * do not compete for units, and are counted separately.
  */
-export function placesOf(live: ProviderLive, self: PeerId, monoMs: number): Map<Waiting, QueuePlace> {
+export function queuePositionsOf(live: ProviderLive, self: PeerId, monoMs: number): Map<Waiting, QueuePlace> {
   const waiting = (live.queue?.waiting ?? []).filter(({ askedMono }) => monoMs - askedMono < WAITING_MS)
   const ordered = new Set(inServingOrder(live, self, waiting))
   const others = waiting.filter((entry) => !ordered.has(entry)).sort((a, b) => a.sinceMono - b.sinceMono)
@@ -27,8 +27,8 @@ export function placesOf(live: ProviderLive, self: PeerId, monoMs: number): Map<
   const byKind = Map.groupBy(all, wantsGpus)
   return new Map(
     all.map((entry) => {
-      const rivals = byKind.get(wantsGpus(entry)) ?? []
-      return [entry, { jobs: rivals.length, ...(ordered.has(entry) && { place: rivals.indexOf(entry) + 1 }) }]
+      const competing = byKind.get(wantsGpus(entry)) ?? []
+      return [entry, { jobs: competing.length, ...(ordered.has(entry) && { place: competing.indexOf(entry) + 1 }) }]
     })
   )
 }
@@ -37,47 +37,53 @@ function wantsGpus({ needs }: Waiting): boolean {
   return needs.gpus !== undefined
 }
 
-/** Differs from every real place, so that the next update is sent. */
-const NOT_TOLD: QueuePlace = Object.freeze({ jobs: 0 })
+/** A sentinel that differs from every real position, so that the next update is sent. */
+const NOT_REPORTED: QueuePlace = Object.freeze({ jobs: 0 })
 
 /**
- * The place for the Refusal of a job that was just queued. A requester leaves only the queues that it knows of, so an
- * offer by gossip, which gets no Refusal, gets its place with the next update.
+ * Returns the queue position for the Refusal of a newly queued job, and records it in `told`. A gossiped offer gets no
+ * Refusal, so its position is sent with the next update: a requester can leave only the queues that it knows about.
  */
-export function tellPlace(transition: Transition, entry: Waiting, via: 'gossip' | 'direct'): Pick<Refusal, 'queue'> {
+export function reportQueuePosition(
+  transition: Transition,
+  entry: Waiting,
+  via: 'gossip' | 'direct'
+): Pick<Refusal, 'queue'> {
   const { live } = transition.state
   if (live.settings?.tellsPlaces !== true) return {}
-  const queue = placesOf(live, transition.options.self, transition.at.monoMs).get(entry)
+  const queue = queuePositionsOf(live, transition.options.self, transition.at.monoMs).get(entry)
   if (queue === undefined) return {}
-  // An update would postpone the next poll.
+  // A polling requester gets no updates, because one would postpone its next poll.
   if (entry.againMono !== undefined) return { queue }
-  // In a large network, a stranger's offer would get an answer from every busy provider.
+  // Send no update for a stranger's gossiped offer. In a large network, every busy provider would respond.
   if (via === 'gossip' && queue.place === undefined) return { queue }
-  const told = via === 'direct' ? queue : (entry.told ?? NOT_TOLD)
+  const told = via === 'direct' ? queue : (entry.told ?? NOT_REPORTED)
   updateQueue(transition, {
     waiting: queueOf(transition).waiting.map((each) => (each === entry ? { ...each, told } : each))
   })
   return { queue }
 }
 
-/** Schedules updates if this transition may have changed a place. */
-export function watchPlaces(transition: Transition, before: ProviderLive): void {
+/** Schedules an update if this transition may have changed a position. */
+export function watchQueuePositions(transition: Transition, previous: ProviderLive): void {
   const { queue, served } = transition.state.live
   if (queue === undefined || queue.isUpdateDue === true) return
-  if (queue.waiting === before.queue?.waiting && served === before.served) return
+  if (queue.waiting === previous.queue?.waiting && served === previous.served) return
   if (!queue.waiting.some(({ told }) => told !== undefined)) return
   updateQueue(transition, { isUpdateDue: true })
-  transition.setTimer(PLACES_TIMER, UPDATE_MS)
+  transition.setTimer(QUEUE_POSITIONS_TIMER, UPDATE_MS)
 }
 
-/** Repeats the Refusal to those whose place has changed. Older versions ignore it. */
-export function updatePlaces(transition: Transition): void {
+/** Resends the Refusal to requesters whose position has changed. Older versions ignore it. */
+export function sendQueuePositions(transition: Transition): void {
   const { waiting } = queueOf(transition)
-  const places = [...placesOf(transition.state.live, transition.options.self, transition.at.monoMs)]
+  const positions = [...queuePositionsOf(transition.state.live, transition.options.self, transition.at.monoMs)]
   const moved = new Map(
-    places
+    positions
       .slice(0, MAX_UPDATED)
-      .filter(([{ told }, now]) => told !== undefined && (told.jobs !== now.jobs || told.place !== now.place))
+      .filter(
+        ([{ told }, current]) => told !== undefined && (told.jobs !== current.jobs || told.place !== current.place)
+      )
   )
   const line = countWaiting(transition)
   for (const [entry, queue] of moved) {

@@ -1,9 +1,12 @@
-/** Connects a pool's state machine to the provider's. A pool node answers offers for its providers, and leases nothing. */
+/**
+ * Connects a pool's state machine to the provider's. A pool node responds to offers on behalf of its providers, and
+ * leases nothing itself.
+ */
 import { selectUnits } from '../../fit/units.ts'
 import { refusal } from '../../messages/make.ts'
 import { type MessageOf, RefusalCode, type Requirements, type UnitOffer } from '../../messages/messages.ts'
-import { type Asking, onDemand, settleDemands, statusFor } from '../../pool/demand.ts'
-import { drainSurplus, noteNeed, onPoolInput } from '../../pool/slots.ts'
+import { type PoolRequest, onDemand, settleDemands, statusFor } from '../../pool/demand.ts'
+import { drainSurplus, recordNeededCount, onPoolInput } from '../../pool/slots.ts'
 import { INITIAL_POOL } from '../../pool/state.ts'
 import { PoolTransition } from '../../pool/transition.ts'
 import type { PoolInput, PoolView } from '../../pool/types.ts'
@@ -25,13 +28,13 @@ export function poolViewOf(state: ProviderState, monoMs: number): PoolView | und
 
 export function onPoolOffer(transition: Transition, message: MessageOf<'jobOffer'>, via: 'gossip' | 'direct'): void {
   const { from, body } = message
-  // Requesters up to 0.3.0 send no `isolation`, and count a PoolStatus as invalid data.
+  // Requesters up to 0.3.0, which send no `isolation`, would treat a PoolStatus as invalid data.
   const problem =
     requestProblem(transition, from, body) ?? (body.needs.isolation === undefined ? NEEDS_UPDATE : undefined)
   if (problem === undefined) {
     const price = statedPrice(transition, from, body)
-    return decide(transition, (pool) =>
-      transition.send(from, { ...statusFor(pool, askingOf(transition, message)), ...price })
+    return runPoolStep(transition, (pool) =>
+      transition.send(from, { ...statusFor(pool, poolRequestOf(transition, message)), ...price })
     )
   }
   if (via === 'direct') transition.send(from, refusal('jobOffer', body, problem))
@@ -41,27 +44,27 @@ export function onPoolDemand(transition: Transition, message: MessageOf<'poolDem
   const { from, body } = message
   if (body.providers > body.needs.nodes || requestProblem(transition, from, body) !== undefined)
     return transition.drop(from, body, 'not a job that this node accepts')
-  decide(transition, (pool) => onDemand(pool, askingOf(transition, message), body.providers, body.expiring))
+  runPoolStep(transition, (pool) => onDemand(pool, poolRequestOf(transition, message), body.providers, body.expiring))
 }
 
 export function onPoolReport(transition: Transition, input: PoolInput): void {
-  decide(transition, (pool) => onPoolInput(pool, input))
+  runPoolStep(transition, (pool) => onPoolInput(pool, input))
 }
 
-function decide(transition: Transition, step: (pool: PoolTransition) => void): void {
+function runPoolStep(transition: Transition, step: (pool: PoolTransition) => void): void {
   const pool = poolTransitionOf(transition.state, transition.at.monoMs)
   if (pool === undefined) return
   const { failure } = pool.state
-  noteNeed(pool)
+  recordNeededCount(pool)
   step(pool)
   settleDemands(pool)
-  noteNeed(pool)
+  recordNeededCount(pool)
   drainSurplus(pool)
   transition.updateLive({ pool: pool.state })
   for (const { requester, job, attempt } of pool.calls) transition.send(requester, { type: 'free', job, attempt })
   for (const action of pool.actions) {
-    const { type, ...about } = action
-    transition.effects.push({ type: 'pool', action }, { type: 'emit', event: { event: `pool:${type}`, ...about } })
+    const { type, ...fields } = action
+    transition.effects.push({ type: 'pool', action }, { type: 'emit', event: { event: `pool:${type}`, ...fields } })
   }
   if (pool.state.failure !== undefined && pool.state.failure !== failure)
     transition.effects.push({ type: 'emit', event: { event: 'pool:failed', reason: pool.state.failure.reason } })
@@ -74,7 +77,7 @@ function poolTransitionOf(
   return settings?.pool && new PoolTransition(pool, settings.pool, monoMs, settings.poolProblem)
 }
 
-function askingOf({ state }: Transition, { from, body }: MessageOf<'jobOffer' | 'poolDemand'>): Asking {
+function poolRequestOf({ state }: Transition, { from, body }: MessageOf<'jobOffer' | 'poolDemand'>): PoolRequest {
   const { job, attempt, needs } = body
   const perProvider = needs.nodes === 1 ? jobsThatFit(needs, state.live.settings?.units ?? []) : 1
   return { requester: from, job, attempt, share: 1 / Math.max(1, perProvider) }

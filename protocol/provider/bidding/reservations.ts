@@ -14,13 +14,22 @@ import { allocate, takenUnits } from '../allocation.ts'
 import type { Attempt } from '../bids.ts'
 import type { Reservation, Introducer, Waiting } from '../queue-state.ts'
 import { type LeaseRow, leaseKey } from '../state.ts'
-import { settled, withRun } from '../strangers-share.ts'
+import { settleShare, withRun } from '../strangers-share.ts'
 import { timerKey, type Transition } from '../transition.ts'
-import { countWaiting, dequeue, enqueue, expectAgain, forgetOld, isSameJob, queueOf, updateQueue } from '../waiting.ts'
+import {
+  countWaiting,
+  dequeue,
+  enqueue,
+  recordNextPoll,
+  pruneQueue,
+  isSameJob,
+  queueOf,
+  updateQueue
+} from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
-import { tellPlace } from './places.ts'
-import { circleOf, markServed } from './round-robin.ts'
-import { firstOf, isOwnerOrFriend, type Next } from './waiting-order.ts'
+import { reportQueuePosition } from './places.ts'
+import { trustTierOf, markServed } from './round-robin.ts'
+import { nextInQueue, isOwnerOrFriend, type NextInQueue } from './waiting-order.ts'
 
 /**
  * Older versions do not understand Free and must poll. At the front of the queue, they are told to retry after this
@@ -28,22 +37,22 @@ import { firstOf, isOwnerOrFriend, type Next } from './waiting-order.ts'
  */
 const POLL_PER_PEER_MS = 1_500
 /** How late a polling requester may be. */
-const LATE_MS = 500
+const POLL_TOLERANCE_MS = 500
 
 /** Reserves free units for queued jobs, in order. Runs after every transition, so that no unit stays idle. */
 export function reserveForWaiting(transition: Transition): void {
   const { settings, queue } = transition.state.live
   if (settings === undefined || queue === undefined) return
-  const share = settled(transition, queue.share)
+  const share = settleShare(transition, queue.share)
   if (share !== queue.share) updateQueue(transition, { share })
   if (queue.waiting.length === 0 && queue.reservations.length === 0) return
-  forgetOld(transition)
+  pruneQueue(transition)
   if (!settings.offering) return
-  for (let next = nextFor(transition, settings); next !== undefined; next = nextFor(transition, settings))
+  for (let next = nextToServe(transition, settings); next !== undefined; next = nextToServe(transition, settings))
     reserve(transition, settings, next)
 }
 
-function nextFor(transition: Transition, settings: ProviderSettings): Next | undefined {
+function nextToServe(transition: Transition, settings: ProviderSettings): NextInQueue | undefined {
   const { waiting, reservations } = queueOf(transition)
   if (waiting.length === 0) return undefined
   const taken = takenUnits(transition, reservations)
@@ -52,30 +61,44 @@ function nextFor(transition: Transition, settings: ProviderSettings): Next | und
   const fitting = waiting.filter(
     (entry) => canBeServed(transition, entry) && allocate(settings, entry.needs, taken) !== undefined
   )
-  return firstOf(
+  return nextInQueue(
     transition,
     fitting.filter((entry) => !isHeldBack(entry, entry.needs))
   )
 }
 
-/** Whether a requester can be notified, or will poll before a reservation would expire. */
+/** Whether a requester can be notified, or will poll (at `againMono`) before a reservation would expire. */
 function canBeServed({ at }: Transition, { againMono }: Waiting): boolean {
   if (againMono === undefined) return true
-  return againMono <= at.monoMs + RESERVATION_MS - LATE_MS && againMono > at.monoMs - LATE_MS
+  return againMono <= at.monoMs + RESERVATION_MS - POLL_TOLERANCE_MS && againMono > at.monoMs - POLL_TOLERANCE_MS
 }
 
-function reserve(transition: Transition, settings: ProviderSettings, { entry, isShare, introduced }: Next): void {
+function reserve(
+  transition: Transition,
+  settings: ProviderSettings,
+  { entry, isShare, introduced }: NextInQueue
+): void {
   const { requester, job, attempt, needs, againMono } = entry
   const { reservations, waiting, draw } = queueOf(transition)
-  // Redraw the lottery only if its winner is served, so that a polling requester keeps its place.
-  const isFirst = firstOf(transition, waiting)?.entry === entry
+  // Redraw the lottery only if its winner is served, so that a polling requester keeps its position.
+  const isFirst = nextInQueue(transition, waiting)?.entry === entry
   const units = (allocate(settings, needs, takenUnits(transition, reservations)) ?? []).map(({ unit }) => unit)
   const untilMono = transition.at.monoMs + RESERVATION_MS
   dequeue(transition, entry)
   markServed(transition, requester)
-  const made: Reservation = { requester, job, attempt, needs, units, untilMono, isShare, introduced, isClaimed: false }
+  const reservation: Reservation = {
+    requester,
+    job,
+    attempt,
+    needs,
+    units,
+    untilMono,
+    isShare,
+    introduced,
+    isClaimed: false
+  }
   updateQueue(transition, {
-    reservations: [...reservations, made],
+    reservations: [...reservations, reservation],
     draw: isFirst ? String(transition.at.rng.uint32()) : draw
   })
   if (againMono === undefined) transition.send(requester, { type: 'free', job, attempt })
@@ -84,69 +107,73 @@ function reserve(transition: Transition, settings: ProviderSettings, { entry, is
 }
 
 /**
- * The requester declined its reservation or the bid for it, or has left the queue. The next one is notified at the end
- * of this transition.
+ * Called when a requester declines its reservation or the bid for it, or leaves the queue. The next requester is
+ * notified at the end of this transition.
  */
 export function onFreeRefused(transition: Transition, { from, body }: MessageOf<'refusal'>): void {
   if (body.field === LEAVES_QUEUE_FIELD) dequeue(transition, { requester: from, job: body.job })
   const { reservations } = queueOf(transition)
-  const left = reservations.filter((each) => !isSameJob(each, { requester: from, job: body.job }))
-  if (left.length < reservations.length) updateQueue(transition, { reservations: left })
+  const remaining = reservations.filter((each) => !isSameJob(each, { requester: from, job: body.job }))
+  if (remaining.length < reservations.length) updateQueue(transition, { reservations: remaining })
 }
 
-/** Queues a job that is refused as busy, and returns the queue fields for its Refusal. */
+/** Queues a job that is refused as busy, and returns the queue fields for its Refusal. `line` is the queue length. */
 export function queueRefused(
   transition: Transition,
-  asking: Attempt,
+  request: Attempt,
   offer: JobOffer,
   retryAfterMs: number,
   via: 'gossip' | 'direct'
 ): Partial<Refusal> {
-  const { requester } = asking
-  // Its requester would never learn of the entry, and so not leave. One that polls asks directly as well.
+  const { requester } = request
+  // Do not queue it: its requester would never learn of the entry, and so would never leave. A polling requester also
+  // sends its offer directly.
   if (via === 'gossip' && offer.waits !== true && transition.state.live.settings?.tellsPlaces === true) return {}
   const isNew = !queueOf(transition).waiting.some((each) => each.requester === requester)
-  const entry = enqueue(transition, asking, offer)
+  const entry = enqueue(transition, request, offer)
   if (entry === undefined) return {}
-  if (isNew && circleOf(transition.state.live, transition.options.self, requester) === 'member')
+  if (isNew && trustTierOf(transition.state.live, transition.options.self, requester) === 'member')
     transition.effects.push({ type: 'emit', event: { event: 'waiting:member', peer: requester } })
   const line = countWaiting(transition)
-  const place = tellPlace(transition, entry, via)
-  if (entry.againMono === undefined) return { line, ...place }
-  const isNext = firstOf(transition, queueOf(transition).waiting)?.entry === entry
+  const position = reportQueuePosition(transition, entry, via)
+  if (entry.againMono === undefined) return { line, ...position }
+  const isNext = nextInQueue(transition, queueOf(transition).waiting)?.entry === entry
   const afterMs = isNext ? Math.min(retryAfterMs, POLL_PER_PEER_MS * line) : retryAfterMs
-  expectAgain(transition, entry, afterMs)
-  return { retryAfterMs: afterMs, ...place }
+  recordNextPoll(transition, entry, afterMs)
+  return { retryAfterMs: afterMs, ...position }
 }
 
-/** The units that an attempt can get now, if any. @param yields selects the holds and leases that it may preempt */
+/**
+ * The units that an attempt can get now, if any.
+ * @param isPreemptible selects the holds and leases that it may preempt
+ */
 export function unitsFor(
   transition: Transition,
   settings: ProviderSettings,
-  asking: Attempt,
+  request: Attempt,
   needs: Requirements,
-  yields?: (row: LeaseRow) => boolean
+  isPreemptible?: (row: LeaseRow) => boolean
 ): UnitOffer[] | undefined {
   const units = allocate(
     settings,
     needs,
-    takenUnits(transition, blockingReservations(transition, asking, needs), yields)
+    takenUnits(transition, blockingReservations(transition, request, needs), isPreemptible)
   )
-  return units === undefined || backfillRule(transition, settings)(asking, needs) ? undefined : units
+  return units === undefined || backfillRule(transition, settings)(request, needs) ? undefined : units
 }
 
 /**
  * The reservations that block this attempt. The owner and friends override those of other peers. Multi-node jobs ignore
- * each other's reservations, which could deadlock; their gang hashes decide instead (README, section 6).
+ * each other's reservations, since honoring them could deadlock; their gang hashes decide instead (README, section 6).
  */
-function blockingReservations(transition: Transition, asking: Attempt, needs: Requirements): readonly Reservation[] {
+function blockingReservations(transition: Transition, request: Attempt, needs: Requirements): readonly Reservation[] {
   const { reservations } = queueOf(transition)
   if (reservations.length === 0) return reservations
-  const isPrivileged = isOwnerOrFriend(transition, asking.requester)
+  const isPrivileged = isOwnerOrFriend(transition, request.requester)
   return reservations.filter(
     (each) =>
       each.untilMono > transition.at.monoMs &&
-      !isSameJob(each, asking) &&
+      !isSameJob(each, request) &&
       !(isPrivileged && !isOwnerOrFriend(transition, each.requester)) &&
       !(needs.nodes > 1 && each.needs.nodes > 1)
   )
@@ -158,23 +185,23 @@ export function reservedMs(transition: Transition): number[] {
 }
 
 /**
- * Dequeues a job that got its hold, and starts charging the strangers' share if it used that. Returns the introducer,
- * if the reservation was due to an introduction.
+ * Dequeues a job that got its hold. If it was served from the share of time reserved for strangers, starts charging
+ * that share. Returns the introducer, if the reservation was due to an introduction.
  */
 export function endWait(
   transition: Transition,
-  asking: Attempt,
+  request: Attempt,
   granted: readonly UnitOffer[]
 ): Introducer | undefined {
-  markServed(transition, asking.requester)
+  markServed(transition, request.requester)
   if (transition.state.live.queue === undefined) return undefined
-  dequeue(transition, asking)
+  dequeue(transition, request)
   const { reservations, share } = queueOf(transition)
-  const reserved = reservations.find((each) => isSameJob(each, asking))
+  const reserved = reservations.find((each) => isSameJob(each, request))
   if (reserved === undefined) return undefined
   // The granted slot may differ from the reserved one, and must not be counted twice.
   const units = reserved.units.some(isSlot) ? granted.map(({ unit }) => unit) : reserved.units
-  const lease = leaseKey(asking.job, asking.attempt)
+  const lease = leaseKey(request.job, request.attempt)
   updateQueue(transition, {
     reservations: reservations.map((each) => (each === reserved ? { ...each, units, isClaimed: true } : each)),
     ...(reserved.isShare ? { share: withRun(share, lease, reserved.needs) } : {})

@@ -13,27 +13,27 @@ import { isLost, noteLosses, repeatMemberList } from './losses.ts'
 
 export function onAmendment(transition: Transition, row: LeaseRow, message: MessageOf<'commit'>): void {
   const { from, body } = message
-  const { lease, epoch, commit: before } = row
+  const { lease, epoch, commit: previous } = row
   const { members, head, driver, delegates, amendment } = body
-  if (before === undefined || amendment === undefined || !isLive(row.phase)) return
-  if (amendment.revision <= revisionOf(before)) return sendSyncStatus(transition, row)
+  if (previous === undefined || amendment === undefined || !isLive(row.phase)) return
+  if (amendment.revision <= revisionOf(previous)) return sendSyncStatus(transition, row)
   if (amendment.lost.some(({ peer }) => peer === transition.options.self))
     return endLease(transition, row, EndCause.released, 'the job continues without this provider')
-  // Terms and content stay as they were agreed.
-  const commit = { ...before, members, head, driver, delegates, amendment }
-  if (!isAllowed(transition, row, before, commit)) return transition.drop(from, body, 'not a valid amendment')
+  // Only membership changes. The terms and the job's content stay as originally agreed.
+  const commit = { ...previous, members, head, driver, delegates, amendment }
+  if (!isAllowed(transition, row, previous, commit)) return transition.drop(from, body, 'not a valid amendment')
   transition.record({ type: 'provider/leaseAmended', lease, epoch, commit })
   noteLosses(transition, lease, amendment.lost)
-  changeMesh(transition, row, before, message)
-  if (driver === transition.options.self) lead(transition, row, commit)
-  else if (driver !== before.driver) sendExited(transition, lease)
+  changeMesh(transition, row, previous, message)
+  if (driver === transition.options.self) actAsLead(transition, row, commit)
+  else if (driver !== previous.driver) sendExited(transition, lease)
   sendSyncStatus(transition, { ...row, commit })
 }
 
-function isAllowed(transition: Transition, row: LeaseRow, before: Commit, commit: Commit): boolean {
-  const keepsMembers = before.members.every(({ peer, index, replaces }, at) => {
-    const now = commit.members[at]
-    return now?.peer === peer && now.index === index && now.replaces === replaces
+function isAllowed(transition: Transition, row: LeaseRow, previous: Commit, commit: Commit): boolean {
+  const keepsMembers = previous.members.every(({ peer, index, replaces }, at) => {
+    const member = commit.members[at]
+    return member?.peer === peer && member.index === index && member.replaces === replaces
   })
   const fitsRole =
     commit.driver === transition.options.self ? isRunning(row.phase) : transition.gang(row.lease) === undefined
@@ -43,15 +43,17 @@ function isAllowed(transition: Transition, row: LeaseRow, before: Commit, commit
 function changeMesh(
   transition: Transition,
   { lease, epoch }: LeaseRow,
-  before: Commit,
+  previous: Commit,
   message: MessageOf<'commit'>
 ): void {
   const { members, head, driver, relayCommit } = message.body
   const { heard, joinedMono } = transition.member(lease)
-  const added = members.slice(before.members.length)
-  // Heartbeats only pass between the lead and the others, so under a new lead all silence counts from now.
-  const fresh = (driver === before.driver ? added : members).map(({ peer }) => [peer, transition.at.monoMs] as const)
-  transition.updateMember(lease, { heard: { ...heard, ...Object.fromEntries(fresh) } })
+  const added = members.slice(previous.members.length)
+  // Heartbeats pass only between the lead and the other members, so a new lead restarts all heartbeat timeouts.
+  const resetTimes = (driver === previous.driver ? added : members).map(
+    ({ peer }) => [peer, transition.at.monoMs] as const
+  )
+  transition.updateMember(lease, { heard: { ...heard, ...Object.fromEntries(resetTimes) } })
   if (joinedMono === undefined) return
   const { bytes: commit } = relayCommit ?? message
   transition.effects.push({
@@ -66,7 +68,7 @@ function changeMesh(
 }
 
 /** Takes over as lead if necessary, and records the losses reported by the requester or a previous lead. */
-function lead(transition: Transition, row: LeaseRow, { amendment }: Commit): void {
+function actAsLead(transition: Transition, row: LeaseRow, { amendment }: Commit): void {
   const { lease, epoch, exited } = row
   if (transition.gang(lease) === undefined) {
     transition.record({

@@ -20,18 +20,19 @@ const MAX_REASON_CHARS = 200
 export function checkTunnels(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.leased) return
   const { monoMs } = transition.at
-  const silent = Object.values(transition.member(row.lease).tunnels).find(
+  const timedOut = Object.values(transition.member(row.lease).tunnels).find(
     ({ peer, phase, initiate, openMono = monoMs }) => {
-      const usualMs = initiate ? TUNNEL_MS : RESPONDER_TUNNEL_MS
+      const timeoutMs = initiate ? TUNNEL_MS : RESPONDER_TUNNEL_MS
       return (
-        phase === TunnelPhase.open && monoMs - openMono >= (isSlow(transition, row.lease, peer) ? LOST_ALL_MS : usualMs)
+        phase === TunnelPhase.open &&
+        monoMs - openMono >= (isSlow(transition, row.lease, peer) ? LOST_ALL_MS : timeoutMs)
       )
     }
   )
-  if (silent !== undefined) endUnreachable(transition, row, silent.peer, '')
+  if (timedOut !== undefined) endUnreachable(transition, row, timedOut.peer, '')
 }
 
-/** The node has no path left to try. */
+/** Called when the node has no network path to the peer left to try. */
 export function onTunnelFailed(transition: Transition, row: LeaseRow, report: Report & { type: 'tunnelFailed' }): void {
   const { peer, reason } = report
   const tunnel = transition.member(row.lease).tunnels[peer]
@@ -62,12 +63,13 @@ function endUnreachable(transition: Transition, row: LeaseRow, peer: PeerId, rea
 }
 
 /**
- * `udp between amber-newt and navy-finch: UDP is blocked at navy-finch`. Names are in Commit order, so both members
- * produce the same text. It is read on other machines, so `here` is replaced by this member's name.
+ * Returns e.g. `udp between amber-newt and navy-finch: UDP is blocked at navy-finch`. Names are in Commit order, so
+ * both members produce the same text. It is read on other machines, so the word "here" in the reason is replaced by
+ * this member's name.
  */
 function describePair(commit: Commit | undefined, self: PeerId, peer: PeerId, reason: string): string {
   const nameOf = (one: PeerId): string => commit?.members.find((member) => member.peer === one)?.name || one
   const pair = commit?.members.map((member) => member.peer).filter((one) => one === self || one === peer) ?? []
-  const why = reason.replaceAll(/\bhere\b/g, `at ${nameOf(self)}`)
-  return `udp between ${pair.map(nameOf).join(' and ')}${why === '' ? '' : `: ${why}`}`
+  const reasonText = reason.replaceAll(/\bhere\b/g, `at ${nameOf(self)}`)
+  return `udp between ${pair.map(nameOf).join(' and ')}${reasonText === '' ? '' : `: ${reasonText}`}`
 }

@@ -1,4 +1,7 @@
-/** The copy of a result. The next delegate fetches it from the lead and keeps it, in case the lead goes away. */
+/**
+ * The backup copy of a result. The next delegate downloads it from the lead and stores it, in case the lead goes
+ * offline.
+ */
 import type { MessageOf } from '../../messages/messages.ts'
 import { REFETCH_MS } from '../../limits.ts'
 import type { Copy, LeaseRow } from '../state.ts'
@@ -15,17 +18,18 @@ export function onResult(transition: Transition, row: LeaseRow, { from, body }: 
   if (row.requester === self || row.commit?.driver === self) return
   if (from !== row.commit?.driver || !body.holders.includes(self))
     return transition.drop(from, body, 'not from the lead to a holder')
-  // The files are written to this disk, so only one output of each member is accepted.
+  // The files are written to this disk, so only one output per member is accepted.
   const peers = body.outputs.map(({ peer }) => peer)
   if (distinct(peers).length < peers.length || peers.some((peer) => epochOf(row.commit, peer) === undefined))
     return transition.drop(from, body, 'outputs that are not one of each member')
   const { lease, epoch, job, attempt, requester } = row
-  const known = transition.state.table.copies[lease]
-  if (row.copied || known?.phase === CopyPhase.kept) return transition.send(from, { type: 'resultAck', job, attempt })
-  if (known !== undefined) return
+  const existing = transition.state.table.copies[lease]
+  if (row.copied || existing?.phase === CopyPhase.kept)
+    return transition.send(from, { type: 'resultAck', job, attempt })
+  if (existing !== undefined) return
   const { retentionMs } = row.commit.terms
-  const about = { lease, epoch, job, attempt, driver: from, requester, retentionMs, wall: transition.at.wallMs }
-  transition.record({ type: 'provider/copyAsked', ...about, result: body })
+  const fields = { lease, epoch, job, attempt, driver: from, requester, retentionMs, wall: transition.at.wallMs }
+  transition.record({ type: 'provider/copyAsked', ...fields, result: body })
   keepCopy(transition, lease)
 }
 
@@ -38,11 +42,14 @@ export function keepCopy(transition: Transition, lease: string): void {
   if (copy.phase === CopyPhase.fetching) {
     transition.effects.push({ type: 'keepOutputs', job, attempt, outputs, log, from: [driver], requester })
   }
-  const left = copy.keptAt + copy.retentionMs - transition.at.wallMs
-  transition.setTimer(timerKey('copy', lease), copy.phase === CopyPhase.fetching ? Math.min(REFETCH_MS, left) : left)
+  const remainingMs = copy.keptAt + copy.retentionMs - transition.at.wallMs
+  transition.setTimer(
+    timerKey('copy', lease),
+    copy.phase === CopyPhase.fetching ? Math.min(REFETCH_MS, remainingMs) : remainingMs
+  )
 }
 
-/** All files of the copy are on this disk. */
+/** Called when all files of the copy are on this disk. */
 export function onCopyKept(transition: Transition, copy: Copy): void {
   if (copy.phase !== CopyPhase.fetching) return
   const { lease, job, attempt, driver } = copy
@@ -51,7 +58,7 @@ export function onCopyKept(transition: Transition, copy: Copy): void {
   keepCopy(transition, lease)
 }
 
-/** Removes the copy after its retention time, or else tries again to fetch it. */
+/** Removes the copy after its retention time, or else retries the download. */
 export function onCopyTimer(transition: Transition, copy: Copy): void {
   if (transition.at.wallMs - copy.keptAt >= copy.retentionMs) return dropCopy(transition, copy)
   keepCopy(transition, copy.lease)

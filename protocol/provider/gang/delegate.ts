@@ -1,4 +1,7 @@
-/** A member's duties as a delegate: it signs renewals for other members, and answers status requests. */
+/**
+ * A member's duties as a delegate: it signs renewals for other members while the requester is offline, and responds to
+ * status requests.
+ */
 import { type MessageOf, RefusalCode } from '../../messages/messages.ts'
 import { leaseOf } from '../lease/commit.ts'
 import { USAGE_TOLERANCE_MS } from '../../limits.ts'
@@ -11,7 +14,7 @@ import { isKnownLost } from './losses.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { elapsedUnitMs } from '../units.ts'
 
-/** Signs a renewal for another member, for at most the time since Started that this member has counted itself. */
+/** Signs a renewal for another member, for at most the time since Started by this member's own clock. */
 export function onRenewAsk(
   transition: Transition,
   row: LeaseRow | undefined,
@@ -19,15 +22,15 @@ export function onRenewAsk(
 ): void {
   const { self } = transition.options
   if (row?.requester === self || from === self) return
-  const about = { job: body.job, attempt: body.attempt }
+  const attemptRef = { job: body.job, attempt: body.attempt }
   if (row === undefined || !isRunning(row.phase)) {
-    return transition.send(from, refusal('renewAsk', about, { code: RefusalCode.unknown, field: 'job' }))
+    return transition.send(from, refusal('renewAsk', attemptRef, { code: RefusalCode.unknown, field: 'job' }))
   }
   const member = row.commit?.members.find(({ peer }) => peer === from)
-  const isOut = member === undefined || isKnownLost(transition, row, from)
+  const isNotMember = member === undefined || isKnownLost(transition, row, from)
   const isPaid = member?.grant.body.payment !== undefined
-  if (isOut || isPaid || !row.commit?.delegates.includes(self) || epochOf(row.commit, from) !== body.epoch) {
-    return transition.send(from, refusal('renewAsk', about, { code: RefusalCode.notMember, field: 'delegates' }))
+  if (isNotMember || isPaid || !row.commit?.delegates.includes(self) || epochOf(row.commit, from) !== body.epoch) {
+    return transition.send(from, refusal('renewAsk', attemptRef, { code: RefusalCode.notMember, field: 'delegates' }))
   }
   const units = member.grant.body.units.length
   const elapsedMs = elapsedUnitMs(transition, row) / row.grant.units.length
@@ -35,7 +38,7 @@ export function onRenewAsk(
   const { signed } = transition.member(row.lease)
   const number = (signed[from] ?? 0) + 1
   transition.updateMember(row.lease, { signed: { ...signed, [from]: number } })
-  transition.send(from, { type: 'leaseRenew', ...about, epoch: body.epoch, number, unitMs })
+  transition.send(from, { type: 'leaseRenew', ...attemptRef, epoch: body.epoch, number, unitMs })
   transition.emit('lease:signed', row, { peer: from, unitMs })
 }
 

@@ -1,6 +1,6 @@
 /**
  * With `perNode` every member runs the command (README, section 9.2). Each member reports to the lead how its process
- * ended. The first failure decides the outcome, or success if all ended with 0.
+ * exited. The first failure decides the outcome. If all exit with 0, the attempt succeeds.
  */
 import { outcomeOf } from '../../messages/make.ts'
 import { BACKOFF_END_CAP_MS, LOG_LIMIT_TEXT, RANK_START_MS } from '../../limits.ts'
@@ -19,7 +19,8 @@ import { noteSync, syncOf } from '../lease/sync.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
 /**
- * At any member but the lead: its own process has ended. This is journalled and then repeated to the lead until Finish.
+ * Called at a member other than the lead when its process exits. The exit is journalled, and then resent to the lead
+ * until Finish arrives.
  */
 export function onRankExited(transition: Transition, row: LeaseRow, report: Report & { type: 'programExited' }): void {
   if (row.commit?.perNode !== true || !isRunning(row.phase) || row.exited !== undefined) return
@@ -41,7 +42,7 @@ export function sendExited(transition: Transition, lease: string): void {
   transition.scheduleRepeat(timerKey('exited', lease), BACKOFF_END_CAP_MS)
 }
 
-/** At the lead: the process of a member has ended. After the outcome, the answer is Finish. */
+/** At the lead: a member's process has exited. If there is already an outcome, the response is Finish. */
 export function onExited(transition: Transition, gang: Gang, { from, body }: MessageOf<'exited'>): void {
   const isCurrentEpoch = body.epoch === epochOf(gang.commit, from)
   if (!isCurrentEpoch || !gang.commit.perNode || gang.started === undefined || from === transition.options.self)
@@ -60,8 +61,8 @@ export function recordExit(transition: Transition, gang: Gang, peer: PeerId, out
 
 /**
  * The attempt succeeds once all processes exit with 0. The first failure becomes the outcome only after every other
- * member has been heard since. When a provider is lost, processes elsewhere fail before the loss is detected, and the
- * loss is the real cause.
+ * member has been heard from since that failure. When a provider is lost, processes elsewhere fail before the loss is
+ * detected, and the loss is the real cause.
  */
 export function settleExits(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
@@ -69,20 +70,22 @@ export function settleExits(transition: Transition, lease: string): void {
   const exits = exitsOf(gang)
   const loss = killedStage(gang)
   if (loss !== undefined) return decideOutcome(transition, gang, loss)
-  const first = firstFailure(gang)
-  const left = gang.commit.members.filter(({ peer }) => !exits.some((exit) => exit.peer === peer))
-  if (first === undefined) return left.length === 0 ? decideOutcome(transition, gang, allSucceeded(gang)) : undefined
+  const failure = firstFailure(gang)
+  const stillRunning = gang.commit.members.filter(({ peer }) => !exits.some((exit) => exit.peer === peer))
+  if (failure === undefined)
+    return stillRunning.length === 0 ? decideOutcome(transition, gang, allSucceeded(gang)) : undefined
   const { heard } = transition.member(lease)
-  const isSilent = (peer: PeerId): boolean => peer !== transition.options.self && (heard[peer] ?? 0) <= first.mono
-  if (!left.some(({ peer }) => isSilent(peer))) inspectOrDecide(transition, gang, first.outcome)
+  const isUnheardSinceFailure = (peer: PeerId): boolean =>
+    peer !== transition.options.self && (heard[peer] ?? 0) <= failure.mono
+  if (!stillRunning.some(({ peer }) => isUnheardSinceFailure(peer))) inspectOrDecide(transition, gang, failure.outcome)
 }
 
 /**
- * A process of a split model that was killed, by its watchdog or from outside, is a loss, so the job can restart. It
- * also explains the failures of the other members, even if those were reported first.
+ * If a process of a split model was killed, by its watchdog or externally, that counts as a lost member, so the job can
+ * restart. It also explains the failures of the other members, even if those were reported first.
  */
 function killedStage(gang: Gang): Outcome | undefined {
-  // Killing a process during an inspection must not end the inspection.
+  // While a failed sandbox is kept for debugging, killing a process must not end that session.
   if (gang.commit.split === undefined || gang.held !== undefined) return undefined
   const killed = exitsOf(gang).find(
     ({ outcome: { cause, signal, detail } }) =>
@@ -101,18 +104,18 @@ export function firstFailure(gang: Gang): NonNullable<Gang['exits']>[number] | u
  * the first failure.
  */
 export function lastLinesOf(transition: Transition, gang: Gang, peer: PeerId): string[] {
-  const own = exitsOf(gang).find((exit) => exit.peer === peer)?.outcome.lastLines
-  return own ?? transition.member(gang.lease).lastLines[peer] ?? firstFailure(gang)?.outcome.lastLines ?? []
+  const reportedLines = exitsOf(gang).find((exit) => exit.peer === peer)?.outcome.lastLines
+  return reportedLines ?? transition.member(gang.lease).lastLines[peer] ?? firstFailure(gang)?.outcome.lastLines ?? []
 }
 
 /** At the lead: stores the last lines of another member's log, in case that member is lost. */
-export function onRankSaid(transition: Transition, row: LeaseRow, report: Report & { type: 'rankSaid' }): void {
+export function onRankLogLines(transition: Transition, row: LeaseRow, report: Report & { type: 'rankSaid' }): void {
   const { lastLines: earlier } = transition.member(row.lease)
-  const { lastLines } = truncated({ detail: '', lastLines: report.lastLines })
+  const { lastLines } = truncateOutput({ detail: '', lastLines: report.lastLines })
   transition.updateMember(row.lease, { lastLines: { ...earlier, [report.peer]: lastLines } })
 }
 
-/** A member that has not confirmed Started long after the others. Its process will not start any more. */
+/** Finds a member that has not confirmed Started within `RANK_START_MS`. Its process will never start. */
 export function findNeverStarted(transition: Transition, gang: Gang): PeerId | undefined {
   if (!gang.commit.perNode || gang.startedMono === undefined) return undefined
   if (transition.at.monoMs - gang.startedMono <= RANK_START_MS) return undefined
@@ -133,20 +136,23 @@ function allSucceeded({ commit }: Gang): Outcome {
 
 /** Sanitizes a reported exit: a member may report only process-level causes, and only for itself. */
 function rankOutcome(peer: PeerId, outcome: Outcome): Outcome {
-  const own: EndCause[] = [EndCause.succeeded, EndCause.outOfMemory]
-  const cause = own.includes(outcome.cause) ? outcome.cause : EndCause.failed
-  return { ...outcome, ...truncated(outcome), cause, peer }
+  const allowedCauses: EndCause[] = [EndCause.succeeded, EndCause.outOfMemory]
+  const cause = allowedCauses.includes(outcome.cause) ? outcome.cause : EndCause.failed
+  return { ...outcome, ...truncateOutput(outcome), cause, peer }
 }
 
 /**
- * A Finish has at most 64 KiB and a LeaseEnd 16 KiB (`messages/codec.ts`). A character takes at most 3 bytes for each UTF-16
- * unit.
+ * Limits that keep a Finish within 64 KiB and a LeaseEnd within 16 KiB (`messages/codec.ts`). A UTF-16 code unit takes
+ * at most 3 bytes in UTF-8.
  */
 const MAX_LINES = 30
 const MAX_LINE_CHARS = 500
 const MAX_DETAIL_CHARS = 1000
 
-export function truncated(output: { detail: string; lastLines: string[] }): { detail: string; lastLines: string[] } {
+export function truncateOutput(output: { detail: string; lastLines: string[] }): {
+  detail: string
+  lastLines: string[]
+} {
   const lastLines = output.lastLines.slice(-MAX_LINES).map((line) => line.slice(0, MAX_LINE_CHARS))
   return { detail: output.detail.slice(0, MAX_DETAIL_CHARS), lastLines }
 }

@@ -16,12 +16,12 @@ import { dropHold } from '../lease/hold.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Transition } from '../transition.ts'
-import { lastLinesOf, recordExit, truncated } from './exits.ts'
+import { lastLinesOf, recordExit, truncateOutput } from './exits.ts'
 import { decideOutcome, failBeforeStart } from './gang.ts'
 import { canContinueWithout, isLost, recordLoss } from './losses.ts'
 import { inspectOrDecide } from './inspection.ts'
 import { epochOf } from '../lease/mesh.ts'
-import { isSomebodyPacking } from './preparing.ts'
+import { isAnyMemberPacking } from './preparing.ts'
 import { rankField } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { unbilledUsage } from '../units.ts'
@@ -43,14 +43,14 @@ export function onLeaseEnd(transition: Transition, gang: Gang, { from, body }: M
   const { job, attempt, lease, epoch } = gang
   const { cause, detail, output, apart } = body
   if (gang.ends[from] === undefined) {
-    const why = cause === EndCause.outOfMemory ? { detail } : {}
+    const oomDetail = cause === EndCause.outOfMemory ? { detail } : {}
     transition.record({
       type: 'provider/gangEnded',
       lease,
       epoch,
       peer: from,
       cause,
-      ...why,
+      ...oomDetail,
       ...(output ? { output } : {})
     })
     if (!isLost(gang, from)) onMemberLost(transition, gang, from, cause, detail, apart)
@@ -60,8 +60,8 @@ export function onLeaseEnd(transition: Transition, gang: Gang, { from, body }: M
 }
 
 /**
- * Ends the attempt after the loss of a member, unless it can continue without. Some causes go into the outcome
- * unchanged: a failed runtime, a lack of memory, failed data sets, a stopped payment, and the term.
+ * Ends the attempt after the loss of a member, unless it can continue without that member. Some causes go into the
+ * outcome unchanged: a failed runtime, out of memory, failed datasets, a stopped payment, and an expired term.
  */
 export function onMemberLost(
   transition: Transition,
@@ -89,22 +89,22 @@ export function onMemberLost(
 export function onProgramExited(transition: Transition, gang: Gang, report: Report & { type: 'programExited' }): void {
   if (gang.phase !== GangPhase.running) return
   const { cause, exitCode } = report.outcome
-  const outcome = { ...report.outcome, ...truncated(report.outcome) }
+  const outcome = { ...report.outcome, ...truncateOutput(report.outcome) }
   transition.emit('program:exited', gang, { exitCode, cause, ...rankField(transition, gang.commit) })
   if (gang.commit.perNode) recordExit(transition, gang, transition.options.self, outcome)
   else inspectOrDecide(transition, gang, outcome)
 }
 
 /**
- * Preparation, a tunnel or Ray failed. The hold or lease ends, and with it the attempt: here if this is the lead, else
- * when the lead gets LeaseEnd. If preparation fails while the program runs (a tunnel, a full cache, Ray's start), it
- * counts as a failure of the runtime.
+ * Preparation, a tunnel or Ray failed. The hold or lease ends, and with it the attempt: immediately if this is the
+ * lead, and otherwise when the lead gets LeaseEnd. If preparation fails while the program runs (a tunnel, a full cache,
+ * Ray's start), it counts as a runtime failure.
  */
 export function onWorkFailed(transition: Transition, row: LeaseRow, report: Report & { type: 'workFailed' }): void {
-  const isEarly = report.cause === EndCause.preparing || report.cause === EndCause.notStarted
-  const late = isRunning(row.phase) && isEarly
-  const cause = late ? EndCause.runtimeFailed : report.cause
-  const { detail, lastLines } = truncated(report)
+  const isStartupCause = report.cause === EndCause.preparing || report.cause === EndCause.notStarted
+  const isRuntimeFailure = isRunning(row.phase) && isStartupCause
+  const cause = isRuntimeFailure ? EndCause.runtimeFailed : report.cause
+  const { detail, lastLines } = truncateOutput(report)
   if (row.phase === LeasePhase.held) return dropHold(transition, row, RefusalCode.noRuntime, 'hold:released', detail)
   if (!isLive(row.phase)) return
   const gang = transition.gang(row.lease)
@@ -116,30 +116,31 @@ export function onWorkFailed(transition: Transition, row: LeaseRow, report: Repo
   endLease(transition, row, cause, detail, used === undefined ? {} : { used })
 }
 
-/**
- * After the outcome: ends the lead's own lease, and fetches the outputs once all members have ended or are given up.
- */
+/** After the outcome: ends the lead's own lease, and fetches the outputs once all members have ended or timed out. */
 export function settleFinish(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.finishing || gang.outcome === undefined) return
   const row = transition.row(lease)
   if (row !== undefined && isLive(row.phase)) return endLease(transition, row, gang.outcome.cause, gang.outcome.detail)
   const { stragglersOver, answered } = transition.member(lease)
-  const waiting = !stragglersOver && gang.commit.members.some(({ peer }) => isAwaited(transition, gang, peer))
-  if (gang.ends[transition.options.self] === undefined || waiting) return
+  const isWaiting = !stragglersOver && gang.commit.members.some(({ peer }) => isAwaited(transition, gang, peer))
+  if (gang.ends[transition.options.self] === undefined || isWaiting) return
   if (gang.started === undefined) return answered ? closeGang(transition, gang) : undefined
   transition.record({ type: 'provider/gangKeeping', lease, epoch: gang.epoch })
   keepOutputs(transition, lease)
 }
 
-/** Whether a LeaseEnd of this member may still come. A member that was lost by its silence is not waited for. */
+/**
+ * Whether this member's LeaseEnd may still arrive. A member that was declared lost for missing heartbeats is not waited
+ * for.
+ */
 function isAwaited(transition: Transition, gang: Gang, peer: PeerId): boolean {
   const lost = gang.outcome?.cause === EndCause.providerLost && gang.outcome.peer === peer
-  const isSilent = lost && transition.member(gang.lease).stopping !== peer
-  return gang.ends[peer] === undefined && !isSilent && !isLost(gang, peer)
+  const isUnresponsive = lost && transition.member(gang.lease).stopping !== peer
+  return gang.ends[peer] === undefined && !isUnresponsive && !isLost(gang, peer)
 }
 
-/** Fetches outputs and log to this disk, and again until they are reported as kept. Idempotent. */
+/** Downloads the outputs and the log, and retries until a `kept` report arrives. Idempotent. */
 export function keepOutputs(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.keeping) return
@@ -170,8 +171,8 @@ export function onKept(transition: Transition, gang: Gang): void {
   if (gang.phase !== GangPhase.keeping || gang.outcome === undefined) return
   const { lease, epoch, job, attempt, lastReport, scalars, sync } = gang
   const outcome = finalOutcome(gang, gang.outcome)
-  const copy = copyHolder(transition, gang)
-  const holders = [transition.options.self, ...(copy === undefined ? [] : [copy])]
+  const backupHolder = copyHolder(transition, gang)
+  const holders = [transition.options.self, ...(backupHolder === undefined ? [] : [backupHolder])]
   const log = gang.log ?? NO_LOG
   const result = {
     type: 'result',
@@ -190,28 +191,28 @@ export function onKept(transition: Transition, gang: Gang): void {
 }
 
 /**
- * If the program failed and a member ran out of memory, that is the cause, on whichever member. A launcher or the
- * caller of an actor fails with its own exit code long before the reason is known.
+ * If the program failed and any member ran out of memory, reports that as the cause. A launcher or the caller of a Ray
+ * actor fails with its own exit code long before the reason is known.
  */
 function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
   const { commit, ends } = gang
   // A member that was lost earlier did not cause this failure.
-  const isStarved = (peer: PeerId): boolean => ends[peer]?.cause === EndCause.outOfMemory && !isLost(gang, peer)
-  const starved = commit.members.find(({ peer }) => isStarved(peer))
-  const may = outcome.cause === EndCause.failed || outcome.cause === EndCause.runtimeFailed
-  if (starved === undefined || !may) return outcome
-  const { peer } = starved
+  const ranOutOfMemory = (peer: PeerId): boolean => ends[peer]?.cause === EndCause.outOfMemory && !isLost(gang, peer)
+  const oomMember = commit.members.find(({ peer }) => ranOutOfMemory(peer))
+  const canBeCausedByOom = outcome.cause === EndCause.failed || outcome.cause === EndCause.runtimeFailed
+  if (oomMember === undefined || !canBeCausedByOom) return outcome
+  const { peer } = oomMember
   return { ...outcome, cause: EndCause.outOfMemory, peer, detail: ends[peer]?.detail ?? outcome.detail }
 }
 
 /** The next surviving delegate, other than the requester, which needs no backup copy. */
 function copyHolder(transition: Transition, gang: Gang): PeerId | undefined {
   const { self } = transition.options
-  const isThere = (peer: PeerId): boolean => gang.ends[peer] !== undefined && !isLost(gang, peer)
-  return gang.commit.delegates.find((peer) => peer !== self && peer !== gang.requester && isThere(peer))
+  const hasSurvived = (peer: PeerId): boolean => gang.ends[peer] !== undefined && !isLost(gang, peer)
+  return gang.commit.delegates.find((peer) => peer !== self && peer !== gang.requester && hasSurvived(peer))
 }
 
-/** Sends the Result to those that have not acknowledged it. */
+/** Sends the Result to the recipients that have not acknowledged it. */
 export function sendResult(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.serving || gang.result === undefined) return
@@ -225,7 +226,10 @@ function resultReceivers(transition: Transition, gang: Gang): PeerId[] {
   return distinct([gang.requester, ...copies])
 }
 
-/** The requester has everything, so neither the lead nor the holder of the copy needs to keep the files. */
+/**
+ * Records an acknowledgement of the Result. Once the requester has sent one, neither the lead nor the backup holder
+ * needs to keep the files.
+ */
 export function onResultAck(transition: Transition, gang: Gang, from: PeerId): void {
   if (
     gang.phase !== GangPhase.serving ||
@@ -242,7 +246,7 @@ export function onResultAck(transition: Transition, gang: Gang, from: PeerId): v
   closeGang(transition, gang)
 }
 
-/** Stops all retransmissions. Late requests are still answered for `ANSWER_TTL_MS`. */
+/** Stops all retransmissions. Late requests still get a response for `ANSWER_TTL_MS`. */
 export function closeGang(transition: Transition, gang: Gang): void {
   const { lease, epoch, job, attempt } = gang
   transition.record({ type: 'provider/gangClosed', lease, epoch })
@@ -252,23 +256,24 @@ export function closeGang(transition: Transition, gang: Gang): void {
   transition.emit('gang:closed', gang, { cause: gang.outcome?.cause })
 }
 
-/** What happens when a phase of a gang lasts too long (`GANG_TRANSITIONS`). */
+/** Handles the timeout of a gang's phase (see `GANG_TRANSITIONS`). */
 export function onGangTimer(transition: Transition, gang: Gang): void {
   const { lease, epoch, phase, commit } = gang
   if (phase === GangPhase.finishing) return giveUpStragglers(transition, gang)
-  const old = transition.at.wallMs - (gang.outcomeAt ?? 0) > commit.terms.retentionMs
-  if (phase === GangPhase.serving || (phase === GangPhase.keeping && old)) return closeGang(transition, gang)
+  const isRetentionOver = transition.at.wallMs - (gang.outcomeAt ?? 0) > commit.terms.retentionMs
+  if (phase === GangPhase.serving || (phase === GangPhase.keeping && isRetentionOver))
+    return closeGang(transition, gang)
   if (phase === GangPhase.keeping) return keepOutputs(transition, lease)
   if (phase === GangPhase.closed) transition.record({ type: 'provider/gangForgotten', lease, epoch })
 }
 
 /**
- * At the first call, stops waiting for members. At the second one, an attempt that never started stops waiting for its
- * requester's answer.
+ * The first call stops waiting for members. On the second, an attempt that never started stops waiting for its
+ * requester's response.
  */
 function giveUpStragglers(transition: Transition, gang: Gang): void {
   if (transition.member(gang.lease).stragglersOver) return closeGang(transition, gang)
-  if (isSomebodyPacking(transition, gang)) return transition.setTimer(timerKey('gang', gang.lease), LOST_MS)
+  if (isAnyMemberPacking(transition, gang)) return transition.setTimer(timerKey('gang', gang.lease), LOST_MS)
   transition.updateMember(gang.lease, { stragglersOver: true })
   transition.setTimer(timerKey('gang', gang.lease), gang.commit.terms.retentionMs)
 }

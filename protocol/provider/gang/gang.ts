@@ -1,4 +1,7 @@
-/** The lead's decisions: it collects the Readys, starts the attempt or ends it, and tells the others. */
+/**
+ * The lead's decisions for a gang (a job's members): it collects their Ready messages, starts or ends the attempt, and
+ * notifies them.
+ */
 import { outcomeOf } from '../../messages/make.ts'
 import { BACKOFF_END_CAP_MS, STRAGGLERS_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
@@ -14,7 +17,7 @@ import { graceMs } from '../lease/ending.ts'
 import { syncField } from '../lease/sync.ts'
 import { isReplacement } from '../../messages/roster.ts'
 
-/** Journals a member's Ready. A late one is answered with what was decided since. */
+/** Journals a member's Ready. A late one gets the attempt's current state in response. */
 export function onReady(transition: Transition, gang: Gang, { from, body }: MessageOf<'ready'>): void {
   const isLeased = isReplacement(gang.commit, from) || isLeaseOf(gang, from, body.lease)
   if (body.epoch !== epochOf(gang.commit, from) || !isLeased)
@@ -34,17 +37,17 @@ export function sendLatest(transition: Transition, gang: Gang, to: PeerId): void
   const { job, attempt, outcome, started } = gang
   if (outcome !== undefined) return transition.send(to, { type: 'finish', job, attempt, outcome })
   const holdMs = inspectionMs(transition, gang)
-  const more = holdMs > 0 ? { holdMs } : {}
-  if (started !== undefined) transition.send(to, { type: 'started', job, attempt, leases: started, ...more })
+  const holdField = holdMs > 0 ? { holdMs } : {}
+  if (started !== undefined) transition.send(to, { type: 'started', job, attempt, leases: started, ...holdField })
 }
 
-/** Sends a member what it needs to know now: the member list if it is lost, else Started or Finish. */
+/** Sends a member its current status: the member list if it is lost, and otherwise Started or Finish. */
 export function sendStatusOrMemberList(transition: Transition, gang: Gang, to: PeerId): void {
   if (gang.outcome === undefined && isLost(gang, to)) sendMemberList(transition, gang, to)
   else sendLatest(transition, gang, to)
 }
 
-/** Once all Readys are there: journals Started, sends it, and starts the program, once (I7). */
+/** Once all members are ready: journals Started, sends it, and starts the program exactly once (I7). */
 export function settleStart(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
   const row = transition.row(lease)
@@ -68,13 +71,16 @@ export function settleStart(transition: Transition, lease: string): void {
   startRunningTimers(transition, row)
 }
 
-/** Sends Started to those that have not confirmed it. If this peer is the requester too, it sends one to itself. */
+/**
+ * Sends Started to the peers that have not confirmed it. If this peer is also the requester, it sends one to itself.
+ */
 export function sendStarted(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.running || gang.started === undefined) return
   const { confirmed } = transition.member(lease)
-  const knows = (peer: PeerId): boolean => confirmed.includes(peer) || (isLost(gang, peer) && peer !== gang.requester)
-  const waiting = recipients(transition, gang).filter((peer) => !knows(peer))
+  const needsNoStarted = (peer: PeerId): boolean =>
+    confirmed.includes(peer) || (isLost(gang, peer) && peer !== gang.requester)
+  const waiting = recipients(transition, gang).filter((peer) => !needsNoStarted(peer))
   for (const peer of waiting) sendLatest(transition, gang, peer)
   if (waiting.length > 0) transition.scheduleRepeat(timerKey('started', lease))
 }
@@ -85,7 +91,10 @@ function recipients(transition: Transition, gang: Gang): PeerId[] {
   return distinct([...others, gang.requester])
 }
 
-/** A member wants to cancel its Ready. Before Started the lead agrees; after it, it answers with what was decided. */
+/**
+ * A member wants to cancel its Ready. Before Started, the lead agrees. After Started, it responds with the attempt's
+ * current state.
+ */
 export function onWithdraw(transition: Transition, gang: Gang, { from, body }: MessageOf<'withdraw'>): void {
   if (body.epoch !== epochOf(gang.commit, from)) return transition.drop(from, body, 'another epoch')
   if (gang.started !== undefined) return sendStatusOrMemberList(transition, gang, from)
@@ -93,7 +102,7 @@ export function onWithdraw(transition: Transition, gang: Gang, { from, body }: M
   transition.send(from, { type: 'withdrawn', job: gang.job, attempt: gang.attempt })
 }
 
-/** Ends the attempt without a start. `peer` is the provider that the requester shall exclude. */
+/** Ends the attempt without starting it. `peer` is the provider that the requester should exclude. */
 export function endUnstarted(transition: Transition, gang: Gang, detail: string, peer: PeerId): void {
   decideOutcome(transition, gang, outcomeOf(EndCause.notStarted, detail, peer))
 }
@@ -126,13 +135,13 @@ export function firstUnready(gang: Gang): PeerId | undefined {
 }
 
 /**
- * Journals the outcome, once. A failure under inspection overrides `given`. Finish is then retransmitted until every
- * member has ended and the requester has answered.
+ * Journals the outcome, once. A failure whose sandbox is kept for debugging overrides `proposed`. Finish is then
+ * retransmitted until every member has ended and the requester has responded.
  */
-export function decideOutcome(transition: Transition, gang: Gang, given: Outcome): void {
+export function decideOutcome(transition: Transition, gang: Gang, proposed: Outcome): void {
   if (gang.outcome !== undefined) return
   const { lease, epoch } = gang
-  const outcome = gang.held?.outcome ?? given
+  const outcome = gang.held?.outcome ?? proposed
   const { lastReport, scalars } = transition.member(lease)
   transition.record({
     type: 'provider/gangOutcome',
@@ -153,15 +162,15 @@ export function decideOutcome(transition: Transition, gang: Gang, given: Outcome
   sendFinish(transition, lease)
 }
 
-/** Sends Finish to members that have not ended, and to the requester until it answers or there is a Result for it. */
+/** Sends Finish to members that have not ended, and to the requester until it responds or there is a Result for it. */
 export function sendFinish(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
   if (gang?.outcome === undefined || gang.phase === GangPhase.closed) return
   const { answered } = transition.member(lease)
   const isRequesterInformed = answered || gang.result !== undefined
   const waiting = recipients(transition, gang).filter((peer) => {
-    const member = epochOf(gang.commit, peer) !== undefined && peer !== transition.options.self
-    return (member && gang.ends[peer] === undefined) || (peer === gang.requester && !isRequesterInformed)
+    const isOtherMember = epochOf(gang.commit, peer) !== undefined && peer !== transition.options.self
+    return (isOtherMember && gang.ends[peer] === undefined) || (peer === gang.requester && !isRequesterInformed)
   })
   for (const peer of waiting) sendLatest(transition, gang, peer)
   if (waiting.length > 0) transition.scheduleRepeat(timerKey('finish', lease), BACKOFF_END_CAP_MS)

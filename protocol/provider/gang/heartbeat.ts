@@ -34,7 +34,7 @@ export function onHeartbeatTimer(transition: Transition, row: LeaseRow): void {
   const started = row.startedMono !== undefined
   transition.updateMember(lease, { beatMono: monoMs, beats: started ? beats + 1 : 0 })
   if (stalled) {
-    restartSilence(transition, lease)
+    resetSilenceTimeouts(transition, lease)
     restartTunnelClocks(transition, lease)
   }
   const isLead = commit.driver === transition.options.self
@@ -67,9 +67,9 @@ function heartbeatTargets(transition: Transition, row: LeaseRow, toRequester: bo
 function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void {
   const { job, attempt, epoch } = row
   const { beats: count, stored } = transition.member(row.lease)
-  const more = { ...(stored === undefined ? {} : { stored }), ...preparingField(transition, row) }
+  const statusFields = { ...(stored === undefined ? {} : { stored }), ...preparingField(transition, row) }
   const { settings } = transition.state.live
-  const ofRequester =
+  const requesterFields =
     to !== row.requester
       ? {}
       : {
@@ -77,16 +77,32 @@ function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void 
           ...hearsLeadField(transition, row),
           ...(settings && leavingField(settings, transition.at.wallMs))
         }
-  const ofLead = to === row.commit?.driver && stopsAllRanks(transition, row) ? ({ stopping: true } as const) : {}
-  transition.send(to, { type: 'heartbeat', job, attempt, epoch, count, ...more, ...ofRequester, ...ofLead })
+  const leadFields = to === row.commit?.driver && stopsAllRanks(transition, row) ? ({ stopping: true } as const) : {}
+  transition.send(to, {
+    type: 'heartbeat',
+    job,
+    attempt,
+    epoch,
+    count,
+    ...statusFields,
+    ...requesterFields,
+    ...leadFields
+  })
 }
 
-/** The other ranks need their SIGTERM now. After this rank's exit they would fail in their next collective. */
+/**
+ * Notifies the lead that this rank is stopping. The other ranks need their SIGTERM now, because after this rank exits
+ * they would fail in their next collective operation.
+ */
 export function announceStop(transition: Transition, lease: string): void {
   const row = transition.row(lease)
   if (row?.commit !== undefined && stopsAllRanks(transition, row)) sendHeartbeat(transition, row, row.commit.driver)
 }
 
+/**
+ * Whether this member's provider is stopping gracefully in a `perNode` job, so that the lead must stop the other ranks
+ * too.
+ */
 function stopsAllRanks(transition: Transition, row: LeaseRow): boolean {
   const { commit, ending } = row
   if (commit?.perNode !== true || commit.driver === transition.options.self || ending?.usage === undefined) return false
@@ -100,7 +116,10 @@ function onMemberStopping(transition: Transition, gang: Gang, peer: PeerId): voi
   onMemberLost(transition, gang, peer, EndCause.withdrawn, 'the provider stopped')
 }
 
-/** Vouches for the lead, whose link to the requester may be down while it keeps working. */
+/**
+ * Tells the requester that this member still hears from the lead, which may be working although its link to the
+ * requester is down.
+ */
 function hearsLeadField(transition: Transition, { lease, commit }: LeaseRow): { hearsLead?: true } {
   const { driver = transition.options.self } = commit ?? {}
   const heardMonoMs = transition.member(lease).heard[driver]
@@ -115,32 +134,38 @@ function checkSilence(transition: Transition, gang: Gang): void {
     .map(({ peer }) => peer)
     .filter((peer) => peer !== self && ends[peer] === undefined && !isLost(gang, peer))
   const { heard, cutOff } = transition.member(lease)
-  const silence = (peer: PeerId): number => transition.at.monoMs - (heard[peer] ?? transition.at.monoMs)
+  const silenceMs = (peer: PeerId): number => transition.at.monoMs - (heard[peer] ?? transition.at.monoMs)
   const limitMs = gang.started === undefined ? LOST_FORMING_MS : LOST_MS
-  const silent = others.filter((peer) => silence(peer) >= (isSlow(transition, lease, peer) ? LOST_ALL_MS : limitMs))
+  const silent = others.filter((peer) => silenceMs(peer) >= (isSlow(transition, lease, peer) ? LOST_ALL_MS : limitMs))
   const allSilent = others.length > 1 && silent.length === others.length
   if (allSilent !== cutOff) transition.updateMember(lease, { cutOff: allSilent })
-  if (cutOff && !allSilent) return restartSilence(transition, lease)
+  if (cutOff && !allSilent) return resetSilenceTimeouts(transition, lease)
   const [first] = silent
-  const late = findNeverStarted(transition, gang)
-  if (late !== undefined)
+  const neverStarted = findNeverStarted(transition, gang)
+  if (neverStarted !== undefined)
     return onMemberLost(
       transition,
       gang,
-      late,
+      neverStarted,
       EndCause.runtimeFailed,
-      `rank ${rankOf(commit, late)} did not start its process`
+      `rank ${rankOf(commit, neverStarted)} did not start its process`
     )
-  if (first === undefined || (allSilent && silent.some((peer) => silence(peer) < LOST_ALL_MS))) return
+  if (first === undefined || (allSilent && silent.some((peer) => silenceMs(peer) < LOST_ALL_MS))) return
   for (const peer of silent) {
-    const now = transition.gang(lease)
-    if (now === undefined || now.outcome !== undefined) return
-    onMemberLost(transition, now, peer, EndCause.providerLost, `silent for ${Math.round(silence(peer) / 1000)} s`)
+    const currentGang = transition.gang(lease)
+    if (currentGang === undefined || currentGang.outcome !== undefined) return
+    onMemberLost(
+      transition,
+      currentGang,
+      peer,
+      EndCause.providerLost,
+      `silent for ${Math.round(silenceMs(peer) / 1000)} s`
+    )
   }
 }
 
 /** Restarts all silence timeouts, because this peer itself was cut off or stalled. */
-function restartSilence(transition: Transition, lease: string): void {
+function resetSilenceTimeouts(transition: Transition, lease: string): void {
   const { heard } = transition.member(lease)
   transition.updateMember(lease, {
     heard: Object.fromEntries(Object.keys(heard).map((peer) => [peer, transition.at.monoMs]))
@@ -148,33 +173,35 @@ function restartSilence(transition: Transition, lease: string): void {
 }
 
 /**
- * Messages that a requester sends only after it has heard of the start. Other members confirm the start by the count of
- * their heartbeats.
+ * Messages that a requester sends only after it has received Started. Other members confirm the start with the `count`
+ * in their heartbeats.
  */
 const AFTER_START: ReadonlySet<string> = new Set(['heartbeat', 'leaseRenew', 'resultAck'])
 
 /**
- * Records that a peer of this attempt was heard. Some messages of the requester also confirm Started or the outcome.
+ * Records that a message arrived from a peer of this attempt. Some of the requester's messages also confirm Started or
+ * the outcome.
  */
 export function noteHeard(transition: Transition, row: LeaseRow, from: PeerId, type: string): void {
   const { lease, commit, requester } = row
   if (from !== requester && epochOf(commit, from) === undefined) return
   const gang = transition.gang(lease)
-  // After the start this may be a late copy of an old message, and no sign of life. Heartbeats still arrive.
+  // After the start, a Ready may be a delayed duplicate, so it does not prove liveness. Heartbeats do that instead.
   if (type === 'ready' && gang?.started !== undefined) return
   const { heard, confirmed, answered } = transition.member(lease)
   transition.updateMember(lease, { heard: { ...heard, [from]: transition.at.monoMs } })
   if (from !== requester || gang === undefined) return
   const isMember = epochOf(commit, from) !== undefined
-  const knows =
+  const confirmsStart =
     from !== transition.options.self &&
     !isMember &&
     gang.started !== undefined &&
     !confirmed.includes(from) &&
     AFTER_START.has(type)
-  if (knows) transition.updateMember(lease, { confirmed: [...confirmed, from] })
-  const answers = gang.outcome !== undefined && (type === 'release' || type === 'leaseEndAck' || type === 'resultAck')
-  if (answers && !answered) transition.updateMember(lease, { answered: true })
+  if (confirmsStart) transition.updateMember(lease, { confirmed: [...confirmed, from] })
+  const confirmsOutcome =
+    gang.outcome !== undefined && (type === 'release' || type === 'leaseEndAck' || type === 'resultAck')
+  if (confirmsOutcome && !answered) transition.updateMember(lease, { answered: true })
 }
 
 /**

@@ -13,12 +13,12 @@ import { timerKey, type Transition } from '../transition.ts'
 const FAILURES: ReadonlySet<EndCause> = new Set([EndCause.failed, EndCause.outOfMemory])
 
 /** Brings the next heartbeat forward, so that the requester learns of the inspection immediately. */
-const TELL_AFTER_MS = 1
+const NOTIFY_DELAY_MS = 1
 
-/** A heartbeat has 1 KiB at most. The log and the Result have the whole text. */
+/** A heartbeat is limited to 1 KiB. The log and the Result contain the full text. */
 const MAX_DETAIL_CHARS = 100
 
-/** The program has ended. If it failed and its sandbox is to be kept, the outcome waits. */
+/** Handles the program's exit. If it failed and its sandbox is to be kept, the outcome is deferred. */
 export function inspectOrDecide(transition: Transition, gang: Gang, outcome: Outcome): void {
   if (gang.held !== undefined) return
   const holdMs = inspectionMs(transition, gang)
@@ -26,7 +26,7 @@ export function inspectOrDecide(transition: Transition, gang: Gang, outcome: Out
   const { lease, epoch } = gang
   transition.record({ type: 'provider/gangHeld', lease, epoch, outcome, mono: transition.at.monoMs })
   transition.setTimer(timerKey('inspection', lease), holdMs)
-  transition.setTimer(timerKey('beat', lease), TELL_AFTER_MS)
+  transition.setTimer(timerKey('beat', lease), NOTIFY_DELAY_MS)
   transition.emit('program:held', gang, { cause: outcome.cause, peer: outcome.peer, holdMs })
 }
 
@@ -35,7 +35,7 @@ export function onInspectionOver(transition: Transition, lease: string): void {
   if (gang?.held !== undefined) decideOutcome(transition, gang, gang.held.outcome)
 }
 
-/** What the heartbeats of the lead say to the requester during an inspection. */
+/** The field that the lead adds to its heartbeats to the requester during an inspection. */
 export function inspectionField(transition: Transition, { lease }: LeaseRow): Pick<Heartbeat, 'held'> {
   const gang = transition.gang(lease)
   if (gang?.held === undefined || gang.outcome !== undefined) return {}

@@ -19,7 +19,7 @@ import { presentMembers } from '../lease/drop-out.ts'
  * Causes that end the whole attempt rather than one member: the end of its term, the requester's decision, or a broken
  * environment or dataset.
  */
-const ATTEMPT_ENDS: ReadonlySet<EndCause> = new Set([
+const ATTEMPT_ENDING_CAUSES: ReadonlySet<EndCause> = new Set([
   EndCause.termOver,
   EndCause.unpaid,
   EndCause.driverLost,
@@ -57,30 +57,31 @@ export function isKnownLost(transition: Transition, { lease }: LeaseRow, peer: P
 export function canContinueWithout(transition: Transition, gang: Gang, peer: PeerId, cause: EndCause): boolean {
   const { minNodes, perNode, head } = gang.commit
   if (gang.held !== undefined)
-    return peer !== transition.options.self && peer !== gang.held.outcome.peer && !ATTEMPT_ENDS.has(cause)
+    return peer !== transition.options.self && peer !== gang.held.outcome.peer && !ATTEMPT_ENDING_CAUSES.has(cause)
   const row = transition.row(gang.lease)
   if (row?.resilient === true && gang.phase === GangPhase.running) {
-    const isOwnEnd = cause === EndCause.released || !ATTEMPT_ENDS.has(cause) || isReplacement(gang.commit, peer)
-    return isOwnEnd && canSpare(presentMembers(transition, row), peer, minNodes)
+    const affectsOnlyMember =
+      cause === EndCause.released || !ATTEMPT_ENDING_CAUSES.has(cause) || isReplacement(gang.commit, peer)
+    return affectsOnlyMember && canSpare(presentMembers(transition, row), peer, minNodes)
   }
-  if (minNodes < 1 || perNode || gang.phase !== GangPhase.running || ATTEMPT_ENDS.has(cause)) return false
+  if (minNodes < 1 || perNode || gang.phase !== GangPhase.running || ATTEMPT_ENDING_CAUSES.has(cause)) return false
   if (peer === head || peer === transition.options.self) return false
-  return remainingMembers(gang).filter((left) => left !== peer).length >= minNodes
+  return remainingMembers(gang).filter((other) => other !== peer).length >= minNodes
 }
 
 /** Journals the loss of a member, and retransmits the new member list until all peers have echoed it. */
 export function recordLoss(transition: Transition, gang: Gang, peer: PeerId, cause: EndCause, detail: string): void {
   const { lease, epoch, commit } = gang
-  const why = { peer, cause, detail: detail.slice(0, MAX_LOSS_CHARS) }
-  transition.record({ type: 'provider/gangMemberLost', lease, epoch, ...why })
+  const loss = { peer, cause, detail: detail.slice(0, MAX_LOSS_CHARS) }
+  transition.record({ type: 'provider/gangMemberLost', lease, epoch, ...loss })
   closeTunnelTo(transition, lease, peer)
-  const now = transition.gang(lease) ?? gang
-  const left = remainingMembers(now).length
+  const updatedGang = transition.gang(lease) ?? gang
+  const left = remainingMembers(updatedGang).length
   const nodes = commit.members.length
   const fewest = commit.minNodes
-  transition.emit('member:lost', gang, { ...why, left, nodes, fewest })
+  transition.emit('member:lost', gang, { ...loss, left, nodes, fewest })
   transition.clearTimers(lease, 'members')
-  sendMemberList(transition, now, peer)
+  sendMemberList(transition, updatedGang, peer)
   repeatMemberList(transition, lease)
 }
 
@@ -133,7 +134,7 @@ function applyMemberList(transition: Transition, row: LeaseRow, { from, body }: 
   noteLosses(transition, lease, body.lost)
 }
 
-/** Adds to the members that this one knows to be lost, and closes its tunnels to them. */
+/** Records newly lost members, and closes this member's tunnels to them. */
 export function noteLosses(transition: Transition, lease: string, losses: readonly Loss[]): void {
   const lost = distinct([...transition.member(lease).lost, ...losses.map(({ peer }) => peer)])
   if (lost.length <= transition.member(lease).lost.length) return
@@ -141,7 +142,7 @@ export function noteLosses(transition: Transition, lease: string, losses: readon
   for (const peer of lost) closeTunnelTo(transition, lease, peer)
 }
 
-/** Closes this member's tunnel to another one for good. */
+/** Permanently closes this member's tunnel to `peer`. */
 function closeTunnelTo(transition: Transition, lease: string, peer: PeerId): void {
   const row = transition.row(lease)
   const { [peer]: tunnel, ...tunnels } = transition.member(lease).tunnels

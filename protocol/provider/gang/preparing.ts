@@ -16,8 +16,8 @@ export function preparingField(transition: Transition, row: LeaseRow): Pick<Hear
   if (row.startedMono !== undefined && row.phase !== LeasePhase.stopping) return {}
   const { preparing, othersPreparing } = transition.member(row.lease)
   const isLead = transition.gang(row.lease) !== undefined
-  const known = [preparing, isLead ? othersPreparing : undefined].find((each) => isFresh(transition, each))
-  return known === undefined ? {} : { preparing: known.line.slice(0, MAX_LINE_CHARS) || 'an environment' }
+  const progress = [preparing, isLead ? othersPreparing : undefined].find((each) => isFresh(transition, each))
+  return progress === undefined ? {} : { preparing: progress.line.slice(0, MAX_LINE_CHARS) || 'an environment' }
 }
 
 /** Records the progress line in another member's heartbeat. */
@@ -34,14 +34,14 @@ export function waitsForPreparation(transition: Transition, row: LeaseRow): bool
 }
 
 /** Whether another member is still packing its output, and should be waited for. */
-export function isSomebodyPacking(transition: Transition, gang: Gang): boolean {
+export function isAnyMemberPacking(transition: Transition, gang: Gang): boolean {
   const { othersPreparing, endingMono } = transition.member(gang.lease)
   // Use both clocks: the wall clock survives a restart, but may have jumped ahead.
-  const countedMs = endingMono === 0 ? Infinity : transition.at.monoMs - endingMono
-  const isWithinBounds = Math.min(countedMs, transition.at.wallMs - (gang.outcomeAt ?? 0)) < PACKING_MS
+  const monoElapsedMs = endingMono === 0 ? Infinity : transition.at.monoMs - endingMono
+  const isWithinBounds = Math.min(monoElapsedMs, transition.at.wallMs - (gang.outcomeAt ?? 0)) < PACKING_MS
   return gang.started !== undefined && isWithinBounds && isFresh(transition, othersPreparing)
 }
 
-function isFresh(transition: Transition, known: Preparing | undefined): boolean {
-  return known !== undefined && transition.at.monoMs - known.mono < PREPARING_FRESH_MS
+function isFresh(transition: Transition, progress: Preparing | undefined): boolean {
+  return progress !== undefined && transition.at.monoMs - progress.mono < PREPARING_FRESH_MS
 }

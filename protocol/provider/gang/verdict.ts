@@ -19,29 +19,36 @@ export function settleTraining(transition: Transition, lease: string): void {
   const row = transition.row(lease)
   const gang = transition.gang(lease)
   if (row === undefined || !isRunning(row.phase) || gang?.phase !== GangPhase.running || gang.held !== undefined) return
-  const { excluded, isMajority } = largestSide(transition, row, gang)
-  const { disputeMono: before } = transition.member(lease)
-  const disputeMono = excluded.length === 0 ? undefined : (before ?? transition.at.monoMs)
-  if (disputeMono !== before) transition.updateMember(lease, { disputeMono })
+  const { excluded, isMajority } = largestPartition(transition, row, gang)
+  const { disputeMono: previousDisputeMono } = transition.member(lease)
+  const disputeMono = excluded.length === 0 ? undefined : (previousDisputeMono ?? transition.at.monoMs)
+  if (disputeMono !== previousDisputeMono) transition.updateMember(lease, { disputeMono })
   const isSettled = isMajority || isOverdue(transition, lease, disputeMono)
   const lost = excluded.find((peer) => isSettled || hasFailed(gang, peer)) ?? failedReplacement(transition, row, gang)
   if (lost === undefined) return excluded.length === 0 ? judgeExits(transition, row, gang) : undefined
-  lose(transition, row, gang, lost)
+  declareLost(transition, row, gang, lost)
   settleTraining(transition, lease)
 }
 
-/** The members that the largest partition of training processes has excluded. Ties go to the lowest rank. */
-function largestSide(transition: Transition, row: LeaseRow, gang: Gang): { excluded: PeerId[]; isMajority: boolean } {
+/**
+ * The members that the largest partition of training processes has excluded. `left` is the size of a partition. Ties go
+ * to the lowest rank.
+ */
+function largestPartition(
+  transition: Transition,
+  row: LeaseRow,
+  gang: Gang
+): { excluded: PeerId[]; isMajority: boolean } {
   const present = presentMembers(transition, row)
   // A replacement leaves by itself when training ends.
   const counted = present.filter((each) => isOriginal(each) || exitOf(gang, each.peer) === undefined)
-  const [side] = present
+  const [partition] = present
     .filter(isOriginal)
     .map(({ peer }) => syncOf(transition, row.lease, peer))
     .map(({ lost, left }) => ({ left, excluded: lost.filter((peer) => counted.some((each) => each.peer === peer)) }))
     .filter(({ excluded }) => excluded.length > 0)
     .sort((a, b) => b.left - a.left)
-  return { excluded: side?.excluded ?? [], isMajority: 2 * (side?.left ?? 0) > present.length }
+  return { excluded: partition?.excluded ?? [], isMajority: 2 * (partition?.left ?? 0) > present.length }
 }
 
 function failedReplacement(transition: Transition, row: LeaseRow, gang: Gang): PeerId | undefined {
@@ -52,20 +59,23 @@ function failedReplacement(transition: Transition, row: LeaseRow, gang: Gang): P
   )?.peer
 }
 
-function lose(transition: Transition, row: LeaseRow, gang: Gang, peer: PeerId): void {
+function declareLost(transition: Transition, row: LeaseRow, gang: Gang, peer: PeerId): void {
   const exit = exitOf(gang, peer)
   const detail =
     exit === undefined
       ? 'the others lost its training process'
       : `its process ended: ${exit.detail || `exit code ${exit.exitCode}`}`
-  const isStarved = exit?.cause === EndCause.outOfMemory && !isReplacement(gang.commit, peer)
-  const cause = isStarved ? EndCause.outOfMemory : EndCause.providerLost
+  const isOutOfMemory = exit?.cause === EndCause.outOfMemory && !isReplacement(gang.commit, peer)
+  const cause = isOutOfMemory ? EndCause.outOfMemory : EndCause.providerLost
   if (peer === transition.options.self && canContinueWithout(transition, gang, peer, cause))
     endLease(transition, row, EndCause.released, detail)
   else onMemberLost(transition, gang, peer, cause, detail)
 }
 
-/** Only remaining original members count. A failure waits for the other members, which may yet report it as a loss. */
+/**
+ * Decides the outcome from the exits of the remaining original members. After a failure it waits for the other members,
+ * which may still report the failed one as lost.
+ */
 function judgeExits(transition: Transition, row: LeaseRow, gang: Gang): void {
   const peers = presentMembers(transition, row)
     .filter(isOriginal)
@@ -76,14 +86,19 @@ function judgeExits(transition: Transition, row: LeaseRow, gang: Gang): void {
   if (failure !== undefined) return fail(transition, gang, failure.outcome)
   const first = gang.commit.members[0]?.peer ?? ''
   const hasWeights = peers.some((peer) => peer === first || syncOf(transition, row.lease, peer).savedBy === peer)
-  const all = gang.commit.members.filter(isOriginal).length
+  const originalCount = gang.commit.members.filter(isOriginal).length
   const outcome = hasWeights
-    ? outcomeOf(EndCause.succeeded, `on ${peers.length === all ? 'all' : `${peers.length} of`} ${all} members`)
+    ? outcomeOf(
+        EndCause.succeeded,
+        `on ${peers.length === originalCount ? 'all' : `${peers.length} of`} ${originalCount} members`
+      )
     : outcomeOf(EndCause.providerLost, 'it had rank 0, and no other provider saved the weights', first)
   decideOutcome(transition, gang, outcome)
 }
 
-/** After a loss, a failure may be its consequence, so the job restarts. */
+/**
+ * Handles a program failure. If a member was lost earlier, the loss may have caused the failure, so the job restarts.
+ */
 function fail(transition: Transition, gang: Gang, failure: Outcome): void {
   const loss = lossesOf(gang).findLast(({ peer }) => !isReplacement(gang.commit, peer))
   if (loss === undefined) return inspectOrDecide(transition, gang, failure)
@@ -91,7 +106,10 @@ function fail(transition: Transition, gang: Gang, failure: Outcome): void {
   decideOutcome(transition, gang, outcomeOf(EndCause.providerLost, detail, loss.peer, failure.lastLines))
 }
 
-/** Measures time at the last heartbeat tick, so that a duplicate message cannot trigger a decision (I9). */
+/**
+ * Whether `VERDICT_MS` has passed. Measures at the last heartbeat tick, so that a duplicate message cannot trigger a
+ * decision (I9).
+ */
 function isOverdue(transition: Transition, lease: string, sinceMono = Infinity): boolean {
   return transition.member(lease).beatMono - sinceMono >= VERDICT_MS
 }

@@ -25,21 +25,21 @@ import { readDeposit } from './deposit.ts'
 /** Answers a Commit with the Lease or a Refusal. A repeated Commit gets the same Lease again. */
 export function onCommit(transition: Transition, message: MessageOf<'commit'>): void {
   const { from, body } = message
-  const known = transition.row(leaseKey(body.job, body.attempt))
-  if (known?.commit === undefined) expireHolds(transition)
-  const row = known && transition.row(known.lease)
+  const existing = transition.row(leaseKey(body.job, body.attempt))
+  if (existing?.commit === undefined) expireHolds(transition)
+  const row = existing && transition.row(existing.lease)
   if (row === undefined || row.requester !== from) {
     return transition.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
   }
-  if (row.phase === LeasePhase.over) return refuseOver(transition, row)
+  if (row.phase === LeasePhase.over) return refuseEndedHold(transition, row)
   if (row.commit !== undefined) return transition.send(from, leaseOf(row))
   const problem = commitProblem(transition, row, body)
   if (problem !== undefined) return transition.send(from, refusal('commit', body, problem))
   commit(transition, row, message)
 }
 
-/** Refuses a Commit after the end of its hold, with the reason for that end. */
-function refuseOver(transition: Transition, row: LeaseRow): void {
+/** Refuses a Commit whose hold has ended, and reports why it ended. */
+function refuseEndedHold(transition: Transition, row: LeaseRow): void {
   const code = row.refusal?.code ?? RefusalCode.holdExpired
   transition.send(row.requester, refusal('commit', row, { code, field: 'hold', asked: row.lease }))
 }
@@ -100,20 +100,20 @@ export function leaseOf(row: LeaseRow): Lease {
 export function commitProblem(transition: Transition, row: LeaseRow, body: Commit): RefusalReason | undefined {
   const { members, head, driver, delegates, terms } = body
   const peers = members.map(({ peer }) => peer)
-  const own = members.find(({ peer }) => peer === transition.options.self)
-  if (own === undefined) return { code: RefusalCode.notMember, field: 'members', asked: transition.options.self }
-  if (own.grant.body.epoch !== row.epoch)
-    return mismatch(RefusalCode.superseded, 'members.grant.epoch', own.grant.body.epoch, row.epoch)
+  const selfMember = members.find(({ peer }) => peer === transition.options.self)
+  if (selfMember === undefined) return { code: RefusalCode.notMember, field: 'members', asked: transition.options.self }
+  if (selfMember.grant.body.epoch !== row.epoch)
+    return mismatch(RefusalCode.superseded, 'members.grant.epoch', selfMember.grant.body.epoch, row.epoch)
   if (distinct(peers).length !== peers.length)
     return mismatch(RefusalCode.badRequest, 'members', 'a peer twice', 'each once')
   const indices = members.map(({ index }) => index)
-  if (distinct(indices).length !== indices.length || indices.some((index) => !isIndex(index))) {
+  if (distinct(indices).length !== indices.length || indices.some((index) => !isValidIndex(index))) {
     return mismatch(RefusalCode.badRequest, 'members.index', indices.join(','), '1 to 65279, each once')
   }
   const ranks = members.filter(isOriginal).length
   if (members.slice(ranks).some(({ replaces = ranks }) => replaces >= ranks) || isReplacement(body, driver))
     return mismatch(RefusalCode.badRequest, 'members.replaces', 'another order', 'the lead and all ranks first')
-  const forged = members.find((member) => !isGrant(member, row))
+  const forged = members.find((member) => !hasValidGrant(member, row))
   if (forged !== undefined)
     return mismatch(RefusalCode.badRequest, 'members.grant', forged.peer, 'a grant of that peer for this attempt')
   if (body.archive.sha256 !== row.archive.sha256)
@@ -127,19 +127,20 @@ export function commitProblem(transition: Transition, row: LeaseRow, body: Commi
   )
 }
 
-function isGrant({ peer, grant }: Member, row: LeaseRow): boolean {
+function hasValidGrant({ peer, grant }: Member, row: LeaseRow): boolean {
   const { body } = grant
   return grant.from === peer && body.job === row.job && body.attempt === row.attempt && body.requester === row.requester
 }
 
 /** Indices end before 0xff00, because the addresses 100.64.255.x are reserved for the head. */
-function isIndex(index: number): boolean {
+function isValidIndex(index: number): boolean {
   return Number.isInteger(index) && index >= 1 && index < 0xff00
 }
 
 function delegatesProblem(delegates: PeerId[], peers: PeerId[], driver: PeerId): RefusalReason | undefined {
-  const known = delegates.every((peer) => peers.includes(peer)) && distinct(delegates).length === delegates.length
-  if (known && (delegates.length === 0 || delegates[0] === driver)) return undefined
+  const areDistinctMembers =
+    delegates.every((peer) => peers.includes(peer)) && distinct(delegates).length === delegates.length
+  if (areDistinctMembers && (delegates.length === 0 || delegates[0] === driver)) return undefined
   return mismatch(RefusalCode.badRequest, 'delegates', delegates.join(','), 'members, the driver’s first')
 }
 
@@ -147,10 +148,10 @@ function termsProblem(row: LeaseRow, terms: Terms): RefusalReason | undefined {
   if (terms.termMs < 1 || terms.termMs > row.needs.termMs) {
     return mismatch(RefusalCode.term, 'terms.termMs', terms.termMs, `1 to ${row.needs.termMs}`)
   }
-  for (const [field, [least, most]] of Object.entries(TERMS_BOUNDS)) {
+  for (const [field, [min, max]] of Object.entries(TERMS_BOUNDS)) {
     const value = terms[field as keyof typeof TERMS_BOUNDS]
-    if (value >= least && value <= most) continue
-    return mismatch(RefusalCode.term, `terms.${field}`, value, `${least} to ${most}`)
+    if (value >= min && value <= max) continue
+    return mismatch(RefusalCode.term, `terms.${field}`, value, `${min} to ${max}`)
   }
   return undefined
 }

@@ -8,7 +8,7 @@ import type { LeaseRow } from '../state.ts'
 import { timerKey, type Transition } from '../transition.ts'
 import { endUnpaid } from './ending.ts'
 
-/** About the time of one block. */
+/** About one block time of the chain. */
 const AWAIT_DEPOSIT_EVERY_MS = 2_000
 const READ_EVERY_MS = 20_000
 
@@ -17,7 +17,7 @@ export function isFunded(transition: Transition, row: LeaseRow): boolean {
   return row.channel === undefined || transition.member(row.lease).deposit !== undefined
 }
 
-/** Reads the channel from the Commit until the lease ends. A failed read is simply repeated. */
+/** Polls the payment channel from the Commit until the lease ends. A failed read is retried by the next poll. */
 export function readDeposit(transition: Transition, row: LeaseRow): void {
   if (row.channel === undefined || !isLive(row.phase)) return
   transition.effects.push({ type: 'readChannel', channel: row.channel })
@@ -36,7 +36,10 @@ export function noteChainAccess(transition: Transition, { type, channel }: Chann
     if (isLive(phase)) transition.updateMember(lease, { isChainUnreadable: type === 'channelFailed' })
 }
 
-/** Ends a lease that has waited too long for its deposit. The wallet's error stays here, since it names the endpoint. */
+/**
+ * Ends a lease that has waited too long for its deposit. The wallet's error is not sent to the requester, because it
+ * names the RPC endpoint.
+ */
 export function endUnfunded(transition: Transition, row: LeaseRow): void {
   const detail =
     transition.member(row.lease).isChainUnreadable === true
@@ -48,21 +51,21 @@ export function endUnfunded(transition: Transition, row: LeaseRow): void {
 /** Returns the leases that may now be able to advance. */
 export function onChannelRead(transition: Transition, channel: Channel, funds: ChannelFunds): LeaseKey[] {
   if (channel.provider !== transition.options.self) return []
-  catchUp(transition, channel, funds)
+  syncClaimedAmount(transition, channel, funds)
   const leases = leasesOn(transition.state.table, channel)
   const live = leases.filter(({ phase }) => isLive(phase))
   const { balanceMicro, withdrawableAt } = funds
   const deposit = { balanceMicro, readMono: transition.at.monoMs }
-  // Ended leases need it for their receipts.
+  // Ended leases also need the deposit, for their receipts.
   for (const row of leases) if (isFunded(transition, row)) transition.updateMember(row.lease, { deposit })
-  const roomMicro = balanceMicro - accountOf(transition.state.table, channel).earnedMicro
+  const availableMicro = balanceMicro - accountOf(transition.state.table, channel).earnedMicro
   for (const row of live) {
     if (withdrawableAt !== undefined) {
       endUnpaid(transition, row, 'the requester is withdrawing its deposit')
       continue
     }
     const sharing = live.filter((other) => other === row || isFunded(transition, other))
-    if (roomMicro > 0 && roomMicro >= atRiskMicro(sharing)) transition.updateMember(row.lease, { deposit })
+    if (availableMicro > 0 && availableMicro >= atRiskMicro(sharing)) transition.updateMember(row.lease, { deposit })
     // One read serves all leases of the channel.
     scheduleRead(transition, row)
   }
@@ -77,10 +80,11 @@ function atRiskMicro(leases: readonly LeaseRow[]): number {
 }
 
 /**
- * Claims beyond anything that the journal has earned mean that it was restored from a backup. Smaller ones may have
- * paid for a lease that was not billed in the end, and then pay for the next.
+ * If more was claimed on chain than the journal ever recorded as earned, the journal was restored from a backup, so
+ * record the claim. Smaller claims may have paid for a lease that was never billed, and then count towards the next
+ * lease.
  */
-function catchUp(transition: Transition, channel: Channel, { claimedMicro }: ChannelFunds): void {
+function syncClaimedAmount(transition: Transition, channel: Channel, { claimedMicro }: ChannelFunds): void {
   if (claimedMicro > accountOf(transition.state.table, channel).peakMicro)
     transition.record({ type: 'provider/claimSeen', channel, claimedMicro })
 }

@@ -4,8 +4,8 @@ import { canSpare, isReplacement } from '../../messages/roster.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 
-/** Ends of a lease that concern only this provider. */
-const OWN_ENDS: ReadonlySet<EndCause> = new Set([
+/** Causes of a lease's end that affect only this provider. */
+const LOCAL_END_CAUSES: ReadonlySet<EndCause> = new Set([
   EndCause.withdrawn,
   EndCause.restarted,
   EndCause.runtimeFailed,
@@ -22,12 +22,15 @@ export function dropsOut(transition: Transition, row: LeaseRow, cause: EndCause)
   const { outcome, held } = transition.gang(row.lease) ?? {}
   if (row.resilient !== true || outcome !== undefined || held !== undefined) return false
   if (cause === EndCause.released) return true
-  return OWN_ENDS.has(cause) && canSpare(presentMembers(transition, row), transition.options.self, row.needs.minNodes)
+  return (
+    LOCAL_END_CAUSES.has(cause) &&
+    canSpare(presentMembers(transition, row), transition.options.self, row.needs.minNodes)
+  )
 }
 
 /**
- * Whether to kill without SIGTERM, on which Lightning and other frameworks would stop all ranks. The files of such a
- * member are never used.
+ * Whether to kill the process without SIGTERM, because on SIGTERM Lightning and other frameworks would stop all ranks.
+ * The files of a killed member are never used.
  */
 export function isKilled(transition: Transition, row: LeaseRow, cause: EndCause, afterLead: boolean): boolean {
   return isReplacement(row.commit, transition.options.self) || (!afterLead && dropsOut(transition, row, cause))

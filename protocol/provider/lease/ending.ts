@@ -1,5 +1,5 @@
 /**
- * The end of a lease. First its work must be confirmed dead. Then LeaseEnd is journalled and repeated until it is
+ * Ends a lease. First its processes must be confirmed dead. Then LeaseEnd is journalled and retransmitted until it is
  * acknowledged.
  */
 import {
@@ -22,7 +22,7 @@ import {
   EndCause,
   type Commit
 } from '../../messages/messages.ts'
-import { noteIn, noteSpeeds } from '../speed-notes.ts'
+import { extractSpeedNote, recordSpeedNotes } from '../speed-notes.ts'
 import { reportIntroductionUse, worthOfUse } from '../introductions.ts'
 import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.ts'
 import type { LeaseRow, Usage } from '../state.ts'
@@ -33,28 +33,39 @@ import { beginPaidGrace, isInPaidGrace, unpaidLeftMs, withAdvancedGrace } from '
 import { costMicro } from '../../payment/money.ts'
 import { checkReceiptPaid } from './vouchers.ts'
 
-interface EndingMore {
+interface EndLeaseOptions {
   /** Replaces the usage that this process has counted. */
   used?: Usage
   /** The member that this one could not connect to. */
   apart?: PeerId
-  /** The attempt ends at the lead too, whose program may need this member's actors and storage while it saves its work. */
+  /**
+   * Stop only after the lead has. The attempt is ending there too, and the lead's program may need this member's actors
+   * and storage while it saves its work.
+   */
   afterLead?: boolean
 }
 
-/** Begins the end of a live lease. Only the first cause counts. Heartbeats continue until the end is journalled. */
+/** Starts ending a live lease. Only the first cause counts. Heartbeats continue until the end is journalled. */
 export function endLease(
   transition: Transition,
   row: LeaseRow,
   cause: EndCause,
   detail: string,
-  { used, apart, afterLead = false }: EndingMore = {}
+  { used, apart, afterLead = false }: EndLeaseOptions = {}
 ): void {
   if (!isLive(row.phase)) return
   const { lease, epoch } = row
   const usage = isRunning(row.phase) ? (used ?? usageOf(transition, row)) : undefined
-  const more = { ...(apart ? { apart } : {}), ...(usage ? { usage } : {}) }
-  transition.record({ type: 'provider/leaseEnding', lease, epoch, cause, detail, mono: transition.at.monoMs, ...more })
+  const optionalFields = { ...(apart ? { apart } : {}), ...(usage ? { usage } : {}) }
+  transition.record({
+    type: 'provider/leaseEnding',
+    lease,
+    epoch,
+    cause,
+    detail,
+    mono: transition.at.monoMs,
+    ...optionalFields
+  })
   transition.updateMember(lease, { endingMono: transition.at.monoMs })
   transition.clearTimers(lease, 'phase', 'lapse', 'late', 'orphan', 'ready', 'withdraw', 'exited')
   for (const peer of Object.keys(transition.member(lease).tunnels))
@@ -69,25 +80,33 @@ export function endLease(
   transition.setTimer(timerKey('phase', lease), RESTOP_MS)
 }
 
-/** Payment usually stops for all members at once, so the others wait for the lead as at the end of a term. */
+/**
+ * Ends a lease for non-payment. Payment usually stops for all members at once, so the others wait for the lead, as they
+ * do at the end of a term.
+ */
 export function endUnpaid(transition: Transition, row: LeaseRow, detail: string): void {
   endLease(transition, row, EndCause.unpaid, detail, { afterLead: row.commit?.driver !== transition.options.self })
 }
 
-/** Requests the stop, and again until it is confirmed: units must not be used before the old work is dead (I1). */
+/**
+ * Requests that the work be stopped, and retries until that is confirmed: units must not be reused before the old
+ * processes are dead (I1).
+ * @param pack whether to pack the job's output
+ */
 export function stopWork(transition: Transition, row: LeaseRow, pack: boolean, afterLead = false): void {
   const withinMs = pack ? unpaidLeftMs(transition, row) : Infinity
-  const longestMs = isInPaidGrace(transition, row) ? Infinity : withinMs
-  const ms = pack ? Math.min(graceMs(row.commit, row.ending?.cause), longestMs) : 0
+  const graceLimitMs = isInPaidGrace(transition, row) ? Infinity : withinMs
+  const stopGraceMs = pack ? Math.min(graceMs(row.commit, row.ending?.cause), graceLimitMs) : 0
   const goesOn = mayResume(row.commit, row.ending?.cause)
-  const saving = ms === 0 ? {} : { graceMs: ms, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
+  const graceFields =
+    stopGraceMs === 0 ? {} : { graceMs: stopGraceMs, ...(afterLead && { afterLead }), ...(goesOn && { goesOn }) }
   transition.effects.push({
     type: 'stopWork',
     lease: row.lease,
     epoch: row.epoch,
     pack,
     ...lostMemberFields(transition, row),
-    ...saving,
+    ...graceFields,
     ...(withinMs < Infinity && { withinMs })
   })
   transition.setTimer(timerKey('phase', row.lease), RESTOP_MS)
@@ -100,8 +119,8 @@ function lostMemberFields(transition: Transition, { lease }: LeaseRow): { lost?:
 }
 
 /**
- * The usage up to now: the signed part, and beyond it at most the ttl or the advance. What runs on after the lapse is not
- * billed.
+ * The usage so far: the signed part, plus at most the lease TTL or the advance payment. Time after the lease has lapsed
+ * is not billed.
  */
 function usageOf(transition: Transition, row: LeaseRow): Usage {
   const { monoMs } = transition.at
@@ -124,9 +143,9 @@ export function onStopped(transition: Transition, row: LeaseRow, report: Report 
     ending.usage &&
     transition.signed(receiptOf(transition, row, cause, withAdvancedGrace(transition, row, ending.usage)))
   const { output } = report
-  const more = { ...(ending.apart && { apart: ending.apart }), ...(report.lost && { lost: report.lost }) }
-  const end: LeaseEnd = { type: 'leaseEnd', job, attempt, epoch, cause, detail, output, receipt, ...more }
-  const about = {
+  const optionalFields = { ...(ending.apart && { apart: ending.apart }), ...(report.lost && { lost: report.lost }) }
+  const end: LeaseEnd = { type: 'leaseEnd', job, attempt, epoch, cause, detail, output, receipt, ...optionalFields }
+  const recordFields = {
     lease,
     epoch,
     end,
@@ -135,10 +154,12 @@ export function onStopped(transition: Transition, row: LeaseRow, report: Report 
     wall: transition.at.wallMs
   }
   transition.record(
-    report.log ? { type: 'provider/leaseEnded', ...about, log: report.log } : { type: 'provider/leaseEnded', ...about }
+    report.log
+      ? { type: 'provider/leaseEnded', ...recordFields, log: report.log }
+      : { type: 'provider/leaseEnded', ...recordFields }
   )
   transition.clearTimers(lease, 'beat')
-  transition.setTimer(timerKey('phase', lease), unansweredMs(row))
+  transition.setTimer(timerKey('phase', lease), unackedRetentionMs(row))
   sendEnd(transition, lease)
   for (const peer of Object.keys(transition.member(lease).tunnels)) transition.emit('tunnel:closed', row, { peer })
   transition.emit('work:stopped', row, { units: unitIds(row) })
@@ -156,8 +177,8 @@ export function onStopped(transition: Transition, row: LeaseRow, report: Report 
  */
 function whyEnded(ending: NonNullable<LeaseRow['ending']>, outOfMemory = ''): Pick<LeaseEnd, 'cause' | 'detail'> {
   const { cause, detail } = ending
-  const may = cause === EndCause.failed || cause === EndCause.runtimeFailed
-  return may && outOfMemory !== '' ? { cause: EndCause.outOfMemory, detail: outOfMemory } : { cause, detail }
+  const isFailure = cause === EndCause.failed || cause === EndCause.runtimeFailed
+  return isFailure && outOfMemory !== '' ? { cause: EndCause.outOfMemory, detail: outOfMemory } : { cause, detail }
 }
 
 function receiptOf(transition: Transition, row: LeaseRow, cause: EndCause, usage: Usage): UsageReceipt {
@@ -183,7 +204,7 @@ function receiptOf(transition: Transition, row: LeaseRow, cause: EndCause, usage
   }
 }
 
-/** Sends LeaseEnd to those that have not acknowledged it. */
+/** Sends LeaseEnd to the peers that have not acknowledged it. */
 export function sendEnd(transition: Transition, lease: string): void {
   const row = transition.row(lease)
   if (row?.phase !== LeasePhase.ended || row.end === undefined) return
@@ -196,8 +217,8 @@ export function sendEnd(transition: Transition, lease: string): void {
 /** LeaseEnd goes to the requester, and also to the lead for as long as the lead waits for members. */
 function endTargets(transition: Transition, row: LeaseRow): PeerId[] {
   const driver = row.commit?.driver
-  const late = transition.at.wallMs - (row.endedAt ?? 0) > STRAGGLERS_MS
-  const leadToNotify = driver === undefined || driver === transition.options.self || late ? [] : [driver]
+  const isPastLeadWait = transition.at.wallMs - (row.endedAt ?? 0) > STRAGGLERS_MS
+  const leadToNotify = driver === undefined || driver === transition.options.self || isPastLeadWait ? [] : [driver]
   return distinct([row.requester, ...leadToNotify])
 }
 
@@ -207,59 +228,63 @@ function endTargets(transition: Transition, row: LeaseRow): PeerId[] {
  */
 export function onLeaseEndAck(transition: Transition, row: LeaseRow, message: MessageOf<'leaseEndAck'>): void {
   const { from, body } = message
-  const known = from === row.requester || from === row.commit?.driver
-  if (row.phase !== LeasePhase.ended || body.epoch !== row.epoch || !known)
+  const isRequesterOrLead = from === row.requester || from === row.commit?.driver
+  if (row.phase !== LeasePhase.ended || body.epoch !== row.epoch || !isRequesterOrLead)
     return transition.drop(from, body, 'no such end')
   const signature = from === row.requester && row.end?.receipt ? body.signature : undefined
-  if (signature !== undefined && !isUnderOwnReceipt(transition, row, signature))
+  if (signature !== undefined && !isCountersignatureValid(transition, row, signature))
     return transition.drop(from, body, 'not the requester’s signature under this receipt')
   if (row.acked.includes(from) && (signature === undefined || row.signature !== undefined)) return
-  // LeaseEnd is repeated until the voucher comes, so a countersigned receipt of a channel is always a paid one.
+  // LeaseEnd is retransmitted until the voucher arrives, so with a payment channel a countersigned receipt is always
+  // paid.
   if (signature !== undefined && !checkReceiptPaid(transition, row, signature.body.receipt.body.unitMs))
     return transition.drop(from, body, 'the receipt is not paid')
-  const about = { lease: row.lease, epoch: row.epoch, by: from, dispute: body.dispute }
-  if (signature === undefined) transition.record({ type: 'provider/leaseAcked', ...about })
+  const recordFields = { lease: row.lease, epoch: row.epoch, by: from, dispute: body.dispute }
+  if (signature === undefined) transition.record({ type: 'provider/leaseAcked', ...recordFields })
   else {
     const worthMs = worthOfUse(row, signature)
     const { by, unitMs = 0 } = row.introduced ?? {}
     const introduced = by === undefined ? {} : { introduced: { by, to: from, at: transition.options.self, unitMs } }
-    transition.record({ type: 'provider/leaseAcked', ...about, signature, worthMs, ...introduced })
+    transition.record({ type: 'provider/leaseAcked', ...recordFields, signature, worthMs, ...introduced })
     reportIntroductionUse(transition, transition.row(row.lease) ?? row)
   }
-  if (signature) noteSpeeds(transition, noteIn(message))
+  if (signature) recordSpeedNotes(transition, extractSpeedNote(message))
   if (signature) transition.emit('receipt:countersigned', row, { unitMs: signature.body.receipt.body.unitMs })
   if (body.dispute !== '') transition.emit('receipt:disputed', row, { reason: body.dispute })
-  if (from === row.requester) transition.setTimer(timerKey('phase', row.lease), answerMs(row))
+  if (from === row.requester) transition.setTimer(timerKey('phase', row.lease), ackedRetentionMs(row))
   const waiting = endTargets(transition, row).some((peer) => peer !== from && !row.acked.includes(peer))
   if (!waiting) transition.clearTimers(row.lease, 'leaseEnd')
 }
 
 /** Whether the requester countersigned exactly the receipt that was sent. */
-function isUnderOwnReceipt(transition: Transition, row: LeaseRow, signature: Signed<ReceiptSignature>): boolean {
+function isCountersignatureValid(transition: Transition, row: LeaseRow, signature: Signed<ReceiptSignature>): boolean {
   const { receipt } = signature.body
   const sent = row.end?.receipt?.body
   if (sent === undefined || signature.from !== row.requester || receipt.from !== transition.options.self) return false
   // `unitTime` and `payment` need no comparison: this provider signed both receipts, and issues only one per lease.
-  const { unitTime: _, payment: _payment, ...own } = sent
-  return Object.entries(own).every(
-    ([field, value]) => String(receipt.body[field as keyof typeof own]) === String(value)
+  const { unitTime: _, payment: _payment, ...sentFields } = sent
+  return Object.entries(sentFields).every(
+    ([field, value]) => String(receipt.body[field as keyof typeof sentFields]) === String(value)
   )
 }
 
-/** How long an ended lease waits for its requester's answer. A short retention must not cancel the last payment. */
-export function unansweredMs({ grant, commit }: LeaseRow): number {
+/**
+ * How long an ended lease waits for its requester's acknowledgement. A short retention must not cancel the last
+ * payment.
+ */
+export function unackedRetentionMs({ grant, commit }: LeaseRow): number {
   return Math.max(commit?.terms.retentionMs ?? ANSWER_TTL_MS, grant.payment === undefined ? 0 : ANSWER_TTL_MS)
 }
 
 /**
- * How long an ended lease is kept after its requester has heard of the end. The lead does not take large outputs from the
- * other members, so the requester fetches them here.
+ * How long an ended lease is kept after its requester has acknowledged the end. The lead does not collect large outputs
+ * from the other members, so the requester downloads them from this provider.
  */
-export function answerMs({ end }: LeaseRow): number {
+export function ackedRetentionMs({ end }: LeaseRow): number {
   return Math.max(ANSWER_TTL_MS, Math.ceil((end?.output?.sizeBytes ?? 0) / SLOWEST_FETCH_BYTES_PER_MS))
 }
 
-/** Removes a lease when no repeated message about it can arrive any more. */
+/** Removes a lease once no retransmitted message about it can arrive any more. */
 export function forgetLease(transition: Transition, row: LeaseRow): void {
   transition.record({ type: 'provider/leaseForgotten', lease: row.lease, epoch: row.epoch })
   transition.clearTimers(row.lease, 'leaseEnd')
@@ -267,9 +292,9 @@ export function forgetLease(transition: Transition, row: LeaseRow): void {
 
 /**
  * Causes that are not the program's fault, and so give it a grace period. After a failure, its other processes are
- * ended immediately.
+ * killed immediately.
  */
-const SAVES: ReadonlySet<EndCause> = new Set([
+const GRACEFUL_CAUSES: ReadonlySet<EndCause> = new Set([
   EndCause.stopped,
   EndCause.termOver,
   EndCause.withdrawn,
@@ -283,10 +308,12 @@ const SAVES: ReadonlySet<EndCause> = new Set([
 /** Whether another attempt of the job may follow an end with this cause. */
 export function mayResume(commit: Commit | undefined, cause: EndCause | undefined): boolean {
   const isOver = cause === EndCause.stopped || cause === EndCause.termOver
-  return (commit?.minNodes ?? 0) > 0 && cause !== undefined && SAVES.has(cause) && !isOver
+  return (commit?.minNodes ?? 0) > 0 && cause !== undefined && GRACEFUL_CAUSES.has(cause) && !isOver
 }
 
 /** The grace period after an end with this cause. Jobs from older versions specify none, and get the default. */
 export function graceMs(commit: Commit | undefined, cause: EndCause | undefined): number {
-  return cause !== undefined && SAVES.has(cause) ? Math.min(commit?.terms.graceMs || GRACE_MS, MAX_GRACE_MS) : 0
+  return cause !== undefined && GRACEFUL_CAUSES.has(cause)
+    ? Math.min(commit?.terms.graceMs || GRACE_MS, MAX_GRACE_MS)
+    : 0
 }

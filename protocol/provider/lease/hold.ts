@@ -32,20 +32,21 @@ import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 /** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
 export function onAward(transition: Transition, message: MessageOf<'award'>): void {
   const { from, body } = message
-  const asking = { requester: from, job: body.job, attempt: body.attempt, ...roundOf(body) }
+  const request = { requester: from, job: body.job, attempt: body.attempt, ...roundOf(body) }
   const row = transition.row(leaseKey(body.job, body.attempt))
   const { round = 0 } = body
   // A spare of this attempt can become a replacement in it.
-  const isAskedAgain = row?.requester === from && row.phase === LeasePhase.over && round > (row.round ?? 0)
-  const known = isAskedAgain ? undefined : row
-  if (known !== undefined && known.requester === from) return transition.send(from, known.refusal ?? known.grant)
-  const attempt = awardKey(asking)
-  const before = transition.state.live.refused.find(({ key }) => key === attempt)
-  if (before !== undefined) return transition.send(from, before.refusal)
+  const isNewRound = row?.requester === from && row.phase === LeasePhase.over && round > (row.round ?? 0)
+  const existing = isNewRound ? undefined : row
+  if (existing !== undefined && existing.requester === from)
+    return transition.send(from, existing.refusal ?? existing.grant)
+  const refusalKey = awardKey(request)
+  const cached = transition.state.live.refused.find(({ key }) => key === refusalKey)
+  if (cached !== undefined) return transition.send(from, cached.refusal)
   expireHolds(transition)
-  const reason = known === undefined ? awardProblem(transition, message) : FOREIGN_JOB
-  if (reason !== undefined) return refuse(transition, asking, reason)
-  grantOrRefuse(transition, message, asking)
+  const reason = existing === undefined ? awardProblem(transition, message) : JOB_ID_CONFLICT
+  if (reason !== undefined) return refuse(transition, request, reason)
+  grantOrRefuse(transition, message, request)
 }
 
 function roundOf({ round }: Pick<Award, 'round'>): Pick<Award, 'round'> {
@@ -56,7 +57,7 @@ function awardKey({ requester, job, attempt, round }: Attempt & Pick<Award, 'rou
   return attemptKey(requester, job, attempt) + (round === undefined ? '' : `/${round}`)
 }
 
-const FOREIGN_JOB: RefusalReason = {
+const JOB_ID_CONFLICT: RefusalReason = {
   code: RefusalCode.badRequest,
   field: 'job',
   have: 'another requester’s job has this id'
@@ -82,7 +83,7 @@ function awardProblem(transition: Transition, message: MessageOf<'award'>): Refu
 const MAX_HOLDS = 4
 /** Caps the ended holds and leases that are remembered per requester. */
 const MAX_PAST_ROWS = 512
-/** Caps the cached answers to refused Awards. */
+/** Caps the cached refusals of Awards. */
 const MAX_REFUSED = 256
 /** Caps the unacknowledged LeaseEnds per requester. */
 const MAX_UNANSWERED_ENDS = 64
@@ -98,12 +99,12 @@ function isOverdue(transition: Transition, row: LeaseRow): boolean {
 
 /** Enforces per-requester quotas. Each hold costs a journal record, a network and a sandbox. */
 function quotaProblem(transition: Transition, requester: string, job: string): RefusalReason | undefined {
-  const own = rows(transition).filter((row) => row.requester === requester)
-  const held = own.filter((row) => row.phase === LeasePhase.held && row.job !== job).length
-  const past = own.filter((row) => row.phase === LeasePhase.over || row.phase === LeasePhase.ended)
+  const requesterRows = rows(transition).filter((row) => row.requester === requester)
+  const held = requesterRows.filter((row) => row.phase === LeasePhase.held && row.job !== job).length
+  const past = requesterRows.filter((row) => row.phase === LeasePhase.over || row.phase === LeasePhase.ended)
   const unanswered = past.filter((row) => row.phase === LeasePhase.ended && !row.acked.includes(requester)).length
-  const again = { code: RefusalCode.busy, retryAfterMs: HOLD_TTL_MS, final: false }
-  const busyFor = (field: string, have: string): RefusalReason => ({ ...again, field, have })
+  const retryable = { code: RefusalCode.busy, retryAfterMs: HOLD_TTL_MS, final: false }
+  const busyFor = (field: string, have: string): RefusalReason => ({ ...retryable, field, have })
   if (held >= MAX_HOLDS) return busyFor('holds', `${held} holds that wait for a Commit`)
   if (unanswered >= MAX_UNANSWERED_ENDS) return busyFor('leaseEnd', `${unanswered} LeaseEnds that wait for an answer`)
   const unpaid = past.filter((row) => isOverdue(transition, row)).length
@@ -113,41 +114,42 @@ function quotaProblem(transition: Transition, requester: string, job: string): R
 }
 
 /**
- * Refuses an Award and remembers the answer for repeats. Refusals of invalid requests and of requesters that are not
- * allowed are not remembered, because these could fill the memory.
+ * Refuses an Award and caches the refusal for retransmissions. Refusals of invalid requests and of requesters that are
+ * not allowed are not cached, because these could fill the memory.
  */
-function refuse(transition: Transition, asking: Attempt, reason: RefusalReason): void {
-  const { requester, job, attempt } = asking
-  const answer = refusal('award', { job, attempt }, reason)
+function refuse(transition: Transition, request: Attempt, reason: RefusalReason): void {
+  const { requester, job, attempt } = request
+  const response = refusal('award', { job, attempt }, reason)
   if (reason.code !== RefusalCode.notAllowed && reason.code !== RefusalCode.badRequest) {
-    const key = awardKey(asking)
-    const before = transition.state.live.refused.slice(1 - MAX_REFUSED)
-    transition.updateLive({ refused: [...before, { key, refusal: answer, mono: transition.at.monoMs }] })
+    const key = awardKey(request)
+    const recentRefusals = transition.state.live.refused.slice(1 - MAX_REFUSED)
+    transition.updateLive({ refused: [...recentRefusals, { key, refusal: response, mono: transition.at.monoMs }] })
   }
-  transition.send(requester, answer)
+  transition.send(requester, response)
 }
 
-function grantOrRefuse(transition: Transition, message: MessageOf<'award'>, asking: Attempt): void {
+function grantOrRefuse(transition: Transition, message: MessageOf<'award'>, request: Attempt): void {
   const settings = transition.state.live.settings as ProviderSettings
   const { needs } = message.body
   const older = rows(transition).find(
-    (row) => row.job === asking.job && isPreemptibleBy(transition, row, asking) && isOlder(row, asking)
+    (row) => row.job === request.job && isPreemptibleBy(transition, row, request) && isOlder(row, request)
   )
   if (older !== undefined) dropHold(transition, older, RefusalCode.superseded, 'hold:released')
-  const isWeak = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, asking)
-  const units = unitsFor(transition, settings, asking, needs) ?? unitsFor(transition, settings, asking, needs, isWeak)
+  const isPreemptible = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, request)
+  const units =
+    unitsFor(transition, settings, request, needs) ?? unitsFor(transition, settings, request, needs, isPreemptible)
   if (units !== undefined) {
-    const introduced = endWait(transition, asking, units)
-    for (const row of displacedBy(transition, settings, units, isWeak))
+    const introduced = endWait(transition, request, units)
+    for (const row of displacedBy(transition, settings, units, isPreemptible))
       dropHold(transition, row, RefusalCode.preempted, 'hold:preempted')
     return grantHold(transition, message, units, message.body.payment === undefined ? introduced : undefined)
   }
   reclaimOrphans(transition, message, settings)
-  refuse(transition, asking, busyReason(transition, asking))
+  refuse(transition, request, busyReason(transition, request))
 }
 
-function isOlder(row: LeaseRow, asking: Attempt): boolean {
-  return row.requester === asking.requester && row.attempt < asking.attempt
+function isOlder(row: LeaseRow, request: Attempt): boolean {
+  return row.requester === request.requester && row.attempt < request.attempt
 }
 
 function grantHold(
@@ -161,7 +163,7 @@ function grantHold(
   const channel = channelOf(transition, message)
   const voucher = channel && accountOf(transition.state.table, channel).voucher
   const settings = transition.state.live.settings as ProviderSettings
-  const wanted = new Set(units.map(({ unit }) => unit))
+  const grantedUnitIds = new Set(units.map(({ unit }) => unit))
   const epoch = nextEpoch(transition)
   const lease = leaseKey(job, attempt)
   const grant: LeaseGrant = {
@@ -181,10 +183,10 @@ function grantHold(
     ...absenceFor(transition, from),
     ...(introduced === undefined ? {} : { introducedBy: introduced.by })
   }
-  const about = { lease, epoch, job, attempt, requester: from, name, trace, grant }
+  const holdFields = { lease, epoch, job, attempt, requester: from, name, trace, grant }
   transition.record({
     type: 'provider/holdGranted',
-    ...about,
+    ...holdFields,
     ...(channel && { channel }),
     needs,
     archive,
@@ -196,24 +198,24 @@ function grantHold(
   transition.send(from, grant)
   const shared = sharedUnit(settings, needs)
   const [slot] = units
-  const place = shared === undefined || slot === undefined ? { units } : { units: [shared], slot }
-  const work = { lease, epoch, requester: from, ...place, archive, job, attempt, trace, egress: needs.egress }
+  const unitFields = shared === undefined || slot === undefined ? { units } : { units: [shared], slot }
+  const work = { lease, epoch, requester: from, ...unitFields, archive, job, attempt, trace, egress: needs.egress }
   const python = needs.python === '' ? {} : { python: minorVersion(needs.python) }
-  const patch = body.groupList === undefined ? {} : { groupList: body.groupList }
+  const groupListField = body.groupList === undefined ? {} : { groupList: body.groupList }
   transition.effects.push({
     type: 'prepareWork',
     ...work,
     ...python,
-    ...patch,
+    ...groupListField,
     ...(needs.ray === NO_RAY ? { withoutRay: true } : {})
   })
   transition.setTimer(timerKey('phase', lease), HOLD_TTL_MS)
-  transition.emit('hold:granted', about, { peer: from, units: [...wanted], holdTtlMs: HOLD_TTL_MS })
-  transition.emit('work:preparing', about, { units: [...wanted] })
+  transition.emit('hold:granted', holdFields, { peer: from, units: [...grantedUnitIds], holdTtlMs: HOLD_TTL_MS })
+  transition.emit('work:preparing', holdFields, { units: [...grantedUnitIds] })
 }
 
-/** Ends of a hold that the requester cannot foresee: preemption, or a failed preparation. */
-const TOLD_AT_ONCE: readonly RefusalCode[] = [RefusalCode.preempted, RefusalCode.noRuntime]
+/** Reasons for ending a hold that the requester cannot foresee: preemption, or a failed preparation. */
+const CODES_TO_NOTIFY: readonly RefusalCode[] = [RefusalCode.preempted, RefusalCode.noRuntime]
 
 /**
  * Ends a hold. Its units are free at once and its preparation is stopped. The requester is told if it cannot know the
@@ -222,16 +224,16 @@ const TOLD_AT_ONCE: readonly RefusalCode[] = [RefusalCode.preempted, RefusalCode
 export function dropHold(transition: Transition, row: LeaseRow, code: RefusalCode, event: string, have = ''): void {
   const { lease, epoch } = row
   const final = code === RefusalCode.noRuntime
-  const answer: Refusal = refusal('award', row, { code, field: 'hold', asked: lease, have, final })
-  transition.record({ type: 'provider/holdOver', lease, epoch, refusal: answer, mono: transition.at.monoMs })
+  const response: Refusal = refusal('award', row, { code, field: 'hold', asked: lease, have, final })
+  transition.record({ type: 'provider/holdOver', lease, epoch, refusal: response, mono: transition.at.monoMs })
   transition.clearTimers(lease, 'phase')
-  if (TOLD_AT_ONCE.includes(code)) transition.send(row.requester, answer)
+  if (CODES_TO_NOTIFY.includes(code)) transition.send(row.requester, response)
   transition.effects.push({ type: 'stopWork', lease, epoch, pack: false })
   transition.setTimer(timerKey('phase', lease), ANSWER_TTL_MS)
   transition.emit(event, row, { units: unitIds(row), code })
 }
 
-/** Ends holds whose time is over, even if their timers are late (I8). */
+/** Ends expired holds, even if their timers are late (I8). */
 export function expireHolds(transition: Transition): void {
   for (const row of rows(transition)) {
     if (row.phase !== LeasePhase.held || transition.at.monoMs - row.heldMono < HOLD_TTL_MS) continue
@@ -240,13 +242,13 @@ export function expireHolds(transition: Transition): void {
 }
 
 /**
- * Ends lapsed leases that had no signature for `orphanMs` if this Award needs their units. The Award itself is refused,
- * since the old work must end first.
+ * If this Award needs their units, ends lapsed leases whose requester has signed nothing for `orphanMs`. The Award
+ * itself is refused, since the old work must end first.
  */
 function reclaimOrphans(transition: Transition, { body }: MessageOf<'award'>, settings: ProviderSettings): void {
-  const yields = (row: LeaseRow): boolean => isOrphan(transition, row)
-  const chosen = allocate(settings, body.needs, takenUnits(transition, [], yields)) ?? []
-  for (const row of displacedBy(transition, settings, chosen, yields)) {
+  const isReclaimable = (row: LeaseRow): boolean => isOrphan(transition, row)
+  const chosen = allocate(settings, body.needs, takenUnits(transition, [], isReclaimable)) ?? []
+  for (const row of displacedBy(transition, settings, chosen, isReclaimable)) {
     endLease(transition, row, EndCause.lapsed, 'its units were asked for after it had lapsed')
   }
 }
@@ -263,8 +265,8 @@ export function nextEpoch(transition: Transition): number {
 
 /** Learns of epochs above the journal's from nested messages. Only those that this node signed itself are trusted. */
 export function noteOwnEpochs(transition: Transition, { body }: Signed<Message>): void {
-  const own = signedParts(body).filter(({ from }) => from === transition.options.self)
-  const epoch = Math.max(0, ...own.map((part) => part.body.epoch))
+  const selfSigned = signedParts(body).filter(({ from }) => from === transition.options.self)
+  const epoch = Math.max(0, ...selfSigned.map((part) => part.body.epoch))
   if (epoch <= Math.max(transition.state.table.epoch, transition.state.live.epochSeen ?? 0)) return
   transition.updateLive({ epochSeen: epoch })
 }

@@ -27,12 +27,12 @@ const MAX_EARLY_OFFERS = 64
 const SECRET_BYTES = 32
 const NO_TOKEN = new Uint8Array(0)
 
-/** Keys and device exist. The sandbox may still be starting. */
+/** The WireGuard keys and device now exist. The sandbox may still be starting. */
 export function onPrepared(transition: Transition, row: LeaseRow, report: Report & { type: 'prepared' }): void {
   const { lease } = row
   if (transition.member(lease).prepared !== undefined || (row.phase !== LeasePhase.held && !isLive(row.phase))) return
   const { publicKey, endpoints } = report
-  // Requesters up to 0.3.0 send no `isolation`, and count on a mesh that carries UDP too.
+  // Requesters up to version 0.3.0 send no `isolation`, and expect a mesh that also carries UDP.
   const hints = pathHints(row.needs.isolation === undefined ? { ...report, streams: 0 } : report)
   transition.updateMember(lease, { prepared: { publicKey, endpoints, ...hints } })
   transition.span(row, 'sandbox', row.heldMono)
@@ -47,9 +47,17 @@ export function settleMesh(transition: Transition, lease: string): void {
   if (row?.commit === undefined || row.phase !== LeasePhase.leased || !prepared || joinedMono !== undefined) return
   const { members, head } = row.commit
   const { self } = transition.options
-  const named = members.map(meshMember)
-  const proof = commitBytes === undefined ? {} : { commit: commitBytes }
-  transition.effects.push({ type: 'joinMesh', lease, epoch: row.epoch, self, members: named, head, ...proof })
+  const meshMembers = members.map(meshMember)
+  const commitField = commitBytes === undefined ? {} : { commit: commitBytes }
+  transition.effects.push({
+    type: 'joinMesh',
+    lease,
+    epoch: row.epoch,
+    self,
+    members: meshMembers,
+    head,
+    ...commitField
+  })
   const token = head === self ? { token: transition.at.rng.bytes(SECRET_BYTES) } : {}
   transition.updateMember(lease, { joinedMono: transition.at.monoMs, earlyOffers: {}, ...token })
   addTunnels(transition, lease, members)
@@ -60,7 +68,7 @@ export function meshMember({ peer, index, name, replaces }: Member): MeshMember 
   return { peer, index, name, ...(replaces === undefined ? {} : { replaces }) }
 }
 
-/** Begins a tunnel to each of these members that is not lost. */
+/** Starts setting up a tunnel to each of these members that is not lost. */
 export function addTunnels(transition: Transition, lease: string, members: readonly Member[]): void {
   const { lost, tunnels } = transition.member(lease)
   const others = members.filter(({ peer }) => peer !== transition.options.self && !lost.includes(peer))
@@ -89,28 +97,29 @@ export function sendOffer(transition: Transition, lease: string, peer: PeerId): 
 }
 
 /**
- * At the responder: opens the tunnel, and answers once its device has the peer. A repeated offer gets another answer.
+ * At the responder: opens the tunnel, and sends TunnelAnswer once the peer is configured on the WireGuard device. A
+ * repeated offer is answered again.
  */
 export function onTunnelOffer(transition: Transition, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
   const { from, body } = message
   const { lease } = row
   const state = transition.member(lease)
-  if (state.joinedMono === undefined) return keepEarlyOffer(transition, row, message)
+  if (state.joinedMono === undefined) return bufferEarlyOffer(transition, row, message)
   const tunnel = state.tunnels[from]
   if (!isLive(row.phase) || tunnel === undefined || tunnel.initiate || body.epoch !== epochOf(row.commit, from))
     return transition.drop(from, body, 'not from the pair’s initiator under its epoch')
-  if (isOpen(tunnel.phase)) return answerAgain(transition, row, tunnel)
-  if (move(transition, lease, tunnel, 'offered', body.presharedKey)) openTunnel(transition, row, from, body)
+  if (isOpen(tunnel.phase)) return resendAnswer(transition, row, tunnel)
+  if (advanceTunnel(transition, lease, tunnel, 'offered', body.presharedKey)) openTunnel(transition, row, from, body)
 }
 
 /** A repeated offer means that the initiator has not opened its side yet, so the packet timeout restarts. */
-function answerAgain(transition: Transition, row: LeaseRow, tunnel: Tunnel): void {
+function resendAnswer(transition: Transition, row: LeaseRow, tunnel: Tunnel): void {
   if (tunnel.phase === TunnelPhase.open)
     replaceTunnel(transition, row.lease, { ...tunnel, openMono: transition.at.monoMs })
   sendAnswer(transition, row, tunnel.peer)
 }
 
-function keepEarlyOffer(transition: Transition, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
+function bufferEarlyOffer(transition: Transition, row: LeaseRow, message: MessageOf<'tunnelOffer'>): void {
   const { earlyOffers: early } = transition.member(row.lease)
   if (row.phase !== LeasePhase.held && row.phase !== LeasePhase.leased) return
   if (Object.keys(early).length >= MAX_EARLY_OFFERS && early[message.from] === undefined) return
@@ -122,7 +131,7 @@ export function onTunnelAnswer(transition: Transition, row: LeaseRow, { from, bo
   const tunnel = transition.member(row.lease).tunnels[from]
   if (!isLive(row.phase) || !tunnel?.initiate || body.epoch !== epochOf(row.commit, from))
     return transition.drop(from, body, 'not from the pair’s responder under its epoch')
-  if (!move(transition, row.lease, tunnel, 'answered', tunnel.presharedKey)) return
+  if (!advanceTunnel(transition, row.lease, tunnel, 'answered', tunnel.presharedKey)) return
   transition.clearTimer(timerKey('offer', row.lease, from))
   openTunnel(transition, row, from, body)
 }
@@ -165,7 +174,8 @@ export function onTunnelOpen(transition: Transition, row: LeaseRow, peer: PeerId
   const tunnel = transition.member(row.lease).tunnels[peer]
   if (tunnel?.phase === TunnelPhase.open)
     return replaceTunnel(transition, row.lease, { ...tunnel, openMono: transition.at.monoMs })
-  if (!isLive(row.phase) || !tunnel || !move(transition, row.lease, tunnel, 'opened', tunnel.presharedKey)) return
+  if (!isLive(row.phase) || !tunnel || !advanceTunnel(transition, row.lease, tunnel, 'opened', tunnel.presharedKey))
+    return
   transition.emit('tunnel:opened', row, { peer })
   if (!tunnel.initiate) sendAnswer(transition, row, peer)
 }
@@ -173,7 +183,8 @@ export function onTunnelOpen(transition: Transition, row: LeaseRow, peer: PeerId
 /** The first authenticated packet has arrived: the two members reach each other. */
 export function onTunnelUp(transition: Transition, row: LeaseRow, peer: PeerId): void {
   const tunnel = transition.member(row.lease).tunnels[peer]
-  if (!isLive(row.phase) || !tunnel || !move(transition, row.lease, tunnel, 'packet', tunnel.presharedKey)) return
+  if (!isLive(row.phase) || !tunnel || !advanceTunnel(transition, row.lease, tunnel, 'packet', tunnel.presharedKey))
+    return
   transition.emit('tunnel:up', row, { peer })
   checkMeshed(transition, row)
 }
@@ -190,7 +201,8 @@ function ownToken(transition: Transition, row: LeaseRow): Uint8Array {
   return row.commit?.head === transition.options.self ? (transition.member(row.lease).token ?? NO_TOKEN) : NO_TOKEN
 }
 
-function move(
+/** Applies an event to the tunnel's state machine. Returns false if the event has no effect in the current phase. */
+function advanceTunnel(
   transition: Transition,
   lease: string,
   tunnel: Tunnel,

@@ -1,4 +1,4 @@
-/** A stopping lease whose requester pays for its grace period: what is billed, and how long the program may go on. */
+/** Paid grace periods: how a stopping lease is billed, and how long its program may keep running. */
 import { ASK_EVERY_MS, MAX_GRACE_MS } from '../../limits.ts'
 import { billedGraceMs, KILL_UNPAID_MS, sellsGrace } from '../../fit/paid-grace.ts'
 import { LeasePhase } from '../lease-phases.ts'
@@ -6,7 +6,7 @@ import type { LeaseRow, Usage } from '../state.ts'
 import { timerKey, type Transition } from '../transition.ts'
 import { advanceMs, elapsedUnitMs, unsignedMs } from '../units.ts'
 
-/** How long a stopped program may still run without another renewal. */
+/** How much longer a stopping program may run without another renewal. */
 export function unpaidLeftMs(transition: Transition, row: LeaseRow): number {
   if (row.grant.payment === undefined) return Infinity
   const advanceLeftMs =
@@ -15,7 +15,7 @@ export function unpaidLeftMs(transition: Transition, row: LeaseRow): number {
   return Math.max(0, Math.floor(KILL_UNPAID_MS + coveredMs))
 }
 
-/** Does nothing unless both sides have agreed to it. */
+/** Starts a paid grace period, if both the requester and the provider have agreed to one. */
 export function beginPaidGrace(transition: Transition, row: LeaseRow, graceMs: number): void {
   if (graceMs === 0 || row.commit?.terms.paysGrace !== true || !sellsGrace(row.grant)) return
   transition.updateMember(row.lease, { graceEndMono: transition.at.monoMs + graceMs })
@@ -32,11 +32,14 @@ export function billableUnitMs(transition: Transition, row: LeaseRow): number {
   const { endingMono, graceEndMono } = transition.member(row.lease)
   if (graceEndMono === undefined) return elapsedUnitMs(transition, row)
   const ranMs = endingMono - (row.startedMono ?? endingMono)
-  const savedMs = Math.min(transition.at.monoMs, graceEndMono) - endingMono
-  return row.grant.units.length * (ranMs + billedGraceMs(savedMs))
+  const graceElapsedMs = Math.min(transition.at.monoMs, graceEndMono) - endingMono
+  return row.grant.units.length * (ranMs + billedGraceMs(graceElapsedMs))
 }
 
-/** Asks often, because the free part has used up most of the unpaid time, and only signed time is billed. */
+/**
+ * Requests a renewal during the grace period. Retries often, because the free part of that period has used up most of
+ * the allowed unpaid time, and only signed time is billed.
+ */
 export function askGraceRenewal(transition: Transition, row: LeaseRow): void {
   if (!isInPaidGrace(transition, row)) return
   const { lease, job, attempt, epoch } = row
@@ -53,7 +56,7 @@ export function onGraceOver(transition: Transition, { lease }: LeaseRow): void {
     transition.updateMember(lease, { graceEndMono: Math.min(graceEndMono, transition.at.monoMs) })
 }
 
-/** Adds the part of the grace period that the advance pays for, since it needs no renewal. */
+/** Adds to the usage the part of the grace period that the advance payment covers, since it needs no renewal. */
 export function withAdvancedGrace(transition: Transition, row: LeaseRow, usage: Usage): Usage {
   if (transition.member(row.lease).graceEndMono === undefined) return usage
   const { length } = row.grant.units

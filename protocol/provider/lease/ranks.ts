@@ -1,12 +1,15 @@
-/** With `perNode` every member runs the command: the rank of a member, and the start of its process. */
+/** Assigns ranks and starts a member's process in `perNode` jobs, where every member runs the command. */
 import type { Commit, PeerId } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 
-/** A member's place in the signed list, from 0. The head is the first, so it has rank 0. */
+/**
+ * A member's zero-based position in the signed member list. The head is first, so it has rank 0. A replacement has the
+ * rank of the member that it replaces.
+ */
 export function rankOf(commit: Commit, peer: PeerId): number {
-  const place = commit.members.findIndex((member) => member.peer === peer)
-  return commit.members[place]?.replaces ?? place
+  const position = commit.members.findIndex((member) => member.peer === peer)
+  return commit.members[position]?.replaces ?? position
 }
 
 /** Starts this member's own process. The caller has just journalled Started, so this happens once (I7). */
@@ -15,7 +18,7 @@ export function startRank(transition: Transition, { lease, epoch, requester }: L
   transition.effects.push({ type: 'startProgram', lease, epoch, command: commit.command, requester, rank })
 }
 
-/** The rank for events about a process, if there is more than one. */
+/** The `rank` field for process events. It is set only if every member runs a process. */
 export function rankField(transition: Transition, commit: Commit): { rank?: number } {
   return commit.perNode ? { rank: rankOf(commit, transition.options.self) } : {}
 }

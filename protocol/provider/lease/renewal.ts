@@ -1,4 +1,4 @@
-/** Renewals of a running lease: how they are accepted and asked for, and what happens without them. */
+/** Accepts and requests renewals of a running lease, and handles a lease that gets none. */
 import { ASK_EVERY_MS, DEFAULT_TERMS, MAX_ASK_ROUND_MS, ORPHAN_CHECK_MS, RENEWAL_LATE_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
 import { endLease, endUnpaid, stopWork } from './ending.ts'
@@ -12,8 +12,8 @@ import { askGraceRenewal, billableUnitMs, isInPaidGrace } from './paid-grace.ts'
 import { ADVANCE_USED_UP } from '../../fit/advance.ts'
 
 /**
- * Accepts a renewal if it is the newest of its signer, signs for more than before, and leaves less than the lease's ttl
- * unsigned. At most the time since Started counts.
+ * Accepts a renewal if it is its signer's newest, covers more usage than before, and leaves less than the lease's TTL
+ * unsigned. Usage is capped at the time since Started.
  */
 export function onLeaseRenew(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'leaseRenew'>): void {
   const problem = renewalProblem(transition, row, from, body)
@@ -23,7 +23,7 @@ export function onLeaseRenew(transition: Transition, row: LeaseRow, { from, body
   const unitMs = Math.min(body.unitMs, billableUnitMs(transition, row))
   if (!hasVoucherFor(transition, row, unitMs)) return transition.drop(from, body, 'no voucher pays for it')
   if (!hasDepositFor(transition, row, unitMs)) {
-    // The deposit may have been topped up. The next RenewAsk brings this renewal again.
+    // The deposit may have been topped up. The requester resends this renewal after the next RenewAsk.
     readDeposit(transition, row)
     return transition.drop(from, body, 'the deposit does not cover it')
   }
@@ -37,7 +37,7 @@ export function onLeaseRenew(transition: Transition, row: LeaseRow, { from, body
     mono: transition.at.monoMs
   })
   transition.emit(revived ? 'lease:revived' : 'lease:renewed', row, { units: unitIds(row), peer: from, unitMs })
-  // Repeating the stop moves its deadline.
+  // Requesting the stop again extends its deadline.
   if (row.phase === LeasePhase.stopping) return stopWork(transition, transition.row(lease) ?? row, true)
   transition.clearTimers(lease, 'orphan')
   startRenewalTimers(transition, row)
@@ -50,13 +50,13 @@ function renewalProblem(
   body: MessageOf<'leaseRenew'>['body']
 ): string | undefined {
   const { numbers, unitMs } = row.renewals
-  const most = billableUnitMs(transition, row)
+  const maxUnitMs = billableUnitMs(transition, row)
   if (!isRunning(row.phase) && !isInPaidGrace(transition, row)) return 'the lease is not running'
   if (body.epoch !== row.epoch) return 'another epoch'
   if (!signersOf(transition, row).includes(from)) return 'not the requester nor a delegate'
   if (body.number <= (numbers[from] ?? 0)) return 'not above the last number of this signer'
-  if (Math.min(body.unitMs, most) <= unitMs) return 'no more than what was signed before'
-  if (most - body.unitMs >= maxUnsignedUnitMs(transition, row)) return 'leaves more than the lease’s ttl unsigned'
+  if (Math.min(body.unitMs, maxUnitMs) <= unitMs) return 'no more than what was signed before'
+  if (maxUnitMs - body.unitMs >= maxUnsignedUnitMs(transition, row)) return 'leaves more than the lease’s ttl unsigned'
   return undefined
 }
 
@@ -64,8 +64,8 @@ function renewalProblem(
 export function startRenewalTimers(transition: Transition, { lease }: LeaseRow): void {
   const row = transition.row(lease)
   if (row?.commit === undefined) return
-  const longestMs = row.grant.payment === undefined ? Infinity : DEFAULT_TERMS.renewEveryMs
-  const renewEveryMs = Math.min(row.commit.terms.renewEveryMs, longestMs)
+  const maxIntervalMs = row.grant.payment === undefined ? Infinity : DEFAULT_TERMS.renewEveryMs
+  const renewEveryMs = Math.min(row.commit.terms.renewEveryMs, maxIntervalMs)
   const unsigned = unsignedMs(transition, row)
   transition.setTimer(timerKey('lapse', lease), untilLapseMs(transition, row))
   transition.setTimer(timerKey('late', lease), Math.max(ASK_EVERY_MS, renewEveryMs + RENEWAL_LATE_MS - unsigned))
@@ -81,14 +81,14 @@ export function askRenewal(transition: Transition, row: LeaseRow): void {
   if (!isRunning(row.phase)) return askGraceRenewal(transition, row)
   const { lease, job, attempt, epoch } = row
   const signers = signersOf(transition, row)
-  const { renewAsks: asked } = transition.member(lease)
-  const to = signers[asked % signers.length] ?? row.requester
+  const { renewAsks: askCount } = transition.member(lease)
+  const to = signers[askCount % signers.length] ?? row.requester
   transition.send(to, { type: 'renewAsk', job, attempt, epoch, unitMs: elapsedUnitMs(transition, row) })
-  transition.updateMember(lease, { renewAsks: asked + 1 })
-  const round = Math.floor(asked / signers.length)
-  // Without an advance, a paid lease has too little time left to back off.
+  transition.updateMember(lease, { renewAsks: askCount + 1 })
+  const round = Math.floor(askCount / signers.length)
+  // Without an advance payment, a paid lease has too little time left to back off.
   const hasTime = row.grant.payment === undefined || untilLapseMs(transition, row) > leaseTtlMs(row) + MAX_ASK_ROUND_MS
-  const roundEnds = hasTime && (asked + 1) % signers.length === 0
+  const roundEnds = hasTime && (askCount + 1) % signers.length === 0
   transition.setTimer(
     timerKey('late', lease),
     roundEnds ? Math.min(MAX_ASK_ROUND_MS, ASK_EVERY_MS * 2 ** Math.min(round, 8)) : ASK_EVERY_MS
@@ -98,12 +98,15 @@ export function askRenewal(transition: Transition, row: LeaseRow): void {
 /** If the peer that was asked last refuses, the next one is asked at once. */
 export function onAskRefused(transition: Transition, row: LeaseRow, from: PeerId): void {
   const signers = signersOf(transition, row)
-  const { renewAsks: asked } = transition.member(row.lease)
-  const wasLast = asked > 0 && signers[(asked - 1) % signers.length] === from
-  if (wasLast && asked % signers.length !== 0) askRenewal(transition, row)
+  const { renewAsks: askCount } = transition.member(row.lease)
+  const wasAskedLast = askCount > 0 && signers[(askCount - 1) % signers.length] === from
+  if (wasAskedLast && askCount % signers.length !== 0) askRenewal(transition, row)
 }
 
-/** Delegates sign neither for money nor for their own lease. A requester may sign for its own provider. */
+/**
+ * The peers that may sign renewals. Delegates cannot sign for a paid lease or for their own lease. A requester may sign
+ * even if it is also the provider.
+ */
 function signersOf(transition: Transition, row: LeaseRow): PeerId[] {
   if (row.grant.payment !== undefined) return [row.requester]
   const delegates = (row.commit?.delegates ?? []).filter((peer) => peer !== transition.options.self)
@@ -132,9 +135,9 @@ function unpaidDetail(transition: Transition, row: LeaseRow): string {
 export function checkOrphan(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return
   const { terms, driver } = row.commit
-  const heard = transition.member(row.lease).heard[driver] ?? row.startedMono ?? transition.at.monoMs
-  const alone = driver !== transition.options.self && transition.at.monoMs - heard >= terms.orphanMs
-  if (alone)
+  const heardMono = transition.member(row.lease).heard[driver] ?? row.startedMono ?? transition.at.monoMs
+  const isAbandoned = driver !== transition.options.self && transition.at.monoMs - heardMono >= terms.orphanMs
+  if (isAbandoned)
     return endLease(transition, row, EndCause.lapsed, 'neither a signature nor the driver’s member for orphanMs')
   transition.setTimer(timerKey('orphan', row.lease), ORPHAN_CHECK_MS)
 }

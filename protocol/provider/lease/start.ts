@@ -1,4 +1,7 @@
-/** A member's steps from the mesh to Started: Ray, Ready, the wait for the others, and Withdraw. */
+/**
+ * Takes a member from a connected mesh to Started: starts Ray, sends Ready, waits for the others, and sends Withdraw on
+ * a timeout.
+ */
 import { WITHDRAW_MS } from '../../limits.ts'
 import type { MessageOf, Signed } from '../../messages/messages.ts'
 import { EndCause, type Lease } from '../../messages/messages.ts'
@@ -24,14 +27,14 @@ export function settleWork(transition: Transition, lease: string): void {
   if (row?.phase !== LeasePhase.leased || !row.commit || joinedMono === undefined || work !== 'none' || !token) return
   const { head } = row.commit
   const isHead = head === transition.options.self
-  const toHead = tunnels[head]
-  if (!isHead && (toHead === undefined || !isOpen(toHead.phase))) return
+  const headTunnel = tunnels[head]
+  if (!isHead && (headTunnel === undefined || !isOpen(headTunnel.phase))) return
   transition.effects.push({ type: 'startWork', lease, epoch: row.epoch, role: isHead ? 'head' : 'worker', token })
   transition.updateMember(lease, { work: 'starting', workMono: transition.at.monoMs })
   transition.emit('work:started', row, { units: unitIds(row), role: isHead ? 'head' : 'worker' })
 }
 
-/** Ray runs on this member. */
+/** Ray is now running on this member. */
 export function onWorkReady(transition: Transition, row: LeaseRow): void {
   const { work, workMono } = transition.member(row.lease)
   if (work !== 'starting' || !isLive(row.phase)) return
@@ -113,20 +116,20 @@ function confirmStarted(transition: Transition, row: LeaseRow): void {
 /** After Started: starts the timers for the term, the lapse and a late renewal. */
 export function startRunningTimers(transition: Transition, row: LeaseRow): void {
   if (row.commit === undefined) return
-  // The owner's limit caps jobs that declare no duration.
+  // The provider's `maxTermMs` caps jobs that declare no duration.
   const { maxTermMs = Infinity } = transition.state.live.settings ?? {}
   transition.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, maxTermMs))
   startRenewalTimers(transition, row)
 }
 
 /** Whether this is the peer's own lease in the same attempt, with the epoch of its grant and the same Commit. */
-export function isLeaseOf(about: LeaseRow | Gang, peer: string, { from, body }: Signed<Lease>): boolean {
-  const member = about.commit?.members.find((each) => each.peer === peer)
-  if (member === undefined || from !== peer || body.commit !== about.digest) return false
-  return body.job === about.job && body.attempt === about.attempt && body.epoch === member.grant.body.epoch
+export function isLeaseOf(local: LeaseRow | Gang, peer: string, { from, body }: Signed<Lease>): boolean {
+  const member = local.commit?.members.find((each) => each.peer === peer)
+  if (member === undefined || from !== peer || body.commit !== local.digest) return false
+  return body.job === local.job && body.attempt === local.attempt && body.epoch === member.grant.body.epoch
 }
 
-/** There was no Started within `phaseTimeoutMs`. Asks the lead to cancel Ready. */
+/** Started did not arrive within `phaseTimeoutMs`. Asks the lead to cancel this member's Ready. */
 export function withdraw(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.leased || row.commit === undefined) return
   const { lease, epoch } = row
@@ -145,7 +148,7 @@ export function sendWithdraw(transition: Transition, lease: string): void {
   transition.scheduleRepeat(timerKey('withdraw', lease))
 }
 
-/** The lead agrees: nothing was started, and nothing is billed. */
+/** The lead has accepted the Withdraw: nothing was started, and nothing is billed. */
 export function onWithdrawn(transition: Transition, row: LeaseRow, from: string): void {
   if (row.phase !== LeasePhase.withdrawing || from !== row.commit?.driver) return
   endLease(transition, row, EndCause.withdrawn, 'not started within the phase timeout')

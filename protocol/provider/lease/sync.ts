@@ -1,4 +1,4 @@
-/** Passes on what the training processes of a job with `needs.sync` report (README, section 9.6). */
+/** Forwards the status that the training processes of a job with `needs.sync` report (README, section 9.6). */
 import type { MessageOf, PeerId } from '../../messages/messages.ts'
 import { mergeSync, NO_SYNC, type SyncEvent, type SyncState } from '../../messages/sync.ts'
 import type { Gang, LeaseRow } from '../state.ts'
@@ -20,10 +20,10 @@ export function onSyncReported(transition: Transition, row: LeaseRow, reported: 
   if (row.needs.sync === undefined || !isRunning(row.phase)) return
   if (reported.event === 'started' && survivesLosses(row.needs) && row.resilient !== true)
     transition.record({ type: 'provider/leaseResilient', lease: row.lease, epoch: row.epoch })
-  const before = syncOf(transition, row.lease)
+  const previous = syncOf(transition, row.lease)
   noteSync(transition, row.lease, transition.options.self, { ...NO_SYNC, ...updateOf(transition, row, reported) })
-  // The state is bounded, and so is the number of messages that a program can cause.
-  if (JSON.stringify(before) !== JSON.stringify(syncOf(transition, row.lease))) sendSyncStatus(transition, row)
+  // Send only on a change. The state is bounded, so this also bounds the number of messages that a program can cause.
+  if (JSON.stringify(previous) !== JSON.stringify(syncOf(transition, row.lease))) sendSyncStatus(transition, row)
 }
 
 function updateOf(transition: Transition, { lease, commit }: LeaseRow, reported: SyncEvent): Partial<SyncState> {
@@ -62,7 +62,7 @@ export function onSyncStatus(transition: Transition, row: LeaseRow, { from, body
 export function syncField(transition: Transition, { lease, commit, lost: losses = [] }: Gang): { sync?: SyncState } {
   if (transition.row(lease)?.needs.sync === undefined) return {}
   const lost = losses.map(({ peer }) => peer)
-  const left = commit.members.filter((member) => isOriginal(member) && !lost.includes(member.peer))
-  const all = left.map(({ peer }) => syncOf(transition, lease, peer)).reduce(mergeSync, NO_SYNC)
-  return { sync: { ...all, lost, left: left.length } }
+  const remaining = commit.members.filter((member) => isOriginal(member) && !lost.includes(member.peer))
+  const merged = remaining.map(({ peer }) => syncOf(transition, lease, peer)).reduce(mergeSync, NO_SYNC)
+  return { sync: { ...merged, lost, left: remaining.length } }
 }

@@ -1,4 +1,4 @@
-/** Vouchers: which ones are kept, and whether they pay for a renewal or a receipt. */
+/** Stores payment vouchers, and checks whether they cover a renewal or a receipt. */
 import type { PeerId } from '../../messages/messages.ts'
 import type { Voucher } from '../../messages/payment.ts'
 import { type Channel, WITHDRAW_DELAY_MS } from '../../payment/channel.ts'
@@ -7,7 +7,10 @@ import { accountOf, earnedBy } from '../channels.ts'
 import type { LeaseRow, ProviderTable } from '../state.ts'
 import type { Transition } from '../transition.ts'
 
-/** An outage of the RPC endpoint ends no lease, until it could hide a withdrawal that leaves little time to claim. */
+/**
+ * How long a balance reading stays valid. An RPC outage ends no lease until it is long enough to hide a withdrawal that
+ * would leave little time to claim.
+ */
 const BALANCE_VALID_MS = WITHDRAW_DELAY_MS / 7
 
 /** Journals a higher voucher, even if its message is then dropped or its lease is forgotten. */
@@ -27,22 +30,24 @@ function signedMicro(table: ProviderTable, channel: Channel): number {
   return accountOf(table, channel).voucher?.totalMicro ?? 0
 }
 
-/** Whether the best voucher pays for this usage of the lease, on top of the channel's other leases. */
+/** Whether the highest voucher covers this usage of the lease, on top of the channel's other leases. */
 export function hasVoucherFor({ state: { table } }: Transition, row: LeaseRow, unitMs: number): boolean {
-  return row.channel === undefined || earnedWith(table, row.channel, row, unitMs) <= signedMicro(table, row.channel)
+  return (
+    row.channel === undefined || totalEarnedMicro(table, row.channel, row, unitMs) <= signedMicro(table, row.channel)
+  )
 }
 
-/** Whether the deposit covers the same sum. */
+/** Whether the deposit covers this usage of the lease, on top of the channel's other leases. */
 export function hasDepositFor(transition: Transition, row: LeaseRow, unitMs: number): boolean {
   if (row.channel === undefined) return true
   const { deposit } = transition.member(row.lease)
   if (deposit === undefined || transition.at.monoMs - deposit.readMono > BALANCE_VALID_MS) return false
-  return earnedWith(transition.state.table, row.channel, row, unitMs) <= deposit.balanceMicro
+  return totalEarnedMicro(transition.state.table, row.channel, row, unitMs) <= deposit.balanceMicro
 }
 
 /**
- * Whether a receipt is paid. If the deposit seems too small, it is read again for the next answer. After a restart no
- * balance is known, and the voucher suffices.
+ * Whether a receipt is paid. If the deposit seems too small, it is read again before the next acknowledgement. After a
+ * restart no balance is known, and the voucher suffices.
  */
 export function checkReceiptPaid(transition: Transition, row: LeaseRow, unitMs: number): boolean {
   if (row.channel === undefined) return true
@@ -52,16 +57,16 @@ export function checkReceiptPaid(transition: Transition, row: LeaseRow, unitMs: 
   return false
 }
 
-function earnedWith(table: ProviderTable, channel: Channel, row: LeaseRow, unitMs: number): number {
+function totalEarnedMicro(table: ProviderTable, channel: Channel, row: LeaseRow, unitMs: number): number {
   return accountOf(table, channel).earnedMicro - earnedBy(row) + costMicro(row.grant.priceMicroPerGpuHour, unitMs)
 }
 
 /** Logs each channel whose voucher or earnings have changed in this transition. */
-export function emitAccounts(transition: Transition, before: ProviderTable): void {
+export function emitAccounts(transition: Transition, previous: ProviderTable): void {
   const { channels } = transition.state.table
-  if (channels === before.channels) return
+  if (channels === previous.channels) return
   for (const [channel, account] of Object.entries(channels ?? {})) {
-    if (account === before.channels?.[channel] || account.voucher === undefined) continue
+    if (account === previous.channels?.[channel] || account.voucher === undefined) continue
     const { totalMicro } = account.voucher
     const earnedMicro = Math.min(account.earnedMicro, totalMicro)
     transition.effects.push({ type: 'emit', event: { event: 'voucher:accepted', channel, totalMicro, earnedMicro } })

@@ -7,7 +7,7 @@ import { endKey, type Gang, type GangMember, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import type { Accounts, ChannelAccount, RequesterState } from '../state.ts'
 
-type Books = Pick<RequesterState, 'jobs' | 'accounts'>
+type AccountingState = Pick<RequesterState, 'jobs' | 'accounts'>
 
 /** How long after its latest possible end a lease's receipt is still expected. */
 const RECEIPT_WAIT_MS = 7 * 86_400_000
@@ -24,16 +24,19 @@ export function isPaid<T extends { payment?: Payment }>(priced: T): priced is T 
   return priced.payment !== undefined
 }
 
-export function outgoingChannels({ accounts }: Books): ChannelAccount[] {
+export function outgoingChannels({ accounts }: AccountingState): ChannelAccount[] {
   return Object.values(accounts?.channels ?? {})
 }
 
-export function accountOf({ accounts }: Books, channel: Channel | undefined): ChannelAccount | undefined {
+export function accountOf({ accounts }: AccountingState, channel: Channel | undefined): ChannelAccount | undefined {
   return channel && accounts?.channels[channelKey(channel)]
 }
 
-/** Each payout address has its own channel. A bid names none, so plans count on the newest. */
-export function newestAccount(state: Books, peer: PeerId, chain: string): ChannelAccount | undefined {
+/**
+ * The newest channel account with a provider. Each payout address has its own channel, but a bid names no address, so
+ * plans assume the newest.
+ */
+export function newestAccount(state: AccountingState, peer: PeerId, chain: string): ChannelAccount | undefined {
   return outgoingChannels(state).findLast(({ channel }) => channel.provider === peer && channel.chain === chain)
 }
 
@@ -42,17 +45,21 @@ export function spentKey(month: string, currency: Currency): string {
 }
 
 /**
- * What counts against the limit of the current month. A voucher counts in full, since its provider can claim it whatever
- * the receipt says. A provider's fast clock can date a receipt in the next month, which must not free this month's limit.
+ * The spending that counts against the current month's limit. A voucher counts in full, since its provider can claim it
+ * whatever the receipt says. The next month is included, because a provider with a fast clock can date a receipt there,
+ * which must not free up this month's limit.
  */
-export function spentMicro(state: Books, currentMonth: string, currency: Currency): number {
+export function spentMicro(state: AccountingState, currentMonth: string, currency: Currency): number {
   const spent = spentWithOpenLeases(state, currentMonth)
   return (spent[spentKey(currentMonth, currency)] ?? 0) + (spent[spentKey(monthAfter(currentMonth), currency)] ?? 0)
 }
 
-/** Every month in which money was spent. Without `currentMonth`, open leases stay where they were last renewed. */
+/**
+ * The spending of every month that had any. Without `currentMonth`, open leases count in the month of their last
+ * renewal.
+ */
 export function spending(
-  state: Books,
+  state: AccountingState,
   currentMonth?: string
 ): Array<{ month: string; currency: Currency; micro: number }> {
   const spent = currentMonth === undefined ? (state.accounts?.spent ?? {}) : spentWithOpenLeases(state, currentMonth)
@@ -62,8 +69,11 @@ export function spending(
   })
 }
 
-/** A statement bills a lease in the month of its end, so all of it counts in the current month until its receipt says when. */
-function spentWithOpenLeases(state: Books, currentMonth: string): Accounts['spent'] {
+/**
+ * Spending by month, with open statement-billed leases moved to the current month. A statement bills a whole lease in
+ * the month in which it ends, which is unknown until its receipt arrives.
+ */
+function spentWithOpenLeases(state: AccountingState, currentMonth: string): Accounts['spent'] {
   return openLeases(state)
     .filter((lease) => lease.member.channel === undefined && mayEndIn(lease, currentMonth))
     .reduce(
@@ -72,11 +82,14 @@ function spentWithOpenLeases(state: Books, currentMonth: string): Accounts['spen
     )
 }
 
-/** A crashed provider ends its lease when it returns. One that never does must not use up the limit of every month. */
+/**
+ * Whether a lease may still end in this month. A crashed provider ends its lease when it returns, but one that never
+ * returns must not use up the limit of every month.
+ */
 function mayEndIn(lease: PaidLease, month: string): boolean {
   const { gang, member } = lease
-  const mostMs = ((gang.unitMs[member.peer] ?? 0) + reservedUnitMs(lease)) / member.units.length
-  const latestEndAt = (gang.startedAt ?? gang.committedAt) + (member.addedMs ?? 0) + mostMs
+  const maxDurationMs = ((gang.unitMs[member.peer] ?? 0) + reservedUnitMs(lease)) / member.units.length
+  const latestEndAt = (gang.startedAt ?? gang.committedAt) + (member.addedMs ?? 0) + maxDurationMs
   return isActive(lease) || month <= monthOf(latestEndAt + RECEIPT_WAIT_MS)
 }
 
@@ -84,12 +97,15 @@ export function leaseKey({ job, gang, member }: PaidLease): string {
   return `${job.job}/${endKey(gang.attempt, member.peer)}`
 }
 
-/** The month whose sum holds the renewals of an open lease that is billed by statement. */
-export function bookedMonth({ accounts }: Books, lease: PaidLease): string {
+/** The month in which the renewals of an open statement-billed lease are booked. */
+export function bookedMonth({ accounts }: AccountingState, lease: PaidLease): string {
   return accounts?.bookedIn?.[leaseKey(lease)] ?? monthOf(lease.gang.committedAt)
 }
 
-/** Release 0.5.0 booked each renewal in its own month, so `from` may hold only a part of the lease. */
+/**
+ * Moves a lease's amount from one month to another. Release 0.5.0 booked each renewal in its own month, so `from` may
+ * hold only a part of the lease.
+ */
 export function withLeaseMoved(
   spent: Accounts['spent'],
   lease: PaidLease,
@@ -103,15 +119,18 @@ export function withLeaseMoved(
   return { ...spent, [fromKey]: (spent[fromKey] ?? 0) - micro, [toKey]: (spent[toKey] ?? 0) + micro }
 }
 
-/** All that a provider has ever got in vouchers. */
-export function paidMicro(state: Books, peer: PeerId, currency: Currency): number {
+/** The total of all vouchers ever signed for a provider. */
+export function paidMicro(state: AccountingState, peer: PeerId, currency: Currency): number {
   return outgoingChannels(state)
     .filter((account) => account.channel.provider === peer && account.currency === currency)
     .reduce((sum, { signedMicro }) => sum + signedMicro, 0)
 }
 
-/** The paid leases whose receipts are still to be judged, also those of earlier attempts and ended jobs. */
-export function openLeases({ jobs }: Books): PaidLease[] {
+/**
+ * The paid leases whose receipts are not yet countersigned or disputed, including those of earlier attempts and ended
+ * jobs.
+ */
+export function openLeases({ jobs }: AccountingState): PaidLease[] {
   return Object.values(jobs).flatMap((job) =>
     Object.values(job.gangs).flatMap((gang) =>
       gang.members
@@ -122,22 +141,22 @@ export function openLeases({ jobs }: Books): PaidLease[] {
   )
 }
 
-export function leasesOn(state: Books, channel: Channel): PaidLease[] {
+export function leasesOn(state: AccountingState, channel: Channel): PaidLease[] {
   const key = channelKey(channel)
   return openLeases(state).filter(({ member }) => member.channel !== undefined && channelKey(member.channel) === key)
 }
 
 /** Whether a job that has not ended may still need the deposit. */
-export function isChannelInUse(state: Books, channel: Channel): boolean {
+export function isChannelInUse(state: AccountingState, channel: Channel): boolean {
   return leasesOn(state, channel).some(({ job }) => job.state !== JobState.ended)
 }
 
-const ACTIVE: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
+const ACTIVE_STATES: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
 
-/** Whether an open lease is meant to go on. */
+/** Whether an open lease is meant to keep running. */
 export function isActive({ job, gang, member: { peer } }: PaidLease): boolean {
   const isPresent = gang.lost?.[peer] === undefined && job.ends[endKey(gang.attempt, peer)] === undefined
-  return isPresent && gang.attempt === job.attempt && ACTIVE.includes(job.state) && !job.stopAsked
+  return isPresent && gang.attempt === job.attempt && ACTIVE_STATES.includes(job.state) && !job.stopAsked
 }
 
 /** The amount of a lease's last renewal. */
@@ -145,17 +164,20 @@ export function renewedMicro({ gang, member }: PaidLease): number {
   return costMicro(member.priceMicroPerGpuHour, gang.unitMs[member.peer] ?? 0)
 }
 
-/** Bids, grants or members. */
+/** The prices and units of bids, grants or members. */
 export type Rates = ReadonlyArray<{ priceMicroPerGpuHour: number; units: unknown[] }>
 
-/** The most that `ms` more of these leases cost. Amounts are rounded down, so each may gain a millionth. */
+/**
+ * The maximum cost of running these leases for another `ms`. Amounts are rounded down, so one millionth is added per
+ * lease.
+ */
 export function costOfMs(leases: Rates, ms: number): number {
   return leases.reduce((sum, each) => sum + costMicro(each.priceMicroPerGpuHour, each.units.length * ms) + 1, 0)
 }
 
 /**
  * Whether the lease's grace period is paid for. It must begin before the attempt is over: a crashed provider may never
- * send a receipt, and the next attempt needs its reserve.
+ * send a receipt, and the next attempt needs the reserved money.
  */
 export function hasPaidGrace({ job, gang, member }: PaidLease): boolean {
   const hasBegun = gang.unitMsBeforeGrace?.[member.peer] !== undefined
@@ -166,18 +188,24 @@ function isCurrent(job: Job, gang: Gang): boolean {
   return job.state !== JobState.ended && gang.attempt === job.attempt
 }
 
-/** Whether the provider may rely on the lease's advance, which takes one renewal. */
+/** Whether the provider may rely on the lease's advance payment, which takes effect with the first renewal. */
 export function hasAdvance(gang: Gang, { peer, advanceMs }: GangMember): boolean {
   return advanceMs !== undefined && (gang.unitMsBeforeGrace?.[peer] ?? gang.unitMs[peer] ?? 0) > 0
 }
 
-/** The reserved advance. An attempt that is given up before its first renewal leaves it to the next one. */
+/**
+ * The usage reserved for the advance payment. If an attempt is abandoned before its first renewal, this is freed for
+ * the next one.
+ */
 export function advanceUnitMs({ job, gang, member }: PaidLease): number {
-  const mayRenew = isCurrent(job, gang) && (ACTIVE.includes(job.state) || job.state === JobState.finishing)
+  const mayRenew = isCurrent(job, gang) && (ACTIVE_STATES.includes(job.state) || job.state === JobState.finishing)
   return mayRenew || hasAdvance(gang, member) ? member.units.length * (member.advanceMs ?? 0) : 0
 }
 
-/** What a lease may still bill beyond its last renewal: its unpaid time and grace period, or the rest of its advance. */
+/**
+ * The usage that a lease may still bill beyond its last renewal: its unpaid time and grace period, or the rest of its
+ * advance payment.
+ */
 export function reservedUnitMs(lease: PaidLease): number {
   const { gang, member } = lease
   const graceMs = hasPaidGrace(lease) ? (member.billedGraceMs ?? 0) : 0
@@ -192,19 +220,22 @@ export function prepaidUnitMs(lease: PaidLease): number {
   return Math.max(0, advanceUnitMs(lease) - units.length * (MAX_UNPAID_MS + billedGraceMs))
 }
 
-/** Whether the lease goes on for more than a minute without this node. */
+/** Whether the advance payment keeps the lease running for more than a minute without this node. */
 export function runsOnAdvance(lease: PaidLease): boolean {
   const { gang, member } = lease
   return hasAdvance(gang, member) && prepaidUnitMs(lease) > (gang.unitMs[member.peer] ?? 0)
 }
 
-/** The most that the ends of these leases cost. As in `costOfMs`, each may gain a millionth. */
+/**
+ * The most that these leases may still bill if they end now. As in `costOfMs`, one millionth is added per lease for
+ * rounding.
+ */
 export function reserveMicro(leases: readonly PaidLease[]): number {
   return leases.reduce((sum, lease) => sum + costMicro(lease.member.priceMicroPerGpuHour, reservedUnitMs(lease)) + 1, 0)
 }
 
 /** The jobs with a lease that ends unless this node keeps paying. */
-export function paidJobs(state: Books): JobId[] {
+export function paidJobs(state: AccountingState): JobId[] {
   const current = openLeases(state).filter((lease) => isCurrent(lease.job, lease.gang) && !runsOnAdvance(lease))
   return [...new Set(current.map(({ job }) => job.job))]
 }

@@ -1,14 +1,17 @@
-/** Has the node benchmark the GPUs of bidders before they are paid through a channel. */
+/** Asks the node to benchmark bidders' GPUs before they are paid through a channel. */
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import type { Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
 import { paymentMismatch } from './allowance.ts'
 
-/** Longer than a benchmark may take, and shorter than a bid is valid. */
+/** How long to wait for benchmarks: longer than a benchmark may take, and shorter than a bid is valid. */
 const WAIT_MS = 20_000
 const POLL_MS = 1_000
 
-/** Asks for those bids that lack nothing else, and returns whether there are any. The answer is a `trust` report. */
+/**
+ * Requests benchmarks for the bids that are otherwise acceptable, and returns whether there are any. The results arrive
+ * in a `trust` report.
+ */
 export function requestBenchmarks(
   transition: Transition,
   job: Job,

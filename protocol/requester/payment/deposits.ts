@@ -1,4 +1,4 @@
-/** Opens the channels of a gang, and keeps enough money in them. */
+/** Opens the payment channels to a job's members, and keeps them funded. */
 import type { ReceivedBid } from '../../market/bid.ts'
 import type { LeaseGrant, Member, Signed } from '../../messages/messages.ts'
 import { type Channel, channelKey, type ChannelReport, MAX_UNPAID_MS } from '../../payment/channel.ts'
@@ -15,20 +15,25 @@ import {
   type Rates,
   reserveMicro
 } from './accounts.ts'
-import { allowanceAt, idleDeposits, idleMicro, limitRoom, trustRoom } from './allowance.ts'
-import { costRoom } from './max-cost.ts'
+import { allowanceAt, idleDeposits, idleMicro, remainingLimitMicro, remainingTrustMicro } from './allowance.ts'
+import { remainingCostMicro } from './max-cost.ts'
 import { saveAccount } from './vouchers.ts'
 import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
 
-/** A channel is topped up when it pays for less than this, which leaves time for a slow or failed transaction. */
-const LOW_MS = 300_000
-/** What a deposit pays for, unless the job declares its time. The rest can take a week to withdraw. */
+/**
+ * A channel is topped up when its balance covers less run time than this, which leaves time for a slow or failed
+ * transaction.
+ */
+const LOW_BALANCE_MS = 300_000
+/**
+ * The run time that a deposit covers, unless the job declares its duration. Unused money can take a week to withdraw.
+ */
 const DEPOSIT_MS = 3_600_000
 const MAX_DEPOSIT_MS = 86_400_000
-/** Added to a declared time, so that a job that keeps to it needs no top-up. */
-const MARGIN_MS = 2 * LOW_MS
-/** When the wallet is asked again for a deposit that has not arrived. */
-const FUND_AGAIN_MS = 60_000
+/** Added to a declared duration, so that a job that finishes on time needs no top-up. */
+const MARGIN_MS = 2 * LOW_BALANCE_MS
+/** The delay before a deposit that has not arrived is requested from the wallet again. */
+const FUND_RETRY_MS = 60_000
 
 /** How an accepted grant is paid. */
 export function paymentOf(
@@ -45,7 +50,10 @@ export function paymentOf(
   }
 }
 
-/** After a Commit. Each channel is read before any deposit, since its provider may have refunded the last one. */
+/**
+ * Opens the members' channels after a Commit. Each channel is read before any deposit, since its provider may have
+ * refunded the last one.
+ */
 export function openChannels(transition: Transition, members: readonly Member[]): void {
   for (const { grant } of members) {
     const { payment, channel } = paymentOf(transition, grant)
@@ -60,10 +68,10 @@ export function openChannels(transition: Transition, members: readonly Member[])
     }
     const account = accountOf(transition.state, channel) ?? empty
     const { voucher } = grant.body
-    // This node was restored from a backup if it has signed more than it remembers.
-    const isForgotten =
+    // A valid voucher above the recorded total means that this node was restored from a backup.
+    const wasRestored =
       voucher && voucher.totalMicro > account.signedMicro && transition.context.vouchers?.verify(channel, voucher)
-    saveAccount(transition, isForgotten ? { ...account, owedMicro: voucher.totalMicro } : account)
+    saveAccount(transition, wasRestored ? { ...account, owedMicro: voucher.totalMicro } : account)
     if (!isFunding(transition, channel)) setFunding(transition, channel, undefined)
     transition.effects.push({ type: 'readChannel', channel })
   }
@@ -78,14 +86,18 @@ export function noteChannel(transition: Transition, account: ChannelAccount, rep
   const funding = fundingOf(transition, channel)
   if (funding !== undefined && funding.failure === undefined && balanceMicro >= funding.balanceMicro)
     setFunding(transition, channel, undefined)
-  // Only a claim beyond all vouchers means a restore. A smaller one may be for a lease that was not billed in the end.
+  // Only a claim above all known vouchers means that this node was restored from a backup. A smaller one may be for a
+  // lease that was not billed in the end.
   const owedMicro = claimedMicro > account.signedMicro ? claimedMicro : account.owedMicro
   if (balanceMicro !== account.balanceMicro || isWithdrawing !== account.isWithdrawing || owedMicro > account.owedMicro)
     saveAccount(transition, { ...account, balanceMicro, isWithdrawing, owedMicro })
 }
 
-/** What a channel holds beyond its debts and reserves. */
-export function channelRoom({ state }: Transition, { channel, balanceMicro, owedMicro }: ChannelAccount): number {
+/** A channel's balance minus its debts and reserves. */
+export function channelAvailableMicro(
+  { state }: Transition,
+  { channel, balanceMicro, owedMicro }: ChannelAccount
+): number {
   return balanceMicro - owedMicro - reserveMicro(leasesOn(state, channel))
 }
 
@@ -93,35 +105,37 @@ export function channelRoom({ state }: Transition, { channel, balanceMicro, owed
 export function topUp(transition: Transition, { channel, peer, payment }: PaidMember): void {
   const account = accountOf(transition.state, channel)
   if (channel === undefined || account === undefined || !isLow(transition, account)) return
-  if (transition.at.monoMs - (fundingOf(transition, channel)?.monoMs ?? -Infinity) < FUND_AGAIN_MS) return
+  if (transition.at.monoMs - (fundingOf(transition, channel)?.monoMs ?? -Infinity) < FUND_RETRY_MS) return
   const members = activeMembers(transition, channel)
-  const freeFor = (accounts: ChannelAccount[]): number =>
-    limitRoom(transition, payment.currency) -
+  const availableFor = (accounts: ChannelAccount[]): number =>
+    remainingLimitMicro(transition, payment.currency) -
     idleMicro(transition, payment.currency, (each) => !accounts.includes(each))
-  // Channels that are low share by their prices, so that those of a gang last equally long.
-  const low = outgoingChannels(transition.state).filter((each) => isLow(transition, each))
-  const sharing = low.flatMap((each) => activeMembers(transition, each.channel))
+  // Low channels share the available money in proportion to their prices, so that the deposits of one job last equally
+  // long.
+  const lowAccounts = outgoingChannels(transition.state).filter((each) => isLow(transition, each))
+  const sharing = lowAccounts.flatMap((each) => activeMembers(transition, each.channel))
   const wantedMicro = leasesOn(transition.state, channel)
     .filter(isActive)
     .map(({ job, gang, member }) =>
-      Math.min(costOfMs([member], depositMs(job, gang.startedAt !== undefined)), Math.max(0, costRoom(job)))
+      Math.min(costOfMs([member], depositMs(job, gang.startedAt !== undefined)), Math.max(0, remainingCostMicro(job)))
     )
     .reduce((sum, micro) => sum + micro, 0)
-  const roomMicro = Math.min(
+  const headroomMicro = Math.min(
     wantedMicro,
-    trustRoom(transition, peer, payment),
-    freeFor([account]),
-    shareOf(freeFor(low), members, sharing)
+    remainingTrustMicro(transition, peer, payment),
+    availableFor([account]),
+    shareOf(availableFor(lowAccounts), members, sharing)
   )
-  const balanceMicro = account.signedMicro + reserveMicro(leasesOn(transition.state, channel)) + roomMicro
+  const balanceMicro = account.signedMicro + reserveMicro(leasesOn(transition.state, channel)) + headroomMicro
   const isWorthFee =
-    channelRoom(transition, account) < 0 || balanceMicro - account.balanceMicro >= costOfMs(members, MAX_UNPAID_MS)
-  if (roomMicro < 0 || !isWorthFee) return
+    channelAvailableMicro(transition, account) < 0 ||
+    balanceMicro - account.balanceMicro >= costOfMs(members, MAX_UNPAID_MS)
+  if (headroomMicro < 0 || !isWorthFee) return
   setFunding(transition, channel, { balanceMicro, monoMs: transition.at.monoMs })
   transition.effects.push({ type: 'fundChannel', channel, balanceMicro })
 }
 
-/** What a plan shows about a paid bid. */
+/** The payment details that a plan shows for a paid bid. */
 export function plannedPayment(
   transition: Transition,
   { peer, bid }: ReceivedBid,
@@ -142,32 +156,35 @@ export function plannedPayment(
   const { hereMicro: heldMicro, elsewhereMicro } = idleDeposits(transition, peer, currency, chain)
   const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
   const sharing = [bid, ...others]
-  const roomMicro = Math.min(
+  const headroomMicro = Math.min(
     costOfMs([bid], depositMs(job, false)),
-    costRoom(job) - reserveOf(sharing),
-    shareOf(limitRoom(transition, currency) - elsewhereMicro - reserveOf(sharing), [bid], sharing)
+    remainingCostMicro(job) - reserveOf(sharing),
+    shareOf(remainingLimitMicro(transition, currency) - elsewhereMicro - reserveOf(sharing), [bid], sharing)
   )
-  const wantedMicro = Math.min(allowance.micro, roomMicro + reserveOf([bid]))
-  const isEnough = heldMicro >= costOfMs([bid], LOW_MS) + reserveOf([bid])
+  const wantedMicro = Math.min(allowance.micro, headroomMicro + reserveOf([bid]))
+  const isEnough = heldMicro >= costOfMs([bid], LOW_BALANCE_MS) + reserveOf([bid])
   return { ...planned, depositMicro: isEnough ? 0 : Math.max(0, wantedMicro - heldMicro) }
 }
 
-/** How long a deposit should last. A job that runs low after its start may have outrun its declared time. */
+/** How long a deposit should last. A job that runs low after its start may have exceeded its declared duration. */
 function depositMs({ spec: { needs } }: Job, hasStarted: boolean): number {
   const expectedMs = needs.durationMs > 0 && !hasStarted ? needs.durationMs + MARGIN_MS : DEPOSIT_MS
   return Math.ceil(Math.min(expectedMs, needs.termMs + MARGIN_MS, MAX_DEPOSIT_MS))
 }
 
-/** One channel's part of what is free. Until the limit is near, a part stays for the next provider. */
+/**
+ * One channel's share of the available money. Unless the limit is nearly reached, one share is kept back for the next
+ * provider.
+ */
 function shareOf(freeMicro: number, leases: Rates, sharing: Rates): number {
   const parts = costOfMs(sharing, MAX_DEPOSIT_MS) / costOfMs(leases, MAX_DEPOSIT_MS)
-  const leastMicro = Math.min(freeMicro / parts, costOfMs(leases, 4 * LOW_MS))
-  return Math.floor(Math.max(leastMicro, freeMicro / (parts + 1)))
+  const minMicro = Math.min(freeMicro / parts, costOfMs(leases, 4 * LOW_BALANCE_MS))
+  return Math.floor(Math.max(minMicro, freeMicro / (parts + 1)))
 }
 
 function isLow(transition: Transition, account: ChannelAccount): boolean {
   const members = activeMembers(transition, account.channel)
-  return members.length > 0 && channelRoom(transition, account) < costOfMs(members, LOW_MS)
+  return members.length > 0 && channelAvailableMicro(transition, account) < costOfMs(members, LOW_BALANCE_MS)
 }
 
 function activeMembers({ state }: Transition, channel: Channel): PaidMember[] {
@@ -182,7 +199,7 @@ export function fundingOf({ state }: Transition, channel: Channel): Funding {
   return state.funding?.[channelKey(channel)]
 }
 
-/** Whether a deposit is on its way. */
+/** Whether a deposit is pending. */
 export function isFunding(transition: Transition, channel: Channel): boolean {
   return (fundingOf(transition, channel)?.balanceMicro ?? 0) > 0
 }

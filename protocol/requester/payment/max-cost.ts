@@ -1,4 +1,4 @@
-/** A job's own cost limit, and the advance that an attempt gets out of it. */
+/** A job's own cost limit (`--max-cost`), and the advance payment that an attempt gets from it. */
 import { billedGraceMs } from '../../fit/paid-grace.ts'
 import type { Bid } from '../../messages/messages.ts'
 import { takesAdvance } from '../../fit/advance.ts'
@@ -10,16 +10,16 @@ export type Priced = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment' | 'v
 
 const HOUR_MS = 3_600_000
 
-/** What is left of the job's limit after all that its leases, of any attempt, have cost or may still cost. */
-export function costRoom(job: Job): number {
+/** The rest of the job's cost limit, after the past and possible future cost of its leases in all attempts. */
+export function remainingCostMicro(job: Job): number {
   const { maxCostMicro } = job.spec
   if (maxCostMicro === undefined) return Infinity
   return Object.values(job.gangs)
-    .flatMap((gang) => gang.members.filter(isPaid).map((member) => mostMicro({ job, gang, member })))
-    .reduce((room, micro) => room - micro, maxCostMicro)
+    .flatMap((gang) => gang.members.filter(isPaid).map((member) => maxLeaseCostMicro({ job, gang, member })))
+    .reduce((remaining, micro) => remaining - micro, maxCostMicro)
 }
 
-function mostMicro(lease: PaidLease): number {
+function maxLeaseCostMicro(lease: PaidLease): number {
   const { job, gang, member } = lease
   const ended = job.ends[endKey(gang.attempt, member.peer)]
   if (ended?.pending !== false) return renewedMicro(lease) + reserveMicro([lease])
@@ -27,7 +27,10 @@ function mostMicro(lease: PaidLease): number {
   return member.channel === undefined ? billedMicro : Math.max(billedMicro, renewedMicro(lease))
 }
 
-/** The advance for a new attempt with these members. One unpaid lease ends an attempt, so all must take it. */
+/**
+ * The advance payment for a new attempt with these members. One unpaid lease ends an attempt, so all paid members must
+ * accept an advance.
+ */
 export function advanceFor(job: Job, members: readonly Priced[]): { advanceMs?: number } {
   const { maxCostMicro, needs, times } = job.spec
   const paid = members.filter(isPaid)
@@ -35,7 +38,7 @@ export function advanceFor(job: Job, members: readonly Priced[]): { advanceMs?: 
   // A lost provider may still bill its whole advance, so a restartable job keeps half for the next one.
   const share = needs.minNodes > 0 ? 0.5 : 1
   const roundingMicro = paid.length
-  const affordedMs = Math.floor(((costRoom(job) * share - roundingMicro) / costOfMs(paid, HOUR_MS)) * HOUR_MS)
+  const affordedMs = Math.floor(((remainingCostMicro(job) * share - roundingMicro) / costOfMs(paid, HOUR_MS)) * HOUR_MS)
   const endingMs = MAX_UNPAID_MS + billedGraceMs(times?.graceMs)
   return affordedMs > endingMs ? { advanceMs: Math.min(affordedMs, needs.termMs + endingMs) } : {}
 }

@@ -24,7 +24,7 @@ export const OBSTACLES = Object.freeze({
 
 export type Obstacle = keyof typeof OBSTACLES
 
-/** The unit of a job's own limits. Undefined if it has none. */
+/** The currency (or credits) of a job's own cost limits. Undefined if it has none. */
 export function limitUnitOf({
   limitUnit,
   maxPriceMicroPerGpuHour
@@ -32,7 +32,10 @@ export function limitUnitOf({
   return limitUnit ?? (maxPriceMicroPerGpuHour > 0 ? CREDITS : undefined)
 }
 
-/** The explanation for a funnel's example of a `price` refusal, unless the price was simply too high. */
+/**
+ * Explains a `price` refusal, given its example text from the search statistics (`Funnel`). Undefined if the price was
+ * simply too high.
+ */
 export function obstacleIn(example = '', limitUnit?: string): string | undefined {
   const [, currency = 'USD'] = /have ([A-Z]{3,8})$/.exec(example) ?? []
   // A job with a limit in credits offers no money, whatever the monthly limit is.

@@ -1,4 +1,4 @@
-/** Reads the providers' prices from their answers to an offer. */
+/** Reads the providers' prices from their responses to an offer. */
 import { bidFault } from '../../market/bid.ts'
 import type { Bid, PeerId, Refusal } from '../../messages/messages.ts'
 import type { PoolStatus } from '../../messages/pool.ts'
@@ -13,28 +13,28 @@ export interface Answer {
 }
 
 /**
- * The prices of the providers that fit, busy or not, and that this node has a way to pay. If there are none, those of
- * the others count, since a monthly limit or a wallet would let the job start there.
+ * The prices of the matching providers, busy or not, that this node can pay. If it can pay none, returns the prices of
+ * all matching providers, since a monthly limit or a wallet would let the job start there.
  */
 export function answeredPrices(payer: Payer, job: PayingJob, answers: readonly Answer[]): PriceRange[] {
-  const stated = answers.flatMap(({ peer, body }) => {
+  const quoted = answers.flatMap(({ peer, body }) => {
     const price = body.type === 'bid' ? body : body.price
     const fits = body.type !== 'bid' || bidFault(job.spec.needs, body) === undefined
     return price !== undefined && fits ? [{ ...price, peer }] : []
   })
-  const payable = stated.filter(
+  const payable = quoted.filter(
     ({ peer, payment }) => payment === undefined || methodMismatch(payer, job, peer, payment) === undefined
   )
-  if (payable.length === 0) return priceRanges(stated, undefined)
+  if (payable.length === 0) return priceRanges(quoted, undefined)
   return priceRanges(payable, payingNeeds(payer, job).pays?.currency)
 }
 
-/** Whether the job takes its prices from this search. */
+/** Whether the job has no prices yet, and takes them from this search. */
 export function lacksPrices({ spec }: Job): boolean {
   return spec.prices?.length === 0
 }
 
-/** The part of a funnel that gives a job its prices. */
+/** The `prices` field for the search statistics (`Funnel`), from which a job without prices takes them. */
 export function firstPrices(transition: Transition, job: Job): { prices?: PriceRange[] } {
   if (!lacksPrices(job)) return {}
   const { bids, refused } = transition.live(job.job)
@@ -47,7 +47,7 @@ export function firstPrices(transition: Transition, job: Job): { prices?: PriceR
   return prices.length === 0 ? {} : { prices }
 }
 
-/** A job's prices in its events and views. */
+/** The price fields of a job's events and views. */
 export function priceFields(
   { spec }: Job,
   prices: PriceRange[] = spec.prices ?? []

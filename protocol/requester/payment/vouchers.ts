@@ -30,9 +30,9 @@ export function isReadyToPay({ state: { policy, wallet, trust } }: Transition, {
 }
 
 /**
- * Changes a lease's amount from that of its last renewal to `leaseMicro`. The caller has checked the limits, and journals
- * the renewal or receipt in the same transition.
- * @returns the part of the message that pays. Undefined if the wallet cannot pay now, and then nothing is booked
+ * Changes a lease's amount from that of its last renewal to `leaseMicro`. The caller has checked the limits, and
+ * journals the renewal or receipt in the same transition.
+ * @returns the message's payment fields, or undefined if the wallet cannot pay now, in which case nothing is booked
  */
 export function pay(
   transition: Transition,
@@ -63,7 +63,10 @@ export function pay(
   return voucher === undefined ? {} : { voucher }
 }
 
-/** Moves all of a lease to the month in which it has ended, or else to the current one. */
+/**
+ * Books a statement-billed lease. Its whole amount moves to the month in which it ended, or to the current month if it
+ * is still open.
+ */
 function bookStatement(
   transition: Transition,
   lease: PaidLease,
@@ -72,14 +75,14 @@ function bookStatement(
 ): void {
   const { state, at } = transition
   const month = endMonth ?? monthOf(at.wallMs)
-  const before = state.accounts?.spent ?? {}
+  const spentBefore = state.accounts?.spent ?? {}
   const from = bookedMonth(state, lease)
-  const moved = withLeaseMoved(before, lease, from, month)
+  const moved = withLeaseMoved(spentBefore, lease, from, month)
   const key = spentKey(month, lease.member.payment.currency)
-  const after = { ...moved, [key]: Math.max(0, (moved[key] ?? 0) + addedMicro) }
+  const spentAfter = { ...moved, [key]: Math.max(0, (moved[key] ?? 0) + addedMicro) }
   transition.record({
     type: 'requester/accounted',
-    spent: Object.fromEntries(Object.entries(after).filter(([each, micro]) => micro !== before[each])),
+    spent: Object.fromEntries(Object.entries(spentAfter).filter(([each, micro]) => micro !== spentBefore[each])),
     ...(from !== month && { bookedIn: { ...openBookings(transition), [leaseKey(lease)]: month } })
   })
 }
@@ -89,7 +92,10 @@ function openBookings({ state }: Transition): Record<string, string> {
   return Object.fromEntries(Object.entries(state.accounts?.bookedIn ?? {}).filter(([key]) => open.has(key)))
 }
 
-/** The provider chooses the date, and must not escape the limit with one at which the lease cannot have ended. */
+/**
+ * The month in which a lease ended. The provider chooses that date, so it is clamped to the possible range, or it could
+ * be used to bypass the monthly limit.
+ */
 function monthOfEnd({ at }: Transition, { gang, member }: PaidLease, { endedAt, unitMs }: UsageReceipt): string {
   const earliestAt = gang.committedAt + (member.addedMs ?? 0) + unitMs / member.units.length - UNIT_TIME_SLACK_MS
   return monthOf(Math.min(Math.max(endedAt, earliestAt), at.wallMs + UNIT_TIME_SLACK_MS))
@@ -103,7 +109,7 @@ function signVoucher(transition: Transition, account: ChannelAccount, addedMicro
   return voucher
 }
 
-/** Journals a channel. Whatever it owes beyond its highest voucher counts as signed, and as spent in this month. */
+/** Journals a channel account. Any debt beyond its highest voucher counts as signed, and as spent in this month. */
 export function saveAccount(transition: Transition, account: ChannelAccount): void {
   const signedMicro = Math.max(account.signedMicro, account.owedMicro)
   transition.record({

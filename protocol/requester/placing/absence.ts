@@ -1,30 +1,34 @@
-/** What a job asks of its providers for the time when they and the requester cannot reach each other. */
+/** The lease terms that apply while the providers and the requester cannot reach each other. */
 import { type AbsenceTerms, survivesAbsenceMs, UNATTENDED_TERMS } from '../../fit/absence.ts'
 import { DEFAULT_TERMS } from '../../limits.ts'
 import type { PeerId, Terms } from '../../messages/messages.ts'
 import type { Gang, Job, PlanRow } from '../job.ts'
-import { isKnown } from '../payment/allowance.ts'
+import { isKnownProvider } from '../payment/allowance.ts'
 import type { Transition } from '../transition.ts'
 import { advanceAbsenceMs } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 
-/** Giving up on a silent provider gains nothing for a job that cannot restart. */
+/** Whether the job keeps waiting for a silent provider. Giving up gains nothing for a job that cannot restart. */
 function outlastsSilence({ spec }: Job): boolean {
   return spec.outlastsSilence === true && spec.needs.minNodes === 0
 }
 
-/** The whole term if all members are known, unless the job or the node's settings name a timeout. */
+/**
+ * How long the job may run without its requester: for its whole term if all members are known providers, unless the job
+ * or the node's settings specify a timeout.
+ */
 export function absenceTerms(transition: Transition, job: Job, members: PeerId[]): AbsenceTerms {
-  const ofJob = job.spec.times?.orphanMs
-  const orphanMs = ofJob ?? transition.context.terms.orphanMs ?? DEFAULT_TERMS.orphanMs
-  const isDefault = ofJob === undefined && orphanMs === DEFAULT_TERMS.orphanMs
-  const isUnattended = isDefault && outlastsSilence(job) && members.every((peer) => isKnown(transition, job, peer))
+  const jobOrphanMs = job.spec.times?.orphanMs
+  const orphanMs = jobOrphanMs ?? transition.context.terms.orphanMs ?? DEFAULT_TERMS.orphanMs
+  const isDefault = jobOrphanMs === undefined && orphanMs === DEFAULT_TERMS.orphanMs
+  const isUnattended =
+    isDefault && outlastsSilence(job) && members.every((peer) => isKnownProvider(transition, job, peer))
   return isUnattended ? UNATTENDED_TERMS : { orphanMs }
 }
 
-/** An unattended job is awaited for as long as its result could still arrive. */
-export function silenceOf(job: Job, terms: Terms): Pick<Gang, 'maxSilenceMs'> {
+/** How long to wait for a silent lead. For an unattended job, that is as long as its result could still arrive. */
+export function maxSilenceField(job: Job, terms: Terms): Pick<Gang, 'maxSilenceMs'> {
   if (!outlastsSilence(job)) return {}
   return { maxSilenceMs: terms.unattended === true ? terms.termMs + terms.retentionMs : terms.orphanMs }
 }
@@ -41,7 +45,7 @@ export function withAbsence(transition: Transition, job: Job, rows: PlanRow[]): 
   })
 }
 
-/** What a paid row of a plan shows of the job's cost limit. */
+/** The cost limit and advance payment that a plan shows for a paid provider. */
 export function plannedAdvance(
   transition: Transition,
   job: Job,

@@ -1,4 +1,7 @@
-/** Awards and grants: from a plan to the holds of a whole gang. */
+/**
+ * Sends Awards to the providers in a plan, and collects their grants until there are enough for the whole gang (the
+ * members of one attempt).
+ */
 import { neighboursOf } from '../../fit/slots.ts'
 import { ENDING_SOON_MS, GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
@@ -47,7 +50,7 @@ export function repeatAwards(transition: Transition, job: Job): void {
   transition.scheduleRepeat(job.job)
 }
 
-/** A hold for this gang. One that is no longer needed is released at once. */
+/** Handles a provider's grant of a hold. A hold that is no longer needed is released at once. */
 export function onGrant(transition: Transition, message: Signed<LeaseGrant>): void {
   const { body: grant, from } = message
   const job = transition.state.jobs[grant.job]
@@ -90,7 +93,7 @@ export function onGrantsGrace(transition: Transition, job: Job): void {
 export function onAwardTimeout(transition: Transition, job: Job): void {
   const { grants, refused: refusals } = transition.live(job.job)
   for (let nodes = chosenNodes(job); nodes >= fewestNodes(job); nodes--) {
-    const group = groupOf(granted(transition, job), nodes, job.spec.needs)
+    const group = bestCompatibleGroup(rankedGrants(transition, job), nodes, job.spec.needs)
     if (group !== undefined) return commitGang(transition, job.job, group)
   }
   const silent = job.awards.filter((peer) => grants[peer] === undefined && refusals[peer] === undefined)
@@ -98,35 +101,36 @@ export function onAwardTimeout(transition: Transition, job: Job): void {
   fail(transition, job, [...silent, ...Object.keys(refusals)], outcomeOf(EndCause.noProvider, detail), true)
 }
 
-/** Long enough for another job to commit and release its spares. */
+/** The delay before asking for new bids: long enough for another job to commit and release its spares. */
 const REBID_MS = 300
 
 function commitWhenReady(transition: Transition, job: Job, graceOver: boolean): void {
   const { grants, refused: refusals } = transition.live(job.job)
-  const left = job.awards.filter((peer) => refusals[peer] === undefined).length
-  const nodes = Math.max(fewestNodes(job), Math.min(chosenNodes(job), left))
-  const group = groupOf(granted(transition, job), nodes, job.spec.needs)
+  const remaining = job.awards.filter((peer) => refusals[peer] === undefined).length
+  const nodes = Math.max(fewestNodes(job), Math.min(chosenNodes(job), remaining))
+  const group = bestCompatibleGroup(rankedGrants(transition, job), nodes, job.spec.needs)
   if (group === undefined) return
   const worst = group.at(-1)?.from ?? ''
   const isAwaited = (peer: PeerId): boolean => grants[peer] === undefined && refusals[peer] === undefined
-  // A moment's delay must not raise the bill. The award's timeout ends this wait.
-  if (job.awards.filter(isAwaited).some((peer) => group.some(({ from }) => isDearerSpare(job, from, peer)))) return
-  const open = group.some(({ body }) => neighboursOf(body.units) > 0)
+  // Do not choose a more expensive spare just because a member is slow to respond. The Award timeout ends this wait.
+  if (job.awards.filter(isAwaited).some((peer) => group.some(({ from }) => isMoreExpensiveSpare(job, from, peer))))
+    return
+  const awaitsBetterGrant = group.some(({ body }) => neighboursOf(body.units) > 0)
     ? job.awards.some(isAwaited)
     : job.awards.slice(0, job.awards.indexOf(worst)).some((peer) => isAwaited(peer) && isBetter(job, peer, worst))
   const graceMs = hasPreferredMembers(job) ? GOSSIP_GRACE_MS : GRANT_GRACE_MS
-  if (open && !graceOver) return transition.timer(graceMs, job.job, 'grants')
+  if (awaitsBetterGrant && !graceOver) return transition.timer(graceMs, job.job, 'grants')
   const hasChoice = job.attempt === 1 && job.plan.length > nodes && mayWait(transition, job)
   if (!hasChoice || group.every((grant) => newNeighbours(job, grant) === 0))
     return commitGang(transition, job.job, group)
-  // Other jobs have holds at the spares too. Fresh bids will show where those jobs ended up.
+  // Other jobs have holds at the spares too. Fresh bids will show where those jobs were placed.
   release(transition, job, job.awards, EndCause.released)
   const waitMs = REBID_MS + transition.at.rng.below(REBID_MS)
   retryAttempt(transition, job.job, { failure: undefined, counted: false, waitMs, funnel: job.funnel })
 }
 
 /** Whether `spare` costs more money than the planned `member`. */
-function isDearerSpare({ plan }: Job, spare: PeerId, member: PeerId): boolean {
+function isMoreExpensiveSpare({ plan }: Job, spare: PeerId, member: PeerId): boolean {
   const [a, b] = [spare, member].map((peer) => plan.find((row) => row.peer === peer))
   if (a?.role !== 'spare' || b?.role !== 'member' || a.payment === undefined) return false
   return b.payment === undefined || a.priceMicroPerGpuHour > b.priceMicroPerGpuHour
@@ -137,18 +141,18 @@ function hasPreferredMembers(job: Job): boolean {
   return restartsOf(job) > 0 || job.plan.some(({ link }) => link !== undefined)
 }
 
-/** Whether `first` is enough better than the lower-ranked `then` to wait for its grant. */
-function isBetter(job: Job, first: PeerId, then: PeerId): boolean {
-  const [a, b] = [first, then].map((peer) => job.plan.find((row) => row.peer === peer))
+/** Whether `first` is so much better than the lower-ranked `second` that its grant is worth waiting for. */
+function isBetter(job: Job, first: PeerId, second: PeerId): boolean {
+  const [a, b] = [first, second].map((peer) => job.plan.find((row) => row.peer === peer))
   if (hasPreferredMembers(job) || a === undefined || b === undefined) return true
   return a.isTrial === true || a.failedAgoMs !== b.failedAgoMs || !isTie(a, b)
 }
 
 /**
- * Grants that were not refused later, in rank order. Jobs that are placed at the same time all see the same empty machine,
- * so a provider that has become fuller since its bid comes after the spares.
+ * Grants that were not refused later, in rank order. Jobs that are placed at the same time all see the same idle
+ * machine, so a provider that has taken more jobs since its bid is ranked after the spares.
  */
-function granted(transition: Transition, job: Job): Array<Signed<LeaseGrant>> {
+function rankedGrants(transition: Transition, job: Job): Array<Signed<LeaseGrant>> {
   const { grants, refused: refusals } = transition.live(job.job)
   return job.awards
     .flatMap((peer) => (grants[peer] === undefined || refusals[peer] !== undefined ? [] : [grants[peer]]))
@@ -161,8 +165,8 @@ function newNeighbours(job: Job, { from, body }: Signed<LeaseGrant>): number {
   return Math.max(0, neighboursOf(body.units) - neighboursOf(offered.map((unit) => ({ unit }))))
 }
 
-/** The best n grants whose versions fit together, in rank order. */
-function groupOf(
+/** The best `nodes` grants with compatible versions, in rank order. */
+function bestCompatibleGroup(
   ranked: Array<Signed<LeaseGrant>>,
   nodes: number,
   needs: Requirements
@@ -181,8 +185,8 @@ function noteRefusal(
   transition.note(job.job, 'refused', peer, answer)
   transition.emit(job, 'job:refused', { peer, of: 'award', code, retryAfterMs: answer.retryAfterMs })
   const refusals = transition.live(job.job).refused
-  const left = job.awards.filter((one) => refusals[one] === undefined)
-  if (left.length >= fewestNodes(job)) return commitWhenReady(transition, job, false)
+  const remaining = job.awards.filter((one) => refusals[one] === undefined)
+  if (remaining.length >= fewestNodes(job)) return commitWhenReady(transition, job, false)
   const codes = Object.values(refusals).map((one) => one.code)
   const counted = codes.some((one) => !BUSY_CODES.includes(one)) || !mayWait(transition, job)
   // A provider reports a failed start at once, and ends the lease only after its cleanup. Until then it bids with its
@@ -199,11 +203,11 @@ function noteRefusal(
 function fail(
   transition: Transition,
   job: Job,
-  soft: PeerId[],
+  blamedPeers: PeerId[],
   outcome: ReturnType<typeof outcomeOf>,
   counted: boolean
 ): void {
-  failAttempt(transition, job.job, { outcome, soft, hard: [], counted, settled: true })
+  failAttempt(transition, job.job, { outcome, soft: blamedPeers, hard: [], counted, settled: true })
 }
 
 /**

@@ -1,4 +1,4 @@
-/** The Commit: from the holds of a gang to its leases. */
+/** Sends the Commit, which turns the holds of all members into leases. */
 import { longestStartMs, MESSAGE_TTL_MS, PREPARING_FRESH_MS } from '../../limits.ts'
 import type {
   Commit,
@@ -23,7 +23,7 @@ import type { Introducing } from '../state.ts'
 import { leaveQueues } from '../queues.ts'
 import type { Transition } from '../transition.ts'
 import { survivesLosses } from '../../messages/roster.ts'
-import { absenceTerms, silenceOf } from './absence.ts'
+import { absenceTerms, maxSilenceField } from './absence.ts'
 import { isSplit } from '../split.ts'
 import { gpuMib } from '../../fit/split.ts'
 import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
@@ -34,35 +34,36 @@ import { takesAdvance } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 
 /**
- * Commits to these grants, the best first. The best provider becomes the head. The second one becomes the lead, so that
- * the loss of the head need not end the job. With `minNodes` the best one is both: an attempt cannot continue without
- * head or lead, and one member fails less often than two.
+ * Commits to these grants, which are ordered best first. The best provider becomes the Ray head. The second one becomes
+ * the lead (`driver` in messages), so that the loss of the head need not end the job. With `minNodes` the best one is
+ * both: an attempt cannot continue without head or lead, and one member fails less often than two.
  */
 export function commitGang(transition: Transition, id: JobId, grants: Array<Signed<LeaseGrant>>): void {
-  const before = transition.job(id)
-  // Another job may have taken the money since the grants were checked.
+  const uncommittedJob = transition.job(id)
+  // Another job may have used up the budget since the grants were checked.
   const unpayable =
-    grants.map(({ from, body }) => paymentMismatch(transition, before, from, body)).find(Boolean) ??
+    grants.map(({ from, body }) => paymentMismatch(transition, uncommittedJob, from, body)).find(Boolean) ??
     limitMismatch(
       transition,
-      before,
+      uncommittedJob,
       grants.map(({ body }) => body)
     )
   if (unpayable !== undefined) {
     const outcome = outcomeOf(EndCause.noProvider, OBSTACLES[unpayable.field])
     return failAttempt(transition, id, { outcome, soft: [], hard: [], counted: true, settled: true })
   }
-  const commit = commitOf(transition, before, grants)
-  // All members must show relays the same Commit. If the job was restricted after submission, some may be too old to
-  // support the redacted one.
-  const canHide = grants.length > 1 && grants.every(({ body }) => body.versions.relayCommit === true)
-  if (canHide && transition.audience(before) !== undefined) commit.relayCommit = forRelays(transition, commit)
+  const commit = commitOf(transition, uncommittedJob, grants)
+  // All members must show relays the same Commit, so redact it only if all support that. If the job was restricted
+  // after submission, some may be too old.
+  const canRedact = grants.length > 1 && grants.every(({ body }) => body.versions.relayCommit === true)
+  if (canRedact && transition.audience(uncommittedJob) !== undefined)
+    commit.relayCommit = redactForRelays(transition, commit)
   transition.record({
     type: 'requester/committed',
     job: id,
-    attempt: before.attempt,
+    attempt: uncommittedJob.attempt,
     commit,
-    gang: gangFrom(transition, commit, before.spec.needs, transition.live(id).introducing)
+    gang: gangFrom(transition, commit, uncommittedJob.spec.needs, transition.live(id).introducing)
   })
   openChannels(transition, commit.members)
   const job = transition.job(id)
@@ -83,7 +84,7 @@ export function commitGang(transition: Transition, id: JobId, grants: Array<Sign
   transition.scheduleRepeat(id)
 }
 
-/** What the checker needs for I16. */
+/** The event fields with which the invariant checker verifies a split (invariant I16). */
 function splitFields({ spec }: Job, { split, members }: Commit): Record<string, unknown> {
   if (split === undefined) return {}
   return { split: spec.split, layers: split.layers, gpuMib: members.map(({ grant }) => gpuMib(grant.body.units)) }
@@ -98,7 +99,7 @@ export function repeatCommit(transition: Transition, job: Job): void {
   transition.scheduleRepeat(job.job)
 }
 
-/** A member's Lease. The gang is complete with the leases of all members for the same Commit. */
+/** Handles a member's Lease. The gang is complete once all members have sent a Lease for the same Commit. */
 export function onLease(transition: Transition, message: Signed<Lease>): void {
   const { body: lease, from } = message
   const job = transition.state.jobs[lease.job]
@@ -158,9 +159,9 @@ function formWhenLeased(transition: Transition, id: JobId): void {
 
 function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGrant>>): Commit {
   const rows = new Map(job.plan.map((row) => [row.peer, row]))
-  const members = grants.map((grant, at) => ({
+  const members = grants.map((grant, position) => ({
     peer: grant.from,
-    index: job.nextIndex + at,
+    index: job.nextIndex + position,
     name: rows.get(grant.from)?.name ?? '',
     addrs: grant.body.addrs,
     grant
@@ -171,7 +172,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
   const driver = minNodes > 0 ? head : (peers[1] ?? head)
   const { split } = job.spec
   const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
-  const preparationMs = Math.max(...peers.map((peer) => preparation(rows.get(peer))))
+  const preparationMs = Math.max(...peers.map((peer) => preparationMsOf(rows.get(peer))))
   const terms = termsFor(job.spec, preparationMs, {
     ...transition.context.terms,
     ...absenceTerms(transition, job, peers)
@@ -207,7 +208,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
 }
 
 /** A redacted Commit for relays. Relays of all versions accept any valid Commit, and need only its grants and terms. */
-export function forRelays(
+export function redactForRelays(
   { context, at }: Transition,
   { job, attempt, members, head, driver, terms }: Commit
 ): Signed<Commit> {
@@ -234,18 +235,23 @@ export function forRelays(
   return { from: context.self, issuedAt: at.wallMs, expiresAt: at.wallMs + MESSAGE_TTL_MS, body }
 }
 
-/** For a job on one provider the requester itself holds a copy of the storage, because there is no second member. */
+/**
+ * The peers that may hold the run's storage. For a job on one provider, the requester itself holds a copy, because
+ * there is no second member.
+ */
 function storageOf(job: Job, self: PeerId): PeerId[] {
   const holders = storageHolders(job)
   const wasAlone = isSplit(job) && Object.values(job.gangs).some(({ members }) => members.length === 1)
   return (job.spec.needs.nodes === 1 || wasAlone) && holders.length > 0 ? [...holders, self] : holders
 }
 
-/** The time for a deposit to get into a block. */
+/** The time for a deposit to be included in a block. */
 const DEPOSIT_WAIT_MS = 120_000
 
-/** Leaves time for the whole archive, since a cached one may be evicted or damaged. */
-function preparation(row: Job['plan'][number] | undefined): number {
+/**
+ * A member's preparation time. Allows for uploading the whole archive, since a cached one may be evicted or damaged.
+ */
+function preparationMsOf(row: Job['plan'][number] | undefined): number {
   if (row === undefined) return 0
   const depositMs = row.payment?.chain === undefined ? 0 : DEPOSIT_WAIT_MS
   return Math.max(depositMs, row.startWaitMs + row.transferMs + (row.savedTransferMs ?? 0))
@@ -283,7 +289,7 @@ export function gangFrom(
     driver,
     delegates,
     terms,
-    ...silenceOf(transition.job(commit.job), terms),
+    ...maxSilenceField(transition.job(commit.job), terms),
     committedAt: transition.at.wallMs,
     startedAt: undefined,
     leased,

@@ -10,19 +10,19 @@ import type { Transition } from '../transition.ts'
 
 export function onContacts(transition: Transition, contacts: Contacts): void {
   transition.record({ type: 'requester/viewChanged', volatile: true, change: { contacts } })
-  leaveExcluded(transition)
+  failDisallowedAttempts(transition)
 }
 
 export function onJobRules(transition: Transition, id: JobId, rules: readonly AudienceRule[]): void {
   const { jobs, addedRules } = transition.state
-  const added = rules.filter(({ label }) => jobs[id]?.spec.only?.some((own) => own.label === label) !== true)
+  const added = rules.filter(({ label }) => jobs[id]?.spec.only?.some((existing) => existing.label === label) !== true)
   if (added.length === 0) return
   const kept = Object.entries({ ...addedRules, [id]: added }).filter(([job]) => jobs[job] !== undefined)
   transition.record({ type: 'requester/viewChanged', volatile: true, change: { addedRules: Object.fromEntries(kept) } })
-  leaveExcluded(transition)
+  failDisallowedAttempts(transition)
 }
 
-function leaveExcluded(transition: Transition): void {
+function failDisallowedAttempts(transition: Transition): void {
   for (const job of Object.values(transition.state.jobs)) {
     if (chosenProviders(job).every((peer) => transition.allows(job, peer))) continue
     const outcome = outcomeOf(EndCause.noProvider, 'a chosen provider is no longer allowed to run this job')

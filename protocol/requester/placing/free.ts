@@ -5,7 +5,7 @@ import { refusal } from '../../messages/make.ts'
 import type { Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { restartsOf } from '../losses.ts'
-import { ask, openOffer } from './offer.ts'
+import { sendOfferTo, openOffer } from './offer.ts'
 import { isRuledOut } from './plan.ts'
 import type { Transition } from '../transition.ts'
 import { isSplit } from '../split.ts'
@@ -13,7 +13,7 @@ import { isSplit } from '../split.ts'
 /** Offers the job to the sender again, or declines so that it can notify the next requester. */
 export function onFree(transition: Transition, { from, body }: MessageOf<'free'>): void {
   const job = transition.state.jobs[body.job]
-  // No provider knows of a job that waits for other jobs, and none may start it.
+  // A job that waits for other jobs has not been offered yet, so no provider may start it.
   if (job?.waitsFor !== undefined) return
   if (job !== undefined && !job.stopAsked && !isRuledOut(job, from) && transition.allows(job, from)) {
     // Ignore Free for an earlier attempt. It is a duplicate, or it raced with another Free, in which case all providers
@@ -21,22 +21,22 @@ export function onFree(transition: Transition, { from, body }: MessageOf<'free'>
     if (job.state === JobState.waiting)
       return job.attempt === body.attempt ? offerAgain(transition, job, from) : undefined
     if (job.state === JobState.offered) return askAgain(transition, job, from)
-    // Its answer to the Award is on its way.
+    // The provider's response to the Award is still pending.
     if (job.state === JobState.awarding && job.awards.includes(from)) return undefined
   }
-  // If the split fails, the job is offered whole again at once, and must not have lost its place in the queue.
+  // If the split fails, the job is offered again unsplit at once, and must keep its queue position.
   if (job?.state === JobState.offered && isSplit(job)) return
   transition.send(from, refusal('free', body, { code: RefusalCode.superseded, field: 'job' }))
   // The provider was ruled out while the job waited, and may have been the only one worth waiting for.
   if (job?.state === JobState.waiting && !job.stopAsked && job.attempt === body.attempt) openOffer(transition, job.job)
 }
 
-/** The provider may have refused this very offer a moment ago. */
+/** Resends the offer to a provider, which may have refused it a moment ago. */
 function askAgain(transition: Transition, job: Job, from: PeerId): void {
   const { asked, refused } = transition.live(job.job)
   const { [from]: _, ...others } = refused
   transition.updateLive(job.job, { asked: asked.filter((peer) => peer !== from), refused: others })
-  ask(transition, transition.job(job.job), [from])
+  sendOfferTo(transition, transition.job(job.job), [from])
 }
 
 /**
@@ -44,14 +44,14 @@ function askAgain(transition: Transition, job: Job, from: PeerId): void {
  * network. A multi-node job needs several providers at once, so it asks all.
  */
 function offerAgain(transition: Transition, job: Job, from: PeerId): void {
-  const isForOne = job.spec.needs.nodes === 1 && restartsOf(job) === 0
-  if (!isForOne) {
+  const asksOnlySender = job.spec.needs.nodes === 1 && restartsOf(job) === 0
+  if (!asksOnlySender) {
     openOffer(transition, job.job, isSplit(job))
-    return ask(transition, transition.job(job.job), [from])
+    return sendOfferTo(transition, transition.job(job.job), [from])
   }
   transition.record({ type: 'requester/offered', job: job.job, attempt: job.attempt + 1 })
   transition.emit(transition.job(job.job), 'job:offered', { topics: [], oneIn: 0, calledBy: from })
-  ask(transition, transition.job(job.job), [from], {
+  sendOfferTo(transition, transition.job(job.job), [from], {
     lookupDone: true,
     calledBy: from,
     publishedMonoMs: transition.at.monoMs

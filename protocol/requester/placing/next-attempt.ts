@@ -27,8 +27,8 @@ export function nextAttempt(transition: Transition, id: JobId): void {
 }
 
 /**
- * Bids that are still valid, of providers that have not failed the job or refused an Award. Those that got an Award
- * count again, because most of them did nothing wrong.
+ * Bids that are still valid, from providers that have not failed the job or refused an Award. Providers that got an
+ * Award in the failed attempt are included, because most of them were not at fault.
  */
 function remainingBids(transition: Transition, job: Job): ReturnType<typeof feasibleBids> {
   const busy = new Set(participants(job).filter((peer) => transition.live(job.job).refused[peer] !== undefined))

@@ -1,4 +1,4 @@
-/** Offers: a job's call for proposals, and the collection of bids. */
+/** Publishes a job's offer, and collects the bids. */
 import { needsOtherRay } from '../../fit/features.ts'
 import {
   BID_GRACE_MS,
@@ -32,7 +32,7 @@ import { JobState } from '../job-states.ts'
 import { fewestNodes, lastStarted, restartsOf, storageHolders } from '../losses.ts'
 import { outcomeOf, refusal } from '../../messages/make.ts'
 import { chooseGang, choosePlan, excludedBids, hasFitting, isRuledOut, type PlanChoice } from './plan.ts'
-import { arePoolsAway, isUnfitPool, poolFunnel, waitForPools } from './pools.ts'
+import { arePoolsUnresponsive, isUnfitPool, poolFunnel, waitForPools } from './pools.ts'
 import { relax } from '../relax.ts'
 import { funnelOf, type JobLive, rulesOf } from '../state.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
@@ -47,7 +47,7 @@ import { limitUnitOf, obstacleAt, obstacleIn } from '../payment/obstacles.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
-/** When a provider that cleans up after an earlier job is asked again, in ms. */
+/** The delay before retrying a provider that is cleaning up after an earlier job. */
 const CLEANUP_RETRY_MS = 500
 
 /** Submits a job. A job that exists already is not changed, so the command may be repeated. */
@@ -60,12 +60,12 @@ export function submitJob(transition: Transition, command: Extract<Command, { ty
   openOffer(transition, id)
 }
 
-/** Begins a new attempt with a new call for proposals. */
-export function openOffer(transition: Transition, id: JobId, splits = false): void {
+/** Begins a new attempt with a new offer. */
+export function openOffer(transition: Transition, id: JobId, isSplitOffer = false): void {
   const attempt = transition.job(id).attempt + 1
   // A straggler's replacement has already bid for this attempt, and would ignore the same offer by gossip.
-  const early = Object.values(transition.live(id).bids).filter(({ bid }) => bid.attempt === attempt)
-  transition.record({ type: 'requester/offered', job: id, attempt, ...(splits && { isSplit: true }) })
+  const earlyBids = Object.values(transition.live(id).bids).filter(({ bid }) => bid.attempt === attempt)
+  transition.record({ type: 'requester/offered', job: id, attempt, ...(isSplitOffer && { isSplit: true }) })
   const job = transition.job(id)
   const audience = transition.audience(job)
   if (audience !== undefined) return offerPrivately(transition, job, audience)
@@ -79,11 +79,14 @@ export function openOffer(transition: Transition, id: JobId, splits = false): vo
   // network.
   const holders = restartsOf(job) > 0 ? storageHolders(job) : []
   const pools = transition.live(id).demanded?.pools ?? []
-  const wanted = [...early.map(({ peer }) => peer), ...holders, ...pools, ...volumeHolders(transition, job)].filter(
-    (peer) => !isRuledOut(job, peer)
-  )
-  const known = new Set(transition.state.offering ? [transition.context.self, ...wanted] : wanted)
-  if (known.size > 0) ask(transition, job, [...known])
+  const candidates = [
+    ...earlyBids.map(({ peer }) => peer),
+    ...holders,
+    ...pools,
+    ...volumeHolders(transition, job)
+  ].filter((peer) => !isRuledOut(job, peer))
+  const directPeers = new Set(transition.state.offering ? [transition.context.self, ...candidates] : candidates)
+  if (directPeers.size > 0) sendOfferTo(transition, job, [...directPeers])
   transition.scheduleRepeat(id)
 }
 
@@ -97,14 +100,14 @@ function offerPrivately(transition: Transition, job: Job, audience: PeerId[]): v
     (peer) => !isRuledOut(job, peer) && (peer !== transition.context.self || transition.state.offering)
   )
   transition.emit(job, 'job:offered', { topics: [], oneIn: 0, ...(isSplit(job) && { isSplit: true }) })
-  ask(transition, job, peers, { lookupDone: true, publishedMonoMs: transition.at.monoMs })
+  sendOfferTo(transition, job, peers, { lookupDone: true, publishedMonoMs: transition.at.monoMs })
   transition.timer(GOSSIP_GRACE_MS, job.job, 'window')
   transition.scheduleRepeat(job.job)
 }
 
 /**
- * Sends the offer by gossip and starts the timer for its answers. One in `oneIn` of the fitting providers shall answer;
- * 0: all.
+ * Gossips the offer and starts the timer for responses. One in `oneIn` of the matching providers should respond; 0
+ * means all.
  */
 function publish(transition: Transition, job: Job, oneIn: number): void {
   const topics = offerTopics(job.spec.needs)
@@ -119,13 +122,15 @@ function publish(transition: Transition, job: Job, oneIn: number): void {
   transition.timer(GOSSIP_GRACE_MS, job.job, 'window')
 }
 
-/** The lookup's candidates are asked directly, so that a lost gossip message costs time and not the job. */
+/**
+ * Sends the offer directly to the candidates from the DHT lookup, so that a lost gossip message only delays the job.
+ */
 export function onCandidates(transition: Transition, report: Extract<Report, { type: 'candidates' }>): void {
   const job = offeredJob(transition, report.job, report.attempt)
   if (job === undefined) return
   const peers = report.peers.map((row) => row.peer).filter((peer) => !isRuledOut(job, peer))
   const { seen, matched, unfit = [] } = report
-  ask(transition, job, peers, { lookupDone: true, seen, matched, unfit })
+  sendOfferTo(transition, job, peers, { lookupDone: true, seen, matched, unfit })
   closeWhenDone(transition, job)
 }
 
@@ -134,25 +139,25 @@ export function onBid(transition: Transition, message: Signed<Bid>): void {
   const job = offeredJob(transition, message.body.job, message.body.attempt)
   if (job === undefined || !transition.allows(job, message.from)) return
   const received: ReceivedBid = { peer: message.from, bid: message.body, atMonoMs: transition.at.monoMs }
-  const before = feasibleBids(transition, job).length
+  const countBefore = feasibleBids(transition, job).length
   transition.note(job.job, 'bids', message.from, received)
-  const after = feasibleBids(transition, job).length
+  const countAfter = feasibleBids(transition, job).length
   transition.emit(job, 'job:bid', {
     peer: message.from,
     name: message.body.name,
     fault: bidFault(job.spec.needs, message.body) ?? paymentMismatch(transition, job, message.from, message.body)?.code
   })
-  // Its owner cannot see the ceiling in the offer, and wants to know how many jobs the price turns away.
+  // The provider's owner cannot see the ceiling in the offer, and wants to know how many jobs the price turns away.
   const tooExpensive = ceilingMismatch(job, message.body)
   if (tooExpensive !== undefined) transition.send(message.from, refusal('bid', message.body, tooExpensive))
   const nodes = job.spec.needs.nodes
   // A later bidder may hold the run's storage after a loss, or have the image or environment. A dry run lists them all.
   const isUnprepared = (message.body.imageBytes ?? 0) > 0 || message.body.startWaitMs > GOSSIP_GRACE_MS
-  // Its price may also be the highest, and so the ceiling.
+  // A later bidder may also have the highest price, which sets the job's price ceiling.
   const mayCost = message.body.priceMicroPerGpuHour > 0 || payingNeeds(transition, job).pays !== undefined
   const isWorthWaiting = restartsOf(job) > 0 || isUnprepared || job.spec.dryRun || (mayCost && lacksPrices(job))
   const graceMs = isWorthWaiting ? GOSSIP_GRACE_MS : BID_GRACE_MS
-  if (before < nodes && after >= nodes) transition.timer(graceMs, job.job, 'window')
+  if (countBefore < nodes && countAfter >= nodes) transition.timer(graceMs, job.job, 'window')
   closeWhenDone(transition, job)
 }
 
@@ -165,11 +170,11 @@ export function onOfferRefused(transition: Transition, message: Signed<Refusal>)
   closeWhenDone(transition, job)
 }
 
-/** A pool counts as a busy provider, and the providers that it names are asked too. */
+/** Handles a pool's status. The pool counts as a busy provider, and the providers that it lists get the offer too. */
 export function onPoolStatus(transition: Transition, { from, body }: Signed<PoolStatus>): void {
   const job = offeredJob(transition, body.job, body.attempt)
   if (job === undefined || !transition.allows(job, from)) return
-  // Pools start no providers for a split, so it does not wait for them.
+  // Pools start no providers for a split, so a split job does not wait for them.
   const busy = { code: RefusalCode.busy, retryAfterMs: DEMAND_EVERY_MS, final: isSplit(job) }
   transition.note(
     job.job,
@@ -179,7 +184,7 @@ export function onPoolStatus(transition: Transition, { from, body }: Signed<Pool
   )
   transition.updateLive(job.job, { pools: { ...transition.live(job.job).pools, [from]: body } })
   const providers = [...body.idle, ...body.busy].filter((peer) => !isRuledOut(job, peer))
-  ask(transition, job, providers)
+  sendOfferTo(transition, job, providers)
   closeWhenDone(transition, job)
 }
 
@@ -216,12 +221,12 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
   if (transition.live(id).oneIn > 1 && mayImprove(job, choice)) {
     publish(transition, job, 0)
     transition.emit(job, 'job:offered-to-all', { bids: bids.length })
-    return transition.exitTimer(id)
+    return transition.startPhaseTimer(id)
   }
   if (
     isEarly &&
     (awaitsConnectableBid(transition, job, choice) ||
-      awaitsEmptierBid(transition, job, choice) ||
+      awaitsLessLoadedBid(transition, job, choice) ||
       awaitsVolumeHolder(transition, job, choice))
   )
     return transition.timer(BID_GRACE_MS, id, 'window')
@@ -254,25 +259,25 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
       waitMs: 1 + transition.at.rng.below(250),
       funnel: job.funnel
     })
-  if (arePoolsAway(transition, job))
+  if (arePoolsUnresponsive(transition, job))
     return retryAttempt(transition, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
   const isSoonFree = busy.some((answer) => isCleaningUp(transition, job, answer))
   if (busy.length > 0 && !isSoonFree && splitsBeforeQueueing(transition, job))
     return offerSplit(transition, job, funnel, true)
-  if (isSplit(job) && transition.live(id).isWholeBusy === true) return queueWhole(transition, job)
+  if (isSplit(job) && transition.live(id).isWholeBusy === true) return queueUnsplit(transition, job)
   const isTooFew = isSplit(job) && bids.length + busy.length < 2
   if (busy.length > 0 && !isTooFew && mayWait(transition, job)) {
     waitForBusy(transition, job, { busy, counted: leftMs <= 0 && !isInRestartSearch(transition, job), funnel })
-    const callers = busy
+    const queueingProviders = busy
       .filter(([, { line = 0 }]) => line > 0)
       .toSorted(([, a], [, b]) => a.retryAfterMs - b.retryAfterMs)
     return seekIntroductions(
       transition,
       transition.job(id),
-      callers.map(([peer]) => peer)
+      queueingProviders.map(([peer]) => peer)
     )
   }
-  // What it waited for before is no longer the reason.
+  // Clear the previous reason for waiting, which no longer applies.
   if (transition.live(id).waits !== undefined) transition.updateLive(id, { waits: undefined })
   if (isSoonFree)
     return retryAttempt(transition, id, { failure: undefined, counted: false, waitMs: CLEANUP_RETRY_MS, funnel })
@@ -292,19 +297,25 @@ function hasBidAboveCeiling(transition: Transition, job: Job): boolean {
   return Object.values(transition.live(job.job).bids).some(({ bid }) => ceilingMismatch(job, bid) !== undefined)
 }
 
-/** Whether the job keeps its own Ray for a silent provider, since no older one would take it without. */
+/**
+ * Whether to keep the job's requirement for its own Ray version and wait for a silent provider. Dropping it gains
+ * nothing, because no older provider has refused the job for lacking that feature.
+ */
 function awaitsOtherRay(transition: Transition, job: Job, { refused }: Funnel): boolean {
-  const isPatient = waitLeftMs(transition, job) > 0 && silentPeers(transition, job).length > 0
-  return isPatient && needsOtherRay(job.spec.needs) && refused[RefusalCode.feature] === undefined
+  const shouldWait = waitLeftMs(transition, job) > 0 && silentPeers(transition, job).length > 0
+  return shouldWait && needsOtherRay(job.spec.needs) && refused[RefusalCode.feature] === undefined
 }
 
-/** A split offer can cost a queued job its place, so only a job whose survivors have its layers tries more than once. */
+/**
+ * Whether to try a split before queueing for busy providers. A split offer can cost a queued job its position, so it is
+ * retried only if surviving members of an earlier split still have the job's layers.
+ */
 function splitsBeforeQueueing(transition: Transition, job: Job): boolean {
   if (transition.live(job.job).hasTriedSplit === true || !maySplit(transition, job)) return false
   return !hasFitting(job) || earlierStages(job).length > 0
 }
 
-/** No single provider fits and is free, so own machines and friends are asked for a part each. */
+/** Offers the job as a split to the user's own machines and friends, because no single free provider fits it. */
 function offerSplit(
   transition: Transition,
   { job: id, funnel: { shortfall } }: Job,
@@ -322,8 +333,8 @@ function offerSplit(
   transition.updateLive(id, { isWholeBusy })
 }
 
-/** There is no split either, so the job returns to the busy providers that fit. */
-function queueWhole(transition: Transition, { job: id, funnel }: Job): void {
+/** No split is possible either, so the job is offered unsplit again, to queue at the busy providers that fit it. */
+function queueUnsplit(transition: Transition, { job: id, funnel }: Job): void {
   retryAttempt(transition, id, { failure: undefined, counted: false, waitMs: 1, funnel })
   if (transition.job(id).state !== JobState.waiting) return
   openOffer(transition, id)
@@ -333,9 +344,9 @@ function queueWhole(transition: Transition, { job: id, funnel }: Job): void {
 /** Waits or begins another attempt if these bids may not give the best split. Returns whether it did. */
 function defersSplit(transition: Transition, job: Job, bids: ReceivedBid[], isEarly: boolean): boolean {
   if (isEarly && !allAnswered(transition, job)) return true
-  const isNeedless = bids.some((row) => !isRuledOut(job, row.peer) && fitsAlone(job, row))
+  const isSplitUnneeded = bids.some((row) => !isRuledOut(job, row.peer) && fitsAlone(job, row))
   // Counted, so that a provider that bids only for splits cannot delay the job forever.
-  const counted = isNeedless && job.failures === 0
+  const counted = isSplitUnneeded && job.failures === 0
   if (!counted && !awaitsSurvivor(transition, job)) return false
   retryAttempt(transition, job.job, { failure: undefined, counted, waitMs: CLEANUP_RETRY_MS, funnel: job.funnel })
   return true
@@ -343,7 +354,7 @@ function defersSplit(transition: Transition, job: Job, bids: ReceivedBid[], isEa
 
 function noProvider(transition: Transition, job: Job, funnel: Funnel): Outcome {
   const unsplit = asUnsplit(job)
-  const why = funnel.shortfall?.why ?? `${fewestNodes(unsplit)} needed: ${describeFunnel(funnel)}`
+  const reason = funnel.shortfall?.why ?? `${fewestNodes(unsplit)} needed: ${describeFunnel(funnel)}`
   const untrusted = Object.values(transition.live(job.job).bids).find(
     ({ peer, bid }) => paymentMismatch(transition, job, peer, bid)?.field === 'trust'
   )
@@ -356,43 +367,43 @@ function noProvider(transition: Transition, job: Job, funnel: Funnel): Outcome {
     : ''
   return outcomeOf(
     EndCause.noProvider,
-    `${why}${obstacle === undefined ? '' : `; ${obstacle}`}${outage}${whyFewer(transition, unsplit)}`
+    `${reason}${obstacle === undefined ? '' : `; ${obstacle}`}${outage}${restrictionSuffix(transition, unsplit)}`
   )
 }
 
-/** Such a provider fits, and bids again when it can read its chain. */
+/** Whether a matching provider refused only because it cannot read its payment chain. It bids again once it can. */
 function hasChainOutage(transition: Transition, { job }: Job): boolean {
   return Object.values(transition.live(job).refused).some(
     ({ code, field }) => code === RefusalCode.noRuntime && field === UNREADABLE_CHAIN_FIELD
   )
 }
 
-/** The search has failed. Repeats it if providers may still come, and ends the job otherwise. */
+/** The search has failed. Repeats it if providers may still become available, and ends the job otherwise. */
 function retryOrEnd(transition: Transition, job: Job, funnel: Funnel): void {
   const { job: id } = job
-  const none = noProvider(transition, job, funnel)
+  const noProviderOutcome = noProvider(transition, job, funnel)
   const leftMs = waitLeftMs(transition, job)
-  const mayGrow = isSplit(job) && feasibleBids(transition, job).some(({ bid }) => bid.largerGpuBusy === true)
-  // Providers that fit can be away for a while: one may be restarting, or testing its GPUs.
+  const mayGetLargerGpu = isSplit(job) && feasibleBids(transition, job).some(({ bid }) => bid.largerGpuBusy === true)
+  // Matching providers can be unavailable for a while: one may be restarting, or testing its GPUs.
   const mayReturn = silentPeers(transition, job).length > 0 || hasFitting(job) || hasChainOutage(transition, job)
-  // An attested machine that reboots is not silent but gone, and returns under a new peer ID.
+  // An attested machine that reboots disappears rather than timing out, and returns under a new peer ID.
   const mayAttest = needsAttested(transition.state.contacts, rulesOf(transition.state, job))
-  const isPatient = leftMs > 0 && (mayReturn || mayAttest || mayGrow || hasBidAboveCeiling(transition, job))
-  if (isPatient || isInRestartSearch(transition, job)) {
+  const shouldWait = leftMs > 0 && (mayReturn || mayAttest || mayGetLargerGpu || hasBidAboveCeiling(transition, job))
+  if (shouldWait || isInRestartSearch(transition, job)) {
     const waitMs = backoffMs(job.attempt - lastStarted(job), transition.at.rng, MAX_BUSY_MS)
     return retryAttempt(transition, id, {
-      failure: none,
+      failure: noProviderOutcome,
       counted: false,
-      waitMs: isPatient ? Math.min(waitMs, leftMs) : waitMs,
+      waitMs: shouldWait ? Math.min(waitMs, leftMs) : waitMs,
       funnel
     })
   }
-  if (restartsOf(job) > 0) return retryAttempt(transition, id, { failure: none, counted: true, funnel })
-  endJob(transition, id, job.lastFailure ?? none, { funnel })
+  if (restartsOf(job) > 0) return retryAttempt(transition, id, { failure: noProviderOutcome, counted: true, funnel })
+  endJob(transition, id, job.lastFailure ?? noProviderOutcome, { funnel })
 }
 
-/** Why some providers were not asked, as the end of a sentence. */
-function whyFewer({ state }: Transition, job: Job): string {
+/** Why some providers were not asked, as a suffix for the error message. */
+function restrictionSuffix({ state }: Transition, job: Job): string {
   const { contacts } = state
   const rules = describeAudience(contacts, rulesOf(state, job))
   if (rules !== '') return `; the job is restricted by ${rules}`
@@ -425,14 +436,14 @@ function mayImprove(job: Job, { ranked, nodes }: PlanChoice): boolean {
 }
 
 /** Whether to wait a moment for providers that have not answered, because the best ones so far already run other jobs. */
-function awaitsEmptierBid(transition: Transition, job: Job, { ranked = [], nodes }: PlanChoice): boolean {
+function awaitsLessLoadedBid(transition: Transition, job: Job, { ranked = [], nodes }: PlanChoice): boolean {
   if (!ranked.slice(0, nodes).some(({ bid }) => neighboursOf(bid.units) > 0)) return false
   return (
     transition.at.monoMs - transition.live(job.job).publishedMonoMs < GOSSIP_GRACE_MS && !allAnswered(transition, job)
   )
 }
 
-/** Whether to wait a moment for a provider that had a volume which the best ones so far lack. */
+/** Whether to wait briefly for a provider that had a volume which the best bidders so far lack. */
 function awaitsVolumeHolder(transition: Transition, { job, spec }: Job, { ranked = [], nodes }: PlanChoice): boolean {
   const live = transition.live(job)
   const awaited = spec.volumeHolders?.filter((peer) => live.asked.includes(peer)).filter(isAwaited(live)) ?? []
@@ -440,7 +451,7 @@ function awaitsVolumeHolder(transition: Transition, { job, spec }: Job, { ranked
   return ranked.slice(0, nodes).some((row) => namedVolumes(spec).some(({ name }) => heldBytes(row, name) === undefined))
 }
 
-/** Bids of this attempt that fit the job, from providers that it may go to. */
+/** This attempt's bids that meet the job's requirements, can be paid, and come from allowed providers. */
 export function feasibleBids(transition: Transition, job: Job): ReceivedBid[] {
   return Object.values(transition.live(job.job).bids).filter(
     (row) =>
@@ -459,10 +470,10 @@ export function refusalFields(message: Signed<Refusal>): Record<string, unknown>
 function closeWhenDone(transition: Transition, job: Job): void {
   const live = transition.live(job.job)
   const nodes = job.spec.needs.nodes
-  // Bids from before the offer went to all do not count, because they did not suffice for a gang.
+  // Bids from before the offer was sent to all providers do not count, because they did not suffice for a gang.
   const feasible = feasibleBids(transition, job).length - live.bidsBefore
-  const patient = feasible < nodes && transition.at.monoMs - live.publishedMonoMs < GOSSIP_GRACE_MS
-  if (feasible >= Math.max(ENOUGH_BIDS, nodes) || (!patient && allAnswered(transition, job)))
+  const awaitsGossip = feasible < nodes && transition.at.monoMs - live.publishedMonoMs < GOSSIP_GRACE_MS
+  if (feasible >= Math.max(ENOUGH_BIDS, nodes) || (!awaitsGossip && allAnswered(transition, job)))
     closeBids(transition, job.job, true)
 }
 
@@ -491,11 +502,18 @@ function isAwaited(live: JobLive): (peer: PeerId) => boolean {
   return (peer) => silent(peer) && !live.unreachable.includes(peer)
 }
 
-/** Sends the offer to those of these peers that are allowed, unless they have already bid after hearing it by gossip. */
-export function ask(transition: Transition, job: Job, wanted: PeerId[], found: Partial<JobLive> = {}): void {
-  const peers = wanted.filter((peer) => transition.allows(job, peer))
+/**
+ * Sends the offer to those of these peers that are allowed, unless they have already bid after receiving it by gossip.
+ */
+export function sendOfferTo(
+  transition: Transition,
+  job: Job,
+  candidates: PeerId[],
+  liveChange: Partial<JobLive> = {}
+): void {
+  const peers = candidates.filter((peer) => transition.allows(job, peer))
   const { asked, bids } = transition.live(job.job)
-  transition.updateLive(job.job, { ...found, asked: [...new Set([...asked, ...peers])] })
+  transition.updateLive(job.job, { ...liveChange, asked: [...new Set([...asked, ...peers])] })
   for (const peer of peers) {
     if (bids[peer] === undefined && !asked.includes(peer)) transition.send(peer, offerOf(transition, job))
   }

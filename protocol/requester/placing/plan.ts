@@ -1,4 +1,4 @@
-/** Plans: which providers an attempt shall use. */
+/** Chooses the providers for an attempt, and records them as its plan. */
 import { BID_VALID_MS, MAX_PLANS } from '../../limits.ts'
 import type { JobSpec } from '../../job-spec.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
@@ -12,7 +12,7 @@ import { learnSpeeds } from '../../market/speeds.ts'
 import { EndCause, type JobId, type PeerId, type Requirements } from '../../messages/messages.ts'
 import { MAX_SPEED_NOTES } from '../../messages/shape.ts'
 import { plannedVolumes, volumesAt } from '../volumes.ts'
-import { apartIn, hasFailed } from '../apart.ts'
+import { failedToConnectIn, hasFailed } from '../apart.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
 import { classify, NO_CONTACTS } from '../audience.ts'
 import { sendAwards } from './award.ts'
@@ -34,7 +34,7 @@ import { plannedPayment } from '../payment/deposits.ts'
 import { priceFields } from '../payment/prices.ts'
 import { OBSTACLES } from '../payment/obstacles.ts'
 
-/** The providers that could form the gang, the best first, and how many fitting bids were passed over, by reason. */
+/** The providers that could form the gang, best first, and how many matching bids were excluded, by reason. */
 export interface PlanChoice {
   ranked: RankedBid[] | undefined
   /** How many of them are needed. */
@@ -55,28 +55,34 @@ export interface PlanChoice {
  */
 export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]): PlanChoice {
   const usable = bids.filter((row) => !isRuledOut(job, row.peer))
-  const fresh = usable.filter((row) => !hasFailed(job, row.peer))
+  const unfailed = usable.filter((row) => !hasFailed(job, row.peer))
   const { needs } = job.spec
   const { pastFailures, pastLinks } = transition.state
   const { wallMs } = transition.at
   const view = viewFor(transition, job, usable)
   const proven = transition.state.trust?.proven
-  const pools = [fresh, usable].map((pool) =>
-    failedLast(unprovenLast(transition.context.ranker.rank(pool, needs, job.job, view), proven), pastFailures, wallMs)
+  const rankings = [unfailed, usable].map((ranking) =>
+    failedLast(
+      unprovenLast(transition.context.ranker.rank(ranking, needs, job.job, view), proven),
+      pastFailures,
+      wallMs
+    )
   )
   const trusted =
-    pools[0]?.filter((row) => failedAgoMs(pastFailures, row.peer, wallMs) === undefined && !isUnproven(row, proven)) ??
-    []
-  if (isSplit(job)) return splitChoice(transition, job, pools, bids.length - usable.length)
+    rankings[0]?.filter(
+      (row) => failedAgoMs(pastFailures, row.peer, wallMs) === undefined && !isUnproven(row, proven)
+    ) ?? []
+  if (isSplit(job)) return splitChoice(transition, job, rankings, bids.length - usable.length)
   const fewest = fewestNodes(job)
-  const areApart = apartIn(job)
+  const failedToConnect = failedToConnectIn(job)
   for (let nodes = needs.nodes; nodes >= fewest; nodes--) {
-    for (const pool of pools) {
-      const all = chooseGroup(pool, nodes, needs, areApart)
+    for (const ranking of rankings) {
+      const unfiltered = chooseGroup(ranking, nodes, needs, failedToConnect)
       const risky =
-        all?.ranked.slice(0, nodes).some((row) => pastFailures[row.peer] !== undefined || isUnproven(row, proven)) ===
-        true
-      const choice = risky ? (chooseGroup(trusted, nodes, needs, areApart) ?? all) : all
+        unfiltered?.ranked
+          .slice(0, nodes)
+          .some((row) => pastFailures[row.peer] !== undefined || isUnproven(row, proven)) === true
+      const choice = risky ? (chooseGroup(trusted, nodes, needs, failedToConnect) ?? unfiltered) : unfiltered
       if (choice === undefined) continue
       const others = choice.ranked.slice(nodes).filter((row) => trusted.includes(row))
       const connected = betterConnected(choice.ranked.slice(0, nodes), others, pastLinks, view)
@@ -84,50 +90,52 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
         ...choice,
         ranked: holdersFirst(job, [...new Set([...connected, ...choice.ranked])]),
         nodes,
-        excludedByFailure: bids.length - pool.length
+        excludedByFailure: bids.length - ranking.length
       }
     }
   }
   const excludedByFailure = bids.length - usable.length
-  const [, all = []] = pools
+  const [, unfiltered = []] = rankings
   return {
     ranked: undefined,
     nodes: needs.nodes,
-    ...countExcluded(all, fewest, needs, areApart),
+    ...countExcluded(unfiltered, fewest, needs, failedToConnect),
     excludedByFailure
   }
 }
 
-/** A split has no spares, because another provider may not hold the same layers. */
+/**
+ * Chooses the members of a split. It has no spares, because another provider may not be able to hold the same layers.
+ */
 function splitChoice(
   transition: Transition,
   job: Job,
-  [fresh = [], usable = []]: RankedBid[][],
+  [unfailed = [], usable = []]: RankedBid[][],
   excludedByFailure: number
 ): PlanChoice {
   const survivors = earlierStages(job).map(({ peer }) => peer)
-  const trusted = fresh.filter(
+  const trusted = unfailed.filter(
     ({ peer }) =>
       survivors.includes(peer) || failedAgoMs(transition.state.pastFailures, peer, transition.at.wallMs) === undefined
   )
   const { members, layers = [] } =
-    splitOf(transition, job, trusted) ?? splitOf(transition, job, fresh) ?? splitOf(transition, job, usable) ?? {}
+    splitOf(transition, job, trusted) ?? splitOf(transition, job, unfailed) ?? splitOf(transition, job, usable) ?? {}
   return { ranked: members, nodes: layers.length, layers, excludedByVersions: 0, excludedByUdp: 0, excludedByFailure }
 }
 
-/** What this peer knows of the providers' speeds, and what the job's user wants. */
+/** The ranker's inputs: what this peer knows of the providers' speeds, and the user's preferences. */
 export function viewFor({ state, at, context }: Transition, { spec }: Job, bids: readonly ReceivedBid[]): MarketView {
   const { prefer, doneBy } = spec
   // In an untrusted network, Sybil identities could forge any number of speed notes.
   const trustedBids = context.onlyProved ? [] : bids
-  const heard = trustedBids.flatMap(({ peer, bid: { speeds: notes = [] } }) =>
+  const reportedRuns = trustedBids.flatMap(({ peer, bid: { speeds: notes = [] } }) =>
     notes
       .slice(0, MAX_SPEED_NOTES)
       .flatMap(({ from, body: { type: _, ...run } }) =>
         run.provider === peer && from !== peer && from !== context.self ? [{ ...run, by: from }] : []
       )
   )
-  const speeds = learnSpeeds([...state.pastRuns, ...heard])
+  const speeds = learnSpeeds([...state.pastRuns, ...reportedRuns])
   return {
     speeds,
     prefer,
@@ -139,14 +147,15 @@ export function viewFor({ state, at, context }: Transition, { spec }: Job, bids:
 /** Whether a peer cannot run this job, because its preparation or runtime failed before. */
 export function isRuledOut(job: Job, peer: PeerId): boolean {
   if (job.excluded[peer]?.hard === true) return true
-  // A lease with a receipt had started. Its failure may come from another member: all of Ray fails with a lost head.
+  // Ignore leases with a receipt, which had started. Their failure may come from another member: all of Ray fails with
+  // a lost head.
   return Object.values(job.ends).some(
     ({ attempt, peer: from, end }) =>
       attempt > (job.relaxed ?? 0) && from === peer && end.receipt === undefined && isHardFailure(end.cause)
   )
 }
 
-/** Whether a provider is known that fits this job and has not been ruled out. */
+/** Whether any provider is known that fits this job and has not been ruled out. */
 export function hasFitting(job: Job): boolean {
   return job.fitting?.some((peer) => !isRuledOut(job, peer)) === true
 }
@@ -168,21 +177,21 @@ export function choosePlan(
   const { contacts, pastFailures, pastLinks } = transition.state
   const { spec } = transition.job(id)
   const chosen = ranked.slice(0, nodes).map(({ bid }) => bid)
-  const tooMuch = limitMismatch(transition, transition.job(id), chosen)
-  if (tooMuch !== undefined) {
-    const detail = `${OBSTACLES[tooMuch.field]} (the ${nodes} providers need ${tooMuch.asked}, and ${tooMuch.have} is left)`
+  const overLimit = limitMismatch(transition, transition.job(id), chosen)
+  if (overLimit !== undefined) {
+    const detail = `${OBSTACLES[overLimit.field]} (the ${nodes} providers need ${overLimit.asked}, and ${overLimit.have} is left)`
     return endJob(transition, id, outcomeOf(EndCause.unpaid, detail), { funnel })
   }
   const members = nodes > 1 ? ranked.slice(0, nodes).map(({ peer }) => peer) : []
-  const plan = withAbsence(transition, transition.job(id), planRows(ranked, nodes, spec.needs)).map((row, at) => {
+  const plan = withAbsence(transition, transition.job(id), planRows(ranked, nodes, spec.needs)).map((row, position) => {
     const agoMs = failedAgoMs(pastFailures, row.peer, transition.at.wallMs)
     return {
       ...row,
-      ...(layers && { layers: layers[at] ?? 0 }),
+      ...(layers && { layers: layers[position] ?? 0 }),
       ...poolProvidersOf(transition.live(id)).find(({ peer }) => peer === row.peer),
-      ...plannedPayment(transition, ranked[at] as RankedBid, ranked.slice(0, nodes), spec.times?.graceMs),
-      ...plannedAdvance(transition, transition.job(id), ranked[at] as RankedBid, ranked.slice(0, nodes)),
-      ...plannedVolumes(spec, contacts, ranked[at] as RankedBid, members),
+      ...plannedPayment(transition, ranked[position] as RankedBid, ranked.slice(0, nodes), spec.times?.graceMs),
+      ...plannedAdvance(transition, transition.job(id), ranked[position] as RankedBid, ranked.slice(0, nodes)),
+      ...plannedVolumes(spec, contacts, ranked[position] as RankedBid, members),
       ...(nodes > 1 && linkTo(ranked.slice(0, nodes), row.peer, pastLinks)),
       ...(agoMs === undefined ? {} : { failedAgoMs: agoMs }),
       // Omitted without contacts, so that simulation traces stay unchanged.
@@ -241,7 +250,7 @@ export function onPlanStale(transition: Transition, job: Job): void {
 }
 
 /** How many more providers than needed get an Award: 1 for up to 4 nodes, else 2 (README section 5). */
-export function spares(nodes: number): number {
+export function spareCount(nodes: number): number {
   return nodes <= 4 ? 1 : 2
 }
 
@@ -250,13 +259,13 @@ export function planRows(
   nodes: number,
   { archiveBytes, dataBytes, hub }: Requirements
 ): PlanRow[] {
-  // A plan that shows no money must not cost any because a spare answers first.
+  // If the plan shows no cost, a paid spare must not get the job by responding first.
   const costsMoney = ranked.slice(0, nodes).some(({ bid }) => isPaid(bid))
-  return ranked.map((row, at) => ({
+  return ranked.map((row, position) => ({
     peer: row.peer,
     name: row.bid.name,
     region: row.bid.region,
-    role: isPaid(row.bid) && !costsMoney ? 'reserve' : roleAt(at, nodes),
+    role: isPaid(row.bid) && !costsMoney ? 'reserve' : roleAt(position, nodes),
     units: row.bid.units.map((unit) => unit.unit),
     model: row.bid.units[0]?.model ?? '',
     priceMicroPerGpuHour: row.bid.priceMicroPerGpuHour,
@@ -270,22 +279,22 @@ export function planRows(
     ...(dataBytes > 0 && hub !== true ? { dataMs: transferMs(dataBytes, row.bid.transferBytesPerSecond) } : {}),
     completionMs: row.completionMs,
     ...(row.expected === undefined ? {} : { expected: row.expected }),
-    ...(row.isTrial === true && at < nodes ? { isTrial: true } : {}),
+    ...(row.isTrial === true && position < nodes ? { isTrial: true } : {}),
     versions: row.bid.versions
   }))
 }
 
 function linkTo(members: readonly RankedBid[], peer: PeerId, links: PastLinks): Pick<PlanRow, 'link'> {
-  const known = members.flatMap((member) => linkBetween(links, peer, member.peer) ?? [])
-  const worst = worstOf(known)
+  const measuredLinks = members.flatMap((member) => linkBetween(links, peer, member.peer) ?? [])
+  const worst = worstOf(measuredLinks)
   if (worst === undefined) return {}
-  const complete = known.filter(({ mbps }) => mbps !== undefined || worst.mbps === undefined)
+  const complete = measuredLinks.filter(({ mbps }) => mbps !== undefined || worst.mbps === undefined)
   return { link: { ...worst, peers: complete.length } }
 }
 
-function roleAt(at: number, nodes: number): PlanRow['role'] {
-  if (at < nodes) return 'member'
-  return at < nodes + spares(nodes) ? 'spare' : 'reserve'
+function roleAt(position: number, nodes: number): PlanRow['role'] {
+  if (position < nodes) return 'member'
+  return position < nodes + spareCount(nodes) ? 'spare' : 'reserve'
 }
 
 /** The counts of excluded bids, by reason. */

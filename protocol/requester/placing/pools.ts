@@ -31,7 +31,7 @@ export function isUnfitPool(transition: Transition, job: Job, pool: PeerId): boo
   return [...idle, ...busy].some((peer) => isRuledOut(job, peer)) || (idle.length > 0 && idle.every(hasRefused))
 }
 
-/** The pools that could start providers for the job, the best first. The order is the same in each attempt. */
+/** The pools that could start providers for the job, best first. The order is the same in each attempt. */
 function poolsOf(transition: Transition, job: Job): Pool[] {
   const rank = ({ peer }: Pool): number => RELATIONS.indexOf(relationOf(transition.state.contacts, peer))
   return Object.entries(transition.live(job.job).pools ?? {})
@@ -42,24 +42,27 @@ function poolsOf(transition: Transition, job: Job): Pool[] {
 
 export function poolFunnel(transition: Transition, job: Job): Pick<Funnel, 'pools'> {
   const pools = poolsOf(transition, job).map((pool) => {
-    const late = isOverdue(transition, job, pool) ? pool.pending || 'its providers did not bid in time' : ''
-    const problem = pool.problem || late
+    const overdueReason = isOverdue(transition, job, pool) ? pool.pending || 'its providers did not bid in time' : ''
+    const problem = pool.problem || overdueReason
     const bidders = pool.idle.filter((peer) => peer in transition.live(job.job).bids)
     return { peer: pool.peer, room: Math.max(0, pool.room - bidders.length), ...(problem !== '' && { problem }) }
   })
   return pools.length === 0 ? {} : { pools }
 }
 
-/** The margin lets the pool notice its own timeout first, and name the cause. */
+/**
+ * Whether a pool has taken too long to start providers. The margin lets the pool notice its own timeout first, and
+ * report the cause.
+ */
 function isOverdue(transition: Transition, job: Job, { timeoutMs }: Pool): boolean {
   const { firstMonoMs = transition.at.monoMs } = transition.live(job.job).demanded ?? {}
   return transition.at.monoMs - firstMonoMs > Math.min(timeoutMs, MAX_POOL_WAIT_MS) + DEMAND_TTL_MS
 }
 
 /**
- * Sends demands and waits, if pools can give the job a gang.
+ * Requests providers from pools and waits for them, if the pools can complete the job's gang.
  * @param isPatient whether the job waits for providers in any case
- * @returns whether it waits
+ * @returns whether the job now waits
  */
 export function waitForPools(
   transition: Transition,
@@ -76,7 +79,7 @@ export function waitForPools(
   // Enough bids but no gang means that the bidders are incompatible, so pools must supply all members.
   const others =
     usable.length >= nodes ? [] : usable.filter(({ peer }) => pools.every(({ idle }) => !idle.includes(peer)))
-  const shares = divide(nodes - others.length, pools)
+  const shares = allocateToPools(nodes - others.length, pools)
   const total = shares.reduce((sum, { providers }) => sum + providers, others.length)
   if (shares.length === 0 || total < fewestNodes(job)) return false
   const awaited = shares.map(({ peer, providers, idle, expectedMs, pending }) => {
@@ -110,19 +113,22 @@ export function waitForPools(
   return true
 }
 
-/** One pool is preferred to several, since its providers are close to each other. */
-function divide(wanted: number, pools: readonly Pool[]): Array<Pool & { providers: number }> {
-  const whole = pools.find(({ room }) => room >= wanted)
-  let left = wanted
-  return (whole === undefined ? pools : [whole]).flatMap((pool) => {
-    const providers = Math.min(left, pool.room)
-    left -= providers
+/**
+ * Divides the wanted providers among the pools, by their free capacity (`room`). One pool is preferred to several,
+ * since its providers are close to each other.
+ */
+function allocateToPools(wanted: number, pools: readonly Pool[]): Array<Pool & { providers: number }> {
+  const sufficientPool = pools.find(({ room }) => room >= wanted)
+  let remaining = wanted
+  return (sufficientPool === undefined ? pools : [sufficientPool]).flatMap((pool) => {
+    const providers = Math.min(remaining, pool.room)
+    remaining -= providers
     return providers === 0 ? [] : { ...pool, providers }
   })
 }
 
 /** Whether the pools that the job waits for have stopped answering. They may be restarting. */
-export function arePoolsAway(transition: Transition, job: Job): boolean {
+export function arePoolsUnresponsive(transition: Transition, job: Job): boolean {
   const { refused, demanded } = transition.live(job.job)
   if (demanded === undefined || transition.at.monoMs - demanded.lastMonoMs > POOL_RESTART_MS) return false
   return demanded.pools.some((peer) => refused[peer] === undefined)

@@ -1,4 +1,4 @@
-/** Places a job whose model fits no single provider (README, section 5.5). */
+/** Splits a model by layers across several providers when it fits no single one (README, section 5.5). */
 import { gpuMib, layerCapacity } from '../../fit/split.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import type { Funnel } from '../../market/funnel.ts'
@@ -7,7 +7,7 @@ import type { RankedBid } from '../../market/ranker.ts'
 import { shortfallOf } from '../../market/shortfall.ts'
 import { chooseSplit, type Layout, stageBytes } from '../../market/split.ts'
 import { type LeaseGrant, RefusalCode, type Requirements } from '../../messages/messages.ts'
-import { apartIn, hasFailed } from '../apart.ts'
+import { failedToConnectIn, hasFailed } from '../apart.ts'
 import type { Job, PlanRow } from '../job.ts'
 import { obstacleIn } from '../payment/obstacles.ts'
 import { asSplit, earlierStages, isSplit, modelOf } from '../split.ts'
@@ -18,7 +18,7 @@ const MIB = 1024 * 1024
 /** How long the members of the earlier split get to end their leases. */
 const SURVIVOR_WAIT_MS = 20_000
 
-/** Whether there is anybody to ask for a split. */
+/** Whether the job's model can be split, and there is any provider to ask. */
 export function maySplit(transition: Transition, job: Job): boolean {
   if (isSplit(job) || modelOf(job) === undefined) return false
   return (
@@ -30,9 +30,9 @@ export function maySplit(transition: Transition, job: Job): boolean {
 /** The best split of these bids. */
 export function splitOf(transition: Transition, job: Job, ranked: RankedBid[]): Layout<RankedBid> | undefined {
   const model = modelOf(job)
-  const areApart = apartIn(job)
+  const failedToConnect = failedToConnectIn(job)
   const accepts = (gang: RankedBid[]): boolean =>
-    isAffordable(job, gang) && chooseGroup(gang, gang.length, job.spec.needs, areApart) !== undefined
+    isAffordable(job, gang) && chooseGroup(gang, gang.length, job.spec.needs, failedToConnect) !== undefined
   return (
     model && chooseSplit(model, ranked, { links: transition.state.pastLinks, earlier: earlierStages(job), accepts })
   )
@@ -40,16 +40,16 @@ export function splitOf(transition: Transition, job: Job, ranked: RankedBid[]): 
 
 /** The price limit and a service's budget were meant for one GPU, so the members share them. */
 function isAffordable({ spec }: Job, gang: readonly ReceivedBid[]): boolean {
-  const most = spec.needs.maxPriceMicroPerGpuHour
-  return most === 0 || gang.reduce((sum, { bid }) => sum + bid.priceMicroPerGpuHour, 0) <= most
+  const maxPriceMicro = spec.needs.maxPriceMicroPerGpuHour
+  return maxPriceMicro === 0 || gang.reduce((sum, { bid }) => sum + bid.priceMicroPerGpuHour, 0) <= maxPriceMicro
 }
 
-/** Whether a bidder for a split could run the job alone. It has missed the offer before. */
+/** Whether a bidder for a split could run the job alone. Such a provider missed the earlier unsplit offer. */
 export function fitsAlone({ unsplitNeeds: needs }: Job, { bid }: ReceivedBid): boolean {
   return needs !== undefined && bidFault(needs, bid) === undefined && needs.dataBytes <= (bid.dataRoomMib ?? 0) * MIB
 }
 
-/** Whether a member of the earlier split is probably still busy with it. */
+/** Whether a member of the earlier split is probably still busy ending its old lease. */
 export function awaitsSurvivor(transition: Transition, job: Job): boolean {
   if (!isSplit(job) || Math.abs(transition.at.wallMs - (job.lostAt ?? job.submittedAt)) > SURVIVOR_WAIT_MS) return false
   const { refused, bids } = transition.live(job.job)
@@ -69,42 +69,45 @@ export function stageNeeds(job: Job, row: PlanRow): Partial<Requirements> {
   return { dataBytes: stageBytes(model, row.layers, job.plan.indexOf(row), job.plan.length) }
 }
 
-/** A provider with several GPUs may grant a smaller one than it bid. */
+/**
+ * Whether the granted GPU can hold the member's layers. A provider with several GPUs may grant a smaller one than it
+ * bid.
+ */
 export function holdsStage({ spec: { split }, plan }: Job, row: PlanRow, { units }: LeaseGrant): boolean {
   if (split === undefined || row.layers === undefined) return true
   return layerCapacity(split, gpuMib(units), plan.indexOf(row), plan.length) >= row.layers
 }
 
-/** The funnel of the search for one provider, with the reason why a split fails too. */
+/** The statistics (`Funnel`) of the search for a single provider, plus the reason why a split fails too. */
 export function withShortfall(job: Job, bids: readonly ReceivedBid[], latest: Funnel): Funnel {
   const model = modelOf(job)
   if (model === undefined) return latest
   const { shortfall: _, ...funnel } = isSplit(job) ? job.funnel : latest
   const codes = [...Object.keys(funnel.refused), ...funnel.unfit.map(({ code }) => code)]
   if (bids.length === 0 && !codes.includes(RefusalCode.gpuMemory)) return funnel
-  // A GPU that is large enough was refused for another reason, which the funnel has.
+  // A large enough GPU was rejected for another reason, which the statistics already show.
   if (bids.some(({ bid }) => bidFault(job.unsplitNeeds ?? job.spec.needs, bid) === undefined)) return funnel
   const accepts = (gang: ReceivedBid[]): boolean => isAffordable(job, gang)
   const isTooExpensive = chooseSplit(model, bids) !== undefined && chooseSplit(model, bids, { accepts }) === undefined
   const shortfall = shortfallOf(model, bids, isTooExpensive)
-  const when = isSplit(job) && RefusalCode.busy in latest.refused ? 'while some GPUs are busy, ' : ''
+  const prefix = isSplit(job) && RefusalCode.busy in latest.refused ? 'while some GPUs are busy, ' : ''
   return {
     ...funnel,
-    shortfall: { ...shortfall, why: `${when}${shortfall.why}${isSplit(job) ? absentText(latest, bids) : ''}` }
+    shortfall: { ...shortfall, why: `${prefix}${shortfall.why}${isSplit(job) ? describeExcluded(latest, bids) : ''}` }
   }
 }
 
-function absentText(
+function describeExcluded(
   { refused, examples = {}, asked, answered, excludedByFailure }: Funnel,
   bids: readonly ReceivedBid[]
 ): string {
-  const absent = Object.entries(refused).map(([code, count]) => {
+  const exclusions = Object.entries(refused).map(([code, count]) => {
     const example = examples[code as RefusalCode] ?? ''
     const why = code === RefusalCode.price ? (obstacleIn(example) ?? 'too expensive') : mismatchWords(example)
     return `${count} × ${refusalLabel(code)}${why === '' ? '' : ` (${why})`}`
   })
-  if (bids.some(({ bid }) => bid.largerGpuBusy === true)) absent.push('larger GPUs that are busy')
-  if (asked > answered) absent.push(`${asked - answered} offline`)
-  if (excludedByFailure > 0) absent.push(`${excludedByFailure} that failed this job`)
-  return absent.length === 0 ? '' : `; not counted: ${absent.join(', ')}`
+  if (bids.some(({ bid }) => bid.largerGpuBusy === true)) exclusions.push('larger GPUs that are busy')
+  if (asked > answered) exclusions.push(`${asked - answered} offline`)
+  if (excludedByFailure > 0) exclusions.push(`${excludedByFailure} that failed this job`)
+  return exclusions.length === 0 ? '' : `; not counted: ${exclusions.join(', ')}`
 }

@@ -6,14 +6,14 @@ import { nameOf, release } from '../attempt.ts'
 import { endKey, type Gang, type GangMember, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { elapsedMs } from '../phases.ts'
-import { forRelays, gangFrom } from '../placing/commit.ts'
+import { redactForRelays, gangFrom } from '../placing/commit.ts'
 import type { Transition } from '../transition.ts'
 import { hasSeenEnd, recordLosses } from './recovery.ts'
 import { openChannels } from '../payment/deposits.ts'
 
 export type Amendable = Gang & { commit: Commit }
 
-/** The gang, while its training runs and can take changes. */
+/** Returns the gang (the attempt's members) if its training is running and can be amended. */
 export function amendable(transition: Transition, job: Job): Amendable | undefined {
   const gang = gangOf(job)
   const isRunning =
@@ -31,7 +31,10 @@ function heardMembers(transition: Transition, job: Job, gang: Gang): GangMember[
   return presentMembers(job, gang).filter(({ peer }) => transition.at.monoMs - (heard[peer] ?? -Infinity) <= HEARD_MS)
 }
 
-/** Rank 0 writes the script's checkpoints and results, which no replacement does. So only a restart replaces it. */
+/**
+ * Whether a member can be replaced without a restart. Rank 0 cannot: it writes the script's checkpoints and results,
+ * which no replacement does.
+ */
 export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
   const gang = gangOf(job)
   if (gang?.commit === undefined || gang.sync?.started !== true || gang.members[0]?.peer === peer) return false
@@ -43,13 +46,13 @@ export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
  * Appoints a new lead if the current one resigned or is silent, and enough members are reachable. Returns whether it
  * did.
  */
-export function failOver(transition: Transition, job: Job, silence: string | undefined): boolean {
+export function failOver(transition: Transition, job: Job, silenceDetail: string | undefined): boolean {
   const gang = amendable(transition, job)
   if (gang === undefined) return false
   const { driver: peer } = gang
   const { end } = job.ends[endKey(gang.attempt, peer)] ?? {}
   // A LeaseEnd without output means resignation: a lead that decided the outcome would have packed its output.
-  const detail = end !== undefined && end.output === undefined ? end.detail : silence
+  const detail = end !== undefined && end.output === undefined ? end.detail : silenceDetail
   if (detail === undefined || !canSpare(heardMembers(transition, job, gang), peer, job.spec.needs.minNodes))
     return false
   amend(transition, job, gang, {
@@ -60,19 +63,25 @@ export function failOver(transition: Transition, job: Job, silence: string | und
 
 interface Change {
   loss?: Loss | undefined
-  /** Set if the member did not fail. */
+  /** Set if the member is being replaced deliberately, and did not fail. */
   replaced?: true
   added?: Member
 }
 
-export function amend(transition: Transition, before: Job, gang: Amendable, { loss, replaced, added }: Change): void {
+export function amend(
+  transition: Transition,
+  originalJob: Job,
+  gang: Amendable,
+  { loss, replaced, added }: Change
+): void {
   if (loss !== undefined) {
-    recordLosses(transition, before, gang, [loss], replaced && { replaced })
-    release(transition, before, [loss.peer], EndCause.released)
+    recordLosses(transition, originalJob, gang, [loss], replaced && { replaced })
+    release(transition, originalJob, [loss.peer], EndCause.released)
   }
-  const job = transition.job(before.job)
+  const job = transition.job(originalJob.job)
   const commit = nextCommit(transition, job, { ...gang, ...gangOf(job) }, added === undefined ? [] : [added])
-  // The monotonic clock may not have caught up with a sleep yet, and a replacement is not paid for that time.
+  // Use the later of both clocks: the monotonic one may not have caught up after a system suspend, and a replacement
+  // must not be paid for that time.
   const addedMs = Math.max(
     elapsedMs(transition.state, job.job, transition.at.monoMs),
     transition.at.wallMs - (gang.startedAt ?? Infinity)
@@ -100,7 +109,9 @@ function nextCommit(transition: Transition, job: Job, gang: Amendable, added: Me
     delegates: [...new Set([driver, ...originals.map(({ peer }) => peer)])],
     amendment: { revision: revisionOf(gang.commit) + 1, lost }
   }
-  return transition.audience(job) === undefined ? commit : { ...commit, relayCommit: forRelays(transition, commit) }
+  return transition.audience(job) === undefined
+    ? commit
+    : { ...commit, relayCommit: redactForRelays(transition, commit) }
 }
 
 /** Sends the latest Commit to the members that have not acknowledged it. */
@@ -112,7 +123,7 @@ export function repeatAmendment(transition: Transition, job: Job): void {
     if ((revisions[peer] ?? 0) < revisionOf(gang.commit)) transition.send(peer, gang.commit)
 }
 
-/** Whether another member leads the attempt than at its start. */
+/** Whether the lead has changed since the attempt started. */
 export function hasNewLead(gang: Gang | undefined): boolean {
   return gang?.commit !== undefined && gang.driver !== gang.members[0]?.peer
 }

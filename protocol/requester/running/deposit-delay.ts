@@ -1,6 +1,7 @@
 /**
- * Repeats a deposit that the chain or its endpoint holds up, until the job's start deadline or the deposit's end. Until
- * a lease starts, its channel is read again, since the first read may have shown a deposit that was being refunded.
+ * Retries a deposit that the chain or its RPC endpoint delays, until the job's start deadline or until the deposit
+ * succeeds or fails for good. Until a lease starts, its channel is polled, since the first read may have shown a
+ * deposit that was being refunded.
  */
 import { outcomeOf } from '../../messages/make.ts'
 import { EndCause } from '../../messages/messages.ts'
@@ -10,19 +11,22 @@ import type { Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { restartsOf } from '../losses.ts'
 import { accountOf, isActive, leasesOn, outgoingChannels, type PaidLease } from '../payment/accounts.ts'
-import { channelRoom, isFunding } from '../payment/deposits.ts'
+import { channelAvailableMicro, isFunding } from '../payment/deposits.ts'
 import type { Transition } from '../transition.ts'
 import { waitLeftMs } from '../waiting.ts'
 import { stopJob } from './stop.ts'
 
 /** One timer serves all channels, since jobs share them. */
 export const DEPOSITS_TIMER = 'requester/deposits'
-const WAITING = 'waiting for the deposit'
+const WAITING_PREFIX = 'waiting for the deposit'
 const RETRY_MS = 5_000
-/** The requester gives an attempt up before its providers do, since they would report only a missing deposit. */
+/**
+ * The requester abandons an attempt this long before its providers would, since they could report only a missing
+ * deposit and not its cause.
+ */
 const BEFORE_PROVIDERS_MS = 2 * RETRY_MS
 
-/** The wallet's last reason, while a channel's deposit is held up. */
+/** The wallet's last error while a channel's deposit is delayed. */
 export function delayOf({ state }: Transition, channel: Channel): string | undefined {
   return state.depositDelays?.[channelKey(channel)]
 }
@@ -31,7 +35,7 @@ export function depositFailed(reason: string): string {
   return `the deposit failed: ${reason}`
 }
 
-/** Forgets the request, so that the next read or renewal asks the wallet again. */
+/** Marks a deposit as delayed. Clears the funding request, so that the next read or renewal asks the wallet again. */
 export function beginDelay(transition: Transition, channel: Channel, reason: string): void {
   scheduleRetry(transition)
   const key = channelKey(channel)
@@ -41,10 +45,13 @@ export function beginDelay(transition: Transition, channel: Channel, reason: str
   }
   transition.record({ type: 'requester/viewChanged', volatile: true, change })
   for (const lease of leasesOn(transition.state, channel).filter(isActive))
-    if (awaitsDeposit(transition, lease)) show(transition, lease.job, `${WAITING}: ${reason}`)
+    if (awaitsDeposit(transition, lease)) showStatus(transition, lease.job, `${WAITING_PREFIX}: ${reason}`)
 }
 
-/** After any other report. A delay lasts while the wallet tries again. */
+/**
+ * Updates a deposit's status after any channel report other than a transient failure. A delay lasts while the wallet is
+ * retrying.
+ */
 export function followDeposit(transition: Transition, channel: Channel): void {
   if (awaitsStart(transition, channel)) scheduleRetry(transition)
   if (delayOf(transition, channel) !== undefined) {
@@ -53,9 +60,9 @@ export function followDeposit(transition: Transition, channel: Channel): void {
   }
   for (const lease of leasesOn(transition.state, channel).filter(isActive)) {
     const { job } = lease
-    if (awaitsDeposit(transition, lease)) show(transition, job, `${WAITING} to be confirmed`)
-    else if (transition.live(job.job).preparing?.line.startsWith(WAITING) === true)
-      show(transition, job, 'waiting for the program to start')
+    if (awaitsDeposit(transition, lease)) showStatus(transition, job, `${WAITING_PREFIX} to be confirmed`)
+    else if (transition.live(job.job).preparing?.line.startsWith(WAITING_PREFIX) === true)
+      showStatus(transition, job, 'waiting for the program to start')
   }
 }
 
@@ -79,7 +86,7 @@ function awaitsStart({ state }: Transition, channel: Channel): boolean {
   return leasesOn(state, channel).some((lease) => isActive(lease) && lease.gang.startedAt === undefined)
 }
 
-/** Setting the timer again would postpone it. */
+/** Does nothing if the timer is running, because setting it again would postpone it. */
 function scheduleRetry(transition: Transition): void {
   if (transition.state.hasDepositsTimer === true) return
   transition.record({ type: 'requester/viewChanged', volatile: true, change: { hasDepositsTimer: true } })
@@ -95,20 +102,20 @@ function isLate({ at }: Transition, { gang }: PaidLease): boolean {
   return at.wallMs - gang.committedAt >= gang.terms.phaseTimeoutMs - BEFORE_PROVIDERS_MS
 }
 
-/** No provider is at fault. A job that has run before gets the usual number of attempts. */
+/** Abandons the attempt without blaming a provider. A job that has run before gets the usual number of attempts. */
 function giveUp(transition: Transition, job: Job, detail: string): void {
-  const isPatient = waitLeftMs(transition, job) > 0
-  if (!isPatient && restartsOf(job) === 0) return stopJob(transition, job.job, detail)
+  const hasWaitTimeLeft = waitLeftMs(transition, job) > 0
+  if (!hasWaitTimeLeft && restartsOf(job) === 0) return stopJob(transition, job.job, detail)
   const outcome = outcomeOf(EndCause.unpaid, detail)
-  failAttempt(transition, job.job, { outcome, soft: [], hard: [], counted: !isPatient, settled: false })
+  failAttempt(transition, job.job, { outcome, soft: [], hard: [], counted: !hasWaitTimeLeft, settled: false })
 }
 
 function awaitsDeposit(transition: Transition, { gang, member }: PaidLease): boolean {
   const account = accountOf(transition.state, member.channel)
-  return gang.startedAt === undefined && account !== undefined && channelRoom(transition, account) < 0
+  return gang.startedAt === undefined && account !== undefined && channelAvailableMicro(transition, account) < 0
 }
 
-function show(transition: Transition, job: Job, line: string): void {
+function showStatus(transition: Transition, job: Job, line: string): void {
   if (job.state === JobState.running) return
   if (transition.live(job.job).preparing?.line !== line) transition.emit(job, 'job:preparing', { line })
   transition.updateLive(job.job, { preparing: { line, monoMs: transition.at.monoMs } })

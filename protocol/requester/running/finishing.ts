@@ -10,7 +10,7 @@ import { restartWhenEnded, loseAttempt } from './recovery.ts'
 import { judgeLoss } from '../headway.ts'
 import { endKey, type Gang, gangOf, type Job } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
-import { GIVEN_UP } from '../losses.ts'
+import { LEAD_LOST_PREFIX } from '../losses.ts'
 import { endsAttemptOnly, isFinalFault, isHardFailure, neverStarted, withUnpaidReason } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { takeLastReport } from './progress.ts'
@@ -23,31 +23,32 @@ import { awaitsDownload } from './unreachable.ts'
 import { takeScalarSummary } from './scalars.ts'
 
 /** States in which an attempt may end without ending its job. */
-const FORMING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.withdrawing]
+const FORMING_STATES: readonly JobState[] = [JobState.committing, JobState.forming, JobState.withdrawing]
 
 /**
- * The lead reports that the attempt is over. Usually the acknowledgement of its LeaseEnd or Result is the answer. An
- * attempt that never started has no Result, so here the answer is ResultAck.
+ * Handles Finish, by which the lead reports that the attempt is over. Usually the acknowledgement of the lead's
+ * LeaseEnd or Result serves as the response. An attempt that never started has no Result, so it is acknowledged here
+ * with ResultAck.
  */
 export function onFinish(transition: Transition, message: Signed<Finish>): void {
   const { body: finish, from } = message
   const job = transition.state.jobs[finish.job]
   const gang = job?.gangs[finish.attempt]
   if (job === undefined || gang?.driver !== from) return
-  // Data sets may fail before the start, which is final, or after it, when a Result follows.
+  // A dataset may fail before the start, which is final, or after it, in which case a Result follows.
   const isFinal = isFinalFault(finish.outcome.cause, job.spec)
   if ((isFinal && gang.startedAt === undefined) || neverStarted(finish.outcome))
     acknowledge(transition, finish.job, finish.attempt, [from])
   else noteStart(transition, job, gang)
   if (job.attempt !== finish.attempt || job.state === JobState.ended) return
-  transition.hear(job.job, [from])
+  transition.markHeard(job.job, [from])
   // The lead is still collecting outputs. It only counts as lost if it falls silent.
-  if (job.state === JobState.finishing) return transition.exitTimer(job.job)
-  // Check this first: if this peer missed the start, the attempt may have lapsed for that reason, and its storage is
-  // worth continuing from.
+  if (job.state === JobState.finishing) return transition.startPhaseTimer(job.job)
+  // Check this first: if this peer missed the start, the attempt may have lapsed for that reason, and the job should
+  // resume from its storage.
   const { again, judged } = judgeLoss(transition, transition.job(job.job), finish.outcome)
   if (again) return loseAttempt(transition, transition.job(job.job), finish.outcome, judged)
-  if (FORMING.includes(job.state)) {
+  if (FORMING_STATES.includes(job.state)) {
     if (isFinal) return endUnrunnable(transition, job, finish.outcome)
     if (endsAttemptOnly(finish.outcome) || finish.outcome.cause === EndCause.dataFailed)
       return attemptOver(transition, job, finish.outcome)
@@ -64,12 +65,12 @@ export function onFinish(transition: Transition, message: Signed<Finish>): void 
   transition.timer(FINISH_ASK_MS, job.job, 'repeat')
 }
 
-/** The Result from the lead, or from the holder of the copy if the lead is silent. */
+/** Handles the Result from the lead, or from the member that holds the backup copy if the lead is silent. */
 export function onResult(transition: Transition, message: Signed<Result>): void {
   const { body: result, from } = message
   const job = transition.state.jobs[result.job]
   const gang = job?.gangs[result.attempt]
-  // A lead that was replaced no longer speaks for the attempt.
+  // Acknowledge but ignore the Result of a lead that was replaced.
   if (hasNewLead(gang) && from !== gang?.driver && gang?.lost?.[from] !== undefined)
     return acknowledge(transition, result.job, result.attempt, [from])
   if (job === undefined || gang === undefined || !gang.delegates.includes(from)) return
@@ -77,9 +78,9 @@ export function onResult(transition: Transition, message: Signed<Result>): void 
   if (isLateResult(job, gang, message)) {
     // Merge in the salvaged outputs, which may be from members that the lead had lost.
     const { outputs = [], holders = [] } = job.result ?? {}
-    const all = { ...result, outputs: [...result.outputs, ...outputs], holders: [...result.holders, ...holders] }
-    const kept = { ...all, ...restrictToMembers(job, all) }
-    transition.record({ type: 'requester/resultCame', job: job.job, attempt: job.attempt, result: kept })
+    const merged = { ...result, outputs: [...result.outputs, ...outputs], holders: [...result.holders, ...holders] }
+    const sanitized = { ...merged, ...restrictToMembers(job, merged) }
+    transition.record({ type: 'requester/resultCame', job: job.job, attempt: job.attempt, result: sanitized })
   }
   if (transition.job(job.job).awaitsFiles === true && job.attempt === result.attempt)
     return fetchResult(transition, transition.job(job.job))
@@ -91,20 +92,20 @@ export function onResult(transition: Transition, message: Signed<Result>): void 
     acknowledge(transition, result.job, result.attempt, [from])
     return loseAttempt(transition, transition.job(job.job), result.outcome, judged)
   }
-  // A stopped job has no next attempt, so it keeps the result of one whose start it has missed.
-  if (endsAttemptOnly(result.outcome) && FORMING.includes(job.state) && !job.stopAsked) {
+  // A stopped job has no next attempt, so it keeps this result even though it missed the attempt's start.
+  if (endsAttemptOnly(result.outcome) && FORMING_STATES.includes(job.state) && !job.stopAsked) {
     acknowledge(transition, result.job, result.attempt, [from])
     return attemptOver(transition, job, result.outcome)
   }
-  // If Finish already reported this end, judging it again would count the loss twice.
+  // If Finish already reported this end, evaluating it again would count the loss twice.
   takeResult(transition, job, result, job.finish === undefined ? judged : {})
 }
 
 /** Whether this is the Result of a lead that was lost when the job ended, and has since returned. */
 function isLateResult(job: Job, gang: Gang, { from, body }: Signed<Result>): boolean {
-  const isKnown = job.result?.holders.includes(gang.driver) === true
-  const isLost = job.state === JobState.ended && job.attempt === body.attempt && !isKnown
-  return isLost && from === gang.driver && gang.startedAt !== undefined && !neverStarted(body.outcome)
+  const hasLeadResult = job.result?.holders.includes(gang.driver) === true
+  const endedWithoutLeadResult = job.state === JobState.ended && job.attempt === body.attempt && !hasLeadResult
+  return endedWithoutLeadResult && from === gang.driver && gang.startedAt !== undefined && !neverStarted(body.outcome)
 }
 
 /**
@@ -114,24 +115,24 @@ function isLateResult(job: Job, gang: Gang, { from, body }: Signed<Result>): boo
 export function onResultFetched(transition: Transition, report: Extract<Report, { type: 'resultFetched' }>): void {
   const job = transition.state.jobs[report.job]
   if (job?.attempt !== report.attempt) return
-  const isWorthIt = report.missing.length > 0 && report.isFinal !== true
-  if (job.awaitsFiles === true && !isWorthIt) {
+  const shouldRetry = report.missing.length > 0 && report.isFinal !== true
+  if (job.awaitsFiles === true && !shouldRetry) {
     transition.record({ type: 'requester/filesCame', job: job.job, attempt: job.attempt, missing: report.missing })
     return acknowledgeResult(transition, transition.job(job.job))
   }
   if (job.state !== JobState.fetching) return
   const gang = gangOf(job)
-  if (isWorthIt && gang?.terms.unattended === true) {
+  if (shouldRetry && gang?.terms.unattended === true) {
     askStatus(transition, job)
     if (awaitsDownload(transition, job, gang)) return
   }
   const { fetches } = transition.live(job.job)
-  if (isWorthIt && fetches + 1 < MAX_FETCHES) {
+  if (shouldRetry && fetches + 1 < MAX_FETCHES) {
     if (fetches === 0) return transition.scheduleRepeat(job.job, true)
     transition.emit(job, 'job:result-awaited', { names: report.missing.map(({ name }) => name) })
     return transition.updateLive(job.job, { fetches: fetches + 1 })
   }
-  acceptResult(transition, job, report.missing, isWorthIt)
+  acceptResult(transition, job, report.missing, shouldRetry)
 }
 
 /**
@@ -157,7 +158,7 @@ export function fetchResult(transition: Transition, job: Job): void {
   transition.effects.push({ type: 'fetchResult', job: job.job, attempt: job.attempt, outputs, log, holders })
 }
 
-/** No report came for a while. The files are requested again for as long as results are kept. */
+/** No download report arrived in time. The files are requested again for as long as providers retain results. */
 export function onFetchTimeout(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   const since = gang?.committedAt ?? job.submittedAt
@@ -165,7 +166,7 @@ export function onFetchTimeout(transition: Transition, job: Job): void {
     return acceptResult(transition, job, job.result?.outputs ?? [])
   }
   fetchResult(transition, job)
-  transition.exitTimer(job.job)
+  transition.startPhaseTimer(job.job)
 }
 
 /** The lead is lost. The other members stop; then their outputs are collected, or another attempt follows. */
@@ -173,18 +174,18 @@ export function loseLead(transition: Transition, id: JobId, cause: EndCause, det
   const job = transition.job(id)
   const gang = gangOf(job)
   if (gang === undefined || nextJobState(job.state, 'lose') === undefined) return
-  const stopped = job.stopAsked ? EndCause.stopped : cause
-  const known =
+  const endCause = job.stopAsked ? EndCause.stopped : cause
+  const knownOutcome =
     job.finish?.cause === EndCause.succeeded ? undefined : (job.finish ?? transition.live(id).inspection?.outcome)
-  const outcome = known ?? {
-    ...outcomeOf(stopped, GIVEN_UP + detail, gang.driver),
+  const outcome = knownOutcome ?? {
+    ...outcomeOf(endCause, LEAD_LOST_PREFIX + detail, gang.driver),
     exitCode: job.finish?.exitCode ?? 0
   }
   // A program that succeeded is not run again, even if its outputs are lost.
   const verdict = judgeLoss(transition, job, outcome)
   const again = job.finish?.cause !== EndCause.succeeded && verdict.again
-  const about = { job: id, attempt: job.attempt, outcome, ...(job.finish === undefined ? verdict.judged : {}) }
-  transition.record({ type: 'requester/lost', ...about, ...(again ? { again, at: transition.at.wallMs } : {}) })
+  const recordFields = { job: id, attempt: job.attempt, outcome, ...(job.finish === undefined ? verdict.judged : {}) }
+  transition.record({ type: 'requester/lost', ...recordFields, ...(again ? { again, at: transition.at.wallMs } : {}) })
   transition.emit(job, 'job:driver-lost', { ...outcomeFields(outcome), again })
   repeatSalvage(transition, transition.job(id))
   salvageWhenDone(transition, id)
@@ -234,23 +235,23 @@ function isMemberSaving(transition: Transition, job: Job, gang: Gang): boolean {
 export function askStatus(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined) return
-  const isThere = (peer: PeerId): boolean => peer !== transition.context.self && gang.lost?.[peer] === undefined
-  const holder = gang.delegates.find((peer) => peer !== gang.driver && isThere(peer))
+  const isAvailable = (peer: PeerId): boolean => peer !== transition.context.self && gang.lost?.[peer] === undefined
+  const holder = gang.delegates.find((peer) => peer !== gang.driver && isAvailable(peer))
   for (const peer of [gang.driver, ...(holder === undefined ? [] : [holder])])
     transition.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
 }
 
-/** Asks for the state, and again until something is heard. */
+/** Sends StatusAsk, and retries until there is a response. */
 export function repeatStatus(transition: Transition, job: Job): void {
   askStatus(transition, job)
   transition.scheduleRepeat(job.job)
 }
 
-/** The lead answered that nothing of the attempt runs or will run. */
+/** The lead has confirmed that the attempt is not running and will not start. */
 export function attemptOver(transition: Transition, job: Job, outcome: Outcome): void {
   const hard = outcome.peer !== '' && isHardFailure(outcome.cause) ? [outcome.peer] : []
-  const isPair = pairOf(job, job.attempt, outcome) !== undefined
-  const soft = outcome.peer !== '' && hard.length === 0 && !isPair ? [outcome.peer] : []
+  const isConnectionFailure = pairOf(job, job.attempt, outcome) !== undefined
+  const soft = outcome.peer !== '' && hard.length === 0 && !isConnectionFailure ? [outcome.peer] : []
   if (job.state === JobState.committing || job.state === JobState.forming) {
     return failAttempt(transition, job.job, { outcome, soft, hard, counted: true, settled: true })
   }
@@ -267,17 +268,17 @@ export function endUnrunnable(transition: Transition, job: Job, outcome: Outcome
 
 function takeResult(transition: Transition, job: Job, result: Result, judged: Judged = {}): void {
   if (nextJobState(job.state, 'result') === undefined) return
-  const { scalars: _, ...kept } = { ...result, ...restrictToMembers(job, result) }
+  const { scalars: _, ...sanitized } = { ...result, ...restrictToMembers(job, result) }
   takeLastReport(transition, job, result)
   takeScalarSummary(transition, job, result)
   takeResultSync(transition, job, result)
   if (job.finish === undefined)
     transition.emit(job, 'job:finishing', outcomeFields(withUnpaidReason(job, result.outcome)))
-  transition.record({ type: 'requester/resulted', job: job.job, attempt: job.attempt, result: kept, ...judged })
+  transition.record({ type: 'requester/resulted', job: job.job, attempt: job.attempt, result: sanitized, ...judged })
   fetchResult(transition, transition.job(job.job))
 }
 
-/** One output of each member, and only members as holders. Nothing else that a Result names is fetched to this disk. */
+/** Keeps one output per member, and only members as holders, so that a Result cannot cause any other download. */
 function restrictToMembers(job: Job, { outputs, holders }: Result): Pick<Result, 'outputs' | 'holders'> {
   const members =
     gangOf(job)
@@ -290,18 +291,24 @@ function restrictToMembers(job: Job, { outputs, holders }: Result): Pick<Result,
 }
 
 /**
- * Any member can claim to hold a copy. So its Result only counts while the lead is silent, and never against a cause
- * that the lead gave before. A lack of memory is an exception, because the lead finds it out later.
+ * Whether to accept a Result from a backup copy. Any member can claim to hold one, so it counts only while the lead is
+ * silent, and only if it agrees with any cause that the lead reported before. Out-of-memory is an exception, because
+ * the lead detects it later.
  */
 function trustsCopy(transition: Transition, job: Job, gang: Gang, { cause }: Outcome): boolean {
-  const known = job.finish?.cause
-  if (known !== undefined && known !== EndCause.driverLost && known !== cause && cause !== EndCause.outOfMemory)
+  const reportedCause = job.finish?.cause
+  if (
+    reportedCause !== undefined &&
+    reportedCause !== EndCause.driverLost &&
+    reportedCause !== cause &&
+    cause !== EndCause.outOfMemory
+  )
     return false
   const silentMs = transition.at.monoMs - (transition.live(job.job).heard[gang.driver] ?? 0)
   return job.state === JobState.salvaging || silentMs > LOST_MS
 }
 
-/** Whether all other members ended because the lead was lost. Then none of them has heard of a Finish. */
+/** Whether all other members ended because the lead was lost. In that case none of them has received a Finish. */
 function allEndedForLeadLoss(job: Job, gang: Gang): boolean {
   const others = gang.members.filter(({ peer }) => peer !== gang.driver)
   return others.every(({ peer }) => job.ends[endKey(gang.attempt, peer)]?.end.cause === EndCause.driverLost)

@@ -1,5 +1,5 @@
-/** Ends of leases at the requester. */
-import { EndCause, type LeaseEnd, type OfAttempt, type Signed } from '../../messages/messages.ts'
+/** Handles LeaseEnd messages at the requester. */
+import { EndCause, type LeaseEnd, type AttemptRef, type Signed } from '../../messages/messages.ts'
 import { pairOf } from '../apart.ts'
 import { failAttempt, outcomeFields } from '../attempt.ts'
 import { attemptOver, endUnrunnable, salvageWhenDone } from './finishing.ts'
@@ -11,7 +11,7 @@ import { acknowledgeEnd, emitReceipt, journalEnd, sendAck, noteStart } from './r
 import type { Transition } from '../transition.ts'
 
 /**
- * A lease has ended. This is journalled once. The acknowledgement has this peer's signature under the receipt, or the
+ * Journals the end of a lease once. The acknowledgement carries this peer's countersignature on the receipt, or the
  * reason why it does not sign (README section 10).
  */
 export function onLeaseEnd(transition: Transition, message: Signed<LeaseEnd>): void {
@@ -24,8 +24,8 @@ export function onLeaseEnd(transition: Transition, message: Signed<LeaseEnd>): v
     onLeadAnswer(transition, message)
     return
   }
-  const before = job.ends[endKey(end.attempt, from)]
-  if (before !== undefined) return acknowledgeEnd(transition, job, before)
+  const existing = job.ends[endKey(end.attempt, from)]
+  if (existing !== undefined) return acknowledgeEnd(transition, job, existing)
   const ended = journalEnd(transition, job, gang, member, end)
   transition.emit(job, 'job:lease-ended', {
     attempt: end.attempt,
@@ -41,14 +41,14 @@ export function onLeaseEnd(transition: Transition, message: Signed<LeaseEnd>): v
   if (job.attempt === end.attempt) applyLeaseEnd(transition, transition.job(job.job), gang, message)
 }
 
-/** The lead has answered a Release of this attempt in any way, so nothing of it starts any more. */
-export function onLeadAnswer(transition: Transition, { from, body }: Signed<OfAttempt>): void {
+/** The lead has sent some response to this attempt's Release, so the attempt can no longer start. */
+export function onLeadAnswer(transition: Transition, { from, body }: Signed<AttemptRef>): void {
   const job = transition.state.jobs[body.job]
   if (job?.state !== JobState.withdrawing || body.attempt !== job.attempt || gangOf(job)?.driver !== from) return
   attemptOver(transition, job, outcomeOf(EndCause.released, ''))
 }
 
-/** What the end of a lease means for its job. */
+/** Advances the job after one of its leases has ended. */
 function applyLeaseEnd(transition: Transition, job: Job, gang: Gang, message: Signed<LeaseEnd>): void {
   const { body: end, from } = message
   const isDriver = from === gang.driver

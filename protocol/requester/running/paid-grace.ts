@@ -4,17 +4,17 @@ import { endKey } from '../job.ts'
 import { accountOf, hasPaidGrace, type PaidLease, reservedUnitMs } from '../payment/accounts.ts'
 import { pay } from '../payment/vouchers.ts'
 import type { Transition } from '../transition.ts'
-import { ownMs, sinceCommitMs, steadyWallMs } from './receipts.ts'
+import { memberTimeMs, sinceCommitMs, steadyWallMs } from './receipts.ts'
 
 /**
- * Signs in any state of the job, since a member that is leaving already counts as lost. The money comes out of the
- * lease's reserve, so it is there even if a limit has stopped the job.
+ * Signs a renewal for a grace period. This works in any state of the job, since a member that is leaving already counts
+ * as lost. The money comes from the lease's reserve, so it is available even if a limit has stopped the job.
  */
 export function renewGrace(transition: Transition, lease: PaidLease, askedUnitMs: number): void {
   const { job, gang, member } = lease
   const { peer, epoch } = member
   if (!hasPaidGrace(lease) || gang.startedAt === undefined || endKey(gang.attempt, peer) in job.ends) return
-  const passedMs = ownMs(member, sinceCommitMs(gang, steadyWallMs(transition, job, gang)))
+  const passedMs = memberTimeMs(member, sinceCommitMs(gang, steadyWallMs(transition, job, gang)))
   if (askedUnitMs > member.units.length * passedMs) return
   const signedUnitMs = gang.unitMs[peer] ?? 0
   const unitMs = Math.max(signedUnitMs, Math.min(askedUnitMs, signedUnitMs + reservedUnitMs(lease)))

@@ -1,4 +1,4 @@
-/** Pays running leases, and stops a job while the reserve still covers its end. */
+/** Pays for running leases, and stops a job while the reserved money still covers its shutdown. */
 import type { Voucher } from '../../messages/payment.ts'
 import type { ChannelReport } from '../../payment/channel.ts'
 import { costMicro } from '../../payment/money.ts'
@@ -15,8 +15,8 @@ import {
   prepaidUnitMs,
   renewedMicro
 } from '../payment/accounts.ts'
-import { allowanceAt, limitRoom, trustRoom } from '../payment/allowance.ts'
-import { channelRoom, fundingOf, isFunding, noteChannel, topUp } from '../payment/deposits.ts'
+import { allowanceAt, remainingLimitMicro, remainingTrustMicro } from '../payment/allowance.ts'
+import { channelAvailableMicro, fundingOf, isFunding, noteChannel, topUp } from '../payment/deposits.ts'
 import { obstacleAt, OBSTACLES } from '../payment/obstacles.ts'
 import { isReadyToPay, pay } from '../payment/vouchers.ts'
 import type { Transition } from '../transition.ts'
@@ -25,29 +25,30 @@ import { signPending } from './receipts.ts'
 import { stopJob } from './stop.ts'
 import { endKey } from '../job.ts'
 import { LOST_MS, PAID_LEASE_TTL_MS } from '../../limits.ts'
-import { costRoom } from '../payment/max-cost.ts'
+import { remainingCostMicro } from '../payment/max-cost.ts'
 
-/** Books a renewal, and returns the part of it that pays. Undefined if it must not be signed. */
+/** Books a renewal, and returns its payment fields. Returns undefined if it must not be signed. */
 export function payRenewal(
   transition: Transition,
   lease: PaidLease,
   unitMs: number
 ): { voucher?: Voucher } | undefined {
   const { job, gang, member } = lease
-  // Only the provider knows how much of a grace period is billed, so it asks.
+  // Only the provider knows how much of a grace period is billed, so it requests those renewals itself.
   if (gang.unitMsBeforeGrace?.[member.peer] !== undefined) return undefined
   const addedUnitMs = unitMs - (gang.unitMs[member.peer] ?? 0)
-  // After a longer gap, such as a closed laptop, the provider has ended the lease, unless it asks within its advance.
+  // After a gap longer than the TTL, such as a closed laptop, the provider has ended the lease, unless it has requested
+  // a renewal within its advance payment.
   const askedUnitMs = transition.live(job.job).asks[member.peer] ?? 0
-  const hasRunOn = hasAdvance(gang, member) && unitMs <= Math.min(askedUnitMs, advanceUnitMs(lease))
-  const hasLapsed = addedUnitMs > member.units.length * PAID_LEASE_TTL_MS && !hasRunOn
+  const ranOnAdvance = hasAdvance(gang, member) && unitMs <= Math.min(askedUnitMs, advanceUnitMs(lease))
+  const hasLapsed = addedUnitMs > member.units.length * PAID_LEASE_TTL_MS && !ranOnAdvance
   const isOver = hasLapsed || endKey(gang.attempt, member.peer) in job.ends
-  // A silent member may be dead. If it is not, it asks.
+  // A silent member may be dead. If it is alive, it will request the renewal.
   const isSilent = transition.at.monoMs - (transition.live(job.job).heard[member.peer] ?? -Infinity) > LOST_MS
   if (isOver || isSilent || addedUnitMs < 0 || !isReadyToPay(transition, member)) return undefined
   const leaseMicro = costMicro(member.priceMicroPerGpuHour, unitMs)
   const securedMicro = Math.max(renewedMicro(lease), costMicro(member.priceMicroPerGpuHour, prepaidUnitMs(lease)))
-  return secure(transition, lease, Math.max(0, leaseMicro - securedMicro))
+  return ensureFunds(transition, lease, Math.max(0, leaseMicro - securedMicro))
     ? pay(transition, lease, leaseMicro)
     : undefined
 }
@@ -63,7 +64,7 @@ export function onPolicy(transition: Transition, report: PolicyReport): void {
     if (reason !== undefined) stopJob(transition, lease.job.job, reason)
   }
   if (report.type !== 'wallet') return
-  // A restart may have lost the report of a deposit, or of a withdrawal's end.
+  // A restart may have lost the report of a deposit, or of a completed withdrawal.
   for (const { channel, isWithdrawing } of outgoingChannels(transition.state))
     if (channel.chain === report.wallet?.chain && (isWithdrawing || leasesOn(transition.state, channel).length > 0))
       transition.effects.push({ type: 'readChannel', channel })
@@ -78,19 +79,22 @@ export function onChannel(transition: Transition, report: ChannelReport): void {
   for (const lease of leasesOn(transition.state, report.channel)) {
     signPending(transition, lease.job, lease.gang.attempt)
     if (!isActive(lease) || !isReadyToPay(transition, lease.member)) continue
-    // A running job is checked at its renewals, so that no other job or replacement without a deposit stops it here.
-    if (lease.gang.startedAt === undefined) secure(transition, lease, 0)
+    // A running job is checked only at its renewals, so that another job or a replacement that lacks a deposit cannot
+    // stop it here.
+    if (lease.gang.startedAt === undefined) ensureFunds(transition, lease, 0)
     else topUp(transition, lease.member)
   }
   followDeposit(transition, report.channel)
 }
 
-/** Whether the limits and the deposit allow so much more. If not, stops the job, unless a deposit is on its way. */
-function secure(transition: Transition, lease: PaidLease, addedMicro: number): boolean {
+/**
+ * Whether the limits and the deposit cover another `addedMicro`. If not, stops the job, unless a deposit is pending.
+ */
+function ensureFunds(transition: Transition, lease: PaidLease, addedMicro: number): boolean {
   const reason = limitReached(transition, lease, addedMicro) ?? depositUsedUp(transition, lease, addedMicro)
   if (reason !== undefined) stopJob(transition, lease.job.job, reason)
   const account = accountOf(transition.state, lease.member.channel)
-  return reason === undefined && (account === undefined || channelRoom(transition, account) >= addedMicro)
+  return reason === undefined && (account === undefined || channelAvailableMicro(transition, account) >= addedMicro)
 }
 
 function limitReached(
@@ -98,22 +102,22 @@ function limitReached(
   { job, member: { peer, payment } }: PaidLease,
   addedMicro: number
 ): string | undefined {
-  if (costRoom(transition.job(job.job)) < addedMicro) return OBSTACLES.maxCost
-  if (limitRoom(transition, payment.currency) < addedMicro) return OBSTACLES.limit
-  return trustRoom(transition, peer, payment) < addedMicro ? obstacleAt('trust', peer) : undefined
+  if (remainingCostMicro(transition.job(job.job)) < addedMicro) return OBSTACLES.maxCost
+  if (remainingLimitMicro(transition, payment.currency) < addedMicro) return OBSTACLES.limit
+  return remainingTrustMicro(transition, peer, payment) < addedMicro ? obstacleAt('trust', peer) : undefined
 }
 
-/** Tops the channel up if it can. */
+/** Tops up the channel if possible. Returns the reason to stop the job if the deposit is exhausted. */
 function depositUsedUp(transition: Transition, { gang, member }: PaidLease, addedMicro: number): string | undefined {
   const account = accountOf(transition.state, member.channel)
   if (account === undefined) return undefined
   if (account.isWithdrawing) return OBSTACLES.withdrawal
-  const isShort = channelRoom(transition, account) < addedMicro
-  // A job that has not started waits for a deposit that is held up.
+  const isUnderfunded = channelAvailableMicro(transition, account) < addedMicro
+  // A job that has not started keeps waiting for a delayed deposit.
   const delay = gang.startedAt === undefined ? undefined : delayOf(transition, account.channel)
   const failure = fundingOf(transition, account.channel)?.failure ?? delay
-  if (isShort && failure !== undefined) return depositFailed(failure)
+  if (isUnderfunded && failure !== undefined) return depositFailed(failure)
   topUp(transition, member)
-  if (!isShort || isFunding(transition, account.channel)) return undefined
+  if (!isUnderfunded || isFunding(transition, account.channel)) return undefined
   return obstacleAt(allowanceAt(transition, member.peer, member.payment).by, member.peer)
 }

@@ -3,7 +3,7 @@ import type { PeerId, ProgramReport, Progress, Result, Signed } from '../../mess
 import { gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { notePace } from '../pace.ts'
-import { nameSlowMember } from './slow-member.ts'
+import { reportSlowMember } from './slow-member.ts'
 import type { Transition } from '../transition.ts'
 import { isOriginal } from '../../messages/roster.ts'
 
@@ -38,7 +38,7 @@ export function onProgress(transition: Transition, message: Signed<Progress>): v
   recordProgress(transition, job, peer, body)
   if (job.state !== JobState.running) return
   notePace(transition, job, peer, body)
-  nameSlowMember(transition, job)
+  reportSlowMember(transition, job)
 }
 
 /**
@@ -63,9 +63,9 @@ function recordProgress(
 ): void {
   const at = transition.at.wallMs
   const last = transition.state.progress[job.job]
-  const before = last?.attempt === job.attempt && last.peer === peer ? last.timed : undefined
+  const previousTiming = last?.attempt === job.attempt && last.peer === peer ? last.timed : undefined
   const latest = { step, at }
-  const timed = isLate ? before : { first: before?.first ?? latest, latest }
+  const timed = isLate ? previousTiming : { first: previousTiming?.first ?? latest, latest }
   const progress = { attempt: job.attempt, peer, number, metrics, step, at, ...(timed && { timed }) }
   transition.record({ type: 'requester/progressed', volatile: true, job: job.job, progress })
   transition.emit(job, 'job:progress', { peer, number, step, metrics })

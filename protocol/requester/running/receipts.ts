@@ -14,7 +14,7 @@ import { costMicro, isSamePayment } from '../../payment/money.ts'
 import { accountOf, hasAdvance, isPaid, reservedUnitMs } from '../payment/accounts.ts'
 import { pay } from '../payment/vouchers.ts'
 
-/** How late the timer of a busy provider may end a term. */
+/** How much a busy provider's timer may overrun the end of a term. */
 const TERM_SLACK_MS = 10_000
 /** The maximum clock drift between peers: 500 ppm or 43 s a day, the worst case for an undisciplined oscillator. */
 const MAX_DRIFT = 1.0005
@@ -101,7 +101,10 @@ export function emitReceipt(
   else transition.emit(job, 'receipt:disputed', { ...fields, reason: dispute })
 }
 
-/** An attempt had started although its Started never arrived, or only after it was given up. Its usage must be paid. */
+/**
+ * Records that an attempt had started, although its Started never arrived, or arrived only after it was abandoned. Its
+ * usage must be paid.
+ */
 export function noteStart(transition: Transition, job: Job, gang: Gang): void {
   if (gang.startedAt !== undefined) return
   transition.record({ type: 'requester/startSeen', job: job.job, attempt: gang.attempt, at: transition.at.wallMs })
@@ -112,9 +115,9 @@ export function noteStart(transition: Transition, job: Job, gang: Gang): void {
 export function signPending(transition: Transition, job: Job, attempt: number): void {
   const gang = transition.job(job.job).gangs[attempt]
   for (const member of gang?.members ?? []) {
-    const before = transition.job(job.job).ends[endKey(attempt, member.peer)]
-    if (gang === undefined || before?.pending !== true) continue
-    const ended = journalEnd(transition, job, gang, member, before.end)
+    const existing = transition.job(job.job).ends[endKey(attempt, member.peer)]
+    if (gang === undefined || existing?.pending !== true) continue
+    const ended = journalEnd(transition, job, gang, member, existing.end)
     emitReceipt(transition, job, ended)
     acknowledgeEnd(transition, job, ended)
   }
@@ -140,37 +143,37 @@ export function receiptFault(
   const { termMs, leaseTtlMs } = gang.terms
   // Only a grace period is billed after the term, however late the LeaseEnd comes.
   const { at } = gang.lost?.[member.peer] ?? {}
-  // Renewals of a lost member end with its loss, so it may claim at most one more ttl, or its advance.
-  // But a delegate that is cut off with it goes on renewing a lease that costs no money.
+  // Renewals of a lost member end with its loss, so it may claim at most one more TTL, or its advance payment. But a
+  // delegate on the same side of a network partition keeps renewing a lease that costs no money.
   const hasDelegate = !isPaid(member) && gang.delegates.some((peer) => peer !== member.peer && peer !== self)
   const afterLossMs = leaseTtlMs + (hasDelegate ? CUT_OFF_MS : 0)
   const untilLostMs = at === undefined || hasAdvance(gang, member) ? Infinity : at - gang.committedAt + afterLossMs
-  const untilStopMs = Math.min(ownMs(member, untilLostMs), termMs + TERM_SLACK_MS)
-  const sinceMs = Math.min(ownMs(member, sinceCommitMs(gang, wallMs)), untilStopMs + (member.billedGraceMs ?? 0))
-  const mostMs = member.units.length * (sinceMs + USAGE_TOLERANCE_MS)
-  if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} since the commit`
+  const untilStopMs = Math.min(memberTimeMs(member, untilLostMs), termMs + TERM_SLACK_MS)
+  const sinceMs = Math.min(memberTimeMs(member, sinceCommitMs(gang, wallMs)), untilStopMs + (member.billedGraceMs ?? 0))
+  const maxUnitMs = member.units.length * (sinceMs + USAGE_TOLERANCE_MS)
+  if (body.unitMs > maxUnitMs) return `${body.unitMs} unit-ms, at most ${maxUnitMs} since the commit`
   const unsignedMs = member.units.length * Math.max(leaseTtlMs, member.advanceMs ?? 0)
   if (body.unitMs - body.signedUnitMs > unsignedMs)
     return `${body.unitMs - body.signedUnitMs} unit-ms that nobody signed for, at most ${unsignedMs}`
   if (body.signedUnitMs > body.unitMs) return `${body.signedUnitMs} unit-ms signed of ${body.unitMs}`
-  const wrongTime = unitTimeFault(gang, member, body, wallMs)
-  if (wrongTime !== '') return wrongTime
+  const timeFault = unitTimeFault(gang, member, body, wallMs)
+  if (timeFault !== '') return timeFault
   return amountFault(job, gang, member, body)
 }
 
 function amountFault(job: Job, gang: Gang, member: GangMember, body: UsageReceipt): string {
   if (!isSamePayment(body.payment, member.payment)) return 'another currency or chain than agreed'
   if (isPaid(member)) {
-    // Nobody else renews a paid lease, and no more than this was reserved.
+    // Only the requester renews a paid lease, and it reserved no more than this.
     const unpaidMs = member.advanceMs ?? MAX_UNPAID_MS
     const unsignedUnitMs = Math.min(member.units.length * unpaidMs, reservedUnitMs({ job, gang, member }))
-    const mostMs = (gang.unitMs[member.peer] ?? 0) + unsignedUnitMs
-    if (body.unitMs > mostMs) return `${body.unitMs} unit-ms, at most ${mostMs} after the last renewal`
+    const maxUnitMs = (gang.unitMs[member.peer] ?? 0) + unsignedUnitMs
+    if (body.unitMs > maxUnitMs) return `${body.unitMs} unit-ms, at most ${maxUnitMs} after the last renewal`
     const dueMicro = costMicro(body.priceMicroPerGpuHour, body.unitMs)
     return body.amountMicro === dueMicro ? '' : `amount ${body.amountMicro}, due ${dueMicro}`
   }
-  const mostMicro = Math.ceil((body.priceMicroPerGpuHour * body.unitMs) / 3_600_000)
-  return body.amountMicro > mostMicro ? `amount ${body.amountMicro}, at most ${mostMicro}` : ''
+  const maxMicro = Math.ceil((body.priceMicroPerGpuHour * body.unitMs) / 3_600_000)
+  return body.amountMicro > maxMicro ? `amount ${body.amountMicro}, at most ${maxMicro}` : ''
 }
 
 /**
@@ -197,16 +200,16 @@ export function sinceCommitMs(gang: Gang, wallMs: number): number {
   return Math.ceil(Math.max(gang.elapsedMs, wallMs - gang.committedAt) * MAX_DRIFT)
 }
 
-/** The part of a gang's time in which this member belonged to it. */
-export function ownMs({ addedMs = 0 }: GangMember, gangMs: number): number {
+/** The part of a gang's running time during which this member belonged to it. */
+export function memberTimeMs({ addedMs = 0 }: GangMember, gangMs: number): number {
   return Math.max(0, gangMs - addedMs)
 }
 
 /** The wall clock, corrected for backward jumps since the attempt started. */
 export function steadyWallMs(transition: Transition, job: Job, { attempt, startedAt }: Gang): number {
   const { monoMs, wallMs } = transition.at
-  const isCounted = attempt === job.attempt && startedAt !== undefined && transition.live(job.job).clockMonoMs > 0
-  return isCounted ? Math.max(wallMs, startedAt + elapsedMs(transition.state, job.job, monoMs)) : wallMs
+  const hasRunningClock = attempt === job.attempt && startedAt !== undefined && transition.live(job.job).clockMonoMs > 0
+  return hasRunningClock ? Math.max(wallMs, startedAt + elapsedMs(transition.state, job.job, monoMs)) : wallMs
 }
 
 function assessEnd(transition: Transition, job: Job, gang: Gang, member: GangMember, end: LeaseEnd): EndedLease {

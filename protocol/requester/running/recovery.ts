@@ -5,7 +5,7 @@ import { EndCause, type Members, type Outcome, type PeerId, type Signed, type Lo
 import { outcomeFields, release, retryAttempt } from '../attempt.ts'
 import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
-import { GIVEN_UP, isReplaced, lostPeers, restartsOf } from '../losses.ts'
+import { LEAD_LOST_PREFIX, isReplaced, lostPeers, restartsOf } from '../losses.ts'
 import type { Judged } from '../records.ts'
 import type { Transition } from '../transition.ts'
 import { isOriginal } from '../../messages/roster.ts'
@@ -13,8 +13,8 @@ import { isOriginal } from '../../messages/roster.ts'
 /** The initial backoff exponent for restarts: 250 ms × 2² = at most 1 s. */
 const FIRST_BACKOFF = 2
 
-/** Causes of a LeaseEnd that a member can only have from the lead, after the program had ended. */
-const PROGRAM_ENDS: ReadonlySet<EndCause> = new Set([
+/** LeaseEnd causes that a member can only have received from the lead, after the program ended. */
+const PROGRAM_END_CAUSES: ReadonlySet<EndCause> = new Set([
   EndCause.succeeded,
   EndCause.failed,
   EndCause.outOfMemory,
@@ -27,14 +27,14 @@ const PROGRAM_ENDS: ReadonlySet<EndCause> = new Set([
  */
 export function loseAttempt(
   transition: Transition,
-  given: Job,
+  job: Job,
   outcome: Outcome,
   judged: Judged,
   replaced: { replaced?: true } = {}
 ): void {
-  const { job: id, attempt } = given
-  const forming = nextJobState(given.state, 'lose') === undefined
-  if (forming && nextJobState(given.state, 'finish') === undefined) return
+  const { job: id, attempt } = job
+  const forming = nextJobState(job.state, 'lose') === undefined
+  if (forming && nextJobState(job.state, 'finish') === undefined) return
   if (forming) transition.record({ type: 'requester/finished', job: id, attempt, outcome })
   transition.record({
     type: 'requester/lost',
@@ -58,12 +58,12 @@ export function loseAttempt(
 export function restartWhenEnded(transition: Transition, job: Job, timeIsOver = false): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.salvaging || job.again !== true) return
-  const waits = isAwaited(transition, job, gang) || mayHaveEnded(job, gang)
+  const waits = awaitsMember(transition, job, gang) || mayHaveEnded(job, gang)
   if (waits && !timeIsOver) return
   const excluded = { ...job.excluded }
   for (const peer of lostPeers(gang)) {
-    const before = excluded[peer] ?? { failures: 0, hard: false }
-    excluded[peer] = { ...before, failures: before.failures + 1 }
+    const previous = excluded[peer] ?? { failures: 0, hard: false }
+    excluded[peer] = { ...previous, failures: previous.failures + 1 }
   }
   const waitMs = backoffMs(restartsOf(job) + FIRST_BACKOFF, transition.at.rng)
   const { finish: failure, funnel } = job
@@ -71,14 +71,16 @@ export function restartWhenEnded(transition: Transition, job: Job, timeIsOver = 
 }
 
 /**
- * Whether a recently heard member has yet to end its lease. This includes a lead that is leaving or being replaced: it
- * already counts as lost, but the next attempt needs the checkpoint that it saves in its grace period.
+ * Whether a member that was recently heard from has yet to end its lease. This includes a lead that is leaving or being
+ * replaced: it already counts as lost, but the next attempt needs the checkpoint that it saves in its grace period.
  */
-function isAwaited(transition: Transition, job: Job, gang: Gang): boolean {
+function awaitsMember(transition: Transition, job: Job, gang: Gang): boolean {
   const { heard } = transition.live(job.job)
   const isSaving = (peer: PeerId): boolean =>
     peer === gang.driver &&
-    (transition.context.ignoresLeavingLead ? isReplaced(gang, peer) : !gang.lost?.[peer]?.detail.startsWith(GIVEN_UP))
+    (transition.context.ignoresLeavingLead
+      ? isReplaced(gang, peer)
+      : !gang.lost?.[peer]?.detail.startsWith(LEAD_LOST_PREFIX))
   const lost = lostPeers(gang).filter((peer) => !isSaving(peer))
   return gang.members.some(({ peer }) => {
     if (lost.includes(peer) || job.ends[endKey(gang.attempt, peer)] !== undefined) return false
@@ -94,18 +96,18 @@ export function hasSeenEnd(job: Job, gang: Gang): boolean {
       gang.lost?.[peer] === undefined &&
       cause !== undefined &&
       cause !== EndCause.outOfMemory &&
-      PROGRAM_ENDS.has(cause)
+      PROGRAM_END_CAUSES.has(cause)
     )
   })
 }
 
 function mayHaveEnded(job: Job, gang: Gang): boolean {
-  // The program succeeded just before a provider would have been replaced. Its Result is on the way.
+  // The program succeeded just before a provider would have been replaced. Its Result is about to arrive.
   if (job.ends[endKey(gang.attempt, gang.driver)]?.end.cause === EndCause.succeeded) return true
   if (job.finish?.cause !== EndCause.driverLost) return false
   return gang.members.some(({ peer }) => {
     const cause = job.ends[endKey(gang.attempt, peer)]?.end.cause
-    return peer !== gang.driver && cause !== undefined && PROGRAM_ENDS.has(cause)
+    return peer !== gang.driver && cause !== undefined && PROGRAM_END_CAUSES.has(cause)
   })
 }
 
@@ -139,8 +141,8 @@ export function recordLosses(
     ...replaced
   })
   const nodes = gang.members.filter(isOriginal).length
-  const now = transition.job(job.job).gangs[gang.attempt] ?? gang
-  const left = gang.members.length - lostPeers(now).length
+  const updatedGang = transition.job(job.job).gangs[gang.attempt] ?? gang
+  const left = gang.members.length - lostPeers(updatedGang).length
   for (const { peer, cause, detail } of lost) {
     const name = memberOf(gang, peer)?.name
     transition.emit(job, 'job:member-lost', { attempt: gang.attempt, peer, name, cause, detail, left, nodes })

@@ -9,7 +9,7 @@ import { byRank, isOriginal } from '../../messages/roster.ts'
 import { classify } from '../audience.ts'
 import { type Job, memberOf } from '../job.ts'
 import { offerOf } from '../job-offer.ts'
-import { REPLACED } from '../losses.ts'
+import { REPLACED_DETAIL } from '../losses.ts'
 import { elapsedMs } from '../phases.ts'
 import { awardOf, grantFault } from '../placing/award.ts'
 import { isRuledOut, planRows, viewFor } from '../placing/plan.ts'
@@ -25,7 +25,7 @@ export const MAX_FAILED_RECRUITS = 5
 /** The maximum number of members that fit into a Commit. */
 const MAX_MEMBERS = 256
 
-/** Takes the next step of the search. Called every few seconds. */
+/** Advances the search for a replacement. Called every few seconds. */
 export function recruit(transition: Transition, job: Job): void {
   const gang = amendable(transition, job)
   if (gang === undefined || waitForJoin(transition, job, gang)) return
@@ -79,15 +79,15 @@ function vacancy(
   const peers = byRank(gang.members).map(({ peer }) => peer)
   const rank = peers.findIndex((peer) => gang.lost?.[peer] !== undefined)
   if (rank >= 0) return { rank }
-  const asked = peers.find((peer) => peer === gang.replacing?.peer)
-  const peer = asked ?? stragglerToReplace(transition, job, gang, newcomer)
+  const scheduledPeer = peers.find((peer) => peer === gang.replacing?.peer)
+  const peer = scheduledPeer ?? stragglerToReplace(transition, job, gang, newcomer)
   if (peer === undefined || !canReplaceInPlace(job, peer)) return undefined
-  const detail = asked === undefined ? 'it held up the others' : REPLACED
+  const detail = scheduledPeer === undefined ? 'it held up the others' : REPLACED_DETAIL
   return { rank: peers.indexOf(peer), loss: { peer, cause: EndCause.providerLost, detail } }
 }
 
 /** Pins the job to the Python version for which the members' packages were locked. */
-function pinned(job: Job, { commit }: Amendable): Job {
+function withPinnedPython(job: Job, { commit }: Amendable): Job {
   const python = minorVersion(commit.members[0]?.grant.body.versions.python ?? '')
   return { ...job, spec: { ...job.spec, needs: { ...job.spec.needs, python } } }
 }
@@ -95,9 +95,9 @@ function pinned(job: Job, { commit }: Amendable): Job {
 function search(transition: Transition, job: Job, gang: Amendable): void {
   transition.updateLive(job.job, { search: { askedMonoMs: transition.at.monoMs, bids: [] } })
   const audience = transition.audience(job)
-  ask(transition, job, gang, audience ?? job.plan.map(({ peer }) => peer))
+  sendOffers(transition, job, gang, audience ?? job.plan.map(({ peer }) => peer))
   if (audience !== undefined) return
-  const needs = payingNeeds(transition, pinned(job, gang))
+  const needs = payingNeeds(transition, withPinnedPython(job, gang))
   transition.effects.push({
     type: 'lookup',
     job: job.job,
@@ -107,9 +107,12 @@ function search(transition: Transition, job: Job, gang: Amendable): void {
   })
 }
 
-/** The offer names the next attempt, because providers answer one for this attempt with their old bid. */
-function ask(transition: Transition, job: Job, gang: Amendable, peers: readonly PeerId[]): void {
-  const offer = offerOf(transition, { ...pinned(job, gang), attempt: job.attempt + 1 })
+/**
+ * Sends the offer with the next attempt's number, because providers would answer an offer for this attempt with their
+ * old bid.
+ */
+function sendOffers(transition: Transition, job: Job, gang: Amendable, peers: readonly PeerId[]): void {
+  const offer = offerOf(transition, { ...withPinnedPython(job, gang), attempt: job.attempt + 1 })
   for (const peer of peers) if (mayJoin(transition, job, gang, peer)) transition.send(peer, offer)
 }
 
@@ -117,7 +120,7 @@ function mayJoin(transition: Transition, job: Job, gang: Amendable, peer: PeerId
   return memberOf(gang, peer) === undefined && !isRuledOut(job, peer) && transition.allows(job, peer)
 }
 
-function searching(transition: Transition, id: string, attempt: number) {
+function activeSearch(transition: Transition, id: string, attempt: number) {
   const job = transition.state.jobs[id]
   const { search } = transition.live(id)
   const gang = search && job?.attempt === attempt ? amendable(transition, job) : undefined
@@ -125,19 +128,19 @@ function searching(transition: Transition, id: string, attempt: number) {
 }
 
 export function onRecruitCandidates(transition: Transition, report: Extract<Report, { type: 'candidates' }>): void {
-  const found = searching(transition, report.job, report.attempt)
+  const found = activeSearch(transition, report.job, report.attempt)
   const peers = report.peers.map(({ peer }) => peer)
-  if (found !== undefined) ask(transition, found.job, found.gang, peers)
+  if (found !== undefined) sendOffers(transition, found.job, found.gang, peers)
 }
 
 export function onRecruitBid(transition: Transition, { from: peer, body: bid }: MessageOf<'bid'>): void {
-  const found = searching(transition, bid.job, bid.attempt - 1)
+  const found = activeSearch(transition, bid.job, bid.attempt - 1)
   if (found === undefined) return
   const { job, gang, search } = found
   const hasArch = gang.commit.members.some(({ grant }) => grant.body.versions.arch === bid.versions.arch)
   const present = gang.commit.members.filter((member) => gang.lost?.[member.peer] === undefined)
   if (!present.every(({ grant }) => shareCarrier(grant.body, bid))) return
-  if (!hasArch || bidFault(pinned(job, gang).spec.needs, bid) !== undefined) return
+  if (!hasArch || bidFault(withPinnedPython(job, gang).spec.needs, bid) !== undefined) return
   const bids = [...search.bids.filter((each) => each.peer !== peer), { peer, bid, atMonoMs: transition.at.monoMs }]
   transition.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_ASKED) } })
 }
@@ -145,24 +148,24 @@ export function onRecruitBid(transition: Transition, { from: peer, body: bid }: 
 function sendAward(transition: Transition, job: Job, gang: Amendable, peer: PeerId): void {
   const row = job.plan.find((each) => each.peer === peer)
   const round = job.gangs[job.attempt]?.recruits?.length ?? 0
-  if (row !== undefined) transition.send(peer, { ...awardOf(transition, pinned(job, gang), row), round })
+  if (row !== undefined) transition.send(peer, { ...awardOf(transition, withPinnedPython(job, gang), row), round })
 }
 
 /** Makes the awarded provider a member. `onGrant` releases any grant that is not taken here. */
 export function onRecruitGrant(transition: Transition, grant: MessageOf<'leaseGrant'>): void {
   const { from: peer, body } = grant
-  const found = searching(transition, body.job, body.attempt)
+  const found = activeSearch(transition, body.job, body.attempt)
   const bid = found?.search.awarded?.bid
   if (found === undefined || bid?.peer !== peer || body.requester !== transition.context.self) return
   const { job, gang } = found
-  const place = vacancy(transition, job, gang, bid)
+  const slot = vacancy(transition, job, gang, bid)
   if (
-    place === undefined ||
+    slot === undefined ||
     !mayJoin(transition, job, gang, peer) ||
-    grantFault(transition, pinned(job, gang), body, peer) !== undefined
+    grantFault(transition, withPinnedPython(job, gang), body, peer) !== undefined
   )
     return
-  const { rank, loss } = place
+  const { rank, loss } = slot
   const { name } = bid.bid
   transition.updateLive(job.job, { search: undefined })
   const added = { peer, index: job.nextIndex, name, addrs: body.addrs, grant, replaces: rank }

@@ -4,7 +4,7 @@ import { release } from '../attempt.ts'
 import { headwayOf, judgeLoss } from '../headway.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
-import { REPLACED } from '../losses.ts'
+import { REPLACED_DETAIL } from '../losses.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { loseAttempt } from './recovery.ts'
 import type { Transition } from '../transition.ts'
@@ -19,10 +19,10 @@ export function replaceMember(transition: Transition, id: JobId, peer: PeerId, n
   const gang = gangOf(job)
   if (job?.state !== JobState.running || gang === undefined || job.stopAsked || memberOf(gang, peer) === undefined)
     return
-  const training = amendable(transition, job)
-  if (now && training !== undefined && canReplaceInPlace(job, peer))
-    return amend(transition, job, training, {
-      loss: { peer, cause: EndCause.providerLost, detail: REPLACED },
+  const amendableGang = amendable(transition, job)
+  if (now && amendableGang !== undefined && canReplaceInPlace(job, peer))
+    return amend(transition, job, amendableGang, {
+      loss: { peer, cause: EndCause.providerLost, detail: REPLACED_DETAIL },
       replaced: true
     })
   if (now) return replaceNow(transition, job, gang, peer)
@@ -44,8 +44,11 @@ export function replaceIfStored(transition: Transition, job: Job, gang: Gang): v
   replaceNow(transition, job, gang, replacing.peer)
 }
 
-/** Ends the attempt, unless the job may not restart. @param why the reason shown to the user */
-export function replaceNow(transition: Transition, job: Job, gang: Gang, peer: PeerId, why = REPLACED): void {
+/**
+ * Replaces a member by ending the attempt, unless the job may not restart.
+ * @param why the reason shown to the user
+ */
+export function replaceNow(transition: Transition, job: Job, gang: Gang, peer: PeerId, why = REPLACED_DETAIL): void {
   const outcome = outcomeOf(EndCause.providerLost, why, peer)
   const { again, judged } = judgeLoss(transition, job, outcome)
   const name = memberOf(gang, peer)?.name
@@ -53,7 +56,7 @@ export function replaceNow(transition: Transition, job: Job, gang: Gang, peer: P
     attempt: gang.attempt,
     peer,
     name,
-    ...(why === REPLACED ? {} : { why })
+    ...(why === REPLACED_DETAIL ? {} : { why })
   })
   if (!again) {
     if (gang.replacing !== undefined)

@@ -9,9 +9,9 @@ import { headwayOf } from '../headway.ts'
 import { type Gang, type GangMember, gangOf, type Headway, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { replaceIfStored } from './replace.ts'
-import { askForQuicker } from './slow-member.ts'
+import { seekFasterProvider } from './slow-member.ts'
 import { elapsedMs } from '../phases.ts'
-import { noteStart, signPending, sinceCommitMs, ownMs } from './receipts.ts'
+import { noteStart, signPending, sinceCommitMs, memberTimeMs } from './receipts.ts'
 import type { Transition } from '../transition.ts'
 import { hasNewLead, presentMembers } from './amendment.ts'
 import { accountOf, isActive, isPaid, openLeases } from '../payment/accounts.ts'
@@ -20,25 +20,34 @@ import { isOriginal } from '../../messages/roster.ts'
 import { renewGrace } from './paid-grace.ts'
 
 /** States in which the current attempt's leases may be running, so RenewAsks are answered. */
-const WORKING: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running, JobState.finishing]
+const WORKING_STATES: readonly JobState[] = [
+  JobState.committing,
+  JobState.forming,
+  JobState.running,
+  JobState.finishing
+]
 
-/** An advance counts from the first renewal, so that one is sent early. */
+/** An advance payment takes effect with the first renewal, so that renewal is sent after only this delay. */
 const CONFIRM_ADVANCE_MS = 1_000
 
-/** The lead reports that all members are ready and the program starts. It must show the leases of all members. */
+/**
+ * The lead reports that all members are ready and the program is starting. The message must contain the leases of all
+ * members.
+ */
 export function onStarted(transition: Transition, message: Signed<Started>): void {
   const { body: started, from } = message
   const job = transition.state.jobs[started.job]
   const gang = job?.gangs[started.attempt]
   if (job === undefined || gang?.driver !== from || !hasAllLeases(gang, started)) return
-  const awaited =
+  const isExpected =
     job.attempt === started.attempt && (job.state === JobState.committing || job.state === JobState.forming)
-  if (!awaited) noteStart(transition, job, gang)
+  if (!isExpected) noteStart(transition, job, gang)
   if (job.attempt !== started.attempt) return
   const { epoch = 0 } = memberOf(gang, from) ?? {}
   const { job: id, attempt } = job
-  if (WORKING.includes(job.state)) transition.send(from, { type: 'heartbeat', job: id, attempt, epoch, count: 0 })
-  if (!awaited) return
+  if (WORKING_STATES.includes(job.state))
+    transition.send(from, { type: 'heartbeat', job: id, attempt, epoch, count: 0 })
+  if (!isExpected) return
   transition.record({ type: 'requester/started', job: job.job, attempt: job.attempt, at: transition.at.wallMs })
   transition.setClock(job.job, 0)
   transition.emit(job, 'job:started', {
@@ -52,23 +61,26 @@ export function onStarted(transition: Transition, message: Signed<Started>): voi
   signPending(transition, job, job.attempt)
 }
 
-/** Follows the log, watches the members and renews their leases, from Started on or after a restart. */
+/**
+ * Starts following the log, monitoring the members and renewing their leases. Called on Started and after a node
+ * restart.
+ */
 export function beginRunning(transition: Transition, id: JobId): void {
   const job = transition.job(id)
   const gang = gangOf(job)
   if (gang === undefined) return
   const peers = gang.members.map((member) => member.peer)
-  transition.hear(id, peers, { watchedMonoMs: transition.at.monoMs })
+  transition.markHeard(id, peers, { watchedMonoMs: transition.at.monoMs })
   if (!hasNewLead(gang))
     transition.effects.push({ type: 'followLogs', job: id, attempt: job.attempt, from: gang.driver })
   transition.timer(WATCH_EVERY_MS, id, 'watch')
   transition.timer(gang.terms.advanceMs === undefined ? gang.terms.renewEveryMs : CONFIRM_ADVANCE_MS, id, 'renew')
-  transition.exitTimer(id)
+  transition.startPhaseTimer(id)
 }
 
 /**
- * A member is alive. If it works for an attempt that is over, it gets another Release, because the first one may be
- * lost.
+ * Handles a member's heartbeat. A member that is still running an ended attempt gets another Release, because the first
+ * may have been lost.
  */
 export function onHeartbeat(transition: Transition, message: Signed<Heartbeat>): void {
   const { body: beat, from } = message
@@ -91,7 +103,7 @@ export function onHeartbeat(transition: Transition, message: Signed<Heartbeat>):
     transition.emit(job, 'job:held', { ...outcomeFields(inspection.outcome), untilAt: inspection.untilAt })
   const stored = from === gang?.head && beat.stored ? { stored: beat.stored } : {}
   const storedBefore = headwayOf(transition, job).stored
-  transition.hear(job.job, [from], {
+  transition.markHeard(job.job, [from], {
     ...stored,
     ...(line && { preparing: { line, monoMs } }),
     ...(inspection && { inspection }),
@@ -100,20 +112,25 @@ export function onHeartbeat(transition: Transition, message: Signed<Heartbeat>):
   noteLeaving(transition, job, message)
   if (gang === undefined || releaseIfLost(transition, job, gang, from)) return
   if (gang.replacing !== undefined) return replaceIfStored(transition, job, gang)
-  if (headwayOf(transition, job).stored > storedBefore) askForQuicker(transition, job, gang)
+  if (headwayOf(transition, job).stored > storedBefore) seekFasterProvider(transition, job, gang)
 }
 
 /** Deadlines this close count as the same one, since network latency shifts each heartbeat's countdown. */
-const SAME_MOMENT_MS = 10_000
+const DEADLINE_TOLERANCE_MS = 10_000
 
-/** Remembers by when the job should leave a provider. */
+/** Records the deadline by which the job should migrate off a provider. */
 function noteLeaving(transition: Transition, job: Job, { from, body: { leavingMs } }: Signed<Heartbeat>): void {
-  const { [from]: before, ...others } = transition.live(job.job).leaving
+  const { [from]: previousDeadline, ...others } = transition.live(job.job).leaving
   const { wallMs } = transition.at
   const untilAt = leavingMs === undefined ? undefined : wallMs + leavingMs
-  const isLate = leavingMs === 0 && before !== undefined && before <= wallMs
-  if (before === untilAt || isLate || Math.abs((before ?? -Infinity) - (untilAt ?? Infinity)) < SAME_MOMENT_MS) return
-  if (before === undefined) transition.emit(job, 'job:unwelcome', { peer: from, untilAt })
+  const isLate = leavingMs === 0 && previousDeadline !== undefined && previousDeadline <= wallMs
+  if (
+    previousDeadline === untilAt ||
+    isLate ||
+    Math.abs((previousDeadline ?? -Infinity) - (untilAt ?? Infinity)) < DEADLINE_TOLERANCE_MS
+  )
+    return
+  if (previousDeadline === undefined) transition.emit(job, 'job:unwelcome', { peer: from, untilAt })
   transition.updateLive(job.job, { leaving: untilAt === undefined ? others : { ...others, [from]: untilAt } })
 }
 
@@ -122,74 +139,92 @@ export function renewLeases(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.running) return
   const elapsed = elapsedMs(transition.state, job.job, transition.at.monoMs)
-  const open = presentMembers(job, gang).filter(isRenewedUnasked)
-  const unitMs = Object.fromEntries(open.map((member) => [member.peer, member.units.length * ownMs(member, elapsed)]))
-  if (job.spec.maxCostMicro === undefined) sign(transition, job, gang, elapsed, unitMs)
+  const renewable = presentMembers(job, gang).filter(isAutoRenewed)
+  const unitMs = Object.fromEntries(
+    renewable.map((member) => [member.peer, member.units.length * memberTimeMs(member, elapsed)])
+  )
+  if (job.spec.maxCostMicro === undefined) signRenewals(transition, job, gang, elapsed, unitMs)
   else signOneByOne(transition, job.job, elapsed, unitMs)
   transition.timer(gang.terms.renewEveryMs, job.job, 'renew')
 }
 
-/** A job's cost follows from its journaled renewals, so each must be recorded before the next is checked. */
-function signOneByOne(transition: Transition, id: JobId, elapsed: number, wanted: Record<PeerId, number>): void {
-  for (const [peer, total] of Object.entries(wanted)) {
+/**
+ * Signs one renewal at a time. A job's cost is computed from its journaled renewals, so each must be recorded before
+ * the next is checked.
+ */
+function signOneByOne(transition: Transition, id: JobId, elapsed: number, totals: Record<PeerId, number>): void {
+  for (const [peer, total] of Object.entries(totals)) {
     const job = transition.job(id)
     const gang = gangOf(job)
-    if (gang !== undefined) sign(transition, job, gang, elapsed, { [peer]: total })
+    if (gang !== undefined) signRenewals(transition, job, gang, elapsed, { [peer]: total })
   }
 }
 
-/** Only a replacement knows when its lease started, and a voucher for its preparation could not be taken back. */
-function isRenewedUnasked(member: GangMember): boolean {
+/**
+ * Whether a lease is renewed without a RenewAsk. A paid replacement's lease is not: only the replacement knows when it
+ * started, and a voucher that overpaid for its preparation could not be revoked.
+ */
+function isAutoRenewed(member: GangMember): boolean {
   return isOriginal(member) || !isPaid(member)
 }
 
-/** A member's renewal is late. Signs for what it claims, but at most for what its receipt could claim. */
+/**
+ * Handles a member's request for an overdue renewal. Signs for the usage that it claims, but at most for what its
+ * receipt could claim.
+ */
 export function onRenewAsk(transition: Transition, message: Signed<RenewAsk>): void {
-  const { body: asked, from } = message
-  const job = transition.state.jobs[asked.job]
-  const gang = job?.gangs[asked.attempt]
+  const { body: request, from } = message
+  const job = transition.state.jobs[request.job]
+  const gang = job?.gangs[request.attempt]
   const member = memberOf(gang, from)
-  if (job === undefined || gang === undefined || member?.epoch !== asked.epoch)
+  if (job === undefined || gang === undefined || member?.epoch !== request.epoch)
     return refuseRenewal(transition, message)
-  if (asked.inGrace === true && isPaid(member)) return renewGrace(transition, { job, gang, member }, asked.unitMs)
-  if (job.attempt !== asked.attempt || !WORKING.includes(job.state)) {
+  if (request.inGrace === true && isPaid(member)) return renewGrace(transition, { job, gang, member }, request.unitMs)
+  if (job.attempt !== request.attempt || !WORKING_STATES.includes(job.state)) {
     if (job.state === JobState.withdrawing || job.state === JobState.salvaging || job.state === JobState.fetching)
       return
-    return release(transition, asked, [from], job.outcome?.cause ?? EndCause.released)
+    return release(transition, request, [from], job.outcome?.cause ?? EndCause.released)
   }
   if (releaseIfLost(transition, job, gang, from)) return
   const elapsed = clockAfterSleep(transition, job, gang)
-  const most =
+  const maxUnitMs =
     gang.startedAt === undefined
       ? 0
-      : member.units.length * ownMs(member, Math.max(elapsed, sinceCommitMs(gang, transition.at.wallMs)))
-  const total = Math.min(asked.unitMs, most)
+      : member.units.length * memberTimeMs(member, Math.max(elapsed, sinceCommitMs(gang, transition.at.wallMs)))
+  const total = Math.min(request.unitMs, maxUnitMs)
   const signed = gang.unitMs[from] ?? 0
-  transition.hear(job.job, [from])
-  const before = transition.live(job.job).asks[from] ?? 0
-  const isRepeat = asked.unitMs <= before || total <= signed
-  transition.note(job.job, 'asks', from, Math.max(before, asked.unitMs))
+  transition.markHeard(job.job, [from])
+  const previousClaim = transition.live(job.job).asks[from] ?? 0
+  const isRepeat = request.unitMs <= previousClaim || total <= signed
+  transition.note(job.job, 'asks', from, Math.max(previousClaim, request.unitMs))
   if (isRepeat && gang.renewNumber > 0) {
     const { voucher } = accountOf(transition.state, member.channel) ?? {}
     const renewal = { number: gang.renewNumber, unitMs: signed, ...(voucher && { voucher }) }
     return sendRenewal(transition, gang, job.job, from, renewal)
   }
-  sign(transition, job, gang, Math.max(gang.elapsedMs, gang.startedAt === undefined ? 0 : elapsed), { [from]: total })
+  signRenewals(transition, job, gang, Math.max(gang.elapsedMs, gang.startedAt === undefined ? 0 : elapsed), {
+    [from]: total
+  })
 }
 
-/** The renewal of paid leases after a restart had to wait for the limits and the wallet. */
+/** Renews paid leases that became overdue after a restart, while the limits and the wallet were still loading. */
 export function renewOverdue(transition: Transition): void {
   for (const { job, gang, member } of openLeases(transition.state).filter(isActive)) {
     const signedMs = (gangOf(transition.job(job.job))?.unitMs[member.peer] ?? 0) / member.units.length
-    const unsignedMs = ownMs(member, elapsedMs(transition.state, job.job, transition.at.monoMs)) - signedMs
-    if (isRenewedUnasked(member) && unsignedMs > gang.terms.renewEveryMs)
-      renewLeases(transition, transition.job(job.job))
+    const unsignedMs = memberTimeMs(member, elapsedMs(transition.state, job.job, transition.at.monoMs)) - signedMs
+    if (isAutoRenewed(member) && unsignedMs > gang.terms.renewEveryMs) renewLeases(transition, transition.job(job.job))
   }
 }
 
-function sign(transition: Transition, job: Job, gang: Gang, elapsed: number, wanted: Record<PeerId, number>): void {
+function signRenewals(
+  transition: Transition,
+  job: Job,
+  gang: Gang,
+  elapsed: number,
+  totals: Record<PeerId, number>
+): void {
   const number = gang.renewNumber + 1
-  const renewals = Object.entries(wanted).flatMap(([peer, total]) => {
+  const renewals = Object.entries(totals).flatMap(([peer, total]) => {
     const member = memberOf(gang, peer)
     const paid = member !== undefined && isPaid(member) ? payRenewal(transition, { job, gang, member }, total) : {}
     return paid === undefined ? [] : { peer, total, paid }
@@ -233,11 +268,11 @@ function sendRenewal(
  */
 function clockAfterSleep(transition: Transition, { job }: Job, { startedAt }: Gang): number {
   const { monoMs, wallMs } = transition.at
-  const counted = elapsedMs(transition.state, job, monoMs)
-  const passed = startedAt === undefined ? 0 : wallMs - startedAt
-  if (passed <= counted) return counted
-  transition.setClock(job, passed)
-  return passed
+  const monoElapsedMs = elapsedMs(transition.state, job, monoMs)
+  const wallElapsedMs = startedAt === undefined ? 0 : wallMs - startedAt
+  if (wallElapsedMs <= monoElapsedMs) return monoElapsedMs
+  transition.setClock(job, wallElapsedMs)
+  return wallElapsedMs
 }
 
 function refuseRenewal(transition: Transition, { from, body }: Signed<RenewAsk>): void {
@@ -246,9 +281,9 @@ function refuseRenewal(transition: Transition, { from, body }: Signed<RenewAsk>)
 }
 
 function hasAllLeases(gang: Gang, started: Started): boolean {
-  const epochs = new Map(started.leases.map((lease) => [lease.from, lease.body]))
+  const leaseByPeer = new Map(started.leases.map((lease) => [lease.from, lease.body]))
   return gang.members.every(({ peer, epoch }) => {
-    const lease = epochs.get(peer)
+    const lease = leaseByPeer.get(peer)
     return lease?.epoch === epoch && lease.attempt === gang.attempt && lease.job === started.job
   })
 }

@@ -6,13 +6,16 @@ import type { JobLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { PROGRESS_STATES } from './progress.ts'
 
-/** Follows one member until it is lost, because the values of several would mix in one curve. */
+/**
+ * Accepts scalars from only one member, until that member is lost, because the values of several would mix in one
+ * curve.
+ */
 export function onScalars(transition: Transition, { body, from: peer }: Signed<Scalars>): void {
   const { attempt, number, curves } = body
   const job = transition.state.jobs[body.job]
   if (job?.attempt !== attempt || !PROGRESS_STATES.has(job.state)) return
   if (memberOf(gangOf(job), peer)?.epoch !== body.epoch) return
-  const last = followed(transition, job, peer)
+  const last = followedSource(transition, job, peer)
   if (last !== undefined && (last.peer !== peer || last.number >= number)) return
   const received = (last?.received ?? 0) + 1
   const latest = latestScalars(last?.latest ?? [], curves)
@@ -24,12 +27,12 @@ export function onScalars(transition: Transition, { body, from: peer }: Signed<S
 export function takeScalarSummary(transition: Transition, job: Job, { scalars }: Result): void {
   const peer = gangOf(job)?.driver
   if (scalars === undefined || peer === undefined) return
-  const last = followed(transition, job, peer)
+  const last = followedSource(transition, job, peer)
   if (last !== undefined && (last.peer !== peer || last.received >= Math.max(last.number, scalars.number))) return
   transition.emit(job, 'job:scalars', { peer, ...scalars, summary: true })
 }
 
-function followed(transition: Transition, job: Job, sender: PeerId): JobLive['scalars'] {
+function followedSource(transition: Transition, job: Job, sender: PeerId): JobLive['scalars'] {
   const { scalars } = transition.live(job.job)
   if (scalars?.attempt !== job.attempt) return undefined
   return scalars.peer === sender || gangOf(job)?.lost?.[scalars.peer] === undefined ? scalars : undefined

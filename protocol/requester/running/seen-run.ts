@@ -12,7 +12,10 @@ import type { JobProgress } from '../state.ts'
 /** Steps are counted over at least this time, because reports come at most twice a second. */
 const MIN_SAMPLE_MS = 5_000
 
-/** Undefined if nothing can be measured. That includes multi-node jobs, in which it is unknown who waited for whom. */
+/**
+ * The speed measurement for a job, or undefined if there is none. Multi-node jobs give none, because it is unknown
+ * which member waited for which.
+ */
 export function seenRun(job: Job, progress: JobProgress | undefined): SeenRun | undefined {
   const gang = gangOf(job)
   const { needs } = job.spec
@@ -21,8 +24,8 @@ export function seenRun(job: Job, progress: JobProgress | undefined): SeenRun | 
   if (needs.family === undefined || needs.family === '') return undefined
   const row = job.plan.find(({ peer }) => peer === member.peer)
   const stepsPerSecond = progress?.attempt === gang.attempt ? rateOf(progress) : undefined
-  const isWhole = job.outcome?.cause === EndCause.succeeded && gang.attempt === 1 && job.endedAt !== undefined
-  const runMs = isWhole ? billedRunMs(job.ends[endKey(gang.attempt, member.peer)]) : undefined
+  const isCompleteRun = job.outcome?.cause === EndCause.succeeded && gang.attempt === 1 && job.endedAt !== undefined
+  const runMs = isCompleteRun ? billedRunMs(job.ends[endKey(gang.attempt, member.peer)]) : undefined
   if (stepsPerSecond === undefined && runMs === undefined) return undefined
   return {
     family: needs.family,
@@ -31,7 +34,7 @@ export function seenRun(job: Job, progress: JobProgress | undefined): SeenRun | 
     provider: member.peer,
     ...(stepsPerSecond === undefined ? {} : { stepsPerSecond }),
     ...(runMs === undefined ? {} : { runMs }),
-    ...(runMs === undefined ? {} : surpriseOf(runMs, row?.expected))
+    ...(runMs === undefined ? {} : predictionErrorOf(runMs, row?.expected))
   }
 }
 
@@ -47,7 +50,7 @@ function billedRunMs(ended: EndedLease | undefined): number | undefined {
 }
 
 /** The prediction error in standard deviations. Omitted if the predicted range is empty or from an older version. */
-function surpriseOf(runMs: number, expected: RunTime | undefined): Pick<SeenRun, 'surprise'> {
+function predictionErrorOf(runMs: number, expected: RunTime | undefined): Pick<SeenRun, 'surprise'> {
   if (expected?.spread === undefined) return {}
   const { ms, leastMs, mostMs, spread } = expected
   const deviation = (ln(mostMs) - ln(leastMs)) / 2 / spread

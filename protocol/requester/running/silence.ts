@@ -6,12 +6,12 @@ import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import type { Transition } from '../transition.ts'
 import { failOver } from './amendment.ts'
-import { awaitsLead, bearableSilenceMs, noteIfUnreachable } from './unreachable.ts'
+import { awaitsLead, toleratedSilenceMs, noteIfUnreachable } from './unreachable.ts'
 
 /**
- * The lead is declared lost after 10 s of silence if reachable members do not hear it either, and otherwise after 60 s.
- * The timeout pauses for up to 10 min while this peer itself is cut off. A job that outlasts silence waits longer,
- * unless its other members have lost the lead too (README, section 9).
+ * The lead is declared lost after 10 s of silence if reachable members do not hear from it either, and otherwise after
+ * 60 s. The timeout pauses for up to 10 min while this peer itself is cut off. A job with `outlastsSilence` waits
+ * longer, unless its other members have lost the lead too (README, section 9).
  */
 export function watchMembers(transition: Transition, job: Job): void {
   const gang = gangOf(job)
@@ -20,79 +20,82 @@ export function watchMembers(transition: Transition, job: Job): void {
   const { driver } = gang
   if (monoMs - transition.live(job.job).watchedMonoMs > WATCH_EVERY_MS + STALLED_MS) {
     const peers = gang.members.map(({ peer }) => peer)
-    transition.hear(job.job, peers)
+    transition.markHeard(job.job, peers)
   }
-  const isPatient = hasOtherBidders(transition, job, gang) || hasJustWoken(transition, job)
-  const isCutOff = seemsCutOff(transition, job, gang, isPatient)
+  const mayBeOffline = hasOtherBidders(transition, job, gang) || hasJustWoken(transition, job)
+  const isCutOff = seemsCutOff(transition, job, gang, mayBeOffline)
   transition.updateLive(job.job, { watchedMonoMs: monoMs, ...(isCutOff ? { cutOffMonoMs: monoMs } : {}) })
   const { heard, cutOffMonoMs, leadSeenMonoMs } = transition.live(job.job)
-  const recently = (moment = 0): boolean => monoMs - moment <= HEARD_MS
-  const others =
-    gang.members.some(({ peer }) => peer !== driver && recently(heard[peer])) ||
-    (job.spec.needs.minNodes > 0 && hearsOthers(transition, [driver], recently))
-  // If so, the lead is merely slow, or only its link to this peer is down, for example after losing a relay.
-  const isSeen = recently(leadSeenMonoMs)
+  const isRecent = (moment = 0): boolean => monoMs - moment <= HEARD_MS
+  const hearsOtherPeers =
+    gang.members.some(({ peer }) => peer !== driver && isRecent(heard[peer])) ||
+    (job.spec.needs.minNodes > 0 && hearsOthers(transition, [driver], isRecent))
+  // If another member hears from the lead, it is merely slow, or only its link to this peer is down, for example after
+  // losing a relay.
+  const isLeadSeen = isRecent(leadSeenMonoMs)
   const silentMs = monoMs - (heard[driver] ?? 0)
   // The lead's timeout restarts after an outage of this peer's own connection.
   const countedMs = Math.min(silentMs, monoMs - cutOffMonoMs)
   const isOverdue =
-    countedMs > (others && !isSeen ? LOST_MS : LOST_ALL_MS) || silentMs > (isPatient ? CUT_OFF_MS : LOST_ALL_MS)
+    countedMs > (hearsOtherPeers && !isLeadSeen ? LOST_MS : LOST_ALL_MS) ||
+    silentMs > (mayBeOffline ? CUT_OFF_MS : LOST_ALL_MS)
   noteIfUnreachable(transition, job, gang)
-  const isLost = judgeSilence(transition, job, gang, { silentMs, isOverdue, isMissed: others && !isSeen })
+  const isLost = isLeadLost(transition, job, gang, { silentMs, isOverdue, isMissed: hearsOtherPeers && !isLeadSeen })
   const silence = isLost ? `silent for ${Math.round(silentMs / 1000)} s` : undefined
   if (!failOver(transition, job, silence) && silence !== undefined)
     return loseLead(transition, job.job, EndCause.driverLost, silence)
-  // A lead that has come back without the job sends nothing unless it is asked.
+  // Poll the lead: if it has come back online without the job, it sends nothing unless it is asked.
   if (gang.maxSilenceMs !== undefined && silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS)
     askStatus(transition, job)
-  if (!isOverdue && !recently(heard[driver]) && !hearsOthers(transition, [driver, transition.context.self], recently))
-    askWitnesses(transition, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_WITNESSES : MAX_WITNESSES)
+  if (!isOverdue && !isRecent(heard[driver]) && !hearsOthers(transition, [driver, transition.context.self], isRecent))
+    probePeers(transition, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_PROBES : MAX_PROBES)
   transition.timer(WATCH_EVERY_MS, job.job, 'watch')
 }
 
-/** Longer than a router's restart, and shorter than the ten minutes after which a waiting script gives up. */
+/**
+ * How long a job that will be retried waits for a silent lead while another provider is reachable. Longer than a
+ * router's reboot, and shorter than the ten minutes after which a waiting script gives up.
+ */
 const RETRY_AFTER_MS = 300_000
 
 interface Silence {
   silentMs: number
   /** The usual timeouts have passed. */
   isOverdue: boolean
-  /** Other members are heard, and none of them hears the lead. */
+  /** Other members are reachable, and none of them hears from the lead. */
   isMissed: boolean
 }
 
 /** Whether the lead is lost. */
-function judgeSilence(
-  transition: Transition,
-  job: Job,
-  gang: Gang,
-  { silentMs, isOverdue, isMissed }: Silence
-): boolean {
+function isLeadLost(transition: Transition, job: Job, gang: Gang, { silentMs, isOverdue, isMissed }: Silence): boolean {
   if (gang.maxSilenceMs === undefined) return isOverdue
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
   if (job.spec.isRetried === true && watchAlternatives(transition, job, gang, silentMs) > RETRY_AFTER_MS) return true
   const { monoMs } = transition.at
   const { leadMissedMonoMs = monoMs } = transition.live(job.job)
   transition.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
-  // After an outage, a member's first message may come before the heartbeat in which it vouches for the lead.
-  return isOverdue && (silentMs > bearableSilenceMs(job, gang) || (isMissed && monoMs - leadMissedMonoMs > HEARD_MS))
+  // After an outage, a member's first message may arrive before the heartbeat in which it confirms that the lead is
+  // alive.
+  return isOverdue && (silentMs > toleratedSilenceMs(job, gang) || (isMissed && monoMs - leadMissedMonoMs > HEARD_MS))
 }
 
-/** Probes the other bidders and their pools. Returns for how long one of them has answered while the lead has not. */
+/**
+ * Probes the other bidders and their pools. Returns how long one of them has been responding while the lead has not.
+ */
 function watchAlternatives(transition: Transition, job: Job, gang: Gang, silentMs: number): number {
   const { monoMs } = transition.at
   const { heard, leadSeenMonoMs, alternativeMonoMs = monoMs } = transition.live(job.job)
   const isMissing = silentMs > LOST_MS && (gang.members.length === 1 || monoMs - leadSeenMonoMs > LOST_MS)
-  const couldRetry = (witness: PeerId): boolean => job.plan.some(({ peer, pool }) => [peer, pool].includes(witness))
-  const peers = isMissing ? witnesses(transition, job).filter(couldRetry).slice(0, MAX_LATE_WITNESSES) : []
+  const couldRetry = (target: PeerId): boolean => job.plan.some(({ peer, pool }) => [peer, pool].includes(target))
+  const peers = isMissing ? probeTargets(transition, job).filter(couldRetry).slice(0, MAX_LATE_PROBES) : []
   if (silentMs % LOST_MS < WATCH_EVERY_MS)
     for (const peer of peers) transition.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
-  const isInReach = peers.some((peer) => monoMs - (heard[peer] ?? -Infinity) <= LOST_ALL_MS)
-  transition.updateLive(job.job, { alternativeMonoMs: isInReach ? alternativeMonoMs : undefined })
-  return isInReach ? monoMs - alternativeMonoMs : 0
+  const isReachable = peers.some((peer) => monoMs - (heard[peer] ?? -Infinity) <= LOST_ALL_MS)
+  transition.updateLive(job.job, { alternativeMonoMs: isReachable ? alternativeMonoMs : undefined })
+  return isReachable ? monoMs - alternativeMonoMs : 0
 }
 
-/** A lead that is only slow gets as much time as one that other members still hear. */
+/** Gives a lead that is only slow the same longer timeout as one that other members still hear from. */
 export function noteSlowLead(transition: Transition, peer: PeerId): void {
   for (const id of Object.keys(transition.state.live)) {
     const job = transition.state.jobs[id]
@@ -101,18 +104,21 @@ export function noteSlowLead(transition: Transition, peer: PeerId): void {
   }
 }
 
-/** A state timed out while waiting for the lead. If this host just resumed from sleep, messages may still be coming. */
+/**
+ * A state timed out while waiting for the lead. If this host has just resumed from sleep, messages may still arrive.
+ */
 export function onLeadOverdue(transition: Transition, job: Job, cause: EndCause, detail: string): void {
   if (awaitsLead(transition, job) || hasJustWoken(transition, job) || mayHaveTimeLeft(transition, job))
     return transition.timer(WATCH_EVERY_MS, job.job, 'phase')
-  // Nobody knows whether a silent lead's program reached its time limit.
+  // It is unknown whether a silent lead's program reached its time limit.
   const isSilent = gangOf(job)?.maxSilenceMs !== undefined && transition.live(job.job).unreachableSinceAt !== undefined
   loseLead(transition, job.job, isSilent ? EndCause.driverLost : cause, detail)
 }
 
 /**
- * Extends the overdue start of an unattended job while this peer seems to be offline, since the program may be running.
- * Once other providers have answered for a minute and the lead has not, the job moves. Returns whether it waits.
+ * Extends the start timeout of an unattended job while this peer seems to be offline, since the program may be running.
+ * Once other providers have responded for a minute and the lead has not, the job is placed elsewhere. Returns whether
+ * it keeps waiting.
  */
 export function awaitStart(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)
@@ -122,7 +128,7 @@ export function awaitStart(transition: Transition, job: Job): boolean {
   if (seemsCutOff(transition, job, gang, true)) transition.updateLive(job.job, { cutOffMonoMs: monoMs })
   else if (monoMs - transition.live(job.job).cutOffMonoMs > LOST_ALL_MS && !hasJustWoken(transition, job)) return false
   askStatus(transition, job)
-  askWitnesses(transition, job, MAX_WITNESSES)
+  probePeers(transition, job, MAX_PROBES)
   transition.timer(HEARD_MS, job.job, 'phase')
   return true
 }
@@ -150,31 +156,34 @@ function hasOtherBidders(transition: Transition, job: Job, gang: Gang): boolean 
 }
 
 /** Whether no peer at all was heard within `LOST_MS`, which suggests a local outage. */
-function seemsCutOff(transition: Transition, { job }: Job, { driver }: Gang, isPatient: boolean): boolean {
-  const recently = (moment = 0): boolean => transition.at.monoMs - moment <= LOST_MS
+function seemsCutOff(transition: Transition, { job }: Job, { driver }: Gang, mayBeOffline: boolean): boolean {
+  const isRecent = (moment = 0): boolean => transition.at.monoMs - moment <= LOST_MS
   // The local provider is heard even without a network, so it counts only if there is nobody else to probe.
-  const except = isPatient ? [driver, transition.context.self] : [driver]
-  return !recently(transition.live(job).heard[driver]) && !hearsOthers(transition, except, recently)
+  const except = mayBeOffline ? [driver, transition.context.self] : [driver]
+  return !isRecent(transition.live(job).heard[driver]) && !hearsOthers(transition, except, isRecent)
 }
 
-/** Members of other jobs also prove that this peer is online. For a restartable job, that evidence is enough. */
-function hearsOthers(transition: Transition, except: PeerId[], recently: (moment: number) => boolean): boolean {
+/**
+ * Whether any peer outside `except` was heard from recently. Members of other jobs count, since they also prove that
+ * this peer is online. For a restartable job, that evidence is enough.
+ */
+function hearsOthers(transition: Transition, except: PeerId[], isRecent: (moment: number) => boolean): boolean {
   return Object.values(transition.state.live).some(({ heard }) =>
-    Object.entries(heard).some(([peer, moment]) => !except.includes(peer) && recently(moment))
+    Object.entries(heard).some(([peer, moment]) => !except.includes(peer) && isRecent(moment))
   )
 }
 
 /** How many peers are probed at a time. */
-const MAX_WITNESSES = 3
+const MAX_PROBES = 3
 
 /** How many are probed after a long silence, since the first few may have gone offline since they bid. */
-const MAX_LATE_WITNESSES = 10
+const MAX_LATE_PROBES = 10
 
 /**
  * Peers to probe for connectivity: non-members that were asked for the job or bid on it. The content of their answers
  * is ignored.
  */
-export function witnesses(transition: Transition, job: Job): PeerId[] {
+export function probeTargets(transition: Transition, job: Job): PeerId[] {
   const gang = gangOf(job)
   const peers = new Set([...job.plan.map(({ peer }) => peer), ...transition.live(job.job).asked])
   return [...peers].filter(
@@ -183,12 +192,12 @@ export function witnesses(transition: Transition, job: Job): PeerId[] {
 }
 
 export function onHeard(transition: Transition, job: Job, peer: PeerId): void {
-  transition.hear(job.job, [peer])
+  transition.markHeard(job.job, [peer])
 }
 
 /** Probes other peers with a StatusAsk. Any answer proves that this peer is not cut off. */
-function askWitnesses(transition: Transition, job: Job, most: number): void {
+function probePeers(transition: Transition, job: Job, limit: number): void {
   const { job: id, attempt } = job
-  for (const peer of witnesses(transition, job).slice(0, most))
+  for (const peer of probeTargets(transition, job).slice(0, limit))
     transition.send(peer, { type: 'statusAsk', job: id, attempt })
 }

@@ -29,17 +29,17 @@ const MAX_REPLACED = 3
 /** Rate-limits requests for bids, because a program may checkpoint every few seconds. */
 const ASK_OTHERS_EVERY_MS = 5 * 60_000
 /** Bids arriving later than this after a checkpoint are ignored, because a restart would lose too much work. */
-const ANSWER_MS = 15_000
+const BID_DEADLINE_MS = 15_000
 
 export function onStepsMeasured(transition: Transition, report: Extract<Report, { type: 'stepsMeasured' }>): void {
   const job = transition.state.jobs[report.job]
   if (job?.state !== JobState.running || job.attempt !== report.attempt) return
   noteMeasuredPace(transition, job, report.peer, report)
-  nameSlowMember(transition, job)
+  reportSlowMember(transition, job)
 }
 
 /** Reports a straggler to the user, once per attempt. */
-export function nameSlowMember(transition: Transition, job: Job): void {
+export function reportSlowMember(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.running || transition.live(job.job).slow !== undefined) return
   const slow = slowMemberOf(transition, job, gang)
@@ -47,18 +47,18 @@ export function nameSlowMember(transition: Transition, job: Job): void {
   transition.updateLive(job.job, { slow: slow.peer })
   const restarts = job.spec.needs.minNodes >= 1 && restartLimit(transition, job) > 0
   const replaces = mayReplace(transition, job, slow.peer)
-  const only = gang.commit !== undefined && !canReplaceInPlace(job, slow.peer) && { onlyByRestart: true }
+  const restartField = gang.commit !== undefined && !canReplaceInPlace(job, slow.peer) && { onlyByRestart: true }
   transition.emit(job, 'job:held-up', {
     ...slow,
     name: memberOf(gang, slow.peer)?.name ?? '',
     replaces,
     restarts,
-    ...only
+    ...restartField
   })
 }
 
 /** Looks for a faster provider. Called right after a checkpoint, when a restart loses the least work. */
-export function askForQuicker(transition: Transition, job: Job, gang: Gang): void {
+export function seekFasterProvider(transition: Transition, job: Job, gang: Gang): void {
   const { askedQuickerMonoMs: askedMonoMs } = transition.live(job.job)
   const { monoMs } = transition.at
   if (askedMonoMs !== undefined && monoMs - askedMonoMs < ASK_OTHERS_EVERY_MS) return
@@ -73,7 +73,7 @@ export function askForQuicker(transition: Transition, job: Job, gang: Gang): voi
 }
 
 /** Asks the lookup's candidates to bid for the next attempt, which starts only if a bid is good enough. */
-export function onOthers(
+export function onFasterCandidates(
   transition: Transition,
   { job: id, attempt, peers }: Extract<Report, { type: 'candidates' }>
 ): void {
@@ -113,7 +113,7 @@ export function onQuickerBid(transition: Transition, { from: peer, body: bid }: 
   const newcomerMs = expectedComputeMs(transition, job, received)
   const slow = slowMemberOf(transition, job, gang, newcomerMs)
   if (slow === undefined || !mayReplace(transition, job, slow.peer)) return
-  // The next attempt asks this provider directly. Without it, the slow one would be taken again.
+  // Store the bid, so that the next attempt asks this provider directly. Otherwise the straggler would be chosen again.
   transition.note(job.job, 'bids', peer, received)
   replaceNow(
     transition,
@@ -124,7 +124,10 @@ export function onQuickerBid(transition: Transition, { from: peer, body: bid }: 
   )
 }
 
-/** The member that this provider, or any that is as fast as the others, should replace. */
+/**
+ * The member that `newcomer` should replace. Without `newcomer`, assumes a provider that is as fast as the other
+ * members.
+ */
 export function stragglerToReplace(
   transition: Transition,
   job: Job,
@@ -137,10 +140,13 @@ export function stragglerToReplace(
 
 function hasJustAsked(transition: Transition, { job }: Job): boolean {
   const { askedQuickerMonoMs: askedMonoMs = -Infinity } = transition.live(job)
-  return transition.at.monoMs - askedMonoMs <= ANSWER_MS
+  return transition.at.monoMs - askedMonoMs <= BID_DEADLINE_MS
 }
 
-/** There is no straggler once the program has ended, during an inspection or while it saves its last files. */
+/**
+ * Finds the straggler. There is none once the program has ended: during an inspection, or while its last files are
+ * saved.
+ */
 function slowMemberOf(transition: Transition, job: Job, gang: Gang, newcomerMs?: number): SlowMember | undefined {
   if (job.state !== JobState.running || transition.live(job.job).inspection !== undefined) return undefined
   // The members of a split have unequal work.
@@ -174,12 +180,12 @@ function mayJoin(transition: Transition, job: Job, gang: Gang, peer: PeerId): bo
 function expectedComputeMs(transition: Transition, job: Job, newcomer: ReceivedBid): number {
   const { speeds } = viewFor(transition, job, [newcomer])
   const { family = '' } = job.spec.needs
-  const logOf = (provider: PeerId, gpu: string): number => speedOf(speeds, { family, gpu, provider }).log
-  const own = logOf(newcomer.peer, newcomer.bid.units[0]?.model ?? '')
+  const logSpeedOf = (provider: PeerId, gpu: string): number => speedOf(speeds, { family, gpu, provider }).log
+  const newcomerLogSpeed = logSpeedOf(newcomer.peer, newcomer.bid.units[0]?.model ?? '')
   const expected = Object.entries(gangPace(transition, job, gangOf(job) as Gang)?.computeMs ?? {}).map(
     ([peer, computeMs]) => {
       const model = job.plan.find((row) => row.peer === peer)?.model ?? ''
-      return computeMs * exp(logOf(peer, model) - own)
+      return computeMs * exp(logSpeedOf(peer, model) - newcomerLogSpeed)
     }
   )
   // The lower median, because with two members the other value is the straggler's.

@@ -14,9 +14,9 @@ import type { Transition } from '../transition.ts'
 export function stopJob(transition: Transition, id: JobId, unpaid?: string): void {
   const job = transition.state.jobs[id]
   if (job === undefined || job.state === JobState.ended || job.stopAsked) return
-  const why = unpaid === undefined ? {} : { unpaid }
-  transition.record({ type: 'requester/stopAsked', job: id, ...why })
-  transition.emit(job, 'job:stop-asked', { state: job.state, ...why })
+  const unpaidField = unpaid === undefined ? {} : { unpaid }
+  transition.record({ type: 'requester/stopAsked', job: id, ...unpaidField })
+  transition.emit(job, 'job:stop-asked', { state: job.state, ...unpaidField })
   const outcome = outcomeOf(EndCause.stopped, 'stopped before it started')
   switch (job.state) {
     case JobState.waiting:
@@ -31,7 +31,7 @@ export function stopJob(transition: Transition, id: JobId, unpaid?: string): voi
       return failAttempt(transition, id, { outcome, soft: [], hard: [], counted: false, settled: false })
     case JobState.running:
       repeatStop(transition, transition.job(id))
-      return transition.exitTimer(id)
+      return transition.startPhaseTimer(id)
     case JobState.withdrawing:
     case JobState.finishing:
     case JobState.fetching:

@@ -1,4 +1,4 @@
-/** Keeps what the training processes of a job with `needs.sync` report (README, section 9.6). */
+/** Records the status that the training processes of a job with `needs.sync` report (README, section 9.6). */
 import { type MessageOf, EndCause, type Outcome, type Output, type Result } from '../../messages/messages.ts'
 import { mergeSync, NO_SYNC, type SyncState } from '../../messages/sync.ts'
 import { gangOf, type Job, memberOf } from '../job.ts'
@@ -15,14 +15,15 @@ export function onSyncStatus(transition: Transition, { from, body }: MessageOf<'
   const member = memberOf(gang, from)
   if (job?.attempt !== body.attempt || member?.epoch !== body.epoch || job.state === JobState.ended) return
   if (gang === undefined || gang.lost?.[from] !== undefined) return
-  const about = { job: job.job, attempt: job.attempt }
+  const attemptFields = { job: job.job, attempt: job.attempt }
   transition.updateLive(job.job, { revisions: { ...transition.live(job.job).revisions, [from]: body.revision } })
   // Until a new lead knows of its role, it serves only the log of its own rank.
-  const leads = from === gang.driver && hasNewLead(gang) && body.revision === revisionOf(gang.commit)
-  if (leads && job.state === JobState.running) transition.effects.push({ type: 'followLogs', ...about, from })
-  if (isOriginal(member)) return takeSync(transition, job, body.sync)
+  const isConfirmedNewLead = from === gang.driver && hasNewLead(gang) && body.revision === revisionOf(gang.commit)
+  if (isConfirmedNewLead && job.state === JobState.running)
+    transition.effects.push({ type: 'followLogs', ...attemptFields, from })
+  if (isOriginal(member)) return applySync(transition, job, body.sync)
   if (!body.sync.started || member.hasJoined) return
-  transition.record({ type: 'requester/joined', ...about, peer: from })
+  transition.record({ type: 'requester/joined', ...attemptFields, peer: from })
   transition.emit(job, 'job:member-joined', { peer: from, name: member.name, rank: member.replaces })
 }
 
@@ -30,30 +31,34 @@ export function onSyncStatus(transition: Transition, { from, body }: MessageOf<'
 export function takeResultSync(transition: Transition, job: Job, { sync }: Result): void {
   const gang = gangOf(job)
   if (sync === undefined || gang === undefined) return
-  takeSync(transition, job, sync)
+  applySync(transition, job, sync)
   const losses = [...new Set(sync.lost)].map((peer) => ({ peer, cause: EndCause.providerLost, detail: '' }))
   if (gang.commit !== undefined) recordLosses(transition, job, gang, losses)
 }
 
-/** Without rank 0, a job has succeeded only if the weights that another member saved are here. */
+/**
+ * The job's outcome. If rank 0 was lost, the job has succeeded only if the weights that another member saved were
+ * downloaded.
+ */
 export function checkedOutcome(job: Job, { outcome, outputs, sync }: Result, missing: readonly Output[]): Outcome {
   const gang = gangOf(job)
-  const first = gang?.members[0]?.peer ?? ''
-  if (outcome.cause !== EndCause.succeeded || gang?.commit === undefined || gang.lost?.[first] === undefined)
+  const rankZeroPeer = gang?.members[0]?.peer ?? ''
+  if (outcome.cause !== EndCause.succeeded || gang?.commit === undefined || gang.lost?.[rankZeroPeer] === undefined)
     return outcome
-  const hasWeights = ({ peer }: Output): boolean => peer === (sync?.savedBy || first)
+  const hasWeights = ({ peer }: Output): boolean => peer === (sync?.savedBy || rankZeroPeer)
   if (outputs.some(hasWeights) && !missing.some(hasWeights)) return outcome
   return outcomeOf(
     EndCause.providerLost,
     'it had rank 0, and the weights that another provider saved did not arrive',
-    first
+    rankZeroPeer
   )
 }
 
-function takeSync(transition: Transition, job: Job, update: SyncState): void {
-  const known = { ...NO_SYNC, ...gangOf(job)?.sync }
-  const { started, notes } = mergeSync(known, update)
-  if (job.spec.needs.sync === undefined || (started === known.started && notes.length === known.notes.length)) return
+function applySync(transition: Transition, job: Job, update: SyncState): void {
+  const current = { ...NO_SYNC, ...gangOf(job)?.sync }
+  const { started, notes } = mergeSync(current, update)
+  if (job.spec.needs.sync === undefined || (started === current.started && notes.length === current.notes.length))
+    return
   transition.record({ type: 'requester/synced', job: job.job, attempt: job.attempt, sync: { started, notes } })
-  if (started !== known.started) transition.emit(job, 'job:sync-started')
+  if (started !== current.started) transition.emit(job, 'job:sync-started')
 }

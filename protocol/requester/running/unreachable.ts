@@ -1,4 +1,4 @@
-/** A lead that cannot be reached, and how long its job waits for it (README, section 9). */
+/** Tracks an unreachable lead, and decides how long its job waits for it (README, section 9). */
 import { FINISH_MS, LOST_MS } from '../../limits.ts'
 import type { Message, Signed } from '../../messages/messages.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'
@@ -6,8 +6,11 @@ import { JobState } from '../job-states.ts'
 import { hasAdvance, isPaid } from '../payment/accounts.ts'
 import type { Transition } from '../transition.ts'
 
-/** For this long, silence alone does not end the job. Paid leases end without renewals or an advance. */
-export function bearableSilenceMs({ stopAsked }: Job, gang: Gang): number {
+/**
+ * How long the lead may be silent before the job ends. 0 if a paid lease has no advance payment, since it ends without
+ * renewals.
+ */
+export function toleratedSilenceMs({ stopAsked }: Job, gang: Gang): number {
   const needsRenewals = gang.members.some((member) => isPaid(member) && !hasAdvance(gang, member))
   return stopAsked || needsRenewals ? 0 : (gang.maxSilenceMs ?? 0)
 }
@@ -34,28 +37,32 @@ export function noteIfBack(transition: Transition, { from, body }: Signed<Messag
   // There are no regular heartbeats before the start or after the end.
   const isQuiet = job.state === JobState.forming || job.state === JobState.fetching
   if (isQuiet && gang?.terms.unattended === true && job.plan.some(({ peer }) => peer === from))
-    transition.hear(job.job, [from])
+    transition.markHeard(job.job, [from])
   if (gang?.driver !== from || transition.live(job.job).unreachableSinceAt === undefined) return
   // Downloads that failed in this outage must not use up the tries for the next one.
-  transition.hear(job.job, [from], { unreachableSinceAt: undefined, leadBackMonoMs: transition.at.monoMs, fetches: 0 })
+  transition.markHeard(job.job, [from], {
+    unreachableSinceAt: undefined,
+    leadBackMonoMs: transition.at.monoMs,
+    fetches: 0
+  })
   transition.emit(job, 'job:reachable', { peer: from })
 }
 
-/** Whether files are missing only because their lead is out of reach. One in reach repeats its Result. */
+/** Whether files are missing only because the lead is unreachable. A reachable lead retransmits its Result. */
 export function awaitsDownload(transition: Transition, job: Job, gang: Gang): boolean {
   return leadSilentMs(transition, job, gang) > FINISH_MS && awaitsLead(transition, job)
 }
 
-/** Whether an overdue job may have ended well at a lead that could not report it yet. */
+/** Whether to keep waiting on an overdue job, which may have succeeded at a lead that could not report it yet. */
 export function awaitsLead(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)
-  const bearableMs = gang === undefined ? 0 : bearableSilenceMs(job, gang)
-  if (gang === undefined || bearableMs === 0) return false
+  const toleratedMs = gang === undefined ? 0 : toleratedSilenceMs(job, gang)
+  if (gang === undefined || toleratedMs === 0) return false
   noteIfUnreachable(transition, job, gang)
   const { monoMs } = transition.at
   const { unreachableSinceAt, leadBackMonoMs = -Infinity, enteredMonoMs } = transition.live(job.job)
-  // A lead that comes and goes must not keep the job open forever.
-  if (monoMs - enteredMonoMs > gang.terms.termMs + bearableMs + FINISH_MS) return false
+  // A lead whose connection keeps flapping must not keep the job open forever.
+  if (monoMs - enteredMonoMs > gang.terms.termMs + toleratedMs + FINISH_MS) return false
   if (unreachableSinceAt === undefined) return monoMs - leadBackMonoMs < FINISH_MS
-  return leadSilentMs(transition, job, gang) <= bearableMs
+  return leadSilentMs(transition, job, gang) <= toleratedMs
 }

@@ -1,4 +1,4 @@
-/** A simulated channel contract, and signatures without cryptography. */
+/** A simulated payment channel contract, with fake signatures. */
 import type { Voucher } from '../../messages/payment.ts'
 import { type Channel, type ChannelFunds, channelKey } from '../../payment/channel.ts'
 import { EPOCH_AT } from '../clock.ts'
@@ -52,14 +52,14 @@ export class SimChain {
     return true
   }
 
-  /** Gives all that is not claimed back to the payer. */
+  /** Returns the unclaimed balance to the payer. */
   refund(channel: Channel): void {
     const account = this.#accountOf(channel)
     const { claimedMicro } = account.funds
     account.funds = { balanceMicro: claimedMicro, claimedMicro }
   }
 
-  /** The payer completes its withdrawal as early as it may. */
+  /** Starts a withdrawal, which the payer completes as soon as `delayMs` has passed. */
   withdraw(channel: Channel, delayMs: number): void {
     const { funds } = this.#accountOf(channel)
     if (funds.withdrawableAt !== undefined) return

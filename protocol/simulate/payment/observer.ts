@@ -1,4 +1,4 @@
-/** Describes the payments in a run's messages for the checker. */
+/** Turns the payments in a simulated run's messages into events for the invariant checker. */
 import type { PaidLease, PaymentEvent, SignedUsage } from '../../checker/payments.ts'
 import type { Input } from '../../inputs.ts'
 import type { Decision } from '../../state-machine.ts'
@@ -14,20 +14,20 @@ export function addressOf(name: string): Address {
   return `0x${digits.padStart(40, '0')}`
 }
 
-interface Granted {
+interface PaidGrant {
   paid: PaidLease
   channel: Channel | undefined
 }
 
-interface Carried {
+interface MessagePayment {
   usage?: SignedUsage
   voucher?: Voucher & { channel: Channel }
 }
 
 export class PaymentObserver {
-  /** The receipts in a currency that providers have sent, by lease. */
+  /** The receipts for money (not credits) that providers have sent, keyed by lease. */
   readonly receipts = new Map<string, UsageReceipt>()
-  readonly #grants = new Map<string, Granted>()
+  readonly #grants = new Map<string, PaidGrant>()
   readonly #chain: SimChain
   readonly #wallets: PaidScenario['wallets']
 
@@ -41,29 +41,30 @@ export class PaymentObserver {
   }
 
   observe(self: PeerId, input: Input, { records, effects }: Decision<PeerState, PeerRecord>): PaymentEvent[] {
-    const events = input.type === 'message' ? this.#received(self, input.message.from, input.message.body) : []
+    const events = input.type === 'message' ? this.#eventsForReceived(self, input.message.from, input.message.body) : []
     for (const record of records) {
       if (record.type !== 'provider/leaseStarted' && record.type !== 'provider/gangStarted') continue
       const granted = this.#grants.get(`${record.lease}@${self}`)
       if (granted) events.push({ event: 'sim:work-began', ...granted.paid })
     }
     for (const effect of effects) {
-      if (effect.type === 'send') events.push(...this.#sent(self, effect.to, effect.body))
-      // After a restart, the work is gone already.
+      if (effect.type === 'send') events.push(...this.#eventsForSent(self, effect.to, effect.body))
+      // After a restart, the work has already ended.
       if (effect.type !== 'stopWork' || input.type === 'restarted') continue
       const granted = this.#grants.get(`${effect.lease}@${self}`)
       const graceMs = Math.min(effect.graceMs ?? 0, effect.withinMs ?? Infinity)
       if (granted) events.push({ event: 'sim:work-ended', ...granted.paid, graceMs })
     }
-    // A voucher may cover all usage that is signed in the same transition.
+    // Sort vouchers last, because a voucher may cover all usage that is signed in the same transition.
     return events.sort((a, b) => Number(a.event === 'sim:voucher-signed') - Number(b.event === 'sim:voucher-signed'))
   }
 
-  #sent(self: PeerId, to: PeerId, body: Message): PaymentEvent[] {
+  #eventsForSent(self: PeerId, to: PeerId, body: Message): PaymentEvent[] {
     if (body.type === 'leaseGrant') this.#noteGrant(self, body)
     if (body.type === 'commit') this.#noteAdvance(to, body)
-    if (body.type === 'leaseEnd' && body.receipt?.body.payment) this.receipts.set(nameOf(body, self), body.receipt.body)
-    const { usage, voucher } = this.#carriedBy(body, to)
+    if (body.type === 'leaseEnd' && body.receipt?.body.payment)
+      this.receipts.set(leaseIdOf(body, self), body.receipt.body)
+    const { usage, voucher } = this.#paymentIn(body, to)
     const { limitMicro = 0, ceilingMicro = 0 } = this.#wallets[self] ?? {}
     const events: PaymentEvent[] = usage ? [{ event: 'sim:usage-signed', ...usage, limitMicro }] : []
     if (voucher === undefined) return events
@@ -74,8 +75,8 @@ export class PaymentObserver {
     ]
   }
 
-  #received(self: PeerId, from: PeerId, body: Message): PaymentEvent[] {
-    const { usage, voucher } = this.#carriedBy(body, self)
+  #eventsForReceived(self: PeerId, from: PeerId, body: Message): PaymentEvent[] {
+    const { usage, voucher } = this.#paymentIn(body, self)
     const events: PaymentEvent[] = usage?.requester === from ? [{ event: 'sim:usage-received', ...usage }] : []
     if (voucher === undefined) return events
     const { channel, totalMicro } = voucher
@@ -83,9 +84,9 @@ export class PaymentObserver {
     return [...events, { event: 'sim:voucher-received', channel: channelKey(channel), totalMicro, balanceMicro }]
   }
 
-  #carriedBy(body: Message, provider: PeerId): Carried {
+  #paymentIn(body: Message, provider: PeerId): MessagePayment {
     if (body.type !== 'leaseRenew' && body.type !== 'leaseEndAck') return {}
-    const { paid, channel } = this.#grants.get(nameOf(body, provider)) ?? {}
+    const { paid, channel } = this.#grants.get(leaseIdOf(body, provider)) ?? {}
     const unitMs = body.type === 'leaseRenew' ? body.unitMs : body.signature?.body.receipt.body.unitMs
     const ended = body.type === 'leaseEndAck' && body.signature && { endedAt: body.signature.body.receipt.body.endedAt }
     return {
@@ -96,7 +97,7 @@ export class PaymentObserver {
   }
 
   #noteAdvance(provider: PeerId, commit: Commit): void {
-    const { paid, channel } = this.#grants.get(nameOf(commit, provider)) ?? {}
+    const { paid, channel } = this.#grants.get(leaseIdOf(commit, provider)) ?? {}
     const { advanceMs } = commit.terms
     if (paid && !channel && advanceMs !== undefined && !commit.amendment) paid.advanceMs = advanceMs
   }
@@ -105,9 +106,9 @@ export class PaymentObserver {
     const { payment, payee, requester, priceMicroPerGpuHour, units } = grant
     if (payment === undefined) return
     const channel = payee && { ...payee, chain: payment.chain ?? '', payer: addressOf(requester), requester, provider }
-    const lease = nameOf(grant, provider)
+    const lease = leaseIdOf(grant, provider)
     const paid = {
-      // A repeated grant may follow the Commit.
+      // Keep the earlier fields, because a retransmitted grant may arrive after the Commit.
       ...this.#grants.get(lease)?.paid,
       lease,
       requester,
@@ -119,6 +120,6 @@ export class PaymentObserver {
   }
 }
 
-function nameOf({ job, attempt }: { job: string; attempt: number }, provider: PeerId): string {
+function leaseIdOf({ job, attempt }: { job: string; attempt: number }, provider: PeerId): string {
   return `${job}/${attempt}@${provider}`
 }

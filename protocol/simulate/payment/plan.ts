@@ -1,4 +1,4 @@
-/** What a scenario with payments adds to a plain one. */
+/** The types that extend a simulation scenario with payments. */
 import type { PeerId } from '../../messages/messages.ts'
 import type { Scenario } from '../scenario.ts'
 
@@ -7,11 +7,17 @@ export const CHAIN = 'simulated'
 
 export interface WalletPlan {
   limitMicro: number
-  /** Its trust in each provider. */
+  /** The most that this node pays to any one provider. */
   ceilingMicro: number
-  /** It pays and charges only through statements. @default false */
+  /**
+   * Whether the node pays and charges only through statements.
+   * @default false
+   */
   isOffChain?: boolean
-  /** Beyond `honestMicro` in a channel, it forges vouchers, signs for no more, or only pretends to deposit. */
+  /**
+   * Makes the node cheat once a channel's total exceeds `honestMicro`: it forges vouchers (`forges`), stops raising
+   * them (`underpays`), or only pretends to deposit (`overdraws`).
+   */
   cheat?: { how: 'forges' | 'underpays' | 'overdraws'; honestMicro: number }
 }
 
@@ -23,7 +29,7 @@ export type WalletAction = { atMs: number; peer: PeerId } & (
 )
 
 export interface PaidScenario extends Scenario {
-  /** A node without an entry knows nothing of money, like one of release 0.4. */
+  /** A node without an entry has no payment support, as in release 0.4. */
   wallets: Record<PeerId, WalletPlan>
   actions: WalletAction[]
   isPrivate: boolean

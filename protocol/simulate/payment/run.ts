@@ -14,7 +14,7 @@ import { SimWallet, signerOf } from './wallet.ts'
 const LAST_CLAIM_AFTER_MS = 3_600_000
 
 export interface PaidReport extends RunReport {
-  /** Those in a currency. */
+  /** The receipts for money, as opposed to credits. */
   receipts: UsageReceipt[]
   accounts: ChainAccount[]
 }
@@ -63,7 +63,7 @@ class Payments implements RunExtension {
     }
   }
 
-  /** The last claims come after a restart, so that only what is on disk counts. */
+  /** Makes the final claims and checks the totals. The nodes restart first, so that only state on disk counts. */
   finish(): void {
     const { kernel, fail } = this.#context
     kernel.runUntil(kernel.now + LAST_CLAIM_AFTER_MS)
@@ -80,13 +80,13 @@ class Payments implements RunExtension {
       if (billed > (spec.maxCostMicro ?? Infinity)) fail(`I17 ${job} cost ${billed}, above its ${spec.maxCostMicro}`)
     }
     for (const { node } of this.#wallets.values()) {
-      for (const provider of this.#wallets.keys()) this.#compare(node.self, provider)
-      this.#checkBooks(node)
+      for (const provider of this.#wallets.keys()) this.#checkClaims(node.self, provider)
+      this.#checkAccounts(node)
     }
   }
 
-  /** A requester's own books must agree with the receipts too, or its next job would pay the difference. */
-  #checkBooks({ self, state }: SimNode): void {
+  /** A requester's own accounts must agree with the receipts too, or its next job would pay the difference. */
+  #checkAccounts({ self, state }: SimNode): void {
     const receipts = this.receipts.filter(({ requester }) => requester === self)
     const owed = sum(outgoingChannels(state.requester).map(({ owedMicro }) => owedMicro))
     const spent = sum(spending(state.requester).map(({ micro }) => micro))
@@ -100,7 +100,7 @@ class Payments implements RunExtension {
     }
   }
 
-  #compare(requester: PeerId, provider: PeerId): void {
+  #checkClaims(requester: PeerId, provider: PeerId): void {
     const isOfPair = (each: { requester: PeerId; provider: PeerId }): boolean =>
       each.requester === requester && each.provider === provider
     const billed = totalOf(this.receipts.filter(isOfPair).filter(isOnChain))

@@ -12,19 +12,19 @@ export const PLENTY_MICRO = 100_000_000
 /** 2023-12-01, 00:00 UTC. */
 const NEXT_MONTH_AT = 1_701_388_800_000
 
-/** The skew of a wall clock on which a new month begins this long after the start of the run. */
+/** The wall-clock skew that makes a new month begin `ms` after the start of the run. */
 export function newMonthAfter(ms: number): number {
   return NEXT_MONTH_AT - EPOCH_AT - ms
 }
 
-/** A plain scenario with prices and longer jobs. Only if it is `faulty` can a requester run out of money. */
+/** A base scenario, extended with prices and longer jobs. A requester can run out of money only if `faulty` is set. */
 export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): PaidScenario {
   const rng = createRng(seed).fork('payment')
-  const plain = drawScenario(seed, rng.fork('scenario'), faulty, hash)
-  const healAtMs = plain.healAtMs * 3
+  const base = drawScenario(seed, rng.fork('scenario'), faulty, hash)
+  const healAtMs = base.healAtMs * 3
   const skewMs = rng.below(3) === 0 ? newMonthAfter(rng.below(120_000)) : 0
   const wallets: PaidScenario['wallets'] = {}
-  const nodes = plain.nodes.map((node): NodePlan => {
+  const nodes = base.nodes.map((node): NodePlan => {
     const shifted = { ...node, skewMs: node.skewMs + skewMs, usesSnapshots: rng.below(2) === 0 }
     if (faulty && rng.below(8) === 0) return shifted
     wallets[node.self] = faulty ? drawWallet(rng) : { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
@@ -34,16 +34,16 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
     return rng.below(5) === 0 ? paid : withPaidGrace(paid)
   })
   return {
-    ...plain,
+    ...base,
     nodes,
     wallets,
     healAtMs,
-    jobs: plain.jobs.map((job) => lengthen(rng, job, faulty)),
+    jobs: base.jobs.map((job) => lengthen(rng, job, faulty)),
     faults: faulty
       ? [
-          ...plain.faults,
+          ...base.faults,
           ...drawFaults(rng, nodes, healAtMs),
-          ...plain.jobs.flatMap((job) => drawAbsence(rng, job, nodes))
+          ...base.jobs.flatMap((job) => drawAbsence(rng, job, nodes))
         ]
       : [],
     actions: Array.from({ length: faulty ? rng.below(6) : 0 }, () => drawAction(rng, nodes, healAtMs)),
@@ -52,7 +52,10 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
   }
 }
 
-/** A faulty scenario whose jobs have cost limits, and whose requesters sleep. Most are billed in statements. */
+/**
+ * A faulty scenario whose jobs have cost limits, and whose requesters are suspended for a while. Most are billed by
+ * statement.
+ */
 export function drawAdvanceScenario(seed: number, hash: Hash): PaidScenario {
   const rng = createRng(seed).fork('advance')
   const paid = drawPaidScenario(seed, true, hash)
@@ -94,7 +97,7 @@ export function drawAdvanceScenario(seed: number, hash: Hash): PaidScenario {
   }
 }
 
-/** Without this, a provider is like one of release 0.5. */
+/** Enables paid grace periods and advance payments. Without them, a provider behaves as in release 0.5. */
 export function withPaidGrace(node: NodePlan): NodePlan {
   const { versions } = node.settings
   const features = [...(versions.features ?? []), Feature.paidGrace, Feature.advance]
@@ -110,7 +113,7 @@ function drawWallet(rng: Rng): WalletPlan {
   }
 }
 
-/** Half of the jobs that survive losses replace their members in place. */
+/** Gives a job a longer run time. Half of the jobs that survive losses also replace their members in place. */
 function lengthen(rng: Rng, job: JobPlan, faulty: boolean): JobPlan {
   const { spec } = job
   const runMs = String(500 + rng.below(faulty ? 280_000 : 130_000))
@@ -145,7 +148,7 @@ function drawAbsence(rng: Rng, job: JobPlan, nodes: NodePlan[]): FaultPlan[] {
   return [{ type: 'cut', from: [peer], to: others, atMs, forMs }]
 }
 
-/** Some providers ask more for a while. */
+/** Half of the providers raise their price for a while. */
 function drawPriceChanges(rng: Rng, { self: peer, settings }: NodePlan, healAtMs: number): PriceChange[] {
   if (rng.below(2) === 0) return []
   const usualMicro = settings.priceMicroPerGpuHour
@@ -156,7 +159,7 @@ function drawPriceChanges(rng: Rng, { self: peer, settings }: NodePlan, healAtMs
 }
 
 function drawAction(rng: Rng, nodes: NodePlan[], healAtMs: number): WalletAction {
-  const about = { atMs: rng.below(healAtMs), peer: pick(rng, nodes).self }
+  const common = { atMs: rng.below(healAtMs), peer: pick(rng, nodes).self }
   const type = pick<WalletAction['type']>(rng, ['withdraw', 'claim', 'refund', 'rpcOutage'])
-  return type === 'rpcOutage' ? { type, ...about, forMs: rng.below(healAtMs - about.atMs) } : { type, ...about }
+  return type === 'rpcOutage' ? { type, ...common, forMs: rng.below(healAtMs - common.atMs) } : { type, ...common }
 }

@@ -45,7 +45,7 @@ export class SimWallet {
     this.#context = context
   }
 
-  /** Reports what a node reports after each start. */
+  /** Sends the policy, wallet and trust reports that a real node sends after each start. */
   start(isPrivate: boolean): void {
     const { limitMicro, ceilingMicro, isOffChain } = this.#plan
     const address = addressOf(this.node.self)
@@ -82,13 +82,16 @@ export class SimWallet {
     if (!up || !settled) return
     for (const channel of this.#channelsAs('provider')) {
       const key = channelKey(channel)
-      const held = incomingChannels(state.provider).find((each) => channelKey(each.channel) === key)
+      const incoming = incomingChannels(state.provider).find((each) => channelKey(each.channel) === key)
       const { balanceMicro } = this.#chain.read(channel)
-      if (held !== undefined && !this.#chain.claim(channel, held.voucher, Math.min(held.earnedMicro, balanceMicro)))
-        fail(`I18 the contract refuses a claim of ${held.earnedMicro} on ${key}`)
+      if (
+        incoming !== undefined &&
+        !this.#chain.claim(channel, incoming.voucher, Math.min(incoming.earnedMicro, balanceMicro))
+      )
+        fail(`I18 the contract refuses a claim of ${incoming.earnedMicro} on ${key}`)
       if (refunds && !isDepositNeeded(state.provider, channel)) this.#chain.refund(channel)
       const funds = this.#chain.read(channel)
-      const totals = { totalMicro: held?.voucher.totalMicro ?? 0, claimedMicro: funds.claimedMicro }
+      const totals = { totalMicro: incoming?.voucher.totalMicro ?? 0, claimedMicro: funds.claimedMicro }
       log({
         t: EPOCH_AT + kernel.now,
         mono: 0,
@@ -104,7 +107,8 @@ export class SimWallet {
 
   #withdraw(channel: Channel, delayMs = WITHDRAW_DELAY_MS): void {
     this.#chain.withdraw(channel, delayMs)
-    // Only the end is reported, so that running leases meet the withdrawal at their providers.
+    // Report only the end of the withdrawal to the payer, so that its running leases are ended by their providers
+    // noticing it.
     this.#context.kernel.after(delayMs, () => this.handle({ type: 'readChannel', channel }))
   }
 

@@ -1,4 +1,7 @@
-/** `page_…`: how soon the page in the browser is there, how large it is, and whether it stays smooth with very much to show. */
+/**
+ * Dashboard benchmarks: time to first paint, bundle size, responsiveness with large amounts of data, and the node's CPU
+ * overhead.
+ */
 import { existsSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -8,7 +11,7 @@ import { type Browser, chromium, type Page } from 'playwright-core'
 import { createShownNode } from '../../../node/app/dashboard/_shown-node.ts'
 import { CHROMIUM, LAUNCH, showPage } from '../../../node/app/dashboard/_shown-dashboard.ts'
 import { readDashboardFiles } from '../../../node/app/dashboard/files.ts'
-import { answer, apiClient } from '../../../node/app/http/client.ts'
+import { responseJson, apiClient } from '../../../node/app/http/client.ts'
 import { socketPath } from '../../../node/app/http/socket.ts'
 import { MachineUsage } from '../../../node/core/usage/machine.ts'
 import { systemClock } from '../../../node/core/clock.ts'
@@ -16,16 +19,16 @@ import type { Bench } from '../bench.ts'
 import { cpuMs } from '../node/idle.ts'
 import { startNode, tempFolders } from '../node-process.ts'
 
-const PAINTS = 7
+const PAINT_RUNS = 7
 const LOG_BYTES = 64 * 2 ** 20
 const VIEW_MS = 4000
 const WINDOWS = 4
 const WINDOW_MS = 10_000
-const LOOKS = 2000
-/** How often a node looks at its machine. */
-const LOOK_EVERY_MS = 10_000
+const SAMPLES = 2000
+/** How often a node samples its machine's resource usage. */
+const SAMPLE_INTERVAL_MS = 10_000
 /** Every ten minutes. */
-const LOOKS_PER_SAVE = 60
+const SAMPLES_PER_SAVE = 60
 
 const missing = (): string | undefined => (existsSync(CHROMIUM) ? undefined : `Chromium at ${CHROMIUM}`)
 
@@ -48,25 +51,26 @@ export const paintBench: Bench = {
     await withBrowser(async (browser) => {
       const server = createServer((_, res) => res.setHeader('content-type', 'text/html').end('<!doctype html><p>empty'))
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-      const empty = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-      const shown = await showPage(createShownNode())
+      const emptyPageUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+      const dashboardServer = await showPage(createShownNode())
       const page = await browser.newPage()
-      await page.goto(await shown.newUrl())
+      await page.goto(await dashboardServer.newUrl())
       await page.waitForSelector('main h1')
       const address = page.url()
-      const later: number[] = []
-      for (let run = 0; run < PAINTS; run++) later.push(-(await paintMs(page, empty)) + (await paintMs(page, address)))
-      await shown.close()
+      const paintDelaysMs: number[] = []
+      for (let run = 0; run < PAINT_RUNS; run++)
+        paintDelaysMs.push(-(await paintMs(page, emptyPageUrl)) + (await paintMs(page, address)))
+      await dashboardServer.close()
       server.close()
       const files = [...(await readDashboardFiles()).values()]
       return {
-        page_paint_over_empty_ms: later,
+        page_paint_over_empty_ms: paintDelaysMs,
         page_compressed_kb: [files.reduce((sum, { body }) => sum + brotliCompressSync(body).length, 0) / 1000]
       }
     })
 }
 
-/** From the start of the navigation to the first pixels. */
+/** The time from the start of navigation to first paint. */
 async function paintMs(page: Page, address: string): Promise<number> {
   await page.goto('about:blank')
   await page.goto(address)
@@ -84,9 +88,9 @@ export const smoothBench: Bench = {
       const node = createShownNode({ jobs: 10_000, providers: 1000 })
       const line = Buffer.from('epoch 3  step 1200  loss 0.3122  a line as programs write them\n')
       node.state.log = Buffer.alloc(LOG_BYTES, line)
-      const shown = await showPage(node)
+      const dashboardServer = await showPage(node)
       const page = await browser.newPage()
-      await page.goto(await shown.newUrl())
+      await page.goto(await dashboardServer.newUrl())
       await page.waitForSelector('main h1')
       const longest: number[] = []
       for (const view of ['', 'jobs', 'network', 'jobs/j-0000000000000000']) {
@@ -94,7 +98,7 @@ export const smoothBench: Bench = {
         report(`#/${view}: ${Math.round(taskMs)} ms`)
         longest.push(taskMs)
       }
-      await shown.close()
+      await dashboardServer.close()
       return { page_longest_task_ms: longest }
     })
 }
@@ -104,19 +108,19 @@ interface TraceEvent {
   ph: string
   pid: number
   tid: number
-  /** Time of the processor, µs. */
+  /** Thread CPU time, in µs. */
   tdur?: number
   args: { name?: string }
 }
 
 /**
- * The longest task of the page's main thread while it opens a view. Its time on the processor counts, which other work of this
- * machine does not change.
+ * The longest task on the page's main thread while it opens a view. It is measured in CPU time, which other load on
+ * this machine does not affect.
  */
 async function longestTaskMs(browser: Browser, page: Page, view: string): Promise<number> {
   await browser.startTracing(page, { categories: ['toplevel', 'disabled-by-default-devtools.timeline'] })
-  await page.evaluate((place) => {
-    location.hash = `#/${place}`
+  await page.evaluate((route) => {
+    location.hash = `#/${route}`
   }, view)
   await sleep(VIEW_MS)
   const { traceEvents } = JSON.parse((await browser.stopTracing()).toString()) as { traceEvents: TraceEvent[] }
@@ -139,15 +143,15 @@ export const costBench: Bench = {
       const node = await startNode({ dataDir: folder('shown') })
       try {
         const pid = node.child.pid ?? 0
-        const idle = await windows(pid)
+        const idle = await cpuPctPerWindow(pid)
         const page = await browser.newPage()
-        await page.goto((await answer(apiClient(socketPath(folder('shown'))).dashboard.$post())).url)
+        await page.goto((await responseJson(apiClient(socketPath(folder('shown'))).dashboard.$post())).url)
         await page.waitForSelector('main h1')
-        const open = await windows(pid)
-        const before = idle.reduce((sum, each) => sum + each, 0) / idle.length
+        const open = await cpuPctPerWindow(pid)
+        const idleMean = idle.reduce((sum, each) => sum + each, 0) / idle.length
         return {
-          page_node_cpu_pct: open.map((each) => each - before),
-          usage_history_cpu_pct: [historyPct(folder('usage.json'))]
+          page_node_cpu_pct: open.map((each) => each - idleMean),
+          usage_history_cpu_pct: [usageHistoryCpuPct(folder('usage.json'))]
         }
       } finally {
         await node.stop()
@@ -156,20 +160,22 @@ export const costBench: Bench = {
     })
 }
 
-/** The part of a core that a process takes, window by window. The first one does not count. */
-async function windows(pid: number): Promise<number[]> {
-  const parts: number[] = []
+/** A process's CPU usage in percent of one core, for each time window. The first window is discarded. */
+async function cpuPctPerWindow(pid: number): Promise<number[]> {
+  const percentages: number[] = []
   for (let window = 0; window <= WINDOWS; window++) {
     const startedMs = performance.now()
-    const before = cpuMs(pid)
+    const startCpuMs = cpuMs(pid)
     await sleep(WINDOW_MS)
-    parts.push((100 * (cpuMs(pid) - before)) / (performance.now() - startedMs))
+    percentages.push((100 * (cpuMs(pid) - startCpuMs)) / (performance.now() - startedMs))
   }
-  return parts.slice(1)
+  return percentages.slice(1)
 }
 
-/** With eight GPUs, over many looks at once. */
-function historyPct(file: string): number {
+/**
+ * The CPU cost of recording usage history for eight GPUs, in percent of one core. The samples are taken back to back.
+ */
+function usageHistoryCpuPct(file: string): number {
   const usage = new MachineUsage(systemClock, file)
   const gpus = Array.from({ length: 8 }, (_, at) => {
     return {
@@ -178,15 +184,15 @@ function historyPct(file: string): number {
       levels: { utilisationPct: 90, memoryMib: 1000, temperatureC: 70, powerW: 300 }
     }
   })
-  const before = process.cpuUsage()
-  for (let look = 0; look < LOOKS; look++) {
-    // The driver is asked twice as often.
+  const startUsage = process.cpuUsage()
+  for (let sample = 0; sample < SAMPLES; sample++) {
+    // The GPU driver is polled twice per sample.
     usage.addGpus(gpus)
     usage.addGpus(gpus)
     usage.measure()
-    if (look % LOOKS_PER_SAVE === 0) usage.save()
+    if (sample % SAMPLES_PER_SAVE === 0) usage.save()
   }
-  const { user, system } = process.cpuUsage(before)
+  const { user, system } = process.cpuUsage(startUsage)
   usage.close()
-  return (100 * (user + system)) / 1000 / (LOOKS * LOOK_EVERY_MS)
+  return (100 * (user + system)) / 1000 / (SAMPLES * SAMPLE_INTERVAL_MS)
 }

@@ -1,4 +1,4 @@
-/** Benches of `npm run bench:dashboard`. */
+/** The benchmarks that `npm run bench:dashboard` runs. */
 import type { Entry } from '../bench.ts'
 
 export const DASHBOARD_BENCHES: Entry[] = [

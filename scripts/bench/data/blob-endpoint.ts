@@ -18,7 +18,7 @@ import { type Manifest, openManifest } from '../../../node/files/blob/manifest.t
 import { InPlaceSet } from '../../../node/files/data/in-place.ts'
 
 const CACHE_BYTES = 8 * 1024 ** 3
-const PIECE = Buffer.alloc(256 * 1024)
+const ZERO_CHUNK = Buffer.alloc(256 * 1024)
 
 /** A request to an endpoint. */
 export type EndpointRequest =
@@ -29,7 +29,7 @@ export type EndpointRequest =
    * written chunk.
    */
   | { do: 'fetch'; manifest: string; folder: string; from: Array<{ address: string; port: number }> }
-  /** Sends so many bytes over plain TCP to everyone who connects. The reply has the `port`. */
+  /** Sends `bytes` bytes over plain TCP to each client that connects. The reply has the `port`. */
   | { do: 'serveRaw'; address: string; bytes: number }
   /** Connects and reads everything. The reply has the time in `ms`. */
   | { do: 'fetchRaw'; address: string; port: number }
@@ -42,12 +42,13 @@ export interface EndpointReply {
 }
 
 async function serve({ address, manifest, file, folder }: EndpointRequest & { do: 'serve' }): Promise<EndpointReply> {
-  const known = openManifest(await readFile(manifest))
+  const parsedManifest = openManifest(await readFile(manifest))
   const cache = new BlobCache({ dir: join(folder, 'cache'), maxBytes: CACHE_BYTES })
   await cache.open()
-  const into = await cache.hold(known, 'bench')
-  const own = new InPlaceSet(file, known, [{ file }])
-  await fetchBlob({ manifest: known, into, sources: [new LocalSource('own', async () => own, true)] }).done
+  const into = await cache.hold(parsedManifest, 'bench')
+  const localFiles = new InPlaceSet(file, parsedManifest, [{ file }])
+  await fetchBlob({ manifest: parsedManifest, into, sources: [new LocalSource('own', async () => localFiles, true)] })
+    .done
   const route = blobRoute(async () => into)
   const server = createServer((request, response) => void route(request, response)).listen(0, address)
   await once(server, 'listening')
@@ -55,28 +56,28 @@ async function serve({ address, manifest, file, folder }: EndpointRequest & { do
 }
 
 async function fetch({ manifest, folder, from }: EndpointRequest & { do: 'fetch' }): Promise<EndpointReply> {
-  const known: Manifest = openManifest(await readFile(manifest))
+  const parsedManifest: Manifest = openManifest(await readFile(manifest))
   const cache = new BlobCache({ dir: join(folder, 'fetched'), maxBytes: CACHE_BYTES })
   await cache.open()
-  const into = await cache.hold(known, 'bench')
+  const into = await cache.hold(parsedManifest, 'bench')
   const sources = from.map(
     ({ address, port }) =>
       new HttpSource({
         id: `${address}:${port}`,
         isComplete: true,
-        connect: async () => await connected(address, port)
+        connect: async () => await openSocket(address, port)
       })
   )
   const startMs = performance.now()
-  await fetchBlob({ manifest: known, into, sources }).done
+  await fetchBlob({ manifest: parsedManifest, into, sources }).done
   const ms = performance.now() - startMs
   for (const source of sources) source.close()
   await cache.release('bench')
-  await cache.remove(known.digest)
+  await cache.remove(parsedManifest.digest)
   return { ms }
 }
 
-async function connected(address: string, port: number): Promise<Socket> {
+async function openSocket(address: string, port: number): Promise<Socket> {
   const socket = connect(port, address)
   await once(socket, 'connect')
   return socket
@@ -85,12 +86,12 @@ async function connected(address: string, port: number): Promise<Socket> {
 async function serveRaw({ address, bytes }: EndpointRequest & { do: 'serveRaw' }): Promise<EndpointReply> {
   const server = createTcpServer((socket) => {
     socket.on('error', () => {})
-    let left = bytes
+    let bytesLeft = bytes
     const push = (): void => {
-      while (left > 0) {
-        const piece = PIECE.subarray(0, left)
-        left -= piece.length
-        if (!socket.write(piece)) return void socket.once('drain', push)
+      while (bytesLeft > 0) {
+        const chunk = ZERO_CHUNK.subarray(0, bytesLeft)
+        bytesLeft -= chunk.length
+        if (!socket.write(chunk)) return void socket.once('drain', push)
       }
       socket.end()
     }
@@ -102,30 +103,30 @@ async function serveRaw({ address, bytes }: EndpointRequest & { do: 'serveRaw' }
 
 async function fetchRaw({ address, port }: EndpointRequest & { do: 'fetchRaw' }): Promise<EndpointReply> {
   const startMs = performance.now()
-  const socket = await connected(address, port)
+  const socket = await openSocket(address, port)
   socket.resume()
   await once(socket, 'end')
   socket.destroy()
   return { ms: performance.now() - startMs }
 }
 
-async function handleRequest(order: EndpointRequest): Promise<EndpointReply> {
-  switch (order.do) {
+async function handleRequest(request: EndpointRequest): Promise<EndpointReply> {
+  switch (request.do) {
     case 'serve':
-      return await serve(order)
+      return await serve(request)
     case 'fetch':
-      return await fetch(order)
+      return await fetch(request)
     case 'serveRaw':
-      return await serveRaw(order)
+      return await serveRaw(request)
     case 'fetchRaw':
-      return await fetchRaw(order)
+      return await fetchRaw(request)
   }
 }
 
 if (import.meta.main) {
   process.on('disconnect', () => process.exit(0))
-  process.on('message', (order: EndpointRequest) => {
-    void handleRequest(order)
+  process.on('message', (request: EndpointRequest) => {
+    void handleRequest(request)
       .catch((error: Error): EndpointReply => ({ error: error.message }))
       .then((reply) => process.send?.(reply))
   })

@@ -1,4 +1,4 @@
-/** What the benches of blobs share: a file with its manifest, and the processes that transfer it. */
+/** Fixtures for the blob benchmarks: a file with its manifest, and the processes that transfer it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -9,7 +9,7 @@ import { buildManifest } from '../../../node/files/blob/chunker.ts'
 import type { EndpointRequest, EndpointReply } from './blob-endpoint.ts'
 
 const MIB = 1024 * 1024
-const ANSWER_MS = 120_000
+const REPLY_TIMEOUT_MS = 120_000
 const SCRIPT = new URL('./blob-endpoint.ts', import.meta.url).pathname
 
 /** A process that runs `blob-endpoint.ts`. */
@@ -17,10 +17,10 @@ export class Endpoint {
   #child: ChildProcess
   #ended: Promise<unknown>
 
-  /** @param namespace name of its network namespace; by default that of this process */
+  /** @param namespace the network namespace to run in. Defaults to this process's namespace. */
   constructor(namespace?: string) {
-    const inside = namespace === undefined ? [] : ['nsenter', `--net=/run/netns/${namespace}`]
-    const [file = '', ...argv] = [...inside, process.execPath, SCRIPT]
+    const nsenterPrefix = namespace === undefined ? [] : ['nsenter', `--net=/run/netns/${namespace}`]
+    const [file = '', ...argv] = [...nsenterPrefix, process.execPath, SCRIPT]
     this.#child = spawn(file, argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
     this.#ended = once(this.#child, 'exit')
   }
@@ -28,9 +28,11 @@ export class Endpoint {
   /**
    * Sends a request and resolves with the reply. Rejects if the endpoint fails, or does not answer within two minutes.
    */
-  async request(order: EndpointRequest): Promise<EndpointReply> {
-    this.#child.send(order)
-    const [reply] = (await once(this.#child, 'message', { signal: AbortSignal.timeout(ANSWER_MS) })) as [EndpointReply]
+  async request(message: EndpointRequest): Promise<EndpointReply> {
+    this.#child.send(message)
+    const [reply] = (await once(this.#child, 'message', { signal: AbortSignal.timeout(REPLY_TIMEOUT_MS) })) as [
+      EndpointReply
+    ]
     if (reply.error !== undefined) throw new Error(reply.error)
     return reply
   }
@@ -51,7 +53,7 @@ export interface TestFile {
   remove: () => Promise<void>
 }
 
-/** Makes a file of so many MiB in the folder for temporary files. */
+/** Creates a file of `mib` MiB in the temporary directory. */
 export async function makeTestFile(mib: number): Promise<TestFile> {
   const folder = await mkdtemp(join(tmpdir(), 'swarm-bench-blob-'))
   const file = join(folder, 'file')

@@ -1,7 +1,7 @@
 /**
- * `blob_over_tcp`: the rate at which a blob gets from one member's disk to another's through a WireGuard tunnel,
- * divided by the rate of plain TCP through the same tunnel. Blobs are verified and written, and the bytes of plain TCP
- * are thrown away. Both are measured in turns of a second or two.
+ * `blob_over_tcp`: the disk-to-disk throughput of a blob between two members through a WireGuard tunnel, divided by the
+ * throughput of plain TCP through the same tunnel. Blobs are verified and written, while the plain TCP data is
+ * discarded. The two are measured alternately, for a second or two each.
  */
 import { join } from 'node:path'
 import { tempFolder, Underlay, whyNot } from '../../../node/machine/privileged/_lab.ts'
@@ -21,8 +21,8 @@ export const bench: Bench = {
   run: async (report) => {
     const cleanup: Cleanup = []
     try {
-      const material = await makeTestFile(SIZE_MIB)
-      cleanup.push(material.remove)
+      const testFile = await makeTestFile(SIZE_MIB)
+      cleanup.push(testFile.remove)
       const keys = tempFolder()
       cleanup.push(keys.remove)
       const underlay = await Underlay.create(2)
@@ -32,29 +32,31 @@ export const bench: Bench = {
       const pair = await makeBaselinePair({ hosts, device, mtu: MTU, listenPort: PORT, folder: keys.path })
       cleanup.push(() => removeBaselinePair(pair))
       const [source, sink] = pair.map(({ namespace }) => {
-        const end = new Endpoint(namespace)
-        cleanup.push(() => end.end())
-        return end
+        const endpoint = new Endpoint(namespace)
+        cleanup.push(() => endpoint.end())
+        return endpoint
       }) as [Endpoint, Endpoint]
       const address = pair[0]?.address ?? ''
-      const { manifest, file, folder, bytes } = material
+      const { manifest, file, folder, bytes } = testFile
       const blob = await source.request({ do: 'serve', address, manifest, file, folder: join(folder, 'source') })
       const raw = await source.request({ do: 'serveRaw', address, bytes })
       report(`tunnel ready (${device}); ${SIZE_MIB} MiB per transfer`)
 
-      const ways = {
+      const transfers = {
         blob: async () =>
           await sink.request({ do: 'fetch', manifest, folder, from: [{ address, port: blob.port ?? 0 }] }),
         raw: async () => await sink.request({ do: 'fetchRaw', address, port: raw.port ?? 0 })
       }
       const ratios: number[] = []
       for (let run = 0; run <= PAIRS; run++) {
-        const taken = { blob: 0, raw: 0 }
+        const elapsedMs = { blob: 0, raw: 0 }
         const order = run % 2 === 0 ? (['blob', 'raw'] as const) : (['raw', 'blob'] as const)
-        for (const way of order) taken[way] = (await ways[way]()).ms ?? 0
+        for (const kind of order) elapsedMs[kind] = (await transfers[kind]()).ms ?? 0
         const rate = (ms: number): string => ((bytes / 1e6 / ms) * 1000).toFixed(0)
-        report(`${run === 0 ? 'warm-up' : `pair ${run} of ${PAIRS}`}: ${rate(taken.blob)} vs. ${rate(taken.raw)} MB/s`)
-        if (run > 0) ratios.push(taken.raw / taken.blob)
+        report(
+          `${run === 0 ? 'warm-up' : `pair ${run} of ${PAIRS}`}: ${rate(elapsedMs.blob)} vs. ${rate(elapsedMs.raw)} MB/s`
+        )
+        if (run > 0) ratios.push(elapsedMs.raw / elapsedMs.blob)
       }
       return { blob_over_tcp: ratios }
     } finally {

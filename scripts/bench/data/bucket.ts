@@ -1,6 +1,7 @@
 /**
- * `s3_over_rclone`: the time to list 1 GB in SeaweedFS and bring it into a lease's folder by presigned URLs, divided by the
- * time of `rclone copy`. `s3_over_rclone_unchecked` compares with an rclone that computes no MD5, as Swarm does not.
+ * `s3_over_rclone`: the time to list 1 GB in SeaweedFS and download it into a lease's directory through presigned URLs,
+ * divided by the time of `rclone copy`. `s3_over_rclone_unchecked` turns off rclone's MD5 check, since Swarm computes
+ * no MD5 either.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -14,7 +15,7 @@ import type { Bench } from '../bench.ts'
 const ROUNDS = 3
 const SHARDS = 10
 const SHARD_BYTES = 100e6
-const SET = { url: 's3://lab/set' }
+const DATASET = { url: 's3://lab/set' }
 
 export const bench: Bench = {
   measurements: [
@@ -34,29 +35,30 @@ export const bench: Bench = {
     }
     const buckets = new Buckets({ dataDir: dir })
     cleanup.defer(() => buckets.close())
-    buckets.logins.set([SET.url], login)
-    const ways: Array<(into: string) => Promise<unknown>> = [
-      async (into) => await arrive(await buckets.holding(SET, await buckets.list(SET)), into, [login.endpoint]),
-      async (into) => await rclone(['copy', 's3:lab/set', into]),
-      async (into) => await rclone(['copy', '--ignore-checksum', 's3:lab/set', into])
+    buckets.logins.set([DATASET.url], login)
+    const downloaders: Array<(targetDir: string) => Promise<unknown>> = [
+      async (targetDir) =>
+        await arrive(await buckets.holding(DATASET, await buckets.list(DATASET)), targetDir, [login.endpoint]),
+      async (targetDir) => await rclone(['copy', 's3:lab/set', targetDir]),
+      async (targetDir) => await rclone(['copy', '--ignore-checksum', 's3:lab/set', targetDir])
     ]
     const rounds: number[][] = []
     for (let round = 0; round <= ROUNDS; round++) {
       const ms: number[] = []
-      for (const offset of ways.keys()) {
-        const way = (round + offset) % ways.length
-        const into = await mkdtemp(join(dir, 'into-'))
+      for (const offset of downloaders.keys()) {
+        const downloaderIndex = (round + offset) % downloaders.length
+        const targetDir = await mkdtemp(join(dir, 'into-'))
         const startMs = performance.now()
-        await ways[way]!(into)
-        ms[way] = Math.round(performance.now() - startMs)
-        await rm(into, { recursive: true })
+        await downloaders[downloaderIndex]!(targetDir)
+        ms[downloaderIndex] = Math.round(performance.now() - startMs)
+        await rm(targetDir, { recursive: true })
       }
       report(
         `${round === 0 ? 'warm-up' : `round ${round}`}: Swarm ${ms[0]} ms, rclone ${ms[1]} ms, unchecked ${ms[2]} ms`
       )
       if (round > 0) rounds.push(ms)
     }
-    const over = (way: number): number[] => rounds.map((ms) => ms[0]! / ms[way]!)
-    return { s3_over_rclone: over(1), s3_over_rclone_unchecked: over(2) }
+    const ratiosAgainst = (downloaderIndex: number): number[] => rounds.map((ms) => ms[0]! / ms[downloaderIndex]!)
+    return { s3_over_rclone: ratiosAgainst(1), s3_over_rclone_unchecked: ratiosAgainst(2) }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * `data_first_batch`, `data_second_run`: two members read a data set with Ray Data, as the example `data` does, from a
- * requester with an uplink of 10 MB/s. The first measurement is the time until the program's first batch, divided by the time
- * in which the lead gets the whole set. The second is the part of the bytes that a second run fetches again.
+ * Two members read a dataset with Ray Data, as in the `data` example, from a requester with a 10 MB/s uplink.
+ * `data_first_batch` is the time to the program's first batch, divided by the time that the lead needs to download the
+ * complete dataset. `data_second_run` is the fraction of the bytes that a second run downloads again.
  */
 import { spawn } from 'node:child_process'
 import { linkSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -18,18 +18,21 @@ import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-te
 
 const RUNS = 3
 const MEMORY_MIB = 2048
-/** Rate of the requester's line, which is 10 MB/s. */
+/** The requester's uplink bandwidth: 10 MB/s. */
 const RATE = '80mbit'
 /**
- * Each shard of the example is in the set this many times. That makes 512 MB, whose transfer takes much longer than a
- * program's start.
+ * The dataset holds this many copies of each example shard. That makes 512 MB, which takes much longer to transfer than
+ * a program takes to start.
  */
 const COPIES = 8
-const RUN_LIMIT_MS = 300_000
+const RUN_TIMEOUT_MS = 300_000
 const EXAMPLE = join(ROOT, 'testnet', 'examples', 'data')
 const REQUIREMENTS = join(EXAMPLE, 'requirements.txt')
 
-/** Reads like the example, prints when the first batch arrived, and waits until both members have the whole set. */
+/**
+ * Reads as the example does, prints when the first batch arrived, and waits until both members have the complete
+ * dataset.
+ */
 const PROGRAM = `
 import time
 import pyarrow.parquet as pq, ray
@@ -62,14 +65,14 @@ export const bench: Bench = {
   },
   run: async (report) => {
     await buildEnvironment(REQUIREMENTS, () => {})
-    const world = await startBenchTestnet({ providers: 2, cpus: 1, memoryMib: MEMORY_MIB })
+    const benchNet = await startBenchTestnet({ providers: 2, cpus: 1, memoryMib: MEMORY_MIB })
     const runs: Record<string, number[]> = { data_first_batch: [], data_second_run: [] }
     try {
-      await shape(world)
+      await limitUplink(benchNet)
       for (let run = 1; run <= RUNS; run++) {
-        const set = await makeSet(world, run)
-        const first = await readOnce(world, set)
-        const second = await readOnce(world, set)
+        const datasetDir = await makeDataset(benchNet, run)
+        const first = await readOnce(benchNet, datasetDir)
+        const second = await readOnce(benchNet, datasetDir)
         const ratio = (first.batchAt - first.beganAt) / (first.endedAt - first.beganAt)
         runs['data_first_batch']?.push(ratio)
         runs['data_second_run']?.push(second.bytes / first.bytes)
@@ -79,87 +82,87 @@ export const bench: Bench = {
         )
       }
     } finally {
-      await world.down()
+      await benchNet.down()
     }
     return runs
   }
 }
 
 /**
- * Makes a data set with the example's program and returns its folder. Each run has a seed of its own, so that no cache
- * has any of the files.
+ * Generates a dataset with the example's program and returns its directory. Each run uses a different seed, so none of
+ * the files is cached.
  */
-async function makeSet(world: BenchTestnet, run: number): Promise<string> {
-  const output = join(world.folder, `made-${run}`)
-  await swarm(world, ['--working-dir', EXAMPLE, '--output', output, '--', 'python', 'make.py', String(run)])
+async function makeDataset(benchNet: BenchTestnet, run: number): Promise<string> {
+  const output = join(benchNet.folder, `made-${run}`)
+  await swarmRun(benchNet, ['--working-dir', EXAMPLE, '--output', output, '--', 'python', 'make.py', String(run)])
   const [provider = ''] = readdirSync(output).filter((name) => name !== 'log.txt')
   const shards = join(output, provider, 'corpus')
-  const set = join(world.folder, `set-${run}`)
-  mkdirSync(set)
+  const datasetDir = join(benchNet.folder, `set-${run}`)
+  mkdirSync(datasetDir)
   for (const name of readdirSync(shards))
-    for (let copy = 0; copy < COPIES; copy++) linkSync(join(shards, name), join(set, `${copy}-${name}`))
-  return set
+    for (let copy = 0; copy < COPIES; copy++) linkSync(join(shards, name), join(datasetDir, `${copy}-${name}`))
+  return datasetDir
 }
 
-async function shape({ requester }: BenchTestnet): Promise<void> {
+async function limitUplink({ requester }: BenchTestnet): Promise<void> {
   const qdisc = ['tc', 'qdisc', 'add', 'dev', 'eth0', 'root', 'tbf', 'rate', RATE, 'burst', '256kb', 'latency', '200ms']
   const [file = '', ...args] = inNamespace(requester.namespace, qdisc)
   await command(file, args)
 }
 
-function programOf({ folder }: BenchTestnet): string {
+function writeProgram({ folder }: BenchTestnet): string {
   const dir = join(folder, 'program')
   mkdirSync(dir, { recursive: true })
   writeFileSync(join(dir, 'main.py'), PROGRAM)
   return dir
 }
 
-interface Read {
+interface ReadResult {
   /** When the transfer began, by the wall clock. */
   beganAt: number
   /** When the program had its first batch. */
   batchAt: number
-  /** When the lead had the whole set. */
+  /** When the lead had the complete dataset. */
   endedAt: number
   /** Bytes that the members fetched. */
   bytes: number
 }
 
-async function readOnce(world: BenchTestnet, set: string): Promise<Read> {
-  await waitUntilIdle(world)
-  const args = ['--nodes', '2', '--data', `corpus=${set}`, '--working-dir', programOf(world), '--json']
-  const { job, log } = await swarm(world, [
+async function readOnce(benchNet: BenchTestnet, datasetDir: string): Promise<ReadResult> {
+  await waitUntilIdle(benchNet)
+  const args = ['--nodes', '2', '--data', `corpus=${datasetDir}`, '--working-dir', writeProgram(benchNet), '--json']
+  const { job, log } = await swarmRun(benchNet, [
     ...args,
     '--output',
-    join(world.folder, 'results'),
+    join(benchNet.folder, 'results'),
     '--',
     'python',
     '-c',
     PROGRAM
   ])
-  rmSync(join(world.folder, 'results'), { recursive: true, force: true })
-  const complete = await world.events.until('both members to have the set', job, (events) => {
+  rmSync(join(benchNet.folder, 'results'), { recursive: true, force: true })
+  const completionEvents = await benchNet.events.until('both members to have the set', job, (events) => {
     const found = events.filter(({ event }) => event === 'data:complete')
     return found.length === 2 ? found : undefined
   })
-  const lead = world.events.of(job).find(({ event }) => event === 'program:running')?.node
-  const own = complete.find(({ node }) => node === lead) ?? (complete[0] as LogEvent)
+  const lead = benchNet.events.of(job).find(({ event }) => event === 'program:running')?.node
+  const leadEvent = completionEvents.find(({ node }) => node === lead) ?? (completionEvents[0] as LogEvent)
   const [, batchAt] = /first batch at (\d+)/.exec(log) ?? []
   if (batchAt === undefined) throw new Error(`the program reported no batch:\n${log.slice(-2000)}`)
-  world.events.forget(job)
-  const bytes = complete.reduce((sum, { fetchedBytes }) => sum + Number(fetchedBytes), 0)
-  return { beganAt: own.t - Number(own['ms']), batchAt: Number(batchAt), endedAt: own.t, bytes }
+  benchNet.events.forget(job)
+  const bytes = completionEvents.reduce((sum, { fetchedBytes }) => sum + Number(fetchedBytes), 0)
+  return { beganAt: leadEvent.t - Number(leadEvent['ms']), batchAt: Number(batchAt), endedAt: leadEvent.t, bytes }
 }
 
 /** Runs the command `swarm run`, and returns the job and all output. */
-async function swarm({ requester }: BenchTestnet, args: readonly string[]): Promise<{ job: string; log: string }> {
+async function swarmRun({ requester }: BenchTestnet, args: readonly string[]): Promise<{ job: string; log: string }> {
   const flags = ['run', '--cpus', '1', '--memory', `${MEMORY_MIB}MiB`, '--requirements', REQUIREMENTS, '-y']
   const [file = '', ...argv] = inNamespace(requester.namespace, [process.execPath, cliMain, ...flags, ...args])
   const child = spawn(file, argv, {
     cwd: ROOT,
     env: testnetEnvironment(requester.env),
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: RUN_LIMIT_MS
+    timeout: RUN_TIMEOUT_MS
   })
   let log = ''
   for (const stream of [child.stdout, child.stderr])

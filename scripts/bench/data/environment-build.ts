@@ -1,7 +1,8 @@
 /**
- * `environment_cold_over_pip`: the time in which a provider makes the environment of `ray[tune]`, divided by that of
- * `pip install` in a new venv. Neither has a cache. `environment_second_over_cold`: the time of the next member on the
- * same host, divided by that of the first. Builds take turns with pip, and the values are the medians of the ratios.
+ * `environment_cold_over_pip`: the time for a provider to build the `ray[tune]` environment, divided by the time of
+ * `pip install` in a new venv. Both start with no cache. `environment_second_over_cold`: the time for a second member
+ * on the same host, divided by the time for the first. Builds alternate with pip, and the values are the medians of the
+ * ratios.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,7 @@
-/** For benches of environments: a provider's environments in a folder of their own, and plain pip to compare with. */
+/**
+ * Fixtures for the environment benchmarks: a provider's environment builder in a separate directory, and plain pip as
+ * the baseline.
+ */
 import { execFile } from 'node:child_process'
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,7 +18,7 @@ import { readOnlyPaths } from '../../../node/lease/sandbox/spec.ts'
 const run = promisify(execFile)
 const MAX_BYTES = 50 * 2 ** 30
 
-/** What this machine lacks for these benches. */
+/** The prerequisite that this machine lacks for these benchmarks, if any. */
 export async function missingForBuilds(): Promise<string | undefined> {
   const environment = await findEnvironment()
   if (environment === undefined || whyNoUv(environment) !== undefined)
@@ -31,20 +34,21 @@ export async function managedEnvironment(): Promise<PythonEnvironment> {
 }
 
 /**
- * Resolves and builds the environment of a requirements file as a member of a job does, or finds it in `dir`.
- * @returns the time that it took, and the environment's folder
+ * Resolves and builds the environment for a requirements file as a job's member does, or reuses one cached in `dir`.
+ * @param memberId distinguishes simulated members that share `dir`
+ * @returns the elapsed time, and the environment's directory
  */
 export async function build(
   dir: string,
   text: string,
-  letter = 'a'
+  memberId = 'a'
 ): Promise<{ ms: number; path: string; layers: Layers }> {
   const environment = await managedEnvironment()
   mkdirSync(dir, { recursive: true })
   const layers = new Layers({
     dir,
     maxBytes: MAX_BYTES,
-    privileged: createPrivileged({ owner: ownerName(letter), stateDir: join(dir, `state-${letter}`) }),
+    privileged: createPrivileged({ owner: ownerName(memberId), stateDir: join(dir, `state-${memberId}`) }),
     environment,
     readOnly: readOnlyPaths(environment),
     settings: cachedSettings(environment, process.env),
@@ -55,11 +59,11 @@ export async function build(
   try {
     const { signal } = new AbortController()
     const digest = digestOfText(text)
-    const begun = performance.now()
+    const startMs = performance.now()
     const lock = await layers.locks.find({ digest, text }, () => {}, signal)
-    const want = { lock, text, requirements: digest, lease: letter, isForeign: false }
-    const { path, release } = await layers.use(want, () => {}, signal)
-    const ms = performance.now() - begun
+    const request = { lock, text, requirements: digest, lease: memberId, isForeign: false }
+    const { path, release } = await layers.use(request, () => {}, signal)
+    const ms = performance.now() - startMs
     await release()
     if (path === undefined) throw new Error(`${text.trim()} needs nothing beyond the managed environment`)
     return { ms, path, layers }
@@ -77,7 +81,7 @@ export async function installWithPip(
   rmSync(venv, { recursive: true, force: true })
   await run(managed, ['-I', '-c', 'import sys, venv; venv.create(sys.argv[1], with_pip=True)', venv])
   const python = join(venv, 'bin', 'python')
-  const begun = performance.now()
+  const startMs = performance.now()
   await run(python, [
     '-m',
     'pip',
@@ -87,5 +91,5 @@ export async function installWithPip(
     '--disable-pip-version-check',
     ...requirements
   ])
-  return { ms: performance.now() - begun, python }
+  return { ms: performance.now() - startMs, python }
 }

@@ -1,9 +1,11 @@
 /**
- * A project whose `uv.lock` has about 100 packages, one of them without a wheel, from this machine's package index. Times
- * run from the typed command to the program's first line. `lock_first_over_uv`: the first `swarm run` on a new provider,
- * divided by `uv run` without a cache. `lock_imported_over_uv`: the same until the program's imports are done, which
- * counts the bytecode that uv leaves to them. `lock_repeat_more_s`: a repeated job once the provider has compiled
- * its own, less a job without packages.
+ * Benchmarks a project whose `uv.lock` has about 100 packages from this machine's package index, one of them without a
+ * wheel. Times run from the start of the command to the program's first line.
+ * `lock_first_over_uv`: the first `swarm run` on a new provider, divided by `uv run` without a cache.
+ * `lock_imported_over_uv`: the same ratio, measured until the program's imports finish. This includes bytecode
+ * compilation, which uv defers to import time.
+ * `lock_repeat_more_s`: the time of a repeated job after the provider has compiled the bytecode, minus the time of a
+ * job without packages.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -40,46 +42,51 @@ export const bench: Bench = {
     const environment = await managedEnvironment()
     const uv = join(environment.path, 'bin', 'uv')
     const { env: pip } = await pipSettings(environment, process.env)
-    // Further indexes of this machine would be private ones in the lock.
+    // Drop this machine's extra indexes, which would count as private indexes in the lock file.
     const { UV_INDEX: _extra, UV_FIND_LINKS: _links, ...index } = uvEnvironment(pip)
-    const forUv = { ...index, UV_PYTHON: environment.python, UV_PROJECT_ENVIRONMENT: folder('round/venv') }
+    const uvEnv = { ...index, UV_PYTHON: environment.python, UV_PROJECT_ENVIRONMENT: folder('round/venv') }
     const project = writeProgram(folder('project'), IMPORTS)
-    const plain = writeProgram(folder('plain'), 'os')
+    const noPackagesDir = writeProgram(folder('plain'), 'os')
     writeFileSync(join(project, 'pyproject.toml'), pyproject(environment.pythonMinor))
-    const locked = await execa(uv, ['lock', '--no-cache'], { cwd: project, env: forUv, timeout: TIMEOUT_MS })
+    const locked = await execa(uv, ['lock', '--no-cache'], { cwd: project, env: uvEnv, timeout: TIMEOUT_MS })
     report(locked.stderr.split('\n').at(-1) ?? '')
-    const first: number[] = []
-    const imported: number[] = []
-    const repeated: number[] = []
+    const firstRatios: number[] = []
+    const importRatios: number[] = []
+    const repeatOverheadsS: number[] = []
     for (let round = 1; round <= ROUNDS; round++) {
-      const local = await timed([uv, 'run', '--frozen', '--cache-dir', folder('round/uv')], project, forUv)
+      const local = await timeProgram([uv, 'run', '--frozen', '--cache-dir', folder('round/uv')], project, uvEnv)
       const dataDir = folder('round/node')
       const flags = ['--environments-dir', folder('round/environments'), '--no-map-ports', '--no-public-dht']
       const node = await startNode({ dataDir, flags })
       try {
-        const job = async (dir: string): Promise<Times> => await timed(SWARM_RUN, dir, { SWARM_DATA_DIR: dataDir })
-        await job(plain)
+        const job = async (dir: string): Promise<Times> =>
+          await timeProgram(SWARM_RUN, dir, { SWARM_DATA_DIR: dataDir })
+        await job(noPackagesDir)
         const cold = await job(project)
-        first.push(cold.startedS / local.startedS)
-        imported.push(cold.importedS / local.importedS)
-        report(`round ${round} of ${ROUNDS}: first job ${shown(cold)}, uv ${shown(local)}`)
-        await compiled(dataDir)
+        firstRatios.push(cold.startedS / local.startedS)
+        importRatios.push(cold.importedS / local.importedS)
+        report(`round ${round} of ${ROUNDS}: first job ${formatTimes(cold)}, uv ${formatTimes(local)}`)
+        await waitForBytecode(dataDir)
         for (let pair = 0; pair < PAIRS; pair++) {
           const warm = await job(project)
-          const without = await job(plain)
-          repeated.push(warm.startedS - without.startedS)
-          report(`repeated job ${shown(warm)}, without packages ${without.startedS.toFixed(1)} s`)
+          const noPackages = await job(noPackagesDir)
+          repeatOverheadsS.push(warm.startedS - noPackages.startedS)
+          report(`repeated job ${formatTimes(warm)}, without packages ${noPackages.startedS.toFixed(1)} s`)
         }
       } finally {
         await node.stop()
       }
       rmSync(folder('round'), { recursive: true })
     }
-    return { lock_first_over_uv: first, lock_imported_over_uv: imported, lock_repeat_more_s: repeated }
+    return {
+      lock_first_over_uv: firstRatios,
+      lock_imported_over_uv: importRatios,
+      lock_repeat_more_s: repeatOverheadsS
+    }
   }
 }
 
-async function compiled(dataDir: string): Promise<void> {
+async function waitForBytecode(dataDir: string): Promise<void> {
   const signal = AbortSignal.timeout(TIMEOUT_MS)
   while (!/"environment:(not-)?compiled"/.test(readFileSync(join(dataDir, 'events.ndjson'), 'utf8')))
     await delay(500, undefined, { signal })
@@ -102,15 +109,15 @@ interface Times {
   importedS: number
 }
 
-async function timed([file = '', ...args]: string[], cwd: string, env: Variables): Promise<Times> {
+async function timeProgram([file = '', ...args]: string[], cwd: string, env: Variables): Promise<Times> {
   const options = { cwd, env: testnetEnvironment(env), extendEnv: false, timeout: TIMEOUT_MS }
-  const typedS = Date.now() / 1000
+  const commandStartS = Date.now() / 1000
   const { stdout } = await execa(file, [...args, 'python', 'main.py'], options)
   const [, started, imported] = /times (\S+) (\S+)$/m.exec(stdout) ?? []
   if (started === undefined) throw new Error(`the program printed no times: ${stdout}`)
-  return { startedS: Number(started) - typedS, importedS: Number(imported) - typedS }
+  return { startedS: Number(started) - commandStartS, importedS: Number(imported) - commandStartS }
 }
 
-function shown({ startedS, importedS }: Times): string {
+function formatTimes({ startedS, importedS }: Times): string {
   return `${startedS.toFixed(1)} s (${importedS.toFixed(1)} s with imports)`
 }

@@ -1,9 +1,9 @@
 /**
- * `environment_warm_ms`: the time that a built environment adds to a job on two members, from the submission to the
- * program's first line. Jobs with and without a requirements file run in pairs, and the value is the median of the
- * pairs' differences. Jobs run without Ray, because the time in which two members start Ray on two cores varies by ten
- * times the measurement. The environment is a small wheel, built before the first pair. A large one takes the same time,
- * since its folder is mounted and not copied.
+ * `environment_warm_ms`: the time that an already built environment adds to a two-member job, from submission to the
+ * program's first line. Jobs with and without a requirements file run in pairs, and the value is the median difference.
+ * The jobs run without Ray, because Ray's startup time for two members on two cores varies by ten times the measured
+ * value. The environment is a small wheel, built before the first pair. A large one takes the same time, since its
+ * directory is mounted, not copied.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,7 +16,7 @@ import { type Bench, median, medianInterval } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, submit, waitUntilIdle } from '../bench-testnet.ts'
 
 const PROVIDERS = 2
-/** This takes two minutes, and the median is then known to about 20 ms. */
+/** This many pairs take two minutes, and give the median to within about 20 ms. */
 const PAIRS = 41
 
 export const bench: Bench = {
@@ -26,7 +26,7 @@ export const bench: Bench = {
     return (await whyNot()) || (await attachProblem())
   },
   run: async (report) => {
-    const world = await startBenchTestnet({
+    const benchNet = await startBenchTestnet({
       providers: PROVIDERS,
       cpus: 1,
       memoryMib: 1536,
@@ -36,51 +36,58 @@ export const bench: Bench = {
       })
     })
     try {
-      const dir = join(world.folder, 'program')
+      const dir = join(benchNet.folder, 'program')
       mkdirSync(dir)
       writeFileSync(join(dir, 'main.py'), 'import numpy\nprint("first line", flush=True)\n')
-      const requirements = join(world.folder, 'requirements.txt')
+      const requirements = join(benchNet.folder, 'requirements.txt')
       writeFileSync(requirements, 'tiny_dep\n')
-      const built = await timed(world, dir, requirements)
+      const built = await timeJob(benchNet, dir, requirements)
       report(`build: ${Math.round(built.ms)} ms`)
       const differences: number[] = []
       const spans: number[] = []
       for (let pair = 1; pair <= PAIRS; pair++) {
-        const first = pair % 2 === 0 ? await timed(world, dir, requirements) : undefined
-        const without = await timed(world, dir, undefined)
-        const having = first ?? (await timed(world, dir, requirements))
-        differences.push(having.ms - without.ms)
-        spans.push(...having.spansMs)
-        report(`pair ${pair} of ${PAIRS}: ${Math.round(having.ms)} ms with, ${Math.round(without.ms)} ms without`)
+        const first = pair % 2 === 0 ? await timeJob(benchNet, dir, requirements) : undefined
+        const withoutEnv = await timeJob(benchNet, dir, undefined)
+        const withEnv = first ?? (await timeJob(benchNet, dir, requirements))
+        differences.push(withEnv.ms - withoutEnv.ms)
+        spans.push(...withEnv.spansMs)
+        report(`pair ${pair} of ${PAIRS}: ${Math.round(withEnv.ms)} ms with, ${Math.round(withoutEnv.ms)} ms without`)
       }
       const [low, high] = medianInterval(differences).map(Math.round)
       report(`median difference: ${low} to ${high} ms (95% confidence interval)`)
       report(`environment setup per member: ${Math.round(median(spans))} ms, in parallel with the sandbox`)
       return { environment_warm_ms: differences }
     } finally {
-      await world.down()
+      await benchNet.down()
     }
   }
 }
 
 /** The times of one job. */
-interface Timed {
-  /** Time from the submission to the first line at the lead, by the clock that all processes of this machine share. */
+interface JobTimes {
+  /** The time from submission to the lead's first line, on the wall clock that all processes on this machine share. */
   ms: number
   /**
-   * Time in which each member found its environment and added it to the sandbox. Empty for a job without requirements.
+   * The time that each member took to find its environment and mount it in the sandbox. Empty for a job without
+   * requirements.
    */
   spansMs: number[]
 }
 
-async function timed(world: BenchTestnet, dir: string, requirements: string | undefined): Promise<Timed> {
-  await waitUntilIdle(world)
-  const needed = requirements === undefined ? {} : { requirements }
-  const job = await submit(world, { nodes: PROVIDERS, ray: NO_RAY, dir, command: ['python', 'main.py'], ...needed })
+async function timeJob(benchNet: BenchTestnet, dir: string, requirements: string | undefined): Promise<JobTimes> {
+  await waitUntilIdle(benchNet)
+  const requirementsOption = requirements === undefined ? {} : { requirements }
+  const job = await submit(benchNet, {
+    nodes: PROVIDERS,
+    ray: NO_RAY,
+    dir,
+    command: ['python', 'main.py'],
+    ...requirementsOption
+  })
   // Each step has its own time limit, since the first job resolves and builds the environment.
   for (const step of requirements === undefined ? [] : ['environment:ready', 'job:started'])
-    await world.events.until(step, job, (events) => events.find(({ event }) => event === step))
-  const ms = await world.events.until('the program', job, (events) => {
+    await benchNet.events.until(step, job, (events) => events.find(({ event }) => event === step))
+  const ms = await benchNet.events.until('the program', job, (events) => {
     const failed = events.find(({ event }) => event === 'job:attempt-failed')
     if (failed !== undefined) throw new Error(`an attempt failed: ${JSON.stringify(failed)}`)
     const [begun, ended] = ['job:submitted', 'program:ended'].map(
@@ -88,11 +95,11 @@ async function timed(world: BenchTestnet, dir: string, requirements: string | un
     )
     return begun === undefined || ended === undefined ? undefined : ended - begun
   })
-  await world.events.until('its end', job, (events) => events.find(({ event }) => event === 'job:ended'))
-  const events = world.events.of(job)
+  await benchNet.events.until('its end', job, (events) => events.find(({ event }) => event === 'job:ended'))
+  const events = benchNet.events.of(job)
   const spansMs = events.flatMap(({ event, step, ms: took }) =>
     event === 'span' && step === 'environment' ? [Number(took)] : []
   )
-  world.events.forget(job)
+  benchNet.events.forget(job)
   return { ms, spansMs }
 }

@@ -1,7 +1,7 @@
-/** Benches of `npm run bench:data`: transfers of data sets and results, and environments. */
+/** The benchmarks that `npm run bench:data` runs: dataset and result transfers, and Python environments. */
 import type { Entry } from '../bench.ts'
 
-/** The benches in the order in which they run. Each is a file that exports `bench`. */
+/** In run order. Each benchmark is a file that exports `bench`. */
 export const DATA_BENCHES: Entry[] = [
   { names: ['blob_over_tcp'], load: async () => (await import('./blob.ts')).bench },
   { names: ['data_first_batch', 'data_second_run'], load: async () => (await import('./dataset.ts')).bench },

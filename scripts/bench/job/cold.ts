@@ -1,10 +1,9 @@
 /**
- * Compares `swarm run`, which leases a provider and starts a new Ray cluster on it, with `ray job submit` to a cluster
- * that is already running. `cold_*` is Swarm and `submit_*` is Ray, from the start of the command until it prints the
- * program's answer and until it exits. The ratios are medians of the ratios within a pair.
- *
- * Both sides have one or two Ray nodes that share all cores, the same Python environment and the same working directory. The
- * baseline has no sandbox and submits over loopback. Each side stays idle while the other is measured.
+ * Compares `swarm run`, which leases a provider and starts a new Ray cluster on it, with `ray job submit` to a running
+ * cluster. `cold_*` measures Swarm and `submit_*` measures Ray, from the start of the command until it prints the
+ * program's result (`answer`) and until it exits (`exit`). The ratios are medians of the per-pair ratios.
+ * Both sides have one or two Ray nodes that share all cores, the same Python environment and the same working
+ * directory. The baseline has no sandbox and submits over loopback. Each side stays idle while the other is measured.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,9 +20,9 @@ import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
 
 const PAIRS = 6
-const coresOf = (nodes: number): number => Math.ceil(cpus().length / nodes)
+const coresPerNode = (nodes: number): number => Math.ceil(cpus().length / nodes)
 const MEMORY_MIB = 2048
-const RUN_LIMIT_MS = 120_000
+const RUN_TIMEOUT_MS = 120_000
 /** How long to wait for an idle machine before each command. */
 const IDLE_WAIT_MS = 4_000
 
@@ -45,7 +44,7 @@ interface Command {
   env: NodeJS.ProcessEnv
 }
 
-/** Seconds from the start of a command. */
+/** Seconds from the start of a command until it prints the program's result, and until it exits. */
 interface Times {
   answer: number
   exit: number
@@ -93,18 +92,18 @@ export const twoNodesBench: Bench = {
 }
 
 async function runPairs(nodes: number, report: (line: string) => void): Promise<Array<{ cold: Times; submit: Times }>> {
-  const world = await startBenchTestnet({ providers: nodes, cpus: coresOf(nodes), memoryMib: MEMORY_MIB })
-  const cleanup: Cleanup = [world.down]
+  const benchNet = await startBenchTestnet({ providers: nodes, cpus: coresPerNode(nodes), memoryMib: MEMORY_MIB })
+  const cleanup: Cleanup = [benchNet.down]
   try {
-    const workDir = join(world.folder, 'program')
+    const workDir = join(benchNet.folder, 'program')
     mkdirSync(workDir)
     writeFileSync(join(workDir, 'prog.py'), programFor(nodes))
-    const submitCommand = await startCluster(nodes, join(world.folder, 'ray'), workDir, cleanup)
+    const submitCommand = await startCluster(nodes, join(benchNet.folder, 'ray'), workDir, cleanup)
     const pairs: Array<{ cold: Times; submit: Times }> = []
     for (let pair = 0; pair <= PAIRS; pair++) {
-      const first = pair % 2 === 0 ? await timed(world, submitCommand) : undefined
-      const cold = await timed(world, swarmRun(world, workDir))
-      const submit = first ?? (await timed(world, submitCommand))
+      const first = pair % 2 === 0 ? await timeCommand(benchNet, submitCommand) : undefined
+      const cold = await timeCommand(benchNet, swarmRun(benchNet, workDir))
+      const submit = first ?? (await timeCommand(benchNet, submitCommand))
       const name = pair === 0 ? 'warm-up' : `pair ${pair} of ${PAIRS}`
       report(`${name}: swarm run ${format(cold)}; ray job submit ${format(submit)}`)
       if (pair > 0) pairs.push({ cold, submit })
@@ -126,7 +125,7 @@ function swarmRun({ folder, requester, providers: { length: nodes } }: BenchTest
     '--nodes',
     `${nodes}`,
     '--cpus',
-    `${coresOf(nodes)}`,
+    `${coresPerNode(nodes)}`,
     '--memory',
     `${MEMORY_MIB}MiB`,
     '--output',
@@ -149,8 +148,8 @@ async function startCluster(nodes: number, home: string, workDir: string, cleanu
     PYTHONUNBUFFERED: '1',
     RAY_USAGE_STATS_ENABLED: '0'
   }
-  const store = objectStoreBytes(leaseLimits(MEMORY_MIB, coresOf(nodes)))
-  const start = `ray start --node-ip-address=127.0.0.1 --num-cpus=${coresOf(nodes)} --object-store-memory=${store}`
+  const store = objectStoreBytes(leaseLimits(MEMORY_MIB, coresPerNode(nodes)))
+  const start = `ray start --node-ip-address=127.0.0.1 --num-cpus=${coresPerNode(nodes)} --object-store-memory=${store}`
   const script = [
     'ip link set lo up',
     'mount -t tmpfs -o size=2g tmpfs /dev/shm',
@@ -159,8 +158,8 @@ async function startCluster(nodes: number, home: string, workDir: string, cleanu
     'echo cluster ready',
     'exec sleep infinity'
   ].join(' && ')
-  const isolated = ['--net', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc']
-  const head = spawn('unshare', [...isolated, 'sh', '-c', `exec 2>&1; ${script}`], {
+  const unshareFlags = ['--net', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc']
+  const head = spawn('unshare', [...unshareFlags, 'sh', '-c', `exec 2>&1; ${script}`], {
     env,
     stdio: ['ignore', 'pipe', 'ignore']
   })
@@ -170,7 +169,7 @@ async function startCluster(nodes: number, home: string, workDir: string, cleanu
     await closed
   })
   const lines: string[] = []
-  for await (const line of createInterface({ input: head.stdout, signal: AbortSignal.timeout(RUN_LIMIT_MS) })) {
+  for await (const line of createInterface({ input: head.stdout, signal: AbortSignal.timeout(RUN_TIMEOUT_MS) })) {
     lines.push(line)
     if (line === 'cluster ready') break
   }
@@ -181,12 +180,17 @@ async function startCluster(nodes: number, home: string, workDir: string, cleanu
 }
 
 /** Runs a command once the machine is idle. @throws Error if it fails or does not print the answer */
-async function timed(world: BenchTestnet, { argv: [file = '', ...args], env }: Command): Promise<Times> {
-  await waitForSpareNetworks(world)
-  await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
+async function timeCommand(benchNet: BenchTestnet, { argv: [file = '', ...args], env }: Command): Promise<Times> {
+  await waitForSpareNetworks(benchNet)
+  await waitUntilIdle(benchNet, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
   const started = performance.now()
   const elapsed = (): number => (performance.now() - started) / 1000
-  const child = spawn(file, args, { cwd: world.folder, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: RUN_LIMIT_MS })
+  const child = spawn(file, args, {
+    cwd: benchNet.folder,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: RUN_TIMEOUT_MS
+  })
   const times: Partial<Times> = {}
   const lines: string[] = []
   for (const input of [child.stdout, child.stderr]) {

@@ -1,6 +1,7 @@
 /**
- * `dev_save_ms_p50` and `dev_save_ms_p95`: from saving one of 5,000 files until a program in the session of `swarm dev` has
- * read the new text and its answer is back, less the round trip of a line to that program in the same round.
+ * `dev_save_ms_p50` and `dev_save_ms_p95`: the file sync latency of `swarm dev` in a project of 5,000 files. It is the
+ * time from saving a file until a program in the session confirms that it has read the new content, minus the
+ * round-trip time to that program in the same round.
  */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,12 +14,12 @@ import { type Bench, quantile } from '../bench.ts'
 import { startBenchTestnet } from '../bench-testnet.ts'
 
 const FOLDERS = 100
-const FILES_EACH = 50
+const FILES_PER_FOLDER = 50
 const ROUNDS = 40
 const PAUSE_MS = 300
-const LIMIT_MS = 600_000
+const TIMEOUT_MS = 600_000
 
-/** Repeats each line of its input as soon as the file has that text. */
+/** Echoes each input line as soon as the watched file contains that line. */
 const PROGRAM = `import pathlib, sys, time
 for line in sys.stdin:
     while pathlib.Path("0/0.txt").read_text() != line:
@@ -36,41 +37,41 @@ export const bench: Bench = {
     return (await whyNot()) || undefined
   },
   run: async (report) => {
-    const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
+    const benchNet = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
     try {
-      const cwd = join(world.folder, 'project')
+      const cwd = join(benchNet.folder, 'project')
       for (let folder = 0; folder < FOLDERS; folder++) {
         mkdirSync(join(cwd, String(folder)), { recursive: true })
-        for (let at = 0; at < FILES_EACH; at++) writeFileSync(join(cwd, `${folder}/${at}.txt`), `${at}\n`)
+        for (let at = 0; at < FILES_PER_FOLDER; at++) writeFileSync(join(cwd, `${folder}/${at}.txt`), `${at}\n`)
       }
-      const dev = (...words: string[]) => {
-        const [file = '', ...args] = inNamespace(world.requester.namespace, [
+      const dev = (...devArgs: string[]) => {
+        const [file = '', ...args] = inNamespace(benchNet.requester.namespace, [
           process.execPath,
           cliMain,
           'dev',
-          ...words
+          ...devArgs
         ])
-        const env = testnetEnvironment(world.requester.env)
-        return execa(file, args, { cwd, env, extendEnv: false, timeout: LIMIT_MS, reject: false })
+        const env = testnetEnvironment(benchNet.requester.env)
+        return execa(file, args, { cwd, env, extendEnv: false, timeout: TIMEOUT_MS, reject: false })
       }
       const session = dev('--ray', 'none', '--memory', '800MB', '--', 'python', '-c', PROGRAM)
       const lines = session.iterable()
-      const untilRead = async (text: string): Promise<number> => {
-        const began = performance.now()
+      const timeEcho = async (text: string): Promise<number> => {
+        const startMs = performance.now()
         session.stdin.write(text)
         if ((await lines.next()).done === true) throw new Error(`swarm dev failed: ${(await session).stderr}`)
-        return performance.now() - began
+        return performance.now() - startMs
       }
-      await untilRead('0\n')
+      await timeEcho('0\n')
       const file = join(cwd, '0/0.txt')
       const runs = [] as number[]
       for (let round = 1; round <= ROUNDS; round++) {
         await sleep(PAUSE_MS)
-        // Editors save in both ways.
+        // Alternate between the two ways in which editors save: in place, and by renaming a new file.
         writeFileSync(round % 2 === 0 ? file : `${file}.new`, `${round}\n`)
         if (round % 2 === 1) renameSync(`${file}.new`, file)
-        const savedMs = await untilRead(`${round}\n`)
-        const roundTripMs = await untilRead(`${round}\n`)
+        const savedMs = await timeEcho(`${round}\n`)
+        const roundTripMs = await timeEcho(`${round}\n`)
         report(`save ${round} of ${ROUNDS}: ${savedMs.toFixed(0)} ms, round trip ${roundTripMs.toFixed(0)} ms`)
         runs.push(savedMs - roundTripMs)
       }
@@ -78,7 +79,7 @@ export const bench: Bench = {
       await dev('stop')
       return { dev_save_ms_p50: runs, dev_save_ms_p95: runs }
     } finally {
-      await world.down()
+      await benchNet.down()
     }
   }
 }

@@ -1,4 +1,7 @@
-/** From `swarm run` on a pool at zero until the program's first line, minus the start of a pod that does nothing. */
+/**
+ * The time from `swarm run` on a pool that is scaled to zero until the program's first line, minus the startup time of
+ * an empty pod.
+ */
 import { execa } from 'execa'
 import { Kubernetes, kubernetesMissing } from '../../../testnet/clusters/kubernetes/cluster.ts'
 import { plainPod } from '../../../testnet/clusters/kubernetes/images.ts'
@@ -14,15 +17,15 @@ export const bench: Bench = {
     const cluster = await Kubernetes.start()
     try {
       const release = await Release.install(cluster, 'lab', { cpus: 2, pool: { idle: '2s' } })
-      const more: number[] = []
+      const overheadsS: number[] = []
       for (let round = 0; round < ROUNDS; round++) {
         const podS = await emptyPodSeconds(cluster)
         const jobS = await firstLineSeconds(release)
         report(`empty pod ${podS.toFixed(1)} s, first line ${jobS.toFixed(1)} s`)
-        more.push(jobS - podS)
+        overheadsS.push(jobS - podS)
         await release.untilNoPods()
       }
-      return { kubernetes_pool_start_more_s: more }
+      return { kubernetes_pool_start_more_s: overheadsS }
     } finally {
       await cluster.close()
     }
@@ -31,19 +34,19 @@ export const bench: Bench = {
 
 async function emptyPodSeconds(cluster: Kubernetes): Promise<number> {
   await cluster.apply(plainPod('empty', 1))
-  const began = performance.now()
+  const startMs = performance.now()
   await cluster.wait('pod/empty', 'condition=Ready')
-  const seconds = (performance.now() - began) / 1000
+  const seconds = (performance.now() - startMs) / 1000
   await cluster.kubectl('delete', 'pod/empty')
   return seconds
 }
 
 async function firstLineSeconds({ laptop }: Release): Promise<number> {
   const [program = '', ...args] = laptop.command(['swarm', ...RUN, '--', 'python', '-c', 'print("first line")'])
-  const began = performance.now()
+  const startMs = performance.now()
   let seconds: number | undefined
   for await (const line of execa(program, args, { stdin: 'ignore', timeout: 300_000 }))
-    if (line.endsWith('first line')) seconds ??= (performance.now() - began) / 1000
+    if (line.endsWith('first line')) seconds ??= (performance.now() - startMs) / 1000
   if (seconds === undefined) throw new Error('the job printed nothing')
   return seconds
 }

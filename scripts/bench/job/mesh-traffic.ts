@@ -6,7 +6,10 @@
  */
 import { createServer, connect, type Socket } from 'node:net'
 
-/** Time for a stream to reach its full speed before it is measured. TCP's handshake through a tunnel takes 1 ms. */
+/**
+ * `warmMs` lets a stream reach full speed before it is measured for `measureMs`. A TCP handshake through a tunnel takes
+ * 1 ms.
+ */
 const TIMING = { warmMs: 100, measureMs: 250 }
 const CHUNK = Buffer.alloc(256 * 1024)
 
@@ -24,14 +27,14 @@ export interface TrafficReply {
   error?: string
 }
 
-function reply(said: TrafficReply): void {
-  process.send?.(said)
+function reply(message: TrafficReply): void {
+  process.send?.(message)
 }
 
 function listen(address: string, timing = TIMING): void {
   const server = createServer((socket) => measure(socket, timing)).listen(0, address, () => {
-    const at = server.address()
-    reply({ port: typeof at === 'object' ? at?.port : undefined })
+    const boundAddress = server.address()
+    reply({ port: typeof boundAddress === 'object' ? boundAddress?.port : undefined })
   })
   server.on('error', (error) => reply({ error: error.message }))
 }
@@ -39,20 +42,20 @@ function listen(address: string, timing = TIMING): void {
 /** Measures the rate from the first chunk after the warm-up to the last one before the end. */
 function measure(socket: Socket, { warmMs, measureMs }: Timing): void {
   const connectedAt = performance.now()
-  let fromAt: number | undefined
+  let measureStartAt: number | undefined
   let bytes = 0
   socket.on('error', () => {})
   socket.on('data', (chunk) => {
     const now = performance.now()
     if (now - connectedAt < warmMs) return
-    if (fromAt === undefined) {
-      fromAt = now
+    if (measureStartAt === undefined) {
+      measureStartAt = now
       return
     }
     bytes += chunk.length
-    if (now - fromAt < measureMs) return
+    if (now - measureStartAt < measureMs) return
     socket.removeAllListeners('data').destroy()
-    reply({ mbits: (bytes * 8) / 1000 / (now - fromAt) })
+    reply({ mbits: (bytes * 8) / 1000 / (now - measureStartAt) })
   })
 }
 
@@ -68,8 +71,8 @@ function send(address: string, port: number): void {
 
 if (import.meta.main) {
   process.on('disconnect', () => process.exit(0))
-  process.on('message', (order: TrafficRequest) => {
-    if ('listen' in order) listen(order.listen, order.timing)
-    else send(order.send, order.port)
+  process.on('message', (request: TrafficRequest) => {
+    if ('listen' in request) listen(request.listen, request.timing)
+    else send(request.send, request.port)
   })
 }

@@ -1,7 +1,8 @@
 /**
- * `mesh_over_wireguard`: TCP throughput through the mesh of a job, divided by that of a plain WireGuard tunnel between
- * the same two hosts. Both tunnels exist all the time, and only one has traffic. They are measured in turns of a third
- * of a second, in the order A B B A A B B A and then the reverse, so that changing load on the machine affects both.
+ * `mesh_over_wireguard`: TCP throughput through a job's mesh, divided by that of a plain WireGuard tunnel between the
+ * same two hosts. Both tunnels stay up, but only one carries traffic at a time. They are measured alternately for a
+ * third of a second each, in the order A B B A A B B A and then with A and B swapped, so that changing load on the
+ * machine affects both.
  */
 import { randomBytes } from 'node:crypto'
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -19,13 +20,13 @@ import type { Timing, TrafficRequest, TrafficReply } from './mesh-traffic.ts'
 const RUNS = 24
 const MTU = 1420
 const JOB_PORT = 51820
-/** The port of the node's own socket beside a tunnel, of which a bench has none. */
+/** The port of the probe socket that a node opens next to a tunnel. The benchmark opens no such socket. */
 const PROBE_PORT = 51900
 const BASELINE_PORT = 51821
-const ANSWER_MS = 20_000
+const REPLY_TIMEOUT_MS = 20_000
 
 /** A path from one namespace to another, with a process at each end. */
-export interface Way {
+export interface TrafficPath {
   receiver: ChildProcess
   sender: ChildProcess
   namespacePaths: [receiver: string, sender: string]
@@ -44,7 +45,7 @@ export const bench: Bench = {
       const underlay = await Underlay.create(2)
       cleanup.push(() => underlay.remove())
       const device = (await hasKernelWireguard()) ? 'kernel' : 'wireguard-go'
-      const job = await jobWay(underlay, { folder: folder.path, listenPort: JOB_PORT }, cleanup)
+      const job = await openJobPath(underlay, { folder: folder.path, listenPort: JOB_PORT }, cleanup)
       const hosts = [0, 1].map((index) => ({
         namespace: underlay.hosts[index] ?? '',
         address: underlay.address(index)
@@ -52,55 +53,52 @@ export const bench: Bench = {
       const pair = await makeBaselinePair({ hosts, device, mtu: MTU, listenPort: BASELINE_PORT, folder: folder.path })
       cleanup.push(() => removeBaselinePair(pair))
       const [to, from] = pair.map(({ namespace }) => `/run/netns/${namespace}`)
-      const hand = await openWay(to ?? '', from ?? '', pair[0]?.address ?? '', cleanup)
+      const baseline = await openTrafficPath(to ?? '', from ?? '', pair[0]?.address ?? '', cleanup)
       report(`both tunnels ready (${device})`)
-      return { mesh_over_wireguard: await compareWays(job, hand, RUNS, report) }
+      return { mesh_over_wireguard: await comparePaths(job, baseline, RUNS, report) }
     } finally {
       await runCleanup(cleanup)
     }
   }
 }
 
-/** Measures two ways in turns, and returns the ratio of their rates for each pair of runs. */
-export async function compareWays(
-  job: Way,
-  hand: Way,
+/** Measures two paths alternately, and returns the ratio of their throughputs for each pair of runs. */
+export async function comparePaths(
+  job: TrafficPath,
+  baseline: TrafficPath,
   runs: number,
   report: (line: string) => void
 ): Promise<number[]> {
   const ratios: number[] = []
   for (let run = 0; run <= runs; run++) {
-    const [one, other] = run % 2 === 0 ? [job, hand] : [hand, job]
-    const sum = new Map<Way, number>()
-    for (const way of [one, other, other, one, one, other, other, one])
-      sum.set(way, (sum.get(way) ?? 0) + (await throughput(way)))
-    const mine = sum.get(job) ?? 0
-    const theirs = sum.get(hand) ?? 0
+    const [one, other] = run % 2 === 0 ? [job, baseline] : [baseline, job]
+    const sum = new Map<TrafficPath, number>()
+    for (const path of [one, other, other, one, one, other, other, one])
+      sum.set(path, (sum.get(path) ?? 0) + (await throughput(path)))
+    const jobTotal = sum.get(job) ?? 0
+    const baselineTotal = sum.get(baseline) ?? 0
     report(
-      `${run === 0 ? 'warm-up' : `pair ${run} of ${runs}`}: ${(mine / 4).toFixed(0)} vs. ${(theirs / 4).toFixed(0)} Mbit/s`
+      `${run === 0 ? 'warm-up' : `pair ${run} of ${runs}`}: ${(jobTotal / 4).toFixed(0)} vs. ${(baselineTotal / 4).toFixed(0)} Mbit/s`
     )
-    if (run > 0) ratios.push(mine / theirs)
+    if (run > 0) ratios.push(jobTotal / baselineTotal)
   }
   return ratios
 }
 
-/** Two hosts, by their index. */
+/** The namespace paths and addresses of two hosts, looked up by index. */
 export type Hosts = Pick<Underlay, 'path' | 'address'>
 
-export interface JobWayOptions {
+export interface JobPathOptions {
   folder: string
   listenPort: number
-  /** Whether nftables translates the datagrams, as it does for members that ping each other. */
+  /** Whether nftables rewrites the tunnel's datagrams, as it does for members that ping each other. */
   hasPathRules?: boolean
   timing?: Timing
 }
 
-/**
- * Makes the mesh of a job on two members with the code that nodes run. Returns the path from the second member to the
- * first.
- */
-export async function jobWay(underlay: Hosts, options: JobWayOptions, cleanup: Cleanup): Promise<Way> {
-  const [a, b] = await Promise.all([0, 1].map((index) => jobMember(underlay, options, index, cleanup)))
+/** Builds a two-member job mesh with the production code. Returns the path from the second member to the first. */
+export async function openJobPath(underlay: Hosts, options: JobPathOptions, cleanup: Cleanup): Promise<TrafficPath> {
+  const [a, b] = await Promise.all([0, 1].map((index) => createJobMember(underlay, options, index, cleanup)))
   if (a === undefined || b === undefined) throw new Error('expected a mesh with two members')
   const presharedKey = randomBytes(32)
   await a.mesh.open({ ...b.peer, presharedKey })
@@ -110,7 +108,7 @@ export async function jobWay(underlay: Hosts, options: JobWayOptions, cleanup: C
     await usePathRules(a, b.peer, presharedKey)
     await usePathRules(b, a.peer, presharedKey)
   }
-  return await openWay(a.path, b.path, a.peer.ipv4, cleanup, options.timing)
+  return await openTrafficPath(a.path, b.path, a.peer.ipv4, cleanup, options.timing)
 }
 
 interface JobMember {
@@ -130,9 +128,9 @@ async function usePathRules({ privileged, name }: JobMember, peer: MeshPeer, pre
   await privileged.setPeers(name, [{ publicKey, presharedKey, allowedIps: allowedIps(peer, peer.isHead), path }])
 }
 
-async function jobMember(
+async function createJobMember(
   underlay: Hosts,
-  { folder, listenPort }: JobWayOptions,
+  { folder, listenPort }: JobPathOptions,
   index: number,
   cleanup: Cleanup
 ): Promise<JobMember> {
@@ -141,11 +139,11 @@ async function jobMember(
   const stateDir = `${folder}/${listenPort}-${index}`
   const member = new Member({ owner, stateDir, namespacePath: underlay.path(index) })
   cleanup.push(() => member.end())
-  const privileged = verbsOf(member)
+  const privileged = privilegedProxy(member)
   cleanup.push(() => privileged.destroy(name))
   const { publicKey, privateKey } = generateWireguardKeys()
   await privileged.createNetwork({ name, privateKey, listenPort })
-  // Probes raise it to this on such a link, and here are none.
+  // On such a link, path MTU probes would raise the MTU to this value, but the benchmark sends none.
   await privileged.setMtu(name, MTU)
   const up = Promise.withResolvers<number>()
   const mesh = new JobMesh({
@@ -169,30 +167,30 @@ async function jobMember(
   return { privileged, name, mesh, peer, up: up.promise, path: namesOf(owner, name, stateDir).namespacePath }
 }
 
-/** The privileged verbs, run by a process in the host's namespace. */
-function verbsOf(member: Member): PrivilegedAt<'full'> {
+/** A proxy that runs privileged operations in a process in the host's namespace. */
+function privilegedProxy(member: Member): PrivilegedAt<'full'> {
   const call =
-    (verb: string) =>
+    (operation: string) =>
     (...args: unknown[]) =>
-      member.call(verb, ...args)
+      member.call(operation, ...args)
   return new Proxy({}, { get: (_, key: string) => (key === 'level' ? 'full' : call(key)) }) as PrivilegedAt<'full'>
 }
 
-/** Starts a process at each end of a way. */
-export async function openWay(
+/** Starts a traffic process at each end of a path. */
+export async function openTrafficPath(
   to: string,
   from: string,
   address: string,
   cleanup: Cleanup,
   timing?: Timing
-): Promise<Way> {
-  const [receiver, sender] = [to, from].map((path) => startEnd(path, cleanup)) as [ChildProcess, ChildProcess]
+): Promise<TrafficPath> {
+  const [receiver, sender] = [to, from].map((path) => startEndpoint(path, cleanup)) as [ChildProcess, ChildProcess]
   sendRequest(receiver, { listen: address, timing })
   const { port = 0 } = await nextReply(receiver)
   return { receiver, sender, namespacePaths: [to, from], address, port }
 }
 
-function startEnd(namespacePath: string, cleanup: Cleanup): ChildProcess {
+function startEndpoint(namespacePath: string, cleanup: Cleanup): ChildProcess {
   const script = new URL('./mesh-traffic.ts', import.meta.url).pathname
   const child = spawn('nsenter', [`--net=${namespacePath}`, process.execPath, script], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc']
@@ -206,7 +204,7 @@ function startEnd(namespacePath: string, cleanup: Cleanup): ChildProcess {
 }
 
 /** The rate of one stream in Mbit/s. */
-export async function throughput({ receiver, sender, address, port }: Way): Promise<number> {
+export async function throughput({ receiver, sender, address, port }: TrafficPath): Promise<number> {
   const measured = nextReply(receiver)
   const closed = nextReply(sender)
   sendRequest(sender, { send: address, port })
@@ -216,13 +214,15 @@ export async function throughput({ receiver, sender, address, port }: Way): Prom
   return mbits
 }
 
-function sendRequest(end: ChildProcess, text: TrafficRequest): void {
-  end.send(text)
+function sendRequest(endpoint: ChildProcess, request: TrafficRequest): void {
+  endpoint.send(request)
 }
 
-/** Waits for the next reply of an end. Rejects if it reports an error, or nothing within ANSWER_MS. */
-async function nextReply(end: ChildProcess): Promise<TrafficReply> {
-  const [message] = (await once(end, 'message', { signal: AbortSignal.timeout(ANSWER_MS) })) as [TrafficReply]
+/** Waits for an endpoint's next reply. Rejects on an error reply, or after `REPLY_TIMEOUT_MS`. */
+async function nextReply(endpoint: ChildProcess): Promise<TrafficReply> {
+  const [message] = (await once(endpoint, 'message', { signal: AbortSignal.timeout(REPLY_TIMEOUT_MS) })) as [
+    TrafficReply
+  ]
   if (message.error !== undefined) throw new Error(message.error)
   return message
 }

@@ -1,4 +1,7 @@
-/** From command to exit of a one-line script on the node's own machine, as it is typed, and with `--ray none`; and of `swarm status`. */
+/**
+ * The end-to-end time of a one-line script on the node's own machine, with default flags and with `--ray none`. Also
+ * times `swarm status`.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -10,12 +13,12 @@ import { startNode, tempFolders } from '../node-process.ts'
 
 const RUNS = 5
 const STATUS_RUNS = 11
-/** A person's pause, in which the node prepares for its next job. */
+/** Simulates a user's pause between commands, during which the node prepares for its next job. */
 const PAUSE_MS = 2000
-const FLAGS = { one_line_s: [], one_line_without_ray_s: ['--ray', 'none'] }
+const FLAGS_BY_MEASUREMENT = { one_line_s: [], one_line_without_ray_s: ['--ray', 'none'] }
 
 export const bench: Bench = {
-  measurements: [...Object.keys(FLAGS), 'status_s'].map((name) => ({ name, unit: 's', better: 'less' })),
+  measurements: [...Object.keys(FLAGS_BY_MEASUREMENT), 'status_s'].map((name) => ({ name, unit: 's', better: 'less' })),
   missing: async () => (await whyNot()) || undefined,
   run: async (report) => {
     await using cleanup = new AsyncDisposableStack()
@@ -29,7 +32,7 @@ export const bench: Bench = {
     const runs: Record<string, number[]> = {}
     // The first round warms up.
     for (let round = 0; round <= RUNS; round++)
-      for (const [name, flags] of Object.entries(FLAGS)) {
+      for (const [name, flags] of Object.entries(FLAGS_BY_MEASUREMENT)) {
         await sleep(PAUSE_MS)
         const args = ['run', '-y', ...flags, '--', 'python', 'main.py']
         const { stdout, durationMs } = await execa(SWARM, args, { ...options, stdin: 'ignore' })

@@ -1,7 +1,7 @@
 /**
- * `python_call_more_s`: how much longer a program in Python waits for an empty function on another machine than `swarm run`
- * takes for an empty script. Both take turns on one provider, and the measurement is the difference of one round.
- * `python_import_ms`: what `import swarm` adds to the start of Python, from the same program.
+ * `python_call_more_s`: the time of a remote call to an empty Python function, minus the time of `swarm run` for an
+ * empty script. The two alternate on one provider, and the difference is taken per round.
+ * `python_import_ms`: the time of `import swarm` in the same program.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +14,7 @@ import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
 
 const ROUNDS = 8
-const RUN_LIMIT_MS = 120_000
+const RUN_TIMEOUT_MS = 120_000
 const IDLE_WAIT_MS = 10_000
 
 const PROGRAM = `import time
@@ -41,16 +41,16 @@ export const bench: Bench = {
     return (await whyNot()) || undefined
   },
   run: async (report) => {
-    const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
+    const benchNet = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
     const runs = { python_call_more_s: [] as number[], python_import_ms: [] as number[] }
     try {
-      const dir = join(world.folder, 'program')
+      const dir = join(benchNet.folder, 'program')
       mkdirSync(dir)
       writeFileSync(join(dir, 'empty.py'), '')
       writeFileSync(join(dir, 'call.py'), PROGRAM)
       for (let round = 0; round <= ROUNDS; round++) {
-        const run = await timed(world, dir, [SWARM, 'run', '--yes', '--', 'python', 'empty.py'])
-        const call = await timed(world, dir, ['python3', 'call.py'])
+        const run = await timeCommand(benchNet, dir, [SWARM, 'run', '--yes', '--', 'python', 'empty.py'])
+        const call = await timeCommand(benchNet, dir, ['python3', 'call.py'])
         const [importMs = Number.NaN, callS = Number.NaN] = call.stdout.split(' ').map(Number)
         const name = round === 0 ? 'first round, not counted' : `round ${round} of ${ROUNDS}`
         report(
@@ -62,17 +62,21 @@ export const bench: Bench = {
       }
       return runs
     } finally {
-      await world.down()
+      await benchNet.down()
     }
   }
 }
 
-async function timed(world: BenchTestnet, cwd: string, argv: string[]): Promise<{ seconds: number; stdout: string }> {
-  await waitForSpareNetworks(world)
-  await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
-  const [file = '', ...args] = inNamespace(world.requester.namespace, argv)
-  const env = testnetEnvironment({ ...world.requester.env, PYTHONPATH: await clientPath() })
-  const began = performance.now()
-  const { stdout } = await execa(file, args, { cwd, env, extendEnv: false, timeout: RUN_LIMIT_MS })
-  return { seconds: (performance.now() - began) / 1000, stdout }
+async function timeCommand(
+  benchNet: BenchTestnet,
+  cwd: string,
+  argv: string[]
+): Promise<{ seconds: number; stdout: string }> {
+  await waitForSpareNetworks(benchNet)
+  await waitUntilIdle(benchNet, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
+  const [file = '', ...args] = inNamespace(benchNet.requester.namespace, argv)
+  const env = testnetEnvironment({ ...benchNet.requester.env, PYTHONPATH: await clientPath() })
+  const startMs = performance.now()
+  const { stdout } = await execa(file, args, { cwd, env, extendEnv: false, timeout: RUN_TIMEOUT_MS })
+  return { seconds: (performance.now() - startMs) / 1000, stdout }
 }

@@ -1,6 +1,7 @@
 /**
- * The time of `swarm run` for a Ray task on each of two providers without root, over that on two with root. Each run
- * starts new sandboxes and a new Ray cluster. The three pairs take turns.
+ * The time of `swarm run` for one Ray task on each of two rootless providers, divided by the time on two providers with
+ * root. Each run starts new sandboxes and a new Ray cluster. There is one pair of providers per sandbox level, and the
+ * three pairs run in rotation.
  */
 import type { TestMachine } from '../../../testnet/rootless/machine.ts'
 import { Site, siteMissing } from '../../../testnet/rootless/site.ts'
@@ -27,15 +28,17 @@ export const bench: Bench = {
     try {
       const full = await startPair(site, 'full')
       const userns = await startPair(site, 'userns')
-      const plain = await startPair(site, 'process')
+      const processOnly = await startPair(site, 'process')
       const ratios = { cold_userns_over_root: [] as number[], cold_process_over_root: [] as number[] }
       for (let round = 0; round < ROUNDS; round++) {
-        const fullS = await secondsOf(full)
-        const usernsS = await secondsOf(userns)
-        const plainS = await secondsOf(plain)
-        report(`root ${fullS.toFixed(1)} s, user namespaces ${usernsS.toFixed(1)} s, process ${plainS.toFixed(1)} s`)
+        const fullS = await timeJobSeconds(full)
+        const usernsS = await timeJobSeconds(userns)
+        const processOnlyS = await timeJobSeconds(processOnly)
+        report(
+          `root ${fullS.toFixed(1)} s, user namespaces ${usernsS.toFixed(1)} s, process ${processOnlyS.toFixed(1)} s`
+        )
         ratios.cold_userns_over_root.push(usernsS / fullS)
-        ratios.cold_process_over_root.push(plainS / fullS)
+        ratios.cold_process_over_root.push(processOnlyS / fullS)
       }
       return ratios
     } finally {
@@ -44,7 +47,7 @@ export const bench: Bench = {
   }
 }
 
-/** Returns the provider that also submits the jobs. */
+/** Starts two providers with the given sandbox level, and returns the one that also submits the jobs. */
 async function startPair(site: Site, sandbox: string): Promise<TestMachine> {
   const start = async (name: string): Promise<TestMachine> => {
     const machine = sandbox === 'full' ? await site.root(name) : await site.user(name)
@@ -56,8 +59,8 @@ async function startPair(site: Site, sandbox: string): Promise<TestMachine> {
   return first
 }
 
-async function secondsOf(machine: TestMachine): Promise<number> {
-  const began = performance.now()
+async function timeJobSeconds(machine: TestMachine): Promise<number> {
+  const startMs = performance.now()
   await machine.ok('run', '-y', '--nodes', '2', '--', 'python', 'main.py')
-  return (performance.now() - began) / 1000
+  return (performance.now() - startMs) / 1000
 }

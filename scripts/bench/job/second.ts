@@ -1,9 +1,12 @@
 /**
- * `second_line_s`, `second_answer_s`: the second run of a Ray program on one provider, from its submission until
- * `swarm run` shows the program's first line, and the answer of its first task. `second_line_over_plain` divides the first
- * by the time of the same program with `--ray none`, which stops before it needs Ray. `second_answer_over_hand` divides
- * the second by the time of the same program outside of Swarm, where `ray.init()` starts a cluster of its own. All three
- * take turns, and the ratios are those of one round.
+ * Times the second (warm) run of a Ray program on one provider, from submission.
+ * `second_line_s`: until `swarm run` shows the program's first line.
+ * `second_answer_s`: until it shows the result of the first Ray task.
+ * `second_line_over_plain`: `second_line_s` divided by the time of the same program with `--ray none`, which exits
+ * before it needs Ray.
+ * `second_answer_over_hand`: `second_answer_s` divided by the time of the same program outside Swarm, where
+ * `ray.init()` starts its own cluster.
+ * The three variants run in rotation, and the ratios are taken per round.
  */
 import { spawn } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -19,8 +22,8 @@ import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilId
 
 const ROUNDS = 6
 const MEMORY_MIB = 2048
-const RUN_LIMIT_MS = 120_000
-/** How long to wait for an idle machine. On a busy one only the ratios mean something. */
+const RUN_TIMEOUT_MS = 120_000
+/** How long to wait for an idle machine. On a busy machine, only the ratios are meaningful. */
 const IDLE_WAIT_MS = 10_000
 
 const PROGRAM = `import sys
@@ -39,7 +42,10 @@ ray.init()
 print("answer", ray.get(double.remote(21)), flush=True)
 `
 
-/** When the two lines came, in ms from the job's submission, or by hand from the start of the command. */
+/**
+ * When the first line and the task's result were printed, in ms since the job's submission or, outside Swarm, since the
+ * command started.
+ */
 interface Times {
   line: number
   answer: number
@@ -58,52 +64,69 @@ export const bench: Bench = {
   },
   run: async (report) => {
     const environment = (await findEnvironment()) as PythonEnvironment
-    const world = await startBenchTestnet({ providers: 1, cpus: cpus().length, memoryMib: MEMORY_MIB })
+    const benchNet = await startBenchTestnet({ providers: 1, cpus: cpus().length, memoryMib: MEMORY_MIB })
     const runs: Record<string, number[]> = Object.fromEntries(bench.measurements.map(({ name }) => [name, []]))
     try {
-      const workDir = join(world.folder, 'program')
+      const workDir = join(benchNet.folder, 'program')
       mkdirSync(workDir)
       writeFileSync(join(workDir, 'prog.py'), PROGRAM)
       for (let round = 0; round <= ROUNDS; round++) {
-        const ray = await swarmRun(world, workDir, [])
-        const plain = await swarmRun(world, workDir, ['--ray', 'none'])
-        const hand = await runByHand(world, workDir, environment)
-        const shown = [ray.line, ray.answer, plain.line, hand.answer].map((ms) => (ms / 1000).toFixed(2))
+        const ray = await swarmRun(benchNet, workDir, [])
+        const withoutRay = await swarmRun(benchNet, workDir, ['--ray', 'none'])
+        const withoutSwarm = await runWithoutSwarm(benchNet, workDir, environment)
+        const seconds = [ray.line, ray.answer, withoutRay.line, withoutSwarm.answer].map((ms) => (ms / 1000).toFixed(2))
         const name = round === 0 ? 'warm-up' : `round ${round} of ${ROUNDS}`
         report(
-          `${name}: first line ${shown[0]} s, answer ${shown[1]} s; first line without Ray ${shown[2]} s; answer without Swarm ${shown[3]} s`
+          `${name}: first line ${seconds[0]} s, answer ${seconds[1]} s; first line without Ray ${seconds[2]} s; answer without Swarm ${seconds[3]} s`
         )
         if (round === 0) continue
         runs['second_line_s']?.push(ray.line / 1000)
         runs['second_answer_s']?.push(ray.answer / 1000)
-        runs['second_line_over_plain']?.push(ray.line / plain.line)
-        runs['second_answer_over_hand']?.push(ray.answer / hand.answer)
+        runs['second_line_over_plain']?.push(ray.line / withoutRay.line)
+        runs['second_answer_over_hand']?.push(ray.answer / withoutSwarm.answer)
       }
       return runs
     } finally {
-      await world.down()
+      await benchNet.down()
     }
   }
 }
 
-async function swarmRun(world: BenchTestnet, workDir: string, more: string[]): Promise<Times> {
-  await waitForSpareNetworks(world)
-  await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
-  const output = join(world.folder, 'results')
-  const flags = ['--cpus', String(cpus().length), '--memory', `${MEMORY_MIB}MiB`, '--output', output, '-y', ...more]
-  const program = ['python', 'prog.py', ...(more.length === 0 ? [] : ['plain'])]
+async function swarmRun(benchNet: BenchTestnet, workDir: string, extraFlags: string[]): Promise<Times> {
+  await waitForSpareNetworks(benchNet)
+  await waitUntilIdle(benchNet, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
+  const output = join(benchNet.folder, 'results')
+  const flags = [
+    '--cpus',
+    String(cpus().length),
+    '--memory',
+    `${MEMORY_MIB}MiB`,
+    '--output',
+    output,
+    '-y',
+    ...extraFlags
+  ]
+  const program = ['python', 'prog.py', ...(extraFlags.length === 0 ? [] : ['plain'])]
   const argv = [SWARM, 'run', ...flags, '--working-dir', workDir, '--', ...program]
   try {
-    return await timed(inNamespace(world.requester.namespace, argv), workDir, testnetEnvironment(world.requester.env))
+    return await timeCommand(
+      inNamespace(benchNet.requester.namespace, argv),
+      workDir,
+      testnetEnvironment(benchNet.requester.env)
+    )
   } finally {
     rmSync(output, { recursive: true, force: true })
   }
 }
 
-/** Runs the program in a network and a /dev/shm of its own, so that its cluster meets no other. */
-async function runByHand(world: BenchTestnet, workDir: string, environment: PythonEnvironment): Promise<Times> {
-  await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
-  const home = join(world.folder, 'hand')
+/** Runs the program with its own network namespace and /dev/shm, to isolate its Ray cluster from others. */
+async function runWithoutSwarm(
+  benchNet: BenchTestnet,
+  workDir: string,
+  environment: PythonEnvironment
+): Promise<Times> {
+  await waitUntilIdle(benchNet, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
+  const home = join(benchNet.folder, 'hand')
   mkdirSync(home)
   const env = {
     HOME: home,
@@ -113,26 +136,29 @@ async function runByHand(world: BenchTestnet, workDir: string, environment: Pyth
     RAY_USAGE_STATS_ENABLED: '0'
   }
   const script = 'ip link set lo up && mount -t tmpfs -o size=1g tmpfs /dev/shm && exec python prog.py'
-  const alone = ['unshare', '--net', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc']
+  const unshareCommand = ['unshare', '--net', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc']
   try {
-    return await timed([...alone, 'sh', '-c', script], workDir, env)
+    return await timeCommand([...unshareCommand, 'sh', '-c', script], workDir, env)
   } finally {
     rmSync(home, { recursive: true, force: true, maxRetries: 5, retryDelay: 50 })
   }
 }
 
-/** Runs a command to its end. @throws Error if it does not print what the program prints */
-async function timed([file = '', ...args]: string[], cwd: string, env: NodeJS.ProcessEnv): Promise<Times> {
-  let began = performance.now()
-  const child = spawn(file, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: RUN_LIMIT_MS })
+/**
+ * Runs a command to completion.
+ * @throws Error if it fails, or the program's expected output is missing
+ */
+async function timeCommand([file = '', ...args]: string[], cwd: string, env: NodeJS.ProcessEnv): Promise<Times> {
+  let startMs = performance.now()
+  const child = spawn(file, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: RUN_TIMEOUT_MS })
   const times: Partial<Times> = {}
   const lines: string[] = []
   for (const input of [child.stdout, child.stderr]) {
     createInterface({ input }).on('line', (line) => {
       lines.push(line)
-      if (line.startsWith('job j-')) began = performance.now()
-      if (line.endsWith('first line')) times.line = performance.now() - began
-      if (line.endsWith('answer 42')) times.answer = performance.now() - began
+      if (line.startsWith('job j-')) startMs = performance.now()
+      if (line.endsWith('first line')) times.line = performance.now() - startMs
+      if (line.endsWith('answer 42')) times.answer = performance.now() - startMs
     })
   }
   const code = await new Promise((resolve, reject) => child.once('error', reject).once('close', resolve))

@@ -1,6 +1,7 @@
 /**
- * `upload_time_growth`, `upload_memory_growth`: CPU time and added peak memory per file at 50,000 files of 800 MB, over those
- * at 5,000. A process of its own packs the files, packs them again after an edit, and rebuilds that archive from the first.
+ * `upload_time_growth`, `upload_memory_growth`: the CPU time and added peak memory per file for 50,000 files (800 MB in
+ * total), divided by the values for 5,000 files. A child process packs the files, repacks them after an edit, and
+ * rebuilds the second archive from the first one and a delta.
  */
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
@@ -14,7 +15,7 @@ import { receiveDifference } from '../../../node/files/transfer/upload/differenc
 import { listingOf } from '../../../node/files/transfer/upload/listing.ts'
 import type { Bench } from '../bench.ts'
 
-type Measured = Record<'packMs' | 'repackMs' | 'rebuildMs' | 'addedMib' | 'sentBytes', number>
+type PackMetrics = Record<'packMs' | 'repackMs' | 'rebuildMs' | 'addedMib' | 'sentBytes', number>
 
 export const bench: Bench = {
   measurements: [
@@ -28,7 +29,7 @@ export const bench: Bench = {
         writeProject(join(into, 'project'), files)
         const line = execFileSync(process.execPath, [import.meta.filename, into], { encoding: 'utf8' })
         report(`${files} files: ${line}`)
-        const { packMs, repackMs, rebuildMs, addedMib } = JSON.parse(line) as Measured
+        const { packMs, repackMs, rebuildMs, addedMib } = JSON.parse(line) as PackMetrics
         return { time: (packMs + repackMs + rebuildMs) / files, memory: addedMib / files }
       } finally {
         rmSync(into, { recursive: true })
@@ -40,16 +41,16 @@ export const bench: Bench = {
   }
 }
 
-async function measure(into: string): Promise<Measured> {
+async function measure(into: string): Promise<PackMetrics> {
   const dir = join(into, 'project')
   const cache = new PackCache(() => Date.now() + SETTLE_MS)
   const rssBefore = process.memoryUsage.rss()
-  const [first, packMs] = await timed(async () => await packDirectory(dir, { into, cache }))
+  const [first, packMs] = await withCpuMs(async () => await packDirectory(dir, { into, cache }))
   appendFileSync(projectFile(dir, 1237), 'one more line\n')
-  const [second, repackMs] = await timed(async () => await packDirectory(dir, { into, cache }))
+  const [second, repackMs] = await withCpuMs(async () => await packDirectory(dir, { into, cache }))
   await using handle = await open(first.file)
   const base = { handle, listing: (await listingOf(first.file)) as Buffer }
-  const [[{ isComplete }, sentBytes], rebuildMs] = await timed(
+  const [[{ isComplete }, sentBytes], rebuildMs] = await withCpuMs(
     async () =>
       await served(
         second.file,
@@ -61,10 +62,10 @@ async function measure(into: string): Promise<Measured> {
   return { packMs, repackMs, rebuildMs, addedMib, sentBytes }
 }
 
-async function timed<T>(work: () => Promise<T>): Promise<[T, number]> {
-  const before = process.cpuUsage()
+async function withCpuMs<T>(work: () => Promise<T>): Promise<[T, number]> {
+  const startUsage = process.cpuUsage()
   const result = await work()
-  const { user, system } = process.cpuUsage(before)
+  const { user, system } = process.cpuUsage(startUsage)
   return [result, Math.round((user + system) / 1000)]
 }
 

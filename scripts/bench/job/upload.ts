@@ -1,9 +1,13 @@
 /**
- * A run after a one-line edit in 5,000 files of 80 MB, over an uplink of 20 Mbit/s. `edit_upload_kb` is all that leaves the
- * requester's network until the program's first line, with messages and packet headers. `edit_line_over_empty` divides the
- * time from the start of `swarm run` to that line by the same for an empty directory. `edit_exit_over_rsync` divides the
- * time to its exit by that of `rsync` and then `ssh` for the same edit and program. `edit_large_over_small` divides the
- * time to the exit with ten times the bytes in as many files by that time.
+ * Measures a run after a one-line edit in a project of 5,000 files (80 MB in total), over a 20 Mbit/s uplink.
+ * `edit_upload_kb`: all traffic that the requester sends until the program's first line, including protocol messages
+ * and packet headers.
+ * `edit_line_over_empty`: the time from the start of `swarm run` to that line, divided by the same time for an empty
+ * directory.
+ * `edit_exit_over_rsync`: the time until `swarm run` exits, divided by the time of `rsync` plus `ssh` for the same edit
+ * and program.
+ * `edit_large_over_small`: the time until exit with files ten times as large, divided by the time for the normal
+ * project.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -24,7 +28,7 @@ import { sshCommand, SSHD, startSshServers } from '../ssh.ts'
 const FILES = 5000
 const LARGE_SCALE = 10
 const ROUNDS = 4
-const UPLINK = 'qdisc add dev eth0 root tbf rate 20mbit burst 32kb latency 200ms'
+const LIMIT_UPLINK_TC_ARGS = 'qdisc add dev eth0 root tbf rate 20mbit burst 32kb latency 200ms'
 
 export const bench: Bench = {
   measurements: [
@@ -37,78 +41,78 @@ export const bench: Bench = {
   missing: async () =>
     (await whyNot()) || ([SSHD, '/usr/bin/rsync'].every(existsSync) ? undefined : 'openssh-server and rsync'),
   run: async (report) => {
-    const world = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
+    const benchNet = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
     const servers: ChildProcess[] = []
     try {
-      const project = join(world.folder, 'project')
-      const empty = join(world.folder, 'empty')
-      const large = join(world.folder, 'large')
+      const project = join(benchNet.folder, 'project')
+      const empty = join(benchNet.folder, 'empty')
+      const large = join(benchNet.folder, 'large')
       mkdirSync(empty)
       writeProject(project, FILES)
       writeProject(large, FILES, 'large', LARGE_SCALE)
-      // Most files of a real project are older than this.
+      // Let the files age by `SETTLE_MS`, since most files in a real project are older than that.
       const settled = sleep(SETTLE_MS)
-      await startSshServers(world, servers)
-      await byHandMs(world, project)
-      for (const node of world.providers)
-        await swarm(world, ['own', 'add', (await world.testnet.status(node))?.peer ?? ''])
-      // Over the slow uplink, this would take minutes.
-      await run(world, large)
-      execFileSync('tc', ['-n', world.requester.namespace, ...UPLINK.split(' ')])
-      const first = await run(world, project)
+      await startSshServers(benchNet, servers)
+      await rsyncAndSshMs(benchNet, project)
+      for (const node of benchNet.providers)
+        await swarm(benchNet, ['own', 'add', (await benchNet.testnet.status(node))?.peer ?? ''])
+      // Upload the large project before limiting the uplink, after which it would take minutes.
+      await measureRun(benchNet, large)
+      execFileSync('tc', ['-n', benchNet.requester.namespace, ...LIMIT_UPLINK_TC_ARGS.split(' ')])
+      const first = await measureRun(benchNet, project)
       report(`first upload: ${first.kb.toFixed(0)} kB, ${first.ms.toFixed(0)} ms`)
       await settled
-      for (const dir of [project, large]) await run(world, dir)
+      for (const dir of [project, large]) await measureRun(benchNet, dir)
       const runs: Record<string, number[]> = {}
       const add = (name: string, value: number): number => (runs[name] ??= []).push(value)
       for (let round = 1; round <= ROUNDS; round++) {
-        // Spread evenly, since the time of an edit depends on its place in the archive.
+        // Spread the edits evenly, since the time depends on the file's position in the archive.
         const index = Math.floor(((round - 0.5) * FILES) / ROUNDS)
         for (const dir of [project, large]) appendFileSync(projectFile(dir, index), 'one more line\n')
-        const edited = await run(world, project)
-        const plain = await run(world, empty)
-        const larger = await run(world, large)
-        const rsyncMs = await byHandMs(world, project)
-        const shown = [edited, plain, larger].map(
+        const editedRun = await measureRun(benchNet, project)
+        const emptyRun = await measureRun(benchNet, empty)
+        const largeRun = await measureRun(benchNet, large)
+        const rsyncMs = await rsyncAndSshMs(benchNet, project)
+        const summaries = [editedRun, emptyRun, largeRun].map(
           ({ kb, ms, exitMs }) => `${kb.toFixed(0)} kB, ${ms.toFixed(0)} ms, exit ${exitMs.toFixed(0)} ms`
         )
         report(
-          `round ${round} of ${ROUNDS}: edited ${shown[0]}; empty ${shown[1]}; large ${shown[2]}; rsync and ssh ${rsyncMs.toFixed(0)} ms`
+          `round ${round} of ${ROUNDS}: edited ${summaries[0]}; empty ${summaries[1]}; large ${summaries[2]}; rsync and ssh ${rsyncMs.toFixed(0)} ms`
         )
-        add('edit_upload_kb', edited.kb)
-        add('edit_line_s', edited.ms / 1000)
-        add('edit_line_over_empty', edited.ms / plain.ms)
-        add('edit_exit_over_rsync', edited.exitMs / rsyncMs)
-        add('edit_large_over_small', larger.exitMs / edited.exitMs)
+        add('edit_upload_kb', editedRun.kb)
+        add('edit_line_s', editedRun.ms / 1000)
+        add('edit_line_over_empty', editedRun.ms / emptyRun.ms)
+        add('edit_exit_over_rsync', editedRun.exitMs / rsyncMs)
+        add('edit_large_over_small', largeRun.exitMs / editedRun.exitMs)
       }
       return runs
     } finally {
       for (const server of servers) server.kill()
-      await world.down()
+      await benchNet.down()
     }
   }
 }
 
-async function run(world: BenchTestnet, dir: string): Promise<{ kb: number; ms: number; exitMs: number }> {
-  await waitUntilIdle(world, AbortSignal.timeout(5000)).catch(() => {})
+async function measureRun(benchNet: BenchTestnet, dir: string): Promise<{ kb: number; ms: number; exitMs: number }> {
+  await waitUntilIdle(benchNet, AbortSignal.timeout(5000)).catch(() => {})
   const flags = ['-y', '--ray', 'none', '--cpus', '1', '--memory', '500MB', '--wait', '1m', '-C', dir]
-  const before = sentBytes(world.requester)
-  const began = performance.now()
+  const startBytes = sentBytes(benchNet.requester)
+  const startMs = performance.now()
   let measured = { ms: Number.NaN, kb: Number.NaN }
-  await swarm(world, ['run', ...flags, '--', 'python', '-c', 'print("first line")'], (output) => {
+  await swarm(benchNet, ['run', ...flags, '--', 'python', '-c', 'print("first line")'], (output) => {
     if (output.includes('first line'))
-      measured = { ms: performance.now() - began, kb: (sentBytes(world.requester) - before) / 1000 }
+      measured = { ms: performance.now() - startMs, kb: (sentBytes(benchNet.requester) - startBytes) / 1000 }
   })
-  return { ...measured, exitMs: performance.now() - began }
+  return { ...measured, exitMs: performance.now() - startMs }
 }
 
-async function byHandMs(world: BenchTestnet, dir: string): Promise<number> {
-  await waitUntilIdle(world, AbortSignal.timeout(5000)).catch(() => {})
-  const ssh = sshCommand(world).join(' ')
-  const host = `root@${world.providers[0]?.address}`
+async function rsyncAndSshMs(benchNet: BenchTestnet, dir: string): Promise<number> {
+  await waitUntilIdle(benchNet, AbortSignal.timeout(5000)).catch(() => {})
+  const ssh = sshCommand(benchNet).join(' ')
+  const host = `root@${benchNet.providers[0]?.address}`
   const script = `rsync -az --delete -e '${ssh}' ${dir}/ ${host}:${dir}-copy
     ${ssh} ${host} "cd ${dir}-copy && python3 -c 'print(1)'"`
-  const [file = '', ...args] = inNamespace(world.requester.namespace, ['sh', '-ec', script])
+  const [file = '', ...args] = inNamespace(benchNet.requester.namespace, ['sh', '-ec', script])
   return (await execa(file, args, { stdin: 'ignore', timeout: 300_000 })).durationMs
 }
 

@@ -1,4 +1,7 @@
-/** In virtual time: 30 % of ten providers are wrong in one piece of five, with 1,000 pieces for each, and 5 % are checked. */
+/**
+ * Simulates a map's spot checks in virtual time. Three of ten providers return a wrong result for one piece in five.
+ * There are 1,000 pieces per provider, and 5% of the pieces are checked.
+ */
 import { simulateMap } from '../../../protocol/map/_simulate.ts'
 import { createRng } from '../../../protocol/rng.ts'
 import type { Bench } from '../bench.ts'

@@ -1,6 +1,6 @@
 /**
- * 5,000 texts become vectors by a real model of the hub, on providers of one core each: with two of them, with one, and with
- * GNU parallel over ssh on the same two. All of them have the packages and the model.
+ * Embeds 5,000 texts with a real Hugging Face model, on providers with one core each. Compares a map on two providers,
+ * a map on one, and GNU parallel over ssh on the same two. The packages and the model are already cached in every case.
  */
 import { type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,7 +8,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { execa } from 'execa'
-import { answer } from '../../../node/app/http/client.ts'
+import { responseJson } from '../../../node/app/http/client.ts'
 import { whyAway } from '../../../node/files/models/_public-hub.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { fetchModel, HUB_ENV, type Python, pythonWith, startHubs } from '../../../testnet/examples/serve/hub.ts'
@@ -27,55 +27,55 @@ const PYTHON_PACKAGE = fileURLToPath(new URL('../../../node/python/', import.met
 const DOCS = fileURLToPath(new URL('../../../docs/performance.md', import.meta.url))
 const TEXTS = 5000
 const WORDS = 30
-/** Texts in a piece. */
+/** Texts per piece. */
 const CHUNK = 125
-const COMMAND_MS = 900_000
-/** A vector has 384 numbers. */
+const COMMAND_TIMEOUT_MS = 900_000
+/** Sized for one embedding of 384 numbers per text. */
 const MAX_OUTPUT_BYTES = TEXTS * 16_384
 
-/** Texts of this manual's words, no two of them the same. */
-function texts(): string {
+/** Generates distinct texts from the words in `DOCS`, one per line. */
+function generateTexts(): string {
   const words = readFileSync(DOCS, 'utf8').match(/\w+/g) ?? []
   const textAt = (start: number): string =>
     Array.from({ length: WORDS }, (_, at) => words[(start * 13 + at * (1 + (start % 5))) % words.length]).join(' ')
   return Array.from({ length: TEXTS }, (_, at) => `${at} ${textAt(at)}\n`).join('')
 }
 
-class EmbedWorld {
+class EmbedFixture {
   readonly net: BenchTestnet
   readonly #processes: ChildProcess[] = []
   readonly #model: string
   readonly #input: string
   readonly #python: Python
-  #maps = 0
+  #mapCount = 0
 
   constructor(net: BenchTestnet, model: string, python: Python) {
     this.net = net
     this.#model = model
     this.#python = python
     this.#input = join(net.folder, 'texts.txt')
-    writeFileSync(this.#input, texts())
+    writeFileSync(this.#input, generateTexts())
   }
 
-  /** Starts a hub for each node, and an SSH server on each provider. */
+  /** Starts a mock Hugging Face hub for each node, and an SSH server on each provider. */
   async start(): Promise<void> {
     this.#processes.push(...(await startHubs(this.net.testnet.nodes, MODEL, this.#model)))
     await startSshServers(this.net, this.#processes)
   }
 
-  async #inRequester(argv: string[], env: Record<string, string> = {}, inputFile = '/dev/null'): Promise<string> {
+  async #runOnRequester(argv: string[], env: Record<string, string> = {}, inputFile = '/dev/null'): Promise<string> {
     const [file = '', ...args] = inNamespace(this.net.requester.namespace, argv)
     const { stdout } = await execa(file, args, {
       cwd: EXAMPLE,
       env,
       inputFile,
       maxBuffer: MAX_OUTPUT_BYTES,
-      timeout: COMMAND_MS
+      timeout: COMMAND_TIMEOUT_MS
     })
     return stdout
   }
 
-  /** Seconds from the command to all vectors. */
+  /** The seconds from starting a command until it has returned all embeddings. */
   async #timed(command: () => Promise<string>): Promise<number> {
     await waitForSpareNetworks(this.net)
     const startedAt = performance.now()
@@ -87,13 +87,16 @@ class EmbedWorld {
 
   async map(): Promise<number> {
     const flags = ['--chunk', String(CHUNK), '--cpus', '1', '--memory', '1500MB', '--requirements', 'requirements.txt']
-    const name = `embed-${++this.#maps}`
+    const name = `embed-${++this.#mapCount}`
     const data = ['--data', `model=hf:${MODEL}`, '--name', name, '--output', join(this.net.folder, name)]
     const argv = [process.execPath, cliMain, 'map', this.#input, ...flags, ...data, '--', 'python', 'embed.py']
-    return await this.#timed(async () => await this.#inRequester(argv, testnetEnvironment(this.net.requester.env)))
+    return await this.#timed(async () => await this.#runOnRequester(argv, testnetEnvironment(this.net.requester.env)))
   }
 
-  /** GNU parallel starts the program for each piece. @param lines of a piece */
+  /**
+   * Times GNU parallel, which restarts the program for each piece.
+   * @param lines the number of lines per piece
+   */
   async parallel(lines: number): Promise<number> {
     const { executable, env } = this.#python
     const variables = {
@@ -107,13 +110,13 @@ class EmbedWorld {
     const flags = ['--pipe', '-N', String(lines), '--keep-order', '--will-cite']
     const argv = ['parallel', ...flags, '--ssh', sshCommand(this.net).join(' '), '--sshlogin', hosts]
     const command = [...argv, [...program, join(EXAMPLE, 'embed.py')].join(' ')]
-    return await this.#timed(async () => await this.#inRequester(command, {}, this.#input))
+    return await this.#timed(async () => await this.#runOnRequester(command, {}, this.#input))
   }
 
-  /** Has a provider take no jobs, or take them again. */
+  /** Pauses or resumes a provider. */
   async pause(node: NodePlan, isPaused: boolean): Promise<void> {
     const { provider } = this.net.testnet.client(node)
-    await answer(isPaused ? provider.pause.$post({ json: {} }) : provider.resume.$post())
+    await responseJson(isPaused ? provider.pause.$post({ json: {} }) : provider.resume.$post())
   }
 
   async down(): Promise<void> {
@@ -143,26 +146,30 @@ export const bench: Bench = {
     const python = await pythonWith(join(EXAMPLE, 'requirements.txt'), report)
     const net = await startBenchTestnet({ providers: 2, cpus: 1, memoryMib: 2048, env: () => HUB_ENV })
     const model = join(net.folder, 'model')
-    const world = new EmbedWorld(net, model, python)
+    const fixture = new EmbedFixture(net, model, python)
     try {
       await fetchModel(MODEL, model)
-      await world.start()
-      report(`the first map, which also downloads the model, took ${(await world.map()).toFixed(1)} s`)
+      await fixture.start()
+      report(`the first map, which also downloads the model, took ${(await fixture.map()).toFixed(1)} s`)
       const [, second] = net.providers
       if (second === undefined) throw new Error('there is no second provider')
-      const two = await world.map()
-      const parallel = await world.parallel(CHUNK)
-      // Each machine loads the model once. Nobody could divide the texts better between two equal ones.
-      const halves = await world.parallel(TEXTS / 2)
-      await world.pause(second, true)
-      const one = await world.map()
-      await world.pause(second, false)
+      const twoProvidersS = await fixture.map()
+      const parallel = await fixture.parallel(CHUNK)
+      // The ideal split for two equal machines: each gets half of the texts and loads the model once.
+      const halvesS = await fixture.parallel(TEXTS / 2)
+      await fixture.pause(second, true)
+      const oneProviderS = await fixture.map()
+      await fixture.pause(second, false)
       report(
-        `two providers ${two.toFixed(1)} s, one provider ${one.toFixed(1)} s, GNU parallel on two ${parallel.toFixed(1)} s, with the input split in half ${halves.toFixed(1)} s`
+        `two providers ${twoProvidersS.toFixed(1)} s, one provider ${oneProviderS.toFixed(1)} s, GNU parallel on two ${parallel.toFixed(1)} s, with the input split in half ${halvesS.toFixed(1)} s`
       )
-      return { [TWO_OVER_ONE]: [two / one], [OVER_PARALLEL]: [two / parallel], [OVER_HALVES]: [two / halves] }
+      return {
+        [TWO_OVER_ONE]: [twoProvidersS / oneProviderS],
+        [OVER_PARALLEL]: [twoProvidersS / parallel],
+        [OVER_HALVES]: [twoProvidersS / halvesS]
+      }
     } finally {
-      await world.down()
+      await fixture.down()
     }
   }
 }

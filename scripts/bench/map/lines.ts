@@ -1,5 +1,7 @@
-/** A map of a million lines, each a piece, with workers of this process: the memory and the processor time that it takes. */
-// The memory of a node depends on these.
+/**
+ * Measures the memory and CPU time of a map over a million lines, with one line per piece and in-process fake workers.
+ */
+// Apply the V8 settings of a real node, which affect memory use.
 import '../../../node/app/daemon/v8-settings.ts'
 import { createWriteStream } from 'node:fs'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -17,7 +19,7 @@ const LINES = 1_000_000
 const PROVIDERS = 10
 const LINE_FEED = 0x0a
 const MIB = 1024 * 1024
-const RESULTS_AT_ONCE = 2_000
+const MAX_RESULTS_PER_RESPONSE = 2_000
 
 export const bench: Bench = {
   measurements: [
@@ -37,7 +39,7 @@ export const bench: Bench = {
         for (let line = 0; line < LINES; line += 1000)
           yield Array.from({ length: 1000 }, (_, at) => `the text of line ${line + at}\n`).join('')
       }, createWriteStream(lines))
-      const node = Object.assign(new FakeNode(worker), { peers: () => [], foundWrong: () => {} })
+      const node = Object.assign(new FakeNode(fakeWorker), { peers: () => [], foundWrong: () => {} })
       node.room = PROVIDERS
       cleanup.push(() => node.close())
       const maps = new Maps({
@@ -48,15 +50,15 @@ export const bench: Bench = {
       cleanup.push(async () => await maps.close())
       const needs = { termMs: 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 }
       const job = { needs, command: ['cat'] } as unknown as MapSubmission['job']
-      const before = process.cpuUsage()
-      const places = { dir: program, from: dir, output: join(dir, 'results') }
-      let view = await maps.begin({ name: 'lines', job, inputs: [lines], chunk: 1, env: {}, ...places })
+      const startUsage = process.cpuUsage()
+      const directories = { dir: program, from: dir, output: join(dir, 'results') }
+      let view = await maps.begin({ name: 'lines', job, inputs: [lines], chunk: 1, env: {}, ...directories })
       while (view.state === MapState.running) {
         view = await maps.wait('lines', view.version, AbortSignal.timeout(10_000))
         report(`${view.done} of ${view.pieces} lines`)
       }
       if (view.done !== LINES) throw new Error(`only ${view.done} lines completed: ${view.reason}`)
-      const { user, system } = process.cpuUsage(before)
+      const { user, system } = process.cpuUsage(startUsage)
       return {
         map_million_lines_mib: [process.resourceUsage().maxRSS / 1024],
         map_line_cpu_ms: [(user + system) / 1000 / LINES]
@@ -73,12 +75,12 @@ interface Result {
   text: Buffer
 }
 
-/** Does in this process, and at once, what a worker does: here, the result of a piece is the piece. */
-function worker(job: string): RequestListener {
+/** An in-process fake worker that completes each piece immediately, and returns the piece's text as its result. */
+function fakeWorker(job: string): RequestListener {
   const longPoll = { wake: (): void => {} }
   let results: Result[] = []
   let count = 0
-  const take = (body: Buffer): void => {
+  const acceptPieces = (body: Buffer): void => {
     for (let at = 0; at < body.length; ) {
       const end = body.indexOf(LINE_FEED, at)
       const { piece, bytes } = JSON.parse(body.toString('utf8', at, end)) as { piece: string; bytes: number }
@@ -87,10 +89,10 @@ function worker(job: string): RequestListener {
     }
     longPoll.wake()
   }
-  const answer = async (req: IncomingMessage, res: ServerResponse): Promise<void> => {
+  const handleRequest = async (req: IncomingMessage, res: ServerResponse): Promise<void> => {
     const url = new URL(req.url ?? '', 'http://worker')
     const body = await buffer(req)
-    if (url.pathname === '/pieces') take(body)
+    if (url.pathname === '/pieces') acceptPieces(body)
     if (url.pathname !== '/results') return void res.end('ok')
     results = results.filter(({ number }) => number > Number(url.searchParams.get('after')))
     if (results.length === 0 && url.searchParams.get('wait') !== '0')
@@ -98,16 +100,16 @@ function worker(job: string): RequestListener {
         longPoll.wake = resolve
         setTimeout(resolve, 5_000).unref()
       })
-    const some = results.slice(0, RESULTS_AT_ONCE)
+    const batch = results.slice(0, MAX_RESULTS_PER_RESPONSE)
     const state = {
       worker: job,
       waiting: [],
       running: null,
-      results: some.map(({ number, piece, text }) => {
+      results: batch.map(({ number, piece, text }) => {
         return { number, piece, exit: 0, ms: 1, bytes: text.length, inline: text.length, files: [] }
       })
     }
-    res.end(Buffer.concat([Buffer.from(`${JSON.stringify(state)}\n`), ...some.map(({ text }) => text)]))
+    res.end(Buffer.concat([Buffer.from(`${JSON.stringify(state)}\n`), ...batch.map(({ text }) => text)]))
   }
-  return (req, res) => void answer(req, res)
+  return (req, res) => void handleRequest(req, res)
 }

@@ -1,7 +1,7 @@
-/** Benches of `npm run bench:map`: programs for many pieces. */
+/** The benchmarks that `npm run bench:map` runs. */
 import type { Entry } from '../bench.ts'
 
-/** The benches in the order in which they run. Each is a file that exports `bench`. */
+/** In run order. Each benchmark is a file that exports `bench`. */
 export const MAP_BENCHES: Entry[] = [
   { names: ['map_million_lines_mib', 'map_line_cpu_ms'], load: async () => (await import('./lines.ts')).bench },
   { names: ['map_losses_over_rest'], load: async () => (await import('./losses.ts')).bench },

@@ -1,7 +1,7 @@
 /**
- * 10,000 pieces that sleep for 100 ms on ten real providers: how much of their leases' time the pieces fill, and what a piece
- * takes of the requester's processor, without what the leases cost. A program says itself when each piece began and ended,
- * since all share one clock here.
+ * Runs 10,000 pieces that sleep for 100 ms on ten real providers. Measures lease utilization, and the requester's CPU
+ * time per piece, excluding the fixed cost of the leases. The program reports each piece's start and end time itself,
+ * which works because all processes share one clock.
  */
 import { join } from 'node:path'
 import { writeFileSync } from 'node:fs'
@@ -12,11 +12,11 @@ import type { Bench } from '../bench.ts'
 import { startBenchTestnet } from '../bench-testnet.ts'
 import { cpuMs } from '../node/idle.ts'
 
-const BUSY = 'map_busy_share'
-const CPU = 'map_piece_cpu_ms'
+const UTILIZATION_METRIC = 'map_busy_share'
+const CPU_METRIC = 'map_piece_cpu_ms'
 const PROVIDERS = 10
 const PIECES = 10_000
-/** A second map tells what leases take, whose cost does not depend on the number of pieces. */
+/** The size of a second map, used to subtract the cost of the leases, which does not depend on the number of pieces. */
 const FEW_PIECES = 2_000
 const PROGRAM = `
 import time, uuid
@@ -30,19 +30,20 @@ for piece in swarm.pieces():
 
 type Piece = [worker: string, beganS: number, endedS: number]
 
-/** The part of the leases' time in which they had a piece. A lease counts from its first piece to the end of the whole map. */
-function busyShare(pieces: readonly Piece[]): number {
-  const first = new Map<string, number>()
-  for (const [worker, beganS] of pieces) first.set(worker, Math.min(beganS, first.get(worker) ?? Infinity))
+/** The fraction of leased time spent running pieces. A lease counts from its first piece until the map ends. */
+function leaseUtilization(pieces: readonly Piece[]): number {
+  const firstStartByWorker = new Map<string, number>()
+  for (const [worker, beganS] of pieces)
+    firstStartByWorker.set(worker, Math.min(beganS, firstStartByWorker.get(worker) ?? Infinity))
   const endS = Math.max(...pieces.map(([, , endedS]) => endedS))
-  const leasedS = [...first.values()].reduce((sum, beganS) => sum + endS - beganS, 0)
+  const leasedS = [...firstStartByWorker.values()].reduce((sum, beganS) => sum + endS - beganS, 0)
   return pieces.reduce((sum, [, beganS, endedS]) => sum + endedS - beganS, 0) / leasedS
 }
 
 export const bench: Bench = {
   measurements: [
-    { name: BUSY, unit: '', goal: 0.9, better: 'more' },
-    { name: CPU, unit: 'ms', goal: 1, better: 'less' }
+    { name: UTILIZATION_METRIC, unit: '', goal: 0.9, better: 'more' },
+    { name: CPU_METRIC, unit: 'ms', goal: 1, better: 'less' }
   ],
   missing: async () => (await whyNot()) || undefined,
   async run(report) {
@@ -58,17 +59,20 @@ export const bench: Bench = {
         const needs = ['--cpus', '1', '--memory', '200MB', '--name', `naps-${count}`]
         const map = ['map', `1..${count}`, ...needs, '--output', join(folder, String(count)), '--', 'python', 'nap.py']
         const [file = '', ...args] = inNamespace(requester.namespace, [process.execPath, cliMain, ...map])
-        const before = cpuMs(pid)
+        const startCpuMs = cpuMs(pid)
         const env = testnetEnvironment(requester.env)
         const { stdout } = await execa(file, args, { cwd: folder, env, stdin: 'ignore' })
         const pieces = stdout.split('\n').map((line) => JSON.parse(line) as Piece)
         if (pieces.length !== count) throw new Error(`received ${pieces.length} of ${count} results`)
         report(`${new Set(pieces.map(([worker]) => worker)).size} leases processed ${count} pieces`)
-        return { tookMs: cpuMs(pid) - before, pieces }
+        return { tookMs: cpuMs(pid) - startCpuMs, pieces }
       }
       const many = await run(PIECES)
       const few = await run(FEW_PIECES)
-      return { [BUSY]: [busyShare(many.pieces)], [CPU]: [(many.tookMs - few.tookMs) / (PIECES - FEW_PIECES)] }
+      return {
+        [UTILIZATION_METRIC]: [leaseUtilization(many.pieces)],
+        [CPU_METRIC]: [(many.tookMs - few.tookMs) / (PIECES - FEW_PIECES)]
+      }
     } finally {
       await down()
     }

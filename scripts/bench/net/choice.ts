@@ -1,6 +1,6 @@
 /**
- * `path_near_best_pct`: among 12 members on lines with random delays, the pairs whose path is on average at most 1.1
- * times as long as the best direct or relayed one. This runs under a virtual clock, with a seed for each run.
+ * `path_near_best_pct`: among 12 members on links with random delays, the percentage of pairs whose mean path latency
+ * is at most 1.1 times that of the best direct or relayed path. It runs on a virtual clock, with one seed per run.
  */
 import { judgePaths } from '../../../testnet/sim/paths/judge.ts'
 import type { Bench } from '../bench.ts'

@@ -1,4 +1,7 @@
-/** Nodes in a network namespace of their own, for `net/join.ts`. The task is the argument, and each result a message. */
+/**
+ * Runs the nodes for `net/join.ts` in a separate network namespace. The task is the command-line argument, and each
+ * result is sent as an IPC message.
+ */
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -28,20 +31,20 @@ export interface JoinReply {
 
 const PORT = 4101
 const DAY_MS = 86_400_000
-const LIMIT_MS = 30_000
-/** After this time a network of dozens of new nodes has come to rest. */
+const CONNECT_TIMEOUT_MS = 30_000
+/** The time for a network of dozens of new nodes to stabilize. */
 const SETTLE_MS = 60_000
-/** Ten newcomers join in this time, and those that are sent on have gone. */
+/** Long enough for ten new nodes to join, and for those redirected to other peers to disconnect. */
 const ADMISSION_ROUND_MS = 20_000
 
-/** A host in a part of the internet of its own. */
+/** A public IP address, in a different /16 subnet for each index. */
 const hostAt = (at: number): string => `45.${at}.0.1`
 const addressAt = (at: number, port = PORT): string => `/ip4/${hostAt(at)}/tcp/${port}`
-/** Nobody answers there, not even with a refusal. */
-const silentAt = (at: number): string => `/ip4/46.${at % 250}.${Math.floor(at / 250)}.1/tcp/${PORT}`
-const strange = (address: string): string => `${address}/p2p/${createIdentity().peer}`
+/** An address that drops all packets, without even refusing the connection. */
+const blackholeAddress = (at: number): string => `/ip4/46.${at % 250}.${Math.floor(at / 250)}.1/tcp/${PORT}`
+const withRandomPeerId = (address: string): string => `${address}/p2p/${createIdentity().peer}`
 
-function say(name: string, value: number, line: string): void {
+function reportResult(name: string, value: number, line: string): void {
   process.send?.({ name, value, line } satisfies JoinReply)
 }
 
@@ -51,7 +54,7 @@ async function start(options: Partial<P2pOptions> = {}): Promise<P2p> {
   return p2p
 }
 
-const linksOf = (p2p: P2p): number => p2p.peers().filter(({ connected }) => connected).length
+const connectionCount = (p2p: P2p): number => p2p.peers().filter(({ connected }) => connected).length
 
 async function startMembers(from: number, count: number, options: Partial<P2pOptions> = {}): Promise<P2p[]> {
   const members: P2p[] = []
@@ -62,9 +65,9 @@ async function startMembers(from: number, count: number, options: Partial<P2pOpt
   return members
 }
 
-/** Time until a node has so many links. */
-async function linkedAfter(p2p: P2p, links: number, sinceMs: number): Promise<number> {
-  while (linksOf(p2p) < links && performance.now() - sinceMs < LIMIT_MS) await sleep(5)
+/** The seconds from `sinceMs` until a node has `links` connections. */
+async function secondsUntilConnected(p2p: P2p, links: number, sinceMs: number): Promise<number> {
+  while (connectionCount(p2p) < links && performance.now() - sinceMs < CONNECT_TIMEOUT_MS) await sleep(5)
   return (performance.now() - sinceMs) / 1000
 }
 
@@ -75,8 +78,8 @@ function shuffled<T>(values: readonly T[]): T[] {
     .map(({ value }) => value)
 }
 
-/** Finds the same addresses each time. */
-function listOf(addresses: readonly string[]): PeerSource {
+/** A peer source that always returns the same addresses. */
+function staticPeerSource(addresses: readonly string[]): PeerSource {
   return {
     name: 'a list',
     find: async (found) => {
@@ -85,29 +88,29 @@ function listOf(addresses: readonly string[]): PeerSource {
   }
 }
 
-async function junk(): Promise<void> {
+async function joinThroughJunkList(): Promise<void> {
   const members = await startMembers(1, 10)
-  const strangers = await startMembers(20, 5, { network: 'another' })
+  const otherNetworkNodes = await startMembers(20, 5, { network: 'another' })
   for (let at = 30; at < 40; at++) createServer(() => {}).listen(PORT, hostAt(at))
   const entries = [
     ...members.map((_, at) => addressAt(at + 1)),
-    ...strangers.map((_, at) => addressAt(at + 20)),
+    ...otherNetworkNodes.map((_, at) => addressAt(at + 20)),
     ...Array.from({ length: 10 }, (_, at) => addressAt(at + 30)),
     ...Array.from({ length: 15 }, (_, at) => addressAt(at + 50)),
-    ...Array.from({ length: 60 }, (_, at) => silentAt(at))
+    ...Array.from({ length: 60 }, (_, at) => blackholeAddress(at))
   ]
   for (let run = 1; run <= 20; run++) {
     const sinceMs = performance.now()
-    const node = await start({ sources: [listOf(shuffled(entries))] })
-    const first = await linkedAfter(node, 1, sinceMs)
-    const third = await linkedAfter(node, 3, sinceMs)
-    say('join_first_link_s', first, `run ${run}: first link after ${first.toFixed(2)} s`)
-    say('join_third_link_s', third, `run ${run}: third link after ${third.toFixed(2)} s`)
+    const node = await start({ sources: [staticPeerSource(shuffled(entries))] })
+    const first = await secondsUntilConnected(node, 1, sinceMs)
+    const third = await secondsUntilConnected(node, 3, sinceMs)
+    reportResult('join_first_link_s', first, `run ${run}: first link after ${first.toFixed(2)} s`)
+    reportResult('join_third_link_s', third, `run ${run}: third link after ${third.toFixed(2)} s`)
     await node.stop()
   }
 }
 
-/** Writes a peer store as a node had it so many days ago. */
+/** Writes a peer store whose entries are `daysAgo` days old. */
 async function storePeers(folder: string, addresses: readonly string[], daysAgo: number): Promise<void> {
   const store = createPeerStore(folder)
   await store.open()
@@ -120,23 +123,25 @@ async function storePeers(folder: string, addresses: readonly string[], daysAgo:
   await store.close()
 }
 
-async function month(): Promise<void> {
+async function rejoinAfterMonth(): Promise<void> {
   const members = await startMembers(1, 32)
   for (let run = 1; run <= 10; run++) {
     const folder = mkdtempSync(join(tmpdir(), 'swarm-join-'))
-    const gone = members.map((_, at) => strange(silentAt(at)))
-    await storePeers(folder, [...gone, ...members.map((p2p) => p2p.addrs()[0] ?? '')], 30)
+    const deadPeers = members.map((_, at) => withRandomPeerId(blackholeAddress(at)))
+    await storePeers(folder, [...deadPeers, ...members.map((p2p) => p2p.addrs()[0] ?? '')], 30)
     const sinceMs = performance.now()
     const node = await start({ datastore: folder })
-    const first = await linkedAfter(node, 1, sinceMs)
-    say('join_after_month_s', first, `run ${run}: first link after ${first.toFixed(2)} s`)
+    const first = await secondsUntilConnected(node, 1, sinceMs)
+    reportResult('join_after_month_s', first, `run ${run}: first link after ${first.toFixed(2)} s`)
     await node.stop()
     rmSync(folder, { recursive: true })
   }
 }
 
-/** Runs a node in a process of its own, and returns how to ask for its processor time in ms. */
-async function startApart(role: string): Promise<{ cpuMs: () => Promise<number>; addrs: string[]; end: () => void }> {
+/** Runs a node in a child process, and returns a handle that queries its CPU time in ms. */
+async function startNodeProcess(
+  role: string
+): Promise<{ cpuMs: () => Promise<number>; addrs: string[]; end: () => void }> {
   const child = fork(fileURLToPath(import.meta.url), [role])
   const [addrs] = (await once(child, 'message')) as [string[]]
   const cpuMs = async (): Promise<number> => {
@@ -146,7 +151,7 @@ async function startApart(role: string): Promise<{ cpuMs: () => Promise<number>;
   return { cpuMs, addrs, end: () => void child.kill() }
 }
 
-/** The other side of `startApart`. */
+/** The child process's side of `startNodeProcess`. */
 async function serve(p2p: P2p): Promise<void> {
   process.on('message', () => {
     const { user, system } = process.cpuUsage()
@@ -156,48 +161,63 @@ async function serve(p2p: P2p): Promise<void> {
   await once(process, 'disconnect')
 }
 
-/** Most of the bootstrap node's connections are taken by nodes that only ask for jobs, as most of those that come. */
+/**
+ * Measures the CPU cost of admitting new nodes. Most of the bootstrap node's connections are held by requester-only
+ * nodes, and the new nodes are requester-only too, as most joining nodes are.
+ */
 async function admission(): Promise<void> {
-  const apart = await startApart('admission-node')
-  const options = { sources: [listOf(apart.addrs)], numbers: { wantedConnections: 3 } }
+  const bootstrapNode = await startNodeProcess('admission-node')
+  const options = { sources: [staticPeerSource(bootstrapNode.addrs)], numbers: { wantedConnections: 3 } }
   await startMembers(2, 5, options)
   for (let at = 0; at < 33; at++) await start(options)
   await sleep(SETTLE_MS)
-  const restMs = async (): Promise<number> => {
-    const from = await apart.cpuMs()
+  const measureRoundCpuMs = async (): Promise<number> => {
+    const from = await bootstrapNode.cpuMs()
     await sleep(ADMISSION_ROUND_MS)
-    return (await apart.cpuMs()) - from
+    return (await bootstrapNode.cpuMs()) - from
   }
-  let beforeMs = await restMs()
+  let beforeMs = await measureRoundCpuMs()
   for (let round = 1; round <= 5; round++) {
     const newcomers: P2p[] = []
-    const during = restMs()
+    const pendingCpuMs = measureRoundCpuMs()
     for (let at = 0; at < 10; at++) newcomers.push(await start(options))
-    const busyMs = await during
-    const outside = newcomers.filter((node) => linksOf(node) === 0).length
-    const afterMs = await restMs()
-    const each = (busyMs - (beforeMs + afterMs) / 2) / newcomers.length
+    const busyMs = await pendingCpuMs
+    const unconnectedCount = newcomers.filter((node) => connectionCount(node) === 0).length
+    const afterMs = await measureRoundCpuMs()
+    const cpuMsPerNewcomer = (busyMs - (beforeMs + afterMs) / 2) / newcomers.length
     beforeMs = afterMs
-    say('join_door_cpu_ms', each, `round ${round}: ${each.toFixed(1)} ms of processor time for each newcomer`)
-    say('join_door_outside', outside, `round ${round}: ${outside} of ${newcomers.length} are not in`)
+    reportResult(
+      'join_door_cpu_ms',
+      cpuMsPerNewcomer,
+      `round ${round}: ${cpuMsPerNewcomer.toFixed(1)} ms of processor time for each newcomer`
+    )
+    reportResult(
+      'join_door_outside',
+      unconnectedCount,
+      `round ${round}: ${unconnectedCount} of ${newcomers.length} are not in`
+    )
   }
-  apart.end()
+  bootstrapNode.end()
 }
 
 async function idle(): Promise<void> {
   await startMembers(1, 3)
-  const nodes = [await startApart('idle-looking'), await startApart('idle-resting')] as const
+  const nodes = [await startNodeProcess('idle-looking'), await startNodeProcess('idle-resting')] as const
   await sleep(SETTLE_MS)
   for (let round = 1; round <= 5; round++) {
     const before = await Promise.all(nodes.map(({ cpuMs }) => cpuMs()))
     const sinceMs = performance.now()
     await sleep(30_000)
     const after = await Promise.all(nodes.map(({ cpuMs }) => cpuMs()))
-    const [looking = 0, resting = 0] = after.map(
+    const [searchingPct = 0, baselinePct = 0] = after.map(
       (ms, at) => ((ms - (before[at] ?? 0)) / (performance.now() - sinceMs)) * 100
     )
-    const more = looking - resting
-    say('join_idle_cpu_pct', more, `round ${round}: ${looking.toFixed(2)} % instead of ${resting.toFixed(2)} %`)
+    const overheadPct = searchingPct - baselinePct
+    reportResult(
+      'join_idle_cpu_pct',
+      overheadPct,
+      `round ${round}: ${searchingPct.toFixed(2)} % instead of ${baselinePct.toFixed(2)} %`
+    )
   }
   for (const { end } of nodes) end()
 }
@@ -205,8 +225,8 @@ async function idle(): Promise<void> {
 async function idleNode(wantedConnections: number): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-join-'))
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
-  const gone = Array.from({ length: 500 }, (_, at) => strange(silentAt(at)))
-  await storePeers(folder, gone, 1)
+  const deadPeers = Array.from({ length: 500 }, (_, at) => withRandomPeerId(blackholeAddress(at)))
+  await storePeers(folder, deadPeers, 1)
   const bootstrap = [1, 2, 3].map((at) => addressAt(at))
   await serve(await start({ datastore: folder, bootstrap, numbers: { wantedConnections } }))
 }
@@ -218,8 +238,8 @@ if (['junk', 'month', 'admission', 'idle'].includes(task)) {
   for (let at = 1; at < 70; at++) execFileSync('ip', ['address', 'add', `${hostAt(at)}/32`, 'dev', 'lo'])
 }
 const roles: Record<string, () => Promise<void>> = {
-  junk,
-  month,
+  junk: joinThroughJunkList,
+  month: rejoinAfterMonth,
   admission,
   idle,
   'admission-node': async () =>

@@ -1,11 +1,10 @@
 /**
- * What a running job notices of changes in the network between its two members, which stand behind routers. One of them
- * sends ten pings a second and 8 Mbit/s of other data to the other. That is less than relays pass on for a pair, because a
- * relay that is full drops pings too.
- *
- * - `path_cut_s`: how long no ping comes back after the direct way was cut. Data then goes over a relay.
- * - `path_upgrade_lost_pings`: pings without an answer while the members go back to the direct way.
- * - `new_address_s`: how long no ping comes back after a member's public address has changed.
+ * Measures how network changes affect a running job whose two members are behind NAT. One member sends the other ten
+ * pings a second and 8 Mbit/s of other data. That is below a relay's per-pair bandwidth limit, because a saturated
+ * relay drops pings too.
+ * - `path_cut_s`: the outage after the direct path is cut, until traffic fails over to a relay.
+ * - `path_upgrade_lost_pings`: the pings lost while the members switch back to the direct path.
+ * - `new_address_s`: the outage after a member's public address changes.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -20,18 +19,21 @@ import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet } from '../bench-testnet.ts'
 
-/** Each change of a path doubles the time for which the next one is kept, so that more rounds would only wait. */
+/** Each path change doubles the hold-down time before the next switch, so more rounds would mostly wait. */
 const ROUNDS = 3
 /** The members have this long to find their best path, and to settle after a change. */
 const SETTLE_MS = 10_000
-/** A path is kept for a while after a change, before a better one is taken. */
-const UPGRADE_MS = 120_000
-/** A silence that has not ended by then counts as this long. */
-const LONGEST_MS = 60_000
+/**
+ * The timeout for switching back to the direct path. After a change, a path is held for a while before a better one is
+ * used.
+ */
+const UPGRADE_TIMEOUT_MS = 120_000
+/** Longer outages are capped at this value. */
+const MAX_OUTAGE_MS = 60_000
 
 /**
- * Rank 0 answers pings and reads data. Rank 1 sends both, and prints the time of each ping and of its answer. The times
- * are those of the wall clock, which all processes here share.
+ * Rank 0 replies to pings and reads data. Rank 1 sends both, and prints the time of each ping and of its reply, on the
+ * wall clock that all processes here share.
  */
 const PROGRAM = `
 import os, socket, threading, time
@@ -90,124 +92,124 @@ export const bench: Bench = {
   run: async (report) => {
     const cleanup: Cleanup = []
     try {
-      const world = await startBenchTestnet({ providers: 2, cpus: 1, memoryMib: 1024, homes: { nat: 'easy' } })
-      cleanup.push(async () => await world.down())
-      const pings = await Pings.start(world, cleanup)
+      const benchNet = await startBenchTestnet({ providers: 2, cpus: 1, memoryMib: 1024, homes: { nat: 'easy' } })
+      cleanup.push(async () => await benchNet.down())
+      const pings = await Pings.start(benchNet, cleanup)
       report('the job is running')
-      return await changes(world, pings, report)
+      return await measureChanges(benchNet, pings, report)
     } finally {
       await runCleanup(cleanup)
     }
   }
 }
 
-async function changes(
+async function measureChanges(
   { testnet, providers, events }: BenchTestnet,
   pings: Pings,
   report: (line: string) => void
 ): Promise<Record<string, number[]>> {
   const [a, b] = providers as [NodePlan, NodePlan]
-  const taken = { path_cut_s: [] as number[], path_upgrade_lost_pings: [] as number[], new_address_s: [] as number[] }
+  const runs = { path_cut_s: [] as number[], path_upgrade_lost_pings: [] as number[], new_address_s: [] as number[] }
   await sleep(SETTLE_MS)
   for (let round = 1; round <= ROUNDS; round++) {
-    const cut = await pings.silenceAfter(async () => await testnet.setDirect(a, b, false))
-    const lost = await pings.lostAfter(async () => {
+    const failoverS = await pings.outageAfter(async () => await testnet.setDirect(a, b, false))
+    const lostPings = await pings.lostAfter(async () => {
       await testnet.setDirect(a, b, true)
-      await events.until('the direct way', pings.job, areDirect, UPGRADE_MS)
+      await events.until('the direct way', pings.job, areDirect, UPGRADE_TIMEOUT_MS)
     })
-    const moved = await pings.silenceAfter(async () => await testnet.changeAddress(a))
+    const addressChangeS = await pings.outageAfter(async () => await testnet.changeAddress(a))
     await sleep(SETTLE_MS)
     report(
-      `round ${round} of ${ROUNDS}: failover to relay ${cut} s, ${lost} pings lost on return to the direct path, address change ${moved} s`
+      `round ${round} of ${ROUNDS}: failover to relay ${failoverS} s, ${lostPings} pings lost on return to the direct path, address change ${addressChangeS} s`
     )
-    taken.path_cut_s.push(cut)
-    taken.path_upgrade_lost_pings.push(lost)
-    taken.new_address_s.push(moved)
+    runs.path_cut_s.push(failoverS)
+    runs.path_upgrade_lost_pings.push(lostPings)
+    runs.new_address_s.push(addressChangeS)
   }
-  return taken
+  return runs
 }
 
-/** Whether both members said last that they reach the other one without a relay. */
+/** Whether both members last reported a direct path, with no relay. */
 function areDirect(events: readonly LogEvent[]): true | undefined {
   const kinds = new Map(events.filter(({ event }) => event === 'network:path').map(({ peer, kind }) => [peer, kind]))
   return kinds.size === 2 && ![...kinds.values()].includes('relay') ? true : undefined
 }
 
-/** The pings of the running job. Times are seconds of the wall clock. */
+/** Tracks the running job's pings. Times are wall-clock seconds. */
 class Pings {
   /** The job's id. */
   job = ''
   #sent: number[] = []
-  /** When each answered ping was sent, and when its answer came. */
-  #answers: Array<{ sent: number; at: number }> = []
+  /** When each answered ping was sent, and when its reply arrived. */
+  #replies: Array<{ sent: number; at: number }> = []
 
-  /** Starts the job, and resolves with the first answer. */
-  static async start(world: BenchTestnet, cleanup: Cleanup): Promise<Pings> {
+  /** Starts the job, and resolves after the first reply. */
+  static async start(benchNet: BenchTestnet, cleanup: Cleanup): Promise<Pings> {
     const pings = new Pings()
-    const dir = join(world.folder, 'program')
+    const dir = join(benchNet.folder, 'program')
     mkdirSync(dir)
     writeFileSync(join(dir, 'main.py'), PROGRAM)
     const flags = ['--nodes', '2', '--per-node', '--cpus', '1', '--memory', '512MB', '-y']
-    const files = ['--output', join(world.folder, 'results'), '--working-dir', dir]
+    const files = ['--output', join(benchNet.folder, 'results'), '--working-dir', dir]
     const argv = [process.execPath, cliMain, 'run', ...flags, ...files, '--', 'python', 'main.py']
-    const [file = '', ...args] = inNamespace(world.requester.namespace, argv)
-    const env = testnetEnvironment(world.requester.env)
+    const [file = '', ...args] = inNamespace(benchNet.requester.namespace, argv)
+    const env = testnetEnvironment(benchNet.requester.env)
     const job = spawn(file, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
-    cleanup.push(async () => await end(job))
-    const last: string[] = []
-    const answered = Promise.withResolvers<void>()
+    cleanup.push(async () => await interruptJob(job))
+    const recentLines: string[] = []
+    const firstReply = Promise.withResolvers<void>()
     for (const input of [job.stdout, job.stderr]) {
       createInterface({ input }).on('line', (line) => {
-        last.push(line)
-        last.splice(0, last.length - 10)
+        recentLines.push(line)
+        recentLines.splice(0, recentLines.length - 10)
         pings.job ||= /^job (j-[0-9a-f]+)$/.exec(line)?.[1] ?? ''
-        if (pings.#take(line.replace(/^\[\S+\] +/, ''))) answered.resolve()
+        if (pings.#parseLine(line.replace(/^\[\S+\] +/, ''))) firstReply.resolve()
       })
     }
-    job.once('exit', () => answered.reject(new Error(`the job ended early:\n${last.join('\n')}`)))
-    await answered.promise
+    job.once('exit', () => firstReply.reject(new Error(`the job ended early:\n${recentLines.join('\n')}`)))
+    await firstReply.promise
     return pings
   }
 
-  /** Makes a change, and resolves with the longest time without an answer in the time after it. */
-  async silenceAfter(change: () => Promise<unknown>): Promise<number> {
+  /** Applies a change, and resolves with the longest gap between replies after it, in seconds. */
+  async outageAfter(change: () => Promise<unknown>): Promise<number> {
     const from = Date.now() / 1000
     await change()
     await sleep(SETTLE_MS)
-    while ((Date.now() / 1000 - this.#lastAnswerAt()) * 1000 > SETTLE_MS / 2) {
-      if ((Date.now() / 1000 - from) * 1000 > LONGEST_MS) return LONGEST_MS / 1000
+    while ((Date.now() / 1000 - this.#lastReplyAt()) * 1000 > SETTLE_MS / 2) {
+      if ((Date.now() / 1000 - from) * 1000 > MAX_OUTAGE_MS) return MAX_OUTAGE_MS / 1000
       await sleep(100)
     }
-    const times = [from, ...this.#answers.map(({ at }) => at).filter((at) => at > from)]
+    const times = [from, ...this.#replies.map(({ at }) => at).filter((at) => at > from)]
     return Number(Math.max(...times.map((at, index) => at - (times[index - 1] ?? at))).toFixed(2))
   }
 
-  /** Makes a change, and resolves with the number of later pings that had no answer. */
+  /** Applies a change, and resolves with the number of pings lost after it. */
   async lostAfter(change: () => Promise<unknown>): Promise<number> {
     const from = Date.now() / 1000
     await change()
     await sleep(SETTLE_MS)
-    // The last ones may still be answered.
+    // Exclude the most recent pings, whose replies may still be in flight.
     const until = Date.now() / 1000 - 2
     const within = (at: number): boolean => at > from && at < until
-    return this.#sent.filter(within).length - this.#answers.filter(({ sent }) => within(sent)).length
+    return this.#sent.filter(within).length - this.#replies.filter(({ sent }) => within(sent)).length
   }
 
-  #lastAnswerAt(): number {
-    return this.#answers.at(-1)?.at ?? 0
+  #lastReplyAt(): number {
+    return this.#replies.at(-1)?.at ?? 0
   }
 
-  /** Reads a line of the job's log. Returns whether it was an answer. */
-  #take(line: string): boolean {
+  /** Parses a line of the job's log. Returns whether it reports a reply. */
+  #parseLine(line: string): boolean {
     const [kind, first, second] = line.split(' ')
     if (kind === 'ping') this.#sent.push(Number(first))
-    if (kind === 'answer') this.#answers.push({ sent: Number(first), at: Number(second) })
+    if (kind === 'answer') this.#replies.push({ sent: Number(first), at: Number(second) })
     return kind === 'answer'
   }
 }
 
 /** Ends the job as Ctrl+C does. */
-async function end(job: ChildProcess): Promise<void> {
+async function interruptJob(job: ChildProcess): Promise<void> {
   if (job.exitCode !== null || job.signalCode !== null) return
   const ended = once(job, 'exit')
   const kill = setTimeout(() => job.kill('SIGKILL'), 20_000)

@@ -1,6 +1,6 @@
 /**
- * A process at one end of a measured connection: a node, the program behind it, or its user. It gets one `PortRequest` at a time
- * over IPC, and answers with a `PortReply`.
+ * A process at one end of a measured connection: a node, the server program behind a forwarded port, or its client. It
+ * receives one `PortRequest` at a time over IPC, and responds with a `PortReply`.
  */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
@@ -15,23 +15,23 @@ import type { Access } from '../../../node/files/transfer/access.ts'
 import { type ServerOptions, TransferServer } from '../../../node/files/transfer/server.ts'
 
 const JOB = 'j-0123456789abcdef'
-const PIECE = Buffer.alloc(64 * 1024)
-/** Where a node listens that has a machine of its own. */
+const ZERO_CHUNK = Buffer.alloc(64 * 1024)
+/** The listen port of a node that has its own host. */
 const PORT = 41641
 
 /** A request to an endpoint. */
 export type PortRequest =
   /** Starts a node at this address. The reply has its `self` and `addrs`. */
   | { do: 'start'; network: string; address: string }
-  /** Serves ports, and `bytes` over each plain stream. */
+  /** Acts as a provider: serves port forwarding, and sends `bytes` bytes on each plain libp2p stream. */
   | { do: 'provide'; bytes: number }
   /** Forwards a port of this machine to `port` of the provider's machine. The reply has the `port` to connect to. */
   | { do: 'forward'; provider: string; addrs: string[]; port: number }
-  /** Reads what comes over a plain stream. The reply has the time in `ms`. */
+  /** Reads a plain libp2p stream to its end. The reply has the time in `ms`. */
   | { do: 'readStream'; provider: string }
-  /** Starts a program that sends `bytes` to everyone who connects. The reply has its `port`. */
+  /** Starts a TCP server that sends `bytes` bytes to each client. The reply has its `port`. */
   | { do: 'program'; bytes: number }
-  /** Reads what comes over a port of this machine. The reply has the time in `ms`. */
+  /** Reads from a local port until the connection ends. The reply has the time in `ms`. */
   | { do: 'readPort'; port: number; bytes: number }
 
 /** The reply of an endpoint. */
@@ -48,9 +48,9 @@ let node: Awaited<ReturnType<typeof createP2p>>
 async function start({ network, address }: PortRequest & { do: 'start' }): Promise<PortReply> {
   const isLocal = address === '127.0.0.1'
   const listen = [`/ip4/${address}/tcp/${isLocal ? 0 : PORT}`]
-  // A public address counts only once somebody else has confirmed it, or if it is announced.
-  const place = isLocal ? { profile: 'testnet' as const } : { profile: 'public' as const, announce: listen }
-  node = await createP2p({ network, identity: createIdentity(), listen, mdns: false, ...place })
+  // A node uses a public address only if a peer has confirmed it, or if it is set in `announce`.
+  const addressOptions = isLocal ? { profile: 'testnet' as const } : { profile: 'public' as const, announce: listen }
+  node = await createP2p({ network, identity: createIdentity(), listen, mdns: false, ...addressOptions })
   await node.start()
   return { self: node.self, addrs: node.addrs() }
 }
@@ -66,7 +66,7 @@ function provide(bytes: number): PortReply {
   const server = new TransferServer(options)
   node.handleStream(async (stream, from) => await server.serve(stream, from))
   node.handleBlobStream(async (stream) => {
-    for (let left = bytes; left > 0; left -= PIECE.length) await sendAll(stream, PIECE)
+    for (let bytesLeft = bytes; bytesLeft > 0; bytesLeft -= ZERO_CHUNK.length) await sendAll(stream, ZERO_CHUNK)
     await stream.close()
   })
   return {}
@@ -88,11 +88,11 @@ async function readStream(provider: string): Promise<PortReply> {
 
 async function startProgram(bytes: number): Promise<PortReply> {
   const server = createServer((socket) => {
-    let left = bytes
+    let bytesLeft = bytes
     const push = (): void => {
-      while (left > 0) {
-        left -= PIECE.length
-        if (!socket.write(PIECE)) return void socket.once('drain', push)
+      while (bytesLeft > 0) {
+        bytesLeft -= ZERO_CHUNK.length
+        if (!socket.write(ZERO_CHUNK)) return void socket.once('drain', push)
       }
       socket.end()
     }
@@ -106,33 +106,33 @@ async function readPort(port: number, expected: number): Promise<PortReply> {
   const startMs = performance.now()
   const socket = connect(port, '127.0.0.1')
   let bytes = 0
-  socket.on('data', (piece) => (bytes += piece.length))
+  socket.on('data', (chunk) => (bytes += chunk.length))
   await once(socket, 'end')
   if (bytes !== expected) throw new Error(`received ${bytes} of ${expected} bytes`)
   return { ms: performance.now() - startMs }
 }
 
-async function handleRequest(order: PortRequest): Promise<PortReply> {
-  switch (order.do) {
+async function handleRequest(request: PortRequest): Promise<PortReply> {
+  switch (request.do) {
     case 'start':
-      return await start(order)
+      return await start(request)
     case 'provide':
-      return provide(order.bytes)
+      return provide(request.bytes)
     case 'forward':
-      return await forward(order)
+      return await forward(request)
     case 'readStream':
-      return await readStream(order.provider)
+      return await readStream(request.provider)
     case 'program':
-      return await startProgram(order.bytes)
+      return await startProgram(request.bytes)
     case 'readPort':
-      return await readPort(order.port, order.bytes)
+      return await readPort(request.port, request.bytes)
   }
 }
 
 if (import.meta.main) {
   process.on('disconnect', () => process.exit(0))
-  process.on('message', (order: PortRequest) => {
-    void handleRequest(order)
+  process.on('message', (request: PortRequest) => {
+    void handleRequest(request)
       .catch((error: Error): PortReply => ({ error: error.message }))
       .then((reply) => process.send?.(reply))
   })

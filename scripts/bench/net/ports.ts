@@ -1,29 +1,30 @@
 /**
- * What a forwarded port carries, over what a plain libp2p stream between the same two nodes carries on a line as homes have it.
- * Both nodes, the program in the job and its user are processes of their own. The two ways take turns.
+ * The throughput of a forwarded port, divided by that of a plain libp2p stream between the same two nodes, on a link
+ * with typical home bandwidth. Both nodes, the job's program and its client are separate processes. The two transports
+ * are measured alternately.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { createHomes } from '../../../testnet/local/homes.ts'
-import type { Place } from '../../../testnet/local/network.ts'
+import type { NetworkHost } from '../../../testnet/local/network.ts'
 import { inNamespace } from '../../../testnet/local/process.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import type { PortReply, PortRequest } from './port-endpoint.ts'
 
 const BYTES = 32 * 2 ** 20
 const ROUNDS = 9
-const LINE_MBITS = 100
+const LINK_MBITS = 100
 const ENDPOINT = fileURLToPath(new URL('./port-endpoint.ts', import.meta.url))
 
-/** A machine, with its address and how to start a program there. */
+/** A host's address, and a function that wraps a command so that it runs on that host. */
 interface Host {
   address: string
   inside: (argv: string[]) => string[]
 }
 
-async function ask(child: ChildProcess, request: PortRequest): Promise<PortReply> {
+async function sendRequest(child: ChildProcess, request: PortRequest): Promise<PortReply> {
   child.send(request)
   const [reply] = (await once(child, 'message')) as [PortReply]
   if (reply.error !== undefined) throw new Error(`${request.do}: ${reply.error}`)
@@ -37,27 +38,27 @@ function startEndpoint({ inside }: Host, cleanup: Cleanup): ChildProcess {
   return child
 }
 
-/** The throughput of a port, over that of a stream, once for each round. */
+/** The port's throughput divided by the stream's, for each round. */
 async function compare(
-  [there, here]: [Host, Host],
+  [providerHost, requesterHost]: [Host, Host],
   report: (line: string) => void,
   cleanup: Cleanup
 ): Promise<number[]> {
-  const provider = startEndpoint(there, cleanup)
-  const program = startEndpoint(there, cleanup)
-  const requester = startEndpoint(here, cleanup)
-  const user = startEndpoint(here, cleanup)
+  const provider = startEndpoint(providerHost, cleanup)
+  const program = startEndpoint(providerHost, cleanup)
+  const requester = startEndpoint(requesterHost, cleanup)
+  const client = startEndpoint(requesterHost, cleanup)
   const network = `bench-${process.pid}`
-  const { self = '', addrs = [] } = await ask(provider, { do: 'start', network, address: there.address })
-  await ask(requester, { do: 'start', network, address: here.address })
-  await ask(provider, { do: 'provide', bytes: BYTES })
-  const { port: to = 0 } = await ask(program, { do: 'program', bytes: BYTES })
-  const { port = 0 } = await ask(requester, { do: 'forward', provider: self, addrs, port: to })
+  const { self = '', addrs = [] } = await sendRequest(provider, { do: 'start', network, address: providerHost.address })
+  await sendRequest(requester, { do: 'start', network, address: requesterHost.address })
+  await sendRequest(provider, { do: 'provide', bytes: BYTES })
+  const { port: programPort = 0 } = await sendRequest(program, { do: 'program', bytes: BYTES })
+  const { port = 0 } = await sendRequest(requester, { do: 'forward', provider: self, addrs, port: programPort })
   const ratios: number[] = []
   for (let round = 0; round <= ROUNDS; round++) {
-    const { ms: streamMs = NaN } = await ask(requester, { do: 'readStream', provider: self })
-    const { ms: portMs = NaN } = await ask(user, { do: 'readPort', port, bytes: BYTES })
-    // The first round compiles the code.
+    const { ms: streamMs = NaN } = await sendRequest(requester, { do: 'readStream', provider: self })
+    const { ms: portMs = NaN } = await sendRequest(client, { do: 'readPort', port, bytes: BYTES })
+    // The first round is a JIT warm-up.
     if (round === 0) continue
     ratios.push(streamMs / portMs)
     const mib = (ms: number): string => `${Math.round(BYTES / 2 ** 20 / (ms / 1000))} MiB/s`
@@ -72,14 +73,14 @@ export const bench: Bench = {
   async run(report) {
     const cleanup: Cleanup = []
     try {
-      const network = await createHomes({ homes: [], publicNodes: 2, rateMbits: LINE_MBITS })
+      const network = await createHomes({ homes: [], publicNodes: 2, rateMbits: LINK_MBITS })
       cleanup.push(() => network.remove())
-      const hostOf = ({ namespace, address }: Place): Host => ({
+      const hostOf = ({ namespace, address }: NetworkHost): Host => ({
         address,
         inside: (argv) => inNamespace(namespace, argv)
       })
-      const [there, here] = network.publicNodes as [Place, Place]
-      return { port_over_stream_line: await compare([hostOf(there), hostOf(here)], report, cleanup) }
+      const [providerHost, requesterHost] = network.publicNodes as [NetworkHost, NetworkHost]
+      return { port_over_stream_line: await compare([hostOf(providerHost), hostOf(requesterHost)], report, cleanup) }
     } finally {
       await runCleanup(cleanup)
     }

@@ -1,4 +1,7 @@
-/** `prompt_ms`: from `swarm job exec JOB` in a terminal to the prompt of a shell in the running job. */
+/**
+ * `prompt_ms`: the time from running `swarm job exec JOB` in a terminal until a shell prompt appears in the running
+ * job.
+ */
 import { spawn } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,21 +15,21 @@ const ROUNDS = 9
 /** How long to wait for an idle machine before each round. */
 const IDLE_WAIT_MS = 3000
 
-/** Runs a command in a terminal, whose keys and screen are standard input and output. */
-const TERMINAL = 'import pty, sys; pty.spawn(sys.argv[1:])'
-const PROMPT_LIMIT_MS = 30_000
+/** Python code that runs a command in a pseudo-terminal connected to stdin and stdout. */
+const PTY_SCRIPT = 'import pty, sys; pty.spawn(sys.argv[1:])'
+const PROMPT_TIMEOUT_MS = 30_000
 
 /** Runs a command in a terminal until a prompt appears there. */
-async function prompt(command: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
-  const signal = AbortSignal.timeout(PROMPT_LIMIT_MS)
-  const child = spawn('python3', ['-c', TERMINAL, ...command], { env, stdio: ['pipe', 'pipe', 'inherit'], signal })
+async function runUntilPrompt(command: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
+  const signal = AbortSignal.timeout(PROMPT_TIMEOUT_MS)
+  const child = spawn('python3', ['-c', PTY_SCRIPT, ...command], { env, stdio: ['pipe', 'pipe', 'inherit'], signal })
   child.on('error', () => {})
-  let seen = ''
+  let output = ''
   for await (const text of child.stdout.setEncoding('utf8')) {
-    seen += String(text)
-    if (seen.includes('$ ')) return void child.kill()
+    output += String(text)
+    if (output.includes('$ ')) return void child.kill()
   }
-  throw new Error(`no shell prompt; output: ${seen}`)
+  throw new Error(`no shell prompt; output: ${output}`)
 }
 
 export const bench: Bench = {
@@ -36,26 +39,28 @@ export const bench: Bench = {
     return (await whyNot()) || undefined
   },
   run: async (report) => {
-    const world = await startBenchTestnet({ providers: 1, cpus: 2, memoryMib: 1024 })
+    const benchNet = await startBenchTestnet({ providers: 1, cpus: 2, memoryMib: 1024 })
     try {
-      const dir = join(world.folder, 'program')
+      const dir = join(benchNet.folder, 'program')
       mkdirSync(dir)
-      const job = await submit(world, { nodes: 1, ray: 'none', dir, command: ['sleep', '1000'] })
-      await world.events.until('the program', job, (events) => events.find(({ event }) => event === 'program:running'))
-      const env = testnetEnvironment(world.requester.env)
+      const job = await submit(benchNet, { nodes: 1, ray: 'none', dir, command: ['sleep', '1000'] })
+      await benchNet.events.until('the program', job, (events) =>
+        events.find(({ event }) => event === 'program:running')
+      )
+      const env = testnetEnvironment(benchNet.requester.env)
       const runs: number[] = []
       for (let round = 0; round <= ROUNDS; round++) {
-        await waitUntilIdle(world, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
+        await waitUntilIdle(benchNet, AbortSignal.timeout(IDLE_WAIT_MS)).catch(() => {})
         const startMs = performance.now()
-        await prompt([process.execPath, cliMain, 'job', 'exec', job], env)
+        await runUntilPrompt([process.execPath, cliMain, 'job', 'exec', job], env)
         const ms = performance.now() - startMs
         report(`${round === 0 ? 'warm-up' : `run ${round} of ${ROUNDS}`}: ${ms.toFixed(0)} ms`)
-        // The first one compiles the code.
+        // The first round is a warm-up that compiles the code.
         if (round > 0) runs.push(ms)
       }
       return { prompt_ms: runs }
     } finally {
-      await world.down()
+      await benchNet.down()
     }
   }
 }

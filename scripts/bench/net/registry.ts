@@ -1,7 +1,10 @@
-/** Benches of `npm run bench:net`: getting into a network, jobs between homes, and the paths between their members. */
+/**
+ * The benchmarks that `npm run bench:net` runs: joining a network, jobs behind NAT, and the network paths between
+ * members.
+ */
 import type { Entry } from '../bench.ts'
 
-/** The benches in the order in which they run. Each is a file that exports `bench`. */
+/** In run order. Each entry loads its benchmark lazily. */
 export const NET_BENCHES: Entry[] = [
   { names: ['join_first_link_s', 'join_third_link_s'], load: async () => (await import('./join.ts')).junkBench },
   { names: ['join_after_month_s'], load: async () => (await import('./join.ts')).monthBench },

@@ -1,11 +1,11 @@
 /**
- * `path_rules_over_plain`: TCP throughput of a tunnel whose datagrams nftables sends on the chosen path, divided by that of
- * one which WireGuard sends by itself. Both use the same line of 50 Mbit/s and are measured in turns.
+ * `path_rules_over_plain`: the TCP throughput of a tunnel whose datagrams nftables redirects to the selected path,
+ * divided by that of a plain WireGuard tunnel. Both use the same 50 Mbit/s link, and are measured alternately.
  */
 import { tempFolder, whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { createHomes } from '../../../testnet/local/homes.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
-import { compareWays, type Hosts, jobWay } from '../job/mesh.ts'
+import { comparePaths, type Hosts, openJobPath } from '../job/mesh.ts'
 
 const RUNS = 10
 const RATE_MBITS = 50
@@ -24,9 +24,9 @@ export const bench: Bench = {
         path: (index) => `/run/netns/${network.publicNodes[index]?.namespace}`,
         address: (index) => network.publicNodes[index]?.address ?? ''
       }
-      const switched = await jobWay(hosts, { folder, listenPort: 51820, hasPathRules: true }, cleanup)
-      const plain = await jobWay(hosts, { folder, listenPort: 51821 }, cleanup)
-      return { path_rules_over_plain: await compareWays(switched, plain, RUNS, report) }
+      const withRules = await openJobPath(hosts, { folder, listenPort: 51820, hasPathRules: true }, cleanup)
+      const withoutRules = await openJobPath(hosts, { folder, listenPort: 51821 }, cleanup)
+      return { path_rules_over_plain: await comparePaths(withRules, withoutRules, RUNS, report) }
     } finally {
       await runCleanup(cleanup)
     }

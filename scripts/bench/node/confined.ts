@@ -1,4 +1,7 @@
-/** What confinement costs. A confined provider and one that keeps root run side by side, and take turns at jobs. */
+/**
+ * Measures the overhead of confinement (a node that drops root privileges). A confined provider and one that keeps root
+ * run side by side, and get jobs alternately.
+ */
 import { mkdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
@@ -13,10 +16,10 @@ import { type Bench, medianInterval } from '../bench.ts'
 import { tempFolders } from '../node-process.ts'
 
 const PAIRS = 12
-/** A node returns the memory of its start within this time. */
+/** A node frees its startup memory within this time. */
 const SETTLE_MS = 60_000
 const SAMPLES = 5
-/** A person's pause, in which the node prepares for its next job. */
+/** Simulates a user's pause between commands, during which the node prepares for its next job. */
 const PAUSE_MS = 2000
 const TIMEOUT_MS = 120_000
 const PROGRAM = ['python', '-c', 'import time; print("at", time.time_ns() // 10**6)']
@@ -28,7 +31,7 @@ export const bench: Bench = {
     { name: 'confined_idle_more_mib', unit: 'MiB', goal: 60, better: 'less' },
     // Another node submits the job.
     { name: 'confined_start_over_root', unit: 'ratio', goal: 1.05, better: 'less' },
-    // The provider's owner submits it, so the command also has to grant directories.
+    // The provider's owner submits the job, so the command must also grant the node access to directories.
     { name: 'confined_own_start_over_root', unit: 'ratio', goal: 1.05, better: 'less' }
   ],
   missing: async () => (await whyNot()) || undefined,
@@ -48,7 +51,7 @@ export const bench: Bench = {
       env: (index) => ({ SWARM_CONFINE: String(index === 1) })
     })
     cleanup.defer(() => testnet.down())
-    // The first start after a change of the code compiles it, which takes more memory.
+    // Restart the nodes, because the first start after a code change compiles the code, which uses more memory.
     for (const node of testnet.nodes) await testnet.stop(node)
     const peers: string[] = []
     for (const node of testnet.nodes) peers.push((await testnet.start(node)).peer)
@@ -56,56 +59,63 @@ export const bench: Bench = {
     const confined = testnet.node(1)
     const requester = testnet.node(2)
     await waitForProviders(testnet, [requester], TIMEOUT_MS)
-    const job = (from: NodePlan, to: NodePlan) => () => startMs(from, peers[to.index] ?? '', cwd)
+    const job = (from: NodePlan, to: NodePlan) => () => timeJobStartMs(from, peers[to.index] ?? '', cwd)
     return {
-      confined_idle_more_mib: await moreMib(testnet.pid(root), testnet.pid(confined), report),
-      confined_start_over_root: await ratios(job(requester, root), job(requester, confined), report),
-      confined_own_start_over_root: await ratios(job(root, root), job(confined, confined), report)
+      confined_idle_more_mib: await extraMemoryMib(testnet.pid(root), testnet.pid(confined), report),
+      confined_start_over_root: await measureStartRatios(job(requester, root), job(requester, confined), report),
+      confined_own_start_over_root: await measureStartRatios(job(root, root), job(confined, confined), report)
     }
   }
 }
 
-async function moreMib(root: number, confined: number, report: Report): Promise<number[]> {
+async function extraMemoryMib(root: number, confined: number, report: Report): Promise<number[]> {
   await sleep(SETTLE_MS)
-  const more: number[] = []
+  const differencesMib: number[] = []
   for (let sample = 0; sample < SAMPLES; sample++) {
     await sleep(PAUSE_MS)
     const rootMib = treeMib(root)
     const confinedMib = treeMib(confined)
     report(`root ${rootMib.toFixed(1)} MiB, confined ${confinedMib.toFixed(1)} MiB`)
-    more.push(confinedMib - rootMib)
+    differencesMib.push(confinedMib - rootMib)
   }
-  return more
+  return differencesMib
 }
 
-/** The resident memory of a process and its descendants. Pages that they share, such as Node.js itself, count for each. */
+/**
+ * The resident memory of a process and its descendants. Shared pages, such as the Node.js binary, count once per
+ * process.
+ */
 function treeMib(pid: number): number {
-  const own = Number(/^VmRSS:\s+(\d+)/m.exec(readText(`/proc/${pid}/status`))?.[1] ?? 0) / 1024
-  return childrenOf(pid).reduce((sum, child) => sum + treeMib(child.pid), own)
+  const selfMib = Number(/^VmRSS:\s+(\d+)/m.exec(readText(`/proc/${pid}/status`))?.[1] ?? 0) / 1024
+  return childrenOf(pid).reduce((sum, child) => sum + treeMib(child.pid), selfMib)
 }
 
-async function ratios(root: () => Promise<number>, confined: () => Promise<number>, report: Report): Promise<number[]> {
-  const found: number[] = []
+async function measureStartRatios(
+  root: () => Promise<number>,
+  confined: () => Promise<number>,
+  report: Report
+): Promise<number[]> {
+  const startRatios: number[] = []
   // The first pair warms up.
   for (let pair = 0; pair <= PAIRS; pair++) {
     const [rootMs = NaN, confinedMs = NaN] =
       pair % 2 === 0 ? [await root(), await confined()] : [await confined(), await root()].reverse()
     report(`root ${rootMs} ms, confined ${confinedMs} ms`)
-    if (pair > 0) found.push(confinedMs / rootMs)
+    if (pair > 0) startRatios.push(confinedMs / rootMs)
   }
-  const [low, high] = medianInterval(found)
+  const [low, high] = medianInterval(startRatios)
   report(`95 % interval: ${low.toFixed(2)} to ${high.toFixed(2)}`)
-  return found
+  return startRatios
 }
 
-/** From typing `swarm run` to the program's first statement. */
-async function startMs(from: NodePlan, provider: string, cwd: string): Promise<number> {
+/** The time from launching `swarm run` to the program's first statement. */
+async function timeJobStartMs(from: NodePlan, provider: string, cwd: string): Promise<number> {
   await sleep(PAUSE_MS)
   const args = ['run', '-y', '--only', provider, '--wait', '1m', '--', ...PROGRAM]
   const options = { cwd, env: testnetEnvironment(from.env), extendEnv: false, timeout: TIMEOUT_MS }
-  const typedAt = Date.now()
+  const launchedAt = Date.now()
   const { stdout } = await execa(SWARM, args, { ...options, stdin: 'ignore' })
   const startedAt = /\bat (\d+)$/m.exec(stdout)?.[1]
   if (startedAt === undefined) throw new Error(`the script printed: ${stdout}`)
-  return Number(startedAt) - typedAt
+  return Number(startedAt) - launchedAt
 }

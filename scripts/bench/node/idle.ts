@@ -1,22 +1,22 @@
 /** `idle_rss_mib`, `idle_cpu_pct`: memory and CPU time of an idle node with 20 peers, each in a process of its own. */
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { answer, apiClient } from '../../../node/app/http/client.ts'
+import { responseJson, apiClient } from '../../../node/app/http/client.ts'
 import { socketPath } from '../../../node/app/http/socket.ts'
 import type { Bench } from '../bench.ts'
 import { type NodeProcess, tempFolders, startNode } from '../node-process.ts'
 
 const PEERS = 20
-/** So long the peers have to fill their routing tables before anything is measured. */
+/** The time for the peers to fill their routing tables before measuring starts. */
 const SETTLE_MS = 60_000
-/** Four minutes have pings, repairs of the advert, and a collection of garbage. */
+/** Four minutes in total, enough to include pings, republishing of the node's advert, and a garbage collection. */
 const WINDOWS = 24
 const WINDOW_MS = 10_000
-const JOIN_MS = 120_000
+const JOIN_TIMEOUT_MS = 120_000
 /** Linux counts CPU time of processes in hundredths of a second (USER_HZ) on every architecture that Node runs on. */
 const TICKS_PER_SECOND = 100
 
-/** What a process has taken of the cores since it began. */
+/** A process's total CPU time since it started. */
 export function cpuMs(pid: number): number {
   return usage(pid).cpuMs
 }
@@ -32,11 +32,11 @@ function usage(pid: number): { rssMib: number; cpuMs: number } {
 
 /** Resolves once a node is connected to the one with this id. */
 async function untilConnected(dataDir: string, id: string): Promise<void> {
-  const deadline = performance.now() + JOIN_MS
+  const deadline = performance.now() + JOIN_TIMEOUT_MS
   for (;;) {
-    const { peers } = await answer(apiClient(socketPath(dataDir)).peers.$get({ query: {} }))
+    const { peers } = await responseJson(apiClient(socketPath(dataDir)).peers.$get({ query: {} }))
     if (peers.some(({ peer }) => peer === id)) return
-    if (performance.now() > deadline) throw new Error(`a peer did not connect in ${JOIN_MS / 1000} s`)
+    if (performance.now() > deadline) throw new Error(`a peer did not connect in ${JOIN_TIMEOUT_MS / 1000} s`)
     await sleep(500)
   }
 }
@@ -51,13 +51,14 @@ export const bench: Bench = {
     const { folder, remove } = tempFolders()
     const nodes: NodeProcess[] = []
     try {
-      // The first start after a change of the code strips types, and what it loads for that stays in memory: 6 MiB.
+      // Start the node once in advance. The first start after a code change strips types, and the type stripper stays
+      // in memory (6 MiB).
       const first = await startNode({ dataDir: folder('measured') })
-      const { peer, addrs } = await answer(apiClient(socketPath(folder('measured'))).status.$get())
+      const { peer, addrs } = await responseJson(apiClient(socketPath(folder('measured'))).status.$get())
       await first.stop()
       const [address = ''] = addrs
       const listen = address.replace(/\/p2p\/.*/, '')
-      // Nobody asks it anything: its first answer makes it load the API.
+      // Send this node no API requests, because the first one would make it load the API code.
       const measured = await startNode({ dataDir: folder('measured'), flags: ['--listen', listen] })
       nodes.push(measured)
       for (let at = 1; at <= PEERS; at++) {
@@ -73,18 +74,21 @@ export const bench: Bench = {
   }
 }
 
-/** Takes the memory at the end of each window, and the processor time of all of them: a median would leave out rare work. */
+/**
+ * Samples memory at the end of each window. CPU usage is averaged over all windows, because a median would omit
+ * infrequent work.
+ */
 async function measure(pid: number, report: (line: string) => void): Promise<Record<string, number[]>> {
   await sleep(SETTLE_MS)
   const rss: number[] = []
-  const before = cpuMs(pid)
+  const startCpuMs = cpuMs(pid)
   const started = performance.now()
   let pct = 0
   for (let window = 1; window <= WINDOWS; window++) {
     await sleep(WINDOW_MS)
     const now = usage(pid)
     rss.push(now.rssMib)
-    pct = ((now.cpuMs - before) / (performance.now() - started)) * 100
+    pct = ((now.cpuMs - startCpuMs) / (performance.now() - started)) * 100
     report(`window ${window} of ${WINDOWS}: ${now.rssMib.toFixed(1)} MiB, ${pct.toFixed(2)} % so far`)
   }
   return { idle_rss_mib: rss, idle_cpu_pct: [pct] }

@@ -1,7 +1,7 @@
 /**
- * `jobs_turn_ms`: the most processor time that one iteration of a node's event loop takes while it keeps and lists the
- * jobs of ten busy years. Nobody else is answered meanwhile. The runs are: a search through all jobs, a list as release
- * 0.1.0 had it, and a snapshot of a state with hundreds of jobs that are alive.
+ * `jobs_turn_ms`: the longest event loop iteration, in CPU time, while a node stores and lists ten busy years of jobs.
+ * The node serves no other requests during an iteration. The runs are: a search through all jobs, an unfiltered list
+ * request as in release 0.1.0, and a snapshot of a state with hundreds of active jobs.
  */
 import { jobRoutes } from '../../../node/app/http/routes/jobs.ts'
 import type { ApiContext } from '../../../node/app/http/context.ts'
@@ -17,18 +17,18 @@ import { tempFolders } from '../node-process.ts'
 import { watchEventLoop } from './receipts.ts'
 
 const JOBS = 200_000
-const PER_BATCH = 200
-const ALIVE = 500
+const JOBS_PER_BATCH = 200
+const ACTIVE_JOBS = 500
 const MINUTE_MS = 60_000
 
 const initial = createPeer({ self: 'me', hash: sha256, commitDigest: () => '' }).initial()
 
-/** A job every minute, the last one now. */
-async function fill(history: History): Promise<void> {
+/** Fills the history with one job per minute, up to the present. */
+async function fillHistory(history: History): Promise<void> {
   const jobs = manyJobs('settled', 1)
   const view = jobView(stateWith(initial, jobs), Object.values(jobs)[0]!, undefined)
-  for (let from = 0; from < JOBS; from += PER_BATCH) {
-    const entries = Array.from({ length: PER_BATCH }, (_, at) => {
+  for (let from = 0; from < JOBS; from += JOBS_PER_BATCH) {
+    const entries = Array.from({ length: JOBS_PER_BATCH }, (_, at) => {
       const submittedAt = Date.now() - (from + at) * MINUTE_MS
       return { ...view, job: idOf(from + at), submittedAt, endedAt: submittedAt + MINUTE_MS }
     })
@@ -36,10 +36,10 @@ async function fill(history: History): Promise<void> {
   }
 }
 
-/** Asks the API for jobs, and checks how many there are. */
+/** Lists jobs through the API, and checks that the response is large enough for `count` jobs. */
 async function list(history: History, query: string, count: number): Promise<void> {
   const node: Pick<ApiContext['node'], 'listJobs'> = {
-    listJobs: async (asked = {}) => await listJobs([], history, asked, Date.now())
+    listJobs: async (filter = {}) => await listJobs([], history, filter, Date.now())
   }
   const response = await jobRoutes({ node } as unknown as ApiContext).request(`/?${query}`)
   let bytes = 0
@@ -55,21 +55,21 @@ export const bench: Bench = {
     const store = await openStore({ dir: folder('node') })
     try {
       const history = new History(store.history)
-      await fill(history)
-      const alive = stateWith(initial, manyJobs('running', ALIVE))
-      const works: Array<[string, () => Promise<void>]> = [
+      await fillHistory(history)
+      const activeState = stateWith(initial, manyJobs('running', ACTIVE_JOBS))
+      const scenarios: Array<[string, () => Promise<void>]> = [
         [`a search through ${JOBS} jobs`, async () => await list(history, 'text=nothing-has-this', 0)],
         ['the list of a week', async () => await list(history, '', 7 * 24 * 60)],
-        [`a snapshot with ${ALIVE} jobs that are alive`, async () => await store.snapshot(alive)]
+        [`a snapshot with ${ACTIVE_JOBS} jobs that are alive`, async () => await store.snapshot(activeState)]
       ]
-      for (const [what, work] of works) {
+      for (const [label, work] of scenarios) {
         const eventLoop = watchEventLoop()
         const started = performance.now()
         await work()
-        const most = eventLoop.end()
+        const longestStallMs = eventLoop.end()
         const seconds = (performance.now() - started) / 1000
-        report(`${what}: ${seconds.toFixed(1)} s total, longest event loop stall ${most.toFixed(1)} ms`)
-        runs.push(most)
+        report(`${label}: ${seconds.toFixed(1)} s total, longest event loop stall ${longestStallMs.toFixed(1)} ms`)
+        runs.push(longestStallMs)
       }
     } finally {
       await store.close()

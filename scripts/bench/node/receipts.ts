@@ -1,7 +1,7 @@
 /**
- * `receipts_turn_ms`: the most processor time that one iteration of a node's event loop takes while `GET /v1/receipts`
- * lists the receipts of ten busy years. Nobody else is answered meanwhile. Signatures are checked once in the life of a
- * store, so another run measures the first list after an update from release 0.1.0, with fewer receipts.
+ * `receipts_turn_ms`: the longest event loop iteration, in CPU time, while `GET /v1/receipts` lists ten busy years of
+ * receipts. The node serves no other requests during an iteration. A store verifies each signature only once, so a
+ * separate run with fewer receipts measures the first listing after an upgrade from release 0.1.0.
  */
 import { createIdentity, createVerify, type Identity } from '../../../node/network/p2p/identity.ts'
 import { receiptRoutes } from '../../../node/app/http/routes/receipts.ts'
@@ -17,7 +17,7 @@ const UNCHECKED_RECEIPTS = 5_000
 const MINUTE_MS = 60_000
 const network = 'bench'
 
-function* history(count: number, [provider, requester]: [Identity, Identity]): Generator<KnownReceipt> {
+function* generateReceipts(count: number, [provider, requester]: [Identity, Identity]): Generator<KnownReceipt> {
   for (let at = 0; at < count; at++) {
     const job = `j-${at.toString(16).padStart(16, '0')}`
     yield signedReceipt({ network, provider, requester, job, endedAt: Date.now() - at * MINUTE_MS })
@@ -32,45 +32,46 @@ async function open(store: Store): Promise<Receipts> {
   return receipts
 }
 
-/** Follows the iterations of the event loop until `end`, which returns the most processor time that one took. */
+/** Monitors the event loop until `end` is called, which returns the CPU time of the longest iteration in ms. */
 export function watchEventLoop(): { end: () => number } {
-  let most = 0
-  let before = process.threadCpuUsage()
+  let longestMicros = 0
+  let previous = process.threadCpuUsage()
   let next: NodeJS.Immediate
   const onIteration = (): void => {
     const now = process.threadCpuUsage()
-    most = Math.max(most, now.user + now.system - before.user - before.system)
-    before = now
+    longestMicros = Math.max(longestMicros, now.user + now.system - previous.user - previous.system)
+    previous = now
     next = setImmediate(onIteration)
   }
   onIteration()
   return {
     end: () => {
       clearImmediate(next)
-      return most / 1000
+      return longestMicros / 1000
     }
   }
 }
 
-/** Asks for all receipts, and returns the longest iteration of the event loop in ms. */
+/** Requests all receipts, and returns the longest event loop iteration in ms. */
 async function list(receipts: Receipts, count: number): Promise<number> {
   const node: Pick<ApiContext['node'], 'receipts'> = { receipts: (query) => receipts.list(query) }
   const eventLoop = watchEventLoop()
   const response = await receiptRoutes({ node } as unknown as ApiContext).request('/')
   let bytes = 0
   for await (const chunk of response.body ?? []) bytes += chunk.length
-  const most = eventLoop.end()
+  const longestStallMs = eventLoop.end()
   if (bytes < count * 100) throw new Error(`received only ${bytes} bytes of receipts`)
-  return most
+  return longestStallMs
 }
 
 export const bench: Bench = {
   measurements: [{ name: 'receipts_turn_ms', unit: 'ms', goal: 50, better: 'less', pick: (runs) => Math.max(...runs) }],
   run: async (report) => {
     const signers: [Identity, Identity] = [createIdentity(), createIdentity()]
-    // Signing takes most of the time, and nobody looks at signatures that were checked.
+    // Use fake signatures for receipts that count as verified: they are never read, and real signing would take most of
+    // the time.
     const sign = (): Uint8Array => new Uint8Array(64)
-    const pretending: [Identity, Identity] = [
+    const fakeSigners: [Identity, Identity] = [
       { ...signers[0], sign },
       { ...signers[1], sign }
     ]
@@ -81,13 +82,15 @@ export const bench: Bench = {
         const store = await openStore({ dir: folder(state) })
         try {
           const isChecked = state === 'checked'
-          await (await open(store)).store(history(count, isChecked ? pretending : signers))
+          await (await open(store)).store(generateReceipts(count, isChecked ? fakeSigners : signers))
           if (!isChecked) await store.receiptTimes.clear()
           const started = performance.now()
-          const most = await list(await open(store), count)
+          const longestStallMs = await list(await open(store), count)
           const seconds = (performance.now() - started) / 1000
-          report(`${count} ${state}: ${seconds.toFixed(1)} s total, longest event loop stall ${most.toFixed(1)} ms`)
-          runs.push(most)
+          report(
+            `${count} ${state}: ${seconds.toFixed(1)} s total, longest event loop stall ${longestStallMs.toFixed(1)} ms`
+          )
+          runs.push(longestStallMs)
         } finally {
           await store.close()
         }

@@ -17,28 +17,28 @@ import { tempFolders } from '../node-process.ts'
 const RECORDS = 10_000
 const RUNS = 9
 
-/** The records of one job on two members, from the offer over renewals to the loss of the lead. */
-function lifeOfJob(): PeerRecord[] {
+/** The records of one two-member job: its offer, its lease renewals, and finally the loss of its lead. */
+function sampleJobRecords(): PeerRecord[] {
   const script = new Script().running(['p1', 'p2'])
   while (script.job().state !== 'ended') script.pass(20_000)
   return script.journal
 }
 
 /** Fills a store's journal with the records of many jobs, each with its own id. */
-async function fill(dir: string): Promise<void> {
-  const life = lifeOfJob()
+async function fillJournal(dir: string): Promise<void> {
+  const jobRecords = sampleJobRecords()
   const store = await openStore({ dir, snapshotEvery: 10 * RECORDS })
   await store.recover({ initial: () => undefined, apply: () => undefined })
   for (let index = 0; index < RECORDS; index++) {
-    const id = `j-${Math.floor(index / life.length)
+    const id = `j-${Math.floor(index / jobRecords.length)
       .toString(16)
       .padStart(16, '0')}`
-    await store.journal.append([withJob(life[index % life.length], id)])
+    await store.journal.append([withJob(jobRecords[index % jobRecords.length], id)])
   }
   await store.close()
 }
 
-/** Does what a node does from opening its store to its first transition, and returns the time. */
+/** Runs a node's recovery, from opening the store to the first state transition, and returns the time in ms. */
 async function recover(dir: string): Promise<number> {
   const hash = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
   const stateMachine = createPeer({ self: 'me', hash, commitDigest: () => 'digest' })
@@ -64,7 +64,7 @@ export const bench: Bench = {
     const { folder, remove } = tempFolders()
     const runs: number[] = []
     try {
-      await fill(folder('node'))
+      await fillJournal(folder('node'))
       for (let run = 0; run <= RUNS; run++) {
         const args = [import.meta.filename, folder('node')]
         const { stdout } = await promisify(execFile)(process.execPath, args)

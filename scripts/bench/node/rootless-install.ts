@@ -1,4 +1,7 @@
-/** From an empty home to the end of a first job, as an unprivileged user: `npm install`, `swarm setup` and `swarm start`. */
+/**
+ * The time from an empty home directory to the end of a first job, as an unprivileged user: `npm install`, `swarm
+ * setup`, `swarm start` and `swarm run`.
+ */
 import { join } from 'node:path'
 import { output } from '../../../testnet/rootless/command.ts'
 import { CLONE, Site, siteMissing } from '../../../testnet/rootless/site.ts'
@@ -10,14 +13,23 @@ export const bench: Bench = {
   run: async (report) => {
     const site = new Site()
     try {
-      const packed = await output(['env', '-C', CLONE, 'npm', 'pack', '--silent', '--pack-destination', site.folder])
+      const tarballName = await output([
+        'env',
+        '-C',
+        CLONE,
+        'npm',
+        'pack',
+        '--silent',
+        '--pack-destination',
+        site.folder
+      ])
       const machine = await site.user('new', { isBare: true, env: { SWARM_SANDBOX: 'auto' } })
       const prefix = join(machine.place.home, '.local')
       const swarm = join(prefix, 'bin/swarm')
-      const began = performance.now()
-      const seconds = (): number => (performance.now() - began) / 1000
+      const startMs = performance.now()
+      const seconds = (): number => (performance.now() - startMs) / 1000
       for (const argv of [
-        ['npm', 'install', '--global', '--prefix', prefix, join(site.folder, packed.trim())],
+        ['npm', 'install', '--global', '--prefix', prefix, join(site.folder, tarballName.trim())],
         [swarm, 'setup'],
         [swarm, 'start', '--detach'],
         [swarm, 'run', '-y', '--ray', 'none', '--', 'true']

@@ -1,6 +1,6 @@
 /**
- * `start_ready_ms`: the time until `swarm start` reports that the node is ready, with a filled compile cache and an
- * existing data folder.
+ * `start_ready_ms`: the time until `swarm start` reports that the node is ready, with a warm compile cache and an
+ * existing data directory.
  */
 import type { Bench } from '../bench.ts'
 import { tempFolders, startNode } from '../node-process.ts'
@@ -16,7 +16,7 @@ export const bench: Bench = {
       for (let run = 0; run <= RUNS; run++) {
         const node = await startNode({ dataDir: folder('node') })
         await node.stop()
-        // The first start fills the cache and makes the folder. It does not count.
+        // Discard the first start, which fills the cache and creates the directory.
         if (run > 0) runs.push(node.readyMs)
         report(`${run === 0 ? 'warm-up' : `run ${run} of ${RUNS}`}: ${Math.round(node.readyMs)} ms`)
       }

@@ -1,6 +1,8 @@
 /**
- * `placement_few_providers`: how long the jobs of a lone requester take on six equally priced providers of unequal speed, as
- * part of the time without trials of providers of which no run is known. Nobody else has used them, so there are no notes.
+ * `placement_few_providers`: the benefit of exploration, in which the ranker tries providers whose speed is unknown. A
+ * single requester runs jobs on six providers with equal prices and different speeds. The value is the mean job time
+ * with exploration, divided by the time without it. No other requester has used these providers, so their bids carry no
+ * speed measurements.
  */
 import { hash } from 'node:crypto'
 import { exp } from '../../../protocol/math.ts'
@@ -13,15 +15,15 @@ import { bidOf, needsOf, ranker } from './market.ts'
 
 const SEEDS = 200
 const PROVIDERS = 6
-/** Jobs in a row, all of the same program. */
+/** The number of consecutive jobs, all of the same program. */
 const JOBS = 20
 const RUN_MS = 120_000
-/** How the speeds of providers differ, and those of runs on the same one. */
+/** The log-normal sigma of speed across providers. `RUN_SPREAD` is the sigma across runs on one provider. */
 const PROVIDER_SPREAD = 0.3
 const RUN_SPREAD = 0.05
 const PROGRAM = { family: 'program', gpu: 'v100', gpus: 1 }
 
-const withoutTrials = createCompletionRanker(
+const rankerWithoutExploration = createCompletionRanker(
   (data) => hash('sha256', data, 'buffer'),
   (speeds, run) => {
     const speed = speedOf(speeds, run)
@@ -29,27 +31,31 @@ const withoutTrials = createCompletionRanker(
   }
 )
 
-/** The mean time of a job. */
-export function runFew(seed: number, by: Ranker): number {
+/** Simulates `JOBS` jobs with the given ranker, and returns their mean run time in ms. */
+export function simulateFewProviders(seed: number, bidRanker: Ranker): number {
   const stream = new Stream(seed, Purpose.topology)
   const noise = new Stream(seed, Purpose.probe)
   const speeds = new Map(
     Array.from({ length: PROVIDERS }, (_, at) => [`p${at}`, exp(PROVIDER_SPREAD * stream.normal())])
   )
   const bids = [...speeds.keys()].map((name) => bidOf({ name, model: PROGRAM.gpu }))
-  const seen: SeenRun[] = []
+  const pastRuns: SeenRun[] = []
   let sumMs = 0
   for (let job = 0; job < JOBS; job++) {
-    const view = { speeds: learnSpeeds(seen) }
-    const [best] = by.rank(bids, needsOf(PROGRAM.family, 0), `j-${seed}-${job}`, view)
+    const view = { speeds: learnSpeeds(pastRuns) }
+    const [best] = bidRanker.rank(bids, needsOf(PROGRAM.family, 0), `j-${seed}-${job}`, view)
     const provider = best?.peer ?? ''
     const runMs = (RUN_MS * exp(RUN_SPREAD * noise.normal())) / (speeds.get(provider) ?? 1)
-    seen.push({ ...PROGRAM, provider, runMs })
+    pastRuns.push({ ...PROGRAM, provider, runMs })
     sumMs += runMs
   }
   return sumMs / JOBS
 }
 
+/**
+ * For each seed, `before` is the mean job time without exploration, `now` is the time with it, and `part` is their
+ * ratio.
+ */
 export const bench: Bench = {
   measurements: [
     {
@@ -62,8 +68,8 @@ export const bench: Bench = {
   ],
   async run(report) {
     const seeds = Array.from({ length: SEEDS }, (_, at) => {
-      const before = runFew(at + 1, withoutTrials)
-      const now = runFew(at + 1, ranker)
+      const before = simulateFewProviders(at + 1, rankerWithoutExploration)
+      const now = simulateFewProviders(at + 1, ranker)
       return { before, now, part: now / before }
     })
     for (const rule of ['before', 'now'] as const) {

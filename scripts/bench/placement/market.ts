@@ -1,7 +1,7 @@
 /**
- * A small market in virtual time, to measure rankings: providers with one GPU and no queue, as in Swarm, and requesters
- * that rank the bids with the very code of nodes. It leaves out messages, losses and gangs, which the simulator has, and
- * is a thousand times faster.
+ * A small market in virtual time, for evaluating bid rankers. Each provider has one GPU and no queue, as in Swarm, and
+ * requesters rank bids with the production code. Unlike the full simulator, it omits messages, failures and multi-node
+ * jobs, and is a thousand times faster.
  */
 import { hash } from 'node:crypto'
 import { exp, ln } from '../../../protocol/math.ts'
@@ -10,21 +10,24 @@ import { publishedLogSpeed } from '../../../protocol/market/gpu-speeds.ts'
 import { createCompletionRanker, type RankedBid } from '../../../protocol/market/ranker.ts'
 import { learnSpeeds, type SeenRun, type Speeds } from '../../../protocol/market/speeds.ts'
 import { PLAIN_PROGRAM, type Requirements, type Signed, type SpeedNote } from '../../../protocol/messages/messages.ts'
-import { notesFor, withNotes } from '../../../protocol/provider/speed-notes.ts'
+import { notesFor, mergeSpeedNotes } from '../../../protocol/provider/speed-notes.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import { TrueSpeeds } from '../../../testnet/sim/workload/true-speeds.ts'
 
-/** What requesters go by: nothing, data sheets, their own runs, also runs of others, or the truth. */
+/**
+ * What requesters know about speeds: nothing, GPU data sheets (`published`), their own runs (`own`), other requesters'
+ * runs too (`shared`), or the true speeds.
+ */
 export type Knowledge = 'nothing' | 'published' | 'own' | 'shared' | 'truth'
 
 export interface MarketOptions {
   seed: number
   knows: Knowledge
-  /** The part of the providers that would be busy if jobs were spread over them at random. */
+  /** The fraction of providers that would be busy if jobs were placed at random. */
   load: number
-  /** Part of the providers that show false runs, in which they are three times as fast. */
+  /** The fraction of providers that present fake runs in which they are three times as fast. */
   liars?: number
-  /** Whether all GPUs are of one model. */
+  /** Whether all GPUs are the same model. */
   equal?: boolean
   jobs?: number
 }
@@ -33,33 +36,38 @@ export interface MarketResult {
   /** Mean time from the submission to the end of a job. */
   meanMs: number
   gpuMs: number
-  /** Of the jobs with an expected time, how many took as long as nine in ten should, and how many there were. */
+  /** The number of jobs whose run time fell within the predicted 90% interval. */
   held: number
+  /** The number of jobs that had a predicted run time. */
   expected: number
 }
 
 const PROVIDERS = 60
 const REQUESTERS = 40
 const FAMILIES = 26
-/** As many bids end the collection (`enoughBids` of a requester). */
-const BIDS = 10
-/** Old and newer GPUs, with the part of the providers that has each. */
+/** A requester stops collecting after this many bids (its `enoughBids` setting). */
+const MAX_BIDS = 10
+/** GPU models. `part` is the fraction of providers that have each. */
 const MODELS = [
   { model: 'k80', part: 0.35 },
   { model: 'p100', part: 0.4 },
   { model: 'v100', part: 0.25 }
 ] as const
-const MEAN_MS = 3_600_000
-/** How lengths differ between programs, and between runs of the same one; how steps vary, and what users declare. */
+const MEAN_JOB_MS = 3_600_000
+/**
+ * Log-normal sigmas, in order: job length across programs, job length across runs of one program, the measured step
+ * rate, and the duration that users declare.
+ */
 const LENGTH_SPREAD = 1.2
 const RUN_SPREAD = 0.15
 const STEP_SPREAD = 0.1
 const DECLARED_SPREAD = 0.3
 /** Steps per second at speed 1. */
-const STEPS = 10
-/** By how much liars exaggerate, and how many notes a bid has room for. */
-const LIE = 3
-const LIES = 4
+const BASE_STEPS_PER_SECOND = 10
+/** The factor by which dishonest providers exaggerate their speed. */
+const LIE_FACTOR = 3
+/** The maximum number of speed notes (measurements of past runs) in a bid. */
+const FAKE_NOTES_PER_BID = 4
 
 interface Provider {
   name: string
@@ -72,9 +80,10 @@ interface Provider {
 
 interface Job {
   requester: number
+  /** The index of its program family: programs that perform alike on each GPU model. */
   family: number
   at: number
-  /** Its length on a V100 of an ordinary provider. */
+  /** The job's run time on an average provider's V100. */
   workMs: number
   declaredMs: number
 }
@@ -90,44 +99,48 @@ export function runMarket({ seed, knows, load, liars = 0, equal = false, jobs = 
   })
   const models = providers.map(({ model }) => model)
   const truth = new TrueSpeeds({ families: FAMILIES, providerSpread: equal ? 0 : 0.3 }, models, stream)
-  const known = knows === 'truth' ? trueSpeeds(truth, models) : undefined
-  const own = Array.from({ length: REQUESTERS }, (): SeenRun[] => [])
+  const exactSpeeds = knows === 'truth' ? trueSpeeds(truth, models) : undefined
+  const runsByRequester = Array.from({ length: REQUESTERS }, (): SeenRun[] => [])
   const noise = new Stream(seed, Purpose.probe)
   const result = { meanMs: 0, gpuMs: 0, held: 0, expected: 0 }
-  const plan = drawJobs(truth, seed, load, jobs)
+  const workload = drawJobs(truth, seed, load, jobs)
   let measured = 0
-  for (const [number, job] of plan.entries()) {
-    // A job that finds nobody waits for the first provider that gets free.
+  for (const [number, job] of workload.entries()) {
+    // If all providers are busy, the job waits for the first one to become free.
     const firstFree = Math.min(...providers.map(({ freeAt }) => freeAt))
     const at = Math.max(job.at, firstFree)
-    const free = noise.shuffle(providers.filter(({ freeAt }) => freeAt <= at)).slice(0, BIDS)
+    const free = noise.shuffle(providers.filter(({ freeAt }) => freeAt <= at)).slice(0, MAX_BIDS)
     const family = `family-${job.family}`
     const bids = free.map((provider) => bidOf(provider, knows === 'nothing'))
     const needs = needsOf(family, job.declaredMs)
-    const history = own[job.requester] as SeenRun[]
-    const me = `r${job.requester}`
-    const shownBy = (provider: Provider): SeenRun[] =>
+    const history = runsByRequester[job.requester] as SeenRun[]
+    const requesterId = `r${job.requester}`
+    const runsReportedBy = (provider: Provider): SeenRun[] =>
       provider.isLiar
-        ? liesOf(provider, family, truth.of(job.family, provider.number))
-        : notesFor(provider.notes, me, family).map(({ from, body: { type: _, ...run } }) => ({ ...run, by: from }))
-    const seen = knows === 'shared' ? [...history, ...free.flatMap(shownBy)] : knows === 'own' ? history : []
-    const speeds = known ?? learnSpeeds(seen)
+        ? fakeRunsOf(provider, family, truth.of(job.family, provider.number))
+        : notesFor(provider.notes, requesterId, family).map(({ from, body: { type: _, ...run } }) => ({
+            ...run,
+            by: from
+          }))
+    const knownRuns =
+      knows === 'shared' ? [...history, ...free.flatMap(runsReportedBy)] : knows === 'own' ? history : []
+    const speeds = exactSpeeds ?? learnSpeeds(knownRuns)
     const [best] = ranker.rank(bids, needs, `j-${number}`, { speeds })
     const chosen = free.find(({ name }) => name === best?.peer) as Provider
     const speed = truth.of(job.family, chosen.number)
     const runMs = job.workMs / speed
     chosen.freeAt = at + runMs
-    const stepsPerSecond = STEPS * speed * exp(STEP_SPREAD * noise.normal())
+    const stepsPerSecond = BASE_STEPS_PER_SECOND * speed * exp(STEP_SPREAD * noise.normal())
     const rate = { provider: chosen.name, family, gpu: chosen.model, gpus: 1, stepsPerSecond }
-    // Known a little early: the run has only begun. With many requesters that makes no difference.
-    history.push({ ...rate, runMs, ...judge(best, runMs, speeds.spread) })
+    // The result is recorded early, when the run starts. With many requesters, that makes no difference.
+    history.push({ ...rate, runMs, ...predictionError(best, runMs, speeds.spread) })
     const note: Signed<SpeedNote> = {
-      from: me,
+      from: requesterId,
       issuedAt: number,
       expiresAt: number,
       body: { type: 'speedNote', ...rate }
     }
-    chosen.notes = withNotes(chosen.notes, [note])
+    chosen.notes = mergeSpeedNotes(chosen.notes, [note])
     if (number < jobs / 5) continue
     measured++
     result.meanMs += at + runMs - job.at
@@ -140,7 +153,7 @@ export function runMarket({ seed, knows, load, liars = 0, equal = false, jobs = 
   return result
 }
 
-function judge(best: RankedBid | undefined, runMs: number, spread: number): { surprise?: number } {
+function predictionError(best: RankedBid | undefined, runMs: number, spread: number): { surprise?: number } {
   if (best?.expected === undefined) return {}
   const { ms, mostMs } = best.expected
   return { surprise: ln(runMs / ms) / (ln(mostMs / ms) / spread) }
@@ -151,7 +164,7 @@ function drawModel(stream: Stream): string {
   return (MODELS.find(({ part }) => (left -= part) <= 0) ?? MODELS[0]).model
 }
 
-/** The jobs of a seed: the same for each ranking. */
+/** Generates a seed's jobs, which are the same for every ranker. */
 function drawJobs(truth: TrueSpeeds, seed: number, load: number, count: number): Job[] {
   const stream = new Stream(seed, Purpose.workload)
   const nodes = Array.from({ length: PROVIDERS }, (_, node) => node)
@@ -160,7 +173,7 @@ function drawJobs(truth: TrueSpeeds, seed: number, load: number, count: number):
   )
   const lengths = Array.from(
     { length: REQUESTERS * FAMILIES },
-    () => MEAN_MS * exp(LENGTH_SPREAD * stream.normal() - LENGTH_SPREAD ** 2 / 2)
+    () => MEAN_JOB_MS * exp(LENGTH_SPREAD * stream.normal() - LENGTH_SPREAD ** 2 / 2)
   )
   const drawn = Array.from({ length: count }, () => {
     const requester = stream.below(REQUESTERS)
@@ -170,18 +183,24 @@ function drawJobs(truth: TrueSpeeds, seed: number, load: number, count: number):
     return { requester, family, at: stream.exponential(), workMs, declaredMs }
   })
   const busyMs = drawn.reduce((sum, { family, workMs }) => sum + workMs * (slowness[family] as number), 0)
-  const everyMs = busyMs / count / load / PROVIDERS
+  const meanArrivalGapMs = busyMs / count / load / PROVIDERS
   let at = 0
-  return drawn.map((job) => ({ ...job, at: (at += job.at * everyMs) }))
+  return drawn.map((job) => ({ ...job, at: (at += job.at * meanArrivalGapMs) }))
 }
 
-/** The worst that a provider can show: notes by invented requesters, all about the program that is asked for. */
-function liesOf({ name, model }: Provider, family: string, speed: number): SeenRun[] {
-  const lie = { family, gpu: model, gpus: 1, provider: name, stepsPerSecond: LIE * STEPS * speed }
-  return Array.from({ length: LIES }, (_, at) => ({ ...lie, by: `${name}-${at}` }))
+/** The worst-case attack: speed notes from invented requesters, all about the requested program family. */
+function fakeRunsOf({ name, model }: Provider, family: string, speed: number): SeenRun[] {
+  const lie = {
+    family,
+    gpu: model,
+    gpus: 1,
+    provider: name,
+    stepsPerSecond: LIE_FACTOR * BASE_STEPS_PER_SECOND * speed
+  }
+  return Array.from({ length: FAKE_NOTES_PER_BID }, (_, at) => ({ ...lie, by: `${name}-${at}` }))
 }
 
-/** The bid of a provider. A blind requester does not see which GPU it has. */
+/** Builds a provider's bid. `isBlind` hides the GPU model from the requester. */
 export function bidOf({ name, model }: Pick<Provider, 'name' | 'model'>, isBlind = false): ReceivedBid {
   const unit = {
     unit: 'GPU-0',
@@ -212,7 +231,7 @@ export function bidOf({ name, model }: Pick<Provider, 'name' | 'model'>, isBlind
   }
 }
 
-/** What a job of a family needs. 0 ms: its user has not said how long it runs. */
+/** The requirements of a job in a program family. A `durationMs` of 0 means that the user declared no duration. */
 export function needsOf(family: string, durationMs: number): Requirements {
   return {
     ...PLAIN_PROGRAM,

@@ -1,15 +1,15 @@
 /**
- * `placement_*`: how long jobs take with what requesters know of speeds, as part of the time without it, when all GPUs
- * counted as equally fast and a hash decided. Every ranking gets the same jobs, in a market in virtual time.
+ * `placement_*`: the mean job time when requesters use learned speeds, divided by the time when they treat all GPUs as
+ * equally fast and break ties by hash. Every ranker gets the same jobs, in a market in virtual time.
  */
 import { meanInterval } from '../../../testnet/sim/math/statistics.ts'
 import type { Bench, MeasurementSpec } from '../bench.ts'
 import { type Knowledge, type MarketOptions, type MarketResult, runMarket } from './market.ts'
 
 const SEEDS = 15
-const LIARS = 0.3
-/** The part of the expected times that should hold. */
-const HOLD = 0.9
+const LIAR_FRACTION = 0.3
+/** The fraction of run times that should fall within their predicted interval. */
+const TARGET_COVERAGE = 0.9
 
 const LOADS = [
   { name: 'placement_time_030', load: 0.3, goal: 0.45 },
@@ -20,22 +20,23 @@ const LOADS = [
 const pick = (runs: number[]): number => meanInterval(runs).value
 const ratio = (name: string, goal: number): MeasurementSpec => ({ name, unit: '1', goal, better: 'less', pick })
 
-/** The values of one seed, by measurement. */
+/** The values for one seed, keyed by measurement name. */
 function measure(seed: number): Record<string, number> {
-  const run = (knows: Knowledge, load: number, own: Partial<MarketOptions> = {}): MarketResult =>
-    runMarket({ seed, knows, load, ...own })
+  const run = (knows: Knowledge, load: number, overrides: Partial<MarketOptions> = {}): MarketResult =>
+    runMarket({ seed, knows, load, ...overrides })
   const rows = LOADS.map(({ name, load }) => {
-    const before = run('nothing', load)
+    const baseline = run('nothing', load)
     const learned = run('shared', load)
     const truth = run('truth', load)
-    return { name, learned, part: learned.meanMs / before.meanMs, overTruth: learned.meanMs / truth.meanMs }
+    return { name, learned, part: learned.meanMs / baseline.meanMs, overTruth: learned.meanMs / truth.meanMs }
   })
   const held = rows.reduce((sum, { learned }) => sum + learned.held, 0)
   const expected = rows.reduce((sum, { learned }) => sum + learned.expected, 0)
   return {
     ...Object.fromEntries(rows.map(({ name, part }) => [name, part])),
     placement_over_truth: Math.max(...rows.map(({ overTruth }) => overTruth)),
-    placement_liars: run('shared', 0.6, { liars: LIARS }).meanMs / run('own', 0.6, { liars: LIARS }).meanMs,
+    placement_liars:
+      run('shared', 0.6, { liars: LIAR_FRACTION }).meanMs / run('own', 0.6, { liars: LIAR_FRACTION }).meanMs,
     placement_equal: run('shared', 0.85, { equal: true }).meanMs / run('nothing', 0.85, { equal: true }).meanMs,
     placement_eta_held: held / expected
   }
@@ -44,13 +45,22 @@ function measure(seed: number): Record<string, number> {
 export const bench: Bench = {
   measurements: [
     ...LOADS.map(({ name, goal }) => ratio(name, goal)),
-    /** Over the time with all speeds known, at the worst of the three loads. */
+    /** The job time divided by the time with perfect knowledge of speeds, at the worst of the three loads. */
     ratio('placement_over_truth', 1.15),
-    /** If 30 % of the providers show false notes: over the time of requesters that believe only what they see. */
+    /**
+     * With 30% of providers faking their speed notes: the job time divided by that of requesters that trust only their
+     * own runs.
+     */
     ratio('placement_liars', 1),
     ratio('placement_equal', 1),
-    /** How far the part of jobs that took as long as nine in ten should is from 90 %. */
-    { name: 'placement_eta_off', unit: '1', goal: 0.03, better: 'less', pick: (runs) => Math.abs(pick(runs) - HOLD) }
+    /** How far the actual coverage of the 90% prediction intervals is from 90%. */
+    {
+      name: 'placement_eta_off',
+      unit: '1',
+      goal: 0.03,
+      better: 'less',
+      pick: (runs) => Math.abs(pick(runs) - TARGET_COVERAGE)
+    }
   ],
   async run(report) {
     const seeds: Array<Record<string, number>> = []

@@ -1,4 +1,7 @@
-/** A simulated day of bursty demand: how much GPU time a pool holds unused, beside a fixed pool with the same waiting time. */
+/**
+ * Simulates a day of bursty demand, and measures the share of an autoscaling pool's GPU time that goes unused. Compares
+ * it with a fixed-size pool that has the same queueing delay.
+ */
 import { createHash } from 'node:crypto'
 import { type JobRequest, poolNode, providerNode, scenarioWith } from '../../../protocol/simulate/pool-scenario.ts'
 import { simulate } from '../../../protocol/simulate/run.ts'
@@ -19,7 +22,7 @@ const SEEDS = [1, 2, 3]
 
 const hash = (data: Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
 
-/** On average once an hour, one of four people submits 1 to 8 jobs. One job in five has two nodes. */
+/** On average once an hour, one of four users submits 1 to 8 jobs. One job in five has two nodes. */
 function burstyDay(seed: number, meanRunMs: number): JobRequest[] {
   const random = new Stream(seed, Purpose.workload)
   const draw = (meanMs: number): number => Math.ceil(meanMs * random.exponential())
@@ -45,7 +48,7 @@ function measure(seed: number, providers: NodePlan[], requests: JobRequest[]): {
   }
 }
 
-/** The unused share of the smallest fixed pool at which jobs wait no longer. */
+/** The unused percentage of the smallest fixed-size pool whose mean wait is at most `waitS`. */
 function fixedUnusedPct(seed: number, requests: JobRequest[], waitS: number): number {
   let tooFew = 1
   let enough = POLICY.max + 4

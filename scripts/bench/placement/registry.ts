@@ -1,7 +1,7 @@
-/** Benches of `npm run bench:placement`: how well requesters choose providers. */
+/** The benchmarks that `npm run bench:placement` runs: how well requesters choose providers. */
 import type { Entry } from '../bench.ts'
 
-/** The benches in the order in which they run. Each is a file that exports `bench`. */
+/** In run order. Each benchmark is a file that exports `bench`. */
 export const PLACEMENT_BENCHES: Entry[] = [
   {
     names: [

@@ -1,6 +1,7 @@
 /**
- * `placement_replace_slow`: how long gangs train if another provider may take the place of one that holds up the others, as
- * part of the time without that. Two of ten providers are slow, which nobody knows before. All messages are simulated.
+ * `placement_replace_slow`: the duration of multi-node training jobs when a straggling provider can be replaced,
+ * divided by the duration when it cannot. Two of ten providers are slow, and requesters do not know which in advance.
+ * All protocol messages are simulated.
  */
 import { hash } from 'node:crypto'
 import { runTraining } from '../../../protocol/simulate/training.ts'
@@ -24,13 +25,15 @@ export const bench: Bench = {
     const sha256 = (data: Uint8Array): Uint8Array => hash('sha256', data, 'buffer')
     const minutes = (seed: number, replaceSlow: boolean): number =>
       runTraining({ ...MARKET, seed, replaceSlow, hash: sha256 }).meanMs / 60_000
-    const parts: number[] = []
+    const ratios: number[] = []
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const kept = minutes(seed, false)
-      const replaced = minutes(seed, true)
-      report(`seed ${seed}: ${kept.toFixed(1)} min, ${replaced.toFixed(1)} min if slow providers are replaced`)
-      parts.push(replaced / kept)
+      const baselineMinutes = minutes(seed, false)
+      const replacedMinutes = minutes(seed, true)
+      report(
+        `seed ${seed}: ${baselineMinutes.toFixed(1)} min, ${replacedMinutes.toFixed(1)} min if slow providers are replaced`
+      )
+      ratios.push(replacedMinutes / baselineMinutes)
     }
-    return { placement_replace_slow: parts }
+    return { placement_replace_slow: ratios }
   }
 }

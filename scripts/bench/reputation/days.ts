@@ -1,26 +1,33 @@
 /**
- * `reputation_network_*`: the same question as `reputation_*`, asked of the whole protocol: two days of 64 peers that have
- * known each other for ten days, beside the same givers without anybody who only takes.
+ * `reputation_network_*`: measures whether contributors are served first when GPUs are scarce, like `reputation_*`, but
+ * with the full protocol. It simulates two days of 64 peers with ten days of shared history, and compares with a
+ * network of only the contributors.
  */
 import type { Bench } from '../bench.ts'
 import type { ReputationMarketResult } from './market.ts'
 import { runReputationNetwork } from './network.ts'
 
 const SEED = 1
-const DAYS = 10
-const HOURS = 48
+const HISTORY_DAYS = 10
+const SIMULATED_HOURS = 48
 
 export const bench: Bench = {
   measurements: [
     { name: 'reputation_network_wait_min', unit: 'min', goal: 10, better: 'less' },
     { name: 'reputation_network_wait_p95_min', unit: 'min', goal: 45, better: 'less' },
-    /** The part of the GPU time that ten fakes take, which are a sixth of all peers. */
+    /** The fraction of GPU time used by ten Sybil identities, which make up a sixth of all peers. */
     { name: 'reputation_network_fakes', unit: '1', goal: 0.1, better: 'less' }
   ],
   async run(report) {
     const run = (name: string, onlyGivers: boolean): ReputationMarketResult => {
-      const onHour = (hour: number): void => report(`${name}: hour ${hour} of ${HOURS}`)
-      const result = runReputationNetwork({ seed: SEED, days: DAYS, hours: HOURS, onlyGivers, onHour })
+      const onHour = (hour: number): void => report(`${name}: hour ${hour} of ${SIMULATED_HOURS}`)
+      const result = runReputationNetwork({
+        seed: SEED,
+        days: HISTORY_DAYS,
+        hours: SIMULATED_HOURS,
+        onlyGivers,
+        onHour
+      })
       report(`${name}: contributors wait ${result.waitP50.toFixed(1)} min, p95 ${result.waitP95.toFixed(0)}`)
       return result
     }

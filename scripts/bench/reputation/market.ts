@@ -1,46 +1,50 @@
 /**
- * A market in which GPUs are short, with the ledger of nodes and none of their messages. It takes seconds
- * for weeks, so it shows what the rules of reputation lead to. Providers follow them as nodes do: those with room first,
- * the largest first; then those whom a common partner introduces; then strangers, who also get 3 % of the time when
- * others wait.
+ * Simulates a market with scarce GPUs, using the production reputation ledger but no protocol messages. It simulates
+ * weeks in seconds, to show the long-term effect of the reputation rules.
+ * Providers prioritize as real nodes do: first peers with an allowance (GPU time earned by contributing), largest
+ * first; then peers that a common partner introduces; then strangers, who also get 3% of the time while others wait.
+ * The kinds of peer are `giver` (a contributor), `rider` (a free rider), `fake` (a Sybil identity) and `newcomer`.
  */
 import { quantile } from '../bench.ts'
 import { Kernel } from '../../../protocol/simulate/kernel.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import type { Ledger } from '../../../protocol/reputation/ledger.ts'
-import { Books } from './books.ts'
+import { PeerLedgers } from './books.ts'
 import { type Kind, kindsIn, LARGE_WORLD, type ReputationWorld } from './worlds.ts'
 
 export interface ReputationMarketOptions {
   seed: number
-  /** The givers' own demand, as a part of what their GPUs can do. */
+  /** The contributors' own demand, as a fraction of their GPU capacity. */
   load: number
-  /** Leaves out everybody who gives nothing. */
+  /** Simulates only the contributors. */
   onlyGivers?: boolean
   /** Whether a common partner can introduce a requester to a provider. @default true */
   introductions?: boolean
   days?: number
   /** @default `LARGE_WORLD` */
   world?: ReputationWorld
-  /** The wall clock at the end. */
+  /** The wall-clock time at which the simulation ends. */
   endAt?: number
 }
 
 export interface ReputationMarketResult {
-  /** Minutes that runs of givers waited. */
+  /** The contributors' median queueing delay, in minutes. */
   waitP50: number
   waitP95: number
-  /** The part of the GPU time that the fakes took. */
+  /** The fraction of GPU time used by Sybil identities. */
   fakes: number
-  /** The part of the newcomers that were served within a day. */
+  /** The fraction of newcomers that were served within a day. */
   newcomers: number
 }
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
-/** Strangers get this part of a provider's time while others wait, of which it saves up two hours. */
-const STRANGERS_PART = 0.03
-const MOST_SAVED_MS = 2 * HOUR_MS
+/**
+ * The fraction of a provider's time that is reserved for strangers while others wait. Up to two hours of it can
+ * accumulate.
+ */
+const STRANGER_SHARE = 0.03
+const MAX_STRANGER_BUDGET_MS = 2 * HOUR_MS
 const END_AT = 1_790_000_000_000
 
 interface Run {
@@ -50,11 +54,12 @@ interface Run {
 
 interface Peer {
   kind: Kind
+  /** Its IP address group. Sybil identities share a few groups. */
   group: number
   runs: Run[]
   isOnline: boolean
   isBusy: boolean
-  /** The time that it owes strangers, and since when. */
+  /** The time budget that this provider has accumulated for strangers, as of `strangersAt`. */
   strangersMs: number
   strangersAt: number
 }
@@ -63,7 +68,7 @@ export function runReputationMarket(options: ReputationMarketOptions): Reputatio
   return new Market(options).run()
 }
 
-/** The ledgers of all peers at the end, by their numbers. */
+/** The final ledgers of all peers, indexed by peer number. */
 export function ledgersAfter(options: ReputationMarketOptions): readonly Ledger[] {
   const market = new Market(options)
   market.run()
@@ -77,12 +82,12 @@ class Market {
   readonly #random: Stream
   readonly #peers: Peer[]
   readonly #givers: number[]
-  readonly #books: Books
+  readonly #peerLedgers: PeerLedgers
   readonly #endMs: number
   readonly #waits: number[] = []
-  readonly #taken: Record<Kind, number> = { giver: 0, rider: 0, fake: 0, newcomer: 0 }
-  #asked = 0
-  #served = 0
+  readonly #usedMsByKind: Record<Kind, number> = { giver: 0, rider: 0, fake: 0, newcomer: 0 }
+  #newcomersArrived = 0
+  #newcomersServed = 0
 
   constructor(options: ReputationMarketOptions) {
     this.#options = options
@@ -93,72 +98,74 @@ class Market {
       peerOf(kind, kind === 'fake' ? number % fakeNetworks : fakeNetworks + number)
     )
     this.#givers = this.#peers.flatMap(({ kind }, number) => (kind === 'giver' ? number : []))
-    this.#books = new Books(this.#peers.length)
+    this.#peerLedgers = new PeerLedgers(this.#peers.length)
     this.#endMs = (options.days ?? 40) * DAY_MS
   }
 
   get ledgers(): readonly Ledger[] {
-    return this.#books.ledgers
+    return this.#peerLedgers.ledgers
   }
 
   run(): ReputationMarketResult {
     const { onlineMs, offlineMs, batch, meanRunMs } = this.#world
-    const everyMs = (meanRunMs * batch * (onlineMs + offlineMs)) / (onlineMs * this.#options.load)
-    const ask = (peer: Peer): void => {
-      for (let run = 0; run < batch; run++) this.#ask(peer)
-      this.#after(everyMs, () => ask(peer))
+    const meanBatchGapMs = (meanRunMs * batch * (onlineMs + offlineMs)) / (onlineMs * this.#options.load)
+    const requestBatch = (peer: Peer): void => {
+      for (let run = 0; run < batch; run++) this.#requestRun(peer)
+      this.#afterRandomDelay(meanBatchGapMs, () => requestBatch(peer))
       this.#fillIdle()
     }
     let newcomers = 0
     for (const [number, peer] of this.#peers.entries()) {
-      if (peer.kind === 'giver') this.#after(offlineMs, () => this.#online(number))
-      if (this.#alwaysAsks(peer)) this.#ask(peer)
-      else if (peer.kind !== 'newcomer') this.#after(everyMs, () => ask(peer))
-      else this.#kernel.after(this.#newcomerMs(newcomers++), () => this.#arrive(peer))
+      if (peer.kind === 'giver') this.#afterRandomDelay(offlineMs, () => this.#goOnline(number))
+      if (this.#alwaysHasDemand(peer)) this.#requestRun(peer)
+      else if (peer.kind !== 'newcomer') this.#afterRandomDelay(meanBatchGapMs, () => requestBatch(peer))
+      else this.#kernel.after(this.#newcomerArrivalMs(newcomers++), () => this.#arrive(peer))
     }
     this.#kernel.runUntil(this.#endMs)
-    const all = Object.values(this.#taken).reduce((sum, ms) => sum + ms, 0)
+    const totalUsedMs = Object.values(this.#usedMsByKind).reduce((sum, ms) => sum + ms, 0)
     return {
       waitP50: quantile(this.#waits, 0.5) / 60_000,
       waitP95: quantile(this.#waits, 0.95) / 60_000,
-      fakes: this.#taken.fake / all,
-      newcomers: this.#served / this.#asked
+      fakes: this.#usedMsByKind.fake / totalUsedMs,
+      newcomers: this.#newcomersServed / this.#newcomersArrived
     }
   }
 
-  /** They come one after the other in the second half, the last a day before the end. */
-  #newcomerMs(number: number): number {
+  /**
+   * A newcomer's arrival time. Newcomers arrive one by one during the second half, the last one a day before the end.
+   */
+  #newcomerArrivalMs(number: number): number {
     return this.#endMs / 2 + (number * (this.#endMs / 2 - DAY_MS)) / 60
   }
 
-  #alwaysAsks({ kind }: Peer): boolean {
+  #alwaysHasDemand({ kind }: Peer): boolean {
     return kind === 'fake' || (kind === 'rider' && this.#world.ridersAlwaysAsk)
   }
 
-  #after(meanMs: number, run: () => void): void {
+  #afterRandomDelay(meanMs: number, run: () => void): void {
     this.#kernel.after(meanMs * this.#random.exponential(), run)
   }
 
-  #ask(peer: Peer): void {
+  #requestRun(peer: Peer): void {
     const { meanRunMs, mostRunMs } = this.#world
     peer.runs.push({ askedAt: this.#kernel.now, ms: Math.min(mostRunMs, meanRunMs * this.#random.exponential()) })
   }
 
   #arrive(peer: Peer): void {
-    this.#asked++
-    this.#ask(peer)
+    this.#newcomersArrived++
+    this.#requestRun(peer)
     this.#fillIdle()
   }
 
-  #online(number: number): void {
+  #goOnline(number: number): void {
     const provider = this.#peers[number] as Peer
     provider.isOnline = true
     provider.strangersAt = this.#kernel.now
     const { onlineMs, offlineMs } = this.#world
     if (offlineMs > 0)
-      this.#after(onlineMs, () => {
+      this.#afterRandomDelay(onlineMs, () => {
         provider.isOnline = false
-        this.#after(offlineMs, () => this.#online(number))
+        this.#afterRandomDelay(offlineMs, () => this.#goOnline(number))
       })
     if (!provider.isBusy) this.#serve(number)
   }
@@ -168,30 +175,33 @@ class Market {
     for (const number of this.#random.shuffle(idle)) if (!this.#serve(number)) return
   }
 
-  /** Lets a free provider choose. Returns whether anybody was waiting. */
+  /** Starts the next run on a free provider. Returns whether any peer was waiting. */
   #serve(number: number): boolean {
     const provider = this.#peers[number] as Peer
     const waiting = this.#waiting(number)
     if (waiting.length === 0) return this.#peers.some(({ runs }) => runs.length > 0)
-    const rooms = this.#books.roomsAt(number, this.#wallMs)
-    const known = this.#withRoom(waiting, rooms)
-    const isAlone = known !== undefined || this.#options.introductions === false
-    const via = isAlone ? undefined : this.#introduced(number, waiting, rooms)
-    const chosen = known ?? via?.requester
+    const allowances = this.#peerLedgers.allowancesAt(number, this.#wallMs)
+    const directChoice = this.#bestByAllowance(waiting, allowances)
+    const skipsIntroductions = directChoice !== undefined || this.#options.introductions === false
+    const introduction = skipsIntroductions ? undefined : this.#bestByIntroduction(number, waiting, allowances)
+    const chosen = directChoice ?? introduction?.requester
     const { now } = this.#kernel
-    provider.strangersMs = Math.min(MOST_SAVED_MS, provider.strangersMs + (now - provider.strangersAt) * STRANGERS_PART)
+    provider.strangersMs = Math.min(
+      MAX_STRANGER_BUDGET_MS,
+      provider.strangersMs + (now - provider.strangersAt) * STRANGER_SHARE
+    )
     provider.strangersAt = now
-    const strangers = chosen === undefined ? waiting : waiting.filter((peer) => (rooms[peer] as number) <= 0)
+    const strangers = chosen === undefined ? waiting : waiting.filter((peer) => (allowances[peer] as number) <= 0)
     if (chosen === undefined || (provider.strangersMs > 0 && strangers.length > 0)) {
       const stranger = this.#drawStranger(strangers)
-      const ms = this.#begin(number, stranger)
-      this.#books.served(number, stranger, ms, this.#wallMs)
+      const ms = this.#startRun(number, stranger)
+      this.#peerLedgers.recordReceipt(number, stranger, ms, this.#wallMs)
       if (chosen !== undefined) provider.strangersMs -= ms
       return true
     }
-    const ms = this.#begin(number, chosen)
-    if (via === undefined) this.#books.served(number, chosen, ms, this.#wallMs)
-    else this.#books.introduced(number, chosen, via.by, ms, this.#wallMs)
+    const ms = this.#startRun(number, chosen)
+    if (introduction === undefined) this.#peerLedgers.recordReceipt(number, chosen, ms, this.#wallMs)
+    else this.#peerLedgers.recordIntroduction(number, chosen, introduction.by, ms, this.#wallMs)
     return true
   }
 
@@ -199,70 +209,80 @@ class Market {
     return (this.#options.endAt ?? END_AT) - Math.ceil(this.#endMs - this.#kernel.now)
   }
 
-  /** Riders and newcomers give up after a day. */
+  /** The peers that have a queued run. Free riders and newcomers drop their runs after a day. */
   #waiting(provider: number): number[] {
     const since = this.#kernel.now - DAY_MS
     return this.#peers.flatMap((peer, number) => {
       const { runs } = peer
-      const isPatient = peer.kind === 'giver' || this.#alwaysAsks(peer)
+      const isPatient = peer.kind === 'giver' || this.#alwaysHasDemand(peer)
       while (!isPatient && runs[0] !== undefined && runs[0].askedAt < since) runs.shift()
       return runs.length > 0 && number !== provider ? number : []
     })
   }
 
-  #firstMs(peer: number): number {
+  #nextRunMs(peer: number): number {
     return this.#peers[peer]?.runs[0]?.ms ?? Infinity
   }
 
-  #withRoom(waiting: readonly number[], rooms: Float64Array): number | undefined {
+  #bestByAllowance(waiting: readonly number[], allowances: Float64Array): number | undefined {
     let best: number | undefined
     for (const peer of waiting) {
-      const room = rooms[peer] as number
-      if (room > 0 && room >= this.#firstMs(peer) && (best === undefined || room > (rooms[best] as number))) best = peer
+      const allowance = allowances[peer] as number
+      if (
+        allowance > 0 &&
+        allowance >= this.#nextRunMs(peer) &&
+        (best === undefined || allowance > (allowances[best] as number))
+      )
+        best = peer
     }
     return best
   }
 
-  /** The one with most room by way of a partner: the less of the partner's room here, and of its own there. */
-  #introduced(
+  /**
+   * Finds the waiting peer with the largest allowance through an introduction. That allowance is the minimum of the
+   * partner's allowance at this provider and the peer's allowance at the partner.
+   */
+  #bestByIntroduction(
     provider: number,
     waiting: readonly number[],
-    rooms: Float64Array
+    allowances: Float64Array
   ): { by: number; requester: number } | undefined {
     let best: { by: number; requester: number } | undefined
-    let most = 0
+    let bestAllowance = 0
     for (const by of this.#givers) {
-      const here = rooms[by] as number
-      if (here <= most || by === provider || this.#peers[by]?.isOnline !== true) continue
-      const there = this.#books.roomsAt(by, this.#wallMs)
+      const partnerAllowance = allowances[by] as number
+      if (partnerAllowance <= bestAllowance || by === provider || this.#peers[by]?.isOnline !== true) continue
+      const allowancesAtPartner = this.#peerLedgers.allowancesAt(by, this.#wallMs)
       for (const requester of waiting) {
-        const room = Math.min(here, there[requester] as number)
-        if (room <= most || requester === by || room < this.#firstMs(requester)) continue
+        const allowance = Math.min(partnerAllowance, allowancesAtPartner[requester] as number)
+        if (allowance <= bestAllowance || requester === by || allowance < this.#nextRunMs(requester)) continue
         best = { by, requester }
-        most = room
+        bestAllowance = allowance
       }
     }
     return best
   }
 
-  /** An address group is drawn first, so that a hundred identities in ten groups count as ten. */
+  /**
+   * Picks a random stranger. An address group is drawn first, so that a hundred identities in ten groups count as ten.
+   */
   #drawStranger(strangers: readonly number[]): number {
     const groups = Map.groupBy(strangers, (peer) => (this.#peers[peer] as Peer).group)
     const group = [...groups.values()][this.#random.below(groups.size)] as number[]
     return group[this.#random.below(group.length)] as number
   }
 
-  #begin(number: number, requester: number): number {
+  #startRun(number: number, requester: number): number {
     const provider = this.#peers[number] as Peer
     const peer = this.#peers[requester] as Peer
     const { ms, askedAt } = peer.runs.shift() as Run
-    // The first half is the beginning of the network, in which nobody has given anything yet.
+    // The first half is a warm-up and is not measured, because the network starts with no contributions.
     if (this.#kernel.now > this.#endMs / 2) {
-      this.#taken[peer.kind] += ms
+      this.#usedMsByKind[peer.kind] += ms
       if (peer.kind === 'giver') this.#waits.push(this.#kernel.now - askedAt)
-      if (peer.kind === 'newcomer') this.#served++
+      if (peer.kind === 'newcomer') this.#newcomersServed++
     }
-    if (this.#alwaysAsks(peer)) this.#ask(peer)
+    if (this.#alwaysHasDemand(peer)) this.#requestRun(peer)
     provider.isBusy = true
     this.#kernel.after(ms, () => {
       provider.isBusy = false

@@ -1,37 +1,40 @@
 /**
- * A network of 64 peers in which GPUs are short: the very machines that nodes run, with all their messages, over
- * simulated links. People ask again whenever their job found no free machine. Reputation needs days to grow, and days of
- * all messages take long, so the peers begin with the ledgers that the market without messages leaves them.
+ * Simulates 64 peers with scarce GPUs, running the production state machines and all their messages over simulated
+ * links. Users resubmit whenever their job finds no free provider. Reputation takes days to build, which is slow to
+ * simulate with messages, so the peers start with ledgers from the faster simulation in `market.ts`.
+ * The kinds of peer are `giver` (a contributor), `rider` (a free rider), `fake` (a Sybil identity) and `newcomer`.
  */
 import { quantile } from '../bench.ts'
 import { MachinesPart } from '../../../testnet/sim/machines/part.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import { Run } from '../../../testnet/sim/run.ts'
-import { type NodeClass, PLAIN_PLACE, type Scenario } from '../../../testnet/sim/scenario/scenario.ts'
+import { type NodeClass, UNCONSTRAINED_NODE, type Scenario } from '../../../testnet/sim/scenario/scenario.ts'
 import { EPOCH_AT } from '../../../testnet/sim/machines/times.ts'
-import { named, PLAIN_JOBS } from '../../../testnet/sim/workload/jobs.ts'
+import { jobIdentifiers, DEFAULT_JOBS_SPEC } from '../../../testnet/sim/workload/jobs.ts'
 import { ledgersAfter, type ReputationMarketResult } from './market.ts'
 import { type Kind, kindsIn, SMALL_WORLD } from './worlds.ts'
 
 export interface ReputationNetworkOptions {
   seed: number
-  /** Leaves out everybody who gives nothing. */
+  /** Simulates only the contributors. */
   onlyGivers?: boolean
-  /** Only the last three quarters count. */
+  /** The simulated duration. Only the last three quarters are measured. */
   hours: number
-  /** How old the network is when they begin. */
+  /** The days of history in the initial ledgers. */
   days: number
   onHour?: (hour: number) => void
 }
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
-/** The givers' own demand, as a part of what their GPUs can do. */
+/** The contributors' own demand, as a fraction of their GPU capacity. */
 const LOAD = 0.7
-/** The reference GPU, so that an hour is an hour. */
+/** The reference GPU, on which an hour of use counts as exactly one hour in the ledger. */
 const GPU = { model: 'V100', vramMib: 16_384, units: 1, microPerGpuHour: 0 }
 
-/** Work that a user wants done. It is submitted as a new job whenever all machines were busy for half an hour. */
+/**
+ * Work that a user wants done. It is resubmitted as a new job whenever all providers have been busy for half an hour.
+ */
 interface WorkRequest {
   node: number
   kind: Kind
@@ -47,17 +50,17 @@ class Network {
   readonly #options: ReputationNetworkOptions
   readonly #kinds: Kind[]
   readonly #random: Stream
-  readonly #part: MachinesPart
+  readonly #stateMachines: MachinesPart
   readonly #run: Run
   readonly #endMs: number
-  readonly #countsFrom: number
-  /** By the id of the job that stands for it now. */
+  readonly #measureFromMs: number
+  /** Submitted requests, keyed by the ID of their current job. */
   readonly #requests = new Map<string, WorkRequest>()
-  #open: WorkRequest[] = []
-  #jobs = 0
+  #unsubmitted: WorkRequest[] = []
+  #jobCount = 0
   readonly #waits: number[] = []
-  readonly #taken: Record<Kind, number> = { giver: 0, rider: 0, fake: 0, newcomer: 0 }
-  #served = 0
+  readonly #usedMsByKind: Record<Kind, number> = { giver: 0, rider: 0, fake: 0, newcomer: 0 }
+  #newcomersServed = 0
 
   constructor(options: ReputationNetworkOptions) {
     this.#options = options
@@ -65,90 +68,91 @@ class Network {
     this.#kinds = kindsIn(SMALL_WORLD, onlyGivers)
     this.#random = new Stream(seed, Purpose.workload)
     this.#endMs = hours * HOUR_MS
-    this.#countsFrom = this.#endMs / 4
-    // Newcomers come last, so the others keep their numbers.
+    this.#measureFromMs = this.#endMs / 4
+    // Newcomers have the highest peer numbers, so omitting them does not renumber the others.
     const world = { ...SMALL_WORLD, counts: SMALL_WORLD.counts.filter(([kind]) => kind !== 'newcomer') }
     const ledgers = days === 0 ? [] : ledgersAfter({ seed, load: LOAD, days, onlyGivers, world, endAt: EPOCH_AT })
-    this.#part = new MachinesPart({
+    this.#stateMachines = new MachinesPart({
       ledgerOf: (node) => ledgers[node],
-      // The fakes belong to one attacker, who has one network.
+      // The Sybil identities belong to one attacker, in one IP network.
       originOf: (node) => (this.#kinds[node] === 'fake' ? 'fakes' : `network ${node}`),
       onLine: ({ event, job = '' }) => {
-        if (event === 'job:started') this.#started(job)
-        if (event === 'job:ended') this.#ended(job)
+        if (event === 'job:started') this.#onJobStarted(job)
+        if (event === 'job:ended') this.#onJobEnded(job)
       }
     })
-    this.#run = new Run(scenarioOf(this.#kinds, this.#endMs), seed, { parts: [this.#part] })
+    this.#run = new Run(scenarioOf(this.#kinds, this.#endMs), seed, { parts: [this.#stateMachines] })
   }
 
   run(): ReputationMarketResult {
     const { batch, meanRunMs } = SMALL_WORLD
-    const everyMs = (batch * meanRunMs) / LOAD
-    const next = this.#kinds.map((kind, node) => this.#firstMs(kind, node, everyMs))
+    const meanBatchGapMs = (batch * meanRunMs) / LOAD
+    const nextRequestMs = this.#kinds.map((kind, node) => this.#firstRequestMs(kind, node, meanBatchGapMs))
     for (let at = 0; at < this.#endMs; at += MINUTE_MS) {
       this.#run.advance(at)
       for (const [node, kind] of this.#kinds.entries())
-        while ((next[node] as number) <= at) {
+        while ((nextRequestMs[node] as number) <= at) {
           for (let count = kind === 'giver' ? batch : 1; count > 0; count--) this.#addRequest(node, at)
-          next[node] = kind === 'giver' ? (next[node] as number) + everyMs * this.#random.exponential() : Infinity
+          nextRequestMs[node] =
+            kind === 'giver' ? (nextRequestMs[node] as number) + meanBatchGapMs * this.#random.exponential() : Infinity
         }
-      const open = this.#open
-      this.#open = []
-      for (const request of open) this.#submit(request)
+      const unsubmitted = this.#unsubmitted
+      this.#unsubmitted = []
+      for (const request of unsubmitted) this.#submit(request)
       if (at % HOUR_MS === 0) this.#options.onHour?.(at / HOUR_MS)
     }
     const { violations } = this.#run.finish()
     if (violations.length > 0) throw new Error(`${violations.length} invariant violations`)
-    const all = Object.values(this.#taken).reduce((sum, ms) => sum + ms, 0)
+    const totalUsedMs = Object.values(this.#usedMsByKind).reduce((sum, ms) => sum + ms, 0)
     return {
       waitP50: quantile(this.#waits, 0.5) / MINUTE_MS,
       waitP95: quantile(this.#waits, 0.95) / MINUTE_MS,
-      fakes: this.#taken.fake / all,
-      newcomers: this.#served / Math.max(1, this.#kinds.filter((kind) => kind === 'newcomer').length)
+      fakes: this.#usedMsByKind.fake / totalUsedMs,
+      newcomers: this.#newcomersServed / Math.max(1, this.#kinds.filter((kind) => kind === 'newcomer').length)
     }
   }
 
-  /** Newcomers come one after the other, the last a quarter before the end. */
-  #firstMs(kind: Kind, node: number, everyMs: number): number {
-    if (kind === 'giver') return everyMs * this.#random.exponential()
+  /** The time of a peer's first request. Newcomers arrive one by one, the last at three quarters of the simulation. */
+  #firstRequestMs(kind: Kind, node: number, meanBatchGapMs: number): number {
+    if (kind === 'giver') return meanBatchGapMs * this.#random.exponential()
     if (kind !== 'newcomer') return 0
     const first = this.#kinds.indexOf('newcomer')
     const count = this.#kinds.length - this.#kinds.indexOf('newcomer')
-    return this.#countsFrom + ((node - first) * this.#endMs) / 2 / count
+    return this.#measureFromMs + ((node - first) * this.#endMs) / 2 / count
   }
 
   #addRequest(node: number, askedAt: number): void {
     const { meanRunMs, mostRunMs } = SMALL_WORLD
     const durationMs = Math.ceil(Math.min(mostRunMs, meanRunMs * this.#random.exponential()))
-    this.#open.push({ node, kind: this.#kinds[node] as Kind, askedAt, durationMs })
+    this.#unsubmitted.push({ node, kind: this.#kinds[node] as Kind, askedAt, durationMs })
   }
 
   #submit(request: WorkRequest): void {
     const { node, durationMs } = request
-    this.#requests.set(named(this.#part.peerId(node), this.#jobs++).job, request)
-    this.#part.request({ kind: 'job', node, nodes: 1, durationMs })
+    this.#requests.set(jobIdentifiers(this.#stateMachines.peerId(node), this.#jobCount++).job, request)
+    this.#stateMachines.request({ kind: 'job', node, nodes: 1, durationMs })
   }
 
-  #started(job: string): void {
+  #onJobStarted(job: string): void {
     const request = this.#requests.get(job)
     if (request === undefined) return
     this.#requests.delete(job)
     const { kind, node, askedAt, durationMs } = request
     const now = this.#run.nowMs
-    if (now > this.#countsFrom) {
-      this.#taken[kind] += durationMs
+    if (now > this.#measureFromMs) {
+      this.#usedMsByKind[kind] += durationMs
       if (kind === 'giver') this.#waits.push(now - askedAt)
-      if (kind === 'newcomer') this.#served++
+      if (kind === 'newcomer') this.#newcomersServed++
     }
     if (kind === 'fake' || kind === 'rider') this.#addRequest(node, now)
   }
 
-  /** It ended before it could start. */
-  #ended(job: string): void {
+  /** Requeues the request of a job that ended before it could start. */
+  #onJobEnded(job: string): void {
     const request = this.#requests.get(job)
     if (request === undefined) return
     this.#requests.delete(job)
-    this.#open.push(request)
+    this.#unsubmitted.push(request)
   }
 }
 
@@ -158,7 +162,7 @@ function scenarioOf(kinds: readonly Kind[], measureMs: number): Scenario {
       name,
       count,
       ...(name === 'giver' ? { gpu: GPU } : {}),
-      ...PLAIN_PLACE
+      ...UNCONSTRAINED_NODE
     })
   )
   return {
@@ -170,7 +174,7 @@ function scenarioOf(kinds: readonly Kind[], measureMs: number): Scenario {
     churn: [],
     network: { latency: { type: 'regions8', jitter: 0.1 }, loss: 0 },
     protocol: { kad: {}, gossip: {} },
-    workload: { jobs: { ...PLAIN_JOBS, calls: true } },
+    workload: { jobs: { ...DEFAULT_JOBS_SPEC, calls: true } },
     faults: [],
     adversaries: [],
     modules: {}

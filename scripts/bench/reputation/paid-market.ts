@@ -1,7 +1,7 @@
 /**
  * A paid market in virtual time, in which a third of the providers cheat and take a new identity when they are caught.
- * It uses the nodes' ranker, GPU check and trust rule, without messages, gangs or learned speeds. All providers claim
- * the same GPU at the same price, so that only trust tells them apart.
+ * It uses the production ranker, GPU check and trust rule, without messages, multi-node jobs or learned speeds. All
+ * providers claim the same GPU at the same price, so only trust distinguishes them.
  */
 import type { ReceivedBid } from '../../../protocol/market/bid.ts'
 import { gpuCheck } from '../../../protocol/market/measured.ts'
@@ -21,20 +21,20 @@ const LOAD = 0.4
 const MODEL = 'rtx4090'
 const NEEDS = needsOf('', 0)
 const PRICE_MICRO = 400_000
-/** The chance that a result check finds a job's junk. Otherwise it passes as a good job. */
-const DETECTION = 0.5
-/** A provider of junk charges for this multiple of the job's real duration, if it may. */
-const JUNK_STRETCH = 2
-/** How long each identity of a sleeper works honestly, on average. */
+/** The probability that a result check detects junk output. Otherwise the job counts as good. */
+const DETECTION_PROBABILITY = 0.5
+/** A provider that returns junk bills this multiple of the job's real duration, if its spending ceiling allows. */
+const JUNK_BILLING_FACTOR = 2
+/** The mean time for which each identity of a `sleeper` works honestly before it starts to return junk. */
 const SLEEP_MS = 14 * DAY_MS
-/** An RTX 3090 takes this much longer. */
-const WEAK_STRETCH = 1.6
+/** The slowdown of a `weak_gpu` provider, which really has an RTX 3090. */
+const WEAK_GPU_SLOWDOWN = 1.6
 
 /** `no_gpu` and `junk` always return junk. `weak_gpu` returns correct results from a slower model. */
 export const CHEATS = ['no_gpu', 'weak_gpu', 'junk', 'sleeper'] as const
 type Kind = (typeof CHEATS)[number] | 'honest'
 
-/** Assumes that the benchmark reaches a tenth of a GPU's data sheet. */
+/** Assumes that the benchmark reaches a tenth of a GPU's rated teraflops. */
 const TERAFLOPS: Record<Kind, number> = { no_gpu: 0.3, weak_gpu: 3.6, junk: 8.3, sleeper: 8.3, honest: 8.3 }
 
 export interface PaidMarketOptions {
@@ -42,18 +42,21 @@ export interface PaidMarketOptions {
   /** `trust` includes the benchmark. Result checks are the same with all three. */
   defense: 'none' | 'benchmark' | 'trust'
   meanJobHours: number
-  /** Cheats ask a millionth less than the others, which wins every tie. */
+  /** Whether cheaters bid one micro-unit less than the others, which wins every tie. */
   undercuts: boolean
-  /** Only the second half counts. The newcomers join when it begins. */
+  /** Only the second half is measured. The newcomers join when it begins. */
   days: number
 }
 
 export interface PaidMarketResult {
-  /** Shares of all money. */
+  /** The share of all payments that each kind of provider earned. */
   shares: Record<Kind, number>
-  /** The share that bought junk, or the extra time of a slower GPU. */
+  /** The share of payments wasted on junk, or on the extra time of a slower GPU. */
   lost: number
-  /** The share of jobs that a ceiling stopped at an honest provider, or for which the user had to raise one. */
+  /**
+   * The share of jobs that a spending ceiling stopped at an honest provider, or for which the user had to raise a
+   * ceiling.
+   */
   hindered: number
   /** The first day on which the newcomers earn half as much as other honest providers. Infinity if there is none. */
   newcomerDays: number
@@ -67,9 +70,10 @@ interface Account {
 interface Provider {
   kind: Kind
   name: string
+  /** When a `sleeper` starts to cheat. */
   wakesAt: number
   isBusy: boolean
-  /** What each requester knows of this identity. */
+  /** Each requester's history with this identity. */
   accounts: Map<number, Account>
 }
 
@@ -78,6 +82,7 @@ interface Job {
   requester: number
   /** What the remaining work costs at an honest provider. */
   leftMicro: number
+  /** Whether the user declared the job's duration. */
   isDeclared: boolean
 }
 
@@ -91,12 +96,12 @@ class PaidMarket {
   readonly #providers: Provider[]
   readonly #newcomers: Provider[]
   readonly #halfMs: number
-  /** The latest comes first. */
-  readonly #agenda: Array<{ at: number; act: () => void }> = []
+  /** The event queue, sorted with the latest event first. */
+  readonly #eventQueue: Array<{ at: number; act: () => void }> = []
   readonly #earned: Record<Kind, number> = { no_gpu: 0, weak_gpu: 0, junk: 0, sleeper: 0, honest: 0 }
   readonly #daily: Array<{ newcomers: number; others: number }>
   readonly #hindered = new Set<number>()
-  readonly #waryUntil: number[] = []
+  readonly #preferProvenUntil: number[] = []
   #lostMicro = 0
   #identities = 0
   #now = 0
@@ -111,7 +116,7 @@ class PaidMarket {
       (_, at): Provider => ({
         kind: at < PROVIDERS / 3 ? (CHEATS[at % CHEATS.length] as Kind) : 'honest',
         isBusy: false,
-        ...this.#identity()
+        ...this.#newIdentity()
       })
     ).filter((each) => options.defense === 'none' || passesBenchmark(each))
     this.#newcomers = this.#providers.slice(-NEWCOMERS)
@@ -121,17 +126,22 @@ class PaidMarket {
     const { seed, meanJobHours } = this.#options
     const workload = new Stream(seed, Purpose.workload)
     let id = 0
-    let counted = 0
+    let measuredJobs = 0
     const submit = (): void => {
       const workMs = Math.ceil(meanJobHours * HOUR_MS * exp(workload.normal() - 0.5))
       const requester = workload.below(REQUESTERS)
-      if (this.#now >= this.#halfMs) counted++
+      if (this.#now >= this.#halfMs) measuredJobs++
       this.#place({ id: id++, requester, leftMicro: costMicro(PRICE_MICRO, workMs), isDeclared: id % 2 === 0 })
       this.#after((workload.exponential() * meanJobHours * HOUR_MS) / LOAD / PROVIDERS, submit)
     }
     submit()
-    for (const newcomer of this.#newcomers) this.#after(this.#halfMs, () => Object.assign(newcomer, this.#identity()))
-    for (let next = this.#agenda.pop(); next !== undefined && next.at < 2 * this.#halfMs; next = this.#agenda.pop()) {
+    for (const newcomer of this.#newcomers)
+      this.#after(this.#halfMs, () => Object.assign(newcomer, this.#newIdentity()))
+    for (
+      let next = this.#eventQueue.pop();
+      next !== undefined && next.at < 2 * this.#halfMs;
+      next = this.#eventQueue.pop()
+    ) {
       this.#now = next.at
       next.act()
     }
@@ -140,18 +150,18 @@ class PaidMarket {
     const day = this.#daily.findIndex(({ newcomers, others }) => newcomers / NEWCOMERS >= others / established / 2)
     const shares = { ...this.#earned }
     for (const kind of [...CHEATS, 'honest'] as const) shares[kind] /= total
-    const hindered = this.#hindered.size / counted
+    const hindered = this.#hindered.size / measuredJobs
     return { shares, lost: this.#lostMicro / total, hindered, newcomerDays: day < 0 ? Infinity : day + 1 }
   }
 
-  #identity(): Omit<Provider, 'kind' | 'isBusy'> {
+  #newIdentity(): Omit<Provider, 'kind' | 'isBusy'> {
     const wakesAt = this.#now + SLEEP_MS * (0.5 + this.#random.uniform())
     return { name: `p${this.#identities++}`, wakesAt, accounts: new Map() }
   }
 
   #after(ms: number, act: () => void): void {
     const at = this.#now + ms
-    this.#agenda.splice(this.#agenda.findLastIndex((each) => each.at > at) + 1, 0, { at, act })
+    this.#eventQueue.splice(this.#eventQueue.findLastIndex((each) => each.at > at) + 1, 0, { at, act })
   }
 
   #account({ accounts }: Provider, { requester }: Job): Account {
@@ -161,32 +171,33 @@ class PaidMarket {
     return account
   }
 
-  #roomMicro(provider: Provider, job: Job): number {
+  #allowanceMicro(provider: Provider, job: Job): number {
     if (this.#options.defense !== 'trust') return Infinity
     const { record, paidMicro } = this.#account(provider, job)
     return rule.ceilingMicro(record, this.#now) - paidMicro
   }
 
   #bid({ name, kind }: Provider): ReceivedBid {
-    const row = bidOf({ name, model: MODEL })
-    row.bid.payment = { currency: 'USD', chain: 'base' }
-    row.bid.priceMicroPerGpuHour = PRICE_MICRO - (this.#options.undercuts && kind !== 'honest' ? 1 : 0)
-    return row
+    const received = bidOf({ name, model: MODEL })
+    received.bid.payment = { currency: 'USD', chain: 'base' }
+    received.bid.priceMicroPerGpuHour = PRICE_MICRO - (this.#options.undercuts && kind !== 'honest' ? 1 : 0)
+    return received
   }
 
   #place(job: Job): void {
     const free = this.#random.shuffle(this.#providers.filter((each) => !each.isBusy))
     const neededMicro = job.isDeclared ? job.leftMicro : costMicro(PRICE_MICRO, 60_000)
     const trusted: Provider[] = []
-    for (const each of free) if (trusted.length < BIDS && this.#roomMicro(each, job) >= neededMicro) trusted.push(each)
-    // If no allowance covers the job, its user raises the largest one for this job.
+    for (const each of free)
+      if (trusted.length < BIDS && this.#allowanceMicro(each, job) >= neededMicro) trusted.push(each)
+    // If no provider's remaining allowance covers the job, the user raises the largest one for this job.
     const bidders =
       trusted.length > 0
         ? trusted
-        : free.toSorted((a, b) => this.#roomMicro(b, job) - this.#roomMicro(a, job)).slice(0, 1)
+        : free.toSorted((a, b) => this.#allowanceMicro(b, job) - this.#allowanceMicro(a, job)).slice(0, 1)
     const bids = bidders.map((each) => this.#bid(each))
-    const isWary = this.#options.defense === 'trust' && this.#now < (this.#waryUntil[job.requester] ?? 0)
-    const proven = isWary ? bidders.filter((each) => rule.isProven(this.#account(each, job).record)) : undefined
+    const prefersProven = this.#options.defense === 'trust' && this.#now < (this.#preferProvenUntil[job.requester] ?? 0)
+    const proven = prefersProven ? bidders.filter((each) => rule.isProven(this.#account(each, job).record)) : undefined
     const [best] = rule.unprovenLast(
       ranker.rank(bids, NEEDS, `j-${job.id}`),
       proven?.map(({ name }) => name)
@@ -194,18 +205,18 @@ class PaidMarket {
     const provider = bidders.find(({ name }) => name === best?.peer)
     if (provider === undefined) return this.#after(HOUR_MS / 6, () => this.#place(job))
     if (trusted.length === 0 && this.#now >= this.#halfMs) this.#hindered.add(job.id)
-    this.#lease(provider, job, trusted.length === 0 ? job.leftMicro : this.#roomMicro(provider, job))
+    this.#lease(provider, job, trusted.length === 0 ? job.leftMicro : this.#allowanceMicro(provider, job))
   }
 
-  #lease(provider: Provider, job: Job, roomMicro: number): void {
+  #lease(provider: Provider, job: Job, allowanceMicro: number): void {
     const { kind } = provider
     const isJunk = kind === 'no_gpu' || kind === 'junk' || (kind === 'sleeper' && this.#now >= provider.wakesAt)
-    const stretch = isJunk ? JUNK_STRETCH : kind === 'weak_gpu' ? WEAK_STRETCH : 1
-    const wantedMicro = Math.round(job.leftMicro * stretch)
-    const micro = Math.min(wantedMicro, roomMicro)
-    // A provider of junk reads the deposit, and reports success just before it is used up.
+    const costFactor = isJunk ? JUNK_BILLING_FACTOR : kind === 'weak_gpu' ? WEAK_GPU_SLOWDOWN : 1
+    const wantedMicro = Math.round(job.leftMicro * costFactor)
+    const micro = Math.min(wantedMicro, allowanceMicro)
+    // A provider that returns junk watches the deposit, and reports success just before it runs out.
     const isCutShort = micro < wantedMicro && !isJunk
-    const doneMicro = isJunk ? 0 : Math.floor(micro / stretch)
+    const doneMicro = isJunk ? 0 : Math.floor(micro / costFactor)
     const day = this.#daily[Math.floor((this.#now - this.#halfMs) / DAY_MS)]
     if (day !== undefined) {
       this.#earned[kind] += micro
@@ -220,10 +231,10 @@ class PaidMarket {
     this.#after((micro / PRICE_MICRO) * HOUR_MS, () => {
       provider.isBusy = false
       account.record = (isCutShort ? rule.afterCutShortJob : rule.afterGoodJob)(account.record, micro)
-      const isCaught = isJunk && this.#random.uniform() < DETECTION
+      const isCaught = isJunk && this.#random.uniform() < DETECTION_PROBABILITY
       if (isCaught) {
-        Object.assign(provider, this.#identity())
-        this.#waryUntil[job.requester] = this.#now + rule.WARY_MS
+        Object.assign(provider, this.#newIdentity())
+        this.#preferProvenUntil[job.requester] = this.#now + rule.PREFER_PROVEN_MS
       }
       // A job that was cut short resumes from a checkpoint.
       if (isCaught || isCutShort) this.#place({ ...job, leftMicro: job.leftMicro - doneMicro })

@@ -1,7 +1,9 @@
-/** Benches of `npm run bench:reputation`: queueing when GPUs are scarce, and cheating in a paid market. */
+/**
+ * The benchmarks that `npm run bench:reputation` runs: queueing when GPUs are scarce, and cheating in a paid market.
+ */
 import type { Entry } from '../bench.ts'
 
-/** The benches in the order in which they run. Each is a file that exports `bench`. */
+/** In run order. Each benchmark is a file that exports `bench`. */
 export const REPUTATION_BENCHES: Entry[] = [
   {
     names: [

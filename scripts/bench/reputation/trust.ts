@@ -1,4 +1,4 @@
-/** `trust_*`: what cheats earn in a paid market with each defense, and what trust costs honest people. */
+/** `trust_*`: what cheaters earn in a paid market under each defense, and what the trust rule costs honest users. */
 import type { Bench } from '../bench.ts'
 import { CHEATS, type PaidMarketResult, runPaidMarket } from './paid-market.ts'
 
@@ -13,8 +13,9 @@ const MEASUREMENTS = ['cheats_none', 'cheats_benchmark', 'cheats', 'hindered', '
 
 const mean = (runs: number[]): number => runs.reduce((sum, value) => sum + value, 0) / runs.length
 
-function textOf(results: PaidMarketResult[]): string {
-  const percent = (of: (result: PaidMarketResult) => number): string => `${(100 * mean(results.map(of))).toFixed(1)} %`
+function formatResults(results: PaidMarketResult[]): string {
+  const percent = (valueOf: (result: PaidMarketResult) => number): string =>
+    `${(100 * mean(results.map(valueOf))).toFixed(1)} %`
   const kinds = CHEATS.map((kind) => `${kind} ${percent(({ shares }) => shares[kind])}`).join(', ')
   return `cheats get ${percent(({ shares }) => 1 - shares.honest)} (${kinds}); ${percent(({ lost }) => lost)} buys nothing`
 }
@@ -33,7 +34,7 @@ export const bench: Bench = {
     for (const [market, options] of Object.entries(MARKETS)) {
       for (const defense of ['none', 'benchmark', 'trust'] as const) {
         const results = SEEDS.map((seed) => runPaidMarket({ seed, defense, ...options, days: DAYS }))
-        report(`seeds ${SEEDS.join()}, market ${market}, defense ${defense}: ${textOf(results)}`)
+        report(`seeds ${SEEDS.join()}, market ${market}, defense ${defense}: ${formatResults(results)}`)
         const prefix = `trust_${market}`
         runs[`${prefix}_cheats${defense === 'trust' ? '' : `_${defense}`}`] = results.map(
           ({ shares }) => 1 - shares.honest

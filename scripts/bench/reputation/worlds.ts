@@ -1,20 +1,29 @@
-/** Who is in the simulated markets of `reputation_*`, and what they want. */
+/**
+ * The populations and workloads of the simulated `reputation_*` markets. A `giver` contributes a GPU, a `rider` (free
+ * rider) only consumes, a `fake` is a Sybil identity, and a `newcomer` joins later with no reputation.
+ */
 
 export type Kind = 'giver' | 'rider' | 'fake' | 'newcomer'
 
 export interface ReputationWorld {
-  /** Givers come first. Each has one GPU. */
+  /** The number of peers of each kind. Contributors come first, and have one GPU each. */
   counts: ReadonlyArray<readonly [kind: Kind, count: number]>
-  /** The fakes belong to one attacker, in so many networks, and always ask. */
+  /**
+   * The number of IP networks across which one attacker spreads the Sybil identities. These always have a request
+   * queued.
+   */
   fakeNetworks: number
-  /** How long a giver's GPU is there, and then away; 0: always there. */
+  /**
+   * The mean time for which a contributor's GPU is online, and then offline. If `offlineMs` is 0, it is always online.
+   */
   onlineMs: number
   offlineMs: number
-  /** So many runs are wanted at once. */
+  /** The number of runs that a peer requests at once. */
   batch: number
   meanRunMs: number
+  /** The maximum duration of a run. */
   mostRunMs: number
-  /** Riders ask for the next run as soon as one begins, as fakes do. */
+  /** Whether free riders request their next run as soon as one starts, as Sybil identities do. */
   ridersAlwaysAsk: boolean
 }
 
@@ -36,7 +45,7 @@ export const LARGE_WORLD: ReputationWorld = {
   ridersAlwaysAsk: false
 }
 
-/** Small enough for the whole protocol. */
+/** Small enough to simulate with the full protocol. */
 export const SMALL_WORLD: ReputationWorld = {
   counts: [
     ['giver', 20],
@@ -53,7 +62,7 @@ export const SMALL_WORLD: ReputationWorld = {
   ridersAlwaysAsk: true
 }
 
-/** The kinds of all peers, by their numbers. */
+/** The kind of each peer, indexed by peer number. */
 export function kindsIn({ counts }: ReputationWorld, onlyGivers = false): Kind[] {
   return counts.flatMap(([kind, count]) =>
     onlyGivers && kind !== 'giver' ? [] : Array.from({ length: count }, () => kind)

@@ -1,35 +1,36 @@
 /**
- * How well the balancer of services spreads requests, in virtual time: with engines of unequal speeds, over the usual rule that
- * the engine with the fewest requests is next; and what two engines keep of prompts, over one that gets all.
+ * Evaluates the service load balancer in virtual time. Measures its mean latency on engines of unequal speed, divided
+ * by that of least-outstanding-requests routing. Also measures the prefix cache hit rate with two engines, divided by
+ * that of a single engine.
  */
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import type { Bench } from '../bench.ts'
 import {
-  allKnowing,
+  oracleBalancer,
   ANSWER_TOKENS,
   type Balancer,
   leastOutstanding,
   type ModelRequest,
-  ours,
+  swarmBalancer,
   PROMPT_TOKENS,
-  serve
+  simulateServing
 } from './model.ts'
 
 const LATENCY = 'unequal_over_least_outstanding'
 const LATENCY_060 = 'unequal_over_least_outstanding_060'
-const KEPT = 'kept_prompts_two_over_one'
+const PREFIX_CACHE_HITS = 'kept_prompts_two_over_one'
 const SEEDS = 5
 
 const SPEEDS = [1, 1, 2, 4]
-const QUESTIONS = 3000
-/** Between two questions: they are a quarter of what the engines can do, as in Azure's trace, or 60 %. */
+const REQUESTS = 3000
+/** The mean time between requests, for a load of 25% of the engines' capacity (as in the Azure trace) or of 60%. */
 const GAPS_MS = { [LATENCY]: 1100, [LATENCY_060]: 485 }
 
-/** Questions that have nothing in common. */
-function questions(seed: number, gapMs: number): ModelRequest[] {
+/** Generates requests whose prompts share no prefix. */
+function independentRequests(seed: number, gapMs: number): ModelRequest[] {
   const stream = new Stream(seed, Purpose.workload)
   let atMs = 0
-  return Array.from({ length: QUESTIONS }, (_, at) => {
+  return Array.from({ length: REQUESTS }, (_, at) => {
     atMs += gapMs * stream.exponential()
     const prompt = `${at} `.repeat(Math.ceil((PROMPT_TOKENS.sample(stream) * 4) / `${at} `.length))
     return { atMs, prompt, answerTokens: Math.ceil(ANSWER_TOKENS.sample(stream)) }
@@ -40,7 +41,10 @@ const PROGRAMS = 12
 const CONVERSATIONS = 400
 const TURNS = 6
 
-/** Conversations, in which each question has all before it. Those of one program begin with the same 500 tokens. */
+/**
+ * Generates multi-turn conversations, in which each prompt includes all earlier turns. Conversations of the same
+ * program share their first 500 tokens.
+ */
 function conversations(seed: number): ModelRequest[] {
   const stream = new Stream(seed, Purpose.workload)
   let beginMs = 0
@@ -60,28 +64,28 @@ export const bench: Bench = {
   measurements: [
     { name: LATENCY, unit: '', goal: 0.65, better: 'less' },
     { name: LATENCY_060, unit: '', goal: 0.75, better: 'less' },
-    { name: KEPT, unit: '', goal: 0.9, better: 'more' }
+    { name: PREFIX_CACHE_HITS, unit: '', goal: 0.9, better: 'more' }
   ],
   async run(report) {
-    const runs: Record<string, number[]> = { [LATENCY]: [], [LATENCY_060]: [], [KEPT]: [] }
+    const runs: Record<string, number[]> = { [LATENCY]: [], [LATENCY_060]: [], [PREFIX_CACHE_HITS]: [] }
     for (let seed = 1; seed <= SEEDS; seed++) {
       for (const [name, gapMs] of Object.entries(GAPS_MS)) {
-        const asked = questions(seed, gapMs)
-        const meanMs = (choose: Balancer): number => serve(asked, SPEEDS, choose).meanMs
-        const least = meanMs(leastOutstanding)
-        const own = meanMs(ours) / least
-        const best = meanMs(allKnowing) / least
-        runs[name]?.push(own)
+        const requests = independentRequests(seed, gapMs)
+        const meanMs = (choose: Balancer): number => simulateServing(requests, SPEEDS, choose).meanMs
+        const baselineMs = meanMs(leastOutstanding)
+        const swarmRatio = meanMs(swarmBalancer) / baselineMs
+        const oracleRatio = meanMs(oracleBalancer) / baselineMs
+        runs[name]?.push(swarmRatio)
         report(
-          `one request every ${gapMs} ms: ${own.toFixed(2)}, and ${best.toFixed(2)} with all requests known in advance`
+          `one request every ${gapMs} ms: ${swarmRatio.toFixed(2)}, and ${oracleRatio.toFixed(2)} with all requests known in advance`
         )
       }
-      const talks = conversations(seed)
-      const two = serve(talks, [2, 2], ours).keptShare
-      const one = serve(talks, [4], ours).keptShare
-      runs[KEPT]?.push(two / one)
+      const chatRequests = conversations(seed)
+      const twoEngineHitRate = simulateServing(chatRequests, [2, 2], swarmBalancer).keptShare
+      const oneEngineHitRate = simulateServing(chatRequests, [4], swarmBalancer).keptShare
+      runs[PREFIX_CACHE_HITS]?.push(twoEngineHitRate / oneEngineHitRate)
       report(
-        `prefix cache hit rate: ${(two * 100).toFixed(0)} % with two engines, ${(one * 100).toFixed(0)} % with one`
+        `prefix cache hit rate: ${(twoEngineHitRate * 100).toFixed(0)} % with two engines, ${(oneEngineHitRate * 100).toFixed(0)} % with one`
       )
     }
     return runs

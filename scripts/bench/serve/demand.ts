@@ -1,4 +1,4 @@
-/** Requests of a day to services of four kinds, in virtual time. */
+/** Generates one day of requests for each of four traffic patterns, in virtual time. */
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import { ANSWER_TOKENS, DECODE_RATE, PREFILL_RATE, PROMPT_TOKENS } from './model.ts'
 
@@ -7,15 +7,18 @@ export const DAY_S = 24 * HOUR_S
 
 export interface TimedRequest {
   atS: number
-  /** How long an engine takes for it. */
+  /** The engine's processing time. */
   tookS: number
 }
 
 export interface ServiceKind {
   name: string
-  /** The least replicas that its user wants. */
+  /** The service's minimum number of replicas. */
   min: number
-  /** Requests a second, by the second of the day. It is called for one second after the other. */
+  /**
+   * Creates a function from the second of the day to requests per second. That function may keep state, and is called
+   * for each second in order.
+   */
   rate: (stream: Stream) => (atS: number) => number
 }
 
@@ -23,7 +26,7 @@ export const SERVICE_KINDS: readonly ServiceKind[] = [
   {
     name: 'bursts',
     min: 1,
-    // For some minutes there are 3 to 10 times as many requests, about every 40 minutes.
+    // About every 40 minutes, traffic rises 3 to 10 times for a few minutes.
     rate: (stream) => {
       let isBurst = false
       let untilS = 0
@@ -56,14 +59,15 @@ export const SERVICE_KINDS: readonly ServiceKind[] = [
     rate: (stream) => {
       const beginS = HOUR_S * (1 + 20 * stream.uniform())
       const riseS = 300 + 600 * stream.uniform()
-      const most = 3 + 3 * stream.uniform()
-      const share = (atS: number): number => Math.min(1, (atS - beginS) / riseS, (beginS + 3 * HOUR_S - atS) / riseS)
-      return (atS) => 0.2 + most * Math.max(0, share(atS))
+      const peakRate = 3 + 3 * stream.uniform()
+      const rampFraction = (atS: number): number =>
+        Math.min(1, (atS - beginS) / riseS, (beginS + 3 * HOUR_S - atS) / riseS)
+      return (atS) => 0.2 + peakRate * Math.max(0, rampFraction(atS))
     }
   }
 ]
 
-/** All requests of a day, in their order. */
+/** All requests of a day, in chronological order. */
 export function requestsOf(kind: Pick<ServiceKind, 'rate'>, seed: number): TimedRequest[] {
   const stream = new Stream(seed, Purpose.workload)
   const rate = kind.rate(new Stream(seed, Purpose.churn))

@@ -1,52 +1,58 @@
 /**
- * A service under load: how soon scale-up decision after requests have risen, and how many requests fail when one of three
- * providers is killed. Those that had a part of their answer break off, and are not counted. The engines have no model, and run
- * in the sandboxes of real providers.
+ * Measures a service under load: how soon it decides to scale up after traffic rises, and how many requests fail when
+ * one of three providers is killed. Streams that are interrupted mid-response do not count as failed. The engines have
+ * no model, and run in the sandboxes of real providers.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { until } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
-import { ServeWorld } from './world.ts'
+import { ServeFixture } from './world.ts'
 
-const DECISION = 'decision_to_scale_s'
+const SCALE_UP_DELAY = 'decision_to_scale_s'
 const FAILED = 'failed_after_lost_provider'
 const STREAMS = 45
-const WORDS = 10
+const TOKENS_PER_RESPONSE = 10
 const PAUSE_MS = 50
-/** Before and after the loss. */
+/** How long the load runs before the provider is killed, and again after. */
 const LOAD_MS = 10_000
 
 export const bench: Bench = {
   measurements: [
-    { name: DECISION, unit: 's', goal: 5, better: 'less' },
+    { name: SCALE_UP_DELAY, unit: 's', goal: 5, better: 'less' },
     { name: FAILED, unit: 'requests', goal: 0, better: 'less' }
   ],
   missing: async () => (await whyNot()) || undefined,
   async run(report) {
-    const world = await ServeWorld.up(3, ['--replicas', '1..3', '--target-requests', '10'])
+    const fixture = await ServeFixture.up(3, ['--replicas', '1..3', '--target-requests', '10'])
     try {
-      const { testnet } = world.net
-      const order = { target: world.target, count: STREAMS, words: WORDS, pauseMs: PAUSE_MS, isSteady: true }
+      const { testnet } = fixture.net
+      const load = {
+        target: fixture.target,
+        count: STREAMS,
+        words: TOKENS_PER_RESPONSE,
+        pauseMs: PAUSE_MS,
+        isSteady: true
+      }
       const startMs = performance.now()
-      const asked = world.ask({ do: 'streams', ...order })
-      await until('another replica to be wanted', async () => (await world.view()).wanted > 1 || undefined)
+      const pendingReply = fixture.runClient({ do: 'streams', ...load })
+      await until('another replica to be wanted', async () => (await fixture.view()).wanted > 1 || undefined)
       const decisionS = (performance.now() - startMs) / 1000
       report(`scale-up decision after ${decisionS.toFixed(1)} s`)
-      await world.scale(3)
+      await fixture.scale(3)
       await sleep(LOAD_MS)
-      const [lost = ''] = (await world.view()).replicas[0]?.providers ?? []
-      await testnet.kill(testnet.node(lost))
+      const [victimName = ''] = (await fixture.view()).replicas[0]?.providers ?? []
+      await testnet.kill(testnet.node(victimName))
       await sleep(LOAD_MS)
-      world.stopStreams()
-      const { streams } = await asked
+      fixture.stopStreams()
+      const { streams } = await pendingReply
       if (streams === undefined) throw new Error('the client reported no request outcomes')
       const { whole, broken, failed } = streams
       report(`${whole} requests completed, ${broken} interrupted mid-response, ${failed.length} failed`)
-      for (const why of new Set(failed)) report(why)
-      return { [DECISION]: [decisionS], [FAILED]: [failed.length] }
+      for (const reason of new Set(failed)) report(reason)
+      return { [SCALE_UP_DELAY]: [decisionS], [FAILED]: [failed.length] }
     } finally {
-      await world.down()
+      await fixture.down()
     }
   }
 }

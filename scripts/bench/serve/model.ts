@@ -1,21 +1,24 @@
-/** Engines in virtual time, behind the balancer of services. They have unequal speeds, and keep the beginnings of prompts. */
-import { Load, type Loaded, quickest } from '../../../node/workloads/base/replicas/load.ts'
+/**
+ * Simulates inference engines behind the service load balancer, in virtual time. The engines differ in speed, and have
+ * prefix caches.
+ */
+import { Load, type HasLoad, pickFastestReplica } from '../../../node/workloads/base/replicas/load.ts'
 import { digestsOf, Prefixes } from '../../../node/workloads/serving/gateway/prefixes.ts'
 import { Kernel } from '../../../testnet/sim/kernel.ts'
 import { lognormal } from '../../../testnet/sim/math/distribution.ts'
 
-/** Requests that an engine computes at one time. Others wait in it. */
+/** The number of requests that an engine processes concurrently. It queues the rest. */
 const SLOTS = 8
-/** Tokens in a second of an engine with speed 1: of prompts, and of each answer. */
+/** The prefill rate of an engine with speed 1, in tokens per second. `DECODE_RATE` is its output rate per request. */
 export const PREFILL_RATE = 2000
 export const DECODE_RATE = 12
-/** Tokens of questions and answers as in Azure's trace of conversations of 2023. */
+/** Prompt and response lengths in tokens, as in Azure's 2023 conversation trace. */
 export const PROMPT_TOKENS = lognormal(930, 0.9)
 export const ANSWER_TOKENS = lognormal(130, 1)
-/** An engine keeps prompts in blocks of 256 characters, which are about 64 tokens. */
+/** An engine caches prompts in blocks of 256 characters, which are about 64 tokens. */
 const CHARS_PER_TOKEN = 4
 const BLOCK_TOKENS = 64
-/** The most requests that the balancer gives to an engine at one time. */
+/** The maximum number of concurrent requests that the load balancer sends to one engine. */
 const MAX_REQUESTS = 256
 
 const Event = { arrives: 1, firstToken: 2, ends: 3 } as const
@@ -26,39 +29,45 @@ export interface ModelRequest {
   answerTokens: number
 }
 
-/** Chooses the engine for a request. `knowing` had a prompt with the same beginning. */
+/**
+ * Chooses the engine for a request. `knowing` is the engine that has already served a prompt with the same prefix, if
+ * any.
+ */
 export type Balancer = (
   engines: readonly ModelEngine[],
-  knowing: ModelEngine | undefined,
+  cachedEngine: ModelEngine | undefined,
   request: ModelRequest
 ) => ModelEngine
 
-interface Waiting {
+interface ActiveRequest {
   request: ModelRequest
   digests: string[]
   inFlight: ReturnType<Load['begin']>
   engine: ModelEngine
 }
 
-export interface ModelEngine extends Loaded {
+export interface ModelEngine extends HasLoad {
   id: string
   speed: number
+  /** The number of slots in use. */
   busy: number
   queue: number[]
+  /** The prefix cache: digests of prompt blocks. */
   kept: Set<string>
-  /** When each slot will have done all that the engine was given. */
+  /** When each slot will have finished all work assigned to the engine so far. */
   freeAtMs: number[]
 }
 
-/** The balancer of services. */
-export const ours: Balancer = (engines, knowing) => quickest(engines, knowing, MAX_REQUESTS) as ModelEngine
+/** Swarm's production load balancer. */
+export const swarmBalancer: Balancer = (engines, cachedEngine) =>
+  pickFastestReplica(engines, cachedEngine, MAX_REQUESTS) as ModelEngine
 
-/** The engine with the fewest requests. */
+/** Chooses the engine with the fewest outstanding requests. */
 export const leastOutstanding: Balancer = (engines) =>
   engines.reduce((best, engine) => (engine.load.outstanding < best.load.outstanding ? engine : best))
 
-/** Knows what no balancer can know: how fast the engines are, and how long each answer will be. */
-export const allKnowing: Balancer = (engines, _, request) =>
+/** An ideal baseline that knows each engine's speed and each response's length in advance. */
+export const oracleBalancer: Balancer = (engines, _, request) =>
   engines.reduce((best, engine) => (doneAtMs(engine, request) < doneAtMs(best, request) ? engine : best))
 
 function doneAtMs({ speed, freeAtMs }: ModelEngine, { atMs, prompt, answerTokens }: ModelRequest): number {
@@ -66,18 +75,21 @@ function doneAtMs({ speed, freeAtMs }: ModelEngine, { atMs, prompt, answerTokens
   return Math.max(atMs, Math.min(...freeAtMs)) + (tookS / speed) * 1000
 }
 
-/** Runs all requests to their ends. @returns the mean time of a request, and the part of all prompts that engines had kept */
-export function serve(
+/**
+ * Runs all requests to completion.
+ * @returns the mean latency, and the fraction of prompt tokens that hit a prefix cache (`keptShare`)
+ */
+export function simulateServing(
   requests: readonly ModelRequest[],
   speeds: readonly number[],
   choose: Balancer
 ): { meanMs: number; keptShare: number } {
   const kernel = new Kernel()
   const prefixes = new Prefixes()
-  const engines = speeds.map((speed, at): ModelEngine => {
+  const engines = speeds.map((speed, index): ModelEngine => {
     const load = new Load(() => kernel.now)
     return {
-      id: String(at),
+      id: String(index),
       load,
       speed,
       busy: 0,
@@ -86,53 +98,53 @@ export function serve(
       freeAtMs: Array.from({ length: SLOTS }, () => 0)
     }
   })
-  const waiting = new Map<number, Waiting>()
+  const activeRequests = new Map<number, ActiveRequest>()
   let totalMs = 0
   let promptTokens = 0
-  let keptTokens = 0
+  let totalHitTokens = 0
 
-  const begin = (at: number): void => {
-    const { request, digests, engine } = waiting.get(at) as Waiting
+  const begin = (index: number): void => {
+    const { request, digests, engine } = activeRequests.get(index) as ActiveRequest
     engine.busy += 1
-    const missing = digests.findIndex((digest) => !engine.kept.has(digest))
-    const kept = (missing < 0 ? digests.length : missing) * BLOCK_TOKENS
+    const firstMissIndex = digests.findIndex((digest) => !engine.kept.has(digest))
+    const hitTokens = (firstMissIndex < 0 ? digests.length : firstMissIndex) * BLOCK_TOKENS
     const tokens = Math.ceil(request.prompt.length / CHARS_PER_TOKEN)
     promptTokens += tokens
-    keptTokens += kept
+    totalHitTokens += hitTokens
     for (const digest of digests) engine.kept.add(digest)
-    kernel.after(Math.ceil(((tokens - kept) / PREFILL_RATE / engine.speed) * 1000) + 1, Event.firstToken, 0, at)
+    kernel.after(Math.ceil(((tokens - hitTokens) / PREFILL_RATE / engine.speed) * 1000) + 1, Event.firstToken, 0, index)
   }
-  const handle = (kind: number, _: number, at: number): void => {
+  const handle = (kind: number, _: number, index: number): void => {
     if (kind === Event.arrives) {
-      const request = requests[at] as ModelRequest
+      const request = requests[index] as ModelRequest
       const digests = digestsOf(request.prompt)
-      const known = prefixes.find(digests)
+      const cachedEngineId = prefixes.find(digests)
       const engine = choose(
         engines,
-        engines.find(({ id }) => id === known),
+        engines.find(({ id }) => id === cachedEngineId),
         request
       )
       engine.freeAtMs[engine.freeAtMs.indexOf(Math.min(...engine.freeAtMs))] = doneAtMs(engine, request)
-      waiting.set(at, { request, digests, engine, inFlight: engine.load.begin() })
-      if (engine.busy < SLOTS) begin(at)
-      else engine.queue.push(at)
+      activeRequests.set(index, { request, digests, engine, inFlight: engine.load.begin() })
+      if (engine.busy < SLOTS) begin(index)
+      else engine.queue.push(index)
       return
     }
-    const { request, digests, engine, inFlight } = waiting.get(at) as Waiting
+    const { request, digests, engine, inFlight } = activeRequests.get(index) as ActiveRequest
     if (kind === Event.firstToken) {
       inFlight.answered()
       prefixes.remember(digests, engine.id)
-      kernel.after(Math.ceil((request.answerTokens / DECODE_RATE / engine.speed) * 1000), Event.ends, 0, at)
+      kernel.after(Math.ceil((request.answerTokens / DECODE_RATE / engine.speed) * 1000), Event.ends, 0, index)
       return
     }
     inFlight.end()
-    waiting.delete(at)
+    activeRequests.delete(index)
     totalMs += kernel.now - request.atMs
     engine.busy -= 1
     const next = engine.queue.shift()
     if (next !== undefined) begin(next)
   }
-  for (const [at, { atMs }] of requests.entries()) kernel.at(Math.round(atMs), Event.arrives, 0, at)
+  for (const [index, { atMs }] of requests.entries()) kernel.at(Math.round(atMs), Event.arrives, 0, index)
   kernel.run(Infinity, handle)
-  return { meanMs: totalMs / requests.length, keptShare: keptTokens / promptTokens }
+  return { meanMs: totalMs / requests.length, keptShare: totalHitTokens / promptTokens }
 }

@@ -1,7 +1,7 @@
-/** Benches of `npm run bench:serve`: services, their address and how they scale. */
+/** The benchmarks that `npm run bench:serve` runs: services, their endpoint and autoscaling. */
 import type { Entry } from '../bench.ts'
 
-/** The benches in the order in which they run. Each is a file that exports `bench`. */
+/** In run order. Each benchmark is a file that exports `bench`. */
 export const SERVE_BENCHES: Entry[] = [
   {
     names: ['unequal_over_least_outstanding', 'unequal_over_least_outstanding_060', 'kept_prompts_two_over_one'],

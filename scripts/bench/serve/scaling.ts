@@ -1,50 +1,51 @@
 /**
- * What it brings that services keep a spare replica if replicas take long to start. Plain keep-alive only starts one when the
- * others are full, and ends it when it has not been needed for a while. Four services run for a day in virtual time.
+ * Measures the benefit of keeping a spare replica when replicas are slow to start. The baseline, plain keep-alive,
+ * starts a replica only when the others are full, and stops it after an idle timeout. Four services run for a day in
+ * virtual time.
  */
 import {
   DEFAULT_IDLE_MS,
   DEFAULT_TARGET_REQUESTS,
   type Demand,
   decideReplicas,
-  SECONDS,
+  LOAD_WINDOW_S,
   type Scale
 } from '../../../node/workloads/serving/scaling/scaling.ts'
 import type { Bench } from '../bench.ts'
 import { DAY_S, requestsOf, SERVICE_KINDS, type TimedRequest } from './demand.ts'
 
-const COLD = 'scaling_cold_starts'
-const IDLE = 'scaling_idle_gpu_time'
-const LATE = 'scaling_late_requests'
+const COLD_STARTS = 'scaling_cold_starts'
+const IDLE_GPU_TIME = 'scaling_idle_gpu_time'
+const LATE_REQUESTS = 'scaling_late_requests'
 const SEEDS = 5
-/** How long a replica takes until it answers. The measurements use the last one, which is usual for large models. */
+/** Replica startup times. The reported measurements use the last one, which is typical of large models. */
 const START_S = [20, 60, 180]
 const MAX_REPLICAS = 50
-/** The most requests that a replica gets at one time. Others are not counted as demand. */
+/** The maximum number of concurrent requests per replica. Requests beyond that do not count as demand. */
 const MAX_REQUESTS = 100
 
-/** What the decision is told otherwise than it is. */
+/** A scaling policy, expressed as overrides of the autoscaler's inputs. */
 type Rule = Partial<Demand>
-const PLAIN: Rule = { startMs: 0 }
+const PLAIN_KEEP_ALIVE: Rule = { startMs: 0 }
 const RULES: Record<string, Rule> = {
   'with a spare replica': { startMs: Infinity },
-  // It costs about as much, so it tells whether a spare does more than to cost more.
-  'with longer keep-alive': { ...PLAIN, idleMs: 1.8 * DEFAULT_IDLE_MS }
+  // This costs about as much as a spare replica, so it shows whether a spare helps beyond the extra spending.
+  'with longer keep-alive': { ...PLAIN_KEEP_ALIVE, idleMs: 1.8 * DEFAULT_IDLE_MS }
 }
 
 interface Outcome {
-  /** Replicas that became ready while requests waited for them. */
+  /** Cold starts: replicas that became ready while requests were waiting for them. */
   cold: number
-  /** Seconds of replicas that were not needed, with those of their starts. */
+  /** Replica-seconds that were not needed, including startup time. */
   idleS: number
-  /** Requests that waited for a replica to start, and for how long together. */
+  /** The number of requests that waited for a replica to start. `waitedS` is their total wait. */
   late: number
   waitedS: number
 }
 
-/** Runs a service for a day. A request waits as long as all replicas that are ready have their target of requests. */
+/** Simulates a service for a day. A request waits while every ready replica is at its target concurrency. */
 function serveDay(requests: readonly TimedRequest[], min: number, startS: number, rule: Rule): Outcome {
-  const usual = {
+  const defaults = {
     range: { min, max: MAX_REPLICAS },
     affordable: Infinity,
     forBatches: 0,
@@ -52,38 +53,38 @@ function serveDay(requests: readonly TimedRequest[], min: number, startS: number
     idleMs: DEFAULT_IDLE_MS,
     startMs: startS * 1000
   }
-  const ends = new Map<number, number>()
+  const completionsBySecond = new Map<number, number>()
   const readyAtS = Array.from({ length: min }, () => 0)
   const outcome: Outcome = { cold: 0, idleS: 0, late: 0, waitedS: 0 }
-  let last: Scale = { neededAt: [] }
+  let previousDecision: Scale = { neededAt: [] }
   let recent: number[] = []
   let arrived = 0
   let begun = 0
   let running = 0
   for (let atS = 0; atS < DAY_S; atS++) {
-    running -= ends.get(atS) ?? 0
+    running -= completionsBySecond.get(atS) ?? 0
     if (begun < arrived) outcome.cold += readyAtS.filter((readyS) => readyS === atS).length
     while (requests[arrived]?.atS === atS) arrived += 1
     const ready = readyAtS.filter((readyS) => readyS <= atS).length
     for (; begun < arrived && running < ready * DEFAULT_TARGET_REQUESTS; begun++, running++) {
-      const { atS: cameS, tookS } = requests[begun] as TimedRequest
-      ends.set(atS + tookS, (ends.get(atS + tookS) ?? 0) + 1)
-      outcome.late += Number(cameS < atS)
-      outcome.waitedS += atS - cameS
+      const { atS: arrivedS, tookS } = requests[begun] as TimedRequest
+      completionsBySecond.set(atS + tookS, (completionsBySecond.get(atS + tookS) ?? 0) + 1)
+      outcome.late += Number(arrivedS < atS)
+      outcome.waitedS += atS - arrivedS
     }
-    const all = running + arrived - begun
-    recent = [...recent, Math.min(all, Math.max(1, ready) * MAX_REQUESTS)].slice(-SECONDS)
-    const held = ready === 0 ? all : 0
-    const decision = decideReplicas(last, { ...usual, requests: recent, held, ...rule }, atS * 1000)
-    last = decision
+    const inFlight = running + arrived - begun
+    recent = [...recent, Math.min(inFlight, Math.max(1, ready) * MAX_REQUESTS)].slice(-LOAD_WINDOW_S)
+    const held = ready === 0 ? inFlight : 0
+    const decision = decideReplicas(previousDecision, { ...defaults, requests: recent, held, ...rule }, atS * 1000)
+    previousDecision = decision
     while (readyAtS.length < decision.wanted) readyAtS.push(atS + startS)
     readyAtS.length = decision.wanted
-    outcome.idleS += Math.max(0, decision.wanted - Math.ceil(all / DEFAULT_TARGET_REQUESTS))
+    outcome.idleS += Math.max(0, decision.wanted - Math.ceil(inFlight / DEFAULT_TARGET_REQUESTS))
   }
   return outcome
 }
 
-/** The sums of some outcomes over those of plain keep-alive. */
+/** The totals of `outcomes`, divided by the totals for plain keep-alive. */
 function overPlain(outcomes: readonly Outcome[], plain: readonly Outcome[]): Outcome {
   const ratio = (key: keyof Outcome): number => {
     const [sum = 0, plainSum = 0] = [outcomes, plain].map((all) => all.reduce((total, one) => total + one[key], 0))
@@ -94,9 +95,9 @@ function overPlain(outcomes: readonly Outcome[], plain: readonly Outcome[]): Out
 
 export const bench: Bench = {
   measurements: [
-    { name: COLD, unit: '', goal: 0.9, better: 'less' },
-    { name: IDLE, unit: '', goal: 1.4, better: 'less' },
-    { name: LATE, unit: '', goal: 0.75, better: 'less' }
+    { name: COLD_STARTS, unit: '', goal: 0.9, better: 'less' },
+    { name: IDLE_GPU_TIME, unit: '', goal: 1.4, better: 'less' },
+    { name: LATE_REQUESTS, unit: '', goal: 0.75, better: 'less' }
   ],
   async run(report) {
     const days = SERVICE_KINDS.map(({ name, min, ...kind }) => {
@@ -109,24 +110,26 @@ export const bench: Bench = {
       const [starts, idle, requests, waiting] = [cold, idleS, late, waitedS].map((ratio) => ratio.toFixed(2))
       report(`${name}: cold starts ${starts}, idle GPU time ${idle}, late requests ${requests}, waiting ${waiting}`)
     }
-    let spare: Outcome[] = []
+    let spareRatios: Outcome[] = []
     for (const startS of START_S) {
-      const plain = days.map(({ serve }) => serve(startS, PLAIN))
-      for (const [rule, told] of Object.entries(RULES).toReversed()) {
-        const outcomes = days.map(({ serve }) => serve(startS, told))
+      const plain = days.map(({ serve }) => serve(startS, PLAIN_KEEP_ALIVE))
+      for (const [rule, overrides] of Object.entries(RULES).toReversed()) {
+        const outcomes = days.map(({ serve }) => serve(startS, overrides))
         report(`startup time ${startS} s, ${rule}, relative to plain keep-alive`)
         for (const [at, { name }] of days.entries()) show(`  ${name}`, overPlain(outcomes[at] ?? [], plain[at] ?? []))
         show('  all', overPlain(outcomes.flat(), plain.flat()))
-        spare = Array.from({ length: SEEDS }, (_, seed) => {
-          const [own = [], others = []] = [outcomes, plain].map((all) => all.flatMap((seeds) => seeds[seed] ?? []))
-          return overPlain(own, others)
+        spareRatios = Array.from({ length: SEEDS }, (_, seed) => {
+          const [seedOutcomes = [], seedBaseline = []] = [outcomes, plain].map((all) =>
+            all.flatMap((seeds) => seeds[seed] ?? [])
+          )
+          return overPlain(seedOutcomes, seedBaseline)
         })
       }
     }
     return {
-      [COLD]: spare.map(({ cold }) => cold),
-      [IDLE]: spare.map(({ idleS }) => idleS),
-      [LATE]: spare.map(({ late }) => late)
+      [COLD_STARTS]: spareRatios.map(({ cold }) => cold),
+      [IDLE_GPU_TIME]: spareRatios.map(({ idleS }) => idleS),
+      [LATE_REQUESTS]: spareRatios.map(({ late }) => late)
     }
   }
 }

@@ -1,4 +1,7 @@
-/** llama.cpp split over three providers behind home links, with random models on CPUs. */
+/**
+ * Benchmarks llama.cpp with a model split across three providers on emulated home connections. The models have random
+ * weights and run on CPUs.
+ */
 import { once } from 'node:events'
 import { execa } from 'execa'
 import { layerBytes, WIDE } from '../../../node/app/engines/_gguf.ts'
@@ -26,12 +29,12 @@ export const bench: Bench = {
   run: async (report) => {
     await using stage = new SplitStage()
     await stage.up({ providers: 3, homes: HOME_LINKS })
-    // Members measure their links in their first job together, so traffic is counted in the second.
-    return { ...(await requests(stage, report)), ...(await traffic(stage)) }
+    // Members probe their links during their first job together, so traffic is counted during the second.
+    return { ...(await measureRequests(stage, report)), ...(await measureTraffic(stage)) }
   }
 }
 
-async function requests(stage: SplitStage, report: (line: string) => void): Promise<Record<string, number[]>> {
+async function measureRequests(stage: SplitStage, report: (line: string) => void): Promise<Record<string, number[]>> {
   const service = await stage.serve('narrow')
   const workers = stage.providers.slice(1)
   const tokensPerSecond = async (...prompts: string[]): Promise<number> => {
@@ -39,27 +42,32 @@ async function requests(stage: SplitStage, report: (line: string) => void): Prom
     await Promise.all(prompts.map((prompt) => stage.complete(service, prompt, TOKENS)))
     return (1000 * TOKENS * prompts.length) / (performance.now() - start)
   }
-  const extra: number[] = []
+  const extraRoundTrips: number[] = []
   const ratios: number[] = []
   for (let run = 0; run < RUNS; run++) {
     const counters = await Promise.all(workers.map((node) => countReplies(stage, node)))
     await tokensPerSecond('sea'.repeat(run + 2))
     const counts = await Promise.all(counters.map((stop) => stop()))
     if (counts.some((count) => count < TOKENS)) throw new Error(`strace saw only ${counts.join()} replies`)
-    extra.push(counts.reduce((sum, count) => sum + count - TOKENS, 0))
-    const one = await tokensPerSecond('sea')
-    const four = await tokensPerSecond('north', 'east', 'south', 'west')
-    report(`${counts.join(' + ')} round trips; ${one.toFixed(1)} tokens/s for one request, ${four.toFixed(1)} for four`)
-    ratios.push(four / one)
+    extraRoundTrips.push(counts.reduce((sum, count) => sum + count - TOKENS, 0))
+    const singleRequestRate = await tokensPerSecond('sea')
+    const fourRequestRate = await tokensPerSecond('north', 'east', 'south', 'west')
+    report(
+      `${counts.join(' + ')} round trips; ${singleRequestRate.toFixed(1)} tokens/s for one request, ${fourRequestRate.toFixed(1)} for four`
+    )
+    ratios.push(fourRequestRate / singleRequestRate)
   }
   await stage.swarm(['serve', 'stop', 'narrow'])
-  return { split_extra_round_trips: extra, split_four_requests_over_one: ratios }
+  return { split_extra_round_trips: extraRoundTrips, split_four_requests_over_one: ratios }
 }
 
-/** Counts how often a worker's RPC server sends after it has received, until the returned function is called. */
+/**
+ * Starts counting a worker's RPC round trips (a receive followed by a send). The returned function stops and resolves
+ * with the count.
+ */
 async function countReplies(stage: SplitStage, node: NodePlan): Promise<() => Promise<number>> {
   const { peer = '' } = (await stage.testnet.status(node)) ?? {}
-  const [server] = processesOf(peer, (words) => words[0]?.endsWith('rpc-server') === true)
+  const [server] = processesOf(peer, (argv) => argv[0]?.endsWith('rpc-server') === true)
   const strace = execa('strace', ['-e', 'sendto,recvfrom', '-s', '0', '-p', String(server?.pid)], { reject: false })
   await once(strace.stderr, 'data', { signal: AbortSignal.timeout(30_000) })
   return async () => {
@@ -68,20 +76,20 @@ async function countReplies(stage: SplitStage, node: NodePlan): Promise<() => Pr
   }
 }
 
-async function traffic(stage: SplitStage): Promise<Record<string, number[]>> {
+async function measureTraffic(stage: SplitStage): Promise<Record<string, number[]>> {
   const [first] = stage.providers as [NodePlan]
-  const sent = sentBytes(first)
-  const before = new Map<NodePlan, number>()
-  for (const node of stage.providers) before.set(node, await stage.receivedBytes(node))
+  const sentBefore = sentBytes(first)
+  const receivedBefore = new Map<NodePlan, number>()
+  for (const node of stage.providers) receivedBefore.set(node, await stage.receivedBytes(node))
   await stage.serve('wide')
   const [, ...workers] = await stage.members('wide')
   const weights = layerBytes(WIDE) * workers.reduce((sum, { layers }) => sum + layers, 0)
   const downloads = workers.map(
     async ({ node, layers }) =>
-      ((await stage.receivedBytes(node)) - (before.get(node) ?? 0)) / layers / layerBytes(WIDE)
+      ((await stage.receivedBytes(node)) - (receivedBefore.get(node) ?? 0)) / layers / layerBytes(WIDE)
   )
   return {
-    split_upload_over_weights: [(sentBytes(first) - sent) / weights],
+    split_upload_over_weights: [(sentBytes(first) - sentBefore) / weights],
     split_download_over_layers: await Promise.all(downloads)
   }
 }

@@ -1,20 +1,20 @@
 /**
- * 1,000 streams at the same time through the address of a service, again and again: how many fail, and how much the memory of the
- * node grows from the second wave to the last. The engines have no model, and run in the sandboxes of real providers. A provider
- * lets one requester open 128 connections, so it takes ten of them.
+ * Sends repeated waves of 1,000 concurrent streams through a service's endpoint. Measures how many fail, and how much
+ * the node's memory grows from the second wave to the last. The engines have no model, and run in the sandboxes of real
+ * providers. A provider allows 128 connections per requester, so ten providers are used.
  */
 import { readFileSync } from 'node:fs'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import type { Bench } from '../bench.ts'
-import { ServeWorld } from './world.ts'
+import { ServeFixture } from './world.ts'
 
 const FAILED = 'thousand_streams_failed'
 const GROWTH = 'thousand_streams_memory_growth'
 const PROVIDERS = 10
 const STREAMS = 1000
 const WAVES = 6
-/** Long enough that all have begun before the first one ends. */
-const WORDS = 15
+/** Long enough that all streams start before the first one ends. */
+const TOKENS_PER_RESPONSE = 15
 const PAUSE_MS = 1000
 
 function memoryMib(pid: number): number {
@@ -28,26 +28,32 @@ export const bench: Bench = {
   ],
   missing: async () => (await whyNot()) || undefined,
   async run(report) {
-    const world = await ServeWorld.up(PROVIDERS, ['--replicas', String(PROVIDERS), '--max-requests', '110'])
+    const fixture = await ServeFixture.up(PROVIDERS, ['--replicas', String(PROVIDERS), '--max-requests', '110'])
     try {
-      const { testnet, requester } = world.net
+      const { testnet, requester } = fixture.net
       const failed: number[] = []
       const memory: number[] = []
       for (let wave = 1; wave <= WAVES; wave++) {
-        const order = { target: world.target, count: STREAMS, words: WORDS, pauseMs: PAUSE_MS, isSteady: false }
-        const { streams } = await world.ask({ do: 'streams', ...order })
+        const load = {
+          target: fixture.target,
+          count: STREAMS,
+          words: TOKENS_PER_RESPONSE,
+          pauseMs: PAUSE_MS,
+          isSteady: false
+        }
+        const { streams } = await fixture.runClient({ do: 'streams', ...load })
         if (streams === undefined) continue
         const lost = streams.failed.length + streams.broken
         failed.push(lost)
         memory.push(memoryMib(testnet.pid(requester)))
-        const [why = ''] = streams.failed
+        const [firstError = ''] = streams.failed
         report(
-          `wave ${wave}: ${streams.mostAtOnce} concurrent, ${lost} failed ${why}; ${memory.at(-1)?.toFixed(0)} MiB`
+          `wave ${wave}: ${streams.mostAtOnce} concurrent, ${lost} failed ${firstError}; ${memory.at(-1)?.toFixed(0)} MiB`
         )
       }
       return { [FAILED]: failed, [GROWTH]: [(memory.at(-1) ?? 0) / (memory[1] ?? 0)] }
     } finally {
-      await world.down()
+      await fixture.down()
     }
   }
 }

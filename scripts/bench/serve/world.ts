@@ -1,22 +1,24 @@
-/** A service with an engine without a model, on real providers with their sandboxes, and a client of it. */
+/**
+ * A benchmark fixture: a service whose engine has no model, in the sandboxes of real providers, and a client process.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { answer } from '../../../node/app/http/client.ts'
+import { responseJson } from '../../../node/app/http/client.ts'
 import type { ServiceView } from '../../../node/workloads/serving/setup.ts'
 import { cliMain, inNamespace, testnetEnvironment, until } from '../../../testnet/local/process.ts'
 import { type BenchTestnet, startBenchTestnet } from '../bench-testnet.ts'
-import type { ClientOrder, ClientReply, Target } from './client.ts'
+import type { ClientCommand, ClientReply, Target } from './client.ts'
 
 export const ENGINE = fileURLToPath(new URL('engine.py', import.meta.url))
 const CLIENT = fileURLToPath(new URL('client.ts', import.meta.url))
-const NAME = 'bench'
-const READY_MS = 150_000
+const SERVICE_NAME = 'bench'
+const READY_TIMEOUT_MS = 150_000
 
-export class ServeWorld {
+export class ServeFixture {
   readonly net: BenchTestnet
   readonly target: Target
   readonly #processes: ChildProcess[] = []
@@ -28,8 +30,12 @@ export class ServeWorld {
     this.#client = this.start([process.execPath, CLIENT], {}, 'ipc')
   }
 
-  /** @param flags more of `swarm serve`. @param engine its program */
-  static async up(providers: number, flags: string[], engine = ENGINE): Promise<ServeWorld> {
+  /**
+   * Starts a testnet and the service.
+   * @param flags extra flags for `swarm serve`
+   * @param engine the path of the engine script
+   */
+  static async up(providers: number, flags: string[], engine = ENGINE): Promise<ServeFixture> {
     const net = await startBenchTestnet({ providers, cpus: 1, memoryMib: 1024 })
     try {
       const folder = join(net.folder, 'engine')
@@ -40,7 +46,7 @@ export class ServeWorld {
         cliMain,
         'serve',
         '--name',
-        NAME,
+        SERVICE_NAME,
         '--memory',
         '300MB',
         ...flags,
@@ -52,14 +58,14 @@ export class ServeWorld {
       const [file = '', ...args] = inNamespace(namespace, [process.execPath, ...serve])
       const { stdout } = await promisify(execFile)(file, args, { cwd: folder, env: testnetEnvironment(env) })
       const { address, key } = JSON.parse(stdout) as { address: string; key: string }
-      return new ServeWorld(net, { url: address, key, model: NAME })
+      return new ServeFixture(net, { url: address, key, model: SERVICE_NAME })
     } catch (error) {
       await net.down()
       throw error
     }
   }
 
-  /** Starts a program in the requester's network. It ends with this world. */
+  /** Starts a program in the requester's network namespace. `down` kills it. */
   start(argv: string[], env: Record<string, string> = {}, ipc?: 'ipc'): ChildProcess {
     const [file = '', ...args] = inNamespace(this.net.requester.namespace, argv)
     const stdio = ['ignore' as const, 'ignore' as const, 'inherit' as const, ...(ipc === undefined ? [] : [ipc])]
@@ -68,38 +74,38 @@ export class ServeWorld {
     return child
   }
 
-  /** Has the client carry out an order, and resolves when it is done. */
-  async ask(order: Exclude<ClientOrder, { do: 'stop' }>): Promise<ClientReply> {
-    this.#client.send(order)
+  /** Sends a command to the client process, and resolves with its reply. */
+  async runClient(command: Exclude<ClientCommand, { do: 'stop' }>): Promise<ClientReply> {
+    this.#client.send(command)
     const [reply] = (await once(this.#client, 'message')) as [ClientReply]
-    if (reply.error !== undefined) throw new Error(`${order.do}: ${reply.error}`)
+    if (reply.error !== undefined) throw new Error(`${command.do}: ${reply.error}`)
     return reply
   }
 
-  /** Ends steady streams. */
+  /** Stops streams that were started with `isSteady`. */
   stopStreams(): void {
-    this.#client.send({ do: 'stop' } satisfies ClientOrder)
+    this.#client.send({ do: 'stop' } satisfies ClientCommand)
   }
 
   async view(): Promise<ServiceView> {
     const { testnet, requester } = this.net
-    return (await answer(
-      testnet.client(requester).services[':service'].$get({ param: { service: NAME } })
+    return (await responseJson(
+      testnet.client(requester).services[':service'].$get({ param: { service: SERVICE_NAME } })
     )) as ServiceView
   }
 
-  /** Resolves when so many replicas are ready. */
+  /** Scales the service to `replicas`, and resolves when that many are ready. */
   async scale(replicas: number): Promise<void> {
     const { testnet, requester } = this.net
-    const asked = { param: { service: NAME }, json: { replicas } }
-    await answer(testnet.client(requester).services[':service'].$patch(asked))
+    const request = { param: { service: SERVICE_NAME }, json: { replicas } }
+    await responseJson(testnet.client(requester).services[':service'].$patch(request))
     await until(
       `${replicas} replicas`,
       async () => {
         const ready = (await this.view()).replicas.filter(({ state }) => state === 'ready')
         return ready.length === replicas || undefined
       },
-      READY_MS
+      READY_TIMEOUT_MS
     )
   }
 

@@ -1,9 +1,9 @@
 /**
- * `dht_*`: speed and memory of the Kademlia model with the churn of ipfs-2022, in which every node makes a look-up each
- * minute. The speed is in messages (requests and answers) for each second of one core, and relative to a reference
- * loop. `dht_day_10k_minutes` is an estimate for a virtual day: the CPU time of ten virtual minutes, times 144. Numbers
- * of nodes include those that are offline, which is a third at any time. Each run has a process of its own, so that
- * runs do not affect each other's memory.
+ * `dht_*`: the speed and memory use of the Kademlia model under `ipfs-2022` churn, with every node making one lookup
+ * per minute. Speed is in messages (requests and responses) per CPU second, and also relative to a reference loop.
+ * `dht_day_10k_minutes` estimates the CPU time of a virtual day as 144 times that of ten virtual minutes. Node counts
+ * include offline nodes, which are a third at any time. Each run uses a separate process, so that runs do not affect
+ * each other's memory.
  */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -16,22 +16,23 @@ const RUNS = 3
 const MINUTE_MS = 60_000
 const DAY_MINUTES = 1_440
 
-/** Nodes that are online at any time (of 10,000 and of 100,000), and the virtual minutes that are measured. */
-const CELLS = [
+/** For 10,000 and for 100,000 nodes: the number online at any time, and the virtual minutes to measure. */
+const CONFIGS = [
   [6_716, 10],
   [67_160, 1]
 ] as const
 
 /** The result of one process. */
-interface Found {
+interface RunResult {
   messagesPerS: number
+  /** `messagesPerS` divided by the speed of the reference loop. */
   overLoop: number
   /** Estimated CPU time of a virtual day, in minutes. */
   dayMinutes: number
   rssMb: number
 }
 
-function measure(online: number, minutes: number): Found {
+function measure(online: number, minutes: number): RunResult {
   const { run, part } = ipfsRun({
     seed: 1,
     online,
@@ -43,7 +44,7 @@ function measure(online: number, minutes: number): Found {
   })
   run.advance(MINUTE_MS)
   // The reference loop runs between the minutes, so that a busy machine slows down both.
-  const before = part.network.messages
+  const startMessages = part.network.messages
   const loops: number[] = []
   let cpuUs = 0
   for (let minute = 1; minute <= minutes; minute++) {
@@ -53,7 +54,7 @@ function measure(online: number, minutes: number): Found {
     const { user, system } = process.cpuUsage(cpu)
     cpuUs += user + system
   }
-  const messagesPerS = ((part.network.messages - before) / cpuUs) * 1e6
+  const messagesPerS = ((part.network.messages - startMessages) / cpuUs) * 1e6
   return {
     messagesPerS,
     overLoop: messagesPerS / median(loops),
@@ -72,27 +73,28 @@ export const bench: Bench = {
     { name: 'dht_rss_100k_mb', unit: 'MB', goal: 500, better: 'less' }
   ],
   run: async (report) => {
-    const found: Found[][] = CELLS.map(() => [])
+    const results: RunResult[][] = CONFIGS.map(() => [])
     for (let run = 1; run <= RUNS; run++) {
-      for (const [cell, [online, minutes]] of CELLS.entries()) {
+      for (const [config, [online, minutes]] of CONFIGS.entries()) {
         const args = [import.meta.filename, String(online), String(minutes)]
         const { stdout } = await promisify(execFile)(process.execPath, args)
-        const one = JSON.parse(stdout) as Found
-        found[cell]?.push(one)
+        const result = JSON.parse(stdout) as RunResult
+        results[config]?.push(result)
         report(
-          `run ${run} of ${RUNS}: ${online} nodes online, ${Math.round(one.messagesPerS)} messages/s, ${Math.round(one.rssMb)} MB; ` +
-            `a day in ${one.dayMinutes.toFixed(1)} min of one core`
+          `run ${run} of ${RUNS}: ${online} nodes online, ${Math.round(result.messagesPerS)} messages/s, ${Math.round(result.rssMb)} MB; ` +
+            `a day in ${result.dayMinutes.toFixed(1)} min of one core`
         )
       }
     }
-    const of = (cell: number, pick: (one: Found) => number): number[] => (found[cell] ?? []).map(pick)
+    const valuesOf = (config: number, pick: (result: RunResult) => number): number[] =>
+      (results[config] ?? []).map(pick)
     return {
-      dht_messages_per_s_10k: of(0, (one) => one.messagesPerS),
-      dht_messages_per_reference_10k: of(0, (one) => one.overLoop),
-      dht_day_10k_minutes: of(0, (one) => one.dayMinutes),
-      dht_messages_per_s_100k: of(1, (one) => one.messagesPerS),
-      dht_messages_per_reference_100k: of(1, (one) => one.overLoop),
-      dht_rss_100k_mb: of(1, (one) => one.rssMb)
+      dht_messages_per_s_10k: valuesOf(0, (result) => result.messagesPerS),
+      dht_messages_per_reference_10k: valuesOf(0, (result) => result.overLoop),
+      dht_day_10k_minutes: valuesOf(0, (result) => result.dayMinutes),
+      dht_messages_per_s_100k: valuesOf(1, (result) => result.messagesPerS),
+      dht_messages_per_reference_100k: valuesOf(1, (result) => result.overLoop),
+      dht_rss_100k_mb: valuesOf(1, (result) => result.rssMb)
     }
   }
 }

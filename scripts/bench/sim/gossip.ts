@@ -1,8 +1,9 @@
 /**
- * `gossip_*`: speed and memory of the GossipSub model, with all nodes in eight regions and on one topic.
- * `gossip_events_*` count the copies of messages that arrive in each second of one core, with fixed meshes.
- * `gossip_all_messages_*` count everything that nodes send (copies, IHAVE, IWANT, GRAFT), with heartbeats. Some measurements
- * are relative to a reference loop. Each run has a process of its own, so that runs do not affect each other's memory.
+ * `gossip_*`: the speed and memory use of the GossipSub model, with the nodes spread over eight regions and subscribed
+ * to one topic. `gossip_events_*` counts delivered message copies per CPU second, with static meshes.
+ * `gossip_all_messages_*` counts everything that nodes send (copies, IHAVE, IWANT, GRAFT), with heartbeats on. Some
+ * measurements are relative to a reference loop. Each run uses a separate process, so that runs do not affect each
+ * other's memory.
  */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
@@ -15,53 +16,55 @@ import type { Bench } from '../bench.ts'
 import { loopsPerSecond } from './loop.ts'
 
 const RUNS = 3
-const EVERY_MS = 1_000
+const PUBLISH_INTERVAL_MS = 1_000
 const WARM_MS = 3_000
+/** The simulator's event kind for publishing. The gossip model's own event kinds start at `FIRST_KIND`. */
 const PUBLISH = 1
 const FIRST_KIND = 2
 
 /** Number of nodes, number of measured messages, and whether meshes are fixed. */
-const CELLS = [
+const CONFIGS = [
   [10_000, 200, true],
   [10_000, 30, false],
   [1_000_000, 2, true]
 ] as const
 
 /** The result of one process. */
-interface Found {
+interface RunResult {
   eventsPerS: number
+  /** `eventsPerS` divided by the speed of the reference loop. */
   overLoop: number
   rssMb: number
 }
 
-function measure(nodes: number, messages: number, still: boolean): Found {
+function measure(nodes: number, messages: number, hasStaticMesh: boolean): RunResult {
   const kernel = new Kernel()
-  const model = network(kernel, nodes, still)
+  const model = buildNetwork(kernel, nodes, hasStaticMesh)
   const handle = (kind: number, node: number, a: number, b: number): void => {
     if (kind === PUBLISH) model.publish(node, 0, 200, 0)
     else model.handle(kind - FIRST_KIND, node, a, b)
   }
-  const done = (): number => {
+  const eventCount = (): number => {
     const { copies, ihaves, iwants, grafts, prunes } = model.counts
     return copies + ihaves + iwants + grafts + prunes
   }
   const publish = (count: number): void => {
-    for (let i = 0; i < count; i++) kernel.at(kernel.now + i * EVERY_MS, PUBLISH, (i * 7_919) % nodes)
+    for (let i = 0; i < count; i++) kernel.at(kernel.now + i * PUBLISH_INTERVAL_MS, PUBLISH, (i * 7_919) % nodes)
   }
   publish(1)
   kernel.run(WARM_MS, handle)
   const loops = loopsPerSecond()
   publish(messages)
-  const before = done()
+  const startEvents = eventCount()
   const cpu = process.cpuUsage()
-  kernel.run(WARM_MS + messages * EVERY_MS + 5_000, handle)
+  kernel.run(WARM_MS + messages * PUBLISH_INTERVAL_MS + 5_000, handle)
   const { user, system } = process.cpuUsage(cpu)
-  const eventsPerS = ((done() - before) * 1e6) / (user + system)
+  const eventsPerS = ((eventCount() - startEvents) * 1e6) / (user + system)
   return { eventsPerS, overLoop: eventsPerS / loops, rssMb: process.memoryUsage.rss() / 1e6 }
 }
 
-/** Makes a network of connected nodes with their meshes. */
-function network(kernel: Kernel, nodes: number, still: boolean): GossipModel {
+/** Builds a network of connected nodes with their meshes. */
+function buildNetwork(kernel: Kernel, nodes: number, hasStaticMesh: boolean): GossipModel {
   const regions = assignRegions(nodes, 1)
   const table = Float64Array.from(REGION_DELAYS.flat())
   const bytes = new Float64Array(nodes)
@@ -82,7 +85,7 @@ function network(kernel: Kernel, nodes: number, still: boolean): GossipModel {
         return kernel.now + delayMs(from, to)
       }
     },
-    gossip: still ? { heartbeatMs: Infinity } : {}
+    gossip: hasStaticMesh ? { heartbeatMs: Infinity } : {}
   })
   const topic = model.topic('t')
   for (let node = 0; node < nodes; node++) model.subscribe(node, topic)
@@ -101,33 +104,34 @@ export const bench: Bench = {
     { name: 'gossip_rss_1m_mb', unit: 'MB', goal: 4_000, better: 'less' }
   ],
   run: async (report) => {
-    const found: Found[][] = CELLS.map(() => [])
+    const results: RunResult[][] = CONFIGS.map(() => [])
     for (let run = 1; run <= RUNS; run++) {
-      for (const [cell, [nodes, messages, still]] of CELLS.entries()) {
-        const args = [import.meta.filename, String(nodes), String(messages), still ? 'still' : 'all']
+      for (const [config, [nodes, messages, hasStaticMesh]] of CONFIGS.entries()) {
+        const args = [import.meta.filename, String(nodes), String(messages), hasStaticMesh ? 'still' : 'all']
         const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: join(ROOT) })
-        const one = JSON.parse(stdout) as Found
-        found[cell]?.push(one)
-        const what = still ? 'copies' : 'messages of all kinds'
+        const result = JSON.parse(stdout) as RunResult
+        results[config]?.push(result)
+        const unitLabel = hasStaticMesh ? 'copies' : 'messages of all kinds'
         report(
-          `run ${run} of ${RUNS}: ${nodes} nodes, ${Math.round(one.eventsPerS)} ${what}/s, ` +
-            `${one.overLoop.toFixed(3)} of the loop, ${Math.round(one.rssMb)} MB`
+          `run ${run} of ${RUNS}: ${nodes} nodes, ${Math.round(result.eventsPerS)} ${unitLabel}/s, ` +
+            `${result.overLoop.toFixed(3)} of the loop, ${Math.round(result.rssMb)} MB`
         )
       }
     }
-    const of = (cell: number, pick: (one: Found) => number): number[] => (found[cell] ?? []).map(pick)
+    const valuesOf = (config: number, pick: (result: RunResult) => number): number[] =>
+      (results[config] ?? []).map(pick)
     return {
-      gossip_events_per_s_10k: of(0, (one) => one.eventsPerS),
-      gossip_events_per_reference_10k: of(0, (one) => one.overLoop),
-      gossip_all_messages_per_s_10k: of(1, (one) => one.eventsPerS),
-      gossip_events_per_s_1m: of(2, (one) => one.eventsPerS),
-      gossip_events_per_reference_1m: of(2, (one) => one.overLoop),
-      gossip_rss_1m_mb: of(2, (one) => one.rssMb)
+      gossip_events_per_s_10k: valuesOf(0, (result) => result.eventsPerS),
+      gossip_events_per_reference_10k: valuesOf(0, (result) => result.overLoop),
+      gossip_all_messages_per_s_10k: valuesOf(1, (result) => result.eventsPerS),
+      gossip_events_per_s_1m: valuesOf(2, (result) => result.eventsPerS),
+      gossip_events_per_reference_1m: valuesOf(2, (result) => result.overLoop),
+      gossip_rss_1m_mb: valuesOf(2, (result) => result.rssMb)
     }
   }
 }
 
 if (process.argv[1] === import.meta.filename) {
-  const [nodes, messages, how] = process.argv.slice(2)
-  process.stdout.write(JSON.stringify(measure(Number(nodes), Number(messages), how === 'still')))
+  const [nodes, messages, mode] = process.argv.slice(2)
+  process.stdout.write(JSON.stringify(measure(Number(nodes), Number(messages), mode === 'still')))
 }

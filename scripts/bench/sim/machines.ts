@@ -1,16 +1,16 @@
 /**
- * `sim_machine_*`: speed and memory of the simulator with Swarm's own state machines, for 10,000 nodes and a job each
- * second. The speed is in events (messages, timers, journal writes, reports) for each second of CPU time, in which all
- * threads count, also V8's garbage collector. Every provider fits every job. Five events in six are an offer that
- * reaches a provider by gossip. Only one provider in 156 answers it, and the others need no transition of their state
- * machine. Half of the time goes to providers that bid and work. Each run has a process of its own, so that runs do not
- * affect each other's memory.
+ * `sim_machine_*`: the speed and memory use of the simulator running Swarm's own state machines, with 10,000 nodes and
+ * one job per second. Speed is in events (messages, timers, journal writes, reports) per CPU second, counting all
+ * threads, including V8's garbage collector.
+ * Every provider meets every job's requirements. Five events in six are gossiped offers arriving at a provider. Only
+ * one provider in 156 bids, and the others need no state transition. Half of the time goes to providers that bid and
+ * run jobs. Each run uses a separate process, so that runs do not affect each other's memory.
  */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { MachinesPart } from '../../../testnet/sim/machines/part.ts'
 import { Run } from '../../../testnet/sim/run.ts'
-import { type NodeClass, PLAIN_PLACE, type Scenario } from '../../../testnet/sim/scenario/scenario.ts'
+import { type NodeClass, UNCONSTRAINED_NODE, type Scenario } from '../../../testnet/sim/scenario/scenario.ts'
 import { type Bench, median } from '../bench.ts'
 import { loopsPerSecond } from './loop.ts'
 
@@ -19,18 +19,18 @@ const REQUESTERS = 100
 const RUNS = 3
 const WARM_MS = 10_000
 const MEASURED_MS = 20_000
-/** Seeds that count. */
+/** The number of measured seeds. */
 const SEEDS = 8
-/** Seeds before those, in which V8 spends a third of the time on compiling. */
-const COMPILING = 3
+/** The number of warm-up seeds, during which V8 spends a third of the time compiling. */
+const WARM_UP_SEEDS = 3
 
 const A100 = { model: 'A100', vramMib: 40_960, units: 1, microPerGpuHour: 1_000_000 }
 
 /** @param everyMs mean time between two jobs; 0 for no jobs */
 function scenario(everyMs: number): Scenario {
   const population: NodeClass[] = [
-    { name: 'provider', count: NODES - REQUESTERS, gpu: A100, ...PLAIN_PLACE },
-    { name: 'requester', count: REQUESTERS, ...PLAIN_PLACE }
+    { name: 'provider', count: NODES - REQUESTERS, gpu: A100, ...UNCONSTRAINED_NODE },
+    { name: 'requester', count: REQUESTERS, ...UNCONSTRAINED_NODE }
   ]
   return {
     name: 'bench',
@@ -59,61 +59,63 @@ function scenario(everyMs: number): Scenario {
 }
 
 /** The result of one process. */
-interface Found {
+interface RunResult {
   eventsPerS: number
+  /** `eventsPerS` divided by the speed of the reference loop. */
   overLoop: number
   transitionsPerS: number
   idleBytes: number
+  /** Heap bytes per active state machine. */
   machineBytes: number
   violations: number
 }
 
-function heap(): number {
+function heapBytes(): number {
   globalThis.gc?.()
   const { heapUsed, arrayBuffers } = process.memoryUsage()
   return heapUsed + arrayBuffers
 }
 
-function measure(): Found {
-  const before = heap()
+function measure(): RunResult {
+  const initialHeap = heapBytes()
   const idle = new Run(scenario(0), 1, { parts: [new MachinesPart()] })
   idle.advance(1_000)
-  const idleBytes = (heap() - before) / NODES
+  const idleBytes = (heapBytes() - initialHeap) / NODES
   const rates: number[] = []
-  const counted = { events: 0, transitions: 0, cpuUs: 0, violations: 0 }
+  const totals = { events: 0, transitions: 0, cpuUs: 0, violations: 0 }
   let machineBytes = 0
-  for (let seed = 1; seed <= COMPILING + SEEDS; seed++) {
-    const part = new MachinesPart()
-    const run = new Run(scenario(1_000), seed, { parts: [part] })
-    // Memory is measured for the first seed only, because that needs a full garbage collection, after which V8 compiles
-    // again.
-    const began = seed === 1 ? heap() : 0
+  for (let seed = 1; seed <= WARM_UP_SEEDS + SEEDS; seed++) {
+    const stateMachines = new MachinesPart()
+    const run = new Run(scenario(1_000), seed, { parts: [stateMachines] })
+    // Memory is measured for the first seed only, because that needs a full garbage collection, after which V8
+    // recompiles.
+    const seedStartHeap = seed === 1 ? heapBytes() : 0
     run.advance(WARM_MS)
     const events = run.events
-    const transitions = part.transitions
+    const transitions = stateMachines.transitions
     // The reference loop runs between the seeds, so that a busy machine slows down both.
     const rate = loopsPerSecond()
     const cpu = process.cpuUsage()
     run.advance(WARM_MS + MEASURED_MS)
     const { user, system } = process.cpuUsage(cpu)
-    if (seed > COMPILING) {
+    if (seed > WARM_UP_SEEDS) {
       rates.push(rate)
-      counted.events += run.events - events
-      counted.transitions += part.transitions - transitions
-      counted.cpuUs += user + system
+      totals.events += run.events - events
+      totals.transitions += stateMachines.transitions - transitions
+      totals.cpuUs += user + system
     }
-    if (seed === 1) machineBytes = (heap() - began) / Math.max(1, part.machines)
-    counted.violations += run.finish().violations.length
+    if (seed === 1) machineBytes = (heapBytes() - seedStartHeap) / Math.max(1, stateMachines.machines)
+    totals.violations += run.finish().violations.length
   }
-  const seconds = counted.cpuUs / 1e6
-  const eventsPerS = counted.events / seconds
+  const seconds = totals.cpuUs / 1e6
+  const eventsPerS = totals.events / seconds
   return {
     eventsPerS,
     overLoop: eventsPerS / median(rates),
-    transitionsPerS: counted.transitions / seconds,
+    transitionsPerS: totals.transitions / seconds,
     idleBytes,
     machineBytes,
-    violations: counted.violations
+    violations: totals.violations
   }
 }
 
@@ -124,22 +126,22 @@ export const bench: Bench = {
     { name: 'sim_machine_idle_bytes_per_node', unit: 'B', goal: 3_000, better: 'less' }
   ],
   run: async (report) => {
-    const found: Found[] = []
+    const results: RunResult[] = []
     for (let run = 1; run <= RUNS; run++) {
       const args = ['--expose-gc', import.meta.filename]
       const { stdout } = await promisify(execFile)(process.execPath, args)
-      const one = JSON.parse(stdout) as Found
-      if (one.violations > 0) throw new Error(`${one.violations} invariant violations`)
-      found.push(one)
+      const result = JSON.parse(stdout) as RunResult
+      if (result.violations > 0) throw new Error(`${result.violations} invariant violations`)
+      results.push(result)
       report(
-        `run ${run} of ${RUNS}: ${Math.round(one.eventsPerS)} events/s, ${Math.round(one.transitionsPerS)} transitions/s; ` +
-          `${Math.round(one.idleBytes)} B an idle node, ${Math.round(one.machineBytes)} B a machine that bids`
+        `run ${run} of ${RUNS}: ${Math.round(result.eventsPerS)} events/s, ${Math.round(result.transitionsPerS)} transitions/s; ` +
+          `${Math.round(result.idleBytes)} B an idle node, ${Math.round(result.machineBytes)} B a machine that bids`
       )
     }
     return {
-      sim_machine_events_per_s: found.map(({ eventsPerS }) => eventsPerS),
-      sim_machine_events_per_reference: found.map(({ overLoop }) => overLoop),
-      sim_machine_idle_bytes_per_node: found.map(({ idleBytes }) => idleBytes)
+      sim_machine_events_per_s: results.map(({ eventsPerS }) => eventsPerS),
+      sim_machine_events_per_reference: results.map(({ overLoop }) => overLoop),
+      sim_machine_idle_bytes_per_node: results.map(({ idleBytes }) => idleBytes)
     }
   }
 }

@@ -1,7 +1,7 @@
-/** Benches of `npm run bench:sim`: speed and memory of the simulator. */
+/** The benchmarks that `npm run bench:sim` runs: the simulator's speed and memory use. */
 import type { Entry } from '../bench.ts'
 
-/** The benches in the order in which they run. Each is a file that exports `bench`. */
+/** In run order. Each benchmark is a file that exports `bench`. */
 export const SIM_BENCHES: Entry[] = [
   {
     names: [

@@ -1,9 +1,9 @@
 /**
- * `r_idle_60_*`: the speed of real libp2p in virtual time, as virtual time divided by CPU time, for 60 idle nodes of
- * this project on one topic. `r_idle_60_speed` is without the pings that nodes send over each connection every 30 s,
- * since the virtual wire reports lost peers itself. `r_idle_60_pings_speed` is with them, from about 3,500 ends of
- * connections. The goal of the ratio to the reference loop means ten times real time on a core that does 80 million
- * steps of the loop in a second.
+ * `r_idle_60_*`: the speed of real libp2p in virtual time (virtual time divided by CPU time), for 60 idle Swarm nodes
+ * on one topic. `r_idle_60_speed` disables the pings that nodes send on each connection every 30 s, since the virtual
+ * transport reports lost peers itself. `r_idle_60_pings_speed` includes them, from about 3,500 connection endpoints.
+ * The goal of `r_idle_60_speed_per_reference` equals ten times real time on a core that runs 80 million iterations of
+ * the reference loop per second.
  */
 import { calibrationScenario } from '../../../testnet/virtual/calibration-scenario.ts'
 import { runVirtual } from '../../../testnet/virtual/run.ts'
@@ -12,28 +12,28 @@ import { loopsPerSecond } from './loop.ts'
 
 const NODES = 60
 const PHASES = { initMs: 20_000, transitionMs: 10_000, measureMs: 60_000 }
-/** An interval that is longer than the run. */
+/** A ping interval longer than the run, which disables pings. */
 const NO_PINGS_MS = 1e9
 
 interface Speed {
-  /** Virtual time divided by CPU time, after the start. */
+  /** Virtual time divided by CPU time, after startup. */
   speed: number
-  /** CPU time of the start, in seconds. */
+  /** The CPU time of startup, in seconds. */
   startS: number
 }
 
-async function measure(pings: boolean): Promise<Speed> {
+async function measure(hasPings: boolean): Promise<Speed> {
   const scenario = { ...calibrationScenario(NODES, PHASES), workload: {} }
-  const began = PHASES.initMs + PHASES.transitionMs
-  const at = { begin: 0, end: 0 }
+  const measureFromMs = PHASES.initMs + PHASES.transitionMs
+  const cpuMarksMs = { begin: 0, end: 0 }
   await runVirtual(scenario, 1, {
-    ...(pings ? {} : { numbers: { pingIntervalMs: NO_PINGS_MS } }),
+    ...(hasPings ? {} : { numbers: { pingIntervalMs: NO_PINGS_MS } }),
     onProgress: (nowMs, _, cpuMs) => {
-      if (nowMs <= began) at.begin = cpuMs
-      at.end = cpuMs
+      if (nowMs <= measureFromMs) cpuMarksMs.begin = cpuMs
+      cpuMarksMs.end = cpuMs
     }
   })
-  return { speed: PHASES.measureMs / (at.end - at.begin), startS: at.begin / 1000 }
+  return { speed: PHASES.measureMs / (cpuMarksMs.end - cpuMarksMs.begin), startS: cpuMarksMs.begin / 1000 }
 }
 
 export const bench: Bench = {

@@ -19,7 +19,6 @@ import type { BenchTestnet } from '../bench-testnet.ts'
 const MTU = 1420
 const PORT = 51_823
 
-/** Options of `BaselineRanks`. */
 export interface BaselineRanksOptions {
   world: BenchTestnet
   /** Folder of `prog.py`. */
@@ -28,15 +27,15 @@ export interface BaselineRanksOptions {
   layer: string
 }
 
-/** Two running processes. */
+/** The two running torchrun processes. */
 export interface BaselineRun {
   /** Resolves with their exit codes. */
   ended: Promise<number[]>
-  /** File of the cgroup that freezes both: 1 freezes them, 0 lets them go on. */
+  /** The `cgroup.freeze` file for both processes: write 1 to freeze them, and 0 to resume them. */
   freezer: string
 }
 
-/** Two connected hosts, on which runs follow each other. */
+/** Two hosts connected by WireGuard, reused for consecutive runs. */
 export class BaselineRanks {
   readonly #options: BaselineRanksOptions
   readonly #pair: BaselineDevice[]
@@ -67,7 +66,7 @@ export class BaselineRanks {
 
   /** Starts the program on both hosts. */
   start(env: Record<string, string>, onLine: (line: string) => void, cleanup: Cleanup): BaselineRun {
-    const children = this.#pair.map((end, rank) => this.#rank(end, rank, env))
+    const children = this.#pair.map((device, rank) => this.#spawnRank(device, rank, env))
     const ended = Promise.all(
       children.map((child) => new Promise<number>((resolve) => child.once('close', (code) => resolve(code ?? -1))))
     )
@@ -80,7 +79,7 @@ export class BaselineRanks {
     return { ended, freezer: join(this.#cgroup, 'cgroup.freeze') }
   }
 
-  #rank({ namespace, link }: BaselineDevice, rank: number, env: Record<string, string>): ChildProcess {
+  #spawnRank({ namespace, link }: BaselineDevice, rank: number, env: Record<string, string>): ChildProcess {
     const { dir, layer } = this.#options
     const program = [this.#python, '-m', 'torch.distributed.run', join(dir, 'prog.py')]
     const argv = ['sh', '-c', `echo $$ > ${this.#cgroup}/cgroup.procs && exec "$@"`, 'sh', ...program]

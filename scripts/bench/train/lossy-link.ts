@@ -1,6 +1,7 @@
 /**
- * `tcp_with_loss_over_link`: the throughput of one TCP connection in a job's mesh, divided by the rate of a link of 40 Mbit/s
- * with 20 ms of delay and 0.5 % loss each way. Reno is the default of the job's namespaces, as it is on a host that uses Reno.
+ * `tcp_with_loss_over_link`: the throughput of one TCP connection in a job's mesh, divided by the bandwidth of the
+ * link: 40 Mbit/s, with 20 ms of delay and 0.5% loss each way. The default congestion control in the job's namespaces
+ * is set to Reno, as it would be on a host that uses Reno.
  */
 import { tempFolder, Underlay, whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { run } from '../../../node/machine/privileged/host/command.ts'
@@ -8,13 +9,13 @@ import { TUNNEL_LINK } from '../../../node/machine/privileged/names.ts'
 import { connectCable } from '../../../testnet/local/cable.ts'
 import { setRate } from '../../../testnet/local/router.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
-import { jobWay, throughput, type Way } from '../job/mesh.ts'
+import { openJobPath, throughput, type TrafficPath } from '../job/mesh.ts'
 
 const RUNS = 3
 const LINK_MBPS = 40
 const DELAY_MS = 20
 const TIMING = { warmMs: 1000, measureMs: 8000 }
-const LOSS = `table inet loss {
+const PACKET_LOSS_RULES = `table inet loss {
   chain input {
     type filter hook input priority 0
     numgen random mod 1000 < 5 drop
@@ -33,34 +34,43 @@ export const bench: Bench = {
     try {
       const folder = tempFolder()
       cleanup.push(folder.remove)
-      const way = await jobWay(
+      const trafficPath = await openJobPath(
         await lossyLink(cleanup),
         { folder: folder.path, listenPort: 51820, timing: TIMING },
         cleanup
       )
-      for (const path of way.namespacePaths)
+      for (const path of trafficPath.namespacePaths)
         await run(['nsenter', `--net=${path}`, 'tee', '/proc/sys/net/ipv4/tcp_congestion_control'], 'reno')
-      const job = await measure(way, report)
-      // The baseline has a plain route, so the namespace's default applies.
-      await run(['nsenter', `--net=${way.namespacePaths[1]}`, 'ip', 'route', 'add', way.address, 'dev', TUNNEL_LINK])
-      return { tcp_with_loss_over_link: job, reno_with_loss_over_link: await measure(way, report) }
+      const meshRatios = await measure(trafficPath, report)
+      // For the baseline, add a plain route, so that the namespace's default congestion control applies.
+      await run([
+        'nsenter',
+        `--net=${trafficPath.namespacePaths[1]}`,
+        'ip',
+        'route',
+        'add',
+        trafficPath.address,
+        'dev',
+        TUNNEL_LINK
+      ])
+      return { tcp_with_loss_over_link: meshRatios, reno_with_loss_over_link: await measure(trafficPath, report) }
     } finally {
       await runCleanup(cleanup)
     }
   }
 }
 
-async function measure(way: Way, report: (line: string) => void): Promise<number[]> {
+async function measure(trafficPath: TrafficPath, report: (line: string) => void): Promise<number[]> {
   const ratios: number[] = []
   while (ratios.length < RUNS) {
-    const mbps = await throughput(way)
+    const mbps = await throughput(trafficPath)
     report(`${mbps.toFixed(1)} of ${LINK_MBPS} Mbit/s`)
     ratios.push(mbps / LINK_MBPS)
   }
   return ratios
 }
 
-/** Two hosts. The first one's cable is replaced by one with a delay. */
+/** Creates two hosts with rate-limited, lossy links. The first host's link is replaced with one that adds delay. */
 async function lossyLink(cleanup: Cleanup): Promise<Underlay> {
   const underlay = await Underlay.create(2)
   cleanup.push(() => underlay.remove())
@@ -75,7 +85,7 @@ async function lossyLink(cleanup: Cleanup): Promise<Underlay> {
   await run(['ip', '-n', namespace, '-batch', '-'], `addr add ${address}/24 dev eth0\nlink set eth0 up\n`)
   for (const index of hosts.keys()) {
     await setRate(bridge, `p${index}`, LINK_MBPS)
-    await run(['nsenter', `--net=${underlay.path(index)}`, 'nft', '-f', '-'], LOSS)
+    await run(['nsenter', `--net=${underlay.path(index)}`, 'nft', '-f', '-'], PACKET_LOSS_RULES)
   }
   return underlay
 }

@@ -1,8 +1,8 @@
 /**
- * `torchrun_first_line_s`, `torchrun_group_up_s`: with `--per-node` and torchrun on two members, the time from Ray's
- * readiness until the slower rank prints its first line, and until it is in the process group. Most of that is the
- * import of torch, by torchrun (while Ray starts) and by the program. The measurements `…_over_bare` are ratios to torchrun
- * without Swarm, measured in turns. `ddp_step_over_bare` is measured by `rank-steps.ts`.
+ * `torchrun_first_line_s`, `torchrun_group_up_s`: with `--per-node` and torchrun on two members, the time from when Ray
+ * is ready until the slower rank prints its first line, and until it has joined the process group. Most of it is spent
+ * importing torch, in torchrun (while Ray starts) and in the program. The `…_over_bare` measurements are ratios to
+ * torchrun without Swarm, measured alternately. `rank-steps.ts` measures `ddp_step_over_bare`.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -22,8 +22,8 @@ import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-te
 const STARTS = 5
 
 /**
- * Prints when it begins and when its process group is ready. Then it trains until it is killed. A million weights make
- * 4 MB of gradients in each step.
+ * Prints the times when it starts and when its process group is ready, then trains until it is killed. Its million
+ * weights produce 4 MB of gradients per step.
  */
 const PROGRAM = `import os, sys, time
 print("first", time.time(), flush=True)
@@ -73,16 +73,19 @@ export const bench: Bench = {
       writeFileSync(join(dir, 'requirements.txt'), 'torch==2.13.0\n')
       const layer = await buildEnvironment(join(dir, 'requirements.txt'), report)
       const bare = await BaselineRanks.make({ world, dir, layer }, cleanup)
-      const begun = await starts(world, dir, bare, report)
+      const startupRuns = await measureStartups(world, dir, bare, report)
       const start = (onLine: (line: string) => void): ChildProcess => swarmRun(world, dir, [], onLine)
-      return { ...begun, ddp_step_over_bare: await stepRatios({ world, start, hand: bare, report }) }
+      return { ...startupRuns, ddp_step_over_bare: await stepRatios({ world, start, hand: bare, report }) }
     } finally {
       await runCleanup(cleanup)
     }
   }
 }
 
-/** Starts `swarm run --per-node`. @param onLine gets the lines of its log, without the provider's name */
+/**
+ * Starts `swarm run --per-node`.
+ * @param onLine receives its log lines, without the provider prefix
+ */
 function swarmRun(world: BenchTestnet, dir: string, env: string[], onLine: (line: string) => void): ChildProcess {
   const flags = ['--nodes', '2', '--per-node', '--cpus', String(cpus().length), '--memory', '2048MiB', '-y', ...env]
   const files = ['--requirements', join(dir, 'requirements.txt'), '--output', join(world.folder, 'results')]
@@ -94,67 +97,68 @@ function swarmRun(world: BenchTestnet, dir: string, env: string[], onLine: (line
   return child
 }
 
-/** The times of one start, in seconds. */
-interface Start {
+/** The startup times of one run, in seconds. */
+interface StartupTimes {
   /** Until the slower rank has printed its first line. */
   first: number
   /** Until the slower rank is in the process group. */
   up: number
 }
 
-/** Measures starts with and without Swarm in turns. A first pair only warms caches and does not count. */
-async function starts(world: BenchTestnet, dir: string, bare: BaselineRanks, report: (line: string) => void) {
-  const ours: Start[] = []
-  const theirs: Start[] = []
+/** Measures startup with and without Swarm alternately. The first pair only warms caches and is discarded. */
+async function measureStartups(world: BenchTestnet, dir: string, bare: BaselineRanks, report: (line: string) => void) {
+  const swarmTimes: StartupTimes[] = []
+  const baselineTimes: StartupTimes[] = []
   for (let run = 0; run <= STARTS; run++) {
     await waitUntilIdle(world)
-    const own = await swarmStart(world, dir)
+    const withSwarm = await swarmStart(world, dir)
     await waitUntilIdle(world)
-    const hand = await bareStart(bare)
-    report(`start ${run} of ${STARTS}: ${inWords(own)}; without Swarm ${inWords(hand)}`)
+    const withoutSwarm = await bareStart(bare)
+    report(`start ${run} of ${STARTS}: ${formatTimes(withSwarm)}; without Swarm ${formatTimes(withoutSwarm)}`)
     if (run === 0) continue
-    ours.push(own)
-    theirs.push(hand)
+    swarmTimes.push(withSwarm)
+    baselineTimes.push(withoutSwarm)
   }
-  const overBare = (what: keyof Start): number[] => ours.map((own, run) => own[what] / (theirs[run]?.[what] ?? NaN))
+  const overBare = (key: keyof StartupTimes): number[] =>
+    swarmTimes.map((withSwarm, run) => withSwarm[key] / (baselineTimes[run]?.[key] ?? NaN))
   return {
-    torchrun_first_line_s: ours.map(({ first }) => first),
-    torchrun_group_up_s: ours.map(({ up }) => up),
+    torchrun_first_line_s: swarmTimes.map(({ first }) => first),
+    torchrun_group_up_s: swarmTimes.map(({ up }) => up),
     torchrun_first_line_over_bare: overBare('first'),
     torchrun_group_up_over_bare: overBare('up')
   }
 }
 
-/** Measures a start with Swarm, from Ray's readiness on. */
-async function swarmStart(world: BenchTestnet, dir: string): Promise<Start> {
+/** Measures startup with Swarm, from when Ray is ready. */
+async function swarmStart(world: BenchTestnet, dir: string): Promise<StartupTimes> {
   const lines: string[] = []
   const child = swarmRun(world, dir, ['--env', 'STEPS=0'], (line) => lines.push(line))
   const code = await new Promise<number>((resolve) => child.once('close', (status) => resolve(status ?? -1)))
   const job = /j-[0-9a-f]{16}/.exec(lines.join('\n'))?.[0] ?? ''
-  const begun = world.events.of(job).filter(({ event }) => event === 'program:started')
-  return startIn(lines, code, Math.min(...begun.map(({ t }) => t)))
+  const startEvents = world.events.of(job).filter(({ event }) => event === 'program:started')
+  return parseStartupTimes(lines, code, Math.min(...startEvents.map(({ t }) => t)))
 }
 
-/** Measures a start without Swarm, from the start of the two processes on. */
-async function bareStart(bare: BaselineRanks): Promise<Start> {
+/** Measures startup without Swarm, from when the two processes are spawned. */
+async function bareStart(bare: BaselineRanks): Promise<StartupTimes> {
   const lines: string[] = []
   const cleanup: Cleanup = []
   try {
     const startedAt = Date.now()
     const codes = await bare.start({ STEPS: '0' }, (line) => lines.push(line), cleanup).ended
-    return startIn(lines, Math.max(...codes), startedAt)
+    return parseStartupTimes(lines, Math.max(...codes), startedAt)
   } finally {
     await runCleanup(cleanup)
   }
 }
 
-function startIn(lines: string[], code: number, startedAt: number): Start {
+function parseStartupTimes(lines: string[], code: number, startedAt: number): StartupTimes {
   if (code !== 0) throw new Error(`a run exited with code ${code}:\n${lines.join('\n').slice(-2000)}`)
-  const last = (word: string): number =>
-    Math.max(...lines.flatMap((line) => (line.startsWith(`${word} `) ? [Number(line.slice(word.length + 1))] : [])))
-  return { first: last('first') - startedAt / 1000, up: last('up') - startedAt / 1000 }
+  const latestTimestamp = (prefix: string): number =>
+    Math.max(...lines.flatMap((line) => (line.startsWith(`${prefix} `) ? [Number(line.slice(prefix.length + 1))] : [])))
+  return { first: latestTimestamp('first') - startedAt / 1000, up: latestTimestamp('up') - startedAt / 1000 }
 }
 
-function inWords({ first, up }: Start): string {
+function formatTimes({ first, up }: StartupTimes): string {
   return `first line after ${first.toFixed(2)} s, process group after ${up.toFixed(2)} s`
 }

@@ -1,7 +1,7 @@
-/** Benches of `npm run bench:train`: distributed training. */
+/** The benchmarks that `npm run bench:train` runs: distributed training. */
 import type { Entry } from '../bench.ts'
 
-/** The benches in the order in which they run. Each is a file that exports `bench`. */
+/** In run order. Each entry loads its benchmark lazily. */
 export const TRAIN_BENCHES: Entry[] = [
   {
     names: [

@@ -1,8 +1,9 @@
 /**
- * `saved_step_over_plain`: what it costs a program that its checkpoints are copied to a second machine while it runs. The same
- * program runs with and without `--min-nodes`, in turn, on one provider. Its steps are those of training on a GPU: the GPU
- * takes 100 ms, and a core about half of it for the next batch. It writes a checkpoint of 20 MB every 20 steps. The ratio is
- * that of its mean steps, their checkpoints included. The second machine is this one too, so that its work counts as well.
+ * `saved_step_over_plain`: the overhead of copying a running program's checkpoints to a second machine. The same
+ * program runs alternately with and without `--min-nodes`, on one provider. Its steps imitate GPU training: the GPU
+ * takes 100 ms, while a core spends about half of that preparing the next batch. It writes a 20 MB checkpoint every 20
+ * steps. The value is the ratio of the mean step times, including checkpoints. The second machine is also this host, so
+ * the receiving side's work counts too.
  */
 import { execFile } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,9 +18,9 @@ import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks } from '../b
 
 const ROUNDS = 3
 const MEMORY_MIB = 1024
-const RUN_LIMIT_MS = 180_000
+const RUN_TIMEOUT_MS = 180_000
 
-/** The first steps are not counted, since Swarm itself still starts things then. */
+/** The first steps are not measured, since Swarm is still starting up then. */
 const PROGRAM = `import os, time
 import numpy
 
@@ -44,35 +45,36 @@ export const bench: Bench = {
     return (await whyNot()) || undefined
   },
   run: async (report) => {
-    const world = await startBenchTestnet({ providers: 1, cpus: cpus().length, memoryMib: MEMORY_MIB })
+    const benchNet = await startBenchTestnet({ providers: 1, cpus: cpus().length, memoryMib: MEMORY_MIB })
     const ratios: number[] = []
     try {
-      const workDir = join(world.folder, 'program')
+      const workDir = join(benchNet.folder, 'program')
       mkdirSync(workDir)
       writeFileSync(join(workDir, 'prog.py'), PROGRAM)
       for (let round = 1; round <= ROUNDS; round++) {
-        // The order changes, because the machine's speed does too.
+        // Alternate the order, because the machine's speed drifts.
         const order = round % 2 === 0 ? [true, false] : [false, true]
         const steps = new Map<boolean, number>()
-        for (const isSaved of order) steps.set(isSaved, await meanStep(world, workDir, isSaved))
-        const saved = steps.get(true) ?? Number.NaN
-        const plain = steps.get(false) ?? Number.NaN
-        ratios.push(saved / plain)
+        for (const copiesCheckpoints of order)
+          steps.set(copiesCheckpoints, await meanStep(benchNet, workDir, copiesCheckpoints))
+        const withCopiesS = steps.get(true) ?? Number.NaN
+        const withoutCopiesS = steps.get(false) ?? Number.NaN
+        ratios.push(withCopiesS / withoutCopiesS)
         report(
-          `round ${round} of ${ROUNDS}: a step takes ${(saved * 1000).toFixed(1)} ms, without checkpoint copies ${(plain * 1000).toFixed(1)} ms`
+          `round ${round} of ${ROUNDS}: a step takes ${(withCopiesS * 1000).toFixed(1)} ms, without checkpoint copies ${(withoutCopiesS * 1000).toFixed(1)} ms`
         )
       }
       return { saved_step_over_plain: ratios }
     } finally {
-      await world.down()
+      await benchNet.down()
     }
   }
 }
 
-/** Resolves with seconds. */
-async function meanStep(world: BenchTestnet, workDir: string, isSaved: boolean): Promise<number> {
-  await waitForSpareNetworks(world)
-  const output = join(world.folder, 'results')
+/** Runs the program, and resolves with its mean step time in seconds. */
+async function meanStep(benchNet: BenchTestnet, workDir: string, copiesCheckpoints: boolean): Promise<number> {
+  await waitForSpareNetworks(benchNet)
+  const output = join(benchNet.folder, 'results')
   const flags = [
     '--cpus',
     String(cpus().length),
@@ -84,23 +86,23 @@ async function meanStep(world: BenchTestnet, workDir: string, isSaved: boolean):
     output,
     '-y'
   ]
-  const more = ['--env', 'OMP_NUM_THREADS=1', ...(isSaved ? ['--min-nodes', '1'] : [])]
+  const extraFlags = ['--env', 'OMP_NUM_THREADS=1', ...(copiesCheckpoints ? ['--min-nodes', '1'] : [])]
   const argv = [
     process.execPath,
     cliMain,
     'run',
     ...flags,
-    ...more,
+    ...extraFlags,
     '--working-dir',
     workDir,
     '--',
     'python',
     'prog.py'
   ]
-  const [file = '', ...args] = inNamespace(world.requester.namespace, argv)
-  const env = testnetEnvironment(world.requester.env)
+  const [file = '', ...args] = inNamespace(benchNet.requester.namespace, argv)
+  const env = testnetEnvironment(benchNet.requester.env)
   try {
-    const { stdout } = await promisify(execFile)(file, args, { cwd: workDir, env, timeout: RUN_LIMIT_MS })
+    const { stdout } = await promisify(execFile)(file, args, { cwd: workDir, env, timeout: RUN_TIMEOUT_MS })
     return Number(/mean step ([\d.]+)/.exec(stdout)?.[1])
   } finally {
     rmSync(output, { recursive: true, force: true })

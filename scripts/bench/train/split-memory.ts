@@ -1,6 +1,9 @@
-/** Peak memory above the imports of the largest of three fine-tuning stages, over that of the unsplit run. On CPUs. */
+/**
+ * The peak memory of the largest of three pipeline-parallel fine-tuning stages, divided by that of an unsplit run.
+ * Memory used by imports is excluded. It runs on CPUs.
+ */
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
-import { openRanks, type Tuned, TuningLab } from '../../../testnet/tuning/lab.ts'
+import { openRanks, type TuningRunResult, TuningLab } from '../../../testnet/tuning/lab.ts'
 import type { Bench } from '../bench.ts'
 
 const SMOLLM2_135M = {
@@ -13,7 +16,7 @@ const SMOLLM2_135M = {
   head_dim: 64,
   tie_word_embeddings: true
 }
-/** In proportion to GPUs of 24, 16 and 12 GB. */
+/** Layers per stage, in proportion to GPUs of 24, 16 and 12 GB. */
 const LAYERS = [14, 9, 7]
 
 export const bench: Bench = {
@@ -23,7 +26,7 @@ export const bench: Bench = {
     using ranks = await openRanks()
     const lab = await TuningLab.create(ranks, 'llama', SMOLLM2_135M)
     const env = { N_EPOCHS: '1', BATCH_SIZE: '8', CHECKPOINT_SECONDS: '0' }
-    const peaks = ({ members }: Tuned): number[] => members.map(({ peakMib }) => Math.round(peakMib))
+    const peaks = ({ members }: TuningRunResult): number[] => members.map(({ peakMib }) => Math.round(peakMib))
     const [unsplit = NaN] = peaks(await lab.tune({ env }))
     const stages = peaks(await lab.tune({ layers: LAYERS, env }))
     report(`unsplit: ${unsplit} MiB; stages: ${stages.join(', ')} MiB`)

@@ -1,6 +1,6 @@
 /**
- * `all_reduce_streams_over_wireguard_go`: the time of Gloo's all-reduce of 4 MB between two providers without root, over
- * direct streams, divided by that between two providers with root and wireguard-go. The two jobs take turns.
+ * `all_reduce_streams_over_wireguard_go`: the time of a 4 MB Gloo all-reduce between two rootless providers over direct
+ * streams, divided by the time between two providers with root and wireguard-go. The two jobs run alternately.
  */
 import { cpus } from 'node:os'
 import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
@@ -33,31 +33,33 @@ export const bench: Bench = {
   ],
   missing: async () => siteMissing()[0] ?? ((await hasKernelWireguard()) ? 'a kernel without WireGuard' : undefined),
   run: async (report) => {
-    const users = new Site()
-    const roots = new Site()
+    const rootlessSite = new Site()
+    const rootSite = new Site()
     try {
-      const user = await startPair((name) => users.user(name, { env: { SWARM_SANDBOX: 'process' } }))
-      const root = await startPair((name) => roots.root(name, { env: { SWARM_MESH: 'wireguard' } }))
+      const rootlessRequester = await startPair((name) =>
+        rootlessSite.user(name, { env: { SWARM_SANDBOX: 'process' } })
+      )
+      const rootRequester = await startPair((name) => rootSite.root(name, { env: { SWARM_MESH: 'wireguard' } }))
       const times: number[] = []
       const ratios: number[] = []
       for (let round = 1; round <= ROUNDS; round++) {
-        const streams = await allReduceMs(user)
-        const wireguard = await allReduceMs(root)
+        const streams = await allReduceMs(rootlessRequester)
+        const wireguard = await allReduceMs(rootRequester)
         report(`round ${round} of ${ROUNDS}: streams ${streams.toFixed(1)} ms, wireguard-go ${wireguard.toFixed(1)} ms`)
         times.push(streams)
         ratios.push(streams / wireguard)
       }
       return { all_reduce_streams_over_wireguard_go: ratios, all_reduce_streams_ms: times }
     } finally {
-      await Promise.all([users.close(), roots.close()])
+      await Promise.all([rootlessSite.close(), rootSite.close()])
     }
   }
 }
 
 /** Starts two providers, and returns the one that submits the jobs. */
-async function startPair(make: (name: string) => Promise<TestMachine>): Promise<TestMachine> {
-  const first = await make('first')
-  const second = await make('second')
+async function startPair(createMachine: (name: string) => Promise<TestMachine>): Promise<TestMachine> {
+  const first = await createMachine('first')
+  const second = await createMachine('second')
   await first.start()
   await second.start()
   await second.invite(first)

@@ -1,15 +1,15 @@
 /**
- * `train_recovery_s`, `train_recovery_worst_s`: how fast Ray Train recovers from the loss of a provider. The example
- * `ray-train` runs on two members with checkpoints in the run's storage. The member that is not the lead is killed, and
- * the time is measured until the end of the next new epoch. Each loss has a run of its own, and the provider is started
- * again before the next. Epochs are reported to the requester only after their checkpoint is safe. If a run repeats a
- * reported epoch, it has lost a checkpoint, and the bench fails.
+ * `train_recovery_s`, `train_recovery_worst_s`: how fast Ray Train recovers from the loss of a provider. The
+ * `ray-train` example runs on two members, with checkpoints in the run's storage. The non-lead member is killed, and
+ * the time is measured until the next new epoch ends. Each kill uses a separate run, and the provider is restarted in
+ * between. An epoch is reported to the requester only after its checkpoint is stored safely, so a run that repeats a
+ * reported epoch has lost a checkpoint, and the benchmark fails.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
-import { answer } from '../../../node/app/http/client.ts'
+import { responseJson } from '../../../node/app/http/client.ts'
 import { whyNot } from '../../../node/machine/privileged/_lab.ts'
 import { runSwarm } from '../../../testnet/examples/runner/command.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
@@ -22,9 +22,8 @@ import type { Bench } from '../bench.ts'
 const KILLS = 5
 const MEMORY_MIB = 3000
 /** The provider is killed after this epoch. */
-const KILL_AFTER = 4
-/** Time limit of a run. */
-const LIMIT_MS = 300_000
+const KILL_AFTER_EPOCH = 4
+const RUN_TIMEOUT_MS = 300_000
 const EXAMPLE = join(ROOT, 'testnet', 'examples', 'ray-train')
 /** More epochs than any run reaches. */
 const EPOCHS = '100000'
@@ -53,7 +52,7 @@ export const bench: Bench = {
       const runs: number[] = []
       for (let kill = 1; kill <= KILLS; kill++) {
         await network.rememberPeers()
-        const { seconds, lost } = await recovery(network, join(dir, `out-${kill}`))
+        const { seconds, lost } = await measureRecovery(network, join(dir, `out-${kill}`))
         runs.push(seconds)
         report(`kill ${kill} of ${KILLS}: next epoch after ${seconds.toFixed(1)} s`)
         await testnet.start(lost)
@@ -66,10 +65,10 @@ export const bench: Bench = {
   }
 }
 
-/** Does one run: kills a provider and measures the time until the next new epoch. */
-async function recovery(network: ExampleNetwork, output: string): Promise<{ seconds: number; lost: NodePlan }> {
-  const over = new AbortController()
-  const watch = new Watch(network)
+/** Runs the example once, kills a provider, and measures the time until the next new epoch. */
+async function measureRecovery(network: ExampleNetwork, output: string): Promise<{ seconds: number; lost: NodePlan }> {
+  const abortController = new AbortController()
+  const watcher = new RecoveryWatcher(network)
   const flags = ['--nodes', '2', '--min-nodes', '1', '--cpus', '1', '--memory', '2GB', '--env', 'EPOCHS']
   const files = ['--requirements', 'requirements.txt', '--output', output]
   const ended = runSwarm({
@@ -77,63 +76,66 @@ async function recovery(network: ExampleNetwork, output: string): Promise<{ seco
     args: ['run', ...flags, ...files, '--', 'python', 'train.py'],
     cwd: EXAMPLE,
     env: { EPOCHS },
-    timeoutMs: LIMIT_MS,
-    onLine: (line) => watch.line(line),
-    signal: over.signal
+    timeoutMs: RUN_TIMEOUT_MS,
+    onLine: (line) => watcher.onLine(line),
+    signal: abortController.signal
   })
   try {
     const failed = ended.then(({ stderr }) => {
       throw new Error(`the run ended early:\n${stderr.slice(-2000)}`)
     })
-    return await Promise.race([watch.recovered.promise, failed])
+    return await Promise.race([watcher.recovered.promise, failed])
   } finally {
-    over.abort()
+    abortController.abort()
     await ended
-    await stop(network, watch.job)
+    await stopJob(network, watcher.job)
   }
 }
 
-/** Reads the output of a run, kills a provider after `KILL_AFTER`, and resolves `recovered` at the next new epoch. */
-class Watch {
+/**
+ * Reads a run's output, kills a provider after epoch `KILL_AFTER_EPOCH`, and resolves `recovered` at the next new
+ * epoch.
+ */
+class RecoveryWatcher {
   readonly recovered = Promise.withResolvers<{ seconds: number; lost: NodePlan }>()
   job = ''
   readonly #network: ExampleNetwork
-  #last = -1
+  #lastEpoch = -1
   #killed: { atMs: number; lost: NodePlan; last: number; reported: number } | undefined
-  #killing = false
+  #isKilling = false
 
   constructor(network: ExampleNetwork) {
     this.#network = network
     this.recovered.promise.catch(() => {})
   }
 
-  line(line: string): void {
+  onLine(line: string): void {
     this.job ||= /\bj-[0-9a-f]{16}\b/.exec(line)?.[0] ?? ''
     const [, epochText = '', workersText = ''] = /epoch (\d+) .* (\d+) workers/.exec(line) ?? []
     if (epochText === '') return
     const epoch = Number(epochText)
     const workers = Number(workersText)
-    if (this.#killed !== undefined) this.#after(epoch, workers)
-    else if (epoch >= KILL_AFTER && workers === 2 && !this.#killing) void this.#kill()
-    this.#last = Math.max(this.#last, epoch)
+    if (this.#killed !== undefined) this.#onEpochAfterKill(epoch, workers)
+    else if (epoch >= KILL_AFTER_EPOCH && workers === 2 && !this.#isKilling) void this.#kill()
+    this.#lastEpoch = Math.max(this.#lastEpoch, epoch)
   }
 
   async #kill(): Promise<void> {
-    this.#killing = true
+    this.#isKilling = true
     try {
       const view = await this.#network.view(this.job)
       const lost = this.#network.member(view, 'other')
       const atMs = performance.now()
       await this.#network.testnet.kill(lost)
-      // The checkpoints of epochs that were reported by now must not be lost.
+      // The checkpoints of all epochs reported so far must survive.
       const { progress } = await this.#network.view(this.job)
-      this.#killed = { atMs, lost, last: this.#last, reported: progress?.step ?? -1 }
+      this.#killed = { atMs, lost, last: this.#lastEpoch, reported: progress?.step ?? -1 }
     } catch (error) {
       this.recovered.reject(error)
     }
   }
 
-  #after(epoch: number, workers: number): void {
+  #onEpochAfterKill(epoch: number, workers: number): void {
     const { atMs, lost, last, reported } = this.#killed ?? {
       atMs: 0,
       lost: this.#network.requester,
@@ -146,10 +148,10 @@ class Watch {
   }
 }
 
-async function stop(network: ExampleNetwork, job: string): Promise<void> {
+async function stopJob(network: ExampleNetwork, job: string): Promise<void> {
   if (job === '') return
   const param = { job }
   const { phase } = await network.view(job)
-  if (phase !== 'ended') await answer(network.client.jobs[':job'].stop.$post({ param })).catch(() => {})
-  await answer(network.client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }))
+  if (phase !== 'ended') await responseJson(network.client.jobs[':job'].stop.$post({ param })).catch(() => {})
+  await responseJson(network.client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } }))
 }

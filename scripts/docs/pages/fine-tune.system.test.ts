@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { DOWNLOAD_MS } from '../../../node/lease/environment/_downloads.ts'
 import { whyAway } from '../../../node/files/models/_public-hub.ts'
-import { buildFoundEnvironment } from '../../../testnet/examples/runner/environment.ts'
+import { buildDetectedEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { fetchModel } from '../../../testnet/examples/serve/hub.ts'
 import { HUB_ENV, startHubs } from '../../../testnet/local/_hubs.ts'
 import { until } from '../../../testnet/local/process.ts'
@@ -29,7 +29,7 @@ page('docs/start/fine-tune.md', {
     },
     'swarm run': async ({ at }) => {
       const folder = join(at().home, 'project')
-      await buildFoundEnvironment(folder, ['python', 'finetune.py'], () => {}, AbortSignal.timeout(DOWNLOAD_MS))
+      await buildDetectedEnvironment(folder, ['python', 'finetune.py'], () => {}, AbortSignal.timeout(DOWNLOAD_MS))
     }
   }
 })

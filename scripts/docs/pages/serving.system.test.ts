@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { PROGRAMS } from '../../../node/app/engines/engine.ts'
-import { answer } from '../../../node/app/http/client.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../../node/app/engines/engine.ts'
+import { responseJson } from '../../../node/app/http/client.ts'
 import { whyAway } from '../../../node/files/models/_public-hub.ts'
-import { PROGRAM_FOLDER } from '../../../node/workloads/fine-tuning/training.ts'
+import { TRAINING_PROGRAM_DIR } from '../../../node/workloads/fine-tuning/training.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { fetchModel, HUB_ENV, type Python, pythonWith, startHubs } from '../../../testnet/examples/serve/hub.ts'
 import { NEEDS, type Stage } from '../../../testnet/local/_stage.ts'
@@ -22,8 +22,8 @@ let hubs: ChildProcess[] | undefined
 // The nodes reach neither a hub nor an index, and find all of it ready.
 test.serial.before(async () => {
   if (NEEDS.includes(':') || missing !== '') return
-  await buildEnvironment(join(PROGRAMS, 'llama-safetensors.txt'), undefined, undefined, true)
-  await buildEnvironment(join(PROGRAM_FOLDER, 'requirements.txt'), undefined, undefined, true)
+  await buildEnvironment(join(ENGINE_SCRIPTS_DIR, 'llama-safetensors.txt'), undefined, undefined, true)
+  await buildEnvironment(join(TRAINING_PROGRAM_DIR, 'requirements.txt'), undefined, undefined, true)
   await fetchModel(MODEL, join(folder, 'model'))
   writeFileSync(join(folder, 'requirements.txt'), 'openai==3.74.1\n')
   python = await pythonWith(join(folder, 'requirements.txt'))
@@ -41,7 +41,8 @@ const pageOnTestnet = pagesOn({
   missing
 })
 
-const servicesOf = async ({ testnet, requester }: Stage) => await answer(testnet.client(requester).services.$get())
+const servicesOf = async ({ testnet, requester }: Stage) =>
+  await responseJson(testnet.client(requester).services.$get())
 
 function page(file: string, options: PageOptions = {}): void {
   pageOnTestnet(file, {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LogEvent } from '../../../node/core/events/events.ts'
 import { DOWNLOAD_MS } from '../../../node/lease/environment/_downloads.ts'
-import { buildEnvironment, buildFoundEnvironment } from '../../../testnet/examples/runner/environment.ts'
+import { buildEnvironment, buildDetectedEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { ROOT } from '../../root.ts'
 import { pagesOn, type Reader } from '../_reader.ts'
 import { codeBlocks } from '../markdown.ts'
@@ -16,7 +16,7 @@ const firstBlock = (page: string, language: string): string =>
 async function install({ t, at }: Reader, requirements: string, command: string): Promise<void> {
   t.timeout(DOWNLOAD_MS)
   at().save('requirements.txt', requirements)
-  await buildFoundEnvironment(
+  await buildDetectedEnvironment(
     join(at().home, 'project'),
     command.split(' '),
     () => {},

@@ -7,7 +7,7 @@ import { pythonWith } from '../../python-tools.ts'
 import { ROOT } from '../../root.ts'
 import { navigationOf, siteFiles } from './sources.ts'
 
-/** @param out is emptied first */
+/** @param out the output directory, which is emptied first */
 export async function buildSite(out: string): Promise<void> {
   const python = await pythonWith(join(import.meta.dirname, 'mkdocs.txt'))
   const dir = mkdtempSync(join(tmpdir(), 'swarm-site-'))

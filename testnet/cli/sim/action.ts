@@ -1,11 +1,13 @@
-/** What all commands of `sim` share: output, errors, exit codes, and interrupts. */
+/** Helpers shared by all `sim` commands: output, errors, exit codes and interrupts. */
 import { printFailure } from '../../../node/app/command/errors.ts'
 import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
 import { ExitCode } from '../../../node/app/command/exit-codes.ts'
 import { type Output, processOutput } from '../../../node/app/terminal/output.ts'
 
-/** Exit code of a command that worked and found something wrong, such as a broken invariant or a different hash. */
-export const FOUND_EXIT_CODE = 1
+/**
+ * The exit code of a command that ran correctly but found a problem, such as an invariant violation or a hash mismatch.
+ */
+export const CHECK_FAILED_EXIT_CODE = 1
 
 /** Runs a command's action, prints its error if it fails, and sets the process's exit code. */
 export async function runAction(
@@ -20,7 +22,7 @@ export async function runAction(
   }
 }
 
-/** Aborts the signal at the first Ctrl+C or SIGTERM, and ends the process at the second. */
+/** Returns a signal that aborts on the first SIGINT or SIGTERM. A second one exits the process. */
 export function onInterrupt(): { signal: AbortSignal } & Disposable {
   const controller = new AbortController()
   const stop = (): void => {

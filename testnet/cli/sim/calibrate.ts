@@ -1,10 +1,13 @@
-/** `sim calibrate`: compares the models with real libp2p in virtual time, and that with real processes. */
+/**
+ * `sim calibrate`: compares the simulator's models (level S) with real libp2p in virtual time (level R), and level R
+ * with real processes (level T).
+ */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { table } from '../../../node/app/format/table.ts'
 import type { Output, Sink } from '../../../node/app/terminal/output.ts'
 import type { LevelMetric } from '../../sim/validate/check.ts'
-import { runAction, FOUND_EXIT_CODE } from './action.ts'
+import { runAction, CHECK_FAILED_EXIT_CODE } from './action.ts'
 import {
   compareModels,
   compareProcesses,
@@ -27,32 +30,32 @@ export interface CalibrateFlags {
 export interface Calibration {
   format: 'swarm-calibration/1'
   node: string
-  /** Versions of the libp2p packages that level R runs. Other versions need a new calibration. */
+  /** The versions of the libp2p packages that level R runs. Other versions require a new calibration. */
   versions: Record<string, string>
   comparisons: Comparison[]
   /** Comparisons that were not made, with the reason. */
   skipped: Array<{ levels: Comparison['levels']; reason: string }>
 }
 
-const FILE = fileURLToPath(new URL('../../sim/calibration.json', import.meta.url))
+const CALIBRATION_FILE = fileURLToPath(new URL('../../sim/calibration.json', import.meta.url))
 
 /** Runs the command. */
 export function calibrate(flags: CalibrateFlags): Promise<void> {
   return runAction(flags.json, async (output) => {
     const calibration = await measure(flags, output)
     if (flags.write === true) {
-      writeFileSync(FILE, `${JSON.stringify(withEarlier(calibration), undefined, 2)}\n`)
-      output.err.line(`${FILE} written`)
+      writeFileSync(CALIBRATION_FILE, `${JSON.stringify(mergeWithSaved(calibration), undefined, 2)}\n`)
+      output.err.line(`${CALIBRATION_FILE} written`)
     }
     if (output.json) output.out.line(JSON.stringify(calibration, undefined, 2))
     else print(calibration, output.out)
-    return calibration.comparisons.some(({ rows }) => outsideTolerance(rows).length > 0) ? FOUND_EXIT_CODE : 0
+    return calibration.comparisons.some(({ rows }) => outsideTolerance(rows).length > 0) ? CHECK_FAILED_EXIT_CODE : 0
   })
 }
 
 async function measure({ nodes, processes, seeds: count }: CalibrateFlags, { err }: Output): Promise<Calibration> {
   const seeds = Array.from({ length: count }, (_, index) => index + 1)
-  const onProgress = reporter(err)
+  const onProgress = progressReporter(err)
   const calibration: Calibration = {
     format: 'swarm-calibration/1',
     node: process.versions.node,
@@ -69,26 +72,29 @@ async function measure({ nodes, processes, seeds: count }: CalibrateFlags, { err
   return calibration
 }
 
-/** Keeps the file's earlier comparisons that were not repeated, if they are of the same package versions. */
-function withEarlier(now: Calibration): Calibration {
-  if (!existsSync(FILE)) return now
-  const before = JSON.parse(readFileSync(FILE, 'utf8')) as Calibration
-  if (JSON.stringify(before.versions) !== JSON.stringify(now.versions)) return now
-  const kept = before.comparisons.filter(({ levels }) => now.skipped.some((each) => each.levels === levels))
+/**
+ * Merges in the file's earlier results for the comparisons that were skipped this time, if the package versions are
+ * unchanged.
+ */
+function mergeWithSaved(current: Calibration): Calibration {
+  if (!existsSync(CALIBRATION_FILE)) return current
+  const saved = JSON.parse(readFileSync(CALIBRATION_FILE, 'utf8')) as Calibration
+  if (JSON.stringify(saved.versions) !== JSON.stringify(current.versions)) return current
+  const kept = saved.comparisons.filter(({ levels }) => current.skipped.some((each) => each.levels === levels))
   return {
-    ...now,
-    comparisons: [...now.comparisons, ...kept].toSorted((a, b) => (a.levels < b.levels ? 1 : -1)),
-    skipped: now.skipped.filter((each) => !kept.some(({ levels }) => levels === each.levels))
+    ...current,
+    comparisons: [...current.comparisons, ...kept].toSorted((a, b) => (a.levels < b.levels ? 1 : -1)),
+    skipped: current.skipped.filter((each) => !kept.some(({ levels }) => levels === each.levels))
   }
 }
 
-/** Writes a line to stderr at every 5 %. */
-function reporter(err: Sink): (part: number, what: string) => void {
-  let last = ''
-  return (part, what) => {
-    const line = `${what}: ${Math.floor(part * 20) * 5} %`
-    if (line === last) return
-    last = line
+/** Returns a progress callback that writes a line to stderr every 5%. */
+function progressReporter(err: Sink): (fraction: number, label: string) => void {
+  let lastLine = ''
+  return (fraction, label) => {
+    const line = `${label}: ${Math.floor(fraction * 20) * 5} %`
+    if (line === lastLine) return
+    lastLine = line
     err.line(line)
   }
 }
@@ -107,24 +113,24 @@ function print({ versions, comparisons, skipped }: Calibration, out: Sink): void
     )
     const [ours, theirs] = levels.split(' and ') as [string, string]
     const head = ['figure', ours, theirs, 'difference', 'tolerance', ''].map((text) => ({ head: text }))
-    out.line(table(out, head, rows.map(cells)))
+    out.line(table(out, head, rows.map(tableCells)))
   }
   for (const { levels, reason } of skipped) out.line(`${levels}: skipped, ${reason}`)
 }
 
-function cells(row: LevelMetric): string[] {
+function tableCells(row: LevelMetric): string[] {
   const { figure: metric, unit, ours, theirs, difference, tolerance } = row
-  const shown = (value: number | null): string => (value === null ? '–' : `${Number(value.toPrecision(4))}`)
+  const formatValue = (value: number | null): string => (value === null ? '–' : `${Number(value.toPrecision(4))}`)
   return [
     unit === '1' ? metric : `${metric} (${unit})`,
-    shown(ours),
-    shown(theirs),
+    formatValue(ours),
+    formatValue(theirs),
     difference === null ? '–' : percent(difference),
     tolerance === undefined ? '' : `±${tolerance * 100} %`,
     tolerance === undefined ? '' : outsideTolerance([row]).length === 0 ? 'pass' : 'fail'
   ]
 }
 
-function percent(part: number): string {
-  return `${part >= 0 ? '+' : ''}${(part * 100).toFixed(1)} %`
+function percent(fraction: number): string {
+  return `${fraction >= 0 ? '+' : ''}${(fraction * 100).toFixed(1)} %`
 }

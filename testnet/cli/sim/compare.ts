@@ -1,4 +1,7 @@
-/** `sim compare A B`: differences of two results, paired by seed. */
+/**
+ * `sim compare A B`: the differences between two results, paired by seed. A cell is one combination of swept parameter
+ * values.
+ */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -7,7 +10,7 @@ import { table } from '../../../node/app/format/table.ts'
 import { formatNumber } from '../../experiment/format.ts'
 import type { Scenario } from '../../sim/scenario/scenario.ts'
 import { type CellDifference, compareCells } from '../../experiment/difference.ts'
-import { LEAST_RUNS } from '../../experiment/estimate.ts'
+import { MIN_RUNS_FOR_INTERVAL } from '../../experiment/estimate.ts'
 import { type Manifest, MANIFEST_FORMAT } from '../../experiment/manifest.ts'
 import { type Summary, SUMMARY_FORMAT } from '../../experiment/summary.ts'
 import { isHeadline, nameOf, unitOf } from '../../experiment/table.ts'
@@ -24,8 +27,8 @@ export interface CompareFlags {
 
 /**
  * Runs the command.
- * @param a
- * @param b folders that `sim run` wrote; they may be the same, to compare two of its cells
+ * @param a a result directory of `sim run`
+ * @param b another result directory, or the same one to compare two of its cells
  */
 export function compareRuns(a: string, b: string, flags: CompareFlags): Promise<void> {
   return runAction(flags.json, async ({ out, err, json }) => {
@@ -33,23 +36,23 @@ export function compareRuns(a: string, b: string, flags: CompareFlags): Promise<
     const second = readSummary(b)
     const left = first.content
     const right = second.content
-    const chosen = pairs(left, right, flags)
-    const found = chosen.map(([x, y]) => compareCells(cellOf(left, x, a), cellOf(right, y, b)))
+    const cellPairs = cellPairsToCompare(left, right, flags)
+    const differences = cellPairs.map(([x, y]) => compareCells(cellOf(left, x, a), cellOf(right, y, b)))
     for (const [path, { partial }] of [[a, left] as const, [b, right] as const])
       if (partial) err.line(err.colors.yellow(`${path} is partial: its runs were interrupted`))
-    for (const text of confounders(first.file, second.file, chosen)) err.line(err.colors.yellow(text))
+    for (const text of confounders(first.file, second.file, cellPairs)) err.line(err.colors.yellow(text))
     if (json) {
-      out.line(JSON.stringify(found))
+      out.line(JSON.stringify(differences))
       return
     }
-    for (const each of found) {
+    for (const each of differences) {
       out.line(`${cellTitle(each.a)} → ${cellTitle(each.b)}, ${each.seeds.length} pairs; differences are B minus A`)
       out.line(differenceTable(out, each, flags.all === true))
       const rows = each.rows.filter((row) => flags.all === true || isHeadline(row))
-      if (each.seeds.length < LEAST_RUNS) {
+      if (each.seeds.length < MIN_RUNS_FOR_INTERVAL) {
         err.line(
           err.colors.yellow(
-            `${each.seeds.length} pairs are too few for an interval, so the ranges are shown; run both with --seeds 0..${LEAST_RUNS - 1} or more`
+            `${each.seeds.length} pairs are too few for an interval, so the ranges are shown; run both with --seeds 0..${MIN_RUNS_FOR_INTERVAL - 1} or more`
           )
         )
         continue
@@ -63,15 +66,15 @@ export function compareRuns(a: string, b: string, flags: CompareFlags): Promise<
 }
 
 /**
- * Warns of differences in phases or churn. With them, the differences of the results do not come from the parameters
- * alone.
+ * Returns warnings if the two results differ in phases or churn, in which case the parameters alone do not explain
+ * their differences.
  */
-function confounders(a: string, b: string, chosen: ReadonlyArray<[number, number]>): string[] {
+function confounders(a: string, b: string, cellPairs: ReadonlyArray<[number, number]>): string[] {
   const left = readManifestBeside(a)
   const right = readManifestBeside(b)
   if (left === undefined || right === undefined) return []
-  const differ = (of: (manifest: Manifest, cell: number) => unknown): boolean =>
-    chosen.some(([x, y]) => !isDeepStrictEqual(of(left, x), of(right, y)))
+  const differ = (select: (manifest: Manifest, cell: number) => unknown): boolean =>
+    cellPairs.some(([x, y]) => !isDeepStrictEqual(select(left, x), select(right, y)))
   const phases = ({ cells }: Manifest, cell: number): unknown =>
     (cells.find((each) => each.cell === cell)?.resolved as Scenario | undefined)?.phases
   const seeds = left.seeds.filter((seed) => right.seeds.includes(seed))
@@ -83,18 +86,18 @@ function confounders(a: string, b: string, chosen: ReadonlyArray<[number, number
   ]
 }
 
-/** The manifest beside a summary, if there is one. */
+/** The manifest next to a summary file, if there is one. */
 function readManifestBeside(summary: string): Manifest | undefined {
   const file = join(dirname(summary), 'manifest.json')
   return existsSync(file) ? readResultFile<Manifest>(file, 'manifest', MANIFEST_FORMAT).content : undefined
 }
 
 function cellTitle({ cell, parameters }: CellDifference['a']): string {
-  const pairs = Object.entries(parameters).map(([field, value]) => `${field} = ${value}`)
-  return pairs.length === 0 ? `cell ${cell}` : pairs.join(', ')
+  const assignments = Object.entries(parameters).map(([field, value]) => `${field} = ${value}`)
+  return assignments.length === 0 ? `cell ${cell}` : assignments.join(', ')
 }
 
-function pairs(left: Summary, right: Summary, { cellA, cellB }: CompareFlags): Array<[number, number]> {
+function cellPairsToCompare(left: Summary, right: Summary, { cellA, cellB }: CompareFlags): Array<[number, number]> {
   if (cellA !== undefined || cellB !== undefined) return [[cellA ?? 0, cellB ?? 0]]
   if (left.cells.length !== right.cells.length)
     throw new UsageError(
@@ -104,10 +107,10 @@ function pairs(left: Summary, right: Summary, { cellA, cellB }: CompareFlags): A
   return left.cells.map(({ cell }) => [cell, cell])
 }
 
-function cellOf({ cells }: Summary, cell: number, where: string): Summary['cells'][number] {
+function cellOf({ cells }: Summary, cell: number, resultPath: string): Summary['cells'][number] {
   const found = cells.find((each) => each.cell === cell)
   if (found !== undefined) return found
-  throw new UsageError(`${where} has no cell ${cell}; the cells are ${cells.map((each) => each.cell).join(', ')}`)
+  throw new UsageError(`${resultPath} has no cell ${cell}; the cells are ${cells.map((each) => each.cell).join(', ')}`)
 }
 
 function readSummary(path: string): { file: string; content: Summary } {
@@ -120,15 +123,15 @@ function differenceTable(sink: Parameters<typeof table>[0], { rows, seeds }: Cel
     { head: 'A', leaveOut: 2, right: true },
     { head: 'B', leaveOut: 2, right: true },
     { head: 'B - A', right: true },
-    { head: seeds.length < LEAST_RUNS ? 'range' : '95 %', leaveOut: 3, right: true },
+    { head: seeds.length < MIN_RUNS_FOR_INTERVAL ? 'range' : '95 %', leaveOut: 3, right: true },
     { head: 'unit', leaveOut: 1 },
     { head: '' }
   ]
-  const shown = rows.filter((row) => all || isHeadline(row))
+  const visibleRows = rows.filter((row) => all || isHeadline(row))
   return table(
     sink,
     columns,
-    shown.map((row) => [
+    visibleRows.map((row) => [
       nameOf(row),
       formatNumber(row.a),
       formatNumber(row.b),

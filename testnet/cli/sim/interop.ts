@@ -1,4 +1,4 @@
-/** `sim interop`: runs a script of gossipsub-interop (libp2p/test-plans) on the simulator's GossipSub model. */
+/** `sim interop`: runs a gossipsub-interop script (from libp2p/test-plans) on the simulator's GossipSub model. */
 import { table } from '../../../node/app/format/table.ts'
 import { readGivenText } from '../../../node/app/command/given-file.ts'
 import { runInterop } from '../../sim/interop/run.ts'
@@ -12,13 +12,13 @@ export interface InteropFlags {
   json?: true
 }
 
-/** Runs a `params.json` and prints a line for each message, like the analysis of gossipsub-interop. */
+/** Runs a `params.json` and prints one row per message, as gossipsub-interop's analysis does. */
 export function runInteropScript(file: string, flags: InteropFlags): Promise<void> {
   return runAction(flags.json, async ({ out, json }) => {
     const script = readScript(file, flags.nodes)
-    const began = performance.now()
+    const startMs = performance.now()
     const result = runInterop(script, { seed: flags.seed })
-    const seconds = (performance.now() - began) / 1_000
+    const seconds = (performance.now() - startMs) / 1_000
     if (json) return out.line(JSON.stringify(result))
     const rows = result.messages.map(({ message, topic, publisher, p50Ms, lastMs, duplicatesPerNode, reached }) => [
       message,

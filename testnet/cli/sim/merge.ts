@@ -1,9 +1,9 @@
-/** `sim merge PARTS…`: makes one result of the runs that several machines have done. */
+/** `sim merge PARTS…`: merges the partial results from several machines into one. */
 import { join } from 'node:path'
 import { UsageError } from '../../../node/app/command/errors.ts'
 import { planExperiment, resultOf, tasksOf } from '../../experiment/experiment.ts'
 import { runsIn } from '../../experiment/finished-runs.ts'
-import { codeOf } from '../../experiment/manifest.ts'
+import { currentCodeVersion } from '../../experiment/manifest.ts'
 import { type ManifestFile, readManifest } from '../../experiment/manifest-file.ts'
 import { prepareOutFolder } from '../../experiment/out-folder.ts'
 import { summaryTable } from '../../experiment/table.ts'
@@ -16,15 +16,15 @@ export interface MergeFlags {
   json?: true
 }
 
-/** Missing runs that an error names. */
-const MAX_NAMED = 5
+/** The maximum number of missing runs that an error message lists. */
+const MAX_LISTED_RUNS = 5
 
 /** Runs the command. */
 export function mergeParts(folders: readonly string[], flags: MergeFlags): Promise<void> {
   return runAction(flags.json, async ({ out, err, json }) => {
     const files = folders.map((folder) => readManifest(folder))
     const [first] = files as [ManifestFile]
-    for (const [index, file] of files.entries()) checkSame(first, file, folders[index] as string)
+    for (const [index, file] of files.entries()) assertSameExperiment(first, file, folders[index] as string)
     const { name } = first.manifest
     const experiment = planExperiment(
       { ...first.read, file: { ...first.read.file, name } },
@@ -36,9 +36,9 @@ export function mergeParts(folders: readonly string[], flags: MergeFlags): Promi
       ({ cell, seed }) => !runs.some((run) => run.cell === cell && run.seed === seed)
     )
     if (missing.length > 0) {
-      const named = missing.slice(0, MAX_NAMED).map(({ cell, seed }) => `cell ${cell}, seed ${seed}`)
+      const listed = missing.slice(0, MAX_LISTED_RUNS).map(({ cell, seed }) => `cell ${cell}, seed ${seed}`)
       throw new UsageError(
-        `${missing.length} of ${tasksOf(experiment).length} runs are in none of these directories: ${named.join('; ')}${missing.length > MAX_NAMED ? '; …' : ''}`,
+        `${missing.length} of ${tasksOf(experiment).length} runs are in none of these directories: ${listed.join('; ')}${missing.length > MAX_LISTED_RUNS ? '; …' : ''}`,
         'pass the directories of all parts, and rerun any part that was interrupted'
       )
     }
@@ -53,9 +53,9 @@ export function mergeParts(folders: readonly string[], flags: MergeFlags): Promi
   })
 }
 
-/** Parts belong together if the same code ran the same scenario with the same seeds. */
-function checkSame({ manifest: first }: ManifestFile, { manifest }: ManifestFile, path: string): void {
-  const { commit } = codeOf()
+/** Throws unless both parts come from the same code, scenario and seeds. */
+function assertSameExperiment({ manifest: first }: ManifestFile, { manifest }: ManifestFile, path: string): void {
+  const { commit } = currentCodeVersion()
   if (manifest.code.commit !== commit)
     throw new UsageError(
       `${path} was created by commit ${manifest.code.commit}, and this is ${commit}`,

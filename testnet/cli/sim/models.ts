@@ -1,4 +1,7 @@
-/** `sim models`: lists the churn models that a scenario can name, with their means and sources. */
+/**
+ * `sim models`: lists the churn models that a scenario can use, with their mean online and offline times and their
+ * sources.
+ */
 import { type Column, table } from '../../../node/app/format/table.ts'
 import { formatSpan } from '../../experiment/format.ts'
 import { CHURN_MODELS, type ChurnClass, type ChurnModel } from '../../sim/churn/model.ts'
@@ -14,10 +17,13 @@ const COLUMNS: readonly Column[] = [
   { head: 'source', wraps: true, leaveOut: 1 }
 ]
 
-/** A row for each class, zone and gang of all models, with the columns of `COLUMNS`. */
+/**
+ * One row, in the order of `COLUMNS`, for each node class of each model, and for each zone or gang (nodes that fail
+ * together).
+ */
 export function modelRows(): string[][] {
   return Object.values(CHURN_MODELS).flatMap((model) =>
-    partsOf(model).map((row, index) => [index === 0 ? model.name : '', ...row, index === 0 ? model.source : ''])
+    rowsOfModel(model).map((row, index) => [index === 0 ? model.name : '', ...row, index === 0 ? model.source : ''])
   )
 }
 
@@ -29,24 +35,24 @@ export function listModels(flags: { json?: true }): Promise<void> {
   })
 }
 
-function partsOf({ classes, zones = [], gang }: ChurnModel): string[][] {
-  const domains = gang === undefined ? zones : [{ ...gang, name: `gang of ${gang.size}` }]
+function rowsOfModel({ classes, zones = [], gang }: ChurnModel): string[][] {
+  const failureDomains = gang === undefined ? zones : [{ ...gang, name: `gang of ${gang.size}` }]
   return [
     ...classes.map(classRow),
-    ...domains.map(({ name, up, down }) => [name, hours(up.mean), hours(down.mean), '', ''])
+    ...failureDomains.map(({ name, up, down }) => [name, formatDuration(up.mean), formatDuration(down.mean), '', ''])
   ]
 }
 
 function classRow({ name, share, on, off, returns, crashes }: ChurnClass): string[] {
-  const who = share === 1 ? name : `${name}, ${percent(share)} of those there`
-  if (on === undefined || off === undefined) return [who, 'always', '', '', '']
-  return [who, hours(on.mean), hours(off.mean), percent(returns), percent(crashes)]
+  const label = share === 1 ? name : `${name}, ${percent(share)} of those there`
+  if (on === undefined || off === undefined) return [label, 'always', '', '', '']
+  return [label, formatDuration(on.mean), formatDuration(off.mean), percent(returns), percent(crashes)]
 }
 
-function hours(ms: number): string {
+function formatDuration(ms: number): string {
   return formatSpan(Math.round(ms / 60_000) * 60_000)
 }
 
-function percent(part: number): string {
-  return `${Math.round(part * 100)} %`
+function percent(fraction: number): string {
+  return `${Math.round(fraction * 100)} %`
 }

@@ -1,4 +1,7 @@
-/** `sim run` and `sim sweep`: run a scenario, print a table, and write the result files. */
+/**
+ * `sim run` and `sim sweep`: run a scenario, print a table, and write the result files. A cell is one combination of
+ * swept parameter values.
+ */
 import { join } from 'node:path'
 import { UsageError } from '../../../node/app/command/errors.ts'
 import { duration } from '../../../node/app/format/units.ts'
@@ -14,7 +17,7 @@ import {
   runExperiment,
   tasksOf
 } from '../../experiment/experiment.ts'
-import { endsLine } from '../../experiment/ends.ts'
+import { formatEndCauses } from '../../experiment/ends.ts'
 import { FinishedRuns } from '../../experiment/finished-runs.ts'
 import { writeExperiment } from '../../report/write.ts'
 import { prepareOutFolder } from '../../experiment/out-folder.ts'
@@ -25,7 +28,7 @@ import { cellsOf, readScenario, seedsOf } from '../../experiment/read.ts'
 import { summarize } from '../../experiment/summary.ts'
 import { summaryTable } from '../../experiment/table.ts'
 import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
-import { runAction, FOUND_EXIT_CODE, onInterrupt } from './action.ts'
+import { runAction, CHECK_FAILED_EXIT_CODE, onInterrupt } from './action.ts'
 
 /** Flags of both commands. */
 export interface RunFlags {
@@ -41,9 +44,9 @@ export interface RunFlags {
   json?: true
 }
 
-/** After this time a first table is shown even if some cells have no result yet. */
-const FIRST_TABLE_MS = 30_000
-/** With more runs than this, finished runs get no line of their own. */
+/** After this time, a preliminary table is shown even if some cells have no result yet. */
+const PREVIEW_TIMEOUT_MS = 30_000
+/** With more runs than this, finished runs are not logged individually. */
 const MAX_RUN_LINES = 40
 
 /** Runs `sim run FILE`. */
@@ -64,62 +67,68 @@ export function sweepScenario(file: string, flags: RunFlags): Promise<void> {
 }
 
 async function run(file: string, flags: RunFlags, output: Output): Promise<number> {
-  const read = readScenario(file)
+  const loadedScenario = readScenario(file)
   const { set = [], param = [], zip } = flags
-  const cells = cellsOf(read, { set, sweep: param, ...(zip === true ? { zip } : {}) })
+  const cells = cellsOf(loadedScenario, { set, sweep: param, ...(zip === true ? { zip } : {}) })
   const { part } = flags
-  const planned = planExperiment(read, cells, seedsOf(read, flags.seeds), flags.workers)
+  const planned = planExperiment(loadedScenario, cells, seedsOf(loadedScenario, flags.seeds), flags.workers)
   const experiment = part === undefined ? planned : { ...planned, part }
-  const name = part === undefined ? read.file.name : `${read.file.name}-part-${part.number}-of-${part.of}`
+  const name =
+    part === undefined ? loadedScenario.file.name : `${loadedScenario.file.name}-part-${part.number}-of-${part.of}`
   const folder = await prepareOutFolder(flags.out ?? join('out', name))
   const store = new FinishedRuns(folder, experiment)
-  if (flags.checkDeterminism === true && !(await isDeterministic(experiment, output))) return FOUND_EXIT_CODE
-  const known = store.read(experiment)
-  const finished = await doRuns(experiment, { known, store }, flags.schedules === true ? folder : undefined, output)
+  if (flags.checkDeterminism === true && !(await isDeterministic(experiment, output))) return CHECK_FAILED_EXIT_CODE
+  const earlierRuns = store.read(experiment)
+  const finished = await executeRuns(
+    experiment,
+    { known: earlierRuns, store },
+    flags.schedules === true ? folder : undefined,
+    output
+  )
   const { summary } = finished
   try {
     if (summary.runs.finished > 0) {
-      const { aside, missingLetters } = await writeExperiment(folder, experiment, finished, known.length > 0)
+      const { aside, missingLetters } = await writeExperiment(folder, experiment, finished, earlierRuns.length > 0)
       if (aside !== undefined) output.err.line(`earlier results were moved to ${aside}`)
       if (missingLetters !== '')
         output.err.line(
           `no installed font has ${missingLetters}: figures/*.pdf show boxes instead. Install a font that has them, and run this again`
         )
     }
-    // Parts are merged later, and an unfinished experiment can go on.
+    // Keep the stored runs of a partial result, so that shards can be merged and an interrupted experiment can resume.
     if (!summary.partial) store.remove()
   } finally {
     // The table is printed even if the disk is full and the files could not be written.
     if (output.json) output.out.line(JSON.stringify({ folder, wallMs: Math.round(finished.wallMs), ...summary }))
     else if (summary.runs.finished > 0) output.out.line(summaryTable(output.out, summary))
   }
-  const ends = endsLine(finished.outcomes)
-  if (ends !== '') output.err.line(ends)
+  const endingsLine = formatEndCauses(finished.outcomes)
+  if (endingsLine !== '') output.err.line(endingsLine)
   const isChecked = experiment.cells.some(({ scenario }) => scenario.workload.jobs !== undefined)
   for (const warning of summary.warnings) output.err.line(output.err.colors.yellow(warning))
-  printEnd(output, finished, { folder, isChecked })
+  printClosingSummary(output, finished, { folder, isChecked })
   if (finished.failure !== undefined) throw finished.failure
   if (finished.wasInterrupted) return INTERRUPT_EXIT_CODE
-  return summary.violations.some(({ expected }) => !expected) ? FOUND_EXIT_CODE : 0
+  return summary.violations.some(({ expected }) => !expected) ? CHECK_FAILED_EXIT_CODE : 0
 }
 
-async function doRuns(
+async function executeRuns(
   experiment: Experiment,
   { known, store }: { known: readonly RunOutcome[]; store: FinishedRuns },
   schedulesTo: string | undefined,
   { err }: Output
 ) {
   const { cells, seeds, workers, part } = experiment
-  const all = tasksOf(experiment).length
-  const runs = all - known.length
-  const whole = cells.length === 1 ? '' : `${cells.length} cells x ${seeds.length} seeds, `
-  const many = part === undefined ? whole : `${whole}part ${part.number} of ${part.of}, `
-  if (known.length > 0) err.line(`${known.length} of ${all} runs are already finished and will be skipped`)
+  const totalRuns = tasksOf(experiment).length
+  const runs = totalRuns - known.length
+  const sweepLabel = cells.length === 1 ? '' : `${cells.length} cells x ${seeds.length} seeds, `
+  const scopeLabel = part === undefined ? sweepLabel : `${sweepLabel}part ${part.number} of ${part.of}, `
+  if (known.length > 0) err.line(`${known.length} of ${totalRuns} runs are already finished and will be skipped`)
   err.line(
-    `${experiment.read.file.name}: ${many}${runs} ${runs === 1 ? 'run' : 'runs'} on ${workers} ${workers === 1 ? 'thread' : 'threads'}`
+    `${experiment.read.file.name}: ${scopeLabel}${runs} ${runs === 1 ? 'run' : 'runs'} on ${workers} ${workers === 1 ? 'thread' : 'threads'}`
   )
   const progress = new Progress(err, runs)
-  const first = new FirstTable(experiment, (text) => progress.say(text))
+  const preview = new PreviewTable(experiment, (text) => progress.say(text))
   let failure: RunError | undefined
   using interrupt = onInterrupt()
   const finished = await runExperiment(
@@ -127,11 +136,11 @@ async function doRuns(
     {
       known,
       ...(schedulesTo === undefined ? {} : { schedulesTo }),
-      onProgress: (underWay) => progress.update(underWay),
+      onProgress: (activeRuns) => progress.update(activeRuns),
       onDone(outcome) {
         store.add(outcome)
         progress.finished(runs > MAX_RUN_LINES ? undefined : outcomeLine(outcome, cells[outcome.cell]?.cell))
-        first.add(outcome)
+        preview.add(outcome)
       },
       onFailure(error) {
         failure = error
@@ -145,12 +154,12 @@ async function doRuns(
 
 function outcomeLine({ seed, events, wallMs, violations }: RunOutcome, cell: Cell | undefined): string {
   const name = cell === undefined ? '' : cellName(cell)
-  const broken = violations.length === 0 ? '' : `, ${violations.length} broken invariants`
-  return `  seed ${seed}${name === '' ? '' : `, ${name}`}: ${events.toLocaleString('en-US')} events in ${duration(wallMs)}${broken}`
+  const violationNote = violations.length === 0 ? '' : `, ${violations.length} broken invariants`
+  return `  seed ${seed}${name === '' ? '' : `, ${name}`}: ${events.toLocaleString('en-US')} events in ${duration(wallMs)}${violationNote}`
 }
 
-/** Shows a first table as soon as every cell has a result, or after `FIRST_TABLE_MS`. */
-class FirstTable {
+/** Shows a preliminary table as soon as every cell has a result, or after `PREVIEW_TIMEOUT_MS`. */
+class PreviewTable {
   readonly #experiment: Experiment
   readonly #show: (text: string) => void
   readonly #outcomes: RunOutcome[] = []
@@ -166,8 +175,8 @@ class FirstTable {
     this.#outcomes.push(outcome)
     const { read, cells, seeds } = this.#experiment
     const planned = cells.length * seeds.length
-    const seen = new Set(this.#outcomes.map(({ cell }) => cell)).size
-    const isDue = seen === cells.length || performance.now() - this.#startedAt > FIRST_TABLE_MS
+    const cellsWithResults = new Set(this.#outcomes.map(({ cell }) => cell)).size
+    const isDue = cellsWithResults === cells.length || performance.now() - this.#startedAt > PREVIEW_TIMEOUT_MS
     if (this.#isShown || !isDue || this.#outcomes.length === planned) return
     this.#isShown = true
     const summary = summarize(
@@ -177,8 +186,8 @@ class FirstTable {
       planned,
       ({ index }) => cellMeasuredFromMs({ cells }, index)
     )
-    const plain = { colors: { bold: (text: string) => text } as Output['err']['colors'] }
-    this.#show(`after ${this.#outcomes.length} of ${planned} runs:\n${summaryTable(plain, summary)}\n`)
+    const uncoloredSink = { colors: { bold: (text: string) => text } as Output['err']['colors'] }
+    this.#show(`after ${this.#outcomes.length} of ${planned} runs:\n${summaryTable(uncoloredSink, summary)}\n`)
   }
 }
 
@@ -194,21 +203,21 @@ async function isDeterministic({ read, cells, seeds }: Experiment, { err }: Outp
       onProgress: (nowMs, endMs, done) => progress.update([{ task, nowMs, endMs, events: done, startedAt }])
     })
     const name = cellName(cell)
-    const what = `seed ${seed}${name === '' ? '' : `, ${name}`}`
+    const label = `seed ${seed}${name === '' ? '' : `, ${name}`}`
     if (divergence !== undefined) {
-      progress.say(`${err.colors.red('✗')} ${what}, run twice: ${describeDivergence(divergence)}`)
+      progress.say(`${err.colors.red('✗')} ${label}, run twice: ${describeDivergence(divergence)}`)
       return false
     }
     progress.finished(
-      `${err.colors.green('✓')} ${what}, run twice: ${events.toLocaleString('en-US')} events, both ${traceHash}`
+      `${err.colors.green('✓')} ${label}, run twice: ${events.toLocaleString('en-US')} events, both ${traceHash}`
     )
   }
   return true
 }
 
-function printEnd(
+function printClosingSummary(
   { err }: Output,
-  { summary, wallMs, wasInterrupted }: Awaited<ReturnType<typeof doRuns>>,
+  { summary, wallMs, wasInterrupted }: Awaited<ReturnType<typeof executeRuns>>,
   { folder, isChecked }: { folder: string; isChecked: boolean }
 ): void {
   const { runs, violations, events } = summary
@@ -217,13 +226,13 @@ function printEnd(
   if (runs.finished === 0) return
   const rate = Math.round((events / Math.max(1, wallMs)) * 1000).toLocaleString('en-US')
   err.line(`${events.toLocaleString('en-US')} events in ${duration(wallMs)}, ${rate} per second`)
-  const broken = violations.filter(({ expected }) => !expected)
-  const made = violations.length - broken.length
-  if (made > 0) err.line(`${made} invariants were broken by adversaries, as expected`)
-  if (isChecked && broken.length === 0)
-    err.line(green(made > 0 ? 'all other invariants hold' : 'invariants I1-I9 hold'))
-  for (const { cell, seed, violation } of broken.slice(0, 5))
+  const unexpected = violations.filter(({ expected }) => !expected)
+  const expectedCount = violations.length - unexpected.length
+  if (expectedCount > 0) err.line(`${expectedCount} invariants were broken by adversaries, as expected`)
+  if (isChecked && unexpected.length === 0)
+    err.line(green(expectedCount > 0 ? 'all other invariants hold' : 'invariants I1-I9 hold'))
+  for (const { cell, seed, violation } of unexpected.slice(0, 5))
     err.line(red(`broken invariant in cell ${cell}, seed ${seed}: ${violation.invariant} ${violation.message}`))
-  if (broken.length > 5) err.line(red(`and ${broken.length - 5} more in summary.json`))
+  if (unexpected.length > 5) err.line(red(`and ${unexpected.length - 5} more in summary.json`))
   err.line(`${join(folder, 'report.html')}; summary.json, metrics.csv and manifest.json beside it`)
 }

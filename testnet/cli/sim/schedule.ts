@@ -1,4 +1,4 @@
-/** `sim schedule`: writes the churn of a scenario as a file, for real processes and other programs. */
+/** `sim schedule`: exports a scenario's churn schedule, for replay with real processes or in other programs. */
 import { scheduleOf } from '../../sim/scenario/schedule.ts'
 import { scheduleLines } from '../../sim/churn/schedule-file.ts'
 import { loadModules } from '../../sim/scenario/load-modules.ts'
@@ -16,11 +16,11 @@ export interface ScheduleFlags {
 /** Runs the command. The schedule goes to stdout, and a summary of it to stderr. */
 export function writeSchedule(file: string, flags: ScheduleFlags): Promise<void> {
   return runAction(flags.json, async ({ out, err }) => {
-    const read = readScenario(file)
-    const { sweep: _, ...own } = read.file
-    const [cell] = cellsOf({ ...read, file: own }, flags.set === undefined ? {} : { set: flags.set })
+    const loadedScenario = readScenario(file)
+    const { sweep: _, ...withoutSweep } = loadedScenario.file
+    const [cell] = cellsOf({ ...loadedScenario, file: withoutSweep }, flags.set === undefined ? {} : { set: flags.set })
     if (cell === undefined) return
-    const { scenario } = resolveScenario(cell.file, read.folder, read.at)
+    const { scenario } = resolveScenario(cell.file, loadedScenario.folder, loadedScenario.at)
     const seed = flags.seed ?? scenario.seed
     const { churn } = await loadModules(scenario.modules)
     const schedule = scheduleOf(scenario, seed, { churn })

@@ -1,6 +1,6 @@
 /**
- * `sim validate`: compares the simulator with published measurements. The result is a table, JSON or a page of the
- * documentation.
+ * `sim validate`: compares the simulator with published measurements. Each check (such as V20) produces one row of a
+ * table, of JSON output or of a documentation page.
  */
 import { existsSync, writeFileSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
@@ -11,8 +11,8 @@ import { readTextFile } from '../../../node/core/disk/text-file.ts'
 import type { Resources, Row } from '../../sim/validate/check.ts'
 import { CHECKS, validate } from '../../sim/validate/validate.ts'
 import { levelComparisons } from '../../virtual/calibrate.ts'
-import { nodeAt, traceHashes } from '../../experiment/trace-hashes.ts'
-import { codeOf, type Manifest } from '../../experiment/manifest.ts'
+import { nodeVersionAt, traceHashes } from '../../experiment/trace-hashes.ts'
+import { currentCodeVersion, type Manifest } from '../../experiment/manifest.ts'
 import {
   commitOf,
   makeValidationManifest,
@@ -22,7 +22,7 @@ import {
   type ValidationManifest,
   validationPage
 } from '../../experiment/validation-report.ts'
-import { runAction, FOUND_EXIT_CODE } from './action.ts'
+import { runAction, CHECK_FAILED_EXIT_CODE } from './action.ts'
 
 /** Flags of `sim validate`. */
 export interface ValidateFlags {
@@ -33,16 +33,18 @@ export interface ValidateFlags {
   json?: true
 }
 
-/** How long row V20 runs each scenario at first. Its other runs go exactly as far. */
+/** The time budget for the first run of each scenario in check V20. The later runs stop at exactly the same point. */
 const SCENARIO_BUDGET_MS = 1_500
 
 /** Runs the command. */
 export function validateRows(ids: string[], flags: ValidateFlags): Promise<void> {
   return runAction(flags.json, async (output) => {
-    const unknown = ids.filter((id) => !CHECKS.some((check) => check.id === id))
-    if (unknown.length > 0)
-      throw new UsageError(`${unknown.join(', ')}: no such row; the rows are ${CHECKS.map(({ id }) => id).join(', ')}`)
-    const rows = await answerRows(ids, flags, output)
+    const unknownIds = ids.filter((id) => !CHECKS.some((check) => check.id === id))
+    if (unknownIds.length > 0)
+      throw new UsageError(
+        `${unknownIds.join(', ')}: no such row; the rows are ${CHECKS.map(({ id }) => id).join(', ')}`
+      )
+    const rows = await runChecks(ids, flags, output)
     if (flags.report !== undefined) output.err.line(`wrote ${flags.report} and its manifest`)
     output.out.line(
       output.json
@@ -53,76 +55,77 @@ export function validateRows(ids: string[], flags: ValidateFlags): Promise<void>
           )
         : resultTable(output.out, rows)
     )
-    return rows.some(({ pass }) => pass === false) ? FOUND_EXIT_CODE : 0
+    return rows.some(({ pass }) => pass === false) ? CHECK_FAILED_EXIT_CODE : 0
   })
 }
 
-async function answerRows(
+async function runChecks(
   ids: string[],
   { seed, traces, node, report }: ValidateFlags,
   { err }: Output
 ): Promise<TimedRow[]> {
-  const means: Resources = {
+  const resources: Resources = {
     traces,
     hashes: traceHashes(SCENARIO_BUDGET_MS),
     levels: levelComparisons(),
-    otherNode: node === undefined ? undefined : await otherNode(node)
+    otherNode: node === undefined ? undefined : await resolveOtherNodeJs(node)
   }
   const rows: TimedRow[] = []
-  const code = codeOf()
+  const code = currentCodeVersion()
   const commit = commitOf(code)
-  // If only some rows are answered, the others stay as the existing page has them.
-  const kept = report === undefined || ids.length === 0 ? [] : rowsOf(manifestOf(resolve(report)), seed)
-  let before = performance.now()
+  // If only some checks are run, the other rows are kept from the existing page.
+  const existingRows =
+    report === undefined || ids.length === 0 ? [] : readExistingRows(manifestPathOf(resolve(report)), seed)
+  let rowStartMs = performance.now()
   const onRow = (row: Row): void => {
     const now = performance.now()
-    rows.push({ ...row, wallMs: Math.round(now - before), commit })
-    err.line(`${mark(row.pass, err)} ${row.id}  ${((now - before) / 1000).toFixed(1)} s`)
-    before = now
+    rows.push({ ...row, wallMs: Math.round(now - rowStartMs), commit })
+    err.line(`${mark(row.pass, err)} ${row.id}  ${((now - rowStartMs) / 1000).toFixed(1)} s`)
+    rowStartMs = now
     // The page is written after each row, so that an interrupt loses only the row in progress.
-    if (report !== undefined) write(resolve(report), mergedRows(kept, rows), seed, code)
+    if (report !== undefined) writeReport(resolve(report), mergedRows(existingRows, rows), seed, code)
   }
-  await validate(seed, ids, onRow, means)
+  await validate(seed, ids, onRow, resources)
   return rows
 }
 
-async function otherNode(path: string): Promise<Resources['otherNode']> {
-  const found = await nodeAt(path).catch((cause: unknown) => {
+async function resolveOtherNodeJs(path: string): Promise<Resources['otherNode']> {
+  const runtime = await nodeVersionAt(path).catch((cause: unknown) => {
     throw new UsageError(`--node ${path}: ${(cause as Error).message}`, 'pass the path of another Node.js executable', {
       cause
     })
   })
-  if (found.v8 === process.versions.v8)
+  if (runtime.v8 === process.versions.v8)
     throw new UsageError(
-      `--node ${path} has the same V8 as this Node, ${found.v8}`,
+      `--node ${path} has the same V8 as this Node, ${runtime.v8}`,
       'use a different major version of Node.js'
     )
-  return found
+  return runtime
 }
 
-/** The path of the manifest beside a page. */
-function manifestOf(file: string): string {
+/** The path of the manifest next to a page. */
+function manifestPathOf(file: string): string {
   return `${file.replace(/\.md$/, '')}.json`
 }
 
-function write(file: string, rows: readonly TimedRow[], seed: number, code: Manifest['code']): void {
+function writeReport(file: string, rows: readonly TimedRow[], seed: number, code: Manifest['code']): void {
   const manifest = makeValidationManifest(
     rows,
     seed,
     CHECKS.map(({ id }) => id),
     code
   )
-  writeFileSync(manifestOf(file), `${JSON.stringify(manifest, undefined, 2)}\n`)
-  writeFileSync(file, validationPage(manifest, basename(manifestOf(file))))
+  writeFileSync(manifestPathOf(file), `${JSON.stringify(manifest, undefined, 2)}\n`)
+  writeFileSync(file, validationPage(manifest, basename(manifestPathOf(file))))
 }
 
-/** The rows of an existing page with the same seed; none if there is no such page. */
-function rowsOf(beside: string, seed: number): TimedRow[] {
-  if (!existsSync(beside)) return []
-  const before = JSON.parse(readTextFile(beside)) as ValidationManifest
-  if (before.format === VALIDATION_FORMAT && before.seed === seed) return before.rows
+/** The rows in an existing page's manifest, or none if it does not exist. Throws if it has a different seed. */
+function readExistingRows(manifestPath: string, seed: number): TimedRow[] {
+  if (!existsSync(manifestPath)) return []
+  const existing = JSON.parse(readTextFile(manifestPath)) as ValidationManifest
+  if (existing.format === VALIDATION_FORMAT && existing.seed === seed) return existing.rows
   throw new UsageError(
-    `${beside} has results for a seed other than ${seed}; run all rows, or choose another file for the report`
+    `${manifestPath} has results for a seed other than ${seed}; run all rows, or choose another file for the report`
   )
 }
 
@@ -131,7 +134,7 @@ function mark(pass: Row['pass'], { colors }: Output['err']): string {
   return pass ? colors.green('✓') : colors.red('✗')
 }
 
-/** Cells are sentences, so they are wrapped in a pipe too. */
+/** Formats the results. The cells hold sentences, so they are wrapped even when the output is piped. */
 function resultTable(sink: Output['out'], rows: readonly Row[]): string {
   return tableOf(sink, rows, [
     { head: 'row', cell: ({ id }) => id },

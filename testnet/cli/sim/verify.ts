@@ -1,4 +1,4 @@
-/** `sim verify manifest.json`: repeats the runs and compares every hash. */
+/** `sim verify manifest.json`: reruns the simulations and compares every hash. */
 import { hash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,10 +9,10 @@ import { editionOf } from '../../experiment/manifest.ts'
 import { changedData, type ManifestFile, readManifest } from '../../experiment/manifest-file.ts'
 import { Progress } from '../../experiment/progress.ts'
 import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
-import { runAction, FOUND_EXIT_CODE, onInterrupt } from './action.ts'
+import { runAction, CHECK_FAILED_EXIT_CODE, onInterrupt } from './action.ts'
 
-/** One compared hash. */
-export interface Verified {
+/** The result of comparing one hash. `what` describes the hashed item. */
+export interface HashCheck {
   what: string
   expected: string
   found: string
@@ -30,8 +30,9 @@ export interface VerifyFlags {
 export function verifyManifest(path: string, flags: VerifyFlags): Promise<void> {
   return runAction(flags.json, async (output) => {
     const file = readManifest(path)
-    const changed = changedData(file)
-    if (changed.length > 0) throw new UsageError(changed.join('; '), 'restore the files that the manifest lists')
+    const changedFiles = changedData(file)
+    if (changedFiles.length > 0)
+      throw new UsageError(changedFiles.join('; '), 'restore the files that the manifest lists')
     // An interrupted experiment has seeds without a finished run.
     const isFinished = (each: number): boolean =>
       file.manifest.runs.some(({ seed, partial }) => seed === each && !partial)
@@ -40,13 +41,13 @@ export function verifyManifest(path: string, flags: VerifyFlags): Promise<void> 
       ...planExperiment(file.read, file.cells, seeds, flags.workers),
       edition: editionOf(file.manifest)
     }
-    const rows = [...filesBeside(file), ...(await repeatRuns(file, experiment, output))]
+    const rows = [...checkResultFiles(file), ...(await repeatRuns(file, experiment, output))]
     return printResult(rows, output)
   })
 }
 
-/** Compares the result files beside the manifest. */
-function filesBeside({ manifest, folder }: ManifestFile): Verified[] {
+/** Checks the hashes of the result files next to the manifest. */
+function checkResultFiles({ manifest, folder }: ManifestFile): HashCheck[] {
   return manifest.results.flatMap(({ file, sha256: expected }) => {
     const path = join(folder, file)
     if (!existsSync(path)) return []
@@ -55,25 +56,25 @@ function filesBeside({ manifest, folder }: ManifestFile): Verified[] {
   })
 }
 
-async function repeatRuns({ manifest }: ManifestFile, experiment: Experiment, { err }: Output): Promise<Verified[]> {
+async function repeatRuns({ manifest }: ManifestFile, experiment: Experiment, { err }: Output): Promise<HashCheck[]> {
   const runs = experiment.cells.length * experiment.seeds.length
   const progress = new Progress(err, runs)
   using interrupt = onInterrupt()
   const finished = await runExperiment(
     experiment,
-    { onProgress: (underWay) => progress.update(underWay), onDone: () => progress.finished() },
+    { onProgress: (activeRuns) => progress.update(activeRuns), onDone: () => progress.finished() },
     interrupt.signal
   )
   progress.clear()
   if (interrupt.signal.aborted) process.exit(INTERRUPT_EXIT_CODE)
-  const rows = finished.outcomes.flatMap(({ cell, seed, traceHash }): Verified[] => {
-    const before = manifest.runs.find((run) => run.cell === cell && run.seed === seed && !run.partial)
-    if (before === undefined) return []
+  const rows = finished.outcomes.flatMap(({ cell, seed, traceHash }): HashCheck[] => {
+    const recorded = manifest.runs.find((run) => run.cell === cell && run.seed === seed && !run.partial)
+    if (recorded === undefined) return []
     const what = `trace of cell ${cell}, seed ${seed}`
-    return [{ what, expected: before.traceHash, found: traceHash, isSame: before.traceHash === traceHash }]
+    return [{ what, expected: recorded.traceHash, found: traceHash, isSame: recorded.traceHash === traceHash }]
   })
-  const isWhole = !manifest.partial && experiment.seeds.length === manifest.seeds.length
-  if (!isWhole) return rows
+  const isComplete = !manifest.partial && experiment.seeds.length === manifest.seeds.length
+  if (!isComplete) return rows
   const formats = [false, true].map((asReleased) => resultTexts(experiment, finished, asReleased))
   const results = manifest.results.map(({ file, sha256: expected }) => {
     const hashes = formats.map((texts) => hash('sha256', texts[file] ?? ''))
@@ -83,17 +84,17 @@ async function repeatRuns({ manifest }: ManifestFile, experiment: Experiment, { 
   return [...rows, ...results]
 }
 
-function printResult(rows: readonly Verified[], { out, err, json }: Output): number {
-  const different = rows.filter(({ isSame }) => !isSame)
-  if (json) out.line(JSON.stringify({ same: different.length === 0, rows }))
+function printResult(rows: readonly HashCheck[], { out, err, json }: Output): number {
+  const mismatches = rows.filter(({ isSame }) => !isSame)
+  if (json) out.line(JSON.stringify({ same: mismatches.length === 0, rows }))
   else {
     for (const { what, found, isSame } of rows)
       out.line(`${isSame ? out.colors.green('✓') : out.colors.red('✗')} ${what}: ${found.slice(0, 16)}`)
   }
   err.line(
-    different.length === 0
+    mismatches.length === 0
       ? `all ${rows.length} hashes are the same`
-      : `${different.length} of ${rows.length} hashes differ: the code or the data has changed, or the simulator has a bug`
+      : `${mismatches.length} of ${rows.length} hashes differ: the code or the data has changed, or the simulator has a bug`
   )
-  return different.length === 0 ? 0 : FOUND_EXIT_CODE
+  return mismatches.length === 0 ? 0 : CHECK_FAILED_EXIT_CODE
 }

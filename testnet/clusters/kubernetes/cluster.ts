@@ -1,4 +1,6 @@
-/** A real Kubernetes cluster of one node, in namespaces without a route out. Its GPUs are declared, not real. */
+/**
+ * A real single-node Kubernetes cluster, in namespaces with no external route. Its GPUs are only declared, not real.
+ */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -19,10 +21,18 @@ import { buildImages, IMAGE } from './images.ts'
 
 export const CHART = join(CLONE, 'charts/swarm')
 export const NODE = 'node1'
-/** npm puts another program named `nft` on the PATH. */
+/** /usr/sbin comes first, because npm puts another program named `nft` on the PATH. */
 export const PATH = `/usr/sbin:${process.env['PATH'] ?? ''}:${homedir()}/.cache/swarm-kubernetes/bin`
 
-const PROGRAMS = ['etcd', 'helm', 'kubectl', 'kubelet', 'kube-apiserver', 'kube-scheduler', 'kube-controller-manager']
+const REQUIRED_BINARIES = [
+  'etcd',
+  'helm',
+  'kubectl',
+  'kubelet',
+  'kube-apiserver',
+  'kube-scheduler',
+  'kube-controller-manager'
+]
 const NO_DISCOVERY = { SWARM_MDNS: 'false', SWARM_MAP_PORTS: 'false', SWARM_PUBLIC_DHT: 'false' }
 const TIMEOUT_MS = 300_000
 const GPUS = 4
@@ -31,31 +41,31 @@ export function isInstalled(program: string): boolean {
   return PATH.split(':').some((folder) => existsSync(join(folder, program)))
 }
 
-/** What this host lacks for a cluster. */
+/** The prerequisites for a cluster that this host lacks. */
 export function kubernetesMissing(): string[] {
   return [
     ...siteMissing(),
-    ...PROGRAMS.filter((program) => !isInstalled(program)),
+    ...REQUIRED_BINARIES.filter((program) => !isInstalled(program)),
     ...(existsSync(CNI_PLUGINS) ? [] : ['containernetworking-plugins']),
     ...(/^\d+:cpuacct:/m.test(readText('/proc/self/cgroup')) ? [] : ['cgroup v1 with separate controllers'])
   ]
 }
 
-/** Like `until`, for conditions that start a program. */
-export function eventually<T>(what: string, done: () => Promise<T | undefined>): Promise<T> {
-  return until(what, async () => (await done()) || sleep(1000, undefined), TIMEOUT_MS)
+/** Like `until`, but polls less often, for conditions that spawn a process. */
+export function eventually<T>(description: string, check: () => Promise<T | undefined>): Promise<T> {
+  return until(description, async () => (await check()) || sleep(1000, undefined), TIMEOUT_MS)
 }
 
 export class Kubernetes {
-  /** Has the logs of the cluster's programs. */
+  /** The working directory, which holds the logs of the cluster's components. */
   readonly folder = mkdtempSync('/var/tmp/kubernetes-')
-  /** Pods read it at /opt/shared. */
+  /** A directory that pods can read at /opt/shared. */
   readonly shared = join(this.folder, 'opt/shared')
   readonly #env = { PATH, HOME: this.folder, KUBECONFIG: join(this.folder, 'kubeconfig'), NODE_IP, API_IP }
   #process: ChildProcess | undefined
   #nextPort = 4200
 
-  /** Its namespace `default` enforces the Pod Security level `restricted`. */
+  /** Starts a cluster whose `default` namespace enforces the `restricted` Pod Security level. */
   static async start(): Promise<Kubernetes> {
     const cluster = new Kubernetes()
     try {
@@ -73,7 +83,8 @@ export class Kubernetes {
     await writeConfig(folder)
     const log = openSync(join(folder, 'boot.log'), 'w')
     const dns = [process.execPath, join(import.meta.dirname, 'dns-main.ts')]
-    // It outlives Ctrl-C and a crash of this process, to clean up when the pipe closes.
+    // The boot script is detached so that it survives Ctrl+C or a crash of this process, and cleans up when its stdin
+    // closes.
     this.#process = spawn('sh', [join(import.meta.dirname, 'boot.sh'), folder, ...dns], {
       env: this.#env,
       detached: true,
@@ -91,7 +102,7 @@ export class Kubernetes {
     await this.wait('serviceaccount/default')
   }
 
-  /** A process in the cluster's namespaces, as for `ip link set DEVICE netns PID`. */
+  /** The PID of a process in the cluster's namespaces, for commands such as `ip link set DEVICE netns PID`. */
   get pid(): number {
     return Number(readFileSync(join(this.folder, 'pid'), 'utf8'))
   }
@@ -116,20 +127,26 @@ export class Kubernetes {
   }
 
   async apply(...items: object[]): Promise<void> {
-    await this.kubectl('apply', '-f', await this.#file({ apiVersion: 'v1', kind: 'List', items }))
+    await this.kubectl('apply', '-f', await this.#writeJsonFile({ apiVersion: 'v1', kind: 'List', items }))
   }
 
-  /** Installs or upgrades the chart, with pods that fit this host. Does not wait for them. */
+  /** Installs or upgrades the chart, with pods small enough for this host. Does not wait for them. */
   async install(release: string, values: object, ...flags: string[]): Promise<string> {
     const requests = { cpu: '100m', memory: '256Mi' }
-    const small = { image: IMAGE, imagePullPolicy: 'Never', cpus: 1, memoryGib: 4, resources: { requests } }
+    const smallPodValues = { image: IMAGE, imagePullPolicy: 'Never', cpus: 1, memoryGib: 4, resources: { requests } }
     const env = { ...NO_DISCOVERY, SWARM_LEAVE_FREE_GIB: '1' }
-    const files = [await this.#file({ ...small, gpus: { count: 0 }, env }), await this.#file(values)]
+    const files = [
+      await this.#writeJsonFile({ ...smallPodValues, gpus: { count: 0 }, env }),
+      await this.#writeJsonFile(values)
+    ]
     return this.helm('upgrade', '--install', release, CHART, '-f', files.join(), ...flags)
   }
 
-  /** A machine that pods reach at `NODE_IP`. Its node offers nothing, has yet to start, and ends with the cluster. */
-  async laptop(name = 'laptop', more: Variables = {}): Promise<TestMachine> {
+  /**
+   * Creates a requester-only machine that pods can reach at `NODE_IP`. Its Swarm node is not started yet, and stops
+   * with the cluster.
+   */
+  async laptop(name = 'laptop', extraEnv: Variables = {}): Promise<TestMachine> {
     const home = join(this.folder, name)
     const project = join(home, 'project')
     await mkdir(project, { recursive: true })
@@ -144,12 +161,12 @@ export class Kubernetes {
       SWARM_NETWORK: 'cluster',
       SWARM_OFFER: 'false',
       SWARM_LISTEN: `/ip4/${NODE_IP}/tcp/${this.#nextPort++}`,
-      ...more
+      ...extraEnv
     }
     return new TestMachine({ name, uid: 0, home, project, env, enter: () => this.command() })
   }
 
-  async #file(content: object): Promise<string> {
+  async #writeJsonFile(content: object): Promise<string> {
     const path = join(this.folder, `${randomUUID()}.json`)
     await writeFile(path, JSON.stringify(content))
     return path

@@ -1,20 +1,30 @@
-/** Stands in for CoreDNS, which Debian does not package: resolves headless Services to their ready endpoints. */
+/** A substitute for CoreDNS, which Debian does not package. It resolves headless Services to their ready endpoints. */
 import { createSocket } from 'node:dgram'
 import { decode, encode, RECURSION_AVAILABLE } from 'dns-packet'
 import { run } from '../../rootless/command.ts'
 
 const NXDOMAIN = 3
-const READY = 'jsonpath={.items[*].endpoints[?(@.conditions.ready==true)].addresses[0]}'
+const READY_ADDRESSES_JSONPATH = 'jsonpath={.items[*].endpoints[?(@.conditions.ready==true)].addresses[0]}'
 
 async function addressesOf(name: string): Promise<string[]> {
   const [, service, namespace] = /^([\w-]+)\.([\w-]+)\.svc\.cluster\.local$/.exec(name) ?? []
   if (service === undefined || namespace === undefined) return []
   const selector = `kubernetes.io/service-name=${service}`
-  const { stdout } = await run(['kubectl', 'get', 'endpointslices', '-n', namespace, '-l', selector, '-o', READY])
+  const { stdout } = await run([
+    'kubectl',
+    'get',
+    'endpointslices',
+    '-n',
+    namespace,
+    '-l',
+    selector,
+    '-o',
+    READY_ADDRESSES_JSONPATH
+  ])
   return stdout.split(' ').filter(Boolean)
 }
 
-async function answer(query: Buffer): Promise<Buffer> {
+async function resolveQuery(query: Buffer): Promise<Buffer> {
   const { id, questions = [] } = decode(query)
   const { name = '', type } = questions[0] ?? {}
   const addresses = type === 'A' ? await addressesOf(name) : []
@@ -24,5 +34,5 @@ async function answer(query: Buffer): Promise<Buffer> {
 }
 
 const socket = createSocket('udp4', (query, { port, address }) => {
-  answer(query).then((response) => socket.send(response, port, address), console.error)
+  resolveQuery(query).then((response) => socket.send(response, port, address), console.error)
 }).bind(53, process.env['NODE_IP'])

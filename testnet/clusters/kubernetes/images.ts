@@ -12,8 +12,8 @@ import { CLONE } from '../../rootless/site.ts'
 export const IMAGE = 'localhost/swarm:clone'
 export const PAUSE_IMAGE = 'localhost/pause:1'
 
-const PAUSE_FILES = `cp -L --parents /usr/bin/sleep $(ldd /usr/bin/sleep | grep -o '/[^ ]*') .`
-const SWARM_FILES = `
+const PAUSE_ROOTFS_SCRIPT = `cp -L --parents /usr/bin/sleep $(ldd /usr/bin/sleep | grep -o '/[^ ]*') .`
+const SWARM_ROOTFS_SCRIPT = `
   mkdir -p etc usr run root var/lib
   ln -s usr/bin usr/sbin usr/lib usr/lib64 .
   ln -s /run var/run
@@ -23,15 +23,15 @@ const SWARM_FILES = `
   chmod -R a+rX etc
   printf 'root:x:0:0::/root:/bin/sh\\nswarm:x:1000:1000::/var/lib/swarm:/bin/sh\\n' >etc/passwd
   printf 'root:x:0:\\nswarm:x:1000:\\n' >etc/group`
-/** Bundles the code as in the package, so that a node starts as quickly. */
-const INSTALL = `
+/** Bundles the code as the npm package does, so that a node starts just as quickly. */
+const INSTALL_SCRIPT = `
   for name in node protocol proto scripts package.json tsconfig.json; do cp -r "$0/$name" .; done
   ln -s "$0/node_modules" .
   "$1" scripts/bundle.ts "$PWD" node/app/cli/entry.ts
   rm node_modules
   mkdir node_modules`
 
-/** The OCI specification from which containerd derives each container's. */
+/** The base OCI runtime spec, from which containerd derives each container's spec. */
 export async function runtimeSpec(folder: string): Promise<object> {
   const spec = JSON.parse(await output(['ctr', 'oci', 'spec'])) as { process: object; mounts: object[] }
   const mounts = Object.entries({
@@ -40,34 +40,34 @@ export async function runtimeSpec(folder: string): Promise<object> {
     '/usr/local/swarm/node_modules': join(CLONE, 'node_modules'),
     '/opt': join(folder, 'opt')
   }).map(([destination, source]) => ({ destination, source, type: 'bind', options: ['bind', 'ro', 'private'] }))
-  // Kubernetes has neither of these defaults.
+  // Clear two `ctr` defaults that Kubernetes does not set.
   const process = { ...spec.process, rlimits: [], noNewPrivileges: false }
   return { ...spec, process, mounts: [...spec.mounts, ...mounts] }
 }
 
-/** Returns the archives to import. */
+/** Builds the images, and returns the paths of the archives to import. */
 export async function buildImages(folder: string): Promise<string[]> {
   for (const name of ['bin', 'swarm']) await mkdir(join(folder, 'local', name), { recursive: true })
   await symlink('../swarm/scripts/swarm', join(folder, 'local/bin/swarm'))
-  await output(['env', '-C', join(folder, 'local/swarm'), 'sh', '-ec', INSTALL, CLONE, process.execPath])
+  await output(['env', '-C', join(folder, 'local/swarm'), 'sh', '-ec', INSTALL_SCRIPT, CLONE, process.execPath])
   await copyEnvironments(join(folder, 'opt/swarm/environments'), '/opt/swarm/environments')
   return [
-    await build(join(folder, 'pause'), PAUSE_IMAGE, PAUSE_FILES, { Cmd: ['/usr/bin/sleep', 'infinity'] }),
-    await build(join(folder, 'image'), IMAGE, SWARM_FILES, await dockerfileConfig())
+    await build(join(folder, 'pause'), PAUSE_IMAGE, PAUSE_ROOTFS_SCRIPT, { Cmd: ['/usr/bin/sleep', 'infinity'] }),
+    await build(join(folder, 'image'), IMAGE, SWARM_ROOTFS_SCRIPT, await dockerfileConfig())
   ]
 }
 
 async function dockerfileConfig(): Promise<object> {
-  // Node runs no TypeScript below node_modules.
+  // Move the install path out of node_modules, where Node does not run TypeScript.
   const text = (await readFile(join(CLONE, 'Dockerfile'), 'utf8'))
     .replaceAll('/lib/node_modules/', '/')
     .replaceAll('\\\n', '')
     .replace('$PATH', '/usr/local/bin:/usr/sbin:/usr/bin')
-  const all = (word: string): string[] => text.match(new RegExp(`(?<=^${word} ).*`, 'gm')) ?? []
+  const argumentsOf = (instruction: string): string[] => text.match(new RegExp(`(?<=^${instruction} ).*`, 'gm')) ?? []
   return {
-    Env: all('ENV').flatMap((line) => line.split(/ +/)),
-    Entrypoint: JSON.parse(all('ENTRYPOINT').join('')) as unknown,
-    Cmd: JSON.parse(all('CMD').join('')) as unknown
+    Env: argumentsOf('ENV').flatMap((line) => line.split(/ +/)),
+    Entrypoint: JSON.parse(argumentsOf('ENTRYPOINT').join('')) as unknown,
+    Cmd: JSON.parse(argumentsOf('CMD').join('')) as unknown
   }
 }
 
@@ -83,7 +83,7 @@ async function build(folder: string, tag: string, script: string, config: object
   return `${folder}.tar`
 }
 
-/** A pod that does nothing, and passes the level `restricted`. */
+/** An idle pod that meets the `restricted` Pod Security level. */
 export function plainPod(name: string, gpus: number): object {
   const securityContext = {
     runAsNonRoot: true,

@@ -1,4 +1,4 @@
-/** Keeps a cluster and a laptop's node up until this process ends. */
+/** Runs a test cluster and a requester node until this process exits. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Kubernetes, kubernetesMissing } from './cluster.ts'
@@ -19,8 +19,8 @@ const commands = {
 }
 await mkdir(bin)
 for (const [name, argv] of Object.entries(commands)) {
-  const words = argv.map((word) => (word === PWD ? word : `'${word.replaceAll("'", "'\\''")}'`))
-  await writeFile(join(bin, name), `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`, { mode: 0o755 })
+  const quotedArgs = argv.map((word) => (word === PWD ? word : `'${word.replaceAll("'", "'\\''")}'`))
+  await writeFile(join(bin, name), `#!/bin/sh\nexec ${quotedArgs.join(' ')} "$@"\n`, { mode: 0o755 })
 }
 console.log(`export PATH=${bin}:$PATH`)
 console.log(`# The image is ${IMAGE}, and swarm runs in ${laptop.place.project}. To end: kill ${process.pid}`)

@@ -1,7 +1,7 @@
-/** One release of the chart, with the laptop that owns it. */
+/** One Helm release of the chart, with the requester machine (`laptop`) that owns its providers. */
 import type { NodeStatus } from '../../../node/jobs/node.ts'
 import type { PoolView } from '../../../protocol/pool/types.ts'
-import type { Ran } from '../../rootless/command.ts'
+import type { ExecResult } from '../../rootless/command.ts'
 import type { TestMachine } from '../../rootless/machine.ts'
 import { eventually, type Kubernetes } from './cluster.ts'
 
@@ -21,7 +21,7 @@ export class Release {
     this.token = token
   }
 
-  /** Resolves when the laptop sees it. */
+  /** Installs a release, and resolves once the laptop lists its GPUs among the providers. */
   static async install(cluster: Kubernetes, name: string, values: object = {}): Promise<Release> {
     const laptop = await (await cluster.laptop(`${name}-owner`)).start()
     const { token } = await laptop.json<{ token: string }>('token', 'create', '--mine')
@@ -35,7 +35,7 @@ export class Release {
     await this.cluster.install(this.name, { joinToken: this.token, providers: 2, gpus: GPU, ...values })
   }
 
-  run(script: string, ...flags: string[]): Promise<Ran> {
+  run(script: string, ...flags: string[]): Promise<ExecResult> {
     return this.laptop.swarm(...RUN, ...flags, '--', 'sh', '-c', script)
   }
 

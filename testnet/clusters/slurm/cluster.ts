@@ -1,4 +1,7 @@
-/** A real Slurm cluster without a route out: outside ─ login node (NAT) ─ compute node. Its GPUs are only declared. */
+/**
+ * A real Slurm cluster with no external route: outside ─ login node (NAT) ─ compute node. Its GPUs are only declared,
+ * not real.
+ */
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -9,12 +12,15 @@ import { output, type Variables } from '../../rootless/command.ts'
 import { setUpHome } from '../../rootless/home.ts'
 import { TestMachine } from '../../rootless/machine.ts'
 import { Site } from '../../rootless/site.ts'
-import { Host, PACKAGES } from './host.ts'
+import { Host, SLURM_PACKAGES_DIR } from './host.ts'
 
 export const ADDRESSES = { outside: '10.81.0.1', login: '10.81.0.2', loginInside: '10.81.1.1', compute: '10.81.1.2' }
 const STUDENT_UID = 47_110
 
-/** What takes long to make in a home and has no state: Python, the compile cache and the code for compute nodes. */
+/**
+ * Home subdirectories that are slow to rebuild and hold no test state: Python environments, the compile cache and the
+ * code for compute nodes.
+ */
 const CACHES = ['.cache/swarm/node', '.local/share/swarm/environments', '.local/share/swarm/slurm/code']
 
 const SLURM_CONF = `ClusterName=test
@@ -45,18 +51,18 @@ PartitionName=urgent Nodes=compute PriorityTier=2
 
 const MUNGED = 'munged --force --key-file /etc/slurm/munge.key --seed-file /run/munge/seed --log-file /run/munge/log'
 
-/** What this machine lacks for a cluster. */
+/** The prerequisites for a cluster that this machine lacks. */
 export function slurmMissing(): string[] {
   return [
     ...(process.getuid?.() === 0 ? [] : ['root']),
     ...['/usr/bin/tini', '/usr/bin/python3', '/usr/sbin/nft'].filter((path) => !existsSync(path)),
-    ...(existsSync(PACKAGES) ? [] : ['Slurm (run testnet/clusters/slurm/unpack.sh)'])
+    ...(existsSync(SLURM_PACKAGES_DIR) ? [] : ['Slurm (run testnet/clusters/slurm/unpack.sh)'])
   ]
 }
 
 export class SlurmCluster {
   readonly site: Site
-  /** Stands for the internet. It forwards, so a test can plug in other networks. */
+  /** Represents the internet. It forwards packets, so a test can attach other networks. */
   readonly outside: Host
   readonly login: Host
   readonly compute: Host
@@ -105,24 +111,27 @@ export class SlurmCluster {
     await this.login.sh('slurmctld')
   }
 
-  /** Allocations keep running. */
+  /** Stops slurmctld. Existing allocations keep running. */
   async stopController(): Promise<void> {
     await this.login.sh('pid=$(cat /run/slurmctld.pid); kill $pid; timeout 60 tail -s 0.1 --pid $pid -f /dev/null')
   }
 
-  /** The one ordinary user, on the login node. `swarm setup` has run in her home, which the compute node shares. */
+  /**
+   * The cluster's one unprivileged user, on the login node. `swarm setup` has run in their home directory, which the
+   * compute node shares.
+   */
   student(env: Variables = {}): Promise<TestMachine> {
     return this.#machine('student', this.login, STUDENT_UID, env)
   }
 
   /** A machine outside of the cluster, which only submits jobs. */
   laptop(env: Variables = {}, name = 'laptop'): Promise<TestMachine> {
-    // Bundling the code costs more than it saves a node that runs no jobs.
+    // Skip bundling for a node that runs no jobs, where it costs more time than it saves.
     const code: Variables = 'SWARM_SANDBOX' in env ? {} : { [GIVEN_COPY]: join(this.site.folder, 'code') }
     return this.#machine(name, this.outside, STUDENT_UID + 1, { ...code, ...env })
   }
 
-  async #machine(name: string, host: Host, uid: number, more: Variables): Promise<TestMachine> {
+  async #machine(name: string, host: Host, uid: number, extraEnv: Variables): Promise<TestMachine> {
     const { folder } = this.site
     const home = join(folder, name, 'home')
     const project = join(folder, name, 'project')
@@ -131,25 +140,28 @@ export class SlurmCluster {
     await output(['chown', '-hR', `${uid}:${uid}`, home, project])
     const settings = this.site.settings(name)
     const SWARM_LISTEN = String(settings['SWARM_LISTEN']).replace('127.0.0.1', '0.0.0.0')
-    const env = { HOME: home, PATH: `${folder}/code/scripts:/usr/bin:/bin`, ...settings, SWARM_LISTEN, ...more }
+    const env = { HOME: home, PATH: `${folder}/code/scripts:/usr/bin:/bin`, ...settings, SWARM_LISTEN, ...extraEnv }
     const enter = () => [...host.enter(), 'setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups']
     return new TestMachine({ name, uid, home, project, env, enter })
   }
 
-  /** Ends the cluster, and leaves its site to the next one with only the caches. */
+  /**
+   * Stops the cluster, and deletes everything in its site directory except the code and caches, so that the next
+   * cluster can reuse it.
+   */
   async vacate(): Promise<void> {
-    await this.#endHosts()
+    await this.#stopHosts()
     const caches = ['student', 'laptop'].flatMap((name) => CACHES.map((path) => join(name, 'home', path)))
     const kept = ['code', ...caches].map((path) => join(this.site.folder, path))
     await removeExcept(this.site.folder, kept)
   }
 
   async close(): Promise<void> {
-    await this.#endHosts()
+    await this.#stopHosts()
     await this.site.close()
   }
 
-  async #endHosts(): Promise<void> {
+  async #stopHosts(): Promise<void> {
     for (const host of [this.compute, this.login, this.outside]) await host.close()
   }
 }

@@ -1,4 +1,6 @@
-/** A host of the Slurm cluster: namespaces with their own name, network, processes and temporary directories. */
+/**
+ * A host of the Slurm cluster: a set of namespaces with its own hostname, network, processes and temporary directories.
+ */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -7,9 +9,9 @@ import { output } from '../../rootless/command.ts'
 import { CLONE } from '../../rootless/site.ts'
 
 /** Where `unpack.sh` puts Slurm. */
-export const PACKAGES = join(cacheFolder(), 'swarm-slurm')
+export const SLURM_PACKAGES_DIR = join(cacheFolder(), 'swarm-slurm')
 
-const BOOT = `name=$1 site=$2 clone=$3 packages=$4 disk=$2/disks/$1
+const BOOT_SCRIPT = `name=$1 site=$2 clone=$3 packages=$4 disk=$2/disks/$1
 hostname "$name"
 ip link set lo up
 mount --bind "$clone" "$site/code"
@@ -28,7 +30,7 @@ echo ready
 exec sleep infinity`
 
 export class Host {
-  /** Has its `tmp` and `var/tmp`, as the test sees them. */
+  /** The directory in which the test can see the host's `tmp` and `var/tmp`. */
   readonly disk: string
   readonly #process: ChildProcess
 
@@ -37,23 +39,23 @@ export class Host {
     this.#process = child
   }
 
-  /** @param site a directory in /var/tmp that all hosts share. Its `etc` is laid over theirs. */
+  /** @param site a directory in /var/tmp that all hosts share. Its `etc` is copied over each host's /etc. */
   static async start(name: string, site: string): Promise<Host> {
-    // In a PID namespace, everything ends with this process.
-    const apart = ['--pdeathsig', 'KILL', 'unshare', '-mnupf', '--mount-proc', '--kill-child', 'tini', '--']
-    const argv = [...apart, 'sh', '-ec', BOOT, 'sh', name, site, CLONE, PACKAGES]
+    // Because of the PID namespace, all of the host's processes die with this process.
+    const isolationArgs = ['--pdeathsig', 'KILL', 'unshare', '-mnupf', '--mount-proc', '--kill-child', 'tini', '--']
+    const argv = [...isolationArgs, 'sh', '-ec', BOOT_SCRIPT, 'sh', name, site, CLONE, SLURM_PACKAGES_DIR]
     const child = spawn('setpriv', argv, { stdio: ['ignore', 'pipe', 'inherit'] })
     await once(child.stdout, 'readable', { signal: AbortSignal.timeout(60_000) })
     if (child.stdout.read() === null) throw new Error(`the host ${name} did not start`)
     return new Host(join(site, 'disks', name), child)
   }
 
-  /** Names its network namespace, as in `ip link set DEVICE netns PID`. */
+  /** Identifies the host's network namespace, as in `ip link set DEVICE netns PID`. */
   get pid(): number {
     return Number(this.#process.pid)
   }
 
-  /** The words before a command that is to run there as root. */
+  /** The argv prefix that runs a command on this host as root. */
   enter(): string[] {
     return ['nsenter', '-t', String(this.pid), '-m', '-n', '-u', `--pid=/proc/${this.pid}/ns/pid_for_children`]
   }
@@ -63,10 +65,10 @@ export class Host {
     return output([...this.enter(), 'env', '-i', 'PATH=/usr/sbin:/usr/bin', 'sh', '-ec', script])
   }
 
-  /** Adds the device `downlink` here, and its other end `uplink` there, which becomes that host's default route. */
+  /** Creates a veth pair: `downlink` on this host, and `uplink` on `other`, which uses it as its default route. */
   async link(address: string, other: Host, otherAddress: string): Promise<void> {
-    const ends = ['downlink', 'type', 'veth', 'peer', 'name', 'uplink', 'netns', String(other.pid)]
-    await output(['nsenter', '-t', String(this.pid), '-n', 'ip', 'link', 'add', 'name', ...ends])
+    const vethArgs = ['downlink', 'type', 'veth', 'peer', 'name', 'uplink', 'netns', String(other.pid)]
+    await output(['nsenter', '-t', String(this.pid), '-n', 'ip', 'link', 'add', 'name', ...vethArgs])
     await this.sh(`ip addr add ${address}/24 dev downlink; ip link set downlink up`)
     await other.sh(
       `ip addr add ${otherAddress}/24 dev uplink; ip link set uplink up; ip route add default via ${address}`

@@ -1,4 +1,7 @@
-/** Keeps a Slurm cluster up for use by hand, and writes a command for each of its machines into a directory. */
+/**
+ * Runs a Slurm cluster for manual testing. Writes one wrapper script per machine into a directory, to run commands
+ * there.
+ */
 import { once } from 'node:events'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -19,8 +22,8 @@ try {
   }
   await mkdir(directory, { recursive: true })
   for (const [name, argv] of Object.entries(commands)) {
-    const words = argv.map((word) => `'${word.replaceAll("'", `'\\''`)}'`)
-    await writeFile(join(directory, name), `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`, { mode: 0o700 })
+    const quotedArgs = argv.map((word) => `'${word.replaceAll("'", `'\\''`)}'`)
+    await writeFile(join(directory, name), `#!/bin/sh\nexec ${quotedArgs.join(' ')} "$@"\n`, { mode: 0o700 })
   }
   process.stdout.write(`ready: try \`${directory}/student sinfo\`. End it with Ctrl-C or \`kill ${process.pid}\`.\n`)
   await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])

@@ -1,12 +1,14 @@
 import { execa } from 'execa'
 import { join } from 'node:path'
 import { findPython } from '../../../node/lease/environment/python.ts'
-import { answer } from '../../../node/app/http/client.ts'
-import { PROGRAM_FOLDER } from '../../../node/workloads/fine-tuning/training.ts'
+import { responseJson } from '../../../node/app/http/client.ts'
+import { TRAINING_PROGRAM_DIR } from '../../../node/workloads/fine-tuning/training.ts'
 import type { Example } from '../runner/definition.ts'
 import { buildEnvironment } from '../runner/environment.ts'
 
-/** A chat model is fine-tuned through OpenAI's API while it answers, and then answers in both ways. */
+/**
+ * Fine-tunes a chat model through the OpenAI API while it is being served, then queries the base and the tuned model.
+ */
 export const example: Example = {
   about: 'A tiny chat model is fine-tuned through OpenAI’s API on one provider while it is served on another',
   network: { providers: 2 },
@@ -15,7 +17,7 @@ export const example: Example = {
     const { executable } = await findPython()
     const { stdout } = await execa(executable, [join(folder, 'make_model.py')], { cancelSignal: signal })
     say(stdout)
-    await buildEnvironment(join(PROGRAM_FOLDER, 'requirements.txt'), say, signal, true)
+    await buildEnvironment(join(TRAINING_PROGRAM_DIR, 'requirements.txt'), say, signal, true)
   },
   steps: [
     { name: 'serve', args: ['serve', 'service.yaml'] },
@@ -24,7 +26,7 @@ export const example: Example = {
       program: 'python',
       args: ['tune.py'],
       env: async ({ client }) => {
-        const { address, key } = await answer(client.services.$get())
+        const { address, key } = await responseJson(client.services.$get())
         return { OPENAI_BASE_URL: address, OPENAI_API_KEY: key }
       },
       check: ({ stdout }, expect) => {

@@ -18,7 +18,7 @@ export const example: Example = {
   steps: [
     {
       name: 'train',
-      // Fewer steps than in the job file: they show the same, and two cores need a minute for those.
+      // Use fewer steps than the job file, whose settings take a minute on two cores and show nothing more.
       args: ['run', 'job.yaml', '--env', 'BASE_STEPS=100', '--env', 'STEPS=50'],
       check: ({ json, find, output }, expect) => {
         const { loss_before: before, loss_after: after, ...rest } = json('result.json') as Result

@@ -9,7 +9,7 @@ interface Rank {
   weights: number[]
 }
 
-/** A program that knows nothing of other machines. The same command on two providers has to be one training. */
+/** A step that runs a program with no multi-node code on two providers, and checks that they join one training run. */
 function step(name: string, ...command: string[]): Step {
   return {
     name,
@@ -27,8 +27,8 @@ function step(name: string, ...command: string[]): Step {
     ],
     check: ({ find, output, stdout }, expect) => {
       const ranks = find('rank.json').map((file) => JSON.parse(readFileSync(join(output, file), 'utf8')) as Rank)
-      const places = ranks.map(({ rank, world }) => `${rank} of ${world}`).sort()
-      expect('two providers join one training run', places.join() === '0 of 2,1 of 2', places.join())
+      const rankLabels = ranks.map(({ rank, world }) => `${rank} of ${world}`).sort()
+      expect('two providers join one training run', rankLabels.join() === '0 of 2,1 of 2', rankLabels.join())
       expect('they end with the same weights', new Set(ranks.map(({ weights }) => String(weights))).size === 1)
       expect(
         'each runs half of the steps',

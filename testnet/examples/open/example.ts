@@ -3,12 +3,13 @@ import type { NodeStatus } from '../../../node/jobs/node.ts'
 import { until } from '../../local/process.ts'
 import type { Example, StepRun } from '../runner/definition.ts'
 import type { ExampleNetwork } from '../runner/network.ts'
-import { found, isPublic, maintainersIn, keyOf, seedOf } from './founding.ts'
+import { createOpenNetwork, isPublic, maintainersDir, maintainerKeyOf, bootstrapEntryOf } from './founding.ts'
 
-const fileIn = (network: ExampleNetwork, name: string): string => join(maintainersIn(network.testnet.dir), name)
+const maintainerFile = (network: ExampleNetwork, name: string): string =>
+  join(maintainersDir(network.testnet.dir), name)
 
-/** Begins anew as somebody who has just installed Swarm: without a key, peers and newer files. */
-async function becomeNewcomer({ testnet, requester }: ExampleNetwork): Promise<void> {
+/** Resets the requester to a fresh install: no key, no known peers and no newer network files. */
+async function resetRequester({ testnet, requester }: ExampleNetwork): Promise<void> {
   await testnet.stop(requester)
   await testnet.replaceNode(requester)
   await testnet.start(requester)
@@ -21,28 +22,31 @@ async function becomeNewcomer({ testnet, requester }: ExampleNetwork): Promise<v
 
 const statusOf = ({ stdout }: StepRun): NodeStatus => JSON.parse(stdout) as NodeStatus
 
-/** Somebody signs a copy that the others send on. */
-const signed = (name: string): Example['steps'][number] => ({
+/** A step in which one maintainer signs the draft, which is passed from maintainer to maintainer. */
+const signStep = (name: string): Example['steps'][number] => ({
   name: `${name} signs`,
   args: (network) => [
     'maintainer',
     'sign',
-    fileIn(network, 'open-2.network'),
+    maintainerFile(network, 'open-2.network'),
     '--key',
-    fileIn(network, `${name}.key`),
+    maintainerFile(network, `${name}.key`),
     '--yes'
   ]
 })
 
-/** An open network: strangers, maintainers and seeds, but no address that anybody has to know. */
+/**
+ * An open network with strangers, maintainers and bootstrap nodes, which a node can join without being given an
+ * address.
+ */
 export const example: Example = {
   about:
     'An open network: a new node joins without an address, runs a job on a stranger’s machine, and another joins after all original bootstrap nodes are gone',
-  network: { providers: 2, homes: { nat: 'easy', meetingPoints: 4 }, prepare: found },
+  network: { providers: 2, homes: { nat: 'easy', meetingPoints: 4 }, prepare: createOpenNetwork },
   steps: [
     {
       name: 'newcomer',
-      before: becomeNewcomer,
+      before: resetRequester,
       args: ['status', '--json'],
       check: (run, expect) => {
         const { connectedPeers, networkFile } = statusOf(run)
@@ -61,42 +65,48 @@ export const example: Example = {
     {
       name: 'draft',
       args: (network) => {
-        const maintainer = (name: string): string => keyOf(network.testnet.dir, name)
+        const maintainer = (name: string): string => maintainerKeyOf(network.testnet.dir, name)
         const publicNodes = network.testnet.nodes.filter(isPublic)
-        const { peer, address } = seedOf(publicNodes.at(-1) ?? network.requester)
+        const { peer, address } = bootstrapEntryOf(publicNodes.at(-1) ?? network.requester)
         const [host = '', port = ''] = address.split(':')
         return [
-          ...['maintainer', 'draft', fileIn(network, 'open-1.network'), '--output', fileIn(network, 'open-2.network')],
-          // Emil has lost his key, and Frida takes his place.
+          ...[
+            'maintainer',
+            'draft',
+            maintainerFile(network, 'open-1.network'),
+            '--output',
+            maintainerFile(network, 'open-2.network')
+          ],
+          // Emil has lost his key, and Frida replaces him.
           ...['--without-maintainer', maintainer('emil'), '--maintainer', maintainer('frida')],
           ...['--seed', `/ip4/${host}/tcp/${port}/p2p/${peer}`]
         ]
       }
     },
-    signed('anna'),
-    signed('ben'),
+    signStep('anna'),
+    signStep('ben'),
     {
       name: 'publish too early',
-      args: (network) => ['maintainer', 'publish', fileIn(network, 'open-2.network')],
+      args: (network) => ['maintainer', 'publish', maintainerFile(network, 'open-2.network')],
       exitCode: 2
     },
-    signed('clara'),
+    signStep('clara'),
     {
       name: 'publish',
-      args: (network) => ['maintainer', 'publish', fileIn(network, 'open-2.network')],
+      args: (network) => ['maintainer', 'publish', maintainerFile(network, 'open-2.network')],
       check: async ({ network: { testnet } }, expect) => {
-        const areAll = async (): Promise<true | undefined> => {
-          const all = await Promise.all(testnet.nodes.map(async (node) => await testnet.status(node)))
-          return all.every((status) => status?.networkFile?.version === 2) || undefined
+        const allHaveVersion2 = async (): Promise<true | undefined> => {
+          const statuses = await Promise.all(testnet.nodes.map(async (node) => await testnet.status(node)))
+          return statuses.every((status) => status?.networkFile?.version === 2) || undefined
         }
-        expect('all nodes have the new version', await until('version 2 to reach all nodes', areAll, 60_000))
+        expect('all nodes have the new version', await until('version 2 to reach all nodes', allHaveVersion2, 60_000))
       }
     },
     {
       name: 'all seeds of the first file die',
       before: async (network) => {
         for (const node of network.testnet.nodes.filter(isPublic).slice(0, -1)) await network.testnet.kill(node)
-        await becomeNewcomer(network)
+        await resetRequester(network)
       },
       args: ['status', '--json'],
       check: (run, expect) => {

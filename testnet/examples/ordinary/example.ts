@@ -1,22 +1,22 @@
 import { join } from 'node:path'
 import type { Example, Step, StepResult } from '../runner/definition.ts'
-import { buildFoundEnvironment } from '../runner/environment.ts'
+import { buildDetectedEnvironment } from '../runner/environment.ts'
 import { ONE_PROVIDER, type Script, TWO_PROVIDERS } from './scripts.ts'
 
-const RUN = ['run', '--working-dir', 'scripts', '--memory', '2GB']
+const RUN_ARGS = ['run', '--working-dir', 'scripts', '--memory', '2GB']
 
-/** As in `long_trainer.py`. */
+/** Must match `long_trainer.py`. */
 const STEPS = 120
 const CHECKPOINT_EVERY = 20
 
-/** Ends the name of a step that runs on two providers. */
-const ON_TWO = '-on-two'
+/** The suffix for the name of a step that runs on two providers. */
+const TWO_PROVIDERS_SUFFIX = '-on-two'
 
-/** The command as it is typed in the folder of the scripts. */
+/** A step that runs a script from the scripts directory and checks its output. */
 function step(name: string, flags: readonly string[], { command, comesBack, says }: Script): Step {
   return {
     name,
-    args: [...RUN, ...flags, '--', ...command.split(' ')],
+    args: [...RUN_ARGS, ...flags, '--', ...command.split(' ')],
     check: ({ find, stdout }, expect) => {
       for (const file of comesBack) expect(`${file} came back`, find(file).length > 0, find('**').join(', '))
       if (says !== undefined) expect(`it prints ${says}`, stdout.includes(says))
@@ -26,22 +26,22 @@ function step(name: string, flags: readonly string[], { command, comesBack, says
 }
 
 /**
- * A training that saves a checkpoint every 20 steps, and whose provider is killed. Its steps since the last checkpoint are
- * lost, and those that were made while that checkpoint travelled.
+ * Kills the provider of a training run that saves a checkpoint every 20 steps. This loses the training steps since the
+ * last checkpoint, and those that ran while that checkpoint was being transferred.
  */
 const LOST_PROVIDER: Step = {
   name: 'lost-provider',
-  args: [...RUN, '--min-nodes', '1', '--', 'python', 'long_trainer.py'],
+  args: [...RUN_ARGS, '--min-nodes', '1', '--', 'python', 'long_trainer.py'],
   faults: [{ when: { line: /step 75$/ }, do: 'kill', node: 'lead' }],
   check: ({ stdout, find }, expect) => {
     const steps = [...stdout.matchAll(/step (\d+)$/gm)].map(([, step]) => Number(step))
-    const again = steps.findIndex((step, at) => step <= (steps[at - 1] ?? 0))
-    const [last = 0, first = 0] = steps.slice(again - 1)
+    const resumeIndex = steps.findIndex((step, at) => step <= (steps[at - 1] ?? 0))
+    const [lastBeforeKill = 0, firstAfterResume = 0] = steps.slice(resumeIndex - 1)
     expect(
-      `it resumes at step ${first} on the other provider, and ${last - first + 1} steps are lost`,
-      again > 0 && first > 1
+      `it resumes at step ${firstAfterResume} on the other provider, and ${lastBeforeKill - firstAfterResume + 1} steps are lost`,
+      resumeIndex > 0 && firstAfterResume > 1
     )
-    expect('no more than two checkpoints are lost', last - first < 2 * CHECKPOINT_EVERY)
+    expect('no more than two checkpoints are lost', lastBeforeKill - firstAfterResume < 2 * CHECKPOINT_EVERY)
     expect(
       'it ends with the last step',
       steps.at(-1) === STEPS && find(`long-out/checkpoint-${STEPS}/model.safetensors`).length > 0
@@ -49,39 +49,43 @@ const LOST_PROVIDER: Step = {
   }
 }
 
-/** A table of scripts, and the reasons why some do not run. */
+/** A table of results per script, with the reasons why some do not run. */
 function summary(results: readonly StepResult[]): string[] {
-  const shown = (result: StepResult | undefined): string =>
+  const formatResult = (result: StepResult | undefined): string =>
     result === undefined ? '-' : result.reason === '' ? `${(result.ms / 1000).toFixed(1)} s` : 'fails'
   const find = (name: string): StepResult | undefined => results.find((each) => each.name === name)
-  const shownOnTwo = (name: string): string =>
-    ONE_PROVIDER[name]?.onlyAlone === undefined ? shown(find(name + ON_TWO)) : `no: ${ONE_PROVIDER[name].onlyAlone}`
+  const formatTwoProviderResult = (name: string): string =>
+    ONE_PROVIDER[name]?.onlyAlone === undefined
+      ? formatResult(find(name + TWO_PROVIDERS_SUFFIX))
+      : `no: ${ONE_PROVIDER[name].onlyAlone}`
   const row = (...cells: string[]): string => cells.map((cell, at) => cell.padEnd(at === 0 ? 22 : 14)).join('')
   const failed = results.filter(({ reason }) => reason !== '')
   return [
     row('script', 'one provider', 'two providers'),
     ...Object.keys(ONE_PROVIDER)
-      .filter((name) => (find(name) ?? find(name + ON_TWO)) !== undefined)
-      .map((name) => row(name, shown(find(name)), shownOnTwo(name))),
+      .filter((name) => (find(name) ?? find(name + TWO_PROVIDERS_SUFFIX)) !== undefined)
+      .map((name) => row(name, formatResult(find(name)), formatTwoProviderResult(name))),
     '',
     `${results.length - failed.length} of ${results.length} runs succeeded`,
     ...failed.map(({ reason }) => reason)
   ]
 }
 
-/** Scripts as the introductions of their libraries have them. None of them knows Swarm. */
+/** Scripts in the style of their libraries' tutorials. None of them is aware of Swarm. */
 export const example: Example = {
   about: 'Thirty ordinary scripts run unchanged, and their output files are downloaded with their original names',
   network: { providers: 2, memoryMib: 3000 },
   prepare: async ({ folder, say, signal }) => {
-    // They share one environment, but each is resolved for what it imports.
+    // The scripts share one environment, but each one's requirements are resolved from its own imports.
     const commands = [...Object.values(ONE_PROVIDER), ...Object.values(TWO_PROVIDERS)].map(({ command }) => command)
     for (const command of new Set([...commands, 'python long_trainer.py']))
-      await buildFoundEnvironment(join(folder, 'scripts'), command.split(' '), say, signal)
+      await buildDetectedEnvironment(join(folder, 'scripts'), command.split(' '), say, signal)
   },
   steps: [
     ...Object.entries(ONE_PROVIDER).map(([name, script]) => step(name, [], script)),
-    ...Object.entries(TWO_PROVIDERS).map(([name, { flags, ...script }]) => step(name + ON_TWO, flags, script)),
+    ...Object.entries(TWO_PROVIDERS).map(([name, { flags, ...script }]) =>
+      step(name + TWO_PROVIDERS_SUFFIX, flags, script)
+    ),
     LOST_PROVIDER
   ],
   summary

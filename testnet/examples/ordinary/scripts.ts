@@ -1,18 +1,22 @@
-/** The scripts with their commands, and what shows that they did their work. */
+/** The scripts, their commands and their expected output. */
 
 export interface Script {
-  /** As it is typed in the folder of the scripts. */
+  /** The command line, run in the scripts directory. */
   command: string
-  /** Files that come back, as patterns below the folder of a provider. */
+  /** Glob patterns of the files that must be downloaded, relative to a provider's results directory. */
   comesBack: readonly string[]
-  /** Something that it prints. */
+  /** Text that stdout must contain. */
   says?: string
-  /** Why a training does not run on two providers. */
+  /** If set, the reason why this training script cannot run on two providers. */
   onlyAlone?: string
 }
 
-/** On machines without a shared disk it is the same at home. A later attempt of a job has the files of all members. */
-const OWN_FOLDERS = 'only rank 0 writes the model, and the other provider looks for it in a separate directory'
+/**
+ * These scripts fail the same way without Swarm, on machines with no shared disk. A later attempt of a job does get the
+ * files of all members.
+ */
+const NO_SHARED_DISK_REASON =
+  'only rank 0 writes the model, and the other provider looks for it in a separate directory'
 
 export const ONE_PROVIDER: Readonly<Record<string, Script>> = {
   trainer: {
@@ -22,7 +26,7 @@ export const ONE_PROVIDER: Readonly<Record<string, Script>> = {
   'trainer-resume': {
     command: 'python trainer_resume.py',
     comesBack: ['bert-out/checkpoint-12/model.safetensors'],
-    onlyAlone: OWN_FOLDERS
+    onlyAlone: NO_SHARED_DISK_REASON
   },
   generate: { command: 'python generate.py', comesBack: ['tiny/tokenizer.json'], says: 'the cat' },
   lora: { command: 'python lora.py', comesBack: ['my-adapter/adapter_model.safetensors'] },
@@ -38,7 +42,7 @@ export const ONE_PROVIDER: Readonly<Record<string, Script>> = {
   'lightning-last': {
     command: 'python lightning_last.py',
     comesBack: ['checkpoints/last.ckpt'],
-    onlyAlone: OWN_FOLDERS
+    onlyAlone: NO_SHARED_DISK_REASON
   },
   'torch-loop': { command: 'python torch_loop.py', comesBack: ['model.pt'], says: 'epoch 4' },
   torchrun: { command: 'torchrun --nproc-per-node=2 ddp.py', comesBack: ['ddp.pt'], says: 'rank 1 of 2, local rank 1' },
@@ -72,7 +76,7 @@ export const ONE_PROVIDER: Readonly<Record<string, Script>> = {
   shell: { command: './train.sh 3', comesBack: ['epochs/3.txt'] }
 }
 
-/** One training on both, or one cluster of Ray. Trainings take half as many steps. */
+/** Scripts that run as one training run or one Ray cluster across two providers. Training takes half as many steps. */
 export const TWO_PROVIDERS: Readonly<Record<string, Script & { flags: readonly string[] }>> = {
   trainer: {
     flags: ['--nodes', '2', '--per-node'],

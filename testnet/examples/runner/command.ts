@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline'
 import type { NodePlan } from '../../local/plan.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../local/process.ts'
 
-/** A command that has not ended this long after SIGTERM is killed. */
+/** A command that is still running this long after SIGTERM gets SIGKILL. */
 const KILL_AFTER_MS = 5_000
 
 /** Options of `runCommand`. */
@@ -18,12 +18,12 @@ export interface CommandOptions {
   onLine: (line: string, stream: 'stdout' | 'stderr') => void
   /** Ends the command early. */
   signal: AbortSignal
-  /** Sends the command what Ctrl+C sends. */
+  /** Aborting this sends the command SIGINT, like Ctrl+C. */
   interrupt?: AbortSignal
 }
 
-/** What a command printed and how it ended. `timedOut`: it ran for too long and was ended. */
-export interface CommandEnd {
+/** A command's output and exit code. `timedOut` is true if it was killed for running too long. */
+export interface CommandOutcome {
   code: number
   stdout: string
   stderr: string
@@ -35,12 +35,12 @@ export interface CommandEnd {
 export async function runSwarm({
   args,
   ...options
-}: Omit<CommandOptions, 'command'> & { args: readonly string[] }): Promise<CommandEnd> {
+}: Omit<CommandOptions, 'command'> & { args: readonly string[] }): Promise<CommandOutcome> {
   return await runCommand({ ...options, command: [process.execPath, cliMain, ...args] })
 }
 
 /** Runs a command as the node's user. Resolves when it ends, with any exit code. */
-export async function runCommand(options: CommandOptions): Promise<CommandEnd> {
+export async function runCommand(options: CommandOptions): Promise<CommandOutcome> {
   const { node, command, cwd, env, timeoutMs, onLine, signal, interrupt } = options
   const [file = 'nsenter', ...rest] = inNamespace(node.namespace, [...command])
   const startedAt = performance.now()
@@ -59,26 +59,26 @@ export async function runCommand(options: CommandOptions): Promise<CommandEnd> {
   let timedOut = false
   const timer = setTimeout(() => {
     timedOut = true
-    end(child)
+    terminate(child)
   }, timeoutMs)
-  const stop = (): void => end(child)
+  const stop = (): void => terminate(child)
   signal.addEventListener('abort', stop, { once: true })
-  const interruptIt = (): void => void child.kill('SIGINT')
-  interrupt?.addEventListener('abort', interruptIt, { once: true })
+  const sendSigint = (): void => void child.kill('SIGINT')
+  interrupt?.addEventListener('abort', sendSigint, { once: true })
   try {
     const code = await new Promise<number>((resolve, reject) => {
       child.on('error', reject)
-      child.on('close', (status, by) => resolve(status ?? (by === null ? 120 : 130)))
+      child.on('close', (status, exitSignal) => resolve(status ?? (exitSignal === null ? 120 : 130)))
     })
     return { code, ...output, ms: performance.now() - startedAt, timedOut }
   } finally {
     clearTimeout(timer)
     signal.removeEventListener('abort', stop)
-    interrupt?.removeEventListener('abort', interruptIt)
+    interrupt?.removeEventListener('abort', sendSigint)
   }
 }
 
-function end(child: ChildProcess): void {
+function terminate(child: ChildProcess): void {
   child.kill('SIGTERM')
   setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS).unref()
 }

@@ -9,18 +9,21 @@ import type { ExampleNetwork } from './network.ts'
 
 /** An example: a network, and commands with checks. */
 export interface Example {
-  /** Says in a sentence what the example shows. */
+  /** A one-sentence description of the example. */
   about: string
-  /** The providers. There is one requester besides. Each provider offers one CPU core and 2,048 MiB by default. */
+  /** The providers; one requester is always added. By default each provider offers one CPU core and 2,048 MiB. */
   network: Pick<TestnetOptions, 'providers' | 'cpus' | 'memoryMib' | 'env' | 'homes' | 'prepare'> & { seed?: number }
-  /** Its jobs have no Ray, as those of services. So they can have other versions of packages. */
+  /** Builds the environments without Ray, as for services, which allows other package versions. */
   withoutRay?: true
-  /** The free memory that it needs. With less, the example ends at once and says so. Default: any will do. */
+  /** The free memory required. With less, the example fails immediately. Default: no minimum. */
   needsMib?: number
-  /** Fetches what is needed besides requirements files. It runs before the network starts, whose nodes have no internet. */
-  prepare?: (now: Preparation) => Promise<void>
+  /**
+   * Downloads anything needed besides the requirements files. Runs before the network starts, since its nodes have no
+   * internet access.
+   */
+  prepare?: (context: PrepareContext) => Promise<void>
   steps: readonly Step[]
-  /** Runs the other steps too if one fails, and prints these lines about all of them at the end. */
+  /** If set, a failed step does not stop the others, and the returned lines are printed at the end. */
   summary?: (results: readonly StepResult[]) => string[]
 }
 
@@ -34,80 +37,80 @@ export interface StepResult {
   reason: string
 }
 
-/** What `prepare` may use. */
-export interface Preparation {
+/** The argument of `prepare`. */
+export interface PrepareContext {
   /** The example's own folder. */
   folder: string
-  /** Prints a line about the progress. */
+  /** Prints a progress line. */
   say: (line: string) => void
   signal: AbortSignal
 }
 
-/** A `swarm …` command, as the requester's user types it in the example's folder. */
+/** A `swarm …` command that runs as the requester's user, in the example's folder. */
 export interface Step {
   /** The step's name, which is also the name of its folder for results. */
   name: string
-  /** The arguments of `swarm`. If `run`, `finetune` and `tune` have no `--output`, it is `example-output/NAME/STEP`. */
+  /** The arguments to `swarm`. For `run`, `finetune` and `tune`, `--output` defaults to `example-output/NAME/STEP`. */
   args: readonly string[] | ((network: ExampleNetwork) => readonly string[] | Promise<readonly string[]>)
-  /** Runs Python with these arguments instead of `swarm`, for a program that the user starts on the own machine. */
+  /** Passes the arguments to Python instead of `swarm`, for a program that the user runs locally. */
   program?: 'python'
-  /** More environment variables of the command, for example for `--env KEY`. */
+  /** Extra environment variables for the command, for example for `--env KEY`. */
   env?: Variables | ((network: ExampleNetwork) => Variables | Promise<Variables>)
-  /** Runs before the command, for example to make a data set in `network.scratch`. */
+  /** Runs before the command, for example to generate a dataset in `network.scratch`. */
   before?: (network: ExampleNetwork) => void | Promise<void>
   faults?: readonly Fault[]
-  /** Runs beside the command. When it resolves, the command gets Ctrl+C. */
-  until?: (now: Beside) => Promise<void>
+  /** Runs concurrently with the command. When it resolves, the command gets SIGINT. */
+  until?: (context: UntilContext) => Promise<void>
   /** The expected exit code. Default: 0. */
   exitCode?: number
   /** If the command takes longer, it is ended and the example fails. Default: 900,000. */
   timeoutMs?: number
-  /** Checks what came back. Failures are reported with `expect` or by throwing. */
+  /** Checks the results. Report failures with `expect` or by throwing. */
   check?: (run: StepRun, expect: Expect) => void | Promise<void>
 }
 
 /** Environment variables. */
 export type Variables = Readonly<Record<string, string>>
 
-/** What `until` may use. `signal` aborts when the command has ended by itself. */
-export interface Beside {
+/** The argument of `until`. `signal` aborts when the command exits by itself. */
+export interface UntilContext {
   network: ExampleNetwork
-  /** Prints a line between those of the command. */
+  /** Prints a line, interleaved with the command's output. */
   say: (line: string) => void
   signal: AbortSignal
 }
 
 /**
- * When something happens: the first line that the command prints (either stream), or the first event of the requester
- * since the step began.
+ * When a fault fires: at the first matching output line (on either stream), or at the requester's first matching event
+ * since the step began. `fits` is an extra filter on the event.
  */
 export type Trigger = { line: RegExp } | { event: string; fits?: (event: LogEvent) => boolean }
 
-/** Something that happens once while the step's command runs. */
+/** A fault that is injected once while the step's command runs. */
 export type Fault = NodeFault | ActionFault
 
-/** Any other action, such as a change of a line's rate. */
+/** A custom action, such as changing a link's bandwidth. */
 export interface ActionFault {
   when: Trigger
   do: (network: ExampleNetwork) => Promise<void>
-  /** Says in the output what was done. */
+  /** A description of the action, for the output. */
   what: string
 }
 
 /** A provider fails. */
 export interface NodeFault {
   when: Trigger
-  /** `kill` ends the provider's node with SIGKILL. `cut` takes its network away. */
+  /** `kill` sends the provider's node SIGKILL. `cut` disconnects it from the network. */
   do: 'kill' | 'cut'
   /**
-   * Which provider: a member of the event's job, or of the step's latest one, by its part in the job. `other` is the
-   * first member that is not the lead. A function can choose any node.
+   * The provider to fail, chosen by its role in the event's job, or in the step's latest job. `other` is the first
+   * member that is not the lead. A function can choose any node.
    */
-  node: 'lead' | 'head' | 'other' | ((now: FaultMoment) => NodePlan | Promise<NodePlan>)
+  node: 'lead' | 'head' | 'other' | ((context: FaultContext) => NodePlan | Promise<NodePlan>)
 }
 
-/** The situation when a fault is triggered. `view` is the state of the event's job, or of the step's latest one. */
-export interface FaultMoment {
+/** The state when a fault fires. `view` describes the event's job, or the step's latest job. */
+export interface FaultContext {
   network: ExampleNetwork
   view: JobView | undefined
 }
@@ -124,7 +127,7 @@ export interface StepRun {
   jobs: string[]
   /** Events of the requester's node since the step began. */
   events: LogEvent[]
-  /** Providers that were killed or cut by the step's faults. */
+  /** Providers that the step's faults killed or disconnected. */
   lost: NodePlan[]
   network: ExampleNetwork
   /** Paths of all files with this name below `output`, sorted. */

@@ -1,6 +1,6 @@
 /**
- * Builds the environment of a requirements file before the example's network starts. The nodes of that network cannot
- * reach a package index, but they share the environments of this user and find it ready.
+ * Builds the Python environment for a requirements file before the example's network starts. Its nodes cannot reach a
+ * package index, but they share this user's environment cache and find the environment there.
  */
 import { glob, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -17,17 +17,17 @@ import { openEnvironments } from '../../../node/jobs/running/host/environments.t
 import { probeHost } from '../../../node/jobs/running/host/host.ts'
 
 /**
- * Owner of the build's processes. No node has this name, so a killed build is cleaned up by the next one. That would also end
- * one that still runs, so they take turns.
+ * The owner name of the build's processes. No node has this name, so the next build cleans up after a killed one. That
+ * cleanup would also kill a running build, so a file lock serializes builds.
  */
 const OWNER = 'example-environment'
-const LOCK = join(tmpdir(), `swarm-${OWNER}.lock`)
+const BUILD_LOCK_PATH = join(tmpdir(), `swarm-${OWNER}.lock`)
 
 /**
- * Builds the environment of a requirements file, unless it exists. Resolves with its folder, or with '' if Ray's own
- * environment has everything. Rejects with the message that a provider would give.
- * @param onProgress called with lines about the progress
- * @param withoutRay for jobs without Ray, as those of services are
+ * Builds the environment for a requirements file, unless it exists. Resolves with its folder, or with '' if Ray's own
+ * environment already has all packages. Rejects with the error message that a provider would report.
+ * @param onProgress called with progress lines
+ * @param withoutRay for jobs that do not use Ray, such as services
  */
 export async function buildEnvironment(
   file: string,
@@ -38,18 +38,23 @@ export async function buildEnvironment(
   const text = await readFile(file, 'utf8')
   const folder = dirname(file)
   const programs = withoutRay ? [] : await Array.fromAsync(glob('**/*.py', { cwd: folder }))
-  const marked = await Promise.all(programs.map(async (name) => await textFor(text, folder, ['python', name])))
-  return await build([text, ...marked], onProgress, signal, withoutRay)
+  const perProgramTexts = await Promise.all(
+    programs.map(async (name) => await requirementsTextFor(text, folder, ['python', name]))
+  )
+  return await build([text, ...perProgramTexts], onProgress, signal, withoutRay)
 }
 
-/** The requirements as `swarm run` sends them for a command. */
-async function textFor(text: string, folder: string, command: readonly string[]): Promise<string> {
+/** The requirements text that `swarm run` would send for a command. */
+async function requirementsTextFor(text: string, folder: string, command: readonly string[]): Promise<string> {
   const { raylessImports } = await findProject(folder, command, { wantsPackages: false, hasRequirements: true })
   return raylessImports === undefined ? text : markedRayless(text, raylessImports)
 }
 
-/** Builds the environment that a command finds in its folder without `--requirements`. Resolves as `buildEnvironment`. */
-export async function buildFoundEnvironment(
+/**
+ * Builds the environment that Swarm auto-detects for a command run without `--requirements`. Resolves like
+ * `buildEnvironment`.
+ */
+export async function buildDetectedEnvironment(
   folder: string,
   command: readonly string[],
   onProgress: (line: string) => void,
@@ -57,10 +62,14 @@ export async function buildFoundEnvironment(
 ): Promise<string> {
   const { packages } = await findProject(folder, command)
   if (packages === undefined) return ''
-  return await build([await textFor(withOptionalRequirements('', packages.text), folder, command)], onProgress, signal)
+  return await build(
+    [await requirementsTextFor(withOptionalRequirements('', packages.text), folder, command)],
+    onProgress,
+    signal
+  )
 }
 
-/** @param texts the first is resolved, and the others get its lock */
+/** @param texts requirements texts. Only the first is resolved; the others reuse its lockfile. */
 async function build(
   texts: [string, ...string[]],
   onProgress: (line: string) => void,
@@ -68,10 +77,15 @@ async function build(
   withoutRay = false
 ): Promise<string> {
   const onWait = (pid: number): void => onProgress(`another process (${pid}) makes one`)
-  return await withFileLock(LOCK, async () => await buildAlone(texts, onProgress, signal, withoutRay), onWait, signal)
+  return await withFileLock(
+    BUILD_LOCK_PATH,
+    async () => await buildUnderLock(texts, onProgress, signal, withoutRay),
+    onWait,
+    signal
+  )
 }
 
-async function buildAlone(
+async function buildUnderLock(
   [text, ...others]: [string, ...string[]],
   onProgress: (line: string) => void,
   signal: AbortSignal,
@@ -89,12 +103,12 @@ async function buildAlone(
     }
     const lock = await environments.layers.locks.find({ digest, text }, log, signal)
     for (const other of new Set(others)) await environments.layers.locks.remember(digestOfText(other), lock, true)
-    const want = { lock, requirements: digest, text, lease: OWNER, isForeign: false }
-    await (await environments.layers.use(want, log, signal)).release()
+    const request = { lock, requirements: digest, text, lease: OWNER, isForeign: false }
+    await (await environments.layers.use(request, log, signal)).release()
     await environments.layers.compile(lock, log)
-    const used = await environments.layers.use(want, log, signal)
-    await used.release()
-    return used.path ?? ''
+    const environment = await environments.layers.use(request, log, signal)
+    await environment.release()
+    return environment.path ?? ''
   } finally {
     await environments.close()
     await rm(dir, { recursive: true, force: true })

@@ -1,4 +1,4 @@
-/** Triggers the faults of a step. Each happens once, at its line or event. */
+/** Injects a step's faults. Each fires once, on its trigger line or event. */
 import { serverEvents } from '../../../node/app/http/client.ts'
 import type { LogEvent } from '../../../node/core/events/events.ts'
 import type { JobView } from '../../../node/jobs/job.ts'
@@ -6,16 +6,16 @@ import type { NodePlan } from '../../local/plan.ts'
 import type { Fault, NodeFault } from './definition.ts'
 import type { ExampleNetwork } from './network.ts'
 
-/** Watches the output and events of a step, and carries out its faults. */
+/** Watches a step's output and events, and injects its faults. */
 export class Faults {
-  /** Nodes that were killed or cut off. */
+  /** Nodes that were killed or disconnected. */
   readonly lost: NodePlan[] = []
   #network: ExampleNetwork
-  #waiting: Set<Fault>
+  #pendingFaults: Set<Fault>
   #onFault: (line: string) => void
-  #sinceAt = Date.now()
-  #latest: string | undefined
-  #left = new AbortController()
+  #startedAt = Date.now()
+  #latestJob: string | undefined
+  #watchAbort = new AbortController()
   #actions: Promise<void>[] = []
   #watching: Promise<void>
   #failure: Error | undefined
@@ -23,56 +23,56 @@ export class Faults {
   /** @param onFault called with a line about each fault */
   constructor(network: ExampleNetwork, faults: readonly Fault[], onFault: (line: string) => void) {
     this.#network = network
-    this.#waiting = new Set(faults)
+    this.#pendingFaults = new Set(faults)
     this.#onFault = onFault
     this.#watching = faults.length === 0 ? Promise.resolve() : this.#watch()
   }
 
   /** Handles a line of the command's output. */
   line(text: string): void {
-    for (const fault of this.#waiting)
-      if ('line' in fault.when && fault.when.line.test(text)) this.#trigger(fault, this.#latest)
+    for (const fault of this.#pendingFaults)
+      if ('line' in fault.when && fault.when.line.test(text)) this.#trigger(fault, this.#latestJob)
   }
 
-  /** Ends after the command. Throws if a fault was never triggered, or if it failed. */
+  /** Call this after the command ends. Throws if a fault failed or was never triggered. */
   async close(): Promise<void> {
-    this.#left.abort()
+    this.#watchAbort.abort()
     await this.#watching
     await Promise.all(this.#actions)
     if (this.#failure !== undefined) throw this.#failure
-    const [missed] = this.#waiting
+    const [missed] = this.#pendingFaults
     if (missed !== undefined)
       throw new Error(`the command ended before a fault was triggered: ${describeTrigger(missed)}`)
   }
 
   async #watch(): Promise<void> {
-    const query = { sinceAt: String(this.#sinceAt) }
-    const { signal } = this.#left
+    const query = { sinceAt: String(this.#startedAt) }
+    const { signal } = this.#watchAbort
     try {
-      const asked = this.#network.client.events.$get({ query }, { init: { signal } })
-      for await (const event of serverEvents<LogEvent>(asked)) this.#event(event)
+      const response = this.#network.client.events.$get({ query }, { init: { signal } })
+      for await (const event of serverEvents<LogEvent>(response)) this.#handleEvent(event)
     } catch (error) {
       if (!signal.aborted) this.#failure = error as Error
     }
   }
 
-  #event(event: LogEvent): void {
-    if (event.job !== undefined) this.#latest = event.job
-    for (const fault of this.#waiting) {
+  #handleEvent(event: LogEvent): void {
+    if (event.job !== undefined) this.#latestJob = event.job
+    for (const fault of this.#pendingFaults) {
       const { when } = fault
       if ('event' in when && when.event === event.event && (when.fits?.(event) ?? true)) this.#trigger(fault, event.job)
     }
   }
 
   #trigger(fault: Fault, job: string | undefined): void {
-    this.#waiting.delete(fault)
-    const work = this.#carryOut(fault, job).catch((error: unknown) => {
+    this.#pendingFaults.delete(fault)
+    const work = this.#inject(fault, job).catch((error: unknown) => {
       this.#failure ??= error as Error
     })
     this.#actions.push(work)
   }
 
-  async #carryOut(fault: Fault, job: string | undefined): Promise<void> {
+  async #inject(fault: Fault, job: string | undefined): Promise<void> {
     if (!('node' in fault)) {
       await fault.do(this.#network)
       return this.#onFault(`${fault.what}, at ${describeTrigger(fault)}`)

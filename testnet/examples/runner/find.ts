@@ -28,7 +28,8 @@ export function exampleNames(folder = examplesFolder): string[] {
 
 /**
  * Loads an example.
- * @throws ExampleError ERR_EXAMPLE_UNKNOWN with the names of all examples, ERR_EXAMPLE_SHAPE if its file exports none
+ * @throws ExampleError ERR_EXAMPLE_UNKNOWN (which lists all examples), or ERR_EXAMPLE_SHAPE if the file exports no
+ * example with steps
  */
 export async function loadExample(
   name: string,
@@ -36,8 +37,8 @@ export async function loadExample(
 ): Promise<{ example: Example; folder: string }> {
   const names = exampleNames(folder)
   if (!names.includes(name)) {
-    const others = readdirSync(folder).includes(name) ? ' (its directory has no example.ts)' : ''
-    throw new ExampleError('ERR_EXAMPLE_UNKNOWN', `no example '${name}'${others}; there are: ${names.join(', ')}`)
+    const hint = readdirSync(folder).includes(name) ? ' (its directory has no example.ts)' : ''
+    throw new ExampleError('ERR_EXAMPLE_UNKNOWN', `no example '${name}'${hint}; there are: ${names.join(', ')}`)
   }
   const file = join(folder, name, 'example.ts')
   const { example } = (await import(pathToFileURL(file).href)) as { example?: Example }

@@ -39,7 +39,7 @@ function onEvent(event: ExampleEvent): void {
   }
 }
 
-function printEnd(report: ExampleReport): void {
+function printOutcome(report: ExampleReport): void {
   print()
   const output = relative(process.cwd(), report.output) || '.'
   const seconds = `${(report.ms / 1000).toFixed(1)} s`
@@ -51,9 +51,10 @@ function printEnd(report: ExampleReport): void {
 
 /** The steps with these names, or all. */
 function stepsNamed({ steps }: Example, names: readonly string[] | undefined): readonly Step[] {
-  const known = steps.map(({ name }) => name)
-  const unknown = names?.find((name) => !known.includes(name))
-  if (unknown !== undefined) throw new Error(`unknown step '${unknown}'; available steps: ${known.join(', ')}`)
+  const stepNames = steps.map(({ name }) => name)
+  const unknownName = names?.find((name) => !stepNames.includes(name))
+  if (unknownName !== undefined)
+    throw new Error(`unknown step '${unknownName}'; available steps: ${stepNames.join(', ')}`)
   return steps.filter(({ name }) => names?.includes(name) ?? true)
 }
 
@@ -66,18 +67,18 @@ async function main(): Promise<number> {
     },
     allowPositionals: true
   })
-  const [name, ...more] = positionals
-  if (name === undefined || more.length > 0) {
+  const [name, ...extraArgs] = positionals
+  if (name === undefined || extraArgs.length > 0) {
     print(`${USAGE}\nexamples: ${exampleNames().join(', ')}`)
     return 2
   }
   const { example, folder } = await loadExample(name)
   const steps = stepsNamed(example, values.step)
-  const left = new AbortController()
+  const interruption = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
-      if (!left.signal.aborted) print(`\n${pc.bold('stopping the example and removing its network')}`)
-      left.abort(new Error('interrupted'))
+      if (!interruption.signal.aborted) print(`\n${pc.bold('stopping the example and removing its network')}`)
+      interruption.abort(new Error('interrupted'))
     })
   }
   const report = await runExample({
@@ -88,9 +89,9 @@ async function main(): Promise<number> {
     output: join(process.cwd(), 'example-output', name),
     keep: values.keep,
     onEvent,
-    signal: left.signal
+    signal: interruption.signal
   })
-  printEnd(report)
+  printOutcome(report)
   if (values.json) console.log(JSON.stringify(report))
   return report.ok ? 0 : 1
 }

@@ -1,5 +1,5 @@
-/** The network of a running example, with what steps, faults and checks need. */
-import { answer, type ApiClient } from '../../../node/app/http/client.ts'
+/** The network of a running example, with helpers for steps, faults and checks. */
+import { responseJson, type ApiClient } from '../../../node/app/http/client.ts'
 import type { LogEvent } from '../../../node/core/events/events.ts'
 import type { JobView } from '../../../node/jobs/job.ts'
 import type { LogLine } from '../../../protocol/checker/checker.ts'
@@ -12,7 +12,7 @@ export class ExampleNetwork {
   readonly testnet: Testnet
   /** The example's own folder. */
   readonly folder: string
-  /** A folder for files that steps make. It is removed at the end. */
+  /** A directory for files that steps create. It is removed at the end. */
   readonly scratch: string
   #peers = new Map<string, NodePlan>()
 
@@ -36,7 +36,7 @@ export class ExampleNetwork {
     return this.testnet.client(this.requester)
   }
 
-  /** Remembers the peer id of each node, since nodes that are down cannot be asked. */
+  /** Caches each node's peer ID, since a node cannot be queried once it is down. */
   async rememberPeers(): Promise<void> {
     for (const node of this.testnet.nodes) {
       const status = await this.testnet.status(node)
@@ -58,16 +58,16 @@ export class ExampleNetwork {
 
   /** A job as the requester's node sees it. */
   async view(job: string): Promise<JobView> {
-    return (await answer(this.client.jobs[':job'].$get({ param: { job } }))) as JobView
+    return (await responseJson(this.client.jobs[':job'].$get({ param: { job } }))) as JobView
   }
 
-  /** The node that has a part in a job. Throws if no member has it. */
-  member(view: JobView, part: 'lead' | 'head' | 'other'): NodePlan {
-    // Jobs call the lead `driver`.
+  /** Returns the node that has a role in a job. Throws if no member has it. */
+  member(view: JobView, role: 'lead' | 'head' | 'other'): NodePlan {
+    // The lead's role is named `driver`.
     const found = view.members.find(({ roles }) =>
-      part === 'other' ? !roles.includes('driver') : roles.includes(part === 'lead' ? 'driver' : part)
+      role === 'other' ? !roles.includes('driver') : roles.includes(role === 'lead' ? 'driver' : role)
     )
-    if (found === undefined) throw new Error(`${view.job} has no member with the role ${part}`)
+    if (found === undefined) throw new Error(`${view.job} has no member with the role ${role}`)
     return this.byPeer(found.peer)
   }
 
@@ -76,7 +76,7 @@ export class ExampleNetwork {
     return eventLines(node.dataDir)
   }
 
-  /** Events of a node since a time of the wall clock. */
+  /** A node's events since a wall-clock time. */
   events(node: NodePlan, sinceAt = 0): LogEvent[] {
     return (this.history(node) as unknown as LogEvent[]).filter(({ t }) => t >= sinceAt)
   }

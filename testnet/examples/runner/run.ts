@@ -1,6 +1,6 @@
 /**
- * Runs an example: starts its network, runs its steps with faults and checks, removes the network, and checks that
- * nothing is left.
+ * Runs an example: starts its network, runs its steps with faults and checks, removes the network, and checks for
+ * leaked resources.
  */
 import { globSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { jobName, ownerName } from '../../../node/lease/work/names.ts'
 import { checkHistory, describeViolation } from '../../../protocol/checker/checker.ts'
 import type { NodePlan } from '../../local/plan.ts'
 import { Testnet } from '../../local/testnet.ts'
-import { type CommandEnd, runCommand, runSwarm } from './command.ts'
+import { type CommandOutcome, runCommand, runSwarm } from './command.ts'
 import { buildEnvironment, requirementsIn } from './environment.ts'
 import type { Example, Expect, Step, StepResult, StepRun } from './definition.ts'
 import { Faults } from './faults.ts'
@@ -40,11 +40,11 @@ export interface RunOptions {
   dir: string
   /** Folder for the results, with a folder for each step. Earlier results are removed first. */
   output: string
-  /** Further flags of each `swarm run`. */
+  /** Extra flags for every `swarm run`. */
   runFlags?: readonly string[]
   /** Keeps the network running. Default: false. */
   keep?: boolean
-  /** A running network to use, which is not removed. Default: one of its own. */
+  /** A running network to reuse, which is not removed. By default the example starts its own. */
   testnet?: Testnet
   onEvent: (event: ExampleEvent) => void
   signal?: AbortSignal
@@ -76,7 +76,7 @@ export async function runExample(options: RunOptions): Promise<ExampleReport> {
 class ExampleRun {
   #options: RunOptions
   #report: ExampleReport
-  #step = ''
+  #currentStep = ''
 
   constructor(options: RunOptions) {
     this.#options = options
@@ -87,7 +87,7 @@ class ExampleRun {
   async run(): Promise<ExampleReport> {
     const startedAt = performance.now()
     try {
-      await this.#all()
+      await this.#runWithNetwork()
       this.#report.ok = true
     } catch (error) {
       this.#report.reason = (error as Error).message
@@ -96,7 +96,7 @@ class ExampleRun {
     return this.#report
   }
 
-  async #all(): Promise<void> {
+  async #runWithNetwork(): Promise<void> {
     const { example, dir, output, folder, keep, onEvent, signal = new AbortController().signal } = this.#options
     onEvent({ kind: 'about', text: example.about })
     checkMemory(example.needsMib ?? 0)
@@ -109,15 +109,15 @@ class ExampleRun {
     }
     await example.prepare?.({ folder, say, signal })
     signal.throwIfAborted()
-    const shared = this.#options.testnet
-    const testnet = shared ?? (await startNetwork(example.network, join(dir, 'net'), keep))
+    const sharedTestnet = this.#options.testnet
+    const testnet = sharedTestnet ?? (await startNetwork(example.network, join(dir, 'net'), keep))
     const network = new ExampleNetwork(testnet, folder, join(dir, 'scratch'))
     mkdirSync(network.scratch, { recursive: true })
     try {
       await network.rememberPeers()
       onEvent({ kind: 'step', text: `${testnet.nodes.length} nodes are up` })
-      await this.#doAll(example, network, signal)
-      this.#step = 'history'
+      await this.#runSteps(example, network, signal)
+      this.#currentStep = 'history'
       const violations = checkHistory(
         testnet.nodes.flatMap((node) => network.history(node)),
         { slackMs: 5_000 }
@@ -129,16 +129,16 @@ class ExampleRun {
       )
     } finally {
       if (keep === true) onEvent({ kind: 'kept', text: testnet.dir })
-      else if (shared === undefined) await this.#takeDown(network)
+      else if (sharedTestnet === undefined) await this.#tearDown(network)
     }
   }
 
-  async #doAll({ steps, summary }: Example, network: ExampleNetwork, signal: AbortSignal): Promise<void> {
+  async #runSteps({ steps, summary }: Example, network: ExampleNetwork, signal: AbortSignal): Promise<void> {
     let failure: Error | undefined
     for (const step of steps) {
       signal.throwIfAborted()
       try {
-        await this.#do(step, network)
+        await this.#runStep(step, network)
       } catch (error) {
         if (summary === undefined || signal.aborted) throw error
         failure ??= error as Error
@@ -151,13 +151,13 @@ class ExampleRun {
     if (failure !== undefined) throw failure
   }
 
-  async #do(step: Step, network: ExampleNetwork): Promise<void> {
+  async #runStep(step: Step, network: ExampleNetwork): Promise<void> {
     const { output, folder, onEvent, signal = new AbortController().signal } = this.#options
-    this.#step = step.name
+    this.#currentStep = step.name
     await step.before?.(network)
-    const results = join(output, step.name)
-    const given = typeof step.args === 'function' ? await step.args(network) : step.args
-    const args = step.program === undefined ? this.#withFlags(given, results) : given
+    const resultsDir = join(output, step.name)
+    const stepArgs = typeof step.args === 'function' ? await step.args(network) : step.args
+    const args = step.program === undefined ? this.#withFlags(stepArgs, resultsDir) : stepArgs
     onEvent({ kind: 'step', text: [step.program ?? 'swarm', ...args].join(' ') })
     const sinceAt = Date.now()
     const faults = new Faults(network, step.faults ?? [], (text) => onEvent({ kind: 'fault', text }))
@@ -181,45 +181,51 @@ class ExampleRun {
         : runCommand({ ...options, command: [python, ...args] }))
     })
     signal.throwIfAborted()
-    const run = this.#stepRun(ended, results, network, sinceAt, faults.lost)
+    const run = this.#buildStepRun(ended, resultsDir, network, sinceAt, faults.lost)
     this.#report.steps.push({ name: step.name, args, code: run.code, ms: run.ms, jobs: run.jobs, reason: '' })
     if (ended.timedOut) this.#expect(`ended within ${(step.timeoutMs ?? DEFAULT_TIMEOUT_MS) / 1000} s`, false)
-    const wanted = step.exitCode ?? 0
-    this.#expect(`exit code ${wanted}`, ended.code === wanted, `it was ${ended.code}`)
+    const expectedCode = step.exitCode ?? 0
+    this.#expect(`exit code ${expectedCode}`, ended.code === expectedCode, `it was ${ended.code}`)
     await faults.close()
     await step.check?.(run, this.#expect)
   }
 
-  /** Adds the flags of all runs and a folder for results. */
-  #withFlags([verb = '', ...rest]: readonly string[], results: string): readonly string[] {
-    const more = verb === 'run' ? (this.#options.runFlags ?? []) : []
-    return withOutput([verb, ...more, ...rest], results)
+  /** Adds `runFlags` and the `--output` flag. */
+  #withFlags([subcommand = '', ...rest]: readonly string[], resultsDir: string): readonly string[] {
+    const extraFlags = subcommand === 'run' ? (this.#options.runFlags ?? []) : []
+    return withOutput([subcommand, ...extraFlags, ...rest], resultsDir)
   }
 
   /** Runs a command, and interrupts it when the step's `until` resolves or fails. */
   async #runUntil(
     { until }: Step,
     network: ExampleNetwork,
-    run: (interrupt: AbortSignal) => Promise<CommandEnd>
-  ): Promise<CommandEnd> {
+    run: (interrupt: AbortSignal) => Promise<CommandOutcome>
+  ): Promise<CommandOutcome> {
     const { onEvent } = this.#options
     const interrupt = new AbortController()
     const ended = new AbortController()
     const say = (text: string): void => onEvent({ kind: 'fault', text })
     let failure: Error | undefined
-    const beside = until?.({ network, say, signal: ended.signal })
+    const untilTask = until?.({ network, say, signal: ended.signal })
       .catch((error: Error) => void (failure = error))
       .finally(() => interrupt.abort())
     const command = await run(interrupt.signal)
-    // After a command that ended by itself, its exit code and output say what was wrong.
+    // If the command exited by itself, ignore a failure of `until`: the exit code and output explain the problem.
     const isInterrupted = interrupt.signal.aborted
     ended.abort()
-    await beside
+    await untilTask
     if (isInterrupted && failure !== undefined) throw failure
     return command
   }
 
-  #stepRun(ended: CommandEnd, output: string, network: ExampleNetwork, sinceAt: number, lost: NodePlan[]): StepRun {
+  #buildStepRun(
+    ended: CommandOutcome,
+    output: string,
+    network: ExampleNetwork,
+    sinceAt: number,
+    lost: NodePlan[]
+  ): StepRun {
     const { code, stdout, stderr, ms } = ended
     const events = network.events(network.requester, sinceAt)
     const jobs = [...new Set(events.filter(({ event }) => event === 'job:submitted').flatMap(({ job }) => job ?? []))]
@@ -236,22 +242,25 @@ class ExampleRun {
   }
 
   #expect: Expect = (what, holds, detail = '') => {
-    this.#report.checks.push({ step: this.#step, what, holds })
+    this.#report.checks.push({ step: this.#currentStep, what, holds })
     this.#options.onEvent({ kind: 'check', text: what, holds, detail: holds ? '' : detail })
     if (!holds)
       throw new ExampleError(
         'ERR_EXAMPLE_FAILED',
-        `${this.#step}: not so: ${what}${detail === '' ? '' : ` (${detail})`}`
+        `${this.#currentStep}: not so: ${what}${detail === '' ? '' : ` (${detail})`}`
       )
   }
 
-  /** Leftovers count as a failure only if everything else was well, so that the first failure is reported. */
-  async #takeDown(network: ExampleNetwork): Promise<void> {
-    const left = await removeNetwork(network)
+  /**
+   * Removes the network. Leaked resources fail the run only if all other checks passed, so that the first failure is
+   * the one reported.
+   */
+  async #tearDown(network: ExampleNetwork): Promise<void> {
+    const leaked = await removeNetwork(network)
     rmSync(this.#options.dir, { recursive: true, force: true })
-    this.#step = 'end'
+    this.#currentStep = 'end'
     if (this.#report.checks.every(({ holds }) => holds))
-      this.#expect('nothing is left on this machine', left.length === 0, left.join('; '))
+      this.#expect('nothing is left on this machine', leaked.length === 0, leaked.join('; '))
   }
 }
 
@@ -264,7 +273,10 @@ export async function startNetwork(
   return await Testnet.up({ ...network, dir, requesters: 1, seed, isTemporary: !keep })
 }
 
-/** Removes a network. @returns what its jobs have left on this machine, which should be nothing */
+/**
+ * Removes a network.
+ * @returns the resources that its jobs leaked on this machine, which should be none
+ */
 export async function removeNetwork(network: ExampleNetwork): Promise<string[]> {
   const owners = network.providers.map((node) => ({
     owner: ownerName(network.peerOf(node)),
@@ -278,7 +290,7 @@ export async function removeNetwork(network: ExampleNetwork): Promise<string[]> 
   return (await Promise.all(filters.map(leftovers))).flat()
 }
 
-/** @throws ExampleError ERR_EXAMPLE_MEMORY if less memory is free */
+/** @throws ExampleError ERR_EXAMPLE_MEMORY if less than `neededMib` is free */
 function checkMemory(neededMib: number): void {
   const freeMib = Math.floor(process.availableMemory() / 2 ** 20)
   if (freeMib < neededMib)
@@ -295,12 +307,14 @@ function leasesOf(network: ExampleNetwork, node: NodePlan): Array<[job: string, 
     .flatMap(({ event, job, attempt }) => (event === 'hold:granted' ? [[String(job), Number(attempt)]] : []))
 }
 
-/** Adds `--output` to the arguments of `run` and `tune`, unless they have one. */
+/** Adds `--output` to the arguments of `run`, `finetune` and `tune`, unless they already have it. */
 export function withOutput(args: readonly string[], folder: string): readonly string[] {
-  const [verb = '', ...rest] = args
-  const own = args.slice(0, args.includes('--') ? args.indexOf('--') : undefined)
-  const says = own.some((arg) => arg === '-o' || arg === '--output' || arg.startsWith('--output='))
-  const isStart =
-    verb === 'run' || verb === 'finetune' || (verb === 'tune' && !['show', 'list'].includes(rest[0] ?? ''))
-  return isStart && !says ? [verb, '--output', folder, ...rest] : args
+  const [subcommand = '', ...rest] = args
+  const swarmArgs = args.slice(0, args.includes('--') ? args.indexOf('--') : undefined)
+  const hasOutputFlag = swarmArgs.some((arg) => arg === '-o' || arg === '--output' || arg.startsWith('--output='))
+  const startsJob =
+    subcommand === 'run' ||
+    subcommand === 'finetune' ||
+    (subcommand === 'tune' && !['show', 'list'].includes(rest[0] ?? ''))
+  return startsJob && !hasOutputFlag ? [subcommand, '--output', folder, ...rest] : args
 }

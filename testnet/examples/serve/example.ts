@@ -3,77 +3,85 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
-import { PROGRAMS } from '../../../node/app/engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../../node/app/engines/engine.ts'
 import { findPython } from '../../../node/lease/environment/python.ts'
-import { answer } from '../../../node/app/http/client.ts'
+import { responseJson } from '../../../node/app/http/client.ts'
 import type { ServiceView } from '../../../node/workloads/serving/setup.ts'
 import type { NodePlan } from '../../local/plan.ts'
-import type { Beside, Example } from '../runner/definition.ts'
+import type { UntilContext, Example } from '../runner/definition.ts'
 import type { ExampleNetwork } from '../runner/network.ts'
 import { buildEnvironment } from '../runner/environment.ts'
 import { fetchModel, HUB_ENV, pythonWithModels, startHubs } from './hub.ts'
-import { type ReplicaSpan, type Request, servicePicture } from './picture.ts'
+import { type ReplicaSpan, type Request, plotServiceTimeline } from './picture.ts'
 import { ReplicaState } from '../../../node/workloads/base/replicas/state.ts'
 
 /** The name in service.yaml. */
 const SERVICE = 'smollm2'
 const MODEL = 'HuggingFaceTB/SmolLM2-135M-Instruct'
-/** What the step `serve` asks for if the model comes from the hub. service.yaml has the same for the packaged one. */
-const NEEDS = ['--cpus', '1', '--memory', '950MB']
+/**
+ * The resources that the `serve` step requests if the model comes from Hugging Face. service.yaml requests the same for
+ * the packaged model.
+ */
+const RESOURCE_FLAGS = ['--cpus', '1', '--memory', '950MB']
 const REPLICAS = 3
-const LOOK_EVERY_MS = 250
-/** How many answers all replicas give after there are as many as before, until the conversations end. */
-const LAST_ANSWERS = 9
+const POLL_INTERVAL_MS = 250
+/** How many more responses to wait for after the lost replica has been replaced, before the conversations end. */
+const RESPONSES_AFTER_RECOVERY = 9
 
 const spans: ReplicaSpan[] = []
-/** The model as the hub has it. Undefined if it does not, or does not answer. */
-let fromHub: string | undefined
+/** The directory of the model downloaded from Hugging Face. Undefined if the download failed. */
+let hubModelDir: string | undefined
 let hubs: ChildProcess[] = []
 const logFile = ({ scratch }: ExampleNetwork): string => join(scratch, 'requests.jsonl')
 
-async function viewOf({ client }: ExampleNetwork): Promise<ServiceView> {
-  return (await answer(client.services[':service'].$get({ param: { service: SERVICE } }))) as ServiceView
+async function fetchServiceView({ client }: ExampleNetwork): Promise<ServiceView> {
+  return (await responseJson(client.services[':service'].$get({ param: { service: SERVICE } }))) as ServiceView
 }
 
-/** Follows the replicas until a new one has taken the place of the lost one, and some more answers have come. */
-async function followReplicas({ network, say, signal }: Beside): Promise<void> {
-  const open = new Map<string, ReplicaSpan>()
-  let first: string[] = []
-  let enough = Infinity
+/**
+ * Records replica states until the lost replica has been replaced and `RESPONSES_AFTER_RECOVERY` more responses have
+ * been served.
+ */
+async function followReplicas({ network, say, signal }: UntilContext): Promise<void> {
+  const currentSpans = new Map<string, ReplicaSpan>()
+  let initialProviders: string[] = []
+  let targetResponses = Infinity
   while (!signal.aborted) {
     const now = Date.now()
-    const { replicas } = await viewOf(network)
-    const seen = replicas.flatMap(({ providers: [provider], state }) =>
+    const { replicas } = await fetchServiceView(network)
+    const placedReplicas = replicas.flatMap(({ providers: [provider], state }) =>
       provider === undefined ? [] : [{ provider, state }]
     )
-    for (const { provider, state } of seen) {
-      const last = open.get(provider)
+    for (const { provider, state } of placedReplicas) {
+      const last = currentSpans.get(provider)
       if (last?.state === state) {
         last.toAt = now
         continue
       }
-      if (first.length > 0) say(`the replica on ${provider} is ${state}`)
+      if (initialProviders.length > 0) say(`the replica on ${provider} is ${state}`)
       const span = { provider, state, fromAt: now, toAt: now }
-      open.set(provider, span)
+      currentSpans.set(provider, span)
       spans.push(span)
     }
-    if (first.length === 0) first = seen.map(({ provider }) => provider)
-    const isReplaced = seen.some(({ provider, state }) => state === ReplicaState.ready && !first.includes(provider))
+    if (initialProviders.length === 0) initialProviders = placedReplicas.map(({ provider }) => provider)
+    const isReplaced = placedReplicas.some(
+      ({ provider, state }) => state === ReplicaState.ready && !initialProviders.includes(provider)
+    )
     const answered = replicas.reduce((sum, replica) => sum + replica.answered, 0)
-    if (isReplaced && enough === Infinity) enough = answered + LAST_ANSWERS
-    if (answered >= enough) return
-    await sleep(LOOK_EVERY_MS)
+    if (isReplaced && targetResponses === Infinity) targetResponses = answered + RESPONSES_AFTER_RECOVERY
+    if (answered >= targetResponses) return
+    await sleep(POLL_INTERVAL_MS)
   }
 }
 
-/** The provider of the replica with most requests under way. */
-async function busiest({ network }: { network: ExampleNetwork }): Promise<NodePlan> {
-  const { replicas } = await viewOf(network)
-  const [most] = replicas.toSorted((a, b) => b.outstanding - a.outstanding)
-  return network.testnet.node(most?.providers[0] ?? '')
+/** The provider of the replica with the most requests in flight. */
+async function busiestProvider({ network }: { network: ExampleNetwork }): Promise<NodePlan> {
+  const { replicas } = await fetchServiceView(network)
+  const [busiestReplica] = replicas.toSorted((a, b) => b.outstanding - a.outstanding)
+  return network.testnet.node(busiestReplica?.providers[0] ?? '')
 }
 
-/** A language model on three of four providers behind routers, one of which is killed while people talk with it. */
+/** Serves an LLM on three of four providers behind NAT, and kills one of them while users are chatting. */
 export const example: Example = {
   about:
     'A small LLM is served on three providers behind NAT; one is killed during a conversation, and a fourth replaces it',
@@ -85,8 +93,8 @@ export const example: Example = {
     say(`fetching ${MODEL} from huggingface.co`)
     try {
       await fetchModel(MODEL, model)
-      await buildEnvironment(join(PROGRAMS, 'llama-safetensors.txt'), say, signal, true)
-      fromHub = model
+      await buildEnvironment(join(ENGINE_SCRIPTS_DIR, 'llama-safetensors.txt'), say, signal, true)
+      hubModelDir = model
       return
     } catch {
       signal.throwIfAborted()
@@ -106,9 +114,9 @@ export const example: Example = {
     {
       name: 'serve',
       args: async ({ testnet }) => {
-        if (fromHub === undefined) return ['serve', 'service.yaml']
-        hubs = await startHubs(testnet.nodes, MODEL, fromHub)
-        return ['serve', `hf:${MODEL}`, '--name', SERVICE, '--replicas', String(REPLICAS), ...NEEDS]
+        if (hubModelDir === undefined) return ['serve', 'service.yaml']
+        hubs = await startHubs(testnet.nodes, MODEL, hubModelDir)
+        return ['serve', `hf:${MODEL}`, '--name', SERVICE, '--replicas', String(REPLICAS), ...RESOURCE_FLAGS]
       }
     },
     {
@@ -116,10 +124,10 @@ export const example: Example = {
       program: 'python',
       args: ['chat.py'],
       env: async (network) => {
-        const { address, key } = await answer(network.client.services.$get())
+        const { address, key } = await responseJson(network.client.services.$get())
         return { OPENAI_BASE_URL: address, OPENAI_API_KEY: key, CHAT_LOG: logFile(network) }
       },
-      faults: [{ when: { line: /Why do people/ }, do: 'kill', node: busiest }],
+      faults: [{ when: { line: /Why do people/ }, do: 'kill', node: busiestProvider }],
       until: followReplicas,
       check: ({ network, output, lost: [lost] }, expect) => {
         const requests = readFileSync(logFile(network), 'utf8')
@@ -130,20 +138,20 @@ export const example: Example = {
         expect('only responses that were already streaming were interrupted', refused.length === 0, refused[0]?.error)
         const providers = new Set(spans.map(({ provider }) => provider))
         expect('another provider replaced the lost one', providers.size === REPLICAS + 1, [...providers].join(', '))
-        const wasReady = spans.findLast(
+        const lastReadySpan = spans.findLast(
           ({ provider, state }) => provider === lost?.name && state === ReplicaState.ready
         )
-        const lostAt = wasReady?.toAt ?? 0
+        const lostAt = lastReadySpan?.toAt ?? 0
         const file = `${output}.svg`
-        writeFileSync(file, servicePicture({ replicas: spans, requests, lost: lost?.name ?? '', lostAt }))
+        writeFileSync(file, plotServiceTimeline({ replicas: spans, requests, lost: lost?.name ?? '', lostAt }))
       }
     },
     {
       name: 'compare',
       program: 'python',
-      args: ({ folder }) => ['compare.py', fromHub ?? join(folder, 'model')],
+      args: ({ folder }) => ['compare.py', hubModelDir ?? join(folder, 'model')],
       env: async ({ client }) => {
-        const { address, key } = await answer(client.services.$get())
+        const { address, key } = await responseJson(client.services.$get())
         return { ...(await pythonWithModels()).env, OPENAI_BASE_URL: address, OPENAI_API_KEY: key }
       }
     },

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { PROGRAMS } from '../../../node/app/engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../../node/app/engines/engine.ts'
 import { whyAway } from '../../../node/files/models/_public-hub.ts'
 import type { ServiceView } from '../../../node/workloads/serving/setup.ts'
 import { TIMEOUT_MS } from '../../local/_running.ts'
@@ -34,7 +34,7 @@ test.before(async () => {
   if (NEEDS.includes(':') || away !== '') return
   folder = mkdtempSync(join(tmpdir(), 'swarm-hub-model-test-'))
   // The nodes reach neither a hub nor an index, and find all of it ready.
-  await buildEnvironment(join(PROGRAMS, 'llama-safetensors.txt'), undefined, undefined, true)
+  await buildEnvironment(join(ENGINE_SCRIPTS_DIR, 'llama-safetensors.txt'), undefined, undefined, true)
   const model = join(folder, 'model')
   await fetchModel(MODEL, model)
   stage = await Stage.up({ providers: 2, requesters: 1, seed: 71, env: () => HUB_ENV })

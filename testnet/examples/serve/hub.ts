@@ -1,6 +1,6 @@
 /**
- * A model of Hugging Face for nodes that cannot reach it. This machine fetches it before their network starts, and each node
- * gets it from an address of its own.
+ * Mirrors a Hugging Face model for nodes without internet access. This machine downloads it before their network
+ * starts, and each node gets it from its own local mirror.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,20 +13,20 @@ import { inNamespace } from '../../local/process.ts'
 import { buildEnvironment } from '../runner/environment.ts'
 
 const PORT = 8097
-/** Setting of the nodes, by which they find it. */
+/** The environment that points a node at its mirror. */
 export const HUB_ENV = { SWARM_MODEL_HUB: `http://127.0.0.1:${PORT}` }
 
-const inFolder = (name: string): string => join(import.meta.dirname, name)
+const siblingPath = (name: string): string => join(import.meta.dirname, name)
 
-/** A Python of this machine, and the variables with which it finds its packages. */
+/** A local Python executable, and the environment variables that it needs to find its packages. */
 export interface Python {
   executable: string
   env: Record<string, string>
 }
 
-/** A Python with transformers and the hub's own client. */
+/** A Python with transformers and the Hugging Face client. */
 export async function pythonWithModels(say?: (line: string) => void, signal?: AbortSignal): Promise<Python> {
-  return await pythonWith(inFolder('requirements-compare.txt'), say, signal)
+  return await pythonWith(siblingPath('requirements-compare.txt'), say, signal)
 }
 
 /** A Python with the packages of a requirements file. */
@@ -38,28 +38,33 @@ export async function pythonWith(
   const packages = await buildEnvironment(requirements, say, signal, true)
   const environment = await findEnvironment()
   if (environment === undefined) throw new Error('Ray is not installed: run `npm run setup`')
-  // What Ray's own environment has is not installed again.
-  const sites = [packages || [], environment.path]
+  // Add Ray's own environment too, since the packages that it has are not installed a second time.
+  const sitePackages = [packages || [], environment.path]
     .flat()
     .flatMap((path) => globSync(join(path, 'lib', 'python*', 'site-packages')))
   return {
     executable: environment.python,
-    env: { PYTHONPATH: sites.join(delimiter), TQDM_DISABLE: '1' }
+    env: { PYTHONPATH: sitePackages.join(delimiter), TQDM_DISABLE: '1' }
   }
 }
 
-/** Puts the files of a model into a folder. @throws Error if the hub does not have it, or does not answer */
+/**
+ * Downloads a model's files into a folder.
+ * @throws Error if Hugging Face does not have the model or does not respond
+ */
 export async function fetchModel(model: string, folder: string): Promise<void> {
   const { executable, env } = await pythonWithModels()
-  await promisify(execFile)(executable, [inFolder('from_hub.py'), model, folder], { env: { ...process.env, ...env } })
+  await promisify(execFile)(executable, [siblingPath('from_hub.py'), model, folder], {
+    env: { ...process.env, ...env }
+  })
 }
 
-/** Starts a hub with this model for each node. They end with this process, or when they are killed. */
+/** Starts a mirror of this model for each node. The mirrors run until they are killed or this process exits. */
 export async function startHubs(nodes: readonly NodePlan[], model: string, folder: string): Promise<ChildProcess[]> {
   const { executable } = await pythonWithModels()
   return await Promise.all(
     nodes.map(async ({ namespace }) => {
-      const command = [executable, inFolder('mirror.py'), String(PORT), model, folder]
+      const command = [executable, siblingPath('mirror.py'), String(PORT), model, folder]
       const [file = '', ...args] = inNamespace(namespace, command)
       const hub = spawn(file, args, { stdio: ['pipe', 'pipe', 'inherit'] })
       await once(hub.stdout, 'data')

@@ -1,9 +1,9 @@
 import test from 'ava'
-import { servicePicture } from './picture.ts'
+import { plotServiceTimeline } from './picture.ts'
 
 test('the picture has each replica and request, and counts answers that broke off', (t) => {
   const ready = { state: 'ready', fromAt: 0 } as const
-  const picture = servicePicture({
+  const picture = plotServiceTimeline({
     replicas: [
       { provider: 'amber-otter', ...ready, toAt: 4000 },
       { provider: 'birch-lynx', ...ready, toAt: 9000 }

@@ -1,20 +1,22 @@
-/** Draws what happened to a service: its replicas, the requests of its visitors, and how long they waited. */
+/** Plots a service's timeline: replica states, client requests and time to first token. */
 import { linear, timeline } from '../../report/scale.ts'
 import { drawing, element, label, tooltip } from '../../report/svg.ts'
 import { LIGHT_THEME } from '../../report/theme.ts'
 import type { ReplicaState } from '../../../node/workloads/base/replicas/state.ts'
 
-/** A line of the file that `chat.py` writes. Times are in seconds since 1970. */
+/** One line of the log that `chat.py` writes. Times are Unix seconds. */
 export interface Request {
+  /** The index of the simulated chat user. */
   visitor: number
   askedAt: number
+  /** When the first token arrived. */
   firstWordAt?: number
   endedAt: number
-  /** Empty if the whole answer came. */
+  /** Empty if the response completed. */
   error: string
 }
 
-/** How long a replica was in a state. Times are in ms since 1970. */
+/** An interval that a replica spent in one state. Times are Unix milliseconds. */
 export interface ReplicaSpan {
   provider: string
   state: ReplicaState
@@ -22,20 +24,21 @@ export interface ReplicaSpan {
   toAt: number
 }
 
-export interface ServiceStory {
+export interface ServiceTimeline {
   replicas: readonly ReplicaSpan[]
   requests: readonly Request[]
+  /** The name of the provider that was killed. */
   lost: string
-  /** When its replica was last ready, in ms since 1970. */
+  /** When the killed provider's replica was last ready, in Unix milliseconds. */
   lostAt: number
 }
 
 const WIDTH = 960
 const LEFT = 150
 const RIGHT = WIDTH - 24
-const LANE = 26
-const BAR = 16
-const WAITS_HEIGHT = 110
+const LANE_HEIGHT = 26
+const BAR_HEIGHT = 16
+const TTFT_HEIGHT = 110
 
 const COLOURS = {
   placing: LIGHT_THEME['grid'],
@@ -48,38 +51,45 @@ const COLOURS = {
   lost: LIGHT_THEME['bad']
 } as const
 
-/** A complete SVG document. */
-export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStory): string {
+/** Returns a complete SVG document. */
+export function plotServiceTimeline({ replicas, requests, lost, lostAt }: ServiceTimeline): string {
   const startAt = Math.min(...replicas.map(({ fromAt }) => fromAt))
   const endAt = Math.max(...replicas.map(({ toAt }) => toAt), ...requests.map(({ endedAt }) => endedAt * 1000))
   const x = timeline(0, endAt - startAt, LEFT, RIGHT)
-  const at = (time: number): number => x.at(time - startAt)
+  const xOf = (time: number): number => x.at(time - startAt)
   const bar = (top: number, from: number, to: number, colour: string | undefined, text: string): string => {
-    const shape = { x: at(from), y: top, width: Math.max(1, at(to) - at(from)), height: BAR, rx: 2, fill: colour }
+    const shape = {
+      x: xOf(from),
+      y: top,
+      width: Math.max(1, xOf(to) - xOf(from)),
+      height: BAR_HEIGHT,
+      rx: 2,
+      fill: colour
+    }
     return element('rect', shape, tooltip(text))
   }
 
   const providers = [...new Set(replicas.map(({ provider }) => provider))]
   const visitors = [...new Set(requests.map(({ visitor }) => visitor))].sort((a, b) => a - b)
   const replicasTop = 104
-  const requestsTop = replicasTop + providers.length * LANE + 46
-  const waitsTop = requestsTop + visitors.length * LANE + 46
-  const bottom = waitsTop + WAITS_HEIGHT
+  const requestsTop = replicasTop + providers.length * LANE_HEIGHT + 46
+  const ttftTop = requestsTop + visitors.length * LANE_HEIGHT + 46
+  const bottom = ttftTop + TTFT_HEIGHT
 
-  const lanes = replicas.map(({ provider, state, fromAt, toAt }) =>
+  const replicaBars = replicas.map(({ provider, state, fromAt, toAt }) =>
     bar(
-      replicasTop + providers.indexOf(provider) * LANE,
+      replicasTop + providers.indexOf(provider) * LANE_HEIGHT,
       fromAt,
       toAt,
       COLOURS[state],
       `${provider}: ${state} for ${seconds(toAt - fromAt)}`
     )
   )
-  const asked = requests.flatMap(({ visitor, askedAt, firstWordAt = Infinity, endedAt, error }) => {
+  const requestBars = requests.flatMap(({ visitor, askedAt, firstWordAt = Infinity, endedAt, error }) => {
     const from = askedAt * 1000
     const first = Math.min(firstWordAt, endedAt) * 1000
     const to = endedAt * 1000
-    const top = requestsTop + visitors.indexOf(visitor) * LANE
+    const top = requestsTop + visitors.indexOf(visitor) * LANE_HEIGHT
     const colour = error === '' ? COLOURS.writing : COLOURS.lost
     return [
       bar(top, from, first, COLOURS.waiting, `first token after ${seconds(first - from)}`),
@@ -87,28 +97,28 @@ export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStor
     ]
   })
 
-  const waits = requests.flatMap(({ askedAt, firstWordAt }) =>
+  const ttfts = requests.flatMap(({ askedAt, firstWordAt }) =>
     firstWordAt === undefined ? [] : [{ askedAt: askedAt * 1000, ms: (firstWordAt - askedAt) * 1000 }]
   )
-  const y = linear(0, Math.max(1, ...waits.map(({ ms }) => ms / 1000)), bottom, waitsTop + 6)
-  const spots = waits.map(({ askedAt, ms }) =>
-    element('circle', { cx: at(askedAt), cy: y.at(ms / 1000), r: 4, fill: COLOURS.writing }, tooltip(seconds(ms)))
+  const y = linear(0, Math.max(1, ...ttfts.map(({ ms }) => ms / 1000)), bottom, ttftTop + 6)
+  const ttftPoints = ttfts.map(({ askedAt, ms }) =>
+    element('circle', { cx: xOf(askedAt), cy: y.at(ms / 1000), r: 4, fill: COLOURS.writing }, tooltip(seconds(ms)))
   )
-  const rows = y.ticks.flatMap((tick) => [
+  const gridLines = y.ticks.flatMap((tick) => [
     element('line', { class: 'grid', x1: LEFT, x2: RIGHT, y1: y.at(tick), y2: y.at(tick) }),
     label(LEFT - 8, y.at(tick) + 4, `${tick} s`, { class: 'tick', 'text-anchor': 'end' })
   ])
-  const times = x.ticks.map((tick) =>
+  const timeLabels = x.ticks.map((tick) =>
     label(x.at(tick), bottom + 20, `${tick / 1000} s`, { class: 'tick', 'text-anchor': 'middle' })
   )
   const names = [
-    ...providers.map((name, lane) => [name, replicasTop + lane * LANE] as const),
-    ...visitors.map((visitor, lane) => [`visitor ${visitor + 1}`, requestsTop + lane * LANE] as const)
+    ...providers.map((name, lane) => [name, replicasTop + lane * LANE_HEIGHT] as const),
+    ...visitors.map((visitor, lane) => [`visitor ${visitor + 1}`, requestsTop + lane * LANE_HEIGHT] as const)
   ].map(([name, top]) => label(LEFT - 8, top + 13, name, { class: 'name', 'text-anchor': 'end' }))
   const heading = { 'font-weight': 600, 'font-size': 13 }
 
-  const whole = requests.filter(({ error }) => error === '').length
-  const median = waits.map(({ ms }) => ms).toSorted((a, b) => a - b)[Math.floor(waits.length / 2)] ?? 0
+  const completedCount = requests.filter(({ error }) => error === '').length
+  const median = ttfts.map(({ ms }) => ms).toSorted((a, b) => a - b)[Math.floor(ttfts.length / 2)] ?? 0
   return drawing(
     'a service that loses a provider',
     WIDTH,
@@ -117,7 +127,7 @@ export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStor
     label(
       24,
       54,
-      `${whole} responses, ${requests.length - whole} interrupted; first token after ${seconds(median)} (median)`,
+      `${completedCount} responses, ${requests.length - completedCount} interrupted; first token after ${seconds(median)} (median)`,
       {
         class: 'name'
       }
@@ -126,17 +136,17 @@ export function servicePicture({ replicas, requests, lost, lostAt }: ServiceStor
     legend(replicasTop - 12, ['loading', 'ready', 'silent']),
     label(24, requestsTop - 12, 'Requests', heading),
     legend(requestsTop - 12, ['waiting', 'writing', 'lost']),
-    label(24, waitsTop - 12, 'Time to first token', heading),
-    ...rows,
+    label(24, ttftTop - 12, 'Time to first token', heading),
+    ...gridLines,
     ...names,
-    ...lanes,
-    ...asked,
-    ...spots,
-    ...times,
-    label(at(lostAt) + 5, waitsTop - 12, 'killed', { class: 'name', fill: COLOURS.lost }),
+    ...replicaBars,
+    ...requestBars,
+    ...ttftPoints,
+    ...timeLabels,
+    label(xOf(lostAt) + 5, ttftTop - 12, 'killed', { class: 'name', fill: COLOURS.lost }),
     element('line', {
-      x1: at(lostAt),
-      x2: at(lostAt),
+      x1: xOf(lostAt),
+      x2: xOf(lostAt),
       y1: replicasTop - 6,
       y2: bottom,
       stroke: COLOURS.lost,

@@ -10,7 +10,7 @@ interface Stage {
 }
 
 /**
- * Memory of each provider. It is too little for all parameters and AdamW's moments, and enough for half of them and
+ * Each provider's memory limit. It is too small for all parameters plus AdamW's moments, but fits half of them plus
  * Ray.
  */
 const CAP_MIB = 2800

@@ -15,7 +15,7 @@ export interface RankReport {
 export const FOLDER = import.meta.dirname
 export const HOME_LINKS: HomeOptions = { nat: 'easy', meetingPoints: 1, rateMbits: 40, delayMs: () => 20 }
 
-/** Makes the base model on this machine, unless it exists. */
+/** Pretrains the base model on this machine, unless it already exists. */
 export async function pretrain(say: (line: string) => void, signal = new AbortController().signal): Promise<void> {
   if (existsSync(join(FOLDER, 'base/weights.pt'))) return
   const { executable, env } = await pythonWith(join(FOLDER, 'requirements.txt'), say, signal)
@@ -24,15 +24,15 @@ export async function pretrain(say: (line: string) => void, signal = new AbortCo
     say(line)
 }
 
-export function fineTuning(steps: number): string[] {
+export function fineTuningArgs(steps: number): string[] {
   return ['--data', 'base=./base', '--', 'torchrun', 'train.py', '--steps', `${steps}`]
 }
 
-/** @param program its own flags of `swarm run`, then `--` and its command */
+/** @param program the program's extra `swarm run` flags, then `--` and its command */
 export function trainingArgs(nodes: number, mode: string, program: readonly string[]): string[] {
-  const sync = mode === 'ddp' ? ['--per-node', '--ray', 'none'] : ['--sync', mode]
-  const needs = ['--nodes', `${nodes}`, '--memory', '1500MB', '--requirements', 'requirements.txt']
-  return ['run', ...needs, ...sync, ...program]
+  const syncFlags = mode === 'ddp' ? ['--per-node', '--ray', 'none'] : ['--sync', mode]
+  const resourceFlags = ['--nodes', `${nodes}`, '--memory', '1500MB', '--requirements', 'requirements.txt']
+  return ['run', ...resourceFlags, ...syncFlags, ...program]
 }
 
 const table: string[] = []
@@ -40,7 +40,7 @@ const table: string[] = []
 function step(name: string, nodes: number, mode: string): Step {
   return {
     name,
-    args: trainingArgs(nodes, mode, fineTuning(80)),
+    args: trainingArgs(nodes, mode, fineTuningArgs(80)),
     check: ({ json, stdout, stderr }, expect) => {
       const { curve, weights, sentBytes } = json('rank0.json') as RankReport
       const [seconds = NaN, loss = NaN] = curve.at(-1) ?? []

@@ -6,9 +6,9 @@ import type { Example, Expect, StepRun } from '../runner/definition.ts'
 import type { ExampleNetwork } from '../runner/network.ts'
 import { pythonWith } from '../serve/hub.ts'
 
-/** A random model needs higher learning rates than a real one. */
-const DPO = ['--learning-rate', '2e-3']
-const GRPO = ['--learning-rate', '2e-2', '--steps', '50']
+/** A randomly initialized model needs higher learning rates than a pretrained one. */
+const DPO_FLAGS = ['--learning-rate', '2e-3']
+const GRPO_FLAGS = ['--learning-rate', '2e-2', '--steps', '50']
 
 /** Runs a script on this machine, in the scratch folder. */
 async function runLocally({ folder, scratch }: ExampleNetwork, script: string, ...args: string[]): Promise<void> {
@@ -35,14 +35,14 @@ function curve({ json }: StepRun, metric: string): number[] {
   return state.log_history.flatMap((entry) => entry[metric] ?? [])
 }
 
-/** All numbers of an adapter with 32-bit weights. */
+/** Reads all weights of a float32 adapter into one array. */
 function weightsOf(adapter: string): Float32Array {
   const file = readFileSync(join(adapter, 'adapter_model.safetensors'))
   return new Float32Array(Uint8Array.from(file.subarray(8 + Number(file.readBigUInt64LE()))).buffer)
 }
 
-/** @returns the folder of the adapter that `swarm serve --adapter` finds in the results */
-function servedAdapter({ output }: StepRun, expect: Expect): string {
+/** Checks that `swarm serve --adapter` accepts the results, and returns the adapter's folder. */
+function checkAdapter({ output }: StepRun, expect: Expect): string {
   const { dir, rank } = readAdapter(output)
   expect('`swarm serve --adapter` accepts the result', rank === 16, `rank ${rank}`)
   return dir
@@ -55,7 +55,7 @@ export const example: Example = {
   steps: [
     {
       name: 'dpo',
-      args: async (network) => await runArgs(network, ['--nodes', '2', '--per-node'], 'dpo.py', DPO),
+      args: async (network) => await runArgs(network, ['--nodes', '2', '--per-node'], 'dpo.py', DPO_FLAGS),
       check: async (run, expect) => {
         const margins = curve(run, 'rewards/margins')
         const grows = (margins.at(-1) ?? 0) > (margins[0] ?? Infinity) + 1
@@ -63,23 +63,24 @@ export const example: Example = {
 
         const { folder, scratch } = run.network
         copyFileSync(join(folder, 'preferences.jsonl'), join(scratch, 'preferences.jsonl'))
-        await runLocally(run.network, 'dpo.py', 'model', ...DPO, '--batch-size', '4')
+        await runLocally(run.network, 'dpo.py', 'model', ...DPO_FLAGS, '--batch-size', '4')
         const local = weightsOf(join(scratch, 'adapter'))
-        const remote = weightsOf(servedAdapter(run, expect))
-        // About 1e-6. A rank that trains alone ends at 0.7.
+        const remote = weightsOf(checkAdapter(run, expect))
+        // The distance is about 1e-6 if the ranks synchronize, and 0.7 if a rank trains alone.
         const distance = Math.hypot(...local.map((weight, at) => weight - (remote[at] ?? NaN)))
         expect('the adapter equals that of one local process with both batches', distance < 0.01, String(distance))
       }
     },
     {
       name: 'grpo',
-      args: async (network) => await runArgs(network, [], 'grpo.py', GRPO),
+      args: async (network) => await runArgs(network, [], 'grpo.py', GRPO_FLAGS),
       check: (run, expect) => {
         const rewards = curve(run, 'reward')
-        // Other CPUs can sample other answers. Over six seeds, it rose by more than 4.
+        // The threshold is loose because other CPUs can sample different completions. With each of six seeds, the
+        // reward rose by more than 4.
         const rises = Math.max(...rewards.slice(-3)) > (rewards[0] ?? Infinity) + 2
         expect('the reward rises', rises, rewards.join(' '))
-        servedAdapter(run, expect)
+        checkAdapter(run, expect)
       }
     }
   ]

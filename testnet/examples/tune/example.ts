@@ -24,10 +24,11 @@ export const example: Example = {
     },
     {
       name: 'study',
-      // The nodes have no internet, so the searcher's packages are installed before.
+      // The nodes have no internet access, so install Optuna first.
       before: async () => void (await ensureOptuna({ onProgress: () => {} })),
       args: ['tune', 'study.yaml', '--json'],
-      // Kills the provider of a trial that has a checkpoint. Between the rungs at steps 9 and 27 it is not about to end.
+      // Kill the provider of a trial that has a checkpoint. Between the ASHA rungs at steps 9 and 27, the trial will
+      // not be stopped early.
       faults: [
         {
           when: { event: 'job:progress', fits: ({ step }) => Number(step) >= 10 },
@@ -38,30 +39,30 @@ export const example: Example = {
       check: ({ stdout, output, lost }, expect) => {
         const study = JSON.parse(stdout) as StudyView
         const { trials, best, asha } = study
-        const of = (phase: string): number => trials.filter((trial) => trial.phase === phase).length
+        const countInPhase = (phase: string): number => trials.filter((trial) => trial.phase === phase).length
         expect(
           'all trials finished',
-          trials.length === 30 && of('completed') + of('stopped') === 30,
-          `${of('completed')} completed, ${of('stopped')} stopped, ${of('failed')} failed`
+          trials.length === 30 && countInPhase('completed') + countInPhase('stopped') === 30,
+          `${countInPhase('completed')} completed, ${countInPhase('stopped')} stopped, ${countInPhase('failed')} failed`
         )
-        const won = trials.find(({ number }) => number === best)
+        const bestTrial = trials.find(({ number }) => number === best)
         expect(
           'the best one learned: half the loss of a guess (ln 2), or less',
-          (won?.value ?? 9) < Math.LN2 / 2 && won?.step === asha?.max,
-          `trial ${best}: ${won?.value}`
+          (bestTrial?.value ?? 9) < Math.LN2 / 2 && bestTrial?.step === asha?.max,
+          `trial ${best}: ${bestTrial?.value}`
         )
         const share = study.steps / (30 * (asha?.max ?? 1))
         expect('early stopping saved most of the work', share <= 0.6, `${Math.round(share * 100)} % of the steps`)
-        const moved = trials.filter(({ losses }) => losses > 0)
+        const resumedTrials = trials.filter(({ losses }) => losses > 0)
         expect(
           'a provider died, and its trials resumed on other providers',
-          lost.length === 1 && moved.length > 0,
-          moved.map(({ number, providers }) => `${number}: ${providers.join(' → ')}`).join('; ')
+          lost.length === 1 && resumedTrials.length > 0,
+          resumedTrials.map(({ number, providers }) => `${number}: ${providers.join(' → ')}`).join('; ')
         )
         expect(
           'it cost each of them at most one rung',
-          moved.every(({ redone }) => redone <= 18),
-          moved.map(({ redone }) => `${redone} steps`).join(', ')
+          resumedTrials.every(({ redone }) => redone <= 18),
+          resumedTrials.map(({ redone }) => `${redone} steps`).join(', ')
         )
         for (const name of ['study.svg', 'study.md', 'trials.csv', 'best.json'])
           expect(`${name} is there`, existsSync(join(output, name)))

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import OpenAI from 'openai'
-import { PROGRAMS } from '../../../node/app/engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../../node/app/engines/engine.ts'
 import { testHub } from '../../../node/files/models/_hub.ts'
 import { whyAway } from '../../../node/files/models/_public-hub.ts'
 import {
@@ -34,7 +34,7 @@ interface Engine {
 }
 
 function requirementsIn(file: string): string {
-  return takeIndexes(readFileSync(join(PROGRAMS, file), 'utf8')).text
+  return takeIndexes(readFileSync(join(ENGINE_SCRIPTS_DIR, file), 'utf8')).text
 }
 
 async function expectAnswer(t: ExecutionContext, site: Site, engine: Engine): Promise<void> {

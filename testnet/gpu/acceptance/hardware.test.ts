@@ -2,12 +2,12 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { type StandIn, standIn } from '../../../node/machine/gpu/_smi.ts'
-import type { Places } from '../../../node/machine/gpu/detect.ts'
+import type { GpuDetectionOptions } from '../../../node/machine/gpu/detect.ts'
 import { gpusToTest } from './hardware.ts'
 
 const GPU = { index: '0', uuid: 'GPU-aa11', name: 'NVIDIA L4', 'memory.total': '23034', driver_version: '580.95.05' }
 
-function machine(t: ExecutionContext, smi?: StandIn, driverFiles: Record<string, string> = {}): Places {
+function machine(t: ExecutionContext, smi?: StandIn, driverFiles: Record<string, string> = {}): GpuDetectionOptions {
   const places = standIn(t, { ...smi, driverFiles })
   if (smi === undefined) rmSync(join(places.path, 'nvidia-smi'))
   return { ...places, platform: 'linux', deviceFolder: join(places.path, 'dev'), pciFolder: join(places.path, 'pci') }

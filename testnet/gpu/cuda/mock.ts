@@ -1,4 +1,4 @@
-/** Builds the CUDA mock, and puts it under a local program or a job. See ../README.md. */
+/** Builds the CUDA mock, and injects it into a local program or a job. See ../README.md. */
 import { execFile, spawnSync } from 'node:child_process'
 import { copyFileSync, globSync } from 'node:fs'
 import { homedir } from 'node:os'
@@ -17,9 +17,9 @@ export interface MockCuda {
   python: string
   /** The directories of torch and the other requirements, without the mock. */
   packages: string[]
-  /** Every Python with this directory on its PYTHONPATH has the mock. */
+  /** Put this directory on PYTHONPATH to enable the mock. */
   site: string
-  /** Every Python that has installed this wheel has the mock. */
+  /** Install this wheel to enable the mock. */
   wheel: string
   requirements: string
 }
@@ -50,14 +50,15 @@ export async function buildMockCuda(requirements = REQUIREMENTS): Promise<MockCu
   return { python, packages, requirements, ...(JSON.parse(stdout) as Pick<MockCuda, 'site' | 'wheel'>) }
 }
 
-/** The variables with which `mock.python` and its child processes have torch and this many GPUs. */
+/** The environment variables that give `mock.python` and its child processes torch and this many mock GPUs. */
 export function mockVariables({ site, packages }: MockCuda, gpus = 1): Record<string, string> {
   return { PYTHONPATH: [site, ...packages].join(':'), MOCK_CUDA_DEVICES: `${gpus}` }
 }
 
 /**
- * Copies the wheel into a job's working directory, and returns the flags of `swarm run` that give each provider torch
- * and this many GPUs. `--with` would resolve the requirements again, and a testnet reaches no package index.
+ * Copies the wheel into a job's working directory, and returns the `swarm run` flags that give each provider torch and
+ * this many mock GPUs. It avoids `--with`, which would resolve the requirements again, because a testnet cannot reach a
+ * package index.
  */
 export function addMockToJob({ wheel, requirements }: MockCuda, workingDir: string, gpus = 1): string[] {
   copyFileSync(wheel, join(workingDir, basename(wheel)))

@@ -4,7 +4,7 @@
  */
 import type { ReceivedBid } from '../../../protocol/market/bid.ts'
 
-/** The score of a bid. The lowest wins, and bids with the same score are ranked as by default. */
+/** Scores a bid. The lowest score wins, and ties fall back to the default ranking. */
 export function ranking({ bid }: ReceivedBid): number {
   return bid.priceMicroPerGpuHour
 }

@@ -1,5 +1,5 @@
 /**
- * An observer that sees every message: how long each takes to reach a node for the first time ever. In a scenario:
+ * An observer module that measures how long each gossip message takes to first reach each node. Usage in a scenario:
  * `modules: { observer: modules/first-copies.ts }`
  *
  * Unlike `gossip_latency`, this also counts nodes that were offline when the message was published.
@@ -21,9 +21,9 @@ const METRICS: Record<string, Metric> = {
     what: 'Part of all nodes that got a message within 60 s.'
   }
 }
-const MESSAGE_MS = 60_000
+const DELIVERY_WINDOW_MS = 60_000
 
-/** Makes the observer of one run. */
+/** Creates the observer for one run. */
 export function observer(): Observer {
   const messages = new Map<string, { atMs: number; nodes: Set<number>; isCounted: boolean }>()
   return {
@@ -31,15 +31,15 @@ export function observer(): Observer {
     everyMs: 10_000,
     onMessage(view, { node, publisher, publishedAtMs }) {
       const key = `${publisher} ${publishedAtMs}`
-      const known = messages.get(key) ?? { atMs: publishedAtMs, nodes: new Set([publisher]), isCounted: false }
-      messages.set(key, known)
-      if (known.isCounted || known.nodes.has(node)) return
-      known.nodes.add(node)
+      const tracked = messages.get(key) ?? { atMs: publishedAtMs, nodes: new Set([publisher]), isCounted: false }
+      messages.set(key, tracked)
+      if (tracked.isCounted || tracked.nodes.has(node)) return
+      tracked.nodes.add(node)
       view.sample('own_first_copy', view.nowMs - publishedAtMs)
     },
     observe(view) {
       for (const message of messages.values()) {
-        if (message.isCounted || view.nowMs - message.atMs < MESSAGE_MS) continue
+        if (message.isCounted || view.nowMs - message.atMs < DELIVERY_WINDOW_MS) continue
         view.sample('own_reached', message.nodes.size / view.nodes)
         message.isCounted = true
       }

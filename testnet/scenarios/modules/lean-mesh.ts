@@ -1,12 +1,12 @@
 /**
- * Rules for the meshes of GossipSub. In a scenario: `modules: { mesh: modules/lean-mesh.ts }`
+ * A GossipSub mesh maintenance policy. Usage in a scenario: `modules: { mesh: modules/lean-mesh.ts }`
  *
- * These are the rules in the simulator of "Lean Gossip" (github.com/ankitku/lean-gossip): a mesh with fewer than D peers takes
- * random ones until it has D, and one with more than D + 2 gives up two random ones.
+ * These are the rules of the "Lean Gossip" simulator (github.com/ankitku/lean-gossip): a mesh with fewer than D peers
+ * grafts random peers until it has D, and one with more than D + 2 prunes two at random.
  */
 import type { MeshRules } from '../../sim/scenario/modules.ts'
 
-/** Makes the rules of one run. */
+/** Creates the rules for one run. */
 export function mesh(): MeshRules {
   return {
     heartbeat: ({ d, mesh: peers, others, shuffled }) => ({

@@ -1,6 +1,6 @@
 /**
- * A churn module: nodes of the class `office` are online from about nine to five, five days a week, and all others
- * always. In a scenario: `modules: { churn: modules/office-hours.ts }`
+ * A churn module: nodes of the class `office` are online from about nine to five, five days a week. All other nodes are
+ * always online. Usage in a scenario: `modules: { churn: modules/office-hours.ts }`
  */
 import type { ChurnPlace, Session } from '../../sim/scenario/modules.ts'
 

@@ -1,6 +1,6 @@
 /**
- * A latency module: one node in ten is behind a satellite, which delays all that it sends or receives by 250 ms.
- * In a scenario: `modules: { latency: modules/satellite.ts }`
+ * A latency module: one node in ten has a satellite link, which adds 250 ms to everything that it sends or receives.
+ * Usage in a scenario: `modules: { latency: modules/satellite.ts }`
  */
 import type { LatencyNetwork } from '../../sim/scenario/modules.ts'
 
@@ -9,7 +9,9 @@ const SATELLITE_MS = 250
 
 /** Called once for a run. The function that it returns is called for every message. */
 export function latency({ nodes, stream }: LatencyNetwork): (from: number, to: number) => number {
-  const own = Float64Array.from({ length: nodes }, (_, node) => (stream(node).uniform() < 0.1 ? SATELLITE_MS : 0))
+  const extraDelayMs = Float64Array.from({ length: nodes }, (_, node) =>
+    stream(node).uniform() < 0.1 ? SATELLITE_MS : 0
+  )
   const jitter = stream()
-  return (from, to) => GROUND_MS + (own[from] as number) + (own[to] as number) + 5 * jitter.uniform()
+  return (from, to) => GROUND_MS + (extraDelayMs[from] as number) + (extraDelayMs[to] as number) + 5 * jitter.uniform()
 }

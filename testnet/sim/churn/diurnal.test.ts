@@ -1,6 +1,6 @@
 import test from 'ava'
 import { exponential } from '../math/distribution.ts'
-import { underWave, Wave } from './diurnal.ts'
+import { correctForWave, Wave } from './diurnal.ts'
 import { type ChurnClass, DAY_MS, HOUR_MS, plainModel } from './model.ts'
 import { availability, ChurnKind, makeSchedule } from './schedule.ts'
 
@@ -31,7 +31,7 @@ test('exponential sessions end in proportion to 1 + depth sin, from the first da
   const depth = 0.6
   const model = plainModel(exponential(4 * HOUR_MS), exponential(2 * HOUR_MS))
   const diurnal = { periodMs: DAY_MS, depth }
-  const drawn = underWave(model.classes[0] as ChurnClass, new Wave(diurnal)).on?.mean ?? 0
+  const drawn = correctForWave(model.classes[0] as ChurnClass, new Wave(diurnal)).on?.mean ?? 0
   const { online, events } = makeSchedule({ model, nodes, durationMs: days * DAY_MS, seed, diurnal })
   const ends = new Float64Array(days * 24)
   const hours = new Float64Array(days * 24)

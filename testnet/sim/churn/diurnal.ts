@@ -1,4 +1,4 @@
-/** A daily wave: sessions end sooner in one half of the day and later in the other. */
+/** Diurnal churn: a daily wave that makes sessions end sooner in one half of the day and later in the other. */
 import { type Distribution, scaled } from '../math/distribution.ts'
 import { cosTurns } from '../../../protocol/math.ts'
 import { Purpose, Stream } from '../math/random.ts'
@@ -11,9 +11,10 @@ export interface Diurnal {
 }
 
 /**
- * Multiplies the hazard of a session's end by 1 + depth sin(2 pi t / period). It is highest a quarter of the day after
- * the run begins, and lowest at three quarters. This is done by a clock for sessions that runs that much faster or
- * slower, so it works for any distribution. `underWave` keeps the mean length.
+ * Multiplies the hazard rate of a session's end by 1 + depth sin(2 pi t / period). It peaks a quarter of a day after
+ * the run begins, and is lowest at three quarters. This works for any distribution, because session lengths are
+ * measured on a session clock that runs faster or slower by that factor. `correctForWave` preserves the mean session
+ * length.
  */
 export class Wave {
   readonly periodMs: number
@@ -27,25 +28,25 @@ export class Wave {
     this.depth = depth
   }
 
-  /** The time on the sessions' clock: the integral of the hazard's factor. */
+  /** Converts real time to session-clock time, which is the integral of the hazard factor. */
   clock(tMs: number): number {
     return tMs + this.#maxAheadMs * (1 - cosTurns(tMs / this.periodMs)) * 0.5
   }
 
-  /** The most that the clock is ever ahead of real time. */
+  /** The session clock's maximum lead over real time. */
   get #maxAheadMs(): number {
     return (this.depth * this.periodMs) / Math.PI
   }
 
   /**
-   * When a session ends that begins at `fromMs` and lasts `lengthMs` on the sessions' clock: in whole ms, and at least
-   * 1 ms later.
+   * The end time of a session that begins at `fromMs` and lasts `lengthMs` on the session clock. It is rounded to ms,
+   * and is at least 1 ms after `fromMs`.
    */
   end(fromMs: number, lengthMs: number): number {
     const goal = this.clock(fromMs) + lengthMs
     let low = goal - this.#maxAheadMs
     let high = goal
-    // The clock never goes back, so bisection finds the time. Half a millisecond is precise enough.
+    // The clock is monotonic, so bisection finds the time. Half a millisecond is precise enough.
     while (high - low > 0.5) {
       const middle = (low + high) / 2
       if (this.clock(middle) < goal) low = middle
@@ -55,50 +56,57 @@ export class Wave {
   }
 }
 
-/** Sessions that measure a mean length, and how often it is corrected. The lengths are then right within a percent. */
-const SESSIONS = 3_000
-const CORRECTIONS = 4
+/**
+ * The number of sessions sampled to estimate the mean length, and the number of correction rounds. Together they make
+ * the mean accurate to 1 %.
+ */
+const SAMPLE_SESSIONS = 3_000
+const CORRECTION_ROUNDS = 4
 
 /**
- * The class with shorter sessions, so that under the wave they are as long on average as without it. Sessions lose more
- * time while the clock is slow than they gain while it is fast, so without this correction more nodes would be online
- * over a day than the model says.
+ * Returns the class with shortened sessions, so that their mean length is the same with the wave as without it. The
+ * slow phase lengthens sessions more than the fast phase shortens them, so without this correction more nodes would be
+ * online over a day than the model specifies.
  */
-export function underWave(own: ChurnClass, wave: Wave): ChurnClass {
-  const { on, off } = own
-  if (on === undefined || off === undefined) return own
+export function correctForWave(churnClass: ChurnClass, wave: Wave): ChurnClass {
+  const { on, off } = churnClass
+  if (on === undefined || off === undefined) return churnClass
   const key = `${wave.periodMs} ${wave.depth}`
-  const known = correctedClasses.get(own) ?? new Map<string, ChurnClass>()
-  correctedClasses.set(own, known)
-  const before = known.get(key)
-  if (before !== undefined) return before
+  const cacheByWave = correctedClasses.get(churnClass) ?? new Map<string, ChurnClass>()
+  correctedClasses.set(churnClass, cacheByWave)
+  const cached = cacheByWave.get(key)
+  if (cached !== undefined) return cached
   let factor = 1
-  for (let count = 0; count < CORRECTIONS; count++) factor = 1 / stretchFactor(scaled(on, factor), off, wave)
-  const corrected = { ...own, on: scaled(on, factor) }
-  known.set(key, corrected)
+  for (let count = 0; count < CORRECTION_ROUNDS; count++) factor = 1 / stretchFactor(scaled(on, factor), off, wave)
+  const corrected = { ...churnClass, on: scaled(on, factor) }
+  cacheByWave.set(key, corrected)
   return corrected
 }
 
-/** Corrected classes by wave. A correction draws 12,000 sessions, so runs of one model share it. */
+/**
+ * A cache of corrected classes, keyed by class and wave. A correction samples 12,000 sessions, so runs of the same
+ * model share it.
+ */
 const correctedClasses = new WeakMap<ChurnClass, Map<string, ChurnClass>>()
 
 /**
- * How much longer sessions are under the wave than they were drawn, measured over one long life up to the end of a day.
+ * The factor by which the wave lengthens sessions, estimated by simulating one node over many sessions, up to the end
+ * of a day.
  */
 function stretchFactor(on: Distribution, off: Distribution, wave: Wave): number {
   const stream = new Stream(0, Purpose.churn)
   const dayOf = (atMs: number): number => Math.floor(atMs / wave.periodMs)
-  let at = 0
+  let nowMs = 0
   let day = 0
-  let drawn = 0
-  let lasted = 0
-  for (let count = 0; count < SESSIONS || dayOf(at) === day; count++) {
-    day = dayOf(at)
+  let sampledMs = 0
+  let actualMs = 0
+  for (let count = 0; count < SAMPLE_SESSIONS || dayOf(nowMs) === day; count++) {
+    day = dayOf(nowMs)
     const length = on.sample(stream)
-    const end = wave.end(at, length)
-    drawn += length
-    lasted += end - at
-    at = end + off.sample(stream)
+    const end = wave.end(nowMs, length)
+    sampledMs += length
+    actualMs += end - nowMs
+    nowMs = end + off.sample(stream)
   }
-  return lasted / drawn
+  return actualMs / sampledMs
 }

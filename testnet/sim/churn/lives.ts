@@ -1,14 +1,14 @@
 /**
- * Draws the life of each place of a population from a churn model. A place is the position of one node; a new node may
- * take it over.
+ * Samples the session history of each slot in a population from a churn model. A slot holds one node at a time; a new
+ * node may replace one that has left.
  */
 import { Purpose, Stream } from '../math/random.ts'
-import { type Diurnal, underWave, Wave } from './diurnal.ts'
+import { type Diurnal, correctForWave, Wave } from './diurnal.ts'
 import type { ChurnClass, ChurnModel, Domain } from './model.ts'
 import { fromZero, overlap, sessions, type Span } from './span.ts'
 
-/** Lives, with one entry for each place. */
-export interface Lives {
+/** Session histories. Each array has one entry per slot. */
+export interface SlotHistories {
   spans: Span[][]
   /** Index into the model's classes. */
   classes: number[]
@@ -16,27 +16,29 @@ export interface Lives {
   zones: number[]
 }
 
-/** The last options keep the random streams of several populations of one run apart. */
-export interface LivesOptions {
+/** `firstNode`, `population` and `domain` give each population of a run its own random streams. */
+export interface SlotHistoriesOptions {
   nodes: number
   durationMs: number
   seed: number
   diurnal?: Diurnal | undefined
-  /** Number of the first place in the run. @default 0 */
+  /** The run-wide index of the first slot. @default 0 */
   firstNode?: number
-  /** Number of the population in the run. @default 0 */
+  /** The population's index in the run. @default 0 */
   population?: number
-  /** Number of the model in the run. Populations of one model share its zones. @default 0 */
+  /** The model's index in the run. Populations with the same model share its zones. @default 0 */
   domain?: number
-  /** When a place is first taken, by its number in the run; undefined if it has always been taken. */
+  /** Returns when a slot is first occupied, given its run-wide index, or undefined if it is occupied from the start. */
   arrival?: (node: number) => number | undefined
 }
 
-/** Days of the wave that pass before the run, so that it begins within the wave. */
-const DAYS_BEFORE = 3
+/** The days of warm-up before the run, so that the diurnal wave is already in effect at time 0. */
+const WARM_UP_DAYS = 3
 
-/** Draws lives in equilibrium: as many nodes are online at 0 as later, each in the middle of its session. */
-export function drawLives(model: ChurnModel, options: LivesOptions): Lives {
+/**
+ * Samples the histories in steady state: as many nodes are online at time 0 as later, each partway through a session.
+ */
+export function drawSlotHistories(model: ChurnModel, options: SlotHistoriesOptions): SlotHistories {
   const {
     nodes,
     durationMs,
@@ -52,27 +54,27 @@ export function drawLives(model: ChurnModel, options: LivesOptions): Lives {
     const stream = model.gang === undefined ? -2 - index - 10_000 * domain : -1_000_000_000 - firstNode - index
     return new Stream(seed, Purpose.churn, stream)
   })
-  const away = domains.map(({ up, down, stream }) =>
+  const domainUpSpans = domains.map(({ up, down, stream }) =>
     sessions({ name: '', share: 1, on: up, off: down, returns: 1, crashes: 1 }, { endMs: durationMs }, stream)
   )
   const wave = diurnal === undefined ? undefined : new Wave(diurnal)
-  const own = wave === undefined ? model.classes : model.classes.map((each) => underWave(each, wave))
-  const spans = classes.map((which, place) => {
-    const node = firstNode + place
-    const life = drawLife(own[which] as ChurnClass, {
+  const correctedClasses = wave === undefined ? model.classes : model.classes.map((each) => correctForWave(each, wave))
+  const spans = classes.map((classIndex, slot) => {
+    const node = firstNode + slot
+    const history = drawHistory(correctedClasses[classIndex] as ChurnClass, {
       durationMs,
       wave,
       arrival: arrival(node),
       stream: new Stream(seed, Purpose.churn, node),
-      causeOf: causesOf(model.classes[which] as ChurnClass, seed, node)
+      causeOf: causesOf(model.classes[classIndex] as ChurnClass, seed, node)
     })
-    const zone = zoneOf[place] as number
-    return zone === -1 ? life : overlap(life, away[zone] as Span[])
+    const zone = zoneOf[slot] as number
+    return zone === -1 ? history : overlap(history, domainUpSpans[zone] as Span[])
   })
   return { spans, classes, zones: zoneOf }
 }
 
-interface OneLife {
+interface HistoryOptions {
   durationMs: number
   wave: Wave | undefined
   arrival: number | undefined
@@ -81,7 +83,7 @@ interface OneLife {
 }
 
 /**
- * A function that draws causes in proportion to their counts. It has its own random stream, so it does not change the
+ * Returns a sampler of crash causes, weighted by their counts. It has its own random stream, so it does not affect
  * other draws.
  */
 function causesOf({ causes }: ChurnClass, seed: number, node: number): (() => string) | undefined {
@@ -89,16 +91,16 @@ function causesOf({ causes }: ChurnClass, seed: number, node: number): (() => st
   const stream = new Stream(seed, Purpose.churn, -1_500_000_000 - node)
   const total = causes.reduce((sum, [, count]) => sum + count, 0)
   return () => {
-    let left = stream.below(total)
-    return causes.find(([, count]) => (left -= count) < 0)?.[0] ?? ''
+    let remaining = stream.below(total)
+    return causes.find(([, count]) => (remaining -= count) < 0)?.[0] ?? ''
   }
 }
 
-function drawLife(own: ChurnClass, { durationMs, wave, arrival, stream, causeOf }: OneLife): Span[] {
+function drawHistory(churnClass: ChurnClass, { durationMs, wave, arrival, stream, causeOf }: HistoryOptions): Span[] {
   if (arrival !== undefined)
-    return sessions(own, { beginMs: arrival, endMs: durationMs, fresh: true, wave, causeOf }, stream)
-  const beginMs = wave === undefined ? 0 : -DAYS_BEFORE * wave.periodMs
-  return fromZero(sessions(own, { beginMs, endMs: durationMs, wave, causeOf }, stream))
+    return sessions(churnClass, { beginMs: arrival, endMs: durationMs, fresh: true, wave, causeOf }, stream)
+  const beginMs = wave === undefined ? 0 : -WARM_UP_DAYS * wave.periodMs
+  return fromZero(sessions(churnClass, { beginMs, endMs: durationMs, wave, causeOf }, stream))
 }
 
 /** Probability that a node of a class is online at a random moment. */
@@ -107,35 +109,37 @@ export function availability({ on, off }: ChurnClass): number {
 }
 
 /**
- * Gives places to the classes. Shares are of the nodes that are online, so a class that is often offline needs more
- * places.
+ * Assigns a class to each slot. A class's share refers to the online nodes, so a class that is often offline needs more
+ * slots.
  */
 function assignClasses({ classes }: ChurnModel, nodes: number, seed: number, population: number): number[] {
   const weights = classes.map((each) => each.share / availability(each))
   const total = weights.reduce((sum, weight) => sum + weight, 0)
-  const until = weights.map((_, index) => {
+  const classEnds = weights.map((_, index) => {
     const sum = weights.slice(0, index + 1).reduce((all, each) => all + each, 0)
     return Math.round((nodes * sum) / total)
   })
-  const assigned = until.flatMap((end, index) => Array.from({ length: end - (until[index - 1] ?? 0) }, () => index))
+  const assigned = classEnds.flatMap((end, index) =>
+    Array.from({ length: end - (classEnds[index - 1] ?? 0) }, () => index)
+  )
   return new Stream(seed, Purpose.churn, population === 0 ? -1 : -1_000_000 - population).shuffle(assigned)
 }
 
-interface Failing extends Domain {
+interface DomainWithStream extends Domain {
   stream: Stream
 }
 
-/** Zones take places in turn. A gang has `size` places in a row. */
+/** Assigns slots to failure domains: to zones round-robin, or to gangs of `size` consecutive slots. */
 function failureDomains(
   { zones, gang }: ChurnModel,
   nodes: number,
   streamOf: (index: number) => Stream
-): { zoneOf: number[]; domains: Failing[] } {
+): { zoneOf: number[]; domains: DomainWithStream[] } {
   const size = gang?.size ?? 1
   const count = zones?.length ?? (gang === undefined ? 0 : Math.ceil(nodes / size))
-  const zoneOf = Array.from({ length: nodes }, (_, place) => {
+  const zoneOf = Array.from({ length: nodes }, (_, slot) => {
     if (count === 0) return -1
-    return zones === undefined ? Math.floor(place / size) : place % count
+    return zones === undefined ? Math.floor(slot / size) : slot % count
   })
   const domains = Array.from({ length: count }, (_, index) => ({
     ...((zones?.[index] ?? gang) as Domain),

@@ -1,10 +1,7 @@
-/**
- * Named churn models with their sources. A value that was taken from another text and not from the source itself is
- * marked "as reported".
- */
+/** Named churn models with their sources. Values taken from a secondary source are marked "as reported". */
 import type { Distribution } from '../math/distribution.ts'
 import { exponential, hyperexponential, lognormal, pareto, scaled, weibull } from '../math/distribution.ts'
-import { GANG4_FIT, throughMeanAndMedian, V100_FIT, V100_ZONES } from './spot.ts'
+import { GANG4_FIT, fitMeanAndMedian, V100_FIT, V100_ZONES } from './spot.ts'
 
 export const HOUR_MS = 3_600_000
 export const DAY_MS = 24 * HOUR_MS
@@ -12,21 +9,21 @@ export const DAY_MS = 24 * HOUR_MS
 /** Nodes that behave alike. */
 export interface ChurnClass {
   name: string
-  /** Part of the nodes that are online at a moment, and not of all nodes ever seen. */
+  /** This class's fraction of the nodes that are online at any moment (not of all nodes ever seen). */
   share: number
   /** Lengths of sessions in ms. A class without them is always online. */
   on?: Distribution
   /** Times between sessions in ms. */
   off?: Distribution
-  /** Probability that a node comes back with the same identity. Otherwise a new node takes its place. */
+  /** The probability that a node returns with the same identity. Otherwise a new node takes its slot. */
   returns: number
-  /** Probability that a session ends by a crash. The others end in an orderly way. */
+  /** The probability that a session ends in a crash rather than a graceful shutdown. */
   crashes: number
   /** Causes of crashes, with how often each was counted. */
   causes?: ReadonlyArray<readonly [cause: string, count: number]>
 }
 
-/** A failure domain: while it is down, all its nodes are. Times in ms. */
+/** A failure domain: while it is down, all its nodes are offline. Times are in ms. */
 export interface Domain {
   up: Distribution
   down: Distribution
@@ -37,14 +34,14 @@ export interface Zone extends Domain {
   name: string
 }
 
-/** How nodes come and go. */
+/** A model of how nodes join and leave. */
 export interface ChurnModel {
   name: string
   source: string
   classes: ChurnClass[]
   /** Failure domains over which the nodes are spread evenly. */
   zones?: Zone[]
-  /** Instead of zones: every `size` places in a row come and go together. */
+  /** An alternative to zones: each group of `size` consecutive slots fails and recovers together. */
   gang?: Domain & { size: number }
 }
 
@@ -52,8 +49,8 @@ const hours = (distribution: Distribution): Distribution => scaled(distribution,
 const minutes = (distribution: Distribution): Distribution => scaled(distribution, 60_000)
 
 /**
- * The 419 interruptions of Llama 3's training by cause, with the counts of its table. The names of the last five are as
- * reported.
+ * The 419 interruptions of Llama 3's training, by cause, with the counts from the paper's table. The last five names
+ * are "as reported".
  */
 export const LLAMA3_CAUSES: ReadonlyArray<readonly [cause: string, count: number]> = [
   ['gpu', 148],
@@ -76,25 +73,28 @@ export const LLAMA3_CAUSES: ReadonlyArray<readonly [cause: string, count: number
   ['system memory', 2]
 ]
 
-/** A model of hosts that fail and come back after a repair. */
-function failing(
+/** A model of hosts that fail and return after a repair. */
+function hostFailureModel(
   name: string,
   source: string,
   perThousandNodeDays: number,
-  more: Pick<ChurnClass, 'causes'> = {}
+  extraFields: Pick<ChurnClass, 'causes'> = {}
 ): ChurnModel {
   const on = scaled(exponential(1000 / perThousandNodeDays), DAY_MS)
-  // In these clusters a failed host is replaced within minutes, so a job suffers from the failure and not from the
-  // repair.
+  // These clusters replace a failed host within minutes, so a job's cost comes from the failure and not from the repair
+  // time.
   const off = minutes(exponential(3))
-  return { name, source, classes: [{ name: 'host', share: 1, on, off, returns: 1, crashes: 1, ...more }] }
+  return { name, source, classes: [{ name: 'host', share: 1, on, off, returns: 1, crashes: 1, ...extraFields }] }
 }
 
-/** The sessions of ProbeLab's RFM2 for those that leave, and a part that stays. */
-function ipfs(name: string, stable: number, talk: string): ChurnModel {
+/**
+ * An IPFS model: a `stable` fraction of nodes never leaves, and the rest have the session lengths from ProbeLab's RFM2
+ * report.
+ */
+function ipfsModel(name: string, stable: number, talkFinding: string): ChurnModel {
   return {
     name,
-    source: `ProbeLab's talk at IETF 118 (${talk}) and RFM2 (sessions of the others: half up to 2 h, four fifths up to 8 h)`,
+    source: `ProbeLab's talk at IETF 118 (${talkFinding}) and RFM2 (sessions of the others: half up to 2 h, four fifths up to 8 h)`,
     classes: [
       { name: 'stable', share: stable, returns: 1, crashes: 0 },
       {
@@ -127,8 +127,8 @@ export const CHURN_MODELS: Readonly<Record<string, ChurnModel>> = Object.freeze(
       }
     ]
   },
-  'ipfs-2021': ipfs('ipfs-2021', 0.575, '55 to 60 % of the peers online stayed in 2021'),
-  'ipfs-2023': ipfs('ipfs-2023', 0.875, '85 to 90 % of the peers online stayed in 2023'),
+  'ipfs-2021': ipfsModel('ipfs-2021', 0.575, '55 to 60 % of the peers online stayed in 2021'),
+  'ipfs-2023': ipfsModel('ipfs-2023', 0.875, '85 to 90 % of the peers online stayed in 2023'),
   'kad-2007': {
     name: 'kad-2007',
     source: "Steiner et al., IMC'07 (as reported)",
@@ -173,7 +173,7 @@ export const CHURN_MODELS: Readonly<Record<string, ChurnModel>> = Object.freeze(
     ],
     zones: V100_ZONES.map(({ name, upMean, upMedian, downMean }) => ({
       name,
-      up: hours(throughMeanAndMedian(upMean, upMedian)),
+      up: hours(fitMeanAndMedian(upMean, upMedian)),
       down: scaled(V100_FIT.down, (downMean / V100_FIT.down.mean) * HOUR_MS)
     }))
   },
@@ -184,19 +184,19 @@ export const CHURN_MODELS: Readonly<Record<string, ChurnModel>> = Object.freeze(
     classes: [{ name: 'host', share: 1, returns: 1, crashes: 1 }],
     gang: { size: 4, up: hours(GANG4_FIT.up), down: hours(GANG4_FIT.down) }
   },
-  'llama3-h100': failing(
+  'llama3-h100': hostFailureModel(
     'llama3-h100',
     'Llama 3 405B: 419 unexpected interruptions of 2,048 hosts in 54 days, 3.79 per 1,000 node-days',
     3.79,
     { causes: LLAMA3_CAUSES }
   ),
-  rsc1: failing('rsc1', "Meta RSC-1, HPCA'25, arXiv 2410.21680: 6.50 per 1,000 node-days (as reported)", 6.5),
-  rsc2: failing('rsc2', "Meta RSC-2, HPCA'25, arXiv 2410.21680: 2.34 per 1,000 node-days (as reported)", 2.34)
+  rsc1: hostFailureModel('rsc1', "Meta RSC-1, HPCA'25, arXiv 2410.21680: 6.50 per 1,000 node-days (as reported)", 6.5),
+  rsc2: hostFailureModel('rsc2', "Meta RSC-2, HPCA'25, arXiv 2410.21680: 2.34 per 1,000 node-days (as reported)", 2.34)
 })
 
 /**
- * A model of one class with any two distributions, in ms.
- * @throws RangeError for a distribution without a finite mean
+ * A single-class model with any two distributions, in ms.
+ * @throws RangeError if a distribution has no finite mean
  */
 export function plainModel(on: Distribution, off: Distribution, options: Partial<ChurnClass> = {}): ChurnModel {
   for (const { name, mean } of [on, off])

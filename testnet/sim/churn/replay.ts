@@ -1,19 +1,19 @@
-/** Lives from an existing schedule, such as a trace or a file. */
-import type { Lives } from './lives.ts'
+/** Builds session histories from an existing schedule, such as a trace or a schedule file. */
+import type { SlotHistories } from './lives.ts'
 import { ChurnKind, type ChurnEvent, type Schedule } from './schedule.ts'
 import { ScheduleError } from './schedule-file.ts'
 import { fromZero, type Span, type Window } from './span.ts'
 
 /**
- * The lives of `count` places of a schedule from `first` on, during a window of the schedule.
- * @throws ScheduleError if the schedule has fewer places or is shorter
+ * Returns the session histories of `count` slots of a schedule, starting at slot `first`, within a time window.
+ * @throws ScheduleError if the schedule has too few slots or is too short
  */
-export function livesOfSchedule(
+export function historiesOfSchedule(
   schedule: Schedule,
   first: number,
   count: number,
   { from: beginMs, to: endMs }: Window
-): Lives {
+): SlotHistories {
   const { model, nodes, durationMs, online, events } = schedule
   if (first + count > nodes)
     throw new ScheduleError(
@@ -23,19 +23,19 @@ export function livesOfSchedule(
     throw new ScheduleError(
       `${model} covers ${durationMs / 1000} s and the scenario lasts ${(endMs - beginMs) / 1000} s; shorten its phases`
     )
-  const lives = Array.from({ length: count }, (): Life => ({ spans: [] }))
-  for (const node of online) lives[node - first]?.spans.push(openSpan(0, 0, endMs))
+  const histories = Array.from({ length: count }, (): SlotHistory => ({ spans: [] }))
+  for (const node of online) histories[node - first]?.spans.push(openSpan(0, 0, endMs))
   for (const event of events) {
-    const life = lives[event.node - first]
-    if (life !== undefined && event.t < endMs) applyEvent(life, event, endMs)
+    const history = histories[event.node - first]
+    if (history !== undefined && event.t < endMs) applyEvent(history, event, endMs)
   }
-  const cutTo = (spans: OpenSpan[]): Span[] => {
-    const moved = spans.map((span) => earlier(span, beginMs))
-    // A whole schedule is replayed as it is, down to events at 0 and the numbers of identities.
-    return beginMs === 0 ? moved : fromZero(moved)
+  const clipToWindow = (spans: OpenSpan[]): Span[] => {
+    const shifted = spans.map((span) => shiftEarlier(span, beginMs))
+    // A window that starts at 0 is replayed unchanged, including events at time 0 and identity numbers.
+    return beginMs === 0 ? shifted : fromZero(shifted)
   }
   return {
-    spans: lives.map(({ spans }) => cutTo(spans)),
+    spans: histories.map(({ spans }) => clipToWindow(spans)),
     classes: schedule.classes.slice(first, first + count),
     zones: schedule.zones.slice(first, first + count)
   }
@@ -44,23 +44,23 @@ export function livesOfSchedule(
 interface OpenSpan extends Omit<Span, 'hangs'> {
   hangs: Window[]
 }
-interface Life {
+interface SlotHistory {
   spans: OpenSpan[]
 }
 
-/** The session with all its times `byMs` earlier. */
-function earlier({ hangs, ...span }: OpenSpan, byMs: number): Span {
-  const moved = { ...span, from: span.from - byMs, to: span.to - byMs }
+/** Shifts all times of a session `byMs` earlier. */
+function shiftEarlier({ hangs, ...span }: OpenSpan, byMs: number): Span {
+  const shifted = { ...span, from: span.from - byMs, to: span.to - byMs }
   return hangs.length === 0
-    ? moved
-    : { ...moved, hangs: hangs.map(({ from, to }) => ({ from: from - byMs, to: to - byMs })) }
+    ? shifted
+    : { ...shifted, hangs: hangs.map(({ from, to }) => ({ from: from - byMs, to: to - byMs })) }
 }
 
 function openSpan(from: number, identity: number, endMs: number): OpenSpan {
   return { from, to: endMs, identity, crash: false, hangs: [] }
 }
 
-function applyEvent({ spans }: Life, { t, event, identity, cause }: ChurnEvent, endMs: number): void {
+function applyEvent({ spans }: SlotHistory, { t, event, identity, cause }: ChurnEvent, endMs: number): void {
   const last = spans.at(-1)
   const hang = last?.hangs.at(-1)
   if (event === ChurnKind.up) spans.push(openSpan(t, identity, endMs))

@@ -1,8 +1,8 @@
-/** Reads and writes schedules as files: a line of JSON for the head, then one for each event. */
+/** Reads and writes schedule files: one JSON line for the header, then one per event. */
 import { ChurnKind, type ChurnEvent, type Schedule } from './schedule.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/** An impossible schedule. The message names file and line, if there are any. */
+/** An invalid schedule. The message names the file and line, if known. */
 export class ScheduleError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {
     super('ScheduleError', 'bad-schedule', message, options)
@@ -21,8 +21,8 @@ export function isSchedule(text: string): boolean {
 }
 
 /**
- * Reads a schedule file and checks that it is possible: events are in order, and each fits the state of its node.
- * @throws ScheduleError with file and line
+ * Reads and validates a schedule file: events must be in time order, and each must be valid in its node's state.
+ * @throws ScheduleError with the file and line
  */
 export function readSchedule(file: string, text: string): Schedule {
   const rows = text.split('\n').flatMap((row, at) => (row.trim() === '' ? [] : [{ row, line: at + 1 }]))
@@ -36,17 +36,17 @@ export function readSchedule(file: string, text: string): Schedule {
       return fail(line, `not JSON: ${(cause as Error).message}`)
     }
   }
-  const [first, ...others] = rows
+  const [first, ...eventRows] = rows
   if (first === undefined) return fail(1, 'the file is empty; make one with `swarm-testnet sim schedule`')
-  const head = headOf(parse(first), (problem) => fail(first.line, problem))
+  const head = parseHeader(parse(first), (problem) => fail(first.line, problem))
   const state = new Int8Array(head.nodes)
   for (const node of head.online) state[node] = 1
-  let before = 0
-  const events = others.map((each) => {
-    const event = eventOf(parse(each), head, (problem) => fail(each.line, problem))
-    if (event.t < before) fail(each.line, `${event.t} ms after ${before} ms: sort the lines by time`)
-    before = event.t
-    const next = FOLLOWS[event.event][state[event.node] as number]
+  let previousMs = 0
+  const events = eventRows.map((each) => {
+    const event = parseEvent(parse(each), head, (problem) => fail(each.line, problem))
+    if (event.t < previousMs) fail(each.line, `${event.t} ms after ${previousMs} ms: sort the lines by time`)
+    previousMs = event.t
+    const next = TRANSITIONS[event.event][state[event.node] as number]
     if (next === undefined)
       return fail(each.line, `place ${event.node} ${STATES[state[event.node] as number]} and cannot '${event.event}'`)
     state[event.node] = next
@@ -55,11 +55,11 @@ export function readSchedule(file: string, text: string): Schedule {
   return { ...head, events }
 }
 
-/** The states of a place: 0 offline, 1 online, 2 hanging. */
+/** The states of a node slot, worded for error messages: 0 offline, 1 online, 2 hung. */
 const STATES = ['is offline', 'is online', 'hangs'] as const
 
-/** For each event, the state that follows each state; undefined if the event is impossible there. */
-const FOLLOWS: Readonly<Record<ChurnKind, readonly [number?, number?, number?]>> = {
+/** The next state for each event and current state. Undefined if the event is invalid in that state. */
+const TRANSITIONS: Readonly<Record<ChurnKind, readonly [number?, number?, number?]>> = {
   up: [1, undefined, undefined],
   leave: [undefined, 0, undefined],
   crash: [undefined, 0, 0],
@@ -67,12 +67,12 @@ const FOLLOWS: Readonly<Record<ChurnKind, readonly [number?, number?, number?]>>
   resume: [undefined, undefined, 1]
 }
 
-/** As many as a scenario can have. */
+/** The same limit as for a scenario. */
 const MAX_NODES = 2_000_000
 
 type Fail = (problem: string) => never
 
-function headOf(value: unknown, fail: Fail): Omit<Schedule, 'events'> {
+function parseHeader(value: unknown, fail: Fail): Omit<Schedule, 'events'> {
   const head = (value ?? {}) as Partial<Schedule>
   const { format, model, seed, nodes, durationMs, online, classes, zones } = head
   if (format !== 'swarm-churn/1') return fail(`format is ${JSON.stringify(format)}; this reads "swarm-churn/1"`)
@@ -80,10 +80,9 @@ function headOf(value: unknown, fail: Fail): Omit<Schedule, 'events'> {
     return fail(`nodes is ${String(nodes)}; a whole number from 1 to ${MAX_NODES} is accepted`)
   if (!isCount(durationMs) || durationMs === 0)
     return fail(`durationMs is ${String(durationMs)}; a whole number from 1 is accepted`)
-  const isPlace = (node: unknown): boolean => isCount(node) && node < nodes
-  if (!Array.isArray(online) || !online.every(isPlace))
-    return fail(`online must be a list of places, 0 to ${nodes - 1}`)
-  const byPlace = (list: unknown): number[] =>
+  const isSlot = (node: unknown): boolean => isCount(node) && node < nodes
+  if (!Array.isArray(online) || !online.every(isSlot)) return fail(`online must be a list of places, 0 to ${nodes - 1}`)
+  const perSlot = (list: unknown): number[] =>
     Array.isArray(list) && list.length === nodes ? (list as number[]) : Array.from({ length: nodes }, () => -1)
   return {
     format,
@@ -92,12 +91,12 @@ function headOf(value: unknown, fail: Fail): Omit<Schedule, 'events'> {
     nodes,
     durationMs,
     online: [...new Set(online)],
-    classes: byPlace(classes),
-    zones: byPlace(zones)
+    classes: perSlot(classes),
+    zones: perSlot(zones)
   }
 }
 
-function eventOf(value: unknown, { nodes, durationMs }: Omit<Schedule, 'events'>, fail: Fail): ChurnEvent {
+function parseEvent(value: unknown, { nodes, durationMs }: Omit<Schedule, 'events'>, fail: Fail): ChurnEvent {
   const { t, node, event, identity = 0, cause } = (value ?? {}) as Partial<ChurnEvent>
   if (!isCount(t) || t > durationMs) return fail(`t is ${String(t)}; whole ms from 0 to ${durationMs} are accepted`)
   if (!isCount(node) || node >= nodes) return fail(`node is ${String(node)}; places go from 0 to ${nodes - 1}`)

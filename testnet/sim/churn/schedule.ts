@@ -1,21 +1,23 @@
 /**
- * When nodes come and go. A schedule is made before a run and can be kept as a file, so that the simulator, real libp2p
- * in virtual time and real processes all have exactly the same churn.
+ * Churn schedules: when nodes join and leave. A schedule is generated before a run and can be saved to a file, so that
+ * the simulator, real libp2p in virtual time and real processes all see exactly the same churn. It has a fixed number
+ * of slots, each of which holds one node at a time.
  */
 import type { Diurnal } from './diurnal.ts'
-import { drawLives } from './lives.ts'
+import { drawSlotHistories } from './lives.ts'
 import type { ChurnModel } from './model.ts'
 import type { Span } from './span.ts'
 
 export { availability } from './lives.ts'
 
 /**
- * `leave` ends in an orderly way and `crash` does not. `hang` keeps the connections and answers nothing until `resume`.
+ * `leave` is a graceful shutdown, and `crash` an abrupt one. After `hang`, a node keeps its connections but does not
+ * respond until `resume`.
  */
 export const ChurnKind = { up: 'up', leave: 'leave', crash: 'crash', hang: 'hang', resume: 'resume' } as const
 export type ChurnKind = (typeof ChurnKind)[keyof typeof ChurnKind]
 
-/** One event of a schedule. `identity` grows when a new node takes the place of one that left for good. */
+/** One event of a schedule. `identity` increments when a new node takes the slot of one that left permanently. */
 export interface ChurnEvent {
   t: number
   node: number
@@ -25,7 +27,7 @@ export interface ChurnEvent {
   cause?: string
 }
 
-/** A schedule. The places in `online` are online at 0. */
+/** A schedule. `online` lists the slots that are online at time 0. */
 export interface Schedule {
   format: 'swarm-churn/1'
   /** The name of its model, or of several joined by ` + `. */
@@ -34,15 +36,15 @@ export interface Schedule {
   nodes: number
   durationMs: number
   online: number[]
-  /** For each place, an index into the classes of its model; -1 if it is always online. */
+  /** Each slot's index into its model's classes, or -1 if it is always online. */
   classes: number[]
-  /** For each place, the zone or gang with which it fails, numbered over the whole schedule; -1 if there is none. */
+  /** Each slot's failure zone or gang, numbered across the entire schedule, or -1 if it has none. */
   zones: number[]
-  /** Sorted by time and then by place. Events of one place at the same time keep their order. */
+  /** Sorted by time, then by slot. Simultaneous events of one slot keep their order. */
   events: ChurnEvent[]
 }
 
-/** `nodes` is the number of places. */
+/** `nodes` is the number of slots. */
 export interface ScheduleOptions {
   model: ChurnModel
   nodes: number
@@ -51,14 +53,14 @@ export interface ScheduleOptions {
   diurnal?: Diurnal
 }
 
-/** Draws a schedule in equilibrium: as many nodes are online at 0 as later, each in the middle of its session. */
+/** Samples a schedule in steady state: as many nodes are online at time 0 as later, each partway through a session. */
 export function makeSchedule({ model, ...options }: ScheduleOptions): Schedule {
-  const { spans, classes, zones } = drawLives(model, options)
+  const { spans, classes, zones } = drawSlotHistories(model, options)
   const { durationMs, seed } = options
   return { ...scheduleHead(model.name, seed, durationMs, classes, zones), ...eventsOf(spans, durationMs) }
 }
 
-/** A schedule without its events. */
+/** Builds a schedule's header: everything except `online` and `events`. */
 export function scheduleHead(
   model: string,
   seed: number,
@@ -69,11 +71,11 @@ export function scheduleHead(
   return { format: 'swarm-churn/1', model, seed, nodes: classes.length, durationMs, classes, zones }
 }
 
-/** Turns the lives of all places into events. */
-export function eventsOf(lives: readonly Span[][], durationMs: number): Pick<Schedule, 'online' | 'events'> {
+/** Converts the session histories of all slots into events. */
+export function eventsOf(histories: readonly Span[][], durationMs: number): Pick<Schedule, 'online' | 'events'> {
   const online: number[] = []
   const events: ChurnEvent[] = []
-  for (const [node, spans] of lives.entries()) {
+  for (const [node, spans] of histories.entries()) {
     for (const span of spans) {
       if (span.from >= durationMs) continue
       if (span.from === 0) online.push(node)
@@ -81,12 +83,12 @@ export function eventsOf(lives: readonly Span[][], durationMs: number): Pick<Sch
       events.push(...eventsOfSpan(node, span, durationMs))
     }
   }
-  // Sorting is stable, so events of one place at the same time keep their order.
+  // The sort is stable, so simultaneous events of one slot keep their order.
   events.sort((a, b) => a.t - b.t || a.node - b.node)
   return { online, events }
 }
 
-/** The hangs and the end of one session. */
+/** The events for a session's hangs and for its end. */
 function eventsOfSpan(
   node: number,
   { to, identity, crash, cause, hangs = [] }: Span,
@@ -94,8 +96,8 @@ function eventsOfSpan(
 ): ChurnEvent[] {
   const events: ChurnEvent[] = []
   const add = (t: number, event: ChurnKind): void => {
-    const from = event === ChurnKind.crash && cause !== undefined ? { cause } : {}
-    if (t < durationMs) events.push({ t, node, event, identity, ...from })
+    const causeField = event === ChurnKind.crash && cause !== undefined ? { cause } : {}
+    if (t < durationMs) events.push({ t, node, event, identity, ...causeField })
   }
   for (const hang of hangs) {
     add(hang.from, ChurnKind.hang)

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { arrivingAt, withHang, overlap, type Span, without } from './span.ts'
+import { arrivingAt, withHang, overlap, type Span, withOutage } from './span.ts'
 
 const span = (from: number, to: number, more: Partial<Span> = {}): Span => ({
   from,
@@ -11,14 +11,14 @@ const span = (from: number, to: number, more: Partial<Span> = {}): Span => ({
 
 test('`without` takes a window out of a life, and an offline node stays offline', (t) => {
   const life = [span(0, 10), span(20, 30, { identity: 1 })]
-  t.deepEqual(without(life, { from: 4, to: 6 }, true), [
+  t.deepEqual(withOutage(life, { from: 4, to: 6 }, true), [
     span(0, 4, { crash: true }),
     span(6, 10),
     span(20, 30, { identity: 1 })
   ])
-  t.deepEqual(without(life, { from: 8, to: 25 }, false), [span(0, 8), span(25, 30, { identity: 1 })])
-  t.deepEqual(without(life, { from: 0, to: Infinity }, true), [])
-  t.deepEqual(without(life, { from: 12, to: 18 }, true), life)
+  t.deepEqual(withOutage(life, { from: 8, to: 25 }, false), [span(0, 8), span(25, 30, { identity: 1 })])
+  t.deepEqual(withOutage(life, { from: 0, to: Infinity }, true), [])
+  t.deepEqual(withOutage(life, { from: 12, to: 18 }, true), life)
 })
 
 test('a hang keeps its session; a session that would end meanwhile crashes, and its place stays empty until the hang ends', (t) => {
@@ -34,7 +34,7 @@ test('a hang keeps its session; a session that would end meanwhile crashes, and 
   )
   const twice = withHang(withHang([span(0, 20)], { from: 4, to: 8 }), { from: 6, to: 10 })
   t.deepEqual(twice, [span(0, 20, { hangs: [{ from: 4, to: 10 }] })])
-  t.deepEqual(without(twice, { from: 5, to: 7 }, false), [
+  t.deepEqual(withOutage(twice, { from: 5, to: 7 }, false), [
     span(0, 5, { hangs: [{ from: 4, to: 5 }] }),
     span(7, 20, { hangs: [{ from: 7, to: 10 }] })
   ])

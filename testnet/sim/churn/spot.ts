@@ -1,10 +1,11 @@
 /**
- * Spot capacity: two-phase fits of SkyPilot's traces (NSDI'24), made from the runs that lie wholly within the traces.
- * Times are hours. Swarm has only these parameters, because the traces carry no licence.
+ * Spot capacity: two-phase hyperexponential fits of SkyPilot's traces (NSDI'24), using only the periods that lie
+ * entirely within the traces. Times are in hours. Swarm includes only these parameters, because the traces have no
+ * licence.
  */
 import { type Distribution, hyperexponential } from '../math/distribution.ts'
 
-/** Fits of the times up and down of one pool, and how far each is from the traces (Kolmogorov-Smirnov distance). */
+/** Fits of one pool's uptimes and downtimes, each with its Kolmogorov-Smirnov distance from the traces. */
 export interface SpotFit {
   up: Distribution
   down: Distribution
@@ -14,7 +15,7 @@ export interface SpotFit {
   gapSeconds: number
 }
 
-/** V100 availability, 45 days, 9 zones together: 1,884 times up, 1,886 down. */
+/** V100 availability over 45 days, 9 zones pooled: 1,884 up periods and 1,886 down periods. */
 export const V100_FIT: SpotFit = {
   up: hyperexponential(0.757, 0.65, 11.25),
   down: hyperexponential(0.69, 0.52, 4.64),
@@ -23,7 +24,7 @@ export const V100_FIT: SpotFit = {
   gapSeconds: 195
 }
 
-/** Preemption of gangs of 4 V100 hosts: 177 times up, 177 down. */
+/** Preemption of gangs of 4 V100 hosts: 177 up periods and 177 down periods. */
 export const GANG4_FIT: SpotFit = {
   up: hyperexponential(0.653, 1.15, 9.3),
   down: hyperexponential(0.92, 0.77, 20),
@@ -35,7 +36,7 @@ export const GANG4_FIT: SpotFit = {
 /** One zone of the V100 availability traces. */
 export interface SpotZone {
   name: string
-  /** Number of times up in the trace. */
+  /** The number of up periods in the trace. */
   runs: number
   upMean: number
   upMedian: number
@@ -52,7 +53,7 @@ const zone = (
   availability: number
 ): SpotZone => ({ name, runs, upMean, upMedian, downMean, availability })
 
-/** The mean times up of the zones differ by a factor of 13, so each zone has its own parameters. */
+/** Mean uptimes differ by a factor of 13 between zones, so each zone has its own parameters. */
 export const V100_ZONES: readonly SpotZone[] = [
   zone('us-east-1a', 253, 0.72, 0.33, 3.55, 0.167),
   zone('us-east-1d', 293, 1.66, 0.54, 1.87, 0.447),
@@ -66,21 +67,26 @@ export const V100_ZONES: readonly SpotZone[] = [
 ]
 
 /** Probability of the short phase in the pooled fit. It is used for each zone as well. */
-const SHORT = 0.757
+const SHORT_PHASE_PROBABILITY = 0.757
 
 /**
- * A two-phase distribution with a given mean and median, for the times up of one zone.
- * @param first probability of the short phase
+ * Fits a two-phase distribution to a given mean and median, for one zone's uptimes.
+ * @param shortProbability the probability of the short phase
  */
-export function throughMeanAndMedian(mean: number, median: number, first = SHORT): Distribution {
-  const make = (short: number): Distribution => hyperexponential(first, short, (mean - first * short) / (1 - first))
+export function fitMeanAndMedian(
+  mean: number,
+  median: number,
+  shortProbability = SHORT_PHASE_PROBABILITY
+): Distribution {
+  const make = (shortMean: number): Distribution =>
+    hyperexponential(shortProbability, shortMean, (mean - shortProbability * shortMean) / (1 - shortProbability))
   let low = mean * 1e-6
   let high = mean
-  // A longer short phase raises the median.
+  // Bisect on the short phase's mean: increasing it raises the median.
   for (let i = 0; i < 60; i++) {
-    const short = (low + high) / 2
-    if (make(short).cdf(median) > 0.5) low = short
-    else high = short
+    const shortMean = (low + high) / 2
+    if (make(shortMean).cdf(median) > 0.5) low = shortMean
+    else high = shortMean
   }
   return make((low + high) / 2)
 }

@@ -1,10 +1,17 @@
-/** Reads when the nodes of a trace's table were online. */
-import { type Columns, type ReadColumns, readColumns } from './trace-columns.ts'
+/** Reads the nodes' online intervals from a tabular trace. */
+import { type Columns, type IdentifiedColumns, readColumns } from './trace-columns.ts'
 import { TraceError } from './trace-error.ts'
 import { readTable, type Row } from './trace-table.ts'
-import { isSmallEpoch, isUnknown, mayHaveThousands, momentMs, numberOf, THOUSANDS } from './trace-time.ts'
+import {
+  isSubSecondEpoch,
+  isUnknown,
+  mayHaveThousands,
+  parseTimestampMs,
+  numberOf,
+  THOUSANDS_SEPARATOR_ERROR
+} from './trace-time.ts'
 
-/** A time in which a node was online or failed, in ms from the trace's first moment. */
+/** An interval in which a node was online or failed, in ms. `line` is its line in the file. */
 export interface Interval {
   node: string
   from: number
@@ -12,38 +19,39 @@ export interface Interval {
   line: number
 }
 
-/** All intervals of a table, and those in which a node was online. */
+/** All intervals of a table, and the subset in which a node was online. */
 export interface Table {
   all: readonly Interval[]
   online: readonly Interval[]
 }
 
-/** One line of a table: a node was online or not. */
+/** One row of a table: an interval in which a node was online or offline. */
 interface StateInterval extends Interval {
   isOnline: boolean
 }
 
-/** A line whose times may be unknown: the node was online before the trace begins, or after it ends. */
+/** A row whose start or end may be unknown, because it lies before the trace begins or after it ends. */
 interface OpenInterval extends Omit<StateInterval, 'from' | 'to'> {
   from: number | undefined
   to: number | undefined
 }
 
-/** No trace is longer. If one seems to be, its times have different units. */
+/** The maximum plausible trace length. A longer one indicates mixed time units. */
 const MAX_TRACE_MS = 30 * 365 * 86_400_000
 
 /**
- * Reads the intervals of a table. One with both states must have no gaps. In one with failures only, a node is online
- * between them.
+ * Reads the intervals of a table. A table that lists both states must have no gaps. In a table that lists only
+ * failures, nodes are online between them.
  */
 export function readIntervals(file: string, text: string): Table {
   const table = readTable(text)
-  const read = readColumns(file, table)
-  refuseThousands(file, table.separator, read)
-  const { columns, rows, width } = read
-  // The last column of an archive's table is free text, and no number has a tab in it.
-  if (table.separator !== '\t') refuseWider(file, rows, width)
-  const all = inOrder(
+  const identified = readColumns(file, table)
+  refuseThousands(file, table.separator, identified)
+  const { columns, rows, width } = identified
+  // Skip this check for tab-separated files: the last column of a Failure Trace Archive table is free text, and a tab
+  // cannot split a number.
+  if (table.separator !== '\t') refuseExtraCells(file, rows, width)
+  const all = sortIfNeeded(
     withoutOpenEnds(
       file,
       rows.map((row) => readInterval(file, row, columns))
@@ -56,17 +64,20 @@ export function readIntervals(file: string, text: string): Table {
   return { all, online }
 }
 
-function refuseThousands(file: string, separator: string, { columns, rows }: ReadColumns): void {
+function refuseThousands(file: string, separator: string, { columns, rows }: IdentifiedColumns): void {
   const { start, end, duration } = columns
   for (const { line, cells } of rows)
     for (const column of [start, end, duration]) {
       const cell = column === undefined ? '' : (cells[column.at] ?? '')
-      if (mayHaveThousands(cell, separator)) throw new TraceError(file, line, `'${cell}' ${THOUSANDS}`)
+      if (mayHaveThousands(cell, separator)) throw new TraceError(file, line, `'${cell}' ${THOUSANDS_SEPARATOR_ERROR}`)
     }
 }
 
-/** A decimal comma or an unquoted name can split a cell in two, and the columns behind it would be taken for others. */
-function refuseWider(file: string, rows: readonly Row[], width: number): void {
+/**
+ * Rejects rows with extra cells. A decimal comma or an unquoted name can split a cell in two, which would shift the
+ * following columns.
+ */
+function refuseExtraCells(file: string, rows: readonly Row[], width: number): void {
   const wider = rows.find(({ cells }) => cells.slice(width).some((cell) => cell !== ''))
   if (wider !== undefined)
     throw new TraceError(
@@ -76,7 +87,7 @@ function refuseWider(file: string, rows: readonly Row[], width: number): void {
     )
 }
 
-/** Words for the two states of a node. */
+/** The accepted values of the state column. */
 const STATES = {
   online: /^(1|up|online|on|available|true|yes)$/i,
   offline: /^(0|down|offline|off|unavailable|failed|false|no)$/i
@@ -90,13 +101,13 @@ function readInterval(file: string, { line, cells }: Row, columns: Columns): Ope
     throw new TraceError(file, line, `it has ${cells.length} columns; a line is node,start,end with times in seconds`)
   }
   const node = cellOf(nodeColumn)
-  const typed = cellOf(state)
+  const stateText = cellOf(state)
   const [from, to] = timesOf(file, line, columns, cellOf)
   if (node === '')
     throw new TraceError(file, line, 'the node has no name; a line is node,start,end with times in seconds')
-  if (state !== undefined && !STATES.online.test(typed) && !STATES.offline.test(typed))
-    throw new TraceError(file, line, `${state.heading} is '${typed}'; 0 and 1 are known, for offline and online`)
-  return { node, from, to, line, isOnline: state === undefined || STATES.online.test(typed) }
+  if (state !== undefined && !STATES.online.test(stateText) && !STATES.offline.test(stateText))
+    throw new TraceError(file, line, `${state.heading} is '${stateText}'; 0 and 1 are known, for offline and online`)
+  return { node, from, to, line, isOnline: state === undefined || STATES.online.test(stateText) }
 }
 
 function timesOf(
@@ -105,24 +116,26 @@ function timesOf(
   { start, end, duration }: Columns,
   cellOf: (column: { at: number } | undefined) => string
 ): [from: number | undefined, to: number | undefined] {
-  const first = cellOf(start)
-  const second = cellOf(end ?? duration)
-  const from = momentMs(first, start.unitMs)
-  const isOpen = isUnknown(second)
-  // It may be a sum, or a node that never came. Without this, it would be online all the time.
-  if (isOpen && isUnknown(first)) throw new TraceError(file, line, 'it has neither a start nor an end: delete the line')
-  const to = duration === undefined ? momentMs(second, end?.unitMs) : plus(from, second, duration.unitMs)
-  if ((from === undefined && !isUnknown(first)) || (to === undefined && !isOpen))
+  const startText = cellOf(start)
+  const endText = cellOf(end ?? duration)
+  const from = parseTimestampMs(startText, start.unitMs)
+  const isEndUnknown = isUnknown(endText)
+  // This may be a totals row, or a node that never joined. Accepting it would make the node online all the time.
+  if (isEndUnknown && isUnknown(startText))
+    throw new TraceError(file, line, 'it has neither a start nor an end: delete the line')
+  const to =
+    duration === undefined ? parseTimestampMs(endText, end?.unitMs) : addDuration(from, endText, duration.unitMs)
+  if ((from === undefined && !isUnknown(startText)) || (to === undefined && !isEndUnknown))
     throw new TraceError(
       file,
       line,
-      `'${first}' and '${second}' are not times in seconds, or dates like 2026-01-31T10:00:00Z`
+      `'${startText}' and '${endText}' are not times in seconds, or dates like 2026-01-31T10:00:00Z`
     )
   if (
     duration !== undefined &&
     duration.unitMs === undefined &&
-    !isOpen &&
-    (start.unitMs !== undefined || isSmallEpoch(first))
+    !isEndUnknown &&
+    (start.unitMs !== undefined || isSubSecondEpoch(startText))
   )
     throw new TraceError(
       file,
@@ -130,16 +143,16 @@ function timesOf(
       `which unit has ${duration.heading}? Its heading has to name it, like duration_s or duration_ms`
     )
   if (from !== undefined && to !== undefined && to <= from)
-    throw new TraceError(file, line, `it ends at ${second}, not after its start at ${first}`)
+    throw new TraceError(file, line, `it ends at ${endText}, not after its start at ${startText}`)
   return [from === undefined ? from : Math.round(from), to === undefined ? to : Math.round(to)]
 }
 
-function plus(from: number | undefined, duration: string, unitMs = 1_000): number | undefined {
+function addDuration(from: number | undefined, duration: string, unitMs = 1_000): number | undefined {
   const value = numberOf(duration)
   return from === undefined || value === undefined ? undefined : from + value * unitMs
 }
 
-/** Lets nodes without a start or an end be there from the trace's first moment on, or until its last. */
+/** Replaces an unknown start with the trace's first timestamp, and an unknown end with its last. */
 function withoutOpenEnds(file: string, intervals: readonly OpenInterval[]): StateInterval[] {
   let first = Infinity
   let last = -Infinity
@@ -156,60 +169,62 @@ function withoutOpenEnds(file: string, intervals: readonly OpenInterval[]): Stat
   return intervals.map(({ from = first, to = last, ...each }) => ({ ...each, from, to }))
 }
 
-/** Sorts the lines by time if those of a node are out of order. */
-function inOrder(all: readonly StateInterval[]): readonly StateInterval[] {
-  const last = new Map<string, number>()
-  const isSorted = all.every(({ node, from }) => {
-    const before = last.get(node) ?? -Infinity
-    last.set(node, from)
-    return from >= before
+/** Sorts the intervals by time if any node's intervals are out of order. */
+function sortIfNeeded(intervals: readonly StateInterval[]): readonly StateInterval[] {
+  const lastStartByNode = new Map<string, number>()
+  const isSorted = intervals.every(({ node, from }) => {
+    const previousStart = lastStartByNode.get(node) ?? -Infinity
+    lastStartByNode.set(node, from)
+    return from >= previousStart
   })
-  return isSorted ? all : all.toSorted((a, b) => a.from - b.from)
+  return isSorted ? intervals : intervals.toSorted((a, b) => a.from - b.from)
 }
 
-function refuseGaps(file: string, all: readonly StateInterval[]): void {
-  const last = new Map<string, StateInterval>()
-  for (const each of all) {
-    const before = last.get(each.node)
-    if (before !== undefined) refuseOverlap(file, before, each)
-    if (before !== undefined && each.from > before.to)
+function refuseGaps(file: string, intervals: readonly StateInterval[]): void {
+  const lastByNode = new Map<string, StateInterval>()
+  for (const each of intervals) {
+    const previous = lastByNode.get(each.node)
+    if (previous !== undefined) refuseOverlap(file, previous, each)
+    if (previous !== undefined && each.from > previous.to)
       throw new TraceError(
         file,
         each.line,
-        `a gap: the file says nothing about node ${each.node} for the ${(each.from - before.to) / 1000} s after line ${before.line}`
+        `a gap: the file says nothing about node ${each.node} for the ${(each.from - previous.to) / 1000} s after line ${previous.line}`
       )
-    last.set(each.node, each)
+    lastByNode.set(each.node, each)
   }
 }
 
-/** The times between failures. Every node's life begins and ends with the file's first and last moment. */
+/** Returns the online intervals between failures. Every node exists from the file's first timestamp to its last. */
 function betweenFailures(file: string, failures: readonly StateInterval[]): Interval[] {
-  const first = firstOf(failures)
-  const last = lastOf(failures)
-  const before = new Map<string, StateInterval>()
+  const first = earliestStart(failures)
+  const last = latestEnd(failures)
+  const lastFailureByNode = new Map<string, StateInterval>()
   const online: Interval[] = []
   for (const failure of failures) {
-    const known = before.get(failure.node)
-    if (known !== undefined) refuseOverlap(file, known, failure)
-    const from = known?.to ?? first
+    const previousFailure = lastFailureByNode.get(failure.node)
+    if (previousFailure !== undefined) refuseOverlap(file, previousFailure, failure)
+    const from = previousFailure?.to ?? first
     if (failure.from > from) online.push({ node: failure.node, from, to: failure.from, line: failure.line })
-    before.set(failure.node, failure)
+    lastFailureByNode.set(failure.node, failure)
   }
-  for (const { node, to, line } of before.values()) if (to < last) online.push({ node, from: to, to: last, line })
+  for (const { node, to, line } of lastFailureByNode.values())
+    if (to < last) online.push({ node, from: to, to: last, line })
   return online
 }
 
-/** Refuses lines of one node that overlap. */
-export function refuseOverlap(file: string, before: Interval, { node, from, line }: Interval): void {
-  if (from < before.to) throw new TraceError(file, line, `node ${node}: this time overlaps that of line ${before.line}`)
+/** Throws if two consecutive intervals of one node overlap. */
+export function refuseOverlap(file: string, previous: Interval, { node, from, line }: Interval): void {
+  if (from < previous.to)
+    throw new TraceError(file, line, `node ${node}: this time overlaps that of line ${previous.line}`)
 }
 
-/** The first moment of all intervals. */
-export function firstOf(all: readonly Interval[]): number {
-  return all.reduce((least, { from }) => Math.min(least, from), Infinity)
+/** The earliest start of the intervals. */
+export function earliestStart(intervals: readonly Interval[]): number {
+  return intervals.reduce((least, { from }) => Math.min(least, from), Infinity)
 }
 
-/** The last moment of all intervals. */
-export function lastOf(all: readonly Interval[]): number {
-  return all.reduce((most, { to }) => Math.max(most, to), -Infinity)
+/** The latest end of the intervals. */
+export function latestEnd(intervals: readonly Interval[]): number {
+  return intervals.reduce((most, { to }) => Math.max(most, to), -Infinity)
 }

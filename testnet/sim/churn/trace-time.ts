@@ -1,6 +1,6 @@
-/** Reads the times of traces: seconds, milliseconds since 1970, and dates. */
+/** Parses the times in traces: seconds, Unix timestamps and dates. */
 
-/** Units that a heading can name, as in `start_ms` or `duration (h)`, in ms. */
+/** The units that a header can name, as in `start_ms` or `duration (h)`, with their length in ms. */
 const UNITS_MS: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,
@@ -22,9 +22,9 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   days: 86_400_000
 }
 
-/** What programs write for a time that is not known. */
+/** Matches common placeholders for a missing value. */
 const UNKNOWN = /^(?:|-|na|n\/a|nan|nat|null|none|nil|inf|infinity)$/i
-/** Year, month, day, and maybe a time and a zone. Without a zone it is UTC. */
+/** Matches a date with an optional time and time zone. The default zone is UTC. */
 const DATE =
   /^(\d{4})[-/](\d\d)[-/](\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?)?\s*(Z|UTC|GMT|[+-]\d\d:?\d\d)?$/i
 
@@ -43,61 +43,65 @@ export function unitOf(words: readonly string[]): number | undefined {
   return words.length > 1 && Object.hasOwn(UNITS_MS, last) ? UNITS_MS[last] : undefined
 }
 
-/** Whether a cell says that a time is not known. */
+/** Whether a cell marks a missing value. */
 export function isUnknown(cell: string): boolean {
   return UNKNOWN.test(cell)
 }
 
 /** Whether a cell looks like a time or a number, and not like a heading. */
 export function isTime(cell: string): boolean {
-  return momentMs(cell, undefined) !== undefined
+  return parseTimestampMs(cell, undefined) !== undefined
 }
 
 /**
- * A moment in ms; undefined if the cell has none.
- * @param unitMs the unit of plain numbers. Without one they are seconds or, if that were a year after 5000, a smaller unit
+ * Parses a timestamp in ms. Returns undefined if the cell is not a timestamp.
+ * @param unitMs the unit of plain numbers. The default is seconds, or a smaller unit if seconds would give a date after
+ * the year 5000.
  */
-export function momentMs(cell: string, unitMs: number | undefined): number | undefined {
+export function parseTimestampMs(cell: string, unitMs: number | undefined): number | undefined {
   const value = numberOf(cell)
   return value === undefined ? dateMs(cell) : value * (unitMs ?? epochUnitMs(value))
 }
 
-/** Whether a number is a moment since 1970 in a smaller unit than seconds. */
-export function isSmallEpoch(cell: string): boolean {
+/** Whether a cell is a Unix timestamp in a unit smaller than seconds. */
+export function isSubSecondEpoch(cell: string): boolean {
   const value = numberOf(cell)
   return value !== undefined && epochUnitMs(value) < 1_000
 }
 
 function epochUnitMs(value: number): number {
-  const size = Math.abs(value)
-  if (size < 1e11) return 1_000
-  if (size < 1e14) return 1
-  return size < 1e17 ? 1e-3 : 1e-6
+  const magnitude = Math.abs(value)
+  if (magnitude < 1e11) return 1_000
+  if (magnitude < 1e14) return 1
+  return magnitude < 1e17 ? 1e-3 : 1e-6
 }
 
-/** A number. A comma can stand for the point, unless it could also stand between thousands. */
+/** Parses a number. Accepts a decimal comma, unless it could be a thousands separator. */
 export function numberOf(cell: string): number | undefined {
   if (cell === '' || /[xob]/i.test(cell)) return undefined
   const value = Number(/^-?\d+,(?!\d{3}$)\d+$/.test(cell) ? cell.replace(',', '.') : cell)
   return Number.isFinite(value) ? value : undefined
 }
 
-/** What is wrong with a number for which `mayHaveThousands` holds. */
-export const THOUSANDS = 'may have a point or comma between thousands: write whole numbers, without it'
+/** The error message for a number that `mayHaveThousands` flags. */
+export const THOUSANDS_SEPARATOR_ERROR = 'may have a point or comma between thousands: write whole numbers, without it'
 
-/** 3,600 is 3600 to some people and 3.6 to others. Where semicolons separate columns, so is 3.600. */
+/**
+ * Whether a number may contain a thousands separator: 3,600 means 3600 or 3.6, depending on the locale. In files
+ * separated by semicolons, 3.600 is ambiguous too.
+ */
 export function mayHaveThousands(cell: string, separator: string): boolean {
   return (separator === ';' ? /^\d{1,3}([.,]\d{3})+$/ : /^\d{1,3}(,\d{3})+$/).test(cell)
 }
 
 function dateMs(cell: string): number | undefined {
-  const found = DATE.exec(cell)
-  if (found === null) return undefined
-  const [, year, month, day, hour = '00', minute = '00', second = '00', part = '0', zone = 'Z'] = found
+  const match = DATE.exec(cell)
+  if (match === null) return undefined
+  const [, year, month, day, hour = '00', minute = '00', second = '00', fraction = '0', zone = 'Z'] = match
   const date = `${year}-${month}-${day}`
   const offset = /^[+-]/.test(zone) ? `${zone.slice(0, 3)}:${zone.slice(-2)}` : 'Z'
   const ms = Date.parse(`${date}T${hour}:${minute}:${second}${offset}`)
-  // A 30th of February would become a day in March.
+  // Reject impossible dates: February 30 would roll over into March.
   const isReal = Number.isFinite(ms) && new Date(Date.parse(`${date}T00:00:00Z`)).toISOString().startsWith(date)
-  return isReal ? ms + Number(`0.${part}`) * 1_000 : undefined
+  return isReal ? ms + Number(`0.${fraction}`) * 1_000 : undefined
 }

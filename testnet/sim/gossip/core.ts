@@ -1,4 +1,7 @@
-/** Types and state that the parts of the GossipSub model share. */
+/**
+ * Types and state shared by the components of the GossipSub model. A "copy" is one transmission of a message to a peer,
+ * and a "slot" is a message's index in the message table.
+ */
 import type { Kernel } from '../kernel.ts'
 import type { Latency } from '../net/latency.ts'
 import type { Traffic } from '../net/traffic.ts'
@@ -7,7 +10,7 @@ import type { MessageTable } from './messages.ts'
 import type { GossipOptions } from '../scenario/gossip-options.ts'
 import type { Overlay } from './overlay.ts'
 
-/** Kinds of the events of the model, counted from its first kind. */
+/** The model's event kinds, as offsets from `firstKind`. */
 export const GossipEvent = {
   copy: 0,
   ihave: 1,
@@ -23,7 +26,7 @@ export const GossipEvent = {
   settle: 11,
   discover: 12
 } as const
-/** The number of these kinds. */
+/** The number of event kinds. */
 export const GOSSIP_KINDS = 13
 
 /** The part of a `World` that the model needs. */
@@ -41,11 +44,11 @@ export interface GossipNetwork {
 export interface GossipListener {
   /** A node received a message for the first time. */
   onDelivery(node: number, slot: number, hops: number): void
-  /** No node keeps a message any more. Its slot can still be read during this call. */
+  /** A message has expired from all nodes' caches. Its slot can still be read during this call. */
   onSettled(slot: number): void
-  /** The mesh of a node has a new peer. */
+  /** A node's mesh gained a peer. */
   onMeshGain(node: number, topic: number): void
-  /** A node made a decision. `text` describes it and is only called if it is needed. */
+  /** A node made a decision. `text` builds the description lazily. */
   onDecision(node: number, text: () => string): void
 }
 
@@ -75,25 +78,27 @@ export interface GossipCore {
   readonly options: Readonly<GossipOptions>
   readonly overlay: Overlay
   readonly messages: MessageTable
+  /** The per-node random streams. */
   readonly draws: GossipDraws
   readonly counts: GossipCounts
   readonly listener: GossipListener
+  /** The first of the kernel event kinds that are reserved for this model. */
   readonly firstKind: number
-  /** By node: 1 if it receives messages but never forwards them. */
+  /** 1 for each node that receives messages but never forwards them. */
   readonly silent: Uint8Array
-  /** By node: when it last came online or changed its subscriptions. */
+  /** When each node last came online or changed its subscriptions. */
   readonly since: Float64Array
-  /** By topic: how long a node validates a message before it forwards it. Overrides the option of the same name. */
+  /** Each topic's validation delay before a message is forwarded. Overrides the option of the same name. */
   readonly validationMs: number[]
   /** Schedules the next heartbeat of a node, if none is scheduled. */
   arm(node: number): void
-  /** Checks the connection at a place at the next ping, because something sent over it was lost. */
-  suspect(node: number, place: number): void
+  /** Schedules a check of a connection at the next ping, because a message on it was lost. */
+  suspect(node: number, linkIndex: number): void
   /** The time of a node's first heartbeat after `afterMs`. */
   nextBeat(node: number, afterMs: number): number
 }
 
-/** Counts that are all 0. */
+/** Returns counters that are all zero. */
 export function noCounts(): GossipCounts {
   return {
     published: 0,
@@ -121,8 +126,8 @@ export function sendControl(
   value: number
 ): boolean {
   core.counts.controlBytes += bytes
-  const arrives = core.network.deliver(from, to, bytes, 'control', true)
-  if (arrives < 0) return false
-  core.network.kernel.at(arrives, core.firstKind + kind, to, value, from)
+  const arrivalMs = core.network.deliver(from, to, bytes, 'control', true)
+  if (arrivalMs < 0) return false
+  core.network.kernel.at(arrivalMs, core.firstKind + kind, to, value, from)
   return true
 }

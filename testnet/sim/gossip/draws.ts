@@ -2,21 +2,21 @@
 import { NodeDraws } from '../net/draws.ts'
 import { Purpose } from '../math/random.ts'
 
-/** Number of the streams for GossipSub among those with the purpose `protocol`. */
-const USE = 50
+/** The ID of GossipSub's streams among those with the purpose `protocol`. */
+const GOSSIP_STREAM_ID = 50
 
-/** The draws of one node do not change those of another. */
+/** Per-node random streams: one node's draws do not affect another's. */
 export class GossipDraws extends NodeDraws {
   constructor(seed: number, nodes: number) {
-    super(nodes, seed, Purpose.protocol, USE)
+    super(nodes, seed, Purpose.protocol, GOSSIP_STREAM_ID)
   }
 
   /** A uniform random integer in [0, below). */
-  below(node: number, below: number): number {
-    return Math.floor((this.uint32(node) / 4_294_967_296) * below)
+  below(node: number, limit: number): number {
+    return Math.floor((this.uint32(node) / 4_294_967_296) * limit)
   }
 
-  /** Moves `take` random items of the first `length` to the front. */
+  /** A partial shuffle: moves `take` random items from among the first `length` to the front. */
   shuffle(node: number, items: Int32Array, length: number, take = length): void {
     for (let i = 0; i < take && i < length - 1; i++) {
       const j = i + this.below(node, length - i)

@@ -1,31 +1,34 @@
-/** Measures a GossipSub model. The names of the metrics are those of `metrics/gossip.ts`. */
+/** Collects the metrics of a GossipSub model, which `metrics/gossip.ts` defines. */
 import type { Edition } from '../edition.ts'
 import type { World } from '../part.ts'
 import { type GossipCounts, noCounts } from './core.ts'
 import type { GossipModel } from './model.ts'
 
-/** A probe measures the meshes of at most this many nodes. */
-const PROBED = 2_000
-/** Bits for both sides of a partition. */
-const BOTH = 3
+/** The maximum number of nodes whose meshes a probe samples. */
+const MAX_PROBED_NODES = 2_000
+/** A bit mask with both sides of a partition set. */
+const BOTH_SIDES = 3
 
-/** Passes the measurements of a model on to the recorder of a run. */
+/** Forwards a model's measurements to the run's metrics recorder. */
 export class GossipMeasures {
   #world: World
   #model: GossipModel
   #countsLateNodes: boolean
-  /** Counts that were recorded already, or that are from before the measured phase. */
+  /** The counts that were already recorded, or that predate the measured phase. */
   #recorded: GossipCounts = noCounts()
-  /** By slot: whether the message was published in the measured phase. */
-  #counts: boolean[] = []
-  /** Since when a mesh has had fewer than Dlo peers because one has gone. The key is topic * nodes + node. */
-  #thinSince = new Map<number, number>()
-  /** By node: 0 if it was on the same side of the last partition as node 0, else 1. */
+  /** Whether each message slot was published in the measured phase. */
+  #isMeasured: boolean[] = []
+  /** The time at which a mesh fell below `dLow` peers because one went offline. Keyed by topic * nodes + node. */
+  #undersizedSince = new Map<number, number>()
+  /** Each node's side in the last partition: 0 for the side of node 0, otherwise 1. */
   #sides: Uint8Array | undefined
   /** When that partition ended. -1 while it lasts, and after a message has reached both sides again. */
   #healedAt = -1
 
-  /** @param edition of the metrics; in the first, nodes that came after a message was published count too */
+  /**
+   * @param edition the version of the metric definitions. Edition 1 also counts nodes that joined after a message was
+   * published.
+   */
   constructor(world: World, model: GossipModel, edition: Edition) {
     this.#world = world
     this.#model = model
@@ -34,15 +37,15 @@ export class GossipMeasures {
 
   /** Called when a message is published. */
   published(slot: number): void {
-    this.#counts[slot] = this.#world.measuring
+    this.#isMeasured[slot] = this.#world.measuring
   }
 
   /**
-   * Called when a node receives a message for the first time since it came online. Only nodes that have been online since
-   * its publication count, as in `settled`: one that returns gets old messages once more.
+   * Called when a node receives a message for the first time since it came online. Only nodes that have been online
+   * since its publication count, because a node that rejoins receives old messages again.
    */
   delivered(node: number, slot: number, hops: number): void {
-    if (this.#counts[slot] !== true || this.#model.silent[node] === 1) return
+    if (this.#isMeasured[slot] !== true || this.#model.silent[node] === 1) return
     const publishedAt = this.#model.messages.publishedAt[slot] as number
     if ((this.#model.since[node] as number) > publishedAt && !this.#countsLateNodes) return
     const { metrics, kernel } = this.#world
@@ -51,11 +54,11 @@ export class GossipMeasures {
   }
 
   /**
-   * Called when no node keeps a message any more. It should have reached all honest subscribers that were online from
-   * its publication until now. Nodes that came later or left do not count.
+   * Called when a message has expired from all caches. It should have reached all honest subscribers that stayed online
+   * from its publication until now. Nodes that joined later or left do not count.
    */
-  settled(slot: number): void {
-    if (this.#counts[slot] !== true) return
+  onSettled(slot: number): void {
+    if (this.#isMeasured[slot] !== true) return
     const { messages, overlay, silent, since } = this.#model
     const { metrics, online, nodes } = this.#world
     const publishedAt = messages.publishedAt[slot] as number
@@ -64,7 +67,7 @@ export class GossipMeasures {
     const publisher = messages.publisher[slot] as number
     let expected = 0
     let reached = 0
-    let last = 0
+    let maxLatencyMs = 0
     let sides = 0
     for (let node = 0; node < nodes; node++) {
       if (((overlay.subscribed[node] as number) & bit) === 0 || online[node] === 0 || silent[node] === 1) continue
@@ -74,54 +77,54 @@ export class GossipMeasures {
       const value = received[node] as number
       if (value === 0) continue
       reached++
-      if (value - 1 > last) last = value - 1
+      if (value - 1 > maxLatencyMs) maxLatencyMs = value - 1
     }
     metrics.count('gossip_expected', expected)
     metrics.count('gossip_delivered', reached)
     if (expected > 0) metrics.sample('gossip_reach', reached / expected)
-    if (reached > 0) metrics.sample('gossip_latency_last', last)
-    if (this.#healedAt === -1 || publishedAt < this.#healedAt || reached < expected || sides !== BOTH) return
-    metrics.sample('healing_time', publishedAt + last - this.#healedAt)
+    if (reached > 0) metrics.sample('gossip_latency_last', maxLatencyMs)
+    if (this.#healedAt === -1 || publishedAt < this.#healedAt || reached < expected || sides !== BOTH_SIDES) return
+    metrics.sample('healing_time', publishedAt + maxLatencyMs - this.#healedAt)
     this.#healedAt = -1
   }
 
   /** Called when a partition begins or ends. */
-  cut(isCut: boolean): void {
+  onPartition(isCut: boolean): void {
     const { nodes, kernel } = this.#world
     this.#healedAt = isCut ? -1 : kernel.now
     if (isCut) this.#sides = Uint8Array.from({ length: nodes }, (_, node) => (this.#world.isCut(0, node) ? 1 : 0))
   }
 
   /**
-   * Called when a node goes offline: finds the meshes that are now too small. `online` has changed already, the
-   * connections have not.
+   * Called when a node goes offline, to find the meshes that are now too small. `online` is already updated, but the
+   * connections are not.
    */
-  lost(node: number): void {
+  onNodeOffline(node: number): void {
     const { overlay, options } = this.#model
     const { nodes, online, kernel } = this.#world
     const begin = node * overlay.maxLinks
     const end = begin + (overlay.degree[node] as number)
     for (let topic = 0; overlay.subscribed[node] !== 0 && topic < this.#model.topics; topic++) {
-      this.#thinSince.delete(topic * nodes + node)
-      for (let place = begin; place < end; place++) {
-        const peer = overlay.peer[place] as number
-        const back = online[peer] === 1 ? overlay.find(peer, node) : -1
-        if (back < 0 || !overlay.isInMesh(back, topic)) continue
+      this.#undersizedSince.delete(topic * nodes + node)
+      for (let linkIndex = begin; linkIndex < end; linkIndex++) {
+        const peer = overlay.peer[linkIndex] as number
+        const reverseLink = online[peer] === 1 ? overlay.find(peer, node) : -1
+        if (reverseLink < 0 || !overlay.isInMesh(reverseLink, topic)) continue
         const key = topic * nodes + peer
-        if (this.#thinSince.has(key) || overlay.liveMeshSize(peer, topic, online) >= options.dLow) continue
-        this.#thinSince.set(key, kernel.now)
+        if (this.#undersizedSince.has(key) || overlay.liveMeshSize(peer, topic, online) >= options.dLow) continue
+        this.#undersizedSince.set(key, kernel.now)
       }
     }
   }
 
-  /** Called when a mesh has a new peer. */
-  gained(node: number, topic: number): void {
+  /** Called when a mesh gains a peer. */
+  onMeshGain(node: number, topic: number): void {
     const { nodes, online, kernel, metrics } = this.#world
     const key = topic * nodes + node
-    const since = this.#thinSince.get(key)
+    const since = this.#undersizedSince.get(key)
     if (since === undefined) return
     if (this.#model.overlay.liveMeshSize(node, topic, online) < this.#model.options.dLow) return
-    this.#thinSince.delete(key)
+    this.#undersizedSince.delete(key)
     metrics.sample('remesh_time', kernel.now - since)
   }
 
@@ -129,7 +132,7 @@ export class GossipMeasures {
   probe(): void {
     const { nodes, online, metrics } = this.#world
     const { overlay, silent } = this.#model
-    const stride = Math.max(1, Math.ceil(nodes / PROBED))
+    const stride = Math.max(1, Math.ceil(nodes / MAX_PROBED_NODES))
     let sum = 0
     let probed = 0
     for (let node = 0; node < nodes; node += stride) {
@@ -138,7 +141,8 @@ export class GossipMeasures {
         if (!overlay.isSubscribed(node, topic)) continue
         const size = overlay.meshSize(node, topic)
         metrics.sample('mesh_degree', size)
-        if (this.#model.hasSilent && size > 0) metrics.sample('mesh_adversarial', this.#silentIn(node, topic) / size)
+        if (this.#model.hasSilent && size > 0)
+          metrics.sample('mesh_adversarial', this.#countSilentPeers(node, topic) / size)
         sum += size
         probed++
       }
@@ -147,33 +151,33 @@ export class GossipMeasures {
     this.flush()
   }
 
-  /** Called at the beginning of the measured phase: leaves out all earlier counts. */
+  /** Called when the measured phase begins, to exclude all earlier counts. */
   restart(): void {
     this.#recorded = { ...this.#model.counts }
   }
 
   /** Records the counts since the last call. */
   flush(): void {
-    const now = this.#model.counts
-    const before = this.#recorded
+    const current = this.#model.counts
+    const previous = this.#recorded
     this.restart()
     if (!this.#world.measuring) return
     const { metrics } = this.#world
-    const duplicates = now.duplicates - before.duplicates
-    metrics.count('gossip_published', now.published - before.published)
-    metrics.count('gossip_copies', duplicates + now.deliveries - before.deliveries)
+    const duplicates = current.duplicates - previous.duplicates
+    metrics.count('gossip_published', current.published - previous.published)
+    metrics.count('gossip_copies', duplicates + current.deliveries - previous.deliveries)
     metrics.count('gossip_duplicates', duplicates)
-    metrics.count('gossip_control_bytes', now.controlBytes - before.controlBytes)
-    metrics.count('gossip_iwants', now.iwants - before.iwants)
+    metrics.count('gossip_control_bytes', current.controlBytes - previous.controlBytes)
+    metrics.count('gossip_iwants', current.iwants - previous.iwants)
   }
 
-  #silentIn(node: number, topic: number): number {
+  #countSilentPeers(node: number, topic: number): number {
     const { overlay, silent } = this.#model
     const begin = node * overlay.maxLinks
     const end = begin + (overlay.degree[node] as number)
     let count = 0
-    for (let place = begin; place < end; place++) {
-      if (overlay.isInMesh(place, topic)) count += silent[overlay.peer[place] as number] as number
+    for (let linkIndex = begin; linkIndex < end; linkIndex++) {
+      if (overlay.isInMesh(linkIndex, topic)) count += silent[overlay.peer[linkIndex] as number] as number
     }
     return count
   }

@@ -1,6 +1,6 @@
 /**
- * The peers in the mesh of each node, next to each other in memory for fast forwarding. They are in the order in which
- * they were added, like the Set that @libp2p/gossipsub uses.
+ * Each node's mesh peers, stored contiguously for fast forwarding. They are in insertion order, like the Set that
+ * @libp2p/gossipsub uses.
  */
 
 /** The meshes of all nodes for one topic. */
@@ -10,7 +10,7 @@ export class MeshLists {
   readonly sizes: Uint16Array
   readonly width: number
 
-  /** @param width largest number of peers in a mesh */
+  /** @param width the maximum number of peers in a mesh */
   constructor(nodes: number, width: number) {
     this.peers = new Int32Array(nodes * width)
     this.sizes = new Uint16Array(nodes)

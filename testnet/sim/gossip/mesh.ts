@@ -3,11 +3,11 @@ import { type GossipCore, GossipEvent, sendControl } from './core.ts'
 import { GOSSIP_BYTES } from '../scenario/gossip-options.ts'
 import type { Overlay } from './overlay.ts'
 
-/** The value of a PRUNE event is its topic. This is added if the sender has left the topic. */
-const LEFT_TOPIC = 64
+/** A PRUNE event's value is its topic, plus this flag if the sender has unsubscribed. */
+const UNSUBSCRIBED_FLAG = 64
 
 /** The result of maintaining one mesh. */
-export interface Maintained {
+export interface MaintenanceResult {
   /** Number of connected subscribers of the topic. If the mesh needed no change, only those in the mesh. */
   peers: number
   /** Whether the next heartbeat may have to change the mesh. */
@@ -15,15 +15,15 @@ export interface Maintained {
 }
 
 /** The result for a mesh that needs no change. */
-function unchanged(peers: number): Maintained {
+function unchanged(peers: number): MaintenanceResult {
   return { peers, due: false }
 }
 
-/** Maintains all meshes of a model. */
+/** Maintains all meshes of a model. A link index is a connection's position in the overlay's arrays. */
 export class MeshManager {
   #core: GossipCore
   #overlay: Overlay
-  /** Places of the peers in the mesh of one node, and of those that it may add. */
+  /** Scratch buffers of link indices: one node's mesh peers, and the peers that it could graft. */
   #members: Int32Array
   #candidates: Int32Array
 
@@ -34,8 +34,8 @@ export class MeshManager {
     this.#candidates = new Int32Array(core.overlay.maxLinks)
   }
 
-  /** Does the work of a heartbeat for one topic, like `heartbeat()` of @libp2p/gossipsub if all scores are 0. */
-  maintain(node: number, topic: number): Maintained {
+  /** Runs one topic's heartbeat maintenance, like `heartbeat()` in @libp2p/gossipsub when all scores are 0. */
+  maintain(node: number, topic: number): MaintenanceResult {
     const { d, dLow, dHigh, dOut } = this.#core.options
     const current = this.#overlay.meshSize(node, topic)
     if (current >= dLow && current <= dHigh && this.#outboundInMesh(node, topic) >= dOut) return unchanged(current)
@@ -52,20 +52,20 @@ export class MeshManager {
     if (size >= dLow) {
       let missing = dOut - this.#outboundInMesh(node, topic)
       for (let i = grafted; i < candidates && missing > 0; i++) {
-        const place = this.#candidates[i] as number
-        if (!this.#overlay.isOutbound(place)) continue
-        this.graft(node, place, topic)
+        const linkIndex = this.#candidates[i] as number
+        if (!this.#overlay.isOutbound(linkIndex)) continue
+        this.graft(node, linkIndex, topic)
         this.#candidates[i] = this.#candidates[--candidates] as number
         i--
         missing--
         size++
       }
     }
-    return { peers: this.#subscribers, due: size < dLow && (candidates > grafted || this.#backedOff > 0) }
+    return { peers: this.#subscriberCount, due: size < dLow && (candidates > grafted || this.#backedOffCount > 0) }
   }
 
   /**
-   * Fills a mesh that is too small at once, on both ends of each connection, as if the network had been running before.
+   * Fills an undersized mesh immediately, at both ends of each connection, as if the network had already been running.
    */
   form(node: number, topic: number): void {
     const { d, dLow, dHigh } = this.#core.options
@@ -74,33 +74,33 @@ export class MeshManager {
     const candidates = this.#candidateCount
     this.#core.draws.shuffle(node, this.#candidates, candidates)
     for (let i = 0; i < candidates && size < d; i++) {
-      const place = this.#candidates[i] as number
-      const peer = this.#overlay.peer[place] as number
-      const back = this.#overlay.find(peer, node)
-      if (back < 0 || this.#overlay.meshSize(peer, topic) >= dHigh) continue
-      this.#overlay.setMesh(place, topic, true)
-      this.#overlay.setMesh(back, topic, true)
+      const linkIndex = this.#candidates[i] as number
+      const peer = this.#overlay.peer[linkIndex] as number
+      const reverseLink = this.#overlay.find(peer, node)
+      if (reverseLink < 0 || this.#overlay.meshSize(peer, topic) >= dHigh) continue
+      this.#overlay.setMesh(linkIndex, topic, true)
+      this.#overlay.setMesh(reverseLink, topic, true)
       size++
     }
   }
 
   /** Called when a connected peer subscribes, or a subscriber connects. Grafts it at once if the mesh is too small. */
-  onSubscriber(node: number, place: number, topic: number): void {
-    if (this.#overlay.isInMesh(place, topic) || this.#isBackedOff(node, place, topic)) return
+  onSubscriber(node: number, linkIndex: number, topic: number): void {
+    if (this.#overlay.isInMesh(linkIndex, topic) || this.#isBackedOff(node, linkIndex, topic)) return
     if (this.#overlay.meshSize(node, topic) >= this.#core.options.dLow) return
-    this.graft(node, place, topic)
+    this.graft(node, linkIndex, topic)
   }
 
   /** Called when a GRAFT arrives. */
   onGraft(node: number, topic: number, from: number): void {
-    const place = this.#overlay.find(node, from)
-    if (place < 0 || this.#core.network.online[node] === 0 || !this.#overlay.isSubscribed(node, topic)) return
-    if (this.#overlay.isInMesh(place, topic)) return
+    const linkIndex = this.#overlay.find(node, from)
+    if (linkIndex < 0 || this.#core.network.online[node] === 0 || !this.#overlay.isSubscribed(node, topic)) return
+    if (this.#overlay.isInMesh(linkIndex, topic)) return
     const { now } = this.#core.network.kernel
     const { dHigh, pruneBackoffMs } = this.#core.options
-    const isFull = this.#overlay.meshSize(node, topic) >= dHigh && !this.#overlay.isOutbound(place)
-    if (isFull || now < this.#overlay.backoffEnd(place, topic)) {
-      this.#overlay.setBackoff(place, topic, now + pruneBackoffMs)
+    const isFull = this.#overlay.meshSize(node, topic) >= dHigh && !this.#overlay.isOutbound(linkIndex)
+    if (isFull || now < this.#overlay.backoffEnd(linkIndex, topic)) {
+      this.#overlay.setBackoff(linkIndex, topic, now + pruneBackoffMs)
       this.#report(
         node,
         () => `refuses ${from}'s GRAFT for topic ${topic}: ${isFull ? 'the mesh is full' : 'its backoff has not ended'}`
@@ -108,7 +108,7 @@ export class MeshManager {
       this.#sendPrune(node, from, topic)
       return
     }
-    this.#overlay.setMesh(place, topic, true)
+    this.#overlay.setMesh(linkIndex, topic, true)
     this.#report(node, () => `takes ${from} into its mesh of topic ${topic}`)
     this.#core.arm(node)
     this.#core.listener.onMeshGain(node, topic)
@@ -117,13 +117,13 @@ export class MeshManager {
 
   /** Called when a PRUNE arrives. */
   onPrune(node: number, value: number, from: number): void {
-    const topic = value % LEFT_TOPIC
-    const place = this.#overlay.find(node, from)
-    if (place < 0 || this.#core.network.online[node] === 0) return
+    const topic = value % UNSUBSCRIBED_FLAG
+    const linkIndex = this.#overlay.find(node, from)
+    if (linkIndex < 0 || this.#core.network.online[node] === 0) return
     const { pruneBackoffMs, unsubscribeBackoffMs } = this.#core.options
-    const backoffMs = value >= LEFT_TOPIC ? unsubscribeBackoffMs : pruneBackoffMs
-    this.#overlay.setMesh(place, topic, false)
-    this.#overlay.setBackoff(place, topic, this.#core.network.kernel.now + backoffMs)
+    const backoffMs = value >= UNSUBSCRIBED_FLAG ? unsubscribeBackoffMs : pruneBackoffMs
+    this.#overlay.setMesh(linkIndex, topic, false)
+    this.#overlay.setBackoff(linkIndex, topic, this.#core.network.kernel.now + backoffMs)
     this.#core.arm(node)
   }
 
@@ -132,26 +132,26 @@ export class MeshManager {
     const { now } = this.#core.network.kernel
     const begin = node * this.#overlay.maxLinks
     const end = begin + (this.#overlay.degree[node] as number)
-    for (let place = begin; place < end; place++) {
-      if (!this.#overlay.isInMesh(place, topic)) continue
-      this.#overlay.setMesh(place, topic, false)
-      this.#overlay.setBackoff(place, topic, now + this.#core.options.unsubscribeBackoffMs)
-      this.#sendPrune(node, this.#overlay.peer[place] as number, topic + LEFT_TOPIC)
+    for (let linkIndex = begin; linkIndex < end; linkIndex++) {
+      if (!this.#overlay.isInMesh(linkIndex, topic)) continue
+      this.#overlay.setMesh(linkIndex, topic, false)
+      this.#overlay.setBackoff(linkIndex, topic, now + this.#core.options.unsubscribeBackoffMs)
+      this.#sendPrune(node, this.#overlay.peer[linkIndex] as number, topic + UNSUBSCRIBED_FLAG)
     }
   }
 
-  /** Results of the last `#collect`: free candidates, subscribers in their backoff, and all subscribers. */
+  /** Results of the last `#collect`: the numbers of graft candidates, subscribers in backoff, and all subscribers. */
   #candidateCount = 0
-  #backedOff = 0
-  #subscribers = 0
+  #backedOffCount = 0
+  #subscriberCount = 0
 
-  /** For rules of a module: the places of the mesh and of those that can be grafted now. */
-  protected places(node: number, topic: number): { mesh: number[]; others: number[]; subscribers: number } {
+  /** For custom mesh rules: the link indices of the mesh peers, and of the peers that can be grafted now. */
+  protected collectLinks(node: number, topic: number): { mesh: number[]; others: number[]; subscribers: number } {
     const members = this.#collect(node, topic)
     return {
       mesh: [...this.#members.subarray(0, members)],
       others: [...this.#candidates.subarray(0, this.#candidateCount)],
-      subscribers: this.#subscribers
+      subscribers: this.#subscriberCount
     }
   }
 
@@ -164,45 +164,48 @@ export class MeshManager {
     const begin = node * this.#overlay.maxLinks
     const end = begin + (this.#overlay.degree[node] as number)
     this.#candidateCount = 0
-    this.#backedOff = 0
-    this.#subscribers = members
-    for (let place = begin; place < end; place++) {
-      if (this.#overlay.isInMesh(place, topic)) continue
-      if (!this.#overlay.isSubscribed(this.#overlay.peer[place] as number, topic)) continue
-      this.#subscribers++
-      if (this.#isBackedOff(node, place, topic)) this.#backedOff++
-      else this.#candidates[this.#candidateCount++] = place
+    this.#backedOffCount = 0
+    this.#subscriberCount = members
+    for (let linkIndex = begin; linkIndex < end; linkIndex++) {
+      if (this.#overlay.isInMesh(linkIndex, topic)) continue
+      if (!this.#overlay.isSubscribed(this.#overlay.peer[linkIndex] as number, topic)) continue
+      this.#subscriberCount++
+      if (this.#isBackedOff(node, linkIndex, topic)) this.#backedOffCount++
+      else this.#candidates[this.#candidateCount++] = linkIndex
     }
     return members
   }
 
   /**
-   * As in @libp2p/gossipsub, an expired backoff counts until it is cleaned up. That happens every `backoffTicks`
-   * heartbeats, and at least one heartbeat after its end.
+   * As in @libp2p/gossipsub, an expired backoff still applies until it is cleaned up. Cleanup runs every `backoffTicks`
+   * heartbeats, and at least one heartbeat after the backoff ends.
    */
-  #isBackedOff(node: number, place: number, topic: number): boolean {
-    const end = this.#overlay.backoffEnd(place, topic)
+  #isBackedOff(node: number, linkIndex: number, topic: number): boolean {
+    const end = this.#overlay.backoffEnd(linkIndex, topic)
     if (end === 0) return false
     const { heartbeatMs, backoffTicks } = this.#core.options
-    const clean = this.#core.nextBeat(node, end + heartbeatMs)
-    const tick = Math.floor(clean / heartbeatMs)
-    return this.#core.network.kernel.now < clean + ((backoffTicks - (tick % backoffTicks)) % backoffTicks) * heartbeatMs
+    const earliestCleanupMs = this.#core.nextBeat(node, end + heartbeatMs)
+    const tick = Math.floor(earliestCleanupMs / heartbeatMs)
+    return (
+      this.#core.network.kernel.now <
+      earliestCleanupMs + ((backoffTicks - (tick % backoffTicks)) % backoffTicks) * heartbeatMs
+    )
   }
 
   #outboundInMesh(node: number, topic: number): number {
     const begin = node * this.#overlay.maxLinks
     const end = begin + (this.#overlay.degree[node] as number)
     let count = 0
-    for (let place = begin; place < end; place++) {
-      if (this.#overlay.isInMesh(place, topic) && this.#overlay.isOutbound(place)) count++
+    for (let linkIndex = begin; linkIndex < end; linkIndex++) {
+      if (this.#overlay.isInMesh(linkIndex, topic) && this.#overlay.isOutbound(linkIndex)) count++
     }
     return count
   }
 
-  protected graft(node: number, place: number, topic: number): void {
+  protected graft(node: number, linkIndex: number, topic: number): void {
     this.#core.counts.grafts++
-    this.#overlay.setMesh(place, topic, true)
-    const peer = this.#overlay.peer[place] as number
+    this.#overlay.setMesh(linkIndex, topic, true)
+    const peer = this.#overlay.peer[linkIndex] as number
     this.#report(node, () => `grafts ${peer} for topic ${topic}`)
     sendControl(this.#core, GossipEvent.graft, node, peer, GOSSIP_BYTES.graft, topic)
   }
@@ -220,11 +223,11 @@ export class MeshManager {
     return Math.min(d, size)
   }
 
-  protected prune(node: number, place: number, topic: number): void {
+  protected prune(node: number, linkIndex: number, topic: number): void {
     const { pruneBackoffMs } = this.#core.options
-    this.#overlay.setMesh(place, topic, false)
-    this.#overlay.setBackoff(place, topic, this.#core.network.kernel.now + pruneBackoffMs)
-    this.#sendPrune(node, this.#overlay.peer[place] as number, topic)
+    this.#overlay.setMesh(linkIndex, topic, false)
+    this.#overlay.setBackoff(linkIndex, topic, this.#core.network.kernel.now + pruneBackoffMs)
+    this.#sendPrune(node, this.#overlay.peer[linkIndex] as number, topic)
   }
 
   /**
@@ -252,14 +255,14 @@ export class MeshManager {
   }
 
   #toFront(i: number): void {
-    const place = this.#members[i] as number
+    const linkIndex = this.#members[i] as number
     this.#members.copyWithin(1, 0, i)
-    this.#members[0] = place
+    this.#members[0] = linkIndex
   }
 
   #sendPrune(node: number, peer: number, value: number): void {
     this.#core.counts.prunes++
-    this.#report(node, () => `prunes ${peer} from topic ${value % LEFT_TOPIC}`)
+    this.#report(node, () => `prunes ${peer} from topic ${value % UNSUBSCRIBED_FLAG}`)
     sendControl(this.#core, GossipEvent.prune, node, peer, GOSSIP_BYTES.prune, value)
   }
 

@@ -16,7 +16,7 @@ import { GOSSIP_KINDS, GossipEvent, noCounts } from './core.ts'
 import { GossipDraws } from './draws.ts'
 import type { MeshRules } from '../scenario/modules.ts'
 import { MeshManager } from './mesh.ts'
-import { OwnMeshManager } from './own-mesh.ts'
+import { CustomMeshManager } from './own-mesh.ts'
 import { MessageTable } from './messages.ts'
 import { GOSSIPSUB, type GossipOptions } from '../scenario/gossip-options.ts'
 import { MAX_TOPICS, Overlay } from './overlay.ts'
@@ -32,7 +32,7 @@ export interface GossipModelOptions {
   seed: number
   gossip?: Partial<GossipOptions>
   listener?: Partial<GossipListener>
-  /** Replaces the rules for meshes at heartbeats. */
+  /** Custom rules that replace the heartbeat's mesh maintenance. */
   rules?: MeshRules | undefined
 }
 
@@ -42,15 +42,15 @@ export class GossipModel {
   readonly overlay: Overlay
   readonly messages: MessageTable
   readonly counts = noCounts()
-  /** By node: 1 if it receives messages and joins meshes but never forwards anything. */
+  /** 1 for each node that receives messages and joins meshes, but never forwards anything. */
   readonly silent: Uint8Array
   /** Whether any node is silent. */
   hasSilent = false
-  /** By node: when it last came online or changed its subscriptions, in ms. */
+  /** When each node last came online or changed its subscriptions, in ms. */
   readonly since: Float64Array
-  /** By topic: how many ms a node validates a message before it forwards it. Overrides the option of the same name. */
+  /** Each topic's validation delay in ms before a message is forwarded. Overrides the option of the same name. */
   readonly validationMs: number[] = []
-  /** By node: the offset of its heartbeat within the interval, in ms. */
+  /** Each node's heartbeat offset within the interval, in ms. */
   readonly phase: Float64Array
   #core: GossipCore
   #network: GossipNetwork
@@ -59,13 +59,13 @@ export class GossipModel {
   #connections: Connections
   #draws: GossipDraws
   #firstKind: number
-  #armed: Uint8Array
+  #isHeartbeatScheduled: Uint8Array
   #searchedAt: Float64Array
   #topics = new Map<string, number>()
-  /** By topic: its subscribers. Undefined after a change. */
-  #members: Array<number[] | undefined> = []
+  /** A cache of each topic's subscribers. An entry is cleared when they change. */
+  #subscribers: Array<number[] | undefined> = []
 
-  /** @throws RangeError if there are more nodes than fit into an event */
+  /** @throws RangeError if there are more nodes than an event can encode */
   constructor({ nodes, network, firstKind, seed, gossip, listener = {}, rules }: GossipModelOptions) {
     if (nodes > MAX_NODES) throw new RangeError(`${nodes} nodes; the gossip model takes at most ${MAX_NODES}`)
     this.options = { ...GOSSIPSUB, ...gossip }
@@ -74,7 +74,7 @@ export class GossipModel {
     this.silent = new Uint8Array(nodes)
     this.since = new Float64Array(nodes)
     this.phase = new Float64Array(nodes)
-    this.#armed = new Uint8Array(nodes)
+    this.#isHeartbeatScheduled = new Uint8Array(nodes)
     this.#searchedAt = new Float64Array(nodes).fill(-Infinity)
     this.#draws = new GossipDraws(seed, nodes)
     this.#network = network
@@ -82,8 +82,10 @@ export class GossipModel {
     for (let node = 0; node < nodes; node++) this.#drawPhase(node)
     this.#core = this.#makeCore(listener)
     this.#router = new Router(this.#core)
-    this.#mesh = rules === undefined ? new MeshManager(this.#core) : new OwnMeshManager(this.#core, rules)
-    this.#connections = new Connections(this.#core, (node, place, topic) => this.#mesh.onSubscriber(node, place, topic))
+    this.#mesh = rules === undefined ? new MeshManager(this.#core) : new CustomMeshManager(this.#core, rules)
+    this.#connections = new Connections(this.#core, (node, linkIndex, topic) =>
+      this.#mesh.onSubscriber(node, linkIndex, topic)
+    )
   }
 
   /** The number of topics. */
@@ -91,13 +93,16 @@ export class GossipModel {
     return this.#topics.size
   }
 
-  /** Returns the number of a topic. A new topic gets the next one. @throws RangeError for more than 30 topics */
+  /**
+   * Returns a topic's index, and assigns the next one to a new topic.
+   * @throws RangeError for more than 30 topics
+   */
   topic(name: string): number {
-    const known = this.#topics.get(name) ?? this.#topics.size
-    if (known >= MAX_TOPICS)
+    const index = this.#topics.get(name) ?? this.#topics.size
+    if (index >= MAX_TOPICS)
       throw new RangeError(`no room for topic ${name}; the gossip model takes at most ${MAX_TOPICS} topics`)
-    this.#topics.set(name, known)
-    return known
+    this.#topics.set(name, index)
+    return index
   }
 
   /** Subscribes a node to a topic. */
@@ -106,11 +111,12 @@ export class GossipModel {
     const { subscribed, maxLinks, degree, peer } = this.overlay
     subscribed[node] = (subscribed[node] as number) | (1 << topic)
     this.since[node] = this.#network.kernel.now
-    this.#members[topic] = undefined
+    this.#subscribers[topic] = undefined
     if (this.#network.online[node] === 0) return
     const begin = node * maxLinks
     const end = begin + (degree[node] as number)
-    for (let place = begin; place < end; place++) this.#connections.announce(node, peer[place] as number, topic)
+    for (let linkIndex = begin; linkIndex < end; linkIndex++)
+      this.#connections.announce(node, peer[linkIndex] as number, topic)
     this.#core.arm(node)
   }
 
@@ -120,12 +126,12 @@ export class GossipModel {
     this.#mesh.leave(node, topic)
     const { subscribed } = this.overlay
     subscribed[node] = (subscribed[node] as number) & ~(1 << topic)
-    this.#members[topic] = undefined
+    this.#subscribers[topic] = undefined
   }
 
   /**
-   * Connects `node` to `peer`, as if from before the run. Returns false if they are connected already or one has too
-   * many connections.
+   * Connects `node` to `peer`, as if the connection predated the run. Returns false if they are already connected, or
+   * if either has too many connections.
    */
   connect(node: number, peer: number): boolean {
     return this.#connections.connect(node, peer, false)
@@ -152,8 +158,9 @@ export class GossipModel {
 
   /**
    * Publishes a message. The node need not be subscribed to the topic.
-   * @param payload a number that the caller chooses for the content
-   * @returns the slot that identifies the message in `onDelivery` until `onSettled`; undefined if the node is offline
+   * @param payload a caller-chosen ID for the content
+   * @returns the slot that identifies the message in `onDelivery` until `onSettled`, or undefined if the node is
+   * offline
    */
   publish(node: number, topic: number, bytes: number, payload: number): number | undefined {
     if (this.#network.online[node] === 0) return undefined
@@ -176,12 +183,12 @@ export class GossipModel {
     this.#connections.onOffline(node, isAnnounced, false)
   }
 
-  /** Called when a node hangs. Its connections stay until a ping of a peer gets no answer. */
+  /** Called when a node hangs. Its connections stay open until a peer's ping times out. */
   hang(node: number): void {
     this.#connections.onOffline(node, false, true)
   }
 
-  /** Called when a node that hung works again. */
+  /** Called when a hung node resumes. */
   resume(node: number): void {
     this.since[node] = this.#network.kernel.now
     this.#connections.recheck(node)
@@ -194,7 +201,7 @@ export class GossipModel {
     else this.#connections.discoverAll()
   }
 
-  /** Handles an event of the kernel. `kind` is counted from the first kind of the model. */
+  /** Handles a kernel event. `kind` is relative to the model's `firstKind`. */
   handle(kind: number, node: number, a: number, b: number): void {
     switch (kind) {
       case GossipEvent.copy:
@@ -226,43 +233,47 @@ export class GossipModel {
     }
   }
 
-  /** Schedules the next heartbeat only if there may be something to do. Otherwise the next change does it. */
+  /**
+   * Runs a node's heartbeat. Schedules the next one only if there may be more work; otherwise the next state change
+   * schedules it.
+   */
   #onHeartbeat(node: number): void {
-    this.#armed[node] = 0
+    this.#isHeartbeatScheduled[node] = 0
     if (this.#network.online[node] === 0) return
     const topics = this.overlay.subscribed[node] as number
-    let due = false
+    let needsHeartbeat = false
     for (let topic = 0; topic < this.#topics.size; topic++) {
       if ((topics & (1 << topic)) === 0) continue
       const maintained = this.#mesh.maintain(node, topic)
-      if (this.#router.emitGossip(node, topic)) due = true
-      if (maintained.due) due = true
-      if (maintained.peers < this.options.dLow && this.#findSubscriber(node, topic)) due = true
+      if (this.#router.emitGossip(node, topic)) needsHeartbeat = true
+      if (maintained.due) needsHeartbeat = true
+      if (maintained.peers < this.options.dLow && this.#findSubscriber(node, topic)) needsHeartbeat = true
     }
     if (this.options.dials > 0 && !this.#connections.hasEnough(node)) {
       this.#connections.dial(node, false)
-      due = true
+      needsHeartbeat = true
     }
-    if (due) this.#core.arm(node)
+    if (needsHeartbeat) this.#core.arm(node)
   }
 
   /** Looks for another subscriber of a topic. Returns whether there may be one. */
   #findSubscriber(node: number, topic: number): boolean {
     const { now } = this.#network.kernel
-    const members = this.#members[topic] ?? this.#listMembers(topic)
-    if (this.options.dials === 0 || members.length < 2 || this.overlay.isFull(node)) return false
+    const subscribers = this.#subscribers[topic] ?? this.#listSubscribers(topic)
+    if (this.options.dials === 0 || subscribers.length < 2 || this.overlay.isFull(node)) return false
     if (now - (this.#searchedAt[node] as number) >= SUBSCRIBER_SEARCH_MS) {
       this.#searchedAt[node] = now
-      this.#connections.dialOneOf(node, members)
+      this.#connections.dialOneOf(node, subscribers)
     }
-    return this.overlay.degree[node] !== members.length - 1
+    return this.overlay.degree[node] !== subscribers.length - 1
   }
 
-  #listMembers(topic: number): number[] {
-    const members: number[] = []
-    for (let node = 0; node < this.overlay.nodes; node++) if (this.overlay.isSubscribed(node, topic)) members.push(node)
-    this.#members[topic] = members
-    return members
+  #listSubscribers(topic: number): number[] {
+    const subscribers: number[] = []
+    for (let node = 0; node < this.overlay.nodes; node++)
+      if (this.overlay.isSubscribed(node, topic)) subscribers.push(node)
+    this.#subscribers[topic] = subscribers
+    return subscribers
   }
 
   #drawPhase(node: number): void {
@@ -290,10 +301,10 @@ export class GossipModel {
       since: this.since,
       validationMs: this.validationMs,
       nextBeat,
-      suspect: (node, place) => this.#connections.suspect(node, place),
+      suspect: (node, linkIndex) => this.#connections.suspect(node, linkIndex),
       arm: (node) => {
-        if (this.#armed[node] === 1 || heartbeatMs === Infinity) return
-        this.#armed[node] = 1
+        if (this.#isHeartbeatScheduled[node] === 1 || heartbeatMs === Infinity) return
+        this.#isHeartbeatScheduled[node] = 1
         const { kernel } = this.#network
         kernel.at(nextBeat(node, kernel.now), this.#firstKind + GossipEvent.heartbeat, node)
       }

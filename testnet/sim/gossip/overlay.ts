@@ -1,34 +1,36 @@
 /**
- * The connections and meshes of all nodes in arrays. Each node has `maxLinks` places for connections, of which the
- * first `degree` are in use. Each end of a connection has its own place, because one end may learn that it is closed
- * before the other.
+ * The connections and meshes of all nodes, in flat arrays. Each node has `maxLinks` entries, of which the first
+ * `degree` are in use. An entry is addressed by its link index, `node * maxLinks + i`. Each end of a connection has its
+ * own entry, because one end may notice a close before the other.
  */
 import { MeshLists } from './mesh-lists.ts'
 
 /**
- * The mark of a place has a bit for each of the topics 0 to 29, set if the peer is in that mesh, and two bits for the
- * connection.
+ * A link's 32-bit mark has one bit for each of the topics 0 to 29, set if the peer is in that mesh. The other two bits
+ * are connection flags.
  */
 export const MAX_TOPICS = 30
 const OUTBOUND = 1 << 31
+/** Set while a connection is due for a liveness check. */
 const SUSPECT = 1 << 30
-/** Unit of the stored backoffs. With it, times of several years fit into 32 bits. */
+/** The resolution of stored backoff times. It lets several years fit into 32 bits. */
 const BACKOFF_UNIT_MS = 100
 
 /** Stores which nodes are connected and which peers are in their meshes. */
 export class Overlay {
   readonly nodes: number
   readonly maxLinks: number
-  /** By place (`node * maxLinks + i`): the node at the other end. */
+  /** The node at the other end of each link. */
   readonly peer: Int32Array
-  /** By place: bit t is set if the peer is in the mesh of topic t. Bits 30 and 31 belong to the connection. */
+  /** Per link: bit t is set if the peer is in the mesh of topic t. Bits 30 and 31 are `SUSPECT` and `OUTBOUND`. */
   readonly marks: Int32Array
+  /** Each node's number of connections. */
   readonly degree: Uint16Array
-  /** By node: bit t is set if it is subscribed to topic t. */
+  /** Per node: bit t is set if it is subscribed to topic t. */
   readonly subscribed: Int32Array
-  /** By topic. Created with the first mesh. */
+  /** Each topic's meshes, allocated on first use. */
   readonly meshes: Array<MeshLists | undefined> = []
-  /** By topic and place: the end of the backoff, in units of `BACKOFF_UNIT_MS`. Created with the first backoff. */
+  /** When each backoff ends, in units of `BACKOFF_UNIT_MS`. Indexed by topic, then link, and allocated on first use. */
   #backoffs: Array<Int32Array | undefined> = []
 
   constructor(nodes: number, maxLinks: number) {
@@ -40,11 +42,11 @@ export class Overlay {
     this.subscribed = new Int32Array(nodes)
   }
 
-  /** The place of `peer` at `node`, or -1. */
+  /** The link index of `node`'s connection to `peer`, or -1. */
   find(node: number, peer: number): number {
     const begin = node * this.maxLinks
     const end = begin + (this.degree[node] as number)
-    for (let place = begin; place < end; place++) if (this.peer[place] === peer) return place
+    for (let linkIndex = begin; linkIndex < end; linkIndex++) if (this.peer[linkIndex] === peer) return linkIndex
     return -1
   }
 
@@ -53,31 +55,31 @@ export class Overlay {
   }
 
   /**
-   * Adds `peer` to the connections of `node` and returns its place. If it has one from before it restarted, that place
-   * is reset.
+   * Adds a connection from `node` to `peer` and returns its link index. An entry left from before a restart is reset
+   * and reused.
    */
   add(node: number, peer: number, outbound: boolean): number {
-    const old = this.find(node, peer)
-    const place = old >= 0 ? old : node * this.maxLinks + (this.degree[node] as number)
-    if (old < 0) this.degree[node] = (this.degree[node] as number) + 1
-    if (old >= 0) this.#leaveMeshes(node, place)
-    this.peer[place] = peer
-    this.marks[place] = outbound ? OUTBOUND : 0
-    for (const backoff of this.#backoffs) if (backoff !== undefined) backoff[place] = 0
-    return place
+    const existingLink = this.find(node, peer)
+    const linkIndex = existingLink >= 0 ? existingLink : node * this.maxLinks + (this.degree[node] as number)
+    if (existingLink < 0) this.degree[node] = (this.degree[node] as number) + 1
+    if (existingLink >= 0) this.#leaveMeshes(node, linkIndex)
+    this.peer[linkIndex] = peer
+    this.marks[linkIndex] = outbound ? OUTBOUND : 0
+    for (const backoff of this.#backoffs) if (backoff !== undefined) backoff[linkIndex] = 0
+    return linkIndex
   }
 
   /**
-   * Removes a place and moves the last one into it. Returns the former place of the moved one (`place` itself if it was
-   * the last).
+   * Removes a link, and moves the node's last link into the gap. Returns the moved link's former index, which is
+   * `linkIndex` if that was the last.
    */
-  remove(node: number, place: number): number {
-    this.#leaveMeshes(node, place)
+  remove(node: number, linkIndex: number): number {
+    this.#leaveMeshes(node, linkIndex)
     const last = node * this.maxLinks + (this.degree[node] as number) - 1
     this.degree[node] = (this.degree[node] as number) - 1
-    this.peer[place] = this.peer[last] as number
-    this.marks[place] = this.marks[last] as number
-    for (const backoff of this.#backoffs) if (backoff !== undefined) backoff[place] = backoff[last] as number
+    this.peer[linkIndex] = this.peer[last] as number
+    this.marks[linkIndex] = this.marks[last] as number
+    for (const backoff of this.#backoffs) if (backoff !== undefined) backoff[linkIndex] = backoff[last] as number
     return last
   }
 
@@ -86,8 +88,8 @@ export class Overlay {
     for (const lists of this.meshes) if (lists !== undefined) lists.sizes[node] = 0
   }
 
-  isOutbound(place: number): boolean {
-    return (this.marks[place] as number) < 0
+  isOutbound(linkIndex: number): boolean {
+    return (this.marks[linkIndex] as number) < 0
   }
 
   /** The number of connections that a node opened itself. */
@@ -95,35 +97,35 @@ export class Overlay {
     const begin = node * this.maxLinks
     const end = begin + (this.degree[node] as number)
     let count = 0
-    for (let place = begin; place < end; place++) if ((this.marks[place] as number) < 0) count++
+    for (let linkIndex = begin; linkIndex < end; linkIndex++) if ((this.marks[linkIndex] as number) < 0) count++
     return count
   }
 
-  isSuspect(place: number): boolean {
-    return ((this.marks[place] as number) & SUSPECT) !== 0
+  isSuspect(linkIndex: number): boolean {
+    return ((this.marks[linkIndex] as number) & SUSPECT) !== 0
   }
 
-  setSuspect(place: number, suspect: boolean): void {
-    const mark = this.marks[place] as number
-    this.marks[place] = suspect ? mark | SUSPECT : mark & ~SUSPECT
+  setSuspect(linkIndex: number, suspect: boolean): void {
+    const mark = this.marks[linkIndex] as number
+    this.marks[linkIndex] = suspect ? mark | SUSPECT : mark & ~SUSPECT
   }
 
-  isInMesh(place: number, topic: number): boolean {
-    return ((this.marks[place] as number) & (1 << topic)) !== 0
+  isInMesh(linkIndex: number, topic: number): boolean {
+    return ((this.marks[linkIndex] as number) & (1 << topic)) !== 0
   }
 
-  setMesh(place: number, topic: number, isIn: boolean): void {
-    if (this.isInMesh(place, topic) === isIn) return
-    const mark = this.marks[place] as number
-    this.marks[place] = isIn ? mark | (1 << topic) : mark & ~(1 << topic)
+  setMesh(linkIndex: number, topic: number, isMember: boolean): void {
+    if (this.isInMesh(linkIndex, topic) === isMember) return
+    const mark = this.marks[linkIndex] as number
+    this.marks[linkIndex] = isMember ? mark | (1 << topic) : mark & ~(1 << topic)
     let lists = this.meshes[topic]
     if (lists === undefined) {
       lists = new MeshLists(this.nodes, this.maxLinks)
       this.meshes[topic] = lists
     }
-    const node = Math.floor(place / this.maxLinks)
-    const peer = this.peer[place] as number
-    if (isIn) lists.add(node, peer)
+    const node = Math.floor(linkIndex / this.maxLinks)
+    const peer = this.peer[linkIndex] as number
+    if (isMember) lists.add(node, peer)
     else lists.remove(node, peer)
   }
 
@@ -148,30 +150,30 @@ export class Overlay {
     for (let i = 0; i < this.meshSize(node, topic); i++) {
       const peer = this.meshPeer(node, topic, i)
       if (online[peer] === 0) continue
-      const back = this.find(peer, node)
-      if (back >= 0 && this.isInMesh(back, topic)) size++
+      const reverseLink = this.find(peer, node)
+      if (reverseLink >= 0 && this.isInMesh(reverseLink, topic)) size++
     }
     return size
   }
 
   /** When a backoff ends, in ms. 0 without a backoff. */
-  backoffEnd(place: number, topic: number): number {
-    return ((this.#backoffs[topic]?.[place] ?? 0) as number) * BACKOFF_UNIT_MS
+  backoffEnd(linkIndex: number, topic: number): number {
+    return ((this.#backoffs[topic]?.[linkIndex] ?? 0) as number) * BACKOFF_UNIT_MS
   }
 
-  setBackoff(place: number, topic: number, untilMs: number): void {
+  setBackoff(linkIndex: number, topic: number, untilMs: number): void {
     let backoffs = this.#backoffs[topic]
     if (backoffs === undefined) {
       backoffs = new Int32Array(this.peer.length)
       this.#backoffs[topic] = backoffs
     }
-    backoffs[place] = Math.ceil(untilMs / BACKOFF_UNIT_MS)
+    backoffs[linkIndex] = Math.ceil(untilMs / BACKOFF_UNIT_MS)
   }
 
-  #leaveMeshes(node: number, place: number): void {
-    const mark = this.marks[place] as number
+  #leaveMeshes(node: number, linkIndex: number): void {
+    const mark = this.marks[linkIndex] as number
     this.meshes.forEach((lists, topic) => {
-      if ((mark & (1 << topic)) !== 0) lists?.remove(node, this.peer[place] as number)
+      if ((mark & (1 << topic)) !== 0) lists?.remove(node, this.peer[linkIndex] as number)
     })
   }
 }

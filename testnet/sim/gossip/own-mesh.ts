@@ -1,11 +1,11 @@
-/** Meshes whose peers a module of the user chooses. */
+/** Mesh maintenance with custom rules from a user's module. */
 import type { MeshPeer, MeshRules, MeshView } from '../scenario/modules.ts'
 import { ModuleError } from '../scenario/module-error.ts'
 import type { GossipCore } from './core.ts'
-import { type Maintained, MeshManager } from './mesh.ts'
+import { type MaintenanceResult, MeshManager } from './mesh.ts'
 
-/** Asks the module at each heartbeat. GRAFT and PRUNE of others are handled as in GossipSub. */
-export class OwnMeshManager extends MeshManager {
+/** Calls the module at each heartbeat. Incoming GRAFT and PRUNE messages are handled as in standard GossipSub. */
+export class CustomMeshManager extends MeshManager {
   #core: GossipCore
   #rules: MeshRules
 
@@ -15,15 +15,19 @@ export class OwnMeshManager extends MeshManager {
     this.#rules = rules
   }
 
-  override maintain(node: number, topic: number): Maintained {
+  override maintain(node: number, topic: number): MaintenanceResult {
     const { overlay, draws, network, options } = this.#core
-    const { mesh, others, subscribers } = this.places(node, topic)
-    const placeOf = new Map<MeshPeer, number>()
-    const peerAt = (place: number): MeshPeer => {
-      const peer = overlay.peer[place] as number
-      const made = { node: peer, delayMs: network.latency.delayMs(node, peer), isOutbound: overlay.isOutbound(place) }
-      placeOf.set(made, place)
-      return made
+    const { mesh, others, subscribers } = this.collectLinks(node, topic)
+    const linkByPeer = new Map<MeshPeer, number>()
+    const peerAt = (linkIndex: number): MeshPeer => {
+      const peer = overlay.peer[linkIndex] as number
+      const meshPeer = {
+        node: peer,
+        delayMs: network.latency.delayMs(node, peer),
+        isOutbound: overlay.isOutbound(linkIndex)
+      }
+      linkByPeer.set(meshPeer, linkIndex)
+      return meshPeer
     }
     const view: MeshView = {
       node,
@@ -39,12 +43,12 @@ export class OwnMeshManager extends MeshManager {
       }
     }
     const { graft = [], prune = [] } = this.#rules.heartbeat(view)
-    const chosen = (peer: MeshPeer, from: readonly MeshPeer[]): number => {
-      if (from.includes(peer)) return placeOf.get(peer) as number
+    const linkOfChosen = (peer: MeshPeer, allowed: readonly MeshPeer[]): number => {
+      if (allowed.includes(peer)) return linkByPeer.get(peer) as number
       throw new ModuleError('the mesh module must graft peers of `others`, and prune peers of `mesh`')
     }
-    for (const peer of prune) this.prune(node, chosen(peer, view.mesh), topic)
-    for (const peer of graft) this.graft(node, chosen(peer, view.others), topic)
+    for (const peer of prune) this.prune(node, linkOfChosen(peer, view.mesh), topic)
+    for (const peer of graft) this.graft(node, linkOfChosen(peer, view.others), topic)
     return { peers: subscribers, due: true }
   }
 }

@@ -1,5 +1,6 @@
 /**
- * GossipSub as a part of a run, with its workload, silent mesh peers and metrics. The machines also publish through it.
+ * The GossipSub component (`Part`) of a simulation run, with its workload, silent mesh adversaries and metrics. Swarm's
+ * protocol state machines also publish through it.
  */
 import { EDITION, type Edition } from '../edition.ts'
 import { REGIONS } from '../net/latency.ts'
@@ -15,19 +16,19 @@ import { MAX_TOPICS } from './overlay.ts'
 const PUBLISH = GOSSIP_KINDS
 const PROBE = GOSSIP_KINDS + 1
 const MEASURE = GOSSIP_KINDS + 2
-const PROBE_MS = 10_000
-/** Number of the random stream for GossipSub among those for the whole run. */
+const PROBE_INTERVAL_MS = 10_000
+/** The ID of GossipSub's stream among the run-wide random streams. */
 const RUN_STREAM = -101
-/** Topic of the messages of the scenario's workload. */
+/** The topic of the scenario's gossip workload. */
 const WORKLOAD_TOPIC = 'workload'
-/** Kinds of facts in the trace. */
+/** The kinds of values ("facts") that this part records in the trace. */
 const DELIVERED = 301
 const PUBLISHED = 302
 
-/** Called for the first copy of each message at each subscriber. `payload` is the number that the publisher gave. */
+/** Called when a subscriber first receives a message. `payload` is the publisher's ID for the content. */
 export type OnMessage = (node: number, topic: string, payload: number, publisher: number) => void
 
-/** The machines use `subscribe`, `publish` and `onMessage`. They work after `start`. */
+/** The state machines use `subscribe`, `publish` and `onMessage`, which work only after `start`. */
 export class GossipPart implements Part {
   readonly name = 'gossip'
   readonly kinds = GOSSIP_KINDS + 3
@@ -51,22 +52,22 @@ export class GossipPart implements Part {
   ]
   readonly factNames = { delivered: DELIVERED, published: PUBLISHED }
   onMessage: OnMessage = () => {}
-  #base: Partial<GossipOptions>
+  #baseOptions: Partial<GossipOptions>
   #edition: Edition
   #world: World | undefined
   #model: GossipModel | undefined
   #measures: GossipMeasures | undefined
-  #workload: Stream | undefined
-  #first = 0
-  #names: string[] = []
+  #workloadStream: Stream | undefined
+  #firstKind = 0
+  #topicNames: string[] = []
 
-  /** @param base options for which `protocol.gossip` of the scenario has no value @default GOSSIPSUB */
+  /** @param base defaults for the options that the scenario's `protocol.gossip` does not set @default GOSSIPSUB */
   constructor(base: Partial<GossipOptions> = GOSSIPSUB, edition = EDITION) {
-    this.#base = base
+    this.#baseOptions = base
     this.#edition = edition
   }
 
-  /** The model. @throws Error before `start` */
+  /** @throws Error if accessed before `start` */
   get model(): GossipModel {
     if (this.#model === undefined)
       throw new Error('the gossip part has not started; list it before the parts that use it')
@@ -76,18 +77,18 @@ export class GossipPart implements Part {
   start(world: World, firstKind: number): void {
     const { scenario, nodes, seed, kernel } = world
     this.#world = world
-    this.#first = firstKind
+    this.#firstKind = firstKind
     const model = new GossipModel({
       nodes,
       network: world,
       firstKind,
       seed,
-      gossip: { ...this.#base, ...scenario.protocol.gossip },
+      gossip: { ...this.#baseOptions, ...scenario.protocol.gossip },
       rules: world.modules.mesh?.(),
       listener: {
         onDelivery: (node, slot, hops) => this.#onDelivery(node, slot, hops),
-        onSettled: (slot) => this.#measures?.settled(slot),
-        onMeshGain: (node, topic) => this.#measures?.gained(node, topic),
+        onSettled: (slot) => this.#measures?.onSettled(slot),
+        onMeshGain: (node, topic) => this.#measures?.onMeshGain(node, topic),
         onDecision: (node, text) => world.note(node, text)
       }
     })
@@ -101,7 +102,7 @@ export class GossipPart implements Part {
     model.since.fill(-Infinity)
     model.start()
     const { initMs, transitionMs } = scenario.phases
-    kernel.at(PROBE_MS, firstKind + PROBE)
+    kernel.at(PROBE_INTERVAL_MS, firstKind + PROBE)
     kernel.at(initMs + transitionMs, firstKind + MEASURE)
     // Publish only after the initial phase, when the meshes have formed.
     if (gossip !== undefined) this.#publishLater(initMs, gossip.everyMs)
@@ -119,14 +120,14 @@ export class GossipPart implements Part {
     if (change === 'up') model.up(node)
     else if (change === 'resume') model.resume(node)
     else {
-      this.#measures?.lost(node)
+      this.#measures?.onNodeOffline(node)
       if (change === 'hang') model.hang(node)
       else model.down(node, change === 'leave')
     }
   }
 
   onPartition(isCut: boolean): void {
-    this.#measures?.cut(isCut)
+    this.#measures?.onPartition(isCut)
     this.model.partition(isCut)
   }
 
@@ -141,14 +142,14 @@ export class GossipPart implements Part {
   }
 
   /**
-   * Each node needs 8 bytes for a place, 8 more for each topic (mesh, backoff), 3 for each message, and about 40 for
-   * itself.
+   * Estimates the memory use. Each node needs 8 bytes per link, 8 more per link and topic (mesh and backoff), 3 per
+   * message, and about 40 of fixed state.
    */
   bytesFor(scenario: Scenario): number {
-    const { maxLinks } = { ...GOSSIPSUB, ...this.#base, ...scenario.protocol.gossip }
+    const { maxLinks } = { ...GOSSIPSUB, ...this.#baseOptions, ...scenario.protocol.gossip }
     const { gossip, jobs } = scenario.workload
-    const offered = jobs === undefined ? 0 : REGIONS.length * scenario.population.filter(({ gpu }) => gpu).length
-    const topics = Math.min(MAX_TOPICS, 1 + offered)
+    const offerTopics = jobs === undefined ? 0 : REGIONS.length * scenario.population.filter(({ gpu }) => gpu).length
+    const topics = Math.min(MAX_TOPICS, 1 + offerTopics)
     const messages = gossip === undefined ? 8 : Math.ceil(8_000 / gossip.everyMs) + 4
     return nodeCount(scenario) * (maxLinks * (8 + 8 * topics) + 3 * messages + 40)
   }
@@ -163,7 +164,7 @@ export class GossipPart implements Part {
   }
 
   /**
-   * Publishes a message. `onMessage` is called with `payload` for the first copy at each subscriber.
+   * Publishes a message. `onMessage` is called with `payload` when each subscriber first receives it.
    * @returns false if the node is offline
    */
   publish(node: number, topic: string, bytes: number, payload: number): boolean {
@@ -176,7 +177,7 @@ export class GossipPart implements Part {
 
   #topic(name: string): number {
     const topic = this.model.topic(name)
-    this.#names[topic] = name
+    this.#topicNames[topic] = name
     return topic
   }
 
@@ -194,7 +195,7 @@ export class GossipPart implements Part {
     })
     this.onMessage(
       node,
-      this.#names[messages.topic[slot] as number] as string,
+      this.#topicNames[messages.topic[slot] as number] as string,
       payload,
       messages.publisher[slot] as number
     )
@@ -217,18 +218,18 @@ export class GossipPart implements Part {
   #publishLater(fromMs: number, everyMs: number): void {
     const world = this.#world as World
     const delay = Math.max(1, Math.round(this.#stream(world).exponential() * everyMs))
-    world.kernel.at(fromMs + delay, this.#first + PUBLISH)
+    world.kernel.at(fromMs + delay, this.#firstKind + PUBLISH)
   }
 
   #stream(world: World): Stream {
-    this.#workload ??= new Stream(world.seed, Purpose.workload, RUN_STREAM)
-    return this.#workload
+    this.#workloadStream ??= new Stream(world.seed, Purpose.workload, RUN_STREAM)
+    return this.#workloadStream
   }
 
   #probe(): void {
     const world = this.#world as World
     this.#measures?.probe()
-    world.kernel.after(PROBE_MS, this.#first + PROBE)
+    world.kernel.after(PROBE_INTERVAL_MS, this.#firstKind + PROBE)
   }
 
   #chooseSilent(world: World, model: GossipModel): void {

@@ -1,19 +1,20 @@
 /**
- * Sends messages through the mesh, and handles IHAVE, IWANT and IDONTWANT. Most of the model's time is spent here.
+ * Sends messages through the mesh, and handles IHAVE, IWANT and IDONTWANT. This is the model's hot path. A "copy" is
+ * one transmission of a message to a peer.
  *
- * An IHAVE or IDONTWANT changes nothing if its receiver already has the message. So its bytes are counted, but no event
- * is scheduled.
+ * An IHAVE or IDONTWANT has no effect if its receiver already has the message, so its bytes are counted but no event is
+ * scheduled.
  */
 import { type GossipCore, GossipEvent, sendControl } from './core.ts'
-import type { MessageTable, Published } from './messages.ts'
+import type { MessageTable, MessageToPublish } from './messages.ts'
 import { GOSSIP_BYTES, type GossipOptions } from '../scenario/gossip-options.ts'
 import type { Overlay } from './overlay.ts'
 
-/** The event of a copy contains its sender and its hops in one number. */
+/** A copy's event packs the sender and the hop count into one number. */
 const HOPS_SHIFT = 24
 const FROM_MASK = (1 << HOPS_SHIFT) - 1
 const MAX_HOPS = 127
-/** Largest number of nodes that fits into that number. */
+/** The maximum node count that this packing allows. */
 export const MAX_NODES = FROM_MASK
 
 /** Sends and receives the messages of all nodes. */
@@ -22,24 +23,24 @@ export class Router {
   #overlay: Overlay
   #messages: MessageTable
   #options: Readonly<GossipOptions>
-  /** Buffer for the peers of one node, to choose among them. */
-  #chosen: Int32Array
+  /** A scratch buffer for selecting among one node's peers. */
+  #selectedPeers: Int32Array
 
   constructor(core: GossipCore) {
     this.#core = core
     this.#overlay = core.overlay
     this.#messages = core.messages
     this.#options = core.options
-    this.#chosen = new Int32Array(core.overlay.maxLinks)
+    this.#selectedPeers = new Int32Array(core.overlay.maxLinks)
   }
 
   /** Sends a new message to the same peers as @libp2p/gossipsub would. Returns its slot. */
-  publish(message: Published): number {
+  publish(message: MessageToPublish): number {
     const { topic, bytes, publisher } = message
     const slot = this.#messages.open(message, bytes >= this.#options.idontwantBytes)
-    const count = this.#publishTo(publisher, topic)
+    const count = this.#selectPublishTargets(publisher, topic)
     this.#core.counts.published++
-    for (let i = 0; i < count; i++) this.#send(publisher, slot, this.#chosen[i] as number, 1)
+    for (let i = 0; i < count; i++) this.#send(publisher, slot, this.#selectedPeers[i] as number, 1)
     this.#core.arm(publisher)
     this.#settleAt(slot, message.atMs + this.#cachedMs())
     return slot
@@ -55,8 +56,8 @@ export class Router {
       return
     }
     const { now } = network.kernel
-    const value = (messages.received[slot] as Uint16Array)[node] as number
-    if (value !== 0 && now - (messages.publishedAt[slot] as number) - value < this.#options.seenTtlMs) {
+    const receivedValue = (messages.received[slot] as Uint16Array)[node] as number
+    if (receivedValue !== 0 && now - (messages.publishedAt[slot] as number) - receivedValue < this.#options.seenTtlMs) {
       counts.duplicates++
       messages.duplicates[slot] = (messages.duplicates[slot] as number) + 1
       return
@@ -106,9 +107,9 @@ export class Router {
     messages.inFlight[slot] = (messages.inFlight[slot] as number) - 1
     if (network.online[node] === 0 || silent[node] === 1 || !messages.has(slot, node)) return
     const { heartbeatMs, historyLength } = this.#options
-    const keptUntil = this.#core.nextBeat(node, messages.receivedAt(slot, node)) + (historyLength - 1) * heartbeatMs
-    const place = this.#overlay.find(node, from)
-    if (network.kernel.now >= keptUntil || place < 0) return
+    const cachedUntilMs = this.#core.nextBeat(node, messages.receivedAt(slot, node)) + (historyLength - 1) * heartbeatMs
+    const linkIndex = this.#overlay.find(node, from)
+    if (network.kernel.now >= cachedUntilMs || linkIndex < 0) return
     this.#send(node, slot, from, ((messages.hops[slot] as Uint8Array)[node] as number) + 1)
   }
 
@@ -116,17 +117,17 @@ export class Router {
   onIdontwant(node: number, slot: number, from: number): void {
     const messages = this.#messages
     messages.inFlight[slot] = (messages.inFlight[slot] as number) - 1
-    const place = this.#overlay.find(node, from)
-    if (place < 0 || this.#core.network.online[node] === 0) return
-    messages.refuse(slot, node, place - node * this.#overlay.maxLinks)
+    const linkIndex = this.#overlay.find(node, from)
+    if (linkIndex < 0 || this.#core.network.online[node] === 0) return
+    messages.refuse(slot, node, linkIndex - node * this.#overlay.maxLinks)
   }
 
-  /** Frees the slot of a message if no node keeps it any more. Otherwise checks again later. */
+  /** Frees a message's slot if no node caches it any more. Otherwise checks again later. */
   onSettle(slot: number): void {
     const { now } = this.#core.network.kernel
-    const kept = (this.#messages.lastAt[slot] as number) + this.#cachedMs()
-    if ((this.#messages.inFlight[slot] as number) > 0 || kept > now) {
-      return this.#settleAt(slot, Math.max(kept, now + 1_000))
+    const cachedUntilMs = (this.#messages.lastAt[slot] as number) + this.#cachedMs()
+    if ((this.#messages.inFlight[slot] as number) > 0 || cachedUntilMs > now) {
+      return this.#settleAt(slot, Math.max(cachedUntilMs, now + 1_000))
     }
     this.#core.listener.onSettled(slot)
     this.#messages.close(slot)
@@ -146,15 +147,15 @@ export class Router {
     let newest = -1
     for (const slot of active) {
       if (!this.#messages.has(slot, node)) continue
-      const at = this.#messages.receivedAt(slot, node)
-      if (at >= oldest) recent.push(slot)
-      if (at > newest) newest = at
+      const receivedMs = this.#messages.receivedAt(slot, node)
+      if (receivedMs >= oldest) recent.push(slot)
+      if (receivedMs > newest) newest = receivedMs
     }
     if (recent.length === 0) return false
     const count = this.#collectSubscribers(node, topic, false)
     const target = Math.min(count, Math.max(dLazy, Math.trunc(gossipFactor * count)))
-    this.#core.draws.shuffle(node, this.#chosen, count, target)
-    for (let i = 0; i < target; i++) this.#sendIhave(node, this.#chosen[i] as number, recent)
+    this.#core.draws.shuffle(node, this.#selectedPeers, count, target)
+    for (let i = 0; i < target; i++) this.#sendIhave(node, this.#selectedPeers[i] as number, recent)
     return newest >= oldest + heartbeatMs
   }
 
@@ -164,12 +165,12 @@ export class Router {
     const bytes = GOSSIP_BYTES.ihave + recent.length * GOSSIP_BYTES.id
     counts.ihaves++
     counts.controlBytes += bytes
-    const arrives = network.deliver(node, peer, bytes, 'control', true)
-    if (arrives < 0) return
+    const arrivalMs = network.deliver(node, peer, bytes, 'control', true)
+    if (arrivalMs < 0) return
     for (const slot of recent) {
       if (this.#messages.has(slot, peer)) continue
       this.#messages.inFlight[slot] = (this.#messages.inFlight[slot] as number) + 1
-      network.kernel.at(arrives, this.#core.firstKind + GossipEvent.ihave, peer, slot, node)
+      network.kernel.at(arrivalMs, this.#core.firstKind + GossipEvent.ihave, peer, slot, node)
     }
   }
 
@@ -185,10 +186,10 @@ export class Router {
       if (to === from) continue
       counts.idontwants++
       counts.controlBytes += bytes
-      const arrives = network.deliver(node, to, bytes, 'control', true)
-      if (arrives < 0 || this.#messages.has(slot, to)) continue
+      const arrivalMs = network.deliver(node, to, bytes, 'control', true)
+      if (arrivalMs < 0 || this.#messages.has(slot, to)) continue
       this.#messages.inFlight[slot] = (this.#messages.inFlight[slot] as number) + 1
-      network.kernel.at(arrives, firstKind + GossipEvent.idontwant, to, slot, node)
+      network.kernel.at(arrivalMs, firstKind + GossipEvent.idontwant, to, slot, node)
     }
   }
 
@@ -197,10 +198,10 @@ export class Router {
     if (lists === undefined) return
     const begin = node * lists.width
     const end = begin + (lists.sizes[node] as number)
-    const next = hops < MAX_HOPS ? hops + 1 : hops
+    const nextHops = hops < MAX_HOPS ? hops + 1 : hops
     for (let i = begin; i < end; i++) {
       const to = lists.peers[i] as number
-      if (to !== from) this.#send(node, slot, to, next)
+      if (to !== from) this.#send(node, slot, to, nextHops)
     }
   }
 
@@ -212,60 +213,61 @@ export class Router {
       return
     }
     counts.copies++
-    const arrives = network.deliver(node, to, (messages.bytes[slot] as number) + GOSSIP_BYTES.message, 'gossip', true)
-    if (arrives < 0) {
+    const arrivalMs = network.deliver(node, to, (messages.bytes[slot] as number) + GOSSIP_BYTES.message, 'gossip', true)
+    if (arrivalMs < 0) {
       counts.lost++
-      const place = this.#overlay.find(node, to)
-      if (place >= 0) this.#core.suspect(node, place)
+      const linkIndex = this.#overlay.find(node, to)
+      if (linkIndex >= 0) this.#core.suspect(node, linkIndex)
       return
     }
     messages.inFlight[slot] = (messages.inFlight[slot] as number) + 1
-    network.kernel.at(arrives, firstKind + GossipEvent.copy, to, slot, node | (hops << HOPS_SHIFT))
+    network.kernel.at(arrivalMs, firstKind + GossipEvent.copy, to, slot, node | (hops << HOPS_SHIFT))
   }
 
   #isRefused(node: number, slot: number, to: number): boolean {
-    const place = this.#overlay.find(node, to)
-    return place >= 0 && this.#messages.isRefused(slot, node, place - node * this.#overlay.maxLinks)
+    const linkIndex = this.#overlay.find(node, to)
+    return linkIndex >= 0 && this.#messages.isRefused(slot, node, linkIndex - node * this.#overlay.maxLinks)
   }
 
-  /** Puts the peers to which a publisher sends into `#chosen`. Returns their number. */
-  #publishTo(node: number, topic: number): number {
+  /** Fills `#selectedPeers` with the peers that a publisher sends to, and returns their count. */
+  #selectPublishTargets(node: number, topic: number): number {
     const { d, floodPublish } = this.#options
     const inMesh = this.#overlay.meshSize(node, topic)
     if (floodPublish) return this.#collectSubscribers(node, topic, true)
-    const others = inMesh < d ? this.#collectSubscribers(node, topic, false) : 0
-    this.#core.draws.shuffle(node, this.#chosen, others, d - inMesh)
-    let count = Math.min(others, Math.max(0, d - inMesh))
-    for (let i = 0; i < inMesh; i++) this.#chosen[count++] = this.#overlay.meshPeer(node, topic, i)
+    const nonMeshCount = inMesh < d ? this.#collectSubscribers(node, topic, false) : 0
+    this.#core.draws.shuffle(node, this.#selectedPeers, nonMeshCount, d - inMesh)
+    let count = Math.min(nonMeshCount, Math.max(0, d - inMesh))
+    for (let i = 0; i < inMesh; i++) this.#selectedPeers[count++] = this.#overlay.meshPeer(node, topic, i)
     return count
   }
 
   /**
-   * Puts the connected subscribers of a topic into `#chosen`, with or without those in the mesh. Returns their number.
+   * Fills `#selectedPeers` with a topic's connected subscribers, optionally including mesh peers, and returns their
+   * count.
    */
   #collectSubscribers(node: number, topic: number, withMesh: boolean): number {
     const { peer, maxLinks, degree } = this.#overlay
     const begin = node * maxLinks
     const end = begin + (degree[node] as number)
     let count = 0
-    for (let place = begin; place < end; place++) {
-      if (!withMesh && this.#overlay.isInMesh(place, topic)) continue
-      const to = peer[place] as number
-      if (this.#overlay.isSubscribed(to, topic)) this.#chosen[count++] = to
+    for (let linkIndex = begin; linkIndex < end; linkIndex++) {
+      if (!withMesh && this.#overlay.isInMesh(linkIndex, topic)) continue
+      const to = peer[linkIndex] as number
+      if (this.#overlay.isSubscribed(to, topic)) this.#selectedPeers[count++] = to
     }
     return count
   }
 
-  /** Whether a node accepts a new copy. It must be subscribed, and know the connection over which the copy came. */
+  /** Whether a node accepts a new copy. It must be subscribed, and must have a connection to the sender. */
   #accepts(node: number, from: number, topic: number): boolean {
     if (!this.#overlay.isSubscribed(node, topic)) return false
     const { pingMs, pingTimeoutMs } = this.#options
-    // A connection can be unknown only if the node was offline recently and the peer has not noticed yet.
+    // The connection can be missing only if the node was recently offline and the peer has not noticed yet.
     const isRecent = this.#core.network.kernel.now - (this.#core.since[node] as number) < 2 * (pingMs + pingTimeoutMs)
     return !isRecent || this.#overlay.find(node, from) >= 0
   }
 
-  /** How long a message may stay in a cache after it last arrived at a new node. */
+  /** How long a message may stay cached after its latest first delivery. */
   #cachedMs(): number {
     const { heartbeatMs, historyLength } = this.#options
     return heartbeatMs === Infinity ? 1_000 : (historyLength + 1) * heartbeatMs

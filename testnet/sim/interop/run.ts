@@ -1,7 +1,7 @@
 /**
- * Runs a gossipsub-interop script on the GossipSub model. The network is that of its `network_graph.py`: eight regions,
- * no loss, and lines of 1,024 Mbit/s for one node in five and 50 Mbit/s for the others. The results are those of its
- * own analysis.
+ * Runs a gossipsub-interop script on the GossipSub model. The network matches that project's `network_graph.py`: eight
+ * regions, no loss, and 1,024 Mbit/s links for one node in five and 50 Mbit/s for the rest. The metrics match its
+ * analysis script.
  */
 import { GossipModel } from '../gossip/model.ts'
 import { GOSSIPSUB, type GossipOptions } from '../scenario/gossip-options.ts'
@@ -13,12 +13,12 @@ import type { InteropAction, InteropScript } from './script.ts'
 
 const SUPERNODE_BYTES_PER_MS = 1_024 * 125
 const FULLNODE_BYTES_PER_MS = 50 * 125
-const SUPERNODE_PART = 0.2
-/** Kind of the events for the script's actions. */
+const SUPERNODE_FRACTION = 0.2
+/** The event kind for the script's actions. */
 const ACTION = 1
 /** First kind of the model's events. */
 const MODEL_KIND = 2
-/** The run goes on for this time after the script's end, so that all messages can arrive. */
+/** How long the run continues after the script ends, so that all messages can arrive. */
 const SETTLE_MS = 10_000
 
 /** The result of one message, like a line of gossipsub-interop's `analysis.txt`. */
@@ -26,13 +26,13 @@ export interface InteropMessage {
   message: string
   topic: string
   publisher: number
-  /** Median time from the publication to the arrival. The publisher counts too. */
+  /** The median time from publication to arrival, including the publisher itself. */
   p50Ms: number
   /** Time from the publication to the last arrival. */
   lastMs: number
-  /** Mean number of useless copies for each node of the network. */
+  /** The mean number of duplicates received per node. */
   duplicatesPerNode: number
-  /** Part of the topic's subscribers that got the message, without the publisher. */
+  /** The fraction of the topic's subscribers that received the message, excluding the publisher. */
   reached: number
 }
 
@@ -50,17 +50,14 @@ export interface InteropResult {
 /** Options of a run. */
 export interface InteropOptions {
   seed?: number
-  /**
-   * Replaces parameters of the script. By default publishers do not flood, like those of go-libp2p in
-   * gossipsub-interop.
-   */
+  /** Overrides the script's parameters. Flood publishing is off by default, as for go-libp2p in gossipsub-interop. */
   gossip?: Partial<GossipOptions>
 }
 
 /** Runs a script to its end. The same script and seed give the same result. */
 export function runInterop(script: InteropScript, { seed = 1, gossip = {} }: InteropOptions = {}): InteropResult {
   const run = new InteropRun(script, seed, gossip)
-  return run.toEnd()
+  return run.runToEnd()
 }
 
 class InteropRun {
@@ -70,9 +67,9 @@ class InteropRun {
   #model: GossipModel
   #gossipBytes = 0
   #controlBytes = 0
-  /** Messages that are spreading, by their slot in the model, with the times of their arrivals. */
-  #rows = new Map<number, { row: InteropMessage; times: number[] }>()
-  #done: InteropMessage[] = []
+  /** The messages that are still propagating, with their arrival times, keyed by their slot in the model. */
+  #propagating = new Map<number, { row: InteropMessage; times: number[] }>()
+  #results: InteropMessage[] = []
 
   constructor(script: InteropScript, seed: number, gossip: Partial<GossipOptions>) {
     this.#script = script
@@ -118,17 +115,17 @@ class InteropRun {
     script.actions.forEach(({ atMs, node }, i) => kernel.at(atMs, ACTION, node, i))
   }
 
-  toEnd(): InteropResult {
+  runToEnd(): InteropResult {
     const { nodes, actions, endMs } = this.#script
     this.#kernel.run(endMs + SETTLE_MS, (kind, node, a, b) => {
       if (kind === ACTION) this.#execute(actions[a] as InteropAction)
       else this.#model.handle(kind - MODEL_KIND, node, a, b)
     })
-    for (const slot of [...this.#rows.keys()]) this.#onSettled(slot)
+    for (const slot of [...this.#propagating.keys()]) this.#onSettled(slot)
     return {
       nodes,
       seed: this.#seed,
-      messages: this.#done,
+      messages: this.#results,
       events: this.#kernel.events,
       gossipBytes: this.#gossipBytes,
       controlBytes: this.#controlBytes
@@ -147,33 +144,33 @@ class InteropRun {
         const { topic, bytes, message } = action
         const slot = this.#model.publish(node, this.#model.topic(topic), bytes, 0)
         const row = { message, topic, publisher: node, p50Ms: 0, lastMs: 0, duplicatesPerNode: 0, reached: 0 }
-        if (slot !== undefined) this.#rows.set(slot, { row, times: [0] })
+        if (slot !== undefined) this.#propagating.set(slot, { row, times: [0] })
       }
     }
   }
 
   #onDelivery(slot: number): void {
     const { publishedAt } = this.#model.messages
-    this.#rows.get(slot)?.times.push(this.#kernel.now - (publishedAt[slot] as number))
+    this.#propagating.get(slot)?.times.push(this.#kernel.now - (publishedAt[slot] as number))
   }
 
   #onSettled(slot: number): void {
-    const under = this.#rows.get(slot)
-    if (under === undefined) return
-    this.#rows.delete(slot)
-    const { row, times } = under
+    const pending = this.#propagating.get(slot)
+    if (pending === undefined) return
+    this.#propagating.delete(slot)
+    const { row, times } = pending
     const topic = this.#model.topic(row.topic)
     const { overlay, messages } = this.#model
-    let listeners = 0
+    let subscribers = 0
     for (let node = 0; node < overlay.nodes; node++) {
-      if (node !== row.publisher && overlay.isSubscribed(node, topic)) listeners++
+      if (node !== row.publisher && overlay.isSubscribed(node, topic)) subscribers++
     }
     times.sort((a, b) => a - b)
     row.p50Ms = times[Math.floor(times.length / 2)] as number
     row.lastMs = times.at(-1) as number
-    row.reached = listeners === 0 ? 0 : (times.length - 1) / listeners
+    row.reached = subscribers === 0 ? 0 : (times.length - 1) / subscribers
     row.duplicatesPerNode = (messages.duplicates[slot] as number) / overlay.nodes
-    this.#done.push(row)
+    this.#results.push(row)
   }
 }
 
@@ -190,6 +187,6 @@ function maxConnections({ nodes, actions }: InteropScript): number {
 function drawBandwidths(nodes: number, seed: number): Float64Array {
   const stream = new Stream(seed, Purpose.topology, -102)
   return Float64Array.from({ length: nodes }, () =>
-    stream.uniform() < SUPERNODE_PART ? SUPERNODE_BYTES_PER_MS : FULLNODE_BYTES_PER_MS
+    stream.uniform() < SUPERNODE_FRACTION ? SUPERNODE_BYTES_PER_MS : FULLNODE_BYTES_PER_MS
   )
 }

@@ -1,7 +1,7 @@
 /**
- * Reads scripts of gossipsub-interop (libp2p/test-plans). They say what each node does at which time. `run.py
- * --dry-run` writes them as `params.json`, and `script_instruction.py` defines the instructions. Durations in them are
- * in nanoseconds.
+ * Reads gossipsub-interop scripts (libp2p/test-plans), which specify what each node does and when. `run.py --dry-run`
+ * writes them as `params.json`, and `script_instruction.py` defines the instructions. Their durations are in
+ * nanoseconds.
  */
 import type { GossipOptions } from '../scenario/gossip-options.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
@@ -20,14 +20,14 @@ export type InteropAction = { atMs: number; node: number } & (
   | { type: 'publish'; topic: string; bytes: number; message: string }
 )
 
-/** A script that was read. */
+/** A parsed script. */
 export interface InteropScript {
   nodes: number
-  /** The actions in the order in which they happen. Those at the same time are in the order of the script. */
+  /** The actions in time order. Simultaneous ones keep the script's order. */
   actions: InteropAction[]
   /** Parameters of GossipSub, which are the same for all nodes. */
   gossip: Partial<GossipOptions>
-  /** When the first heartbeat of each node is, if the script says so. */
+  /** The time of each node's first heartbeat, if the script sets it. */
   firstHeartbeatMs: Array<number | undefined>
   /** How long nodes validate a message before they forward it, by topic. */
   validationMs: Record<string, number>
@@ -37,10 +37,13 @@ export interface InteropScript {
 
 type Fields = Record<string, unknown>
 
-/** Ten times as many as the largest scripts have. More are a slip in an index, and would take minutes to find out. */
+/**
+ * Ten times the size of the largest scripts. A higher count is a typo in an index, which would otherwise take minutes
+ * to notice.
+ */
 const MAX_NODES = 100_000
 
-/** The model's names of the parameters. Values are divided by `per`. */
+/** Maps the script's parameter names to the model's. Values are divided by `per`. */
 const PARAMS: Readonly<Record<string, { name: keyof GossipOptions; per: number }>> = {
   D: { name: 'd', per: 1 },
   Dlo: { name: 'dLow', per: 1 },
@@ -82,9 +85,9 @@ const IGNORED_PARAMS = new Set([
 ])
 
 /**
- * Reads a `params.json`.
- * @param nodes number of nodes; by default one more than the highest index in the script
- * @throws InteropError if this is no such script, or if it uses partial messages, which the model does not have
+ * Parses a `params.json`.
+ * @param nodes the node count; by default one more than the highest index in the script
+ * @throws InteropError if the script is invalid, or if it uses partial messages, which the model does not support
  */
 export function readInteropScript(text: string, nodes?: number): InteropScript {
   let params: unknown
@@ -109,7 +112,7 @@ export function readInteropScript(text: string, nodes?: number): InteropScript {
   return reader.end()
 }
 
-/** Goes through a script and keeps the clock of each node. */
+/** Interprets a script's instructions, with a separate clock for each node. */
 class ScriptReader {
   #nodes: number
   #clocks: Float64Array
@@ -117,29 +120,30 @@ class ScriptReader {
   #gossip: Partial<GossipOptions> | undefined
   #firstHeartbeatMs: Array<number | undefined>
   #validationMs: Record<string, number> = {}
-  #ready: Uint8Array
+  #initialized: Uint8Array
 
   constructor(nodes: number) {
     this.#nodes = nodes
     this.#clocks = new Float64Array(nodes)
     this.#firstHeartbeatMs = Array.from({ length: nodes }, () => undefined)
-    this.#ready = new Uint8Array(nodes)
+    this.#initialized = new Uint8Array(nodes)
   }
 
-  /** @param only the only node that follows the instruction; undefined: all nodes do */
-  read(given: unknown, where: string, only?: number): void {
-    const instruction = fieldsOf(given, where)
+  /** @param onlyNode the single node that executes the instruction, or undefined for all nodes */
+  read(input: unknown, where: string, onlyNode?: number): void {
+    const instruction = fieldsOf(input, where)
     if (instruction['type'] === 'ifNodeIDEquals') {
       const node = numberOf(instruction, 'nodeID', where)
-      return this.read(instruction['instruction'], `${where}.instruction`, only ?? node)
+      return this.read(instruction['instruction'], `${where}.instruction`, onlyNode ?? node)
     }
-    if (only !== undefined) return this.#execute(only, instruction, where)
+    if (onlyNode !== undefined) return this.#execute(onlyNode, instruction, where)
     for (let node = 0; node < this.#nodes; node++) this.#execute(node, instruction, where)
   }
 
   end(): InteropScript {
-    const idle = this.#ready.indexOf(0)
-    if (idle >= 0) throw new InteropError(`node ${idle} has no initGossipSub; each node has to begin with one`)
+    const uninitializedNode = this.#initialized.indexOf(0)
+    if (uninitializedNode >= 0)
+      throw new InteropError(`node ${uninitializedNode} has no initGossipSub; each node has to begin with one`)
     // The sort is stable, so actions at the same time keep the order of the script.
     const actions = this.#actions.toSorted((a, b) => a.atMs - b.atMs)
     return {
@@ -164,7 +168,7 @@ class ScriptReader {
         this.#actions.push({ atMs, node, type: 'connect', to: this.#nodesOf(instruction, where) })
         return
       case 'subscribeToTopic':
-        if (instruction['partial'] === true) throw noPartial(where)
+        if (instruction['partial'] === true) throw partialUnsupportedError(where)
         this.#actions.push({ atMs, node, type: 'subscribe', topic: textOf(instruction, 'topicID', where) })
         return
       case 'setTopicValidationDelay':
@@ -187,32 +191,32 @@ class ScriptReader {
       }
       case 'addPartialMessage':
       case 'publishPartial':
-        throw noPartial(where)
+        throw partialUnsupportedError(where)
       default:
         throw new InteropError(`${where}: there is no instruction '${String(instruction['type'])}'`)
     }
   }
 
   #init(node: number, params: Fields, where: string): void {
-    const own: Partial<Record<keyof GossipOptions, number>> = {}
+    const nodeParams: Partial<Record<keyof GossipOptions, number>> = {}
     for (const [key, value] of Object.entries(params)) {
       if (value === null || IGNORED_PARAMS.has(key)) continue
       if (key === 'HeartbeatInitialDelay') {
         this.#firstHeartbeatMs[node] = Math.round(numberOf(params, key, where) / 1e6)
         continue
       }
-      const known = PARAMS[key]
-      if (known === undefined) throw new InteropError(`${where}: there is no parameter '${key}' of GossipSub`)
-      own[known.name] = numberOf(params, key, where) / known.per
+      const mapping = PARAMS[key]
+      if (mapping === undefined) throw new InteropError(`${where}: there is no parameter '${key}' of GossipSub`)
+      nodeParams[mapping.name] = numberOf(params, key, where) / mapping.per
     }
-    const others = this.#gossip
-    if (others !== undefined && JSON.stringify(others) !== JSON.stringify(own)) {
-      const a = JSON.stringify(others)
-      const b = JSON.stringify(own)
+    const earlierParams = this.#gossip
+    if (earlierParams !== undefined && JSON.stringify(earlierParams) !== JSON.stringify(nodeParams)) {
+      const a = JSON.stringify(earlierParams)
+      const b = JSON.stringify(nodeParams)
       throw new InteropError(`${where}: node ${node} has ${b}, others have ${a}; the model has one set for all nodes`)
     }
-    this.#gossip = own as Partial<GossipOptions>
-    this.#ready[node] = 1
+    this.#gossip = nodeParams as Partial<GossipOptions>
+    this.#initialized[node] = 1
   }
 
   #nodesOf(instruction: Fields, where: string): number[] {
@@ -226,20 +230,20 @@ class ScriptReader {
 }
 
 /** The highest index of a node in a script. */
-function highestNode(given: unknown): number {
-  if (Array.isArray(given)) return given.reduce<number>((most, each) => Math.max(most, highestNode(each)), -1)
-  if (typeof given !== 'object' || given === null) return -1
-  const { nodeID, connectTo, instruction } = given as Fields
-  const own = [nodeID, ...(Array.isArray(connectTo) ? connectTo : [])].filter((each) => typeof each === 'number')
-  return Math.max(highestNode(instruction), ...own)
+function highestNode(input: unknown): number {
+  if (Array.isArray(input)) return input.reduce<number>((most, each) => Math.max(most, highestNode(each)), -1)
+  if (typeof input !== 'object' || input === null) return -1
+  const { nodeID, connectTo, instruction } = input as Fields
+  const nodeIds = [nodeID, ...(Array.isArray(connectTo) ? connectTo : [])].filter((each) => typeof each === 'number')
+  return Math.max(highestNode(instruction), ...nodeIds)
 }
 
-function noPartial(where: string): InteropError {
+function partialUnsupportedError(where: string): InteropError {
   return new InteropError(`${where}: the model has no partial messages; take another scenario, like subnet-blob-msg`)
 }
 
-function fieldsOf(given: unknown, where: string): Fields {
-  if (typeof given === 'object' && given !== null && !Array.isArray(given)) return given as Fields
+function fieldsOf(input: unknown, where: string): Fields {
+  if (typeof input === 'object' && input !== null && !Array.isArray(input)) return input as Fields
   throw new InteropError(`${where}: this should be an object`)
 }
 

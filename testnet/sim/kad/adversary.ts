@@ -1,7 +1,7 @@
 /**
- * Attacks on look-ups. Adversarial peers have ids near a target, name only each other in answers and hide the records
- * that they hold. In a Sybil attack they create `tries` random ids and use those closest to the target. In an eclipse
- * attack they choose ids next to their victim.
+ * Attacks on DHT lookups. Adversarial peers have IDs near a target, return only each other in responses, and withhold
+ * their records. In a Sybil attack they generate `tries` random IDs and use those closest to the target. In an eclipse
+ * attack they choose IDs adjacent to their victim's.
  */
 import { pow } from '../../../protocol/math.ts'
 import { Purpose, Stream } from '../math/random.ts'
@@ -18,9 +18,9 @@ export interface Attack {
 }
 
 /**
- * Probability that the k nodes closest to a target are all adversarial. There are `honest` nodes, and the adversary
- * uses the closest `identities` of `tries` random ids. All ids are equally distributed, so the k closest are like the
- * first k balls drawn from an urn.
+ * The probability that the k nodes closest to a target are all adversarial. There are `honest` honest nodes, and the
+ * adversary uses the closest `identities` of `tries` random IDs. All IDs are uniformly distributed, so the k closest
+ * are like the first k balls drawn from an urn.
  */
 export function eclipseChance(honest: number, k: number, tries: number, identities = tries): number {
   if (identities < k) return 0
@@ -32,19 +32,19 @@ export function eclipseChance(honest: number, k: number, tries: number, identiti
 /** Draws the distances to a target of the `count` closest of `tries` random ids, in ascending order. */
 export function closestDistances(count: number, tries: number, stream: Stream): number[] {
   const distances: number[] = []
-  let at = 0
-  for (let left = tries; left > tries - count; left--) {
-    // The smallest of `left` numbers that are uniformly distributed between `at` and 1.
-    at += (1 - at) * (1 - pow(stream.uniform(), 1 / left))
-    distances.push(Math.min(4_294_967_295, Math.floor(at * 4_294_967_296)))
+  let position = 0
+  for (let remaining = tries; remaining > tries - count; remaining--) {
+    // Sample the minimum of `remaining` uniform numbers between `position` and 1.
+    position += (1 - position) * (1 - pow(stream.uniform(), 1 / remaining))
+    distances.push(Math.min(4_294_967_295, Math.floor(position * 4_294_967_296)))
   }
   return distances
 }
 
 /**
- * Returns the attack of a scenario and the ids of the nodes involved, or undefined without an attack.
- * @param keyOf returns the key of a record by its number
- * @param idOf returns the id for the victim of an eclipse
+ * Returns a scenario's attack and the DHT IDs of the nodes involved (`placed`), or undefined if there is no attack.
+ * @param keyOf returns a record's key, given its index
+ * @param idOf returns the ID of an eclipse attack's victim
  */
 export function attackOf(
   adversaries: readonly AdversarySpec[],
@@ -57,10 +57,10 @@ export function attackOf(
   if (spec === undefined || (spec.kind !== 'sybil' && spec.kind !== 'eclipse')) return undefined
   const stream = new Stream(seed, Purpose.adversary, KAD_STREAM)
   const isEclipse = spec.kind === 'eclipse'
-  const wanted = isEclipse ? spec.identities : Math.round(spec.part * nodes)
+  const adversaryCount = isEclipse ? spec.identities : Math.round(spec.part * nodes)
   const victim = isEclipse ? spec.victim % nodes : -1
-  const others = Array.from({ length: nodes }, (_, node) => node).filter((node) => node !== victim)
-  const chosen = stream.shuffle(others).slice(0, wanted)
+  const eligible = Array.from({ length: nodes }, (_, node) => node).filter((node) => node !== victim)
+  const chosen = stream.shuffle(eligible).slice(0, adversaryCount)
   const target = isEclipse ? idOf(victim) : keyOf(spec.target)
   const tries = isEclipse ? Infinity : Math.max(chosen.length, spec.tries ?? chosen.length)
   const distances = isEclipse ? chosen.map((_, i) => i + 1) : closestDistances(chosen.length, tries, stream)
@@ -69,10 +69,10 @@ export function attackOf(
   return { attack: { kind: spec.kind, nodes: chosen, target }, placed }
 }
 
-/** The adversarial peers of a run and their answers. */
+/** The adversarial peers of a run, and their responses. */
 export class Adversaries {
   /** 1 for adversarial peers. */
-  readonly is: Uint8Array
+  readonly adversarial: Uint8Array
   #peers: Peers
   #members: number[]
   #k: number
@@ -81,33 +81,34 @@ export class Adversaries {
     this.#peers = peers
     this.#members = [...members]
     this.#k = k
-    this.is = new Uint8Array(peers.count)
-    for (const peer of members) this.is[peer] = 1
+    this.adversarial = new Uint8Array(peers.count)
+    for (const peer of members) this.adversarial[peer] = 1
   }
 
   /** Whether a peer is adversarial. Peers that were added later are not. */
   has(peer: number): boolean {
-    return this.is[peer] === 1
+    return this.adversarial[peer] === 1
   }
 
   /**
-   * Writes the answer of an adversarial peer into `into`: the adversarial peers closest to the target. Returns their
-   * number, or -1 for an honest peer.
+   * Writes an adversarial peer's response to `into`: the adversarial peers closest to the target. Returns their count,
+   * or -1 for an honest peer.
    */
   answer(peer: number, target: number, into: Int32Array): number {
-    if (this.is[peer] !== 1) return -1
+    if (this.adversarial[peer] !== 1) return -1
     const { ids, alive } = this.#peers
     const distance = (each: number): number => ((ids[each] as number) ^ target) >>> 0
     let count = 0
     for (const each of this.#members) {
       if (each === peer || alive[each] === 0) continue
-      let at = count
+      let insertAt = count
       if (count === this.#k) {
         if (distance(each) >= distance(into[count - 1] as number)) continue
-        at = count - 1
+        insertAt = count - 1
       } else count++
-      for (; at > 0 && distance(into[at - 1] as number) > distance(each); at--) into[at] = into[at - 1] as number
-      into[at] = each
+      for (; insertAt > 0 && distance(into[insertAt - 1] as number) > distance(each); insertAt--)
+        into[insertAt] = into[insertAt - 1] as number
+      into[insertAt] = each
     }
     return count
   }

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { Purpose, Stream } from '../math/random.ts'
-import { greedyHops, placeOf, randomIds, sharedBits, subtree } from './ids.ts'
+import { greedyHops, lowerBoundOfId, randomIds, sharedBits, subtree } from './ids.ts'
 
 test('subtree finds all ids that share a prefix', (t) => {
   const stream = new Stream(Number(process.env['SWARM_SEED'] ?? 1), Purpose.topology)
@@ -15,7 +15,7 @@ test('subtree finds all ids that share a prefix', (t) => {
       slow
     )
   }
-  t.deepEqual([placeOf(ids, 0), placeOf(ids, 0xffffffff)], [0, ids.at(-1) === 0xffffffff ? 499 : 500])
+  t.deepEqual([lowerBoundOfId(ids, 0), lowerBoundOfId(ids, 0xffffffff)], [0, ids.at(-1) === 0xffffffff ? 499 : 500])
 })
 
 test('a greedy walk reaches its target, in one hop if all ids are in one bucket', (t) => {

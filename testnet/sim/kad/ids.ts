@@ -1,4 +1,4 @@
-/** Ids of Kademlia with 32 bits, in ascending order. A bucket is a range of them, which two binary searches find. */
+/** 32-bit Kademlia IDs, stored in ascending order. A bucket is a range of them, found with two binary searches. */
 import type { Stream } from '../math/random.ts'
 
 /** Distinct random ids in ascending order. */
@@ -17,20 +17,20 @@ export function sharedBits(a: number, b: number): number {
 export const FARTHEST = 0x7fffffff
 
 /**
- * The distance of two ids as a signed 32-bit number: their exclusive or with the first bit inverted. These numbers have
- * the same order as the distances, and comparing them needs no doubles.
+ * The XOR distance of two IDs, with the top bit flipped to make it a signed 32-bit number. This preserves the order of
+ * distances, and comparisons need no doubles.
  */
 export function distanceOf(a: number, b: number): number {
   return a ^ b ^ 0x80000000
 }
 
-/** A distance as a part of the largest one, from 0 to 1. */
-export function partOf(distance: number): number {
+/** A distance as a fraction of the maximum, from 0 to 1. */
+export function distanceFraction(distance: number): number {
   return ((distance ^ 0x80000000) >>> 0) / 4_294_967_296
 }
 
-/** The first place whose id is at least `id`. */
-export function placeOf(ids: Uint32Array, id: number): number {
+/** The index of the first ID that is at least `id`. */
+export function lowerBoundOfId(ids: Uint32Array, id: number): number {
   let low = 0
   let high = ids.length
   while (low < high) {
@@ -41,36 +41,43 @@ export function placeOf(ids: Uint32Array, id: number): number {
   return low
 }
 
-/** The places [from, to) of the ids that share the first `bits` bits with `id`. */
+/** The index range [from, to) of the IDs that share their first `bits` bits with `id`. */
 export function subtree(ids: Uint32Array, id: number, bits: number): [number, number] {
   if (bits === 0) return [0, ids.length]
   const width = 2 ** (32 - bits)
   const first = Math.floor(id / width) * width
-  return [placeOf(ids, first), first + width > 0xffffffff ? ids.length : placeOf(ids, first + width)]
+  return [lowerBoundOfId(ids, first), first + width > 0xffffffff ? ids.length : lowerBoundOfId(ids, first + width)]
 }
 
 /**
- * The number of hops of a greedy walk over full tables that do not change. Each node knows up to `k` random peers of
- * every bucket, and the walk continues with the one closest to the target.
+ * The hop count of greedy routing over full, static tables. Each node knows up to `k` random peers per bucket, and
+ * forwards to the one closest to the target.
  */
 export function greedyHops(ids: Uint32Array, from: number, to: number, k: number, stream: Stream): number {
   const target = ids[to] as number
   let hops = 0
-  for (let at = from; at !== to; hops++) at = closestKnown(ids, at, to, target, k, stream)
+  for (let current = from; current !== to; hops++) current = closestKnown(ids, current, to, target, k, stream)
   return hops
 }
 
-/** The known peer closest to the target, from the bucket of `at` that contains the target. */
-function closestKnown(ids: Uint32Array, at: number, to: number, target: number, k: number, stream: Stream): number {
-  const [first, end] = subtree(ids, target, sharedBits(ids[at] as number, target) + 1)
+/** The closest peer to the target that node `current` knows, from the bucket that contains the target. */
+function closestKnown(
+  ids: Uint32Array,
+  current: number,
+  to: number,
+  target: number,
+  k: number,
+  stream: Stream
+): number {
+  const [first, end] = subtree(ids, target, sharedBits(ids[current] as number, target) + 1)
   if (end - first <= k) return to
-  const known = new Set<number>()
-  while (known.size < k) known.add(first + stream.below(end - first))
+  const bucketPeers = new Set<number>()
+  while (bucketPeers.size < k) bucketPeers.add(first + stream.below(end - first))
   let best = -1
-  let least = Infinity
-  for (const place of known) {
-    const distance = ((ids[place] as number) ^ target) >>> 0
-    if (distance < least) [least, best] = [distance, place]
+  let minDistance = Infinity
+  for (const index of bucketPeers) {
+    const distance = ((ids[index] as number) ^ target) >>> 0
+    if (distance < minDistance) [minDistance, best] = [distance, index]
   }
   return best
 }

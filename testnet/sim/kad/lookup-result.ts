@@ -1,10 +1,10 @@
-/** The result of a look-up. It counts hops in three ways, because publications use different ones. */
+/** The result of a DHT lookup. It counts hops in three ways, because published papers use different definitions. */
 export interface LookupResult {
   node: number
   target: number
   /** The tag that was given to `lookup`. */
   tag: number
-  /** Whether it ended because no peer was left to ask. Otherwise it was stopped. */
+  /** True if it ended because no peer was left to query; false if it was stopped. */
   complete: boolean
   /** Whether the node went offline during its look-up. */
   gone: boolean
@@ -12,22 +12,22 @@ export interface LookupResult {
   /** Number of requests that were sent. */
   rpcs: number
   timeouts: number
-  /** How many of the k closest peers heard of did not answer in the last step. Always 0 without `resiliency`. */
+  /** How many of the k closest known peers did not respond in the final step. Always 0 without `resiliency`. */
   silent: number
-  /** Who these were. Only known of a client that remembers its dials. */
+  /** Those unresponsive peers. Available only for a client that tracks its dials. */
   silentPeers?: readonly number[]
-  /** Time until the first answer of a peer that holds the record which is looked for; -1 if none does. */
+  /** The time until the first response from a peer that holds the requested record, or -1 if none does. */
   firstRecordMs: number
-  /** Length of the longest chain of answers that led to one of the closest peers. */
+  /** The length of the longest chain of responses that led to one of the closest peers. */
   depth: number
-  /** Length of the chain that led to the nearest of them. */
+  /** The length of the chain that led to the single closest peer. */
   firstDepth: number
-  /** Length of the longest chain of the whole look-up, including those that did not lead to the closest peers. */
+  /** The length of the longest chain in the entire lookup, including chains that did not lead to the closest peers. */
   walkDepth: number
-  /** Number of rounds. A round ends when `alpha` requests have been answered or failed. */
+  /** The number of rounds. A round ends when `alpha` requests have completed or failed. */
   rounds: number
   /**
-   * The closest peers that answered, nearest first. This is not a typed array, because each small typed array would
+   * The closest peers that responded, nearest first. This is not a typed array, because each small typed array would
    * allocate its own buffer.
    */
   found: readonly number[]

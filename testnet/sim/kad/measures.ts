@@ -1,10 +1,10 @@
-/** Measures the DHT of a run: each finished look-up and, from time to time, the routing tables. */
+/** Collects a run's DHT metrics: for each finished lookup, and periodically for the routing tables. */
 import type { Recorder } from '../metrics/recorder.ts'
 import type { Stream } from '../math/random.ts'
 import type { LookupResult } from './lookup-result.ts'
 import type { RoutingTables } from './tables.ts'
 
-/** One in this many look-ups is compared with the peers that are really closest. The comparison is expensive. */
+/** Recall is measured for one in this many lookups, because finding the true closest peers is expensive. */
 const RECALL_EVERY = 16
 /** Number of random peers whose tables a probe measures. */
 const PROBED_TABLES = 1_000
@@ -22,7 +22,7 @@ export class KadMeasures {
     this.#closest = new Int32Array(tables.k)
   }
 
-  /** Called at the end of a look-up of the workload. */
+  /** Called when a workload lookup ends. */
   lookup(result: LookupResult): void {
     if (result.gone) return
     const metrics = this.#metrics
@@ -44,9 +44,9 @@ export class KadMeasures {
   recall({ target, node, found }: LookupResult): number {
     const count = this.#tables.peers.closest(target, this.#tables.k, this.#closest, node)
     if (count === 0) return 1
-    let known = 0
-    for (let i = 0; i < count; i++) if (found.includes(this.#closest[i] as number)) known++
-    return known / count
+    let matches = 0
+    for (let i = 0; i < count; i++) if (found.includes(this.#closest[i] as number)) matches++
+    return matches / count
   }
 
   /** Measures the tables of random online peers. */
@@ -62,25 +62,25 @@ export class KadMeasures {
   closestKnown(peer: number): number {
     const { peers, k } = this.#tables
     const count = peers.closest(peers.ids[peer] as number, k, this.#closest, peer)
-    let known = 0
-    for (let i = 0; i < count; i++) if (this.#tables.knows(peer, this.#closest[i] as number)) known++
-    return known
+    let matches = 0
+    for (let i = 0; i < count; i++) if (this.#tables.hasPeer(peer, this.#closest[i] as number)) matches++
+    return matches
   }
 
   #probeTable(peer: number): void {
     const metrics = this.#metrics
-    let all = 0
-    let away = 0
+    let totalEntries = 0
+    let staleEntries = 0
     for (let bucket = 0; bucket < this.#tables.buckets; bucket++) {
       const size = this.#tables.size(peer, bucket)
-      const gone = this.#tables.away(peer, bucket)
+      const staleInBucket = this.#tables.countOffline(peer, bucket)
       metrics.sample(`table_bucket_fill/${bucket}`, size)
-      if (size > 0) metrics.sample(`table_stale/${bucket}`, gone / size)
-      all += size
-      away += gone
+      if (size > 0) metrics.sample(`table_stale/${bucket}`, staleInBucket / size)
+      totalEntries += size
+      staleEntries += staleInBucket
     }
-    metrics.sample('table_entries', all)
-    if (all > 0) metrics.sample('table_stale', away / all)
+    metrics.sample('table_entries', totalEntries)
+    if (totalEntries > 0) metrics.sample('table_stale', staleEntries / totalEntries)
     metrics.sample('table_closest_known', this.closestKnown(peer))
   }
 }

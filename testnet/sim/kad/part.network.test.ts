@@ -112,7 +112,7 @@ test('a node that joins gets into the tables of its neighbours, and offline node
   const knownBy = (peer: number): number => {
     const close = new Int32Array(20)
     const count = peers.closest(peers.ids[peer] as number, 20, close, peer)
-    return [...close.subarray(0, count)].filter((other) => tables.knows(other, peer)).length
+    return [...close.subarray(0, count)].filter((other) => tables.hasPeer(other, peer)).length
   }
   world.run(MINUTE)
   const before = part.members.peerOf[9] as number
@@ -141,7 +141,7 @@ test('nodes behind a relay send requests but are in no table', (t) => {
   const client = part.members.peerOf[5] as number
   t.is(peers.client[client], 1)
   for (let peer = 0; peer < 300; peer++)
-    for (let node = 0; node < 100; node++) t.false(tables.knows(peer, part.members.peerOf[node] as number))
+    for (let node = 0; node < 100; node++) t.false(tables.hasPeer(peer, part.members.peerOf[node] as number))
 })
 
 test('a look-up does not count if its node goes offline, and another part gets the nodes of its look-up', (t) => {

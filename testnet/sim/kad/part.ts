@@ -1,4 +1,4 @@
-/** Kademlia as a part of a run, with routing tables, look-ups, provider records and attacks. */
+/** The Kademlia component (`Part`) of a simulation run, with routing tables, lookups, provider records and attacks. */
 import type { Part, World } from '../part.ts'
 import type { Change, Request } from '../scenario/modules.ts'
 import { Purpose, Stream } from '../math/random.ts'
@@ -13,14 +13,14 @@ import { Publisher, PUBLISHER_KINDS } from './publisher.ts'
 import { SPARE_BUCKETS } from './tables.ts'
 import { Maintenance } from './maintenance.ts'
 
-const PUBLISHER = KAD_KINDS
-const LOOK = KAD_KINDS + PUBLISHER_KINDS
-const REFRESH = LOOK + 1
-const TABLES = LOOK + 2
-const ATTACK = LOOK + 3
+const FIRST_PUBLISHER_EVENT = KAD_KINDS
+const LOOKUP_EVENT = KAD_KINDS + PUBLISHER_KINDS
+const REFRESH_EVENT = LOOKUP_EVENT + 1
+const PROBE_TABLES_EVENT = LOOKUP_EVENT + 2
+const PROBE_ATTACK_EVENT = LOOKUP_EVENT + 3
 
-/** The purposes of look-ups. The low bits of a tag are the purpose, the others a number whose meaning depends on it. */
-const FOR_WORK = 0
+/** The purposes of lookups. A tag's low bits hold the purpose, and the other bits a record or call number. */
+const FOR_WORKLOAD = 0
 const FOR_JOIN = 1
 const FOR_PUBLICATION = 2
 const FOR_RECORD = 3
@@ -29,18 +29,18 @@ const FOR_CALLER = 5
 const PURPOSE_BITS = 3
 const PURPOSE_MASK = (1 << PURPOSE_BITS) - 1
 
-/** Fact in the trace: a look-up has ended. Its value is the nearest peer that was found. */
+/** The kind of trace value ("fact") for a finished lookup. The value is the nearest peer found. */
 const FOUND = 201
-/** How often the tables and the target of an attack are probed in the measured phase. */
+/** How many times the tables and an attack's target are probed during the measured phase. */
 const TABLE_PROBES = 8
 const ATTACK_PROBES = 400
-/** Bytes that a node needs in `Members` and `KadNetwork` besides its table and id. */
-const OTHER_BYTES = 320
+/** A node's memory use in `Members` and `KadNetwork`, excluding its table and ID. */
+const NODE_OVERHEAD_BYTES = 320
 
-/** Its methods take nodes of the run. `network`, `members` and `publisher` use peers instead. */
+/** The methods take the run's node indices, while `network`, `members` and `publisher` use DHT peer indices. */
 export class KadPart implements Part {
   readonly name = 'kad'
-  readonly kinds = LOOK + 4
+  readonly kinds = LOOKUP_EVENT + 4
   readonly kindNames = [
     'request',
     'answer',
@@ -58,7 +58,7 @@ export class KadPart implements Part {
   readonly factNames = { found: FOUND }
   /** Called at the end of every look-up, for any purpose. */
   onLookup: (result: LookupResult) => void = () => {}
-  #base: Partial<KadOptions>
+  #baseOptions: Partial<KadOptions>
   #world!: World
   #network!: KadNetwork
   #members!: Members
@@ -66,17 +66,17 @@ export class KadPart implements Part {
   #publisher!: Publisher
   #adversaries: Adversaries | undefined
   #attack: Attack | undefined
-  #first = 0
-  /** By node: the identity of its current peer. */
+  #firstKind = 0
+  /** The identity of each node's current peer. */
   #identities = new Int32Array(0)
   #maintenance!: Maintenance
-  #probes!: Stream
-  #callers = new Map<number, (found: number[]) => void>()
+  #probeStream!: Stream
+  #callbacks = new Map<number, (found: number[]) => void>()
   #calls = 0
 
-  /** @param base options for which `protocol.kad` of the scenario has no value @default KAD_DHT */
+  /** @param base defaults for the options that the scenario's `protocol.kad` does not set @default KAD_DHT */
   constructor(base: Partial<KadOptions> = KAD_DHT) {
-    this.#base = base
+    this.#baseOptions = base
   }
 
   /** The model. Only available after `start`. */
@@ -106,38 +106,38 @@ export class KadPart implements Part {
     const k = scenario.protocol.kad.k ?? KAD_DHT.k
     const buckets = Math.ceil(Math.log2(Math.max(2, nodes))) + SPARE_BUCKETS
     const records = scenario.workload.records?.count ?? 0
-    return nodes * (buckets * (4 * k + 1) + OTHER_BYTES) + records * k * 42
+    return nodes * (buckets * (4 * k + 1) + NODE_OVERHEAD_BYTES) + records * k * 42
   }
 
   start(world: World, firstKind: number): void {
     const { scenario, nodes, seed, kernel } = world
     this.#world = world
-    this.#first = firstKind
-    this.#probes = new Stream(seed, Purpose.probe, KAD_STREAM)
+    this.#firstKind = firstKind
+    this.#probeStream = new Stream(seed, Purpose.probe, KAD_STREAM)
     const keyStream = new Stream(seed, Purpose.workload, KAD_STREAM - 1)
     const keys = Uint32Array.from({ length: scenario.workload.records?.count ?? 0 }, () => keyStream.uint32())
-    const attacked = attackOf(
+    const attackPlan = attackOf(
       scenario.adversaries,
       nodes,
       seed,
       (key) => keys[key] ?? new Stream(seed, Purpose.adversary, KAD_STREAM - 1 - key).uint32(),
       (node) => new Stream(seed, Purpose.adversary, KAD_STREAM - 1 - node).uint32()
     )
-    const members = new Members(nodes, seed, attacked?.placed)
+    const members = new Members(nodes, seed, attackPlan?.placed)
     this.#members = members
-    this.#attack = attacked?.attack
-    const kad = { ...this.#base, ...scenario.protocol.kad }
+    this.#attack = attackPlan?.attack
+    const kad = { ...this.#baseOptions, ...scenario.protocol.kad }
     const { peers } = members
     const adversaries =
-      attacked === undefined
+      attackPlan === undefined
         ? undefined
         : new Adversaries(
             peers,
-            attacked.attack.nodes.map((node) => members.peerOf[node] as number),
+            attackPlan.attack.nodes.map((node) => members.peerOf[node] as number),
             kad.k ?? KAD_DHT.k
           )
     this.#adversaries = adversaries
-    const restless = new Set(world.schedule?.events.map(({ node }) => node))
+    const churningNodes = new Set(world.schedule?.events.map(({ node }) => node))
     this.#network = new KadNetwork({
       kernel,
       ids: peers,
@@ -149,24 +149,24 @@ export class KadPart implements Part {
       stream: new Stream(seed, Purpose.latency, KAD_STREAM),
       rules: world.modules.lookup?.(),
       nodeOf: (peer) => members.nodeOf[peer] as number,
-      isSteady: (peer) => !restless.has(members.nodeOf[peer] as number),
+      isSteady: (peer) => !churningNodes.has(members.nodeOf[peer] as number),
       ...(keys.length === 0
         ? {}
         : {
             holds: (tag, peer): boolean =>
-              (tag & PURPOSE_MASK) === FOR_RECORD && this.#publisher.shows(tag >> PURPOSE_BITS, peer)
+              (tag & PURPOSE_MASK) === FOR_RECORD && this.#publisher.servesRecord(tag >> PURPOSE_BITS, peer)
           }),
       ...(adversaries === undefined
         ? {}
         : { falseAnswer: (peer, target, into): number => adversaries.answer(peer, target, into) })
     })
-    this.#maintenance = new Maintenance(world, this.#network, members, firstKind + REFRESH)
+    this.#maintenance = new Maintenance(world, this.#network, members, firstKind + REFRESH_EVENT)
     this.#measures = new KadMeasures(world.metrics, this.#network.tables)
     this.#publisher = new Publisher({
       world,
       network: this.#network,
       members,
-      firstKind: firstKind + PUBLISHER,
+      firstKind: firstKind + FIRST_PUBLISHER_EVENT,
       hides: (peer) => adversaries?.has(peer) === true,
       seek: (peer, target, record, isPublication) =>
         this.#network.lookup(peer, target, tagOf(isPublication ? FOR_PUBLICATION : FOR_RECORD, record)),
@@ -178,11 +178,11 @@ export class KadPart implements Part {
   }
 
   handle(kind: number, node: number, a: number, b: number): void {
-    if (kind < KAD_KINDS) this.#network.handle(this.#first + kind, node, a, b)
-    else if (kind === LOOK) this.#look(node)
-    else if (kind === REFRESH) this.#maintenance.refresh(node)
-    else if (kind < LOOK) this.#publisher.handle(kind - PUBLISHER, node, a, b)
-    else if (kind === TABLES) this.#measures.probeTables(this.#probes)
+    if (kind < KAD_KINDS) this.#network.handle(this.#firstKind + kind, node, a, b)
+    else if (kind === LOOKUP_EVENT) this.#startWorkloadLookup(node)
+    else if (kind === REFRESH_EVENT) this.#maintenance.refresh(node)
+    else if (kind < LOOKUP_EVENT) this.#publisher.handle(kind - FIRST_PUBLISHER_EVENT, node, a, b)
+    else if (kind === PROBE_TABLES_EVENT) this.#measures.probeTables(this.#probeStream)
     else this.#probeAttack()
   }
 
@@ -200,7 +200,7 @@ export class KadPart implements Part {
       }
       this.#network.join(peer)
       this.#maintenance.renew(peer)
-      // It looks up its own id, so that its neighbours learn of it. kad-dht does the same in query-self.
+      // Look up the peer's own ID, so that its neighbours learn of it, like kad-dht's query-self.
       this.#network.lookup(peer, this.#network.peers.ids[peer] as number, FOR_JOIN)
     }
   }
@@ -214,14 +214,17 @@ export class KadPart implements Part {
       return this.#world.online[request.node] === 1 && this.#publisher.publishFrom(request.node, request.key ?? 0)
     if (request.kind !== 'lookup' || this.#world.online[request.node] === 0) return false
     const target = request.target ?? this.#world.stream(Purpose.workload, request.node).uint32()
-    this.#network.lookup(this.#members.peerOf[request.node] as number, target >>> 0, FOR_WORK)
+    this.#network.lookup(this.#members.peerOf[request.node] as number, target >>> 0, FOR_WORKLOAD)
     return true
   }
 
-  /** For other parts: looks up the k nodes closest to a key. `onFound` gets those that answered, nearest first. */
+  /**
+   * Looks up the k nodes closest to a key, for other components. `onFound` receives those that responded, nearest
+   * first.
+   */
   lookup(node: number, target: number, onFound: (nodes: number[]) => void): void {
     const call = this.#calls++ & 0xfffffff
-    this.#callers.set(call, onFound)
+    this.#callbacks.set(call, onFound)
     this.#network.lookup(this.#members.peerOf[node] as number, target >>> 0, tagOf(FOR_CALLER, call))
   }
 
@@ -230,30 +233,33 @@ export class KadPart implements Part {
     const { initMs, transitionMs, measureMs } = scenario.phases
     const { lookups } = scenario.workload
     if (lookups !== undefined && lookups.everyMs < Infinity)
-      for (let node = 0; node < nodes; node++) this.#lookLater(node, lookups.everyMs)
+      for (let node = 0; node < nodes; node++) this.#scheduleWorkloadLookup(node, lookups.everyMs)
     const measuredFrom = initMs + transitionMs
     for (let i = 1; i <= TABLE_PROBES; i++)
-      kernel.at(measuredFrom + Math.floor((measureMs * i) / (TABLE_PROBES + 1)), this.#first + TABLES)
+      kernel.at(measuredFrom + Math.floor((measureMs * i) / (TABLE_PROBES + 1)), this.#firstKind + PROBE_TABLES_EVENT)
     if (this.#attack === undefined) return
     for (let i = 1; i <= ATTACK_PROBES; i++)
-      kernel.at(measuredFrom + Math.floor((measureMs * i) / (ATTACK_PROBES + 1)), this.#first + ATTACK)
+      kernel.at(measuredFrom + Math.floor((measureMs * i) / (ATTACK_PROBES + 1)), this.#firstKind + PROBE_ATTACK_EVENT)
   }
 
-  #lookLater(node: number, everyMs: number): void {
+  #scheduleWorkloadLookup(node: number, everyMs: number): void {
     const wait = Math.ceil(this.#world.stream(Purpose.workload, node).exponential() * everyMs)
-    this.#world.kernel.after(wait, this.#first + LOOK, node)
+    this.#world.kernel.after(wait, this.#firstKind + LOOKUP_EVENT, node)
   }
 
-  /** Draws a target even if the node is offline. So churn does not change the later look-ups of a node. */
-  #look(node: number): void {
+  /**
+   * Starts a workload lookup. The target is drawn even if the node is offline, so that churn does not change its later
+   * lookups.
+   */
+  #startWorkloadLookup(node: number): void {
     const target = this.#world.stream(Purpose.workload, node).uint32()
-    if (this.#world.online[node] === 1) this.#network.lookup(this.#members.peerOf[node] as number, target, FOR_WORK)
-    this.#lookLater(node, this.#world.scenario.workload.lookups?.everyMs ?? Infinity)
+    if (this.#world.online[node] === 1) this.#network.lookup(this.#members.peerOf[node] as number, target, FOR_WORKLOAD)
+    this.#scheduleWorkloadLookup(node, this.#world.scenario.workload.lookups?.everyMs ?? Infinity)
   }
 
   #probeAttack(): void {
     const { nodes, online } = this.#world
-    const node = this.#probes.below(nodes)
+    const node = this.#probeStream.below(nodes)
     const peer = this.#members.peerOf[node] as number
     if (online[node] === 0 || this.#adversaries?.has(peer) === true) return
     this.#network.lookup(peer, this.#attack?.target ?? 0, FOR_ATTACK)
@@ -277,26 +283,26 @@ export class KadPart implements Part {
       requests: result.rpcs,
       timeouts: result.timeouts
     })
-    if (purpose === FOR_WORK) {
+    if (purpose === FOR_WORKLOAD) {
       if (this.#world.measuring) this.#measures.lookup(result)
-    } else if (purpose === FOR_PUBLICATION) this.#publisher.published(number, result)
-    else if (purpose === FOR_RECORD) this.#publisher.sought(number, result)
-    else if (purpose === FOR_ATTACK) this.#attacked(result)
+    } else if (purpose === FOR_PUBLICATION) this.#publisher.onPublicationLookup(number, result)
+    else if (purpose === FOR_RECORD) this.#publisher.onRecordLookup(number, result)
+    else if (purpose === FOR_ATTACK) this.#recordAttackProbe(result)
     else if (purpose === FOR_CALLER) {
-      this.#callers.get(number)?.(result.found.map((peer) => nodeOf[peer] as number))
-      this.#callers.delete(number)
+      this.#callbacks.get(number)?.(result.found.map((peer) => nodeOf[peer] as number))
+      this.#callbacks.delete(number)
     }
   }
 
-  #attacked({ gone, found, target }: LookupResult): void {
-    // The victim of an eclipse has the target as its id. The attack is on the peers around it.
-    const around = found.filter((peer) => this.#network.peers.ids[peer] !== target)
-    if (gone || around.length === 0) return
+  #recordAttackProbe({ gone, found, target }: LookupResult): void {
+    // Exclude the victim of an eclipse attack, whose ID is the target. The attack is on the peers around it.
+    const neighbours = found.filter((peer) => this.#network.peers.ids[peer] !== target)
+    if (gone || neighbours.length === 0) return
     const { metrics } = this.#world
-    const adversarial = around.filter((peer) => this.#adversaries?.has(peer) === true).length
+    const adversarial = neighbours.filter((peer) => this.#adversaries?.has(peer) === true).length
     metrics.count('eclipse_probes')
-    if (adversarial === around.length) metrics.count('eclipse_hits')
-    metrics.sample('eclipse_share', adversarial / around.length)
+    if (adversarial === neighbours.length) metrics.count('eclipse_hits')
+    metrics.sample('eclipse_share', adversarial / neighbours.length)
   }
 }
 

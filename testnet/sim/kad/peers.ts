@@ -1,9 +1,8 @@
 /**
- * All peers of a network: their ids, whether they are online and since when. They are also listed in the order of their
- * ids, so that a bucket is a range. If a node returns with a new identity, it is a new peer, and the old one stays
- * offline.
+ * All peers of a DHT: their IDs, whether they are online, and since when. They are also indexed in ID order, so that a
+ * bucket is a range. A node that returns with a new identity becomes a new peer, and the old one stays offline.
  */
-import { larger } from './arrays.ts'
+import { copyIntoLarger } from './arrays.ts'
 import { sharedBits } from './ids.ts'
 
 /** The peers, numbered from 0. The arrays may be longer than `count`. */
@@ -14,12 +13,17 @@ export class Peers {
   alive: Uint8Array
   /** When it last came online or went offline, in ms. */
   since: Float64Array
-  /** 1 if it sends requests but never answers, so it is in no table (client mode of kad-dht). */
+  /**
+   * 1 if the peer is in kad-dht's client mode: it sends requests but never serves them, so it is in no routing table.
+   */
   client: Uint8Array
   /** The peers in ascending order of their ids. */
   sorted: Int32Array
 
-  /** All peers are offline at first. @param ids distinct ids in ascending order */
+  /**
+   * All peers start offline.
+   * @param ids distinct IDs in ascending order
+   */
   constructor(ids: Uint32Array) {
     this.count = ids.length
     this.ids = ids
@@ -34,18 +38,15 @@ export class Peers {
     return this.ids.length * 18
   }
 
-  /**
-   * Adds a peer, which is offline at first. Returns its number, or -1 if the id is taken. Full arrays are replaced by
-   * larger ones.
-   */
+  /** Adds an offline peer, and grows the arrays if needed. Returns its index, or -1 if the ID is taken. */
   add(id: number): number {
-    const at = this.placeOf(id)
-    if (at < this.count && this.ids[this.sorted[at] as number] === id) return -1
+    const insertAt = this.lowerBound(id)
+    if (insertAt < this.count && this.ids[this.sorted[insertAt] as number] === id) return -1
     if (this.count === this.ids.length) this.#grow(this.count + Math.max(16, this.count >> 4))
     const peer = this.count++
     this.ids[peer] = id
-    this.sorted.copyWithin(at + 1, at, peer)
-    this.sorted[at] = peer
+    this.sorted.copyWithin(insertAt + 1, insertAt, peer)
+    this.sorted[insertAt] = peer
     return peer
   }
 
@@ -60,8 +61,8 @@ export class Peers {
     return this.alive[peer] === 1 && this.client[peer] === 0
   }
 
-  /** The first place in `sorted` between `from` and `to` whose id is at least `id`. */
-  placeOf(id: number, from = 0, to = this.count): number {
+  /** The first index in `sorted`, between `from` and `to`, whose ID is at least `id`. */
+  lowerBound(id: number, from = 0, to = this.count): number {
     let low = from
     let high = to
     while (low < high) {
@@ -72,46 +73,46 @@ export class Peers {
     return low
   }
 
-  /** The places [from, to) in `sorted` of the peers that share the first `bits` bits with `id`. */
+  /** The index range [from, to) in `sorted` of the peers that share their first `bits` bits with `id`. */
   subtree(id: number, bits: number): [number, number] {
     if (bits === 0) return [0, this.count]
     const width = 2 ** (32 - bits)
     const first = Math.floor(id / width) * width
-    return [this.placeOf(first), first + width > 0xffffffff ? this.count : this.placeOf(first + width)]
+    return [this.lowerBound(first), first + width > 0xffffffff ? this.count : this.lowerBound(first + width)]
   }
 
   /**
-   * Writes the `count` peers that are closest to `target`, online and no clients into `into`, nearest first. Returns
-   * their number, which may be smaller. Leaves out the peer `but`.
+   * Writes up to `count` online, non-client peers closest to `target` to `into`, nearest first, and returns how many it
+   * wrote. Skips the peer `excluded`.
    */
-  closest(target: number, count: number, into: Int32Array, but = -1): number {
+  closest(target: number, count: number, into: Int32Array, excluded = -1): number {
     let bits = Math.max(0, 31 - Math.clz32(Math.max(1, this.count / count)))
     let [from, to] = this.subtree(target, bits)
-    while (bits > 0 && this.#serving(from, to, but) < count) [from, to] = this.subtree(target, --bits)
+    while (bits > 0 && this.#countServing(from, to, excluded) < count) [from, to] = this.subtree(target, --bits)
     let found = 0
-    for (let place = from; place < to; place++) {
-      const peer = this.sorted[place] as number
-      if (peer === but || !this.serves(peer)) continue
+    for (let position = from; position < to; position++) {
+      const peer = this.sorted[position] as number
+      if (peer === excluded || !this.serves(peer)) continue
       const distance = ((this.ids[peer] as number) ^ target) >>> 0
       if (found === count && distance >= this.#distance(into[count - 1] as number, target)) continue
-      let at = found === count ? count - 1 : found++
-      for (; at > 0 && this.#distance(into[at - 1] as number, target) > distance; at--)
-        into[at] = into[at - 1] as number
-      into[at] = peer
+      let insertAt = found === count ? count - 1 : found++
+      for (; insertAt > 0 && this.#distance(into[insertAt - 1] as number, target) > distance; insertAt--)
+        into[insertAt] = into[insertAt - 1] as number
+      into[insertAt] = peer
     }
     return found
   }
 
-  /** The closest peer that is online and no client, or -1. */
-  nearest(target: number, but = -1): number {
+  /** The closest online, non-client peer, or -1. */
+  nearest(target: number, excluded = -1): number {
     let best = -1
-    let least = Infinity
+    let minDistance = Infinity
     for (let bits = Math.min(32, 33 - Math.clz32(this.count)); ; bits = Math.max(0, bits - 2)) {
       const [from, to] = this.subtree(target, bits)
-      for (let place = from; place < to; place++) {
-        const peer = this.sorted[place] as number
+      for (let position = from; position < to; position++) {
+        const peer = this.sorted[position] as number
         const distance = this.#distance(peer, target)
-        if (distance < least && peer !== but && this.serves(peer)) [best, least] = [peer, distance]
+        if (distance < minDistance && peer !== excluded && this.serves(peer)) [best, minDistance] = [peer, distance]
       }
       if (best !== -1 || bits === 0) return best
     }
@@ -126,20 +127,20 @@ export class Peers {
     return ((this.ids[peer] as number) ^ target) >>> 0
   }
 
-  #serving(from: number, to: number, but: number): number {
+  #countServing(from: number, to: number, excluded: number): number {
     let serving = 0
-    for (let place = from; place < to; place++) {
-      const peer = this.sorted[place] as number
-      if (peer !== but && this.serves(peer)) serving++
+    for (let position = from; position < to; position++) {
+      const peer = this.sorted[position] as number
+      if (peer !== excluded && this.serves(peer)) serving++
     }
     return serving
   }
 
   #grow(capacity: number): void {
-    this.ids = larger(this.ids, new Uint32Array(capacity))
-    this.alive = larger(this.alive, new Uint8Array(capacity))
-    this.since = larger(this.since, new Float64Array(capacity))
-    this.client = larger(this.client, new Uint8Array(capacity))
-    this.sorted = larger(this.sorted, new Int32Array(capacity))
+    this.ids = copyIntoLarger(this.ids, new Uint32Array(capacity))
+    this.alive = copyIntoLarger(this.alive, new Uint8Array(capacity))
+    this.since = copyIntoLarger(this.since, new Float64Array(capacity))
+    this.client = copyIntoLarger(this.client, new Uint8Array(capacity))
+    this.sorted = copyIntoLarger(this.sorted, new Int32Array(capacity))
   }
 }

@@ -1,9 +1,9 @@
 /**
- * The routing tables of all peers in one array, with `k` places or more for each bucket. The number of a bucket is the
- * length of the shared prefix in bits.
+ * The Kademlia routing tables of all peers in one array, with at least `k` slots per bucket. A bucket's index is the
+ * length in bits of the prefix that its peers share with the table's owner.
  */
 import type { Stream } from '../math/random.ts'
-import { larger } from './arrays.ts'
+import { copyIntoLarger } from './arrays.ts'
 import { distanceOf } from './ids.ts'
 import { Peers } from './peers.ts'
 
@@ -14,11 +14,12 @@ export const SPARE_BUCKETS = 4
 export class RoutingTables {
   readonly peers: Peers
   readonly k: number
-  /** Largest number of entries in a bucket: `k` or more. */
+  /** The capacity of a bucket: `k` or more. */
   readonly places: number
   readonly buckets: number
   /**
-   * The distances (`distanceOf`) to the target for the peers that `closest` or `closer` wrote last, in the same order.
+   * The distance (`distanceOf`) to the target of each peer in the latest result of `closest` or `closer`, in the same
+   * order.
    */
   readonly distances: Int32Array
   #entries: Uint16Array | Int32Array
@@ -31,7 +32,7 @@ export class RoutingTables {
     this.places = places
     this.buckets = Math.min(32, Math.ceil(Math.log2(Math.max(2, this.peers.count))) + SPARE_BUCKETS)
     this.distances = new Int32Array(this.buckets * places)
-    this.#entries = placesFor(this.peers.ids.length, this.buckets * places)
+    this.#entries = allocateEntries(this.peers.ids.length, this.buckets * places)
     this.#sizes = new Uint8Array(this.peers.ids.length * this.buckets)
   }
 
@@ -44,12 +45,12 @@ export class RoutingTables {
     return this.#entries.byteLength + this.#sizes.byteLength + this.peers.bytes
   }
 
-  /** Makes room for all current peers. Call it after adding one. */
+  /** Grows the arrays to fit all current peers. Call it after adding a peer. */
   grow(): void {
     const peers = this.peers.ids.length
     if (this.#sizes.length >= peers * this.buckets) return
-    this.#entries = larger(this.#entries, placesFor(peers, this.buckets * this.places))
-    this.#sizes = larger(this.#sizes, new Uint8Array(peers * this.buckets))
+    this.#entries = copyIntoLarger(this.#entries, allocateEntries(peers, this.buckets * this.places))
+    this.#sizes = copyIntoLarger(this.#sizes, new Uint8Array(peers * this.buckets))
   }
 
   /** The bucket of `node` for an id. Ids that share more bits than there are buckets belong to the last one. */
@@ -67,16 +68,17 @@ export class RoutingTables {
   }
 
   /** The number of entries in a bucket whose peer is offline. */
-  away(node: number, bucket: number): number {
+  countOffline(node: number, bucket: number): number {
     const row = node * this.buckets + bucket
     const end = row * this.places + (this.#sizes[row] as number)
-    let away = 0
-    for (let at = row * this.places; at < end; at++) if (this.peers.alive[this.#entries[at] as number] === 0) away++
-    return away
+    let offlineCount = 0
+    for (let at = row * this.places; at < end; at++)
+      if (this.peers.alive[this.#entries[at] as number] === 0) offlineCount++
+    return offlineCount
   }
 
   /** Whether `node` has `peer` in its table. */
-  knows(node: number, peer: number): boolean {
+  hasPeer(node: number, peer: number): boolean {
     const row = node * this.buckets + this.bucketOf(node, this.peers.ids[peer] as number)
     const from = row * this.places
     const end = from + (this.#sizes[row] as number)
@@ -84,7 +86,7 @@ export class RoutingTables {
     return false
   }
 
-  /** Adds a peer if its bucket has room. A full bucket keeps its entries, as in kad-dht while they answer. */
+  /** Adds a peer if its bucket has room. A full bucket keeps its entries, as kad-dht does while they respond. */
   add(node: number, peer: number): boolean {
     const row = node * this.buckets + this.bucketOf(node, this.peers.ids[peer] as number)
     const size = this.#sizes[row] as number
@@ -96,7 +98,7 @@ export class RoutingTables {
     return true
   }
 
-  /** Removes a peer, because it did not answer. */
+  /** Removes an unresponsive peer. */
   remove(node: number, peer: number): boolean {
     const row = node * this.buckets + this.bucketOf(node, this.peers.ids[peer] as number)
     const size = this.#sizes[row] as number
@@ -116,10 +118,11 @@ export class RoutingTables {
   }
 
   /**
-   * Removes peers that went offline before `beforeMs`, or before `fullBeforeMs` in full buckets, which have others to
-   * add. According to RFM19, a bucket that is not full keeps offline peers until a new one is found.
+   * Removes peers that went offline before `beforeMs`. Full buckets have replacements available, and use `fullBeforeMs`
+   * instead. According to ProbeLab's report RFM19, a bucket that is not full keeps offline peers until a new peer is
+   * found.
    */
-  dropAway(node: number, beforeMs: number, fullBeforeMs = beforeMs): void {
+  dropOffline(node: number, beforeMs: number, fullBeforeMs = beforeMs): void {
     const { alive, since } = this.peers
     const end = (node + 1) * this.buckets
     for (let row = node * this.buckets; row < end; row++) {
@@ -145,34 +148,34 @@ export class RoutingTables {
   }
 
   /**
-   * The same for buckets that have room. Keeps the existing entries.
-   * @param few stops at the first bucket that has no more peers than this, online or not, together with all deeper ones
+   * Like `fill`, but keeps existing entries and only tops up buckets that have room.
+   * @param minRangeSize stop once the remaining buckets together cover at most this many peers, online or not
    */
-  refill(node: number, stream: Stream, accepts: (peer: number) => boolean, few = 1): void {
+  refill(node: number, stream: Stream, accepts: (peer: number) => boolean, minRangeSize = 1): void {
     const { peers, places } = this
-    const own = peers.ids[node] as number
+    const ownId = peers.ids[node] as number
     let from = 0
     let to = peers.count
     let prefix = 0
-    for (let bucket = 0; bucket < this.buckets - 1 && to - from > few; bucket++) {
-      // The next bit splits the range. The half without the node is this bucket, the other half contains the deeper
-      // ones.
+    for (let bucket = 0; bucket < this.buckets - 1 && to - from > minRangeSize; bucket++) {
+      // The next bit splits the range. The half without the node is this bucket, and the other half holds the deeper
+      // buckets.
       const bit = 2 ** (31 - bucket)
-      const middle = peers.placeOf(prefix + bit, from, to)
-      const isUpper = own >= prefix + bit
+      const middle = peers.lowerBound(prefix + bit, from, to)
+      const isUpper = ownId >= prefix + bit
       if (this.size(node, bucket) < places) {
-        if (isUpper) this.#draw(node, bucket, from, middle, stream, accepts)
-        else this.#draw(node, bucket, middle, to, stream, accepts)
+        if (isUpper) this.#addRandomPeers(node, bucket, from, middle, stream, accepts)
+        else this.#addRandomPeers(node, bucket, middle, to, stream, accepts)
       }
       if (isUpper) {
         from = middle
         prefix += bit
       } else to = middle
     }
-    if (to - from > few) this.#draw(node, this.buckets - 1, from, to, stream, accepts)
+    if (to - from > minRangeSize) this.#addRandomPeers(node, this.buckets - 1, from, to, stream, accepts)
   }
 
-  #draw(
+  #addRandomPeers(
     node: number,
     bucket: number,
     from: number,
@@ -180,23 +183,23 @@ export class RoutingTables {
     stream: Stream,
     accepts: (peer: number) => boolean
   ): void {
-    const room = to - from
-    if (room === 0) return
+    const rangeSize = to - from
+    if (rangeSize === 0) return
     const { sorted } = this.peers
     const row = node * this.buckets + bucket
-    if (room <= this.places * 2) {
+    if (rangeSize <= this.places * 2) {
       // A small range: go through all its peers, beginning with a random one.
-      let place = from + stream.below(room)
-      for (let i = 0; i < room && (this.#sizes[row] as number) < this.places; i++) {
-        const peer = sorted[place] as number
+      let index = from + stream.below(rangeSize)
+      for (let i = 0; i < rangeSize && (this.#sizes[row] as number) < this.places; i++) {
+        const peer = sorted[index] as number
         if (accepts(peer)) this.add(node, peer)
-        if (++place === to) place = from
+        if (++index === to) index = from
       }
       return
     }
-    // A large range: draw random peers. The limit on draws is for the case that hardly any peer is online.
+    // A large range: draw random peers. The number of draws is capped in case hardly any peer is online.
     for (let draws = 0; (this.#sizes[row] as number) < this.places && draws < this.places * 20; draws++) {
-      const peer = sorted[from + stream.below(room)] as number
+      const peer = sorted[from + stream.below(rangeSize)] as number
       if (accepts(peer)) this.add(node, peer)
     }
   }
@@ -210,54 +213,54 @@ export class RoutingTables {
    */
   closest(node: number, target: number, count: number, into: Int32Array): number {
     const { buckets } = this
-    const first = node * buckets
-    const home = this.bucketOf(node, target)
-    let found = this.#copy(first + home, target, 0, into)
-    if (found >= count) return this.#select(0, found, count, into)
+    const firstRow = node * buckets
+    const targetBucket = this.bucketOf(node, target)
+    let found = this.#appendBucket(firstRow + targetBucket, target, 0, into)
+    if (found >= count) return this.#selectClosest(0, found, count, into)
     // The next closest entry can be in any deeper bucket, so all of them are read.
-    const near = found
-    for (let bucket = home + 1; bucket < buckets; bucket++)
-      if (this.#sizes[first + bucket] !== 0) found = this.#copy(first + bucket, target, found, into)
-    if (found > count) return this.#select(near, found, count, into)
-    for (let bucket = home - 1; bucket >= 0 && found < count; bucket--) {
-      const before = found
-      found = this.#copy(first + bucket, target, found, into)
-      if (found > count) return this.#select(before, found, count, into)
+    const targetBucketCount = found
+    for (let bucket = targetBucket + 1; bucket < buckets; bucket++)
+      if (this.#sizes[firstRow + bucket] !== 0) found = this.#appendBucket(firstRow + bucket, target, found, into)
+    if (found > count) return this.#selectClosest(targetBucketCount, found, count, into)
+    for (let bucket = targetBucket - 1; bucket >= 0 && found < count; bucket--) {
+      const previousCount = found
+      found = this.#appendBucket(firstRow + bucket, target, found, into)
+      if (found > count) return this.#selectClosest(previousCount, found, count, into)
     }
     return found
   }
 
   /**
-   * The same, but only with entries that are closer to the target than `node` itself. Shallower buckets have none.
+   * Like `closest`, but only for entries that are closer to the target than `node` itself. Shallower buckets have none.
    */
   closer(node: number, target: number, count: number, into: Int32Array): number {
     const { buckets, peers } = this
-    const first = node * buckets
-    const home = this.bucketOf(node, target)
-    const own = distanceOf(peers.ids[node] as number, target)
-    let found = this.#copy(first + home, target, 0, into)
-    if (home === buckets - 1) found = this.#keepCloser(own, found, into)
-    if (found >= count) return this.#select(0, found, count, into)
-    const near = found
-    for (let bucket = home + 1; bucket < buckets; bucket++) {
-      const row = first + bucket
+    const firstRow = node * buckets
+    const targetBucket = this.bucketOf(node, target)
+    const ownDistance = distanceOf(peers.ids[node] as number, target)
+    let found = this.#appendBucket(firstRow + targetBucket, target, 0, into)
+    if (targetBucket === buckets - 1) found = this.#keepCloser(ownDistance, found, into)
+    if (found >= count) return this.#selectClosest(0, found, count, into)
+    const targetBucketCount = found
+    for (let bucket = targetBucket + 1; bucket < buckets; bucket++) {
+      const row = firstRow + bucket
       const size = this.#sizes[row] as number
       for (let at = row * this.places; at < row * this.places + size; at++) {
         const peer = this.#entries[at] as number
         const distance = distanceOf(peers.ids[peer] as number, target)
-        if (distance >= own) continue
+        if (distance >= ownDistance) continue
         into[found] = peer
         this.distances[found++] = distance
       }
     }
-    return found > count ? this.#select(near, found, count, into) : found
+    return found > count ? this.#selectClosest(targetBucketCount, found, count, into) : found
   }
 
-  /** Keeps only those of the first `end` peers whose distance is smaller than `own`. Returns their number. */
-  #keepCloser(own: number, end: number, into: Int32Array): number {
+  /** Keeps the peers in `into[0, end)` whose distance is below `ownDistance`, and returns their count. */
+  #keepCloser(ownDistance: number, end: number, into: Int32Array): number {
     let kept = 0
     for (let at = 0; at < end; at++) {
-      if ((this.distances[at] as number) >= own) continue
+      if ((this.distances[at] as number) >= ownDistance) continue
       into[kept] = into[at] as number
       this.distances[kept++] = this.distances[at] as number
     }
@@ -265,7 +268,7 @@ export class RoutingTables {
   }
 
   /** Appends the peers of a bucket and their distances. Returns the new end. */
-  #copy(row: number, target: number, end: number, into: Int32Array): number {
+  #appendBucket(row: number, target: number, end: number, into: Int32Array): number {
     const size = this.#sizes[row] as number
     const from = row * this.places
     const { ids } = this.peers
@@ -278,13 +281,13 @@ export class RoutingTables {
   }
 
   /**
-   * Sorts into[from, to) only as far as needed for the closest peers to be in into[0, count). Does not change those
-   * before `from`. Returns `count`.
+   * Partially sorts into[from, to) so that the closest peers end up in into[0, count). Entries before `from` are
+   * unchanged. Returns `count`.
    */
-  #select(from: number, to: number, count: number, into: Int32Array): number {
+  #selectClosest(from: number, to: number, count: number, into: Int32Array): number {
     if (to === count) return count
     const { distances } = this
-    // Insertion sort of the wanted part. Each of the others is only compared with the last wanted one.
+    // Insertion sort up to `count`. Each later entry is first compared with the last kept entry only.
     for (let i = from + 1; i < to; i++) {
       const distance = distances[i] as number
       const peer = into[i] as number
@@ -305,9 +308,9 @@ export class RoutingTables {
 }
 
 /**
- * An array for peer numbers, with 16 bits each if they fit. Then a row fits into a cache line, which makes answers
- * faster.
+ * Allocates an array of peer indices, with 16 bits each if they fit. A row then fits in a cache line, which speeds up
+ * queries.
  */
-function placesFor(peers: number, each: number): Uint16Array | Int32Array {
-  return peers <= 0x10000 ? new Uint16Array(peers * each) : new Int32Array(peers * each)
+function allocateEntries(peers: number, slotsPerPeer: number): Uint16Array | Int32Array {
+  return peers <= 0x10000 ? new Uint16Array(peers * slotsPerPeer) : new Int32Array(peers * slotsPerPeer)
 }

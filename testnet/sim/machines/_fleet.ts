@@ -3,8 +3,8 @@
  */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
 import { TestWorld, type TestWorldOptions } from '../_world.ts'
-import { type AdversarySpec, type NodeClass, PLAIN_PLACE, type PricesSpec } from '../scenario/scenario.ts'
-import { type JobsSpec, PLAIN_JOBS } from '../workload/jobs.ts'
+import { type AdversarySpec, type NodeClass, UNCONSTRAINED_NODE, type PricesSpec } from '../scenario/scenario.ts'
+import { type JobsSpec, DEFAULT_JOBS_SPEC } from '../workload/jobs.ts'
 import { MachinesPart } from './part.ts'
 
 export interface FleetOptions {
@@ -31,12 +31,12 @@ export interface Fleet {
   end(atMs: number): string[]
 }
 
-const LINE = { ...PLAIN_PLACE, region: 2 }
+const LINE = { ...UNCONSTRAINED_NODE, region: 2 }
 const A100 = { model: 'A100', vramMib: 40_960, units: 1, microPerGpuHour: 1_000_000 }
 
 /** Small and short jobs; tests override fields. */
 export const JOBS: JobsSpec = {
-  ...PLAIN_JOBS,
+  ...DEFAULT_JOBS_SPEC,
   everyMs: 20_000,
   nodes: { least: 1, most: 3 },
   durationMs: { meanMs: 30_000, shape: 'constant' }

@@ -1,7 +1,7 @@
 /**
- * Nodes that work against the others, built around the real machine. A liar offers GPUs that it does not have. A
- * hoarder takes holds that it never uses, never ends the holds that it has granted, and starts no work. A double-booker
- * leases the same units twice.
+ * Adversarial nodes, built as wrappers around the real state machine. A liar offers GPUs that it does not have. A
+ * hoarder takes holds (reservations that precede a lease) that it never uses, never expires the holds that it has
+ * granted, and starts no work. A double-booker leases the same units twice.
  */
 import { HOLD_TTL_MS } from '../../../protocol/limits.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
@@ -18,32 +18,32 @@ export type Role = 'liar' | 'hoarder' | 'double-booker'
 const ROLES: ReadonlySet<string> = new Set<Role>(['liar', 'hoarder', 'double-booker'])
 
 /**
- * Draws the misbehaving nodes: `part` of all nodes for each role, from the providers if the role needs one. A node has
- * at most one role.
+ * Picks the adversaries at random. Each role gets the fraction `part` of all nodes, drawn from the providers if the
+ * role needs a provider. A node has at most one role.
  */
 export function drawRoles(world: World): Map<number, Role> {
   const roles = new Map<number, Role>()
   const { scenario, nodes, classOf } = world
-  const offers = (node: number): boolean => scenario.population[classOf[node] as number]?.gpu !== undefined
+  const isProvider = (node: number): boolean => scenario.population[classOf[node] as number]?.gpu !== undefined
   for (const adversary of scenario.adversaries) {
     if (!ROLES.has(adversary.kind) || !('part' in adversary)) continue
     const kind = adversary.kind as Role
-    const free = Array.from({ length: nodes }, (_, node) => node).filter((node) => !roles.has(node))
-    const providers = free.filter(offers)
-    const able = kind === 'hoarder' || providers.length === 0 ? free : providers
-    const count = Math.min(able.length, Math.round(adversary.part * nodes))
-    for (const node of world.stream(Purpose.adversary, -1).shuffle(able).slice(0, count)) roles.set(node, kind)
+    const unassigned = Array.from({ length: nodes }, (_, node) => node).filter((node) => !roles.has(node))
+    const providers = unassigned.filter(isProvider)
+    const candidates = kind === 'hoarder' || providers.length === 0 ? unassigned : providers
+    const count = Math.min(candidates.length, Math.round(adversary.part * nodes))
+    for (const node of world.stream(Purpose.adversary, -1).shuffle(candidates).slice(0, count)) roles.set(node, kind)
   }
   return roles
 }
 
-/** The factory for a role's machine; undefined for the real one. */
+/** The state machine factory for a role, or undefined if the role uses the real state machine. */
 export function factoryOf(role: Role | undefined): StateMachineFactory | undefined {
   if (role === 'hoarder') return createHoarder
   return role === 'double-booker' ? createDoubleBooker : undefined
 }
 
-/** A machine whose holds never end by themselves, and which never starts leased work. */
+/** A state machine whose holds never expire, and which never starts leased work. */
 function createHoarder(options: PeerStateMachineOptions): PeerStateMachine {
   const stateMachine = createPeer(options)
   const isKept = (effect: Effect): boolean =>
@@ -72,37 +72,37 @@ function withEndlessHold(state: PeerState, lease: LeaseKey): PeerState {
   return { ...state, provider: { ...state.provider, table: { ...table, leases } } }
 }
 
-/**
- * The state of a double-booker: that of a provider, and that of a second one which does not know the first one's
- * leases.
- */
+/** A double-booker's state: a provider's state, plus a second copy that is unaware of the first one's leases. */
 type DoubleState = PeerState & { second?: PeerState }
 type MarkedRecord = PeerRecord & { second?: true }
-const JOB = /j-[0-9a-f]{16}/
+const JOB_ID_PATTERN = /j-[0-9a-f]{16}/
 
-/** Two providers under one name: jobs with an odd id go to the second, and the others to the first. */
+/** Runs two providers under one identity: jobs with an odd id go to the second, and the rest to the first. */
 function createDoubleBooker(options: PeerStateMachineOptions): PeerStateMachine {
   const stateMachine = createPeer(options)
   const secondOf = (state: DoubleState): PeerState => state.second ?? stateMachine.initial()
   const apply = (state: DoubleState, record: MarkedRecord): DoubleState => {
     if (record.second !== true) return { ...stateMachine.apply(state, record), second: secondOf(state) } as DoubleState
-    const { second: _, ...plain } = record
-    return { ...state, second: stateMachine.apply(secondOf(state), plain as PeerRecord) } as DoubleState
+    const { second: _, ...unmarkedRecord } = record
+    return { ...state, second: stateMachine.apply(secondOf(state), unmarkedRecord as PeerRecord) } as DoubleState
   }
-  const first = (state: DoubleState, input: Input, at: Moment) => stateMachine.decide(state, input, at)
-  const second = (state: DoubleState, input: Input, at: Moment) => {
+  const decideFirst = (state: DoubleState, input: Input, at: Moment) => stateMachine.decide(state, input, at)
+  const decideSecond = (state: DoubleState, input: Input, at: Moment) => {
     const { records, effects } = stateMachine.decide(secondOf(state), input, at)
     return { records: records.map((record) => ({ ...record, second: true })) as PeerRecord[], effects }
   }
   const decide = (state: DoubleState, input: Input, at: Moment) => {
     const job = jobOf(input)
-    if (job !== undefined) return isOdd(job) ? second(state, input, at) : first(state, input, at)
-    const one = first(state, input, at)
-    if (input.type === 'timer') return one
-    const two = second(state, input, at)
+    if (job !== undefined) return isOdd(job) ? decideSecond(state, input, at) : decideFirst(state, input, at)
+    const firstResult = decideFirst(state, input, at)
+    if (input.type === 'timer') return firstResult
+    const secondResult = decideSecond(state, input, at)
     return {
-      records: [...one.records, ...two.records],
-      effects: [...one.effects, ...two.effects.filter(({ type }) => type !== 'advertise' && type !== 'setTimer')]
+      records: [...firstResult.records, ...secondResult.records],
+      effects: [
+        ...firstResult.effects,
+        ...secondResult.effects.filter(({ type }) => type !== 'advertise' && type !== 'setTimer')
+      ]
     }
   }
   return {
@@ -123,9 +123,9 @@ function isOdd(job: string): boolean {
 /** The job that an input is about; undefined if the input is for both providers. */
 function jobOf(input: Input): string | undefined {
   if (input.type === 'message') return 'job' in input.message.body ? input.message.body.job : undefined
-  if (input.type === 'timer') return JOB.exec(input.key)?.[0]
+  if (input.type === 'timer') return JOB_ID_PATTERN.exec(input.key)?.[0]
   if (input.type !== 'report') return undefined
   const { report } = input
-  if ('lease' in report) return JOB.exec(report.lease)?.[0]
+  if ('lease' in report) return JOB_ID_PATTERN.exec(report.lease)?.[0]
   return 'job' in report ? report.job : undefined
 }

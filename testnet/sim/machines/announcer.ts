@@ -1,6 +1,6 @@
 /**
- * Announces providers in the directory. A provider to which nobody has talked is not run as a machine, but the times of
- * its adverts follow from its start: at once, every 5 s for 30 s, then every 5 min, as in
+ * Publishes provider adverts to the directory. An idle provider has no state machine until it is contacted, so its
+ * advert schedule is derived from its start time: immediately, every 5 s for 30 s, then every 5 min, as in
  * `protocol/provider/bidding/advert.ts`.
  */
 import { ADVERT_TTL_MS, ANNOUNCE_EVERY_MS, ANNOUNCE_FOR_MS } from '../../../protocol/limits.ts'
@@ -19,38 +19,38 @@ export class Announcer implements Adverts {
   #kind: number
   #directory: Directory
   #keysOf: (node: number) => readonly string[]
-  #isMachine: (node: number) => boolean
+  #hasStateMachine: (node: number) => boolean
   #issuedAt: Float64Array
-  /** Grows with each start and end of a node, so that events of an earlier life are ignored. */
-  #life: Int32Array
+  /** Each node's incarnation. It is incremented on every start and stop, so that stale events are ignored. */
+  #incarnation: Int32Array
 
   /**
-   * @param kind number of its events in the kernel
+   * @param kind the kernel event kind for its timers
    * @param keysOf keys under which a node's advert is stored; empty if it offers nothing
-   * @param isMachine whether a node runs as a machine and so announces itself
+   * @param hasStateMachine whether a node has a running state machine, and so announces itself
    */
   constructor(
     world: World,
     kind: number,
     directory: Directory,
     keysOf: (node: number) => readonly string[],
-    isMachine: (node: number) => boolean
+    hasStateMachine: (node: number) => boolean
   ) {
     this.#world = world
     this.#kind = kind
     this.#directory = directory
     this.#keysOf = keysOf
-    this.#isMachine = isMachine
+    this.#hasStateMachine = hasStateMachine
     this.#beganAt = new Float64Array(world.nodes)
     this.#issuedAt = new Float64Array(world.nodes).fill(-Infinity)
-    this.#life = new Int32Array(world.nodes)
+    this.#incarnation = new Int32Array(world.nodes)
   }
 
   /** Starts a node that is online when the run begins. It started earlier, at a random point between two adverts. */
   beginEarlier(node: number): void {
     const phase = this.#world.stream(Purpose.topology, -302)
-    const ago = ANNOUNCE_FOR_MS + phase.below(ADVERT_TTL_MS / 2)
-    this.#begin(node, -ago, -(ago - ANNOUNCE_FOR_MS))
+    const startedAgoMs = ANNOUNCE_FOR_MS + phase.below(ADVERT_TTL_MS / 2)
+    this.#begin(node, -startedAgoMs, -(startedAgoMs - ANNOUNCE_FOR_MS))
   }
 
   /** Starts a node now. */
@@ -61,7 +61,7 @@ export class Announcer implements Adverts {
 
   /** Stops a node. @param withdraws whether it withdraws its advert */
   end(node: number, withdraws: boolean): void {
-    this.#life[node] = (this.#life[node] as number) + 1
+    this.#incarnation[node] = (this.#incarnation[node] as number) + 1
     if (withdraws && this.#keysOf(node).length > 0) this.#directory.withdraw(node)
   }
 
@@ -80,27 +80,27 @@ export class Announcer implements Adverts {
     const began = this.#beganAt[node] as number
     const upMs = now - began
     if (upMs < ANNOUNCE_FOR_MS) return began + ANNOUNCE_EVERY_MS * (Math.floor(upMs / ANNOUNCE_EVERY_MS) + 1)
-    const every = ADVERT_TTL_MS / 2
-    return began + ANNOUNCE_FOR_MS + every * (Math.floor((upMs - ANNOUNCE_FOR_MS) / every) + 1)
+    const intervalMs = ADVERT_TTL_MS / 2
+    return began + ANNOUNCE_FOR_MS + intervalMs * (Math.floor((upMs - ANNOUNCE_FOR_MS) / intervalMs) + 1)
   }
 
   /**
-   * Handles a node's event: stores its advert again at holders that came since. For a node that is not a machine, it
-   * also renews the advert when that is due.
+   * Handles a node's timer: replicates its advert to DHT nodes that have joined since it was stored. If the node has no
+   * state machine, also renews the advert when it is due.
    */
-  handle(node: number, life: number): void {
-    if (life !== this.#life[node]) return
+  handle(node: number, incarnation: number): void {
+    if (incarnation !== this.#incarnation[node]) return
     const { now } = this.#world.kernel
     const upMs = now - (this.#beganAt[node] as number)
-    const due = upMs <= ANNOUNCE_FOR_MS || (upMs - ANNOUNCE_FOR_MS) % (ADVERT_TTL_MS / 2) < REPAIR_MS
-    this.#put(node, due && !this.#isMachine(node) ? now : (this.#issuedAt[node] as number))
+    const isDue = upMs <= ANNOUNCE_FOR_MS || (upMs - ANNOUNCE_FOR_MS) % (ADVERT_TTL_MS / 2) < REPAIR_MS
+    this.#put(node, isDue && !this.#hasStateMachine(node) ? now : (this.#issuedAt[node] as number))
     this.#scheduleNext(node, upMs < ANNOUNCE_FOR_MS ? ANNOUNCE_EVERY_MS : REPAIR_MS)
   }
 
   #begin(node: number, beganAt: number, issuedAt: number): void {
     this.#beganAt[node] = beganAt
-    const life = (this.#life[node] as number) + 1
-    this.#life[node] = life
+    const incarnation = (this.#incarnation[node] as number) + 1
+    this.#incarnation[node] = incarnation
     if (this.#keysOf(node).length === 0) return
     this.#put(node, issuedAt)
     const upMs = this.#world.kernel.now - beganAt
@@ -116,6 +116,6 @@ export class Announcer implements Adverts {
   }
 
   #scheduleNext(node: number, afterMs: number): void {
-    this.#world.kernel.after(afterMs, this.#kind, node, this.#life[node] as number)
+    this.#world.kernel.after(afterMs, this.#kind, node, this.#incarnation[node] as number)
   }
 }

@@ -1,25 +1,28 @@
-/** How a hoarder blocks other providers: it takes holds for jobs that it never commits. */
+/**
+ * Simulates hoarders: adversaries that block other providers by taking holds (reservations that precede a lease) for
+ * jobs that they never commit.
+ */
 import { HOLD_TTL_MS } from '../../../protocol/limits.ts'
-import { named, specOf } from '../workload/jobs.ts'
+import { jobIdentifiers, specOf } from '../workload/jobs.ts'
 import type { Directory } from './directory.ts'
 import type { Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
 
-/** Its job numbers begin here, far above those of real jobs. */
+/** Hoarders' job numbers start here, far above those of real jobs. */
 const FIRST_JOB = 2 ** 40
-/** Providers that one hoarder asks in a round. */
-const ASKED = 5
-/** A round begins just as the holds of the last one end. */
+/** The number of providers that one hoarder targets per round. */
+const PROVIDERS_PER_ROUND = 5
+/** Each round starts just as the previous round's holds expire. */
 export const HOARD_EVERY_MS = HOLD_TTL_MS
 const PRICE = 1_000_000_000
 const MESSAGE_TTL_MS = 60_000
 
-/** The rounds of all hoarders. */
+/** Runs the rounds of all hoarders. */
 export class Hoarding {
   #host: Host
   #directory: Directory
   #offers: Offers
-  #next = FIRST_JOB
+  #nextJobNumber = FIRST_JOB
 
   constructor(host: Host, directory: Directory, offers: Offers) {
     this.#host = host
@@ -27,15 +30,19 @@ export class Hoarding {
     this.#offers = offers
   }
 
-  /** Sends an Award to each provider that a lookup finds, each for its own job. */
+  /** Sends an Award to each provider that a lookup finds, each with a different job id. */
   round(node: MachineNode): void {
     const plan = { nodes: 1, minNodes: 0, durationMs: 60_000, checkpointEveryMs: 0, checkpointMs: 0, restoreMs: 0 }
     const { needs, archive } = specOf({ number: 0, ...plan }, [])
     const fits = this.#offers.fits(needs)
-    const { nodes } = this.#directory.lookup(node.index, { keys: this.#offers.lookupKeys(needs), fits, limit: ASKED })
-    for (const other of nodes) {
-      const { job, trace } = named(this.#host.peerId(node.index), this.#next++)
-      const to = this.#host.peerId(other)
+    const { nodes } = this.#directory.lookup(node.index, {
+      keys: this.#offers.lookupKeys(needs),
+      fits,
+      limit: PROVIDERS_PER_ROUND
+    })
+    for (const provider of nodes) {
+      const { job, trace } = jobIdentifiers(this.#host.peerId(node.index), this.#nextJobNumber++)
+      const to = this.#host.peerId(provider)
       const body = {
         type: 'award',
         job,

@@ -1,29 +1,26 @@
-/**
- * Measures what becomes of jobs and leases. It reads the event logs of all nodes, as an observer that sees everything
- * at once.
- */
+/** Computes job and lease metrics from the event logs of all nodes, as a global observer. */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { World } from '../part.ts'
 import type { Programs, WorkTotals } from './programs.ts'
 
-/** Where nodes are, and since when they are offline. */
+/** Maps peers to nodes, and reports how long nodes have been offline. */
 export interface NodeStatus {
   /** The node of a peer, even if it is offline or was replaced; -1 for an unknown peer. */
   nodeOf(peer: PeerId): number
-  /** Since when a node is offline or hangs, in ms of the run; -1 if it is online. */
+  /** The simulated time at which a node went offline or began to hang, or -1 if it is online. */
   awaySince(node: number): number
 }
 
 interface Job {
   node: number
   submittedAt: number
-  /** Submitted in the measured phase. Only such jobs count for the part of offers that is matched. */
+  /** Whether the job was submitted in the measured phase. Only such jobs count toward the offer match rate. */
   measured: boolean
   matched: boolean
   starts: number
   driver: PeerId
-  /** Time under leases that have ended, in member ms (the sum over all members). */
+  /** The duration of the job's ended leases, summed over all members. */
   leasedMs: number
   completed: boolean | undefined
 }
@@ -35,48 +32,56 @@ interface Lease {
   since: number
 }
 
-/** Time of all members under leases, and how much of it was work, in member ms. */
-interface Spent extends WorkTotals {
+/** Leased time, and how much of it was useful or wasted work. All values are summed over members. */
+interface TimeTotals extends WorkTotals {
   leasedMs: number
 }
 
-const NOTHING: Spent = { usefulMs: 0, wastedMs: 0, leasedMs: 0 }
+const ZERO_TOTALS: TimeTotals = { usefulMs: 0, wastedMs: 0, leasedMs: 0 }
 
-/** How long the leases of an ended job are waited for. One that is still open then counts up to that moment. */
+/**
+ * How long to wait for a finished job's leases to end. A lease that is still open then is counted up to that moment.
+ */
 const SETTLE_MS = 60_000
 
-/** Facts for the trace hash, with their numbers there. */
-export const FACTS = { started: 401, ended: 402, lost: 403, doubled: 404 } as const
+/** The event codes that are mixed into the trace hash. */
+export const JOB_TRACE_CODES = { started: 401, ended: 402, lost: 403, doubled: 404 } as const
 
 /** Records the metrics of jobs and leases. */
 export class JobMetrics {
   #world: World
   #programs: Programs
   #nodes: NodeStatus
-  #later: (afterMs: number, then: () => void) => void
+  #schedule: (afterMs: number, then: () => void) => void
   #jobs = new Map<JobId, Job>()
   #leases = new Map<string, Lease>()
   /** Open leases of each unit, by `node/unit`. */
-  #units = new Map<string, Set<string>>()
-  #unitsOf = new Map<string, string[]>()
-  #earned = new Map<number, number>()
+  #leasesByUnit = new Map<string, Set<string>>()
+  #unitsByLease = new Map<string, string[]>()
+  #earningsByNode = new Map<number, number>()
   /**
-   * Time within the measured phase: that of finished jobs, minus what running jobs had spent before the phase began.
+   * Time used in the measured phase: the total of finished jobs, minus what running jobs had used before the phase
+   * began.
    */
-  #spent: Spent = NOTHING
-  /** By node, the absence that has been detected: the time since which the node was offline. */
-  #suspectedAt = new Map<number, number>()
-  #cutAt = -1
-  #cutSeen = false
+  #timeTotals: TimeTotals = ZERO_TOTALS
+  /** For each node, the start time of its last detected outage, so that each outage is sampled once. */
+  #detectedOutageStart = new Map<number, number>()
+  #partitionedAt = -1
+  #isPartitionDetected = false
 
-  constructor(world: World, programs: Programs, nodes: NodeStatus, later: (afterMs: number, then: () => void) => void) {
+  constructor(
+    world: World,
+    programs: Programs,
+    nodes: NodeStatus,
+    schedule: (afterMs: number, then: () => void) => void
+  ) {
     this.#world = world
     this.#programs = programs
     this.#nodes = nodes
-    this.#later = later
+    this.#schedule = schedule
   }
 
-  /** How many jobs ended in the measured phase, by the cause. */
+  /** The number of jobs that ended in the measured phase, by cause. */
   readonly ends = new Map<string, number>()
 
   /** Number of jobs that have not ended. */
@@ -88,65 +93,65 @@ export class JobMetrics {
     const { event } = line
     switch (event) {
       case 'job:submitted':
-        return this.#submitted(line.job as JobId, node)
+        return this.#onSubmitted(line.job as JobId, node)
       case 'job:leased':
-        return this.#matched(line.job as JobId)
+        return this.#onMatched(line.job as JobId)
       case 'job:started':
-        return this.#started(line.job as JobId, line['driver'] as PeerId, node)
+        return this.#onStarted(line.job as JobId, line['driver'] as PeerId, node)
       case 'job:ended':
-        return this.#ended(line.job as JobId, String(line['cause']), node)
+        return this.#onEnded(line.job as JobId, String(line['cause']), node)
       case 'lease:granted':
-        return this.#granted(line, node)
+        return this.#onLeaseGranted(line, node)
       case 'lease:ended':
         return this.#endLease(leaseKey(line, node))
       case 'lease:lapsed':
-        return this.#lapsed(line, node)
+        return this.#onLeaseExpired(line, node)
       case 'receipt:issued':
-        this.#earned.set(node, (this.#earned.get(node) ?? 0) + Number(line['amountMicro'] ?? 0))
+        this.#earningsByNode.set(node, (this.#earningsByNode.get(node) ?? 0) + Number(line['amountMicro'] ?? 0))
         return undefined
       case 'member:lost':
       case 'gang:decided':
-        return this.#suspected(line, line.peer ?? '', node)
+        return this.#onSuspicion(line, line.peer ?? '', node)
       case 'job:driver-lost':
-        return this.#suspected(line, this.#jobs.get(line.job as JobId)?.driver ?? '', node)
+        return this.#onSuspicion(line, this.#jobs.get(line.job as JobId)?.driver ?? '', node)
       default:
         return undefined
     }
   }
 
-  /** A node has stopped, and its leases with it. */
+  /** Ends the leases of a node that has stopped. */
   onDown(node: number): void {
-    this.#suspectedAt.delete(node)
+    this.#detectedOutageStart.delete(node)
     for (const [key, lease] of this.#leases) if (lease.node === node) this.#endLease(key)
   }
 
-  onPartition(isCut: boolean): void {
-    this.#cutAt = isCut ? this.#world.kernel.now : -1
-    this.#cutSeen = false
+  onPartition(isPartitioned: boolean): void {
+    this.#partitionedAt = isPartitioned ? this.#world.kernel.now : -1
+    this.#isPartitionDetected = false
   }
 
-  /** Leaves out what was earned and worked before the measured phase. */
+  /** Starts the measured phase, discarding earlier earnings and work. */
   onMeasure(): void {
-    this.#earned.clear()
-    this.#spent = plus(NOTHING, this.#underWay(), -1)
+    this.#earningsByNode.clear()
+    this.#timeTotals = addTotals(ZERO_TOTALS, this.#unsettledTotals(), -1)
   }
 
   /**
-   * Records the totals at the end of the run. Jobs that still run count with what they have done so far, and what was
-   * done before the measured phase is left out. Otherwise a phase that is not much longer than its jobs would count
-   * only the jobs that happened to end in it.
+   * Records the totals at the end of the run. Running jobs count with their progress so far, and work before the
+   * measured phase is excluded. Otherwise a phase that is not much longer than its jobs would count only the jobs that
+   * happened to end in it.
    */
   finish(providers: Iterable<number>): void {
     for (const [id, job] of [...this.#jobs]) if (job.completed !== undefined) this.#settle(id)
-    const { usefulMs, wastedMs, leasedMs } = plus(this.#spent, this.#underWay())
+    const { usefulMs, wastedMs, leasedMs } = addTotals(this.#timeTotals, this.#unsettledTotals())
     const { metrics } = this.#world
     metrics.count('work_useful_ms', Math.max(0, usefulMs))
     metrics.count('work_wasted_ms', Math.max(0, wastedMs))
     metrics.count('work_overhead_ms', Math.max(0, leasedMs - usefulMs - wastedMs))
-    for (const node of providers) this.#world.metrics.sample('reward_micro', this.#earned.get(node) ?? 0)
+    for (const node of providers) this.#world.metrics.sample('reward_micro', this.#earningsByNode.get(node) ?? 0)
   }
 
-  #submitted(id: JobId, node: number): void {
+  #onSubmitted(id: JobId, node: number): void {
     this.#world.metrics.count('offers')
     const { now } = this.#world.kernel
     this.#jobs.set(id, {
@@ -161,7 +166,7 @@ export class JobMetrics {
     })
   }
 
-  #matched(id: JobId): void {
+  #onMatched(id: JobId): void {
     const job = this.#jobs.get(id)
     if (job === undefined || job.matched) return
     job.matched = true
@@ -169,16 +174,16 @@ export class JobMetrics {
     this.#world.metrics.sample('match_time', this.#world.kernel.now - job.submittedAt)
   }
 
-  #started(id: JobId, driver: PeerId, node: number): void {
-    this.#matched(id)
+  #onStarted(id: JobId, driver: PeerId, node: number): void {
+    this.#onMatched(id)
     const job = this.#jobs.get(id)
     if (job === undefined) return
     job.driver = driver
     if (job.starts++ === 0) this.#world.metrics.sample('start_time', this.#world.kernel.now - job.submittedAt)
-    this.#world.trace(FACTS.started, node, job.starts)
+    this.#world.trace(JOB_TRACE_CODES.started, node, job.starts)
   }
 
-  #ended(id: JobId, cause: string, node: number): void {
+  #onEnded(id: JobId, cause: string, node: number): void {
     const job = this.#jobs.get(id)
     if (job === undefined || job.completed !== undefined) return
     const completed = cause === 'succeeded'
@@ -189,8 +194,8 @@ export class JobMetrics {
     if (completed) metrics.count('jobs_completed')
     if (completed) metrics.sample('job_time', kernel.now - job.submittedAt)
     if (job.starts > 0) metrics.sample('job_restarts', job.starts - 1)
-    this.#world.trace(FACTS.ended, node, completed ? 1 : 0)
-    this.#later(SETTLE_MS, () => this.#settle(id))
+    this.#world.trace(JOB_TRACE_CODES.ended, node, completed ? 1 : 0)
+    this.#schedule(SETTLE_MS, () => this.#settle(id))
   }
 
   #settle(id: JobId): void {
@@ -198,90 +203,96 @@ export class JobMetrics {
     if (job === undefined || !this.#jobs.delete(id)) return
     const { now } = this.#world.kernel
     for (const lease of this.#leases.values()) if (lease.job === id) job.leasedMs += now - lease.since
-    this.#spent = plus(this.#spent, { ...this.#programs.settle(id, job.completed === true), leasedMs: job.leasedMs })
+    this.#timeTotals = addTotals(this.#timeTotals, {
+      ...this.#programs.settle(id, job.completed === true),
+      leasedMs: job.leasedMs
+    })
   }
 
-  /** The time of all jobs that are not settled yet. */
-  #underWay(): Spent {
+  /** The time used by all jobs that are not settled yet. */
+  #unsettledTotals(): TimeTotals {
     const { now } = this.#world.kernel
-    let sum = NOTHING
-    for (const [id, { leasedMs }] of this.#jobs) sum = plus(sum, { ...this.#programs.workOf(id), leasedMs })
+    let sum = ZERO_TOTALS
+    for (const [id, { leasedMs }] of this.#jobs) sum = addTotals(sum, { ...this.#programs.workOf(id), leasedMs })
     for (const { job, since } of this.#leases.values())
-      if (this.#jobs.has(job)) sum = plus(sum, { ...NOTHING, leasedMs: now - since })
+      if (this.#jobs.has(job)) sum = addTotals(sum, { ...ZERO_TOTALS, leasedMs: now - since })
     return sum
   }
 
-  #granted(line: LogLine, node: number): void {
+  #onLeaseGranted(line: LogLine, node: number): void {
     const key = leaseKey(line, node)
     if (this.#leases.has(key)) return
     const { metrics, kernel, trace } = this.#world
     metrics.count('assignments')
     this.#leases.set(key, { job: line.job as JobId, node, since: kernel.now })
     const units = (Array.isArray(line['units']) ? (line['units'] as string[]) : []).map((unit) => `${node}/${unit}`)
-    this.#unitsOf.set(key, units)
-    let doubled = false
+    this.#unitsByLease.set(key, units)
+    let isDoubleLeased = false
     for (const unit of units) {
-      const leases = this.#units.get(unit) ?? new Set()
-      doubled ||= leases.size > 0
-      this.#units.set(unit, leases.add(key))
+      const leases = this.#leasesByUnit.get(unit) ?? new Set()
+      isDoubleLeased ||= leases.size > 0
+      this.#leasesByUnit.set(unit, leases.add(key))
     }
-    if (!doubled) return
+    if (!isDoubleLeased) return
     metrics.count('double_assignments')
-    trace.call(this.#world, FACTS.doubled, node, line.epoch ?? 0)
+    trace.call(this.#world, JOB_TRACE_CODES.doubled, node, line.epoch ?? 0)
   }
 
   #endLease(key: string): void {
     const lease = this.#leases.get(key)
     if (lease === undefined) return
     this.#leases.delete(key)
-    for (const unit of this.#unitsOf.get(key) ?? []) {
-      const leases = this.#units.get(unit)
+    for (const unit of this.#unitsByLease.get(key) ?? []) {
+      const leases = this.#leasesByUnit.get(unit)
       leases?.delete(key)
-      if (leases?.size === 0) this.#units.delete(unit)
+      if (leases?.size === 0) this.#leasesByUnit.delete(unit)
     }
-    this.#unitsOf.delete(key)
+    this.#unitsByLease.delete(key)
     const job = this.#jobs.get(lease.job)
     if (job !== undefined) job.leasedMs += this.#world.kernel.now - lease.since
   }
 
-  /** Counts a lapsed lease; a false one if both sides are online and no partition separates them. */
-  #lapsed(line: LogLine, node: number): void {
+  /** Counts a lease expiry. It is a false positive if both sides are online and not partitioned. */
+  #onLeaseExpired(line: LogLine, node: number): void {
     this.#world.metrics.count('lease_expiries')
     const requester = this.#jobs.get(line.job as JobId)?.node ?? -1
     if (requester < 0 || this.#nodes.awaySince(requester) >= 0 || this.#world.isCut(node, requester)) return
     this.#world.metrics.count('lease_expiries_false')
   }
 
-  /** Counts a suspicion: a node gave up a peer because of its silence. */
-  #suspected(line: LogLine, peer: PeerId, by: number): void {
+  /** Counts a suspicion: a node declared a peer lost after a heartbeat timeout. */
+  #onSuspicion(line: LogLine, peer: PeerId, observer: number): void {
     const { cause, detail = '' } = line as { cause?: string; detail?: string }
     if ((cause !== 'provider-lost' && cause !== 'driver-lost') || !detail.startsWith('silent')) return
     const suspect = this.#nodes.nodeOf(peer)
     if (suspect < 0) return
     const { metrics, kernel } = this.#world
     metrics.count('suspicions')
-    this.#world.trace(FACTS.lost, by, suspect)
+    this.#world.trace(JOB_TRACE_CODES.lost, observer, suspect)
     const since = this.#nodes.awaySince(suspect)
     if (since >= 0) {
-      if (this.#suspectedAt.get(suspect) === since) return
-      this.#suspectedAt.set(suspect, since)
+      if (this.#detectedOutageStart.get(suspect) === since) return
+      this.#detectedOutageStart.set(suspect, since)
       metrics.sample('detection_time', kernel.now - since)
-    } else if (this.#world.isCut(by, suspect)) {
-      if (!this.#cutSeen) metrics.sample('partition_detection_time', kernel.now - this.#cutAt)
-      this.#cutSeen = true
+    } else if (this.#world.isCut(observer, suspect)) {
+      if (!this.#isPartitionDetected) metrics.sample('partition_detection_time', kernel.now - this.#partitionedAt)
+      this.#isPartitionDetected = true
     } else metrics.count('suspicions_false')
   }
 }
 
-/** Tells the leases of all providers apart. @param node the provider */
+/**
+ * A key for a lease that is unique across providers.
+ * @param node the provider
+ */
 export function leaseKey(line: LogLine, node: number): string {
   return `${node} ${line.job ?? ''}/${line.attempt ?? 0}@${line.epoch ?? 0}`
 }
 
-function plus(a: Spent, b: Spent, times = 1): Spent {
+function addTotals(a: TimeTotals, b: TimeTotals, factor = 1): TimeTotals {
   return {
-    usefulMs: a.usefulMs + times * b.usefulMs,
-    wastedMs: a.wastedMs + times * b.wastedMs,
-    leasedMs: a.leasedMs + times * b.leasedMs
+    usefulMs: a.usefulMs + factor * b.usefulMs,
+    wastedMs: a.wastedMs + factor * b.wastedMs,
+    leasedMs: a.leasedMs + factor * b.leasedMs
   }
 }

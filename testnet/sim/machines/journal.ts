@@ -1,10 +1,12 @@
-/** A simulated node's journal: durable records, which are folded into a snapshot now and then, as in the real store. */
+/**
+ * A simulated node's journal: durable records that are periodically compacted into a snapshot, as in the real store.
+ */
 import type { PeerStateMachine, PeerRecord, PeerState } from '../../../protocol/peer.ts'
 
 /** Number of records after which a new snapshot is made. */
 const SNAPSHOT_EVERY = 256
 
-/** What a node still has after a crash. */
+/** The state that survives a crash. */
 export class Journal {
   #stateMachine: PeerStateMachine
   #snapshot: PeerState
@@ -23,7 +25,7 @@ export class Journal {
     this.#records = []
   }
 
-  /** The state with which a restarted node begins. */
+  /** Replays the records onto the snapshot. A restarted node begins with this state. */
   fold(): PeerState {
     return this.#stateMachine.applyAll(this.#snapshot, this.#records)
   }

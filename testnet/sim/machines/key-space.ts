@@ -1,19 +1,19 @@
-/** The nodes that are closest to each capability key, and the adverts that they store under it. */
+/** Tracks the DHT nodes closest to each capability key, and the provider adverts that they store under it. */
 import type { World } from '../part.ts'
 import { AdvertTable } from './advert-table.ts'
 
-/** Closest nodes that are sorted for each key at first. If more are needed, all nodes are sorted. */
-const NEAR = 256
+/** The number of closest nodes initially kept for each key. If more are needed, the list is widened to all nodes. */
+const INITIAL_NEAR_COUNT = 256
 
 export interface Key {
   /** Its position in the id space. */
   target: number
   /** The closest nodes, nearest first. */
   near: Int32Array
-  /** Grows whenever a node near the key comes or goes. */
+  /** Incremented whenever a node near the key goes online or offline. */
   version: number
   tables: Map<number, AdvertTable>
-  /** The nodes that a walk finds at a version of the key, each with its table. */
+  /** The cached result of a DHT walk at one version of the key: the nodes found, each with its advert table. */
   walked: { version: number; holders: Array<{ node: number; table: AdvertTable }> }
 }
 
@@ -22,24 +22,24 @@ export class KeySpace {
   #relay: World['relay']
   #ids: Uint32Array
   #keys = new Map<string, Key>()
-  /** For each node, the keys that it is near to. */
-  #nearTo: Array<Key[] | undefined>
+  /** For each node, the keys whose `near` list contains it. */
+  #keysByNearNode: Array<Key[] | undefined>
 
   constructor({ relay }: World, ids: Uint32Array) {
     this.#relay = relay
     this.#ids = ids
-    this.#nearTo = Array.from({ length: ids.length })
+    this.#keysByNearNode = Array.from({ length: ids.length })
   }
 
-  /** The key with a name, created at first use. */
+  /** Returns the key with this name, creating it on first use. */
   of(name: string): Key {
-    const known = this.#keys.get(name)
-    if (known !== undefined) return known
+    const existing = this.#keys.get(name)
+    if (existing !== undefined) return existing
     const target = textHash(name)
-    const near = this.#sorted(target, NEAR)
+    const near = this.#nodesByDistance(target, INITIAL_NEAR_COUNT)
     const key: Key = { target, near, version: 0, tables: new Map(), walked: { version: -1, holders: [] } }
     this.#keys.set(name, key)
-    this.#watch(key)
+    this.#indexNearNodes(key)
     return key
   }
 
@@ -54,40 +54,43 @@ export class KeySpace {
     return picked
   }
 
-  /** The adverts that a holder stores under a key. */
+  /** The adverts that the node `holder` stores under a key. */
   table({ tables }: Key, holder: number): AdvertTable {
-    const known = tables.get(holder)
-    if (known !== undefined) return known
+    const existing = tables.get(holder)
+    if (existing !== undefined) return existing
     const table = new AdvertTable()
     tables.set(holder, table)
     return table
   }
 
-  /** Called when a node came or went. A node that goes loses the adverts that it stored. */
-  onChange(node: number, isGone: boolean): void {
-    for (const key of this.#nearTo[node] ?? []) {
+  /** Called when a node goes online or offline. A node that goes offline loses the adverts that it stored. */
+  onChange(node: number, isOffline: boolean): void {
+    for (const key of this.#keysByNearNode[node] ?? []) {
       key.version++
-      if (isGone) key.tables.get(node)?.clear()
+      if (isOffline) key.tables.get(node)?.clear()
     }
   }
 
-  /** Sorts all nodes, if the nearest are not enough. @returns false if all are sorted already */
+  /**
+   * Extends the key's `near` list to all nodes.
+   * @returns false if it already has all nodes
+   */
   #widen(key: Key): boolean {
     if (key.near.length === this.#ids.length) return false
-    key.near = this.#sorted(key.target, this.#ids.length)
-    this.#watch(key)
+    key.near = this.#nodesByDistance(key.target, this.#ids.length)
+    this.#indexNearNodes(key)
     return true
   }
 
-  #watch(key: Key): void {
+  #indexNearNodes(key: Key): void {
     for (const node of key.near) {
-      const keys = this.#nearTo[node]
-      if (keys === undefined) this.#nearTo[node] = [key]
+      const keys = this.#keysByNearNode[node]
+      if (keys === undefined) this.#keysByNearNode[node] = [key]
       else if (!keys.includes(key)) keys.push(key)
     }
   }
 
-  #sorted(target: number, count: number): Int32Array {
+  #nodesByDistance(target: number, count: number): Int32Array {
     const ids = this.#ids
     const order = Int32Array.from({ length: ids.length }, (_, node) => node)
     order.sort((a, b) => (((ids[a] as number) ^ target) >>> 0) - (((ids[b] as number) ^ target) >>> 0))

@@ -1,4 +1,4 @@
-/** The event logs of all nodes. Each line goes to the checker of invariants, to the metrics and to replays. */
+/** The event logs of all nodes. Each log line goes to the invariant checker, the metrics and replays. */
 import { type Checker, createChecker, type LogLine, type Violation } from '../../../protocol/checker/checker.ts'
 import { recordSummary } from '../../../protocol/journal.ts'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
@@ -9,8 +9,8 @@ import type { MachineNode, NodeLog, Packet } from './node.ts'
 import { EPOCH_AT } from './times.ts'
 
 /**
- * Receives every line with the node that wrote it. Lines that neither an invariant nor a metric needs come to
- * `onQuietLine`, which creates them only if wanted.
+ * Receives every line with the node that wrote it. Lines that no invariant or metric needs go to `onQuietLine`, which
+ * gets a function so that the line is built only on demand.
  */
 export interface LogListener {
   onLine(line: LogLine, node: number): void
@@ -18,12 +18,12 @@ export interface LogListener {
 }
 
 /**
- * Messages that no invariant is about. These are most messages: an offer goes to all providers that fit, each of them
- * answers, and every lease is renewed again and again.
+ * Message types that no invariant checks. They are most of the traffic: an offer goes to every matching provider, each
+ * one replies, and every lease is renewed repeatedly.
  */
-const UNJUDGED: ReadonlySet<string> = new Set(['jobOffer', 'bid', 'refusal', 'leaseRenew'])
+const UNCHECKED_MESSAGE_TYPES: ReadonlySet<string> = new Set(['jobOffer', 'bid', 'refusal', 'leaseRenew'])
 
-/** Writes the lines. Heartbeats write none, as in a real node. */
+/** Writes the log lines. As in a real node, heartbeats are not logged. */
 export class LineLog implements NodeLog {
   lines = 0
   #kernel: Kernel
@@ -37,52 +37,53 @@ export class LineLog implements NodeLog {
   }
 
   emit(node: MachineNode, event: SwarmEvent): void {
-    this.#see({ ...this.#head(node), ...event }, node.index)
+    this.#dispatch({ ...this.#commonFields(node), ...event }, node.index)
   }
 
   written(node: MachineNode, records: readonly PeerRecord[], input: number): void {
-    const line = { ...this.#head(node), event: 'journal:written', records: records.map(recordSummary) }
-    this.#see(input === 0 ? line : { ...line, input: `m${input}` }, node.index)
+    const line = { ...this.#commonFields(node), event: 'journal:written', records: records.map(recordSummary) }
+    this.#dispatch(input === 0 ? line : { ...line, input: `m${input}` }, node.index)
   }
 
   received(node: MachineNode, { message, via, number }: Packet): void {
-    this.#message(node, 'message:received', message.body, () => ({ from: message.from, via, id: `m${number}` }))
+    this.#logMessage(node, 'message:received', message.body, () => ({ from: message.from, via, id: `m${number}` }))
   }
 
   sent(node: MachineNode, body: Message, to: string): void {
-    this.#message(node, 'message:sent', body, () => ({ to }))
+    this.#logMessage(node, 'message:sent', body, () => ({ to }))
   }
 
-  /** The broken invariants. Call it once, at the end. */
+  /** Returns the invariant violations. Call it once, at the end. */
   end(): Violation[] {
     return this.#checker.end()
   }
 
-  #message(node: MachineNode, event: string, body: Message, fields: () => Record<string, unknown>): void {
-    if (!UNJUDGED.has(body.type)) return this.#see(this.#lineOf(node, event, body, fields()), node.index)
+  #logMessage(node: MachineNode, event: string, body: Message, fields: () => Record<string, unknown>): void {
+    if (!UNCHECKED_MESSAGE_TYPES.has(body.type))
+      return this.#dispatch(this.#lineOf(node, event, body, fields()), node.index)
     this.lines++
     this.#listener.onQuietLine(() => this.#lineOf(node, event, body, fields()), node.index)
   }
 
   #lineOf(node: MachineNode, event: string, body: Message, fields: Record<string, unknown>): LogLine {
     const { job, attempt = 0, epoch = 0 } = body as { job?: string; attempt?: number; epoch?: number }
-    const about = { ...this.#head(node), event, type: body.type, attempt, epoch, ...fields }
-    return job === undefined ? about : { ...about, job }
+    const line = { ...this.#commonFields(node), event, type: body.type, attempt, epoch, ...fields }
+    return job === undefined ? line : { ...line, job }
   }
 
-  #head(node: MachineNode): { t: number; mono: number; node: string } {
+  #commonFields(node: MachineNode): { t: number; mono: number; node: string } {
     return { t: EPOCH_AT + this.#kernel.now, mono: node.monoMs, node: node.self }
   }
 
-  #see(line: LogLine, node: number): void {
+  #dispatch(line: LogLine, node: number): void {
     this.lines++
     this.#checker.see(line)
     this.#listener.onLine(line, node)
   }
 }
 
-/** A line as text for people. */
+/** Formats a log line as readable text. */
 export function describe({ t: _, mono: __, node: ___, event, ...fields }: LogLine): string {
-  const shown = Object.entries(fields).filter(([, value]) => typeof value !== 'object')
-  return [event, ...shown.map(([name, value]) => `${name}=${String(value)}`)].join(' ')
+  const scalarFields = Object.entries(fields).filter(([, value]) => typeof value !== 'object')
+  return [event, ...scalarFields.map(([name, value]) => `${name}=${String(value)}`)].join(' ')
 }

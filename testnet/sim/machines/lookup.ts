@@ -1,6 +1,6 @@
 /**
- * Runs a machine's lookup of providers: the directory is asked at once, and the answer is delivered when the directory
- * says.
+ * Runs a state machine's provider lookup. The directory is queried immediately, and the result is delivered after the
+ * latency that the directory reports.
  */
 import type { Effect } from '../../../protocol/effects.ts'
 import type { Directory } from './directory.ts'
@@ -9,7 +9,7 @@ import type { Offers } from './offers.ts'
 import { peerName } from './peers.ts'
 
 /**
- * Answers a `lookup` effect. Found providers that are offline or have been replaced when the answer arrives count as
+ * Executes a `lookup` effect. Providers that are offline or have been replaced by the time the result arrives count as
  * stale dials.
  */
 export function lookUpProviders(
@@ -23,10 +23,10 @@ export function lookUpProviders(
   const query = { keys: offers.lookupKeys(needs), fits: offers.fits(needs), limit }
   const { nodes, identities, seen, matched, failed, ms } = directory.lookup(node.index, query)
   host.later(node, Math.max(1, ms), () => {
-    const peers = nodes.map((other, at) => {
-      const peer = peerName(other, identities[at] as number)
+    const peers = nodes.map((provider, at) => {
+      const peer = peerName(provider, identities[at] as number)
       world.metrics.count('provider_dials')
-      if (world.online[other] === 0 || host.peerId(other) !== peer) world.metrics.count('stale_dials')
+      if (world.online[provider] === 0 || host.peerId(provider) !== peer) world.metrics.count('stale_dials')
       return { peer, name: peer }
     })
     node.input({

@@ -1,6 +1,6 @@
 /**
- * Sizes of messages on the wire. The first message of each shape is really encoded, and its size is used for the
- * others.
+ * Wire sizes of messages. Only the first message of each shape is actually encoded, and its size is cached for the
+ * rest.
  */
 import { sealEnvelope } from '../../../protocol/messages/envelope.ts'
 import type { Message, MessageType, Signed } from '../../../protocol/messages/messages.ts'
@@ -9,37 +9,42 @@ import type { Message, MessageType, Signed } from '../../../protocol/messages/me
 const PEER_ID = '12D3KooW'.padEnd(52, 'A')
 const SHORT_ID = /^n\d+(\.\d+)?$/
 const SIGNATURE = new Uint8Array(64)
-/** Bytes of the frame, the stream header and TCP/IP around an envelope (assumed). */
-const AROUND = 60
+/** The assumed overhead per envelope: framing, the stream header and TCP/IP. */
+const OVERHEAD_BYTES = 60
 
 /**
- * The size of a message by its type and by how many members, units, leases or files it names. Texts in a message count
- * too, such as the reason in a LeaseEnd, so a change of their wording can change the trace hash of a scenario.
+ * Caches message sizes by type and by the number of members, units, leases or files listed. Strings such as the reason
+ * in a LeaseEnd count too, so rewording them can change a scenario's trace hash.
  */
 export class MessageSizes {
-  #known = new Map<MessageType, number[]>()
+  #sizesByType = new Map<MessageType, number[]>()
 
   of(message: Signed<Message>): number {
     const { body } = message
-    const items = itemsOf(body)
-    let row = this.#known.get(body.type)
-    if (row === undefined) this.#known.set(body.type, (row = []))
-    return (row[items] ??=
-      AROUND +
-      sealEnvelope(realistic({ ...message, body: withoutScalars(body) }), { network: 'swarm', sign: () => SIGNATURE })
-        .length)
+    const itemCount = countItems(body)
+    let row = this.#sizesByType.get(body.type)
+    if (row === undefined) this.#sizesByType.set(body.type, (row = []))
+    return (row[itemCount] ??=
+      OVERHEAD_BYTES +
+      sealEnvelope(withRealPeerIds({ ...message, body: withoutScalars(body) }), {
+        network: 'swarm',
+        sign: () => SIGNATURE
+      }).length)
   }
 }
 
-/** Simulated programs log no scalars, and the flag's bytes would change the results of released scenarios. */
+/**
+ * Strips the `readsScalars` flag. Simulated programs log no scalar metrics, and the flag's bytes would change the
+ * results of released scenarios.
+ */
 function withoutScalars(body: Message): Message {
   if (body.type !== 'commit') return body
   const { readsScalars: _, ...commit } = body
   return commit
 }
 
-/** How many items a message names, which decide its length. */
-function itemsOf(body: Message): number {
+/** The number of variable items in a message, which determines its size. */
+function countItems(body: Message): number {
   switch (body.type) {
     case 'bid':
     case 'leaseGrant':
@@ -63,9 +68,9 @@ function itemsOf(body: Message): number {
 }
 
 /** A copy of a value with peer ids of real length. */
-function realistic<T>(value: T): T {
+function withRealPeerIds<T>(value: T): T {
   if (typeof value === 'string') return (SHORT_ID.test(value) ? PEER_ID : value) as T
-  if (Array.isArray(value)) return value.map(realistic) as T
+  if (Array.isArray(value)) return value.map(withRealPeerIds) as T
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
-  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, realistic(field)])) as T
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, withRealPeerIds(field)])) as T
 }

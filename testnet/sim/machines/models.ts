@@ -1,21 +1,23 @@
-/** What a run can replace or add in its simulated nodes. */
+/** Extension points for the simulated nodes of a run. */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
 import type { Ledger } from '../../../protocol/reputation/ledger.ts'
 import type { World } from '../part.ts'
 import type { Directory } from './directory.ts'
 import type { OnGossip, PubSub } from './pubsub.ts'
 
-/** Replacements for the part's own models. */
+/** Overrides for the default models, and optional hooks. */
 export interface MachineModels {
   /** @default `TreePubSub` */
   pubsub?: (world: World, onGossip: OnGossip) => PubSub
   /** @default `HolderDirectory` */
   directory?: (world: World) => Directory
-  /** The network that a node is in, as others see it. @default nobody knows */
+  /** A node's IP network as its peers observe it. @default unknown */
   originOf?: (node: number) => string
-  /** What passed between a node and others before the run. A crash loses it. @default nothing */
+  /** The compute that a node exchanged with others before the run. A crash loses it. @default none */
   ledgerOf?: (node: number) => Ledger | undefined
-  /** Whether heartbeats from which nothing follows bypass the machines. The runs are the same. @default true */
+  /**
+   * Whether heartbeats that have no effects bypass the state machines. This does not change the results. @default true
+   */
   notesHeartbeats?: boolean
   /** Receives every line of all event logs. */
   onLine?: (line: LogLine, node: number) => void

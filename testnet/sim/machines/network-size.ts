@@ -1,23 +1,25 @@
 /** Estimates the size of the network as a node does: from the distance of its nearest neighbours in the DHT. */
 import { estimateNodes } from '../../../protocol/market/answers.ts'
 
-/** Neighbours that a node knows: the size of a bucket of kad-dht. */
-const KNOWN = 20
-const IDS = 4_294_967_296
+/** The number of nearest neighbours that a node knows: kad-dht's bucket size. */
+const NEIGHBOUR_COUNT = 20
+const ID_SPACE_SIZE = 4_294_967_296
 
-/** @param isKnown whether a node would be in a routing table: it is online and serves the DHT */
-export function networkNodes(ids: Uint32Array, node: number, isKnown: (node: number) => boolean): number {
-  const own = ids[node] as number
-  const nearest = new Float64Array(KNOWN).fill(Infinity)
-  let known = 0
+/** @param isRoutable whether a node would be in a routing table: it is online and serves the DHT */
+export function estimateNetworkSize(ids: Uint32Array, node: number, isRoutable: (node: number) => boolean): number {
+  const ownId = ids[node] as number
+  const nearest = new Float64Array(NEIGHBOUR_COUNT).fill(Infinity)
+  let insertedCount = 0
   for (let other = 0; other < ids.length; other++) {
-    const distance = ((ids[other] as number) ^ own) >>> 0
-    if (distance >= (nearest[KNOWN - 1] as number) || other === node || !isKnown(other)) continue
-    known++
-    let place = KNOWN - 1
-    for (; place > 0 && (nearest[place - 1] as number) > distance; place--)
-      nearest[place] = nearest[place - 1] as number
-    nearest[place] = distance
+    const distance = ((ids[other] as number) ^ ownId) >>> 0
+    if (distance >= (nearest[NEIGHBOUR_COUNT - 1] as number) || other === node || !isRoutable(other)) continue
+    insertedCount++
+    let index = NEIGHBOUR_COUNT - 1
+    for (; index > 0 && (nearest[index - 1] as number) > distance; index--)
+      nearest[index] = nearest[index - 1] as number
+    nearest[index] = distance
   }
-  return known < KNOWN ? known + 1 : estimateNodes(KNOWN, ((nearest[KNOWN - 1] as number) + 1) / IDS)
+  return insertedCount < NEIGHBOUR_COUNT
+    ? insertedCount + 1
+    : estimateNodes(NEIGHBOUR_COUNT, ((nearest[NEIGHBOUR_COUNT - 1] as number) + 1) / ID_SPACE_SIZE)
 }

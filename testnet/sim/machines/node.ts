@@ -1,7 +1,7 @@
 /**
- * One simulated node: the real protocol machine and its driver, on the kernel's clock. Records reach the disk a little
- * after their transition. A crash keeps what is on disk and loses the rest. A hanging node handles nothing until it
- * resumes.
+ * One simulated node: the real protocol state machine and its driver, running on the kernel's clock. Records reach the
+ * disk shortly after their transition. A crash keeps what is on disk and loses the rest. A hung node handles nothing
+ * until it resumes.
  */
 import { Driver } from '../../../protocol/driver.ts'
 import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
@@ -19,7 +19,7 @@ import { Journal } from './journal.ts'
 import type { Programs } from './programs.ts'
 import { SimRng } from './rng.ts'
 import { Sandbox } from './sandbox.ts'
-import { Steady } from './steady.ts'
+import { HeartbeatFastPath } from './steady.ts'
 import type { TimedLease, TimerTable } from './timers.ts'
 import { EPOCH_AT, JOURNAL_MS } from './times.ts'
 
@@ -29,16 +29,17 @@ export interface Packet {
   to: PeerId
   message: Signed<Message>
   via: 'gossip' | 'direct'
-  /** The network that the sender is in. Undefined if the run has none. */
+  /** The sender's IP network. Undefined if the run does not model IP networks. */
   origin?: string | undefined
 }
 
-/** Creates a node's machine: the real one, or a misbehaving one around it. */
+/** Creates a node's state machine: the real one, or an adversarial wrapper around it. */
 export type StateMachineFactory = (options: PeerStateMachineOptions) => PeerStateMachine
 
 /** Writes the event logs of all nodes. */
 export interface NodeLog {
   emit(node: MachineNode, event: SwarmEvent): void
+  /** Logs a journal write. `input` is the number of the message that caused it, or 0. */
   written(node: MachineNode, records: readonly PeerRecord[], input: number): void
   received(node: MachineNode, packet: Packet): void
 }
@@ -48,11 +49,11 @@ export interface Adverts {
   advertise(node: number, advert: ResourceAdvert): void
   /** When a node last started. */
   beganAt(node: number): number
-  /** When a node that has been idle since its start announces itself next; undefined if it offers nothing. */
+  /** The time of the next advert of a node that has been idle since it started, or undefined if it offers nothing. */
   next(node: number): number | undefined
 }
 
-/** The run, as the nodes see it. */
+/** The simulation services that nodes use. */
 export interface Host {
   readonly kernel: Kernel
   readonly world: World
@@ -60,18 +61,18 @@ export interface Host {
   readonly log: NodeLog
   readonly adverts: Adverts
   readonly programs: Programs
-  /** Inputs that machines have handled so far. */
+  /** The number of inputs that all state machines have handled so far. */
   transitions: number
   send(from: MachineNode, to: PeerId, body: Message, ttlMs: number): void
   /** Sends the same message to several peers. */
   sendToAll(from: MachineNode, to: readonly PeerId[], body: Message, ttlMs: number): void
   publish(from: MachineNode, topics: readonly string[], body: Message, ttlMs: number): void
   lookup(node: MachineNode, effect: Extract<Effect, { type: 'lookup' }>): void
-  /** Calls the node's `written` at this time. */
+  /** Schedules a call to the node's `written` method at `atMs`. */
   wake(node: MachineNode, atMs: number): void
-  /** Calls `then` after a delay, unless the node has stopped by then. */
-  later(node: MachineNode, afterMs: number, then: () => void): void
-  /** A node's machine, created if there is none. */
+  /** Calls `callback` after a delay, unless the node has stopped by then. */
+  later(node: MachineNode, afterMs: number, callback: () => void): void
+  /** Returns a node's `MachineNode`, creating it on first use. */
   machine(node: number): MachineNode
   /** A node's current peer id. */
   peerId(node: number): PeerId
@@ -86,37 +87,41 @@ export interface NodeOptions {
   rng: SimRng
   peer: Omit<PeerOptions, 'self'> & PeerStateMachineOptions
   settings: ProviderSettings
-  /** Whether it may crash, so that its records must be kept. */
+  /** Whether the node may crash, in which case it needs a journal. */
   crashes: boolean
   factory?: StateMachineFactory
-  /** What passed between it and others before the run. */
+  /** The compute that the node exchanged with others before the run. */
   reputation?: Ledger | undefined
-  /** Whether heartbeats from which nothing follows bypass the machine (`steady.ts`). @default true */
+  /**
+   * Whether heartbeats that have no effects take the fast path around the state machine (`steady.ts`). @default true
+   */
   notesHeartbeats?: boolean | undefined
 }
 
-/** Records of one turn on their way to the disk, and the number of the message that led to them. */
-interface Entry {
+/**
+ * The records of one transition, waiting to reach the disk. `message` is the number of the message that caused them.
+ */
+interface PendingWrite {
   writtenAt: number
   records: PeerRecord[]
   message: number
 }
 
-/** The monotonic clock when a node starts. */
+/** The value of the monotonic clock when a node starts. */
 const BOOT_MONO = 5
-/** Inputs that a hanging node keeps; more are lost. */
+/** The maximum number of inputs that a hung node buffers. Further inputs are dropped. */
 const MAX_STALLED = 4_096
 
-/** A node that runs the protocol machine. */
+/** A node that runs the protocol state machine. */
 export class MachineNode {
   readonly index: number
   readonly self: PeerId
   readonly sandbox: Sandbox
   readonly rng: SimRng
-  /** Whether it runs and does not hang. */
+  /** Whether the node is running and not hung. */
   isUp = false
   isHung = false
-  /** Grows with each start, so that events of an earlier life are ignored. */
+  /** The node's incarnation. It is incremented on each start, so that stale events are ignored. */
   life = 0
   settings: ProviderSettings
   #host: Host
@@ -124,13 +129,13 @@ export class MachineNode {
   #journal: Journal | undefined
   #timers = new Map<string, number>()
   #driver: Driver<PeerState, PeerRecord>
-  #writing: Entry[] = []
+  #pendingWrites: PendingWrite[] = []
   #lastWriteAt = 0
-  #message = 0
+  #currentMessageNumber = 0
   #bootAt = 0
   #stalled: Array<() => void> = []
-  /** Undefined if every heartbeat goes through the machine. */
-  #steady: Steady | undefined
+  /** The heartbeat fast path. Undefined if every heartbeat goes through the state machine. */
+  #fastPath: HeartbeatFastPath | undefined
 
   constructor(options: NodeOptions) {
     const { index, self, host, rng, peer, settings, crashes, factory = createPeer, reputation } = options
@@ -140,33 +145,33 @@ export class MachineNode {
     this.rng = rng
     this.settings = settings
     this.#host = host
-    // Waiting would change the traces of released scenarios, which published results rely on.
+    // Waiting for a departing lead would change the traces of released scenarios, which published results rely on.
     this.#stateMachine = factory({ ...peer, self, ignoresLeavingLead: true })
     const initial = this.#stateMachine.initial()
-    this.#driver = this.#drive(reputation === undefined ? initial : { ...initial, standing: reputation })
+    this.#driver = this.#createDriver(reputation === undefined ? initial : { ...initial, standing: reputation })
     this.#journal = crashes ? new Journal(this.#stateMachine) : undefined
-    // A machine that misbehaves may do so with heartbeats too.
-    if (factory === createPeer && notesHeartbeats) this.#steady = new Steady(self)
+    // Adversaries get no fast path, since they may mishandle heartbeats too.
+    if (factory === createPeer && notesHeartbeats) this.#fastPath = new HeartbeatFastPath(self)
     this.sandbox = new Sandbox(this, host)
   }
 
   get state(): PeerState {
-    return this.#upToDate().state
+    return this.#flushedDriver().state
   }
 
   get monoMs(): number {
     return BOOT_MONO + this.#host.kernel.now - this.#bootAt
   }
 
-  /** Whether it runs, hanging or not. */
+  /** Whether the node is running, even if hung. */
   get isAlive(): boolean {
     return this.isUp || this.isHung
   }
 
   /**
    * Starts the node, or restarts it from its journal.
-   * @param sinceMs when the node started. If that is in the past, the node has been idle since: its first advert was
-   * sent then, and only the timer of the next one is set
+   * @param sinceMs the node's start time. If it is in the past, the node is treated as idle since then: its first
+   * advert counts as sent, and only the timer for the next one is set
    */
   start(sinceMs: number): void {
     const { kernel } = this.#host
@@ -174,32 +179,33 @@ export class MachineNode {
     this.#bootAt = sinceMs
     this.#lastWriteAt = kernel.now
     if (this.life++ > 0) {
-      this.#driver = this.#drive(this.#journal?.fold() ?? this.#stateMachine.initial())
+      this.#driver = this.#createDriver(this.#journal?.fold() ?? this.#stateMachine.initial())
       this.input({ type: 'restarted' })
     }
     const command = { type: 'setProvider', settings: this.settings } as const
     if (sinceMs === kernel.now) return this.input({ type: 'command', command })
-    this.#upToDate().step(
+    this.#flushedDriver().step(
       { type: 'command', command },
       { monoMs: BOOT_MONO, wallMs: EPOCH_AT + sinceMs, rng: this.rng }
     )
-    const next = this.#host.adverts.next(this.index)
-    if (next !== undefined) this.#host.timers.set(this.#timers, this.index, 'provider/advert', next - kernel.now)
+    const nextAdvertAt = this.#host.adverts.next(this.index)
+    if (nextAdvertAt !== undefined)
+      this.#host.timers.set(this.#timers, this.index, 'provider/advert', nextAdvertAt - kernel.now)
   }
 
-  /** Stops at once. Records that were being written may or may not reach the disk, in order. */
+  /** Stops immediately. Only a random prefix of the pending writes reaches the disk. */
   crash(): void {
     if (!this.isAlive) return
     this.isUp = false
     this.isHung = false
     this.#driver.stop()
-    for (const { records } of this.#writing) {
+    for (const { records } of this.#pendingWrites) {
       if (this.rng.below(2) === 0) break
       this.#journal?.write(records)
     }
-    this.#writing = []
+    this.#pendingWrites = []
     this.#stalled = []
-    this.#steady?.clear()
+    this.#fastPath?.clear()
     this.#host.timers.clearAll(this.#timers)
     this.sandbox.clear()
   }
@@ -210,23 +216,23 @@ export class MachineNode {
     this.isHung = true
   }
 
-  /** Handles everything that waited, in order. */
+  /** Ends a hang and handles the buffered inputs in order. */
   resume(): void {
     if (!this.isHung) return
     this.isHung = false
     this.isUp = true
     const stalled = this.#stalled
     this.#stalled = []
-    for (const then of stalled) if (this.isUp) then()
+    for (const callback of stalled) if (this.isUp) callback()
   }
 
-  /** Calls `then` now or, if the node hangs, when it resumes; never after a restart. */
-  whenUp(then: () => void): void {
-    if (this.isUp) return then()
+  /** Calls `callback` now or, if the node hangs, when it resumes; never after a restart. */
+  whenUp(callback: () => void): void {
+    if (this.isUp) return callback()
     if (!this.isHung || this.#stalled.length >= MAX_STALLED) return
     const { life } = this
     this.#stalled.push(() => {
-      if (life === this.life) then()
+      if (life === this.life) callback()
     })
   }
 
@@ -236,34 +242,34 @@ export class MachineNode {
     if (message.expiresAt < EPOCH_AT + this.#host.kernel.now - MAX_SKEW_MS) return
     const { body } = message
     if (body.type !== 'heartbeat') this.#host.log.received(this, packet)
-    else if (this.#hears(message as Signed<Heartbeat>)) return
+    else if (this.#tryFastReceive(message as Signed<Heartbeat>)) return
     this.input({ type: 'message', message, via, ...(origin === undefined ? {} : { origin }) }, number)
   }
 
-  fire(place: number): void {
-    if (!this.isUp) return this.whenUp(() => this.fire(place))
+  fire(timerIndex: number): void {
+    if (!this.isUp) return this.whenUp(() => this.fire(timerIndex))
     const { timers } = this.#host
-    const { key, beats } = timers.fire(place)
+    const { key, beats } = timers.fire(timerIndex)
     if (beats !== undefined) {
-      this.#tellStored(beats.lease)
-      if (this.#beats(beats)) return timers.again(this.index, place, HEARTBEAT_EVERY_MS)
+      this.#reportCheckpoints(beats.lease)
+      if (this.#tryFastSend(beats)) return timers.rearm(this.index, timerIndex, HEARTBEAT_EVERY_MS)
     }
     this.input({ type: 'timer', key })
-    timers.settle(this.#timers, place)
+    timers.settle(this.#timers, timerIndex)
   }
 
-  /** Notes a heartbeat from which nothing else follows. */
-  #hears(message: Signed<Heartbeat>): boolean {
-    if (this.#steady === undefined || this.#driver.isWaiting) return false
-    if (!this.#steady.hears(this.#driver.state, message, this.monoMs)) return false
+  /** The fast path for a received heartbeat that has no effects. Returns false if the state machine must handle it. */
+  #tryFastReceive(message: Signed<Heartbeat>): boolean {
+    if (this.#fastPath === undefined || this.#driver.isWaiting) return false
+    if (!this.#fastPath.tryReceive(this.#driver.state, message, this.monoMs)) return false
     this.#countTransition()
     return true
   }
 
-  /** Sends the heartbeats of a lease if nothing else is to be decided now. */
-  #beats({ job, attempt }: TimedLease): boolean {
-    if (this.#steady === undefined || this.#driver.isWaiting) return false
-    const beat = this.#steady.beat(this.#driver.state, job, attempt, this.monoMs)
+  /** The fast path for sending a lease's heartbeats. Returns false if the state machine has anything else to decide. */
+  #tryFastSend({ job, attempt }: TimedLease): boolean {
+    if (this.#fastPath === undefined || this.#driver.isWaiting) return false
+    const beat = this.#fastPath.beat(this.#driver.state, job, attempt, this.monoMs)
     if (beat === undefined) return false
     const { to, body, requester } = beat
     this.#countTransition()
@@ -272,71 +278,75 @@ export class MachineNode {
     return true
   }
 
-  /** A transition takes a random number, even if nothing comes of it. */
+  /** Counts a fast-path transition and consumes one random number, as every real transition does. */
   #countTransition(): void {
     this.#host.transitions++
     this.rng.uint32()
   }
 
-  /** The driver, which then also knows the heartbeats that were only noted. */
-  #upToDate(): Driver<PeerState, PeerRecord> {
-    if (this.#steady !== undefined) this.#driver.state = this.#steady.flushed(this.#driver.state)
+  /** Flushes fast-path heartbeats into the driver's state, and returns the driver. */
+  #flushedDriver(): Driver<PeerState, PeerRecord> {
+    if (this.#fastPath !== undefined) this.#driver.state = this.#fastPath.flushInto(this.#driver.state)
     return this.#driver
   }
 
   /**
-   * Reports new checkpoints just before the heartbeat that tells the requester. An event of its own for each would only
-   * slow the run down. The report leads to no effects, so it does not wait for earlier transitions either.
+   * Reports new checkpoints just before the heartbeat that announces them to the requester. A separate event per
+   * checkpoint would only slow the run down. The report has no effects, so it need not wait for earlier transitions.
    */
-  #tellStored(lease: string): void {
+  #reportCheckpoints(lease: string): void {
     const changes = this.#host.programs.checkpointsOf(lease, this.self)
     if (changes === 0) return
     const { table, live } = this.#driver.state.provider
     const epoch = table.leases[lease]?.epoch
     if (epoch === undefined || changes === live.members[lease]?.stored) return
-    // Every transition takes a random number. This one has its own, so that released scenarios keep their traces.
-    this.#upToDate().step(
+    // Every transition consumes a random number. Use a separate generator so that released scenarios keep their traces.
+    this.#flushedDriver().step(
       { type: 'report', report: { type: 'stored', lease, epoch, changes } },
       { ...this.#moment(), rng: new SimRng(0) }
     )
   }
 
-  /** Handles one input. `message` is the number of the message, for the checker of replays; 0 for other inputs. */
+  /** Handles one input. `message` is the message number, used by the replay checker, or 0 for other inputs. */
   input(input: Input, message = 0): void {
     if (!this.isUp) return this.whenUp(() => this.input(input, message))
     const host = this.#host
     host.transitions++
-    this.#message = message
-    const driver = this.#steady?.concerns(input) === false ? this.#driver : this.#upToDate()
+    this.#currentMessageNumber = message
+    const driver = this.#fastPath?.needsFlushBefore(input) === false ? this.#driver : this.#flushedDriver()
     driver.input(input)
-    // Each transition that waits has an event of its own, also without records: so released scenarios keep their
+    // Every pending transition gets its own event, even one without records, so that released scenarios keep their
     // traces.
     if (this.#driver.isWaiting) host.wake(this, Math.max(host.kernel.now, this.#lastWriteAt))
   }
 
-  /** Tells the driver which records are on the disk by now. */
+  /** Completes the writes that are due, and notifies the driver. */
   written(): void {
     if (!this.isUp) return this.whenUp(() => this.written())
     const { now } = this.#host.kernel
-    for (let entry = this.#writing[0]; entry !== undefined && entry.writtenAt <= now; entry = this.#writing[0]) {
-      this.#writing.shift()
+    for (
+      let entry = this.#pendingWrites[0];
+      entry !== undefined && entry.writtenAt <= now;
+      entry = this.#pendingWrites[0]
+    ) {
+      this.#pendingWrites.shift()
       this.#journal?.write(entry.records)
       this.#host.log.written(this, entry.records, entry.message)
       this.#driver.written()
     }
   }
 
-  #drive(state: PeerState): Driver<PeerState, PeerRecord> {
+  #createDriver(state: PeerState): Driver<PeerState, PeerRecord> {
     return new Driver({
       stateMachine: this.#stateMachine,
       state,
       clock: () => this.#moment(),
       store: (records) => {
         this.#lastWriteAt = Math.max(this.#lastWriteAt, this.#host.kernel.now) + JOURNAL_MS
-        this.#writing.push({ writtenAt: this.#lastWriteAt, records, message: this.#message })
+        this.#pendingWrites.push({ writtenAt: this.#lastWriteAt, records, message: this.#currentMessageNumber })
       },
-      world: (effect) => this.#run(effect),
-      // Dropping them would change the traces of released scenarios, which published results rely on.
+      world: (effect) => this.#runEffect(effect),
+      // Dropping stale timers would change the traces of released scenarios, which published results rely on.
       passesStaleTimers: true
     })
   }
@@ -345,7 +355,7 @@ export class MachineNode {
     return { monoMs: this.monoMs, wallMs: EPOCH_AT + this.#host.kernel.now, rng: this.rng }
   }
 
-  #run(effect: Effect): void {
+  #runEffect(effect: Effect): void {
     const host = this.#host
     switch (effect.type) {
       case 'send':

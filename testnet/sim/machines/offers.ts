@@ -1,6 +1,6 @@
 /**
- * What providers offer. Nodes of the same class and region share one description, from which each gets its own
- * settings.
+ * The resources that providers offer. Nodes with the same class and region share one template, from which each node's
+ * settings are derived.
  */
 import { advertKeys, lookupKeys, subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { advertMismatch } from '../../../protocol/fit/advert.ts'
@@ -15,7 +15,7 @@ import type { World } from '../part.ts'
 import type { NodeClass } from '../scenario/scenario.ts'
 import { MAX_TERM_MS } from '../workload/jobs.ts'
 
-/** What the providers of one class and region have in common. */
+/** The template shared by the providers of one class and region. */
 export interface ProviderKind {
   settings: ProviderSettings
   advert: ResourceAdvert
@@ -33,40 +33,40 @@ type OfferWorld = Pick<World, 'scenario' | 'classOf' | 'region' | 'udp' | 'hasRo
 export class Offers {
   #world: OfferWorld
   #kinds = new Map<number, ProviderKind>()
-  /** Relays that each provider can use. */
-  #relays: number
+  /** The number of relays that each provider can use. */
+  #relayCount: number
   /** Nodes that have stopped offering their GPUs. */
   #withdrawn = new Set<number>()
 
   constructor(world: OfferWorld) {
     this.#world = world
-    this.#relays = Math.min(RESERVATIONS, world.udp.filter((udp) => udp === 0).length)
+    this.#relayCount = Math.min(RESERVATIONS, world.udp.filter((udp) => udp === 0).length)
   }
 
-  /** Makes a node offer nothing. */
+  /** Stops a node from offering its GPUs. */
   withdraw(node: number): void {
     this.#withdrawn.add(node)
   }
 
-  /** Makes a node offer what its class has again, because another owner has taken its place. */
+  /** Undoes `withdraw`, for when a new identity replaces the node. */
   restore(node: number): void {
     this.#withdrawn.delete(node)
   }
 
-  /** What a node offers; undefined if nothing. */
+  /** A node's provider template, or undefined if it offers nothing. */
   kindOf(node: number): ProviderKind | undefined {
     if (this.#withdrawn.has(node)) return undefined
     const { classOf, region, scenario, udp, hasRouters } = this.#world
     const index = classOf[node] as number
-    const number = (index * UDP_REACHES.length + (udp[node] as number)) * 65_536 + (region[node] as number)
-    const known = this.#kinds.get(number)
-    if (known !== undefined) return known
-    const own = scenario.population[index]
-    if (own?.gpu === undefined) return undefined
-    // In a network without routers nobody says anything about UDP, as before there were any.
-    const reach = hasRouters ? { udp: UDP_REACHES[udp[node] as number] as UdpReach, relays: this.#relays } : {}
-    const kind = kindOf(own, REGIONS[region[node] as number] ?? `region-${region[node]}`, reach)
-    this.#kinds.set(number, kind)
+    const cacheKey = (index * UDP_REACHES.length + (udp[node] as number)) * 65_536 + (region[node] as number)
+    const cached = this.#kinds.get(cacheKey)
+    if (cached !== undefined) return cached
+    const nodeClass = scenario.population[index]
+    if (nodeClass?.gpu === undefined) return undefined
+    // In a network without NAT, providers do not report UDP reachability.
+    const reach = hasRouters ? { udp: UDP_REACHES[udp[node] as number] as UdpReach, relays: this.#relayCount } : {}
+    const kind = createProviderKind(nodeClass, REGIONS[region[node] as number] ?? `region-${region[node]}`, reach)
+    this.#kinds.set(cacheKey, kind)
     return kind
   }
 
@@ -74,11 +74,11 @@ export class Offers {
     return this.kindOf(node)?.keys ?? []
   }
 
-  /** A node's provider settings. For a node without GPUs they say that it offers nothing. */
+  /** A node's provider settings. A node without GPUs gets `offering: false`. */
   settingsOf(node: number, self: string): ProviderSettings {
-    // Private addresses of different homes would look like those of one local network.
-    const first = this.#world.hasRouters ? 45 : 10
-    const addrs = [`/ip4/${first}.${(node >> 16) & 255}.${(node >> 8) & 255}.${node & 255}/tcp/4001/p2p/${self}`]
+    // With NAT, use public addresses: private ones from different home networks would look like a single LAN.
+    const firstOctet = this.#world.hasRouters ? 45 : 10
+    const addrs = [`/ip4/${firstOctet}.${(node >> 16) & 255}.${(node >> 8) & 255}.${node & 255}/tcp/4001/p2p/${self}`]
     const kind = this.kindOf(node)
     if (kind === undefined) return { ...NOT_OFFERING, name: self, addrs }
     const units = kind.settings.units.map((unit, at) => ({ ...unit, unit: `GPU-${node}-${at}` }))
@@ -89,24 +89,24 @@ export class Offers {
     return lookupKeys(needs)
   }
 
-  /** A test whether a node's advert fits the requirements. */
+  /** Returns a predicate for whether a node's advert satisfies the requirements. */
   fits(needs: Requirements): (node: number) => boolean {
-    return this.#byKind(({ advert }) => advertMismatch(needs, advert) === undefined)
+    return this.#memoizeByKind(({ advert }) => advertMismatch(needs, advert) === undefined)
   }
 
-  /** A test whether an idle provider would answer an offer that came by gossip. */
+  /** Returns a predicate for whether an idle provider would bid on an offer received by gossip. */
   wouldBid(needs: Requirements): (node: number) => boolean {
-    return this.#byKind(({ settings }) => needsProblem(settings, needs) === undefined)
+    return this.#memoizeByKind(({ settings }) => needsProblem(settings, needs) === undefined)
   }
 
-  /** Runs a test once for each kind of provider. It is false for nodes that offer nothing. */
-  #byKind(test: (kind: ProviderKind) => boolean): (node: number) => boolean {
+  /** Builds a node predicate that runs `test` only once per provider kind. It is false for nodes that offer nothing. */
+  #memoizeByKind(test: (kind: ProviderKind) => boolean): (node: number) => boolean {
     const results = new Map<ProviderKind, boolean>()
     return (node) => {
       const kind = this.kindOf(node)
       if (kind === undefined) return false
-      const known = results.get(kind)
-      if (known !== undefined) return known
+      const cached = results.get(kind)
+      if (cached !== undefined) return cached
       const passes = test(kind)
       results.set(kind, passes)
       return passes
@@ -130,7 +130,7 @@ const NOT_OFFERING: ProviderSettings = {
   notes: {}
 }
 
-function kindOf({ gpu }: NodeClass, region: string, reach: UdpReport): ProviderKind {
+function createProviderKind({ gpu }: NodeClass, region: string, reach: UdpReport): ProviderKind {
   const { model = '', vramMib = 0, units: count = 0, microPerGpuHour = 0 } = gpu ?? {}
   const units: UnitOffer[] = Array.from({ length: count }, (_, at) => ({
     unit: `GPU-${at}`,
@@ -143,11 +143,11 @@ function kindOf({ gpu }: NodeClass, region: string, reach: UdpReport): ProviderK
   }))
   const settings = { ...NOT_OFFERING, ...reach, offering: true, units, region, priceMicroPerGpuHour: microPerGpuHour }
   const { diskMib, versions } = settings
-  const described = { name: '', region, units, diskMib, priceMicroPerGpuHour: microPerGpuHour, versions }
+  const description = { name: '', region, units, diskMib, priceMicroPerGpuHour: microPerGpuHour, versions }
   const advert: ResourceAdvert = {
     type: 'resourceAdvert',
     seq: 1,
-    ...described,
+    ...description,
     freeUnits: count,
     addrs: [],
     ttlMs: 600_000,

@@ -1,7 +1,7 @@
 /**
- * Runs Swarm's own protocol machine (`protocol/peer.ts`) for thousands of nodes, over models of gossip, directory,
- * network and sandboxes. A node becomes a machine when the first message or job reaches it. Before that, it is only an
- * advert and a subscription.
+ * Runs Swarm's real protocol state machine (`protocol/peer.ts`) for thousands of nodes, on top of models of gossip, the
+ * directory, the network and sandboxes. A node's state machine is created when the first message or job reaches it.
+ * Until then the node is only an advert and a subscription.
  */
 import type { Violation } from '../../../protocol/checker/checker.ts'
 import type { Effect } from '../../../protocol/effects.ts'
@@ -14,7 +14,7 @@ import type { Scenario } from '../scenario/scenario.ts'
 import { TrueSpeeds } from '../workload/true-speeds.ts'
 import { drawRoles, type Role } from './adversaries.ts'
 import { Announcer } from './announcer.ts'
-import { FACTS, JobMetrics } from './job-metrics.ts'
+import { JOB_TRACE_CODES, JobMetrics } from './job-metrics.ts'
 import { Presence } from './presence.ts'
 import { type Directory, HolderDirectory } from './directory.ts'
 import { lookUpProviders } from './lookup.ts'
@@ -34,27 +34,38 @@ import { type OnGossip, type PubSub, TreePubSub } from './pubsub.ts'
 import { Submitter } from './submitter.ts'
 import { TimerTable } from './timers.ts'
 
-/** Number of the random stream for how fast programs are. */
-const SPEEDS = -306
+/** The id of the random stream for program speeds. */
+const SPEEDS_STREAM_ID = -306
 
 const MESSAGE = 0
 const TIMER = 1
-const WRITTEN = 2
+const JOURNAL_WRITTEN = 2
 const DEFERRED = 3
 const UNREACHABLE = 4
-const TICK = 5
+const ADVERT_TICK = 5
 const GOSSIP = 6
-const ARRIVAL = 7
-const HOARD = 8
-const FORGET = 9
-const NAMES = ['message', 'timer', 'written', 'later', 'unreachable', 'tick', 'gossip', 'arrival', 'hoard', 'forget']
+const JOB_ARRIVAL = 7
+const HOARD_ROUND = 8
+const FORGET_PUBLICATION = 9
+const EVENT_KIND_NAMES = [
+  'message',
+  'timer',
+  'written',
+  'later',
+  'unreachable',
+  'tick',
+  'gossip',
+  'arrival',
+  'hoard',
+  'forget'
+]
 
-/** The part of a run that simulates Swarm's nodes. */
+/** The simulator component that runs Swarm's nodes. */
 export class MachinesPart implements Part, Host {
   readonly name = 'machines'
-  readonly kinds = NAMES.length
-  readonly kindNames = NAMES
-  readonly factNames = FACTS
+  readonly kinds = EVENT_KIND_NAMES.length
+  readonly kindNames = EVENT_KIND_NAMES
+  readonly factNames = JOB_TRACE_CODES
   transitions = 0
   world!: World
   timers!: TimerTable
@@ -62,7 +73,7 @@ export class MachinesPart implements Part, Host {
   adverts!: Announcer
   programs!: Programs
   #models: MachineModels
-  #first = 0
+  #firstKind = 0
   #offers!: Offers
   #peers!: Peers
   #messenger!: Messenger
@@ -74,14 +85,17 @@ export class MachinesPart implements Part, Host {
   #hoarding!: Hoarding
   #roles = new Map<number, Role>()
   #deferred!: DeferredActions
-  /** The event of each hoarder's next round. */
-  #hoards = new Map<number, number>()
+  /**
+   * The kernel event handle of each hoarder's next round. A hoarder is an adversary that reserves GPUs and never uses
+   * them.
+   */
+  #nextHoardEvents = new Map<number, number>()
   #violations: Violation[] = []
-  /** What requesters learn from. Undefined if programs are equally fast everywhere. */
+  /** The job history from which requesters learn provider speeds. Undefined if programs are equally fast everywhere. */
   #pastRuns: PastRuns | undefined
   /** Nodes that offer GPUs when the run begins. */
   #providers: number[] = []
-  /** Undefined if prices stay the same. */
+  /** Undefined if prices are fixed. */
   #prices: Prices | undefined
 
   constructor(models: MachineModels = {}) {
@@ -92,26 +106,26 @@ export class MachinesPart implements Part, Host {
     return this.world.kernel
   }
 
-  /** Number of nodes that have become machines. */
+  /** The number of nodes whose state machine has been created. */
   get machines(): number {
     return this.#peers.machines
   }
 
-  /** Lines of all event logs so far. */
+  /** The total number of event log lines so far. */
   get lines(): number {
     return this.log.lines
   }
 
   start(world: World, firstKind: number): void {
     this.world = world
-    this.#first = firstKind
+    this.#firstKind = firstKind
     const { onLine } = this.#models
     this.timers = new TimerTable(world.kernel, firstKind + TIMER)
     this.log = new LineLog(world.kernel, {
       onLine: (line, node) => {
         this.#jobMetrics.add(line, node)
         this.#prices?.add(line, node)
-        if (line.event === 'job:ended') this.#learn(node, line.job as JobId)
+        if (line.event === 'job:ended') this.#recordPastRun(node, line.job as JobId)
         world.note(node, () => describe(line))
         onLine?.(line, node)
       },
@@ -132,8 +146,8 @@ export class MachinesPart implements Part, Host {
       nodeOf: (id: PeerId) => this.#peers.nodeOf(id),
       awaySince: (node: number) => this.#presence.awaySince(node)
     }
-    this.#jobMetrics = new JobMetrics(world, this.programs, nodes, (afterMs, then) =>
-      this.#deferred.schedule(afterMs, undefined, then)
+    this.#jobMetrics = new JobMetrics(world, this.programs, nodes, (afterMs, callback) =>
+      this.#deferred.schedule(afterMs, undefined, callback)
     )
     const learning = speeds && this.#pastRuns && { speeds, pastRuns: this.#pastRuns }
     this.#submitter = new Submitter(this, this.#directory, this.#offers, this.#roles, learning)
@@ -142,7 +156,7 @@ export class MachinesPart implements Part, Host {
     this.#startPrices()
     for (let node = 0; node < world.nodes; node++) {
       this.#presence.begin(node)
-      this.#hoard(node)
+      this.#runHoardRound(node)
     }
     this.#scheduleArrival()
   }
@@ -152,23 +166,23 @@ export class MachinesPart implements Part, Host {
       case MESSAGE:
         return this.#messenger.arrive(node, a)
       case TIMER:
-        return this.#peers.known(node)?.fire(a)
-      case WRITTEN:
-        return this.#written(node, a)
+        return this.#peers.existingMachine(node)?.fire(a)
+      case JOURNAL_WRITTEN:
+        return this.#onJournalWritten(node, a)
       case DEFERRED:
         return this.#deferred.fire(a)
       case UNREACHABLE:
         return this.#messenger.unreachable(node, a)
-      case TICK:
+      case ADVERT_TICK:
         return this.adverts.handle(node, a)
       case GOSSIP:
         return this.#tree?.handle(node, a, b)
-      case ARRIVAL:
+      case JOB_ARRIVAL:
         this.#submitter.submit()
         return this.#scheduleArrival()
-      case HOARD:
-        return this.#hoard(node)
-      case FORGET:
+      case HOARD_ROUND:
+        return this.#runHoardRound(node)
+      case FORGET_PUBLICATION:
         return this.#messenger.forget(a)
     }
   }
@@ -177,7 +191,7 @@ export class MachinesPart implements Part, Host {
     this.#directory.onChange(node)
     this.#presence.change(node, change)
     this.#prices?.onChange(node, change)
-    if (change === 'up') this.#hoard(node)
+    if (change === 'up') this.#runHoardRound(node)
   }
 
   onPartition(isCut: boolean): void {
@@ -226,16 +240,16 @@ export class MachinesPart implements Part, Host {
   }
 
   wake(node: MachineNode, atMs: number): void {
-    this.world.kernel.at(atMs, this.#first + WRITTEN, node.index, node.life)
+    this.world.kernel.at(atMs, this.#firstKind + JOURNAL_WRITTEN, node.index, node.life)
   }
 
-  later(node: MachineNode, afterMs: number, then: () => void): void {
-    this.#deferred.schedule(afterMs, node, then)
+  later(node: MachineNode, afterMs: number, callback: () => void): void {
+    this.#deferred.schedule(afterMs, node, callback)
   }
 
   peer(id: PeerId): MachineNode | undefined {
-    const node = this.#peers.current(id)
-    const machine = node < 0 ? undefined : this.#peers.known(node)
+    const node = this.#peers.currentNodeOf(id)
+    const machine = node < 0 ? undefined : this.#peers.existingMachine(node)
     return machine?.isAlive === true ? machine : undefined
   }
 
@@ -253,10 +267,14 @@ export class MachinesPart implements Part, Host {
     if (this.#models.pubsub === undefined) this.#tree = new TreePubSub(world, firstKind + GOSSIP, onGossip)
     const pubsub = this.#models.pubsub?.(world, onGossip) ?? (this.#tree as PubSub)
     this.#directory = this.#models.directory?.(world) ?? new HolderDirectory(world)
-    const isMachine = (node: number): boolean => this.#peers.known(node)?.isAlive === true
+    const hasStateMachine = (node: number): boolean => this.#peers.existingMachine(node)?.isAlive === true
     const keysOf = (node: number): readonly string[] => this.#offers.keysOf(node)
-    this.adverts = new Announcer(world, firstKind + TICK, this.#directory, keysOf, isMachine)
-    const kinds = { message: firstKind + MESSAGE, unreachable: firstKind + UNREACHABLE, forget: firstKind + FORGET }
+    this.adverts = new Announcer(world, firstKind + ADVERT_TICK, this.#directory, keysOf, hasStateMachine)
+    const kinds = {
+      message: firstKind + MESSAGE,
+      unreachable: firstKind + UNREACHABLE,
+      forget: firstKind + FORGET_PUBLICATION
+    }
     this.#messenger = new Messenger(world, this.#peers, this.#offers, this.log, kinds)
     this.#messenger.pubsub = pubsub
     this.#messenger.originOf = this.#models.originOf
@@ -277,34 +295,34 @@ export class MachinesPart implements Part, Host {
     if (prices === undefined) return
     const host = {
       machine: (node: number) => this.machine(node),
-      later: (afterMs: number, then: () => void) => this.#deferred.schedule(afterMs, undefined, then),
+      later: (afterMs: number, callback: () => void) => this.#deferred.schedule(afterMs, undefined, callback),
       withdraw: (node: number) => this.#presence.withdraw(node)
     }
     this.#prices = new Prices(prices, this.world, host, this.#providers)
   }
 
-  #learn(node: number, job: JobId): void {
-    const machine = this.#peers.known(node)
+  #recordPastRun(node: number, job: JobId): void {
+    const machine = this.#peers.existingMachine(node)
     if (machine !== undefined) this.#pastRuns?.add(machine, job)
   }
 
-  #hoard(node: number): void {
+  #runHoardRound(node: number): void {
     if (this.#roles.get(node) !== 'hoarder' || this.world.online[node] === 0) return
     if (this.world.kernel.now > 0) this.#hoarding.round(this.#peers.machine(node))
-    const before = this.#hoards.get(node)
-    if (before !== undefined) this.world.kernel.cancel(before)
-    const spread = this.world.stream(Purpose.adversary, node).below(HOARD_EVERY_MS)
-    const afterMs = this.world.kernel.now === 0 ? 1 + spread : HOARD_EVERY_MS
-    this.#hoards.set(node, this.world.kernel.after(afterMs, this.#first + HOARD, node))
+    const previousEvent = this.#nextHoardEvents.get(node)
+    if (previousEvent !== undefined) this.world.kernel.cancel(previousEvent)
+    const jitterMs = this.world.stream(Purpose.adversary, node).below(HOARD_EVERY_MS)
+    const afterMs = this.world.kernel.now === 0 ? 1 + jitterMs : HOARD_EVERY_MS
+    this.#nextHoardEvents.set(node, this.world.kernel.after(afterMs, this.#firstKind + HOARD_ROUND, node))
   }
 
   #scheduleArrival(): void {
     const at = this.#submitter.next()
-    if (at !== undefined) this.world.kernel.at(at, this.#first + ARRIVAL)
+    if (at !== undefined) this.world.kernel.at(at, this.#firstKind + JOB_ARRIVAL)
   }
 
-  #written(node: number, life: number): void {
-    const machine = this.#peers.known(node)
+  #onJournalWritten(node: number, life: number): void {
+    const machine = this.#peers.existingMachine(node)
     if (machine?.life === life) machine.written()
   }
 }
@@ -313,6 +331,6 @@ function speedsOf(world: World): TrueSpeeds | undefined {
   const { scenario, classOf } = world
   const spec = scenario.workload.jobs?.speeds
   if (spec === undefined) return undefined
-  const models = Array.from(classOf, (index) => scenario.population[index]?.gpu?.model ?? '')
-  return new TrueSpeeds(spec, models, world.stream(Purpose.topology, SPEEDS))
+  const gpuModels = Array.from(classOf, (index) => scenario.population[index]?.gpu?.model ?? '')
+  return new TrueSpeeds(spec, gpuModels, world.stream(Purpose.topology, SPEEDS_STREAM_ID))
 }

@@ -1,4 +1,4 @@
-/** The peer ids of all nodes, and their machines, which are created when they are needed. */
+/** The peer ids of all nodes, and their lazily created state machines. */
 import { hash as digest } from 'node:crypto'
 import { createCompletionRanker } from '../../../protocol/market/ranker.ts'
 import { EQUAL_SPEED } from '../../../protocol/market/speeds.ts'
@@ -14,7 +14,7 @@ import type { Offers } from './offers.ts'
 import { SimRng } from './rng.ts'
 
 export class Peers {
-  /** Number of nodes that have become machines. */
+  /** The number of nodes whose state machine has been created. */
   machines = 0
   #world: World
   #host: Host
@@ -25,7 +25,7 @@ export class Peers {
   #nodeOf = new Map<PeerId, number>()
   #options: Omit<PeerStateMachineOptions, 'self'>
   /** Whether nodes can crash. Journals are kept only then. */
-  #crashes: boolean
+  #canCrash: boolean
 
   #models: Pick<MachineModels, 'ledgerOf' | 'notesHeartbeats'>
 
@@ -38,10 +38,10 @@ export class Peers {
     const { nodes, scenario, modules } = host.world
     this.#nodes = Array.from({ length: nodes })
     this.#ids = Array.from({ length: nodes }, () => '')
-    this.#crashes = scenario.churn.length > 0 || scenario.faults.length > 0
+    this.#canCrash = scenario.churn.length > 0 || scenario.faults.length > 0
     // Without speeds in the scenario, programs take the same time on all GPUs.
-    const isEqual = scenario.workload.jobs?.speeds === undefined
-    const ranker = createCompletionRanker(sha256, isEqual ? () => EQUAL_SPEED : undefined)
+    const isEqualSpeed = scenario.workload.jobs?.speeds === undefined
+    const ranker = createCompletionRanker(sha256, isEqualSpeed ? () => EQUAL_SPEED : undefined)
     this.#options = {
       hash: sha256,
       commitDigest: ({ body }) =>
@@ -53,64 +53,64 @@ export class Peers {
 
   /** A node's current peer id. */
   idOf(node: number): PeerId {
-    const known = this.#ids[node]
-    if (known !== undefined && known !== '') return known
+    const existing = this.#ids[node]
+    if (existing !== undefined && existing !== '') return existing
     const id = peerName(node, this.#world.identity[node] as number)
     this.#ids[node] = id
     this.#nodeOf.set(id, node)
     return id
   }
 
-  /** The node that is or was this peer; -1 if there is none. */
+  /** The index of the node that has or once had this peer id, or -1. */
   nodeOf(id: PeerId): number {
-    const known = this.#nodeOf.get(id)
-    if (known !== undefined) return known
+    const existing = this.#nodeOf.get(id)
+    if (existing !== undefined) return existing
     const node = Number.parseInt(id.slice(1), 10)
     return node >= 0 && node < this.#nodes.length ? node : -1
   }
 
-  /** The node that is this peer now; -1 if there is none. */
-  current(id: PeerId): number {
+  /** The index of the node that currently has this peer id, or -1. */
+  currentNodeOf(id: PeerId): number {
     const node = this.nodeOf(id)
     return node >= 0 && this.idOf(node) === id ? node : -1
   }
 
-  /** A node's machine, if it has one. */
-  known(node: number): MachineNode | undefined {
+  /** A node's state machine, if it has been created. */
+  existingMachine(node: number): MachineNode | undefined {
     return this.#nodes[node]
   }
 
   /**
-   * A node's machine, created if there is none. If the node is online, the machine starts as one that has been idle so
-   * far.
+   * Returns a node's state machine, creating it on first use. If the node is online, the state machine starts as if it
+   * had been idle so far.
    */
   machine(node: number): MachineNode {
-    const known = this.#nodes[node]
-    if (known !== undefined) return known
+    const existing = this.#nodes[node]
+    if (existing !== undefined) return existing
     const self = this.idOf(node)
     const role = this.#roles.get(node)
     const factory = factoryOf(role)
-    const seeds = this.#world.stream(Purpose.protocol, node)
-    const made = new MachineNode({
+    const seedStream = this.#world.stream(Purpose.protocol, node)
+    const created = new MachineNode({
       index: node,
       self,
       host: this.#host,
-      rng: new SimRng(seeds.uint32(), seeds.uint32(), seeds.uint32()),
+      rng: new SimRng(seedStream.uint32(), seedStream.uint32(), seedStream.uint32()),
       peer: { ...this.#options, self },
       settings: this.#offers.settingsOf(node, self),
-      crashes: this.#crashes,
+      crashes: this.#canCrash,
       reputation: this.#models.ledgerOf?.(node),
       notesHeartbeats: this.#models.notesHeartbeats,
       ...(factory === undefined ? {} : { factory })
     })
-    made.sandbox.isLiar = role === 'liar'
-    this.#nodes[node] = made
+    created.sandbox.isLiar = role === 'liar'
+    this.#nodes[node] = created
     this.machines++
-    if (this.#world.online[node] === 1) made.start(this.#host.adverts.beganAt(node))
-    return made
+    if (this.#world.online[node] === 1) created.start(this.#host.adverts.beganAt(node))
+    return created
   }
 
-  /** Called when a node comes back. If a new node takes its place, removes the former one's machine. */
+  /** Called when a node comes back online. If it has a new identity, discards the old identity's state machine. */
   renew(node: number): void {
     const id = this.#ids[node]
     if (id === '' || id === peerName(node, this.#world.identity[node] as number)) return

@@ -1,6 +1,8 @@
-/** Objects that events of the kernel refer to by number, because an event carries only two 32-bit numbers. */
+/**
+ * Stores objects so that kernel events can refer to them by index, because an event carries only two 32-bit numbers.
+ */
 
-/** Numbered objects. A number is reused after its object was taken out. */
+/** An indexed object store. An index is reused after its object is removed. */
 export class Pool<T> {
   #items: Array<T | undefined> = []
   #free: number[] = []
@@ -10,24 +12,24 @@ export class Pool<T> {
     return this.#items.length - this.#free.length
   }
 
-  /** Stores an object and gives its number. */
+  /** Stores an object and returns its index. */
   put(item: T): number {
-    const place = this.#free.pop()
-    if (place === undefined) return this.#items.push(item) - 1
-    this.#items[place] = item
-    return place
+    const index = this.#free.pop()
+    if (index === undefined) return this.#items.push(item) - 1
+    this.#items[index] = item
+    return index
   }
 
   /** Removes an object and returns it. */
-  take(place: number): T {
-    const item = this.#items[place] as T
-    this.#items[place] = undefined
-    this.#free.push(place)
+  take(index: number): T {
+    const item = this.#items[index] as T
+    this.#items[index] = undefined
+    this.#free.push(index)
     return item
   }
 
-  /** An object that stays stored. */
-  get(place: number): T {
-    return this.#items[place] as T
+  /** Returns an object without removing it. */
+  get(index: number): T {
+    return this.#items[index] as T
   }
 }

@@ -1,4 +1,4 @@
-/** Applies the coming and going of nodes to their machines, adverts, subscriptions, programs and metrics. */
+/** Applies node churn to state machines, adverts, subscriptions, programs and metrics. */
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import type { World } from '../part.ts'
 import type { Change } from '../scenario/modules.ts'
@@ -10,7 +10,7 @@ import type { Peers } from './peers.ts'
 import type { PubSub } from './pubsub.ts'
 import { LEAVE_MS } from './times.ts'
 
-/** What it updates. */
+/** The components that `Presence` updates. */
 export interface PresenceOptions {
   host: Host
   peers: Peers
@@ -20,11 +20,11 @@ export interface PresenceOptions {
   jobMetrics: () => JobMetrics
 }
 
-/** Updates everything about a node when it comes or goes. */
+/** Updates all state of a node when it starts, stops, hangs or resumes. */
 export class Presence {
   #options: PresenceOptions
   #world: World
-  /** Since when each node is offline or hangs; -1 if it is online. */
+  /** The time at which each node went offline or began to hang, or -1 if it is online. */
   #awaySince: Float64Array
 
   constructor(options: PresenceOptions) {
@@ -33,7 +33,7 @@ export class Presence {
     this.#awaySince = new Float64Array(this.#world.nodes).fill(-1)
   }
 
-  /** Since when a node is offline or hangs, in ms of the run; -1 if it is online. */
+  /** The simulated time at which a node went offline or began to hang, or -1 if it is online. */
   awaySince(node: number): number {
     return this.#awaySince[node] as number
   }
@@ -53,36 +53,36 @@ export class Presence {
     this.#awaySince[node] = change === 'up' || change === 'resume' ? -1 : this.#world.kernel.now
     switch (change) {
       case 'up':
-        return this.#come(node)
+        return this.#startNode(node)
       case 'resume':
-        peers.known(node)?.resume()
+        peers.existingMachine(node)?.resume()
         return host.programs.onResume(peers.idOf(node))
       case 'hang':
-        peers.known(node)?.hang()
+        peers.existingMachine(node)?.hang()
         return host.programs.onDown(peers.idOf(node), true)
       case 'leave':
         return this.#leave(node)
       case 'crash':
         this.#options.pubsub.unsubscribe(node)
         this.#options.adverts.end(node, false)
-        return this.#gone(node)
+        return this.#stopNode(node)
     }
   }
 
-  #come(node: number): void {
+  #startNode(node: number): void {
     const { peers, adverts } = this.#options
-    if (peers.known(node)?.isAlive === true) this.#gone(node)
+    if (peers.existingMachine(node)?.isAlive === true) this.#stopNode(node)
     peers.renew(node)
     this.#subscribe(node)
     adverts.begin(node)
-    peers.known(node)?.start(this.#world.kernel.now)
+    peers.existingMachine(node)?.start(this.#world.kernel.now)
   }
 
-  /** Makes a node offer nothing from now on, also after a restart. It stays online, and its leases go on. */
+  /** Stops a node from offering its GPUs, even after a restart. It stays online, and its leases continue. */
   withdraw(node: number): void {
     this.#stopOffering(node)
     this.#options.offers.withdraw(node)
-    const machine = this.#options.peers.known(node)
+    const machine = this.#options.peers.existingMachine(node)
     if (machine !== undefined) machine.settings = { ...machine.settings, offering: false }
   }
 
@@ -90,25 +90,25 @@ export class Presence {
     const { pubsub, adverts, peers } = this.#options
     pubsub.unsubscribe(node)
     adverts.end(node, true)
-    const machine = peers.known(node)
+    const machine = peers.existingMachine(node)
     if (machine === undefined) return
     const settings = { ...machine.settings, offering: false }
     machine.input({ type: 'command', command: { type: 'setProvider', settings } })
   }
 
-  /** Leaves as a node that is stopped: it withdraws its offer and ends its leases, and stops a little later. */
+  /** A graceful shutdown: the node stops offering, ends its leases, and exits shortly afterwards. */
   #leave(node: number): void {
     const { peers, host } = this.#options
     this.#stopOffering(node)
-    const machine = peers.known(node)
+    const machine = peers.existingMachine(node)
     if (machine === undefined) return
     machine.input({ type: 'command', command: { type: 'endLeases', cause: EndCause.withdrawn } })
-    host.later(machine, LEAVE_MS, () => this.#gone(node))
+    host.later(machine, LEAVE_MS, () => this.#stopNode(node))
   }
 
-  #gone(node: number): void {
+  #stopNode(node: number): void {
     const { peers, host, jobMetrics } = this.#options
-    peers.known(node)?.crash()
+    peers.existingMachine(node)?.crash()
     host.programs.onDown(peers.idOf(node), false)
     jobMetrics().onDown(node)
   }

@@ -1,7 +1,7 @@
 /**
- * Providers that look after their earnings. From time to time each one raises its price if its GPUs were leased for more
- * than half of the time, and else lowers it. The further it is from earning enough, the likelier it stops offering them.
- * If all left that earn too little, there would be nobody left whenever there are too many.
+ * Dynamic provider pricing. Each provider periodically raises its price if its GPU utilization was above 50%, and
+ * otherwise lowers it. The further its earnings fall below the minimum, the more likely it is to stop offering. Leaving
+ * is probabilistic, because otherwise any oversupply would make all providers leave at once.
  */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
 import { Purpose } from '../math/random.ts'
@@ -11,34 +11,34 @@ import type { PricesSpec } from '../scenario/scenario.ts'
 import { leaseKey } from './job-metrics.ts'
 import type { MachineNode } from './node.ts'
 
-/** Number of the random stream for when each provider looks at its earnings, and whether it then gives up. */
-const REVIEWS = -307
-/** Part of the time for which the GPUs of a provider are leased that makes it keep its price. */
-const BUSY_ENOUGH = 0.5
+/** The id of the random stream that decides when each provider reviews its earnings, and whether it then leaves. */
+const REVIEWS_STREAM_ID = -307
+/** The utilization above which a provider raises its price. */
+const TARGET_UTILIZATION = 0.5
 
-/** What the reviews need of the run. */
+/** The simulation services that price reviews use. */
 export interface PricesHost {
   machine(node: number): MachineNode
   later(afterMs: number, then: () => void): void
-  /** Makes a node offer nothing any more. Leases that it has granted go on. */
+  /** Stops a node from offering its GPUs. Its existing leases continue. */
   withdraw(node: number): void
 }
 
-/** What a provider has leased since its last review. Its clock stands still while the provider is away. */
+/** A provider's usage since its last price review. Time does not count while the provider is offline. */
 interface Account {
-  /** Whose account it is. Another owner may take a node's place. */
+  /** The identity that owns this account. A new identity may replace the node. */
   identity: number
   isOnline: boolean
-  /** Up to when `onlineMs` and `leasedMs` count. */
+  /** The time up to which `onlineMs` and `leasedMs` are accrued. */
   countedToMs: number
   onlineMs: number
   /** Time that its GPUs were leased, in GPU ms. */
   leasedMs: number
   /** Open leases, with their number of GPUs. */
-  open: Map<string, number>
-  /** How long it has to be online for the next review. */
+  openLeases: Map<string, number>
+  /** The online time required before the next review. */
   reviewAfterMs: number
-  /** When the next review is due if it stays online. Infinite while it is away. */
+  /** When the next review is due if the provider stays online. Infinity while it is offline. */
   reviewAtMs: number
 }
 
@@ -53,7 +53,7 @@ export class Prices {
     this.#spec = spec
     this.#world = world
     this.#host = host
-    for (const node of providers) this.#open(node, (1 + this.#random()) * spec.everyMs)
+    for (const node of providers) this.#openAccount(node, (1 + this.#random()) * spec.everyMs)
   }
 
   /** Reads a line of a provider's event log. */
@@ -62,33 +62,33 @@ export class Prices {
     if (account === undefined) return
     const key = leaseKey(line, node)
     if (line.event === 'lease:granted') {
-      this.#count(account)
-      account.open.set(key, Array.isArray(line['units']) ? line['units'].length : 0)
+      this.#accrue(account)
+      account.openLeases.set(key, Array.isArray(line['units']) ? line['units'].length : 0)
     } else if (line.event === 'lease:ended') {
-      this.#count(account)
-      account.open.delete(key)
+      this.#accrue(account)
+      account.openLeases.delete(key)
     }
   }
 
   onChange(node: number, change: Change): void {
     const account = this.#accounts.get(node)
     if (account === undefined) return
-    if (account.identity !== this.#world.identity[node]) return this.#open(node, this.#spec.everyMs)
-    this.#count(account)
+    if (account.identity !== this.#world.identity[node]) return this.#openAccount(node, this.#spec.everyMs)
+    this.#accrue(account)
     account.isOnline = change === 'up' || change === 'resume'
     // The leases of a node end when it stops, but not when it only hangs.
-    if (change !== 'hang' && change !== 'resume') account.open.clear()
+    if (change !== 'hang' && change !== 'resume') account.openLeases.clear()
     this.#schedule(node, account)
   }
 
-  #open(node: number, reviewAfterMs: number): void {
+  #openAccount(node: number, reviewAfterMs: number): void {
     const account: Account = {
       identity: this.#world.identity[node] as number,
       isOnline: this.#world.online[node] === 1,
       countedToMs: Math.max(this.#world.kernel.now, this.#world.scenario.phases.initMs),
       onlineMs: 0,
       leasedMs: 0,
-      open: new Map(),
+      openLeases: new Map(),
       reviewAfterMs,
       reviewAtMs: Infinity
     }
@@ -96,13 +96,13 @@ export class Prices {
     this.#schedule(node, account)
   }
 
-  /** Adds the time since it was last counted, if the provider was online. */
-  #count(account: Account): void {
+  /** Accrues the time since the last call, if the provider was online. */
+  #accrue(account: Account): void {
     const ms = Math.max(0, this.#world.kernel.now - account.countedToMs)
     account.countedToMs += ms
     if (!account.isOnline) return
     account.onlineMs += ms
-    for (const gpus of account.open.values()) account.leasedMs += gpus * ms
+    for (const gpus of account.openLeases.values()) account.leasedMs += gpus * ms
   }
 
   #schedule(node: number, account: Account): void {
@@ -112,29 +112,32 @@ export class Prices {
   }
 
   #random(): number {
-    return this.#world.stream(Purpose.protocol, REVIEWS).uniform()
+    return this.#world.stream(Purpose.protocol, REVIEWS_STREAM_ID).uniform()
   }
 
   #review(node: number): void {
     const account = this.#accounts.get(node)
     if (account === undefined) return
-    // A provider that was away in the meantime has a later review.
+    // This timer is stale: the provider was offline in the meantime, which postponed its review.
     if (this.#world.kernel.now < account.reviewAtMs) return
-    this.#count(account)
+    this.#accrue(account)
     const { everyMs, step, leastMicroPerGpuHour } = this.#spec
     const machine = this.#host.machine(node)
     const { offering, units, priceMicroPerGpuHour: price } = machine.settings
-    // One that has left stays where it is: later, another owner with GPUs may take its place.
+    // A provider that has left keeps its account, because a new identity with GPUs may replace it later.
     if (offering) {
-      const busy = account.leasedMs / (units.length * account.onlineMs)
-      if (busy * price < this.#random() * leastMicroPerGpuHour) {
+      const utilization = account.leasedMs / (units.length * account.onlineMs)
+      if (utilization * price < this.#random() * leastMicroPerGpuHour) {
         this.#world.metrics.count('providers_left')
         this.#host.withdraw(node)
       } else {
-        const next = Math.max(1, Math.round(busy > BUSY_ENOUGH ? price * (1 + step) : price / (1 + step)))
-        machine.settings = { ...machine.settings, priceMicroPerGpuHour: next }
+        const newPrice = Math.max(
+          1,
+          Math.round(utilization > TARGET_UTILIZATION ? price * (1 + step) : price / (1 + step))
+        )
+        machine.settings = { ...machine.settings, priceMicroPerGpuHour: newPrice }
         machine.input({ type: 'command', command: { type: 'setProvider', settings: machine.settings } })
-        this.#world.metrics.series('gpu_price', next / 1e6)
+        this.#world.metrics.series('gpu_price', newPrice / 1e6)
       }
     }
     Object.assign(account, { onlineMs: 0, leasedMs: 0, reviewAfterMs: everyMs })

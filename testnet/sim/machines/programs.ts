@@ -1,27 +1,30 @@
 /**
- * Simulates the programs of jobs: synchronous work of all members, with checkpoints. If one member stops working, all
- * stop. Work since the last checkpoint is lost when the program goes on without that member or restarts.
+ * Simulates the programs of jobs as synchronous work across all members, with checkpoints. If one member stalls, all
+ * stall. Work since the last checkpoint is lost when the program restarts or continues without that member.
  */
 import { outcomeOf } from '../../../protocol/messages/make.ts'
 import type { LeaseKey } from '../../../protocol/effects.ts'
 import { EndCause, type JobId, type Outcome, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { Recorder } from '../metrics/recorder.ts'
 import type { NodeClass } from '../scenario/scenario.ts'
-import { exchangeMs, lineBytesPerMs, withExchange } from '../workload/exchange.ts'
+import { exchangeMs, linkBytesPerMs, withExchange } from '../workload/exchange.ts'
 import type { JobPlan } from '../workload/jobs.ts'
 import type { TrueSpeeds } from '../workload/true-speeds.ts'
 import type { WorkHost, WorkNode } from './work-host.ts'
 
-/** The work of one job. Progress is in ms of work with all its nodes. */
+/** The work of one job. Progress is measured in ms of running time with all planned nodes. */
 interface JobWork {
   plan: JobPlan
   savedMs: number
-  /** How many checkpoints its storage has seen. */
+  /** The number of checkpoints written to the job's storage. */
   checkpoints: number
-  /** Who has the last checkpoint: the lead and one more member. */
+  /** The members that hold the last checkpoint: the lead and one other. */
   holders: PeerId[]
   lostMs: number
-  /** How fast its last members are, 1 unless programs differ in speed. Work is turned into time by it. */
+  /**
+   * The relative speed of the most recent members, used to convert work into time. It is 1 unless programs differ in
+   * speed.
+   */
   pace: number
   current: Program | undefined
 }
@@ -31,27 +34,28 @@ interface Program {
   work: JobWork
   lease: LeaseKey
   node: WorkNode
-  /** Members that work, the lead first. */
+  /** The active members, lead first. */
   members: PeerId[]
-  /** Progress at `since`, how much of it is saved, and the speed from then on. */
+  /** The progress at time `since`. `savedMs` is the checkpointed part of it, and `speed` applies from then on. */
   baseMs: number
   savedMs: number
   since: number
   speed: number
-  /** Members for which it waits, and since when. */
+  /** The members that the program is blocked on. It has been blocked since `waitsSince`. */
   waitsFor: Set<PeerId>
   waitsSince: number
+  /** Incremented to invalidate the scheduled completion. */
   version: number
   done: (outcome: Outcome) => void
 }
 
-/** Work in member ms (the sum over all members). */
+/** Work in ms, summed over all members. */
 export interface WorkTotals {
   usefulMs: number
   wastedMs: number
 }
 
-/** Work of one step that a program reports. */
+/** The amount of work in one reported training step. */
 const STEP_MS = 100
 
 const SUCCEEDED = outcomeOf(EndCause.succeeded, '')
@@ -60,11 +64,11 @@ export class Programs {
   #host: WorkHost
   #metrics: Recorder
   #speeds: TrueSpeeds | undefined
-  #works = new Map<JobId, JobWork>()
+  #workByJob = new Map<JobId, JobWork>()
   #running = new Map<LeaseKey, Program>()
   #byPeer = new Map<PeerId, Set<Program>>()
 
-  /** @param speeds how fast programs are at each node; undefined if they are equally fast everywhere */
+  /** @param speeds the speed of programs on each node; undefined if they are equally fast everywhere */
   constructor(host: WorkHost, metrics: Recorder, speeds?: TrueSpeeds) {
     this.#host = host
     this.#metrics = metrics
@@ -78,20 +82,20 @@ export class Programs {
 
   /** Adds a job before it is submitted. */
   add(job: JobId, plan: JobPlan): void {
-    this.#works.set(job, { plan, savedMs: 0, checkpoints: 0, holders: [], lostMs: 0, pace: 1, current: undefined })
+    this.#workByJob.set(job, { plan, savedMs: 0, checkpoints: 0, holders: [], lostMs: 0, pace: 1, current: undefined })
   }
 
   planOf(job: JobId): JobPlan | undefined {
-    return this.#works.get(job)?.plan
+    return this.#workByJob.get(job)?.plan
   }
 
-  /** Starts a program from the last checkpoint, if a member that has it is online. */
+  /** Starts a program, from the last checkpoint if a member that holds it is online. */
   start(node: WorkNode, { lease, members }: { lease: LeaseKey; members: PeerId[] }, done: Program['done']): void {
     const job = lease.slice(0, lease.lastIndexOf('/'))
-    const work = this.#works.get(job)
+    const work = this.#workByJob.get(job)
     if (work === undefined) return
     if (work.current !== undefined) this.#supersede(work.current)
-    this.#findCheckpoint(work)
+    this.#dropCheckpointIfLost(work)
     const restoreMs = work.savedMs > 0 ? work.plan.restoreMs : 0
     const program: Program = {
       work,
@@ -122,12 +126,12 @@ export class Programs {
   }
 
   /**
-   * `by` closed its tunnel to a member. If `by` is the lead, the program goes on from the last checkpoint without that
-   * member.
+   * Called when `actor` closes its tunnel to a member. If `actor` is the lead, the program resumes from the last
+   * checkpoint without that member.
    */
-  removeMember(lease: LeaseKey, by: PeerId, peer: PeerId): void {
+  removeMember(lease: LeaseKey, actor: PeerId, peer: PeerId): void {
     const program = this.#running.get(lease)
-    if (program === undefined || program.node.self !== by || !program.members.includes(peer)) return
+    if (program === undefined || program.node.self !== actor || !program.members.includes(peer)) return
     const { now } = this.#host.kernel
     this.#rebase(program)
     const { work } = program
@@ -142,12 +146,14 @@ export class Programs {
   }
 
   /** Ends a program whose processes were stopped. Its checkpoint stays with the members that have it. */
-  stop(lease: LeaseKey, by: PeerId): void {
+  stop(lease: LeaseKey, actor: PeerId): void {
     const program = this.#running.get(lease)
-    if (program !== undefined && program.node.self === by) this.#end(program)
+    if (program !== undefined && program.node.self === actor) this.#end(program)
   }
 
-  /** A member went offline or hangs, so the others wait for it. If the lead went offline, the program ends. */
+  /**
+   * Called when a member goes offline or hangs, which blocks the others. If the lead goes offline, the program ends.
+   */
   onDown(peer: PeerId, hangs: boolean): void {
     for (const program of [...this.#programsOf(peer)]) {
       if (program.node.self === peer && !hangs) this.#end(program)
@@ -167,40 +173,43 @@ export class Programs {
     }
   }
 
-  /** How many checkpoints the storage of a program has seen, if this member leads it. */
+  /** The number of checkpoints written to the job's storage, or 0 if `lead` is not the program's lead. */
   checkpointsOf(lease: LeaseKey, lead: PeerId): number {
     const program = this.#running.get(lease)
     return program?.node.self !== lead ? 0 : program.work.checkpoints + this.#progress(program).checkpoints
   }
 
-  /** The work of a job that has not ended: what counts unless it is lost later, and what was lost. */
+  /** The useful and wasted work of an unfinished job. The useful work may still be lost later. */
   workOf(job: JobId): WorkTotals {
-    const work = this.#works.get(job)
+    const work = this.#workByJob.get(job)
     if (work === undefined) return { usefulMs: 0, wastedMs: 0 }
     const nodes = work.plan.nodes / work.pace
     const doneMs = work.current === undefined ? work.savedMs : this.#progress(work.current).baseMs
     return { usefulMs: doneMs * nodes, wastedMs: work.lostMs * nodes }
   }
 
-  /** The work of an ended job: what counted and what was wasted. Removes the job. */
+  /** Removes a finished job, and returns its useful and wasted work. */
   settle(job: JobId, completed: boolean): WorkTotals {
-    const work = this.#works.get(job)
+    const work = this.#workByJob.get(job)
     if (work === undefined) return { usefulMs: 0, wastedMs: 0 }
     if (work.current !== undefined) this.#end(work.current)
-    this.#works.delete(job)
+    this.#workByJob.delete(job)
     const { durationMs } = work.plan
     const nodes = work.plan.nodes / work.pace
     const usefulMs = completed ? durationMs * nodes : 0
     return { usefulMs, wastedMs: (work.lostMs + (completed ? 0 : work.savedMs)) * nodes }
   }
 
-  /** Ends the program of an earlier attempt. If it still works, two attempts run at the same time, which is counted. */
+  /**
+   * Ends the program of an earlier attempt. If it is still making progress, two attempts overlap, and a metric counts
+   * that.
+   */
   #supersede(program: Program): void {
     if (program.node.isUp && program.waitsFor.size === 0) this.#metrics.count('divergent_assignments')
     this.#end(program)
   }
 
-  #findCheckpoint(work: JobWork): void {
+  #dropCheckpointIfLost(work: JobWork): void {
     if (work.savedMs === 0 || work.holders.some((peer) => this.#host.peer(peer)?.isUp === true)) return
     this.#metrics.count('checkpoints_lost')
     work.lostMs += work.savedMs
@@ -225,14 +234,16 @@ export class Programs {
     program.version++
     if (work.current !== program) return
     work.current = undefined
-    const done = program.baseMs >= work.plan.durationMs
-    work.savedMs = done ? work.plan.durationMs : program.savedMs
-    work.lostMs += done ? 0 : program.baseMs - program.savedMs
+    const isComplete = program.baseMs >= work.plan.durationMs
+    work.savedMs = isComplete ? work.plan.durationMs : program.savedMs
+    work.lostMs += isComplete ? 0 : program.baseMs - program.savedMs
     work.holders = program.members.slice(0, 2)
     for (const peer of program.members) for (const other of this.#programsOf(peer)) this.#reschedule(other)
   }
 
-  /** Adds the progress since `since`, up to now or to when it had to wait, so that the speed may change. */
+  /**
+   * Folds the progress since `since` (up to now, or until it blocked) into `baseMs`, so that the speed can be changed.
+   */
   #rebase(program: Program): void {
     const { baseMs, savedMs, checkpoints } = this.#progress(program)
     program.baseMs = baseMs
@@ -242,16 +253,17 @@ export class Programs {
     program.since = Math.max(program.since, this.#host.kernel.now)
   }
 
-  /** Its progress now, and the checkpoints since `since`. */
+  /** The program's current progress, and the number of checkpoints written after `since`. */
   #progress(program: Program): { baseMs: number; savedMs: number; checkpoints: number } {
-    const { work, waitsFor, waitsSince, since, speed, baseMs: before } = program
+    const { work, waitsFor, waitsSince, since, speed, baseMs: startProgressMs } = program
     const { now } = this.#host.kernel
-    const wall = Math.max(0, (waitsFor.size > 0 ? Math.min(waitsSince, now) : now) - since)
+    const elapsedMs = Math.max(0, (waitsFor.size > 0 ? Math.min(waitsSince, now) : now) - since)
     const { durationMs, checkpointEveryMs: every, checkpointMs } = work.plan
-    const checkpoints = every > 0 ? Math.floor(wall / (every + checkpointMs)) : 0
-    const worked = every > 0 ? checkpoints * every + Math.min(wall - checkpoints * (every + checkpointMs), every) : wall
-    const baseMs = Math.min(durationMs, before + worked * speed)
-    const savedMs = checkpoints > 0 ? Math.min(baseMs, before + checkpoints * every * speed) : program.savedMs
+    const checkpoints = every > 0 ? Math.floor(elapsedMs / (every + checkpointMs)) : 0
+    const workedMs =
+      every > 0 ? checkpoints * every + Math.min(elapsedMs - checkpoints * (every + checkpointMs), every) : elapsedMs
+    const baseMs = Math.min(durationMs, startProgressMs + workedMs * speed)
+    const savedMs = checkpoints > 0 ? Math.min(baseMs, startProgressMs + checkpoints * every * speed) : program.savedMs
     return { baseMs, savedMs, checkpoints }
   }
 
@@ -261,12 +273,12 @@ export class Programs {
     this.#schedule(program)
   }
 
-  /** Sets its speed, and the event at which it will be finished. */
+  /** Recomputes the program's speed, and schedules its completion. */
   #schedule(program: Program): void {
     const { plan } = program.work
     const version = ++program.version
     program.work.pace = this.#pace(program)
-    program.speed = (program.members.length / plan.nodes / this.#share(program)) * program.work.pace
+    program.speed = (program.members.length / plan.nodes / this.#sharingFactor(program)) * program.work.pace
     if (program.waitsFor.size > 0) return
     const workMs = (plan.durationMs - program.baseMs) / program.speed
     const { checkpointEveryMs: every, checkpointMs } = plan
@@ -290,7 +302,7 @@ export class Programs {
     node.input({ type: 'report', report: { type: 'reported', lease, epoch, metrics: {}, step } })
   }
 
-  /** The speed of the slowest member, for which the others wait, less the time in which they exchange data. */
+  /** The speed of the slowest member, reduced by the time that members spend exchanging data. */
   #pace({ work, members }: Program): number {
     const { program, exchange } = work.plan
     const speeds = program === undefined ? undefined : this.#speeds
@@ -300,29 +312,29 @@ export class Programs {
     const pace = speeds === undefined ? 1 : Math.min(...nodes.map((node) => speeds.of(program?.family ?? 0, node)))
     if (exchange === undefined) return pace
     const { scenario, classOf } = this.#host.world
-    const lines = nodes.map((node) => lineBytesPerMs(scenario.population[classOf[node] as number] as NodeClass))
-    return withExchange(pace, exchange.everyMs, exchangeMs(exchange.bytes, Math.min(...lines), nodes.length))
+    const bandwidths = nodes.map((node) => linkBytesPerMs(scenario.population[classOf[node] as number] as NodeClass))
+    return withExchange(pace, exchange.everyMs, exchangeMs(exchange.bytes, Math.min(...bandwidths), nodes.length))
   }
 
-  /** Slows down the programs that share a unit with it. */
+  /** Slows down other programs that share a unit with this one. */
   #slowOthers(program: Program): void {
     for (const peer of program.members)
       for (const other of this.#programsOf(peer)) if (other !== program) this.#reschedule(other)
   }
 
-  /** The most programs that share a unit with it, over all members. */
-  #share(program: Program): number {
-    let most = 1
+  /** The largest number of programs that share a unit with this one on any member. */
+  #sharingFactor(program: Program): number {
+    let maxSharing = 1
     for (const peer of program.members) {
       const count = this.#programsOf(peer).size
-      if (count > 1) most = Math.max(most, this.#host.peer(peer)?.sandbox.sharing(program.lease) ?? 1)
+      if (count > 1) maxSharing = Math.max(maxSharing, this.#host.peer(peer)?.sandbox.sharing(program.lease) ?? 1)
     }
-    return most
+    return maxSharing
   }
 
   #programsOf(peer: PeerId): Set<Program> {
-    const known = this.#byPeer.get(peer)
-    if (known !== undefined) return known
+    const existing = this.#byPeer.get(peer)
+    if (existing !== undefined) return existing
     const programs = new Set<Program>()
     this.#byPeer.set(peer, programs)
     return programs

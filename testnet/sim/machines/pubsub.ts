@@ -1,9 +1,11 @@
-/** How job offers spread: an interface, and a simple model of it without a mesh. */
+/** The pub/sub interface for job offers, and a simple model of it that needs no gossip mesh. */
 import type { World } from '../part.ts'
 import { Purpose } from '../math/random.ts'
 import { Pool } from './pool.ts'
 
-/** Publishes offers by topic. A node receives a publication once, even if it comes on several of its topics. */
+/**
+ * Publishes offers by topic. A node receives each publication once, even if it matches several of the node's topics.
+ */
 export interface PubSub {
   /** Subscribes a node to these topics, and to no others. */
   subscribe(node: number, topics: readonly string[]): void
@@ -15,28 +17,28 @@ export interface PubSub {
 /** Called when a node receives a publication. */
 export type OnGossip = (node: number, token: number) => void
 
-/** Copies that a node passes on, like GossipSub's D. */
+/** The number of peers that a node forwards to, like GossipSub's D. */
 const FANOUT = 6
-/** Number of its own random stream. */
-const TREES = -301
+/** The id of the random stream that shapes the trees. */
+const TREES_STREAM_ID = -301
 
-interface Flight {
+interface Broadcast {
   from: number
   token: number
   bytes: number
   /**
-   * Subscribers in the order of a tree. The children of entry i are the entries 6i+6 to 6i+11; the publisher's are the
-   * first six.
+   * The subscribers, laid out as a tree. The children of entry i are entries 6i+6 to 6i+11, and the publisher's
+   * children are the first six.
    */
   order: Int32Array
-  /** Copies under way. */
+  /** The number of copies still in transit. */
   left: number
 }
 
 /**
- * Has the delays of a mesh without its upkeep. Each publication spreads down a new random tree of its subscribers, in
- * which each node passes it on to six others. If a node of the tree is offline or cut off, its children still get the
- * publication, as other peers in a mesh would pass it on.
+ * Models the latency of a gossip mesh without maintaining one. Each publication spreads down a new random tree of its
+ * subscribers, in which each node forwards it to six others. If a node is offline or partitioned, its children still
+ * get the publication, since other peers in a real mesh would forward it.
  */
 export class TreePubSub implements PubSub {
   #world: World
@@ -44,9 +46,9 @@ export class TreePubSub implements PubSub {
   #onGossip: OnGossip
   #topics = new Map<string, Set<number>>()
   #topicsOf = new Map<number, readonly string[]>()
-  #flights = new Pool<Flight>()
+  #broadcasts = new Pool<Broadcast>()
 
-  /** @param kind number of its events in the kernel, which `handle` takes */
+  /** @param kind the kernel event kind that is dispatched to `handle` */
   constructor(world: World, kind: number, onGossip: OnGossip) {
     this.#world = world
     this.#kind = kind
@@ -68,45 +70,45 @@ export class TreePubSub implements PubSub {
   }
 
   publish(from: number, topics: readonly string[], bytes: number, token: number): void {
-    const peers = [...this.#listeners(topics)].filter((peer) => peer !== from)
+    const peers = [...this.#subscribersOf(topics)].filter((peer) => peer !== from)
     if (peers.length === 0) return
-    const order = this.#world.stream(Purpose.topology, TREES).shuffle(peers)
-    const flight = { from, token, bytes, order: Int32Array.from(order), left: 0 }
-    const number = this.#flights.put(flight)
-    this.#pass(flight, number, from, -1, this.#world.kernel.now)
-    if (flight.left === 0) this.#flights.take(number)
+    const order = this.#world.stream(Purpose.topology, TREES_STREAM_ID).shuffle(peers)
+    const broadcast = { from, token, bytes, order: Int32Array.from(order), left: 0 }
+    const broadcastId = this.#broadcasts.put(broadcast)
+    this.#forward(broadcast, broadcastId, from, -1, this.#world.kernel.now)
+    if (broadcast.left === 0) this.#broadcasts.take(broadcastId)
   }
 
-  /** A copy has arrived at entry `at` of a publication's tree. */
-  handle(node: number, number: number, at: number): void {
-    const flight = this.#flights.get(number)
-    flight.left--
-    if (this.#world.online[node] === 1) this.#onGossip(node, flight.token)
-    this.#pass(flight, number, node, at, this.#world.kernel.now)
-    if (flight.left === 0) this.#flights.take(number)
+  /** Handles the arrival of a copy at entry `treeIndex` of a publication's tree. */
+  handle(node: number, broadcastId: number, treeIndex: number): void {
+    const broadcast = this.#broadcasts.get(broadcastId)
+    broadcast.left--
+    if (this.#world.online[node] === 1) this.#onGossip(node, broadcast.token)
+    this.#forward(broadcast, broadcastId, node, treeIndex, this.#world.kernel.now)
+    if (broadcast.left === 0) this.#broadcasts.take(broadcastId)
   }
 
   /** The subscribers of any of these topics. */
-  #listeners(topics: readonly string[]): Iterable<number> {
+  #subscribersOf(topics: readonly string[]): Iterable<number> {
     const sets = topics.map((topic) => this.#topics.get(topic) ?? new Set<number>())
     return sets.length === 1 ? (sets[0] as Set<number>) : new Set(sets.flatMap((peers) => [...peers]))
   }
 
-  #pass(flight: Flight, number: number, node: number, at: number, now: number): void {
-    const { order, bytes } = flight
-    const first = at < 0 ? 0 : at * FANOUT + FANOUT
+  #forward(broadcast: Broadcast, broadcastId: number, node: number, treeIndex: number, now: number): void {
+    const { order, bytes } = broadcast
+    const first = treeIndex < 0 ? 0 : treeIndex * FANOUT + FANOUT
     const last = Math.min(order.length, first + FANOUT)
-    for (let place = first; place < last; place++) {
-      const peer = order[place] as number
-      const arrives = this.#world.deliver(node, peer, bytes, 'gossip')
-      // A lost copy arrives later, by another way.
-      const atMs = arrives < 0 ? now + 2 * this.#world.latency.delayMs(node, peer) : arrives
-      if (arrives < 0 && !this.#world.canDial(node, peer)) {
-        this.#pass(flight, number, node, place, now)
+    for (let childIndex = first; childIndex < last; childIndex++) {
+      const peer = order[childIndex] as number
+      const arrivesAt = this.#world.deliver(node, peer, bytes, 'gossip')
+      // A lost copy arrives later by another path.
+      const atMs = arrivesAt < 0 ? now + 2 * this.#world.latency.delayMs(node, peer) : arrivesAt
+      if (arrivesAt < 0 && !this.#world.canDial(node, peer)) {
+        this.#forward(broadcast, broadcastId, node, childIndex, now)
         continue
       }
-      flight.left++
-      this.#world.kernel.at(Math.ceil(atMs), this.#kind, peer, number, place)
+      broadcast.left++
+      this.#world.kernel.at(Math.ceil(atMs), this.#kind, peer, broadcastId, childIndex)
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The random number generator of simulated machines. */
+/** The random number generator of the simulated state machines. */
 import { labelHash, type Rng, Sfc32 } from '../../../protocol/rng.ts'
 
 /** State machines fork it by label at every transition. A fork costs one draw, and not three as with `createRng`. */

@@ -1,5 +1,5 @@
 /**
- * Simulates what a node runs for its leases: devices, sandboxes, Ray and the program, with the time that each takes.
+ * Simulates a node's execution of its leases, with the latency of each stage: devices, sandboxes, Ray and the program.
  */
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
 import type { Report } from '../../../protocol/inputs.ts'
@@ -8,7 +8,7 @@ import { WorkTable } from '../../../protocol/simulate/work-table.ts'
 import type { Tunnel } from '../net/routes.ts'
 import type { Programs } from './programs.ts'
 import {
-  APART_MS,
+  TUNNEL_GIVE_UP_MS,
   HEAD_LISTENING_MS,
   HEAD_READY_MS,
   OUTPUT_BYTES,
@@ -21,11 +21,11 @@ import {
 } from './times.ts'
 import type { WorkHost, WorkNode } from './work-host.ts'
 
-/** Each time is drawn between 0.85 and 1.3 times its median; both are in thousandths. */
-const SPREAD_LEAST = 850
-const SPREAD = 450
+/** Each duration is drawn between 0.85 and 1.3 times its median. Both constants are in thousandths. */
+const JITTER_MIN_PERMILLE = 850
+const JITTER_RANGE_PERMILLE = 450
 
-/** The work of one node. It is removed when the node restarts. */
+/** The running work of one node. It is cleared when the node restarts. */
 export class Sandbox {
   #node: WorkNode
   #host: WorkHost & { programs: Programs }
@@ -57,17 +57,17 @@ export class Sandbox {
       case 'joinMesh':
         return this.#join(effect)
       case 'openTunnel':
-        return this.#tunnel(effect)
+        return this.#openTunnel(effect)
       case 'closeTunnel':
         return this.#host.programs.removeMember(effect.lease, this.#node.self, effect.peer)
       case 'startWork':
         return this.#start(effect)
       case 'startProgram':
-        return this.#program(effect)
+        return this.#startProgram(effect)
       case 'stopWork':
         return this.#stop(effect)
       case 'keepOutputs':
-        return this.#keep(effect)
+        return this.#keepOutputs(effect)
       case 'fetchResult':
         return this.#fetch(effect)
       default:
@@ -79,7 +79,7 @@ export class Sandbox {
     if (!this.#works.prepare({ lease, epoch, units })) return
     if (this.isLiar) {
       const detail = 'no such GPU'
-      return this.#report(PREPARE_MS, {
+      return this.#reportAfter(PREPARE_MS, {
         type: 'workFailed',
         lease,
         epoch,
@@ -90,7 +90,7 @@ export class Sandbox {
     }
     const publicKey = this.#node.rng.bytes(4)
     const endpoints = [{ address: this.#node.self, port: 51_820 }]
-    this.#report(PREPARE_MS, { type: 'prepared', lease, epoch, publicKey, endpoints })
+    this.#reportAfter(PREPARE_MS, { type: 'prepared', lease, epoch, publicKey, endpoints })
   }
 
   #join({ lease, epoch, members }: Extract<Effect, { type: 'joinMesh' }>): void {
@@ -98,22 +98,22 @@ export class Sandbox {
     if (work !== undefined) work.members = members.map(({ peer }) => peer)
   }
 
-  #tunnel({ lease, epoch, peer }: Extract<Effect, { type: 'openTunnel' }>): void {
-    this.#report(TUNNEL_MS, { type: 'tunnelOpen', lease, epoch, peer: peer.peer })
+  #openTunnel({ lease, epoch, peer }: Extract<Effect, { type: 'openTunnel' }>): void {
+    this.#reportAfter(TUNNEL_MS, { type: 'tunnelOpen', lease, epoch, peer: peer.peer })
     const other = this.#host.peer(peer.peer)
     if (other === undefined || this.#host.world.isCut(this.#node.index, other.index)) return
     const tunnel = this.#host.world.tunnel(this.#node.index, other.index)
-    // Both members open their side, and one of them counts.
-    if (this.#node.self < peer.peer) this.#count(tunnel)
+    // Both members open their side of the tunnel, so count it on only one of them.
+    if (this.#node.self < peer.peer) this.#countTunnel(tunnel)
     if (tunnel === undefined) {
-      this.#report(APART_MS, { type: 'tunnelFailed', lease, epoch, peer: peer.peer, reason: '' })
+      this.#reportAfter(TUNNEL_GIVE_UP_MS, { type: 'tunnelFailed', lease, epoch, peer: peer.peer, reason: '' })
       return
     }
     const joinMs = tunnel.isRelayed ? RELAYED_TUNNEL_MS : TUNNEL_MS
-    this.#report(joinMs + 2 * tunnel.delayMs, { type: 'tunnelUp', lease, epoch, peer: peer.peer })
+    this.#reportAfter(joinMs + 2 * tunnel.delayMs, { type: 'tunnelUp', lease, epoch, peer: peer.peer })
   }
 
-  #count(tunnel: Tunnel | undefined): void {
+  #countTunnel(tunnel: Tunnel | undefined): void {
     const { metrics, hasRouters } = this.#host.world
     if (!hasRouters) return
     metrics.count('member_pairs')
@@ -123,11 +123,11 @@ export class Sandbox {
 
   #start({ lease, epoch, role }: Extract<Effect, { type: 'startWork' }>): void {
     if (this.#works.start({ lease, epoch }) === undefined) return
-    if (role === 'head') this.#report(HEAD_LISTENING_MS, { type: 'headListening', lease, epoch })
-    this.#report(role === 'head' ? HEAD_READY_MS : WORKER_READY_MS, { type: 'workReady', lease, epoch })
+    if (role === 'head') this.#reportAfter(HEAD_LISTENING_MS, { type: 'headListening', lease, epoch })
+    this.#reportAfter(role === 'head' ? HEAD_READY_MS : WORKER_READY_MS, { type: 'workReady', lease, epoch })
   }
 
-  #program({ lease, epoch }: Extract<Effect, { type: 'startProgram' }>): void {
+  #startProgram({ lease, epoch }: Extract<Effect, { type: 'startProgram' }>): void {
     const work = this.#works.startProgram({ lease, epoch })
     if (work === undefined) return
     this.#host.programs.start(this.#node, work, (outcome) => {
@@ -139,48 +139,51 @@ export class Sandbox {
   #stop({ lease, epoch, pack }: Extract<Effect, { type: 'stopWork' }>): void {
     const packed = this.#works.stop({ lease, epoch, pack })
     if (this.#works.of({ lease, epoch })?.programStarted === true) this.#host.programs.stop(lease, this.#node.self)
-    this.#host.later(this.#node, this.#spread(STOP_MS + (pack ? PACK_MS : 0)), () => {
+    this.#host.later(this.#node, this.#jitter(STOP_MS + (pack ? PACK_MS : 0)), () => {
       this.#works.forget({ lease, epoch })
       this.#node.input({ type: 'report', report: { type: 'stopped', lease, epoch, ...packed } })
     })
   }
 
-  /** Fetches each output on its own. Those that cannot be fetched are reported as missing. */
-  #keep({ job, attempt, outputs }: Extract<Effect, { type: 'keepOutputs' }>): void {
-    const took = outputs.map((output) => this.#copy(output.peer))
-    const ms = Math.max(1, ...took.map((one) => one ?? 0))
-    const kept = outputs.filter((_, at) => took[at] !== undefined)
-    const missing = outputs.filter((_, at) => took[at] === undefined).map(({ peer }) => peer)
+  /** Fetches each output independently. Outputs that cannot be fetched are reported as missing. */
+  #keepOutputs({ job, attempt, outputs }: Extract<Effect, { type: 'keepOutputs' }>): void {
+    const transferTimesMs = outputs.map((output) => this.#transferMs(output.peer))
+    const ms = Math.max(1, ...transferTimesMs.map((one) => one ?? 0))
+    const kept = outputs.filter((_, at) => transferTimesMs[at] !== undefined)
+    const missing = outputs.filter((_, at) => transferTimesMs[at] === undefined).map(({ peer }) => peer)
     const report: Report = { type: 'kept', job, attempt, outputs: kept, missing }
     this.#host.later(this.#node, ms, () => this.#node.input({ type: 'report', report }))
   }
 
-  /** Fetches a result from the first holder that answers. */
+  /** Fetches a result from the first reachable peer that holds it. */
   #fetch({ job, attempt, outputs, holders }: Extract<Effect, { type: 'fetchResult' }>): void {
-    const took = holders.map((holder) => this.#copy(holder)).find((ms) => ms !== undefined)
-    const missing: Output[] = took === undefined ? outputs : []
+    const transferMs = holders.map((holder) => this.#transferMs(holder)).find((ms) => ms !== undefined)
+    const missing: Output[] = transferMs === undefined ? outputs : []
     const report: Report = { type: 'resultFetched', job, attempt, missing }
-    this.#host.later(this.#node, took ?? TUNNEL_MS, () => this.#node.input({ type: 'report', report }))
+    this.#host.later(this.#node, transferMs ?? TUNNEL_MS, () => this.#node.input({ type: 'report', report }))
   }
 
-  /** How many ms it takes to fetch an output of a peer; undefined if that fails. */
-  #copy(from: PeerId): number | undefined {
+  /** The time in ms to fetch an output from a peer, or undefined if the fetch fails. */
+  #transferMs(from: PeerId): number | undefined {
     if (from === this.#node.self) return 1
     const other = this.#host.peer(from)
     const { world, kernel } = this.#host
     if (other === undefined || other.isHung) return undefined
-    const arrives = world.deliver(other.index, this.#node.index, OUTPUT_BYTES, 'data', true)
-    return arrives < 0 ? undefined : arrives - kernel.now + world.latency.delayMs(this.#node.index, other.index)
+    const arrivesAt = world.deliver(other.index, this.#node.index, OUTPUT_BYTES, 'data', true)
+    return arrivesAt < 0 ? undefined : arrivesAt - kernel.now + world.latency.delayMs(this.#node.index, other.index)
   }
 
-  /** Reports after about `medianMs`, unless the lease was stopped meanwhile. */
-  #report(medianMs: number, report: Extract<Report, { lease: LeaseKey }>): void {
-    this.#host.later(this.#node, this.#spread(medianMs), () => {
+  /** Delivers a report to the state machine after about `medianMs`, unless the lease has been stopped by then. */
+  #reportAfter(medianMs: number, report: Extract<Report, { lease: LeaseKey }>): void {
+    this.#host.later(this.#node, this.#jitter(medianMs), () => {
       if (this.#works.live(report) !== undefined) this.#node.input({ type: 'report', report })
     })
   }
 
-  #spread(medianMs: number): number {
-    return Math.max(1, Math.round((medianMs * (SPREAD_LEAST + this.#node.rng.below(SPREAD))) / 1_000))
+  #jitter(medianMs: number): number {
+    return Math.max(
+      1,
+      Math.round((medianMs * (JITTER_MIN_PERMILLE + this.#node.rng.below(JITTER_RANGE_PERMILLE))) / 1_000)
+    )
   }
 }

@@ -1,4 +1,7 @@
-/** A node's part in a job of which only heartbeats come: as a member, and as the requester. */
+/**
+ * Cached state for the heartbeat fast path, which bypasses the state machine while a job exchanges only heartbeats.
+ * `SteadyLease` is a member's side of such a job, and `SteadyJob` is the requester's.
+ */
 import type { Heartbeat, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
@@ -7,51 +10,53 @@ import { JobState } from '../../../protocol/requester/job-states.ts'
 
 type Provider = PeerState['provider']
 type Requester = PeerState['requester']
-type Row = Provider['table']['leases'][string]
+type LeaseRow = Provider['table']['leases'][string]
 type Gang = Provider['table']['gangs'][string]
 type Member = Provider['live']['members'][string]
 type JobLive = Requester['live'][JobId]
 
 /** A member whose heartbeats are expected. */
-export interface Voice {
+export interface HeartbeatSender {
   readonly peer: PeerId
-  /** The epoch that its heartbeats have. */
+  /** The lease epoch that its heartbeats carry. */
   readonly epoch: number
-  /** When it was heard last. -Infinity: never. */
+  /** The monotonic time of its last heartbeat, or -Infinity if there was none. */
   heardMono: number
 }
 
-const NOBODY: ReadonlyMap<PeerId, Voice> = new Map()
+const NO_SENDERS: ReadonlyMap<PeerId, HeartbeatSender> = new Map()
 
-/** A provider's lease. It is steady if the program runs, and all members that are left have confirmed that. */
+/** A provider's lease. It is steady if the program is running and all remaining members have confirmed that. */
 export class SteadyLease {
   readonly attempt: number
-  readonly row: Row
+  readonly row: LeaseRow
+  /** The state of the job's whole group of members. Only the lead has it. */
   readonly gang: Gang | undefined
   readonly isSteady: boolean
-  /** Who gets each heartbeat: from the lead all other members, from others the lead. */
+  /** The recipients of each heartbeat. The lead sends to all other members, and the others send to the lead. */
   readonly targets: readonly PeerId[]
-  /** Changes of the run's storage that heartbeats tell. */
+  /** The storage change count (checkpoints) that heartbeats report. */
   readonly stored: number | undefined
-  /** The same members, whose heartbeats come here. */
-  readonly #voices: ReadonlyMap<PeerId, Voice>
+  /** The same members as `targets`, as senders of incoming heartbeats. */
+  readonly #senders: ReadonlyMap<PeerId, HeartbeatSender>
   beats: number
   beatMono: number
+  /** Whether there are fast-path heartbeats that have not been flushed into the state yet. */
   isNoted = false
   #key: string
   #member: Member
   #settings: Provider['live']['settings']
   #queue: Provider['live']['queue']
-  /** The last state in which all this was so. */
+  /** The last state for which this cache was known to be valid. */
   #state: PeerState
 
-  /** @param before what was known of the same job in an earlier state */
-  constructor(self: PeerId, state: PeerState, job: JobId, attempt: number, before: SteadyLease | undefined) {
+  /** @param previous the cache of the same job from an earlier state */
+  constructor(self: PeerId, state: PeerState, job: JobId, attempt: number, previous: SteadyLease | undefined) {
     const { table, live } = state.provider
     this.attempt = attempt
     this.#state = state
-    this.#key = before?.attempt === attempt ? before.#key : `${job}/${attempt}`
-    this.row = table.leases[this.#key] as Row
+    this.#key = previous?.attempt === attempt ? previous.#key : `${job}/${attempt}`
+    this.row = table.leases[this.#key] as LeaseRow
     this.gang = table.gangs[this.#key]
     this.#member = live.members[this.#key] as Member
     this.#settings = live.settings
@@ -60,24 +65,29 @@ export class SteadyLease {
     this.beats = beats
     this.beatMono = beatMono
     this.stored = stored
-    this.isSteady = state.requester.jobs[job] === undefined && this.#runs(self) && this.#isIdleBesides()
-    const isSameGang = before?.isSteady === true && before.row.commit === this.row?.commit && before.gang === this.gang
+    this.isSteady = state.requester.jobs[job] === undefined && this.#isRunningSteadily(self) && this.#isOtherwiseIdle()
+    const isSameGang =
+      previous?.isSteady === true && previous.row.commit === this.row?.commit && previous.gang === this.gang
     if (isSameGang || !this.isSteady) {
-      this.targets = before?.targets ?? []
-      this.#voices = before === undefined ? NOBODY : before.#voices
-      if (this.isSteady) for (const voice of this.#voices.values()) voice.heardMono = heard[voice.peer] ?? -Infinity
+      this.targets = previous?.targets ?? []
+      this.#senders = previous === undefined ? NO_SENDERS : previous.#senders
+      if (this.isSteady) for (const sender of this.#senders.values()) sender.heardMono = heard[sender.peer] ?? -Infinity
       return
     }
     const { driver = '', members = [] } = this.row.commit ?? {}
-    const left = members.filter(({ peer }) => !this.#hasLost(peer))
-    this.targets = this.gang === undefined ? [driver] : left.map(({ peer }) => peer).filter((peer) => peer !== self)
-    const talks = left.filter(({ peer }) => this.targets.includes(peer))
-    this.#voices = new Map(
-      talks.map(({ peer, grant }) => [peer, { peer, epoch: grant.body.epoch, heardMono: heard[peer] ?? -Infinity }])
+    const remaining = members.filter(({ peer }) => !this.#hasLost(peer))
+    this.targets =
+      this.gang === undefined ? [driver] : remaining.map(({ peer }) => peer).filter((peer) => peer !== self)
+    const targetMembers = remaining.filter(({ peer }) => this.targets.includes(peer))
+    this.#senders = new Map(
+      targetMembers.map(({ peer, grant }) => [
+        peer,
+        { peer, epoch: grant.body.epoch, heardMono: heard[peer] ?? -Infinity }
+      ])
     )
   }
 
-  /** Whether nothing that counts here is another in this state. */
+  /** Whether this cache is still valid for `state`. */
   isOf(state: PeerState): boolean {
     if (state === this.#state) return true
     const { table, live } = state.provider
@@ -91,24 +101,24 @@ export class SteadyLease {
     return isSame
   }
 
-  /** Since when all who get heartbeats have been heard. */
-  allHeardMono(): number {
-    let least = Infinity
-    for (const peer of this.targets) least = Math.min(least, this.#voices.get(peer)?.heardMono ?? -Infinity)
-    return least
+  /** The oldest of the last heartbeat times of all `targets`. */
+  oldestHeardMono(): number {
+    let oldestMono = Infinity
+    for (const peer of this.targets) oldestMono = Math.min(oldestMono, this.#senders.get(peer)?.heardMono ?? -Infinity)
+    return oldestMono
   }
 
-  /** The member that sent a heartbeat, if nothing but the time follows from it. */
-  voiceOf(from: PeerId, { epoch }: Heartbeat): Voice | undefined {
-    const voice = this.#voices.get(from)
-    return voice?.epoch === epoch && voice.heardMono !== -Infinity ? voice : undefined
+  /** The sender of a heartbeat, if the heartbeat only updates its last-heard time. */
+  routineSenderOf(from: PeerId, { epoch }: Heartbeat): HeartbeatSender | undefined {
+    const sender = this.#senders.get(from)
+    return sender?.epoch === epoch && sender.heardMono !== -Infinity ? sender : undefined
   }
 
   flushed(provider: Provider): Provider {
     const { beats, beatMono } = this
     this.isNoted = false
     const heard = { ...this.#member.heard }
-    for (const { peer, heardMono } of this.#voices.values()) if (heardMono !== -Infinity) heard[peer] = heardMono
+    for (const { peer, heardMono } of this.#senders.values()) if (heardMono !== -Infinity) heard[peer] = heardMono
     this.#member = { ...this.#member, beats, beatMono, heard }
     return { ...provider, live: { ...provider.live, members: { ...provider.live.members, [this.#key]: this.#member } } }
   }
@@ -117,7 +127,7 @@ export class SteadyLease {
     return this.gang?.lost?.some((loss) => loss.peer === peer) === true
   }
 
-  #runs(self: PeerId): boolean {
+  #isRunningSteadily(self: PeerId): boolean {
     const { row, gang } = this
     if (row?.commit === undefined || row.startedMono === undefined || row.phase !== LeasePhase.running) return false
     const { driver, members } = row.commit
@@ -137,8 +147,8 @@ export class SteadyLease {
     )
   }
 
-  /** Whether the provider neither wants to be left nor has anybody queued. */
-  #isIdleBesides(): boolean {
+  /** Whether the provider is not preparing to leave and has an empty queue. */
+  #isOtherwiseIdle(): boolean {
     const settings = this.#settings
     const queue = this.#queue
     if (settings === undefined || settings.leaving === true || settings.leasesEndAt !== undefined) return false
@@ -149,22 +159,25 @@ export class SteadyLease {
   }
 }
 
-/** A requester's job. It is steady if it runs, and nobody is to be replaced or leaves. */
+/** A requester's job. It is steady if it is running and no member is leaving or being replaced. */
 export class SteadyJob {
   readonly isSteady: boolean
+  /** The job's lead. */
   readonly driver: PeerId
+  /** The monotonic time of each member's last heartbeat. */
   heard: Record<PeerId, number>
   leadSeenMonoMs: number
+  /** Whether there are fast-path heartbeats that have not been flushed into the state yet. */
   isNoted = false
   #id: JobId
   #job: Requester['jobs'][JobId]
   #live: JobLive
   #state: PeerState
-  /** Members of its attempt that are not lost. */
+  /** The members of the current attempt that have not been lost. */
   #members: ReadonlySet<PeerId>
 
-  /** @param before what was known of it in an earlier state */
-  constructor(state: PeerState, id: JobId, before: SteadyJob | undefined) {
+  /** @param previous the cache of the same job from an earlier state */
+  constructor(state: PeerState, id: JobId, previous: SteadyJob | undefined) {
     const { jobs, live } = state.requester
     this.#id = id
     this.#state = state
@@ -176,15 +189,15 @@ export class SteadyJob {
     this.leadSeenMonoMs = leadSeenMonoMs
     this.driver = gang?.driver ?? ''
     this.#members =
-      before !== undefined && before.#job === this.#job
-        ? before.#members
+      previous !== undefined && previous.#job === this.#job
+        ? previous.#members
         : new Set(gang?.members.map(({ peer }) => peer).filter((peer) => gang.lost?.[peer] === undefined))
     this.isSteady =
       this.#job?.state === JobState.running &&
       gang !== undefined &&
       gang.replacing === undefined &&
       Object.keys(leaving).length === 0 &&
-      !this.#isGiven(state)
+      !this.#isAlsoProvider(state)
   }
 
   isOf(state: PeerState): boolean {
@@ -195,7 +208,7 @@ export class SteadyJob {
     return isSame
   }
 
-  /** Whether nothing follows from such a heartbeat. */
+  /** Whether this is a routine heartbeat that has no effects. */
   expects(from: PeerId, { attempt, stored }: Heartbeat): boolean {
     if (this.#job.attempt !== attempt || !this.#members.has(from) || this.heard[from] === undefined) return false
     return stored === undefined || stored === this.#live.stored || from !== this.#job.gangs[attempt]?.head
@@ -208,8 +221,8 @@ export class SteadyJob {
     return { ...requester, live: { ...requester.live, [this.#id]: this.#live } }
   }
 
-  /** Whether this node also works for the job, so that heartbeats are for both sides. */
-  #isGiven({ provider: { table } }: PeerState): boolean {
+  /** Whether this node is also a provider for the job, so that heartbeats concern both roles. */
+  #isAlsoProvider({ provider: { table } }: PeerState): boolean {
     const lease = `${this.#id}/${this.#job?.attempt}`
     return (table.leases[lease] ?? table.gangs[lease] ?? table.copies[lease]) !== undefined
   }

@@ -1,11 +1,11 @@
 /** Heartbeats that bypass the machines change nothing in a run, whatever happens to its nodes. */
 import test from 'ava'
 import { Run } from '../run.ts'
-import { PLAIN_PLACE, type Scenario } from '../scenario/scenario.ts'
+import { UNCONSTRAINED_NODE, type Scenario } from '../scenario/scenario.ts'
 import { testScenario } from '../_world.ts'
 import { plainModel } from '../churn/model.ts'
 import { exponential } from '../math/distribution.ts'
-import { PLAIN_JOBS } from '../workload/jobs.ts'
+import { DEFAULT_JOBS_SPEC } from '../workload/jobs.ts'
 import { MachinesPart } from './part.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
@@ -17,14 +17,14 @@ function scenario(calls: boolean): Scenario {
   return testScenario(0, {
     phases: { initMs: 0, transitionMs: 0, measureMs: 30 * MINUTE },
     population: [
-      { ...PLAIN_PLACE, name: 'provider', count: 16, gpu: GPU, churn: 0 },
-      { ...PLAIN_PLACE, name: 'steady', count: 8, gpu: GPU },
-      { ...PLAIN_PLACE, name: 'requester', count: 3 }
+      { ...UNCONSTRAINED_NODE, name: 'provider', count: 16, gpu: GPU, churn: 0 },
+      { ...UNCONSTRAINED_NODE, name: 'steady', count: 8, gpu: GPU },
+      { ...UNCONSTRAINED_NODE, name: 'requester', count: 3 }
     ],
     churn: [{ type: 'model', model: plainModel(exponential(12 * MINUTE), exponential(2 * MINUTE), { returns: 0.7 }) }],
     workload: {
       jobs: {
-        ...PLAIN_JOBS,
+        ...DEFAULT_JOBS_SPEC,
         everyMs: 2 * MINUTE,
         nodes: { least: 2, most: 6 },
         durationMs: { meanMs: 6 * MINUTE, shape: 'exponential' },

@@ -1,9 +1,9 @@
 /**
- * The heartbeats of a job that runs undisturbed. They are most events of a long job, and all that follows from one is the
- * time at which a peer was heard. So they do not go through the machine: a node notes them here, and puts them into the
- * machine's state before its next other input. Whatever could lead to more goes through the machine.
+ * A fast path for the heartbeats of a job in steady state. They are most of a long job's events, and each one only
+ * updates a peer's last-heard time. So they bypass the state machine: a node buffers them here, and flushes them into
+ * the state before its next other input. Any heartbeat that could have other effects goes through the state machine.
  *
- * The tests run scenarios with and without this, and expect the same traces.
+ * The tests run scenarios with and without the fast path, and expect identical traces.
  */
 import { LEAD_HEARD_MS, LOST_MS, STALLED_MS } from '../../../protocol/limits.ts'
 import type { Input } from '../../../protocol/inputs.ts'
@@ -11,70 +11,70 @@ import type { Heartbeat, JobId, PeerId, Signed } from '../../../protocol/message
 import type { PeerState } from '../../../protocol/peer.ts'
 import { SteadyJob, SteadyLease } from './steady-parts.ts'
 
-/** A heartbeat that a member sends now. */
+/** A heartbeat that is due to be sent. */
 export interface Beat {
   to: readonly PeerId[]
   body: Heartbeat
-  /** The requester and what it gets, after the others; undefined if this heartbeat does not go there. */
+  /** The copy for the requester, sent after the others. Undefined if this heartbeat skips the requester. */
   requester: { to: PeerId; body: Heartbeat } | undefined
 }
 
-/** A node keeps what it knows of this many jobs. */
-const MANY = 64
+/** The number of cached jobs at which a node starts evicting. */
+const MAX_CACHED_JOBS = 64
 
-/** What a node has noted and its machine does not know yet. */
-export class Steady {
+/** One node's heartbeat updates that have not been flushed to its state machine yet. */
+export class HeartbeatFastPath {
   #self: PeerId
   #leases = new Map<JobId, SteadyLease>()
   #jobs = new Map<JobId, SteadyJob>()
-  /** Those with something that the machine does not know. */
-  #noted: Array<SteadyLease | SteadyJob> = []
+  /** The leases and jobs with unflushed updates. */
+  #dirty: Array<SteadyLease | SteadyJob> = []
 
   constructor(self: PeerId) {
     this.#self = self
   }
 
-  /** Forgets everything, because the node has stopped. */
+  /** Discards everything. Called when the node stops. */
   clear(): void {
     this.#leases.clear()
     this.#jobs.clear()
-    this.#noted = []
+    this.#dirty = []
   }
 
-  /** Notes a heartbeat that arrived. Returns false if it has to go through the machine. */
-  hears(state: PeerState, { from, body }: Signed<Heartbeat>, monoMs: number): boolean {
+  /** Records a received heartbeat. Returns false if the state machine must handle it. */
+  tryReceive(state: PeerState, { from, body }: Signed<Heartbeat>, monoMs: number): boolean {
     if (body.preparing !== undefined || body.held !== undefined || body.leavingMs !== undefined) return false
-    const own = this.#lease(state, body.job, body.attempt)
-    if (own !== undefined) {
-      const voice = own.voiceOf(from, body)
-      if (voice === undefined) return false
-      voice.heardMono = monoMs
-      this.#note(own)
+    const lease = this.#steadyLease(state, body.job, body.attempt)
+    if (lease !== undefined) {
+      const sender = lease.routineSenderOf(from, body)
+      if (sender === undefined) return false
+      sender.heardMono = monoMs
+      this.#markDirty(lease)
       return true
     }
-    const job = this.#job(state, body.job)
+    const job = this.#steadyJob(state, body.job)
     if (job?.expects(from, body) !== true) return false
-    // The object before is a part of the machine's state.
+    // Copy on first write, because the original object belongs to the state machine's state.
     if (!job.isNoted) job.heard = { ...job.heard }
-    this.#note(job)
+    this.#markDirty(job)
     job.heard[from] = monoMs
     if (body.hearsLead === true && from !== job.driver) job.leadSeenMonoMs = monoMs
     return true
   }
 
-  /** The heartbeats of a lease that are due now, or undefined if the machine has to decide on them. */
+  /** The heartbeats that are due for a lease, or undefined if the state machine must handle this timer. */
   beat(state: PeerState, id: JobId, attemptNumber: number, monoMs: number): Beat | undefined {
-    const own = this.#lease(state, id, attemptNumber)
-    if (own === undefined || monoMs - own.beatMono > STALLED_MS) return undefined
-    const { row, gang, stored, targets } = own
-    const silentMs = monoMs - own.allHeardMono()
+    const lease = this.#steadyLease(state, id, attemptNumber)
+    if (lease === undefined || monoMs - lease.beatMono > STALLED_MS) return undefined
+    const { row, gang, stored, targets } = lease
+    const silentMs = monoMs - lease.oldestHeardMono()
     if (gang !== undefined && silentMs >= LOST_MS) return undefined
-    const toRequester = own.beats % 2 === 1
-    this.#note(own)
-    own.beats++
-    own.beatMono = monoMs
+    const toRequester = lease.beats % 2 === 1
+    this.#markDirty(lease)
+    lease.beats++
+    lease.beatMono = monoMs
     const { job, attempt, epoch } = row
-    const body: Heartbeat = { type: 'heartbeat', job, attempt, epoch, count: own.beats }
+    const body: Heartbeat = { type: 'heartbeat', job, attempt, epoch, count: lease.beats }
     if (stored !== undefined) body.stored = stored
     if (!toRequester) return { to: targets, body, requester: undefined }
     const hearsLead = gang === undefined && silentMs <= LEAD_HEARD_MS
@@ -82,11 +82,11 @@ export class Steady {
   }
 
   /**
-   * Whether the machine has to know what was noted before an input. The market does not ask who was heard, so an offer and its
-   * answers do not matter to jobs that run.
+   * Whether buffered heartbeats must be flushed before this input. Bidding never reads last-heard times, so offers and
+   * their replies need no flush for other running jobs.
    */
-  concerns(input: Input): boolean {
-    if (this.#noted.length === 0) return false
+  needsFlushBefore(input: Input): boolean {
+    if (this.#dirty.length === 0) return false
     if (input.type !== 'message') return true
     const { body } = input.message
     const isOffer =
@@ -94,47 +94,50 @@ export class Steady {
     return !isOffer || this.#leases.get(body.job)?.isNoted === true || this.#jobs.get(body.job)?.isNoted === true
   }
 
-  /** The state with everything that was noted. */
-  flushed(state: PeerState): PeerState {
-    if (this.#noted.length === 0) return state
+  /** Returns the state with all buffered heartbeats applied, and clears the buffer. */
+  flushInto(state: PeerState): PeerState {
+    if (this.#dirty.length === 0) return state
     let { provider, requester } = state
-    for (const own of this.#noted) {
-      if (own instanceof SteadyLease) provider = own.flushed(provider)
-      else requester = own.flushed(requester)
+    for (const entry of this.#dirty) {
+      if (entry instanceof SteadyLease) provider = entry.flushed(provider)
+      else requester = entry.flushed(requester)
     }
-    this.#noted = []
+    this.#dirty = []
     return { ...state, provider, requester }
   }
 
-  #note(own: SteadyLease | SteadyJob): void {
-    if (own.isNoted) return
-    own.isNoted = true
-    this.#noted.push(own)
+  #markDirty(entry: SteadyLease | SteadyJob): void {
+    if (entry.isNoted) return
+    entry.isNoted = true
+    this.#dirty.push(entry)
   }
 
-  #lease(state: PeerState, job: JobId, attempt: number): SteadyLease | undefined {
-    const known = this.#leases.get(job)
-    if (known?.attempt === attempt && known.isOf(state)) return known.isSteady ? known : undefined
-    // What was noted has to reach the machine first.
-    if (known?.isNoted === true || (known === undefined && state.requester.jobs[job] !== undefined)) return undefined
-    const made = new SteadyLease(this.#self, state, job, attempt, known)
-    forgetSome(this.#leases)
-    this.#leases.set(job, made)
-    return made.isSteady ? made : undefined
+  #steadyLease(state: PeerState, job: JobId, attempt: number): SteadyLease | undefined {
+    const cached = this.#leases.get(job)
+    if (cached?.attempt === attempt && cached.isOf(state)) return cached.isSteady ? cached : undefined
+    // Unflushed updates must reach the state machine before the cache entry is replaced.
+    if (cached?.isNoted === true || (cached === undefined && state.requester.jobs[job] !== undefined)) return undefined
+    const created = new SteadyLease(this.#self, state, job, attempt, cached)
+    evictIfFull(this.#leases)
+    this.#leases.set(job, created)
+    return created.isSteady ? created : undefined
   }
 
-  #job(state: PeerState, id: JobId): SteadyJob | undefined {
-    const known = this.#jobs.get(id)
-    if (known?.isOf(state) === true) return known.isSteady ? known : undefined
-    const made = new SteadyJob(state, id, known)
-    forgetSome(this.#jobs)
-    this.#jobs.set(id, made)
-    return made.isSteady ? made : undefined
+  #steadyJob(state: PeerState, id: JobId): SteadyJob | undefined {
+    const cached = this.#jobs.get(id)
+    if (cached?.isOf(state) === true) return cached.isSteady ? cached : undefined
+    const created = new SteadyJob(state, id, cached)
+    evictIfFull(this.#jobs)
+    this.#jobs.set(id, created)
+    return created.isSteady ? created : undefined
   }
 }
 
-/** Makes room for new jobs. Most of the others have ended, and what is known of them can be found out again. */
-function forgetSome(all: Map<JobId, SteadyLease | SteadyJob>): void {
-  if (all.size < MANY) return
-  for (const [job, { isNoted }] of all) if (!isNoted) all.delete(job)
+/**
+ * Evicts entries without unflushed updates once the cache is full. Most of those jobs have ended, and the rest can be
+ * rebuilt from the state.
+ */
+function evictIfFull(cache: Map<JobId, SteadyLease | SteadyJob>): void {
+  if (cache.size < MAX_CACHED_JOBS) return
+  for (const [job, { isNoted }] of cache) if (!isNoted) cache.delete(job)
 }

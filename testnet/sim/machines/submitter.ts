@@ -1,9 +1,17 @@
-/** Submits jobs: draws each job and its requester. */
+/** Submits random jobs from random requesters. */
 import type { World } from '../part.ts'
 import type { Request } from '../scenario/modules.ts'
 import { Purpose, type Stream } from '../math/random.ts'
-import { arrivals, drawPlan, type JobPlan, type JobsSpec, named, PLAIN_JOBS, specOf } from '../workload/jobs.ts'
-import { exchangeMs, lineBytesPerMs } from '../workload/exchange.ts'
+import {
+  arrivals,
+  drawPlan,
+  type JobPlan,
+  type JobsSpec,
+  jobIdentifiers,
+  DEFAULT_JOBS_SPEC,
+  specOf
+} from '../workload/jobs.ts'
+import { exchangeMs, linkBytesPerMs } from '../workload/exchange.ts'
 import type { TrueSpeeds } from '../workload/true-speeds.ts'
 import type { Role } from './adversaries.ts'
 import type { Directory } from './directory.ts'
@@ -11,14 +19,14 @@ import type { Host } from './node.ts'
 import type { Offers } from './offers.ts'
 import type { PastRuns } from './past-runs.ts'
 
-/** Numbers of its own random streams: for the times of jobs, for the jobs themselves, and for their programs. */
-const ARRIVALS = -303
-const JOBS = -304
-const PROGRAMS = -305
-/** How often a requester is drawn until an online one is found. */
-const TRIES = 64
+/** The ids of the random streams for arrival times, job parameters and programs. */
+const ARRIVALS_STREAM_ID = -303
+const JOBS_STREAM_ID = -304
+const PROGRAMS_STREAM_ID = -305
+/** The maximum number of random attempts to pick an online requester. */
+const MAX_REQUESTER_TRIES = 64
 
-/** How fast programs are, and what requesters have seen of it. */
+/** The true program speeds, and the requesters' observations of them. */
 export interface Learning {
   speeds: TrueSpeeds
   pastRuns: PastRuns
@@ -50,12 +58,12 @@ export class Submitter {
     this.#directory = directory
     this.#world = host.world
     const { jobs } = host.world.scenario.workload
-    this.#spec = jobs ?? PLAIN_JOBS
-    this.#arrivals = arrivals(this.#spec, host.world.stream(Purpose.workload, ARRIVALS))
-    this.#stream = host.world.stream(Purpose.workload, JOBS)
+    this.#spec = jobs ?? DEFAULT_JOBS_SPEC
+    this.#arrivals = arrivals(this.#spec, host.world.stream(Purpose.workload, ARRIVALS_STREAM_ID))
+    this.#stream = host.world.stream(Purpose.workload, JOBS_STREAM_ID)
     const honest = Array.from({ length: host.world.nodes }, (_, node) => node).filter((node) => !roles.has(node))
-    const plain = honest.filter((node) => offers.kindOf(node) === undefined)
-    this.#requesters = plain.length > 0 ? plain : honest
+    const nonProviders = honest.filter((node) => offers.kindOf(node) === undefined)
+    this.#requesters = nonProviders.length > 0 ? nonProviders : honest
   }
 
   /** When the next job is submitted. */
@@ -64,13 +72,17 @@ export class Submitter {
     return done === true ? undefined : value
   }
 
-  /** Submits a job. @param own the request of a workload module @returns false if no node could submit it */
-  submit(own?: Extract<Request, { kind: 'job' }>): boolean {
-    const drawn = drawPlan(this.#spec, this.#count++, this.#stream, own)
-    const plan = { ...drawn, ...this.#program(), ...this.#exchange(drawn.nodes) }
-    const node = own?.node ?? this.#requester()
+  /**
+   * Submits a job.
+   * @param request a request from a workload module
+   * @returns false if no node could submit it
+   */
+  submit(request?: Extract<Request, { kind: 'job' }>): boolean {
+    const basePlan = drawPlan(this.#spec, this.#count++, this.#stream, request)
+    const plan = { ...basePlan, ...this.#pickProgram(), ...this.#planExchange(basePlan.nodes) }
+    const node = request?.node ?? this.#pickRequester()
     if (node === undefined || this.#world.online[node] !== 1) return false
-    const { job, trace } = named(this.#host.peerId(node), plan.number)
+    const { job, trace } = jobIdentifiers(this.#host.peerId(node), plan.number)
     this.#host.programs.add(job, plan)
     const { speeds, pastRuns } = this.#learning ?? {}
     const family = this.#spec.speeds?.learns === true ? speeds?.families[plan.program?.family ?? -1] : undefined
@@ -83,23 +95,23 @@ export class Submitter {
     return true
   }
 
-  /** Draws which program the next job runs. */
-  #program(): Pick<JobPlan, 'program'> {
+  /** Randomly picks the program that the next job runs. */
+  #pickProgram(): Pick<JobPlan, 'program'> {
     if (this.#learning === undefined) return {}
     const { speeds } = this.#learning
-    const family = this.#world.stream(Purpose.workload, PROGRAMS).below(speeds.families.length)
+    const family = this.#world.stream(Purpose.workload, PROGRAMS_STREAM_ID).below(speeds.families.length)
     return { program: { family, slowest: speeds.slowest(family) } }
   }
 
-  #exchange(members: number): Pick<JobPlan, 'exchange'> {
+  #planExchange(members: number): Pick<JobPlan, 'exchange'> {
     const { exchange } = this.#spec
     if (exchange === undefined) return {}
-    const lines = this.#world.scenario.population.filter(({ gpu }) => gpu !== undefined).map(lineBytesPerMs)
-    return { exchange: { ...exchange, longestMs: exchangeMs(exchange.bytes, Math.min(...lines), members) } }
+    const bandwidths = this.#world.scenario.population.filter(({ gpu }) => gpu !== undefined).map(linkBytesPerMs)
+    return { exchange: { ...exchange, longestMs: exchangeMs(exchange.bytes, Math.min(...bandwidths), members) } }
   }
 
-  #requester(): number | undefined {
-    for (let tries = 0; tries < TRIES; tries++) {
+  #pickRequester(): number | undefined {
+    for (let tries = 0; tries < MAX_REQUESTER_TRIES; tries++) {
       const node = this.#requesters[this.#stream.below(this.#requesters.length)] as number
       if (this.#world.online[node] === 1) return node
     }

@@ -1,104 +1,109 @@
-/** Timers of machines in the kernel. A machine identifies a timer by text, and an event of the kernel by a number. */
+/**
+ * Maps the state machines' timers to kernel events. A state machine identifies a timer by a string key, while a kernel
+ * event carries only numbers.
+ */
 import type { LeaseKey } from '../../../protocol/effects.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { timerKey } from '../../../protocol/provider/transition.ts'
 import type { Kernel } from '../kernel.ts'
 
-/** The lease that a timer is for, in parts. */
+/** The lease that a timer belongs to, with its key parsed into job and attempt. */
 export interface TimedLease {
   lease: LeaseKey
   job: JobId
   attempt: number
 }
 
-/** A timer that is set or is just firing. */
-interface Row {
+/** A timer that is armed or currently firing. */
+interface TimerEntry {
   key: string
-  /** Whose heartbeats are due when it fires. Undefined for all other timers. */
+  /** For a heartbeat timer, the lease whose heartbeats it triggers. Undefined for all other timers. */
   beats: TimedLease | undefined
   handle: number
   armed: boolean
 }
 
-/** The keys of timers for heartbeats begin with this; the lease follows. */
-const HEARTBEAT = timerKey('beat', '')
+/** The prefix of heartbeat timer keys. The lease key follows it. */
+const HEARTBEAT_KEY_PREFIX = timerKey('beat', '')
 
-/** Timers of all nodes. Each node keeps a map from its timers' keys to their numbers. */
+/** The timers of all nodes. Each node keeps its own map from timer keys to indices in this table. */
 export class TimerTable {
   #kernel: Kernel
   #kind: number
-  #rows: Row[] = []
+  #entries: TimerEntry[] = []
   #free: number[] = []
 
-  /** @param kind number of their events in the kernel */
+  /** @param kind the kernel event kind for timers */
   constructor(kernel: Kernel, kind: number) {
     this.#kernel = kernel
     this.#kind = kind
   }
 
-  /** Sets a timer of a node; one that is already set moves to the new time. */
-  set(own: Map<string, number>, node: number, key: string, afterMs: number): void {
-    const known = own.get(key)
-    const place = known ?? this.#open(key)
-    const row = this.#rows[place] as Row
-    if (known === undefined) own.set(key, place)
-    else if (row.armed) this.#kernel.cancel(row.handle)
-    row.armed = true
-    row.handle = this.#kernel.after(Math.max(0, Math.ceil(afterMs)), this.#kind, node, place)
+  /** Sets a node's timer. A timer that is already set is rescheduled. */
+  set(nodeTimers: Map<string, number>, node: number, key: string, afterMs: number): void {
+    const existingIndex = nodeTimers.get(key)
+    const index = existingIndex ?? this.#allocate(key)
+    const timer = this.#entries[index] as TimerEntry
+    if (existingIndex === undefined) nodeTimers.set(key, index)
+    else if (timer.armed) this.#kernel.cancel(timer.handle)
+    timer.armed = true
+    timer.handle = this.#kernel.after(Math.max(0, Math.ceil(afterMs)), this.#kind, node, index)
   }
 
-  /** Sets a timer that is just firing again. */
-  again(node: number, place: number, afterMs: number): void {
-    const row = this.#rows[place] as Row
-    row.armed = true
-    row.handle = this.#kernel.after(afterMs, this.#kind, node, place)
+  /** Re-arms a timer that is currently firing. */
+  rearm(node: number, index: number, afterMs: number): void {
+    const timer = this.#entries[index] as TimerEntry
+    timer.armed = true
+    timer.handle = this.#kernel.after(afterMs, this.#kind, node, index)
   }
 
-  clear(own: Map<string, number>, key: string): void {
-    const place = own.get(key)
-    if (place === undefined) return
-    own.delete(key)
-    this.#close(place)
+  clear(nodeTimers: Map<string, number>, key: string): void {
+    const index = nodeTimers.get(key)
+    if (index === undefined) return
+    nodeTimers.delete(key)
+    this.#release(index)
   }
 
-  clearAll(own: Map<string, number>): void {
-    for (const place of own.values()) this.#close(place)
-    own.clear()
+  clearAll(nodeTimers: Map<string, number>): void {
+    for (const index of nodeTimers.values()) this.#release(index)
+    nodeTimers.clear()
   }
 
-  /** A timer fires. Call `settle` after the node has handled it. */
-  fire(place: number): Pick<Row, 'key' | 'beats'> {
-    const row = this.#rows[place] as Row
-    row.armed = false
-    return row
+  /** Marks a timer as fired. Call `settle` after the node has handled it. */
+  fire(index: number): Pick<TimerEntry, 'key' | 'beats'> {
+    const timer = this.#entries[index] as TimerEntry
+    timer.armed = false
+    return timer
   }
 
   /** Removes a timer that has fired, unless the node has set it again. */
-  settle(own: Map<string, number>, place: number): void {
-    const row = this.#rows[place] as Row
-    if (row.armed || own.get(row.key) !== place) return
-    own.delete(row.key)
-    this.#free.push(place)
+  settle(nodeTimers: Map<string, number>, index: number): void {
+    const timer = this.#entries[index] as TimerEntry
+    if (timer.armed || nodeTimers.get(timer.key) !== index) return
+    nodeTimers.delete(timer.key)
+    this.#free.push(index)
   }
 
-  #open(key: string): number {
-    const place = this.#free.pop() ?? this.#rows.length
-    this.#rows[place] = { key, beats: beatsOf(key), handle: 0, armed: false }
-    return place
+  #allocate(key: string): number {
+    const index = this.#free.pop() ?? this.#entries.length
+    this.#entries[index] = { key, beats: parseHeartbeatKey(key), handle: 0, armed: false }
+    return index
   }
 
-  #close(place: number): void {
-    const row = this.#rows[place] as Row
-    if (row.armed) this.#kernel.cancel(row.handle)
-    row.armed = false
-    this.#free.push(place)
+  #release(index: number): void {
+    const timer = this.#entries[index] as TimerEntry
+    if (timer.armed) this.#kernel.cancel(timer.handle)
+    timer.armed = false
+    this.#free.push(index)
   }
 }
 
-/** A heartbeat's timer is set again each time, so its key is read only once. */
-function beatsOf(key: string): TimedLease | undefined {
-  if (!key.startsWith(HEARTBEAT)) return undefined
-  const lease = key.slice(HEARTBEAT.length)
+/**
+ * Parses the lease from a heartbeat timer's key. These timers are re-armed in place, so each key is parsed only once.
+ */
+function parseHeartbeatKey(key: string): TimedLease | undefined {
+  if (!key.startsWith(HEARTBEAT_KEY_PREFIX)) return undefined
+  const lease = key.slice(HEARTBEAT_KEY_PREFIX.length)
   const slash = lease.lastIndexOf('/')
   return { lease, job: lease.slice(0, slash), attempt: Number(lease.slice(slash + 1)) }
 }

@@ -1,33 +1,30 @@
 /**
- * How long things take around a node, in ms, if the machines have to wait for them. Medians measured with the real node
- * (two cores, Linux 6.18, Ray 2.60, WireGuard), unless a comment says that a value is assumed.
+ * The durations, in ms, of the operations that state machines wait for. They are medians measured on a real node (two
+ * cores, Linux 6.18, Ray 2.60, WireGuard), unless marked as assumed.
  */
 
-/**
- * Writing and syncing a batch of the journal. 3,000 a second were measured, so it takes less than a millisecond and
- * counts as one.
- */
+/** Writing and syncing one journal batch. The measured rate is 3,000 per second, which rounds up to 1 ms. */
 export const JOURNAL_MS = 1
 /**
- * From the hold to a WireGuard device with keys and a network namespace: 90 ms with four processes, or 85 ms if no
- * prepared network is at hand.
+ * From reserving the units to having a WireGuard device with keys and a network namespace: 90 ms with four processes,
+ * or 85 ms if no pre-created namespace is available.
  */
 export const PREPARE_MS = 90
 /** Adding a peer to an existing device: 9 ms for two members. The first packet takes another round trip. */
 export const TUNNEL_MS = 9
-/** The same over a relay, which first makes its rules for the pair. */
+/** Adding a peer through a relay, which first has to install forwarding rules for the pair. */
 export const RELAYED_TUNNEL_MS = 81
-/** After how long a member gives up on another one if there is no path between them (`node/network/wireguard/mesh.ts`). */
-export const APART_MS = 7_000
-/** From the request to a Ray head whose port answers, if Ray is already imported. */
+/** How long a member tries to connect to an unreachable member before giving up (`node/network/wireguard/mesh.ts`). */
+export const TUNNEL_GIVE_UP_MS = 7_000
+/** From the start request until the Ray head accepts connections, if Ray is already imported. */
 export const HEAD_LISTENING_MS = 60
 /**
- * From the request to `Ray runtime started.`: for a head (3.1-4.1 s until ALIVE, and 0.25 s), and for a worker once the
- * head is ready (3.6-4.9 s).
+ * From the start request until Ray prints `Ray runtime started.`. A head takes 3.1-4.1 s to become ALIVE, plus 0.25 s.
+ * A worker takes 3.6-4.9 s once the head is ready.
  */
 export const HEAD_READY_MS = 3_800
 export const WORKER_READY_MS = 4_300
-/** Ending a lease's processes and removing everything that was created for it: 38-57 ms, and the network. */
+/** Stopping a lease's processes and cleaning up its resources: 38-57 ms, plus network teardown. */
 export const STOP_MS = 70
 /** Packing an output of a small job (assumed). */
 export const PACK_MS = 50
@@ -35,20 +32,20 @@ export const PACK_MS = 50
 export const OUTPUT_BYTES = 65_536
 /** How long a leaving node takes to end its leases and withdraw its advert (`swarm start` allows 15 s). */
 export const LEAVE_MS = 3_000
-/** Timeout of a dial to a host that does not answer. */
+/** The timeout for dialing an unresponsive host. */
 export const DIAL_TIMEOUT_MS = 10_000
-/** Part of the crashed nodes whose host still answers, so that a dial fails after one round trip (assumed). */
-export const RESET_PART = 0.5
+/** The fraction of crashed nodes whose host resets connections, so that a dial fails after one round trip (assumed). */
+export const CONNECTION_RESET_FRACTION = 0.5
 /**
- * Time limits of a lookup and of a request to one holder, and how long a lookup waits for the last two holders
- * (`node/network/p2p/adverts/lookup.ts`).
+ * The timeouts of a lookup and of a request to one holder (a DHT node that stores adverts), and how long a lookup waits
+ * for the last two holders (`node/network/p2p/adverts/lookup.ts`).
  */
 export const LOOKUP_LIMIT_MS = 2_500
 export const HOLDER_LIMIT_MS = 3_000
 export const STRAGGLER_MS = 400
-/** How long a routing table may name an offline node: until the next refresh of its bucket (kad-dht: 5 min). */
+/** How long an offline node can stay in a routing table: until its bucket's next refresh (kad-dht: 5 min). */
 export const STALE_MS = 300_000
-/** How often an advert is stored again at holders that came since (`node/network/p2p/adverts/adverts.ts`). */
+/** How often an advert is re-replicated to holders that have joined since (`node/network/p2p/adverts/adverts.ts`). */
 export const REPAIR_MS = 60_000
 /** The wall clock when the run begins. */
 export const EPOCH_AT = 1_700_000_000_000

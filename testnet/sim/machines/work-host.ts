@@ -1,4 +1,4 @@
-/** What simulated sandboxes and programs use of their node and of the run. */
+/** The parts of a node and of the simulation that simulated sandboxes and programs depend on. */
 import type { LeaseKey } from '../../../protocol/effects.ts'
 import type { Input } from '../../../protocol/inputs.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -14,6 +14,7 @@ export interface WorkNode {
   readonly state: PeerState
   readonly isUp: boolean
   readonly isHung: boolean
+  /** `sharing` returns the number of leases running on this lease's units, itself included. */
   readonly sandbox: { sharing(lease: LeaseKey): number }
   input(input: Input): void
 }
@@ -21,6 +22,6 @@ export interface WorkNode {
 export interface WorkHost {
   readonly kernel: Kernel
   readonly world: World
-  later(node: WorkNode, afterMs: number, then: () => void): void
+  later(node: WorkNode, afterMs: number, callback: () => void): void
   peer(id: PeerId): WorkNode | undefined
 }

@@ -1,5 +1,5 @@
 /**
- * Probability distributions of durations. They can also draw the rest of an interval that has begun already, so that a
+ * Probability distributions of durations. They can also sample the residual time of an interval in progress, so that a
  * simulation can start in its steady state.
  */
 import { exp, ln, pow } from '../../../protocol/math.ts'
@@ -14,13 +14,16 @@ export interface Distribution {
   cdf(x: number): number
   /** Draws a value. */
   sample(stream: Stream): number
-  /** Draws the rest of an interval that is observed at a random time. Long intervals are more likely to be observed. */
+  /**
+   * Samples the residual time of an interval observed at a random moment. Long intervals are more likely to be
+   * observed.
+   */
   residual(stream: Stream): number
 }
 
 /** The exponential distribution, which has a constant hazard. */
 export function exponential(mean: number): Distribution {
-  positive('mean', mean)
+  assertPositive('mean', mean)
   return {
     name: `exponential(${mean})`,
     mean,
@@ -32,63 +35,65 @@ export function exponential(mean: number): Distribution {
 
 /** The Weibull distribution. With a shape below 1 most values are short and a few very long. */
 export function weibull(shape: number, scale: number): Distribution {
-  positive('shape', shape)
-  positive('scale', scale)
+  assertPositive('shape', shape)
+  assertPositive('scale', scale)
   const cdf = (x: number): number => 1 - exp(-pow(Math.max(0, x) / scale, shape))
   const sample = (stream: Stream): number => scale * pow(stream.exponential(), 1 / shape)
   const mean = scale * gamma(1 + 1 / shape)
-  return { name: `weibull(${shape}, ${scale})`, mean, cdf, sample, residual: residualOf(mean, cdf) }
+  return { name: `weibull(${shape}, ${scale})`, mean, cdf, sample, residual: createResidualSampler(mean, cdf) }
 }
 
 /** The lognormal distribution. @param sigma standard deviation of the logarithm */
 export function lognormal(median: number, sigma: number): Distribution {
-  positive('median', median)
-  positive('sigma', sigma)
+  assertPositive('median', median)
+  assertPositive('sigma', sigma)
   const mu = ln(median)
   const mean = exp(mu + (sigma * sigma) / 2)
   const cdf = (x: number): number => (x <= 0 ? 0 : normalCdf((ln(x) - mu) / sigma))
   const sample = (stream: Stream): number => exp(mu + sigma * stream.normal())
-  return { name: `lognormal(${median}, ${sigma})`, mean, cdf, sample, residual: residualOf(mean, cdf) }
+  return { name: `lognormal(${median}, ${sigma})`, mean, cdf, sample, residual: createResidualSampler(mean, cdf) }
 }
 
 /**
- * The Pareto distribution, with values from `least` on.
- * @param alpha exponent of the tail; it must be above 1, or there is no mean
+ * The Pareto distribution, with minimum value `minimum`.
+ * @param alpha the tail exponent; it must be above 1 for the mean to exist
  */
-export function pareto(alpha: number, least: number): Distribution {
-  positive('least', least)
+export function pareto(alpha: number, minimum: number): Distribution {
+  assertPositive('least', minimum)
   if (!(alpha > 1)) throw new RangeError(`pareto: alpha is ${alpha}; it must be above 1, or there is no mean`)
-  const mean = (alpha * least) / (alpha - 1)
-  const cdf = (x: number): number => (x <= least ? 0 : 1 - pow(least / x, alpha))
-  const sample = (stream: Stream): number => least * pow(stream.uniform(), -1 / alpha)
-  return { name: `pareto(${alpha}, ${least})`, mean, cdf, sample, residual: residualOf(mean, cdf) }
+  const mean = (alpha * minimum) / (alpha - 1)
+  const cdf = (x: number): number => (x <= minimum ? 0 : 1 - pow(minimum / x, alpha))
+  const sample = (stream: Stream): number => minimum * pow(stream.uniform(), -1 / alpha)
+  return { name: `pareto(${alpha}, ${minimum})`, mean, cdf, sample, residual: createResidualSampler(mean, cdf) }
 }
 
 /**
- * A mix of two exponential distributions, as the availability of spot instances has it.
- * @param first probability of the first one
+ * A mixture of two exponential distributions, as seen in the availability of spot instances.
+ * @param firstProbability the probability of the first component
  */
-export function hyperexponential(first: number, meanFirst: number, meanSecond: number): Distribution {
-  if (!(first > 0 && first < 1)) throw new RangeError(`hyperexponential: chance ${first} is not between 0 and 1`)
-  positive('mean', meanFirst)
-  positive('mean', meanSecond)
-  const mean = first * meanFirst + (1 - first) * meanSecond
+export function hyperexponential(firstProbability: number, meanFirst: number, meanSecond: number): Distribution {
+  if (!(firstProbability > 0 && firstProbability < 1))
+    throw new RangeError(`hyperexponential: chance ${firstProbability} is not between 0 and 1`)
+  assertPositive('mean', meanFirst)
+  assertPositive('mean', meanSecond)
+  const mean = firstProbability * meanFirst + (1 - firstProbability) * meanSecond
   const pick = (stream: Stream, chance: number): number =>
     (stream.uniform() < chance ? meanFirst : meanSecond) * stream.exponential()
   return {
-    name: `hyperexponential(${first}; ${meanFirst}, ${meanSecond})`,
+    name: `hyperexponential(${firstProbability}; ${meanFirst}, ${meanSecond})`,
     mean,
-    cdf: (x) => (x <= 0 ? 0 : 1 - first * exp(-x / meanFirst) - (1 - first) * exp(-x / meanSecond)),
-    sample: (stream) => pick(stream, first),
-    // Each phase is observed in proportion to the time that it takes. The rest of an exponential interval is
-    // exponential again.
-    residual: (stream) => pick(stream, (first * meanFirst) / mean)
+    cdf: (x) =>
+      x <= 0 ? 0 : 1 - firstProbability * exp(-x / meanFirst) - (1 - firstProbability) * exp(-x / meanSecond),
+    sample: (stream) => pick(stream, firstProbability),
+    // Each component is observed in proportion to its share of the time. The residual of an exponential interval is
+    // also exponential.
+    residual: (stream) => pick(stream, (firstProbability * meanFirst) / mean)
   }
 }
 
 /** Always the same value. */
 export function constant(value: number): Distribution {
-  positive('value', value)
+  assertPositive('value', value)
   return {
     name: `constant(${value})`,
     mean: value,
@@ -100,7 +105,7 @@ export function constant(value: number): Distribution {
 
 /** A distribution in which every value is multiplied by `factor`. */
 export function scaled(base: Distribution, factor: number): Distribution {
-  positive('factor', factor)
+  assertPositive('factor', factor)
   return {
     name: `${factor} x ${base.name}`,
     mean: base.mean * factor,
@@ -111,11 +116,10 @@ export function scaled(base: Distribution, factor: number): Distribution {
 }
 
 /**
- * Makes a function that draws the rest of an interval. It follows the equilibrium distribution, whose density is (1 -
- * F) / mean. Values come from a table, which is made at the first draw. Its points are spaced geometrically, since
- * heavy tails reach far.
+ * Returns a sampler of residual times. They follow the equilibrium distribution, with density (1 - F) / mean. Samples
+ * come from a table that is built on first use. Its points are spaced geometrically to cover heavy tails.
  */
-function residualOf(mean: number, cdf: (x: number) => number): (stream: Stream) => number {
+function createResidualSampler(mean: number, cdf: (x: number) => number): (stream: Stream) => number {
   let table: { x: Float64Array; share: Float64Array } | undefined
   return (stream) => {
     table ??= equilibrium(mean, cdf)
@@ -130,19 +134,18 @@ function residualOf(mean: number, cdf: (x: number) => number): (stream: Stream) 
     }
     const from = share[low] as number
     const to = share[high] as number
-    const part = to > from ? (u - from) / (to - from) : 0
-    return (x[low] as number) + part * ((x[high] as number) - (x[low] as number))
+    const fraction = to > from ? (u - from) / (to - from) : 0
+    return (x[low] as number) + fraction * ((x[high] as number) - (x[low] as number))
   }
 }
 
-/**
- * Points of the table for each factor of e. It reaches from a millionth of the mean to where the tail is below 1e-9.
- */
-const POINTS_PER_FOLD = 200
+/** Table points per factor of e. The table ranges from a millionth of the mean to where the tail is below 1e-9. */
+const POINTS_PER_E_FOLD = 200
 
+/** Tabulates the equilibrium distribution: `share` holds its CDF at each point of `x`. */
 function equilibrium(mean: number, cdf: (x: number) => number): { x: Float64Array; share: Float64Array } {
   const xs = [0]
-  for (let x = mean * 1e-6; ; x *= exp(1 / POINTS_PER_FOLD)) {
+  for (let x = mean * 1e-6; ; x *= exp(1 / POINTS_PER_E_FOLD)) {
     xs.push(x)
     if (1 - cdf(x) < 1e-9 || x > mean * 1e9) break
   }
@@ -158,9 +161,7 @@ function equilibrium(mean: number, cdf: (x: number) => number): { x: Float64Arra
   return { x: Float64Array.from(xs), share }
 }
 
-/**
- * The gamma function, by Lanczos' approximation (g = 7, n = 9). It is exact to 1e-14 for the values that are used here.
- */
+/** The gamma function, by Lanczos' approximation (g = 7, n = 9). It is accurate to 1e-14 for the values used here. */
 export function gamma(x: number): number {
   const c = [
     0.99999999999980993, 676.5203681218851, -1259.1392167224028, 771.32342877765313, -176.61502916214059,
@@ -168,15 +169,12 @@ export function gamma(x: number): number {
   ]
   if (!(x > 0)) throw new RangeError(`gamma: ${x} is not above 0`)
   const z = x - 1
-  const sum = c.slice(1).reduce((total, each, i) => total + each / (z + i + 1), c[0] as number)
+  const sum = c.slice(1).reduce((total, coefficient, i) => total + coefficient / (z + i + 1), c[0] as number)
   const t = z + 7.5
   return Math.sqrt(2 * Math.PI) * pow(t, z + 0.5) * exp(-t) * sum
 }
 
-/**
- * The distribution function of the standard normal distribution, by the function `erfcc` of Numerical Recipes. It is
- * exact to 1.2e-7.
- */
+/** The standard normal CDF, using `erfcc` from Numerical Recipes. It is accurate to 1.2e-7. */
 export function normalCdf(x: number): number {
   const z = Math.abs(x) / Math.SQRT2
   const t = 1 / (1 + 0.5 * z)
@@ -184,11 +182,12 @@ export function normalCdf(x: number): number {
     -1.26551223, 1.00002368, 0.37409196, 0.09678418, -0.18628806, 0.27886807, -1.13520398, 1.48851587, -0.82215223,
     0.17087277
   ]
-  const polynomial = c.reduceRight((sum, each) => sum * t + each, 0)
+  const polynomial = c.reduceRight((sum, coefficient) => sum * t + coefficient, 0)
   const tail = (t * exp(-z * z + polynomial)) / 2
   return x > 0 ? 1 - tail : tail
 }
 
-function positive(what: string, value: number): void {
-  if (!(value > 0) || value === Infinity) throw new RangeError(`${what} is ${value}; it must be above 0 and finite`)
+function assertPositive(parameterName: string, value: number): void {
+  if (!(value > 0) || value === Infinity)
+    throw new RangeError(`${parameterName} is ${value}; it must be above 0 and finite`)
 }

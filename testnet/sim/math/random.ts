@@ -1,6 +1,6 @@
 /**
- * The random streams of a run. There is one for each purpose and node, so that one more draw for a node's latency
- * changes neither its churn nor anything of other nodes.
+ * The random streams of a run. Each purpose and node has its own, so an extra draw for one node's latency affects
+ * neither its churn nor any other node.
  */
 import { Sfc32 } from '../../../protocol/rng.ts'
 import { exp, ln } from '../../../protocol/math.ts'
@@ -11,7 +11,7 @@ export type Purpose = (typeof Purpose)[keyof typeof Purpose]
 
 /** A stream of random numbers. */
 export class Stream extends Sfc32 {
-  /** Normal draws come in pairs. This is the second one, until it is used. */
+  /** Normal samples are generated in pairs. This caches the second one. */
   #spare = Number.NaN
 
   /** @param node index of the node; -1 for streams of the whole run */
@@ -21,12 +21,12 @@ export class Stream extends Sfc32 {
     super(a, b, mix(b, 0x243f6a88))
   }
 
-  /** A uniform number between 0 and 1. It is never 0, so that it has a logarithm. */
+  /** A uniform sample between 0 and 1. It is never 0, so its logarithm is finite. */
   uniform(): number {
     return (this.uint32() + 0.5) / 4_294_967_296
   }
 
-  /** An exponential number with mean 1. */
+  /** An exponential sample with mean 1. */
   exponential(): number {
     return -ln(this.uniform())
   }
@@ -47,12 +47,12 @@ export class Stream extends Sfc32 {
     }
   }
 
-  /** A Poisson number. Means above 30 are split in halves, since the method of products would need too many draws. */
+  /** A Poisson sample. Means above 30 are split in half, since the multiplication method would need too many draws. */
   poisson(mean: number): number {
     if (mean > 30) return this.poisson(mean / 2) + this.poisson(mean - mean / 2)
-    const floor = exp(-mean)
+    const threshold = exp(-mean)
     let count = 0
-    for (let product = this.uniform(); product > floor; product *= this.uniform()) count++
+    for (let product = this.uniform(); product > threshold; product *= this.uniform()) count++
     return count
   }
 

@@ -5,7 +5,7 @@ import {
   bootstrapQuantile,
   fairness,
   ksDistance,
-  leastClearDifference,
+  leastSignificantDifference,
   mean,
   meanInterval,
   pairedDifference,
@@ -57,13 +57,13 @@ test('two of many cells seldom differ by more than the least clear difference if
     const ofRun = Array.from({ length: 4 }, () => 100 * stream.normal())
     const cells = Array.from({ length: 6 }, () => ofRun.map((value) => value + stream.normal()))
     const difference = Math.abs(mean(cells[0] as number[]) - mean(cells[1] as number[]))
-    if (difference > (leastClearDifference(cells) ?? 0)) clear++
+    if (difference > (leastSignificantDifference(cells) ?? 0)) clear++
   }
   t.true(clear > 30 && clear < 70, `${clear} of 1000`)
-  t.is(leastClearDifference([[1], [2]]), undefined)
-  t.is(leastClearDifference([[1, 2, 3]]), undefined)
+  t.is(leastSignificantDifference([[1], [2]]), undefined)
+  t.is(leastSignificantDifference([[1, 2, 3]]), undefined)
   t.is(
-    leastClearDifference([
+    leastSignificantDifference([
       [1, 2],
       [1, 2]
     ]),

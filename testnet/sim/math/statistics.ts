@@ -1,8 +1,8 @@
-/** Statistics of replications: intervals, quantiles and distances. */
+/** Statistics over replications (repeated runs of a scenario): confidence intervals, quantiles and distances. */
 import { pow } from '../../../protocol/math.ts'
 import type { Stream } from './random.ts'
 
-/** An estimate with its 95 % interval. */
+/** An estimate with its 95 % confidence interval. */
 export interface Estimate {
   value: number
   low: number
@@ -19,8 +19,8 @@ export function mean(values: readonly number[]): number {
 /** The sample variance, with n - 1; 0 for a single value. */
 export function variance(values: readonly number[]): number {
   if (values.length < 2) return 0
-  const middle = mean(values)
-  return values.reduce((sum, value) => sum + (value - middle) ** 2, 0) / (values.length - 1)
+  const average = mean(values)
+  return values.reduce((sum, value) => sum + (value - average) ** 2, 0) / (values.length - 1)
 }
 
 /**
@@ -29,11 +29,11 @@ export function variance(values: readonly number[]): number {
  */
 export function quantile(sorted: ArrayLike<number>, q: number): number {
   if (sorted.length === 0) return Number.NaN
-  const place = (sorted.length - 1) * q
-  const below = Math.floor(place)
-  const low = sorted[below] as number
-  const high = sorted[Math.min(below + 1, sorted.length - 1)] as number
-  return low + (high - low) * (place - below)
+  const position = (sorted.length - 1) * q
+  const lowerIndex = Math.floor(position)
+  const low = sorted[lowerIndex] as number
+  const high = sorted[Math.min(lowerIndex + 1, sorted.length - 1)] as number
+  return low + (high - low) * (position - lowerIndex)
 }
 
 /** The mean over replications with its 95 % t interval. With a single replication the interval's bounds are NaN. */
@@ -41,8 +41,8 @@ export function meanInterval(values: readonly number[]): Estimate {
   const n = values.length
   const value = mean(values)
   if (n < 2) return { value, low: Number.NaN, high: Number.NaN, n }
-  const half = tQuantile95(n - 1) * Math.sqrt(variance(values) / n)
-  return { value, low: value - half, high: value + half, n }
+  const halfWidth = tQuantile95(n - 1) * Math.sqrt(variance(values) / n)
+  return { value, low: value - halfWidth, high: value + halfWidth, n }
 }
 
 /** The mean of the differences a - b, for pairs of runs with the same random streams. */
@@ -52,19 +52,26 @@ export function pairedDifference(a: readonly number[], b: readonly number[]): Es
 }
 
 /**
- * By how much the means of two cells must differ to differ by more than chance (Fisher's least significant difference,
- * 95 %). What all cells of a replication have in common is no noise, since they have the same random streams.
- * @param cells for each cell, the values of the same replications
- * @returns undefined if there are too few values to know the noise
+ * Fisher's least significant difference (95 %): how far apart the means of two cells (parameter combinations) must be
+ * to differ by more than chance. Cells in one replication share random streams, so their common variation is not
+ * counted as noise.
+ * @param cells each cell's values, for the same replications
+ * @returns undefined if there are too few values to estimate the noise
  */
-export function leastClearDifference(cells: ReadonlyArray<readonly number[]>): number | undefined {
+export function leastSignificantDifference(cells: ReadonlyArray<readonly number[]>): number | undefined {
   const runs = cells[0]?.length ?? 0
   if (cells.length < 2 || runs < 2) return undefined
-  const all = mean(cells.flat())
-  const ofRun = Array.from({ length: runs }, (_, run) => mean(cells.map((values) => values[run] as number)))
+  const grandMean = mean(cells.flat())
+  const runMeans = Array.from({ length: runs }, (_, run) => mean(cells.map((values) => values[run] as number)))
   const squares = cells.reduce((sum, values) => {
-    const own = mean(values)
-    return sum + values.reduce((part, value, run) => part + (value - own - (ofRun[run] as number) + all) ** 2, 0)
+    const cellMean = mean(values)
+    return (
+      sum +
+      values.reduce(
+        (subtotal, value, run) => subtotal + (value - cellMean - (runMeans[run] as number) + grandMean) ** 2,
+        0
+      )
+    )
   }, 0)
   const degrees = (cells.length - 1) * (runs - 1)
   return tQuantile95(degrees) * Math.sqrt((2 * squares) / degrees / runs)
@@ -77,11 +84,16 @@ export function bootstrapQuantile(
   stream: Stream,
   rounds = 1000
 ): Estimate {
-  const of = (lists: ReadonlyArray<readonly number[]>): number => quantile(lists.flat().sort(ascending), q)
-  const found = Array.from({ length: rounds }, () =>
-    of(replications.map(() => replications[stream.below(replications.length)] ?? []))
+  const pooledQuantile = (lists: ReadonlyArray<readonly number[]>): number => quantile(lists.flat().sort(ascending), q)
+  const estimates = Array.from({ length: rounds }, () =>
+    pooledQuantile(replications.map(() => replications[stream.below(replications.length)] ?? []))
   ).sort(ascending)
-  return { value: of(replications), low: quantile(found, 0.025), high: quantile(found, 0.975), n: replications.length }
+  return {
+    value: pooledQuantile(replications),
+    low: quantile(estimates, 0.025),
+    high: quantile(estimates, 0.975),
+    n: replications.length
+  }
 }
 
 /** The means of `batches` equal parts of a series. Values that are left over at the end are not used. */
@@ -91,38 +103,37 @@ export function batchMeans(values: readonly number[], batches: number): number[]
 }
 
 /**
- * The number of values at the beginning of a series that belong to its transition, by MSER-5 (White 1997). It is at
- * most half of them.
+ * The length of the initial transient (warm-up) of a series, by MSER-5 (White 1997). It is at most half of the series.
  */
 export function transitionLength(values: readonly number[]): number {
   const batches = batchMeans(values, Math.floor(values.length / 5))
-  let best = 0
-  let least = Infinity
+  let bestCut = 0
+  let bestScore = Infinity
   for (let cut = 0; cut <= batches.length / 2; cut++) {
     const rest = batches.slice(cut)
-    const middle = mean(rest)
-    const score = rest.reduce((sum, value) => sum + (value - middle) ** 2, 0) / rest.length ** 2
-    if (score < least) [least, best] = [score, cut]
+    const average = mean(rest)
+    const score = rest.reduce((sum, value) => sum + (value - average) ** 2, 0) / rest.length ** 2
+    if (score < bestScore) [bestScore, bestCut] = [score, cut]
   }
-  return best * 5
+  return bestCut * 5
 }
 
 /**
- * The largest distance between the distribution of the values and `cdf` (Kolmogorov and Smirnov).
- * @param points checks only this many values, which is faster
+ * The Kolmogorov-Smirnov distance between the empirical distribution of `values` and `cdf`.
+ * @param points for speed, check only this many values
  */
 export function ksDistance(values: readonly number[], cdf: (x: number) => number, points = values.length): number {
   const sorted = values.toSorted(ascending)
   const step = Math.max(1, Math.floor(sorted.length / points))
   let worst = 0
   for (let i = 0; i < sorted.length; i += step) {
-    const theirs = cdf(sorted[i] as number)
-    worst = Math.max(worst, Math.abs(theirs - i / sorted.length), Math.abs(theirs - (i + 1) / sorted.length))
+    const expected = cdf(sorted[i] as number)
+    worst = Math.max(worst, Math.abs(expected - i / sorted.length), Math.abs(expected - (i + 1) / sorted.length))
   }
   return worst
 }
 
-/** Jain's index of fairness. It is 1 if all values are equal, and 1 / n if a single one has everything. */
+/** Jain's fairness index. It is 1 if all values are equal, and 1 / n if only one is nonzero. */
 export function fairness(values: readonly number[]): number {
   const sum = values.reduce((total, value) => total + value, 0)
   const squares = values.reduce((total, value) => total + value * value, 0)

@@ -1,4 +1,4 @@
-/** Records the metrics of a run. It accepts only names of `METRICS`, and gives plain data at the end. */
+/** Records the metrics of a run. It accepts only names in `METRICS`, and returns the results as plain data. */
 import { Digest } from './digest.ts'
 import type { Metric, MetricKind } from './metric.ts'
 import { METRICS, metricOf } from './metrics.ts'
@@ -6,20 +6,20 @@ import type { Recorder } from './recorder.ts'
 import type { MetricValues, SeriesValue } from './values.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/** A metric that does not exist, or is used as another kind: a mistake in a part or in an observer module. */
+/** A metric is unknown, or is used as the wrong kind. This is a bug in a simulator component or an observer module. */
 export class MetricError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {
     super('MetricError', 'unknown-metric', message, options)
   }
 }
 
-/** Lengths that a bucket of a series may have, in ms. */
+/** The allowed bucket widths for a time series, in ms. */
 const BUCKETS_MS = [
   1, 10, 100, 250, 500, 1_000, 2_000, 5_000, 10_000, 15_000, 30_000, 60_000, 120_000, 300_000, 600_000, 900_000,
   1_800_000, 3_600_000, 7_200_000, 21_600_000, 43_200_000, 86_400_000, 604_800_000
 ]
 
-/** Length of the buckets of a series that covers `durationMs`. There are at most 240 of them. */
+/** The bucket width for a series that covers `durationMs`, chosen to give at most 240 buckets. */
 export function bucketMsFor(durationMs: number): number {
   return BUCKETS_MS.find((each) => each * 240 >= durationMs) ?? Math.ceil(durationMs / 240)
 }
@@ -37,15 +37,15 @@ export class Collector implements Recorder {
   #isMeasuring = false
   #durationMs: number
   #bucketMs: number
-  /** When the first bucket of this length begins. */
+  /** The start time of the first bucket with the current width. */
   #bucketsFromMs = 0
   #now: () => number
   #counters = new Map<string, number>()
   #distributions = new Map<string, Digest>()
   #series = new Map<string, Series>()
-  #own = new Map<string, Metric>()
+  #customMetrics = new Map<string, Metric>()
 
-  /** @param now virtual ms */
+  /** @param now returns the virtual time in ms */
   constructor(durationMs: number, now: () => number) {
     this.#durationMs = durationMs
     this.#bucketMs = bucketMsFor(durationMs)
@@ -57,7 +57,7 @@ export class Collector implements Recorder {
     return this.#isMeasuring
   }
 
-  /** A new bucket begins with the measured phase, which has as many buckets as a run of its length. */
+  /** Starting the measured phase begins a new bucket, and recomputes the bucket width for the rest of the run. */
   set isMeasuring(isMeasuring: boolean) {
     if (isMeasuring && !this.#isMeasuring) {
       this.#bucketsFromMs = this.#now()
@@ -73,18 +73,18 @@ export class Collector implements Recorder {
         throw new MetricError(`metric '${name}': names of own metrics must be lower case and begin with own_`)
       if (metric.kind === 'ratio' || metric.kind === 'fairness')
         throw new MetricError(`metric '${name}': an own metric must be a counter, a distribution or a series`)
-      this.#own.set(name, metric)
+      this.#customMetrics.set(name, metric)
     }
   }
 
-  /** @throws RangeError for a value that is not a finite number, as `sample` and `series` do */
-  count(name: string, by = 1): void {
+  /** @throws RangeError if the value is not finite. `sample` and `series` do the same. */
+  count(name: string, amount = 1): void {
     if (!this.#isMeasuring) return
-    if (!Number.isFinite(by))
-      throw new RangeError(`${by} cannot be added to the counter '${name}'; use a finite number`)
-    const before = this.#counters.get(name)
-    if (before === undefined) this.#check(name, 'counter')
-    this.#counters.set(name, (before ?? 0) + by)
+    if (!Number.isFinite(amount))
+      throw new RangeError(`${amount} cannot be added to the counter '${name}'; use a finite number`)
+    const previous = this.#counters.get(name)
+    if (previous === undefined) this.#check(name, 'counter')
+    this.#counters.set(name, (previous ?? 0) + amount)
   }
 
   sample(name: string, value: number): void {
@@ -120,14 +120,14 @@ export class Collector implements Recorder {
   /** All values so far, as plain data. */
   values(): MetricValues {
     return {
-      counters: sorted(this.#counters, (value) => value),
-      distributions: sorted(this.#distributions, (digest) => digest.value()),
-      series: sorted(this.#series, (series) => ({
+      counters: toSortedRecord(this.#counters, (value) => value),
+      distributions: toSortedRecord(this.#distributions, (digest) => digest.value()),
+      series: toSortedRecord(this.#series, (series) => ({
         bucketMs: this.#bucketMs,
         points: [...series.points, lastPoint(series)]
       })),
-      ratios: sorted(this.#ratios(), (value) => value),
-      ...(this.#own.size === 0 ? {} : { own: sorted(this.#own, (metric) => metric) })
+      ratios: toSortedRecord(this.#ratios(), (value) => value),
+      ...(this.#customMetrics.size === 0 ? {} : { own: toSortedRecord(this.#customMetrics, (metric) => metric) })
     }
   }
 
@@ -141,14 +141,14 @@ export class Collector implements Recorder {
         if (digest !== undefined) ratios.set(name, fairnessOf(digest))
       }
       if (kind !== 'ratio' || !under.some((each) => this.#counters.has(each))) continue
-      const below = total(under)
-      ratios.set(name, below === 0 ? null : total(over) / below)
+      const denominator = total(under)
+      ratios.set(name, denominator === 0 ? null : total(over) / denominator)
     }
     return ratios
   }
 
   #check(name: string, kind: MetricKind): void {
-    const metric = this.#own.get(name) ?? metricOf(name)
+    const metric = this.#customMetrics.get(name) ?? metricOf(name)
     if (metric === undefined)
       throw new MetricError(
         `there is no metric '${name}'; add it to METRICS (testnet/sim/metrics), or let the observer declare it`
@@ -167,7 +167,7 @@ function fairnessOf({ n, sum, squares }: Digest): number {
   return squares === 0 ? 1 : (sum * sum) / (n * squares)
 }
 
-function sorted<V, R>(map: ReadonlyMap<string, V>, plain: (value: V) => R): Record<string, R> {
+function toSortedRecord<V, R>(map: ReadonlyMap<string, V>, convert: (value: V) => R): Record<string, R> {
   const names = [...map.keys()].sort()
-  return Object.fromEntries(names.map((name) => [name, plain(map.get(name) as V)]))
+  return Object.fromEntries(names.map((name) => [name, convert(map.get(name) as V)]))
 }

@@ -1,10 +1,10 @@
 /**
- * Metrics of the Kademlia model. Depth, rounds and requests of a look-up are three different numbers, which
- * publications often confuse.
+ * Metrics of the Kademlia model. A lookup's depth, rounds and requests are three different numbers, which papers often
+ * confuse.
  */
 import type { Metric } from './metric.ts'
 
-/** The part of `METRICS` for the DHT. */
+/** The DHT entries of `METRICS`. In a ratio, `over` is the numerator and `under` the denominator. */
 export const DHT_METRICS = {
   lookups: {
     kind: 'counter',

@@ -1,7 +1,7 @@
 /** Metrics of the GossipSub model. */
 import type { Metric } from './metric.ts'
 
-/** The part of `METRICS` for gossip. */
+/** The gossip entries of `METRICS`. In a ratio, `over` is the numerator and `under` the denominator. */
 export const GOSSIP_METRICS = {
   gossip_published: { kind: 'counter', unit: 'messages', what: 'Messages published.' },
   gossip_expected: {

@@ -1,7 +1,10 @@
 /** Metrics of Swarm's own protocol: offers, jobs, failure detection, partitions and rewards. */
 import type { Metric } from './metric.ts'
 
-/** The part of `METRICS` for jobs and leases. */
+/**
+ * The job and lease entries of `METRICS`. In a ratio, `over` is the numerator and `under` the denominator. A gang is
+ * the group of providers that runs one job.
+ */
 export const MACHINE_METRICS = {
   offers: { kind: 'counter', unit: 'jobs', what: 'Submitted jobs.' },
   offers_matched: {

@@ -1,7 +1,7 @@
-/** Metrics of the nodes and the network, whatever runs on them. The world records them. */
+/** Node and network metrics that are independent of the simulated protocol. `World` records them. */
 import type { Metric } from './metric.ts'
 
-/** The part of `METRICS` for nodes and network. */
+/** The node and network entries of `METRICS`. In a ratio, `over` is the numerator and `under` the denominator. */
 export const NODE_METRICS = {
   nodes_online: { kind: 'series', unit: 'nodes', label: 'class', what: 'Nodes that are online, in all and by class.' },
   node_arrivals: { kind: 'counter', unit: 'nodes', what: 'Sessions that began.' },

@@ -1,9 +1,10 @@
 /**
- * Records what parts measure, by the names of `METRICS` (metrics.ts). Outside the measured phase only `series` records.
+ * The interface through which simulator components record metrics, using the names in `METRICS` (metrics.ts). Outside
+ * the measured phase, only `series` has an effect.
  */
 export interface Recorder {
   /** Adds to a counter. */
-  count(name: string, by?: number): void
+  count(name: string, amount?: number): void
   /** Adds a value to a distribution, for example the latency of one look-up. */
   sample(name: string, value: number): void
   /** Adds the current value of a series, for example the number of online nodes. */

@@ -1,11 +1,11 @@
-/** Lists the values of a run as single numbers, for tables, confidence intervals and tidy files. */
+/** Flattens a run's metrics into scalars, for tables, confidence intervals and tidy data files. */
 import { metricOf } from './metrics.ts'
 import type { DistributionValue, MetricValues, Scalar } from './values.ts'
 
 /** Statistics of a distribution, in the order in which they are listed. */
 export const STATISTICS = ['n', 'mean', 'min', 'p5', 'p25', 'p50', 'p75', 'p90', 'p95', 'p99', 'max'] as const
 
-/** All numbers of a run. Null values, for which nothing was recorded, are left out. */
+/** All scalars of a run. Null values, which mean that nothing was recorded, are omitted. */
 export function scalarsOf(values: MetricValues): Scalar[] {
   const unitOf = (name: string): string => (metricOf(name) ?? values.own?.[name])?.unit ?? '1'
   const scalars: Scalar[] = []

@@ -2,14 +2,19 @@
 
 import type { Metric } from './metric.ts'
 
-/** The values of a distribution in the measured phase. If `n` is 0 the others are null, because JSON has no NaN. */
+/**
+ * A summary of a distribution over the measured phase. If `n` is 0, the statistics are null, because JSON has no NaN.
+ */
 export interface DistributionValue {
   n: number
   sum: number
   mean: number | null
   min: number | null
   max: number | null
-  /** The smallest value that at least 5 % of all values do not exceed; the others likewise. */
+  /**
+   * The 5th percentile: the smallest value that is at or above 5 % of all values. The other percentiles are defined
+   * likewise.
+   */
   p5: number | null
   p25: number | null
   p50: number | null
@@ -18,33 +23,34 @@ export interface DistributionValue {
   p95: number | null
   p99: number | null
   /**
-   * Points for a plot: a value, and the part of all values that do not exceed it. Both ascend. There are at most 201
-   * points, and the last has part 1.
+   * Points for plotting the CDF: a value, and the fraction of all values at or below it. Both ascend. There are at most
+   * 201 points, and the last has fraction 1.
    */
   cdf: Array<[value: number, part: number]>
 }
 
 /**
- * A series over the whole run, including init and transition: the mean of the recorded values in each bucket of time.
+ * A time series over the whole run, including the init and transition (warm-up) phases. Each point is the mean of the
+ * values recorded in one time bucket.
  */
 export interface SeriesValue {
   bucketMs: number
-  /** Beginning of the bucket in ms of the run, and the mean. Buckets without values are left out. */
+  /** Each bucket's start time in simulated ms, and its mean. Empty buckets are omitted. */
   points: Array<[atMs: number, value: number]>
 }
 
 /**
- * All metrics of one run by their names in `METRICS`. A name may end in `/label`, if METRICS says what the label is
- * (for example a node class or a bucket). Only recorded metrics are present. A ratio is present as soon as one of the
- * counters by which it divides is. Keys are in alphabetical order.
+ * All metrics of one run, keyed by their names in `METRICS`. A name may end in `/label` if its metric declares a label
+ * (for example a node class or a bucket). Only recorded metrics are present. A ratio is present if any counter in its
+ * denominator is. Keys are in alphabetical order.
  */
 export interface MetricValues {
   counters: Record<string, number>
   distributions: Record<string, DistributionValue>
   series: Record<string, SeriesValue>
-  /** Most ratios are from 0 to 1. A ratio is null if nothing was tried. */
+  /** Most ratios are between 0 and 1. A ratio is null if its denominator is 0. */
   ratios: Record<string, number | null>
-  /** The schema of the metrics that an observer module declared, if there are any. */
+  /** The schema of any custom metrics that an observer module declared. */
   own?: Record<string, Metric>
 }
 

@@ -1,12 +1,15 @@
-/** Runs a user's observer module: it sees which nodes are online and records metrics of its own. */
+/** Runs a user's observer module, which can see which nodes are online and record custom metrics. */
 import type { Collector } from '../metrics/collector.ts'
 import type { Part, World } from '../part.ts'
 import type { Change } from '../scenario/modules.ts'
 import type { Observer, ObserverView } from '../scenario/modules.ts'
 
-const EVERY_MS = 60_000
+const DEFAULT_INTERVAL_MS = 60_000
 
-/** Comes last in a run, so that it sees each change after the other parts. */
+/**
+ * The simulator component for the observer. It is registered last, so that it sees each change after the other
+ * components.
+ */
 export class ObserverPart implements Part {
   readonly name = 'observer'
   readonly kinds = 1
@@ -15,7 +18,7 @@ export class ObserverPart implements Part {
   #collector: Collector
   #world!: World
   #view!: ObserverView
-  #first = 0
+  #firstKind = 0
 
   constructor(observer: Observer, collector: Collector) {
     this.#observer = observer
@@ -25,7 +28,7 @@ export class ObserverPart implements Part {
 
   start(world: World, firstKind: number): void {
     this.#world = world
-    this.#first = firstKind
+    this.#firstKind = firstKind
     const collector = this.#collector
     this.#view = {
       get nowMs() {
@@ -46,7 +49,7 @@ export class ObserverPart implements Part {
 
   handle(): void {
     this.#observer.observe?.(this.#view)
-    this.#world.kernel.after(Math.max(1, Math.round(this.#observer.everyMs ?? EVERY_MS)), this.#first)
+    this.#world.kernel.after(Math.max(1, Math.round(this.#observer.everyMs ?? DEFAULT_INTERVAL_MS)), this.#firstKind)
   }
 
   onChange(node: number, change: Change): void {

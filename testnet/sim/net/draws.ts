@@ -1,18 +1,17 @@
 /**
- * Random numbers for draws that happen with every message, such as jitter and loss. Each node has a counter of four
- * bytes, which a mixing function turns into random numbers. So one more message of a node does not change the draws of
- * others.
+ * Cheap random numbers for per-message draws, such as jitter and loss. Each node has a 32-bit counter that is hashed
+ * into random numbers, so an extra message from one node does not change the draws of other nodes.
  */
 import { Purpose, Stream } from '../math/random.ts'
 
-/** The counters of all nodes. */
+/** A counter-based random number generator for each node. */
 export class NodeDraws {
   #state: Uint32Array
   #key: number
 
-  /** @param use distinguishes several uses of the same purpose */
-  constructor(nodes: number, seed: number, purpose: Purpose, use = 0) {
-    const stream = new Stream(seed, purpose, -1 - use)
+  /** @param streamIndex distinguishes independent generators with the same purpose */
+  constructor(nodes: number, seed: number, purpose: Purpose, streamIndex = 0) {
+    const stream = new Stream(seed, purpose, -1 - streamIndex)
     this.#key = stream.uint32()
     this.#state = Uint32Array.from({ length: nodes }, () => stream.uint32())
   }

@@ -1,15 +1,16 @@
 /**
- * Jitter of delays: each message gets a lognormal factor from a table of 4,096 quantiles, which takes only one draw.
+ * Latency jitter. Each message gets a lognormal factor from a table of 4,096 quantiles, which costs only one random
+ * draw.
  */
 import { exp } from '../../../protocol/math.ts'
 import { Purpose } from '../math/random.ts'
 import { NodeDraws } from './draws.ts'
 
 const TABLE_SIZE = 4_096
-/** Makes an index of the table from 32 random bits. */
+/** The right shift that turns 32 random bits into a table index. */
 const SHIFT = 20
 
-let normals: Float64Array | undefined
+let cachedQuantiles: Float64Array | undefined
 
 /** Multiplies delays by random factors, whose median is 1. */
 export class Jitter {
@@ -25,7 +26,10 @@ export class Jitter {
     this.#factors = sigma === 0 ? new Float64Array(0) : normalQuantiles().map((z) => exp(sigma * z))
   }
 
-  /** The delay of one message in whole ms, at least 1. @param from the sender, whose stream is used */
+  /**
+   * Returns a message's jittered delay in integer ms, at least 1.
+   * @param from the sender, whose random stream is used
+   */
   apply(from: number, ms: number): number {
     const delay = this.sigma === 0 ? ms : ms * (this.#factors[this.#draws.uint32(from) >>> SHIFT] as number)
     return delay < 1.5 ? 1 : Math.round(delay)
@@ -33,24 +37,24 @@ export class Jitter {
 }
 
 /**
- * Quantiles of the standard normal distribution, in the middle of each of `TABLE_SIZE` equal parts, by integration of
+ * The standard normal quantiles at the midpoints of `TABLE_SIZE` equal-probability intervals, computed by integrating
  * the density.
  */
 export function normalQuantiles(): Float64Array {
-  if (normals !== undefined) return normals
-  const found = new Float64Array(TABLE_SIZE)
+  if (cachedQuantiles !== undefined) return cachedQuantiles
+  const quantiles = new Float64Array(TABLE_SIZE)
   const step = 1 / 1_024
-  let below = 0
-  let place = 0
-  for (let x = -6; x < 6 && place < TABLE_SIZE; x += step) {
+  let cumulative = 0
+  let index = 0
+  for (let x = -6; x < 6 && index < TABLE_SIZE; x += step) {
     const middle = x + step / 2
-    const part = exp(-(middle * middle) / 2) * step * 0.3989422804014327
-    while (place < TABLE_SIZE && (place + 0.5) / TABLE_SIZE <= below + part) {
-      found[place] = x + (step * ((place + 0.5) / TABLE_SIZE - below)) / part
-      place++
+    const mass = exp(-(middle * middle) / 2) * step * 0.3989422804014327
+    while (index < TABLE_SIZE && (index + 0.5) / TABLE_SIZE <= cumulative + mass) {
+      quantiles[index] = x + (step * ((index + 0.5) / TABLE_SIZE - cumulative)) / mass
+      index++
     }
-    below += part
+    cumulative += mass
   }
-  normals = found
-  return found
+  cachedQuantiles = quantiles
+  return quantiles
 }

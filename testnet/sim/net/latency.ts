@@ -1,19 +1,21 @@
 /**
- * Models of the one-way delay between two nodes, in whole milliseconds. None stores a value for each pair of nodes,
+ * Models of the one-way latency between two nodes, in integer milliseconds. None stores a value per pair of nodes,
  * which would need too much memory.
  */
 import { Purpose, Stream } from '../math/random.ts'
 import { NodeDraws } from './draws.ts'
 import { Jitter } from './jitter.ts'
 
-/** A model of delays. */
+/** A latency model. */
 export interface Latency {
   name: string
-  /** The delay of one message in whole ms, at least 1. Jitter is drawn anew for each message. */
+  /** The delay of one message in integer ms, at least 1. Jitter is sampled for each message. */
   delayMs(from: number, to: number): number
 }
 
-/** The regions of gossipsub-interop in libp2p/test-plans (`network_graph.py`, Apache-2.0/MIT), in its order. */
+/**
+ * The regions of gossipsub-interop in libp2p/test-plans (`network_graph.py`, Apache-2.0/MIT), in the original order.
+ */
 export const REGIONS = [
   'australia',
   'east_asia',
@@ -25,7 +27,10 @@ export const REGIONS = [
   'west_asia'
 ] as const
 
-/** Its one-way delays in ms, from the row's region to the column's. One pair is asymmetric, as in the original. */
+/**
+ * One-way delays in ms from the same source, from the row's region to the column's. One pair is asymmetric, as in the
+ * original.
+ */
 export const REGION_DELAYS: readonly (readonly number[])[] = [
   [2, 110, 165, 110, 150, 190, 220, 180],
   [110, 4, 125, 100, 140, 175, 175, 110],
@@ -37,24 +42,24 @@ export const REGION_DELAYS: readonly (readonly number[])[] = [
   [180, 110, 60, 150, 110, 145, 110, 5]
 ]
 
-/** Its weights of the regions, which are numbers of nodes in the Ethereum network. */
+/** Region weights from the same source. They are node counts in the Ethereum network. */
 export const REGION_WEIGHTS: readonly number[] = [290, 1059, 5599, 1240, 2894, 36, 47, 161]
 
-/** Draws a region for each node by the weights. */
+/** Assigns each node a weighted random region. */
 export function assignRegions(nodes: number, seed: number, weights: readonly number[] = REGION_WEIGHTS): Uint16Array {
   return Uint16Array.from({ length: nodes }, (_, node) => drawRegion(node, seed, weights))
 }
 
 /** Draws the region of one node, from the node's own stream. */
 export function drawRegion(node: number, seed: number, weights: readonly number[] = REGION_WEIGHTS): number {
-  let left = new Stream(seed, Purpose.topology, node).below(weights.reduce((sum, weight) => sum + weight, 0))
-  return weights.findIndex((weight) => (left -= weight) < 0)
+  let remainingWeight = new Stream(seed, Purpose.topology, node).below(weights.reduce((sum, weight) => sum + weight, 0))
+  return weights.findIndex((weight) => (remainingWeight -= weight) < 0)
 }
 
 /**
- * Delays between regions, or between the rows of a matrix.
+ * Latency from a matrix of delays between regions.
  * @param regions each node's index into `delays`
- * @param jitter standard deviation of the logarithm of a factor whose median is 1, drawn for each message
+ * @param jitter the sigma of a lognormal factor with median 1, sampled for each message
  */
 export function regionLatency(
   regions: ArrayLike<number>,
@@ -64,15 +69,16 @@ export function regionLatency(
 ): Latency {
   const width = delays.length
   const table = Float64Array.from(delays.flat())
-  const own = Uint16Array.from(regions)
-  const jitters = new Jitter(own.length, seed, jitter)
+  const nodeRegions = Uint16Array.from(regions)
+  const jitters = new Jitter(nodeRegions.length, seed, jitter)
   return {
     name: `${width} regions (jitter ${jitter})`,
-    delayMs: (from, to) => jitters.apply(from, table[(own[from] as number) * width + (own[to] as number)] as number)
+    delayMs: (from, to) =>
+      jitters.apply(from, table[(nodeRegions[from] as number) * width + (nodeRegions[to] as number)] as number)
   }
 }
 
-/** A point in Vivaldi's coordinates: x, y, and the height, which stands for the access line. The unit is ms one way. */
+/** Vivaldi coordinates: x, y, and a height that models the access link. The unit is one-way ms. */
 export type Coordinates = readonly [x: number, y: number, height: number]
 
 /**
@@ -85,10 +91,11 @@ export function coordinateLatency(
   seed: number,
   jitter = 0.1
 ): Latency {
-  const at = (part: 0 | 1 | 2): Float64Array => Float64Array.from(sites, (site) => (points[site] as Coordinates)[part])
-  const x = at(0)
-  const y = at(1)
-  const height = at(2)
+  const axisValues = (axis: 0 | 1 | 2): Float64Array =>
+    Float64Array.from(sites, (site) => (points[site] as Coordinates)[axis])
+  const x = axisValues(0)
+  const y = axisValues(1)
+  const height = axisValues(2)
   const jitters = new Jitter(x.length, seed, jitter)
   return {
     name: `coordinates of ${points.length} points (jitter ${jitter})`,
@@ -101,15 +108,15 @@ export function coordinateLatency(
   }
 }
 
-/** Uniform delays that are drawn anew for each message, like those of PeerSim's transport. */
-export function uniformLatency(least: number, most: number, seed: number, nodes = 1): Latency {
-  if (!(least >= 1 && most >= least))
-    throw new RangeError(`latency from ${least} to ${most} ms; use 1 <= least <= most`)
+/** Uniformly distributed delays, sampled for each message as in PeerSim's transport. */
+export function uniformLatency(minMs: number, maxMs: number, seed: number, nodes = 1): Latency {
+  if (!(minMs >= 1 && maxMs >= minMs))
+    throw new RangeError(`latency from ${minMs} to ${maxMs} ms; use 1 <= least <= most`)
   const draws = new NodeDraws(nodes, seed, Purpose.latency)
-  const width = Math.floor(most - least + 1)
+  const width = Math.floor(maxMs - minMs + 1)
   const delayMs = (from: number): number =>
-    least + Math.floor((draws.uint32(nodes === 1 ? 0 : from) / 4_294_967_296) * width)
-  return { name: `uniform ${least}-${most} ms`, delayMs }
+    minMs + Math.floor((draws.uint32(nodes === 1 ? 0 : from) / 4_294_967_296) * width)
+  return { name: `uniform ${minMs}-${maxMs} ms`, delayMs }
 }
 
 /** The same delay for all messages. */

@@ -2,8 +2,8 @@
 import { Purpose, Stream } from '../math/random.ts'
 
 /**
- * Each partition has a bit, which says on which side a node is. Two nodes cannot reach each other if they differ in the
- * bit of an active partition.
+ * Each partition has one bit per node, which gives the node's side. Two nodes cannot reach each other if they differ in
+ * the bit of an active partition.
  */
 export class Partitions {
   /** Bits of the active partitions. */
@@ -17,21 +17,21 @@ export class Partitions {
   }
 
   /** Whether there is an active partition. */
-  get isAny(): boolean {
+  get hasActivePartition(): boolean {
     return this.#active !== 0
   }
 
   /**
    * Begins a partition.
-   * @param index which partition of the scenario, from 0 to 30
-   * @param part probability that a node is on the smaller side
+   * @param index the partition's index in the scenario, from 0 to 30
+   * @param fraction the probability that a node is on the smaller side
    */
-  begin(index: number, part: number): void {
+  begin(index: number, fraction: number): void {
     const bit = 1 << index
     for (let node = 0; node < this.#sides.length; node++) {
-      const isApart = new Stream(this.#seed, Purpose.topology, -1000 * (index + 1) - node).uniform() < part
+      const isOnSmallerSide = new Stream(this.#seed, Purpose.topology, -1000 * (index + 1) - node).uniform() < fraction
       const sides = this.#sides[node] as number
-      this.#sides[node] = isApart ? sides | bit : sides & ~bit
+      this.#sides[node] = isOnSmallerSide ? sides | bit : sides & ~bit
     }
     this.#active |= bit
   }

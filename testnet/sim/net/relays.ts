@@ -1,34 +1,34 @@
 /**
- * Relays for nodes behind routers. Each such node has reservations at a few public nodes, is reached through one that
- * is online, and soon replaces one that has gone.
+ * Relays for nodes behind NAT. Each such node holds reservations on a few public nodes, is reached through one that is
+ * online, and soon replaces any that goes offline.
  */
 import { Purpose, Stream } from '../math/random.ts'
 
-/** Reservations that a node wants (`node/network/p2p/relay/relay-manager.ts`). */
+/** The number of relay reservations that a node aims for (`node/network/p2p/relay/relay-manager.ts`). */
 export const RESERVATIONS = 3
-/** How long a node takes to notice that a relay has gone, and to find another one. */
+/** How long a node takes to notice that a relay is offline and to find another one. */
 const REPLACE_MS = 15_000
-/** How often a public node is drawn until an online one is found that is not reserved yet. */
-const TRIES = 24
+/** The maximum number of random attempts to find an online relay that is not already reserved. */
+const MAX_TRIES = 24
 
 interface Reservation {
   relay: number
-  /** Since when the relay is known to be away; -1: it is not. */
+  /** The time at which the relay was first seen offline, or -1 if it is online. */
   awayMs: number
 }
 
-interface Home {
+interface RelayClient {
   stream: Stream
   reservations: Reservation[]
 }
 
-/** The reservations of all nodes, which are drawn when they are first needed. */
+/** The relay reservations of all nodes, chosen at random on first use. */
 export class Relays {
   /** The nodes that relay for others. */
   readonly nodes: Int32Array
   #online: Uint8Array
   #seed: number
-  #homes = new Map<number, Home>()
+  #clients = new Map<number, RelayClient>()
 
   /** @param nodes the nodes that relay for others */
   constructor(nodes: Int32Array, online: Uint8Array, seed: number) {
@@ -37,38 +37,38 @@ export class Relays {
     this.#seed = seed
   }
 
-  /** The relays of a node that are online now. */
+  /** A node's relays that are currently online. */
   of(node: number, nowMs: number): number[] {
-    const home = this.#homes.get(node) ?? this.#begin(node)
-    for (const reservation of home.reservations) {
+    const client = this.#clients.get(node) ?? this.#createClient(node)
+    for (const reservation of client.reservations) {
       if (this.#online[reservation.relay] === 1) reservation.awayMs = -1
       else if (reservation.awayMs === -1) reservation.awayMs = nowMs
-      else if (nowMs - reservation.awayMs >= REPLACE_MS) this.#replace(home, reservation)
+      else if (nowMs - reservation.awayMs >= REPLACE_MS) this.#replace(client, reservation)
     }
-    return home.reservations.map(({ relay }) => relay).filter((relay) => this.#online[relay] === 1)
+    return client.reservations.map(({ relay }) => relay).filter((relay) => this.#online[relay] === 1)
   }
 
-  #begin(node: number): Home {
+  #createClient(node: number): RelayClient {
     const stream = new Stream(this.#seed, Purpose.topology, -2_000_000 - node)
-    const home: Home = { stream, reservations: [] }
-    while (home.reservations.length < Math.min(RESERVATIONS, this.nodes.length)) {
+    const client: RelayClient = { stream, reservations: [] }
+    while (client.reservations.length < Math.min(RESERVATIONS, this.nodes.length)) {
       const relay = this.nodes[stream.below(this.nodes.length)] as number
-      if (!isReserved(home, relay)) home.reservations.push({ relay, awayMs: -1 })
+      if (!isReserved(client, relay)) client.reservations.push({ relay, awayMs: -1 })
     }
-    this.#homes.set(node, home)
-    return home
+    this.#clients.set(node, client)
+    return client
   }
 
-  #replace(home: Home, reservation: Reservation): void {
-    for (let tries = 0; tries < TRIES; tries++) {
-      const relay = this.nodes[home.stream.below(this.nodes.length)] as number
-      if (this.#online[relay] === 0 || isReserved(home, relay)) continue
+  #replace(client: RelayClient, reservation: Reservation): void {
+    for (let tries = 0; tries < MAX_TRIES; tries++) {
+      const relay = this.nodes[client.stream.below(this.nodes.length)] as number
+      if (this.#online[relay] === 0 || isReserved(client, relay)) continue
       Object.assign(reservation, { relay, awayMs: -1 })
       return
     }
   }
 }
 
-function isReserved({ reservations }: Home, relay: number): boolean {
+function isReserved({ reservations }: RelayClient, relay: number): boolean {
   return reservations.some((reservation) => reservation.relay === relay)
 }

@@ -57,7 +57,7 @@ test('files between homes whose routers can be punched need no relay, and messag
 
 test('a relay passes on so much a second, a single pair gets half of it, and a cut relay is of no use', (t) => {
   const { made } = routes(['easy', 'easy', 'open'])
-  const passed = (): number => made.passedAfterMs(2, 0, 100_000, 0).passedMs
+  const passed = (): number => made.forwardingDelays(2, 0, 100_000, 0).passedMs
   t.deepEqual([passed(), passed(), passed()], [210, 210, 310])
   const cut = routes(['easy', 'easy', 'open'], (a, b) => Math.min(a, b) === 1 && Math.max(a, b) === 2).made
   t.false(cut.canDial(1, 0, 0))

@@ -7,7 +7,7 @@ export type Traffic = (typeof TRAFFIC)[number]
 
 const INDEX: Readonly<Record<Traffic, number>> = Object.freeze({ dht: 0, gossip: 1, control: 2, data: 3 })
 
-/** The counters. Those of a kind of traffic are allocated when it first occurs. */
+/** The traffic counters. The arrays for a kind of traffic are allocated on first use. */
 export class TrafficCounters {
   #nodes: number
   #sent: Float64Array[] = []
@@ -58,14 +58,14 @@ export class TrafficCounters {
 }
 
 function recordRows(metrics: Recorder, name: string, rows: readonly Float64Array[], nodes: number): void {
-  const seen = TRAFFIC.flatMap((traffic, index) => {
+  const usedKinds = TRAFFIC.flatMap((traffic, index) => {
     const row = rows[index]
     return row === undefined ? [] : [{ traffic, row }]
   })
-  if (seen.length === 0) return
+  if (usedKinds.length === 0) return
   for (let node = 0; node < nodes; node++) {
     let total = 0
-    for (const { traffic, row } of seen) {
+    for (const { traffic, row } of usedKinds) {
       total += row[node] as number
       metrics.sample(`${name}/${traffic}`, row[node] as number)
     }

@@ -1,7 +1,7 @@
 /**
- * Judges the choice of paths (`protocol/path/`) under a virtual clock: every member of a job measures its paths to every
- * other one and chooses among them, as a node does, and an observer who knows the lines compares the choice with the
- * best path that there is.
+ * Evaluates path selection (`protocol/path/`) under a virtual clock. Every member of a job probes its paths to every
+ * other member and chooses among them, as a real node does. An observer with full knowledge of the links compares each
+ * choice with the best possible path.
  */
 import { choosePath, type PathChoice } from '../../../protocol/path/choice.ts'
 import { PathMeter } from '../../../protocol/path/meter.ts'
@@ -9,146 +9,148 @@ import { shortlistRelays } from '../../../protocol/path/relays.ts'
 import type { RelayPoint } from '../../../protocol/messages/messages.ts'
 import { Kernel } from '../kernel.ts'
 import { ascending, quantile } from '../math/statistics.ts'
-import { type LineOptions, Lines } from './lines.ts'
+import { type SimulatedLinkOptions, SimulatedLinks } from './lines.ts'
 
 export interface JudgeOptions {
   seed: number
-  /** Each of them is also a relay for the others. */
+  /** The number of members. Each is also a relay for the others. */
   members?: number
+  /** The simulated duration. */
   forMs?: number
-  /** Relays that a pair tries. @default as many as in `node/network/paths/job-paths.ts` */
+  /** The number of relays that each pair tries. @default the same as in `node/network/paths/job-paths.ts` */
   relays?: number
-  lines?: LineOptions
+  /** Parameters of the simulated links between members. */
+  lines?: SimulatedLinkOptions
 }
 
-/** What the judge saw. Each pair counts twice, since both of its members choose. */
+/** The evaluation results. Each pair counts twice, since both of its members choose a path. */
 export interface Judgement {
   pairs: number
-  /** Share of the pairs whose path is on average at most 1.1 times as long as the best one. */
+  /** The fraction of pairs whose RTT is on average at most 1.1 times that of the best path. */
   nearBest: number
-  /** The same as a share of all moments of all pairs. */
+  /** The same as `nearBest`, but as a fraction of all samples of all pairs. */
   nearBestMoments: number
-  /** Quantiles over the pairs: how many times as long as the best path the chosen one is. */
+  /** Quantiles over the pairs of the chosen path's RTT divided by the best path's RTT. `most` is the maximum. */
   ratio: { p50: number; p95: number; most: number }
-  /** Share of the moments in which a relay is in use. */
+  /** The fraction of samples in which a relay is in use. */
   relayed: number
-  /** Changes of path for each pair and hour, except those away from a dead one. */
+  /** Path changes per pair and hour, excluding failovers from a dead path. */
   changesPerHour: number
-  /** Times that a path in use was cut while another one worked, and how long until the pair had left it. */
+  /** The number of times that the path in use failed while another one worked, and how long failover took. */
   cuts: { count: number; p50Ms: number; p95Ms: number; mostMs: number }
 }
 
-/** How often the observer looks. The first half minute, in which nobody knows anything yet, does not count. */
-const LOOK_MS = 500
-const FROM_MS = 30_000
-const NEAR = 1.1
+/** The observer's sampling interval. The first 30 s are warm-up and do not count. */
+const SAMPLE_INTERVAL_MS = 500
+const WARMUP_MS = 30_000
+const NEAR_BEST_RATIO = 1.1
 
 const PROBE = 1
-const ANSWER = 2
-const LOOK = 3
+const PROBE_REPLY = 2
+const SAMPLE = 3
 
 /** One member's view of its paths to another one. */
-interface Side {
+interface PairView {
   from: number
   to: number
-  /** The member in the middle of each path; -1 for the direct one. */
+  /** The relay of each path, or -1 for the direct path. */
   via: number[]
   meters: PathMeter[]
   choice: PathChoice | undefined
   changes: number
-  /** Since when the path in use is cut while another one works; -1: it is not. */
+  /** The time since which the path in use has been down while another one works, or -1. */
   cutMs: number
   ratios: number[]
 }
 
 /**
- * Lets members choose their paths for a while and compares them with the best ones. Twenty minutes of 12 members take
- * about 3 s.
+ * Simulates path selection, and compares the chosen paths with the best ones. Simulating twenty minutes with 12 members
+ * takes about 3 s.
  */
 export function judgePaths(options: JudgeOptions): Judgement {
-  const { seed, members = 12, forMs = 3_600_000, relays = 2, lines: lineOptions } = options
-  const lines = new Lines(members, forMs, seed, lineOptions)
+  const { seed, members = 12, forMs = 3_600_000, relays = 2, lines: linkOptions } = options
+  const links = new SimulatedLinks(members, forMs, seed, linkOptions)
   const kernel = new Kernel()
-  const sides = createSides(members, relays, lines)
-  const cutsMs: number[] = []
-  let relayedMoments = 0
+  const views = createViews(members, relays, links)
+  const failoverTimesMs: number[] = []
+  let relayedSamples = 0
 
-  const choose = (side: Side): void => {
+  const choose = (view: PairView): void => {
     const { now } = kernel
     const next = choosePath(
-      side.meters.map((meter) => meter.stats(now)),
-      side.choice,
+      view.meters.map((meter) => meter.stats(now)),
+      view.choice,
       now
     )
-    if (next === side.choice) return
-    if (side.choice !== undefined && next?.why !== 'lost' && now >= FROM_MS) side.changes++
-    side.choice = next
+    if (next === view.choice) return
+    if (view.choice !== undefined && next?.why !== 'lost' && now >= WARMUP_MS) view.changes++
+    view.choice = next
   }
-  const pathMs = (side: Side, via: number): number =>
+  const pathMs = (view: PairView, via: number): number =>
     via === -1
-      ? lines.rttMs(side.from, side.to, kernel.now)
-      : lines.rttMs(side.from, via, kernel.now) + lines.rttMs(via, side.to, kernel.now)
-  const look = (side: Side): void => {
-    const via = side.via[side.meters.findIndex(({ id }) => id === side.choice?.id)]
-    const chosenMs = via === undefined ? Infinity : pathMs(side, via)
-    let bestMs = pathMs(side, -1)
+      ? links.rttMs(view.from, view.to, kernel.now)
+      : links.rttMs(view.from, via, kernel.now) + links.rttMs(via, view.to, kernel.now)
+  const sample = (view: PairView): void => {
+    const via = view.via[view.meters.findIndex(({ id }) => id === view.choice?.id)]
+    const chosenMs = via === undefined ? Infinity : pathMs(view, via)
+    let bestMs = pathMs(view, -1)
     for (let relay = 0; relay < members; relay++)
-      if (relay !== side.from && relay !== side.to) bestMs = Math.min(bestMs, pathMs(side, relay))
-    const isStuck = chosenMs === Infinity && side.via.some((other) => pathMs(side, other) < Infinity)
-    if (isStuck && side.cutMs === -1) side.cutMs = kernel.now
-    if (!isStuck && side.cutMs !== -1) {
-      cutsMs.push(kernel.now - side.cutMs)
-      side.cutMs = -1
+      if (relay !== view.from && relay !== view.to) bestMs = Math.min(bestMs, pathMs(view, relay))
+    const isStuck = chosenMs === Infinity && view.via.some((other) => pathMs(view, other) < Infinity)
+    if (isStuck && view.cutMs === -1) view.cutMs = kernel.now
+    if (!isStuck && view.cutMs !== -1) {
+      failoverTimesMs.push(kernel.now - view.cutMs)
+      view.cutMs = -1
     }
-    if (bestMs < Infinity && chosenMs < Infinity) side.ratios.push(chosenMs / bestMs)
-    if (via !== undefined && via !== -1) relayedMoments++
+    if (bestMs < Infinity && chosenMs < Infinity) view.ratios.push(chosenMs / bestMs)
+    if (via !== undefined && via !== -1) relayedSamples++
   }
 
-  kernel.at(FROM_MS, LOOK)
-  for (const [index, side] of sides.entries())
-    for (const path of side.meters.keys()) kernel.at(index % 50, PROBE, index, path)
-  kernel.run(forMs, (kind, index, path, number) => {
+  kernel.at(WARMUP_MS, SAMPLE)
+  for (const [index, view] of views.entries())
+    for (const path of view.meters.keys()) kernel.at(index % 50, PROBE, index, path)
+  kernel.run(forMs, (kind, index, path, probeId) => {
     const { now } = kernel
-    if (kind === LOOK) {
-      for (const side of sides) look(side)
-      kernel.after(LOOK_MS, LOOK)
+    if (kind === SAMPLE) {
+      for (const view of views) sample(view)
+      kernel.after(SAMPLE_INTERVAL_MS, SAMPLE)
       return
     }
-    const side = sides[index] as Side
-    const meter = side.meters[path] as PathMeter
+    const view = views[index] as PairView
+    const meter = view.meters[path] as PathMeter
     if (kind === PROBE) {
-      const sent = meter.send(now)
-      const via = side.via[path] as number
+      const sentProbeId = meter.send(now)
+      const via = view.via[path] as number
       const tripMs =
         via === -1
-          ? lines.packetMs(side.from, side.to, now)
-          : lines.packetMs(side.from, via, now) + lines.packetMs(via, side.to, now)
-      if (tripMs < Infinity) kernel.after(Math.max(1, Math.round(tripMs)), ANSWER, index, path, sent)
-      kernel.after(meter.nextProbeMs(side.choice?.id === meter.id, now), PROBE, index, path)
-    } else if (kind === ANSWER) meter.answer(number, now)
-    choose(side)
+          ? links.packetMs(view.from, view.to, now)
+          : links.packetMs(view.from, via, now) + links.packetMs(via, view.to, now)
+      if (tripMs < Infinity) kernel.after(Math.max(1, Math.round(tripMs)), PROBE_REPLY, index, path, sentProbeId)
+      kernel.after(meter.nextProbeMs(view.choice?.id === meter.id, now), PROBE, index, path)
+    } else if (kind === PROBE_REPLY) meter.answer(probeId, now)
+    choose(view)
   })
-  return summarise(sides, cutsMs, relayedMoments, forMs)
+  return summarise(views, failoverTimesMs, relayedSamples, forMs)
 }
 
-/** Both members of each pair, with the direct path and those over the relays that they agree on. */
-function createSides(members: number, relays: number, lines: Lines): Side[] {
-  const all = Array.from({ length: members }, (_, member) => member)
-  const points = (from: number): RelayPoint[] =>
-    all
+/** Creates both views of each pair, with the direct path and the paths through the relays that the two agree on. */
+function createViews(members: number, relays: number, links: SimulatedLinks): PairView[] {
+  const allMembers = Array.from({ length: members }, (_, member) => member)
+  const relayCandidates = (from: number): RelayPoint[] =>
+    allMembers
       .filter((relay) => relay !== from)
       .map((relay) => ({
         peer: `${relay}`,
         address: '',
         port: 0,
-        rttUs: Math.round(1_000 * lines.rttMs(from, relay, 0))
+        rttUs: Math.round(1_000 * links.rttMs(from, relay, 0))
       }))
-  return all.flatMap((from) =>
-    all
+  return allMembers.flatMap((from) =>
+    allMembers
       .filter((to) => to !== from)
-      .map((to): Side => {
-        const middle = shortlistRelays(points(from), points(to), relays, [`${from}`, `${to}`])
-        const via = [-1, ...middle.map(({ peer }) => Number(peer))]
+      .map((to): PairView => {
+        const shortlist = shortlistRelays(relayCandidates(from), relayCandidates(to), relays, [`${from}`, `${to}`])
+        const via = [-1, ...shortlist.map(({ peer }) => Number(peer))]
         const meters = via.map((relay) => new PathMeter({ id: `${relay}`, isRelay: relay !== -1 }))
         return { from, to, via, meters, choice: undefined, changes: 0, cutMs: -1, ratios: [] }
       })
@@ -156,24 +158,29 @@ function createSides(members: number, relays: number, lines: Lines): Side[] {
 }
 
 function summarise(
-  sides: readonly Side[],
-  cutsMs: readonly number[],
-  relayedMoments: number,
+  views: readonly PairView[],
+  failoverTimesMs: readonly number[],
+  relayedSamples: number,
   forMs: number
 ): Judgement {
-  const means = sides.map(({ ratios }) => ratios.reduce((sum, ratio) => sum + ratio, 0) / ratios.length)
+  const means = views.map(({ ratios }) => ratios.reduce((sum, ratio) => sum + ratio, 0) / ratios.length)
   const sorted = means.toSorted(ascending)
-  const moments = sides.flatMap(({ ratios }) => ratios)
-  const cuts = cutsMs.toSorted(ascending)
-  const cutMs = (part: number): number => (cuts.length > 0 ? quantile(cuts, part) : 0)
-  const changes = sides.reduce((sum, side) => sum + side.changes, 0)
+  const samples = views.flatMap(({ ratios }) => ratios)
+  const sortedFailoversMs = failoverTimesMs.toSorted(ascending)
+  const failoverQuantile = (q: number): number => (sortedFailoversMs.length > 0 ? quantile(sortedFailoversMs, q) : 0)
+  const changes = views.reduce((sum, view) => sum + view.changes, 0)
   return {
-    pairs: sides.length,
-    nearBest: means.filter((ratio) => ratio <= NEAR).length / sides.length,
-    nearBestMoments: moments.filter((ratio) => ratio <= NEAR).length / moments.length,
+    pairs: views.length,
+    nearBest: means.filter((ratio) => ratio <= NEAR_BEST_RATIO).length / views.length,
+    nearBestMoments: samples.filter((ratio) => ratio <= NEAR_BEST_RATIO).length / samples.length,
     ratio: { p50: quantile(sorted, 0.5), p95: quantile(sorted, 0.95), most: sorted.at(-1) ?? 0 },
-    relayed: relayedMoments / (sides.length * Math.floor((forMs - FROM_MS) / LOOK_MS + 1)),
-    changesPerHour: changes / sides.length / ((forMs - FROM_MS) / 3_600_000),
-    cuts: { count: cuts.length, p50Ms: cutMs(0.5), p95Ms: cutMs(0.95), mostMs: cutMs(1) }
+    relayed: relayedSamples / (views.length * Math.floor((forMs - WARMUP_MS) / SAMPLE_INTERVAL_MS + 1)),
+    changesPerHour: changes / views.length / ((forMs - WARMUP_MS) / 3_600_000),
+    cuts: {
+      count: sortedFailoversMs.length,
+      p50Ms: failoverQuantile(0.5),
+      p95Ms: failoverQuantile(0.95),
+      mostMs: failoverQuantile(1)
+    }
   }
 }

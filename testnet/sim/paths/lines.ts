@@ -1,24 +1,24 @@
 /**
- * The lines between the members of a job, for judging the choice of paths. Like real ones they do not care for the
- * triangle inequality, shake with every packet, change from time to time, and are cut now and then.
+ * Simulated links between the members of a job, for evaluating path selection. Like real links, they violate the
+ * triangle inequality, have per-packet jitter, change their latency over time, and have occasional outages.
  */
 import { exp } from '../../../protocol/math.ts'
 import { Purpose, Stream } from '../math/random.ts'
 
-export interface LineOptions {
-  /** Median round trip, and the standard deviation of its logarithm. */
+export interface SimulatedLinkOptions {
+  /** The median RTT. `spread` is the standard deviation of its logarithm. */
   medianMs: number
   spread: number
-  /** Mean time between two changes of a line. */
+  /** The mean time between latency changes of a link. */
   changeEveryMs: number
-  /** Mean time between two cuts of a line, and mean length of one. */
+  /** The mean time between outages of a link. `cutForMs` is the mean outage duration. */
   cutEveryMs: number
   cutForMs: number
-  /** Mean share of the packets that a line loses. */
+  /** The mean packet loss rate of a link. */
   loss: number
 }
 
-export const LINES: Readonly<LineOptions> = Object.freeze({
+export const DEFAULT_LINK_OPTIONS: Readonly<SimulatedLinkOptions> = Object.freeze({
   medianMs: 60,
   spread: 0.6,
   changeEveryMs: 600_000,
@@ -27,82 +27,82 @@ export const LINES: Readonly<LineOptions> = Object.freeze({
   loss: 0.003
 })
 
-/** What a line does from a moment on. */
-interface Stretch {
+/** A link's state from `fromMs` until the next period starts. */
+interface Period {
   fromMs: number
   rttMs: number
   isCut: boolean
 }
 
-interface Line {
-  stretches: Stretch[]
-  /** Index of the current stretch. */
+interface Link {
+  stretches: Period[]
+  /** The index of the current period. */
   at: number
   loss: number
 }
 
-/** All lines of a run, drawn beforehand. Moments have to be asked for in ascending order. */
-export class Lines {
-  #lines: Line[] = []
+/** All links of a run, generated in advance. Queries must be made in ascending order of time. */
+export class SimulatedLinks {
+  #links: Link[] = []
   #members: number
   #noise: Stream
 
-  constructor(members: number, forMs: number, seed: number, options: LineOptions = LINES) {
+  constructor(members: number, forMs: number, seed: number, options: SimulatedLinkOptions = DEFAULT_LINK_OPTIONS) {
     this.#members = members
     this.#noise = new Stream(seed, Purpose.latency)
-    for (let line = 0; line < members * members; line++) {
-      const stream = new Stream(seed, Purpose.topology, line)
-      this.#lines.push({
-        stretches: drawStretches(stream, forMs, options),
+    for (let link = 0; link < members * members; link++) {
+      const stream = new Stream(seed, Purpose.topology, link)
+      this.#links.push({
+        stretches: drawPeriods(stream, forMs, options),
         at: 0,
         loss: options.loss * stream.exponential()
       })
     }
   }
 
-  /** The usual round trip between two members now. Infinity while the line is cut. */
+  /** The current base RTT between two members, or Infinity during an outage. */
   rttMs(a: number, b: number, nowMs: number): number {
-    const { rttMs, isCut } = this.#now(this.#line(a, b), nowMs)
+    const { rttMs, isCut } = this.#periodAt(this.#linkBetween(a, b), nowMs)
     return isCut ? Infinity : rttMs
   }
 
-  /** The round trip of one packet that leaves now. Infinity if it is lost. */
+  /** The RTT of one packet sent now, or Infinity if it is lost. */
   packetMs(a: number, b: number, nowMs: number): number {
-    const line = this.#line(a, b)
-    const { rttMs, isCut } = this.#now(line, nowMs)
+    const link = this.#linkBetween(a, b)
+    const { rttMs, isCut } = this.#periodAt(link, nowMs)
     const noise = this.#noise
-    if (isCut || noise.uniform() < line.loss) return Infinity
-    // Every packet waits a little, and one in fifty much longer.
-    const waitsMs = (noise.uniform() < 0.02 ? 0.5 : 0.03) * rttMs * noise.exponential()
-    return rttMs + waitsMs
+    if (isCut || noise.uniform() < link.loss) return Infinity
+    // Every packet has a small queueing delay, and one in fifty has a much longer one.
+    const queueingMs = (noise.uniform() < 0.02 ? 0.5 : 0.03) * rttMs * noise.exponential()
+    return rttMs + queueingMs
   }
 
-  #line(a: number, b: number): Line {
-    return this.#lines[Math.min(a, b) * this.#members + Math.max(a, b)] as Line
+  #linkBetween(a: number, b: number): Link {
+    return this.#links[Math.min(a, b) * this.#members + Math.max(a, b)] as Link
   }
 
-  #now(line: Line, nowMs: number): Stretch {
-    while ((line.stretches[line.at + 1]?.fromMs ?? Infinity) <= nowMs) line.at++
-    return line.stretches[line.at] as Stretch
+  #periodAt(link: Link, nowMs: number): Period {
+    while ((link.stretches[link.at + 1]?.fromMs ?? Infinity) <= nowMs) link.at++
+    return link.stretches[link.at] as Period
   }
 }
 
-function drawStretches(stream: Stream, forMs: number, options: LineOptions): Stretch[] {
-  const usualMs = options.medianMs * exp(options.spread * stream.normal())
-  const stretches: Stretch[] = [{ fromMs: 0, rttMs: usualMs, isCut: false }]
-  let changeMs = options.changeEveryMs * stream.exponential()
-  let cutMs = options.cutEveryMs * stream.exponential()
-  while (Math.min(changeMs, cutMs) < forMs) {
-    const { rttMs } = stretches.at(-1) as Stretch
-    if (changeMs < cutMs) {
-      stretches.push({ fromMs: changeMs, rttMs: usualMs * exp(0.2 * stream.normal()), isCut: false })
-      changeMs += options.changeEveryMs * stream.exponential()
+function drawPeriods(stream: Stream, forMs: number, options: SimulatedLinkOptions): Period[] {
+  const baseRttMs = options.medianMs * exp(options.spread * stream.normal())
+  const periods: Period[] = [{ fromMs: 0, rttMs: baseRttMs, isCut: false }]
+  let nextChangeMs = options.changeEveryMs * stream.exponential()
+  let nextOutageMs = options.cutEveryMs * stream.exponential()
+  while (Math.min(nextChangeMs, nextOutageMs) < forMs) {
+    const { rttMs } = periods.at(-1) as Period
+    if (nextChangeMs < nextOutageMs) {
+      periods.push({ fromMs: nextChangeMs, rttMs: baseRttMs * exp(0.2 * stream.normal()), isCut: false })
+      nextChangeMs += options.changeEveryMs * stream.exponential()
       continue
     }
-    const backMs = cutMs + options.cutForMs * stream.exponential()
-    stretches.push({ fromMs: cutMs, rttMs, isCut: true }, { fromMs: backMs, rttMs, isCut: false })
-    changeMs = Math.max(changeMs, backMs + 1)
-    cutMs = backMs + options.cutEveryMs * stream.exponential()
+    const recoveryMs = nextOutageMs + options.cutForMs * stream.exponential()
+    periods.push({ fromMs: nextOutageMs, rttMs, isCut: true }, { fromMs: recoveryMs, rttMs, isCut: false })
+    nextChangeMs = Math.max(nextChangeMs, recoveryMs + 1)
+    nextOutageMs = recoveryMs + options.cutEveryMs * stream.exponential()
   }
-  return stretches
+  return periods
 }

@@ -1,48 +1,54 @@
 /** Options of the GossipSub model: the package's defaults, and those of Swarm's own nodes. */
 
 export interface GossipOptions {
-  /** Wanted, least and most peers in a node's mesh. */
+  /** The target mesh degree. `dLow` and `dHigh` are its lower and upper bounds. */
   d: number
   dLow: number
   dHigh: number
   /**
-   * When a mesh is too large, so many peers are kept by their score and the others by chance. The model has no scores
-   * and keeps the oldest.
+   * When an oversized mesh is pruned, this many peers are kept by score and the rest at random. The model has no
+   * scores, and keeps the oldest peers instead.
    */
   dScore: number
-  /** Least peers of a mesh that the node dialled itself. */
+  /** The minimum number of outbound peers in a mesh. */
   dOut: number
   /**
-   * Peers outside the mesh that are told of messages by IHAVE: at least `dLazy`, and `gossipFactor` of all such peers
-   * if that is more.
+   * The minimum number of non-mesh peers that receive IHAVE gossip. If the fraction `gossipFactor` of all such peers is
+   * larger, that is used.
    */
   dLazy: number
   gossipFactor: number
-  /** Infinity: no heartbeats, so a mesh stays as it is and no IHAVE is sent. */
+  /** Infinity disables heartbeats, so meshes never change and no IHAVE is sent. */
   heartbeatMs: number
-  /** Heartbeats for which a message is kept, and for which IHAVE names it. */
+  /**
+   * The number of heartbeats for which a message is cached. It is advertised in IHAVE for `historyGossip` heartbeats.
+   */
   historyLength: number
   historyGossip: number
   pruneBackoffMs: number
   /** The backoff of a peer that leaves a topic. */
   unsubscribeBackoffMs: number
-  /** Heartbeats between two clean-ups of expired backoffs. A peer is no candidate for the mesh until then. */
+  /**
+   * The number of heartbeats between sweeps of expired backoffs. A peer cannot rejoin the mesh until its backoff is
+   * swept.
+   */
   backoffTicks: number
   seenTtlMs: number
-  /** From this size on, a receiver tells its mesh by IDONTWANT that it has the message. Infinity: never. */
+  /** The minimum message size for which a receiver sends IDONTWANT to its mesh. Infinity disables it. */
   idontwantBytes: number
   /** A publisher sends to all connected subscribers, not only to its mesh. */
   floodPublish: boolean
-  /** How long a node validates a message before it passes it on. IDONTWANT is sent before that. */
+  /** How long a node takes to validate a message before forwarding it. IDONTWANT is sent before validation. */
   validationMs: number
   /**
-   * Connections that a node opens itself, and the most that it has in all. These are libp2p's: GossipSub dials nobody.
+   * The number of outbound connections per node. `maxLinks` limits its total connections. Both model libp2p, since
+   * GossipSub itself does not dial.
    */
   dials: number
   maxLinks: number
   /**
-   * How a node notices a peer that disappeared silently: it sends a ping every `pingMs`, and closes the connection if
-   * no answer comes within `pingTimeoutMs`.
+   * The ping interval for detecting dead peers. A node closes the connection if there is no response within
+   * `pingTimeoutMs`.
    */
   pingMs: number
   pingTimeoutMs: number
@@ -90,7 +96,7 @@ export const SWARM_GOSSIPSUB: Readonly<GossipOptions> = Object.freeze({
   pingMs: 30_000
 })
 
-/** Bytes that RPCs add to a message's own, as protobuf encodes them with a 20-byte message id and a 24-byte topic. */
+/** The overhead of each RPC in bytes, as encoded by protobuf with a 20-byte message id and a 24-byte topic. */
 export const GOSSIP_BYTES = Object.freeze({
   /** Framing and topic of a message. */
   message: 36,

@@ -1,23 +1,23 @@
-/** Networks whose DHT a scenario can name: `protocol: {kad: {like: ipfs-2022}}`. */
+/** DHT presets modeled on real networks. A scenario selects one with `protocol: {kad: {like: ipfs-2022}}`. */
 import type { KadOptions } from './kad-options.ts'
 import { IPFS_2021_TIMES } from './peer-times.ts'
 
 const MINUTE_MS = 60_000
 
 /**
- * Options by name.
+ * Kademlia options by preset name.
  *
- * `ipfs-2022`: IPFS nodes use go-libp2p, whose code differs from @libp2p/kad-dht:
- * - A look-up asks the peers that an answer names, and ends by its `resiliency` (go-libp2p-kad-dht, `query.go` and
- *   `amino/defaults.go`).
+ * `ipfs-2022`: IPFS nodes use go-libp2p, which differs from @libp2p/kad-dht:
+ * - A lookup queries the peers listed in responses, and terminates according to `resiliency` (go-libp2p-kad-dht,
+ *   `query.go` and `amino/defaults.go`).
  * - Tables are refreshed every 10 min.
- * - Peers take as long as they were measured to take.
+ * - Peer response times follow real measurements.
  *
- * No source says how quickly stale entries leave the tables, so three options are fitted, each to one measurement of ProbeLab's
- * RFM19. These measurements do not test the model, and no row of the validation counts them:
+ * No source says how quickly stale entries are evicted, so three options are each fitted to one measurement in
+ * ProbeLab's report RFM19. The validation therefore excludes these measurements:
  * - `discoverMs`: 3.8 % of bucket 0 is stale
- * - `staleMs`: 15 % of the open buckets is stale
- * - `learnChance`: 61 % of the nodes know their 20 closest
+ * - `staleMs`: 15 % of the entries in non-full buckets are stale
+ * - `learnChance`: 61 % of the nodes know their 20 closest peers
  */
 export const KAD_NETWORKS = Object.freeze({
   'ipfs-2022': Object.freeze({

@@ -5,68 +5,68 @@ export interface KadOptions {
   /** Size of a bucket and of a look-up's result. */
   k: number
   /**
-   * Entries of a bucket, if not `k`. @libp2p/kad-dht 16 keeps k peers of each 64th of the id space (a trie of 6 bits),
-   * which is 32 k peers of the far half.
+   * The bucket capacity, if it differs from `k`. @libp2p/kad-dht 16 keeps k peers for each 64th of the id space (a
+   * 6-bit trie), which amounts to 32 k peers in the far half.
    */
   bucketPlaces?: number
-  /** Most peers that an answer names, if not `k`. */
+  /** The maximum number of peers in a response, if it differs from `k`. */
   answerPeers?: number
-  /** Requests that one look-up has under way at a time. */
+  /** The number of concurrent requests per lookup. */
   alpha: number
   /** How long a request to an offline peer takes to fail: the dial and read timeouts. */
   timeoutMs: number
   /**
-   * How long each peer takes to answer or to fail. Without it, an online peer answers within a round trip, and a request
-   * to an offline one fails after `timeoutMs`.
+   * How long each peer takes to respond or to fail. If absent, an online peer responds in one round trip, and a request
+   * to an offline peer fails after `timeoutMs`.
    */
   peerTimes?: PeerTimes
   /**
-   * How long a peer that does not answer is tried at most. Used with `peerTimes`, which have the 60 s of go-libp2p until
-   * September 2021. @default Infinity
+   * The dial timeout for an unresponsive peer. It caps `peerTimes`, which reflect the 60 s timeout that go-libp2p used
+   * until September 2021. @default Infinity
    */
   dialLimitMs?: number
-  /** How long a whole look-up may take. */
+  /** The timeout for an entire lookup. */
   lookupTimeoutMs: number
-  /** Bytes of a request and of its answer, for the traffic counters. */
+  /** The size of a request, for the traffic counters. `answerBytes` is the size of its response. */
   requestBytes: number
   answerBytes: number
-  /** Bytes of a provider record that is sent to a holder. The holder's answer has `requestBytes`. */
+  /** The size of a provider record sent to a peer for storage. The acknowledgement has `requestBytes`. */
   storeBytes: number
   /**
-   * Which peers a look-up may ask.
+   * Which peers a lookup may query.
    *
-   * `answered`: peers that are closer than the peer that named them, and not farther than the k closest that have
-   * answered. kad-dht's query-path does this; so it asks past slow peers.
+   * `answered`: peers that are closer than the peer that returned them, and no farther than the k closest that have
+   * responded. kad-dht's query-path does this, so slow peers do not block it.
    *
-   * `heard`: only the k closest that it has heard of and that have not failed. PeerSim's Kademlia and the original
-   * paper do this.
+   * `heard`: only the k closest known peers that have not failed. PeerSim's Kademlia and the original paper do this.
    */
   asks: 'answered' | 'heard'
   /**
-   * Number of disjoint paths of a look-up. Each has `alpha` requests under way and its own k closest peers, and asks no
-   * peer that another path has heard of. By default kad-dht has as many paths as `alpha`, which takes about that many
-   * times the requests in a large network. The model's default is 1, as in Kademlia.
+   * The number of disjoint paths per lookup. Each has `alpha` requests in flight and its own k closest peers, and never
+   * queries a peer that another path has seen. kad-dht defaults to `alpha` paths, which multiplies the requests by
+   * about that factor in a large network. The model defaults to 1, as in Kademlia.
    */
   disjointPaths: number
   /**
-   * When so many of the closest peers heard of that have not failed have answered, a look-up asks the rest of the k
-   * closest, all at once. It ends when these have answered or failed; a peer that fails then is not replaced by one
-   * that is farther away. go-libp2p-kad-dht does this with 3 (`query.go`). Infinity: the look-up goes on until the k
-   * closest have answered, as in @libp2p/kad-dht. Not used with disjoint paths.
+   * Once this many of the closest known, non-failed peers have responded, a lookup queries the rest of the k closest in
+   * parallel. It ends when those have responded or failed, without replacing failed peers with farther ones.
+   * go-libp2p-kad-dht uses 3 (`query.go`). With Infinity, the lookup continues until the k closest have responded, as
+   * in @libp2p/kad-dht. Ignored with disjoint paths.
    */
   resiliency: number
   /**
-   * Of the peers in an answer, only those closer to the target than the answering peer are asked, as in kad-dht's
+   * Whether to query only those peers in a response that are closer to the target than the responder, as in kad-dht's
    * query-path.
    */
   onlyCloser: boolean
   /**
-   * One-way trips until a request arrives: 1, or 3 if its stream is negotiated first, as in js-libp2p. The answer takes
-   * one more.
+   * The number of one-way trips until a request arrives: 1, or 3 if its stream is negotiated first, as in js-libp2p.
+   * The response takes one more.
    */
   requestTrips: number
   /**
-   * Part of the peers that ask a node which it takes into its table at once. It meets the others at its next refresh.
+   * The probability that a node immediately adds a peer that queries it to its routing table. It finds the others at
+   * its next refresh.
    */
   learnChance: number
   /**
@@ -75,14 +75,14 @@ export interface KadOptions {
    */
   refreshMs: number
   /**
-   * Time between two thorough refreshes: buckets with room take in online peers, and full buckets remove all offline
-   * peers.
-   * @default refreshMs: each refresh is thorough
+   * The interval between thorough refreshes, in which buckets with room add online peers, and full buckets evict all
+   * offline peers.
+   * @default refreshMs: every refresh is thorough
    */
   discoverMs?: number
   /** How long an offline peer stays in the table, unless a request to it fails before. */
   staleMs: number
-  /** Probability that an online holder does not store a record. */
+  /** The probability that an online peer fails to store a record. */
   storeFailure: number
 }
 

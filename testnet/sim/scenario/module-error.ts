@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url'
 import { SwarmError } from '../../../protocol/errors.ts'
 
 /**
- * A user's module that cannot be loaded, does not export what its role needs, or threw. The message names file and
+ * A user module failed to load, lacks the export that its role requires, or threw. The message includes the file and
  * line.
  */
 export class ModuleError extends SwarmError {
@@ -11,17 +11,17 @@ export class ModuleError extends SwarmError {
   }
 }
 
-/** Wraps what a module threw, with file and line. */
+/** Wraps an error thrown by a module, adding the file and line. */
 export function moduleError(path: string, role: string, cause: unknown): ModuleError {
   if (cause instanceof ModuleError) return cause
   const line = lineOf(path, cause)
-  const what = cause instanceof Error ? `${cause.name}: ${cause.message.split('\n')[0] ?? ''}` : String(cause)
-  return new ModuleError(`${path}${line === undefined ? '' : `, line ${line}`}: the ${role} module failed: ${what}`, {
+  const detail = cause instanceof Error ? `${cause.name}: ${cause.message.split('\n')[0] ?? ''}` : String(cause)
+  return new ModuleError(`${path}${line === undefined ? '' : `, line ${line}`}: the ${role} module failed: ${detail}`, {
     cause
   })
 }
 
-/** The line of the module that an error's stack names first, or the line of a syntax error. */
+/** The first line number in the module that appears in the error's stack trace. This also works for syntax errors. */
 export function lineOf(path: string, cause: unknown): number | undefined {
   const stack = cause instanceof Error ? (cause.stack ?? '') : ''
   for (const name of [pathToFileURL(path).href, path]) {

@@ -4,50 +4,56 @@ import { registerHooks } from 'node:module'
 import { basename, dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const TESTNET = new URL('../../', import.meta.url)
-const CODE = new URL('../', TESTNET)
+const TESTNET_DIR = new URL('../../', import.meta.url)
+const SOURCE_ROOT = new URL('../', TESTNET_DIR)
 const IS_BUILT = import.meta.url.endsWith('.js')
 
-/** The file that Node can run for one of Swarm's own: in a built package, the JavaScript beside the TypeScript. */
-export function runnable(url: URL): URL {
+/**
+ * Maps one of Swarm's source files to the file that Node can run. In a built package, that is the `.js` file next to
+ * the `.ts` file.
+ */
+export function toRunnableUrl(url: URL): URL {
   const built = new URL(url.href.replace(/\.ts$/, '.js'))
-  return IS_BUILT && url.href.startsWith(CODE.href) && existsSync(built) ? built : url
+  return IS_BUILT && url.href.startsWith(SOURCE_ROOT.href) && existsSync(built) ? built : url
 }
 
 /**
- * The file of this installation that a module means by `../math/random.ts` or `../../../protocol/rng.ts`, as the
- * examples in `testnet/scenarios/modules` write it. A file that has moved since the module was written is found by its
- * name. If several files have this name, it is the one below the former folder. A path that begins with `./` means a
- * file of the user.
+ * Resolves a specifier such as `../math/random.ts` or `../../../protocol/rng.ts`, as used by the examples in
+ * `testnet/scenarios/modules`, to a file in this Swarm installation. A file that has moved is found by its base name.
+ * If several files have that name, the one under the original directory is used. Paths that start with `./` refer to
+ * the user's files.
  */
-function ownFile(specifier: string): URL | undefined {
+function resolveSwarmFile(specifier: string): URL | undefined {
   const path = specifier.replace(/^(?:\.\.\/)+/, '')
   if (path === specifier) return undefined
-  const there = [TESTNET, CODE].map((folder) => runnable(new URL(path, folder))).find((url) => existsSync(url))
-  if (there !== undefined) return there
+  const exactMatch = [TESTNET_DIR, SOURCE_ROOT]
+    .map((folder) => toRunnableUrl(new URL(path, folder)))
+    .find((url) => existsSync(url))
+  if (exactMatch !== undefined) return exactMatch
   const name = IS_BUILT ? basename(path).replace(/\.ts$/, '.js') : basename(path)
-  const namesakes = globSync(`{testnet/sim,protocol}/**/${name}`, { cwd: fileURLToPath(CODE) })
-  const moved = namesakes.length > 1 ? namesakes.filter((file) => file.includes(`${dirname(path)}/`)) : namesakes
-  return moved.length === 1 ? new URL(moved[0] as string, CODE) : undefined
+  const sameNameFiles = globSync(`{testnet/sim,protocol}/**/${name}`, { cwd: fileURLToPath(SOURCE_ROOT) })
+  const candidates =
+    sameNameFiles.length > 1 ? sameNameFiles.filter((file) => file.includes(`${dirname(path)}/`)) : sameNameFiles
+  return candidates.length === 1 ? new URL(candidates[0] as string, SOURCE_ROOT) : undefined
 }
 
-let registered = false
+let isRegistered = false
 
 /**
- * If a relative import of a module leads nowhere, as after copying the module out of a clone, uses Swarm's own file
- * instead. Other imports stay as they are.
+ * Registers a resolve hook that falls back to Swarm's own files when a module's relative import cannot be resolved, for
+ * example after the module was copied out of a clone. Other imports are unaffected.
  */
-export function findOwnImports(): void {
-  if (registered) return
-  registered = true
+export function registerSwarmImportFallback(): void {
+  if (isRegistered) return
+  isRegistered = true
   registerHooks({
     resolve(specifier, context, next) {
       try {
         return next(specifier, context)
       } catch (error) {
-        const own = ownFile(specifier)
-        if (own === undefined) throw error
-        return next(own.href, context)
+        const fallback = resolveSwarmFile(specifier)
+        if (fallback === undefined) throw error
+        return next(fallback.href, context)
       }
     }
   })

@@ -1,7 +1,7 @@
 /**
- * Types of a user's own modules. A module exports a function that is named like its role. It uses no random numbers,
- * clock or files of its own, and draws from the streams that it is given, so that a run stays reproducible. Examples
- * are in `testnet/scenarios/modules/`.
+ * Types for user-supplied simulator modules. A module exports a function named after its role. To keep runs
+ * reproducible, it must use only the random streams that it is given, and no clock or files. Examples are in
+ * `testnet/scenarios/modules/`.
  */
 import type { ReceivedBid } from '../../../protocol/market/bid.ts'
 import type { MarketView, Ranker } from '../../../protocol/market/ranker.ts'
@@ -9,7 +9,7 @@ import type { Requirements } from '../../../protocol/messages/messages.ts'
 import type { Metric } from '../metrics/metric.ts'
 import type { Stream } from '../math/random.ts'
 
-/** How a node went offline or came back, as in a schedule. */
+/** A change in a node's availability, as listed in a churn schedule. */
 export type Change = 'up' | 'leave' | 'crash' | 'hang' | 'resume'
 
 /** What a workload module asks a node to do. */
@@ -19,7 +19,7 @@ export type Request =
   | { kind: 'gossip'; node: number; sizeBytes: number }
   | { kind: 'job'; node: number; nodes: number; durationMs: number }
 
-/** A time during which a node is online, in ms of the run. `toMs` is exclusive. */
+/** An interval during which a node is online, in simulated ms. `toMs` is exclusive. */
 export interface Session {
   fromMs: number
   toMs: number
@@ -29,7 +29,10 @@ export interface Session {
   rotates?: boolean
 }
 
-/** `export function churn(place: ChurnPlace): Iterable<Session>` gives the sessions of one node, in order. */
+/**
+ * The argument of a churn module. `export function churn(place: ChurnPlace): Iterable<Session>` yields the sessions of
+ * one node, in order.
+ */
 export interface ChurnPlace {
   node: number
   className: string
@@ -51,7 +54,10 @@ export interface LatencyNetwork {
 }
 export type LatencyModule = (network: LatencyNetwork) => (from: number, to: number) => number
 
-/** `export function* workload(crowd: WorkloadCrowd): Iterable<TimedRequest>` gives requests by ascending time. */
+/**
+ * The argument of a workload module. `export function* workload(crowd: WorkloadCrowd): Iterable<TimedRequest>` yields
+ * requests in time order.
+ */
 export interface WorkloadCrowd {
   nodes: number
   durationMs: number
@@ -61,8 +67,8 @@ export type TimedRequest = Request & { atMs: number }
 export type WorkloadModule = (crowd: WorkloadCrowd) => Iterable<TimedRequest>
 
 /**
- * `export function ranking(bid, needs, view): number` gives a bid's score; the lowest is the best. `view.speeds` has what
- * earlier runs have shown of programs and providers.
+ * `export function ranking(bid, needs, view): number` returns a bid's score; the lowest wins. `view.speeds` holds the
+ * program and provider speeds observed in earlier runs.
  */
 export type RankingModule = (bid: ReceivedBid, needs: Requirements, view: MarketView) => number
 
@@ -72,26 +78,29 @@ export interface ObserverView {
   readonly nodes: number
   isOnline(node: number): boolean
   /** Records one of the metrics that the observer declares. */
-  count(name: string, by?: number): void
+  count(name: string, amount?: number): void
   sample(name: string, value: number): void
   series(name: string, value: number): void
 }
 
-/** The first copy of a gossiped message at a node, also one that a node gets once more after it returned. */
+/**
+ * The first delivery of a gossip message to a node. It is reported again if the node receives the message after a
+ * restart.
+ */
 export interface SeenMessage {
   node: number
   publisher: number
   publishedAtMs: number
-  /** Tells messages apart that are on their way at the same time. */
+  /** An id that is unique among the messages in flight at the same time. */
   message: number
   hops: number
 }
 
-/** A look-up that has ended, for any purpose. */
+/** A finished DHT lookup of any kind. */
 export interface SeenLookup {
   node: number
   target: number
-  /** The closest nodes that answered, nearest first. */
+  /** The closest nodes that responded, nearest first. */
   found: readonly number[]
   ms: number
   requests: number
@@ -105,14 +114,16 @@ export interface Observer {
   everyMs?: number
   observe?(view: ObserverView): void
   onChange?(view: ObserverView, node: number, change: Change): void
-  onMessage?(view: ObserverView, seen: SeenMessage): void
-  onLookup?(view: ObserverView, seen: SeenLookup): void
-  /** What a node decided, in the words of `sim replay`: grafts, bids, leases, ends of jobs and more. */
+  onMessage?(view: ObserverView, event: SeenMessage): void
+  onLookup?(view: ObserverView, event: SeenLookup): void
+  /**
+   * Receives each decision of a node, as the text that `sim replay` prints: grafts, bids, leases, job ends and more.
+   */
   onDecision?(view: ObserverView, node: number, text: string): void
 }
 export type ObserverModule = () => Observer
 
-/** A peer that a look-up has heard of. */
+/** A peer that a lookup has discovered. */
 export interface Candidate {
   node: number
   /** Distance of its id to the target, from 0 to 1. */
@@ -120,12 +131,12 @@ export interface Candidate {
   state: 'new' | 'asked' | 'answered' | 'failed'
 }
 
-/** A look-up that may ask somebody. */
+/** The state of a lookup that is about to choose its next peer. */
 export interface LookupView {
   target: number
   k: number
   alpha: number
-  /** Requests under way. */
+  /** The number of requests in flight. */
   waiting: number
   sinceMs: number
   /** Nearest first. */
@@ -133,9 +144,9 @@ export interface LookupView {
 }
 
 /**
- * `export function lookup(): LookupRules` replaces the choice of peers in look-ups. `next` gives the place of the candidate
- * to ask now, which must be new. It is called again until it says `wait`, for the next answer, or `end`. The result is the k
- * closest that have answered by then.
+ * `export function lookup(): LookupRules` overrides peer selection in lookups. `next` returns the index of the
+ * candidate to query, which must be in state `new`. It is called repeatedly until it returns `wait` (for the next
+ * response) or `end`. The result is the k closest peers that have responded by then.
  */
 export interface LookupRules {
   next(view: LookupView): number | 'wait' | 'end'
@@ -151,7 +162,7 @@ export interface MeshPeer {
   isOutbound: boolean
 }
 
-/** A mesh at a heartbeat of its node. */
+/** A node's mesh at a heartbeat. */
 export interface MeshView {
   node: number
   d: number
@@ -164,7 +175,7 @@ export interface MeshView {
   shuffled<T>(items: readonly T[]): T[]
 }
 
-/** `export function mesh(): MeshRules` replaces GossipSub's rules for whom a heartbeat adds and removes. */
+/** `export function mesh(): MeshRules` overrides GossipSub's rules for grafting and pruning peers at a heartbeat. */
 export interface MeshRules {
   heartbeat(view: MeshView): { graft?: readonly MeshPeer[]; prune?: readonly MeshPeer[] }
 }
@@ -175,7 +186,7 @@ export interface LoadedModules {
   churn?: ChurnModule
   latency?: LatencyModule
   workload?: WorkloadModule
-  /** Makes a ranker that goes by the module first. */
+  /** Wraps a ranker so that the module's score takes precedence. */
   ranking?: (base: Ranker) => Ranker
   observer?: ObserverModule
   lookup?: LookupModule

@@ -1,39 +1,42 @@
 /**
- * How long single peers take to answer or to fail, as measured. Without these times, whoever is online answers within a
- * round trip, and whoever is offline costs one time limit.
+ * Measured response and failure times of individual peers. Without them, an online peer responds in one round trip, and
+ * an offline peer costs one timeout.
  */
 import type { Stream } from '../math/random.ts'
 
-/** Quantiles: the part of all values that is at most as large, and the value in ms. Both ascend; the last part is 1. */
+/** Points of a CDF: a cumulative fraction, and the value in ms. Both ascend, and the last fraction is 1. */
 export type Quantiles = ReadonlyArray<readonly [part: number, ms: number]>
 
-/** The times of the peers in a DHT. */
+/** The timing distributions of the peers in a DHT. */
 export interface PeerTimes {
-  /** From a look-up's first attempt to reach a peer until its answer, dial included, for peers that always answer. */
+  /**
+   * For peers that always respond: the time from a lookup's first contact attempt to the response, including the dial.
+   */
   steadyMs: Quantiles
-  /** The same for peers that come and go. */
+  /** The same as `steadyMs`, for peers that are only sometimes online. */
   answerMs: Quantiles
-  /** From that attempt until the look-up gives the peer up. */
+  /** The time from the first contact attempt until the lookup gives up on the peer. */
   failMs: Quantiles
-  /** Until a record has been sent to a peer that has answered before. */
+  /** The time to send a record to a peer that has responded before. */
   storeMs: Quantiles
-  /** Until that is given up, for a peer that has not answered. */
+  /** The time until sending a record fails, for a peer that has not responded. */
   storeFailMs: Quantiles
 }
 
-/** The times of peers that a client asks again and again. */
+/** The timing distributions of peers that a client queries repeatedly. */
 export interface ConnectionTimes {
-  /** Until a peer that is connected answers. */
+  /** The response time of an already connected peer. */
   connectedMs: Quantiles
-  /** Until a peer closes a connection. */
+  /** The time until a peer closes a connection. */
   openMs: Quantiles
 }
 
 /**
- * IPFS in November 2021: 1,140 publications from Germany within 23 h, with every dial and request
- * (github.com/dennis-tra/optimistic-provide, folder `data` at commit 6e4a91d). Runs in which the machine had too many open
- * files are left out. Peers that were asked over 8 h or more are told apart: 4,261 always answered, and 980 did so
- * sometimes. Most failures are the 5 s of a TCP dial; some peers have more addresses, one after the other.
+ * IPFS in November 2021: 1,140 publications from Germany within 23 h, with every dial and request recorded
+ * (github.com/dennis-tra/optimistic-provide, folder `data` at commit 6e4a91d). Runs in which the machine had too many
+ * open files are excluded. Peers that were queried over 8 h or more are split into two groups: 4,261 always responded,
+ * and 980 sometimes did. Most failures take the 5 s of a TCP dial; some peers have several addresses, which are tried
+ * in sequence.
  */
 export const IPFS_2021_TIMES: PeerTimes = {
   steadyMs: [
@@ -108,8 +111,8 @@ export const IPFS_2021_TIMES: PeerTimes = {
 }
 
 /**
- * From the same publications. Their client closed no connections either: of the peers that it met again after 25 s, 45 s and
- * 80 s, 92 %, 65 % and 12 % were still connected.
+ * From the same data set. Like the simulated client, its client never closed connections. Of the peers that it
+ * contacted again after 25 s, 45 s and 80 s, 92 %, 65 % and 12 % were still connected.
  */
 export const IPFS_2021_CONNECTIONS: ConnectionTimes = {
   connectedMs: [
@@ -147,12 +150,12 @@ export const IPFS_2021_CONNECTIONS: ConnectionTimes = {
   ]
 }
 
-/** Draws a time in whole ms. Between two quantiles all values are equally likely. */
+/** Samples a duration in integer ms, interpolating linearly between quantiles. */
 export function drawMs(quantiles: Quantiles, stream: Stream): number {
-  const part = stream.uniform()
-  let at = 1
-  while (at < quantiles.length - 1 && (quantiles[at] as readonly [number, number])[0] < part) at++
-  const [fromPart, from] = quantiles[at - 1] as readonly [number, number]
-  const [toPart, to] = quantiles[at] as readonly [number, number]
-  return Math.round(from + ((part - fromPart) / (toPart - fromPart)) * (to - from))
+  const fraction = stream.uniform()
+  let index = 1
+  while (index < quantiles.length - 1 && (quantiles[index] as readonly [number, number])[0] < fraction) index++
+  const [fromFraction, from] = quantiles[index - 1] as readonly [number, number]
+  const [toFraction, to] = quantiles[index] as readonly [number, number]
+  return Math.round(from + ((fraction - fromFraction) / (toFraction - fromFraction)) * (to - from))
 }

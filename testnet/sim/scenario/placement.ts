@@ -1,5 +1,6 @@
 /**
- * Places the nodes of a scenario: class, region, access link and reachability of each, and the latency between them.
+ * Assigns each node of a scenario its class, region, access link and NAT type, and creates the latency model between
+ * nodes.
  */
 import { Purpose, Stream } from '../math/random.ts'
 import type { LatencyModule } from './modules.ts'
@@ -15,10 +16,10 @@ import {
 } from '../net/latency.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
 
-/** Number of the random stream for the first class's mix of routers; the next classes count down from it. */
+/** The id of the random stream for the first class's NAT mix. Later classes count down from it. */
 const NAT_STREAM = -501
 
-/** A scenario with an impossible network. The message names the field. */
+/** A scenario's network settings are invalid. The message names the field. */
 export class NetworkError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {
     super('NetworkError', 'bad-network', message, options)
@@ -30,18 +31,20 @@ export interface Placement {
   classOf: Uint16Array
   /** Index into REGIONS, the rows of the latency matrix or the points of the coordinates. */
   region: Uint16Array
-  /** What UDP can do there: index into `UDP_REACHES`, which is in the order of `NATS`. */
+  /** UDP reachability, as an index into `UDP_REACHES`, which has the same order as `NATS`. */
   udp: Uint8Array
-  /** 1 for nodes behind routers. */
+  /** 1 for nodes behind NAT. */
   relay: Uint8Array
-  /** What a node passes on for others if it is public. */
+  /** The bandwidth that a node offers as a relay, if it is public. */
   relayBytesPerMs: Float64Array
   upBytesPerMs: Float64Array
   downBytesPerMs: Float64Array
 }
 
 /**
- * Gives nodes to the classes in their order. A region of -1 is drawn from the node's own stream. @throws NetworkError
+ * Assigns nodes to the classes in order. If a class has region -1, each node's region is drawn from its own random
+ * stream.
+ * @throws NetworkError
  */
 export function placeNodes(scenario: Scenario, seed: number): Placement {
   const nodes = nodeCount(scenario)
@@ -56,42 +59,49 @@ export function placeNodes(scenario: Scenario, seed: number): Placement {
     downBytesPerMs: new Float64Array(nodes)
   }
   let node = 0
-  for (const [index, each] of scenario.population.entries()) {
-    if (each.region >= weights.length)
+  for (const [index, nodeClass] of scenario.population.entries()) {
+    if (nodeClass.region >= weights.length)
       throw new NetworkError(
-        `population '${each.name}': region ${each.region}; the latency has the regions 0 to ${weights.length - 1}`
+        `population '${nodeClass.name}': region ${nodeClass.region}; the latency has the regions 0 to ${weights.length - 1}`
       )
-    const udp = udpOf(each, index, seed)
-    const relayed = Math.min(each.relayBytesPerMs ?? RELAY_BYTES_PER_MS, each.upBytesPerMs, each.downBytesPerMs)
-    for (const begin = node, end = node + each.count; node < end; node++) {
+    const udpReachAt = assignUdpReach(nodeClass, index, seed)
+    const relayBandwidth = Math.min(
+      nodeClass.relayBytesPerMs ?? RELAY_BYTES_PER_MS,
+      nodeClass.upBytesPerMs,
+      nodeClass.downBytesPerMs
+    )
+    for (const firstNode = node, end = node + nodeClass.count; node < end; node++) {
       placement.classOf[node] = index
-      placement.region[node] = each.region === -1 ? drawRegion(node, seed, weights) : each.region
-      placement.udp[node] = udp(node - begin)
+      placement.region[node] = nodeClass.region === -1 ? drawRegion(node, seed, weights) : nodeClass.region
+      placement.udp[node] = udpReachAt(node - firstNode)
       placement.relay[node] = placement.udp[node] === 0 ? 0 : 1
-      placement.relayBytesPerMs[node] = relayed
-      placement.upBytesPerMs[node] = each.upBytesPerMs
-      placement.downBytesPerMs[node] = each.downBytesPerMs
+      placement.relayBytesPerMs[node] = relayBandwidth
+      placement.upBytesPerMs[node] = nodeClass.upBytesPerMs
+      placement.downBytesPerMs[node] = nodeClass.downBytesPerMs
     }
   }
   return placement
 }
 
-/** What UDP can do at each node of a class. A mix gives exactly its parts of the nodes, in random order. */
-function udpOf({ nat, count }: NodeClass, index: number, seed: number): (node: number) => number {
+/**
+ * Returns a function that gives the UDP reachability of each node in a class. A NAT mix is split in exact proportions,
+ * in random order.
+ */
+function assignUdpReach({ nat, count }: NodeClass, index: number, seed: number): (node: number) => number {
   if (typeof nat === 'string') {
     const udp = nat === 'relay' ? NATS.indexOf('easy') : NATS.indexOf(nat)
     return () => udp
   }
-  let part = 0
-  const ends = NATS.map((each) => Math.round((part += nat[each]) * count))
+  let cumulativeFraction = 0
+  const ends = NATS.map((each) => Math.round((cumulativeFraction += nat[each]) * count))
   const order = Array.from({ length: count }, (_, node) => ends.findIndex((end) => node < end))
   const shuffled = new Stream(seed, Purpose.topology, NAT_STREAM - index).shuffle(order)
   return (node) => shuffled[node] as number
 }
 
 /**
- * The weight with which each region is drawn. Latencies without regions of their own have those of `regions8`, for
- * outages.
+ * The sampling weight of each region. Latency models without regions use those of `regions8`, so that regional outages
+ * still work.
  */
 function regionWeights(spec: LatencySpec): readonly number[] {
   const regions = spec.type === 'matrix' ? spec.delaysMs.length : spec.type === 'coordinates' ? spec.points.length : -1
@@ -104,12 +114,18 @@ function regionWeights(spec: LatencySpec): readonly number[] {
 }
 
 /**
- * Creates the latency between placed nodes. `own` is the user's module and replaces the scenario's latency. @throws
- * NetworkError
+ * Creates the latency model for the placed nodes.
+ * @param userModule a user module that overrides the scenario's latency
+ * @throws NetworkError
  */
-export function createLatency(spec: LatencySpec, region: Uint16Array, seed: number, own?: LatencyModule): Latency {
+export function createLatency(
+  spec: LatencySpec,
+  region: Uint16Array,
+  seed: number,
+  userModule?: LatencyModule
+): Latency {
   const nodes = region.length
-  if (own !== undefined) return ownLatency(own, region, seed)
+  if (userModule !== undefined) return customLatency(userModule, region, seed)
   switch (spec.type) {
     case 'regions8':
       return regionLatency(region, seed, spec.jitter)
@@ -124,15 +140,15 @@ export function createLatency(spec: LatencySpec, region: Uint16Array, seed: numb
   }
 }
 
-function ownLatency(own: LatencyModule, region: Uint16Array, seed: number): Latency {
+function customLatency(userModule: LatencyModule, region: Uint16Array, seed: number): Latency {
   const streams = new Map<number, Stream>()
-  const delayMs = own({
+  const delayMs = userModule({
     nodes: region.length,
     region,
     stream(node = -1) {
-      const known = streams.get(node) ?? new Stream(seed, Purpose.latency, node)
-      streams.set(node, known)
-      return known
+      const nodeStream = streams.get(node) ?? new Stream(seed, Purpose.latency, node)
+      streams.set(node, nodeStream)
+      return nodeStream
     }
   })
   return {
@@ -147,9 +163,9 @@ function ownLatency(own: LatencyModule, region: Uint16Array, seed: number): Late
 }
 
 function checkSquare(delays: readonly (readonly number[])[]): readonly (readonly number[])[] {
-  const wrong = delays.findIndex((row) => row.length !== delays.length || row.some((each) => !(each >= 0)))
-  if (wrong === -1) return delays
+  const invalidRow = delays.findIndex((row) => row.length !== delays.length || row.some((each) => !(each >= 0)))
+  if (invalidRow === -1) return delays
   throw new NetworkError(
-    `network.latency: row ${wrong + 1} of the matrix is not ${delays.length} delays of 0 ms or more`
+    `network.latency: row ${invalidRow + 1} of the matrix is not ${delays.length} delays of 0 ms or more`
   )
 }

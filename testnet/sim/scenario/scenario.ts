@@ -1,6 +1,6 @@
 /**
- * A scenario as the simulator takes it: every unit is resolved (ms, bytes, bytes per ms) and every default filled in.
- * Users write YAML with units in strings, which `testnet/experiment/` reads.
+ * The simulator's resolved scenario: all units are converted (ms, bytes, bytes per ms) and all defaults are filled in.
+ * Users write YAML with unit strings, which `testnet/experiment/` parses.
  */
 import type { ChurnModel } from '../churn/model.ts'
 import type { Schedule } from '../churn/schedule.ts'
@@ -8,7 +8,7 @@ import type { GossipOptions } from './gossip-options.ts'
 import type { KadOptions } from './kad-options.ts'
 import type { SpeedsSpec } from './speeds-spec.ts'
 
-/** The three phases of a run. Metrics count from the end of the transition. */
+/** The three phases of a run. Metrics are collected after the transition (warm-up) phase. */
 export interface Phases {
   initMs: number
   transitionMs: number
@@ -16,21 +16,21 @@ export interface Phases {
 }
 
 /**
- * How a node is reached. `public` nodes take connections, and relay for the others, which are behind routers: `easy`
- * ones can be punched, `hard` ones show every peer another port, and `blocked` ones let no UDP out. `relay` is the older
- * name of `easy`.
+ * NAT types. `public` nodes accept connections and relay for the others, which are behind NAT: `easy` allows hole
+ * punching, `hard` maps each peer to a different port, and `blocked` blocks outbound UDP. `relay` is a legacy alias of
+ * `easy`.
  */
 export const NATS = ['public', 'easy', 'hard', 'blocked'] as const
 export type Nat = (typeof NATS)[number] | 'relay'
 
-/** The part of a class's nodes that is reached in each way, 0 to 1. Together they are 1. */
+/** The fraction of a class's nodes with each NAT type. The fractions sum to 1. */
 export type NatMix = Readonly<Record<(typeof NATS)[number], number>>
 
-/** Nodes that are alike. Classes take the nodes' numbers in the order of the list. */
+/** A group of identical nodes. Node indices are assigned to classes in list order. */
 export interface NodeClass {
   name: string
   count: number
-  /** What it offers. A node without it has no GPUs. */
+  /** The GPUs that each node offers. Absent if it has none. */
   gpu?: { model: string; vramMib: number; units: number; microPerGpuHour: number }
   /** Speed of the access link in bytes per ms (1 Mbit/s = 125). Infinity: no limit. */
   upBytesPerMs: number
@@ -38,17 +38,20 @@ export interface NodeClass {
   /** Index into the latency's regions. -1: drawn by the regions' weights. */
   region: number
   nat: Nat | NatMix
-  /** What a public node passes on for nodes behind routers, in bytes per ms. 0: nothing. @default RELAY_BYTES_PER_MS */
+  /**
+   * The bandwidth that a public node relays for nodes behind NAT, in bytes per ms. 0 disables relaying. @default
+   * RELAY_BYTES_PER_MS
+   */
   relayBytesPerMs?: number
   /** Index into `Scenario.churn`. -1: always online. */
   churn: number
 }
 
-/** What a node passes on for others unless its owner changes it (the setting `relayMbps`): 20 Mbit/s. */
+/** A node's default relay bandwidth (the `relayMbps` setting): 20 Mbit/s. */
 export const RELAY_BYTES_PER_MS = 2_500
 
-/** A node without limits: no access-link limit, any region, reachable, always online. */
-export const PLAIN_PLACE = Object.freeze({
+/** Settings for an unconstrained node: unlimited bandwidth, any region, public, always online. */
+export const UNCONSTRAINED_NODE = Object.freeze({
   upBytesPerMs: Infinity,
   downBytesPerMs: Infinity,
   region: -1,
@@ -56,7 +59,7 @@ export const PLAIN_PLACE = Object.freeze({
   churn: -1
 } as const satisfies Partial<NodeClass>)
 
-/** Where one-way delays come from. Files of delays have been read already. */
+/** The source of one-way delays. Any delay files have already been loaded. */
 export type LatencySpec =
   | { type: 'regions8'; jitter: number }
   | { type: 'constant'; ms: number }
@@ -65,15 +68,15 @@ export type LatencySpec =
   | { type: 'matrix'; jitter: number; delaysMs: readonly (readonly number[])[] }
 
 /**
- * When nodes come and go: a model from which a schedule is drawn for each seed, a trace from which each seed takes a
- * window of its own, or one schedule for all seeds.
+ * The source of churn: a model that generates a schedule per seed, a trace from which each seed takes its own window,
+ * or one fixed schedule for all seeds.
  */
 export type ChurnSpec =
   | { type: 'model'; model: ChurnModel }
   | { type: 'trace'; schedule: Schedule }
   | { type: 'schedule'; schedule: Schedule }
 
-/** A fault at a given time of the run. `part` is the part of all nodes, 0 to 1. */
+/** A fault at a given time of the run. `part` is a fraction of all nodes, 0 to 1. */
 export type FaultSpec =
   | { kind: 'mass-leave'; atMs: number; part: number; how: 'leave' | 'crash' | 'hang'; backAfterMs?: number }
   | { kind: 'flash-crowd'; atMs: number; part: number; overMs: number }
@@ -81,11 +84,11 @@ export type FaultSpec =
   | { kind: 'partition'; atMs: number; forMs: number; part: number }
   | { kind: 'rolling-upgrade'; atMs: number; overMs: number; downMs: number }
 
-/** Nodes that work against the others. `part` is the part of all nodes, 0 to 1. */
+/** Adversarial nodes. `part` is a fraction of all nodes, 0 to 1. */
 export type AdversarySpec =
   /**
-   * Their ids are those closest to the target among `tries` random ones. @default as many tries as there are sybils, so
-   * the ids are random
+   * Sybils take the ids closest to the target among `tries` random ids. By default `tries` equals the number of sybils,
+   * so their ids are random.
    */
   | { kind: 'sybil'; part: number; target: number; tries?: number }
   | { kind: 'eclipse'; identities: number; victim: number }
@@ -94,41 +97,41 @@ export type AdversarySpec =
   | { kind: 'hoarder'; part: number }
   | { kind: 'double-booker'; part: number }
 
-/** How providers change their prices, and when they give up. */
+/** How providers adjust their prices, and when they leave the market. */
 export interface PricesSpec {
-  /** How often a provider looks at what it has leased. */
+  /** How often a provider reviews its utilization. */
   everyMs: number
-  /** By which part it then raises its price, or lowers it. */
+  /** The fraction by which a review raises or lowers the price. */
   step: number
   /**
-   * What a GPU has to earn in an hour, in millionths of a credit. A provider that earns less may stop offering each time
-   * it looks: one that earns nothing does so at once, one that earns half as much every second time on average.
+   * The minimum hourly earnings per GPU, in millionths of a credit. A provider that earns less may stop offering at
+   * each review: always if it earns nothing, and with 50% probability if it earns half as much.
    */
   leastMicroPerGpuHour: number
 }
 
 /** Data that the members of a job exchange, such as gradients. */
 export interface ExchangeSpec {
-  /** Size of what all members have to agree on in the end. */
+  /** The size of the data that all members must synchronize. */
   bytes: number
-  /** Work between two exchanges, at speed 1. */
+  /** The work time between two exchanges, at speed 1. */
   everyMs: number
 }
 
-/** What the nodes do. A workload that is absent does not run. */
+/** The workloads to run. Absent ones are disabled. */
 export interface WorkloadSpec {
   /** Look-ups of random targets, a Poisson process for each node. */
   lookups?: { everyMs: number }
   /**
-   * Provider records, each published for the first time during the transition, with their validity, republication
-   * interval and how often they are looked up.
+   * Provider records with their validity, republish interval and lookup interval. Each is first published during the
+   * transition phase.
    */
   records?: {
     count: number
     validityMs: number
     republishMs: number
     probeEveryMs: number
-    /** If all are of one node, which remembers its connections: how many it publishes at a time. */
+    /** If set, a single node that reuses its connections publishes all records, this many at a time. */
     workers?: number
   }
   /** Gossip messages on one topic from random nodes, a Poisson process for the whole network. */
@@ -139,21 +142,25 @@ export interface WorkloadSpec {
     atMs?: readonly number[]
     nodes: { least: number; most: number }
     durationMs: { meanMs: number; shape: 'constant' | 'exponential' | 'lognormal' }
+    /** The minimum number of members that a job needs, as a fraction of its nodes. */
     minNodesPart: number
     /** Time between two checkpoints, and how long one takes; 0: no checkpoints. */
     checkpointEveryMs: number
     checkpointMs: number
     restoreMs: number
-    /** How fast programs are on each GPU and at each provider. Absent: equally fast everywhere. */
+    /** Program speeds by GPU model and provider. If absent, programs are equally fast everywhere. */
     speeds?: SpeedsSpec
     /** Data that the members of a job exchange. Absent: none. */
     exchange?: ExchangeSpec
-    /** Busy providers call those that wait, in turn. Absent: requesters only ask again. */
+    /**
+     * Whether busy providers queue requesters and notify them in order when GPUs free up. If absent, requesters just
+     * retry.
+     */
     calls?: boolean
   }
 }
 
-/** Absolute paths of the user's own TypeScript modules. `modules.ts` has what each of them exports. */
+/** Absolute paths of user-supplied TypeScript modules. `modules.ts` describes what each must export. */
 export interface ModuleSpec {
   churn?: string
   latency?: string
@@ -164,16 +171,16 @@ export interface ModuleSpec {
   mesh?: string
 }
 
-/** One scenario, complete. */
+/** A fully resolved scenario. */
 export interface Scenario {
   name: string
-  /** S: models and protocol machines; R: real libp2p in virtual time; T: processes. */
+  /** The level of realism. S: models and protocol state machines; R: real libp2p in virtual time; T: real processes. */
   level: 'S' | 'R' | 'T'
   seed: number
   phases: Phases
   population: NodeClass[]
   churn: ChurnSpec[]
-  /** A daily wave over the ends of all sessions: length of the day and depth (0 to 1). */
+  /** A daily cycle that modulates when sessions end: the length of the day, and the amplitude (0 to 1). */
   diurnal?: { periodMs: number; depth: number }
   network: { latency: LatencySpec; loss: number }
   protocol: { kad: Partial<KadOptions>; gossip: Partial<GossipOptions>; heartbeatMs?: number }

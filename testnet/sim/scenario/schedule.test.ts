@@ -1,7 +1,7 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { testScenario } from '../_world.ts'
-import { type FaultSpec, type NodeClass, PLAIN_PLACE, type Scenario } from './scenario.ts'
+import { type FaultSpec, type NodeClass, UNCONSTRAINED_NODE, type Scenario } from './scenario.ts'
 import { exponential } from '../math/distribution.ts'
 import { CHURN_MODELS, type ChurnModel, HOUR_MS, plainModel } from '../churn/model.ts'
 import { placeNodes } from './placement.ts'
@@ -15,7 +15,7 @@ const seed = Number(process.env['SWARM_SEED'] ?? 1)
 const END = 100_000
 
 function population(count: number, more: Partial<NodeClass> = {}): NodeClass {
-  return { name: 'node', count, ...PLAIN_PLACE, ...more }
+  return { name: 'node', count, ...UNCONSTRAINED_NODE, ...more }
 }
 
 /** A scenario in which all nodes are always online, except for the faults. */

@@ -1,17 +1,19 @@
 /** How fast the programs of a scenario run. `workload/true-speeds.ts` draws the speeds. */
 
-/** A family of programs with its speed on some GPU models. On all others it has the speed of the data sheet. */
+/** A family of programs, with its speed on some GPU models. Other models use their data sheet speed. */
 export interface FamilySpec {
   name: string
   speeds: Readonly<Record<string, number>>
 }
 
-/** What decides how fast programs run. */
+/** The parameters that determine program speeds. */
 export interface SpeedsSpec {
-  /** A table of families, or how many are drawn. */
+  /** An explicit list of families, or the number of random ones to generate. */
   families: number | readonly FamilySpec[]
-  /** How much providers with the same GPU differ: the standard deviation of the logarithm. */
+  /** The speed variation among providers with the same GPU, as the standard deviation of the logarithm. */
   providerSpread: number
-  /** Whether jobs say which family they are. Without that nobody learns from runs, and only data sheets count. */
+  /**
+   * Whether jobs declare their family. If not, requesters cannot learn from past runs, and use only data sheet speeds.
+   */
   learns: boolean
 }

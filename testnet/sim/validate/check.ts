@@ -1,29 +1,29 @@
 /**
- * One row of the validation: a published measurement or a theorem, our experiment, and the allowed difference between the
- * two.
+ * A validation check of the simulator: a published measurement or theorem, our experiment, and the allowed difference
+ * between the two.
  */
 
 /** The result of an experiment. */
-export interface Answer {
-  /** Text for people, for example `8.31 (theory 8.30)`. */
+export interface CheckResult {
+  /** The simulator's result as readable text, for example `8.31 (theory 8.30)`. */
   ours: string
   pass: boolean | 'skipped'
   /** Why the check failed or was skipped. Empty otherwise. */
   reason?: string
 }
 
-/** The trace hash of one scenario, and the part of its virtual time that was run (1 means all of it). */
+/** The trace hash of one scenario. `part` is the fraction of its virtual duration that was run. */
 export interface ScenarioHash {
   hash: string
   part: number
 }
 
-/** One metric, measured at two levels. */
+/** One metric, measured at two levels of realism. */
 export interface LevelMetric {
   /** The metric's name, such as `lookup_rpcs mean`. `calibration.json` and `--json` use this key. */
   figure: string
   unit: string
-  /** `ours` is from the level that is checked, `theirs` from the more realistic one. */
+  /** `ours` is from the level being checked, and `theirs` is from the more realistic one. */
   ours: number | null
   theirs: number | null
   /** ours / theirs - 1. */
@@ -40,34 +40,35 @@ export interface Levels {
   whyNoProcesses: string | undefined
 }
 
-/** Things that some rows need and that are not available on every machine. */
+/** Optional resources that some checks need. They are not available on every machine. */
 export interface Resources {
   /** Folder of SkyPilot's spot traces, for V16. */
   traces?: string | undefined
   /**
    * For V20: runs all scenarios and returns their hashes by name. `workers` is the number of worker threads (0 means
-   * the main thread), `node` the path of another Node.
+   * the main thread), and `node` is the path of another Node.js binary.
    */
-  hashes?: ((how: { workers: number; node?: string }) => Promise<ReadonlyMap<string, ScenarioHash>>) | undefined
+  hashes?: ((options: { workers: number; node?: string }) => Promise<ReadonlyMap<string, ScenarioHash>>) | undefined
   /** For V18 and V19: comparisons with real libp2p in virtual time and in real processes. */
   levels?: Levels | undefined
-  /** For V20: a Node with another version of V8 than this one. */
+  /** For V20: a Node.js binary with a different version of the V8 engine. */
   otherNode?: { path: string; version: string; v8: string } | undefined
 }
 
-/** A row before it has run. Its tolerance belongs to the published statement. Never widen it to make a check pass. */
+/** The definition of a check. Its tolerance belongs to the published statement. Never widen it to make a check pass. */
 export interface Check {
   /** V1 to V22. */
   id: string
+  /** A description of the quantity that is measured. */
   what: string
   source: string
   published: string
   tolerance: string
   /** Must take all its randomness from the seed. */
-  run: (seed: number, resources: Resources) => Answer | Promise<Answer>
+  run: (seed: number, resources: Resources) => CheckResult | Promise<CheckResult>
 }
 
-/** A row with its result, as `sim validate --json` prints it. */
+/** A check with its result, as `sim validate --json` prints it. */
 export interface Row {
   id: string
   what: string
@@ -86,7 +87,11 @@ export const NOT_MEASURED = 'not-measured'
  * Runs one check. If it throws, it has failed and the error message is the reason. With the code `NOT_MEASURED` it
  * counts as skipped.
  */
-export async function answerCheck({ run, ...row }: Check, seed: number, resources: Resources = {}): Promise<Row> {
+export async function runValidationCheck(
+  { run, ...row }: Check,
+  seed: number,
+  resources: Resources = {}
+): Promise<Row> {
   try {
     const { ours, pass, reason = '' } = await run(seed, resources)
     return { ...row, ours, pass, reason }

@@ -1,10 +1,11 @@
-/** V14: a job that saves checkpoints at a fixed interval and fails at random times. */
+/** Validation check V14: a job that saves checkpoints at a fixed interval and fails at random times. */
 import { exp } from '../../../protocol/math.ts'
 import { Purpose, Stream } from '../math/random.ts'
 import { type Check, digits, near } from './check.ts'
 
 /** All times are in seconds. */
 interface Setting {
+  /** The mean time between failures. */
   mtbf: number
   checkpoint: number
   restart: number
@@ -31,9 +32,9 @@ export function simulatedEfficiency({ mtbf, checkpoint, restart }: Setting, inte
   let useful = 0
   let total = 0
   for (let failure = 0; failure < FAILURES; failure++) {
-    const life = mtbf * stream.exponential()
-    useful += Math.floor(life / (interval + checkpoint)) * interval
-    total += life + restart
+    const uptime = mtbf * stream.exponential()
+    useful += Math.floor(uptime / (interval + checkpoint)) * interval
+    total += uptime + restart
   }
   return useful / total
 }
@@ -47,16 +48,16 @@ export const checkpointChecks: readonly Check[] = [
     tolerance: 'optimum at 0.85-1.15x; efficiency ±0.003',
     run: (seed) => {
       const rows = SETTINGS.map((setting) => {
-        const first = youngDaly(setting)
+        const optimalInterval = youngDaly(setting)
         const factors = [0.6, 0.7, 0.8, 0.85, 0.9, 0.95, 1, 1.05, 1.1, 1.15, 1.2, 1.3, 1.5]
-        // Every interval gets the same failures, so only the interval differs.
-        const found = factors.map((factor) => ({
+        // Every interval is simulated with the same sequence of failures.
+        const results = factors.map((factor) => ({
           factor,
-          ours: simulatedEfficiency(setting, first * factor, new Stream(seed, Purpose.workload, setting.mtbf))
+          ours: simulatedEfficiency(setting, optimalInterval * factor, new Stream(seed, Purpose.workload, setting.mtbf))
         }))
-        const best = found.reduce((a, b) => (b.ours > a.ours ? b : a))
-        const at = found.find(({ factor }) => factor === 1)?.ours ?? Number.NaN
-        return { best: best.factor, at, exact: exactEfficiency(setting, first) }
+        const best = results.reduce((a, b) => (b.ours > a.ours ? b : a))
+        const at = results.find(({ factor }) => factor === 1)?.ours ?? Number.NaN
+        return { best: best.factor, at, exact: exactEfficiency(setting, optimalInterval) }
       })
       return {
         ours: rows.map(({ best, at, exact }) => `${best}x, ${digits(at)} (${digits(exact)})`).join('; '),

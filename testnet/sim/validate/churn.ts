@@ -1,4 +1,6 @@
-/** V6, V9, V17: compares the churn generator with published session lengths and with renewal theory. */
+/**
+ * Validation checks V6, V9 and V17: compare the churn generator with published session lengths and with renewal theory.
+ */
 import { CHURN_MODELS, DAY_MS, HOUR_MS, plainModel } from '../churn/model.ts'
 import { ChurnKind, makeSchedule, type Schedule } from '../churn/schedule.ts'
 import { constant, weibull } from '../math/distribution.ts'
@@ -6,40 +8,47 @@ import { Purpose, Stream } from '../math/random.ts'
 import { type Check, digits, near, within } from './check.ts'
 
 /**
- * Lengths of the sessions that begin before `untilMs`. A session that is still open at the end of the schedule counts
- * up to there.
+ * The lengths of the sessions that begin before `untilMs`. Sessions still open at the end of the schedule are truncated
+ * there.
  */
 function sessionLengths({ events, durationMs }: Schedule, untilMs: number): number[] {
-  const begun = new Map<number, number>()
+  const startByNode = new Map<number, number>()
   const lengths: number[] = []
   for (const { t, node, event } of events) {
-    const from = begun.get(node)
-    if (event === ChurnKind.up && t < untilMs) begun.set(node, t)
+    const from = startByNode.get(node)
+    if (event === ChurnKind.up && t < untilMs) startByNode.set(node, t)
     else if (from !== undefined) {
       lengths.push(t - from)
-      begun.delete(node)
+      startByNode.delete(node)
     }
   }
-  return [...lengths, ...[...begun.values()].map((from) => durationMs - from)]
+  return [...lengths, ...[...startByNode.values()].map((from) => durationMs - from)]
 }
 
-function churnySessions(seed: number): number[] {
+function churningNodeSessionLengths(seed: number): number[] {
   const model = CHURN_MODELS['ipfs-2022']
-  const churny = model?.classes.find(({ on }) => on !== undefined)
-  if (model === undefined || churny === undefined) throw new Error('ipfs-2022 has no churny class')
-  const only = { ...model, classes: [{ ...churny, share: 1 }] }
-  return sessionLengths(makeSchedule({ model: only, nodes: 16_000, durationMs: 7 * DAY_MS, seed }), 4 * DAY_MS)
+  const churningClass = model?.classes.find(({ on }) => on !== undefined)
+  if (model === undefined || churningClass === undefined) throw new Error('ipfs-2022 has no churny class')
+  const singleClassModel = { ...model, classes: [{ ...churningClass, share: 1 }] }
+  return sessionLengths(
+    makeSchedule({ model: singleClassModel, nodes: 16_000, durationMs: 7 * DAY_MS, seed }),
+    4 * DAY_MS
+  )
 }
 
-/** How many of 20 nodes that are online at time 0 have never left after each of these hours (mean over many groups). */
+/**
+ * For each of `hours`, the mean number of nodes that have stayed online throughout, out of 20 that are online at time
+ * 0.
+ */
 function survivors(hours: readonly number[], seed: number): number[] {
   const groups = 4_000
   // Nodes are offline for one second at a time, so nearly all are online at time 0, each somewhere within a session.
   const model = plainModel(weibull(0.608, 3.66 * HOUR_MS), constant(1000))
   const schedule = makeSchedule({ model, nodes: groups * 20, durationMs: 25 * HOUR_MS, seed })
-  const gone = new Map<number, number>()
-  for (const { t, node, event } of schedule.events) if (event !== ChurnKind.up && !gone.has(node)) gone.set(node, t)
-  const ends = schedule.online.map((node) => gone.get(node) ?? Infinity)
+  const firstDepartureByNode = new Map<number, number>()
+  for (const { t, node, event } of schedule.events)
+    if (event !== ChurnKind.up && !firstDepartureByNode.has(node)) firstDepartureByNode.set(node, t)
+  const ends = schedule.online.map((node) => firstDepartureByNode.get(node) ?? Infinity)
   return hours.map((hour) => (20 * ends.filter((end) => end > hour * HOUR_MS).length) / ends.length)
 }
 
@@ -51,13 +60,13 @@ export const churnChecks: readonly Check[] = [
     published: 'F(2 h) = 0.50, F(8 h) = 0.80',
     tolerance: '±0.02',
     run: (seed) => {
-      const lengths = churnySessions(seed)
+      const lengths = churningNodeSessionLengths(seed)
       const share = (hours: number): number => lengths.filter((ms) => ms <= hours * HOUR_MS).length / lengths.length
-      const two = share(2)
-      const eight = share(8)
+      const shareAt2h = share(2)
+      const shareAt8h = share(8)
       return {
-        ours: `${digits(two)}, ${digits(eight)} of ${lengths.length} sessions`,
-        pass: near(two, 0.5, 0.02) && near(eight, 0.8, 0.02)
+        ours: `${digits(shareAt2h)}, ${digits(shareAt8h)} of ${lengths.length} sessions`,
+        pass: near(shareAt2h, 0.5, 0.02) && near(shareAt8h, 0.8, 0.02)
       }
     }
   },
@@ -68,22 +77,22 @@ export const churnChecks: readonly Check[] = [
     published: '0.878 (k=20), 0.794 (k=15)',
     tolerance: '±0.01',
     run: (seed) => {
-      const found = (k: number): number => {
+      const survivalRate = (k: number): number => {
         const stream = new Stream(seed, Purpose.churn, k)
         const trials = 60_000
         let alive = 0
         for (let trial = 0; trial < trials; trial++) {
-          let any = false
-          for (let holder = 0; holder < k; holder++) any = stream.uniform() >= 0.9 || any
-          if (any) alive++
+          let hasSurvivor = false
+          for (let holder = 0; holder < k; holder++) hasSurvivor = stream.uniform() >= 0.9 || hasSurvivor
+          if (hasSurvivor) alive++
         }
         return alive / trials
       }
-      const twenty = found(20)
-      const fifteen = found(15)
+      const rateK20 = survivalRate(20)
+      const rateK15 = survivalRate(15)
       return {
-        ours: `${digits(twenty)}, ${digits(fifteen)}`,
-        pass: near(twenty, 0.878, 0.01) && near(fifteen, 0.794, 0.01)
+        ours: `${digits(rateK20)}, ${digits(rateK15)}`,
+        pass: near(rateK20, 0.878, 0.01) && near(rateK15, 0.794, 0.01)
       }
     }
   },

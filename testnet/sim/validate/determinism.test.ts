@@ -1,5 +1,5 @@
 import test from 'ava'
-import { answerCheck, type Check, type ScenarioHash, type Resources } from './check.ts'
+import { runValidationCheck, type Check, type ScenarioHash, type Resources } from './check.ts'
 import { determinismChecks } from './determinism.ts'
 
 const check = determinismChecks[0] as Check
@@ -17,7 +17,7 @@ function hashes(wrong: (how: { workers: number; node?: string }) => boolean): No
 }
 
 test('V20 passes if all runs give the same hashes, and tells how much was run', async (t) => {
-  const { pass, ours } = await answerCheck(check, 1, { hashes: hashes(() => false), otherNode })
+  const { pass, ours } = await runValidationCheck(check, 1, { hashes: hashes(() => false), otherNode })
   t.is(pass, true)
   t.is(
     ours,
@@ -26,15 +26,15 @@ test('V20 passes if all runs give the same hashes, and tells how much was run', 
 })
 
 test('V20 names the scenarios with another hash, with and without another Node', async (t) => {
-  const byNode = await answerCheck(check, 1, { hashes: hashes(({ node }) => node !== undefined), otherNode })
+  const byNode = await runValidationCheck(check, 1, { hashes: hashes(({ node }) => node !== undefined), otherNode })
   t.deepEqual([byNode.pass, byNode.reason], [false, 'another hash: b.yaml under Node 22.0.0 (V8 12.4)'])
-  const byWorkers = await answerCheck(check, 1, { hashes: hashes(({ workers }) => workers === 2) })
+  const byWorkers = await runValidationCheck(check, 1, { hashes: hashes(({ workers }) => workers === 2) })
   t.deepEqual([byWorkers.pass, byWorkers.reason], [false, 'another hash: b.yaml under 2 workers'])
 })
 
 test('V20 is skipped with a reason without another Node or without scenarios', async (t) => {
-  const noNode = await answerCheck(check, 1, { hashes: hashes(() => false) })
+  const noNode = await runValidationCheck(check, 1, { hashes: hashes(() => false) })
   t.is(noNode.pass, 'skipped')
   t.regex(noNode.reason, /no Node with another V8: `npm install/)
-  t.regex((await answerCheck(check, 1)).reason, /no scenarios were given/)
+  t.regex((await runValidationCheck(check, 1)).reason, /no scenarios were given/)
 })

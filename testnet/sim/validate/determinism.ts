@@ -1,30 +1,37 @@
-/** V20: the same scenario and seed give the same trace with any number of threads and with another V8. */
-import { type Check, digits, type Answer, type ScenarioHash, type Resources } from './check.ts'
+/**
+ * Validation check V20: the same scenario and seed give the same trace with any number of threads, and on another
+ * version of the V8 engine.
+ */
+import { type Check, digits, type CheckResult, type ScenarioHash, type Resources } from './check.ts'
 
 /** Names of the scenarios whose hash differs from that of the first run. */
 function differingScenarios(
-  first: ReadonlyMap<string, ScenarioHash>,
-  again: ReadonlyMap<string, ScenarioHash>
+  baseline: ReadonlyMap<string, ScenarioHash>,
+  rerun: ReadonlyMap<string, ScenarioHash>
 ): string[] {
-  return [...first].flatMap(([name, { hash }]) => (again.get(name)?.hash === hash ? [] : [name]))
+  return [...baseline].flatMap(([name, { hash }]) => (rerun.get(name)?.hash === hash ? [] : [name]))
 }
 
-/** How much was run, for example `11 scenarios, 8 of them whole, of the others at least 4.2 % of their time`. */
-function coverage(first: ReadonlyMap<string, ScenarioHash>): string {
-  const parts = [...first.values()].map(({ part }) => part)
-  const cut = parts.filter((part) => part < 1)
-  const whole = `${first.size} scenarios, ${parts.length - cut.length} of them whole`
-  return cut.length === 0 ? whole : `${whole}, of the others at least ${digits(Math.min(...cut) * 100)} % of their time`
+/**
+ * Describes how much was run, for example `11 scenarios, 8 of them whole, of the others at least 4.2 % of their time`.
+ */
+function coverage(baseline: ReadonlyMap<string, ScenarioHash>): string {
+  const fractions = [...baseline.values()].map(({ part }) => part)
+  const truncated = fractions.filter((part) => part < 1)
+  const summary = `${baseline.size} scenarios, ${fractions.length - truncated.length} of them whole`
+  return truncated.length === 0
+    ? summary
+    : `${summary}, of the others at least ${digits(Math.min(...truncated) * 100)} % of their time`
 }
 
-async function sameEverywhere({ hashes, otherNode }: Resources): Promise<Answer> {
+async function checkDeterminism({ hashes, otherNode }: Resources): Promise<CheckResult> {
   if (hashes === undefined)
     return {
       ours: '',
       pass: 'skipped',
       reason: 'no scenarios were given to run; `swarm-testnet sim validate V20` does'
     }
-  const first = await hashes({ workers: 0 })
+  const baseline = await hashes({ workers: 0 })
   const runs = [
     { how: '1 worker', found: await hashes({ workers: 1 }) },
     { how: '2 workers', found: await hashes({ workers: 2 }) },
@@ -37,9 +44,11 @@ async function sameEverywhere({ hashes, otherNode }: Resources): Promise<Answer>
           }
         ])
   ]
-  const wrong = runs.flatMap(({ how, found }) => differingScenarios(first, found).map((name) => `${name} under ${how}`))
-  const ours = `${coverage(first)}: no worker, ${runs.map(({ how }) => how).join(', ')}`
-  if (wrong.length > 0) return { ours, pass: false, reason: `another hash: ${wrong.join(', ')}` }
+  const mismatches = runs.flatMap(({ how, found }) =>
+    differingScenarios(baseline, found).map((name) => `${name} under ${how}`)
+  )
+  const ours = `${coverage(baseline)}: no worker, ${runs.map(({ how }) => how).join(', ')}`
+  if (mismatches.length > 0) return { ours, pass: false, reason: `another hash: ${mismatches.join(', ')}` }
   if (otherNode !== undefined) return { ours: `${ours}: all hashes equal`, pass: true }
   return {
     ours: `${ours}: all hashes equal`,
@@ -55,6 +64,6 @@ export const determinismChecks: readonly Check[] = [
     source: 'PeerSim, SimGrid, jvm-libp2p: a seed gives one run',
     published: 'the same trace hash',
     tolerance: 'exact',
-    run: (_seed, resources) => sameEverywhere(resources)
+    run: (_seed, resources) => checkDeterminism(resources)
   }
 ]

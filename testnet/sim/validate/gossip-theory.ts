@@ -1,4 +1,4 @@
-/** V10, V11, V13: flooding, "infect and die" gossip, and large messages over access links. */
+/** Validation checks V10, V11 and V13: flooding, "infect and die" gossip, and large messages over access links. */
 import { Kernel } from '../kernel.ts'
 import { exp } from '../../../protocol/math.ts'
 import { AccessLinks } from '../net/links.ts'
@@ -25,12 +25,12 @@ function randomGraph(nodes: number, links: number, stream: Stream): number[][] {
  */
 export function flood(graph: number[][], stream: Stream): { transmissions: number; reached: number } {
   const kernel = new Kernel(graph.length)
-  const has = new Uint8Array(graph.length)
+  const hasMessage = new Uint8Array(graph.length)
   let transmissions = 0
   let reached = 0
-  const pass = (node: number, from: number): void => {
-    if (has[node] === 1) return
-    has[node] = 1
+  const forward = (node: number, from: number): void => {
+    if (hasMessage[node] === 1) return
+    hasMessage[node] = 1
     reached++
     for (const neighbour of graph[node] ?? []) {
       if (neighbour === from) continue
@@ -38,20 +38,20 @@ export function flood(graph: number[][], stream: Stream): { transmissions: numbe
       kernel.after(20 + stream.below(200), 1, neighbour, node)
     }
   }
-  pass(0, -1)
-  kernel.run(Infinity, (_kind, node, from) => pass(node, from))
+  forward(0, -1)
+  kernel.run(Infinity, (_kind, node, from) => forward(node, from))
   return { transmissions, reached }
 }
 
 /** Share of trials in which a message reaches all nodes if each node sends it once to `fanout` random others. */
 export function infectAndDie(nodes: number, fanout: number, trials: number, stream: Stream): number {
   let complete = 0
-  // The last visit in which each node was chosen. It prevents that a sender chooses the same node twice.
+  // The last visit in which each node was chosen. This stops a sender from choosing the same node twice.
   const chosenIn = new Int32Array(nodes).fill(-1)
   const queue = new Int32Array(nodes)
   for (let trial = 0, visit = 0; trial < trials; trial++) {
-    const has = new Uint8Array(nodes)
-    has[0] = 1
+    const hasMessage = new Uint8Array(nodes)
+    hasMessage[0] = 1
     queue[0] = 0
     let length = 1
     for (let at = 0; at < length; at++, visit++) {
@@ -62,8 +62,8 @@ export function infectAndDie(nodes: number, fanout: number, trials: number, stre
         if (chosenIn[other] === visit) continue
         chosenIn[other] = visit
         chosen++
-        if (has[other] === 1) continue
-        has[other] = 1
+        if (hasMessage[other] === 1) continue
+        hasMessage[other] = 1
         queue[length++] = other
       }
     }
@@ -83,17 +83,19 @@ export const gossipTheoryChecks: readonly Check[] = [
       const stream = new Stream(seed, Purpose.topology)
       const rows = [1_000, 10_000].map((nodes) => {
         const graph = randomGraph(nodes, nodes * 4, stream)
-        const ends = graph.reduce((sum, { length }) => sum + length, 0)
+        const degreeSum = graph.reduce((sum, { length }) => sum + length, 0)
         const { transmissions, reached } = flood(graph, stream)
-        return { transmissions, expected: ends - nodes + 1, all: reached === nodes }
+        return { transmissions, expected: degreeSum - nodes + 1, all: reached === nodes }
       })
       const meshes = [staticMesh(1_000, 3, seed), staticMesh(10_000, 1, seed)]
       const all = [...rows, ...meshes.map((mesh) => ({ ...mesh, all: true }))]
-      const say = ({ transmissions, expected }: { transmissions: number; expected: number }): string =>
+      const formatCounts = ({ transmissions, expected }: { transmissions: number; expected: number }): string =>
         `${transmissions} (${expected})`
       return {
-        ours: `flood ${rows.map(say).join(', ')}; model ${meshes.map(say).join(', ')}`,
-        pass: all.every(({ transmissions, expected, all: whole }) => whole && transmissions === expected)
+        ours: `flood ${rows.map(formatCounts).join(', ')}; model ${meshes.map(formatCounts).join(', ')}`,
+        pass: all.every(
+          ({ transmissions, expected, all: hasReachedAll }) => hasReachedAll && transmissions === expected
+        )
       }
     }
   },
@@ -105,13 +107,13 @@ export const gossipTheoryChecks: readonly Check[] = [
     tolerance: '±0.04 at 600 trials',
     run: (seed) => {
       const stream = new Stream(seed, Purpose.protocol)
-      const cells = [
+      const cases = [
         [1_000, 7],
         [1_000, 9],
         [10_000, 10],
         [10_000, 12]
       ] as const
-      const rows = cells.map(([nodes, fanout]) => ({
+      const rows = cases.map(([nodes, fanout]) => ({
         ours: infectAndDie(nodes, fanout, 600, stream),
         theory: exp(-nodes * exp(-fanout))
       }))
@@ -129,13 +131,16 @@ export const gossipTheoryChecks: readonly Check[] = [
     tolerance: '±3 %',
     run: () => {
       const rate = 100 * 125
-      const last = (peers: number): number => {
+      const lastArrivalMs = (peers: number): number => {
         const links = new AccessLinks(Array.from({ length: peers + 1 }, () => rate))
         return Math.max(...Array.from({ length: peers }, (_, i) => links.send(0, i + 1, 1_000_000, 0, 100)))
       }
-      const one = last(1)
-      const six = last(6)
-      return { ours: `${digits(one)} ms, ${digits(six)} ms`, pass: within(one, 180, 0.03) && within(six, 580, 0.03) }
+      const onePeerMs = lastArrivalMs(1)
+      const sixPeersMs = lastArrivalMs(6)
+      return {
+        ours: `${digits(onePeerMs)} ms, ${digits(sixPeersMs)} ms`,
+        pass: within(onePeerMs, 180, 0.03) && within(sixPeersMs, 580, 0.03)
+      }
     }
   }
 ]

@@ -1,4 +1,6 @@
-/** V12: hops and latency of messages in the GossipSub model. Also the part of V10 that runs on this model. */
+/**
+ * Validation check V12: hops and latency of messages in the GossipSub model. Also the half of V10 that uses this model.
+ */
 import { GossipModel } from '../gossip/model.ts'
 import type { GossipOptions } from '../scenario/gossip-options.ts'
 import { Kernel } from '../kernel.ts'
@@ -6,7 +8,7 @@ import { ln } from '../../../protocol/math.ts'
 import { uniformLatency, type Latency } from '../net/latency.ts'
 import { type Check, digits } from './check.ts'
 
-/** Kind of the events that publish a message. The kinds of the model follow it. */
+/** The kernel event kind for publishing a message. The model's event kinds are numbered after it. */
 const PUBLISH = 1
 
 /** Measurements of a run. */
@@ -31,7 +33,7 @@ export interface GossipRunOptions {
   bytes: number
 }
 
-/** All nodes subscribe to one topic. After some heartbeats they publish, one after the other. */
+/** Subscribes all nodes to one topic. After a warm-up of several heartbeats, they publish one at a time. */
 export function runGossip({ nodes, seed, latency, gossip, messages, everyMs, bytes }: GossipRunOptions): GossipRun {
   const kernel = new Kernel()
   const network = {
@@ -61,9 +63,9 @@ export function runGossip({ nodes, seed, latency, gossip, messages, everyMs, byt
   for (let node = 0; node < nodes; node++) model.subscribe(node, topic)
   model.since.fill(-Infinity)
   model.start()
-  const warmMs = 10_000
-  for (let i = 0; i < messages; i++) kernel.at(warmMs + i * everyMs, PUBLISH, fullMesh(model, topic, i))
-  kernel.run(warmMs + messages * everyMs + 10_000, (kind, node, a, b) => {
+  const warmupMs = 10_000
+  for (let i = 0; i < messages; i++) kernel.at(warmupMs + i * everyMs, PUBLISH, pickPublisher(model, topic, i))
+  kernel.run(warmupMs + messages * everyMs + 10_000, (kind, node, a, b) => {
     if (kind === PUBLISH) model.publish(node, topic, bytes, 0)
     else model.handle(kind - PUBLISH - 1, node, a, b)
   })
@@ -74,10 +76,10 @@ export function runGossip({ nodes, seed, latency, gossip, messages, everyMs, byt
 }
 
 /**
- * The i-th node, or the next one with at least D mesh peers. A node with fewer would also send to peers outside its
- * mesh.
+ * Picks the publisher of message `i`, skipping nodes with fewer than D mesh peers. Those would also send to peers
+ * outside their mesh.
  */
-function fullMesh(model: GossipModel, topic: number, i: number): number {
+function pickPublisher(model: GossipModel, topic: number, i: number): number {
   const { nodes } = model.overlay
   let node = (i * 7919) % nodes
   while (model.overlay.meshSize(node, topic) < model.options.d) node = (node + 1) % nodes
@@ -95,11 +97,11 @@ export function staticMesh(nodes: number, messages: number, seed: number): { tra
     everyMs: 1_000,
     bytes: 100
   })
-  const all = deliveries === messages * (nodes - 1)
-  return { transmissions: all ? copies : Number.NaN, expected: messages * (ends - nodes + 1) }
+  const isFullyDelivered = deliveries === messages * (nodes - 1)
+  return { transmissions: isFullyDelivered ? copies : Number.NaN, expected: messages * (ends - nodes + 1) }
 }
 
-/** A run with the settings of vac: 100 ± 30 ms for each packet, one message a second. */
+/** A run with the settings of Vac's Waku simulations: 100 ± 30 ms per packet, one message per second. */
 function runWaku(nodes: number, dHigh: number, messages: number, seed: number): GossipRun {
   return runGossip({
     nodes,
@@ -121,22 +123,22 @@ export const gossipChecks: readonly Check[] = [
     published: 'max hops <= ceil(log_6 N) + 2: 6 (N = 1,000), 8 (N = 10,000); change of mean latency < 2 %',
     tolerance: 'as published',
     run: (seed) => {
-      const limit = (nodes: number): number => Math.ceil(ln(nodes) / ln(6)) + 2
-      const wide = runWaku(1_000, 12, 200, seed)
-      const narrow = runWaku(1_000, 8, 200, seed)
+      const hopLimit = (nodes: number): number => Math.ceil(ln(nodes) / ln(6)) + 2
+      const dHigh12Run = runWaku(1_000, 12, 200, seed)
+      const dHigh8Run = runWaku(1_000, 8, 200, seed)
       const large = runWaku(10_000, 12, 12, seed)
-      const effect = narrow.meanMs / wide.meanMs - 1
-      const hops = Math.max(wide.maxHops, narrow.maxHops)
+      const latencyChange = dHigh8Run.meanMs / dHigh12Run.meanMs - 1
+      const hops = Math.max(dHigh12Run.maxHops, dHigh8Run.maxHops)
       const reasons = [
-        hops > limit(1_000) ? `${hops} hops among 1,000, more than ${limit(1_000)}` : '',
-        large.maxHops > limit(10_000) ? `${large.maxHops} hops among 10,000, more than ${limit(10_000)}` : '',
-        Math.abs(effect) >= 0.02 ? `Dhi 8 changes the mean by ${digits(effect * 100)} %` : ''
+        hops > hopLimit(1_000) ? `${hops} hops among 1,000, more than ${hopLimit(1_000)}` : '',
+        large.maxHops > hopLimit(10_000) ? `${large.maxHops} hops among 10,000, more than ${hopLimit(10_000)}` : '',
+        Math.abs(latencyChange) >= 0.02 ? `Dhi 8 changes the mean by ${digits(latencyChange * 100)} %` : ''
       ].filter((text) => text !== '')
       return {
         ours:
-          `${wide.maxHops}, ${narrow.maxHops} (1,000) and ${large.maxHops} hops (10,000) at most; ` +
-          `mean ${digits(wide.meanMs)} and ${digits(narrow.meanMs)} ms (${digits(effect * 100)} %), ` +
-          `mean degree ${digits(wide.meanDegree)} and ${digits(narrow.meanDegree)}`,
+          `${dHigh12Run.maxHops}, ${dHigh8Run.maxHops} (1,000) and ${large.maxHops} hops (10,000) at most; ` +
+          `mean ${digits(dHigh12Run.meanMs)} and ${digits(dHigh8Run.meanMs)} ms (${digits(latencyChange * 100)} %), ` +
+          `mean degree ${digits(dHigh12Run.meanDegree)} and ${digits(dHigh8Run.meanDegree)}`,
         pass: reasons.length === 0,
         reason: reasons.join('; ')
       }

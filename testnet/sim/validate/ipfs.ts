@@ -1,6 +1,6 @@
 /**
- * The IPFS network as ProbeLab measured it, with the settings that `testnet/scenarios/ipfs.yaml` has. Only the DHT runs on
- * it.
+ * The IPFS network as ProbeLab measured it, with the settings of `testnet/scenarios/ipfs.yaml`. Only the DHT is
+ * simulated.
  */
 import { availability } from '../churn/schedule.ts'
 import { CHURN_MODELS, type ChurnModel, HOUR_MS } from '../churn/model.ts'
@@ -8,9 +8,9 @@ import { KAD_NETWORKS } from '../scenario/kad-networks.ts'
 import type { KadOptions } from '../scenario/kad-options.ts'
 import { KadPart } from '../kad/part.ts'
 import { Run } from '../run.ts'
-import { PLAIN_PLACE, type Scenario, type WorkloadSpec } from '../scenario/scenario.ts'
+import { UNCONSTRAINED_NODE, type Scenario, type WorkloadSpec } from '../scenario/scenario.ts'
 
-/** What a scenario needs to run on the same network. The rows of the validation name it. */
+/** The scenario settings that reproduce this network. Validation checks quote them in their descriptions. */
 export const IPFS_SETTINGS = 'scenario: churn: ipfs-2021, protocol.kad.like: ipfs-2022'
 
 /** Settings of a run. */
@@ -29,7 +29,7 @@ export interface IpfsOptions {
   publishOverMs?: number
 }
 
-/** Creates a run, which the caller advances, and its DHT. */
+/** Creates a run, which the caller advances. Returns it with its DHT component (`part`). */
 export function ipfsRun(options: IpfsOptions): {
   run: Run
   part: KadPart
@@ -45,14 +45,14 @@ export function ipfsRun(options: IpfsOptions): {
     publishOverMs = HOUR_MS
   } = options
   const model = CHURN_MODELS[churn] as ChurnModel
-  // The number of nodes for each online node. The others are offline and come online later.
-  const places = model.classes.reduce((sum, each) => sum + each.share / availability(each), 0)
+  // The total number of nodes needed per online node, since the rest are offline at any given time.
+  const nodesPerOnlineNode = model.classes.reduce((sum, each) => sum + each.share / availability(each), 0)
   const scenario: Scenario = {
     name: 'ipfs-2022',
     level: 'S',
     seed,
     phases: { initMs, transitionMs: publishOverMs, measureMs: (hours + 1) * HOUR_MS },
-    population: [{ ...PLAIN_PLACE, name: 'peer', count: Math.round(online * places), churn: 0 }],
+    population: [{ ...UNCONSTRAINED_NODE, name: 'peer', count: Math.round(online * nodesPerOnlineNode), churn: 0 }],
     churn: [{ type: 'model', model }],
     network: { latency: { type: 'regions8', jitter: 0.1 }, loss: 0 },
     protocol: { kad: { ...KAD_NETWORKS['ipfs-2022'], ...kad }, gossip: {} },

@@ -1,6 +1,6 @@
 /**
- * V15, V22: one job on 2,048 hosts for weeks of virtual time. When any host fails, the job restarts from its last
- * checkpoint.
+ * Validation checks V15 and V22: one job on 2,048 hosts for weeks of virtual time. When any host fails, the job
+ * restarts from its last checkpoint.
  */
 import { CHURN_MODELS, DAY_MS, HOUR_MS } from '../churn/model.ts'
 import { ChurnKind, makeSchedule } from '../churn/schedule.ts'
@@ -27,36 +27,36 @@ export interface LongRun {
   endedMs: number
 }
 
-const SAVED = 1
+const CHECKPOINT_SAVED = 1
 const FAILED = 2
-const BACK = 3
+const RECOVERED = 3
 
 /** Runs a job on hosts of a churn model. A host that fails is replaced within the recovery time. */
 export function runLongJob(model: string, job: LongJob, seed: number): LongRun {
-  const chosen = CHURN_MODELS[model]
-  if (chosen === undefined) throw new Error(`no model ${model}`)
+  const churnModel = CHURN_MODELS[model]
+  if (churnModel === undefined) throw new Error(`no model ${model}`)
   const { nodes, durationMs, recoveryMs, checkpointEveryMs, checkpointMs } = job
   const kernel = new Kernel()
   let interruptions = 0
   let savedMs = 0
-  let next = 0
-  const cycle = (): number => kernel.after(checkpointEveryMs + checkpointMs, SAVED)
-  for (const { t, event } of makeSchedule({ model: chosen, nodes, durationMs, seed }).events)
+  let pendingEvent = 0
+  const scheduleCheckpoint = (): number => kernel.after(checkpointEveryMs + checkpointMs, CHECKPOINT_SAVED)
+  for (const { t, event } of makeSchedule({ model: churnModel, nodes, durationMs, seed }).events)
     if (event === ChurnKind.crash) kernel.at(t, FAILED)
-  next = cycle()
+  pendingEvent = scheduleCheckpoint()
   kernel.run(durationMs, (kind) => {
-    if (kind === SAVED) savedMs += checkpointEveryMs
+    if (kind === CHECKPOINT_SAVED) savedMs += checkpointEveryMs
     if (kind === FAILED) interruptions++
-    kernel.cancel(next)
-    next = kind === FAILED ? kernel.after(recoveryMs, BACK) : cycle()
+    kernel.cancel(pendingEvent)
+    pendingEvent = kind === FAILED ? kernel.after(recoveryMs, RECOVERED) : scheduleCheckpoint()
   })
   const mtbfHours = durationMs / interruptions / HOUR_MS
   return { interruptions, mtbfHours, effective: savedMs / durationMs, endedMs: kernel.now }
 }
 
 /**
- * The paper gives neither the interval between checkpoints nor their cost. We assume asynchronous checkpoints that stop
- * the work for 10 s. For an MTBF of 3.09 h, Young's best interval is then 472 s.
+ * The Llama 3 paper gives neither the checkpoint interval nor the checkpoint cost. We assume asynchronous checkpoints
+ * that pause the work for 10 s. For an MTBF of 3.09 h, Young's optimal interval is then 472 s.
  */
 const LLAMA: LongJob = {
   nodes: 2048,
@@ -66,7 +66,10 @@ const LLAMA: LongJob = {
   checkpointMs: 10_000
 }
 
-/** 16,384 GPUs that need 5 min to start again. The paper's estimate has checkpoints that cost no time. */
+/**
+ * Meta's RSC-1 cluster: 16,384 GPUs that take 5 min to restart. The paper's estimate assumes that checkpoints cost no
+ * time.
+ */
 const RSC: Omit<LongJob, 'checkpointEveryMs'> = {
   nodes: 2048,
   durationMs: 330 * DAY_MS,
@@ -96,12 +99,12 @@ export const jobChecks: readonly Check[] = [
     published: '0.7 and 0.93',
     tolerance: 'the same when rounded as published (set after a first run)',
     run: (seed) => {
-      const [hourly, often] = [HOUR_MS, HOUR_MS / 12].map(
+      const [hourly, everyFiveMinutes] = [HOUR_MS, HOUR_MS / 12].map(
         (checkpointEveryMs) => runLongJob('rsc1', { ...RSC, checkpointEveryMs }, seed).effective
       ) as [number, number]
       return {
-        ours: `${digits(hourly)} and ${digits(often)}`,
-        pass: hourly.toFixed(1) === '0.7' && often.toFixed(2) === '0.93'
+        ours: `${digits(hourly)} and ${digits(everyFiveMinutes)}`,
+        pass: hourly.toFixed(1) === '0.7' && everyFiveMinutes.toFixed(2) === '0.93'
       }
     }
   }

@@ -1,8 +1,8 @@
 /**
- * V18 compares the models with real libp2p in virtual time. V19 compares the latter with real processes. Both need
- * packages that the simulator does not import, so the caller of the validation passes the comparisons in.
+ * Validation check V18 compares the models with real libp2p in virtual time, and V19 compares the latter with real
+ * processes. Both need packages that the simulator does not import, so the caller injects the comparisons.
  */
-import type { Answer, Check, LevelMetric } from './check.ts'
+import type { CheckResult, Check, LevelMetric } from './check.ts'
 import { digits } from './check.ts'
 
 const NOT_AVAILABLE = 'real libp2p is not part of the simulator: `swarm-testnet sim validate` hands it in'
@@ -15,7 +15,7 @@ export const levelChecks: readonly Check[] = [
     published: 'what R measures',
     tolerance: 'requests per look-up and copies per node ±10 %, delivery p50 and p99 ±15 %',
     run: async (seed, { levels }) =>
-      levels === undefined ? skipped(NOT_AVAILABLE) : judge(await levels.models(seed), ['S', 'R'])
+      levels === undefined ? skipped(NOT_AVAILABLE) : evaluateLevelMetrics(await levels.models(seed), ['S', 'R'])
   },
   {
     id: 'V19',
@@ -27,28 +27,33 @@ export const levelChecks: readonly Check[] = [
       const reason = levels === undefined ? NOT_AVAILABLE : levels.whyNoProcesses
       return levels === undefined || reason !== undefined
         ? skipped(reason ?? NOT_AVAILABLE)
-        : judge(await levels.processes(seed), ['R', 'T'])
+        : evaluateLevelMetrics(await levels.processes(seed), ['R', 'T'])
     }
   }
 ]
 
 /** Passes if every metric with a tolerance was measured and is within it. */
-export function judge(metrics: readonly LevelMetric[], [ours, theirs]: readonly [string, string]): Answer {
-  const held = metrics.filter(({ tolerance }) => tolerance !== undefined)
-  const far = held.filter(
+export function evaluateLevelMetrics(
+  metrics: readonly LevelMetric[],
+  [checkedLevel, referenceLevel]: readonly [string, string]
+): CheckResult {
+  const checked = metrics.filter(({ tolerance }) => tolerance !== undefined)
+  const failing = checked.filter(
     ({ difference, tolerance = 0 }) => difference === null || !(Math.abs(difference) <= tolerance)
   )
-  const texts = held.map((each) => `${each.figure} ${ours} ${shown(each.ours)}, ${theirs} ${shown(each.theirs)}`)
-  const reason = far.map(({ figure: metric, difference }) =>
+  const texts = checked.map(
+    (each) => `${each.figure} ${checkedLevel} ${formatValue(each.ours)}, ${referenceLevel} ${formatValue(each.theirs)}`
+  )
+  const reason = failing.map(({ figure: metric, difference }) =>
     difference === null ? `${metric} is missing` : `${metric} is off by ${digits(difference * 100)} %`
   )
-  return { ours: texts.join('; '), pass: held.length > 0 && far.length === 0, reason: reason.join('; ') }
+  return { ours: texts.join('; '), pass: checked.length > 0 && failing.length === 0, reason: reason.join('; ') }
 }
 
-function shown(value: number | null): string {
+function formatValue(value: number | null): string {
   return value === null ? 'none' : digits(value)
 }
 
-function skipped(reason: string): Answer {
+function skipped(reason: string): CheckResult {
   return { ours: '', pass: 'skipped', reason }
 }

@@ -1,6 +1,6 @@
 /**
- * V1, V2: greedy look-ups over full routing tables that do not change. V3, V21: iterative look-ups in virtual time, as
- * in IPFS and PeerSim.
+ * Validation checks for DHT lookups. V1 and V2: greedy lookups over full, static routing tables. V3 and V21: iterative
+ * lookups in virtual time, as in IPFS and PeerSim.
  */
 import { HOUR_MS } from '../churn/model.ts'
 import { greedyHops, randomIds } from '../kad/ids.ts'
@@ -30,25 +30,26 @@ function harmonic(k: number): number {
   return Array.from({ length: k }, (_, i) => 1 / (i + 1)).reduce((sum, each) => sum + each, 0)
 }
 
+/** Compares mean hops with `theory`. The relative error (`off`) must be between `low` and `high`. */
 function hopsCheck(theory: (nodes: number) => number, k: number, low: number, high: number, seed: number) {
   const rows = SIZES.map((nodes) => {
     const ours = meanHops(nodes, k, seed)
     const expected = theory(nodes)
     return { text: `${nodes}: ${digits(ours)} (${digits(expected)})`, off: ours / expected - 1 }
   })
-  const far = rows.filter(({ off }) => off < low || off > high)
+  const outOfTolerance = rows.filter(({ off }) => off < low || off > high)
   return {
     ours: `k=${k} ${rows.map(({ text }) => text).join(', ')}`,
-    pass: far.length === 0,
-    reason: far.map(({ text, off }) => `k=${k} ${text} is off by ${digits(off * 100)} %`).join('; ')
+    pass: outOfTolerance.length === 0,
+    reason: outOfTolerance.map(({ text, off }) => `k=${k} ${text} is off by ${digits(off * 100)} %`).join('; ')
   }
 }
 
 /**
- * Fills the tables as PeerSim's StateBuilder does: each node knows 100 random others and the 50 that follow it in the
- * order of the ids (25 at the very end). A request and its answer add each side to the table of the other, as here.
+ * Fills the tables as PeerSim's StateBuilder does: each node knows 100 random others and the 50 that follow it in id
+ * order (25 at the very end). In both simulators, a request and its response add each side to the other's table.
  */
-function meetAsInPeerSim({ tables, peers }: KadNetwork, stream: Stream): void {
+function fillTablesLikePeerSim({ tables, peers }: KadNetwork, stream: Stream): void {
   const { count } = peers
   for (let node = 0; node < count; node++) {
     for (let i = 0; i < 100; i++) tables.add(node, stream.below(count))
@@ -78,7 +79,7 @@ function peerSimLookups(nodes: number, lookups: number, seed: number): LookupRes
     }
   })
   for (let node = 0; node < nodes; node++) network.join(node)
-  meetAsInPeerSim(network, stream)
+  fillTablesLikePeerSim(network, stream)
   const handle = (kind: number, node: number, a: number, b: number): void => network.handle(kind, node, a, b)
   while (ended < lookups) {
     network.lookup(stream.below(nodes), network.peers.ids[stream.below(nodes)] as number)
@@ -88,7 +89,7 @@ function peerSimLookups(nodes: number, lookups: number, seed: number): LookupRes
 }
 
 /** Results of look-ups in the model of the IPFS network, after one hour of churn. */
-function ipfsHops(seed: number): LookupResult[] {
+function ipfsLookups(seed: number): LookupResult[] {
   const lookups = 2_000
   const { run, part } = ipfsRun({ seed, online: 15_000, hours: 2 })
   run.advance(HOUR_MS)
@@ -125,12 +126,12 @@ export const lookupChecks: readonly Check[] = [
     published: 'ln(n)/H_k for k = 20 and 8',
     tolerance: 'k=20: ±5 %; k=8: -12 to 0 %',
     run: (seed) => {
-      const twenty = hopsCheck((nodes) => ln(nodes) / harmonic(20), 20, -0.05, 0.05, seed)
-      const eight = hopsCheck((nodes) => ln(nodes) / harmonic(8), 8, -0.12, 0, seed)
+      const resultK20 = hopsCheck((nodes) => ln(nodes) / harmonic(20), 20, -0.05, 0.05, seed)
+      const resultK8 = hopsCheck((nodes) => ln(nodes) / harmonic(8), 8, -0.12, 0, seed)
       return {
-        ours: `${twenty.ours}; ${eight.ours}`,
-        pass: twenty.pass && eight.pass,
-        reason: [twenty.reason, eight.reason].filter((text) => text !== '').join('; ')
+        ours: `${resultK20.ours}; ${resultK8.ours}`,
+        pass: resultK20.pass && resultK8.pass,
+        reason: [resultK20.reason, resultK8.reason].filter((text) => text !== '').join('; ')
       }
     }
   },
@@ -141,15 +142,19 @@ export const lookupChecks: readonly Check[] = [
     published: 'holders discovered: p50 3, p95 4; end of the walk: p50 4, p90 6',
     tolerance: 'discovered: p50 = 3, p95 <= 4; end: p50 4±1, p90 <= 6',
     run: (seed) => {
-      const results = ipfsHops(seed)
-      const of = (pick: (result: LookupResult) => number, q: number): number =>
+      const results = ipfsLookups(seed)
+      const quantileOf = (pick: (result: LookupResult) => number, q: number): number =>
         quantile(results.map(pick).sort(ascending), q)
-      const found = [of(({ depth }) => depth, 0.5), of(({ depth }) => depth, 0.95)] as const
-      const walk = [of(({ walkDepth }) => walkDepth, 0.5), of(({ walkDepth }) => walkDepth, 0.9)] as const
+      const discoveryDepths = [quantileOf(({ depth }) => depth, 0.5), quantileOf(({ depth }) => depth, 0.95)] as const
+      const walkDepths = [
+        quantileOf(({ walkDepth }) => walkDepth, 0.5),
+        quantileOf(({ walkDepth }) => walkDepth, 0.9)
+      ] as const
       const timeouts = mean(results.map((each) => each.timeouts))
       return {
-        ours: `discovered ${found.join(', ')}; end ${walk.join(', ')}; ${digits(timeouts)} timeouts a look-up`,
-        pass: found[0] === 3 && found[1] <= 4 && Math.abs(walk[0] - 4) <= 1 && walk[1] <= 6
+        ours: `discovered ${discoveryDepths.join(', ')}; end ${walkDepths.join(', ')}; ${digits(timeouts)} timeouts a look-up`,
+        pass:
+          discoveryDepths[0] === 3 && discoveryDepths[1] <= 4 && Math.abs(walkDepths[0] - 4) <= 1 && walkDepths[1] <= 6
       }
     }
   },

@@ -1,19 +1,25 @@
-/** V7, V8: provider records in the model of the IPFS network, measured as in RFM17. */
+/**
+ * Validation checks V7 and V8: provider records in the model of the IPFS network, measured as in ProbeLab's report
+ * RFM17.
+ */
 import { HOUR_MS } from '../churn/model.ts'
 import type { KadPart } from '../kad/part.ts'
 import { ascending, quantile } from '../math/statistics.ts'
 import { type Check, digits, within } from './check.ts'
 import { IPFS_SETTINGS, ipfsRun } from './ipfs.ts'
 
-const ONLINE = 15_371
+const ONLINE_NODES = 15_371
 const RECORDS = 10_000
 const VALIDITY_MS = 24 * HOUR_MS
 
 /** Medians over all records at one moment. */
 interface RecordState {
   hour: number
+  /** The record's original holders that are online. */
   active: number
+  /** Online nodes that hold a valid copy. */
   keeping: number
+  /** The original holders that are still among the k closest online nodes. */
   inDegree: number
   /** Share of the records that no online node holds. */
   unreachable: number
@@ -44,29 +50,32 @@ function measureRecords({ network, publisher }: KadPart, hour: number, nowMs: nu
   }
 }
 
-/** Publishes 10,000 records within ten minutes and measures them after each of these hours. */
+/**
+ * Publishes 10,000 records within ten minutes, and measures them after each of `hours` (`moments`).
+ * `initialHolderCounts` holds the p5, p50 and p90 of the initial number of holders.
+ */
 export function followRecords(seed: number, hours: readonly number[]): { first: number[]; moments: RecordState[] } {
   const { run, part } = ipfsRun({
     seed,
-    online: ONLINE,
+    online: ONLINE_NODES,
     hours: 38,
     publishOverMs: 10 * 60_000,
     workload: { records: { count: RECORDS, validityMs: VALIDITY_MS, republishMs: Infinity, probeEveryMs: Infinity } }
   })
-  const first: number[] = []
-  part.publisher.onPublished = (_record, _ms, holders) => first.push(holders)
+  const initialHolderCounts: number[] = []
+  part.publisher.onPublished = (_record, _ms, holders) => initialHolderCounts.push(holders)
   const moments = hours.map((hour) => {
     run.advance(HOUR_MS + 10 * 60_000 + hour * HOUR_MS)
     return measureRecords(part, hour, run.nowMs)
   })
-  first.sort(ascending)
-  return { first: [0.05, 0.5, 0.9].map((q) => quantile(first, q)), moments }
+  initialHolderCounts.sort(ascending)
+  return { first: [0.05, 0.5, 0.9].map((q) => quantile(initialHolderCounts, q)), moments }
 }
 
 /**
- * The client of RFM17, by its source (github.com/cortze/ipfs-cid-hoarder at commit 9ae0a5d of 25 July 2022, the first day of the
- * measurement): one node publishes 250 records at a time. Only its own k is another. It has go-libp2p 0.16, which ends a dial
- * after 15 s.
+ * The client used in RFM17, according to its source (github.com/cortze/ipfs-cid-hoarder at commit 9ae0a5d of 25 July
+ * 2022, the first day of the measurement). One node publishes 250 records at a time. Only the client's k varies; the
+ * other nodes keep 20. It uses go-libp2p 0.16, whose dial timeout is 15 s.
  */
 const CLIENT = { workers: 250, kad: { bucketPlaces: 20, answerPeers: 20, dialLimitMs: 15_000 } } as const
 
@@ -75,7 +84,7 @@ export function publicationSeconds(seed: number, k: number): number[] {
   const { workers, kad } = CLIENT
   const { run, part } = ipfsRun({
     seed,
-    online: ONLINE,
+    online: ONLINE_NODES,
     hours: 3,
     kad: { ...kad, k },
     workload: {
@@ -100,22 +109,22 @@ export const recordChecks: readonly Check[] = [
     run: (seed) => {
       const { first, moments } = followRecords(seed, HOURS)
       const at = (hour: number): RecordState => moments.find((each) => each.hour === hour) as RecordState
-      const before = moments.filter(({ hour }) => hour < 24)
-      const after = moments.filter(({ hour }) => hour > 24)
-      const late = moments.filter(({ hour }) => hour >= 3)
-      const lost = Math.max(...before.map(({ unreachable }) => unreachable))
-      const wrong = [
-        ...late
+      const beforeExpiry = moments.filter(({ hour }) => hour < 24)
+      const afterExpiry = moments.filter(({ hour }) => hour > 24)
+      const fromHour3 = moments.filter(({ hour }) => hour >= 3)
+      const lost = Math.max(...beforeExpiry.map(({ unreachable }) => unreachable))
+      const failures = [
+        ...fromHour3
           .filter(({ active }) => active < 13 || active > 16)
           .map(({ hour, active }) => `${active} active at ${hour} h`),
         ...(at(10).inDegree < 14 ? [`in-degree ${at(10).inDegree} at 10 h`] : []),
         ...(lost > 0.001 ? [`${digits(lost * 100)} % unreachable`] : []),
-        ...after.filter(({ keeping }) => keeping > 0).map(({ hour }) => `kept at ${hour} h`)
+        ...afterExpiry.filter(({ keeping }) => keeping > 0).map(({ hour }) => `kept at ${hour} h`)
       ]
       return {
         ours: `first holders ${first.map(digits).join('/')}; active ${moments.map(({ hour, active }) => `${active} (${hour} h)`).join(', ')}; in-degree ${at(10).inDegree} at 10 h; ${digits(lost * 100)} % unreachable; kept ${at(23).keeping} at 23 h, ${at(25).keeping} at 25 h`,
-        pass: wrong.length === 0,
-        reason: wrong.length === 0 ? '' : `${wrong.join('; ')}; RFM17's first holders are 14/18/20`
+        pass: failures.length === 0,
+        reason: failures.length === 0 ? '' : `${failures.join('; ')}; RFM17's first holders are 14/18/20`
       }
     }
   },
@@ -127,14 +136,14 @@ export const recordChecks: readonly Check[] = [
     tolerance: 'ratios ±15 %; medians within a factor of 2',
     run: (seed) => {
       const rows = publicationRows(seed)
-      const wrong = rows.filter(({ pass }) => !pass).map(({ text }) => text)
+      const failures = rows.filter(({ pass }) => !pass).map(({ text }) => text)
       const ours = rows.map(({ text }) => text).join(', ')
-      return { ours, pass: wrong.length === 0, reason: wrong.join(', ') }
+      return { ours, pass: failures.length === 0, reason: failures.join(', ') }
     }
   }
 ]
 
-/** Medians of RFM17 in seconds, by k. */
+/** The median publication times of RFM17 in seconds, by k. */
 const PUBLISHED_SECONDS = [
   [15, 10.45],
   [20, 12.64],
@@ -142,14 +151,14 @@ const PUBLISHED_SECONDS = [
   [40, 21.27]
 ] as const
 
-/** The median of each k beside that of RFM17, and whether it is within the tolerance of V8. */
+/** Compares the median for each k with that of RFM17, using the tolerance of check V8. */
 function publicationRows(seed: number): Array<{ text: string; pass: boolean }> {
   const medians = PUBLISHED_SECONDS.map(([k]) => quantile(publicationSeconds(seed, k), 0.5))
-  const twenty = medians[1] as number
-  return PUBLISHED_SECONDS.map(([k, theirs], i) => {
+  const medianK20 = medians[1] as number
+  return PUBLISHED_SECONDS.map(([k, publishedSeconds], i) => {
     const ours = medians[i] as number
-    const isRatio = within(ours / twenty, theirs / 12.64, 0.15)
-    const isTime = ours / theirs <= 2 && theirs / ours <= 2
-    return { text: `k=${k} ${digits(ours)} s (${digits(ours / twenty)})`, pass: isRatio && isTime }
+    const isRatioOk = within(ours / medianK20, publishedSeconds / 12.64, 0.15)
+    const isTimeOk = ours / publishedSeconds <= 2 && publishedSeconds / ours <= 2
+    return { text: `k=${k} ${digits(ours)} s (${digits(ours / medianK20)})`, pass: isRatioOk && isTimeOk }
   })
 }

@@ -2,22 +2,22 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { throughMeanAndMedian, V100_FIT, V100_ZONES } from '../churn/spot.ts'
+import { fitMeanAndMedian, V100_FIT, V100_ZONES } from '../churn/spot.ts'
 import { hyperexponential } from '../math/distribution.ts'
 import { mean } from '../math/statistics.ts'
 import { Purpose, Stream } from '../math/random.ts'
-import { answerCheck, type Check } from './check.ts'
+import { runValidationCheck, type Check } from './check.ts'
 import { spotChecks } from './spot-check.ts'
-import { fitTwoPhase, pooled, runsOf, sampledDistance } from './spot.ts'
+import { fitTwoPhase, mergePeriods, extractPeriods, sampledDistance } from './spot.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
 const trace = (data: number[], gap = 3600): string => JSON.stringify({ metadata: { gap_seconds: gap }, data })
 
 test('the first and last period of a trace do not count', (t) => {
   const text = trace([1, 1, 0, 4, 4, 4, 0, 0, 4])
-  t.deepEqual(runsOf('z', text), { up: [3], down: [1, 2], availability: 6 / 9, gapHours: 1 })
-  t.deepEqual(runsOf('z', text, 4), { up: [3], down: [2], availability: 4 / 9, gapHours: 1 })
-  t.is(pooled([runsOf('z', text), runsOf('z', text, 4)]).availability, 5 / 9)
+  t.deepEqual(extractPeriods('z', text), { up: [3], down: [1, 2], availability: 6 / 9, gapHours: 1 })
+  t.deepEqual(extractPeriods('z', text, 4), { up: [3], down: [2], availability: 4 / 9, gapHours: 1 })
+  t.is(mergePeriods([extractPeriods('z', text), extractPeriods('z', text, 4)]).availability, 5 / 9)
 })
 
 test('the fit finds the two phases that the lengths were drawn from', (t) => {
@@ -37,7 +37,7 @@ test('the distance is 0 if the distributions agree at the middles between sample
 
 test('each zone of the model has the published mean and median', (t) => {
   for (const { name, upMean, upMedian } of V100_ZONES) {
-    const up = throughMeanAndMedian(upMean, upMedian)
+    const up = fitMeanAndMedian(upMean, upMedian)
     t.true(Math.abs(up.mean - upMean) < 1e-9 && Math.abs(up.cdf(upMedian) - 0.5) < 1e-9, name)
   }
 })
@@ -59,13 +59,13 @@ test('V16 compares with a folder of traces, and fails if no two-phase distributi
   write('1-node', 1, draw(20), draw(15))
   write('4-node', 4, draw(40), draw(15))
   const check = spotChecks[0] as Check
-  const good = await answerCheck(check, seed, { traces: folder })
+  const good = await runValidationCheck(check, seed, { traces: folder })
   t.is(good.pass, true, good.reason)
   t.regex(good.ours, /traces of .*1-node: availability 0\.\d+ \(trace 0\.\d+\), KS 0\.\d+ of 299/)
   // All periods have the same length, which no two-phase distribution fits.
   write('4-node', 4, () => 50, draw(15))
-  const bad = await answerCheck(check, seed, { traces: folder })
+  const bad = await runValidationCheck(check, seed, { traces: folder })
   t.is(bad.pass, false)
   t.regex(bad.reason, /^outside: 4-node/)
-  t.is((await answerCheck(check, seed, { traces: join(folder, 'none') })).pass, false)
+  t.is((await runValidationCheck(check, seed, { traces: join(folder, 'none') })).pass, false)
 })

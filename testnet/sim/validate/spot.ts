@@ -1,14 +1,14 @@
-/** Reads spot traces for V16 and fits two-phase distributions to them. */
+/** Reads spot instance traces for validation check V16, and fits two-phase exponential distributions to them. */
 import { readSpot } from '../churn/trace.ts'
 import { type Distribution, hyperexponential } from '../math/distribution.ts'
 import { exp } from '../../../protocol/math.ts'
 import { ascending, mean } from '../math/statistics.ts'
 
 /**
- * Lengths in hours of the periods in which capacity was up or down. The first and last period of each trace are left
- * out, because the trace cuts them.
+ * The lengths in hours of the periods in which capacity was up or down. The first and last period of each trace are
+ * dropped, because they are truncated.
  */
-export interface Runs {
+export interface UpDownPeriods {
   up: number[]
   down: number[]
   /** Share of the samples in which capacity was up. */
@@ -17,18 +17,21 @@ export interface Runs {
   gapHours: number
 }
 
-/** Periods of one trace. Capacity is up while all `size` instances are. @throws TraceError */
-export function runsOf(file: string, text: string, size = 1): Runs {
+/**
+ * Extracts the periods of one trace. Capacity counts as up while at least `size` instances are up.
+ * @throws TraceError
+ */
+export function extractPeriods(file: string, text: string, size = 1): UpDownPeriods {
   const { counts, stepMs } = readSpot(file, text)
   const isUpAt = counts.map((count) => count >= size)
   const gapHours = stepMs / 3_600_000
-  const runs: Array<{ isUp: boolean; samples: number }> = []
+  const periods: Array<{ isUp: boolean; samples: number }> = []
   for (const isUp of isUpAt) {
-    const last = runs.at(-1)
+    const last = periods.at(-1)
     if (last?.isUp === isUp) last.samples++
-    else runs.push({ isUp, samples: 1 })
+    else periods.push({ isUp, samples: 1 })
   }
-  const inner = runs.slice(1, -1)
+  const inner = periods.slice(1, -1)
   const lengths = (wanted: boolean): number[] =>
     inner.flatMap(({ isUp, samples }) => (isUp === wanted ? [samples * gapHours] : []))
   return {
@@ -40,7 +43,7 @@ export function runsOf(file: string, text: string, size = 1): Runs {
 }
 
 /** Merges the traces of a pool: all their periods, and the mean of their availabilities. */
-export function pooled(traces: readonly Runs[]): Runs {
+export function mergePeriods(traces: readonly UpDownPeriods[]): UpDownPeriods {
   return {
     up: traces.flatMap(({ up }) => up),
     down: traces.flatMap(({ down }) => down),
@@ -50,38 +53,38 @@ export function pooled(traces: readonly Runs[]): Runs {
 }
 
 /**
- * Fits the most likely two-phase exponential distribution to these lengths by expectation maximisation. The start
- * values come from thirds of the sorted lengths, so the result is deterministic.
+ * Fits a maximum-likelihood two-phase exponential distribution to these lengths by expectation maximisation. The
+ * initial values come from thirds of the sorted lengths, so the result is deterministic.
  */
 export function fitTwoPhase(lengths: readonly number[], rounds = 500): Distribution {
   const sorted = lengths.toSorted(ascending)
   const third = Math.max(1, Math.floor(sorted.length / 3))
-  let first = 0.67
-  let short = mean(sorted.slice(0, 2 * third))
-  let long = mean(sorted.slice(-third))
-  if (!(long > short)) long = short * 2
+  let shortProbability = 0.67
+  let shortMean = mean(sorted.slice(0, 2 * third))
+  let longMean = mean(sorted.slice(-third))
+  if (!(longMean > shortMean)) longMean = shortMean * 2
   for (let round = 0; round < rounds; round++) {
     let weight = 0
     let shortSum = 0
     let longSum = 0
     for (const x of sorted) {
-      const a = (first / short) * exp(-x / short)
-      const b = ((1 - first) / long) * exp(-x / long)
-      const isShort = a + b === 0 ? 0 : a / (a + b)
-      weight += isShort
-      shortSum += isShort * x
-      longSum += (1 - isShort) * x
+      const a = (shortProbability / shortMean) * exp(-x / shortMean)
+      const b = ((1 - shortProbability) / longMean) * exp(-x / longMean)
+      const shortPosterior = a + b === 0 ? 0 : a / (a + b)
+      weight += shortPosterior
+      shortSum += shortPosterior * x
+      longSum += (1 - shortPosterior) * x
     }
-    first = Math.min(0.999, Math.max(0.001, weight / sorted.length))
-    short = shortSum / weight
-    long = longSum / (sorted.length - weight)
+    shortProbability = Math.min(0.999, Math.max(0.001, weight / sorted.length))
+    shortMean = shortSum / weight
+    longMean = longSum / (sorted.length - weight)
   }
-  return hyperexponential(first, short, long)
+  return hyperexponential(shortProbability, shortMean, longMean)
 }
 
 /**
- * Distance between sampled lengths and a distribution. A length of m samples stands for all lengths between m - 1/2 and
- * m + 1/2 intervals, so the two are compared at the middles between samples.
+ * The Kolmogorov-Smirnov distance between discretized lengths and a distribution. A length of m samples represents all
+ * lengths from m - 1/2 to m + 1/2 intervals, so the two are compared at the midpoints between samples.
  */
 export function sampledDistance(lengths: readonly number[], { cdf }: Distribution, gapHours: number): number {
   const counts = new Map<number, number>()
@@ -92,10 +95,10 @@ export function sampledDistance(lengths: readonly number[], { cdf }: Distributio
   let worst = 0
   let sum = 0
   for (const samples of [...counts.keys()].toSorted(ascending)) {
-    const below = (samples - 0.5) * gapHours
-    worst = Math.max(worst, Math.abs(cdf(below) - sum / lengths.length))
+    const lowerEdge = (samples - 0.5) * gapHours
+    worst = Math.max(worst, Math.abs(cdf(lowerEdge) - sum / lengths.length))
     sum += counts.get(samples) as number
-    worst = Math.max(worst, Math.abs(cdf(below + gapHours) - sum / lengths.length))
+    worst = Math.max(worst, Math.abs(cdf(lowerEdge + gapHours) - sum / lengths.length))
   }
   return worst
 }

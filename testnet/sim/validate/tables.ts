@@ -1,13 +1,17 @@
-/** V4, V5: routing tables in the model of the IPFS network after one day, measured as in the crawls of RFM19. */
+/**
+ * Validation checks V4 and V5: routing tables in the model of the IPFS network after one day, measured as in the crawls
+ * of ProbeLab's report RFM19.
+ */
 import { HOUR_MS } from '../churn/model.ts'
 import type { KadPart } from '../kad/part.ts'
 import { type Check, digits } from './check.ts'
 import { IPFS_SETTINGS, ipfsRun } from './ipfs.ts'
 
-const ONLINE = 15_371
+const ONLINE_NODES = 15_371
 const HOURS = 24
 /** Buckets 0 to 8 have more than 20 candidates, so they can be full. */
 const FULL_BUCKETS = 9
+/** The range of buckets that are not expected to be full. */
 const OPEN_BUCKETS = [9, 21] as const
 
 /** Measurements over the tables of all online nodes. */
@@ -17,9 +21,11 @@ export interface TableView {
   reachable: number[]
   /** Share of the buckets 0 to 8 that are full. */
   full: number
+  /** The share of offline entries in bucket 0. */
   staleFirst: number
+  /** The share of offline entries in `OPEN_BUCKETS`. */
   staleOpen: number
-  /** Share of the nodes that know all of their 20 closest nodes. `knowsFew`: that know fewer than 18 of them. */
+  /** The share of nodes that know all of their 20 closest nodes. `knowsFew` is the share that know fewer than 18. */
   knowsAll: number
   knowsFew: number
 }
@@ -32,20 +38,20 @@ export function viewTables({ network, measures }: KadPart): TableView {
   const entries = Array.from({ length: buckets }, () => 0)
   let online = 0
   let full = 0
-  let all = 0
-  let few = 0
+  let knowsAllCount = 0
+  let knowsFewCount = 0
   for (let peer = 0; peer < peers.count; peer++) {
     if (!peers.serves(peer)) continue
     online++
     for (let bucket = 0; bucket < buckets; bucket++) {
       const size = tables.size(peer, bucket)
       entries[bucket] = (entries[bucket] as number) + size
-      reachable[bucket] = (reachable[bucket] as number) + size - tables.away(peer, bucket)
+      reachable[bucket] = (reachable[bucket] as number) + size - tables.countOffline(peer, bucket)
       if (bucket < FULL_BUCKETS && size === k) full++
     }
-    const known = measures.closestKnown(peer)
-    if (known === k) all++
-    if (known < 18) few++
+    const knownClosest = measures.closestKnown(peer)
+    if (knownClosest === k) knowsAllCount++
+    if (knownClosest < 18) knowsFewCount++
   }
   const sum = (values: number[], from: number, to: number): number =>
     values.slice(from, to + 1).reduce((total, value) => total + value, 0)
@@ -56,25 +62,25 @@ export function viewTables({ network, measures }: KadPart): TableView {
     full: full / (online * FULL_BUCKETS),
     staleFirst: stale(0, 0),
     staleOpen: stale(...OPEN_BUCKETS),
-    knowsAll: all / online,
-    knowsFew: few / online
+    knowsAll: knowsAllCount / online,
+    knowsFew: knowsFewCount / online
   }
 }
 
-/** Results by seed, because both rows use the same run. */
-const days = new Map<number, TableView>()
+/** Cached results by seed, because both checks use the same run. */
+const viewsBySeed = new Map<number, TableView>()
 
-function dayOf(seed: number): TableView {
-  const known = days.get(seed)
-  if (known !== undefined) return known
-  const { run, part } = ipfsRun({ seed, online: ONLINE, hours: HOURS })
+function tablesAfterOneDay(seed: number): TableView {
+  const cached = viewsBySeed.get(seed)
+  if (cached !== undefined) return cached
+  const { run, part } = ipfsRun({ seed, online: ONLINE_NODES, hours: HOURS })
   run.advance(HOURS * HOUR_MS)
   const view = viewTables(part)
-  days.set(seed, view)
+  viewsBySeed.set(seed, view)
   return view
 }
 
-const percent = (part: number): string => `${digits(part * 100)} %`
+const percent = (fraction: number): string => `${digits(fraction * 100)} %`
 
 export const tableChecks: readonly Check[] = [
   {
@@ -84,19 +90,19 @@ export const tableChecks: readonly Check[] = [
     published: 'reachable entries: bucket 9 14.16, bucket 13 0.908; 98 % of buckets 0-8 full',
     tolerance: '13.5-15.0; 0.85-0.94; >= 97 %',
     run: (seed) => {
-      const { reachable, full, staleFirst, staleOpen } = dayOf(seed)
-      const nine = reachable[9] as number
-      const thirteen = reachable[13] as number
+      const { reachable, full, staleFirst, staleOpen } = tablesAfterOneDay(seed)
+      const bucket9 = reachable[9] as number
+      const bucket13 = reachable[13] as number
       const bounds: Array<[what: string, value: number, least: number, most: number]> = [
-        ['bucket 9', nine, 13.5, 15],
-        ['bucket 13', thirteen, 0.85, 0.94],
+        ['bucket 9', bucket9, 13.5, 15],
+        ['bucket 13', bucket13, 0.85, 0.94],
         ['full buckets', full, 0.97, 1]
       ]
-      const off = bounds.filter(([, value, least, most]) => value < least || value > most)
+      const outOfBounds = bounds.filter(([, value, least, most]) => value < least || value > most)
       return {
-        ours: `bucket 9 ${digits(nine)}, bucket 13 ${digits(thirteen)}; ${percent(full)} full; fitted, so not compared: ${percent(staleFirst)} of bucket 0 and ${percent(staleOpen)} of buckets 9-21 stale (RFM19: 3.8 %, 15 %)`,
-        pass: off.length === 0,
-        reason: off.map(([what, value]) => `${what} is ${digits(value)}`).join('; ')
+        ours: `bucket 9 ${digits(bucket9)}, bucket 13 ${digits(bucket13)}; ${percent(full)} full; fitted, so not compared: ${percent(staleFirst)} of bucket 0 and ${percent(staleOpen)} of buckets 9-21 stale (RFM19: 3.8 %, 15 %)`,
+        pass: outOfBounds.length === 0,
+        reason: outOfBounds.map(([what, value]) => `${what} is ${digits(value)}`).join('; ')
       }
     }
   },
@@ -107,7 +113,7 @@ export const tableChecks: readonly Check[] = [
     published: '4.8 % know fewer than 18',
     tolerance: '< 8 %',
     run: (seed) => {
-      const { knowsAll, knowsFew } = dayOf(seed)
+      const { knowsAll, knowsFew } = tablesAfterOneDay(seed)
       return {
         ours: `${percent(knowsFew)}; fitted, so not compared: ${percent(knowsAll)} know all 20 (RFM19: 61.1 %)`,
         pass: knowsFew < 0.08

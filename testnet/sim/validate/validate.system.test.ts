@@ -1,5 +1,5 @@
 import test from 'ava'
-import { answerCheck } from './check.ts'
+import { runValidationCheck } from './check.ts'
 import { CHECKS } from './validate.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
@@ -9,7 +9,7 @@ const REQUIRED = ['V1', 'V2', 'V6', 'V9', 'V10', 'V11', 'V12', 'V13', 'V14', 'V1
 
 for (const check of CHECKS.filter(({ id }) => REQUIRED.includes(id))) {
   test(`${check.id}: ${check.what}`, async (t) => {
-    const row = await answerCheck(check, seed)
+    const row = await runValidationCheck(check, seed)
     t.log(`seed ${seed}; published ${row.published}; ours ${row.ours}`)
     t.is(row.pass, true, row.reason || row.ours)
   })
@@ -24,6 +24,6 @@ test('a check that throws fails with its error message as the reason', async (t)
     tolerance: '',
     run: () => Promise.reject(new Error('no data'))
   }
-  const { pass, reason } = await answerCheck(check, seed)
+  const { pass, reason } = await runValidationCheck(check, seed)
   t.deepEqual({ pass, reason }, { pass: false, reason: 'no data' })
 })

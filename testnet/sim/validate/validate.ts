@@ -1,5 +1,5 @@
-/** Runs the validation: a table that compares our measurements with published ones. */
-import { answerCheck, type Check, type Resources, type Row } from './check.ts'
+/** Runs the simulator's validation checks, which compare its results with published ones. */
+import { runValidationCheck, type Check, type Resources, type Row } from './check.ts'
 import { checkpointChecks } from './checkpoints.ts'
 import { churnChecks } from './churn.ts'
 import { determinismChecks } from './determinism.ts'
@@ -37,7 +37,7 @@ export async function validate(
   const rows: Row[] = []
   for (const check of CHECKS) {
     if (only.length > 0 && !only.includes(check.id)) continue
-    const row = await answerCheck(check, seed, resources)
+    const row = await runValidationCheck(check, seed, resources)
     rows.push(row)
     onRow(row)
   }

@@ -1,7 +1,4 @@
-/**
- * The jobs of a workload: when they are submitted, how many nodes they need, how long they run, and how they save their
- * work.
- */
+/** Generates the jobs of a workload: their arrival times, node counts, durations and checkpointing. */
 import { hash } from 'node:crypto'
 import { jobIdOf } from '../../../protocol/job-id.ts'
 import type { JobSpec } from '../../../protocol/job-spec.ts'
@@ -15,10 +12,10 @@ import { withExchange } from './exchange.ts'
 export type JobsSpec = NonNullable<WorkloadSpec['jobs']>
 
 /**
- * Jobs on one node for ten minutes, without checkpoints. They are the default for workload modules, so none are
- * submitted by themselves.
+ * The defaults for jobs that a workload module submits: one node, ten minutes, no checkpoints. `everyMs` is 0, so no
+ * jobs arrive automatically.
  */
-export const PLAIN_JOBS: Readonly<JobsSpec> = Object.freeze<JobsSpec>({
+export const DEFAULT_JOBS_SPEC: Readonly<JobsSpec> = Object.freeze<JobsSpec>({
   everyMs: 0,
   nodes: { least: 1, most: 1 },
   durationMs: { meanMs: 600_000, shape: 'constant' },
@@ -28,25 +25,25 @@ export const PLAIN_JOBS: Readonly<JobsSpec> = Object.freeze<JobsSpec>({
   restoreMs: 0
 })
 
-/** How the program of a job behaves. The sandbox acts accordingly, and the state machines do not know it. */
+/** The behavior of a job's simulated program. Only the sandbox model sees it, not the state machines. */
 export interface JobPlan {
-  /** Number of the job, from 0 on in the order of arrival. */
+  /** The job's zero-based index in order of arrival. */
   number: number
   /** Number of members that the job needs. */
   nodes: number
-  /** Fewest members with which it goes on; 0: it ends when it loses one. */
+  /** The minimum number of members needed to continue. 0 means that losing any member ends the job. */
   minNodes: number
-  /** Running time without checkpoints, losses and restarts. If programs differ in speed, it is that at speed 1. */
+  /** The running time without checkpoints, failures and restarts, at speed 1. */
   durationMs: number
   /** Running time between two checkpoints; 0 for no checkpoints. */
   checkpointEveryMs: number
   /** Time that a checkpoint takes. */
   checkpointMs: number
-  /** Time to restore the last checkpoint after a loss. */
+  /** The time to restore the last checkpoint after losing a member. */
   restoreMs: number
   /** The program's family and its lowest speed. Absent if all programs are equally fast everywhere. */
   program?: { family: number; slowest: number }
-  /** What its members exchange, and how long that takes at most. Absent if they exchange nothing. */
+  /** The data that the members exchange, and the maximum duration of one exchange. Absent if they exchange nothing. */
   exchange?: ExchangeSpec & { longestMs: number }
 }
 
@@ -55,9 +52,9 @@ export interface JobPlan {
  * median.
  */
 const LOG_SIGMA = 1
-/** The term of a job is this many times its duration, so that it can end in time even after a few restarts. */
-const TERM_PARTS = 6
-const LEAST_TERM_MS = 3_600_000
+/** A job's lease term is this multiple of its duration, so that it can finish in time even after a few restarts. */
+const TERM_MULTIPLIER = 6
+const MIN_TERM_MS = 3_600_000
 /** The longest term that simulated providers accept. */
 export const MAX_TERM_MS = 90 * 86_400_000
 /** How long a job waits while all suitable providers are busy. */
@@ -80,17 +77,20 @@ export function* arrivals({ everyMs, atMs }: JobsSpec, stream: Stream): Generato
   }
 }
 
-/** Draws the plan of one job. @param own what a workload module sets for it */
+/**
+ * Generates a random plan for one job.
+ * @param overrides values set by a workload module
+ */
 export function drawPlan(
   spec: JobsSpec,
   number: number,
   stream: Stream,
-  own: { nodes?: number; durationMs?: number } = {}
+  overrides: { nodes?: number; durationMs?: number } = {}
 ): JobPlan {
   const { least, most } = spec.nodes
-  const drawn = least + stream.below(most - least + 1)
-  const nodes = Math.max(1, own.nodes ?? drawn)
-  const durationMs = Math.max(1, Math.round(own.durationMs ?? duration(spec, stream)))
+  const drawnNodes = least + stream.below(most - least + 1)
+  const nodes = Math.max(1, overrides.nodes ?? drawnNodes)
+  const durationMs = Math.max(1, Math.round(overrides.durationMs ?? drawDuration(spec, stream)))
   const { checkpointEveryMs, checkpointMs, restoreMs } = spec
   const minNodes = Math.min(nodes, Math.ceil(spec.minNodesPart * nodes))
   return { number, nodes, minNodes, durationMs, checkpointEveryMs, checkpointMs, restoreMs }
@@ -99,13 +99,14 @@ export function drawPlan(
 /**
  * The specification that the requester submits.
  * @param models accepted GPUs; empty for any
- * @param gpus GPUs for each member; with 0, providers without GPUs fit too
- * @param family what requesters learn speeds by; empty if they do not
+ * @param gpus GPUs per member; with 0, providers without GPUs match too
+ * @param family the program family under which requesters learn speeds; empty to disable learning
  */
 export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): JobSpec {
   const { nodes, minNodes, durationMs, exchange } = plan
-  const alone = plan.program?.slowest ?? 1
-  const slowest = exchange === undefined ? alone : withExchange(alone, exchange.everyMs, exchange.longestMs)
+  const computeSpeed = plan.program?.slowest ?? 1
+  const slowest =
+    exchange === undefined ? computeSpeed : withExchange(computeSpeed, exchange.everyMs, exchange.longestMs)
   const longestMs = durationMs / slowest
   return {
     name: `job ${plan.number}`,
@@ -120,7 +121,7 @@ export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): 
       acceptClaimed: false,
       archiveBytes: ARCHIVE_BYTES,
       durationMs,
-      termMs: Math.min(MAX_TERM_MS, LEAST_TERM_MS + Math.ceil(TERM_PARTS * longestMs)),
+      termMs: Math.min(MAX_TERM_MS, MIN_TERM_MS + Math.ceil(TERM_MULTIPLIER * longestMs)),
       ray: '',
       python: '',
       minNodes,
@@ -134,13 +135,13 @@ export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): 
   }
 }
 
-/** The id and trace of a requester's job, from its number. */
-export function named(requester: PeerId, number: number): { job: JobId; trace: string } {
+/** Derives the job id and trace id from the requester and the job's number. */
+export function jobIdentifiers(requester: PeerId, number: number): { job: JobId; trace: string } {
   const trace = String(number)
   return { job: jobIdOf((data) => hash('sha256', data, 'buffer'), requester, trace), trace }
 }
 
-function duration({ durationMs: { meanMs, shape } }: JobsSpec, stream: Stream): number {
+function drawDuration({ durationMs: { meanMs, shape } }: JobsSpec, stream: Stream): number {
   if (shape === 'constant') return meanMs
   if (shape === 'exponential') return meanMs * stream.exponential()
   return meanMs * exp(LOG_SIGMA * stream.normal() - (LOG_SIGMA * LOG_SIGMA) / 2)

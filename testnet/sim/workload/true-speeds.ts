@@ -1,6 +1,6 @@
 /**
- * How fast programs really run, by family, GPU model and provider. Only the simulation knows it: requesters go by data
- * sheets and by what they have learned. Programs of one family do the same kind of work.
+ * Ground-truth program speeds by family, GPU model and provider. Only the simulator knows them: requesters rely on data
+ * sheets and on past runs. Programs of one family do the same kind of work.
  */
 import { gpuClass } from '../../../protocol/fit/gpu-models.ts'
 import { exp, ln } from '../../../protocol/math.ts'
@@ -9,11 +9,12 @@ import type { Stream } from '../math/random.ts'
 import type { FamilySpec, SpeedsSpec } from '../scenario/speeds-spec.ts'
 
 /**
- * A drawn family gains up to this power of what data sheets say: some programs are hardly faster on a better GPU, and
- * others gain more than expected. Published tables have a V100 0.7 to 12 times as fast as a K80.
+ * A random family's speed is the data sheet speed raised to a random exponent up to this value. Some programs are
+ * hardly faster on a better GPU, and others gain more than expected. Published benchmarks show a V100 at 0.7 to 12
+ * times the speed of a K80.
  */
-const MOST_GAIN = 1.8
-/** What is left after that for each pair of a family and a GPU: the standard deviation of the logarithm. */
+const MAX_SCALING_EXPONENT = 1.8
+/** The residual variation for each pair of family and GPU, as the standard deviation of the logarithm. */
 const PAIR_SPREAD = 0.2
 
 /** The true speeds of one run. Speed 1 is that of a V100 by its data sheet. */
@@ -21,31 +22,34 @@ export class TrueSpeeds {
   /** Names of the families. */
   readonly families: readonly string[]
   readonly #models: readonly string[]
-  /** Logarithms by family, then by model. */
-  readonly #programs: ReadonlyArray<ReadonlyMap<string, number>>
-  readonly #providers: Float64Array
+  /** Log speeds by family, then by GPU model. */
+  readonly #familyLogSpeeds: ReadonlyArray<ReadonlyMap<string, number>>
+  readonly #providerLogSpeeds: Float64Array
 
   /** @param models the GPU model of each node; empty for a node without one */
   constructor({ families, providerSpread }: Omit<SpeedsSpec, 'learns'>, models: readonly string[], stream: Stream) {
     this.#models = models
-    const kinds = [...new Set(models)]
-    const made =
+    const distinctModels = [...new Set(models)]
+    const familySpeeds =
       typeof families === 'number'
-        ? Array.from({ length: families }, (_, at) => ({ name: `family-${at}`, logs: drawn(kinds, stream) }))
-        : families.map(({ name, speeds }) => ({ name, logs: listed(speeds) }))
-    this.families = made.map(({ name }) => name)
-    this.#programs = made.map(({ logs }) => logs)
-    this.#providers = Float64Array.from(models, () => providerSpread * stream.normal())
+        ? Array.from({ length: families }, (_, at) => ({
+            name: `family-${at}`,
+            logs: randomLogSpeeds(distinctModels, stream)
+          }))
+        : families.map(({ name, speeds }) => ({ name, logs: listedLogSpeeds(speeds) }))
+    this.families = familySpeeds.map(({ name }) => name)
+    this.#familyLogSpeeds = familySpeeds.map(({ logs }) => logs)
+    this.#providerLogSpeeds = Float64Array.from(models, () => providerSpread * stream.normal())
   }
 
-  /** The logarithm of a family's speed on a GPU of an ordinary provider. */
+  /** A family's log speed on a GPU model at an average provider. */
   programLog(family: number, model: string): number {
-    return this.#programs[family]?.get(gpuClass(model)) ?? publishedLogSpeed(model)
+    return this.#familyLogSpeeds[family]?.get(gpuClass(model)) ?? publishedLogSpeed(model)
   }
 
-  /** The logarithm of what a provider's programs are faster than on the same GPU elsewhere. */
+  /** The log of a provider's speed relative to the same GPU at an average provider. */
   providerLog(node: number): number {
-    return this.#providers[node] ?? 0
+    return this.#providerLogSpeeds[node] ?? 0
   }
 
   /** How fast a program of a family runs at a node. */
@@ -55,19 +59,20 @@ export class TrueSpeeds {
 
   /** The lowest speed that a family has at any node with a GPU. */
   slowest(family: number): number {
-    let least = Infinity
-    for (const [node, model] of this.#models.entries()) if (model !== '') least = Math.min(least, this.of(family, node))
-    return least
+    let minSpeed = Infinity
+    for (const [node, model] of this.#models.entries())
+      if (model !== '') minSpeed = Math.min(minSpeed, this.of(family, node))
+    return minSpeed
   }
 }
 
-function drawn(models: readonly string[], stream: Stream): Map<string, number> {
-  const gain = MOST_GAIN * stream.uniform()
+function randomLogSpeeds(models: readonly string[], stream: Stream): Map<string, number> {
+  const exponent = MAX_SCALING_EXPONENT * stream.uniform()
   return new Map(
-    models.map((model) => [gpuClass(model), gain * publishedLogSpeed(model) + PAIR_SPREAD * stream.normal()])
+    models.map((model) => [gpuClass(model), exponent * publishedLogSpeed(model) + PAIR_SPREAD * stream.normal()])
   )
 }
 
-function listed(speeds: FamilySpec['speeds']): Map<string, number> {
+function listedLogSpeeds(speeds: FamilySpec['speeds']): Map<string, number> {
   return new Map(Object.entries(speeds).map(([model, speed]) => [gpuClass(model), ln(speed)]))
 }

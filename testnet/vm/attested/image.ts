@@ -4,18 +4,18 @@ import { join } from 'node:path'
 import { digestOfFile } from '../../../node/core/disk/file-bytes.ts'
 import { COMMANDS_FOLDER } from '../../../node/core/installation.ts'
 import { SCRIPTS_FOLDER } from '../../../node/jobs/attestation/image/builder.ts'
-import { cached } from '../build/cache.ts'
-import { say, type Shell } from '../shell.ts'
+import { cachedBuild } from '../build/cache.ts'
+import { printProgress, type Shell } from '../shell.ts'
 
-export async function buildInto(shell: Shell, folder: string, file: string): Promise<void> {
-  say('  swarm attest build')
-  await shell.run([join(COMMANDS_FOLDER, 'swarm'), 'attest', 'build', folder, '--package', file])
+export async function buildProviderImage(shell: Shell, folder: string, packageFile: string): Promise<void> {
+  printProgress('  swarm attest build')
+  await shell.run([join(COMMANDS_FOLDER, 'swarm'), 'attest', 'build', folder, '--package', packageFile])
 }
 
 /** Returns a folder with `image.efi` and `disk.img`. */
-export async function providerImage(shell: Shell, file: string): Promise<string> {
+export async function providerImage(shell: Shell, packageFile: string): Promise<string> {
   const names = readdirSync(SCRIPTS_FOLDER).filter((name) => name.endsWith('.sh'))
   const scripts = names.map((name) => readFileSync(join(SCRIPTS_FOLDER, name), 'utf8'))
-  const inputs = [await digestOfFile(file), ...scripts]
-  return await cached('provider-image', inputs, (folder) => buildInto(shell, folder, file))
+  const inputs = [await digestOfFile(packageFile), ...scripts]
+  return await cachedBuild('provider-image', inputs, (folder) => buildProviderImage(shell, folder, packageFile))
 }

@@ -1,4 +1,7 @@
-/** A machine with a provider image, and a requester beside it who has enrolled both. */
+/**
+ * The test environment for attestation: a VM with a provider image, and a requester node that has enrolled both the
+ * image and the VM.
+ */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,7 +9,7 @@ import type { AttestationView } from '../../../node/jobs/attestation/schema.ts'
 import { copyDisk } from '../build/disk.ts'
 import { Host } from '../host.ts'
 import { Lan } from '../lan.ts'
-import type { Workplace } from '../scenario.ts'
+import type { ScenarioContext } from '../scenario.ts'
 import { providerImage } from './image.ts'
 import { VirtualMachine } from './virtual-machine.ts'
 
@@ -16,11 +19,11 @@ export interface AttestedSite extends AsyncDisposable {
   built: string
   lan: Lan
   host: Host
-  /** It is off, and has a token. */
+  /** The VM. It starts out powered off, with a join token on its operator disk. */
   machine: VirtualMachine
 }
 
-export async function enrolledSite({ shell, file, scratch, logs }: Workplace): Promise<AttestedSite> {
+export async function createAttestedSite({ shell, file, scratch, logs }: ScenarioContext): Promise<AttestedSite> {
   const built = await providerImage(shell, file)
   await using resources = new AsyncDisposableStack()
   mkdirSync(logs, { recursive: true })
@@ -40,24 +43,24 @@ export async function enrolledSite({ shell, file, scratch, logs }: Workplace): P
   await host.swarm('attest', 'add-image', 'locked', join(built, 'image.efi'))
   await host.swarm('attest', 'add-machine', 'guest', join(folder, 'machine.json'))
   await machine.write('token', await host.swarm('token', 'create', '--attested'))
-  const kept = resources.move()
-  return { folder, built, lan, host, machine, [Symbol.asyncDispose]: () => kept.disposeAsync() }
+  const ownedResources = resources.move()
+  return { folder, built, lan, host, machine, [Symbol.asyncDispose]: () => ownedResources.disposeAsync() }
 }
 
-/** Boots the machine, and returns the requester's verdict: `attested`, or the reason of the refusal. */
+/** Boots the VM, and returns the requester's verdict: `attested`, or the reason for rejection. */
 export async function verdictOnBoot({ host, machine }: AttestedSite, flags: readonly string[] = []): Promise<string> {
   const verdicts = async (): Promise<Array<{ peer: string; reason?: string }>> => {
     const { attested, refused } = JSON.parse(await host.swarm('attest', '--json')) as AttestationView
     return [...attested, ...refused]
   }
   // Each boot has a new peer ID.
-  const earlier = new Set((await verdicts()).map(({ peer }) => peer))
+  const earlierPeers = new Set((await verdicts()).map(({ peer }) => peer))
   let verdict: { reason?: string } | undefined
   await machine.switchOn(flags)
-  // Reading the status takes less of the processor from the guest than asking the node.
+  // Poll the status file first, which takes less CPU away from the guest than querying the node.
   await machine.until('its node runs', async () => (await machine.read('status')) === 'running')
   await machine.until('the requester has checked its quote', async () => {
-    verdict = (await verdicts()).find(({ peer }) => !earlier.has(peer))
+    verdict = (await verdicts()).find(({ peer }) => !earlierPeers.has(peer))
     return verdict !== undefined
   })
   return verdict?.reason ?? 'attested'

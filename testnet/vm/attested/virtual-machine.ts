@@ -1,16 +1,19 @@
-/** A machine with UEFI firmware and a software TPM. As for its operator, a FAT disk is the only way in and out. */
+/**
+ * A qemu VM with UEFI firmware and a software TPM. The test, like a real operator, can exchange data with it only
+ * through a FAT disk.
+ */
 import { copyFileSync, existsSync, mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { GUEST, TAP } from '../addresses.ts'
 import { Daemon } from '../daemon.ts'
 import type { Lan } from '../lan.ts'
-import { failure, say, type Shell } from '../shell.ts'
+import { vmTestError, printProgress, type Shell } from '../shell.ts'
 
 export const FIRMWARE = '/usr/share/OVMF/OVMF_CODE_4M.fd'
-const VARIABLES = '/usr/share/OVMF/OVMF_VARS_4M.fd'
+const UEFI_VARS_TEMPLATE = '/usr/share/OVMF/OVMF_VARS_4M.fd'
 const SCRATCH_BYTES = 8 * 2 ** 30
 
-const MACHINE = [
+const QEMU_FLAGS = [
   ...['-machine', 'q35', '-accel', 'tcg,thread=single,tb-size=1024', '-cpu', 'Nehalem', '-m', '3072'],
   ...['-nodefaults', '-display', 'none', '-no-reboot', '-serial', 'stdio', '-device', 'virtio-rng-pci'],
   ...['-netdev', `tap,id=lan,ifname=${TAP},script=no,downscript=no`, '-device', 'virtio-net-pci,netdev=lan,romfile='],
@@ -39,7 +42,7 @@ export class VirtualMachine {
     this.scratchDisk = join(folder, 'scratch.img')
   }
 
-  /** What firmware and guest have written to the serial port since the last boot. */
+  /** The serial console output of the firmware and the guest since the last boot. */
   get console(): string {
     return this.#qemu?.output ?? ''
   }
@@ -51,10 +54,10 @@ export class VirtualMachine {
     await this.write('network', `address=${GUEST}/24\n`)
     writeFileSync(this.scratchDisk, '')
     truncateSync(this.scratchDisk, SCRATCH_BYTES)
-    await this.nameScratch('swarm-scratch')
+    await this.labelScratchPartition('swarm-scratch')
   }
 
-  async nameScratch(name: string): Promise<void> {
+  async labelScratchPartition(name: string): Promise<void> {
     await this.#shell.run(['sh', '-c', `echo name=${name} | sfdisk --quiet --label gpt "$0"`, this.scratchDisk])
   }
 
@@ -64,44 +67,45 @@ export class VirtualMachine {
     await this.#shell.run(['mcopy', '-o', '-i', this.operatorDisk, file, `::${name}`])
   }
 
-  /** Empty if the operator's disk has no such file. */
+  /** Reads a file from the operator disk. Returns an empty string if it does not exist. */
   async read(name: string): Promise<string> {
     return (await this.#shell.attempt(['mtype', '-i', this.operatorDisk, `::${name}`], { quiet: true })).stdout
   }
 
-  /** @param flags more flags of qemu */
+  /** @param flags extra qemu flags */
   async switchOn(flags: readonly string[] = []): Promise<void> {
     await this.cutPower()
-    say('  booting')
+    printProgress('  booting')
     await this.write('status', '')
     const variables = join(this.#folder, 'variables.fd')
     const socket = join(this.#folder, 'tpm.sock')
     const log = join(this.#logs, 'console.log')
-    copyFileSync(VARIABLES, variables)
+    copyFileSync(UEFI_VARS_TEMPLATE, variables)
     for (const path of [socket, log]) rmSync(path, { force: true })
-    const chip = ['--tpmstate', `dir=${join(this.#folder, 'tpm')}`, '--ctrl', `type=unixio,path=${socket}`]
-    this.#tpm = new Daemon(['swtpm', 'socket', '--tpm2', ...chip], join(this.#logs, 'swtpm.log'))
+    const tpmFlags = ['--tpmstate', `dir=${join(this.#folder, 'tpm')}`, '--ctrl', `type=unixio,path=${socket}`]
+    this.#tpm = new Daemon(['swtpm', 'socket', '--tpm2', ...tpmFlags], join(this.#logs, 'swtpm.log'))
     await this.#tpm.until(this.#shell, 'the TPM listens', () => existsSync(socket))
     const disks = [this.bootDisk, this.operatorDisk, this.scratchDisk]
-    const files = [
+    const fileFlags = [
       ...['-chardev', `socket,id=chip,path=${socket}`, '-drive', `if=pflash,format=raw,file=${variables}`],
       ...disks.flatMap((disk) => ['-drive', `if=virtio,format=raw,file=${disk}`])
     ]
-    this.#qemu = new Daemon(this.#lan.inside(['qemu-system-x86_64', ...MACHINE, ...files, ...flags]), log)
+    this.#qemu = new Daemon(this.#lan.inside(['qemu-system-x86_64', ...QEMU_FLAGS, ...fileFlags, ...flags]), log)
   }
 
-  /** Waits until the machine has switched itself off or restarts, and returns its status. */
+  /** Waits until the VM powers off or reboots, and returns the contents of its `status` file. */
   async untilOff(): Promise<string> {
-    await this.#shell.until('the machine is off', async () => this.#qemu?.runs !== true)
+    await this.#shell.until('the machine is off', async () => this.#qemu?.isRunning !== true)
     return await this.read('status')
   }
 
-  /** Like `Shell.until`, but fails as soon as the machine is off. */
-  async until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    await this.#shell.until(what, async () => {
-      const wasOn = this.#qemu?.runs === true
-      if (await holds()) return true
-      if (!wasOn) throw failure(`the machine went off before ${what}: ${await this.read('status')}`, this.console)
+  /** Like `Shell.until`, but fails as soon as the VM is off. */
+  async until(description: string, condition: () => Promise<boolean>): Promise<void> {
+    await this.#shell.until(description, async () => {
+      const wasOn = this.#qemu?.isRunning === true
+      if (await condition()) return true
+      if (!wasOn)
+        throw vmTestError(`the machine went off before ${description}: ${await this.read('status')}`, this.console)
       return false
     })
   }

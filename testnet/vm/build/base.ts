@@ -1,17 +1,19 @@
-/** Builds the disk of an ordinary Debian machine with Node.js and an owner, before it has heard of Swarm. */
+/**
+ * Builds the base disk: an ordinary Debian machine with Node.js and a user account for its owner, but without Swarm.
+ */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { GUEST, HOST, INDEX_PORT, INTERNET } from '../addresses.ts'
-import { say, type Shell } from '../shell.ts'
-import { cached } from './cache.ts'
-import { CONTAINED, enter } from './enter.ts'
+import { printProgress, type Shell } from '../shell.ts'
+import { cachedBuild } from './cache.ts'
+import { UNSHARE_PREFIX, runInGuestDisk } from './enter.ts'
 
 export const SUITES = { trixie: 'Debian 13', bookworm: 'Debian 12', testing: 'Debian testing' } as const
 export type Suite = keyof typeof SUITES
 
 export const OWNER = 'anna'
 
-/** The package index of a booted guest. */
+/** Points pip in a booted guest at the test's package index. */
 export const PIP_CONF = `[global]\nindex-url = http://${INTERNET}:${INDEX_PORT}/simple\ntrusted-host = ${INTERNET}\n`
 
 const FILES = {
@@ -26,7 +28,7 @@ const FILES = {
   'usr/share/initramfs-tools/modules.d/disk': 'virtio_pci\nvirtio_blk\next4\n'
 }
 
-const INSTALL = `
+const INSTALL_SCRIPT = `
 printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
 apt-get update
 apt-get install -y --no-install-recommends linux-image-cloud-amd64 initramfs-tools zstd e2fsprogs \\
@@ -44,17 +46,17 @@ for generator in /usr/lib/systemd/system-generators/*; do
   case $generator in *fstab*) ;; *) ln -s /dev/null "/etc/systemd/system-generators/\${generator##*/}" ;; esac
 done`
 
-/** ufw is off until a scenario switches it on. Its rules are written in a network namespace of their own. */
+/** ufw stays disabled until a scenario enables it. Its rules are added in a separate network namespace. */
 const ALLOW_SSH = 'unshare --net ufw allow 22/tcp'
 
 /** Returns a folder with `disk.img`, `vmlinuz`, `initrd` and root's ssh `key`. */
 export async function baseSystem(shell: Shell, suite: Suite): Promise<string> {
-  return await cached(`${suite}-base`, [JSON.stringify(FILES), INSTALL, ALLOW_SSH], async (folder) => {
+  return await cachedBuild(`${suite}-base`, [JSON.stringify(FILES), INSTALL_SCRIPT, ALLOW_SSH], async (folder) => {
     const root = join(folder, 'root')
     const disk = join(folder, 'disk.img')
     const key = join(folder, 'key')
-    say(`${SUITES[suite]}: debootstrap`)
-    await shell.run([...CONTAINED, 'debootstrap', '--variant=minbase', '--include=ca-certificates', suite, root])
+    printProgress(`${SUITES[suite]}: debootstrap`)
+    await shell.run([...UNSHARE_PREFIX, 'debootstrap', '--variant=minbase', '--include=ca-certificates', suite, root])
     await shell.run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key])
     const files = { ...FILES, 'root/.ssh/authorized_keys': readFileSync(`${key}.pub`, 'utf8') }
     for (const [path, text] of Object.entries(files)) {
@@ -62,15 +64,16 @@ export async function baseSystem(shell: Shell, suite: Suite): Promise<string> {
       rmSync(join(root, path), { force: true })
       writeFileSync(join(root, path), text)
     }
-    // As from nodejs.org. Debian 12's own Node.js is too old.
+    // Install Node.js as if from nodejs.org, because Debian 12's own version is too old.
     copyFileSync(process.execPath, join(root, 'usr/local/bin/node'))
     await shell.run(['npm', 'install', '--global', '--prefix', join(root, 'usr/local'), 'npm@11'])
     await shell.run(['mke2fs', '-q', '-t', 'ext4', '-d', root, disk, '12G'])
     rmSync(root, { recursive: true })
 
-    say(`${SUITES[suite]}: installing the kernel, systemd, AppArmor and ufw`)
-    await enter(shell, disk, `${INSTALL}\n${ALLOW_SSH}`)
-    const copy = 'mount -o loop,ro disk.img /mnt; cp /mnt/boot/vmlinuz-* vmlinuz; cp /mnt/boot/initrd.img-* initrd'
-    await shell.run([...CONTAINED, 'sh', '-ec', copy], { cwd: folder })
+    printProgress(`${SUITES[suite]}: installing the kernel, systemd, AppArmor and ufw`)
+    await runInGuestDisk(shell, disk, `${INSTALL_SCRIPT}\n${ALLOW_SSH}`)
+    const copyKernelScript =
+      'mount -o loop,ro disk.img /mnt; cp /mnt/boot/vmlinuz-* vmlinuz; cp /mnt/boot/initrd.img-* initrd'
+    await shell.run([...UNSHARE_PREFIX, 'sh', '-ec', copyKernelScript], { cwd: folder })
   })
 }

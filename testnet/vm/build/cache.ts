@@ -1,4 +1,4 @@
-/** Keeps what takes minutes to build, outside the repository. */
+/** A cache outside the repository for build artifacts that take minutes to create. */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,10 +7,10 @@ import { cacheFolder } from '../../../node/core/disk/user-folders.ts'
 export const CACHE = join(cacheFolder(), 'swarm-vm')
 
 /**
- * Returns the folder that was built from these inputs, and builds it if there is none. It replaces other folders of this
- * name, also those that a killed run left unfinished.
+ * Returns the cached folder for these inputs, building it on a miss. A build evicts all other entries with this name,
+ * including unfinished ones left by a killed run.
  */
-export async function cached(
+export async function cachedBuild(
   name: string,
   inputs: readonly string[],
   build: (folder: string) => Promise<void>

@@ -1,11 +1,14 @@
-/** Installs Swarm on a copy of the base system, as docs/start/install.md says. A booted guest could not download anything. */
+/**
+ * Installs Swarm on a copy of the base system, following docs/start/install.md. This happens before boot, because a
+ * booted guest has no internet access.
+ */
 import { join } from 'node:path'
 import { digestOfFile } from '../../../node/core/disk/file-bytes.ts'
 import { NODE_FLAGS } from '../addresses.ts'
-import { say, type Shell } from '../shell.ts'
+import { printProgress, type Shell } from '../shell.ts'
 import { baseSystem, OWNER, type Suite, SUITES } from './base.ts'
-import { cached } from './cache.ts'
-import { enter } from './enter.ts'
+import { cachedBuild } from './cache.ts'
+import { runInGuestDisk } from './enter.ts'
 
 export interface Disk {
   /** The folder with the kernel and the ssh key. */
@@ -13,31 +16,38 @@ export interface Disk {
   image: string
 }
 
-const INSTALL = 'npm install --global /root/swarm.tgz\nswarm setup'
+const INSTALL_SCRIPT = 'npm install --global /root/swarm.tgz\nswarm setup'
 
-/** A node's first start copies and compiles its code, which takes minutes under emulation. */
-const FIRST_START = `
+/** Warms up a node in advance. Its first start copies and compiles its code, which takes minutes under emulation. */
+const FIRST_START_SCRIPT = `
 ip link set lo up; export SWARM_DATA_DIR=/tmp/first
 trap 'swarm stop --force' EXIT
 swarm start --detach --no-offer ${NODE_FLAGS.join(' ')}
 swarm status; swarm service install --print; su - ${OWNER} -c 'swarm status' || true`
 
-/** @param name of the cache's entry */
-export async function diskWith(shell: Shell, suite: Suite, name: string, file: string): Promise<Disk> {
+/**
+ * Returns a cached disk with the package `packageFile` installed.
+ * @param name the name of the cache entry
+ */
+export async function diskWithPackage(shell: Shell, suite: Suite, name: string, packageFile: string): Promise<Disk> {
   const base = await baseSystem(shell, suite)
-  const folder = await cached(`${suite}-${name}`, [base, await digestOfFile(file), INSTALL], async (folder) => {
-    say(`${SUITES[suite]}: npm install --global and swarm setup (${name})`)
-    const image = join(folder, 'disk.img')
-    await copyDisk(shell, join(base, 'disk.img'), image)
-    await install(shell, image, INSTALL, file)
-  })
+  const folder = await cachedBuild(
+    `${suite}-${name}`,
+    [base, await digestOfFile(packageFile), INSTALL_SCRIPT],
+    async (folder) => {
+      printProgress(`${SUITES[suite]}: npm install --global and swarm setup (${name})`)
+      const image = join(folder, 'disk.img')
+      await copyDisk(shell, join(base, 'disk.img'), image)
+      await install(shell, image, INSTALL_SCRIPT, packageFile)
+    }
+  )
   return { base, image: join(folder, 'disk.img') }
 }
 
 /** Runs a script that installs the package file /root/swarm.tgz. */
-export async function install(shell: Shell, image: string, script: string, file: string): Promise<void> {
-  await enter(shell, image, script, { package: file })
-  await enter(shell, image, FIRST_START, { startsNode: true })
+export async function install(shell: Shell, image: string, script: string, packageFile: string): Promise<void> {
+  await runInGuestDisk(shell, image, script, { package: packageFile })
+  await runInGuestDisk(shell, image, FIRST_START_SCRIPT, { startsNode: true })
 }
 
 export async function copyDisk(shell: Shell, from: string, to: string): Promise<void> {

@@ -1,11 +1,14 @@
-/** Runs a script in the files of a guest that is switched off, at the speed of this machine and with its network. */
+/** Runs a script inside the root file system of a powered-off guest, at native speed and with the host's network. */
 import type { Shell } from '../shell.ts'
 
-/** The mounts and processes of the program end with it. */
-export const CONTAINED = ['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
+/** A command prefix that runs a program in new namespaces, so that its mounts and child processes end with it. */
+export const UNSHARE_PREFIX = ['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
 
-/** Not chroot, in which no user namespace can be made. The guest trusts what this machine trusts, for the time being. */
-const ENTER = `
+/**
+ * Uses pivot_root, because user namespaces cannot be created in a chroot. The script temporarily uses the host's CA
+ * certificates.
+ */
+const PIVOT_ROOT_SCRIPT = `
 disk=$1 script=$2 package=$3
 mount -t tmpfs tmpfs /run; mkdir /run/guest; mount -o loop "$disk" /run/guest
 [ -z "$package" ] || cp "$package" /run/guest/root/swarm.tgz
@@ -18,14 +21,22 @@ exec env -i HOME=/root LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive PATH=/usr/loc
   NODE_EXTRA_CA_CERTS=/run/ca.crt SSL_CERT_FILE=/run/ca.crt PIP_CERT=/run/ca.crt bash -ec "$script"`
 
 export interface EnterOptions {
-  /** A package file, which the script finds as /root/swarm.tgz. */
+  /** A package file to copy to /root/swarm.tgz for the script. */
   package?: string
-  /** For a script that starts a node: without a network, and in this machine's pid namespace, as after a boot. */
+  /**
+   * Set this if the script starts a node. It then runs without a network and in the host's PID namespace, as after a
+   * boot.
+   */
   startsNode?: true
 }
 
-export async function enter(shell: Shell, disk: string, script: string, options: EnterOptions = {}): Promise<void> {
-  const unshare = options.startsNode ? ['unshare', '--mount', '--uts', '--net'] : CONTAINED
-  const program = `RESOLVERS=$(cat /etc/resolv.conf)${ENTER}`
+export async function runInGuestDisk(
+  shell: Shell,
+  disk: string,
+  script: string,
+  options: EnterOptions = {}
+): Promise<void> {
+  const unshare = options.startsNode ? ['unshare', '--mount', '--uts', '--net'] : UNSHARE_PREFIX
+  const program = `RESOLVERS=$(cat /etc/resolv.conf)${PIVOT_ROOT_SCRIPT}`
   await shell.run([...unshare, 'bash', '-ec', program, 'enter', disk, script, options.package ?? ''])
 }

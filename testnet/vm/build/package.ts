@@ -1,24 +1,27 @@
-/** Makes Swarm's npm package as for a release. That changes node_modules, so it happens in a copy of the repository. */
+/** Builds Swarm's npm package as for a release. That modifies node_modules, so it runs in a copy of the repository. */
 import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ROOT } from '../../../node/core/installation.ts'
-import { say, type Shell } from '../shell.ts'
-import { cached } from './cache.ts'
+import { printProgress, type Shell } from '../shell.ts'
+import { cachedBuild } from './cache.ts'
 
 /** The release from which the scenario `update` starts. */
 export const RELEASE = { version: '0.3.0', commit: 'ce02738c' }
 
-/** A guest runs nothing else, so a change of the docs or of a scenario needs no new disk. */
-const PACKED = ['node', 'protocol', 'proto', 'scripts', 'package.json', 'package-lock.json']
+/**
+ * The paths that make up the cache key. A guest runs nothing else, so changing the docs or a scenario does not rebuild
+ * the disk.
+ */
+const CACHE_KEY_PATHS = ['node', 'protocol', 'proto', 'scripts', 'package.json', 'package-lock.json']
 
-/** Root may read the clone of another user. */
+/** `safe.directory` lets root read a clone that another user owns. */
 const GIT = ['git', '-c', 'safe.directory=*', '-C', ROOT]
 
-/** The files that git tracks, with their uncommitted changes. */
+/** Packs the files that git tracks, including their uncommitted changes. */
 export async function packCheckout(shell: Shell): Promise<string> {
   const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.com']
-  const changed = await shell.run([...GIT, ...identity, 'stash', 'create'])
-  return await pack(shell, 'package', changed || 'HEAD', 'this checkout')
+  const stashCommit = await shell.run([...GIT, ...identity, 'stash', 'create'])
+  return await pack(shell, 'package', stashCommit || 'HEAD', 'this checkout')
 }
 
 export async function packRelease(shell: Shell): Promise<string> {
@@ -26,9 +29,9 @@ export async function packRelease(shell: Shell): Promise<string> {
 }
 
 async function pack(shell: Shell, name: string, commit: string, title: string): Promise<string> {
-  const trees = await shell.run([...GIT, 'ls-tree', commit, ...PACKED])
-  const folder = await cached(name, [trees], async (folder) => {
-    say(`npm pack of ${title}`)
+  const trees = await shell.run([...GIT, 'ls-tree', commit, ...CACHE_KEY_PATHS])
+  const folder = await cachedBuild(name, [trees], async (folder) => {
+    printProgress(`npm pack of ${title}`)
     const source = join(folder, 'source')
     const archive = join(folder, 'source.tar')
     mkdirSync(source)

@@ -1,4 +1,4 @@
-/** Ubuntu's AppArmor policy, on Debian. */
+/** Tests Swarm under Ubuntu's AppArmor policy, on a Debian guest. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { image, requirements } from './contents.ts'
 import { diagnose } from './diagnosis.ts'
 import { expectTunnel } from './jobs.ts'
 
-const PROFILES = join(import.meta.dirname, '../apparmor')
+const PROFILES_DIR = join(import.meta.dirname, '../apparmor')
 
 export const ubuntuProfiles: Scenario = {
   name: 'ubuntu-profiles',
@@ -17,17 +17,17 @@ export const ubuntuProfiles: Scenario = {
   async run(site, file) {
     const { guest } = site
     await guest.run('mkdir /run/profiles')
-    for (const name of readdirSync(PROFILES))
-      await guest.run(`printf %s ${shellWord(readFileSync(join(PROFILES, name), 'utf8'))} > /run/profiles/${name}`)
+    for (const name of readdirSync(PROFILES_DIR))
+      await guest.run(`printf %s ${shellWord(readFileSync(join(PROFILES_DIR, name), 'utf8'))} > /run/profiles/${name}`)
     // Ubuntu loads its profiles before the node starts.
     await guest.run('apparmor_parser --replace /run/profiles/*; systemctl restart swarm')
-    await site.offered()
+    await site.waitUntilOffering()
     assert.deepEqual((await diagnose(guest)).errors, [])
     assert.match(await site.run({ command: ['cat', '/proc/self/attr/current'] }), /unpriv_bwrap.*\(enforce\)/)
     await expectTunnel(site)
     await requirements.run(site, file)
     await image.run(site, file)
     await guest.run('apparmor_parser --remove /run/profiles/*; systemctl restart swarm')
-    await site.offered()
+    await site.waitUntilOffering()
   }
 }

@@ -1,19 +1,19 @@
-/** The provider image of `swarm attest build`, on a machine with a software TPM. */
+/** Tests the provider image from `swarm attest build` on a VM with a software TPM. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { COMMANDS_FOLDER } from '../../../node/core/installation.ts'
 import { HOST, NODE_FLAGS } from '../addresses.ts'
-import { buildInto, providerImage } from '../attested/image.ts'
-import { type AttestedSite, enrolledSite, verdictOnBoot } from '../attested/site.ts'
+import { buildProviderImage, providerImage } from '../attested/image.ts'
+import { type AttestedSite, createAttestedSite, verdictOnBoot } from '../attested/site.ts'
 import { Daemon } from '../daemon.ts'
-import type { ImageScenario, Workplace } from '../scenario.ts'
-import { say, type Shell, succeeded } from '../shell.ts'
+import type { ImageScenario, ScenarioContext } from '../scenario.ts'
+import { printProgress, type Shell, assertSucceeded } from '../shell.ts'
 
 const WRITTEN_MIB = 32
 
-/** The marker is in the job's code, in its output, and in a file that it forces onto the disk. */
+/** The marker appears in the job's code, in its output, and in a file that it fsyncs to disk. */
 const program = (marker: string): string => `
 import glob, os
 with open('written', 'wb') as file:
@@ -24,21 +24,26 @@ print('devices', glob.glob('/dev/tpm*') + glob.glob('/dev/vd*'))
 print('swap', open('/proc/meminfo').read().split('SwapTotal:')[1].split()[0])
 `
 
-/** It is free, and many times faster than the guest. */
-async function startPlainProvider({ shell, logs }: Workplace, { lan, host, folder }: AttestedSite): Promise<Daemon> {
+/**
+ * Starts a provider without attestation. It is free and much faster than the guest, so it would normally win the job.
+ */
+async function startPlainProvider(
+  { shell, logs }: ScenarioContext,
+  { lan, host, folder }: AttestedSite
+): Promise<Daemon> {
   const { peer } = await host.status()
   const argv = [
     ...[join(COMMANDS_FOLDER, 'swarm'), '--data-dir', join(folder, 'plain'), 'start', ...NODE_FLAGS],
     ...['--name', 'plain', '--region', 'plain', '--listen', `/ip4/${HOST}/tcp/4102`, '--mesh-ports', '51900-51909'],
     ...['--bootstrap', `/ip4/${HOST}/tcp/4101/p2p/${peer}`, '--allow', peer, '--cpus', '1', '--memory-mib', '2000']
   ]
-  const plain = new Daemon(lan.inside(argv), join(logs, 'plain.log'))
-  await plain.until(shell, 'the plain provider runs', () => /^running/m.test(plain.output))
-  return plain
+  const plainProvider = new Daemon(lan.inside(argv), join(logs, 'plain.log'))
+  await plainProvider.until(shell, 'the plain provider runs', () => /^running/m.test(plainProvider.output))
+  return plainProvider
 }
 
 async function expectNowhere(shell: Shell, text: string, paths: readonly string[]): Promise<void> {
-  // With -z, the zeros of a disk are not one endless line.
+  // With -z, grep does not treat a disk's zeros as one endless line.
   const { code, all } = await shell.attempt(['grep', '-rlzF', text, ...paths], { env: { LC_ALL: 'C' } })
   assert.equal(code, 1, `${text} is in ${all}`)
 }
@@ -46,24 +51,24 @@ async function expectNowhere(shell: Shell, text: string, paths: readonly string[
 export const attestation: ImageScenario = {
   name: 'attestation',
   shows: 'an enrolled machine alone runs a job with --only attested, and its disks keep no trace',
-  async runAlone(workplace) {
-    const { shell } = workplace
-    await using site = await enrolledSite(workplace)
+  async runAlone(context) {
+    const { shell } = context
+    await using site = await createAttestedSite(context)
     const { host, machine, folder } = site
     await using resources = new AsyncDisposableStack()
-    resources.adopt(await startPlainProvider(workplace, site), (plain) => plain.stop())
+    resources.adopt(await startPlainProvider(context, site), (plainProvider) => plainProvider.stop())
     assert.equal(await verdictOnBoot(site), 'attested')
     const canRun = (flags: string[]) => async () =>
       (await host.submit({ flags: ['--dry-run', ...flags], command: ['true'] })).code === 0
     await machine.until('the plain provider offers itself', canRun(['--region', 'plain']))
     await machine.until('the guest offers itself', canRun(['--only', 'attested']))
 
-    say('  swarm run --only attested')
+    printProgress('  swarm run --only attested')
     const marker = randomBytes(16).toString('hex')
     const usedBytes = (): number => statSync(machine.scratchDisk).blocks * 512
     const usedBefore = usedBytes()
     const job = { flags: ['--only', 'attested', '--name', marker], files: { 'main.py': program(marker) } }
-    const { stdout } = succeeded('swarm run', await host.submit(job))
+    const { stdout } = assertSucceeded('swarm run', await host.submit(job))
     assert.match(stdout, new RegExp(`${marker} .*deb13`))
     assert.match(stdout, /devices \[\]$/m)
     assert.match(stdout, /swap 0$/m)
@@ -88,7 +93,7 @@ export const sameImage: ImageScenario = {
   async runAlone({ shell, file, scratch }) {
     const first = await providerImage(shell, file)
     const second = join(scratch, 'second')
-    await buildInto(shell, second, file)
+    await buildProviderImage(shell, second, file)
     for (const name of ['image.efi', 'disk.img']) await shell.run(['cmp', join(first, name), join(second, name)])
     rmSync(second, { recursive: true })
   }

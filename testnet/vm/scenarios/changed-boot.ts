@@ -1,28 +1,28 @@
-/** What an operator can change about a boot is refused, or has no effect. */
+/** Tests that any boot change an operator can make is either rejected by attestation or has no effect. */
 import assert from 'node:assert/strict'
 import { closeSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { GUEST } from '../addresses.ts'
-import { type AttestedSite, enrolledSite, verdictOnBoot } from '../attested/site.ts'
+import { type AttestedSite, createAttestedSite, verdictOnBoot } from '../attested/site.ts'
 import { copyDisk } from '../build/disk.ts'
 import type { ImageScenario } from '../scenario.ts'
-import { say, type Shell } from '../shell.ts'
+import { printProgress, type Shell } from '../shell.ts'
 
 /** Where pack.sh puts the partitions. */
 const ESP_START = '1M'
 const ROOT_START = 129 * 2 ** 20
-const UNIT = Buffer.from('[Service]\nExecStart=poweroff -f\n').toString('base64')
+const POWEROFF_UNIT_BASE64 = Buffer.from('[Service]\nExecStart=poweroff -f\n').toString('base64')
 
-interface Change {
+interface BootChange {
   what: string
-  /** More flags of qemu. */
+  /** Extra qemu flags. */
   flags?: string[]
   /** Files for the EFI partition, in /EFI/BOOT. */
   files?: (image: Buffer) => Record<string, Buffer>
   verdict: RegExp
 }
 
-const CHANGES: Change[] = [
+const BOOT_CHANGES: BootChange[] = [
   {
     what: 'an image with another command line',
     files: (image) => ({
@@ -49,14 +49,17 @@ const CHANGES: Change[] = [
   { what: 'more memory, which this firmware does not measure', flags: ['-m', '3584'], verdict: /^attested$/ },
   {
     what: 'a systemd unit in SMBIOS, which nothing reads',
-    flags: ['-smbios', `type=11,value=io.systemd.credential.binary:systemd.extra-unit.default.target=${UNIT}`],
+    flags: [
+      '-smbios',
+      `type=11,value=io.systemd.credential.binary:systemd.extra-unit.default.target=${POWEROFF_UNIT_BASE64}`
+    ],
     verdict: /^attested$/
   }
 ]
 
-async function bootWith(shell: Shell, site: AttestedSite, { what, flags, files, verdict }: Change): Promise<void> {
+async function bootWith(shell: Shell, site: AttestedSite, { what, flags, files, verdict }: BootChange): Promise<void> {
   const { machine, built, folder } = site
-  say(`  ${what}`)
+  printProgress(`  ${what}`)
   await machine.cutPower()
   await copyDisk(shell, join(built, 'disk.img'), machine.bootDisk)
   const esp = ['-i', `${machine.bootDisk}@@${ESP_START}`]
@@ -65,27 +68,27 @@ async function bootWith(shell: Shell, site: AttestedSite, { what, flags, files, 
     writeFileSync(join(folder, 'added'), content)
     await shell.run(['mcopy', '-o', ...esp, join(folder, 'added'), `::EFI/BOOT/${name}`])
   }
-  const found = await verdictOnBoot(site, flags)
-  say(`    ${found}`)
-  assert.match(found, verdict, `${what}: ${found}`)
+  const actualVerdict = await verdictOnBoot(site, flags)
+  printProgress(`    ${actualVerdict}`)
+  assert.match(actualVerdict, verdict, `${what}: ${actualVerdict}`)
 }
 
 export const changedBoot: ImageScenario = {
   name: 'changed-boot',
   shows: 'another image, kernel options, files for the stub and an option ROM are refused',
-  async runAlone(workplace) {
-    await using site = await enrolledSite(workplace)
-    for (const change of CHANGES) await bootWith(workplace.shell, site, change)
+  async runAlone(context) {
+    await using site = await createAttestedSite(context)
+    for (const change of BOOT_CHANGES) await bootWith(context.shell, site, change)
   }
 }
 
 export const badDisks: ImageScenario = {
   name: 'bad-disks',
   shows: 'the image stops at an unmarked scratch disk, a setting in the network file, and a changed root',
-  async runAlone(workplace) {
-    await using site = await enrolledSite(workplace)
+  async runAlone(context) {
+    await using site = await createAttestedSite(context)
     const { machine } = site
-    await machine.nameScratch('photos')
+    await machine.labelScratchPartition('photos')
     const { mtimeMs } = statSync(machine.scratchDisk)
     await machine.switchOn()
     assert.match(await machine.untilOff(), /^failed: exactly one GPT partition must be named swarm-scratch, not 0/)

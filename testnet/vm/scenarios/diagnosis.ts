@@ -1,14 +1,15 @@
-/** Reads `sudo swarm doctor` in the guest. */
+/** Runs `sudo swarm doctor` in the guest and parses its report. */
 import type { Finding } from '../../../node/app/doctor/check.ts'
 import type { Guest } from '../guest.ts'
 
 interface Report {
+  /** Whether the machine can act as a requester, and as a provider. */
   can: { request: boolean; provide: boolean }
   checks: Array<{ id: string; findings: Finding[] }>
 }
 
 export interface Diagnosis extends Pick<Report, 'can'> {
-  /** Findings by the id of their check. */
+  /** Returns the findings of the check with this id. */
   of: (id: string) => Finding[]
   errors: Finding[]
 }

@@ -1,12 +1,12 @@
-/** Updating and uninstalling, as docs/start/install.md says. */
+/** Tests updating and uninstalling, as described in docs/start/install.md. */
 import assert from 'node:assert/strict'
 import { install } from '../build/disk.ts'
 import { RELEASE } from '../build/package.ts'
 import type { Scenario } from '../scenario.ts'
-import { say } from '../shell.ts'
+import { printProgress } from '../shell.ts'
 import { DATA_DIR } from '../site.ts'
 import { expectTunnel } from './jobs.ts'
-import { leaveMarks } from './restarts.ts'
+import { changePersistentState } from './restarts.ts'
 
 export const update: Scenario = {
   name: 'update',
@@ -15,31 +15,32 @@ export const update: Scenario = {
   spoilsGuest: 'always',
   async run(site, file) {
     const { guest, shell } = site
-    const running = async () => (await site.status()).installed?.running ?? ''
-    assert.match(await running(), new RegExp(RELEASE.commit))
+    const runningVersion = async () => (await site.status()).installed?.running ?? ''
+    assert.match(await runningVersion(), new RegExp(RELEASE.commit))
     await site.expectWorking()
-    const expectMarks = await leaveMarks(site)
+    const expectStateKept = await changePersistentState(site)
     await guest.shutDown('poweroff')
 
-    // An update downloads Node.js and Python, so it runs on the disk, like the installation.
-    say('  swarm update')
+    // An update downloads Node.js and Python, so like the installation it runs on the powered-off disk with the host's
+    // network.
+    printProgress('  swarm update')
     await install(shell, guest.disk.image, 'rm /etc/pip.conf; swarm update /root/swarm.tgz', file)
     await guest.boot()
-    await site.offered()
+    await site.waitUntilOffering()
     const source = await shell.run(['tar', '-xOf', file, 'package/dist/source.json'])
-    assert.match(await running(), new RegExp((JSON.parse(source) as { commit: string }).commit.slice(0, 12)))
+    assert.match(await runningVersion(), new RegExp((JSON.parse(source) as { commit: string }).commit.slice(0, 12)))
     if (site.isConfined) {
       await guest.asOwner('sudo swarm config set confine true && sudo systemctl restart swarm')
-      await site.offered()
+      await site.waitUntilOffering()
       assert.equal((await site.status()).confined, true)
     }
-    await expectMarks()
+    await expectStateKept()
     await expectTunnel(site)
   }
 }
 
-/** Prints all that would be left of Swarm. */
-const LEFTOVERS = `
+/** Prints anything that Swarm has left behind. */
+const LIST_LEFTOVERS_SCRIPT = `
 systemctl list-unit-files --no-legend 'swarm*' || true
 command -v swarm bwrap wg wireguard-go || true
 find ${DATA_DIR} /root/.local/state/swarm /usr/local/lib/node_modules/swarm /run/netns ! -type d 2> /dev/null | head
@@ -56,6 +57,6 @@ export const removal: Scenario = {
     await guest.asOwner('sudo swarm service remove')
     await guest.asOwner('sudo swarm setup --remove --data')
     await guest.asOwner('sudo npm uninstall --global --offline swarm')
-    assert.equal(await guest.run(LEFTOVERS.trim()), '')
+    assert.equal(await guest.run(LIST_LEFTOVERS_SCRIPT.trim()), '')
   }
 }

@@ -1,12 +1,12 @@
-/** Jobs in the guest's sandbox, and through its tunnel. */
+/** Tests jobs in the guest's sandbox, and traffic through its WireGuard tunnel. */
 import assert from 'node:assert/strict'
 import { release } from 'node:os'
 import { RAY_VERSION } from '../../../node/lease/environment/versions.ts'
 import type { Scenario } from '../scenario.ts'
-import { succeeded } from '../shell.ts'
+import { assertSucceeded } from '../shell.ts'
 import { MEMORY_MIB, type Site } from '../site.ts'
 
-const EXCHANGE = `
+const EXCHANGE_SCRIPT = `
 import os, socket, sys, time
 at, size = (os.environ['MASTER_ADDR'], int(os.environ['MASTER_PORT'])), 2_000_000
 print('python %d.%d' % sys.version_info[:2], flush=True)
@@ -21,10 +21,10 @@ else:
     print('exchanged', other.recv(size, socket.MSG_WAITALL) == sent)
 `
 
-/** Sends 2 MB from one member to the other and back. Both have the same Python. */
+/** Sends 2 MB from one member to the other and back, and checks that both have the same Python version. */
 export async function expectTunnel({ host }: Site): Promise<void> {
-  const job = { flags: ['--nodes', '2', '--per-node'], files: { 'main.py': EXCHANGE } }
-  const { stdout } = succeeded('the shared job', await host.submit(job))
+  const job = { flags: ['--nodes', '2', '--per-node'], files: { 'main.py': EXCHANGE_SCRIPT } }
+  const { stdout } = assertSucceeded('the shared job', await host.submit(job))
   assert.match(stdout, /exchanged True/)
   const [first, second] = stdout.match(/python 3\.\d+/g) ?? []
   assert.ok(first !== undefined && first === second, stdout)
@@ -41,7 +41,7 @@ export const sharedJob: Scenario = {
   }
 }
 
-const KERNELS = `
+const PRINT_KERNELS_SCRIPT = `
 import os, ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy as On
 ray.init()
@@ -54,14 +54,17 @@ export const ray: Scenario = {
   name: 'ray',
   shows: 'one Ray cluster runs tasks on guest and host',
   async run({ guest, host }) {
-    const job = { flags: ['--nodes', '2', '--ray', RAY_VERSION, '--memory', '1GB'], files: { 'main.py': KERNELS } }
-    const { stdout } = succeeded('the Ray job', await host.submit(job))
+    const job = {
+      flags: ['--nodes', '2', '--ray', RAY_VERSION, '--memory', '1GB'],
+      files: { 'main.py': PRINT_KERNELS_SCRIPT }
+    }
+    const { stdout } = assertSucceeded('the Ray job', await host.submit(job))
     const kernels = [...stdout.matchAll(/kernel (\S+)/g)].map(([, name = '']) => name)
     assert.deepEqual(kernels.sort(), [release(), await guest.run('uname -r')].sort())
   }
 }
 
-const GREEDY = `
+const MEMORY_HOG_SCRIPT = `
 print('limit', int(open('/sys/fs/cgroup/memory.max').read()) >> 20, flush=True)
 taken = [b'x' * (10 << 20) for _ in range(${MEMORY_MIB / 10 + 20})]
 print('survived')
@@ -72,13 +75,13 @@ export const memory: Scenario = {
   shows: 'a job that takes too much memory is killed, its requester learns why, and the node lives on',
   async run(site) {
     const nodePid = () => site.guest.run('systemctl show --value -p MainPID swarm')
-    const before = await nodePid()
-    const { code, stdout, all } = await site.submit({ files: { 'main.py': GREEDY } })
+    const pidBefore = await nodePid()
+    const { code, stdout, all } = await site.submit({ files: { 'main.py': MEMORY_HOG_SCRIPT } })
     assert.match(stdout, new RegExp(`limit ${MEMORY_MIB}$`, 'm'), all)
     assert.doesNotMatch(stdout, /survived/)
     assert.notEqual(code, 0)
     assert.match(all, /out.of.memory/i)
-    assert.equal(await nodePid(), before)
+    assert.equal(await nodePid(), pidBefore)
     await site.expectNothingLeft()
   }
 }

@@ -1,4 +1,4 @@
-/** The internet for jobs, without and behind ufw. */
+/** Tests internet access for jobs, with and without the ufw firewall. */
 import assert from 'node:assert/strict'
 import { GUEST, HOST, INTERNET, WEB_NAME } from '../addresses.ts'
 import type { Job } from '../host.ts'
@@ -7,8 +7,8 @@ import type { Site } from '../site.ts'
 import { diagnose } from './diagnosis.ts'
 import { expectTunnel } from './jobs.ts'
 
-/** Something listens at each of the addresses: the web site, the guest's sshd, and the host's node. */
-const PROBE = `
+/** Every probed address has a listener: the test web server, the guest's sshd, and the host's node. */
+const PROBE_SCRIPT = `
 import socket
 for name, at in ('web', ('${WEB_NAME}', 80)), ('address', ('${INTERNET}', 80)), ('provider', ('${GUEST}', 22)), ('lan', ('${HOST}', 4101)):
     try:
@@ -17,13 +17,13 @@ for name, at in ('web', ('${WEB_NAME}', 80)), ('address', ('${INTERNET}', 80)), 
     except OSError as error:
         print('missed', name, error)
 `
-const WITHOUT_EGRESS: Job = { files: { 'main.py': PROBE } }
+const WITHOUT_EGRESS: Job = { files: { 'main.py': PROBE_SCRIPT } }
 const WITH_EGRESS: Job = { ...WITHOUT_EGRESS, flags: ['--egress', 'internet'] }
 
 async function expectReached(site: Site, job: Job, names: readonly string[]): Promise<void> {
-  const printed = await site.run(job)
-  assert.equal(printed.match(/(reached|missed) /g)?.length, 4, printed)
-  assert.deepEqual(printed.match(/(?<=reached )\w+/g) ?? [], names, printed)
+  const stdout = await site.run(job)
+  assert.equal(stdout.match(/(reached|missed) /g)?.length, 4, stdout)
+  assert.deepEqual(stdout.match(/(?<=reached )\w+/g) ?? [], names, stdout)
 }
 
 export const egress: Scenario = {
@@ -44,22 +44,22 @@ export const firewall: Scenario = {
     const { guest } = site
     await guest.asOwner('sudo ufw --force enable')
     const refused = await site.submit(WITH_EGRESS)
-    // Nobody bids, or the guest finds out before it starts the program.
+    // Either no provider bids, or the guest detects the firewall before it starts the program.
     assert.ok(refused.code === 121 || refused.code === 122, refused.all)
     await expectTunnel(site)
 
-    const closed = await diagnose(guest)
-    assert.ok(closed.can.provide, 'jobs without egress can still run')
-    const advice = closed.of('egress')[0]?.fix ?? ''
-    assert.match(advice, /ufw route allow/)
-    await guest.asOwner(advice)
-    const opened = (await diagnose(guest)).of('egress')
+    const blockedDiagnosis = await diagnose(guest)
+    assert.ok(blockedDiagnosis.can.provide, 'jobs without egress can still run')
+    const fixCommand = blockedDiagnosis.of('egress')[0]?.fix ?? ''
+    assert.match(fixCommand, /ufw route allow/)
+    await guest.asOwner(fixCommand)
+    const findingsAfterFix = (await diagnose(guest)).of('egress')
     assert.deepEqual(
-      opened.map(({ severity }) => severity),
+      findingsAfterFix.map(({ severity }) => severity),
       ['ok'],
-      JSON.stringify(opened)
+      JSON.stringify(findingsAfterFix)
     )
-    await site.offered(WITH_EGRESS.flags)
+    await site.waitUntilOffering(WITH_EGRESS.flags)
     await expectReached(site, WITH_EGRESS, ['web', 'address'])
     await guest.asOwner('sudo ufw disable')
   }

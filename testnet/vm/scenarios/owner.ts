@@ -1,9 +1,9 @@
-/** What the owner of a new provider types. */
+/** Tests the commands that the owner of a new provider runs. */
 import assert from 'node:assert/strict'
-import { SMALL_JOB } from '../host.ts'
+import { SMALL_JOB_FLAGS } from '../host.ts'
 import type { Scenario } from '../scenario.ts'
-import { say } from '../shell.ts'
-import { DATA_DIR, MEMORY_MIB, ON_GUEST } from '../site.ts'
+import { printProgress } from '../shell.ts'
+import { DATA_DIR, MEMORY_MIB, ON_GUEST_FLAGS } from '../site.ts'
 import { diagnose } from './diagnosis.ts'
 
 export const setup: Scenario = {
@@ -22,9 +22,10 @@ export const doctor: Scenario = {
   shows: "doctor finds no error, with the kernel's WireGuard, cgroup v2 and AppArmor",
   everywhere: true,
   async run({ guest }) {
-    const facts = 'uname -r; python3 -V; cat /sys/module/apparmor/parameters/enabled; stat -fc %T /sys/fs/cgroup'
-    const [kernel, python, ...rest] = (await guest.run(facts)).split('\n')
-    say(`  Linux ${kernel}, ${python}`)
+    const systemInfoScript =
+      'uname -r; python3 -V; cat /sys/module/apparmor/parameters/enabled; stat -fc %T /sys/fs/cgroup'
+    const [kernel, python, ...rest] = (await guest.run(systemInfoScript)).split('\n')
+    printProgress(`  Linux ${kernel}, ${python}`)
     assert.deepEqual(rest, ['Y', 'cgroup2fs'])
     const { can, errors, of } = await diagnose(guest)
     assert.deepEqual(errors, [])
@@ -58,13 +59,13 @@ export const bugReport: Scenario = {
   async run(site) {
     const { guest } = site
     await guest.run('systemctl set-environment SWARM_MEMORY_MIB=lots; systemctl restart swarm')
-    await assert.rejects(site.offered(), /the service does not start/)
+    await assert.rejects(site.waitUntilOffering(), /the service does not start/)
     await guest.run('systemctl stop swarm; systemctl unset-environment SWARM_MEMORY_MIB')
     await guest.attemptAsOwner('sudo swarm doctor --report /tmp/report.json')
     const { node } = JSON.parse(await guest.run('cat /tmp/report.json')) as { node: { loggedErrors: string[][] } }
     assert.deepEqual(node.loggedErrors.at(-1), ['is not accepted'])
     await guest.run('systemctl start swarm')
-    await site.offered()
+    await site.waitUntilOffering()
   }
 }
 
@@ -77,9 +78,9 @@ export const ownJobs: Scenario = {
     const { peer } = await host.status()
     await guest.asOwner(`sudo swarm provider set --allow me --disallow ${peer}`)
     assert.equal((await site.submit({ command: ['true'] })).code, 121)
-    const run = `sudo swarm run ${[...SMALL_JOB, ...ON_GUEST].join(' ')} -- expr 6 + 36`
+    const run = `sudo swarm run ${[...SMALL_JOB_FLAGS, ...ON_GUEST_FLAGS].join(' ')} -- expr 6 + 36`
     assert.match((await guest.asOwner(`mkdir -p work; cd work; ${run}`)).stdout, /\b42$/m)
     await guest.asOwner(`sudo swarm provider set --allow ${peer}`)
-    await site.offered()
+    await site.waitUntilOffering()
   }
 }

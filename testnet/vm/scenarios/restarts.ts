@@ -1,10 +1,10 @@
-/** The machine goes down while a job runs. */
+/** Tests a reboot and a power cut while a job is running. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createIdentity } from '../../../node/network/p2p/identity.ts'
 import type { ReceiptJson } from '../../../node/app/schema/receipts.ts'
-import { SMALL_JOB } from '../host.ts'
+import { SMALL_JOB_FLAGS } from '../host.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Site } from '../site.ts'
 
@@ -20,13 +20,13 @@ export const reboot: Scenario = {
     assert.notEqual(code, 0, all)
     assert.equal(readFileSync(join(output, 'guest', 'kept'), 'utf8'), 'kept\n')
     await guest.boot()
-    await site.offered()
+    await site.waitUntilOffering()
     await site.expectWorking()
   }
 }
 
-/** Changes a setting and bans somebody. Returns a check that the node is the same, and still knows both. */
-export async function leaveMarks(site: Site): Promise<() => Promise<void>> {
+/** Changes a setting and bans a peer. Returns a check that the node still has its identity, the setting and the ban. */
+export async function changePersistentState(site: Site): Promise<() => Promise<void>> {
   const { guest } = site
   const { peer } = await site.status()
   const banned = createIdentity().peer
@@ -38,19 +38,19 @@ export async function leaveMarks(site: Site): Promise<() => Promise<void>> {
   }
 }
 
-/** The guest runs a job on the host. Returns a check that it still has the result and the receipt. */
+/** Submits a job from the guest to the host. Returns a check that the guest still has the result and the receipt. */
 async function receiveResult(site: Site): Promise<() => Promise<void>> {
   const { guest, host } = site
   await host.swarm('provider', 'set', '--allow', (await site.status()).peer)
-  const flags = [...SMALL_JOB, '--only', (await host.status()).peer, '--output', '../numbers']
+  const flags = [...SMALL_JOB_FLAGS, '--only', (await host.status()).peer, '--output', '../numbers']
   await guest.asOwner(`mkdir -p empty; cd empty; sudo swarm run ${flags.join(' ')} -- sh -c 'seq 200000 | split'`)
   const receipts = async (): Promise<ReceiptJson[]> =>
     (JSON.parse((await guest.asOwner('sudo swarm receipts --json')).stdout) as { receipts: ReceiptJson[] }).receipts
-  const before = (await receipts()).filter(({ role, signed }) => role === 'requester' && signed === 'both')
-  assert.notEqual(before.length, 0)
+  const signedReceipts = (await receipts()).filter(({ role, signed }) => role === 'requester' && signed === 'both')
+  assert.notEqual(signedReceipts.length, 0)
   return async () => {
     await guest.asOwner(`sudo bash -c 'cat numbers/host/x* | cmp - <(seq 200000)'`)
-    assert.partialDeepStrictEqual(await receipts(), before)
+    assert.partialDeepStrictEqual(await receipts(), signedReceipts)
   }
 }
 
@@ -61,14 +61,14 @@ export const powerCut: Scenario = {
   async run(site) {
     const { guest, host } = site
     const { id } = await site.startSleeper()
-    // From here on only an explicit sync reaches the disk, however long the guest takes.
+    // From here on, data reaches the disk only on an explicit sync, however long the guest takes.
     await guest.run('sync; sysctl vm.dirty_writeback_centisecs=0; mount -o remount,commit=3600 /')
     const expectResult = await receiveResult(site)
-    const expectMarks = await leaveMarks(site)
+    const expectStateKept = await changePersistentState(site)
     await guest.cutPower()
     await guest.boot()
-    await site.offered()
-    await expectMarks()
+    await site.waitUntilOffering()
+    await expectStateKept()
     await expectResult()
     const { code, all } = await host.attempt('job', 'wait', id)
     assert.equal(code, 123, all)

@@ -3,66 +3,74 @@ import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { formatAmount, formatTotal } from '../../../core/text/money.ts'
 import { PEER_ID } from '../../../core/text/peer-id.ts'
-import type { Checked } from '../../../jobs/bills/bills.ts'
+import type { StatementCheckResult } from '../../../jobs/bills/bills.ts'
 import type { Statement, StatementLine, Total } from '../../../jobs/bills/statement.ts'
 import { balanceText, statementFileName } from '../../format/earnings.ts'
 import { capitalised } from '../../format/text.ts'
 import { count, duration, shortPeer } from '../../format/units.ts'
-import { ask } from '../api.tsx'
-import { Ask, Button } from '../parts/controls.tsx'
-import { Card, Table, Theirs } from '../parts/layout.tsx'
+import { apiRequest } from '../api.tsx'
+import { DialogButton, Button } from '../parts/controls.tsx'
+import { Card, Table, UntrustedText } from '../parts/layout.tsx'
 
-/** A service can leave thousands of receipts in a month. The file has all. */
-const SHOWN_LINES = 100
-/** The browser needs the address until its download has begun. */
-const DOWNLOAD_MS = 60_000
+/** A service can produce thousands of receipts in a month. The downloaded file includes them all. */
+const MAX_SHOWN_RECEIPTS = 100
+/** The object URL must stay valid until the download has started. */
+const REVOKE_URL_AFTER_MS = 60_000
 
-export interface Opened {
+export interface OpenedStatement {
   statement: Statement
-  /** What this node calls the other side. A file's own name and totals are not signed. */
+  /**
+   * This node's name for the other party. The name and totals inside a statement file are not signed, so they are not
+   * used.
+   */
   name: string
   totals: Total[]
-  /** Present if the statement came from a file. */
-  checked?: Checked
+  /** The verification result. Present only if the statement was loaded from a file. */
+  checked?: StatementCheckResult
 }
 
 export function partyName(name: string): string {
   return PEER_ID.test(name) ? shortPeer(name) : name
 }
 
-export function StatementCard(props: { opened: Opened; self: string; onClose: () => void }): JSX.Element {
+export function StatementCard(props: { opened: OpenedStatement; self: string; onClose: () => void }): JSX.Element {
   const { statement, totals, checked } = props.opened
   const { id, month, receipts, paid, disputed, unsigned } = statement
   const name = partyName(props.opened.name)
   const [isPaid, setPaid] = useState(false)
-  const frame = useRef<HTMLDivElement>(null)
-  useEffect(() => frame.current?.focus(), [])
-  const mark = async (wanted: boolean): Promise<void> => {
-    await ask('POST', 'statement/mark', { statement, paid: wanted })
-    setPaid(wanted)
+  const containerRef = useRef<HTMLDivElement>(null)
+  useEffect(() => containerRef.current?.focus(), [])
+  const markPaid = async (shouldBePaid: boolean): Promise<void> => {
+    await apiRequest('POST', 'statement/mark', { statement, paid: shouldBePaid })
+    setPaid(shouldBePaid)
   }
   const actions = (
     <>
       {checked === undefined && <Button onClick={() => download(statement)}>Download</Button>}
-      {isPaid && <Button onClick={async () => await mark(false)}>Mark as unpaid</Button>}
+      {isPaid && <Button onClick={async () => await markPaid(false)}>Mark as unpaid</Button>}
       {!isPaid && checked?.valid !== false && receipts.length > 0 && (
-        <Ask button="Mark as paid" look="main" title="Has this been paid?" onConfirm={async () => await mark(true)}>
+        <DialogButton
+          button="Mark as paid"
+          look="main"
+          title="Has this been paid?"
+          onConfirm={async () => await markPaid(true)}
+        >
           <p>
-            <Theirs>{balanceText(name, totals)}</Theirs> for {count(receipts.length, 'receipt')}. Marking them moves no
-            money, and the other side marks them too.
+            <UntrustedText>{balanceText(name, totals)}</UntrustedText> for {count(receipts.length, 'receipt')}. Marking
+            them moves no money, and the other side marks them too.
           </p>
           {checked === undefined && (
             <p class="muted">If an earlier statement was paid, check its file instead: this one may bill more.</p>
           )}
-        </Ask>
+        </DialogButton>
       )}
       <Button onClick={props.onClose}>Close</Button>
     </>
   )
-  const lines = { name, self: props.self }
+  const parties = { name, self: props.self }
   return (
-    <div class="statement" ref={frame} tabIndex={-1}>
-      <Card title={`Statement for ${month}`} about={<Theirs>{id}</Theirs>} action={actions}>
+    <div class="statement" ref={containerRef} tabIndex={-1}>
+      <Card title={`Statement for ${month}`} about={<UntrustedText>{id}</UntrustedText>} action={actions}>
         {checked?.problems.map((problem) => (
           <p class="notice bad" role="alert">
             Do not pay this statement: {problem}.
@@ -76,7 +84,7 @@ export function StatementCard(props: { opened: Opened; self: string; onClose: ()
             <p aria-live="polite">
               <span class={`state ${isPaid ? 'good' : 'warn'}`}>{isPaid ? 'paid' : 'unpaid'}</span>{' '}
               <strong>
-                <Theirs>{isPaid ? `Settled with ${name}` : balanceText(name, totals)}</Theirs>
+                <UntrustedText>{isPaid ? `Settled with ${name}` : balanceText(name, totals)}</UntrustedText>
               </strong>
             </p>
             <p class="muted">
@@ -84,11 +92,11 @@ export function StatementCard(props: { opened: Opened; self: string; onClose: ()
               {!isPaid && 'Swarm moves no money: pay as you have agreed, then mark it as paid. '}
               {paid.length > 0 && `Already paid: ${count(paid.length, 'receipt')}.`}
             </p>
-            <Lines title="Billed receipts" of={receipts} {...lines} />
-            {/* Of a file, only the billed receipts are verified. */}
-            {checked === undefined && <Lines title="Disputed, not billed" of={disputed} {...lines} />}
+            <ReceiptTable title="Billed receipts" of={receipts} {...parties} />
+            {/* In a statement file, only the billed receipts are verified. */}
+            {checked === undefined && <ReceiptTable title="Disputed, not billed" of={disputed} {...parties} />}
             {checked === undefined && (
-              <Lines title="Signed only by the provider, not billed" of={unsigned} {...lines} />
+              <ReceiptTable title="Signed only by the provider, not billed" of={unsigned} {...parties} />
             )}
           </>
         )}
@@ -101,7 +109,7 @@ function totalText({ providedMicro, usedMicro, currency }: Total): string {
   return `You provided ${formatTotal(providedMicro, currency)} and used ${formatTotal(usedMicro, currency)}.`
 }
 
-function Lines(props: { title: string; of: StatementLine[]; name: string; self: string }): JSX.Element | null {
+function ReceiptTable(props: { title: string; of: StatementLine[]; name: string; self: string }): JSX.Element | null {
   const { title, of, name, self } = props
   if (of.length === 0) return null
   const hasReasons = of.some(({ dispute }) => dispute !== '')
@@ -112,18 +120,18 @@ function Lines(props: { title: string; of: StatementLine[]; name: string; self: 
         label={title}
         heads={['Ended (UTC)', 'Job', 'Used by', 'Time', 'Per hour', 'Amount', ...(hasReasons ? ['Reason'] : [])]}
         rows={of
-          .slice(0, SHOWN_LINES)
+          .slice(0, MAX_SHOWN_RECEIPTS)
           .map((line) => [
             new Date(line.endedAt).toISOString().slice(0, 16).replace('T', ' '),
             line.job,
-            line.provider === self ? <Theirs>{name}</Theirs> : 'you',
+            line.provider === self ? <UntrustedText>{name}</UntrustedText> : 'you',
             duration(line.unitMs),
             formatAmount(line.priceMicroPerGpuHour, line.currency),
             formatAmount(line.amountMicro, line.currency),
-            ...(hasReasons ? [<Theirs>{line.dispute}</Theirs>] : [])
+            ...(hasReasons ? [<UntrustedText>{line.dispute}</UntrustedText>] : [])
           ])}
       />
-      {of.length > SHOWN_LINES && <p class="muted">The file has {of.length - SHOWN_LINES} more.</p>}
+      {of.length > MAX_SHOWN_RECEIPTS && <p class="muted">The file has {of.length - MAX_SHOWN_RECEIPTS} more.</p>}
     </>
   )
 }
@@ -133,5 +141,5 @@ function download(statement: Statement): void {
   link.href = URL.createObjectURL(new Blob([`${JSON.stringify(statement, null, 2)}\n`], { type: 'application/json' }))
   link.download = statementFileName(statement)
   link.click()
-  setTimeout(() => URL.revokeObjectURL(link.href), DOWNLOAD_MS)
+  setTimeout(() => URL.revokeObjectURL(link.href), REVOKE_URL_AFTER_MS)
 }

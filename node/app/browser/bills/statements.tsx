@@ -1,19 +1,19 @@
-/** Who owes what by statement. */
+/** The unpaid statements, and who owes how much on each. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Checked, Statements as OfMonth } from '../../../jobs/bills/bills.ts'
+import type { StatementCheckResult, Statements as OfMonth } from '../../../jobs/bills/bills.ts'
 import type { Earnings } from '../../../jobs/bills/earnings.ts'
 import type { Statement } from '../../../jobs/bills/statement.ts'
 import { balanceText } from '../../format/earnings.ts'
-import { ask, Failure } from '../api.tsx'
-import { Button, useWork } from '../parts/controls.tsx'
-import { Card, Empty, Failed, OnlyHere, Theirs } from '../parts/layout.tsx'
-import { type Opened, partyName, StatementCard } from './statement.tsx'
+import { apiRequest, Failure } from '../api.tsx'
+import { Button, useAsyncAction } from '../parts/controls.tsx'
+import { Card, Empty, ErrorNotice, LocalOnly, UntrustedText } from '../parts/layout.tsx'
+import { type OpenedStatement, partyName, StatementCard } from './statement.tsx'
 
 export function Statements({ earnings, self }: { earnings: Earnings; self: string }): JSX.Element | null {
-  // It is read once, so that only the receipts on the screen are marked as paid.
-  const [opened, setOpened] = useState<Opened>()
-  const { failure, run } = useWork()
+  // The statement is fetched once, not polled, so that only the receipts on screen are marked as paid.
+  const [opened, setOpened] = useState<OpenedStatement>()
+  const { failure, run } = useAsyncAction()
   const { months, unpaid } = earnings
   if (unpaid.length === 0 && months.every(({ money }) => money.length === 0)) return null
   const openFile = (input: HTMLInputElement): void => {
@@ -21,7 +21,7 @@ export function Statements({ earnings, self }: { earnings: Earnings; self: strin
     input.value = ''
     if (file === undefined) return
     setOpened(undefined)
-    run(async () => setOpened(await checkedFile(file)))
+    run(async () => setOpened(await verifyStatementFile(file)))
   }
   return (
     <>
@@ -29,30 +29,30 @@ export function Statements({ earnings, self }: { earnings: Earnings; self: strin
         title="Statements"
         about="You pay each other directly, and then both mark the statement as paid."
         action={
-          <OnlyHere>
+          <LocalOnly>
             <label class="button">
               Check a statement file
               <input type="file" class="unseen" accept=".json" onChange={(event) => openFile(event.currentTarget)} />
             </label>
-          </OnlyHere>
+          </LocalOnly>
         }
       >
-        <Failed failure={failure} />
+        <ErrorNotice failure={failure} />
         {unpaid.length === 0 && <Empty>Nothing is unpaid.</Empty>}
         <ul class="rows">
           {unpaid.map(({ month, name, totals }) => (
             <li key={`${month} ${name}`}>
-              <span class="muted">{month}</span> <Theirs>{balanceText(partyName(name), totals)}</Theirs>
-              <OnlyHere>
+              <span class="muted">{month}</span> <UntrustedText>{balanceText(partyName(name), totals)}</UntrustedText>
+              <LocalOnly>
                 <div class="actions">
                   <Button
                     of={`the statement of ${month} for ${partyName(name)}`}
-                    onClick={async () => setOpened(await written(month, name))}
+                    onClick={async () => setOpened(await fetchStatement(month, name))}
                   >
                     Read
                   </Button>
                 </div>
-              </OnlyHere>
+              </LocalOnly>
             </li>
           ))}
         </ul>
@@ -64,17 +64,17 @@ export function Statements({ earnings, self }: { earnings: Earnings; self: strin
   )
 }
 
-async function written(month: string, name: string): Promise<Opened> {
-  const { statements } = await ask<OfMonth>('GET', `statements?month=${month}`)
+async function fetchStatement(month: string, name: string): Promise<OpenedStatement> {
+  const { statements } = await apiRequest<OfMonth>('GET', `statements?month=${month}`)
   const statement = statements.find((each) => each.name === name)
   if (statement !== undefined) return { statement, name, totals: statement.totals }
   throw new Failure(404, { message: `${month} has no receipts under this name any more`, hint: 'reload the page' })
 }
 
-async function checkedFile(file: File): Promise<Opened> {
+async function verifyStatementFile(file: File): Promise<OpenedStatement> {
   try {
     const statement = JSON.parse(await file.text()) as Statement
-    const checked = await ask<Checked>('POST', 'statement/check', statement)
+    const checked = await apiRequest<StatementCheckResult>('POST', 'statement/check', statement)
     return { statement, name: checked.name, totals: checked.totals, checked }
   } catch (error) {
     if (error instanceof Failure && error.status !== 400) throw error

@@ -3,33 +3,34 @@ import type { JSX } from 'preact'
 import { coverageText, deletionText, NOT_PROOF, untilText, relationText } from '../../format/deletion.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
-import { Confirm } from '../parts/controls.tsx'
-import { Card, Empty, Failed, OnlyHere, Table, Theirs } from '../parts/layout.tsx'
+import { ConfirmButton } from '../parts/controls.tsx'
+import { Card, Empty, ErrorNotice, LocalOnly, Table, UntrustedText } from '../parts/layout.tsx'
 import type { DatasetTrailJson } from '../../../jobs/audit/schema.ts'
 
 const REFRESH_MS = 5000
 
+/** @param rest the part of the route after `#/data/`: the name of the selected dataset */
 export function Data({ rest }: { rest: string }): JSX.Element {
   const { data, failure } = useLive<{ datasets: Array<{ name: string }> }>('audit/names', REFRESH_MS)
-  const chosen = rest || data?.datasets[0]?.name
+  const selectedName = rest || data?.datasets[0]?.name
   return (
     <>
       <h1>Data</h1>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       {data?.datasets.length === 0 && (
         <Empty>
           No datasets yet. Add one with <code>swarm data add corpus ./corpus</code>
         </Empty>
       )}
       <p class="actions">
-        {chosen !== undefined && <span class="muted">Datasets:</span>}
+        {selectedName !== undefined && <span class="muted">Datasets:</span>}
         {data?.datasets.map(({ name }) => (
-          <a href={`#/data/${name}`} aria-current={name === chosen}>
+          <a href={`#/data/${name}`} aria-current={name === selectedName}>
             {name}
           </a>
         ))}
       </p>
-      {chosen !== undefined && <Holders key={chosen} name={chosen} />}
+      {selectedName !== undefined && <Holders key={selectedName} name={selectedName} />}
     </>
   )
 }
@@ -37,17 +38,17 @@ export function Data({ rest }: { rest: string }): JSX.Element {
 function Holders({ name }: { name: string }): JSX.Element {
   const path = `audit/data/${encodeURIComponent(name)}`
   const { data, failure } = useLive<DatasetTrailJson>(path, REFRESH_MS)
-  if (data === undefined) return <Failed failure={failure} />
+  if (data === undefined) return <ErrorNotice failure={failure} />
   const action = data.holders.some(({ deletion }) => deletion === 'not-requested') && (
-    <OnlyHere>
-      <Confirm button="Forget" of={name} title="Ask providers to delete it?" request={['POST', `${path}/forget`]}>
+    <LocalOnly>
+      <ConfirmButton button="Forget" of={name} title="Ask providers to delete it?" request={['POST', `${path}/forget`]}>
         They are asked to delete the dataset and the jobs that used it. Your own files stay.
-      </Confirm>
-    </OnlyHere>
+      </ConfirmButton>
+    </LocalOnly>
   )
   return (
     <Card title={name} about={NOT_PROOF} action={action}>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       {data.holders.length === 0 && <Empty>No recorded job has sent it to a provider.</Empty>}
       <div class="holders">
         <Table
@@ -55,16 +56,16 @@ function Holders({ name }: { name: string }): JSX.Element {
           heads={['Provider', 'Relation', 'Claimed region', 'Job', 'From', 'Until', 'Receipts', 'Deletion']}
           rows={data.holders.map((holder) => [
             <>
-              <Theirs>{holder.name}</Theirs>
+              <UntrustedText>{holder.name}</UntrustedText>
               {holder.role === 'spare' && ' (spare)'} <small class="muted">{shortPeer(holder.peer)}</small>
             </>,
             relationText(holder),
-            <Theirs>{holder.region}</Theirs>,
+            <UntrustedText>{holder.region}</UntrustedText>,
             <a href={`#/jobs/${holder.job}`}>{holder.jobName || holder.job}</a>,
             dateTime(holder.fromAt),
             untilText(holder),
             holder.receipts.length,
-            <Theirs>{deletionText(holder)}</Theirs>
+            <UntrustedText>{deletionText(holder)}</UntrustedText>
           ])}
         />
       </div>

@@ -1,4 +1,4 @@
-/** The jobs that run on this machine or wait for it, and whose they are. */
+/** The jobs running or queued on this machine, and their requesters. */
 import type { JSX } from 'preact'
 import { units } from '../../format/gpus.ts'
 import { LEASE_PHASES, requesterName, wantedText } from '../../format/hosted.ts'
@@ -6,20 +6,20 @@ import { count, duration, shortPeer } from '../../format/units.ts'
 import { CPU_METER } from '../../../core/usage/view.ts'
 import type { LeaseView, NodeStatus } from '../../../jobs/node.ts'
 import type { QueuedView } from '../../../jobs/node-schema.ts'
-import { Confirm } from '../parts/controls.tsx'
-import { Card, Empty, Table, Theirs, ONLY_LOOKS } from '../parts/layout.tsx'
+import { ConfirmButton } from '../parts/controls.tsx'
+import { Card, Empty, Table, UntrustedText, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
 
-export function Guests({ status }: { status: NodeStatus }): JSX.Element {
+export function HostedJobs({ status }: { status: NodeStatus }): JSX.Element {
   const { queue = [] } = status.provider
   return (
     <>
-      <Hosted status={status} />
+      <RunningJobs status={status} />
       {queue.length > 0 && <Queue queue={queue} />}
     </>
   )
 }
 
-function Hosted({ status }: { status: NodeStatus }): JSX.Element {
+function RunningJobs({ status }: { status: NodeStatus }): JSX.Element {
   const { leases } = status.provider
   return (
     <Card title="Hosted jobs">
@@ -31,27 +31,27 @@ function Hosted({ status }: { status: NodeStatus }): JSX.Element {
           heads={['Job', 'Requester', 'Resources', 'Utilization', '']}
           rows={leases.map((lease) => [
             <>
-              <Theirs>{lease.name}</Theirs> <span class="muted">{LEASE_PHASES[lease.phase]}</span>
+              <UntrustedText>{lease.name}</UntrustedText> <span class="muted">{LEASE_PHASES[lease.phase]}</span>
             </>,
             lease.requester === status.peer ? (
               'you'
             ) : (
-              <Theirs>{lease.friend ?? lease.knownAs ?? shortPeer(lease.requester)}</Theirs>
+              <UntrustedText>{lease.friend ?? lease.knownAs ?? shortPeer(lease.requester)}</UntrustedText>
             ),
             units(lease.units),
-            busyText(lease),
+            utilizationText(lease),
             <div class="actions">
-              <Confirm
+              <ConfirmButton
                 button="Stop"
                 of={lease.name}
                 title="Stop this job?"
                 confirm="Stop job"
                 request={['POST', 'provider/end', { job: lease.job }]}
               >
-                <Theirs>{lease.name}</Theirs> can save a checkpoint first. It resumes elsewhere only if its requester
-                allows restarts.
-              </Confirm>
-              {lease.requester !== status.peer && !ONLY_LOOKS && <Ban lease={lease} />}
+                <UntrustedText>{lease.name}</UntrustedText> can save a checkpoint first. It resumes elsewhere only if
+                its requester allows restarts.
+              </ConfirmButton>
+              {lease.requester !== status.peer && !IS_REMOTE_VIEWER && <BanButton lease={lease} />}
             </div>
           ])}
         />
@@ -60,7 +60,7 @@ function Hosted({ status }: { status: NodeStatus }): JSX.Element {
   )
 }
 
-/** Next first. Offers do not name their jobs, so there are only IDs. */
+/** The queued jobs, next to run first. Offers carry no job name, so only IDs are shown. */
 function Queue({ queue }: { queue: readonly QueuedView[] }): JSX.Element {
   return (
     <Card title="Queue" about={`${count(queue.length, 'job')} waiting for this machine`}>
@@ -68,8 +68,8 @@ function Queue({ queue }: { queue: readonly QueuedView[] }): JSX.Element {
         label="Waiting jobs"
         heads={['Requester', 'Needs', 'Waited', 'Job']}
         rows={queue.map((entry) => [
-          <Theirs>{requesterName(entry)}</Theirs>,
-          <Theirs>{wantedText(entry)}</Theirs>,
+          <UntrustedText>{requesterName(entry)}</UntrustedText>,
+          <UntrustedText>{wantedText(entry)}</UntrustedText>,
           duration(Math.max(0, Date.now() - entry.sinceAt)),
           entry.job
         ])}
@@ -78,19 +78,21 @@ function Queue({ queue }: { queue: readonly QueuedView[] }): JSX.Element {
   )
 }
 
-/** Of its GPUs, or of its cores if it has none. */
-function busyText({ usage = [] }: LeaseView): string {
+/** The lease's mean GPU utilization, or its CPU utilization if it has no GPUs. */
+function utilizationText({ usage = [] }: LeaseView): string {
   const gpus = usage.filter(({ unit }) => unit !== CPU_METER)
-  const known = (gpus.length > 0 ? gpus : usage).flatMap(({ now }) => now.utilisationPct ?? [])
-  return known.length === 0 ? '–' : `${Math.round(known.reduce((sum, each) => sum + each, 0) / known.length)} %`
+  const percentages = (gpus.length > 0 ? gpus : usage).flatMap(({ now }) => now.utilisationPct ?? [])
+  return percentages.length === 0
+    ? '–'
+    : `${Math.round(percentages.reduce((sum, each) => sum + each, 0) / percentages.length)} %`
 }
 
-function Ban({ lease: { requester, friend, knownAs, name } }: { lease: LeaseView }): JSX.Element {
+function BanButton({ lease: { requester, friend, knownAs, name } }: { lease: LeaseView }): JSX.Element {
   const request = ['POST', 'people/bans', { who: friend ?? requester, endJobs: true }] as const
   return (
-    <Confirm button="Ban" of={`the owner of ${name}`} title="Ban this user?" request={request}>
-      <Theirs>{friend ?? knownAs ?? shortPeer(requester)}</Theirs> can no longer run jobs here. Their running jobs will
-      be stopped.
-    </Confirm>
+    <ConfirmButton button="Ban" of={`the owner of ${name}`} title="Ban this user?" request={request}>
+      <UntrustedText>{friend ?? knownAs ?? shortPeer(requester)}</UntrustedText> can no longer run jobs here. Their
+      running jobs will be stopped.
+    </ConfirmButton>
   )
 }

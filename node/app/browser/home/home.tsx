@@ -1,16 +1,16 @@
-/** What an owner wants to see and change after dinner: their own jobs, the machine, who uses it, and on which terms. */
+/** The dashboard's home view: the user's own jobs, this machine's state, who uses it, and the provider settings. */
 import type { JSX } from 'preact'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { capitalised } from '../../format/text.ts'
 import { Earnings } from './earnings.tsx'
-import { Exchange } from './exchange.tsx'
-import { Guests } from './guests.tsx'
+import { MonthlyUsage } from './exchange.tsx'
+import { HostedJobs } from './guests.tsx'
 import { MachineUsage } from './machine.tsx'
-import { Offer, onlySubmits } from './offer.tsx'
+import { ProviderStatus, onlySubmits } from './offer.tsx'
 import { OwnJobs } from './own-jobs.tsx'
 import { People } from './people.tsx'
 import { RecentJobs } from './recent-jobs.tsx'
-import { Terms } from './terms.tsx'
+import { ProviderSettingsCard } from './terms.tsx'
 import { Pools } from './pools.tsx'
 import { Spending } from './spending.tsx'
 
@@ -18,7 +18,7 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
   const isRequester = onlySubmits(status.provider)
   return (
     <>
-      <Offer status={status} />
+      <ProviderStatus status={status} />
       {status.warnings.map((warning) => (
         <p class="notice warn">{warning}</p>
       ))}
@@ -34,10 +34,10 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
       {!isRequester && (
         <>
           <MachineUsage />
-          <Guests status={status} />
+          <HostedJobs status={status} />
           <div class="columns">
-            <Exchange />
-            <Terms status={status} />
+            <MonthlyUsage />
+            <ProviderSettingsCard status={status} />
           </div>
           <Spending />
         </>

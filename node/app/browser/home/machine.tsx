@@ -1,33 +1,40 @@
-/** How busy this machine is and was in the last day, whoever uses it. */
+/** This machine's load from all users, now and over the last day. */
 import type { JSX } from 'preact'
 import { dateTime, roughly } from '../../format/units.ts'
 import { CPU_METER, type Levels, type UsageMeter } from '../../../core/usage/view.ts'
 import { useLive } from '../api.tsx'
-import { Card, Failed, Numbers } from '../parts/layout.tsx'
+import { Card, ErrorNotice, ChartDataTable } from '../parts/layout.tsx'
 import { Spark } from '../parts/spark.tsx'
 
-const EVERY_MS = 5000
-const GIB = 1024
+const POLL_INTERVAL_MS = 5000
+const MIB_PER_GIB = 1024
 
-interface Shown {
+interface MetricSpec {
+  /** The key of this metric in a sample. */
   level: keyof Levels
   name: string
   unit: string
-  /** Divides the values. */
-  by: number
-  /** The height of the curve, unless a value is higher. */
+  /** The divisor that converts raw values to `unit`. */
+  divisor: number
+  /** The top of the chart's y axis, unless a value exceeds it. */
   max: (meter: UsageMeter) => number
 }
 
-const SHOWN: readonly Shown[] = [
-  { level: 'utilisationPct', name: 'Utilization', unit: '%', by: 1, max: () => 100 },
-  { level: 'memoryMib', name: 'Memory', unit: 'GB', by: GIB, max: ({ memoryTotalMib = 0 }) => memoryTotalMib },
-  { level: 'temperatureC', name: 'Temperature', unit: '°C', by: 1, max: () => 100 },
-  { level: 'powerW', name: 'Power', unit: 'W', by: 1, max: () => 0 }
+const METRICS: readonly MetricSpec[] = [
+  { level: 'utilisationPct', name: 'Utilization', unit: '%', divisor: 1, max: () => 100 },
+  {
+    level: 'memoryMib',
+    name: 'Memory',
+    unit: 'GB',
+    divisor: MIB_PER_GIB,
+    max: ({ memoryTotalMib = 0 }) => memoryTotalMib
+  },
+  { level: 'temperatureC', name: 'Temperature', unit: '°C', divisor: 1, max: () => 100 },
+  { level: 'powerW', name: 'Power', unit: 'W', divisor: 1, max: () => 0 }
 ]
 
 export function MachineUsage(): JSX.Element {
-  const { data, failure } = useLive<{ meters: UsageMeter[] }>('provider/usage', EVERY_MS)
+  const { data, failure } = useLive<{ meters: UsageMeter[] }>('provider/usage', POLL_INTERVAL_MS)
   const meters = data?.meters ?? []
   const startAt = Math.min(...meters.flatMap(({ series }) => series?.startAt || []))
   return (
@@ -35,7 +42,7 @@ export function MachineUsage(): JSX.Element {
       title="This machine"
       {...(startAt < Infinity ? { about: `in the last ${roughly(Date.now() - startAt)}` } : {})}
     >
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       {meters.map((meter) => (
         <Meter meter={meter} />
       ))}
@@ -46,43 +53,45 @@ export function MachineUsage(): JSX.Element {
 function Meter({ meter }: { meter: UsageMeter }): JSX.Element {
   const { series, now, memoryTotalMib, unit, model } = meter
   const name = unit === CPU_METER ? 'CPU' : model.toUpperCase()
-  const shown = SHOWN.filter(({ level }) => series?.[level] !== undefined)
-  const value = ({ level, by }: Shown, of: Levels = now): string => {
-    const known = of[level]
-    return known === undefined
+  const metrics = METRICS.filter(({ level }) => series?.[level] !== undefined)
+  const formatValue = ({ level, divisor }: MetricSpec, levels: Levels = now): string => {
+    const sample = levels[level]
+    return sample === undefined
       ? '–'
-      : String(known / by < 10 && by > 1 ? (known / by).toFixed(1) : Math.round(known / by))
+      : String(sample / divisor < 10 && divisor > 1 ? (sample / divisor).toFixed(1) : Math.round(sample / divisor))
   }
   return (
     <div class="meter">
       <h3>{name}</h3>
       <div class="levels">
-        {shown.map((each) => {
-          const values = series?.[each.level] ?? []
-          const total = each.level === 'memoryMib' && memoryTotalMib !== undefined
+        {metrics.map((metric) => {
+          const values = series?.[metric.level] ?? []
+          const hasTotal = metric.level === 'memoryMib' && memoryTotalMib !== undefined
           return (
             <figure>
               <figcaption>
-                <span class="muted">{each.name}</span>
-                <strong>{value(each)}</strong>
+                <span class="muted">{metric.name}</span>
+                <strong>{formatValue(metric)}</strong>
                 <span class="muted">
-                  {total ? `of ${Math.round(memoryTotalMib / each.by)} ` : ''}
-                  {each.unit}
+                  {hasTotal ? `of ${Math.round(memoryTotalMib / metric.divisor)} ` : ''}
+                  {metric.unit}
                 </span>
               </figcaption>
-              <Spark values={values} max={Math.max(each.max(meter), ...values.map((known) => known ?? 0)) || 1} />
+              <Spark values={values} max={Math.max(metric.max(meter), ...values.map((sample) => sample ?? 0)) || 1} />
             </figure>
           )
         })}
       </div>
-      <Numbers
+      <ChartDataTable
         of={name}
-        heads={['Time', ...shown.map((each) => `${each.name} (${each.unit})`)]}
+        heads={['Time', ...metrics.map((metric) => `${metric.name} (${metric.unit})`)]}
         rows={() =>
-          (series?.[shown[0]?.level ?? 'utilisationPct'] ?? [])
-            .map((_, at) => [
-              dateTime((series?.startAt ?? 0) + at * (series?.everyMs ?? 0)),
-              ...shown.map((each) => value(each, { [each.level]: series?.[each.level]?.[at] ?? undefined } as Levels))
+          (series?.[metrics[0]?.level ?? 'utilisationPct'] ?? [])
+            .map((_, index) => [
+              dateTime((series?.startAt ?? 0) + index * (series?.everyMs ?? 0)),
+              ...metrics.map((metric) =>
+                formatValue(metric, { [metric.level]: series?.[metric.level]?.[index] ?? undefined } as Levels)
+              )
             ])
             .reverse()
         }

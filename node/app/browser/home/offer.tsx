@@ -1,15 +1,18 @@
-/** Whether this machine takes jobs of others, with the buttons that change it. */
+/** Shows whether this machine accepts jobs from others, with the buttons to change that. */
 import type { JSX } from 'preact'
 import { momentText } from '../../../core/offering/moment.ts'
 import { formatAmount } from '../../../core/text/money.ts'
 import { count, HOUR_MS } from '../../format/units.ts'
 import { units } from '../../format/gpus.ts'
 import type { NodeStatus, ProviderView } from '../../../jobs/node.ts'
-import { ask } from '../api.tsx'
-import { Ask, Button, Confirm } from '../parts/controls.tsx'
-import { Theirs, OnlyHere } from '../parts/layout.tsx'
+import { apiRequest } from '../api.tsx'
+import { DialogButton, Button, ConfirmButton } from '../parts/controls.tsx'
+import { UntrustedText, LocalOnly } from '../parts/layout.tsx'
 
-/** Whether the machine is not meant to host jobs, or cannot. A provider that is paused or has a full disk is not. */
+/**
+ * True if hosting jobs is disabled or impossible on this machine. False for a provider that is only paused or has a
+ * full disk.
+ */
 export function onlySubmits(provider: ProviderView): boolean {
   const { settings, leases, draining, closed } = provider
   if (settings.offering || draining || closed !== undefined || leases.length > 0) return false
@@ -20,51 +23,56 @@ function isDisabled({ notOfferedCode }: ProviderView): boolean {
   return notOfferedCode === 'disabled'
 }
 
-export function Offer({ status }: { status: NodeStatus }): JSX.Element {
+export function ProviderStatus({ status }: { status: NodeStatus }): JSX.Element {
   const { provider, name } = status
-  const { title, text, look } = stateOf(provider)
-  const isResting = provider.draining || provider.closed?.by === 'pause'
+  const { title, text, look } = describeState(provider)
+  const isPausedOrDraining = provider.draining || provider.closed?.by === 'pause'
   return (
     <section class="hero">
       <div>
         <h1>
-          <Theirs>{name}</Theirs>
+          <UntrustedText>{name}</UntrustedText>
         </h1>
         <p>
           <span class={`state ${look}`}>{title}</span> {text}
         </p>
       </div>
       <div class="actions">
-        {isResting ? (
-          <Button look="main" onClick={async () => await ask('POST', 'provider/resume')}>
+        {isPausedOrDraining ? (
+          <Button look="main" onClick={async () => await apiRequest('POST', 'provider/resume')}>
             Resume
           </Button>
         ) : provider.settings.offering || provider.closed !== undefined ? (
           <>
-            <Pause />
-            <Confirm button="Drain" title="Drain this machine?" confirmLook="main" request={['POST', 'drain', {}]}>
+            <PauseButton />
+            <ConfirmButton
+              button="Drain"
+              title="Drain this machine?"
+              confirmLook="main"
+              request={['POST', 'drain', {}]}
+            >
               Running jobs finish, then your own services stop on this machine. No new jobs are accepted until you
               resume.
-            </Confirm>
+            </ConfirmButton>
           </>
         ) : (
-          <OnlyHere>
+          <LocalOnly>
             {onlySubmits(provider) && (
               <a class="button main" href="#/run">
                 Start a job
               </a>
             )}
-            <Button onClick={async () => await ask('PATCH', 'provider', { offering: true, save: true })}>
+            <Button onClick={async () => await apiRequest('PATCH', 'provider', { offering: true, save: true })}>
               Offer this machine
             </Button>
-          </OnlyHere>
+          </LocalOnly>
         )}
       </div>
     </section>
   )
 }
 
-function stateOf(provider: ProviderView): {
+function describeState(provider: ProviderView): {
   title: string
   text: string
   look: string
@@ -95,7 +103,7 @@ function stateOf(provider: ProviderView): {
   return { title: 'Accepting jobs', text: `${units(settings.units)}, ${cost}.`, look: 'good' }
 }
 
-function Pause(): JSX.Element {
+function PauseButton(): JSX.Element {
   const choices: Array<[string, string, number | undefined]> = [
     ['1', 'For 1 hour', HOUR_MS],
     ['3', 'For 3 hours', 3 * HOUR_MS],
@@ -104,23 +112,26 @@ function Pause(): JSX.Element {
   ]
   const pause = async (form: FormData): Promise<unknown> => {
     const chosen = form.get('for')
-    const morning = new Date().setHours(32, 0, 0, 0) - Date.now()
-    const forMs = chosen === 'morning' ? morning : choices.find(([value]) => value === chosen)?.[2]
-    return await ask('POST', 'provider/pause', { ...(forMs === undefined ? {} : { forMs }), now: form.has('now') })
+    const msUntilMorning = new Date().setHours(32, 0, 0, 0) - Date.now()
+    const forMs = chosen === 'morning' ? msUntilMorning : choices.find(([value]) => value === chosen)?.[2]
+    return await apiRequest('POST', 'provider/pause', {
+      ...(forMs === undefined ? {} : { forMs }),
+      now: form.has('now')
+    })
   }
   return (
-    <Ask button="Pause" title="Pause new jobs" confirm="Pause" onConfirm={pause}>
+    <DialogButton button="Pause" title="Pause new jobs" confirm="Pause" onConfirm={pause}>
       <fieldset>
         <legend class="unseen">Duration</legend>
-        {choices.map(([value, text], at) => (
+        {choices.map(([value, text], index) => (
           <label class="choice">
-            <input type="radio" name="for" value={value} defaultChecked={at === 0} /> {text}
+            <input type="radio" name="for" value={value} defaultChecked={index === 0} /> {text}
           </label>
         ))}
       </fieldset>
       <label class="choice">
         <input type="checkbox" name="now" /> Also stop running jobs. They can save a checkpoint first.
       </label>
-    </Ask>
+    </DialogButton>
   )
 }

@@ -1,9 +1,9 @@
-/** The pool that this node is, and those that have joined with its tokens. */
+/** Lists this node if it is a pool, and the pools that joined with its join tokens. */
 import type { JSX } from 'preact'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { poolCause, poolText } from '../../format/pools.ts'
 import { capitalised } from '../../format/text.ts'
-import { Card, Theirs } from '../parts/layout.tsx'
+import { Card, UntrustedText } from '../parts/layout.tsx'
 
 export function Pools({ status: { name, provider, pools = [] } }: { status: NodeStatus }): JSX.Element | null {
   const all = provider.pool === undefined ? pools : [{ name, ...provider.pool }, ...pools]
@@ -15,7 +15,7 @@ export function Pools({ status: { name, provider, pools = [] } }: { status: Node
           <li>
             <div class="grow">
               <strong>
-                <Theirs>{pool.name}</Theirs>
+                <UntrustedText>{pool.name}</UntrustedText>
               </strong>{' '}
               <span class="muted">{poolText(pool)}</span>
               {poolCause(pool) !== '' && (

@@ -5,11 +5,11 @@ import { useLive } from '../api.tsx'
 import { JobTable } from '../jobs/job-table.tsx'
 import { Card, Empty } from '../parts/layout.tsx'
 
-const EVERY_MS = 5000
-const SHOWN = 5
+const POLL_INTERVAL_MS = 5000
+const MAX_ROWS = 5
 
 export function RecentJobs(): JSX.Element | null {
-  const { data } = useLive<GroupedPage>(`jobs?group=true&state=ended&plans=false&limit=${SHOWN}`, EVERY_MS)
+  const { data } = useLive<GroupedPage>(`jobs?group=true&state=ended&plans=false&limit=${MAX_ROWS}`, POLL_INTERVAL_MS)
   if (data === undefined) return null
   const rows = rowsOf([data])
   return (

@@ -1,4 +1,4 @@
-/** The monthly limit, and what this node has spent of it. */
+/** The monthly spending limit, and this node's spending so far. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Money } from '../../../../protocol/payment/money.ts'
@@ -6,21 +6,21 @@ import { formatAmount, formatTotal, parseAmount } from '../../../core/text/money
 import type { LimitView } from '../../../jobs/limit/monthly-limit.ts'
 import { capitalised } from '../../format/text.ts'
 import { listed } from '../../format/units.ts'
-import { ask, Failure, useLive } from '../api.tsx'
-import { Ask, Field, textIn } from '../parts/controls.tsx'
-import { Card, Failed, Metric, OnlyHere } from '../parts/layout.tsx'
+import { apiRequest, Failure, useLive } from '../api.tsx'
+import { DialogButton, Field, formText } from '../parts/controls.tsx'
+import { Card, ErrorNotice, Metric, LocalOnly } from '../parts/layout.tsx'
 
-const EVERY_MS = 10_000
+const POLL_INTERVAL_MS = 10_000
 
 export function Spending(): JSX.Element | null {
-  const { data, failure } = useLive<LimitView>('limit', EVERY_MS)
+  const { data, failure } = useLive<LimitView>('limit', POLL_INTERVAL_MS)
   const [warning, setWarning] = useState<string>()
   if (data === undefined) return null
   const { month, limit, spent } = data
   const totals = spent.map(({ micro, currency }) => formatTotal(micro, currency))
   const amount = limit && formatAmount(limit.micro, limit.currency)
   const save = async (form: FormData): Promise<void> => {
-    const saved = await ask<{ warning?: string }>('PUT', 'limit', { limit: limitIn(textIn(form, 'limit')) })
+    const saved = await apiRequest<{ warning?: string }>('PUT', 'limit', { limit: parseLimit(formText(form, 'limit')) })
     setWarning(saved.warning)
   }
   return (
@@ -28,8 +28,8 @@ export function Spending(): JSX.Element | null {
       title="Spending"
       about={`in ${month}, UTC`}
       action={
-        <OnlyHere>
-          <Ask
+        <LocalOnly>
+          <DialogButton
             button={limit ? 'Change the limit' : 'Set a limit'}
             title="Monthly limit"
             confirm="Save"
@@ -41,11 +41,11 @@ export function Spending(): JSX.Element | null {
               hint="For example 50 USD. It applies to running jobs too. Leave it empty to spend no money."
               value={amount ?? ''}
             />
-          </Ask>
-        </OnlyHere>
+          </DialogButton>
+        </LocalOnly>
       }
     >
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       {warning !== undefined && <p class="notice warn">{capitalised(warning)}.</p>}
       <div class="levels">
         <Metric name="Spent" value={listed(totals) || 'Nothing'} more="by all jobs of this node" />
@@ -59,13 +59,13 @@ export function Spending(): JSX.Element | null {
   )
 }
 
-/** Warns before a job that only paid machines could take, and that may not pay them. */
+/** Warns if every machine that could run a job charges money, and no monthly limit allows paying any of them. */
 export function MissingLimit({
   prices
 }: {
   prices: ReadonlyArray<{ currency?: string | undefined }>
 }): JSX.Element | null {
-  const { data } = useLive<LimitView>('limit', EVERY_MS)
+  const { data } = useLive<LimitView>('limit', POLL_INTERVAL_MS)
   const canPay = prices.some(({ currency }) => currency === undefined || currency === data?.limit?.currency)
   if (data === undefined || prices.length === 0 || canPay) return null
   return (
@@ -80,7 +80,7 @@ export function MissingLimit({
   )
 }
 
-function limitIn(text: string): Money | null {
+function parseLimit(text: string): Money | null {
   if (text === '' || text.toLowerCase() === 'off') return null
   const { micro = 0, currency } = parseAmount(text) ?? {}
   if (currency !== undefined) return { micro, currency }

@@ -1,43 +1,46 @@
-/** On which terms jobs of others run here. Changes also hold after a restart of the node. */
+/** The provider settings: price, hours and power limit. Changes persist across node restarts. */
 import type { JSX } from 'preact'
 import { formatAmount, parseAmount } from '../../../core/text/money.ts'
 import { priceText } from '../../format/units.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
-import { ask, Failure } from '../api.tsx'
-import { Ask, Field, type FieldProps, textIn } from '../parts/controls.tsx'
-import { Card, OnlyHere } from '../parts/layout.tsx'
+import { apiRequest, Failure } from '../api.tsx'
+import { DialogButton, Field, type FieldProps, formText } from '../parts/controls.tsx'
+import { Card, LocalOnly } from '../parts/layout.tsx'
 import { confinedText, sandboxFields } from '../../format/sandbox.ts'
 
-const PRICE_FORMS = 'an amount of money such as 0.40USD, or a number of credits such as 0.5'
+const PRICE_FORMATS = 'an amount of money such as 0.40USD, or a number of credits such as 0.5'
 
-export function Terms({ status }: { status: NodeStatus }): JSX.Element {
+export function ProviderSettingsCard({ status }: { status: NodeStatus }): JSX.Element {
   const { provider } = status
   const { settings, hours = '' } = provider
   const { priceMicroPerGpuHour, currency, chargeFriends, powerLimit = '' } = settings
-  const friends = currency === undefined ? '' : chargeFriends === true ? ', friends too' : ', free for friends'
-  const save = async (patch: object): Promise<unknown> => await ask('PATCH', 'provider', { ...patch, save: true })
+  const friendsSuffix = currency === undefined ? '' : chargeFriends === true ? ', friends too' : ', free for friends'
+  const save = async (patch: object): Promise<unknown> =>
+    await apiRequest('PATCH', 'provider', { ...patch, save: true })
   const savePrice = async (text: string): Promise<unknown> => {
     const price = parseAmount(text)
-    if (price === undefined) throw new Failure(400, { message: `the price must be ${PRICE_FORMS}`, hint: '' })
+    if (price === undefined) throw new Failure(400, { message: `the price must be ${PRICE_FORMATS}`, hint: '' })
     return await save({ priceMicroPerGpuHour: price.micro, currency: price.currency })
   }
   const hasGpus = settings.units.some(({ vramMib }) => vramMib > 0)
   return (
     <Card title="Provider settings">
       <dl class="terms">
-        <Term
+        <SettingRow
           title="Price"
           of="the price"
           now={
-            priceMicroPerGpuHour === 0 ? 'free' : `${formatAmount(priceMicroPerGpuHour, currency)} per hour${friends}`
+            priceMicroPerGpuHour === 0
+              ? 'free'
+              : `${formatAmount(priceMicroPerGpuHour, currency)} per hour${friendsSuffix}`
           }
           onSave={savePrice}
           label="Price per GPU hour"
           value={priceText(priceMicroPerGpuHour, currency)}
-          hint={`Enter ${PRICE_FORMS}.`}
+          hint={`Enter ${PRICE_FORMATS}.`}
           required
         />
-        <Term
+        <SettingRow
           title="Hours"
           of="the hours"
           now={hours === '' ? 'always' : hours}
@@ -47,7 +50,7 @@ export function Terms({ status }: { status: NodeStatus }): JSX.Element {
           hint="For example 22-8, or mon-fri 18-8, sat-sun. Leave empty for always."
         />
         {hasGpus && (
-          <Term
+          <SettingRow
             title="Power"
             of="the power limit"
             heading="Power limit"
@@ -72,34 +75,35 @@ export function Terms({ status }: { status: NodeStatus }): JSX.Element {
   )
 }
 
-interface TermProps extends FieldProps {
+interface SettingRowProps extends FieldProps {
   title: string
-  /** What the button changes, for those who hear the page. */
+  /** Names the setting that the button changes, for screen readers. */
   of: string
-  /** The title of the form. Default: that of the term. */
+  /** The dialog's title. Defaults to `title`. */
   heading?: string
+  /** The current value, as displayed. */
   now: string
   onSave: (text: string) => Promise<unknown>
 }
 
-/** One of the terms, with a button that changes it. */
-function Term({ title, of, heading = title, now, onSave, ...field }: TermProps): JSX.Element {
+/** One setting, with a button to change it. */
+function SettingRow({ title, of, heading = title, now, onSave, ...field }: SettingRowProps): JSX.Element {
   return (
     <div>
       <dt>{title}</dt>
       <dd>
         <span>{now}</span>
-        <OnlyHere>
-          <Ask
+        <LocalOnly>
+          <DialogButton
             button="Change"
             of={of}
             title={heading}
             confirm="Save"
-            onConfirm={async (form) => await onSave(textIn(form, 'term'))}
+            onConfirm={async (form) => await onSave(formText(form, 'term'))}
           >
             <Field name="term" {...field} />
-          </Ask>
-        </OnlyHere>
+          </DialogButton>
+        </LocalOnly>
       </dd>
     </div>
   )

@@ -1,40 +1,42 @@
-/** The files that came back of a job: pictures, tables and text to look at, and all of them to fetch. */
+/** A job's result files, with downloads and with previews of images, tables and text. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { bytes } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
-import { Ask, Button } from '../parts/controls.tsx'
-import { Card, Empty, Failed, Table, Theirs } from '../parts/layout.tsx'
+import { DialogButton, Button } from '../parts/controls.tsx'
+import { Card, Empty, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
 
-interface Folder {
+interface ResultDir {
   peer: string
   name: string
   folder: string
+  /** A warning about this provider's results, or empty. */
   reason: string
   files: Array<{ path: string; sizeBytes: number }>
+  /** Whether `files` is truncated. */
   isCut: boolean
 }
 
-const EVERY_MS = 60_000
-const SHOWN = 100
-/** Of a file, this much is shown. */
-const LOOK_BYTES = 256 * 1024
-const MOST_ROWS = 500
-const PICTURE = /\.(?:png|jpe?g|gif|webp|svg)$/i
-const TABLE = /\.(?:csv|tsv)$/i
+const POLL_INTERVAL_MS = 60_000
+const INITIAL_ROW_LIMIT = 100
+/** A preview loads at most this much of a file. */
+const PREVIEW_BYTES = 256 * 1024
+const MAX_PREVIEW_ROWS = 500
+const IMAGE_FILE = /\.(?:png|jpe?g|gif|webp|svg)$/i
+const TABLE_FILE = /\.(?:csv|tsv)$/i
 
 export function Files({ job }: { job: string }): JSX.Element {
-  const { data, failure } = useLive<{ folders: Folder[] }>(`jobs/${job}/files`, EVERY_MS)
-  const [most, setMost] = useState(SHOWN)
+  const { data, failure } = useLive<{ folders: ResultDir[] }>(`jobs/${job}/files`, POLL_INTERVAL_MS)
+  const [rowLimit, setRowLimit] = useState(INITIAL_ROW_LIMIT)
   const folders = data?.folders ?? []
   const files = folders.flatMap(({ files, ...folder }) => files.map((file) => ({ ...file, folder })))
   return (
     <Card title="Files">
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       {folders.map(({ name, reason }) =>
         reason === '' ? null : (
           <p class="notice warn">
-            <Theirs>{name}</Theirs>: {reason}
+            <UntrustedText>{name}</UntrustedText>: {reason}
           </p>
         )
       )}
@@ -44,16 +46,16 @@ export function Files({ job }: { job: string }): JSX.Element {
       <Table
         label="Files"
         heads={['File', 'Provider', 'Size', '']}
-        rows={files.slice(0, most).map(({ path, sizeBytes, folder: { peer, name } }) => {
+        rows={files.slice(0, rowLimit).map(({ path, sizeBytes, folder: { peer, name } }) => {
           const address = `v1/jobs/${job}/file?${new URLSearchParams({ peer, path }).toString()}`
           return [
-            <Theirs>{path}</Theirs>,
-            <Theirs>{name}</Theirs>,
+            <UntrustedText>{path}</UntrustedText>,
+            <UntrustedText>{name}</UntrustedText>,
             bytes(sizeBytes),
             <div class="actions">
-              <Ask button="View" of={path} title={path} isWide>
-                <Look path={path} address={address} />
-              </Ask>
+              <DialogButton button="View" of={path} title={path} isWide>
+                <FilePreview path={path} address={address} />
+              </DialogButton>
               <a class="button" href={address} download={path.split('/').at(-1)}>
                 Download<span class="unseen"> {path}</span>
               </a>
@@ -61,26 +63,26 @@ export function Files({ job }: { job: string }): JSX.Element {
           ]
         })}
       />
-      {files.length > most && <Button onClick={() => setMost(most * 5)}>More files</Button>}
+      {files.length > rowLimit && <Button onClick={() => setRowLimit(rowLimit * 5)}>More files</Button>}
       {folders.some(({ isCut }) => isCut) && <Empty>The result directory contains more files.</Empty>}
     </Card>
   )
 }
 
-function Look({ path, address }: { path: string; address: string }): JSX.Element {
-  if (PICTURE.test(path)) return <img src={address} alt={path} />
-  return <Text path={path} address={address} />
+function FilePreview({ path, address }: { path: string; address: string }): JSX.Element {
+  if (IMAGE_FILE.test(path)) return <img src={address} alt={path} />
+  return <TextPreview path={path} address={address} />
 }
 
-function Text({ path, address }: { path: string; address: string }): JSX.Element {
+function TextPreview({ path, address }: { path: string; address: string }): JSX.Element {
   const [text, setText] = useState<string>()
   if (text === undefined) {
-    void fetch(`${address}&limit=${LOOK_BYTES}`).then(async (response) => setText(await response.text()))
+    void fetch(`${address}&limit=${PREVIEW_BYTES}`).then(async (response) => setText(await response.text()))
     return <p>…</p>
   }
   if (text.includes('\0')) return <Empty>This is not a text file. Download it to open it.</Empty>
   const [head = '', ...rows] = text.split(/\r?\n/).filter((line) => line !== '')
-  if (!TABLE.test(path) || rows.length === 0) return <pre class="text">{text}</pre>
+  if (!TABLE_FILE.test(path) || rows.length === 0) return <pre class="text">{text}</pre>
   const cells = (line: string): string[] => line.split(/\.tsv$/i.test(path) ? '\t' : ',')
-  return <Table label={path} heads={cells(head)} rows={rows.slice(0, MOST_ROWS).map(cells)} />
+  return <Table label={path} heads={cells(head)} rows={rows.slice(0, MAX_PREVIEW_ROWS).map(cells)} />
 }

@@ -1,21 +1,21 @@
-/** What several parts of a job's view ask of the node. */
+/** API calls and types shared by the components of the job view. */
 import type { JobEventHistory, SubmittedJob } from '../../../jobs/job.ts'
-import { ask } from '../api.tsx'
+import { apiRequest } from '../api.tsx'
 
 /** How long a job from the dashboard waits for a busy provider. */
 export const QUEUE_TIME = '12h'
 
-/** What happened to a job, without messages, reports and receipts. */
+/** A job's event history, without messages, reports and receipts. */
 export type TimelineView = Omit<JobEventHistory, 'receipts'>
 
-/** Notes on the uploads of this page, by job. The node sends them only once. */
+/** Upload notes for jobs submitted from this browser tab, keyed by job ID. The node sends them only once. */
 export const uploadNotes: Map<string, string[]> = new Map()
 
-type Submitted = SubmittedJob & { warnings?: string[]; differences?: string[] }
+type SubmitResponse = SubmittedJob & { warnings?: string[]; differences?: string[] }
 
-/** Submits a job and shows it. */
+/** Submits a job and navigates to it. */
 export async function submitAndShow(path: string, body: object): Promise<void> {
-  const { job, archive, warnings, differences } = await ask<Submitted>('POST', path, body)
+  const { job, archive, warnings, differences } = await apiRequest<SubmitResponse>('POST', path, body)
   uploadNotes.set(job, [
     ...(differences ?? []),
     ...archive.leftOut.map((note) => `Left out ${note}`),
@@ -25,9 +25,12 @@ export async function submitAndShow(path: string, body: object): Promise<void> {
   location.hash = `#/jobs/${job}`
 }
 
-/** Submits the job once more and shows the new one. It asks first if something differs. Null leaves a flag out. */
+/**
+ * Resubmits a job and navigates to the new one. Asks for confirmation if the node reports differences from the
+ * original. A null value removes a flag.
+ */
 export async function runAgain(job: string, flags: Record<string, string | boolean | null> = {}): Promise<void> {
-  const { differences = [] } = await ask<Submitted>('POST', `jobs/${job}/again`, { flags, dryRun: true })
+  const { differences = [] } = await apiRequest<SubmitResponse>('POST', `jobs/${job}/again`, { flags, dryRun: true })
   if (differences.length > 0 && !confirm([...differences, 'Run it anyway?'].join('\n\n'))) return
   await submitAndShow(`jobs/${job}/again`, { flags })
 }

@@ -1,4 +1,4 @@
-/** Jobs and workloads as rows: what runs where, how far it is, and why it failed. */
+/** A table of jobs and workloads, with their providers, progress and failure reasons. */
 import { waitsForText } from '../../../core/text/waits-for.ts'
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
@@ -7,15 +7,22 @@ import { plain } from '../../format/text.ts'
 import { ago, metricsText } from '../../format/units.ts'
 import { outcomeText } from '../../job-text/outcome.ts'
 import { JobState } from '../parts/job-state.tsx'
-import { State, Table, Theirs } from '../parts/layout.tsx'
+import { State, Table, UntrustedText } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
 import { rateText, spentText } from '../../format/cost.ts'
 import { isWorkload, positionOf, type Row } from '../../../workloads/list/page.ts'
 import { hasFailed, type WorkloadRow } from '../../../workloads/list/rows.ts'
-import { commandOf, commandStandIn, progressText, providersOf, ranText, workerEndText } from '../../format/job-rows.ts'
+import {
+  commandOf,
+  commandPlaceholder,
+  progressText,
+  providersOf,
+  elapsedText,
+  workerEndText
+} from '../../format/job-rows.ts'
 
-const SHOWN_PROVIDERS = 2
-const SHOWN_SCALARS = 3
+const MAX_SHOWN_PROVIDERS = 2
+const MAX_SHOWN_SCALARS = 3
 
 export function JobTable({ label, jobs }: { label: string; jobs: readonly Row[] }): JSX.Element {
   const hasCost = jobs.some(({ cost }) => cost !== undefined)
@@ -26,10 +33,10 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly Row[] 
       rows={jobs.map((row) => [
         <>
           <a href={`#/jobs/${positionOf(row).job}`}>
-            <Theirs>{row.name}</Theirs>
+            <UntrustedText>{row.name}</UntrustedText>
           </a>
           {isWorkload(row) && <span class="muted"> {row.kind}</span>}
-          <Excerpt text={commandStandIn(row) ?? commandText(commandOf(row))} isCode />
+          <Excerpt text={commandPlaceholder(row) ?? commandText(commandOf(row))} isCode />
         </>,
         isWorkload(row) ? (
           <>
@@ -48,7 +55,7 @@ export function JobTable({ label, jobs }: { label: string; jobs: readonly Row[] 
           </>
         ),
         <Providers names={providersOf(row)} />,
-        <span class="unbroken">{ranText(row) || '–'}</span>,
+        <span class="unbroken">{elapsedText(row) || '–'}</span>,
         ...(hasCost ? [<Cost of={row} />] : []),
         <span class="unbroken">{ago(row.submittedAt, Date.now())}</span>
       ])}
@@ -64,7 +71,7 @@ export function WorkloadState({ of }: { of: WorkloadRow }): JSX.Element {
   )
 }
 
-/** The job's page has the whole text. */
+/** A truncated line of text. The job's own view shows it in full. */
 function Excerpt({ text, isCode = false }: { text: string; isCode?: boolean }): JSX.Element | null {
   if (text === '') return null
   return (
@@ -78,12 +85,12 @@ function Providers({ names }: { names: readonly string[] }): JSX.Element {
   return (
     <div class="providers">
       {names.length === 0 && '–'}
-      {names.slice(0, SHOWN_PROVIDERS).map((name) => (
+      {names.slice(0, MAX_SHOWN_PROVIDERS).map((name) => (
         <p>
-          <Theirs>{name}</Theirs>
+          <UntrustedText>{name}</UntrustedText>
         </p>
       ))}
-      {names.length > SHOWN_PROVIDERS && <p class="muted">and {names.length - SHOWN_PROVIDERS} more</p>}
+      {names.length > MAX_SHOWN_PROVIDERS && <p class="muted">and {names.length - MAX_SHOWN_PROVIDERS} more</p>}
     </div>
   )
 }
@@ -98,8 +105,10 @@ function Cost({ of }: { of: Row }): JSX.Element {
 }
 
 function failureOf({ outcome, held, dryRun }: JobView): JobView['outcome'] {
-  const end = outcome ?? held?.outcome
-  return dryRun === true || end?.cause === 'succeeded' || end?.cause === 'stopped' ? undefined : end
+  const finalOutcome = outcome ?? held?.outcome
+  return dryRun === true || finalOutcome?.cause === 'succeeded' || finalOutcome?.cause === 'stopped'
+    ? undefined
+    : finalOutcome
 }
 
 function stateText(job: JobView): string {
@@ -112,11 +121,14 @@ function stateText(job: JobView): string {
     waiting?.why ??
     job.unpayable ??
     preparing ??
-    (progress ? metricsText(progress) : scalarsText(scalars, SHOWN_SCALARS))
+    (progress ? metricsText(progress) : scalarsText(scalars, MAX_SHOWN_SCALARS))
   )
 }
 
-/** The exception, which warnings or a launcher's own error may follow, or else the last line. */
+/**
+ * Picks the log line that best explains a failure: the last exception (warnings or a launcher's own error may follow
+ * it), or else the last line.
+ */
 function errorLine(job: JobView): string {
   const lines = (failureOf(job)?.lastLines ?? []).map((line) => plain(line).trim())
   const isException = (line: string): boolean => /\w(Error|Exception): \S/.test(line)

@@ -1,4 +1,4 @@
-/** One job: what became of it, and what it does. */
+/** The dashboard view of one job. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { isDevSession } from '../../../../protocol/fit/features.ts'
@@ -8,52 +8,58 @@ import { memory } from '../../format/gpus.ts'
 import { ago, count, dateTime, duration, listed } from '../../format/units.ts'
 import { nameOf } from '../../job-text/text.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import { ask, useLive } from '../api.tsx'
-import { Ask, Button, Confirm, Field, flagsIn } from '../parts/controls.tsx'
+import { apiRequest, useLive } from '../api.tsx'
+import { DialogButton, Button, ConfirmButton, Field, formFlags } from '../parts/controls.tsx'
 import { JobState } from '../parts/job-state.tsx'
-import { Card, Facts, Failed, Theirs, OnlyHere } from '../parts/layout.tsx'
+import { Card, Facts, ErrorNotice, UntrustedText, LocalOnly } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
 import { Files } from './files.tsx'
 import { uploadNotes, type TimelineView, runAgain } from './job-api.ts'
 import { Log } from './log.tsx'
 import { Members } from './members.tsx'
-import { Nobody } from './nobody.tsx'
+import { NoProviderCard } from './nobody.tsx'
 import { Reports } from './reports.tsx'
 import { StepTimes } from './step-times.tsx'
 import { Timeline } from './timeline.tsx'
 import { CostLine } from '../parts/cost.tsx'
 
-const JOB_MS = 2000
-const ROAD_MS = 20_000
+const JOB_POLL_MS = 2000
+const TIMELINE_POLL_MS = 20_000
 
 export function Job({ job }: { job: string }): JSX.Element {
-  const { data: view, failure } = useLive<JobView>(`jobs/${job}`, JOB_MS)
-  // The members are asked for it, so it is read again when something has happened.
-  const stage =
+  const { data: view, failure } = useLive<JobView>(`jobs/${job}`, JOB_POLL_MS)
+  // Fetching the timeline (the `timeline` endpoint) queries every member, so it is polled slowly. This key in the URL
+  // forces a refetch when the job's state changes.
+  const stateKey =
     view === undefined ? '' : `${view.phase}-${view.attempt}-${view.members.filter(({ lost }) => lost).length}`
-  const { data: road } = useLive<TimelineView>(view === undefined ? undefined : `jobs/${job}/road?at=${stage}`, ROAD_MS)
-  if (view === undefined) return <Failed failure={failure} />
+  const { data: timeline } = useLive<TimelineView>(
+    view === undefined ? undefined : `jobs/${job}/road?at=${stateKey}`,
+    TIMELINE_POLL_MS
+  )
+  if (view === undefined) return <ErrorNotice failure={failure} />
   return (
     <>
-      <Head view={view} />
-      <Failed failure={failure} />
+      <JobHeader view={view} />
+      <ErrorNotice failure={failure} />
       {uploadNotes.get(job)?.map((note) => (
         <p class="notice warn">{note}</p>
       ))}
-      {road?.idle !== undefined && <p class="notice warn">{idleText(road.idle, (peer) => nameOf(view, peer))}</p>}
-      <Nobody view={view} />
-      {road !== undefined && <Timeline road={road} view={view} />}
+      {timeline?.idle !== undefined && (
+        <p class="notice warn">{idleText(timeline.idle, (peer) => nameOf(view, peer))}</p>
+      )}
+      <NoProviderCard view={view} />
+      {timeline !== undefined && <Timeline road={timeline} view={view} />}
       <Reports view={view} />
-      <StepTimes view={view} usage={road?.usage} />
+      <StepTimes view={view} usage={timeline?.usage} />
       <Log view={view} />
-      <Members view={view} road={road} />
+      <Members view={view} road={timeline} />
       {view.phase === 'ended' && view.startedAt !== undefined && <Files job={job} />}
-      <About view={view} />
+      <JobDetails view={view} />
     </>
   )
 }
 
-function Head({ view }: { view: JobView }): JSX.Element {
+function JobHeader({ view }: { view: JobView }): JSX.Element {
   const { job, name, phase, outcome, submittedAt, startedAt, endedAt } = view
   const canRunAgain = !isDevSession(view.command) && view.typedCommand?.slice(0, 2).join(' ') !== 'swarm finetune'
   return (
@@ -63,7 +69,7 @@ function Head({ view }: { view: JobView }): JSX.Element {
           <a href="#/jobs">Jobs</a>
         </p>
         <h1>
-          <Theirs>{name}</Theirs>
+          <UntrustedText>{name}</UntrustedText>
         </h1>
         <p>
           <JobState job={view} />{' '}
@@ -75,31 +81,31 @@ function Head({ view }: { view: JobView }): JSX.Element {
       </div>
       <div class="actions">
         {phase === 'running' && view.command.includes('swarm._notebook') && (
-          <OnlyHere>
+          <LocalOnly>
             <OpenNotebook job={job} />
-          </OnlyHere>
+          </LocalOnly>
         )}
         {phase === 'ended' ? (
           canRunAgain && (
-            <OnlyHere>
+            <LocalOnly>
               <Button look="main" onClick={async () => await runAgain(job)}>
                 Run again
               </Button>
-            </OnlyHere>
+            </LocalOnly>
           )
         ) : (
-          <Confirm button="Stop" title="Stop this job?" confirm="Stop job" request={['POST', `jobs/${job}/stop`]}>
+          <ConfirmButton button="Stop" title="Stop this job?" confirm="Stop job" request={['POST', `jobs/${job}/stop`]}>
             The program can save a checkpoint, and its output files are downloaded.
-          </Confirm>
+          </ConfirmButton>
         )}
         {canRunAgain && (
-          <OnlyHere>
-            <Ask
+          <LocalOnly>
+            <DialogButton
               button="Edit and run again"
               title="Run again with changes"
               confirm="Run"
               onConfirm={async (form) =>
-                await runAgain(job, flagsIn(form, ['nodes', 'gpus', 'memory', 'maxPrice', 'note']))
+                await runAgain(job, formFlags(form, ['nodes', 'gpus', 'memory', 'maxPrice', 'note']))
               }
             >
               <p class="muted">Empty fields keep their previous values.</p>
@@ -112,25 +118,28 @@ function Head({ view }: { view: JobView }): JSX.Element {
                 hint="For example 0.50USD, or 0.5 for credits."
               />
               <Field name="note" label="Note" hint="What is different about this run" />
-            </Ask>
-          </OnlyHere>
+            </DialogButton>
+          </LocalOnly>
         )}
       </div>
     </section>
   )
 }
 
-/** JupyterLab has an address of its own, since its pages come from a stranger's machine. Each one works once. */
+/**
+ * JupyterLab is served from a separate origin, because its pages come from an untrusted machine. Each URL is
+ * single-use.
+ */
 function OpenNotebook({ job }: { job: string }): JSX.Element {
   const [address, setAddress] = useState('')
-  const find = async (): Promise<void> => {
-    const { url, page } = await ask<{ url: string; page: string }>('POST', `jobs/${job}/notebook`)
-    // Safari does not know names below localhost.
+  const fetchUrl = async (): Promise<void> => {
+    const { url, page } = await apiRequest<{ url: string; page: string }>('POST', `jobs/${job}/notebook`)
+    // Safari does not resolve subdomains of localhost.
     setAddress(/^((?!chrome|android).)*safari/i.test(navigator.userAgent) ? url : page)
   }
   if (address === '')
     return (
-      <Button look="main" onClick={find}>
+      <Button look="main" onClick={fetchUrl}>
         Connect to JupyterLab
       </Button>
     )
@@ -147,23 +156,23 @@ function OpenNotebook({ job }: { job: string }): JSX.Element {
   )
 }
 
-function requestText(nodes: number, { gpus, cpus, memoryMib }: NonNullable<JobView['requested']>): string {
-  const each = [
+function requestedResourcesText(nodes: number, { gpus, cpus, memoryMib }: NonNullable<JobView['requested']>): string {
+  const perProvider = [
     gpus === undefined ? 'no GPU' : `GPUs ${gpus}`,
     ...(cpus > 0 ? [count(cpus, 'core')] : []),
     ...(memoryMib > 0 ? [`${memory(memoryMib)} of memory`] : [])
   ]
-  return `${count(nodes, 'provider')}${nodes > 1 ? ', each' : ''} with ${listed(each)}`
+  return `${count(nodes, 'provider')}${nodes > 1 ? ', each' : ''} with ${listed(perProvider)}`
 }
 
-function About({ view }: { view: JobView }): JSX.Element {
+function JobDetails({ view }: { view: JobView }): JSX.Element {
   const { job, command, nodes, requested, output, submittedAt, attempt } = view
   return (
     <Card title="Details">
       <Facts
         of={{
           Command: <code>{commandText(view.typedCommand ?? command)}</code>,
-          ...(requested && { Requested: requestText(nodes, requested) }),
+          ...(requested && { Requested: requestedResourcesText(nodes, requested) }),
           Results: <code>{output}</code>,
           Submitted: `${dateTime(submittedAt)}${attempt > 1 ? `, attempt ${attempt}` : ''}`,
           Id: <code>{job}</code>

@@ -1,46 +1,46 @@
-/** The jobs and workloads of this node, or the jobs of one workload, the newest first. */
+/** Lists this node's jobs and workloads, or the jobs of one workload, newest first. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { type GroupedPage, rowsOf } from '../../../workloads/list/page.ts'
-import { ask, useLive } from '../api.tsx'
+import { apiRequest, useLive } from '../api.tsx'
 import { Button } from '../parts/controls.tsx'
-import { Card, Empty, Failed } from '../parts/layout.tsx'
+import { Card, Empty, ErrorNotice } from '../parts/layout.tsx'
 import { Job } from './job.tsx'
 import { JobTable } from './job-table.tsx'
 import { Workload } from './workload.tsx'
 
-const EVERY_MS = 3000
-const PAGE = 50
-const STATES = { '': 'All', active: 'Active', failed: 'Failed' }
+const POLL_INTERVAL_MS = 3000
+const PAGE_SIZE = 50
+const STATE_FILTERS = { '': 'All', active: 'Active', failed: 'Failed' }
 
 export function Jobs({ rest }: { rest: string }): JSX.Element {
-  if (rest === '') return <List />
-  // A workload is addressed like `map/render`.
-  return rest.includes('/') ? <List parent={rest} key={rest} /> : <Job job={rest} key={rest} />
+  if (rest === '') return <JobList />
+  // `rest` is the route after `#/jobs/`: a job ID, or a workload such as `map/render`.
+  return rest.includes('/') ? <JobList parent={rest} key={rest} /> : <Job job={rest} key={rest} />
 }
 
-function List({ parent }: { parent?: string }): JSX.Element {
+function JobList({ parent }: { parent?: string }): JSX.Element {
   const [state, setState] = useState('')
   const [text, setText] = useState('')
   const query = new URLSearchParams({
-    limit: String(PAGE),
+    limit: String(PAGE_SIZE),
     plans: 'false',
     group: 'true',
     ...(parent && { parent }),
     ...(state && { state }),
     ...(text && { text })
   }).toString()
-  const { data, failure } = useLive<GroupedPage>(`jobs?${query}`, EVERY_MS)
+  const { data, failure } = useLive<GroupedPage>(`jobs?${query}`, POLL_INTERVAL_MS)
   const [older, setOlder] = useState<{ query: string; pages: GroupedPage[] }>({ query, pages: [] })
   const pages = older.query === query ? older.pages : []
-  const next = (pages.at(-1) ?? data)?.next
-  const more = async (): Promise<void> => {
-    const page = await ask<GroupedPage>('GET', `jobs?${query}&before=${next}`)
+  const nextCursor = (pages.at(-1) ?? data)?.next
+  const loadOlder = async (): Promise<void> => {
+    const page = await apiRequest<GroupedPage>('GET', `jobs?${query}&before=${nextCursor}`)
     setOlder({ query, pages: [...pages, page] })
   }
   const loaded = data === undefined ? [] : [data, ...pages]
   const jobs = rowsOf(parent === undefined ? loaded : loaded.map((page) => ({ jobs: page.jobs })))
-  const none = parent === undefined ? 'No jobs yet. Start one under Run.' : 'No jobs.'
+  const emptyText = parent === undefined ? 'No jobs yet. Start one under Run.' : 'No jobs.'
   const isFiltered = state !== '' || text !== ''
   return (
     <>
@@ -52,7 +52,7 @@ function List({ parent }: { parent?: string }): JSX.Element {
             <label>
               <span class="unseen">State</span>
               <select onChange={({ currentTarget }) => setState(currentTarget.value)}>
-                {Object.entries(STATES).map(([value, name]) => (
+                {Object.entries(STATE_FILTERS).map(([value, name]) => (
                   <option value={value}>{name}</option>
                 ))}
               </select>
@@ -68,10 +68,10 @@ function List({ parent }: { parent?: string }): JSX.Element {
           </>
         }
       >
-        <Failed failure={failure} />
-        {data !== undefined && jobs.length === 0 && <Empty>{isFiltered ? 'No jobs match.' : none}</Empty>}
+        <ErrorNotice failure={failure} />
+        {data !== undefined && jobs.length === 0 && <Empty>{isFiltered ? 'No jobs match.' : emptyText}</Empty>}
         <JobTable label="Jobs" jobs={jobs} />
-        {next !== undefined && <Button onClick={more}>Older jobs</Button>}
+        {nextCursor !== undefined && <Button onClick={loadOlder}>Older jobs</Button>}
       </Card>
     </>
   )

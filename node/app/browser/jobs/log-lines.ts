@@ -1,84 +1,90 @@
 /**
- * The lines of a log that may be very long. Text stays in the pieces in which it came, and is cut into lines only where somebody
- * looks: a million strings would take long to make, and much memory.
+ * Line access to a log that may be very long. Text is stored in the chunks in which it arrived, and split into lines
+ * only on demand, because creating a million strings costs too much time and memory.
  */
 
-interface Piece {
-  /** Ends with the end of a line. */
+interface Chunk {
+  /** Always ends with a newline. */
   text: string
-  /** The number of its first line. */
-  first: number
+  /** The index of the chunk's first line in the log. */
+  firstLine: number
   lines: number
 }
 
-/** Small pieces of a log that grows are joined up to this length. */
-const PIECE_CHARS = 64 * 1024
-/** More of a line is not shown. */
-const LINE_CHARS = 4000
+/** Small chunks of a growing log are merged up to this length. */
+const MAX_CHUNK_CHARS = 64 * 1024
+/** Longer lines are truncated. */
+const MAX_LINE_CHARS = 4000
 
 export class LogLines {
-  #pieces: Piece[] = []
+  #chunks: Chunk[] = []
   #count = 0
-  /** The last line, as long as it has no end. */
-  #rest = ''
-  #cut: { piece: Piece; text: string; lines: string[] } | undefined
+  /** The last line, until its newline arrives. */
+  #partialLine = ''
+  #splitCache: { chunk: Chunk; text: string; lines: string[] } | undefined
 
   get count(): number {
-    return this.#count + (this.#rest === '' ? 0 : 1)
+    return this.#count + (this.#partialLine === '' ? 0 : 1)
   }
 
   add(text: string): void {
-    const all = this.#rest + text
+    const all = this.#partialLine + text
     const end = all.lastIndexOf('\n') + 1
-    this.#rest = all.slice(end)
+    this.#partialLine = all.slice(end)
     if (end === 0) return
     const added = all.slice(0, end)
-    let lines = 0
-    for (let at = added.indexOf('\n'); at >= 0; at = added.indexOf('\n', at + 1)) lines++
-    const last = this.#pieces.at(-1)
-    if (last !== undefined && last.text.length + added.length <= PIECE_CHARS) {
+    let lineCount = 0
+    for (let at = added.indexOf('\n'); at >= 0; at = added.indexOf('\n', at + 1)) lineCount++
+    const last = this.#chunks.at(-1)
+    if (last !== undefined && last.text.length + added.length <= MAX_CHUNK_CHARS) {
       last.text += added
-      last.lines += lines
-    } else this.#pieces.push({ text: added, first: this.#count, lines })
-    this.#count += lines
+      last.lines += lineCount
+    } else this.#chunks.push({ text: added, firstLine: this.#count, lines: lineCount })
+    this.#count += lineCount
   }
 
   line(number: number): string {
-    if (number >= this.#count) return shown(this.#rest)
-    const piece = this.#pieceOf(number)
-    if (piece === undefined) return ''
-    if (this.#cut?.piece !== piece || this.#cut.text !== piece.text)
-      this.#cut = { piece, text: piece.text, lines: piece.text.split('\n') }
-    return shown(this.#cut.lines[number - piece.first] ?? '')
+    if (number >= this.#count) return visibleText(this.#partialLine)
+    const chunk = this.#chunkOf(number)
+    if (chunk === undefined) return ''
+    if (this.#splitCache?.chunk !== chunk || this.#splitCache.text !== chunk.text)
+      this.#splitCache = { chunk, text: chunk.text, lines: chunk.text.split('\n') }
+    return visibleText(this.#splitCache.lines[number - chunk.firstLine] ?? '')
   }
 
-  /** The numbers of lines with this text, in upper or lower case, piece by piece, so that the page can do other things between. */
+  /**
+   * Searches case-insensitively. Yields the matching line numbers one chunk at a time, so the caller can keep the UI
+   * responsive.
+   */
   *find(text: string, from = 0): Generator<number[]> {
-    const wanted = text.toLowerCase()
-    for (const { text: piece, first, lines } of this.#pieces) {
-      if (first + lines <= from) continue
-      const found = piece.toLowerCase().includes(wanted)
-        ? piece.split('\n').flatMap((line, at) => (line.toLowerCase().includes(wanted) ? [first + at] : []))
+    const needle = text.toLowerCase()
+    for (const { text: chunk, firstLine, lines: lineCount } of this.#chunks) {
+      if (firstLine + lineCount <= from) continue
+      const found = chunk.toLowerCase().includes(needle)
+        ? chunk.split('\n').flatMap((line, at) => (line.toLowerCase().includes(needle) ? [firstLine + at] : []))
         : []
       yield found.filter((number) => number >= from)
     }
-    if (this.#rest.toLowerCase().includes(wanted) && this.#count >= from) yield [this.#count]
+    if (this.#partialLine.toLowerCase().includes(needle) && this.#count >= from) yield [this.#count]
   }
 
-  #pieceOf(number: number): Piece | undefined {
+  #chunkOf(number: number): Chunk | undefined {
     let low = 0
-    let high = this.#pieces.length - 1
+    let high = this.#chunks.length - 1
     while (low < high) {
       const middle = Math.ceil((low + high) / 2)
-      if ((this.#pieces[middle]?.first ?? Infinity) <= number) low = middle
+      if ((this.#chunks[middle]?.firstLine ?? Infinity) <= number) low = middle
       else high = middle - 1
     }
-    return this.#pieces[low]
+    return this.#chunks[low]
   }
 }
 
-/** Progress bars write one line again and again, with a carriage return between. */
-function shown(line: string): string {
+/**
+ * Returns the visible text of a line. Progress bars redraw a line using carriage returns, so only the text after the
+ * last one is kept.
+ */
+function visibleText(line: string): string {
   const text = line.endsWith('\r') ? line.slice(0, -1) : line
-  return text.slice(text.lastIndexOf('\r') + 1).slice(0, LINE_CHARS)
+  return text.slice(text.lastIndexOf('\r') + 1).slice(0, MAX_LINE_CHARS)
 }

@@ -1,4 +1,4 @@
-/** The log of a job as it grows. Only the lines in sight are in the page. */
+/** A job's live log, as a virtualized list: only the visible lines are in the DOM. */
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { JobView } from '../../../jobs/job.ts'
@@ -8,21 +8,21 @@ import { labelLine } from '../../job-text/labels.ts'
 import { Card, Empty } from '../parts/layout.tsx'
 import { LogLines } from './log-lines.ts'
 
-const EVERY_MS = 1000
+const POLL_INTERVAL_MS = 1000
 const LINE_PX = 20
-/** Lines above and below those in sight. */
-const MARGIN = 20
-/** Browsers limit how high a page can be. */
-const MOST_LINES = 1_000_000
-/** Reading and searching give way to others after this time. */
-const SLICE_MS = 10
+/** Extra lines rendered above and below the viewport. */
+const OVERSCAN_LINES = 20
+/** Browsers limit the height of an element. */
+const MAX_LINES = 1_000_000
+/** Reading and searching yield to the event loop after this long. */
+const TIME_SLICE_MS = 10
 
 export function Log({ view }: { view: JobView }): JSX.Element | null {
   const { lines, error } = useLog(view)
   const [text, setText] = useState('')
-  const found = useSearch(lines.current, lines.version, text)
+  const matchingLines = useSearch(lines.current, lines.version, text)
   if (view.startedAt === undefined && lines.current.count === 0) return null
-  const rows = text === '' ? lines.current.count : found.length
+  const rows = text === '' ? lines.current.count : matchingLines.length
   return (
     <Card
       title="Log"
@@ -45,56 +45,56 @@ export function Log({ view }: { view: JobView }): JSX.Element | null {
       ) : (
         <Lines
           rows={rows}
-          textOf={(row) => labelled(lines.current.line(text === '' ? row : (found[row] ?? 0)), view)}
+          textOf={(row) => withProviderLabel(lines.current.line(text === '' ? row : (matchingLines[row] ?? 0)), view)}
         />
       )}
     </Card>
   )
 }
 
-/** With the name of the provider in front, if there are several. */
-function labelled(line: string, { members }: JobView): string {
+/** Prefixes the line with its provider's name, if the job has several providers. */
+function withProviderLabel(line: string, { members }: JobView): string {
   if (members.length < 2) return line
   const { provider, text } = labelLine(line, members)
   const width = Math.max(...members.map(({ name }) => name.length))
   return `${provider.padEnd(width)}  ${text}`
 }
 
-/** Reads the log, and what is new of it every second. `version` changes with it. */
+/** Fetches the log, then polls for new output every second. `version` changes whenever the log grows. */
 function useLog({ job, phase }: JobView): { lines: { current: LogLines; version: number }; error: string } {
   const lines = useRef(new LogLines())
   const offset = useRef(0)
   const decoder = useRef(new TextDecoder())
   const [version, setVersion] = useState(0)
   const [error, setError] = useState('')
-  const isOver = phase === 'ended'
+  const hasEnded = phase === 'ended'
   useEffect(() => {
-    const ended = new AbortController()
+    const controller = new AbortController()
     let timer: ReturnType<typeof setTimeout> | undefined
     const read = async (): Promise<void> => {
       if (!document.hidden) {
-        const response = await fetch(`v1/jobs/${job}/logs?offset=${offset.current}`, { signal: ended.signal })
+        const response = await fetch(`v1/jobs/${job}/logs?offset=${offset.current}`, { signal: controller.signal })
         if (!response.ok) setError(((await response.json()) as { message: string }).message)
         const reader = response.ok ? response.body?.getReader() : undefined
-        let since = performance.now()
+        let sliceStart = performance.now()
         for (let part = await reader?.read(); part?.value !== undefined; part = await reader?.read()) {
           offset.current += part.value.length
           lines.current.add(decoder.current.decode(part.value, { stream: true }))
-          if (performance.now() - since < SLICE_MS) continue
+          if (performance.now() - sliceStart < TIME_SLICE_MS) continue
           setVersion(offset.current)
           await yieldToEventLoop()
-          since = performance.now()
+          sliceStart = performance.now()
         }
         setVersion(offset.current)
       }
-      if (!isOver) timer = setTimeout(() => void read().catch(() => {}), EVERY_MS)
+      if (!hasEnded) timer = setTimeout(() => void read().catch(() => {}), POLL_INTERVAL_MS)
     }
     void read().catch(() => {})
     return () => {
-      ended.abort()
+      controller.abort()
       clearTimeout(timer)
     }
-  }, [job, isOver])
+  }, [job, hasEnded])
   return { lines: { current: lines.current, version }, error }
 }
 
@@ -102,55 +102,56 @@ async function yieldToEventLoop(): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve))
 }
 
-/** The numbers of the lines that have this text. */
+/** Returns the numbers of the lines that contain `text`. */
 function useSearch(log: LogLines, version: number, text: string): readonly number[] {
-  const [found, setFound] = useState<readonly number[]>([])
+  const [matchingLines, setMatchingLines] = useState<readonly number[]>([])
   useEffect(() => {
-    let isOver = false
+    let isCancelled = false
     const search = async (): Promise<void> => {
-      const all: number[] = []
-      let since = performance.now()
-      for (const some of log.find(text)) {
-        for (const number of some) all.push(number)
-        if (performance.now() - since < SLICE_MS) continue
+      const matches: number[] = []
+      let sliceStart = performance.now()
+      for (const batch of log.find(text)) {
+        for (const number of batch) matches.push(number)
+        if (performance.now() - sliceStart < TIME_SLICE_MS) continue
         await yieldToEventLoop()
-        if (isOver) return
-        since = performance.now()
+        if (isCancelled) return
+        sliceStart = performance.now()
       }
-      if (!isOver) setFound(all)
+      if (!isCancelled) setMatchingLines(matches)
     }
     if (text !== '') void search()
     return () => {
-      isOver = true
+      isCancelled = true
     }
   }, [text, version])
-  return found
+  return matchingLines
 }
 
 function Lines({ rows, textOf }: { rows: number; textOf: (row: number) => string }): JSX.Element {
-  const box = useRef<HTMLDivElement>(null)
+  const viewport = useRef<HTMLDivElement>(null)
   const [top, setTop] = useState(0)
   const isAtEnd = useRef(true)
-  const hidden = Math.max(0, rows - MOST_LINES)
-  const shown = rows - hidden
+  const droppedRows = Math.max(0, rows - MAX_LINES)
+  const keptRows = rows - droppedRows
   useLayoutEffect(() => {
-    if (isAtEnd.current && box.current !== null) box.current.scrollTop = box.current.scrollHeight
-  }, [shown])
+    if (isAtEnd.current && viewport.current !== null) viewport.current.scrollTop = viewport.current.scrollHeight
+  }, [keptRows])
   const onScroll = ({ currentTarget }: { currentTarget: HTMLDivElement }): void => {
     const { scrollTop, scrollHeight, clientHeight } = currentTarget
     isAtEnd.current = scrollTop + clientHeight > scrollHeight - 2 * LINE_PX
     setTop(scrollTop)
   }
-  const height = box.current?.clientHeight ?? 400
-  const first = Math.max(0, Math.floor(top / LINE_PX) - MARGIN)
-  const last = Math.min(shown, Math.ceil((top + height) / LINE_PX) + MARGIN)
+  const height = viewport.current?.clientHeight ?? 400
+  const first = Math.max(0, Math.floor(top / LINE_PX) - OVERSCAN_LINES)
+  const last = Math.min(keptRows, Math.ceil((top + height) / LINE_PX) + OVERSCAN_LINES)
   return (
-    <div class="log" ref={box} onScroll={onScroll} role="region" aria-label="Log lines" tabIndex={0}>
-      <div style={{ height: `${shown * LINE_PX}px` }}>
+    <div class="log" ref={viewport} onScroll={onScroll} role="region" aria-label="Log lines" tabIndex={0}>
+      <div style={{ height: `${keptRows * LINE_PX}px` }}>
         <pre style={{ transform: `translateY(${first * LINE_PX}px)` }}>
-          {Array.from({ length: Math.max(0, last - first) }, (_, at) => `${plain(textOf(hidden + first + at))}\n`).join(
-            ''
-          )}
+          {Array.from(
+            { length: Math.max(0, last - first) },
+            (_, at) => `${plain(textOf(droppedRows + first + at))}\n`
+          ).join('')}
         </pre>
       </div>
     </div>

@@ -1,16 +1,16 @@
-/** Why no provider takes a job, and what would change that. */
+/** Explains why no provider has accepted a job, and how to fix that. */
 import { waitsForText } from '../../../core/text/waits-for.ts'
 import type { JSX } from 'preact'
 import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
 import { funnelAdvice, poolProblemLines, refusalLines } from '../../job-text/refusals.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Button } from '../parts/controls.tsx'
-import { Card, ONLY_LOOKS } from '../parts/layout.tsx'
+import { Card, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
 import { QUEUE_TIME, runAgain } from './job-api.ts'
 import { isPoolStarting } from '../../../core/text/waiting-for-busy.ts'
 import { capitalised } from '../../format/text.ts'
 
-/** For some refusals, one changed flag is enough. Null leaves it out. */
+/** Refusals that a single flag change can fix, by refusal code. A null value removes the flag. */
 const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, string | boolean | null>]>> = {
   busy: ['Queue the job', { wait: QUEUE_TIME }],
   price: ['Run at any price', { maxPrice: null }],
@@ -19,7 +19,7 @@ const REMEDIES: Readonly<Record<string, [text: string, flags: Record<string, str
   claimed: ['Accept claimed GPUs', { acceptClaimed: true }]
 }
 
-export function Nobody({ view }: { view: JobView }): JSX.Element | null {
+export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null {
   const { funnel, outcome, phase, nodes, job, waiting } = view
   if (outcome?.cause !== 'no-provider' && waiting === undefined && phase !== 'waiting') return null
   if (view.waitsFor !== undefined)
@@ -34,15 +34,15 @@ export function Nobody({ view }: { view: JobView }): JSX.Element | null {
         <p>{capitalised(waiting?.why ?? '')}</p>
       </Card>
     )
-  const steps: Array<[string, number]> = [
+  const funnelStages: Array<[string, number]> = [
     ['seen', funnel.seen],
     ['match', funnel.matched],
     ['asked', funnel.asked],
     ['answered', funnel.answered],
     ['bid', funnel.bids]
   ]
-  const most = Math.max(1, ...steps.map(([, count]) => count))
-  // A job that is queued needs no advice to queue it.
+  const maxCount = Math.max(1, ...funnelStages.map(([, count]) => count))
+  // Do not suggest queueing a job that is already queued.
   const refusals = funnel.refusals
     .filter(({ code }) => waiting === undefined || code !== 'busy')
     .toSorted((a, b) => b.count - a.count)
@@ -54,10 +54,10 @@ export function Nobody({ view }: { view: JobView }): JSX.Element | null {
       about={capitalised(waiting?.why ?? '')}
     >
       <ol class="funnel">
-        {steps.map(([name, count]) => (
+        {funnelStages.map(([name, count]) => (
           <li>
             <span>{name}</span>
-            <i style={{ width: `${(100 * count) / most}%` }} />
+            <i style={{ width: `${(100 * count) / maxCount}%` }} />
             <strong>{count}</strong>
           </li>
         ))}
@@ -65,12 +65,12 @@ export function Nobody({ view }: { view: JobView }): JSX.Element | null {
       {waiting === undefined && poolProblemLines(funnel).map((line) => <p class="notice warn">{capitalised(line)}</p>)}
       {advice !== '' && <p>{advice}</p>}
       <ul class="rows">
-        {refusals.map(({ code, example }, at) => {
+        {refusals.map(({ code, example }, index) => {
           const [text, flags] = (obstacleIn(example) === undefined ? REMEDIES[code] : undefined) ?? []
           return (
             <li>
-              <span class="grow">{lines[at]}</span>
-              {text !== undefined && phase === 'ended' && !ONLY_LOOKS && (
+              <span class="grow">{lines[index]}</span>
+              {text !== undefined && phase === 'ended' && !IS_REMOTE_VIEWER && (
                 <div class="actions">
                   <Button onClick={async () => await runAgain(job, flags ?? {})}>{text}</Button>
                 </div>

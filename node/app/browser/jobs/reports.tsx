@@ -1,4 +1,4 @@
-/** What a program reports or logs, as curves. Earlier runs of the same name can be laid over each other. */
+/** Charts of the metrics that a program reports or logs. Earlier runs with the same name can be overlaid. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Report } from '../../../jobs/history/reports.ts'
@@ -6,19 +6,19 @@ import type { JobPage, JobView } from '../../../jobs/job.ts'
 import type { LoggedCurve } from '../../../jobs/history/scalars.ts'
 import { runLabel } from '../../format/scalars.ts'
 import { ago } from '../../format/units.ts'
-import { ask, useLive } from '../api.tsx'
+import { apiRequest, useLive } from '../api.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'
 import { Card } from '../parts/layout.tsx'
 import { causeText } from '../../../core/text/end-cause.ts'
 
-const MOST_RUNS = 8
-/** The answer has the newest report of a running job every two seconds. All of them are read again less often. */
-const EVERY_MS = 60_000
-/** Until a run is that old, its logged scalars are read more often. */
-const YOUNG_MS = 600_000
-const YOUNG_EVERY_MS = 3000
-const SCALARS_EVERY_MS = 15_000
-const MOST_CHARTS = 32
+const MAX_COMPARED_RUNS = 8
+/** The job's status already includes its newest report every two seconds, so the full list is polled less often. */
+const REPORTS_POLL_MS = 60_000
+/** Logged scalars are polled more often until a run reaches this age. */
+const EARLY_PHASE_MS = 600_000
+const EARLY_SCALARS_POLL_MS = 3000
+const SCALARS_POLL_MS = 15_000
+const MAX_CHARTS = 32
 
 interface Metrics {
   reports: readonly Report[]
@@ -33,18 +33,18 @@ export function Reports({ view }: { view: JobView }): JSX.Element | null {
   const { job, name } = view
   const data = useMetrics(view)
   const reports = useReports(view, data)
-  const [others, setOthers] = useState<ReadonlyMap<string, Run>>(new Map())
+  const [comparedRuns, setComparedRuns] = useState<ReadonlyMap<string, Run>>(new Map())
   const [filter, setFilter] = useState('')
   if (reports.length === 0 && data?.scalars === undefined) return null
-  const runs = [{ name: 'this run', reports, scalars: data?.scalars }, ...others.values()]
-  const all = [...new Set(runs.flatMap(namesIn))]
-  const hasFilter = all.length > MOST_CHARTS
-  const matching = all.filter((metric) => !hasFilter || metric.toLowerCase().includes(filter))
-  const shown = matching.slice(0, MOST_CHARTS)
+  const runs = [{ name: 'this run', reports, scalars: data?.scalars }, ...comparedRuns.values()]
+  const metricNames = [...new Set(runs.flatMap(metricNamesOf))]
+  const hasFilter = metricNames.length > MAX_CHARTS
+  const matching = metricNames.filter((metric) => !hasFilter || metric.toLowerCase().includes(filter))
+  const shown = matching.slice(0, MAX_CHARTS)
   return (
     <Card
       title="Metrics"
-      about={hasFilter ? `${shown.length} of ${all.length}` : undefined}
+      about={hasFilter ? `${shown.length} of ${metricNames.length}` : undefined}
       action={
         <>
           {hasFilter && (
@@ -55,7 +55,7 @@ export function Reports({ view }: { view: JobView }): JSX.Element | null {
               onInput={({ currentTarget }) => setFilter(currentTarget.value.trim().toLowerCase())}
             />
           )}
-          <Compare job={job} name={name} chosen={others} onChange={setOthers} />
+          <Compare job={job} name={name} chosen={comparedRuns} onChange={setComparedRuns} />
         </>
       }
     >
@@ -64,7 +64,10 @@ export function Reports({ view }: { view: JobView }): JSX.Element | null {
           <Chart
             key={metric}
             title={metric}
-            curves={runs.flatMap((run) => [...curveOf(run, metric), ...loggedCurves(run, metric, runs.length > 1)])}
+            curves={runs.flatMap((run) => [
+              ...reportedCurves(run, metric),
+              ...loggedCurves(run, metric, runs.length > 1)
+            ])}
           />
         ))}
       </div>
@@ -72,7 +75,7 @@ export function Reports({ view }: { view: JobView }): JSX.Element | null {
   )
 }
 
-function namesIn({ reports, scalars = [] }: Run): string[] {
+function metricNamesOf({ reports, scalars = [] }: Run): string[] {
   return [...reports.flatMap(({ metrics }) => Object.keys(metrics)), ...scalars.map(({ tag }) => tag)]
 }
 
@@ -84,39 +87,44 @@ function loggedCurves({ name, scalars = [] }: Run, metric: string, isCompared: b
   })
 }
 
-/** The interval changes when a job with scalars ends, so their last values are read at once. */
+/** When a job with scalars ends, the poll interval changes, which triggers an immediate fetch of the final values. */
 function useMetrics({ job, progress, scalars, startedAt, phase }: JobView): Metrics | undefined {
-  const scalarsMs = Date.now() - (startedAt ?? 0) < YOUNG_MS ? YOUNG_EVERY_MS : SCALARS_EVERY_MS
+  const scalarsMs = Date.now() - (startedAt ?? 0) < EARLY_PHASE_MS ? EARLY_SCALARS_POLL_MS : SCALARS_POLL_MS
   const path = progress !== undefined || scalars !== undefined || phase === 'ended' ? `jobs/${job}/reports` : undefined
-  return useLive<Metrics>(path, scalars === undefined ? EVERY_MS : scalarsMs).data
+  return useLive<Metrics>(path, scalars === undefined ? REPORTS_POLL_MS : scalarsMs).data
 }
 
-/** The reports that were read, and those that came since. */
+/** Merges the fetched reports with the newer ones received through the job's status. */
 function useReports({ progress }: JobView, data: Metrics | undefined): readonly Report[] {
-  const newer = useRef<Report[]>([])
+  const liveReports = useRef<Report[]>([])
   return useMemo(() => {
-    const read = data?.reports ?? []
-    const isNew = ({ at }: Report): boolean => at > (read.at(-1)?.at ?? 0)
-    const known = newer.current.at(-1)?.at ?? 0
-    if (progress !== undefined && progress.at > known) newer.current.push(progress)
-    newer.current = newer.current.filter(isNew)
-    return ofOneMember([...read, ...newer.current])
+    const fetched = data?.reports ?? []
+    const isNew = ({ at }: Report): boolean => at > (fetched.at(-1)?.at ?? 0)
+    const latestLiveAt = liveReports.current.at(-1)?.at ?? 0
+    if (progress !== undefined && progress.at > latestLiveAt) liveReports.current.push(progress)
+    liveReports.current = liveReports.current.filter(isNew)
+    return singleMemberReports([...fetched, ...liveReports.current])
   }, [data, progress?.at])
 }
 
-/** Of a program that runs on several providers, all of them report the same. */
-function ofOneMember(reports: readonly Report[]): readonly Report[] {
+/**
+ * Keeps only the reports of the member that reported last, since all members of a distributed job report the same
+ * values.
+ */
+function singleMemberReports(reports: readonly Report[]): readonly Report[] {
   const last = reports.at(-1)?.peer
   return reports.filter(({ peer }) => peer === last)
 }
 
-function curveOf({ name, reports }: Run, metric: string): Curve[] {
-  const known = reports.filter(({ metrics }) => Object.hasOwn(metrics, metric))
-  if (known.length === 0) return []
-  // After a restart a program comes to the same steps again.
-  const bySteps = new Map(known.map(({ step, metrics }) => [step, metrics[metric] ?? null]))
+function reportedCurves({ name, reports }: Run, metric: string): Curve[] {
+  const withMetric = reports.filter(({ metrics }) => Object.hasOwn(metrics, metric))
+  if (withMetric.length === 0) return []
+  // A restarted program repeats steps. The latest value for each step wins.
+  const bySteps = new Map(withMetric.map(({ step, metrics }) => [step, metrics[metric] ?? null]))
   const steps = [...bySteps.keys()].sort((a, b) => a - b)
-  return [{ name, x: steps, y: steps.map((step) => bySteps.get(step) ?? null), latest: known.at(-1)?.metrics[metric] }]
+  return [
+    { name, x: steps, y: steps.map((step) => bySteps.get(step) ?? null), latest: withMetric.at(-1)?.metrics[metric] }
+  ]
 }
 
 function Compare(props: {
@@ -127,8 +135,12 @@ function Compare(props: {
 }): JSX.Element | null {
   const [jobs, setJobs] = useState<JobView[]>([])
   useEffect(() => {
-    const query = new URLSearchParams({ name: props.name, plans: 'false', limit: String(MOST_RUNS + 1) }).toString()
-    void ask<JobPage>('GET', `jobs?${query}`).then(
+    const query = new URLSearchParams({
+      name: props.name,
+      plans: 'false',
+      limit: String(MAX_COMPARED_RUNS + 1)
+    }).toString()
+    void apiRequest<JobPage>('GET', `jobs?${query}`).then(
       (page) => setJobs(page.jobs.filter(({ job }) => job !== props.job)),
       () => {}
     )
@@ -137,8 +149,8 @@ function Compare(props: {
   const toggle = async (job: JobView, isOn: boolean): Promise<void> => {
     const runs = new Map(props.chosen)
     if (isOn) {
-      const { reports, scalars } = await ask<Metrics>('GET', `jobs/${job.job}/reports`)
-      runs.set(job.job, { name: ago(job.submittedAt, Date.now()), reports: ofOneMember(reports), scalars })
+      const { reports, scalars } = await apiRequest<Metrics>('GET', `jobs/${job.job}/reports`)
+      runs.set(job.job, { name: ago(job.submittedAt, Date.now()), reports: singleMemberReports(reports), scalars })
     } else runs.delete(job.job)
     props.onChange(runs)
   }

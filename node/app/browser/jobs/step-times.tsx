@@ -1,9 +1,9 @@
-/** Compute against communication for each provider of a training run. */
+/** Compares compute time with communication time for each provider of a training run. */
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { networkWarning, STEP_ROWS_NOTE, stepRows } from '../../format/step-times.ts'
 import { bytes, duration } from '../../format/units.ts'
-import { Card, Table, Theirs } from '../parts/layout.tsx'
+import { Card, Table, UntrustedText } from '../parts/layout.tsx'
 import type { TimelineView } from './job-api.ts'
 
 export function StepTimes({ view, usage }: { view: JobView; usage: TimelineView['usage'] }): JSX.Element | null {
@@ -18,7 +18,7 @@ export function StepTimes({ view, usage }: { view: JobView; usage: TimelineView[
           label="Step times"
           heads={['Provider', 'Steps', 'Compute', 'Share', 'Waiting', 'Sent']}
           rows={rows.map(({ name, steps, computeMs, waitMs, waitPct, sentBytes }) => [
-            <Theirs>{name}</Theirs>,
+            <UntrustedText>{name}</UntrustedText>,
             steps,
             <span class="step-compute">{duration(computeMs)}</span>,
             <svg class="step-share" role="img" aria-label={`${100 - waitPct} % compute`}>

@@ -1,20 +1,20 @@
-/** The head of a workload's page: its own state, progress, command and total cost. */
+/** The header of a workload's view: its state, progress, command and total cost. */
 import type { JSX } from 'preact'
 import type { GroupedPage } from '../../../workloads/list/page.ts'
-import { commandStandIn } from '../../format/job-rows.ts'
+import { commandPlaceholder } from '../../format/job-rows.ts'
 import { capitalised } from '../../format/text.ts'
 import { useLive } from '../api.tsx'
 import { CostLine } from '../parts/cost.tsx'
-import { Card, Empty, Theirs } from '../parts/layout.tsx'
+import { Card, Empty, UntrustedText } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
 import { WorkloadState } from './job-table.tsx'
 
-const EVERY_MS = 3000
+const POLL_INTERVAL_MS = 3000
 
-/** @param address such as `map/render` */
+/** @param address the workload's kind and name, such as `map/render` */
 export function Workload({ address }: { address: string }): JSX.Element {
   const query = new URLSearchParams({ group: 'true', parent: address, limit: '1' }).toString()
-  const { data } = useLive<GroupedPage>(`jobs?${query}`, EVERY_MS)
+  const { data } = useLive<GroupedPage>(`jobs?${query}`, POLL_INTERVAL_MS)
   const workload = data?.workloads?.[0]
   return (
     <>
@@ -24,7 +24,7 @@ export function Workload({ address }: { address: string }): JSX.Element {
             <a href="#/jobs">Jobs</a>
           </p>
           <h1>
-            <Theirs>{address.slice(address.indexOf('/') + 1)}</Theirs>
+            <UntrustedText>{address.slice(address.indexOf('/') + 1)}</UntrustedText>
           </h1>
         </div>
       </section>
@@ -33,7 +33,7 @@ export function Workload({ address }: { address: string }): JSX.Element {
         <Card title={capitalised(workload.kind)} about={<WorkloadState of={workload} />}>
           {workload.note !== '' && <p class="notice warn">{workload.note}</p>}
           <p class="workload-command">
-            <samp>{commandStandIn(workload) ?? commandText(workload.command)}</samp>
+            <samp>{commandPlaceholder(workload) ?? commandText(workload.command)}</samp>
           </p>
           <CostLine of={workload} />
         </Card>

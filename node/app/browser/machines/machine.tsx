@@ -1,13 +1,13 @@
-/** One machine of the list, with the details that it sends to its owner. */
+/** The detail view of one machine, including the details that it sends only to its owner. */
 import type { JSX } from 'preact'
 import type { MachineDetails, MachineView } from '../../../jobs/machine-schema.ts'
 import * as text from '../../format/machines.ts'
 import type { Failure } from '../api.tsx'
-import { Confirm } from '../parts/controls.tsx'
-import { Card, Empty, Facts, Failed, OnlyHere, Table, Theirs } from '../parts/layout.tsx'
+import { ConfirmButton } from '../parts/controls.tsx'
+import { Card, Empty, Facts, ErrorNotice, LocalOnly, Table, UntrustedText } from '../parts/layout.tsx'
 
 export function MachineState({ machine }: { machine: MachineView }): JSX.Element {
-  return <span class={`state unbroken ${text.lookOf(machine)}`}>{text.stateText(machine)}</span>
+  return <span class={`state unbroken ${text.machineHealth(machine)}`}>{text.stateText(machine)}</span>
 }
 
 export function MachinePage({ machine, failure }: { machine: MachineView; failure: Failure | undefined }): JSX.Element {
@@ -18,36 +18,38 @@ export function MachinePage({ machine, failure }: { machine: MachineView; failur
     'Last contact': text.contactText(machine, Date.now()),
     Version: text.peerText(machine.version),
     GPUs: text.unitsText(machine),
-    'In use': text.useText(machine),
+    'In use': text.utilizationText(machine),
     'Your price per hour': text.yourPriceText(machine),
     Warnings: text.warningTexts(machine).join(', '),
     'Peer ID': peer
   }
-  const known = Object.entries(facts).filter(([, fact]) => fact !== '')
+  const nonEmptyFacts = Object.entries(facts).filter(([, fact]) => fact !== '')
   return (
     <>
       <section class="hero">
         <div>
           <h1>
-            <Theirs>{name}</Theirs>
+            <UntrustedText>{name}</UntrustedText>
           </h1>
           <p>
             <MachineState machine={machine} /> <a href="#/machines">All machines</a>
           </p>
         </div>
         {relation === 'member' && !isOnline && (
-          <OnlyHere>
+          <LocalOnly>
             <div class="actions">
-              <Confirm button="Forget" title="Forget this machine?" request={['DELETE', `machines/${peer}`]}>
+              <ConfirmButton button="Forget" title="Forget this machine?" request={['DELETE', `machines/${peer}`]}>
                 It leaves the list until it is seen again.
-              </Confirm>
+              </ConfirmButton>
             </div>
-          </OnlyHere>
+          </LocalOnly>
         )}
       </section>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       <Card title="Machine">
-        <Facts of={Object.fromEntries(known.map(([label, fact]) => [label, <Theirs>{fact}</Theirs>]))} />
+        <Facts
+          of={Object.fromEntries(nonEmptyFacts.map(([label, fact]) => [label, <UntrustedText>{fact}</UntrustedText>]))}
+        />
       </Card>
       {details !== undefined && <Details details={details} />}
       {details === undefined && isOnline && <p class="muted">{text.noDetailsText(machine)}</p>}
@@ -61,7 +63,7 @@ function Details({ details }: { details: MachineDetails }): JSX.Element {
     <>
       {[...(notOffered === undefined ? [] : [`Not offered: ${notOffered}`]), ...warnings].map((warning) => (
         <p class="notice warn">
-          <Theirs>{text.peerText(warning)}</Theirs>
+          <UntrustedText>{text.peerText(warning)}</UntrustedText>
         </p>
       ))}
       <Card title="Jobs on it" about={text.earningsText(details)}>
@@ -70,8 +72,8 @@ function Details({ details }: { details: MachineDetails }): JSX.Element {
           label="Jobs on it"
           heads={['Job', 'Requester', 'Units']}
           rows={jobs.map(({ name, requester, units }) => [
-            <Theirs>{text.peerText(name)}</Theirs>,
-            <Theirs>{text.peerText(requester)}</Theirs>,
+            <UntrustedText>{text.peerText(name)}</UntrustedText>,
+            <UntrustedText>{text.peerText(requester)}</UntrustedText>,
             units
           ])}
         />

@@ -1,4 +1,7 @@
-/** Your machines, your friends' and those of your private network. Those that need attention come first. */
+/**
+ * Lists the user's own machines, their friends' and those in their private network. Machines that need attention come
+ * first.
+ */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { MachineView } from '../../../jobs/machine-schema.ts'
@@ -6,19 +9,19 @@ import * as text from '../../format/machines.ts'
 import { count } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { Field } from '../parts/controls.tsx'
-import { Card, Empty, Failed, Table, Theirs } from '../parts/layout.tsx'
+import { Card, Empty, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
 import { MachinePage, MachineState } from './machine.tsx'
 
-const EVERY_MS = 5000
-/** Shorter lists need no search. */
-const SEARCH_FROM = 10
+const POLL_INTERVAL_MS = 5000
+/** Shorter lists have no search box. */
+const MIN_MACHINES_FOR_SEARCH = 10
 
 export function Machines({ rest: peer }: { rest: string }): JSX.Element {
-  const { data, failure } = useLive<{ machines: MachineView[] }>('machines', EVERY_MS)
+  const { data, failure } = useLive<{ machines: MachineView[] }>('machines', POLL_INTERVAL_MS)
   const machines = data?.machines ?? []
-  const chosen = machines.find((machine) => machine.peer === peer)
-  if (chosen !== undefined) return <MachinePage machine={chosen} failure={failure} />
-  const troubled = machines.filter(text.needsAttention).length
+  const selected = machines.find((machine) => machine.peer === peer)
+  if (selected !== undefined) return <MachinePage machine={selected} failure={failure} />
+  const attentionCount = machines.filter(text.needsAttention).length
   return (
     <>
       <section class="hero">
@@ -26,11 +29,11 @@ export function Machines({ rest: peer }: { rest: string }): JSX.Element {
           <h1>Machines</h1>
           <p>
             {data === undefined ? 'Asking the machines…' : `${text.machinesLine(machines)}.`}
-            {troubled > 0 && ` ${count(troubled, 'needs', 'need')} attention.`}
+            {attentionCount > 0 && ` ${count(attentionCount, 'needs', 'need')} attention.`}
           </p>
         </div>
       </section>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       {data !== undefined && <MachineTable machines={machines} />}
     </>
   )
@@ -40,27 +43,27 @@ function MachineTable({ machines }: { machines: readonly MachineView[] }): JSX.E
   const [search, setSearch] = useState('')
   const nowAt = Date.now()
   const shown = machines
-    .filter((machine) => searchedText(machine).includes(search.trim().toLowerCase()))
+    .filter((machine) => searchableText(machine).includes(search.trim().toLowerCase()))
     .toSorted((a, b) => rank(a) - rank(b))
   return (
     <Card title="Yours, your friends' and your network's">
-      {(machines.length >= SEARCH_FROM || search !== '') && <Field label="Search" onInput={setSearch} />}
+      {(machines.length >= MIN_MACHINES_FOR_SEARCH || search !== '') && <Field label="Search" onInput={setSearch} />}
       <Table
         label="Machines"
         heads={['Machine', 'Owner', 'State', 'Warnings', 'Last contact', 'Version', 'GPUs', 'In use', 'Your price/h']}
         rows={shown.map((machine) => [
           <a href={`#/machines/${machine.peer}`}>
-            <Theirs>{text.machineName(machine)}</Theirs>
+            <UntrustedText>{text.machineName(machine)}</UntrustedText>
           </a>,
-          <Theirs>{text.ownerText(machine)}</Theirs>,
+          <UntrustedText>{text.ownerText(machine)}</UntrustedText>,
           <MachineState machine={machine} />,
           machine.warnings.length === 0
             ? '–'
             : text.warningTexts(machine).map((warning) => <div class="unbroken">{warning}</div>),
           <span class="unbroken">{text.contactText(machine, nowAt)}</span>,
-          <Theirs>{text.peerText(machine.version) || '–'}</Theirs>,
-          <Theirs>{text.unitsText(machine) || '–'}</Theirs>,
-          <span class="unbroken">{text.useText(machine) || '–'}</span>,
+          <UntrustedText>{text.peerText(machine.version) || '–'}</UntrustedText>,
+          <UntrustedText>{text.unitsText(machine) || '–'}</UntrustedText>,
+          <span class="unbroken">{text.utilizationText(machine) || '–'}</span>,
           text.yourPriceText(machine) || '–'
         ])}
       />
@@ -70,13 +73,15 @@ function MachineTable({ machines }: { machines: readonly MachineView[] }): JSX.E
   )
 }
 
-/** Many offline machines must not bury one that is online and has a problem. */
+/**
+ * The sort order. Online machines with a problem come first, so that a long list of offline ones does not bury them.
+ */
 function rank(machine: MachineView): number {
   if (!machine.isOnline) return 1
   return text.needsAttention(machine) ? 0 : 2
 }
 
-function searchedText(machine: MachineView): string {
+function searchableText(machine: MachineView): string {
   const parts = [text.machineName, text.ownerText, text.stateText, text.unitsText].map((part) => part(machine))
   return [...parts, ...text.warningTexts(machine), machine.version].join(' ').toLowerCase()
 }

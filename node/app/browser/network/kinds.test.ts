@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { ProviderListing } from '../../../jobs/node.ts'
-import { kindsOf, leastText } from './kinds.ts'
+import { kindsOf, lowestPriceText } from './kinds.ts'
 
 function listing(priceMicroPerGpuHour: number, currency?: string): ProviderListing {
   const units = [{ unit: 'GPU-0', model: 'h100', vramMib: 81_920, memoryGb: 80, claimed: false }]
@@ -10,7 +10,7 @@ function listing(priceMicroPerGpuHour: number, currency?: string): ProviderListi
 
 test('prices in different units are not compared', (t) => {
   const paid = [listing(500_000, 'USD'), listing(2_000_000), listing(400_000, 'USD')]
-  t.is(leastText(kindsOf(paid)[0]!), 'from 2 credits or 0.40 USD')
-  t.is(leastText(kindsOf([...paid, listing(0)])[0]!), 'free of charge, or from 0.40 USD')
-  t.is(leastText(kindsOf([listing(0)])[0]!, ' per hour'), 'free of charge')
+  t.is(lowestPriceText(kindsOf(paid)[0]!), 'from 2 credits or 0.40 USD')
+  t.is(lowestPriceText(kindsOf([...paid, listing(0)])[0]!), 'free of charge, or from 0.40 USD')
+  t.is(lowestPriceText(kindsOf([listing(0)])[0]!, ' per hour'), 'free of charge')
 })

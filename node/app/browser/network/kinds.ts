@@ -1,24 +1,26 @@
-/** What there is of each kind of machine. */
+/** Summarizes the availability and prices of each type of hardware on offer. */
 import { type Amount, formatAmount } from '../../../core/text/money.ts'
 import type { ProviderListing } from '../../../jobs/node.ts'
 import { units } from '../../format/gpus.ts'
 import { unitCounts, withoutPoolProviders } from '../../format/pools.ts'
 
-export interface Kind {
-  /** As `--gpus` takes it. */
+export interface HardwareKind {
+  /** The model name, as accepted by `--gpus`. */
   model: string
   /** Such as `RTX4090 24GB`. */
   name: string
-  /** Nobody has measured these GPUs, and only who accepts that gets them. */
+  /** These GPUs are unverified, so only jobs that accept claimed GPUs get them. */
   isClaimed: boolean
+  /** The number of free units. */
   free: number
+  /** The total number of units. */
   all: number
-  /** The lowest price of an hour in each unit, credits first. */
+  /** The lowest hourly price in each currency, credits first. */
   least: Amount[]
 }
 
-/** A search that everybody fits. */
-export const EVERYBODY = {
+/** A search that matches every provider. */
+export const ALL_PROVIDERS_QUERY = {
   limit: 1000,
   needs: {
     nodes: 1,
@@ -34,31 +36,34 @@ export const EVERYBODY = {
   }
 }
 
-/** Those with the most free machines come first. */
-export function kindsOf(providers: readonly ProviderListing[]): Kind[] {
-  const kinds = new Map<string, Kind>()
+/** Groups providers by hardware type, sorted by free units in descending order. */
+export function kindsOf(providers: readonly ProviderListing[]): HardwareKind[] {
+  const kinds = new Map<string, HardwareKind>()
   for (const listing of withoutPoolProviders(providers)) {
     const { advert } = listing
     const counts = unitCounts(listing)
-    const [first] = advert.units
-    if (first === undefined) continue
-    const name = units([first])
+    const [firstUnit] = advert.units
+    if (firstUnit === undefined) continue
+    const name = units([firstUnit])
     const { free, all, least } = kinds.get(name) ?? { free: 0, all: 0, least: [] }
     const { priceMicroPerGpuHour: micro, payment } = advert
     kinds.set(name, {
-      model: first.model,
+      model: firstUnit.model,
       name,
-      isClaimed: first.claimed,
+      isClaimed: firstUnit.claimed,
       free: free + counts.free,
       all: all + counts.all,
-      least: withPrice(least, { micro, ...(payment && { currency: payment.currency }) })
+      least: keepLowestPrice(least, { micro, ...(payment && { currency: payment.currency }) })
     })
   }
   return [...kinds.values()].sort((a, b) => b.free - a.free)
 }
 
-/** What a job without GPUs can get: every machine takes one, at the price of one unit. Undefined if there is none. */
-export function anyMachine(kinds: readonly Kind[]): Kind | undefined {
+/**
+ * The summary for a job without GPUs: any machine can run it, at the price of one unit. Returns undefined if there are
+ * no machines.
+ */
+export function cpuOnlyKind(kinds: readonly HardwareKind[]): HardwareKind | undefined {
   if (kinds.length === 0) return undefined
   return {
     model: '',
@@ -66,18 +71,22 @@ export function anyMachine(kinds: readonly Kind[]): Kind | undefined {
     isClaimed: false,
     free: kinds.reduce((sum, { free }) => sum + free, 0),
     all: kinds.reduce((sum, { all }) => sum + all, 0),
-    least: kinds.flatMap(({ least }) => least).reduce(withPrice, [])
+    least: kinds.flatMap(({ least }) => least).reduce(keepLowestPrice, [])
   }
 }
 
-function withPrice(least: Amount[], price: Amount): Amount[] {
-  if (least.some(({ currency, micro }) => currency === price.currency && micro <= price.micro)) return least
-  const others = least.filter(({ currency }) => currency !== price.currency)
+function keepLowestPrice(lowestPrices: Amount[], price: Amount): Amount[] {
+  if (lowestPrices.some(({ currency, micro }) => currency === price.currency && micro <= price.micro))
+    return lowestPrices
+  const others = lowestPrices.filter(({ currency }) => currency !== price.currency)
   return [...others, price].sort((a, b) => (a.currency ?? '').localeCompare(b.currency ?? ''))
 }
 
-/** `from 2 credits or 0.40 USD` */
-export function leastText({ least }: Kind, per = ''): string {
+/**
+ * Formats the lowest prices, such as `from 2 credits or 0.40 USD`.
+ * @param per a suffix for the prices, such as their time unit
+ */
+export function lowestPriceText({ least }: HardwareKind, per = ''): string {
   const prices = least.filter(({ micro }) => micro > 0).map(({ micro, currency }) => formatAmount(micro, currency))
   if (prices.length === 0) return 'free of charge'
   return `${prices.length < least.length ? 'free of charge, or ' : ''}from ${prices.join(' or ')}${per}`

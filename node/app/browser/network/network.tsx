@@ -1,4 +1,4 @@
-/** Who is in the network, how far away, and what is free right now. */
+/** The network's providers, with their latency and free capacity. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { NodeStatus, ProviderListing, ProviderQueryResult } from '../../../jobs/node.ts'
@@ -7,23 +7,23 @@ import type { PeerView } from '../../../network/p2p/p2p.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
 import { count, hours, priceText } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
-import { EVERYBODY, kindsOf, leastText } from './kinds.ts'
+import { ALL_PROVIDERS_QUERY, kindsOf, lowestPriceText } from './kinds.ts'
 import { Button } from '../parts/controls.tsx'
-import { Card, Empty, Failed, Metric, Table, Theirs } from '../parts/layout.tsx'
+import { Card, Empty, ErrorNotice, Metric, Table, UntrustedText } from '../parts/layout.tsx'
 import { sandboxText } from '../../format/sandbox.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../../format/pools.ts'
 
-const PEERS_MS = 4000
-/** A search asks other nodes. */
-const SEARCH_MS = 20_000
-const SHOWN = 50
-const MOST_KINDS = 8
+const PEERS_POLL_MS = 4000
+/** Polled less often, because each search queries other nodes. */
+const SEARCH_POLL_MS = 20_000
+const INITIAL_ROW_LIMIT = 50
+const MAX_KINDS = 8
 
 export function Network({ status }: { status: NodeStatus }): JSX.Element {
-  const { data, failure } = useLive<ProviderQueryResult>('providers/search', SEARCH_MS, EVERYBODY)
-  const { data: known } = useLive<{ peers: PeerView[] }>('peers', PEERS_MS)
-  const [most, setMost] = useState(SHOWN)
-  const peers = new Map((known?.peers ?? []).map((peer) => [peer.peer, peer]))
+  const { data, failure } = useLive<ProviderQueryResult>('providers/search', SEARCH_POLL_MS, ALL_PROVIDERS_QUERY)
+  const { data: peerList } = useLive<{ peers: PeerView[] }>('peers', PEERS_POLL_MS)
+  const [rowLimit, setRowLimit] = useState(INITIAL_ROW_LIMIT)
+  const peers = new Map((peerList?.peers ?? []).map((peer) => [peer.peer, peer]))
   const providers = withoutPoolProviders(data?.providers ?? []).toSorted((a, b) => rank(b, peers) - rank(a, peers))
   return (
     <>
@@ -31,14 +31,14 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
         <div>
           <h1>Network</h1>
           <p>
-            <Theirs>{status.network}</Theirs> has {count(providers.length, 'provider')}. This machine is connected to{' '}
-            {`${count(status.connectedPeers, 'node')}.`}{' '}
+            <UntrustedText>{status.network}</UntrustedText> has {count(providers.length, 'provider')}. This machine is
+            connected to {`${count(status.connectedPeers, 'node')}.`}{' '}
             {status.reach !== undefined && <span class="muted">Reachable {status.reach.text}.</span>}
           </p>
         </div>
       </section>
-      <Failed failure={failure} />
-      <Free providers={providers} />
+      <ErrorNotice failure={failure} />
+      <FreeCapacity providers={providers} />
       <Card title="Providers">
         {data !== undefined && providers.length === 0 && (
           <Empty>No providers yet. Invite a friend on the home page.</Empty>
@@ -46,31 +46,31 @@ export function Network({ status }: { status: NodeStatus }): JSX.Element {
         <Table
           label="Providers"
           heads={['Provider', 'Resources', 'Free', 'Price/h', 'Connection', 'Your jobs']}
-          rows={providers.slice(0, most).map((listing) => rowOf(listing, peers.get(listing.peer)))}
+          rows={providers.slice(0, rowLimit).map((listing) => rowOf(listing, peers.get(listing.peer)))}
         />
-        {providers.length > most && <Button onClick={() => setMost(most * 2)}>More providers</Button>}
+        {providers.length > rowLimit && <Button onClick={() => setRowLimit(rowLimit * 2)}>More providers</Button>}
       </Card>
     </>
   )
 }
 
-/** Those that are connected and have something free come first. */
+/** The sort key: connected providers first, then by free units. */
 function rank({ advert, pool, self, peer }: ProviderListing, peers: ReadonlyMap<string, PeerView>): number {
   return (self || peers.get(peer)?.connected === true ? 1000 : 0) + Math.min((pool ?? advert).freeUnits, 999)
 }
 
 function rowOf(listing: ProviderListing, connection: PeerView | undefined): Array<string | JSX.Element> {
-  const { advert, self, friend, known, peer, pool } = listing
+  const { advert, self, friend, known: history, peer, pool } = listing
   const { free, all } = unitCounts(listing)
   const { name, region, units: offered, priceMicroPerGpuHour: price } = advert
-  const whose = self ? 'this machine' : friend === undefined ? region : `owned by ${friend}`
+  const ownerOrRegion = self ? 'this machine' : friend === undefined ? region : `owned by ${friend}`
   const sandbox = sandboxText(advert.versions)
   return [
     <span title={peer}>
-      <Theirs>{name}</Theirs> <span class="muted">{whose}</span>
+      <UntrustedText>{name}</UntrustedText> <span class="muted">{ownerOrRegion}</span>
     </span>,
     <>
-      <Theirs>{units(offered)}</Theirs> <span class="muted">{coresAndMemory(offered)}</span>
+      <UntrustedText>{units(offered)}</UntrustedText> <span class="muted">{coresAndMemory(offered)}</span>
       {pool !== undefined && <p class="muted">Pool: {poolLine(pool)}</p>}
       {sandbox !== '' && (
         <details class="muted">
@@ -81,20 +81,22 @@ function rowOf(listing: ProviderListing, connection: PeerView | undefined): Arra
     </>,
     <span class="unbroken">{`${free} of ${all}`}</span>,
     price === 0 ? 'free' : priceText(price, advert.payment?.currency),
-    self ? '' : reached(connection),
-    known === undefined ? '–' : `${known.jobs}, ${hours(known.unitMs)}${known.lost === 0 ? '' : `, ${known.lost} lost`}`
+    self ? '' : connectionText(connection),
+    history === undefined
+      ? '–'
+      : `${history.jobs}, ${hours(history.unitMs)}${history.lost === 0 ? '' : `, ${history.lost} lost`}`
   ]
 }
 
-function reached(peer: PeerView | undefined): JSX.Element | string {
+function connectionText(peer: PeerView | undefined): JSX.Element | string {
   if (peer?.connected !== true) return <span class="muted">not connected</span>
   const isRelayed = peer.addrs.length > 0 && !peer.addrs.some(isDirect)
-  const how = isRelayed ? 'via a relay' : 'direct'
-  return peer.rttMs === undefined ? how : `${how}, ${Math.ceil(peer.rttMs)} ms`
+  const route = isRelayed ? 'via a relay' : 'direct'
+  return peer.rttMs === undefined ? route : `${route}, ${Math.ceil(peer.rttMs)} ms`
 }
 
-/** What there is of each kind. */
-function Free({ providers }: { providers: readonly ProviderListing[] }): JSX.Element | null {
+/** The free capacity of each type of hardware. */
+function FreeCapacity({ providers }: { providers: readonly ProviderListing[] }): JSX.Element | null {
   const kinds = kindsOf(providers)
   if (kinds.length === 0) return null
   return (
@@ -108,11 +110,11 @@ function Free({ providers }: { providers: readonly ProviderListing[] }): JSX.Ele
       }
     >
       <div class="levels">
-        {kinds.slice(0, MOST_KINDS).map((kind) => (
+        {kinds.slice(0, MAX_KINDS).map((kind) => (
           <Metric
-            name={<Theirs>{kind.name}</Theirs>}
+            name={<UntrustedText>{kind.name}</UntrustedText>}
             value={String(kind.free)}
-            more={`of ${kind.all}, ${leastText(kind)}`}
+            more={`of ${kind.all}, ${lowestPriceText(kind)}`}
           />
         ))}
       </div>

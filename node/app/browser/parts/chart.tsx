@@ -1,30 +1,30 @@
-/** Curves over each other, with axes. The numbers are in a table below it. */
+/** A line chart with axes and overlaid curves. Its data is also shown in a table below. */
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
 import { metricValue } from '../../format/units.ts'
-import { Numbers } from './layout.tsx'
+import { ChartDataTable } from './layout.tsx'
 
 export interface Curve {
   name: string
   x: number[]
   /** Null stands for a number that is not finite, and leaves a gap. */
   y: Array<number | null>
-  /** The value that came last, where that need not be the one of the highest step. */
+  /** The most recently reported value, if that may differ from the value at the highest step. */
   latest?: number | null | undefined
 }
 
 const HEIGHT = 170
 const COLOURS = ['--main', '--second', '--third', '--fourth']
-/** The name of a colour in `colours.css`. With more curves, they begin anew. */
+/** The CSS variable in `colours.css` for the curve with this index. The colors repeat when there are more curves. */
 const colourOf = (curve: number): string => COLOURS[curve % COLOURS.length] ?? ''
-const MOST_ROWS = 200
+const MAX_TABLE_ROWS = 200
 /** `JoinNullMode.Expand`: a gap also covers the steps that only other curves have. */
 const WIDEN_GAPS = 2
-const STEP = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 6 })
+const STEP_FORMAT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 6 })
 
 export function Chart({ title, curves }: { title: string; curves: readonly Curve[] }): JSX.Element {
-  const place = useRef<HTMLDivElement>(null)
+  const container = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(null)
   const data = uPlot.join(
     curves.map(({ x, y }) => [x, y]),
@@ -32,26 +32,28 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
   )
   const names = curves.map(({ name }) => name).join('\n')
   useEffect(() => {
-    const parent = place.current
+    const parent = container.current
     if (parent === null) return undefined
-    const dark = matchMedia('(prefers-color-scheme: dark)')
+    const darkModeQuery = matchMedia('(prefers-color-scheme: dark)')
     const draw = (): void => {
       plot.current?.destroy()
       plot.current = new uPlot(optionsOf(parent, curves), data, parent)
     }
     draw()
-    const sizes = new ResizeObserver(() => plot.current?.setSize({ width: parent.clientWidth, height: HEIGHT }))
-    sizes.observe(parent)
-    dark.addEventListener('change', draw)
+    const resizeObserver = new ResizeObserver(() =>
+      plot.current?.setSize({ width: parent.clientWidth, height: HEIGHT })
+    )
+    resizeObserver.observe(parent)
+    darkModeQuery.addEventListener('change', draw)
     return () => {
-      sizes.disconnect()
-      dark.removeEventListener('change', draw)
+      resizeObserver.disconnect()
+      darkModeQuery.removeEventListener('change', draw)
       plot.current?.destroy()
       plot.current = null
     }
   }, [names])
   useEffect(() => plot.current?.setData(data), [data])
-  const every = Math.ceil(data[0].length / MOST_ROWS)
+  const rowStride = Math.ceil(data[0].length / MAX_TABLE_ROWS)
   return (
     <figure class="chart">
       <figcaption>
@@ -62,13 +64,13 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
           </span>
         ))}
       </figcaption>
-      <div ref={place} aria-hidden="true" />
-      <Numbers
+      <div ref={container} aria-hidden="true" />
+      <ChartDataTable
         of={title}
         heads={['Step', ...curves.map(({ name }) => name)]}
         rows={() =>
           [...data[0]]
-            .filter((_, at) => (data[0].length - 1 - at) % every === 0)
+            .filter((_, at) => (data[0].length - 1 - at) % rowStride === 0)
             .map((x) => [x, ...curves.map((curve) => valueText(curve.y[curve.x.lastIndexOf(x)]))])
         }
       />
@@ -76,17 +78,22 @@ export function Chart({ title, curves }: { title: string; curves: readonly Curve
   )
 }
 
-/** With as many digits as the command line shows. */
+/** Formats a value with the same precision as the CLI. */
 function valueText(value: number | null | undefined): string {
   return value === undefined ? '–' : metricValue(value)
 }
 
-/** Points that no line reaches. Undefined values are the steps of other curves. */
-function lonePoints({ data }: uPlot, series: number): number[] {
+/**
+ * Returns the indexes of isolated points, which no line segment would show. Undefined values mark steps that only other
+ * curves have.
+ */
+function isolatedPoints({ data }: uPlot, series: number): number[] {
   const values: ArrayLike<number | null | undefined> = data[series] ?? []
-  const own = Array.from(values, (value, at) => ({ value, at })).filter(({ value }) => value !== undefined)
-  const isDrawn = (index: number): boolean => typeof own[index]?.value === 'number'
-  return own.filter((_, index) => isDrawn(index) && !isDrawn(index - 1) && !isDrawn(index + 1)).map(({ at }) => at)
+  const seriesPoints = Array.from(values, (value, at) => ({ value, at })).filter(({ value }) => value !== undefined)
+  const isNumber = (index: number): boolean => typeof seriesPoints[index]?.value === 'number'
+  return seriesPoints
+    .filter((_, index) => isNumber(index) && !isNumber(index - 1) && !isNumber(index + 1))
+    .map(({ at }) => at)
 }
 
 function optionsOf(parent: HTMLElement, curves: readonly Curve[]): uPlot.Options {
@@ -105,14 +112,14 @@ function optionsOf(parent: HTMLElement, curves: readonly Curve[]): uPlot.Options
     legend: { show: false },
     scales: { x: { time: false } },
     axes: [
-      { ...axis, space: 70, values: (_, splits) => splits.map((step) => STEP.format(step)) },
+      { ...axis, space: 70, values: (_, splits) => splits.map((step) => STEP_FORMAT.format(step)) },
       { ...axis, size: 60 }
     ],
     cursor: { drag: { x: true, y: false } },
     series: [
       {},
       ...curves.map((_, at): uPlot.Series => {
-        return { stroke: colour(colourOf(at)), width: 1.6, points: { show: false, filter: lonePoints } }
+        return { stroke: colour(colourOf(at)), width: 1.6, points: { show: false, filter: isolatedPoints } }
       })
     ]
   }

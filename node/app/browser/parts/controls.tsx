@@ -1,20 +1,20 @@
-/** Buttons and forms that say what came of them. */
+/** Buttons, dialogs and form fields. Buttons and dialogs display the error if their action fails. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
-import { ask, type Failure } from '../api.tsx'
-import { Failed } from './layout.tsx'
+import { apiRequest, type Failure } from '../api.tsx'
+import { ErrorNotice } from './layout.tsx'
 
-/** Runs something once at a time, and keeps why it failed. */
-export function useWork(): {
+/** Runs one async action at a time, and keeps its error. */
+export function useAsyncAction(): {
   busy: boolean
   failure?: Failure | undefined
-  run: (work: () => Promise<unknown>) => void
+  run: (action: () => Promise<unknown>) => void
 } {
   const [state, setState] = useState<{ busy: boolean; failure?: Failure }>({ busy: false })
-  const run = (work: () => Promise<unknown>): void => {
+  const run = (action: () => Promise<unknown>): void => {
     if (state.busy) return
     setState({ busy: true })
-    work().then(
+    action().then(
       () => setState({ busy: false }),
       (error: unknown) => setState({ busy: false, failure: error as Failure })
     )
@@ -22,20 +22,20 @@ export function useWork(): {
   return { ...state, run }
 }
 
-type Look = 'main' | 'plain' | 'bad'
+type ButtonVariant = 'main' | 'plain' | 'bad'
 
-/** What `onConfirm` of a window gives if the window stays open. */
-export const STAYS = Symbol('stays')
+/** Return this from a dialog's `onConfirm` to keep the dialog open. */
+export const KEEP_DIALOG_OPEN = Symbol('stays')
 
 export function Button(props: {
-  look?: Look
-  /** What it is about, for those who hear the page: five buttons "End" sound the same. */
+  look?: ButtonVariant
+  /** Names the button's target for screen readers, where five "End" buttons would sound the same. */
   of?: string
   disabled?: boolean
   onClick: () => Promise<unknown> | void
   children: ComponentChildren
 }): JSX.Element {
-  const { busy, failure, run } = useWork()
+  const { busy, failure, run } = useAsyncAction()
   return (
     <>
       <button
@@ -47,32 +47,35 @@ export function Button(props: {
         {props.children}
         {props.of !== undefined && <span class="unseen"> {props.of}</span>}
       </button>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
     </>
   )
 }
 
-interface AskProps {
+interface DialogButtonProps {
+  /** The button's label. */
   button: string
-  look?: Look
+  look?: ButtonVariant
+  /** Names the button's target for screen readers. */
   of?: string
   title: string
+  /** The confirm button's label. Defaults to `button`. */
   confirm?: string
-  confirmLook?: Look
-  /** For pictures and tables. */
+  confirmLook?: ButtonVariant
+  /** A wider dialog, for images and tables. */
   isWide?: boolean
-  /** Without it, there is nothing to confirm any more. */
+  /** If omitted, the dialog has only a Close button. */
   onConfirm?: ((form: FormData) => Promise<unknown>) | undefined
   onClose?: () => void
   children?: ComponentChildren
 }
 
-/** A button that opens a window above the page, with a question or a form. */
-export function Ask(props: AskProps): JSX.Element {
+/** A button that opens a modal dialog with a question or a form. */
+export function DialogButton(props: DialogButtonProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null)
   const [isOpen, setOpen] = useState(false)
-  const { busy, failure, run } = useWork()
-  const title = useId()
+  const { busy, failure, run } = useAsyncAction()
+  const titleId = useId()
   useEffect(() => {
     if (isOpen) dialog.current?.showModal()
   }, [isOpen])
@@ -85,7 +88,7 @@ export function Ask(props: AskProps): JSX.Element {
     event.preventDefault()
     const form = new FormData(event.currentTarget as HTMLFormElement)
     run(async () => {
-      if ((await props.onConfirm?.(form)) !== STAYS) close()
+      if ((await props.onConfirm?.(form)) !== KEEP_DIALOG_OPEN) close()
     })
   }
   return (
@@ -95,11 +98,11 @@ export function Ask(props: AskProps): JSX.Element {
         {props.of !== undefined && <span class="unseen"> {props.of}</span>}
       </button>
       {isOpen && (
-        <dialog ref={dialog} class={props.isWide === true ? 'wide' : ''} aria-labelledby={title} onClose={onClose}>
+        <dialog ref={dialog} class={props.isWide === true ? 'wide' : ''} aria-labelledby={titleId} onClose={onClose}>
           <form onSubmit={onSubmit}>
-            <h2 id={title}>{props.title}</h2>
+            <h2 id={titleId}>{props.title}</h2>
             {props.children}
-            <Failed failure={failure} />
+            <ErrorNotice failure={failure} />
             <div class="actions">
               <button type="button" class="plain" onClick={close}>
                 {props.onConfirm === undefined ? 'Close' : 'Cancel'}
@@ -117,16 +120,16 @@ export function Ask(props: AskProps): JSX.Element {
   )
 }
 
-interface ConfirmProps extends AskProps {
-  request: Readonly<Parameters<typeof ask>>
+interface ConfirmProps extends DialogButtonProps {
+  request: Readonly<Parameters<typeof apiRequest>>
 }
 
-/** A button for one request, with a question before it. */
-export function Confirm({ request, children, ...asked }: ConfirmProps): JSX.Element {
+/** A button that sends one API request after a confirmation dialog. */
+export function ConfirmButton({ request, children, ...dialogProps }: ConfirmProps): JSX.Element {
   return (
-    <Ask confirmLook="bad" {...asked} onConfirm={async () => await ask(...request)}>
+    <DialogButton confirmLook="bad" {...dialogProps} onConfirm={async () => await apiRequest(...request)}>
       <p>{children}</p>
-    </Ask>
+    </DialogButton>
   )
 }
 
@@ -135,7 +138,7 @@ export interface FieldProps extends Partial<Record<'name' | 'min' | 'max' | 'ste
   required?: boolean
   label: string
   hint?: string
-  /** At first. */
+  /** The initial value. */
   value?: string
   onInput?: (value: string) => void
 }
@@ -148,7 +151,7 @@ export function Field({ label, hint, type = 'text', value = '', onInput, ...inpu
       <input
         {...input}
         id={id}
-        // Preact has types for each kind of input alone.
+        // Preact types each input type separately, so a union needs a cast.
         type={type as 'text'}
         defaultValue={value}
         autocomplete="off"
@@ -165,13 +168,13 @@ export function Field({ label, hint, type = 'text', value = '', onInput, ...inpu
   )
 }
 
-/** What was typed into the field with this name. */
-export function textIn(form: FormData, name: string): string {
+/** Returns the trimmed value of a form field. */
+export function formText(form: FormData, name: string): string {
   const value = form.get(name)
   return typeof value === 'string' ? value.trim() : ''
 }
 
-/** The flags of `swarm run` that were typed into fields with their names. */
-export function flagsIn(form: FormData, names: readonly string[]): Record<string, string> {
-  return Object.fromEntries(names.map((name) => [name, textIn(form, name)]).filter(([, value]) => value !== ''))
+/** Collects `swarm run` flags from the non-empty form fields with these names. */
+export function formFlags(form: FormData, names: readonly string[]): Record<string, string> {
+  return Object.fromEntries(names.map((name) => [name, formText(form, name)]).filter(([, value]) => value !== ''))
 }

@@ -1,4 +1,4 @@
-/** In which state a job is, in a word. */
+/** A short badge with a job's state. */
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
@@ -14,6 +14,6 @@ export function JobState({ job }: { job: JobView }): JSX.Element {
   // Older versions did not mark dry runs.
   if (dryRun === true || (outcome.cause === 'succeeded' && startedAt === undefined))
     return <span class="state rest">dry run</span>
-  const look = outcome.cause === 'succeeded' ? 'good' : outcome.cause === 'stopped' ? 'rest' : 'bad'
-  return <span class={`state ${look}`}>{causeText(outcome)}</span>
+  const colorClass = outcome.cause === 'succeeded' ? 'good' : outcome.cause === 'stopped' ? 'rest' : 'bad'
+  return <span class={`state ${colorClass}`}>{causeText(outcome)}</span>
 }

@@ -1,9 +1,10 @@
-/** Frames for what the page shows. */
+/** The dashboard's layout components. */
 import type { ComponentChildren, JSX } from 'preact'
 import type { Failure } from '../api.tsx'
 
 export function Card(props: {
   title: string
+  /** A subtitle. */
   about?: ComponentChildren
   action?: ComponentChildren
   children: ComponentChildren
@@ -20,13 +21,16 @@ export function Card(props: {
   )
 }
 
-/** What others chose, such as a name. It cannot turn the direction of the text around it. */
-export function Theirs({ children }: { children: string }): JSX.Element {
+/**
+ * Text chosen by someone else, such as a name. It is bidi-isolated, so it cannot change the direction of the
+ * surrounding text.
+ */
+export function UntrustedText({ children }: { children: string }): JSX.Element {
   return <bdi>{children}</bdi>
 }
 
-/** How states look. All others are at rest. */
-const LOOKS: Readonly<Record<string, string>> = {
+/** The CSS class for each state. Other states get the neutral class `rest`. */
+const STATE_CLASSES: Readonly<Record<string, string>> = {
   running: 'good',
   completed: 'good',
   ready: 'good',
@@ -37,10 +41,10 @@ const LOOKS: Readonly<Record<string, string>> = {
 
 /** The state of a map, a study or a service. */
 export function State({ of }: { of: string }): JSX.Element {
-  return <span class={`state ${LOOKS[of] ?? 'rest'}`}>{of}</span>
+  return <span class={`state ${STATE_CLASSES[of] ?? 'rest'}`}>{of}</span>
 }
 
-/** What there is to know, by its name. */
+/** A list of labels and their values. */
 export function Facts({ of }: { of: Readonly<Record<string, ComponentChildren>> }): JSX.Element {
   return (
     <dl class="terms about">
@@ -54,7 +58,7 @@ export function Facts({ of }: { of: Readonly<Record<string, ComponentChildren>> 
   )
 }
 
-export function Failed({ failure }: { failure: Failure | undefined }): JSX.Element | null {
+export function ErrorNotice({ failure }: { failure: Failure | undefined }): JSX.Element | null {
   if (failure === undefined) return null
   return (
     <p class="notice bad" role="alert">
@@ -79,8 +83,8 @@ export function Empty({ children }: { children: ComponentChildren }): JSX.Elemen
   return <p class="empty">{children}</p>
 }
 
-/** The numbers behind a chart, for those who cannot see it or want to copy them. */
-export function Numbers(props: {
+/** A collapsible table of a chart's data, for screen readers and for copying. */
+export function ChartDataTable(props: {
   of: string
   heads: string[]
   rows: () => Array<Array<string | number>>
@@ -95,11 +99,11 @@ export function Numbers(props: {
   )
 }
 
-/** Without rows there is none. */
+/** Renders nothing if there are no rows. */
 export function Table(props: { heads: string[]; rows: ComponentChildren[][]; label: string }): JSX.Element | null {
   if (props.rows.length === 0) return null
   return (
-    // A region that scrolls has to be reached by keyboard.
+    // A scrollable region must be focusable by keyboard.
     <div class="scrolls" role="region" aria-label={props.label} tabIndex={0}>
       <table>
         <thead>
@@ -112,8 +116,8 @@ export function Table(props: { heads: string[]; rows: ComponentChildren[][]; lab
         <tbody>
           {props.rows.map((row) => (
             <tr>
-              {row.map((cell, at) => (
-                <td data-head={props.heads[at]}>
+              {row.map((cell, column) => (
+                <td data-head={props.heads[column]}>
                   <div>{cell}</div>
                 </td>
               ))}
@@ -125,10 +129,10 @@ export function Table(props: { heads: string[]; rows: ComponentChildren[][]; lab
   )
 }
 
-/** Whether this is a phone or another machine, which may look, pause and stop. */
-export const ONLY_LOOKS = document.documentElement.hasAttribute('data-only-looks')
+/** True on a phone or another remote client, which may only view, pause and stop. */
+export const IS_REMOTE_VIEWER = document.documentElement.hasAttribute('data-only-looks')
 
-/** What only the page on the machine itself may do. */
-export function OnlyHere({ children }: { children: ComponentChildren }): JSX.Element | null {
-  return ONLY_LOOKS ? null : <>{children}</>
+/** Renders its children only in a dashboard opened on the node's own machine. */
+export function LocalOnly({ children }: { children: ComponentChildren }): JSX.Element | null {
+  return IS_REMOTE_VIEWER ? null : <>{children}</>
 }

@@ -1,4 +1,4 @@
-/** Stands in for `node:util` in the browser, where the sentences of the command line are shown too. */
+/** A browser shim for `node:util`, needed because the dashboard reuses the CLI's message formatting. */
 import stripAnsi from 'strip-ansi'
 
 export const stripVTControlCharacters = stripAnsi

@@ -1,53 +1,59 @@
-/** Chooses what is sent of a folder: what `swarm run` sends too. */
+/** Selects the files to upload from a directory, with the same rules as `swarm run`. */
 import { credentialNames, isCredential } from '../../../files/archive/credentials.ts'
-import { ENVIRONMENT_FILE, IGNORE_FILES, IgnoreRules } from '../../../files/archive/ignore-rules.ts'
+import { VENV_MARKER_FILE, IGNORE_FILES, IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 
-/** A file, and its path in the folder that was dropped or chosen. */
-export interface Dropped {
+/** A file and its path, relative to the directory that the user dropped or picked. */
+export interface DroppedFile {
   path: string
   file: File
 }
 
-/** The files that are sent. `leftOut` counts the others, and `credentials` names those of them that may contain secrets. */
-export interface Chosen {
-  files: Dropped[]
+/**
+ * The files to upload. `leftOut` counts the excluded files, and `credentials` names those excluded as possible secrets.
+ */
+export interface UploadSelection {
+  files: DroppedFile[]
   leftOut: number
   credentials: string[]
 }
 
-export async function chooseFiles(all: readonly Dropped[]): Promise<Chosen> {
-  const texts = new Map<string, string>()
-  for (const { path, file } of all) if (IGNORE_FILES.includes(nameOf(path))) texts.set(path, await textOf(file))
-  const environments = new Set(
-    all.filter(({ path }) => nameOf(path) === ENVIRONMENT_FILE).map(({ path }) => folderOf(path))
+export async function chooseFiles(all: readonly DroppedFile[]): Promise<UploadSelection> {
+  const ignoreFileTexts = new Map<string, string>()
+  for (const { path, file } of all)
+    if (IGNORE_FILES.includes(nameOf(path))) ignoreFileTexts.set(path, await textOf(file))
+  const virtualenvDirs = new Set(
+    all.filter(({ path }) => nameOf(path) === VENV_MARKER_FILE).map(({ path }) => folderOf(path))
   )
-  const rules = new Map<string, IgnoreRules | undefined>()
-  /** Undefined if the folder itself is left out. */
+  const rulesByDir = new Map<string, IgnoreRules | undefined>()
+  /** Returns the ignore rules for a directory, or undefined if the directory itself is excluded. */
   const rulesOf = (folder: string): IgnoreRules | undefined => {
-    if (rules.has(folder)) return rules.get(folder)
-    const own = IGNORE_FILES.map((name) => texts.get(folder === '' ? name : `${folder}/${name}`) ?? '')
-    const above = folder === '' ? undefined : rulesOf(folderOf(folder))
-    const isOut =
-      folder !== '' && (above === undefined || environments.has(folder) || above.ignores(nameOf(folder), true))
-    const made = isOut ? undefined : IgnoreRules.of(own, above && { rules: above, name: nameOf(folder) })
-    rules.set(folder, made)
-    return made
+    if (rulesByDir.has(folder)) return rulesByDir.get(folder)
+    const local = IGNORE_FILES.map((name) => ignoreFileTexts.get(folder === '' ? name : `${folder}/${name}`) ?? '')
+    const parentRules = folder === '' ? undefined : rulesOf(folderOf(folder))
+    const isExcluded =
+      folder !== '' &&
+      (parentRules === undefined || virtualenvDirs.has(folder) || parentRules.ignores(nameOf(folder), true))
+    const combined = isExcluded
+      ? undefined
+      : IgnoreRules.of(local, parentRules && { rules: parentRules, name: nameOf(folder) })
+    rulesByDir.set(folder, combined)
+    return combined
   }
-  const files: Dropped[] = []
+  const files: DroppedFile[] = []
   const credentials: string[] = []
   for (const { path, file } of all) {
-    const own = rulesOf(folderOf(path))
-    if (own === undefined || own.ignores(nameOf(path), false)) continue
+    const local = rulesOf(folderOf(path))
+    if (local === undefined || local.ignores(nameOf(path), false)) continue
     const read = async (maxBytes: number): Promise<string> => (file.size > maxBytes ? '' : await file.text())
-    // A chosen folder may itself be `.aws`, which only this path shows.
+    // The picked directory may itself be `.aws`, and only `webkitRelativePath` includes its name.
     const isSecret = await isCredential(file.webkitRelativePath || path, read)
-    if (isSecret && !own.namesCredential(nameOf(path))) credentials.push(path)
+    if (isSecret && !local.namesCredential(nameOf(path))) credentials.push(path)
     else files.push({ path, file })
   }
   return { files, leftOut: all.length - files.length, credentials: credentialNames(credentials) }
 }
 
-/** PowerShell saves UTF-16, which `File.text` does not read. */
+/** Detects UTF-16, which PowerShell writes and `File.text` cannot decode. */
 async function textOf(file: File): Promise<string> {
   const bytes = new Uint8Array(await file.arrayBuffer())
   const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8'

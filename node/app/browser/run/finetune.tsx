@@ -1,12 +1,12 @@
-/** Fine-tunes a model on a file from this browser. */
+/** A form that fine-tunes a model on a file uploaded from the browser. */
 import type { JSX } from 'preact'
 import { useId } from 'preact/hooks'
 import type { Quote } from '../../schema/models.ts'
-import { ask } from '../api.tsx'
+import { apiRequest } from '../api.tsx'
 import { submitAndShow } from '../jobs/job-api.ts'
 import { Field } from '../parts/controls.tsx'
 import { Card } from '../parts/layout.tsx'
-import { ModelForm, type Offer } from './model-form.tsx'
+import { ModelForm, type QuotedAction } from './model-form.tsx'
 import { upload } from './upload.ts'
 
 export function Finetune(): JSX.Element {
@@ -19,7 +19,7 @@ export function Finetune(): JSX.Element {
           action="Start fine-tuning"
           flags={['epochs', 'maxCost']}
           billing="You pay until the job ends."
-          onQuote={quoted}
+          onQuote={requestQuote}
         >
           <p class="field">
             <label for={id}>Examples</label>
@@ -36,19 +36,21 @@ export function Finetune(): JSX.Element {
   )
 }
 
-/** The upload of the last quote, until its fine-tuning starts. The file may have changed since, so it is not reused. */
-let unused: string | undefined
+/**
+ * The upload made for the last quote, until its job starts. A new quote replaces it, because the file may have changed.
+ */
+let pendingUploadId: string | undefined
 
-async function quoted(flags: object, form: FormData): Promise<Offer> {
+async function requestQuote(flags: object, form: FormData): Promise<QuotedAction> {
   const file = form.get('examples') as File
-  if (unused !== undefined) await ask('DELETE', `uploads/${unused}`)
+  if (pendingUploadId !== undefined) await apiRequest('DELETE', `uploads/${pendingUploadId}`)
   const id = await upload([{ path: file.name, file }], () => {})
-  unused = id
+  pendingUploadId = id
   const request = { ...flags, file: file.name }
-  const quote = await ask<Quote>('POST', `uploads/${id}/finetune/quote`, request)
+  const quote = await apiRequest<Quote>('POST', `uploads/${id}/finetune/quote`, request)
   const start = async (): Promise<void> => {
     await submitAndShow(`uploads/${id}/finetune`, { ...request, prices: quote.prices })
-    unused = undefined
+    pendingUploadId = undefined
   }
   return { quote: { ...quote, summary: `Read ${quote.summary}.` }, start }
 }

@@ -1,4 +1,4 @@
-/** Which machines there are right now, and what a program would cost there and take. */
+/** The hardware fields of the run form, with a cost and time estimate for the command. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Forecast } from '../../../jobs/job.ts'
@@ -11,40 +11,40 @@ import { useLive } from '../api.tsx'
 import { MissingLimit } from '../home/spending.tsx'
 import { QUEUE_TIME } from '../jobs/job-api.ts'
 import { Field } from '../parts/controls.tsx'
-import { EVERYBODY, type Kind, kindsOf, leastText, anyMachine } from '../network/kinds.ts'
+import { ALL_PROVIDERS_QUERY, type HardwareKind, kindsOf, lowestPriceText, cpuOnlyKind } from '../network/kinds.ts'
 import { formatAmount, formatTotal } from '../../../core/text/money.ts'
 
-const SEARCH_MS = 30_000
-const FORECAST_MS = 60_000
-/** After this time without another key, a command counts as typed. */
-const TYPED_MS = 300
+const SEARCH_POLL_MS = 30_000
+const FORECAST_POLL_MS = 60_000
+/** The debounce delay for the command field. */
+const DEBOUNCE_MS = 300
 
-/** The kinds of machines that there are right now. */
-export function useKinds(): Kind[] {
-  const { data } = useLive<ProviderQueryResult>('providers/search', SEARCH_MS, EVERYBODY)
+/** The types of hardware currently on offer. */
+export function useKinds(): HardwareKind[] {
+  const { data } = useLive<ProviderQueryResult>('providers/search', SEARCH_POLL_MS, ALL_PROVIDERS_QUERY)
   return kindsOf(data?.providers ?? [])
 }
 
-interface GpusProps {
+interface GpuSelectProps {
   id: string
-  kinds: readonly Kind[]
-  /** Whether Swarm can work out which GPU fits, as it does for a model. That is then the first choice. */
+  kinds: readonly HardwareKind[]
+  /** Whether Swarm can pick a GPU that fits, as it can for a model. If so, that is the default option. */
   canFit?: boolean
   onChange?: (model: string) => void
 }
 
-export function Gpus(props: GpusProps): JSX.Element {
-  const any = anyMachine(props.kinds)
+export function GpuSelect(props: GpuSelectProps): JSX.Element {
+  const cpuOnly = cpuOnlyKind(props.kinds)
   const gpus = props.kinds.filter(({ model }) => model !== 'cpu')
   return (
     <p class="field">
       <label for={props.id}>GPU</label>
       <select id={props.id} name="gpus" onChange={({ currentTarget }) => props.onChange?.(currentTarget.value)}>
         {props.canFit === true && <option value="1">Any GPU that fits the model</option>}
-        <option value="">None (CPU only){any !== undefined && `: ${leastText(any, ' per hour')}`}</option>
+        <option value="">None (CPU only){cpuOnly !== undefined && `: ${lowestPriceText(cpuOnly, ' per hour')}`}</option>
         {gpus.map((kind) => (
           <option value={kind.model}>
-            {kind.name}: {leastText(kind, ' per hour')}
+            {kind.name}: {lowestPriceText(kind, ' per hour')}
           </option>
         ))}
       </select>
@@ -52,21 +52,21 @@ export function Gpus(props: GpusProps): JSX.Element {
   )
 }
 
-/** @param props.bytes the size of what is sent to them */
-export function Machines({ command, bytes }: { command: string; bytes: number }): JSX.Element {
+/** @param props.bytes the size of the upload */
+export function HardwareFields({ command, bytes }: { command: string; bytes: number }): JSX.Element {
   const kinds = useKinds()
   const [model, setModel] = useState('')
   const [hours, setHours] = useState('')
   const [machines, setMachines] = useState('1')
   const nodes = Math.max(1, Number(machines))
-  const words = wordsOf(useTyped(command))
-  const intended = { command: words, nodes, bytes, ...(model === '' ? {} : { gpu: model }) }
-  const { data: forecast } = useLive<Forecast>(words && 'jobs/forecast', FORECAST_MS, intended)
-  const kind = model === '' ? anyMachine(kinds) : kinds.find((each) => each.model === model)
-  const knownHours = forecast?.run && forecast.run.ms / HOUR_MS
+  const argv = parseCommand(useDebounced(command))
+  const forecastRequest = { command: argv, nodes, bytes, ...(model === '' ? {} : { gpu: model }) }
+  const { data: forecast } = useLive<Forecast>(argv && 'jobs/forecast', FORECAST_POLL_MS, forecastRequest)
+  const kind = model === '' ? cpuOnlyKind(kinds) : kinds.find((each) => each.model === model)
+  const forecastHours = forecast?.run && forecast.run.ms / HOUR_MS
   return (
     <>
-      <Gpus id="gpus" kinds={kinds} onChange={setModel} />
+      <GpuSelect id="gpus" kinds={kinds} onChange={setModel} />
       <Field name="nodes" label="Machines" type="number" min="1" max="256" value="1" onInput={setMachines} />
       <Field
         label="Estimated duration in hours (optional)"
@@ -80,14 +80,14 @@ export function Machines({ command, bytes }: { command: string; bytes: number })
       {kind?.isClaimed === true && <input type="hidden" name="acceptClaimed" value="true" />}
       <p aria-live="polite">
         {forecast !== undefined && <>{capitalised(expectedTime(forecast))}. </>}
-        {kind !== undefined && <Cost kind={kind} nodes={nodes} hours={hours === '' ? knownHours : Number(hours)} />}
+        {kind !== undefined && <Cost kind={kind} nodes={nodes} hours={hours === '' ? forecastHours : Number(hours)} />}
       </p>
       {kind !== undefined && <MissingLimit prices={kind.least} />}
     </>
   )
 }
 
-function Cost({ kind, nodes, hours }: { kind: Kind; nodes: number; hours: number | undefined }): JSX.Element {
+function Cost({ kind, nodes, hours }: { kind: HardwareKind; nodes: number; hours: number | undefined }): JSX.Element {
   const costs = kind.least
     .filter(({ micro }) => micro > 0)
     .map(({ micro, currency }) =>
@@ -111,18 +111,18 @@ function Cost({ kind, nodes, hours }: { kind: Kind; nodes: number; hours: number
   )
 }
 
-/** The node looks through earlier jobs for a forecast, which is too much for each key. */
-function useTyped(text: string): string {
-  const [typed, setTyped] = useState(text)
+/** Debounces the text. A forecast makes the node search earlier jobs, which is too expensive for every keystroke. */
+function useDebounced(text: string): string {
+  const [debounced, setDebounced] = useState(text)
   useEffect(() => {
-    const timer = setTimeout(() => setTyped(text), TYPED_MS)
+    const timer = setTimeout(() => setDebounced(text), DEBOUNCE_MS)
     return () => clearTimeout(timer)
   }, [text])
-  return typed
+  return debounced
 }
 
-/** Undefined if the command cannot be run. The form says why when it is sent. */
-function wordsOf(command: string): string[] | undefined {
+/** Splits the command into arguments. Returns undefined if it is invalid; the form shows the error on submit. */
+function parseCommand(command: string): string[] | undefined {
   try {
     return commandWords(command, 'command')
   } catch {

@@ -1,4 +1,4 @@
-/** A form that starts work on a model in two steps: it shows the price, and only then offers to start. */
+/** A two-step form for serving or fine-tuning a model: it first shows a price quote, then the start button. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useId, useRef, useState } from 'preact/hooks'
 import type { LimitView } from '../../../jobs/limit/monthly-limit.ts'
@@ -7,60 +7,60 @@ import { capitalised } from '../../format/text.ts'
 import { currentPriceLines } from '../../job-text/prices.ts'
 import type { Quote } from '../../schema/models.ts'
 import { useLive } from '../api.tsx'
-import { Field, flagsIn, textIn, useWork } from '../parts/controls.tsx'
-import { Failed } from '../parts/layout.tsx'
-import { Gpus, useKinds } from './machines.tsx'
-import { PrivacyFields, privacyIn } from './privacy.tsx'
+import { Field, formFlags, formText, useAsyncAction } from '../parts/controls.tsx'
+import { ErrorNotice } from '../parts/layout.tsx'
+import { GpuSelect, useKinds } from './machines.tsx'
+import { PrivacyFields, privacyOptionsOf } from './privacy.tsx'
 
-const LIMIT_MS = 30_000
+const LIMIT_POLL_MS = 30_000
 
-/** A quote, and what starts exactly the request that it is for. */
-export interface Offer {
+/** A quote, and a function that starts exactly the quoted request. */
+export interface QuotedAction {
   quote: Quote
   start: () => Promise<unknown>
 }
 
 interface ModelFormProps {
-  /** The button that starts the work. */
+  /** The label of the start button. */
   action: string
   /** The names of the fields among `children` that are flags. */
   flags: readonly string[]
-  /** When the price applies. */
+  /** A sentence that tells the user what they are billed for. */
   billing: string
-  onQuote: (request: object, form: FormData) => Promise<Offer>
+  onQuote: (request: object, form: FormData) => Promise<QuotedAction>
   children: ComponentChildren
 }
 
 export function ModelForm({ action, flags, billing, onQuote, children }: ModelFormProps): JSX.Element {
   const id = useId()
   const kinds = useKinds()
-  const { busy, failure, run } = useWork()
-  const [offer, setOffer] = useState<Offer>()
+  const { busy, failure, run } = useAsyncAction()
+  const [quoted, setQuoted] = useState<QuotedAction>()
   const edits = useRef(0)
   const onEdit = (): void => {
     edits.current += 1
-    setOffer(undefined)
+    setQuoted(undefined)
   }
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const element = event.currentTarget as HTMLFormElement
     const form = new FormData(element)
-    const isClaimed = kinds.some(({ model, isClaimed }) => isClaimed && model === textIn(form, 'gpus'))
+    const isClaimed = kinds.some(({ model, isClaimed }) => isClaimed && model === formText(form, 'gpus'))
     const request = {
-      model: addressOf(textIn(form, 'model')),
-      ...flagsIn(form, ['gpus', ...flags]),
+      model: toModelReference(formText(form, 'model')),
+      ...formFlags(form, ['gpus', ...flags]),
       ...(isClaimed && { acceptClaimed: true }),
-      ...privacyIn(form)
+      ...privacyOptionsOf(form)
     }
     run(async () => {
-      const before = edits.current
-      if (offer === undefined) {
-        const made = await onQuote(request, form)
-        // The form may have been edited while the providers were asked.
-        if (edits.current === before) setOffer(made)
+      const editsAtSubmit = edits.current
+      if (quoted === undefined) {
+        const newQuote = await onQuote(request, form)
+        // Discard the quote if the form was edited while it was being fetched.
+        if (edits.current === editsAtSubmit) setQuoted(newQuote)
         return
       }
-      await offer.start().finally(() => setOffer(undefined))
+      await quoted.start().finally(() => setQuoted(undefined))
       element.reset()
     })
   }
@@ -68,42 +68,42 @@ export function ModelForm({ action, flags, billing, onQuote, children }: ModelFo
     <>
       <form class="run" onSubmit={onSubmit} onInput={onEdit}>
         <Field name="model" label="Model" hint="Its name on Hugging Face, such as Qwen/Qwen3-0.6B" required />
-        <Gpus id={id} kinds={kinds} canFit />
+        <GpuSelect id={id} kinds={kinds} canFit />
         {children}
         <PrivacyFields />
         <div class="quote" aria-live="polite">
-          {offer !== undefined && <QuoteText quote={offer.quote} billing={billing} />}
+          {quoted !== undefined && <QuoteText quote={quoted.quote} billing={billing} />}
         </div>
         {/* Two buttons, so that a second click or Enter does not start the work before its price was read. */}
         <div class="actions">
-          <button type="submit" class={offer === undefined ? 'main' : 'plain'} disabled={busy || offer !== undefined}>
-            {busy && offer === undefined ? 'Asking providers …' : 'Show the price'}
+          <button type="submit" class={quoted === undefined ? 'main' : 'plain'} disabled={busy || quoted !== undefined}>
+            {busy && quoted === undefined ? 'Asking providers …' : 'Show the price'}
           </button>
-          {offer !== undefined && (
+          {quoted !== undefined && (
             <button type="submit" class="main" disabled={busy}>
               {action}
             </button>
           )}
         </div>
       </form>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
     </>
   )
 }
 
-/** People paste a model's name, or the URL of its page. */
-function addressOf(text: string): string {
+/** Accepts a model's name or its Hugging Face URL, and returns an `hf:` reference. */
+function toModelReference(text: string): string {
   return text.startsWith('hf:') ? text : `hf:${text.replace(/^https:\/\/huggingface\.co\//, '')}`
 }
 
 function QuoteText({ quote, billing }: { quote: Quote; billing: string }): JSX.Element {
-  const { data: month } = useLive<LimitView>('limit', LIMIT_MS)
+  const { data: spending } = useLive<LimitView>('limit', LIMIT_POLL_MS)
   const { summary, prices, warnings, isPriceCeiling } = quote
   const charged = prices.filter(({ highestMicro }) => highestMicro > 0)
   const [price = ''] = currentPriceLines({ ...quote, isPriceCeiling: false })
   const currencies = charged.flatMap(({ currency }) => currency ?? [])
-  const limit = month?.limit
-  const lacksLimit = month !== undefined && currencies.length > 0 && !currencies.includes(limit?.currency ?? '')
+  const limit = spending?.limit
+  const lacksLimit = spending !== undefined && currencies.length > 0 && !currencies.includes(limit?.currency ?? '')
   return (
     <>
       <p>{summary}</p>

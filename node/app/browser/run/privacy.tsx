@@ -1,12 +1,14 @@
-/** The fields of a run form that say who may see the job, and whether they must delete it. */
+/**
+ * The run form's privacy fields: which providers may run the job, and whether they are asked to delete it afterwards.
+ */
 import type { JSX } from 'preact'
 import { useId } from 'preact/hooks'
 import { ANYONE, ONLY_KEYWORDS } from '../../../core/text/only.ts'
 import type { ProviderQueryResult } from '../../../jobs/node.ts'
 import type { PeopleView } from '../../../jobs/people/people.ts'
 import { useLive } from '../api.tsx'
-import { EVERYBODY } from '../network/kinds.ts'
-import { flagsIn } from '../parts/controls.tsx'
+import { ALL_PROVIDERS_QUERY } from '../network/kinds.ts'
+import { formFlags } from '../parts/controls.tsx'
 
 const REFRESH_MS = 30_000
 
@@ -14,10 +16,10 @@ export function PrivacyFields(): JSX.Element {
   const id = useId()
   const { data: setting } = useLive<{ only: string }>('privacy', REFRESH_MS)
   const { data: people } = useLive<PeopleView>('people', REFRESH_MS)
-  const { data: found } = useLive<ProviderQueryResult>('providers/search', REFRESH_MS, EVERYBODY)
-  const providers = found?.providers ?? []
+  const { data: searchResult } = useLive<ProviderQueryResult>('providers/search', REFRESH_MS, ALL_PROVIDERS_QUERY)
+  const providers = searchResult?.providers ?? []
   const friends = (people?.friends ?? []).map(({ name }) => name)
-  const usual = setting && ((setting.only || ANYONE) === ANYONE ? 'anyone, including strangers' : setting.only)
+  const defaultText = setting && ((setting.only || ANYONE) === ANYONE ? 'anyone, including strangers' : setting.only)
   return (
     <>
       <p class="field">
@@ -40,7 +42,7 @@ export function PrivacyFields(): JSX.Element {
         </datalist>
         <span class="muted" id={`${id}-hint`}>
           mine, friends, anyone, friends' names, or a machine from the suggestions.{' '}
-          {usual !== undefined && `Default: ${usual}.`}
+          {defaultText !== undefined && `Default: ${defaultText}.`}
         </span>
       </p>
       <label class="choice">
@@ -50,6 +52,6 @@ export function PrivacyFields(): JSX.Element {
   )
 }
 
-export function privacyIn(form: FormData): { only?: string; forget?: true } {
-  return { ...flagsIn(form, ['only']), ...(form.has('forget') ? { forget: true } : {}) }
+export function privacyOptionsOf(form: FormData): { only?: string; forget?: true } {
+  return { ...formFlags(form, ['only']), ...(form.has('forget') ? { forget: true } : {}) }
 }

@@ -1,38 +1,39 @@
-/** A program from this browser on machines of others. */
+/** The Run view: uploads a program from the browser and submits it as a job. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { count } from '../../format/units.ts'
 import { commandWords } from '../../submit/command-words.ts'
 import { QUEUE_TIME, submitAndShow } from '../jobs/job-api.ts'
-import { Field, flagsIn, textIn, useWork } from '../parts/controls.tsx'
-import { Card, Empty, Failed } from '../parts/layout.tsx'
-import { type Chosen, chooseFiles, type Dropped } from './choose.ts'
+import { Field, formFlags, formText, useAsyncAction } from '../parts/controls.tsx'
+import { Card, Empty, ErrorNotice } from '../parts/layout.tsx'
+import { type UploadSelection, chooseFiles, type DroppedFile } from './choose.ts'
 import { Finetune } from './finetune.tsx'
-import { Gpus, Machines, useKinds } from './machines.tsx'
+import { GpuSelect, HardwareFields, useKinds } from './machines.tsx'
 import { droppedFiles, upload } from './upload.ts'
-import { PrivacyFields, privacyIn } from './privacy.tsx'
+import { PrivacyFields, privacyOptionsOf } from './privacy.tsx'
 
 export function Run(): JSX.Element {
-  const [chosen, setChosen] = useState<Chosen>()
+  const [selection, setSelection] = useState<UploadSelection>()
   const [command, setCommand] = useState<string>()
-  const [sent, setSent] = useState(0)
-  const { busy, failure, run } = useWork()
-  const take = (files: Promise<Dropped[]>): void => run(async () => setChosen(await chooseFiles(await files)))
+  const [uploadedCount, setUploadedCount] = useState(0)
+  const { busy, failure, run } = useAsyncAction()
+  const selectFiles = (files: Promise<DroppedFile[]>): void =>
+    run(async () => setSelection(await chooseFiles(await files)))
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const form = new FormData(event.currentTarget as HTMLFormElement)
     const flags = {
-      ...flagsIn(form, ['gpus', 'nodes', 'duration']),
+      ...formFlags(form, ['gpus', 'nodes', 'duration']),
       wait: QUEUE_TIME,
       ...(form.has('acceptClaimed') ? { acceptClaimed: true } : {})
     }
     run(async () => {
-      const command = commandWords(textIn(form, 'command'), 'command')
-      const id = await upload(chosen?.files ?? [], setSent)
-      await submitAndShow(`uploads/${id}/run`, { command, flags, keep: true, ...privacyIn(form) })
+      const command = commandWords(formText(form, 'command'), 'command')
+      const id = await upload(selection?.files ?? [], setUploadedCount)
+      await submitAndShow(`uploads/${id}/run`, { command, flags, keep: true, ...privacyOptionsOf(form) })
     })
   }
-  const usual = commandFor(chosen?.files ?? [])
+  const defaultCommand = guessCommand(selection?.files ?? [])
   return (
     <>
       <h1>Run a job</h1>
@@ -42,36 +43,41 @@ export function Run(): JSX.Element {
           onDragOver={(event) => event.preventDefault()}
           onDrop={(event) => {
             event.preventDefault()
-            if (event.dataTransfer !== null) take(droppedFiles(event.dataTransfer.items))
+            if (event.dataTransfer !== null) selectFiles(droppedFiles(event.dataTransfer.items))
           }}
         >
           <p>Drop a directory or file here, or choose one:</p>
           <div class="actions">
-            <Choose name="Directory" isFolder onChoose={take} />
-            <Choose name="File" onChoose={take} />
+            <FilePicker name="Directory" isFolder onChoose={selectFiles} />
+            <FilePicker name="File" onChoose={selectFiles} />
           </div>
-          {chosen !== undefined && (
+          {selection !== undefined && (
             <p>
-              <strong>{count(chosen.files.length, 'file')}</strong>
-              {chosen.leftOut > 0 && <span class="muted">, excluding {chosen.leftOut} that will not be uploaded</span>}
+              <strong>{count(selection.files.length, 'file')}</strong>
+              {selection.leftOut > 0 && (
+                <span class="muted">, excluding {selection.leftOut} that will not be uploaded</span>
+              )}
             </p>
           )}
-          {chosen !== undefined && chosen.credentials.length > 0 && (
-            <p class="muted">Excluded because they may contain secrets: {chosen.credentials.join(', ')}</p>
+          {selection !== undefined && selection.credentials.length > 0 && (
+            <p class="muted">Excluded because they may contain secrets: {selection.credentials.join(', ')}</p>
           )}
         </div>
-        {chosen?.files.length === 0 && <Empty>There are no files to upload.</Empty>}
-        {chosen !== undefined && chosen.files.length > 0 && (
+        {selection?.files.length === 0 && <Empty>There are no files to upload.</Empty>}
+        {selection !== undefined && selection.files.length > 0 && (
           <form class="run" onSubmit={onSubmit}>
-            <Field name="command" label="Command" value={usual} onInput={setCommand} required />
-            <Machines command={command ?? usual} bytes={chosen.files.reduce((sum, { file }) => sum + file.size, 0)} />
+            <Field name="command" label="Command" value={defaultCommand} onInput={setCommand} required />
+            <HardwareFields
+              command={command ?? defaultCommand}
+              bytes={selection.files.reduce((sum, { file }) => sum + file.size, 0)}
+            />
             <PrivacyFields />
             <button type="submit" class="main" disabled={busy}>
-              {busy ? `Uploading ${sent} of ${chosen.files.length} …` : 'Run'}
+              {busy ? `Uploading ${uploadedCount} of ${selection.files.length} …` : 'Run'}
             </button>
           </form>
         )}
-        <Failed failure={failure} />
+        <ErrorNotice failure={failure} />
       </Card>
       <Finetune />
       <Notebook />
@@ -80,17 +86,17 @@ export function Run(): JSX.Element {
 }
 
 function Notebook(): JSX.Element {
-  const { busy, failure, run } = useWork()
+  const { busy, failure, run } = useAsyncAction()
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const form = new FormData(event.currentTarget as HTMLFormElement)
-    run(async () => await submitAndShow('notebooks', { gpus: textIn(form, 'gpus'), ...privacyIn(form) }))
+    run(async () => await submitAndShow('notebooks', { gpus: formText(form, 'gpus'), ...privacyOptionsOf(form) }))
   }
   return (
     <Card title="Notebook" about="JupyterLab on a provider's machine. It stops after 30 minutes of inactivity.">
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       <form class="run" onSubmit={onSubmit}>
-        <Gpus id="notebook-gpus" kinds={useKinds()} />
+        <GpuSelect id="notebook-gpus" kinds={useKinds()} />
         <PrivacyFields />
         <button type="submit" class="main" disabled={busy}>
           Open a notebook
@@ -100,10 +106,10 @@ function Notebook(): JSX.Element {
   )
 }
 
-function Choose(props: {
+function FilePicker(props: {
   name: string
   isFolder?: boolean
-  onChoose: (files: Promise<Dropped[]>) => void
+  onChoose: (files: Promise<DroppedFile[]>) => void
 }): JSX.Element {
   return (
     <label class="button">
@@ -115,7 +121,7 @@ function Choose(props: {
         {...(props.isFolder === true ? { webkitdirectory: true } : {})}
         onChange={({ currentTarget }) => {
           const files = [...(currentTarget.files ?? [])].map((file) => {
-            // Paths begin with the name of the chosen folder.
+            // Strip the picked directory's name, with which every path starts.
             const path = file.webkitRelativePath.split('/').slice(1).join('/') || file.name
             return { path, file }
           })
@@ -126,9 +132,9 @@ function Choose(props: {
   )
 }
 
-/** What a person would most likely type. */
-function commandFor(files: readonly Dropped[]): string {
-  const programs = files.map(({ path }) => path).filter((path) => path.endsWith('.py') && !path.includes('/'))
-  const usual = ['main.py', 'train.py', 'run.py'].find((name) => programs.includes(name))
-  return `python ${usual ?? programs[0] ?? 'main.py'}`
+/** Guesses the command from the top-level Python files. */
+function guessCommand(files: readonly DroppedFile[]): string {
+  const scripts = files.map(({ path }) => path).filter((path) => path.endsWith('.py') && !path.includes('/'))
+  const entryPoint = ['main.py', 'train.py', 'run.py'].find((name) => scripts.includes(name))
+  return `python ${entryPoint ?? scripts[0] ?? 'main.py'}`
 }

@@ -1,59 +1,62 @@
-/** Reads a folder that was dropped onto the page, and uploads files. */
-import { ask, failureOf } from '../api.tsx'
-import type { Dropped } from './choose.ts'
+/** Reads dropped files and directories, and uploads them to the node. */
+import { apiRequest, failureOf } from '../api.tsx'
+import type { DroppedFile } from './choose.ts'
 
-const AT_ONCE = 4
+const UPLOAD_CONCURRENCY = 4
 
-/** Files of a folder that was dropped onto the page, or single files. */
-export async function droppedFiles(items: DataTransferItemList): Promise<Dropped[]> {
+/** Lists the dropped files, recursing into directories. */
+export async function droppedFiles(items: DataTransferItemList): Promise<DroppedFile[]> {
   const entries = [...items].flatMap((item) => item.webkitGetAsEntry() ?? [])
   const [first] = entries
-  // Of a single folder, the content is meant.
-  const top =
+  // If a single directory was dropped, upload its contents.
+  const rootEntries =
     entries.length === 1 && first?.isDirectory === true ? await childrenOf(first as FileSystemDirectoryEntry) : entries
-  return await walk(top, '')
+  return await walk(rootEntries, '')
 }
 
-async function walk(entries: readonly FileSystemEntry[], path: string): Promise<Dropped[]> {
-  const found: Dropped[] = []
+async function walk(entries: readonly FileSystemEntry[], path: string): Promise<DroppedFile[]> {
+  const files: DroppedFile[] = []
   for (const entry of entries) {
-    const place = `${path}${entry.name}`
-    // Git's own folder can have more files than the program.
+    const entryPath = `${path}${entry.name}`
+    // Skip `.git`, which can have more files than the program.
     if (entry.isDirectory && entry.name !== '.git')
-      found.push(...(await walk(await childrenOf(entry as FileSystemDirectoryEntry), `${place}/`)))
+      files.push(...(await walk(await childrenOf(entry as FileSystemDirectoryEntry), `${entryPath}/`)))
     if (entry.isFile)
-      found.push({
-        path: place,
+      files.push({
+        path: entryPath,
         file: await new Promise((resolve, reject) => (entry as FileSystemFileEntry).file(resolve, reject))
       })
   }
-  return found
+  return files
 }
 
 async function childrenOf(folder: FileSystemDirectoryEntry): Promise<FileSystemEntry[]> {
   const reader = folder.createReader()
   const children: FileSystemEntry[] = []
   for (;;) {
-    // Browsers give a hundred at a time.
-    const some = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject))
-    if (some.length === 0) return children
-    children.push(...some)
+    // Browsers return at most 100 entries per call.
+    const batch = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject))
+    if (batch.length === 0) return children
+    children.push(...batch)
   }
 }
 
-/** Resolves with the id of the upload. @param onSent gets how many files are there */
-export async function upload(files: readonly Dropped[], onSent: (count: number) => void): Promise<string> {
-  const { upload } = await ask<{ upload: string }>('POST', 'uploads')
+/**
+ * Uploads the files and returns the upload's ID.
+ * @param onSent called with the number of files uploaded so far
+ */
+export async function upload(files: readonly DroppedFile[], onSent: (count: number) => void): Promise<string> {
+  const { upload } = await apiRequest<{ upload: string }>('POST', 'uploads')
   let next = 0
   let sent = 0
   const send = async (): Promise<void> => {
-    for (let one = files[next++]; one !== undefined; one = files[next++]) {
-      const query = new URLSearchParams({ path: one.path }).toString()
-      const response = await fetch(`v1/uploads/${upload}/file?${query}`, { method: 'PUT', body: one.file })
+    for (let item = files[next++]; item !== undefined; item = files[next++]) {
+      const query = new URLSearchParams({ path: item.path }).toString()
+      const response = await fetch(`v1/uploads/${upload}/file?${query}`, { method: 'PUT', body: item.file })
       if (!response.ok) throw await failureOf(response)
       onSent(++sent)
     }
   }
-  await Promise.all(Array.from({ length: AT_ONCE }, send))
+  await Promise.all(Array.from({ length: UPLOAD_CONCURRENCY }, send))
   return upload
 }

@@ -1,24 +1,35 @@
-/** Programs that answer requests, such as models: how they are, and a place to talk to them. */
+/** The Services view: each service's state and metrics, and a chat box for models. */
 import type { JSX } from 'preact'
 import type { ServiceList } from '../../../workloads/serving/services.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { count, duration } from '../../format/units.ts'
-import { ask, useLive } from '../api.tsx'
-import { Ask, Confirm, Field, textIn } from '../parts/controls.tsx'
-import { Card, Empty, Facts, Failed, Metric, ONLY_LOOKS, OnlyHere, State, Table, Theirs } from '../parts/layout.tsx'
+import { apiRequest, useLive } from '../api.tsx'
+import { DialogButton, ConfirmButton, Field, formText } from '../parts/controls.tsx'
+import {
+  Card,
+  Empty,
+  Facts,
+  ErrorNotice,
+  Metric,
+  IS_REMOTE_VIEWER,
+  LocalOnly,
+  State,
+  Table,
+  UntrustedText
+} from '../parts/layout.tsx'
 import { Serve } from './serve.tsx'
-import { Talk } from './talk.tsx'
+import { ChatBox } from './talk.tsx'
 import { CostLine } from '../parts/cost.tsx'
 
-const EVERY_MS = 3000
+const POLL_INTERVAL_MS = 3000
 
 export function Services(): JSX.Element {
-  const { data, failure } = useLive<ServiceList>('services', EVERY_MS)
+  const { data, failure } = useLive<ServiceList>('services', POLL_INTERVAL_MS)
   const { services = [], address = '', key = '', joined = [] } = data ?? {}
   return (
     <>
       <h1>Services</h1>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       {data !== undefined && services.length + joined.length === 0 && (
         <Card title="Your services">
           <Empty>No services yet.</Empty>
@@ -32,7 +43,7 @@ export function Services(): JSX.Element {
           <ul class="rows">
             {joined.map(({ name, models }) => (
               <li>
-                <Theirs>{name}</Theirs> <span class="muted">{models.join(', ')}</span>
+                <UntrustedText>{name}</UntrustedText> <span class="muted">{models.join(', ')}</span>
               </li>
             ))}
           </ul>
@@ -53,43 +64,43 @@ export function Services(): JSX.Element {
           />
         </Card>
       )}
-      <OnlyHere>
+      <LocalOnly>
         <Serve />
-      </OnlyHere>
+      </LocalOnly>
     </>
   )
 }
 
 function Service({ listed }: { listed: ServiceView }): JSX.Element {
   const { name } = listed
-  // Only the view of one service has its metrics.
-  const { data: service = listed } = useLive<ServiceView>(`services/${name}`, EVERY_MS)
-  const { state, note, replicas, wanted, figures: metrics = [], models, reason = '' } = service
-  const sum = (of: 'requests' | 'running' | 'waiting' | 'completionTokens'): number =>
-    metrics.reduce((total, row) => total + row[of], 0)
-  const firstMs = metrics.flatMap(({ firstTokenMs, durationMs }) => firstTokenMs ?? durationMs ?? [])
+  // The list endpoint omits metrics, so fetch the service itself.
+  const { data: service = listed } = useLive<ServiceView>(`services/${name}`, POLL_INTERVAL_MS)
+  const { state, note, replicas, wanted: targetReplicas, figures: metrics = [], models, reason = '' } = service
+  const sum = (field: 'requests' | 'running' | 'waiting' | 'completionTokens'): number =>
+    metrics.reduce((total, row) => total + row[field], 0)
+  const firstTokenTimes = metrics.flatMap(({ firstTokenMs, durationMs }) => firstTokenMs ?? durationMs ?? [])
   const scale = async (form: FormData): Promise<unknown> =>
-    await ask('PATCH', `services/${name}`, { replicas: Number(textIn(form, 'replicas')) })
+    await apiRequest('PATCH', `services/${name}`, { replicas: Number(formText(form, 'replicas')) })
   return (
     <Card
       title={name}
       about={<State of={state} />}
       action={
         <>
-          <OnlyHere>
-            <Ask button="Scale" of={name} title="Replicas" confirm="Save" onConfirm={scale}>
+          <LocalOnly>
+            <DialogButton button="Scale" of={name} title="Replicas" confirm="Save" onConfirm={scale}>
               <Field
                 name="replicas"
                 label="Number of replicas"
                 hint="At 0 the service is scaled to zero and keeps its address."
-                value={String(wanted)}
+                value={String(targetReplicas)}
                 required
               />
-            </Ask>
-          </OnlyHere>
-          <Confirm button="Stop" of={name} title="Stop this service?" request={['DELETE', `services/${name}`]}>
+            </DialogButton>
+          </LocalOnly>
+          <ConfirmButton button="Stop" of={name} title="Stop this service?" request={['DELETE', `services/${name}`]}>
             Its replicas stop, and it no longer answers requests.
-          </Confirm>
+          </ConfirmButton>
         </>
       }
     >
@@ -105,13 +116,13 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
         <Metric name="Tokens" value={sum('completionTokens').toLocaleString('en')} more="answered" />
         <Metric
           name="Time to first token"
-          value={firstMs.length === 0 ? '–' : duration(Math.max(...firstMs))}
+          value={firstTokenTimes.length === 0 ? '–' : duration(Math.max(...firstTokenTimes))}
           more=""
         />
         <Metric
           name="Replicas"
           value={String(replicas.filter((each) => each.state === 'ready').length)}
-          more={`of ${wanted + (service.overBudget ?? 0)}`}
+          more={`of ${targetReplicas + (service.overBudget ?? 0)}`}
         />
       </div>
       <Table
@@ -122,12 +133,12 @@ function Service({ listed }: { listed: ServiceView }): JSX.Element {
           <>
             {replica.state} <span class="muted">{replica.doing}</span>
           </>,
-          <Theirs>{replica.providers.join(', ')}</Theirs>,
+          <UntrustedText>{replica.providers.join(', ')}</UntrustedText>,
           count(replica.answered, 'request')
         ])}
       />
-      {!ONLY_LOOKS && models.length > 0 && state !== 'resting' && state !== 'failed' && (
-        <Talk service={name} models={models} />
+      {!IS_REMOTE_VIEWER && models.length > 0 && state !== 'resting' && state !== 'failed' && (
+        <ChatBox service={name} models={models} />
       )}
     </Card>
   )

@@ -1,27 +1,27 @@
-/** A place to talk to a model. What is said stays in the page, and is gone with it. */
+/** A chat box for a served model. The conversation is kept only in the browser tab's memory. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { failureOf } from '../api.tsx'
-import { useWork } from '../parts/controls.tsx'
-import { Failed } from '../parts/layout.tsx'
+import { useAsyncAction } from '../parts/controls.tsx'
+import { ErrorNotice } from '../parts/layout.tsx'
 
 interface Message {
   role: 'user' | 'assistant'
   content: string
 }
 
-export function Talk({ service, models }: { service: string; models: readonly string[] }): JSX.Element {
+export function ChatBox({ service, models }: { service: string; models: readonly string[] }): JSX.Element {
   const [messages, setMessages] = useState<readonly Message[]>([])
-  const { busy, failure, run } = useWork()
+  const { busy, failure, run } = useAsyncAction()
   const form = useRef<HTMLFormElement>(null)
   const send = async (content: string): Promise<void> => {
-    const asked: readonly Message[] = [...messages, { role: 'user', content }]
-    setMessages(asked)
+    const conversation: readonly Message[] = [...messages, { role: 'user', content }]
+    setMessages(conversation)
     form.current?.reset()
-    let answer = ''
-    for await (const piece of answerTo(service, models[0] ?? '', asked)) {
-      answer += piece
-      setMessages([...asked, { role: 'assistant', content: answer }])
+    let reply = ''
+    for await (const delta of streamCompletion(service, models[0] ?? '', conversation)) {
+      reply += delta
+      setMessages([...conversation, { role: 'assistant', content: reply }])
     }
   }
   const onSubmit = (event: SubmitEvent): void => {
@@ -37,7 +37,7 @@ export function Talk({ service, models }: { service: string; models: readonly st
           <p class={role}>{content}</p>
         ))}
       </div>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       <form ref={form} onSubmit={onSubmit}>
         <input name="text" aria-label={`Message to ${service}`} placeholder="Ask something" autocomplete="off" />
         <button class="main" type="submit" disabled={busy}>
@@ -48,8 +48,11 @@ export function Talk({ service, models }: { service: string; models: readonly st
   )
 }
 
-/** The pieces of an answer as they come, in the form of OpenAI's API. @throws Failure */
-async function* answerTo(service: string, model: string, messages: readonly Message[]): AsyncGenerator<string> {
+/**
+ * Streams the text of a chat completion from OpenAI-style server-sent events.
+ * @throws Failure
+ */
+async function* streamCompletion(service: string, model: string, messages: readonly Message[]): AsyncGenerator<string> {
   const response = await fetch(`v1/services/${service}/chat`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -57,10 +60,10 @@ async function* answerTo(service: string, model: string, messages: readonly Mess
   })
   if (!response.ok || response.body === null) throw await failureOf(response)
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
-  let rest = ''
+  let partialLine = ''
   for (let part = await reader.read(); part.value !== undefined; part = await reader.read()) {
-    const lines = (rest + part.value).split('\n')
-    rest = lines.pop() ?? ''
+    const lines = (partialLine + part.value).split('\n')
+    partialLine = lines.pop() ?? ''
     for (const line of lines) {
       if (!line.startsWith('data: {')) continue
       const { choices } = JSON.parse(line.slice(6)) as { choices?: Array<{ delta?: { content?: string | null } }> }

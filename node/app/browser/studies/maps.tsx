@@ -1,19 +1,19 @@
-/** Programs that run once for each of many inputs: pieces that fill a grid. */
+/** The card for a map, with a grid that shows the progress of its pieces. */
 import type { JSX } from 'preact'
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import { count, duration } from '../../format/units.ts'
-import { Confirm } from '../parts/controls.tsx'
-import { Card, State, Table, Theirs } from '../parts/layout.tsx'
+import { ConfirmButton } from '../parts/controls.tsx'
+import { Card, State, Table, UntrustedText } from '../parts/layout.tsx'
 import { CostLine } from '../parts/cost.tsx'
 
-/** With more pieces, a square stands for several. */
-const SQUARES = 400
+/** With more pieces than this, each square represents several. */
+const MAX_SQUARES = 400
 const COLUMNS = 50
-const SHOWN = 20
+const MAX_ROWS = 20
 
 export function MapCard({ map }: { map: MapView }): JSX.Element {
   const { name, state, note, reason, pieces, done, failed, leftMs, workers, failures } = map
-  const left = leftMs === undefined ? '' : `, about ${duration(leftMs)} left`
+  const etaText = leftMs === undefined ? '' : `, about ${duration(leftMs)} left`
   return (
     <Card
       title={name}
@@ -21,14 +21,14 @@ export function MapCard({ map }: { map: MapView }): JSX.Element {
         <>
           <State of={state} /> {done} of {count(pieces, 'piece')}
           {failed > 0 && `, ${failed} failed`}
-          {left}
+          {etaText}
         </>
       }
       action={
         state === 'running' && (
-          <Confirm button="Stop" of={name} title="Stop this map?" request={['POST', `maps/${name}/stop`]}>
+          <ConfirmButton button="Stop" of={name} title="Stop this map?" request={['POST', `maps/${name}/stop`]}>
             Finished pieces are kept, and you can resume the map later.
-          </Confirm>
+          </ConfirmButton>
         )
       }
     >
@@ -38,9 +38,9 @@ export function MapCard({ map }: { map: MapView }): JSX.Element {
       <Table
         label={`Machines of ${name}`}
         heads={['Machine', 'State', 'Done']}
-        rows={workers.slice(0, SHOWN).map((worker) => [
+        rows={workers.slice(0, MAX_ROWS).map((worker) => [
           <a href={`#/jobs/${worker.job}`}>
-            <Theirs>{worker.provider || worker.job}</Theirs>
+            <UntrustedText>{worker.provider || worker.job}</UntrustedText>
           </a>,
           worker.state,
           count(worker.done, 'piece')
@@ -50,26 +50,29 @@ export function MapCard({ map }: { map: MapView }): JSX.Element {
         label={`Failed pieces of ${name}`}
         heads={['Piece', 'Error']}
         rows={failures
-          .slice(0, SHOWN)
-          .map((failure) => [<Theirs>{failure.input}</Theirs>, <Theirs>{failure.reason}</Theirs>])}
+          .slice(0, MAX_ROWS)
+          .map((failure) => [
+            <UntrustedText>{failure.input}</UntrustedText>,
+            <UntrustedText>{failure.reason}</UntrustedText>
+          ])}
       />
     </Card>
   )
 }
 
 function Grid({ pieces, done, failed }: Pick<MapView, 'pieces' | 'done' | 'failed'>): JSX.Element {
-  const squares = Math.min(pieces, SQUARES)
-  const lookOf = (at: number): string => {
-    const piece = ((at + 0.5) * pieces) / squares
+  const squares = Math.min(pieces, MAX_SQUARES)
+  const classOf = (index: number): string => {
+    const piece = ((index + 0.5) * pieces) / squares
     return piece < done ? 'done' : piece < done + failed ? 'failed' : ''
   }
   return (
     <svg class="pieces" viewBox={`0 0 ${COLUMNS * 10} ${Math.ceil(squares / COLUMNS) * 10}`} aria-hidden="true">
-      {Array.from({ length: squares }, (_, at) => (
+      {Array.from({ length: squares }, (_, index) => (
         <rect
-          class={lookOf(at)}
-          x={(at % COLUMNS) * 10}
-          y={Math.floor(at / COLUMNS) * 10}
+          class={classOf(index)}
+          x={(index % COLUMNS) * 10}
+          y={Math.floor(index / COLUMNS) * 10}
           width="8"
           height="8"
           rx="1.5"

@@ -1,27 +1,27 @@
-/** Searches for good parameters, each trial with its curve, and maps. */
+/** Lists the studies (hyperparameter searches) with their trials' curves, and the maps. */
 import type { JSX } from 'preact'
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
 import { count } from '../../format/units.ts'
-import { ask, useLive } from '../api.tsx'
-import { Button, Confirm } from '../parts/controls.tsx'
+import { apiRequest, useLive } from '../api.tsx'
+import { Button, ConfirmButton } from '../parts/controls.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'
-import { Card, Empty, Failed, State, Table, ONLY_LOOKS } from '../parts/layout.tsx'
+import { Card, Empty, ErrorNotice, State, Table, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
 import { MapCard } from './maps.tsx'
 import { CostLine } from '../parts/cost.tsx'
 
-const EVERY_MS = 4000
-const SHOWN = 30
+const POLL_INTERVAL_MS = 4000
+const MAX_ROWS = 30
 
 export function Studies(): JSX.Element {
-  const { data, failure } = useLive<{ studies: StudyView[] }>('studies', EVERY_MS)
-  const { data: found } = useLive<{ maps: MapView[] }>('maps', EVERY_MS)
+  const { data, failure } = useLive<{ studies: StudyView[] }>('studies', POLL_INTERVAL_MS)
+  const { data: mapList } = useLive<{ maps: MapView[] }>('maps', POLL_INTERVAL_MS)
   const studies = data?.studies ?? []
-  const maps = found?.maps ?? []
+  const maps = mapList?.maps ?? []
   return (
     <>
       <h1>Studies and maps</h1>
-      <Failed failure={failure} />
+      <ErrorNotice failure={failure} />
       {data !== undefined && studies.length + maps.length === 0 && (
         <Card title="Your studies and maps">
           <Empty>
@@ -41,24 +41,25 @@ export function Studies(): JSX.Element {
 }
 
 function Study({ study }: { study: StudyView }): JSX.Element {
-  const { name, state, trials, best, wanted, metric, mode, note, reason } = study
-  const ended = trials.filter(({ endedAt }) => endedAt !== undefined).length
-  const sorted = trials.toSorted((a, b) => worth(b, mode) - worth(a, mode))
+  const { name, state, trials, best, wanted: targetTrials, metric, mode, note, reason } = study
+  const endedCount = trials.filter(({ endedAt }) => endedAt !== undefined).length
+  const sorted = trials.toSorted((a, b) => score(b, mode) - score(a, mode))
   return (
     <Card
       title={name}
       about={
         <>
-          <State of={state} /> {ended} of {count(wanted, 'trial')}, {mode === 'min' ? 'least' : 'most'} {metric}
+          <State of={state} /> {endedCount} of {count(targetTrials, 'trial')}, {mode === 'min' ? 'least' : 'most'}{' '}
+          {metric}
         </>
       }
       action={
         state === 'running' ? (
-          <Confirm button="Stop" of={name} title="Stop this study?" request={['POST', `studies/${name}/stop`]}>
+          <ConfirmButton button="Stop" of={name} title="Stop this study?" request={['POST', `studies/${name}/stop`]}>
             Running trials are stopped. You can resume the study later.
-          </Confirm>
-        ) : state === 'completed' || ONLY_LOOKS ? undefined : (
-          <Button of={name} onClick={async () => await ask('POST', `studies/${name}/resume`)}>
+          </ConfirmButton>
+        ) : state === 'completed' || IS_REMOTE_VIEWER ? undefined : (
+          <Button of={name} onClick={async () => await apiRequest('POST', `studies/${name}/resume`)}>
             Resume
           </Button>
         )
@@ -70,7 +71,7 @@ function Study({ study }: { study: StudyView }): JSX.Element {
       <Table
         label={`Trials of ${name}`}
         heads={['Trial', 'Parameters', metric, 'Step', 'State']}
-        rows={sorted.slice(0, SHOWN).map((trial) => [
+        rows={sorted.slice(0, MAX_ROWS).map((trial) => [
           trial.job === undefined ? String(trial.number) : <a href={`#/jobs/${trial.job}`}>{trial.number}</a>,
           Object.entries(trial.params)
             .map(([param, value]) => `${param} ${typeof value === 'number' ? Number(value.toPrecision(4)) : value}`)
@@ -84,7 +85,7 @@ function Study({ study }: { study: StudyView }): JSX.Element {
   )
 }
 
-function worth({ value }: TrialView, mode: StudyView['mode']): number {
+function score({ value }: TrialView, mode: StudyView['mode']): number {
   return value === undefined ? -Infinity : mode === 'min' ? -value : value
 }
 

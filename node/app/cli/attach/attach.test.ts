@@ -20,7 +20,7 @@ test('~. leaves only at the start of a line, and all other keys reach the job', 
   let left = 0
   const type = (...parts: string[]): string => {
     const keys = new EscapeKeys(() => left++)
-    return parts.map((part) => keys.pass(Buffer.from(part)).toString()).join('')
+    return parts.map((part) => keys.filter(Buffer.from(part)).toString()).join('')
   }
   t.is(type('cd ~.', '\r~', 'a\r~~.\r', 'é'), 'cd ~.\r~a\r~.\ré')
   t.is(left, 0)

@@ -1,6 +1,6 @@
 import { UsageError } from '../../command/errors.ts'
 
-/** `--rank` as the API wants it. Without it, the provider that runs the program is meant. */
+/** Converts `--rank` to an API query. Without a rank, the API picks the lead member. */
 export function rankQuery(rank: string | undefined): { rank?: string } {
   if (rank === undefined) return {}
   if (!/^\d{1,4}$/.test(rank))

@@ -1,11 +1,11 @@
-/** The names by which `ssh` knows the providers of a job: `train.swarm`, and `rank1.train.swarm` for one of several. */
+/** SSH host names for a job's providers: `train.swarm`, or `rank1.train.swarm` for a specific rank. */
 
-/** The name for a provider of a job. Without a rank, it is the one that runs the program. */
+/** Without a rank, the host name refers to the lead member. */
 export function sshHost(job: string, rank?: number): string {
   return `${rank === undefined ? '' : `rank${rank}.`}${job}.swarm`
 }
 
-/** Takes such a name apart. Anything else is a job's id or name. */
+/** Parses such a host name. Any other text is treated as a job's ID or name. */
 export function parseHost(text: string): { job: string; rank?: string } {
   const [, rank, job] = /^(?:rank(\d+)\.)?(.+)\.swarm$/.exec(text) ?? []
   if (job === undefined) return { job: text }

@@ -26,8 +26,9 @@ export async function buildImage({ args, flags, output }: Invocation<BuildFlags>
   checkInput(folder, flags)
   checkMachine(folder)
   mkdirSync(folder, { recursive: true })
-  const temporary = mkdtempSync(join(tmpdir(), 'swarm-package-'))
-  // An interrupted build still removes its gigabytes. unshare ignores SIGTERM.
+  const tempDir = mkdtempSync(join(tmpdir(), 'swarm-package-'))
+  // Handle signals so that an interrupted build still removes its gigabytes of files. Steps are killed with SIGKILL,
+  // because unshare ignores SIGTERM.
   const interrupt = new AbortController()
   const abort = (): void => interrupt.abort()
   process.on('SIGINT', abort).on('SIGTERM', abort).on('SIGHUP', abort)
@@ -35,10 +36,11 @@ export async function buildImage({ args, flags, output }: Invocation<BuildFlags>
   try {
     const built = await makeImage({
       folder,
-      file: flags.package ?? (await packInstallation(temporary)),
+      file: flags.package ?? (await packInstallation(tempDir)),
       mirror,
       drivers,
-      run: (title, words, options) => step(title, () => quietly('unshare', words, { ...options, ...limits }))
+      run: (title, commandArgs, options) =>
+        step(title, () => quietly('unshare', commandArgs, { ...options, ...limits }))
     })
     if (output.json) return printJson(output, built)
     output.out.line(`disk    ${built.disk}`)
@@ -51,7 +53,7 @@ export async function buildImage({ args, flags, output }: Invocation<BuildFlags>
     throw new CliError(ExitCode.stopped, 'ERR_BUILD_INTERRUPTED', 'the build was interrupted, and has left no files')
   } finally {
     process.off('SIGINT', abort).off('SIGTERM', abort).off('SIGHUP', abort)
-    rmSync(temporary, { recursive: true, force: true })
+    rmSync(tempDir, { recursive: true, force: true })
   }
 }
 
@@ -83,16 +85,16 @@ function checkMachine(folder: string): void {
     )
 }
 
-/** Packs the running installation again, without what npm and Node have added to it. */
+/** Repacks the running installation as an npm tarball, without the files that npm and Node added. */
 async function packInstallation(folder: string): Promise<string> {
   const file = join(folder, 'swarm.tgz')
-  const added = ['.cache', '.bin', 'node-linux-*'].map((name) => `--exclude=./node_modules/${name}`)
+  const excludes = ['.cache', '.bin', 'node-linux-*'].map((name) => `--exclude=./node_modules/${name}`)
   await quietly('tar', [
     '-czf',
     file,
     '-C',
     INSTALLED_IN,
-    ...added,
+    ...excludes,
     '--hard-dereference',
     '--transform=s,^\\.,package,S',
     '.'

@@ -1,11 +1,11 @@
-/** Defines the commands about attested providers. */
+/** Defines `swarm attest` and its subcommands. */
 import type { Command } from 'commander'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 
 export function addAttestCommands(program: Command): void {
   const load = () => import('./lists.ts')
-  const about = 'list the images and machines that --only attested accepts (experimental)'
-  const add = below(below(program)('attest', about).runs(load, 'showAttestation'))
+  const description = 'list the images and machines that --only attested accepts (experimental)'
+  const add = subcommandAdder(subcommandAdder(program)('attest', description).runs(load, 'showAttestation'))
   add('build', 'build a locked provider image, and print its measurements')
     .runs(() => import('./build.ts'), 'buildImage')
     .argument('<dir>', 'a new directory for image.efi and disk.img')

@@ -1,7 +1,7 @@
 /** `swarm attest`, `add-image`, `add-machine` and `remove`. */
 import { readFileSync, statSync } from 'node:fs'
 import { readTextFile } from '../../../core/disk/text-file.ts'
-import { fieldsIn } from '../../../core/text/json.ts'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 import { measurementsOf } from '../../../jobs/attestation/evidence/measurements.ts'
 import { IdentitySchema } from '../../../jobs/attestation/evidence/schema.ts'
 import type { AttestationView } from '../../../jobs/attestation/schema.ts'
@@ -12,11 +12,11 @@ import { findNode } from '../../connection/connect.ts'
 import { peerText } from '../../format/machines.ts'
 import { printTable } from '../../format/table.ts'
 import { ago, shortPeer } from '../../format/units.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { type Output, printJson } from '../../terminal/output.ts'
 import { warnOfRunningJobs } from '../people/running-jobs.ts'
 
-/** A unified kernel image has some tens of MB. The root's disk, which is easily taken for it, has more. */
+/** A unified kernel image is tens of MB. This limit rejects the root disk image, which is easily mistaken for it. */
 const MAX_IMAGE_BYTES = 512 * 2 ** 20
 const SHOWN_DIGEST_CHARS = 16
 
@@ -26,7 +26,7 @@ async function clientOf(invocation: Invocation<object>): Promise<ApiClient> {
 
 export async function showAttestation(invocation: Invocation<object>): Promise<void> {
   const client = await clientOf(invocation)
-  print(invocation.output, await answer(client.attestation.$get()))
+  print(invocation.output, await responseJson(client.attestation.$get()))
 }
 
 export async function addImage(invocation: Invocation<object>): Promise<void> {
@@ -36,25 +36,25 @@ export async function addImage(invocation: Invocation<object>): Promise<void> {
     throw new UsageError(`${file} is not a unified kernel image`, 'give the .efi file that `swarm attest build` made')
   const json = measurementsOf(readFileSync(file))
   const client = await clientOf(invocation)
-  print(invocation.output, await answer(client.attestation.images[':name'].$put({ param: { name }, json })))
+  print(invocation.output, await responseJson(client.attestation.images[':name'].$put({ param: { name }, json })))
 }
 
 export async function addMachine(invocation: Invocation<{ amdChain?: string }>): Promise<void> {
   const { args, flags, output } = invocation
   const [name = '', file = ''] = args
-  const { data: identity } = IdentitySchema.safeParse(fieldsIn(readTextFile(file)))
+  const { data: identity } = IdentitySchema.safeParse(tryParseJsonObject(readTextFile(file)))
   if (identity === undefined)
     throw new UsageError(`${file} is not a machine's identity`, 'give the machine.json of `swarm attest identify`')
   const amdChain = flags.amdChain === undefined ? undefined : readTextFile(flags.amdChain)
   const client = await clientOf(invocation)
   const json = { identity, amdChain }
-  print(output, await answer(client.attestation.machines[':name'].$put({ param: { name }, json })))
+  print(output, await responseJson(client.attestation.machines[':name'].$put({ param: { name }, json })))
 }
 
 export async function remove(invocation: Invocation<object>): Promise<void> {
   const [name = ''] = invocation.args
   const client = await clientOf(invocation)
-  print(invocation.output, await answer(client.attestation[':name'].$delete({ param: { name } })))
+  print(invocation.output, await responseJson(client.attestation[':name'].$delete({ param: { name } })))
   await warnOfRunningJobs(client, invocation.output.err)
 }
 

@@ -8,7 +8,7 @@ import { checkRestore, restoreBackup } from '../../backup/restore.ts'
 import { findSource } from '../../backup/source.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
-import { findNode, placeFlags } from '../../connection/connect.ts'
+import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, dateTime } from '../../format/units.ts'
@@ -17,7 +17,7 @@ import { liveLines } from '../../terminal/live-lines.ts'
 import { printJson, type Sink, warn } from '../../terminal/output.ts'
 import { readPassphrase } from './passphrase.ts'
 
-/** How often progress is printed where there is no terminal. */
+/** How often progress is printed when stderr is not a terminal. */
 const LOG_EVERY_MS = 10_000
 
 interface Flags {
@@ -26,12 +26,16 @@ interface Flags {
 
 export async function backup({ flags, args, env, output }: Invocation<Flags>): Promise<number | void> {
   const { out, err } = output
-  const file = fileOf(args)
+  const file = backupFileArgument(args)
   const source = await findSource(loadConfig({ dataDir: flags.dataDir, apiSocket: flags.apiSocket }, env))
   await checkBackup(source.dataDir, file)
   const passphrase = await readPassphrase(err, flags.passphraseFile, true)
   if (passphrase === undefined) return INTERRUPT_EXIT_CODE
-  const report = await follow(err, 'backing up', async (how) => await writeBackup({ ...how, source, file, passphrase }))
+  const report = await withProgress(
+    err,
+    'backing up',
+    async (hooks) => await writeBackup({ ...hooks, source, file, passphrase })
+  )
   if (report === undefined) return INTERRUPT_EXIT_CODE
   for (const warning of report.warnings) warn(err, plain(warning))
   if (output.json) return printJson(output, report)
@@ -42,15 +46,15 @@ export async function backup({ flags, args, env, output }: Invocation<Flags>): P
 
 export async function restore({ flags, args, env, output }: Invocation<Flags>): Promise<number | void> {
   const { out, err } = output
-  const file = fileOf(args)
+  const file = backupFileArgument(args)
   const { dataDir } = await findNode(flags, env)
   await checkRestore(dataDir, file)
   const passphrase = await readPassphrase(err, flags.passphraseFile, false)
   if (passphrase === undefined) return INTERRUPT_EXIT_CODE
-  const report = await follow(
+  const report = await withProgress(
     err,
     'restoring',
-    async (how) => await restoreBackup({ ...how, dataDir, file, passphrase })
+    async (hooks) => await restoreBackup({ ...hooks, dataDir, file, passphrase })
   )
   if (report === undefined) return INTERRUPT_EXIT_CODE
   if (output.json) printJson(output, report)
@@ -62,25 +66,25 @@ export async function restore({ flags, args, env, output }: Invocation<Flags>): 
       workloads: report.workloads.map(({ kind, name }) => `${kind} ${plain(name)}`).join('\n')
     })
   for (const warning of report.warnings) warn(err, plain(warning))
-  const where = placeFlags(flags)
+  const nodeFlags = nodeSelectionFlags(flags)
   err.line(`this node offers nothing, places no jobs and resumes no workloads until you confirm it:
   1. turn the old node off for good
-  2. start this one:          swarm start --detach${where}
-  3. check friends and bans:  swarm friends${where}
-  4. confirm:                 ${CONFIRM}${where}`)
+  2. start this one:          swarm start --detach${nodeFlags}
+  3. check friends and bans:  swarm friends${nodeFlags}
+  4. confirm:                 ${CONFIRM}${nodeFlags}`)
 }
 
-function fileOf([name = '']: string[]): string {
+function backupFileArgument([name = '']: string[]): string {
   if (name === '' || name === '-' || name.endsWith('/'))
     throw new UsageError(`'${name}' is not the name of a file`, 'name the backup file, like node.age')
   return resolve(name)
 }
 
-/** Shows the progress of work. Undefined if it was interrupted. */
-async function follow<T>(
+/** Runs `work` and displays its progress. Returns undefined if it was interrupted. */
+async function withProgress<T>(
   err: Sink,
   label: string,
-  work: (how: { signal: AbortSignal; onProgress: OnProgress }) => Promise<T>
+  work: (hooks: { signal: AbortSignal; onProgress: OnProgress }) => Promise<T>
 ): Promise<T | undefined> {
   using interrupt = listenForInterrupt()
   const live = err.isTerminal ? liveLines(err) : undefined

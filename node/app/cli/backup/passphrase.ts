@@ -10,19 +10,19 @@ const MIN_LENGTH = 10
 const MAX_BYTES = 4096
 
 /**
- * Undefined after Ctrl+C and Ctrl+D.
- * @param isNew whether it is being chosen, so that it has to be long enough and is typed twice
+ * Returns undefined on Ctrl+C or Ctrl+D.
+ * @param isNew whether the user is choosing a new passphrase, which must be long enough and typed twice
  */
 export async function readPassphrase(err: Sink, file: string | undefined, isNew: boolean): Promise<string | undefined> {
-  if ((file ?? '-') === '-' && process.stdin.isTTY && err.isTerminal) return await ask(err, isNew)
-  if (file !== undefined) return checked(await readLine(file), isNew)
+  if ((file ?? '-') === '-' && process.stdin.isTTY && err.isTerminal) return await promptForPassphrase(err, isNew)
+  if (file !== undefined) return validatePassphrase(await readLine(file), isNew)
   throw new UsageError(
     'there is no terminal to ask for the passphrase',
     'add --passphrase-file PATH, or --passphrase-file - to read it from stdin'
   )
 }
 
-function checked(passphrase: string, isNew: boolean): string {
+function validatePassphrase(passphrase: string, isNew: boolean): string {
   if (isNew && passphrase.length < MIN_LENGTH)
     throw new UsageError(`the passphrase has fewer than ${MIN_LENGTH} characters`, 'use several random words')
   if (passphrase === '') throw new UsageError('the passphrase is empty', 'use the one that the backup was written with')
@@ -37,11 +37,11 @@ async function readLine(file: string): Promise<string> {
       if (bytes.length > MAX_BYTES) break
     }
   } catch (error) {
-    // Without the path, which may be the passphrase itself.
+    // Omit the path from the message: the user may have passed the passphrase itself.
     const { code } = error as NodeJS.ErrnoException
     throw new UsageError(`cannot read the passphrase file (${code})`, 'check the path after --passphrase-file')
   }
-  // Any valid UTF-8 may have encrypted a backup, even with NUL bytes.
+  // Accept any valid UTF-8, even with NUL bytes, since an existing backup may have been encrypted with it.
   const text =
     isUtf8(bytes) || bytes.length > MAX_BYTES
       ? new TextDecoder().decode(bytes)
@@ -52,20 +52,20 @@ async function readLine(file: string): Promise<string> {
   return line
 }
 
-async function ask(err: Sink, isNew: boolean): Promise<string | undefined> {
-  // Without an output, readline edits the line but shows nothing.
+async function promptForPassphrase(err: Sink, isNew: boolean): Promise<string | undefined> {
+  // Without an output stream, readline supports line editing but echoes nothing.
   using terminal = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
   terminal.on('SIGINT', () => terminal.close())
   const lines = terminal[Symbol.asyncIterator]()
   const prompt = async (question: string): Promise<string | undefined> => {
     err.write(`${err.colors.bold(question)} `)
-    const typed = await lines.next()
+    const input = await lines.next()
     err.line()
-    return typed.done === true ? undefined : typed.value
+    return input.done === true ? undefined : input.value
   }
   const first = await prompt(isNew ? `Choose a passphrase (at least ${MIN_LENGTH} characters):` : 'Passphrase:')
   if (first === undefined) return undefined
-  checked(first, isNew)
+  validatePassphrase(first, isNew)
   const second = isNew ? await prompt('Repeat it:') : first
   if (second === undefined || second === first) return second
   throw new UsageError('the two passphrases differ, so no backup was written', 'repeat the command')

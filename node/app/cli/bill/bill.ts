@@ -1,7 +1,7 @@
 /** `swarm bill`: writes a statement, checks one, and marks it as paid. */
 import { existsSync } from 'node:fs'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
-import { fieldsIn } from '../../../core/text/json.ts'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 import { StatementSchema } from '../../../jobs/bills/schema.ts'
 import type { Statement } from '../../../jobs/bills/statement.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -12,7 +12,7 @@ import { connect } from '../../connection/connect.ts'
 import { balanceText, statementFileName } from '../../format/earnings.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import { printJson } from '../../terminal/output.ts'
 import { printBalances, printStatement, printStatementCsv, printStatementsCsv } from './statement-text.ts'
 
@@ -28,12 +28,14 @@ interface WriteFlags {
 
 export async function writeStatement(invocation: Invocation<WriteFlags>): Promise<void> {
   const { args, flags, output } = invocation
-  const [who] = args
-  if ((who === undefined) !== (flags.all === true))
+  const [counterparty] = args
+  if ((counterparty === undefined) !== (flags.all === true))
     throw new UsageError('give either a name or --all', '`swarm earnings` lists who has unpaid receipts')
   const month = flags.month === undefined ? {} : { month: flags.month }
-  if (who === undefined) return await writeAll(invocation, month)
-  const statement = await answer((await connect(invocation)).statement.$get({ query: { who, ...month } }))
+  if (counterparty === undefined) return await writeAll(invocation, month)
+  const statement = await responseJson(
+    (await connect(invocation)).statement.$get({ query: { who: counterparty, ...month } })
+  )
   const file = await save(statement)
   if (output.json) return printJson(output, { ...statement, file })
   if (flags.csv === true) printStatementCsv(output.out, statement)
@@ -45,7 +47,7 @@ export async function writeStatement(invocation: Invocation<WriteFlags>): Promis
 
 async function writeAll(invocation: Invocation<WriteFlags>, query: { month?: string }): Promise<void> {
   const { flags, output } = invocation
-  const { month, statements } = await answer((await connect(invocation)).statements.$get({ query }))
+  const { month, statements } = await responseJson((await connect(invocation)).statements.$get({ query }))
   const saved: Array<Statement & { file: string | undefined }> = []
   for (const statement of statements) saved.push({ ...statement, file: await save(statement) })
   if (output.json) return printJson(output, { month, statements: saved })
@@ -70,16 +72,16 @@ async function save(statement: Statement): Promise<string | undefined> {
 export async function checkStatement(invocation: Invocation<unknown>): Promise<number> {
   const { args, output } = invocation
   const statement = readStatement(args[0] ?? '')
-  const checked = await answer((await connect(invocation)).statement.check.$post({ json: statement }))
-  const { valid, problems, warnings, name, totals } = checked
+  const verdict = await responseJson((await connect(invocation)).statement.check.$post({ json: statement }))
+  const { valid, problems, warnings, name, totals } = verdict
   const { out } = output
-  if (output.json) printJson(output, checked)
+  if (output.json) printJson(output, verdict)
   else {
-    const about = `${statement.month}, ${count(statement.receipts.length, 'receipt')}`
+    const summary = `${statement.month}, ${count(statement.receipts.length, 'receipt')}`
     out.line(
       valid
-        ? `${out.colors.green('valid')}  ${about}: ${plain(balanceText(name, totals))}`
-        : `${out.colors.red('INVALID')}  ${about}`
+        ? `${out.colors.green('valid')}  ${summary}: ${plain(balanceText(name, totals))}`
+        : `${out.colors.red('INVALID')}  ${summary}`
     )
     for (const text of [...problems, ...warnings.map((warning) => `warning: ${warning}`)]) out.line(`  ${plain(text)}`)
   }
@@ -89,7 +91,7 @@ export async function checkStatement(invocation: Invocation<unknown>): Promise<n
 export async function markStatement(invocation: Invocation<{ undo?: true }>): Promise<void> {
   const { args, flags, output } = invocation
   const json = { statement: readStatement(args[0] ?? ''), paid: flags.undo !== true }
-  const marked = await answer((await connect(invocation)).statement.mark.$post({ json }))
+  const marked = await responseJson((await connect(invocation)).statement.mark.$post({ json }))
   if (output.json) return printJson(output, marked)
   const state = json.paid ? 'paid' : 'unpaid'
   output.out.line(
@@ -101,7 +103,7 @@ export async function markStatement(invocation: Invocation<{ undo?: true }>): Pr
 
 function readStatement(file: string): Statement {
   if (!existsSync(file)) throw new UsageError(`${file}: no such file`, FILE_HINT)
-  const { data, error } = StatementSchema.safeParse(fieldsIn(readGivenText(file)))
+  const { data, error } = StatementSchema.safeParse(tryParseJsonObject(readGivenText(file)))
   if (data !== undefined) return data
   const field = error.issues[0]?.path.join('.')
   throw new UsageError(

@@ -1,4 +1,4 @@
-/** A statement to read, and as CSV. */
+/** Prints statements as text or CSV. */
 import { csvLine } from '../../../core/text/csv.ts'
 import { PEER_ID } from '../../../core/text/peer-id.ts'
 import { decimalOf, formatAmount, formatTotal } from '../../../core/text/money.ts'
@@ -20,11 +20,11 @@ const CSV_FIELDS = [
   'amountMicro'
 ] as const
 
-const CSV_HEADS = ['status', 'endedAt', ...CSV_FIELDS, 'dueMicro', 'dispute']
+const CSV_HEADER = ['status', 'endedAt', ...CSV_FIELDS, 'dueMicro', 'dispute']
 
 export function printStatement(out: Sink, statement: Statement): void {
   const { id, month, issuer, totals, receipts, paid, disputed, unsigned } = statement
-  const name = shownName(statement)
+  const name = counterpartyName(statement)
   const printLines = (title: string, lines: StatementLine[]): void => {
     if (lines.length === 0) return
     out.line(title)
@@ -48,33 +48,33 @@ export function printStatement(out: Sink, statement: Statement): void {
   out.line(receipts.length === 0 ? `nothing to bill for ${name} in ${month}` : balanceText(name, totals))
 }
 
-/** A line for each statement. */
+/** Prints a one-line balance for each statement. */
 export function printBalances(out: Sink, month: string, statements: readonly Statement[]): void {
   if (statements.length === 0) return out.line(`nothing to bill in ${month}`)
   out.line(`Statements for ${month}`)
   for (const statement of statements) {
     const { receipts, totals, paid, disputed, unsigned } = statement
-    const name = shownName(statement)
-    const apart = Object.entries({ 'already paid': paid, disputed, 'not countersigned': unsigned })
+    const name = counterpartyName(statement)
+    const unbilledNotes = Object.entries({ 'already paid': paid, disputed, 'not countersigned': unsigned })
       .filter(([, lines]) => lines.length > 0)
       .map(([what, lines]) => `; ${lines.length} ${what}`)
     const balance = receipts.length === 0 ? `nothing to bill for ${name}` : balanceText(name, totals)
-    out.line(`  ${balance}  (${count(receipts.length, 'receipt')} billed${apart.join('')})`)
+    out.line(`  ${balance}  (${count(receipts.length, 'receipt')} billed${unbilledNotes.join('')})`)
   }
 }
 
-function shownName({ name }: Statement): string {
+function counterpartyName({ name }: Statement): string {
   return plain(PEER_ID.test(name) ? shortPeer(name) : name)
 }
 
 /** For each currency, the column `dueMicro` adds up to what the issuer is owed. */
 export function printStatementCsv(out: Sink, statement: Statement): void {
-  for (const row of [CSV_HEADS, ...csvRows(statement)]) out.line(csvLine(row))
+  for (const row of [CSV_HEADER, ...csvRows(statement)]) out.line(csvLine(row))
 }
 
-/** The same columns, and then whose statement each row is from. */
+/** Prints the columns of `printStatementCsv`, plus the counterparty's name and the statement ID. */
 export function printStatementsCsv(out: Sink, statements: readonly Statement[]): void {
-  out.line(csvLine([...CSV_HEADS, 'name', 'statement']))
+  out.line(csvLine([...CSV_HEADER, 'name', 'statement']))
   for (const statement of statements)
     for (const row of csvRows(statement)) out.line(csvLine([...row, statement.name, statement.id]))
 }

@@ -1,10 +1,13 @@
-/** Completion for bash 3.2 and newer, which is what macOS has. */
-import { type Place, quoted, sharedFunctions } from './places.ts'
+/** Completion for bash 3.2 (the version that macOS ships) and newer. */
+import { type CompletionSpec, singleQuoted, sharedFunctions } from './places.ts'
 
-/** The script, which defines `_swarm`. Where nothing fits, bash completes file names. */
-export function bashScript(places: readonly Place[]): string {
+/**
+ * Returns the script that defines `_swarm`. If nothing matches, bash falls back to file names. In the script, `place`
+ * is the subcommand path typed so far, and `jobs=place` marks a `JOB:PATH` argument.
+ */
+export function bashScript(specs: readonly CompletionSpec[]): string {
   return `# bash completion for swarm
-${sharedFunctions(places, listsOf)}
+${sharedFunctions(specs, wordListAssignments)}
 
 _swarm() {
   local commands flags values jobs word i place=swarm before=''
@@ -44,7 +47,7 @@ complete -o default -F _swarm swarm
 `
 }
 
-function listsOf({ commands, flags }: Place): string {
+function wordListAssignments({ commands, flags }: CompletionSpec): string {
   const names = flags.flatMap((flag) => flag.names)
-  return `commands=${quoted(commands.map(({ name }) => name).join(' '))} flags=${quoted(names.join(' '))}`
+  return `commands=${singleQuoted(commands.map(({ name }) => name).join(' '))} flags=${singleQuoted(names.join(' '))}`
 }

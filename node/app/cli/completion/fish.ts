@@ -1,15 +1,18 @@
-/** Completion for fish, which shows what each word means. */
-import { type Place, WORDS } from './places.ts'
+/** Completion for fish, with a description for each suggestion. */
+import { type CompletionSpec, FLAG_CHOICES } from './places.ts'
 
-/** The script. Fish completes file names where nothing else fits. */
-export function fishScript(places: readonly Place[]): string {
-  const all = places.flatMap(({ paths }) => paths)
+/**
+ * Returns the script. If nothing matches, fish falls back to file names. In the script, `place` is the subcommand path
+ * typed so far.
+ */
+export function fishScript(specs: readonly CompletionSpec[]): string {
+  const commandPaths = specs.flatMap(({ paths }) => paths)
   return `# fish completion for swarm
 function __swarm_place
     set -l place swarm
     for word in (commandline -opc)[2..-1]
         test "$word" = -- && return 1
-        contains -- "$place $word" ${all.map(fishQuoted).join(' ')} && set place "$place $word"
+        contains -- "$place $word" ${commandPaths.map(fishQuoted).join(' ')} && set place "$place $word"
     end
     echo $place
 end
@@ -23,22 +26,23 @@ function __swarm_jobs
     $words[1] completion jobs --state $argv[1] 2>/dev/null
 end
 
-${places.flatMap(lines).join('\n')}
+${specs.flatMap(completeLines).join('\n')}
 `
 }
 
-function lines({ paths, commands, flags, jobs }: Place): string[] {
-  const at = `complete -c swarm -n ${fishQuoted(`__swarm_at ${paths.map((path) => `"${path}"`).join(' ')}`)}`
+/** Returns the `complete` lines for one command. `jobs === 'place'` marks a `JOB:PATH` argument. */
+function completeLines({ paths, commands, flags, jobs }: CompletionSpec): string[] {
+  const prefix = `complete -c swarm -n ${fishQuoted(`__swarm_at ${paths.map((path) => `"${path}"`).join(' ')}`)}`
   return [
-    ...commands.map(({ name, summary }) => `${at} -f -a ${fishQuoted(name)} -d ${fishQuoted(summary)}`),
-    ...(jobs === 'place' ? [`${at} -a '(__swarm_jobs all | string replace \\t :\\t)'`] : []),
-    ...(jobs === 'all' || jobs === 'active' ? [`${at} -f -a '(__swarm_jobs ${jobs})'`] : []),
+    ...commands.map(({ name, summary }) => `${prefix} -f -a ${fishQuoted(name)} -d ${fishQuoted(summary)}`),
+    ...(jobs === 'place' ? [`${prefix} -a '(__swarm_jobs all | string replace \\t :\\t)'`] : []),
+    ...(jobs === 'all' || jobs === 'active' ? [`${prefix} -f -a '(__swarm_jobs ${jobs})'`] : []),
     ...flags.map(({ names, summary, value }) => {
-      const spelled = names.map((name) => (name.startsWith('--') ? `-l ${name.slice(2)}` : `-s ${name.slice(1)}`))
-      const [, words] = WORDS.find(([flag]) => names.includes(flag)) ?? []
-      const found = value === 'job' ? '(__swarm_jobs all)' : words
-      const takes = value === '' ? '' : found === undefined ? ' -r' : ` -x -a '${found}'`
-      return `${at} ${spelled.join(' ')}${takes} -d ${fishQuoted(summary)}`
+      const flagOptions = names.map((name) => (name.startsWith('--') ? `-l ${name.slice(2)}` : `-s ${name.slice(1)}`))
+      const [, words] = FLAG_CHOICES.find(([flag]) => names.includes(flag)) ?? []
+      const candidates = value === 'job' ? '(__swarm_jobs all)' : words
+      const valueOptions = value === '' ? '' : candidates === undefined ? ' -r' : ` -x -a '${candidates}'`
+      return `${prefix} ${flagOptions.join(' ')}${valueOptions} -d ${fishQuoted(summary)}`
     })
   ]
 }

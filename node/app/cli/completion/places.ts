@@ -1,38 +1,40 @@
-/** What can be typed at each place of the command line, taken from the commands themselves. */
+/** Derives the shell completions for each subcommand from the command definitions. */
 import type { Command, Option } from 'commander'
 import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 
-/** A word that can be typed, and what it means. */
-export interface Word {
+/** A completion candidate and its description. */
+export interface Suggestion {
   name: string
   summary: string
 }
 
-/** A flag of a command. `value` is empty for a flag without one. */
+/** A command's flag. `value` is the kind of value that it takes, or empty if it takes none. */
 export interface Flag {
   names: string[]
   summary: string
   value: '' | 'any' | 'job'
 }
 
-/** One command, such as `swarm job stop`. */
-export interface Place {
-  /** The words up to here, in all spellings: `swarm job list` and `swarm job ls`. */
+/** The completions for one command, such as `swarm job stop`. */
+export interface CompletionSpec {
+  /** The command's full path with every alias, such as `swarm job list` and `swarm job ls`. */
   paths: string[]
-  commands: Word[]
+  commands: Suggestion[]
   flags: Flag[]
-  /** Whether its arguments are jobs, and which. `place`: they are files here, or places in a job, like `JOB:PATH`. */
+  /**
+   * Which jobs to suggest as arguments, if any. The value `'place'` means that arguments are local files or `JOB:PATH`.
+   */
   jobs: '' | 'all' | 'active' | 'place'
 }
 
-/** Flags of which only a few words are accepted, with these. They mean the same everywhere. */
-export const WORDS: ReadonlyArray<readonly [flag: string, words: string]> = ALL_FIELDS.flatMap(([name, { kind }]) =>
-  kind.written.type === 'words' ? [[flagLabel(name), kind.written.words.join(' ')]] : []
+/** Flags that take one of a fixed set of values, with those values. They mean the same in every command. */
+export const FLAG_CHOICES: ReadonlyArray<readonly [flag: string, words: string]> = ALL_FIELDS.flatMap(
+  ([name, { kind }]) => (kind.written.type === 'words' ? [[flagLabel(name), kind.written.words.join(' ')]] : [])
 )
 
-/** Commands that do nothing with a job that has ended. */
-const FOR_ACTIVE_JOBS: ReadonlySet<string> = new Set([
+/** Commands that apply only to active jobs. */
+const ACTIVE_JOB_COMMANDS: ReadonlySet<string> = new Set([
   'stop',
   'cancel',
   'exec',
@@ -42,26 +44,26 @@ const FOR_ACTIVE_JOBS: ReadonlySet<string> = new Set([
   'notebook'
 ])
 
-/** All places below a command, itself first. */
-export function placesOf(command: Command, paths: readonly string[] = [command.name()]): Place[] {
+/** Returns the completions for a command, followed by those of all its subcommands. */
+export function completionSpecsOf(command: Command, paths: readonly string[] = [command.name()]): CompletionSpec[] {
   const takesJobs = command.registeredArguments.some((argument) => argument.name() === 'job')
-  const takesPlaces = command.registeredArguments.some(({ description }) => description.includes('JOB:PATH'))
-  const place: Place = {
+  const takesJobPaths = command.registeredArguments.some(({ description }) => description.includes('JOB:PATH'))
+  const spec: CompletionSpec = {
     paths: [...paths],
-    commands: command.commands.map((below) => ({ name: below.name(), summary: below.summary() })),
+    commands: command.commands.map((sub) => ({ name: sub.name(), summary: sub.summary() })),
     flags: [
       ...command.options.filter(({ hidden }) => !hidden),
       command.createOption('-h, --help', 'show this help')
     ].map(flagOf),
-    jobs: takesPlaces ? 'place' : !takesJobs ? '' : FOR_ACTIVE_JOBS.has(command.name()) ? 'active' : 'all'
+    jobs: takesJobPaths ? 'place' : !takesJobs ? '' : ACTIVE_JOB_COMMANDS.has(command.name()) ? 'active' : 'all'
   }
-  const below = command.commands.flatMap((each) =>
-    placesOf(
+  const sub = command.commands.flatMap((each) =>
+    completionSpecsOf(
       each,
       paths.flatMap((path) => [each.name(), ...each.aliases()].map((name) => `${path} ${name}`))
     )
   )
-  return [place, ...below]
+  return [spec, ...sub]
 }
 
 function flagOf({ flags, description, short, long, required, optional }: Option): Flag {
@@ -70,31 +72,33 @@ function flagOf({ flags, description, short, long, required, optional }: Option)
   return { names, summary: description, value }
 }
 
-/** Words in single quotes, for bash and zsh. */
-export function quoted(text: string): string {
+/** Single-quotes text for bash and zsh. */
+export function singleQuoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`
 }
 
 /**
- * Functions that bash and zsh have in common: what can be typed at a place, and after a flag.
- * @param listsOf sets the variables `commands` and `flags`, which only zsh describes
+ * Generates the shell functions shared by bash and zsh: `_swarm_place` loads a command's completions, and
+ * `_swarm_words` prints a flag's values.
+ * @param listsOf generates the assignments of the shell variables `commands` and `flags`. Only zsh includes
+ * descriptions.
  */
-export function sharedFunctions(places: readonly Place[], listsOf: (place: Place) => string): string {
-  const branch = (place: Place): string => {
-    const values = place.flags.filter(({ value }) => value !== '').flatMap(({ names }) => names)
-    const rest = `values=${quoted(values.join(' '))} jobs=${quoted(place.jobs)}`
-    return `    ${place.paths.map(quoted).join(' | ')}) ${listsOf(place)} ${rest} ;;`
+export function sharedFunctions(specs: readonly CompletionSpec[], listsOf: (spec: CompletionSpec) => string): string {
+  const branch = (spec: CompletionSpec): string => {
+    const values = spec.flags.filter(({ value }) => value !== '').flatMap(({ names }) => names)
+    const assignments = `values=${singleQuoted(values.join(' '))} jobs=${singleQuoted(spec.jobs)}`
+    return `    ${spec.paths.map(singleQuoted).join(' | ')}) ${listsOf(spec)} ${assignments} ;;`
   }
   return `_swarm_place() {
   case "$1" in
-${places.map(branch).join('\n')}
+${specs.map(branch).join('\n')}
     *) return 1 ;;
   esac
 }
 
 _swarm_words() {
   case "$1" in
-${WORDS.map(([flag, words]) => `    ${flag}) echo ${words} ;;`).join('\n')}
+${FLAG_CHOICES.map(([flag, words]) => `    ${flag}) echo ${words} ;;`).join('\n')}
   esac
 }`
 }

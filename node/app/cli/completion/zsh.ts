@@ -1,10 +1,13 @@
-/** Completion for zsh, which shows what each word means. */
-import { type Place, quoted, sharedFunctions } from './places.ts'
+/** Completion for zsh, with a description for each suggestion. */
+import { type CompletionSpec, singleQuoted, sharedFunctions } from './places.ts'
 
-/** The script. It works from a folder of `$fpath` and with `source`. */
-export function zshScript(places: readonly Place[]): string {
+/**
+ * Returns the script, which works both from a directory in `$fpath` and with `source`. In the script, `place` is the
+ * subcommand path typed so far, and `jobs=place` marks a `JOB:PATH` argument.
+ */
+export function zshScript(specs: readonly CompletionSpec[]): string {
   return `#compdef swarm
-${sharedFunctions(places, listsOf)}
+${sharedFunctions(specs, wordListAssignments)}
 
 _swarm() {
   local -a commands flags found
@@ -55,8 +58,8 @@ fi
 `
 }
 
-function listsOf({ commands, flags }: Place): string {
-  const described = (name: string, summary: string): string => quoted(`${name}:${summary}`)
-  const all = flags.flatMap(({ names, summary }) => names.map((name) => described(name, summary)))
-  return `commands=(${commands.map(({ name, summary }) => described(name, summary)).join(' ')}) flags=(${all.join(' ')})`
+function wordListAssignments({ commands, flags }: CompletionSpec): string {
+  const withDescription = (name: string, summary: string): string => singleQuoted(`${name}:${summary}`)
+  const flagEntries = flags.flatMap(({ names, summary }) => names.map((name) => withDescription(name, summary)))
+  return `commands=(${commands.map(({ name, summary }) => withDescription(name, summary)).join(' ')}) flags=(${flagEntries.join(' ')})`
 }

@@ -22,9 +22,9 @@ import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { download } from './download.ts'
 import type { StartSending } from './incoming.ts'
-import { copyName, parsePlaces, uploadName } from './places.ts'
+import { copyName, parseCopyPaths, uploadName } from './places.ts'
 import { runRemotely } from './remote-program.ts'
-import { COMPLETE, openUpload } from './upload.ts'
+import { UPLOAD_TRAILER, openUpload } from './upload.ts'
 
 const program = (name: string): string =>
   fileURLToPath(new URL(`../../../python/_swarm_attach/${name}.py`, import.meta.url))
@@ -61,7 +61,7 @@ async function setUp(t: ExecutionContext) {
     await Promise.race([
       pipeline(async function* () {
         yield* stream
-        yield COMPLETE
+        yield UPLOAD_TRAILER
       }, pipes),
       ended
     ])
@@ -246,22 +246,22 @@ test('a file with a colon in its name is one of this machine', (t) => {
   const isHere = (path: string): boolean => path === '12:30.csv'
   const up = { job: 'train', remote: '/tmp', isDownload: false }
   for (const local of ['loss 12:30.csv', './12:30.csv', 'logs/12:30.csv', '12:30.csv', 'größe:1'])
-    t.deepEqual(parsePlaces(local, 'train:/tmp', isHere), { ...up, local })
-  t.deepEqual(parsePlaces('train:/tmp', '12:30.csv', isHere), { ...up, local: '12:30.csv', isDownload: true })
-  t.deepEqual(parsePlaces('12:30.csv', '.', isHere), { job: '12', remote: '30.csv', local: '.', isDownload: true })
-  t.throws(() => parsePlaces('12:31.csv', 'train:/tmp', isHere), { message: /there is no local file 12:31.csv/ })
+    t.deepEqual(parseCopyPaths(local, 'train:/tmp', isHere), { ...up, local })
+  t.deepEqual(parseCopyPaths('train:/tmp', '12:30.csv', isHere), { ...up, local: '12:30.csv', isDownload: true })
+  t.deepEqual(parseCopyPaths('12:30.csv', '.', isHere), { job: '12', remote: '30.csv', local: '.', isDownload: true })
+  t.throws(() => parseCopyPaths('12:31.csv', 'train:/tmp', isHere), { message: /there is no local file 12:31.csv/ })
 })
 
 test('a colon before the first slash names a job, and the name of a copy is what was typed', (t) => {
   const down = { job: 'train', remote: '/tmp/a:b', local: '.', isDownload: true }
-  t.deepEqual(parsePlaces('train:/tmp/a:b', '.'), down)
-  t.deepEqual(parsePlaces('./a:b', 'train:'), { job: 'train', remote: '', local: './a:b', isDownload: false })
+  t.deepEqual(parseCopyPaths('train:/tmp/a:b', '.'), down)
+  t.deepEqual(parseCopyPaths('./a:b', 'train:'), { job: 'train', remote: '', local: './a:b', isDownload: false })
   for (const [from, to] of [
     ['a', 'b'],
     ['a:b', 'c:d'],
     ['loss 12:30.csv', '.']
   ] as const)
-    t.throws(() => parsePlaces(from, to), { code: 'ERR_USAGE' })
+    t.throws(() => parseCopyPaths(from, to), { code: 'ERR_USAGE' })
   const names = ['a/b', 'a/b/', '$SWARM_OUTPUT', '', '..'].map((remote) => copyName({ job: 'train', remote }))
   t.deepEqual(names, ['b', 'b', 'SWARM_OUTPUT', 'train', 'train'])
 })

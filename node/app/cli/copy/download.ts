@@ -1,4 +1,4 @@
-/** Takes files that a job sends. */
+/** Downloads files from a job, for `swarm job copy`. */
 import { mkdtemp, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { ArchiveScan, entryOf } from '../../../files/archive/inspect.ts'
@@ -6,53 +6,53 @@ import { readEntries, type TarEntry } from '../../../files/archive/read-tar.ts'
 import { EntryWriter } from '../../../files/archive/write-entries.ts'
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
-import { Incoming, type StartSending } from './incoming.ts'
+import { ResumableDownload, type StartSending } from './incoming.ts'
 import { moveInto } from './move.ts'
-import { endOfLink } from './links.ts'
+import { resolveLinkWithin } from './links.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
 
-/** The name of the copied file or folder in the stream. */
-export const ROOT = 'copy'
+/** The name of the top-level entry in the tar stream. */
+export const ROOT_ENTRY = 'copy'
 
-/** What was copied. */
-export interface Copied {
+/** The summary of a copy. */
+export interface CopyResult {
   files: number
   bytes: number
-  /** A sentence for each entry that is missing or has another name here. */
+  /** One message for each entry that was skipped or renamed. */
   notes: string[]
 }
 
 export interface DownloadOptions {
-  /** Where it goes. A folder that exists gets `name`. */
+  /** The local destination. If it is an existing directory, the copy is created inside it as `name`. */
   local: string
   name: string
-  /** Called with the number of bytes so far, and of all. */
+  /** Called with the bytes received so far and the total. */
   onProgress: (bytes: number, total: number) => void
 }
 
-/** The target is untouched until everything has arrived. */
-export async function download(start: StartSending, options: DownloadOptions): Promise<Copied> {
+/** The destination is untouched until everything has arrived. */
+export async function download(start: StartSending, options: DownloadOptions): Promise<CopyResult> {
   const { local, name, onProgress } = options
   const isFolder = (await stat(local).catch(() => undefined))?.isDirectory() === true
   const target = resolve(local)
-  const [parent, as] = isFolder ? [target, name] : [dirname(target), basename(target)]
-  const incoming = await Incoming.open(start)
-  const folder = await mkdtemp(join(parent, '.swarm-copy-')).catch((cause: unknown) => {
+  const [parent, targetName] = isFolder ? [target, name] : [dirname(target), basename(target)]
+  const incoming = await ResumableDownload.open(start)
+  const stagingDir = await mkdtemp(join(parent, '.swarm-copy-')).catch((cause: unknown) => {
     throw new CliError(ExitCode.usage, 'ERR_USAGE', `cannot write to ${parent}: ${(cause as Error).message}`)
   })
   try {
     const scan = new ArchiveScan(Number.MAX_SAFE_INTEGER, 'leaveOut')
-    const writer = new EntryWriter(folder, true, true)
+    const writer = new EntryWriter(stagingDir, true, true)
     const links = new Map<string, TarEntry>()
     let position = 0
-    const measured = async function* (): AsyncGenerator<Buffer> {
+    const chunksWithProgress = async function* (): AsyncGenerator<Buffer> {
       let bytes = 0
-      for await (const piece of incoming.bytes()) {
-        onProgress((bytes += piece.length), incoming.total)
-        yield piece
+      for await (const chunk of incoming.bytes()) {
+        onProgress((bytes += chunk.length), incoming.total)
+        yield chunk
       }
     }
-    await readEntries(measured(), Number.MAX_SAFE_INTEGER, async (entry) => {
+    await readEntries(chunksWithProgress(), Number.MAX_SAFE_INTEGER, async (entry) => {
       if (position === 0 && entryOf(entry)?.type !== 'folder' && !isFolder && local.endsWith('/'))
         throw new CliError(
           ExitCode.usage,
@@ -60,9 +60,9 @@ export async function download(start: StartSending, options: DownloadOptions): P
           `${local} is not a directory`,
           'create it first; nothing was changed'
         )
-      const { path = ROOT, type } = entryOf(entry) ?? {}
-      // The sender resolves the path that was asked for.
-      if (path === ROOT ? type === 'link' : !path.startsWith(`${ROOT}/`))
+      const { path = ROOT_ENTRY, type } = entryOf(entry) ?? {}
+      // Reject entries outside the root, and a root that is a symlink: the sender resolves the requested path.
+      if (path === ROOT_ENTRY ? type === 'link' : !path.startsWith(`${ROOT_ENTRY}/`))
         throw new CliError(
           ExitCode.badResult,
           'ERR_COPY',
@@ -71,24 +71,28 @@ export async function download(start: StartSending, options: DownloadOptions): P
         )
       scan.add(entry)
       if (!scan.contents.positions.has(position++)) return
-      if (type === 'link') links.set(path.slice(ROOT.length + 1), entry)
+      if (type === 'link') links.set(path.slice(ROOT_ENTRY.length + 1), entry)
       else await writer.add(entry)
     })
     const targets = new Map([...links].map(([path, link]) => [path, link.target]))
     const skipped: string[] = []
     for (const [path, link] of links)
-      if ((await endOfLink(join(parent, as), path, targets)) !== undefined) await writer.add(link)
+      if ((await resolveLinkWithin(join(parent, targetName), path, targets)) !== undefined) await writer.add(link)
       else
         skipped.push(
           `"${shownName(path)}": it points outside the copied directory, or in a loop, to ${shownName(link.target)}`
         )
-    await moveInto(folder, ROOT, parent, as)
+    await moveInto(stagingDir, ROOT_ENTRY, parent, targetName)
     const { entries, unpackedBytes, leftOut } = scan.contents
     const files = entries.filter(({ type }) => type !== 'folder').length - skipped.length
-    const named = [...leftOut, ...writer.leftOut].map((note) => note.replace(`"${ROOT}/`, '"'))
-    const notes = [...incoming.notes, ...[...named, ...skipped].map((note) => `skipped ${note}`), ...writer.renamed]
+    const leftOutNotes = [...leftOut, ...writer.leftOut].map((note) => note.replace(`"${ROOT_ENTRY}/`, '"'))
+    const notes = [
+      ...incoming.notes,
+      ...[...leftOutNotes, ...skipped].map((note) => `skipped ${note}`),
+      ...writer.renamed
+    ]
     return { files, bytes: unpackedBytes, notes }
   } finally {
-    await rm(folder, { recursive: true, force: true })
+    await rm(stagingDir, { recursive: true, force: true })
   }
 }

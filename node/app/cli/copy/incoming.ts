@@ -1,97 +1,100 @@
-/** Receives what a job sends as one stream. After a lost connection it goes on where it was. */
+/** Receives a download from a job as one byte stream, resuming after a lost connection. */
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import type { RemoteProgram } from './remote-program.ts'
 
-const MAX_HEAD_BYTES = 1024
-/** Lost connections in a row without a byte between them, after which a copy ends. */
+const MAX_HEADER_BYTES = 1024
+/** The copy fails after this many consecutive lost connections with no data in between. */
 const MAX_TRIES = 3
 
-/** Starts the program that sends. Its arguments say where to go on, if they are given. */
+/** Starts the sender in the job. To resume, pass the index file and the byte offset. */
 export type StartSending = (...position: string[]) => Promise<RemoteProgram>
 
-/** The line of JSON before the stream. */
-interface Head {
-  /** How much comes altogether. */
+/** The JSON line that precedes the stream. */
+interface StreamHeader {
+  /** The stream's total size. */
   bytes: number
-  /** The file in the job by which another program can go on. Older versions of Swarm have none. */
+  /** A file in the job that lets a new sender resume the stream. Older versions of Swarm omit it. */
   index?: string
 }
 
-export class Incoming {
+export class ResumableDownload {
   readonly total: number
-  /** What the programs in the job have said on standard error, line by line. */
+  /** The senders' stderr lines. */
   readonly notes: string[] = []
   #start: StartSending
   #program: RemoteProgram
   #index: string | undefined
-  #rest: Buffer
+  #bytesAfterHeader: Buffer
 
-  private constructor(start: StartSending, program: RemoteProgram, head: Head, rest: Buffer) {
+  private constructor(start: StartSending, program: RemoteProgram, head: StreamHeader, rest: Buffer) {
     this.total = head.bytes
     this.#start = start
     this.#program = program
     this.#index = head.index
-    this.#rest = rest
+    this.#bytesAfterHeader = rest
   }
 
-  static async open(start: StartSending): Promise<Incoming> {
+  static async open(start: StartSending): Promise<ResumableDownload> {
     const program = await start()
-    const { head, rest } = await readHead(program)
-    return new Incoming(start, program, head, rest)
+    const { head, rest } = await readHeader(program)
+    return new ResumableDownload(start, program, head, rest)
   }
 
-  /** The job may need long until it sends again, so the connection can be lost meanwhile too. */
-  async #goOn(index: string, received: number): Promise<void> {
+  /**
+   * Restarts the sender at an offset. That can take a while, so it retries if the connection is lost again meanwhile.
+   */
+  async #resume(index: string, received: number): Promise<void> {
     for (let tries = 1; ; tries++) {
       try {
         this.#program = await this.#start(index, String(received))
-        const { head, rest } = await readHead(this.#program)
+        const { head, rest } = await readHeader(this.#program)
         this.#index = head.index
-        this.#rest = rest
+        this.#bytesAfterHeader = rest
         return
       } catch (error) {
-        if (!isLost(error) || tries === MAX_TRIES) throw error
+        if (!isCopyConnectionLost(error) || tries === MAX_TRIES) throw error
       }
     }
   }
 
-  /** All bytes in order. Throws the reason if some are missing at the end. */
+  /** Yields all bytes in order. Throws if the stream ends incomplete. */
   async *bytes(): AsyncGenerator<Buffer> {
     let received = 0
-    let lostAt = -1
+    let lastLossOffset = -1
     for (;;) {
-      received += this.#rest.length
-      yield this.#rest
-      for await (const piece of this.#program.pipes.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-        received += piece.length
-        yield piece
+      received += this.#bytesAfterHeader.length
+      yield this.#bytesAfterHeader
+      for await (const chunk of this.#program.pipes.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+        received += chunk.length
+        yield chunk
       }
       try {
         this.notes.push(...(await this.#program.ended).split('\n').filter((line) => line !== ''))
         return
       } catch (error) {
-        // If nothing came since the last loss, another try would end the same way.
-        if (this.#index === undefined || !isLost(error) || received === lostAt) throw error
-        lostAt = received
-        await this.#goOn(this.#index, received)
+        // If nothing has arrived since the last disconnect, another retry would fail the same way.
+        if (this.#index === undefined || !isCopyConnectionLost(error) || received === lastLossOffset) throw error
+        lastLossOffset = received
+        await this.#resume(this.#index, received)
       }
     }
   }
 }
 
-/** Whether a copy failed because of its connection. */
-export function isLost(error: unknown): boolean {
+/** Whether a copy failed because the connection was lost. */
+export function isCopyConnectionLost(error: unknown): boolean {
   return error instanceof CliError && error.exitCode === ExitCode.lost
 }
 
-async function readHead({ pipes, ended }: RemoteProgram): Promise<{ head: Head; rest: Buffer }> {
-  let read: Buffer = Buffer.alloc(0)
-  for await (const piece of pipes.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    read = Buffer.concat([read, piece])
-    const end = read.indexOf('\n')
-    if (end >= 0) return { head: JSON.parse(read.toString('utf8', 0, end)) as Head, rest: read.subarray(end + 1) }
-    if (read.length > MAX_HEAD_BYTES) break
+async function readHeader({ pipes, ended }: RemoteProgram): Promise<{ head: StreamHeader; rest: Buffer }> {
+  let buffered: Buffer = Buffer.alloc(0)
+  for await (const chunk of pipes.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+    buffered = Buffer.concat([buffered, chunk])
+    const end = buffered.indexOf('\n')
+    if (end >= 0)
+      return { head: JSON.parse(buffered.toString('utf8', 0, end)) as StreamHeader, rest: buffered.subarray(end + 1) }
+    if (buffered.length > MAX_HEADER_BYTES) break
   }
   await ended
   throw new CliError(ExitCode.badResult, 'ERR_COPY', 'the job sent invalid copy data')

@@ -1,30 +1,31 @@
-/** Follows a provider's link as it would resolve among the user's own files, whose links may lead anywhere. */
+/** Resolves a symlink from a provider against the user's local files, whose own symlinks may point anywhere. */
 import { readlink } from 'node:fs/promises'
 import { nameOf, pathIn } from '../../../files/archive/byte-names.ts'
 
-/** As many as Linux follows. */
+/** The same limit as in Linux. */
 const MAX_LINKS = 40
 
 /**
- * Where a link would end, relative to `dir`. Undefined if it leaves `dir` on the way, or loops.
- * @param incoming the targets of the links that are about to be placed, by their paths
+ * Returns the link's final target, relative to `dir`. Returns undefined if resolution leaves `dir` at any point, or
+ * loops.
+ * @param incoming the targets of the symlinks that are about to be created, keyed by path
  */
-export async function endOfLink(
+export async function resolveLinkWithin(
   dir: string,
   link: string,
   incoming: ReadonlyMap<string, string>
 ): Promise<string | undefined> {
-  const done: string[] = []
-  const rest: string[] = link.split('/')
-  let followed = 0
-  for (let name = rest.shift(); name !== undefined; name = rest.shift()) {
-    if (name === '..' && done.pop() === undefined) return undefined
+  const resolvedParts: string[] = []
+  const remainingParts: string[] = link.split('/')
+  let linksFollowed = 0
+  for (let name = remainingParts.shift(); name !== undefined; name = remainingParts.shift()) {
+    if (name === '..' && resolvedParts.pop() === undefined) return undefined
     if (['', '.', '..'].includes(name)) continue
-    const path = [...done, name].join('/')
+    const path = [...resolvedParts, name].join('/')
     const target = incoming.get(path) ?? (await readlink(pathIn(dir, path), 'buffer').then(nameOf, () => undefined))
-    if (target === undefined) done.push(name)
-    else if (target.startsWith('/') || ++followed > MAX_LINKS) return undefined
-    else rest.unshift(...target.split('/'))
+    if (target === undefined) resolvedParts.push(name)
+    else if (target.startsWith('/') || ++linksFollowed > MAX_LINKS) return undefined
+    else remainingParts.unshift(...target.split('/'))
   }
-  return done.join('/') || '.'
+  return resolvedParts.join('/') || '.'
 }

@@ -1,4 +1,4 @@
-/** Gives copied files their place, once all of them are there. */
+/** Moves downloaded files to their destination once all of them have arrived. */
 import { randomUUID } from 'node:crypto'
 import { constants, copyFile, lstat, lutimes, mkdir, readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -10,64 +10,87 @@ const isFolder = async (path: string | Buffer): Promise<boolean> =>
   (await lstat(path).catch(() => undefined))?.isDirectory() === true
 
 /**
- * Puts a file in the place of an older one, and what a folder has into the folder that is there. A link in the target is
- * never followed.
- * @param name is the same in both folders
- * @throws CliError if a file would replace a folder, or a folder a file; nothing is moved then
+ * Moves `sourceDir`/`sourceName` to `targetDir`/`targetName`. Files are replaced and directories are merged. Symlinks
+ * in the destination are never followed.
+ * @throws CliError if a file would replace a directory or vice versa. Nothing is moved in that case.
  */
-export async function moveInto(from: string, name: string, to: string, as: string): Promise<void> {
-  await check(from, name, to, as)
-  await move(from, name, to, as)
+export async function moveInto(
+  sourceDir: string,
+  sourceName: string,
+  targetDir: string,
+  targetName: string
+): Promise<void> {
+  await checkNoTypeConflicts(sourceDir, sourceName, targetDir, targetName)
+  await move(sourceDir, sourceName, targetDir, targetName)
 }
 
-async function check(from: string, name: string, to: string, as: string): Promise<void> {
-  const target = pathIn(to, as)
+async function checkNoTypeConflicts(
+  sourceDir: string,
+  sourceName: string,
+  targetDir: string,
+  targetName: string
+): Promise<void> {
+  const target = pathIn(targetDir, targetName)
   if ((await lstat(target).catch(() => undefined)) === undefined) return
-  const isNewOne = await isFolder(pathIn(from, name))
-  const isOldOne = await isFolder(target)
-  if (isNewOne !== isOldOne) {
-    const problem = isOldOne ? 'is a directory, but the source is not' : 'is not a directory, but the source is'
+  const isSourceDir = await isFolder(pathIn(sourceDir, sourceName))
+  const isTargetDir = await isFolder(target)
+  if (isSourceDir !== isTargetDir) {
+    const problem = isTargetDir ? 'is a directory, but the source is not' : 'is not a directory, but the source is'
     throw new CliError(
       ExitCode.usage,
       'ERR_COPY',
-      `${shownName(as)} ${problem}`,
+      `${shownName(targetName)} ${problem}`,
       'move or remove it; nothing was changed'
     )
   }
-  if (isNewOne)
-    await forChildren(from, name, async (child) => await check(from, `${name}/${child}`, to, `${as}/${child}`))
+  if (isSourceDir)
+    await forChildren(
+      sourceDir,
+      sourceName,
+      async (child) =>
+        await checkNoTypeConflicts(sourceDir, `${sourceName}/${child}`, targetDir, `${targetName}/${child}`)
+    )
 }
 
-async function move(from: string, name: string, to: string, as: string): Promise<void> {
-  const source = pathIn(from, name)
-  const target = pathIn(to, as)
+async function move(sourceDir: string, sourceName: string, targetDir: string, targetName: string): Promise<void> {
+  const source = pathIn(sourceDir, sourceName)
+  const target = pathIn(targetDir, targetName)
   if (!(await isFolder(source)) || !(await isFolder(target))) {
     try {
       return await rename(source, target)
     } catch (error) {
-      // The target may contain mounts. For root's commands, each output of a confined node is one.
+      // On EXDEV, fall back to copying. The destination may contain mount points: for commands run as root, each output
+      // of a confined node is one.
       if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error
     }
-    if (!(await isFolder(source))) return await replaceWithCopy(source, to, as)
+    if (!(await isFolder(source))) return await replaceWithCopy(source, targetDir, targetName)
     await mkdir(target, (await lstat(source)).mode)
   }
-  await forChildren(from, name, async (child) => await move(from, `${name}/${child}`, to, `${as}/${child}`))
+  await forChildren(
+    sourceDir,
+    sourceName,
+    async (child) => await move(sourceDir, `${sourceName}/${child}`, targetDir, `${targetName}/${child}`)
+  )
 }
 
-async function replaceWithCopy(source: string | Buffer, to: string, as: string): Promise<void> {
-  const fresh = pathIn(to, join(dirname(as), `.swarm-copy-${randomUUID()}`))
+async function replaceWithCopy(source: string | Buffer, targetDir: string, targetName: string): Promise<void> {
+  const tempPath = pathIn(targetDir, join(dirname(targetName), `.swarm-copy-${randomUUID()}`))
   const info = await lstat(source)
   try {
-    if (info.isSymbolicLink()) await symlink(await readlink(source, 'buffer'), fresh)
-    else await copyFile(source, fresh, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE)
-    await lutimes(fresh, info.atime, info.mtime)
-    await rename(fresh, pathIn(to, as))
+    if (info.isSymbolicLink()) await symlink(await readlink(source, 'buffer'), tempPath)
+    else await copyFile(source, tempPath, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE)
+    await lutimes(tempPath, info.atime, info.mtime)
+    await rename(tempPath, pathIn(targetDir, targetName))
   } finally {
-    await rm(fresh, { force: true })
+    await rm(tempPath, { force: true })
   }
   await rm(source)
 }
 
-async function forChildren(from: string, name: string, work: (child: string) => Promise<void>): Promise<void> {
-  for (const child of await readdir(pathIn(from, name), { encoding: 'buffer' })) await work(nameOf(child))
+async function forChildren(
+  sourceDir: string,
+  sourceName: string,
+  visit: (child: string) => Promise<void>
+): Promise<void> {
+  for (const child of await readdir(pathIn(sourceDir, sourceName), { encoding: 'buffer' })) await visit(nameOf(child))
 }

@@ -1,16 +1,15 @@
-/** Reads the two places of `swarm job copy`: one of them is `JOB:PATH`. */
+/** Parses the source and destination of `swarm job copy`, one of which is `JOB:PATH`. */
 import { existsSync } from 'node:fs'
 import { basename, posix, resolve } from 'node:path'
-import { PROGRAM_NAME } from '../../../workloads/base/workload-folder.ts'
+import { WORKLOAD_NAME_PATTERN } from '../../../workloads/base/workload-folder.ts'
 import { UsageError } from '../../command/errors.ts'
 
-/** What is copied where. */
-export interface CopyPlaces {
-  /** The job as its user named it. */
+export interface CopyPaths {
+  /** The job's ID or name, as the user typed it. */
   job: string
-  /** Inside the job. Empty for the folder in which its program runs. */
+  /** The path inside the job. Empty means its working directory. */
   remote: string
-  /** On this machine. */
+  /** The path on this machine. */
   local: string
   isDownload: boolean
 }
@@ -19,15 +18,21 @@ const HINT =
   'use `swarm job copy JOB:PATH LOCAL` or `swarm job copy LOCAL JOB:PATH`; write a local file name that contains a colon as ./a:b'
 
 /**
- * As with `scp`, a colon before the first slash ends the name of the job. A name that no job can have is a part of a file's name,
- * and so is one of a file that is here, if the other place is in a job.
- * @param isHere whether there is a file or folder with this name on this machine
+ * As with `scp`, a colon before the first slash ends the job's name. An argument is still a local path if that prefix
+ * is not a valid job name, or if the file exists locally and the other argument is in a job.
+ * @param existsLocally whether this path exists on this machine
  */
-export function parsePlaces(from: string, to: string, isHere: (path: string) => boolean = existsSync): CopyPlaces {
+export function parseCopyPaths(
+  from: string,
+  to: string,
+  existsLocally: (path: string) => boolean = existsSync
+): CopyPaths {
   const source = splitJob(from)
   const dest = splitJob(to)
-  if (dest !== undefined && (source === undefined || isHere(from))) return { ...dest, local: from, isDownload: false }
-  if (source !== undefined && (dest === undefined || isHere(to))) return { ...source, local: to, isDownload: true }
+  if (dest !== undefined && (source === undefined || existsLocally(from)))
+    return { ...dest, local: from, isDownload: false }
+  if (source !== undefined && (dest === undefined || existsLocally(to)))
+    return { ...source, local: to, isDownload: true }
   if (source === undefined) throw new UsageError('neither path is in a job', HINT)
   throw new UsageError(
     `there is no local file ${from}, and files cannot be copied between jobs`,
@@ -38,20 +43,21 @@ export function parsePlaces(from: string, to: string, isHere: (path: string) => 
 function splitJob(text: string): { job: string; remote: string } | undefined {
   const colon = text.indexOf(':')
   const job = text.slice(0, Math.max(0, colon))
-  return PROGRAM_NAME.test(job) ? { job, remote: text.slice(colon + 1) } : undefined
+  return WORKLOAD_NAME_PATTERN.test(job) ? { job, remote: text.slice(colon + 1) } : undefined
 }
 
 /**
- * The name of a copy in a folder that exists. It comes from what the user typed and never from the provider, who could
- * otherwise choose `.bashrc`. As with `cp -r`, `out/.` asks for the folder's contents, whose name is `.`.
+ * The name that a download gets inside an existing directory. It comes from the user's argument, never from the
+ * provider, which could otherwise choose `.bashrc`. As with `cp -r`, `out/.` means the directory's contents, and
+ * returns `.`.
  */
-export function copyName({ job, remote }: Pick<CopyPlaces, 'job' | 'remote'>): string {
+export function copyName({ job, remote }: Pick<CopyPaths, 'job' | 'remote'>): string {
   if (/\/\.\/*$/.test(remote)) return '.'
   const name = posix.basename(remote).replace(/^[$~]+/, '')
   return ['', '.', '..'].includes(name) ? job : name
 }
 
-/** The same for a file or folder of this machine. */
+/** Like `copyName`, for an upload. */
 export function uploadName(local: string): string {
   return basename(local) === '.' ? '.' : basename(resolve(local))
 }

@@ -1,24 +1,24 @@
-/** Runs a program in a job over an attachment, with its input and output as streams. */
+/** Runs a program in a job over an attach socket, with its stdin and stdout as a stream. */
 import { Duplex } from 'node:stream'
 import { frame, FrameReader, Received, Sent } from '../../../files/transfer/shell-frames.ts'
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
 
-/** Enough for the last words of a program that failed. */
-const MAX_ERRORS_CHARACTERS = 4096
+/** How much of the end of stderr is kept: enough for a failed program's error message. */
+const MAX_STDERR_CHARS = 4096
 
 export interface RemoteProgram {
-  /** Standard input and output. Ending the first half ends the input. */
+  /** Stdin and stdout. Ending the writable side closes stdin. */
   pipes: Duplex
-  /** Resolves with its standard error once it has ended with 0. Rejects if it failed or the connection was lost. */
+  /** Resolves with stderr when the program exits with 0. Rejects if it fails or the connection is lost. */
   ended: Promise<string>
 }
 
 export function runRemotely(socket: Duplex, argv: readonly string[]): RemoteProgram {
   const { promise: ended, resolve, reject } = Promise.withResolvers<string>()
   ended.catch(() => {})
-  let errors = ''
+  let stderrTail = ''
   const pipes = new Duplex({
     read: () => void socket.resume(),
     write(chunk: Buffer, _encoding, done) {
@@ -33,23 +33,23 @@ export function runRemotely(socket: Duplex, argv: readonly string[]): RemoteProg
     }
   })
   pipes.on('error', () => {})
-  const lose = (): void => {
+  const onDisconnect = (): void => {
     reject(
       new CliError(ExitCode.lost, 'ERR_COPY', 'the connection to the job was lost', 'try again: nothing was changed')
     )
     if (!pipes.readableEnded) pipes.push(null)
   }
-  const reader = new FrameReader((letter, content) => {
-    if (letter === Received.output && !pipes.push(content)) socket.pause()
-    if (letter === Received.errors) errors = (errors + content.toString()).slice(-MAX_ERRORS_CHARACTERS)
-    if (letter !== Received.exit) return
-    const reason = errors.split('\n').map(plain).join('\n').trim()
+  const reader = new FrameReader((frameType, content) => {
+    if (frameType === Received.output && !pipes.push(content)) socket.pause()
+    if (frameType === Received.errors) stderrTail = (stderrTail + content.toString()).slice(-MAX_STDERR_CHARS)
+    if (frameType !== Received.exit) return
+    const reason = stderrTail.split('\n').map(plain).join('\n').trim()
     if (content.toString() === '0') resolve(reason)
     else reject(new CliError(ExitCode.badResult, 'ERR_COPY', reason === '' ? 'the copy failed in the job' : reason))
     pipes.push(null)
   })
   socket.on('data', (bytes: Buffer) => reader.push(bytes))
-  for (const event of ['end', 'close', 'error'] as const) socket.on(event, lose)
+  for (const event of ['end', 'close', 'error'] as const) socket.on(event, onDisconnect)
   socket.write(frame(Sent.start, JSON.stringify({ argv, variables: {} })))
   return { pipes, ended }
 }

@@ -1,16 +1,25 @@
-/** The connection to `_swarm_debug/relay.py` on one provider. Each line has the number of a stop, and a JSON message. */
+/**
+ * The connection to `_swarm_debug/relay.py` on one provider. Each line holds the ID of a stopped thread and a JSON
+ * message.
+ */
 import type { Duplex } from 'node:stream'
 import * as z from 'zod'
 import { runRemotely } from '../copy/remote-program.ts'
 
-/** The first process that stops links its Python here. Before that, the relay does not start. */
-const FOLDER = '/tmp/.swarm-debug'
-const RELAY = [`${FOLDER}/python`, '-I', '-S', '/swarm/_swarm_debug/relay.py', FOLDER]
-const PING_MS = 10_000
-/** Processes send long output in far smaller parts. */
+/**
+ * The first process that stops at a breakpoint symlinks its Python interpreter here. Until then, the relay cannot
+ * start.
+ */
+const DEBUG_DIR = '/tmp/.swarm-debug'
+const RELAY_COMMAND = [`${DEBUG_DIR}/python`, '-I', '-S', '/swarm/_swarm_debug/relay.py', DEBUG_DIR]
+const PING_INTERVAL_MS = 10_000
+/** Processes split long output into messages far smaller than this. */
 const MAX_LINE_CHARS = 1024 * 1024
 
-/** The relay sends `ready`, `replaced` and `resumed`. A thread sends `stopped` with its name, and the rest once selected. */
+/**
+ * The relay sends `ready`, `replaced` and `resumed`. A thread sends `stopped` with its name, and the other types once
+ * it is selected.
+ */
 const Message = z.object({
   type: z.enum(['ready', 'replaced', 'resumed', 'stopped', 'output', 'prompt', 'completions']),
   text: z.string().default('')
@@ -20,30 +29,30 @@ export type Message = z.infer<typeof Message>
 /** An empty `input` is Ctrl+D. Ctrl+C is `cancel` at a prompt, and `interrupt` while a command runs. */
 export type Request = 'select' | 'input' | 'cancel' | 'interrupt' | 'complete' | 'ping'
 
-export class Link {
+export class DebugConnection {
   readonly #pipes: Duplex
 
   constructor(socket: Duplex) {
-    this.#pipes = runRemotely(socket, RELAY).pipes.setEncoding('utf8')
+    this.#pipes = runRemotely(socket, RELAY_COMMAND).pipes.setEncoding('utf8')
   }
 
-  send(stop: number, type: Request, text = ''): void {
-    this.#pipes.write(`${stop} ${JSON.stringify({ type, text })}\n`)
+  send(stopId: number, type: Request, text = ''): void {
+    this.#pipes.write(`${stopId} ${JSON.stringify({ type, text })}\n`)
   }
 
-  /** Ends with the connection. Skips messages that this version does not know. */
+  /** Yields messages until the connection ends. Skips those that this version does not know. */
   async *messages(): AsyncGenerator<[stop: number, message: Message]> {
-    using _ = setInterval(() => this.send(0, 'ping'), PING_MS).unref()
-    let rest = ''
+    using _ = setInterval(() => this.send(0, 'ping'), PING_INTERVAL_MS).unref()
+    let partialLine = ''
     try {
       for await (const text of this.#pipes as AsyncIterable<string>) {
-        const lines = (rest + text).split('\n')
-        rest = lines.pop() ?? ''
+        const lines = (partialLine + text).split('\n')
+        partialLine = lines.pop() ?? ''
         yield* lines.flatMap(parse)
-        if (rest.length > MAX_LINE_CHARS) return
+        if (partialLine.length > MAX_LINE_CHARS) return
       }
     } catch {
-      // A broken connection ends like a closed one.
+      // Treat a broken connection like a closed one.
     } finally {
       this.close()
     }
@@ -55,9 +64,9 @@ export class Link {
 }
 
 function parse(line: string): Array<[number, Message]> {
-  const [, stop, json = ''] = /^(\d{1,15}) (.*)$/.exec(line) ?? []
+  const [, stopId, json = ''] = /^(\d{1,15}) (.*)$/.exec(line) ?? []
   try {
-    return [[Number(stop), Message.parse(JSON.parse(json))]]
+    return [[Number(stopId), Message.parse(JSON.parse(json))]]
   } catch {
     return []
   }

@@ -1,17 +1,20 @@
-/** Reads debugger commands. Lines are edited here, so typing has no latency and the job never controls the terminal. */
+/** Reads debugger commands. Line editing is local, so typing has no latency and the job never controls the terminal. */
 import { createInterface, type Interface } from 'node:readline'
 import { PassThrough } from 'node:stream'
 import type { Sink } from '../../terminal/output.ts'
 
 const CTRL_D = '\u0004'
-/** Keys that arrive this soon were typed before the prompt. They may be meant for the shell, so no provider gets them. */
+/**
+ * Keys that arrive this soon were typed before the prompt opened. They may be meant for the shell, so they are
+ * discarded instead of sent to a provider.
+ */
 const DISCARD_MS = 100
 
 export interface PromptEvents {
   /** A line with its line break, or '' for Ctrl+D. */
   onInput: (text: string) => void
   onInterrupt: () => void
-  /** The pipe has ended, or the terminal is gone. */
+  /** Called when piped input ends or the terminal closes. */
   onEnd: () => void
   complete: (word: string) => Promise<string[]>
 }
@@ -22,7 +25,7 @@ export class Prompt {
   readonly #history: string[] = []
   #editor: Interface | undefined
   #cleanup: DisposableStack | undefined
-  #text: string | undefined
+  #promptText: string | undefined
   readonly isTerminal = Boolean(process.stdin.isTTY && process.stderr.isTTY)
 
   constructor(sink: Sink, events: PromptEvents) {
@@ -46,21 +49,22 @@ export class Prompt {
       lines.on('line', (line) => onInput(`${line}\n`)).on('close', onEnd)
       return cleanup.defer(() => lines.off('close', onEnd).close())
     }
-    // readline would report Ctrl+D, which quits the program, like a terminal that has gone, which must not.
+    // Intercept Ctrl+D, because readline reports it the same way as a closed terminal. Ctrl+D quits the debugged
+    // program, while a closed terminal must not.
     const keys = Object.assign(new PassThrough(), { setRawMode: (isRaw: boolean) => stdin.setRawMode(isRaw) })
     const onData = (bytes: Buffer): void => {
       for (const key of bytes.toString('latin1')) {
         if (this.#editor === undefined) return
         if (key !== CTRL_D || this.#editor.line !== '') keys.write(key, 'latin1')
-        else if (this.#text !== undefined) this.#submit('')
+        else if (this.#promptText !== undefined) this.#submit('')
       }
     }
     stdin.setRawMode(true).on('data', onData).on('end', onEnd).resume()
     cleanup.defer(() => void stdin.off('data', onData).off('end', onEnd).setRawMode(false))
-    cleanup.use(setTimeout(() => cleanup.use(setImmediate(() => this.#edit(keys))), DISCARD_MS))
+    cleanup.use(setTimeout(() => cleanup.use(setImmediate(() => this.#startEditor(keys))), DISCARD_MS))
   }
 
-  #edit(input: PassThrough): void {
+  #startEditor(input: PassThrough): void {
     const completer = (line: string, done: (error: null, result: [string[], string]) => void): void => {
       const word = /[\p{L}\p{N}_.]*$/u.exec(line)?.[0] ?? ''
       if (word === '') done(null, [['    '], ''])
@@ -77,7 +81,7 @@ export class Prompt {
       this.show(undefined)
       this.#events.onInterrupt()
     })
-    this.show(this.#text)
+    this.show(this.#promptText)
   }
 
   #submit(text: string): void {
@@ -86,26 +90,26 @@ export class Prompt {
     this.#events.onInput(text)
   }
 
-  /** Sets the prompt. There is none while a command runs. */
+  /** Sets the prompt text. Pass undefined to hide it while a command runs. */
   show(text: string | undefined): void {
-    this.#text = text
+    this.#promptText = text
     this.#editor?.setPrompt(text ?? '')
     if (text !== undefined) this.#editor?.prompt(true)
   }
 
-  /** Deletes what has been typed. */
+  /** Clears the line being edited. */
   clear(): void {
     if (this.#editor?.line) for (const name of ['e', 'u']) this.#editor.write(null, { ctrl: true, name })
   }
 
-  /** Lets `print` write whole lines above the one that is being edited. */
+  /** Calls `print`, which writes complete lines above the line being edited. */
   above(print: () => void): void {
     const editor = this.#editor
-    if (editor === undefined || (this.#text === undefined && editor.line === '')) return print()
+    if (editor === undefined || (this.#promptText === undefined && editor.line === '')) return print()
     const { rows } = editor.getCursorPos()
     this.#sink.write(`${'\u001b[A'.repeat(rows)}\r\u001b[J`)
     print()
-    // readline goes up by as many rows before it draws.
+    // readline moves the cursor up by this many rows before it redraws.
     this.#sink.write('\n'.repeat(rows))
     editor.prompt(true)
   }
@@ -113,7 +117,7 @@ export class Prompt {
   close(): void {
     const editor = this.#editor
     const cleanup = this.#cleanup
-    this.#editor = this.#cleanup = this.#text = undefined
+    this.#editor = this.#cleanup = this.#promptText = undefined
     editor?.close()
     cleanup?.dispose()
   }

@@ -1,13 +1,13 @@
-/** Keeps a console connected to those providers of a job on which a process has stopped. */
+/** Keeps a debug console connected to each provider of a job that has a stopped process. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { byRank } from '../../../../protocol/messages/roster.ts'
 import { attach } from '../../http/attach-client.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { plain } from '../../format/text.ts'
 import { type ConsoleOptions, DebugConsole } from './console.ts'
-import { Link } from './link.ts'
+import { DebugConnection } from './link.ts'
 
-/** However often the log asks for it, a provider is contacted at most this often. */
+/** The minimum interval between connections to a provider, however often the job's log triggers a search. */
 const RETRY_MS = 1000
 
 export interface DebugSessionOptions extends ConsoleOptions {
@@ -17,16 +17,16 @@ export interface DebugSessionOptions extends ConsoleOptions {
   job: string
   /** Default: all providers. */
   rank?: string | undefined
-  /** A provider has refused, or cannot be reached. */
+  /** Called when a provider refuses the connection or is unreachable. */
   onError: (error: Error) => void
 }
 
 export class DebugSession {
   readonly console: DebugConsole
   readonly #options: DebugSessionOptions
-  readonly #links = new Set<Link>()
-  /** The ranks that are being served, and whether to connect again afterwards. */
-  readonly #again = new Map<string, boolean>()
+  readonly #links = new Set<DebugConnection>()
+  /** The ranks that have a running connection loop, and whether each should reconnect when its connection ends. */
+  readonly #shouldReconnect = new Map<string, boolean>()
   #isListing = false
   #isClosed = false
 
@@ -35,13 +35,13 @@ export class DebugSession {
     this.console = new DebugConsole(options)
   }
 
-  /** Looks for stopped processes on all providers, so that nothing has to be taken from the job's text. */
+  /** Checks all providers for stopped processes, so that nothing has to be parsed from the job's log. */
   search(): void {
     if (this.#isListing) return
     this.#isListing = true
     void this.#ranks()
       .then((ranks) => {
-        for (const rank of ranks) void this.#serve(rank)
+        for (const rank of ranks) void this.#runConnectionLoop(rank)
       }, this.#fail)
       .finally(() => (this.#isListing = false))
   }
@@ -58,30 +58,30 @@ export class DebugSession {
 
   async #ranks(): Promise<string[]> {
     const { client, job, rank } = this.#options
-    const { phase, members } = await answer(client.jobs[':job'].$get({ param: { job } }))
+    const { phase, members } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
     if (phase !== 'running') return []
     if (rank !== undefined) return [rank]
-    return byRank(members).flatMap(({ lost }, at) => (lost === undefined ? [String(at)] : []))
+    return byRank(members).flatMap(({ lost }, index) => (lost === undefined ? [String(index)] : []))
   }
 
-  async #serve(rank: string): Promise<void> {
-    const isServed = this.#again.has(rank)
-    this.#again.set(rank, true)
-    if (isServed) return
-    while (this.#again.get(rank) === true && !this.#isClosed) {
-      this.#again.set(rank, false)
+  async #runConnectionLoop(rank: string): Promise<void> {
+    const isLoopRunning = this.#shouldReconnect.has(rank)
+    this.#shouldReconnect.set(rank, true)
+    if (isLoopRunning) return
+    while (this.#shouldReconnect.get(rank) === true && !this.#isClosed) {
+      this.#shouldReconnect.set(rank, false)
       await this.#connect(rank).catch(this.#fail)
       await delay(RETRY_MS, undefined, { ref: false })
     }
-    this.#again.delete(rank)
+    this.#shouldReconnect.delete(rank)
   }
 
   async #connect(rank: string): Promise<void> {
-    const { socket: api, job } = this.#options
+    const { socket: apiSocket, job } = this.#options
     if (!(await this.#ranks()).includes(rank)) return
-    const { socket, provider } = await attach(api, job, { program: 'shell', rank })
+    const { socket, provider } = await attach(apiSocket, job, { program: 'shell', rank })
     if (this.#isClosed) return void socket.destroy()
-    const link = new Link(socket)
+    const link = new DebugConnection(socket)
     const name = plain(provider)
     this.#links.add(link)
     let isReplaced = false
@@ -94,8 +94,8 @@ export class DebugSession {
     if (this.#isClosed) return
     const hadPrompt = this.console.remove((stop) => stop.link === link)
     if (isReplaced) {
-      this.#again.set(rank, false)
-      this.console.note(`another terminal has taken over the debugger on ${name}`)
-    } else if (hadPrompt) this.console.note(`the connection to the debugger on ${name} has ended`)
+      this.#shouldReconnect.set(rank, false)
+      this.console.printNotice(`another terminal has taken over the debugger on ${name}`)
+    } else if (hadPrompt) this.console.printNotice(`the connection to the debugger on ${name} has ended`)
   }
 }

@@ -1,41 +1,56 @@
-/** The versions that a session got from this machine. Any other version there is a remote change. */
+/**
+ * Tracks the file versions that this machine has sent to a dev session. Any other version in the session is a remote
+ * change.
+ */
 import { existsSync, readFileSync } from 'node:fs'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { isTemporary } from './local-tree.ts'
 import type { RemoteTree } from './remote-tree.ts'
-import { ABSENT } from './version.ts'
+import { ABSENT_VERSION } from './version.ts'
 
-/** A backup is seconds old. An even older version would only cause a needless conflict copy. */
-const MAX_EARLIER = 20
+/**
+ * How many past versions to remember per file. A session's backup is only seconds old, and a forgotten version merely
+ * causes a needless conflict copy.
+ */
+const MAX_PAST_VERSIONS = 20
 
-interface Edited {
-  /** More than one while an edit is not confirmed. */
+interface VersionHistory {
+  /** The versions that the session may have now. There are several while an edit is unconfirmed. */
   possible: string[]
+  /** Recently sent versions, oldest first. */
   earlier: string[]
 }
 
 export class Baseline {
   readonly #file: string
-  readonly #edited: Map<string, Edited>
+  readonly #edited: Map<string, VersionHistory>
+  /** The versions in the initial upload, keyed by path. */
   #uploaded: Map<string, string> | undefined
   #attempt: number
 
   constructor(file: string) {
     const saved = existsSync(file) ? readFileSync(file, 'utf8') : '{}'
-    const { attempt = 1, edited = [] } = JSON.parse(saved) as { attempt?: number; edited?: Array<[string, Edited]> }
+    const { attempt = 1, edited = [] } = JSON.parse(saved) as {
+      attempt?: number
+      edited?: Array<[string, VersionHistory]>
+    }
     this.#file = file
     this.#attempt = attempt
     this.#edited = new Map(edited)
   }
 
-  /** A later attempt starts from the upload and a backup, which may lack the last edits and lacks all deletions. */
+  /**
+   * Reconciles the baseline after connecting. A new attempt of the job starts from the upload plus a backup, which may
+   * lack the latest edits and has no deletions.
+   */
   async connect(remote: RemoteTree, attempt: number): Promise<void> {
-    this.#uploaded ??= new Map((await remote.ask('uploaded')).filter(([path]) => !isTemporary(path)))
+    this.#uploaded ??= new Map((await remote.request('uploaded')).filter(([path]) => !isTemporary(path)))
     if (attempt === this.#attempt) return
-    const versions = await remote.ask('versions', [...this.#edited.keys()])
-    for (const [at, [path, edited]] of [...this.#edited].entries()) {
-      const found = versions[at] ?? ABSENT
-      if ([ABSENT, this.#uploaded.get(path), ...edited.earlier].includes(found)) edited.possible = [found]
+    const versions = await remote.request('versions', [...this.#edited.keys()])
+    for (const [index, [path, edited]] of [...this.#edited].entries()) {
+      const remoteVersion = versions[index] ?? ABSENT_VERSION
+      if ([ABSENT_VERSION, this.#uploaded.get(path), ...edited.earlier].includes(remoteVersion))
+        edited.possible = [remoteVersion]
     }
     this.#attempt = attempt
     await this.save()
@@ -50,14 +65,14 @@ export class Baseline {
   }
 
   possible(path: string): string[] {
-    return this.#edited.get(path)?.possible ?? [this.#uploaded?.get(path) ?? ABSENT]
+    return this.#edited.get(path)?.possible ?? [this.#uploaded?.get(path) ?? ABSENT_VERSION]
   }
 
-  is(path: string, version: string): boolean {
+  isAtVersion(path: string, version: string): boolean {
     return this.possible(path).every((each) => each === version)
   }
 
-  /** The version is about to be sent, and its confirmation may be lost. */
+  /** Records a version before it is sent, since its confirmation may be lost. */
   expect(path: string, version: string): void {
     this.#set(path, [...new Set([...this.possible(path), version])])
   }
@@ -72,6 +87,6 @@ export class Baseline {
 
   #set(path: string, possible: string[]): void {
     const others = (this.#edited.get(path)?.earlier ?? []).filter((version) => !possible.includes(version))
-    this.#edited.set(path, { possible, earlier: [...others, ...possible].slice(-MAX_EARLIER) })
+    this.#edited.set(path, { possible, earlier: [...others, ...possible].slice(-MAX_PAST_VERSIONS) })
   }
 }

@@ -1,4 +1,4 @@
-/** Watches the working directory, and knows the version of everything that an upload would contain. */
+/** Watches the working directory, and tracks the version of every file that an upload would include. */
 import { type FSWatcher, watch } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { nameOf, pathIn } from '../../../files/archive/byte-names.ts'
@@ -6,54 +6,63 @@ import { isCredentialFile } from '../../../files/archive/credential-files.ts'
 import { IGNORE_FILES, type IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 import { ARCHIVE_LIMITS, formatMib } from '../../../files/archive/limits.ts'
 import { KEY_FILE } from '../../../files/archive/node-folder.ts'
-import { isGone, selectEntries, unreadable } from '../../../files/archive/select.ts'
-import { ABSENT, blocksOf, FOLDER, infoOf, versionOf } from './version.ts'
+import { isGone, selectEntries, unreadableFileError } from '../../../files/archive/select.ts'
+import { ABSENT_VERSION, blocksOf, DIRECTORY_VERSION, lstatIfExists, versionOf } from './version.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import { passwordWarnings } from '../../../files/archive/passwords.ts'
 
-/** Of Vim, Emacs, JetBrains, Kate, GNOME, Chrome, Jupyter, macOS, Python and Swarm. */
-const TEMPORARY =
+/** Temporary files of Vim, Emacs, JetBrains, Kate, GNOME, Chrome, Jupyter, macOS, Python and Swarm. */
+const TEMP_FILE_PATTERN =
   /(^|\/)(\.[^/]*\.sw[a-px]|#[^/]*#|(\.#|\.~|\.goutputstream-|\.swarm-(dev|copy)-)[^/]*|[^/]*(~|___jb_(tmp|old)___|\.kate-swp|\.crswap)|\.DS_Store|__pycache__)(\/|$)/
-/** A file can change again within one tick of its file system's clock. FAT has the longest. */
-const TICK_MS = 2000
-/** A larger file causes a scan, which checks the limits. */
-const SMALL_BYTES = 16 << 20
-/** macOS restarts its one event stream for each new watcher. Linux has no recursive watcher of its own. */
+/**
+ * The coarsest timestamp resolution of any file system (FAT). Within it, a file can change again and keep its
+ * timestamp.
+ */
+const TIMESTAMP_RESOLUTION_MS = 2000
+/** A change to a larger file triggers a full scan, which checks the size limits. */
+const MAX_INCREMENTAL_BYTES = 16 << 20
+/**
+ * Use one recursive watcher on macOS, which restarts its single event stream for each new watcher. Linux has no native
+ * recursive watcher.
+ */
 const IS_RECURSIVE = process.platform === 'darwin'
 
 export function isTemporary(path: string): boolean {
-  return TEMPORARY.test(path)
+  return TEMP_FILE_PATTERN.test(path)
 }
 
 export class LocalTree {
   readonly dir: string
   readonly entries = new Map<string, { version: string; stamp: string; sizeBytes: number }>()
-  /** What the last scan left out, and why. */
+  /** The paths that the last scan excluded, with reasons. */
   leftOut: string[] = []
-  /** From the last refresh: rules of git that were not applied, and secrets in changed files. */
+  /** Warnings from the last refresh: git ignore rules that were not applied, and secrets in changed files. */
   warnings: string[] = []
   /** Set if a directory cannot be watched. */
   watchProblem: string | undefined
   needsScan = true
-  readonly #without: readonly string[]
+  readonly #excludedPaths: readonly string[]
   readonly #onChange: () => void
   readonly #watchers = new Map<string, FSWatcher>()
   readonly #rules = new Map<string, IgnoreRules>()
   #touched = new Set<string>()
   readonly #changed = new Map<string, { path: string; sizeBytes: number }>()
 
-  /** @param dir a real path, as are those in `without` */
-  constructor(dir: string, without: readonly string[], onChange: () => void) {
+  /** @param dir a path with symlinks resolved, like those in `excludedPaths` */
+  constructor(dir: string, excludedPaths: readonly string[], onChange: () => void) {
     this.dir = dir
-    this.#without = without
+    this.#excludedPaths = excludedPaths
     this.#onChange = onChange
   }
 
   version(path: string): string {
-    return this.entries.get(path)?.version ?? ABSENT
+    return this.entries.get(path)?.version ?? ABSENT_VERSION
   }
 
-  /** Reads the files that were touched. Whatever is more than an ordinary file is left to the upload's selection. */
+  /**
+   * Rereads the touched files. Anything other than an ordinary file triggers a full scan, with the same selection rules
+   * as an upload.
+   */
   async refresh(): Promise<void> {
     const touched = this.#touched
     this.#touched = new Set()
@@ -62,7 +71,7 @@ export class LocalTree {
       for (const path of touched) {
         const entry = this.entries.get(path)
         if (entry !== undefined) entry.stamp = ''
-        if (entry?.version === FOLDER) this.#unwatch(path)
+        if (entry?.version === DIRECTORY_VERSION) this.#unwatch(path)
         if (!this.needsScan && !(await this.#refreshFile(path))) this.needsScan = true
       }
       this.warnings = []
@@ -82,11 +91,14 @@ export class LocalTree {
   /** Whether the ignore files or the job's flags exclude a path, which need not exist. */
   async ignores(path: string, isFolder = false): Promise<boolean> {
     if (path === '.') return false
-    if (this.#without.includes(join(this.dir, path)) || (await this.ignores(dirname(path), true))) return true
+    if (this.#excludedPaths.includes(join(this.dir, path)) || (await this.ignores(dirname(path), true))) return true
     return (await this.#rulesIn(dirname(path))).ignores(basename(path), isFolder)
   }
 
-  /** Ends early if the file cannot be read. The receiver then refuses it, and the next scan finds the reason. */
+  /**
+   * Streams a file, and ends early if it cannot be read. The receiver then rejects it, and the next scan finds the
+   * cause.
+   */
   async *content(path: string): AsyncGenerator<Buffer> {
     try {
       yield* blocksOf(pathIn(this.dir, path), this.entries.get(path)?.sizeBytes ?? 0)
@@ -105,14 +117,14 @@ export class LocalTree {
     for (const watcher of this.#watchers.values()) watcher.close()
   }
 
-  /** False if only a scan can decide. */
+  /** Returns false if a full scan is needed. */
   async #refreshFile(path: string): Promise<boolean> {
     const parent = dirname(path)
-    if (parent !== '.' && this.version(parent) !== FOLDER) return true
-    if ([...IGNORE_FILES, KEY_FILE].includes(basename(path)) || this.version(path) === FOLDER) return false
-    const info = infoOf(pathIn(this.dir, path))
+    if (parent !== '.' && this.version(parent) !== DIRECTORY_VERSION) return true
+    if ([...IGNORE_FILES, KEY_FILE].includes(basename(path)) || this.version(path) === DIRECTORY_VERSION) return false
+    const info = lstatIfExists(pathIn(this.dir, path))
     if (await this.ignores(path, info?.isDirectory())) return !this.entries.has(path)
-    if (info !== undefined && (!info.isFile() || info.size > SMALL_BYTES || info.nlink > 1)) return false
+    if (info !== undefined && (!info.isFile() || info.size > MAX_INCREMENTAL_BYTES || info.nlink > 1)) return false
     await this.#read(path)
     return !(await isCredentialFile(join(this.dir, path)))
   }
@@ -120,11 +132,11 @@ export class LocalTree {
   async #scan(): Promise<void> {
     this.needsScan = false
     this.watchProblem = undefined
-    // No parent reports that the directory itself was replaced.
+    // Re-watch the root: no parent watcher would report that it was replaced.
     if (!IS_RECURSIVE) this.#unwatch('')
     this.#watch('')
     const { maxEntries, maxUnpackedBytes } = ARCHIVE_LIMITS
-    const { entries, leftOut, warnings } = await selectEntries(this.dir, { maxEntries, without: this.#without })
+    const { entries, leftOut, warnings } = await selectEntries(this.dir, { maxEntries, without: this.#excludedPaths })
     if (entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > maxUnpackedBytes)
       throw new Error(`${this.dir} has more than ${formatMib(maxUnpackedBytes)}; list large files in .swarmignore`)
     this.leftOut = leftOut
@@ -133,26 +145,26 @@ export class LocalTree {
     for (const [path, { version }] of this.entries) {
       if (selected.has(path)) continue
       this.entries.delete(path)
-      if (version === FOLDER) this.#unwatch(path)
+      if (version === DIRECTORY_VERSION) this.#unwatch(path)
     }
     for (const path of selected) {
       await this.#read(path)
       // Files may have appeared between the listing and the start of the watcher.
-      if (!IS_RECURSIVE && this.version(path) === FOLDER && this.#watch(path)) this.needsScan = true
+      if (!IS_RECURSIVE && this.version(path) === DIRECTORY_VERSION && this.#watch(path)) this.needsScan = true
     }
     if (this.needsScan) this.#onChange()
   }
 
   async #read(path: string): Promise<void> {
     const file = pathIn(this.dir, path)
-    const info = infoOf(file)
+    const info = lstatIfExists(file)
     if (info === undefined) return void this.entries.delete(path)
     // Programs can restore the mtime, but not the ctime.
     const stamp = [info.ino, info.mode, info.size, info.mtimeNs, info.ctimeNs].join()
     if (this.entries.get(path)?.stamp === stamp) return
-    const isSettled = Date.now() - Number(info.ctimeMs) > TICK_MS
+    const isSettled = Date.now() - Number(info.ctimeMs) > TIMESTAMP_RESOLUTION_MS
     const version = await versionOf(file, info).catch((cause: unknown) => {
-      throw unreadable(this.dir, path, cause)
+      throw unreadableFileError(this.dir, path, cause)
     })
     const sizeBytes = info.isFile() ? Number(info.size) : 0
     if (version !== this.version(path)) this.#changed.set(path, { path, sizeBytes })
@@ -160,15 +172,16 @@ export class LocalTree {
   }
 
   async #rulesIn(folder: string): Promise<IgnoreRules> {
-    const known = this.#rules.get(folder)
-    if (known !== undefined) return known
-    const above = folder === '.' ? undefined : { rules: await this.#rulesIn(dirname(folder)), name: basename(folder) }
-    const rules = await readRules(join(this.dir, folder), above)
+    const cached = this.#rules.get(folder)
+    if (cached !== undefined) return cached
+    const parentRules =
+      folder === '.' ? undefined : { rules: await this.#rulesIn(dirname(folder)), name: basename(folder) }
+    const rules = await readRules(join(this.dir, folder), parentRules)
     this.#rules.set(folder, rules)
     return rules
   }
 
-  /** Whether a new watcher was started. */
+  /** Returns whether a new watcher was started. */
   #watch(folder: string): boolean {
     if (this.#watchers.has(folder)) return false
     const rescan = (): void => {
@@ -191,7 +204,10 @@ export class LocalTree {
     }
   }
 
-  /** A watcher stays with its directory when that is moved or deleted, and misses a new one of the same name. */
+  /**
+   * Closes the watchers of a directory tree. A watcher follows its directory when that is moved or deleted, so it would
+   * miss a new directory with the same name.
+   */
   #unwatch(folder: string): void {
     for (const [path, watcher] of this.#watchers) {
       if (path !== folder && !path.startsWith(`${folder}/`)) continue

@@ -1,14 +1,19 @@
 /**
- * Reads and changes the files of a session through `_swarm_dev/mirror.py`, whose answers are untrusted. That program
- * comes with the provider's release, so its file name is part of the protocol.
+ * An RPC client for `_swarm_dev/mirror.py`, which reads and writes a dev session's files. Its responses are untrusted.
+ * The script ships with the provider's release, so its file name is part of the protocol.
  */
 import * as z from 'zod'
 import type { RemoteProgram } from '../copy/remote-program.ts'
 
-const SILENCE_MS = 60_000
-const MAX_ANSWER_CHARACTERS = 128 << 20
+const IDLE_TIMEOUT_MS = 60_000
+const MAX_RESPONSE_CHARS = 128 << 20
 
-const ANSWERS = {
+/**
+ * The response schema of each operation. In `put`, `kept` lists conflicts: each path, and the name to which its remote
+ * version was moved. In `status`, `work` is the remote working directory. `tell` shows a message to the user in the
+ * session.
+ */
+const RESPONSE_SCHEMAS = {
   put: z.object({
     isDone: z.boolean(),
     kept: z.array(z.tuple([z.string(), z.string()])),
@@ -32,30 +37,30 @@ const ANSWERS = {
   changed: z.array(z.tuple([z.string(), z.int().min(0)])),
   missing: z.array(z.string())
 }
-type Operation = keyof typeof ANSWERS
-export type Answer<Name extends Operation> = z.infer<(typeof ANSWERS)[Name]>
+type Operation = keyof typeof RESPONSE_SCHEMAS
+export type MirrorResponse<Name extends Operation> = z.infer<(typeof RESPONSE_SCHEMAS)[Name]>
 
 export class RemoteTree {
   readonly #pipes: RemoteProgram['pipes']
-  readonly #waiting: Array<PromiseWithResolvers<string>> = []
-  readonly #silence = setTimeout(() => {
-    if (this.#waiting.length > 0) this.close(new Error('the provider does not answer'))
-  }, SILENCE_MS).unref()
+  readonly #pendingResponses: Array<PromiseWithResolvers<string>> = []
+  readonly #idleTimer = setTimeout(() => {
+    if (this.#pendingResponses.length > 0) this.close(new Error('the provider does not answer'))
+  }, IDLE_TIMEOUT_MS).unref()
   #failure: Error | undefined
-  #endWrite = (): void => {}
-  /** Requests that wait for the end of a file's content. */
-  #held: Array<() => void> | undefined
+  #resolveWrite = (): void => {}
+  /** Requests queued while a file's content is being streamed. */
+  #queuedRequests: Array<() => void> | undefined
 
   constructor({ pipes, ended }: RemoteProgram) {
     this.#pipes = pipes
-    let rest = ''
+    let partialLine = ''
     pipes.setEncoding('utf8').on('data', (text: string) => {
-      this.#silence.refresh()
+      this.#idleTimer.refresh()
       const lines = text.split('\n')
-      lines[0] = rest + (lines[0] ?? '')
-      rest = lines.pop() ?? ''
-      for (const line of lines) this.#waiting.shift()?.resolve(line)
-      if (rest.length > MAX_ANSWER_CHARACTERS) this.close(new Error("the provider's answer is too long"))
+      lines[0] = partialLine + (lines[0] ?? '')
+      partialLine = lines.pop() ?? ''
+      for (const line of lines) this.#pendingResponses.shift()?.resolve(line)
+      if (partialLine.length > MAX_RESPONSE_CHARS) this.close(new Error("the provider's answer is too long"))
     })
     ended.then(
       () => this.close(),
@@ -67,26 +72,29 @@ export class RemoteTree {
     return this.#failure !== undefined
   }
 
-  async ask<Name extends Operation>(name: Name, ...args: unknown[]): Promise<Answer<Name>> {
-    const answer = Promise.withResolvers<string>()
+  async request<Name extends Operation>(name: Name, ...args: unknown[]): Promise<MirrorResponse<Name>> {
+    const response = Promise.withResolvers<string>()
     const send = (): void => {
-      if (this.#failure !== undefined) return answer.reject(this.#failure)
-      if (this.#waiting.push(answer) === 1) this.#silence.refresh()
+      if (this.#failure !== undefined) return response.reject(this.#failure)
+      if (this.#pendingResponses.push(response) === 1) this.#idleTimer.refresh()
       this.#pipes.write(`${JSON.stringify([name, ...args])}\n`)
     }
-    if (this.#held === undefined) send()
-    else this.#held.push(send)
-    return ANSWERS[name].parse(JSON.parse(await answer.promise)) as Answer<Name>
+    if (this.#queuedRequests === undefined) send()
+    else this.#queuedRequests.push(send)
+    return RESPONSE_SCHEMAS[name].parse(JSON.parse(await response.promise)) as MirrorResponse<Name>
   }
 
-  /** Resolves once the content is sent, so that the next file need not wait for the answer. One call at a time. */
+  /**
+   * Sends a file. Resolves once the content is written, with a promise for the response, so that files can be
+   * pipelined. Calls must not overlap.
+   */
   async put(
     edit: [path: string, version: string, replaces: string[]],
     content: AsyncIterable<Buffer> | Buffer[]
-  ): Promise<{ answer: Promise<Answer<'put'>> }> {
-    const answer = this.ask('put', ...edit)
+  ): Promise<{ answer: Promise<MirrorResponse<'put'>> }> {
+    const answer = this.request('put', ...edit)
     answer.catch(() => {})
-    const held: Array<() => void> = (this.#held = [])
+    const queued: Array<() => void> = (this.#queuedRequests = [])
     try {
       for await (const block of content) await this.#write(block)
       await this.#write(Buffer.alloc(0))
@@ -95,17 +103,17 @@ export class RemoteTree {
       this.close(error as Error)
       throw error
     } finally {
-      this.#held = undefined
-      for (const send of held) send()
+      this.#queuedRequests = undefined
+      for (const send of queued) send()
     }
   }
 
   close(reason = new Error('the connection to the job was closed')): void {
     this.#failure ??= reason
-    clearTimeout(this.#silence)
+    clearTimeout(this.#idleTimer)
     this.#pipes.destroy()
-    this.#endWrite()
-    for (const { reject } of this.#waiting.splice(0)) reject(this.#failure)
+    this.#resolveWrite()
+    for (const { reject } of this.#pendingResponses.splice(0)) reject(this.#failure)
   }
 
   async #write(block: Buffer): Promise<void> {
@@ -113,9 +121,9 @@ export class RemoteTree {
     const length = Buffer.alloc(4)
     length.writeUInt32BE(block.length)
     await new Promise<void>((resolve) => {
-      this.#endWrite = resolve
+      this.#resolveWrite = resolve
       this.#pipes.write(Buffer.concat([length, block]), () => resolve())
     })
-    this.#silence.refresh()
+    this.#idleTimer.refresh()
   }
 }

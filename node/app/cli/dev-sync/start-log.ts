@@ -1,24 +1,29 @@
-/** The top of a session's log: the provider's notes, such as a failed build, and the output of the setup script. */
+/**
+ * Reads the start of a session's log: the provider's messages, such as a failed build, and the setup script's output.
+ */
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { type ApiClient, bytes } from '../../http/client.ts'
+import { type ApiClient, responseBytes } from '../../http/client.ts'
 
-/** `_swarm_dev/__main__.py` prints it. */
-const READY = 'swarm: the session is ready'
+/** Printed by `_swarm_dev/__main__.py`. */
+const READY_MARKER = 'swarm: the session is ready'
 
-/** Whether the session has become ready. With `follow`, waits for that or for the end of the job. */
+/**
+ * Returns whether the session is ready. With `follow`, passes it each line, and waits until the session is ready or the
+ * job ends.
+ */
 export async function readStartLog(client: ApiClient, job: string, follow?: (line: string) => void): Promise<boolean> {
-  const done = new AbortController()
+  const controller = new AbortController()
   const query = { follow: follow === undefined ? ('false' as const) : ('true' as const) }
-  const log = client.jobs[':job'].logs.$get({ param: { job }, query }, { init: { signal: done.signal } })
-  const input = Readable.from(bytes(log), { objectMode: false }).on('error', () => {})
+  const log = client.jobs[':job'].logs.$get({ param: { job }, query }, { init: { signal: controller.signal } })
+  const input = Readable.from(responseBytes(log), { objectMode: false }).on('error', () => {})
   try {
     for await (const line of createInterface({ input }).on('error', () => {})) {
-      if (line.endsWith(READY)) return true
+      if (line.endsWith(READY_MARKER)) return true
       follow?.(line)
     }
     return false
   } finally {
-    done.abort()
+    controller.abort()
   }
 }

@@ -1,4 +1,4 @@
-/** Starts the background process that syncs a session, and talks to it. */
+/** Starts the background process that syncs a session, and sends it requests. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { open, readFile, rename, rm } from 'node:fs/promises'
@@ -20,14 +20,15 @@ import { findNode } from '../../connection/connect.ts'
 import { createSteps } from '../../format/steps.ts'
 import { plain } from '../../format/text.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
-import type { Pulled, PullRequest } from './pull.ts'
-import { isOver, type Place, readSession, sessionFolder, viewOf } from './session.ts'
+import type { PullResult, PullRequest } from './pull.ts'
+import { hasSessionEnded, type NodePaths, readSession, sessionFolder, fetchSessionJob } from './session.ts'
 
-const MAIN = fileURLToPath(new URL('sync-main.ts', import.meta.url))
-const ANSWER_MS = 60_000
+const SYNC_SCRIPT = fileURLToPath(new URL('sync-main.ts', import.meta.url))
+const RESPONSE_TIMEOUT_MS = 60_000
 const RETRY_MS = 500
 export const NOTICES_FILE = 'notices.txt'
 
+/** A flush or a pull. `isUse` says whether the flush counts as user activity, which resets the idle timeout. */
 export type SyncRequest = { isUse: boolean } | PullRequest
 
 export interface SyncStatus {
@@ -35,7 +36,7 @@ export interface SyncStatus {
   detail: string
   /** The numbers of the session's shells. */
   shells: number[]
-  /** What keeps it from being idle. */
+  /** The running programs that keep the session from being idle. */
   programs: string[]
   /** The remote working directory. */
   work?: string | undefined
@@ -43,38 +44,38 @@ export interface SyncStatus {
   diverged?: string[]
 }
 
-export function syncSocket(place: Place, job: string): string {
-  return socketPath(sessionFolder(place, job))
+export function syncSocket(nodePaths: NodePaths, job: string): string {
+  return socketPath(sessionFolder(nodePaths, job))
 }
 
-export async function ensureSync(place: Place, job: string): Promise<void> {
-  const folder = sessionFolder(place, job)
-  const socket = syncSocket(place, job)
+export async function ensureSync(nodePaths: NodePaths, job: string): Promise<void> {
+  const folder = sessionFolder(nodePaths, job)
+  const socket = syncSocket(nodePaths, job)
   const start = async (): Promise<void> => {
     if (await isAlive(socket)) return
     const logFile = join(folder, 'sync.log')
     await using log = await open(logFile, 'a', 0o600)
-    const args = ['--disable-sigusr1', MAIN, resolve(place.dataDir), resolve(place.socket), job]
+    const args = ['--disable-sigusr1', SYNC_SCRIPT, resolve(nodePaths.dataDir), resolve(nodePaths.socket), job]
     const child = spawn(process.execPath, args, { cwd: '/', detached: true, stdio: ['ignore', log.fd, log.fd] })
     await once(child, 'spawn')
     child.unref()
-    await until(async () => child.exitCode !== null || (await isAlive(socket)), ANSWER_MS, 50)
+    await until(async () => child.exitCode !== null || (await isAlive(socket)), RESPONSE_TIMEOUT_MS, 50)
     if (!(await isAlive(socket))) throw internalError('ERR_DEV_SYNC', 'the sync did not start', `see ${logFile}`)
   }
   if (!(await isAlive(socket))) await withFileLock(join(folder, 'sync.lock'), start, () => {})
 }
 
-async function ask<T>(place: Place, job: string, body: SyncRequest): Promise<T> {
-  await ensureSync(place, job)
-  const asked = request({
-    socketPath: syncSocket(place, job),
+async function sendRequest<T>(nodePaths: NodePaths, job: string, body: SyncRequest): Promise<T> {
+  await ensureSync(nodePaths, job)
+  const httpRequest = request({
+    socketPath: syncSocket(nodePaths, job),
     method: 'POST',
-    headers: tokenHeaders(place.socket),
+    headers: tokenHeaders(nodePaths.socket),
     agent: false,
-    timeout: ANSWER_MS
+    timeout: RESPONSE_TIMEOUT_MS
   })
-  asked.on('timeout', () => asked.destroy()).on('error', () => {})
-  const result = (await once(asked.end(JSON.stringify(body)), 'response')
+  httpRequest.on('timeout', () => httpRequest.destroy()).on('error', () => {})
+  const result = (await once(httpRequest.end(JSON.stringify(body)), 'response')
     .then(async ([response]) => await json(response as IncomingMessage))
     .catch((cause: unknown) => {
       throw internalError('ERR_DEV_SYNC', 'the sync process does not answer', 'run the command again', { cause })
@@ -83,26 +84,35 @@ async function ask<T>(place: Place, job: string, body: SyncRequest): Promise<T> 
   return result
 }
 
-export async function flush(place: Place, job: string, isUse: boolean): Promise<SyncStatus> {
-  if (isOver(await viewOf(apiClient(place.socket), job)))
+export async function flush(nodePaths: NodePaths, job: string, isUse: boolean): Promise<SyncStatus> {
+  if (hasSessionEnded(await fetchSessionJob(apiClient(nodePaths.socket), job)))
     return { state: 'ended', detail: '', shells: [], programs: [] }
-  return await ask(place, job, { isUse })
+  return await sendRequest(nodePaths, job, { isUse })
 }
 
-export async function requestPull(place: Place, job: string, wanted: PullRequest): Promise<Pulled> {
-  return await ask(place, job, wanted)
+export async function requestPull(nodePaths: NodePaths, job: string, pullRequest: PullRequest): Promise<PullResult> {
+  return await sendRequest(nodePaths, job, pullRequest)
 }
 
-/** Flushes until the session is reached. The job's own timeouts limit its start. */
-export async function waitForSync(place: Place, job: string, err: Sink, patienceMs = 120_000): Promise<SyncStatus> {
+/**
+ * Retries `flush` until the session is reachable. Startup time does not count against `timeoutMs`, since the job's own
+ * timeouts limit it.
+ */
+export async function waitForSync(
+  nodePaths: NodePaths,
+  job: string,
+  err: Sink,
+  timeoutMs = 120_000
+): Promise<SyncStatus> {
   const steps = createSteps(err, Date.now())
   steps.now('syncing')
   try {
     for (let sinceMs = performance.now(); ; await delay(RETRY_MS)) {
-      const status = await flush(place, job, true)
+      const status = await flush(nodePaths, job, true)
       const { state, detail } = status
       if (state === 'starting') sinceMs = performance.now()
-      else if (state !== 'disconnected' || isRefused(status) || performance.now() - sinceMs > patienceMs) return status
+      else if (state !== 'disconnected' || isAttachDisabled(status) || performance.now() - sinceMs > timeoutMs)
+        return status
       steps.now(state === 'starting' ? detail : `reconnecting: ${detail}`)
     }
   } finally {
@@ -110,8 +120,8 @@ export async function waitForSync(place: Place, job: string, err: Sink, patience
   }
 }
 
-/** Whether the provider's owner lets nobody into jobs. */
-export function isRefused({ state, detail }: SyncStatus): boolean {
+/** Whether the provider has disabled attaching to jobs (`--no-attach`). */
+export function isAttachDisabled({ state, detail }: SyncStatus): boolean {
   return state === 'disconnected' && detail.endsWith('(--no-attach)')
 }
 
@@ -123,27 +133,30 @@ export function syncError({ state, detail }: SyncStatus): CliError {
 }
 
 /** Prints the conflicts and other notices that no command has printed yet, and returns them. */
-export async function printNotices(place: Place, job: string, err: Sink): Promise<string[]> {
-  const file = join(sessionFolder(place, job), NOTICES_FILE)
-  const taken = `${file}.${process.pid}`
-  const text = await rename(file, taken).then(
-    async () => await readFile(taken, 'utf8'),
+export async function printNotices(nodePaths: NodePaths, job: string, err: Sink): Promise<string[]> {
+  const file = join(sessionFolder(nodePaths, job), NOTICES_FILE)
+  const claimedFile = `${file}.${process.pid}`
+  const text = await rename(file, claimedFile).then(
+    async () => await readFile(claimedFile, 'utf8'),
     () => ''
   )
-  await rm(taken, { force: true })
+  await rm(claimedFile, { force: true })
   const notices = text.split('\n').slice(0, -1)
   for (const notice of notices) warn(err, notice)
   return notices
 }
 
-/** Brings a session up to date before SSH or `swarm exec` enters it. They get in even if that fails, to repair it. */
+/**
+ * Syncs a dev session before SSH or `swarm exec` attaches to it. A failed sync is only a warning, so that the user can
+ * get in to fix it.
+ */
 export async function syncIfSession({ flags, env, output }: Invocation<unknown>, job: string): Promise<void> {
-  const place = await findNode(flags, env)
-  if (readSession(place, job) === undefined) return
-  const { state, detail } = await flush(place, job, true).catch((error: Error) => ({
+  const nodePaths = await findNode(flags, env)
+  if (readSession(nodePaths, job) === undefined) return
+  const { state, detail } = await flush(nodePaths, job, true).catch((error: Error) => ({
     state: 'failed',
     detail: error.message
   }))
-  await printNotices(place, job, output.err)
+  await printNotices(nodePaths, job, output.err)
   if (state !== 'synced' && state !== 'ended') warn(output.err, `local edits are not synced: ${detail}`)
 }

@@ -1,6 +1,6 @@
 /**
- * The background process that syncs a session: `sync-main.ts DATA_DIR SOCKET JOB`. It is not part of a terminal's command,
- * because a session can have several terminals, or none.
+ * The background process that syncs a session: `sync-main.ts DATA_DIR SOCKET JOB`. It is a separate process because a
+ * session can have several terminals, or none.
  */
 import '../../../core/no-inspector.ts'
 import { createServer } from 'node:http'
@@ -12,24 +12,24 @@ import { type SyncRequest, syncSocket } from './sync-client.ts'
 import { Syncer } from './syncer.ts'
 
 const [dataDir = '', socket = '', job = ''] = process.argv.slice(2)
-const place = { dataDir, socket }
-const session = readSession(place, job)
+const nodePaths = { dataDir, socket }
+const session = readSession(nodePaths, job)
 if (session === undefined) throw new Error(`${job} is not a session`)
-const syncer = new Syncer(place, session)
+const syncer = new Syncer(nodePaths, session)
 const server = createServer((request, response) => {
-  // Jobs that can reach the node's socket can reach this one.
+  // Require the node's API token: a job that can reach the node's socket can reach this one too.
   const { authorization } = tokenHeaders(socket)
   if (authorization !== undefined && !hasAuthorization(request, authorization))
     return void response.writeHead(401).end(JSON.stringify({ error: "the node's API token is missing" }))
-  // Spaces before the JSON show that long work goes on.
-  const alive = setInterval(() => response.write(' '), 5000)
+  // Send spaces before the JSON as a keepalive during long operations.
+  const keepalive = setInterval(() => response.write(' '), 5000)
   void (json(request) as Promise<SyncRequest>)
-    .then(async (asked) => ('isUse' in asked ? await syncer.flush(asked.isUse) : await syncer.pull(asked)))
+    .then(async (body) => ('isUse' in body ? await syncer.flush(body.isUse) : await syncer.pull(body)))
     .catch((error: Error) => ({ error: error.message }))
-    .finally(() => clearInterval(alive))
+    .finally(() => clearInterval(keepalive))
     .then((result) => response.end(JSON.stringify(result)))
 })
-await listenOn(server, syncSocket(place, job))
+await listenOn(server, syncSocket(nodePaths, job))
 await syncer.ended
 syncer.close()
 server.close()

@@ -11,8 +11,8 @@ import test, { type ExecutionContext } from 'ava'
 import { Baseline } from './baseline.ts'
 import { LocalTree } from './local-tree.ts'
 import { RemoteTree } from './remote-tree.ts'
-import { diverged, pull } from './pull.ts'
-import { push, type Sides } from './push.ts'
+import { findDivergedPaths, pull } from './pull.ts'
+import { push, type SyncContext } from './push.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../../python/_swarm_dev/mirror.py', import.meta.url))
 const ALL = { paths: [], dryRun: false }
@@ -31,7 +31,7 @@ async function setUp(t: ExecutionContext, upload: string) {
   await top(`mkdir here; (cd here; ${upload}); cp -a here sent; rm -rf sent/.git; cp -a sent work`)
   const notices: string[] = []
   const changes = new EventEmitter()
-  const connect = async (attempt: number): Promise<Sides> => {
+  const connect = async (attempt: number): Promise<SyncContext> => {
     const child = spawn('python3', ['-IB', PROGRAM, ...['work', 'sent', 'none'].map((name) => join(dir, name))], {
       env
     })
@@ -120,9 +120,9 @@ test('changes on both sides lose neither version', async (t) => {
 test('project files that were changed or deleted in the session are named', async (t) => {
   const { edit, there, sides } = await setUp(t, 'mkdir d; touch a b edited gone same d/e')
   await edit('echo 1 > edited; touch new; rm gone')
-  t.deepEqual(await diverged(sides), [])
+  t.deepEqual(await findDivergedPaths(sides), [])
   await there('echo 2 > a; rm b new; mv d moved; touch same own')
-  t.deepEqual(await diverged(sides), ['a', 'b', 'd', 'new'])
+  t.deepEqual(await findDivergedPaths(sides), ['a', 'b', 'd', 'new'])
 })
 
 test('a new provider with an outdated backup catches up, and keeps remote changes', async (t) => {

@@ -1,19 +1,22 @@
-/** What a path holds, as one string. `_swarm_dev/tree.py` describes the format. */
+/**
+ * Computes a path's version: one string that identifies its type and content. `_swarm_dev/tree.py` describes the
+ * format.
+ */
 import { createHash } from 'node:crypto'
 import { type BigIntStats, constants, lstatSync } from 'node:fs'
 import { open, readlink } from 'node:fs/promises'
 import { nameOf } from '../../../files/archive/byte-names.ts'
 import { isGone } from '../../../files/archive/select.ts'
 
-export const ABSENT = ''
-export const FOLDER = 'd'
+export const ABSENT_VERSION = ''
+export const DIRECTORY_VERSION = 'd'
 const BLOCK_BYTES = 256 << 10
 
-export function isFile(version: string): boolean {
+export function isFileVersion(version: string): boolean {
   return /^[fx]/.test(version)
 }
 
-export function infoOf(file: string | Buffer): BigIntStats | undefined {
+export function lstatIfExists(file: string | Buffer): BigIntStats | undefined {
   try {
     return lstatSync(file, { bigint: true })
   } catch (error) {
@@ -22,26 +25,26 @@ export function infoOf(file: string | Buffer): BigIntStats | undefined {
   }
 }
 
-export async function versionOf(file: string | Buffer, info = infoOf(file)): Promise<string> {
+export async function versionOf(file: string | Buffer, info = lstatIfExists(file)): Promise<string> {
   try {
     if (info?.isSymbolicLink()) return `l${nameOf(await readlink(file, { encoding: 'buffer' }))}`
-    if (!info?.isFile()) return info?.isDirectory() ? FOLDER : ABSENT
+    if (!info?.isFile()) return info?.isDirectory() ? DIRECTORY_VERSION : ABSENT_VERSION
     const hash = createHash('sha256')
     for await (const block of blocksOf(file, Number(info.size))) hash.update(block)
     return `${(info.mode & 0o100n) === 0n ? 'f' : 'x'}${hash.digest('hex')}`
   } catch (error) {
-    if (isGone(error)) return ABSENT
+    if (isGone(error)) return ABSENT_VERSION
     throw error
   }
 }
 
-/** Stops at the given size, so that a growing log still matches its version. */
+/** Reads at most `sizeBytes`, so that a growing log still matches its version. */
 export async function* blocksOf(file: string | Buffer, sizeBytes: number): AsyncGenerator<Buffer> {
   await using handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
-  for (let left = sizeBytes; left > 0; ) {
-    const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(Math.min(left, BLOCK_BYTES)))
+  for (let remainingBytes = sizeBytes; remainingBytes > 0; ) {
+    const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(Math.min(remainingBytes, BLOCK_BYTES)))
     if (bytesRead === 0) return
-    left -= bytesRead
+    remainingBytes -= bytesRead
     yield buffer.subarray(0, bytesRead)
   }
 }

@@ -1,20 +1,20 @@
 /** `swarm dev` with its subcommands. */
 import { Command } from 'commander'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 import { COMMON_GROUP } from '../../command/help.ts'
 import { addRunFlags } from '../../submit/job/flags.ts'
 
-/** What some flags of `swarm run` mean here. */
-const MEANINGS: Readonly<Record<string, string>> = {
+/** Help texts that replace those of some `swarm run` flags. */
+const HELP_OVERRIDES: Readonly<Record<string, string>> = {
   memory: 'memory, like 16GB (default: 2GB)',
   workingDir: 'directory to sync (default: the current one)',
   name: 'session name, for several sessions of one directory (default: from the directory)',
   detach: 'print the lines for SSH and VS Code, and sync in the background'
 }
 
-/** @param unused flags of `swarm run` that interactive jobs do not have */
-export function addDevCommands(program: Command, unused: ReadonlySet<string>): void {
-  const dev = below(program)('dev', 'open a shell on a provider and sync local edits to it, or return to it')
+/** @param excludedFlags the `swarm run` flags that do not apply to interactive jobs */
+export function addDevCommands(program: Command, excludedFlags: ReadonlySet<string>): void {
+  const dev = subcommandAdder(program)('dev', 'open a shell on a provider and sync local edits to it, or return to it')
     .runs(() => import('./dev.ts'), 'openSession')
     .usage('[flags] [-- COMMAND [ARGS…]]\n       swarm dev status|pull|stop')
     .argument('[command...]', 'command to run once all edits have arrived (default: an interactive shell)')
@@ -22,12 +22,12 @@ export function addDevCommands(program: Command, unused: ReadonlySet<string>): v
     .option('--idle <TIME>', 'stop after this long with no running program, typing or edit (default: 30m)')
   for (const option of addRunFlags(new Command()).options) {
     const name = option.attributeName()
-    if (unused.has(name) || name === 'nodes') continue
-    option.description = MEANINGS[name] ?? option.description
+    if (excludedFlags.has(name) || name === 'nodes') continue
+    option.description = HELP_OVERRIDES[name] ?? option.description
     dev.addOption(option)
   }
   const add = (name: string, summary: string, action: 'showSession' | 'pullChanges' | 'stopSession'): Command =>
-    below(dev)(name, summary)
+    subcommandAdder(dev)(name, summary)
       .runs(() => import('./manage.ts'), action)
       .option('-C, --working-dir <DIR>', 'directory of the session (default: the current one)')
       .option('--name <NAME>', 'name of the session')

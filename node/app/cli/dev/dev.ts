@@ -1,4 +1,7 @@
-/** `swarm dev`: a shell on a leased machine, to which local edits are synced. It is an ordinary job that waits. */
+/**
+ * `swarm dev`: opens a shell on a leased machine and syncs local edits to it. A session is an ordinary job whose
+ * program just waits.
+ */
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { apiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -11,64 +14,73 @@ import { waitForJob } from '../job/manage.ts'
 import { stopJobs } from '../job/stop.ts'
 import { warn } from '../../terminal/output.ts'
 import { printSession, printWarnings } from './manage.ts'
-import { isOver, type Place, type Session, viewOf } from '../dev-sync/session.ts'
+import { hasSessionEnded, type NodePaths, type Session, fetchSessionJob } from '../dev-sync/session.ts'
 import { openShell, runCommand } from './shell.ts'
-import { checkFlags, type DevFlags, findSession, idleMsOf, retire, startLock, startSession } from './start.ts'
+import {
+  checkFlags,
+  type DevFlags,
+  findSession,
+  idleMsOf,
+  cleanUpEndedSession,
+  startLockPath,
+  startSession
+} from './start.ts'
 import { readStartLog } from '../dev-sync/start-log.ts'
-import { isRefused, syncError, waitForSync } from '../dev-sync/sync-client.ts'
+import { isAttachDisabled, syncError, waitForSync } from '../dev-sync/sync-client.ts'
 
 export async function openSession(invocation: Invocation<DevFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
-  const leaves = flags.detach === true || output.json
-  // A mistyped `stop` must not lease a machine.
+  const isDetached = flags.detach === true || output.json
+  // Require `--` before a command, so that a mistyped `stop` does not lease a machine.
   if (args.length > 0 && process.argv.at(-args.length - 1) !== '--')
     throw new UsageError(
       `unknown command '${args[0]}'`,
       `to run it in the session: swarm dev -- ${args.map(shellWord).join(' ')}`
     )
-  if (args.length > 0 && leaves)
+  if (args.length > 0 && isDetached)
     throw new UsageError('a command cannot be combined with --detach or --json', 'start the session first, then run it')
   idleMsOf(flags)
-  const place = await findNode(flags, env)
-  const lock = startLock(place, flags)
-  await ensureNode(place, invocation)
+  const nodePaths = await findNode(flags, env)
+  const lock = startLockPath(nodePaths, flags)
+  await ensureNode(nodePaths, invocation)
   const { session, isNew } = await withFileLock(
     lock,
-    async () => await findOrStart(place, invocation),
+    async () => await findOrStart(nodePaths, invocation),
     () => output.err.line('waiting for the session that another terminal is starting')
   )
   if (typeof session === 'number') return session
-  const ofJob = { ...invocation, args: [session.job] }
-  if (isNew) await readStartLog(apiClient(place.socket), session.job, (line) => output.err.line(plain(line)))
-  const status = await waitForSync(place, session.job, output.err)
-  // A node that was offline has only now learned of the end.
+  const jobInvocation = { ...invocation, args: [session.job] }
+  if (isNew) await readStartLog(apiClient(nodePaths.socket), session.job, (line) => output.err.line(plain(line)))
+  const status = await waitForSync(nodePaths, session.job, output.err)
+  // The session may have ended while the node was offline, in which case the node has only just found out.
   if (status.state === 'ended')
-    return isNew ? (await waitForJob(ofJob)) || ExitCode.lost : await openSession(invocation)
-  if (isNew && isRefused(status))
-    await stopJobs({ ...ofJob, flags: { ...flags, wait: false }, output: { ...output, json: false } })
-  const isInteractive = !leaves && args.length === 0 && process.stdin.isTTY && process.stdout.isTTY
-  // The cause, such as a full disk, may need a shell.
+    return isNew ? (await waitForJob(jobInvocation)) || ExitCode.lost : await openSession(invocation)
+  if (isNew && isAttachDisabled(status))
+    await stopJobs({ ...jobInvocation, flags: { ...flags, wait: false }, output: { ...output, json: false } })
+  const isInteractive = !isDetached && args.length === 0 && process.stdin.isTTY && process.stdout.isTTY
+  // Open the shell anyway: the user may need it to fix the cause, such as a full disk.
   if (status.state === 'failed' && isInteractive) warn(output.err, syncError(status).message)
   else if (status.state !== 'synced') throw syncError(status)
-  if (leaves || isInteractive || isNew)
-    await printSession(place, session, status, invocation, leaves ? output.out : output.err)
-  else await printWarnings(place, session, status, output.err)
-  if (leaves) return ExitCode.ok
+  if (isDetached || isInteractive || isNew)
+    await printSession(nodePaths, session, status, invocation, isDetached ? output.out : output.err)
+  else await printWarnings(nodePaths, session, status, output.err)
+  if (isDetached) return ExitCode.ok
   return isInteractive
-    ? await openShell(place, session, status, invocation)
-    : await runCommand(place, session, invocation)
+    ? await openShell(nodePaths, session, status, invocation)
+    : await runCommand(nodePaths, session, invocation)
 }
 
+/** `session` is an exit code if the session failed to start. */
 async function findOrStart(
-  place: Place,
+  nodePaths: NodePaths,
   invocation: Invocation<DevFlags>
 ): Promise<{ session: Session | number; isNew: boolean }> {
-  const client = apiClient(place.socket)
-  const session = await findSession(place, client, invocation.flags)
-  if (session !== undefined && !isOver(await viewOf(client, session.job))) {
+  const client = apiClient(nodePaths.socket)
+  const session = await findSession(nodePaths, client, invocation.flags)
+  if (session !== undefined && !hasSessionEnded(await fetchSessionJob(client, session.job))) {
     checkFlags(session, invocation)
     return { session, isNew: false }
   }
-  if (session !== undefined) await retire(place, client, session, invocation)
-  return { session: await startSession(place, invocation), isNew: true }
+  if (session !== undefined) await cleanUpEndedSession(nodePaths, client, session, invocation)
+  return { session: await startSession(nodePaths, invocation), isNew: true }
 }

@@ -5,13 +5,21 @@ import { plainSink } from '../../terminal/output.ts'
 import { makePlace, serveDouble } from '../_harness.ts'
 import { saveSession } from '../dev-sync/session.ts'
 import { stopSession } from './manage.ts'
-import { type DevFlags, nameOf } from './start.ts'
+import { type DevFlags, sessionNameOf } from './start.ts'
 
 test('stopping a session that waits for a restart fails if its files are lost', async (t) => {
   const { dataDir, workDir, env } = makePlace(t)
   const node = await serveDouble(t, dataDir)
   const flags = { name: 'work' } as DevFlags
-  const session = { job: JOB, name: nameOf(flags), dir: workDir, without: [], hasImage: false, flags: {}, inputs: {} }
+  const session = {
+    job: JOB,
+    name: sessionNameOf(flags),
+    dir: workDir,
+    without: [],
+    hasImage: false,
+    flags: {},
+    inputs: {}
+  }
   saveSession({ dataDir, socket: '' }, session)
   const { startedAt: _, ...waiting } = jobOf({ phase: 'waiting' })
   node.state.jobs.set(JOB, waiting)

@@ -3,13 +3,13 @@ import { relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Inside } from '../../../lease/sandbox/spec.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { sshHost } from '../attach/ssh-host.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { ensureNode } from '../../connection/background.ts'
-import { findNode, placeFlags } from '../../connection/connect.ts'
+import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { createSteps } from '../../format/steps.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
@@ -17,13 +17,20 @@ import { stopJobs } from '../job/stop.ts'
 import { hasRun } from '../../job-text/outcome.ts'
 import { missingOutputs, printMissingOutputs } from '../../job-text/summary.ts'
 import { printJson, type Sink, warn } from '../../terminal/output.ts'
-import { names } from '../dev-sync/push.ts'
-import { listSessions, outdatedEnvironment, type Place, type Session, viewOf } from '../dev-sync/session.ts'
+import { formatPathList } from '../dev-sync/push.ts'
+import {
+  listSessions,
+  outdatedEnvironment,
+  type NodePaths,
+  type Session,
+  fetchSessionJob
+} from '../dev-sync/session.ts'
 import { type DevFlags, directoryOf, findSession } from './start.ts'
 import { flush, printNotices, requestPull, syncError, type SyncStatus, waitForSync } from '../dev-sync/sync-client.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
 
-async function connectToSession(invocation: Invocation<DevFlags>): Promise<{ place: Place; session: Session }> {
+/** Finds the session. `place` holds the local node's data directory and API socket. */
+async function connectToSession(invocation: Invocation<DevFlags>): Promise<{ place: NodePaths; session: Session }> {
   const { flags, env } = invocation
   const place = await findNode(flags, env)
   const session =
@@ -47,13 +54,13 @@ export async function stopSession(invocation: Invocation<DevFlags>): Promise<num
   const { job } = session
   const client = apiClient(place.socket)
   await printNotices(place, job, invocation.output.err)
-  const before = await viewOf(client, job)
+  const viewBeforeStop = await fetchSessionJob(client, job)
   await stopJobs({ ...invocation, flags: { ...invocation.flags, wait: true }, args: [job] })
-  // A job that waits for a restart shows its earlier attempt only once it has ended.
-  const after = await viewOf(client, job)
-  if (after === undefined || !hasRun(after)) return ExitCode.ok
-  const missing = missingOutputs(await answer(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
-  if (before?.phase === 'ended') printMissingOutputs(invocation.output.err, missing)
+  // Fetch the job again: if it was waiting for a restart, its earlier attempt shows up only after it has ended.
+  const viewAfterStop = await fetchSessionJob(client, job)
+  if (viewAfterStop === undefined || !hasRun(viewAfterStop)) return ExitCode.ok
+  const missing = missingOutputs(await responseJson(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
+  if (viewBeforeStop?.phase === 'ended') printMissingOutputs(invocation.output.err, missing)
   return missing.length > 0 ? ExitCode.badResult : ExitCode.ok
 }
 
@@ -63,10 +70,11 @@ export async function pullChanges(invocation: Invocation<DevFlags>): Promise<num
   const { place, session } = await connectToSession(invocation)
   const { job, dir, name } = session
   const paths = args.map((path) => relative(dir, resolve(directoryOf(flags), path)))
-  const outside = args.find((_, at) => `${paths[at]}/`.startsWith('../'))
+  const outside = args.find((_, index) => `${paths[index]}/`.startsWith('../'))
   if (outside !== undefined) throw new UsageError(`${outside} is outside ${dir}`, `use swarm job cp ${name}:PATH .`)
   const status = await waitForSync(place, job, err)
-  if (status.state === 'ended') throw new UsageError(endText(await viewOf(apiClient(place.socket), job)))
+  if (status.state === 'ended')
+    throw new UsageError(sessionEndedText(await fetchSessionJob(apiClient(place.socket), job)))
   if (status.state === 'disconnected') throw syncError(status)
   if (status.state === 'failed') warn(err, syncError(status).message)
   await printNotices(place, job, err)
@@ -78,40 +86,41 @@ export async function pullChanges(invocation: Invocation<DevFlags>): Promise<num
   else {
     for (const path of files) out.line(plain(shownName(path)))
     err.line(`${flags.dryRun === true ? 'would pull' : 'pulled'} ${count(files.length, 'file')}`)
-    if (deleted.length > 0) err.line(plain(`deleted in the session, but kept here: ${names(deleted)}`))
-    if (ignored.length > 0) err.line(plain(`ignored: ${names(ignored)}; to download one: swarm job cp ${name}:PATH .`))
+    if (deleted.length > 0) err.line(plain(`deleted in the session, but kept here: ${formatPathList(deleted)}`))
+    if (ignored.length > 0)
+      err.line(plain(`ignored: ${formatPathList(ignored)}; to download one: swarm job cp ${name}:PATH .`))
     for (const { path, reason } of failed) warn(err, plain(`${shownName(path)} was not pulled: ${reason}`))
   }
   return failed.length > 0 ? ExitCode.badResult : ExitCode.ok
 }
 
-export function endText(view: JobView | undefined): string {
+export function sessionEndedText(view: JobView | undefined): string {
   if (view === undefined) return 'the session has ended'
   const { job, outcome, startedAt } = view
-  const why = outcome && (outcome.cause === 'succeeded' ? 'it was idle' : causeText(outcome))
+  const reason = outcome && (outcome.cause === 'succeeded' ? 'it was idle' : causeText(outcome))
   const files = startedAt === undefined ? '' : `; for its remote changes, run: swarm job result ${job}`
-  return `the session has ended${why === undefined ? '' : ` (${why})`}${files}`
+  return `the session has ended${reason === undefined ? '' : ` (${reason})`}${files}`
 }
 
 export async function printWarnings(
-  place: Place,
+  nodePaths: NodePaths,
   session: Session,
   { diverged = [] }: SyncStatus,
   err: Sink
 ): Promise<string[]> {
-  const notices = await printNotices(place, session.job, err)
+  const notices = await printNotices(nodePaths, session.job, err)
   const outdated = outdatedEnvironment(session)
-  const lasting = outdated === undefined ? [] : [outdated]
+  const ongoingWarnings = outdated === undefined ? [] : [outdated]
   if (diverged.length > 0)
-    lasting.push(
-      `changed or deleted in the session: ${plain(names(diverged))}; \`swarm dev pull\` downloads changes, and \`swarm job cp PATH ${session.name}:PATH\` restores your version`
+    ongoingWarnings.push(
+      `changed or deleted in the session: ${plain(formatPathList(diverged))}; \`swarm dev pull\` downloads changes, and \`swarm job cp PATH ${session.name}:PATH\` restores your version`
     )
-  for (const text of lasting) warn(err, text)
-  return [...notices, ...lasting]
+  for (const text of ongoingWarnings) warn(err, text)
+  return [...notices, ...ongoingWarnings]
 }
 
 export async function printSession(
-  place: Place,
+  nodePaths: NodePaths,
   session: Session,
   status: SyncStatus,
   { flags, output }: Invocation<unknown>,
@@ -119,12 +128,12 @@ export async function printSession(
 ): Promise<void> {
   const { job, name, dir } = session
   const { state, detail, programs, work = Inside.work } = status
-  const view = await viewOf(apiClient(place.socket), job)
+  const view = await fetchSessionJob(apiClient(nodePaths.socket), job)
   const provider = view?.members[0]?.name
   const host = sshHost(/^[a-z0-9][a-z0-9._-]*$/.test(name) ? name : job)
   const ssh = `ssh ${host}`
   const vscode = `code --remote ssh-remote+${host} ${work}`
-  const warnings = await printWarnings(place, session, status, output.err)
+  const warnings = await printWarnings(nodePaths, session, status, output.err)
   if (output.json)
     return printJson(output, {
       job,
@@ -140,12 +149,12 @@ export async function printSession(
       vscode,
       output: view?.output
     })
-  if (state === 'ended') return sink.line(endText(view))
+  if (state === 'ended') return sink.line(sessionEndedText(view))
   const row = (label: string, text: string): void => sink.line(`  ${sink.colors.dim(label.padEnd(8))} ${plain(text)}`)
   sink.line(`session ${sink.colors.bold(name)}${provider === undefined ? '' : ` on ${plain(provider)}`} (${job})`)
   row('sync', `${dir} → ${work}: ${state === 'synced' ? 'all edits have arrived' : `${state}: ${detail}`}`)
-  if (programs.length > 0) row('running', names(programs))
-  row('ssh', `${ssh}   (once before: swarm ssh-config${placeFlags(flags)} >> ~/.ssh/config)`)
+  if (programs.length > 0) row('running', formatPathList(programs))
+  row('ssh', `${ssh}   (once before: swarm ssh-config${nodeSelectionFlags(flags)} >> ~/.ssh/config)`)
   row('VS Code', vscode)
   row('changes', '`swarm dev pull` downloads remote changes; `swarm dev stop` ends the session')
 }

@@ -1,9 +1,9 @@
-/** Finds the session of a directory, or submits the job of a new one. */
+/** Finds a directory's dev session, or submits the job for a new one. */
 import { realpathSync, rmSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { DEV_MODULE } from '../../../../protocol/fit/features.ts'
-import { isPlace } from '../../../files/data/address.ts'
+import { isLocalDataPath } from '../../../files/data/address.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
 import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
 import { type ApiClient } from '../../http/client.ts'
@@ -23,16 +23,16 @@ import { INTERRUPT_EXIT_CODE } from '../../terminal/interrupt.ts'
 import {
   digestOf,
   inputDigests,
-  isOver,
+  hasSessionEnded,
   listSessions,
-  type Place,
+  type NodePaths,
   saveSession,
   type Session,
   sessionFolder,
-  viewOf
+  fetchSessionJob
 } from '../dev-sync/session.ts'
 import { ensureSync, printNotices } from '../dev-sync/sync-client.ts'
-import { infoOf } from '../dev-sync/version.ts'
+import { lstatIfExists } from '../dev-sync/version.ts'
 
 export interface DevFlags extends RunFlags {
   idle?: string
@@ -49,15 +49,18 @@ const ENVIRONMENT_FILES = [
   'environment.yaml',
   '.python-version'
 ]
-/** They select a session, or matter only until it starts. */
+/**
+ * Flags that are not compared with a running session's, because they only select the session or matter only until it
+ * starts.
+ */
 const NOT_COMPARED = new Set(['workingDir', 'name', 'wait', 'timeout'])
 
 export function directoryOf({ workingDir }: DevFlags): string {
   return realpathSync(workingFolder(workingDir))
 }
 
-/** The same for every session of a directory, so that editors remember the host. */
-export function nameOf(flags: DevFlags): string {
+/** The session's name. The default is stable for each directory, so that editors remember the SSH host. */
+export function sessionNameOf(flags: DevFlags): string {
   const dir = directoryOf(flags)
   const words =
     basename(dir)
@@ -71,39 +74,48 @@ export function idleMsOf({ idle = '30m' }: DevFlags): number {
   return time('--idle', idle, ['10s', '7d'])
 }
 
-/** The session with the given name, or else that of the directory or of one above it. Running ones come first. */
-export async function findSession(place: Place, client: ApiClient, flags: DevFlags): Promise<Session | undefined> {
+/**
+ * Finds the session with the given name, or else that of the directory or one of its parents. Prefers running sessions.
+ */
+export async function findSession(
+  nodePaths: NodePaths,
+  client: ApiClient,
+  flags: DevFlags
+): Promise<Session | undefined> {
   const dir = directoryOf(flags)
-  const name = nameOf(flags)
-  const sessions = listSessions(place)
-  const named = sessions.find((each) => each.name === name)
-  if (flags.name !== undefined) return named
+  const name = sessionNameOf(flags)
+  const sessions = listSessions(nodePaths)
+  const namedSession = sessions.find((each) => each.name === name)
+  if (flags.name !== undefined) return namedSession
   const running: Session[] = []
   for (const each of sessions) {
-    const fits = each.dir === dir || (flags.workingDir === undefined && dir.startsWith(`${each.dir}/`))
-    if (fits && !isOver(await viewOf(client, each.job))) running.push(each)
+    const isMatch = each.dir === dir || (flags.workingDir === undefined && dir.startsWith(`${each.dir}/`))
+    if (isMatch && !hasSessionEnded(await fetchSessionJob(client, each.job))) running.push(each)
   }
-  if (named !== undefined && running.includes(named)) return named
+  if (namedSession !== undefined && running.includes(namedSession)) return namedSession
   if (running.length > 1)
     throw new UsageError(
       `several sessions fit: ${running.map((each) => each.name).join(', ')}`,
       'choose one with --name'
     )
-  return running[0] ?? named
+  return running[0] ?? namedSession
 }
 
-/** Omitted flags mean those of the session. @throws UsageError if it is not what the others ask for */
+/**
+ * Checks the given flags against a running session. Omitted flags are not compared.
+ * @throws UsageError if the directory or a flag differs
+ */
 export function checkFlags(session: Session, invocation: Invocation<DevFlags>): void {
   if (session.dir !== directoryOf(invocation.flags))
     throw new UsageError(
       `the session ${session.name} syncs ${session.dir}`,
       `return to it with -C ${shellWord(session.dir)}, or start another one here with a new --name`
     )
-  const started: Session['flags'] = { gpus: digestOf('0'), ...session.flags }
-  const others = Object.entries(flagDigests(invocation)).filter(([key, digest]) => started[key] !== digest)
-  if (others.length === 0) return
+  const sessionFlags: Session['flags'] = { gpus: digestOf('0'), ...session.flags }
+  const mismatches = Object.entries(flagDigests(invocation)).filter(([key, digest]) => sessionFlags[key] !== digest)
+  if (mismatches.length === 0) return
   throw new UsageError(
-    `the running session ${session.name} was not started with this ${others.map(([key]) => flagLabel(key)).join(', ')}`,
+    `the running session ${session.name} was not started with this ${mismatches.map(([key]) => flagLabel(key)).join(', ')}`,
     'return to it without these flags, end it with `swarm dev stop`, or start a second one with --name'
   )
 }
@@ -119,40 +131,51 @@ function flagDigests({ flags, env }: Invocation<DevFlags>): Record<string, strin
   return Object.fromEntries(compared.map((key) => [key, digestOf(values[key])]))
 }
 
-/** Says where the files of an ended session are, which the user may not have seen, and forgets it. */
-export async function retire(
-  place: Place,
+/**
+ * Deletes the local state of an ended session. First prints how to get its files, since the user may have missed that.
+ */
+export async function cleanUpEndedSession(
+  nodePaths: NodePaths,
   client: ApiClient,
   { job }: Session,
   { output }: Invocation<unknown>
 ): Promise<void> {
-  const view = await viewOf(client, job)
-  await printNotices(place, job, output.err)
+  const view = await fetchSessionJob(client, job)
+  await printNotices(nodePaths, job, output.err)
   if (view?.startedAt !== undefined)
     output.err.line(`the last session has ended; for its remote changes, run: swarm job result ${job}`)
-  rmSync(sessionFolder(place, job), { recursive: true, force: true })
+  rmSync(sessionFolder(nodePaths, job), { recursive: true, force: true })
 }
 
-/** Resolves with the session once its job runs, or else with the command's exit code. */
-export async function startSession(place: Place, invocation: Invocation<DevFlags>): Promise<Session | number> {
+/** Resolves with the session once its job is running, or with an exit code if it does not start. */
+export async function startSession(nodePaths: NodePaths, invocation: Invocation<DevFlags>): Promise<Session | number> {
   const { idle: _idle, detach: _detach, ...flags } = invocation.flags
   const dir = directoryOf(flags)
-  const name = nameOf(flags)
+  const name = sessionNameOf(flags)
   const { requirements, packages, data, image } = readExtras(flags)
   const envFiles = (flags.envFile ?? []).map((file) => resolve(file))
-  const ofProject = image === undefined ? ENVIRONMENT_FILES : ['Dockerfile']
-  const named = requirementsFiles({ requirements, packages })
-  const files = [...(named.length === 0 ? ofProject : named), ...envFiles].map((file) => resolve(dir, file))
+  const projectFiles = image === undefined ? ENVIRONMENT_FILES : ['Dockerfile']
+  const explicitFiles = requirementsFiles({ requirements, packages })
+  const files = [...(explicitFiles.length === 0 ? projectFiles : explicitFiles), ...envFiles].map((file) =>
+    resolve(dir, file)
+  )
   const inputs = inputDigests(files)
   let started: Session | undefined
   const follow = async (options: WatchOptions): Promise<number> => {
     const { job, client } = options
-    const imageFile = image !== undefined && infoOf(image)?.isDirectory() === false ? image : ''
-    const apart = [...envFiles, ...data.map(({ path }) => path), imageFile, (await viewOf(client, job))?.output]
-    const without = await Promise.all(apart.flatMap((path) => (path && isPlace(path) ? [realPathOf(path)] : [])))
+    const imageFile = image !== undefined && lstatIfExists(image)?.isDirectory() === false ? image : ''
+    const excludedPaths = [
+      ...envFiles,
+      ...data.map(({ path }) => path),
+      imageFile,
+      (await fetchSessionJob(client, job))?.output
+    ]
+    const without = await Promise.all(
+      excludedPaths.flatMap((path) => (path && isLocalDataPath(path) ? [realPathOf(path)] : []))
+    )
     const session = { job, name, dir, without, hasImage: image !== undefined, flags: flagDigests(invocation), inputs }
-    saveSession(place, session)
-    await ensureSync(place, job)
+    saveSession(nodePaths, session)
+    await ensureSync(nodePaths, job)
     const running = new AbortController()
     return await watchJob({
       ...options,
@@ -167,7 +190,7 @@ export async function startSession(place: Place, invocation: Invocation<DevFlags
       }
     })
   }
-  // The longest time for which a provider keeps the lease of a sleeping laptop from others.
+  // One hour is the longest that a provider holds a lease for an unreachable requester, such as a sleeping laptop.
   const timeout = ['orphan=1h', ...(flags.timeout ?? [])]
   const code = await submitAndFollow(
     {
@@ -180,6 +203,6 @@ export async function startSession(place: Place, invocation: Invocation<DevFlags
   return started ?? code
 }
 
-export function startLock(place: Place, flags: DevFlags): string {
-  return join(sessionFolder(place), `${digestOf(nameOf(flags)).slice(0, 16)}.lock`)
+export function startLockPath(nodePaths: NodePaths, flags: DevFlags): string {
+  return join(sessionFolder(nodePaths), `${digestOf(sessionNameOf(flags)).slice(0, 16)}.lock`)
 }

@@ -1,14 +1,14 @@
 /** Defines `swarm finetune`. */
 import { Command } from 'commander'
-import { below } from '../../command/command.ts'
-import { addFlags, addRunFlags, once, onceWithCommas, several } from '../../submit/job/flags.ts'
+import { subcommandAdder } from '../../command/command.ts'
+import { addFlags, addRunFlags, rejectRepeated, rejectRepeatedList, collectRepeated } from '../../submit/job/flags.ts'
 import { TRAINING_FIELDS } from '../../engines/training/flags.ts'
 
-/** Flags of `swarm run` that describe a program of the user's own. */
-const WITHHELD =
+/** `swarm run` flags that apply only to a user's own program. */
+const EXCLUDED_RUN_FLAGS =
   'nodes minNodes perNode sync replaceSlow workingDir data ray image extra group setup setupInputs unset'.split(' ')
 
-const REWORDED: Readonly<Record<string, string>> = {
+const HELP_OVERRIDES: Readonly<Record<string, string>> = {
   name: 'job name (default: finetune)',
   gpus: '1 finds a GPU that fits, or splits the model across providers; a size like 24GB.. never splits (default: train on CPUs)',
   memory: 'memory per provider, like 16GB (default: estimated from the model)',
@@ -18,7 +18,7 @@ const REWORDED: Readonly<Record<string, string>> = {
 }
 
 export function addFinetuneCommand(program: Command): void {
-  const finetune = below(program)('finetune', 'train a LoRA adapter for a language model')
+  const finetune = subcommandAdder(program)('finetune', 'train a LoRA adapter for a language model')
     .runs(() => import('./finetune.ts'), 'finetune')
     .usage('hf:OWNER/MODEL EXAMPLES [flags] | --resume JOB [flags]')
     .argument('[model]', 'base model, like hf:Qwen/Qwen3-0.6B')
@@ -29,12 +29,12 @@ export function addFinetuneCommand(program: Command): void {
     .option(
       '--validation <FILE|N%>',
       'held-out examples, whose loss is reported during training: a file, a hub dataset, or a share of the examples like 5%',
-      once('Pass --validation once, with all examples in one file.')
+      rejectRepeated('Pass --validation once, with all examples in one file.')
     )
     .option(
       '--columns <NAME=COLUMN,…>',
       'your names of the columns, like instruction=question,output=answer; NAME= ignores the column NAME',
-      onceWithCommas('--columns')
+      rejectRepeatedList('--columns')
     )
     .option(
       '--row-per-answer',
@@ -43,11 +43,11 @@ export function addFinetuneCommand(program: Command): void {
   addFlags(finetune, TRAINING_FIELDS).option(
     '--export <FORMAT>',
     'also return the whole model: merged for transformers, or gguf for llama.cpp and Ollama; can be repeated',
-    several
+    collectRepeated
   )
   for (const option of addRunFlags(new Command()).options) {
     const name = option.attributeName()
-    option.description = REWORDED[name] ?? option.description
-    if (!WITHHELD.includes(name)) finetune.addOption(option)
+    option.description = HELP_OVERRIDES[name] ?? option.description
+    if (!EXCLUDED_RUN_FLAGS.includes(name)) finetune.addOption(option)
   }
 }

@@ -1,12 +1,15 @@
-/** `swarm finetune --export`: refuses what cannot be exported, and gives the job what `tuning/export.py` needs. */
+/**
+ * `swarm finetune --export`: rejects models that cannot be exported, and adds the job inputs that `tuning/export.py`
+ * needs.
+ */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Config } from '../../../core/config/index.ts'
-import { type KnownModel, objectIn } from '../../../files/models/known-model.ts'
+import { type KnownModel, modelConfigIn } from '../../../files/models/known-model.ts'
 import { DEFAULT_RESULT_BYTES, maxResultBytes } from '../../../files/result-limit.ts'
 import { shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
 import { UsageError } from '../../command/errors.ts'
-import { PROGRAMS } from '../../engines/engine.ts'
+import { ENGINE_SCRIPTS_DIR } from '../../engines/engine.ts'
 import { type Progress, llamaConverter } from '../../engines/llama-converter.ts'
 import { mergeableFiles } from '../../engines/mergeable.ts'
 import { plain, shellWord } from '../../format/text.ts'
@@ -14,54 +17,58 @@ import { memoryMib } from '../../submit/job/values.ts'
 import { exportsOf, type FinetuneFlags } from '../../engines/training/flags.ts'
 import type { Training } from '../../engines/training/request.ts'
 
-/** The converter needs it for tokenizers such as Gemma's. */
+/** The GGUF converter needs this package for tokenizers such as Gemma's. */
 const SENTENCEPIECE = 'sentencepiece==0.2.3'
-/** The converter is a second process with torch, and holds up to three 32-bit copies of the largest tensor. */
+/** The converter runs as a second torch process, and holds up to three 32-bit copies of the largest tensor. */
 const CONVERTER_MIB = 1024
 const CONVERTER_BYTES_PER_WEIGHT = 12
-/** For the adapter, its checkpoints and the tokenizer. */
+/** Extra result size for the adapter, its checkpoints and the tokenizer, as a fraction of the model's size. */
 const OTHER_RESULTS_SHARE = 0.05
 const MIB = 2 ** 20
 
 interface Context extends Progress {
   typed: FinetuneFlags
-  /** Its metadata, if the hub responded. */
+  /** The model's metadata, if the hub responded. */
   model: KnownModel | undefined
   config: Pick<Config, 'maxResultMib' | 'maxArchiveMib'>
   env: NodeJS.ProcessEnv
 }
 
-/** The program checks the rest before it trains: tensor names, the tokenizer and disk space. @throws UsageError */
+/**
+ * Adds the export settings to a training job. The job itself checks tensor names, the tokenizer and disk space before
+ * it trains.
+ * @throws UsageError
+ */
 export async function withExport<Job extends Pick<Training, 'flags' | 'warnings'>>(
   training: Job,
-  { typed, model, config, env, ...progress }: Context
+  { typed: userFlags, model, config, env, ...progress }: Context
 ): Promise<Job> {
-  const formats = exportsOf(typed)
+  const formats = exportsOf(userFlags)
   if (formats.length === 0) return training
   const warnings = [...training.warnings, ...(model === undefined ? [] : checkSize(model, formats.length, config))]
-  const data = [...(training.flags.data ?? []), `export-merge=${join(PROGRAMS, 'lora_merge.py')}`]
+  const data = [...(training.flags.data ?? []), `export-merge=${join(ENGINE_SCRIPTS_DIR, 'lora_merge.py')}`]
   const flags = { ...training.flags, data }
   if (formats.includes('gguf')) {
     const converter = await llamaConverter(env, progress)
     if (model !== undefined) await refuseUnconvertible(model, converter)
     data.push(`export-converter=${converter}`)
     flags.with = [...new Set([flags.with ?? [], SENTENCEPIECE].flat())]
-    if (typed.memory === undefined && flags.memory !== undefined)
+    if (userFlags.memory === undefined && flags.memory !== undefined)
       flags.memory = `${memoryMib('--memory', flags.memory) + converterMib(model)}MiB`
   }
   return { ...training, flags, warnings }
 }
 
-/** What to do with the exports in a job's results. */
-export function exportLines(typed: FinetuneFlags, folder: string): string[] {
+/** Returns usage hints for the exported models in a job's results. */
+export function exportLines(userFlags: FinetuneFlags, folder: string): string[] {
   const lines = {
     merged: `→ load it with transformers: ${shellWord(join(folder, 'merged'))}`,
     gguf: `→ add it to Ollama: ollama create tuned -f ${shellWord(join(folder, 'gguf/Modelfile'))}`
   }
-  return exportsOf(typed).map((format) => lines[format])
+  return exportsOf(userFlags).map((format) => lines[format])
 }
 
-/** Returns warnings. */
+/** Checks the export against the result size limit, and returns warnings. */
 function checkSize(model: KnownModel, copies: number, config: Context['config']): string[] {
   const files = mergeableFiles(model)
   if (files.length === 0)
@@ -83,13 +90,15 @@ function checkSize(model: KnownModel, copies: number, config: Context['config'])
 }
 
 async function refuseUnconvertible(model: KnownModel, converter: string): Promise<void> {
-  const config = objectIn(model, 'config.json')
-  const text = Object(config['text_config']) as Record<string, unknown>
-  const names = [config['architectures'], text['architectures']].flat().filter((name) => typeof name === 'string')
-  const known = await readFile(join(converter, 'conversion/__init__.py'), 'utf8')
-  if (!names.some((name) => known.includes(`"${name}":`)))
+  const config = modelConfigIn(model, 'config.json')
+  const textConfig = Object(config['text_config']) as Record<string, unknown>
+  const architectures = [config['architectures'], textConfig['architectures']]
+    .flat()
+    .filter((name) => typeof name === 'string')
+  const converterSource = await readFile(join(converter, 'conversion/__init__.py'), 'utf8')
+  if (!architectures.some((name) => converterSource.includes(`"${name}":`)))
     throw new UsageError(
-      `--export gguf: llama.cpp does not support the architecture ${plain(names[0] ?? `of ${model.repository}`)}`,
+      `--export gguf: llama.cpp does not support the architecture ${plain(architectures[0] ?? `of ${model.repository}`)}`,
       'use --export merged'
     )
 }

@@ -1,7 +1,7 @@
 /** `swarm finetune`: trains a LoRA adapter in an ordinary job. */
 import { dirname, join, relative } from 'node:path'
 import { cacheFolder } from '../../../core/disk/user-folders.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { gpuGb, type TrainingMemory } from '../../../workloads/fine-tuning/memory.ts'
 import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts'
@@ -11,54 +11,54 @@ import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { findNode } from '../../connection/connect.ts'
 import { postJob } from '../../connection/post-job.ts'
-import { knownModel } from '../../engines/service/model.ts'
+import { fetchModelMetadata } from '../../engines/service/model.ts'
 import { createSteps } from '../../format/steps.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { recipeText } from '../../submit/job/recipe.ts'
 import type { Submission } from '../../submit/job/submission.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
 import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
 import { submitAndFollow } from '../run/run.ts'
-import type { ExampleSet, Reading } from '../../engines/training/examples.ts'
+import type { ExampleSet, ExamplesContext } from '../../engines/training/examples.ts'
 import { exportLines, withExport } from './export.ts'
 import type { FinetuneFlags } from '../../engines/training/flags.ts'
-import { place } from '../../engines/training/placement.ts'
+import { placeTraining } from '../../engines/training/placement.ts'
 import { readTraining } from '../../engines/training/request.ts'
-import { resumed } from './resume.ts'
+import { prepareResume } from './resume.ts'
 import { Scratch } from '../../engines/training/scratch.ts'
 
 const USAGE = 'swarm finetune hf:OWNER/MODEL examples.jsonl'
-/** Between progress lines in a log. */
+/** The interval between progress lines when stderr is not a terminal. */
 const PROGRESS_LINE_MS = 10_000
 
 /** @throws UsageError, CliError, and the node's errors */
 export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<number> {
   const { output, env } = invocation
-  const [named] = invocation.args
-  if (named !== undefined && !isHubAddress(named))
-    throw new UsageError(`'${plain(named)}' is not the address of a model`, USAGE)
-  const continued = invocation.flags.resume === undefined ? undefined : await resumed(invocation)
-  const { flags: typed, args } = continued ?? invocation
+  const [modelArgument] = invocation.args
+  if (modelArgument !== undefined && !isHubAddress(modelArgument))
+    throw new UsageError(`'${plain(modelArgument)}' is not the address of a model`, USAGE)
+  const resumedRun = invocation.flags.resume === undefined ? undefined : await prepareResume(invocation)
+  const { flags: userFlags, args } = resumedRun ?? invocation
   const [address, file] = args
   if (address === undefined || file === undefined)
     throw new UsageError(`missing required argument '${address === undefined ? 'model' : 'examples'}'`, USAGE)
-  const { config } = await findNode(typed, env)
-  const model = await knownModel([address], config, env)
+  const { config } = await findNode(userFlags, env)
+  const model = await fetchModelMetadata([address], config, env)
   using scratch = new Scratch(join(cacheFolder(env), 'swarm', 'finetune'))
-  const err = typed.quiet === true ? undefined : output.err
+  const err = userFlags.quiet === true ? undefined : output.err
   const training = await withProgress(err, async (progress) => {
-    const read = await readTraining(
+    const prepared = await readTraining(
       address,
       file,
-      typed,
+      userFlags,
       { ...progress, scratch, env, modelHub: config.modelHub },
       model
     )
-    await continued?.checkExamples(read.sets)
-    return await withExport(read, { ...progress, typed, model, config, env })
+    await resumedRun?.checkExamples(prepared.sets)
+    return await withExport(prepared, { ...progress, typed: userFlags, model, config, env })
   })
   if (training === undefined) {
     output.err.line('interrupted before the job was submitted; nothing was started')
@@ -72,29 +72,32 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
   return await submitAndFollow(
     { ...invocation, flags, args: ['python', 'finetune.py'] },
     {
-      ...continued?.options,
+      ...resumedRun?.options,
       variables,
       hasOwnVariables: true,
-      ownFlags: given({ export: typed.export, columns: typed.columns }),
+      ownFlags: omitUndefined({ export: userFlags.export, columns: userFlags.columns }),
       convertedFrom: Object.fromEntries(converted.map(({ name, source }) => [name, source])),
       onSubmitted: async () => scratch.remove(),
       typedCommand: ['swarm', 'finetune', address, file],
-      revise: async (described, { client, note, left }) => {
-        const job = withTimeLimit(described)
+      revise: async (submission, { client, note, left }) => {
+        const job = withTimeLimit(submission)
         if (memory === undefined || job.needs.gpus === undefined) return job
-        const placed = await place(job, memory, async (asked) => await dryRun(client, asked, left))
+        const placed = await placeTraining(job, memory, async (request) => await dryRun(client, request, left))
         note(memoryLine(memory, placed))
         return placed
       },
-      follow: async (options) => await follow(options, isServable ? address : undefined, typed, sets)
+      follow: async (options) => await followTraining(options, isServable ? address : undefined, userFlags, sets)
     }
   )
 }
 
-/** Resolves with undefined after Ctrl+C. @param err undefined shows nothing */
+/**
+ * Resolves with undefined after Ctrl+C.
+ * @param err where progress is shown, or undefined to hide it
+ */
 async function withProgress<T>(
   err: Sink | undefined,
-  work: (progress: Pick<Reading, 'signal' | 'onProgress'>) => Promise<T>
+  work: (progress: Pick<ExamplesContext, 'signal' | 'onProgress'>) => Promise<T>
 ): Promise<T | undefined> {
   using interrupt = listenForInterrupt()
   const { signal } = interrupt
@@ -117,9 +120,9 @@ async function withProgress<T>(
   }
 }
 
-async function dryRun(client: ApiClient, asked: Submission, signal: AbortSignal) {
-  const { job } = await postJob(client, asked, signal)
-  return await answer(
+async function dryRun(client: ApiClient, request: Submission, signal: AbortSignal) {
+  const { job } = await postJob(client, request, signal)
+  return await responseJson(
     client.jobs[':job'].wait.$get({ param: { job }, query: { until: 'ended' } }, { init: { signal } })
   )
 }
@@ -130,27 +133,30 @@ function memoryLine({ gpuMib }: TrainingMemory, { env }: Submission): string {
   return `estimated GPU memory: ${gpuGb(gpuMib[16])} GB with 16-bit weights, ${gpuGb(gpuMib[4])} GB with 4-bit weights; ${choice}`
 }
 
-/** @param address undefined if the model cannot be served */
-async function follow(
+/**
+ * Watches the job, then prints how to serve or load the result.
+ * @param address the base model, or undefined if it cannot be served
+ */
+async function followTraining(
   options: WatchOptions,
   address: string | undefined,
-  typed: FinetuneFlags,
+  userFlags: FinetuneFlags,
   sets: readonly ExampleSet[]
 ): Promise<number> {
-  const { only, forget } = typed
+  const { only, forget } = userFlags
   const { client, job, needs, output } = options
   const exitCode = await watchJob(options)
   if (exitCode !== ExitCode.ok) return exitCode
-  const folder = adapterOutput(await answer(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
+  const folder = adapterOutput(await responseJson(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
   if (folder === undefined) return exitCode
-  // The summary has the program's counts, and the program never got these examples.
+  // The job's summary does not count these examples, because they were skipped before the upload.
   for (const { name, findings } of sets)
     if (findings.skipped > 0) output.err.line(`${name} examples: ${findings.skipped} more skipped before the job`)
-  const near = relative('.', folder)
-  const adapter = `${near.startsWith('..') ? folder : near}/adapter`
-  // An adapter can reveal its examples, so it is served as privately as it was trained.
-  const flags = { adapter, ...given({ gpus: needs?.gpus && '1', only, forget }) }
+  const relativePath = relative('.', folder)
+  const adapter = `${relativePath.startsWith('..') ? folder : relativePath}/adapter`
+  // An adapter can leak its training examples, so suggest serving it with the same privacy flags.
+  const flags = { adapter, ...omitUndefined({ gpus: needs?.gpus && '1', only, forget }) }
   if (address !== undefined) output.err.line(`→ serve it: swarm serve ${shellWord(address)} ${recipeText({ flags })}`)
-  for (const line of exportLines(typed, dirname(adapter))) output.err.line(line)
+  for (const line of exportLines(userFlags, dirname(adapter))) output.err.line(line)
   return exitCode
 }

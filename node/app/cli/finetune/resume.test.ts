@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { UsageError } from '../../command/errors.ts'
 import type { FinetuneFlags } from '../../engines/training/flags.ts'
 import { readTraining } from '../../engines/training/request.ts'
-import { continuation } from './resume.ts'
+import { buildResumeCommand } from './resume.ts'
 import { Scratch } from '../../engines/training/scratch.ts'
 
 const EXAMPLES = '{"prompt":"2+2=","completion":"4"}\n'.repeat(2)
@@ -44,7 +44,7 @@ function stoppedJob(t: ExecutionContext, settings: object = {}) {
   const earlier = { job: 'j-1', flags, command: [], variables: ['SEED', 'BASE_DATA'], archive: '' }
   const warnings: string[] = []
   const resume = (typed: FinetuneFlags = {}, args: string[] = []) =>
-    continuation(earlier, dir, { flags: typed, args, env: {} }, (text) => warnings.push(text))
+    buildResumeCommand(earlier, dir, { flags: typed, args, env: {} }, (text) => warnings.push(text))
   const read = async (typed: FinetuneFlags = {}, typedArgs: string[] = []) => {
     const { args, flags, checkExamples } = resume(typed, typedArgs)
     const training = await readTraining(args[0] ?? '', args[1] ?? '', flags, {
@@ -110,7 +110,7 @@ test("another job's checkpoint at the same path is refused", (t) => {
 test('a resumed job without a result points to the job that it continued', (t) => {
   const { earlier, checkpoint } = stoppedJob(t)
   earlier.flags.data.push(`resume=${checkpoint}`)
-  const error = t.throws(() => continuation(earlier, undefined, { flags: {}, args: [], env: {} }), {
+  const error = t.throws(() => buildResumeCommand(earlier, undefined, { flags: {}, args: [], env: {} }), {
     instanceOf: UsageError
   })
   t.regex(error.hint, /resume the job that it continued/)

@@ -1,11 +1,14 @@
-/** `swarm finetune --resume JOB`: recovers the command of a stopped fine-tuning, and refuses changes to its training. */
+/**
+ * `swarm finetune --resume JOB`: rebuilds the command of a stopped fine-tuning job, and rejects changes to its training
+ * settings.
+ */
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { hubAddressText, parseHubAddress, parsePinned } from '../../../files/models/address.ts'
 import type { EarlierSubmission } from '../../../jobs/job.ts'
 import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts'
@@ -14,11 +17,11 @@ import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ensureNode } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
-import { callerOf, ownRecipe } from '../../connection/own-recipes.ts'
+import { callerOf, verifiedRecipe } from '../../connection/own-recipes.ts'
 import { resolveJob } from '../../connection/resolve-job.ts'
-import { MODEL_SET } from '../../engines/engine.ts'
+import { MODEL_DATASET } from '../../engines/engine.ts'
 import { plain } from '../../format/text.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { flagsAgain } from '../../submit/again.ts'
 import type { JobOptions } from '../../submit/describe.ts'
 import { earlierVariables } from '../../submit/earlier-variables.ts'
@@ -28,10 +31,10 @@ import { isFinetune } from '../../submit/job/recipe.ts'
 import { warn } from '../../terminal/output.ts'
 import type { ExampleSet } from '../../engines/training/examples.ts'
 import { exportsOf, type FinetuneFlags, validationShare } from '../../engines/training/flags.ts'
-import { LEARNING_RATE, OWN_VARIABLES } from '../../engines/training/request.ts'
+import { LEARNING_RATE, FINETUNE_VARIABLES } from '../../engines/training/request.ts'
 
 const CHECKPOINT = 'resume/checkpoint.pt'
-const RESUME_SET = 'resume'
+const RESUME_DATASET = 'resume'
 /** Written by `tuning/output.py`. */
 const SettingsSchema = z.object({
   job: z.string(),
@@ -53,96 +56,113 @@ const SettingsSchema = z.object({
 type Settings = z.infer<typeof SettingsSchema>
 type Command = Pick<Invocation<FinetuneFlags>, 'flags' | 'args' | 'env'>
 
-interface Continuation extends Command {
-  /** Takes the examples as the program would get them. @throws UsageError if they are not the earlier ones */
+interface ResumeCommand extends Command {
+  /**
+   * Compares the converted example files with those of the earlier job.
+   * @throws UsageError if they differ
+   */
   checkExamples: (sets: readonly ExampleSet[]) => Promise<void>
 }
 
-/** Resolves with the command that continues the job. @throws UsageError, and the node's errors */
-export async function resumed(invocation: Invocation<FinetuneFlags>): Promise<Continuation & { options: JobOptions }> {
+/**
+ * Returns the command that resumes the job.
+ * @throws UsageError, and the node's errors
+ */
+export async function prepareResume(
+  invocation: Invocation<FinetuneFlags>
+): Promise<ResumeCommand & { options: JobOptions }> {
   const { flags, env, output } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const job = await resolveJob(client, flags.resume)
-  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   if (!isFinetune(view)) throw new UsageError(`${job} was not started with \`swarm finetune\`, so it cannot be resumed`)
   if (view.outcome === undefined) throw new UsageError(`${job} has not ended`, `follow it: swarm job wait ${job}`)
   if (view.outcome.cause === EndCause.succeeded)
     throw new UsageError(`${job} has finished, so there is nothing to resume`, `see its files: swarm job result ${job}`)
-  const earlier = await ownRecipe(client, job)
+  const earlier = await verifiedRecipe(client, job)
   if (flagsAgain(earlier).hasLostWebhook && flags.notify === undefined)
     warn(output.err, `the webhook URL of ${job} is not stored; pass it again with --notify`)
-  const command = continuation(earlier, await downloadedOutput(client, job), invocation, (text) =>
+  const command = buildResumeCommand(earlier, await downloadedOutput(client, job), invocation, (text) =>
     warn(output.err, text)
   )
-  const caller = callerOf(client, job, invocation, (more) => `swarm finetune --resume ${job} ${more}`)
-  const { values, options, differences } = await earlierVariables(earlier, caller, OWN_VARIABLES)
+  const caller = callerOf(client, job, invocation, (extraFlags) => `swarm finetune --resume ${job} ${extraFlags}`)
+  const { values, options, differences } = await earlierVariables(earlier, caller, FINETUNE_VARIABLES)
   for (const difference of differences) warn(output.err, plain(difference))
   const pairs = Object.entries(values).map(([name, value]) => `${name}=${value}`)
   return { ...command, flags: { ...command.flags, env: [...pairs, ...(flags.env ?? [])] }, options }
 }
 
-/** Downloads the result if it was deleted, replaced by another job's, or left on its provider. */
+/**
+ * Returns the job's output directory. Downloads the result again if it was deleted, overwritten by another job, or is
+ * still on its provider.
+ */
 async function downloadedOutput(client: ApiClient, job: string): Promise<string | undefined> {
-  const ask = async (json: { output?: string }) =>
-    await answer(client.jobs[':job'].result.$post({ param: { job }, json }))
-  const result = await ask({})
+  const requestResult = async (json: { output?: string }) =>
+    await responseJson(client.jobs[':job'].result.$post({ param: { job }, json }))
+  const result = await requestResult({})
   const output = adapterOutput(result)
   if (readCheckpoint(job, output) !== undefined) return output
-  const isElsewhere = result.providers.some(
+  const needsDownload = result.providers.some(
     ({ missing, sizeBytes, folder }) => !missing && sizeBytes > 0 && !existsSync(folder)
   )
-  return isElsewhere || output !== undefined ? adapterOutput(await ask({ output: result.output })) : undefined
+  return needsDownload || output !== undefined
+    ? adapterOutput(await requestResult({ output: result.output }))
+    : undefined
 }
 
-/** @param output the job's downloaded files, if it returned an adapter @throws UsageError */
-export function continuation(
+/**
+ * @param output the job's downloaded files, if it returned an adapter
+ * @throws UsageError
+ */
+export function buildResumeCommand(
   earlier: EarlierSubmission,
   output: string | undefined,
   command: Command,
   onWarning?: (text: string) => void
-): Continuation {
-  const { flags: typed, args, env } = command
+): ResumeCommand {
+  const { flags: userFlags, args, env } = command
   const { job } = earlier
   const { data = [] } = flagsAgain(earlier).flags
   const pathOf = (name: string): string | undefined =>
     data.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
   const saved = readCheckpoint(job, output)
   if (saved === undefined) {
-    const next =
-      pathOf(RESUME_SET) === undefined
+    const advice =
+      pathOf(RESUME_DATASET) === undefined
         ? 'to start again, repeat its `swarm finetune` command'
         : 'resume the job that it continued, which `swarm job list` shows'
     throw new UsageError(
       `the result of ${job} has no checkpoint to resume from`,
-      `\`swarm job result ${job}\` shows what it returned; ${next}`
+      `\`swarm job result ${job}\` shows what it returned; ${advice}`
     )
   }
   const { checkpoint, settings } = saved
 
-  const model = parseHubAddress(pathOf(MODEL_SET) ?? '')
+  const model = parseHubAddress(pathOf(MODEL_DATASET) ?? '')
   const revision = settings.commit ?? model.revision
   const address = hubAddressText({ ...model, revision })
   if (parsePinned(`${model.repository}@${revision}`) === undefined)
     onWarning?.(`${job} did not record its model's commit, so a later change to ${address} would go unnoticed`)
-  const [typedAddress = address, file = pathOf('training') ?? ''] = args
+  const [givenAddress = address, file = pathOf('training') ?? ''] = args
   const share = settings.validation_share
-  const validation = typed.validation ?? (share === null ? pathOf('validation') : percentOf(share))
+  const validation = userFlags.validation ?? (share === null ? pathOf('validation') : percentOf(share))
   const training = trainingFlags(settings)
-  const asked = parseHubAddress(typedAddress)
+  const requestedModel = parseHubAddress(givenAddress)
   const isSameModel =
-    asked.repository === model.repository && ['main', model.revision, settings.commit].includes(asked.revision)
+    requestedModel.repository === model.repository &&
+    ['main', model.revision, settings.commit].includes(requestedModel.revision)
   const changes = [
     ...(isSameModel ? [] : [`the model was ${address}`]),
     ...changedValidation(settings, validation),
-    ...(typed.rowPerAnswer === true && !settings.row_per_answer ? ['--row-per-answer was not set'] : []),
-    ...changedFlags(training, typed)
+    ...(userFlags.rowPerAnswer === true && !settings.row_per_answer ? ['--row-per-answer was not set'] : []),
+    ...changedFlags(training, userFlags)
   ]
   refuseChanges(job, changes)
   const flags = {
     ...jobFlags(earlier, command),
-    ...given({ ...training, validation }),
+    ...omitUndefined({ ...training, validation }),
     rowPerAnswer: settings.row_per_answer,
-    data: [`${RESUME_SET}=${checkpoint}`]
+    data: [`${RESUME_DATASET}=${checkpoint}`]
   }
   const checkExamples = async (sets: readonly ExampleSet[]): Promise<void> => {
     const changed: string[] = []
@@ -168,14 +188,14 @@ function readCheckpoint(
 ): { checkpoint: string; settings: Settings } | undefined {
   if (output === undefined || !existsSync(join(output, CHECKPOINT))) return undefined
   const { data: settings } = SettingsSchema.safeParse(readSmallJson(join(output, 'resume/settings.json')))
-  // A later job with the same --output may have taken the path.
+  // A later job with the same --output may have overwritten these files.
   if (settings?.job !== job) return undefined
   const checkpoint = join(realpathSync(output), CHECKPOINT)
-  // The checkpoint is uploaded, so it must not be a link to another file of this machine.
+  // The checkpoint will be uploaded, so it must not be a symlink to another local file.
   return realpathSync(checkpoint) === checkpoint ? { checkpoint, settings } : undefined
 }
 
-/** A rate that gives exactly this multiplier again, since the program refuses any other. */
+/** Returns a learning rate that reproduces this multiplier exactly, since the training program rejects any other. */
 function learningRateOf(multiplier: number): number {
   const rate = multiplier * LEARNING_RATE
   const rounded = Number(rate.toPrecision(15))
@@ -196,41 +216,43 @@ function trainingFlags(settings: Settings): Record<string, string | undefined> {
   }
 }
 
-/** Moves the decimal point in the text, because multiplying would round. */
+/** Shifts the decimal point as text, because multiplying by 100 would add rounding errors. */
 function percentOf(share: number): string {
   const [digits, exponent] = share.toExponential().split('e')
   return `${Number(`${digits}e${Number(exponent) + 2}`)}%`
 }
 
 function changedValidation(settings: Settings, validation: string | undefined): string[] {
-  const before = settings.validation_share
-  const now = validationShare(validation) ?? null
-  if (before !== null) return now === before ? [] : [`--validation was ${percentOf(before)}`]
+  const previous = settings.validation_share
+  const current = validationShare(validation) ?? null
+  if (previous !== null) return current === previous ? [] : [`--validation was ${percentOf(previous)}`]
   if (settings.validation_file === null) return validation === undefined ? [] : ['--validation was not set']
-  return now === null ? [] : ['--validation was a file']
+  return current === null ? [] : ['--validation was a file']
 }
 
-function changedFlags(before: Record<string, string | undefined>, typed: FinetuneFlags): string[] {
-  return Object.entries(before).flatMap(([name, value]) => {
-    const now = typed[name as keyof FinetuneFlags]
-    const number = name === 'learningRate' ? learningRateOf(Number(now) / LEARNING_RATE) : Number(now)
-    const isSame = now === undefined || now === 'auto' || now === value || number === Number(value)
-    // A run that was not split has sent no activations.
-    const isOpen = name === 'activationBits' && value === undefined
-    return isSame || isOpen ? [] : [`${flagLabel(name)} was ${value ?? 'not set'}`]
+function changedFlags(previous: Record<string, string | undefined>, userFlags: FinetuneFlags): string[] {
+  return Object.entries(previous).flatMap(([name, value]) => {
+    const current = userFlags[name as keyof FinetuneFlags]
+    const number = name === 'learningRate' ? learningRateOf(Number(current) / LEARNING_RATE) : Number(current)
+    const isSame = current === undefined || current === 'auto' || current === value || number === Number(value)
+    // A run that was not split across providers sent no activations, so any value is allowed.
+    const isUnconstrained = name === 'activationBits' && value === undefined
+    return isSame || isUnconstrained ? [] : [`${flagLabel(name)} was ${value ?? 'not set'}`]
   })
 }
 
-/** The earlier flags of `swarm run`, such as `--only`. Typed ones take precedence. */
-function jobFlags(earlier: EarlierSubmission, { flags: typed }: Command): FinetuneFlags {
-  const { after: _after, by: _by, ...before } = flagsAgain(earlier).flags
-  // An update may have moved Swarm's own requirements.
-  if (typeof before.requirements === 'string' && dirname(before.requirements) === before.workingDir)
-    delete before.requirements
-  // The estimate depends on whether a GPU holds the model, and on the GGUF converter.
-  const addsGguf = exportsOf(typed).includes('gguf') && !exportsOf(before).includes('gguf')
-  if (addsGguf || usesGpu(typed.gpus ?? before.gpus) !== usesGpu(before.gpus)) delete before.memory
-  return withFlags({ flags: before, label: flagLabel }, typed).flags
+/**
+ * Merges the earlier job's `swarm run` flags, such as `--only`, with those on the command line, which take precedence.
+ */
+function jobFlags(earlier: EarlierSubmission, { flags: userFlags }: Command): FinetuneFlags {
+  const { after: _after, by: _by, ...previous } = flagsAgain(earlier).flags
+  // Drop the path of Swarm's bundled requirements file, which an update may have moved.
+  if (typeof previous.requirements === 'string' && dirname(previous.requirements) === previous.workingDir)
+    delete previous.requirements
+  // Redo the memory estimate if GPU use changes or the GGUF converter is added.
+  const addsGguf = exportsOf(userFlags).includes('gguf') && !exportsOf(previous).includes('gguf')
+  if (addsGguf || usesGpu(userFlags.gpus ?? previous.gpus) !== usesGpu(previous.gpus)) delete previous.memory
+  return withFlags({ flags: previous, label: flagLabel }, userFlags).flags
 }
 
 function usesGpu(gpus: FinetuneFlags['gpus']): boolean {

@@ -1,10 +1,10 @@
 /** Declares `swarm grant`. */
 import { type Command, Option } from 'commander'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 
 export function addGrantCommands(program: Command): void {
   const load = () => import('./grant.ts')
-  const add = below(below(program)('grant', 'manage the directories that a confined node can see'))
+  const add = subcommandAdder(subcommandAdder(program)('grant', 'manage the directories that a confined node can see'))
   add('add', 'show a file or directory to the node until you remove the grant')
     .runs(load, 'addGrant')
     .argument('<path>', 'a file or directory')

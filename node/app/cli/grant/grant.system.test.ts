@@ -22,7 +22,7 @@ import { COMMANDS_FOLDER } from '../../../core/installation.ts'
 import { findEnvironment } from '../../../lease/environment/environment.ts'
 import { confinementProblem } from '../../../machine/privileged/monitor/support.ts'
 import { clientPath } from '../../../python/_client-path.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { askMonitor } from '../../http/grants/monitor.ts'
 import { unixFetch } from '../../http/unix-fetch.ts'
 import { makePlace, start } from '../_harness.ts'
@@ -67,7 +67,8 @@ function placeOf(t: ExecutionContext) {
     },
     /** A path as the node sees it. */
     inside: (name: string) => `/proc/${Number(readFileSync(join(dataDir, 'store.pid'), 'utf8'))}/root${dir}/${name}`,
-    addData: async (name: string) => await answer(client.data.$post({ json: { name: 'set', path: join(dir, name) } })),
+    addData: async (name: string) =>
+      await responseJson(client.data.$post({ json: { name: 'set', path: join(dir, name) } })),
     grants: async () =>
       (await askMonitor(dataDir, { type: 'list' })).map(
         ({ path, access, owner }) => `${owner}: ${access} ${path.replace(`${dir}/`, '')}`
@@ -150,7 +151,7 @@ confinable(
     })
     t.teardown(() => run.kill('SIGKILL'))
     await run.printed('stdout', /ready/)
-    const [job] = JSON.stringify(await answer(client.jobs.$get({ query: {} }))).match(/(?<=")j-\w+/) ?? []
+    const [job] = JSON.stringify(await responseJson(client.jobs.$get({ query: {} }))).match(/(?<=")j-\w+/) ?? []
     await swarm('job', 'cp', `${job}:out`, '.')
     t.is(readFileSync(join(cwd, 'out/seen'), 'utf8'), 'out\ntrain.py\n')
     t.is(readFileSync(join(cwd, 'out/made/link'), 'utf8'), 'a')
@@ -167,7 +168,7 @@ withFuse(`${NEEDS} [needs FUSE] a stalled grant can be removed, and does not hol
   const { dir, client, startNode, swarm, write, grants, inside } = placeOf(t)
   write({ 'one/a': '', 'two/a': '' })
   const stop = await startNode(['--no-offer'], ['unshare', '--mount'])
-  const { pid } = await answer(client.status.$get())
+  const { pid } = await responseJson(client.status.$get())
   const grantAndStall = async (name: string): Promise<void> => {
     await swarm('grant', 'add', '--write', join(dir, name))
     // Nobody answers on this descriptor.
@@ -203,7 +204,7 @@ confinable(`${NEEDS} what is hidden is refused with the fix, and grants outlast 
   const leaves = { code: 'ERR_NOT_GRANTED', message: /two\/in leads to .*swarm grant add \S+\/other`/ }
   await t.throwsAsync(addData('set'), leaves)
   for (const pattern of ['../set/*/in/*', '../set/*/*/c', '../set/**/in/*'])
-    await t.throwsAsync(answer(client.run.map.$post({ json: { folder: cwd, job, inputs: [pattern] } })), leaves)
+    await t.throwsAsync(responseJson(client.run.map.$post({ json: { folder: cwd, job, inputs: [pattern] } })), leaves)
   t.false(existsSync(inside('set')))
   await swarm('grant', 'add', '../other')
   t.like(await addData('set'), { files: 3 })
@@ -213,16 +214,16 @@ confinable(`${NEEDS} what is hidden is refused with the fix, and grants outlast 
   t.false(existsSync(inside('work/train.py')))
   await stop()
   await startNode(['--no-offer'])
-  t.like((await answer(client.data.$get())).sets, [{ state: 'ready' }])
+  t.like((await responseJson(client.data.$get())).sets, [{ state: 'ready' }])
   symlinkSync(join(dir, 'canary'), join(cwd, 'swarm-results/planted'))
   const json = { folder: cwd, job: { ...job, output: 'swarm-results/planted/new' } }
-  await t.throwsAsync(answer(client.run.job.$post({ json })), { message: /could have planted/ })
+  await t.throwsAsync(responseJson(client.run.job.$post({ json })), { message: /could have planted/ })
   await t.throwsAsync(addData('work/swarm-results/planted'), { message: /could have planted/ })
   t.deepEqual(globSync('**/*', { cwd: join(dir, 'canary') }), ['c'])
   const { stderr } = await start(['run', '--env-file', 'swarm-results/planted/c', '--', 'true'], { cwd, env }).ended
   t.regex(stderr, /planted\/c/)
   const check = { share: 1, program: ['cmp'] }
-  await t.throwsAsync(answer(client.run.map.$post({ json: { folder: cwd, job, inputs: ['1..2'], check } })), {
+  await t.throwsAsync(responseJson(client.run.map.$post({ json: { folder: cwd, job, inputs: ['1..2'], check } })), {
     message: /--compare/
   })
   await swarm('data', 'remove', 'set')
@@ -239,7 +240,7 @@ confinable(`${NEEDS} sub-mounts are granted, and without ID mapping only public 
   await t.throwsAsync(addData('set'), { message: /no ID-mapped mounts, and not everybody can read \S+\/set\/a/ })
   chmodSync(join(dir, 'set/a'), 0o644)
   t.like(await addData('set'), { files: 3 })
-  const { pid } = await answer(client.status.$get())
+  const { pid } = await responseJson(client.status.$get())
   await execa('nsenter', [
     '-m',
     '-t',
@@ -255,5 +256,5 @@ confinable(`${NEEDS} sub-mounts are granted, and without ID mapping only public 
   await grants()
   t.true(existsSync(inside('set/ram/later')))
   const json = { folder: cwd, job: { command: 'true', output: '../set/ram/out' } }
-  await t.throwsAsync(answer(client.run.job.$post({ json })), { message: /no ID-mapped mounts/ })
+  await t.throwsAsync(responseJson(client.run.job.$post({ json })), { message: /no ID-mapped mounts/ })
 })

@@ -4,7 +4,11 @@ import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { hasRootSettings } from '../../../core/config/root-settings.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
-import { BY_HAND, type Grant, type Wanted } from '../../../machine/privileged/monitor/grants/grant.ts'
+import {
+  MANUAL_GRANT_OWNER,
+  type Grant,
+  type RequestedGrant
+} from '../../../machine/privileged/monitor/grants/grant.ts'
 import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -14,7 +18,7 @@ import { plain } from '../../format/text.ts'
 import { dateTime } from '../../format/units.ts'
 import { nodeRequest } from '../../http/client.ts'
 import { askMonitor } from '../../http/grants/monitor.ts'
-import { ofFolders } from '../../http/grants/needs.ts'
+import { folderGrants } from '../../http/grants/needs.ts'
 import { isAlive } from '../../http/socket.ts'
 import { type Output, printJson } from '../../terminal/output.ts'
 
@@ -25,17 +29,20 @@ export async function addGrant(invocation: Invocation<{ write?: true; request?: 
   const path = resolve(args[0] ?? '')
   if (!flags.write && !existsSync(path))
     throw new UsageError(`${path} does not exist`, 'check its name, or add --write to create a directory for results')
-  const add = async (owner: string, wanted: Wanted[]) =>
+  const add = async (owner: string, wanted: RequestedGrant[]) =>
     await askMonitor(dataDir, { type: 'add', owner, wanted, pid: process.pid })
-  // Without git's files, an upload of the directory would have what git ignores. They end with its grant.
-  const real = resolveLinks(path).path
-  const ofGit = (await ofFolders(real)).flatMap(({ isBrief: _, ...one }) => (isWithin(one.path, real) ? [] : one))
-  const owner = `${BY_HAND} ${real}`
-  await add(owner, ofGit)
-  const grants = await add(BY_HAND, [{ path, access: flags.write ? 'write' : 'read' }]).catch(
+  // Also grant git's files outside the directory; without them, an upload would include files that git ignores. These
+  // grants end with the directory's.
+  const realPath = resolveLinks(path).path
+  const gitGrants = (await folderGrants(realPath)).flatMap(({ isBrief: _, ...one }) =>
+    isWithin(one.path, realPath) ? [] : one
+  )
+  const owner = `${MANUAL_GRANT_OWNER} ${realPath}`
+  await add(owner, gitGrants)
+  const grants = await add(MANUAL_GRANT_OWNER, [{ path, access: flags.write ? 'write' : 'read' }]).catch(
     async (error: unknown) => {
       const all = await askMonitor(dataDir, { type: 'list' })
-      if (!all.some((one) => one.path === real)) await askMonitor(dataDir, { type: 'release', owner })
+      if (!all.some((one) => one.path === realPath)) await askMonitor(dataDir, { type: 'release', owner })
       throw error
     }
   )
@@ -51,7 +58,10 @@ export async function removeGrant(invocation: Invocation<object>): Promise<void>
   printGrants(invocation.output, await askMonitor(await confinedDataDir(invocation), { type: 'remove', path }))
 }
 
-/** For the Python client: sends stdin to a route with the grants that it needs, and prints the status and the answer. */
+/**
+ * For the Python client: sends stdin as an API request, with the grants that it needs, and prints the response's status
+ * and body.
+ */
 async function sendRequest({ args, flags, env, output }: Invocation<object>, method: string): Promise<void> {
   const { socket } = await findNode(flags, env)
   const body = await text(process.stdin)
@@ -60,9 +70,9 @@ async function sendRequest({ args, flags, env, output }: Invocation<object>, met
 }
 
 async function confinedDataDir({ flags, env }: Invocation<object>): Promise<string> {
-  const place = await findNode(flags, env)
-  if (!(await isAlive(place.socket))) throw notRunning(place, flags)
-  if (hasRootSettings(place.dataDir)) return place.dataDir
+  const node = await findNode(flags, env)
+  if (!(await isAlive(node.socket))) throw notRunning(node, flags)
+  if (hasRootSettings(node.dataDir)) return node.dataDir
   throw new UsageError('this node is not confined, so it needs no grants', 'see `swarm status`')
 }
 

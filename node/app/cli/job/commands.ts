@@ -1,18 +1,18 @@
 /** `swarm job` with its subcommands. */
 import { Argument, type Command, Option } from 'commander'
-import { below, HELP_COMMAND } from '../../command/command.ts'
+import { subcommandAdder, HELP_COMMAND } from '../../command/command.ts'
 import { addRunFlags } from '../../submit/job/flags.ts'
 
-const JOB = new Argument('<job>', 'job ID, ID prefix, or name')
-const RANK = new Option('--rank <N>', 'use the provider with this rank (default: the one that runs the program)')
+const JOB_ARGUMENT = new Argument('<job>', 'job ID, ID prefix, or name')
+const RANK_OPTION = new Option('--rank <N>', 'use the provider with this rank (default: the one that runs the program)')
 
-export const LIST = 'list recent jobs'
-export const EXEC = 'run a command or a shell in a running job'
-const list = () => import('./list.ts')
-const exec = () => import('./exec.ts')
-const manage = () => import('./manage.ts')
+export const JOB_LIST_SUMMARY = 'list recent jobs'
+export const JOB_EXEC_SUMMARY = 'run a command or a shell in a running job'
+const loadList = () => import('./list.ts')
+const loadExec = () => import('./exec.ts')
+const loadManage = () => import('./manage.ts')
 
-export function asList(command: Command): Command {
+export function addListOptions(command: Command): Command {
   return command
     .argument('[workload]', 'list the jobs of this service, map, study or pipeline')
     .option('-a, --all', 'list all jobs, not only recent ones')
@@ -24,85 +24,89 @@ export function asList(command: Command): Command {
     .option('--grep <TEXT>', 'only jobs whose name or command contains this text')
 }
 
-export function asLogs(command: Command): Command {
+export function addLogsOptions(command: Command): Command {
   return command
-    .addArgument(JOB)
+    .addArgument(JOB_ARGUMENT)
     .option('-f, --follow', 'stream new output until the log is complete')
     .option('--raw', 'print the log unchanged, without provider labels')
 }
 
-export function asStop(command: Command): Command {
+export function addStopOptions(command: Command): Command {
   return command
-    .argument('[job...]', JOB.description)
+    .argument('[job...]', JOB_ARGUMENT.description)
     .option('--all', 'stop all your jobs, studies, maps and pipelines, or all with these names')
     .option('--no-wait', 'do not wait for the jobs to stop')
 }
 
-export function asShell(command: Command): Command {
+export function addExecOptions(command: Command): Command {
   return command
     .usage('<job> [--rank N] [-- COMMAND [ARGS…]]')
-    .addArgument(JOB)
+    .addArgument(JOB_ARGUMENT)
     .argument('[command...]', 'command and its arguments (default: an interactive shell)')
-    .addOption(RANK)
+    .addOption(RANK_OPTION)
 }
 
 export function addJobCommands(program: Command): void {
-  const job = below(program)('job', 'inspect and manage jobs')
-  const add = below(job)
+  const job = subcommandAdder(program)('job', 'inspect and manage jobs')
+  const add = subcommandAdder(job)
   job.commandsGroup('Inspect jobs:')
-  asList(add('list', LIST).runs(list, 'listJobs')).alias('ls')
+  addListOptions(add('list', JOB_LIST_SUMMARY).runs(loadList, 'listJobs')).alias('ls')
   add('show', 'show the details of a job')
     .runs(() => import('./show.ts'), 'showJob')
-    .addArgument(JOB)
+    .addArgument(JOB_ARGUMENT)
     .option('--timing', 'show how long each phase took')
     .option('--network', 'show how the providers connected: addresses tried, round-trip times, and why one was chosen')
     .option('--events', 'print all events, one JSON object per line')
-  asLogs(add('logs', 'print the logs of a job, labeled by provider').runs(() => import('./logs.ts'), 'showLogs'))
-  add('wait', 'wait for a job, showing its progress, log and result').runs(manage, 'waitForJob').addArgument(JOB)
+  addLogsOptions(
+    add('logs', 'print the logs of a job, labeled by provider').runs(() => import('./logs.ts'), 'showLogs')
+  )
+  add('wait', 'wait for a job, showing its progress, log and result')
+    .runs(loadManage, 'waitForJob')
+    .addArgument(JOB_ARGUMENT)
   add('result', 'show where the result of a job is stored')
-    .runs(manage, 'showResult')
-    .addArgument(JOB)
+    .runs(loadManage, 'showResult')
+    .addArgument(JOB_ARGUMENT)
     .option('-o, --output <DIR>', 'also extract the result into this directory, or upload it to s3://BUCKET/PREFIX')
   job.commandsGroup('Control jobs:')
-  asStop(add('stop', 'stop jobs and download their output files').runs(() => import('./stop.ts'), 'stopJobs'))
+  addStopOptions(add('stop', 'stop jobs and download their output files').runs(() => import('./stop.ts'), 'stopJobs'))
   addRunFlags(add('again', 'rerun a job with the same program and flags'))
     .runs(() => import('./again.ts'), 'runAgain')
     .usage('<job> [flags] [-- PROGRAM [ARGS…]]')
-    .addArgument(JOB)
+    .addArgument(JOB_ARGUMENT)
     .argument('[program...]', 'a different program, or the same one with different arguments')
     .addHelpText(
       'after',
       '\nFlags override those of the earlier job. Environment variables that did not come\nfrom a file must be passed again.'
     )
   add('replace', 'replace a slow provider in a running job')
-    .runs(manage, 'replaceProvider')
-    .addArgument(JOB)
+    .runs(loadManage, 'replaceProvider')
+    .addArgument(JOB_ARGUMENT)
     .argument('<provider>', 'name or peer ID of the provider to replace')
     .option('--now', "do not wait for the program's next write to the job storage")
   job.commandsGroup('Connect to a running job:')
-  asShell(add('exec', EXEC).runs(exec, 'execInJob'))
+  addExecOptions(add('exec', JOB_EXEC_SUMMARY).runs(loadExec, 'execInJob'))
   add('debug', 'attach to pdb where a job has stopped at a breakpoint')
     .runs(() => import('./debug.ts'), 'debugJob')
-    .addArgument(JOB)
+    .addArgument(JOB_ARGUMENT)
     .option('--rank <N>', 'use only the provider with this rank (default: all)')
   add('forward', 'forward local ports to a running job')
     .runs(() => import('./forward.ts'), 'forwardPorts')
     .usage('<job> [LOCAL:]PORT[:RANK]…')
-    .addArgument(JOB)
+    .addArgument(JOB_ARGUMENT)
     .argument('<port...>', 'port in the job, like 8888; 9000:8888 uses local port 9000; 8888:1 connects to rank 1')
   add('copy', 'copy files and directories to or from a running job')
     .runs(() => import('./copy.ts'), 'copyFiles')
     .alias('cp')
     .argument('<from>', 'JOB:PATH, or a local path')
     .argument('<to>', 'a local path, or JOB:PATH')
-    .addOption(RANK)
+    .addOption(RANK_OPTION)
   add('dashboard', "serve the job's Ray dashboard at a local URL")
-    .runs(manage, 'openDashboard')
-    .addArgument(JOB)
+    .runs(loadManage, 'openDashboard')
+    .addArgument(JOB_ARGUMENT)
     .option('--close', 'stop serving the dashboard')
   add('pipe', "connect stdin and stdout to a job's SSH server (the ProxyCommand for ssh)")
     .runs(() => import('./pipe.ts'), 'pipeToJob')
-    .addArgument(JOB)
-    .addOption(RANK)
+    .addArgument(JOB_ARGUMENT)
+    .addOption(RANK_OPTION)
   job.commandsGroup('Help:').helpCommand(...HELP_COMMAND)
 }

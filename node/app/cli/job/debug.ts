@@ -1,5 +1,5 @@
-/** `swarm job debug JOB`: gives the pdb prompts of a job to this terminal, or runs commands from a pipe at them. */
-import { answer, type ApiClient, bytes } from '../../http/client.ts'
+/** `swarm job debug JOB`: attaches this terminal to a job's pdb prompts, or runs piped commands at them. */
+import { responseJson, type ApiClient, responseBytes } from '../../http/client.ts'
 import { rankQuery } from '../attach/rank.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -7,7 +7,7 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { DebugSession } from '../debug/session.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
-import { stopDetector } from '../run/progress/breakpoints.ts'
+import { breakpointDetector } from '../run/progress/breakpoints.ts'
 import { logPrinter } from '../../job-text/labels.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
 import type { Sink } from '../../terminal/output.ts'
@@ -17,13 +17,13 @@ export async function debugJob(invocation: Invocation<{ rank?: string }>): Promi
   const { out, err, json } = invocation.output
   const { rank } = rankQuery(invocation.flags.rank)
   const { client, socket, job } = await connectToJob(invocation)
-  const { phase, nodes } = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const { phase, nodes } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const hint = `see how it ended: swarm job wait ${job}`
   if (phase === 'finishing' || phase === 'ended') throw new UsageError(`job ${job} has ended`, hint)
   using interrupt = listenForInterrupt()
-  const left = new AbortController()
+  const detach = new AbortController()
   const failure = Promise.withResolvers<never>()
-  const signal = AbortSignal.any([interrupt.signal, left.signal])
+  const signal = AbortSignal.any([interrupt.signal, detach.signal])
   let selected: string | undefined
   const session: DebugSession = new DebugSession({
     client,
@@ -33,10 +33,10 @@ export async function debugJob(invocation: Invocation<{ rank?: string }>): Promi
     err,
     print: (text) => out.line(json ? JSON.stringify({ process: selected, text }) : text),
     onSelect: (name) => (selected = name),
-    onLeave: () => left.abort(),
+    onLeave: () => detach.abort(),
     onError(error) {
       if (selected === undefined && (nodes === 1 || rank !== undefined)) failure.reject(error)
-      else session.console.note(plain(error.message))
+      else session.console.printNotice(plain(error.message))
     }
   })
   err.line(err.colors.dim(`waiting for a breakpoint in job ${job}; Ctrl+C detaches`))
@@ -47,7 +47,7 @@ export async function debugJob(invocation: Invocation<{ rank?: string }>): Promi
   } catch (error) {
     if (!signal.aborted) throw error
   } finally {
-    left.abort()
+    detach.abort()
     session.close()
   }
   const { unsentLines, prompt } = session.console
@@ -58,7 +58,7 @@ export async function debugJob(invocation: Invocation<{ rank?: string }>): Promi
   return interrupt.signal.aborted ? INTERRUPT_EXIT_CODE : ExitCode.ok
 }
 
-/** Prints the new lines of the log until it is complete, and looks for the stops that they announce. */
+/** Prints new log lines until the log ends. When a line announces a breakpoint, searches for the stopped process. */
 async function followLog(
   client: ApiClient,
   job: string,
@@ -67,18 +67,18 @@ async function followLog(
   signal: AbortSignal
 ): Promise<void> {
   const read = (follow: 'true' | 'false'): AsyncIterable<Uint8Array> =>
-    bytes(
+    responseBytes(
       client.jobs[':job'].logs.$get({ param: { job }, query: { follow, keepWaiting: 'true' } }, { init: { signal } })
     )
-  let oldBytes = 0
-  for await (const piece of read('false')) oldBytes += piece.length
+  let bytesToSkip = 0
+  for await (const chunk of read('false')) bytesToSkip += chunk.length
   session.search()
   const printer = logPrinter(sink, () => [], 'unlabelled')
-  const hasStop = stopDetector()
-  for await (const piece of read('true')) {
-    if (hasStop(piece)) session.search()
-    session.console.prompt.above(() => printer.write(piece.subarray(oldBytes)))
-    oldBytes = Math.max(0, oldBytes - piece.length)
+  const announcesBreakpoint = breakpointDetector()
+  for await (const chunk of read('true')) {
+    if (announcesBreakpoint(chunk)) session.search()
+    session.console.prompt.above(() => printer.write(chunk.subarray(bytesToSkip)))
+    bytesToSkip = Math.max(0, bytesToSkip - chunk.length)
   }
   printer.end()
 }

@@ -1,6 +1,6 @@
-/** `swarm job list`: prints this node's jobs and workloads, the newest first. */
+/** `swarm job list`: prints this node's jobs and workloads, newest first. */
 import { commaList } from '../../../core/text/comma-list.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { JOB_STATES, matchesQuery, isDryRun } from '../../../jobs/history/query.ts'
 import type { JobQuery, JobView, ListedJob } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -20,22 +20,21 @@ import { type GroupedPage, isWorkload, type Row, rowsOf } from '../../../workloa
 import { hasFailed, isActive, type WorkloadRow } from '../../../workloads/list/rows.ts'
 import {
   commandOf,
-  commandStandIn,
+  commandPlaceholder,
   progressText,
   providersOf,
   queuedText,
-  ranText,
+  elapsedText,
   workerEndText
 } from '../../format/job-rows.ts'
 
-/** How many rows are shown unless the user says otherwise. */
-const SHOWN = 20
-/** How many jobs are requested at once. */
-const PAGE = 500
-/** A map can have hundreds. */
-const SHOWN_PROVIDERS = 2
-/** `--state` also takes every other phase and cause of an end. */
-const USEFUL_STATES = ['active', 'waiting', 'running', 'ended', 'succeeded', 'failed', 'stopped']
+const DEFAULT_ROW_LIMIT = 20
+/** The number of jobs per API request. */
+const PAGE_SIZE = 500
+/** A map can have hundreds of providers. */
+const MAX_SHOWN_PROVIDERS = 2
+/** The states suggested in the error hint. `--state` also accepts every other phase and end cause. */
+const SUGGESTED_STATES = ['active', 'waiting', 'running', 'ended', 'succeeded', 'failed', 'stopped']
 
 type ListQuery = JobQuery & { isGrouped?: boolean }
 
@@ -49,49 +48,54 @@ export interface ListFlags {
   grep?: string
 }
 
-/** With `--json`, each job is a row. Without another flag, that is what the node answers by itself, as in all versions. */
+/**
+ * With `--json`, jobs are not grouped by workload. With no other flag, the output is the node's default response, as in
+ * all earlier versions.
+ */
 export async function listJobs(invocation: Invocation<ListFlags>): Promise<void> {
   const { flags, args, output } = invocation
   const [parent] = args
   const query = queryOf(flags)
-  const limit = limitOf(flags) ?? (output.json ? undefined : SHOWN)
+  const limit = limitOf(flags) ?? (output.json ? undefined : DEFAULT_ROW_LIMIT)
   const client = await connect(invocation)
-  const opened = parent === undefined ? [] : await findWorkloads(client, parent)
+  const parentWorkloads = parent === undefined ? [] : await findWorkloads(client, parent)
   const isGrouped = !output.json && flags.flat !== true && parent === undefined
-  const asked = { ...query, parent, isGrouped }
-  const page = limit === undefined ? await askOnce(client, asked) : await askFor(client, asked, limit)
+  const request = { ...query, parent, isGrouped }
+  const page = limit === undefined ? await fetchPage(client, request) : await fetchRows(client, request, limit)
   if (output.json) return printJson(output, { jobs: page.jobs, next: page.next })
   const { out, err } = output
-  for (const workload of opened) out.line(headline(out, workload))
+  for (const workload of parentWorkloads) out.line(headline(out, workload))
   const rows = rowsOf([page])
   if (rows.length === 0) return err.line(emptyText(query, parent, isGrouped))
   printTable(out, rows, columnsOf(out, rows))
-  const waits = Map.groupBy(page.jobs, ({ waiting }) => (poolWaitText(waiting) === '' ? undefined : waiting?.why))
-  for (const [why, jobs] of waits)
+  const jobsByWaitReason = Map.groupBy(page.jobs, ({ waiting }) =>
+    poolWaitText(waiting) === '' ? undefined : waiting?.why
+  )
+  for (const [why, jobs] of jobsByWaitReason)
     if (why !== undefined)
       err.line(`${jobs.length === 1 ? jobs[0]?.job : `each of ${jobs.length} jobs`}: ${plain(why)}`)
   const workloads = rows.filter(isWorkload)
-  // Its jobs are hidden, so nothing else tells why it makes no progress.
+  // A workload's jobs are hidden, so its note is the only explanation of why it makes no progress.
   for (const { name, note } of workloads.filter(isActive)) if (note !== '') err.line(`${plain(name)}: ${oneLine(note)}`)
   const [example] = workloads
   if (example !== undefined) err.line(err.colors.dim(`the jobs of a ${example.kind}: swarm ps ${plain(example.name)}`))
   if (page.next !== undefined) err.line(err.colors.dim('older jobs: --limit 100, --since 7d or --all'))
 }
 
-/** @throws UsageError if there is none with this name */
+/** @throws UsageError if no workload has this name */
 async function findWorkloads(client: ApiClient, parent: string): Promise<WorkloadRow[]> {
   const query = { parent: parent.slice(0, 64), group: 'true', limit: '1' } as const
-  const { workloads } = (await answer(client.jobs.$get({ query }))) as GroupedPage
+  const { workloads } = (await responseJson(client.jobs.$get({ query }))) as GroupedPage
   if (workloads === undefined)
     throw new UsageError(
       'the running node is too old to list the jobs of a workload',
       'restart it with `swarm stop` and `swarm start`'
     )
   if (workloads.length > 0) return workloads
-  const word = shellWord(plain(parent))
+  const quotedName = shellWord(plain(parent))
   throw new UsageError(
     `this node has no service, map, study or pipeline '${plain(parent)}'`,
-    `\`swarm ps\` lists them; for a single job, use \`swarm job show ${word}\``
+    `\`swarm ps\` lists them; for a single job, use \`swarm job show ${quotedName}\``
   )
 }
 
@@ -112,17 +116,17 @@ function emptyText(query: JobQuery, parent: string | undefined, isGrouped: boole
 function columnsOf(out: Sink, rows: readonly Row[]): Array<ColumnOf<Row>> {
   return [
     { head: 'JOB', cell: (row) => (isWorkload(row) ? row.kind : row.job) },
-    // A workload has no ID, so its name has to stay.
+    // A workload has no ID, so never drop the name column if there are workloads.
     { head: 'NAME', ...(rows.some(isWorkload) ? {} : { leaveOut: 4 }), least: 8, cell: ({ name }) => plain(name) },
     { head: 'STATE', cell: (row) => (isWorkload(row) ? workloadState(out, row) : jobState(out, row)) },
     { head: 'NODES', right: true, leaveOut: 2, cell: (row) => (isWorkload(row) ? '' : row.nodes) },
     { head: 'PROVIDERS', leaveOut: 1, least: 12, cell: providersCell },
-    // The largest unit says enough in a list: `2 d ago`.
+    // Show only the largest time unit: `2 d ago`.
     {
       head: 'SUBMITTED',
       cell: ({ submittedAt }) => ago(submittedAt, Date.now()).replace(/^(\d+ \w+) \d+ \w+ ago$/, '$1 ago')
     },
-    { head: 'RAN', right: true, leaveOut: 3, cell: ranText },
+    { head: 'RAN', right: true, leaveOut: 3, cell: elapsedText },
     ...costColumn(rows),
     { head: 'COMMAND', least: 12, cell: commandCell }
   ]
@@ -130,13 +134,13 @@ function columnsOf(out: Sink, rows: readonly Row[]): Array<ColumnOf<Row>> {
 
 function providersCell(row: Row): string {
   const names = providersOf(row).map((name) => plain(name))
-  if (!isWorkload(row) || names.length <= SHOWN_PROVIDERS) return names.join(', ')
-  return `${names.slice(0, SHOWN_PROVIDERS).join(', ')} and ${names.length - SHOWN_PROVIDERS} more`
+  if (!isWorkload(row) || names.length <= MAX_SHOWN_PROVIDERS) return names.join(', ')
+  return `${names.slice(0, MAX_SHOWN_PROVIDERS).join(', ')} and ${names.length - MAX_SHOWN_PROVIDERS} more`
 }
 
 function commandCell(row: Row): string {
   return (
-    commandStandIn(row) ??
+    commandPlaceholder(row) ??
     commandOf(row)
       .map((word) => shellWord(oneLine(word)))
       .join(' ')
@@ -149,7 +153,7 @@ function oneLine(text: string): string {
 
 function jobState(out: Sink, job: JobView): string {
   const queued = queuedText(job)
-  return queued === undefined ? (workerEndText(job) ?? stateOf(out, job)) : out.colors.cyan(queued)
+  return queued === undefined ? (workerEndText(job) ?? coloredJobState(out, job)) : out.colors.cyan(queued)
 }
 
 function workloadState({ colors }: Sink, row: WorkloadRow): string {
@@ -161,9 +165,12 @@ function workloadState({ colors }: Sink, row: WorkloadRow): string {
 
 function queryOf({ state, since, name, grep }: ListFlags): JobQuery {
   const states = state === undefined ? undefined : commaList(state)
-  const unknown = states?.length === 0 ? state : states?.find((word) => !JOB_STATES.includes(word))
-  if (unknown !== undefined)
-    throw new UsageError(`--state: unknown state '${unknown}'`, `use one or more of ${USEFUL_STATES.join(', ')}`)
+  const invalidState = states?.length === 0 ? state : states?.find((word) => !JOB_STATES.includes(word))
+  if (invalidState !== undefined)
+    throw new UsageError(
+      `--state: unknown state '${invalidState}'`,
+      `use one or more of ${SUGGESTED_STATES.join(', ')}`
+    )
   return { states, sinceAt: ifGiven(since, (term) => Date.now() - time('--since', term)), name, text: grep }
 }
 
@@ -171,44 +178,44 @@ function limitOf({ all, limit }: ListFlags): number | undefined {
   return all === true ? Infinity : ifGiven(limit, (value) => whole('--limit', value, 1, 999_999_999))
 }
 
-async function askOnce(
+async function fetchPage(
   client: ApiClient,
   { isGrouped, ...query }: ListQuery,
   page: { limit?: string; before?: string } = {}
 ): Promise<GroupedPage> {
   const { states, sinceAt, name, text, parent } = query
   const group = isGrouped === true ? ('true' as const) : undefined
-  const asked = { ...page, state: states?.join(','), sinceAt: sinceAt?.toString(), name, text, parent, group }
-  const found = (await answer(client.jobs.$get({ query: asked }))) as GroupedPage
-  // Nodes of version 0.1.0 answer with all jobs, whatever is asked for.
+  const request = { ...page, state: states?.join(','), sinceAt: sinceAt?.toString(), name, text, parent, group }
+  const found = (await responseJson(client.jobs.$get({ query: request }))) as GroupedPage
+  // Filter again here, because nodes of version 0.1.0 ignore the query and return all jobs.
   return { ...found, jobs: found.jobs.filter((job) => matchesQuery(job, query)) }
 }
 
-/** The jobs that have not ended, the newest first. */
+/** Returns the jobs that have not ended, newest first. */
 export async function activeJobs(client: ApiClient): Promise<JobView[]> {
-  const { jobs } = await askFor(client, { states: ['active'] }, Infinity)
+  const { jobs } = await fetchRows(client, { states: ['active'] }, Infinity)
   return jobs.filter(({ job }) => isJobId(job))
 }
 
-/** Asks for pages until there are enough rows. */
-async function askFor(client: ApiClient, query: ListQuery, limit: number): Promise<GroupedPage> {
+/** Fetches pages until there are `limit` rows. */
+async function fetchRows(client: ApiClient, query: ListQuery, limit: number): Promise<GroupedPage> {
   const found: ListedJob[] = []
   const workloads: WorkloadRow[] = []
-  const missing = (): number => limit - found.length - workloads.length
+  const remainingRows = (): number => limit - found.length - workloads.length
   let next: string | undefined
   do {
-    const page = await askOnce(client, query, { limit: String(Math.min(PAGE, missing())), before: next })
+    const page = await fetchPage(client, query, { limit: String(Math.min(PAGE_SIZE, remainingRows())), before: next })
     found.push(...page.jobs)
     workloads.push(...(page.workloads ?? []))
     next = page.next
-  } while (next !== undefined && missing() > 0)
+  } while (next !== undefined && remainingRows() > 0)
   const jobs = found.slice(0, limit)
-  const last = jobs.length < found.length ? jobs.at(-1)?.job : next
-  return { jobs, workloads, next: last }
+  const nextCursor = jobs.length < found.length ? jobs.at(-1)?.job : next
+  return { jobs, workloads, next: nextCursor }
 }
 
-/** A job's phase or, after its end, the cause of the end. */
-export function stateOf({ colors }: Pick<Sink, 'colors'>, view: JobView): string {
+/** A job's phase or, once it has ended, the cause. */
+export function coloredJobState({ colors }: Pick<Sink, 'colors'>, view: JobView): string {
   const { phase, outcome, held, unreachableSinceAt, waitsFor } = view
   if (isDryRun(view)) return 'dry run'
   if (unreachableSinceAt !== undefined) return colors.yellow(unreachableText(unreachableSinceAt))

@@ -1,12 +1,12 @@
 /** `swarm job replace`, `wait`, `result` and `dashboard`. */
 import { resolve } from 'node:path'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { canAsk } from '../../terminal/question.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
 import { printJson } from '../../terminal/output.ts'
-import { printed } from '../../connection/page-address.ts'
+import { urlForOutput } from '../../connection/page-address.ts'
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
 import { missingOutputs, printLeftBehind, printMissingOutputs, resultLines } from '../../job-text/summary.ts'
 import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-adapter.ts'
@@ -22,7 +22,7 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
   const { client, job } = await connectToJob(invocation)
   const [, provider = ''] = args
   const now = flags.now === true
-  const view = await answer(client.jobs[':job'].replace.$post({ param: { job }, json: { provider, now } }))
+  const view = await responseJson(client.jobs[':job'].replace.$post({ param: { job }, json: { provider, now } }))
   if (output.json) return printJson(output, view)
   const member = view.members.find(({ name, peer }) => name === provider || peer === provider)
   if (member?.replaceableInPlace === true)
@@ -44,11 +44,11 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
   )
 }
 
-/** Resolves with the exit code that `swarm run` would have. */
+/** Resolves with the same exit code as `swarm run`. */
 export async function waitForJob(invocation: Invocation<unknown>): Promise<number> {
   const { output } = invocation
   const { client, socket, job } = await connectToOneJob(invocation)
-  const { submittedAt, needsConfirmation = false } = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const { submittedAt, needsConfirmation = false } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   using interrupt = listenForInterrupt()
   return await watchJob({
     client,
@@ -58,30 +58,34 @@ export async function waitForJob(invocation: Invocation<unknown>): Promise<numbe
     left: interrupt.signal,
     steps: createSteps(output.err, submittedAt),
     sinceAt: submittedAt - 1,
-    // The command that submitted the job may be gone, and its question with it.
+    // Prompt for confirmation here, because the command that submitted the job may have exited without an answer.
     asks: needsConfirmation && canAsk(output)
   })
 }
 
-/** Reads `--output` as `swarm run` does. */
-function resultRequest(given: string | undefined): { output?: string; folder?: string; uploadTo?: { url: string } } {
-  if (given === undefined) return {}
-  const { output, uploadTo } = jobOutput(given, 'result', '--output')
+/** Parses `--output` as `swarm run` does. */
+function resultRequest(outputFlag: string | undefined): {
+  output?: string
+  folder?: string
+  uploadTo?: { url: string }
+} {
+  if (outputFlag === undefined) return {}
+  const { output, uploadTo } = jobOutput(outputFlag, 'result', '--output')
   return uploadTo === undefined ? { output, folder: resolve('.') } : { uploadTo }
 }
 
-/** With `--output`, unpacks the result into another folder too. The exit code is 0 only if the result is complete. */
+/** With `--output`, also extracts the result into that directory. The exit code is 0 only if the result is complete. */
 export async function showResult(invocation: Invocation<{ output?: string }>): Promise<number> {
   const { flags, output } = invocation
   const json = resultRequest(flags.output)
   const { client, job } = await connectToOneJob(invocation)
   if (json.uploadTo !== undefined) {
-    const to = json.uploadTo.url
-    await giveBucketLogin(client, [to], invocation.env)
-    if (!output.json) output.err.line(`uploading the result to ${to} …`)
+    const url = json.uploadTo.url
+    await giveBucketLogin(client, [url], invocation.env)
+    if (!output.json) output.err.line(`uploading the result to ${url} …`)
   }
-  const result = await answer(client.jobs[':job'].result.$post({ param: { job }, json }))
-  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const result = await responseJson(client.jobs[':job'].result.$post({ param: { job }, json }))
+  const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const runExitCode = exitCodeOf(result.outcome, view.startedAt !== undefined)
   const missing = missingOutputs(result)
   const exitCode = missing.length > 0 ? ExitCode.badResult : ExitCode.ok
@@ -98,20 +102,20 @@ export async function showResult(invocation: Invocation<{ output?: string }>): P
   return exitCode
 }
 
-/** Prints an address on loopback, at which the node serves the dashboard until the job ends. */
+/** Prints a loopback URL at which the node serves the job's Ray dashboard until the job ends. */
 export async function openDashboard(invocation: Invocation<{ close?: true }>): Promise<void> {
   const { flags, output } = invocation
   const { client, job } = await connectToJob(invocation)
   const param = { job }
   if (flags.close === true) {
-    const closed = await answer(client.jobs[':job'].dashboard.$delete({ param }))
+    const closed = await responseJson(client.jobs[':job'].dashboard.$delete({ param }))
     return output.json ? printJson(output, closed) : output.err.line('closed')
   }
-  const { endedAt } = await answer(client.jobs[':job'].$get({ param }))
+  const { endedAt } = await responseJson(client.jobs[':job'].$get({ param }))
   if (endedAt === undefined) output.err.line("starting the job's Ray dashboard, which takes about 2 s the first time …")
-  const address = await answer(client.jobs[':job'].dashboard.$post({ param }))
+  const address = await responseJson(client.jobs[':job'].dashboard.$post({ param }))
   if (output.json) return printJson(output, { job, ...address })
-  output.out.line(printed(output.out, address))
+  output.out.line(urlForOutput(output.out, address))
   const { dim } = output.err.colors
   output.err.line(
     dim('the URL works in one browser on this machine until the job ends; run the command again for a new one')

@@ -1,8 +1,8 @@
-/** Reads the ports of `swarm job forward`: `8888`, `8888:RANK`, `LOCAL:8888` or `LOCAL:8888:RANK`. */
+/** Parses the port arguments of `swarm job forward`: `8888`, `8888:RANK`, `LOCAL:8888` or `LOCAL:8888:RANK`. */
 import type { Forward } from '../../http/forward/listener.ts'
 import { UsageError } from '../../command/errors.ts'
 
-/** Programs in jobs are not root and cannot listen below this, so smaller numbers are ranks. */
+/** Jobs do not run as root and cannot listen on lower ports, so smaller numbers are ranks. */
 const LOWEST_PORT = 1024
 const MAX_PORT = 65_535
 const MAX_RANK = 255

@@ -1,21 +1,21 @@
-/** `swarm job show --network`: how the members of a job reached each other. */
+/** `swarm job show --network`: shows how a job's members connected to each other. */
 import type { JobNetwork, JobView } from '../../../jobs/job.ts'
-import { type CandidateView, pairWords, relayWord } from '../../../network/paths/view.ts'
+import { type CandidateView, describePairPath, relayDisplayName } from '../../../network/paths/view.ts'
 import { table } from '../../format/table.ts'
-import { placed, plain } from '../../format/text.ts'
+import { withProviderName, plain } from '../../format/text.ts'
 import { bandwidth, shortPeer } from '../../format/units.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
 
 type Path = JobNetwork['paths'][number]
 
 export function printNetwork({ out, err }: Output, { view, network }: { view: JobView; network?: JobNetwork }): void {
-  const { paths = [], untold = [] } = network ?? {}
+  const { paths = [], untold: missingReports = [] } = network ?? {}
   const nameOf = (peer: string): string =>
     plain(view.members.find((each) => each.peer === peer)?.name ?? shortPeer(peer))
   if (paths.length > 0) out.line(networkText(out, view.attempt, paths, nameOf))
-  for (const { peer, reason } of untold.filter(({ attempt }) => attempt === view.attempt))
+  for (const { peer, reason } of missingReports.filter(({ attempt }) => attempt === view.attempt))
     err.line(`${nameOf(peer)} did not report its connections: ${plain(reason)}`)
-  if (paths.length > 0 || untold.length > 0) return
+  if (paths.length > 0 || missingReports.length > 0) return
   err.line(
     view.nodes === 1
       ? 'this job runs on one provider, so there are no connections between providers'
@@ -23,16 +23,19 @@ export function printNetwork({ out, err }: Output, { view, network }: { view: Jo
   )
 }
 
-/** The paths of the current attempt, and of each pair that had none in an earlier one, the last try. */
+/** Formats the paths of the current attempt, plus pairs whose last try, in an earlier attempt, failed to connect. */
 export function networkText(
   sink: Sink,
-  current: number,
+  currentAttempt: number,
   paths: readonly Path[],
   nameOf: (peer: string) => string
 ): string {
-  const latest = new Map(paths.toSorted((a, b) => a.attempt - b.attempt).map((path) => [wayKey(path), path]))
+  const latest = new Map(paths.toSorted((a, b) => a.attempt - b.attempt).map((path) => [directionKey(path), path]))
   const shown = paths
-    .filter((path) => path.attempt === current || (path.pair.state === 'failed' && latest.get(wayKey(path)) === path))
+    .filter(
+      (path) =>
+        path.attempt === currentAttempt || (path.pair.state === 'failed' && latest.get(directionKey(path)) === path)
+    )
     .toSorted((a, b) => a.attempt - b.attempt || pairKey(a).localeCompare(pairKey(b)))
   const columns = [
     { head: ' ' },
@@ -43,32 +46,32 @@ export function networkText(
     { head: 'LOSS', leaveOut: 2, right: true },
     { head: 'MTU', leaveOut: 1, right: true }
   ]
-  // The receiver measures it, so it is in the report of the opposite direction.
+  // Bandwidth is measured by the receiver, so read it from the report for the opposite direction.
   const sendRate = ({ peer, pair }: Path): string => {
-    const back = latest.get(`${pair.peer} ${peer}`)
-    const mbps = back?.attempt === current ? back.pair.receiveMbps : undefined
+    const reversePath = latest.get(`${pair.peer} ${peer}`)
+    const mbps = reversePath?.attempt === currentAttempt ? reversePath.pair.receiveMbps : undefined
     return mbps === undefined ? 'unknown' : bandwidth(mbps)
   }
   const rows = shown.flatMap((path) =>
-    path.pair.candidates.map((candidate, at) => {
-      const isUsed = at === path.pair.used
+    path.pair.candidates.map((candidate, index) => {
+      const isUsed = index === path.pair.used
       return [isUsed ? '  ●' : '   ', ...candidateCells(candidate, isUsed, sendRate(path), nameOf)]
     })
   )
-  // One table for all pairs, so that their columns are in line. Each pair's heading goes above its rows.
+  // Render all pairs as one table so that the columns align, then insert each pair's heading above its rows.
   const [head = '', ...lines] = table(sink, columns, rows).split('\n')
   const blocks = shown.map((path) => {
-    const heading = headingOf(sink, path, path.attempt === current, nameOf)
+    const heading = headingOf(sink, path, path.attempt === currentAttempt, nameOf)
     return [heading, ...lines.splice(0, path.pair.candidates.length)].join('\n')
   })
   return [...(rows.length === 0 ? [] : [head]), ...blocks].join('\n')
 }
 
-function wayKey({ peer, pair }: Path): string {
+function directionKey({ peer, pair }: Path): string {
   return `${peer} ${pair.peer}`
 }
 
-/** The same for both directions, so that they are shown one after the other. */
+/** The same key for both directions, so that they sort next to each other. */
 function pairKey({ peer, pair }: Path): string {
   return [peer, pair.peer].sort().join(' ')
 }
@@ -83,13 +86,13 @@ function headingOf(
   const isExplained = pair.state !== 'failed' && pair.why !== ''
   return [
     `${isCurrent ? '' : `attempt ${attempt}: `}${colors.bold(`${nameOf(peer)} → ${nameOf(pair.peer)}`)}`,
-    paint(placed(plain(pairWords(pair, nameOf)), nameOf(peer))),
+    paint(withProviderName(plain(describePairPath(pair, nameOf)), nameOf(peer))),
     ...(isExplained ? [colors.dim(plain(pair.why))] : []),
     ...(pair.state === 'up' && pair.mtu > 0 ? [colors.dim(`tunnel MTU ${pair.mtu}`)] : [])
   ].join('  ')
 }
 
-const WAYS: Readonly<Record<Exclude<CandidateView['kind'], 'relay'>, string>> = {
+const CANDIDATE_LABELS: Readonly<Record<Exclude<CandidateView['kind'], 'relay'>, string>> = {
   lan: 'local network',
   public: 'public',
   mapped: 'through NAT'
@@ -102,13 +105,13 @@ function candidateCells(
   nameOf: (peer: string) => string
 ): string[] {
   const { kind, address, port, rttMs, loss, mtu } = candidate
-  // Members of version 0.1.0 answer no pings, but their tunnels work.
-  const unknown = isUsed ? 'not measured' : 'no answer'
+  // Members of version 0.1.0 do not answer pings, although their tunnels work.
+  const noRttText = isUsed ? 'not measured' : 'no answer'
   const host = address.includes(':') ? `[${address}]` : address
   return [
-    kind === 'relay' ? `relay ${plain(relayWord(candidate, nameOf))}` : WAYS[kind],
+    kind === 'relay' ? `relay ${plain(relayDisplayName(candidate, nameOf))}` : CANDIDATE_LABELS[kind],
     plain(`${host}:${port}`),
-    rttMs === undefined ? unknown : `${rttMs.toFixed(1)} ms`,
+    rttMs === undefined ? noRttText : `${rttMs.toFixed(1)} ms`,
     isUsed ? rate : '',
     loss === undefined ? '' : `${Math.round(loss * 100)} %`,
     mtu === undefined || mtu === 0 ? '' : String(mtu)

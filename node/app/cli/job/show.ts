@@ -1,6 +1,6 @@
 /** `swarm job show JOB`: prints everything that is known about a job. */
 import { awaitedText } from '../../../core/text/waits-for.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { ReceiptJson } from '../../schema/receipts.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
 import type { JobEventHistory, JobView, ProgressView } from '../../../jobs/job.ts'
@@ -23,7 +23,7 @@ import { nameOf, roleNames } from '../../job-text/text.ts'
 import { recipeText } from '../../submit/job/recipe.ts'
 import { funnelLine } from '../../job-text/refusals.ts'
 import { failureLines, receiptLines, syncLines } from '../../job-text/summary.ts'
-import { stateOf } from './list.ts'
+import { coloredJobState } from './list.ts'
 import { connectToOneJob } from './named-job.ts'
 import { dataTable } from './show-data.ts'
 import { printNetwork } from './show-network.ts'
@@ -34,7 +34,7 @@ import { scalarsText } from '../../format/scalars.ts'
 import { costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
 
-/** How many shells and connections into a job are listed. */
+/** The maximum number of shell and SSH sessions listed. */
 const SHOWN_ATTACHMENTS = 5
 
 export interface ShowFlags {
@@ -43,36 +43,40 @@ export interface ShowFlags {
   events?: true
 }
 
-type Story = Omit<JobEventHistory, 'receipts'> & { receipts: ReceiptJson[] }
+type JobHistory = Omit<JobEventHistory, 'receipts'> & { receipts: ReceiptJson[] }
 
-/** Prints a summary or, if asked for, the events or the time that each step took. */
+/** Prints a summary, or with flags the events, the timing or the network paths. */
 export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> {
   const { flags, output } = invocation
   const { client, job } = await connectToOneJob(invocation, { mayBeWorker: true })
-  const story: Story = await answer(client.jobs[':job'].story.$get({ param: { job } }))
+  const history: JobHistory = await responseJson(client.jobs[':job'].story.$get({ param: { job } }))
   const { holders } = await holdersOf(client, job)
   const deletion = deletionLines(holders)
   if (output.json)
-    return printJson(output, { ...story, ...(deletion === '' ? {} : { holders }), timing: uncoveredTime(story.spans) })
+    return printJson(output, {
+      ...history,
+      ...(deletion === '' ? {} : { holders }),
+      timing: uncoveredTime(history.spans)
+    })
   const { out } = output
   if (flags.events === true) {
-    for (const event of story.events) out.line(JSON.stringify(event))
+    for (const event of history.events) out.line(JSON.stringify(event))
     return
   }
-  if (flags.timing === true) return printTiming(output, story)
-  if (flags.network === true) return printNetwork(output, story)
-  const { peer } = await answer(client.status.$get())
-  // Jobs of studies and services have no flags.
-  const asked = await answer(client.jobs[':job'].submission.$get({ param: { job } })).catch(() => undefined)
-  out.line(summary(out, story, asked === undefined ? '' : recipeText(asked), deletion))
-  if (story.view.members.length > 0) out.line(`\n${members(out, story.view)}`)
-  const usage = usageTable(out, 'PROVIDER', usageRows(story))
+  if (flags.timing === true) return printTiming(output, history)
+  if (flags.network === true) return printNetwork(output, history)
+  const { peer } = await responseJson(client.status.$get())
+  // Jobs of studies and services have no submission flags.
+  const submission = await responseJson(client.jobs[':job'].submission.$get({ param: { job } })).catch(() => undefined)
+  out.line(summary(out, history, submission === undefined ? '' : recipeText(submission), deletion))
+  if (history.view.members.length > 0) out.line(`\n${membersTable(out, history.view)}`)
+  const usage = usageTable(out, 'PROVIDER', usageRows(history))
   if (usage !== '') out.line(`\n${usage}`)
-  printStepTimes(out, story)
-  const data = dataTable(out, story.data)
+  printStepTimes(out, history)
+  const data = dataTable(out, history.data)
   if (data !== '') out.line(`\n${data}`)
-  // The summary already shows the search.
-  const failure = failureLines(out, story.view, peer).filter((line) => line !== funnelLine(story.view.funnel))
+  // The summary already shows the provider search line.
+  const failure = failureLines(out, history.view, peer).filter((line) => line !== funnelLine(history.view.funnel))
   if (failure.length > 0) out.line(`\n${failure.join('\n')}`)
   output.err.line(
     output.err.colors.dim(
@@ -81,7 +85,7 @@ export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> 
   )
 }
 
-function printStepTimes(sink: Sink, { view, usage }: Story): void {
+function printStepTimes(sink: Sink, { view, usage }: JobHistory): void {
   const rows = stepRows(view.members, usage)
   if (rows.length === 0) return
   const table = tableOf(sink, rows, [
@@ -96,20 +100,20 @@ function printStepTimes(sink: Sink, { view, usage }: Story): void {
   if (warning !== undefined) sink.line(sink.colors.yellow(warning))
 }
 
-/** In the order of the providers. */
-function usageRows({ view, usage = [] }: Story): UsageRow[] {
+/** One row per provider, in member order. */
+function usageRows({ view, usage = [] }: JobHistory): UsageRow[] {
   return view.members.map(({ peer, name }) => ({
     name,
     meters: usage.find((each) => each.peer === peer)?.meters ?? []
   }))
 }
 
-function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: string, deletion: string): string {
+function summary(sink: Sink, { view, receipts, events, idle }: JobHistory, flags: string, deletion: string): string {
   const { startedAt, endedAt, outcome } = view
   const held = heldLines(view, Date.now())
   return fieldList(sink, {
     job: `${view.job}  ${plain(view.name)}`,
-    state: `${stateOf(sink, view)}${outcome === undefined ? '' : `  ${outcomeText(view, outcome)}`}`,
+    state: `${coloredJobState(sink, view)}${outcome === undefined ? '' : `  ${outcomeText(view, outcome)}`}`,
     sandbox: held.join('\n'),
     command: (view.typedCommand ?? view.command).map(plain).join(' '),
     image: plain(view.image ?? ''),
@@ -126,16 +130,16 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
       endedAt === undefined
         ? ''
         : `${dateTime(endedAt)}${startedAt === undefined ? '' : `  (ran ${duration(endedAt - startedAt)})`}`,
-    attempt: `${view.attempt}${restarts(events)}`,
+    attempt: `${view.attempt}${restartsText(events)}`,
     'waiting for':
       view.waiting === undefined ? plain(awaitedText(view.waitsFor ?? [])) : waitingText(view.waiting, Date.now()),
     'cannot pay': plain(view.unpayable ?? ''),
     starting: view.preparing === undefined ? '' : preparingText(plain(view.preparing)),
     'left out': (view.leftOut ?? []).map(plain).join('\n'),
     reported: lastReport(view, events),
-    attached: attachments(view, events),
+    attached: attachmentsText(view, events),
     waits: idle === undefined ? '' : sink.colors.yellow(idleText(idle, (peer) => nameOf(view, peer))),
-    straggler: heldUp(sink, view, events),
+    straggler: stragglerText(sink, view, events),
     search: funnelLine(view.funnel),
     output: view.output,
     price: priceField(view),
@@ -146,21 +150,23 @@ function summary(sink: Sink, { view, receipts, events, idle }: Story, flags: str
   })
 }
 
-/** Empty unless one provider of the running attempt holds up the others. */
-function heldUp(sink: Sink, { phase, attempt }: JobView, events: readonly LogEvent[]): string {
+/** Describes the straggler that is slowing down the running attempt. Empty if there is none. */
+function stragglerText(sink: Sink, { phase, attempt }: JobView, events: readonly LogEvent[]): string {
   const event = events.findLast((each) => each.event === 'job:held-up' && each.attempt === attempt)
   return event === undefined || phase !== 'running' ? '' : sink.colors.yellow(heldUpText(event))
 }
 
-/** With `--min-nodes`, the attempts that lost a provider after the program had started. */
-function restarts(events: readonly LogEvent[]): string {
+/** Lists the attempts that restarted (with `--min-nodes`) after losing a provider while the program was running. */
+function restartsText(events: readonly LogEvent[]): string {
   const losses = events
     .filter(({ event, restart }) => event === 'job:attempt-failed' && restart === true)
     .map(({ attempt, failedName, detail }) => `${attempt} lost ${plain(String(failedName))}: ${plain(String(detail))}`)
   return losses.length === 0 ? '' : `  (restarted: attempt ${losses.join('; attempt ')})`
 }
 
-/** The program's last report, or else its last scalars. If the node was restarted since, it comes from the event log. */
+/**
+ * The program's last report, or else its latest scalars. After a node restart, the report is read from the event log.
+ */
 function lastReport(view: JobView, events: readonly LogEvent[]): string {
   const event = events.findLast(({ event }) => event === 'job:progress')
   const last = view.progress ?? (event && { ...(event as unknown as ProgressView), at: event.t })
@@ -168,8 +174,8 @@ function lastReport(view: JobView, events: readonly LogEvent[]): string {
   return `${metricsText(last)}  (${nameOf(view, last.peer)}, ${dateTime(last.at)})`
 }
 
-/** The latest shells and connections by which this node looked into the job. */
-function attachments(view: JobView, events: readonly LogEvent[]): string {
+/** Lists the latest shell and SSH sessions that this node opened in the job. */
+function attachmentsText(view: JobView, events: readonly LogEvent[]): string {
   const opened = events.filter(({ event, peer }) => event === 'attach:opened' && peer !== undefined)
   const lines = opened.slice(-SHOWN_ATTACHMENTS).map(({ id, peer = '', program, t }) => {
     const closed = events.find((event) => event.event === 'attach:closed' && event['id'] === id)
@@ -180,7 +186,7 @@ function attachments(view: JobView, events: readonly LogEvent[]): string {
   return [...(earlier === 0 ? [] : [`${earlier} earlier`]), ...lines].join('\n')
 }
 
-function members(sink: Sink, { members }: JobView): string {
+function membersTable(sink: Sink, { members }: JobView): string {
   return tableOf(sink, members, [
     { head: 'PROVIDER', least: 10, cell: ({ name }) => plain(name) },
     ...ownerColumn(sink, members),
@@ -205,12 +211,12 @@ function members(sink: Sink, { members }: JobView): string {
   ])
 }
 
-function printTiming({ out, err }: Output, { view, spans }: Story): void {
+function printTiming({ out, err }: Output, { view, spans }: JobHistory): void {
   if (spans.length === 0) return err.line('no step has finished yet')
   out.line(timingTable(out, spans, (node) => nameOf(view, node)))
-  const { unownedMs, totalMs } = uncoveredTime(spans)
-  const percent = totalMs === 0 ? 0 : (unownedMs / totalMs) * 100
+  const { unownedMs: uncoveredMs, totalMs } = uncoveredTime(spans)
+  const percent = totalMs === 0 ? 0 : (uncoveredMs / totalMs) * 100
   err.line(
-    err.colors.dim(`${duration(totalMs)} total; ${duration(unownedMs)} (${percent.toFixed(1)} %) outside these steps`)
+    err.colors.dim(`${duration(totalMs)} total; ${duration(uncoveredMs)} (${percent.toFixed(1)} %) outside these steps`)
   )
 }

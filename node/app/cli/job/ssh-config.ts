@@ -1,9 +1,11 @@
-/** `swarm ssh-config`: prints what `~/.ssh/config` needs so that `ssh`, `scp`, `rsync` and editors find running jobs. */
+/**
+ * `swarm ssh-config`: prints the `~/.ssh/config` entries that let `ssh`, `scp`, `rsync` and editors reach running jobs.
+ */
 import { join } from 'node:path'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import { COMMANDS_FOLDER } from '../../../core/installation.ts'
 import { type CommonFlags, type Invocation } from '../../command/command.ts'
-import { findNode, placeFlags } from '../../connection/connect.ts'
+import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { shellWord } from '../../format/text.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { printJson } from '../../terminal/output.ts'
@@ -18,13 +20,13 @@ interface Host {
   target: string
 }
 
-/** Without a job, one entry for all of them. */
+/** Without a job argument, prints one wildcard entry for all jobs. */
 export async function printSshConfig(invocation: Invocation<unknown>): Promise<void> {
   const { flags, args, output } = invocation
   const hosts = args[0] === undefined ? [{ names: ['*.swarm'], target: "'%n'" }] : await hostsOf(invocation)
   if (output.json) return printJson(output, { hosts: hosts.map(({ names }) => names) })
   const entries = hosts.map((host) => entry(host, flags)).join('\n\n')
-  // The last line of the file that this is added to may not be complete.
+  // Start with a newline, since the file being appended to may not end with one.
   if (!output.out.isTerminal) return output.out.line(`\n${entries}`)
   output.out.line(entries)
   const [{ names: [name = ''] = [] } = {}] = hosts
@@ -34,31 +36,33 @@ export async function printSshConfig(invocation: Invocation<unknown>): Promise<v
   )
 }
 
-/** An entry for the provider that runs the program and, if there are several, one for each. */
+/** One host for the lead member, plus one per rank if the job has several members. */
 async function hostsOf(invocation: Invocation<unknown>): Promise<Host[]> {
   const { client, job } = await connectToJob(invocation)
-  const { name, members } = await answer(client.jobs[':job'].$get({ param: { job } }))
-  // Others would be patterns, options or several names.
+  const { name, members } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
+  // ssh would read other job names as patterns, options or multiple names.
   const jobNames = [...(/^\w[\w.-]*$/.test(name) ? [name] : []), job]
-  // A confined node could answer with the name of a real host, and get its connections.
+  // A confined node could return the name of a real host and hijack its connections. So use the bare name only if the
+  // user typed it.
   const isConfined = hasRootSettings((await findNode(invocation.flags, invocation.env)).dataDir)
-  const bare = isConfined && name !== invocation.args[0] ? [job] : jobNames
+  const bareNames = isConfined && name !== invocation.args[0] ? [job] : jobNames
   const ranks = members.length > 1 ? members.map((_, rank) => rank) : []
   return [
-    { names: [...bare, ...jobNames.map((each) => sshHost(each))], target: job },
+    { names: [...bareNames, ...jobNames.map((each) => sshHost(each))], target: job },
     ...ranks.map((rank) => ({ names: jobNames.map((each) => sshHost(each, rank)), target: `--rank ${rank} ${job}` }))
   ]
 }
 
 /**
- * The network has authenticated both nodes, and the server's key lasts only as long as the job, so `ssh` need not ask. The
- * provider is a stranger: it must not get passwords, learn which keys the user has, or use the user's agent and screen.
+ * Host key checking is off: Swarm has already authenticated both nodes, and the server's key lasts only as long as the
+ * job. The provider is untrusted, so it must not receive passwords, learn which keys the user has, or use the user's
+ * SSH agent or X11 display.
  */
 export function sshSettings(target: string, flags: CommonFlags): string[] {
   const swarm = shellWord(join(COMMANDS_FOLDER, 'swarm')).replaceAll('%', '%%')
   return [
     'User job',
-    `ProxyCommand ${swarm} job pipe${placeFlags(flags).replaceAll('%', '%%')} ${target}`,
+    `ProxyCommand ${swarm} job pipe${nodeSelectionFlags(flags).replaceAll('%', '%%')} ${target}`,
     'StrictHostKeyChecking no',
     'UserKnownHostsFile /dev/null',
     'PreferredAuthentications none',

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import { rankQuery } from '../attach/rank.ts'
 import { sshHost } from '../attach/ssh-host.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -10,15 +10,15 @@ import { internalError, UsageError } from '../../command/errors.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { sshSettings } from './ssh-config.ts'
 
-/** The exit code is that of `ssh`: the command's, or 255 if the connection fails. */
+/** Returns the exit code of `ssh`: the remote command's, or 255 if the connection fails. */
 export async function sshToJob(invocation: Invocation<{ rank?: string }>): Promise<number> {
   const { flags, args, env } = invocation
   const { rank } = rankQuery(flags.rank)
   const { client, job } = await connectToJob(invocation)
-  const { phase } = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const { phase } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   if (phase === 'ended') throw new UsageError(`job ${job} has ended`, '`swarm ps --state running` lists running jobs')
   const settings = sshSettings(rank === undefined ? job : `--rank ${rank} ${job}`, flags)
-  // The user's own config could forward ports or environment variables to a provider.
+  // Ignore the user's SSH config, which could forward ports or environment variables to a provider.
   const options = ['-F', '/dev/null', ...settings.flatMap((setting) => ['-o', setting])]
   const ssh = spawn('ssh', [...options, '--', sshHost(job), ...args.slice(1)], { stdio: 'inherit', env })
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => ssh.kill(signal))

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { swarmVersion } from '../../../core/installation.ts'
 import { needs, TestNetwork, unit } from '../../../jobs/running/_network.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { serveApi } from '../../http/server.ts'
 import { socketPath } from '../../http/socket.ts'
 import { makePlace, start } from '../_harness.ts'
@@ -88,12 +88,12 @@ test.serial('--all stops studies, maps and pipelines too, and names the services
   const { stdout, stderr } = await swarm('cancel --all --json')
   t.like(JSON.parse(stdout), { workloads: [{ name: 'steps' }, { name: 'each' }, { name: 'sweep' }], services: ['web'] })
   t.regex(stderr, /swarm serve stop web/)
-  t.like(await answer(client.maps.$get()), { maps: [{ state: 'stopped' }] })
-  t.like(await answer(client.steps.$get()), { steps: [{ state: 'stopped' }] })
+  t.like(await responseJson(client.maps.$get()), { maps: [{ state: 'stopped' }] })
+  t.like(await responseJson(client.steps.$get()), { steps: [{ state: 'stopped' }] })
   const param = { study: 'sweep' }
-  let view = await answer(client.studies[':study'].$get({ param }))
+  let view = await responseJson(client.studies[':study'].$get({ param }))
   while (view.state === 'running')
-    view = await answer(client.studies[':study'].wait.$get({ param, query: { since: String(view.version) } }))
+    view = await responseJson(client.studies[':study'].wait.$get({ param, query: { since: String(view.version) } }))
   t.is(view.state, 'stopped')
   t.deepEqual(
     active().map(({ job }) => job),

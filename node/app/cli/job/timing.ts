@@ -1,4 +1,4 @@
-/** `swarm job show --timing`: shows how long each step of a job took, as a table with a chart. */
+/** `swarm job show --timing`: shows how long each step of a job took, as a table with a Gantt chart. */
 import type { Span } from '../../../jobs/job.ts'
 import { tableOf } from '../../format/table.ts'
 import { duration } from '../../format/units.ts'
@@ -9,45 +9,48 @@ const TABLE_WIDTH = 48
 const MIN_CHART_WIDTH = 16
 const MAX_CHART_WIDTH = 80
 
-/** A part of a run in which the same steps went on. */
+/** A time interval during which the same steps were active. */
 export interface Segment {
   startMs: number
   ms: number
-  /** The steps that went on. Empty if no span covers this time. */
+  /** The active steps. Empty if no span covers this interval. */
   steps: string[]
 }
 
-/** The spans in the order in which they began. @param nodeName returns a node's name by its peer id */
+/**
+ * Lists the spans by start time.
+ * @param nodeName returns the name of the node with this peer ID
+ */
 export function timingTable(sink: Sink, spans: readonly Span[], nodeName: (peer: string) => string): string {
   const ordered = spans.toSorted((a, b) => a.startMs - b.startMs || b.ms - a.ms)
-  const from = ordered[0]?.startMs ?? 0
-  const until = Math.max(from + 1, ...ordered.map(({ startMs, ms }) => startMs + ms))
+  const fromMs = ordered[0]?.startMs ?? 0
+  const untilMs = Math.max(fromMs + 1, ...ordered.map(({ startMs, ms }) => startMs + ms))
   const width = Math.min(MAX_CHART_WIDTH, Math.max(MIN_CHART_WIDTH, sink.width - TABLE_WIDTH))
   return tableOf(sink, ordered, [
     { head: 'STEP', cell: ({ step }) => step },
     { head: 'NODE', least: 8, cell: ({ node }) => nodeName(node) },
-    { head: 'BEGINS', right: true, cell: ({ startMs }) => duration(startMs - from) },
+    { head: 'BEGINS', right: true, cell: ({ startMs }) => duration(startMs - fromMs) },
     { head: 'TAKES', right: true, cell: ({ ms }) => duration(ms) },
     {
-      head: `0${duration(until - from).padStart(width - 1)}`,
+      head: `0${duration(untilMs - fromMs).padStart(width - 1)}`,
       leaveOut: 1,
-      cell: (span) => bar(sink, span, from, until, width)
+      cell: (span) => bar(sink, span, fromMs, untilMs, width)
     }
   ])
 }
 
-function bar({ colors }: Sink, { startMs, ms }: Span, from: number, until: number, width: number): string {
-  const scale = width / (until - from)
-  const start = Math.min(width - 1, Math.floor((startMs - from) * scale))
+function bar({ colors }: Sink, { startMs, ms }: Span, fromMs: number, untilMs: number, width: number): string {
+  const scale = width / (untilMs - fromMs)
+  const start = Math.min(width - 1, Math.floor((startMs - fromMs) * scale))
   const length = Math.max(1, Math.min(width - start, Math.round(ms * scale)))
   return `${' '.repeat(start)}${colors.cyan('█'.repeat(length))}`
 }
 
-/** Cuts a run wherever a span begins or ends. The times of the segments add up to the whole run. */
+/** Splits a run at every span boundary. The segments' durations add up to the total. */
 export function segments(spans: readonly Span[]): Segment[] {
-  const cuts = [...new Set(spans.flatMap(({ startMs, ms }) => [startMs, startMs + ms]))].sort((a, b) => a - b)
-  return cuts.slice(1).flatMap((end, at) => {
-    const start = cuts[at] ?? end
+  const boundaries = [...new Set(spans.flatMap(({ startMs, ms }) => [startMs, startMs + ms]))].sort((a, b) => a - b)
+  return boundaries.slice(1).flatMap((end, index) => {
+    const start = boundaries[index] ?? end
     const steps = spans
       .filter(({ startMs, ms }) => startMs <= start && startMs + ms >= end && ms > 0)
       .map(({ step }) => step)
@@ -55,7 +58,7 @@ export function segments(spans: readonly Span[]): Segment[] {
   })
 }
 
-/** The time that no span covers, and the whole time. */
+/** Returns the time that no span covers (`unownedMs`), and the total time. */
 export function uncoveredTime(spans: readonly Span[]): { unownedMs: number; totalMs: number } {
   const all = segments(spans)
   return {

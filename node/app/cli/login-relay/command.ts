@@ -1,9 +1,9 @@
 /** Defines `swarm slurm relay`. */
 import { type Command, Option } from 'commander'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 
 export function addRelayCommand(slurm: Command): void {
-  below(slurm)('relay', 'let providers on compute nodes without internet connect through this login node')
+  subcommandAdder(slurm)('relay', 'let providers on compute nodes without internet connect through this login node')
     .runs(() => import('./relay.ts'), 'runRelay')
     .option('--address <IP>', 'listen only on this address (default: all)')
     .option('--port <PORT>', 'listen on this port (default: a free one)')

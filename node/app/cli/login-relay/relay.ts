@@ -1,4 +1,7 @@
-/** `swarm slurm relay`. A relay runs as long as the file in the shared home names it, so any login node can stop it. */
+/**
+ * `swarm slurm relay`. A relay runs only while its state file in the shared home directory refers to it, so any login
+ * node can stop it by deleting that file.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
@@ -13,11 +16,11 @@ import { findRelay } from '../../../network/login-relay/link.ts'
 import { serveRelay } from '../../../network/login-relay/server.ts'
 import type { Invocation } from '../../command/command.ts'
 import { type ErrorReport, internalError, UsageError } from '../../command/errors.ts'
-import { PROGRAM } from '../../connection/background.ts'
+import { CLI_ARGV } from '../../connection/background.ts'
 import { type Output, printJson } from '../../terminal/output.ts'
 
 const POLL_MS = 2000
-/** NFS may show a deleted file for a minute. */
+/** NFS caching may keep a deleted file visible for a minute. */
 const WAIT_MS = 90_000
 
 interface RelayFlags {
@@ -38,9 +41,9 @@ export async function runRelay({ flags, output, env }: Invocation<RelayFlags>): 
   if (flags.stop) return await stop(file, saved, output)
   if (saved === undefined || (await findRelay(saved)) === undefined)
     return flags.foreground ? await serve(file, flags, output) : print(output, await detach(file, flags, env))
-  const isAsAsked =
+  const matchesFlags =
     Number(port ?? saved.port) === saved.port && (address === undefined || saved.addresses.join() === address)
-  if (isAsAsked && !flags.foreground) return print(output, saved)
+  if (matchesFlags && !flags.foreground) return print(output, saved)
   throw new UsageError(
     `a relay already runs on ${saved.host}, port ${saved.port}`,
     'first run: swarm slurm relay --stop'
@@ -73,16 +76,16 @@ async function serve(file: string, { address, port }: RelayFlags, output: Output
 }
 
 async function detach(file: string, { address, port }: RelayFlags, env: NodeJS.ProcessEnv): Promise<Relay> {
-  const [program = '', ...words] = [...PROGRAM, 'slurm', 'relay', '--foreground', '--json']
-  if (address !== undefined) words.push('--address', address)
-  if (port !== undefined) words.push('--port', port)
-  const child = spawn(program, words, { detached: true, env, stdio: ['ignore', 'pipe', 'ignore'] })
+  const [program = '', ...args] = [...CLI_ARGV, 'slurm', 'relay', '--foreground', '--json']
+  if (address !== undefined) args.push('--address', address)
+  if (port !== undefined) args.push('--port', port)
+  const child = spawn(program, args, { detached: true, env, stdio: ['ignore', 'pipe', 'ignore'] })
   using _ = setTimeout(() => child.kill('SIGKILL'), WAIT_MS)
-  // It prints one short result, in one write.
-  const [printed] = await Promise.race([once(child.stdout, 'data'), once(child, 'close').then(() => ['{}'])])
+  // The child prints one short JSON result, in a single write.
+  const [firstOutput] = await Promise.race([once(child.stdout, 'data'), once(child, 'close').then(() => ['{}'])])
   child.stdout.destroy()
   child.unref()
-  const { error, pid } = JSON.parse(String(printed)) as { error?: ErrorReport; pid?: number }
+  const { error, pid } = JSON.parse(String(firstOutput)) as { error?: ErrorReport; pid?: number }
   const relay = await readRelay(file)
   if (pid !== undefined && relay !== undefined) return relay
   const { message = 'the relay did not start', hint = 'to see why, add --foreground' } = error ?? {}

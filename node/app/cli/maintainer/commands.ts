@@ -1,34 +1,37 @@
 /** Defines `swarm maintainer`: for the people who maintain an open network. */
 import { type Command, Option } from 'commander'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 import { formerly } from '../../command/help.ts'
-import { several } from '../../submit/job/flags.ts'
+import { collectRepeated } from '../../submit/job/flags.ts'
 
 export function addMaintainerCommands(program: Command): void {
-  const add = below(
-    formerly('keeper', below(program)('maintainer', 'create, sign and publish the network file of an open network'))
+  const add = subcommandAdder(
+    formerly(
+      'keeper',
+      subcommandAdder(program)('maintainer', 'create, sign and publish the network file of an open network')
+    )
   )
   add('key', 'create a maintainer key, or show the public key of an existing one')
     .runs(() => import('./key.ts'), 'maintainerKey')
     .argument('[file]', 'key file (default: swarm-keeper.key)')
-  withDecisions(add('new', 'create the first network file'))
+  addDraftOptions(add('new', 'create the first network file'))
     .runs(() => import('./draft.ts'), 'newFile')
     .argument('<network>', 'name of the network')
-  withDecisions(add('draft', 'draft the next version of the network file'))
+  addDraftOptions(add('draft', 'draft the next version of the network file'))
     .runs(() => import('./draft.ts'), 'draftFile')
     .argument('[file]', 'latest network file (default: the one that the running node uses)')
     .option(
       '--without-maintainer <KEY>',
       'remove a maintainer who has left or lost their key; can be repeated',
-      several
+      collectRepeated
     )
-    .addOption(new Option('--without-keeper <KEY>').argParser(several).hideHelp())
-    .option('--without-seed <PEER>', 'remove a bootstrap node; can be repeated', several)
+    .addOption(new Option('--without-keeper <KEY>').argParser(collectRepeated).hideHelp())
+    .option('--without-seed <PEER>', 'remove a bootstrap node; can be repeated', collectRepeated)
     .option('--exclude <PEER>', 'temporarily ban the jobs of this peer from the whole network')
     .option('--why <TEXT>', 'with --exclude: the reason, which is public')
     .option('--for <TIME>', 'with --exclude: duration, at most 90d without a proof (default: 30d)')
     .option('--proof <FILE>', 'with --exclude: proof that every node can verify')
-    .option('--readmit <PEER>', 'lift an exclusion; can be repeated', several)
+    .option('--readmit <PEER>', 'lift an exclusion; can be repeated', collectRepeated)
   add('sign', 'review and sign a network file')
     .runs(() => import('./sign.ts'), 'signNetworkFile')
     .argument('<file>', 'network file')
@@ -50,19 +53,19 @@ export function addMaintainerCommands(program: Command): void {
     .argument('<file>', 'network file')
 }
 
-function withDecisions<C extends Command>(draft: C): C {
+function addDraftOptions<C extends Command>(draft: C): C {
   return draft
     .option(
       '--maintainer <KEY>',
       'add a maintainer, by the key that `swarm maintainer key` prints; can be repeated',
-      several
+      collectRepeated
     )
-    .addOption(new Option('--keeper <KEY>').argParser(several).hideHelp())
+    .addOption(new Option('--keeper <KEY>').argParser(collectRepeated).hideHelp())
     .option('--threshold <N>', 'number of maintainer signatures required (default: a majority)')
     .option(
       '--seed <ADDRESS>',
       'add a bootstrap node, by the address that its `swarm status` prints; can be repeated',
-      several
+      collectRepeated
     )
     .option(
       '--strangers <PERCENT>',

@@ -1,9 +1,12 @@
-/** `swarm maintainer new` and `draft`: write a network file that the maintainers then sign. */
+/**
+ * `swarm maintainer new` and `draft`: write a network file for the maintainers to sign. In the file format, `keepers`
+ * are the maintainers and `seeds` are the bootstrap nodes.
+ */
 import { searchableText } from '../../../core/disk/text-file.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
-import { RULE_BOUNDS, type Seed, unfinished } from '../../../../protocol/network/file.ts'
+import { RULE_BOUNDS, type Seed, draftProblem } from '../../../../protocol/network/file.ts'
 import type { Exclusion } from '../../../../protocol/network/file-exclusions.ts'
-import { type FileParcel, keyOfPeer } from '../../../../protocol/network/file-wire.ts'
+import { type NetworkFileBundle, keyOfPeer } from '../../../../protocol/network/file-wire.ts'
 import { readProof } from '../../../../protocol/reputation/proof.ts'
 import { type Draft, draftOf, EMPTY_DRAFT, makeFile } from '../../../network/maintainers/draft.ts'
 import { notFinished } from '../../../network/maintainers/errors.ts'
@@ -14,10 +17,10 @@ import { shellWord } from '../../format/text.ts'
 import { readGivenBytes } from '../../command/given-file.ts'
 import { printJson } from '../../terminal/output.ts'
 import { time, whole } from '../../submit/job/values.ts'
-import { givenFile, writeNew } from './files.ts'
+import { loadNetworkFileArgument, writeNewNetworkFile } from './files.ts'
 import { fileJson, showFile } from './show.ts'
 
-interface DecisionFlags {
+interface DraftFlags {
   maintainer?: string[]
   /** The former name of `maintainer`. */
   keeper?: string[]
@@ -28,7 +31,7 @@ interface DecisionFlags {
   output?: string
 }
 
-interface ChangeFlags extends DecisionFlags {
+interface ChangeFlags extends DraftFlags {
   withoutMaintainer?: string[]
   /** The former name of `withoutMaintainer`. */
   withoutKeeper?: string[]
@@ -40,7 +43,7 @@ interface ChangeFlags extends DecisionFlags {
   readmit?: string[]
 }
 
-export async function newFile(invocation: Invocation<DecisionFlags>): Promise<void> {
+export async function newFile(invocation: Invocation<DraftFlags>): Promise<void> {
   const { flags, args } = invocation
   const network = args[0] ?? ''
   if (addedMaintainers(flags).length === 0)
@@ -48,96 +51,101 @@ export async function newFile(invocation: Invocation<DecisionFlags>): Promise<vo
       'a network needs maintainers',
       'each of them runs `swarm maintainer key`; add the printed keys with --maintainer'
     )
-  finish(invocation, makeFile(decided(EMPTY_DRAFT, flags), dates(flags), { network }))
+  writeAndShow(invocation, makeFile(applyFlags(EMPTY_DRAFT, flags), validityPeriod(flags), { network }))
 }
 
 export async function draftFile(invocation: Invocation<ChangeFlags>): Promise<void> {
   const { flags, args } = invocation
-  const before = await givenFile(args[0], invocation)
-  const problem = unfinished(before, createVerify())
-  if (problem !== undefined) throw notFinished(`version ${before.file.version}`, problem)
-  const when = dates(flags)
-  const draft = draftOf(before, when.madeAt)
-  const staying = without('--without-maintainer', draft.keepers, flags.withoutMaintainer)
-  const left = {
+  const previous = await loadNetworkFileArgument(args[0], invocation)
+  const problem = draftProblem(previous, createVerify())
+  if (problem !== undefined) throw notFinished(`version ${previous.file.version}`, problem)
+  const validity = validityPeriod(flags)
+  const draft = draftOf(previous, validity.madeAt)
+  const remainingMaintainers = removeByPeerId('--without-maintainer', draft.keepers, flags.withoutMaintainer)
+  const revised = {
     ...draft,
-    keepers: without('--without-keeper', staying, flags.withoutKeeper),
-    seeds: without('--without-seed', draft.seeds, flags.withoutSeed),
+    keepers: removeByPeerId('--without-keeper', remainingMaintainers, flags.withoutKeeper),
+    seeds: removeByPeerId('--without-seed', draft.seeds, flags.withoutSeed),
     exclusions: [
-      ...without('--readmit', draft.exclusions, flags.readmit),
-      ...excluded(flags, before.file.network, when.madeAt)
+      ...removeByPeerId('--readmit', draft.exclusions, flags.readmit),
+      ...newExclusions(flags, previous.file.network, validity.madeAt)
     ]
   }
-  finish(invocation, makeFile(decided(left, flags), when, { before }))
+  writeAndShow(invocation, makeFile(applyFlags(revised, flags), validity, { before: previous }))
 }
 
-/** Takes away those that the user names by their peer id. @throws UsageError if one is not there */
-function without<T extends PeerId | { peer: PeerId }>(
+/**
+ * Removes the entries with the given peer IDs.
+ * @throws UsageError if one is not in the list
+ */
+function removeByPeerId<T extends PeerId | { peer: PeerId }>(
   flag: string,
   all: readonly T[],
   names: readonly string[] = []
 ): T[] {
   const idOf = (one: T): PeerId => (typeof one === 'string' ? one : one.peer)
-  const unknown = names.find((name) => !all.some((one) => idOf(one) === name))
-  if (unknown !== undefined)
+  const missingId = names.find((name) => !all.some((one) => idOf(one) === name))
+  if (missingId !== undefined)
     throw new UsageError(
-      `${flag}: ${unknown} is not in the list`,
+      `${flag}: ${missingId} is not in the list`,
       `current entries: ${all.map(idOf).join(', ') || 'none'}`
     )
   return all.filter((one) => !names.includes(idOf(one)))
 }
 
-function addedMaintainers({ maintainer = [], keeper = [] }: DecisionFlags): PeerId[] {
+function addedMaintainers({ maintainer = [], keeper = [] }: DraftFlags): PeerId[] {
   return [...maintainer.map((key) => peerId('--maintainer', key)), ...keeper.map((key) => peerId('--keeper', key))]
 }
 
-function decided(draft: Draft, flags: DecisionFlags): Draft {
+function applyFlags(draft: Draft, flags: DraftFlags): Draft {
   const maintainers = [...new Set([...draft.keepers, ...addedMaintainers(flags)])]
-  const added = (flags.seed ?? []).map(seedOf)
+  const added = (flags.seed ?? []).map(parseBootstrapAddress)
   const seeds = [...draft.seeds.filter(({ peer }) => !added.some((seed) => seed.peer === peer)), ...added]
-  const { least, most } = RULE_BOUNDS.strangersPercent
-  // A threshold that was decided stays, unless the maintainers have become too many or too few for it.
-  const half = Math.floor(maintainers.length / 2) + 1
-  const kept = draft.threshold >= half && draft.threshold < maintainers.length ? draft.threshold : half
+  const { least: minPercent, most: maxPercent } = RULE_BOUNDS.strangersPercent
+  // Keep the existing threshold if it is still a majority and less than all maintainers. Otherwise use a simple
+  // majority.
+  const majority = Math.floor(maintainers.length / 2) + 1
+  const defaultThreshold =
+    draft.threshold >= majority && draft.threshold < maintainers.length ? draft.threshold : majority
   return {
     ...draft,
     keepers: maintainers,
     seeds,
-    threshold: flags.threshold === undefined ? kept : whole('--threshold', flags.threshold, 1, 9),
+    threshold: flags.threshold === undefined ? defaultThreshold : whole('--threshold', flags.threshold, 1, 9),
     rules:
       flags.strangers === undefined
         ? draft.rules
-        : { strangersPercent: whole('--strangers', flags.strangers, least, most) }
+        : { strangersPercent: whole('--strangers', flags.strangers, minPercent, maxPercent) }
   }
 }
 
-function dates({ term = '365d' }: DecisionFlags): { madeAt: number; endsAt: number } {
+function validityPeriod({ term = '365d' }: DraftFlags): { madeAt: number; endsAt: number } {
   const madeAt = Date.now()
   return { madeAt, endsAt: madeAt + time('--term', term, ['1d', '365d']) }
 }
 
-function peerId(flag: string, written: string): PeerId {
-  if (keyOfPeer(written) !== undefined) return written
+function peerId(flag: string, text: string): PeerId {
+  if (keyOfPeer(text) !== undefined) return text
   throw new UsageError(
-    `${flag}: '${written}' is not a key`,
+    `${flag}: '${text}' is not a key`,
     'use a key like 12D3KooW…, as printed by `swarm maintainer key`'
   )
 }
 
-const SEED = /^\/(ip4|ip6|dns|dns4|dns6)\/([^/]+)\/tcp\/(\d+)\/p2p\/([^/]+)$/
+const BOOTSTRAP_ADDRESS = /^\/(ip4|ip6|dns|dns4|dns6)\/([^/]+)\/tcp\/(\d+)\/p2p\/([^/]+)$/
 
-/** Reads an address as `swarm status` prints it. */
-function seedOf(written: string): Seed {
-  const [, kind, host = '', port = '', peer = ''] = SEED.exec(written) ?? []
+/** Parses a bootstrap node's address, in the form that `swarm status` prints. */
+function parseBootstrapAddress(text: string): Seed {
+  const [, kind, host = '', port = '', peer = ''] = BOOTSTRAP_ADDRESS.exec(text) ?? []
   if (kind === undefined || keyOfPeer(peer) === undefined)
     throw new UsageError(
-      `--seed: '${written}' is not the address of a node`,
+      `--seed: '${text}' is not the address of a node`,
       'use one like /ip4/203.0.113.7/tcp/4101/p2p/12D3KooW…, as printed by `swarm status` on that node'
     )
   return { peer, address: `${kind === 'ip6' ? `[${host}]` : host.toLowerCase()}:${port}` }
 }
 
-function excluded(
+function newExclusions(
   { exclude, why, for: term = '30d', proof }: ChangeFlags,
   network: string,
   nowMs: number
@@ -145,38 +153,38 @@ function excluded(
   if (exclude === undefined) return []
   if (why === undefined)
     throw new UsageError('--exclude needs --why', 'the reason is public: describe what this peer did')
-  const longest = proof === undefined ? '90d' : '365d'
+  const maxDuration = proof === undefined ? '90d' : '365d'
   const peer = peerId('--exclude', exclude)
   return [
     {
       peer,
       why,
-      untilMs: nowMs + time('--for', term, ['1h', longest]),
+      untilMs: nowMs + time('--for', term, ['1h', maxDuration]),
       ...(proof === undefined ? {} : { proof: proofAgainst(peer, proof, network) })
     }
   ]
 }
 
 /**
- * Reads a proof, as bytes or as the text that `swarm providers --json` has. Nodes check it too, but only once the time is over
- * that an exclusion lasts without one, so a wrong file would be noticed late.
+ * Reads and validates a proof file: raw bytes, or the base64 text from `swarm providers --json`. Nodes check the proof
+ * only after the maximum duration of an unproven exclusion, so without this check a wrong file would be noticed late.
  */
 function proofAgainst(peer: PeerId, path: string, network: string): Uint8Array {
-  const given = readGivenBytes(path)
-  const text = searchableText(given).trim()
-  const bytes = new Uint8Array(/^[A-Za-z0-9+/]+=*$/.test(text) ? Buffer.from(text, 'base64') : given)
-  const read = readProof(bytes, { network, verify: createVerify() })
+  const fileBytes = readGivenBytes(path)
+  const text = searchableText(fileBytes).trim()
+  const bytes = new Uint8Array(/^[A-Za-z0-9+/]+=*$/.test(text) ? Buffer.from(text, 'base64') : fileBytes)
+  const result = readProof(bytes, { network, verify: createVerify() })
   const hint = "save the value of 'broken.proof' from `swarm providers --json`"
-  if (!read.ok)
-    throw new UsageError(`--proof: ${path} is not a valid proof in ${network}: ${read.field}: ${read.reason}`, hint)
-  if (read.promise.peer === peer) return bytes
-  throw new UsageError(`--proof: ${path} is about ${read.promise.peer}, not about ${peer}`, hint)
+  if (!result.ok)
+    throw new UsageError(`--proof: ${path} is not a valid proof in ${network}: ${result.field}: ${result.reason}`, hint)
+  if (result.promise.peer === peer) return bytes
+  throw new UsageError(`--proof: ${path} is about ${result.promise.peer}, not about ${peer}`, hint)
 }
 
-function finish({ flags, output }: Invocation<DecisionFlags>, parcel: FileParcel): void {
-  const path = writeNew(parcel, flags.output)
-  if (output.json) return printJson(output, { ...fileJson(parcel), output: path })
-  showFile(output, parcel)
+function writeAndShow({ flags, output }: Invocation<DraftFlags>, networkFile: NetworkFileBundle): void {
+  const path = writeNewNetworkFile(networkFile, flags.output)
+  if (output.json) return printJson(output, { ...fileJson(networkFile), output: path })
+  showFile(output, networkFile)
   output.err.line(
     `written to ${path}; send it to the maintainers, who run: swarm maintainer sign ${shellWord(path.split('/').at(-1) ?? path)}`
   )

@@ -1,27 +1,36 @@
 /** Reads and writes the files that maintainers send each other. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import type { FileParcel } from '../../../../protocol/network/file-wire.ts'
+import type { NetworkFileBundle } from '../../../../protocol/network/file-wire.ts'
 import { packFile, unpackFile } from '../../../../protocol/network/file-wire.ts'
 import { replaceFileSync } from '../../../core/disk/replace-file.ts'
 import { NetworkFileError, problemText } from '../../../network/maintainers/errors.ts'
 import { readNetworkFile } from '../../../network/maintainers/read-file.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 
-/** The file that the user names, or that of the running node. @throws NetworkFileError */
-export async function givenFile(path: string | undefined, invocation: Invocation<object>): Promise<FileParcel> {
+/**
+ * Loads the network file at `path`, or else the running node's.
+ * @throws NetworkFileError
+ */
+export async function loadNetworkFileArgument(
+  path: string | undefined,
+  invocation: Invocation<object>
+): Promise<NetworkFileBundle> {
   if (path !== undefined) return readNetworkFile(resolve(path))
-  const { file } = await answer((await connect(invocation))['network-file'].$get())
+  const { file } = await responseJson((await connect(invocation))['network-file'].$get())
   const parcel = unpackFile(Buffer.from(file, 'base64'))
   if ('file' in parcel) return parcel
   throw new NetworkFileError(`the node's network file cannot be used: ${problemText(parcel)}`)
 }
 
-/** Writes a new file. Another one of that name may have signatures, so it stays. @throws UsageError */
-export function writeNew(parcel: FileParcel, output: string | undefined): string {
+/**
+ * Writes a new file. Never overwrites an existing one, which may contain signatures.
+ * @throws UsageError
+ */
+export function writeNewNetworkFile(parcel: NetworkFileBundle, output: string | undefined): string {
   const { network, version } = parcel.file
   const path = resolve(output ?? `${network}-${version}.network`)
   if (existsSync(path))
@@ -30,8 +39,8 @@ export function writeNew(parcel: FileParcel, output: string | undefined): string
   return path
 }
 
-/** Everybody may read it. */
-export function write(parcel: FileParcel, path: string): void {
+/** Writes a world-readable network file. */
+export function write(parcel: NetworkFileBundle, path: string): void {
   try {
     replaceFileSync(path, packFile(parcel), { mode: 0o644 })
   } catch (cause) {

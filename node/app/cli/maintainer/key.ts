@@ -1,7 +1,7 @@
-/** `swarm maintainer key`: makes the key of a maintainer. It has nothing to do with the key of any node. */
+/** `swarm maintainer key`: creates a maintainer's signing key, which is separate from any node's key. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { closeKeyFile, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
+import { restrictKeyFile, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import type { Invocation } from '../../command/command.ts'
 import { shellWord } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
@@ -13,7 +13,7 @@ export async function maintainerKey({ args, output }: Invocation<object>): Promi
   const file = resolve(args[0] ?? KEY_FILE)
   const isNew = !existsSync(file)
   const { peer } = loadOrCreateIdentity(file)
-  closeKeyFile(file)
+  restrictKeyFile(file)
   if (output.json) return printJson(output, { keeper: peer, file, isNew })
   output.out.line(peer)
   output.err.line(`${isNew ? 'created a new key; the private key is' : 'the private key is'} in ${shellWord(file)}`)

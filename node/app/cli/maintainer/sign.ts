@@ -1,49 +1,52 @@
-/** `swarm maintainer sign`, `combine` and `publish`: what happens to a draft until all nodes have it. */
+/**
+ * `swarm maintainer sign`, `combine` and `publish`: sign a draft network file, merge its signatures, and distribute it
+ * to all nodes.
+ */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { type FileParcel, packFile } from '../../../../protocol/network/file-wire.ts'
-import { unfinished } from '../../../../protocol/network/file.ts'
+import { type NetworkFileBundle, packFile } from '../../../../protocol/network/file-wire.ts'
+import { draftProblem } from '../../../../protocol/network/file.ts'
 import { joinSignatures, signFile } from '../../../network/maintainers/draft.ts'
 import { notFinished } from '../../../network/maintainers/errors.ts'
 import { readNetworkFile } from '../../../network/maintainers/read-file.ts'
 import { createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
-import { write, writeNew } from './files.ts'
+import { write, writeNewNetworkFile } from './files.ts'
 import { KEY_FILE } from './key.ts'
 import { fileJson, showFile } from './show.ts'
-import { checkSignedBefore, noteSigned } from './signed-before.ts'
+import { checkSignedBefore, recordSignedFile } from './signed-before.ts'
 
 export async function signNetworkFile(
   invocation: Invocation<{ key?: string; yes?: true; replace?: true }>
 ): Promise<void> {
   const { args, flags, output } = invocation
   const path = resolve(args[0] ?? '')
-  const key = resolve(flags.key ?? KEY_FILE)
-  if (!existsSync(key)) throw new UsageError(`there is no key in ${key}`, 'specify the key file with --key')
+  const keyFile = resolve(flags.key ?? KEY_FILE)
+  if (!existsSync(keyFile)) throw new UsageError(`there is no key in ${keyFile}`, 'specify the key file with --key')
   const parcel = readNetworkFile(path)
-  const signed = signFile(parcel, loadOrCreateIdentity(key))
-  if (flags.replace !== true) checkSignedBefore(key, parcel)
+  const signed = signFile(parcel, loadOrCreateIdentity(keyFile))
+  if (flags.replace !== true) checkSignedBefore(keyFile, parcel)
   if (!output.json && flags.yes !== true && output.err.isTerminal && process.stdin.isTTY) {
     showFile(output, parcel)
     const { askYesNo } = await import('../run/progress/confirm.ts')
     if (!(await askYesNo(output.err, 'Sign this?', false, new AbortController().signal)))
       return output.err.line('nothing was signed')
   }
-  noteSigned(key, signed)
+  recordSignedFile(keyFile, signed)
   write(signed, path)
   if (output.json) return printJson(output, { ...fileJson(signed), output: path })
   showFile(output, signed)
-  output.err.line(next(signed, path))
+  output.err.line(nextStepHint(signed, path))
 }
 
-function next(parcel: FileParcel, path: string): string {
+function nextStepHint(parcel: NetworkFileBundle, path: string): string {
   const { network, version } = parcel.file
-  if (unfinished(parcel, createVerify()) !== undefined)
+  if (draftProblem(parcel, createVerify()) !== undefined)
     return `your signature is in ${path}; send it to the next maintainer, or back to whoever collects the signatures`
   return version === 1
     ? `to start the network, run on each machine: swarm start --network ${network} --network-file ${shellWord(path)}`
@@ -52,23 +55,23 @@ function next(parcel: FileParcel, path: string): string {
 
 export async function combineFiles({ args, flags, output }: Invocation<{ output?: string }>): Promise<void> {
   const [first, ...others] = args.map((path) => readNetworkFile(resolve(path)))
-  const joined = joinSignatures([first as FileParcel, ...others])
-  // Without a name of its own it takes the place of the first copy, whose signatures it has.
-  const path = flags.output === undefined ? resolve(args[0] ?? '') : writeNew(joined, flags.output)
-  if (flags.output === undefined) write(joined, path)
-  if (output.json) return printJson(output, { ...fileJson(joined), output: path })
-  showFile(output, joined)
-  output.err.line(next(joined, path))
+  const combined = joinSignatures([first as NetworkFileBundle, ...others])
+  // Without --output, overwrite the first input. No signature is lost, since the result includes them all.
+  const path = flags.output === undefined ? resolve(args[0] ?? '') : writeNewNetworkFile(combined, flags.output)
+  if (flags.output === undefined) write(combined, path)
+  if (output.json) return printJson(output, { ...fileJson(combined), output: path })
+  showFile(output, combined)
+  output.err.line(nextStepHint(combined, path))
 }
 
 export async function publishFile(invocation: Invocation<object>): Promise<void> {
   const { args, output } = invocation
   const parcel = readNetworkFile(resolve(args[0] ?? ''))
-  const problem = unfinished(parcel, createVerify())
+  const problem = draftProblem(parcel, createVerify())
   if (problem !== undefined) throw notFinished('this file', problem)
   const client = await connect(invocation)
   const file = Buffer.from(packFile(parcel)).toString('base64')
-  const view = await answer(client['network-file'].$post({ json: { file } }))
+  const view = await responseJson(client['network-file'].$post({ json: { file } }))
   if (output.json) return printJson(output, view)
   output.err.line(`version ${view.version} is being distributed to all nodes of the network ${parcel.file.network}`)
 }

@@ -1,6 +1,6 @@
 /**
- * Remembers beside a maintainer's key what it has signed. Nodes keep the first valid file of a version that they see, so two of one
- * version would split a network.
+ * Records which network files a maintainer has signed, in a file next to their key. Nodes keep the first valid file
+ * that they see for a version, so two files with the same version would split the network.
  */
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -8,14 +8,14 @@ import type { SignedFile } from '../../../../protocol/network/file.ts'
 import { replaceFileSync } from '../../../core/disk/replace-file.ts'
 import { UsageError } from '../../command/errors.ts'
 
-type Signed = Record<string, string>
+type SignedDigests = Record<string, string>
 
-const nameOf = ({ file }: SignedFile): string => `${file.network} ${file.version}`
+const recordKeyOf = ({ file }: SignedFile): string => `${file.network} ${file.version}`
 
-/** @throws UsageError if the key has signed another file of this version */
-export function checkSignedBefore(key: string, signed: SignedFile): void {
-  const before = read(key)[nameOf(signed)]
-  if (before === undefined || before === hash('sha256', signed.bytes)) return
+/** @throws UsageError if this key has signed a different file with the same version */
+export function checkSignedBefore(keyFile: string, signed: SignedFile): void {
+  const previousDigest = readSignedDigests(keyFile)[recordKeyOf(signed)]
+  if (previousDigest === undefined || previousDigest === hash('sha256', signed.bytes)) return
   const { network, version } = signed.file
   throw new UsageError(
     `you have already signed a different version ${version} of the network ${network}, and two would split the network`,
@@ -23,14 +23,14 @@ export function checkSignedBefore(key: string, signed: SignedFile): void {
   )
 }
 
-export function noteSigned(key: string, signed: SignedFile): void {
-  const all = { ...read(key), [nameOf(signed)]: hash('sha256', signed.bytes) }
-  replaceFileSync(`${key}.signed`, `${JSON.stringify(all, null, 2)}\n`)
+export function recordSignedFile(keyFile: string, signed: SignedFile): void {
+  const all = { ...readSignedDigests(keyFile), [recordKeyOf(signed)]: hash('sha256', signed.bytes) }
+  replaceFileSync(`${keyFile}.signed`, `${JSON.stringify(all, null, 2)}\n`)
 }
 
-function read(key: string): Signed {
+function readSignedDigests(keyFile: string): SignedDigests {
   try {
-    return JSON.parse(readFileSync(`${key}.signed`, 'utf8')) as Signed
+    return JSON.parse(readFileSync(`${keyFile}.signed`, 'utf8')) as SignedDigests
   } catch {
     return {}
   }

@@ -1,8 +1,8 @@
 import test from 'ava'
-import { readTyped } from './flags.ts'
+import { parseMapArguments } from './flags.ts'
 
 test('flags may stand before and after the inputs, and the program keeps its own', (t) => {
-  const typed = readTyped({ memory: '1GB' }, [
+  const typed = parseMapArguments({ memory: '1GB' }, [
     'a.txt',
     '--chunk',
     '5',
@@ -24,5 +24,5 @@ test('what is missing of a command is named, with an example', (t) => {
     [['--', 'ls'], /there are no inputs/],
     [['1..10', '--'], /there is no program/]
   ] as const)
-    t.throws(() => readTyped({}, args), { message })
+    t.throws(() => parseMapArguments({}, args), { message })
 })

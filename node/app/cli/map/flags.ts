@@ -1,6 +1,6 @@
 /** The flags of `swarm map`, which are also accepted after the inputs. */
 import { Command } from 'commander'
-import { reworded } from '../../../jobs/fields/parts.ts'
+import { withDescriptions } from '../../../jobs/fields/parts.ts'
 import { FIELD_HEADINGS, MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fields/table.ts'
 import { type CommonFlags, withCommonFlags } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -23,12 +23,12 @@ export function addMapFlags<C extends Command>(map: C): C {
     .option('--name <NAME>', "map name; reusing a name runs only the missing pieces (default: the program's name)")
     .option('--chunk <N>', 'split each file into pieces of this many lines (default: one piece per file)')
     .option('--header', 'with --chunk: repeat the first line of each file, such as a CSV header, in every piece')
-  const ofMap = reworded({
+  const mapFields = withDescriptions({
     output: 'directory for the results (default: swarm-results/NAME)',
     by: 'deadline for all pieces, like 18:00 or 3h; uses only as many providers as needed to meet it',
     grace: 'grace period for running pieces when their worker is stopped (default: 30s)'
   })
-  return addFlags(withPrivacyQuestion(map), { ...ofMap, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
+  return addFlags(withPrivacyQuestion(map), { ...mapFields, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
     .option('--max-cost <AMOUNT>', 'maximum total cost of all pieces, in credits or like 5USD (default: no limit)')
     .option('-d, --detach', 'do not wait for the results')
     .optionsGroup('Result verification:')
@@ -43,25 +43,26 @@ export function addMapFlags<C extends Command>(map: C): C {
     .option('--compare <PROGRAM>', 'with --check: local program that receives two files and exits with 0 if they match')
 }
 
-export interface Typed {
+export interface MapArguments {
   flags: MapFlags
   inputs: string[]
-  /** What follows the two dashes. */
+  /** The arguments after `--`. */
   program: string[]
 }
 
 /**
- * Commander stops looking for flags at the first input.
+ * Splits the arguments into flags, inputs and the program. This needs a second parse, because Commander stops looking
+ * for flags at the first input.
  * @throws UsageError if there are no inputs, or no program
  */
-export function readTyped(before: MapFlags, args: readonly string[]): Typed {
+export function parseMapArguments(leadingFlags: MapFlags, args: readonly string[]): MapArguments {
   const example = "like this: swarm map 'audio/*.mp3' -- python transcribe.py {}"
-  const dashes = args.indexOf('--')
-  if (dashes < 0)
+  const separatorIndex = args.indexOf('--')
+  if (separatorIndex < 0)
     throw new UsageError('the inputs or the program are missing', `separate them with two dashes, ${example}`)
-  const rest = addMapFlags(withCommonFlags(new Command('map'))).argument('[input...]')
-  const { flags, args: inputs } = continueParsing(rest, before, args.slice(0, dashes))
-  const program = args.slice(dashes + 1)
+  const parser = addMapFlags(withCommonFlags(new Command('map'))).argument('[input...]')
+  const { flags, args: inputs } = continueParsing(parser, leadingFlags, args.slice(0, separatorIndex))
+  const program = args.slice(separatorIndex + 1)
   if (inputs.length === 0) throw new UsageError('there are no inputs', `list them before two dashes, ${example}`)
   if (program.length === 0) throw new UsageError('there is no program', `put it after two dashes, ${example}`)
   return { flags, inputs, program }

@@ -1,12 +1,12 @@
 /** `swarm map list`, `show`, `stop` and `remove`. */
-import { asking } from '../../connection/connect.ts'
+import { requestCommand } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
 import { costColumn } from '../../format/cost.ts'
 
-export const listMaps = asking((client) => client.maps.$get()).telling(({ maps }, output) => {
+export const listMaps = requestCommand((client) => client.maps.$get()).telling(({ maps }, output) => {
   if (maps.length === 0) return output.err.line('no maps yet; start one: swarm map 1..10 -- echo {}')
   printTable(output.out, maps, [
     { head: 'MAP', least: 8, cell: ({ name }) => plain(name) },
@@ -18,17 +18,17 @@ export const listMaps = asking((client) => client.maps.$get()).telling(({ maps }
   ])
 })
 
-export const showMap = asking((client, map) => client.maps[':map'].$get({ param: { map } })).telling((view, { out }) =>
-  out.line(summary(out, view))
+export const showMap = requestCommand((client, map) => client.maps[':map'].$get({ param: { map } })).telling(
+  (view, { out }) => out.line(summary(out, view))
 )
 
-export const stopMap = asking((client, map) => client.maps[':map'].stop.$post({ param: { map } })).telling(
+export const stopMap = requestCommand((client, map) => client.maps[':map'].stop.$post({ param: { map } })).telling(
   (view, { out, err }) => {
     out.line(summary(out, view))
     err.line(`resume it with \`swarm map resume ${view.name}\``)
   }
 )
 
-export const removeMap = asking((client, map) => client.maps[':map'].$delete({ param: { map } })).telling(
+export const removeMap = requestCommand((client, map) => client.maps[':map'].$delete({ param: { map } })).telling(
   (_removed, { err }, map) => err.line(`removed the map ${map}; its results were kept`)
 )

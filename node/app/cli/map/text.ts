@@ -1,4 +1,4 @@
-/** Maps in words. */
+/** Formats a map's progress and summary. */
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import { tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
@@ -7,7 +7,7 @@ import type { Sink } from '../../terminal/output.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
 import { estimatedCost } from '../../../workloads/maps/results/costs.ts'
 import { formatTotal } from '../../../core/text/money.ts'
-import { costFields, type Costing, costText } from '../../format/cost.ts'
+import { costFields, type HasCost, costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
 
 /** `412 of 1000 done, 3 failed; 8 providers; about 2 min left` */
@@ -15,11 +15,11 @@ export function progressText(view: MapView): string {
   const { pieces, done, failed, workers, leftMs, note } = view
   const ready = workers.filter(({ state }) => state === 'ready')
   const providers = new Set(ready.map(({ provider }) => provider)).size
-  const packed = ready.length > providers ? `${count(ready.length, 'worker')} on ` : ''
-  const idle = pieces > 0 && done + failed === pieces ? 'finishing' : startText(workers, note)
+  const workersPrefix = ready.length > providers ? `${count(ready.length, 'worker')} on ` : ''
+  const noProviderText = pieces > 0 && done + failed === pieces ? 'finishing' : startText(workers, note)
   const parts = [
     `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`,
-    providers === 0 ? idle : `${packed}${count(providers, 'provider')}`,
+    providers === 0 ? noProviderText : `${workersPrefix}${count(providers, 'provider')}`,
     ...(leftMs === undefined ? [] : [`about ${roughly(leftMs)} left`]),
     ...progressCost(view),
     ...(note === '' ? [] : [plain(note)])
@@ -28,22 +28,22 @@ export function progressText(view: MapView): string {
 }
 
 function checksText({ checked, redone, wrongProviders }: MapView): string {
-  const fine = `${count(checked, 'result')} cross-checked on other providers`
-  if (wrongProviders.length === 0) return fine
-  return `${fine}; results from ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} ran again elsewhere`
+  const checkedText = `${count(checked, 'result')} cross-checked on other providers`
+  if (wrongProviders.length === 0) return checkedText
+  return `${checkedText}; results from ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} ran again elsewhere`
 }
 
 /** Nodes up to 0.5.0 report only their estimates. */
-function costOf(view: MapView): Costing {
+function costOf(view: MapView): HasCost {
   return { cost: view.cost ?? estimatedCost(view) }
 }
 
 function progressCost(view: MapView): string[] {
   const estimates = [...(view.money ?? []), { leftMicro: view.leftMicro, currency: undefined }]
-  const left = estimates.flatMap(({ leftMicro = 0, currency }) =>
+  const remainingCosts = estimates.flatMap(({ leftMicro = 0, currency }) =>
     leftMicro === 0 ? [] : formatTotal(leftMicro, currency)
   )
-  const parts = [costText(costOf(view)), left.length === 0 ? '' : `about ${listed(left)} more`]
+  const parts = [costText(costOf(view)), remainingCosts.length === 0 ? '' : `about ${listed(remainingCosts)} more`]
   return parts.filter((part) => part !== '')
 }
 
@@ -58,9 +58,9 @@ function startText(workers: MapView['workers'], note: string): string {
 export function summary(sink: Sink, view: MapView): string {
   const { name, state, reason, pieces, done, failed, workers, output, openedAt, endedAt, failures } = view
   const { colors } = sink
-  const ran = endedAt === undefined ? '' : `, after ${duration(endedAt - openedAt)}`
+  const durationText = endedAt === undefined ? '' : `, after ${duration(endedAt - openedAt)}`
   const lines = [
-    `map      ${colors.bold(plain(name))}, ${state}${reason === '' ? '' : `: ${plain(reason)}`}${ran}`,
+    `map      ${colors.bold(plain(name))}, ${state}${reason === '' ? '' : `: ${plain(reason)}`}${durationText}`,
     `pieces   ${state === MapState.running ? progressText(view) : `${done} of ${pieces} done${failed === 0 ? '' : `, ${failed} failed`}`}`,
     `results  ${plain(output)}`
   ]

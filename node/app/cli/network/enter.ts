@@ -1,108 +1,114 @@
-/** Takes this machine's node into another network. A node is in one at a time, and starts again for that. */
+/** Switches the local node to another network. A node is in one network at a time, so switching restarts it. */
 import { configFileOf, readConfigFile } from '../../../core/config/index.ts'
 import {
   chooseNetwork,
   type ClosedNetwork,
   keepNetwork,
   knownNetwork,
-  markOf
+  networkFingerprintOf
 } from '../../../core/networks/networks.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
-import { answer, type ApiClient, apiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import { ensureNode } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
-import { backgroundLog, findNode, placeFlags } from '../../connection/connect.ts'
+import { backgroundLog, findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { listed } from '../../format/units.ts'
-import { newStatus } from '../../connection/node-process.ts'
+import { waitForRestart } from '../../connection/node-process.ts'
 import type { Sink } from '../../terminal/output.ts'
-import { offersMachine } from './sandbox-consent.ts'
+import { decideWhetherToOffer } from './sandbox-consent.ts'
 
-/** A network to enter. Without `closed`, the secret counts that the node has for this name, if it has one. */
-export interface Target {
+/**
+ * The network to join. `closed` holds a private network's secret and addresses. If it is omitted, the node's saved
+ * secret for this name is used, if any.
+ */
+export interface NetworkTarget {
   name: string
   closed?: ClosedNetwork | undefined
 }
 
 /**
- * Ends with a running node in this network, also at later starts.
- * @throws CliError if that is not possible now, with what to type. Nothing has changed then.
+ * Ensures that the node is running in this network, and saves the choice for later starts.
+ * @throws CliError with a hint if that is not possible now. Nothing is changed in that case.
  */
-export async function enterNetwork(invocation: Invocation<object>, target: Target): Promise<ApiClient> {
+export async function enterNetwork(invocation: Invocation<object>, target: NetworkTarget): Promise<ApiClient> {
   const { flags, env, output } = invocation
   const { name } = target
-  const place = await findNode(flags, env)
-  if (place.config.network !== name && place.sources.network === 'environment')
+  const node = await findNode(flags, env)
+  if (node.config.network !== name && node.sources.network === 'environment')
     throw new UsageError(
-      `SWARM_NETWORK is set to another network: ${place.config.network}`,
+      `SWARM_NETWORK is set to another network: ${node.config.network}`,
       'run `unset SWARM_NETWORK`, then repeat the command'
     )
-  if (!(await isAlive(place.socket))) {
-    keep(place.dataDir, target, output.err)
-    const offers = await offersMachine(place, invocation)
+  if (!(await isAlive(node.socket))) {
+    saveNetworkChoice(node.dataDir, target, output.err)
+    const offers = await decideWhetherToOffer(node, invocation)
     return await ensureNode(await findNode(flags, env), invocation, { offers })
   }
-  const client = apiClient(place.socket)
-  const status = await answer(client.status.$get())
-  // A node reads the addresses of an invitation when it starts, and one that is alone needs those of a new text.
-  const isAlone = target.closed !== undefined && status.connectedPeers === 0
-  if (isIn(status, place.dataDir, target) && !isAlone) {
-    keep(place.dataDir, target, output.err)
+  const client = apiClient(node.socket)
+  const status = await responseJson(client.status.$get())
+  // A node reads an invitation's addresses only at startup, so restart a node that has no peers to try the new ones.
+  const needsNewAddresses = target.closed !== undefined && status.connectedPeers === 0
+  if (isInNetwork(status, node.dataDir, target) && !needsNewAddresses) {
+    saveNetworkChoice(node.dataDir, target, output.err)
     return client
   }
-  await checkFree(client, status, name, placeFlags(flags))
-  const restore = keep(place.dataDir, target, output.err)
+  await checkCanSwitch(client, status, name, nodeSelectionFlags(flags))
+  const restore = saveNetworkChoice(node.dataDir, target, output.err)
   output.err.line(`restarting the node in the network ${name}`)
   try {
-    await answer(client.shutdown.$post({ json: { force: false, restart: true } }))
+    await responseJson(client.shutdown.$post({ json: { force: false, restart: true } }))
   } catch (error) {
-    // A job has come in the meantime. The node's next start must not lead it away from there.
+    // A job may have arrived in the meantime. Undo the change, so that the next start does not leave that job's
+    // network.
     restore()
     throw error
   }
-  await newStatus(client, status, backgroundLog(place.dataDir))
+  await waitForRestart(client, status, backgroundLog(node.dataDir))
   return client
 }
 
-/** Whether a node is in this network, and not in another one of the same name. */
-export function isIn(status: NodeStatus, dataDir: string, { name, closed }: Target): boolean {
+/** Whether the node is in this network, and not in another with the same name but a different secret. */
+export function isInNetwork(status: NodeStatus, dataDir: string, { name, closed }: NetworkTarget): boolean {
   const { secret } = closed ?? knownNetwork(dataDir, name) ?? {}
-  return status.network === name && status.networkMark === (secret && markOf(secret))
+  return status.network === name && status.networkMark === (secret && networkFingerprintOf(secret))
 }
 
-/** Keeps the network for the next start of the node. Returns what takes that back. */
-function keep(dataDir: string, { name, closed }: Target, err: Sink): () => void {
-  const network = readConfigFile(configFileOf(dataDir))['network'] as string | undefined
-  const kept = closed && keepNetwork(dataDir, name, closed)
+/** Saves the network for the node's next start. Returns a function that undoes this. */
+function saveNetworkChoice(dataDir: string, { name, closed }: NetworkTarget, err: Sink): () => void {
+  const previousNetwork = readConfigFile(configFileOf(dataDir))['network'] as string | undefined
+  const saved = closed && keepNetwork(dataDir, name, closed)
   try {
-    if (network !== name) chooseNetwork(dataDir, name)
+    if (previousNetwork !== name) chooseNetwork(dataDir, name)
   } catch (error) {
-    kept?.undo()
+    saved?.undo()
     throw error
   }
-  if (kept?.replaced !== undefined)
+  if (saved?.replaced !== undefined)
     err.line(
-      `this node had a different secret for ${name} and has kept it; to switch back: swarm join ${kept.replaced}`
+      `this node had a different secret for ${name} and has kept it; to switch back: swarm join ${saved.replaced}`
     )
   return () => {
-    kept?.undo()
-    chooseNetwork(dataDir, network)
+    saved?.undo()
+    chooseNetwork(dataDir, previousNetwork)
   }
 }
 
-/** @throws CliError if the node cannot start again in another network now */
-async function checkFree(client: ApiClient, status: NodeStatus, name: string, where: string): Promise<void> {
+/** @throws CliError if the node cannot restart in another network now */
+async function checkCanSwitch(client: ApiClient, status: NodeStatus, name: string, nodeFlags: string): Promise<void> {
   const { network, installed, provider, activeJobs } = status
-  const { settings } = await answer(client.settings.$get()).catch(() => ({ settings: [] }))
-  // Flags and variables of the running node count before config.json, also when it starts again.
-  const given = settings.find(({ key, source }) => key === 'network' && (source === 'flag' || source === 'environment'))
-  const isFixed = given !== undefined && given.value !== name
+  const { settings } = await responseJson(client.settings.$get()).catch(() => ({ settings: [] }))
+  // The running node's flags and environment variables override config.json, even after it restarts itself.
+  const override = settings.find(
+    ({ key, source }) => key === 'network' && (source === 'flag' || source === 'environment')
+  )
+  const isFixed = override !== undefined && override.value !== name
   if (isFixed || installed === undefined)
     throw internalError(
       'ERR_NETWORK_FIXED',
-      `the running node ${isFixed ? `was started for the network ${network} (${given.source === 'flag' ? '--network' : 'SWARM_NETWORK'})` : 'cannot restart itself'}, so it stays in that network`,
-      `stop it (swarm stop${where}), then repeat this command, which restarts it`
+      `the running node ${isFixed ? `was started for the network ${network} (${override.source === 'flag' ? '--network' : 'SWARM_NETWORK'})` : 'cannot restart itself'}, so it stays in that network`,
+      `stop it (swarm stop${nodeFlags}), then repeat this command, which restarts it`
     )
   const jobs = [...new Set([...provider.leases.map(({ job }) => job), ...activeJobs])]
   if (jobs.length > 0)

@@ -1,4 +1,4 @@
-/** The invitation to the closed network of this node: its text, with nodes that can be dialled. */
+/** Builds the invitation to this node's private network, including addresses to dial. */
 import { multiaddr } from '@multiformats/multiaddr'
 import { writeNetworkText } from '../../../core/networks/invitation.ts'
 import { knownNetwork } from '../../../core/networks/networks.ts'
@@ -6,24 +6,24 @@ import type { NodeStatus } from '../../../jobs/node.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { addressKind, withoutPeer } from '../../../network/p2p/addresses.ts'
 
-/** Undefined if the network has no secret. */
+/** Returns undefined if the network has no secret. */
 export function invitationOf(
   status: Pick<NodeStatus, 'network' | 'joinAddresses' | 'addrs'>,
   dataDir: string
 ): string | undefined {
-  const closed = knownNetwork(dataDir, status.network)
-  if (closed === undefined) return undefined
-  // Those through which this node came are the last choice: they may have gone since.
-  const addresses = [...new Set([...bootstrapAddresses(status), ...closed.addresses])]
-  return writeNetworkText({ name: status.network, secret: closed.secret, addresses })
+  const privateNetwork = knownNetwork(dataDir, status.network)
+  if (privateNetwork === undefined) return undefined
+  // The addresses through which this node joined come last, since they may be stale.
+  const addresses = [...new Set([...bootstrapAddresses(status), ...privateNetwork.addresses])]
+  return writeNetworkText({ name: status.network, secret: privateNetwork.secret, addresses })
 }
 
-/** Addresses at which newcomers can begin, those that work from everywhere first. */
+/** The addresses through which new nodes can join, public ones first. */
 export function bootstrapAddresses({
   joinAddresses = [],
   addrs
 }: Pick<NodeStatus, 'joinAddresses' | 'addrs'>): string[] {
   const direct = [...joinAddresses, ...addrs].filter(isDirect)
-  const isNear = (address: string): boolean => !['public', 'name'].includes(addressKind(multiaddr(address)))
-  return [...new Set(direct.map(withoutPeer))].sort((a, b) => Number(isNear(a)) - Number(isNear(b)))
+  const isLocal = (address: string): boolean => !['public', 'name'].includes(addressKind(multiaddr(address)))
+  return [...new Set(direct.map(withoutPeer))].sort((a, b) => Number(isLocal(a)) - Number(isLocal(b)))
 }

@@ -1,22 +1,25 @@
-/** What people are told about the open network, and when nobody is there. */
+/** User-facing messages about the open network, and for a node that has no peers. */
 import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
-import { TYPED } from '../../../core/installation.ts'
+import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 
-/** Said before a node enters. */
-export const OPEN_MEANS = [
+/** Shown before a node joins the open network. */
+export const OPEN_NETWORK_NOTICE = [
   "The open network has no owner, and anyone can join it. Strangers there can see this machine's address and name.",
   'You still decide who can run jobs on this machine: see `swarm provider`.'
 ]
 
-/** What somebody can do whose node is alone in its network. */
-export function howToMeet({ network, networkMark, networkFile, reach }: NodeStatus): string {
+/**
+ * Advice for a node that has no peers. `networkMark`, the fingerprint of the network's secret, is set only in a private
+ * network.
+ */
+export function noPeersHint({ network, networkMark, networkFile, reach }: NodeStatus): string {
   if (networkMark !== undefined && reach?.isPublic === true)
-    return `this node is reachable: send others the invitation that \`${TYPED.swarm} network\` prints here, even if they have already joined ${network}`
+    return `this node is reachable: send others the invitation that \`${SUGGESTED_COMMANDS.swarm} network\` prints here, even if they have already joined ${network}`
   if (networkMark !== undefined)
-    return `ask a member for the invitation that \`${TYPED.swarm} network\` prints, and join with it: ${network} may have a new secret, or new addresses`
+    return `ask a member for the invitation that \`${SUGGESTED_COMMANDS.swarm} network\` prints, and join with it: ${network} may have a new secret, or new addresses`
   if (network !== OPEN_NETWORK)
-    return `restart with the "join through" line that \`${TYPED.swarm} status\` prints on another node in this network`
+    return `restart with the "join through" line that \`${SUGGESTED_COMMANDS.swarm} status\` prints on another node in this network`
   return (networkFile?.seeds.length ?? 0) > 0
     ? 'the bootstrap nodes of the open network are not responding; still retrying'
     : "the open network has no bootstrap nodes yet. For now, its nodes find each other through BitTorrent's public DHT, an address that someone gives you (--bootstrap), or a friend's invitation (swarm invite)"

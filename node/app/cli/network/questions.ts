@@ -1,89 +1,94 @@
 /**
- * What a person is asked once: whom the machine serves, and whether the node enters the open network and gives up root.
- * Only answers are kept. Without one, everything stays as it was.
+ * One-time setup prompts: who may run jobs on this machine, whether to join the open network, and whether the node
+ * should drop root. A setting changes only if the user answers.
  */
 import { existsSync } from 'node:fs'
 import { type Config, configFileOf, type LoadedConfig, patchConfigFile } from '../../../core/config/index.ts'
 import { chooseNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import { EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
 import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { waitForMembers } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
-import type { NodePlace } from '../../connection/connect.ts'
+import type { NodeLocation } from '../../connection/connect.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 import { enterNetwork } from './enter.ts'
-import { howToMeet, OPEN_MEANS } from './open.ts'
+import { noPeersHint, OPEN_NETWORK_NOTICE } from './open.ts'
 import { askAudience } from '../../terminal/audience-question.ts'
 import { ANYONE } from '../../../core/text/only.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 
-/** A node that a script starts in a terminal of its own, where nobody answers, starts after this time as it always did. */
-const PATIENCE_MS = 60_000
+/**
+ * An unanswered prompt times out, so that a node started by a script in an unattended terminal still starts with the
+ * defaults.
+ */
+const PROMPT_TIMEOUT_MS = 60_000
 
-/** What tests replace. */
-interface World {
+/** Dependencies that tests replace. */
+interface PromptDeps {
   ask: typeof askConsent
-  /** Whether this machine can run jobs of others at all. */
+  /** Whether this machine can host jobs at all. */
   canOffer: boolean
-  /** Resolves with what failed. */
+  /** Tests running confined. Resolves with the problem, or undefined on success. */
   tryConfined: (config: Config) => Promise<string | undefined>
 }
-const REAL: World = {
+const DEFAULT_DEPS: PromptDeps = {
   ask: askConsent,
   canOffer: process.platform === 'linux' && process.getuid?.() === 0,
   tryConfined: async (config) => await (await import('../../doctor/confined-trial.ts')).tryConfined(config)
 }
 
-/** Asks before the first start of a node. True if there is an answer, which is in config.json then. */
+/** Prompts before a node's first start. Returns true if an answer was saved to config.json. */
 export async function askBeforeStart(
   err: Sink,
   { config, sources }: LoadedConfig,
-  world: World = REAL
+  deps: PromptDeps = DEFAULT_DEPS
 ): Promise<boolean> {
-  const { ask, canOffer } = world
-  // What has run before goes on as it did, also in a terminal where nobody answers.
+  const { ask, canOffer } = deps
+  // Never prompt for a node that has run before, since it may be restarting unattended.
   if (existsSync(peersFolder(config.dataDir, config.network))) return false
   const isProvider = canOffer && config.offer && config.sandbox === 'full'
-  const asksWhom = isProvider && sources.allow === 'default'
-  const whom = asksWhom ? await askWhom(err, ask) : undefined
-  // An empty list means friends too, and older versions of Swarm know no words.
-  if (whom !== undefined) patchConfigFile(configFileOf(config.dataDir), { allow: whom === FRIENDS ? [] : [whom] })
-  if (asksWhom && whom === undefined) return false
-  const asksNetwork = wasNeverTold({ config, sources })
-  const servesEverybody = canOffer && (whom ?? config.allow).includes(EVERYBODY)
-  const network = asksNetwork ? await askOpen(err, ask, servesEverybody) : undefined
+  const shouldAskAllow = isProvider && sources.allow === 'default'
+  const allowChoice = shouldAskAllow ? await askWhoMayRunJobs(err, ask) : undefined
+  // Save friends as an empty list, which means the same and works in older versions of Swarm that have no keywords.
+  if (allowChoice !== undefined)
+    patchConfigFile(configFileOf(config.dataDir), { allow: allowChoice === FRIENDS ? [] : [allowChoice] })
+  if (shouldAskAllow && allowChoice === undefined) return false
+  const shouldAskNetwork = isNetworkUnconfigured({ config, sources })
+  const allowsEveryone = canOffer && (allowChoice ?? config.allow).includes(EVERYBODY)
+  const network = shouldAskNetwork ? await askJoinOpenNetwork(err, ask, allowsEveryone) : undefined
   if (network !== undefined) chooseNetwork(config.dataDir, network)
-  // A script that has answered the other questions with flags must not wait for a new one.
-  const isAttended = (asksNetwork ? network : whom) !== undefined
-  if (isAttended && isProvider && sources.confine === 'default') await offerConfinement(err, config, world)
-  return whom !== undefined || network !== undefined
+  // Offer confinement only if the user answered the previous prompt, so that a script that passes flags for the others
+  // is not blocked.
+  const isAttended = (shouldAskNetwork ? network : allowChoice) !== undefined
+  if (isAttended && isProvider && sources.confine === 'default') await offerConfinement(err, config, deps)
+  return allowChoice !== undefined || network !== undefined
 }
 
-/** Asks for a running node that knows nobody, and takes it into the open network if its owner wants that. */
-export async function askIfAlone(invocation: Invocation<object>, place: NodePlace, client: ApiClient): Promise<void> {
+/** If the running node has no peers, offers to join the open network. */
+export async function askIfAlone(invocation: Invocation<object>, node: NodeLocation, client: ApiClient): Promise<void> {
   const { output } = invocation
-  // The network of another machine's node is chosen there.
-  if (invocation.env['SWARM_ON'] || !wasNeverTold(place)) return
-  const { peers } = await answer(client.peers.$get())
-  const { network, provider } = await answer(client.status.$get())
+  // With SWARM_ON the node is on another machine, and its network is chosen there.
+  if (invocation.env['SWARM_ON'] || !isNetworkUnconfigured(node)) return
+  const { peers } = await responseJson(client.peers.$get())
+  const { network, provider } = await responseJson(client.status.$get())
   if (peers.length > 0 || network !== DEFAULT_NETWORK) return
-  const wanted = await askOpen(
+  const chosenNetwork = await askJoinOpenNetwork(
     output.err,
     askConsent,
     provider.settings.offering && provider.settings.allow.includes(EVERYBODY)
   )
-  if (wanted === DEFAULT_NETWORK) chooseNetwork(place.dataDir, wanted)
-  if (wanted !== OPEN_NETWORK) return
+  if (chosenNetwork === DEFAULT_NETWORK) chooseNetwork(node.dataDir, chosenNetwork)
+  if (chosenNetwork !== OPEN_NETWORK) return
   await enterNetwork(invocation, { name: OPEN_NETWORK })
   await askDefaultAudience(client, output)
   await waitForMembers(client, output.err)
-  const status = await answer(client.status.$get())
-  if (status.connectedPeers === 0) output.err.line(howToMeet(status))
+  const status = await responseJson(client.status.$get())
+  if (status.connectedPeers === 0) output.err.line(noPeersHint(status))
 }
 
-/** Asks who may run the user's jobs, unless that is chosen already. Without an answer, says what applies. */
+/** Asks which providers may run the user's jobs, unless that is already set. Then prints the rule in effect. */
 export async function askDefaultAudience(client: ApiClient, output: Output, mayAsk = true): Promise<void> {
   const { err } = output
   const setting = await client.privacy.$get()
@@ -91,8 +96,8 @@ export async function askDefaultAudience(client: ApiClient, output: Output, mayA
   if (!setting.ok) return err.line('your jobs may go to strangers; `swarm update` lets you restrict them with --only')
   let { only } = await setting.json()
   const title = "Whose machines may run your jobs? Their owners can read a job's code, data and variables."
-  const chosen = only === '' && mayAsk && canAsk(output) ? await askAudience(err, title, PATIENCE_MS) : undefined
-  if (chosen !== undefined) ({ only } = await answer(client.privacy.$put({ json: { only: chosen } })))
+  const chosen = only === '' && mayAsk && canAsk(output) ? await askAudience(err, title, PROMPT_TIMEOUT_MS) : undefined
+  if (chosen !== undefined) ({ only } = await responseJson(client.privacy.$put({ json: { only: chosen } })))
   err.line(
     parseRule(only || ANYONE) === undefined
       ? 'your jobs may go to strangers, who can read their code, data and variables; to restrict them: swarm only friends, or --only for one job'
@@ -100,48 +105,52 @@ export async function askDefaultAudience(client: ApiClient, output: Output, mayA
   )
 }
 
-function wasNeverTold({ config, sources }: Pick<LoadedConfig, 'config' | 'sources'>): boolean {
+function isNetworkUnconfigured({ config, sources }: Pick<LoadedConfig, 'config' | 'sources'>): boolean {
   return sources.network === 'default' && config.bootstrap.length === 0
 }
 
-async function askWhom(err: Sink, ask: typeof askConsent): Promise<string | undefined> {
+async function askWhoMayRunJobs(err: Sink, ask: typeof askConsent): Promise<string | undefined> {
   err.line(err.colors.bold('Who can run jobs on this machine? You always can.'))
   err.line('  1  only me')
   err.line('  2  friends, whom you invite with `swarm invite NAME`')
   err.line("  3  everyone in this node's network; each job runs in a sandbox, isolated from your files")
-  const words = { 1: ME, 2: FRIENDS, 3: EVERYBODY, me: ME, friends: FRIENDS, everyone: EVERYBODY }
-  const whom = await ask(err, '1, 2 or 3? [2]', words, FRIENDS, AbortSignal.timeout(PATIENCE_MS))
-  const toChange = 'to change that later: swarm provider set --allow me, friends or everyone'
-  err.line(whom === undefined ? `no answer: using the default, friends; ${toChange}` : toChange)
-  return whom
+  const choices = { 1: ME, 2: FRIENDS, 3: EVERYBODY, me: ME, friends: FRIENDS, everyone: EVERYBODY }
+  const allowChoice = await ask(err, '1, 2 or 3? [2]', choices, FRIENDS, AbortSignal.timeout(PROMPT_TIMEOUT_MS))
+  const changeHint = 'to change that later: swarm provider set --allow me, friends or everyone'
+  err.line(allowChoice === undefined ? `no answer: using the default, friends; ${changeHint}` : changeHint)
+  return allowChoice
 }
 
-async function offerConfinement(err: Sink, config: Config, { ask, tryConfined }: World): Promise<void> {
+async function offerConfinement(err: Sink, config: Config, { ask, tryConfined }: PromptDeps): Promise<void> {
   err.line()
   err.line('testing whether jobs and GPUs work if the node gives up root …')
   const problem = await tryConfined(config)
   if (problem !== undefined) return err.line(`the node keeps root: ${problem}`)
   err.line(err.colors.bold('Confine the node?'))
   err.line('  It then runs without root, and sees only those of your directories that your own jobs name.')
-  const confine = await ask(err, 'Yes or no? [Y/n]', YES_NO, true, AbortSignal.timeout(PATIENCE_MS))
+  const confine = await ask(err, 'Yes or no? [Y/n]', YES_NO, true, AbortSignal.timeout(PROMPT_TIMEOUT_MS))
   if (confine !== undefined) patchConfigFile(configFileOf(config.dataDir), { confine })
-  const toChange = `to change that later: swarm config set confine ${confine !== true}`
-  err.line(confine === undefined ? `no answer: the node keeps root; ${toChange}` : toChange)
+  const changeHint = `to change that later: swarm config set confine ${confine !== true}`
+  err.line(confine === undefined ? `no answer: the node keeps root; ${changeHint}` : changeHint)
 }
 
-/** Returns the network that was chosen. */
-async function askOpen(err: Sink, ask: typeof askConsent, servesEverybody: boolean): Promise<string | undefined> {
+/** Returns the chosen network, or undefined if there was no answer. */
+async function askJoinOpenNetwork(
+  err: Sink,
+  ask: typeof askConsent,
+  allowsEveryone: boolean
+): Promise<string | undefined> {
   err.line()
   err.line(err.colors.bold('Join the open network?'))
-  for (const line of OPEN_MEANS) err.line(`  ${line}`)
-  if (servesEverybody) err.line('  This machine now accepts jobs from everyone, so strangers could run jobs here.')
+  for (const line of OPEN_NETWORK_NOTICE) err.line(`  ${line}`)
+  if (allowsEveryone) err.line('  This machine now accepts jobs from everyone, so strangers could run jobs here.')
   err.line(
     '  Otherwise, this node connects to machines on the local network and to those whose invitation or address you have.'
   )
-  const over = AbortSignal.timeout(PATIENCE_MS)
-  const isWanted = await ask(err, 'Yes or no? [y/N]', YES_NO, false, over)
-  const toChange = `to change that later: ${isWanted === true ? 'swarm network leave' : 'swarm join open'}`
-  err.line(isWanted === undefined ? `no answer: this node stays in its current network; ${toChange}` : toChange)
-  if (isWanted === undefined) return undefined
-  return isWanted ? OPEN_NETWORK : DEFAULT_NETWORK
+  const timeout = AbortSignal.timeout(PROMPT_TIMEOUT_MS)
+  const wantsToJoin = await ask(err, 'Yes or no? [y/N]', YES_NO, false, timeout)
+  const changeHint = `to change that later: ${wantsToJoin === true ? 'swarm network leave' : 'swarm join open'}`
+  err.line(wantsToJoin === undefined ? `no answer: this node stays in its current network; ${changeHint}` : changeHint)
+  if (wantsToJoin === undefined) return undefined
+  return wantsToJoin ? OPEN_NETWORK : DEFAULT_NETWORK
 }

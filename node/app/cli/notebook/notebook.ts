@@ -1,4 +1,4 @@
-/** `swarm notebook`: JupyterLab on a leased machine, in a browser here. It is an ordinary job of one program. */
+/** `swarm notebook`: runs JupyterLab on a leased machine as an ordinary job, and opens it in the local browser. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,12 +7,12 @@ import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { isCondaFile, readExtras, requirementsFiles } from '../../submit/job/extras.ts'
-import { refuseBesideImage } from '../../submit/job/image.ts'
+import { rejectImageConflicts } from '../../submit/job/image.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import { submitAndFollow } from '../run/run.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { time } from '../../submit/job/values.ts'
-import { showPage } from './page.ts'
+import { showNotebookUrl } from './page.ts'
 import { watchNotebook } from './watch.ts'
 import { JUPYTERLAB, MEMORY, variablesFor } from '../../submit/notebook.ts'
 
@@ -21,7 +21,7 @@ export interface NotebookFlags extends RunFlags {
   browser: boolean
 }
 
-/** Starts a notebook and stays with it, or returns to one. */
+/** Starts a notebook and follows it, or reopens a running one. */
 export async function openNotebook(invocation: Invocation<NotebookFlags>): Promise<number> {
   const { flags, args, output } = invocation
   if (args.length > 1)
@@ -30,33 +30,34 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
     if (flags.only !== undefined || flags.forget !== undefined)
       throw new UsageError('a running notebook cannot change --only or --forget', 'stop it and start a new one')
     const { client, job } = await connectToJob(invocation)
-    await showPage(client, output, job, flags.browser)
+    await showNotebookUrl(client, output, job, flags.browser)
     return ExitCode.ok
   }
   const idleMs = time('--idle', flags.idle ?? '30m', ['10s', '7d'])
-  // Reports a mistake under the name that the user gave.
+  // Validate the user's files before wrapping them, so that errors show the names that the user gave.
   const { requirements, packages } = readExtras(flags)
   if (isCondaFile(requirements))
     throw new UsageError('notebooks cannot use a conda environment', 'pass a pip requirements file, or use --image')
-  refuseBesideImage(flags, flagLabel)
+  rejectImageConflicts(flags, flagLabel)
   const folder = mkdtempSync(join(tmpdir(), 'swarm-notebook-'))
   try {
     const file = join(folder, 'requirements.txt')
     const includes = requirementsFiles({ requirements, packages }).map((path) => `-r ${path}\n`)
     writeFileSync(file, `${JUPYTERLAB}\n${includes.join('')}`)
-    const { idle: _, browser, detach, ...run } = flags
-    const jupyter = packages?.local === 'all' ? { with: [flags.with ?? [], JUPYTERLAB].flat() } : { requirements: file }
+    const { idle: _, browser, detach, ...runFlags } = flags
+    const jupyterFlags =
+      packages?.local === 'all' ? { with: [flags.with ?? [], JUPYTERLAB].flat() } : { requirements: file }
     return await submitAndFollow(
       {
         ...invocation,
-        // With one provider, a loss is one of the whole job, which then starts again elsewhere.
+        // With `minNodes` of 1, losing the only provider restarts the job elsewhere.
         flags: {
           name: 'notebook',
           memory: MEMORY,
-          ...run,
+          ...runFlags,
           minNodes: '1',
-          // An image brings its own JupyterLab.
-          ...(flags.image === undefined ? jupyter : {})
+          // An image must provide its own JupyterLab.
+          ...(flags.image === undefined ? jupyterFlags : {})
         },
         args: [flags.image === undefined ? 'python' : 'python3', '-m', 'swarm._notebook']
       },

@@ -1,13 +1,13 @@
-/** Prints the address of a notebook, and opens it. */
-import { answer, type ApiClient } from '../../http/client.ts'
+/** Opens a running notebook. */
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { type Output, printJson } from '../../terminal/output.ts'
-import { forBrowser, printed } from '../../connection/page-address.ts'
+import { forBrowser, urlForOutput } from '../../connection/page-address.ts'
 import { openBrowser } from './browser.ts'
 
-/** Prints a new address of a notebook, and opens it. Waits until JupyterLab has started. */
-export async function showPage(client: ApiClient, output: Output, job: string, browser: boolean): Promise<void> {
-  const address = await answer(client.jobs[':job'].notebook.$post({ param: { job } }))
+/** Waits until JupyterLab has started, prints a new URL for it, and opens that in the browser if `browser` is set. */
+export async function showNotebookUrl(client: ApiClient, output: Output, job: string, browser: boolean): Promise<void> {
+  const address = await responseJson(client.jobs[':job'].notebook.$post({ param: { job } }))
   if (output.json) return printJson(output, { job, ...address })
-  output.out.line(printed(output.out, address))
+  output.out.line(urlForOutput(output.out, address))
   if (browser) await openBrowser(forBrowser(address))
 }

@@ -19,11 +19,11 @@ import { UsageError } from '../../command/errors.ts'
 import { endConfinement } from '../../setup/confinement.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 
-/** Without a value, the setting gets its default again. */
+/** Without a value, resets the setting to its default. */
 export async function saveSetting({ args: [name = '', text], flags, env, output }: Invocation<unknown>): Promise<void> {
-  const key = keyOf(name)
+  const key = configKeyOf(name)
   if (key === 'dataDir') throw new UsageError(`${name} cannot be saved`, 'use --data-dir or SWARM_DATA_DIR')
-  // The keys of config.json take bare numbers, as the file does.
+  // If the name is spelled as the config.json key, accept a number without a unit, as that file does.
   const parse = name === key ? parseSetting : parseWithUnit
   const value = text === undefined ? undefined : parse(key, text, name)
   // The saved settings are not loaded, so that a bad one can be corrected.
@@ -50,7 +50,7 @@ export async function saveSetting({ args: [name = '', text], flags, env, output 
 }
 
 /** @throws UsageError if there is no such setting */
-export function keyOf(name: string): ConfigKey {
+export function configKeyOf(name: string): ConfigKey {
   const key = CONFIG_KEYS.find((each) => each === name || nameOf(each) === name)
   if (key !== undefined) return key
   const nearest = nearestName(name, [...CONFIG_KEYS.map(nameOf), ...CONFIG_KEYS])

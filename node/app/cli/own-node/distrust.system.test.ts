@@ -16,7 +16,7 @@ import ava, { type ExecutionContext } from 'ava'
 import { loadConfig } from '../../../core/config/index.ts'
 import { DUMP_END } from '../../../core/store/dump.ts'
 import { loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
-import { noteRecipe } from '../../connection/own-recipes.ts'
+import { recordRecipe } from '../../connection/own-recipes.ts'
 import { createNodeDouble } from '../../http/_node-double.ts'
 import { listenOn, socketPath } from '../../http/socket.ts'
 import { importRootSettings } from '../../setup/confinement.ts'
@@ -169,7 +169,7 @@ test("the node's answers choose no program, file or page", async (t) => {
   const { dir, dataDir, env, canaries, secret, program, plant, run, succeed } = confined(t)
   const job = `$(${program})`
   const recipe = { job: JOB, command: ['true'], variables: ['LOST'], flags: {} }
-  noteRecipe(dataDir, JOB, recipe)
+  recordRecipe(dataDir, JOB, recipe)
   plant('config.json', { python: program })
   await serve(t, socketPath(dataDir), {
     status: { ...createNodeDouble().state.status, dataDir: canaries },

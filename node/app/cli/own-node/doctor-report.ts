@@ -1,9 +1,9 @@
-/** `swarm doctor --report`: writes one file for a bug report, also if the node cannot start. */
+/** `swarm doctor --report`: writes a diagnostics file for a bug report, even if the node cannot start. */
 import { lstatSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { type LoadedConfig, loadConfig, resolveConfig } from '../../../core/config/index.ts'
-import { bugReport, type Examined } from '../../doctor/report/bug-report.ts'
+import { bugReport, type DoctorResults } from '../../doctor/report/bug-report.ts'
 import type { CommonFlags } from '../../command/command.ts'
 import type { CheckContext } from '../../doctor/check.ts'
 import { internalError } from '../../command/errors.ts'
@@ -18,24 +18,28 @@ export function settingsForReport(
   try {
     return { loaded: loadConfig(flags, env) }
   } catch (error) {
-    const kept = Object.entries(env).filter(([name]) => !name.startsWith('SWARM_') || name === 'SWARM_DATA_DIR')
-    return { loaded: resolveConfig({ flags, env: Object.fromEntries(kept) }), settingsError: error as Error }
+    const safeEnv = Object.entries(env).filter(([name]) => !name.startsWith('SWARM_') || name === 'SWARM_DATA_DIR')
+    return { loaded: resolveConfig({ flags, env: Object.fromEntries(safeEnv) }), settingsError: error as Error }
   }
 }
 
-/** @param given the file that the user has named. Without one, the name has the time, so that no report replaces another */
+/**
+ * @param fileArgument the file name from the user, or true for a default name with a timestamp, so that reports do not
+ * overwrite each other
+ */
 export async function writeReport(
-  given: string | true,
+  fileArgument: string | true,
   context: CheckContext,
-  examined: Examined,
+  results: DoctorResults,
   output: Output
 ): Promise<void> {
   const time = new Date().toISOString().replaceAll(/[-:]|\..*/g, '')
-  const file = resolve(given === true ? `swarm-report-${time}.json` : given)
-  const text = `${JSON.stringify(await bugReport(context, examined), null, 2)}\n`
-  // Root writes it for a user who then attaches it. It is not renamed into place, which would replace a link such as /dev/stdout.
+  const file = resolve(fileArgument === true ? `swarm-report-${time}.json` : fileArgument)
+  const text = `${JSON.stringify(await bugReport(context, results), null, 2)}\n`
+  // World-readable, because root may write it for a user to attach. Written in place, since a rename would replace a
+  // symlink such as /dev/stdout.
   await writeFile(file, text, { mode: 0o644 }).catch(async (cause: NodeJS.ErrnoException) => {
-    // A full disk leaves an empty or partial file, which looks like a report.
+    // On a full disk, remove the empty or partial file, which could be mistaken for a report.
     if (cause.syscall === 'write' && lstatSync(file).isFile()) await rm(file).catch(() => {})
     const message = `the report cannot be written to ${file} (${cause.code ?? cause.message})`
     throw internalError('ERR_REPORT', message, 'name another file: swarm doctor --report /tmp/swarm-report.json', {

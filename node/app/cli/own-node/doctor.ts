@@ -1,14 +1,14 @@
-/** `swarm doctor`: checks this machine, and prints the command that mends each fault. */
+/** `swarm doctor`: checks this machine, and prints a command to fix each problem. */
 import { loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
 import { CHECKS, isReady, type Report, runCheck } from '../../doctor/doctor.ts'
 import { type CheckContext, Severity } from '../../doctor/check.ts'
-import { asRunning } from '../../doctor/running-settings.ts'
+import { withRunningSettings } from '../../doctor/running-settings.ts'
 import type { GpuReport } from '../../doctor/gpu.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import type { Invocation } from '../../command/command.ts'
-import { ANSWER_MS, configuredSocket } from '../../connection/connect.ts'
+import { NODE_RESPONSE_TIMEOUT_MS, configuredSocket } from '../../connection/connect.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { liveLines } from '../../terminal/live-lines.ts'
 import { type Output, printJson, type Sink, warn } from '../../terminal/output.ts'
@@ -19,7 +19,10 @@ export interface DoctorFlags {
   report?: string | true
 }
 
-/** Runs all checks. The exit code is 120 only if this machine cannot even request jobs. What a provider lacks is printed. */
+/**
+ * Runs all checks. The exit code is 120 only if this machine cannot even submit jobs. Problems that affect only
+ * providers are just printed.
+ */
 export async function showDoctor(invocation: Invocation<DoctorFlags>): Promise<number> {
   const { flags, env, output } = invocation
   if (flags.report !== undefined) return await saveReport(flags.report, invocation)
@@ -41,13 +44,13 @@ async function contextOf(loaded: LoadedConfig, env: NodeJS.ProcessEnv): Promise<
   const nodeRuns = await isAlive(socket)
   const status = nodeRuns ? await statusAt(socket) : undefined
   if (status === undefined) return { ...loaded, env, nodeRuns }
-  const init = { signal: AbortSignal.timeout(ANSWER_MS) }
-  // A node of version 0.2.0 does not know this request.
-  const { settings } = await answer(apiClient(socket).settings.$get({}, { init })).catch(() => ({ settings: [] }))
-  return { ...asRunning(loaded, trustedSettings(loaded.config.dataDir, settings)), env, nodeRuns, status }
+  const init = { signal: AbortSignal.timeout(NODE_RESPONSE_TIMEOUT_MS) }
+  // Nodes of version 0.2.0 do not have this endpoint.
+  const { settings } = await responseJson(apiClient(socket).settings.$get({}, { init })).catch(() => ({ settings: [] }))
+  return { ...withRunningSettings(loaded, trustedSettings(loaded.config.dataDir, settings)), env, nodeRuns, status }
 }
 
-/** `--report`: the exit code is 0 if the file was written, whatever the checks have found. */
+/** `--report`: the exit code is 0 if the file was written, regardless of the check results. */
 async function saveReport(file: string | true, { flags, env, output }: Invocation<DoctorFlags>): Promise<number> {
   const { settingsForReport, writeReport } = await import('./doctor-report.ts')
   const { loaded, settingsError } = settingsForReport(flags, env)
@@ -62,15 +65,15 @@ async function saveReport(file: string | true, { flags, env, output }: Invocatio
 
 async function gpusWithProgress(context: CheckContext, { err, json }: Output): Promise<GpuReport> {
   const { examineGpus } = await import('../../doctor/gpu.ts')
-  const shows = err.isTerminal && !json
+  const showsProgress = err.isTerminal && !json
   const report = await examineGpus(context, (title) => {
-    if (shows) err.write(`\r\x1b[2K  … ${title}`)
+    if (showsProgress) err.write(`\r\x1b[2K  … ${title}`)
   })
-  if (shows) err.write('\r\x1b[2K')
+  if (showsProgress) err.write('\r\x1b[2K')
   return report
 }
 
-/** `--gpu`: a report that can be shown to others. The exit code is 0 only if every GPU works in the node's sandbox. */
+/** `--gpu`: prints a shareable GPU report. The exit code is 0 only if every GPU works in the node's sandbox. */
 async function showGpus(context: CheckContext, output: Output): Promise<number> {
   const { out, json } = output
   const report = await gpusWithProgress(context, output)
@@ -93,10 +96,13 @@ function printGpus(sink: Sink, { about, checks, works, otherSandboxes }: GpuRepo
   printVerdict(sink, verdict)
 }
 
-/** What the running node says of itself. Undefined if it hangs or is just stopping: it still has its socket then. */
+/**
+ * Fetches the running node's status. Returns undefined if the node is hung or shutting down, when its socket still
+ * exists.
+ */
 async function statusAt(socket: string): Promise<NodeStatus | undefined> {
-  const init = { signal: AbortSignal.timeout(ANSWER_MS) }
-  return await answer(apiClient(socket).status.$get({}, { init })).catch(() => undefined)
+  const init = { signal: AbortSignal.timeout(NODE_RESPONSE_TIMEOUT_MS) }
+  return await responseJson(apiClient(socket).status.$get({}, { init })).catch(() => undefined)
 }
 
 /** Runs the checks. On a terminal, those that are still running are shown. */
@@ -134,15 +140,15 @@ function printReports({ colors, line }: Sink, reports: readonly Report[]): void 
     [Severity.error]: colors.red('✗')
   }
   for (const { title, findings } of reports) {
-    findings.forEach(({ severity, text, fix }, at) => {
-      line(`${marks[severity]} ${(at === 0 ? title : '').padEnd(width)}  ${text}`)
+    findings.forEach(({ severity, text, fix }, index) => {
+      line(`${marks[severity]} ${(index === 0 ? title : '').padEnd(width)}  ${text}`)
       if (fix !== '') line(`${' '.repeat(width + 4)}${colors.dim('→')} ${colors.bold(fix)}`)
     })
   }
 }
 
 function printVerdict({ colors, line }: Sink, verdict: Record<string, boolean>): void {
-  const answer = (yes: boolean): string => (yes ? colors.green('yes') : colors.red('no'))
-  const answers = Object.entries(verdict).map(([question, yes]) => `${question}: ${answer(yes)}`)
+  const yesOrNo = (yes: boolean): string => (yes ? colors.green('yes') : colors.red('no'))
+  const answers = Object.entries(verdict).map(([question, yes]) => `${question}: ${yesOrNo(yes)}`)
   line(`\n${answers.join('   ')}`)
 }

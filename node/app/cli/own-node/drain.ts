@@ -1,11 +1,11 @@
-/** `swarm drain` and `swarm stop --when-idle`: a node takes no new jobs, and those of others that run there end first. */
+/** `swarm drain` and `swarm stop --when-idle`: stop accepting jobs, and wait for the hosted ones to finish. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { printDraining } from '../../format/node.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { NodeUnreachableError } from '../../http/unix-fetch.ts'
 import type { LeaseView, ProviderView } from '../../../jobs/node.ts'
 import type { Invocation } from '../../command/command.ts'
-import { connect, placeFlags } from '../../connection/connect.ts'
+import { connect, nodeSelectionFlags } from '../../connection/connect.ts'
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
@@ -19,8 +19,8 @@ export interface DrainFlags {
   deadline?: string
 }
 
-/** How a drain ended: no job is left, the user stopped waiting, or the node was told to offer again. */
-export type Drained = 'idle' | 'interrupted' | 'offering'
+/** How a drain ended: no jobs are left, the user stopped waiting, or the provider was resumed. */
+export type DrainOutcome = 'idle' | 'interrupted' | 'offering'
 
 const POLL_MS = 250
 
@@ -29,12 +29,12 @@ export async function drainNode(invocation: Invocation<DrainFlags>): Promise<num
   const deadlineMs = deadlineOf(flags)
   const client = await connect(invocation)
   const { result, jobs } = await drain(client, { deadlineMs, stop: false, err: output.err })
-  const where = placeFlags(flags)
-  if (result === 'offering') throw offersAgain()
+  const nodeFlags = nodeSelectionFlags(flags)
+  if (result === 'offering') throw drainCanceledError()
   if (output.json) printJson(output, { drained: result === 'idle', jobs })
-  if (result === 'interrupted') return interrupted(output.err, where, false)
+  if (result === 'interrupted') return reportDrainInterrupted(output.err, nodeFlags, false)
   output.err.line(
-    `no hosted jobs are running, and none are accepted until you run: swarm provider resume${where}   (stop the node: swarm stop${where})`
+    `no hosted jobs are running, and none are accepted until you run: swarm provider resume${nodeFlags}   (stop the node: swarm stop${nodeFlags})`
   )
   return ExitCode.ok
 }
@@ -44,62 +44,65 @@ export function deadlineOf({ deadline }: DrainFlags): number | undefined {
   return deadline === undefined ? undefined : time('--deadline', deadline, ['0s', '7d'])
 }
 
-/** What a user who stopped waiting is told. The node goes on by itself. Returns the exit code. */
-export function interrupted({ line }: Sink, where: string, stops: boolean): number {
+/** Tells a user who pressed Ctrl+C that the node keeps draining. Returns the exit code. */
+export function reportDrainInterrupted({ line }: Sink, nodeFlags: string, willStop: boolean): number {
   line(
-    `the node accepts no new jobs${stops ? ' and stops when the last one has finished' : ''}, even after this command exits`
+    `the node accepts no new jobs${willStop ? ' and stops when the last one has finished' : ''}, even after this command exits`
   )
-  line(`stop the jobs now: swarm drain --deadline 0s${where}`)
-  line(`accept jobs again: swarm provider resume${where}`)
+  line(`stop the jobs now: swarm drain --deadline 0s${nodeFlags}`)
+  line(`accept jobs again: swarm provider resume${nodeFlags}`)
   return INTERRUPT_EXIT_CODE
 }
 
-/** Somebody told the node to offer again, which ends a drain. */
-export function offersAgain(): CliError {
+/** The error for a drain that was canceled because the provider was resumed. */
+export function drainCanceledError(): CliError {
   const message = 'the node was resumed and keeps running'
   return new CliError(ExitCode.stopped, 'ERR_DRAIN_CANCELLED', message)
 }
 
 /**
- * Asks a node to drain, and shows what it waits for. With `stop`, the node stops by itself at the end.
- * Returns the ids of the jobs that it waited for.
+ * Starts a drain and shows the jobs that it waits for. With `stop`, the node stops when they have finished. Returns the
+ * outcome and the IDs of those jobs.
  */
 export async function drain(
   client: ApiClient,
   options: { deadlineMs: number | undefined; stop: boolean; restart?: boolean; err: Sink }
-): Promise<{ result: Drained; jobs: string[] }> {
+): Promise<{ result: DrainOutcome; jobs: string[] }> {
   const { deadlineMs, stop, restart = false, err } = options
   using interrupt = listenForInterrupt()
   const json = { stop, restart, ...(deadlineMs === undefined ? {} : { deadlineMs }) }
-  const view = await answer(client.drain.$post({ json }))
+  const view = await responseJson(client.drain.$post({ json }))
   if (view.leases.length > 0) printWaiting(err, view.leases, stop)
   return await untilIdle(client, view, err, interrupt.signal)
 }
 
-/** Shows how the jobs of others end that run on a node now. `first` is what the node said when it was asked to end them. */
+/**
+ * Reports the hosted jobs as they end, until none is left.
+ * @param initialView the node's response to the drain or pause request
+ */
 export async function untilIdle(
   client: ApiClient,
-  first: ProviderView,
+  initialView: ProviderView,
   err: Sink,
   interrupt: AbortSignal
-): Promise<{ result: Drained; jobs: string[] }> {
+): Promise<{ result: DrainOutcome; jobs: string[] }> {
   const steps = createSteps(err, Date.now())
-  let view: ProviderView | undefined = first
+  let view: ProviderView | undefined = initialView
   const jobs = [...new Set(view.leases.map(({ job }) => job))]
   let waiting = view.leases
   try {
     for (;;) {
-      // A pause can be over before its jobs have ended, and then new ones come.
-      const left: LeaseView[] = (view?.leases ?? []).filter(({ job }) => jobs.includes(job))
+      // Track only the original jobs: a pause can expire before they end, and new jobs may then arrive.
+      const remaining: LeaseView[] = (view?.leases ?? []).filter(({ job }) => jobs.includes(job))
       for (const { job, name } of waiting)
-        if (!left.some((lease) => lease.job === job)) steps.note(`${job}  ${plain(name)}  has ended`)
-      waiting = left
-      if (first.draining && view?.draining === false) return { result: 'offering', jobs }
-      if (view === undefined || left.length === 0) return { result: 'idle', jobs }
+        if (!remaining.some((lease) => lease.job === job)) steps.note(`${job}  ${plain(name)}  has ended`)
+      waiting = remaining
+      if (initialView.draining && view?.draining === false) return { result: 'offering', jobs }
+      if (view === undefined || remaining.length === 0) return { result: 'idle', jobs }
       if (interrupt.aborted) return { result: 'interrupted', jobs }
-      steps.now(waitingText({ ...view, leases: left }))
+      steps.now(waitingText({ ...view, leases: remaining }))
       await pause(interrupt)
-      view = await viewOf(client)
+      view = await fetchProviderView(client)
     }
   } finally {
     steps.close()
@@ -108,25 +111,27 @@ export async function untilIdle(
 
 function printWaiting(err: Sink, leases: readonly LeaseView[], stop: boolean): void {
   printDraining(err, leases)
-  const then = stop ? 'the node accepts no new jobs and stops when these have finished' : 'the node accepts no new jobs'
-  err.line(`${then}. Ctrl+C stops waiting; the node keeps running`)
+  const outcomeText = stop
+    ? 'the node accepts no new jobs and stops when these have finished'
+    : 'the node accepts no new jobs'
+  err.line(`${outcomeText}. Ctrl+C stops waiting; the node keeps running`)
 }
 
 function waitingText({ leases, drainsUntilAt }: ProviderView): string {
   const text = `waiting for ${count(leases.length, 'job')}`
   if (drainsUntilAt === undefined) return text
-  const leftMs = drainsUntilAt - Date.now()
-  return leftMs > 0 ? `${text}, stopping in ${duration(leftMs)}` : `${text}, stopping; files are packed first`
+  const remainingMs = drainsUntilAt - Date.now()
+  return remainingMs > 0 ? `${text}, stopping in ${duration(remainingMs)}` : `${text}, stopping; files are packed first`
 }
 
 async function pause(signal: AbortSignal): Promise<void> {
   await delay(POLL_MS, undefined, { signal }).catch(() => {})
 }
 
-/** Undefined if the node has stopped meanwhile. */
-async function viewOf(client: ApiClient): Promise<ProviderView | undefined> {
+/** Returns undefined if the node has stopped. */
+async function fetchProviderView(client: ApiClient): Promise<ProviderView | undefined> {
   try {
-    return await answer(client.provider.$get())
+    return await responseJson(client.provider.$get())
   } catch (error) {
     if (error instanceof NodeUnreachableError) return undefined
     throw error

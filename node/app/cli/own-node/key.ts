@@ -1,18 +1,17 @@
-/** `swarm key`: shows whose key this node has. `swarm key new` gives it another one and keeps everything else. */
+/** `swarm key` shows this node's peer ID. `swarm key new` replaces its identity key and keeps all other state. */
 import { existsSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { isAlive } from '../../http/socket.ts'
 import { loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { sweepHost } from '../../../jobs/running/host/sweep.ts'
 import type { Invocation } from '../../command/command.ts'
-import { findNode, placeFlags } from '../../connection/connect.ts'
+import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { internalError } from '../../command/errors.ts'
 import { printJson } from '../../terminal/output.ts'
 import { damageOf, keepCopy, recoverAll } from '../../../core/disk/last-good.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { forgetOwnerName, excludeConfinedNode } from '../../setup/confinement.ts'
 
-/** The file of the key in the data folder. */
 const KEY_FILE = 'identity.key'
 
 export async function showKey({ flags, env, output }: Invocation<unknown>): Promise<void> {
@@ -26,7 +25,10 @@ export async function showKey({ flags, env, output }: Invocation<unknown>): Prom
   output.out.line(`${peer}  ${file}`)
 }
 
-/** Jobs, data sets, settings and receipts stay. Others know this node by its key, so its owner may have to tell them. */
+/**
+ * Jobs, datasets, settings and receipts are kept. The peer ID changes, so the owner may have to pass the new one to
+ * others.
+ */
 export async function newKey({ flags, env, output }: Invocation<unknown>): Promise<void> {
   const { dataDir, socket } = await findNode(flags, env)
   await excludeConfinedNode(dataDir)
@@ -34,25 +36,25 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
     throw internalError(
       'ERR_NODE_RUNNING',
       'the node is running and its key is in use',
-      `swarm stop${placeFlags(flags)}`
+      `swarm stop${nodeSelectionFlags(flags)}`
     )
   const file = join(dataDir, KEY_FILE)
   checkOwnership(dataDir)
   recoverAll(dataDir)
-  const before = existsSync(file) ? loadOrCreateIdentity(file).peer : undefined
-  // What jobs left on this host is named after the old key.
-  if (before !== undefined && process.platform === 'linux')
+  const oldPeer = existsSync(file) ? loadOrCreateIdentity(file).peer : undefined
+  // Clean up first: the host resources that jobs left behind are named after the old key.
+  if (oldPeer !== undefined && process.platform === 'linux')
     await sweepHost(dataDir).catch((error: Error) =>
       output.err.line(`could not clean up after jobs on this host: ${error.message}`)
     )
-  const kept = before === undefined ? undefined : join(dataDir, `identity-${before.slice(-8)}.key`)
-  if (kept !== undefined) renameSync(file, kept)
+  const oldKeyFile = oldPeer === undefined ? undefined : join(dataDir, `identity-${oldPeer.slice(-8)}.key`)
+  if (oldKeyFile !== undefined) renameSync(file, oldKeyFile)
   const { peer } = loadOrCreateIdentity(file)
   keepCopy(file)
   forgetOwnerName(dataDir)
-  if (output.json) return printJson(output, { peer, before, kept })
+  if (output.json) return printJson(output, { peer, before: oldPeer, kept: oldKeyFile })
   output.out.line(`this node is now ${peer}`)
-  if (kept === undefined) return
-  output.out.line(`the key of ${before} is kept in ${kept}; jobs, datasets and settings are unchanged`)
+  if (oldKeyFile === undefined) return
+  output.out.line(`the key of ${oldPeer} is kept in ${oldKeyFile}; jobs, datasets and settings are unchanged`)
   output.out.line('providers with an allowlist must add the new peer ID')
 }

@@ -8,7 +8,7 @@ import { UsageError } from '../../command/errors.ts'
 import { ensureNode } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { printJson, type Sink, warn } from '../../terminal/output.ts'
 
 export async function monthlyLimit(invocation: Invocation<object>): Promise<void> {
@@ -16,7 +16,7 @@ export async function monthlyLimit(invocation: Invocation<object>): Promise<void
   const amount = amountIn(args)
   const json = amount === undefined ? undefined : { limit: readLimit(amount) }
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const view = await answer(json === undefined ? client.limit.$get() : client.limit.$put({ json }))
+  const view = await responseJson(json === undefined ? client.limit.$get() : client.limit.$put({ json }))
   if (json !== undefined) await warnIfOverridden(client, output.err)
   if (output.json) printJson(output, view)
   else output.out.line(limitText(view))
@@ -30,7 +30,7 @@ function readLimit(text: string): Money | null {
 }
 
 async function warnIfOverridden(client: ApiClient, err: Sink): Promise<void> {
-  const { settings } = await answer(client.settings.$get())
+  const { settings } = await responseJson(client.settings.$get())
   const row = settings.find(({ key }) => key === 'monthlyLimit')
   if (row === undefined || ['default', 'file'].includes(row.source)) return
   warn(err, 'the node was started with --monthly-limit or SWARM_MONTHLY_LIMIT; remove that, or a restart restores it')

@@ -1,11 +1,14 @@
-/** Keeps `swarm stop` from ending paid jobs unnoticed. */
+/** Prevents `swarm stop` from silently ending paid jobs. */
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { paidJobsWarning } from '../../job-text/node-stop.ts'
 import { type Output, warn } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 
-/** Warns, and in a terminal also asks. @throws if the user does not agree */
+/**
+ * Prints a warning, and in a terminal also asks for confirmation.
+ * @throws if the user declines
+ */
 export async function confirmEndOfPaidJobs(
   output: Output,
   paidJobs: readonly string[],

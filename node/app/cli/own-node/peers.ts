@@ -1,6 +1,6 @@
-/** `swarm peers`: prints the connected peers and, with `--all`, those that are remembered. */
+/** `swarm peers`: prints the connected peers and, with `--all`, the known peers that are not connected. */
 import type { PeerView } from '../../../network/p2p/p2p.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
@@ -11,7 +11,7 @@ import { printJson, type Sink } from '../../terminal/output.ts'
 export async function showPeers(invocation: Invocation<{ all?: true }>): Promise<void> {
   const { flags, output } = invocation
   const client = await connect(invocation)
-  const { peers } = await answer(client.peers.$get())
+  const { peers } = await responseJson(client.peers.$get())
   if (output.json) return printJson(output, { peers })
   const { out, err } = output
   const connected = peers.filter((peer) => peer.connected)
@@ -30,7 +30,7 @@ export async function showPeers(invocation: Invocation<{ all?: true }>): Promise
         right: true,
         cell: ({ rttMs }) => (rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`)
       },
-      { head: 'SEEN', leaveOut: 2, cell: seen },
+      { head: 'SEEN', leaveOut: 2, cell: lastSeenText },
       {
         head: 'ADDRESS',
         leaveOut: 1,
@@ -39,18 +39,18 @@ export async function showPeers(invocation: Invocation<{ all?: true }>): Promise
       }
     ])
   else await printNoPeers(err, client)
-  const left = peers.length - shown.length
-  if (left > 0) err.line(err.colors.dim(`${left} more are remembered; --all shows them`))
+  const hiddenCount = peers.length - shown.length
+  if (hiddenCount > 0) err.line(err.colors.dim(`${hiddenCount} more are remembered; --all shows them`))
 }
 
-function seen({ connected, lastSeenAt }: PeerView): string {
+function lastSeenText({ connected, lastSeenAt }: PeerView): string {
   return connected ? 'now' : lastSeenAt === undefined ? '' : ago(lastSeenAt, Date.now())
 }
 
 /** Explains why no peer is connected. */
 async function printNoPeers(err: Sink, client: ApiClient): Promise<void> {
   err.line('no peer is connected')
-  const { joinFailures } = await answer(client.status.$get())
+  const { joinFailures } = await responseJson(client.status.$get())
   for (const { address, reason } of joinFailures) err.line(`  ${address}: ${plain(reason)}`)
   err.line(
     `${err.colors.dim('→')} join the network through another node: SWARM_BOOTSTRAP=<the address that its \`swarm start\` prints>`

@@ -3,7 +3,7 @@ import type { Config } from '../../../core/config/index.ts'
 import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
 import { trySandbox } from '../../doctor/sandboxes.ts'
 import { isAlive } from '../../http/socket.ts'
-import { IS_PACKAGE, TYPED } from '../../../core/installation.ts'
+import { IS_PACKAGE, SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import { sweepHost } from '../../../jobs/running/host/sweep.ts'
 import { checkNoWallet, removeData } from '../../setup/data.ts'
 import { removeSetUp, setUp } from '../../setup/setup.ts'
@@ -27,18 +27,18 @@ export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
   const { installed, python } = await setUp(config)
   if (output.json) return printJson(output, { installed, python })
   if (installed.length > 0) output.out.line(`installed ${installed.join(', ')}`)
-  const what = `Ray ${python.rayVersion}, Python ${python.pythonVersion} in ${python.path}`
+  const runtimeText = `Ray ${python.rayVersion}, Python ${python.pythonVersion} in ${python.path}`
   const missing = await stillMissing(config)
-  output.out.line(missing.length === 0 ? `ready to run jobs: ${what}` : `installed: ${what}`)
+  output.out.line(missing.length === 0 ? `ready to run jobs: ${runtimeText}` : `installed: ${runtimeText}`)
   for (const problem of missing) output.err.line(`this machine cannot host jobs yet: ${problem}`)
 }
 
-/** What no installation can bring, such as the rights of root, or those of a container. */
+/** Lists the missing requirements that setup cannot install, such as root or container privileges. */
 async function stillMissing(config: Config): Promise<string[]> {
   const { chosen, rejected } = await trySandbox(config)
   if (chosen !== undefined) return []
-  const less = `; or run \`${TYPED.swarm} start --sandbox auto\` (${CONSENT_HINT})`
-  return [`it needs ${rejected.at(-1)?.missing.join('; ')}${config.sandbox === 'auto' ? '' : less}`]
+  const weakerSandboxHint = `; or run \`${SUGGESTED_COMMANDS.swarm} start --sandbox auto\` (${CONSENT_HINT})`
+  return [`it needs ${rejected.at(-1)?.missing.join('; ')}${config.sandbox === 'auto' ? '' : weakerSandboxHint}`]
 }
 
 async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<void> {
@@ -49,7 +49,8 @@ async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<v
     throw internalError('ERR_NODE_RUNNING', 'the node is running and uses what would be removed', 'swarm stop')
   const { paths, packages, staying } = await removeSetUp()
   if (flags.data === true) {
-    // Must come before the data folder goes: the identity in it tells which network links and cgroups the node's jobs left.
+    // Do this before deleting the data directory: its identity is needed to find the network interfaces and cgroups
+    // that the node's jobs left behind.
     if (process.platform === 'linux')
       await sweepHost(dataDir).catch((error: Error) =>
         output.err.line(`could not clean up after jobs on this host: ${error.message}`)

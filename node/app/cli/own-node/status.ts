@@ -1,4 +1,4 @@
-/** `swarm status`: shows what the running node is, offers and does. */
+/** `swarm status`: shows the running node's identity, offer and activity. */
 import { priorityText } from '../../format/earnings.ts'
 import { ANY_IMAGE, NO_IMAGE } from '../../../../protocol/fit/image.ts'
 import { withheldText } from '../../../lease/gpus/withheld.ts'
@@ -6,8 +6,8 @@ import type { NodeStatus } from '../../../jobs/node.ts'
 import type { QueuedView } from '../../../jobs/node-schema.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../core/offering/allowed.ts'
-import { TYPED } from '../../../core/installation.ts'
-import { asking } from '../../connection/connect.ts'
+import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
+import { requestCommand } from '../../connection/connect.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
 import { LEASE_PHASES, requesterName, wantedText } from '../../format/hosted.ts'
 import { newerVersion, ownerOf } from '../../format/node.ts'
@@ -16,7 +16,7 @@ import { plain } from '../../format/text.ts'
 import { usageTable } from '../../format/usage.ts'
 import { bytes, count, duration, hours } from '../../format/units.ts'
 import { momentText } from '../../../core/offering/moment.ts'
-import { howToMeet } from '../network/open.ts'
+import { noPeersHint } from '../network/open.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
 import { CONFIRM } from '../../../core/disk/recoveries.ts'
 import { sandboxAudience } from '../../../core/offering/sandbox.ts'
@@ -27,8 +27,12 @@ import { dataHostsText } from '../../../core/offering/data-hosts.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
 import { chargeText } from '../../../core/offering/price.ts'
 
-export const showStatus = asking((client) => client.status.$get()).telling((status, output) => {
-  printFields(output.out, { ...identity(output.out, status), ...offer(output.out, status), ...work(status) })
+export const showStatus = requestCommand((client) => client.status.$get()).telling((status, output) => {
+  printFields(output.out, {
+    ...nodeIdentityFields(output.out, status),
+    ...nodeOfferFields(output.out, status),
+    ...nodeActivityFields(status)
+  })
   const leases = status.provider.leases.map(({ job, usage = [] }) => ({ name: job, meters: usage }))
   const usage = usageTable(output.out, 'LEASE', leases)
   if (usage !== '') output.out.line(`\n${usage}`)
@@ -41,21 +45,21 @@ export const showStatus = asking((client) => client.status.$get()).telling((stat
 
 const NO_REPUTATION = { gaveMs: 0, roomMs: 0, providers: 0 }
 
-/** Who this node is, and how others can reach it. */
-export function identity(sink: Sink, status: NodeStatus): Fields {
+/** The fields for this node's identity and reachability. `networkMark` is set only in a private network. */
+export function nodeIdentityFields(sink: Sink, status: NodeStatus): Fields {
   return {
     node: `${plain(status.name)}  ${status.peer}`,
     version: `swarm ${status.installed?.running ?? status.version}, network ${status.network}${status.networkMark === undefined ? '' : ', private'}`,
     'newer version': newerVersion(status),
     process: `pid ${status.pid}, up ${duration(Math.max(0, Date.now() - status.startedAt))}, data in ${status.dataDir}`,
     confined: confinedText(status),
-    addresses: addresses(status),
-    reachable: reachability(sink, status),
+    addresses: addressesText(status),
+    reachable: reachabilityText(sink, status),
     peers: `${status.connectedPeers} connected`,
     owner: ownerText(status),
-    joined: cameIn(status),
-    alone: alone(status),
-    limits: limits(status),
+    joined: joinedThroughText(status),
+    alone: noPeersText(status),
+    limits: limitsText(status),
     'join failed': status.joinFailures.map(({ address, reason }) => `${address}: ${plain(reason)}`).join('\n'),
     'join through':
       status.networkMark === undefined
@@ -73,31 +77,31 @@ function ownerText({ owner }: NodeStatus): string {
   return `${owner.hasJoined ? plain(owner.name) : 'not joined yet'} (${owner.token})`
 }
 
-/** A node that has just started or lost its peers is not called alone yet. */
-const ALONE_MS = 10_000
+/** Do not report a lack of peers until it has lasted this long. */
+const NO_PEERS_GRACE_MS = 10_000
 
-/** Through whom this node got into its network. */
-function cameIn({ joining: { through } = {} }: NodeStatus): string {
+/** Names the peer through which this node joined its network. */
+function joinedThroughText({ joining: { through } = {} }: NodeStatus): string {
   if (through === undefined) return ''
   const { peer, source } = through
   return source === '' ? `through ${peer}, which has connected to this node` : `through ${peer} (${plain(source)})`
 }
 
-/** What a person can do if nobody is there. */
-function alone(status: NodeStatus): string {
+/** Advice for a node that has no peers. */
+function noPeersText(status: NodeStatus): string {
   const { joining = {}, network } = status
   const { forMs = 0, unanswered = 0 } = joining.alone ?? {}
-  if (forMs < ALONE_MS) return ''
+  if (forMs < NO_PEERS_GRACE_MS) return ''
   if (unanswered === 0)
-    return `for ${duration(forMs)}: no known peers in the network ${plain(network)} yet\nto join others: ${howToMeet(status)}`
+    return `for ${duration(forMs)}: no known peers in the network ${plain(network)} yet\nto join others: ${noPeersHint(status)}`
   return [
     `for ${duration(forMs)}: none of ${count(unanswered, 'known node', 'known nodes')} responds; still retrying`,
-    `is this machine online? See: ${TYPED.swarm} doctor`,
-    `if it is, all known peers are gone: ${howToMeet(status)}`
+    `is this machine online? See: ${SUGGESTED_COMMANDS.swarm} doctor`,
+    `if it is, all known peers are gone: ${noPeersHint(status)}`
   ].join('\n')
 }
 
-/** Who decides about the seeds and rules of an open network. Empty in other networks. */
+/** Summarizes an open network's maintainers and bootstrap nodes (`seeds`). Empty in other networks. */
 function maintainersText({ networkFile: file }: NodeStatus): string {
   if (file === undefined) return ''
   const { version, keepers: maintainers, threshold, seeds, endsAt } = file
@@ -105,7 +109,7 @@ function maintainersText({ networkFile: file }: NodeStatus): string {
   return `${maintainers.length}, of whom ${threshold} must sign; ${count(seeds.length, 'bootstrap node')}; ${dates}`
 }
 
-/** Who may not take part, as the maintainers have signed it. */
+/** The peers that the maintainers have excluded from the network. */
 function excludedText({ networkFile: file }: NodeStatus): string {
   const rows = file?.exclusions.map(
     ({ peer, why, untilAt }) => `${peer} until ${momentText(untilAt, Date.now())}: ${plain(why)}`
@@ -113,10 +117,10 @@ function excludedText({ networkFile: file }: NodeStatus): string {
   return rows?.join('\n') ?? ''
 }
 
-/** What the owner lends besides the GPUs and cores of the offer. */
-function limits({ limits: of, provider }: NodeStatus): string {
-  if (of === undefined || !provider.settings.offering) return ''
-  const { relayMbps, leaveFreeBytes, trafficBytes, trafficUsedBytes, powerLimit } = of
+/** The provider's limits on relay bandwidth, traffic, disk space and power. */
+function limitsText({ limits: nodeLimits, provider }: NodeStatus): string {
+  if (nodeLimits === undefined || !provider.settings.offering) return ''
+  const { relayMbps, leaveFreeBytes, trafficBytes, trafficUsedBytes, powerLimit } = nodeLimits
   return [
     relayMbps === 0 ? 'no relaying' : `${relayMbps} Mbit/s for relaying`,
     trafficBytes === 0 ? 'unlimited traffic' : `${bytes(trafficBytes)} per month, ${bytes(trafficUsedBytes)} used`,
@@ -125,16 +129,18 @@ function limits({ limits: of, provider }: NodeStatus): string {
   ].join(', ')
 }
 
-/** Addresses at which others can dial this node. Those over relays are long, and only counted. */
-function addresses({ addrs }: NodeStatus): string {
+/** The addresses at which this node can be dialed. Relay addresses are long, so they are only counted. */
+function addressesText({ addrs }: NodeStatus): string {
   const direct = addrs.filter(isDirect)
   const relayed = addrs.length - direct.length
-  const rest = relayed === 0 ? [] : [`${count(relayed, 'address', 'addresses')} via relays`]
-  return [...direct, ...rest].join('\n') || 'none that other nodes can dial; set one with --listen or --announce'
+  const relayedLines = relayed === 0 ? [] : [`${count(relayed, 'address', 'addresses')} via relays`]
+  return (
+    [...direct, ...relayedLines].join('\n') || 'none that other nodes can dial; set one with --listen or --announce'
+  )
 }
 
-function reachability({ colors }: Sink, { reach, reachability: { reachable, evidence } }: NodeStatus): string {
-  // A node of version 0.1.0 may still run while its command line is newer.
+function reachabilityText({ colors }: Sink, { reach, reachability: { reachable, evidence } }: NodeStatus): string {
+  // A newer CLI may be talking to a running node of version 0.1.0, which does not send `reach`.
   if (reach === undefined) return [reachable, ...evidence.map(plain)].join('\n')
   const paint = {
     [ReachKind.public]: colors.green,
@@ -145,15 +151,15 @@ function reachability({ colors }: Sink, { reach, reachability: { reachable, evid
 }
 
 /** What this node offers, and to whom. */
-export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): Fields {
+export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: NodeStatus): Fields {
   const { settings, notOffered } = provider
-  const why = notOffered ?? settings.runtimeMissing
+  const notOfferedReason = notOffered ?? settings.runtimeMissing
   const pool: Fields = provider.pool === undefined ? {} : { pool: poolLine(provider.pool) }
-  if (why !== '') return { ...pool, offers: `${colors.yellow('nothing')}: ${plain(why)}` }
+  if (notOfferedReason !== '') return { ...pool, offers: `${colors.yellow('nothing')}: ${plain(notOfferedReason)}` }
   // A node of version 0.1.0 gives no reason.
   if (!settings.offering) return { offers: 'nothing (disabled; enable with: swarm provider set --offer)' }
   const region = settings.region === '' ? '' : `, region ${settings.region}`
-  const others = settings.versions.pythons?.join(', ') ?? ''
+  const otherPythons = settings.versions.pythons?.join(', ') ?? ''
   return {
     ...pool,
     offers: `${units(settings.units)}  (${coresAndMemory(settings.units)})${provider.pool === undefined ? '' : ' per provider'}`,
@@ -165,7 +171,7 @@ export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): 
     exits: settings.exitsAt === undefined ? '' : momentText(settings.exitsAt, Date.now()),
     price: `${chargeText(settings)}${region}`,
     'max term': duration(settings.maxTermMs),
-    runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}${others === '' ? '' : ` (on request: ${others})`}`,
+    runtime: `Ray ${settings.versions.ray}, Python ${settings.versions.python}${otherPythons === '' ? '' : ` (on request: ${otherPythons})`}`,
     ...sandboxFields(provider),
     environments:
       settings.builds === true
@@ -189,7 +195,7 @@ export function offer({ colors }: Sink, { peer, provider, owner }: NodeStatus): 
   }
 }
 
-/** Which container images jobs may bring. Empty for a node of an older version. */
+/** Describes which container images jobs may use. Empty for older nodes. */
 function imagesText({ settings: { images = [], heldImages = [] }, imageSpace }: NodeStatus['provider']): string {
   if (images.length === 0) return ''
   if (images.includes(NO_IMAGE)) return 'none; jobs with a container image are refused (--images off)'
@@ -201,7 +207,11 @@ function imagesText({ settings: { images = [], heldImages = [] }, imageSpace }: 
   return `${from}; ${heldImages.length} ready, ${bytes(usedBytes)} of ${bytes(maxBytes)}`
 }
 
-/** The allow list in words. `self` is this node's own peer id, and `machines` how many friends have. */
+/**
+ * Describes the allowlist.
+ * @param self this node's peer ID
+ * @param machines the number of friends' machines
+ */
 export function allowText(allow: readonly string[], self: string, machines = 0, isolation?: Isolation): string {
   const audience = sandboxAudience(isolation)
   if (audience === 'owner')
@@ -218,33 +228,33 @@ export function allowText(allow: readonly string[], self: string, machines = 0, 
   return ['this node itself', ...others].join('\n')
 }
 
-/** The same for a machine that joined with a token. */
+/** Like `allowText`, for a machine that joined with a join token. */
 function ownersAllowText({ settings: { allow }, isolation }: NodeStatus['provider'], self: string): string {
   const audience = sandboxAudience(isolation)
   if (audience === 'owner') return 'only its owner, because jobs can read your files here'
   if (audience === 'anyone' && allow.includes(EVERYBODY)) return 'everybody'
-  const people = `its owner${servesFriends(allow) ? " and the owner's friends" : ''}`
-  if (audience === 'friends') return people
-  return [people, ...allow.filter((entry) => ![self, ME, FRIENDS].includes(entry))].join('\n')
+  const ownerAndFriends = `its owner${servesFriends(allow) ? " and the owner's friends" : ''}`
+  if (audience === 'friends') return ownerAndFriends
+  return [ownerAndFriends, ...allow.filter((entry) => ![self, ME, FRIENDS].includes(entry))].join('\n')
 }
 
-/** Empty as long as this machine has done nothing for others. */
+/** Empty until this machine has provided compute to others. */
 function reputationText(standing: NodeStatus['standing'] = NO_REPUTATION): string {
   const { gaveMs, providers } = standing
   if (gaveMs === 0 && providers === 0) return ''
   return `provided ${hours(gaveMs)}; ${priorityText(standing)}`
 }
 
-const SHOWN_QUEUED = 10
+const MAX_SHOWN_QUEUED = 10
 
-/** Who waits for this machine, next first. */
+/** The jobs queued for this machine, next to run first. */
 function queueText(queue: readonly QueuedView[]): string {
-  const lines = queue.slice(0, SHOWN_QUEUED).map((entry) => {
+  const lines = queue.slice(0, MAX_SHOWN_QUEUED).map((entry) => {
     const waited = duration(Math.max(0, Date.now() - entry.sinceAt))
     return `${entry.job} for ${requesterName(entry)}: has waited ${waited} for ${wantedText(entry)}`
   })
-  const rest = queue.length - lines.length
-  return [...lines, ...(rest === 0 ? [] : [`and ${rest} more; --json lists all`])].join('\n')
+  const hiddenCount = queue.length - lines.length
+  return [...lines, ...(hiddenCount === 0 ? [] : [`and ${hiddenCount} more; --json lists all`])].join('\n')
 }
 
 function ownJobsText(active: readonly string[], waiting: readonly string[]): string {
@@ -254,7 +264,7 @@ function ownJobsText(active: readonly string[], waiting: readonly string[]): str
   return [...line(running, 'running'), ...line(waiting, 'waiting')].join('\n') || 'none'
 }
 
-export function work({
+export function nodeActivityFields({
   provider: { leases, queue = [] },
   relaying,
   activeJobs,

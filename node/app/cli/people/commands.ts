@@ -1,11 +1,11 @@
-/** Defines the commands about friends, bans and projects. */
+/** Defines the commands for friends, bans, trust, privacy, projects and join tokens. */
 import type { Command } from 'commander'
 import { CURRENCY_ARGUMENT } from '../../command/amount.ts'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 
 export function addPeopleCommands(program: Command): void {
   const load = () => import('./people.ts')
-  const add = below(program)
+  const add = subcommandAdder(program)
   add('invite', 'invite a friend to run jobs on your machines')
     .runs(load, 'inviteFriend')
     .argument('<name>', 'your name for this friend')
@@ -19,7 +19,7 @@ export function addPeopleCommands(program: Command): void {
     .option('-y, --yes', "switch to the friend's network without asking for confirmation")
     .option('--name <NAME>', 'your name for the friend or service')
   add('friends', 'list your friends, invitations and bans').runs(load, 'listFriends')
-  const friend = below(add('friend', 'manage your friends'))
+  const friend = subcommandAdder(add('friend', 'manage your friends'))
   friend('confirm', 'confirm friends and bans after a restore or a damaged file, and serve others again')
     .runs(() => import('./confirm.ts'), 'confirmPeople')
     .option('-y, --yes', 'after a restore: confirm without asking that the old node is off and the lists are current')
@@ -45,7 +45,9 @@ export function addPeopleCommands(program: Command): void {
 
 function addTokenCommands(program: Command): void {
   const load = () => import('./tokens.ts')
-  const add = below(below(program)('token', 'manage tokens that let machines join as your providers'))
+  const add = subcommandAdder(
+    subcommandAdder(program)('token', 'manage tokens that let machines join as your providers')
+  )
   add('create', 'create and print a reusable join token, for SWARM_JOIN_TOKEN')
     .runs(load, 'createToken')
     .option('--expires <TIME>', 'how long new machines can join (default: 7d)')
@@ -59,25 +61,27 @@ function addTokenCommands(program: Command): void {
 
 function addPrivacyCommands(program: Command): void {
   const load = () => import('./privacy.ts')
-  below(program)('only', 'show or change which providers may see your jobs by default')
+  subcommandAdder(program)('only', 'show or change which providers may see your jobs by default')
     .runs(load, 'only')
     .argument('[who]', "mine, friends, friends' names like anna,ben, or anyone")
-  const add = below(below(program)('own', 'list or mark your own machines, for --only mine').runs(load, 'listOwn'))
-  const who = ['<who>', 'a name from `swarm friends`, or a peer ID'] as const
+  const add = subcommandAdder(
+    subcommandAdder(program)('own', 'list or mark your own machines, for --only mine').runs(load, 'listOwn')
+  )
+  const whoArgument = ['<who>', 'a name from `swarm friends`, or a peer ID'] as const
   add('add', 'mark a machine as your own')
     .runs(load, 'addOwn')
-    .argument(...who)
+    .argument(...whoArgument)
   add('list', 'list the machines that you have marked').runs(load, 'listOwn').alias('ls')
   add('remove', 'stop counting a machine as your own')
     .runs(load, 'removeOwn')
     .alias('rm')
-    .argument(...who)
+    .argument(...whoArgument)
 }
 
 function addProjectCommands(program: Command): void {
   const load = () => import('./projects.ts')
-  const about = "manage keys that give CI limited access to friends' machines"
-  const add = below(below(program)('project', about))
+  const description = "manage keys that give CI limited access to friends' machines"
+  const add = subcommandAdder(subcommandAdder(program)('project', description))
   add('add', 'create and print a project key')
     .runs(load, 'addProject')
     .argument('<name>', 'name of the project')

@@ -1,4 +1,7 @@
-/** `swarm friend confirm`: lets a node serve others again after it has recovered from a damaged file, or was restored. */
+/**
+ * `swarm friend confirm`: lets a node accept jobs from others again after it has recovered from a damaged file or was
+ * restored from a backup.
+ */
 import { join } from 'node:path'
 import { DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { recoverAll } from '../../../core/disk/last-good.ts'
@@ -6,15 +9,15 @@ import { CONFIRM, confirmRecoveries, unconfirmedRecoveries } from '../../../core
 import { checkNotRestoring, isUnconfirmedRestore } from '../../../core/disk/restored.ts'
 import { readAttestationFile } from '../../../jobs/attestation/attestation.ts'
 import { People } from '../../../jobs/people/people.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
-import { findNode, placeFlags } from '../../connection/connect.ts'
+import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
-import { checkNotStray } from '../../../core/networks/networks.ts'
+import { checkNetworkNotLost } from '../../../core/networks/networks.ts'
 
 const RESTORE_QUESTIONS = [
   'Is the old node off, and will it stay off?',
@@ -25,20 +28,20 @@ export async function confirmPeople(invocation: Invocation<{ yes?: true }>): Pro
   const { flags, env, output } = invocation
   const { dataDir, socket, config } = await findNode(flags, env)
   checkNotRestoring(dataDir)
-  const runs = await isAlive(socket)
-  if (!runs) {
+  const isRunning = await isAlive(socket)
+  if (!isRunning) {
     recoverAll(dataDir)
-    // Once this is confirmed, nothing would tell that the name of the network was lost.
-    if (config.network === DEFAULT_NETWORK) checkNotStray(dataDir, config.network)
+    // Check this first: after the confirmation, nothing would reveal that the network's name was lost.
+    if (config.network === DEFAULT_NETWORK) checkNetworkNotLost(dataDir, config.network)
   }
   const recovered = unconfirmedRecoveries(dataDir)
   const restored = isUnconfirmedRestore(dataDir)
-  const saved = (): People => new People({ file: join(dataDir, 'people.json'), now: Date.now, onChange: () => {} })
-  const { friends, bans } = runs ? await answer(apiClient(socket).people.$get()) : saved().view
+  const loadPeople = (): People => new People({ file: join(dataDir, 'people.json'), now: Date.now, onChange: () => {} })
+  const { friends, bans } = isRunning ? await responseJson(apiClient(socket).people.$get()) : loadPeople().view
   const isPending = restored || recovered !== undefined
   if (isPending && !output.json) {
     output.out.line(`friends: ${names(friends)}\nbanned: ${names(bans)}`)
-    if (restored) output.out.line(`own machines: ${plain(saved().own.join(', ')) || 'none'}`)
+    if (restored) output.out.line(`own machines: ${plain(loadPeople().own.join(', ')) || 'none'}`)
     const { images, machines } = readAttestationFile(dataDir)
     if (restored && images.length + machines.length > 0)
       output.out.line(`images and machines for --only attested: ${names([...images, ...machines])}`)
@@ -46,27 +49,31 @@ export async function confirmPeople(invocation: Invocation<{ yes?: true }>): Pro
   if (restored && flags.yes !== true) await askAboutRestore(invocation)
   if (isPending) {
     confirmRecoveries(dataDir)
-    // Any change of the offer makes the node look again at once.
-    if (runs) await answer(apiClient(socket).provider.$patch({ json: {} }))
+    // An empty update makes the node re-evaluate its offer immediately.
+    if (isRunning) await responseJson(apiClient(socket).provider.$patch({ json: {} }))
   }
   if (output.json) return printJson(output, { recovered: recovered ?? {}, restored, friends, bans })
   if (!isPending) return output.err.line('nothing to confirm: no damaged file was replaced, and no restore is pending')
   output.err.line('confirmed; this node accepts jobs from others again, as its settings allow')
-  if (restored) output.err.line(`its jobs and workloads continue ${runs ? 'now' : 'when it starts'}`)
+  if (restored) output.err.line(`its jobs and workloads continue ${isRunning ? 'now' : 'when it starts'}`)
 }
 
 function names(all: ReadonlyArray<{ name: string }>): string {
   return all.map(({ name }) => plain(name)).join(', ') || 'none'
 }
 
-/** Two nodes with one key can lease the same unit twice, and only the owner knows what has changed since the backup. */
+/**
+ * Asks the owner to confirm a restore. Two nodes with the same key could lease a unit twice, and only the owner knows
+ * what has changed since the backup.
+ */
 async function askAboutRestore({ flags, output }: Invocation<unknown>): Promise<void> {
-  const never = new AbortController().signal
+  const neverAborted = new AbortController().signal
   for (const question of RESTORE_QUESTIONS) {
-    if (canAsk(output) && (await askConsent(output.err, `${question} [y/N]`, YES_NO, false, never)) === true) continue
+    if (canAsk(output) && (await askConsent(output.err, `${question} [y/N]`, YES_NO, false, neverAborted)) === true)
+      continue
     throw new UsageError(
       'this node was restored from a backup and is still not confirmed',
-      `once the old node is off and friends and bans are current, run: ${CONFIRM}${canAsk(output) ? '' : ' --yes'}${placeFlags(flags)}`
+      `once the old node is off and friends and bans are current, run: ${CONFIRM}${canAsk(output) ? '' : ' --yes'}${nodeSelectionFlags(flags)}`
     )
   }
 }

@@ -1,17 +1,17 @@
-/** `swarm invite`, `join`, `friends`, `friend remove`, `ban` and `unban`: whose jobs run on this machine. */
+/** `swarm invite`, `join`, `friends`, `friend remove`, `ban` and `unban`: manage who can run jobs on this machine. */
 import { LET_FRIENDS_IN, servesFriends } from '../../../core/offering/allowed.ts'
 import { type Friend, FRIEND_NAME } from '../../../jobs/people/people.ts'
 import { isDirect } from '../../../network/direct.ts'
-import { answer, type ApiClient, apiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../../command/command.ts'
-import { asking, connect, findNode, type NodePlace } from '../../connection/connect.ts'
+import { requestCommand, connect, findNode, type NodeLocation } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { table } from '../../format/table.ts'
 import { balanceText } from '../../format/earnings.ts'
 import { plain } from '../../format/text.ts'
 import { count, DAY_MS, dateTime } from '../../format/units.ts'
-import type { Target } from '../network/enter.ts'
+import type { NetworkTarget } from '../network/enter.ts'
 import { printJson, type Sink } from '../../terminal/output.ts'
 import { printInvitation } from '../../terminal/print-invitation.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
@@ -24,7 +24,7 @@ interface JoinFlags {
   yes?: true
 }
 
-const USUAL_TERM_MS = 7 * DAY_MS
+const DEFAULT_INVITATION_TTL_MS = 7 * DAY_MS
 
 export async function inviteFriend(invocation: Invocation<{ expires?: string }>): Promise<void> {
   const { flags, args, output } = invocation
@@ -32,15 +32,16 @@ export async function inviteFriend(invocation: Invocation<{ expires?: string }>)
   if (/^swarm(:|-(friend|token)-)/.test(name))
     throw new UsageError('this is an invitation, not a name', 'to accept it: swarm join INVITATION')
   checkFriendName(name)
-  const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
-  const expiresAt = Date.now() + termMs
-  const client = await ownNode(invocation)
-  const { invitation } = await answer(client.people.invitations.$post({ json: { name, expiresAt } }))
+  const ttlMs =
+    flags.expires === undefined ? DEFAULT_INVITATION_TTL_MS : time('--expires', flags.expires, ['1m', '365d'])
+  const expiresAt = Date.now() + ttlMs
+  const client = await ensureLocalNode(invocation)
+  const { invitation } = await responseJson(client.people.invitations.$post({ json: { name, expiresAt } }))
   if (output.json) return printJson(output, { name, invitation, expiresAt })
   const { err } = output
   await printInvitation(output, invitation)
   err.line(`send this to ${plain(name)}, who runs: swarm join INVITATION`)
-  const { network, networkMark, provider } = await answer(client.status.$get())
+  const { network, networkMark, provider } = await responseJson(client.status.$get())
   if (networkMark !== undefined) err.line(`it also lets ${plain(name)} join this node's private network, ${network}`)
   if (!servesFriends(provider.settings.allow))
     err.line(
@@ -51,10 +52,10 @@ export async function inviteFriend(invocation: Invocation<{ expires?: string }>)
   )
 }
 
-/** Takes invitations of friends, to a closed network and to a service, and names of networks. */
+/** Accepts an invitation from a friend, to a private network or to a service, or the name of a network. */
 export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   const { flags, args, output } = invocation
-  // A chat may have broken the text into lines.
+  // A chat app may have split the invitation across lines.
   const invitation = pastedToken(args.join(''))
   if (invitation.startsWith('swarm-token-'))
     throw new UsageError('this is a join token, not an invitation', 'set SWARM_JOIN_TOKEN to it and run: swarm start')
@@ -67,11 +68,11 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   const { isForNetwork, joinNetwork } = await import('../network/join.ts')
   if (isForNetwork(invitation)) return await joinNetwork(invocation, invitation)
   if (flags.name !== undefined) checkFriendName(flags.name)
-  const client = await nodeFor(invitation, invocation)
+  const client = await nodeForInvitation(invitation, invocation)
   const json = { invitation, ...(flags.name === undefined ? {} : { name: flags.name }) }
-  const friend = (await answer(client.people.friends.$post({ json }))) as Friend
+  const friend = (await responseJson(client.people.friends.$post({ json }))) as Friend
   if (output.json) return printJson(output, friend)
-  const { provider } = await answer(client.status.$get())
+  const { provider } = await responseJson(client.status.$get())
   const name = plain(friend.name)
   output.err.line(`you and ${name} are now friends: your jobs can run on ${name}'s machine`)
   const { offering, allow } = provider.settings
@@ -87,7 +88,9 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   await askDefaultAudience(client, output, flags.yes !== true)
 }
 
-/** The node checks it too, but by then it may have been started, or moved to the friend's network. */
+/**
+ * The node validates the name too, but by then it may already have been started or switched to the friend's network.
+ */
 function checkFriendName(name: string): void {
   if (FRIEND_NAME.test(name)) return
   throw new UsageError(
@@ -96,32 +99,33 @@ function checkFriendName(name: string): void {
   )
 }
 
-/** The node of this machine, in the network of the friend if its owner agrees. */
-async function nodeFor(invitation: string, invocation: Invocation<JoinFlags>): Promise<ApiClient> {
+/** Connects to the local node, after switching it to the friend's network if the user agrees. */
+async function nodeForInvitation(invitation: string, invocation: Invocation<JoinFlags>): Promise<ApiClient> {
   const { readFriendText } = await import('../../../jobs/people/friend-text.ts')
   const { network: name, secret, addrs } = readFriendText(invitation)
-  const place = await findNode(invocation.flags, invocation.env)
+  const node = await findNode(invocation.flags, invocation.env)
   const direct = addrs.filter(isDirect)
   const target = { name, closed: secret && { secret, addresses: direct } }
-  if (await isThere(place, target)) return await ownNode(invocation)
-  const wasNeverTold = place.sources.network === 'default' && !(await isAlive(place.socket))
-  // Otherwise the node refuses the invitation, and says what to type.
-  if (!wasNeverTold && !(await mayMove(invocation, place, target))) return await ownNode(invocation)
+  if (await isInTargetNetwork(node, target)) return await ensureLocalNode(invocation)
+  const isNetworkUnconfigured = node.sources.network === 'default' && !(await isAlive(node.socket))
+  // If the user declines, stay in this network. The node then rejects the invitation, with a hint.
+  if (!isNetworkUnconfigured && !(await confirmNetworkSwitch(invocation, node, target)))
+    return await ensureLocalNode(invocation)
   const { enterNetwork } = await import('../network/enter.ts')
   await enterNetwork(invocation, target)
-  return await ownNode(invocation)
+  return await ensureLocalNode(invocation)
 }
 
-async function isThere({ socket, dataDir, config }: NodePlace, target: Target): Promise<boolean> {
-  const { isIn } = await import('../network/enter.ts')
-  if (await isAlive(socket)) return isIn(await answer(apiClient(socket).status.$get()), dataDir, target)
+async function isInTargetNetwork({ socket, dataDir, config }: NodeLocation, target: NetworkTarget): Promise<boolean> {
+  const { isInNetwork: isIn } = await import('../network/enter.ts')
+  if (await isAlive(socket)) return isIn(await responseJson(apiClient(socket).status.$get()), dataDir, target)
   return config.network === target.name && target.closed === undefined
 }
 
-async function mayMove(
+async function confirmNetworkSwitch(
   { flags, output }: Invocation<JoinFlags>,
-  { config }: NodePlace,
-  { name }: Target
+  { config }: NodeLocation,
+  { name }: NetworkTarget
 ): Promise<boolean> {
   if (flags.yes === true) return true
   if (!canAsk(output)) return false
@@ -130,25 +134,25 @@ async function mayMove(
 }
 
 /**
- * The running node, or a new one, once it knows how others reach it. A provider's can also run the jobs of friends, which is what both
- * sides are here for.
+ * Starts the local node if needed, and waits until it knows its addresses. If possible, a new node starts as a
+ * provider, so that it can run friends' jobs.
  */
-async function ownNode(invocation: Invocation<object>) {
+async function ensureLocalNode(invocation: Invocation<object>) {
   const { ensureNode, waitForAddresses } = await import('../../connection/background.ts')
-  const place = await findNode(invocation.flags, invocation.env)
-  const { offersMachine } = await import('../network/sandbox-consent.ts')
-  const offers = await offersMachine(place, invocation)
-  const client = await ensureNode(place, invocation, { offers })
-  await waitForAddresses(client, place, invocation.output.err)
+  const node = await findNode(invocation.flags, invocation.env)
+  const { decideWhetherToOffer: offersMachine } = await import('../network/sandbox-consent.ts')
+  const offers = await offersMachine(node, invocation)
+  const client = await ensureNode(node, invocation, { offers })
+  await waitForAddresses(client, node, invocation.output.err)
   return client
 }
 
-export const listFriends = asking((client) => client.people.$get()).telling(
+export const listFriends = requestCommand((client) => client.people.$get()).telling(
   ({ friends, bans, invitations }, output) => {
     if (friends.length + bans.length + invitations.length === 0)
       return output.err.line('no friends yet; invite one: swarm invite NAME')
     const banned = new Set(bans.map(({ name }) => name))
-    const strangers = bans.filter(({ name }) => !friends.some((friend) => friend.name === name))
+    const bannedStrangers = bans.filter(({ name }) => !friends.some((friend) => friend.name === name))
     const rows = [
       ...friends.map(({ name, machines, sinceAt }) => [
         plain(name),
@@ -156,7 +160,7 @@ export const listFriends = asking((client) => client.people.$get()).telling(
         dateTime(sinceAt),
         machines.map(({ peer }) => peer).join(' ')
       ]),
-      ...strangers.map(({ name, peers, sinceAt }) => [plain(name), 'banned', dateTime(sinceAt), peers.join(' ')]),
+      ...bannedStrangers.map(({ name, peers, sinceAt }) => [plain(name), 'banned', dateTime(sinceAt), peers.join(' ')]),
       ...invitations.map(({ name, createdAt, expiresAt }) => [
         plain(name),
         'invited',
@@ -178,12 +182,12 @@ export async function removeFriend(invocation: Invocation<object>): Promise<void
   const { args, output } = invocation
   const [who = ''] = args
   const client = await connect(invocation)
-  const friend = await answer(client.people.friends[':who'].$delete({ param: { who } }))
+  const friend = await responseJson(client.people.friends[':who'].$delete({ param: { who } }))
   await warnOfRunningJobs(client, output.err)
-  // The friend is removed by now, so an old node without this route must not fail the command.
-  const { unpaid: all } = await answer(client.earnings.$get()).catch(() => ({ unpaid: [] }))
-  // Nodes up to 0.5.0 list no peers.
-  const unpaid = all.filter(({ peers = [] }) => friend.machines.some(({ peer }) => peers.includes(peer)))
+  // The friend has already been removed, so an old node without this route must not fail the command.
+  const { unpaid: allUnpaid } = await responseJson(client.earnings.$get()).catch(() => ({ unpaid: [] }))
+  // Nodes up to 0.5.0 omit `peers`.
+  const unpaid = allUnpaid.filter(({ peers = [] }) => friend.machines.some(({ peer }) => peers.includes(peer)))
   if (output.json) return printJson(output, { ...friend, unpaid })
   output.err.line(`jobs from ${plain(friend.name)} are no longer accepted; running jobs continue`)
   for (const { month, name, totals } of unpaid) {
@@ -198,35 +202,42 @@ export async function ban(invocation: Invocation<{ endJobs?: boolean }>): Promis
   const { flags, args, output } = invocation
   const [who = ''] = args
   const client = await connect(invocation)
-  const asked = await answer(client.people.bans.$post({ json: { who, endJobs: flags.endJobs === true } }))
-  const { running } = asked
-  const name = plain(asked.ban.name)
-  const isEnded = flags.endJobs === true || (running.length > 0 && (await mayEnd(output.err, name, running, flags)))
-  if (isEnded && flags.endJobs !== true) await answer(client.people.bans.$post({ json: { who, endJobs: true } }))
+  const result = await responseJson(client.people.bans.$post({ json: { who, endJobs: flags.endJobs === true } }))
+  const { running } = result
+  const name = plain(result.ban.name)
+  const shouldStopJobs =
+    flags.endJobs === true || (running.length > 0 && (await confirmStopJobs(output.err, name, running, flags)))
+  if (shouldStopJobs && flags.endJobs !== true)
+    await responseJson(client.people.bans.$post({ json: { who, endJobs: true } }))
   await warnOfRunningJobs(client, output.err)
-  if (output.json) return printJson(output, { ...asked, ended: isEnded ? running : [] })
+  if (output.json) return printJson(output, { ...result, ended: shouldStopJobs ? running : [] })
   output.err.line(
     `${name} can no longer run jobs here and gets none of your new jobs, even after a restart; to undo: swarm unban ${name}`
   )
   if (running.length > 0)
     output.err.line(
-      isEnded
+      shouldStopJobs
         ? `${count(running.length, 'job')} can save a checkpoint and will then stop`
         : `${running.join(', ')} still running`
     )
-  for (const key of asked.withdrawn) output.err.line(`${plain(key)} can no longer use your services`)
-  const { allow } = (await answer(client.provider.$get())).settings
+  for (const key of result.withdrawn) output.err.line(`${plain(key)} can no longer use your services`)
+  const { allow } = (await responseJson(client.provider.$get())).settings
   if (allow.includes('*'))
     output.err.line('this machine accepts jobs from everyone, so a banned user can return with a new key; see --allow')
 }
 
-async function mayEnd(err: Sink, name: string, jobs: string[], { endJobs }: { endJobs?: boolean }): Promise<boolean> {
+async function confirmStopJobs(
+  err: Sink,
+  name: string,
+  jobs: string[],
+  { endJobs }: { endJobs?: boolean }
+): Promise<boolean> {
   if (endJobs === false || !err.isTerminal || !process.stdin.isTTY) return false
   const { askYesNo } = await import('../run/progress/confirm.ts')
   const question = `${name} has ${count(jobs.length, 'job')} running here. Stop them? They can save a checkpoint first.`
   return await askYesNo(err, question, false, new AbortController().signal)
 }
 
-export const unban = asking((client, who) => client.people.bans[':who'].$delete({ param: { who } })).telling(
-  (ended, { err }) => err.line(`${plain(ended.name)} is no longer banned`)
+export const unban = requestCommand((client, who) => client.people.bans[':who'].$delete({ param: { who } })).telling(
+  (liftedBan, { err }) => err.line(`${plain(liftedBan.name)} is no longer banned`)
 )

@@ -1,6 +1,6 @@
 /** `swarm only` and `swarm own`: which providers may see this node's jobs. */
 import { ANYONE } from '../../../core/text/only.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ensureNode } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
@@ -12,45 +12,48 @@ import { warnOfRunningJobs } from './running-jobs.ts'
 export async function only(invocation: Invocation<object>): Promise<void> {
   const { args, output } = invocation
   const [who] = args
-  const client = await nodeOf(invocation)
-  const now = await (who === undefined
-    ? answer(client.privacy.$get())
-    : answer(client.privacy.$put({ json: { only: who } })))
-  if (output.json) return printJson(output, now)
-  if (who === undefined) return output.out.line(plain(now.only || ANYONE))
+  const client = await connectToNode(invocation)
+  const setting = await (who === undefined
+    ? responseJson(client.privacy.$get())
+    : responseJson(client.privacy.$put({ json: { only: who } })))
+  if (output.json) return printJson(output, setting)
+  if (who === undefined) return output.out.line(plain(setting.only || ANYONE))
   output.err.line(
-    `new jobs without --only go to: ${plain(now.only)}; submitted jobs stay where they are, and workloads also keep the rule that they started with`
+    `new jobs without --only go to: ${plain(setting.only)}; submitted jobs stay where they are, and workloads also keep the rule that they started with`
   )
 }
 
 export async function listOwn(invocation: Invocation<object>): Promise<void> {
-  const client = await nodeOf(invocation)
-  printOwn(invocation, await answer(client.people.own.$get()))
+  const client = await connectToNode(invocation)
+  printOwn(invocation, await responseJson(client.people.own.$get()))
 }
 
 export async function addOwn(invocation: Invocation<object>): Promise<void> {
   const [who = ''] = invocation.args
-  const client = await nodeOf(invocation)
-  printOwn(invocation, await answer(client.people.own[':who'].$put({ param: { who } })))
+  const client = await connectToNode(invocation)
+  printOwn(invocation, await responseJson(client.people.own[':who'].$put({ param: { who } })))
 }
 
 export async function removeOwn(invocation: Invocation<object>): Promise<void> {
   const [who = ''] = invocation.args
-  const client = await nodeOf(invocation)
-  printOwn(invocation, await answer(client.people.own[':who'].$delete({ param: { who } })))
+  const client = await connectToNode(invocation)
+  printOwn(invocation, await responseJson(client.people.own[':who'].$delete({ param: { who } })))
   await warnOfRunningJobs(client, invocation.output.err)
 }
 
-function printOwn({ output }: Invocation<object>, own: { machines: Array<{ peer: string; friend?: string }> }): void {
-  if (output.json) return printJson(output, own)
-  if (own.machines.length === 0)
+function printOwn(
+  { output }: Invocation<object>,
+  ownMachines: { machines: Array<{ peer: string; friend?: string }> }
+): void {
+  if (output.json) return printJson(output, ownMachines)
+  if (ownMachines.machines.length === 0)
     return output.err.line('only this node counts as yours; add another machine with: swarm own add NAME')
-  printTable(output.out, own.machines, [
+  printTable(output.out, ownMachines.machines, [
     { head: 'NAME', least: 8, cell: ({ friend = '' }) => plain(friend) },
     { head: 'PEER ID', cell: ({ peer }) => peer }
   ])
 }
 
-async function nodeOf(invocation: Invocation<object>): Promise<ApiClient> {
+async function connectToNode(invocation: Invocation<object>): Promise<ApiClient> {
   return await ensureNode(await findNode(invocation.flags, invocation.env), invocation)
 }

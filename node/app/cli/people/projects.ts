@@ -1,7 +1,10 @@
-/** `swarm project add`, `list` and `remove`: keys with which fresh machines, such as those of a CI, use those of friends. */
-import { answer } from '../../http/client.ts'
+/**
+ * `swarm project add`, `list` and `remove`: manage project keys, which let ephemeral machines such as CI runners use
+ * friends' machines.
+ */
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
-import { asking, connect } from '../../connection/connect.ts'
+import { requestCommand, connect } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { count, DAY_MS, dateTime, HOUR_MS, hours } from '../../format/units.ts'
@@ -9,18 +12,18 @@ import { printJson } from '../../terminal/output.ts'
 import { readAs, time } from '../../submit/job/values.ts'
 import { amount } from '../../../jobs/fields/kinds.ts'
 
-const USUAL_TERM_MS = 90 * DAY_MS
-const USUAL_HOURS = '10'
+const DEFAULT_KEY_TTL_MS = 90 * DAY_MS
+const DEFAULT_GPU_HOURS = '10'
 
 export async function addProject(invocation: Invocation<{ hours?: string; expires?: string }>): Promise<void> {
   const { flags, args, output } = invocation
   const [name = ''] = args
-  const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
-  const unitMs = Math.round(readAs(amount(10_000), '--hours', flags.hours ?? USUAL_HOURS) * HOUR_MS)
-  const endsAt = Date.now() + termMs
+  const ttlMs = flags.expires === undefined ? DEFAULT_KEY_TTL_MS : time('--expires', flags.expires, ['1m', '365d'])
+  const unitMs = Math.round(readAs(amount(10_000), '--hours', flags.hours ?? DEFAULT_GPU_HOURS) * HOUR_MS)
+  const endsAt = Date.now() + ttlMs
   const client = await connect(invocation)
-  const { key } = await answer(client.people.projects.$post({ json: { name, unitMs, endsAt } }))
-  const { projects } = await answer(client.people.projects.$get())
+  const { key } = await responseJson(client.people.projects.$post({ json: { name, unitMs, endsAt } }))
+  const { projects } = await responseJson(client.people.projects.$get())
   const machines = projects.find((project) => project.name === name)?.machines ?? []
   if (output.json) return printJson(output, { name, key, unitMs, endsAt, machines })
   const { err, out } = output
@@ -32,23 +35,25 @@ export async function addProject(invocation: Invocation<{ hours?: string; expire
   err.line(`to revoke it: swarm project remove ${plain(name)}`)
 }
 
-export const listProjects = asking((client) => client.people.projects.$get()).telling(({ projects }, output) => {
-  if (projects.length === 0) return output.err.line('no projects yet; create a key for one: swarm project add NAME')
-  printTable(output.out, projects, [
-    { head: 'PROJECT', least: 8, cell: ({ name }) => plain(name) },
-    { head: 'HOURS', cell: ({ unitMs }) => `${hours(unitMs)} each` },
-    { head: 'MACHINES', right: true, cell: ({ machines }) => machines.length },
-    { head: 'UNTIL', cell: ({ endsAt }) => dateTime(endsAt) }
-  ])
-})
+export const listProjects = requestCommand((client) => client.people.projects.$get()).telling(
+  ({ projects }, output) => {
+    if (projects.length === 0) return output.err.line('no projects yet; create a key for one: swarm project add NAME')
+    printTable(output.out, projects, [
+      { head: 'PROJECT', least: 8, cell: ({ name }) => plain(name) },
+      { head: 'HOURS', cell: ({ unitMs }) => `${hours(unitMs)} each` },
+      { head: 'MACHINES', right: true, cell: ({ machines }) => machines.length },
+      { head: 'UNTIL', cell: ({ endsAt }) => dateTime(endsAt) }
+    ])
+  }
+)
 
-export const removeProject = asking((client, who) =>
+export const removeProject = requestCommand((client, who) =>
   client.people.projects[':who'].$delete({ param: { who } })
-).telling(({ project, untold }, output) => {
-  const told = project.machines.length - untold.length
+).telling(({ project, untold: unnotified }, output) => {
+  const notifiedCount = project.machines.length - unnotified.length
   output.err.line(
-    `the key of ${plain(project.name)} is revoked: ${count(told, 'machine')} of ${project.machines.length} notified`
+    `the key of ${plain(project.name)} is revoked: ${count(notifiedCount, 'machine')} of ${project.machines.length} notified`
   )
-  if (untold.length > 0)
+  if (unnotified.length > 0)
     output.err.line('the others are notified as soon as this node reaches them; until then they still accept the key')
 })

@@ -1,10 +1,13 @@
-/** A ban or a removed friend keeps new attempts away from a provider. Running programs stay until their owner stops them. */
-import { answer, type ApiClient } from '../../http/client.ts'
+/**
+ * Warns about the user's jobs that still run on providers that are no longer allowed. Banning or removing a friend
+ * affects only new attempts.
+ */
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { plain } from '../../format/text.ts'
 import type { Sink } from '../../terminal/output.ts'
 
 export async function warnOfRunningJobs(client: ApiClient, err: Sink): Promise<void> {
-  const { jobs } = await answer(client.jobs.$get({ query: {} }))
+  const { jobs } = await responseJson(client.jobs.$get({ query: {} }))
   for (const { job, name, noLongerAllowed } of jobs)
     if (noLongerAllowed !== undefined)
       err.line(

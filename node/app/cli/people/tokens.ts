@@ -1,11 +1,14 @@
-/** `swarm token create`, `list` and `revoke`: one secret with which many machines join as the user's providers. */
+/**
+ * `swarm token create`, `list` and `revoke`: manage join tokens, the reusable secrets with which machines join as the
+ * user's providers.
+ */
 import { ANYONE } from '../../../core/text/only.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 import { readToken } from '../../../jobs/tokens/token.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { waitForAddresses } from '../../connection/background.ts'
-import { asking, connect, findNode } from '../../connection/connect.ts'
+import { requestCommand, connect, findNode } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { count, DAY_MS, dateTime } from '../../format/units.ts'
@@ -14,20 +17,20 @@ import { printJson, warn } from '../../terminal/output.ts'
 import { poolLine, withoutPoolProviders } from '../../format/pools.ts'
 import { warnOfRunningJobs } from './running-jobs.ts'
 
-const USUAL_TERM_MS = 7 * DAY_MS
+const DEFAULT_TOKEN_TTL_MS = 7 * DAY_MS
 
 export async function createToken(
   invocation: Invocation<{ expires?: string; mine?: true; attested?: true }>
 ): Promise<void> {
   const { flags, output } = invocation
   const { err, out } = output
-  const termMs = flags.expires === undefined ? USUAL_TERM_MS : time('--expires', flags.expires, ['1m', '365d'])
+  const ttlMs = flags.expires === undefined ? DEFAULT_TOKEN_TTL_MS : time('--expires', flags.expires, ['1m', '365d'])
   const client = await connect(invocation)
   await waitForAddresses(client, await findNode(flags, invocation.env), err)
-  // An older node would ignore the field, and create a token that admits anybody. It lacks this route.
-  if (flags.attested) await answer(client.attestation.$get())
-  const terms = { mine: flags.mine === true, ...(flags.attested && { attested: true }), expiresAt: Date.now() + termMs }
-  const created = await answer(client.people.tokens.$post({ json: terms }))
+  // Fail on an older node, which lacks this route. It would ignore `attested` and create a token that admits anyone.
+  if (flags.attested) await responseJson(client.attestation.$get())
+  const terms = { mine: flags.mine === true, ...(flags.attested && { attested: true }), expiresAt: Date.now() + ttlMs }
+  const created = await responseJson(client.people.tokens.$post({ json: terms }))
   if (output.json) printJson(output, { ...created, ...terms })
   else {
     out.line(created.token)
@@ -45,38 +48,41 @@ export async function createToken(
   for (const warning of created.warnings) warn(err, warning)
 }
 
-export const listTokens = asking((client) => client.people.tokens.$get()).telling(({ tokens }, { out, err }) => {
-  if (tokens.length === 0) return err.line('no join tokens; create one with: swarm token create')
-  printTable(out, tokens, [
-    { head: 'ID', cell: ({ id }) => id },
-    { head: 'MINE', cell: ({ mine }) => (mine ? 'yes' : 'no') },
-    ...(tokens.some(({ attested }) => attested)
-      ? [{ head: 'ATTESTED', cell: ({ attested }: { attested?: true | undefined }) => (attested ? 'yes' : 'no') }]
-      : []),
-    { head: 'EXPIRES', cell: ({ expiresAt }) => (expiresAt > Date.now() ? dateTime(expiresAt) : 'expired') },
-    { head: 'MACHINES', right: true, cell: ({ machines }) => withoutPoolProviders(machines).length }
-  ])
-  const joined = tokens.flatMap(({ id, machines }) =>
-    withoutPoolProviders(machines).map((machine) => ({ id, ...machine }))
-  )
-  if (joined.length === 0) return
-  out.line()
-  printTable(out, joined, [
-    { head: 'MACHINE', least: 8, cell: ({ name, pool }) => `${plain(name)}${pool === undefined ? '' : ' (pool)'}` },
-    { head: 'TOKEN', cell: ({ id }) => id },
-    { head: 'PEER ID', cell: ({ peer }) => peer }
-  ])
-  for (const { name, pool } of joined) if (pool !== undefined) err.line(`pool ${plain(name)}: ${poolLine(pool)}`)
-})
+export const listTokens = requestCommand((client) => client.people.tokens.$get()).telling(
+  ({ tokens }, { out, err }) => {
+    if (tokens.length === 0) return err.line('no join tokens; create one with: swarm token create')
+    printTable(out, tokens, [
+      { head: 'ID', cell: ({ id }) => id },
+      { head: 'MINE', cell: ({ mine }) => (mine ? 'yes' : 'no') },
+      ...(tokens.some(({ attested }) => attested)
+        ? [{ head: 'ATTESTED', cell: ({ attested }: { attested?: true | undefined }) => (attested ? 'yes' : 'no') }]
+        : []),
+      { head: 'EXPIRES', cell: ({ expiresAt }) => (expiresAt > Date.now() ? dateTime(expiresAt) : 'expired') },
+      { head: 'MACHINES', right: true, cell: ({ machines }) => withoutPoolProviders(machines).length }
+    ])
+    const joined = tokens.flatMap(({ id, machines }) =>
+      withoutPoolProviders(machines).map((machine) => ({ id, ...machine }))
+    )
+    if (joined.length === 0) return
+    out.line()
+    printTable(out, joined, [
+      { head: 'MACHINE', least: 8, cell: ({ name, pool }) => `${plain(name)}${pool === undefined ? '' : ' (pool)'}` },
+      { head: 'TOKEN', cell: ({ id }) => id },
+      { head: 'PEER ID', cell: ({ peer }) => peer }
+    ])
+    for (const { name, pool } of joined) if (pool !== undefined) err.line(`pool ${plain(name)}: ${poolLine(pool)}`)
+  }
+)
 
+/** In the response, `untold` lists the machines that could not be notified. */
 export async function revokeToken(invocation: Invocation<object>): Promise<void> {
   const { args, output } = invocation
   const { err } = output
   const [text = ''] = args
   const client = await connect(invocation)
-  // Whoever finds a leaked token has its text at hand, not its ID.
+  // Accept the token itself too: someone who finds a leaked token has its text, not its ID.
   const who = readToken(text)?.token ?? text.slice(0, 32)
-  const { token, untold } = await answer(client.people.tokens[':who'].$delete({ param: { who } }))
+  const { token, untold } = await responseJson(client.people.tokens[':who'].$delete({ param: { who } }))
   if (output.json) printJson(output, { token, untold })
   else {
     err.line(`revoked ${token.id} and removed ${count(token.machines.length, 'machine')}`)
@@ -85,13 +91,13 @@ export async function revokeToken(invocation: Invocation<object>): Promise<void>
       err.line(`${count(untold.length, 'machine')} could not be reached, and will stop on next reaching this node`)
   }
   await warnOfRunningJobs(client, err)
-  const { only } = await answer(client.privacy.$get())
+  const { only } = await responseJson(client.privacy.$get())
   if (parseRule(only || ANYONE) === undefined)
     warn(
       err,
       'with a new key, a machine can return as a stranger; to keep your jobs from strangers: swarm only friends'
     )
-  const { network, networkMark } = await answer(client.status.$get())
+  const { network, networkMark } = await responseJson(client.status.$get())
   if (networkMark !== undefined)
     warn(err, `the token contains the secret of the private network ${network}; to replace it: swarm network renew`)
 }

@@ -1,4 +1,4 @@
-/** `swarm trust`. */
+/** `swarm trust`: shows or sets each provider's allowance, the amount of money that this node risks with it. */
 import type { Violation } from '../../../../protocol/payment/trust.ts'
 import { formatAmount, formatTotal, parseAmount } from '../../../core/text/money.ts'
 import { PEER_ID } from '../../../core/text/peer-id.ts'
@@ -10,7 +10,7 @@ import { ensureNode } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
 import { dateTime } from '../../format/units.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import { printJson } from '../../terminal/output.ts'
 
 const VIOLATION_TEXTS: Record<Violation, string> = {
@@ -35,15 +35,16 @@ export async function trust(invocation: Invocation<{ skipBenchmark?: true }>): P
       ? undefined
       : { peer, ...allowanceOf(amount), skipBenchmark: flags.skipBenchmark === true }
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const view = json === undefined ? await answer(client.trust.$get()) : await answer(client.trust.$put({ json }))
+  const view =
+    json === undefined ? await responseJson(client.trust.$get()) : await responseJson(client.trust.$put({ json }))
   const providers = view.providers.filter((each) => peer === undefined || each.peer === peer)
   if (output.json) return printJson(output, { ...view, providers })
-  const { currency, newcomerMicro, waryUntil } = view
+  const { currency, newcomerMicro, waryUntil: newcomersRankedLastUntil } = view
   if (currency === undefined) return output.out.line('This node pays nobody through a channel: see `swarm wallet`.')
   for (const line of providers.flatMap((each) => linesOf(each, currency))) output.out.line(line)
   output.out.line(`A provider without a history has an allowance of ${formatAmount(newcomerMicro, currency)}.`)
-  if (waryUntil !== undefined)
-    output.out.line(`After a violation, such providers are ranked last until ${dateTime(waryUntil)}.`)
+  if (newcomersRankedLastUntil !== undefined)
+    output.out.line(`After a violation, such providers are ranked last until ${dateTime(newcomersRankedLastUntil)}.`)
 }
 
 function allowanceOf(text: string): Pick<TrustChange, 'allowance'> {

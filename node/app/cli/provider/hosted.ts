@@ -1,7 +1,7 @@
-/** `swarm provider history`: what has run on this machine, by month and person. */
+/** `swarm provider history`: lists the jobs that ran on this machine in a month, with totals per requester. */
 import { csvLine } from '../../../core/text/csv.ts'
 import type { ContactedView, HostedView } from '../../../jobs/node.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -14,8 +14,8 @@ import { totalCost } from '../../job-text/cost.ts'
 
 const GB = 1e9
 
-/** What one person has run here in a month. */
-interface Share {
+/** One requester's usage of this machine in a month. */
+interface RequesterUsage {
   who: string
   jobs: number
   hours: number
@@ -29,19 +29,23 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
   const { flags, output } = invocation
   const month = monthOf(flags.month, new Date())
   const client = await connect(invocation)
-  const { peer } = await answer(client.status.$get())
+  const { peer } = await responseJson(client.status.$get())
   const query = { fromAt: String(month.fromAt), toAt: String(month.toAt) }
-  // Nodes up to version 0.4.0 list no hosts.
-  const { jobs, hosts: contacted = [] } = await answer(client.provider.history.$get({ query }))
-  const hosts = contacted.map((row) => ({ ...row, who: whoOf(row, peer) }))
-  const byLease = Map.groupBy(hosts, leaseOf)
-  const rows = jobs.map((job) => ({ ...job, who: whoOf(job, peer), hosts: byLease.get(leaseOf(job)) ?? [] }))
-  const people = sharesOf(rows)
-  if (output.json) return printJson(output, { month: month.name, people, jobs: rows.map(inUnits), hosts })
+  // `hosts` are the internet hosts that this node contacted for jobs. Nodes up to version 0.4.0 omit them.
+  const { jobs, hosts: contacted = [] } = await responseJson(client.provider.history.$get({ query }))
+  const hosts = contacted.map((row) => ({ ...row, who: requesterLabel(row, peer) }))
+  const byLease = Map.groupBy(hosts, leaseKeyOf)
+  const rows = jobs.map((job) => ({
+    ...job,
+    who: requesterLabel(job, peer),
+    hosts: byLease.get(leaseKeyOf(job)) ?? []
+  }))
+  const people = usageByRequester(rows)
+  if (output.json) return printJson(output, { month: month.name, people, jobs: rows.map(toCsvRecord), hosts })
   const { out, err } = output
   if (flags.csv === true) {
-    out.line(csvLine(Object.keys(IN_UNITS)))
-    for (const row of rows.map(inUnits))
+    out.line(csvLine(Object.keys(CSV_COLUMNS)))
+    for (const row of rows.map(toCsvRecord))
       out.line(csvLine(Object.values(row).map((value) => (typeof value === 'string' ? plain(value) : value))))
     return
   }
@@ -65,15 +69,15 @@ export async function showHosted(invocation: Invocation<{ month?: string; csv?: 
   ])
   printHosts(output, hosts, rows)
   err.line()
-  for (const { who, jobs: number, hours } of people) {
+  for (const { who, jobs: jobCount, hours } of people) {
     const name = rows.find(({ requester }) => requester === who)?.knownAs ?? who
     const charged = chargedText(rows.filter((row) => row.who === who))
-    err.line(`${plain(name)}: ${count(number, 'job')}, ${duration(hours * HOUR_MS)}, ${charged}`)
+    err.line(`${plain(name)}: ${count(jobCount, 'job')}, ${duration(hours * HOUR_MS)}, ${charged}`)
   }
   if (hasMoney) err.line('for what is still unpaid: swarm earnings')
 }
 
-/** `2.37 USD and 2 credits` */
+/** Formats the total charges, such as `2.37 USD and 2 credits`. */
 export function chargedText(rows: ReadonlyArray<Pick<HostedView, 'amountMicro' | 'money'>>): string {
   const inMoney = rows.flatMap(({ money }) =>
     money === undefined ? [] : { amountMicro: money.micro, payment: { currency: money.currency } }
@@ -93,24 +97,27 @@ function printHosts(
   jobs: Row[]
 ): void {
   if (hosts.length === 0) return
-  const names = new Map(jobs.map((job) => [leaseOf(job), job.name]))
+  const names = new Map(jobs.map((job) => [leaseKeyOf(job), job.name]))
   out.line()
   printTable(out, hosts, [
     { head: 'CONTACTED', leaveOut: 1, cell: ({ firstAt }) => dateTime(firstAt) },
     { head: 'WHO', least: 6, cell: shownName },
-    { head: 'JOB', least: 6, cell: (row) => plain(names.get(leaseOf(row)) || row.job) },
+    { head: 'JOB', least: 6, cell: (row) => plain(names.get(leaseKeyOf(row)) || row.job) },
     { head: 'HOST', cell: ({ host }) => plain(host) },
     { head: 'RECEIVED', right: true, cell: ({ receivedBytes }) => bytes(receivedBytes) },
     { head: 'SENT', right: true, cell: ({ sentBytes }) => bytes(sentBytes) }
   ])
 }
 
-function leaseOf({ job, attempt, requester }: HostedView | ContactedView): string {
+function leaseKeyOf({ job, attempt, requester }: HostedView | ContactedView): string {
   return `${job}/${attempt}/${requester}`
 }
 
-/** The name of a friend, or else the peer id. Scripts group by it, so it is no name that a member can change. */
-function whoOf({ friend, requester }: HostedView | ContactedView, self: string): string {
+/**
+ * A friend's name, or else the peer ID. Scripts group by this value, so it is never a name that the requester can
+ * change.
+ */
+function requesterLabel({ friend, requester }: HostedView | ContactedView, self: string): string {
   return friend ?? (requester === self ? 'this node' : requester)
 }
 
@@ -118,8 +125,8 @@ function shownName({ who, knownAs, requester }: Pick<Row, 'who' | 'knownAs' | 'r
   return plain(who === requester ? (knownAs ?? shortPeer(who)) : who)
 }
 
-/** The columns of the CSV, with names, hours and credits, as a spreadsheet adds them up. */
-const IN_UNITS: Readonly<Record<string, (row: Row) => string | number | undefined>> = {
+/** The CSV columns, in spreadsheet-friendly units such as hours, GB and credits. */
+const CSV_COLUMNS: Readonly<Record<string, (row: Row) => string | number | undefined>> = {
   who: ({ who }) => who,
   job: ({ name }) => name,
   started: ({ startedAt }) => new Date(startedAt).toISOString(),
@@ -137,19 +144,20 @@ const IN_UNITS: Readonly<Record<string, (row: Row) => string | number | undefine
   knownAs: ({ knownAs }) => knownAs
 }
 
-function inUnits(row: Row): Record<string, string | number | undefined> {
-  return Object.fromEntries(Object.entries(IN_UNITS).map(([name, valueOf]) => [name, valueOf(row)]))
+function toCsvRecord(row: Row): Record<string, string | number | undefined> {
+  return Object.fromEntries(Object.entries(CSV_COLUMNS).map(([name, valueOf]) => [name, valueOf(row)]))
 }
 
-function sharesOf(rows: readonly Row[]): Share[] {
-  const byPerson = Map.groupBy(rows, ({ who }) => who)
-  return [...byPerson]
-    .map(([who, theirs]) => {
-      const sum = (value: (row: Row) => number): number => rounded(theirs.reduce((total, row) => total + value(row), 0))
+function usageByRequester(rows: readonly Row[]): RequesterUsage[] {
+  const byRequester = Map.groupBy(rows, ({ who }) => who)
+  return [...byRequester]
+    .map(([who, requesterRows]) => {
+      const sum = (value: (row: Row) => number): number =>
+        rounded(requesterRows.reduce((total, row) => total + value(row), 0))
       const hoursOf = ({ ranMs }: Row): number => ranMs / HOUR_MS
       return {
         who,
-        jobs: new Set(theirs.map(({ job }) => job)).size,
+        jobs: new Set(requesterRows.map(({ job }) => job)).size,
         hours: sum(hoursOf),
         gpuHours: sum((row) => hoursOf(row) * row.gpus.length),
         cpuHours: sum(({ cpuMs = 0 }) => cpuMs / HOUR_MS),
@@ -160,7 +168,7 @@ function sharesOf(rows: readonly Row[]): Share[] {
     .sort((a, b) => b.hours - a.hours)
 }
 
-/** The job's own traffic, and that of the node for it. */
+/** The job's own traffic, plus the node's traffic on its behalf. */
 function trafficOf(row: Row): number | undefined {
   if (row.receivedBytes === undefined && row.hosts.length === 0) return undefined
   return [row, ...row.hosts].reduce((sum, { receivedBytes = 0, sentBytes = 0 }) => sum + receivedBytes + sentBytes, 0)
@@ -178,12 +186,16 @@ function rounded(value: number): number {
   return Number(value.toFixed(6))
 }
 
-/** From the first moment of a month to that of the next, in local time. @throws UsageError */
-export function monthOf(typed: string | undefined, now: Date): { name: string; fromAt: number; toAt: number } {
-  const [, year = '', number = ''] = /^(\d{4})-(\d{1,2})$/.exec(typed ?? '') ?? []
-  if (typed !== undefined && (year === '' || Number(number) < 1 || Number(number) > 12))
-    throw new UsageError(`--month: '${typed}' is not a month; use a format like 2026-12`)
-  const [ofYear, at] = typed === undefined ? [now.getFullYear(), now.getMonth()] : [Number(year), Number(number) - 1]
-  const name = `${ofYear}-${String(at + 1).padStart(2, '0')}`
-  return { name, fromAt: new Date(ofYear, at).getTime(), toAt: new Date(ofYear, at + 1).getTime() }
+/**
+ * Parses `--month` into a time range, from the start of the month to the start of the next, in local time.
+ * @throws UsageError
+ */
+export function monthOf(monthFlag: string | undefined, now: Date): { name: string; fromAt: number; toAt: number } {
+  const [, year = '', monthNumber = ''] = /^(\d{4})-(\d{1,2})$/.exec(monthFlag ?? '') ?? []
+  if (monthFlag !== undefined && (year === '' || Number(monthNumber) < 1 || Number(monthNumber) > 12))
+    throw new UsageError(`--month: '${monthFlag}' is not a month; use a format like 2026-12`)
+  const [fullYear, monthIndex] =
+    monthFlag === undefined ? [now.getFullYear(), now.getMonth()] : [Number(year), Number(monthNumber) - 1]
+  const name = `${fullYear}-${String(monthIndex + 1).padStart(2, '0')}`
+  return { name, fromAt: new Date(fullYear, monthIndex).getTime(), toAt: new Date(fullYear, monthIndex + 1).getTime() }
 }

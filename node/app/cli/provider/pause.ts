@@ -1,8 +1,8 @@
-/** `swarm provider pause` and `resume`: this machine takes no new jobs of others for a while. */
+/** `swarm provider pause` and `resume`: temporarily stop accepting jobs from others. */
 import { printLeases } from '../../format/node.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
-import { asking, connect, placeFlags } from '../../connection/connect.ts'
+import { requestCommand, connect, nodeSelectionFlags } from '../../connection/connect.ts'
 import { untilIdle } from '../own-node/drain.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
@@ -24,25 +24,25 @@ export async function pauseProvider(invocation: Invocation<PauseFlags>): Promise
   const now = flags.now === true
   const json = { now, ...(forMs === undefined ? {} : { forMs }) }
   using interrupt = now ? listenForInterrupt() : undefined
-  const view = await answer(client.provider.pause.$post({ json }))
+  const view = await responseJson(client.provider.pause.$post({ json }))
   if (!output.json) err.line(plain(view.notOffered ?? ''))
   if (view.leases.length > 0) {
     printLeases(err, view.leases)
     err.line(
       now
         ? 'the jobs are being stopped and can save a checkpoint first. Ctrl+C stops waiting; the node keeps running'
-        : `they keep running; to stop them too: swarm provider pause --now${placeFlags(flags)}`
+        : `they keep running; to stop them too: swarm provider pause --now${nodeSelectionFlags(flags)}`
     )
   }
-  const ended = interrupt && (await untilIdle(client, view, err, interrupt.signal))
-  if (output.json) printJson(output, ended === undefined ? view : await answer(client.provider.$get()))
-  if (ended?.result === 'interrupted') return INTERRUPT_EXIT_CODE
-  if (ended?.result === 'idle' && ended.jobs.length > 0 && !output.json)
-    err.line(`${count(ended.jobs.length, 'job')} stopped`)
+  const outcome = interrupt && (await untilIdle(client, view, err, interrupt.signal))
+  if (output.json) printJson(output, outcome === undefined ? view : await responseJson(client.provider.$get()))
+  if (outcome?.result === 'interrupted') return INTERRUPT_EXIT_CODE
+  if (outcome?.result === 'idle' && outcome.jobs.length > 0 && !output.json)
+    err.line(`${count(outcome.jobs.length, 'job')} stopped`)
   return ExitCode.ok
 }
 
-export const resumeProvider = asking((client) => client.provider.resume.$post()).telling(
+export const resumeProvider = requestCommand((client) => client.provider.resume.$post()).telling(
   ({ notOffered: why = '' }, { err }) =>
     err.line(why === '' ? 'this machine is accepting jobs again' : `this machine is still not offered: ${plain(why)}`)
 )
@@ -50,13 +50,13 @@ export const resumeProvider = asking((client) => client.provider.resume.$post())
 export async function endJob(invocation: Invocation<unknown>): Promise<void> {
   const { args, output } = invocation
   const client = await connect(invocation)
-  const { leases } = await answer(client.provider.$get())
-  const typed = args[0] ?? ''
-  const jobs = [...new Set(leases.map(({ job }) => job))].filter((job) => job.startsWith(typed))
-  // The node has a message for a job that does not run here.
-  const ended = await answer(
-    client.provider.end.$post({ json: { job: jobs.length === 1 ? (jobs[0] ?? typed) : typed } })
+  const { leases } = await responseJson(client.provider.$get())
+  const jobPrefix = args[0] ?? ''
+  const jobs = [...new Set(leases.map(({ job }) => job))].filter((job) => job.startsWith(jobPrefix))
+  // If the prefix does not match exactly one job, send it unchanged and let the node report the error.
+  const result = await responseJson(
+    client.provider.end.$post({ json: { job: jobs.length === 1 ? (jobs[0] ?? jobPrefix) : jobPrefix } })
   )
-  if (output.json) return printJson(output, ended)
-  output.err.line(`${ended.ending.join(', ')} can save a checkpoint and will then stop`)
+  if (output.json) return printJson(output, result)
+  output.err.line(`${result.ending.join(', ')} can save a checkpoint and will then stop`)
 }

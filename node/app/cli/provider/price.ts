@@ -1,7 +1,10 @@
-/** `swarm provider price`: what others ask for such a machine, and what this one's price has cost. */
+/**
+ * `swarm provider price`: shows the prices of similar machines, and how many jobs skipped this one because of its
+ * price.
+ */
 import type { ProviderListing } from '../../../jobs/node.ts'
 import type { Missed } from '../../../jobs/hosted/passed-by.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
@@ -13,9 +16,9 @@ import { withoutPoolProviders } from '../../format/pools.ts'
 import { chargeText } from '../../../core/offering/price.ts'
 
 const DAYS = 30
-const MOST_PROVIDERS = 1024
+const MAX_PROVIDERS = 1024
 
-/** What others ask for a GPU hour, in millionths of the unit of this machine's price. */
+/** Other providers' prices per GPU hour, in millionths of this machine's currency. */
 interface Market {
   model: string
   providers: number
@@ -27,17 +30,17 @@ interface Market {
 export async function showPrice(invocation: Invocation<object>): Promise<void> {
   const { output } = invocation
   const client = await connect(invocation)
-  const { settings } = await answer(client.provider.$get())
+  const { settings } = await responseJson(client.provider.$get())
   const { currency } = settings
   const models = [...new Set(settings.units.map(({ model }) => model))]
   const hasGpus = settings.units.some(({ vramMib }) => vramMib > 0)
   const needs = { ...readNeeds(hasGpus ? { gpus: '1' } : {}), cpus: 0, memoryMib: 0, termMs: 1 }
-  const found = await answer(client.providers.search.$post({ json: { needs, limit: MOST_PROVIDERS } }))
+  const found = await responseJson(client.providers.search.$post({ json: { needs, limit: MAX_PROVIDERS } }))
   const others = withoutPoolProviders(found.providers).filter(
     ({ self, advert }) => !self && advert.payment?.currency === currency
   )
   const markets = models.flatMap((model) => marketOf(model, others))
-  const missed = await answer(client.provider.missed.$get({ query: { days: String(DAYS) } }))
+  const missed = await responseJson(client.provider.missed.$get({ query: { days: String(DAYS) } }))
   const priceMicro = settings.priceMicroPerGpuHour
   if (output.json) return printJson(output, { priceMicro, currency, markets, missed: { days: DAYS, ...missed } })
   const { out, err } = output
@@ -55,17 +58,21 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
   err.line('to change it: swarm provider set --price AMOUNT')
 }
 
-/** Nodes up to 0.5.0 report no `withoutLimit`. */
+/** `withoutLimit` counts the jobs that had no spending limit in this currency. Nodes up to 0.5.0 omit it. */
 function missedLines({ jobs, withoutLimit = 0, bestMicro }: Missed, currency: string | undefined): string[] {
   if (jobs === 0) return [`no job skipped this machine because of its price in the last ${DAYS} days`]
   const skipped = `${count(jobs, 'job')} skipped it because of its price in the last ${DAYS} days`
-  const best = `would have paid up to ${priceText(bestMicro, currency)}`
-  if (withoutLimit === 0) return [`${skipped}; they ${best}`]
-  const unpaid =
+  const bestOfferText = `would have paid up to ${priceText(bestMicro, currency)}`
+  if (withoutLimit === 0) return [`${skipped}; they ${bestOfferText}`]
+  const cannotPayText =
     currency === undefined
       ? 'had a cost limit in money, and could spend no credits'
       : `could spend no ${currency}: their node had no \`swarm limit\` in ${currency}, or the job's own limit was in credits`
-  return [skipped, `  ${withoutLimit} ${unpaid}`, ...(jobs > withoutLimit ? [`  ${jobs - withoutLimit} ${best}`] : [])]
+  return [
+    skipped,
+    `  ${withoutLimit} ${cannotPayText}`,
+    ...(jobs > withoutLimit ? [`  ${jobs - withoutLimit} ${bestOfferText}`] : [])
+  ]
 }
 
 function marketOf(model: string, others: readonly ProviderListing[]): Market[] {
@@ -73,7 +80,9 @@ function marketOf(model: string, others: readonly ProviderListing[]): Market[] {
     .filter(({ advert }) => advert.units.some((unit) => unit.model === model))
     .map(({ advert }) => advert.priceMicroPerGpuHour)
     .sort((a, b) => a - b)
-  const at = (share: number): number => prices[Math.floor(share * (prices.length - 1))] ?? 0
+  const quantile = (share: number): number => prices[Math.floor(share * (prices.length - 1))] ?? 0
   if (prices.length === 0) return []
-  return [{ model, providers: prices.length, lowMicro: at(0), middleMicro: at(0.5), highMicro: at(1) }]
+  return [
+    { model, providers: prices.length, lowMicro: quantile(0), middleMicro: quantile(0.5), highMicro: quantile(1) }
+  ]
 }

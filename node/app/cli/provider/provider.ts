@@ -5,17 +5,17 @@ import { ALLOWED, allowedEntry, changeAllowed, EVERYBODY, FRIENDS, ME } from '..
 import { checkChargeable } from '../../../jobs/hosted/charging.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
 import { withheldText } from '../../../lease/gpus/withheld.ts'
-import { answer, type ApiClient, apiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../../command/command.ts'
-import { connect, findNode, notRunning, rootsNodeBeside } from '../../connection/connect.ts'
+import { connect, findNode, notRunning, intendedRootNode } from '../../connection/connect.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { dataHosts, ifGiven, hours, images, region } from '../../submit/job/values.ts'
-import { allowText, offer } from '../own-node/status.ts'
+import { allowText, nodeOfferFields } from '../own-node/status.ts'
 import { configuredPrice, type OwnPrice, parsePrice, PRICE, chargeText } from '../../../core/offering/price.ts'
 
 export interface ProviderFlags {
@@ -41,8 +41,8 @@ type Patch = InferRequestType<ApiClient['provider']['$patch']>['json']
 export async function showProvider(invocation: Invocation<unknown>): Promise<void> {
   const { output } = invocation
   const client = await connect(invocation)
-  if (output.json) return printJson(output, await answer(client.provider.$get()))
-  printFields(output.out, offer(output.out, await answer(client.status.$get())))
+  if (output.json) return printJson(output, await responseJson(client.provider.$get()))
+  printFields(output.out, nodeOfferFields(output.out, await responseJson(client.status.$get())))
 }
 
 /** Changes the running node, if there is one, and config.json for later starts. */
@@ -51,25 +51,30 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   const { checkConfigPatch, ConfigError, configFileOf, loadConfig, patchConfigFile } = await import(
     '../../../core/config/index.ts'
   )
-  const place = await findNode(flags, env)
-  const client = (await isAlive(place.socket)) ? apiClient(place.socket) : undefined
-  // Saved for this user's node, the change would leave the machine's offer as it is.
-  if (client === undefined && flags.sandbox === undefined && rootsNodeBeside(place) !== undefined)
-    throw notRunning(place, flags)
-  const before = client === undefined ? undefined : await answer(client.status.$get())
-  const { config: saved } = loadConfig({ dataDir: place.dataDir }, env)
-  // Peers that a flag of the running node allows are not allowed at later starts.
-  const later = await readPatch(flags, saved.allow, before?.peer)
-  const patch = before === undefined ? later : await readPatch(flags, before.provider.settings.allow, before.peer)
-  const file = configFileOf(place.dataDir)
-  // The sandbox, the running node and the file change one after the other, so the later checks come first.
-  checkConfigPatch(file, savedOffer(later))
+  const node = await findNode(flags, env)
+  const client = (await isAlive(node.socket)) ? apiClient(node.socket) : undefined
+  // If root's node is the one running on this machine, fail: saving the change for this user's node would have no
+  // effect on it.
+  if (client === undefined && flags.sandbox === undefined && intendedRootNode(node) !== undefined)
+    throw notRunning(node, flags)
+  const previousStatus = client === undefined ? undefined : await responseJson(client.status.$get())
+  const { config: saved } = loadConfig({ dataDir: node.dataDir }, env)
+  // Compute the saved patch separately: peers allowed only by a flag of the running node must not be saved for later
+  // starts.
+  const savedPatch = await readPatch(flags, saved.allow, previousStatus?.peer)
+  const patch =
+    previousStatus === undefined
+      ? savedPatch
+      : await readPatch(flags, previousStatus.provider.settings.allow, previousStatus.peer)
+  const file = configFileOf(node.dataDir)
+  // The sandbox, the running node and the config file are changed in sequence, so validate the later steps first.
+  checkConfigPatch(file, savedOffer(savedPatch))
   if (client !== undefined) checkChargeable(saved, patch)
   if (flags.sandbox !== undefined)
-    await (await import('./sandbox.ts')).setSandbox(flags.sandbox, place, client, output.err)
-  const view = client === undefined ? undefined : await answer(client.provider.$patch({ json: patch }))
+    await (await import('./sandbox.ts')).setSandbox(flags.sandbox, node, client, output.err)
+  const view = client === undefined ? undefined : await responseJson(client.provider.$patch({ json: patch }))
   try {
-    patchConfigFile(file, savedOffer(later))
+    patchConfigFile(file, savedOffer(savedPatch))
   } catch (cause) {
     if (view === undefined || cause instanceof ConfigError) throw cause
     const message = `changed for the running node only, not for later starts: ${file} cannot be written (${(cause as Error).message})`
@@ -81,10 +86,10 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
       `saved, but this machine is not offered: ${plain(view.notOffered ?? view.settings.runtimeMissing)}`,
       'see `swarm doctor`; the node checks again every few minutes'
     )
-  // A node that started without an offer learns only now which limits its sandbox cannot enforce.
+  // Print new warnings: a node that was not a provider only now finds out which limits its sandbox cannot enforce.
   if (client !== undefined && (patch.offering === true || view?.settings.currency !== undefined))
-    for (const warning of (await answer(client.status.$get())).warnings)
-      if (before?.warnings.includes(warning) !== true) warn(output.err, plain(warning))
+    for (const warning of (await responseJson(client.status.$get())).warnings)
+      if (previousStatus?.warnings.includes(warning) !== true) warn(output.err, plain(warning))
   if (patch.powerLimit !== undefined)
     for (const unit of view?.settings.withheld ?? []) warn(output.err, `not offered: ${plain(withheldText(unit))}`)
   if (output.json)
@@ -92,13 +97,15 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   const { err } = output
   if (patch.allow !== undefined)
     err.line(
-      `accepts jobs from: ${allowText(patch.allow, before?.peer ?? '', view?.settings.friends?.length, view?.isolation)}`
+      `accepts jobs from: ${allowText(patch.allow, previousStatus?.peer ?? '', view?.settings.friends?.length, view?.isolation)}`
     )
-  const { currency } = before?.provider.settings ?? configuredPrice(saved)
-  const next = { ...saved, ...savedOffer(later) }
-  const isAboutPrice = (flags.price ?? flags.chargeFriends ?? patch.allow ?? patch.offering) !== undefined
-  if (isAboutPrice && (patch.currency ?? patch.chargeFriends ?? currency) !== undefined)
-    err.line(`price: ${chargeText(view?.settings ?? { ...configuredPrice(next), chargeFriends: next.chargeFriends })}`)
+  const { currency } = previousStatus?.provider.settings ?? configuredPrice(saved)
+  const newConfig = { ...saved, ...savedOffer(savedPatch) }
+  const affectsPrice = (flags.price ?? flags.chargeFriends ?? patch.allow ?? patch.offering) !== undefined
+  if (affectsPrice && (patch.currency ?? patch.chargeFriends ?? currency) !== undefined)
+    err.line(
+      `price: ${chargeText(view?.settings ?? { ...configuredPrice(newConfig), chargeFriends: newConfig.chargeFriends })}`
+    )
   if (patch.maxTermMs !== undefined) err.line(`max term: ${duration(patch.maxTermMs)}`)
   if (view?.closed !== undefined) err.line(`not offered now: ${plain(view.notOffered ?? '')}`)
   err.line(
@@ -110,8 +117,8 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
 
 async function readPatch(flags: ProviderFlags, allow: readonly string[], self: string | undefined): Promise<Patch> {
   const { parseSetting, parseWithUnit } = await import('../../../core/config/setting.ts')
-  const isAboutPeople = flags.allow !== undefined || flags.disallow !== undefined
-  const read = {
+  const changesAllowlist = flags.allow !== undefined || flags.disallow !== undefined
+  const values = {
     ...ifGiven(flags.price, readPrice),
     chargeFriends: ifGiven(flags.chargeFriends, readChargeFriends),
     region: ifGiven(flags.region, (value) => (value === '' ? '' : region('--region', value))),
@@ -128,9 +135,9 @@ async function readPatch(flags: ProviderFlags, allow: readonly string[], self: s
     ),
     attach: flags.attach,
     offering: flags.offer,
-    allow: isAboutPeople ? changeAllow(self === undefined ? allow : [self, ...allow], flags) : undefined
+    allow: changesAllowlist ? changeAllow(self === undefined ? allow : [self, ...allow], flags) : undefined
   }
-  const patch: Patch = Object.fromEntries(Object.entries(read).filter(([, value]) => value !== undefined))
+  const patch: Patch = Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined))
   if (Object.keys(patch).length === 0 && flags.sandbox === undefined)
     throw new UsageError(
       'nothing to set',
@@ -139,41 +146,41 @@ async function readPatch(flags: ProviderFlags, allow: readonly string[], self: s
   return patch
 }
 
-function readPrice(typed: string): OwnPrice {
-  const read = parsePrice(typed)
-  if (read === undefined) throw new UsageError(`--price: '${typed}' is not a price`, `use ${PRICE}`)
-  return read
+function readPrice(input: string): OwnPrice {
+  const price = parsePrice(input)
+  if (price === undefined) throw new UsageError(`--price: '${input}' is not a price`, `use ${PRICE}`)
+  return price
 }
 
-function readChargeFriends(typed: string): boolean {
-  if (typed !== 'on' && typed !== 'off')
-    throw new UsageError(`--charge-friends: '${typed}' is not accepted`, 'use on or off')
-  return typed === 'on'
+function readChargeFriends(input: string): boolean {
+  if (input !== 'on' && input !== 'off')
+    throw new UsageError(`--charge-friends: '${input}' is not accepted`, 'use on or off')
+  return input === 'on'
 }
 
-/** `--allow` adds and `--disallow` removes, so that a printed command need not list everybody. */
+/** `--allow` adds and `--disallow` removes, so that a suggested command need not repeat the entire allowlist. */
 function changeAllow(allow: readonly string[], flags: ProviderFlags): string[] {
   const { allow: added = [], disallow: removed = [] } = flags
-  const more = readAllowed('--allow', added)
-  const less = readAllowed('--disallow', removed)
-  if (less.includes(ME))
+  const toAdd = readAllowed('--allow', added)
+  const toRemove = readAllowed('--disallow', removed)
+  if (toRemove.includes(ME))
     throw new UsageError(
       '--disallow: your own jobs are always allowed',
       'to offer nothing: swarm provider set --no-offer'
     )
-  const allowed = changeAllowed(allow, more, less)
-  if (less.length > 0 && allowed.includes(EVERYBODY))
+  const allowed = changeAllowed(allow, toAdd, toRemove)
+  if (toRemove.length > 0 && allowed.includes(EVERYBODY))
     throw new UsageError(
-      `--disallow: everyone is allowed, which includes ${less.join(', ')}`,
-      less.includes(FRIENDS)
+      `--disallow: everyone is allowed, which includes ${toRemove.join(', ')}`,
+      toRemove.includes(FRIENDS)
         ? 'to accept only your own jobs: swarm provider set --allow me'
-        : `to block only these: swarm ban ${less[0] ?? 'PEER'}`
+        : `to block only these: swarm ban ${toRemove[0] ?? 'PEER'}`
     )
   return allowed
 }
 
-function readAllowed(flag: string, typed: readonly string[]): string[] {
-  return commaList(typed.join(',')).map((word) => {
+function readAllowed(flag: string, input: readonly string[]): string[] {
+  return commaList(input.join(',')).map((word) => {
     const entry = allowedEntry(word)
     if (entry === undefined) throw new UsageError(`${flag}: '${word}' is not accepted`, `use ${ALLOWED}`)
     return entry

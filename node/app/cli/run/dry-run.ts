@@ -1,5 +1,5 @@
 /** `swarm run --dry-run`: prints the plan of a job without running it. */
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import { ExitCode, exitCodeName } from '../../command/exit-codes.ts'
@@ -7,14 +7,17 @@ import { type Output, printJson } from '../../terminal/output.ts'
 
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
 import { relaxedText } from '../../submit/job/packages.ts'
-import { broughtBy, planNotes, type PlanRow, planTable, timeLine } from '../../job-text/plan.ts'
-import { funnelLine, poolRoom } from '../../job-text/refusals.ts'
+import { dependencyKindOf, planNotes, type PlanRow, planTable, timeLine } from '../../job-text/plan.ts'
+import { funnelLine, poolCapacity } from '../../job-text/refusals.ts'
 import type { Steps } from '../../format/steps.ts'
 import type { Submission } from '../../submit/job/submission.ts'
 import { printJobFailure } from '../../job-text/summary.ts'
 import { count } from '../../format/units.ts'
 
-/** Waits for the plan and prints it to stdout. The exit code is 0, or 121 if there is no plan and no pool would make one possible. */
+/**
+ * Waits for the plan and prints it to stdout. The exit code is 0, or 121 if there is no plan and no pool could provide
+ * the missing providers.
+ */
 export async function printDryRun(options: {
   client: ApiClient
   output: Output
@@ -25,13 +28,15 @@ export async function printDryRun(options: {
   const { client, output, steps, job } = options
   const param = { job }
   steps.now('collecting bids')
-  const view = await answer(client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } })).finally(steps.close)
-  const { events } = await answer(client.jobs[':job'].story.$get({ param }))
+  const view = await responseJson(client.jobs[':job'].wait.$get({ param, query: { until: 'ended' } })).finally(
+    steps.close
+  )
+  const { events } = await responseJson(client.jobs[':job'].story.$get({ param }))
   const planned = events.findLast(({ event }) => event === 'job:planned')
   const rows = (planned?.['plan'] ?? []) as unknown as PlanRow[]
   const poolStarts = poolStartsOf(view)
-  const ended = view.outcome === undefined ? ExitCode.internal : exitCodeOf(view.outcome, false)
-  const exitCode = poolStarts === undefined ? ended : ExitCode.ok
+  const outcomeExitCode = view.outcome === undefined ? ExitCode.internal : exitCodeOf(view.outcome, false)
+  const exitCode = poolStarts === undefined ? outcomeExitCode : ExitCode.ok
   if (output.json)
     printJson(output, {
       job,
@@ -53,7 +58,7 @@ export async function printDryRun(options: {
       `a pool would start ${count(poolStarts, 'provider')}; \`swarm providers\` shows its hardware and price`
     )
   else if (planned !== undefined && rows.length > 0) {
-    output.out.line(planTable(output.out, rows, view.members, broughtBy(planned)))
+    output.out.line(planTable(output.out, rows, view.members, dependencyKindOf(planned)))
     output.err.line(timeLine(rows))
     for (const line of planNotes(planned, rows, (options.needs.minNodes ?? 0) > 0)) output.err.line(line)
   }
@@ -63,10 +68,10 @@ export async function printDryRun(options: {
   return exitCode
 }
 
-/** How many providers are missing, if pools could start them all. */
+/** Returns the number of missing providers if pools could start them all, or else undefined. */
 function poolStartsOf({ outcome, nodes, funnel }: JobView): number | undefined {
   const missing = nodes - funnel.bids
-  return outcome?.cause === EndCause.noProvider && missing > 0 && missing <= poolRoom(funnel) ? missing : undefined
+  return outcome?.cause === EndCause.noProvider && missing > 0 && missing <= poolCapacity(funnel) ? missing : undefined
 }
 
 async function printDryRunEnd(

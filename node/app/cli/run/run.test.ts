@@ -8,7 +8,7 @@ import { amount } from '../../../jobs/fields/kinds.ts'
 import type { JobMember, JobResult } from '../../../jobs/job.ts'
 import type { ProviderListing } from '../../../jobs/node.ts'
 import { describeFailure, UsageError } from '../../command/errors.ts'
-import { stateOf } from '../job/list.ts'
+import { coloredJobState } from '../job/list.ts'
 import { readEnvironment } from '../../submit/job/environment.ts'
 import { jobLogPrinter, labelLine, logPrinter } from '../../job-text/labels.ts'
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
@@ -17,7 +17,7 @@ import { otherRegions } from '../../job-text/elsewhere.ts'
 import { outputFolder } from '../../submit/job/result-folder.ts'
 import { entryPoint, jobName, workloadName } from '../../submit/job/source.ts'
 import { createSteps } from '../../format/steps.ts'
-import { failureLines, resultPlace } from '../../job-text/summary.ts'
+import { failureLines, resultLocationText } from '../../job-text/summary.ts'
 import * as values from '../../submit/job/values.ts'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 
@@ -158,9 +158,9 @@ test('the sentence about an end has no repetition, and that of a dry run names n
   const planned = { ...failed, cause: EndCause.succeeded, exitCode: 0, detail: 'dry run: nothing was committed' }
   const dry = { ...view, startedAt: undefined, outcome: planned }
   t.is(outcomeText(dry, planned), planned.detail)
-  t.is(stateOf(sinkOf().sink, dry), 'dry run')
+  t.is(coloredJobState(sinkOf().sink, dry), 'dry run')
   for (const cause of Object.values(EndCause))
-    t.is(stateOf(sinkOf().sink, { ...dry, dryRun: true, outcome: { ...planned, cause } }), 'dry run')
+    t.is(coloredJobState(sinkOf().sink, { ...dry, dryRun: true, outcome: { ...planned, cause } }), 'dry run')
 })
 
 test('a job that got no packages says which ones', (t) => {
@@ -286,10 +286,10 @@ test('a result beside an earlier one is shown with the names of its files', (t) 
       log: `/out/${log}`,
       providers: [{ name: 'alice', folder: `/out/${folder}`, missing: false }]
     }) as JobResult
-  t.is(resultPlace(resultOf('alice', 'log.txt')), '/out')
-  t.is(resultPlace(resultOf('alice-2', 'log-2.txt')), '/out, next to earlier results: alice-2, log-2.txt')
-  t.is(resultPlace(resultOf('alice', 'log-2.txt')), '/out, next to earlier results: alice, log-2.txt')
-  t.is(resultPlace(resultOf('alice-2', 'log.txt')), '/out, next to earlier results: alice-2, log.txt')
+  t.is(resultLocationText(resultOf('alice', 'log.txt')), '/out')
+  t.is(resultLocationText(resultOf('alice-2', 'log-2.txt')), '/out, next to earlier results: alice-2, log-2.txt')
+  t.is(resultLocationText(resultOf('alice', 'log-2.txt')), '/out, next to earlier results: alice, log-2.txt')
+  t.is(resultLocationText(resultOf('alice-2', 'log.txt')), '/out, next to earlier results: alice-2, log.txt')
 })
 
 test('flags accept times, sizes and prices with their units, and errors say what is accepted', (t) => {

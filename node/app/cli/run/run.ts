@@ -1,5 +1,5 @@
-/** `swarm run`: submits a program as a job, follows it, and ends with the program's exit code. */
-import { answer, type ApiClient } from '../../http/client.ts'
+/** `swarm run`: submits a program as a job, follows it, and exits with the program's exit code. */
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
 import { withShipped } from '../../../core/installation.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
@@ -30,42 +30,45 @@ import { keepOutOfArchives, rethrow } from '../../../files/ignored-results.ts'
 import { liftVariables } from '../../submit/job/runner-options.ts'
 import { createSteps } from '../../format/steps.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'
-import { printJobGoesOn } from '../../job-text/summary.ts'
+import { printJobDetached } from '../../job-text/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { chooseAudience, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
-import { noteRecipe } from '../../connection/own-recipes.ts'
+import { recordRecipe } from '../../connection/own-recipes.ts'
 import { detachedPrices } from '../../job-text/price-notes.ts'
 
-/** After Ctrl+C during a submission, the command waits this long for the job's id. The job may already be on its way. */
+/** After Ctrl+C during a submission, wait this long for the job's ID, since the node may already have accepted it. */
 const ID_TIMEOUT_MS = 500
-const NOT_QUEUED = 'without --wait TIME, the job is not queued: it fails if all providers are busy'
+const NOT_QUEUED_NOTE = 'without --wait TIME, the job is not queued: it fails if all providers are busy'
 
 /** @throws UsageError, CliError, and the node's errors */
-export async function run(given: Invocation<RunFlags>): Promise<number> {
-  const { invocation, file } = await withJobFile(given)
+export async function run(rawInvocation: Invocation<RunFlags>): Promise<number> {
+  const { invocation, file } = await withJobFile(rawInvocation)
   const { flags, output } = invocation
   const warning = inputWarning(flags.quiet === true && !output.err.isTerminal)
   if (warning !== undefined) warn(output.err, warning)
   return await submitAndFollow({ ...invocation, ...liftVariables(flags, invocation.args) }, file)
 }
 
-/** Variables and messages for flags that did not come from the command line. */
-export interface Given extends JobOptions {
-  /** Whether `variables` are Swarm's own, and so no reason to warn of strangers. */
+/** Submission options that do not come from command-line flags. */
+export interface SubmitOptions extends JobOptions {
+  /** Whether `variables` are set by Swarm itself, and so need no warning about sending them to strangers. */
   hasOwnVariables?: boolean
-  /** Where questions and warnings go while `--quiet` holds back the rest. */
+  /** Where prompts and warnings go when `--quiet` suppresses other output. */
   terminal?: Output
-  /** About a task's mounts, which are ordinary datasets to the node. */
+  /** Warnings about passwords in a task's mounts, which the node sees as ordinary datasets. */
   passwordWarnings?: string[]
-  /** Whether the flags come from another tool's task file, whose user did not ask for `--per-node`. */
+  /**
+   * Whether the flags were converted from another tool's task file, in which case the user did not request
+   * `--per-node`.
+   */
   isConverted?: boolean
   /** Whether the log is printed as the program wrote it, without the providers' names. */
   isRawLog?: boolean
-  /** Gets the program's stderr. Default: both of its streams are printed as one log. */
+  /** Receives the program's stderr. By default, stdout and stderr are printed as one log. */
   stderr?: Sink | undefined
-  /** Changes the submission once its audience is chosen and the node has the user's tokens. */
+  /** Modifies the submission after the allowed providers are chosen and the node has the user's tokens. */
   revise?: (
     job: Submission,
     context: { client: ApiClient; note: (text: string) => void; left: AbortSignal }
@@ -74,65 +77,69 @@ export interface Given extends JobOptions {
   follow?: (options: WatchOptions) => Promise<number>
   /** Called once the working directory is packed. */
   onPacked?: (archive: UploadNotes) => void
-  /** Called once the node has the job, before its plan is shown. */
+  /** Called once the node has accepted the job, before its plan is shown. */
   onSubmitted?: (job: string) => Promise<void>
 }
 
-/** Submits a job and follows it, unless its flags say otherwise. */
-export async function submitAndFollow(invocation: Invocation<RunFlags>, given: Given = {}): Promise<number> {
-  const { quiet, ...loud } = invocation.flags
-  // With `--json`, the whole log is held back.
+/** Submits a job, and follows it unless its flags say otherwise. */
+export async function submitAndFollow(invocation: Invocation<RunFlags>, options: SubmitOptions = {}): Promise<number> {
+  const { quiet, ...flagsWithoutQuiet } = invocation.flags
+  // With `--json`, the entire log is suppressed, including the program's stderr.
   const stderr = invocation.output.json ? undefined : invocation.output.err
   if (quiet === true) {
-    // A program may succeed without a file, such as its `.env`, so this is not held back.
+    // Print excluded files even with `--quiet`, since a program may succeed without a file such as its `.env`.
     const onPacked = (archive: UploadNotes): void => printUploadNotes(invocation.output.err, archive, warn)
     return await quietly(
       invocation.output,
       async (output) =>
         await submitAndFollow(
-          { ...invocation, flags: loud, output },
-          { ...given, isRawLog: true, stderr, onPacked, terminal: invocation.output }
+          { ...invocation, flags: flagsWithoutQuiet, output },
+          { ...options, isRawLog: true, stderr, onPacked, terminal: invocation.output }
         )
     )
   }
   const { flags, args, output, env } = invocation
-  const asks = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
-  const request = { ...given, fields: flags, command: args, env, confirm: asks }
-  const { body: asked, project, notes, warnings } = await describeJob(request)
-  const dir = workingDirOf(asked)
-  const marks = given.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
-  const place = await findNode(flags, env)
-  const client = await ensureNode(place, invocation)
-  for (const warning of warnings) warn((given.terminal ?? output).err, warning)
-  await waitForProviders(client, place, output.err)
-  if (asks) {
+  const shouldConfirm = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
+  const request = { ...options, fields: flags, command: args, env, confirm: shouldConfirm }
+  const { body: described, project, notes, warnings } = await describeJob(request)
+  const dir = workingDirOf(described)
+  const marks = options.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
+  const node = await findNode(flags, env)
+  const client = await ensureNode(node, invocation)
+  for (const warning of warnings) warn((options.terminal ?? output).err, warning)
+  await waitForProviders(client, node, output.err)
+  if (shouldConfirm) {
     const { askIfAlone } = await import('../network/questions.ts')
-    await askIfAlone(invocation, place, client)
+    await askIfAlone(invocation, node, client)
   }
-  const own = given.hasOwnVariables === true ? Object.keys(given.variables ?? {}) : []
-  const outgoing = { job: asked, variables: Object.keys(asked.env).filter((name) => !own.includes(name)) }
-  if ('dir' in asked.source)
+  const swarmVariables = options.hasOwnVariables === true ? Object.keys(options.variables ?? {}) : []
+  const outgoing = {
+    job: described,
+    variables: Object.keys(described.env).filter((name) => !swarmVariables.includes(name))
+  }
+  if ('dir' in described.source)
     await confirmSecrets(
-      { flags, output: given.terminal ?? output },
-      [{ ...asked.source, job: asked }],
-      given.passwordWarnings
+      { flags, output: options.terminal ?? output },
+      [{ ...described.source, job: described }],
+      options.passwordWarnings
     )
-  const chosen = await chooseAudience(client, { flags, output: given.terminal ?? output }, [outgoing])
-  const recipe = { ...asked.recipe, flags: { ...asked.recipe?.flags, ...chosen } }
-  let submission: Submission = { ...asked, ...marks, ...chosen, recipe }
+  const audience = await chooseAudience(client, { flags, output: options.terminal ?? output }, [outgoing])
+  const recipe = { ...described.recipe, flags: { ...described.recipe?.flags, ...audience } }
+  let submission: Submission = { ...described, ...marks, ...audience, recipe }
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)
   steps.now(firstStep(submission, dir))
   using interrupt = listenForInterrupt()
   const send = async (): ReturnType<typeof submit> => {
-    const left = interrupt.signal
+    const interruptSignal = interrupt.signal
     try {
-      submission = (await given.revise?.(submission, { client, note: steps.note, left })) ?? submission
+      submission =
+        (await options.revise?.(submission, { client, note: steps.note, left: interruptSignal })) ?? submission
     } catch (error) {
-      if (!left.aborted) throw error
+      if (!interruptSignal.aborted) throw error
     }
-    return left.aborted ? undefined : await submit(client, submission, left)
+    return interruptSignal.aborted ? undefined : await submit(client, submission, interruptSignal)
   }
   const submitted = await withHubNotices(client, submission, steps.note, send).finally(steps.close)
   if (submitted === undefined) {
@@ -140,13 +147,13 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
-  noteRecipe(place.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
-  await given.onSubmitted?.(job)
+  recordRecipe(node.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
+  await options.onSubmitted?.(job)
   const { needs } = submission
   warnOfAptModules(err, apt)
-  // With `--quiet` and `--detach`, nobody sees the lines about packages.
+  // Include the package notes, which would otherwise go unseen with `--quiet` or `--detach`.
   const leftOut = [...(archive.leftOut ?? []), ...notes]
-  given.onPacked?.({ ...archive, leftOut })
+  options.onPacked?.({ ...archive, leftOut })
   if (flags.detach === true) {
     printUploadNotes(err, { ...archive, leftOut })
     printRestrictions(err, submitted.restrictedBy)
@@ -154,14 +161,14 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
     const { priced, lines } = await detachedPrices(client, job)
     if (output.json) printJson(output, { job, output: submitted.output, ...priced })
     for (const line of lines) err.line(line)
-    if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED))
-    printJobGoesOn(err, job)
+    if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED_NOTE))
+    printJobDetached(err, job)
     return ExitCode.ok
   }
   err.line(`job ${err.colors.bold(job)}`)
-  if (needs.perNode === true && needs.nodes === 1 && needs.sync === undefined && given.isConverted !== true)
+  if (needs.perNode === true && needs.nodes === 1 && needs.sync === undefined && options.isConverted !== true)
     err.line(err.colors.dim('  --per-node with one node: the program is started once, as rank 0 of 1'))
-  const { submittedAt } = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const { submittedAt } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`
   steps.done('pack', dir === '' ? 'no directory to upload' : packed, submittedAt)
   printUploadNotes(err, archive)
@@ -171,58 +178,80 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, given: G
   printImage(err, image, needs.ray)
   printApt(err, apt)
   printPackages(err, project)
-  printHubs(err, submission.data, place.config)
+  printHubs(err, submission.data, node.config)
   printModelsByName(err, submission)
   if (flags.dryRun === true) {
-    // A dry run leaves nothing behind, so Ctrl+C may end the process as usual.
+    // A dry run needs no cleanup, so let Ctrl+C kill the process as usual.
     interrupt[Symbol.dispose]()
     return await printDryRun({ client, output, steps, job, needs })
   }
-  const prompt = { socket: place.socket, terminal: given.terminal }
-  const watched = { ...prompt, client, output, steps, job, left: interrupt.signal, sinceAt, asks, needs, ownsJob: true }
-  return await (given.follow ?? watchJob)({ ...watched, isRawLog: given.isRawLog === true, stderr: given.stderr })
+  const prompt = { socket: node.socket, terminal: options.terminal }
+  const watchOptions = {
+    ...prompt,
+    client,
+    output,
+    steps,
+    job,
+    left: interrupt.signal,
+    sinceAt,
+    asks: shouldConfirm,
+    needs,
+    ownsJob: true
+  }
+  return await (options.follow ?? watchJob)({
+    ...watchOptions,
+    isRawLog: options.isRawLog === true,
+    stderr: options.stderr
+  })
 }
 
 /**
- * If the first argument is a job file, reads it. Flags before and after the file take precedence over its fields, and so does
- * a command after it.
+ * If the first argument is a job file, reads it. Flags before or after the file, and a command after it, override its
+ * fields.
  */
-async function withJobFile(given: Invocation<RunFlags>): Promise<{
+async function withJobFile(rawInvocation: Invocation<RunFlags>): Promise<{
   invocation: Invocation<RunFlags>
-  file?: Given
+  file?: SubmitOptions
 }> {
-  const [first, ...rest] = given.args
-  if (first === undefined || !isYamlFile(first)) return { invocation: given }
+  const [first, ...rest] = rawInvocation.args
+  if (first === undefined || !isYamlFile(first)) return { invocation: rawInvocation }
   const { readJobFile, withFlags } = await import('../../submit/job-file.ts')
-  const { flags: typed, args: words } = flagsAroundFile('run', given.flags, rest, addRunFlags)
-  const file = readJobFile(withShipped(first), given.env, typed)
-  const { flags, label } = withFlags(file, typed)
-  const args = words.length > 0 ? words : file.command
+  const { flags: userFlags, args: commandArgs } = flagsAroundFile('run', rawInvocation.flags, rest, addRunFlags)
+  const file = readJobFile(withShipped(first), rawInvocation.env, userFlags)
+  const { flags, label } = withFlags(file, userFlags)
+  const args = commandArgs.length > 0 ? commandArgs : file.command
   const output = processOutput((flags as CommonFlags).json === true)
   return {
-    invocation: { ...given, flags, args, output },
+    invocation: { ...rawInvocation, flags, args, output },
     file: { label, variables: file.env, secretFiles: file.secretFiles, jobFile: file.secretFiles[0] }
   }
 }
 
-/** What takes the node longest before it can offer the job. */
+/** The first progress message: the node's slowest task before it can offer the job. */
 function firstStep({ image, apt }: Submission, folder: string): string {
   if (image !== undefined) return `looking up the image ${plain(image)}`
   return apt === undefined ? `packing ${folder}` : `looking up ${plain(apt)}`
 }
 
-/** Older nodes say less. */
-type Submitted = Pick<SubmittedJob, 'job' | 'image' | 'apt' | 'restrictedBy'> & {
+/** Older nodes omit some fields. */
+type SubmitResponse = Pick<SubmittedJob, 'job' | 'image' | 'apt' | 'restrictedBy'> & {
   output: string
   archive: Omit<PackedSource, 'leftOut'> & { leftOut?: string[] }
 }
 
-/** Submits a job. Undefined if the user left before its id was known, in which case the node drops the job. */
-async function submit(client: ApiClient, submission: Submission, left: AbortSignal): Promise<Submitted | undefined> {
+/**
+ * Submits a job. Returns undefined if the user interrupted before its ID was known, in which case the node drops the
+ * job.
+ */
+async function submit(
+  client: ApiClient,
+  submission: Submission,
+  interruptSignal: AbortSignal
+): Promise<SubmitResponse | undefined> {
   const dir = workingDirOf(submission)
   const onRefused = submission.dryRun ? rethrow : await keepOutOfArchives(submission.output, dir === '' ? [] : dir)
   const timeout = new AbortController()
-  left.addEventListener('abort', () => void setTimeout(() => timeout.abort(), ID_TIMEOUT_MS).unref())
+  interruptSignal.addEventListener('abort', () => void setTimeout(() => timeout.abort(), ID_TIMEOUT_MS).unref())
   try {
     return await postJob(client, submission, timeout.signal)
   } catch (error) {
@@ -231,16 +260,18 @@ async function submit(client: ApiClient, submission: Submission, left: AbortSign
   }
 }
 
-/** An older node sends neither. */
+/** Older nodes send neither field. */
 type UploadNotes = Partial<Record<'leftOut' | 'uploadWarnings', string[] | undefined>>
 
-/** Prints what was not packed of the working directory, and warnings about what was. */
+/** Prints the files excluded from the upload, and warnings about the included ones. */
 export function printUploadNotes(err: Sink, notes: UploadNotes, print: typeof warn = printDetail): void {
   for (const reason of notes.leftOut ?? []) print(err, `left out ${plain(reason)}`)
   warnOfUpload(err, notes.uploadWarnings)
 }
 
-/** A dataset's rule also restricts jobs that do not name the dataset. */
+/**
+ * Prints the dataset rules that restrict a job's providers. They can apply even if the job does not name the dataset.
+ */
 export function printRestrictions(err: Sink, restrictedBy: readonly string[] = []): void {
   for (const rule of restrictedBy) printDetail(err, `restricted by ${plain(rule)}`)
 }

@@ -1,4 +1,4 @@
-/** `swarm run -h`. It has to fit 80 columns and 24 lines, with the prompts around it. */
+/** The text of `swarm run -h`. It must fit an 80×24 terminal, including the shell prompts around it. */
 export const SHORT_RUN_HELP = `Usage: swarm run [flags] -- PROGRAM [ARGS…]
        swarm run [flags] job.yaml
 

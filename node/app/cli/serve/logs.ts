@@ -1,26 +1,26 @@
 /** `swarm serve logs SERVICE`: prints the logs of all its replicas. */
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { printLog } from '../job/logs.ts'
 
-/** With `--follow`, all logs at one time, otherwise one after the other. */
+/** With `--follow`, streams all logs concurrently. Otherwise prints them one after another. */
 export async function showServiceLogs(invocation: Invocation<{ follow?: true }>): Promise<void> {
   const { flags, args, output } = invocation
   const client = await connect(invocation)
   const param = { service: args[0] ?? '' }
-  const how = { form: output.json ? ('json' as const) : ('labelled' as const), follow: flags.follow === true }
+  const logOptions = { form: output.json ? ('json' as const) : ('labelled' as const), follow: flags.follow === true }
   const seen = new Set<string>()
-  let view = await answer(client.services[':service'].$get({ param }))
+  let view = await responseJson(client.services[':service'].$get({ param }))
   for (;;) {
     for (const { job } of view.replicas.filter(({ providers }) => providers.length > 0)) {
       if (seen.has(job)) continue
       seen.add(job)
-      // A replica that has just ended leaves the others to be followed.
-      if (how.follow) void printLog(client, output.out, job, how).catch(() => {})
-      else await printLog(client, output.out, job, how)
+      // Ignore errors, so that a replica that has just ended does not interrupt the other logs.
+      if (logOptions.follow) void printLog(client, output.out, job, logOptions).catch(() => {})
+      else await printLog(client, output.out, job, logOptions)
     }
-    if (!how.follow) {
+    if (!logOptions.follow) {
       if (seen.size === 0)
         output.err.line(
           `no replica is running; \`swarm job list --name ${view.name}\` shows those that ended, and \`swarm job logs JOB\` shows their logs`
@@ -28,6 +28,6 @@ export async function showServiceLogs(invocation: Invocation<{ follow?: true }>)
       return
     }
     const query = { since: String(view.version) }
-    view = await answer(client.services[':service'].wait.$get({ param, query }))
+    view = await responseJson(client.services[':service'].wait.$get({ param, query }))
   }
 }

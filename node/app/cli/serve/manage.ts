@@ -1,22 +1,28 @@
 /** `swarm serve list`, `show`, `scale`, `stop` and `schema`. */
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { JoinedView } from '../../../workloads/serving/joined.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import type { Invocation } from '../../command/command.ts'
-import { asking, connect } from '../../connection/connect.ts'
+import { requestCommand, connect } from '../../connection/connect.ts'
 import { fieldList, printTable, tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago, dateTime, priceText } from '../../format/units.ts'
 import { printJson } from '../../terminal/output.ts'
 import { readReplicas, replicasText } from '../../engines/service/replica-count.ts'
-import { batchText, doingText, firstByte, nowText, printAddress } from '../../format/service.ts'
-import { usedTable } from './used.ts'
+import {
+  batchText,
+  replicaActivityText,
+  timeToFirstByteText,
+  serviceActivityText,
+  printAddress
+} from '../../format/service.ts'
+import { keyUsageTable } from './used.ts'
 import { splitLines } from '../../format/split.ts'
 import { formatAmount } from '../../../core/text/money.ts'
 import { costColumn, costFields, spentText } from '../../format/cost.ts'
 import { priceField, priceLines } from '../../job-text/prices.ts'
 
-export const listServices = asking((client) => client.services.$get()).telling((list, output) => {
+export const listServices = requestCommand((client) => client.services.$get()).telling((list, output) => {
   const services = list.services as ServiceView[]
   const [first] = services
   const joined = list.joined as JoinedView[]
@@ -41,7 +47,7 @@ export const listServices = asking((client) => client.services.$get()).telling((
       },
       ...costColumn(services),
       { head: 'STARTED', leaveOut: 1, cell: ({ openedAt }) => ago(openedAt, Date.now()) },
-      { head: 'NOW', wraps: true, cell: (view) => nowText(view, Date.now()) }
+      { head: 'NOW', wraps: true, cell: (view) => serviceActivityText(view, Date.now()) }
     ])
   for (const { name, peer, models } of joined)
     output.out.line(`${plain(name)}, from node …${peer.slice(-8)}: ${models.map(plain).join(', ')}`)
@@ -54,7 +60,7 @@ export async function scaleService(invocation: Invocation<object>): Promise<void
   const { output, args } = invocation
   const json = { replicas: readReplicas('<replicas>', args[1] ?? '', 0) }
   const client = await connect(invocation)
-  const view = await answer(client.services[':service'].$patch({ param: { service: args[0] ?? '' }, json }))
+  const view = await responseJson(client.services[':service'].$patch({ param: { service: args[0] ?? '' }, json }))
   if (output.json) return printJson(output, view)
   if (json.replicas === 0) {
     output.err.line(`${plain(view.name)} is scaled to zero: its replicas stop after finishing their current requests`)
@@ -67,9 +73,9 @@ export async function stopService(invocation: Invocation<object>): Promise<void>
   const { output, args } = invocation
   const param = { service: args[0] ?? '' }
   const client = await connect(invocation)
-  // The node forgets the cost with the service. Only the request to stop may fail this command.
-  const { cost } = await answer(client.services[':service'].$get({ param })).catch(() => ({ cost: undefined }))
-  const stopped = await answer(client.services[':service'].$delete({ param }))
+  // Fetch the cost first, since the node deletes it with the service. A failure here must not prevent the stop.
+  const { cost } = await responseJson(client.services[':service'].$get({ param })).catch(() => ({ cost: undefined }))
+  const stopped = await responseJson(client.services[':service'].$delete({ param }))
   if (output.json) return printJson(output, { ...stopped, cost })
   output.err.line(`${plain(param.service)} is stopped; its replicas are shutting down`)
   if (cost !== undefined) output.err.line(`it has cost about ${spentText({ cost })}`)
@@ -80,7 +86,7 @@ export async function showServiceSchema({ output }: Invocation<object>): Promise
   output.out.line(JSON.stringify(serviceJsonSchema(), null, 2))
 }
 
-export const showService = asking((client, service) =>
+export const showService = requestCommand((client, service) =>
   client.services[':service'].$get({ param: { service } })
 ).telling((view, output) => {
   const fields = fieldList(output.out, {
@@ -88,7 +94,7 @@ export const showService = asking((client, service) =>
     note: plain(view.note),
     'last change':
       view.takenBack === undefined ? '' : `was rolled back because it failed to run: ${plain(view.takenBack)}`,
-    replicas: wantedText(view),
+    replicas: autoscalingText(view),
     price: priceField(view),
     'fine-tuning': priceLines(view.fineTuning ?? {}).join('\n'),
     ...costFields(view),
@@ -108,16 +114,21 @@ export const showService = asking((client, service) =>
     { head: 'PROVIDER', least: 8, cell: ({ providers }) => providers.map(plain).join(' and ') },
     { head: 'IN FLIGHT', leaveOut: 1, right: true, cell: ({ outstanding }) => outstanding },
     { head: 'ANSWERED', leaveOut: 2, right: true, cell: ({ answered }) => answered },
-    { head: 'FIRST BYTE', leaveOut: 3, right: true, cell: firstByte },
-    { head: 'NOW', wraps: true, cell: (replica) => doingText(replica, Date.now()) }
+    { head: 'FIRST BYTE', leaveOut: 3, right: true, cell: timeToFirstByteText },
+    { head: 'NOW', wraps: true, cell: (replica) => replicaActivityText(replica, Date.now()) }
   ])
   const splits = view.replicas.flatMap(splitLines).join('\n')
-  const parts = [fields, view.replicas.length === 0 ? '' : replicas, splits, usedTable(output.out, view.figures ?? [])]
+  const parts = [
+    fields,
+    view.replicas.length === 0 ? '' : replicas,
+    splits,
+    keyUsageTable(output.out, view.figures ?? [])
+  ]
   output.out.line(parts.filter((part) => part !== '').join('\n\n'))
 })
 
-/** How many replicas demand needs now, and why. */
-function wantedText({ wanted, range, reason = '' }: ServiceView): string {
+/** The autoscaler's target replica count, and its reason. */
+function autoscalingText({ wanted, range, reason = '' }: ServiceView): string {
   if (range === undefined) return ''
   return [`${wanted} of ${range.min} to ${range.max}`, ...(reason === '' ? [] : [plain(reason)])].join(': ')
 }

@@ -2,7 +2,7 @@ import test from 'ava'
 import type { ApiClient } from '../../http/client.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import type { Sink } from '../../terminal/output.ts'
-import { PauseQuestion } from './pause-question.ts'
+import { DowntimePrompt } from './pause-question.ts'
 
 function setUp(isAllowed: boolean) {
   const answered = Promise.withResolvers<void>()
@@ -16,7 +16,7 @@ function setUp(isAllowed: boolean) {
   } as unknown as Pick<ApiClient, 'services'>
   const lines: string[] = []
   const err = { line: (text: string) => void lines.push(text) } as unknown as Sink
-  const question = new PauseQuestion(client, err, async (_, text, fallback, over) => {
+  const question = new DowntimePrompt(client, err, async (_, text, fallback, over) => {
     asked.push(text)
     enter = fallback
     await Promise.race([answered.promise, new Promise((resolve) => over.addEventListener('abort', resolve))])

@@ -1,5 +1,5 @@
-/** `swarm serve`: starts or changes a service, and ends with its address once it is ready. */
-import { answer, type ApiClient } from '../../http/client.ts'
+/** `swarm serve`: starts or updates a service, and prints its address once it is ready. */
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
@@ -16,40 +16,40 @@ import { printHubs, withHubNotices } from '../../connection/hub-notices.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { failureLines, printPackageChanges } from '../../job-text/summary.ts'
 import { createSteps } from '../../format/steps.ts'
-import { knownModel } from '../../engines/service/model.ts'
-import { isSettled, nowText, printAddress, replicaText } from '../../format/service.ts'
+import { fetchModelMetadata } from '../../engines/service/model.ts'
+import { isSettled, serviceActivityText, printAddress, replicaText } from '../../format/service.ts'
 import { addServeFlags, type ServeFlags } from '../../engines/flags.ts'
-import { PauseQuestion } from './pause-question.ts'
+import { DowntimePrompt } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from '../../engines/service/submission.ts'
 import { noteForget } from '../../connection/forget-note.ts'
 import { chooseAudience, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
-import { withLeave } from '../../engines/service/tuning.ts'
+import { withRuntimeLoraEnv } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK, splitLines } from '../../format/split.ts'
 import { costText, rateText } from '../../format/cost.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
 
 /** @throws UsageError, CliError, and the node's errors */
-export async function serve(given: Invocation<ServeFlags>): Promise<number> {
-  const invocation = withFlagsAfterFile(given)
+export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<number> {
+  const invocation = withFlagsAfterFile(rawInvocation)
   const { flags, args, output, env } = invocation
   refuseMistyped(args, process.argv.includes('--'))
-  const place = await findNode(flags, env)
-  const typed = readService(flags, args, env, await knownModel(args, place.config, env, flags), (text) =>
+  const node = await findNode(flags, env)
+  const spec = readService(flags, args, env, await fetchModelMetadata(args, node.config, env, flags), (text) =>
     warn(output.err, text)
   )
-  const { body: read, project, warnings } = await describeService(typed, env, (text) => output.err.line(text))
+  const { body: described, project, warnings } = await describeService(spec, env, (text) => output.err.line(text))
   for (const warning of warnings) warn(output.err, warning)
-  const { job } = read
-  const body = { ...read, ...(flags.replace === true ? { mayPause: true } : {}) }
-  const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, output.err)
+  const { job } = described
+  const body = { ...described, ...(flags.replace === true ? { mayPause: true } : {}) }
+  const client = await ensureNode(node, invocation)
+  await waitForProviders(client, node, output.err)
   await confirmSecrets(invocation, [body])
-  const chosen = await chooseAudience(client, invocation, outgoingOf(body, invocation))
+  const audience = await chooseAudience(client, invocation, outgoingOf(body, invocation))
   noteForget(output.err, [job])
-  body.job = { ...chosen, ...job }
-  if (body.tuning !== undefined) body.tuning.job = { ...chosen, ...body.tuning.job }
-  const send = async (): Promise<ServiceView> => await answer(client.services.$post({ json: body }))
+  body.job = { ...audience, ...job }
+  if (body.tuning !== undefined) body.tuning.job = { ...audience, ...body.tuning.job }
+  const send = async (): Promise<ServiceView> => await responseJson(client.services.$post({ json: body }))
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), send)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
@@ -59,19 +59,24 @@ export async function serve(given: Invocation<ServeFlags>): Promise<number> {
     view.fineTuning === undefined ? [view] : [view, { name: 'fine-tuning', noun: 'job', ...view.fineTuning }],
     'replica'
   )
-  // A detached command ends before the providers are known.
+  // Warn now, because a detached command exits before the providers are known.
   if (flags.detach === true && job.trustsMembers === true && (view.restrictedBy ?? []).length === 0)
     warn(output.err, `this split may include strangers. ${RPC_RISK}`)
-  printHubs(output.err, body.job.data, place.config)
+  printHubs(output.err, body.job.data, node.config)
   printPackages(output.err, project)
   return await untilReady(client, output, view, flags.detach === true)
 }
 
-/** The jobs of a service, without the variables that Swarm sets for its engine. */
+/**
+ * The service's jobs and the user's variable names, for the privacy prompt. Variables that Swarm sets for the engine
+ * are omitted.
+ */
 function outgoingOf({ job, env, tuning }: ServiceBody, { flags, args }: Invocation<ServeFlags>): Outgoing[] {
-  const typed = [...(flags.env ?? []).map((pair) => pair.replace(/=.*/s, '')), ...(flags.envFile ?? [])]
-  const added = withLeave({}, tuning)
-  const variables = isHubAddress(args[0] ?? '') ? typed : Object.keys(env).filter((name) => !Object.hasOwn(added, name))
+  const userVariables = [...(flags.env ?? []).map((pair) => pair.replace(/=.*/s, '')), ...(flags.envFile ?? [])]
+  const tuningVariables = withRuntimeLoraEnv({}, tuning)
+  const variables = isHubAddress(args[0] ?? '')
+    ? userVariables
+    : Object.keys(env).filter((name) => !Object.hasOwn(tuningVariables, name))
   if (tuning === undefined) return [{ job, variables }]
   const data = [...(tuning.job.data ?? []), { name: 'fine-tuning files' }]
   return [
@@ -80,43 +85,48 @@ function outgoingOf({ job, env, tuning }: ServiceBody, { flags, args }: Invocati
   ]
 }
 
-function withFlagsAfterFile(given: Invocation<ServeFlags>): Invocation<ServeFlags> {
-  const [file = '', ...rest] = given.args
-  if (!isYamlFile(file) && !isHubAddress(file)) return given
-  const { flags, args } = flagsAroundFile('serve', given.flags, rest, addServeFlags)
-  return { ...given, flags, args: [file, ...args], output: processOutput(flags.json === true) }
+function withFlagsAfterFile(rawInvocation: Invocation<ServeFlags>): Invocation<ServeFlags> {
+  const [file = '', ...rest] = rawInvocation.args
+  if (!isYamlFile(file) && !isHubAddress(file)) return rawInvocation
+  const { flags, args } = flagsAroundFile('serve', rawInvocation.flags, rest, addServeFlags)
+  return { ...rawInvocation, flags, args: [file, ...args], output: processOutput(flags.json === true) }
 }
 
 async function printReplicaChanges(client: ApiClient, err: Sink, { replicas }: ServiceView): Promise<void> {
-  // A replica's job may be gone by now, which does not make the service fail.
-  const viewOf = (job: string) => answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
+  // A replica's job may be gone by now, which is not an error.
+  const viewOf = (job: string) => responseJson(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
   const views = await Promise.all(replicas.map(({ job }) => viewOf(job)))
   printPackageChanges(err, [...new Set(views.flatMap((view) => view?.packageChanges ?? []))])
 }
 
-async function untilReady(client: ApiClient, output: Output, first: ServiceView, isDetached: boolean): Promise<number> {
+async function untilReady(
+  client: ApiClient,
+  output: Output,
+  initialView: ServiceView,
+  isDetached: boolean
+): Promise<number> {
   const { err } = output
   using interrupt = listenForInterrupt()
   const steps = createSteps(err, Date.now())
-  let view = first
-  const told = new Set<string>()
-  const question = new PauseQuestion(client, err)
-  const asks = canAsk(output)
+  let view = initialView
+  const printedUpdates = new Set<string>()
+  const downtimePrompt = new DowntimePrompt(client, err)
+  const canPrompt = canAsk(output)
   try {
     while (!isDetached && !isSettled(view)) {
-      // A question has the line of the current activity for itself.
-      if (asks && view.lacksRoom === true) steps.now('')
-      if (asks) question.see(view)
-      if (!question.isOpen) {
+      // Clear the live status line to make way for the prompt.
+      if (canPrompt && view.lacksRoom === true) steps.now('')
+      if (canPrompt) downtimePrompt.see(view)
+      if (!downtimePrompt.isOpen) {
         steps.now(startText(view))
         for (const update of updatesIn(view, err.isTerminal)) {
-          if (!told.has(keyOf(update))) steps.note(update)
-          told.add(keyOf(update))
+          if (!printedUpdates.has(keyOf(update))) steps.note(update)
+          printedUpdates.add(keyOf(update))
         }
       }
       const query = { since: String(view.version) }
-      const asked = { param: { service: view.name }, query }
-      view = await answer(client.services[':service'].wait.$get(asked, { init: { signal: interrupt.signal } }))
+      const request = { param: { service: view.name }, query }
+      view = await responseJson(client.services[':service'].wait.$get(request, { init: { signal: interrupt.signal } }))
     }
   } catch (error) {
     if (!interrupt.signal.aborted) throw error
@@ -126,25 +136,25 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
     )
     return INTERRUPT_EXIT_CODE
   } finally {
-    question.close()
+    downtimePrompt.close()
     steps.close()
   }
-  const { address, key } = await answer(client.services.$get())
+  const { address, key } = await responseJson(client.services.$get())
   if (output.json) printJson(output, { address, key, ...view })
   if (view.state === 'failed' || view.takenBack !== undefined) {
     const { takenBack } = view
-    const what =
+    const failureText =
       takenBack === undefined
         ? 'is not running'
         : 'keeps running its previous version because the new one failed to run'
     if (!output.json) {
-      err.line(err.colors.red(`${plain(view.name)} ${what}: ${plain(takenBack ?? view.note)}`))
+      err.line(err.colors.red(`${plain(view.name)} ${failureText}: ${plain(takenBack ?? view.note)}`))
       await printFailure(client, err, view.failedJob)
       if (view.failedJob !== undefined) err.line('→ fix the program and run the same command again')
     }
     return ExitCode.notStarted
   }
-  for (const update of splitUpdates(view)) if (!told.has(keyOf(update))) err.line(update)
+  for (const update of modelSplitUpdates(view)) if (!printedUpdates.has(keyOf(update))) err.line(update)
   await printReplicaChanges(client, err, view)
   if (output.json) return ExitCode.ok
   err.line(
@@ -156,33 +166,35 @@ async function untilReady(client: ApiClient, output: Output, first: ServiceView,
   return ExitCode.ok
 }
 
-/** What a failed program said last, and what helps against common errors. */
+/** Prints a failed replica's last log lines, and hints for common errors. */
 async function printFailure(client: ApiClient, err: Sink, job: string | undefined): Promise<void> {
   if (job === undefined) return
-  const view = await answer(client.jobs[':job'].$get({ param: { job } }))
+  const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   for (const line of failureLines(err, view, '')) err.line(line)
 }
 
-/** How far the newest program is: `chat: 0 of 1 ready; calm-otter: loading the model`. */
+/** The startup progress of the newest version: `chat: 0 of 1 ready; calm-otter: loading the model`. */
 function startText(view: ServiceView): string {
   const { name, replicas, generation, wanted } = view
   const ready = replicas.filter((replica) => replica.generation === generation && replica.state === 'ready').length
-  const now = replicas.length === 0 ? '' : nowText(view)
+  const activity = replicas.length === 0 ? '' : serviceActivityText(view)
   const cost = view.cost === undefined ? '' : `; ${costText(view)}`
-  return `${plain(name)}: ${ready} of ${wanted} ready; ${now || 'starting'}${cost}`
+  return `${plain(name)}: ${ready} of ${wanted} ready; ${activity || 'starting'}${cost}`
 }
 
-/** Updates that get a line of their own. On a terminal, the live line shows the progress of the start. */
+/**
+ * The updates that are printed as separate lines. On a terminal, startup progress goes to the live status line instead.
+ */
 function updatesIn(view: ServiceView, isTerminal: boolean): string[] {
-  const [, ...trouble] = view.note.split('; ')
+  const [, ...problems] = view.note.split('; ')
   return [
-    ...splitUpdates(view),
+    ...modelSplitUpdates(view),
     ...(isTerminal ? [] : [startText(view)]),
-    ...(trouble.length === 0 ? [] : [plain(trouble.join('; '))])
+    ...(problems.length === 0 ? [] : [plain(problems.join('; '))])
   ]
 }
 
-function splitUpdates({ replicas, generation }: ServiceView): string[] {
+function modelSplitUpdates({ replicas, generation }: ServiceView): string[] {
   return replicas.filter((replica) => replica.generation === generation).flatMap(splitLines)
 }
 

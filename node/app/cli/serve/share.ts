@@ -1,11 +1,13 @@
-/** `swarm serve key`, `invite`, `join`, `leave`, `open` and `close`: services for other people, and services of others. */
+/**
+ * `swarm serve key`, `invite`, `join`, `leave`, `open` and `close`: share services with other users, and use theirs.
+ */
 import { hostname } from 'node:os'
 import { commaList } from '../../../core/text/comma-list.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Listener } from '../../../workloads/serving/address.ts'
 import type { KeyView } from '../../../workloads/serving/keys.ts'
 import type { Invocation } from '../../command/command.ts'
-import { asking, connect } from '../../connection/connect.ts'
+import { requestCommand, connect } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
@@ -32,21 +34,21 @@ function limitsOf({ requestsPerMinute, tokensPerDay, maxRequests, expires }: Lim
 export async function addKey(invocation: Invocation<LimitFlags & { service?: string[] }>): Promise<void> {
   const { flags, args, output } = invocation
   const client = await connect(invocation)
-  const asked = { name: args[0] ?? '', services: commaList((flags.service ?? []).join(',')), ...limitsOf(flags) }
-  const made = await answer(client.sharing.keys.$post({ json: asked }))
-  if (output.json) return printJson(output, made)
-  output.out.line(made.key)
-  const { network, address } = await answer(client.services.$get())
-  output.err.line(`the key for ${plain(made.name)} is shown only once`)
+  const request = { name: args[0] ?? '', services: commaList((flags.service ?? []).join(',')), ...limitsOf(flags) }
+  const created = await responseJson(client.sharing.keys.$post({ json: request }))
+  if (output.json) return printJson(output, created)
+  output.out.line(created.key)
+  const { network, address } = await responseJson(client.services.$get())
+  output.err.line(`the key for ${plain(created.name)} is shown only once`)
   if (address === '') return output.err.line('it works once you start a service: swarm serve -- COMMAND')
   output.err.line(
     network === undefined
       ? 'other machines cannot reach the services yet; expose them with: swarm serve open 8080'
-      : `  export OPENAI_BASE_URL=${urlOf(network)}/v1 OPENAI_API_KEY=${made.key}`
+      : `  export OPENAI_BASE_URL=${urlOf(network)}/v1 OPENAI_API_KEY=${created.key}`
   )
 }
 
-export const listKeys = asking((client) => client.sharing.keys.$get()).telling((list, output) => {
+export const listKeys = requestCommand((client) => client.sharing.keys.$get()).telling((list, output) => {
   const keys = list.keys as KeyView[]
   if (keys.length === 0) return output.err.line('no keys yet; create one: swarm serve key add NAME')
   const now = Date.now()
@@ -66,17 +68,17 @@ export const listKeys = asking((client) => client.sharing.keys.$get()).telling((
   ])
 })
 
-export const removeKey = asking((client, name) => client.sharing.keys[':name'].$delete({ param: { name } })).telling(
-  (_removed, { err }, name) => err.line(`${plain(name)} can no longer use the services`)
-)
+export const removeKey = requestCommand((client, name) =>
+  client.sharing.keys[':name'].$delete({ param: { name } })
+).telling((_removed, { err }, name) => err.line(`${plain(name)} can no longer use the services`))
 
 export async function invite(invocation: Invocation<LimitFlags>): Promise<void> {
   const { flags, args, output } = invocation
   const [service = '', name = ''] = args
   const client = await connect(invocation)
-  const made = await answer(client.sharing.invitations.$post({ json: { service, name, ...limitsOf(flags) } }))
-  if (output.json) return printJson(output, made)
-  output.out.line(made.invitation)
+  const created = await responseJson(client.sharing.invitations.$post({ json: { service, name, ...limitsOf(flags) } }))
+  if (output.json) return printJson(output, created)
+  output.out.line(created.invitation)
   output.err.line(`send this to ${plain(name)}, who runs: swarm serve join INVITATION`)
   output.err.line('it works for the first node that uses it, whoever that is')
 }
@@ -84,34 +86,34 @@ export async function invite(invocation: Invocation<LimitFlags>): Promise<void> 
 export async function join(invocation: Invocation<{ name?: string }>): Promise<void> {
   const { flags, args, output } = invocation
   const client = await connect(invocation)
-  const asked = { invitation: args[0] ?? '', name: flags.name }
-  const joined = await answer(client.sharing.joined.$post({ json: asked }))
+  const request = { invitation: args[0] ?? '', name: flags.name }
+  const joined = await responseJson(client.sharing.joined.$post({ json: request }))
   if (output.json) return printJson(output, joined)
-  const { address, key } = await answer(client.services.$get())
+  const { address, key } = await responseJson(client.services.$get())
   const models = joined.models.map(plain)
   output.out.line(`${plain(joined.name)} is available, with ${count(models.length, 'model')}: ${models.join(', ')}`)
   output.err.line(`  export OPENAI_BASE_URL=${address} OPENAI_API_KEY=${key}`)
 }
 
-export const leave = asking((client, name) => client.sharing.joined[':name'].$delete({ param: { name } })).telling(
-  (_left, { err }, name) => err.line(`${plain(name)} is no longer used`)
-)
+export const leave = requestCommand((client, name) =>
+  client.sharing.joined[':name'].$delete({ param: { name } })
+).telling((_left, { err }, name) => err.line(`${plain(name)} is no longer used`))
 
 export async function openToNetwork(invocation: Invocation<object>): Promise<void> {
   const { args, output } = invocation
   const listener = parseListener(args[0] ?? '')
-  const opened = await answer((await connect(invocation)).sharing.network.$put({ json: listener }))
+  const opened = await responseJson((await connect(invocation)).sharing.network.$put({ json: listener }))
   if (output.json) return printJson(output, opened)
   output.out.line(`${urlOf(opened.network ?? listener)}/v1`)
   output.err.line('anyone with a key has access; create one with: swarm serve key add NAME')
   output.err.line('requests to this address are not encrypted, so use it only on a trusted network')
 }
 
-export const closeToNetwork = asking((client) => client.sharing.network.$delete()).telling((_closed, { err }) =>
+export const closeToNetwork = requestCommand((client) => client.sharing.network.$delete()).telling((_closed, { err }) =>
   err.line('the services are now accessible only from this machine and invited nodes')
 )
 
-/** `8080` is a port at all addresses of this machine, and `192.168.1.5:8080` at one. */
+/** `8080` listens on all of this machine's addresses, and `192.168.1.5:8080` on just one. */
 export function parseListener(text: string): Listener {
   const [, host = '0.0.0.0', digits = ''] = /^(?:(.+):)?(\d{1,5})$/.exec(text) ?? []
   const port = Number(digits)

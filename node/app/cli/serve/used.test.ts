@@ -1,7 +1,7 @@
 import test from 'ava'
 import picocolors from 'picocolors'
 import type { MetricsRow } from '../../../workloads/serving/metrics.ts'
-import { usedTable } from './used.ts'
+import { keyUsageTable } from './used.ts'
 
 const idle = { requests: 0, running: 0, waiting: 0, promptTokens: 0, completionTokens: 0 }
 const sink = { colors: picocolors.createColors(false) }
@@ -32,11 +32,11 @@ test('each key has a line, with the means of all its replicas by their requests'
     { ...idle, model: 'tiny', key: 'anna', waiting: 1 },
     { ...idle, model: 'tiny', key: 'ben' }
   ]
-  const [, own, anna, ...others] = usedTable(sink, rows)
+  const [, own, anna, ...others] = keyUsageTable(sink, rows)
     .split('\n')
     .map((line) => line.split(/ {2,}/))
   t.deepEqual(own, ['this machine', 'tiny', '4', '2 running', '40', '12', '0.20 s', '25'])
   t.deepEqual(anna, ['anna', 'tiny', '0', '1 waiting', '0', '0'])
   t.deepEqual(others, [], 'who has not asked has no line')
-  t.is(usedTable(sink, []), '')
+  t.is(keyUsageTable(sink, []), '')
 })

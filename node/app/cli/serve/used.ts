@@ -1,4 +1,4 @@
-/** What the requests of each key to a service took, as a table. */
+/** Formats a service's request and token usage per API key, as a table. */
 import type { MetricsRow } from '../../../workloads/serving/metrics.ts'
 import { table, type TableSink } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
@@ -15,12 +15,12 @@ const COLUMNS = [
   { head: 'TOKENS/S', leaveOut: 2, right: true }
 ]
 
-/** Empty if nobody has asked yet. */
-export function usedTable(sink: TableSink, metrics: readonly MetricsRow[]): string {
+/** Returns an empty string if there have been no requests. */
+export function keyUsageTable(sink: TableSink, metrics: readonly MetricsRow[]): string {
   const groups = Map.groupBy(metrics, ({ key, model }) => `${key ?? ''}\n${model}`)
   const rows = [...groups.values()]
     .map((rows) => rowOf(rows))
-    .filter(([, , requests, now]) => requests !== '0' || now !== '')
+    .filter(([, , requests, inFlight]) => requests !== '0' || inFlight !== '')
   return rows.length === 0 ? '' : table(sink, COLUMNS, rows)
 }
 
@@ -28,25 +28,25 @@ function rowOf(rows: readonly MetricsRow[]): string[] {
   const [first] = rows
   const sum = (field: 'requests' | 'running' | 'waiting' | 'promptTokens' | 'completionTokens'): number =>
     rows.reduce((total, row) => total + row[field], 0)
-  /** Replicas with more requests count for more. */
+  /** The mean across replicas, weighted by their request counts. */
   const mean = (field: 'firstTokenMs' | 'tokensPerSecond'): number | undefined => {
-    const known = rows.flatMap(({ requests, [field]: value }) => (value === undefined ? [] : [{ requests, value }]))
-    const requests = known.reduce((total, row) => total + row.requests, 0)
-    return requests === 0 ? undefined : known.reduce((total, row) => total + row.value * row.requests, 0) / requests
+    const samples = rows.flatMap(({ requests, [field]: value }) => (value === undefined ? [] : [{ requests, value }]))
+    const requests = samples.reduce((total, row) => total + row.requests, 0)
+    return requests === 0 ? undefined : samples.reduce((total, row) => total + row.value * row.requests, 0) / requests
   }
   const running = sum('running')
   const waiting = sum('waiting')
-  const firstMs = mean('firstTokenMs')
+  const meanFirstTokenMs = mean('firstTokenMs')
   const speed = mean('tokensPerSecond')
-  const now = [...(running > 0 ? [`${running} running`] : []), ...(waiting > 0 ? [`${waiting} waiting`] : [])]
+  const inFlight = [...(running > 0 ? [`${running} running`] : []), ...(waiting > 0 ? [`${waiting} waiting`] : [])]
   return [
     first?.key === undefined ? 'this machine' : plain(first.key),
     plain(first?.model ?? ''),
     String(sum('requests')),
-    now.join(', '),
+    inFlight.join(', '),
     String(sum('promptTokens')),
     String(sum('completionTokens')),
-    firstMs === undefined ? '' : duration(firstMs),
+    meanFirstTokenMs === undefined ? '' : duration(meanFirstTokenMs),
     speed === undefined ? '' : speed.toFixed(speed < 10 ? 1 : 0)
   ]
 }

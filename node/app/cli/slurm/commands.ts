@@ -1,14 +1,14 @@
 /** `swarm slurm` and its subcommands. */
 import type { Command } from 'commander'
 import { ROOTLESS_LEVELS } from '../../../machine/privileged/isolation.ts'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 import { COMMON_GROUP } from '../../command/help.ts'
 import { addRelayCommand } from '../login-relay/command.ts'
 
 export function addSlurmCommands(program: Command): void {
-  const manage = () => import('./manage.ts')
-  const slurm = below(program)('slurm', 'run providers in Slurm allocations')
-  const add = below(slurm)
+  const loadManage = () => import('./manage.ts')
+  const slurm = subcommandAdder(program)('slurm', 'run providers in Slurm allocations')
+  const add = subcommandAdder(slurm)
   const start = add('start', 'submit allocations that join as your providers')
     .runs(() => import('./start.ts'), 'startProviders')
     .optionsGroup(COMMON_GROUP)
@@ -25,10 +25,10 @@ export function addSlurmCommands(program: Command): void {
     .option('--start-timeout <TIME>', "how long a provider may wait in Slurm's queue (default: 1h)")
   addAllocationFlags(pool, 'swarm slurm pool --max 4 --gpus A100:80GB:1 --time 8h -- --partition a100')
   add('list', 'list the allocations and the pool, with the causes of failures')
-    .runs(manage, 'listProviders')
+    .runs(loadManage, 'listProviders')
     .alias('ls')
   add('stop', 'end allocations; their jobs save their work first')
-    .runs(manage, 'stopProviders')
+    .runs(loadManage, 'stopProviders')
     .argument('[id...]', 'Slurm job IDs from `swarm slurm list` (default: all, and the pool)')
   addRelayCommand(slurm)
 }

@@ -12,8 +12,8 @@ import { allocationsOf } from './prepare.ts'
 import { removeGivenTokens } from './token.ts'
 import { follow, printAllocations, reasonsOf, viewOf } from './views.ts'
 
-const FAILURES_SHOWN_MS = 3 * DAY_MS
-const LEAVE_MS = 10 * MINUTE_MS
+const MAX_FAILURE_AGE_MS = 3 * DAY_MS
+const STOP_TIMEOUT_MS = 10 * MINUTE_MS
 
 export async function listProviders({ flags, env, output }: Invocation<object>): Promise<void> {
   const { out, err } = output
@@ -21,16 +21,16 @@ export async function listProviders({ flags, env, output }: Invocation<object>):
   const logs = await allocations.logs()
   const listed = await allocations.list()
   for (const { id, ageMs } of logs) {
-    if (ageMs > FAILURES_SHOWN_MS || listed.some((one) => one.id === id)) continue
-    const forgotten = await allocations.ended(id)
-    if (forgotten.phase === 'failed') listed.push(forgotten)
+    if (ageMs > MAX_FAILURE_AGE_MS || listed.some((one) => one.id === id)) continue
+    const pastAllocation = await allocations.ended(id)
+    if (pastAllocation.phase === 'failed') listed.push(pastAllocation)
   }
   listed.sort((a, b) => Number(a.id) - Number(b.id))
   const views = await Promise.all(listed.map((one) => viewOf(allocations, one)))
   const node = new PoolNode(allocations.folder)
   const status = await node.status()
   const pool = status?.provider.pool
-  const warnings = status?.warnings ?? [(await node.absence()) ?? []].flat()
+  const warnings = status?.warnings ?? [(await node.explainAbsence()) ?? []].flat()
   if (output.json) return printJson(output, { allocations: views, pool, warnings })
   for (const warning of warnings) warn(err, plain(warning))
   if (pool !== undefined) out.line(plain(poolLine(pool)))
@@ -49,21 +49,25 @@ export async function stopProviders({ flags, args, env, output }: Invocation<obj
   const { err } = output
   const allocations = allocationsOf((await findNode(flags, env)).dataDir)
   const isAll = args.length === 0
-  // First, or it would replace its providers.
+  // Stop the pool first, or it would replace the stopped providers.
   const poolStopped = isAll && (await new PoolNode(allocations.folder).stop())
   if (poolStopped) err.line('stopped the pool')
   const listed = await allocations.list()
-  const unknown = args.find((id) => !listed.some((one) => one.id === id))
-  if (unknown !== undefined)
-    throw new UsageError(`'${plain(unknown)}' is not one of Swarm's current allocations`, 'see `swarm slurm list`')
+  const unknownId = args.find((id) => !listed.some((one) => one.id === id))
+  if (unknownId !== undefined)
+    throw new UsageError(`'${plain(unknownId)}' is not one of Swarm's current allocations`, 'see `swarm slurm list`')
   const chosen = listed.filter(({ id, isActive }) => isActive && (isAll || args.includes(id)))
   const ids = chosen.map(({ id }) => id)
   await allocations.cancel(chosen.filter(({ phase }) => phase === 'pending' || phase === 'failed'))
   await allocations.askToLeave(chosen.filter(({ phase }) => phase === 'running'))
-  const views = await follow(allocations, ids, err, ({ isActive }, waitedMs) => !isActive || waitedMs > LEAVE_MS)
-  const left = views.flatMap(({ id, isActive }) => (isActive ? id : []))
-  if (left.length > 0)
-    throw internalError('ERR_SLURM', `${count(left.length, 'allocation')} did not end`, `scancel ${left.join(' ')}`)
+  const views = await follow(allocations, ids, err, ({ isActive }, waitedMs) => !isActive || waitedMs > STOP_TIMEOUT_MS)
+  const stillActive = views.flatMap(({ id, isActive }) => (isActive ? id : []))
+  if (stillActive.length > 0)
+    throw internalError(
+      'ERR_SLURM',
+      `${count(stillActive.length, 'allocation')} did not end`,
+      `scancel ${stillActive.join(' ')}`
+    )
   if (isAll && !(await allocations.list()).some(({ isActive }) => isActive)) await removeGivenTokens(allocations.folder)
   if (output.json) return printJson(output, { stopped: ids, poolStopped })
   for (const line of reasonsOf(views.filter(({ phase }) => phase === 'failed'))) warn(err, line)

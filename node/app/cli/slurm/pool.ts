@@ -4,7 +4,7 @@ import { formatDuration } from '../../../core/text/duration.ts'
 import { slurm } from '../../../jobs/pool/slurm/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
-import { findNode, placeFlags } from '../../connection/connect.ts'
+import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { time, whole } from '../../submit/job/values.ts'
@@ -36,13 +36,13 @@ export async function startPool(invocation: Invocation<PoolFlags>): Promise<void
   if (flags.dryRun === true) return printDryRun(output, allocations.sbatchFlags(request.flags, 0), script)
   const { folder } = allocations
   const node = new PoolNode(folder)
-  const stop = `swarm slurm stop${placeFlags(flags)}`
+  const stopCommand = `swarm slurm stop${nodeSelectionFlags(flags)}`
   await node.checkHost()
   if ((await node.status()) !== undefined)
     throw internalError(
       'ERR_NODE_RUNS',
       'a pool is already running',
-      `\`${stop}\` stops it; a second one needs --data-dir`
+      `\`${stopCommand}\` stops it; a second one needs --data-dir`
     )
   await slurm('sbatch', ['--test-only', ...request.flags], { input: script })
   await setUp()
@@ -53,12 +53,12 @@ export async function startPool(invocation: Invocation<PoolFlags>): Promise<void
   for (const warning of status?.warnings ?? []) warn(output.err, plain(warning))
   output.err.line(`the pool submits up to ${count(policy.max, 'allocation')} while jobs wait`)
   output.err.line(`running in the background (pid ${started.pid}, log ${started.logFile})`)
-  output.err.line(`see \`swarm slurm list${placeFlags(flags)}\`; stop it with: ${stop}`)
+  output.err.line(`see \`swarm slurm list${nodeSelectionFlags(flags)}\`; stop it with: ${stopCommand}`)
 }
 
 function policyOf({ max, idle = '2m', startTimeout = '1h' }: PoolFlags) {
   return {
-    // The pool's node joins with the token too.
+    // One less than the limit, because the pool's own node joins with the token too.
     max: whole('--max', max, 1, MAX_PROVIDERS - 1),
     idle: formatDuration(time('--idle', idle, ['1s', '1d'])),
     startTimeout: formatDuration(time('--start-timeout', startTimeout, ['1m', '7d']))

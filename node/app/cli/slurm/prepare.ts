@@ -1,4 +1,6 @@
-/** What `swarm slurm start` and `pool` do on the login node before anything is submitted. */
+/**
+ * Preparation that `swarm slurm start` and `swarm slurm pool` share. It runs on the login node, before any submission.
+ */
 import { existsSync, realpathSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { loadConfig, type LoadedConfig } from '../../../core/config/index.ts'
@@ -23,7 +25,7 @@ import { tokenFile } from './token.ts'
 import { takeOwnership } from '../../../core/store/ownership.ts'
 import { hasRootSettings } from '../../../core/config/root-settings.ts'
 
-const MAIN = 'node/app/cli/slurm/allocation/main.ts'
+const ALLOCATION_MAIN = 'node/app/cli/slurm/allocation/main.ts'
 
 export interface AllocationFlags {
   gpus?: string
@@ -35,36 +37,37 @@ export interface AllocationFlags {
   dryRun?: true
 }
 
-export interface Prepared {
+export interface PreparedSubmission {
   allocations: Allocations
   script: string
-  /** The settings that providers and their pool have in common. */
+  /** Settings shared by the providers and their pool, as environment variables. */
   env: Record<string, string>
+  /** The longest job time limit that fits in an allocation, such as `230m`. */
   longestJob: string
-  /** Writes the token and installs Python. Nothing has changed before. */
+  /** Writes the join token and installs Python. Nothing is modified until this is called. */
   setUp: () => Promise<void>
 }
 
 export function allocationsOf(dataDir: string): Allocations {
-  // The directory holds programs that allocations run.
+  // Allocations execute programs from this directory, so a confined node must not be able to write to it.
   if (hasRootSettings(dataDir))
     throw new UsageError(
       `a confined node can write to ${dataDir}`,
       'run `swarm slurm` without sudo, or with another --data-dir'
     )
-  const real = (path: string): string =>
-    existsSync(path) ? realpathSync(path) : join(real(dirname(path)), basename(path))
-  return new Allocations(real(join(dataDir, 'slurm')))
+  const resolveSymlinks = (path: string): string =>
+    existsSync(path) ? realpathSync(path) : join(resolveSymlinks(dirname(path)), basename(path))
+  return new Allocations(resolveSymlinks(join(dataDir, 'slurm')))
 }
 
 /** @throws UsageError, SlurmError */
-export async function prepare(invocation: Invocation<AllocationFlags>, request: Request): Promise<Prepared> {
+export async function prepare(invocation: Invocation<AllocationFlags>, request: Request): Promise<PreparedSubmission> {
   const { flags, output } = invocation
   const { scratch, name = 'slurm' } = flags
   if (scratch !== undefined && !/^[/$]/.test(scratch))
     throw new UsageError('--scratch needs an absolute path', 'name a directory of the compute nodes, like /local')
   const killWait = Number(/^KillWait\s*= (\d+)/m.exec(await slurm('scontrol', ['show', 'config']))?.[1] ?? 30)
-  const loaded = await withConsent(invocation)
+  const loaded = await loadConfigWithConsent(invocation)
   const allocations = allocationsOf(loaded.config.dataDir)
   const { folder } = allocations
   const token = tokenFile(invocation, loaded, folder)
@@ -94,7 +97,7 @@ export async function prepare(invocation: Invocation<AllocationFlags>, request: 
 
 function batchScript(env: Record<string, string>, args: Record<string, string | number>): string {
   const flags = Object.entries(args).map(([name, value]) => `--${name}=${value}`)
-  const command = [join(COMMANDS_FOLDER, 'setup/launch'), MAIN, ...flags]
+  const command = [join(COMMANDS_FOLDER, 'setup/launch'), ALLOCATION_MAIN, ...flags]
   return `#!/bin/sh
 # Runs \`swarm start\` with this allocation's resources, in a local directory that is removed afterwards.
 ${Object.entries(env)
@@ -104,17 +107,20 @@ exec ${command.map(shellWord).join(' ')}
 `
 }
 
-/** The answer is not saved, since that would make the user's node on the login node a provider too. */
-async function withConsent({ flags, env, output }: Invocation<AllocationFlags>): Promise<LoadedConfig> {
+/**
+ * Loads the config, asking for consent to the weaker sandbox if needed. The consent is not saved, since that would make
+ * the user's node on the login node a provider too.
+ */
+async function loadConfigWithConsent({ flags, env, output }: Invocation<AllocationFlags>): Promise<LoadedConfig> {
   const { dataDir, apiSocket, allow, name } = flags
   const load = (sandbox?: string): LoadedConfig => loadConfig({ dataDir, apiSocket, allow, name, sandbox }, env)
   const loaded = load(flags.sandbox)
   if (loaded.config.sandbox !== 'full' || process.getuid?.() === 0) return loaded
-  if (loaded.sources.sandbox === 'default' && (await consents(output))) return load('auto')
+  if (loaded.sources.sandbox === 'default' && (await askSandboxConsent(output))) return load('auto')
   throw new UsageError('allocations lack the privileges for the full sandbox', `add --sandbox auto (${CONSENT_HINT})`)
 }
 
-async function consents(output: Output): Promise<boolean> {
+async function askSandboxConsent(output: Output): Promise<boolean> {
   if (!canAsk(output)) return false
   const { err } = output
   err.line(err.colors.bold('Run jobs under your cluster account, without the full sandbox?'))

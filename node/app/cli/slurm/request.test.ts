@@ -1,9 +1,9 @@
 import test from 'ava'
 import { resolveConfig } from '../../../core/config/index.ts'
 import { slurmEnvironment } from '../../../jobs/pool/slurm/client.ts'
-import { isHopeless, pendingText } from '../../../jobs/pool/slurm/reasons.ts'
+import { isPendingForever, pendingText } from '../../../jobs/pool/slurm/reasons.ts'
 import { resourceVariables } from '../../daemon/slurm/resources.ts'
-import { localDisk } from '../../daemon/slurm/scratch.ts'
+import { resolveScratchDir } from '../../daemon/slurm/scratch.ts'
 import { requestOf } from './request.ts'
 import { providerSettings } from './settings.ts'
 
@@ -53,15 +53,16 @@ test("providers get the user's restrictions, but not her node's own settings", (
 
 test('a limit that is used up is waited for, and one that a request exceeds is not', (t) => {
   for (const reason of ['QOSMaxGRESPerUser', 'QOSMaxJobsPerUserLimit', 'AssocGrpGRESMinutes']) {
-    t.false(isHopeless(reason))
+    t.false(isPendingForever(reason))
     t.regex(pendingText(reason), /used up/)
   }
-  for (const reason of ['QOSMaxWallDurationPerJobLimit', 'AssocMaxGRESPerJob', 'QOSMinGRES']) t.true(isHopeless(reason))
+  for (const reason of ['QOSMaxWallDurationPerJobLimit', 'AssocMaxGRESPerJob', 'QOSMinGRES'])
+    t.true(isPendingForever(reason))
 })
 
 test("--scratch may have the compute node's variables", (t) => {
-  t.is(localDisk('/lscratch/$SLURM_JOB_ID', { SLURM_JOB_ID: '7', TMPDIR: '/tmp' }), '/lscratch/7')
-  t.throws(() => localDisk('$LOCAL/swarm', {}), { message: /LOCAL is not set/ })
+  t.is(resolveScratchDir('/lscratch/$SLURM_JOB_ID', { SLURM_JOB_ID: '7', TMPDIR: '/tmp' }), '/lscratch/7')
+  t.throws(() => resolveScratchDir('$LOCAL/swarm', {}), { message: /LOCAL is not set/ })
 })
 
 test("the cluster that a site's module has chosen stays chosen", (t) => {

@@ -1,12 +1,12 @@
-/** What one allocation requests from Slurm. */
+/** Builds the resource request for one Slurm allocation. */
 import { MINUTE_MS, parseDuration } from '../../../core/text/duration.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { limitMinutes } from '../../submit/task-files/sbatch.ts'
 import { readSbatchFlags, type SbatchFlags, writeSbatchFlags } from './sbatch-flags.ts'
 
-/** For each GPU. Slurm's own defaults are often one core, and either little memory or all of it. */
-const USUAL = { cpus: 4, memoryGib: 16 }
+/** Slurm's own defaults are often one core, and either little memory or all of it. */
+const DEFAULTS_PER_GPU = { cpus: 4, memoryGib: 16 }
 const MAX_MINUTES = 365 * 24 * 60
 
 export interface Request {
@@ -18,27 +18,32 @@ export interface Request {
   memoryMib: number
 }
 
-/** @param args the user's flags for sbatch @throws UsageError */
+/**
+ * @param args the user's flags for sbatch
+ * @param options the values of Swarm's own flags
+ * @throws UsageError
+ */
 export function requestOf(
   args: readonly string[],
-  own: { gpus?: number | undefined; time?: string | undefined; isPool?: boolean }
+  options: { gpus?: number | undefined; time?: string | undefined; isPool?: boolean }
 ): Request {
-  const { time = '4h', isPool = false } = own
+  const { time = '4h', isPool = false } = options
   const flags = readSbatchFlags(args, isPool)
   const minutes = minutesOf(time)
-  const gpus = addGpus(flags, own.gpus)
+  const gpus = addGpus(flags, options.gpus)
   const hasCpus = flags.has('cpus-per-task') || flags.has('cpus-per-gpu')
   const hasMemory = ['mem', 'mem-per-cpu', 'mem-per-gpu'].some((name) => flags.has(name))
-  if (!hasCpus) flags.set('cpus-per-task', String(USUAL.cpus * Math.max(1, gpus)))
-  // Some sites derive the memory from the cores, and refuse --mem. A pool has to know it.
-  if (!hasMemory && (!hasCpus || isPool)) flags.set('mem', `${USUAL.memoryGib * Math.max(1, gpus)}G`)
+  if (!hasCpus) flags.set('cpus-per-task', String(DEFAULTS_PER_GPU.cpus * Math.max(1, gpus)))
+  // Some sites derive the memory from the core count and reject --mem. A pool always sets it, because it must know the
+  // memory size.
+  if (!hasMemory && (!hasCpus || isPool)) flags.set('mem', `${DEFAULTS_PER_GPU.memoryGib * Math.max(1, gpus)}G`)
   const cpus = Number(flags.get('cpus-per-task')) || Number(flags.get('cpus-per-gpu')) * gpus
   const mib = (name: string): number => mibOf(flags.get(name))
   const memoryMib = mib('mem') || mib('mem-per-cpu') * cpus || mib('mem-per-gpu') * gpus
-  const fixed = ['--nodes=1', '--ntasks=1', `--time=${minutes}`, '--export=ALL', '--chdir=/', '--no-requeue']
-  // Last, a flag that lacks its value cannot take one of Swarm's for it.
-  const given = writeSbatchFlags(new Map([...flags].toSorted(([, a], [, b]) => Number(!a) - Number(!b))))
-  return { flags: [...fixed, ...given], minutes, gpus, cpus, memoryMib }
+  const fixedFlags = ['--nodes=1', '--ntasks=1', `--time=${minutes}`, '--export=ALL', '--chdir=/', '--no-requeue']
+  // Flags without a value go last, so that sbatch cannot consume one of Swarm's flags as their value.
+  const userFlags = writeSbatchFlags(new Map([...flags].toSorted(([, a], [, b]) => Number(!a) - Number(!b))))
+  return { flags: [...fixedFlags, ...userFlags], minutes, gpus, cpus, memoryMib }
 }
 
 function minutesOf(time: string): number {
@@ -50,7 +55,10 @@ function minutesOf(time: string): number {
   )
 }
 
-/** Requests GPUs with --gres, which all versions have, unless the user has done it her own way. Returns their number. */
+/**
+ * Requests GPUs with --gres, which every Slurm version supports, unless the user's flags already request GPUs. Returns
+ * the GPU count.
+ */
 function addGpus(flags: SbatchFlags, wanted: number | undefined): number {
   const gres = flags.get('gres')?.split(',') ?? []
   const entries = [

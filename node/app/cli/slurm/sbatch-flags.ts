@@ -1,15 +1,17 @@
-/** Reads the user's flags for sbatch, and refuses those with which an allocation would not be one provider. */
+/** Parses the user's flags for sbatch, and rejects those that conflict with running one provider per allocation. */
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { LONG_NAMES } from '../../submit/task-files/sbatch.ts'
 
-const WITHOUT_VALUE = `contiguous exclusive hold ignore-pbs nice no-kill no-requeue overcommit oversubscribe parsable
+const FLAGS_WITHOUT_VALUE =
+  `contiguous exclusive hold ignore-pbs nice no-kill no-requeue overcommit oversubscribe parsable
   propagate reboot requeue spread-job use-min-nodes verbose`.split(/\s+/)
 
-const ONE_EACH = 'a provider is one task on one node; for more providers, use --count or --max'
-const CLASHES: Record<string, string> = {
+const SINGLE_TASK_HINT = 'a provider is one task on one node; for more providers, use --count or --max'
+/** Maps space-separated names of rejected flags to the hint for the user. */
+const CONFLICTS: Record<string, string> = {
   time: 'put --time before the --',
-  'array nodes ntasks ntasks-per-node ntasks-per-gpu': ONE_EACH,
+  'array nodes ntasks ntasks-per-node ntasks-per-gpu': SINGLE_TASK_HINT,
   signal: 'providers leave before their time ends without it',
   'export export-file get-user-env': "providers get this shell's variables; export yours before the command",
   'job-name': 'Swarm finds its jobs by their names; use --comment',
@@ -17,33 +19,33 @@ const CLASHES: Record<string, string> = {
   'output error input open-mode chdir': '`swarm slurm list` shows where the logs are',
   'wrap wait quiet test-only help usage version uid gid': 'leave it out; --dry-run shows what Swarm submits'
 }
-const POOL_CLASHES = { 'dependency requeue hold begin time-min': 'the pool decides when its providers run' }
+const POOL_CONFLICTS = { 'dependency requeue hold begin time-min': 'the pool decides when its providers run' }
 
-const RESOURCES = 'gres gpus gpus-per-node gpus-per-task cpus-per-task cpus-per-gpu mem mem-per-cpu mem-per-gpu'.split(
-  ' '
-)
+const RESOURCE_FLAGS =
+  'gres gpus gpus-per-node gpus-per-task cpus-per-task cpus-per-gpu mem mem-per-cpu mem-per-gpu'.split(' ')
 
-/** Values by long name, or by letter if that is unknown. As in sbatch, the last one counts. */
+/** Flag values keyed by long name, or by letter if the long name is unknown. As in sbatch, the last occurrence wins. */
 export type SbatchFlags = Map<string, string | undefined>
 
 /** @throws UsageError */
 export function readSbatchFlags(args: readonly string[], isPool: boolean): SbatchFlags {
   const flags: SbatchFlags = new Map()
-  const words = [...args]
-  for (let word = words.shift(); word !== undefined; word = words.shift()) {
-    const [, written, attached] = /^--([a-z][a-z0-9-]+)(?:=(.*))?$/s.exec(word) ?? /^-([a-z])(.+)?$/is.exec(word) ?? []
-    if (written === undefined)
+  const remainingArgs = [...args]
+  for (let arg = remainingArgs.shift(); arg !== undefined; arg = remainingArgs.shift()) {
+    const [, rawName, inlineValue] = /^--([a-z][a-z0-9-]+)(?:=(.*))?$/s.exec(arg) ?? /^-([a-z])(.+)?$/is.exec(arg) ?? []
+    if (rawName === undefined)
       throw new UsageError(
-        `'${plain(word)}' is not a flag of sbatch`,
+        `'${plain(arg)}' is not a flag of sbatch`,
         'Swarm writes the batch script; after --, pass only flags like --partition=gpu'
       )
-    const name = fullName(written)
-    const takesValue = !WITHOUT_VALUE.includes(name)
-    const isBundle = written.length === 1 && !takesValue && attached !== undefined
-    if (isBundle) words.unshift(`-${attached}`)
-    const value = attached ?? (takesValue && words[0]?.startsWith('-') === false ? words.shift() : undefined)
+    const name = fullName(rawName)
+    const takesValue = !FLAGS_WITHOUT_VALUE.includes(name)
+    const isBundle = rawName.length === 1 && !takesValue && inlineValue !== undefined
+    if (isBundle) remainingArgs.unshift(`-${inlineValue}`)
+    const value =
+      inlineValue ?? (takesValue && remainingArgs[0]?.startsWith('-') === false ? remainingArgs.shift() : undefined)
     if (/^(?:nodes|ntasks|ntasks-per-node)$/.test(name) && value === '1') continue
-    refuseClash(name, { ...CLASHES, ...(isPool ? POOL_CLASHES : {}) })
+    rejectConflict(name, { ...CONFLICTS, ...(isPool ? POOL_CONFLICTS : {}) })
     flags.set(name, isBundle ? undefined : value)
   }
   return flags
@@ -55,16 +57,16 @@ export function writeSbatchFlags(flags: SbatchFlags): string[] {
   )
 }
 
-/** sbatch takes any unique beginning of a name. */
-function fullName(written: string): string {
-  if (written.length === 1) return { ...LONG_NAMES, h: 'help', V: 'version' }[written] ?? written
-  const [only, ...others] = RESOURCES.filter((name) => name.startsWith(written))
-  return only !== undefined && others.length === 0 ? only : written
+/** Expands a short or abbreviated flag. sbatch accepts any unique prefix of a long name. */
+function fullName(rawName: string): string {
+  if (rawName.length === 1) return { ...LONG_NAMES, h: 'help', V: 'version' }[rawName] ?? rawName
+  const [match, ...others] = RESOURCE_FLAGS.filter((name) => name.startsWith(rawName))
+  return match !== undefined && others.length === 0 ? match : rawName
 }
 
-function refuseClash(written: string, clashes: Record<string, string>): void {
-  for (const [names, hint] of Object.entries(clashes)) {
-    const name = names.split(' ').find((one) => one.startsWith(written))
+function rejectConflict(rawName: string, conflicts: Record<string, string>): void {
+  for (const [names, hint] of Object.entries(conflicts)) {
+    const name = names.split(' ').find((one) => one.startsWith(rawName))
     if (name !== undefined) throw new UsageError(`sbatch's --${name} cannot be used here`, hint)
   }
 }

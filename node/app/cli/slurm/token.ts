@@ -6,24 +6,27 @@ import { TOKEN_FILE_VARIABLE } from '../../../core/config/membership.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { DAY_MS } from '../../../core/text/duration.ts'
 import { readToken } from '../../../jobs/tokens/token.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ensureNode, waitForAddresses } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
-import { givenText } from '../../connection/join-token.ts'
+import { joinTokenFromEnv } from '../../connection/join-token.ts'
 
-/** A pool admits providers for as long as it runs. */
-const TERM_MS = 365 * DAY_MS
+/** Long, because a pool admits providers for as long as it runs. */
+const TOKEN_TTL_MS = 365 * DAY_MS
 
 export interface TokenFile {
   path: string
   write: () => Promise<void>
 }
 
-/** The token from the environment, or else one of the user's node on this machine. @throws UsageError */
+/**
+ * Uses the join token from the environment, or else a token issued by the user's node on this machine. @throws
+ * UsageError
+ */
 export function tokenFile(invocation: Invocation<object>, loaded: LoadedConfig, folder: string): TokenFile {
-  const text = givenText(loaded, invocation.env)
+  const text = joinTokenFromEnv(loaded, invocation.env)
   if (text === undefined && !invocation.env[TOKEN_FILE_VARIABLE]) {
     const path = join(folder, 'own-token')
     return { path, write: () => writeOwnToken(invocation, path) }
@@ -37,16 +40,16 @@ export function tokenFile(invocation: Invocation<object>, loaded: LoadedConfig, 
 
 async function writeOwnToken(invocation: Invocation<object>, path: string): Promise<void> {
   const { flags, env, output } = invocation
-  const place = await findNode(flags, env)
-  const client = await ensureNode(place, invocation)
-  await waitForAddresses(client, place, output.err)
+  const nodeLocation = await findNode(flags, env)
+  const client = await ensureNode(nodeLocation, invocation)
+  await waitForAddresses(client, nodeLocation, output.err)
   const saved = readToken(await readFile(path, 'utf8').catch(() => ''))
-  const { tokens } = await answer(client.people.tokens.$get())
-  const { addrs, network } = await answer(client.status.$get())
-  const isValid = tokens.some(({ id, expiresAt }) => id === saved?.token && expiresAt > Date.now() + TERM_MS / 2)
+  const { tokens } = await responseJson(client.people.tokens.$get())
+  const { addrs, network } = await responseJson(client.status.$get())
+  const isValid = tokens.some(({ id, expiresAt }) => id === saved?.token && expiresAt > Date.now() + TOKEN_TTL_MS / 2)
   if (isValid && saved?.network === network && saved.bootstrap.some((address) => addrs.includes(address))) return
-  const json = { mine: true, expiresAt: Date.now() + TERM_MS }
-  const { id, token } = await answer(client.people.tokens.$post({ json }))
+  const json = { mine: true, expiresAt: Date.now() + TOKEN_TTL_MS }
+  const { id, token } = await responseJson(client.people.tokens.$post({ json }))
   await replaceFile(path, `${token}\n`)
   output.err.line(`providers join your node on this machine with ${id}; for another node, set SWARM_JOIN_TOKEN`)
 }

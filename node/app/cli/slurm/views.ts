@@ -9,8 +9,9 @@ import { plain } from '../../format/text.ts'
 import type { Sink } from '../../terminal/output.ts'
 
 export interface AllocationView extends Allocation {
-  /** Its name, once it accepts jobs. */
+  /** The provider's name, set once it accepts jobs. */
   provider?: string
+  /** The path of the log file. */
   log: string
 }
 
@@ -25,29 +26,32 @@ export function stateOf({ phase, provider }: AllocationView): string {
   return provider === undefined ? 'starting' : 'ready'
 }
 
-/** Follows allocations until `isSettled` holds for each, which has to happen at some time. */
+/**
+ * Polls the allocations until `isSettled` holds for all of them. There is no timeout, so `isSettled` must eventually
+ * return true.
+ */
 export async function follow(
   allocations: Allocations,
   ids: readonly string[],
   err: Sink,
   isSettled: (view: AllocationView, waitedMs: number) => boolean
 ): Promise<AllocationView[]> {
-  const steps = createSteps(err, Date.now())
+  const progress = createSteps(err, Date.now())
   const startedAt = performance.now()
   try {
     for (;;) {
       const listed = await allocations.list()
-      // NFS remembers for up to a minute that a file was missing, unless its directory is opened.
+      // NFS caches a failed file lookup for up to a minute, unless the directory is opened.
       await readdir(allocations.folder).catch(() => {})
       const find = async (id: string) => listed.find((one) => one.id === id) ?? (await allocations.ended(id))
       const views = await Promise.all(ids.map(async (id) => await viewOf(allocations, await find(id))))
       const waitedMs = performance.now() - startedAt
       if (views.every((view) => isSettled(view, waitedMs))) return views
-      steps.now([...Map.groupBy(views, stateOf)].map(([state, { length }]) => `${length} ${state}`).join(', '))
+      progress.now([...Map.groupBy(views, stateOf)].map(([state, { length }]) => `${length} ${state}`).join(', '))
       await delay(pauseMs(waitedMs / 2))
     }
   } finally {
-    steps.close()
+    progress.close()
   }
 }
 
@@ -61,7 +65,7 @@ export function printAllocations(out: Sink, views: readonly AllocationView[]): v
   ])
 }
 
-/** A line for each reason. A table would cut them. */
+/** Returns one line per distinct reason. Reasons are not in the table, which would truncate them. */
 export function reasonsOf(views: readonly AllocationView[]): string[] {
   const explained = views.filter(({ reason }) => reason !== undefined)
   return [...Map.groupBy(explained, ({ phase, reason }) => plain(`${phase}: ${reason}`))].map(

@@ -1,12 +1,15 @@
-/** Defines `swarm start`. A node makes no other command, since all of them together take a tenth of its start. */
+/**
+ * Defines the root command and `swarm start`. A starting node builds no other commands, since building them all takes a
+ * tenth of its startup time.
+ */
 import { Command, Option } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
-import { type Action, below, withCommonFlags, wrapActions } from '../../command/command.ts'
+import { type Action, subcommandAdder, withCommonFlags, wrapActions } from '../../command/command.ts'
 import { COMMON_GROUP, GLOBAL_GROUP } from '../../command/help.ts'
 
-/** The program without its commands. */
+/** Creates the root `swarm` command, without subcommands. */
 export function swarm(argv: readonly string[]): Command {
-  // Git is asked for the commit, which no other command should wait for.
+  // The version line runs git to get the commit, so it is built only for --version.
   const version = argv.some((word) => word === '--version' || word === '-V') ? versionLine() : swarmVersion()
   const program = withCommonFlags(new Command('swarm'))
     .description(
@@ -18,7 +21,7 @@ export function swarm(argv: readonly string[]): Command {
     .enablePositionalOptions()
     .hook('preAction', async (_, command) => {
       if (process.platform !== 'linux' || process.getuid?.() === 0) return
-      await (await import('../../connection/connect.ts')).noteRootsNode(command)
+      await (await import('../../connection/connect.ts')).warnAboutRootNode(command)
     })
   wrapActions(program, withHostFlag)
   return program
@@ -36,7 +39,7 @@ function withHostFlag(action: Action<object>, path: string): Action<{ on?: strin
 }
 
 export async function addStartCommand(program: Command, argv: readonly string[]): Promise<void> {
-  const start = below(program)('start', 'start a node, which submits your jobs and offers this machine')
+  const start = subcommandAdder(program)('start', 'start a node, which submits your jobs and offers this machine')
     .runs(() => import('./start.ts'), 'start')
     .optionsGroup(COMMON_GROUP)
     .option('-d, --detach', 'run in the background')
@@ -47,12 +50,13 @@ export async function addStartCommand(program: Command, argv: readonly string[])
 /** Adds a flag for each setting. */
 export async function addSettings(command: Command): Promise<void> {
   const { configOptions } = await import('../../../core/config/options.ts')
-  // It can be repeated for a job, so people repeat it here too.
-  const joined = (value: string, before?: string): string => (before === undefined ? value : `${before},${value}`)
+  // --notify is repeatable for a job, so users repeat it here too.
+  const appendValue = (value: string, previous?: string): string =>
+    previous === undefined ? value : `${previous},${value}`
   for (const { key, flags, hiddenFlags, description, heading } of configOptions()) {
     if (key === 'dataDir' || key === 'apiSocket') continue
     const option = new Option(flags, description).helpGroup(heading)
-    command.addOption(key === 'notify' ? option.argParser(joined) : option)
+    command.addOption(key === 'notify' ? option.argParser(appendValue) : option)
     if (hiddenFlags !== undefined) command.addOption(new Option(hiddenFlags).helpGroup(heading).hideHelp())
   }
 }

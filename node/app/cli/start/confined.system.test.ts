@@ -11,8 +11,8 @@ import { until } from '../../../machine/privileged/host/wait.ts'
 import { confinementProblem } from '../../../machine/privileged/monitor/support.ts'
 import { nodeUidOf } from '../../../machine/privileged/monitor/user.ts'
 import { NETNS_FOLDER } from '../../../machine/privileged/names.ts'
-import { isRunning, newStatus } from '../../connection/node-process.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { isRunning, waitForRestart } from '../../connection/node-process.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { makePlace, start } from '../_harness.ts'
 
 const START = [
@@ -77,9 +77,9 @@ confinable(`${NEEDS} a provider outlives its terminal, and restarts without foll
   writeFileSync(canary, '')
   symlinkSync(canary, log)
   const client = apiClient(join(dataDir, 'swarm.sock'))
-  const before = await answer(client.status.$get())
-  await answer(client.shutdown.$post({ json: { force: true, restart: true } }))
-  t.like(await newStatus(client, before, log), { pid: monitor.pid, confined: true })
+  const before = await responseJson(client.status.$get())
+  await responseJson(client.shutdown.$post({ json: { force: true, restart: true } }))
+  t.like(await waitForRestart(client, before, log), { pid: monitor.pid, confined: true })
   monitor.kill('SIGUSR1')
   t.is((await monitor.ended).code, 0)
   t.regex(readText(log), /SIGUSR1: stopping/)

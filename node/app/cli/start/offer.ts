@@ -15,14 +15,14 @@ import { configuredPrice, chargeText } from '../../../core/offering/price.ts'
 export interface OfferPreview {
   units: UnitOffer[]
   problems: string[]
-  /** A pool's limit. `units` are then those of one provider. */
+  /** For a pool, the maximum number of providers. `units` then describes one provider. */
   poolMax?: number
-  /** What keeps this machine from running jobs, and the command that mends it. */
+  /** Problems that prevent this machine from running jobs, each with the command that fixes it. */
   missing: Array<{ text: string; fix: string }>
 }
 
 /** The checks of `swarm doctor` that decide whether jobs can run here. */
-const DECISIVE_CHECKS = new Set(['system', 'python-environment'])
+const REQUIRED_CHECK_IDS = new Set(['system', 'python-environment'])
 
 export async function previewOffer(loaded: LoadedConfig, env: NodeJS.ProcessEnv): Promise<OfferPreview> {
   const { config } = loaded
@@ -30,9 +30,9 @@ export async function previewOffer(loaded: LoadedConfig, env: NodeJS.ProcessEnv)
   const context = { ...loaded, env, nodeRuns: false }
   const [resources, reports] = await Promise.all([
     detectResources(config.dataDir, config),
-    Promise.all(CHECKS.filter(({ id }) => DECISIVE_CHECKS.has(id)).map((check) => runCheck(check, context)))
+    Promise.all(CHECKS.filter(({ id }) => REQUIRED_CHECK_IDS.has(id)).map((check) => runCheck(check, context)))
   ])
-  return { units: resources.units, problems: resources.problems, missing: missingOf(reports) }
+  return { units: resources.units, problems: resources.problems, missing: blockingProblems(reports) }
 }
 
 async function previewPool(config: Config, path: string): Promise<OfferPreview> {
@@ -41,7 +41,7 @@ async function previewPool(config: Config, path: string): Promise<OfferPreview> 
   return { units: expectedOffer(config, file, '').units, poolMax: file.max, problems: [], missing: [] }
 }
 
-function missingOf(reports: readonly Report[]): OfferPreview['missing'] {
+function blockingProblems(reports: readonly Report[]): OfferPreview['missing'] {
   if (isReady(reports, 'provider')) return []
   return reports.flatMap(({ findings }) =>
     findings.filter(({ severity }) => severity === Severity.error).map(({ text, fix }) => ({ text, fix }))
@@ -50,10 +50,10 @@ function missingOf(reports: readonly Report[]): OfferPreview['missing'] {
 
 export function printOffer(output: Output, config: Config, offer: OfferPreview): void {
   const price = { ...configuredPrice(config), chargeFriends: config.chargeFriends }
-  const runs = config.offer && offer.missing.length === 0 && offer.units.length > 0
+  const canRunJobs = config.offer && offer.missing.length === 0 && offer.units.length > 0
   if (output.json)
     return printJson(output, {
-      offers: runs,
+      offers: canRunJobs,
       ...offer,
       price: price.priceMicroPerGpuHour,
       currency: price.currency,
@@ -62,7 +62,7 @@ export function printOffer(output: Output, config: Config, offer: OfferPreview):
     })
   const { out, err } = output
   printFields(out, {
-    'would offer': runs
+    'would offer': canRunJobs
       ? units(offer.units)
       : `${out.colors.yellow('nothing')}${config.offer ? '' : ': disabled (--no-offer)'}`,
     pool: offer.poolMax === undefined ? '' : `up to ${count(offer.poolMax, 'such provider')}`,

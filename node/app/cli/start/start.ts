@@ -1,27 +1,27 @@
-/** `swarm start`: a node in this terminal, or with `--detach` in the background. */
+/** `swarm start`: runs a node in the foreground, or in the background with `--detach`. */
 import { type Config, givenFlags, loadConfig } from '../../../core/config/index.ts'
 import { bareTimeWarnings } from '../../../core/config/options.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import { FIRST_START, firstStartAt } from '../../../core/offering/lifetime.ts'
-import { resumeStart, type Start } from '../../daemon/confined-start.ts'
+import { resumeStart, type StartState } from '../../daemon/confined-start.ts'
 import { runDaemon } from '../../daemon/daemon.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { NodeStatus, SwarmNode } from '../../../jobs/node.ts'
 import { startInBackground } from '../../connection/background.ts'
 import type { CommonFlags, Invocation } from '../../command/command.ts'
-import { ANSWER_MS, configuredSocket, placeFlags } from '../../connection/connect.ts'
+import { NODE_RESPONSE_TIMEOUT_MS, configuredSocket, nodeSelectionFlags } from '../../connection/connect.ts'
 import { type CliError, internalError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
-import { howToMeet } from '../network/open.ts'
+import { noPeersHint } from '../network/open.ts'
 import { canAsk } from '../../terminal/question.ts'
 import { OPEN_NETWORK } from '../../../../protocol/network/names.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { type Output, printJson, processOutput, warn } from '../../terminal/output.ts'
-import { identity, offer } from '../own-node/status.ts'
-import { TYPED } from '../../../core/installation.ts'
-import { isStartedAgain } from '../../daemon/again.ts'
+import { nodeIdentityFields, nodeOfferFields } from '../own-node/status.ts'
+import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
+import { isRestartedProcess } from '../../daemon/again.ts'
 import { setUpIfFresh, takeJoinToken } from '../../connection/join-token.ts'
 import { withSafeLayers } from '../../daemon/own-layers.ts'
 import { withFreePort } from '../../daemon/shared-port.ts'
@@ -36,15 +36,16 @@ export interface StartFlags {
   dryRun?: true
 }
 
-/** Resolves when the node has ended or, with `--detach`, when it is ready. @throws CliError if it runs already */
+/** Resolves when the node exits or, with `--detach`, when it is ready. @throws CliError if a node is already running */
 export async function start(invocation: Invocation<StartFlags>): Promise<number> {
   const { flags, output, env, command } = invocation
-  const handed = handover()
-  if (handed !== undefined) return await runNode(resumeStart(handed), processOutput(output.json, env), flags)
-  const given = { ...givenFlags(command), dataDir: flags.dataDir, apiSocket: flags.apiSocket }
-  let loaded = loadConfig(given, env)
+  const handoverState = handover()
+  if (handoverState !== undefined)
+    return await runNode(resumeStart(handoverState), processOutput(output.json, env), flags)
+  const configFlags = { ...givenFlags(command), dataDir: flags.dataDir, apiSocket: flags.apiSocket }
+  let loaded = loadConfig(configFlags, env)
   const { config, warnings } = loaded
-  for (const warning of [...bareTimeWarnings(given), ...warnings]) warn(output.err, warning)
+  for (const warning of [...bareTimeWarnings(configFlags), ...warnings]) warn(output.err, warning)
   if (flags.dryRun === true) {
     const { previewOffer, printOffer } = await import('./offer.ts')
     printOffer(output, config, await previewOffer(loaded, env))
@@ -56,39 +57,39 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   checkOwnership(config.dataDir)
   if (config.confine) await (await import('../../daemon/confine.ts')).checkConfinable(config)
   const hasNewToken = await takeJoinToken(loaded, env, output.err)
-  if (hasNewToken) loaded = loadConfig(given, env)
+  if (hasNewToken) loaded = loadConfig(configFlags, env)
   if (membershipIn(loaded.config) !== undefined) {
     // A confined node can write its own membership.
     if (hasNewToken || !hasRootSettings(config.dataDir)) await setUpIfFresh(config, output.err)
-  } else if (canAsk(output) && !isStartedAgain(env)) {
+  } else if (canAsk(output) && !isRestartedProcess(env)) {
     const { askBeforeStart } = await import('../network/questions.ts')
-    if (await askBeforeStart(output.err, loaded)) loaded = loadConfig(given, env)
+    if (await askBeforeStart(output.err, loaded)) loaded = loadConfig(configFlags, env)
   }
   if (flags.detach === true) return await startDetached(invocation, config, socket)
   loaded = await withFreePort(loaded, output.err)
   if (!loaded.config.confine)
     return await runNode({ loaded: { ...loaded, config: withSafeLayers(loaded.config) }, socket }, output, flags)
-  const { becomeMonitor, checkConfinable } = await import('../../daemon/confine.ts')
-  // An answer has just turned it on.
+  const { execMonitor: becomeMonitor, checkConfinable } = await import('../../daemon/confine.ts')
+  // The user has just enabled confinement at a prompt, so it has not been checked yet.
   if (!config.confine) await checkConfinable(loaded.config)
   return await becomeMonitor(loaded, socket, env)
 }
 
-async function runNode({ loaded, ...place }: Start, output: Output, flags: CommonFlags): Promise<number> {
+async function runNode({ loaded, ...startOptions }: StartState, output: Output, flags: CommonFlags): Promise<number> {
   return await runDaemon(loaded, {
-    ...place,
+    ...startOptions,
     stderr: output.err,
     onReady: (node, err) => printStarted({ ...output, err }, node, flags)
   })
 }
 
-function howToLook(flags: CommonFlags): string {
-  return `to open the dashboard: ${TYPED.swarm} dashboard${placeFlags(flags)}`
+function dashboardHint(flags: CommonFlags): string {
+  return `to open the dashboard: ${SUGGESTED_COMMANDS.swarm} dashboard${nodeSelectionFlags(flags)}`
 }
 
 async function alreadyRunningError(socket: string, dataDir: string): Promise<CliError> {
-  const init = { signal: AbortSignal.timeout(ANSWER_MS) }
-  const status = await answer(apiClient(socket).status.$get({}, { init })).catch(() => undefined)
+  const init = { signal: AbortSignal.timeout(NODE_RESPONSE_TIMEOUT_MS) }
+  const status = await responseJson(apiClient(socket).status.$get({}, { init })).catch(() => undefined)
   const node = status === undefined ? 'a node that is not responding' : `node ${status.name} (pid ${status.pid})`
   return internalError(
     'ERR_NODE_RUNS',
@@ -102,34 +103,34 @@ async function startDetached(
   { dataDir, apiSocket }: Config,
   socket: string
 ): Promise<number> {
-  const passed = process.argv
+  const forwardedArgs = process.argv
     .slice(process.argv.indexOf('start') + 1)
     .filter((word) => word !== '-d' && word !== '--detach' && word !== '--json')
   const { pid, logFile } = await startInBackground(
     dataDir,
-    apiSocket === undefined ? passed : [...passed, '--api-socket', apiSocket],
-    // `--for` includes the time that questions and the first setup have taken.
+    apiSocket === undefined ? forwardedArgs : [...forwardedArgs, '--api-socket', apiSocket],
+    // `--for` includes the time spent on prompts and on the first setup.
     { ...env, [FIRST_START]: String(firstStartAt()) }
   )
   const client = apiClient(socket)
-  const status = await answer(client.status.$get())
+  const status = await responseJson(client.status.$get())
   if (output.json) printJson(output, { pid, logFile, status })
   else {
     printStatus(output, status)
-    if (status.network === OPEN_NETWORK && (await answer(client.peers.$get())).peers.length === 0)
-      output.err.line(howToMeet(status))
+    if (status.network === OPEN_NETWORK && (await responseJson(client.peers.$get())).peers.length === 0)
+      output.err.line(noPeersHint(status))
     output.err.line(
-      `running in the background (pid ${pid}, log ${logFile}); stop it with: swarm stop${placeFlags(flags)}`
+      `running in the background (pid ${pid}, log ${logFile}); stop it with: swarm stop${nodeSelectionFlags(flags)}`
     )
-    output.err.line(howToLook(flags))
+    output.err.line(dashboardHint(flags))
     if (status.reach?.kind === ReachKind.unknown)
-      output.err.line(`in a moment, \`swarm status${placeFlags(flags)}\` shows how this node is reachable`)
+      output.err.line(`in a moment, \`swarm status${nodeSelectionFlags(flags)}\` shows how this node is reachable`)
   }
   return ExitCode.ok
 }
 
 function printStatus({ out, err }: Output, status: NodeStatus): void {
-  printFields(out, { ...identity(out, status), ...offer(out, status) })
+  printFields(out, { ...nodeIdentityFields(out, status), ...nodeOfferFields(out, status) })
   for (const warning of status.warnings) warn(err, plain(warning))
 }
 
@@ -138,7 +139,7 @@ async function printStarted(output: Output, node: SwarmNode, flags: CommonFlags)
   const status = await node.status()
   if (output.json) printJson(output, status)
   else printStatus(output, status)
-  if (status.network === OPEN_NETWORK && node.peers().length === 0) err.line(howToMeet(status))
-  err.line(howToLook(flags))
+  if (status.network === OPEN_NETWORK && node.peers().length === 0) err.line(noPeersHint(status))
+  err.line(dashboardHint(flags))
   err.line(err.colors.dim('running; Ctrl+C stops it'))
 }

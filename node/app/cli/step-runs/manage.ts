@@ -1,6 +1,6 @@
-/** `swarm steps list`, `show`, `stop` and `remove`. */
+/** `swarm pipeline list`, `show`, `stop` and `remove`. */
 import { StepPhase } from '../../../../protocol/steps/order.ts'
-import { asking } from '../../connection/connect.ts'
+import { requestCommand } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
@@ -8,7 +8,7 @@ import { summary } from './text.ts'
 import { costColumn } from '../../format/cost.ts'
 import { partPriceLines } from '../../job-text/prices.ts'
 
-export const listSteps = asking((client) => client.steps.$get()).telling(({ steps }, output) => {
+export const listSteps = requestCommand((client) => client.steps.$get()).telling(({ steps }, output) => {
   if (steps.length === 0) return output.err.line('no pipelines yet; start one: swarm run steps.yaml')
   printTable(output.out, steps, [
     { head: 'STEPS', least: 8, cell: ({ name }) => plain(name) },
@@ -23,20 +23,20 @@ export const listSteps = asking((client) => client.steps.$get()).telling(({ step
   ])
 })
 
-export const showSteps = asking((client, steps) => client.steps[':steps'].$get({ param: { steps } })).telling(
+export const showSteps = requestCommand((client, steps) => client.steps[':steps'].$get({ param: { steps } })).telling(
   (view, { out }) =>
     out.line(
       [summary(out, view), ...partPriceLines(view.steps.map((step) => ({ ...step, state: view.state })))].join('\n')
     )
 )
 
-export const stopSteps = asking((client, steps) => client.steps[':steps'].stop.$post({ param: { steps } })).telling(
-  (view, { out, err }) => {
-    out.line(summary(out, view))
-    err.line('finished steps are kept; `swarm run` with the same file runs the rest')
-  }
-)
+export const stopSteps = requestCommand((client, steps) =>
+  client.steps[':steps'].stop.$post({ param: { steps } })
+).telling((view, { out, err }) => {
+  out.line(summary(out, view))
+  err.line('finished steps are kept; `swarm run` with the same file runs the rest')
+})
 
-export const removeSteps = asking((client, steps) => client.steps[':steps'].$delete({ param: { steps } })).telling(
-  (_removed, { err }, steps) => err.line(`removed the pipeline ${steps}; its results were kept`)
-)
+export const removeSteps = requestCommand((client, steps) =>
+  client.steps[':steps'].$delete({ param: { steps } })
+).telling((_removed, { err }, steps) => err.line(`removed the pipeline ${steps}; its results were kept`))

@@ -1,7 +1,7 @@
-/** `swarm run steps.yaml` and `swarm steps watch`: start or continue steps, and follow them to their end. */
+/** `swarm run steps.yaml` and `swarm pipeline watch`: start or resume a pipeline, and follow it until it finishes. */
 import { StepsState, type StepsView } from '../../../workloads/pipelines/setup.ts'
 import { withShipped } from '../../../core/installation.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { followWork } from '../../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { CommonFlags, Invocation } from '../../command/command.ts'
@@ -24,17 +24,17 @@ import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { hasTerminal, isUnreachableError, whileReachable } from '../../connection/unreachable.ts'
-import { CANCELED_UNHEARD } from '../../../core/text/unreachable.ts'
+import { CANCELED_WHILE_UNREACHABLE } from '../../../core/text/unreachable.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
 
 const FAILED_EXIT_CODE = 1
 
 /** @throws UsageError, CliError, and the node's errors */
-export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
-  const [file = '', ...rest] = given.args
-  const { flags, args } = flagsAroundFile('run', given.flags, rest, addRunFlags)
-  const { env } = given
-  const invocation = { ...given, flags, output: processOutput((flags as CommonFlags).json === true) }
+export async function runSteps(rawInvocation: Invocation<RunFlags>): Promise<number> {
+  const [file = '', ...rest] = rawInvocation.args
+  const { flags, args } = flagsAroundFile('run', rawInvocation.flags, rest, addRunFlags)
+  const { env } = rawInvocation
+  const invocation = { ...rawInvocation, flags, output: processOutput((flags as CommonFlags).json === true) }
   if (args.length > 0)
     throw new UsageError(`'${args.join(' ')}' is a program, but ${file} is a pipeline`, 'add it to the file as a step')
   if (flags.dryRun === true)
@@ -47,18 +47,19 @@ export async function runSteps(given: Invocation<RunFlags>): Promise<number> {
 
 export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBody): Promise<number> {
   const { flags, env, output } = invocation
-  const place = await findNode(flags, env)
-  const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, output.err)
-  // Results of its own steps do not exist yet. The node would mistake them for earlier jobs with these names.
-  const results = body.steps.map(({ name }) => jobAddress(name))
+  const nodeLocation = await findNode(flags, env)
+  const client = await ensureNode(nodeLocation, invocation)
+  await waitForProviders(client, nodeLocation, output.err)
+  // Exclude the results of this pipeline's own steps, which do not exist yet. The node would resolve them to earlier
+  // jobs with the same names.
+  const resultAddresses = body.steps.map(({ name }) => jobAddress(name))
   const outgoing = body.steps.map((step) => ({
-    job: { ...step.job, data: step.job.data?.filter(({ path = '' }) => !results.includes(path)) },
+    job: { ...step.job, data: step.job.data?.filter(({ path = '' }) => !resultAddresses.includes(path)) },
     map: step.map,
     variables: Object.keys(step.env)
   }))
   await confirmSecrets(invocation, body.steps)
-  const chosen = await chooseAudience(client, invocation, outgoing)
+  const audience = await chooseAudience(client, invocation, outgoing)
   noteForget(
     output.err,
     body.steps.map(({ job }) => job)
@@ -66,14 +67,14 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
   for (const step of body.steps) {
     const { body: described, project, warnings } = await describeWorkload(step, env)
     for (const warning of warnings) warn(output.err, `${step.name}: ${warning}`)
-    step.job = { ...chosen, ...described.job }
+    step.job = { ...audience, ...described.job }
     printPackages(output.err, project)
   }
   const data = body.steps.flatMap(({ job }) => job.data ?? [])
   const dirs = body.steps.map(({ dir }) => dir).filter((dir) => dir !== '')
   const onRefused = await keepOutOfArchives(body.output, dirs)
-  const begin = async (): Promise<StepsView> => await answer(client.steps.$post({ json: body }))
-  const view = await withHubNotices(client, { data }, (text) => output.err.line(text), begin).catch(onRefused)
+  const submit = async (): Promise<StepsView> => await responseJson(client.steps.$post({ json: body }))
+  const view = await withHubNotices(client, { data }, (text) => output.err.line(text), submit).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   await printPrices(client, output.err, view.steps)
@@ -85,32 +86,35 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
   }
 }
 
-/** Stops a pipeline whose step stays unreachable. For the script that waits, the step has failed. */
+/** Stops a pipeline with a step that stays unreachable. The calling script gets the exit code of a failed step. */
 async function giveUp(client: ApiClient, output: Output, name: string): Promise<number> {
-  warn(output.err, `stopping the pipeline because of a step: ${CANCELED_UNHEARD}; use --detach to outlast an outage`)
-  const view = await answer(client.steps[':steps'].stop.$post({ param: { steps: name } }))
+  warn(
+    output.err,
+    `stopping the pipeline because of a step: ${CANCELED_WHILE_UNREACHABLE}; use --detach to outlast an outage`
+  )
+  const view = await responseJson(client.steps[':steps'].stop.$post({ param: { steps: name } }))
   if (output.json) printJson(output, view)
   else output.err.line(`\n${summary(output.err, view)}`)
   return FAILED_EXIT_CODE
 }
 
-/** Follows steps that were started earlier. */
+/** Follows a pipeline that was started earlier. */
 export async function watch(invocation: Invocation<object>): Promise<number> {
   const client = await connect(invocation)
-  const view = await answer(client.steps[':steps'].$get({ param: { steps: invocation.args[0] ?? '' } }))
+  const view = await responseJson(client.steps[':steps'].$get({ param: { steps: invocation.args[0] ?? '' } }))
   return await follow(client, invocation.output, view, false)
 }
 
-async function follow(client: ApiClient, output: Output, first: StepsView, isDetached: boolean): Promise<number> {
+async function follow(client: ApiClient, output: Output, initialView: StepsView, isDetached: boolean): Promise<number> {
   const { err } = output
-  const board = err.isTerminal && !isDetached ? liveLines(err) : undefined
-  let view = first
-  const told = new Map<string, string>()
+  const liveDisplay = err.isTerminal && !isDetached ? liveLines(err) : undefined
+  let view = initialView
+  const lastReported = new Map<string, string>()
   const draw = (): void =>
-    board?.show(() => [headline(err, view, Date.now()), '', ...stepTable(err, view, Date.now()).split('\n')])
-  // The times go on while nothing else changes.
-  const ticking = board && setInterval(draw, 1_000)
-  return await followWork(output, first, {
+    liveDisplay?.show(() => [headline(err, view, Date.now()), '', ...stepTable(err, view, Date.now()).split('\n')])
+  // Redraw every second, so that elapsed times advance even when nothing else changes.
+  const redrawTimer = liveDisplay && setInterval(draw, 1_000)
+  return await followWork(output, initialView, {
     isDetached,
     goesOn: 'the pipeline continues in the background',
     commands: {
@@ -118,32 +122,34 @@ async function follow(client: ApiClient, output: Output, first: StepsView, isDet
       'pipeline show': 'show its progress',
       'pipeline stop': 'stop it; finished steps are kept'
     },
-    next: async ({ name, version, steps }, left) => {
-      const asked = { param: { steps: name }, query: { since: String(version) } }
-      const silent = steps.filter((step) => step.unreachableSinceAt !== undefined).flatMap(({ job }) => job ?? [])
-      return await whileReachable(client, hasTerminal() ? [] : silent, async (over) => {
-        const signal = AbortSignal.any([left, over])
-        return await answer(client.steps[':steps'].wait.$get(asked, { init: { signal } }))
+    next: async ({ name, version, steps }, detachSignal) => {
+      const request = { param: { steps: name }, query: { since: String(version) } }
+      const unreachableJobs = steps
+        .filter((step) => step.unreachableSinceAt !== undefined)
+        .flatMap(({ job }) => job ?? [])
+      return await whileReachable(client, hasTerminal() ? [] : unreachableJobs, async (unreachableSignal) => {
+        const signal = AbortSignal.any([detachSignal, unreachableSignal])
+        return await responseJson(client.steps[':steps'].wait.$get(request, { init: { signal } }))
       })
     },
     show(latest) {
       view = latest
-      if (board !== undefined) return draw()
-      const updates = changes(told, view)
-      if (latest !== first) for (const line of updates) err.line(line)
-      // The table says all that has changed until then. After the end, it comes last.
-      else if (first.state === StepsState.running) err.line(summary(err, first))
+      if (liveDisplay !== undefined) return draw()
+      const updates = changes(lastReported, view)
+      if (latest !== initialView) for (const line of updates) err.line(line)
+      // The initial table covers all changes so far. For a finished pipeline, `end` prints it instead.
+      else if (initialView.state === StepsState.running) err.line(summary(err, initialView))
     },
     close() {
-      clearInterval(ticking)
-      board?.close()
+      clearInterval(redrawTimer)
+      liveDisplay?.close()
     },
     async end(last) {
       const lines = summary(err, last).split('\n')
-      // The board has shown the headline and the table.
-      const shown = board === undefined ? 0 : lines.findLastIndex((line) => line === '') + 1
+      // Skip the headline and the table if the live display has already shown them.
+      const shownLineCount = liveDisplay === undefined ? 0 : lines.findLastIndex((line) => line === '') + 1
       if (output.json) printJson(output, last)
-      else err.line(`\n${lines.slice(shown).join('\n')}`)
+      else err.line(`\n${lines.slice(shownLineCount).join('\n')}`)
       return exitCodeOf(last)
     }
   })

@@ -1,4 +1,4 @@
-/** Steps in words. */
+/** Formats a pipeline and its steps for the terminal. */
 import { StepPhase } from '../../../../protocol/steps/order.ts'
 import { StepsState, type StepsView, type StepView } from '../../../workloads/pipelines/setup.ts'
 import { tableOf } from '../../format/table.ts'
@@ -10,12 +10,12 @@ import { waitsForText } from '../../../core/text/waits-for.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
 import { costColumn, costText, limitText } from '../../format/cost.ts'
 
-/** All steps in a table, in the order of their file. */
+/** A table of all steps, in the order of the pipeline file. */
 export function stepTable(sink: Sink, { steps }: StepsView, now: number): string {
   return tableOf(sink, steps, [
     { head: 'STEP', least: 8, cell: ({ name }) => plain(name) },
     { head: 'AFTER', leaveOut: 2, least: 8, cell: ({ after }) => after.map(plain).join(', ') },
-    { head: 'STATE', least: 12, wraps: true, cell: (step) => painted(sink, step) },
+    { head: 'STATE', least: 12, wraps: true, cell: (step) => coloredState(sink, step) },
     { head: 'PROVIDER', leaveOut: 1, least: 8, cell: ({ provider = '' }) => plain(provider) },
     {
       head: 'TOOK',
@@ -26,31 +26,31 @@ export function stepTable(sink: Sink, { steps }: StepsView, now: number): string
   ])
 }
 
-/** What the job of a step does, by its phase. */
-const DOING: Readonly<Record<string, string>> = {
+/** Status text for a running step, keyed by the phase of its job. */
+const JOB_PHASE_TEXTS: Readonly<Record<string, string>> = {
   running: 'running',
   finishing: 'saving the result',
   ended: 'saving the result',
   waiting: 'waiting for a provider'
 }
 
-/** `running`, `looking for a provider`, `failed: exit code 1` */
+/** A step's state, such as `running`, `waiting for a provider` or `failed: exit code 1`. */
 export function stateText({ phase, doing, reason, unreachableSinceAt, waitsFor }: StepView): string {
   if (unreachableSinceAt !== undefined) return unreachableText(unreachableSinceAt)
-  const why = reason === '' ? '' : `: ${plain(reason)}`
-  if (phase !== StepPhase.running) return `${phase}${why}`
+  const suffix = reason === '' ? '' : `: ${plain(reason)}`
+  if (phase !== StepPhase.running) return `${phase}${suffix}`
   if (waitsFor !== undefined) return plain(waitsForText(waitsFor))
-  return `${DOING[doing] ?? 'starting'}${doing === 'waiting' ? why : ''}`
+  return `${JOB_PHASE_TEXTS[doing] ?? 'starting'}${doing === 'waiting' ? suffix : ''}`
 }
 
-/** How far a map is, and what keeps it: `, 12 of 100 pieces done`. */
+/** The progress of a map step, and the reason for any delay: `, 12 of 100 pieces done`. */
 function piecesText({ phase, doing, pieces, reason }: StepView): string {
   if (pieces === undefined || phase !== StepPhase.running) return ''
   const failed = pieces.failed === 0 ? '' : `, ${pieces.failed} failed`
   return `, ${pieces.done} of ${pieces.pieces} pieces done${failed}${reason === '' || doing === 'waiting' ? '' : `: ${plain(reason)}`}`
 }
 
-function painted({ colors }: Sink, step: StepView): string {
+function coloredState({ colors }: Sink, step: StepView): string {
   const text = `${stateText(step)}${piecesText(step)}`
   if (step.phase === StepPhase.done) return colors.green(text)
   if (step.phase === StepPhase.failed) return colors.red(text)
@@ -60,10 +60,10 @@ function painted({ colors }: Sink, step: StepView): string {
 export function headline({ colors }: Sink, view: StepsView, now: number): string {
   const { name, state, steps, openedAt, endedAt, note } = view
   const done = steps.filter(({ phase }) => phase === StepPhase.done).length
-  const took = `after ${duration((endedAt ?? now) - openedAt)}`
-  const why = note === undefined ? '' : `; ${colors.yellow(plain(note))}`
+  const elapsed = `after ${duration((endedAt ?? now) - openedAt)}`
+  const suffix = note === undefined ? '' : `; ${colors.yellow(plain(note))}`
   const cost = view.cost === undefined ? '' : `; cost: ${costText(view)}`
-  return `${colors.bold(plain(name))}: ${state}, ${done} of ${steps.length} steps done ${took}${cost}${why}`
+  return `${colors.bold(plain(name))}: ${state}, ${done} of ${steps.length} steps done ${elapsed}${cost}${suffix}`
 }
 
 /** The state of all steps, and where their results are. */
@@ -79,24 +79,24 @@ export function summary(sink: Sink, view: StepsView): string {
   return lines.join('\n')
 }
 
-/** Lines without a terminal tell of these. A step passes through all others within seconds. */
-const TOLD = /^(running|unreachable|waiting for |done|failed|skipped|stopped)/
+/** The states that are printed when the output is not a terminal. All other states last only seconds. */
+const REPORTED_STATES = /^(running|unreachable|waiting for |done|failed|skipped|stopped)/
 
 /**
- * One line for each step that is in another state than was told before, and one for a new note.
- * @param told what was told of each step, and the note under an empty name
+ * Returns one line for each step whose state changed since the last report, and one for a new note.
+ * @param lastReported the last reported state of each step, and the last note under the key ''; updated in place
  */
-export function changes(told: Map<string, string>, view: StepsView): string[] {
+export function changes(lastReported: Map<string, string>, view: StepsView): string[] {
   const { note = '' } = view
-  const notes = note === '' || note === told.get('') ? [] : [plain(note)]
-  told.set('', note)
+  const notes = note === '' || note === lastReported.get('') ? [] : [plain(note)]
+  lastReported.set('', note)
   const steps = view.steps.flatMap((step) => {
     const state = stateText(step)
-    if (told.get(step.name) === state || !TOLD.test(state)) return []
-    told.set(step.name, state)
-    const where =
+    if (lastReported.get(step.name) === state || !REPORTED_STATES.test(state)) return []
+    lastReported.set(step.name, state)
+    const providerSuffix =
       (step.provider ?? '') === '' || step.phase === StepPhase.skipped ? '' : ` on ${plain(step.provider ?? '')}`
-    return `${plain(step.name)}: ${state}${where}`
+    return `${plain(step.name)}: ${state}${providerSuffix}`
   })
   return [...notes, ...steps]
 }

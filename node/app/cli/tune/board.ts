@@ -11,8 +11,10 @@ export interface Board {
   close: () => void
 }
 
-/** Rows of the table on a terminal: the best trial, the latest that have ended, and all that run. */
-const ROWS = 16
+/**
+ * The height of the table on a terminal. It shows the best trial, the most recently ended trials and all active ones.
+ */
+const TABLE_ROWS = 16
 
 /** @param first the first view; earlier changes are not shown */
 export function createBoard(sink: Sink, first: StudyView): Board {
@@ -29,43 +31,43 @@ function boardLines(sink: Sink, view: StudyView): string[] {
   const active = view.trials.filter((trial) => !ended.includes(trial))
   const best = ended.filter(({ number }) => number === view.best)
   const others = ended.filter(({ number }) => number !== view.best)
-  const room = Math.max(0, ROWS - active.length - best.length)
-  const latest = others.slice(Math.max(0, others.length - room))
+  const freeRows = Math.max(0, TABLE_ROWS - active.length - best.length)
+  const latest = others.slice(Math.max(0, others.length - freeRows))
   const rows = [...best, ...latest.toSorted((a, b) => b.number - a.number), ...active]
   const note = view.note === '' ? [] : [sink.colors.dim(plain(view.note))]
   return [headline(sink, view), '', ...trialTable(sink, view, rows, Date.now()).split('\n'), ...note]
 }
 
 function lineBoard(sink: Sink, first: StudyView): Board {
-  let before: StudyView | undefined
+  let previous: StudyView | undefined
   sink.line(headline(sink, first))
   if (first.note !== '') sink.line(plain(first.note))
   return {
     show(view) {
-      for (const line of changes(sink, before ?? first, view)) sink.line(line)
-      before = view
+      for (const line of changes(sink, previous ?? first, view)) sink.line(line)
+      previous = view
     },
     close() {}
   }
 }
 
 /** One line for each change between two views. */
-export function changes({ colors }: Sink, before: StudyView, view: StudyView): string[] {
-  const lines = view.note !== '' && view.note !== before.note ? [colors.dim(plain(view.note))] : []
+export function changes({ colors }: Sink, previous: StudyView, view: StudyView): string[] {
+  const lines = view.note !== '' && view.note !== previous.note ? [colors.dim(plain(view.note))] : []
   for (const trial of view.trials) {
-    const was = before.trials[trial.number]
-    const at = `trial ${String(trial.number).padStart(String(view.wanted).length)}`
-    if (trial.providers.length > (was?.providers.length ?? 0))
-      lines.push(`${at}  running on ${plain(trial.providers.at(-1) ?? '')}: ${parameters(trial)}`)
-    if (trial.losses > (was?.losses ?? 0))
+    const previousTrial = previous.trials[trial.number]
+    const label = `trial ${String(trial.number).padStart(String(view.wanted).length)}`
+    if (trial.providers.length > (previousTrial?.providers.length ?? 0))
+      lines.push(`${label}  running on ${plain(trial.providers.at(-1) ?? '')}: ${parameters(trial)}`)
+    if (trial.losses > (previousTrial?.losses ?? 0))
       lines.push(
         colors.yellow(
-          `${at}  lost its provider${trial.step === 0 ? '' : ` after step ${trial.step}`}; resuming elsewhere`
+          `${label}  lost its provider${trial.step === 0 ? '' : ` after step ${trial.step}`}; resuming elsewhere`
         )
       )
-    if (trial.phase !== was?.phase) {
+    if (trial.phase !== previousTrial?.phase) {
       const line = endText(view, trial)
-      if (line !== '') lines.push(`${at}  ${line}`)
+      if (line !== '') lines.push(`${label}  ${line}`)
     }
   }
   return lines

@@ -1,7 +1,7 @@
 /** `swarm tune` and its subcommands. */
 import { Argument, type Command, Option } from 'commander'
 import { JOB_FIELDS, MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
 import { fieldsFor, unsetOption } from '../../submit/job/unset.ts'
 
@@ -9,11 +9,11 @@ const STUDY = new Argument('<study>', 'name of a study')
 const DETACH = new Option('-d, --detach', 'do not wait; the study keeps running in the background')
 
 export function addTuneCommands(program: Command): void {
-  const follow = () => import('./tune.ts')
-  const manage = () => import('./manage.ts')
-  const about = 'tune hyperparameters, running each trial as a job'
-  const tune = below(program)('tune', about)
-    .runs(follow, 'tune')
+  const loadTune = () => import('./tune.ts')
+  const loadManage = () => import('./manage.ts')
+  const description = 'tune hyperparameters, running each trial as a job'
+  const tune = subcommandAdder(program)('tune', description)
+    .runs(loadTune, 'tune')
     .usage('[flags] STUDY.yaml | COMMAND')
     .argument(
       '[study.yaml]',
@@ -36,12 +36,12 @@ export function addTuneCommands(program: Command): void {
       'after',
       '\nRay Tune can also run as one multi-node job:\n  swarm run --nodes 3 --requirements requirements.txt -- python tune.py'
     )
-  const add = below(tune)
-  add('list', 'list studies, newest first').runs(manage, 'listStudies').alias('ls')
-  add('show', 'show the state of a study and all its trials').runs(manage, 'showStudy').addArgument(STUDY)
-  add('resume', 'resume a stopped study').runs(follow, 'resume').addArgument(STUDY).addOption(DETACH)
-  add('watch', 'follow a study until it finishes').runs(follow, 'watch').addArgument(STUDY).addOption(DETACH)
-  add('stop', 'stop a study and its trials').runs(manage, 'stopStudy').addArgument(STUDY)
-  add('remove', 'remove a study from the list; its files are kept').runs(manage, 'removeStudy').addArgument(STUDY)
-  add('schema', 'print the JSON Schema of study files').runs(manage, 'showSchema')
+  const add = subcommandAdder(tune)
+  add('list', 'list studies, newest first').runs(loadManage, 'listStudies').alias('ls')
+  add('show', 'show the state of a study and all its trials').runs(loadManage, 'showStudy').addArgument(STUDY)
+  add('resume', 'resume a stopped study').runs(loadTune, 'resume').addArgument(STUDY).addOption(DETACH)
+  add('watch', 'follow a study until it finishes').runs(loadTune, 'watch').addArgument(STUDY).addOption(DETACH)
+  add('stop', 'stop a study and its trials').runs(loadManage, 'stopStudy').addArgument(STUDY)
+  add('remove', 'remove a study from the list; its files are kept').runs(loadManage, 'removeStudy').addArgument(STUDY)
+  add('schema', 'print the JSON Schema of study files').runs(loadManage, 'showSchema')
 }

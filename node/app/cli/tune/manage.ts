@@ -1,9 +1,9 @@
 /** `swarm tune list`, `show`, `stop`, `remove` and `schema`. */
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { shortNumber } from '../../../workloads/studies/tables.ts'
 import type { StudyView } from '../../../workloads/studies/view.ts'
 import type { Invocation } from '../../command/command.ts'
-import { asking, connect } from '../../connection/connect.ts'
+import { requestCommand, connect } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
@@ -12,7 +12,7 @@ import { missingOutputs, printMissingOutputs, printPackageChanges } from '../../
 import { studySummary } from './table.ts'
 import { costColumn } from '../../format/cost.ts'
 
-export const listStudies = asking((client) => client.studies.$get()).telling(({ studies }, output) => {
+export const listStudies = requestCommand((client) => client.studies.$get()).telling(({ studies }, output) => {
   if (studies.length === 0) return output.err.line('no studies yet; start one: swarm tune study.yaml')
   printTable(output.out, studies, [
     { head: 'STUDY', least: 8, cell: ({ name }) => plain(name) },
@@ -32,46 +32,46 @@ function bestText({ trials, best, metric }: StudyView): string {
 export async function showStudy(invocation: Invocation<object>): Promise<void> {
   const { output, args } = invocation
   const client = await connect(invocation)
-  const view = await answer(client.studies[':study'].$get({ param: { study: args[0] ?? '' } }))
+  const view = await responseJson(client.studies[':study'].$get({ param: { study: args[0] ?? '' } }))
   await printStudy(client, output, view)
   if (!output.json && view.state === 'interrupted')
     output.err.line(output.err.colors.dim(`it is not running; resume it with: swarm tune resume ${view.name}`))
 }
 
-/** Stops a running study and its trials. The files that they have written come back. */
+/** Stops a running study and its trials. The files that they have written are downloaded. */
 export async function stopStudy(invocation: Invocation<object>): Promise<void> {
   const { output, args } = invocation
   const param = { study: args[0] ?? '' }
   const client = await connect(invocation)
-  let view = await answer(client.studies[':study'].$get({ param }))
+  let view = await responseJson(client.studies[':study'].$get({ param }))
   if (view.state !== 'running') {
     if (output.json) return printJson(output, view)
     return output.err.line(`${view.name} is not running: it is ${view.state}`)
   }
-  view = await answer(client.studies[':study'].stop.$post({ param }))
+  view = await responseJson(client.studies[':study'].stop.$post({ param }))
   output.err.line(`stopping ${view.name} and its trials …`)
   while (view.state === 'running') {
     const query = { since: String(view.version) }
-    view = await answer(client.studies[':study'].wait.$get({ param, query }))
+    view = await responseJson(client.studies[':study'].wait.$get({ param, query }))
   }
   await printStudy(client, output, view)
 }
 
-/** Prints the state of a study, and names missing files of its best trial. */
+/** Prints the state of a study, and lists any missing output files of its best trial. */
 export async function printStudy(client: ApiClient, output: Output, view: StudyView): Promise<void> {
   if (output.json) printJson(output, view)
   else output.out.line(studySummary(output.out, view))
   const best = view.trials.find(({ number }) => number === view.best)
   if (best?.job === undefined) return
-  const result = await answer(client.jobs[':job'].result.$post({ param: { job: best.job }, json: {} })).catch(
+  const result = await responseJson(client.jobs[':job'].result.$post({ param: { job: best.job }, json: {} })).catch(
     () => undefined
   )
-  // There is no result if the trial still runs or its job was forgotten.
+  // There is no result if the trial is still running or its job's record was deleted.
   if (result === undefined) return
-  // Each trial installs its packages itself, so those of the others can differ.
+  // Each trial installs its own packages, so the other trials can have different package changes.
   const changes = new Set(result.packageChanges)
   for (const job of new Set(view.trials.flatMap((trial) => trial.job ?? []))) {
-    const other = await answer(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
+    const other = await responseJson(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
     for (const change of other?.packageChanges ?? []) changes.add(change)
   }
   printPackageChanges(output.err, [...changes])
@@ -81,9 +81,9 @@ export async function printStudy(client: ApiClient, output: Output, view: StudyV
   )
 }
 
-export const removeStudy = asking((client, study) => client.studies[':study'].$delete({ param: { study } })).telling(
-  (_removed, { err }, study) => err.line(`removed the study ${study}; its files were kept`)
-)
+export const removeStudy = requestCommand((client, study) =>
+  client.studies[':study'].$delete({ param: { study } })
+).telling((_removed, { err }, study) => err.line(`removed the study ${study}; its files were kept`))
 
 export async function showSchema({ output }: Invocation<object>): Promise<void> {
   const { studyJsonSchema } = await import('../../submit/study/study-schema.ts')

@@ -10,7 +10,7 @@ import { shortPath } from '../../job-text/summary.ts'
 import { costFields, costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
 
-/** @param nowAt the current time, for trials that run */
+/** @param nowAt the current time, used for the duration of running trials */
 export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialView[], nowAt: number): string {
   return tableOf(sink, trials, [
     { head: 'TRIAL', right: true, cell: ({ number }) => number },
@@ -25,7 +25,7 @@ export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialVi
       head: plain(name).toUpperCase(),
       right: true,
       leaveOut: 4,
-      cell: ({ params }: TrialView) => parameter(params[name])
+      cell: ({ params }: TrialView) => formatParameter(params[name])
     })),
     { head: 'PROVIDER', leaveOut: 3, least: 8, cell: ({ providers }) => providers.map(plain).join(' → ') },
     {
@@ -37,14 +37,14 @@ export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialVi
   ])
 }
 
-function parameter(value: number | string | boolean | undefined): string {
+function formatParameter(value: number | string | boolean | undefined): string {
   return typeof value === 'number' ? String(Number(value.toPrecision(4))) : plain(String(value ?? ''))
 }
 
 function stateOf({ colors }: Sink, { number, phase, losses }: TrialView, best: number | undefined): string {
   const lost = losses === 0 ? '' : colors.yellow(` (${losses} lost)`)
   if (number === best) return `${colors.green(colors.bold('best'))}${lost}`
-  const paint = {
+  const colorByPhase = {
     asked: colors.dim,
     running: colors.cyan,
     stopping: colors.dim,
@@ -52,7 +52,7 @@ function stateOf({ colors }: Sink, { number, phase, losses }: TrialView, best: n
     completed: colors.green,
     failed: colors.red
   }
-  return `${paint[phase](phase)}${lost}`
+  return `${colorByPhase[phase](phase)}${lost}`
 }
 
 /** The progress of a study in one line. */
@@ -75,7 +75,7 @@ export function headline({ colors }: Sink, view: StudyView): string {
   return `${colors.bold(plain(view.name))}  ${state === 'running' ? '' : `${state}: `}${parts.join(' · ')}`
 }
 
-/** All trials, the best first, and below them the best one, what was done in all, and where the results are. */
+/** A table of all trials, best first, followed by the best parameters, the totals and the location of the results. */
 export function studySummary(sink: Sink, view: StudyView): string {
   const best = view.trials.find(({ number }) => number === view.best)
   const parameters = Object.entries(best?.params ?? {}).map(

@@ -1,5 +1,5 @@
-/** `swarm tune study.yaml`, `resume` and `watch`: start or continue a study, and follow it to its end. */
-import { answer, type ApiClient } from '../../http/client.ts'
+/** `swarm tune study.yaml`, `resume` and `watch`: start or resume a study, and follow it until it finishes. */
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { withShipped } from '../../../core/installation.ts'
 import type { StudyView } from '../../../workloads/studies/view.ts'
 import { followWork } from '../../connection/background-work.ts'
@@ -22,7 +22,9 @@ import { StudyState } from '../../../workloads/studies/state.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
 
-/** Starts a study, or continues the one with the file's name. @throws UsageError, CliError, and the node's errors */
+/**
+ * Starts a study, or resumes an earlier study with the same name. @throws UsageError, CliError, and the node's errors
+ */
 export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
   const [file] = args
@@ -36,20 +38,20 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
       `'${file}' is neither a study file (*.yaml) nor a subcommand of swarm tune`,
       'see `swarm tune --help`'
     )
-  const read = readStudyFile(withShipped(file), flags, env, (text) => warn(output.err, text))
-  const { body, project, warnings } = await describeWorkload(read, env)
+  const studyFile = readStudyFile(withShipped(file), flags, env, (text) => warn(output.err, text))
+  const { body, project, warnings } = await describeWorkload(studyFile, env)
   const { job } = body
   for (const warning of warnings) warn(output.err, warning)
-  const place = await findNode(flags, env)
-  const client = await ensureNode(place, invocation)
-  await waitForProviders(client, place, output.err)
-  await confirmSecrets(invocation, [read])
-  const chosen = await chooseAudience(client, invocation, [{ job, variables: Object.keys(read.env) }])
+  const nodeLocation = await findNode(flags, env)
+  const client = await ensureNode(nodeLocation, invocation)
+  await waitForProviders(client, nodeLocation, output.err)
+  await confirmSecrets(invocation, [studyFile])
+  const audience = await chooseAudience(client, invocation, [{ job, variables: Object.keys(studyFile.env) }])
   noteForget(output.err, [job])
-  body.job = { ...job, ...chosen }
+  body.job = { ...job, ...audience }
   const onRefused = await keepOutOfArchives(body.output, body.dir)
-  const begin = async (): Promise<StudyView> => await answer(client.studies.$post({ json: body }))
-  const view = await withHubNotices(client, body.job, (text) => output.err.line(text), begin).catch(onRefused)
+  const submit = async (): Promise<StudyView> => await responseJson(client.studies.$post({ json: body }))
+  const view = await withHubNotices(client, body.job, (text) => output.err.line(text), submit).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   await printPrices(client, output.err, [view], 'trial')
@@ -57,11 +59,11 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   return await followStudy(client, output, view, flags.detach === true)
 }
 
-/** Continues a study that has stopped. */
+/** Resumes a stopped study. */
 export async function resume(invocation: Invocation<TuneFlags>): Promise<number> {
   const { flags, output, env, args } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const view = await answer(client.studies[':study'].resume.$post({ param: { study: args[0] ?? '' } }))
+  const view = await responseJson(client.studies[':study'].resume.$post({ param: { study: args[0] ?? '' } }))
   await printPrices(client, output.err, [view], 'trial')
   return await followStudy(client, output, view, flags.detach === true)
 }
@@ -70,15 +72,25 @@ export async function resume(invocation: Invocation<TuneFlags>): Promise<number>
 export async function watch(invocation: Invocation<TuneFlags>): Promise<number> {
   const client = await connect(invocation)
   const param = { study: invocation.args[0] ?? '' }
-  const view = await answer(client.studies[':study'].$get({ param }))
+  const view = await responseJson(client.studies[':study'].$get({ param }))
   return await followStudy(client, invocation.output, view, false)
 }
 
-async function followStudy(client: ApiClient, output: Output, first: StudyView, isDetached: boolean): Promise<number> {
+async function followStudy(
+  client: ApiClient,
+  output: Output,
+  initialView: StudyView,
+  isDetached: boolean
+): Promise<number> {
   let board: Board | undefined
-  return await followWork(output, first, {
+  return await followWork(output, initialView, {
     isDetached,
-    brief: { study: first.name, output: first.output, prices: first.prices, isPriceCeiling: first.isPriceCeiling },
+    brief: {
+      study: initialView.name,
+      output: initialView.output,
+      prices: initialView.prices,
+      isPriceCeiling: initialView.isPriceCeiling
+    },
     goesOn: 'the study continues in the background',
     commands: {
       'tune watch': 'follow it until it finishes',
@@ -86,13 +98,13 @@ async function followStudy(client: ApiClient, output: Output, first: StudyView, 
       'tune stop': 'stop it and its trials'
     },
     next: async ({ name, version }, signal) => {
-      const asked = { param: { study: name }, query: { since: String(version) } }
-      return await answer(client.studies[':study'].wait.$get(asked, { init: { signal } }))
+      const request = { param: { study: name }, query: { since: String(version) } }
+      return await responseJson(client.studies[':study'].wait.$get(request, { init: { signal } }))
     },
-    show: (view) => (board ??= createBoard(output.err, first)).show(view),
+    show: (view) => (board ??= createBoard(output.err, initialView)).show(view),
     close: () => board?.close(),
     async end(view) {
-      // The prices were printed at its start.
+      // The prices were already printed when the study started.
       await printStudy(client, output, output.json ? view : { ...view, prices: undefined })
       return exitCodeOf(view)
     }

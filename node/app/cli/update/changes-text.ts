@@ -4,7 +4,7 @@ import { plain } from '../../format/text.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { type Change, isNotice, NOTICE_SECTIONS } from './changes.ts'
 
-/** What to know before the update. */
+/** Prints the notices: the entries that the user should read before updating. */
 export function printNotices(sink: Sink, changes: readonly Change[]): void {
   const notices = NOTICE_SECTIONS.flatMap((name) => changes.filter(({ section }) => section === name))
   for (const [heading, entries] of Map.groupBy(notices, ({ section, release }) => `${section}: ${release}`)) {
@@ -13,7 +13,7 @@ export function printNotices(sink: Sink, changes: readonly Change[]): void {
   }
 }
 
-/** The new version, with all entries but the notices. */
+/** Prints the new version and all entries except the notices. */
 export function printChanges(sink: Sink, from: string, to: string, changes: readonly Change[]): void {
   if (from === to) return sink.line(`swarm ${to} is the newest version here`)
   sink.line(`updated swarm ${from} → ${sink.colors.bold(to)}`)

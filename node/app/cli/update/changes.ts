@@ -1,4 +1,4 @@
-/** Finds what a new version says in its changelog that the old one did not. */
+/** Finds the changelog entries that a new version adds. */
 
 export interface Change {
   /** The release, like `0.2.0 (2027-01-31)` or `Unreleased`. */
@@ -16,14 +16,14 @@ export function isNotice({ section }: Pick<Change, 'section'>): boolean {
 }
 
 /**
- * New entries of CHANGELOG.md, in its order. An entry that only moved to a release is none, and neither is one that starts with
- * `* ` in a release that is installed: it was only reworded.
+ * Returns the new entries of CHANGELOG.md, in file order. Skips entries that only moved to another release. Also skips
+ * reworded entries, which start with `* `, if their release is already installed.
  */
-export function newEntries(before: string, after: string): Change[] {
-  const installed = entriesOf(before)
+export function newEntries(oldChangelog: string, newChangelog: string): Change[] {
+  const installed = entriesOf(oldChangelog)
   const texts = new Set(installed.map(({ change }) => change.text))
   const versions = new Set(installed.map(({ change }) => versionOf(change)))
-  return entriesOf(after)
+  return entriesOf(newChangelog)
     .filter(({ change, isReworded }) => !texts.has(change.text) && !(isReworded && versions.has(versionOf(change))))
     .map(({ change }) => change)
 }
@@ -41,7 +41,7 @@ function entriesOf(changelog: string): Array<{ change: Change; isReworded: boole
       release = line.slice(3).trim()
       section = ''
     } else if (line.startsWith('### ')) section = line.slice(4).trim()
-    // A notice counts even as a paragraph.
+    // In a notice section, plain paragraphs count as entries too.
     else if (release !== '' && (/^[-*] /.test(line) || (isNotice({ section }) && line.trim() !== ''))) {
       const text = withoutLinks(line.replace(/^[-*] /, ''))
       entries.push({ change: { release, section, text }, isReworded: line.startsWith('* ') })

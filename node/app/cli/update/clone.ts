@@ -1,22 +1,22 @@
-/** Brings a clone to the newest commit of its branch, and its packages with it. */
+/** Updates a git clone to the newest commit of its branch, and installs the matching npm packages. */
 import { execFile, execFileSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { quietly, step } from '../../setup/progress.mjs'
-import { TYPED } from '../../../core/installation.ts'
+import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import { isWritable } from '../../../machine/privileged/host/read.ts'
 import { type CliError, internalError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import type { PreparedUpdate } from './prepared.ts'
 
-const SHOWN_FILES = 5
-/** The changelog is read from git's output. */
+const MAX_SHOWN_FILES = 5
+/** Large, because the whole changelog is read from git's stdout. */
 const MAX_OUTPUT_BYTES = 64 * 2 ** 20
 
-/** Fetches the newest commit, and leaves the clone's files as they are. @throws CliError with the command that helps */
+/** Fetches the newest commit without changing the working tree. @throws CliError with a suggested command */
 export async function prepareClone(root: string): Promise<PreparedUpdate> {
-  const inClone = `git -C ${shellWord(root)}`
+  const gitCommand = `git -C ${shellWord(root)}`
   if (!existsSync(join(root, '.git')))
     throw internalError(
       'ERR_UPDATE_SOURCE',
@@ -28,16 +28,16 @@ export async function prepareClone(root: string): Promise<PreparedUpdate> {
     throw internalError(
       'ERR_UPDATE_DENIED',
       `${root} belongs to user ${owner.uid}`,
-      `sudo -u '#${owner.uid}' ${inClone} pull --ff-only`
+      `sudo -u '#${owner.uid}' ${gitCommand} pull --ff-only`
     )
   const changed = (await git(root, 'status', '--porcelain', '--untracked-files=no')).split('\n').filter(Boolean)
   if (changed.length > 0) {
-    const names = changed.slice(0, SHOWN_FILES).map((line) => line.slice(3))
-    const more = changed.length > SHOWN_FILES ? ', …' : ''
+    const names = changed.slice(0, MAX_SHOWN_FILES).map((line) => line.slice(3))
+    const ellipsis = changed.length > MAX_SHOWN_FILES ? ', …' : ''
     throw internalError(
       'ERR_UPDATE_CHANGED',
-      `${count(changed.length, 'file')} in ${root} ${changed.length === 1 ? 'has' : 'have'} local changes: ${names.join(', ')}${more}`,
-      `stash them: ${inClone} stash   (and restore them after the update: ${inClone} stash pop)`
+      `${count(changed.length, 'file')} in ${root} ${changed.length === 1 ? 'has' : 'have'} local changes: ${names.join(', ')}${ellipsis}`,
+      `stash them: ${gitCommand} stash   (and restore them after the update: ${gitCommand} stash pop)`
     )
   }
   const commit = await step('git fetch', () => fetchCommit(root)).catch((error: Error) => {
@@ -61,22 +61,24 @@ async function fetchCommit(root: string): Promise<string | undefined> {
   return commit
 }
 
-/** Takes the commit whose changelog was shown, even if the upstream branch has moved since. */
+/** Installs the commit whose changelog was shown, even if the upstream branch has moved since. */
 async function installCommit(root: string, commit: string): Promise<void> {
-  const before = (await git(root, 'rev-parse', 'HEAD')).trim()
+  const previousCommit = (await git(root, 'rev-parse', 'HEAD')).trim()
   await git(root, 'merge', '--ff-only', '--quiet', commit).catch((error: Error) => {
     throw pullError(root, error)
   })
-  const install = [join(root, 'scripts', 'bootstrap.mjs'), 'install']
-  // Does nothing if the packages are those that the new version needs.
-  const installed = step('npm packages', () => quietly(process.execPath, install, { cwd: root, ...asOwner(root) }))
-  await installed.catch(async (error: Error) => {
-    // The next update would otherwise find nothing to do, and leave out what follows the packages.
-    await git(root, 'reset', '--quiet', '--keep', before)
+  const installArgs = [join(root, 'scripts', 'bootstrap.mjs'), 'install']
+  // A no-op if the installed packages already match the new version.
+  const installation = step('npm packages', () =>
+    quietly(process.execPath, installArgs, { cwd: root, ...asOwner(root) })
+  )
+  await installation.catch(async (error: Error) => {
+    // Roll back. Otherwise the next update would see no new commit, and skip the steps after the package installation.
+    await git(root, 'reset', '--quiet', '--keep', previousCommit)
     throw internalError(
       'ERR_UPDATE_PACKAGES',
       `the packages of the new version cannot be installed, so ${root} was rolled back to the old version: ${error.message}`,
-      `${TYPED.swarm} update`
+      `${SUGGESTED_COMMANDS.swarm} update`
     )
   })
 }
@@ -86,15 +88,15 @@ function pullError(root: string, { message }: Error): CliError {
   return internalError('ERR_UPDATE_PULL', `git cannot update ${root}: ${message}`, hint)
 }
 
-function pullHint(problem: string, inClone: string): string {
-  if (/fast-forward|diverg/i.test(problem)) return `rebase your commits onto the new ones: ${inClone} pull --rebase`
+function pullHint(problem: string, gitCommand: string): string {
+  if (/fast-forward|diverg/i.test(problem)) return `rebase your commits onto the new ones: ${gitCommand} pull --rebase`
   if (/not point to a branch|no upstream/i.test(problem))
-    return `switch to a branch with an upstream: ${inClone} switch main`
-  return `try it yourself: ${inClone} pull --ff-only`
+    return `switch to a branch with an upstream: ${gitCommand} switch main`
+  return `try it yourself: ${gitCommand} pull --ff-only`
 }
 
-/** Runs git, which says in English what is wrong. @throws Error with its words */
-async function git(root: string, ...words: string[]): Promise<string> {
+/** Runs git with English error messages. @throws Error with the first line of its stderr */
+async function git(root: string, ...args: string[]): Promise<string> {
   const { env, ...user } = asOwner(root)
   const options = {
     cwd: root,
@@ -104,15 +106,15 @@ async function git(root: string, ...words: string[]): Promise<string> {
     maxBuffer: MAX_OUTPUT_BYTES
   }
   return await new Promise((resolve, reject) => {
-    execFile('git', words, options, (error, stdout, stderr) =>
+    execFile('git', args, options, (error, stdout, stderr) =>
       error === null ? resolve(stdout) : reject(new Error(stderr.trim().split('\n')[0] || error.message))
     )
   })
 }
 
 /**
- * Root updates a user's clone as that user, so that its files stay the user's, and that user's settings of git and npm count:
- * they may have the password or the proxy without which nothing can be fetched.
+ * Returns spawn options for the clone's owner. Root updates a user's clone as that user, so that file ownership is
+ * preserved and the user's git and npm settings apply. Those may hold the password or proxy needed to fetch.
  */
 function asOwner(root: string): { uid?: number; gid?: number; env: NodeJS.ProcessEnv } {
   const { uid, gid } = ownerOf(root)

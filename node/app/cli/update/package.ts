@@ -1,9 +1,9 @@
-/** Installs another version of the npm package in the place of this one. */
+/** Replaces the installed npm package with another version. */
 import { accessSync, constants, existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { list } from 'tar/list'
 import { asRoot } from '../../../core/installation.ts'
-import { fieldsIn } from '../../../core/text/json.ts'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 import { quietly, step } from '../../setup/progress.mjs'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
@@ -12,8 +12,8 @@ import type { PreparedUpdate } from './prepared.ts'
 const FILE_HINT = 'specify the file that `npm pack` created, such as swarm-0.2.0.tgz'
 
 /**
- * @param root the folder of the installed package
- * @param file the new package file, as `npm pack` makes it
+ * @param root the directory of the installed package
+ * @param file the new package file, created by `npm pack`
  */
 export async function preparePackage(root: string, file: string | undefined): Promise<PreparedUpdate> {
   if (file === undefined)
@@ -22,21 +22,25 @@ export async function preparePackage(root: string, file: string | undefined): Pr
       'swarm update swarm-VERSION.tgz   (`npm pack` in a clone creates the file: docs/start/install.md)'
     )
   if (!existsSync(file)) throw new UsageError(`there is no file ${file}`, FILE_HINT)
-  const packages = dirname(root)
-  const project = dirname(packages)
-  const path = shellWord(resolve(file))
+  const nodeModulesDir = dirname(root)
+  const project = dirname(nodeModulesDir)
+  const quotedPath = shellWord(resolve(file))
   if (basename(project) !== 'lib')
     throw internalError(
       'ERR_UPDATE_SOURCE',
       `this Swarm belongs to the project ${project}`,
-      `cd ${shellWord(project)} && npm install ${path}`
+      `cd ${shellWord(project)} && npm install ${quotedPath}`
     )
   try {
-    accessSync(packages, constants.W_OK)
+    accessSync(nodeModulesDir, constants.W_OK)
   } catch {
-    throw internalError('ERR_UPDATE_DENIED', `${packages} cannot be written by this user`, asRoot(`update ${path}`))
+    throw internalError(
+      'ERR_UPDATE_DENIED',
+      `${nodeModulesDir} cannot be written by this user`,
+      asRoot(`update ${quotedPath}`)
+    )
   }
-  if (fieldsIn(await readFromPackage(file, 'package.json'))?.['name'] !== basename(root))
+  if (tryParseJsonObject(await readFromPackage(file, 'package.json'))?.['name'] !== basename(root))
     throw new UsageError(`${file} is not a Swarm package`, FILE_HINT)
   const args = ['install', '--global', '--prefix', dirname(project), '--no-audit', '--no-fund', resolve(file)]
   return {
@@ -45,7 +49,10 @@ export async function preparePackage(root: string, file: string | undefined): Pr
   }
 }
 
-/** A file at the top of a package, which npm also takes as a directory. Empty if it is not there. */
+/**
+ * Reads a top-level file from a package, which is a tarball or a directory (npm accepts both). Returns an empty buffer
+ * if the file is missing.
+ */
 async function readFromPackage(file: string, name: string): Promise<Buffer> {
   if (statSync(file).isDirectory())
     return existsSync(join(file, name)) ? readFileSync(join(file, name)) : Buffer.alloc(0)

@@ -1,17 +1,17 @@
-/** Starts a running node again after an update, so that it runs the new version. Its jobs are in its journal and go on. */
-import { leaveCopy } from '../../../core/code/copies.ts'
+/** Restarts a running node after an update, so that it runs the new version. Its jobs continue from its journal. */
+import { releaseCopy } from '../../../core/code/copies.ts'
 import { printLeases } from '../../format/node.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
-import { COPY, INSTALLED_IN, ROOT, TYPED } from '../../../core/installation.ts'
+import { COPY, INSTALLED_IN, ROOT, SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import type { Invocation } from '../../command/command.ts'
-import { backgroundLog, findNode, placeFlags } from '../../connection/connect.ts'
-import { drain, type DrainFlags, interrupted, offersAgain } from '../own-node/drain.ts'
+import { backgroundLog, findNode, nodeSelectionFlags } from '../../connection/connect.ts'
+import { drain, type DrainFlags, reportDrainInterrupted, drainCanceledError } from '../own-node/drain.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { count } from '../../format/units.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
-import { newStatus } from '../../connection/node-process.ts'
+import { waitForRestart } from '../../connection/node-process.ts'
 import { continuingJobs } from '../../job-text/node-stop.ts'
 
 export interface RestartFlags extends DrainFlags {
@@ -19,8 +19,8 @@ export interface RestartFlags extends DrainFlags {
   drain?: true
 }
 
-/** What `--json` says of the node. */
-interface Restarted {
+/** The `node` field of the `--json` output. */
+interface RestartResult {
   running: boolean
   restarted: boolean
 }
@@ -28,45 +28,53 @@ interface Restarted {
 export async function restartNode(
   invocation: Invocation<RestartFlags>,
   deadlineMs: number | undefined
-): Promise<{ exitCode: number; node: Restarted }> {
+): Promise<{ exitCode: number; node: RestartResult }> {
   const { flags, env, output } = invocation
   const { err } = output
-  const place = await findNode(flags, env)
-  const where = placeFlags(flags)
-  const done = (running: boolean, text: string, exitCode: number = ExitCode.ok) => {
+  const nodeLocation = await findNode(flags, env)
+  const nodeFlags = nodeSelectionFlags(flags)
+  const notRestarted = (running: boolean, text: string, exitCode: number = ExitCode.ok) => {
     if (text !== '') err.line(text)
     return { exitCode, node: { running, restarted: false } }
   }
-  if (!(await isAlive(place.socket))) return done(false, `no node is running; start one: ${TYPED.swarm} start${where}`)
-  const client = apiClient(place.socket)
-  const status = await answer(client.status.$get())
+  if (!(await isAlive(nodeLocation.socket)))
+    return notRestarted(false, `no node is running; start one: ${SUGGESTED_COMMANDS.swarm} start${nodeFlags}`)
+  const client = apiClient(nodeLocation.socket)
+  const status = await responseJson(client.status.$get())
   const { installed } = status
   if (installed === undefined)
-    return done(true, `the running node cannot restart itself. Run: ${TYPED.swarm} stop${where}, then start it`)
-  if (installed.folder !== INSTALLED_IN)
-    return done(true, `the running node was started from ${installed.folder}, and stays at ${installed.running}`)
-  if (installed.newer === undefined) return done(true, 'the running node already has this version')
-  if (!(await agrees(invocation, status)))
-    return done(
+    return notRestarted(
       true,
-      `the running node stays at ${installed.running}. To restart it: ${TYPED.swarm} update --yes${where}, or use --drain to let hosted jobs finish first`
+      `the running node cannot restart itself. Run: ${SUGGESTED_COMMANDS.swarm} stop${nodeFlags}, then start it`
     )
-  // Then the node can put its new copy in the place of this one, whose modules Node's compile cache knows.
-  if (COPY !== undefined) leaveCopy(ROOT)
+  if (installed.folder !== INSTALLED_IN)
+    return notRestarted(
+      true,
+      `the running node was started from ${installed.folder}, and stays at ${installed.running}`
+    )
+  if (installed.newer === undefined) return notRestarted(true, 'the running node already has this version')
+  if (!(await confirmRestart(invocation, status)))
+    return notRestarted(
+      true,
+      `the running node stays at ${installed.running}. To restart it: ${SUGGESTED_COMMANDS.swarm} update --yes${nodeFlags}, or use --drain to let hosted jobs finish first`
+    )
+  // Release the current copy of the code, so that the node can put the new copy at the same path, where Node's compile
+  // cache already covers the modules.
+  if (COPY !== undefined) releaseCopy(ROOT)
   if (flags.drain === true) {
     const { result } = await drain(client, { deadlineMs, stop: true, restart: true, err })
-    if (result === 'interrupted') return done(true, '', interrupted(err, where, true))
-    if (result === 'offering') throw offersAgain()
-  } else await answer(client.shutdown.$post({ json: { force: true, restart: true } }))
-  const now = await newStatus(client, status, backgroundLog(place.dataDir))
-  const jobs = continuingJobs(now, status.provider.leases).length
+    if (result === 'interrupted') return notRestarted(true, '', reportDrainInterrupted(err, nodeFlags, true))
+    if (result === 'offering') throw drainCanceledError()
+  } else await responseJson(client.shutdown.$post({ json: { force: true, restart: true } }))
+  const restartedStatus = await waitForRestart(client, status, backgroundLog(nodeLocation.dataDir))
+  const jobCount = continuingJobs(restartedStatus, status.provider.leases).length
   err.line(
-    `the node is running ${now.installed?.running ?? now.version} now (pid ${now.pid})${jobs === 0 ? '' : `; ${count(jobs, 'job')} of yours ${jobs === 1 ? 'keeps' : 'keep'} running`}`
+    `the node is running ${restartedStatus.installed?.running ?? restartedStatus.version} now (pid ${restartedStatus.pid})${jobCount === 0 ? '' : `; ${count(jobCount, 'job')} of yours ${jobCount === 1 ? 'keeps' : 'keep'} running`}`
   )
   return { exitCode: ExitCode.ok, node: { running: true, restarted: true } }
 }
 
-async function agrees(
+async function confirmRestart(
   { flags, output: { err, json } }: Invocation<RestartFlags>,
   status: NodeStatus
 ): Promise<boolean> {

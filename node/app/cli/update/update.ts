@@ -1,9 +1,12 @@
-/** `swarm update`: brings Swarm to another version, says what changed, and starts the running node again if the user agrees. */
+/**
+ * `swarm update`: installs another version of Swarm, prints the changes, and restarts the running node if the user
+ * agrees.
+ */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { versionIn } from '../../../core/code/installed.ts'
 import { defaultDataDir } from '../../../core/config/paths.ts'
-import { COMMANDS_FOLDER, INSTALLED_IN, IS_PACKAGE, TYPED } from '../../../core/installation.ts'
+import { COMMANDS_FOLDER, INSTALLED_IN, IS_PACKAGE, SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import { quietly, step } from '../../setup/progress.mjs'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -25,11 +28,14 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
   const source = { root: INSTALLED_IN, isPackage: IS_PACKAGE }
   const from = await versionIn(source)
   if (!IS_PACKAGE && args[0] !== undefined)
-    throw new UsageError(`${INSTALLED_IN} is a clone, which needs no package file`, `${TYPED.swarm} update`)
+    throw new UsageError(
+      `${INSTALLED_IN} is a clone, which needs no package file`,
+      `${SUGGESTED_COMMANDS.swarm} update`
+    )
   const prepared = IS_PACKAGE ? await preparePackage(INSTALLED_IN, args[0]) : await prepareClone(INSTALLED_IN)
-  const changes = newEntries(changelog(), prepared.changelog)
+  const changes = newEntries(readInstalledChangelog(), prepared.changelog)
   printNotices(output.json ? output.err : output.out, changes)
-  if (changes.some(isNotice) && !(await agrees(invocation))) {
+  if (changes.some(isNotice) && !(await confirmUpdate(invocation))) {
     output.err.line(`nothing was changed; the version is still ${from}`)
     return ExitCode.stopped
   }
@@ -42,22 +48,24 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
   return exitCode
 }
 
-/** Scripts are not asked. */
-async function agrees({ flags, output }: Invocation<RestartFlags>): Promise<boolean> {
+/** Non-interactive runs proceed without a prompt. */
+async function confirmUpdate({ flags, output }: Invocation<RestartFlags>): Promise<boolean> {
   if (flags.yes === true || !canAsk(output)) return true
   return await askYesNo(output.err, 'Update now?', true, new AbortController().signal, true)
 }
 
-/** Brings what a provider needs to the new version, if it was set up here before. */
+/** Reruns the provider setup for the new version, if this machine was set up before. */
 async function updateEnvironment({ env, output: { err } }: Invocation<unknown>): Promise<void> {
   if (!existsSync(join(defaultDataDir(env), 'environments'))) return
-  await step(TYPED.setup, () => quietly(join(COMMANDS_FOLDER, 'swarm'), ['setup'])).catch((error: Error) => {
-    err.line(`${plain(error.message)}\nto host jobs, this machine still needs: ${TYPED.setup}`)
-  })
+  await step(SUGGESTED_COMMANDS.setup, () => quietly(join(COMMANDS_FOLDER, 'swarm'), ['setup'])).catch(
+    (error: Error) => {
+      err.line(`${plain(error.message)}\nto host jobs, this machine still needs: ${SUGGESTED_COMMANDS.setup}`)
+    }
+  )
 }
 
-/** Packages of 0.1.0 have none. */
-function changelog(): string {
+/** Returns '' if there is no changelog, as in packages of version 0.1.0. */
+function readInstalledChangelog(): string {
   try {
     return readFileSync(join(INSTALLED_IN, 'CHANGELOG.md'), 'utf8')
   } catch {

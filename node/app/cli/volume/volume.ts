@@ -1,7 +1,7 @@
 /** `swarm volume list` and `swarm volume remove`. */
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { VOLUME_NAME } from '../../../lease/volumes/spec.ts'
-import { answer } from '../../http/client.ts'
+import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -15,7 +15,7 @@ import { printJson } from '../../terminal/output.ts'
 export async function listVolumes(invocation: Invocation<object>): Promise<void> {
   const { flags, env, output } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const list = await answer(client.volumes.$get())
+  const list = await responseJson(client.volumes.$get())
   if (output.json) return printJson(output, list)
   if (list.volumes.length === 0) output.err.line('no volumes found; create one with: swarm run --volume NAME:PATH')
   else
@@ -35,13 +35,13 @@ export async function removeVolume(invocation: Invocation<{ provider?: string }>
   const [name = ''] = args
   if (!VOLUME_NAME.test(name)) throw new UsageError(`'${plain(name)}' is not a volume name`, 'see `swarm volume list`')
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const query = given({ provider: flags.provider })
-  const removed = await answer(client.volumes[':name'].$delete({ param: { name }, query }))
+  const query = omitUndefined({ provider: flags.provider })
+  const removed = await responseJson(client.volumes[':name'].$delete({ param: { name }, query }))
   if (output.json) printJson(output, removed)
   else
     for (const volume of removed.volumes) {
-      const rest = volume.jobs > 0 ? '; running jobs keep its files until they end' : ''
-      output.out.line(`removed ${volume.name} (${bytes(volume.sizeBytes)}) from ${plain(volume.provider)}${rest}`)
+      const inUseNote = volume.jobs > 0 ? '; running jobs keep its files until they end' : ''
+      output.out.line(`removed ${volume.name} (${bytes(volume.sizeBytes)}) from ${plain(volume.provider)}${inUseNote}`)
     }
   for (const { provider } of removed.unreachable)
     output.err.line(`${plain(provider)} did not answer, and may still have ${name}: try again when it is online`)

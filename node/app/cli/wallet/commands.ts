@@ -1,10 +1,12 @@
 /** Defines `swarm wallet` and its subcommands. */
 import type { Command } from 'commander'
-import { below } from '../../command/command.ts'
+import { subcommandAdder } from '../../command/command.ts'
 
 export function addWalletCommands(program: Command): void {
   const load = () => import('./wallet.ts')
-  const add = below(below(program)('wallet', 'show or manage the wallet for payment channels').runs(load, 'showWallet'))
+  const add = subcommandAdder(
+    subcommandAdder(program)('wallet', 'show or manage the wallet for payment channels').runs(load, 'showWallet')
+  )
   add('setup', 'create the wallet, or change its settings')
     .runs(load, 'setUpWallet')
     .option('--chain <NAME>', 'base or arbitrum; for test tokens, base-sepolia or local')

@@ -2,7 +2,7 @@
 import { text } from 'node:stream/consumers'
 import { TEST_CURRENCY } from '../../../../protocol/payment/money.ts'
 import { formatEther } from '../../../core/chain/chains.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { formatAmount } from '../../../core/text/money.ts'
 import type { WalletSetup, WalletView, Withdrawn } from '../../../jobs/wallet/schema.ts'
 import { amountIn } from '../../command/amount.ts'
@@ -14,12 +14,12 @@ import { findNode } from '../../connection/connect.ts'
 import { printFields, printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
-import { answer, type ApiClient } from '../../http/client.ts'
+import { responseJson, type ApiClient } from '../../http/client.ts'
 import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 
-/** Longer than a slice of the search for deposits, which prints its own progress. */
-const SLOW_MS = 8_000
+/** Longer than one request of the deposit search takes, since that search prints its own progress. */
+const PROGRESS_NOTE_DELAY_MS = 8_000
 
 async function connect(invocation: Invocation<object>): Promise<ApiClient> {
   return await ensureNode(await findNode(invocation.flags, invocation.env), invocation)
@@ -28,22 +28,22 @@ async function connect(invocation: Invocation<object>): Promise<ApiClient> {
 async function withProgress<T>(output: Output, request: Promise<T>): Promise<T> {
   const timer = setTimeout(() => {
     if (!output.json) output.err.line('waiting for the chain; an unconfirmed transaction can take a few minutes')
-  }, SLOW_MS)
+  }, PROGRESS_NOTE_DELAY_MS)
   return await request.finally(() => clearTimeout(timer))
 }
 
 export async function showWallet(invocation: Invocation<object>): Promise<void> {
   const { output } = invocation
   const { wallet } = await connect(invocation)
-  printWallet(output, await withProgress(output, answer(wallet.$get())))
+  printWallet(output, await withProgress(output, responseJson(wallet.$get())))
 }
 
 export async function setUpWallet(invocation: Invocation<WalletSetup>): Promise<void> {
   const { flags, output } = invocation
   const { chain, payout, realMoney } = flags
   const rpc = flags.rpc === '-' ? (await text(process.stdin)).trim() : flags.rpc
-  const json = given({ chain, rpc, payout, realMoney })
-  const wallet = await answer((await connect(invocation)).wallet.$patch({ json }))
+  const json = omitUndefined({ chain, rpc, payout, realMoney })
+  const wallet = await responseJson((await connect(invocation)).wallet.$patch({ json }))
   printWallet(output, wallet)
   if (output.json) return
   const { currency } = wallet
@@ -86,7 +86,7 @@ function printWallet(output: Output, wallet: WalletView): void {
 
 export async function claim(invocation: Invocation<object>): Promise<number> {
   const { output } = invocation
-  const claimed = await answer((await connect(invocation)).wallet.claim.$post())
+  const claimed = await responseJson((await connect(invocation)).wallet.claim.$post())
   const { claimedMicro, paidOutMicro, currency, failures } = claimed
   if (output.json) printJson(output, claimed)
   else if (claimedMicro + paidOutMicro > 0)
@@ -98,12 +98,12 @@ export async function claim(invocation: Invocation<object>): Promise<number> {
 export async function withdraw(invocation: Invocation<object>): Promise<number> {
   const { output } = invocation
   const { wallet } = await connect(invocation)
-  let withdrawn: Withdrawn = await withProgress(output, answer(wallet.withdraw.$post()))
-  // Each request searches more blocks, and the node remembers how far it got.
+  let withdrawn: Withdrawn = await withProgress(output, responseJson(wallet.withdraw.$post()))
+  // Each request searches the next range of blocks; the node remembers its position.
   while (withdrawn.leftBlocks !== undefined) {
     if (!output.json)
       output.err.line(`searching the chain for deposits: ${withdrawn.leftBlocks.toLocaleString('en-US')} blocks left`)
-    withdrawn = await withProgress(output, answer(wallet.withdraw.$post()))
+    withdrawn = await withProgress(output, responseJson(wallet.withdraw.$post()))
   }
   if (output.json) printJson(output, withdrawn)
   else printWithdrawn(output, withdrawn)
@@ -131,7 +131,7 @@ function printWithdrawn({ out, err }: Output, withdrawn: Withdrawn): void {
   err.line('they can still claim what they have earned; repeat the command to ask them for a refund again')
 }
 
-/** A peer ID, or the address of a provider that is known only from the chain. */
+/** Abbreviates a peer ID, or the chain address of a provider whose peer ID is unknown. */
 function shortName(peer: string): string {
   return peer.startsWith('0x') ? `${peer.slice(0, 6)}…${peer.slice(-4)}` : shortPeer(peer)
 }
@@ -147,7 +147,7 @@ export async function send(invocation: Invocation<{ yes?: true }>): Promise<void
   const to = args.at(-1) ?? ''
   const { wallet } = await connect(invocation)
   if (flags.yes !== true) {
-    const { chain } = await answer(wallet.$get())
+    const { chain } = await responseJson(wallet.$get())
     const question = `Send ${plain(amount)} to ${plain(to)} on ${chain}? This cannot be undone. [y/N]`
     if (
       !canAsk(output) ||
@@ -155,8 +155,8 @@ export async function send(invocation: Invocation<{ yes?: true }>): Promise<void
     )
       throw new UsageError('nothing was sent', 'a transfer cannot be undone: confirm it with --yes')
   }
-  const sent = await answer(wallet.send.$post({ json: { amount, to } }))
+  const sent = await responseJson(wallet.send.$post({ json: { amount, to } }))
   if (output.json) return printJson(output, sent)
-  const what = amount === 'eth' ? 'the remaining ETH' : formatAmount(sent.sentMicro, sent.currency)
-  output.out.line(`sent ${what} to ${sent.to} in transaction ${sent.transaction}`)
+  const amountText = amount === 'eth' ? 'the remaining ETH' : formatAmount(sent.sentMicro, sent.currency)
+  output.out.line(`sent ${amountText} to ${sent.to} in transaction ${sent.transaction}`)
 }

@@ -8,28 +8,31 @@ import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { versionLine } from '../../../core/installation.ts'
 import { MINUTE_MS } from '../../../core/text/duration.ts'
 
-const CURRENT = 'current'
+const CURRENT_COPY_FILE = 'current'
 /** A newer copy may belong to a concurrent command that has not submitted its allocation yet. */
-const KEEP_MS = 30 * MINUTE_MS
+const MIN_COPY_AGE_MS = 30 * MINUTE_MS
 
-/** @param isInUse whether allocations may run from earlier copies */
+/**
+ * Makes sure that the shared copy is up to date, and deletes unused ones. @param isInUse whether allocations may still
+ * be running from earlier copies
+ */
 export async function shareCode(source: Source, folder: string, isInUse: () => Promise<boolean>): Promise<void> {
-  const home = join(folder, 'code')
+  const codeDir = join(folder, 'code')
   let copy = await sharedCode(folder).catch(() => undefined)
   if (copy === undefined || !isCopyOf(source, copy)) {
     // Use a new directory: `useCopy` cannot see processes on other hosts, and would replace a copy that is in use.
-    copy = await useCopy(source, join(home, randomUUID().slice(0, 8)), versionLine)
-    await replaceFile(join(home, CURRENT), copy)
+    copy = await useCopy(source, join(codeDir, randomUUID().slice(0, 8)), versionLine)
+    await replaceFile(join(codeDir, CURRENT_COPY_FILE), copy)
   }
   if (await isInUse()) return
-  for (const name of await readdir(home)) {
-    const other = join(home, name)
-    if (name === CURRENT || copy.startsWith(`${other}/`)) continue
-    const { mtimeMs = Infinity } = (await stat(other).catch(() => undefined)) ?? {}
-    if (Date.now() - mtimeMs > KEEP_MS) await rm(other, { recursive: true, force: true }).catch(() => {})
+  for (const name of await readdir(codeDir)) {
+    const candidateDir = join(codeDir, name)
+    if (name === CURRENT_COPY_FILE || copy.startsWith(`${candidateDir}/`)) continue
+    const { mtimeMs = Infinity } = (await stat(candidateDir).catch(() => undefined)) ?? {}
+    if (Date.now() - mtimeMs > MIN_COPY_AGE_MS) await rm(candidateDir, { recursive: true, force: true }).catch(() => {})
   }
 }
 
 export async function sharedCode(folder: string): Promise<string> {
-  return await readFile(join(folder, 'code', CURRENT), 'utf8')
+  return await readFile(join(folder, 'code', CURRENT_COPY_FILE), 'utf8')
 }

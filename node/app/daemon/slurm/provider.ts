@@ -1,4 +1,6 @@
-/** Runs `swarm start` in an allocation, and stops it if it cannot run jobs, to release the allocation. */
+/**
+ * Runs `swarm start` inside a Slurm allocation. Stops the node if it cannot run jobs, which releases the allocation.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -6,11 +8,11 @@ import { fileURLToPath } from 'node:url'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { SlurmError } from '../../../jobs/pool/slurm/client.ts'
-import { answer, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { socketPath } from '../../http/socket.ts'
 
-const SWARM = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
-const READY_MS = 600_000
+const CLI_MAIN = fileURLToPath(new URL('../../cli/main.ts', import.meta.url))
+const READY_TIMEOUT_MS = 600_000
 const POLL_MS = 250
 
 export interface ProviderOptions {
@@ -23,37 +25,40 @@ export interface ProviderOptions {
   onReady: (status: NodeStatus) => Promise<void>
 }
 
-/** Resolves with the node's exit code, and settles only when the node has ended. @throws SlurmError */
+/** Resolves with the node's exit code. Never settles before the node has exited. @throws SlurmError */
 export async function runProvider(options: ProviderOptions): Promise<number> {
   const { dataDir, env, stop, stopMs } = options
   if (stop.aborted) return 0
-  const args = ['--disable-sigusr1', '--preserve-symlinks', '--', SWARM, 'start', '--data-dir', dataDir]
+  const args = ['--disable-sigusr1', '--preserve-symlinks', '--', CLI_MAIN, 'start', '--data-dir', dataDir]
   const child = spawn(process.execPath, args, { env, stdio: 'inherit' })
-  const end = (): void => {
+  const terminate = (): void => {
     child.kill('SIGTERM')
     setTimeout(() => child.kill('SIGKILL'), stopMs).unref()
   }
-  stop.addEventListener('abort', end)
+  stop.addEventListener('abort', terminate)
   const exited = new AbortController()
-  const problem = watchStart(options, AbortSignal.any([stop, exited.signal])).catch((error: Error) => {
-    end()
+  const startFailure = waitUntilReady(options, AbortSignal.any([stop, exited.signal])).catch((error: Error) => {
+    terminate()
     return error
   })
   const [code, signal] = (await once(child, 'exit').finally(() => exited.abort())) as [number | null, string | null]
-  const error = await problem
+  const error = await startFailure
   if (error !== undefined) throw error
-  // A node that is still starting has nothing to save.
+  // A node killed by SIGTERM was still starting and had nothing to save, so this counts as a clean exit.
   if (stop.aborted && (signal === 'SIGTERM' || code === 143)) return 0
   if (code === null) throw new SlurmError(`the provider's node was killed by ${signal}`)
   return code
 }
 
-async function watchStart({ dataDir, gpus, onReady }: ProviderOptions, ended: AbortSignal): Promise<undefined> {
+async function waitUntilReady(
+  { dataDir, gpus, onReady }: ProviderOptions,
+  abortSignal: AbortSignal
+): Promise<undefined> {
   const client = apiClient(socketPath(dataDir))
-  const signal = AbortSignal.any([ended, AbortSignal.timeout(READY_MS)])
+  const signal = AbortSignal.any([abortSignal, AbortSignal.timeout(READY_TIMEOUT_MS)])
   let reason = 'its node does not answer'
   for (; !signal.aborted; await delay(POLL_MS)) {
-    const status = await answer(client.status.$get({}, { init: { signal } })).catch(() => undefined)
+    const status = await responseJson(client.status.$get({}, { init: { signal } })).catch(() => undefined)
     if (status === undefined) continue
     const { settings, notOffered } = status.provider
     if (settings.runtimeMissing !== '')
@@ -69,5 +74,5 @@ async function watchStart({ dataDir, gpus, onReady }: ProviderOptions, ended: Ab
     // A warning about a setting, such as --cpus, does not explain why the provider is not ready.
     reason = status.warnings.find((text) => !text.startsWith('--')) ?? notOffered ?? 'it has not joined'
   }
-  if (!ended.aborted) throw new SlurmError(`the provider did not become ready: ${reason}`)
+  if (!abortSignal.aborted) throw new SlurmError(`the provider did not become ready: ${reason}`)
 }

@@ -7,11 +7,15 @@ export interface ComputeNode {
   hasOnlyAmdGpus: boolean
 }
 
-/** Changes to the environment of a batch script. @param gpus as requested @throws SlurmError */
+/**
+ * Returns the variables to set or unset in the batch script's environment. @param gpus the number of GPUs requested
+ * @throws SlurmError
+ */
 export function resourceVariables(env: NodeJS.ProcessEnv, gpus: number, host: ComputeNode): NodeJS.ProcessEnv {
-  const number = (name: string): number => Number(env[`SLURM_${name}`])
-  const cpus = number('CPUS_ON_NODE') || 1
-  const allocatedMib = number('MEM_PER_NODE') || number('MEM_PER_GPU') * gpus || number('MEM_PER_CPU') * cpus
+  const slurmNumber = (name: string): number => Number(env[`SLURM_${name}`])
+  const cpus = slurmNumber('CPUS_ON_NODE') || 1
+  const allocatedMib =
+    slurmNumber('MEM_PER_NODE') || slurmNumber('MEM_PER_GPU') * gpus || slurmNumber('MEM_PER_CPU') * cpus
   return {
     SWARM_CPUS: String(cpus),
     SWARM_MEMORY_MIB: String(offeredMemoryMib(Math.min(allocatedMib || Infinity, host.memoryMib))),
@@ -21,7 +25,8 @@ export function resourceVariables(env: NodeJS.ProcessEnv, gpus: number, host: Co
 
 function gpuVariables(env: NodeJS.ProcessEnv, gpus: number, { hasOnlyAmdGpus }: ComputeNode): NodeJS.ProcessEnv {
   if (gpus === 0) return { CUDA_VISIBLE_DEVICES: '-1' }
-  // Slurm sets all three variables alike, but ROCm would apply these two to the already filtered device list.
+  // Slurm sets all three variables to the same list, but ROCm would apply these two on top of the already filtered
+  // devices.
   if (hasOnlyAmdGpus && env['ROCR_VISIBLE_DEVICES'])
     return { CUDA_VISIBLE_DEVICES: undefined, GPU_DEVICE_ORDINAL: undefined }
   // Slurm numbers GPUs in this order.

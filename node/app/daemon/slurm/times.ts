@@ -5,16 +5,19 @@ import { lifetimeOf } from '../../../core/offering/lifetime.ts'
 import { MINUTE_MS, SECOND_MS } from '../../../core/text/duration.ts'
 
 /** The values for `--for` and `--shutdown-timeout`. Both leave time to remove the local directory. */
-export function timesOf(leftMs: number, killWaitSeconds: number): { for: number; shutdownTimeout: number } {
+export function providerTimeLimits(
+  remainingMs: number,
+  killWaitSeconds: number
+): { for: number; shutdownTimeout: number } {
   return {
-    for: Math.max(10 * SECOND_MS, Math.floor(leftMs - Math.min(30 * SECOND_MS, leftMs / 10))),
+    for: Math.max(10 * SECOND_MS, Math.floor(remainingMs - Math.min(30 * SECOND_MS, remainingMs / 10))),
     shutdownTimeout: Math.max(2, killWaitSeconds - 3) * SECOND_MS
   }
 }
 
-/** The longest job that a provider accepts if its start has taken two minutes. */
+/** The longest job that a provider accepts, assuming that its startup takes two minutes. */
 export function longestJobMs(limitMs: number, killWaitSeconds: number): number {
-  return (lifetimeOf(timesOf(limitMs, killWaitSeconds), 0)?.jobsEndAt ?? 0) - 2 * MINUTE_MS
+  return (lifetimeOf(providerTimeLimits(limitMs, killWaitSeconds), 0)?.jobsEndAt ?? 0) - 2 * MINUTE_MS
 }
 
 /** Whether `longestMs` is enough for jobs without --max-time. */

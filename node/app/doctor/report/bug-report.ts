@@ -1,6 +1,6 @@
 /**
- * The content of `swarm doctor --report`, which people attach to public issues. It is built from what is listed here and in
- * the files beside it. A new check, setting or field of an event adds no text to it by itself.
+ * Builds the output of `swarm doctor --report`, which users attach to public issues. Checks, settings and event fields
+ * are allowlisted in this directory, so the text of new ones cannot leak.
  */
 import { arch, availableParallelism, release, totalmem } from 'node:os'
 import { join } from 'node:path'
@@ -14,35 +14,40 @@ import type { Report } from '../doctor.ts'
 import { distribution, type GpuReport } from '../gpu.ts'
 import { causesIn } from './causes.ts'
 import { recentEvents, TAIL_BYTES } from './events.ts'
-import { machineText } from './machine-text.ts'
+import { redactMachineText } from './machine-text.ts'
 
-/** Checks whose findings describe hardware and installed software. Those of the others are about a person's node. */
-const OF_THE_MACHINE = new Set([
+/**
+ * Checks whose findings describe only hardware and installed software, so their text is included. The other checks can
+ * contain personal details.
+ */
+const SYSTEM_CHECK_IDS = new Set([
   ...['node-version', 'system', 'python-environment', 'compiler', 'congestion-control', 'gpus'],
   ...['gpu-driver', 'gpu-libraries', 'gpu-nodes', 'gpu-sandbox', 'gpu-list', 'gpu-cuda'],
   ...['gpu-setup', 'gpu-nvml', 'gpu-pinned', 'gpu-managed', 'gpu-ipc']
 ])
 
-/** So many lines at the end of the node's log may tell why it did not start. */
+/** How many lines at the end of the node's log are searched for startup errors. */
 const LOG_LINES = 20
 
-export interface Examined {
+export interface DoctorResults {
   checks: readonly Report[]
   gpu?: GpuReport | undefined
-  /** Why the settings cannot be read. The checks have used defaults then. */
+  /** Set if the settings could not be read. The checks then ran with defaults. */
   settingsError?: Error | undefined
 }
 
-export async function bugReport(context: CheckContext, { checks, gpu, settingsError }: Examined): Promise<object> {
+export async function bugReport(context: CheckContext, { checks, gpu, settingsError }: DoctorResults): Promise<object> {
   const { config, sources, nodeRuns, status } = context
-  const shown = ({ id, findings }: Report): object => ({
+  const redactCheck = ({ id, findings }: Report): object => ({
     id,
     findings: findings.map(({ severity, text }) =>
-      OF_THE_MACHINE.has(id) ? { severity, text: machineText(text, context) } : { severity, causes: causesIn(text) }
+      SYSTEM_CHECK_IDS.has(id)
+        ? { severity, text: redactMachineText(text, context) }
+        : { severity, causes: causesIn(text) }
     )
   })
-  // The title says which GPU was tested.
-  const titled = (check: Report): object => ({ title: check.title, ...shown(check) })
+  // GPU checks include their title, which says which GPU was tested.
+  const redactWithTitle = (check: Report): object => ({ title: check.title, ...redactCheck(check) })
   const log = [
     ...(await lastLines(join(config.dataDir, 'node.log'), LOG_LINES, TAIL_BYTES)),
     ...(await new Service(config.dataDir).journal(LOG_LINES))
@@ -54,7 +59,7 @@ export async function bugReport(context: CheckContext, { checks, gpu, settingsEr
       swarm: versionLine(),
       node: process.version,
       system: await distribution(),
-      kernel: machineText(release(), context),
+      kernel: redactMachineText(release(), context),
       arch: arch()
     },
     machine: {
@@ -78,17 +83,19 @@ export async function bugReport(context: CheckContext, { checks, gpu, settingsEr
       settingsError === undefined
         ? { changed: CONFIG_KEYS.filter((key) => sources[key] !== 'default') }
         : { unreadable: causesIn(settingsError.message) },
-    checks: checks.map(shown),
+    checks: checks.map(redactCheck),
     ...(gpu && {
       gpu: {
         works: gpu.works,
-        about: Object.fromEntries(Object.entries(gpu.about).map(([name, text]) => [name, machineText(text, context)])),
-        checks: gpu.checks.map(titled),
+        about: Object.fromEntries(
+          Object.entries(gpu.about).map(([name, text]) => [name, redactMachineText(text, context)])
+        ),
+        checks: gpu.checks.map(redactWithTitle),
         otherSandboxes: gpu.otherSandboxes.map(({ sandbox, works, checks, missing }) => ({
           sandbox,
           works,
-          checks: checks.map(titled),
-          missing: missing && machineText(missing, context)
+          checks: checks.map(redactWithTitle),
+          missing: missing && redactMachineText(missing, context)
         }))
       }
     }),

@@ -1,6 +1,6 @@
 /**
- * Names what a message is about without quoting it. Messages hold paths, names and commands, so a report has only those words of
- * them that are listed here.
+ * Summarizes a message without quoting it. Messages can contain paths, names and commands, so a bug report includes
+ * only the allowlisted phrases that occur in them.
  */
 import { constants } from 'node:os'
 

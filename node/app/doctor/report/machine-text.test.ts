@@ -1,6 +1,6 @@
 import test from 'ava'
 import { resolveConfig } from '../../../core/config/index.ts'
-import { machineText } from './machine-text.ts'
+import { redactMachineText } from './machine-text.ts'
 
 const context = { ...resolveConfig({ flags: { dataDir: "/srv/O'Neil (lab)/swarm", python: 'jane/python' } }), env: {} }
 
@@ -17,7 +17,7 @@ test("paths of people go, and those of the system's devices and libraries stay",
     'jane/python: not found': 'PATH: not found',
     'Debian GNU/Linux 13': 'Debian GNU/Linux 13'
   }
-  for (const [text, shown] of Object.entries(cases)) t.is(machineText(text, context), shown)
+  for (const [text, shown] of Object.entries(cases)) t.is(redactMachineText(text, context), shown)
 })
 
 test("the driver's paths and amounts of memory stay, also beside a path that goes", (t) => {
@@ -28,9 +28,9 @@ test("the driver's paths and amounts of memory stay, also beside a path that goe
     '0 MiB / 24576 MiB'
   ]
   for (const text of kept) {
-    t.is(machineText(text, context), text)
-    t.is(machineText(`${text} in /mnt/Jane Doe/run`, context), `${text} in PATH`)
+    t.is(redactMachineText(text, context), text)
+    t.is(redactMachineText(`${text} in /mnt/Jane Doe/run`, context), `${text} in PATH`)
   }
   for (const path of ['/usr/lib/nvidia/jane/libcuda.so', '/usr/lib/Jane Doe/lib.so', '/mnt/jane / 2/lib.so'])
-    t.is(machineText(path, context), 'PATH')
+    t.is(redactMachineText(path, context), 'PATH')
 })

@@ -4,7 +4,7 @@ import { testHub } from '../../../files/models/_hub.ts'
 import { projectFolder } from '../../../lease/environment/project/_project.ts'
 import { RunServiceSchema } from '../../schema/run.ts'
 import { requestedService } from './describe.ts'
-import { knownModel } from './model.ts'
+import { fetchModelMetadata } from './model.ts'
 
 test('a service warns of a local path that its replicas do not have', async (t) => {
   const folder = projectFolder(t, { 'app.py': '' })
@@ -19,7 +19,7 @@ test("the node's own token goes only to the node's hub", async (t) => {
   t.teardown(() => hub.close())
   const config = async (callers: string, nodes: string) => {
     const env = asCaller(`HF_ENDPOINT=${callers}`, () => requestEnv({ HF_TOKEN: 'hf_canary', HF_ENDPOINT: nodes }))
-    return (await knownModel(['hf:a/b'], {}, env))?.texts.get('config.json')
+    return (await fetchModelMetadata(['hf:a/b'], {}, env))?.texts.get('config.json')
   }
   t.is(await config(hub.url, hub.url), '{}')
   t.is(await config(hub.url, 'http://127.0.0.1:1'), undefined)

@@ -1,4 +1,4 @@
-/** Describes a service for every interface. */
+/** Builds the request that starts a service. Shared by the CLI and the API. */
 import { join } from 'node:path'
 import type * as z from 'zod'
 import type { Config } from '../../../core/config/index.ts'
@@ -6,36 +6,41 @@ import type { RunServiceSchema } from '../../schema/run.ts'
 import { jobParts } from '../../submit/job-file.ts'
 import { originNotice } from '../origin.ts'
 import type { ServeFlags } from '../flags.ts'
-import { knownModel } from './model.ts'
+import { fetchModelMetadata } from './model.ts'
 import { readService, type ServiceBody } from './submission.ts'
 import { commandWarnings, type Described, describeWorkload } from '../../submit/describe.ts'
 
-/** Describes the requested service as `swarm serve` would in `folder`. @throws UsageError */
+/** Builds the service from an API request, as `swarm serve` would when run in `folder`. @throws UsageError */
 export async function requestedService(
-  { folder, job = {}, model, ...more }: z.output<typeof RunServiceSchema>,
+  { folder, job = {}, model, ...otherFields }: z.output<typeof RunServiceSchema>,
   config: Pick<Config, 'modelHub'>,
-  own: NodeJS.ProcessEnv
+  processEnv: NodeJS.ProcessEnv
 ): Promise<Described<ServiceBody>> {
   const { flags, command, env } = jobParts(job, join(folder, 'service'), (path) => path.join('.'), {})
-  const asked: ServeFlags = {
+  const serveFlags: ServeFlags = {
     ...flags,
-    ...more,
+    ...otherFields,
     env: Object.entries(env).map(([name, value]) => `${name}=${value}`)
   }
-  const words = model === undefined ? command : [model, ...command]
-  return await describeService(readService(asked, words, own, await knownModel(words, config, own, asked)), own)
+  const args = model === undefined ? command : [model, ...command]
+  return await describeService(
+    readService(serveFlags, args, processEnv, await fetchModelMetadata(args, config, processEnv, serveFlags)),
+    processEnv
+  )
 }
 
-/** Adds its project to a service. @param say is told where the engine comes from */
+/**
+ * Adds the Python project's details to a service. @param onNotice receives the notice about a third-party engine build
+ */
 export async function describeService(
-  typed: ServiceBody,
+  service: ServiceBody,
   env: NodeJS.ProcessEnv,
-  say?: (text: string) => void
+  onNotice?: (text: string) => void
 ): Promise<Described<ServiceBody>> {
-  const origin = originNotice(typed.job.requirements)
-  if (origin !== undefined) say?.(origin)
-  const { notes, ...described } = await describeWorkload(typed, env)
-  // Clients print notes as things that were left out.
-  if (origin !== undefined && say === undefined) notes.push(`an official build: ${origin}`)
-  return { ...described, notes, warnings: commandWarnings(typed.job, typed.dir, typed.env, false) }
+  const origin = originNotice(service.job.requirements)
+  if (origin !== undefined) onNotice?.(origin)
+  const { notes, ...described } = await describeWorkload(service, env)
+  // Clients print each note as "left out NOTE", so it is phrased to fit.
+  if (origin !== undefined && onNotice === undefined) notes.push(`an official build: ${origin}`)
+  return { ...described, notes, warnings: commandWarnings(service.job, service.dir, service.env, false) }
 }

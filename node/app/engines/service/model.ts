@@ -9,17 +9,17 @@ import { Models } from '../../../files/models/models.ts'
 import { personalToken } from '../../../files/models/named-hub.ts'
 import { UsageError } from '../../command/errors.ts'
 import { chooseEngine } from '../choose.ts'
-import { isSpread, MODEL_SET, PROGRAMS, type ServedModel, type Service } from '../engine.ts'
+import { isSharded, MODEL_DATASET, ENGINE_SCRIPTS_DIR, type ServedModel, type Service } from '../engine.ts'
 import type { ServeFlags } from '../flags.ts'
 import { readGguf } from '../gguf.ts'
 
-const GGUF_HEADERS_MS = 120_000
+const GGUF_HEADERS_TIMEOUT_MS = 120_000
 
 /**
  * Gets a model's metadata with the user's token and this machine's `modelHub` setting. Undefined if the command needs
  * no engine, or the hub does not respond in time.
  */
-export async function knownModel(
+export async function fetchModelMetadata(
   [address = '', ...words]: readonly string[],
   { modelHub }: { modelHub?: string | undefined },
   env: NodeJS.ProcessEnv,
@@ -31,7 +31,11 @@ export async function knownModel(
   try {
     const model = await models.describe(address, personalToken(env))
     if (model === undefined || gpus === undefined || isNoGpu(gpus)) return model
-    const repository = models.ownRepository(model.repository, models.hubOf(), AbortSignal.timeout(GGUF_HEADERS_MS))
+    const repository = models.ownRepository(
+      model.repository,
+      models.hubOf(),
+      AbortSignal.timeout(GGUF_HEADERS_TIMEOUT_MS)
+    )
     const gguf = await readGguf(repository, revision, model).catch((cause: Error) => {
       throw new UsageError(cause.message, '', { cause })
     })
@@ -42,27 +46,30 @@ export async function knownModel(
 }
 
 /**
- * @param words a program of the user's own, or flags for the engine
- * @param model its metadata, if the hub responded
+ * @param words the user's own command, or flags for the engine
+ * @param model the model's metadata, if the hub responded
  * @throws UsageError
  */
-export function modelService(address: string, typed: ServeFlags, words: string[], model?: ServedModel): Service {
-  const asked = parseAddress(address)
-  const { repository } = asked
+export function modelService(address: string, userFlags: ServeFlags, words: string[], model?: ServedModel): Service {
+  const parsedAddress = parseAddress(address)
+  const { repository } = parsedAddress
   const { patterns = '' } = model ?? {}
-  const found = patterns === '' ? address : hubAddressText({ ...asked, files: patterns })
+  const datasetAddress = patterns === '' ? address : hubAddressText({ ...parsedAddress, files: patterns })
   const flags: ServeFlags = {
-    ...typed,
-    name: typed.name ?? (repository.split('/').at(-1) ?? '').slice(0, 32),
-    data: [...(typed.data ?? []), `${MODEL_SET}=${found}`]
+    ...userFlags,
+    name: userFlags.name ?? (repository.split('/').at(-1) ?? '').slice(0, 32),
+    data: [...(userFlags.data ?? []), `${MODEL_DATASET}=${datasetAddress}`]
   }
   if (isProgram(words)) return { flags, command: words }
   if (isNoGpu(flags.gpus)) delete flags.gpus
-  const wanted = { address, repository, model, flags, words }
-  const { flags: made, ...program } = chooseEngine(wanted).service(wanted)
-  if (!isSpread(wanted)) return { flags: made, ...program }
+  const request = { address, repository, model, flags, words }
+  const { flags: engineFlags, ...program } = chooseEngine(request).service(request)
+  if (!isSharded(request)) return { flags: engineFlags, ...program }
   // Each provider runs one shard. The shards connect to each other without Ray.
-  return { flags: { ...made, perNode: true, ray: flags.ray ?? NO_RAY, workingDir: PROGRAMS }, ...program }
+  return {
+    flags: { ...engineFlags, perNode: true, ray: flags.ray ?? NO_RAY, workingDir: ENGINE_SCRIPTS_DIR },
+    ...program
+  }
 }
 
 /** Whether the arguments after the model are a command rather than engine flags. */

@@ -7,14 +7,14 @@ import { count } from '../../format/units.ts'
 
 type Replicas = ServicePlan['replicas']
 
-/** Parses a flag or file value. `label` names it in errors, and a `least` of 0 allows scaling to zero. */
-export function readReplicas(label: string, written: string | Replicas, least: 0 | 1 = 1): Replicas {
-  const replicas = typeof written === 'string' ? parse(written) : written
-  const [min, max] = typeof replicas === 'number' ? [least, replicas] : [Math.max(1, replicas.min), replicas.max]
+/** Parses a flag or file value. `label` names it in errors, and a `lowerLimit` of 0 allows scaling to zero. */
+export function readReplicas(label: string, value: string | Replicas, lowerLimit: 0 | 1 = 1): Replicas {
+  const replicas = typeof value === 'string' ? parse(value) : value
+  const [min, max] = typeof replicas === 'number' ? [lowerLimit, replicas] : [Math.max(1, replicas.min), replicas.max]
   if (min <= max && max <= MAX_REPLICAS) return replicas
-  const shown = typeof written === 'object' ? `${written.min}..${written.max}` : written
+  const valueText = typeof value === 'object' ? `${value.min}..${value.max}` : value
   throw new UsageError(
-    `${label}: '${shown}' is not accepted; use a whole number from ${least} to ${MAX_REPLICAS}, or a range like 1..8 or 0..4`
+    `${label}: '${valueText}' is not accepted; use a whole number from ${lowerLimit} to ${MAX_REPLICAS}, or a range like 1..8 or 0..4`
   )
 }
 

@@ -1,6 +1,6 @@
 /**
- * The zod schema of service files. `submission.ts` reads files with it, and `npm run gen` writes `service.schema.json` from it,
- * for editors.
+ * The zod schema of service files. `submission.ts` validates files against it, and `npm run gen` generates
+ * `service.schema.json` from it for editors.
  */
 import * as z from 'zod'
 import { plainName } from '../../../jobs/fields/kinds.ts'

@@ -1,9 +1,9 @@
-/** Reads the section `fineTuning` of a service file. */
+/** Reads the `fineTuning` section of a service file. */
 import { accessSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import * as z from 'zod'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
-import { PROGRAM_FOLDER } from '../../../workloads/fine-tuning/training.ts'
+import { TRAINING_PROGRAM_DIR } from '../../../workloads/fine-tuning/training.ts'
 import type { ServiceSubmitSchema } from '../../schema/services.ts'
 import { TuningEngine } from '../../../workloads/serving/setup.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -15,29 +15,35 @@ import { JobFileSchema } from '../../submit/job-schema.ts'
 import { readSubmission, type RunFlags, type Submission } from '../../submit/job/submission.ts'
 import { ifGiven } from '../../submit/job/values.ts'
 import { isLocal } from '../../../jobs/fields/kinds.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
 import { withOwnRule } from '../../submit/job/own-rule.ts'
 import { limitUnitOf } from '../../../jobs/fields/limit-unit.ts'
 
-const MODEL = "the name of one of the job's datasets, or a model on the Hugging Face Hub such as ORG/NAME"
-const PROGRAM = "a path, relative to this file's directory"
+const MODEL_HINT = "the name of one of the job's datasets, or a model on the Hugging Face Hub such as ORG/NAME"
+const PROGRAM_HINT = "a path, relative to this file's directory"
 
 /** Fields that the training job inherits from the replicas, unless `fineTuning.job` overrides them. */
-const SHARED = [...Object.keys(MACHINE_FIELDS), 'python', 'egress', 'isolation', 'timeouts', 'only', 'forget'] as Array<
-  keyof JobFile
->
-const OWN = ['requirements', 'maxTime', 'duration', 'restarts', 'grace']
+const INHERITED_FIELDS = [
+  ...Object.keys(MACHINE_FIELDS),
+  'python',
+  'egress',
+  'isolation',
+  'timeouts',
+  'only',
+  'forget'
+] as Array<keyof JobFile>
+const TRAINING_ONLY_FIELDS = ['requirements', 'maxTime', 'duration', 'restarts', 'grace']
 const TrainingJobSchema = JobFileSchema.pick(
-  Object.fromEntries([...SHARED, ...OWN].map((name) => [name, true])) as never
+  Object.fromEntries([...INHERITED_FIELDS, ...TRAINING_ONLY_FIELDS].map((name) => [name, true])) as never
 ) as typeof JobFileSchema
 
 export const FineTuningSchema = z
   .strictObject(
     {
-      model: z.string({ error: MODEL }).min(1, { error: MODEL }),
+      model: z.string({ error: MODEL_HINT }).min(1, { error: MODEL_HINT }),
       engine: z.enum(TuningEngine, { error: Object.values(TuningEngine).join(', ') }),
-      program: z.string({ error: PROGRAM }).min(1, { error: PROGRAM }),
+      program: z.string({ error: PROGRAM_HINT }).min(1, { error: PROGRAM_HINT }),
       job: TrainingJobSchema
     },
     { error: 'a map of fields; {} is enough for most services' }
@@ -51,16 +57,23 @@ interface TuningFile {
   section: z.infer<typeof FineTuningSchema>
   /** The service's own job. */
   job: JobFile
-  /** Flags of the command line, which replace the fields of both jobs. */
+  /** Command-line flags, which override the fields of both the service's job and the training job. */
   typed: Pick<RunFlags, 'only' | 'forget'>
   file: string
+  /** Formats the position of a field for error messages. */
   at: (path: FieldPath) => string
   env: NodeJS.ProcessEnv
 }
 
-/** `made` is the submission of the service's own job. @throws UsageError */
-export function readTuning({ section, job, typed, file, at, env }: TuningFile, made: Submission): TuningBody {
-  const command = made.command.join(' ')
+/**
+ * @param serviceJob the submission of the service's own job
+ * @throws UsageError
+ */
+export function readTuning(
+  { section, job, typed: cliFlags, file, at, env }: TuningFile,
+  serviceJob: Submission
+): TuningBody {
+  const command = serviceJob.command.join(' ')
   const label = (...path: string[]): string => at(['fineTuning', ...path])
   const engine = section.engine ?? engineOf(command)
   const missing = /\b(?:vllm|sglang)\b/.test(command) ? missingFlags(engine, command) : []
@@ -70,50 +83,61 @@ export function readTuning({ section, job, typed, file, at, env }: TuningFile, m
       'add that to the command'
     )
 
-  const sets = made.data ?? []
+  const datasets = serviceJob.data ?? []
   const model =
     section.model ??
     modelOf(
       command,
-      sets.map(({ name }) => name)
+      datasets.map(({ name }) => name)
     )
   if (model === undefined)
-    throw new UsageError(`${label()}: the base model is unknown`, `set fineTuning.model: ${MODEL}`)
-  const data = sets.filter(({ name }) => name === model)
+    throw new UsageError(`${label()}: the base model is unknown`, `set fineTuning.model: ${MODEL_HINT}`)
+  const data = datasets.filter(({ name }) => name === model)
 
   const inherited = Object.fromEntries(
-    SHARED.map((field) => [field, job[field]]).filter(([, value]) => value !== undefined)
+    INHERITED_FIELDS.map((field) => [field, job[field]]).filter(([, value]) => value !== undefined)
   )
-  const whole: JobFile = { ...inherited, ...section.job, minNodes: 1, command: 'python finetune.py' }
-  if (data.length === 0 && whole.egress !== 'internet')
+  const trainingJobFile: JobFile = { ...inherited, ...section.job, minNodes: 1, command: 'python finetune.py' }
+  if (data.length === 0 && trainingJobFile.egress !== 'internet')
     throw new UsageError(
       `${label('model')}: the job has no dataset ${model}`,
       'use one of its datasets, or add egress: internet for a model from the Hugging Face Hub'
     )
-  const parts = jobParts(whole, file, (path) => at(['fineTuning', 'job', ...path]), env)
-  const ownRule = (section.job as JobFile | undefined)?.only
+  const parts = jobParts(trainingJobFile, file, (path) => at(['fineTuning', 'job', ...path]), env)
+  const trainingOnlyRule = (section.job as JobFile | undefined)?.only
   const flags = {
     ...parts.flags,
-    ...given({ only: withOwnRule(typed, ownRule, label('job', 'only')).only, forget: typed.forget }),
+    ...omitUndefined({
+      only: withOwnRule(cliFlags, trainingOnlyRule, label('job', 'only')).only,
+      forget: cliFlags.forget
+    }),
     ray: NO_RAY,
-    workingDir: PROGRAM_FOLDER
+    workingDir: TRAINING_PROGRAM_DIR
   }
-  const read = readSubmission(flags, parts.command, env, false, { label: parts.label })
-  // The node gets no project for this job, only the path of a file.
+  const submission = readSubmission(flags, parts.command, env, false, { label: parts.label })
+  // The node receives only the path of a requirements file for this job, not a Python project.
   if (isLocal(flags.requirements ?? []))
     throw new UsageError(`${label('job', 'requirements')}: this takes a file, not local`, 'write one with pip freeze')
-  if (requirementsFiles(read).length > 1)
+  if (requirementsFiles(submission).length > 1)
     throw new UsageError(
       `${label('job', 'requirements')}: this takes one file`,
       'include the others in it with -r FILE'
     )
-  const { needs, requirements, times, maxRestarts, only } = read
-  const program = ifGiven(section.program, (path) => programOf(path, file, label('program')))
-  const trains = { needs, command: parts.command, data, ...given({ times, requirements, maxRestarts, only }) }
-  return { model, engine, program, job: trains }
+  const { needs, requirements, times, maxRestarts, only } = submission
+  const program = ifGiven(section.program, (path) => resolveProgram(path, file, label('program')))
+  const trainingJob = {
+    needs,
+    command: parts.command,
+    data,
+    ...omitUndefined({ times, requirements, maxRestarts, only })
+  }
+  return { model, engine, program, job: trainingJob }
 }
 
-/** A service whose limits are in credits spends no money on training either, unless that job has its own limit. */
+/**
+ * Applies the currency of the service's spending limits to the training job, unless that has its own limit. A service
+ * limited to credits then spends no money on training either.
+ */
 export function withLimitUnit(tuning: TuningBody, limitUnit: string | undefined): TuningBody {
   const { job } = tuning
   if (limitUnit === undefined || limitUnitOf(job.needs) !== undefined) return tuning
@@ -124,13 +148,18 @@ export function withLimitUnit(tuning: TuningBody, limitUnit: string | undefined)
 function missingFlags(engine: TuningEngine, command: string): string[] {
   if (engine === TuningEngine.restart) return []
   // If SGLang starts without an adapter, it needs their size up front. The rank matches `finetune.py`.
-  const ofSglang = ['--max-lora-rank 16', '--lora-target-modules all']
+  const sglangSizeFlags = ['--max-lora-rank 16', '--lora-target-modules all']
   const isSized = engine !== TuningEngine.sglang || command.includes('--lora-paths')
-  return ['--enable-lora', ...(isSized ? [] : ofSglang)].filter((flag) => !command.includes(flag.split(' ')[0] ?? flag))
+  return ['--enable-lora', ...(isSized ? [] : sglangSizeFlags)].filter(
+    (flag) => !command.includes(flag.split(' ')[0] ?? flag)
+  )
 }
 
-/** vLLM loads adapters at runtime only if this variable is set. */
-export function withLeave(env: Record<string, string>, tuning: TuningBody | undefined): Record<string, string> {
+/** Adds the variable that vLLM requires in order to load adapters at runtime. */
+export function withRuntimeLoraEnv(
+  env: Record<string, string>,
+  tuning: TuningBody | undefined
+): Record<string, string> {
   return tuning?.engine === TuningEngine.vllm ? { VLLM_ALLOW_RUNTIME_LORA_UPDATING: 'True', ...env } : env
 }
 
@@ -140,15 +169,15 @@ function engineOf(command: string): TuningEngine {
   return /llama[-_.]?(?:server|cpp)/.test(command) ? TuningEngine.restart : TuningEngine.vllm
 }
 
-/** The model that the engine is started with, or the only data set. */
-function modelOf(command: string, sets: string[]): string | undefined {
-  const inData = /\$\{?SWARM_DATA\}?\/([\w.-]+)/.exec(command)?.[1]
-  if (inData !== undefined && sets.includes(inData)) return inData
-  const [, atHub] = /(?:\bserve|--model|--model-path)[ =]([\w.-]+\/[\w.-]+)(?= |$)/.exec(command) ?? []
-  return atHub ?? (sets.length === 1 ? sets[0] : undefined)
+/** The model named in the engine's command, or else the job's only dataset. */
+function modelOf(command: string, datasets: string[]): string | undefined {
+  const datasetName = /\$\{?SWARM_DATA\}?\/([\w.-]+)/.exec(command)?.[1]
+  if (datasetName !== undefined && datasets.includes(datasetName)) return datasetName
+  const [, hubModel] = /(?:\bserve|--model|--model-path)[ =]([\w.-]+\/[\w.-]+)(?= |$)/.exec(command) ?? []
+  return hubModel ?? (datasets.length === 1 ? datasets[0] : undefined)
 }
 
-function programOf(program: string, file: string, label: string): string {
+function resolveProgram(program: string, file: string, label: string): string {
   const path = resolve(dirname(file), program)
   try {
     accessSync(path)

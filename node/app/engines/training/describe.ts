@@ -1,14 +1,14 @@
-/** Describes the job of `swarm finetune` for callers without a terminal. */
+/** Builds the job of `swarm finetune` for callers other than the CLI. */
 import { dirname } from 'node:path'
 import { withTimeLimit } from '../../../workloads/fine-tuning/training.ts'
 import { UsageError } from '../../command/errors.ts'
 import { count } from '../../format/units.ts'
 import { type Described, describeJob } from '../../submit/describe.ts'
 import type { Submission } from '../../submit/job/submission.ts'
-import { knownModel } from '../service/model.ts'
-import type { Reading } from './examples.ts'
+import { fetchModelMetadata } from '../service/model.ts'
+import type { ExamplesContext } from './examples.ts'
 import type { FinetuneFlags } from './flags.ts'
-import { place, type Probe } from './placement.ts'
+import { placeTraining, type Probe } from './placement.ts'
 import { readTraining } from './request.ts'
 
 export interface TrainingRequest {
@@ -19,20 +19,20 @@ export interface TrainingRequest {
 }
 
 export interface DescribedTraining extends Described<Submission> {
-  /** What was read from the file. */
+  /** The number of examples that were read, as text. */
   summary: string
 }
 
 /** @throws UsageError, CliError */
 export async function describeTraining(
-  { address, file, flags: typed }: TrainingRequest,
-  reading: Reading & { env: NodeJS.ProcessEnv },
+  { address, file, flags: userFlags }: TrainingRequest,
+  reading: ExamplesContext & { env: NodeJS.ProcessEnv },
   probe: Probe
 ): Promise<DescribedTraining> {
   const { env } = reading
   const withoutFolder = (text: string): string => text.replaceAll(`${dirname(file)}/`, '')
-  const model = await knownModel([address], reading, env)
-  const training = await readTraining(address, file, typed, reading, model).catch((cause: unknown) => {
+  const model = await fetchModelMetadata([address], reading, env)
+  const training = await readTraining(address, file, userFlags, reading, model).catch((cause: unknown) => {
     throw cause instanceof UsageError ? new UsageError(withoutFolder(cause.message), cause.hint, { cause }) : cause
   })
   const { flags, variables, memory, sets } = training
@@ -45,8 +45,8 @@ export async function describeTraining(
     typedCommand: ['swarm', 'finetune', address, withoutFolder(file)]
   })
   const job = withTimeLimit(described.body)
-  const body = memory === undefined || job.needs.gpus === undefined ? job : await place(job, memory, probe)
-  const read = sets.map(({ label, findings }) => `${count(findings.examples, 'example')} in ${withoutFolder(label)}`)
+  const body = memory === undefined || job.needs.gpus === undefined ? job : await placeTraining(job, memory, probe)
+  const counts = sets.map(({ label, findings }) => `${count(findings.examples, 'example')} in ${withoutFolder(label)}`)
   const warnings = [...training.warnings.map(withoutFolder), ...described.warnings]
-  return { ...described, body, warnings, summary: read.join(', ') }
+  return { ...described, body, warnings, summary: counts.join(', ') }
 }

@@ -1,4 +1,7 @@
-/** Gets the examples of `swarm finetune` from a file or a hub, checked, and converted if the program cannot read them. */
+/**
+ * Loads the examples for `swarm finetune` from a file or a hub, validates them, and converts them if the training
+ * program cannot read their format.
+ */
 import { accessSync, constants, statSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
@@ -20,13 +23,13 @@ import { plain } from '../../format/text.ts'
 import { bytes, count } from '../../format/units.ts'
 import type { Scratch } from './scratch.ts'
 
-/** For one dataset, however large. A hub that falls silent ends the download much earlier. */
-const DOWNLOAD_MS = 6 * 3_600_000
+/** The total time limit for one dataset, regardless of size. A stalled download hits an idle timeout much earlier. */
+const DOWNLOAD_TIMEOUT_MS = 6 * 3_600_000
 
 export type SetName = 'training' | 'validation'
 
-/** What the command provides for reading examples. */
-export interface Reading {
+/** The context that the caller provides for reading examples. */
+export interface ExamplesContext {
   scratch: Scratch
   env?: NodeJS.ProcessEnv
   modelHub?: string | undefined
@@ -36,11 +39,11 @@ export interface Reading {
 
 export interface ExampleSet {
   name: SetName
-  /** For messages. */
+  /** The name shown in messages. */
   label: string
   /** The absolute path of the user's file, or the pinned address on the hub. */
   source: string
-  /** What the job gets. It differs from `source` if that was converted. */
+  /** The file that the job receives. It differs from `source` if the examples were converted. */
   path: string
   findings: Findings
 }
@@ -51,40 +54,61 @@ interface Rules {
 }
 
 /** @throws UsageError, ModelError, and CliError for a full disk */
-export async function readExamples(name: SetName, typed: string, rules: Rules, reading: Reading): Promise<ExampleSet> {
+export async function readExamples(
+  name: SetName,
+  location: string,
+  rules: Rules,
+  context: ExamplesContext
+): Promise<ExampleSet> {
   const onProgress = (examples: number): void =>
-    reading.onProgress?.(`reading ${plain(typed)}: ${count(examples, 'example')}`)
-  const options = { ...rules, signal: reading.signal, onProgress }
+    context.onProgress?.(`reading ${plain(location)}: ${count(examples, 'example')}`)
+  const options = { ...rules, signal: context.signal, onProgress }
   try {
-    return await (isHubAddress(typed) ? fromHub : fromFile)(name, typed, options, reading)
+    return await (isHubAddress(location) ? fromHub : fromFile)(name, location, options, context)
   } catch (cause) {
     if (cause instanceof ExamplesError)
       throw new UsageError(plain(cause.message), [cause.hint, cause.columnsHint].filter(Boolean).join('; '), { cause })
     if (!isDiskFull(cause)) throw cause
-    const problem = `the disk is full, so ${plain(typed)} cannot be converted in ${reading.scratch.parent}`
+    const problem = `the disk is full, so ${plain(location)} cannot be converted in ${context.scratch.parent}`
     throw internalError('ERR_DISK_FULL', problem, 'free some space there, or set XDG_CACHE_HOME', { cause })
   }
 }
 
-async function fromFile(name: SetName, typed: string, options: ReadOptions, { scratch }: Reading): Promise<ExampleSet> {
+async function fromFile(
+  name: SetName,
+  location: string,
+  options: ReadOptions,
+  { scratch }: ExamplesContext
+): Promise<ExampleSet> {
   try {
-    accessSync(typed, constants.R_OK)
+    accessSync(location, constants.R_OK)
   } catch (cause) {
-    throw new UsageError(`${typed}: cannot be read (${(cause as NodeJS.ErrnoException).code})`, '', { cause })
+    throw new UsageError(`${location}: cannot be read (${(cause as NodeJS.ErrnoException).code})`, '', { cause })
   }
-  // It is read more than once, so a pipe would be empty by then.
-  if (!statSync(typed).isFile()) throw new UsageError(`${typed} is not a regular file`, 'save the examples in one file')
-  const source = resolve(typed)
+  // The file is read more than once, which a pipe does not allow.
+  if (!statSync(location).isFile())
+    throw new UsageError(`${location} is not a regular file`, 'save the examples in one file')
+  const source = resolve(location)
   const target = async (): Promise<string> => join(await scratch.folder(), `${name}.jsonl`)
-  return { name, label: typed, source, ...(await prepareExamples({ path: source, name: typed }, target, options)) }
+  return {
+    name,
+    label: location,
+    source,
+    ...(await prepareExamples({ path: source, name: location }, target, options))
+  }
 }
 
-async function fromHub(name: SetName, typed: string, options: ReadOptions, reading: Reading): Promise<ExampleSet> {
-  const { scratch, env = {}, modelHub, signal, onProgress } = reading
-  const address = parseHubAddress(typed)
+async function fromHub(
+  name: SetName,
+  location: string,
+  options: ReadOptions,
+  context: ExamplesContext
+): Promise<ExampleSet> {
+  const { scratch, env = {}, modelHub, signal, onProgress } = context
+  const address = parseHubAddress(location)
   if (!address.repository.startsWith('datasets/'))
     throw new UsageError(
-      `${plain(typed)} is the address of a model`,
+      `${plain(location)} is the address of a model`,
       `a dataset is like hf:datasets/${address.repository}`
     )
   const { downloadFile, findSplit } = await import('../../../files/models/dataset.ts')
@@ -92,18 +116,21 @@ async function fromHub(name: SetName, typed: string, options: ReadOptions, readi
   try {
     const token = personalToken(env)
     if (token !== undefined) models.useToken(token)
-    const deadline = AbortSignal.any([AbortSignal.timeout(DOWNLOAD_MS), ...(signal === undefined ? [] : [signal])])
+    const deadline = AbortSignal.any([
+      AbortSignal.timeout(DOWNLOAD_TIMEOUT_MS),
+      ...(signal === undefined ? [] : [signal])
+    ])
     const repository = models.ownRepository(address.repository, models.hubOf(), deadline)
     const split = await findSplit(repository, address, name === 'training' ? 'train' : 'validation')
     const folder = await scratch.folder()
-    // One file at a time is on the disk, and a wrong layout is refused after the first.
+    // Download one file at a time, to save disk space and to reject a wrong layout after the first file.
     async function* downloads(): AsyncGenerator<ExamplesFile> {
       const path = join(folder, 'download')
-      for (const [at, file] of split.files.entries()) {
+      for (const [index, file] of split.files.entries()) {
         const size = file.sizeBytes === undefined ? '' : ` of ${bytes(file.sizeBytes)}`
         await downloadFile(repository, split.commit, file, path, (received) =>
           onProgress?.(
-            `downloading ${plain(file.path)} (${at + 1} of ${split.files.length}): ${bytes(received)}${size}`
+            `downloading ${plain(file.path)} (${index + 1} of ${split.files.length}): ${bytes(received)}${size}`
           )
         )
         yield { path, name: `${repository.wanted}/${file.path}` }

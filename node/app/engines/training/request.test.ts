@@ -7,7 +7,7 @@ import { RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { knownModel } from '../_models.ts'
 import { readSubmission } from '../../submit/job/submission.ts'
 import type { FinetuneFlags } from './flags.ts'
-import { place, type Probe } from './placement.ts'
+import { placeTraining, type Probe } from './placement.ts'
 import { readTraining } from './request.ts'
 import { Scratch } from './scratch.ts'
 
@@ -53,7 +53,7 @@ async function placed(
     funnel: { refusals: [{ code }] }
   })
   const job = readSubmission(flags, ['python', 'finetune.py'], {}, false, { variables })
-  const { needs, env, split } = await place(job, memory, probe as Probe)
+  const { needs, env, split } = await placeTraining(job, memory, probe as Probe)
   return { gb: Number(needs.gpus?.minMemoryGb), bits: env['BASE_BITS'], split }
 }
 

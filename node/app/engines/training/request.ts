@@ -1,30 +1,30 @@
-/** Checks a model, examples and flags, and turns them into a job of the fine-tuning program. */
+/** Validates a model, examples and flags, and builds the fine-tuning job from them. */
 import { join } from 'node:path'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { parseHubAddress } from '../../../files/models/address.ts'
-import { type KnownModel, objectIn } from '../../../files/models/known-model.ts'
+import { type KnownModel, modelConfigIn } from '../../../files/models/known-model.ts'
 import type { Kind } from '../../../jobs/fields/kinds.ts'
 import type { ColumnMap } from '../../../workloads/fine-tuning/data/columns.ts'
 import { COLUMN_NAMES } from '../../../workloads/fine-tuning/data/layouts.ts'
 import { gpuGb, type TrainingMemory, trainingMemory } from '../../../workloads/fine-tuning/memory.ts'
-import { LOADED_AS_TEXT, LOADED_WHOLE, shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
-import { PROGRAM_FOLDER } from '../../../workloads/fine-tuning/training.ts'
+import { TEXT_ONLY_MODEL_TYPES, FULLY_LOADED_MODEL_TYPES, shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
+import { TRAINING_PROGRAM_DIR } from '../../../workloads/fine-tuning/training.ts'
 import { UsageError } from '../../command/errors.ts'
 import { chatTemplateOf } from '../chat-template.ts'
-import { MODEL_SET } from '../engine.ts'
+import { MODEL_DATASET } from '../engine.ts'
 import { plain } from '../../format/text.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { gpus, readAs } from '../../submit/job/values.ts'
-import { type ExampleSet, type Reading, readExamples } from './examples.ts'
+import { type ExampleSet, type ExamplesContext, readExamples } from './examples.ts'
 import { exportsOf, type FinetuneFlags, TRAINING_FIELDS, validationShare } from './flags.ts'
 
-/** The program takes a multiple of this. */
+/** The default learning rate. The training program receives the actual rate as a multiple of this. */
 export const LEARNING_RATE = 2e-4
 /** The variables that `swarm finetune` sets for its program. */
-export const OWN_VARIABLES = [
+export const FINETUNE_VARIABLES = [
   'BASE_DATA',
   'BASE_MODEL',
   'BASE_COMMIT',
@@ -55,60 +55,68 @@ export interface Training {
   sets: ExampleSet[]
 }
 
-/** @param model its metadata, if the hub responded @throws UsageError */
+/** @param model the model's metadata, if the hub responded @throws UsageError */
 export async function readTraining(
   address: string,
   file: string,
-  typed: FinetuneFlags,
-  reading: Reading,
+  userFlags: FinetuneFlags,
+  context: ExamplesContext,
   model?: KnownModel
 ): Promise<Training> {
   const variables = {
-    BASE_DATA: MODEL_SET,
+    BASE_DATA: MODEL_DATASET,
     BASE_MODEL: parseHubAddress(address).repository,
-    ...given({ BASE_COMMIT: model?.commit }),
-    ...hyperparameters(typed)
+    ...omitUndefined({ BASE_COMMIT: model?.commit }),
+    ...hyperparameters(userFlags)
   }
   if (model !== undefined) refuseUntrainable(model)
-  const gpu = typed.gpus === undefined || isNoGpu(typed.gpus) ? undefined : gpus('--gpus', typed.gpus)
+  const gpu = userFlags.gpus === undefined || isNoGpu(userFlags.gpus) ? undefined : gpus('--gpus', userFlags.gpus)
   if (gpu !== undefined && gpu.count > 1)
     throw new UsageError(
       'fine-tuning uses one GPU per provider',
       'use --gpus 1, which splits a large model across providers'
     )
-  const sets = await readSets(file, typed, reading, model)
-  const longest = Math.max(...sets.map(({ findings }) => findings.longestBytes))
-  const memory = model && trainingMemory(model, longest, variables)
-  const ramMib = gpu === undefined ? memory?.cpuMib[typed.baseBits === '4' ? 4 : 16] : memory?.hostMib
+  const sets = await readSets(file, userFlags, context, model)
+  const longestBytes = Math.max(...sets.map(({ findings }) => findings.longestBytes))
+  const memory = model && trainingMemory(model, longestBytes, variables)
+  const ramMib = gpu === undefined ? memory?.cpuMib[userFlags.baseBits === '4' ? 4 : 16] : memory?.hostMib
   const flags = {
     name: 'finetune',
     memory: `${ramMib ?? UNKNOWN_MODEL_MIB}MiB`,
-    requirements: join(PROGRAM_FOLDER, 'requirements.txt'),
-    ...typed,
-    data: [`${MODEL_SET}=${address}`, ...sets.map(({ name, path }) => `${name}=${path}`), ...(typed.data ?? [])],
-    workingDir: PROGRAM_FOLDER,
+    requirements: join(TRAINING_PROGRAM_DIR, 'requirements.txt'),
+    ...userFlags,
+    data: [
+      `${MODEL_DATASET}=${address}`,
+      ...sets.map(({ name, path }) => `${name}=${path}`),
+      ...(userFlags.data ?? [])
+    ],
+    workingDir: TRAINING_PROGRAM_DIR,
     ray: NO_RAY,
-    // After a loss, the job restarts elsewhere and resumes from its checkpoint.
+    // If its provider is lost, the job restarts elsewhere and resumes from its checkpoint.
     minNodes: 1
   }
   const isServable = (model && shapeOf(model))?.modelType !== 'mllama'
   const warnings = [
     ...sets.flatMap(({ label, findings }) => findings.warnings.map((warning) => plain(`${label}: ${warning}`))),
-    ...warningsOf(typed, gpu, memory)
+    ...warningsOf(userFlags, gpu, memory)
   ]
   if (!isServable)
     warnings.push('vLLM does not support this architecture, so `swarm serve` cannot serve it; PEFT loads the adapter')
   return { flags, variables, memory, isServable, warnings, sets }
 }
 
-function warningsOf(typed: FinetuneFlags, gpu: ReturnType<typeof gpus> | undefined, memory?: TrainingMemory): string[] {
+function warningsOf(
+  userFlags: FinetuneFlags,
+  gpu: ReturnType<typeof gpus> | undefined,
+  memory?: TrainingMemory
+): string[] {
   if (memory === undefined)
     return ["the model's size is unknown, so it is not split; set --gpus and --memory to fit it"]
-  if (typed.gpus === undefined) return ['training on CPUs is slow; add --gpus 1 for a GPU']
-  const neededGb = gpuGb(memory.gpuMib[typed.baseBits === '16' ? 16 : 4])
-  const askedGb = gpu?.minMemoryGb || gpu?.maxMemoryGb || Infinity
-  return askedGb < neededGb
-    ? [`training needs about ${neededGb} GB, more than --gpus ${typed.gpus}; --gpus 1 finds enough memory`]
+  if (userFlags.gpus === undefined) return ['training on CPUs is slow; add --gpus 1 for a GPU']
+  const neededGb = gpuGb(memory.gpuMib[userFlags.baseBits === '16' ? 16 : 4])
+  const requestedGb = gpu?.minMemoryGb || gpu?.maxMemoryGb || Infinity
+  return requestedGb < neededGb
+    ? [`training needs about ${neededGb} GB, more than --gpus ${userFlags.gpus}; --gpus 1 finds enough memory`]
     : []
 }
 
@@ -124,7 +132,7 @@ function hyperparameters(flags: FinetuneFlags): Record<string, string> {
     )
   if (Number(read('alpha')) === 0)
     throw new UsageError(`--alpha: '${flags.alpha}' is not accepted; use a number above 0, like 32`)
-  return given({
+  return omitUndefined({
     N_EPOCHS: read('epochs'),
     BATCH_SIZE: read('batchSize'),
     LEARNING_RATE_MULTIPLIER: String(rate / LEARNING_RATE),
@@ -142,14 +150,17 @@ function hyperparameters(flags: FinetuneFlags): Record<string, string> {
 
 function refuseUntrainable(model: KnownModel): void {
   const { repository, files } = model
-  const original = 'train the original model; `swarm serve --adapter` also takes the result with a quantized version'
+  const hint = 'train the original model; `swarm serve --adapter` also takes the result with a quantized version'
   if (shapeOf(model)?.isQuantized === true || files.some(({ path }) => /\.gguf$/i.test(path)))
-    throw new UsageError(`${repository} has quantized or GGUF weights, which cannot be fine-tuned`, original)
+    throw new UsageError(`${repository} has quantized or GGUF weights, which cannot be fine-tuned`, hint)
   if (!files.some(({ path }) => path === 'config.json'))
     throw new UsageError(`${repository} has no config.json, so transformers cannot load it`)
-  const { architectures, model_type } = objectIn(model, 'config.json')
+  const { architectures, model_type } = modelConfigIn(model, 'config.json')
   const name = Array.isArray(architectures) ? architectures.join() : 'ForCausalLM'
-  if (!/ForCausalLM|LMHeadModel/.test(name) && ![...LOADED_WHOLE, ...LOADED_AS_TEXT].includes(String(model_type)))
+  if (
+    !/ForCausalLM|LMHeadModel/.test(name) &&
+    ![...FULLY_LOADED_MODEL_TYPES, ...TEXT_ONLY_MODEL_TYPES].includes(String(model_type))
+  )
     throw new UsageError(
       `${repository} is a ${plain(name)}, not a causal language model`,
       'train it with your own script and `swarm run`'
@@ -158,18 +169,18 @@ function refuseUntrainable(model: KnownModel): void {
 
 async function readSets(
   file: string,
-  typed: FinetuneFlags,
-  reading: Reading,
+  userFlags: FinetuneFlags,
+  context: ExamplesContext,
   model?: KnownModel
 ): Promise<ExampleSet[]> {
-  const rules = { columns: columnsOf(typed), template: model && chatTemplateOf(model) }
-  const training = await readExamples('training', file, rules, reading)
+  const rules = { columns: columnsOf(userFlags), template: model && chatTemplateOf(model) }
+  const training = await readExamples('training', file, rules, context)
   const sets = [training]
-  const { validation } = typed
+  const { validation } = userFlags
   if (validation !== undefined && validationShare(validation) === undefined)
-    sets.push(await readExamples('validation', validation, rules, reading))
+    sets.push(await readExamples('validation', validation, rules, context))
   for (const [name, column] of Object.entries(rules.columns)) {
-    // A column to ignore may be in the validation examples alone.
+    // An ignored column (`COLUMN=`) may occur only in the validation examples.
     if ((column === '' ? sets : [training]).some(({ findings }) => findings.applied.has(name))) continue
     const problem = `no example of ${training.label} has such a column${column && `, or its layout has no ${name}`}`
     throw new UsageError(plain(`--columns ${name}=${column}: ${problem}`), 'check the spelling, or leave it out')

@@ -13,13 +13,13 @@ export class Scratch implements Disposable {
     this.parent = parent
   }
 
-  /** Creates it at the first call. */
+  /** Returns the directory, creating it on the first call. */
   async folder(): Promise<string> {
     if (this.#folder !== undefined) return this.#folder
     await makeFolder(this.parent, 0o700)
     await this.#removeAbandoned()
     this.#folder = await mkdtemp(join(this.parent, 'examples-'))
-    // Ctrl+C at a question ends the process without unwinding.
+    // Ctrl+C at a prompt exits the process without running disposers.
     process.once('exit', this.remove)
     return this.#folder
   }
@@ -34,12 +34,12 @@ export class Scratch implements Disposable {
     this.remove()
   }
 
-  /** What killed commands have left. */
+  /** Removes directories older than a day, which killed commands have left behind. */
   async #removeAbandoned(): Promise<void> {
     for (const name of await readdir(this.parent)) {
       const path = join(this.parent, name)
-      const found = await stat(path).catch(() => undefined)
-      if (found !== undefined && found.mtimeMs < Date.now() - DAY_MS) await rm(path, { recursive: true, force: true })
+      const stats = await stat(path).catch(() => undefined)
+      if (stats !== undefined && stats.mtimeMs < Date.now() - DAY_MS) await rm(path, { recursive: true, force: true })
     }
   }
 }

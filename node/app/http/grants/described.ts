@@ -1,6 +1,7 @@
 /**
- * For a confined node, the client does the work of `/v1/run/`, as the CLI always does. Describing a job reads env files,
- * virtual environments, credentials and project files anywhere, and a hidden one would silently change the job.
+ * With a confined node, the client handles `/v1/run/` requests itself, building the full submission as the CLI always
+ * does. That reads env files, virtual environments, credentials and project files from anywhere, and a file hidden from
+ * the node would silently change the job.
  */
 import { requestedJob, requestedMap, requestedStudy } from '../../submit/requests.ts'
 import type { Described } from '../../submit/describe.ts'
@@ -9,8 +10,8 @@ import { check } from '../validate.ts'
 
 type Describe = (body: unknown, dataDir: string) => Promise<Described<object>>
 
-/** With the route that takes the description. */
-export const DESCRIBED: Readonly<Record<string, [path: string, describe: Describe]>> = {
+/** Maps each `/v1/run/` path to the route that accepts the full submission, and the function that builds it. */
+export const CLIENT_SIDE_RUN_ROUTES: Readonly<Record<string, [path: string, describe: Describe]>> = {
   '/v1/run/job': ['/v1/jobs', async (body) => await requestedJob(check(RunJobSchema, body), process.env)],
   '/v1/run/map': ['/v1/maps', async (body) => await requestedMap(check(RunMapSchema, body), process.env)],
   '/v1/run/study': ['/v1/studies', async (body) => await requestedStudy(check(RunStudySchema, body), process.env)],
@@ -25,7 +26,7 @@ export const DESCRIBED: Readonly<Record<string, [path: string, describe: Describ
   ]
 }
 
-/** Adds what the node would have said of its own description. */
+/** Adds the notes and warnings that the node would have returned if it had built the submission itself. */
 export async function withNotes(response: Response, { notes, warnings }: Described<object>): Promise<Response> {
   if (!response.ok) return response
   const view = (await response.json()) as { archive?: { leftOut?: string[] }; leftOut?: string[]; warnings?: string[] }

@@ -1,4 +1,4 @@
-/** Asks the monitor of a confined node for grants. */
+/** Sends requests to a confined node's monitor, which grants the node access to paths. */
 import { open } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { join } from 'node:path'
@@ -6,23 +6,26 @@ import { json } from 'node:stream/consumers'
 import { GrantError } from '../../../core/disk/granted.ts'
 import {
   type Grant,
-  type GrantAnswer,
+  type GrantResponse,
   type GrantRequest,
   SOCKET_NAME
 } from '../../../machine/privileged/monitor/grants/grant.ts'
 import { unreachable } from '../unix-fetch.ts'
 
-/** Requests are queued, and one may have to check a large directory on NFS. */
-const ANSWER_MS = 300_000
+/** Long, because the monitor queues requests, and one may have to check a large directory on NFS. */
+const RESPONSE_TIMEOUT_MS = 300_000
 
-/** Resolves with all grants. @throws GrantError, NodeUnreachableError */
+/** Resolves with the list of all grants. @throws GrantError, NodeUnreachableError */
 export async function askMonitor(dataDir: string, request: GrantRequest): Promise<Grant[]> {
-  // The directory's own path may be too long for a socket.
+  // Connect through /proc/self/fd, because the directory's real path may exceed the length limit of socket paths.
   await using folder = await open(join(dataDir, 'host'))
-  const socket = connect({ path: `/proc/self/fd/${folder.fd}/${SOCKET_NAME}`, signal: AbortSignal.timeout(ANSWER_MS) })
-  const answer = (await json(socket.end(JSON.stringify(request))).catch((cause: Error) => {
+  const socket = connect({
+    path: `/proc/self/fd/${folder.fd}/${SOCKET_NAME}`,
+    signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS)
+  })
+  const response = (await json(socket.end(JSON.stringify(request))).catch((cause: Error) => {
     throw unreachable(join(dataDir, 'host', SOCKET_NAME), cause)
-  })) as GrantAnswer
-  if ('problem' in answer) throw new GrantError(answer.problem)
-  return answer.grants
+  })) as GrantResponse
+  if ('problem' in response) throw new GrantError(response.problem)
+  return response.grants
 }

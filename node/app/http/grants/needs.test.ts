@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs'
 import test from 'ava'
-import { neverGranted, onlyByHand } from '../../../machine/privileged/monitor/grants/paths.ts'
-import { DESCRIBED } from './described.ts'
-import { NEEDS } from './needs.ts'
+import { forbiddenGrantReason, manualOnlyReason } from '../../../machine/privileged/monitor/grants/paths.ts'
+import { CLIENT_SIDE_RUN_ROUTES } from './described.ts'
+import { GRANTS_BY_ROUTE } from './needs.ts'
 import { CHANGES_GRANTS, noteDataDir } from '../client.ts'
 import { execa } from 'execa'
 import { trackedPaths } from '../../../files/archive/git-repository.ts'
@@ -17,13 +17,13 @@ test('every route that takes a path has its grants', (t) => {
   for (const route of routes) t.regex(route, CHANGES_GRANTS)
   t.deepEqual(
     [...routes].sort(),
-    [...Object.keys(NEEDS), ...Object.keys(DESCRIBED).map((path) => `POST ${path}`)].sort()
+    [...Object.keys(GRANTS_BY_ROUTE), ...Object.keys(CLIENT_SIDE_RUN_ROUTES).map((path) => `POST ${path}`)].sort()
   )
 })
 
 test('what would give the node root is never granted', (t) => {
   const allowed = (access: 'read' | 'write', paths: string) =>
-    paths.split(' ').filter((path) => !neverGranted({ path, access }, '/srv/a/data', ['/opt/node/bin/node']))
+    paths.split(' ').filter((path) => !forbiddenGrantReason({ path, access }, '/srv/a/data', ['/opt/node/bin/node']))
   t.deepEqual(allowed('read', '/ /tmp /run/x /proc/1 /srv/a /srv/ab /dev/shm/x'), ['/srv/ab', '/dev/shm/x'])
   t.deepEqual(allowed('write', '/etc/x /usr/local/bin /lib64 /opt/node /opt/out /library /share'), [
     '/opt/out',
@@ -33,10 +33,10 @@ test('what would give the node root is never granted', (t) => {
 })
 
 test('a job grants neither a home, nor what a file in an output names', (t) => {
-  t.regex(onlyByHand({ path: '/home/anna', access: 'read' }, []) ?? '', /swarm grant add \/home\/anna`/)
+  t.regex(manualOnlyReason({ path: '/home/anna', access: 'read' }, []) ?? '', /swarm grant add \/home\/anna`/)
   const wanted = { path: '/home/anna/key', access: 'read', namedIn: '/out/.git' } as const
-  t.is(onlyByHand(wanted, []), undefined)
-  t.regex(onlyByHand(wanted, ['/out']) ?? '', /could have written/)
+  t.is(manualOnlyReason(wanted, []), undefined)
+  t.regex(manualOnlyReason(wanted, ['/out']) ?? '', /could have written/)
 })
 
 test('git runs no filter of a repository in an output', async (t) => {
@@ -68,7 +68,7 @@ test('many inputs do not widen the grant of another', async (t) => {
   const clips = Array.from({ length: 65 }, (_, at) => `/mnt/d/clips/${at}/a.wav`)
   const others = ['/home/u/private/a', '/home/u/private/b', '/srv/a/b/c/d/e']
   const inputs = [...others.map((path) => `${path}/*`), ...clips]
-  const needs = await NEEDS['POST /v1/privacy/check']?.({ jobs: [{ inputs, from: '/project' }] })
+  const needs = await GRANTS_BY_ROUTE['POST /v1/privacy/check']?.({ jobs: [{ inputs, from: '/project' }] })
   t.deepEqual(
     needs?.wanted.map(({ path }) => path),
     [...others, '/mnt/d/clips']
@@ -77,6 +77,6 @@ test('many inputs do not widen the grant of another', async (t) => {
 
 test('inputs in many directories are one grant', async (t) => {
   const inputs = Array.from({ length: 1000 }, (_, at) => `clips/${at}/a.wav`)
-  const needs = await NEEDS['POST /v1/privacy/check']?.({ jobs: [{ inputs, from: '/project' }] })
+  const needs = await GRANTS_BY_ROUTE['POST /v1/privacy/check']?.({ jobs: [{ inputs, from: '/project' }] })
   t.like(needs?.wanted, [{ path: '/project/clips' }, undefined])
 })

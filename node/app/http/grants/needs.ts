@@ -1,4 +1,7 @@
-/** What a confined node must see for a request, and for how long. It depends on the request alone, never on an answer. */
+/**
+ * Determines which paths a confined node must be granted for an API request, and for how long. This depends only on the
+ * request, never on a response from the untrusted node.
+ */
 import { existsSync } from 'node:fs'
 import { dirname, isAbsolute, resolve } from 'node:path'
 import type * as z from 'zod'
@@ -7,9 +10,9 @@ import { gitFilesOf } from '../../../files/archive/git-repository.ts'
 import { readRequirementsFile } from '../../../lease/environment/packages/requirements-file.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
-import type { Grant, Wanted } from '../../../machine/privileged/monitor/grants/grant.ts'
+import type { Grant, RequestedGrant } from '../../../machine/privileged/monitor/grants/grant.ts'
 import { baseOf } from '../../../workloads/maps/inputs/grants.ts'
-import { NUMBERS, STREAM } from '../../../workloads/maps/inputs/sources.ts'
+import { NUMBER_RANGE, PIPE_PATH } from '../../../workloads/maps/inputs/sources.ts'
 import { BucketLoginSchema, DataAddSchema, DataAdmitSchema } from '../../schema/data.ts'
 import { ResultAskSchema, SubmitSchema } from '../../schema/jobs.ts'
 import { MapSubmitSchema } from '../../schema/maps.ts'
@@ -21,114 +24,124 @@ import { check } from '../validate.ts'
 import { INSTALLED_IN } from '../../../core/installation.ts'
 import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
 
-/** A job's results are listed, copied and used by other jobs long after its end. */
-export const AFTER_JOB_MS = 30 * 86_400_000
-/** With more files, as from a shell's `*`, directories above them are granted. Each grant is a mount. */
+/** How long grants outlast a job. Its results are listed, copied and used by other jobs long after it ends. */
+export const GRANT_RETENTION_MS = 30 * 86_400_000
+/** Above this many files, as from a shell glob, their parent directories are granted instead. Each grant is a mount. */
 const MAX_SINGLE_FILES = 64
 
 export interface Needs {
-  wanted: Wanted[]
-  /** Who keeps the grants that are not brief, once the node has accepted the request. */
+  /** The paths to grant. */
+  wanted: RequestedGrant[]
+  /**
+   * The owner that takes over the grants once the node has accepted the request. Grants marked `isBrief` end with the
+   * request.
+   */
   heir?: Pick<Grant, 'owner' | 'endsAt'>
 }
 
 type DataPaths = Pick<Program['data'][number], 'path' | 'convertedFrom'>
 type Program = Pick<z.output<typeof SubmitSchema>, 'data' | 'image' | 'requirements' | 'packages'>
 
-const NOUNS = { maps: 'map', studies: 'study', steps: 'pipeline', services: 'service', data: 'dataset' }
-const CODE = ['dist', 'node', 'node_modules', 'proto', 'protocol', 'scripts']
+const OWNER_KINDS = { maps: 'map', studies: 'study', steps: 'pipeline', services: 'service', data: 'dataset' }
+const CODE_DIRS = ['dist', 'node', 'node_modules', 'proto', 'protocol', 'scripts']
 const BUCKET_LOGIN = 'bucket login'
 
 function route<S extends z.ZodType>(schema: S, needs: (body: z.output<S>) => Needs | Promise<Needs>) {
   return async (body: unknown): Promise<Needs> => await needs(check(schema, body))
 }
 
-export const NEEDS: Readonly<Record<string, (body: unknown) => Promise<Needs>>> = {
+export const GRANTS_BY_ROUTE: Readonly<Record<string, (body: unknown) => Promise<Needs>>> = {
   'POST /v1/jobs': route(SubmitSchema, async (job) => {
     const { source, output, needs } = job
-    const packed = 'dir' in source ? await ofFolders(source.dir, ...source.alsoFrom) : brief(read(source.archive))
-    const wanted = [...packed, ...brief(await ofEnvironment(job)), ...ofData(job)]
+    const packed =
+      'dir' in source ? await folderGrants(source.dir, ...source.alsoFrom) : forRequestOnly(readGrants(source.archive))
+    const wanted = [...packed, ...forRequestOnly(await environmentGrants(job)), ...dataGrants(job)]
     if (job.dryRun) return { wanted }
-    wanted.push(job.reserveOutput === true ? { path: dirname(output), access: 'write' } : write(output))
-    return { wanted, heir: jobs(needs.termMs + (job.waitMs ?? 0)) }
+    wanted.push(job.reserveOutput === true ? { path: dirname(output), access: 'write' } : writeGrant(output))
+    return { wanted, heir: jobsOwner(needs.termMs + (job.waitMs ?? 0)) }
   }),
   'POST /v1/jobs/:job/result': route(ResultAskSchema, ({ output }) => ({
-    wanted: output === undefined ? [] : [write(output)],
-    heir: jobs(0)
+    wanted: output === undefined ? [] : [writeGrant(output)],
+    heir: jobsOwner(0)
   })),
   'POST /v1/maps': route(MapSubmitSchema, async (map) =>
-    named('maps', map, [...(await ofWorkload(map)), ...ofInputs(map), write(map.output)])
+    ownedByName('maps', map, [...(await workloadGrants(map)), ...inputGrants(map), writeGrant(map.output)])
   ),
   'POST /v1/studies': route(StudySubmitSchema, async (study) =>
-    named('studies', study, [...(await ofWorkload(study)), write(study.output)])
+    ownedByName('studies', study, [...(await workloadGrants(study)), writeGrant(study.output)])
   ),
   'POST /v1/steps': route(StepsSubmitSchema, async (pipeline) => {
-    const wanted = [write(pipeline.output), ...brief(read(pipeline.file))]
-    for (const step of pipeline.steps) wanted.push(...(await ofWorkload(step)), ...(step.map ? ofInputs(step.map) : []))
-    return named('steps', pipeline, wanted)
+    const wanted = [writeGrant(pipeline.output), ...forRequestOnly(readGrants(pipeline.file))]
+    for (const step of pipeline.steps)
+      wanted.push(...(await workloadGrants(step)), ...(step.map ? inputGrants(step.map) : []))
+    return ownedByName('steps', pipeline, wanted)
   }),
   'POST /v1/services': route(ServiceSubmitSchema, async ({ tuning, ...service }) => {
-    const tuned = tuning === undefined ? [] : [...(await ofWorkload({ ...tuning, dir: '' })), ...read(tuning.program)]
-    return named('services', service, [...(await ofWorkload(service)), ...tuned])
+    const tuningGrants =
+      tuning === undefined ? [] : [...(await workloadGrants({ ...tuning, dir: '' })), ...readGrants(tuning.program)]
+    return ownedByName('services', service, [...(await workloadGrants(service)), ...tuningGrants])
   }),
-  'POST /v1/data': route(DataAddSchema, (set) => named('data', set, read(set.path))),
+  'POST /v1/data': route(DataAddSchema, (set) => ownedByName('data', set, readGrants(set.path))),
   'POST /v1/data/admit': route(DataAdmitSchema, ({ path, morePaths = [] }) => ({
-    wanted: brief(ofFiles([path, ...morePaths].map(nearestExisting)))
+    wanted: forRequestOnly(fileGrants([path, ...morePaths].map(nearestExisting)))
   })),
-  'POST /v1/privacy/check': route(PrivacyCheckSchema, (asked) => ({
-    wanted: brief(asked.jobs.flatMap((job) => [...ofData(job), ...ofInputs(job)]))
+  'POST /v1/privacy/check': route(PrivacyCheckSchema, (body) => ({
+    wanted: forRequestOnly(body.jobs.flatMap((job) => [...dataGrants(job), ...inputGrants(job)]))
   })),
   'PUT /v1/data/buckets/login': route(BucketLoginSchema, ({ caBundle }) => ({
-    wanted: read(caBundle),
+    wanted: readGrants(caBundle),
     heir: { owner: BUCKET_LOGIN }
   }))
 }
 
-/** The owner whose grants end with a DELETE of this path. */
-export function ownerAt(path: string): string | undefined {
+/** Returns the owner whose grants are released by a DELETE of this API path. */
+export function grantOwnerAt(path: string): string | undefined {
   if (path === '/v1/data/buckets/login') return BUCKET_LOGIN
   const [, , kind = '', name = ''] = path.split('/')
-  return Object.hasOwn(NOUNS, kind) ? `${NOUNS[kind as keyof typeof NOUNS]} ${name}` : undefined
+  return Object.hasOwn(OWNER_KINDS, kind) ? `${OWNER_KINDS[kind as keyof typeof OWNER_KINDS]} ${name}` : undefined
 }
 
-/** Directories that are packed, with the files from which git knows what must stay here. */
-export async function ofFolders(...folders: string[]): Promise<Wanted[]> {
-  const own = folders.flatMap(read)
-  const ofGit = await Promise.all(own.map(async ({ path }) => await gitFilesOf(path)))
-  return brief([...own, ...ofGit.flat().map((file) => ({ ...file, access: 'read' as const }))])
+/** Grants for directories that are uploaded, and for the git files that determine what is excluded. */
+export async function folderGrants(...folders: string[]): Promise<RequestedGrant[]> {
+  const grants = folders.flatMap(readGrants)
+  const gitFiles = await Promise.all(grants.map(async ({ path }) => await gitFilesOf(path)))
+  return forRequestOnly([...grants, ...gitFiles.flat().map((file) => ({ ...file, access: 'read' as const }))])
 }
 
-async function ofWorkload({ job, dir, alsoFrom = [] }: { job: Program; dir: string; alsoFrom?: string[] }) {
-  return [...(await ofFolders(dir, ...alsoFrom)), ...(await ofEnvironment(job)), ...ofData(job)]
+async function workloadGrants({ job, dir, alsoFrom = [] }: { job: Program; dir: string; alsoFrom?: string[] }) {
+  return [...(await folderGrants(dir, ...alsoFrom)), ...(await environmentGrants(job)), ...dataGrants(job)]
 }
 
-async function ofEnvironment({ requirements, packages }: Program): Promise<Wanted[]> {
-  const wanted = [requirements, ...takeSendLines(packages?.text).sent.map(({ folder }) => folder)].flatMap(read)
+async function environmentGrants({ requirements, packages }: Program): Promise<RequestedGrant[]> {
+  const wanted = [requirements, ...takeSendLines(packages?.text).sent.map(({ folder }) => folder)].flatMap(readGrants)
   if (requirements !== undefined)
     await readRequirementsFile(requirements, (path, namedIn) => wanted.push({ path, access: 'read', namedIn }))
   return wanted
 }
 
-function ofData({ data, image }: { data: DataPaths[]; image?: string | undefined }): Wanted[] {
-  // The node copies a converted file at once, and checks the original against the rules of datasets.
-  const ofSet = ({ path, convertedFrom }: DataPaths): Wanted[] =>
-    convertedFrom === undefined ? read(path) : [...brief(read(path)), ...read(convertedFrom)]
-  return [...read(image), ...data.flatMap(ofSet)]
+function dataGrants({ data, image }: { data: DataPaths[]; image?: string | undefined }): RequestedGrant[] {
+  // The node copies a converted file immediately, and checks the original against the dataset privacy rules.
+  const datasetGrants = ({ path, convertedFrom }: DataPaths): RequestedGrant[] =>
+    convertedFrom === undefined ? readGrants(path) : [...forRequestOnly(readGrants(path)), ...readGrants(convertedFrom)]
+  return [...readGrants(image), ...data.flatMap(datasetGrants)]
 }
 
-function ofInputs({ inputs, from }: { inputs: string[]; from: string }): Wanted[] {
-  const placeOf = (word: string): string => {
+function inputGrants({ inputs, from }: { inputs: string[]; from: string }): RequestedGrant[] {
+  const pathFor = (word: string): string => {
     if (existsSync(resolve(from, word))) return resolve(from, word)
-    // The node has to see that a plain word is no file.
+    // The node must see the directory to verify that a plain word is not a file name.
     return word.includes('/') ? baseOf(word, from) : from
   }
-  return ofFiles(inputs.filter((word) => !NUMBERS.test(word) && !STREAM.test(word)).map(placeOf))
+  return fileGrants(inputs.filter((word) => !NUMBER_RANGE.test(word) && !PIPE_PATH.test(word)).map(pathFor))
 }
 
-/** While there are too many, the deepest directory that covers several paths takes their place. */
-function ofFiles(named: string[]): Wanted[] {
-  const paths = new Set(named)
-  for (let depth = named.reduce((most, path) => Math.max(most, path.split('/').length), 0); depth > 1; depth--) {
+/**
+ * Read grants for files. While there are too many, the deepest directories that cover several paths replace those
+ * paths.
+ */
+function fileGrants(filePaths: string[]): RequestedGrant[] {
+  const paths = new Set(filePaths)
+  for (let depth = filePaths.reduce((most, path) => Math.max(most, path.split('/').length), 0); depth > 1; depth--) {
     const groups = Map.groupBy(paths, (path) => path.split('/', depth).join('/'))
     for (const [folder, covered] of [...groups].sort((a, b) => b[1].length - a[1].length)) {
       if (paths.size <= MAX_SINGLE_FILES || covered.length === 1) break
@@ -136,34 +149,34 @@ function ofFiles(named: string[]): Wanted[] {
       paths.add(folder)
     }
   }
-  return [...paths].flatMap(read)
+  return [...paths].flatMap(readGrants)
 }
 
 function nearestExisting(path: string): string {
   return existsSync(path) ? path : nearestExisting(dirname(path))
 }
 
-/** Nothing for a URL, or for the name of a model or an image. */
-function read(path = ''): Wanted[] {
+/** Returns no grant for a URL, or for the name of a model or an image. */
+function readGrants(path = ''): RequestedGrant[] {
   return isAbsolute(path) ? [{ path, access: 'read' }] : []
 }
 
-function write(output: string): Wanted {
+function writeGrant(output: string): RequestedGrant {
   const { path } = resolveLinks(output)
-  // The monitor knows only the copy that it runs from.
-  if (isWithin(INSTALLED_IN, path) || CODE.some((name) => isWithin(path, resolve(INSTALLED_IN, name))))
+  // Check this here, because the monitor knows only the copy of the code that it runs from, not the installation.
+  if (isWithin(INSTALLED_IN, path) || CODE_DIRS.some((name) => isWithin(path, resolve(INSTALLED_IN, name))))
     throw new GrantError(`a confined node cannot write to Swarm's own code in ${path}: choose another --output`)
   return { path: outputGrant(output), access: 'write' }
 }
 
-function brief(wanted: Wanted[]): Wanted[] {
+function forRequestOnly(wanted: RequestedGrant[]): RequestedGrant[] {
   return wanted.map((one) => ({ ...one, isBrief: true }))
 }
 
-function jobs(termMs: number): NonNullable<Needs['heir']> {
-  return { owner: 'jobs', endsAt: Date.now() + termMs + AFTER_JOB_MS }
+function jobsOwner(termMs: number): NonNullable<Needs['heir']> {
+  return { owner: 'jobs', endsAt: Date.now() + termMs + GRANT_RETENTION_MS }
 }
 
-function named(kind: keyof typeof NOUNS, { name }: { name: string }, wanted: Wanted[]): Needs {
-  return { wanted, heir: { owner: `${NOUNS[kind]} ${name}` } }
+function ownedByName(kind: keyof typeof OWNER_KINDS, { name }: { name: string }, wanted: RequestedGrant[]): Needs {
+  return { wanted, heir: { owner: `${OWNER_KINDS[kind]} ${name}` } }
 }

@@ -1,6 +1,6 @@
 /**
- * Requests name files by their paths. A node behind a forwarded socket may have other files there, and would run those.
- * So the client sends the identity of each path, and the node compares it with its own.
+ * Requests refer to files by path. A node behind a forwarded socket may have different files at those paths, and would
+ * use them. So the client sends each path's inode number in this header, and the node compares it with its own.
  */
 import { statSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
@@ -8,12 +8,12 @@ import { ApiError } from '../../schema/errors.ts'
 
 export const FILES_HEADER = 'swarm-files'
 
-/** The fields of requests that name projects and datasets. */
+/** The request fields that hold the paths of projects and datasets. */
 const PATH_FIELDS = new Set(['dir', 'archive', 'path'])
-/** Well below the limit for headers. The first paths suffice to tell another machine. */
+/** Well below the header size limit. The first few paths are enough to detect another machine. */
 const MAX_HEADER_CHARS = 4096
 
-/** The value of the header for a JSON request. */
+/** Builds the header's value from a JSON request body. */
 export function fileIdentities(body: string): string {
   const identities = new URLSearchParams()
   JSON.parse(body, (field, value: unknown) => {
@@ -25,7 +25,10 @@ export function fileIdentities(body: string): string {
   return identities.toString()
 }
 
-/** A path that this node lacks is left to the route, which has a better message. */
+/**
+ * Throws if a path refers to a different file on this node. Missing paths are left to the route, which has a better
+ * error message.
+ */
 export function refuseOtherFiles(header: string | undefined): void {
   for (const [path, identity] of new URLSearchParams(header)) {
     if ((identityOf(path) ?? identity) === identity) continue

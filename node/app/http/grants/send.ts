@@ -1,4 +1,4 @@
-/** Sends a request to a confined node, with the grants that it needs. */
+/** Sends a request to a confined node, after granting it access to the paths that the request needs. */
 import { randomBytes } from 'node:crypto'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { asCaller, CALLER_HEADER, callerHeaders } from '../../../core/caller-env.ts'
@@ -6,12 +6,13 @@ import { homeOf } from '../../../files/archive/git-repository.ts'
 import { describeError } from '../../schema/errors.ts'
 import { NodeUnreachableError, unixFetch } from '../unix-fetch.ts'
 import { askMonitor } from './monitor.ts'
-import { AFTER_JOB_MS, NEEDS, ownerAt } from './needs.ts'
+import { GRANT_RETENTION_MS, GRANTS_BY_ROUTE, grantOwnerAt } from './needs.ts'
 
-/** A refusal comes as a response, like those of the node. */
+/** A refused grant is returned as an error response, like the node's own errors. */
 export async function sendGranting(dataDir: string, socket: string, request: Request): Promise<Response> {
   try {
-    // The node cannot ask LDAP or SSSD where the user's git settings are.
+    // Look up the sudo user's home directory here. The confined node needs it for the git settings, and cannot query
+    // LDAP or SSSD.
     const uid = Number(process.env['SUDO_UID'])
     const header = callerHeaders({ SUDO_HOME: uid ? await homeOf(uid) : undefined })[CALLER_HEADER]
     return await asCaller(header, async () => await route(dataDir, unixFetch(socket), request))
@@ -26,21 +27,21 @@ async function route(dataDir: string, send: typeof fetch, request: Request): Pro
   const { method, signal, url } = request
   const { pathname } = new URL(url)
   if (method === 'DELETE') {
-    const owner = ownerAt(pathname)
+    const owner = grantOwnerAt(pathname)
     const response = await send(request)
     if (owner !== undefined && (response.ok || response.status === 404))
       await askMonitor(dataDir, { type: 'release', owner })
     return response
   }
   if (pathname.startsWith('/v1/run/')) {
-    const { DESCRIBED, withNotes } = await import('./described.ts')
+    const { CLIENT_SIDE_RUN_ROUTES: DESCRIBED, withNotes } = await import('./described.ts')
     const [path = '', describe] = DESCRIBED[pathname] ?? []
     if (describe === undefined) return await send(request)
     const described = await describe(await request.json(), dataDir)
-    const next = new Request(new URL(path, url), { method, signal, body: JSON.stringify(described.body) })
-    return await withNotes(await route(dataDir, send, next), described)
+    const submitRequest = new Request(new URL(path, url), { method, signal, body: JSON.stringify(described.body) })
+    return await withNotes(await route(dataDir, send, submitRequest), described)
   }
-  const needsOf = NEEDS[`${method} ${pathname.replace(/^\/v1\/jobs\/[^/]+\//, '/v1/jobs/:job/')}`]
+  const needsOf = GRANTS_BY_ROUTE[`${method} ${pathname.replace(/^\/v1\/jobs\/[^/]+\//, '/v1/jobs/:job/')}`]
   if (needsOf === undefined) return await send(request)
   const body: unknown = await request
     .clone()
@@ -48,18 +49,19 @@ async function route(dataDir: string, send: typeof fetch, request: Request): Pro
     .catch(() => undefined)
   const { wanted, heir } = await needsOf(body)
   if (wanted.length === 0) return await send(request)
-  // If this process dies, the node may have accepted the request all the same.
+  // The grants outlive this process if it dies, because the node may still have accepted the request.
   const owner = `request ${randomBytes(6).toString('hex')}`
-  await askMonitor(dataDir, { type: 'add', owner, wanted, pid: process.pid, endsAt: Date.now() + AFTER_JOB_MS })
+  await askMonitor(dataDir, { type: 'add', owner, wanted, pid: process.pid, endsAt: Date.now() + GRANT_RETENTION_MS })
   let response: Response | undefined
   try {
     response = await send(request)
     return response
   } finally {
-    // The answer matters more: the grants end by themselves too.
-    const kept = response?.ok === false ? undefined : heir
-    const released = askMonitor(dataDir, { type: 'release', owner, heir: kept }).catch(() => {})
-    // A workload must own its grants before it can be removed. Nothing depends on those of a job.
+    // Ignore a failed release: the response matters more, and the grants expire anyway.
+    const newOwner = response?.ok === false ? undefined : heir
+    const released = askMonitor(dataDir, { type: 'release', owner, heir: newOwner }).catch(() => {})
+    // Wait for the handover to a workload, which must own its grants before it can be removed. For an accepted job,
+    // nothing depends on it.
     if (response?.ok !== true || (heir !== undefined && heir.endsAt === undefined)) await released
   }
 }

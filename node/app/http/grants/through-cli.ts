@@ -1,4 +1,7 @@
-/** Takes the place of `send.ts` in the bundle of `swarm/client`, whose Node may be too old to describe a job. */
+/**
+ * Replaces `send.ts` in the `swarm/client` bundle. It delegates to the CLI, because the caller's Node.js may be too old
+ * to build a submission.
+ */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'

@@ -7,11 +7,11 @@ import { globSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { type Membership, readMembership, saveMembership } from '../../../core/config/membership.ts'
-import { isOfNode } from '../../../core/store/node-files.ts'
+import { isNodeFileName } from '../../../core/store/node-files.ts'
 import { unpackOld } from '../../../jobs/_released.ts'
 import { readToken } from '../../../jobs/tokens/token.ts'
 import { answered, eventually, openOld, printed } from '../_released.ts'
-import { answer, callOperation } from '../client.ts'
+import { responseJson, callOperation } from '../client.ts'
 
 const TRAINING = 'j-332033be42027e08'
 
@@ -37,7 +37,7 @@ test('a requester of 0.4.0 keeps its jobs with their scalars and receipts, and i
   await ann.answersAsBefore('services/chat', 'version', 'url', 'figures')
   const unknown = ['ann', 'olga', 'pod']
     .flatMap((name) => readdirSync(join(dir, name)))
-    .filter((name) => !isOfNode(name))
+    .filter((name) => !isNodeFileName(name))
   t.deepEqual(unknown, [], 'store/node-files.ts has to list these, so that they are never uploaded')
 })
 
@@ -48,7 +48,7 @@ test('a requester of 0.4.0 keeps its restrictions and its audit trail', async (t
   // Why a deletion is open depends on whether the node has tried to reach Olga since its start.
   await ann.answersAsBefore('audit/data/patients', 'reason')
   const [{ name, path, addedAt, only }] = answered(dir, 'ann-data').sets
-  t.like(await answer(ann.client.data.$get()), { sets: [{ name, path, addedAt, only }] })
+  t.like(await responseJson(ann.client.data.$get()), { sets: [{ name, path, addedAt, only }] })
 })
 
 test('a provider of 0.4.0 keeps its history and its volumes, and carries out a deletion that was open', async (t) => {
@@ -58,7 +58,7 @@ test('a provider of 0.4.0 keeps its history and its volumes, and carries out a d
 
   const ann = await open(t, dir, 'ann', olga.address)
   await eventually(async () => {
-    const { holders } = await answer(ann.client.audit.data[':name'].$get({ param: { name: 'patients' } }))
+    const { holders } = await responseJson(ann.client.audit.data[':name'].$get({ param: { name: 'patients' } }))
     return holders.filter(({ deletion }) => deletion === 'confirmed').length === 2 || undefined
   })
   await ann.answersAsBefore('volumes')
@@ -84,7 +84,7 @@ test('a join token of 0.4.0 still admits the machine that has used it, and a new
   }
   t.is(peers[0], before[0].peer)
   const listed = await eventually(async () =>
-    (await answer(ann.client.people.tokens.$get())).tokens.find(({ machines }) => machines.length === 2)
+    (await responseJson(ann.client.people.tokens.$get())).tokens.find(({ machines }) => machines.length === 2)
   )
   t.like(listed, token)
   t.deepEqual(listed.machines.map(({ peer }) => peer).sort(), peers.sort())

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { type Anvil, startAnvil } from '../../../core/chain/_anvil.ts'
-import { isOfNode } from '../../../core/store/node-files.ts'
+import { isNodeFileName } from '../../../core/store/node-files.ts'
 import { unpackOld } from '../../../jobs/_released.ts'
 import { answered, openOld, printed } from '../_released.ts'
 import { callOperation } from '../client.ts'
@@ -40,7 +40,7 @@ function withoutClaims(dir: string, name: string) {
 for (const name of NAMES)
   test(`${name}'s node of 0.5.0 keeps its paid jobs, receipts, limit, earnings and channel`, async (t) => {
     const { dir } = await unpack(t)
-    const unknown = readdirSync(join(dir, name)).filter((file) => !isOfNode(file))
+    const unknown = readdirSync(join(dir, name)).filter((file) => !isNodeFileName(file))
     t.deepEqual(unknown, [], 'store/node-files.ts has to list these, so that they are never uploaded')
     const call = await open(t, dir, name)
     for (const path of ['jobs', 'receipts', 'limit', 'earnings', 'people', 'provider/history'])

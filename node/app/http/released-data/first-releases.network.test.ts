@@ -8,11 +8,11 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI from 'openai'
 import { readNetworkText } from '../../../core/networks/invitation.ts'
-import { markOf } from '../../../core/networks/networks.ts'
-import { isOfNode } from '../../../core/store/node-files.ts'
+import { networkFingerprintOf } from '../../../core/networks/networks.ts'
+import { isNodeFileName } from '../../../core/store/node-files.ts'
 import { startOld, unpackOld } from '../../../jobs/_released.ts'
 import { answered, eventually, openOld, printed } from '../_released.ts'
-import { answer } from '../client.ts'
+import { responseJson } from '../client.ts'
 
 const open = async (t: ExecutionContext, dir: string, name: string, bootstrap?: string) =>
   await openOld(t, '0.3.0', join(dir, name), bootstrap)
@@ -21,20 +21,20 @@ test('a requester of 0.3.0 keeps its map and its pipeline, with their results', 
   const dir = await unpackOld(t, '0.3.0')
   const { client } = await open(t, dir, 'ann')
   const { version: _map, ...map } = answered(dir, 'ann-maps-count')
-  t.like(await answer(client.maps[':map'].$get({ param: { map: 'count' } })), map)
+  t.like(await responseJson(client.maps[':map'].$get({ param: { map: 'count' } })), map)
   const { version: _steps, ...steps } = answered(dir, 'ann-steps-steps')
-  t.like(await answer(client.steps[':steps'].$get({ param: { steps: 'steps' } })), steps)
+  t.like(await responseJson(client.steps[':steps'].$get({ param: { steps: 'steps' } })), steps)
   const results = join(dir, 'project', 'swarm-results')
   t.is(readFileSync(join(results, 'count', 'results.txt'), 'utf8'), '1\n2\n3\n')
   t.is(readFileSync(join(results, 'steps', 'double', 'olga', 'twice.txt'), 'utf8'), '42')
-  const unknown = readdirSync(join(dir, 'ann')).filter((name) => !isOfNode(name))
+  const unknown = readdirSync(join(dir, 'ann')).filter((name) => !isNodeFileName(name))
   t.deepEqual(unknown, [], 'store/node-files.ts has to list these, so that they are never uploaded')
 })
 
 test('a requester of 0.3.0 keeps its batch, with the answers', async (t) => {
   const dir = await unpackOld(t, '0.3.0')
   const { client } = await open(t, dir, 'ann')
-  const { address, key } = await answer(client.services.$get())
+  const { address, key } = await responseJson(client.services.$get())
   const openAi = new OpenAI({ baseURL: address, apiKey: key })
   const batch = answered(dir, 'batch')
   // The address answers before the batches are opened.
@@ -47,15 +47,16 @@ test('a requester of 0.3.0 keeps its batch, with the answers', async (t) => {
 test('nodes of 0.3.0 keep their friends, bans and projects, and meet again in their closed network', async (t) => {
   const dir = await unpackOld(t, '0.3.0')
   const olga = await open(t, dir, 'olga')
-  t.like(await answer(olga.client.people.$get()), answered(dir, 'olga-people'))
+  t.like(await responseJson(olga.client.people.$get()), answered(dir, 'olga-people'))
   const ann = await open(t, dir, 'ann', olga.address)
-  t.like(await answer(ann.client.people.$get()), answered(dir, 'ann-people'))
-  t.like(await answer(ann.client.people.projects.$get()), answered(dir, 'ann-people-projects'))
+  t.like(await responseJson(ann.client.people.$get()), answered(dir, 'ann-people'))
+  t.like(await responseJson(ann.client.people.projects.$get()), answered(dir, 'ann-people-projects'))
 
   const { secret } = readNetworkText(printed(dir, 'network.txt').split('\n').at(-1) ?? '')
-  for (const { node } of [olga, ann]) t.like(await node.status(), { network: 'lab', networkMark: markOf(secret) })
+  for (const { node } of [olga, ann])
+    t.like(await node.status(), { network: 'lab', networkMark: networkFingerprintOf(secret) })
   await eventually(async () =>
-    (await answer(ann.client.peers.$get())).peers.find(({ peer }) => peer === olga.node.peer)
+    (await responseJson(ann.client.peers.$get())).peers.find(({ peer }) => peer === olga.node.peer)
   )
 })
 

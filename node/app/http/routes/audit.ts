@@ -1,4 +1,4 @@
-/** Routes below `/v1/audit`: which providers have had a dataset or a job, and requests to delete it. */
+/** Routes under `/v1/audit`: which providers have received a dataset or a job, and requests to delete it. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
 import { JobParam } from '../../schema/common.ts'

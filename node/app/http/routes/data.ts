@@ -1,4 +1,4 @@
-/** Routes below `/v1/data`: the data sets that this node knows by name. */
+/** Routes under `/v1/data`: named datasets, and credentials for hubs, registries and buckets. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
 import {
@@ -20,17 +20,17 @@ export function dataRoutes({ node }: ApiContext) {
     .post('/', accept('json', DataAddSchema), async (c) => {
       const { name, path, only } = c.req.valid('json')
       if (only !== undefined) node.people.checkRule(only)
-      const set = await node.data.add(
+      const dataset = await node.data.add(
         name,
         path,
         only !== undefined && parseRule(only) !== undefined ? only : undefined
       )
-      const wider = await node.datasetRules.apply(name)
-      return c.json({ ...set, widerJobs: wider.length === 0 ? undefined : wider }, 201)
+      const lessRestrictedJobs = await node.datasetRules.apply(name)
+      return c.json({ ...dataset, widerJobs: lessRestrictedJobs.length === 0 ? undefined : lessRestrictedJobs }, 201)
     })
     .post('/admit', accept('json', DataAdmitSchema), async (c) => {
       const { job, path, morePaths = [], rank } = c.req.valid('json')
-      // Throws if nothing can be copied there. An admission cannot be taken back.
+      // Throws if the job has no such member to copy to. Check that first, because an admission cannot be undone.
       if (job !== undefined) memberAt(await node.findJob(job), rank)
       for (const one of [path, ...morePaths]) checkGranted(one)
       await node.datasetRules.admit(job, [path, ...morePaths])

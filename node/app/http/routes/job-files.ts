@@ -1,4 +1,4 @@
-/** Routes to the files that came back of a job. */
+/** Routes that list and read a job's downloaded result files. */
 import { extname } from 'node:path'
 import { Readable } from 'node:stream'
 import { Hono } from 'hono'
@@ -8,8 +8,11 @@ import { JobParam } from '../../schema/common.ts'
 import { FileQuery } from '../../schema/jobs.ts'
 import { accept } from '../validate.ts'
 
-/** What a browser shows as a picture. It takes everything else as a file to save, and runs nothing of it. */
-const PICTURES: Readonly<Record<string, string>> = {
+/**
+ * The files that a browser may display as images. All others are served as downloads, so that the browser executes
+ * nothing.
+ */
+const IMAGE_MIME_TYPES: Readonly<Record<string, string>> = {
   '.png': 'image/png',
   '.jpg': 'image/jpeg',
   '.jpeg': 'image/jpeg',
@@ -41,8 +44,8 @@ export function jobFileRoutes({ node }: ApiContext) {
       const bytes = length === 0 ? Readable.from([]) : file.createReadStream({ end: length - 1 })
       if (length === 0) await file.close()
       return c.body(Readable.toWeb(bytes) as ReadableStream, 200, {
-        'content-type': PICTURES[extname(path).toLowerCase()] ?? 'application/octet-stream',
-        // A picture of the kind SVG can hold programs.
+        'content-type': IMAGE_MIME_TYPES[extname(path).toLowerCase()] ?? 'application/octet-stream',
+        // SVG images can contain scripts.
         'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'; sandbox",
         'x-content-type-options': 'nosniff'
       })

@@ -36,7 +36,7 @@ import { accept } from '../validate.ts'
 import { streamed, streamedEvents } from './streamed.ts'
 import { WaitLimit } from './wait-limit.ts'
 
-/** Years of jobs are too many for one text. */
+/** Larger lists are streamed in chunks of this size, since years of jobs are too large for one string. */
 const JOBS_PER_WRITE = 200
 
 export function jobRoutes(context: ApiContext) {
@@ -67,13 +67,13 @@ export function jobRoutes(context: ApiContext) {
       return c.json({ lines: await explain(view, peer) })
     })
     .get('/:job/road', job, async (c) => {
-      const { receipts: _, events, ...story } = await node.story(c.req.valid('param').job)
-      return c.json({ ...story, events: events.filter(isOnRoad) })
+      const { receipts: _, events, ...history } = await node.story(c.req.valid('param').job)
+      return c.json({ ...history, events: events.filter(isTimelineEvent) })
     })
     .get('/:job/story', job, async (c) => {
-      const { receipts, ...story } = await node.story(c.req.valid('param').job)
-      const view = await withPackageChanges(node, story.view)
-      return c.json({ ...story, view, receipts: receipts.map(receiptJson) })
+      const { receipts, ...history } = await node.story(c.req.valid('param').job)
+      const view = await withPackageChanges(node, history.view)
+      return c.json({ ...history, view, receipts: receipts.map(receiptJson) })
     })
     .get('/:job/reports', job, async (c) => {
       const events = await node.history((await node.findJob(c.req.valid('param').job)).job)
@@ -82,29 +82,35 @@ export function jobRoutes(context: ApiContext) {
     })
     .get('/:job/logs', job, accept('query', LogsQuery), async (c) => {
       const { job, phase } = await node.findJob(c.req.valid('param').job)
-      const left = new AbortController()
+      const disconnected = new AbortController()
       const { keepWaiting, ...query } = c.req.valid('query')
       const isLimited = query.follow === true && keepWaiting !== true
-      const overdue = isLimited ? waitLimit.errorOf(job) : undefined
-      if (overdue !== undefined && (await isEmpty(node.logs(job, { ...query, follow: false })))) throw overdue
-      const chunks = node.logs(job, { ...query, signal: left.signal })[Symbol.asyncIterator]()
-      // The log of an ended job may be gone. Once the response has begun, it could not say so.
+      const unreachableTimeout = isLimited ? waitLimit.errorOf(job) : undefined
+      if (unreachableTimeout !== undefined && (await isEmpty(node.logs(job, { ...query, follow: false }))))
+        throw unreachableTimeout
+      const chunks = node.logs(job, { ...query, signal: disconnected.signal })[Symbol.asyncIterator]()
+      // The log of an ended job may have been deleted. Read the first chunk now, while an error status can still be
+      // sent.
       const first = phase === JobPhase.ended ? await chunks.next() : undefined
       c.header('content-type', 'application/octet-stream')
-      // A clean end would pass for a complete log. After a broken connection, clients ask again and get the error.
-      const breakOff = (): void => void (c.env as HttpBindings | undefined)?.outgoing.destroy()
+      // Ending the stream cleanly would look like a complete log. After a broken connection, clients retry and get the
+      // error.
+      const destroyConnection = (): void => void (c.env as HttpBindings | undefined)?.outgoing.destroy()
       const parts = async function* (): AsyncGenerator<Uint8Array> {
-        using _ = isLimited ? waitLimit.watch(job, breakOff) : undefined
+        using _ = isLimited ? waitLimit.watch(job, destroyConnection) : undefined
         yield* bytesOf(chunks, first)
       }
-      return streamed(context, c, parts(), left)
+      return streamed(context, c, parts(), disconnected)
     })
     .get('/:job/wait', job, accept('query', WaitQuery), async (c) => {
       const { job } = c.req.valid('param')
       const { until, keepWaiting } = c.req.valid('query')
-      const overdue = new AbortController()
-      using _ = keepWaiting === true ? undefined : waitLimit.watch(job, (error) => overdue.abort(error))
-      const view = await node.wait(job, { until, signal: AbortSignal.any([c.req.raw.signal, overdue.signal]) })
+      const unreachableTimeout = new AbortController()
+      using _ = keepWaiting === true ? undefined : waitLimit.watch(job, (error) => unreachableTimeout.abort(error))
+      const view = await node.wait(job, {
+        until,
+        signal: AbortSignal.any([c.req.raw.signal, unreachableTimeout.signal])
+      })
       return c.json(await withPackageChanges(node, view))
     })
     .post('/:job/stop', job, async (c) => {
@@ -114,12 +120,12 @@ export function jobRoutes(context: ApiContext) {
     .post('/:job/again', job, accept('json', AgainSchema), async (c) => {
       const { flags, dryRun } = c.req.valid('json')
       const { repeatedJob } = await import('../../submit/again.ts')
-      const made = await repeatedJob(node, c.req.valid('param').job, { ...flags, dryRun }, requestEnv())
-      const submitted = await submitDescribed(node, made)
-      return c.json({ ...submitted, differences: made.differences(await node.submission(submitted.job)) }, 201)
+      const repeated = await repeatedJob(node, c.req.valid('param').job, { ...flags, dryRun }, requestEnv())
+      const submitted = await submitDescribed(node, repeated)
+      return c.json({ ...submitted, differences: repeated.differences(await node.submission(submitted.job)) }, 201)
     })
     .post('/:job/variables/match', job, accept('json', ValueHashesSchema), async (c) => {
-      // It confirms guesses of secrets, so it must never be among the dashboard's rights.
+      // This route confirms guessed secrets, so the dashboard must never be allowed to call it.
       return c.json({ hashes: await node.matchVariables(c.req.valid('param').job, c.req.valid('json').hashes) })
     })
     .post('/:job/confirm', job, accept('json', ConfirmSchema), async (c) => {
@@ -135,12 +141,12 @@ export function jobRoutes(context: ApiContext) {
     })
     .post('/:job/result', job, accept('json', ResultAskSchema), async (c) => {
       const { job: id } = c.req.valid('param')
-      const asked = c.req.valid('json')
-      const isStillNeeded = asked.output !== undefined && (await context.steps.needsResult(id))
-      return c.json(await node.result(id, isStillNeeded ? { ...asked, isStillNeeded } : asked))
+      const request = c.req.valid('json')
+      const isStillNeeded = request.output !== undefined && (await context.steps.needsResult(id))
+      return c.json(await node.result(id, isStillNeeded ? { ...request, isStillNeeded } : request))
     })
     .get('/:job/attach', job, accept('query', AttachQuery), () => {
-      // Requests with this header never get here (see `attachments.ts`).
+      // Requests with the Upgrade header are handled in `attachments.ts`, and never get here.
       throw new ApiError(
         426,
         'ERR_UPGRADE',
@@ -155,14 +161,17 @@ export function jobRoutes(context: ApiContext) {
     })
     .post('/:job/forward', job, accept('json', ForwardSchema), async (c) => {
       const forwarding = await Forwarding.open(node, c.req.valid('param').job, c.req.valid('json').ports)
-      const left = new AbortController()
-      left.signal.addEventListener('abort', () => void forwarding.close())
-      return streamedEvents(context, c, forwarding.events(), ({ type }) => type, left)
+      const disconnected = new AbortController()
+      disconnected.signal.addEventListener('abort', () => void forwarding.close())
+      return streamedEvents(context, c, forwarding.events(), ({ type }) => type, disconnected)
     })
 }
 
-/** Messages and reports are most of the events of a long job. */
-function isOnRoad({ event }: LogEvent): boolean {
+/**
+ * Whether an event belongs in the timeline. Excludes messages and progress reports, which are most of a long job's
+ * events.
+ */
+function isTimelineEvent({ event }: LogEvent): boolean {
   return event.startsWith('job:') && event !== 'job:progress' && event !== 'job:scalars'
 }
 
@@ -180,7 +189,7 @@ async function* bytesOf(chunks: AsyncIterator<LogChunk>, first?: IteratorResult<
   }
 }
 
-/** The JSON of a page in pieces, between which the node does other things. */
+/** Serializes a page of jobs in chunks, yielding to the event loop between them. */
 async function* pageText({ jobs, ...rest }: GroupedPage): AsyncGenerator<string> {
   for (let at = 0; at < jobs.length; at += JOBS_PER_WRITE) {
     const texts = jobs.slice(at, at + JOBS_PER_WRITE).map((job) => JSON.stringify(job))

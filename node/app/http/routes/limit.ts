@@ -6,7 +6,7 @@ import { SetLimitSchema } from '../../../jobs/limit/schema.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
 
-const OVERRIDDEN =
+const OVERRIDDEN_WARNING =
   'the node was started with --monthly-limit or SWARM_MONTHLY_LIMIT; remove that, or a restart restores it'
 
 export function limitRoutes({ node, settings }: ApiContext) {
@@ -18,6 +18,6 @@ export function limitRoutes({ node, settings }: ApiContext) {
       const row = settings.find(({ key }) => key === 'monthlyLimit')
       if (row !== undefined) row.value = shownValue(row.key, text)
       const isOverridden = row !== undefined && !['default', 'file'].includes(row.source)
-      return c.json({ ...view, ...(isOverridden && { warning: OVERRIDDEN }) })
+      return c.json({ ...view, ...(isOverridden && { warning: OVERRIDDEN_WARNING }) })
     })
 }

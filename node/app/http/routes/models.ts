@@ -1,10 +1,10 @@
-/** Routes that serve and fine-tune a model by its name, and that quote the price first. The dashboard may use them. */
+/** Routes that serve or fine-tune a model by name, and that quote the price beforehand. The dashboard may call them. */
 import { join } from 'node:path'
 import { Hono } from 'hono'
 import type * as z from 'zod'
 import { withCallerPython } from '../../../core/caller-env.ts'
 import { cacheFolder } from '../../../core/disk/user-folders.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { pricesOf } from '../../../workloads/base/program-job.ts'
@@ -19,28 +19,28 @@ import { beginWorkload, submitJob } from '../left-out.ts'
 import { accept, check } from '../validate.ts'
 import { UploadParam } from './uploads.ts'
 
-/** For a dry run, which ends when the bids are in. */
-const PROBE_MS = 120_000
+/** The timeout of a dry run, which normally ends once the bids have arrived. */
+const PROBE_TIMEOUT_MS = 120_000
 
-type Quoted = z.output<typeof ServiceSubmitSchema>['job'] | z.output<typeof SubmitSchema>
+type QuotedJob = z.output<typeof ServiceSubmitSchema>['job'] | z.output<typeof SubmitSchema>
 
 export function modelRoutes(context: ApiContext) {
   const { node, services, uploads } = context
-  const served = accept('json', ServeModelSchema)
+  const serveBody = accept('json', ServeModelSchema)
   const upload = accept('param', UploadParam)
-  const trained = accept('json', FinetuneSchema)
+  const finetuneBody = accept('json', FinetuneSchema)
   return new Hono()
-    .post('/run/model/quote', served, async (c) => {
+    .post('/run/model/quote', serveBody, async (c) => {
       const { service, warnings } = await serviceOf(context, c.req.valid('json'))
       const limits = { budgetMicro: service.budgetMicroPerHour }
       return c.json({ ...(await quoteOf(node, service.job, limits)), summary: service.name, warnings })
     })
-    .post('/run/model', served, async (c) => {
+    .post('/run/model', serveBody, async (c) => {
       const { service, notes, warnings } = await serviceOf(context, c.req.valid('json'))
-      const job = { ...service.job, ...given({ prices: c.req.valid('json').prices }) }
+      const job = { ...service.job, ...omitUndefined({ prices: c.req.valid('json').prices }) }
       return c.json({ ...(await beginWorkload(node, services, { ...service, job }, notes)), warnings }, 201)
     })
-    .post('/uploads/:upload/finetune/quote', upload, trained, async (c) => {
+    .post('/uploads/:upload/finetune/quote', upload, finetuneBody, async (c) => {
       const folder = uploads.folder(c.req.valid('param').upload)
       using scratch = await scratchFolder()
       const { job, summary, warnings } = await trainingOf(
@@ -53,13 +53,13 @@ export function modelRoutes(context: ApiContext) {
       const exposure = await examplesExposure(node, job)
       return c.json({ ...(await quoteOf(node, job)), summary, warnings: [...exposure, ...warnings] })
     })
-    .post('/uploads/:upload/finetune', upload, trained, async (c) => {
+    .post('/uploads/:upload/finetune', upload, finetuneBody, async (c) => {
       const { upload: id } = c.req.valid('param')
-      const asked = c.req.valid('json')
+      const input = c.req.valid('json')
       const { signal } = c.req.raw
       using scratch = await scratchFolder()
-      const { job, notes, warnings } = await trainingOf(context, uploads.folder(id), asked, scratch, signal)
-      const submitted = await submitJob(node, { ...job, prices: asked.prices }, signal, notes)
+      const { job, notes, warnings } = await trainingOf(context, uploads.folder(id), input, scratch, signal)
+      const submitted = await submitJob(node, { ...job, prices: input.prices }, signal, notes)
       // `swarm finetune --resume` reads the examples again.
       await uploads.keep(id)
       return c.json({ ...submitted, warnings }, 201)
@@ -71,9 +71,9 @@ async function serviceOf(
   { model, prices: _, ...flags }: z.output<typeof ServeModelSchema>
 ) {
   const { describeModel } = await import('../../engines/service/named-model.ts')
-  const { body, notes, warnings } = await describeModel(model, given(flags), { modelHub }, withCallerPython())
+  const { body, notes, warnings } = await describeModel(model, omitUndefined(flags), { modelHub }, withCallerPython())
   const service = check(ServiceSubmitSchema, body)
-  // An update would drop the settings that this request has no fields for.
+  // Refuse to update an existing service: that would drop the settings that this request has no fields for.
   if ((await services.list()).services.some(({ name }) => name === service.name))
     throw new WorkloadError(
       'service',
@@ -97,11 +97,11 @@ async function trainingOf(
 ) {
   const { describeTraining } = await import('../../engines/training/describe.ts')
   const { withResultsAtHome } = await import('../../submit/requests.ts')
-  const probe: Probe = async (asked) => {
-    const { job } = await submitJob(node, check(SubmitSchema, withResultsAtHome(asked)), signal)
-    return await node.wait(job, { signal: AbortSignal.any([signal, AbortSignal.timeout(PROBE_MS)]) })
+  const probe: Probe = async (input) => {
+    const { job } = await submitJob(node, check(SubmitSchema, withResultsAtHome(input)), signal)
+    return await node.wait(job, { signal: AbortSignal.any([signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)]) })
   }
-  const request = { address: model, file: join(folder, file), flags: given(flags) }
+  const request = { address: model, file: join(folder, file), flags: omitUndefined(flags) }
   const { body, ...rest } = await describeTraining(
     request,
     { scratch, env: withCallerPython(), modelHub, signal },
@@ -110,16 +110,16 @@ async function trainingOf(
   return { ...rest, job: check(SubmitSchema, withResultsAtHome(body)) }
 }
 
-/** Asks only the providers that the job's rules admit. */
+/** Requests quotes only from providers that the job's privacy rules allow. */
 async function quoteOf(
   node: SwarmNode,
-  job: Quoted,
+  job: QuotedJob,
   limits?: Parameters<typeof pricesOf>[1]
 ): Promise<Omit<Quote, 'summary' | 'warnings'>> {
   const { audience } = await node.datasetRules.check(job)
   const prices = await node.quote(job, audience)
   const { unitsPerJob, isPriceCeiling, maxCostMicro } = pricesOf({ ...job, prices }, limits)
-  return { prices, ...given({ unitsPerJob, isPriceCeiling, maxCostMicro }) }
+  return { prices, ...omitUndefined({ unitsPerJob, isPriceCeiling, maxCostMicro }) }
 }
 
 async function examplesExposure(node: SwarmNode, job: z.output<typeof SubmitSchema>): Promise<string[]> {

@@ -1,4 +1,4 @@
-/** Routes about the node itself: status, page, peers, metrics, events, what the maintainers of its network have signed, and shutdown. */
+/** Routes about the node itself: status, dashboard, peers, metrics, events, the network file, and shutdown. */
 import { join } from 'node:path'
 import { Hono } from 'hono'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
@@ -37,16 +37,17 @@ export function nodeRoutes(context: ApiContext) {
     .get('/metrics', async (c) => c.text(await node.metrics(), 200, { 'content-type': 'text/plain; version=0.0.4' }))
     .get('/store', (c) => c.body(webStream(node.dumpStore()), 200, { 'content-type': 'application/octet-stream' }))
     .get('/events', accept('query', EventsQuery), (c) => {
-      const left = new AbortController()
-      const events = node.events({ ...c.req.valid('query'), signal: left.signal })
-      return streamedEvents(context, c, events, ({ event }) => event, left)
+      const disconnected = new AbortController()
+      const events = node.events({ ...c.req.valid('query'), signal: disconnected.signal })
+      return streamedEvents(context, c, events, ({ event }) => event, disconnected)
     })
     .post('/drain', accept('json', DrainSchema), async (c) => {
       const { stop, restart, ...options } = c.req.valid('json')
-      // The node drains on its own, so that it goes on if whoever asked leaves.
+      // The drain runs in the background, so that it continues if the client disconnects.
       const drained = node.provider.drain(options)
-      const end = async (): Promise<void> => ((await drained) && stop ? await shutdown({ restart }) : undefined)
-      void end().catch((error: unknown) => (isStopping(error) ? undefined : onFault(error)))
+      const stopWhenDrained = async (): Promise<void> =>
+        (await drained) && stop ? await shutdown({ restart }) : undefined
+      void stopWhenDrained().catch((error: unknown) => (isStopping(error) ? undefined : onFault(error)))
       return c.json(node.provider.view())
     })
     .post('/shutdown', accept('json', ShutdownSchema), async (c) => {
@@ -66,7 +67,7 @@ export function nodeRoutes(context: ApiContext) {
     })
 }
 
-/** The node is stopping anyway, by another request or a signal. */
+/** Whether the error only means that the node is already stopping, because of another request or a signal. */
 function isStopping(error: unknown): boolean {
   return error instanceof NodeError && error.code === NodeErrorCode.stopping
 }

@@ -1,6 +1,6 @@
-/** Routes below `/v1/people`: friends, whose jobs may run here, and bans. */
+/** Routes under `/v1/people`: friends, bans, the user's own machines, project keys and join tokens. */
 import { Hono } from 'hono'
-import { isSame } from '../../../jobs/people/people.ts'
+import { isSameName } from '../../../jobs/people/people.ts'
 import type { KeyView } from '../../../workloads/serving/keys.ts'
 import type { ApiContext } from '../context.ts'
 import {
@@ -27,15 +27,15 @@ export function peopleRoutes({ node, services }: ApiContext) {
     })
     .delete('/friends/:who', who, (c) => c.json(node.people.removeFriend(c.req.valid('param').who)))
     .post('/bans', accept('json', BanSchema), async (c) => {
-      const asked = c.req.valid('json')
-      const ban = node.people.ban(asked.who)
-      const isOfThem = ({ name, node: peer = '' }: KeyView): boolean =>
-        isSame(name, ban.name) || ban.peers.includes(peer)
-      const keys = (await services.sharing.keys()).filter(isOfThem)
+      const request = c.req.valid('json')
+      const ban = node.people.ban(request.who)
+      const isBannedKey = ({ name, node: peer = '' }: KeyView): boolean =>
+        isSameName(name, ban.name) || ban.peers.includes(peer)
+      const keys = (await services.sharing.keys()).filter(isBannedKey)
       for (const { name } of keys) await services.sharing.removeKey(name)
-      const isTheirs = ({ requester }: { requester: string }): boolean => ban.peers.includes(requester)
-      const running = node.provider.view().leases.filter(isTheirs)
-      if (asked.endJobs) node.provider.endJobs({ requesters: ban.peers })
+      const isBannedLease = ({ requester }: { requester: string }): boolean => ban.peers.includes(requester)
+      const running = node.provider.view().leases.filter(isBannedLease)
+      if (request.endJobs) node.provider.endJobs({ requesters: ban.peers })
       return c.json({ ban, running: running.map(({ job }) => job), withdrawn: keys.map(({ name }) => name) }, 201)
     })
     .get('/own', (c) => c.json({ machines: node.people.own }))

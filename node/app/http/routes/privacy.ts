@@ -1,8 +1,10 @@
-/** Routes below `/v1/privacy`: which providers get the jobs that do not say so themselves. */
+/**
+ * Routes under `/v1/privacy`: the default `only` setting, which limits the providers of jobs that do not set their own.
+ */
 import { Hono } from 'hono'
 import { configFileOf, patchConfigFile } from '../../../core/config/index.ts'
 import type { ConfigRow } from '../../../core/config/options.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { isWithin, stricterOf, ANYONE } from '../../../core/text/only.ts'
 import { ApiError } from '../../schema/errors.ts'
 import { exposureOf } from '../exposure.ts'
@@ -11,8 +13,8 @@ import { PrivacyChangeSchema, PrivacyCheckSchema } from '../../schema/people.ts'
 import { accept } from '../validate.ts'
 
 export function privacyRoutes({ node, settings }: ApiContext) {
-  // A copy, because a change overwrites the row.
-  let atStart: ConfigRow | undefined
+  // The `only` setting from a startup flag or variable. It is a copy, because a change overwrites the row.
+  let startupSetting: ConfigRow | undefined
   return new Hono()
     .get('/', (c) => c.json({ only: node.people.only }))
     .post('/check', accept('json', PrivacyCheckSchema), async (c) => {
@@ -26,17 +28,17 @@ export function privacyRoutes({ node, settings }: ApiContext) {
           'pass --only for this job, or change the setting with `swarm only`'
         )
       }
-      return c.json(given({ warning: await exposureOf(node, jobs) }))
+      return c.json(omitUndefined({ warning: await exposureOf(node, jobs) }))
     })
     .put('/', accept('json', PrivacyChangeSchema), async (c) => {
       const { only } = c.req.valid('json')
       node.people.checkRule(only)
-      atStart ??= structuredClone(
+      startupSetting ??= structuredClone(
         settings.find(({ key, source }) => key === 'only' && (source === 'flag' || source === 'environment'))
       )
-      if (atStart !== undefined && stricterOf(only, atStart.value) === undefined) {
-        const name = atStart.source === 'flag' ? atStart.flag : atStart.variable
-        const problem = `the node was started with ${name}=${atStart.value}, which would conflict with ${only} at its next start`
+      if (startupSetting !== undefined && stricterOf(only, startupSetting.value) === undefined) {
+        const name = startupSetting.source === 'flag' ? startupSetting.flag : startupSetting.variable
+        const problem = `the node was started with ${name}=${startupSetting.value}, which would conflict with ${only} at its next start`
         throw new ApiError(400, 'ERR_ONLY', problem, `restart the node without ${name}, then repeat the command`)
       }
       patchConfigFile(configFileOf((await node.status()).dataDir), { only })

@@ -13,8 +13,8 @@ export function providerRoutes({ node, settings }: ApiContext) {
   return new Hono()
     .post('/providers/search', accept('json', ProviderQuerySchema), async (c) => {
       const { needs, limit, measure } = c.req.valid('json')
-      const asked = { ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 }
-      return c.json(await node.providers(asked, { limit, signal: c.req.raw.signal, known: true, measure }))
+      const fullNeeds = { ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 }
+      return c.json(await node.providers(fullNeeds, { limit, signal: c.req.raw.signal, known: true, measure }))
     })
     .get('/provider/history', accept('query', HostedQuery), async (c) => {
       const { fromAt, toAt } = c.req.valid('query')
@@ -32,11 +32,12 @@ export function providerRoutes({ node, settings }: ApiContext) {
       const { save, ...patch } = c.req.valid('json')
       const changed = savedOffer(patch)
       const file = save === true ? configFileOf((await node.status()).dataDir) : undefined
-      // Checked first, so that a refused request changes nothing. Numbers that are not saved may be outside a setting's range.
+      // Validate first, so that a rejected request changes nothing. Numbers that are not saved may be outside the
+      // setting's range.
       if (file !== undefined) checkConfigPatch(file, changed)
       else if (patch.region !== undefined) parseSetting('region', patch.region, 'region')
       const view = await node.provider.set(patch)
-      // Otherwise `swarm config` would go on showing the flags of the start.
+      // Otherwise `swarm config` would keep showing the values from startup.
       for (const row of settings) if (row.key in changed) row.value = shownValue(row.key, changed[row.key])
       if (file !== undefined) patchConfigFile(file, changed)
       return c.json(view)

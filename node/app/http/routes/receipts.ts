@@ -11,7 +11,7 @@ import { namedReceiptJson, type ReceiptsJson, VerifySchema, verdictJson } from '
 import { accept } from '../validate.ts'
 import { streamed } from './streamed.ts'
 
-const WRITE_CHARACTERS = 64 * 1024
+const CHUNK_CHARACTERS = 64 * 1024
 
 export function receiptRoutes(context: ApiContext) {
   const { node } = context
@@ -37,7 +37,7 @@ export function receiptRoutes(context: ApiContext) {
     })
 }
 
-/** The JSON of `ReceiptsSchema` in pieces, since years of receipts are too many for one text. */
+/** Serializes a `ReceiptsSchema` response in chunks, since years of receipts are too large for one string. */
 async function* receiptsText(
   receipts: AsyncIterable<ReceiptView>,
   parties: Parties,
@@ -49,7 +49,7 @@ async function* receiptsText(
   for await (const receipt of receipts) {
     text += `${count++ === 0 ? '' : ','}${JSON.stringify(namedReceiptJson(receipt, parties))}`
     last = receipt
-    if (text.length < WRITE_CHARACTERS) continue
+    if (text.length < CHUNK_CHARACTERS) continue
     yield text
     text = ''
   }

@@ -1,4 +1,4 @@
-/** Routes that run what people describe with the fields of job files. */
+/** Routes under `/v1/run`: start a job or a workload from the fields of a job file. */
 import { Hono } from 'hono'
 import { requestEnv, withCallerPython } from '../../../core/caller-env.ts'
 import type { ApiContext } from '../context.ts'
@@ -9,7 +9,7 @@ import { ServiceSubmitSchema } from '../../schema/services.ts'
 import { StudySubmitSchema } from '../../schema/studies.ts'
 import { accept, check } from '../validate.ts'
 
-/** Few nodes are ever asked to describe a job, so that code is loaded on demand. */
+/** These routes are rarely used, so the code that builds submissions is loaded on demand. */
 export function runRoutes({ node, modelHub, maps, studies, services }: ApiContext) {
   return new Hono()
     .post('/job', accept('json', RunJobSchema), async (c) => {
@@ -32,7 +32,7 @@ export function runRoutes({ node, modelHub, maps, studies, services }: ApiContex
     })
     .post('/service', accept('json', RunServiceSchema), async (c) => {
       const { requestedService } = await import('../../engines/service/describe.ts')
-      // The setting takes precedence over the caller's hub.
+      // The node's `modelHub` setting takes precedence over the caller's hub.
       const env = modelHub === undefined ? requestEnv() : withCallerPython()
       const { body, notes, warnings } = await requestedService(c.req.valid('json'), { modelHub }, env)
       return c.json(

@@ -1,6 +1,6 @@
-/** Routes below `/v1/services`: programs that answer requests, with replicas on several providers. */
+/** Routes under `/v1/services`: HTTP servers with replicas on providers. */
 import { Hono } from 'hono'
-import { fieldsIn } from '../../../core/text/json.ts'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 import type { ApiContext } from '../context.ts'
 import { beginWorkload } from '../left-out.ts'
 import { ApiError } from '../../schema/errors.ts'
@@ -17,17 +17,17 @@ export function serviceRoutes({ node, services }: ApiContext) {
     )
     .get('/:service', service, async (c) => c.json(await services.view(c.req.valid('param').service)))
     .post('/:service/chat', service, accept('json', ChatSchema), async (c) => {
-      // Its gateway finds a replica, and starts one if none runs.
+      // Go through the service's gateway, which picks a replica and starts one if none is running.
       const { url } = await services.view(c.req.valid('param').service)
       const { key } = await services.list()
-      const answer = await fetch(`${url}/v1/chat/completions`, {
+      const response = await fetch(`${url}/v1/chat/completions`, {
         method: 'POST',
         headers: { authorization: `Bearer ${key}`, 'content-type': 'application/json' },
         body: JSON.stringify({ ...c.req.valid('json'), stream: true }),
         signal: c.req.raw.signal
       })
-      if (!answer.ok) throw new ApiError(502, 'ERR_SERVICE_ANSWER', await reasonOf(answer))
-      return new Response(answer.body, { headers: { 'content-type': 'text/event-stream' } })
+      if (!response.ok) throw new ApiError(502, 'ERR_SERVICE_ANSWER', await reasonOf(response))
+      return new Response(response.body, { headers: { 'content-type': 'text/event-stream' } })
     })
     .get('/:service/wait', service, accept('query', SinceQuery), async (c) => {
       const signal = AbortSignal.any([c.req.raw.signal, AbortSignal.timeout(MAX_WAIT_MS)])
@@ -45,9 +45,9 @@ export function serviceRoutes({ node, services }: ApiContext) {
     })
 }
 
-/** What a service says instead of an answer, in the form of OpenAI's API or its own. */
-async function reasonOf(answer: Response): Promise<string> {
-  const text = await answer.text()
-  const { message } = (fieldsIn(text)?.['error'] ?? {}) as { message?: string }
-  return message ?? (text.slice(0, 1000) || `the service responded with status ${answer.status}`)
+/** Extracts the message from a service's error response, in OpenAI's format or as plain text. */
+async function reasonOf(response: Response): Promise<string> {
+  const text = await response.text()
+  const { message } = (tryParseJsonObject(text)?.['error'] ?? {}) as { message?: string }
+  return message ?? (text.slice(0, 1000) || `the service responded with status ${response.status}`)
 }

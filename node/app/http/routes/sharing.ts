@@ -1,4 +1,4 @@
-/** Routes below `/v1/sharing`: who else may use the services of this node, and those of others that it uses. */
+/** Routes under `/v1/sharing`: sharing this node's services with other users, and using theirs. */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
 import { InviteSchema, JoinSchema, KeyAddSchema, KeyParam, ListenSchema } from '../../schema/sharing.ts'
@@ -20,8 +20,8 @@ export function sharingRoutes({ services }: ApiContext) {
       return c.json({ removed: true })
     })
     .post('/joined', accept('json', JoinSchema), async (c) => {
-      const { invitation, name: called } = c.req.valid('json')
-      return c.json(await services.sharing.join(invitation, called), 201)
+      const { invitation, name: localName } = c.req.valid('json')
+      return c.json(await services.sharing.join(invitation, localName), 201)
     })
     .delete('/joined/:name', name, async (c) => {
       await services.sharing.leave(c.req.valid('param').name)

@@ -1,39 +1,39 @@
-/** Answers that are sent while they are made, until the client leaves. After that, an error is no fault of the node. */
+/** Helpers for streaming responses. Errors after the client has disconnected are not reported as faults of the node. */
 import type { Context } from 'hono'
 import { type SSEStreamingApi, stream, streamSSE } from 'hono/streaming'
 import type { StreamingApi } from 'hono/utils/stream'
 import type { ApiContext } from '../context.ts'
 
-type Faults = Pick<ApiContext, 'onFault'>
+type FaultReporter = Pick<ApiContext, 'onFault'>
 
-/** @param left is aborted when the client leaves */
+/** @param disconnected aborted when the client disconnects */
 export function streamed(
-  { onFault }: Faults,
+  { onFault }: FaultReporter,
   c: Context,
   parts: AsyncIterable<string | Uint8Array>,
-  left: AbortController
+  disconnected: AbortController
 ): Response {
   const send = async (out: StreamingApi): Promise<void> => {
-    out.onAbort(() => left.abort())
+    out.onAbort(() => disconnected.abort())
     for await (const part of parts) {
-      if (left.signal.aborted) return
+      if (disconnected.signal.aborted) return
       await out.write(part)
     }
   }
-  return stream(c, send, async (error) => (left.signal.aborted ? undefined : onFault(error)))
+  return stream(c, send, async (error) => (disconnected.signal.aborted ? undefined : onFault(error)))
 }
 
-/** The same as server-sent events. @param nameOf names each */
+/** Like `streamed`, but sends server-sent events. @param nameOf returns an event's name */
 export function streamedEvents<Event>(
-  { onFault }: Faults,
+  { onFault }: FaultReporter,
   c: Context,
   events: AsyncIterable<Event>,
   nameOf: (event: Event) => string,
-  left: AbortController
+  disconnected: AbortController
 ): Response {
   const send = async (out: SSEStreamingApi): Promise<void> => {
-    out.onAbort(() => left.abort())
+    out.onAbort(() => disconnected.abort())
     for await (const event of events) await out.writeSSE({ event: nameOf(event), data: JSON.stringify(event) })
   }
-  return streamSSE(c, send, async (error) => (left.signal.aborted ? undefined : onFault(error)))
+  return streamSSE(c, send, async (error) => (disconnected.signal.aborted ? undefined : onFault(error)))
 }

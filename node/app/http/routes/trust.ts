@@ -1,4 +1,7 @@
-/** Routes of `/v1/trust`: how much this node risks with each provider. */
+/**
+ * Routes under `/v1/trust`: how much money this node may risk with each provider that it pays through a payment
+ * channel.
+ */
 import { Hono } from 'hono'
 import { TrustChangeSchema } from '../../../jobs/trust/schema.ts'
 import type { ApiContext } from '../context.ts'

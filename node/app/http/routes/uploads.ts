@@ -1,8 +1,8 @@
-/** Routes for folders from a browser, the jobs that run in them, and notebooks. */
+/** Routes for directories uploaded from a browser, the jobs that run in them, and notebooks. */
 import { Hono } from 'hono'
 import { withCallerPython } from '../../../core/caller-env.ts'
 import * as z from 'zod'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { Uploads } from '../../../files/uploads.ts'
 import type { ApiContext } from '../context.ts'
 import { submitDescribed } from '../left-out.ts'
@@ -11,18 +11,21 @@ import { accept, acceptBytes } from '../validate.ts'
 
 export const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
 const UploadFileQuery = z.object({ path: z.string().min(1).max(4096) })
-/** Not among the flags of a repeated job, which has files and variables that the dashboard must not send elsewhere. */
-const PRIVACY = { only: z.string().max(4096).optional(), forget: z.boolean().optional() }
-/** `gpus` as the flag of `swarm run` has it. */
-const NotebookSchema = z.object({ gpus: z.string().max(256).default(''), ...PRIVACY })
+/**
+ * Kept out of `AgainSchema`'s flags: a repeated job has files and variables that the dashboard must not be able to send
+ * to other providers.
+ */
+const PRIVACY_FIELDS = { only: z.string().max(4096).optional(), forget: z.boolean().optional() }
+/** `gpus` has the syntax of `swarm run --gpus`. */
+const NotebookSchema = z.object({ gpus: z.string().max(256).default(''), ...PRIVACY_FIELDS })
 const UploadRunSchema = z.object({
   command: z.array(z.string()).min(1).max(1024),
   flags: AgainSchema.shape.flags,
   keep: z.boolean().optional().describe('keep the files, so that the job can run again'),
-  ...PRIVACY
+  ...PRIVACY_FIELDS
 })
 
-/** Files are written as they come, so they may be larger than other requests. */
+/** Matches the file upload route, which is exempt from the body size limit because it streams to disk. */
 export const UPLOADED_FILE = /^\/v1\/uploads\/[0-9a-f]{32}\/file$/
 
 export function uploadRoutes({ node, uploads }: ApiContext) {
@@ -39,8 +42,8 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
       const { command, flags, keep = false, ...privacy } = c.req.valid('json')
       const { uploadedJob } = await import('../../submit/requests.ts')
       const request = { command, env: withCallerPython(), isKept: keep }
-      const made = await uploadedJob(uploads.folder(id), { ...flags, ...given(privacy) }, request)
-      const submitted = await submitDescribed(node, made, c.req.raw.signal)
+      const described = await uploadedJob(uploads.folder(id), { ...flags, ...omitUndefined(privacy) }, request)
+      const submitted = await submitDescribed(node, described, c.req.raw.signal)
       await (keep ? uploads.keep(id) : uploads.remove(id))
       return c.json(submitted, 201)
     })
@@ -53,9 +56,9 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
       const { notebookIn } = await import('../../submit/notebook.ts')
       const id = await uploads.begin()
       try {
-        const flags = given({ gpus: gpus || undefined, ...privacy })
-        const made = await notebookIn(uploads.folder(id), flags, withCallerPython())
-        return c.json(await submitDescribed(node, made, c.req.raw.signal), 201)
+        const flags = omitUndefined({ gpus: gpus || undefined, ...privacy })
+        const described = await notebookIn(uploads.folder(id), flags, withCallerPython())
+        return c.json(await submitDescribed(node, described, c.req.raw.signal), 201)
       } finally {
         await uploads.remove(id)
       }

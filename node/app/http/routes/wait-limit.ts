@@ -1,6 +1,6 @@
 /**
- * Keeps scripts from hanging: requests that wait for a job fail once it has been unreachable for ten waking minutes.
- * The rule is in the node, so that it holds for every client, old ones too. It never ends the job.
+ * Keeps scripts from hanging: requests that wait for a job fail once it has been unreachable for ten minutes while this
+ * machine was awake. The node enforces this, so that it also applies to old clients. The job itself is never stopped.
  */
 import { MINUTE_MS, SECOND_MS } from '../../../core/text/duration.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
@@ -9,8 +9,8 @@ import { ApiError, JOB_UNREACHABLE } from '../../schema/errors.ts'
 
 const LIMIT_MS = 10 * MINUTE_MS
 const TICK_MS = 5 * SECOND_MS
-/** A longer gap between two ticks means that this machine has slept. */
-const SLEEP_MS = MINUTE_MS
+/** A longer gap between two ticks means that this machine was suspended. */
+const SUSPEND_GAP_MS = MINUTE_MS
 
 type OnOverdue = (error: ApiError) => void
 
@@ -18,28 +18,29 @@ interface Watch {
   waiters: Set<OnOverdue>
   timer: NodeJS.Timeout
   tickedAt: number
-  /** The start of the current outage, and how much of it has passed since this machine last woke. */
+  /** When the current outage began. Undefined while the job is reachable. */
   sinceAt: number | undefined
+  /** How long the outage has lasted since this machine last woke. */
   awakeMs: number
 }
 
 export class WaitLimit {
   readonly #node: Pick<SwarmNode, 'job' | 'closed'>
   readonly #watches = new Map<string, Watch>()
-  #isClosingWithNode = false
+  #hasCloseHook = false
 
   constructor(node: Pick<SwarmNode, 'job' | 'closed'>) {
     this.#node = node
   }
 
-  /** Calls `onOverdue` at a tick, and never at once, so that a client that retries does not spin. */
+  /** Calls `onOverdue` on a timer tick, never immediately, so that a retrying client does not spin. */
   watch(job: string, onOverdue: OnOverdue): Disposable {
     const watch = this.#watches.get(job) ?? this.#begin(job)
     watch.waiters.add(onOverdue)
     return { [Symbol.dispose]: () => void watch.waiters.delete(onOverdue) }
   }
 
-  /** Undefined unless the job is past the limit. */
+  /** Returns the timeout error, or undefined unless the job has been unreachable for too long. */
   errorOf(job: string): ApiError | undefined {
     const { sinceAt, awakeMs = 0 } = this.#watches.get(job) ?? {}
     if (sinceAt === undefined || awakeMs < LIMIT_MS || sinceAt !== this.#unreachableSinceAt(job)) return undefined
@@ -55,8 +56,8 @@ export class WaitLimit {
     const close = (): void => {
       for (const each of this.#watches.keys()) this.#forget(each)
     }
-    if (!this.#isClosingWithNode) this.#node.closed.then(close, close)
-    this.#isClosingWithNode = true
+    if (!this.#hasCloseHook) this.#node.closed.then(close, close)
+    this.#hasCloseHook = true
     const timer = setInterval(() => this.#tick(job, watch), TICK_MS).unref()
     const watch: Watch = { waiters: new Set(), timer, tickedAt: Date.now(), sinceAt: undefined, awakeMs: 0 }
     this.#watches.set(job, watch)
@@ -65,9 +66,9 @@ export class WaitLimit {
 
   #tick(job: string, watch: Watch): void {
     const sinceAt = this.#unreachableSinceAt(job)
-    // During an outage the count outlives its waiters, since some clients wait in many short requests.
+    // During an outage, keep counting even without waiters, since some clients poll with many short requests.
     if (sinceAt === undefined && watch.waiters.size === 0) return this.#forget(job)
-    const hasSlept = Date.now() - watch.tickedAt > SLEEP_MS
+    const hasSlept = Date.now() - watch.tickedAt > SUSPEND_GAP_MS
     watch.awakeMs = sinceAt === watch.sinceAt && !hasSlept ? watch.awakeMs + TICK_MS : 0
     watch.sinceAt = sinceAt
     watch.tickedAt = Date.now()

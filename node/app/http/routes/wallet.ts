@@ -1,4 +1,4 @@
-/** Routes below `/v1/wallet`. They move money, so neither the dashboard nor MCP has them. */
+/** Routes under `/v1/wallet`. They move money, so neither the dashboard nor MCP can call them. */
 import { Hono } from 'hono'
 import { WalletSendSchema, WalletSetupSchema } from '../../../jobs/wallet/schema.ts'
 import type { ApiContext } from '../context.ts'

@@ -1,4 +1,4 @@
-/** Routes of what consists of many jobs: studies, maps and steps. */
+/** Routes for studies, maps and pipelines, which share one interface. */
 import { Hono } from 'hono'
 import * as z from 'zod'
 import type { ApiContext } from '../context.ts'
@@ -10,8 +10,8 @@ import { StepsSubmitSchema } from '../../schema/steps.ts'
 import { StudySubmitSchema } from '../../schema/studies.ts'
 import { accept } from '../validate.ts'
 
-interface Works<Asked, View> {
-  begin: (asked: Asked) => Promise<View>
+interface WorkloadManager<Asked, View> {
+  begin: (request: Asked) => Promise<View>
   list: () => Promise<View[]>
   view: (name: string) => Promise<View>
   wait: (name: string, since: number, signal: AbortSignal) => Promise<View>
@@ -19,42 +19,55 @@ interface Works<Asked, View> {
   remove: (name: string) => Promise<void>
 }
 
-/** Accepts the name of one in the path, where the parameter is called `one`. */
-function named<const One extends string>(one: One) {
+/** Validates a workload's name in the path parameter `paramName`. */
+function nameParam<const One extends string>(paramName: One) {
   type Param = Record<One, string>
-  return accept('param', z.object({ [one]: ProgramName }) as unknown as z.ZodType<Param, Param>)
+  return accept('param', z.object({ [paramName]: ProgramName }) as unknown as z.ZodType<Param, Param>)
 }
 
-/** @param one the parameter with its name @param all the field with all of them */
+/**
+ * @param paramName the name of the path parameter, such as `study` @param listField the name of the list response's
+ * field, such as `studies`
+ */
 function workRoutes<
   const One extends string,
   const All extends string,
   Schema extends z.ZodType<Workload>,
   View extends { leftOut?: string[] | undefined }
->(node: ApiContext['node'], one: One, all: All, schema: Schema, works: Works<z.output<Schema>, View>) {
-  const param = named(one)
+>(
+  node: ApiContext['node'],
+  paramName: One,
+  listField: All,
+  schema: Schema,
+  manager: WorkloadManager<z.output<Schema>, View>
+) {
+  const param = nameParam(paramName)
   return new Hono()
-    .get('/', async (c) => c.json({ [all]: await works.list() } as Record<All, View[]>))
-    .post('/', accept('json', schema), async (c) => c.json(await beginWorkload(node, works, c.req.valid('json')), 201))
-    .get(`/:${one}`, param, async (c) => c.json(await works.view(c.req.valid('param')[one])))
-    .get(`/:${one}/wait`, param, accept('query', SinceQuery), async (c) => {
+    .get('/', async (c) => c.json({ [listField]: await manager.list() } as Record<All, View[]>))
+    .post('/', accept('json', schema), async (c) =>
+      c.json(await beginWorkload(node, manager, c.req.valid('json')), 201)
+    )
+    .get(`/:${paramName}`, param, async (c) => c.json(await manager.view(c.req.valid('param')[paramName])))
+    .get(`/:${paramName}/wait`, param, accept('query', SinceQuery), async (c) => {
       const signal = AbortSignal.any([c.req.raw.signal, AbortSignal.timeout(MAX_WAIT_MS)])
-      return c.json(await works.wait(c.req.valid('param')[one], c.req.valid('query').since, signal))
+      return c.json(await manager.wait(c.req.valid('param')[paramName], c.req.valid('query').since, signal))
     })
-    .post(`/:${one}/stop`, param, async (c) => c.json(await works.stop(c.req.valid('param')[one])))
-    .delete(`/:${one}`, param, async (c) => {
-      await works.remove(c.req.valid('param')[one])
+    .post(`/:${paramName}/stop`, param, async (c) => c.json(await manager.stop(c.req.valid('param')[paramName])))
+    .delete(`/:${paramName}`, param, async (c) => {
+      await manager.remove(c.req.valid('param')[paramName])
       return c.json({ removed: true })
     })
 }
 
 export const studyRoutes = ({ node, studies }: ApiContext) =>
-  workRoutes(node, 'study', 'studies', StudySubmitSchema, studies).post('/:study/resume', named('study'), async (c) =>
-    c.json(await studies.resume(c.req.valid('param').study))
+  workRoutes(node, 'study', 'studies', StudySubmitSchema, studies).post(
+    '/:study/resume',
+    nameParam('study'),
+    async (c) => c.json(await studies.resume(c.req.valid('param').study))
   )
 
 export const mapRoutes = ({ node, maps }: ApiContext) =>
-  workRoutes(node, 'map', 'maps', MapSubmitSchema, maps).post('/:map/resume', named('map'), async (c) =>
+  workRoutes(node, 'map', 'maps', MapSubmitSchema, maps).post('/:map/resume', nameParam('map'), async (c) =>
     c.json(await maps.resume(c.req.valid('param').map))
   )
 

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { readTextFile } from '../../../core/disk/text-file.ts'
-import { isPlace } from '../../../files/data/address.ts'
+import { isLocalDataPath } from '../../../files/data/address.ts'
 import type { CondaSpec } from '../../../lease/environment/conda/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
@@ -11,10 +11,11 @@ import { isCondaFile, type PackageChoice, PIXI_LOCK } from './extras.ts'
 import type { Submission } from './submission.ts'
 
 export interface FoundConda {
+  /** The conda file, relative to the working directory. */
   from: string
   /** Absent if the job does not get the environment. */
   spec?: CondaSpec
-  /** The minor version that the file asks for, if providers can run Ray with it. */
+  /** The Python minor version that the file requests, if providers can run Ray with it. */
   python?: string | undefined
   /** How the job differs from the file. */
   differences: string[]
@@ -25,13 +26,17 @@ type CondaFields = Pick<Submission, 'requirements' | 'packages' | 'command' | 'i
   needs?: object | undefined
 }
 
-/** @throws UsageError if `--requirements` names a conda file that cannot be installed, or `conda run` another environment */
+/**
+ * @throws UsageError if `--requirements` names a conda file that cannot be installed, or if `conda run` names a
+ * different environment
+ */
 export async function findConda(job: CondaFields, dir = '', isNotebook = false): Promise<FoundConda | undefined> {
   const { sets, added, prefersScript, condaName, runner, local } = (job.packages ?? {}) as PackageChoice
   const isRequired = isCondaFile(job.requirements)
   const readsProject = local !== 'all' && (sets !== undefined || job.packages === undefined)
-  const detects = dir !== '' && readsProject && prefersScript !== true && (job.requirements === undefined || isNotebook)
-  const path = isRequired ? job.requirements : detects ? fileFor(dir, runner?.tool) : undefined
+  const shouldDetect =
+    dir !== '' && readsProject && prefersScript !== true && (job.requirements === undefined || isNotebook)
+  const path = isRequired ? job.requirements : shouldDetect ? findCondaFile(dir, runner?.tool) : undefined
   if (path === undefined || job.image !== undefined) return undefined
   const from = plain(relative(dir, path))
   const isPixi = basename(path) === PIXI_LOCK
@@ -40,10 +45,13 @@ export async function findConda(job: CondaFields, dir = '', isNotebook = false):
     if (isNotebook) throw new Error('notebooks use only wheels')
     if (sets !== undefined && sets.extras.length + sets.groups.length > 0)
       throw new Error('--extra and --group select from pyproject.toml')
-    const first =
-      isRequired || (isPixi ? runner?.tool === 'pixi' : condaName !== undefined) ? undefined : precedingFile(dir, path)
-    if (first !== undefined) throw new Error(`${first} comes first; to change that, add --requirements ${from}`)
-    const without = (job.data ?? []).flatMap((set) => set.path ?? []).filter(isPlace)
+    const preferredFile =
+      isRequired || (isPixi ? runner?.tool === 'pixi' : condaName !== undefined)
+        ? undefined
+        : higherPriorityFile(dir, path)
+    if (preferredFile !== undefined)
+      throw new Error(`${preferredFile} comes first; to change that, add --requirements ${from}`)
+    const without = (job.data ?? []).flatMap((dataset) => dataset.path ?? []).filter(isLocalDataPath)
     const options = { dir, command: job.command, without, added, isRequired }
     if (isPixi) {
       const { readPixiLock } = await import('../../../lease/environment/conda/pixi.ts')
@@ -58,8 +66,8 @@ export async function findConda(job: CondaFields, dir = '', isNotebook = false):
         `the command runs in the conda environment '${plain(condaName)}', but ${from} describes '${plain(name)}'`,
         "name the environment's file with --requirements FILE"
       )
-    const others = plain(listed(found.spec.replaced))
-    const differences = others === '' ? [] : [`providers use conda-forge instead of ${others}`]
+    const replacedChannels = plain(listed(found.spec.replaced))
+    const differences = replacedChannels === '' ? [] : [`providers use conda-forge instead of ${replacedChannels}`]
     if (!isRequired && condaName === undefined && existsSync(join(dir, PIXI_LOCK)))
       differences.push(`it comes before ${PIXI_LOCK}; to change that, add --requirements ${PIXI_LOCK}`)
     return { from, ...found, differences }
@@ -75,13 +83,13 @@ export async function findConda(job: CondaFields, dir = '', isNotebook = false):
   }
 }
 
-/** @param runner the tool of `pixi run`, `uv run` and the like */
-function fileFor(dir: string, runner: string | undefined): string | undefined {
+/** @param runner the tool in a command such as `pixi run` or `uv run` */
+function findCondaFile(dir: string, runner: string | undefined): string | undefined {
   const names = ['environment.yml', 'environment.yaml', ...(runner === undefined ? [PIXI_LOCK] : [])]
   return (runner === 'pixi' ? pixiLockFor(dir) : undefined) ?? names.map((name) => join(dir, name)).find(existsSync)
 }
 
-/** Where pixi would keep its lock: beside the nearest manifest. */
+/** The expected path of pixi's lock file: next to the nearest manifest. */
 function pixiLockFor(dir: string): string | undefined {
   const pyproject = join(dir, 'pyproject.toml')
   const hasOwnFile = ['pixi.toml', PIXI_LOCK].some((name) => existsSync(join(dir, name)))
@@ -90,10 +98,15 @@ function pixiLockFor(dir: string): string | undefined {
   return dirname(dir) === dir ? undefined : pixiLockFor(dirname(dir))
 }
 
-/** A `requirements.txt` that the conda file includes is only a part of the environment. */
-function precedingFile(dir: string, path: string): string | undefined {
-  const includes = /^\s*-\s*["']?(-r|--requirement)[\s=]*(file:)?(\.\/)?requirements\.txt/m.test(readTextFile(path))
-  return ['uv.lock', 'poetry.lock', ...(includes ? [] : ['requirements.txt'])].find((name) =>
+/**
+ * Returns a package file that takes precedence over the conda file. A `requirements.txt` that the conda file includes
+ * does not.
+ */
+function higherPriorityFile(dir: string, path: string): string | undefined {
+  const includesRequirementsTxt = /^\s*-\s*["']?(-r|--requirement)[\s=]*(file:)?(\.\/)?requirements\.txt/m.test(
+    readTextFile(path)
+  )
+  return ['uv.lock', 'poetry.lock', ...(includesRequirementsTxt ? [] : ['requirements.txt'])].find((name) =>
     existsSync(join(dir, name))
   )
 }

@@ -1,15 +1,18 @@
-/** Gathers all that a job's project declares, for the check on its providers. */
+/**
+ * Collects the packages and Python versions that a job's project declares, which providers compare with what is
+ * installed.
+ */
 import { minorVersion } from '../../../../protocol/fit/versions.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { PackageOrigins } from '../../../lease/environment/check/collect.ts'
 import type { Declarations } from '../../../lease/environment/check/declarations.ts'
 
 export interface JobOrigins extends PackageOrigins {
-  /** Whether the project's files choose the Python. */
+  /** Whether the project's files determine the Python version. */
   usesProjectPython: boolean
   /** The job's `--python` and `--ray`, which replace the project's versions. */
   needs: { python?: string | undefined; ray?: string | undefined }
-  /** The environment of `--requirements local`. */
+  /** The local environment selected by `--requirements local`. */
   local?: { label: string; python?: string | undefined } | undefined
   /** Why the project itself is not installed, although it is a package. */
   notInstalled: string | undefined
@@ -30,11 +33,11 @@ export async function declarationsOf(origins: JobOrigins): Promise<Declarations 
   ]
   const { files = [], computed, overridden = [], known = [] } = packages
   if (notInstalled !== undefined) known.push(`the project itself is not installed: ${notInstalled}`)
-  const namesRay = /^\d/.test(needs.ray ?? '')
+  const hasRayVersion = /^\d/.test(needs.ray ?? '')
   if (needs.python) overridden.push('python')
-  if (namesRay) overridden.push('ray')
-  const declared = given({
-    files: unlessEmpty(namesRay ? files.map(withAnyRay) : files),
+  if (hasRayVersion) overridden.push('ray')
+  const declared = omitUndefined({
+    files: unlessEmpty(hasRayVersion ? files.map(withAnyRay) : files),
     python: needs.python ? undefined : unlessEmpty(python),
     computed,
     known: unlessEmpty(known)
@@ -42,6 +45,7 @@ export async function declarationsOf(origins: JobOrigins): Promise<Declarations 
   return Object.keys(declared).length === 0 ? undefined : { ...declared, overridden }
 }
 
+/** Strips the version constraint from Ray's requirement line. */
 function withAnyRay<File extends { requirements: string[] }>(file: File): File {
   return {
     ...file,

@@ -1,11 +1,11 @@
-/** Warnings for commands that would quietly do something else in a job than on this machine. */
+/** Warnings for commands that would silently behave differently in a job than on this machine. */
 import { spawnSync } from 'node:child_process'
 import { fstatSync } from 'node:fs'
 
-/** Exits with 0 if its input is empty and has no writer. Node has no way to ask that without reading. */
-const IS_DRAINED =
+/** A Python script that exits with 0 if stdin is empty and has no writer. Node.js cannot check that without reading. */
+const IS_DRAINED_SCRIPT =
   'import select, sys; p = select.poll(); p.register(0); sys.exit(p.poll(100) != [(0, select.POLLHUP)])'
-const PROBE_MS = 30_000
+const PROBE_TIMEOUT_MS = 30_000
 
 /**
  * Matches an argument, or an option's value in a shell line, that points into a job's discarded scratch directories.
@@ -20,8 +20,9 @@ export function scratchWarning(command: readonly string[], hasResults = true): s
 }
 
 /**
- * Does not read the input, which may belong to a loop around the command. A pipe counts as long as data can still come.
- * @param mayBeCron cron gives every command an empty pipe, and mails all that it prints
+ * Warns if stdin has data, or is a pipe that may still receive some. Does not read stdin, which may belong to a shell
+ * loop around the command.
+ * @param mayBeCron whether to ignore a drained pipe. Cron gives every command an empty pipe, and mails all output.
  */
 export function inputWarning(mayBeCron = false): string | undefined {
   const input = fstatSync(0)
@@ -33,5 +34,8 @@ export function inputWarning(mayBeCron = false): string | undefined {
 
 function isDrained(): boolean {
   if (process.platform !== 'linux') return true
-  return spawnSync('python3', ['-ISc', IS_DRAINED], { stdio: [0, 'ignore', 'ignore'], timeout: PROBE_MS }).status === 0
+  return (
+    spawnSync('python3', ['-ISc', IS_DRAINED_SCRIPT], { stdio: [0, 'ignore', 'ignore'], timeout: PROBE_TIMEOUT_MS })
+      .status === 0
+  )
 }

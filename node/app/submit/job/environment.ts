@@ -4,26 +4,26 @@ import { parseEnvFile } from '../../../core/disk/env-file.ts'
 import { UsageError } from '../../command/errors.ts'
 import { readGivenText } from '../../command/given-file.ts'
 
-const ACCEPTED = 'use letters, digits and _, and do not start with a digit'
+const NAME_RULE_HINT = 'use letters, digits and _, and do not start with a digit'
 
 /**
- * Reads the files in their order, then the single variables. Later values replace earlier ones.
- * @param own this process's environment, for names without a value
- * @param fileFlag the label in errors of the flag or field that named the files
- * @throws UsageError for an invalid name, a variable that is not set, and a file that cannot be read; EnvFileError; TextFileError
+ * Reads the files in order, then the individual variables. Later values override earlier ones.
+ * @param callerEnv supplies the values of variables that are given by name only
+ * @param fileFlag the flag or field that listed the files, for error messages
+ * @throws UsageError for an invalid name, an unset variable or an unreadable file; EnvFileError; TextFileError
  */
 export function readEnvironment(
   pairs: readonly string[],
   files: readonly string[],
-  own: NodeJS.ProcessEnv,
+  callerEnv: NodeJS.ProcessEnv,
   fileFlag = '--env-file'
 ): Record<string, string> {
   const env: Record<string, string> = {}
-  for (const file of files) Object.assign(env, readEnvFile(file, fileFlag, own))
+  for (const file of files) Object.assign(env, readEnvFile(file, fileFlag, callerEnv))
   for (const pair of pairs) {
-    const at = pair.indexOf('=')
-    const name = checkName('--env', at < 0 ? pair : pair.slice(0, at))
-    const value = at < 0 ? ownValue(own, name) : pair.slice(at + 1)
+    const equalsIndex = pair.indexOf('=')
+    const name = checkName('--env', equalsIndex < 0 ? pair : pair.slice(0, equalsIndex))
+    const value = equalsIndex < 0 ? ownValue(callerEnv, name) : pair.slice(equalsIndex + 1)
     if (value === undefined)
       throw new UsageError(
         `--env ${name}: this environment variable is not set`,
@@ -34,10 +34,10 @@ export function readEnvironment(
   return env
 }
 
-function readEnvFile(file: string, flag: string, own: NodeJS.ProcessEnv): Record<string, string> {
+function readEnvFile(file: string, flag: string, callerEnv: NodeJS.ProcessEnv): Record<string, string> {
   const label = `${flag} ${file}`
   const env: Record<string, string> = {}
-  for (const { line, name, value = ownValue(own, name) } of parseEnvFile(readGivenText(file, label), label)) {
+  for (const { line, name, value = ownValue(callerEnv, name) } of parseEnvFile(readGivenText(file, label), label)) {
     if (value === undefined)
       throw new UsageError(
         `${label}, line ${line}: expected K=V or the name of an environment variable that is set`,
@@ -46,7 +46,7 @@ function readEnvFile(file: string, flag: string, own: NodeJS.ProcessEnv): Record
     // Without quotes, the second line of a key or certificate looks like a name.
     if (!isName(name))
       throw new UsageError(
-        `${label}, line ${line}: invalid variable name before =; ${ACCEPTED}`,
+        `${label}, line ${line}: invalid variable name before =; ${NAME_RULE_HINT}`,
         'if this line belongs to the value above, quote the whole value'
       )
     env[name] = value
@@ -56,7 +56,7 @@ function readEnvFile(file: string, flag: string, own: NodeJS.ProcessEnv): Record
 
 function checkName(flag: string, name: string): string {
   if (isName(name)) return name
-  throw new UsageError(`${flag}: '${name}' is not a valid variable name; ${ACCEPTED}`)
+  throw new UsageError(`${flag}: '${name}' is not a valid variable name; ${NAME_RULE_HINT}`)
 }
 
 function isName(name: string): boolean {

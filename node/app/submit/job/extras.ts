@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import type { JobTimes } from '../../../../protocol/job-spec.ts'
 import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
-import { isPlace } from '../../../files/data/address.ts'
+import { isLocalDataPath } from '../../../files/data/address.ts'
 import { isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
 import { isLocal, isNone, oneOf, plainName } from '../../../jobs/fields/kinds.ts'
 import { type FieldFlags, type PartOf } from '../../../jobs/fields/parts.ts'
@@ -24,14 +24,14 @@ export interface Extras extends PartOf<'job'> {
 }
 
 export interface PackageChoice {
-  /** Set if the project's files are read. */
+  /** The selected extras and groups. Present only if the project's package files should be read. */
   sets?: PackageSets | undefined
   runner?: ReturnType<typeof runnerOf>
   /** The requirements files after the first. */
   moreFiles?: string[] | undefined
   /** `all` for `--requirements local`, and `none` for `--ignore-local`. */
   local?: 'all' | 'none' | undefined
-  /** The lines of `--with`. */
+  /** The requirement lines from `--with`. */
   added?: string[] | undefined
   /** Set if a script's inline metadata replaces the project's files, as for `uv run`. */
   prefersScript?: true | undefined
@@ -47,15 +47,16 @@ export interface PackageSets {
 
 const PHASE = oneOf(Object.keys(PHASES) as Array<keyof typeof PHASES>)
 
-/** @throws UsageError for a value that is not accepted, and for a file that does not exist */
-export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, typed: readonly string[] = []): Extras {
-  const prefersScript = readsScriptMetadata(typed)
-  const condaName = condaRunName(typed)
-  const isOff = flags.requirements !== undefined && isNone(flags.requirements)
+/** @throws UsageError for an invalid value or a missing file */
+export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, command: readonly string[] = []): Extras {
+  const prefersScript = readsScriptMetadata(command)
+  const condaName = condaRunName(command)
+  const isInstallDisabled = flags.requirements !== undefined && isNone(flags.requirements)
   const local = readLocal(flags, label)
-  const [requirements, ...moreFiles] = isOff || local === 'all' ? [] : readRequirements(flags, label('requirements'))
-  const added = readAdded(flags, label('with'))
-  const runner = runnerOf(typed)
+  const [requirements, ...moreFiles] =
+    isInstallDisabled || local === 'all' ? [] : readRequirements(flags, label('requirements'))
+  const added = readWithPackages(flags, label('with'))
+  const runner = runnerOf(command)
   const choice = {
     ...(runner && { runner }),
     ...(local && { local }),
@@ -65,12 +66,14 @@ export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, typed:
     ...(condaName !== undefined && { condaName })
   }
   const hasChoice = Object.keys(choice).length > 0
-  const detects = hasChoice && !isOff
-  const sets = readSets(flags, label) ?? (detects ? { extras: [], groups: [] } : undefined)
+  const shouldDetect = hasChoice && !isInstallDisabled
+  const sets = readPackageSets(flags, label) ?? (shouldDetect ? { extras: [], groups: [] } : undefined)
   return {
     ...readPart('job', flags, label),
     ...(requirements !== undefined && { requirements }),
-    ...((isOff || sets !== undefined || hasChoice) && { packages: { text: '', ...(sets && { sets }), ...choice } }),
+    ...((isInstallDisabled || sets !== undefined || hasChoice) && {
+      packages: { text: '', ...(sets && { sets }), ...choice }
+    }),
     data: readData(flags.data ?? [], label('data')),
     times: { ...readTimeouts(flags.timeout ?? [], label('timeout')), ...readPart('times', flags, label) }
   }
@@ -95,10 +98,10 @@ function readLocal({ requirements = [], ignoreLocal }: FieldFlags, label: LabelO
 }
 
 function readRequirements({ requirements = [] }: FieldFlags, flag: string): string[] {
-  const written = [requirements].flat()
-  if (written.some((one) => isNone(one)))
+  const paths = [requirements].flat()
+  if (paths.some((one) => isNone(one)))
     throw new UsageError(`${flag}: none cannot be combined with a file`, 'remove one of them')
-  const files = [...new Set(written.map((one) => existing(flag, one, 'file')))]
+  const files = [...new Set(paths.map((one) => resolveExistingPath(flag, one, 'file')))]
   const conda = files.find(isCondaFile)
   if (conda !== undefined && files.length > 1)
     throw new UsageError(
@@ -120,9 +123,9 @@ export function requirementsFiles({
   return requirements === undefined ? [] : [requirements, ...moreFiles]
 }
 
-/** As for uv, a comma separates packages unless it is part of extras or of a version range. */
-function readAdded({ with: given = [] }: FieldFlags, flag: string): string[] {
-  const lines = [given].flat().flatMap((text) => text.split(/,(?![^[]*\]|\s*[<>=!~])/).map((line) => line.trim()))
+/** As in uv, a comma separates packages unless it is part of extras or of a version range. */
+function readWithPackages({ with: flagValue = [] }: FieldFlags, flag: string): string[] {
+  const lines = [flagValue].flat().flatMap((text) => text.split(/,(?![^[]*\]|\s*[<>=!~])/).map((line) => line.trim()))
   if (lines.some((line) => !/^[\w./][^\r\n]*$/.test(line)))
     throw new UsageError(
       `${flag} takes a package, like tqdm or numpy==2.1.0`,
@@ -131,9 +134,9 @@ function readAdded({ with: given = [] }: FieldFlags, flag: string): string[] {
   return lines
 }
 
-function readSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {
-  const [extras = [], groups = []] = [flags.extra, flags.group].map((given = []) =>
-    [given].flat().flatMap((names) => names.split(',').map((name) => name.trim()))
+function readPackageSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {
+  const [extras = [], groups = []] = [flags.extra, flags.group].map((flagValue = []) =>
+    [flagValue].flat().flatMap((names) => names.split(',').map((name) => name.trim()))
   )
   if (extras.length + groups.length === 0) return undefined
   if (flags.requirements === undefined || !isNone(flags.requirements)) return { extras, groups }
@@ -142,8 +145,8 @@ function readSets(flags: FieldFlags, label: LabelOf): PackageSets | undefined {
 }
 
 /** Resolves a local path, or validates a remote address and returns it unchanged. */
-function placeOf(flag: string, text: string): string {
-  if (isPlace(text)) return existing(flag, text, 'file or directory')
+function resolveDataSource(flag: string, text: string): string {
+  if (isLocalDataPath(text)) return resolveExistingPath(flag, text, 'file or directory')
   try {
     // `job:` addresses are left for the node to validate.
     if (isHubAddress(text)) parseHubAddress(text)
@@ -154,40 +157,44 @@ function placeOf(flag: string, text: string): string {
   return text
 }
 
-/** Reads `NAME=PATH`, or the `NAME` of a data set that the node knows from `swarm data add`. */
+/** Parses `NAME=PATH`, or the `NAME` of a dataset registered with `swarm data add`. */
 function readData(pairs: readonly string[], flag: string): Array<{ name: string; path?: string }> {
-  const sets = new Map<string, string | undefined>()
+  const datasets = new Map<string, string | undefined>()
   for (const pair of pairs) {
     if (isUrl(pair)) throw new UsageError(`${flag}: a URL needs a name`, `use ${flag} NAME=URL`)
     const [name, path] = pair.includes('=')
-      ? split(flag, pair, `NAME=PATH, like ${flag} corpus=./corpus, or the NAME of a dataset from \`swarm data list\``)
+      ? splitPair(
+          flag,
+          pair,
+          `NAME=PATH, like ${flag} corpus=./corpus, or the NAME of a dataset from \`swarm data list\``
+        )
       : [pair, undefined]
     readAs(plainName, flag, name)
-    if (sets.has(name)) throw new UsageError(`${flag}: two datasets are named ${name}; use different names`)
-    sets.set(name, path === undefined ? undefined : placeOf(`${flag} ${name}`, path))
+    if (datasets.has(name)) throw new UsageError(`${flag}: two datasets are named ${name}; use different names`)
+    datasets.set(name, path === undefined ? undefined : resolveDataSource(`${flag} ${name}`, path))
   }
-  if (sets.size > MAX_DATASETS)
+  if (datasets.size > MAX_DATASETS)
     throw new UsageError(`${flag}: a job can have at most ${MAX_DATASETS} datasets; combine several in one directory`)
-  return [...sets].map(([name, path]) => ({ name, ...(path === undefined ? {} : { path }) }))
+  return [...datasets].map(([name, path]) => ({ name, ...(path === undefined ? {} : { path }) }))
 }
 
 function readTimeouts(pairs: readonly string[], flag: string): JobTimes {
   const entries = pairs.map((pair) => {
-    const [name, value] = split(flag, pair, `PHASE=TIME, like ${flag} start=5m`)
+    const [name, value] = splitPair(flag, pair, `PHASE=TIME, like ${flag} start=5m`)
     const phase = readAs(PHASE, flag, name as keyof typeof PHASES)
     return [`${phase}Ms`, readAs(PHASES[phase].kind, `${flag} ${name}`, value)]
   })
   return Object.fromEntries(entries) as JobTimes
 }
 
-function split(flag: string, pair: string, accepted: string): [string, string] {
-  const at = pair.indexOf('=')
-  if (at > 0 && at < pair.length - 1) return [pair.slice(0, at), pair.slice(at + 1)]
-  throw new UsageError(`${flag}: '${pair}' is not accepted; use ${accepted}`)
+function splitPair(flag: string, pair: string, expectedFormat: string): [string, string] {
+  const equalsIndex = pair.indexOf('=')
+  if (equalsIndex > 0 && equalsIndex < pair.length - 1) return [pair.slice(0, equalsIndex), pair.slice(equalsIndex + 1)]
+  throw new UsageError(`${flag}: '${pair}' is not accepted; use ${expectedFormat}`)
 }
 
-function existing(flag: string, given: string, kind: 'file' | 'file or directory'): string {
-  const path = resolve(given)
+function resolveExistingPath(flag: string, flagValue: string, kind: 'file' | 'file or directory'): string {
+  const path = resolve(flagValue)
   const found = statSync(path, { throwIfNoEntry: false })
   if (found === undefined) throw new UsageError(`${flag}: ${path} does not exist`)
   if (kind === 'file' && !found.isFile()) throw new UsageError(`${flag}: ${path} is not a file`)

@@ -6,21 +6,21 @@ import type { RunFlags } from './submission.ts'
 import { unsetOption } from './unset.ts'
 
 /** Collects the values of a flag that can be repeated. */
-export function several(value: string, before?: string[]): string[] {
-  return [...(before ?? []), value]
+export function collectRepeated(value: string, previous?: string[]): string[] {
+  return [...(previous ?? []), value]
 }
 
-/** Refuses a second value, for a flag whose first one must not be dropped. */
-export function once(advice: string): (value: string, before?: string) => string {
-  return (value, before) => {
-    if (before === undefined || before === value) return value
+/** Returns a flag parser that rejects a second, different value, which would otherwise silently replace the first. */
+export function rejectRepeated(advice: string): (value: string, previous?: string) => string {
+  return (value, previous) => {
+    if (previous === undefined || previous === value) return value
     throw new InvalidArgumentError(advice)
   }
 }
 
-/** For a flag that takes a list with commas. */
-export function onceWithCommas(flag: string): ReturnType<typeof once> {
-  return once(`Pass ${flag} once, and separate names with commas.`)
+/** Like `rejectRepeated`, for a flag that takes a comma-separated list. */
+export function rejectRepeatedList(flag: string): ReturnType<typeof rejectRepeated> {
+  return rejectRepeated(`Pass ${flag} once, and separate names with commas.`)
 }
 
 /** Adds a flag for each field, under the heading of its topic. */
@@ -31,14 +31,15 @@ export function addFlags<C extends Command>(command: C, fields: Readonly<Record<
     const value = kind.placeholder === '' ? '' : ` <${kind.placeholder}>`
     const flags = `${short === undefined ? '' : `${short}, `}${flagLabel(name)}${value}`
     const option = new Option(flags, kind.repeat === 'adds' ? `${meaning}; can be repeated` : meaning)
-    if (kind.repeat === 'adds') option.argParser<string[]>((kind.add as typeof several | undefined) ?? several)
-    if (kind.repeat === 'refused') option.argParser(onceWithCommas(flagLabel(name)))
+    if (kind.repeat === 'adds')
+      option.argParser<string[]>((kind.add as typeof collectRepeated | undefined) ?? collectRepeated)
+    if (kind.repeat === 'refused') option.argParser(rejectRepeatedList(flagLabel(name)))
     command.addOption(topic === undefined ? option : option.helpGroup(FIELD_HEADINGS[topic]))
   }
   return command
 }
 
-/** Adds `--yes` to the command of a workload. */
+/** Adds `--yes`, which skips the privacy prompt, to a workload's command. */
 export function withPrivacyQuestion<C extends Command>(command: C): C {
   return command.option('-y, --yes', 'warn instead of asking if strangers may receive variables or data')
 }
@@ -63,7 +64,7 @@ export interface RunFileFlags extends RunFlags {
   convert?: true
 }
 
-/** Adds `--convert` too, which commands that repeat a job do not have. */
+/** Also adds `--convert`, which the commands that re-run a job do not have. */
 export function addRunFileFlags<C extends Command>(run: C): C {
   return addRunFlags(run).option('--convert', 'print the job file for a SkyPilot task, dstack task or Slurm script')
 }

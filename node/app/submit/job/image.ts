@@ -5,31 +5,31 @@ import { isNone } from '../../../jobs/fields/kinds.ts'
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 import { UsageError } from '../../command/errors.ts'
 import type { LabelOf } from './needs.ts'
-import { placeInside } from './typed-command.ts'
+import { toSandboxPath } from './typed-command.ts'
 
 /** @throws UsageError for flags that conflict with `--image`, before any provider is contacted */
-export function refuseBesideImage(flags: FieldFlags, label: LabelOf): void {
+export function rejectImageConflicts(flags: FieldFlags, label: LabelOf): void {
   const { image, apt, requirements, ray, python, nodes, perNode } = flags
   if (image === undefined) return
-  const refused = (flag: string, why: string, fix: string): never => {
+  const reject = (flag: string, why: string, fix: string): never => {
     throw new UsageError(`${label(flag)} cannot be combined with ${label('image')}: ${why}`, fix)
   }
   if (requirements !== undefined && !isNone(requirements))
-    refused(
+    reject(
       'requirements',
       'an image has its own packages',
       'install them in the Dockerfile with `RUN pip install …` and build with --image .'
     )
   if (flags.with !== undefined)
-    refused('with', 'an image has its own packages', "install them with --setup 'pip install …', or in the Dockerfile")
+    reject('with', 'an image has its own packages', "install them with --setup 'pip install …', or in the Dockerfile")
   if (apt !== undefined)
-    refused(
+    reject(
       'apt',
       'an image has its own packages',
       'install them in the Dockerfile with `RUN apt-get install …` and build with --image .'
     )
   if (python !== undefined)
-    refused('python', 'an image has its own Python', 'use an image with this version, such as python:3.12')
+    reject('python', 'an image has its own Python', 'use an image with this version, such as python:3.12')
   if (Number(nodes ?? 1) > 1 && perNode !== true && flags.sync === undefined && (ray === undefined || ray === NO_RAY))
     throw new UsageError(
       `${label('nodes')}: without Ray, a program in an image uses one provider`,
@@ -38,14 +38,14 @@ export function refuseBesideImage(flags: FieldFlags, label: LabelOf): void {
 }
 
 /** Adapts a command to an image, which has its own programs and sees the working directory at `/work`. */
-export function commandInImage(typed: readonly string[], folder: string): string[] {
-  const [line = '', ...others] = typed
+export function commandInImage(command: readonly string[], folder: string): string[] {
+  const [line = '', ...others] = command
   // Small images have no bash.
   if (others.length === 0 && /\s/.test(line.trim())) return ['sh', '-c', line]
-  return typed.map((word) => placeInside(word, folder))
+  return command.map((word) => toSandboxPath(word, folder))
 }
 
 /** The name of a job that runs the image's entry point: `vllm-openai` for `docker.io/vllm/vllm-openai:v0.11`. */
-export function imageWord(image: string): string {
+export function jobNameFromImage(image: string): string {
   return basename(image).replace(/(\.tar.*|\.tgz|[:@].*)$/, '')
 }

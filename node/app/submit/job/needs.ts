@@ -1,4 +1,4 @@
-/** Reads what a job needs from providers. `swarm providers` has some of these flags too. */
+/** Parses the flags for a job's resource requirements. `swarm providers` has some of these flags too. */
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { type FieldFlags, fieldsOf, type Part, type PartOf } from '../../../jobs/fields/parts.ts'
 import type { NeedsInput } from '../../schema/common.ts'
@@ -18,21 +18,30 @@ export const flagLabel: LabelOf = (key) => `--${key.replaceAll(/[A-Z]/g, (letter
 /** Minimum driver, CUDA and compute capability versions. They apply only with `--gpus`. */
 export const MINIMA = ['minDriver', 'minCuda', 'minCompute'] as const
 
-/** Reads the fields of one part of the request. @throws UsageError with the flag, its value and what is accepted */
+/**
+ * Parses the flags that belong to one section of the request.
+ * @throws UsageError with the flag, its value and the accepted values
+ */
 export function readPart<P extends Part>(part: P, flags: object, label: LabelOf): PartOf<P> {
   const values = fieldsOf(part).map(([name, flag, { kind, unset }]) => {
-    const given = (flags as Record<string, unknown>)[flag]
-    return [name, given === undefined ? unset : readAs(kind, label(flag), given as never)] as const
+    const flagValue = (flags as Record<string, unknown>)[flag]
+    return [name, flagValue === undefined ? unset : readAs(kind, label(flag), flagValue as never)] as const
   })
   return Object.fromEntries(values.filter(([, value]) => value !== undefined)) as PartOf<P>
 }
 
-/** A price limit is in credits by default. `--max-price 0` is no limit, so it has to say that it allows no money. */
+/**
+ * Price limits default to credits. `--max-price 0` would mean no limit, so its currency is set explicitly, to rule out
+ * providers that charge money.
+ */
 function priceUnit(maxPrice: FieldFlags['maxPrice']): Pick<NeedsInput, 'limitUnit'> {
   return maxPrice === undefined || Number(maxPrice) > 0 ? {} : { limitUnit: writtenUnit(maxPrice) }
 }
 
-/** @throws UsageError for credits, which delegates sign for too, so that the requester cannot cap them */
+/**
+ * The currency of `--max-cost`.
+ * @throws UsageError for credits: delegates can sign for those too, so the requester cannot cap them
+ */
 function costCurrency({ maxCost }: FieldFlags, label: LabelOf): string | undefined {
   if (maxCost === undefined) return undefined
   const unit = writtenUnit(maxCost)
@@ -43,21 +52,24 @@ function costCurrency({ maxCost }: FieldFlags, label: LabelOf): string | undefin
   )
 }
 
-/** Gives a job the unit of its workload's budget, if there is one. @throws UsageError if its price limit has another */
+/**
+ * Applies the currency of a workload's budget, if any, to its job.
+ * @throws UsageError if the job's price limit uses a different currency
+ */
 export function withBudgetUnit<Job extends { needs: Limited }>(job: Job, unit: string | undefined, flag: string): Job {
   if (unit === undefined) return job
-  const own = limitUnitOf(job.needs) ?? unit
-  if (own !== unit)
-    throw new UsageError(`${flag} is in ${unit}, but the price limit is in ${own}`, 'give both in the same unit')
+  const jobUnit = limitUnitOf(job.needs) ?? unit
+  if (jobUnit !== unit)
+    throw new UsageError(`${flag} is in ${unit}, but the price limit is in ${jobUnit}`, 'give both in the same unit')
   return unit === CREDITS ? job : { ...job, needs: { ...job.needs, limitUnit: unit } }
 }
 
 /** @throws UsageError */
 export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
-  const priced = { ...readPart('needs', flags, label), ...priceUnit(flags.maxPrice) }
-  const typed = withSync(withBudgetUnit({ needs: priced }, costCurrency(flags, label), label('maxCost')).needs)
+  const pricedNeeds = { ...readPart('needs', flags, label), ...priceUnit(flags.maxPrice) }
+  const baseNeeds = withSync(withBudgetUnit({ needs: pricedNeeds }, costCurrency(flags, label), label('maxCost')).needs)
   // An explicit `--egress none` means that the user relies on it, so require network isolation.
-  const needs = flags.egress === 'none' ? withGuarantee(typed, 'network') : typed
+  const needs = flags.egress === 'none' ? withGuarantee(baseNeeds, 'network') : baseNeeds
   if (needs.sync !== undefined && flags.perNode === false)
     throw new UsageError(
       `${label('sync')} runs the program on every provider`,

@@ -2,15 +2,18 @@
 import { stricterOf } from '../../../core/text/only.ts'
 import { UsageError } from '../../command/errors.ts'
 
-/** Applies the stricter of `--only` and the job's own rule, located at `label`. @throws UsageError if they conflict */
+/**
+ * Applies the stricter of `--only` and the job's own rule. `label` locates that rule in error messages.
+ * @throws UsageError if they conflict
+ */
 export function withOwnRule<F extends { only?: string | undefined }>(
   flags: F,
-  own: string | number | undefined,
+  jobRule: string | number | undefined,
   label: string
 ): F {
-  if (flags.only === undefined || own === undefined) return flags
-  const only = stricterOf(flags.only, String(own))
+  if (flags.only === undefined || jobRule === undefined) return flags
+  const only = stricterOf(flags.only, String(jobRule))
   if (only === undefined)
-    throw new UsageError(`${label}: ${own} conflicts with --only ${flags.only}`, 'change or remove one of them')
+    throw new UsageError(`${label}: ${jobRule} conflicts with --only ${flags.only}`, 'change or remove one of them')
   return { ...flags, only }
 }

@@ -7,10 +7,10 @@ import { LayerError } from '../../../lease/environment/errors.ts'
 import { PYLOCK } from '../../../lease/environment/packages/requirements-file.ts'
 import type { FoundProject, ProjectOptions } from '../../../lease/environment/project/packages.ts'
 import { readScriptMetadata, type ScriptMetadata } from '../../../lease/environment/project/program/script-metadata.ts'
-import { isPlace } from '../../../files/data/address.ts'
+import { isLocalDataPath } from '../../../files/data/address.ts'
 import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { minorVersion } from '../../../../protocol/fit/versions.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count, listed } from '../../format/units.ts'
@@ -18,13 +18,13 @@ import { printDetail, type Sink } from '../../terminal/output.ts'
 import { condaLine, findConda } from './conda.ts'
 import { declarationsOf } from './declarations.ts'
 import { type Extras, isCondaFile, requirementsFiles } from './extras.ts'
-import { askedEnvironment, defaultEnvironment, localLines, withLocalPython } from './local.ts'
+import { requireLocalEnvironment, defaultEnvironment, localLines, withLocalPython } from './local.ts'
 import type { Submission } from './submission.ts'
 
-/** More names would fill the screen. */
+/** The maximum number of skipped packages to list by name. More would fill the screen. */
 const MAX_NAMES = 5
 
-const OTHER_WAYS =
+const ALTERNATIVES_HINT =
   'list the packages to install with --requirements FILE, install none with --requirements none, or build them into an image with --image .'
 
 /** The package and module fields that jobs, studies and services share. */
@@ -38,10 +38,11 @@ export type ProjectFields = Pick<
   }
 
 /**
- * Adds the detected project to a job. Packages that the user has named, or does not want, stay as they are. A container
- * image has its own.
- * @param isOpen whether anything may be imported later, as in a notebook
- * @returns `notes` name the files whose packages or Python the job does not get, for clients that print no `packageLines`
+ * Adds the detected project's packages to a job. Explicit package choices are left unchanged, and nothing is detected
+ * for a container image.
+ * @param isOpen whether the job is interactive, like a notebook, so that any module may be imported later
+ * @returns `notes` name the files whose packages or Python version the job does not use, for clients that do not print
+ * `packageLines`
  * @throws UsageError if the program needs a package that providers cannot install from its own source
  */
 export async function withProject<T extends ProjectFields>(
@@ -50,31 +51,31 @@ export async function withProject<T extends ProjectFields>(
   isOpen = false,
   env = process.env
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
-  // A conda file that the user names has no wheels to fall back to.
-  const found = await withWheels(
+  // Wheels (pip packages) are the fallback for conda, but an explicitly requested conda file has no fallback.
+  const wheelResult = await withWheels(
     isCondaFile(job.requirements) ? { ...job, requirements: devNull } : job,
     dir,
     isOpen,
     env
   )
-  const conda = await findConda({ ...job, command: found.job.command }, dir, isOpen && !isDevSession(job.command))
-  if (conda === undefined) return found
+  const conda = await findConda({ ...job, command: wheelResult.job.command }, dir, isOpen && !isDevSession(job.command))
+  if (conda === undefined) return wheelResult
   const { from, spec, python, differences } = conda
   const notes = differences.map((text) => `${from}: ${text}`)
   if (spec === undefined)
     return {
-      job: { ...found.job, packages: { text: '', ...found.job.packages, lostConda: true } },
-      project: { ...found.project, condaLines: notes },
-      notes: [...found.notes, ...notes]
+      job: { ...wheelResult.job, packages: { text: '', ...wheelResult.job.packages, lostConda: true } },
+      project: { ...wheelResult.project, condaLines: notes },
+      notes: [...wheelResult.notes, ...notes]
     }
   // Drop `changes`: they describe the wheels, not the conda environment.
-  const { changes: _, ...wheels } = found.job.packages ?? { text: '' }
+  const { changes: _, ...wheels } = wheelResult.job.packages ?? { text: '' }
   const packages = { ...(spec.isRequired ? { text: '', python } : wheels), conda: spec }
-  const { notInstalled } = found.project
-  const project = { ...given({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
-  const declared = spec.isRequired ? undefined : found.job.declared
+  const { notInstalled } = wheelResult.project
+  const project = { ...omitUndefined({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
+  const declared = spec.isRequired ? undefined : wheelResult.job.declared
   return {
-    job: { ...found.job, requirements: undefined, packages, declared },
+    job: { ...wheelResult.job, requirements: undefined, packages, declared },
     project,
     notes: [...notes, ...notesOf(project)]
   }
@@ -90,42 +91,44 @@ async function withWheels<T extends ProjectFields>(
   const { findProject, NOT_NEEDED, UNREAD_WHY } = await import('../../../lease/environment/project/packages.ts')
   const { sets, added, prefersScript, runner, local } = (job.packages as Extras['packages']) ?? {}
   const isAllLocal = local === 'all'
-  const isReplaced = job.image !== undefined || isAllLocal || (job.requirements !== undefined && !isOpen)
-  if (isReplaced && sets !== undefined && sets.extras.length + sets.groups.length > 0)
+  const isProjectOverridden = job.image !== undefined || isAllLocal || (job.requirements !== undefined && !isOpen)
+  if (isProjectOverridden && sets !== undefined && sets.extras.length + sets.groups.length > 0)
     throw new UsageError(
       "--extra and --group select from the project's packages, so they cannot be combined with --requirements or an image",
       'remove one of them'
     )
-  const detects = job.image === undefined && (job.packages === undefined || sets !== undefined)
-  const script = detects && !isReplaced ? await scriptOf(dir, job.command).catch(asUsageError) : undefined
-  const isScriptAlone = prefersScript === true && (script?.dependencies.length ?? 0) > 0
-  const wantsPackages = detects && !isReplaced && !isScriptAlone
-  const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isPlace(path) ? path : []))
+  const shouldDetect = job.image === undefined && (job.packages === undefined || sets !== undefined)
+  const script = shouldDetect && !isProjectOverridden ? await scriptOf(dir, job.command).catch(asUsageError) : undefined
+  const usesScriptDepsOnly = prefersScript === true && (script?.dependencies.length ?? 0) > 0
+  const wantsPackages = shouldDetect && !isProjectOverridden && !usesScriptDepsOnly
+  const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isLocalDataPath(path) ? path : []))
   if (job.source !== undefined && 'dir' in job.source) without.push(...(job.source.without ?? []))
   const isInImage = job.image !== undefined
   const options = { wantsPackages, isOpen, isInImage, without, pythonPath: job.env?.['PYTHONPATH'], ...sets }
   const requirements = isInImage ? undefined : job.requirements
   const files = requirementsFiles(job)
-  const named = requirements === undefined ? undefined : await namedFiles(files, dir, env).catch(asUsageError)
-  const exported = isScriptAlone && script?.problem !== undefined ? await exportedScript(script, dir, env) : undefined
+  const explicitFiles = requirements === undefined ? undefined : await namedFiles(files, dir, env).catch(asUsageError)
+  const scriptExport =
+    usesScriptDepsOnly && script?.problem !== undefined ? await exportedScript(script, dir, env) : undefined
   const { projectPython, scriptPython } = await import('../../../lease/environment/project/python-version.ts')
-  const ofProject = detects ? await projectPython(dir) : undefined
-  const isOwnPython = prefersScript === true || ofProject?.python === undefined
-  const asked = script?.python !== undefined && isOwnPython ? scriptPython(script.name, script.python) : ofProject
-  const allowed = asked?.python === undefined ? [] : [asked.python, ...(asked.others ?? [])]
-  const { python: namedPython = '' }: { python?: string } = job.needs ?? {}
-  const pythons = namedPython === '' ? allowed : [minorVersion(namedPython)]
+  const projectPythonChoice = shouldDetect ? await projectPython(dir) : undefined
+  const prefersScriptPython = prefersScript === true || projectPythonChoice?.python === undefined
+  const pythonChoice =
+    script?.python !== undefined && prefersScriptPython ? scriptPython(script.name, script.python) : projectPythonChoice
+  const allowed = pythonChoice?.python === undefined ? [] : [pythonChoice.python, ...(pythonChoice.others ?? [])]
+  const { python: explicitPython = '' }: { python?: string } = job.needs ?? {}
+  const pythons = explicitPython === '' ? allowed : [minorVersion(explicitPython)]
   const mayUseLocal = wantsPackages && local !== 'none'
-  const unasked = mayUseLocal ? await defaultEnvironment(dir, env, pythons) : undefined
+  const defaultLocalEnvironment = mayUseLocal ? await defaultEnvironment(dir, env, pythons) : undefined
   const { read, ...project } = await findProject(dir, job.command, {
     ...options,
     added,
     runner,
-    script: exported === undefined ? script : undefined,
+    script: scriptExport === undefined ? script : undefined,
     setup: job.setup,
-    named: named ?? exported,
+    named: explicitFiles ?? scriptExport,
     hasRequirements: requirements !== undefined,
-    environment: isAllLocal ? await askedEnvironment(dir, env) : unasked,
+    environment: isAllLocal ? await requireLocalEnvironment(dir, env) : defaultLocalEnvironment,
     isAllLocal,
     env
   }).catch(asUsageError)
@@ -133,14 +136,14 @@ async function withWheels<T extends ProjectFields>(
   const unread = unused?.why === UNREAD_WHY ? [`${unused.from} was not read`] : []
   const differences = (project.changes ?? []).map(plain)
   const changes = differences.length + unread.length === 0 ? undefined : [...differences, ...unread]
-  // A lock file can exclude the oldest versions, or all of them.
-  const fitting = allowed.filter((minor) => minor >= (packages?.python ?? ''))
-  const [python = packages?.python, ...others] = withLocalPython(fitting, project, job.command)
-  const versions = given({ python, otherPythons: others.length === 0 ? undefined : others })
-  const unmetPython = namedPython === '' ? asked?.unmet : undefined
+  // A lock file can rule out the oldest allowed Python versions, or all of them.
+  const compatiblePythons = allowed.filter((minor) => minor >= (packages?.python ?? ''))
+  const [python = packages?.python, ...others] = withLocalPython(compatiblePythons, project, job.command)
+  const versions = omitUndefined({ python, otherPythons: others.length === 0 ? undefined : others })
+  const unmetPython = explicitPython === '' ? pythonChoice?.unmet : undefined
   const mayInstall =
-    detects && !isScriptAlone && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
-  const own = mayInstall
+    shouldDetect && !usesScriptDepsOnly && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
+  const installable = mayInstall
     ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(dir, files)
     : {}
   const declared = await declarationsOf({
@@ -148,34 +151,38 @@ async function withWheels<T extends ProjectFields>(
     read,
     added,
     script,
-    notInstalled: own.why,
+    notInstalled: installable.why,
     needs: job.needs ?? {},
     isDetected:
-      isAllLocal || (wantsPackages && !named && (read !== undefined || unused?.from.startsWith('setup.') === true)),
-    named: named === undefined && requirements !== undefined ? files : [],
-    usesProjectPython: detects && asked === ofProject,
+      isAllLocal ||
+      (wantsPackages && !explicitFiles && (read !== undefined || unused?.from.startsWith('setup.') === true)),
+    named: explicitFiles === undefined && requirements !== undefined ? files : [],
+    usesProjectPython: shouldDetect && pythonChoice === projectPythonChoice,
     local: isAllLocal ? project.local : undefined
   })
-  const found = given({
+  const detectedFields = omitUndefined({
     declared,
-    project: own.project,
+    project: installable.project,
     packages:
       (packages ?? job.packages ?? python ?? changes ?? raylessImports) === undefined
         ? undefined
         : {
             text: packages?.text ?? job.packages?.text ?? '',
             ...versions,
-            ...given({ isOptional, raylessImports, changes })
+            ...omitUndefined({ isOptional, raylessImports, changes })
           },
     modulesIn: usesSrc && ['src'],
     command
   })
   const cpuBuilds = packages && (await cpuBuildsFor(job, packages.text))
-  const described = { ...project, ...given({ notInstalled: own.why, unmetPython, cpuBuilds, python }) }
+  const projectDetails = {
+    ...project,
+    ...omitUndefined({ notInstalled: installable.why, unmetPython, cpuBuilds, python })
+  }
   return {
-    job: { ...job, ...found, ...(named && { requirements: undefined }) },
-    project: described,
-    notes: notesOf(described, NOT_NEEDED)
+    job: { ...job, ...detectedFields, ...(explicitFiles && { requirements: undefined }) },
+    project: projectDetails,
+    notes: notesOf(projectDetails, NOT_NEEDED)
   }
 }
 
@@ -188,11 +195,11 @@ async function withoutDirectory<T extends ProjectFields>(
   const isLock = PYLOCK.test(basename(job.requirements ?? ''))
   if ((added ?? moreFiles) === undefined && local !== 'all' && !isLock)
     return { job, project: { leftOut: [] }, notes: [] }
-  const empty = await mkdtemp(join(tmpdir(), 'swarm-no-project-'))
+  const emptyDir = await mkdtemp(join(tmpdir(), 'swarm-no-project-'))
   try {
-    return await withWheels(job, empty, false, env)
+    return await withWheels(job, emptyDir, false, env)
   } finally {
-    await rm(empty, { recursive: true, force: true })
+    await rm(emptyDir, { recursive: true, force: true })
   }
 }
 
@@ -210,13 +217,15 @@ async function exportedScript(
 ): Promise<ProjectOptions['named']> {
   const { exportScript } = await import('../../../lease/environment/project/uv-project.ts')
   const file = await exportScript(path, { cwd, env }).catch((cause: Error) => {
-    throw new UsageError(plain(`uv cannot export the packages of ${name}: ${cause.message}`), OTHER_WAYS, { cause })
+    throw new UsageError(plain(`uv cannot export the packages of ${name}: ${cause.message}`), ALTERNATIVES_HINT, {
+      cause
+    })
   })
   return { from: name, file }
 }
 
 function asUsageError(cause: unknown): never {
-  throw cause instanceof LayerError ? new UsageError(plain(cause.message), OTHER_WAYS, { cause }) : cause
+  throw cause instanceof LayerError ? new UsageError(plain(cause.message), ALTERNATIVES_HINT, { cause }) : cause
 }
 
 /** The inline metadata of the command's first Python file. If the command keeps `uv run`, uv reads it instead. */
@@ -233,14 +242,17 @@ async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promis
 
 const NO_GUARANTEE = 'the guarantee that packages match the project'
 
-/** How a job's environment differs from its project's. `line` stands alone, and `note` follows the words "left out". */
+/**
+ * How a job's environment differs from its project's. `line` is the standalone message, and `note` is the form for a
+ * "left out" list.
+ */
 function projectChanges(project: FoundProject): Array<{ line: string; note: string; why: string }> {
   const { leftOut, unfetched = [], changes = [], notInstalled, unused, unmetPython } = project
   const names = listed([
     ...leftOut.slice(0, MAX_NAMES).map(plain),
     ...(leftOut.length > MAX_NAMES ? [`${leftOut.length - MAX_NAMES} more`] : [])
   ])
-  const lost = (what: string, verb: string, why?: string) =>
+  const omission = (what: string, verb: string, why?: string) =>
     why === undefined ? [] : [{ line: `${what} is not ${verb}: ${plain(why)}`, note: `${what}: ${plain(why)}`, why }]
   const why = 'providers cannot install them'
   return [
@@ -248,9 +260,9 @@ function projectChanges(project: FoundProject): Array<{ line: string; note: stri
     ...changes.map(plain).map((text) => ({ line: text, note: `${NO_GUARANTEE}: ${text}`, why: text })),
     ...(leftOut.length === 0 ? [] : [{ line: `skipped, because ${why}: ${names}`, note: `${names}: ${why}`, why }]),
     ...localLines(project).map((each) => ({ ...each, why: each.line })),
-    ...lost('the project itself', 'installed', notInstalled),
-    ...lost(`${unused?.from}`, 'used', unused?.why),
-    ...lost(`the Python version in ${unmetPython?.from}`, 'used', unmetPython?.why)
+    ...omission('the project itself', 'installed', notInstalled),
+    ...omission(`${unused?.from}`, 'used', unused?.why),
+    ...omission(`the Python version in ${unmetPython?.from}`, 'used', unmetPython?.why)
   ]
 }
 
@@ -259,20 +271,22 @@ function notesOf(project: FoundProject, harmless?: string): string[] {
   return projectChanges(project).flatMap(({ note, why }) => (why === harmless || note === '' ? [] : note))
 }
 
-/** What a job installs, and what it does not get, line by line. */
+/** Lines that describe which packages a job installs, and which it skips. */
 export function packageLines(project: FoundProject): string[] {
   const { packages, condaLines = [], cpuBuilds = [], local } = project
   const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
   const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
   const origins = [`${packages?.from}${sets}`, ...(packages?.alsoFrom ?? [])]
-  const built = packages?.isDynamic === true ? ", and the dependencies that the project's build reports" : ''
-  const turnsOff = local?.takes === 'imports' ? '--ignore-local' : '--requirements none'
-  const skip = origins.includes('--with') || local?.takes === 'all' ? '' : `; ${turnsOff} skips them`
+  const dynamicDepsNote = packages?.isDynamic === true ? ", and the dependencies that the project's build reports" : ''
+  const disableFlag = local?.takes === 'imports' ? '--ignore-local' : '--requirements none'
+  const skipHint = origins.includes('--with') || local?.takes === 'all' ? '' : `; ${disableFlag} skips them`
   return [
     ...condaLines,
     ...(packages === undefined
       ? []
-      : [`using ${count(packages.count, 'package')} from ${plain(listed(origins))}${size}${built}${skip}`]),
+      : [
+          `using ${count(packages.count, 'package')} from ${plain(listed(origins))}${size}${dynamicDepsNote}${skipHint}`
+        ]),
     ...(cpuBuilds.length === 0
       ? []
       : [

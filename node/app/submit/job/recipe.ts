@@ -1,8 +1,8 @@
-/** The flags of `swarm run` that are stored for `swarm job again`. */
+/** A job's recipe: the `swarm run` flags that are stored for `swarm job again`. */
 import { resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { JobRecipe } from '../../../files/transfer/job-files.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { parseTarget } from '../../../core/notify/target.ts'
 import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
 import { plain, shellWord } from '../../format/text.ts'
@@ -12,14 +12,14 @@ import type { RunFlags, Submission } from './submission.ts'
 
 export interface RecipeOrigin {
   jobFile?: string | undefined
-  /** Where variables came from that are not in the flags, so that a repeat of the job looks there. */
+  /** The sources of variables that are not in the flags, so that a re-run can read them again. */
   variableSources?: Pick<RunFlags, 'env' | 'envFile'>
-  /** Flags that `swarm run` does not have, and that the submitting command needs to continue the job. */
+  /** Flags specific to the submitting command, which it needs to resume the job. `swarm run` does not have them. */
   ownFlags?: JobRecipe['flags']
 }
 
 /** Placeholder for a redacted webhook URL. */
-export const LOST_WEBHOOK = 'https://'
+export const REDACTED_WEBHOOK = 'https://'
 
 export function isFinetune({ typedCommand }: Pick<JobRecipe, 'typedCommand'>): boolean {
   return typedCommand?.slice(0, 2).join(' ') === 'swarm finetune'
@@ -29,7 +29,7 @@ export function isFinetune({ typedCommand }: Pick<JobRecipe, 'typedCommand'>): b
 export function recipeText({ flags }: Pick<JobRecipe, 'flags'>): string {
   return Object.entries(flags)
     .flatMap(([name, value]) => [value].flat().map((each) => [flagLabel(name), each] as const))
-    .filter(([, value]) => value !== LOST_WEBHOOK)
+    .filter(([, value]) => value !== REDACTED_WEBHOOK)
     .flatMap(([flag, value]) => (value === false ? [] : [value === true ? flag : `${flag} ${shellWord(plain(value))}`]))
     .join(' ')
 }
@@ -40,11 +40,11 @@ export function recipeText({ flags }: Pick<JobRecipe, 'flags'>): string {
  */
 export function recipeOf(
   flags: RunFlags,
-  typed: string[],
+  originalCommand: string[],
   submission: Submission,
   { jobFile, variableSources = {}, ownFlags }: RecipeOrigin = {}
 ): JobRecipe {
-  const kept = ALL_FIELDS.map(([name]) => {
+  const flagEntries = ALL_FIELDS.map(([name]) => {
     const value = flags[name]
     return [name, typeof value === 'number' ? String(value) : value]
   })
@@ -57,22 +57,26 @@ export function recipeOf(
     data: data.map(({ name, path, convertedFrom }) => (path === undefined ? name : `${name}=${convertedFrom ?? path}`)),
     env: withEarlier(variableSources.env, flags.env).filter((pair) => !pair.includes('=')),
     // Webhook URLs often contain a secret.
-    notify: notify?.map((how) => (parseTarget(how)?.type === 'webhook' ? LOST_WEBHOOK : how)),
+    notify: notify?.map((target) => (parseTarget(target)?.type === 'webhook' ? REDACTED_WEBHOOK : target)),
     envFile: withEarlier(
       variableSources.envFile,
       flags.envFile?.map((file) => resolve(file))
     )
   }
-  const command = typed[1] === 'run' ? typed : undefined
-  const typedCommand = isDeepStrictEqual(typed, submission.command) ? undefined : typed
+  const command = originalCommand[1] === 'run' ? originalCommand : undefined
+  const typedCommand = isDeepStrictEqual(originalCommand, submission.command) ? undefined : originalCommand
   return {
-    flags: given({ ...Object.fromEntries(kept), ...given(paths), ...ownFlags }) as JobRecipe['flags'],
-    ...given({ jobFile, command, typedCommand }),
+    flags: omitUndefined({
+      ...Object.fromEntries(flagEntries),
+      ...omitUndefined(paths),
+      ...ownFlags
+    }) as JobRecipe['flags'],
+    ...omitUndefined({ jobFile, command, typedCommand }),
     without: [...new Set('dir' in source ? source.without : [])]
   }
 }
 
-/** A value that is given again moves to the end, where it takes precedence. */
-function withEarlier(earlier: readonly string[] = [], now: readonly string[] = []): string[] {
-  return [...earlier.filter((each) => !now.includes(each)), ...now]
+/** Merges two lists. A repeated value moves to the end, where it takes precedence. */
+function withEarlier(earlier: readonly string[] = [], current: readonly string[] = []): string[] {
+  return [...earlier.filter((each) => !current.includes(each)), ...current]
 }

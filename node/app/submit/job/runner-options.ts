@@ -3,12 +3,12 @@ import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 
 const OPTION = /^--(with|extra|group|python)(?:=(.*))?$/s
 
-/** With internet access, the options stay in the command for uv to handle. */
-export function liftUvOptions<F extends FieldFlags>(given: F, typed: string[]): { flags: F; typed: string[] } {
+/** Moves `uv run` options into job flags. If the job has internet access, they stay in the command for uv to handle. */
+export function liftUvOptions<F extends FieldFlags>(originalFlags: F, typed: string[]): { flags: F; typed: string[] } {
   const [tool, verb, ...rest] = typed
-  if (tool !== 'uv' || verb !== 'run' || given.egress === 'internet' || given.image !== undefined)
-    return { flags: given, typed }
-  const flags = { ...given }
+  if (tool !== 'uv' || verb !== 'run' || originalFlags.egress === 'internet' || originalFlags.image !== undefined)
+    return { flags: originalFlags, typed }
+  const flags = { ...originalFlags }
   const others: string[] = []
   while (/^--./.test(rest[0] ?? '')) {
     const word = rest.shift() ?? ''
@@ -21,12 +21,18 @@ export function liftUvOptions<F extends FieldFlags>(given: F, typed: string[]): 
   return { flags, typed: [tool, verb, ...others, ...rest] }
 }
 
-/** Reads `NAME=VALUE program` as a shell does. In an image, such words can be arguments of the ENTRYPOINT. */
+/**
+ * Moves leading `NAME=VALUE` arguments into `--env`, as a shell would treat them. Skipped for an image, where they can
+ * be arguments of the ENTRYPOINT.
+ */
 export function liftVariables<F extends { image?: string | undefined; env?: string[] | undefined }>(
   flags: F,
   args: string[]
 ): { flags: F; args: string[] } {
-  const program = args.findIndex((word) => !/^[A-Z_][A-Z\d_]*=/.test(word))
-  if (program < 1 || flags.image !== undefined) return { flags, args }
-  return { flags: { ...flags, env: [...(flags.env ?? []), ...args.slice(0, program)] }, args: args.slice(program) }
+  const programIndex = args.findIndex((word) => !/^[A-Z_][A-Z\d_]*=/.test(word))
+  if (programIndex < 1 || flags.image !== undefined) return { flags, args }
+  return {
+    flags: { ...flags, env: [...(flags.env ?? []), ...args.slice(0, programIndex)] },
+    args: args.slice(programIndex)
+  }
 }

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { projectFolder } from '../../../lease/environment/project/_project.ts'
 import { withProject } from './packages.ts'
-import { typedCommand } from './typed-command.ts'
+import { toProviderCommand } from './typed-command.ts'
 
 const OTHER_FORMS = [
   '{ callable = "tool:main" }',
@@ -21,16 +21,18 @@ test('a Poetry script named test calls its function, unless its project is not u
   for (const isPackage of [true, false]) {
     const folder = projectFolder(t, files('test = "tool:main"', isPackage))
     const typed = ['poetry', 'run', 'test', '-q']
-    const { job } = await withProject({ command: typedCommand(typed, folder) }, folder)
+    const { job } = await withProject({ command: toProviderCommand(typed, folder) }, folder)
     t.regex(job.command.join(' '), /^python -c .*tool.*main.* -q$/)
-    t.throws(() => typedCommand(typed, join(folder, 'docs')), { message: /'test' is a Poetry script .*not uploaded/ })
+    t.throws(() => toProviderCommand(typed, join(folder, 'docs')), {
+      message: /'test' is a Poetry script .*not uploaded/
+    })
   }
 })
 
 test('other forms of a Poetry script are refused if another program, or none, could run', (t) => {
   for (const form of OTHER_FORMS) {
     const run = (name: string, isPackage = true) =>
-      typedCommand(['poetry', 'run', name], projectFolder(t, files(`"${name}" = ${form}`, isPackage)))
+      toProviderCommand(['poetry', 'run', name], projectFolder(t, files(`"${name}" = ${form}`, isPackage)))
     if (form.includes('callable')) t.throws(() => run('my-tool'), { message: /do not install/ })
     else t.deepEqual(run('my-tool'), ['my-tool'])
     t.throws(() => run('my-tool', false), { message: /'my-tool' is a Poetry script .*do not install/ })

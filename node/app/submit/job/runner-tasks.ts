@@ -6,9 +6,9 @@ import { readTextFile } from '../../../core/disk/text-file.ts'
 import { UsageError } from '../../command/errors.ts'
 
 interface TaskTables {
-  /** The tool's own file. `pyproject.toml` has the same tables below `tool.NAME`. */
+  /** The tool's own config file. `pyproject.toml` has the same tables under `tool.NAME`. */
   file?: string
-  /** `*` stands for any key. */
+  /** Dotted paths of the TOML tables that hold tasks. `*` matches any key. */
   tables: string[]
 }
 
@@ -28,34 +28,35 @@ const RESERVED = /^(python[\d.]*|bash|sh|.*\.py)$/
 const RAY_COMMANDS = /^(ray|serve|tune)$/
 
 /**
- * Providers do not have these tools, and without them the task `test` would run `/usr/bin/test`.
- * @param folder like the tools, the search goes up from here to the nearest file that configures the tool
- * @throws UsageError if `word` names a task
+ * Rejects a command that runs a task. Providers lack these tools, so a task named `test` would run `/usr/bin/test`
+ * instead.
+ * @param folder where the upward search for the tool's nearest config file starts, as in the tools themselves
+ * @throws UsageError if `programName` names a task
  */
-export function refuseTask(tool: string, word: string, folder: string): void {
-  if (tool === 'poetry') refusePoetryScript(word, folder)
+export function refuseTask(tool: string, programName: string, folder: string): void {
+  if (tool === 'poetry') refusePoetryScript(programName, folder)
   const { file, tables = [] } = TASK_TABLES[tool] ?? {}
   if (tables.length === 0) return
   // Hatch takes `ENVIRONMENT:TASK`.
-  const name = tool === 'hatch' ? word.slice(word.indexOf(':') + 1) : word
-  const places = { ...(file !== undefined && { [file]: [] }), 'pyproject.toml': ['tool', tool] }
-  let isTop = dirname(folder) === folder || existsSync(join(folder, '.git'))
-  for (const [place, prefix] of Object.entries(places)) {
-    const content = readToml(join(folder, place))
-    isTop ||= valuesAt(content, prefix)[0] !== undefined
+  const name = tool === 'hatch' ? programName.slice(programName.indexOf(':') + 1) : programName
+  const tablePrefixByFile = { ...(file !== undefined && { [file]: [] }), 'pyproject.toml': ['tool', tool] }
+  let isProjectRoot = dirname(folder) === folder || existsSync(join(folder, '.git'))
+  for (const [configFile, prefix] of Object.entries(tablePrefixByFile)) {
+    const content = readToml(join(folder, configFile))
+    isProjectRoot ||= valuesAt(content, prefix)[0] !== undefined
     const [task] = tables.flatMap((table) => valuesAt(content, [...prefix, ...table.split('.'), name]))
     if (task !== undefined)
       throw new UsageError(
-        `'${word}' is a ${tool} task in ${join(folder, place)}, and providers cannot run ${tool}'s tasks`,
+        `'${programName}' is a ${tool} task in ${join(folder, configFile)}, and providers cannot run ${tool}'s tasks`,
         `pass its command instead, with its variables and the tasks that it depends on. It is defined as ${JSON.stringify(task)}`
       )
   }
-  if (!isTop) refuseTask(tool, word, dirname(folder))
+  if (!isProjectRoot) refuseTask(tool, programName, dirname(folder))
 }
 
 /**
- * Swarm itself calls a script of the form `module:function`. Other forms exist only once the project is installed, and a
- * job also runs after a failed installation.
+ * Rejects Poetry scripts that may not run correctly. Swarm calls a `module:function` script directly. Other forms exist
+ * only if the project is installed, and a job runs even if that installation fails.
  */
 function refusePoetryScript(name: string, workingDir: string): void {
   let folder = workingDir
@@ -66,18 +67,19 @@ function refusePoetryScript(name: string, workingDir: string): void {
     tables.flatMap((table) => valuesAt(content, [...table.split('.'), name]))[0]
   const script = find(POETRY_SCRIPTS)
   if ((script ?? find(OTHER_ENTRY_POINTS)) === undefined) return
-  const what = `'${name}' is a Poetry script in ${path}`
-  if (folder !== workingDir) throw new UsageError(`${what}, which is not uploaded`, `add --working-dir ${folder}`)
+  const messagePrefix = `'${name}' is a Poetry script in ${path}`
+  if (folder !== workingDir)
+    throw new UsageError(`${messagePrefix}, which is not uploaded`, `add --working-dir ${folder}`)
   if (RESERVED.test(name))
-    throw new UsageError(`${what}, but providers would run another program of that name`, 'rename the script')
+    throw new UsageError(`${messagePrefix}, but providers would run another program of that name`, 'rename the script')
   if (typeof script === 'string' && /^[\w.]+:[\w.]+$/.test(script)) return
   const isPackage = valuesAt(content, ['tool', 'poetry', 'package-mode'])[0] !== false
   // Poetry's build backend skips the old form `{ callable = … }`.
   const isInstalled = isPackage && valuesAt(script, ['callable']).length === 0
-  const hasNamesake = RAY_COMMANDS.test(name) || ['/usr/bin', '/bin'].some((bin) => existsSync(join(bin, name)))
-  if (!isInstalled || hasNamesake)
+  const hasNameCollision = RAY_COMMANDS.test(name) || ['/usr/bin', '/bin'].some((bin) => existsSync(join(bin, name)))
+  if (!isInstalled || hasNameCollision)
     throw new UsageError(
-      `${what}, and in this form providers ${isInstalled ? 'could run another program of that name' : 'do not install it'}`,
+      `${messagePrefix}, and in this form providers ${isInstalled ? 'could run another program of that name' : 'do not install it'}`,
       `write it as ${name} = "module:function" in the project's scripts, or pass its command instead`
     )
 }

@@ -11,15 +11,15 @@ import { checkGranted } from '../../../core/disk/granted.ts'
 /** Interpreters that are usually given a file of the working directory. */
 const INTERPRETERS = /^(python|python3|python3\.\d+|bash|sh)$/
 /**
- * Interpreter options that replace the script file (`-c`, `-m`), and those that take a value. Both can end a group of
- * short options, as in `-lc`.
+ * `elsewhere` matches the interpreter options that replace the script file (`-c`, `-m`), and `withValue` those that
+ * take a value. Both kinds can end a group of short options, as in `-lc`.
  */
 const PYTHON_OPTIONS = { elsewhere: /^-[^-WX]*[cm]/, withValue: /^(-[^-cm]*[WX]|--check-hash-based-pycs)$/ }
 const SHELL_OPTIONS = { elsewhere: /^-[^-]*c/, withValue: /^([-+][^-]*[oO]|--rcfile|--init-file)$/ }
 
 /** The absolute path of the working directory. @throws UsageError if it is not a folder */
-export function workingFolder(given: string | undefined, flag = '--working-dir'): string {
-  const folder = resolve(withShipped(given ?? '.'))
+export function workingFolder(pathArgument: string | undefined, flag = '--working-dir'): string {
+  const folder = resolve(withShipped(pathArgument ?? '.'))
   checkGranted(folder)
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return folder
   const why = existsSync(folder) ? 'is not a directory' : 'does not exist'
@@ -37,55 +37,58 @@ export function workingFolder(given: string | undefined, flag = '--working-dir')
 export function entryPoint(command: readonly string[], folder: string, hasImage = false, hasSetup = false): string {
   const [program = ''] = command
   const isFile = program.includes('/') || extname(program) === '.py'
-  const named = isFile ? program : INTERPRETERS.test(program) ? operand(command) : undefined
-  if (named === undefined) return ''
-  const file = named.startsWith(`${Inside.work}/`) ? relative(Inside.work, named) : named
+  const scriptArgument = isFile ? program : INTERPRETERS.test(program) ? operand(command) : undefined
+  if (scriptArgument === undefined) return ''
+  const file = scriptArgument.startsWith(`${Inside.work}/`) ? relative(Inside.work, scriptArgument) : scriptArgument
   // A setup script may create the file.
   if ((hasImage || hasSetup) && isAbsolute(file)) return ''
-  const inside = relative(folder, resolve(folder, file))
-  if (isAbsolute(file) || inside.startsWith('..')) {
+  const relativePath = relative(folder, resolve(folder, file))
+  if (isAbsolute(file) || relativePath.startsWith('..')) {
     throw new UsageError(
       `${file} is outside the working directory ${folder}, so it is not uploaded to the providers`,
       `use a path relative to that directory, or choose another with --working-dir`
     )
   }
-  if (!hasSetup && !existsSync(join(folder, inside))) {
-    const found = existsSync(resolve(file))
+  if (!hasSetup && !existsSync(join(folder, relativePath))) {
+    const locationHint = existsSync(resolve(file))
       ? `; it is in ${resolve('.')}: remove --working-dir, or set it to that directory`
       : ''
-    const next = hasImage
-      ? `for a file in the image, use its absolute path, such as ${join('/app', inside)}`
+    const hint = hasImage
+      ? `for a file in the image, use its absolute path, such as ${join('/app', relativePath)}`
       : undefined
-    throw new UsageError(`${file} is not in the working directory ${folder}${found}`, next)
+    throw new UsageError(`${file} is not in the working directory ${folder}${locationHint}`, hint)
   }
   if (isFile && extname(program) === '.py')
     throw new UsageError(
       `${program} cannot be run directly`,
       `run it with Python: swarm run … -- python ${command.join(' ')}`
     )
-  return inside
+  return relativePath
 }
 
 /** An interpreter's first non-option argument. Undefined if the program comes from `-c`, `-m` or stdin. */
 function operand([interpreter = '', ...args]: readonly string[]): string | undefined {
   const { elsewhere, withValue } = interpreter.startsWith('python') ? PYTHON_OPTIONS : SHELL_OPTIONS
-  for (let at = 0; at < args.length; at++) {
-    const arg = args[at] as string
+  for (let index = 0; index < args.length; index++) {
+    const arg = args[index] as string
     if (arg === '-' || elsewhere.test(arg)) return undefined
-    if (withValue.test(arg)) at++
+    if (withValue.test(arg)) index++
     else if (!/^[-+]/.test(arg)) return arg
   }
   return undefined
 }
 
-/** The default name of a job. An argument that is a number names nothing, so `sleep 600` is `sleep`. */
+/** The default name of a job. Numeric arguments are ignored, so `sleep 600` is named `sleep`. */
 export function jobName(command: readonly string[], entry: string): string {
   const name = workloadName(command, entry)
   const isNumber = entry === '' && !isMpiLauncher(command) && /^[\d.]+[smhd]?$/.test(name)
   return isNumber ? workloadName(command.slice(0, 1), '') : name
 }
 
-/** `train` for `python src/train.py`. It must not change: `job:NAME` and repeated maps find earlier runs by it. */
+/**
+ * Returns `train` for `python src/train.py`. This naming must stay stable: `job:NAME` and re-run maps find earlier runs
+ * by name.
+ */
 export function workloadName(command: readonly string[], entry: string): string {
   const file = isMpiLauncher(command) ? launchedProgram(command) : entry
   const words =
@@ -99,7 +102,7 @@ export function workloadName(command: readonly string[], entry: string): string 
 
 /** The launcher's first argument that is not an option, an option's value or an interpreter. Otherwise the launcher. */
 function launchedProgram([launcher = '', ...args]: readonly string[]): string {
-  const isProgram = (word: string, at: number): boolean =>
-    !/^[-\d]/.test(word) && !args[at - 1]?.startsWith('-') && !INTERPRETERS.test(word)
+  const isProgram = (word: string, index: number): boolean =>
+    !/^[-\d]/.test(word) && !args[index - 1]?.startsWith('-') && !INTERPRETERS.test(word)
   return args.find(isProgram) ?? launcher
 }

@@ -14,12 +14,12 @@ import { shellWord } from '../../format/text.ts'
 import { parseVolumes, volumesProblem } from '../../../lease/volumes/spec.ts'
 import { readEnvironment } from './environment.ts'
 import { type Extras, readExtras } from './extras.ts'
-import { commandInImage, imageWord, refuseBesideImage } from './image.ts'
+import { commandInImage, jobNameFromImage, rejectImageConflicts } from './image.ts'
 import { type LabelOf, flagLabel, MINIMA, readNeeds } from './needs.ts'
 import { jobOutput } from './result-folder.ts'
 import { liftUvOptions } from './runner-options.ts'
 import { entryPoint, workingFolder, workloadName } from './source.ts'
-import { typedCommand } from './typed-command.ts'
+import { toProviderCommand } from './typed-command.ts'
 import type { UnsetFlag } from './unset.ts'
 import { readAs } from './values.ts'
 import { syncProblem } from '../../../jobs/fields/sync.ts'
@@ -35,7 +35,7 @@ export interface RunFlags extends FieldFlags, UnsetFlag {
 /** The body of the request that submits a job. */
 export type Submission = z.input<typeof SubmitSchema>
 
-/** Where fields come from, if not from the command line. */
+/** Context for job fields that do not come from the command line, such as those of a job file. */
 export interface FieldOrigin extends Pick<Submission, 'split' | 'trustsMembers'> {
   /** Labels a field in error messages. */
   label?: LabelOf
@@ -43,22 +43,22 @@ export interface FieldOrigin extends Pick<Submission, 'split' | 'trustsMembers'>
   variables?: Record<string, string>
   /** Files that hold variables. They are not packed. */
   secretFiles?: string[]
-  /** The default working directory, which also gets `swarm-results`. Default: the current directory */
+  /** The default working directory, and the parent of `swarm-results`. Default: the current directory */
   directory?: string
-  /** Names what has no `--name`. Default: `workloadName` */
+  /** Derives the job's name if there is no `--name`. Default: `workloadName` */
   naming?: typeof workloadName
 }
 
 /**
- * Reads flags and command, without changing anything on the disk.
- * @param asks whether the user is asked to confirm the plan
+ * Parses the flags and the command. Writes nothing to disk.
+ * @param needsConfirmation whether the user must confirm the plan
  * @throws UsageError
  */
 export function readSubmission(
-  given: RunFlags,
-  words: string[],
+  rawFlags: RunFlags,
+  rawCommand: string[],
   env: NodeJS.ProcessEnv,
-  asks: boolean,
+  needsConfirmation: boolean,
   {
     label = flagLabel,
     variables = {},
@@ -69,20 +69,23 @@ export function readSubmission(
     naming = workloadName
   }: FieldOrigin = {}
 ): Submission {
-  const { flags, typed } = liftUvOptions(given, words)
+  const { flags, typed: userCommand } = liftUvOptions(rawFlags, rawCommand)
   const { image } = flags
-  if (typed.length === 0 && image === undefined)
+  if (userCommand.length === 0 && image === undefined)
     throw new UsageError(
       'no program specified',
       'put it after two dashes: swarm run --nodes 2 -- python train.py; or pass a job file: swarm run job.yaml'
     )
-  refuseBesideImage(flags, label)
+  rejectImageConflicts(flags, label)
   const needs = readNeeds(flags, label)
-  // `--gpus 0` also overrides a job file's driver requirements.
-  const idle =
+  // No error for `--gpus 0`, which also overrides a job file's driver requirements.
+  const unusedGpuFlag =
     flags.gpus === undefined ? MINIMA.find((key) => flags[key] !== undefined && flags[key] !== '0') : undefined
-  if (idle !== undefined)
-    throw new UsageError(`${label(idle)} applies to GPUs, but the job requests none`, 'add --gpus, such as --gpus 1')
+  if (unusedGpuFlag !== undefined)
+    throw new UsageError(
+      `${label(unusedGpuFlag)} applies to GPUs, but the job requests none`,
+      'add --gpus, such as --gpus 1'
+    )
   if (flags.replaceSlow === true && flags.minNodes === undefined)
     throw new UsageError(
       `${label('replaceSlow')} restarts the program, but this job does not allow restarts`,
@@ -94,21 +97,23 @@ export function readSubmission(
       'add --setup SCRIPT'
     )
   // A job that runs an image's entry point uploads files only with an explicit `--working-dir`.
-  const isAlone = flags.workingDir === undefined ? typed.length === 0 : isNone(flags.workingDir)
-  const dir = isAlone ? '' : workingFolder(flags.workingDir ?? directory, label('workingDir'))
+  const hasNoWorkingDir = flags.workingDir === undefined ? userCommand.length === 0 : isNone(flags.workingDir)
+  const dir = hasNoWorkingDir ? '' : workingFolder(flags.workingDir ?? directory, label('workingDir'))
   const command =
-    image === undefined ? typedCommand(typed, dir, flags.egress === 'internet') : commandInImage(typed, dir)
-  const entry = isAlone ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined)
+    image === undefined
+      ? toProviderCommand(userCommand, dir, flags.egress === 'internet')
+      : commandInImage(userCommand, dir)
+  const entry = hasNoWorkingDir ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined)
   const name =
     flags.name === undefined
-      ? naming(image !== undefined && command.length === 0 ? [imageWord(image)] : command, entry)
+      ? naming(image !== undefined && command.length === 0 ? [jobNameFromImage(image)] : command, entry)
       : readAs(JOB_FIELDS.name.kind, label('name'), flags.name)
   const programEnv = { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) }
   const problem =
     syncProblem({ needs, command, env: programEnv, image }) ??
     volumesProblem(parseVolumes(readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])))
   if (problem !== undefined) throw new UsageError(...problem)
-  const extras = withHub(readExtras(flags, label, image === undefined ? typed : []), env)
+  const extras = withHub(readExtras(flags, label, image === undefined ? userCommand : []), env)
   return {
     name,
     needs,
@@ -117,11 +122,13 @@ export function readSubmission(
     env: programEnv,
     ...jobOutput(flags.output, name, label('output'), directory),
     dryRun: flags.dryRun === true,
-    confirm: asks,
+    confirm: needsConfirmation,
     ...(split && { split }),
     ...(trustsMembers === true && { trustsMembers }),
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),
-    ...(flags.notify === undefined ? {} : { notify: flags.notify.map((how) => notifyTarget(label('notify'), how)) }),
+    ...(flags.notify === undefined
+      ? {}
+      : { notify: flags.notify.map((targetSpec) => notifyTarget(label('notify'), targetSpec)) }),
     ...extras
   }
 }
@@ -131,18 +138,20 @@ function withHub(extras: Extras, env: NodeJS.ProcessEnv): Extras {
   if (!extras.data.some(({ path = '' }) => isHubAddress(path))) return extras
   try {
     const hub = namedHub(env)
-    const data = extras.data.map((set) => (hub !== undefined && isHubAddress(set.path ?? '') ? { ...set, hub } : set))
+    const data = extras.data.map((dataset) =>
+      hub !== undefined && isHubAddress(dataset.path ?? '') ? { ...dataset, hub } : dataset
+    )
     return { ...extras, data }
   } catch (error) {
     throw new UsageError((error as Error).message)
   }
 }
 
-function notifyTarget(flag: string, how: string): string {
-  const text = absoluteTarget(how)
+function notifyTarget(flag: string, targetSpec: string): string {
+  const text = absoluteTarget(targetSpec)
   const target = text === undefined ? undefined : parseTarget(text)
   if (text === undefined || target === undefined)
-    throw new UsageError(`${flag}: '${how}' is not accepted; use ${TARGETS}`)
+    throw new UsageError(`${flag}: '${targetSpec}' is not accepted; use ${TARGETS}`)
   const program = target.type === 'command' ? (target.words[0] ?? '') : ''
   if (!program.includes('/')) return text
   try {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { UsageError } from '../../command/errors.ts'
 import { entryPoint } from './source.ts'
-import { typedCommand } from './typed-command.ts'
+import { toProviderCommand } from './typed-command.ts'
 
 function project(t: ExecutionContext): string {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-typed-'))
@@ -16,47 +16,50 @@ function project(t: ExecutionContext): string {
 
 test('files of the working directory can be named by their path on this machine', (t) => {
   const folder = project(t)
-  const command = typedCommand(['python', join(folder, 'src/other.py'), '--config', join(folder, 'train.py')], folder)
+  const command = toProviderCommand(
+    ['python', join(folder, 'src/other.py'), '--config', join(folder, 'train.py')],
+    folder
+  )
   t.deepEqual(command, ['python', '/work/src/other.py', '--config', '/work/train.py'])
   t.is(entryPoint(command, folder), 'src/other.py')
   const link = `${folder}-link`
   symlinkSync(folder, link)
   t.teardown(() => rmSync(link))
-  t.deepEqual(typedCommand(['python', join(link, 'train.py')], folder), ['python', '/work/train.py'])
+  t.deepEqual(toProviderCommand(['python', join(link, 'train.py')], folder), ['python', '/work/train.py'])
   const others = ['/bin/sh', '-c', 'ls', join(folder, 'new'), '/tmp']
-  t.deepEqual(typedCommand(others, folder), others)
+  t.deepEqual(toProviderCommand(others, folder), others)
 })
 
 test('a shell line that was typed as one word is run by a shell', (t) => {
   const folder = project(t)
-  t.deepEqual(typedCommand(['python train.py | tee log'], folder), ['bash', '-c', 'python train.py | tee log'])
-  t.deepEqual(typedCommand(['./with blank'], folder), ['./with blank'])
-  t.deepEqual(typedCommand(['nvidia-smi'], folder), ['nvidia-smi'])
+  t.deepEqual(toProviderCommand(['python train.py | tee log'], folder), ['bash', '-c', 'python train.py | tee log'])
+  t.deepEqual(toProviderCommand(['./with blank'], folder), ['./with blank'])
+  t.deepEqual(toProviderCommand(['nvidia-smi'], folder), ['nvidia-smi'])
 })
 
 test('tools that only choose an environment are left out', (t) => {
   const folder = project(t)
-  t.deepEqual(typedCommand(['uv', 'run', 'train.py', '--lr', '1'], folder), ['python', 'train.py', '--lr', '1'])
-  t.deepEqual(typedCommand(['poetry', 'run', 'python', 'train.py'], folder), ['python', 'train.py'])
-  t.deepEqual(typedCommand(['conda', 'run', '-n', 'ml', 'torchrun', 'train.py'], folder), ['torchrun', 'train.py'])
-  t.deepEqual(typedCommand(['uv', 'run', '--', 'pytest'], folder), ['pytest'])
-  const error = t.throws(() => typedCommand(['uv', 'run', '--project', '..', 'train.py'], folder), {
+  t.deepEqual(toProviderCommand(['uv', 'run', 'train.py', '--lr', '1'], folder), ['python', 'train.py', '--lr', '1'])
+  t.deepEqual(toProviderCommand(['poetry', 'run', 'python', 'train.py'], folder), ['python', 'train.py'])
+  t.deepEqual(toProviderCommand(['conda', 'run', '-n', 'ml', 'torchrun', 'train.py'], folder), ['torchrun', 'train.py'])
+  t.deepEqual(toProviderCommand(['uv', 'run', '--', 'pytest'], folder), ['pytest'])
+  const error = t.throws(() => toProviderCommand(['uv', 'run', '--project', '..', 'train.py'], folder), {
     instanceOf: UsageError
   })
   t.regex(error.message, /its option --project has no meaning there/)
-  t.deepEqual(typedCommand(['uv', 'pip', 'list'], folder), ['uv', 'pip', 'list'])
-  t.deepEqual(typedCommand(['uv', 'run', '--frozen', '--no-sync', 'train.py'], folder), ['python', 'train.py'])
+  t.deepEqual(toProviderCommand(['uv', 'pip', 'list'], folder), ['uv', 'pip', 'list'])
+  t.deepEqual(toProviderCommand(['uv', 'run', '--frozen', '--no-sync', 'train.py'], folder), ['python', 'train.py'])
   const conda = ['conda', 'run', '--no-capture-output', '-n', 'ml', 'python', 'train.py']
-  t.deepEqual(typedCommand(conda, folder), ['python', 'train.py'])
+  t.deepEqual(toProviderCommand(conda, folder), ['python', 'train.py'])
 })
 
 test('with the internet, uv itself installs what only it knows of', (t) => {
   const folder = project(t)
   const withRich = ['uv', 'run', '--with', 'rich', 'train.py']
-  t.deepEqual(typedCommand(withRich, folder, true), withRich)
+  t.deepEqual(toProviderCommand(withRich, folder, true), withRich)
   writeFileSync(join(folder, 'own.py'), '# /// script\n# dependencies = ["rich"]\n# ///\nimport rich\n')
-  t.deepEqual(typedCommand(['uv', 'run', 'own.py'], folder, true), ['uv', 'run', 'own.py'])
-  t.deepEqual(typedCommand(['uv', 'run', 'train.py'], folder, true), ['python', 'train.py'])
+  t.deepEqual(toProviderCommand(['uv', 'run', 'own.py'], folder, true), ['uv', 'run', 'own.py'])
+  t.deepEqual(toProviderCommand(['uv', 'run', 'train.py'], folder, true), ['python', 'train.py'])
 })
 
 test("a runner's task is refused by name, and never becomes the program of that name", (t) => {
@@ -75,9 +78,11 @@ test("a runner's task is refused by name, and never becomes the program of that 
     const words = line.split(' ')
     writeFileSync(join(folder, file), `${table}\ntest = "python check.py"\n`)
     for (const from of [folder, join(folder, 'src')])
-      t.throws(() => typedCommand(words, from), { message: new RegExp(`test' is a ${words[0]} task in .*${file}`) })
-    t.deepEqual(typedCommand([...words.slice(0, 2), 'pytest', 'test'], folder), ['pytest', 'test'])
+      t.throws(() => toProviderCommand(words, from), {
+        message: new RegExp(`test' is a ${words[0]} task in .*${file}`)
+      })
+    t.deepEqual(toProviderCommand([...words.slice(0, 2), 'pytest', 'test'], folder), ['pytest', 'test'])
     writeFileSync(join(folder, 'src', file), `${table}\n`)
-    t.notThrows(() => typedCommand(words, join(folder, 'src')), 'a nested project has its own tasks')
+    t.notThrows(() => toProviderCommand(words, join(folder, 'src')), 'a nested project has its own tasks')
   }
 })

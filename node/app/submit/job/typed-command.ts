@@ -7,31 +7,30 @@ import { Inside } from '../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { refuseTask } from './runner-tasks.ts'
 
-/** Tools that run a program in the environment of its project, as in `uv run`. A job has these packages already. */
+/** Runners: tools that run a program in its project's environment, as in `uv run`. A job has those packages already. */
 const RUNNERS = /^(uv|poetry|pdm|pipenv|pixi|rye|hatch|conda|mamba|micromamba)$/
 
 /** Flags of `conda run` and similar tools that take an environment as their value. */
-const ENVIRONMENT = /^(-n|--name|-p|--prefix)$/
+const CONDA_ENV_FLAGS = /^(-n|--name|-p|--prefix)$/
 
 /** Runner flags that have no effect once the packages are installed. */
-const SWITCHES =
+const NO_OP_RUNNER_FLAGS =
   /^--(active|exact|frozen|isolated|locked|no-dev|no-project|no-sync|offline|no-capture-output|live-stream)$/
 
 /** The start of inline script metadata (PEP 723), which only uv and a few other tools read. */
-const OWN_PACKAGES = /^# \/\/\/ script\s*$/m
+const INLINE_METADATA = /^# \/\/\/ script\s*$/m
 
 /**
- * Returns the command for the providers:
- * - without `uv run`, `poetry run` and the like in front, unless uv can install there what it is asked for;
- * - with `bash -c` before a whole shell line that was typed as one word;
- * - with absolute local paths inside the working directory mapped to their sandbox paths.
+ * Returns the command that providers run. Removes a prefix such as `uv run` or `poetry run`, unless uv can install the
+ * requested packages on the provider. Wraps a shell line that was passed as one argument in `bash -c`. Maps absolute
+ * paths inside the working directory to their sandbox paths.
  * @param hasInternet whether the program can reach the internet
- * @throws UsageError for a runner's tasks, and for its options that mean something only on this machine
+ * @throws UsageError for a runner's tasks, and for runner options that apply only to this machine
  */
-export function typedCommand(command: readonly string[], folder: string, hasInternet = false): string[] {
+export function toProviderCommand(command: readonly string[], folder: string, hasInternet = false): string[] {
   const [line = '', ...others] = command
   if (others.length === 0 && /\s/.test(line.trim()) && !existsSync(resolve(folder, line))) return ['bash', '-c', line]
-  return withoutRunner(command, folder, hasInternet).map((word) => placeInside(word, folder))
+  return withoutRunner(command, folder, hasInternet).map((word) => toSandboxPath(word, folder))
 }
 
 /** Whether the command's runner gives a script with inline metadata its own environment. */
@@ -50,7 +49,7 @@ export function runnerOf([tool = '', verb, ...rest]: readonly string[]): Runner 
     tool,
     switches: rest.slice(
       0,
-      rest.findIndex((word) => !SWITCHES.test(word))
+      rest.findIndex((word) => !NO_OP_RUNNER_FLAGS.test(word))
     )
   }
 }
@@ -58,7 +57,7 @@ export function runnerOf([tool = '', verb, ...rest]: readonly string[]): Runner 
 /** The environment named by `conda run` or a similar tool, or '' if none is. Undefined for other commands. */
 export function condaRunName([tool = '', verb, ...rest]: readonly string[]): string | undefined {
   if (verb !== 'run' || !/^(conda|mamba|micromamba)$/.test(tool)) return undefined
-  const [flag = '', name = ''] = rest.filter((word) => !SWITCHES.test(word))
+  const [flag = '', name = ''] = rest.filter((word) => !NO_OP_RUNNER_FLAGS.test(word))
   return flag === '-n' || flag === '--name' ? name : ''
 }
 
@@ -66,14 +65,14 @@ function withoutRunner(command: readonly string[], folder: string, hasInternet: 
   const [tool = '', run] = command
   if (run !== 'run' || !RUNNERS.test(tool)) return [...command]
   let rest = command.slice(2)
-  const withValue = /(conda|mamba)$/.test(tool) ? ENVIRONMENT : undefined
-  for (let [first = ''] = rest; withValue?.test(first) === true || SWITCHES.test(first); [first = ''] = rest)
-    rest = rest.slice(SWITCHES.test(first) ? 1 : 2)
+  const withValue = /(conda|mamba)$/.test(tool) ? CONDA_ENV_FLAGS : undefined
+  for (let [first = ''] = rest; withValue?.test(first) === true || NO_OP_RUNNER_FLAGS.test(first); [first = ''] = rest)
+    rest = rest.slice(NO_OP_RUNNER_FLAGS.test(first) ? 1 : 2)
   if (rest[0] === '--') rest = rest.slice(1)
   const [program] = rest
   // Every provider has uv.
   const mayInstall = tool === 'uv' && hasInternet
-  if (mayInstall && program !== undefined && (program.startsWith('-') || hasOwnPackages(resolve(folder, program))))
+  if (mayInstall && program !== undefined && (program.startsWith('-') || hasInlineMetadata(resolve(folder, program))))
     return [...command]
   if (tool === 'uv' && program === '-m') return ['python', ...rest]
   if (tool === 'uv' && program === '--script') return ['python', ...rest.slice(1)]
@@ -86,19 +85,19 @@ function withoutRunner(command: readonly string[], folder: string, hasInternet: 
   return program.endsWith('.py') ? ['python', ...rest] : rest
 }
 
-function hasOwnPackages(file: string): boolean {
-  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && OWN_PACKAGES.test(peekText(file))
+function hasInlineMetadata(file: string): boolean {
+  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && INLINE_METADATA.test(peekText(file))
 }
 
 /** Maps a local path into the sandbox: `/home/ann/project/train.py` becomes `/work/train.py`. */
-export function placeInside(word: string, folder: string): string {
+export function toSandboxPath(word: string, folder: string): string {
   if (!isAbsolute(word) || folder === '/' || !existsSync(word)) return word
-  for (const [path, top] of [
+  for (const [path, root] of [
     [word, folder],
     [realpathSync(word), realpathSync(folder)]
   ] as const) {
-    const inside = relative(top, path)
-    if (!inside.startsWith('..') && !isAbsolute(inside)) return join(Inside.work, inside)
+    const relativePath = relative(root, path)
+    if (!relativePath.startsWith('..') && !isAbsolute(relativePath)) return join(Inside.work, relativePath)
   }
   return word
 }

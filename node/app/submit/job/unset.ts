@@ -6,17 +6,21 @@ import { UsageError } from '../../command/errors.ts'
 import { flagLabel } from './needs.ts'
 
 export interface UnsetFlag {
-  /** Fields by the names of their flags, such as `maxTime`. */
+  /** The fields to remove, by flag name, such as `maxTime`. */
   unset?: string[]
 }
 
+/** Env files that are no longer read, but must still be excluded from the upload. */
 export interface UnreadFiles {
   unreadEnvFiles?: string[]
 }
 
-/** @param fields those that the command can unset @param origin what gives them, for the help */
+/**
+ * @param fields the fields that the command can unset
+ * @param origin where those fields come from, for the help text
+ */
 export function unsetOption(fields: readonly string[], origin: string): Option {
-  const read = (word: string): string => {
+  const parseField = (word: string): string => {
     const field = fields.find((name) =>
       [name, nameInFiles(name), flagLabel(name)].some((it) => it === word || it === `--${word}`)
     )
@@ -26,7 +30,7 @@ export function unsetOption(fields: readonly string[], origin: string): Option {
   return new Option(
     '--unset <FIELD>',
     `ignore this field of ${origin}, like gpus or maxTime; can be repeated`
-  ).argParser((value, before: string[] = []) => [...before, ...value.split(',').map(read)])
+  ).argParser((value, previous: string[] = []) => [...previous, ...value.split(',').map(parseField)])
 }
 
 /** The job fields that a kind of file can have, without the command. */
@@ -38,7 +42,7 @@ function nameInFiles(name: string): string {
   return ALL_FIELDS.find(([flag]) => flag === name)?.[1].inFiles ?? name
 }
 
-/** @param fields as a file or as flags have them */
+/** @param fields keyed by either job file names or flag names */
 export function withoutUnset<Fields extends object>(fields: Fields, { unset = [] }: UnsetFlag): Fields {
   const names = new Set([...unset, ...unset.map(nameInFiles)])
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.has(name))) as Fields
@@ -49,8 +53,10 @@ export function jobWithoutUnset<Fields extends { envFile?: string | string[] | u
   fields: Fields,
   flags: UnsetFlag
 ): Fields & UnreadFiles {
-  const left = withoutUnset(fields, flags)
-  return left.envFile === fields.envFile ? left : { ...left, unreadEnvFiles: [fields.envFile ?? []].flat() }
+  const remaining = withoutUnset(fields, flags)
+  return remaining.envFile === fields.envFile
+    ? remaining
+    : { ...remaining, unreadEnvFiles: [fields.envFile ?? []].flat() }
 }
 
 /** A job stores only the names of its variables, so they can be unset only together. @throws UsageError */
@@ -65,7 +71,10 @@ export function earlierWithoutUnset(earlier: EarlierSubmission, { unset = [] }: 
   return { ...earlier, flags: withoutUnset(earlier.flags, { unset }) }
 }
 
-/** For a command without a file. @throws UsageError */
+/**
+ * Rejects `--unset` in a command that has no file.
+ * @throws UsageError
+ */
 export function refuseUnset({ unset }: UnsetFlag): void {
   if (unset !== undefined)
     throw new UsageError('--unset removes a field of a file, but this command has none', 'remove the flag')

@@ -1,12 +1,12 @@
 import test from 'ava'
-import { moment } from '../../../jobs/fields/kinds.ts'
+import { pointInTime } from '../../../jobs/fields/kinds.ts'
 import { readAs } from './values.ts'
 
 test('a deadline is the next such time of day, or a time from now', (t) => {
   const noon = new Date(2026, 4, 20, 12, 0, 5)
   const read = (value: string): number =>
     readAs(
-      moment(() => noon),
+      pointInTime(() => noon),
       '--by',
       value
     )

@@ -1,4 +1,4 @@
-/** Reads the values of flags. Errors name the flag, its value and what is accepted. */
+/** Parses flag values. Errors name the flag, its value and the accepted format. */
 import { GpuGrammarError, parseGpuRequest } from '../../../../protocol/fit/gpu-grammar.ts'
 import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
 import { HOURS, parseHours } from '../../../core/offering/hours.ts'
@@ -8,13 +8,13 @@ import { UsageError } from '../../command/errors.ts'
 import { DATA_HOSTS, parseDataHosts } from '../../../core/offering/data-hosts.ts'
 
 /** @throws UsageError */
-export function readAs<W, V>(kind: kinds.Kind<W, V>, flag: string, written: W): V {
-  return accepted(kind.read?.(written), flag, written, kind.accepted)
+export function readAs<W, V>(kind: kinds.Kind<W, V>, flag: string, rawValue: W): V {
+  return requireParsed(kind.read?.(rawValue), flag, rawValue, kind.accepted)
 }
 
-function accepted<V>(value: V | undefined, flag: string, written: unknown, accepts: string): V {
+function requireParsed<V>(value: V | undefined, flag: string, rawValue: unknown, expectedFormat: string): V {
   if (value !== undefined) return value
-  throw new UsageError(`${flag}: '${String(written)}' is not accepted; use ${accepts}`)
+  throw new UsageError(`${flag}: '${String(rawValue)}' is not accepted; use ${expectedFormat}`)
 }
 
 /** Reads the value of a flag that may be missing. */
@@ -24,7 +24,7 @@ export function ifGiven<V>(value: string | undefined, read: (value: string) => V
 
 /** A whole number from `min` to `max`. */
 export function whole(flag: string, value: string | number, min: number, max: number): number {
-  return readAs(kinds.whole(min, max), flag, value)
+  return readAs(kinds.integer(min, max), flag, value)
 }
 
 /** `90s`, `10m`, `2h` or `1d` in milliseconds. @param bounds default: 1 ms to 365 days */
@@ -51,17 +51,17 @@ export function gpus(flag: string, value: string | number): GpuRequest {
   }
 }
 
-/** Container images that may run on a machine. */
+/** Parses the list of container images that may run on a machine. */
 export function images(flag: string, value: string): string[] {
-  return accepted(parseImages(value), flag, value, IMAGES)
+  return requireParsed(parseImages(value), flag, value, IMAGES)
 }
 
 export function dataHosts(flag: string, value: string): string[] {
-  return accepted(parseDataHosts(value), flag, value, DATA_HOSTS)
+  return requireParsed(parseDataHosts(value), flag, value, DATA_HOSTS)
 }
 
-/** Hours of the day. Empty without a limit. */
+/** Validates a daily schedule of time ranges. Returns '' if there is no restriction. */
 export function hours(flag: string, value: string): string {
-  const ranges = accepted(parseHours(value), flag, value, HOURS)
+  const ranges = requireParsed(parseHours(value), flag, value, HOURS)
   return ranges.length === 0 ? '' : value.trim()
 }

@@ -11,7 +11,7 @@ import type { StepsSubmitSchema } from '../../schema/steps.ts'
 import { UsageError } from '../../command/errors.ts'
 import { readGivenText } from '../../command/given-file.ts'
 import { commandWords } from '../command-words.ts'
-import { AS_WRITTEN, jobParts, withFlags } from '../job-file.ts'
+import { VERBATIM_FIELDS, jobParts, withFlags } from '../job-file.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission, type RunFlags } from '../job/submission.ts'
 import { jobWithoutUnset, type UnreadFiles } from '../job/unset.ts'
@@ -34,17 +34,17 @@ export function hasSteps(file: string): boolean {
  * @param flags `name` and `output` apply to the whole pipeline. The others override the fields of each step
  * @throws UsageError with the file, the line, the field and what is accepted
  */
-export function readStepsFile(file: string, flags: RunFlags, own: NodeJS.ProcessEnv): StepsBody {
-  const names = namesIn(file)
-  const read = readYamlFile(file, StepsFileSchema, {
+export function readStepsFile(file: string, flags: RunFlags, callerEnv: NodeJS.ProcessEnv): StepsBody {
+  const names = stepNamesIn(file)
+  const parsed = readYamlFile(file, StepsFileSchema, {
     asWritten: [
-      ...AS_WRITTEN.map((field) => [field]),
-      ...names.flatMap((name) => [...AS_WRITTEN, 'map'].map((field) => ['steps', name, field]))
+      ...VERBATIM_FIELDS.map((field) => [field]),
+      ...names.flatMap((name) => [...VERBATIM_FIELDS, 'map'].map((field) => ['steps', name, field]))
     ],
     secret: ['env', ...names.map((name) => `steps.${name}.env`)],
     example: '  steps:\n    prepare:\n      command: python prepare.py'
   })
-  return stepsBody(read, file, flags, own)
+  return stepsBody(parsed, file, flags, callerEnv)
 }
 
 /** Builds the request from a parsed pipeline file. */
@@ -52,21 +52,21 @@ export function stepsBody(
   { value, at }: Pick<YamlFile<z.infer<typeof StepsFileSchema>>, 'value' | 'at'>,
   file: string,
   flags: RunFlags,
-  own: NodeJS.ProcessEnv
+  callerEnv: NodeJS.ProcessEnv
 ): StepsBody {
-  const { steps, name: named, output, ...shared } = jobWithoutUnset(value, flags)
+  const { steps, name: nameField, output, ...shared } = jobWithoutUnset(value, flags)
   if ((flags.maxCost ?? (shared as JobFile).maxCost) !== undefined && Object.keys(steps).length > 1)
     throw new UsageError(
       `${flags.maxCost === undefined ? at(['maxCost']) : '--max-cost'}: this cannot limit the total of a pipeline`,
       'give each step its own limit, like maxCost: 5USD'
     )
-  const fromFile = basename(file).replace(/\.ya?ml$/i, '')
+  const fileStem = basename(file).replace(/\.ya?ml$/i, '')
   const name =
     flags.name === undefined
-      ? readAs(plainName, at(['name']), named ?? plainName.read?.(fromFile) ?? 'steps')
+      ? readAs(plainName, at(['name']), nameField ?? plainName.read?.(fileStem) ?? 'steps')
       : readAs(plainName, '--name', flags.name)
   const folder = resolve(file, '..')
-  const { name: _, output: __, ...typed } = flags
+  const { name: _, output: __, ...cliFlags } = flags
   const results =
     flags.output ?? (output === undefined ? resolve(folder, 'swarm-results', name) : inFolder(output, folder))
   return {
@@ -75,19 +75,24 @@ export function stepsBody(
     output: outputFolder(results, name, new Date()),
     steps: Object.entries(steps).map(([step, fields]) => {
       const { map, chunk, header, ...stepFields } = fields as StepFields
-      const place = (path: FieldPath): string =>
+      const locate = (path: FieldPath): string =>
         at(Object.hasOwn(fields, String(path[0])) || path.length === 0 ? ['steps', step, ...path] : path)
       if (stepFields.only !== undefined && flags.unset?.includes('only'))
         throw new UsageError(
-          `${place(['only'])}: --unset cannot lift a step's own restriction`,
+          `${locate(['only'])}: --unset cannot lift a step's own restriction`,
           'remove it from the file'
         )
-      const all = { ...withShared(shared as JobFile, jobWithoutUnset(stepFields, flags)), map, chunk, header }
-      return readStep(step, all, {
+      const mergedFields = {
+        ...withSharedDefaults(shared as JobFile, jobWithoutUnset(stepFields, flags)),
+        map,
+        chunk,
+        header
+      }
+      return readStep(step, mergedFields, {
         file: resolve(file),
-        place,
-        own,
-        typed: withOwnRule(typed, stepFields.only, place(['only']))
+        locate,
+        callerEnv,
+        cliFlags: withOwnRule(cliFlags, stepFields.only, locate(['only']))
       })
     })
   }
@@ -101,7 +106,7 @@ type StepFields = JobFile & {
 }
 
 /** The step names, read before validation. */
-function namesIn(file: string): string[] {
+function stepNamesIn(file: string): string[] {
   try {
     const { steps } = parse(readGivenText(file)) as { steps?: object }
     return Object.keys(steps ?? {})
@@ -112,7 +117,7 @@ function namesIn(file: string): string[] {
 }
 
 /** Top-level fields are defaults for each step. Variables and datasets are merged. */
-function withShared(shared: JobFile & UnreadFiles, step: JobFile & UnreadFiles): JobFile & UnreadFiles {
+function withSharedDefaults(shared: JobFile & UnreadFiles, step: JobFile & UnreadFiles): JobFile & UnreadFiles {
   const env = { ...shared.env, ...step.env }
   const data = { ...shared.data, ...step.data }
   return {
@@ -124,34 +129,38 @@ function withShared(shared: JobFile & UnreadFiles, step: JobFile & UnreadFiles):
   }
 }
 
-interface StepPlace {
+interface StepContext {
   file: string
-  place: (path: FieldPath) => string
-  own: NodeJS.ProcessEnv
-  typed: RunFlags
+  locate: (path: FieldPath) => string
+  callerEnv: NodeJS.ProcessEnv
+  cliFlags: RunFlags
 }
 
 function readStep(
   name: string,
   { map, chunk, header, ...fields }: StepFields,
-  { file, place, own, typed }: StepPlace
+  { file, locate, callerEnv, cliFlags }: StepContext
 ): StepsBody['steps'][number] {
   if (map === undefined && chunk !== undefined)
     throw new UsageError(
-      `${place(['chunk'])}: this splits the input files of a map into pieces`,
+      `${locate(['chunk'])}: this splits the input files of a map into pieces`,
       'specify them: map: lines.jsonl'
     )
   if (header === true && chunk === undefined)
-    throw new UsageError(`${place(['header'])}: this repeats the first line of a file in each chunk`, 'add chunk: 500')
-  const { command, env: variables, secretFiles, ...written } = jobParts(fields, file, place, own)
-  const { flags, label } = withFlags(written, typed)
+    throw new UsageError(`${locate(['header'])}: this repeats the first line of a file in each chunk`, 'add chunk: 500')
+  const { command, env: variables, secretFiles, ...fileParts } = jobParts(fields, file, locate, callerEnv)
+  const { flags, label } = withFlags(fileParts, cliFlags)
   if (command.length === 0 && flags.image === undefined)
-    throw new UsageError(`${place([])}: no program specified`, `add: command: python ${name}.py`)
+    throw new UsageError(`${locate([])}: no program specified`, `add: command: python ${name}.py`)
   // The pieces of a map need no Ray.
-  const needed = map === undefined ? flags : { ray: NO_RAY, ...flags }
-  const made = readSubmission({ ...needed, name }, command, own, false, { label, variables, secretFiles })
-  const { name: _, source, env, output: __, dryRun: ___, confirm: ____, after = [], ...job } = made
-  const inputs = commandWords(map, place(['map']))
+  const stepFlags = map === undefined ? flags : { ray: NO_RAY, ...flags }
+  const submission = readSubmission({ ...stepFlags, name }, command, callerEnv, false, {
+    label,
+    variables,
+    secretFiles
+  })
+  const { name: _, source, env, output: __, dryRun: ___, confirm: ____, after = [], ...job } = submission
+  const inputs = commandWords(map, locate(['map']))
   return {
     name,
     after,

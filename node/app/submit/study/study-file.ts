@@ -4,9 +4,9 @@ import type * as z from 'zod'
 import type { Space } from '../../../../protocol/tune/space.ts'
 import type { StudyPlan } from '../../../../protocol/tune/study.ts'
 import type { StudySubmitSchema } from '../../schema/studies.ts'
-import { programJob } from '../../../jobs/job.ts'
+import { withoutSingleJobFields } from '../../../jobs/job.ts'
 import { UsageError } from '../../command/errors.ts'
-import { AS_WRITTEN, jobParts, type Warn, warnOfIgnored } from '../job-file.ts'
+import { VERBATIM_FIELDS, jobParts, type Warn, warnOfIgnored } from '../job-file.ts'
 import { type LabelOf, flagLabel } from '../job/needs.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission } from '../job/submission.ts'
@@ -14,7 +14,7 @@ import { jobWithoutUnset, type UnsetFlag, withoutUnset } from '../job/unset.ts'
 import { time, whole } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { inFolder } from '../../../jobs/fields/kinds.ts'
 
 /** Flags of `swarm tune`, which replace fields of the file. */
@@ -36,37 +36,37 @@ export type StudyBody = Omit<z.input<typeof StudySubmitSchema>, 'plan'> & { plan
  * Reads and checks a study file. Paths in it are relative to its folder.
  * @throws UsageError with the file, the line, the field and what is accepted
  */
-export function readStudyFile(file: string, flags: TuneFlags, own: NodeJS.ProcessEnv, warn?: Warn): StudyBody {
-  const fields = AS_WRITTEN.map((field) => `job.${field}`)
-  const read = readYamlFile(file, StudyFileSchema, { asWritten: fields, secret: ['job.env'], intoAlternatives: true })
-  return studyBody(read, file, flags, own, warn)
+export function readStudyFile(file: string, flags: TuneFlags, callerEnv: NodeJS.ProcessEnv, warn?: Warn): StudyBody {
+  const fields = VERBATIM_FIELDS.map((field) => `job.${field}`)
+  const parsed = readYamlFile(file, StudyFileSchema, { asWritten: fields, secret: ['job.env'], intoAlternatives: true })
+  return studyBody(parsed, file, flags, callerEnv, warn)
 }
 
 /** Builds the request from a parsed study file. @throws UsageError */
 export function studyBody(
-  { value: written, at, digits }: YamlFile<StudyFileContent>,
+  { value: fileContent, at, digits: numberSourceText }: YamlFile<StudyFileContent>,
   file: string,
   flags: TuneFlags,
-  own: NodeJS.ProcessEnv,
+  callerEnv: NodeJS.ProcessEnv,
   warn?: Warn
 ): StudyBody {
-  const value = withoutUnset(written, flags)
+  const value = withoutUnset(fileContent, flags)
   const folder = dirname(resolve(file))
-  const parts = jobParts(jobWithoutUnset(value.job, flags), resolve(file), (path) => at(['job', ...path]), own)
+  const parts = jobParts(jobWithoutUnset(value.job, flags), resolve(file), (path) => at(['job', ...path]), callerEnv)
   warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')
-  const typed = given({ maxPrice: flags.maxPrice, only: flags.only, forget: flags.forget })
-  const jobFlags = { ...parts.flags, ...typed }
-  const label: LabelOf = (key) => (Object.hasOwn(typed, key) ? flagLabel(key) : parts.label(key))
+  const cliFlags = omitUndefined({ maxPrice: flags.maxPrice, only: flags.only, forget: flags.forget })
+  const jobFlags = { ...parts.flags, ...cliFlags }
+  const label: LabelOf = (key) => (Object.hasOwn(cliFlags, key) ? flagLabel(key) : parts.label(key))
   const output = flags.output ?? (value.output === undefined ? undefined : inFolder(value.output, folder))
-  const from = { label, variables: parts.env, secretFiles: parts.secretFiles }
-  const made = readSubmission({ ...jobFlags, name: value.name }, parts.command, own, false, from)
-  const { env, source } = made
-  const job = programJob(made)
+  const origin = { label, variables: parts.env, secretFiles: parts.secretFiles }
+  const submission = readSubmission({ ...jobFlags, name: value.name }, parts.command, callerEnv, false, origin)
+  const { env, source } = submission
+  const job = withoutSingleJobFields(submission)
   return {
     name: value.name,
-    plan: { ...planOf(value, flags), space: spaceOf(value, digits) },
+    plan: { ...planOf(value, flags), space: spaceOf(value, numberSourceText) },
     job: { ...job, needs: { ...job.needs, nodes: 1, minNodes: 1 } },
     ...('dir' in source ? source : { dir: folder }),
     env,
@@ -76,14 +76,14 @@ export function studyBody(
 }
 
 /** Keeps the source text of `choice` numbers that JavaScript would reformat, such as `1.0`. */
-function spaceOf({ space }: StudyFileContent, digits: YamlFile<unknown>['digits']): Space {
-  const withDigits = Object.entries(space as Space).map(([name, distribution]) => {
+function spaceOf({ space }: StudyFileContent, numberSourceText: YamlFile<unknown>['digits']): Space {
+  const entries = Object.entries(space as Space).map(([name, distribution]) => {
     if (distribution.type !== 'choice') return [name, distribution] as const
     const json = distribution.values.map((value) => JSON.stringify(value))
-    const written = json.map((text, at) => jsonNumber(digits(['space', name, 'values', at])) ?? text)
+    const written = json.map((text, index) => jsonNumber(numberSourceText(['space', name, 'values', index])) ?? text)
     return [name, String(written) === String(json) ? distribution : { ...distribution, written }] as const
   })
-  return Object.fromEntries(withDigits)
+  return Object.fromEntries(entries)
 }
 
 /** Converts a YAML number literal to JSON. Undefined if it has no JSON equivalent, such as `.inf`. */

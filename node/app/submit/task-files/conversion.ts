@@ -4,7 +4,7 @@ import type { JobFile } from '../../../jobs/fields/parts.ts'
 import type { RunFlags } from '../job/submission.ts'
 
 /** The flags, arguments and variables given with a task file. */
-export interface Typed {
+export interface TaskInvocation {
   flags: RunFlags
   args: string[]
   /** The values of `--env` and `--env-file`. */
@@ -17,9 +17,12 @@ const PRICE_CAPS = ['max_price', 'max_hourly_cost']
 
 export class Conversion {
   readonly file: string
-  /** A copy, whose `--volume` the conversion can change. */
-  readonly typed: Typed
-  /** Paths are relative to the current directory. None of the tools starts Ray for the program. */
+  /** The command line's input. It is a copy, because the conversion may change `--volume`. */
+  readonly typed: TaskInvocation
+  /**
+   * The converted job. Paths are relative to the current directory. Ray is off, because none of the source tools starts
+   * it.
+   */
   readonly job: JobFile = { perNode: true, ray: 'none' }
   /** The inputs, if the job is a map. */
   map: string[] | undefined
@@ -30,9 +33,9 @@ export class Conversion {
   /** Unlike notes, they are also printed with `--quiet`. */
   readonly warnings: string[] = []
   readonly refusals: string[] = []
-  readonly #places = new Map<string, string>()
+  readonly #fieldLocations = new Map<string, string>()
 
-  constructor(file: string, typed: Typed) {
+  constructor(file: string, typed: TaskInvocation) {
     this.file = file
     this.typed = { ...typed, flags: { ...typed.flags } }
   }
@@ -45,31 +48,34 @@ export class Conversion {
     return (this.typed.flags.image ?? this.job.image) !== undefined
   }
 
-  /** File and line from which a job field came. */
+  /** Returns the file and line that a job field came from. */
   readonly at = ([field = '', ...rest]: FieldPath): string =>
-    [this.#places.get(String(field)) ?? `${this.file}: ${field}`, ...rest].join('.')
+    [this.#fieldLocations.get(String(field)) ?? `${this.file}: ${field}`, ...rest].join('.')
 
-  /** Whether a flag replaces or unsets the file's value. */
+  /** Whether a command-line flag replaces or unsets the file's value. */
   isOverridden(field: keyof RunFlags): boolean {
     return this.typed.flags[field] !== undefined || this.typed.flags.unset?.includes(field) === true
   }
 
   /** Sets a field, unless a flag overrides it. */
-  set<F extends keyof JobFile & keyof RunFlags>(field: F, place: string, value: JobFile[F] | undefined): void {
+  set<F extends keyof JobFile & keyof RunFlags>(field: F, location: string, value: JobFile[F] | undefined): void {
     if (value === undefined || (field !== 'env' && this.isOverridden(field))) return
     this.job[field] = value
-    this.#places.set(field, place)
+    this.#fieldLocations.set(field, location)
   }
 
   /** The name must also be a valid pipeline name. */
   setName(name: string): void {
-    const plain = name.replace(/[^\w.-]+/g, '-').replace(/^[._-]+/, '')
-    this.set('name', this.file, plain.slice(0, 24) || 'task')
+    const sanitized = name.replace(/[^\w.-]+/g, '-').replace(/^[._-]+/, '')
+    this.set('name', this.file, sanitized.slice(0, 24) || 'task')
   }
 
-  /** @param unless the flag that replaces the refused value */
-  refuse(place: string, why: string, unless?: keyof RunFlags): undefined {
-    if (unless === undefined || !this.isOverridden(unless)) this.refusals.push(`${place}: ${why}`)
+  /**
+   * Records an error about the task file.
+   * @param unless a flag that suppresses the error, because it overrides the rejected value
+   */
+  refuse(location: string, why: string, unless?: keyof RunFlags): undefined {
+    if (unless === undefined || !this.isOverridden(unless)) this.refusals.push(`${location}: ${why}`)
     return undefined
   }
 
@@ -77,21 +83,21 @@ export class Conversion {
    * Classifies unconverted fields as ignored or rejected. Unknown ones are rejected, since they might change the
    * result.
    */
-  sortOthers(fields: object, rules: OtherFields, placeOf: (name: string) => string): void {
+  classifyUnconverted(fields: object, rules: UnconvertedFieldRules, locationOf: (name: string) => string): void {
     for (const [name, value] of Object.entries(fields)) {
       if (value === null || value === false) continue
       // The cap is not converted, so the job must not spend money without one.
-      if (PRICE_CAPS.includes(name)) this.set('maxPrice', placeOf(name), 0)
+      if (PRICE_CAPS.includes(name)) this.set('maxPrice', locationOf(name), 0)
       const why = Object.hasOwn(rules.refused, name) ? rules.refused[name] : undefined
       if (rules.ignored.includes(name)) this.ignored.push(name)
-      else this.refuse(placeOf(name), why ?? 'not supported; check the spelling, or remove it')
+      else this.refuse(locationOf(name), why ?? 'not supported; check the spelling, or remove it')
     }
   }
 }
 
-export interface OtherFields {
+export interface UnconvertedFieldRules {
   ignored: readonly string[]
-  /** The reason and the next step, by field. */
+  /** Error messages with a suggested fix, keyed by field name. */
   refused: Readonly<Record<string, string>>
 }
 
@@ -100,7 +106,7 @@ export function isSet<T>(value: T): value is NonNullable<T> {
   return value !== undefined && value !== null
 }
 
-export function names(text: string): string[] {
+export function splitWords(text: string): string[] {
   return text.trim().split(/\s+/)
 }
 
@@ -112,12 +118,12 @@ export function sizeMib(text: string, defaultUnit: 'M' | 'G'): number {
   return Math.ceil(Number(digits) * (UNIT_MIB[unit] ?? Number.NaN))
 }
 
-export function setMemory(task: Conversion, place: string, mib: number): void {
-  if (mib > 0) task.set('memory', place, mib % 1024 === 0 ? `${mib / 1024}GiB` : `${Math.ceil(mib)}MiB`)
-  else task.refuse(place, 'this is not an amount of memory; pass one, such as --memory 16GB', 'memory')
+export function setMemory(task: Conversion, location: string, mib: number): void {
+  if (mib > 0) task.set('memory', location, mib % 1024 === 0 ? `${mib / 1024}GiB` : `${Math.ceil(mib)}MiB`)
+  else task.refuse(location, 'this is not an amount of memory; pass one, such as --memory 16GB', 'memory')
 }
 
-export function setCount(task: Conversion, field: 'cpus' | 'nodes', place: string, count: number): void {
-  if (Number.isInteger(count) && count > 0) task.set(field, place, count)
-  else task.refuse(place, `this is not a positive whole number; pass one, such as --${field} 2`, field)
+export function setCount(task: Conversion, field: 'cpus' | 'nodes', location: string, count: number): void {
+  if (Number.isInteger(count) && count > 0) task.set(field, location, count)
+  else task.refuse(location, `this is not a positive whole number; pass one, such as --${field} 2`, field)
 }

@@ -1,7 +1,7 @@
 /** Converts the task file of another tool, and writes the result as a job file. */
 import { Document } from 'yaml'
 import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
-import { Conversion, type Typed } from './conversion.ts'
+import { Conversion, type TaskInvocation } from './conversion.ts'
 import type { Tool } from './detect.ts'
 import { convertDstack } from './dstack.ts'
 import { convertSkyPilot } from './skypilot.ts'
@@ -9,11 +9,11 @@ import { convertSlurm } from './slurm.ts'
 
 const CONVERTERS = { SkyPilot: convertSkyPilot, dstack: convertDstack, Slurm: convertSlurm }
 
-/** The converted command relies on these fields. */
+/** The converted command relies on these fields, so they cannot be unset. */
 const NEEDED_FIELDS = ['perNode', 'workingDir', 'data']
 
 /** The caller reports `refusals`. @throws UsageError if the file is malformed */
-export function convert(tool: Tool, file: string, typed: Typed): Conversion {
+export function convert(tool: Tool, file: string, typed: TaskInvocation): Conversion {
   const task = new Conversion(file, typed)
   CONVERTERS[tool](task)
   if (typed.flags.perNode === false)
@@ -37,24 +37,29 @@ export function asPipeline<J extends { name?: unknown; output?: unknown }>(
   return { name: name as J['name'], output: output as J['output'], steps: { array: { map, ...step } } }
 }
 
-/** The job file, with the flags of the command line in it. */
+/** Builds the job file, with the command-line flags merged in. */
 export function jobFileOf({ job, map, typed }: Conversion): Document {
   const fields: Record<string, unknown> = {}
   for (const [flag, { inFiles = flag }] of ALL_FIELDS) {
-    const given = typed.flags[flag]
+    const flagValue = typed.flags[flag]
     const converted = job[inFiles as keyof typeof job]
-    if (Array.isArray(given) && ['env', 'data', 'timeout'].includes(flag)) {
-      const pairs = given.map((pair) => pair.split(/=(.*)/s)).map(([name, value = null]) => [name, value])
-      fields[inFiles] = { ...withoutTyped(flag, converted, typed), ...Object.fromEntries(pairs) }
-    } else fields[inFiles] = given ?? (flag === 'env' && converted ? withoutTyped(flag, converted, typed) : converted)
+    if (Array.isArray(flagValue) && ['env', 'data', 'timeout'].includes(flag)) {
+      const pairs = flagValue.map((pair) => pair.split(/=(.*)/s)).map(([name, value = null]) => [name, value])
+      fields[inFiles] = { ...withoutCliVariables(flag, converted, typed), ...Object.fromEntries(pairs) }
+    } else
+      fields[inFiles] =
+        flagValue ?? (flag === 'env' && converted ? withoutCliVariables(flag, converted, typed) : converted)
   }
   const { command, ...rest } = fields
   const ordered: Record<string, unknown> = { ...rest, command }
   return new Document(map === undefined ? ordered : asPipeline(ordered, map))
 }
 
-/** In a job file `env` overrides `envFile`, whereas `--env-file` overrides the task. */
-function withoutTyped(flag: string, pairs: unknown, { variables }: Typed): object {
+/**
+ * Drops the variables that the command line sets. In a job file `env` overrides `envFile`, whereas `--env-file` must
+ * override the task's values.
+ */
+function withoutCliVariables(flag: string, pairs: unknown, { variables }: TaskInvocation): object {
   return Object.fromEntries(
     Object.entries(pairs ?? {}).filter(([name]) => flag !== 'env' || !Object.hasOwn(variables, name))
   )

@@ -9,28 +9,28 @@ import { isYamlFile } from '../after-file.ts'
 export type Tool = 'SkyPilot' | 'dstack' | 'Slurm'
 
 const MAX_BYTES = 1 << 20
-const OWN_KEYS = 'command|steps'
+const SWARM_FILE_KEYS = 'command|steps'
 
-/** Undefined for everything else, such as job files and programs. */
+/** Returns the tool that a task file is written for. Undefined for other files, such as job files and programs. */
 export function toolOf(file: string): Tool | undefined {
   const text = peek(file)
   if (!isYamlFile(file)) {
-    const isNamed = /\.(slurm|sbatch|slrm)$/.test(file) && text !== ''
-    return isNamed || /^#SBATCH\s/m.test(text) ? 'Slurm' : undefined
+    const hasSlurmExtension = /\.(slurm|sbatch|slrm)$/.test(file) && text !== ''
+    return hasSlurmExtension || /^#SBATCH\s/m.test(text) ? 'Slurm' : undefined
   }
-  if (hasKey(text, OWN_KEYS)) return undefined
+  if (hasKey(text, SWARM_FILE_KEYS)) return undefined
   if (hasKey(text, 'type')) return 'dstack'
   return hasKey(text, 'run|resources|num_nodes|file_mounts') ? 'SkyPilot' : undefined
 }
 
 /**
- * The task file that the arguments of `swarm run` name, with the arguments from that file on.
- * @param isAfterDashes whether `--` precedes them
+ * Detects a task file in the arguments of `swarm run`. Returns its tool, and the arguments starting at that file.
+ * @param isAfterDashes whether `--` precedes the arguments
  */
 export function taskOf(
   words: string[],
   isAfterDashes: boolean,
-  converts = false
+  isConvertOnly = false
 ): { tool: Tool; args: string[] } | undefined {
   const [first = '', second = ''] = words
   if (first === 'sbatch' && peek(second) !== '') return { tool: 'Slurm', args: words.slice(1) }
@@ -38,24 +38,24 @@ export function taskOf(
   if (tool === undefined) return undefined
   // As in 0.3.0, a script that a shell would execute runs as a plain program, even with `#SBATCH` lines.
   const isProgram = isAfterDashes || (first.includes('/') && (statSync(first).mode & 0o111) !== 0)
-  return tool === 'Slurm' && isProgram && !converts ? undefined : { tool, args: words }
+  return tool === 'Slurm' && isProgram && !isConvertOnly ? undefined : { tool, args: words }
 }
 
 /** The error for `--convert` with anything but a task file. */
 export function notConvertible(file: string): UsageError {
   const name = shellWord(plain(file))
-  const next = '--convert needs the file of a SkyPilot task, a dstack task or a Slurm batch script'
-  if (file === '') return new UsageError(next, 'name one: swarm run --convert task.yaml')
-  if (!existsSync(file)) return new UsageError(`${name} does not exist`, next)
+  const hint = '--convert needs the file of a SkyPilot task, a dstack task or a Slurm batch script'
+  if (file === '') return new UsageError(hint, 'name one: swarm run --convert task.yaml')
+  if (!existsSync(file)) return new UsageError(`${name} does not exist`, hint)
   const stats = statSync(file)
   if (!stats.isFile() || stats.size > MAX_BYTES)
-    return new UsageError(`${name} is not a regular file of at most 1 MiB`, next)
+    return new UsageError(`${name} is not a regular file of at most 1 MiB`, hint)
   const text = readGivenText(file)
-  if (text.trim() === '') return new UsageError(`${name} is empty`, next)
-  if (!isYamlFile(file)) return new UsageError(`${name} has no #SBATCH line, and does not end in .yaml or .yml`, next)
-  if (hasKey(text, OWN_KEYS))
+  if (text.trim() === '') return new UsageError(`${name} is empty`, hint)
+  if (!isYamlFile(file)) return new UsageError(`${name} has no #SBATCH line, and does not end in .yaml or .yml`, hint)
+  if (hasKey(text, SWARM_FILE_KEYS))
     return new UsageError(`${name} is already a Swarm job file`, `run it as it is: swarm run ${name}`)
-  return new UsageError(`${name} has neither SkyPilot's run field nor dstack's type field`, next)
+  return new UsageError(`${name} has neither SkyPilot's run field nor dstack's type field`, hint)
 }
 
 function hasKey(text: string, keys: string): boolean {

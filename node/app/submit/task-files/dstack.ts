@@ -4,7 +4,15 @@ import * as z from 'zod'
 import { readYamlFile } from '../../command/yaml-file.ts'
 import { shellWord } from '../../format/text.ts'
 import { commandWords } from '../command-words.ts'
-import { type Conversion, isSet, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
+import {
+  type Conversion,
+  isSet,
+  splitWords,
+  type UnconvertedFieldRules,
+  setCount,
+  setMemory,
+  sizeMib
+} from './conversion.ts'
 import { type Mount, mountLines } from './mounts.ts'
 import {
   exportLines,
@@ -58,10 +66,10 @@ const Task = z.looseObject({
   resources: Resources.nullish()
 })
 type Task = z.infer<typeof Task>
-type At = (...path: Array<string | number>) => string
+type Locate = (...path: Array<string | number>) => string
 
-const OTHERS: OtherFields = {
-  ignored: names(`backends backend_options regions availability_zones instance_types instances fleets reservation
+const UNCONVERTED_FIELDS: UnconvertedFieldRules = {
+  ignored: splitWords(`backends backend_options regions availability_zones instance_types instances fleets reservation
     spot_policy retry max_price creation_policy idle_duration utilization_policy startup_order priority tags
     single_branch home_dir registry_auth user ports`),
   refused: {
@@ -76,12 +84,12 @@ const OTHERS: OtherFields = {
 
 export function convertDstack(task: Conversion): void {
   const { file, job, typed } = task
-  const { value, at: place } = readYamlFile(file, Task, { asWritten: Object.keys(Task.shape), secret: ['env'] })
-  const at: At = (...path) => place(path)
+  const { value, at: locatePath } = readYamlFile(file, Task, { asWritten: Object.keys(Task.shape), secret: ['env'] })
+  const at: Locate = (...path) => locatePath(path)
   const { nvcc, ...others } = Object.fromEntries(
     Object.entries(value).filter(([key]) => !Object.hasOwn(Task.shape, key))
   )
-  task.sortOthers(others, OTHERS, at)
+  task.classifyUnconverted(others, UNCONVERTED_FIELDS, at)
   if (nvcc === true) task.refuse(at('nvcc'), 'name an image that has nvcc with --image', 'image')
   task.setName(value.name ?? parse(file).name.replace(/\.dstack$/, ''))
   if (isSet(value.nodes)) setCount(task, 'nodes', at('nodes'), Number(value.nodes))
@@ -123,10 +131,10 @@ export function convertDstack(task: Conversion): void {
   noteDifferences(task, script, value['ports'])
 }
 
-function scriptOf(task: Conversion, { commands, entrypoint }: Task, at: At): string {
+function scriptOf(task: Conversion, { commands, entrypoint }: Task, at: Locate): string {
   const args = task.typed.args.map(shellWord).join(' ')
   let takesArgs = false
-  const filled = (commands ?? []).map((command, index) =>
+  const interpolated = (commands ?? []).map((command, index) =>
     command.trim().replace(/(\$?)\$\{\{\s*(.*?)\s*\}\}/g, (all, escape: string, name: string) => {
       if (escape !== '') return all.slice(1)
       if (name !== 'run.args') task.refuse(at('commands', index), `${all} has no value; use a variable and --env`)
@@ -136,25 +144,25 @@ function scriptOf(task: Conversion, { commands, entrypoint }: Task, at: At): str
   )
   if (args !== '' && !takesArgs) return args
   if (isSet(entrypoint))
-    return ['exec', ...commandWords(entrypoint, at('entrypoint')), ...filled].map(shellWord).join(' ')
-  if (filled.length === 0) task.refuse(task.file, 'it has no commands; add some, or put a command after --')
-  if (filled.some((command) => command.includes('DSTACK_MPI_HOSTFILE')))
+    return ['exec', ...commandWords(entrypoint, at('entrypoint')), ...interpolated].map(shellWord).join(' ')
+  if (interpolated.length === 0) task.refuse(task.file, 'it has no commands; add some, or put a command after --')
+  if (interpolated.some((command) => command.includes('DSTACK_MPI_HOSTFILE')))
     task.refuse(at('commands'), 'nodes have no SSH between them; use swarm run --nodes N -- mpirun PROGRAM')
-  return filled.map((command) => (command.endsWith('&') ? `{ ${command} }` : command)).join(' &&\n')
+  return interpolated.map((command) => (command.endsWith('&') ? `{ ${command} }` : command)).join(' &&\n')
 }
 
-function convertVariables(task: Conversion, written: NonNullable<Task['env']>, place: string): void {
-  const pairs = Array.isArray(written) ? written.map((pair) => pair.split(/=(.*)/s)) : Object.entries(written)
+function convertVariables(task: Conversion, envField: NonNullable<Task['env']>, location: string): void {
+  const pairs = Array.isArray(envField) ? envField.map((pair) => pair.split(/=(.*)/s)) : Object.entries(envField)
   const values = pairs.map(([name, value = null]) => {
     if (!value?.includes('${{')) return [name, value]
     if (
       /^\$\{\{\s*(?:secrets|env)\.(\w+)\s*\}\}$/.exec(value)?.[1] !== name &&
       !Object.hasOwn(task.typed.variables, String(name))
     )
-      task.refuse(`${place}.${name}`, `dstack's secrets are not available; pass --env ${name}=…`)
+      task.refuse(`${location}.${name}`, `dstack's secrets are not available; pass --env ${name}=…`)
     return [name, null]
   })
-  task.set('env', place, Object.fromEntries(values))
+  task.set('env', location, Object.fromEntries(values))
 }
 
 function pathsOf(mapping: z.infer<typeof Mapping>): [string | undefined, string | undefined] {
@@ -164,35 +172,35 @@ function pathsOf(mapping: z.infer<typeof Mapping>): [string | undefined, string 
 }
 
 /** The repo is the job's working directory, and `files` are copied into place. */
-function directoryLines(task: Conversion, { repos, files, working_dir: start }: Task, at: At): string[] {
+function directoryLines(task: Conversion, { repos, files, working_dir: workingDir }: Task, at: Locate): string[] {
   const folder = dirname(task.file)
-  const [repo, second] = repos ?? []
+  const [repo, secondRepo] = repos ?? []
   const [local, path = '.'] = repo === undefined ? [] : pathsOf(repo)
-  if (second !== undefined) task.refuse(at('repos'), 'a job has one working directory; list the others under files')
+  if (secondRepo !== undefined) task.refuse(at('repos'), 'a job has one working directory; list the others under files')
   if (
     repo !== undefined &&
     (local === undefined || (typeof repo === 'object' && isSet(repo['branch'] ?? repo['hash'])))
   )
     task.refuse(at('repos'), 'check out this repository, and pass it with --working-dir', 'workingDir')
-  const whole =
+  const rootMapping =
     repo === undefined ? files?.find((each) => pathsOf(each).every((end = '.') => /^\.\/?$/.test(end))) : undefined
-  const uploaded = whole === undefined ? local : '.'
-  setWorkingDir(task, at('repos'), uploaded === undefined ? 'none' : localPath(uploaded, folder))
+  const uploadedDir = rootMapping === undefined ? local : '.'
+  setWorkingDir(task, at('repos'), uploadedDir === undefined ? 'none' : localPath(uploadedDir, folder))
   const lines: string[] = []
-  if (path !== '.' && start?.startsWith(`${path}/`)) {
-    task.startDir = `.${start.slice(path.length)}`
-    lines.push(`cd ${WORK}${shellWord(start.slice(path.length))} || exit`)
-  } else if (path !== '.' && path !== start)
+  if (path !== '.' && workingDir?.startsWith(`${path}/`)) {
+    task.startDir = `.${workingDir.slice(path.length)}`
+    lines.push(`cd ${WORK}${shellWord(workingDir.slice(path.length))} || exit`)
+  } else if (path !== '.' && path !== workingDir)
     task.refuse(
       at('repos'),
       `the repo must contain the working directory; remove its path and working_dir, and change the commands, which then start in the repo: ${posix.join(path, 'FILE')} becomes FILE`
     )
-  else if (isSet(start) && (!/^[/~]/.test(start) || (task.hasImage && uploaded === undefined))) {
-    task.startDir = start
-    lines.push(`mkdir -p ${remotePath(start)} && cd ${remotePath(start)} || exit`)
-  } else if (isSet(start)) task.notes.push(`the working directory is /work instead of ${start}`)
+  else if (isSet(workingDir) && (!/^[/~]/.test(workingDir) || (task.hasImage && uploadedDir === undefined))) {
+    task.startDir = workingDir
+    lines.push(`mkdir -p ${remotePath(workingDir)} && cd ${remotePath(workingDir)} || exit`)
+  } else if (isSet(workingDir)) task.notes.push(`the working directory is /work instead of ${workingDir}`)
   const mounts = (files ?? []).flatMap((mapping, index): Mount[] => {
-    if (mapping === whole) return []
+    if (mapping === rootMapping) return []
     const [from, to] = pathsOf(mapping)
     if (from === undefined) return task.refuse(at('files', index), 'name a local path') ?? []
     return [{ place: at('files', index), target: to ?? from, source: localPath(from, folder) }]
@@ -201,14 +209,18 @@ function directoryLines(task: Conversion, { repos, files, working_dir: start }: 
 }
 
 /** The lower end of `2..8`, or the only end of `..8`. */
-function least(range: string): string {
+function lowerBound(range: string): string {
   return range.split('..').find(Boolean) ?? ''
 }
 
-function convertResources(task: Conversion, { cpu, memory, gpu, ...others }: z.infer<typeof Resources>, at: At): void {
-  task.sortOthers(others, { ignored: ['disk', 'shm_size'], refused: {} }, at)
-  if (isSet(cpu)) setCount(task, 'cpus', at('cpu'), Number(least(cpu.replace(/^x86:/, ''))))
-  if (isSet(memory)) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
+function convertResources(
+  task: Conversion,
+  { cpu, memory, gpu, ...others }: z.infer<typeof Resources>,
+  at: Locate
+): void {
+  task.classifyUnconverted(others, { ignored: ['disk', 'shm_size'], refused: {} }, at)
+  if (isSet(cpu)) setCount(task, 'cpus', at('cpu'), Number(lowerBound(cpu.replace(/^x86:/, ''))))
+  if (isSet(memory)) setMemory(task, at('memory'), sizeMib(lowerBound(memory), 'G'))
   if (!isSet(gpu) || task.isOverridden('gpus')) return
   const {
     vendor,
@@ -225,7 +237,7 @@ function convertResources(task: Conversion, { cpu, memory, gpu, ...others }: z.i
     !(/^nvidia$/i.test(vendor ?? 'nvidia') || (/^amd$/i.test(vendor ?? '') && models !== ''))
   )
     return task.refuse(at('gpu'), 'name a GPU model with --gpus')
-  const amount = least(count ?? '1')
+  const amount = lowerBound(count ?? '1')
   if (count?.includes('..')) task.notes.push(`of ${count} GPUs, the job requests ${amount}; --gpus changes that`)
   if (amount === '0') return
   task.set('gpus', at('gpu'), [models, size?.replace(/\d(?=\.\.|$)/g, '$&GB'), amount].filter(Boolean).join(':'))

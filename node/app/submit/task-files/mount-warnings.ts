@@ -15,9 +15,9 @@ export function copiedLinksWarnings({ outwardLinks }: MountTree, target: string)
 }
 
 export function swarmignoreWarnings({ files }: MountTree, source: string): string[] {
-  const excludes = (path: string): boolean =>
+  const hasExcludeRules = (path: string): boolean =>
     basename(path) === '.swarmignore' && /^[^\s#!]/m.test(peekText(join(source, path)))
-  if (!files.some(excludes)) return []
+  if (!files.some(hasExcludeRules)) return []
   return [`.swarmignore excludes nothing from a mount; move what must stay here out of ${source}`]
 }
 
@@ -37,7 +37,7 @@ export async function passwordsInMounts({ job }: Conversion): Promise<string[]> 
       .filter(existsSync)
   )) {
     const dir = statSync(source).isDirectory() ? source : dirname(source)
-    // The node reports what cannot be uploaded.
+    // Ignore scan errors here. The node reports them when it uploads.
     const files = await scan(resolve(source)).catch(() => [])
     const found = await passwordWarnings(
       resolve(dir),

@@ -12,7 +12,7 @@ import { IGNORE_FILES, remotePath } from './script.ts'
 import { leaveOutVolumes } from './volumes.ts'
 
 export interface Mount {
-  /** Where the task file has it. */
+  /** The mount's location in the task file, for error messages. */
   place: string
   target: string
   /** Undefined for a bucket, which `--data` can replace. */
@@ -20,21 +20,25 @@ export interface Mount {
 }
 
 interface Copy {
-  /** Its dataset. */
+  /** The name of the mount's dataset. */
   name: string
   source: string
   target: string
   tree: MountTree
 }
 
-/** The script lists the links, empty directories and programs of all mounts, and a setup script has a limited length. */
+/**
+ * A budget for listing the symlinks, empty directories and executables of all mounts, because a setup script's length
+ * is limited.
+ */
 const MAX_LISTED_CHARS = 24_000
-const MOUNTED = '~/.swarm-mounted'
-const MODULES = `\${SWARM_ROOT-}/swarm`
+const MOUNTED_MARKER = '~/.swarm-mounted'
+const SWARM_MODULES_DIR = `\${SWARM_ROOT-}/swarm`
 
 /**
- * Records the copies as prepared files, which are no results until the program changes them. It leaves out other files at
- * the target, such as restored checkpoints. It is part of the command, so that providers since 0.4.0 can run it.
+ * A Python script that marks the copies as prepared files, which are not downloaded as results unless the program
+ * changes them. It skips other files at the target, such as restored checkpoints. It is inlined in the command, so that
+ * any provider since 0.4.0 can run it.
  */
 const MARK_PREPARED = `import os, pathlib, sys
 modules, marker, *mounts = sys.argv[1:]
@@ -53,50 +57,50 @@ prepared.record({("" if path.startswith(changes.WORK + "/") else "/image") + pat
 export function mountLines(task: Conversion, mounts: readonly Mount[]): { setup: string[]; command: string[] } {
   const copies = mounts.flatMap((mount) => addDataset(task, mount) ?? [])
   if (copies.length === 0) return { setup: [], command: [] }
-  let room = MAX_LISTED_CHARS
+  let remainingChars = MAX_LISTED_CHARS
   const fits = (commands: string[]): boolean => {
     const { length } = commands.join(' && ')
-    if (length > room) return false
-    room -= length
+    if (length > remainingChars) return false
+    remainingChars -= length
     return true
   }
   const lines = [
-    `[ -e ${MOUNTED} ] || {`,
-    `: > ${MOUNTED} || exit`,
+    `[ -e ${MOUNTED_MARKER} ] || {`,
+    `: > ${MOUNTED_MARKER} || exit`,
     ...copies.flatMap((copy) => copyLines(task, copy, fits))
   ]
   const pairs = copies.map(({ name, target }) => `"$SWARM_DATA"/${name} ${remotePath(target)}`)
   // Without Python, as in some images, the copies are downloaded with the results.
-  const mark = `python3 -I -S -c '${MARK_PREPARED}' ${MODULES} ${MOUNTED} ${pairs.join(' ')} 2> /dev/null || :`
-  // Providers record the files of a setup script themselves.
+  const mark = `python3 -I -S -c '${MARK_PREPARED}' ${SWARM_MODULES_DIR} ${MOUNTED_MARKER} ${pairs.join(' ')} 2> /dev/null || :`
+  // Only the command marks the copies, because providers mark a setup script's files themselves.
   return { setup: [...lines, '}'], command: [...lines, mark, '}'] }
 }
 
-/** Undefined if there is nothing to copy. */
-function addDataset(task: Conversion, { place, target, source: written }: Mount): Copy | undefined {
+/** Adds a mount to the job as a dataset. Returns undefined if there is nothing to copy. */
+function addDataset(task: Conversion, { place, target, source: taskSource }: Mount): Copy | undefined {
   const name = datasetName(task, target)
-  const given = task.typed.flags.data?.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
-  const source = given ?? written
+  const flagSource = task.typed.flags.data?.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
+  const source = flagSource ?? taskSource
   if (source === undefined)
     return task.refuse(
       place,
       `buckets cannot be mounted; get a copy with --data ${name}=s3://BUCKET/PREFIX or a local path, and write results to $SWARM_OUTPUT`
     )
   const stats = statSync(source, { throwIfNoEntry: false })
-  if (stats === undefined && given === undefined)
+  if (stats === undefined && flagSource === undefined)
     return task.refuse(place, `${source} does not exist; pass --data ${name}=PATH`)
-  const others = task.job.data ?? {}
-  task.job.data = { ...others, [name]: source }
-  if (written === undefined)
+  const otherDatasets = task.job.data ?? {}
+  task.job.data = { ...otherDatasets, [name]: source }
+  if (taskSource === undefined)
     task.notes.push(`${target} is a copy; only files in the working directory and $SWARM_OUTPUT are downloaded`)
   const tree = readMountTree(source)
-  const rules = tree.files.find((file) => [...IGNORE_FILES, '.gitignore'].includes(basename(file)))
-  if (rules !== undefined && given === undefined)
+  const ignoreFile = tree.files.find((file) => [...IGNORE_FILES, '.gitignore'].includes(basename(file)))
+  if (ignoreFile !== undefined && flagSource === undefined)
     return task.refuse(
       place,
-      `the files that ${rules} excludes would be uploaded; to allow that, pass --data ${shellWord(`${name}=${source}`)}`
+      `the files that ${ignoreFile} excludes would be uploaded; to allow that, pass --data ${shellWord(`${name}=${source}`)}`
     )
-  if (given === undefined && stats?.isDirectory() === true && hasIgnoredFiles(source))
+  if (flagSource === undefined && stats?.isDirectory() === true && hasIgnoredFiles(source))
     task.warnings.push(`all of ${source} is uploaded, including files that git ignores`)
   task.warnings.push(...copiedLinksWarnings(tree, target), ...swarmignoreWarnings(tree, source))
   if (stats?.isFile() !== true && target.replace(/\/$/, '') === `/data/${name}`) {
@@ -111,7 +115,7 @@ function addDataset(task: Conversion, { place, target, source: written }: Mount)
       `a job cannot create ${target}; use a path below ~ or /tmp, or /data/${name} for a read-only directory`
     )
   // A dataset cannot be empty.
-  if (tree.files.length === 0 && given === undefined) task.job.data = others
+  if (tree.files.length === 0 && flagSource === undefined) task.job.data = otherDatasets
   if (tree.files.length + tree.emptyFolders.length + tree.links.length > 0) leaveOutVolumes(task, source, target)
   return { name, source, target, tree }
 }
@@ -128,7 +132,7 @@ function datasetName({ job }: Conversion, target: string): string {
   return name
 }
 
-/** @param fits whether the script has room for these commands */
+/** @param fits reserves space in the script for these commands, and returns false if there is not enough */
 function copyLines(
   task: Conversion,
   { name, source, target, tree }: Copy,
@@ -143,7 +147,8 @@ function copyLines(
   }
   const commands = [`mkdir -p ${to}`]
   if (Object.hasOwn(task.job.data ?? {}, name)) {
-    // cp would write through a link that a restart has restored, into another checkpoint.
+    // Remove symlinks first. Otherwise cp would write through a link that a restart has restored, into another
+    // checkpoint.
     const unlink = `(cd ${to} && find . -type l -exec sh -c '[ ! -e "$0/$1" ] || rm "$1"' ${from} {} \\; 2> /dev/null || :)`
     commands.push(unlink, `cp -R ${from}/. ${to}`, `chmod -R u+w ${to}`, `rm -f ${to}/.complete`)
   }
@@ -152,36 +157,39 @@ function copyLines(
   return [mountComment(name, tree), `${commands.join(' && ')} || exit`]
 }
 
-/** Commands that run in the copy, and restore what a dataset lacks. */
+/**
+ * Commands that run in the copied directory and restore what datasets do not preserve: executable bits, empty
+ * directories and symlinks.
+ */
 function restoreCommands(
   { warnings }: Conversion,
   { files, programs, emptyFolders, links }: MountTree,
   target: string,
   fits: (commands: string[]) => boolean
 ): string[] {
-  const word = (path: string): string => shellWord(`./${path}`)
-  const tooMany = (what: string, paths: readonly string[]): void =>
+  const quotePath = (path: string): string => shellWord(`./${path}`)
+  const warnTooMany = (consequence: string, paths: readonly string[]): void =>
     void warnings.push(
-      `in ${target}, ${what}, because there are too many: ${somePaths(paths)}; to avoid that, mount a tar archive and unpack it in the task`
+      `in ${target}, ${consequence}, because there are too many: ${somePaths(paths)}; to avoid that, mount a tar archive and unpack it in the task`
     )
   const restore: string[] = []
-  // Credential files are listed, but not uploaded.
-  const chmod = programs.length === 0 ? [] : [`{ chmod +x ${programs.map(word).join(' ')} 2> /dev/null || :; }`]
+  // Ignore chmod errors, because credential files are listed but not uploaded.
+  const chmod = programs.length === 0 ? [] : [`{ chmod +x ${programs.map(quotePath).join(' ')} 2> /dev/null || :; }`]
   if (fits(chmod)) restore.push(...chmod)
   else {
     restore.push('chmod -R +x .')
-    if (programs.length < files.length) tooMany('the executable bits are set on all files', programs)
+    if (programs.length < files.length) warnTooMany('the executable bits are set on all files', programs)
   }
-  const mkdir = emptyFolders.length === 0 ? [] : [`mkdir -p ${emptyFolders.map(word).join(' ')}`]
+  const mkdir = emptyFolders.length === 0 ? [] : [`mkdir -p ${emptyFolders.map(quotePath).join(' ')}`]
   const hasFolders = fits(mkdir)
   if (hasFolders) restore.push(...mkdir)
-  else tooMany('empty directories are missing', emptyFolders)
-  // The dataset has a copy of the target in the place of each link.
-  const ln = links.map(({ path, target: to }) => `link ${shellWord(to)} ${word(path)}`)
+  else warnTooMany('empty directories are missing', emptyFolders)
+  // In the dataset, each symlink was replaced by a copy of its target.
+  const ln = links.map(({ path, target: to }) => `link ${shellWord(to)} ${quotePath(path)}`)
   if (ln.length === 0) return restore
   if (hasFolders && fits(ln)) restore.push('link() { rm -rf "$2" && ln -s -- "$1" "$2"; }', ...ln)
   else
-    tooMany(
+    warnTooMany(
       'symlinks become copies of their targets',
       links.map(({ path }) => path)
     )

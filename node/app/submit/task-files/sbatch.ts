@@ -1,7 +1,7 @@
 /** Reads the `#SBATCH` lines of a batch script. */
 import { decodeText, wideEncodingOf, withoutUtf8Mark } from '../../../core/disk/text-file.ts'
 import { readGivenBytes } from '../../command/given-file.ts'
-import { type Conversion, names } from './conversion.ts'
+import { type Conversion, splitWords } from './conversion.ts'
 
 export const LONG_NAMES: Record<string, string> = {
   A: 'account',
@@ -38,8 +38,9 @@ export const LONG_NAMES: Record<string, string> = {
 
 export interface BatchScript {
   text: string
-  /** By long name. An option without a value has an empty one. */
+  /** Option values, keyed by long name. An option without a value maps to ''. */
   options: Record<string, string>
+  /** Returns the file and line of an option, for error messages. */
   at: (option: string) => string
 }
 
@@ -48,35 +49,35 @@ export function readBatchScript(task: Conversion): BatchScript {
   const { file } = task
   const bytes = readGivenBytes(file)
   const text = decodeText(bytes, file)
-  // Providers run the file as it is.
+  // Providers run the file unchanged, so its encoding matters.
   const encoding = withoutUtf8Mark(bytes) === bytes ? wideEncodingOf(bytes) : 'UTF-8 with a byte-order mark'
   if (encoding !== undefined) task.refuse(file, `it is ${encoding}, which a shell cannot run; convert it with dos2unix`)
   if (!text.startsWith('#!')) task.refuse(`${file}:1`, 'a batch script starts with its interpreter; add #!/bin/bash')
   if (text.includes('\r\n')) task.refuse(file, 'it has Windows line endings; convert it with dos2unix')
   const options = new Map<string, string>()
-  const places = new Map<string, string>()
+  const locations = new Map<string, string>()
   let isHeader = true
   for (const [index, line] of text.split('\n').entries()) {
-    const place = `${file}:${index + 1}`
+    const location = `${file}:${index + 1}`
     isHeader &&= /^\s*(#|$)/.test(line)
     if (!/^#SBATCH\s/.test(line)) continue
     if (!isHeader) {
-      task.notes.push(`${place}: #SBATCH after the first command is ignored, as in Slurm`)
+      task.notes.push(`${location}: #SBATCH after the first command is ignored, as in Slurm`)
       continue
     }
     const words = wordsOf(line.slice('#SBATCH'.length))
     for (let word = words.shift(); word !== undefined; word = words.shift()) {
-      const [, written, attached] = /^--([a-z-]+)(?:=(.*))?$/.exec(word) ?? /^-(\w)(.+)?$/.exec(word) ?? []
-      if (written === undefined) {
-        task.refuse(place, `'${word}' is not supported; write options like --nodes=2`)
+      const [, optionName, inlineValue] = /^--([a-z-]+)(?:=(.*))?$/.exec(word) ?? /^-(\w)(.+)?$/.exec(word) ?? []
+      if (optionName === undefined) {
+        task.refuse(location, `'${word}' is not supported; write options like --nodes=2`)
         continue
       }
-      const name = Object.hasOwn(LONG_NAMES, written) ? (LONG_NAMES[written] as string) : written
-      options.set(name, attached ?? (words[0]?.startsWith('-') === false ? words.shift() : '') ?? '')
-      places.set(name, `${place}: --${name}`)
+      const name = Object.hasOwn(LONG_NAMES, optionName) ? (LONG_NAMES[optionName] as string) : optionName
+      options.set(name, inlineValue ?? (words[0]?.startsWith('-') === false ? words.shift() : '') ?? '')
+      locations.set(name, `${location}: --${name}`)
     }
   }
-  return { text, options: Object.fromEntries(options), at: (option) => places.get(option) ?? file }
+  return { text, options: Object.fromEntries(options), at: (option) => locations.get(option) ?? file }
 }
 
 function wordsOf(line: string): string[] {
@@ -94,7 +95,8 @@ export function limitMinutes(text: string): number {
 }
 
 /** Ordered by Linux signal number. macOS numbers them differently. */
-const SIGNALS = names(`HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP
+const SIGNALS =
+  splitWords(`HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP
   TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS`)
 
 /** Reads `[{R|B}:]SIGNAL[@SECONDS]` into `[B:]NUMBER@SECONDS`. `R` concerns only reservations. Undefined for other text. */

@@ -13,28 +13,37 @@ export function exportLines(variables: Record<string, string | number | undefine
   return Object.entries(variables).flatMap(([name, value]) => (value === undefined ? [] : `export ${name}=${value}`))
 }
 
-/** With these tools the script forms its own process groups, so Swarm's default rank variables must not do it. */
+/**
+ * Unsets Swarm's default rank variables. With these tools the script forms its own process groups, and the defaults
+ * would interfere.
+ */
 export function unsetLauncherDefaults({ job, typed }: Conversion): string {
-  const place = { rank: 0, addresses: ['a', 'b'], isShared: true, env: {} }
-  const all = { ...rankVariables({ ...place, gpus: 0 }), ...rankVariables({ ...place, gpus: 1 }) }
-  const own = { ...job.env, ...typed.variables }
-  return ['unset', ...Object.keys(all).filter((name) => !/^(SWARM|MASTER)_/.test(name) && !(name in own))].join(' ')
+  const sampleNode = { rank: 0, addresses: ['a', 'b'], isShared: true, env: {} }
+  const rankDefaults = { ...rankVariables({ ...sampleNode, gpus: 0 }), ...rankVariables({ ...sampleNode, gpus: 1 }) }
+  const userVariables = { ...job.env, ...typed.variables }
+  return [
+    'unset',
+    ...Object.keys(rankDefaults).filter((name) => !/^(SWARM|MASTER)_/.test(name) && !(name in userVariables))
+  ].join(' ')
 }
 
-/** Tasks install packages anywhere in their scripts, and not only in `setup`. */
+/**
+ * Exports the package index variables for the whole script, because tasks install packages anywhere, not only in
+ * `setup`.
+ */
 export function indexLines({ job, typed }: Conversion): string[] {
-  const own = { ...job.env, ...typed.variables }
+  const userVariables = { ...job.env, ...typed.variables }
   if (typed.flags.egress === 'internet') return []
-  return exportLines(Object.fromEntries(Object.entries(indexVariables()).filter(([name]) => !(name in own))))
+  return exportLines(Object.fromEntries(Object.entries(indexVariables()).filter(([name]) => !(name in userVariables))))
 }
 
 /** A path on this machine, relative to the current directory if it is inside that. */
-export function localPath(written: string, folder = '.'): string {
-  const path = relative('.', resolve(folder, written.replace(/^~(?=\/|$)/, homedir)))
+export function localPath(rawPath: string, folder = '.'): string {
+  const path = relative('.', resolve(folder, rawPath.replace(/^~(?=\/|$)/, homedir)))
   return path === '' ? '.' : /^\.\.(\/|$)/.test(path) ? resolve(path) : `./${path}`
 }
 
-/** The working directory of a job, for its shell. */
+/** A shell expression for the job's working directory. */
 export const WORK = `\${SWARM_ROOT-}/work`
 
 export function remotePath(path: string): string {
@@ -43,12 +52,12 @@ export function remotePath(path: string): string {
 
 export const IGNORE_FILES = ['.skyignore', '.dstackignore']
 
-export function setWorkingDir(task: Conversion, place: string, folder: string): void {
-  task.set('workingDir', place, folder)
+export function setWorkingDir(task: Conversion, location: string, folder: string): void {
+  task.set('workingDir', location, folder)
   const has = (name: string): boolean => existsSync(join(task.typed.flags.workingDir ?? folder, name))
-  const rules = IGNORE_FILES.find(has)
-  if (rules !== undefined && !has('.swarmignore'))
-    task.refuse(place, `the files that ${rules} excludes would be uploaded; copy it to .swarmignore`)
+  const ignoreFile = IGNORE_FILES.find(has)
+  if (ignoreFile !== undefined && !has('.swarmignore'))
+    task.refuse(location, `the files that ${ignoreFile} excludes would be uploaded; copy it to .swarmignore`)
 }
 
 /** Notes what the task would have on a cloud VM but lacks in a job. */

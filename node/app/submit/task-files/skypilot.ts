@@ -6,7 +6,15 @@ import { ownValue } from '../../../../protocol/own-value.ts'
 import { readGivenText } from '../../command/given-file.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
 import { shellWord } from '../../format/text.ts'
-import { type Conversion, isSet, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
+import {
+  type Conversion,
+  isSet,
+  splitWords,
+  type UnconvertedFieldRules,
+  setCount,
+  setMemory,
+  sizeMib
+} from './conversion.ts'
 import { type Mount, mountLines } from './mounts.ts'
 import {
   exportLines,
@@ -35,34 +43,34 @@ const Task = z.looseObject({
   file_mounts: Fields.nullish()
 })
 
-const VOLUMES =
+const NO_VOLUMES_MESSAGE =
   'Swarm has no durable volumes; cache files with --volume, read inputs with --data, and write results to $SWARM_OUTPUT'
-const OTHERS: OtherFields = {
-  ignored: names('config experimental inputs outputs'),
+const UNCONVERTED_FIELDS: UnconvertedFieldRules = {
+  ignored: splitWords('config experimental inputs outputs'),
   refused: {
     service: 'this is a service; start its command with swarm serve',
     pool: 'this is a pool of workers; use swarm map',
-    volumes: VOLUMES,
+    volumes: NO_VOLUMES_MESSAGE,
     event_callback: 'callbacks are not run; remove it, and use --notify'
   }
 }
-const OTHER_RESOURCES: OtherFields = {
-  ignored: names(`cloud infra region zone use_spot spot_recovery job_recovery disk_size disk_tier ephemeral_storage
+const UNCONVERTED_RESOURCES: UnconvertedFieldRules = {
+  ignored: splitWords(`cloud infra region zone use_spot spot_recovery job_recovery disk_size disk_tier ephemeral_storage
     local_disk network_tier max_hourly_cost labels autostop priority priority_class accelerator_args ports`),
-  refused: { volumes: VOLUMES }
+  refused: { volumes: NO_VOLUMES_MESSAGE }
 }
 
 export function convertSkyPilot(task: Conversion): void {
   const { file, job, typed } = task
-  const [document, second] = parseAllDocuments(readGivenText(file))
-  if (second !== undefined)
+  const [document, secondDocument] = parseAllDocuments(readGivenText(file))
+  if (secondDocument !== undefined)
     return task.refuse(file, 'it has several tasks; put each in a file, and chain them with --after')
   const { value, at } = readYamlFile(file, Task, {
-    asWritten: names('name num_nodes setup run envs secrets'),
+    asWritten: splitWords('name num_nodes setup run envs secrets'),
     secret: ['envs', 'secrets']
   })
   const { name, num_nodes, setup, run, envs, secrets, resources, file_mounts, workdir, ...others } = value
-  task.sortOthers(others, OTHERS, (key) => at([key]))
+  task.classifyUnconverted(others, UNCONVERTED_FIELDS, (key) => at([key]))
   task.setName(name ?? parse(file).name)
   if (isSet(num_nodes)) setCount(task, 'nodes', at(['num_nodes']), Number(num_nodes))
   if (isSet(envs ?? secrets)) task.set('env', at(['envs']), { ...withPythonBooleans(envs ?? {}, document), ...secrets })
@@ -75,7 +83,7 @@ export function convertSkyPilot(task: Conversion): void {
     task,
     Object.entries(file_mounts ?? {}).map(([target, from]) => mountOf(task, target, from, at(['file_mounts', target])))
   )
-  const before = (copies: string[]): string[] => [
+  const preambleLines = (copies: string[]): string[] => [
     `[ -e ~/sky_workdir ] || ln -s ${WORK} ~/sky_workdir`,
     ...copies,
     '[ ! -f ~/.bashrc ] || . ~/.bashrc',
@@ -91,20 +99,29 @@ export function convertSkyPilot(task: Conversion): void {
     SKYPILOT_CLUSTER_INFO: `'{"cluster_name": "'$SWARM_JOB'", "cloud": "Swarm", "region": null, "zone": null}'`
   })
   if (setup) {
-    // A setup that mentions the job's ID is never reused.
-    const own = variables
+    // Export the job ID only if the script uses it, because a setup that contains the ID is never reused from the
+    // cache.
+    const setupVariables = variables
       .filter((line) => !line.includes('SWARM_JOB') || /SKYPILOT_(TASK_ID|CLUSTER_INFO)/.test(setup))
       .map((line) => line.replace(/SKYPILOT_(?=NODE_|NUM_GPUS)/, '$&SETUP_'))
     task.set(
       'setup',
       at(['setup']),
-      ['set +e +o pipefail', unsetLauncherDefaults(task), ...own, ...before(mounts.setup), setup].join('\n')
+      [
+        'set +e +o pipefail',
+        unsetLauncherDefaults(task),
+        ...setupVariables,
+        ...preambleLines(mounts.setup),
+        setup
+      ].join('\n')
     )
   }
   job.command = [
     'bash',
     '-c',
-    [unsetLauncherDefaults(task), ...indexLines(task), ...variables, ...before(mounts.command), script].join('\n')
+    [unsetLauncherDefaults(task), ...indexLines(task), ...variables, ...preambleLines(mounts.command), script].join(
+      '\n'
+    )
   ]
   noteDifferences(task, `${setup}\n${script}`, resources?.['ports'])
 }
@@ -120,8 +137,8 @@ function withPythonBooleans(envs: Record<string, string | null>, document: Docum
   return values
 }
 
-/** Paths can use the task's variables. */
-function expand({ job, typed }: Conversion, text: string): string {
+/** Expands the task's variables in a path. */
+function expandVariables({ job, typed }: Conversion, text: string): string {
   const values = new Map(Object.entries({ ...job.env, ...typed.variables }))
   return text.replace(/\$(?:\{(\w+)\}|(\w+))/g, (all, braced?: string, bare?: string) => {
     const name = braced ?? bare ?? ''
@@ -129,31 +146,31 @@ function expand({ job, typed }: Conversion, text: string): string {
   })
 }
 
-function convertWorkdir(task: Conversion, workdir: unknown, place: string): void {
-  if (!isSet(workdir)) return task.set('workingDir', place, 'none')
+function convertWorkdir(task: Conversion, workdir: unknown, location: string): void {
+  if (!isSet(workdir)) return task.set('workingDir', location, 'none')
   if (typeof workdir !== 'string')
-    return task.refuse(place, 'clone this repository, and pass it with --working-dir', 'workingDir')
-  setWorkingDir(task, place, localPath(expand(task, workdir)))
+    return task.refuse(location, 'clone this repository, and pass it with --working-dir', 'workingDir')
+  setWorkingDir(task, location, localPath(expandVariables(task, workdir)))
 }
 
-function mountOf(task: Conversion, written: string, from: unknown, place: string): Mount {
-  const copied = z.object({ source: z.string(), mode: z.string().regex(/^copy$/i) }).safeParse(from).data?.source
-  const source = expand(task, typeof from === 'string' ? from : (copied ?? ''))
+function mountOf(task: Conversion, rawTarget: string, from: unknown, location: string): Mount {
+  const copySource = z.object({ source: z.string(), mode: z.string().regex(/^copy$/i) }).safeParse(from).data?.source
+  const source = expandVariables(task, typeof from === 'string' ? from : (copySource ?? ''))
   const local = source === '' || source.includes('://') ? undefined : localPath(source)
-  const target = expand(task, written)
-  return { place, target: /^[/~]/.test(target) ? target : `~/sky_workdir/${target}`, source: local }
+  const target = expandVariables(task, rawTarget)
+  return { place: location, target: /^[/~]/.test(target) ? target : `~/sky_workdir/${target}`, source: local }
 }
 
 function convertResources(task: Conversion, resources: z.infer<typeof Resources>, at: (key: string) => string): void {
   const { any_of, ordered, ...common } = resources
   const [first] = any_of ?? ordered ?? []
   if (first !== undefined) task.notes.push('only the first of the alternative resources is requested')
-  const all: Record<string, unknown> = { ...common, ...first }
-  const { cpus, memory, accelerators, image_id, instance_type, ...others } = all
-  task.sortOthers(others, OTHER_RESOURCES, at)
-  const least = (amount: unknown): string => String(amount).replace(/\+$/, '')
-  if (isSet(cpus)) setCount(task, 'cpus', at('cpus'), Math.ceil(Number(least(cpus))))
-  if (isSet(memory)) setMemory(task, at('memory'), sizeMib(least(memory), 'G'))
+  const merged: Record<string, unknown> = { ...common, ...first }
+  const { cpus, memory, accelerators, image_id, instance_type, ...others } = merged
+  task.classifyUnconverted(others, UNCONVERTED_RESOURCES, at)
+  const lowerBound = (amount: unknown): string => String(amount).replace(/\+$/, '')
+  if (isSet(cpus)) setCount(task, 'cpus', at('cpus'), Math.ceil(Number(lowerBound(cpus))))
+  if (isSet(memory)) setMemory(task, at('memory'), sizeMib(lowerBound(memory), 'G'))
   if (isSet(accelerators) && !task.isOverridden('gpus')) convertAccelerators(task, accelerators, at('accelerators'))
   if (isSet(instance_type)) {
     task.ignored.push('instance_type')
@@ -166,25 +183,25 @@ function convertResources(task: Conversion, resources: z.infer<typeof Resources>
 }
 
 /** Reads `A100-80GB:2`, `24GB+`, a list or set of these, and `{A100: 2}`. */
-function convertAccelerators(task: Conversion, written: object, place: string): void {
+function convertAccelerators(task: Conversion, accelerators: object, location: string): void {
   const texts =
-    typeof written !== 'object' || Array.isArray(written)
-      ? [written].flat().map(String)
-      : Object.entries(written).map(([name, count]) => (count === null ? name : `${name}:${count}`))
+    typeof accelerators !== 'object' || Array.isArray(accelerators)
+      ? [accelerators].flat().map(String)
+      : Object.entries(accelerators).map(([name, count]) => (count === null ? name : `${name}:${count}`))
   const choices = texts.map((text) => {
-    const [kind = '', count = '1', ...more] = text.replace(/^nvidia:/i, '').split(':')
+    const [kind = '', count = '1', ...extraParts] = text.replace(/^nvidia:/i, '').split(':')
     const [, model = kind, gb, plus] = /^(?:(.*)-)?(\d+GB)(\+)?$/i.exec(kind) ?? []
     const size = gb === undefined ? [] : [plus === undefined ? gb : `${gb}..`]
     return {
       model: gb !== undefined && model === kind ? '' : model,
-      rest: [...size, Math.ceil(Number(count)), ...more].join(':')
+      rest: [...size, Math.ceil(Number(count)), ...extraParts].join(':')
     }
   })
   const rest = choices[0]?.rest
   const models = choices.filter((choice) => choice.rest === rest).map(({ model }) => model)
   if (models.some((model) => /^(tpu|trainium|inferentia)/i.test(model)))
-    return task.refuse(place, 'providers offer only GPUs; choose some with --gpus')
+    return task.refuse(location, 'providers offer only GPUs; choose some with --gpus')
   const gpus = [models.join(), rest].filter(Boolean).join(':')
-  task.set('gpus', place, gpus)
+  task.set('gpus', location, gpus)
   if (models.length < choices.length) task.notes.push(`of the alternative accelerators, only ${gpus} is requested`)
 }

@@ -5,16 +5,18 @@ import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { shellWord } from '../../format/text.ts'
 import { readAs } from '../job/values.ts'
-import { type Conversion, names, type OtherFields, setCount, setMemory, sizeMib } from './conversion.ts'
+import { type Conversion, splitWords, type UnconvertedFieldRules, setCount, setMemory, sizeMib } from './conversion.ts'
 import { arrayIndexes, type BatchScript, limitMinutes, readBatchScript, warningSignal } from './sbatch.ts'
 import { exportLines, indexLines, localPath, unsetLauncherDefaults } from './script.ts'
 
 type Variables = Record<string, string | number | undefined>
 
-const CONVERTED = names(`job-name nodes ntasks ntasks-per-node cpus-per-task cpus-per-gpu mem mem-per-cpu mem-per-gpu
+const CONVERTED_OPTIONS =
+  splitWords(`job-name nodes ntasks ntasks-per-node cpus-per-task cpus-per-gpu mem mem-per-cpu mem-per-gpu
   gres gpus gpus-per-node gpus-per-task time array chdir export output error input dependency signal`)
-const OTHERS: OtherFields = {
-  ignored: names(`account partition qos constraint prefer reservation clusters nodelist exclude licenses comment wckey
+const UNCONVERTED_OPTIONS: UnconvertedFieldRules = {
+  ignored:
+    splitWords(`account partition qos constraint prefer reservation clusters nodelist exclude licenses comment wckey
     mail-type mail-user exclusive oversubscribe overcommit requeue no-requeue no-kill nice priority tmp hint
     threads-per-core cores-per-socket sockets-per-node ntasks-per-core ntasks-per-socket mem-bind gres-flags switches
     contiguous network open-mode time-min wait wait-all-nodes parsable quiet verbose profile get-user-env`),
@@ -28,7 +30,11 @@ export function convertSlurm(task: Conversion): void {
   const { file, job, typed } = task
   const script = readBatchScript(task)
   const { options, at, text } = script
-  task.sortOthers(Object.fromEntries(Object.entries(options).filter(([name]) => !CONVERTED.includes(name))), OTHERS, at)
+  task.classifyUnconverted(
+    Object.fromEntries(Object.entries(options).filter(([name]) => !CONVERTED_OPTIONS.includes(name))),
+    UNCONVERTED_OPTIONS,
+    at
+  )
   if ('dependency' in options) refuseDependency(task, at('dependency'), options['dependency'])
   const name = typed.flags.name ?? options['job-name'] ?? basename(file)
   task.setName(name)
@@ -45,12 +51,12 @@ export function convertSlurm(task: Conversion): void {
   }
   const files = ['output', 'error', 'input'].flatMap((key) => (key in options ? `--${key}=${options[key]}` : []))
   // `withSlurm` expects the signal as the first argument.
-  const own = [...convertSignal(task, script), ...files, ...convertTime(task, script)]
-  const words = [...own, `./${path}`, ...typed.args].map(shellWord)
+  const runnerOptions = [...convertSignal(task, script), ...files, ...convertTime(task, script)]
+  const args = [...runnerOptions, `./${path}`, ...typed.args].map(shellWord)
   const lines = [
     ...indexLines(task),
     ...exportLines(variables),
-    `exec python3 -m _swarm_slurm sbatch ${words.join(' ')}`
+    `exec python3 -m _swarm_slurm sbatch ${args.join(' ')}`
   ]
   if (task.map === undefined) lines.unshift(unsetLauncherDefaults(task))
   job.command = ['bash', '-c', lines.join('\n')]
@@ -96,15 +102,15 @@ function convertResources(task: Conversion, script: BatchScript): Variables {
     SLURM_CPUS_PER_GPU: perGpu,
     SLURM_CPUS_ON_NODE: Math.max(cpus, Math.floor(Number(task.typed.flags.cpus)) || 0)
   }
-  for (const [name, per, times] of [
+  for (const [name, scope, multiplier] of [
     ['mem', 'NODE', 1],
     ['mem-per-cpu', 'CPU', cpus],
     ['mem-per-gpu', 'GPU', gpus]
   ] as const) {
     if (options[name] === undefined) continue
     const mib = sizeMib(options[name], 'M')
-    setMemory(task, at(name), mib * times)
-    variables[`SLURM_MEM_PER_${per}`] = mib || undefined
+    setMemory(task, at(name), mib * multiplier)
+    variables[`SLURM_MEM_PER_${scope}`] = mib || undefined
   }
   if (task.isOverridden('gpus') && isNoGpu(task.typed.flags.gpus ?? 0)) return variables
   for (const name of ['gpus', 'gpus-per-node', 'gpus-per-task'])
@@ -115,7 +121,7 @@ function convertResources(task: Conversion, script: BatchScript): Variables {
 /** Returns the number of GPUs per node. */
 function convertGpus(task: Conversion, { options, at }: BatchScript, tasksOnNode: number): number {
   let gpus = 0
-  for (const [name, times] of [
+  for (const [name, multiplier] of [
     ['gpus-per-task', tasksOnNode],
     ['gpus', 1],
     ['gpus-per-node', 1],
@@ -126,7 +132,7 @@ function convertGpus(task: Conversion, { options, at }: BatchScript, tasksOnNode
       name === 'gres' ? options[name] : `gpu:${options[name]}`
     )
     const [, model, count = 1] = found ?? []
-    const amount = (Number(count) * times) / (name === 'gpus' ? task.nodes : 1)
+    const amount = (Number(count) * multiplier) / (name === 'gpus' ? task.nodes : 1)
     if (found === null || !Number.isInteger(amount)) {
       task.refuse(at(name), 'only the same GPUs on every node can be requested; state them with --gpus', 'gpus')
       continue
@@ -152,35 +158,35 @@ function convertTime(task: Conversion, { options: { time }, at }: BatchScript): 
 
 function convertSignal(task: Conversion, { options: { signal, time }, at, text }: BatchScript): string[] {
   if (signal === undefined) return []
-  const read = warningSignal(signal)
-  if (read === undefined)
+  const parsedSignal = warningSignal(signal)
+  if (parsedSignal === undefined)
     return task.refuse(at('signal'), 'use a signal and at most 65535 seconds, like USR1@120 or B:TERM@60') ?? []
   if (task.map !== undefined && (time ?? task.typed.flags.maxTime) === undefined)
     task.refuse(at('signal'), 'the array tasks have no time limit; pass one, such as --max-time 12h')
-  if (!read.startsWith('B:') && !/\bsrun\b/.test(text))
+  if (!parsedSignal.startsWith('B:') && !/\bsrun\b/.test(text))
     task.notes.push("as in Slurm, --signal reaches only srun's tasks; with B: before it, it reaches the script")
-  return [`--signal=${read}`]
+  return [`--signal=${parsedSignal}`]
 }
 
 function convertArray(task: Conversion, { options: { array }, at, text }: BatchScript): Variables {
   if (array === undefined) return {}
-  const [, ranges = '', atOnce] = /^(.*?)(%\d+)?$/.exec(array) ?? []
+  const [, ranges = '', concurrencyLimit] = /^(.*?)(%\d+)?$/.exec(array) ?? []
   const indexes = arrayIndexes(ranges)
   if (indexes === undefined) return task.refuse(at('array'), 'use indexes like 0-15, 1,3,5 or 0-15:4') ?? {}
   if (task.nodes > 1) task.refuse(at('array'), 'each array task runs on one provider; pass --nodes 1')
-  if (atOnce === '%1')
+  if (concurrencyLimit === '%1')
     task.refuse(
       at('array'),
       "array tasks run in parallel and cannot read each other's files; remove %1 if they are independent"
     )
-  else if (atOnce !== undefined) task.ignored.push(`the array's limit ${atOnce}`)
+  else if (concurrencyLimit !== undefined) task.ignored.push(`the array's limit ${concurrencyLimit}`)
   const first = indexes[0] ?? 0
   const last = indexes.at(-1) ?? 0
   task.map = last - first + 1 === indexes.length ? [`${first}..${last}`] : indexes.map((index) => `${index}..${index}`)
   delete task.job.perNode
   return {
     SLURM_ARRAY_TASK_ID: '{}',
-    // The same for all tasks, also for those that a re-run repeats.
+    // Derived from the script, so that it is the same for all tasks, including those of a re-run.
     SLURM_ARRAY_JOB_ID: 1 + (crc32(text) % 10_000_000),
     SLURM_ARRAY_TASK_COUNT: indexes.length,
     SLURM_ARRAY_TASK_MIN: first,
@@ -189,13 +195,16 @@ function convertArray(task: Conversion, { options: { array }, at, text }: BatchS
   }
 }
 
-/** `--after` is Slurm's `afterok`. In the place of `afternotok` it would run a recovery script after a success. */
-function refuseDependency(task: Conversion, place: string, value = ''): void {
+/**
+ * `--after` corresponds only to Slurm's `afterok`. Substituted for `afternotok`, it would run a recovery script after a
+ * success.
+ */
+function refuseDependency(task: Conversion, location: string, value = ''): void {
   if (value.split(',').every((part) => /^afterok:[^?]+$/.test(part)))
-    task.refuse(place, 'name the earlier job with --after', 'after')
+    task.refuse(location, 'name the earlier job with --after', 'after')
   else
     task.refuse(
-      place,
+      location,
       'a job can only wait until all others have succeeded; remove this line, and use --after for that'
     )
 }

@@ -42,7 +42,7 @@ export const node = {
       '1 to 32 letters, digits, dots, dashes or underscores',
       'NAME'
     ),
-    // Not the host's own name, which often has that of its owner.
+    // The default is not the hostname, which often contains the owner's name.
     default: '',
     defaultText: "two words derived from the node's key",
     topic: 'common',

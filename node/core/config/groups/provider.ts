@@ -6,7 +6,7 @@ import * as kinds from '../kinds.ts'
 import * as quantities from '../quantities.ts'
 import { MAX_PRICE_MICRO } from '../../offering/price.ts'
 
-/** What the address of a model hub looks like, as the source of a pattern. */
+/** The regex source that matches a model hub's URL. */
 export const HUB_ADDRESS = String.raw`https?:\/\/[A-Za-z0-9[][A-Za-z0-9.:[\]-]*(\/[A-Za-z0-9._~-]+)*\/?`
 
 export const provider = {

@@ -1,6 +1,6 @@
 /**
- * The group list of an archive has a row for each group: its length in 4 bytes, and its SHA-256. So the SHA-256 of the list
- * identifies the archive too, and can be verified without reading the groups that were verified before.
+ * An archive's group list has one row per group: its length in 4 bytes, and its SHA-256. The SHA-256 of the list
+ * therefore also identifies the archive, and can be verified without rereading groups that were already verified.
  */
 import { FRAME_END, FRAME_START } from '../segments.ts'
 
@@ -15,13 +15,13 @@ export interface ListedGroup {
 export function groupListOf(groups: readonly ListedGroup[]): Buffer {
   const list = Buffer.alloc(groups.length * GROUP_ROW_BYTES)
   for (const [row, { digest, length }] of groups.entries()) {
-    const digestAt = list.writeUInt32BE(length, row * GROUP_ROW_BYTES)
-    list.write(digest, digestAt, 'base64')
+    const digestOffset = list.writeUInt32BE(length, row * GROUP_ROW_BYTES)
+    list.write(digest, digestOffset, 'base64')
   }
   return list
 }
 
-export function groupsIn(list: Buffer): ListedGroup[] {
+export function parseGroupList(list: Buffer): ListedGroup[] {
   return Array.from({ length: Math.floor(list.length / GROUP_ROW_BYTES) }, (_, row) => {
     const at = row * GROUP_ROW_BYTES
     return { length: list.readUInt32BE(at), digest: list.toString('base64', at + 4, at + GROUP_ROW_BYTES) }

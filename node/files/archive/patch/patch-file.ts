@@ -1,6 +1,6 @@
 /**
- * Stores an archive as a patch on an earlier one, its base. A patch has the groups that the base lacks, then the runs that
- * make up the archive as JSON, then the length of that JSON in 4 bytes.
+ * Stores an archive as a patch against an earlier one, its base. A patch file contains the groups missing from the
+ * base, then a JSON list of the byte ranges (`Run`) that make up the archive, then the length of that JSON in 4 bytes.
  */
 import { createHash } from 'node:crypto'
 import { appendFile, open, writeFile } from 'node:fs/promises'
@@ -9,10 +9,10 @@ import { piecesOf, type Range, type RangeReader, readRange } from '../../../core
 import { ArchiveError, ArchiveErrorCode } from '../errors.ts'
 import { FRAME_END, FRAME_START } from '../segments.ts'
 
-const PIECE_BYTES = 1 << 20
+const CHUNK_BYTES = 1 << 20
 const LENGTH_BYTES = 4
 
-/** Consecutive bytes of the base or of the patch. */
+/** A byte range of the base or of the patch. */
 export interface Run extends Range {
   isInBase: boolean
 }
@@ -49,33 +49,33 @@ export async function openPatched(files: PatchFiles): Promise<RangeReader> {
   const handles = opened.move()
   return {
     async read(wanted) {
-      const pieces: Buffer[] = []
+      const chunks: Buffer[] = []
       let start = 0
       for (const { isInBase, at, length } of runs) {
         const from = Math.max(start, wanted.at)
         const to = Math.min(start + length, wanted.at + wanted.length)
         if (from < to)
-          pieces.push(await readRange(isInBase ? base : patch, { at: at + from - start, length: to - from }))
+          chunks.push(await readRange(isInBase ? base : patch, { at: at + from - start, length: to - from }))
         start += length
       }
-      return pieces.length === 1 ? (pieces[0] as Buffer) : Buffer.concat(pieces)
+      return chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks)
     },
     [Symbol.asyncDispose]: async () => await handles.disposeAsync()
   }
 }
 
-/** Writes the whole archive. @throws ArchiveError damaged */
+/** Writes the complete archive to `file`. @throws ArchiveError damaged */
 export async function assemble(files: PatchFiles, { sha256, sizeBytes }: Blob, file: string): Promise<void> {
   await using archive = await openPatched(files)
   const hash = createHash('sha256')
-  async function* pieces(): AsyncGenerator<Buffer> {
-    for (const range of piecesOf({ at: 0, length: sizeBytes }, PIECE_BYTES)) {
-      const piece = await archive.read(range)
-      hash.update(piece)
-      yield piece
+  async function* chunks(): AsyncGenerator<Buffer> {
+    for (const range of piecesOf({ at: 0, length: sizeBytes }, CHUNK_BYTES)) {
+      const chunk = await archive.read(range)
+      hash.update(chunk)
+      yield chunk
     }
   }
-  await writeFile(file, pieces(), { mode: 0o600 })
+  await writeFile(file, chunks(), { mode: 0o600 })
   if (hash.digest('hex') !== sha256) throw damagedError()
 }
 

@@ -1,40 +1,46 @@
-/** Keeps credential files and results out of the context of an image build, since `COPY . .` would take them to the providers. */
+/**
+ * Keeps credential files and results out of an image's build context, since `COPY . .` would send them to the
+ * providers.
+ */
 import { chmod, mkdir, readdir, readFile, readlink, realpath, stat, symlink } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import ignore from 'ignore'
 import { linkOrCopy } from '../../../core/disk/hard-link.ts'
 import { peekText, wideEncodingOf } from '../../../core/disk/text-file.ts'
 import { CredentialFilter } from '../../archive/credential-files.ts'
-import { isNodeFolder, NODE_STAYS } from '../../archive/node-folder.ts'
+import { isNodeFolder, NODE_FOLDER_SKIP_REASON } from '../../archive/node-folder.ts'
 import { ImageError, ImageErrorCode } from '../errors.ts'
 
 export const DOCKERFILES = ['Dockerfile', 'Containerfile']
-/** Builders differ in which of them counts. */
+/** Builders differ in which of these they use. */
 const IGNORE_FILES = ['.dockerignore', '.containerignore', 'Dockerfile.dockerignore', 'Containerfile.containerignore']
-const RESULTS = 'swarm-results'
+const RESULTS_DIR = 'swarm-results'
 
 export interface BuildContext {
   /** Relative to the folder, parents first. */
   entries: Array<{ path: string; type: 'file' | 'folder' | 'link' }>
-  /** One sentence for each thing that is kept from the builder. */
+  /** One message for each excluded path. */
   leftOut: string[]
   /** Whether the Dockerfile copies the whole context. */
   copiesAll: boolean
 }
 
-/** Lists what a builder may see of a folder. A file is named by `COPY` or `ADD`, or by a `!` line in an ignore file. */
-export async function readContext(named: string): Promise<BuildContext> {
-  const folder = await realpath(named)
-  const textsOf = async (names: readonly string[]): Promise<string[]> =>
-    (await Promise.all(names.map(async (name) => await textOf(join(folder, name))))).flat()
-  const ignoreTexts = await textsOf(IGNORE_FILES)
-  const dockerfiles = await textsOf(DOCKERFILES)
-  const copied = dockerfiles.flatMap(copiedPaths).map((path) => `!/${path}`)
-  const copiesAll = copied.some((line) => ['!/', '!/*'].includes(line))
-  // Each run adds results, so an image with them would never be the same twice.
-  const skipsResults = copiesAll && ![...dockerfiles, ...ignoreTexts].some((text) => text.includes(RESULTS))
-  const filter = await CredentialFilter.of(folder, [...ignoreTexts, ...copied].join('\n'))
-  const isIgnored = ignoreTexts.length === 1 ? surelyIgnored(ignoreTexts[0] ?? '') : () => false
+/**
+ * Lists the entries of a folder that the builder may see. A credential file is included only if `COPY`, `ADD` or a `!`
+ * line in an ignore file names it.
+ */
+export async function readContext(contextDir: string): Promise<BuildContext> {
+  const folder = await realpath(contextDir)
+  const readTexts = async (names: readonly string[]): Promise<string[]> =>
+    (await Promise.all(names.map(async (name) => await readTextIfExists(join(folder, name))))).flat()
+  const ignoreTexts = await readTexts(IGNORE_FILES)
+  const dockerfiles = await readTexts(DOCKERFILES)
+  const copyPatterns = dockerfiles.flatMap(copiedPaths).map((path) => `!/${path}`)
+  const copiesAll = copyPatterns.some((line) => ['!/', '!/*'].includes(line))
+  // Every run adds results, so including them would change the image on every build.
+  const skipsResults = copiesAll && ![...dockerfiles, ...ignoreTexts].some((text) => text.includes(RESULTS_DIR))
+  const filter = await CredentialFilter.of(folder, [...ignoreTexts, ...copyPatterns].join('\n'))
+  const isIgnored = ignoreTexts.length === 1 ? createIgnoreTest(ignoreTexts[0] ?? '') : () => false
   const entries: BuildContext['entries'] = []
   const leftOut: string[] = []
   const unreadable: string[] = []
@@ -47,8 +53,8 @@ export async function readContext(named: string): Promise<BuildContext> {
       if (!child.isDirectory()) {
         if ((child.isFile() || child.isSymbolicLink()) && !(await filter.leavesOut(path)))
           entries.push({ path, type: child.isFile() ? 'file' : 'link' })
-      } else if (await isNodeFolder(join(folder, path))) leftOut.push(`${path}: ${NODE_STAYS}`)
-      else if (skipsResults && child.name === RESULTS)
+      } else if (await isNodeFolder(join(folder, path))) leftOut.push(`${path}: ${NODE_FOLDER_SKIP_REASON}`)
+      else if (skipsResults && child.name === RESULTS_DIR)
         leftOut.push(
           `${path}/: it changes with each run; add ${path} to .dockerignore, or !${path} if the image needs it`
         )
@@ -60,20 +66,23 @@ export async function readContext(named: string): Promise<BuildContext> {
   }
   await walk('')
   leftOut.push(...filter.notes())
-  // With nothing left out, the builder gets the folder itself, and reports what it cannot read.
+  // If nothing is excluded, the builder gets the original folder and reports unreadable paths itself.
   return { entries, copiesAll, leftOut: leftOut.length === 0 ? [] : [...leftOut, ...unreadable] }
 }
 
-/** Builders do not read `.swarmignore`, although its author may expect that. */
+/** Warns that builders do not read `.swarmignore`, which the user may not expect. */
 export function swarmignoreWarnings(folder: string, { entries, copiesAll }: BuildContext): string[] {
   const rules = ignore({ allowRelativePaths: true }).add(peekText(join(folder, '.swarmignore')))
-  const listed = entries.filter(({ path, type }) => type === 'file' && rules.ignores(path))
-  if (!copiesAll || listed[0] === undefined) return []
-  return [`.swarmignore does not apply; to keep files such as ${listed[0].path} here, list them in .dockerignore`]
+  const ignoredFiles = entries.filter(({ path, type }) => type === 'file' && rules.ignores(path))
+  if (!copiesAll || ignoredFiles[0] === undefined) return []
+  return [`.swarmignore does not apply; to keep files such as ${ignoredFiles[0].path} here, list them in .dockerignore`]
 }
 
-/** Empty if the file is missing. A builder skips the patterns that it cannot read, and copies what they exclude. */
-async function textOf(file: string): Promise<string[]> {
+/**
+ * Returns `[text]`, or `[]` if the file is missing. Throws for UTF-16 and similar encodings, because a builder would
+ * skip the unreadable patterns and copy the files that they exclude.
+ */
+async function readTextIfExists(file: string): Promise<string[]> {
   const bytes = await readFile(file).catch(() => undefined)
   if (bytes === undefined) return []
   // PowerShell's `>>` appends UTF-16 to any file.
@@ -85,7 +94,10 @@ async function textOf(file: string): Promise<string[]> {
   )
 }
 
-/** Makes a folder with these entries alone. That works with every builder, unlike an ignore file outside of the context. */
+/**
+ * Copies only these entries into a new folder. This works with every builder, unlike an ignore file outside the
+ * context.
+ */
 export async function copyContext(folder: string, { entries }: BuildContext, into: string): Promise<void> {
   await mkdir(into)
   for (const { path, type } of entries) {
@@ -106,19 +118,29 @@ export async function hasBindMount(folder: string): Promise<boolean> {
 /** The sources of a Dockerfile's `COPY` and `ADD` lines. */
 function copiedPaths(dockerfile: string): string[] {
   const lines = dockerfile.replaceAll(/\\[ \t]*\r?\n/g, ' ').matchAll(/^\s*(?:COPY|ADD)\s+(?!.*--from=)(.*)/gim)
-  return [...lines].flatMap(([, words = '']) => (words.match(/[^\s",[\]]+/g) ?? []).slice(0, -1).map(fromTop))
+  return [...lines].flatMap(([, args = '']) =>
+    (args.match(/[^\s",[\]]+/g) ?? []).slice(0, -1).map(normalizeContextPath)
+  )
 }
 
-/** Saves copying what the builder ignores anyway. Whatever a `!` line might include again is left to the builder. */
-function surelyIgnored(text: string): (path: string) => boolean {
+/**
+ * Returns a test for paths that the builder will certainly ignore, so that they need not be copied. Paths that a `!`
+ * line might re-include are left to the builder.
+ */
+function createIgnoreTest(text: string): (path: string) => boolean {
   const lines = text.split('\n').map((line) => line.trim())
-  const patterns = lines.filter((line) => line !== '' && !/^[#!]/.test(line)).map((line) => `/${fromTop(line)}`)
+  const patterns = lines
+    .filter((line) => line !== '' && !/^[#!]/.test(line))
+    .map((line) => `/${normalizeContextPath(line)}`)
   const rules = ignore({ ignorecase: false, allowRelativePaths: true }).add(patterns)
-  const topOf = (path: string): string => path.split('/', 1)[0] ?? ''
-  const included = lines.filter((line) => line.startsWith('!')).map((line) => topOf(fromTop(line.slice(1).trim())))
-  return (path) => rules.ignores(path) && !included.some((top) => top === topOf(path) || /[*?[\\]|^$/.test(top))
+  const firstComponent = (path: string): string => path.split('/', 1)[0] ?? ''
+  const reincludedRoots = lines
+    .filter((line) => line.startsWith('!'))
+    .map((line) => firstComponent(normalizeContextPath(line.slice(1).trim())))
+  return (path) =>
+    rules.ignores(path) && !reincludedRoots.some((root) => root === firstComponent(path) || /[*?[\\]|^$/.test(root))
 }
 
-function fromTop(path: string): string {
+function normalizeContextPath(path: string): string {
   return posix.join('/', path).slice(1).replace(/\/$/, '')
 }

@@ -1,6 +1,6 @@
 /**
- * Takes an image from a file or a folder on this disk. Its layers stay where they are: each is a part of the archive. Only a
- * compressed archive is unpacked first.
+ * Imports an image from a local archive or folder. Layers are read in place, as byte ranges of the archive. Only a
+ * compressed archive is decompressed first.
  */
 import { type BigIntStats, createReadStream, createWriteStream } from 'node:fs'
 import { lstat, open, stat } from 'node:fs/promises'
@@ -17,10 +17,13 @@ import { stampOf } from '../../data/scan.ts'
 import { ImageError, ImageErrorCode } from '../errors.ts'
 import { diskBytesOf, layerPath, readImageConfig } from '../image-manifest.ts'
 import type { LocalImage, StoredImages } from '../stored-images.ts'
-import { INDEX, listTar, type PlaceOf, readSavedImage } from './saved-image.ts'
+import { OCI_INDEX_FILE, listTar, type ImageFileLocator, readSavedImage } from './saved-image.ts'
 
-/** How archives are packed, by their first bytes. Node unpacks the first two. */
-const PACKED: Array<{ magic: RegExp; unpack: (() => Duplex) | string }> = [
+/**
+ * Compression formats, by magic number. Node handles the first two. For the others, `unpack` is the command that the
+ * user must run.
+ */
+const COMPRESSION_FORMATS: Array<{ magic: RegExp; unpack: (() => Duplex) | string }> = [
   { magic: /^1f8b/, unpack: createGunzip },
   { magic: ZSTD_START, unpack: () => Duplex.from(decompressZstd()) },
   { magic: /^fd377a58/, unpack: 'xz -dk' },
@@ -28,27 +31,31 @@ const PACKED: Array<{ magic: RegExp; unpack: (() => Duplex) | string }> = [
 ]
 
 /**
- * @param path absolute, of an archive or of a folder in the form of OCI
+ * @param path the absolute path of an archive or an OCI layout folder
  * @throws ImageError file, kind
  */
-export async function takeImageFile(stored: StoredImages, path: string, signal: AbortSignal): Promise<LocalImage> {
+export async function importImageFile(
+  imageStore: StoredImages,
+  path: string,
+  signal: AbortSignal
+): Promise<LocalImage> {
   try {
     const isFolder = (await statOf(path)).isDirectory()
-    const stamp = stampOf(isFolder ? await statOf(join(path, INDEX)) : await statOf(path))
-    // Images that earlier versions took in have a third entry.
+    const stamp = stampOf(isFolder ? await statOf(join(path, OCI_INDEX_FILE)) : await statOf(path))
+    // The `null` keeps the key compatible with images that earlier versions imported.
     const origin = JSON.stringify([path, stamp, null])
-    const known = await stored.find(origin)
-    if (known !== undefined) return known
-    const take = async (placeOf: PlaceOf): Promise<LocalImage> =>
-      await hashImage(placeOf, { name: path, origin, signal })
-    if (isFolder) return await kept(stored, await take(folderPlaces(path)))
-    const unpack = await packingOf(path)
-    if (unpack === undefined) return await kept(stored, await take(await archivePlaces(path)))
-    return await stored.withArchive(async (file) => {
+    const storedImage = await imageStore.find(origin)
+    if (storedImage !== undefined) return storedImage
+    const hashFrom = async (locate: ImageFileLocator): Promise<LocalImage> =>
+      await hashImage(locate, { name: path, origin, signal })
+    if (isFolder) return await saveImage(imageStore, await hashFrom(folderLocator(path)))
+    const unpack = await decompressorFor(path)
+    if (unpack === undefined) return await saveImage(imageStore, await hashFrom(await archiveLocator(path)))
+    return await imageStore.withArchive(async (file) => {
       await pipeline(createReadStream(path) as Readable, unpack(), createWriteStream(file), { signal }).catch(
         asDiskError
       )
-      return await take(await archivePlaces(file))
+      return await hashFrom(await archiveLocator(file))
     })
   } catch (cause) {
     const hasChanged = cause instanceof BlobError && cause.code === BlobErrorCode.changed
@@ -62,21 +69,21 @@ export async function takeImageFile(stored: StoredImages, path: string, signal: 
   }
 }
 
-/** Reads all bytes once, for the digests of their pieces. */
+/** Reads the whole image once to compute its chunk digests. */
 export async function hashImage(
-  placeOf: PlaceOf,
+  locate: ImageFileLocator,
   { name, origin, signal }: { name: string; origin: string; signal: AbortSignal }
 ): Promise<LocalImage> {
-  const { digest, config, configPlace, layers } = await readSavedImage(placeOf, name)
+  const { digest, config, configPlace, layers } = await readSavedImage(locate, name)
   const parsed = readImageConfig(config, name)
-  const places = [configPlace, ...layers]
+  const locations = [configPlace, ...layers]
   const paths = ['config.json', ...layers.map(({ ending }, index) => layerPath(index, ending))]
-  const sources = places.map(({ file, ...part }, index) => ({ path: paths[index]!, file, part }))
+  const sources = locations.map(({ file, ...part }, index) => ({ path: paths[index]!, file, part }))
   return {
     list: await buildManifest(sources, '', signal),
     placed: {
       origin,
-      files: places.map(({ file, start }) => ({ file, start })),
+      files: locations.map(({ file, start }) => ({ file, start })),
       digest,
       config: parsed,
       diskBytes: diskBytesOf(layers)
@@ -84,7 +91,7 @@ export async function hashImage(
   }
 }
 
-export async function archivePlaces(file: string): Promise<PlaceOf> {
+export async function archiveLocator(file: string): Promise<ImageFileLocator> {
   await using handle = await open(file)
   const parts = await listTar(handle)
   return async (path) => {
@@ -93,13 +100,13 @@ export async function archivePlaces(file: string): Promise<PlaceOf> {
   }
 }
 
-/** A folder in the form of OCI. Nothing outside of it is taken, whatever its manifests say. */
-function folderPlaces(folder: string): PlaceOf {
+/** Locates files in an OCI layout folder. Paths outside the folder are never read, whatever its manifests say. */
+function folderLocator(folder: string): ImageFileLocator {
   return async (path) => {
-    if (!/^blobs\/sha256\/[0-9a-f]{64}$/.test(path) && path !== INDEX) return undefined
+    if (!/^blobs\/sha256\/[0-9a-f]{64}$/.test(path) && path !== OCI_INDEX_FILE) return undefined
     const file = join(folder, path)
-    const found = await lstat(file).catch(() => undefined)
-    return found?.isFile() === true ? { file, start: 0, sizeBytes: found.size } : undefined
+    const stats = await lstat(file).catch(() => undefined)
+    return stats?.isFile() === true ? { file, start: 0, sizeBytes: stats.size } : undefined
   }
 }
 
@@ -113,16 +120,16 @@ async function statOf(path: string): Promise<BigIntStats> {
   })
 }
 
-async function packingOf(path: string): Promise<(() => Duplex) | undefined> {
+async function decompressorFor(path: string): Promise<(() => Duplex) | undefined> {
   await using handle = await open(path)
   const { buffer, bytesRead } = await handle.read(Buffer.alloc(4), 0, 4, 0)
   if (bytesRead === 0) throw new Error('it is empty')
-  const unpack = PACKED.find(({ magic }) => magic.test(buffer.toString('hex')))?.unpack
+  const unpack = COMPRESSION_FORMATS.find(({ magic }) => magic.test(buffer.toString('hex')))?.unpack
   if (typeof unpack === 'string') throw new Error(`decompress it first with \`${unpack} ${path}\``)
   return unpack
 }
 
-async function kept(stored: StoredImages, image: LocalImage): Promise<LocalImage> {
-  await stored.save(image)
+async function saveImage(imageStore: StoredImages, image: LocalImage): Promise<LocalImage> {
+  await imageStore.save(image)
   return image
 }

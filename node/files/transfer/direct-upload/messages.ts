@@ -1,6 +1,7 @@
 /**
- * The stream of a `bucket` request. The provider sends a `Listing` of its result. The requester then sends an `Order` for
- * each part, and gets a `Reply` with the same `id`. A message is JSON after its length in 4 bytes; an empty one is a keepalive.
+ * The messages on the stream of a `bucket` request. The provider sends a `Listing` of its result. The requester then
+ * sends an `PartRequest` for each part, and gets a `Reply` with the same `id`. Each message is JSON with a 4-byte
+ * length prefix; an empty message is a keepalive.
  */
 import * as z from 'zod'
 import { SLOWEST_FETCH_BYTES_PER_MS } from '../../../../protocol/limits.ts'
@@ -22,55 +23,61 @@ export const Listing = z.object({
 })
 export type Listing = z.infer<typeof Listing>
 
-/** Asks for the MD5 of a part. With `put`, the part is sent there instead, and the reply is its ETag. */
-export const Order = z.object({
+/**
+ * Requests the MD5 of a part. With `put`, the provider uploads the part to that URL instead, and replies with its ETag.
+ * `file` is an index into the listing, and `at` is a byte offset.
+ */
+export const PartRequest = z.object({
   id: COUNT,
   file: COUNT,
   at: COUNT,
   length: COUNT,
   put: z.object({ url: z.string(), md5: z.base64().length(24) }).optional()
 })
-export type Order = z.infer<typeof Order>
+export type PartRequest = z.infer<typeof PartRequest>
 
 export const Reply = z.object({ id: COUNT, value: z.string().max(256) })
 
-/** Takes the place of any message, and ends the upload. */
+/** Can be sent instead of any message, and ends the upload. */
 const Failure = z.object({ failure: TEXT })
 
-/** Half of a round of fetching, so that the result can still be downloaded afterward. */
-export function longestUploadMs(archiveBytes: number): number {
+/**
+ * The upload timeout: half the time allowed for one download round, so that the result can still be downloaded
+ * afterward.
+ */
+export function uploadTimeoutMs(archiveBytes: number): number {
   return Math.min(300_000 + Math.ceil(archiveBytes / SLOWEST_FETCH_BYTES_PER_MS / 2), 2 ** 30)
 }
 
-/** The headers that are signed with a URL, so that it can write no other content. */
+/** The headers covered by a presigned URL's signature, so that the URL cannot upload other content. */
 export function partHeaders(length: number, md5: string): Record<string, string> {
   return { 'Content-Type': 'application/octet-stream', 'Content-Length': String(length), 'Content-MD5': md5 }
 }
 
-/** Always keep a `receive` waiting, or the other side counts as silent. */
+/** The message channel. Always keep a `receive` call pending, or the idle timeout expires. */
 export class Messages implements Disposable {
   readonly #reader: StreamReader
-  readonly #watch: ReturnType<typeof guard>
-  readonly #sending = new Queue()
+  readonly #idleGuard: ReturnType<typeof guard>
+  readonly #sendQueue = new Queue()
   readonly #keepalive = setInterval(() => this.send(), KEEPALIVE_MS)
 
   constructor(reader: StreamReader, signal: AbortSignal) {
     this.#reader = reader
-    this.#watch = guard(reader.stream, signal)
+    this.#idleGuard = guard(reader.stream, signal)
   }
 
-  /** If it fails, `receive` rejects. */
-  send(message?: Listing | Order | z.infer<typeof Reply | typeof Failure>): void {
+  /** If sending fails, `receive` rejects. */
+  send(message?: Listing | PartRequest | z.infer<typeof Reply | typeof Failure>): void {
     const { stream } = this.#reader
     const bytes = Buffer.from(`0000${message === undefined ? '' : JSON.stringify(message)}`)
     bytes.writeUInt32BE(bytes.length - 4)
-    this.#sending.run(async () => await sendBytes(stream, bytes)).catch((error: Error) => stream.abort(error))
+    this.#sendQueue.run(async () => await sendBytes(stream, bytes)).catch((error: Error) => stream.abort(error))
   }
 
   async receive<T>(schema: z.ZodType<T>): Promise<T> {
     for (;;) {
       const length = (await this.#reader.exactly(4)).readUInt32BE(0)
-      this.#watch.refresh()
+      this.#idleGuard.refresh()
       if (length === 0) continue
       if (length > MAX_MESSAGE_BYTES) throw new Error(`a message of ${length} bytes is too large`)
       const message = JSON.parse((await this.#reader.exactly(length)).toString()) as object
@@ -81,7 +88,7 @@ export class Messages implements Disposable {
 
   [Symbol.dispose](): void {
     clearInterval(this.#keepalive)
-    this.#watch[Symbol.dispose]()
+    this.#idleGuard[Symbol.dispose]()
     this.#reader.stream.abort(new Error('the upload has ended'))
   }
 }

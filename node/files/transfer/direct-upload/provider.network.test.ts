@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { listen } from '../../web/_server.ts'
 import { blobs, bytes, folder, JOB, startNetwork } from '../_network.ts'
-import { ask } from '../ask.ts'
+import { sendTransferRequest } from '../ask.ts'
 import { attemptOwner } from '../blobs.ts'
 import { Listing, Messages, Reply } from './messages.ts'
 import { DirectUploads } from './provider.ts'
@@ -38,7 +38,7 @@ async function setUp(t: ExecutionContext, { status = 200, leftBytes = Infinity, 
   const put = async (length = SIZE): Promise<void> => {
     const signal = AbortSignal.timeout(60_000)
     const request = { kind: 'bucket', job: JOB, attempt: 1, sha256, origin: url, totalBytes: SIZE } as const
-    const { reader } = await ask(asker, servers[0]!.self, request, signal)
+    const { reader } = await sendTransferRequest(asker, servers[0]!.self, request, signal)
     try {
       using messages = new Messages(reader, signal)
       await messages.receive(Listing)

@@ -13,17 +13,17 @@ import { attemptOwner, type BlobStore } from '../blobs.ts'
 import { TransferError, TransferErrorCode } from '../errors.ts'
 import { unpackInto } from '../output-folder.ts'
 import { type BucketRequest, sendLine, type StreamReader } from '../wire.ts'
-import { type Listing, longestUploadMs, Messages, Order, partHeaders } from './messages.ts'
+import { type Listing, uploadTimeoutMs, Messages, PartRequest, partHeaders } from './messages.ts'
 import type { HostPolicy } from '../../web/host-policy.ts'
 import { metered } from '../../../core/usage/web-meter.ts'
 
-const TRIES = 5
+const MAX_TRIES = 5
 const RETRY_MS = 250
 /** How many times a result may be sent, over all streams and retries. */
 const MAX_COPIES = 3
-/** What a request counts beside its content, so that empty parts are capped too. It is also the longest URL. */
+/** The overhead charged per request, so that empty parts are capped too. Also the maximum URL length. */
 const REQUEST_BYTES = 16 * 1024
-/** The longest wait for the results of other providers, whose size is only the requester's word. */
+/** The longest wait for the results of other providers. Their size is only the requester's claim. */
 const MAX_WAIT_MS = 6 * 3_600_000
 
 type Blobs = Pick<BlobStore, 'dir' | 'path' | 'sizeOf'>
@@ -32,13 +32,13 @@ export class DirectUploads {
   readonly #blobs: Blobs
   readonly #policy: HostPolicy
   readonly #traffic: { readonly leftBytes: number }
-  /** What has been sent of the results that are still here. */
+  /** Bytes sent so far for each result that is still stored here. */
   #sent: Array<{ sha256: string; owner: string; bytes: number }> = []
   readonly #jobs = new Set<JobId>()
-  /** One at a time, since all need the same free space. */
-  readonly #unpacking = new Queue()
+  /** Unpacks one result at a time, since all of them compete for the same free space. */
+  readonly #unpackQueue = new Queue()
 
-  /** @param traffic what remains of the owner's monthly limit */
+  /** @param traffic the remainder of the owner's monthly traffic limit */
   constructor(blobs: Blobs, policy: HostPolicy, traffic: { readonly leftBytes: number }) {
     this.#blobs = blobs
     this.#policy = policy
@@ -62,19 +62,19 @@ export class DirectUploads {
     cleanup.defer(() => web.close())
     this.#jobs.add(job)
     cleanup.defer(() => void this.#jobs.delete(job))
-    // The store deletes what a crash leaves here.
-    const into = await mkdtemp(join(this.#blobs.dir, '.uploading-'))
-    cleanup.defer(async () => await rm(into, { recursive: true, force: true }))
+    // The blob store deletes any directory that a crash leaves here.
+    const tempDir = await mkdtemp(join(this.#blobs.dir, '.uploading-'))
+    cleanup.defer(async () => await rm(tempDir, { recursive: true, force: true }))
     await sendLine(reader.stream, { ok: true, sizeBytes: 0 })
 
     const ended = new AbortController()
     const signal = AbortSignal.any([stopping, ended.signal])
-    const waitMs = Math.min(longestUploadMs(request.totalBytes), MAX_WAIT_MS)
-    cleanup.use(setTimeout(() => ended.abort(), Math.max(longestUploadMs(archiveBytes), waitMs)))
+    const waitMs = Math.min(uploadTimeoutMs(request.totalBytes), MAX_WAIT_MS)
+    cleanup.use(setTimeout(() => ended.abort(), Math.max(uploadTimeoutMs(archiveBytes), waitMs)))
     const meter = this.#policy.meterFor({ job, attempt, requester })
     const messages = cleanup.use(new Messages(reader, signal))
     const running = new Set<Promise<unknown>>()
-    const answer = (work: Promise<Parameters<Messages['send']>[0]>): void => {
+    const respond = (work: Promise<Parameters<Messages['send']>[0]>): void => {
       running.add(work)
       void work
         .catch(({ message }: Error) => ({ failure: message.slice(0, 500) }))
@@ -83,25 +83,25 @@ export class DirectUploads {
           messages.send(message)
         })
     }
-    const unpacked = this.#unpacking.run(async () => {
-      const result = await this.#unpack(sha256, join(into, 'result'), signal)
+    const unpacked = this.#unpackQueue.run(async () => {
+      const result = await this.#unpack(sha256, join(tempDir, 'result'), signal)
       return { ...result, charge: this.#budget(request, result.files) }
     })
-    answer(unpacked.then(({ listing }) => listing))
+    respond(unpacked.then(({ listing }) => listing))
     while (running.size <= CONCURRENCY) {
-      const order = await messages.receive(Order).catch(() => undefined)
+      const order = await messages.receive(PartRequest).catch(() => undefined)
       if (order === undefined) break
       const value = unpacked.then(
         async ({ files, charge }) =>
-          await metered(meter, async () => await carryOut(order, files, { web, origin, charge, signal }))
+          await metered(meter, async () => await handlePartRequest(order, files, { web, origin, charge, signal }))
       )
-      answer(value.then((text) => ({ id: order.id, value: text })))
+      respond(value.then((text) => ({ id: order.id, value: text })))
     }
     ended.abort()
     await Promise.allSettled(running)
   }
 
-  /** Returns what counts a part before it is sent, and throws if it is one too many. */
+  /** Returns a function to call before sending each part. It counts the bytes, and throws if a limit is exceeded. */
   #budget({ job, attempt, sha256 }: BucketRequest, files: readonly LocalFile[]): (length: number) => void {
     const owner = attemptOwner(job, attempt)
     const sent = this.#sent.find((one) => one.sha256 === sha256 && one.owner === owner) ?? { sha256, owner, bytes: 0 }
@@ -126,16 +126,16 @@ export class DirectUploads {
     signal: AbortSignal
   ): Promise<{ files: LocalFile[]; listing: Listing }> {
     // Running jobs need this disk too.
-    const roomBytes = Math.floor(((await diskSpace(this.#blobs.dir)).freeMib / 2) * 2 ** 20)
-    const { reason, leftBehind } = await unpackInto(this.#blobs.path(sha256), folder, roomBytes, signal)
+    const maxBytes = Math.floor(((await diskSpace(this.#blobs.dir)).freeMib / 2) * 2 ** 20)
+    const { reason, leftBehind } = await unpackInto(this.#blobs.path(sha256), folder, maxBytes, signal)
     if (reason !== '') throw new Error('the result is incomplete')
     const { files, skipped } = await findFiles([{ folder, prefix: '' }])
     return { files, listing: { files: files.map(({ key, sizeBytes }) => ({ key, sizeBytes })), skipped, leftBehind } }
   }
 }
 
-async function carryOut(
-  { file: index, at, length, put }: Order,
+async function handlePartRequest(
+  { file: index, at, length, put }: PartRequest,
   files: readonly LocalFile[],
   {
     web,
@@ -156,9 +156,9 @@ async function carryOut(
   return await send(web, put.url, { method: 'PUT', headers, content, signal, onSend, isAnswer: () => true })
 }
 
-/** Resolves with the ETag. */
+/** Uploads one part, with retries. Resolves with the ETag. */
 async function send(web: WebClient, url: string, request: WebRequest): Promise<string> {
-  for (let tried = 1; ; tried++) {
+  for (let tryNumber = 1; ; tryNumber++) {
     let isRefused = false
     try {
       const { status, body } = await web.get(url, request)
@@ -168,8 +168,8 @@ async function send(web: WebClient, url: string, request: WebRequest): Promise<s
       throw new Error(`${web.name} answers ${status}`)
     } catch (error) {
       isRefused ||= error instanceof TransferError
-      if (isRefused || tried === TRIES || (error as NodeJS.ErrnoException).code === STALLED) throw error
+      if (isRefused || tryNumber === MAX_TRIES || (error as NodeJS.ErrnoException).code === STALLED) throw error
     }
-    await delay(RETRY_MS * 2 ** (tried - 1), undefined, { signal: request.signal })
+    await delay(RETRY_MS * 2 ** (tryNumber - 1), undefined, { signal: request.signal })
   }
 }

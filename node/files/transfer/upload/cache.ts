@@ -1,7 +1,7 @@
 /**
- * The archives that a provider keeps as bases for later uploads. Each serves only the requester that sent it. A file is
- * named `REQUESTER.SKETCH.SIZE`, and has the archive and then its listing. Nothing in it is trusted, so nothing is synced.
- * Unpacked trees get the space that the archives leave.
+ * A provider's cache of archives, used as bases for incremental uploads. An archive is used only for the requester that
+ * sent it. Each file is named `REQUESTER.SKETCH.SIZE`, and contains the archive followed by its listing. The content is
+ * not trusted, so it needs no fsync. Unpacked trees use the space that the archives leave.
  */
 import { appendFile, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,15 +15,15 @@ import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import type { UploadRequest } from '../wire.ts'
 import { type Channel, type Received, receiveDifference } from './difference.ts'
 import { MAX_LISTING_BYTES } from './listing.ts'
-import { type Filling, type Patching, type Tree, TreeCache, type Unpacking } from './trees.ts'
+import { type TreeRequest, type TreePatchRequest, type Tree, TreeCache, type TreeUnpackRequest } from './trees.ts'
 
-const KEEP_MS = 7 * 86_400_000
+const TTL_MS = 7 * 86_400_000
 const MAX_PER_REQUESTER = 8
 const MAX_ARCHIVES = 256
 
 export interface UploadCacheOptions {
   dir: string
-  /** Where large trees wait for their deletion. */
+  /** The directory where large trees await deletion. */
   trash: string
   maxBytes: number
   client: {
@@ -41,6 +41,7 @@ export interface UploadCacheOptions {
 export interface Upload extends Pick<UploadRequest, 'job' | 'attempt'> {
   requester: PeerId
   archive: Blob
+  /** The archive's MinHash, used to find a similar cached archive. */
   sketch: string
 }
 
@@ -53,7 +54,7 @@ export class UploadCache {
   readonly #options: UploadCacheOptions
   readonly #queue = new Queue()
   readonly #trees: TreeCache
-  /** The newest first. */
+  /** Newest first. */
   #archives: HeldArchive[] = []
 
   constructor(options: UploadCacheOptions) {
@@ -61,19 +62,22 @@ export class UploadCache {
     this.#trees = new TreeCache(options.dir, options.trash)
   }
 
-  /** Rebuilds as much of an archive as it can. Undefined if the archive is not to be kept here. */
+  /**
+   * Rebuilds as much of an archive as possible from a cached base. Returns undefined if the archive should not be
+   * cached here.
+   */
   async receive(upload: Upload, file: string, signal: AbortSignal): Promise<ReceivedUpload | undefined> {
     const { client, dir } = this.#options
     const { requester, job, attempt, archive, sketch } = upload
     const { sha256, sizeBytes } = archive
     if (!isSketch(sketch) || !this.hasRoomFor(archive)) return undefined
-    // Sketches miss what is left after a large file was removed.
+    // Fall back to the newest archive: sketches may not match after a large file was removed.
     const newest = this.#archives.find((one) => one.requester === requester)
     const base = closestArchive(this.#archives, requester, sketch) ?? newest
     await using handle = base && (await open(this.#fileOf(base)).catch(() => undefined))
     const start = base?.sizeBytes ?? 0
-    const known = handle?.createReadStream({ start, end: start + MAX_LISTING_BYTES, autoClose: false })
-    const listing = known && (await buffer(known))
+    const listingStream = handle?.createReadStream({ start, end: start + MAX_LISTING_BYTES, autoClose: false })
+    const listing = listingStream && (await buffer(listingStream))
     const received = await client.upload(
       requester,
       { kind: 'upload', job, attempt, sha256 },
@@ -85,7 +89,7 @@ export class UploadCache {
       return undefined
     }
     const keep = async (): Promise<void> =>
-      await this.#change(async () => {
+      await this.#updateAndEvict(async () => {
         await appendFile(file, received.listing)
         await mkdir(dir, { recursive: true, mode: 0o700 })
         const isSuperseded = base !== undefined && received.reusedBytes > base.sizeBytes / 2
@@ -100,49 +104,50 @@ export class UploadCache {
   }
 
   /** Unpacks only what differs from an earlier job. Returns the function that caches the directory after the job. */
-  async unpack(unpacking: Unpacking): Promise<() => Promise<void>> {
-    return this.#giveBackOf(unpacking, await this.#trees.unpack(unpacking))
+  async unpack(unpacking: TreeUnpackRequest): Promise<() => Promise<void>> {
+    return this.#releaseCallback(unpacking, await this.#trees.unpack(unpacking))
   }
 
   /** Like `unpack`, but fetches only the groups that a cached tree lacks. Undefined if the whole archive is needed. */
   async patch(
-    asked: Omit<Patching, 'exchange'> & Pick<Upload, 'job' | 'attempt'>
+    params: Omit<TreePatchRequest, 'exchange'> & Pick<Upload, 'job' | 'attempt'>
   ): Promise<(() => Promise<void>) | undefined> {
     const { client, now } = this.#options
-    const { requester, job, attempt, archive, signal } = asked
+    const { requester, job, attempt, archive, signal } = params
     const request = { kind: 'patch', job, attempt, sha256: archive.sha256 } as const
-    const patching: Patching = {
-      ...asked,
+    const patching: TreePatchRequest = {
+      ...params,
       exchange: async (receive) => await client.upload(requester, request, signal, receive)
     }
     const tree = await this.#trees.patch(patching, now())
-    return tree && this.#giveBackOf(patching, tree)
+    return tree && this.#releaseCallback(patching, tree)
   }
 
-  #giveBackOf(job: Filling, tree: Tree): () => Promise<void> {
-    return async () => await this.#change(async () => await this.#trees.giveBack(job, tree, this.#options.now()))
+  #releaseCallback(job: TreeRequest, tree: Tree): () => Promise<void> {
+    return async () =>
+      await this.#updateAndEvict(async () => await this.#trees.giveBack(job, tree, this.#options.now()))
   }
 
-  /** Deletes all archives and trees of a requester: the files of one job are also in those of her later jobs. */
+  /** Deletes all archives and trees of a requester, because one job's files are also in those of later jobs. */
   async forget(requester: PeerId): Promise<void> {
-    await this.#change(async () => {
+    await this.#updateAndEvict(async () => {
       await this.#trees.forget(requester)
       for (const name of await this.#names())
         if (name.startsWith(`${requester}.`)) await rm(join(this.#options.dir, name), { force: true })
     })
   }
 
-  /** Reads what is there, and deletes what is too old or too much. */
+  /** Rescans the cache, and evicts entries that are too old or exceed the limits. */
   async sweep(): Promise<void> {
-    await this.#change(async () => {})
+    await this.#updateAndEvict(async () => {})
   }
 
-  async #change(change: () => Promise<void>): Promise<void> {
+  async #updateAndEvict(change: () => Promise<void>): Promise<void> {
     await this.#queue.run(async () => {
       await change()
-      const before = this.#archives
+      const previous = this.#archives
       this.#archives = await this.#evict()
-      if (before.length + this.#archives.length > 0) this.#options.onChange(this.#archives)
+      if (previous.length + this.#archives.length > 0) this.#options.onChange(this.#archives)
     })
   }
 
@@ -153,19 +158,19 @@ export class UploadCache {
     const files = await Promise.all(names.map(async (name) => ({ name, info: await stat(join(dir, name)) })))
     const usedBytes = files.reduce((sum, { info }) => sum + info.size, this.#trees.diskBytes)
     const freeBytes = await usableBytes(dir)
-    // Jobs need the disk more.
-    let room = freeBytes === 0 ? 0 : Math.min(maxBytes, (usedBytes + freeBytes) / 2)
+    // Running jobs have priority for disk space.
+    let remainingBytes = freeBytes === 0 ? 0 : Math.min(maxBytes, (usedBytes + freeBytes) / 2)
     const kept: HeldArchive[] = []
     for (const { name, info } of files.sort((a, b) => b.info.mtimeMs - a.info.mtimeMs)) {
       const [requester = '', sketch = '', size = ''] = name.split('.')
-      const own = kept.filter((one) => one.requester === requester)
-      const fits = info.size <= room && own.length < MAX_PER_REQUESTER && kept.length < MAX_ARCHIVES
-      if (fits && isSketch(sketch) && Number(size) < info.size && info.mtimeMs > now() - KEEP_MS) {
+      const sameRequester = kept.filter((one) => one.requester === requester)
+      const fits = info.size <= remainingBytes && sameRequester.length < MAX_PER_REQUESTER && kept.length < MAX_ARCHIVES
+      if (fits && isSketch(sketch) && Number(size) < info.size && info.mtimeMs > now() - TTL_MS) {
         kept.push({ requester, sketch, sizeBytes: Number(size) })
-        room -= info.size
+        remainingBytes -= info.size
       } else await removeFolder(join(dir, name), trash)
     }
-    await this.#trees.evict(room, now() - KEEP_MS)
+    await this.#trees.evict(remainingBytes, now() - TTL_MS)
     return kept
   }
 

@@ -4,7 +4,7 @@ import { guard } from '../ask.ts'
 import { sendBytes, type StreamReader } from '../wire.ts'
 import type { Channel } from './difference.ts'
 
-/** Runs an exchange on a stream and then ends the stream. A peer that stalls is given up. */
+/** Runs an exchange on a stream and then closes the stream. Aborts if the peer stalls. */
 export async function withChannel<T>(
   reader: StreamReader,
   signal: AbortSignal,
@@ -12,17 +12,17 @@ export async function withChannel<T>(
   exchange: (channel: Channel) => Promise<T>
 ): Promise<T> {
   const { stream } = reader
-  using watch = guard(stream, signal)
+  using stallGuard = guard(stream, signal)
   try {
     const result = await exchange({
       async send(bytes) {
         await sendBytes(stream, bytes, signal)
-        watch.refresh()
+        stallGuard.refresh()
         onBytes('out', bytes.length)
       },
       async receive(length) {
         const bytes = await reader.exactly(length)
-        watch.refresh()
+        stallGuard.refresh()
         onBytes('in', length)
         return bytes
       }
@@ -60,12 +60,12 @@ export async function withPipe<T>(
 }
 
 async function readFrom(stream: PassThrough, length: number, signal: AbortSignal): Promise<Buffer> {
-  const pieces: Buffer[] = []
-  for (let left = length; left > 0; ) {
+  const chunks: Buffer[] = []
+  for (let remaining = length; remaining > 0; ) {
     if (stream.readableLength === 0) await once(stream, 'readable', { signal })
-    const piece = stream.read(Math.min(left, stream.readableLength)) as Buffer
-    pieces.push(piece)
-    left -= piece.length
+    const chunk = stream.read(Math.min(remaining, stream.readableLength)) as Buffer
+    chunks.push(chunk)
+    remaining -= chunk.length
   }
-  return Buffer.concat(pieces)
+  return Buffer.concat(chunks)
 }

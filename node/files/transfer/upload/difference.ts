@@ -1,6 +1,6 @@
 /**
- * Transfers an archive as the difference to one that the provider has (protocol/README.md, "Incremental uploads"). The
- * requester sends the index. The provider answers with the pages that it lacks, and after those with the chunks.
+ * Transfers an archive as a delta against one that the provider has (protocol/README.md, "Incremental uploads"). The
+ * requester sends the index. The provider requests the listing pages that it lacks, and then the chunks that it lacks.
  */
 import { createHash } from 'node:crypto'
 import { type FileHandle, open } from 'node:fs/promises'
@@ -14,7 +14,7 @@ import { indexOf, MAX_LISTING_BYTES, partsOf, ROW_BYTES } from './listing.ts'
 const PIECE_BYTES = 1 << 20
 /** Small enough to arrive on a slow link before the stream counts as stalled. */
 export const SENT_PIECE_BYTES: number = 64 * 1024
-/** Even unrelated archives share a few bytes. */
+/** The minimum reusable fraction for a base to be useful. Even unrelated archives share a few bytes. */
 const MIN_REUSED_SHARE = 0.05
 
 export interface Channel {
@@ -24,7 +24,7 @@ export interface Channel {
 
 /** The requester's side of an exchange. */
 export interface Sender {
-  /** Of the listing or group list. */
+  /** Size of the listing or group list. */
   sizeBytes: number
   send: (channel: Channel) => Promise<void>
 }
@@ -41,17 +41,17 @@ export interface Received {
   isComplete: boolean
 }
 
-/** Consecutive parts that lie at `at` in the base. Without it, they have to be sent. */
-interface Run {
+/** Consecutive parts, at offset `at` in the base. If `at` is undefined, the base lacks them and they must be sent. */
+interface Span {
   at: number | undefined
-  /** Their place in the new file. */
+  /** Their offset in the new file. */
   to: number
   length: number
 }
 
 export async function sendDifference(channel: Channel, { handle, listing }: ListedArchive): Promise<void> {
   await sendListing(channel, listing)
-  for (const range of await wantedOf(channel, listing))
+  for (const range of await receiveWantedRanges(channel, listing))
     for (const piece of piecesOf(range, SENT_PIECE_BYTES)) await channel.send(await readRange(handle, piece))
 }
 
@@ -60,10 +60,16 @@ export async function sendListing(channel: Channel, listing: Buffer): Promise<vo
   const length = Buffer.alloc(4)
   length.writeUInt32BE(index.length)
   await channel.send(Buffer.concat([length, index]))
-  for (const { at, length } of await wantedOf(channel, index)) await channel.send(listing.subarray(at, at + length))
+  for (const { at, length } of await receiveWantedRanges(channel, index))
+    await channel.send(listing.subarray(at, at + length))
 }
 
-export async function wantedOf(channel: Channel, rows: Buffer, rowBytes: number = ROW_BYTES): Promise<Range[]> {
+/** Reads the peer's bitfield of wanted rows, and returns their merged byte ranges. */
+export async function receiveWantedRanges(
+  channel: Channel,
+  rows: Buffer,
+  rowBytes: number = ROW_BYTES
+): Promise<Range[]> {
   const count = rows.length / rowBytes
   const wanted = new Bitfield(count, await channel.receive(Math.ceil(count / 8)))
   const ranges: Range[] = []
@@ -75,36 +81,39 @@ export async function wantedOf(channel: Channel, rows: Buffer, rowBytes: number 
   return ranges
 }
 
-/** Without a useful base it only fetches the listing: a whole archive is better fetched as a blob, which can be resumed. */
+/**
+ * Receives a delta. Without a useful base it fetches only the listing: a full archive is better fetched as a blob,
+ * which is resumable.
+ */
 export async function receiveDifference(
   channel: Channel,
   blob: Blob,
   base: ListedArchive | undefined,
   file: string
 ): Promise<Received> {
-  const known = base?.listing ?? Buffer.alloc(0)
-  const listing = await receiveListing(channel, known)
-  const { runs, wanted } = compare(listing, known)
-  if (lengthOf(runs) !== blob.sizeBytes) throw new Error('the listing does not match the size of the archive')
-  const reusedBytes = lengthOf(runs.filter(({ at }) => at !== undefined))
+  const baseListing = base?.listing ?? Buffer.alloc(0)
+  const listing = await receiveListing(channel, baseListing)
+  const { runs: spans, wanted } = compare(listing, baseListing)
+  if (lengthOf(spans) !== blob.sizeBytes) throw new Error('the listing does not match the size of the archive')
+  const reusedBytes = lengthOf(spans.filter(({ at }) => at !== undefined))
   if (base === undefined || reusedBytes < blob.sizeBytes * MIN_REUSED_SHARE) {
     await channel.send(new Bitfield(wanted.length).bytes)
     return { listing, reusedBytes: 0, isComplete: false }
   }
   await channel.send(wanted.bytes)
   await using target = await open(file, 'w+', 0o600)
-  // New parts come first: while a large base is copied, the stream would count as stalled.
-  for (const { to, length } of runs.filter(({ at }) => at === undefined))
+  // Receive the new parts first, because the stream would time out while a large base is copied.
+  for (const { to, length } of spans.filter(({ at }) => at === undefined))
     for (const piece of piecesOf({ at: to, length }, SENT_PIECE_BYTES))
       await writeAll(target, await channel.receive(piece.length), piece.at)
-  return { listing, reusedBytes, isComplete: (await fillFrom(base.handle, target, runs)) === blob.sha256 }
+  return { listing, reusedBytes, isComplete: (await fillFrom(base.handle, target, spans)) === blob.sha256 }
 }
 
 /** Copies the parts that the base has, and returns the SHA-256 of the whole target. */
-async function fillFrom(base: FileHandle, target: FileHandle, runs: readonly Run[]): Promise<string> {
+async function fillFrom(base: FileHandle, target: FileHandle, spans: readonly Span[]): Promise<string> {
   const hash = createHash('sha256')
   const buffer = Buffer.alloc(PIECE_BYTES)
-  for (const { at, to, length } of runs)
+  for (const { at, to, length } of spans)
     for (const piece of piecesOf({ at: 0, length }, PIECE_BYTES)) {
       const bytes = buffer.subarray(0, piece.length)
       await (at === undefined ? target : base).read(bytes, 0, bytes.length, (at ?? to) + piece.at)
@@ -115,31 +124,31 @@ async function fillFrom(base: FileHandle, target: FileHandle, runs: readonly Run
   return hash.digest('hex')
 }
 
-export async function receiveListing(channel: Channel, known: Buffer): Promise<Buffer> {
+export async function receiveListing(channel: Channel, baseListing: Buffer): Promise<Buffer> {
   const indexBytes = (await channel.receive(4)).readUInt32BE()
   if (indexBytes > MAX_LISTING_BYTES) throw new Error('the index of the archive is too large')
-  const { runs, wanted } = compare(await channel.receive(indexBytes), indexOf(known))
-  if (lengthOf(runs) > MAX_LISTING_BYTES) throw new Error('the listing of the archive is too large')
+  const { runs: spans, wanted } = compare(await channel.receive(indexBytes), indexOf(baseListing))
+  if (lengthOf(spans) > MAX_LISTING_BYTES) throw new Error('the listing of the archive is too large')
   await channel.send(wanted.bytes)
   const pages: Buffer[] = []
-  for (const { at, length } of runs)
-    pages.push(at === undefined ? await channel.receive(length) : known.subarray(at, at + length))
+  for (const { at, length } of spans)
+    pages.push(at === undefined ? await channel.receive(length) : baseListing.subarray(at, at + length))
   return Buffer.concat(pages)
 }
 
-function compare(rows: Buffer, baseRows: Buffer): { runs: Run[]; wanted: Bitfield } {
-  const places = new Map<string, number>()
-  for (const { key, at } of partsOf(baseRows)) places.set(key, at)
+function compare(rows: Buffer, baseRows: Buffer): { runs: Span[]; wanted: Bitfield } {
+  const baseOffsets = new Map<string, number>()
+  for (const { key, at } of partsOf(baseRows)) baseOffsets.set(key, at)
   const wanted = new Bitfield(Math.floor(rows.length / ROW_BYTES))
-  const runs: Run[] = []
+  const spans: Span[] = []
   let row = 0
   for (const { key, at: to, length } of partsOf(rows)) {
-    const last = runs.at(-1)
-    const at = places.get(key)
+    const last = spans.at(-1)
+    const at = baseOffsets.get(key)
     if (at === undefined) wanted.set(row)
     if (last !== undefined && at === (last.at === undefined ? undefined : last.at + last.length)) last.length += length
-    else runs.push({ at, to, length })
+    else spans.push({ at, to, length })
     row += 1
   }
-  return { runs, wanted }
+  return { runs: spans, wanted }
 }

@@ -1,6 +1,6 @@
 /**
- * The listing of an archive names its chunks, and an index names the pages of the listing. Both are rows of 12 bytes: a
- * length and two CRC-32. Checksums suffice, because a rebuilt archive is verified by its SHA-256.
+ * An archive's listing describes its chunks, and an index describes the pages of the listing. Both consist of 12-byte
+ * rows: a length and two CRC-32 values. Checksums suffice, because a rebuilt archive is verified by its SHA-256.
  */
 import { createHmac } from 'node:crypto'
 import { open } from 'node:fs/promises'
@@ -10,26 +10,29 @@ import type { Range } from '../../../core/disk/ranges.ts'
 import { blockBytes, FRAME_START, isSegmented, RESET } from '../../archive/segments.ts'
 
 export const ROW_BYTES = 12
-/** Enough for the most entries that an archive may have, and for 64 GiB. */
+/** Enough for an archive with the maximum number of entries, and for 64 GiB. */
 export const MAX_LISTING_BYTES: number = 12 << 20
 const MEAN_PAGE_ROWS = 128
-/** A chunk ends with its segment. A long segment is also cut between two blocks of this size. */
+/**
+ * A chunk ends where its compressed segment ends. A long segment is also split between two blocks of at least this
+ * size.
+ */
 const LARGE_BLOCK_BYTES = 64
 const MAX_CHUNK_BYTES = 256 * 1024
 /** Holds an unfinished chunk and the longest block that a header can announce. */
 const BUFFER_BYTES = 3 << 20
 const RESET_END = RESET.subarray(RESET.length / 2)
 
-/** Undefined if the archive was not packed in segments. */
+/** Builds an archive's listing. Returns undefined if the archive was not packed in segments. */
 export async function listingOf(file: string): Promise<Buffer | undefined> {
   const rows: Buffer[] = []
   await using handle = await open(file)
   const buffer = Buffer.allocUnsafe(BUFFER_BYTES)
   let at = FRAME_START.length
-  let kept = 0
+  let carriedBytes = 0
   for (;;) {
-    const { bytesRead } = await handle.read(buffer, kept, buffer.length - kept)
-    const bytes = buffer.subarray(0, kept + bytesRead)
+    const { bytesRead } = await handle.read(buffer, carriedBytes, buffer.length - carriedBytes)
+    const bytes = buffer.subarray(0, carriedBytes + bytesRead)
     if (rows.length === 0 && !isSegmented(bytes)) return undefined
     if (bytesRead === 0) return Buffer.concat([...rows, rowOf(bytes)])
     let from = 0
@@ -41,13 +44,16 @@ export async function listingOf(file: string): Promise<Buffer | undefined> {
       }
       at += length
     }
-    kept = bytes.copy(buffer, 0, from)
+    carriedBytes = bytes.copy(buffer, 0, from)
     at -= from
     if (rows.length * ROW_BYTES >= MAX_LISTING_BYTES) return undefined
   }
 }
 
-/** A page ends at a row with a certain checksum, so a new or removed row changes only its own page. */
+/**
+ * Builds the index of a listing. Page boundaries depend on row checksums, so adding or removing a row changes only its
+ * own page.
+ */
 export function indexOf(listing: Buffer): Buffer {
   const rows: Buffer[] = []
   for (let from = 0, end = ROW_BYTES; end <= listing.length; end += ROW_BYTES) {
@@ -67,7 +73,7 @@ function rowOf(bytes: Buffer): Buffer {
   return row
 }
 
-/** Where the parts that these rows name lie. Equal parts have the same key. */
+/** Yields the byte range of each row's part. Equal parts have the same key. */
 export function* partsOf(rows: Buffer, rowBytes: number = ROW_BYTES): Generator<Range & { key: string }> {
   for (let row = 0, at = 0; row + rowBytes <= rows.length; row += rowBytes) {
     const length = rows.readUInt32BE(row)
@@ -77,18 +83,19 @@ export function* partsOf(rows: Buffer, rowBytes: number = ROW_BYTES): Generator<
 }
 
 /**
- * A MinHash of the chunks, weighted by their size: two archives agree in about as many samples as they share bytes.
- * @param secret keeps those who see an offer from testing for files that they know
+ * A MinHash of the chunks, weighted by size: the fraction of samples that match approximates the fraction of bytes that
+ * two archives share.
+ * @param secret prevents recipients of an offer from testing for known files
  */
 export function sketchOf(listing: Buffer, secret: Uint8Array): string {
   const view = new DataView(listing.buffer, listing.byteOffset, listing.length)
   return Array.from({ length: SKETCH_SAMPLES }, (_, sample) => {
     let chosen = 0
-    let least = Infinity
+    let minRank = Infinity
     for (let row = 0; row < listing.length; row += ROW_BYTES) {
       const random = mix(mix(view.getUint32(row + 4) + sample) ^ view.getUint32(row + 8))
       const rank = -Math.log((random + 1) / 2 ** 32) / view.getUint32(row)
-      if (rank < least) [chosen, least] = [row, rank]
+      if (rank < minRank) [chosen, minRank] = [row, rank]
     }
     const row = listing.subarray(chosen, chosen + ROW_BYTES)
     return createHmac('sha256', secret).update(Buffer.of(sample)).update(row).digest('hex').slice(0, SAMPLE_DIGITS)

@@ -1,6 +1,6 @@
 /**
- * Transfers the groups that a provider's unpacked tree lacks (protocol/README.md, "Incremental uploads"). The requester
- * sends the group list like a listing. The provider answers with the groups that it wants.
+ * Transfers the file groups that a provider's unpacked tree lacks (protocol/README.md, "Incremental uploads"). The
+ * requester sends the group list in the same way as a listing. The provider responds with the groups that it wants.
  */
 import { hash } from 'node:crypto'
 import { appendFile } from 'node:fs/promises'
@@ -9,38 +9,38 @@ import { piecesOf, type RangeReader } from '../../../core/disk/ranges.ts'
 import {
   archiveBytesOf,
   GROUP_ROW_BYTES,
-  groupsIn,
+  parseGroupList,
   lengthOf,
   type ListedGroup
 } from '../../archive/patch/group-list.ts'
 import { FRAME_START } from '../../archive/segments.ts'
 import { Bitfield } from '../../blob/bitfield.ts'
-import { type Channel, receiveListing, SENT_PIECE_BYTES, sendListing, wantedOf } from './difference.ts'
+import { type Channel, receiveListing, SENT_PIECE_BYTES, sendListing, receiveWantedRanges } from './difference.ts'
 
 export async function sendPatch(channel: Channel, list: Buffer, archive: RangeReader): Promise<void> {
   await sendListing(channel, list)
-  for (const { at, length } of await wantedOf(channel, list, GROUP_ROW_BYTES))
+  for (const { at, length } of await receiveWantedRanges(channel, list, GROUP_ROW_BYTES))
     for (const piece of piecesOf({ at: FRAME_START.length + at, length }, SENT_PIECE_BYTES))
       await channel.send(await archive.read(piece))
 }
 
 /**
- * @param signed what the requester's Award says
- * @param known group lists whose pages need not be sent
+ * @param signed the values from the requester's signed Award message
+ * @param cachedLists cached group lists, whose pages need not be sent
  */
 export async function receiveGroupList(
   channel: Channel,
   signed: { archive: Blob; groupList: Digest },
-  known: readonly Buffer[]
+  cachedLists: readonly Buffer[]
 ): Promise<ListedGroup[]> {
-  const list = await receiveListing(channel, Buffer.concat(known))
-  const groups = groupsIn(list)
+  const list = await receiveListing(channel, Buffer.concat(cachedLists))
+  const groups = parseGroupList(list)
   if (hash('sha256', list) !== signed.groupList || archiveBytesOf(groups) !== signed.archive.sizeBytes)
     throw new Error('the group list is not that of the award')
   return groups
 }
 
-/** Appends the wanted groups to a file. Whoever reads them verifies their digests. */
+/** Appends the wanted groups to a file. Their digests are verified later, when they are read. */
 export async function receiveGroups(
   channel: Channel,
   groups: readonly ListedGroup[],

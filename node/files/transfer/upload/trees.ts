@@ -1,6 +1,7 @@
 /**
- * Unpacked working directories of earlier jobs. A job takes one over, so that only its changes are unpacked, and gives it
- * back at its end. They are not synced to the disk, so only the process that made them trusts them.
+ * A cache of unpacked working directories (trees) from earlier jobs. A job borrows one, so that only its changes are
+ * unpacked, and returns it when it ends. Trees are not synced to disk, so only the process that created them trusts
+ * them.
  */
 import { createHash, randomUUID } from 'node:crypto'
 import { lstatSync, readdirSync, renameSync } from 'node:fs'
@@ -20,15 +21,21 @@ import { updateTree } from '../../archive/update-tree.ts'
 import type { Channel } from './difference.ts'
 import { receiveGroupList, receiveGroups } from './patch.ts'
 
-/** Each costs memory for its groups. */
+/** Each tree's group table costs memory. */
 const MAX_TREES = 8
-/** Shares of the archive, for one patch and for all of a tree. A difference takes more CPU time, but can be much smaller. */
+/**
+ * Size limits as fractions of the archive, for one patch and for all patches of a tree. Larger changes are sent as a
+ * delta, which takes more CPU time but can be much smaller.
+ */
 const MAX_PATCH_SHARE = 1 / 32
 const MAX_PATCHES_SHARE = 1 / 8
-/** A patched tree expires with its archive, which has the files of an earlier job. So that has to be renewed in time. */
+/**
+ * How long a tree can be patched. A patched tree expires with its archive, which contains an earlier job's files, so
+ * the archive must be replaced in time.
+ */
 const PATCHABLE_MS = 86_400_000
 
-export interface Filling {
+export interface TreeRequest {
   requester: PeerId
   /** The empty directory to fill. */
   workDir: string
@@ -39,31 +46,31 @@ export interface Filling {
   onMiss: (error: Error) => undefined
 }
 
-export interface Unpacking extends Filling {
+export interface TreeUnpackRequest extends TreeRequest {
   /** The verified archive. */
   file: string
 }
 
-export interface Patching extends Filling {
-  /** These two are from the requester's Award. */
+export interface TreePatchRequest extends TreeRequest {
+  /** `archive` and `groupList` come from the requester's Award message. */
   archive: Blob
   groupList: Digest
-  /** Runs `receive` with the requester. Undefined if that has no patch. */
+  /** Runs `receive` on a channel to the requester. Resolves with undefined if the requester has no patch. */
   exchange: <T>(receive: (channel: Channel) => Promise<T>) => Promise<T | undefined>
 }
 
-export interface Tree extends Survey, Stored {
+export interface Tree extends TreeStats, GroupLayout {
   requester: PeerId
-  /** Has `archive` and `patch`, and `files` while no job uses them. */
+  /** Contains `archive` and `patch`, and also `files` while no job uses the tree. */
   folder: string
 }
 
-/** Where the groups of a tree are. */
-interface Stored {
+/** The locations of a tree's file groups in its archive and patch. */
+interface GroupLayout {
   groups: GroupedArchive['groups']
   archiveBytes: number
   patchBytes: number
-  /** When the job that brought the archive ended. Absent while it runs. */
+  /** When the job that uploaded the archive ended. Absent while it runs. */
   usedAt?: number
 }
 
@@ -71,11 +78,11 @@ type IdleTree = Tree & { usedAt: number }
 
 export class TreeCache {
   readonly #dir: string
-  /** The newest first. */
+  /** Newest first. */
   #idle: IdleTree[] = []
   readonly #trash: string
   /** Jobs whose tree may be cached when they end. */
-  readonly #lent = new Set<Filling>()
+  readonly #lent = new Set<TreeRequest>()
 
   constructor(dir: string, trash: string) {
     this.#dir = dir
@@ -83,28 +90,31 @@ export class TreeCache {
   }
 
   /** @throws ArchiveError */
-  async unpack(job: Unpacking): Promise<Tree> {
+  async unpack(job: TreeUnpackRequest): Promise<Tree> {
     return await this.#lend(job, async () => await this.#unpack(job))
   }
 
-  /** Brings a tree up to date without the whole archive. Undefined if none can be; `workDir` is then still empty. */
-  async patch(job: Patching, nowAt: number): Promise<Tree | undefined> {
+  /**
+   * Updates a cached tree without the full archive. Returns undefined if no tree can be patched; `workDir` is then
+   * still empty.
+   */
+  async patch(job: TreePatchRequest, nowAt: number): Promise<Tree | undefined> {
     const { requester, archive, workDir, scratch, onMiss } = job
     const isCandidate = (tree: IdleTree): boolean => tree.requester === requester && tree.usedAt > nowAt - PATCHABLE_MS
     if (!this.#idle.some(isCandidate)) return undefined
     return await this.#lend(job, async () => {
       const folder = join(scratch, 'tree')
-      const stored = await this.#patch(job, isCandidate, folder).catch(onMiss)
-      if (stored === undefined) {
+      const layout = await this.#patch(job, isCandidate, folder).catch(onMiss)
+      if (layout === undefined) {
         await deleteFolder(folder)
         return undefined
       }
-      const found = await fill(workDir, join(folder, 'files'), archive.sizeBytes)
-      return { ...found, ...stored, requester, folder }
+      const stats = await fill(workDir, join(folder, 'files'), archive.sizeBytes)
+      return { ...stats, ...layout, requester, folder }
     })
   }
 
-  async #lend<T extends Tree | undefined>(job: Filling, work: () => Promise<T>): Promise<T> {
+  async #lend<T extends Tree | undefined>(job: TreeRequest, work: () => Promise<T>): Promise<T> {
     this.#lent.add(job)
     let tree: T | undefined
     try {
@@ -115,7 +125,7 @@ export class TreeCache {
     }
   }
 
-  async #unpack(job: Unpacking): Promise<Tree> {
+  async #unpack(job: TreeUnpackRequest): Promise<Tree> {
     const { requester, file, workDir, scratch, signal, onMiss } = job
     const { size } = await stat(file)
     const limits = { ...limitsFor(size), signal }
@@ -124,48 +134,52 @@ export class TreeCache {
     const folder = join(scratch, 'tree')
     const isUpdated = await this.#update(after, job, limits, unpacked).catch(onMiss)
     if (!isUpdated) await rm(unpacked, { recursive: true, force: true })
-    const whole = isUpdated ? undefined : await unpackArchive(file, unpacked, limits)
-    const found = await fill(workDir, unpacked, size)
-    // If two groups have the same directory, an update could not tell when to remove it.
-    if (whole !== undefined && whole.entries.length !== found.entries) this.#lent.delete(job)
+    const fullUnpack = isUpdated ? undefined : await unpackArchive(file, unpacked, limits)
+    const stats = await fill(workDir, unpacked, size)
+    // Do not cache the tree if two groups contain the same directory: an update could not tell when to remove it.
+    if (fullUnpack !== undefined && fullUnpack.entries.length !== stats.entries) this.#lent.delete(job)
     await mkdir(folder)
     await link(file, join(folder, 'archive')).catch(() => this.#lent.delete(job))
-    return { ...found, requester, groups: after.groups, archiveBytes: size, patchBytes: 0, folder }
+    return { ...stats, requester, groups: after.groups, archiveBytes: size, patchBytes: 0, folder }
   }
 
   /** Moves a tree to `folder`, and updates its files there. */
-  async #patch(job: Patching, isCandidate: (tree: IdleTree) => boolean, folder: string): Promise<Stored | undefined> {
+  async #patch(
+    job: TreePatchRequest,
+    isCandidate: (tree: IdleTree) => boolean,
+    folder: string
+  ): Promise<GroupLayout | undefined> {
     const { archive, signal } = job
     const received = await job.exchange(async (channel) => {
       const listed = await receiveGroupList(channel, job, this.#idle.filter(isCandidate).map(listOf))
       const base = this.#idle.find((tree) => isCandidate(tree) && isPatchable(tree, listed, archive))
       if (base !== undefined) this.#take(base, folder)
       await receiveGroups(channel, listed, ({ digest }) => base?.groups.has(digest) === false, join(folder, 'patch'))
-      return base && { base, stored: patched(base, listed) }
+      return base && { base, stored: layoutAfterPatch(base, listed) }
     })
     if (received === undefined) return undefined
-    const { base, stored } = received
+    const { base, stored: layout } = received
     const files = join(folder, 'files')
     const scratch = join(folder, 'update')
     await checkUnchanged(files, base)
     await mkdir(scratch)
     const before = archiveIn(folder, base)
-    const after = archiveIn(folder, stored)
+    const after = archiveIn(folder, layout)
     await updateTree(files, { ...limitsFor(archive.sizeBytes), signal, before, after, scratch })
     await rm(scratch, { recursive: true })
-    return stored
+    return layout
   }
 
-  /** Synchronous, so that a sweep never sees a tree that belongs to nobody. */
+  /** Synchronous, so that a sweep never sees an untracked tree. */
   #take(base: IdleTree, folder: string): void {
     this.#idle = this.#idle.filter((tree) => tree !== base)
     renameSync(base.folder, folder)
   }
 
-  /** Makes `dest` with the archive's files. False if no tree has most of them. */
+  /** Creates `dest` with the archive's files by updating a cached tree. Returns false if no tree is similar enough. */
   async #update(
     after: GroupedArchive,
-    { requester, scratch }: Unpacking,
+    { requester, scratch }: TreeUnpackRequest,
     limits: ReturnType<typeof limitsFor>,
     dest: string
   ): Promise<boolean> {
@@ -182,13 +196,13 @@ export class TreeCache {
       await rename(files, dest)
       return true
     } finally {
-      // It has files of an earlier job, which a deletion request would not find here.
+      // It contains an earlier job's files, which a deletion request would not find here.
       await deleteFolder(taken)
     }
   }
 
-  /** Call it when no process of the job is left. */
-  async giveBack(job: Filling, tree: Tree, nowAt: number): Promise<void> {
+  /** Returns a tree to the cache. Call it once all of the job's processes have exited. */
+  async giveBack(job: TreeRequest, tree: Tree, nowAt: number): Promise<void> {
     if (!this.#lent.delete(job)) return
     const folder = join(this.#dir, `tree-${randomUUID()}`)
     await mkdir(this.#dir, { recursive: true, mode: 0o700 })
@@ -209,24 +223,24 @@ export class TreeCache {
     const running = [...this.#lent].filter((job) => job.requester === requester)
     for (const job of running) this.#lent.delete(job)
     await this.#keepOnly((tree) => tree.requester !== requester)
-    // Those of a patched tree have files of earlier jobs.
+    // A patched tree's archive and patch contain files of earlier jobs.
     for (const { scratch } of running)
       for (const name of ['archive', 'patch']) await rm(join(scratch, 'tree', name), { force: true })
   }
 
   async evict(maxBytes: number, oldestAt: number): Promise<void> {
-    let room = maxBytes
+    let remainingBytes = maxBytes
     await this.#keepOnly((tree, index) => {
-      const fits = index < MAX_TREES && tree.usedAt > oldestAt && diskBytesOf(tree) <= room
-      if (fits) room -= diskBytesOf(tree)
+      const fits = index < MAX_TREES && tree.usedAt > oldestAt && diskBytesOf(tree) <= remainingBytes
+      if (fits) remainingBytes -= diskBytesOf(tree)
       return fits
     })
   }
 
   async #keepOnly(isKept: (tree: IdleTree, index: number) => boolean): Promise<void> {
-    const before = this.#idle
-    this.#idle = before.filter(isKept)
-    for (const { folder } of before.filter((tree) => !this.#idle.includes(tree)))
+    const previous = this.#idle
+    this.#idle = previous.filter(isKept)
+    for (const { folder } of previous.filter((tree) => !this.#idle.includes(tree)))
       await removeFolder(folder, this.#trash)
   }
 }
@@ -235,22 +249,26 @@ function diskBytesOf({ diskBytes, archiveBytes, patchBytes }: Tree): number {
   return diskBytes + archiveBytes + patchBytes
 }
 
-function archiveIn(folder: string, { groups, patchBytes }: Stored): GroupedArchive {
+function archiveIn(folder: string, { groups, patchBytes }: GroupLayout): GroupedArchive {
   return { file: join(folder, 'archive'), ...(patchBytes > 0 && { patchFile: join(folder, 'patch') }), groups }
 }
 
-function listOf({ groups }: Stored): Buffer {
+function listOf({ groups }: GroupLayout): Buffer {
   return groupListOf([...groups].map(([digest, { length }]) => ({ digest, length })))
 }
 
-function isPatchable({ groups, patchBytes }: Stored, listed: readonly ListedGroup[], { sizeBytes }: Blob): boolean {
+function isPatchable(
+  { groups, patchBytes }: GroupLayout,
+  listed: readonly ListedGroup[],
+  { sizeBytes }: Blob
+): boolean {
   const missingBytes = lengthOf(listed.filter(({ digest }) => !groups.has(digest)))
   return missingBytes <= sizeBytes * MAX_PATCH_SHARE && patchBytes + missingBytes <= sizeBytes * MAX_PATCHES_SHARE
 }
 
-/** The places of the listed groups, once those that the tree lacks are appended to its patch. */
-function patched(base: IdleTree, listed: readonly ListedGroup[]): Stored {
-  const groups: Stored['groups'] = new Map()
+/** The locations of the listed groups once the missing ones are appended to the tree's patch. */
+function layoutAfterPatch(base: IdleTree, listed: readonly ListedGroup[]): GroupLayout {
+  const groups: GroupLayout['groups'] = new Map()
   let { patchBytes } = base
   for (const { digest, length } of listed) {
     groups.set(digest, base.groups.get(digest) ?? { at: patchBytes, length, isInPatch: true })
@@ -259,30 +277,30 @@ function patched(base: IdleTree, listed: readonly ListedGroup[]): Stored {
   return { groups, patchBytes, archiveBytes: base.archiveBytes, usedAt: base.usedAt }
 }
 
-async function checkUnchanged(files: string, { stamp }: Survey): Promise<void> {
-  if ((await survey(files)).stamp !== stamp) throw new Error('the cached directory was changed')
+async function checkUnchanged(files: string, { stamp }: TreeStats): Promise<void> {
+  if ((await scanTree(files)).stamp !== stamp) throw new Error('the cached directory was changed')
 }
 
 /** Moves the files of an archive of this size into `workDir`. @throws ArchiveError tooLarge */
-async function fill(workDir: string, files: string, sizeBytes: number): Promise<Survey> {
+async function fill(workDir: string, files: string, sizeBytes: number): Promise<TreeStats> {
   await moveEntries(files, workDir)
   await rmdir(files)
-  const found = await survey(workDir)
-  // An update has checked only what it added.
-  if (found.entries > ARCHIVE_LIMITS.maxEntries || found.fileBytes > limitsFor(sizeBytes).maxUnpackedBytes)
+  const stats = await scanTree(workDir)
+  // An update checks the limits only for the files that it adds.
+  if (stats.entries > ARCHIVE_LIMITS.maxEntries || stats.fileBytes > limitsFor(sizeBytes).maxUnpackedBytes)
     throw new ArchiveError(ArchiveErrorCode.tooLarge, 'the archive has too many or too large files')
-  return found
+  return stats
 }
 
-interface Survey {
-  /** Differs after any change below the directory, since no program can restore a ctime. */
+interface TreeStats {
+  /** A fingerprint that changes with any modification in the directory, since no program can restore a ctime. */
   stamp: string
   entries: number
   fileBytes: number
   diskBytes: number
 }
 
-async function survey(dir: string): Promise<Survey> {
+async function scanTree(dir: string): Promise<TreeStats> {
   const hash = createHash('sha256')
   const pause = pacer()
   const folders = ['']

@@ -19,7 +19,7 @@ import { type Channel, sendDifference, type Sender } from './difference.ts'
 import { listingOf, sketchOf } from './listing.ts'
 import { sendPatch } from './patch.ts'
 
-/** A smaller archive arrives sooner than the round trips for a difference take. */
+/** A smaller archive is faster to send in full than the round trips that a delta needs. */
 const MIN_BYTES = 32 * 1024
 const MAX_LISTINGS = 8
 
@@ -38,7 +38,7 @@ export class Uploader {
   readonly packCache: PackCache
   readonly #options: UploaderOptions
   readonly #listings = new RecentMap<Digest, Buffer>(MAX_LISTINGS)
-  /** Without its list, as after a restart, an archive is sent as a difference or whole. */
+  /** Without its group list, as after a restart, an archive is sent as a delta or in full. */
   readonly #groupLists = new RecentMap<Digest, Buffer>(MAX_LISTINGS)
 
   constructor(options: UploaderOptions) {
@@ -46,13 +46,13 @@ export class Uploader {
     this.packCache = new PackCache(Date.now, options.blobs.dir)
   }
 
-  /** Lets providers ask for a patch of this archive. Returns the value of `Award.groupList`. */
+  /** Lets providers request a patch for this archive. Returns the value of `Award.groupList`. */
   offerPatch({ sha256 }: Blob, groupList: Buffer): Digest {
     this.#groupLists.set(sha256, groupList)
     return hash('sha256', groupList)
   }
 
-  /** Puts the job's whole archive into the store, if only its base and patch are there. */
+  /** Assembles the job's full archive in the blob store, if only its base and patch are stored. */
   async assemble(job: JobId, sha256: Digest): Promise<void> {
     const { blobs, files, clock } = this.#options
     const archive = files.get(job)?.archive
@@ -75,7 +75,7 @@ export class Uploader {
   /** The value of `Requirements.archiveSketch` for an archive in the store. */
   async sketch({ sha256, sizeBytes }: Blob): Promise<string | undefined> {
     const listing = sizeBytes < MIN_BYTES ? undefined : await this.#listing(sha256)
-    // Ed25519 signatures are deterministic, and this one is never sent.
+    // The signature serves as a secret key: Ed25519 signatures are deterministic, and this one is never sent.
     return listing && sketchOf(listing, this.#options.sign(Buffer.from('swarm/archive-sketch/1')))
   }
 
@@ -94,7 +94,7 @@ export class Uploader {
     )
   }
 
-  /** Undefined if the archive cannot be sent in this way. */
+  /** Returns undefined if the archive cannot be sent as the requested delta or patch. */
   async senderOf({ kind, job, sha256 }: UploadRequest): Promise<Sender | undefined> {
     if (kind === 'upload') await this.assemble(job, sha256)
     const list = kind === 'upload' ? await this.#listing(sha256) : this.#groupLists.get(sha256)
@@ -112,7 +112,7 @@ export class Uploader {
     return { sizeBytes: list.length, send: kind === 'upload' ? asDifference : asPatch }
   }
 
-  /** Undefined if the job's archive was stored whole, or is deleted. */
+  /** Returns undefined if the job's archive was stored in full, or is deleted. */
   #partsOf(job: JobId): PatchFiles | undefined {
     const { blobs, files } = this.#options
     const parts = files.get(job)?.archiveParts

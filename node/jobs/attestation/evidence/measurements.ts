@@ -3,10 +3,10 @@ import { createHash, hash } from 'node:crypto'
 import { AttestationError } from './errors.ts'
 import type { Measurements } from './schema.ts'
 
-/** In the order in which the stub measures them, whatever their order in the file. */
-const MEASURED = ['.linux', '.osrel', '.cmdline', '.initrd', '.uname', '.sbat']
+/** The sections that the stub measures, in its order rather than the file's. */
+const MEASURED_SECTIONS = ['.linux', '.osrel', '.cmdline', '.initrd', '.uname', '.sbat']
 /** The stub's own code and data, and signatures. Any other section might be measured by some stub. */
-const UNMEASURED = /^\.(text|rodata|rdata|data|bss|reloc|sdmagic|dynamic|dynsym|rela|pcrsig)$/
+const UNMEASURED_SECTIONS = /^\.(text|rodata|rdata|data|bss|reloc|sdmagic|dynamic|dynsym|rela|pcrsig)$/
 const PE_SIGNATURE = 0x4550
 const PE32_PLUS = 0x20b
 const SECTION_HEADER_BYTES = 40
@@ -16,9 +16,9 @@ const Field = { headerBytes: 60, checksum: 64, directories: 108, certificates: 1
 interface Section {
   name: string
   start: number
-  /** In memory. */
+  /** The size in memory. */
   size: number
-  /** In the file, with padding. */
+  /** The bytes in the file, with padding. */
   raw: Buffer
 }
 
@@ -32,7 +32,7 @@ export function measurementsOf(image: Buffer): Measurements {
   const { sections, digest } = parseExecutable(image)
   const kernel = contentOf(sections, '.linux')
   if (!kernel) throw notAnImage('it has no section .linux')
-  const unknown = sections.find(({ name }) => !MEASURED.includes(name) && !UNMEASURED.test(name))
+  const unknown = sections.find(({ name }) => !MEASURED_SECTIONS.includes(name) && !UNMEASURED_SECTIONS.test(name))
   if (unknown) {
     const name = unknown.name.replace(/[^!-~]/g, '?')
     throw new AttestationError(`Swarm cannot predict how the section ${name} is measured; build the image without it`)
@@ -42,12 +42,15 @@ export function measurementsOf(image: Buffer): Measurements {
     hash('sha256', Buffer.alloc(4), 'buffer'),
     digest
   ]
-  const stub = MEASURED.flatMap((name) => {
+  const stub = MEASURED_SECTIONS.flatMap((name) => {
     const content = contentOf(sections, name)
     return content ? [hash('sha256', `${name}\0`, 'buffer'), hash('sha256', content, 'buffer')] : []
   })
-  // Up to version 257, the stub has the firmware load the kernel, which measures it too.
-  return { pcr4: [extended([...firmware, parseExecutable(kernel).digest]), extended(firmware)], pcr11: extended(stub) }
+  // Up to systemd 257, the stub loads the kernel through the firmware, which then measures the kernel too.
+  return {
+    pcr4: [extendPcr([...firmware, parseExecutable(kernel).digest]), extendPcr(firmware)],
+    pcr11: extendPcr(stub)
+  }
 }
 
 /** The stub ignores an empty section. */
@@ -96,7 +99,7 @@ function slice(bytes: Buffer, start: number, length: number): Buffer {
 }
 
 /** The value of a register that starts at zero and is extended with these digests. */
-function extended(digests: Buffer[]): string {
+function extendPcr(digests: Buffer[]): string {
   return digests
     .reduce((value, digest) => hash('sha256', Buffer.concat([value, digest]), 'buffer'), Buffer.alloc(32))
     .toString('hex')

@@ -11,7 +11,7 @@ const QUOTE_HEADER = 'ff5443478018'
 const ONE_SHA256_BANK = '00000001000b'
 const CLOCK_AND_FIRMWARE_BYTES = 25
 
-/** Who proves what to whom. A quote is worthless in any other exchange. */
+/** The context that a quote is bound to, so that it cannot be replayed in another exchange. */
 export interface Exchange {
   network: string
   owner: string

@@ -1,9 +1,9 @@
-/** What an image is measured to, who a machine is, and what it sends as proof. */
+/** Schemas for an image's measurements, a machine's identity, and the evidence that a machine sends. */
 import * as z from 'zod'
 
 /** The registers that a quote covers. */
 export const QUOTED_PCRS = [0, 1, 2, 3, 4, 11, 12, 13] as const
-/** Those that the firmware and its settings determine. */
+/** The registers that the firmware and its settings determine. */
 export const MACHINE_PCRS = [0, 1, 2, 3] as const
 
 const Pcr = z

@@ -30,8 +30,8 @@ interface Options {
 }
 
 /**
- * Throws unless an AMD processor signed that a guest named `identity.key`. The guest's launch measurement, the firmware's
- * version and revocations are not checked, so this does not show that the guest is Azure's.
+ * Throws unless an AMD CPU signed a report in which the guest binds `identity.key`. The guest's launch measurement, the
+ * firmware's version and revocations are not checked, so this does not prove that the guest runs on Azure.
  * @param chainPem VCEK, ASK and ARK, in this order
  */
 export function checkHardwareReport(identity: Identity, chainPem: string, options: Options = {}): void {

@@ -1,4 +1,4 @@
-/** Asks this machine's TPM, with tpm2-tools. */
+/** Queries this machine's TPM with tpm2-tools. */
 import { execFile } from 'node:child_process'
 import { mkdtempDisposable, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -12,8 +12,8 @@ const PCR_BYTES = 32
 const AZURE_KEY = '0x81000003'
 const AZURE_REPORT = '0x1400001'
 /**
- * The TPM derives the same key from these each time. `restricted` keeps it from signing forged quotes. Without `noda`,
- * the TPM would take each power cut for a guessed password, and lock the key after a few.
+ * The TPM derives the same key from this template each time. `restricted` prevents it from signing forged quotes.
+ * Without `noda`, the TPM would count each power loss as a failed password attempt, and lock the key after a few.
  */
 const KEY_TEMPLATE = [
   '--hierarchy=e',
@@ -23,7 +23,7 @@ const KEY_TEMPLATE = [
 
 export async function takeQuote(qualifying: Buffer, signal: AbortSignal): Promise<Evidence> {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'swarm-tpm-'))
-  const tools = new Tools(folder.path, signal)
+  const tools = new TpmTools(folder.path, signal)
   const { handle, key } = await tools.loadKey()
   await tools.runAndFlush('tpm2_quote', [
     `--key-context=${handle}`,
@@ -46,7 +46,7 @@ export async function takeQuote(qualifying: Buffer, signal: AbortSignal): Promis
 
 export async function readIdentity(): Promise<Identity> {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'swarm-tpm-'))
-  const tools = new Tools(folder.path)
+  const tools = new TpmTools(folder.path)
   const { handle, key } = await tools.loadKey()
   await tools.run('tpm2_pcrread', [`sha256:${MACHINE_PCRS.join()}`, '--output=pcrs'])
   const identity = IdentitySchema.parse({ key, pcrs: await tools.readPcrs(MACHINE_PCRS) })
@@ -55,8 +55,8 @@ export async function readIdentity(): Promise<Identity> {
   return { ...identity, hardwareReport: await tools.readBase64('report') }
 }
 
-/** Runs the tools in a folder, through whose files they exchange data. */
-class Tools {
+/** Runs tpm2-tools in a folder, where they exchange data through files. */
+class TpmTools {
   readonly #folder: string
   readonly #signal: AbortSignal | undefined
   readonly #tcti: string = process.env['TPM2TOOLS_TCTI'] || 'device:/dev/tpmrm0'
@@ -106,7 +106,7 @@ class Tools {
       return stdout
     } catch (cause) {
       this.#signal?.throwIfAborted()
-      throw new AttestationError(this.#explain(tool, cause as Failure), { cause })
+      throw new AttestationError(this.#explain(tool, cause as ExecFailure), { cause })
     }
   }
 
@@ -115,7 +115,7 @@ class Tools {
     return listed.split(/\s+/).some((word) => Number(word) === Number(handle))
   }
 
-  #explain(tool: string, { code, killed, stderr = '' }: Failure): string {
+  #explain(tool: string, { code, killed, stderr = '' }: ExecFailure): string {
     if (code === 'ENOENT') return `${tool} is not installed; install the package tpm2-tools`
     if (killed) return `the TPM did not answer ${tool} within ${TIMEOUT_MS / 1000} s`
     if (stderr.includes('Could not load tcti')) {
@@ -125,7 +125,7 @@ class Tools {
   }
 }
 
-interface Failure {
+interface ExecFailure {
   code?: string | number
   killed?: boolean
   stderr?: string

@@ -12,8 +12,8 @@ export const DEBIAN_MIRROR = 'http://deb.debian.org/debian'
 /** The programs that a build needs on this machine, and their Debian packages. It downloads all others. */
 export const BUILD_TOOLS = { mmdebstrap: 'mmdebstrap', unshare: 'util-linux', hostname: 'hostname' }
 
-/** A step's mounts and processes end with it. */
-const CONTAINED = ['--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
+/** `unshare` flags that end a step's mounts and processes when the step exits. */
+const UNSHARE_FLAGS = ['--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
 
 const STEPS = {
   system: 'installing Debian 13',
@@ -37,28 +37,28 @@ export interface ImageOptions {
 }
 
 export interface BuiltImage {
-  /** The unified kernel image, which requesters list. */
+  /** The unified kernel image, which requesters add to their accepted images. */
   image: string
-  /** What a machine boots: that image on an EFI partition, and the root. */
+  /** The bootable disk: that image on an EFI partition, and the root file system. */
   disk: string
   measurements: Measurements
 }
 
 export async function makeImage({ folder, file, mirror, drivers, run }: ImageOptions): Promise<BuiltImage> {
-  const work = mkdtempSync(join(folder, '.building-'))
+  const workDir = mkdtempSync(join(folder, '.building-'))
   try {
-    copyFileSync(file, join(work, 'swarm.tgz'))
-    if (drivers.length > 0) mkdirSync(join(work, 'nvidia'))
-    for (const [index, driver] of drivers.entries()) copyFileSync(driver, join(work, 'nvidia', `${index}.deb`))
+    copyFileSync(file, join(workDir, 'swarm.tgz'))
+    if (drivers.length > 0) mkdirSync(join(workDir, 'nvidia'))
+    for (const [index, driver] of drivers.entries()) copyFileSync(driver, join(workDir, 'nvidia', `${index}.deb`))
     for (const [name, title] of Object.entries(STEPS)) {
       if (name === 'nvidia' && drivers.length === 0) continue
-      const args = [...CONTAINED, 'bash', join(SCRIPTS_FOLDER, 'build.sh'), name]
-      await run(title, args, { cwd: work, env: { ...process.env, MIRROR: mirror } })
+      const args = [...UNSHARE_FLAGS, 'bash', join(SCRIPTS_FOLDER, 'build.sh'), name]
+      await run(title, args, { cwd: workDir, env: { ...process.env, MIRROR: mirror } })
     }
-    const measurements = measurementsOf(readFileSync(join(work, 'image.efi')))
-    for (const name of ['image.efi', 'disk.img']) renameSync(join(work, name), join(folder, name))
+    const measurements = measurementsOf(readFileSync(join(workDir, 'image.efi')))
+    for (const name of ['image.efi', 'disk.img']) renameSync(join(workDir, name), join(folder, name))
     return { image: join(folder, 'image.efi'), disk: join(folder, 'disk.img'), measurements }
   } finally {
-    await rm(work, { recursive: true, force: true })
+    await rm(workDir, { recursive: true, force: true })
   }
 }

@@ -4,13 +4,13 @@ import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { SwarmError } from '../../../../protocol/errors.ts'
-import { fieldsIn } from '../../../core/text/json.ts'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 
-const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
+const SERVICE_ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount'
 const TIMEOUT_MS = 10_000
 
 export class KubernetesError extends SwarmError {
-  /** Of the HTTP response, if there was one. */
+  /** The HTTP status, if there was a response. */
   readonly status: number | undefined
 
   constructor(message: string, status?: number) {
@@ -43,7 +43,7 @@ export async function call<T>(path: string, signal: AbortSignal, patch?: object)
   const body = await text(response).catch(unreachable)
   const { statusCode, statusMessage } = response
   if (statusCode === 200) return JSON.parse(body) as T
-  const message = fieldsIn(body)?.['message']
+  const message = tryParseJsonObject(body)?.['message']
   const reason = typeof message === 'string' ? message : statusMessage
   throw new KubernetesError(`the Kubernetes API server answered ${statusCode}: ${reason}`, statusCode)
 }
@@ -51,7 +51,7 @@ export async function call<T>(path: string, signal: AbortSignal, patch?: object)
 /** Read for each request, because the kubelet rotates the token. */
 async function serviceAccount(): Promise<{ host: string; port: string; token: string; ca: string }> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = process.env
-  const read = (name: string): Promise<string> => readFile(`${ACCOUNT}/${name}`, 'utf8').catch(() => '')
+  const read = (name: string): Promise<string> => readFile(`${SERVICE_ACCOUNT_DIR}/${name}`, 'utf8').catch(() => '')
   const [token, ca] = await Promise.all([read('token'), read('ca.crt')])
   if (host === undefined || token === '' || ca === '')
     throw new KubernetesError('this pool is not in a pod with a service account; install it with the Helm chart')

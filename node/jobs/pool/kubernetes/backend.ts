@@ -35,7 +35,7 @@ export function createKubernetesBackend({ namespace, name, slots }: KubernetesOp
     return events?.items.toSorted((a, b) => (a.lastTimestamp ?? '').localeCompare(b.lastTimestamp ?? '')).at(-1)
   }
 
-  async function withoutPod(slot: number, uid: string, signal: AbortSignal): Promise<SlotState> {
+  async function stateWithoutPod(slot: number, uid: string, signal: AbortSignal): Promise<SlotState> {
     const since = missingSince.get(slot) ?? performance.now()
     missingSince.set(slot, since)
     if (performance.now() - since < CREATION_MS) return { phase: 'pending' }
@@ -46,24 +46,24 @@ export function createKubernetesBackend({ namespace, name, slots }: KubernetesOp
     return { phase: 'pending', reason: `Kubernetes has not created the pod; see \`${command}\`` }
   }
 
-  async function read(slot: number, signal: AbortSignal): Promise<SlotState | undefined> {
+  async function readSlot(slot: number, signal: AbortSignal): Promise<SlotState | undefined> {
     const [scale, pod] = await Promise.all([
       call<Scale>(scalePath(slot), signal).catch(tolerate(404)),
       call<Pod>(`${core}/pods/${name}-${slot}-0`, signal).catch(tolerate(404))
     ])
     if (!scale?.spec.replicas) return pod && { phase: 'stopping' }
-    if (pod === undefined) return await withoutPod(slot, scale.metadata.uid, signal)
+    if (pod === undefined) return await stateWithoutPod(slot, scale.metadata.uid, signal)
     missingSince.delete(slot)
     const state = stateOf(pod)
     if (state.phase !== 'pending' || state.reason !== undefined) return state
-    // A pod's status names neither a long pull nor a volume that cannot be mounted.
+    // Check the events, because a pod's status shows neither a slow image pull nor a failed volume mount.
     const event = await lastEvent(pod.metadata.uid, signal)
     return event?.type === 'Warning' || event?.reason === 'Pulling' ? { ...state, reason: event.message } : state
   }
 
   return {
     async list(signal) {
-      const states = await Promise.all(Array.from({ length: slots }, (_, slot) => read(slot, signal)))
+      const states = await Promise.all(Array.from({ length: slots }, (_, slot) => readSlot(slot, signal)))
       return states.flatMap((state, slot) => (state === undefined ? [] : [{ slot, ...state }]))
     },
     async start(slot, _poolAddrs, signal) {

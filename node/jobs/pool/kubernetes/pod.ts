@@ -1,4 +1,4 @@
-/** What a pod's status means for its slot. */
+/** Maps a pod's status to the state of its pool slot. */
 import type { ClusterSlot } from '../../../../protocol/pool/types.ts'
 
 interface Cause {
@@ -29,27 +29,33 @@ const STARTING = ['ContainerCreating', 'PodInitializing']
 
 export function stateOf({ metadata, status }: Pod): SlotState {
   if (metadata.deletionTimestamp !== undefined) return { phase: 'stopping' }
-  if (status.phase === 'Failed') return { phase: 'failed', reason: described(status) }
+  if (status.phase === 'Failed') return { phase: 'failed', reason: formatCause(status) }
   const unscheduled = status.conditions?.find((each) => each.type === 'PodScheduled' && each.status === 'False')
-  if (unscheduled !== undefined) return { phase: 'pending', reason: described(unscheduled) }
+  if (unscheduled !== undefined) return { phase: 'pending', reason: formatCause(unscheduled) }
   const { state = {}, lastState = {} } = status.containerStatuses?.find(({ name }) => name === CONTAINER) ?? {}
   if (state.running !== undefined) return { phase: 'running' }
   const ended = state.terminated ?? lastState.terminated
   if (ended !== undefined) {
-    const words = ended.reason === 'OOMKilled' ? 'it ran out of memory' : lastWords(ended.message ?? '')
-    return { phase: 'failed', reason: described({ reason: `the pod exited with ${ended.exitCode}`, message: words }) }
+    const detail = ended.reason === 'OOMKilled' ? 'it ran out of memory' : lastErrorLine(ended.message ?? '')
+    return {
+      phase: 'failed',
+      reason: formatCause({ reason: `the pod exited with ${ended.exitCode}`, message: detail })
+    }
   }
   const { waiting } = state
   if (waiting?.reason === undefined || STARTING.includes(waiting.reason)) return { phase: 'pending' }
-  return { phase: 'failed', reason: described(waiting) }
+  return { phase: 'failed', reason: formatCause(waiting) }
 }
 
-function described({ reason = 'the pod failed', message = '' }: Cause): string {
+function formatCause({ reason = 'the pod failed', message = '' }: Cause): string {
   return message === '' ? reason : `${reason}: ${message}`
 }
 
-/** The message of a crashed container is the end of its log, where a hint or a stack may follow the error. */
-function lastWords(log: string): string {
+/**
+ * Finds the error line in a crashed container's message. The message is the end of its log, where a hint or a stack
+ * trace may follow the error.
+ */
+function lastErrorLine(log: string): string {
   const lines = log.trim().split('\n')
   return lines.findLast((line) => /^\w*error\b/i.test(line)) ?? lines.at(-1) ?? ''
 }

@@ -1,28 +1,28 @@
-/** The Slurm jobs of one data directory. They are recognized by their user and name, and each has a log in one folder. */
+/** The Slurm jobs of one data directory. They are identified by user and job name, and their logs share one folder. */
 import { createHash } from 'node:crypto'
 import { appendFile, open, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ClusterSlot } from '../../../../protocol/pool/types.ts'
 import { DAY_MS } from '../../../core/text/duration.ts'
 import { type CallOptions, slurm, SlurmError } from './client.ts'
-import { errorIn, isHopeless, lastLine, pendingText } from './reasons.ts'
+import { errorIn, isPendingForever, lastLine, pendingText } from './reasons.ts'
 
 const KEEP_LOGS_MS = 14 * DAY_MS
 const TAIL_BYTES = 16_384
-const FAILED = /^(?:FAILED|NODE_FAIL|BOOT_FAIL|OUT_OF_MEMORY|DEADLINE)$/
-const ENDED = /^(?:COMPLETED|CANCELLED|PREEMPTED|TIMEOUT|REVOKED)$/
+const FAILED_STATES = /^(?:FAILED|NODE_FAIL|BOOT_FAIL|OUT_OF_MEMORY|DEADLINE)$/
+const ENDED_STATES = /^(?:COMPLETED|CANCELLED|PREEMPTED|TIMEOUT|REVOKED)$/
 const USER = `--user=${process.getuid?.()}`
 
 /** The first and the last line that a provider logs. */
-export const STARTED = 'starting a provider'
-export const LEFT = 'the provider has left'
+export const PROVIDER_STARTED_LINE = 'starting a provider'
+export const PROVIDER_LEFT_LINE = 'the provider has left'
 
 export interface Allocation {
   id: string
   phase: ClusterSlot['phase'] | 'ended'
   /** Whether it holds resources or waits for them. */
   isActive: boolean
-  /** In the pool, if that has submitted it. */
+  /** Its pool slot, if a pool submitted it. */
   slot?: number
   host?: string
   /** In Slurm's notation. */
@@ -44,16 +44,16 @@ export class Allocations {
     return join(this.folder, `${id}.log`)
   }
 
-  /** Has the provider's name, once that accepts jobs. */
+  /** Contains the provider's name once it accepts jobs. */
   readyFile(id: string): string {
     return join(this.folder, `${id}.ready`)
   }
 
   sbatchFlags(flags: readonly string[], slot?: number): string[] {
     const log = `--output=${this.folder.replaceAll('%', '%%')}/%j.log`
-    // If sbatch times out, its job may exist anyway. Jobs with one name then run one at a time.
-    const single = slot === undefined ? [] : ['--dependency=singleton']
-    return [`--job-name=${this.#nameOf(slot)}`, ...single, log, '--open-mode=append', '--parsable', ...flags]
+    // If sbatch times out, its job may exist anyway. `singleton` makes jobs with the same name run one at a time.
+    const singletonFlags = slot === undefined ? [] : ['--dependency=singleton']
+    return [`--job-name=${this.#nameOf(slot)}`, ...singletonFlags, log, '--open-mode=append', '--parsable', ...flags]
   }
 
   /** Returns the job's ID. */
@@ -61,19 +61,19 @@ export class Allocations {
     const printed = await slurm('sbatch', this.sbatchFlags(flags, slot), options)
     const id = /^(?:Submitted batch job )?(\d+)(?:;.*)?$/m.exec(printed)?.[1]
     if (id === undefined) throw new SlurmError(`sbatch printed no job ID: ${lastLine(printed)}`)
-    // Slurm forgets a job minutes after its end, and one that cannot start writes no log.
+    // Create the log now: Slurm forgets a job minutes after it ends, and a job that cannot start writes no log.
     await appendFile(this.logFile(id), '').catch(() => {})
     return id
   }
 
-  /** All that Slurm still knows, oldest first. It takes one request to the controller. */
+  /** All jobs that Slurm still knows, oldest first. Makes one request to the controller. */
   async list(signal?: AbortSignal): Promise<Allocation[]> {
     const args = [USER, '--all', '--states=all', '--noheader', '--sort=i', '--format=%j|%i|%T|%N|%L|%P|%r']
     const rows = new RegExp(`^${this.#name}(?:-pool-(\\d+))?\\|(\\d+)\\|(\\w+)\\|(.*?)\\|(.*?)\\|(.*?)\\|(.*)$`, 'gm')
     const found: Allocation[] = []
     for (const row of (await slurm('squeue', args, { signal })).matchAll(rows)) {
       const [, slot, id = '', state = '', host = '', timeLeft = '', partitions = '', reason = ''] = row
-      const isActive = !FAILED.test(state) && !ENDED.test(state)
+      const isActive = !FAILED_STATES.test(state) && !ENDED_STATES.test(state)
       found.push({
         ...(isActive
           ? { id, isActive, timeLeft, ...activePhase(state, partitions, reason) }
@@ -85,16 +85,19 @@ export class Allocations {
     return found
   }
 
-  /** @param state absent if Slurm has forgotten the job */
+  /**
+   * Describes an ended job from its log.
+   * @param state absent if Slurm has forgotten the job
+   */
   async ended(id: string, state?: string): Promise<Allocation> {
-    const log = (await tail(this.logFile(id)).catch(() => '')).split(`${STARTED}\n`).at(-1) ?? ''
-    const isOrderly = state === undefined ? log.includes(LEFT) : ENDED.test(state)
+    const log = (await tail(this.logFile(id)).catch(() => '')).split(`${PROVIDER_STARTED_LINE}\n`).at(-1) ?? ''
+    const isCleanExit = state === undefined ? log.includes(PROVIDER_LEFT_LINE) : ENDED_STATES.test(state)
     const why = state === undefined || state === 'COMPLETED' ? {} : { reason: state }
-    if (isOrderly) return { id, isActive: false, phase: 'ended', ...why }
+    if (isCleanExit) return { id, isActive: false, phase: 'ended', ...why }
     const canceled = state === undefined ? 'it was canceled in the queue, or ' : ''
-    const silence = `it wrote no log: ${canceled}the compute node cannot write to ${this.folder}`
-    const words = errorIn(log) ?? (lastLine(log) || silence)
-    const reason = state === undefined || state === 'FAILED' ? words : `${state}: ${words}`
+    const noLogReason = `it wrote no log: ${canceled}the compute node cannot write to ${this.folder}`
+    const detail = errorIn(log) ?? (lastLine(log) || noLogReason)
+    const reason = state === undefined || state === 'FAILED' ? detail : `${state}: ${detail}`
     return { id, isActive: false, phase: 'failed', reason }
   }
 
@@ -121,12 +124,12 @@ export class Allocations {
     if (allocations.length === 0) return
     await slurm('scancel', ['--quiet', ...allocations.map(({ id }) => id)], { signal })
     for (const { id, host, phase, reason } of allocations) {
-      const line = phase === 'failed' ? `error: ${reason}` : `canceled in the queue: ${LEFT}`
+      const line = phase === 'failed' ? `error: ${reason}` : `canceled in the queue: ${PROVIDER_LEFT_LINE}`
       if (host === undefined) await appendFile(this.logFile(id), `${line}\n`).catch(() => {})
     }
   }
 
-  /** Signals only the providers, which then stop their jobs in order. */
+  /** Signals only the providers, which then stop their jobs gracefully. */
   async askToLeave(allocations: readonly Allocation[]): Promise<void> {
     if (allocations.length > 0)
       await slurm('scancel', ['--quiet', '--batch', '--signal=TERM', ...allocations.map(({ id }) => id)])
@@ -142,8 +145,11 @@ function activePhase(state: string, partitions: string, reason: string): Pick<Al
   if (/^(?:COMPLETING|STAGE_OUT)$/.test(state)) return { phase: 'stopping' }
   if (state !== 'PENDING') return { phase: 'pending', reason: state }
   if (reason === 'None') return { phase: 'pending' }
-  // The reason is about only one of several partitions.
-  return { phase: isHopeless(reason) && !partitions.includes(',') ? 'failed' : 'pending', reason: pendingText(reason) }
+  // With several partitions, the reason applies to only one of them, so the job may still start.
+  return {
+    phase: isPendingForever(reason) && !partitions.includes(',') ? 'failed' : 'pending',
+    reason: pendingText(reason)
+  }
 }
 
 async function tail(path: string): Promise<string> {

@@ -4,27 +4,30 @@ import type { ClusterSlot } from '../../../../protocol/pool/types.ts'
 import type { PoolBackend } from '../backend.ts'
 import { type Allocation, Allocations } from './allocations.ts'
 
-/** `swarm slurm pool` writes it. */
+/** The configuration that `swarm slurm pool` writes. */
 export const SlurmSchema = z.strictObject({
-  /** For logs. It also determines the names of the jobs. */
+  /** The folder for logs. It also determines the job names. */
   folder: z.string().startsWith('/'),
-  /** Of sbatch. */
+  /** Flags for sbatch. */
   flags: z.array(z.string()),
   script: z.string().startsWith('#!')
 })
 export type SlurmOptions = z.infer<typeof SlurmSchema>
 
-const SHORTEST_PAUSE_MS = 2000
-const LONGEST_PAUSE_MS = 30_000
+const MIN_POLL_MS = 2000
+const MAX_POLL_MS = 30_000
 
-/** One controller serves all users, so it is asked less often the longer nothing was submitted or canceled. */
-export function pauseMs(quietMs: number): number {
-  return Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, quietMs / 4))
+/**
+ * The polling interval. All users share one controller, so the interval grows with the time since the last submit or
+ * cancel.
+ */
+export function pauseMs(sinceActionMs: number): number {
+  return Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, sinceActionMs / 4))
 }
 
 export function createSlurmBackend({ folder, flags, script }: SlurmOptions): PoolBackend {
   const allocations = new Allocations(folder)
-  /** The job of each slot that has not been stopped, whose failure has to be reported. */
+  /** The job ID of each slot that has not been stopped, so that its failure can be reported. */
   const watched = new Map<number, string>()
   let actedAt = performance.now()
   let cached: { until: number; listing: Promise<Allocation[]> } | undefined
@@ -50,9 +53,9 @@ export function createSlurmBackend({ folder, flags, script }: SlurmOptions): Poo
         if (phase !== 'stopping') watched.set(slot, id)
       }
       for (const [slot, id] of watched) {
-        const known = listed.find((one) => one.id === id)
-        if (known?.isActive === true) continue
-        const { phase, reason } = known ?? (await allocations.ended(id))
+        const allocation = listed.find((one) => one.id === id)
+        if (allocation?.isActive === true) continue
+        const { phase, reason } = allocation ?? (await allocations.ended(id))
         if (phase === 'failed') slots.set(slot, { slot, phase, reason: `Slurm job ${id} failed: ${reason}` })
         else watched.delete(slot)
       }
@@ -67,8 +70,8 @@ export function createSlurmBackend({ folder, flags, script }: SlurmOptions): Poo
     async stop(slot, signal) {
       const listed = await listing(signal)
       noteAction()
-      const own = listed.filter((one) => one.slot === slot && one.isActive)
-      await allocations.cancel(own, signal)
+      const slotJobs = listed.filter((one) => one.slot === slot && one.isActive)
+      await allocations.cancel(slotJobs, signal)
       watched.delete(slot)
       await allocations.removeOldLogs(listed)
     }

@@ -1,14 +1,17 @@
-/** Runs Slurm's own commands. Their text output is the one interface that all versions and sites have. */
+/** Runs Slurm's CLI commands. Their text output is the only interface available in all versions and at all sites. */
 import { execFile } from 'node:child_process'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { FIRST_START } from '../../../core/offering/lifetime.ts'
 
 const TIMEOUT_MS = 60_000
 
-/** Those of an enclosing allocation or of the login node, and defaults that would change a command's meaning. */
-const DROPPED =
+/**
+ * Environment variables that are not passed on: those of an enclosing allocation or the login node, and defaults that
+ * would change a command's meaning.
+ */
+const DROPPED_VARIABLES =
   /^(?:SWARM|SLURMD?|SBATCH|SQUEUE|SCANCEL|SCONTROL)_|_VISIBLE_DEVICES$|^(?:GPU_DEVICE_ORDINAL|TMPDIR|XDG_RUNTIME_DIR)$/
-const KEPT =
+const KEPT_VARIABLES =
   /^(?:SLURM_(?:CLUSTERS|CONF|CONF_SERVER|JWT)|SBATCH_(?:ACCOUNT|PARTITION|QOS|RESERVATION|CONSTRAINT|WCKEY))$/
 
 export class SlurmError extends SwarmError {
@@ -23,14 +26,15 @@ export interface CallOptions {
   signal?: AbortSignal | undefined
 }
 
-/** Slurm stores the environment of sbatch, so a token must not be in it under any name. */
+/** Slurm stores sbatch's environment, so it must not contain a token under any variable name. */
 export function slurmEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const isKept = ([name, value = '']: [string, string | undefined]): boolean =>
-    KEPT.test(name) || !(DROPPED.test(name) || name === FIRST_START || /swarm-token-\w{32}/.test(value))
+    KEPT_VARIABLES.test(name) ||
+    !(DROPPED_VARIABLES.test(name) || name === FIRST_START || /swarm-token-\w{32}/.test(value))
   return Object.fromEntries(Object.entries(env).filter(isKept))
 }
 
-/** Returns stdout. @throws SlurmError in Slurm's words */
+/** Returns stdout. @throws SlurmError with Slurm's error message */
 export function slurm(program: string, args: readonly string[], options: CallOptions = {}): Promise<string> {
   const { input = '', variables, signal } = options
   const env = { ...slurmEnvironment(process.env), ...variables }
@@ -38,9 +42,9 @@ export function slurm(program: string, args: readonly string[], options: CallOpt
     const limits = { signal, timeout: TIMEOUT_MS, killSignal: 'SIGKILL', maxBuffer: 2 ** 28 } as const
     const child = execFile(program, args, { env, ...limits }, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout)
-      const said = stderr.replaceAll(`${program}: `, '').replaceAll(/^error: /gm, '')
+      const errorText = stderr.replaceAll(`${program}: `, '').replaceAll(/^error: /gm, '')
       let reason =
-        said
+        errorText
           .trim()
           .split(/\s*\n\s*/)
           .join('; ') || `exited with ${error.code}`

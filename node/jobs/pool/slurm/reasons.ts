@@ -1,7 +1,10 @@
-/** Says why an allocation waits or has failed. */
+/** Explains why an allocation is pending or has failed. */
 
-/** Slurm accepts such jobs, and keeps them pending for good. Without accounting, InvalidAccount can pass by itself. */
-const HOPELESS =
+/**
+ * Slurm accepts jobs with these reasons, but leaves them pending forever. InvalidAccount is not listed: without
+ * accounting, it can resolve itself.
+ */
+const PERMANENT_REASONS =
   /^(?:Partition(?:TimeLimit|Config)|BadConstraints|DependencyNeverSatisfied|InvalidQOS|\w+NotAllowed|(?:QOS|Assoc)(?:Max\w+Per(?:Job|Node)|Min)\w*)$|requeued.held/
 
 const MEANINGS: ReadonlyArray<readonly [RegExp, string]> = [
@@ -15,8 +18,8 @@ const MEANINGS: ReadonlyArray<readonly [RegExp, string]> = [
 
 const MAX_CHARS = 400
 
-export function isHopeless(reason: string): boolean {
-  return HOPELESS.test(reason)
+export function isPendingForever(reason: string): boolean {
+  return PERMANENT_REASONS.test(reason)
 }
 
 export function pendingText(reason: string): string {
@@ -24,10 +27,10 @@ export function pendingText(reason: string): string {
   return meaning === undefined ? reason : `${meaning} (${reason})`
 }
 
-/** The first error of Swarm or Node.js, with its hint. Later ones are its consequences. */
+/** The first Swarm or Node.js error in a log, with its hint. Later errors are its consequences. */
 export function errorIn(log: string): string | undefined {
   const [, message, hint] = /^(?:error|\w*Error(?: \[\w+\])?): (.*)(?:\n→ (.*))?/m.exec(log) ?? []
-  // The data directory that this advice names is gone.
+  // Drop this advice, because the data directory that it names no longer exists.
   return message && oneLine([message.replace(/; to run this node without a token.*/, ''), hint ?? []].flat().join('; '))
 }
 

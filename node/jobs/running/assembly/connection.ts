@@ -1,15 +1,15 @@
 /** Assembles a node's networking: libp2p, reachability detection and the tunnel relay. */
 import { join } from 'node:path'
 import { multiaddr } from '@multiformats/multiaddr'
-import { has } from '../../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import { proves } from '../../../../protocol/reputation/proof.ts'
 import { type ClosedNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import type { PeerSource } from '../../../network/p2p/peer-source.ts'
 import { UDP_PROBE } from '../../../network/paths/stun-probe.ts'
 import { Maintainers } from '../../../network/maintainers/maintainers.ts'
 import { createP2p } from '../../../network/p2p/create-p2p.ts'
-import { meetingKeyOf } from '../../../network/p2p/network-key.ts'
-import { type Outside, startingAt } from '../../../network/p2p/outside.ts'
+import { rendezvousKeyOf } from '../../../network/p2p/network-key.ts'
+import { type Outside, withDhtNodes } from '../../../network/p2p/outside.ts'
 import { createPublicDht } from '../../../network/p2p/public-dht/public-dht.ts'
 import { relayJoiner } from '../../../network/relay/client.ts'
 import { Sessions } from '../../../network/streams/sessions.ts'
@@ -28,7 +28,7 @@ export async function connect(
   cleanup: AsyncDisposableStack
 ) {
   const { config, closedNetwork, clock, identity, verify, events, metrics, traffic, host, outside } = foundation
-  /** Notices if another machine uses this node's key. */
+  /** Detects whether another machine uses this node's key. */
   const twins = new TwinWatch(clock)
   const maintainers = new Maintainers({
     network: config.network,
@@ -44,23 +44,23 @@ export async function connect(
       return allow.includes(peer) || friends.includes(peer)
     }
   })
-  const place = { name: config.network, secret: closedNetwork?.secret, isOpen: maintainers.isOpen }
-  const key = config.publicDht ? meetingKeyOf(place) : undefined
+  const networkInfo = { name: config.network, secret: closedNetwork?.secret, isOpen: maintainers.isOpen }
+  const key = config.publicDht ? rendezvousKeyOf(networkInfo) : undefined
   /** Peer discovery through the public DHT. Undefined if it is disabled, or the network must not be discoverable. */
-  const publicDht = key && createPublicDht({ key, outside: startingAt(outside, config.dhtNodes) })
+  const publicDht = key && createPublicDht({ key, outside: withDhtNodes(outside, config.dhtNodes) })
   cleanup.defer(async () => await publicDht?.close())
-  const seeds = maintainers.sources(publicDht, () => p2p.reach().isPublic)
+  const bootstrapSources = maintainers.sources(publicDht, () => p2p.reach().isPublic)
   const p2p = await createP2p({
     mayDial: (peer) => maintainers.mayDial(peer),
     onComposed: (node) => maintainers.attach(node),
     onForeignAdvert: (advert) => {
       link.report({ type: 'advertSeen', seq: advert.body.seq, ended: advert.body.ttlMs === 0 })
-      twins.note(advert, { name: link.stateOf().provider.live.settings?.name ?? '', addrs: p2p.addrs() })
+      twins.recordAdvert(advert, { name: link.stateOf().provider.live.settings?.name ?? '', addrs: p2p.addrs() })
     },
     network: config.network,
     secret: closedNetwork?.secret,
     sources: [
-      ...seeds,
+      ...bootstrapSources,
       ...[closedNetwork && invitationSource(closedNetwork), publicDht?.source].filter((one) => one !== undefined)
     ],
     identity,
@@ -106,7 +106,7 @@ export async function connect(
     config.relayMbps > 0
       ? createTunnelRelays(config, reach, {
           verify,
-          privileged: has(host.privileged, 'tunnels') ? host.privileged : undefined,
+          privileged: hasAbility(host.privileged, 'tunnels') ? host.privileged : undefined,
           mayRelay: () => !traffic.isUsedUp
         })
       : undefined

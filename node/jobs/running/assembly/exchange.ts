@@ -147,15 +147,16 @@ export function openExchange(
     const job = stateOf().requester.jobs[id]
     return job?.spec.needs.nodes === 1 && job.spec.needs.minNodes > 0 ? gangOf(job)?.driver : undefined
   }
-  const copied = { self, events, onlyProvider }
+  const copyOptions = { self, events, onlyProvider }
   const copyEveryMs = COPY_SAVED_EVERY_MS
-  stopOnClose(new RequesterCopies({ ...copied, storages }))
+  stopOnClose(new RequesterCopies({ ...copyOptions, storages }))
   const onEnded = async (id: JobId): Promise<void> => {
     const job = stateOf().requester.jobs[id]
     if (job === undefined || job.result !== undefined) return
     const gang = job.gangs[lastStarted(job)]
     if (gang === undefined) return
-    // No result brings the log. The backup matters more, so it is restored even if this fails.
+    // There is no result to deliver the log, so copy it now. The backup matters more, so it is restored even if this
+    // fails.
     await collector.copyLog(id, gang.members).catch(() => {})
     const record = parts.files.get(id)
     const [member, ...others] = gang.members
@@ -167,7 +168,7 @@ export function openExchange(
     if (row !== undefined) await parts.files.save({ ...(parts.files.get(id) ?? record), unpacked: [row] })
   }
   const backups = stopOnClose(
-    new RequesterCopies({ ...copied, storages: saved, room: SAVED_ROOM, copyEveryMs, onEnded })
+    new RequesterCopies({ ...copyOptions, storages: saved, room: SAVED_ROOM, copyEveryMs, onEnded })
   )
   return {
     local,
@@ -200,8 +201,8 @@ function localParts(
     blob: (sha256) => (blobs.sizeOf(sha256) === undefined ? undefined : blobs.path(sha256)),
     liveLog(job, attempt) {
       const stored = stateOf().provider.table.gangs[attemptOwner(job, attempt)]?.log
-      const kept = stored === undefined ? undefined : new LiveLog(blobs.path(stored.sha256), true)
-      return work().lease(job, attempt)?.program.log ?? kept
+      const storedLog = stored === undefined ? undefined : new LiveLog(blobs.path(stored.sha256), true)
+      return work().lease(job, attempt)?.program.log ?? storedLog
     },
     lease: (job, attempt) => work().lease(job, attempt)
   }

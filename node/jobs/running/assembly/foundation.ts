@@ -2,9 +2,9 @@
 import { join } from 'node:path'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { systemClock } from '../../../core/clock.ts'
-import { leaveFree } from '../../../core/disk/disk-space.ts'
+import { setOwnerReserveMib } from '../../../core/disk/disk-space.ts'
 import { publicName } from '../../../core/text/public-name.ts'
-import { checkNotStray, type ClosedNetwork, knownNetwork } from '../../../core/networks/networks.ts'
+import { checkNetworkNotLost, type ClosedNetwork, knownNetwork } from '../../../core/networks/networks.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import { type ProjectKey, readProjectKey } from '../../../core/config/project-key.ts'
@@ -14,7 +14,7 @@ import { EventLog } from '../../../core/events/events.ts'
 import { MachineUsage } from '../../../core/usage/machine.ts'
 import { MonthlyTraffic } from '../../../core/usage/traffic.ts'
 import { NO_METRICS } from '../../../core/events/metrics.ts'
-import { closeKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
+import { restrictKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { type Host, probeHost } from '../host/host.ts'
 import { openStore } from '../../../core/store/store.ts'
 import { keepCopy, recoverAll, takeMissingFileWarnings } from '../../../core/disk/last-good.ts'
@@ -24,8 +24,8 @@ import { checkUnclaimed, claim, isOnNetwork } from '../../../core/disk/shared-fo
 import { takeOwnership } from '../../../core/store/ownership.ts'
 
 /** @param cleanup collects the teardown of each part */
-export async function layFoundation(
-  given: Config,
+export async function openFoundation(
+  inputConfig: Config,
   overrides: Pick<NodeOverrides, 'clock' | 'host'>,
   cleanup: AsyncDisposableStack
 ) {
@@ -33,29 +33,29 @@ export async function layFoundation(
   const startedAt = clock.wallMs()
   /** Startup warnings for the user. Other parts append to it. */
   const warnings: string[] = []
-  checkNotRestoring(given.dataDir)
-  checkDisk(given.dataDir)
-  await checkUnclaimed(given.dataDir)
-  takeOwnership(given.dataDir)
-  const store = await openStore({ dir: given.dataDir })
+  checkNotRestoring(inputConfig.dataDir)
+  checkDisk(inputConfig.dataDir)
+  await checkUnclaimed(inputConfig.dataDir)
+  takeOwnership(inputConfig.dataDir)
+  const store = await openStore({ dir: inputConfig.dataDir })
   cleanup.defer(async () => await store.close())
-  if (await isOnNetwork(given.dataDir)) cleanup.defer(await claim(given.dataDir))
-  recoverAll(given.dataDir)
-  const keyFile = join(given.dataDir, 'identity.key')
+  if (await isOnNetwork(inputConfig.dataDir)) cleanup.defer(await claim(inputConfig.dataDir))
+  recoverAll(inputConfig.dataDir)
+  const keyFile = join(inputConfig.dataDir, 'identity.key')
   const identity = loadOrCreateIdentity(keyFile)
   keepCopy(keyFile)
-  const wasOpen = closeKeyFile(keyFile)
-  if (wasOpen !== undefined) warnings.push(wasOpen)
+  const keyPermissionWarning = restrictKeyFile(keyFile)
+  if (keyPermissionWarning !== undefined) warnings.push(keyPermissionWarning)
   const { peer: self, sign } = identity
   /** The key of the project for which this node works. */
-  const projectKey = given.projectKey === undefined ? undefined : readProjectKey(given.projectKey)
+  const projectKey = inputConfig.projectKey === undefined ? undefined : readProjectKey(inputConfig.projectKey)
   /** Set if this node is a provider that joined with a token. */
-  const membership = membershipIn(given)
+  const membership = membershipIn(inputConfig)
   /** The secret and addresses of the configured network, if it is private. */
-  const closedNetwork = knownNetwork(given.dataDir, given.network) ?? networkOf(projectKey ?? membership)
-  if (closedNetwork === undefined) checkNotStray(given.dataDir, given.network)
-  warnings.push(...takeMissingFileWarnings(given.dataDir))
-  const config: Config = { ...given, name: given.name || publicName(self) }
+  const closedNetwork = knownNetwork(inputConfig.dataDir, inputConfig.network) ?? networkOf(projectKey ?? membership)
+  if (closedNetwork === undefined) checkNetworkNotLost(inputConfig.dataDir, inputConfig.network)
+  warnings.push(...takeMissingFileWarnings(inputConfig.dataDir))
+  const config: Config = { ...inputConfig, name: inputConfig.name || publicName(self) }
   /** Reports a failed write of anything other than a job's record. */
   const onUnwritten = (reason: string): void => {
     if (!warnings.includes(reason)) warnings.push(reason)
@@ -70,7 +70,7 @@ export async function layFoundation(
   cleanup.defer(() => events.close())
   const hasMetrics = config.metrics || config.metricsPort !== undefined
   const metrics = hasMetrics ? (await import('../../../core/events/prometheus.ts')).createMetrics() : NO_METRICS
-  leaveFree(config.leaveFreeGib * 1024)
+  setOwnerReserveMib(config.leaveFreeGib * 1024)
   /** This month's traffic and its limit. */
   const traffic = new MonthlyTraffic({
     file: join(config.dataDir, 'traffic.json'),
@@ -80,10 +80,10 @@ export async function layFoundation(
   cleanup.defer(() => traffic.save())
   const machineUsage = new MachineUsage(clock, join(config.dataDir, 'usage.json'))
   cleanup.defer(() => machineUsage.close())
-  const replaced = overrides.host
+  const hostOverride = overrides.host
   /** Probes the machine again. */
-  const probe = async (settings: Config, before?: Host): Promise<Host> =>
-    (typeof replaced === 'function' ? replaced() : replaced) ?? (await probeHost(settings, self, before))
+  const probe = async (settings: Config, previous?: Host): Promise<Host> =>
+    (typeof hostOverride === 'function' ? hostOverride() : hostOverride) ?? (await probeHost(settings, self, previous))
   const host = await probe(config)
   if (host.swept.length > 0) events.emit({ event: 'host:swept', names: host.swept })
   return {
@@ -109,9 +109,9 @@ export async function layFoundation(
   }
 }
 
-export type Foundation = Awaited<ReturnType<typeof layFoundation>>
+export type Foundation = Awaited<ReturnType<typeof openFoundation>>
 
-/** The private network of a project or a join token, whose nodes have no invitation to it. */
+/** The private network named in a project key or join token. Nodes that use these have no invitation to it. */
 function networkOf(key: Pick<ProjectKey, 'secret'> | undefined): ClosedNetwork | undefined {
   return key?.secret === undefined ? undefined : { secret: Buffer.from(key.secret, 'base64url'), addresses: [] }
 }

@@ -59,7 +59,7 @@ export async function openHosting(
         ...(gpus && { gpuSamples: gpus.samples, gpuFaults: gpus.faults })
       })
     },
-    probe: async (before) => await probe({ ...config, offer: true }, before)
+    probe: async (previous) => await probe({ ...config, offer: true }, previous)
   }
   const hosting = await Hosting.open(options, parts.host)
   cleanup.defer(async () => await hosting.close())

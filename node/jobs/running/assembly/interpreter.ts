@@ -1,7 +1,7 @@
 /** Creates the interpreter, which connects the protocol's state machine to the other parts of the node. */
 import { hash } from 'node:crypto'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
-import { LOOKUP_TIMEOUT_MS, MAX_UNLISTED } from '../../../network/interpreter/outbox.ts'
+import { LOOKUP_TIMEOUT_MS, MAX_PEERS_WITHOUT_ADVERT } from '../../../network/interpreter/outbox.ts'
 import { PriceInquiries } from '../../prices/inquiries.ts'
 import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
@@ -52,7 +52,7 @@ export function runProtocol(
   failed.promise.catch(() => {})
   const fail = (error: unknown): void => failed.reject(error as Error)
   failure?.addEventListener('abort', () => fail(failure.reason), { once: true })
-  const late = new LateMessages({
+  const lateMessages = new LateMessages({
     stateOf: link.stateOf,
     history,
     receipts,
@@ -71,7 +71,7 @@ export function runProtocol(
     nearby: () => [
       p2p.self,
       ...parts.people.connected.map(({ peer }) => peer),
-      ...connectedPeers(parts, link.stateOf()).slice(0, MAX_UNLISTED)
+      ...connectedPeers(parts, link.stateOf()).slice(0, MAX_PEERS_WITHOUT_ADVERT)
     ]
   })
   /** Compares this machine's clock with those of peers. */
@@ -85,7 +85,7 @@ export function runProtocol(
     metrics,
     sign,
     verify,
-    onOthersAnswer: (from) => twins.noteAnswer(from),
+    onOthersAnswer: (from) => twins.recordUnsolicitedReply(from),
     journal: parts.trail.guard(journalOf(store), link.stateOf),
     network: p2p,
     work: { handle: (effect) => hosting.work.handle(effect) },
@@ -94,9 +94,9 @@ export function runProtocol(
     wallet: (effect) => parts.wallet.handle(effect),
     networkName: config.network,
     take: (message) => {
-      parts.members.see(message)
-      parts.passedBy.see(message, link.stateOf().provider.live.settings)
-      return priceInquiries.take(message) || late.take(message)
+      parts.members.observe(message)
+      parts.passedBy.observe(message, link.stateOf().provider.live.settings)
+      return priceInquiries.take(message) || lateMessages.take(message)
     },
     isDeadlineForOthers,
     isTimeless: isOfSharedAttempt,
@@ -104,7 +104,7 @@ export function runProtocol(
     connected: () => connectedPeers(parts, link.stateOf()),
     onWritten: (count) => {
       metrics.records.inc(count)
-      store.written(count, () => withoutVolatile(interpreter.state), fail)
+      store.onRecordsWritten(count, () => withoutVolatile(interpreter.state), fail)
     },
     onState: () => waiters.check(),
     onFatal: fail
@@ -125,7 +125,10 @@ function journalOf({ journal, paidStamp }: Store) {
   }
 }
 
-/** Peers with earlier jobs in common come first, because they are the likeliest to be providers. */
+/**
+ * Connected peers that are not banned. Those with earlier jobs in common come first, because they are the likeliest to
+ * be providers.
+ */
 function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: PeopleNode }, state: PeerState): PeerId[] {
   const { banned } = people.contacts
   const isNew = (peer: PeerId): number => Number(state.standing.accounts[peer] === undefined)

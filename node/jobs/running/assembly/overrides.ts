@@ -2,7 +2,7 @@ import type { ProviderSettings } from '../../../../protocol/provider-settings.ts
 import type { Clock } from '../../../core/clock.ts'
 import type { takeQuote } from '../../attestation/evidence/tpm.ts'
 import type { Host } from '../host/host.ts'
-import type { StateMachineChanges } from '../host/state-machine.ts'
+import type { StateMachineOverrides } from '../host/state-machine.ts'
 import type { WorkContext } from '../host/work.ts'
 import type { WorkRuntime } from '../../../lease/work/work.ts'
 
@@ -10,7 +10,7 @@ import type { WorkRuntime } from '../../../lease/work/work.ts'
 export interface NodeOverrides {
   /** How often machines that joined with a token check in. */
   checkInMs?: number
-  /** Gets the periodic check of the limits of projects, which then runs only when it is called. */
+  /** Receives the periodic check of project limits, which then runs only when called. */
   takeProjectCheck?: ((check: () => Promise<void>) => void) | undefined
   /** Replaces the TPM. */
   quote?: typeof takeQuote
@@ -25,5 +25,5 @@ export interface NodeOverrides {
    * peers.
    */
   failure?: AbortSignal
-  stateMachine?: StateMachineChanges
+  stateMachine?: StateMachineOverrides
 }

@@ -10,7 +10,7 @@ import { Images } from '../../../files/images/images.ts'
 import { DebianPackages } from '../../../files/debian/debian-packages.ts'
 import { OwnImages } from '../../../files/images/own-images.ts'
 import { Claims } from '../../hosted/claims.ts'
-import { PassedBy } from '../../hosted/passed-by.ts'
+import { MissedJobCounter } from '../../hosted/passed-by.ts'
 import { HostedJobs } from '../../hosted/hosted-jobs.ts'
 import { History } from '../../history/history.ts'
 import { KnownLinks } from '../../history/known-links.ts'
@@ -18,7 +18,7 @@ import { Models } from '../../../files/models/models.ts'
 import { StoredTokens } from '../../../files/web/stored-tokens.ts'
 import { Receipts } from '../../receipts/receipts.ts'
 import { EndedJobs } from '../ended-jobs.ts'
-import { createStateMachine, type StateMachineChanges } from '../host/state-machine.ts'
+import { createStateMachine, type StateMachineOverrides } from '../host/state-machine.ts'
 import type { Fold } from '../../../core/store/snapshot.ts'
 import { BlobStore } from '../../../files/transfer/blobs.ts'
 import { JobFiles } from '../../../files/transfer/job-files.ts'
@@ -29,13 +29,13 @@ import { Buckets } from '../../../files/buckets/buckets.ts'
 import { ContactedHosts } from '../../hosted/contacted-hosts.ts'
 import { CostLedger } from '../../costs/ledger.ts'
 
-const LOOKUP_MS = 5000
+const LOOKUP_TIMEOUT_MS = 5000
 const LOOKUP_LIMIT = 32
 
 /** @returns the stores, and the state recovered from the journal */
 export async function openRecords(
   foundation: Foundation & Pick<OwnSetsOptions, 'keptSource'> & { p2p: Pick<P2p, 'lookup'> },
-  changes: StateMachineChanges | undefined,
+  changes: StateMachineOverrides | undefined,
   cleanup: AsyncDisposableStack
 ) {
   const { config, clock, store, identity, self, sign, verify, events, warnings, keptSource } = foundation
@@ -104,13 +104,13 @@ export async function openRecords(
   const endedJobs = new EndedJobs({ history, files, receipts, costLedger, clock, config })
   // An older version's snapshot lacks the volatile fields that were added since.
   const state = await endedJobs.settle(withoutVolatile(recovered.state), store, stateMachine.applyAll)
-  /** Jobs of others that have run here. */
+  /** Other requesters' jobs that have run here. */
   const hosted = new HostedJobs({
     section: store.hosted,
     onFailure: (error) => events.emit({ event: 'housekeeping:failed', reason: error.message })
   })
   cleanup.defer(async () => await hosted.close())
-  const passedBy = new PassedBy(store.hosted, self, () => clock.wallMs())
+  const passedBy = new MissedJobCounter(store.hosted, self, () => clock.wallMs())
   cleanup.defer(async () => await passedBy.close())
   const contacted = new ContactedHosts(
     store.hosted,
@@ -149,8 +149,8 @@ export async function openRecords(
 
 /** The CPU architectures of the providers that run images, from a single lookup. */
 async function imageArchitectures(p2p: Pick<P2p, 'lookup'>, signal: AbortSignal): Promise<string[]> {
-  const limited = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_MS)])
-  const { candidates } = await p2p.lookup(NO_REQUIREMENTS, LOOKUP_LIMIT, limited)
+  const lookupSignal = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)])
+  const { candidates } = await p2p.lookup(NO_REQUIREMENTS, LOOKUP_LIMIT, lookupSignal)
   return candidates.flatMap(({ advert: { body } }) => (body.versions.images === true ? [body.versions.arch] : []))
 }
 

@@ -1,4 +1,4 @@
-/** Deletes what jobs share by content: datasets, images, kept results and Python environments. */
+/** Deletes content-addressed data that jobs can share: datasets, images, stored results and Python environments. */
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
 import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
@@ -11,7 +11,7 @@ import { type DeletionParts, notYet } from './parts.ts'
 
 interface Content {
   digest: Digest
-  isHere: boolean
+  isCached: boolean
   /** Another job of the same requester needs it. */
   isNeeded: boolean
   /** Resolves with false if a lease holds it. */
@@ -22,7 +22,7 @@ interface Content {
 async function release(
   { claims }: DeletionParts,
   { requester }: RequestedJob,
-  { digest, isHere, isNeeded, remove }: Content
+  { digest, isCached: isHere, isNeeded, remove }: Content
 ): Promise<Remaining['reason'] | undefined> {
   if (isNeeded) return 'in-use'
   const isShared = isHere && (await claims.claimantsOf(digest)).some((peer) => peer !== requester)
@@ -32,36 +32,37 @@ async function release(
 }
 
 /** Returns the content that is retained. */
-export async function deleteData(parts: DeletionParts, asked: RequestedJob, claim: JobClaim): Promise<Remaining[]> {
+export async function deleteData(parts: DeletionParts, request: RequestedJob, claim: JobClaim): Promise<Remaining[]> {
   const { bulk, claims, hosting, interpreter } = parts
-  const own = [...new Set([...claim.data, ...claim.kept])]
-  if (own.length === 0) return []
+  const ownDigests = [...new Set([...claim.data, ...claim.kept])]
+  if (ownDigests.length === 0) return []
   await bulk.openCache()
   const { cache } = bulk
   const images = await hosting.storedImages()
   // Versions of a dataset or image share files. The pairs are saved, since a retry could no longer find them.
-  const found: string[] = []
-  for (const digest of own)
+  const overlapPairs: string[] = []
+  for (const digest of ownDigests)
     for (const other of [...(await cache.overlapping(digest)), ...(images?.overlapping(digest) ?? [])])
-      if (!own.includes(other)) found.push(`${digest} ${other}`)
-  const { overlaps } = await claims.add(asked, { overlaps: found })
+      if (!ownDigests.includes(other)) overlapPairs.push(`${digest} ${other}`)
+  const { overlaps } = await claims.add(request, { overlaps: overlapPairs })
   const remaining = new Map<string, Remaining>()
-  for (const [named = '', digest = named] of [...own, ...overlaps].map((pair) => pair.split(' '))) {
+  for (const [ownDigest = '', digest = ownDigest] of [...ownDigests, ...overlaps].map((pair) => pair.split(' '))) {
     const isLeased = Object.values(interpreter.state.provider.table.leases).some(
-      (row) => row.requester === asked.requester && takesUnits(row.phase) && manifestsOf(row).includes(digest)
+      (row) => row.requester === request.requester && takesUnits(row.phase) && manifestsOf(row).includes(digest)
     )
-    const reason = await release(parts, asked, {
+    const reason = await release(parts, request, {
       digest,
-      isHere: cache.has(digest) || images?.images.includes(digest) === true,
+      isCached: cache.has(digest) || images?.images.includes(digest) === true,
       isNeeded: isLeased,
       async remove() {
-        // A kept result may be the only copy, so it is deleted only with the job that made it.
+        // A stored result may be the only copy, so it is deleted only with the job that produced it.
         if (cache.isKept(digest) && !claim.kept.includes(digest)) return false
         return (await cache.remove(digest)) && (await images?.removeImage(digest)) !== false
       }
     })
-    // The other manifest's digest would give access to somebody else's files.
-    if (reason !== undefined) remaining.set(`${named} ${reason}`, { kind: 'data', digest: named, reason })
+    // Report the requester's own digest, because the overlapping manifest's digest would give access to somebody else's
+    // files.
+    if (reason !== undefined) remaining.set(`${ownDigest} ${reason}`, { kind: 'data', digest: ownDigest, reason })
   }
   if ((await images?.removeOrphans()) === false) throw notYet('an image is still being unpacked')
   return [...remaining.values()]
@@ -70,12 +71,12 @@ export async function deleteData(parts: DeletionParts, asked: RequestedJob, clai
 /** Returns the environments that are retained. */
 export async function deleteEnvironments(
   parts: DeletionParts,
-  asked: RequestedJob,
+  request: RequestedJob,
   claim: JobClaim
 ): Promise<Remaining[]> {
   const remaining: Remaining[] = []
   for (const dir of claim.environmentDirs) {
-    await eraseSetupResults(dir, { self: parts.self, requester: asked.requester })
+    await eraseSetupResults(dir, { self: parts.self, requester: request.requester })
     const locks = new Set(claim.locks)
     for (const requirements of claim.requirements) {
       if (await isBuilding(dir, requirements)) throw notYet('its requirements are still being resolved')
@@ -83,9 +84,9 @@ export async function deleteEnvironments(
     }
     for (const digest of locks) {
       const remove = async (): Promise<boolean> => await eraseEnvironment(dir, digest)
-      const reason = await release(parts, asked, {
+      const reason = await release(parts, request, {
         digest,
-        isHere: await hasEnvironment(dir, digest),
+        isCached: await hasEnvironment(dir, digest),
         isNeeded: false,
         remove
       })

@@ -14,7 +14,7 @@ import type { JobClaim } from '../../hosted/claims.ts'
 import type { DeletionParts } from './parts.ts'
 
 const LEASE_EVENTS: ReadonlySet<string> = new Set(['hold:granted', 'lease:granted', 'lease:ended', 'hub:file'])
-/** Jobs that need no further packages share this lock, which has no content. */
+/** The lock shared by all jobs that need no extra packages. It has no content. */
 export const EMPTY_LOCK: Digest = digestOfText('')
 
 export function manifestsOf({ commit }: LeaseRow): Digest[] {
@@ -34,7 +34,7 @@ export class ClaimRecorder {
     this.#parts = parts
   }
 
-  /** Records the leases that the journal has, in case a crash came before their claims were written. */
+  /** Records claims for the leases in the journal, in case the node crashed before writing them. */
   async catchUp(job?: string): Promise<void> {
     const rows = Object.values(this.#parts.interpreter.state.provider.table.leases)
     await Promise.all(rows.filter((row) => (job ?? row.job) === row.job).map(async (row) => await this.#record(row)))
@@ -65,22 +65,22 @@ export class ClaimRecorder {
     await Promise.all(absent.map(async (digest) => await claims.releaseAll(digest)))
   }
 
-  /** Undefined if this requester has never had the job here. */
-  async find(asked: RequestedJob): Promise<JobClaim | undefined> {
+  /** Returns a job's claim, reconstructing it if necessary. Undefined if this requester never had the job here. */
+  async find(request: RequestedJob): Promise<JobClaim | undefined> {
     const { claims, events, receipts, interpreter, self } = this.#parts
-    const { job, requester } = asked
+    const { job, requester } = request
     await this.catchUp(job)
-    const known = await claims.get(asked)
-    if (known?.isErased === true) return known
-    const leases = unerasedLeases(interpreter.state.provider.table, asked)
+    const storedClaim = await claims.get(request)
+    if (storedClaim?.isErased === true) return storedClaim
+    const leases = unerasedLeases(interpreter.state.provider.table, request)
     for await (const receipt of receipts.list({ job }))
       if (receipt.requester === requester && receipt.provider === self) leases.push(leaseKey(job, receipt.attempt))
     this.#loggedHolds ??= await events.named('hold:granted')
     for (const hold of this.#loggedHolds)
       if (hold.job === job && hold.peer === requester) leases.push(leaseKey(job, hold.attempt ?? 0))
-    if (leases.every((lease) => known?.leases.includes(lease))) return known
+    if (leases.every((lease) => storedClaim?.leases.includes(lease))) return storedClaim
     const locks = (await events.history(job)).flatMap(locksIn)
-    return await claims.add(asked, { leases, locks, environmentDirs: this.#environmentDirs() })
+    return await claims.add(request, { leases, locks, environmentDirs: this.#environmentDirs() })
   }
 
   async #record(row: LeaseRow, locks: Digest[] = []): Promise<void> {
@@ -95,7 +95,7 @@ export class ClaimRecorder {
     const dueAt = endedAt + (commit?.terms.retentionMs ?? 0)
     await Promise.all([
       claims.add(row, { leases: [lease], data: manifestsOf(row), locks, ...packages, ...setup, isErased: false }),
-      needs.forget === true && claims.schedule(row, (before = 0) => Math.max(before, dueAt))
+      needs.forget === true && claims.schedule(row, (scheduledAt = 0) => Math.max(scheduledAt, dueAt))
     ])
   }
 

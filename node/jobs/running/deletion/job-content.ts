@@ -57,7 +57,7 @@ export async function purgeStore(parts: DeletionParts, jobs: readonly RequestedJ
 
 export async function deleteLogLines(parts: DeletionParts, { job, requester }: RequestedJob): Promise<void> {
   const { config, self, events, files, history } = parts
-  // A node keeps the timeline of the jobs that it has requested itself.
+  // A node keeps the event history of its own jobs.
   if (requester === self || files.get(job) !== undefined || (await history.has(job))) return
   events.redact(job)
   for (const name of ['node.log', 'node.log.1']) redactFile(join(config.dataDir, name), job)
@@ -70,18 +70,18 @@ export async function deleteLogLines(parts: DeletionParts, { job, requester }: R
 export async function confirmOnDisk(dataDir: string): Promise<void> {
   if (isConfined() && !(await monitorConnection().call<boolean>('syncDeletions')))
     throw notYet('files are still being removed')
-  const withTrash = [
+  const foldersWithTrash = [
     workFolder(dataDir),
     ...(isConfined() ? [] : stateDirs(join(dataDir, 'host'))),
     join(dataDir, 'image-layers'),
     join(dataDir, 'volumes')
   ]
-  for (const trash of withTrash.map((folder) => join(folder, 'removed'))) {
+  for (const trash of foldersWithTrash.map((folder) => join(folder, 'removed'))) {
     if (((await readdir(trash).catch(unlessMissing)) ?? []).length === 0) continue
     await emptyTrash(trash)
     throw notYet('files are still being removed')
   }
-  const others = [
+  const otherFolders = [
     'blobs',
     'blob-cache',
     'upload-cache',
@@ -91,5 +91,5 @@ export async function confirmOnDisk(dataDir: string): Promise<void> {
     'image-layers/layers',
     'image-layers/images'
   ]
-  await syncAll(dataDir, [...withTrash, ...others.map((name) => join(dataDir, name))])
+  await syncAll(dataDir, [...foldersWithTrash, ...otherFolders.map((name) => join(dataDir, name))])
 }

@@ -13,12 +13,12 @@ import { replacementNumber } from '../../../../protocol/messages/roster.ts'
 import { partialData } from '../../../../protocol/provider/demands.ts'
 
 /**
- * The first version whose nodes set all variables of `node/lease/work/rank-variables.ts`. Those of release 0.2.0 do not, and call
- * themselves 0.1.0.
+ * The first version whose nodes set all variables of `node/lease/work/rank-variables.ts`. Nodes of release 0.2.0 do
+ * not, but they report their version as 0.1.0.
  */
-const JOINS_TRAININGS_SINCE = '0.2'
+const RANK_VARIABLES_SINCE = '0.2'
 
-const WITH_MEMBERS: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
+const STATES_WITH_MEMBERS: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
 
 /** Each request is checked against the state at that moment. */
 export function createAccess(stateOf: () => PeerState): Access {
@@ -36,7 +36,11 @@ export function createAccess(stateOf: () => PeerState): Access {
     mayFetchEnv(peer, job, attempt) {
       const found = activeJob(job, attempt)
       const members = found?.gangs[attempt]?.members ?? []
-      return found !== undefined && WITH_MEMBERS.includes(found.state) && members.some((member) => member.peer === peer)
+      return (
+        found !== undefined &&
+        STATES_WITH_MEMBERS.includes(found.state) &&
+        members.some((member) => member.peer === peer)
+      )
     },
     mayFetchLock(peer, job, attempt) {
       const commit = stateOf().provider.table.leases[`${job}/${attempt}`]?.commit
@@ -58,7 +62,7 @@ export function createAccess(stateOf: () => PeerState): Access {
   }
 }
 
-/** The lease's state that its work needs and that no effect carries. Undefined for an unknown lease. */
+/** The protocol state that a lease's work needs but that no effect includes. Undefined for an unknown lease. */
 export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): LeaseInfo | undefined {
   const row = state.provider.table.leases[lease]
   if (row === undefined) return undefined
@@ -73,7 +77,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
   const isElastic = (commit?.minNodes ?? 0) > 0
   const allMembersHave = (feature: Feature): boolean =>
     commit?.members.every(({ grant }) => grant.body.versions.features?.includes(feature)) === true
-  // A replacement would have to learn whether Ray runs, and may be an older provider.
+  // Ray is not deferred for elastic multi-node jobs: a replacement would have to find out whether Ray is running, and
+  // may be an older provider.
   const mayDeferRay = needs.rayOnDemand === true && (needs.nodes === 1 || !needs.minNodes)
   return {
     requester,
@@ -101,7 +106,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     isReplacement: replacement > 0,
     refusesAttach: state.provider.live.settings?.attach === false,
     joinsTrainings:
-      commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, JOINS_TRAININGS_SINCE)) === true,
+      commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, RANK_VARIABLES_SINCE)) === true,
     buildsSources: allMembersHave(Feature.sourceBuilds),
     mayDeferRay,
     defersRay: mayDeferRay && allMembersHave(Feature.rayOnDemand),
@@ -126,11 +131,11 @@ function requesterOf({ provider }: PeerState, lease: LeaseKey): PeerId | undefin
 function readers({ provider }: PeerState, lease: LeaseKey): PeerId[] {
   const { leases, gangs, copies } = provider.table
   const commit = leases[lease]?.commit ?? gangs[lease]?.commit
-  const known = [
+  const peers = [
     requesterOf({ provider } as PeerState, lease),
     commit?.driver,
     copies[lease]?.driver,
     ...(commit?.delegates ?? [])
   ]
-  return known.filter((peer) => peer !== undefined)
+  return peers.filter((peer) => peer !== undefined)
 }

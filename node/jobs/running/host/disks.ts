@@ -5,7 +5,7 @@ import type { Config } from '../../../core/config/index.ts'
 import { diskSpace } from '../../../core/disk/disk-space.ts'
 
 /** The minimum free space for offering the machine. The node needs this much for its own journal. */
-export const LEAST_DISK_MIB = 256
+export const MIN_OFFERED_DISK_MIB = 256
 /**
  * The default reserve of free space is not enforced on a disk with less free space than this. There it would kill a job
  * that has used only half of that space.
@@ -37,8 +37,11 @@ export class JobDisks {
   }
 
   /**
-   * @param scratch where all jobs have their files. A reserve that the owner has set is always enforced there
-   * @param others where some jobs write. A small disk among them, like a /tmp in memory, must not stop all jobs
+   * Finds the disks that jobs write to, and decides on which to enforce the reserve.
+   * @param scratch the directory that holds every job's files. A reserve that the owner has set is always enforced
+   * there
+   * @param others directories that only some jobs write to. A small disk among them, like a /tmp in memory, must not
+   * stop all jobs
    */
   async find(scratch: string | undefined, others: readonly string[]): Promise<void> {
     const { dataDir, leaveFreeGib } = this.#config
@@ -47,9 +50,11 @@ export class JobDisks {
       const disk = await this.#read(dir)
       if (devices.has(disk.device)) continue
       devices.add(disk.device)
-      const holds =
-        leaveFreeGib > 0 ? dir === scratch || this.#roomMib(disk) >= LEAST_DISK_MIB : disk.freeMib >= SMALL_DISK_MIB
-      if (holds) this.watched.push(disk.dir)
+      const isReserveEnforced =
+        leaveFreeGib > 0
+          ? dir === scratch || this.#usableMib(disk) >= MIN_OFFERED_DISK_MIB
+          : disk.freeMib >= SMALL_DISK_MIB
+      if (isReserveEnforced) this.watched.push(disk.dir)
       else this.unwatched.push(dir)
     }
   }
@@ -60,12 +65,12 @@ export class JobDisks {
    */
   async offeredMib(dataDirMib: number): Promise<number> {
     const disks = await Promise.all(this.watched.map((dir) => this.#read(dir)))
-    const full = disks.find((disk) => this.#roomMib(disk) < LEAST_DISK_MIB)
+    const full = disks.find((disk) => this.#usableMib(disk) < MIN_OFFERED_DISK_MIB)
     this.full = full?.dir
-    return full === undefined ? dataDirMib : this.#roomMib(full)
+    return full === undefined ? dataDirMib : this.#usableMib(full)
   }
 
-  #roomMib({ freeMib }: Disk): number {
+  #usableMib({ freeMib }: Disk): number {
     return Math.max(0, Math.floor(freeMib) - this.#config.leaveFreeGib * 1024)
   }
 }

@@ -12,7 +12,7 @@ import { type Host, whyNoBuilds } from './host.ts'
 
 const GIB = 2 ** 30
 /** Debounces updates to bids, since one build changes several files. */
-const SETTLE_MS = 100
+const DEBOUNCE_MS = 100
 
 /** The provider's settings that depend on its environments. */
 export type EnvironmentSettings = Pick<ProviderSettings, 'builds' | 'indexes' | 'environments' | 'buildMs' | 'reusable'>
@@ -53,8 +53,8 @@ export async function openEnvironments(config: Config, host: Host, clock: Clock)
   await layers.open()
   // Reading pip's settings takes half a second, so startup does not wait for it.
   if (config.packageIndexes.includes(PYTORCH))
-    void isMirrored(settings).then((isIt) => {
-      if (isIt) return
+    void isMirrored(settings).then((usesMirror) => {
+      if (usesMirror) return
       indexes.splice(0, indexes.length, ...config.packageIndexes)
       notify()
     })
@@ -76,7 +76,7 @@ export async function openEnvironments(config: Config, host: Host, clock: Clock)
       let timer: NodeJS.Timeout | undefined
       notify = () => {
         clearTimeout(timer)
-        timer = setTimeout(onChange, SETTLE_MS).unref()
+        timer = setTimeout(onChange, DEBOUNCE_MS).unref()
       }
     },
     async close() {
@@ -87,14 +87,14 @@ export async function openEnvironments(config: Config, host: Host, clock: Clock)
   }
 }
 
-/** Whether the owner's pip uses a mirror. Jobs then choose only indexes that the owner names. */
+/** Whether the owner's pip uses a mirror. If so, jobs may use only the indexes that the owner lists. */
 async function isMirrored(settings: () => Promise<PipSettings>): Promise<boolean> {
   return await settings().then(hasOwnIndex, () => true)
 }
 
 /**
- * Calls `onChange` when a file or folder below `folders` appears or goes. A folder that cannot be watched, because the host
- * limits watchers, is left out: environments of other nodes are then noticed after this node's next build.
+ * Calls `onChange` when an entry in one of `folders` is created or removed. A folder that cannot be watched, because
+ * the host limits watchers, is skipped: other nodes' environments are then noticed only after this node's next build.
  */
 function watchFolders(folders: string[], onChange: () => void): { close: () => void } {
   // A finished environment is renamed into place. Other events, and those of lock files, occur whenever an environment

@@ -22,7 +22,7 @@ export function measureGpus(gauges: Metrics['gpus'], samples: readonly GpuSample
   }
 }
 
-/** The samples of those GPUs that this machine can offer, under the names of their units. */
+/** The samples of the GPUs that this machine can offer, labeled with their unit IDs. */
 export function gpuLevels(resources: Resources | undefined, samples: readonly GpuSample[]): GpuLevels[] {
   const { units = [], devices } = resources ?? {}
   return units.flatMap(({ unit, model }) => {

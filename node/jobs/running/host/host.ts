@@ -4,13 +4,13 @@ import { readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { NO_IMAGE } from '../../../../protocol/fit/image.ts'
 import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'
-import { OWN_WORK } from '../../../core/store/node-files.ts'
+import { NODE_WORK_ENTRY } from '../../../core/store/node-files.ts'
 import type { PythonEnvironment } from '../../../lease/environment/python.ts'
 import type { Resources } from '../../../machine/gpu/resources.ts'
-import { TYPED } from '../../../core/installation.ts'
-import { has } from '../../../machine/privileged/abilities.ts'
+import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
+import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import { type Isolation, levelHas } from '../../../machine/privileged/isolation.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
@@ -23,7 +23,7 @@ import { policyOf } from './policy.ts'
 import type { Policy } from '../../../machine/privileged/arguments/policy.ts'
 import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
 
-const WITH_LESS = `with --sandbox auto (${CONSENT_HINT})`
+const WEAKER_SANDBOX_HINT = `with --sandbox auto (${CONSENT_HINT})`
 
 /** This machine's capabilities. If it cannot run jobs, `missing` lists each reason with its fix. */
 export interface Host {
@@ -35,10 +35,11 @@ export interface Host {
   isolation?: Isolation
   limitsCpu?: boolean
   disks?: JobDisks
-  /** The better sandboxes that do not work here. */
+  /** The stronger sandboxes that do not work here. */
   rejected?: Rejected[]
+  /** The sandbox implementations, reused by later probes. */
   levels?: Levels
-  /** Why the connections of jobs cannot be carried by streams. Absent if they can. */
+  /** Why job traffic cannot be tunneled over streams. Absent if it can. */
   streamsMissing?: string
   /** Why no environments can be built here. Absent if they can. */
   attachMissing?: string
@@ -52,17 +53,17 @@ export interface Host {
   libc?: string
   /** Why jobs get no internet here although the settings allow it. */
   egressMissing?: string
-  /** Names of jobs that an earlier run of this node left on the machine, and that were removed. */
+  /** Names of the leftover jobs from an earlier run of this node that were removed. */
   swept: string[]
   /** Whether the leftovers of earlier runs have been removed. */
   isSwept?: boolean
 }
 
 /**
- * Removes what an earlier run of this node left on the machine, then probes it.
- * @param before what an earlier probe of this run found; nothing is removed again
+ * Removes the leftovers of an earlier run of this node, then probes the machine.
+ * @param previous the result of an earlier probe in this run; leftovers are not removed again
  */
-export async function probeHost(config: Config, self: string, before?: Host): Promise<Host> {
+export async function probeHost(config: Config, self: string, previous?: Host): Promise<Host> {
   const host: Host = { privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [] }
   // A pool offers what its providers have.
   if (config.pool !== undefined) return host
@@ -71,12 +72,12 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
       `jobs run on Linux only, and this is ${process.platform}; this node can request jobs but not run them`
     )
   if (host.missing.length > 0) return host
-  // This policy is for verbs in this process. A monitor has its own.
-  const levels = before?.levels ?? levelsOf(config.dataDir, self, await policyOf({ ...config, confine: false }))
+  // This policy applies to privileged operations in this process. A confined node's monitor has its own.
+  const levels = previous?.levels ?? levelsOf(config.dataDir, self, await policyOf({ ...config, confine: false }))
   host.levels = levels
   try {
     host.privileged = await levels.full()
-    if (before?.isSwept !== true) host.swept = await sweepLeftovers(levels, config.dataDir)
+    if (previous?.isSwept !== true) host.swept = await sweepLeftovers(levels, config.dataDir)
     host.isSwept = true
   } catch (error) {
     // For example a process that waits for a broken disk and cannot be killed. The node can still request jobs.
@@ -86,7 +87,7 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
     return host
   }
   if (config.sandbox === 'full' && host.privileged === undefined) {
-    host.missing.push(`running jobs needs root (namespaces, WireGuard): start with sudo, or ${WITH_LESS}`)
+    host.missing.push(`running jobs needs root (namespaces, WireGuard): start with sudo, or ${WEAKER_SANDBOX_HINT}`)
     return host
   }
   if (!config.offer) {
@@ -100,35 +101,35 @@ export async function probeHost(config: Config, self: string, before?: Host): Pr
     environmentOfNode(config),
     detectResources(config.dataDir, config)
   ])
-  if (environment === undefined) host.missing.push(noEnvironment(config))
+  if (environment === undefined) host.missing.push(missingEnvironmentMessage(config))
   if (resources.missing !== undefined) host.missing.push(resources.missing)
-  const found = { ...host, environment, resources, rejected }
+  const probed = { ...host, environment, resources, rejected }
   if (chosen === undefined) {
-    const hint = config.sandbox === 'auto' ? [] : [`or start ${WITH_LESS}`]
-    return { ...found, missing: [...host.missing, ...(rejected.at(-1)?.missing ?? []), ...hint] }
+    const hint = config.sandbox === 'auto' ? [] : [`or start ${WEAKER_SANDBOX_HINT}`]
+    return { ...probed, missing: [...host.missing, ...(rejected.at(-1)?.missing ?? []), ...hint] }
   }
   const { privileged, capabilities, isolation } = chosen
   const egressMissing =
-    config.egress === 'internet' && isolation.hasOwnNetwork && has(privileged, 'egress')
+    config.egress === 'internet' && isolation.hasOwnNetwork && hasAbility(privileged, 'egress')
       ? await privileged.egressMissing()
       : undefined
   const disks = new JobDisks(config)
   await disks.find(capabilities.scratch, [
     ...(config.build && environment !== undefined ? [config.environmentsDir ?? layersFolder(environment)] : []),
-    ...(has(privileged, 'copies') && (isolation.hasOwnUser || !isolation.hidesFiles) ? ['/tmp'] : [])
+    ...(hasAbility(privileged, 'copies') && (isolation.hasOwnUser || !isolation.hidesFiles) ? ['/tmp'] : [])
   ])
   resources.diskMib = await disks.offeredMib(resources.diskMib)
-  return { ...capabilities, ...found, privileged, isolation, disks, ...given({ egressMissing }) }
+  return { ...capabilities, ...probed, privileged, isolation, disks, ...omitUndefined({ egressMissing }) }
 }
 
 export function levelsOf(dataDir: string, self: string, policy?: Policy): Levels {
-  return new Levels({ owner: ownerName(self), stateDir: join(dataDir, 'host'), ...given({ policy }) })
+  return new Levels({ owner: ownerName(self), stateDir: join(dataDir, 'host'), ...omitUndefined({ policy }) })
 }
 
-function noEnvironment({ python }: Config): string {
+function missingEnvironmentMessage({ python }: Config): string {
   if (python === undefined)
-    return `Ray is not installed: \`${TYPED.setup}\` creates the managed Python environment (about 20 s)`
-  return `Ray is not installed for ${python}: \`SWARM_PYTHON=${python} ${TYPED.setup}\` creates the managed environment of that Python (about 20 s)`
+    return `Ray is not installed: \`${SUGGESTED_COMMANDS.setup}\` creates the managed Python environment (about 20 s)`
+  return `Ray is not installed for ${python}: \`SWARM_PYTHON=${python} ${SUGGESTED_COMMANDS.setup}\` creates the managed environment of that Python (about 20 s)`
 }
 
 /** Whether volumes and packages can be mounted. Root needs ID-mapped mounts for them, as for images. */
@@ -148,8 +149,8 @@ export function trashFolder(dataDir: string): string {
 }
 
 /**
- * Removes the files, processes and networks that an earlier run of this node left of its jobs.
- * Returns the names of the jobs that were found.
+ * Removes the job files, processes and networks left over from an earlier run of this node. Returns the names of those
+ * jobs.
  */
 export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<string[]> {
   const swept = await levels.sweep()
@@ -158,11 +159,11 @@ export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<s
   if (!isRoot && !existsSync(join(dataDir, 'host'))) return swept
   const { emptyTrash, removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
   const trash = trashFolder(dataDir)
-  // The sweep of the full sandbox empties the one in `host`.
+  // The full sandbox's sweep already empties the trash folder in `host`.
   if (!isRoot || isConfined()) await emptyTrash(trash)
   const work = workFolder(dataDir)
-  const left = (await readdir(work).catch(() => [])).filter((name) => OWN_WORK.test(name))
-  for (const name of left) if (join(work, name) !== trash) await removeFolder(join(work, name), trash)
+  const leftovers = (await readdir(work).catch(() => [])).filter((name) => NODE_WORK_ENTRY.test(name))
+  for (const name of leftovers) if (join(work, name) !== trash) await removeFolder(join(work, name), trash)
   await rmdir(work).catch(() => {})
   return swept
 }
@@ -185,7 +186,7 @@ export function whyNoBuilds(
   const pip = join(environment.path, 'lib', `python${environment.pythonMinor}`, 'site-packages', 'pip')
   return existsSync(pip)
     ? undefined
-    : `the managed environment has no pip; remove ${environment.path}, then run ${TYPED.setup}`
+    : `the managed environment has no pip; remove ${environment.path}, then run ${SUGGESTED_COMMANDS.setup}`
 }
 
 /** Warnings about features that the settings enable but this machine does not support. */

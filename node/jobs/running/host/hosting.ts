@@ -11,7 +11,7 @@ import type { Duplex } from 'node:stream'
 import type { Gpus } from '../../../lease/gpus/gpus.ts'
 import { type MeasuredUnit, runInSandbox } from '../../../lease/gpus/meter.ts'
 import type { GpuSandboxes } from '../../../lease/gpus/sandbox.ts'
-import { has } from '../../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { GpuDevice } from '../../../machine/privileged/verbs.ts'
 import { OwnUnits } from '../../measuring/own-units.ts'
 import type { Clock } from '../../../core/clock.ts'
@@ -50,7 +50,7 @@ export interface HostingOptions {
   bulk: Pick<NodeBlobs, 'openCache'>
   makeWork: (host: Host, parts: HostParts) => WorkRuntime
   /** Probes the host again, as if offering were enabled. */
-  probe: (before: Host) => Promise<Host>
+  probe: (previous: Host) => Promise<Host>
   /** This node's id, and the units on which jobs run. Both are needed to detect the owner's own GPU use. */
   self: PeerId
   leased: () => ReadonlySet<UnitId>
@@ -137,11 +137,11 @@ export class Hosting {
   /** The provider's settings that depend on this machine. */
   async settings(): Promise<HostSettings> {
     const { config, version } = this.#options
-    return { ...hostSettings(config, this.#host, version), ...(await this.changing()) }
+    return { ...hostSettings(config, this.#host, version), ...(await this.dynamicSettings()) }
   }
 
   /** The settings that can change while the machine is offered. */
-  async changing(): Promise<HostingChange> {
+  async dynamicSettings(): Promise<HostingChange> {
     const environments = { ...(await this.#environments?.settings()), ...(await this.#pythonSettings()) }
     environments.reusable?.push(...((await this.#pythons?.reusable()) ?? []))
     // The GPUs are read last, because one that fails while the environments are read must not be offered.
@@ -211,8 +211,8 @@ export class Hosting {
   }
 
   /**
-   * Makes the network of the next job ahead of time, which saves 50 ms between its hold and its first packet. Also begins
-   * to test the GPUs.
+   * Pre-creates the next job's network, which saves 50 ms between its hold and its first packet. Also starts the GPU
+   * self-tests.
    */
   keepReady(): void {
     if (this.#host.missing.length > 0) return
@@ -229,7 +229,7 @@ export class Hosting {
     await this.#gpus?.retry()
   }
 
-  /** Lets a requester measure the units of this machine. @throws TransferError */
+  /** Lets a requester benchmark this machine's units. @throws TransferError */
   measure(from: PeerId): (connection: Duplex) => Promise<void> {
     return this.#ownUnits.admit(from)
   }
@@ -257,7 +257,7 @@ export class Hosting {
 
 /** Runs before the machine is offered, since a job's other members would time out while Python is copied. */
 async function prepareVenv({ privileged, environment }: Host): Promise<void> {
-  if (!has(privileged, 'copies') || environment === undefined) return
+  if (!hasAbility(privileged, 'copies') || environment === undefined) return
   const { addStartupFiles } = await import('../../../lease/environment/startup-files.ts')
   const { Inside } = await import('../../../lease/sandbox/spec.ts')
   await addStartupFiles(environment, Inside.swarm).catch(() => {})
@@ -308,7 +308,10 @@ async function openGpus(options: HostingOptions, host: Host): Promise<Gpus | und
   })
 }
 
-/** The unpacked layers of container images. Undefined if this host runs none. Its owner may allow them later. */
+/**
+ * Opens the store of unpacked image layers, even if the owner currently allows no images. Undefined if this host cannot
+ * run them.
+ */
 async function openImageLayers(
   { dataDir, imageMib }: Config,
   host: Host,
@@ -327,13 +330,13 @@ function sandboxesOf({ dataDir }: Config, { privileged, environment }: Host): Gp
   return privileged && environment && { privileged, environment, dir: workFolder(dataDir) }
 }
 
-/** All units, if requesters can measure them: NVIDIA's GPUs, or the CPU of a machine without any. */
+/** All units, if requesters can benchmark them: NVIDIA GPUs, or the CPU of a machine without GPUs. */
 function measurableUnits({ resources }: Host): MeasuredUnit[] {
   const { units = [], devices = new Map<UnitId, GpuDevice>() } = resources ?? {}
   const measured = units.map(({ unit }): MeasuredUnit => {
     const device = devices.get(unit)
     return device === undefined ? { unit } : { unit, device }
   })
-  const isUsual = ({ device }: MeasuredUnit): boolean => (device?.driver ?? 'nvidia') === 'nvidia'
-  return measured.every(isUsual) ? measured : []
+  const isSupported = ({ device }: MeasuredUnit): boolean => (device?.driver ?? 'nvidia') === 'nvidia'
+  return measured.every(isSupported) ? measured : []
 }

@@ -1,4 +1,7 @@
-/** Chooses the implementation of `Privileged`: the best one that the owner allows and that works on this machine. */
+/**
+ * Chooses the sandbox level, an implementation of `Privileged`: the strongest one that the owner allows and that works
+ * on this machine.
+ */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Config } from '../../../core/config/index.ts'
@@ -7,7 +10,7 @@ import type { PrivilegedAt } from '../../../machine/privileged/abilities.ts'
 import { type Isolation, LEVEL_NAMES, levelHas, type LevelName, LEVELS } from '../../../machine/privileged/isolation.ts'
 import type { PrivilegedOptions } from '../../../machine/privileged/jobs.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
-import { coveredProblem } from '../../../machine/privileged/userns/covered.ts'
+import { shadowedPathProblem } from '../../../machine/privileged/userns/covered.ts'
 import type { Capabilities, Privileged } from '../../../machine/privileged/verbs.ts'
 
 export interface Level {
@@ -27,13 +30,16 @@ const LOADERS: { [L in LevelName]: () => Promise<(options: PrivilegedOptions) =>
   process: async () => (await import('../../../machine/privileged/process/process.ts')).createProcessSandboxes
 }
 
-/** The best one first. A level with tunnels is tried again without WireGuard. A monitor serves only `full`. */
+/**
+ * Strongest first. A level with tunnels is tried a second time without WireGuard. A confined node's monitor supports
+ * only `full`.
+ */
 const CANDIDATES = LEVEL_NAMES.filter((sandbox) => sandbox === 'full' || !isConfined()).flatMap((sandbox): Level[] => {
   const level = { sandbox, load: LOADERS[sandbox] }
   return levelHas(sandbox, 'tunnels') ? [level, { ...level, device: 'none' }] : [level]
 })
 
-/** A level that does not work here. Each line of `missing` names the administrator's fix. */
+/** A level that does not work here. Each line of `missing` says what an administrator must fix. */
 export interface Rejected {
   sandbox: LevelName
   missing: string[]
@@ -42,25 +48,25 @@ export interface Rejected {
 export interface Choice {
   /** Absent if no level works. */
   chosen?: { privileged: Privileged; capabilities: Capabilities; isolation: Isolation }
-  /** The better levels that were tried, the best one first. */
+  /** The stronger levels that failed, strongest first. */
   rejected: Rejected[]
 }
 
-const NO_ROOT = 'root: start the node with sudo'
+const NEEDS_ROOT_HINT = 'root: start the node with sudo'
 
-/** Where the Pythons of a node's jobs are. */
+/** The folders that contain the Python installations for a node's jobs. */
 export async function pythonFolders(config: Pick<Config, 'dataDir' | 'python'>): Promise<string[]> {
   const { environmentOfNode } = await import('../../../lease/environment/environment.ts')
   const environment = await environmentOfNode(config)
   return [config.dataDir, ...(environment === undefined ? [] : [environment.path, environment.basePrefix])]
 }
 
-/** The implementations of one node. Each is made once, when it is first needed. */
+/** The sandbox implementations of one node. Each is created lazily, once. */
 export class Levels {
   readonly #options: PrivilegedOptions
   readonly #table: readonly Level[]
   readonly #isRoot: boolean
-  readonly #made = new Map<Level, Privileged>()
+  readonly #instances = new Map<Level, Privileged>()
 
   constructor(options: PrivilegedOptions, table = CANDIDATES, isRoot = process.getuid?.() === 0) {
     this.#options = options
@@ -74,7 +80,10 @@ export class Levels {
     return this.#isRoot && level !== undefined ? await this.#open(level) : undefined
   }
 
-  /** Removes what earlier runs left at any level, whatever the setting is now. Returns the names of their jobs. */
+  /**
+   * Removes the leftovers of earlier runs at every level, regardless of the current setting. Returns the names of their
+   * jobs.
+   */
   async sweep(): Promise<string[]> {
     const swept = (await (await this.full())?.sweep([])) ?? []
     for (const level of this.#table) {
@@ -91,22 +100,22 @@ export class Levels {
 
   /**
    * Tries the levels that the setting allows until one works.
-   * @param mounted folders that jobs need at their own paths, unlike a trial
+   * @param mounted folders that real jobs need at their original paths, which the test sandbox does not check
    */
   async choose(setting: SandboxSetting, mounted = async (): Promise<string[]> => []): Promise<Choice> {
     const rejected: Rejected[] = []
     for (const level of this.#table) {
       const { sandbox, device } = level
       if (setting !== 'auto' && (setting !== sandbox || device !== undefined)) continue
-      // Root cannot use this level, and is better served by the advice for the full sandbox.
+      // Root cannot use this level, and the advice for the full sandbox is more useful.
       if (setting === 'auto' && sandbox === 'userns' && this.#isRoot) continue
       if (sandbox === 'full' && !this.#isRoot) {
-        if (device === undefined) rejected.push({ sandbox, missing: [NO_ROOT] })
+        if (device === undefined) rejected.push({ sandbox, missing: [NEEDS_ROOT_HINT] })
         continue
       }
-      const covered = sandbox === 'userns' ? coveredProblem(await mounted()) : undefined
-      if (covered !== undefined) {
-        rejected.push({ sandbox, missing: [covered] })
+      const mountProblem = sandbox === 'userns' ? shadowedPathProblem(await mounted()) : undefined
+      if (mountProblem !== undefined) {
+        rejected.push({ sandbox, missing: [mountProblem] })
         continue
       }
       const privileged = await this.#open(level)
@@ -122,15 +131,15 @@ export class Levels {
   async #open(level: Level): Promise<Privileged> {
     const { device, load } = level
     const options = { ...this.#options, stateDir: this.#stateDir(level), ...(device === undefined ? {} : { device }) }
-    const privileged = this.#made.get(level) ?? (await load())(options)
-    this.#made.set(level, privileged)
+    const privileged = this.#instances.get(level) ?? (await load())(options)
+    this.#instances.set(level, privileged)
     return privileged
   }
 
-  /** Ends the helper processes of a level that is not used. */
+  /** Stops the helper processes of an unused level. */
   async #release(level: Level): Promise<void> {
-    await this.#made.get(level)?.keepReady(0)
-    this.#made.delete(level)
+    await this.#instances.get(level)?.keepReady(0)
+    this.#instances.delete(level)
   }
 
   #stateDir({ sandbox }: Level): string {

@@ -11,7 +11,10 @@ export interface Enforcement {
   disks?: { unwatched: readonly string[] }
 }
 
-/** A GPU whose power cannot be limited is not offered, and the node itself enforces all limits that are not named here. */
+/**
+ * Returns a warning for each configured limit that the sandbox cannot enforce. The node itself enforces all other
+ * limits, and does not offer a GPU whose power it cannot limit.
+ */
 export function limitWarnings(config: OwnerLimits, { isolation, limitsCpu, disks }: Enforcement): string[] {
   if (isolation === undefined) return []
   const { sandbox, hasOwnNetwork, hidesFiles, limitsMemory } = isolation

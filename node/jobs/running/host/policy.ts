@@ -1,4 +1,4 @@
-/** Derives from a node's settings what its privileged verbs may touch. */
+/** Derives from a node's settings the paths and ports that its privileged operations may use. */
 import { lstatSync, readlinkSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -6,48 +6,51 @@ import { errorsWith } from '../../../../protocol/errors.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { defaultDataDir } from '../../../core/config/paths.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
-import type { Place, Policy } from '../../../machine/privileged/arguments/policy.ts'
+import type { PolicyPath, Policy } from '../../../machine/privileged/arguments/policy.ts'
 import { namesIn } from '../../../machine/privileged/host/read.ts'
 
-/** The directories of these settings cannot be given to a confined node. */
+/** The configured directories are not safe for a confined node. */
 export class PolicyError extends errorsWith('PolicyError', 'ERR_CANNOT_CONFINE') {}
 
 type Settings = Pick<Config, 'dataDir' | 'environmentsDir' | 'meshPorts' | 'python' | 'confine'>
 
-const CODE = fileURLToPath(new URL('../../../python', import.meta.url))
-/** As in Linux. */
+const PYTHON_CODE_DIR = fileURLToPath(new URL('../../../python', import.meta.url))
+/** The symlink resolution limit, as in Linux. */
 const MAX_LINKS = 40
 
-/** With `confine`, root calls this outside the confinement, and it runs the managed Python. @throws PolicyError */
+/**
+ * With `confine`, root calls this outside the confinement, and the call runs the managed Python.
+ * @throws PolicyError
+ */
 export async function policyOf(config: Settings): Promise<Policy> {
   const { dataDir, environmentsDir, confine: isConfined } = config
   const roots = [...new Set([defaultDataDir(), dataDir].map((dir) => resolve(dir, 'environments')))]
-  // Other nodes trust the layers that they share, so a confined one has its own.
-  const withLayers = isConfined ? [resolve(dataDir, 'environments')] : roots
-  const layers = environmentsDir === undefined ? withLayers.map((root) => join(root, 'layers')) : [environmentsDir]
-  // An earlier run of a confined node may have left links wherever it could write.
+  // Other nodes trust the shared layers, so a confined node gets its own layers directory.
+  const layerRoots = isConfined ? [resolve(dataDir, 'environments')] : roots
+  const layers = environmentsDir === undefined ? layerRoots.map((root) => join(root, 'layers')) : [environmentsDir]
+  // An earlier run of a confined node may have left symlinks wherever it could write.
   const untrusted: string[] = []
   if (isConfined) for (const dir of [dataDir, ...layers]) untrusted.push(realPath(resolve(dir), untrusted))
-  const place = (path: string): Place => ({ path: resolve(path), real: realPath(resolve(path), untrusted) })
-  const own = (name: string): Place[] => [place(join(dataDir, name))]
+  const resolvePath = (path: string): PolicyPath => ({ path: resolve(path), real: realPath(resolve(path), untrusted) })
+  const inDataDir = (name: string): PolicyPath[] => [resolvePath(join(dataDir, name))]
   const policy: Policy = {
     isConfined,
     directories: {
-      work: own('work'),
-      layers: layers.map(place),
-      images: own('image-layers'),
-      volumes: own('volumes'),
-      datasets: own('blob-cache'),
-      pythons: own('confined/environments')
+      work: inDataDir('work'),
+      layers: layers.map(resolvePath),
+      images: inDataDir('image-layers'),
+      volumes: inDataDir('volumes'),
+      datasets: inDataDir('blob-cache'),
+      pythons: inDataDir('confined/environments')
     },
-    environments: roots.map(place),
+    environments: roots.map(resolvePath),
     readOnly: [],
     ports: config.meshPorts
   }
   if (!isConfined) return policy
-  checkLayout(policy, place(join(dataDir, 'host')).real)
+  checkLayout(policy, resolvePath(join(dataDir, 'host')).real)
   const checkPython = (prefix: string): void => {
-    const { real } = place(prefix)
+    const { real } = resolvePath(prefix)
     const isManaged = policy.environments.some((root) => isWithin(real, root.real))
     const writable = (isManaged ? untrusted.slice(1) : untrusted).find((dir) => isWithin(real, dir))
     if (writable !== undefined)
@@ -55,7 +58,7 @@ export async function policyOf(config: Settings): Promise<Policy> {
         `root runs the Python in ${prefix}, which a confined node could change: set up a Python outside ${writable}`
       )
   }
-  return { ...policy, readOnly: (await ownersPaths(config, checkPython)).map(place) }
+  return { ...policy, readOnly: (await readOnlyPaths(config, checkPython)).map(resolvePath) }
 }
 
 function checkLayout({ directories, environments }: Policy, stateDir: string): void {
@@ -68,37 +71,40 @@ function checkLayout({ directories, environments }: Policy, stateDir: string): v
       throw new PolicyError(
         `a confined node could rename the parent of ${path}: give --data-dir a directory of its own`
       )
-  const rootsOwn = [stateDir, realPath(CODE), ...environments.map(({ real }) => real)]
+  const rootOwnedDirs = [stateDir, realPath(PYTHON_CODE_DIR), ...environments.map(({ real }) => real)]
   for (const { path, real } of directories.layers) {
     if (environments.some((root) => isWithin(real, join(root.real, 'layers')))) continue
-    const shared = rootsOwn.find((each) => isWithin(each, real) || isWithin(real, each))
-    if (shared !== undefined)
+    const overlapping = rootOwnedDirs.find((each) => isWithin(each, real) || isWithin(real, each))
+    if (overlapping !== undefined)
       throw new PolicyError(
-        `a confined node cannot write to ${path}, which overlaps ${shared}: give --environments-dir a directory of its own`
+        `a confined node cannot write to ${path}, which overlaps ${overlapping}: give --environments-dir a directory of its own`
       )
   }
 }
 
-/** The installations of all Pythons that jobs can ask for, and the paths in pip's settings. */
-async function ownersPaths(config: Settings, checkPython: (prefix: string) => void): Promise<string[]> {
+/** Returns the installation directories of all Pythons that jobs can request, and the paths in pip's settings. */
+async function readOnlyPaths(config: Settings, checkPython: (prefix: string) => void): Promise<string[]> {
   const { environmentOfNode, findEnvironment } = await import('../../../lease/environment/environment.ts')
   const { pipSettings } = await import('../../../lease/environment/packages/pip-settings.ts')
   const { LOCKED_PYTHONS } = await import('../../../lease/environment/python-lock.ts')
-  const own = await environmentOfNode(config)
-  if (own === undefined) return []
+  const defaultEnvironment = await environmentOfNode(config)
+  if (defaultEnvironment === undefined) return []
   const others = await Promise.all(
     [defaultDataDir(), config.dataDir].flatMap((dataDir) =>
       LOCKED_PYTHONS.map((python) => findEnvironment({ dataDir, python }))
     )
   )
-  const installed = [own, ...others].flatMap((each) => each?.basePrefix ?? [])
+  const installed = [defaultEnvironment, ...others].flatMap((each) => each?.basePrefix ?? [])
   installed.forEach(checkPython)
-  // The node reports a pip that does not work when it builds something.
-  const pip = await pipSettings(own, process.env).catch(() => undefined)
+  // A broken pip is reported later, when the node builds an environment.
+  const pip = await pipSettings(defaultEnvironment, process.env).catch(() => undefined)
   return [...new Set([...installed, ...pythonsInOpt(), ...(pip?.readOnly ?? [])])]
 }
 
-/** A confined node builds further environments with the Pythons that it sees: those of /usr, which jobs have anyway, and these. */
+/**
+ * Returns the prefixes of the Pythons under /opt that are on PATH. A confined node builds environments with these, and
+ * with those in /usr, which jobs can read anyway.
+ */
 function pythonsInOpt(): string[] {
   return (process.env['PATH'] ?? '')
     .split(':')
@@ -108,13 +114,13 @@ function pythonsInOpt(): string[] {
     .flatMap((python) => /^(\/opt\/.+)\/bin\/[^/]+$/.exec(python)?.[1] ?? [])
 }
 
-/** Resolves the links of a path that need not exist, except for those below `untrusted`. */
+/** Resolves the symlinks in a path that need not exist, except for symlinks below `untrusted`. */
 function realPath(path: string, untrusted: readonly string[] = [], links = 0): string {
   if (path === dirname(path)) return path
   const parent = realPath(dirname(path), untrusted, links)
-  const here = join(parent, basename(path))
-  if (links === MAX_LINKS || untrusted.some((dir) => isWithin(parent, dir)) || !isLink(here)) return here
-  return realPath(resolve(parent, readlinkSync(here)), untrusted, links + 1)
+  const candidate = join(parent, basename(path))
+  if (links === MAX_LINKS || untrusted.some((dir) => isWithin(parent, dir)) || !isLink(candidate)) return candidate
+  return realPath(resolve(parent, readlinkSync(candidate)), untrusted, links + 1)
 }
 
 function isLink(path: string): boolean {

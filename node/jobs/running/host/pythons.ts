@@ -1,4 +1,7 @@
-/** The versions of Python that a provider runs besides its own. It installs one when the first job asks for it. */
+/**
+ * Manages the Python versions that a provider offers besides its default one. Each is installed when a job first
+ * requests it.
+ */
 import { dirname } from 'node:path'
 import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import type { Config } from '../../../core/config/index.ts'
@@ -13,10 +16,10 @@ import { NO_MIRROR } from '../../../lease/environment/standalone.ts'
 import type { OtherPython, PythonSource } from '../../../lease/work/parts/python.ts'
 import { mayBeTest } from '../../../network/p2p/outside-starter.ts'
 import type { Environments } from './environments.ts'
-import { buildsIn } from '../../../machine/privileged/monitor/confined.ts'
+import { environmentBuildRoot } from '../../../machine/privileged/monitor/confined.ts'
 
 /** The installation timeout. Shorter than the 30 minutes that a job waits, so that its requester learns the reason. */
-const LIMIT_MS = 25 * 60_000
+const INSTALL_TIMEOUT_MS = 25 * 60_000
 /** How long an installation continues without a waiting job. A requester retries well within this time. */
 const LINGER_MS = 60_000
 /** How long a version is not offered after its installation has failed. */
@@ -25,12 +28,12 @@ const RETRY_MS = 10 * 60_000
 const NEEDED_BYTES = 1.5e9
 
 export interface PythonsOptions {
-  /** The environment for jobs that ask for no version. The others are in sibling directories. */
+  /** The default environment, for jobs that request no version. Other versions are in sibling directories. */
   own: PythonEnvironment
-  /** Whether versions that are not here may be installed. */
+  /** Whether missing versions may be installed. */
   installs: boolean
   condaMirror: string | undefined
-  /** Opens the environments of jobs for a Python. Undefined if this host builds none. */
+  /** Opens the job environments for a Python version. Returns undefined if this host builds none. */
   openEnvironments: (environment: PythonEnvironment) => Promise<Environments | undefined>
   /** Called when the result of `settings` changes. */
   onChange: () => void
@@ -45,23 +48,23 @@ interface Installed extends OtherPython {
 export class Pythons implements PythonSource {
   readonly #options: PythonsOptions
   readonly #dataDir: string
-  readonly #others: readonly string[]
+  readonly #otherVersions: readonly string[]
   readonly #installed = new Map<string, Installed>()
   readonly #failed = new Map<string, { reason: string; retry: NodeJS.Timeout }>()
   /** The progress line of each installation. */
-  readonly #doing = new Map<string, string>()
+  readonly #progressLines = new Map<string, string>()
   readonly #installing = new SharedWork<Installed>(LINGER_MS)
   readonly #closing = new AbortController()
 
   private constructor(options: PythonsOptions) {
     this.#options = options
-    this.#dataDir = buildsIn(dirname(dirname(options.own.path)))
-    this.#others = LOCKED_PYTHONS.filter((minor) => minor !== options.own.pythonMinor)
+    this.#dataDir = environmentBuildRoot(dirname(dirname(options.own.path)))
+    this.#otherVersions = LOCKED_PYTHONS.filter((minor) => minor !== options.own.pythonMinor)
   }
 
   static async open(options: PythonsOptions): Promise<Pythons> {
     const pythons = new Pythons(options)
-    for (const python of pythons.#others) {
+    for (const python of pythons.#otherVersions) {
       const found =
         (await findEnvironment({ dataDir: dirname(dirname(options.own.path)), python })) ??
         (await findEnvironment({ dataDir: pythons.#dataDir, python }))
@@ -70,14 +73,14 @@ export class Pythons implements PythonSource {
     return pythons
   }
 
-  /** The versions that jobs can ask for, and the environments that are built for those that are installed. */
+  /** Returns the versions that jobs can request, and the built environments of each installed version. */
   async settings(): Promise<{ pythons: string[] } & Required<Pick<ProviderSettings, 'installedPythons'>>> {
     const installedPythons: Record<string, string[]> = {}
     for (const [minor, { environments }] of this.#installed)
       installedPythons[minor] = (await environments?.settings())?.environments ?? []
     const isOffered = (minor: string): boolean =>
       this.#installed.has(minor) || (this.#options.installs && !this.#failed.has(minor))
-    return { pythons: this.#others.filter(isOffered), installedPythons }
+    return { pythons: this.#otherVersions.filter(isOffered), installedPythons }
   }
 
   async reusable(): Promise<NonNullable<ProviderSettings['reusable']>> {
@@ -98,11 +101,11 @@ export class Pythons implements PythonSource {
   }
 
   progress(minor: string): string {
-    return this.#doing.get(minor) ?? `installing Python ${minor}`
+    return this.#progressLines.get(minor) ?? `installing Python ${minor}`
   }
 
   async install(minor: string, signal: AbortSignal): Promise<OtherPython> {
-    const start = async (ended: AbortSignal): Promise<Installed> => await this.#install(minor, ended)
+    const start = async (abortSignal: AbortSignal): Promise<Installed> => await this.#install(minor, abortSignal)
     return this.#installed.get(minor) ?? (await this.#installing.join(minor, start, signal))
   }
 
@@ -113,25 +116,29 @@ export class Pythons implements PythonSource {
     for (const { environments } of this.#installed.values()) await environments?.close()
   }
 
-  async #install(minor: string, ended: AbortSignal): Promise<Installed> {
+  async #install(minor: string, abortSignal: AbortSignal): Promise<Installed> {
     const { installs, condaMirror, onChange, ensure = ensureEnvironment } = this.#options
-    if (!installs || !this.#others.includes(minor)) throw new Error(`this provider does not install Python ${minor}`)
-    const before = this.#failed.get(minor)
-    if (before !== undefined) throw new Error(before.reason)
-    const unwanted = AbortSignal.any([ended, this.#closing.signal])
-    const limit = AbortSignal.timeout(LIMIT_MS)
-    const onProgress = (line: string): void => void this.#doing.set(minor, `installing Python ${minor}: ${line}`)
+    if (!installs || !this.#otherVersions.includes(minor))
+      throw new Error(`this provider does not install Python ${minor}`)
+    const earlierFailure = this.#failed.get(minor)
+    if (earlierFailure !== undefined) throw new Error(earlierFailure.reason)
+    const cancelSignal = AbortSignal.any([abortSignal, this.#closing.signal])
+    const timeoutSignal = AbortSignal.timeout(INSTALL_TIMEOUT_MS)
+    const onProgress = (line: string): void =>
+      void this.#progressLines.set(minor, `installing Python ${minor}: ${line}`)
     try {
       if ((await usableBytes(this.#dataDir)) < NEEDED_BYTES)
         throw new Error(`it needs ${NEEDED_BYTES / 1e9} GB of free disk space`)
-      const signal = AbortSignal.any([unwanted, limit])
+      const signal = AbortSignal.any([cancelSignal, timeoutSignal])
       const options = { dataDir: this.#dataDir, python: minor, condaMirror, onProgress, signal }
       return await this.#add(await ensure(options))
     } catch (error) {
-      unwanted.throwIfAborted()
-      const why = limit.aborted ? `it took more than ${LIMIT_MS / 60_000} minutes` : lastLineOf(error)
+      cancelSignal.throwIfAborted()
+      const detail = timeoutSignal.aborted
+        ? `it took more than ${INSTALL_TIMEOUT_MS / 60_000} minutes`
+        : lastLineOf(error)
       const isExplained = (error as { code?: string }).code === EnvironmentErrorCode.noStandalone
-      const reason = isExplained ? why : `Python ${minor} with Ray could not be installed: ${why}`
+      const reason = isExplained ? detail : `Python ${minor} with Ray could not be installed: ${detail}`
       const offerAgain = (): void => {
         this.#failed.delete(minor)
         onChange()
@@ -139,7 +146,7 @@ export class Pythons implements PythonSource {
       this.#failed.set(minor, { reason, retry: setTimeout(offerAgain, RETRY_MS).unref() })
       throw new Error(reason, { cause: error })
     } finally {
-      this.#doing.delete(minor)
+      this.#progressLines.delete(minor)
       onChange()
     }
   }
@@ -153,7 +160,9 @@ export class Pythons implements PythonSource {
   }
 }
 
-/** Whether a node installs Pythons. Those of Swarm's own tests and testnets do so only from a mirror that they name. */
+/**
+ * Whether a node installs Python versions. Nodes in tests and testnets do so only from an explicitly configured mirror.
+ */
 export function installsPythons(config: Pick<Config, 'installPythons' | 'build' | 'condaMirror'>): boolean {
   if (!config.installPythons || !config.build || config.condaMirror === NO_MIRROR) return false
   return config.condaMirror !== undefined || !mayBeTest()

@@ -1,15 +1,15 @@
 import test from 'ava'
 import type { NvidiaGpu } from '../../../machine/gpu/nvidia-rows.ts'
 import type { Host } from './host.ts'
-import { cacheRoomMib, hostSettings } from './settings.ts'
+import { cacheSpaceMib, hostSettings } from './settings.ts'
 
 const MIB = 1024 * 1024
 
 test('the room for data is the free disk and what the cache holds, up to the size of the cache', (t) => {
-  t.is(cacheRoomMib(100, { usedBytes: 0, maxBytes: 1000 * MIB }), 100)
-  t.is(cacheRoomMib(100, { usedBytes: 50 * MIB, maxBytes: 1000 * MIB }), 150)
-  t.is(cacheRoomMib(5000, { usedBytes: 50 * MIB, maxBytes: 1000 * MIB }), 1000)
-  t.is(cacheRoomMib(0, { usedBytes: MIB / 2, maxBytes: MIB }), 0)
+  t.is(cacheSpaceMib(100, { usedBytes: 0, maxBytes: 1000 * MIB }), 100)
+  t.is(cacheSpaceMib(100, { usedBytes: 50 * MIB, maxBytes: 1000 * MIB }), 150)
+  t.is(cacheSpaceMib(5000, { usedBytes: 50 * MIB, maxBytes: 1000 * MIB }), 1000)
+  t.is(cacheSpaceMib(0, { usedBytes: MIB / 2, maxBytes: MIB }), 0)
 })
 
 test('a provider says its NVIDIA driver and the CUDA version of it, and nothing without one', (t) => {

@@ -2,7 +2,7 @@
 import { Feature } from '../../../../protocol/fit/features.ts'
 import type { ProviderSettings } from '../../../../protocol/provider-settings.ts'
 import { DataFiles, type Versions } from '../../../../protocol/messages/messages.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { withSelf } from '../../../core/offering/allowed.ts'
 import { condaAccess, type CondaSettings } from '../../../lease/environment/conda/consent.ts'
@@ -16,7 +16,7 @@ import { configuredPrice } from '../../../core/offering/price.ts'
 
 const MIB = 1024 * 1024
 
-/** What can change while a machine is offered: environments that are built there, and GPUs that are withheld. */
+/** The settings that can change while a machine is offered, such as its built environments and withheld GPUs. */
 export type HostingChange = Pick<
   ProviderSettings,
   | 'units'
@@ -31,7 +31,7 @@ export type HostingChange = Pick<
   | 'heldImages'
   | 'heldVolumes'
 >
-/** Settings that follow from what the machine has. */
+/** Settings derived from the machine's hardware and software. */
 export type HostSettings = HostingChange &
   Pick<ProviderSettings, 'diskMib' | 'versions' | 'runtimeMissing' | 'notes' | 'egress' | 'maxSlots'>
 
@@ -61,14 +61,14 @@ export function hostSettings(
   version: string
 ): HostSettings {
   const { environment, resources, isolation = FULL_ISOLATION } = host
-  // Without a cgroup, one packed job could take the memory of its neighbours.
-  const packs = isolation.limitsMemory
+  // Packing lets several jobs share the CPU unit. Without a cgroup, one of them could use up the others' memory.
+  const canPack = isolation.limitsMemory
   const hasInternet =
     !isolation.hasOwnNetwork ||
     (config.egress === 'internet' && levelHas(isolation.sandbox, 'egress') && host.egressMissing === undefined)
   return {
     // Each job takes one of these ports.
-    maxSlots: packs ? config.meshPorts.last - config.meshPorts.first + 1 - (resources?.gpus.length ?? 0) : 1,
+    maxSlots: canPack ? config.meshPorts.last - config.meshPorts.first + 1 - (resources?.gpus.length ?? 0) : 1,
     units: resources?.units ?? [],
     diskMib: resources?.diskMib ?? 0,
     versions: {
@@ -84,7 +84,7 @@ export function hostSettings(
         Feature.dev,
         // mpirun needs the same paths on every member, which the process sandbox does not give.
         ...(levelHas(isolation.sandbox, 'copies') ? [] : [Feature.mpi]),
-        ...(packs ? [Feature.packing] : []),
+        ...(canPack ? [Feature.packing] : []),
         Feature.otherRay,
         Feature.paidGrace,
         Feature.advance,
@@ -107,7 +107,7 @@ export function hostSettings(
       ...(levelHas(isolation.sandbox, 'mounts') && host.imagesMissing === undefined ? { images: true } : {}),
       // Debian packages are stored and mounted like image layers.
       ...(canMount(host) && host.libc !== undefined ? { libc: host.libc } : {}),
-      // pip alone cannot make a lock for other machines.
+      // pip alone cannot create a lock file for other machines.
       ...(environment !== undefined && whyNoUv(environment) === undefined ? { mixedArch: true } : {})
     },
     runtimeMissing: host.missing.join('; '),
@@ -125,11 +125,11 @@ export function meshModeOf({ mesh }: Partial<Pick<Config, 'mesh'>>, { isolation,
 /** The NVIDIA driver and the highest CUDA version that it supports. All GPUs of a machine have the same driver. */
 function driverVersions(resources: Host['resources']): Pick<Versions, 'driver' | 'cuda'> {
   const { driver, cudaVersion } = resources?.gpus[0] ?? {}
-  return given({ driver: driver || undefined, cuda: cudaVersion || undefined })
+  return omitUndefined({ driver: driver || undefined, cuda: cudaVersion || undefined })
 }
 
-/** Space for the datasets or the image of a job. What their cache holds counts as free, because it can be evicted. */
-export function cacheRoomMib(
+/** The space available for a job's datasets or image. Cached data counts as free, because it can be evicted. */
+export function cacheSpaceMib(
   diskMib: number,
   { usedBytes, maxBytes }: { usedBytes: number; maxBytes: number }
 ): number {
@@ -137,7 +137,7 @@ export function cacheRoomMib(
 }
 
 /**
- * Where the mesh's tunnels can be reached: at the announced addresses and names, and on loopback if the node listens only
+ * Returns the addresses and hostnames to announce for the mesh's tunnels. Loopback is used if the node listens only
  * there.
  */
 export function meshSettings(config: Config): { announce: string[]; loopback: boolean } {

@@ -1,4 +1,4 @@
-/** Makes the state machine of a node from its settings and its key. */
+/** Creates a node's state machine from its settings and its key. */
 import { createHash } from 'node:crypto'
 import { TERMS_BOUNDS } from '../../../../protocol/limits.ts'
 import { bodyDigest, sealEnvelope } from '../../../../protocol/messages/envelope.ts'
@@ -10,12 +10,12 @@ import type { Identity } from '../../../network/p2p/identity.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 
 /** The wallet's signer, and overrides for tests and the testnet. */
-export type StateMachineChanges = Pick<PeerStateMachineOptions, 'ranker' | 'terms' | 'edition' | 'vouchers'>
+export type StateMachineOverrides = Pick<PeerStateMachineOptions, 'ranker' | 'terms' | 'edition' | 'vouchers'>
 
 export function createStateMachine(
   { peer: self, sign }: Pick<Identity, 'peer' | 'sign'>,
   config: Config,
-  changes: StateMachineChanges = {}
+  overrides: StateMachineOverrides = {}
 ): PeerStateMachine {
   const { network, restarts } = config
   const hash = (data: Uint8Array): Uint8Array => new Uint8Array(createHash('sha256').update(data).digest())
@@ -25,22 +25,22 @@ export function createStateMachine(
     hash,
     commitDigest: (commit) => Buffer.from(bodyDigest(commit, hash, seal)).toString('hex'),
     edition: 2,
-    ...changes,
+    ...overrides,
     maxRestarts: restarts,
     // Older nodes do not sign the UnitTimes that double-lease proofs need, but they cannot join the open network.
     onlyProved: network === OPEN_NETWORK,
-    terms: { ...termsOf(config), resultBytes: maxResultBytes(config), ...changes.terms }
+    terms: { ...termsOf(config), resultBytes: maxResultBytes(config), ...overrides.terms }
   })
 }
 
-type OwnTerms = Pick<Config, 'phaseTimeoutMs' | 'orphanMs' | 'retentionMs'>
+type ConfiguredTerms = Pick<Config, 'phaseTimeoutMs' | 'orphanMs' | 'retentionMs'>
 
 /** The configured terms, clamped to the protocol's bounds. Providers would refuse a Commit that exceeds them. */
-export function termsOf(config: OwnTerms): OwnTerms {
-  const granted = (name: keyof OwnTerms): number => Math.min(config[name], TERMS_BOUNDS[name][1])
+export function termsOf(config: ConfiguredTerms): ConfiguredTerms {
+  const clamp = (name: keyof ConfiguredTerms): number => Math.min(config[name], TERMS_BOUNDS[name][1])
   return {
-    phaseTimeoutMs: granted('phaseTimeoutMs'),
-    orphanMs: granted('orphanMs'),
-    retentionMs: granted('retentionMs')
+    phaseTimeoutMs: clamp('phaseTimeoutMs'),
+    orphanMs: clamp('orphanMs'),
+    retentionMs: clamp('retentionMs')
   }
 }

@@ -1,4 +1,4 @@
-/** Removes what a killed node's jobs left on its host, without starting the node. For testnets, which kill nodes. */
+/** Cleans up after the jobs of a killed node, without starting the node. Used by testnets, which kill nodes. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
@@ -8,8 +8,8 @@ import { readText } from '../../../machine/privileged/host/read.ts'
 import { Levels } from './levels.ts'
 
 /**
- * Must run in the node's own network namespace, while the node does not run.
- * Returns the names of the jobs that were removed, which are none if the folder never had a node.
+ * Must run in the node's own network namespace, while the node is stopped. Returns the names of the removed jobs, or an
+ * empty list if no node ever ran in this directory.
  */
 export async function sweepHost(dataDir: string): Promise<string[]> {
   const stateDir = join(dataDir, 'host')

@@ -1,4 +1,4 @@
-/** Picks the work runtime for this host: the real one, or one that can do nothing. */
+/** Selects the runtime that executes leases on this host: the real one, or a no-op one. */
 import { condaAccess } from '../../../lease/environment/conda/consent.ts'
 import type { LeaseKey } from '../../../../protocol/effects.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
@@ -37,7 +37,7 @@ export interface WorkContext
   stateOf: () => PeerState
 }
 
-/** The real runtime if this host can run jobs. Its modules are loaded when the first lease comes. */
+/** Returns the real runtime if this host can run jobs. Its modules are loaded lazily, on the first lease. */
 export function hostWork(context: WorkContext): WorkRuntime {
   const { host } = context
   const { privileged, environment } = host
@@ -58,7 +58,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
       const rayHost = rayHosts.get(minor) ?? {
         privileged,
         lastStartWorked: false,
-        // A lease reads this when it makes its sandbox, which waits for the installation.
+        // A lease reads this when it creates its sandbox, which happens only after Python is installed.
         get environment() {
           const installed = context.pythons?.installed(minor)
           if (installed === undefined) throw new Error(`Python ${minor} is not installed on this provider`)

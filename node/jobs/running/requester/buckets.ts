@@ -10,22 +10,25 @@ import type { NodeParts } from '../parts.ts'
 
 /** Resolves the endpoints of a job's URLs, and checks that its results can be written. @throws BucketError */
 export async function withBuckets(
-  asked: JobSubmission,
+  submission: JobSubmission,
   { buckets }: Pick<NodeParts, 'buckets'>
 ): Promise<JobSubmission> {
-  const data = (asked.data ?? []).map((set) => {
+  const data = (submission.data ?? []).map((set) => {
     const { path: url = '', endpoint } = set
     return isBucketUrl(url) ? { ...set, endpoint: buckets.locate({ url, endpoint }).endpoint } : set
   })
-  if (asked.uploadTo === undefined) return { ...asked, data }
-  if (asked.result !== undefined && asked.result !== 'here' && asked.result !== 'both')
+  if (submission.uploadTo === undefined) return { ...submission, data }
+  if (submission.result !== undefined && submission.result !== 'here' && submission.result !== 'both')
     throw refused('a result that stays on its provider cannot be uploaded to a bucket: use --result both')
-  const uploadTo = buckets.locate(asked.uploadTo)
-  if (asked.dryRun !== true) await buckets.checkWritable(uploadTo)
-  return { ...asked, data, uploadTo }
+  const uploadTo = buckets.locate(submission.uploadTo)
+  if (submission.dryRun !== true) await buckets.checkWritable(uploadTo)
+  return { ...submission, data, uploadTo }
 }
 
-/** Uploads a fresh copy of a result, since its folder may have been edited, or it may be on its provider. */
+/**
+ * Unpacks a fresh copy of a result and uploads it. The downloaded folder may have been edited, or the result may still
+ * be on its provider.
+ */
 export async function uploadAgain(
   { blobs, buckets, resultUploads }: Pick<NodeParts, 'blobs' | 'buckets' | 'resultUploads'>,
   to: Location,
@@ -33,13 +36,13 @@ export async function uploadAgain(
 ): Promise<ResultUpload> {
   const location = buckets.locate(to)
   await buckets.checkWritable(location)
-  // The store deletes what a crash leaves here.
+  // If the node crashes, the blob store deletes this directory.
   const folder = await mkdtemp(join(blobs.dir, '.uploading-'))
   try {
     const { job, outcome, providers } = await unpack(folder)
-    // What is left of a job that lost a provider can be uploaded. The result still reports the loss.
-    const left = providers.filter(({ missing, sizeBytes }) => !missing || sizeBytes > 0)
-    return await resultUploads.upload(job, location, outcome.cause === 'succeeded' ? providers : left)
+    // If a job lost a provider, the remaining outputs can still be uploaded. The result still reports the loss.
+    const remaining = providers.filter(({ missing, sizeBytes }) => !missing || sizeBytes > 0)
+    return await resultUploads.upload(job, location, outcome.cause === 'succeeded' ? providers : remaining)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

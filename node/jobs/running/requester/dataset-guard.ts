@@ -1,4 +1,7 @@
-/** Applies the rules of datasets outside of a submission: before a workload starts, and to jobs that already run. */
+/**
+ * Enforces datasets' provider restrictions outside job submission: before a workload starts, and on jobs that are
+ * already running.
+ */
 import type { AudienceRule } from '../../../../protocol/job-spec.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { audienceOf, isInAudience, withPoolProviders } from '../../../../protocol/requester/audience.ts'
@@ -21,7 +24,10 @@ export interface DatasetGuardOptions {
   rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
 }
 
-/** Binds later attempts to the rules that jobs got after their submission. The protocol forgets them at a restart. */
+/**
+ * Reports the rules that jobs received after submission to the state machine, so that later attempts obey them. The
+ * state machine does not keep them across a restart.
+ */
 export function reportDatasetRules(
   { files, interpreter }: Pick<NodeParts, 'files' | 'interpreter'>,
   jobs: readonly JobId[] = Object.keys(interpreter.state.requester.jobs)
@@ -48,18 +54,18 @@ export class DatasetGuard implements DatasetRules {
 
   async check({ only, data = [], image, origin }: PlannedJob, archive?: string): Promise<Restriction> {
     const { parts, node, lineage, rulesOf } = this.#options
-    const named = parts.library.names()
-    const roots = data.flatMap(({ name, path }) => path ?? named.find((set) => set.name === name)?.path ?? [])
-    const words = roots.flatMap((root) => jobInAddress(root) ?? [])
-    const jobs = await Promise.all(words.map(async (word) => (await node.findNamed(word)) ?? []))
-    const carried = {
+    const namedDatasets = parts.library.names()
+    const roots = data.flatMap(({ name, path }) => path ?? namedDatasets.find((set) => set.name === name)?.path ?? [])
+    const jobRefs = roots.flatMap((root) => jobInAddress(root) ?? [])
+    const jobs = await Promise.all(jobRefs.map(async (jobRef) => (await node.findNamed(jobRef)) ?? []))
+    const inputs = {
       origin: { ...origin, jobs: [...(origin?.jobs ?? []), ...jobs.flat()] },
       data: roots.map((root) => ({ root })),
       image: image === undefined ? undefined : { root: withoutDigest(image), name: image }
     }
-    const datasets = await lineage.datasetsOf(carried, async () => archive)
+    const datasets = await lineage.datasetsOf(inputs, async () => archive)
     const rules = rulesOf({ only, datasets, origin })
-    if (datasets.length > 0) await lineage.trackImage(carried.image)
+    if (datasets.length > 0) await lineage.trackImage(inputs.image)
     const { contacts } = parts.people
     return {
       restrictedBy: rules.map(({ label }) => label),
@@ -78,11 +84,11 @@ export class DatasetGuard implements DatasetRules {
         `the dataset ${restricted.name} (only ${restricted.only}) restricts ${restricted.via}, and another node would not know that rule, so nothing was sent: leave the file out, or run without --on`
       )
     }
-    const broken = datasets.find((use) => !this.#meets(job, use))
-    if (broken !== undefined)
+    const violated = datasets.find((use) => !this.#satisfiesRule(job, use))
+    if (violated !== undefined)
       throw new PeopleError(
         PeopleErrorCode.badRule,
-        `the dataset ${broken.name} (only ${broken.only}) restricts ${broken.via}, but ${job} allows other providers, so it was not sent: start the job or service with --only ${broken.only}`
+        `the dataset ${violated.name} (only ${violated.only}) restricts ${violated.via}, but ${job} allows other providers, so it was not sent: start the job or service with --only ${violated.only}`
       )
     await this.#add(job, datasets, paths)
   }
@@ -92,8 +98,8 @@ export class DatasetGuard implements DatasetRules {
     const set = parts.library.names().find((one) => one.name === name)
     if (set === undefined) return []
     await lineage.trackEarlier(set)
-    const wider: WiderJob[] = []
-    // A job that waits for others gets the rules when it is offered.
+    const violatingJobs: WiderJob[] = []
+    // A job that is waiting for other jobs gets the rules when its offer is sent.
     const offered = node.jobs().filter(({ phase, waitsFor }) => phase !== JobPhase.ended && waitsFor === undefined)
     for (const { job, name: jobName } of offered) {
       const record = parts.files.get(job)
@@ -101,40 +107,43 @@ export class DatasetGuard implements DatasetRules {
       if (use === undefined) continue
       await this.#add(job, [use])
       const { phase = JobPhase.ended, startedAt } = node.jobs().find((view) => view.job === job) ?? {}
-      if (phase === JobPhase.ended || phase === JobPhase.finishing || this.#meets(job, use)) continue
+      if (phase === JobPhase.ended || phase === JobPhase.finishing || this.#satisfiesRule(job, use)) continue
       // Only the user may stop a running program. Workers and replicas are restarted elsewhere without losing work.
       const isStopped = startedAt === undefined || record?.origin?.isReplica === true
       // Fails if the job ends by itself at this moment.
       if (isStopped) await node.stop(job).catch(() => {})
-      wider.push({ job, name: jobName, isStopped })
+      violatingJobs.push({ job, name: jobName, isStopped })
     }
     if (set.only !== undefined) await lineage.recognizer.remember(set)
-    // Again, for the jobs that have ended meanwhile.
+    // Repeat, to cover the jobs that have ended meanwhile.
     await lineage.trackEarlier(set)
-    return wider
+    return violatingJobs
   }
 
-  /** Checks the job's whole audience, since after a loss its checkpoints move to another provider. */
-  #meets(job: JobId, { only = ANYONE }: DatasetUse): boolean {
+  /**
+   * Whether every provider that the job may use satisfies the dataset's rule. Checking the current members is not
+   * enough, since checkpoints move to another provider when one is lost.
+   */
+  #satisfiesRule(job: JobId, { only = ANYONE }: DatasetUse): boolean {
     const { parts, node } = this.#options
     const { contacts } = parts.people
     const rule = parseRule(only)
     if (rule === undefined) return true
     const { spec, plan = [] } = parts.interpreter.state.requester.jobs[job] ?? {}
-    const own = spec?.only
-    const audience = own && audienceOf(contacts, own)
+    const jobRules = spec?.only
+    const audience = jobRules && audienceOf(contacts, jobRules)
     if (audience === undefined) return false
     const peers = [...audience, ...node.job(job).members.map(({ peer }) => peer)]
     return peers.every((peer) => isInAudience(contacts, [withPoolProviders(contacts, rule, plan)], peer))
   }
 
-  async #add(job: JobId, added: readonly DatasetUse[], sent: readonly string[] = []): Promise<void> {
+  async #add(job: JobId, added: readonly DatasetUse[], sentPaths: readonly string[] = []): Promise<void> {
     const { parts, lineage } = this.#options
-    const before = parts.files.get(job)
-    if (before === undefined) return
-    const origin = { ...before.origin, paths: [...new Set([...(before.origin?.paths ?? []), ...sent])] }
-    const datasets = [...new Map([...(before.datasets ?? []), ...added].map((use) => [use.name, use])).values()]
-    const record = { ...before, origin, datasets }
+    const previous = parts.files.get(job)
+    if (previous === undefined) return
+    const origin = { ...previous.origin, paths: [...new Set([...(previous.origin?.paths ?? []), ...sentPaths])] }
+    const datasets = [...new Map([...(previous.datasets ?? []), ...added].map((use) => [use.name, use])).values()]
+    const record = { ...previous, origin, datasets }
     await parts.files.save(record)
     reportDatasetRules(parts, [job])
     await lineage.track(record)

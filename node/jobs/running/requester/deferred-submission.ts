@@ -1,4 +1,4 @@
-/** The submission of a job that waits for other jobs, as it was when the user made it. */
+/** Stores a snapshot of a job that waits for other jobs, taken when the user submitted it. */
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { makeFolder } from '../../../core/disk/folder.ts'
@@ -12,48 +12,49 @@ import { originOf } from './lineage.ts'
 import { packSource } from './source.ts'
 import type { SubmitOptions } from './submit.ts'
 
-const ARCHIVE = 'source.tar.zst'
-/** It has the program's variables, so only the owner can read it. */
-const SUBMISSION = 'submission.json'
+const ARCHIVE_FILE = 'source.tar.zst'
+/** Contains the program's environment variables, so only the owner can read it. */
+const SUBMISSION_FILE = 'submission.json'
 
 type Snapshot = JobSubmission & { source: { archive: string } }
 
-/** Packs and pins a submission. Its archive exists until `use` is done. */
+/** Packs a submission's code and pins its inputs. The archive is deleted when `use` resolves. */
 export async function withSnapshot<T>(
-  asked: JobSubmission,
+  requested: JobSubmission,
   node: PinningNode,
   options: SubmitOptions,
   use: (snapshot: Snapshot, source: Omit<PackedSource, 'sha256' | 'sizeBytes'>) => Promise<T>
 ): Promise<T> {
-  const into = await mkdtemp(join(options.blobs.dir, '.packing-'))
+  const tempDir = await mkdtemp(join(options.blobs.dir, '.packing-'))
   try {
-    // Code comes first: hashing a dataset or building an image can take minutes, in which the user goes on editing.
-    const submission = await withRequirementsText(asked)
-    const { file, blob: _, count, ...notes } = await packSource(submission, into, options)
+    // Pack the code first: hashing a dataset or building an image can take minutes, and the user may keep editing
+    // meanwhile.
+    const submission = await withRequirementsText(requested)
+    const { file, blob: _, count, ...notes } = await packSource(submission, tempDir, options)
     const { packages } = submission
     const snapshot = {
       ...(await pinJob(node, submission, ({ isPending }) => isPending === true)),
       source: { archive: file },
       origin: await originOf(submission, []),
-      // The archive has the packages that were fetched.
+      // The archive already contains the packages that were fetched, so drop their lines.
       packages: packages && { ...packages, text: takeSendLines(packages.text).text }
     }
     return await use(snapshot, { files: count, ...notes })
   } finally {
-    await rm(into, { recursive: true, force: true })
+    await rm(tempDir, { recursive: true, force: true })
   }
 }
 
 export async function saveDeferred(dir: string, snapshot: Snapshot): Promise<void> {
   await makeFolder(dir, 0o700)
-  await linkOrCopy(snapshot.source.archive, join(dir, ARCHIVE))
-  await syncToDisk(join(dir, ARCHIVE))
-  await replaceFile(join(dir, SUBMISSION), JSON.stringify(snapshot))
+  await linkOrCopy(snapshot.source.archive, join(dir, ARCHIVE_FILE))
+  await syncToDisk(join(dir, ARCHIVE_FILE))
+  await replaceFile(join(dir, SUBMISSION_FILE), JSON.stringify(snapshot))
   await syncToDisk(dirname(dir))
 }
 
-/** For when the wait is over, so no dataset is pending any more. */
+/** Call this after the awaited jobs have ended. It clears the datasets' pending flags. */
 export async function readDeferred(dir: string): Promise<JobSubmission> {
-  const { data = [], ...stored } = JSON.parse(await readFile(join(dir, SUBMISSION), 'utf8')) as Snapshot
-  return { ...stored, source: { archive: join(dir, ARCHIVE) }, data: data.map(({ isPending: _, ...set }) => set) }
+  const { data = [], ...stored } = JSON.parse(await readFile(join(dir, SUBMISSION_FILE), 'utf8')) as Snapshot
+  return { ...stored, source: { archive: join(dir, ARCHIVE_FILE) }, data: data.map(({ isPending: _, ...set }) => set) }
 }

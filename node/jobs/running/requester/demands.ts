@@ -37,22 +37,23 @@ import { withConda } from './conda-demands.ts'
 import { familyOf } from './family.ts'
 import { withImageCuda } from './image-cuda.ts'
 import { imageNeed, packagesNeed } from './image-demands.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { isUrl } from '../../../files/buckets/address.ts'
 
 interface PackedRequirements {
   file: string
   blob: Blob
-  /** The package indexes that the file chooses. */
+  /** The package indexes that the file specifies. */
   indexes: IndexNeeds
   /** The CUDA requirements that the packages imply. */
   cuda: CudaNeed | undefined
-  /** The version of Ray that the file asks for, or ''. */
+  /** The Ray version that the file pins, or ''. */
   ray: string
-  /** Whether the job asks for a Ray that providers have to install. */
+  /** Whether the job needs a Ray version that providers must install first. */
   hasOtherRay: boolean
   needsBuilds: boolean
+  /** A compact fingerprint of the package list, for comparison with other lists. */
   sketch?: string | undefined
 }
 
@@ -69,7 +70,7 @@ export interface Candidate {
  */
 export async function packCandidates(
   { needs, requirementsText, packages }: Pick<JobSubmission, 'needs' | 'requirementsText' | 'packages'>,
-  into: string,
+  dir: string,
   secret?: Uint8Array
 ): Promise<[Candidate, ...Candidate[]]> {
   if (requirementsText !== undefined && packages?.conda !== undefined)
@@ -82,14 +83,15 @@ export async function packCandidates(
       LayerErrorCode.requirements,
       `a conda environment runs with the provider's Ray ${RAY_VERSION}: remove --ray ${needs.ray}, or list the packages with --requirements FILE`
     )
-  const named = requirementsText ?? ''
+  const explicitText = requirementsText ?? ''
   const { text = '', python, otherPythons = [], raylessImports } = packages ?? {}
-  const all = text === '' ? named : withOptionalRequirements(named, takeSendLines(text).text)
-  const marked = raylessImports === undefined || needs.ray !== '' ? all : markedRayless(all, raylessImports)
+  const combinedText = text === '' ? explicitText : withOptionalRequirements(explicitText, takeSendLines(text).text)
+  const markedText =
+    raylessImports === undefined || needs.ray !== '' ? combinedText : markedRayless(combinedText, raylessImports)
   const packed = await packRequirements(
-    withRayVersion(marked, needs.ray),
+    withRayVersion(markedText, needs.ray),
     needs.ray,
-    join(into, text === '' ? 'requirements.txt' : 'with-packages.txt'),
+    join(dir, text === '' ? 'requirements.txt' : 'with-packages.txt'),
     secret
   )
   if (python === undefined || needs.python !== '') return [{ packed }]
@@ -97,36 +99,36 @@ export async function packCandidates(
 }
 
 /**
- * Checks each line of a requirements file before any provider is asked, and writes its text to `file`. Returns undefined if
- * it asks for nothing.
+ * Validates each line of a requirements file before any provider is contacted, and writes the text to `file`. Returns
+ * undefined if the file requires nothing.
  * @param rayFlag the value of `--ray`
  */
 async function packRequirements(
-  given: string,
+  rawText: string,
   rayFlag: string,
   file: string,
   secret?: Uint8Array
 ): Promise<PackedRequirements | undefined> {
-  const { text, indexes } = takeIndexes(given)
+  const { text, indexes } = takeIndexes(rawText)
   const requirements = parseRequirements(text)
   const { ray, supplied, needsBuilds = false } = optionalRequirementsIn(text) ?? {}
   const hasOtherRay = wantsOtherRay(text, rayFlag)
   const hasLines = requirements.some(({ isConstraint }) => isConstraint !== true)
-  // The job's Ray stands only in comments.
+  // The job's Ray version is recorded only in comment lines, so a file without requirement lines may still be needed.
   if (!hasLines && !hasOtherRay && (ray ?? supplied) === undefined) return undefined
   await writeFile(file, text, { mode: 0o600 })
   const blob = { sha256: await digestOfFile(file), sizeBytes: Buffer.byteLength(text) }
   const cuda = cudaNeed(requirements, cudaOfIndex(indexes))
   const hashes = requirements.flatMap((line) => {
     if (secret === undefined || line.isConstraint === true) return []
-    const named = JSON.stringify(['swarm/packages/v1', line.text, indexes])
-    return createHmac('sha256', secret).update(named).digest('base64url')
+    const hashInput = JSON.stringify(['swarm/packages/v1', line.text, indexes])
+    return createHmac('sha256', secret).update(hashInput).digest('base64url')
   })
   const sketch = packageSketch(hashes)
   return { file, blob, indexes, cuda, ray: pinnedRay(requirements), hasOtherRay, needsBuilds, sketch }
 }
 
-/** What is known of a job once its files are packed. */
+/** A job's packed files and pinned inputs. */
 export interface PackedParts {
   archive: Blob
   archiveSketch?: string | undefined
@@ -138,7 +140,10 @@ export interface PackedParts {
   candidates: readonly [Candidate, ...Candidate[]]
 }
 
-/** On an older provider, `mpirun` would use that provider alone and succeed. */
+/**
+ * Requires MPI support if the job runs MPI on several providers. On an older provider, `mpirun` would silently run on
+ * that provider alone.
+ */
 function withMpi({ needs, command, env, source, origin }: JobSubmission): JobSubmission['needs'] {
   const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
   const spansProviders = needs.nodes > 1 && !isMpiLocal(env) && mpiLaunches(command, dir).length > 0
@@ -153,15 +158,18 @@ function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobS
   return data.some(({ root }) => isUrl(root)) ? withFeature(needs, Feature.urls) : needs
 }
 
-/** Whether no provider has the Ray that the user has named, unless it installs it. */
+/** Whether the requested Ray version differs from the one that providers have preinstalled. */
 function mustInstallRay({ ray }: Pick<Requirements, 'ray'>): boolean {
   return !satisfiesMinor(ray, RAY_VERSION)
 }
 
-/** Asks for providers that can run another Ray than their own. Older ones come next, if their Ray will do. */
+/**
+ * Prefers providers that can install another Ray version. Falls back to older providers if their preinstalled Ray is
+ * acceptable.
+ */
 function withOtherRay(demands: Demands): [Demands, ...Demands[]] {
-  const own = { ...demands, needs: withFeature({ ...demands.needs, ray: '' }, Feature.otherRay) }
-  return mustInstallRay(demands.needs) ? [own] : [own, demands]
+  const installingRay = { ...demands, needs: withFeature({ ...demands.needs, ray: '' }, Feature.otherRay) }
+  return mustInstallRay(demands.needs) ? [installingRay] : [installingRay, demands]
 }
 
 /** The job's requirements for each candidate environment. */
@@ -172,11 +180,11 @@ export function demandsOf(
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
   const needs = withVolumeFeature(withUrls(withMpi(submission), data), submission)
-  const common = (requirements: Digest): Requirements => ({
+  const commonNeeds = (requirements: Digest): Requirements => ({
     ...PLAIN_PROGRAM,
     ...needs,
     archiveBytes: archive.sizeBytes,
-    ...given({ archiveSketch }),
+    ...omitUndefined({ archiveSketch }),
     family: family ?? familyOf({ command, requirements }, self),
     ...(submission.setup === undefined ? {} : { features: [...(needs.features ?? []), Feature.setup] }),
     dataBytes: data.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
@@ -185,25 +193,28 @@ export function demandsOf(
   if (image !== undefined) {
     // The image supplies Python and the packages, so the provider's versions do not matter.
     const { gpus, reason: driverReason } = (needs.gpus && withImageCuda(needs.gpus, image)) ?? {}
-    const own = { ray: needs.ray || NO_RAY, python: '', gpus, image: imageNeed(image) }
-    const inImage = { needs: { ...common(image.list.digest), ...own }, ...given({ driverReason }) }
-    return wantsOtherRay('', needs.ray) ? withOtherRay(inImage) : [inImage]
+    const imageNeeds = { ray: needs.ray || NO_RAY, python: '', gpus, image: imageNeed(image) }
+    const imageDemands = {
+      needs: { ...commonNeeds(image.list.digest), ...imageNeeds },
+      ...omitUndefined({ driverReason })
+    }
+    return wantsOtherRay('', needs.ray) ? withOtherRay(imageDemands) : [imageDemands]
   }
   const demands = ({ packed, python }: Candidate): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
-    const usual = common(requirements?.sha256 ?? '')
+    const baseNeeds = commonNeeds(requirements?.sha256 ?? '')
     const gpus = needs.gpus && withCuda(needs.gpus, cuda)
     return {
       needs: {
-        ...usual,
-        ...(packed?.needsBuilds ? { features: [...(usual.features ?? []), Feature.sourceBuilds] } : {}),
+        ...baseNeeds,
+        ...(packed?.needsBuilds ? { features: [...(baseNeeds.features ?? []), Feature.sourceBuilds] } : {}),
         ray: needs.ray || ray,
         gpus,
         requirements: requirements?.sha256 ?? '',
         ...indexes,
-        ...given({ python, packageSketch: packed?.sketch, image: packages && packagesNeed(packages) })
+        ...omitUndefined({ python, packageSketch: packed?.sketch, image: packages && packagesNeed(packages) })
       },
-      ...given({ requirements }),
+      ...omitUndefined({ requirements }),
       ...(cuda !== undefined && gpus !== undefined && gpus !== needs.gpus
         ? { driverReason: cudaReason(cuda, gpus) }
         : {})
@@ -211,14 +222,16 @@ export function demandsOf(
   }
   const [first, ...others] = candidates
   const { conda, isOptional } = submission.packages ?? {}
-  const mayDrop = isOptional === true && submission.requirements === undefined && !mustInstallRay(needs)
-  const bare = mayDrop && first.packed !== undefined ? candidates : []
+  const canDropPackages = isOptional === true && submission.requirements === undefined && !mustInstallRay(needs)
+  const fallbackCandidates = canDropPackages && first.packed !== undefined ? candidates : []
   const [best, ...rest] = withConda([demands(first), ...others.map(demands)], conda)
   const withRay = (each: Demands): [Demands, ...Demands[]] =>
     first.packed?.hasOtherRay === true && !needsConda(each.needs) ? withOtherRay(each) : [each]
   return [
     ...withRay(best),
     ...rest.flatMap(withRay),
-    ...bare.map((candidate): Demands => ({ ...demands({ ...candidate, packed: undefined }), withoutPackages: true }))
+    ...fallbackCandidates.map(
+      (candidate): Demands => ({ ...demands({ ...candidate, packed: undefined }), withoutPackages: true })
+    )
   ]
 }

@@ -1,4 +1,7 @@
-/** Jobs that another one waits for, or whose results it reads as a dataset: `--data prep=job:prepare`. */
+/**
+ * Resolves a job's dependencies: the jobs that it waits for, or whose results it reads as a dataset (`--data
+ * prep=job:prepare`).
+ */
 import { readdir } from 'node:fs/promises'
 import { basename, dirname, isAbsolute } from 'node:path'
 import type { AwaitedJob } from '../../../../protocol/job-spec.ts'
@@ -6,7 +9,7 @@ import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import { JOB_PATTERN } from '../../../../protocol/messages/shape.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { isResultFolder } from '../../../files/ignored-results.ts'
-import { isPlace, jobAddress, jobInAddress } from '../../../files/data/address.ts'
+import { isLocalDataPath, jobAddress, jobInAddress } from '../../../files/data/address.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import { type DataLibrary, isBelow, overlap } from '../../../files/data/library.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
@@ -31,8 +34,8 @@ export interface EarlierJobsOptions {
   isDeletionPending?: (job: JobId) => boolean
 }
 
-/** Warnings about what is missing from datasets that come from earlier results. */
-export async function leftOutOfResults(data: readonly RequestedData[] = []): Promise<string[]> {
+/** Returns warnings about files that are missing from datasets that are earlier jobs' results. */
+export async function omittedResultWarnings(data: readonly RequestedData[] = []): Promise<string[]> {
   const notes: string[] = []
   for (const { name, path, from, isResult, kept } of data) {
     if (from === undefined && isResult !== true) continue
@@ -50,17 +53,20 @@ export class EarlierJobs {
   }
 
   /** The job with this id, or the latest with this name. Undefined if there is none. */
-  async named(word: string): Promise<JobId | undefined> {
-    const query = JOB_PATTERN.test(word) ? { id: word } : { name: word.normalize() }
+  async named(jobRef: string): Promise<JobId | undefined> {
+    const query = JOB_PATTERN.test(jobRef) ? { id: jobRef } : { name: jobRef.normalize() }
     const [latest] = (await this.#options.listJobs({ ...query, limit: 1 })).jobs
     if (latest?.dryRun !== true) return latest?.job
     // The end of a dry run must neither start nor stop the jobs that wait for its name.
     return (await this.#options.listJobs({ ...query, plans: false, limit: 1 })).jobs[0]?.job
   }
 
-  /** A map's workers have its name, but the end of one says nothing about the map. */
-  async #refuseMap(word: string): Promise<void> {
-    const name = word.normalize()
+  /**
+   * Rejects a map's name. A map's worker jobs share its name, but one worker's end does not mean that the map has
+   * ended.
+   */
+  async #rejectMapName(jobRef: string): Promise<void> {
+    const name = jobRef.normalize()
     const [latest] = (await this.#options.listJobs({ name, limit: 1 })).jobs
     if (latest?.parent?.kind !== 'map' || latest.parent.name !== name) return
     throw new NodeError(
@@ -70,40 +76,46 @@ export class EarlierJobs {
   }
 
   /**
-   * Replaces the names of jobs with their ids, once. Marks the datasets that unfinished jobs may still write as pending.
+   * Replaces job names with job IDs, once. Marks a dataset as pending if an unfinished job may still write to it.
    * @throws NodeError jobUnknown
    */
   async resolve(
-    asked: JobSubmission
+    requested: JobSubmission
   ): Promise<{ submission: JobSubmission; waitsFor: AwaitedJob[]; warnings: string[] }> {
-    const node = { findNamed: async (word: string) => await this.named(word) }
-    for (const word of asked.after ?? []) await this.#refuseMap(word)
+    const node = { findNamed: async (jobRef: string) => await this.named(jobRef) }
+    for (const jobRef of requested.after ?? []) await this.#rejectMapName(jobRef)
     const after: string[] = []
     // A script can try a whole chain with --dry-run, before any of its jobs exists.
-    for (const word of asked.after ?? [])
-      after.push(asked.dryRun === true ? ((await this.named(word)) ?? word) : await jobNamed(node, word))
+    for (const jobRef of requested.after ?? [])
+      after.push(requested.dryRun === true ? ((await this.named(jobRef)) ?? jobRef) : await jobNamed(node, jobRef))
     const sets: RequestedData[] = []
-    for (const set of asked.data ?? []) {
-      const word = jobInAddress(set.path ?? '')
-      sets.push(word === undefined ? set : { ...set, path: jobAddress(await jobNamed(node, word)) })
+    for (const set of requested.data ?? []) {
+      const jobRef = jobInAddress(set.path ?? '')
+      sets.push(jobRef === undefined ? set : { ...set, path: jobAddress(await jobNamed(node, jobRef)) })
     }
-    const read = sets.flatMap(({ path = '' }) => jobInAddress(path) ?? [])
-    const direct = [...(asked.dryRun === true ? [] : after), ...read]
-    const unfinished = await unfinishedAmong(direct, async (job) => (await this.#options.find(job)).view)
+    const inputJobs = sets.flatMap(({ path = '' }) => jobInAddress(path) ?? [])
+    const dependencies = [...(requested.dryRun === true ? [] : after), ...inputJobs]
+    const unfinished = await unfinishedAmong(dependencies, async (job) => (await this.#options.find(job)).view)
     const data = sets.map((set) =>
       mayBeWritten(set.path ?? this.#options.library.path(set.name), unfinished)
         ? { ...set, isPending: true as const }
         : set
     )
-    const jobs = [...(asked.origin?.jobs ?? []), ...read]
+    const jobs = [...(requested.origin?.jobs ?? []), ...inputJobs]
     return {
-      submission: { ...asked, after, data, ...(jobs.length > 0 && { origin: { ...asked.origin, jobs } }) },
-      waitsFor: unfinished.filter(({ job }) => direct.includes(job)).map(({ job, name }) => ({ job, name })),
-      warnings: unfinished.filter(({ job }) => !read.includes(job)).flatMap((view) => staleResultWarning(view, asked))
+      submission: { ...requested, after, data, ...(jobs.length > 0 && { origin: { ...requested.origin, jobs } }) },
+      waitsFor: unfinished.filter(({ job }) => dependencies.includes(job)).map(({ job, name }) => ({ job, name })),
+      warnings: unfinished
+        .filter(({ job }) => !inputJobs.includes(job))
+        .flatMap((view) => staleResultWarning(view, requested))
     }
   }
 
-  /** Checks the jobs of a resolved submission that have ended, and finds their results. @throws NodeError, DataError */
+  /**
+   * Checks that the dependencies that have ended succeeded, and locates their results. The submission must already be
+   * resolved.
+   * @throws NodeError, DataError
+   */
   async withResults(submission: JobSubmission): Promise<JobSubmission> {
     if (submission.dryRun !== true) for (const job of submission.after ?? []) await this.#checkIfEnded(job)
     const data: RequestedData[] = []
@@ -123,7 +135,7 @@ export class EarlierJobs {
     const { view, record } = await this.#options.find(job)
     if (view.phase !== JobPhase.ended) return
     checkSucceeded(view)
-    // The next job may read the bucket, and would find older objects there.
+    // If the upload failed, a dependent job that reads the bucket would find stale objects.
     if (record?.upload?.problem !== undefined)
       throw new NodeError(
         NodeErrorCode.earlierFailed,
@@ -131,7 +143,7 @@ export class EarlierJobs {
       )
   }
 
-  /** Where the result of a job is: with its provider, on this disk, or at both places. */
+  /** Locates a job's result, which may be on its provider, on this disk, or both. */
   async #resultOf(job: JobId): Promise<Omit<RequestedData, 'name'>> {
     const { view, record } = await this.#options.find(job)
     checkSucceeded(view)
@@ -143,20 +155,23 @@ export class EarlierJobs {
       )
     const rows = record?.unpacked ?? []
     const [first, ...others] = rows
-    const absent = rows.find(({ missing }) => missing) ?? lostOutputs(view, view.outcome, rows)[0]
-    if (record === undefined || first === undefined || absent !== undefined) {
-      const why = absent === undefined ? '' : ` (${absent.reason})`
+    const missingOutput = rows.find(({ missing }) => missing) ?? lostOutputs(view, view.outcome, rows)[0]
+    if (record === undefined || first === undefined || missingOutput !== undefined) {
+      const why = missingOutput === undefined ? '' : ` (${missingOutput.reason})`
       throw new DataError(DataErrorCode.missing, `no result was received from job ${view.name}${why}: run it again`)
     }
-    const later = await replacedBy(
+    const overwritingJob = await replacedBy(
       this.#options.history,
       job,
       record.unpacked.map((each) => each.folder)
     )
-    if (later !== undefined && first.kept === undefined)
-      throw new DataError(DataErrorCode.changed, `${view.output} now has the result of ${later}: ${downloadAgain(job)}`)
+    if (overwritingJob !== undefined && first.kept === undefined)
+      throw new DataError(
+        DataErrorCode.changed,
+        `${view.output} now has the result of ${overwritingJob}: ${downloadAgain(job)}`
+      )
     const { peer } = first
-    const folder = later === undefined ? first.folder : ''
+    const folder = overwritingJob === undefined ? first.folder : ''
     if (others.length > 0) await checkOwnsOutput(record)
     // Once a result is downloaded, a requested deletion can remove the provider's copy at any moment.
     const isDownloaded = folder !== '' && first.reason === ''
@@ -184,15 +199,21 @@ function checkSucceeded({ job, name, outcome, refusal }: JobView): void {
   )
 }
 
-/** Any job can write to a bucket or a hub, but on this machine only to its result directory. */
+/**
+ * Whether one of `jobs` may write to `path`. Any job can write to a bucket or a model hub, but locally only to its
+ * result directory.
+ */
 function mayBeWritten(path: string, jobs: readonly JobView[]): boolean {
   if (jobs.length === 0) return false
   const from = jobInAddress(path)
   if (from !== undefined) return jobs.some(({ job }) => job === from)
-  return !isPlace(path) || jobs.some(({ output }) => overlap(path, output))
+  return !isLocalDataPath(path) || jobs.some(({ output }) => overlap(path, output))
 }
 
-/** A result directory that Swarm did not create is uploaded like any other, with the files of an earlier run. */
+/**
+ * Warns if the working directory contains an unfinished job's result directory. Unless Swarm created that directory, it
+ * is uploaded as is, with stale files from an earlier run.
+ */
 function staleResultWarning({ name, output }: JobView, { source, data = [] }: JobSubmission): string[] {
   if (!('dir' in source) || source.dir === '' || !overlap(output, source.dir)) return []
   const isMarked = [output, dirname(output)].some((dir) => !isBelow(source.dir, dir) && isResultFolder(dir))
@@ -208,10 +229,10 @@ function downloadAgain(job: JobId): string {
 
 /** The result of a multi-node job is its whole output directory, which must not hold another run. @throws DataError */
 async function checkOwnsOutput({ job, output, unpacked, logName = LOG_NAME }: JobRecord): Promise<void> {
-  const own = [logName, ...unpacked.map(({ folder }) => basename(folder))]
-  // Reading the dataset reports a missing directory.
+  const expectedNames = [logName, ...unpacked.map(({ folder }) => basename(folder))]
+  // A missing directory is reported later, when the dataset is read.
   const names = await readdir(output).catch(() => [])
-  const other = names.find((name) => !name.startsWith('.') && !own.includes(name))
+  const other = names.find((name) => !name.startsWith('.') && !expectedNames.includes(name))
   if (other === undefined) return
   throw new DataError(
     DataErrorCode.changed,

@@ -2,7 +2,7 @@
  * Builds a job's event history from this node's log, and from the spans and download progress that its members report.
  */
 import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { EventLog, LogEvent } from '../../../core/events/events.ts'
 import type { JobMember, JobNetwork, JobEventHistory, JobView, Span } from '../../job.ts'
 import type { JobData } from '../../../files/data/own-sets.ts'
@@ -13,7 +13,7 @@ import type { PairView } from '../../../network/paths/view.ts'
 import type { NodeParts } from '../parts.ts'
 import type { JobDataView } from '../../../files/data/schema.ts'
 
-/** How long the members have to answer. */
+/** The timeout for requests to members. */
 const MEMBERS_TIMEOUT_MS = 2_000
 
 type HistoryParts = Pick<NodeParts, 'events' | 'client' | 'config' | 'receipts' | 'paths' | 'usage'>
@@ -25,17 +25,17 @@ export interface FoundJob {
   isPast: boolean
 }
 
-/** Members that time out are omitted. Those of a past job have forgotten it, and are not asked. */
+/** Members that time out are omitted. Members of a past job are not queried, since they no longer have its data. */
 export async function jobEventHistory(
   { view, record, isPast }: FoundJob,
   parts: HistoryParts
 ): Promise<JobEventHistory> {
   const { events, receipts, paths } = parts
   const history = await events.history(view.job)
-  const asked = isPast ? [] : committedMembers(view)
-  const [spans, data, signed] = await Promise.all([
-    allSpans(view, asked, history, parts),
-    dataProgress(view, asked, record?.data ?? [], parts),
+  const queriedMembers = isPast ? [] : committedMembers(view)
+  const [spans, data, jobReceipts] = await Promise.all([
+    allSpans(view, queriedMembers, history, parts),
+    dataProgress(view, queriedMembers, record?.data ?? [], parts),
     Array.fromAsync(receipts.list({ job: view.job }))
   ])
   const { job, attempt } = view
@@ -43,10 +43,10 @@ export async function jobEventHistory(
   const network = jobNetwork(history, latest)
   const usage = parts.usage.latest(job, attempt) ?? record?.usage
   const idle = parts.usage.idle(job, attempt)
-  return { view, events: history, spans, receipts: signed, data, network, ...given({ usage, idle }) }
+  return { view, events: history, spans, receipts: jobReceipts, data, network, ...omitUndefined({ usage, idle }) }
 }
 
-/** This node's own steps of an attempt, for the requester that asks for them. */
+/** Returns this node's spans for an attempt. Serves the requester's query. */
 export async function ownSpans(events: EventLog, job: JobId, attempt: number): Promise<StepSpan[]> {
   const recent = spansIn(events.recent({ job }), attempt)
   return recent.length > 0 ? recent : spansIn(await events.history(job), attempt)
@@ -58,19 +58,19 @@ export async function ownSpans(events: EventLog, job: JobId, attempt: number): P
  */
 async function allSpans(
   view: JobView,
-  asked: readonly JobMember[],
+  queriedMembers: readonly JobMember[],
   history: LogEvent[],
   { client, config }: HistoryParts
 ): Promise<Span[]> {
-  const answers = await ask(asked, async (...from) => await client.fetchSpans(...from), view)
-  const others = answers.flatMap(({ name, reported }) => reported.map((span) => ({ ...span, node: name })))
-  return [...spansIn(history).map((span) => ({ ...span, node: config.name })), ...others]
+  const responses = await queryMembers(queriedMembers, async (...from) => await client.fetchSpans(...from), view)
+  const memberSpans = responses.flatMap(({ name, reported }) => reported.map((span) => ({ ...span, node: name })))
+  return [...spansIn(history).map((span) => ({ ...span, node: config.name })), ...memberSpans]
     .sort((a, b) => a.startAt - b.startAt)
     .map(({ step, node, startAt, ms }) => ({ step, node, startMs: startAt - view.submittedAt, ms }))
 }
 
 /** Queries all members. One that fails or times out yields an empty list. */
-async function ask<T>(
+async function queryMembers<T>(
   members: readonly JobMember[],
   fetch: (peer: PeerId, job: JobId, attempt: number, signal: AbortSignal) => Promise<T[]>,
   { job, attempt }: JobView
@@ -85,7 +85,7 @@ async function ask<T>(
   )
 }
 
-/** The spans that events record, timed by the wall clock. */
+/** Extracts the spans from events, with wall-clock start times. */
 function spansIn(events: LogEvent[], attempt?: number): StepSpan[] {
   return events.flatMap(({ event, step, ms, t, mono, startMono, ...rest }) => {
     if (event !== 'span' || typeof step !== 'string' || typeof ms !== 'number') return []
@@ -95,22 +95,22 @@ function spansIn(events: LogEvent[], attempt?: number): StepSpan[] {
   })
 }
 
-/** How much of each dataset each member has. Empty for a job without datasets. */
+/** Each member's download progress for each dataset. Empty for a job without datasets. */
 async function dataProgress(
   view: JobView,
-  asked: readonly JobMember[],
+  queriedMembers: readonly JobMember[],
   data: readonly JobData[],
   { client }: HistoryParts
 ): Promise<JobDataView[]> {
   if (data.length === 0) return []
-  const answers = await ask(asked, async (...from) => await client.fetchData(...from), view)
+  const responses = await queryMembers(queriedMembers, async (...from) => await client.fetchData(...from), view)
   return data.map(({ name, root, sizeBytes }) => ({
     name,
     path: root,
     sizeBytes,
-    members: answers.map(({ reported, ...member }) => {
+    members: responses.map(({ reported, ...member }) => {
       const progress = reported.find((set) => set.name === name)
-      return { ...member, ...given({ progress }) }
+      return { ...member, ...omitUndefined({ progress }) }
     })
   }))
 }
@@ -121,7 +121,7 @@ function committedMembers({ members }: JobView): JobMember[] {
 }
 
 /**
- * How the members of a job's attempts reached each other, from the events that recorded it.
+ * Reconstructs from the event log the network paths between the members of each attempt.
  * @param latest the current paths of the running attempt
  */
 export function jobNetwork(events: readonly LogEvent[], latest: JobNetwork['paths'] = []): JobNetwork {

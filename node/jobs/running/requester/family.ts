@@ -3,9 +3,9 @@ import { hash } from 'node:crypto'
 import type { Digest, PeerId } from '../../../../protocol/messages/messages.ts'
 
 /** The digest is truncated to keep offers small. */
-const DIGITS = 16
+const FAMILY_ID_LENGTH = 16
 
-/** Programs that run another one. */
+/** Interpreters and launchers, which run another program. */
 const LAUNCHERS = /^(?:python[\d.]*|bash|sh|zsh|node|perl|Rscript|uv|env|torchrun|accelerate|deepspeed)$/
 
 export interface Program {
@@ -19,18 +19,18 @@ export interface Program {
  * family. Without requirements, `python main.py` could be any program, so the family is scoped to this requester.
  */
 export function familyOf({ command, requirements }: Program, self: PeerId): string {
-  const words = command.map((word) => word.replace(/^.*\//, ''))
-  const option = words.findIndex((word, at) => word.startsWith('-') && !isModuleFlag(words, at))
-  const script = words.findIndex((word) => /\.(py|sh)\b/.test(word))
-  // Before the script there can be options of Python or of a launcher. If there is nothing else, all words count.
-  const end = Math.max(option, script + 1)
-  const isOnlyLauncher = end < 2 && LAUNCHERS.test(words[0] ?? '')
-  const program = option === -1 || isOnlyLauncher ? words : words.slice(0, end)
-  const owner = requirements === '' ? self : requirements
-  return hash('sha256', JSON.stringify([owner, ...program])).slice(0, DIGITS)
+  const args = command.map((arg) => arg.replace(/^.*\//, ''))
+  const optionIndex = args.findIndex((arg, index) => arg.startsWith('-') && !isModuleFlag(args, index))
+  const scriptIndex = args.findIndex((arg) => /\.(py|sh)\b/.test(arg))
+  // Options of Python or a launcher may precede the script. If only the launcher would remain, hash the whole command.
+  const end = Math.max(optionIndex, scriptIndex + 1)
+  const isOnlyLauncher = end < 2 && LAUNCHERS.test(args[0] ?? '')
+  const program = optionIndex === -1 || isOnlyLauncher ? args : args.slice(0, end)
+  const scope = requirements === '' ? self : requirements
+  return hash('sha256', JSON.stringify([scope, ...program])).slice(0, FAMILY_ID_LENGTH)
 }
 
 /** `python -m package` names a program, too. */
-function isModuleFlag(words: readonly string[], at: number): boolean {
-  return words[at] === '-m' && at === 1
+function isModuleFlag(args: readonly string[], index: number): boolean {
+  return args[index] === '-m' && index === 1
 }

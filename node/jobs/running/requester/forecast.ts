@@ -7,43 +7,54 @@ import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { ASSUMED_BYTES_PER_SECOND } from '../../../../protocol/provider/bidding/offer.ts'
 import type { Forecast, IntendedRun, JobView } from '../../job.ts'
 import { familyOf } from './family.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 
 /** The number of recent starts that the estimate uses. */
-const STARTS = 15
+const MAX_START_SAMPLES = 15
 
-/** @param jobs the newest first @param runs the speeds measured in them */
+/**
+ * @param jobs earlier jobs, newest first
+ * @param runs the speeds measured in those jobs
+ */
 export function forecastOf(
   intended: IntendedRun,
   jobs: readonly Pick<JobView, 'job' | 'command' | 'submittedAt' | 'readyAt' | 'startedAt'>[],
   runs: ReadonlyMap<JobId, SeenRun>
 ): Forecast {
   const program = programOf(intended.command)
-  const same = jobs.filter(({ command }) => programOf(command) === program)
-  const run = runOf(intended, same.map(({ job }) => runs.get(job)?.family).find(Boolean), [...runs.values()])
+  const sameProgramJobs = jobs.filter(({ command }) => programOf(command) === program)
+  const run = estimateRunTime(intended, sameProgramJobs.map(({ job }) => runs.get(job)?.family).find(Boolean), [
+    ...runs.values()
+  ])
   // Prefer runs of the same program: their uploads and package builds are similar.
-  const startMs = medianStart(same) ?? addTo(medianStart(jobs), transferMs(intended.bytes, ASSUMED_BYTES_PER_SECOND))
-  return given({ run, startMs })
+  const startMs =
+    medianStartMs(sameProgramJobs) ??
+    addIfDefined(medianStartMs(jobs), transferMs(intended.bytes, ASSUMED_BYTES_PER_SECOND))
+  return omitUndefined({ run, startMs })
 }
 
 /** The family comes from an earlier run, because it depends on packages that have not been detected yet. */
-function runOf({ gpu, gpus, nodes }: IntendedRun, family: string | undefined, runs: SeenRun[]): RunTime | undefined {
+function estimateRunTime(
+  { gpu, gpus, nodes }: IntendedRun,
+  family: string | undefined,
+  runs: SeenRun[]
+): RunTime | undefined {
   if (family === undefined) return undefined
-  const each = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: gpus }
-  return expectedRun({ family, nodes, durationMs: 0, gpus: each }, gpu, learnSpeeds(runs))
+  const gpuRequest = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: gpus }
+  return expectedRun({ family, nodes, durationMs: 0, gpus: gpuRequest }, gpu, learnSpeeds(runs))
 }
 
 function programOf(command: readonly string[]): string {
   return familyOf({ command, requirements: '' }, '')
 }
 
-/** The median, since some jobs were queued. */
-function medianStart(jobs: readonly Pick<JobView, 'submittedAt' | 'readyAt' | 'startedAt'>[]): number | undefined {
+/** The median time from queueing to start. A mean would be skewed by jobs that waited long in a queue. */
+function medianStartMs(jobs: readonly Pick<JobView, 'submittedAt' | 'readyAt' | 'startedAt'>[]): number | undefined {
   const starts = jobs.flatMap((job) => (job.startedAt === undefined ? [] : job.startedAt - queuedAt(job)))
-  const newest = starts.slice(0, STARTS).sort((a, b) => a - b)
+  const newest = starts.slice(0, MAX_START_SAMPLES).sort((a, b) => a - b)
   return newest[newest.length >> 1]
 }
 
-function addTo(ms: number | undefined, more: number): number | undefined {
-  return ms === undefined ? undefined : ms + more
+function addIfDefined(ms: number | undefined, extraMs: number): number | undefined {
+  return ms === undefined ? undefined : ms + extraMs
 }

@@ -26,7 +26,7 @@ export function rejectImageWithApt({ image, apt }: { image?: string | undefined;
     )
 }
 
-/** Names by which images of Alpine are known: `alpine:3.20`, `python:3.12-alpine`. */
+/** Matches the names of Alpine images, such as `alpine:3.20` and `python:3.12-alpine`. */
 const ALPINE = /(\/library\/alpine|:([\w.-]*-)?alpine[\d.]*)(?=[:@-]|$)/
 
 /** Alpine uses musl, and NVIDIA's libraries need glibc. @throws ImageError */

@@ -1,21 +1,27 @@
-/** Records what a job ran with, so that `swarm job again` can tell what differs. Values of variables are not stored. */
+/**
+ * Records a job's inputs, so that `swarm job again` can report what changed. The values of environment variables are
+ * not stored.
+ */
 import { createHmac, hash } from 'node:crypto'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { jobInAddress } from '../../../files/data/address.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import type { EarlierSubmission, JobSubmission } from '../../job.ts'
 import type { Candidate } from './demands.ts'
 import type { FoundJob } from './event-history.ts'
 
-/** Stands for a value that a caller wants compared, so that the node does not learn values that the job never had. */
+/**
+ * Hashes an environment variable. Callers send this hash for comparison, so the node never learns a value that the job
+ * did not use.
+ */
 export function valueHash(job: JobId, name: string, value: string): string {
   return hash('sha256', JSON.stringify([job, name, value]))
 }
 
-/** Without the node's secret, a stored digest does not allow guessing its text. */
-function keyed(secret: Uint8Array, text: string): string {
+/** An HMAC with the node's secret, so that a stored digest cannot be brute-forced without that secret. */
+function hmac(secret: Uint8Array, text: string): string {
   return createHmac('sha256', secret).update(`swarm/again/v1|${text}`).digest('base64url')
 }
 
@@ -27,7 +33,7 @@ export function inputsOf(
   secret: Uint8Array | undefined
 ): Pick<JobRecord, 'inputs'> {
   if (recipe === undefined || secret === undefined) return {}
-  const variables = Object.entries(env).map(([name, value]) => [name, keyed(secret, valueHash(job, name, value))])
+  const variables = Object.entries(env).map(([name, value]) => [name, hmac(secret, valueHash(job, name, value))])
   const environments = candidates.map(({ packed, python }) => [packed?.blob.sha256, packed?.indexes, python])
   const results = data.flatMap(({ name, path = '', ...set }) => {
     const from = 'from' in set ? set.from : jobInAddress(path)
@@ -36,14 +42,17 @@ export function inputsOf(
   return {
     inputs: {
       variables: Object.fromEntries(variables) as Record<string, string>,
-      packages: keyed(secret, JSON.stringify([environments, packages?.conda])),
+      packages: hmac(secret, JSON.stringify([environments, packages?.conda])),
       after,
       results
     }
   }
 }
 
-/** The digests of variables stay in the node. @throws NodeError jobUnknown */
+/**
+ * Returns how a job was submitted. Omits the digests of its environment variables, which never leave the node.
+ * @throws NodeError jobUnknown
+ */
 export function earlierSubmission({ view, record }: FoundJob): EarlierSubmission {
   const { job } = view
   if (record?.recipe === undefined)
@@ -59,15 +68,15 @@ export function earlierSubmission({ view, record }: FoundJob): EarlierSubmission
     variables,
     archive: archive.sha256,
     data: data.map(({ name, manifest }) => ({ name, sha256: manifest.sha256 })),
-    ...given({
+    ...omitUndefined({
       image: image && { name: image.name, sha256: image.manifest.sha256 },
       inputs: inputs && { packages: inputs.packages, after: inputs.after, results: inputs.results }
     })
   }
 }
 
-/** Returns those of the `valueHash`es that stand for a value of the job. */
+/** Returns the hashes (see `valueHash`) that match one of the job's environment variables. */
 export function matchingValues({ record }: FoundJob, hashes: readonly string[], secret: Uint8Array): string[] {
   const digests = new Set(Object.values(record?.inputs?.variables ?? {}))
-  return hashes.filter((each) => digests.has(keyed(secret, each)))
+  return hashes.filter((each) => digests.has(hmac(secret, each)))
 }

@@ -19,17 +19,18 @@ export async function* readLog(
   options: LogOptions
 ): AsyncGenerator<LogChunk> {
   if (found.record?.hasLogMarks !== true || options.marks === true) return yield* readStored(found, files, options)
-  // Offsets exclude the stream marks, so seeking has to scan from the start.
+  // The stored log has markers that separate stdout from stderr. Offsets exclude them, so seeking has to scan from the
+  // start.
   const stored = async function* (): AsyncGenerator<Uint8Array> {
     for await (const { bytes } of readStored(found, files, { ...options, offset: 0 })) yield bytes
   }
-  const isWhole = (): boolean =>
+  const isComplete = (): boolean =>
     options.signal?.aborted !== true && (options.follow === true || found.view.phase === 'ended')
-  let at = 0
-  for await (const bytes of unmarked(stored(), isWhole)) {
-    const skipped = Math.max(0, (options.offset ?? 0) - at)
-    if (skipped < bytes.length) yield { offset: at + skipped, bytes: bytes.subarray(skipped) }
-    at += bytes.length
+  let position = 0
+  for await (const bytes of unmarked(stored(), isComplete)) {
+    const skipped = Math.max(0, (options.offset ?? 0) - position)
+    if (skipped < bytes.length) yield { offset: position + skipped, bytes: bytes.subarray(skipped) }
+    position += bytes.length
   }
 }
 
@@ -38,7 +39,7 @@ async function* readStored(
   files: Pick<JobFiles, 'log' | 'logFile'>,
   { follow = false, offset = 0, signal = new AbortController().signal }: LogOptions
 ): AsyncGenerator<LogChunk> {
-  if (found.isPast) return yield* readFrom(oldLog(found, files), offset)
+  if (found.isPast) return yield* readFrom(pastLogFile(found, files), offset)
   const log = files.log(found.view.job)
   if (found.view.phase === 'ended') log.complete()
   if (!follow) return yield* readFrom(log.file, offset)
@@ -48,18 +49,21 @@ async function* readStored(
   }
 }
 
-/** @throws NodeError logGone if it was deleted to make room for newer logs */
-function oldLog({ view: { job, output }, record }: FoundJob, files: Pick<JobFiles, 'logFile'>): string {
+/**
+ * Returns the log file of a past job.
+ * @throws NodeError logGone if it was deleted to free space for newer logs
+ */
+function pastLogFile({ view: { job, output }, record }: FoundJob, files: Pick<JobFiles, 'logFile'>): string {
   const file = files.logFile(job)
   if (existsSync(file)) return file
-  const copy = record?.logName === undefined ? '' : `; it was also written to ${join(output, record.logName)}`
+  const copyHint = record?.logName === undefined ? '' : `; it was also written to ${join(output, record.logName)}`
   throw new NodeError(
     NodeErrorCode.logGone,
-    `the log of job ${job} was deleted to make room for newer logs${copy}. Raise --history-logs to keep more logs`
+    `the log of job ${job} was deleted to make room for newer logs${copyHint}. Raise --history-logs to keep more logs`
   )
 }
 
-/** Reads what a file holds now, from an offset to its end. */
+/** Reads a file from an offset to its current end. */
 async function* readFrom(file: string, from: number): AsyncGenerator<LogChunk> {
   await using handle = await open(file, 'r')
   for (let offset = from; ; ) {

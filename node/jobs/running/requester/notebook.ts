@@ -7,12 +7,12 @@ import type { JobFiles } from '../../../files/transfer/job-files.ts'
 import { explainRefusal, type JobPorts } from './ports.ts'
 
 export const NOTEBOOK_PORT = 8888
-/** The variable with the token that JupyterLab asks for. It is deleted when the job ends. */
+/** The environment variable that holds JupyterLab's token. It is deleted when the job ends. */
 export const NOTEBOOK_TOKEN = 'SWARM_NOTEBOOK_TOKEN'
 
 /** How long to wait for JupyterLab to listen. It takes 5 s, and much longer on a busy machine. */
-const START_MS = 180_000
-const WITH_SETUP_MS = 3_600_000
+const START_TIMEOUT_MS = 180_000
+const START_WITH_SETUP_TIMEOUT_MS = 3_600_000
 
 /**
  * The node adds the token to each request, so it never appears in a browser or URL.
@@ -29,12 +29,15 @@ export async function openNotebook(
     throw new NodeError(NodeErrorCode.noPort, `job ${job} (${name}) is not a notebook; \`swarm notebook\` starts one`)
   const stop = new AbortController()
   const connect = async (): Promise<Duplex> => await ports.open(job, { port: NOTEBOOK_PORT, signal: stop.signal })
-  const first = await retryWhileStarting(connect, decodeFields(env).setup.script === '' ? START_MS : WITH_SETUP_MS)
-  first.destroy()
+  const probe = await retryWhileStarting(
+    connect,
+    decodeFields(env).setup.script === '' ? START_TIMEOUT_MS : START_WITH_SETUP_TIMEOUT_MS
+  )
+  probe.destroy()
   return { connect, headers: { authorization: `token ${token}` }, close: async () => stop.abort() }
 }
 
-/** `open` waits some seconds each time, so there is no pause between the tries. */
+/** Each `connect` call already waits a few seconds, so there is no delay between attempts. */
 async function retryWhileStarting(connect: () => Promise<Duplex>, withinMs: number): Promise<Duplex> {
   const endAt = performance.now() + withinMs
   for (;;) {

@@ -1,5 +1,5 @@
-/** Tells the protocol which providers have failed this node, so that it asks them last. */
-import { isProviderFault, REMEMBERED_MS } from '../../../../protocol/market/past-failures.ts'
+/** Reports to the state machine which providers have failed this node's jobs, so that it tries them last. */
+import { isProviderFault, FAILURE_TTL_MS } from '../../../../protocol/market/past-failures.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { lastFailure } from '../../../../protocol/requester/losses.ts'
 import type { SwarmNode } from '../../node.ts'
@@ -8,9 +8,10 @@ import type { NodeParts } from '../parts.ts'
 /** Reads the history, since ended jobs leave the state. */
 export async function reportPastFailures(parts: NodeParts, node: Pick<SwarmNode, 'listJobs'>): Promise<void> {
   const { interpreter, clock } = parts
-  const sinceAt = clock.wallMs() - REMEMBERED_MS
+  const sinceAt = clock.wallMs() - FAILURE_TTL_MS
   const { jobs: failed } = await node.listJobs({ states: ['failed'], sinceAt, limit: 100 })
-  // The list lacks jobs that were submitted earlier. Those that ended in the last minutes are still in the state.
+  // The query misses jobs that were submitted before `sinceAt`. Of those, the ones that ended in the last few minutes
+  // are still in the state.
   const recent = Object.values(interpreter.state.requester.jobs).flatMap((found) => [
     { outcome: lastFailure(found), at: found.lostAt },
     { outcome: found.outcome, at: found.endedAt }
@@ -18,8 +19,8 @@ export async function reportPastFailures(parts: NodeParts, node: Pick<SwarmNode,
   const ends = [...failed.map(({ outcome, endedAt }) => ({ outcome, at: endedAt })), ...recent]
   // A double lease and a false GPU claim also count as failures.
   const { proofs, measured } = parts
-  const broken = [...proofs.all.map(({ peer }) => peer), ...measured.bad].map((peer) => [peer, clock.wallMs()])
-  const failures: Record<PeerId, number> = Object.fromEntries(broken)
+  const misbehaving = [...proofs.all.map(({ peer }) => peer), ...measured.bad].map((peer) => [peer, clock.wallMs()])
+  const failures: Record<PeerId, number> = Object.fromEntries(misbehaving)
   for (const { outcome, at = 0 } of ends) {
     if (outcome === undefined || outcome.peer === '' || !isProviderFault(outcome.cause)) continue
     failures[outcome.peer] = Math.max(failures[outcome.peer] ?? 0, at)

@@ -17,15 +17,15 @@ import type { TransferClient } from '../../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
 import { byRank } from '../../../../protocol/messages/roster.ts'
 
-/** How long a connection waits for a job that is starting again, or for a provider that cannot be reached. */
+/** How long a connection waits for a restarting job or an unreachable provider. */
 const WAIT_MS = 20_000
 const RETRY_MS = 500
 /** Bounds the set of logged ports. When it is full it is cleared, so some ports are logged again. */
 const MAX_LOGGED = 1000
 
-/** What `JobPorts` needs of the node. */
+/** The dependencies of `JobPorts`. */
 export interface PortsOptions {
-  /** Resolves once the job runs or is past that. */
+  /** Resolves once the job reaches the running phase or a later one. */
   untilRunning: (job: JobId, signal: AbortSignal) => Promise<JobView>
   client: Pick<TransferClient, 'port'>
   emit: EmitTo
@@ -40,13 +40,13 @@ export class JobPorts {
   }
 
   /** See `SwarmNode.openPort`. */
-  async open(job: JobId, { port, rank, signal: given, waitMs = WAIT_MS }: PortTarget): Promise<Duplex> {
-    const late = AbortSignal.timeout(waitMs)
-    const signal = given === undefined ? late : AbortSignal.any([given, late])
+  async open(job: JobId, { port, rank, signal: callerSignal, waitMs = WAIT_MS }: PortTarget): Promise<Duplex> {
+    const timeout = AbortSignal.timeout(waitMs)
+    const signal = callerSignal === undefined ? timeout : AbortSignal.any([callerSignal, timeout])
     for (;;) {
       const view = await this.#options.untilRunning(job, signal).catch((error: unknown) => {
-        given?.throwIfAborted()
-        throw late.aborted ? new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running yet`) : error
+        callerSignal?.throwIfAborted()
+        throw timeout.aborted ? new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running yet`) : error
       })
       const member = memberAt(view, rank)
       try {
@@ -54,12 +54,12 @@ export class JobPorts {
         this.#logOnce(view, member, port)
         return socket
       } catch (error) {
-        given?.throwIfAborted()
-        const problem = explain(error, port, member)
+        callerSignal?.throwIfAborted()
+        const problem = permanentError(error, port, member)
         if (problem !== undefined) throw problem
         await delay(RETRY_MS, undefined, { signal }).catch(() => {})
-        given?.throwIfAborted()
-        if (late.aborted) throw unreachable(error, member)
+        callerSignal?.throwIfAborted()
+        if (timeout.aborted) throw unreachableError(error, member)
       }
     }
   }
@@ -79,8 +79,8 @@ export class JobPorts {
  */
 export function memberAt({ job, phase, members }: JobView, rank: number | undefined): JobMember {
   if (phase !== JobPhase.running) {
-    const next = phase === JobPhase.ended ? `: download its files with \`swarm job result ${job}\`` : ''
-    throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running (it is ${phase})${next}`)
+    const hint = phase === JobPhase.ended ? `: download its files with \`swarm job result ${job}\`` : ''
+    throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running (it is ${phase})${hint}`)
   }
   const member = rank === undefined ? members.find(({ roles }) => roles.includes('driver')) : byRank(members)[rank]
   if (member === undefined) {
@@ -94,15 +94,15 @@ export function memberAt({ job, phase, members }: JobView, rank: number | undefi
 }
 
 /** The error for the caller, or undefined if a retry may help. */
-function explain(error: unknown, port: number, { name }: JobMember): NodeError | undefined {
-  const isSilent = error instanceof TransferError && error.code === TransferErrorCode.gone
-  const reason = isSilent
+function permanentError(error: unknown, port: number, { name }: JobMember): NodeError | undefined {
+  const isNotListening = error instanceof TransferError && error.code === TransferErrorCode.gone
+  const reason = isNotListening
     ? `nothing is listening on port ${port} of the job on ${name}; start your server there and try again`
     : explainRefusal(error, name)
   return reason === undefined ? undefined : new NodeError(NodeErrorCode.noPort, reason, { cause: error })
 }
 
-function unreachable(error: unknown, { name }: JobMember): NodeError {
+function unreachableError(error: unknown, { name }: JobMember): NodeError {
   const message = `no connection to ${name}: ${error instanceof Error ? error.message : String(error)}`
   return new NodeError(NodeErrorCode.noPort, message, { cause: error })
 }

@@ -1,7 +1,7 @@
-/** Finds providers, and adds what this node knows of each. */
+/** Searches for providers, and annotates each with this node's own records of it. */
 import type { PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
 import { allowanceAt } from '../../../../protocol/reputation/ledger.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { type KnownProvider, knownProviders, RECEIPTS_READ } from '../../history/known-providers.ts'
 import type { PastRuns } from '../../history/past-runs.ts'
 import type { ProviderQueryResult, SwarmNode } from '../../node.ts'
@@ -9,7 +9,7 @@ import { shownProof } from '../../double-leases/proofs.ts'
 import type { NodeParts } from '../parts.ts'
 import { poolMaxOf, withPools } from '../../pool-listing.ts'
 
-const LOOKUP_MS = 5_000
+const LOOKUP_TIMEOUT_MS = 5_000
 
 export type ProviderSearch = NonNullable<Parameters<SwarmNode['providers']>[1]>
 
@@ -20,19 +20,19 @@ export async function findProviders(
   options: ProviderSearch
 ): Promise<ProviderQueryResult> {
   const { p2p, people, interpreter, clock, proofs, measured } = parts
-  const timeout = AbortSignal.timeout(LOOKUP_MS)
+  const timeout = AbortSignal.timeout(LOOKUP_TIMEOUT_MS)
   const signal = options.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout])
   const { candidates, misfits: _, ...counts } = await p2p.lookup(needs, options.limit ?? 32, signal)
   if (options.measure === true) {
     const others = candidates.filter(({ peer, advert }) => peer !== p2p.self && poolMaxOf(advert.body) === undefined)
-    await measured.meet(
+    await measured.measureNew(
       others.map(({ peer, advert }) => ({ peer, advert: advert.body })),
       options.signal ?? parts.stopping.signal
     )
   }
-  const seen = options.known === true ? await seenProviders(parts, pastRuns) : undefined
-  const present = candidates.filter(({ peer }) => !parts.tokens.isGone(peer))
-  const providers = present.map(({ peer, advert }) => {
+  const stats = options.known === true ? await providerStats(parts, pastRuns) : undefined
+  const remaining = candidates.filter(({ peer }) => !parts.tokens.isGone(peer))
+  const providers = remaining.map(({ peer, advert }) => {
     const speed = measured.of(peer, advert.body.units)
     const proof = proofs.of(peer)
     return {
@@ -41,25 +41,25 @@ export async function findProviders(
       issuedAt: advert.issuedAt,
       self: peer === p2p.self,
       ...people.friendWith(peer),
-      ...given({
+      ...omitUndefined({
         roomMs: Math.max(0, Math.round(allowanceAt(interpreter.state.standing, peer, clock.wallMs()))) || undefined,
-        known: seen?.get(peer),
+        known: stats?.get(peer),
         broken: proof && shownProof(proof),
         measured: speed && { at: speed.at, verdict: speed.verdict, teraflops: speed.teraflops }
       })
     }
   })
-  const gone = candidates.length - present.length
+  const goneCount = candidates.length - remaining.length
   return {
     providers: withPools(providers, parts.tokens.view),
     ...counts,
-    seen: counts.seen - gone,
-    matched: counts.matched - gone
+    seen: counts.seen - goneCount,
+    matched: counts.matched - goneCount
   }
 }
 
 /** Statistics on providers from this node's own jobs. */
-async function seenProviders(
+async function providerStats(
   { receipts, interpreter }: NodeParts,
   pastRuns: PastRuns
 ): Promise<ReadonlyMap<PeerId, KnownProvider>> {

@@ -14,13 +14,13 @@ const SEARCH_LIMIT = 1024
 
 /** Finds the member by name or peer id. Throws if the job cannot continue without it, or no other provider fits. */
 export async function memberToReplace(
-  row: Job,
+  jobState: Job,
   provider: string,
   contacts: Contacts,
   search: (needs: Job['spec']['needs'], limit: number) => Promise<ProviderQueryResult>
 ): Promise<PeerId> {
-  const { job, state, spec } = row
-  const gang = gangOf(row)
+  const { job, state, spec } = jobState
+  const gang = gangOf(jobState)
   const members = gang?.members ?? []
   if (state !== JobState.running) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} is not running`)
   const member = members.find(({ name, peer }) => name === provider || peer === provider)
@@ -30,7 +30,7 @@ export async function memberToReplace(
     )
   if (gang?.commit !== undefined && gang.lost?.[member.peer] !== undefined)
     throw refused(`${provider} has already left this job; \`swarm job show ${job}\` lists its providers`)
-  const isInPlace = canReplaceInPlace(row, member.peer)
+  const isInPlace = canReplaceInPlace(jobState, member.peer)
   if (isInPlace && gang !== undefined && hasGivenUp(gang))
     throw refused(`too many replacements failed to join this job; \`swarm job show ${job}\` says why`)
   if (!isInPlace && (spec.needs.minNodes < 1 || spec.maxRestarts === 0))
@@ -39,7 +39,7 @@ export async function memberToReplace(
     )
   // DHT servers see the query, and must not learn what a restricted job needs.
   const { providers } = await search(spec.only === undefined ? spec.needs : NO_REQUIREMENTS, SEARCH_LIMIT)
-  // A pool may be full, and starts no provider for a job that can continue without it.
+  // Exclude pools: a pool may be full, and it starts no provider for a job that can continue without one.
   const usable = providers.filter(
     ({ peer, advert, pool }) =>
       pool === undefined && isInAudience(contacts, spec.only, peer) && advertMismatch(spec.needs, advert) === undefined

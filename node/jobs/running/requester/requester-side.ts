@@ -1,4 +1,4 @@
-/** The requester of a running node: its jobs, from their submission to their results. */
+/** The requester role of a running node: manages its jobs from submission to result. */
 import type { PriceRange } from '../../../../protocol/payment/prices.ts'
 import { quote, type QuotedJob } from '../../prices/quote.ts'
 import type { Duplex } from 'node:stream'
@@ -53,7 +53,7 @@ export class RequesterSide {
   protected readonly parts: NodeParts
   readonly #pastRuns: PastRuns
   readonly #ports: JobPorts
-  readonly #earlier: EarlierJobs
+  readonly #earlierJobs: EarlierJobs
   readonly #lineage: Lineage
   readonly #submitter: Submitter
 
@@ -72,7 +72,7 @@ export class RequesterSide {
       client: parts.client,
       emit: (event) => parts.events.emit(event)
     })
-    this.#earlier = new EarlierJobs({
+    this.#earlierJobs = new EarlierJobs({
       history: parts.history,
       library: parts.library,
       isDeletionPending: (job) => this.parts.trail.pending.has(job),
@@ -83,14 +83,15 @@ export class RequesterSide {
     this.#submitter = new Submitter({
       parts,
       node: this,
-      earlier: this.#earlier,
+      earlier: this.#earlierJobs,
       lineage: this.#lineage,
       rulesOf: this.#rulesOf,
-      beforeOffer: async (spec) => await this.#reportExperience(spec)
+      beforeOffer: async (spec) => await this.#reportProviderHistory(spec)
     })
     const unsubscribe = parts.events.subscribe(({ event, job = '' }) => {
       if (event === 'job:planned') queueMicrotask(() => this.#confirmIfAccepted(job))
-      // A split's expected speed and its next attempt use the links that its members have just measured.
+      // A job that splits a model across providers uses newly measured links to estimate its speed and plan its next
+      // attempt.
       if (event === 'network:path' && this.#state.requester.jobs[job]?.spec.split !== undefined) this.#reportLinks()
     })
     parts.stopping.signal.addEventListener('abort', unsubscribe, { once: true })
@@ -105,17 +106,17 @@ export class RequesterSide {
     return this.parts.interpreter.state
   }
 
-  async submit(asked: Job.JobSubmission, signal?: AbortSignal): Promise<Job.SubmittedJob> {
-    return await this.#submitter.submit(asked, signal)
+  async submit(submission: Job.JobSubmission, signal?: AbortSignal): Promise<Job.SubmittedJob> {
+    return await this.#submitter.submit(submission, signal)
   }
 
-  /** To be called once the node runs. */
+  /** Resumes the jobs that wait for other jobs. Call this once the node is running. */
   resumeDeferred(): void {
     this.#submitter.resumeDeferred()
   }
 
-  /** Reports what this node knows of providers, by which the protocol ranks the bids for a job. */
-  async #reportExperience({ needs, split }: JobSpec): Promise<void> {
+  /** Reports this node's history with providers to the state machine, which uses it to rank a job's bids. */
+  async #reportProviderHistory({ needs, split }: JobSpec): Promise<void> {
     const { interpreter, people } = this.parts
     await reportPastFailures(this.parts, this)
     if (needs.nodes > 1 || split !== undefined) this.#reportLinks()
@@ -140,18 +141,18 @@ export class RequesterSide {
     return forecastOf(intended, jobs, runs)
   }
 
-  async findNamed(word: string): Promise<JobId | undefined> {
-    return await this.#earlier.named(word)
+  async findNamed(nameOrId: string): Promise<JobId | undefined> {
+    return await this.#earlierJobs.named(nameOrId)
   }
 
-  async pinImage(asked: string): Promise<string> {
+  async pinImage(image: string): Promise<string> {
     this.parts.stopping.signal.throwIfAborted()
-    return await this.parts.ownImages.pin(asked)
+    return await this.parts.ownImages.pin(image)
   }
 
-  async pinPackages(asked: string): Promise<string> {
+  async pinPackages(packages: string): Promise<string> {
     this.parts.stopping.signal.throwIfAborted()
-    return (await this.parts.ownImages.resolvePackages(asked)).asked
+    return (await this.parts.ownImages.resolvePackages(packages)).asked
   }
 
   async quote(
@@ -168,7 +169,9 @@ export class RequesterSide {
     return await findProviders(this.parts, this.#pastRuns, needs, options)
   }
 
-  /** Offers carry the size of the network: in a large one, only some of the nodes that hear an offer answer it. */
+  /**
+   * Offers include the network's size, so that in a large network only some of the nodes that receive an offer respond.
+   */
   reportNetworkSize(): void {
     const { interpreter, p2p } = this.parts
     interpreter.report({ type: 'networkSize', nodes: p2p.networkNodes() })
@@ -192,9 +195,11 @@ export class RequesterSide {
   }
 
   #withConfirmation(view: Job.JobView): Job.JobView {
-    const isOpen = phaseIndex(view.phase) <= phaseIndex(Job.JobPhase.planned)
-    const asks = isOpen && this.#state.requester.jobs[view.job]?.spec.confirm === true
-    return asks && !this.parts.files.acceptsPlans(view.job) ? { ...view, needsConfirmation: true } : view
+    const isBeforeCommit = phaseIndex(view.phase) <= phaseIndex(Job.JobPhase.planned)
+    const requiresConfirmation = isBeforeCommit && this.#state.requester.jobs[view.job]?.spec.confirm === true
+    return requiresConfirmation && !this.parts.files.acceptsPlans(view.job)
+      ? { ...view, needsConfirmation: true }
+      : view
   }
 
   async findJob(job: JobId): Promise<Job.JobView> {
@@ -206,7 +211,7 @@ export class RequesterSide {
     return await listJobs(this.jobs(), history, query, clock.wallMs())
   }
 
-  /** A job in the state, or one that ended long ago. */
+  /** Finds a job in the state, or else in the history. */
   async #find(job: JobId): Promise<FoundJob> {
     const isRecent = Object.hasOwn(this.#state.requester.jobs, job)
     const past = isRecent ? undefined : await this.parts.history.get(job)
@@ -222,6 +227,7 @@ export class RequesterSide {
     return matchingValues(await this.#find(job), hashes, this.parts.identity.privateKey.raw)
   }
 
+  /** Returns the job's event history. */
   async story(job: JobId): Promise<Job.JobEventHistory> {
     return await jobEventHistory(await this.#find(job), this.parts)
   }
@@ -262,12 +268,15 @@ export class RequesterSide {
 
   async replaceProvider(job: JobId, provider: string, now: boolean): Promise<void> {
     await this.findJob(job)
-    const row = this.#state.requester.jobs[job]
-    if (row === undefined) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has already ended`)
-    const maxRestarts = row.spec.maxRestarts ?? this.parts.config.restarts
-    const asked = { ...row, spec: { ...row.spec, maxRestarts, only: rulesOf(this.#state.requester, row) } }
+    const jobState = this.#state.requester.jobs[job]
+    if (jobState === undefined) throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has already ended`)
+    const maxRestarts = jobState.spec.maxRestarts ?? this.parts.config.restarts
+    const effectiveJob = {
+      ...jobState,
+      spec: { ...jobState.spec, maxRestarts, only: rulesOf(this.#state.requester, jobState) }
+    }
     const peer = await memberToReplace(
-      asked,
+      effectiveJob,
       provider,
       this.parts.people.contacts,
       async (needs, limit) => await this.providers(needs, { limit })
@@ -295,7 +304,7 @@ export class RequesterSide {
   async result(job: JobId, options: Job.ResultOptions = {}): Promise<Job.JobResult> {
     const found = await this.#find(job)
     if (found.view.phase === 'ended' && found.record?.unpacked.length === 0) {
-      // The event of the job's end starts the restore of its backup.
+      // The job's end event triggers the restore of its backup, so wait for both.
       await this.parts.interpreter.written()
       await this.parts.backups.settled(job)
     }
@@ -307,12 +316,12 @@ export class RequesterSide {
       )
     }
     const { outcome } = view
-    const resultIn = async (folder?: string, projects?: string[]): Promise<Job.JobResult> =>
+    const unpackResult = async (folder?: string, projects?: string[]): Promise<Job.JobResult> =>
       await jobResult(view, outcome, record, this.parts, folder, projects)
-    const result = await resultIn(options.output, [options.folder ?? [], record?.origin?.dirs ?? []].flat())
+    const result = await unpackResult(options.output, [options.folder ?? [], record?.origin?.dirs ?? []].flat())
     await this.parts.resultUploads.settled(job)
     const { upload } = this.parts.files.get(job) ?? record ?? {}
-    if (options.uploadTo !== undefined) result.upload = await uploadAgain(this.parts, options.uploadTo, resultIn)
+    if (options.uploadTo !== undefined) result.upload = await uploadAgain(this.parts, options.uploadTo, unpackResult)
     else if (upload !== undefined && options.output === undefined) result.upload = upload
     if (record !== undefined && options.output !== undefined)
       await this.#lineage.trackCopies(record, [result.log, ...result.providers.flatMap(({ folder }) => folder || [])])

@@ -10,7 +10,10 @@ import { compressLongEntries, FRAME_END, FRAME_START, isSegmented } from '../../
 import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts'
 import { SENT_FOLDER, takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 
-/** @param packages the text of a job's packages @throws LayerError requirements */
+/**
+ * @param packages the job's package list, as requirements text
+ * @throws LayerError requirements
+ */
 export async function withSentSources<T extends { file: string; blob: Blob }>(
   archive: T,
   packages: string | undefined,
@@ -24,21 +27,21 @@ export async function withSentSources<T extends { file: string; blob: Blob }>(
   // Keep the archive's segments intact, so that it is still uploaded incrementally.
   const hasSegments = isSegmented(await buffer(createReadStream(archive.file, { end: 1023 })))
   async function* entries(): AsyncGenerator<Buffer> {
-    for (const [at, folder] of folders.entries()) {
-      const inside = `${SENT_FOLDER}/${basename(folder)}`
-      const names = await entriesIn(join(folder, inside)).catch(() => {
+    for (const [index, folder] of folders.entries()) {
+      const archivePath = `${SENT_FOLDER}/${basename(folder)}`
+      const names = await entriesIn(join(folder, archivePath)).catch(() => {
         throw new LayerError(
           LayerErrorCode.requirements,
           `the fetched packages in ${folder} cannot be read: submit the job again`
         )
       })
       await utimes(folder, new Date(), new Date()).catch(() => {})
-      const parents = (at === 0 ? [SENT_FOLDER, inside] : [inside]).map((path) => ({
+      const parents = (index === 0 ? [SENT_FOLDER, archivePath] : [archivePath]).map((path) => ({
         path,
         type: 'folder' as const,
         sizeBytes: 0
       }))
-      const files = names.map((entry) => ({ ...entry, path: `${inside}/${entry.path}` }))
+      const files = names.map((entry) => ({ ...entry, path: `${archivePath}/${entry.path}` }))
       yield* writeEntries(folder, [...parents, ...files], { files: 0, bytes: 0, leftOut: [] })
     }
     if (!hasSegments) yield* decompressZstd()(createReadStream(archive.file))

@@ -5,9 +5,9 @@ import type { Blob } from '../../../../protocol/messages/messages.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { PackedArchive, PackOptions } from '../../../files/archive/pack.ts'
-import { isPlace } from '../../../files/data/address.ts'
+import { isLocalDataPath } from '../../../files/data/address.ts'
 import { imageFiles } from '../../../files/images/own-images.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import type { JobSubmission } from '../../job.ts'
@@ -21,9 +21,10 @@ export interface SourceOptions extends Pick<NodeParts, 'library' | 'uploader'> {
 }
 
 export interface SourceArchive extends Pick<PackedArchive, 'parts' | 'groupList'> {
-  /** With `parts`, it is not written. */
+  /** The archive's path. The file is not written if `parts` (a base and a patch) is set. */
   file: string
   blob: Blob
+  /** The number of files in the archive. */
   count: number
   leftOut: string[]
   uploadWarnings?: string[] | undefined
@@ -45,9 +46,9 @@ export async function packSource(
     into,
     maxBytes,
     cache: uploader.packCache,
-    // Fetched packages are added to the whole archive.
+    // Fetched packages can be added only to a complete archive, not to a patch.
     mayPatch: mayPatch && takeSendLines(submission.packages?.text).sent.length === 0,
-    ...given({ signal })
+    ...omitUndefined({ signal })
   })
   return await withSentSources(archive, submission.packages?.text, maxBytes)
 }
@@ -64,7 +65,7 @@ async function packFiles(
     await checkSource(source.dir, 'directory')
     // Exclude datasets, which are transferred separately, and earlier results.
     const roots = data.flatMap((set) => set.path ?? ('from' in set ? [] : library.path(set.name)))
-    const without = [...(source.without ?? []), ...roots.filter(isPlace), ...(await imageFiles(image)), output]
+    const without = [...(source.without ?? []), ...roots.filter(isLocalDataPath), ...(await imageFiles(image)), output]
     const { file, sha256, sizeBytes, files, ...notes } = await packDirectory(source.dir, {
       ...options,
       without,
@@ -82,12 +83,12 @@ async function packFiles(
 
 async function checkSource(path: string, kind: 'directory' | 'file'): Promise<void> {
   if (path === '') return
-  const found = await stat(path).catch(() => undefined)
-  if (found === undefined)
+  const stats = await stat(path).catch(() => undefined)
+  if (stats === undefined)
     throw new NodeError(
       NodeErrorCode.sourceMissing,
       `working ${kind} ${path} does not exist: specify one with --working-dir`
     )
-  if (kind === 'directory' ? !found.isDirectory() : !found.isFile())
+  if (kind === 'directory' ? !stats.isDirectory() : !stats.isFile())
     throw new NodeError(NodeErrorCode.sourceMissing, `${path} is not a ${kind}: specify one with --working-dir`)
 }

@@ -1,4 +1,4 @@
-/** Turns a submission into a job: packs its files, gives it an id, and keeps both on this disk until it is offered. */
+/** Turns a submission into a job: packs its files, assigns an ID, and stores the job on disk until it is offered. */
 import { hash, randomBytes } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { jobIdOf } from '../../../../protocol/job-id.ts'
 import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { assemble } from '../../../files/archive/patch/patch-file.ts'
 import type { PinnedImage } from '../../../files/images/images.ts'
 import {
@@ -44,17 +44,17 @@ import { isolationOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 
-/** A job that is on this disk and not yet offered. */
+/** A job that is stored locally and not yet offered. */
 export interface PackedJob extends SubmittedJob {
   trace: string
   spec: JobSpec
 }
 
-/** The parts of the node that keep a packed job. `self` is the requester. */
+/** The node components that pack and store a job. `self` is the requester. */
 export interface SubmitOptions
   extends SourceOptions,
     Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets'> {
-  /** Default: a new one. */
+  /** Generated if omitted. */
   id?: Pick<PackedJob, 'job' | 'trace'>
   lineage: Lineage
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
@@ -77,7 +77,7 @@ export async function packJob(
   const problem = syncProblem(submission)
   if (problem !== undefined) throw new NodeError(NodeErrorCode.syncRefused, problem.join(': '))
   try {
-    return await packAndKeep(withStrict({ ...submission, needs: withSync(submission.needs) }), options, signal)
+    return await packAndStore(withStrict({ ...submission, needs: withSync(submission.needs) }), options, signal)
   } catch (cause) {
     if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
     throw new NodeError(
@@ -88,49 +88,56 @@ export async function packJob(
   }
 }
 
-async function packAndKeep(
-  described: JobSubmission,
+async function packAndStore(
+  original: JobSubmission,
   options: SubmitOptions,
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
   const { self, secret, blobs, files, clock, ownSets, ownImages, rulesOf, library, lineage, uploader } = options
-  // A grant would create the directory.
-  if (!(described.dryRun && isConfined())) await checkResultFolder(described.output)
-  rejectImageWithApt(described)
-  const asked = described.image === undefined ? await withRequirementsText(described) : described
+  // Skip the check for a dry run on a confined node, where granting access to the directory would create it.
+  if (!(original.dryRun && isConfined())) await checkResultFolder(original.output)
+  rejectImageWithApt(original)
+  const requested = original.image === undefined ? await withRequirementsText(original) : original
   const { job, trace } = options.id ?? newJob(self)
-  const into = await mkdtemp(join(blobs.dir, '.packing-'))
-  // Packed at once: hashing a dataset or building an image can take minutes, in which the user goes on editing.
-  const abandoned = new AbortController()
-  const isCached = asked.needs.forget !== true
-  const packing = packSource(asked, into, options, { signal: abandoned.signal, mayPatch: isCached })
-  const isPackingOver = Promise.allSettled([packing])
+  const tempDir = await mkdtemp(join(blobs.dir, '.packing-'))
+  // Start packing immediately: hashing a dataset or building an image can take minutes, and the user may keep editing
+  // meanwhile.
+  const cancelPacking = new AbortController()
+  const isCached = requested.needs.forget !== true
+  const packing = packSource(requested, tempDir, options, { signal: cancelPacking.signal, mayPatch: isCached })
+  const packingSettled = Promise.allSettled([packing])
   try {
-    const image = asked.image === undefined ? undefined : await ownImages.resolve(asked.image, signal)
-    if (image !== undefined && asked.needs.gpus !== undefined) rejectAlpineForGpuJob(image)
-    const packages = asked.apt === undefined ? undefined : await ownImages.resolvePackages(asked.apt, signal)
+    const image = requested.image === undefined ? undefined : await ownImages.resolve(requested.image, signal)
+    if (image !== undefined && requested.needs.gpus !== undefined) rejectAlpineForGpuJob(image)
+    const packages = requested.apt === undefined ? undefined : await ownImages.resolvePackages(requested.apt, signal)
     const submission =
-      image === undefined ? await withRayOnDemand(asked) : { ...asked, command: commandIn(image, asked.command) }
+      image === undefined
+        ? await withRayOnDemand(requested)
+        : { ...requested, command: commandIn(image, requested.command) }
     const data = await ownSets.resolve(submission.data ?? [], submission.command, signal)
     const { file, blob, count, parts, groupList: list, ...notes } = await packing
-    const system = systemOf(image, packages)
+    const systemImage = systemImageOf(image, packages)
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
     const origin = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }
-    const found = await lineage.datasetsOf({ origin, data, image: system, datasets: submission.datasets }, async () => {
-      if (parts !== undefined) await assemble({ base: parts.base.file, patch: parts.patch.file }, blob, file)
-      return file
-    })
-    const datasets = found.length === 0 ? undefined : found
+    const usedDatasets = await lineage.datasetsOf(
+      { origin, data, image: systemImage, datasets: submission.datasets },
+      async () => {
+        if (parts !== undefined) await assemble({ base: parts.base.file, patch: parts.patch.file }, blob, file)
+        return file
+      }
+    )
+    const datasets = usedDatasets.length === 0 ? undefined : usedDatasets
     const only = rulesOf({ only: submission.only, datasets, origin })
     const volumes = jobVolumes({ ...submission, datasets }, data)
     const candidates = await packCandidates(
       image === undefined ? submission : { needs: submission.needs },
-      into,
+      tempDir,
       secret
     )
     for (const each of parts === undefined ? [{ ...blob, file }] : [parts.base, parts.patch])
       await blobs.adopt(each.file, each, archiveOwner(job), clock.wallMs())
-    // An archive differs little from its base, which is also what providers have cached.
+    // Fingerprint the base archive if there is one: it differs little from the patched archive, and providers cache the
+    // base.
     const archiveSketch = isCached ? await uploader.sketch(parts?.base ?? blob) : undefined
     const groupList = list && uploader.offerPatch(blob, list)
     // Two candidate environments can share their packages.
@@ -138,14 +145,14 @@ async function packAndKeep(
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
     const { output, env, recipe, notify } = submission
     const upload = submission.uploadTo && pendingUpload(submission.uploadTo)
-    const more = {
+    const extraFields = {
       variables: Object.keys(env),
       ...inputsOf(job, submission, candidates, secret),
-      ...keepOf(submission),
-      ...given({ recipe, datasets, upload, image: system })
+      ...retentionOf(submission),
+      ...omitUndefined({ recipe, datasets, upload, image: systemImage })
     }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
-    const variables = variablesOf(submission)
+    const variables = envOf(submission)
     const record = {
       job,
       output,
@@ -154,12 +161,12 @@ async function packAndKeep(
       files: count,
       data,
       origin,
-      ...more,
+      ...extraFields,
       ...marks,
       ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       ...(submission.declared === undefined ? {} : { isDeclared: true as const }),
-      ...given({ packageChanges: submission.packages?.changes }),
+      ...omitUndefined({ packageChanges: submission.packages?.changes }),
       logAttempt: 0,
       unpacked: []
     }
@@ -170,35 +177,35 @@ async function packAndKeep(
       trace,
       archive: { ...blob, files: count, ...notes },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
-      spec: restricted(
+      spec: withAudienceRules(
         {
           ...specOf(submission, { archive: blob, archiveSketch, groupList, data, image, packages, candidates }, self),
           ...volumes
         },
         only
       ),
-      ...given({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })
+      ...omitUndefined({ image: image && submittedImage(image), apt: packages && submittedPackages(packages) })
     }
   } finally {
-    abandoned.abort()
-    await isPackingOver
-    await rm(into, { recursive: true, force: true })
+    cancelPacking.abort()
+    await packingSettled
+    await rm(tempDir, { recursive: true, force: true })
   }
 }
 
 /** The job's container image, or else its Debian packages. */
-function systemOf(image: PackedParts['image'], packages: PackedParts['packages']): JobRecord['image'] {
+function systemImageOf(image: PackedParts['image'], packages: PackedParts['packages']): JobRecord['image'] {
   return image === undefined ? packages && jobPackages(packages) : jobImage(image)
 }
 
-/** Whether the result stays with its provider, and for how long. */
-function keepOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'keep'> {
+/** Whether the result stays on its provider, for how long, and whether it is also downloaded. */
+function retentionOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'keep'> {
   if (result === 'here') return {}
   return { keep: { ms: times?.retentionMs ?? MAX_RETENTION_MS, comesToo: result === 'both' } }
 }
 
 /** The user's environment variables, plus those that Swarm derives from the submission. */
-function variablesOf(submission: JobSubmission): Record<string, string> {
+function envOf(submission: JobSubmission): Record<string, string> {
   const {
     env,
     modulesIn = [],
@@ -213,7 +220,7 @@ function variablesOf(submission: JobSubmission): Record<string, string> {
   } = submission
   const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => `${Inside.work}/${folder}`)].filter(Boolean)
   return {
-    ...given({ SWARM_NOTE: note, TORCH_ELASTIC_SHUTDOWN_TIMEOUT: torchrunTimeout(submission) }),
+    ...omitUndefined({ SWARM_NOTE: note, TORCH_ELASTIC_SHUTDOWN_TIMEOUT: torchrunTimeout(submission) }),
     ...env,
     ...encodeFields({
       setup: setup === undefined ? undefined : { script: setup, inputs: [setupInputs].flat() },
@@ -226,14 +233,17 @@ function variablesOf(submission: JobSubmission): Record<string, string> {
   }
 }
 
-/** Adds what is known to differ. Undefined if providers have nothing to compare. */
+/**
+ * Returns the project's declared environment plus the differences from it that are already known. Undefined if
+ * providers have nothing to compare.
+ */
 function declarationsOf({ declared, packages, project }: JobSubmission): Declarations | undefined {
   const { lostConda, changes = [], conda } = packages ?? {}
   const known = [...(lostConda === true ? [LOST_CONDA] : []), ...changes, ...(declared?.known ?? [])]
   return (declared ?? conda ?? project ?? known[0]) === undefined ? undefined : { ...declared, known }
 }
 
-/** A strict job needs providers that check its packages, and never goes on without them. */
+/** A strict job needs providers that verify its packages, and never falls back to running without them. */
 function withStrict(submission: JobSubmission): JobSubmission {
   const { strict, needs, packages } = submission
   if (strict !== true) return submission
@@ -244,7 +254,7 @@ function withStrict(submission: JobSubmission): JobSubmission {
   }
 }
 
-/** Lets providers start Ray on demand, unless the job names a version of it, or seems to use it. */
+/** Lets providers start Ray on demand, unless the job specifies a Ray version or appears to use Ray. */
 async function withRayOnDemand(submission: JobSubmission): Promise<JobSubmission> {
   const { needs } = submission
   if (needs.ray !== '' || (await mentionsRay(submission))) return submission
@@ -257,7 +267,7 @@ function torchrunTimeout({ times }: JobSubmission): string | undefined {
   return graceMs > GRACE_MS ? String(Math.ceil(graceMs / 1000)) : undefined
 }
 
-/** A trace of 128 random bits, and the job id that follows from it. */
+/** Generates a random 128-bit trace ID, and derives the job ID from it. */
 export function newJob(self: PeerId): Pick<PackedJob, 'job' | 'trace'> {
   const trace = randomBytes(16).toString('hex')
   return { job: jobIdOf((data) => hash('sha256', data, 'buffer'), self, trace), trace }
@@ -273,7 +283,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     packed,
     self
   )
-  const system = systemOf(image, packages)
+  const systemImage = systemImageOf(image, packages)
   return {
     name,
     ...first,
@@ -288,13 +298,22 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     outlastsSilence: outlastsSilence(submission),
     prices: submission.prices ?? [],
     hasCeiling: submission.prices !== undefined && hasCeiling(submission),
-    ...given({ split, earlierStages, trustsMembers, groupList }),
-    ...given({ maxCostMicro: submission.maxCostMicro, isRetried: submission.origin?.isRetried }),
-    ...given({ image: system && asDataset(system), prefer, doneBy, maxRestarts, replaceSlow: replaceSlow || undefined })
+    ...omitUndefined({ split, earlierStages, trustsMembers, groupList }),
+    ...omitUndefined({ maxCostMicro: submission.maxCostMicro, isRetried: submission.origin?.isRetried }),
+    ...omitUndefined({
+      image: systemImage && asDataset(systemImage),
+      prefer,
+      doneBy,
+      maxRestarts,
+      replaceSlow: replaceSlow || undefined
+    })
   }
 }
 
-/** Restartable jobs, replicas and trials move to another provider, and a dev session is of no use without its user. */
+/**
+ * Whether the job keeps running when contact is lost, because nothing would replace it. Restartable jobs, replicas and
+ * trials move to another provider instead, and a dev session is useless without its user.
+ */
 function outlastsSilence({ needs, origin, command }: JobSubmission): boolean {
   return !needs.minNodes && origin?.isReplica !== true && origin?.study === undefined && !isDevSession(command)
 }
@@ -303,11 +322,14 @@ function outlastsSilence({ needs, origin, command }: JobSubmission): boolean {
  * Adds the audience rules to a spec. A multi-node job then also requires `relayCommit`, which hides its content from
  * relays, because its tunnels may pass through a relay that the rules exclude.
  */
-function restricted(spec: JobSpec, only: AudienceRule[]): JobSpec {
+function withAudienceRules(spec: JobSpec, only: AudienceRule[]): JobSpec {
   if (only.length === 0) return spec
   if (spec.needs.nodes === 1) return { ...spec, only }
-  const hidden = <D extends Demands>(demands: D): D => ({ ...demands, needs: { ...demands.needs, relayCommit: true } })
-  return { ...hidden(spec), only, ...given({ otherwise: spec.otherwise?.map(hidden) }) }
+  const withRelayCommit = <D extends Demands>(demands: D): D => ({
+    ...demands,
+    needs: { ...demands.needs, relayCommit: true }
+  })
+  return { ...withRelayCommit(spec), only, ...omitUndefined({ otherwise: spec.otherwise?.map(withRelayCommit) }) }
 }
 
 function submittedPackages({ list }: PinnedPackages): SubmittedPackages {
@@ -316,10 +338,10 @@ function submittedPackages({ list }: PinnedPackages): SubmittedPackages {
 
 function submittedImage(image: PinnedImage): SubmittedImage {
   const { list, isPrivate } = image
-  return { name: fullName(image), sizeBytes: list.sizeBytes, ...given({ isPrivate: isPrivate || undefined }) }
+  return { name: fullName(image), sizeBytes: list.sizeBytes, ...omitUndefined({ isPrivate: isPrivate || undefined }) }
 }
 
 /** Keeps only the fields that providers may see. */
 function asDataset({ name, manifest, sizeBytes, keptBy }: Dataset): Dataset {
-  return { name, manifest, sizeBytes, ...given({ keptBy }) }
+  return { name, manifest, sizeBytes, ...omitUndefined({ keptBy }) }
 }

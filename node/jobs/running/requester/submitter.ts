@@ -1,11 +1,11 @@
-/** Takes a submission to the protocol: at once, or after the jobs that it waits for. */
+/** Hands a submission to the state machine, either immediately or after the jobs that it waits for. */
 import type { Command } from '../../../../protocol/inputs.ts'
 import type { AwaitedJob, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { audienceOf } from '../../../../protocol/requester/audience.ts'
 import { isDeferred } from '../../../../protocol/requester/placing/deferred.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import type { JobSubmission, SubmittedJob } from '../../job.ts'
@@ -14,14 +14,14 @@ import { type PinningNode, pinPrices } from '../../snapshot.ts'
 import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
-import { type EarlierJobs, leftOutOfResults } from './earlier-jobs.ts'
+import { type EarlierJobs, omittedResultWarnings } from './earlier-jobs.ts'
 import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts'
 
 export interface SubmitterOptions extends Pick<SubmitOptions, 'lineage' | 'rulesOf'> {
   parts: NodeParts
   node: Pick<SwarmNode, 'stop' | 'wait'> & PinningNode
   earlier: EarlierJobs
-  /** Gives the protocol what it needs to rank the bids for this job. */
+  /** Gives the state machine the data that it needs to rank this job's bids. */
   beforeOffer: (spec: JobSpec) => Promise<void>
 }
 
@@ -37,15 +37,15 @@ export class Submitter {
   }
 
   /** @param signal aborts when the caller disconnects. The job is stopped then, because nobody learned its id. */
-  async submit(asked: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
+  async submit(requested: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
     const { earlier, node, rulesOf } = this.#options
     const { interpreter, files, convertedSets, clock, self, stopping } = this.#parts
     stopping.signal.throwIfAborted()
     // Reject an invalid rule before any slow work.
-    rulesOf(asked)
-    const strict = asked.strict ?? (this.#parts.config.strict || undefined)
+    rulesOf(requested)
+    const strict = requested.strict ?? (this.#parts.config.strict || undefined)
     const { submission, waitsFor, warnings } = await earlier.resolve(
-      await withBuckets({ ...asked, strict }, this.#parts)
+      await withBuckets({ ...requested, strict }, this.#parts)
     )
     const isWaiting = waitsFor.length > 0 && submission.dryRun !== true
     const startMono = clock.monoMs()
@@ -89,13 +89,16 @@ export class Submitter {
     await this.#parts.interpreter.written()
   }
 
-  /** The caller must hand the job to the protocol at once, since dataset rules apply only to jobs that it knows. */
-  async #pack(asked: JobSubmission, id: NewJob, signal?: AbortSignal): Promise<PackedJob> {
+  /**
+   * The caller must hand the job to the state machine immediately, since new dataset rules are applied only to jobs in
+   * the state.
+   */
+  async #pack(requested: JobSubmission, id: NewJob, signal?: AbortSignal): Promise<PackedJob> {
     const { earlier, beforeOffer } = this.#options
     const { ownVolumes, measured, files, library, stopping } = this.#parts
-    const submission = await earlier.withResults(asked)
-    const lacking = await leftOutOfResults(submission.data)
-    const packed = await packJob(submission, { ...this.#packing(), id }, signal)
+    const submission = await earlier.withResults(requested)
+    const missingDataWarnings = await omittedResultWarnings(submission.data)
+    const packed = await packJob(submission, { ...this.#submitOptions(), id }, signal)
     const spec = { ...packed.spec, ...(await ownVolumes.additionsTo(packed.spec)) }
     // Skipped for restricted jobs: the lookup would reveal their requirements to DHT servers.
     if (spec.only === undefined) await measured.beforeJob(submission.needs, signal)
@@ -103,29 +106,33 @@ export class Submitter {
     stopping.signal.throwIfAborted()
     signal?.throwIfAborted()
     // The dataset rules changed during packing and have not been applied to this job, so start over.
-    if (files.get(id.job)?.origin?.checkedWith !== library.version) return await this.#pack(asked, id, signal)
-    return { ...packed, spec, archive: { ...packed.archive, leftOut: [...packed.archive.leftOut, ...lacking] } }
+    if (files.get(id.job)?.origin?.checkedWith !== library.version) return await this.#pack(requested, id, signal)
+    return {
+      ...packed,
+      spec,
+      archive: { ...packed.archive, leftOut: [...packed.archive.leftOut, ...missingDataWarnings] }
+    }
   }
 
-  /** Checks the job as far as that is possible now, and stores it as it is now. */
-  async #packDeferred(asked: JobSubmission, id: NewJob, signal?: AbortSignal): Promise<PackedJob> {
+  /** Validates a deferred job as far as possible, and stores a snapshot of it. */
+  async #packDeferred(requested: JobSubmission, id: NewJob, signal?: AbortSignal): Promise<PackedJob> {
     const { node, earlier } = this.#options
     const { files, people, stopping } = this.#parts
-    const options = { ...this.#packing(), id }
-    // A wider setting must not apply to a job that was submitted before it.
-    const origin = asked.only === undefined ? { setting: people.only, ...asked.origin } : asked.origin
-    return await withSnapshot({ ...asked, origin }, node, options, async (snapshot, source) => {
+    const options = { ...this.#submitOptions(), id }
+    // Pin the node's current `only` setting, so that widening it later does not affect this job.
+    const origin = requested.only === undefined ? { setting: people.only, ...requested.origin } : requested.origin
+    return await withSnapshot({ ...requested, origin }, node, options, async (snapshot, source) => {
       const packed = await packJob(await earlier.withResults(snapshot), options, signal)
       const priced = await pinPrices(node, snapshot, audienceOf(people.contacts, packed.spec.only))
       await saveDeferred(files.deferredDir(id.job), priced)
       stopping.signal.throwIfAborted()
       signal?.throwIfAborted()
-      const spec = { ...packed.spec, ...given({ prices: priced.prices }) }
+      const spec = { ...packed.spec, ...omitUndefined({ prices: priced.prices }) }
       return { ...packed, spec, archive: { ...packed.archive, ...source } }
     })
   }
 
-  #packing(): SubmitOptions {
+  #submitOptions(): SubmitOptions {
     const { lineage, rulesOf } = this.#options
     const { interpreter, config, identity } = this.#parts
     const { maxArchiveBytes } = interpreter.state.provider.live.settings ?? {}
@@ -134,14 +141,17 @@ export class Submitter {
     return { ...this.#parts, secret: identity.privateKey.raw, config: { maxArchiveMib }, lineage, rulesOf }
   }
 
-  /** Never rejects. If the node stops meanwhile, the job stays deferred. */
+  /**
+   * Offers a deferred job once the jobs that it waits for have succeeded. Never rejects. If the node stops meanwhile,
+   * the job stays deferred.
+   */
   async #offerAfter(id: NewJob, waitsFor: readonly AwaitedJob[]): Promise<void> {
     const { node, earlier } = this.#options
     const { files, stopping, events } = this.#parts
     const { job } = id
-    const over = new AbortController()
-    const signal = AbortSignal.any([over.signal, stopping.signal])
-    const abort = (): void => over.abort()
+    const stopWaiting = new AbortController()
+    const signal = AbortSignal.any([stopWaiting.signal, stopping.signal])
+    const abort = (): void => stopWaiting.abort()
     node.wait(job, { signal }).then(abort, abort)
     try {
       try {
@@ -149,7 +159,7 @@ export class Submitter {
         const { spec, archive } = await this.#pack(await readDeferred(files.deferredDir(job)), id, signal)
         await Promise.all([
           this.#command({ type: 'offerDeferred', job, spec }),
-          archive.leftOut.length > 0 && this.#amend(job, { leftOut: archive.leftOut })
+          archive.leftOut.length > 0 && this.#updateRecord(job, { leftOut: archive.leftOut })
         ])
       } catch (error) {
         if (!signal.aborted) await this.#refuse(job, error as Error & { code?: string })
@@ -163,17 +173,20 @@ export class Submitter {
   }
 
   async #refuse(job: JobId, { code, message }: Error & { code?: string }): Promise<void> {
-    // The job must also end on a full disk.
-    await this.#amend(job, { refusal: { code: code ?? NodeErrorCode.failed, message } }).catch(() => {})
+    // Ignore write errors: the job must end even if the disk is full.
+    await this.#updateRecord(job, { refusal: { code: code ?? NodeErrorCode.failed, message } }).catch(() => {})
     await this.#command({ type: 'refuseDeferred', job, detail: message })
   }
 
-  async #amend(job: JobId, change: Partial<JobRecord>): Promise<void> {
+  async #updateRecord(job: JobId, change: Partial<JobRecord>): Promise<void> {
     const record = this.#parts.files.get(job)
-    if (record !== undefined) await this.#parts.files.save({ ...record, ...given(change) })
+    if (record !== undefined) await this.#parts.files.save({ ...record, ...omitUndefined(change) })
   }
 
-  /** A job that is canceled while it is packed gets its files after the usual cleanup. */
+  /**
+   * If a job is canceled during packing, its files are written after the usual cleanup has run, so they are released
+   * here.
+   */
   async #releaseIfEnded(job: JobId): Promise<void> {
     const { interpreter, files, blobs } = this.#parts
     if (interpreter.state.requester.jobs[job]?.endedAt === undefined) return

@@ -1,4 +1,7 @@
-/** Collects the packages that a project declares. Each file is read by itself, before anything is merged or loosened. */
+/**
+ * Collects the packages that a project declares. Each file is read separately, before requirements are merged or
+ * relaxed.
+ */
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
@@ -20,13 +23,14 @@ export interface PackageOrigins extends Additions {
   dir: string
   /** The file that the job's packages were found in. */
   read?: { from: string; file: ProjectFile } | undefined
-  /** Whether the project's own files count. They do not if the user has named others. */
+  /** Whether to include the project's auto-detected files. False if the user has specified other files. */
   isDetected: boolean
-  /** Paths of requirements files that providers get as they are. */
+  /** Paths of requirements files that are sent to providers unchanged. */
   named: readonly string[]
 }
 
-interface Listed extends Pick<ProjectFile, 'packages' | 'options'> {
+/** The packages and options that one file declares. */
+interface PackageListing extends Pick<ProjectFile, 'packages' | 'options'> {
   from: string
 }
 
@@ -47,89 +51,105 @@ const Pyproject = z.object({ tool: z.object({ uv: UvSettings.prefault({}) }).pre
 export async function collectPackages(origins: PackageOrigins): Promise<Declarations> {
   const { dir, read, isDetected, named, added = [], script } = origins
   const known: string[] = []
-  const listed: Listed[] = []
-  const list = async (from: string, text: () => Promise<string> | string): Promise<void> => {
+  const listings: PackageListing[] = []
+  const addListing = async (from: string, text: () => Promise<string> | string): Promise<void> => {
     try {
-      listed.push({ from, ...(await packagesIn(await text(), dir)) })
+      listings.push({ from, ...(await packagesIn(await text(), dir)) })
     } catch (error) {
       known.push(unchecked(from, whyUnread(error)))
     }
   }
-  const has = (name: string): boolean => isDetected && existsSync(join(dir, name))
-  const isWhole =
+  const hasProjectFile = (name: string): boolean => isDetected && existsSync(join(dir, name))
+  const canUseAsRead =
     read !== undefined && !(isDetected && /^(requirements\.txt|pyproject\.toml|setup\.\w+)$/.test(read.from))
-  if (isWhole) listed.push(ownPart(read.from, read.file))
-  for (const path of [...named, ...(has(REQUIREMENTS) ? [join(dir, REQUIREMENTS)] : [])])
-    await list(basename(path), async () => await readRequirementsFile(path))
-  const all = [...(read?.file.packages ?? []), ...listed.flatMap(({ packages }) => packages)]
-  const own = all.filter((each) => isProject(each, dir))
-  const extras = [...new Set(own.flatMap(({ origin }) => origin?.extras ?? []))]
+  if (canUseAsRead) listings.push(listingWithoutMerged(read.from, read.file))
+  for (const path of [...named, ...(hasProjectFile(REQUIREMENTS) ? [join(dir, REQUIREMENTS)] : [])])
+    await addListing(basename(path), async () => await readRequirementsFile(path))
+  const allPackages = [...(read?.file.packages ?? []), ...listings.flatMap(({ packages }) => packages)]
+  const selfReferences = allPackages.filter((each) => isProject(each, dir))
+  const extras = [...new Set(selfReferences.flatMap(({ origin }) => origin?.extras ?? []))]
   const chosen = [...(read?.file.chosen ?? []), ...extras.map((name) => `extra ${name}`)]
-  let ofProject: PyprojectLines | undefined
-  if (has(PYPROJECT)) await list(PYPROJECT, () => (ofProject = pyprojectLines(dir, chosen)).lines.join('\n'))
-  // The settings of uv and Poetry can give a package a source that its line does not name.
-  if (read !== undefined && !isWhole) listed.push(sourcedIn(read.from, read.file, listed))
-  if (script !== undefined) await list(script.name, () => script.dependencies.join('\n'))
-  const ofUser = await packagesIn(added.join('\n'), dir)
-  const uninstalled = all.filter((each) => isProject(each, dir) || (each.folder !== undefined && !each.origin))
-  const overridden = new Set([OWN_PACKAGE, ...replacedBy(ofUser.packages, all), ...uninstalled.map(({ name }) => name)])
+  let pyprojectInfo: PyprojectLines | undefined
+  if (hasProjectFile(PYPROJECT))
+    await addListing(PYPROJECT, () => (pyprojectInfo = pyprojectLines(dir, chosen)).lines.join('\n'))
+  // uv and Poetry settings can give a package a source (git, URL or path) that its requirement line does not show.
+  if (read !== undefined && !canUseAsRead) listings.push(directPackagesIn(read.from, read.file, listings))
+  if (script !== undefined) await addListing(script.name, () => script.dependencies.join('\n'))
+  const userAdded = await packagesIn(added.join('\n'), dir)
+  const uninstalled = allPackages.filter((each) => isProject(each, dir) || (each.folder !== undefined && !each.origin))
+  const overridden = new Set([
+    OWN_PACKAGE,
+    ...replacedBy(userAdded.packages, allPackages),
+    ...uninstalled.map(({ name }) => name)
+  ])
   const files = [
-    ...listed.map((each) => fileOf(each, ({ name }) => !overridden.has(name))),
+    ...listings.map((each) => toDeclaredFile(each, ({ name }) => !overridden.has(name))),
     {
       from: PYPROJECT,
       requirements: [],
-      alternatives: ofProject?.alternatives.filter(([line = '']) => !overridden.has(nameIn(line)))
+      alternatives: pyprojectInfo?.alternatives.filter(([line = '']) => !overridden.has(nameIn(line)))
     },
-    fileOf({ from: '--with', ...ofUser }, (each) => each.name !== OWN_PACKAGE && !isProject(each, dir))
+    toDeclaredFile({ from: '--with', ...userAdded }, (each) => each.name !== OWN_PACKAGE && !isProject(each, dir))
   ]
-  const isBuilt = [...own, ...ofUser.packages].some(({ origin }) => origin?.path === '.') && isComputed(dir)
+  const isBuilt =
+    [...selfReferences, ...userAdded.packages].some(({ origin }) => origin?.path === '.') && hasDynamicDependencies(dir)
   return {
     files: files.filter(({ from: _, ...lists }) => Object.values(lists).some((lines) => lines?.length)),
     computed:
-      isBuilt || (isDetected && isComputed(dir)) ? { from: buildFile(dir), extras: extrasIn(chosen) } : undefined,
-    overridden: [...overridden, ...(ofProject?.overridden ?? [])],
+      isBuilt || (isDetected && hasDynamicDependencies(dir))
+        ? { from: buildFile(dir), extras: extrasIn(chosen) }
+        : undefined,
+    overridden: [...overridden, ...(pyprojectInfo?.overridden ?? [])],
     known
   }
 }
 
-/** Markers about the version of Python stay, and are evaluated in the job. */
+/** Parses requirements text. Python version markers are kept, and are evaluated in the job. */
 async function packagesIn(text: string, dir: string): Promise<ProjectFile> {
   return await readPipLines(text, dir, NO_SETS, { isForPip: true })
 }
 
-/** Leaves out what was merged into a lock from other files. */
-function ownPart(from: string, { packages, options, isComplete, alsoFrom = [] }: ProjectFile): Listed {
+/** Returns a file's own packages, without those that were merged into a lock from other files. */
+function listingWithoutMerged(
+  from: string,
+  { packages, options, isComplete, alsoFrom = [] }: ProjectFile
+): PackageListing {
   if (isComplete === true && alsoFrom.length > 0 && packages.some(({ needs }) => needs !== undefined))
     return { from, packages: packages.filter(({ needs }) => needs !== undefined), options: [] }
   return { from: [from, ...alsoFrom].join(', '), packages, options }
 }
 
-function sourcedIn(from: string, { packages }: ProjectFile, listed: readonly Listed[]): Listed {
+/** Returns the packages of a file that come from git, a URL or a path, unless `listings` already has them as such. */
+function directPackagesIn(
+  from: string,
+  { packages }: ProjectFile,
+  listings: readonly PackageListing[]
+): PackageListing {
   const isListed = (name: string): boolean =>
-    listed.some((file) => file.packages.some((each) => each.name === name && each.line === ''))
+    listings.some((file) => file.packages.some((each) => each.name === name && each.line === ''))
   return { from, packages: packages.filter(({ name, line }) => line === '' && !isListed(name)), options: [] }
 }
 
-function fileOf(
-  { from, packages, options }: Listed,
+function toDeclaredFile(
+  { from, packages, options }: PackageListing,
   isKept: (each: Pick<Declared, 'name'> & Partial<Declared>) => boolean
 ): DeclaredFile {
   const constraints = options.filter((line) => line.startsWith('-c ') && isKept({ name: nameIn(line.slice(3)) }))
   const wanted = packages.filter((each) => each.isMention !== true && isKept(each))
-  const sourced = wanted.filter(({ line }) => line === '')
+  const directPackages = wanted.filter(({ line }) => line === '')
   const lineOf = ({ name, origin }: Declared): string =>
     requirementLine({ name, extras: origin?.extras, marker: origin?.marker })
   return {
     ...declaredFile(from, [...wanted.map(({ line }) => line), ...constraints]),
-    direct: sourced.filter(({ isGuess }) => isGuess !== true).map(lineOf),
-    unnamed: sourced.filter(({ isGuess }) => isGuess === true).map(lineOf)
+    direct: directPackages.filter(({ isGuess }) => isGuess !== true).map(lineOf),
+    unnamed: directPackages.filter(({ isGuess }) => isGuess === true).map(lineOf)
   }
 }
 
 interface PyprojectLines {
   lines: string[]
   alternatives: string[][]
-  /** The names for which uv's settings replace what other packages ask for. */
+  /** The packages whose requirements uv's settings override or exclude. */
   overridden: string[]
 }
 
@@ -162,8 +182,8 @@ function isProject({ folder }: Partial<Declared>, dir: string): boolean {
   return folder !== undefined && resolve(dir, folder) === resolve(dir)
 }
 
-/** Whether only the project's build can tell its dependencies. */
-function isComputed(dir: string): boolean {
+/** Whether the project's dependencies are dynamic, so that only building it reveals them. */
+function hasDynamicDependencies(dir: string): boolean {
   const pyproject = textOf(dir, PYPROJECT)
   const isDynamic = /^dynamic\s*=\s*\[[^\]]*dependencies["']/m.test(pyproject)
   if (isDynamic) return !/^(dependencies\s*=\s*\{\s*file|\[tool\.poetry\.dependencies\])/m.test(pyproject)

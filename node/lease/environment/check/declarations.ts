@@ -1,8 +1,14 @@
-/** What a project declares, as its files say it. It reaches providers in a variable, so only the job's members see it. */
+/**
+ * A project's requirements, exactly as its files declare them. They reach providers in an environment variable, so only
+ * the job's members see them.
+ */
 import * as z from 'zod'
-import { valueIn } from '../../../core/text/json.ts'
+import { tryParseJson } from '../../../core/text/json.ts'
 
-/** Older providers pass the variable on to the program, also inside another one, and Linux allows 128 KiB for each. */
+/**
+ * Older providers pass the variable on to the program, also nested in another variable, and Linux limits each to 128
+ * KiB.
+ */
 const MAX_BYTES = 64_000
 
 export const LOST_CONDA = 'wheels instead of the conda environment, without its own Python, programs and variables'
@@ -10,17 +16,20 @@ export const LOST_CONDA = 'wheels instead of the conda environment, without its 
 const Texts = z.array(z.string())
 
 const DeclaredFile = z.object({
-  /** Its name, or `--with`. */
+  /** The file's name, or `--with`. */
   from: z.string(),
-  /** Such as `torch[opt-einsum]>=2 ; python_version < "3.13"`, without hashes and addresses. */
+  /** Such as `torch[opt-einsum]>=2 ; python_version < "3.13"`, without hashes and URLs. */
   requirements: Texts,
-  /** Of each list, one requirement has to hold. */
+  /** In each inner list, at least one requirement must be met. */
   alternatives: z.array(Texts).optional(),
-  /** These hold only for packages that something else requires. */
+  /** Constraints apply only to packages that something else requires. */
   constraints: Texts.optional(),
-  /** Requirements for packages from git, a URL or a path. A namesake from an index does not meet them. */
+  /**
+   * Requirements for packages from git, a URL or a path. A package with the same name from an index does not satisfy
+   * them.
+   */
   direct: Texts.optional(),
-  /** The same, where the name is only that of the repository or directory. */
+  /** Like `direct`, but the package name is only guessed from the repository or directory. */
   unnamed: Texts.optional()
 })
 export type DeclaredFile = z.infer<typeof DeclaredFile>
@@ -28,17 +37,19 @@ export type DeclaredFile = z.infer<typeof DeclaredFile>
 export const Declarations = z.object({
   files: z.array(DeclaredFile).optional(),
   python: z.array(z.object({ from: z.string(), range: z.string() })).optional(),
-  /** Set if only the project's build can tell its dependencies, as with `setup.py`. */
+  /** Set if only building the project reveals its dependencies, as with `setup.py`. */
   computed: z.object({ from: z.string(), extras: Texts }).optional(),
-  /** Packages, and `python`, for which the user has replaced what the metadata of the project or a package asks for. */
+  /** The packages (and `python`) whose declared requirements the user has overridden. */
   overridden: Texts.optional(),
-  /** Differences that installed packages do not show, such as a file that cannot be read. */
+  /** Known differences that inspecting the installed packages would not reveal, such as an unreadable file. */
   known: Texts.optional()
 })
 export type Declarations = z.infer<typeof Declarations>
 
 export function decodeDeclarations(text: string): Declarations {
-  return Declarations.safeParse(valueIn(text)).data ?? { known: [unchecked('the packages', 'the list is not valid')] }
+  return (
+    Declarations.safeParse(tryParseJson(text)).data ?? { known: [unchecked('the packages', 'the list is not valid')] }
+  )
 }
 
 export function encodeDeclarations(declarations: Declarations): string {
@@ -47,17 +58,19 @@ export function encodeDeclarations(declarations: Declarations): string {
   return JSON.stringify({ known: [unchecked('the packages', 'the project declares too many')] })
 }
 
-/** What cannot be checked counts as a difference. */
-export function unchecked(what: string, why: string): string {
-  return `${what} could not be checked: ${why}`
+/** The message for something that could not be checked, which counts as a difference. */
+export function unchecked(subject: string, reason: string): string {
+  return `${subject} could not be checked: ${reason}`
 }
 
-/** @param lines of a requirements file. Options, paths and addresses are left out, and `-c ` begins a constraint. */
+/**
+ * @param lines the lines of a requirements file. Options, paths and URLs are dropped, and `-c ` starts a constraint.
+ */
 export function declaredFile(from: string, lines: readonly string[]): DeclaredFile {
-  const bare = [...new Set(lines.map((line) => line.replace(/\s+--\w.*/, '')))]
+  const strippedLines = [...new Set(lines.map((line) => line.replace(/\s+--\w.*/, '')))]
   return {
     from,
-    requirements: bare.filter((line) => /^\w[^@/]*$/.test(line)),
-    constraints: bare.flatMap((line) => /^-c (\w[^@/]*)$/.exec(line)?.[1] ?? [])
+    requirements: strippedLines.filter((line) => /^\w[^@/]*$/.test(line)),
+    constraints: strippedLines.flatMap((line) => /^-c (\w[^@/]*)$/.exec(line)?.[1] ?? [])
   }
 }

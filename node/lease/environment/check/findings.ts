@@ -1,4 +1,7 @@
-/** Turns what `_swarm_check.py` has found in a job's Python into the list of differences. */
+/**
+ * Turns the findings of `_swarm_check.py` into a list of differences between a job's Python environment and the
+ * project's requirements.
+ */
 import * as z from 'zod'
 import { STRICT_FAILURE } from '../../../files/transfer/log-notes.ts'
 import { satisfies } from '../packages/version-ranges.ts'
@@ -7,20 +10,20 @@ import type { Declarations } from './declarations.ts'
 
 export const Findings = z.object({
   differences: z.array(z.string()),
-  /** Only the minor version, if no interpreter was asked. */
+  /** The Python version. Only major.minor if no interpreter was queried. */
   python: z.string(),
   hasProject: z.boolean().optional(),
-  /** What the build of a project with computed dependencies has reported. */
+  /** The Python range reported by building a project with dynamic dependencies. */
   requiresPython: z.string().optional()
 })
 export type Findings = z.infer<typeof Findings>
 
 export const NO_PROJECT = 'the project itself is not installed'
 
-/** Providers cut an outcome's detail at 1,000 characters. */
+/** Providers truncate an outcome's detail to 1,000 characters. */
 const MAX_LISTED_CHARS = 850
 
-/** @param installsProject whether the job was to install its working directory */
+/** @param installsProject whether the job was supposed to install its working directory as a package */
 export function differencesOf(declared: Declarations, findings: Findings, installsProject: boolean): string[] {
   const lacksProject = installsProject && findings.hasProject === false
   return [...pythonDifference(declared, findings), ...findings.differences, ...(lacksProject ? [NO_PROJECT] : [])]
@@ -29,28 +32,31 @@ export function differencesOf(declared: Declarations, findings: Findings, instal
 function pythonDifference({ python = [], computed, overridden }: Declarations, findings: Findings): string[] {
   const { python: version, requiresPython: range } = findings
   const isListed = python.some(({ from }) => from === computed?.from)
-  const built =
+  const rangesFromBuild =
     computed && range && !isListed && !overridden?.includes('python') ? [{ from: computed.from, range }] : []
   const isMinor = version.split('.').length === 2
-  const unmet = [...python, ...built]
+  const unmet = [...python, ...rangesFromBuild]
     .filter((each) => !(isMinor ? acceptsPython(each.range, version) : satisfies(version, each.range)))
     .map((each) => `python${each.range.replaceAll(' ', '')} (${each.from})`)
   return unmet.length === 0 ? [] : [`python ${version} instead of ${unmet.join(', ')}`]
 }
 
-/** The detail with which a strict job fails. It has the list, since other members than the lead can send nothing else. */
+/**
+ * Builds the failure detail of a strict job. It includes the differences, since members other than the lead have no
+ * other way to report them.
+ */
 export function strictDetail(differences: readonly string[]): string {
   const all = differences.map((each) => each.replaceAll('; ', ', '))
-  const fitting = all.findIndex((_, at) => all.slice(0, at + 1).join('; ').length > MAX_LISTED_CHARS)
-  return STRICT_FAILURE + atMost(all, fitting < 0 ? all.length : fitting).join('; ')
+  const firstOverLimit = all.findIndex((_, at) => all.slice(0, at + 1).join('; ').length > MAX_LISTED_CHARS)
+  return STRICT_FAILURE + atMost(all, firstOverLimit < 0 ? all.length : firstOverLimit).join('; ')
 }
 
-/** Empty for the detail of any other outcome. */
+/** The inverse of `strictDetail`. Empty for the detail of any other outcome. */
 export function differencesIn(detail: string): string[] {
   return detail.startsWith(STRICT_FAILURE) ? detail.slice(STRICT_FAILURE.length).split('; ') : []
 }
 
 export function atMost(differences: readonly string[], limit: number): string[] {
-  const more = differences.length - limit
-  return more > 0 ? [...differences.slice(0, limit), `and ${more} more`] : [...differences]
+  const omittedCount = differences.length - limit
+  return omittedCount > 0 ? [...differences.slice(0, limit), `and ${omittedCount} more`] : [...differences]
 }

@@ -1,11 +1,14 @@
-/** conda-forge at the job API, read-only. The job names files of the channel, and never sees or chooses an address. */
+/**
+ * A read-only proxy for conda-forge in the job API. The job requests files by path, and never sees or chooses the
+ * upstream URL.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { JobApiRefusal, type JobApiRoute, pathOf, sendPart } from '../../../files/job-api/route.ts'
 import { ownWebOptions } from '../../../files/web/own-options.ts'
 import { release, WebClient } from '../../../files/web/web-client.ts'
 import type { CondaAccess } from './consent.ts'
 
-const FILE =
+const CHANNEL_FILE_PATH =
   /^\/conda-forge(\/(?:noarch|linux-64|linux-aarch64)\/(?:repodata\.json(?:\.zst|\.bz2)?|(?:shards\/)?\w+\.msgpack\.zst|\w[\w.+!=-]*\.(?:conda|tar\.bz2)))$/
 
 export class CondaChannel implements JobApiRoute {
@@ -13,7 +16,7 @@ export class CondaChannel implements JobApiRoute {
   /** rattler sends up to 100 requests at a time. */
   readonly maxRequests = 128
   downloadedBytes = 0
-  /** Why a request has failed, if that is this provider's problem and not the job's. */
+  /** Why a request failed, if the fault is this provider's and not the job's. */
   problem: string | undefined
   readonly #access: CondaAccess & { url: string }
   readonly #web: WebClient
@@ -28,7 +31,7 @@ export class CondaChannel implements JobApiRoute {
     const { method } = request
     if (method !== 'GET' && method !== 'HEAD') throw new JobApiRefusal(405, 'the channel is read-only')
     if (this.#closed.signal.aborted) throw new JobApiRefusal(403, 'the conda environment is already installed')
-    const [, path] = FILE.exec(pathOf(request)) ?? []
+    const [, path] = CHANNEL_FILE_PATH.exec(pathOf(request)) ?? []
     if (path === undefined) throw new JobApiRefusal(404, 'the channel has no such file')
     try {
       await this.#forward(method, path, response)
@@ -41,22 +44,23 @@ export class CondaChannel implements JobApiRoute {
   }
 
   async #forward(method: 'GET' | 'HEAD', path: string, response: ServerResponse): Promise<void> {
-    this.#count(0)
-    const gone = new AbortController()
-    response.once('close', () => response.writableFinished || gone.abort())
-    // A request can wait behind large downloads. The web client gives up a channel that is silent.
+    this.#chargeBytes(0)
+    const disconnected = new AbortController()
+    response.once('close', () => response.writableFinished || disconnected.abort())
+    // Disable the socket timeout: a request can queue behind large downloads, and the web client has its own idle
+    // timeout.
     response.setTimeout(0)
-    const signal = AbortSignal.any([gone.signal, this.#closed.signal])
+    const signal = AbortSignal.any([disconnected.signal, this.#closed.signal])
     const { status, body } = await this.#web.get(`${this.#access.url}${path}`, { method, signal })
     try {
-      // A channel need not have every form of its index, and buckets answer 403 for a missing file.
+      // A channel may lack some formats of its index, and buckets respond with 403 for a missing file.
       if ([403, 404].includes(status) && /\.(zst|json\.bz2)$/.test(path)) return void response.writeHead(404).end()
       if (status !== 200) throw new JobApiRefusal(424, `conda-forge answers this provider with ${status} for ${path}`)
       const length = body.headers['content-length']
       response.writeHead(200, length === undefined ? {} : { 'content-length': length })
-      for await (const piece of body as AsyncIterable<Buffer>) {
-        this.#count(piece.length)
-        await sendPart(response, piece)
+      for await (const chunk of body as AsyncIterable<Buffer>) {
+        this.#chargeBytes(chunk.length)
+        await sendPart(response, chunk)
       }
       response.end()
     } finally {
@@ -64,7 +68,7 @@ export class CondaChannel implements JobApiRoute {
     }
   }
 
-  #count(bytes: number): void {
+  #chargeBytes(bytes: number): void {
     const { maxBytes } = this.#access
     this.downloadedBytes += bytes
     if (this.downloadedBytes > maxBytes)

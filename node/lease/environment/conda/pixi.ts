@@ -10,27 +10,27 @@ import { filesOf } from '../project/packages.ts'
 import { type CondaOptions, checkChannels, pipLines } from './project.ts'
 import type { CondaSpec } from './spec.ts'
 
-const VERSIONS = ['4', '5', '6', '7']
+const LOCK_VERSIONS = ['4', '5', '6', '7']
 const SUBDIRS = ['linux-64', 'linux-aarch64']
 const CONDA_FILE = /^(.*)\/[^/]+\/[^/]+\.(?:conda|tar\.bz2)$/
-/** Mirrors of PyPI keep its paths. */
+/** Also matches PyPI mirrors, which use the same paths. */
 const PYPI_FILE = /^https?:.*\/[\da-f]{2}\/[\da-f]{2}\/[\da-f]{60}\/[^/]+$/
 
-const text = z.string().optional()
+const optionalString = z.string().optional()
 /** Before version 6, the list of all packages has `url` or `path` in place of `pypi`. */
 const Package = z.object({
-  conda: text,
-  conda_source: text,
-  pypi: text,
-  url: text,
-  path: text,
-  name: text,
-  sha256: text
+  conda: optionalString,
+  conda_source: optionalString,
+  pypi: optionalString,
+  url: optionalString,
+  path: optionalString,
+  name: optionalString,
+  sha256: optionalString
 })
 type Package = z.infer<typeof Package>
 const Lock = z.object({
-  version: z.enum(VERSIONS),
-  platforms: z.array(z.object({ name: z.string(), subdir: text })).default([]),
+  version: z.enum(LOCK_VERSIONS),
+  platforms: z.array(z.object({ name: z.string(), subdir: optionalString })).default([]),
   environments: z.object({ default: z.object({ packages: z.record(z.string(), z.array(Package)) }) }),
   packages: z.array(Package)
 })
@@ -46,20 +46,22 @@ export async function readPixiLock(path: string, options: CondaOptions & { pytho
   if (manifest === undefined) throw new Error('it has no pixi.toml or pyproject.toml beside it')
   if (dir === '' || relative(dir, path).startsWith('..')) throw new Error('it is outside the working directory')
   const files = await filesOf(dir, without)
-  const isUploaded = (place: string): boolean => files.some((file) => `${resolve(dir, file)}/`.startsWith(`${place}/`))
+  const isUploaded = (target: string): boolean =>
+    files.some((file) => `${resolve(dir, file)}/`.startsWith(`${target}/`))
   for (const file of [path, manifest].map((each) => relative(dir, each)))
     if (!files.includes(file)) throw new Error(`${file} is not uploaded; add !${file} to .swarmignore`)
 
   const packages = linuxPackages(path)
   const conda = packages.flatMap((each) => each.conda ?? each.conda_source ?? [])
-  const source = conda.find((url) => !CONDA_FILE.test(url))
-  if (source !== undefined) throw new Error(`only pixi can build the conda package ${source.replace(/\/\/.*@/, '//')}`)
+  const sourcePackage = conda.find((url) => !CONDA_FILE.test(url))
+  if (sourcePackage !== undefined)
+    throw new Error(`only pixi can build the conda package ${sourcePackage.replace(/\/\/.*@/, '//')}`)
   checkChannels(conda.map((url) => url.replace(CONDA_FILE, '$1')))
   const indexes = packages.flatMap(({ pypi, name, sha256 }) => {
     if (pypi === undefined) return []
     if (!pypi.includes('://')) {
-      const place = resolve(root, pypi)
-      if (!relative(dir, place).startsWith('..') && isUploaded(place)) return []
+      const target = resolve(root, pypi)
+      if (!relative(dir, target).startsWith('..') && isUploaded(target)) return []
       throw new Error(`${name} is in ${pypi}, which is not uploaded`)
     }
     const index = pytorchOptions(dirname(pypi).replace('//download-r2.', '//download.'))
@@ -75,7 +77,7 @@ export async function readPixiLock(path: string, options: CondaOptions & { pytho
   if (added.length > 0 && python === undefined) throw new Error('it has no Python for the packages of --with')
   return {
     lock: { path: relative(dir, path), python },
-    // An older node drops `lock`. It must then find no solution, and not an empty environment.
+    // An older node ignores `lock`. This unsatisfiable spec makes it fail instead of creating an empty environment.
     specs: ['pixi.lock <0,>0'],
     pip: [...new Set([...added, ...indexes])],
     variables: {},

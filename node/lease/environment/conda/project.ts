@@ -1,11 +1,14 @@
-/** Reads `environment.yml` for providers that install it from conda-forge. `project/conda.ts` finds the wheels for others. */
+/**
+ * Reads `environment.yml` for providers that install it from conda-forge. For other providers, `project/conda.ts` finds
+ * equivalent wheels.
+ */
 import { existsSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { parse } from 'yaml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { type Additions, withAdditions } from '../project/added-packages.ts'
-import { condaPython, PUBLIC_CHANNEL, selected, withIncluded } from '../project/conda.ts'
+import { condaPython, PUBLIC_CHANNEL, resolveSelectors, withIncluded } from '../project/conda.ts'
 import { type Declared, NO_SETS } from '../project/declared.ts'
 import { pythonWithin } from '../project/platforms.ts'
 import { programNeeds } from '../project/program/imports.ts'
@@ -13,7 +16,10 @@ import { filesOf } from '../project/packages.ts'
 import { readPipLines } from '../project/pip-lines.ts'
 import { CondaSpec, isTooLarge, MAX_SPEC_BYTES, specName } from './spec.ts'
 
-/** With YAML's failsafe schema `1.10` stays as it is written, and a key without a value is ''. */
+/**
+ * Treats empty and null values as absent. YAML's failsafe schema keeps `1.10` as a string, but also parses a key
+ * without a value as ''.
+ */
 function optional<T>(schema: z.ZodType<T>): z.ZodType<T | undefined> {
   return z
     .preprocess((value) => (['', '~', 'null'].includes(value as string) ? undefined : value), schema.optional())
@@ -24,20 +30,25 @@ const Environment = z.object({
   name: optional(z.string()),
   channels: optional(z.array(z.string())),
   dependencies: optional(
-    z.preprocess(selected, z.array(z.union([z.string(), z.strictObject({ pip: optional(z.array(z.string())) })])))
+    z.preprocess(
+      resolveSelectors,
+      z.array(z.union([z.string(), z.strictObject({ pip: optional(z.array(z.string())) })]))
+    )
   ),
   variables: optional(CondaSpec.shape.variables)
 })
 
 const CONDA_FORGE = /^(https:\/\/[^@]*\/)?conda-forge(\/(linux-64|linux-aarch64|noarch)?)?$/
-/** `bioconda::samtools`, `samtools[channel=bioconda]`, or the URL of a package. */
-const OWN_CHANNEL = /^(.*)::|\b(?:channel|url)\s*=\s*["']?([^"',\]]+)|^(.*)\//
+/**
+ * Matches a spec that names its channel: `bioconda::samtools`, `samtools[channel=bioconda]`, or the URL of a package.
+ */
+const EXPLICIT_CHANNEL = /^(.*)::|\b(?:channel|url)\s*=\s*["']?([^"',\]]+)|^(.*)\//
 const BINARY_OPTION = /^--(?:(?:no|only)-binary[ =]+\S+|prefer-binary)/gm
 
 export interface CondaOptions extends Pick<Additions, 'added'>, Pick<CondaSpec, 'isRequired'> {
   /** The directory that is uploaded, or ''. */
   dir: string
-  /** Paths in it that are not uploaded. */
+  /** Paths in `dir` that are not uploaded. */
   without: readonly string[]
   command: readonly string[]
 }
@@ -50,15 +61,15 @@ export async function readCondaProject(
   const { data, error } = Environment.safeParse(parse(readTextFile(path), { schema: 'failsafe' }) || {})
   if (data === undefined) throw new Error(`it has an unexpected format at '${error.issues[0]?.path.join('.')}'`)
   const { channels = ['defaults'], dependencies = [], variables = {} } = data
-  const named = dependencies.filter((each) => typeof each === 'string')
+  const condaSpecs = dependencies.filter((each) => typeof each === 'string')
   const replaced = channels.filter((channel) => channel !== 'nodefaults' && !CONDA_FORGE.test(channel))
   checkChannels([
     ...replaced.filter((channel) => !PUBLIC_CHANNEL.test(channel)),
-    ...named.flatMap((spec) => OWN_CHANNEL.exec(spec)?.slice(1).find(Boolean) ?? [])
+    ...condaSpecs.flatMap((spec) => EXPLICIT_CHANNEL.exec(spec)?.slice(1).find(Boolean) ?? [])
   ])
-  const specs = named.map((spec) => spec.replace(/^.*::/, '').trim())
-  const section = dependencies.flatMap((each) => (typeof each === 'string' ? [] : (each.pip ?? [])))
-  const pip = await pipLines(section, dirname(path), options)
+  const specs = condaSpecs.map((spec) => spec.replace(/^.*::/, '').trim())
+  const pipSection = dependencies.flatMap((each) => (typeof each === 'string' ? [] : (each.pip ?? [])))
+  const pip = await pipLines(pipSection, dirname(path), options)
   if (pip.length > 0 && !specs.map(specName).includes('pip')) specs.push('pip')
   if (specs.length === 0) throw new Error('it lists no dependencies')
   const { dir, command, without, isRequired } = options
@@ -69,26 +80,30 @@ export async function readCondaProject(
   return { spec, python: pythonWithin(condaPython(path)) }
 }
 
-/** @throws Error if one of them is not conda-forge */
+/** @throws Error if any channel is not conda-forge */
 export function checkChannels(channels: readonly string[]): void {
-  const needed = channels.filter((channel) => !CONDA_FORGE.test(channel))
-  if (needed.length > 0)
+  const unsupported = channels.filter((channel) => !CONDA_FORGE.test(channel))
+  if (unsupported.length > 0)
     throw new Error(
-      `it needs the channel ${[...new Set(needed.map(channelName))].join(', ')}, and providers have only conda-forge`
+      `it needs the channel ${[...new Set(unsupported.map(channelName))].join(', ')}, and providers have only conda-forge`
     )
 }
 
-/** A URL can hold a password or a token. */
+/** Removes credentials from a channel's URL, which can contain a password or a token. */
 function channelName(channel: string): string {
   return channel.replace(/\/\/.*@/, '//').replace(/\/t\/[^/]+|\?.*/g, '')
 }
 
-export async function pipLines(section: readonly string[], folder: string, options: CondaOptions): Promise<string[]> {
-  const text = (await Promise.all(section.map(async (line) => await withIncluded(line, folder)))).join('\n')
-  const own = await readPipLines(text, folder, NO_SETS, { isForPip: true })
-  // The file's paths start from its own directory, and those of `--with` from the working directory.
-  for (const each of own.packages) if (each.folder !== undefined) each.folder = resolve(folder, each.folder)
-  const file = await withAdditions(own, options.dir, { added: options.added, isForPip: true })
+export async function pipLines(
+  pipSection: readonly string[],
+  folder: string,
+  options: CondaOptions
+): Promise<string[]> {
+  const text = (await Promise.all(pipSection.map(async (line) => await withIncluded(line, folder)))).join('\n')
+  const parsed = await readPipLines(text, folder, NO_SETS, { isForPip: true })
+  // The file's paths are relative to its own directory, while those of `--with` are relative to the working directory.
+  for (const each of parsed.packages) if (each.folder !== undefined) each.folder = resolve(folder, each.folder)
+  const file = await withAdditions(parsed, options.dir, { added: options.added, isForPip: true })
   const packages = file.packages.filter(({ name }) => name !== 'swarm-client')
   const wanted = new Set(packages.map((each) => pipLine(each, options.dir)))
   return wanted.size === 0 ? [] : [...wanted, ...file.options, ...(text.match(BINARY_OPTION) ?? [])]
@@ -96,7 +111,7 @@ export async function pipLines(section: readonly string[], folder: string, optio
 
 function pipLine({ name, line, folder, origin = {}, problem, indexes = {}, isMention }: Declared, dir: string): string {
   const refusal = (why: string): Error => new Error(`pip cannot get ${name} inside a conda environment (${why})`)
-  // This holds for local packages too, whose dependencies may be there.
+  // This applies to local packages too, whose dependencies may be on that index.
   if (Object.keys(indexes).length > 0) throw refusal('it uses another index')
   if (problem === undefined) return line
   const { subdirectory = '', extras = [], marker } = origin

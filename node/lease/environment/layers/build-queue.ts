@@ -1,6 +1,6 @@
 /**
- * Lets only one pip of this user run at a time on this host, because each takes up to 4 GiB of memory and all cores
- * while it compiles. Within a node they run in the order in which they came. Between nodes a lock file decides.
+ * Runs at most one pip per user on this host, because each takes up to 4 GiB of memory, and all cores while it
+ * compiles. Within a node, runs are in FIFO order. Across nodes, a lock file serializes them.
  */
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -16,7 +16,7 @@ export class BuildQueue {
 
   /**
    * @param dir a folder that all nodes of this user share
-   * @param name part of the names of the queue's files in it
+   * @param name the queue's name, used in the names of its files
    */
   constructor(dir: string, name: string) {
     this.#dir = dir
@@ -24,27 +24,27 @@ export class BuildQueue {
   }
 
   /**
-   * Does `work` after the work that is queued. If `signal` aborts before, rejects with its reason. After that, `work`
-   * has to watch the signal itself.
-   * @param onWait called once if others come first
+   * Runs `work` after all queued work. Rejects with the signal's reason if it aborts before `work` starts. After that,
+   * `work` must watch the signal itself.
+   * @param onWait called once if the work has to wait
    */
   async run<T>(key: string, work: () => Promise<T>, signal: AbortSignal, onWait: () => void): Promise<T> {
-    const mark = join(this.#dir, `.queued-${process.pid}-${this.#name}-${key}`)
-    const before = this.#runs.idle()
+    const markerFile = join(this.#dir, `.queued-${process.pid}-${this.#name}-${key}`)
+    const previousRuns = this.#runs.idle()
     const done = Promise.withResolvers<void>()
     void this.#runs.run(() => done.promise)
     const notifyWait = once(onWait)
     try {
-      await writeFile(mark, '')
-      await unlessAborted(waitFor(before, notifyWait), signal)
+      await writeFile(markerFile, '')
+      await unlessAborted(waitFor(previousRuns, notifyWait), signal)
       return await withFileLock(join(this.#dir, `.${this.#name}.lock`), work, notifyWait, signal)
     } finally {
-      await rm(mark, { force: true })
+      await rm(markerFile, { force: true })
       done.resolve()
     }
   }
 
-  /** The number of runs that are under way or wait, in all processes. */
+  /** The number of active and waiting runs, across all processes. */
   async length(): Promise<number> {
     const pattern = new RegExp(`^\\.queued-(\\d+)-${this.#name}-`)
     const pids = (await readdir(this.#dir)).flatMap((name) => pattern.exec(name)?.[1] ?? [])
@@ -52,10 +52,10 @@ export class BuildQueue {
   }
 }
 
-/** Waits for the run before. Calls `onWait` unless that run is over already. */
-async function waitFor(before: Promise<void>, onWait: () => void): Promise<void> {
+/** Waits for the previous runs. Calls `onWait` unless they have already finished. */
+async function waitFor(previousRuns: Promise<void>, onWait: () => void): Promise<void> {
   const timer = setImmediate(onWait)
-  await before
+  await previousRuns
   clearImmediate(timer)
 }
 

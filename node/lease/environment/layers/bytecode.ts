@@ -1,7 +1,7 @@
 /**
- * Compiles the bytecode of packages after a job's program has started. It takes longer than their installation, and
- * halves the time of `import torch`. An overlay's files must not change while it is mounted, so the result is a second
- * environment, which replaces the first one for later jobs. No job has a part in it.
+ * Compiles packages to bytecode after a job's program has started. This takes longer than installing them, and halves
+ * the time of `import torch`. An overlay's files must not change while it is mounted, so the result is a second
+ * environment, which replaces the uncompiled one for later jobs. Jobs have no influence on the compilation.
  */
 import { randomUUID } from 'node:crypto'
 import { chmod, rename, rm } from 'node:fs/promises'
@@ -16,19 +16,19 @@ import type { LayerIndex, LayerStamp } from './layer-index.ts'
 import { PackageStore, type StoredPackage } from './package-store.ts'
 import { makeFolder } from './wheel-gathering.ts'
 
-/** Includes the wait for other environments. */
+/** Includes the time spent queued behind other environments. */
 const TIMEOUT_MS = 60 * 60_000
-/** How often the compiler looks whether its environment was evicted or erased. */
-const WATCH_MS = 500
-/** Niceness does not count between cgroups, so the compiler also gets only this share of the cores. */
+/** How often to check whether the environment being compiled was evicted or erased. */
+const WATCH_INTERVAL_MS = 500
+/** Niceness has no effect across cgroups, so the compiler is also limited to this fraction of the cores. */
 const CORE_SHARE = 0.25
-const REMOVED = 'the environment was removed'
+const REMOVED_MESSAGE = 'the environment was removed'
 
 /**
- * Files that do not compile, such as templates, are left as they are, and so are the packages' own tests: they are half
- * of all files, and jobs do not import them.
+ * Skips files that do not compile, such as templates. Also skips the packages' tests: they are half of all files, and
+ * jobs do not import them.
  */
-const COMPILE = `import os, py_compile, sys
+const COMPILE_SCRIPT = `import os, py_compile, sys
 from importlib.util import cache_from_source
 venv, workers, source, target = sys.argv[1:]
 def work(path):
@@ -43,21 +43,24 @@ else:
     from multiprocessing import get_context
     with ProcessPoolExecutor(int(workers), get_context("fork")) as pool: list(pool.map(work, paths, chunksize=8))`
 
-/** For a script of `runPip`. Writes the bytecode of the prefixes in `source` to the same paths in `target`. */
+/**
+ * Returns a shell command for a `runPip` script. It writes the bytecode of the install prefixes in `source` to the same
+ * paths in `target`.
+ */
 export function compileCommand(source: string, target: string, cpus: number): string {
-  return `"$0" -I -W ignore -c '${COMPILE}' "\${0%/bin/*}" ${Math.ceil(cpus)} ${source} ${target}`
+  return `"$0" -I -W ignore -c '${COMPILE_SCRIPT}' "\${0%/bin/*}" ${Math.ceil(cpus)} ${source} ${target}`
 }
 
-/** The store no longer has all files of an environment, as after a compiler that was interrupted. */
+/** The store no longer has all files of an environment, for example after an interrupted compilation. */
 class LostPackagesError extends Error {}
 
 export interface BytecodeOptions extends PipHost {
   index: LayerIndex
-  /** The queue of builds. Only one at a time may change the store of packages. */
+  /** The build queue. Only one build at a time may change the package store. */
   builds: BuildQueue
   maxBytes: number
   wallMs: () => number
-  /** Removes other environments until all fit. */
+  /** Evicts environments other than `kept` until the rest fit. */
   evict: (kept: string, emit: EmitStep) => Promise<void>
   /** Aborted when the node stops. */
   stopping: AbortSignal
@@ -68,7 +71,10 @@ export class Bytecode {
   readonly #queue: BuildQueue
   /** The last run for each lock. */
   readonly #runs = new Map<Digest, Promise<void>>()
-  /** These are not tried again until the node restarts, or every job would pay for the same failure. */
+  /**
+   * The locks whose compilation failed. They are not retried until the node restarts, or every job would pay for the
+   * same failure.
+   */
   readonly #failed = new Set<Digest>()
 
   constructor(options: BytecodeOptions) {
@@ -76,7 +82,7 @@ export class Bytecode {
     this.#queue = new BuildQueue(options.index.dir, 'bytecode')
   }
 
-  /** Compiles a lock's environment if it lacks bytecode, and then removes the first one unless it is in use. */
+  /** Compiles a lock's environment if it lacks bytecode, and then removes the uncompiled one unless it is in use. */
   async finish(lock: Digest, emit: EmitStep): Promise<void> {
     const run = Promise.resolve(this.#runs.get(lock))
       .then(async () => await this.#finish(lock, emit))
@@ -100,21 +106,21 @@ export class Bytecode {
     try {
       if ((await index.stamp(index.keyOf(lock))) === undefined) await this.#queueCompilation(lock, emit)
     } catch (error) {
-      // It could never get its bytecode, so the next job installs it again.
+      // This environment can never be compiled, so remove it and let the next job reinstall it.
       if (error instanceof LostPackagesError) await this.#removeUnlessUsed(key, async () => true)
       throw error
     }
     await this.#removeUnlessUsed(key, async () => (await index.stamp(index.keyOf(lock))) !== undefined)
   }
 
-  async #removeUnlessUsed(key: string, isDue: () => Promise<boolean>): Promise<void> {
+  async #removeUnlessUsed(key: string, shouldRemove: () => Promise<boolean>): Promise<void> {
     const { index } = this.#options
-    const doomed = join(index.dir, `.compiling-${process.pid}-${key}`)
+    const trashPath = join(index.dir, `.compiling-${process.pid}-${key}`)
     await index.exclusively(async () => {
-      if ((await isDue()) && !(await index.inUse()).has(key)) await index.moveAway(key, doomed)
+      if ((await shouldRemove()) && !(await index.inUse()).has(key)) await index.moveAway(key, trashPath)
     })
-    // Deleting takes a second, for which no job should have to wait.
-    await rm(doomed, { recursive: true, force: true })
+    // Delete outside the index lock: it takes a second, and no job should wait for that.
+    await rm(trashPath, { recursive: true, force: true })
   }
 
   async #queueCompilation(lock: Digest, emit: EmitStep): Promise<void> {
@@ -122,19 +128,19 @@ export class Bytecode {
     const key = index.uncompiledKeyOf(lock)
     const removed = new AbortController()
     const watch = async (): Promise<void> => {
-      if ((await index.stamp(key)) === undefined) removed.abort(new Error(REMOVED))
+      if ((await index.stamp(key)) === undefined) removed.abort(new Error(REMOVED_MESSAGE))
     }
-    using _ = setInterval(() => void watch(), WATCH_MS).unref()
+    using _ = setInterval(() => void watch(), WATCH_INTERVAL_MS).unref()
     const signal = AbortSignal.any([stopping, removed.signal, AbortSignal.timeout(TIMEOUT_MS)])
     const work = async (): Promise<void> => {
-      // Another node may have done it meanwhile.
+      // Another node may have compiled it meanwhile.
       const stamp = await index.stampOf(lock)
       if (stamp?.key !== key) return
       const folder = join(index.dir, `.compiling-${process.pid}-${key}`)
       await withFolder(folder, async () => await this.#compile(stamp, folder, emit, signal))
     }
     try {
-      // The queue's files do not name the lock, since that would hold up its deletion.
+      // Use a random key: a queue file with the lock's digest in its name would delay erasing the environment.
       await this.#queue.run(randomUUID(), work, signal, () => {})
     } catch (error) {
       if (!(error instanceof LostPackagesError) && (await index.stamp(key)) !== undefined) this.#failed.add(lock)
@@ -151,8 +157,8 @@ export class Bytecode {
     const packages = await uncompiled()
     const bytecode = await this.#runCompiler(store, packages, folder, signal)
     const publish = async (): Promise<void> => {
-      const lacking = (await uncompiled()).filter((each) => packages.some((other) => other.key === each.key))
-      if (!(await store.addBytecode(lacking, bytecode, maxBytes - stamp.sizeBytes)))
+      const stillUncompiled = (await uncompiled()).filter((each) => packages.some((other) => other.key === each.key))
+      if (!(await store.addBytecode(stillUncompiled, bytecode, maxBytes - stamp.sizeBytes)))
         throw new Error('the bytecode does not fit into --max-environments')
       const sizeBytes = await this.#link(store, stamp, join(folder, 'layer'))
       await evict(index.keyOf(stamp.lock), emit)
@@ -162,7 +168,8 @@ export class Bytecode {
   }
 
   /**
-   * Each package is compiled from its own files. In an environment, another package may have replaced some of them.
+   * Compiles each package from its own stored files, since in an environment another package may have overwritten some
+   * of them.
    * @returns the directory with the bytecode of each package
    */
   async #runCompiler(
@@ -174,7 +181,7 @@ export class Bytecode {
     const sources = await makeFolder(parent, 'sources')
     const folder = await makeFolder(parent, 'compiler')
     await chmod(sources, 0o755)
-    await store.show(packages, sources)
+    await store.exposeIn(packages, sources)
     const cpus = Math.ceil(readAllocation().cores * CORE_SHARE)
     const script = `mkdir $BUILD/bytecode && cd $BUILD/bytecode && xargs -r mkdir < $BUILD/keys &&
 exec nice -n 19 ${compileCommand(quoted(sources), '$BUILD/bytecode', cpus)}`
@@ -186,18 +193,18 @@ exec nice -n 19 ${compileCommand(quoted(sources), '$BUILD/bytecode', cpus)}`
     return join(folder, 'bytecode')
   }
 
-  /** Makes the environment with bytecode. Returns its size. */
+  /** Creates the compiled environment by linking its packages. Returns its size. */
   async #link(store: PackageStore, { usedAt: _, ...stamp }: LayerStamp, draft: string): Promise<number> {
     const { index } = this.#options
     const key = index.keyOf(stamp.lock)
     const packages = await packagesOf(store, stamp)
-    const ownBytes = await store.link(packages, draft)
-    if (ownBytes === undefined) throw new LostPackagesError('cached packages have lost files')
+    const unsharedBytes = await store.link(packages, draft)
+    if (unsharedBytes === undefined) throw new LostPackagesError('cached packages have lost files')
     await syncTree(draft)
-    const sizeBytes = packages.reduce((sum, each) => sum + each.sizeBytes, ownBytes)
+    const sizeBytes = packages.reduce((sum, each) => sum + each.sizeBytes, unsharedBytes)
     const sizes = Object.fromEntries(packages.map((each) => [each.key, each.sizeBytes]))
     await index.exclusively(async () => {
-      if ((await index.stamp(stamp.key)) === undefined) throw new Error(REMOVED)
+      if ((await index.stamp(stamp.key)) === undefined) throw new Error(REMOVED_MESSAGE)
       await index.remove(key)
       await rename(draft, index.path(key))
       await index.writeStamp({ ...stamp, key, sizeBytes, packages: sizes })
@@ -206,7 +213,7 @@ exec nice -n 19 ${compileCommand(quoted(sources), '$BUILD/bytecode', cpus)}`
   }
 }
 
-/** In the order in which they were linked. */
+/** Returns an environment's packages, in the order in which they were linked. */
 async function packagesOf(
   store: PackageStore,
   { packages = {} }: Pick<LayerStamp, 'packages'>

@@ -5,7 +5,7 @@ import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { syncAll } from '../../../core/disk/sync.ts'
-import { valueIn } from '../../../core/text/json.ts'
+import { tryParseJson } from '../../../core/text/json.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import { type KnownLock, LayerIndex } from './layer-index.ts'
 import { DIGEST_PATTERN } from '../../../../protocol/messages/shape.ts'
@@ -25,8 +25,8 @@ async function knownLocks(dir: string, prefix = ''): Promise<Array<{ file: strin
   const found: Array<{ file: string; lock: Digest }> = []
   for (const name of await namesIn(join(dir, 'requirements'))) {
     const file = join(dir, 'requirements', name)
-    const known = name.startsWith(prefix) ? (valueIn(await textOf(file)) as KnownLock | undefined) : undefined
-    if (known !== undefined) found.push({ file, lock: known.lock })
+    const entry = name.startsWith(prefix) ? (tryParseJson(await textOf(file)) as KnownLock | undefined) : undefined
+    if (entry !== undefined) found.push({ file, lock: entry.lock })
   }
   return found
 }
@@ -36,9 +36,9 @@ export async function locksOf(dir: string, requirements: Digest): Promise<Digest
   return (await knownLocks(dir, requirements)).map(({ lock }) => lock)
 }
 
-/** Whether pip works on this lock or requirements file. It goes on for a moment after its lease has ended. */
+/** Whether pip is working on this lock or requirements file. A build continues briefly after its lease has ended. */
 export async function isBuilding(dir: string, digest: Digest): Promise<boolean> {
-  // Removes what dead processes have left.
+  // Opening the index removes the leftovers of dead processes.
   if (isPresent(dir)) await new LayerIndex(dir, '').open()
   return (await namesIn(dir)).some((name) => /^\.(building|queued|removing)-/.test(name) && name.includes(digest))
 }
@@ -47,20 +47,24 @@ export async function hasEnvironment(dir: string, lock: Digest): Promise<boolean
   return isPresent(join(dir, 'locks', lock)) || (await namesIn(dir)).some((name) => name.includes(lock))
 }
 
-/** Also deletes the lock, and the packages and wheels that no other lock has. Resolves with false if it is in use. */
+/**
+ * Deletes a lock's environments, the lock itself, and the packages and wheels that no other lock uses. Resolves with
+ * false if an environment is in use.
+ */
 export async function eraseEnvironment(dir: string, lock: Digest): Promise<boolean> {
   if (await isBuilding(dir, lock)) return false
   const index = new LayerIndex(dir, '')
   const erase = async (): Promise<boolean> => {
     if ([...(await index.inUse())].some((key) => key.startsWith(lock))) return false
-    const isOfLock = (name: string): boolean => name.startsWith(lock) && !name.endsWith('.lock')
-    for (const name of (await namesIn(dir)).filter(isOfLock)) await index.remove(name.replace(/\.json$/, ''))
+    const belongsToLock = (name: string): boolean => name.startsWith(lock) && !name.endsWith('.lock')
+    for (const name of (await namesIn(dir)).filter(belongsToLock)) await index.remove(name.replace(/\.json$/, ''))
     // `remove` ignores a directory that it cannot move.
-    const left = (await namesIn(dir)).find(isOfLock)
-    if (left !== undefined) throw new Error(`cannot delete ${join(dir, left)}: remove it, so that deletions can finish`)
+    const leftover = (await namesIn(dir)).find(belongsToLock)
+    if (leftover !== undefined)
+      throw new Error(`cannot delete ${join(dir, leftover)}: remove it, so that deletions can finish`)
     await index.sweep()
     await eraseWheels(index, lock)
-    for (const known of await knownLocks(dir)) if (known.lock === lock) await rm(known.file, { force: true })
+    for (const entry of await knownLocks(dir)) if (entry.lock === lock) await rm(entry.file, { force: true })
     await rm(join(dir, 'locks', lock), { force: true })
     await syncAll(
       dir,
@@ -69,19 +73,22 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
     return true
   }
   const isErased = await withFileLock(join(dir, '.lock'), erase, () => {}, AbortSignal.timeout(LOCK_WAIT_MS))
-  return isErased && (await compilerEnds(dir, lock))
+  return isErased && (await waitForCompiler(dir, lock))
 }
 
-/** A compiler notices that its environment is gone, and then deletes its own files. */
-async function compilerEnds(dir: string, lock: Digest): Promise<boolean> {
-  const isOfCompiler = (name: string): boolean => name.startsWith('.compiling-') && name.includes(lock)
-  return await until(async () => !(await namesIn(dir)).some(isOfCompiler), LOCK_WAIT_MS, POLL_MS)
+/**
+ * Waits for a running bytecode compiler to notice that its environment is gone and delete its own files. Returns false
+ * on timeout.
+ */
+async function waitForCompiler(dir: string, lock: Digest): Promise<boolean> {
+  const isCompilerFile = (name: string): boolean => name.startsWith('.compiling-') && name.includes(lock)
+  return await until(async () => !(await namesIn(dir)).some(isCompilerFile), LOCK_WAIT_MS, POLL_MS)
 }
 
 async function eraseWheels(index: LayerIndex, lock: Digest): Promise<void> {
-  const own = await textOf(join(index.dir, 'locks', lock))
+  const lockText = await textOf(join(index.dir, 'locks', lock))
   let wheels = (await namesIn(join(index.dir, 'wheels'))).filter(
-    (sha256) => DIGEST_PATTERN.test(sha256) && own.includes(sha256)
+    (sha256) => DIGEST_PATTERN.test(sha256) && lockText.includes(sha256)
   )
   for (const other of await namesIn(join(index.dir, 'locks'))) {
     if (other === lock || wheels.length === 0) continue

@@ -1,46 +1,44 @@
 /**
- * Knows the environments on this disk from small files beside them: the lock of each requirements file, what each
- * environment is, and who uses it. All nodes of a user share these files, so nothing is kept in memory that another
- * node may change.
- *
- *     <digest of lock>-<tag>/                    an environment; see `layerTag` for the tag
- *     <digest of lock>-<tag>.json                exists once it is complete; its modification time is that of the last
- *     use
- *     <digest of lock>-uncompiled-<tag>[.json]   the same, until all of its packages have bytecode; see `Bytecode`
- *     locks/<digest of lock>                     the lock from which it was built
- *     requirements/<id>-<tag>.json               the lock of a requirements file; see `packagesId` for the id
- *     packages/<key>/                            a package whose files environments share; see `PackageStore`
- *     uses/<environment>~<pid>~<lease>           a lease uses the environment; a build lists its packages in it
- *     .queued-<pid>-…, .building-<pid>-…         a run of pip that waits or is under way; see `BuildQueue`
- *     .compiling-<pid>-<environment>             its bytecode is being compiled, or it is being deleted after that
+ * Tracks the environments on this disk in small metadata files. All of a user's nodes share these files, so nothing
+ * that another node may change is cached in memory. The layout is:
+ * - `<digest of lock>-<tag>/`: an environment. See `layerTag` for the tag.
+ * - `<digest of lock>-<tag>.json`: its stamp file, which exists once it is complete. The mtime is the time of last use.
+ * - `<digest of lock>-uncompiled-<tag>[.json]`: the same, until all of its packages have bytecode. See `Bytecode`.
+ * - `locks/<digest of lock>`: the lock from which it was built.
+ * - `requirements/<id>-<tag>.json`: the lock of a requirements file. See `packagesId` for the id.
+ * - `packages/<key>/`: a package whose files environments share. See `PackageStore`.
+ * - `uses/<environment>~<pid>~<lease>`: a marker that a lease uses the environment. A build's marker lists its
+ *   packages.
+ * - `.queued-<pid>-…`, `.building-<pid>-…`: a waiting or active pip run. See `BuildQueue`.
+ * - `.compiling-<pid>-<environment>`: the environment is being compiled to bytecode, or deleted after that.
  */
 import { readdir, readFile, rename, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
-import { isAlive, isMakerAlive, withFileLock } from '../../../core/disk/file-lock.ts'
+import { isAlive, isCreatorAlive, withFileLock } from '../../../core/disk/file-lock.ts'
 import { unlessMissing } from '../../../core/disk/missing.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { readJson } from '../../../core/text/json.ts'
 
-// The user chooses the directory, and may have files of other names in it.
+// The user chooses the directory and may keep other files in it, so only names that match these patterns are touched.
 const USE_MARK = /~\d+~/
 const PACKAGE_KEY = /^[0-9a-f]{64}-/
 
-/** A complete environment. */
+/** The metadata of a complete environment. */
 export interface LayerStamp {
   /** The name of its folder. */
   key: string
   lock: Digest
-  /** With all of its packages. */
+  /** The total size, including shared packages. */
   sizeBytes: number
-  /** The sizes of the packages that it shares, by their keys. */
+  /** The sizes of its shared packages, keyed by package key. */
   packages?: Record<string, number>
-  /** How long it takes to build if none of its packages is here. */
+  /** The build time if none of its packages is cached. */
   buildMs: number
   /** The `packageSketch` of the job for which it was built. */
   sketch?: string
-  /** Whether it has other versions of packages of Ray's own environment. */
+  /** Whether it overrides the versions of packages in the managed environment. */
   replacesRayPackages?: boolean
   /** When it was last used, wall clock in ms. */
   usedAt: number
@@ -49,15 +47,15 @@ export interface LayerStamp {
 /** The lock of a requirements file. */
 export interface KnownLock {
   lock: Digest
-  /** Whether this host found it itself. Otherwise another member sent it. */
+  /** True if this host resolved the lock itself, false if another member sent it. */
   resolved: boolean
   /** The architectures for which it has wheels besides this host's own. */
   architectures?: readonly string[]
   /** How the lock differs from the optional requirements, as text for the user. */
   changes?: readonly string[]
-  /** The source packages of an exact lock, as `splitLock` gives them. */
+  /** The lock's source packages, as returned by `splitLock`. */
   builds?: readonly string[]
-  /** When it was found, wall clock in ms. */
+  /** When the lock was recorded, wall clock in ms. */
   at: number
 }
 
@@ -72,7 +70,7 @@ export class LayerIndex {
     this.#tag = tag
   }
 
-  /** Makes the folders, and removes what dead processes have left in them. */
+  /** Creates the folders, and removes the leftovers of dead processes. */
   async open(): Promise<void> {
     for (const folder of ['locks', 'requirements', 'uses']) await makeFolder(join(this.dir, folder), 0o755)
     for (const name of await readdir(join(this.dir, 'uses')))
@@ -88,17 +86,17 @@ export class LayerIndex {
     return `${lock}-${this.#tag}`
   }
 
-  /** The name of the environment that serves until a lock's packages have bytecode. */
+  /** The name of the environment that is used until a lock's packages have bytecode. */
   uncompiledKeyOf(lock: Digest): string {
     return `${lock}-uncompiled-${this.#tag}`
   }
 
-  /** The names that a lock's environment can have, the better one first. */
+  /** The possible names of a lock's environment, the compiled one first. */
   keysOf(lock: Digest): string[] {
     return [this.keyOf(lock), this.uncompiledKeyOf(lock)]
   }
 
-  /** Describes the best complete environment of a lock. */
+  /** The metadata of a lock's complete environment, preferring the compiled one. */
   async stampOf(lock: Digest): Promise<LayerStamp | undefined> {
     return (await this.stamp(this.keyOf(lock))) ?? (await this.stamp(this.uncompiledKeyOf(lock)))
   }
@@ -111,7 +109,7 @@ export class LayerIndex {
     return join(this.dir, 'packages', key)
   }
 
-  /** Describes an environment. Undefined if it is not complete. */
+  /** An environment's metadata, or undefined if it is not complete. */
   async stamp(key: string): Promise<LayerStamp | undefined> {
     try {
       const file = this.#stampFile(key)
@@ -122,7 +120,7 @@ export class LayerIndex {
     }
   }
 
-  /** All complete environments, including those for other Pythons, since one limit counts for all. */
+  /** All complete environments, including those for other Python versions, since they share one size limit. */
   async stamps(): Promise<LayerStamp[]> {
     const names = (await readdir(this.dir)).filter((name) => /^[0-9a-f]{64}-.+\.json$/.test(name))
     const found = await Promise.all(names.map(async (name) => await this.stamp(name.slice(0, -'.json'.length))))
@@ -154,9 +152,12 @@ export class LayerIndex {
     await this.#discard(this.packagePath(key), unlessMissing)
   }
 
-  /** Paths of the packages that no environment or build has, and of environments that a crash left without a stamp. */
+  /**
+   * The paths of packages that no environment or build uses, and of environments that a crash left without a stamp
+   * file.
+   */
   async orphans(): Promise<string[]> {
-    // Marks are read first, because a build gives up its own only after it has written its stamp.
+    // Read the use markers first, because a build removes its marker only after it has written its stamp file.
     const kept = new Set<string>()
     for (const name of await readdir(join(this.dir, 'uses'))) {
       if (!USE_MARK.test(name) || !isAlive(Number(name.split('~')[1]))) continue
@@ -183,7 +184,10 @@ export class LayerIndex {
     for (const path of await this.orphans()) await this.#discard(path, unlessMissing)
   }
 
-  /** Notes that a lease uses an environment, or a build these packages. Returns a mark for `unmark`. */
+  /**
+   * Records that a lease uses an environment, or that a build uses these packages. Returns the marker file's path, for
+   * `unmark`.
+   */
   async markUse(key: string, lease: string, packages: readonly string[] = []): Promise<string> {
     const mark = join(this.dir, 'uses', `${key}~${process.pid}~${lease}`)
     await writeFile(mark, packages.join('\n'))
@@ -201,14 +205,14 @@ export class LayerIndex {
   }
 
   /** The lock of a requirements file, if it is known. */
-  async known(id: string): Promise<KnownLock | undefined> {
+  async knownLock(id: string): Promise<KnownLock | undefined> {
     return await readJson(this.#knownFile(id))
   }
 
   /** Remembers the lock of a requirements file. */
-  async remember(id: string, known: KnownLock, text: string): Promise<void> {
-    await replaceFile(join(this.dir, 'locks', known.lock), text, { mode: 0o644 })
-    await replaceFile(this.#knownFile(id), JSON.stringify(known), { mode: 0o644 })
+  async remember(id: string, entry: KnownLock, text: string): Promise<void> {
+    await replaceFile(join(this.dir, 'locks', entry.lock), text, { mode: 0o644 })
+    await replaceFile(this.#knownFile(id), JSON.stringify(entry), { mode: 0o644 })
   }
 
   async lockText(lock: Digest): Promise<string | undefined> {
@@ -216,34 +220,36 @@ export class LayerIndex {
   }
 
   /** All requirements files with a known lock. */
-  async allKnown(): Promise<Array<{ id: string } & KnownLock>> {
+  async allKnownLocks(): Promise<Array<{ id: string } & KnownLock>> {
     const names = await readdir(join(this.dir, 'requirements'))
-    const end = `-${this.#tag}.json`
+    const suffix = `-${this.#tag}.json`
     const found = await Promise.all(
       names
-        .filter((name) => name.endsWith(end))
+        .filter((name) => name.endsWith(suffix))
         .map(async (name) => {
-          const id = name.slice(0, -end.length)
-          const known = await this.known(id)
-          return known === undefined ? [] : [{ id, ...known }]
+          const id = name.slice(0, -suffix.length)
+          const entry = await this.knownLock(id)
+          return entry === undefined ? [] : [{ id, ...entry }]
         })
     )
     return found.flat()
   }
 
-  /** Forgets a requirements file, and its lock unless another file has the same. */
+  /** Forgets a requirements file, and also its lock unless another file resolves to it. */
   async forget(id: string): Promise<void> {
-    const known = await this.known(id)
+    const entry = await this.knownLock(id)
     await rm(this.#knownFile(id), { force: true })
-    if (known === undefined || (await this.allKnown()).some(({ lock }) => lock === known.lock)) return
-    await rm(join(this.dir, 'locks', known.lock), { force: true })
+    if (entry === undefined || (await this.allKnownLocks()).some(({ lock }) => lock === entry.lock)) return
+    await rm(join(this.dir, 'locks', entry.lock), { force: true })
   }
 
-  /** Renames a directory first, so that a crash leaves no half of it under its name. */
-  async #discard(path: string, onUnmoved: (error: unknown) => void): Promise<void> {
-    const doomed = join(this.dir, `.removing-${process.pid}-${basename(path)}`)
-    await rename(path, doomed).catch(onUnmoved)
-    await rm(doomed, { recursive: true, force: true })
+  /**
+   * Renames a directory before deleting it, so that a crash never leaves a partial directory under the original name.
+   */
+  async #discard(path: string, onRenameError: (error: unknown) => void): Promise<void> {
+    const trashPath = join(this.dir, `.removing-${process.pid}-${basename(path)}`)
+    await rename(path, trashPath).catch(onRenameError)
+    await rm(trashPath, { recursive: true, force: true })
   }
 
   #stampFile(key: string): string {
@@ -255,8 +261,8 @@ export class LayerIndex {
   }
 }
 
-/** Removes a file or folder if the process that made it is gone. */
+/** Removes a file or folder if the process that created it is gone. */
 async function removeAbandoned(path: string, pid: number): Promise<void> {
   const found = await stat(path).catch(() => undefined)
-  if (found !== undefined && !isMakerAlive(pid, found.mtimeMs)) await rm(path, { recursive: true, force: true })
+  if (found !== undefined && !isCreatorAlive(pid, found.mtimeMs)) await rm(path, { recursive: true, force: true })
 }

@@ -1,10 +1,12 @@
-/** Builds the environment of a lock: installs the packages that this host lacks, and links the files of all. */
+/**
+ * Builds a lock's environment: installs the packages that this host lacks, and links the files of all packages into it.
+ */
 import { execFile } from 'node:child_process'
 import { chmod, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { has } from '../../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { type Base, entriesForPython, isInBase } from '../packages/base.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
@@ -12,33 +14,33 @@ import { explainPip } from '../packages/explain.ts'
 import { type PipHost, withFolder } from '../packages/pip.ts'
 import { pipProblem } from '../packages/pip-problem.ts'
 import type { LockEntry, Requirement } from '../packages/requirements.ts'
-import { unlessSilent } from '../packages/silent-index.ts'
-import { type UvEnd, withUv } from '../packages/uv.ts'
+import { withIndexWatchdog } from '../packages/silent-index.ts'
+import { type UvOutcome, withUv } from '../packages/uv.ts'
 import { installEach, installTogether } from './installers.ts'
 import type { PackageStore, StoredPackage } from './package-store.ts'
-import type { WheelMembers, WheelWant } from './wheel-gathering.ts'
+import type { WheelMembers, WheelRequest } from './wheel-gathering.ts'
 import { moveIntoPlace } from '../../../core/disk/sync.ts'
 
-const run = promisify(execFile)
+const execFileAsync = promisify(execFile)
 
 /** How often the size of a build is checked. */
-const MEASURE_MS = 2_000
-/** A build whose size has not changed for this long stands still, and is ended. */
-const STANDSTILL_MS = 5 * 60_000
-/** `du` can fail while files come and go, so it is tried several times. If all tries fail, the build fails. */
+const MEASURE_INTERVAL_MS = 2_000
+/** A build whose size has not changed for this long is stalled, and is aborted. */
+const STALL_TIMEOUT_MS = 5 * 60_000
+/** `du` can fail while files are being created and deleted, so it is retried. If all tries fail, the build fails. */
 const MEASURE_TRIES = 4
 const MEASURE_PAUSE_MS = 250
 
-/** An environment that a lease needs. */
-export interface LayerWant {
+/** A lease's request for an environment. */
+export interface LayerRequest {
   lock: string
-  /** The digest of the requirements file that led to the lock, or what `packagesId` makes of it. */
+  /** The digest of the requirements file that the lock was resolved from, or its `packagesId`. */
   requirements: string
   /** The text of the requirements file, for error messages. Empty if this member has only the lock. */
   text: string
   /** Whether the lock came from another member. */
   isForeign: boolean
-  /** The package indexes that the job chooses. */
+  /** The package indexes that the job specifies. */
   indexes?: IndexNeeds
   packageSketch?: string | undefined
   /** The other members of the job, which may have wheels. */
@@ -46,23 +48,23 @@ export interface LayerWant {
 }
 
 /** What to build, and where. */
-export interface LayerBuild extends WheelWant {
+export interface LayerBuild extends WheelRequest {
   /** The lines of the requirements file, for error messages. Empty if only the lock is known. */
   requirements: readonly Requirement[]
   base: Base
   packages: PackageStore
-  /** Its place, on the file system of `folder`, which must not exist. */
+  /** Returns the environment's final path, which must not exist yet and must be on the same file system as `folder`. */
   target: (packages: readonly StoredPackage[]) => string
   /** Whether the lock came from another provider, whose index may have more packages. */
   isForeign: boolean
 }
 
 export interface BuiltLayer {
-  /** With all of its packages. */
+  /** The total size, including shared packages. */
   sizeBytes: number
-  /** Those that it shares. */
+  /** The packages that it shares with other environments. */
   packages: StoredPackage[]
-  /** How long it once took to install those that were here already. */
+  /** The original install time of the packages that were already cached. */
   savedMs: number
 }
 
@@ -92,69 +94,93 @@ export async function buildLayer(host: PipHost, build: LayerBuild): Promise<Buil
   })
 }
 
-/** Installs with uv. Whatever uv cannot do is left to pip, which does it or explains what is wrong. */
+/** Installs with uv, and falls back to pip, which either succeeds or explains the problem. */
 async function install(host: PipHost, build: LayerBuild): Promise<Draft> {
   const { requirements, isForeign, onProgress } = build
-  const byUv = async (flags: string): Promise<UvEnd<Draft>> => {
+  const installWithUv = async (flags: string): Promise<UvOutcome<Draft>> => {
     const folder = join(build.folder, 'shared')
     // The second try installs the packages that the first one found damaged.
     for (let tries = 1; ; tries++) {
-      const end = await fromStore(host, { ...build, folder }, flags)
-      if (end !== undefined && 'result' in end) return end
+      const outcome = await installFromStore(host, { ...build, folder }, flags)
+      if (outcome !== undefined && 'result' in outcome) return outcome
       await rm(folder, { recursive: true, force: true })
-      if (end !== undefined || tries === 2) return end ?? { output: 'error: cached packages keep losing files' }
+      if (outcome !== undefined || tries === 2) return outcome ?? { output: 'error: cached packages keep losing files' }
     }
   }
-  return await withUv(host, onProgress, byUv, async () => {
-    const { code, output, prefix } = await withIndex(host, build, async (want) => await installTogether(host, want))
+  return await withUv(host, onProgress, installWithUv, async () => {
+    const { code, output, prefix } = await withIndexTimeout(
+      host,
+      build,
+      async (request) => await installTogether(host, request)
+    )
     if (code !== 0) throw explainPip(pipProblem(output), requirements, { isForeign })
     return { prefix, sizeBytes: await diskUsageBytes(prefix), packages: [], savedMs: 0 }
   })
 }
 
-/** Undefined if stored packages were damaged. */
-async function fromStore(host: PipHost, build: LayerBuild, flags: string): Promise<UvEnd<Draft> | undefined> {
+/**
+ * Assembles the environment from the package store, installing the missing packages first. Returns undefined if stored
+ * packages were damaged.
+ */
+async function installFromStore(
+  host: PipHost,
+  build: LayerBuild,
+  flags: string
+): Promise<UvOutcome<Draft> | undefined> {
   const { packages: store, folder, onProgress } = build
-  // A variant such as onnxruntime-gpu has to overwrite the plain package, but the lines of a lock have it first.
+  // Sort by name: a variant such as onnxruntime-gpu must overwrite the plain package, but comes before it in a lock
+  // file.
   const byName = build.lock.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const entries = new Map(byName.map((entry) => [store.keyOf(entry), entry]))
-  // Each would install by itself, and their files would be mixed.
+  // Two versions of a package would be installed separately, and their files would be mixed.
   if (new Set(build.lock.map(({ name }) => name)).size < entries.size)
     return { output: 'error: a package is listed twice' }
   const missing: LockEntry[] = []
-  const found: StoredPackage[] = []
+  const storedPackages: StoredPackage[] = []
   for (const entry of entries.values()) {
     const stored = await store.find(entry)
     if (stored === undefined) missing.push(entry)
-    else found.push(stored)
+    else storedPackages.push(stored)
   }
-  const savedMs = found.reduce((sum, { buildMs }) => sum + buildMs, 0)
-  if (found.length > 0) onProgress(`reusing ${found.length} of ${entries.size} packages`)
+  const savedMs = storedPackages.reduce((sum, { buildMs }) => sum + buildMs, 0)
+  if (storedPackages.length > 0) onProgress(`reusing ${storedPackages.length} of ${entries.size} packages`)
   if (missing.length > 0) {
     const startedAt = performance.now()
-    const end = await withIndex(host, { ...build, lock: missing }, async (want) => await installEach(host, want, flags))
-    if ('output' in end) return end
-    found.push(...(await store.add(end.result, performance.now() - startedAt, join(folder, 'drafts'))))
+    const outcome = await withIndexTimeout(
+      host,
+      { ...build, lock: missing },
+      async (request) => await installEach(host, request, flags)
+    )
+    if ('output' in outcome) return outcome
+    storedPackages.push(...(await store.add(outcome.result, performance.now() - startedAt, join(folder, 'drafts'))))
   }
-  // By name, so that the result does not depend on what was here before.
-  const byKey = new Map(found.map((each) => [each.key, each]))
+  // Keep the name order, so that the result does not depend on which packages were cached.
+  const byKey = new Map(storedPackages.map((each) => [each.key, each]))
   const packages = [...entries.keys()].flatMap((key) => byKey.get(key) ?? [])
   const prefix = join(folder, 'layer')
-  const ownBytes = await store.link(packages, prefix)
-  if (ownBytes === undefined) return undefined
-  const sizeBytes = packages.reduce((sum, each) => sum + each.sizeBytes, ownBytes)
+  const unsharedBytes = await store.link(packages, prefix)
+  if (unsharedBytes === undefined) return undefined
+  const sizeBytes = packages.reduce((sum, each) => sum + each.sizeBytes, unsharedBytes)
   return { result: { prefix, sizeBytes, packages, savedMs } }
 }
 
-async function withIndex<T>(host: PipHost, want: WheelWant, work: (want: WheelWant) => Promise<T>): Promise<T> {
-  return await unlessSilent((await host.settings()).env, want.signal, async (signal) => await work({ ...want, signal }))
+async function withIndexTimeout<T>(
+  host: PipHost,
+  request: WheelRequest,
+  work: (request: WheelRequest) => Promise<T>
+): Promise<T> {
+  return await withIndexWatchdog(
+    (await host.settings()).env,
+    request.signal,
+    async (signal) => await work({ ...request, signal })
+  )
 }
 
-/** Aborts a build that becomes too large or stands still, and stops when the build is done. */
+/** Aborts a build that grows too large or stalls. Returns when the build is done. */
 async function watchSize(host: PipHost, folder: string, maxBytes: number, build: AbortController): Promise<void> {
   let last = { sizeBytes: 0, at: performance.now() }
   while (!build.signal.aborted) {
-    await delay(MEASURE_MS, undefined, { signal: build.signal, ref: false }).catch(() => {})
+    await delay(MEASURE_INTERVAL_MS, undefined, { signal: build.signal, ref: false }).catch(() => {})
     if (build.signal.aborted) return
     const sizeBytes = await buildBytes(host, folder).catch((error: unknown) => {
       build.abort(error)
@@ -162,17 +188,17 @@ async function watchSize(host: PipHost, folder: string, maxBytes: number, build:
     })
     if (sizeBytes === undefined) return
     if (sizeBytes !== last.sizeBytes) last = { sizeBytes, at: performance.now() }
-    if (performance.now() - last.at > STANDSTILL_MS)
+    if (performance.now() - last.at > STALL_TIMEOUT_MS)
       build.abort(new LayerError(LayerErrorCode.failed, 'the installation has made no progress for five minutes'))
-    // While pip unpacks and moves files, they can be there twice.
+    // While pip unpacks and moves files, they can exist twice.
     if (sizeBytes > 2 * maxBytes) build.abort(tooLarge(sizeBytes / 2, maxBytes))
   }
 }
 
 async function buildBytes({ privileged }: PipHost, folder: string): Promise<number> {
   let bytes = await diskUsageBytes(folder)
-  // Such a folder can move back while it is measured.
-  if (has(privileged, 'copies'))
+  // A folder that the sandbox has moved can move back while it is measured, so ignore errors.
+  if (hasAbility(privileged, 'copies'))
     for (const moved of privileged.movedFolders(folder)) bytes += await diskUsageBytes(moved, 0).catch(() => 0)
   return bytes
 }
@@ -186,8 +212,8 @@ function tooLarge(sizeBytes: number, maxBytes: number): LayerError {
 }
 
 /**
- * The space that a folder takes on the disk, according to the host's own `du`, which follows no links. Files that
- * disappear meanwhile do not matter. After any other failure `du` is tried again.
+ * A folder's disk usage according to the host's `du`, which does not follow symlinks. Files that disappear meanwhile
+ * are ignored, and any other failure is retried.
  * @throws LayerError failed, with the message of `du`
  */
 export async function diskUsageBytes(folder: string, pauseMs = MEASURE_PAUSE_MS): Promise<number> {
@@ -206,10 +232,10 @@ export async function diskUsageBytes(folder: string, pauseMs = MEASURE_PAUSE_MS)
   }
 }
 
-/** Runs `du`. `problem` has its errors, except for those about files that disappeared meanwhile. */
+/** Runs `du`. `problem` holds its errors, except those about files that disappeared meanwhile. */
 async function runDu(folder: string): Promise<{ stdout: string; problem: string }> {
   try {
-    const { stdout } = await run('du', ['-skx', '--', folder], { env: { ...process.env, LC_ALL: 'C' } })
+    const { stdout } = await execFileAsync('du', ['-skx', '--', folder], { env: { ...process.env, LC_ALL: 'C' } })
     return { stdout, problem: '' }
   } catch (error) {
     const { stdout = '', stderr = '', message } = error as { stdout?: string; stderr?: string; message: string }

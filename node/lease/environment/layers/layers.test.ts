@@ -6,7 +6,7 @@ import { A, environment, MIB, never, pinned, testEnvironments } from '../_layers
 import { LayerErrorCode } from '../errors.ts'
 import { LayerIndex } from './layer-index.ts'
 import { packagesId } from '../layer-names.ts'
-import { estimate, toRemove } from './layer-policy.ts'
+import { estimateBuildMs, layersToEvict } from './layer-policy.ts'
 import { digestOfText, layerTag } from './layers.ts'
 
 test('the least recently used environments are removed until the rest fits, and those in use stay', (t) => {
@@ -19,7 +19,7 @@ test('the least recently used environments are removed until the rest fits, and 
   })
   const all = [stamp('new', 3, 10), stamp('old', 1, 10), stamp('middle', 2, 10)]
   const keys = (cap: number, kept: string[] = []): string[] =>
-    toRemove(all, cap * MIB, new Set(kept)).map(({ key }) => key)
+    layersToEvict(all, cap * MIB, new Set(kept)).map(({ key }) => key)
   t.deepEqual(keys(30), [])
   t.deepEqual(keys(29), ['old'])
   t.deepEqual(keys(10), ['old', 'middle'])
@@ -28,12 +28,12 @@ test('the least recently used environments are removed until the rest fits, and 
 })
 
 test('the estimate for a build comes from earlier ones, of which the newest counts half', (t) => {
-  t.is(estimate([]), undefined)
+  t.is(estimateBuildMs([]), undefined)
   const small = Array.from({ length: 9 }, (_, usedAt) => ({ buildMs: 100, usedAt }))
-  t.is(estimate(small), 5_000, 'never less than pip needs to start')
-  t.is(estimate(small.slice(0, 1)), 30_050, 'the next one may be torch')
+  t.is(estimateBuildMs(small), 5_000, 'never less than pip needs to start')
+  t.is(estimateBuildMs(small.slice(0, 1)), 30_050, 'the next one may be torch')
   t.is(
-    estimate([
+    estimateBuildMs([
       { buildMs: 40_000, usedAt: 2 },
       { buildMs: 20_000, usedAt: 1 }
     ]),

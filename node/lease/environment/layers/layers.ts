@@ -1,25 +1,25 @@
 /**
- * Keeps the environments of jobs on this host. Each is named by its lock and built once for all nodes of this user. All of them
- * together stay below a limit: the least recently used ones are removed first, and never one that a lease uses.
- * Environments are built one after the other. If the lease of a build ends, the build goes on for a moment, so that the
- * next attempt finds it. If nobody waits for it then, it is ended.
+ * Caches job environments on this host. Each is named after its lock, and built once for all of the user's nodes. Their
+ * total size is limited: the least recently used are evicted first, but never one that a lease uses. Builds run one at
+ * a time. When its lease ends, a build continues briefly so that the next attempt can join it, and is aborted if none
+ * does.
  */
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { type Base, isInBase, readBase } from '../packages/base.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { MAX_SKETCH_CHARS, type ReusableEnvironment } from '../../../../protocol/fit/package-sketch.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { IndexAccess } from '../package-index/route.ts'
 import { BuildQueue } from './build-queue.ts'
 import { Bytecode } from './bytecode.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
 import { withIndexes } from '../packages/indexes.ts'
-import { buildLayer, type LayerWant } from './layer.ts'
+import { buildLayer, type LayerRequest } from './layer.ts'
 import { LayerIndex } from './layer-index.ts'
 import { digestOfText, layersFolder, layerTag } from '../layer-names.ts'
-import { estimate, toRemove, usedBytes } from './layer-policy.ts'
+import { estimateBuildMs, layersToEvict, usedBytes } from './layer-policy.ts'
 import { PackageLocks, type PackageLocksOptions } from './package-locks.ts'
 import { PackageStore, type StoredPackage } from './package-store.ts'
 import type { PipHost } from '../packages/pip.ts'
@@ -32,10 +32,13 @@ import { isSetupKey, SetupResults } from './setup-results.ts'
 import { WheelStore } from './wheel-store.ts'
 import { ASSUMED_BUILD_MS } from '../../../../protocol/provider/demands.ts'
 
-/** How many requirements files a bid lists as built. Bids are small, so they are the newest ones. */
+/**
+ * The maximum number of requirements files that a bid lists as built. Bids must be small, so only the newest are
+ * listed.
+ */
 const MAX_LISTED = 256
 const BUILD_TIMEOUT_MS = 30 * 60_000
-/** A requester whose attempt failed comes back with the next one well within this time. */
+/** After a failed attempt, a requester starts the next one well within this time. */
 const LINGER_MS = 10_000
 const EMPTY_LOCK = digestOfText('')
 
@@ -47,21 +50,24 @@ export interface LayersOptions extends PipHost, Pick<PackageLocksOptions, 'index
   dir: string
   /** The limit for all environments together. */
   maxBytes: number
-  /** Called when an environment was built or removed, or waits to be built. */
+  /** Called when an environment is built, removed or queued. */
   onChange: () => void
-  /** How long a build goes on when nobody waits for it any more. @default 10000 */
+  /**
+   * How long a build continues after its last waiter has left.
+   * @default 10000
+   */
   lingerMs?: number
 }
 
 /** An environment that a lease uses. */
 export interface UsedLayer {
-  /** Its folder. Undefined if the job needs nothing beyond Ray's own environment. */
+  /** Its folder. Undefined if the job needs nothing beyond the managed environment. */
   path: string | undefined
-  /** What it replaces of the managed environment, see `replacedPaths`. */
+  /** The paths that it replaces in the managed environment. See `replacedPaths`. */
   replaced?: string[]
-  /** Whether it existed before. */
+  /** Whether it had already been built. */
   wasBuilt: boolean
-  /** Whether it has other versions of packages of Ray's own environment. */
+  /** Whether it overrides the versions of packages in the managed environment. */
   replacesRayPackages: boolean
   release: () => Promise<void>
 }
@@ -78,8 +84,8 @@ export class Layers {
   readonly #queue: BuildQueue
   readonly #timer: StepTimer
   readonly #bytecode: Bytecode
-  /** By lock. Finding them reads the file lists of all managed packages. */
-  readonly #replaced = new RecentMap<Digest, string[]>(MAX_LISTED)
+  /** Caches `replacedPaths` by lock, since computing it reads the file lists of all managed packages. */
+  readonly #replacedPaths = new RecentMap<Digest, string[]>(MAX_LISTED)
   #base: Promise<Base> | undefined
   #useCount = 0
 
@@ -105,7 +111,7 @@ export class Layers {
     await this.#sweep()
   }
 
-  /** Ends all builds. */
+  /** Aborts all builds. */
   async close(): Promise<void> {
     this.#stopping.abort(new Error('this node is stopping'))
     await Promise.all([this.#building.settle(), this.locks.settle(), this.#bytecode.settle()])
@@ -116,59 +122,71 @@ export class Layers {
     return withIndexes(this.#options, needs, this.#options.indexes ?? [])
   }
 
-  /** For bids: the requirements files whose environment is here, and how long another build will take, with those before it. */
+  /**
+   * Returns data for bids: the requirements files whose environment is cached, and the estimated time for a new build,
+   * including those queued before it.
+   */
   async summary(): Promise<{ environments: Digest[]; buildMs: number | undefined }> {
     const all = [this.locks.fresh(), this.#index.stamps(), this.#queue.length()] as const
-    const [locks, stamps, ahead] = await Promise.all(all)
+    const [locks, stamps, queuedCount] = await Promise.all(all)
     const complete = new Set(stamps.map(({ key }) => key))
     const built = locks.filter(
       ({ lock }) => lock === EMPTY_LOCK || this.#index.keysOf(lock).some((key) => complete.has(key))
     )
     const environments = [...new Set(built.map(({ requirements }) => requirements))].slice(0, MAX_LISTED)
-    const buildMs = estimate(stamps.filter(({ key }) => !isSetupKey(key)))
+    const buildMs = estimateBuildMs(stamps.filter(({ key }) => !isSetupKey(key)))
     const { givenUpMs } = this.#timer
-    if (ahead === 0 && givenUpMs === 0) return { environments, buildMs }
-    // The next attempt gets twice as long. Otherwise a large environment would be given up each time.
-    const one = Math.max(buildMs ?? ASSUMED_BUILD_MS, 2 * givenUpMs)
-    return { environments, buildMs: one * (ahead + 1) }
+    if (queuedCount === 0 && givenUpMs === 0) return { environments, buildMs }
+    // After an abandoned build, estimate twice its duration. Otherwise a large environment would be abandoned on every
+    // attempt.
+    const perBuildMs = Math.max(buildMs ?? ASSUMED_BUILD_MS, 2 * givenUpMs)
+    return { environments, buildMs: perBuildMs * (queuedCount + 1) }
   }
 
-  /** For bids. None saves more than one usual build, so that the time in the queue still counts. */
+  /**
+   * Returns the environments whose packages a new build could reuse, for bids. The time saved is capped at one typical
+   * build, so that time in the queue still counts.
+   */
   async reusable(): Promise<ReusableEnvironment[]> {
     const stamps = (await this.#index.stamps()).filter(({ key }) => !isSetupKey(key))
-    const usualMs = estimate(stamps) ?? 0
+    const typicalMs = estimateBuildMs(stamps) ?? 0
     const python = this.#options.environment.pythonMinor
     return stamps
       .filter(({ key, lock, sketch }) => sketch !== undefined && this.#index.keysOf(lock).includes(key))
       .sort((a, b) => b.usedAt - a.usedAt)
       .slice(0, MAX_LISTED)
-      .map(({ sketch = '', buildMs }) => ({ python, sketch, savedMs: Math.min(buildMs, usualMs) }))
+      .map(({ sketch = '', buildMs }) => ({ python, sketch, savedMs: Math.min(buildMs, typicalMs) }))
   }
 
   /**
-   * Returns the environment of a lock, and builds it first if it is not here. Bids will list the requirements file as built.
-   * @throws LayerError, or the signal's reason, after which the build goes on for a moment
+   * Returns a lock's environment, building it first if needed. Bids then list the requirements file as built.
+   * @throws LayerError, or the signal's reason, after which the build continues briefly
    */
-  async use(want: LayerWant & { lease: string }, emit: EmitStep, signal: AbortSignal): Promise<UsedLayer> {
-    parseLock(want.lock)
-    if (want.isForeign) await this.locks.remember(want.requirements, want.lock, false)
-    if (want.lock === '')
+  async use(request: LayerRequest & { lease: string }, emit: EmitStep, signal: AbortSignal): Promise<UsedLayer> {
+    parseLock(request.lock)
+    if (request.isForeign) await this.locks.remember(request.requirements, request.lock, false)
+    if (request.lock === '')
       return { path: undefined, wasBuilt: true, replacesRayPackages: false, release: async () => {} }
-    const lock = digestOfText(want.lock)
-    const name = `${want.lease}-${this.#useCount++}`
-    const marks = await this.#mark(lock, name)
+    const lock = digestOfText(request.lock)
+    const name = `${request.lease}-${this.#useCount++}`
+    const marks = await this.#markInUse(lock, name)
     const release = async (): Promise<void> => await this.#unmark(marks)
     try {
       const wasBuilt = (await this.#index.stampOf(lock)) !== undefined
-      const build = (ended: AbortSignal): Promise<void> =>
-        this.#timer.run('build', emit, ended, async () => await this.#queueBuild(lock, want, emit, ended))
+      const build = (abortSignal: AbortSignal): Promise<void> =>
+        this.#timer.run(
+          'build',
+          emit,
+          abortSignal,
+          async () => await this.#queueBuild(lock, request, emit, abortSignal)
+        )
       if (!wasBuilt) await this.#building.join(lock, build, signal)
       const { key = this.#index.keyOf(lock), replacesRayPackages = false } = (await this.#index.stampOf(lock)) ?? {}
       await this.#unmark(marks.filter((_, at) => this.#index.keysOf(lock)[at] !== key))
       await this.#index.touch(key)
       const path = this.#index.path(key)
-      const replaced = this.#replaced.get(lock) ?? (await replacedPaths(this.#options.environment, path))
-      this.#replaced.set(lock, replaced)
+      const replaced = this.#replacedPaths.get(lock) ?? (await replacedPaths(this.#options.environment, path))
+      this.#replacedPaths.set(lock, replaced)
       return { path, replaced, wasBuilt, replacesRayPackages, release }
     } catch (error) {
       await release()
@@ -177,16 +195,15 @@ export class Layers {
   }
 
   /**
-   * Gives the environment of a lock its bytecode, for the jobs after this one. Call it once the program has started, and
-   * again after `release`, so that the environment without bytecode can go. Nobody has to wait for it, and it never
-   * rejects.
+   * Compiles a lock's environment to bytecode, for later jobs. Call it once the program has started, and again after
+   * `release`, so that the uncompiled environment can be removed. Callers need not await it, and it never rejects.
    */
   async compile(lock: string, emit: EmitStep): Promise<void> {
     await this.#bytecode.finish(digestOfText(lock), emit)
   }
 
-  /** Keeps both environments of a lock, and these packages. */
-  async #mark(lock: Digest, name: string, packages: readonly string[] = []): Promise<string[]> {
+  /** Protects a lock's compiled and uncompiled environments, and these packages, from eviction. */
+  async #markInUse(lock: Digest, name: string, packages: readonly string[] = []): Promise<string[]> {
     const markUse = async (key: string): Promise<string> => await this.#index.markUse(key, name, packages)
     return await this.#index.exclusively(async () => await Promise.all(this.#index.keysOf(lock).map(markUse)))
   }
@@ -196,12 +213,12 @@ export class Layers {
   }
 
   /** Queues the build of an environment. If another process builds the same one, waits for that. */
-  async #queueBuild(lock: Digest, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
+  async #queueBuild(lock: Digest, request: LayerRequest, emit: EmitStep, abortSignal: AbortSignal): Promise<void> {
     const key = this.#index.keyOf(lock)
-    const signal = AbortSignal.any([this.#stopping.signal, ended])
+    const signal = AbortSignal.any([this.#stopping.signal, abortSignal])
     const onWait = (reason: string): void => emit('environment:waiting', { reason })
     const build = async (): Promise<void> => {
-      if ((await this.#index.stampOf(lock)) === undefined) await this.#build(lock, want, emit, signal)
+      if ((await this.#index.stampOf(lock)) === undefined) await this.#build(lock, request, emit, signal)
     }
     const enqueue = async (): Promise<void> => {
       const running = this.#queue.run(key, build, signal, () => onWait('queued behind other builds'))
@@ -213,35 +230,35 @@ export class Layers {
     this.#timer.reset()
   }
 
-  async #build(digest: Digest, want: LayerWant, emit: EmitStep, ended: AbortSignal): Promise<void> {
+  async #build(digest: Digest, request: LayerRequest, emit: EmitStep, abortSignal: AbortSignal): Promise<void> {
     const { wallMs, maxBytes } = this.#options
-    const lock = parseLock(want.lock)
+    const lock = parseLock(request.lock)
     const base = await this.#readBase()
     const startedAt = wallMs()
     emit('environment:building', { packages: lock.length, lock: digest })
-    const host = withIndexes(this.#options, want.indexes ?? {}, this.#options.indexes ?? [])
-    const signal = AbortSignal.any([ended, AbortSignal.timeout(BUILD_TIMEOUT_MS)])
-    const store = new PackageStore(this.#index, host.environment.python, want.indexes ?? {}, signal)
+    const host = withIndexes(this.#options, request.indexes ?? {}, this.#options.indexes ?? [])
+    const signal = AbortSignal.any([abortSignal, AbortSignal.timeout(BUILD_TIMEOUT_MS)])
+    const store = new PackageStore(this.#index, host.environment.python, request.indexes ?? {}, signal)
     const keyOf = (packages: readonly StoredPackage[]): string =>
       packages.some(({ lacksBytecode }) => lacksBytecode)
         ? this.#index.uncompiledKeyOf(digest)
         : this.#index.keyOf(digest)
     const build = {
       lock,
-      requirements: want.text === '' ? [] : parseRequirements(want.text),
+      requirements: request.text === '' ? [] : parseRequirements(request.text),
       base,
       folder: join(this.#index.dir, `.building-${process.pid}-${this.#index.keyOf(digest)}`),
       target: (packages: readonly StoredPackage[]) => this.#index.path(keyOf(packages)),
       maxBytes,
       store: this.wheels,
       packages: store,
-      members: want.members,
-      isForeign: want.isForeign,
+      members: request.members,
+      isForeign: request.isForeign,
       signal,
       onProgress: (line: string) => emit('environment:progress', { line })
     }
     const keys = lock.map((entry) => store.keyOf(entry))
-    const marks = await this.#mark(digest, 'build', keys)
+    const marks = await this.#markInUse(digest, 'build', keys)
     try {
       const { sizeBytes, savedMs, ...built } = await buildLayer(host, build)
       const key = keyOf(built.packages)
@@ -256,14 +273,14 @@ export class Layers {
         buildMs: ms + savedMs,
         replacesRayPackages
       }
-      const sketch = built.packages.length > 0 ? want.packageSketch?.slice(0, MAX_SKETCH_CHARS) : undefined
-      await this.#index.writeStamp({ ...stamp, ...given({ sketch }) })
+      const sketch = built.packages.length > 0 ? request.packageSketch?.slice(0, MAX_SKETCH_CHARS) : undefined
+      await this.#index.writeStamp({ ...stamp, ...omitUndefined({ sketch }) })
       emit('environment:built', { sizeBytes, ms })
       await this.#evict(key, emit)
     } finally {
       await this.#unmark(marks)
       await this.#sweep()
-      // A build that fails leaves its wheels for the next attempt. Without a limit, such builds would fill the disk.
+      // A failed build leaves its wheels for the next attempt. Without a limit, such builds would fill the disk.
       await this.wheels.prune(maxBytes)
     }
   }
@@ -272,12 +289,15 @@ export class Layers {
     if ((await this.#index.orphans()).length > 0) await this.#index.exclusively(async () => await this.#index.sweep())
   }
 
-  /** Removes the least recently used environments until all fit. Those in use stay, and so does the one that was just built. */
-  async #evict(built: string, emit: EmitStep): Promise<void> {
+  /**
+   * Evicts the least recently used environments until the rest fit. Never evicts those in use, or the one that was just
+   * built.
+   */
+  async #evict(builtKey: string, emit: EmitStep): Promise<void> {
     const { maxBytes } = this.#options
     await this.#index.exclusively(async () => {
       const [stamps, inUse] = await Promise.all([this.#index.stamps(), this.#index.inUse()])
-      const evicted = toRemove(stamps, maxBytes, new Set([...inUse, built]))
+      const evicted = layersToEvict(stamps, maxBytes, new Set([...inUse, builtKey]))
       for (const { key, sizeBytes } of evicted) {
         await this.#index.remove(key)
         emit('environment:removed', { environment: key, sizeBytes })

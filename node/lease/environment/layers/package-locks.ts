@@ -1,6 +1,6 @@
 /**
- * Finds the lock of a requirements file: the exact packages, with their hashes, that it leads to. What a file was
- * resolved to counts for a day, because newer versions come out.
+ * Resolves a requirements file to a lock: the exact packages with their hashes. A resolution is cached for only a day,
+ * because new versions are released.
  */
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
@@ -18,18 +18,18 @@ import { type PipHost, withFolder } from '../packages/pip.ts'
 import { raylessImports } from '../packages/ray/ray-use.ts'
 import { formatLock, type LockEntry, parseLock, parseRequirements, pinnedLock } from '../packages/requirements.ts'
 import { NO_WHEEL, type RayOptions, resolve } from '../packages/resolve.ts'
-import { unlessSilent } from '../packages/silent-index.ts'
+import { withIndexWatchdog } from '../packages/silent-index.ts'
 import { joinLock, type Resolution, type SourceBuilder, splitLock } from '../packages/source-builder.ts'
 import { SharedWork } from '../../../core/shared-work.ts'
 import type { EmitStep, StepTimer } from '../step-timer.ts'
 import { projectDigest, optionalRequirementsIn } from '../packages/optional-requirements.ts'
 
-const FRESH_MS = 24 * 3_600_000
+const CACHE_TTL_MS = 24 * 3_600_000
 /** How many requirements files are remembered. */
 const MAX_REMEMBERED = 1024
 const RESOLVE_TIMEOUT_MS = 10 * 60_000
 
-/** What `PackageLocks` needs. */
+/** The dependencies of `PackageLocks`. */
 export interface PackageLocksOptions extends PipHost {
   /** Package indexes that jobs may choose. Default: none. */
   indexes?: readonly string[]
@@ -37,9 +37,9 @@ export interface PackageLocksOptions extends PipHost {
   index: LayerIndex
   timer: StepTimer
   base: () => Promise<Base>
-  /** Called when another requirements file has its environment here. */
+  /** Called when the set of requirements files with a built environment grows. */
   onChange: () => void
-  /** How long pip goes on when nobody waits for it any more, ms. */
+  /** How long pip keeps running after its last waiter has left. */
   lingerMs: number
   /** Aborted when the node stops. */
   stopping: AbortSignal
@@ -47,18 +47,18 @@ export interface PackageLocksOptions extends PipHost {
 
 /** The requirements file of a job. */
 export interface RequirementsFile {
-  /** Its digest, or what `packagesId` makes of it. So it is with all digests of files below. */
+  /** Its digest, or its `packagesId`. The same holds for every `digest` parameter below. */
   digest: string
   text: string
-  /** The package indexes that it chooses. */
+  /** The package indexes that the file specifies. */
   indexes?: IndexNeeds
-  /** The architectures of the job's members, as Node calls them. Default: this host's own. */
+  /** The architectures of the job's members, as in `process.arch`. Default: this host's. */
   architectures?: readonly string[]
-  /** Set if it is an exact lock whose packages without wheels the job builds. */
+  /** Set if the file is an exact lock. The job then builds the packages that have no wheel. */
   isExact?: true
 }
 
-/** The locks that this host knows. */
+/** Resolves requirements files, and caches their locks on this host. */
 export class PackageLocks {
   readonly #options: PackageLocksOptions
   readonly #queue: BuildQueue
@@ -70,14 +70,14 @@ export class PackageLocks {
     this.#resolving = new SharedWork(options.lingerMs)
   }
 
-  /** Waits for everything that is under way. */
+  /** Waits for all resolutions in progress. */
   async settle(): Promise<void> {
     await this.#resolving.settle()
   }
 
   /**
-   * The lock of a file. A file that pins every package with hashes is its own lock. For others it is what this host
-   * resolved them to in the last day, or what pip resolves them to now.
+   * Returns a file's lock. A file that pins every package with hashes is its own lock. For other files, returns this
+   * host's resolution from the last day, or resolves them now.
    * @throws LayerError, or the signal's reason
    */
   async find(file: RequirementsFile, emit: EmitStep, signal: AbortSignal): Promise<string> {
@@ -94,15 +94,15 @@ export class PackageLocks {
     return (await this.#resolveOnce(file, emit, signal)).lock
   }
 
-  /** Like `find`, but turns to source packages where wheels are not enough. */
+  /** Like `find`, but falls back to source packages where there are no wheels. */
   async findOrBuild(
     file: RequirementsFile,
     builder: SourceBuilder,
     emit: EmitStep,
     signal: AbortSignal
   ): Promise<Resolution> {
-    // uv builds for this host alone, so mixed architectures keep to wheels where they can.
-    const isMixed = othersOf(file.architectures ?? []).length > 0
+    // uv builds only for this host's architecture, so jobs with mixed architectures use wheels where possible.
+    const isMixed = otherArchitecturesOf(file.architectures ?? []).length > 0
     const supplied = optionalRequirementsIn(file.text)?.supplied
     if (supplied === undefined || (isMixed && !supplied.some(({ isNeeded }) => isNeeded))) {
       try {
@@ -117,22 +117,29 @@ export class PackageLocks {
   }
 
   /**
-   * Resolves a file with source packages. The job's code has a say in the result, so other requesters must not get it.
+   * Resolves a file with source packages. The job's code can influence the result, so it must not be shared with other
+   * requesters.
    */
   async findWithBuilds(
     { digest, text, indexes = {} }: RequirementsFile,
     builder: SourceBuilder,
     signal: AbortSignal
   ): Promise<Resolution> {
-    const asked = optionalRequirementsIn(text)
-    const { supplied = [], absent = [], uploaded = [] } = asked ?? {}
-    const isOther = (name: string): boolean => !supplied.some((each) => each.name === name)
-    const optional = asked && { ...asked, absent: absent.filter(isOther), uploaded: uploaded.filter(isOther) }
-    const requirements = parseRequirements(text).filter((each) => isOther(each.name) || each.text !== `${each.name}<0`)
+    const declared = optionalRequirementsIn(text)
+    const { supplied = [], absent = [], uploaded = [] } = declared ?? {}
+    const isNotSupplied = (name: string): boolean => !supplied.some((each) => each.name === name)
+    const optional = declared && {
+      ...declared,
+      absent: absent.filter(isNotSupplied),
+      uploaded: uploaded.filter(isNotSupplied)
+    }
+    const requirements = parseRequirements(text).filter(
+      (each) => isNotSupplied(each.name) || each.text !== `${each.name}<0`
+    )
     const host = withIndexes(this.#options, indexes, this.#options.indexes ?? [])
     const folder = join(this.#options.index.dir, `.building-${process.pid}-${randomUUID()}`)
     let changes: string[] = []
-    const run = {
+    const resolveOptions = {
       folder,
       signal,
       optional,
@@ -142,62 +149,67 @@ export class PackageLocks {
       ...rayOptions({ digest, text }),
       onChanged: (found: string[]) => void (changes = found)
     }
-    await builder.supply(asked ?? {})
+    await builder.supply(declared ?? {})
     const base = await this.#options.base()
-    const lock = await withFolder(folder, async () => await resolve(host, requirements, base, run)).catch(
+    const lock = await withFolder(folder, async () => await resolve(host, requirements, base, resolveOptions)).catch(
       (cause: unknown) => {
         if (cause instanceof LayerError)
           cause.message = [[...builder.changes, cause.message].join('; '), ...builder.failures].join('\n')
         throw cause
       }
     )
-    const further = builder.changes.filter(
+    const extraChanges = builder.changes.filter(
       (change) => !changes.some((each) => each.startsWith(`no ${change.split(' ')[0]} `))
     )
-    return { lock: builder.format(lock), changes: [...changes, ...further] }
+    return { lock: builder.format(lock), changes: [...changes, ...extraChanges] }
   }
 
   /** The lock to which this host itself resolved a file in the last day, for members of these architectures. */
   async recent(digest: string, architectures: readonly string[] = []): Promise<string | undefined> {
     const { index } = this.#options
-    const known = await index.known(digest)
-    if (known === undefined || !known.resolved || !this.#isFresh(known.at)) return undefined
-    if (othersOf(architectures).some((each) => known.architectures?.includes(each) !== true)) return undefined
-    return await index.lockText(known.lock)
+    const cached = await index.knownLock(digest)
+    if (cached === undefined || !cached.resolved || !this.#isFresh(cached.at)) return undefined
+    if (otherArchitecturesOf(architectures).some((each) => cached.architectures?.includes(each) !== true))
+      return undefined
+    return await index.lockText(cached.lock)
   }
 
-  /** The lock of a file, found here or by another member, if its environment is here now. */
+  /** A file's lock, resolved here or by another member, if its environment is built on this host. */
   async built(digest: string): Promise<string | undefined> {
     const { index } = this.#options
-    const known = await index.known(digest)
-    return known !== undefined && (await this.#isBuilt(known.lock)) ? await index.lockText(known.lock) : undefined
+    const cached = await index.knownLock(digest)
+    return cached !== undefined && (await this.#isBuilt(cached.lock)) ? await index.lockText(cached.lock) : undefined
   }
 
-  /** How the packages that this host found for a file differ from what it says, for people. */
+  /** User-facing messages on how the resolved packages differ from what the file requests. */
   async changes(digest: string): Promise<string[]> {
-    return [...((await this.#options.index.known(digest))?.changes ?? [])]
+    return [...((await this.#options.index.knownLock(digest))?.changes ?? [])]
   }
 
-  /** The lock that a file is by itself, which every member can read from it. @throws LayerError requirements */
+  /**
+   * If the file pins every package with hashes, returns it as a lock, which every member can derive by itself.
+   * @throws LayerError requirements
+   */
   pinned({ digest, text }: Pick<RequirementsFile, 'digest' | 'text'>): string | undefined {
-    // Optional requirements may be unavailable, and a file seldom lists all that a cluster of its Ray needs.
+    // Optional requirements may be unavailable, and a file with its own Ray version seldom lists everything that a Ray
+    // cluster needs.
     if (optionalRequirementsIn(text) !== undefined || readPackagesId(digest).ray === 'other') return undefined
     const lock = pinnedLock(parseRequirements(text))
     return lock === undefined ? undefined : formatLock(lock)
   }
 
-  /** The requirements files whose lock was found in the last day, newest first. */
+  /** The requirements files whose lock was recorded in the last day, newest first. */
   async fresh(): Promise<Array<{ requirements: Digest } & KnownLock>> {
-    const all = await this.#options.index.allKnown()
+    const all = await this.#options.index.allKnownLocks()
     return all
       .filter(({ at }) => this.#isFresh(at))
       .sort((a, b) => b.at - a.at)
-      .map(({ id, ...known }) => ({ requirements: readPackagesId(id).requirements, ...known }))
+      .map(({ id, ...cached }) => ({ requirements: readPackagesId(id).requirements, ...cached }))
   }
 
   /**
-   * Remembers the lock of a file. @param resolved whether this host found it. The lock of another member never replaces
-   * a recent one that this host found itself.
+   * Caches a file's lock. A lock from another member never replaces a recent one that this host resolved.
+   * @param resolved whether this host resolved it
    */
   async remember(
     digest: string,
@@ -209,19 +221,20 @@ export class PackageLocks {
   ): Promise<void> {
     const { index, onChange } = this.#options
     const lock = digestOfText(text)
-    const known = await index.known(digest)
-    const isKnown = known !== undefined && this.#isFresh(known.at) && (known.lock === lock || known.resolved)
-    if (isKnown && (known.resolved || !resolved) && architectures.length === 0) return
+    const cached = await index.knownLock(digest)
+    const isCached = cached !== undefined && this.#isFresh(cached.at) && (cached.lock === lock || cached.resolved)
+    if (isCached && (cached.resolved || !resolved) && architectures.length === 0) return
     await index.remember(digest, { lock, resolved, architectures, changes, at }, text)
-    const all = await index.allKnown()
+    const all = await index.allKnownLocks()
     for (const old of all.sort((a, b) => b.at - a.at).slice(MAX_REMEMBERED)) await index.forget(old.id)
     if (await this.#isBuilt(lock)) onChange()
   }
 
   /**
-   * The lock of a file that lists all of its packages. Nothing is resolved: the index is only asked for their files,
-   * once for all scripts of the project. No code of the job has a say, so all requesters share the answer.
-   * @returns undefined for other files, and for one that `find` knows
+   * Returns the lock of a file that lists all of its packages. No resolution is needed: the index is queried only for
+   * the packages' files, once for all scripts of the project. No job code influences the result, so all requesters
+   * share it.
+   * @returns undefined for other files, and for a file that has a recent cached lock
    */
   async #findExact(file: RequirementsFile, emit: EmitStep, signal: AbortSignal): Promise<Resolution | undefined> {
     const { index, wallMs } = this.#options
@@ -229,17 +242,19 @@ export class PackageLocks {
     const { ray } = readPackagesId(digest)
     if (!isExactLock(text, ray) || (await this.recent(digest)) !== undefined) return undefined
     const project = packagesId(projectDigest(text), ray)
-    const known = await index.known(project)
-    const lock = known !== undefined && this.#isFresh(known.at) ? await index.lockText(known.lock) : undefined
+    const cached = await index.knownLock(project)
+    const lock = cached !== undefined && this.#isFresh(cached.at) ? await index.lockText(cached.lock) : undefined
     if (lock !== undefined) {
-      const builds = known?.builds ?? []
-      // It expires with the project's answer, so that the owner's constraints are applied again as usual.
-      await this.remember(digest, lock, builds.length === 0, [], [], known?.at)
+      const builds = cached?.builds ?? []
+      // Reuse the timestamp of the project's entry, so that both expire together and the owner's constraints are
+      // reapplied on schedule.
+      await this.remember(digest, lock, builds.length === 0, [], [], cached?.at)
       return { lock: joinLock(lock, builds), changes: [], ...(builds.length > 0 && { isUntried: true }) }
     }
     const found = await this.#resolveOnce({ ...file, isExact: true }, emit, signal)
     const { lock: wheels, builds } = splitLock(found.lock)
-    // What may be left out depends on the script.
+    // Share the result with the project only if nothing was changed, since which packages may be omitted depends on the
+    // script.
     if (found.changes.length === 0)
       await index.remember(project, { lock: digestOfText(wheels), resolved: true, builds, at: wallMs() }, wheels)
     return { ...found, ...(builds.length > 0 && { isUntried: true }) }
@@ -247,56 +262,60 @@ export class PackageLocks {
 
   async #resolveOnce(file: RequirementsFile, emit: EmitStep, signal: AbortSignal): Promise<Resolution> {
     const { digest, architectures = [], isExact } = file
-    const start = async (ended: AbortSignal): Promise<Resolution> => {
-      const work = async (): Promise<Resolution> => await this.#resolve(file, emit, ended)
-      return await this.#options.timer.run('resolve', emit, ended, work)
+    const start = async (abortSignal: AbortSignal): Promise<Resolution> => {
+      const work = async (): Promise<Resolution> => await this.#resolve(file, emit, abortSignal)
+      return await this.#options.timer.run('resolve', emit, abortSignal, work)
     }
-    return await this.#resolving.join([digest, isExact, ...othersOf(architectures)].join('-'), start, signal)
+    return await this.#resolving.join(
+      [digest, isExact, ...otherArchitecturesOf(architectures)].join('-'),
+      start,
+      signal
+    )
   }
 
   async #resolve(
-    { digest, text: asked, indexes = {}, architectures = [], isExact }: RequirementsFile,
+    { digest, text: requirementsText, indexes = {}, architectures = [], isExact }: RequirementsFile,
     emit: EmitStep,
-    ended: AbortSignal
+    abortSignal: AbortSignal
   ): Promise<Resolution> {
     const { index, base, wallMs, onChange, stopping } = this.#options
     const startedAt = wallMs()
-    const requirements = parseRequirements(asked)
+    const requirements = parseRequirements(requirementsText)
     const host = withIndexes(this.#options, indexes, this.#options.indexes ?? [])
     const { requirements: file } = readPackagesId(digest)
     emit('environment:resolving', { requirements: file, lines: requirements.length })
     const installed = await base()
     const folder = join(index.dir, `.building-${process.pid}-${digest}`)
-    const signal = AbortSignal.any([stopping, ended, AbortSignal.timeout(RESOLVE_TIMEOUT_MS)])
+    const signal = AbortSignal.any([stopping, abortSignal, AbortSignal.timeout(RESOLVE_TIMEOUT_MS)])
     const onProgress = (line: string): void => emit('environment:progress', { line })
-    const others = othersOf(architectures)
+    const otherArchitectures = otherArchitecturesOf(architectures)
     let changes: string[] = []
     const onChanged = (found: string[]): void => void (changes = found)
-    const run = {
+    const resolveOptions = {
       folder,
       onProgress,
-      architectures: others,
-      optional: optionalRequirementsIn(asked),
+      architectures: otherArchitectures,
+      optional: optionalRequirementsIn(requirementsText),
       mirrors: this.#mirrors(indexes),
       onChanged,
-      ...rayOptions({ digest, text: asked })
+      ...rayOptions({ digest, text: requirementsText })
     }
     let sources: LockEntry[] = []
     const work = async (): Promise<LockEntry[]> =>
       await withFolder(folder, async () => {
         const { env } = await host.settings()
-        const ask = async (heard: AbortSignal): Promise<LockEntry[]> => {
-          if (isExact === true) sources = await withoutWheels(host, asked, { folder, signal: heard })
+        const resolveLock = async (indexSignal: AbortSignal): Promise<LockEntry[]> => {
+          if (isExact === true) sources = await withoutWheels(host, requirementsText, { folder, signal: indexSignal })
           const wheels = requirements.filter((line) => !sources.some((each) => isLineOf(each, line)))
-          return await resolve(host, wheels, installed, { ...run, signal: heard })
+          return await resolve(host, wheels, installed, { ...resolveOptions, signal: indexSignal })
         }
-        return await unlessSilent(env, signal, ask)
+        return await withIndexWatchdog(env, signal, resolveLock)
       })
     const reason = "queued behind other jobs' requirements"
     const lock = await this.#queue.run(digest, work, signal, () => emit('environment:waiting', { reason }))
     const text = formatLock(lock)
-    // Without its source packages, the lock is no resolution of the file.
-    await this.remember(digest, text, sources.length === 0, others, changes)
+    // A lock that omits source packages is incomplete, so it is not marked as resolved.
+    await this.remember(digest, text, sources.length === 0, otherArchitectures, changes)
     emit('environment:resolved', { packages: lock.length, lock: digestOfText(text), ms: wallMs() - startedAt })
     if (text === '') onChange()
     return { lock: joinLock(text, formatLock(sources).match(/.+/g) ?? []), changes }
@@ -311,7 +330,7 @@ export class PackageLocks {
   }
 
   #isFresh(at: number): boolean {
-    return Math.abs(this.#options.wallMs() - at) < FRESH_MS
+    return Math.abs(this.#options.wallMs() - at) < CACHE_TTL_MS
   }
 }
 
@@ -325,6 +344,6 @@ function rayOptions({ digest, text }: RequirementsFile): RayOptions {
 }
 
 /** The architectures besides this host's own, sorted. */
-function othersOf(architectures: readonly string[]): string[] {
+function otherArchitecturesOf(architectures: readonly string[]): string[] {
   return [...new Set(architectures)].filter((each) => each !== process.arch).sort()
 }

@@ -7,8 +7,8 @@ import { normalName } from '../packages/requirements.ts'
 import type { PythonEnvironment } from '../python.ts'
 
 /**
- * Paths below the venv, none of which contains another. An overlay has to hide them, or it would merge two versions of
- * a package. They come from the managed environment's own records, never from the layer's.
+ * Returns paths relative to the venv, none of which contains another. An overlay must hide them, or it would merge two
+ * versions of a package. They come from the managed environment's RECORD files, never from the layer's.
  */
 export async function replacedPaths(
   managed: Pick<PythonEnvironment, 'path' | 'pythonMinor'>,
@@ -27,8 +27,10 @@ export async function replacedPaths(
   }
   // Packages share directories such as `google/`.
   const shared = new Set([site, 'bin', ...new Set((await filesOf(kept)).map(dirname))].flatMap(withParents))
-  const tops = (await filesOf(replaced)).flatMap((file) => withParents(file).find((path) => !shared.has(path)) ?? [])
-  return [...new Set(tops)].filter((path) => path !== '..')
+  const topLevelPaths = (await filesOf(replaced)).flatMap(
+    (file) => withParents(file).find((path) => !shared.has(path)) ?? []
+  )
+  return [...new Set(topLevelPaths)].filter((path) => path !== '..')
 }
 
 async function distributions(site: string): Promise<string[]> {

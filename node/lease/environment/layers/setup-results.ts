@@ -1,6 +1,6 @@
 /**
- * The results of setup scripts and source builds. Each is one file for one requester, which the node never unpacks. They
- * are entries of the cache of environments, and so share its limit and its order of eviction.
+ * Caches the results of setup scripts and source builds. Each result is one file that belongs to one requester, and the
+ * node never unpacks it. They are stored in the environment cache, and share its size limit and eviction order.
  */
 import { randomUUID } from 'node:crypto'
 import { type FileHandle, mkdir, open, readdir, rm, stat, writeFile } from 'node:fs/promises'
@@ -12,18 +12,21 @@ import { isPresent, unlessMissing } from '../../../core/disk/missing.ts'
 import { moveIntoPlace, syncToDisk } from '../../../core/disk/sync.ts'
 import { digestOfText } from '../layer-names.ts'
 import { LayerIndex } from './layer-index.ts'
-import { toRemove, usedBytes } from './layer-policy.ts'
+import { layersToEvict, usedBytes } from './layer-policy.ts'
 import { WheelStore } from './wheel-store.ts'
 
-/** As for locks: after this time, an unpinned `pip install` looks for new versions. */
-const FRESH_MS = 24 * 3_600_000
+/** Results expire like locks do, so that an unpinned `pip install` picks up new versions. */
+const CACHE_TTL_MS = 24 * 3_600_000
 const LOCK_WAIT_MS = 60_000
 const INFIX = '-setup-'
-/** The directory may be the owner's, with other names in it. */
-const KEY = new RegExp(`^[0-9a-f]{64}${INFIX}[0-9a-f]{64}$`)
-const FILE = 'snapshot'
+/** Only names that match are touched, since the owner may keep other files in the directory. */
+const KEY_PATTERN = new RegExp(`^[0-9a-f]{64}${INFIX}[0-9a-f]{64}$`)
+const SNAPSHOT_FILE = 'snapshot'
 
-/** Several nodes can share the directory, and each answers for its own deletions. */
+/**
+ * The provider and requester that a result belongs to. Several nodes can share the directory, and each is responsible
+ * for deleting its own results.
+ */
 interface Parties {
   self: PeerId
   requester: PeerId
@@ -38,13 +41,13 @@ export function setupKey(parties: Parties, dependencies: unknown): string {
 }
 
 export function isSetupKey(key: string): boolean {
-  return KEY.test(key)
+  return KEY_PATTERN.test(key)
 }
 
 /** Deletes all results of a requester, since any of them may derive from the job that is deleted. */
 export async function eraseSetupResults(dir: string, parties: Parties): Promise<void> {
   if (!isPresent(dir)) return
-  // Removes what dead processes have left.
+  // Opening the index removes the leftovers of dead processes.
   await new LayerIndex(dir, '').open()
   await exclusively(dir, async () => {
     for (const name of await readdir(dir))
@@ -70,9 +73,9 @@ async function unusableKeys(index: LayerIndex): Promise<string[]> {
 }
 
 async function isUsable(index: LayerIndex, key: string): Promise<boolean> {
-  const file = await stat(join(index.path(key), FILE)).catch(unlessMissing)
+  const file = await stat(join(index.path(key), SNAPSHOT_FILE)).catch(unlessMissing)
   const stamp = await index.stamp(key)
-  return file !== undefined && file.size === stamp?.sizeBytes && Math.abs(Date.now() - file.mtimeMs) < FRESH_MS
+  return file !== undefined && file.size === stamp?.sizeBytes && Math.abs(Date.now() - file.mtimeMs) < CACHE_TTL_MS
 }
 
 async function exclusively<T>(dir: string, work: () => Promise<T>): Promise<T> {
@@ -92,21 +95,21 @@ export class SetupResults {
   async open(key: string): Promise<FileHandle | undefined> {
     if (!(await isUsable(this.#index, key))) return undefined
     await this.#index.touch(key)
-    return await open(join(this.#index.path(key), FILE)).catch(unlessMissing)
+    return await open(join(this.#index.path(key), SNAPSHOT_FILE)).catch(unlessMissing)
   }
 
-  /** Resolves with false if there is no room. */
+  /** Resolves with false if there is not enough space. */
   async add(key: string, sizeBytes: number, content: AsyncIterable<Buffer>): Promise<boolean> {
     const { dir } = this.#index
     if (sizeBytes > (await usableBytes(dir))) return false
-    if (!(await exclusively(dir, async () => await this.#makeRoom(sizeBytes)))) return false
+    if (!(await exclusively(dir, async () => await this.#evictFor(sizeBytes)))) return false
     const draft = join(dir, `.building-${process.pid}-${randomUUID()}`)
     try {
       await mkdir(draft, { mode: 0o700 })
-      await writeFile(join(draft, FILE), content, { mode: 0o600, flush: true })
+      await writeFile(join(draft, SNAPSHOT_FILE), content, { mode: 0o600, flush: true })
       return await exclusively(dir, async () => {
         await this.#index.remove(key)
-        if (!(await this.#makeRoom(sizeBytes))) return false
+        if (!(await this.#evictFor(sizeBytes))) return false
         await moveIntoPlace(draft, this.#index.path(key))
         await this.#index.writeStamp({ key, lock: '', sizeBytes, buildMs: 0 })
         return true
@@ -120,11 +123,11 @@ export class SetupResults {
     await exclusively(this.#index.dir, async () => await this.#index.remove(key))
   }
 
-  async #makeRoom(sizeBytes: number): Promise<boolean> {
+  async #evictFor(sizeBytes: number): Promise<boolean> {
     const index = this.#index
     for (const key of await unusableKeys(index)) await index.remove(key)
     const stamps = await index.stamps()
-    const evicted = toRemove(stamps, this.#maxBytes - sizeBytes, await index.inUse())
+    const evicted = layersToEvict(stamps, this.#maxBytes - sizeBytes, await index.inUse())
     const kept = stamps.filter((stamp) => !evicted.includes(stamp))
     const leftBytes = this.#maxBytes - sizeBytes - usedBytes(kept)
     if (leftBytes < 0) return false

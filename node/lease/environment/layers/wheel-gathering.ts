@@ -1,6 +1,7 @@
 /**
- * Fetches wheels from the package index and from other members of the job at the same time. After a few seconds the one
- * that would take longer stops. Members are asked again and again while the index sends, because they may be quicker.
+ * Downloads wheels from the package index and from the job's other members in parallel. After a few seconds, the slower
+ * source is stopped. Members are polled while the index download runs, because they may get the wheels meanwhile and be
+ * faster.
  */
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,17 +14,17 @@ import { DOWNLOAD_WHEELS } from './wheel-scripts.ts'
 import type { WheelStore } from './wheel-store.ts'
 
 const MIB = 2 ** 20
-/** How long members and index are compared. */
+/** How long both sources run before their speeds are compared. */
 const COMPARE_MS = 5_000
-/** Pause before members that have nothing are asked again. */
-const ASK_AGAIN_MS = 5_000
-const MEASURE_MS = 1_000
-/** The longest time that a timer can have. */
+/** The polling interval while no member has any of the wheels. */
+const POLL_MEMBERS_MS = 5_000
+const PROGRESS_INTERVAL_MS = 1_000
+/** The maximum delay of `setTimeout`. */
 const MAX_TIMER_MS = 2 ** 31 - 1
-/** Progress is reported in steps of so many percent. */
+/** Progress is reported in steps of this many percent. */
 const STEP_PERCENT = 5
 
-/** A download that is under way. `done` never rejects. */
+/** A download in progress. `done` never rejects. */
 interface Download {
   folder: string
   done: Promise<void>
@@ -31,21 +32,21 @@ interface Download {
   stop: () => Promise<void>
 }
 
-/** The other members of a job, as far as they have wheels. */
+/** The job's other members, as a source of wheels. */
 export interface WheelMembers {
-  /** The wheels that at least one of them has. */
+  /** Returns those of `wheels` that at least one member has. */
   offered: (wheels: readonly Digest[], signal: AbortSignal) => Promise<ReadonlySet<Digest>>
-  /** Fetches one of these into a file, and checks it. */
+  /** Downloads one of those wheels to a file, and verifies it. */
   fetch: (wheel: Blob, file: string, signal: AbortSignal) => Promise<void>
 }
 
-/** What `gatherWheels` needs to know. */
-export interface WheelWant {
+/** The input of `gatherWheels`. */
+export interface WheelRequest {
   lock: readonly LockEntry[]
-  /** A folder for the work, which no build may write to. */
+  /** A scratch folder that no build may write to. */
   folder: string
   store: WheelStore
-  /** The limit for the environment. */
+  /** The size limit of the environment. */
   maxBytes: number
   /** Undefined if this host is the only member. */
   members?: WheelMembers | undefined
@@ -53,103 +54,116 @@ export interface WheelWant {
   onProgress: (line: string) => void
 }
 
-/** One run for wheels that are not in the store. */
-export class Gathering {
+/** One attempt to download the wheels that are missing from the store. */
+export class WheelDownloader {
   readonly #host: PipHost
-  readonly #want: WheelWant
+  readonly #request: WheelRequest
   readonly #missing: readonly IndexedWheel[]
   readonly #downloads: Download[] = []
 
-  constructor(host: PipHost, want: WheelWant, missing: readonly IndexedWheel[]) {
+  constructor(host: PipHost, request: WheelRequest, missing: readonly IndexedWheel[]) {
     this.#host = host
-    this.#want = want
+    this.#request = request
     this.#missing = missing
   }
 
-  /** Resolves when all wheels are in the store, or those that can be had. */
+  /** Resolves when every wheel that is obtainable is in the store. */
   async run(): Promise<void> {
-    const { store, members, signal } = this.#want
-    const over = new AbortController()
-    const reporting = this.#report(AbortSignal.any([signal, over.signal]))
-    const index = await this.#fromIndex(this.#missing)
-    const asking = members === undefined ? undefined : this.#askMembers(members, index, over.signal).catch(() => false)
-    await index.done
-    if ((await missingOf(store, this.#missing)).length === 0) over.abort()
-    const isLeftToMembers = await asking
-    const left = await missingOf(store, this.#missing)
-    if (isLeftToMembers === true && left.length > 0 && !signal.aborted) await (await this.#fromIndex(left)).done
-    over.abort()
+    const { store, members, signal } = this.#request
+    const finished = new AbortController()
+    const reporting = this.#reportProgress(AbortSignal.any([signal, finished.signal]))
+    const indexDownload = await this.#fromIndex(this.#missing)
+    const pollingMembers =
+      members === undefined ? undefined : this.#pollMembers(members, indexDownload, finished.signal).catch(() => false)
+    await indexDownload.done
+    if ((await missingOf(store, this.#missing)).length === 0) finished.abort()
+    const isLeftToMembers = await pollingMembers
+    const remaining = await missingOf(store, this.#missing)
+    if (isLeftToMembers === true && remaining.length > 0 && !signal.aborted)
+      await (await this.#fromIndex(remaining)).done
+    finished.abort()
     await reporting
-    // uv may need the room.
+    // Free the disk space, which uv may need.
     await Promise.all(this.#downloads.map(async ({ folder }) => await rm(folder, { recursive: true, force: true })))
   }
 
-  /** Returns whether the index was told to leave wheels to the members. */
-  async #askMembers(members: WheelMembers, index: Download, over: AbortSignal): Promise<boolean> {
-    const signal = AbortSignal.any([this.#want.signal, over])
+  /**
+   * Polls the members until one has a wheel. Returns whether the index download was told to skip the members' wheels.
+   */
+  async #pollMembers(members: WheelMembers, indexDownload: Download, finished: AbortSignal): Promise<boolean> {
+    const signal = AbortSignal.any([this.#request.signal, finished])
     for (;;) {
       const offered = await members.offered(
         this.#missing.map(({ sha256 }) => sha256),
         signal
       )
-      const near = this.#missing.filter(({ sha256 }) => offered.has(sha256))
-      if (near.length > 0) return await this.#compare(members, near, index, signal)
-      if (index.isOver) return false
-      await Promise.race([index.done, delay(ASK_AGAIN_MS, undefined, { signal })])
+      const memberWheels = this.#missing.filter(({ sha256 }) => offered.has(sha256))
+      if (memberWheels.length > 0) return await this.#compare(members, memberWheels, indexDownload, signal)
+      if (indexDownload.isOver) return false
+      await Promise.race([indexDownload.done, delay(POLL_MEMBERS_MS, undefined, { signal })])
     }
   }
 
-  /** Starts to fetch from members, and goes on with that if they need less time than the index. */
-  async #compare(members: WheelMembers, near: IndexedWheel[], index: Download, over: AbortSignal): Promise<boolean> {
-    const { store } = this.#want
-    const before = await bytesIn(index.folder)
-    const download = await this.#fromMembers(members, near, over)
-    await Promise.race([download.done, index.done, delay(COMPARE_MS, undefined, { ref: false })])
-    const left = await missingOf(store, near)
+  /** Starts downloading from members, and continues only if they would finish sooner than the index. */
+  async #compare(
+    members: WheelMembers,
+    memberWheels: IndexedWheel[],
+    indexDownload: Download,
+    finished: AbortSignal
+  ): Promise<boolean> {
+    const { store } = this.#request
+    const indexBytesBefore = await bytesIn(indexDownload.folder)
+    const download = await this.#fromMembers(members, memberWheels, finished)
+    await Promise.race([download.done, indexDownload.done, delay(COMPARE_MS, undefined, { ref: false })])
+    const remaining = await missingOf(store, memberWheels)
     let limitMs: number | undefined = MAX_TIMER_MS
-    if (left.length > 0 && !index.isOver) {
+    if (remaining.length > 0 && !indexDownload.isOver) {
       if (download.isOver) return false
-      const [byIndex, all, byMembers] = await Promise.all([
-        this.#bytesOf(near, index),
-        bytesIn(index.folder),
+      const [indexBytes, indexBytesNow, memberBytes] = await Promise.all([
+        this.#bytesOf(memberWheels, indexDownload),
+        bytesIn(indexDownload.folder),
         bytesIn(download.folder)
       ])
-      const fetched = sizeOf(near) - sizeOf(left) + byMembers
-      limitMs = timeForMembers(sizeOf(near), fetched, byIndex, all - before)
+      const fetched = sizeOf(memberWheels) - sizeOf(remaining) + memberBytes
+      limitMs = timeForMembers(sizeOf(memberWheels), fetched, indexBytes, indexBytesNow - indexBytesBefore)
       if (limitMs === undefined) {
         await download.stop()
         return false
       }
     }
-    await this.#skip(near, index)
+    await this.#skip(memberWheels, indexDownload)
     using _ = setTimeout(() => void download.stop(), limitMs).unref()
     await download.done
     return true
   }
 
   async #fromIndex(wheels: readonly IndexedWheel[]): Promise<Download> {
-    return await this.#start('index', this.#want.signal, async (folder, signal) => {
+    return await this.#start('index', this.#request.signal, async (folder, signal) => {
       const files = { 'wheels.json': JSON.stringify(wheels.map(({ url, sizeBytes }) => [url, sizeBytes])) }
       await runPip(this.#host, { folder, signal, files, script: `exec "$0" -I -c '${DOWNLOAD_WHEELS}'` }).catch(
         () => {}
       )
-      // Only now can nobody write to the files any more.
-      for (const [at, wheel] of wheels.entries()) await this.#keep(join(folder, `${at}.whl`), wheel)
+      // Store the files only now that the download process can no longer write to them.
+      for (const [at, wheel] of wheels.entries()) await this.#storeWheel(join(folder, `${at}.whl`), wheel)
     })
   }
 
-  async #fromMembers(members: WheelMembers, near: readonly IndexedWheel[], over: AbortSignal): Promise<Download> {
-    return await this.#start('members', over, async (folder, signal) => {
-      for (const wheel of near) {
+  async #fromMembers(
+    members: WheelMembers,
+    memberWheels: readonly IndexedWheel[],
+    finished: AbortSignal
+  ): Promise<Download> {
+    return await this.#start('members', finished, async (folder, signal) => {
+      for (const wheel of memberWheels) {
         const file = join(folder, wheel.sha256)
         await members.fetch(wheel, file, signal)
-        await this.#keep(file, wheel)
+        await this.#storeWheel(file, wheel)
       }
     })
   }
 
-  async #keep(file: string, wheel: IndexedWheel): Promise<void> {
-    await this.#want.store.adopt(file, wheel, wheel.fileName)
+  async #storeWheel(file: string, wheel: IndexedWheel): Promise<void> {
+    await this.#request.store.adopt(file, wheel, wheel.fileName)
   }
 
   async #start(
@@ -157,13 +171,13 @@ export class Gathering {
     signal: AbortSignal,
     work: (folder: string, signal: AbortSignal) => Promise<void>
   ): Promise<Download> {
-    const folder = await makeFolder(this.#want.folder, `${name}-${this.#downloads.length}`)
-    const end = new AbortController()
-    const done = work(folder, AbortSignal.any([signal, end.signal]))
+    const folder = await makeFolder(this.#request.folder, `${name}-${this.#downloads.length}`)
+    const cancel = new AbortController()
+    const done = work(folder, AbortSignal.any([signal, cancel.signal]))
       .catch(() => {})
       .finally(() => (download.isOver = true))
     const stop = async (): Promise<void> => {
-      end.abort()
+      cancel.abort()
       await done
     }
     const download: Download = { folder, done, isOver: false, stop }
@@ -171,25 +185,25 @@ export class Gathering {
     return download
   }
 
-  /** Tells the first download from the index to leave out these wheels. */
+  /** Tells the first index download to skip these wheels. */
   async #skip(wheels: readonly IndexedWheel[], { folder }: Download): Promise<void> {
     for (const wheel of wheels) {
-      // The folder belongs to the download. With `wx`, a link in the place of the file is not followed.
+      // The download process controls this folder. With `wx`, a symlink planted at this path is not followed.
       const file = join(folder, `${this.#missing.indexOf(wheel)}.skip`)
       await writeFile(file, '', { flag: 'wx' }).catch(() => {})
     }
   }
 
-  /** How much of these wheels has come from the index. */
+  /** How many bytes of these wheels have arrived from the index. */
   async #bytesOf(wheels: readonly IndexedWheel[], { folder }: Download): Promise<number> {
     const files = wheels.map((wheel) => join(folder, `${this.#missing.indexOf(wheel)}.whl`))
     return sum(await Promise.all(files.map(diskBytesOf)))
   }
 
-  /** Says how much has come, until the signal aborts. */
-  async #report(signal: AbortSignal): Promise<void> {
+  /** Reports progress until the signal aborts. */
+  async #reportProgress(signal: AbortSignal): Promise<void> {
     const missing = this.#missing
-    const { store, onProgress } = this.#want
+    const { store, onProgress } = this.#request
     const totalBytes = sizeOf(missing)
     const names = missing.length > 3 ? `${missing.length} large packages` : missing.map(({ name }) => name).join(', ')
     for (let last = -1; !signal.aborted; ) {
@@ -199,29 +213,29 @@ export class Gathering {
       const percent = Math.min(100, Math.floor((bytes / totalBytes) * (100 / STEP_PERCENT)) * STEP_PERCENT)
       if (percent > last) onProgress(`fetching ${names} (${Math.ceil(totalBytes / MIB)} MiB): ${percent} %`)
       last = Math.max(last, percent)
-      await delay(MEASURE_MS, undefined, { signal, ref: false }).catch(() => {})
+      await delay(PROGRESS_INTERVAL_MS, undefined, { signal, ref: false }).catch(() => {})
     }
   }
 }
 
 /**
- * How long the members may take for the rest, in ms. Undefined if the index is quicker. Both had `COMPARE_MS`, so what
- * came in it stands for the rate. A member may send slowly once the index has stopped, and other jobs wait for this
- * build. So members get twice the time that the index would need.
- * @param sizeBytes of the wheels that members have
- * @param byMembers how much of them came from members
- * @param byIndex how much of them came from the index, at any time
- * @param indexSent what the index sent of all wheels while the two were compared
+ * Returns the time limit in ms for members to send the rest, or undefined if the index is faster. Both sources ran for
+ * `COMPARE_MS`, so the bytes received give their rates. A member could slow down once the index download has stopped,
+ * and other jobs wait for this build. So the limit is twice the time that the index would need.
+ * @param sizeBytes the total size of the wheels that members have
+ * @param memberBytes the bytes of those wheels received from members
+ * @param indexBytes the bytes of those wheels received from the index, at any time
+ * @param indexBytesInWindow the bytes of all wheels received from the index during the comparison
  */
 export function timeForMembers(
   sizeBytes: number,
-  byMembers: number,
-  byIndex: number,
-  indexSent: number
+  memberBytes: number,
+  indexBytes: number,
+  indexBytesInWindow: number
 ): number | undefined {
-  const indexTakes = (sizeBytes - byIndex) / indexSent
-  const membersTake = (sizeBytes - byMembers) / byMembers
-  return membersTake < indexTakes ? Math.min(2 * indexTakes * COMPARE_MS, MAX_TIMER_MS) : undefined
+  const indexWindows = (sizeBytes - indexBytes) / indexBytesInWindow
+  const memberWindows = (sizeBytes - memberBytes) / memberBytes
+  return memberWindows < indexWindows ? Math.min(2 * indexWindows * COMPARE_MS, MAX_TIMER_MS) : undefined
 }
 
 /** The wheels that are not in the store. */
@@ -232,7 +246,7 @@ export async function missingOf(store: WheelStore, wheels: readonly IndexedWheel
   return wheels.filter((_, at) => found[at] !== true)
 }
 
-/** Makes a folder that only this process can read, until a build gets it. */
+/** Creates a folder that only this process can read, until it is handed to a build. */
 export async function makeFolder(parent: string, name: string): Promise<string> {
   const folder = join(parent, name)
   await mkdir(folder, { recursive: true, mode: 0o700 })
@@ -248,7 +262,7 @@ async function bytesIn(folder: string): Promise<number> {
   return sum(await Promise.all(names.map(async (name) => await diskBytesOf(join(folder, name)))))
 }
 
-/** What a file takes on the disk. One that is written in chunks can have holes. 0 if there is none. */
+/** A file's disk usage, or 0 if it does not exist. A file that is written in chunks can be sparse. */
 async function diskBytesOf(file: string): Promise<number> {
   const found = await stat(file).catch(() => undefined)
   return found?.isFile() === true ? found.blocks * 512 : 0

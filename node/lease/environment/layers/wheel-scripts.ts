@@ -1,11 +1,11 @@
 /**
- * Scripts for the environment's Python that ask the package index for wheels. pip's own session knows the owner's
- * proxies, certificates and passwords. They contain no single quotes, because the shell gets them in such.
+ * Python scripts that request wheels from the package index. They use pip's own session, which has the owner's proxies,
+ * certificates and passwords. They must contain no single quotes, because they are single-quoted for the shell.
  */
 
 /**
- * Gives `session`, which ends with the script. With pip's own six tries for each request, an index that does not answer
- * would take longer than a build may stand still.
+ * Defines `run`, which runs tasks in parallel with pip's session. Retries are reduced: with pip's default of six tries
+ * per request, an unresponsive index would outlast the build's stall timeout.
  */
 const SESSION = `from concurrent.futures import ThreadPoolExecutor
 from pip._internal.commands import create_command
@@ -17,7 +17,7 @@ def run(work, tasks):
         list(pool.map(lambda task: work(session, *task), tasks))
 `
 
-/** Prints uv's lock as JSON. Some indexes do not list sizes, so the files are asked for theirs. */
+/** Prints uv's lock as JSON. Some indexes do not list file sizes, so missing ones are fetched with HEAD requests. */
 export const LIST_WHEELS: string = `import json, tomllib
 with open("pylock.toml", "rb") as file: lock = tomllib.load(file)
 wheels = [wheel for package in lock["packages"] for wheel in package.get("wheels", [])]
@@ -34,8 +34,8 @@ print(json.dumps(lock, default=str))
 `
 
 /**
- * Downloads the files in $BUILD/wheels.json, a list of address and size, as 0.whl, 1.whl and so on. A download that
- * breaks off is continued. One for which a file such as 0.skip appears is ended.
+ * Downloads the files in $BUILD/wheels.json, a list of URL and size pairs, as 0.whl, 1.whl and so on. Interrupted
+ * downloads are resumed. A download is canceled when its skip file, such as 0.skip, appears.
  */
 export const DOWNLOAD_WHEELS: string = `import json, os, time
 BUILD = os.environ["BUILD"]

@@ -1,9 +1,7 @@
 /**
- * Keeps large wheels as files, so that the next environment with the same package needs no download, and other members
- * of a job can have them. Each is named by its SHA-256, which was checked before it came here. They take only the room
- * that the environments leave.
- *
- *     wheels/<SHA-256>/<file name of the wheel>
+ * Caches large wheels as `wheels/<SHA-256>/<wheel file name>`, so that the next environment with the same package needs
+ * no download, and other members of a job can fetch them. Each wheel's hash is verified before it is stored. Wheels use
+ * only the cache space that environments leave free.
  */
 import { chmod, chown, lstat, mkdir, readdir, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -30,34 +28,35 @@ export class WheelStore {
     this.#dir = join(layersDir, 'wheels')
   }
 
-  /** @param sizeBytes if given, a file of another size does not count. A power failure can cut a new one short. */
+  /** @param sizeBytes if given, a file of another size is ignored, since a power failure can truncate a new file */
   async find(sha256: Digest, sizeBytes?: number): Promise<StoredWheel | undefined> {
     const folder = join(this.#dir, sha256)
     try {
       const [name = ''] = await readdir(folder)
       const file = join(folder, name)
-      const [found, { mtimeMs }] = await Promise.all([stat(file), stat(folder)])
-      if (!found.isFile() || (sizeBytes !== undefined && found.size !== sizeBytes)) return undefined
-      return { sha256, folder, file, sizeBytes: found.size, usedAt: mtimeMs }
+      const [fileStats, { mtimeMs }] = await Promise.all([stat(file), stat(folder)])
+      if (!fileStats.isFile() || (sizeBytes !== undefined && fileStats.size !== sizeBytes)) return undefined
+      return { sha256, folder, file, sizeBytes: fileStats.size, usedAt: mtimeMs }
     } catch {
       return undefined
     }
   }
 
-  /** Notes that a wheel was used, so that others go first. */
+  /** Marks a wheel as recently used, so that others are evicted first. */
   async touch({ folder }: StoredWheel): Promise<void> {
     const now = new Date()
     await utimes(folder, now, now).catch(() => {})
   }
 
   /**
-   * Moves a file here if it is the wheel that it should be. Nobody may be able to write to it any more.
-   * @returns whether it is
+   * Verifies a file's size and hash, and moves it into the store. No process may still be able to write to it.
+   * @returns whether the file was valid
    */
   async adopt(file: string, { sha256, sizeBytes }: Blob, name: string): Promise<boolean> {
-    // A build made the file, so it may be a link to anything.
-    const found = await lstat(file).catch(() => undefined)
-    if (found?.isFile() !== true || found.size !== sizeBytes || (await digestOfFile(file)) !== sha256) return false
+    // A build created the file, so it may be a symlink to anything.
+    const fileStats = await lstat(file).catch(() => undefined)
+    if (fileStats?.isFile() !== true || fileStats.size !== sizeBytes || (await digestOfFile(file)) !== sha256)
+      return false
     if (process.getuid?.() === 0) await chown(file, 0, 0)
     await chmod(file, 0o644)
     const folder = join(this.#dir, sha256)
@@ -70,7 +69,7 @@ export class WheelStore {
 
   /** Removes the least recently used wheels until the others fit into `maxBytes`. */
   async prune(maxBytes: number): Promise<void> {
-    // Other names are the user's, who chooses the directory.
+    // The user chooses the directory and may keep other files in it.
     const names = (await readdir(this.#dir).catch(() => [])).filter((name) => DIGEST_PATTERN.test(name))
     const found = await Promise.all(names.map(async (name) => ({ name, wheel: await this.find(name) })))
     let leftBytes = maxBytes

@@ -3,7 +3,7 @@ import { unescape as unescapeUrl } from 'node:querystring'
 import * as z from 'zod'
 import { normalName } from '../packages/requirements.ts'
 
-export const JSON_PAGE = 'application/vnd.pypi.simple.v1+json'
+export const SIMPLE_JSON_TYPE = 'application/vnd.pypi.simple.v1+json'
 
 const Hashes = z.record(z.string(), z.string())
 const Metadata = z.union([z.boolean(), Hashes]).nullish()
@@ -36,18 +36,18 @@ export function isFileOf(project: string, filename: string): boolean {
 }
 
 export function readJsonPage(text: string, base: URL): ListedFile[] {
-  return JsonPage.parse(JSON.parse(text)).files.map(({ 'dist-info-metadata': older, ...file }) => ({
+  return JsonPage.parse(JSON.parse(text)).files.map(({ 'dist-info-metadata': legacyMetadata, ...file }) => ({
     ...file,
     url: new URL(file.url, base).href,
-    'core-metadata': file['core-metadata'] ?? older
+    'core-metadata': file['core-metadata'] ?? legacyMetadata
   }))
 }
 
 export function readHtmlPage(text: string, page: URL): ListedFile[] {
   const files: ListedFile[] = []
   let base = page
-  for (const [, tag = '', inside = ''] of text.replaceAll(/<!--.*?(-->|$)/gs, '').matchAll(TAG)) {
-    const attributes = attributesOf(inside)
+  for (const [, tag = '', attributeText = ''] of text.replaceAll(/<!--.*?(-->|$)/gs, '').matchAll(TAG)) {
+    const attributes = attributesOf(attributeText)
     const url = URL.parse(attributes.get('href') ?? '', base.href)
     if (url === null) continue
     if (tag.toLowerCase() === 'base') base = url
@@ -56,7 +56,7 @@ export function readHtmlPage(text: string, page: URL): ListedFile[] {
   return files
 }
 
-/** The file that a link leads to. */
+/** Parses a link on an HTML page into a file entry. */
 export function linkedFile(url: URL, attributes: ReadonlyMap<string, string> = new Map()): ListedFile {
   const metadata = attributes.get('data-core-metadata') ?? attributes.get('data-dist-info-metadata') ?? 'false'
   const yanked = attributes.get('data-yanked')

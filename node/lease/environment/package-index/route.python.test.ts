@@ -10,7 +10,7 @@ import { execa } from 'execa'
 import { openJobApi } from '../../../files/job-api/_listener.ts'
 import { listen } from '../../../files/web/_server.ts'
 import { makeWheels, serveIndex } from '../_index.ts'
-import { JSON_PAGE, type ListedFile } from './pages.ts'
+import { SIMPLE_JSON_TYPE, type ListedFile } from './pages.ts'
 import { PackageIndex } from './route.ts'
 
 const LINK = '<a href="/a-1.tar.gz">a</a>'
@@ -27,7 +27,8 @@ async function open(t: ExecutionContext, env?: Record<string, string>, maxBytes 
   t.teardown(() => over.abort())
   const access = env && { settings: async () => ({ env, readOnly: [] }), maxBytes }
   jobApi.add(new PackageIndex({ access: () => access, signal: over.signal, onError: () => {} }))
-  const get = async (path = '/pypi/simple/a/', accept = JSON_PAGE) => await fetch(url + path, { headers: { accept } })
+  const get = async (path = '/pypi/simple/a/', accept = SIMPLE_JSON_TYPE) =>
+    await fetch(url + path, { headers: { accept } })
   return { url, get, files: async () => ((await (await get()).json()) as { files: ListedFile[] }).files }
 }
 

@@ -1,6 +1,6 @@
 /**
  * A read-only package index for pip and uv inside a job. It merges the owner's indexes and serves only the files that
- * they list. The job names projects and files, and never sees or chooses an address.
+ * they list. The job requests projects and files by name, and never sees or chooses an upstream URL.
  */
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -11,21 +11,21 @@ import { release, STALLED } from '../../../files/web/web-client.ts'
 import { Semaphore } from '../../../core/semaphore.ts'
 import type { PipSettings } from '../packages/pip-settings.ts'
 import { normalName } from '../packages/requirements.ts'
-import { htmlPage, JSON_PAGE, jsonPage, type ListedFile } from './pages.ts'
+import { htmlPage, SIMPLE_JSON_TYPE, jsonPage, type ListedFile } from './pages.ts'
 import { statusError, type Upstream, upstreamsOf } from './upstream.ts'
 
 const PAGE_PATH = /^\/pypi\/simple\/([A-Za-z0-9][\w.-]{0,199})\/?$/
 const FILE_PATH = /^(\/pypi\/files\/([a-z0-9][a-z0-9-]{0,199})\/\w+\/[^/]+?)(\.metadata)?$/
-/** Pages take the node's memory, outside of the job's limit. A listed file takes about 1 KB. */
+/** Cached listings use the node's memory, outside the job's limit. Each listed file takes about 1 KB. */
 const MAX_CACHED_FILES = 50_000
 const MAX_PAGES_AT_ONCE = 8
 const PAGE_WAIT_MS = 100_000
-const PASSED_HEADERS = ['content-length', 'content-range', 'accept-ranges']
+const FORWARDED_HEADERS = ['content-length', 'content-range', 'accept-ranges']
 
-/** What the owner allows a job. */
+/** The index settings and download limit that the owner grants a job. */
 export interface IndexAccess {
   settings: () => Promise<PipSettings>
-  /** How much it may download from the web. */
+  /** How many bytes the job may download from the web. */
   maxBytes: number
 }
 
@@ -34,11 +34,11 @@ export interface PackageIndexOptions {
   access: () => IndexAccess | undefined
   /** Closes the index. */
   signal: AbortSignal
-  /** Gets the reasons that the job must not see, since they can contain addresses. */
+  /** Receives error details that the job must not see, since they can contain URLs. */
   onError: (reason: string) => void
 }
 
-/** The files of a project, by their path at the job API. */
+/** A project's files, keyed by their path in the job API. */
 type Listing = Map<string, { file: ListedFile; upstream: Upstream }>
 
 /** The package index of one lease. */
@@ -48,7 +48,7 @@ export class PackageIndex implements JobApiRoute {
   readonly maxRequests = 64
   readonly #options: PackageIndexOptions
   readonly #listings = new Map<string, Listing>()
-  readonly #pages = new Semaphore(MAX_PAGES_AT_ONCE)
+  readonly #pageSlots = new Semaphore(MAX_PAGES_AT_ONCE)
   #upstreams: Upstream[] | undefined
   #downloadedBytes = 0
 
@@ -63,9 +63,9 @@ export class PackageIndex implements JobApiRoute {
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     if (request.method !== 'GET' && request.method !== 'HEAD')
       throw new JobApiRefusal(405, 'the package index is read-only')
-    const gone = new AbortController()
-    response.once('close', () => gone.abort())
-    const signal = AbortSignal.any([gone.signal, this.#options.signal])
+    const disconnected = new AbortController()
+    response.once('close', () => disconnected.abort())
+    const signal = AbortSignal.any([disconnected.signal, this.#options.signal])
     try {
       const [, name] = PAGE_PATH.exec(pathOf(request)) ?? []
       if (name === undefined) await this.#sendFile(request, response, signal)
@@ -95,8 +95,9 @@ export class PackageIndex implements JobApiRoute {
       const { env } = await settings()
       this.#upstreams ??= upstreamsOf(env)
     }
-    if (!(await this.#pages.acquire(1, PAGE_WAIT_MS, signal))) throw new JobApiRefusal(503, 'the package index is busy')
-    const listing = await merge(this.#upstreams, project, signal).finally(() => this.#pages.release())
+    if (!(await this.#pageSlots.acquire(1, PAGE_WAIT_MS, signal)))
+      throw new JobApiRefusal(503, 'the package index is busy')
+    const listing = await merge(this.#upstreams, project, signal).finally(() => this.#pageSlots.release())
     this.#listings.set(project, listing)
     let count = [...this.#listings.values()].reduce((sum, { size }) => sum + size, 0)
     for (const [name, { size }] of this.#listings) {
@@ -110,8 +111,8 @@ export class PackageIndex implements JobApiRoute {
   async #sendPage(project: string, response: ServerResponse, signal: AbortSignal): Promise<void> {
     const listing = await this.#list(project, signal)
     const files = [...listing].map(([path, { file }]) => ({ ...file, url: path.replaceAll('+', '%2B') }))
-    const isJson = response.req.headers.accept?.includes(JSON_PAGE) === true
-    response.writeHead(200, { 'content-type': isJson ? JSON_PAGE : 'text/html; charset=utf-8' })
+    const isJson = response.req.headers.accept?.includes(SIMPLE_JSON_TYPE) === true
+    response.writeHead(200, { 'content-type': isJson ? SIMPLE_JSON_TYPE : 'text/html; charset=utf-8' })
     await sendPart(response, isJson ? jsonPage(project, files) : htmlPage(files))
     response.end()
   }
@@ -131,8 +132,8 @@ export class PackageIndex implements JobApiRoute {
     try {
       if (status === 416) throw new JobApiRefusal(416, 'the file has no such range')
       if (status !== 200 && status !== 206) throw statusError(status)
-      const passed = Object.entries(body.headers).filter(([name]) => PASSED_HEADERS.includes(name))
-      response.writeHead(status, Object.fromEntries(passed))
+      const forwarded = Object.entries(body.headers).filter(([name]) => FORWARDED_HEADERS.includes(name))
+      response.writeHead(status, Object.fromEntries(forwarded))
       const { maxBytes } = this.#access()
       for await (const part of body as AsyncIterable<Buffer>) {
         this.#downloadedBytes += part.length
@@ -146,21 +147,27 @@ export class PackageIndex implements JobApiRoute {
   }
 }
 
-/** An index with such an error is likely to answer again soon. Without its files, the job could get other versions. */
+/**
+ * Whether an index is likely to recover from this error soon. The request then fails, because without that index's
+ * files the job could get other versions.
+ */
 function isTemporary({ code = '' }: NodeJS.ErrnoException): boolean {
   return /^HTTP (5|429)/.test(code) || ['ECONNRESET', STALLED].includes(code)
 }
 
-/** As in pip, an index that is gone does not hide the files of the others. But it is never taken for a missing project. */
+/**
+ * Merges a project's listings from all indexes. As in pip, a dead index does not hide the others' files. But its
+ * failure is never reported as a missing project.
+ */
 async function merge(upstreams: readonly Upstream[], project: string, signal: AbortSignal): Promise<Listing> {
-  const answers = await Promise.allSettled(upstreams.map(async (each) => await each.list(project, signal)))
+  const results = await Promise.allSettled(upstreams.map(async (each) => await each.list(project, signal)))
   signal.throwIfAborted()
-  for (const answer of answers) if (answer.status === 'rejected' && isTemporary(answer.reason)) throw answer.reason
+  for (const result of results) if (result.status === 'rejected' && isTemporary(result.reason)) throw result.reason
   const listing: Listing = new Map()
   const names = new Set<string>()
-  for (const [at, answer] of answers.entries()) {
-    for (const file of answer.status === 'fulfilled' ? answer.value : []) {
-      // Two indexes can have different files of one name, and a lock chooses among them by hash.
+  for (const [at, result] of results.entries()) {
+    for (const file of result.status === 'fulfilled' ? result.value : []) {
+      // Two indexes can have different files with the same name, and a lock chooses among them by hash.
       const [digest] = /^\w+$/.exec(file.hashes['sha256'] ?? '') ?? []
       const path = `/pypi/files/${project}/${digest?.slice(0, 16) ?? 'any'}/${file.filename}`
       if (listing.has(path) || (digest === undefined && names.has(file.filename))) continue
@@ -169,7 +176,7 @@ async function merge(upstreams: readonly Upstream[], project: string, signal: Ab
     }
   }
   if (listing.size > 0) return listing
-  const failed = answers.find((answer) => answer.status === 'rejected')
+  const failed = results.find((result) => result.status === 'rejected')
   throw failed?.reason ?? new JobApiRefusal(404, `this provider's package index has no ${project}`)
 }
 

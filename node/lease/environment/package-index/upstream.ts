@@ -10,29 +10,29 @@ import { gunzip } from 'node:zlib'
 import { ownWebOptions } from '../../../files/web/own-options.ts'
 import {
   contentOf,
-  type WebAnswer,
+  type WebResponse,
   WebClient,
   type WebOptions,
   type WebRequest
 } from '../../../files/web/web-client.ts'
 import { PUBLIC_INDEX, uvFlags } from '../packages/uv.ts'
-import { isFileOf, JSON_PAGE, type ListedFile, linkedFile, readHtmlPage, readJsonPage } from './pages.ts'
+import { isFileOf, SIMPLE_JSON_TYPE, type ListedFile, linkedFile, readHtmlPage, readJsonPage } from './pages.ts'
 
 const MAX_PAGE_BYTES = 32 * 2 ** 20
-const PAGE_MS = 100_000
-/** Indexes on object stores, such as PyTorch's, answer 403 for a project that they lack. */
-const MISSING = [403, 404, 410]
+const PAGE_TIMEOUT_MS = 100_000
+/** The statuses that mean a missing project. Indexes on object stores, such as PyTorch's, use 403. */
+const MISSING_STATUSES = [403, 404, 410]
 
 type PipVariables = Readonly<Record<string, string>>
 
-/** Where pip looks for packages with these settings. Close each after use. */
+/** Returns the locations that pip searches with these settings. Close each after use. */
 export function upstreamsOf(pip: PipVariables): Upstream[] {
-  const named = [pip['PIP_INDEX_URL'] || PUBLIC_INDEX, ...words(pip['PIP_EXTRA_INDEX_URL'])]
-  const indexes = uvFlags(pip).includes('--no-index') ? [] : named
+  const configuredIndexes = [pip['PIP_INDEX_URL'] || PUBLIC_INDEX, ...splitOnSpaces(pip['PIP_EXTRA_INDEX_URL'])]
+  const indexes = uvFlags(pip).includes('--no-index') ? [] : configuredIndexes
   const web = webOptions(pip)
   return [
-    ...indexes.map((place) => new Upstream(place.replace(/\/*$/, '/'), 'index', web)),
-    ...words(pip['PIP_FIND_LINKS']).map((place) => new Upstream(place, 'links', web))
+    ...indexes.map((location) => new Upstream(location.replace(/\/*$/, '/'), 'index', web)),
+    ...splitOnSpaces(pip['PIP_FIND_LINKS']).map((location) => new Upstream(location, 'links', web))
   ]
 }
 
@@ -42,8 +42,8 @@ export class Upstream {
   readonly #authorization: string | undefined
   readonly #client: WebClient
 
-  constructor(place: string, kind: 'index' | 'links', web: WebOptions) {
-    const url = URL.parse(place) ?? pathToFileURL(place)
+  constructor(location: string, kind: 'index' | 'links', web: WebOptions) {
+    const url = URL.parse(location) ?? pathToFileURL(location)
     const login = unescapeUrl(`${url.username}:${url.password}`)
     this.#authorization = login === ':' ? undefined : `Basic ${Buffer.from(login).toString('base64')}`
     this.#url = Object.assign(url, { username: '', password: '' })
@@ -58,8 +58,8 @@ export class Upstream {
     return files.filter(({ filename }) => isFileOf(project, filename))
   }
 
-  /** The credentials go only to the server for which the owner gave them. */
-  async get(url: URL, request: WebRequest): Promise<WebAnswer> {
+  /** Sends the credentials only to the origin that the owner configured them for. */
+  async get(url: URL, request: WebRequest): Promise<WebResponse> {
     const authorization = url.origin === this.#url.origin ? this.#authorization : undefined
     return await this.#client.get(url, { ...request, authorization })
   }
@@ -80,18 +80,18 @@ export class Upstream {
   }
 
   async #download(page: URL, signal: AbortSignal): Promise<ListedFile[]> {
-    const answer = await this.get(page, {
-      headers: { accept: `${JSON_PAGE}, text/html;q=0.1`, 'accept-encoding': 'gzip' },
-      signal: AbortSignal.any([signal, AbortSignal.timeout(PAGE_MS)])
+    const response = await this.get(page, {
+      headers: { accept: `${SIMPLE_JSON_TYPE}, text/html;q=0.1`, 'accept-encoding': 'gzip' },
+      signal: AbortSignal.any([signal, AbortSignal.timeout(PAGE_TIMEOUT_MS)])
     })
-    const { status, headers, bytes } = await contentOf(answer, MAX_PAGE_BYTES)
-    if (MISSING.includes(status)) return []
+    const { status, headers, bytes } = await contentOf(response, MAX_PAGE_BYTES)
+    if (MISSING_STATUSES.includes(status)) return []
     if (status !== 200) throw statusError(status)
-    const isPacked = headers['content-encoding'] === 'gzip'
-    const text = String(isPacked ? await promisify(gunzip)(bytes, { maxOutputLength: MAX_PAGE_BYTES }) : bytes)
+    const isGzipped = headers['content-encoding'] === 'gzip'
+    const text = String(isGzipped ? await promisify(gunzip)(bytes, { maxOutputLength: MAX_PAGE_BYTES }) : bytes)
     const read = headers['content-type']?.includes('json') ? readJsonPage : readHtmlPage
-    // A server must not lead to the files of this host.
-    return read(text, answer.url).filter(({ url }) => /^https?:/.test(url))
+    // A remote page must not link to files on this host.
+    return read(text, response.url).filter(({ url }) => /^https?:/.test(url))
   }
 }
 
@@ -110,21 +110,21 @@ async function readLocal(path: string): Promise<ListedFile[]> {
 }
 
 function webOptions(pip: PipVariables): WebOptions {
-  const { PIP_PROXY: own, PIP_CERT: bundle, PIP_CLIENT_CERT: client } = pip
+  const { PIP_PROXY: pipProxy, PIP_CERT: bundle, PIP_CLIENT_CERT: clientCert } = pip
   const proxyFor = (scheme: string): string => {
     const names = [`${scheme}_proxy`, 'all_proxy'].flatMap((name) => [name, name.toUpperCase()])
-    const proxy = own || (names.map((name) => pip[name]).find(Boolean) ?? '')
+    const proxy = pipProxy || (names.map((name) => pip[name]).find(Boolean) ?? '')
     return proxy === '' || proxy.includes('://') ? proxy : `http://${proxy}`
   }
   const { ca, ...proxy } = ownWebOptions({ ...pip, http_proxy: proxyFor('http'), https_proxy: proxyFor('https') })
-  const trusted = words(pip['PIP_TRUSTED_HOST'])
+  const trusted = splitOnSpaces(pip['PIP_TRUSTED_HOST'])
   let secureContext: SecureContext | undefined
   return {
     ...proxy,
     tls({ host, hostname, port }) {
       secureContext ??= createSecureContext({
         ca: bundle ? certificates(bundle) : ca,
-        ...(client ? { cert: readFileSync(client), key: readFileSync(client) } : {})
+        ...(clientCert ? { cert: readFileSync(clientCert), key: readFileSync(clientCert) } : {})
       })
       const isTrusted = trusted.includes(hostname) || trusted.includes(port === '' ? `${host}:443` : host)
       return { secureContext, rejectUnauthorized: !isTrusted }
@@ -132,12 +132,12 @@ function webOptions(pip: PipVariables): WebOptions {
   }
 }
 
-/** pip takes a bundle, or a directory as `openssl rehash` leaves it. */
+/** Like pip, accepts a certificate bundle, or a directory prepared by `openssl rehash`. */
 function certificates(path: string): Buffer[] {
   if (!statSync(path).isDirectory()) return [readFileSync(path)]
   return readdirSync(path).flatMap((name) => (/\.\d+$/.test(name) ? [readFileSync(join(path, name))] : []))
 }
 
-function words(text = ''): string[] {
+function splitOnSpaces(text = ''): string[] {
   return text.split(' ').filter((word) => word !== '')
 }

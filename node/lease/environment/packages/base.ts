@@ -1,12 +1,12 @@
-/** Reads which packages the managed environment has. A job that uses Ray has to fit them. */
-import { askPython, type PythonEnvironment } from '../python.ts'
+/** Reads the managed environment's packages. A job that uses Ray must be compatible with them. */
+import { queryPython, type PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { lockedPackage } from './locked.ts'
 import { type LockEntry, normalName } from './requirements.ts'
 
 /**
- * Packages whose version may differ. A venv has old ones, and packages ask for newer ones: torch 2.13 needs setuptools
- * 77.
+ * Packages that a job may install in any version. A venv comes with old ones, and other packages require newer ones:
+ * torch 2.13 needs setuptools 77.
  */
 const UNPINNED = new Set(['pip', 'setuptools', 'wheel', 'uv'])
 
@@ -18,8 +18,8 @@ from importlib.metadata import distributions
 print(json.dumps({d.metadata["Name"]: d.version for d in distributions() if d.metadata["Name"]}))`
 
 /**
- * Prints the markers among its arguments that are true. One that is not valid counts as true, because pip reports it
- * when it installs.
+ * Prints those of its arguments (environment markers) that evaluate to true. An invalid marker counts as true, because
+ * pip reports it on installation.
  */
 const EVALUATE_MARKERS = `
 import json, sys
@@ -29,8 +29,10 @@ def holds(marker):
     except (ValueError, RecursionError): return True
 print(json.dumps([marker for marker in sys.argv[1:] if holds(marker)]))`
 
-/** Prints which of its arguments, such as `packaging==20.0`, Ray does not run with, and the versions that it needs. */
-const ASK_RAY = `
+/**
+ * Prints which of its arguments, such as `packaging==20.0`, are incompatible with Ray, and the versions that Ray needs.
+ */
+const FIND_RAY_CONFLICTS = `
 import json, sys
 from importlib.metadata import requires
 from pip._vendor.packaging.requirements import Requirement
@@ -44,20 +46,20 @@ for name, version in (text.split("==") for text in sys.argv[1:]):
     if unmet: refused[name] = ",".join(unmet)
 print(json.dumps(refused))`
 
-/** The versions of the managed environment's packages by normalised name, without those that may differ. */
+/** The managed environment's package versions, keyed by normalized name. Excludes `UNPINNED`. */
 export type Base = ReadonlyMap<string, string>
 
-/** Asks the environment's Python for its packages, which takes about 0.1 s. */
+/** Queries the environment's Python for its packages, which takes about 0.1 s. */
 export async function readBase(environment: PythonEnvironment): Promise<Base> {
-  const found = Object.entries(await askPython<Record<string, string>>(environment.python, LIST_PACKAGES))
+  const found = Object.entries(await queryPython<Record<string, string>>(environment.python, LIST_PACKAGES))
   return new Map(
     found.map(([name, version]) => [normalName(name), version] as const).filter(([name]) => !UNPINNED.has(name))
   )
 }
 
 /**
- * The entries of a lock that are for this environment's Python. A lock file can have a line with a marker for each
- * version of Python.
+ * The lock entries whose markers match this environment's Python. A lock file can have a separate line for each Python
+ * version.
  */
 export async function entriesForPython(
   lock: readonly LockEntry[],
@@ -65,11 +67,14 @@ export async function entriesForPython(
 ): Promise<LockEntry[]> {
   const markers = new Set(lock.map(({ marker }) => marker).filter((marker) => marker !== ''))
   if (markers.size === 0) return [...lock]
-  const trueMarkers = new Set(['', ...(await askPython<string[]>(python, EVALUATE_MARKERS, ...markers))])
+  const trueMarkers = new Set(['', ...(await queryPython<string[]>(python, EVALUATE_MARKERS, ...markers))])
   return lock.filter(({ marker }) => trueMarkers.has(marker))
 }
 
-/** Whether the base has this package already. A rebuild has the same version, but none of the files of the base's lock. */
+/**
+ * Whether the managed environment already has this package. A different build of the same version does not count; it
+ * shares no file hash with the managed lock.
+ */
 export function isInBase({ name, version, hashes }: LockEntry, base: Base): boolean {
   if (base.get(name) !== version) return false
   const locked = lockedPackage(name)
@@ -82,7 +87,8 @@ export function constraintsOf(base: Base): string {
 }
 
 /**
- * Refuses a lock with which Ray does not run. It is for a file that is its own lock, and so was never resolved with Ray.
+ * Rejects a lock that is incompatible with Ray. Needed for a fully pinned file, which was never resolved together with
+ * Ray.
  * @throws LayerError clash
  */
 export async function checkRay(
@@ -98,18 +104,18 @@ export async function checkRay(
       LayerErrorCode.clash,
       `requirements: ray==${ray.version} is a different build from the provider's Ray: remove it, or use --ray none`
     )
-  if (ray !== undefined) throw clash(ray, `ray==${base.get('ray')}, which Ray's own environment has`, base)
+  if (ray !== undefined) throw conflictError(ray, `ray==${base.get('ray')}, which Ray's own environment has`, base)
   if (replacing.length === 0) return
-  const asked = replacing.map(({ name, version }) => `${name}==${version}`)
-  const refused = await askPython<Record<string, string>>(environment.python, ASK_RAY, ...asked)
-  const first = replacing.find(({ name }) => Object.hasOwn(refused, name))
+  const pins = replacing.map(({ name, version }) => `${name}==${version}`)
+  const conflicts = await queryPython<Record<string, string>>(environment.python, FIND_RAY_CONFLICTS, ...pins)
+  const first = replacing.find(({ name }) => Object.hasOwn(conflicts, name))
   if (first !== undefined)
-    throw clash(first, `Ray ${base.get('ray')}, which needs ${first.name}${refused[first.name]}`, base)
+    throw conflictError(first, `Ray ${base.get('ray')}, which needs ${first.name}${conflicts[first.name]}`, base)
 }
 
-function clash({ name, version }: LockEntry, by: string, base: Base): LayerError {
+function conflictError({ name, version }: LockEntry, conflictsWith: string, base: Base): LayerError {
   return new LayerError(
     LayerErrorCode.clash,
-    `requirements: ${name}==${version} conflicts with ${by}; remove it or pin ${base.get(name)}; ${WITHOUT_RAY_ADVICE}`
+    `requirements: ${name}==${version} conflicts with ${conflictsWith}; remove it or pin ${base.get(name)}; ${WITHOUT_RAY_ADVICE}`
   )
 }

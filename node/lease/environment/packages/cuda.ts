@@ -1,34 +1,34 @@
 /**
- * Which CUDA version the packages of a requirements file are built for, and which NVIDIA driver and GPUs that needs. Only what
- * the file says counts: nothing is concluded from a package whose version is still open.
+ * Determines which CUDA version a requirements file's packages are built for, and which NVIDIA driver and GPUs that
+ * requires. Nothing is inferred from a package whose version is not pinned.
  */
-import { hasCodeFor, isAtLeast, isVersion, reaches } from '../../../../protocol/fit/nvidia.ts'
+import { hasKernelsFor, isAtLeast, isVersion, meetsMinVersion } from '../../../../protocol/fit/nvidia.ts'
 import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { Requirement } from './requirements.ts'
 
-/** What a file says about CUDA. */
+/** The CUDA requirements that a file implies. */
 export interface CudaNeed {
-  /** The package that says it, as a person knows it: `torch 2.13.0`. */
+  /** The package that imposes them, formatted for the user: `torch 2.13.0`. */
   by: string
   /** The version of CUDA, such as `13` or `12.8`. */
   cuda: string
-  /** The oldest driver that runs it, such as `580`. */
+  /** The minimum driver version, such as `580`. */
   driver: string
-  /** For which compute capabilities there is code: from this one on, and below the other one. */
+  /** The range of compute capabilities that the package is compiled for: at least `codeFrom`, and below `codeBelow`. */
   codeFrom?: string
   codeBelow?: string
 }
 
 /**
- * The oldest drivers for each major version of CUDA, by its table of minor version compatibility: a program that is built
- * for CUDA 12.8 also runs with the driver of CUDA 12.0.
+ * The minimum driver for each major CUDA version, from NVIDIA's minor version compatibility table: a program built for
+ * CUDA 12.8 also runs with the driver of CUDA 12.0.
  */
-const DRIVERS: Readonly<Record<string, string>> = Object.freeze({ 11: '450', 12: '525', 13: '580' })
+const MIN_DRIVERS: Readonly<Record<string, string>> = Object.freeze({ 11: '450', 12: '525', 13: '580' })
 
-/** The first version of torch whose wheels on PyPI are built for each version of CUDA, the newest first. */
-const TORCH_OF_PYPI: ReadonlyArray<readonly [torch: string, cuda: string]> = [
-  // Nobody knows yet for which one later versions are built.
+/** For each CUDA version, the first torch version whose PyPI wheels are built for it. Newest first. */
+const PYPI_TORCH_CUDA: ReadonlyArray<readonly [torch: string, cuda: string]> = [
+  // The CUDA version of later releases is not known yet.
   ['2.16', ''],
   ['2.11', '13'],
   ['2.8', '12.8'],
@@ -38,11 +38,11 @@ const TORCH_OF_PYPI: ReadonlyArray<readonly [torch: string, cuda: string]> = [
 ]
 
 /**
- * For which compute capabilities a build has code. CUDA 13 knows no GPU below 7.5. Wheels of torch have code for no others than
- * those in its release matrix, so that an RTX 50 or B200 needs a build for CUDA 12.8 or newer. Other packages for CUDA 12 compile
- * for GPUs that they do not know.
+ * The compute capabilities that a build supports. CUDA 13 supports none below 7.5. torch wheels support only those in
+ * their release matrix, so an RTX 50 or B200 needs a build for CUDA 12.8 or newer. Other CUDA 12 packages can compile
+ * for newer GPUs.
  */
-function codeOf({ name, version }: CudaPackage, cuda: string): Pick<CudaNeed, 'codeFrom' | 'codeBelow'> {
+function computeRangeOf({ name, version }: CudaPackage, cuda: string): Pick<CudaNeed, 'codeFrom' | 'codeBelow'> {
   if (isAtLeast(cuda, '13')) return { codeFrom: '7.5' }
   if (name !== 'torch' || !cuda.includes('.')) return {}
   if (!isAtLeast(cuda, '12.8')) return { codeBelow: isAtLeast(cuda, '11.8') ? '10.0' : '9.0' }
@@ -50,49 +50,49 @@ function codeOf({ name, version }: CudaPackage, cuda: string): Pick<CudaNeed, 'c
   return { codeFrom: isVersion(release) && isAtLeast(release, '2.11') ? '7.5' : '7.0' }
 }
 
-/** Packages whose own version is that of CUDA. */
-const RUNTIMES: readonly string[] = ['nvidia-cuda-runtime', 'cuda-toolkit']
+/** Packages whose version number is the CUDA version. */
+const CUDA_RUNTIME_PACKAGES: readonly string[] = ['nvidia-cuda-runtime', 'cuda-toolkit']
 
-/** A marker that leaves out Linux, on which all providers run. */
+/** Matches a marker that excludes Linux, on which all providers run. */
 const NOT_LINUX = /(sys_platform|platform_system)\s*(==\s*['"](?!linux)|!=\s*['"]linux)/i
 
 /** A line of a requirements file, or an entry of a lock. */
 export type CudaPackage = Pick<Requirement, 'name' | 'version'> & { text?: string; marker?: string }
 
 /**
- * The highest CUDA version that the packages are built for, or undefined if they do not say any.
- * @param ofIndex the CUDA version of the index that torch comes from. Default: it comes from PyPI.
+ * The highest CUDA version that the packages are built for, or undefined if none can be determined.
+ * @param indexCuda the CUDA version of the index that torch comes from. Undefined means PyPI.
  */
 export function cudaNeed(
   packages: ReadonlyArray<CudaPackage & { isConstraint?: true }>,
-  ofIndex?: string
+  indexCuda?: string
 ): CudaNeed | undefined {
-  // A constraint only counts if the file asks for its package.
-  const wanted = new Set(packages.filter(({ isConstraint }) => isConstraint !== true).map(({ name }) => name))
+  // A constraint counts only if the file also requires its package.
+  const requiredNames = new Set(packages.filter(({ isConstraint }) => isConstraint !== true).map(({ name }) => name))
   const needs = packages.flatMap((row) => {
     const { name, version, text = '', marker = text.split(';')[1] ?? '' } = row
-    if (!wanted.has(name) || NOT_LINUX.test(marker)) return []
-    const cuda = cudaOf({ name, version, text }, ofIndex)
-    const driver = DRIVERS[cuda.split('.')[0] ?? '']
-    return driver === undefined ? [] : [{ by: `${name} ${version}`.trim(), cuda, driver, ...codeOf(row, cuda) }]
+    if (!requiredNames.has(name) || NOT_LINUX.test(marker)) return []
+    const cuda = cudaOf({ name, version, text }, indexCuda)
+    const driver = MIN_DRIVERS[cuda.split('.')[0] ?? '']
+    return driver === undefined ? [] : [{ by: `${name} ${version}`.trim(), cuda, driver, ...computeRangeOf(row, cuda) }]
   })
-  // Of a whole lock, people know torch best.
+  // Among packages with the same major CUDA version, name torch, which users know best.
   const rank = ({ by, cuda }: CudaNeed): number => Number.parseInt(cuda, 10) + (by.startsWith('torch ') ? 0.5 : 0)
   return needs.toSorted((a, b) => rank(b) - rank(a))[0]
 }
 
-/** The version of CUDA that a package is built for, or '' if its name and version do not tell. */
-function cudaOf({ name, version, text = '' }: CudaPackage, ofIndex: string | undefined): string {
+/** The CUDA version that a package is built for, or '' if its name and version do not reveal it. */
+function cudaOf({ name, version, text = '' }: CudaPackage, indexCuda: string | undefined): string {
   const [, local] = version.split('+')
   // torch==2.13.0+cu130, and 2.13.0+cpu for a build without CUDA
   if (local !== undefined) return cudaOfBuild(local)
   // nvidia-cublas-cu12, cupy-cuda12x, jax[cuda12]
-  const named = /^nvidia-.+-cu(\d\d)$|^cupy-cuda(\d\d)x$/.exec(name) ?? /^[^;]*\[[^\]]*\bcuda(\d\d)\b/.exec(text)
-  if (named !== null) return named[1] ?? named[2] ?? ''
-  if (RUNTIMES.includes(name)) return /^\d+(\.\d+)?/.exec(version)?.[0] ?? ''
+  const nameMatch = /^nvidia-.+-cu(\d\d)$|^cupy-cuda(\d\d)x$/.exec(name) ?? /^[^;]*\[[^\]]*\bcuda(\d\d)\b/.exec(text)
+  if (nameMatch !== null) return nameMatch[1] ?? nameMatch[2] ?? ''
+  if (CUDA_RUNTIME_PACKAGES.includes(name)) return /^\d+(\.\d+)?/.exec(version)?.[0] ?? ''
   if (name !== 'torch') return ''
-  if (ofIndex !== undefined) return ofIndex
-  return version === '' ? '' : (TORCH_OF_PYPI.find(([first]) => isAtLeast(version, first))?.[1] ?? '')
+  if (indexCuda !== undefined) return indexCuda
+  return version === '' ? '' : (PYPI_TORCH_CUDA.find(([first]) => isAtLeast(version, first))?.[1] ?? '')
 }
 
 /** `cu128` gives `12.8`. Empty for a build without CUDA. */
@@ -101,7 +101,7 @@ export function cudaOfBuild(build: string): string {
   return major === undefined ? '' : `${major}.${minor}`
 }
 
-/** What a provider has. Empty: not known. */
+/** A provider's driver and GPUs. Empty values mean unknown. */
 export interface Gpus {
   driver: string
   /** The compute capabilities of the job's GPUs. */
@@ -109,34 +109,36 @@ export interface Gpus {
 }
 
 /**
- * Checks the packages of a lock, whose versions the requirements file may have left open.
- * @param gpus what the job asks for. Nothing is checked without GPUs, or if the user has said that any driver or any GPU will do
- * @throws LayerError failed, so that the job goes on with another provider
+ * Checks a provider's GPUs against a lock, which can pin versions that the requirements file left open.
+ * @param gpus the job's GPU request. Nothing is checked for a job without GPUs, or if the user accepts any driver or
+ * any GPU
+ * @throws LayerError failed, so that the job moves to another provider
  */
 export function checkGpus(
   packages: readonly CudaPackage[],
   gpus: GpuRequest | undefined,
   { driver, compute }: Gpus
 ): void {
-  // Without CUDA's runtime beside it, torch is a build for CPUs, as an owner's mirror may have it.
+  // Without the CUDA runtime package, torch is a CPU build, which an owner's mirror may serve.
   const hasRuntime = packages.some(({ name }) => /^(nvidia-cuda-runtime|cuda-toolkit)/.test(name))
   const need = cudaNeed(packages, hasRuntime ? undefined : '')
   if (need === undefined || gpus === undefined) return
-  const fail = (part: Partial<GpuRequest>, have: string): never => {
-    throw new LayerError(LayerErrorCode.failed, `${cudaReason(need, part)}; this provider has ${have}`)
+  const fail = (part: Partial<GpuRequest>, actual: string): never => {
+    throw new LayerError(LayerErrorCode.failed, `${cudaReason(need, part)}; this provider has ${actual}`)
   }
-  if (gpus.minDriver !== '0' && driver !== '' && !reaches(driver, need.driver)) fail({ driverIfKnown: true }, driver)
-  const other = compute.find((each) => !hasCodeFor(each, need))
-  if (gpus.minCompute !== '0' && other !== undefined) fail(need, other)
+  if (gpus.minDriver !== '0' && driver !== '' && !meetsMinVersion(driver, need.driver))
+    fail({ driverIfKnown: true }, driver)
+  const unsupported = compute.find((each) => !hasKernelsFor(each, need))
+  if (gpus.minCompute !== '0' && unsupported !== undefined) fail(need, unsupported)
 }
 
 /**
- * Why a job needs this driver or GPU, for people: `torch 2.13.0 is built for CUDA 13, which needs driver 580 or newer and
- * compute capability 7.5 or higher`.
- * @param asked only what follows from the packages in these GPUs is named
+ * Explains to the user why a job needs this driver or GPU: `torch 2.13.0 is built for CUDA 13, which needs driver 580
+ * or newer and compute capability 7.5 or higher`.
+ * @param request the GPU request. Only its requirements that derive from the packages are mentioned
  */
-export function cudaReason({ by, cuda, driver }: CudaNeed, asked: Partial<GpuRequest>): string {
-  const { driverIfKnown, codeFrom = '', codeBelow = '' } = asked
+export function cudaReason({ by, cuda, driver }: CudaNeed, request: Partial<GpuRequest>): string {
+  const { driverIfKnown, codeFrom = '', codeBelow = '' } = request
   const parts = [
     ...(driverIfKnown === true ? [`driver ${driver} or newer`] : []),
     ...(codeFrom === '' ? [] : [`compute capability ${codeFrom} or higher`]),
@@ -146,9 +148,9 @@ export function cudaReason({ by, cuda, driver }: CudaNeed, asked: Partial<GpuReq
 }
 
 /**
- * The GPUs that a job asks for, with the driver and compute capability that its packages need. A driver that the user names
- * replaces it, also 0, which stands for any. So does a compute capability of 0. Providers that do not say what they have are
- * still asked.
+ * Adds the driver and compute capability that the packages need to a job's GPU request. A driver version set by the
+ * user takes precedence, and 0 means any. A compute capability of 0 also means any. Providers that do not report these
+ * values still receive the offer.
  */
 export function withCuda(gpus: GpuRequest, need: CudaNeed | undefined): GpuRequest {
   if (need === undefined) return gpus

@@ -8,10 +8,10 @@ import { declaredRay } from './ray/declared-ray.ts'
 import { raylessImports } from './ray/ray-use.ts'
 import { type LockEntry, parseRequirements, type Requirement } from './requirements.ts'
 import { uvFlags, whyNoUv } from './uv.ts'
-import { listWithoutWheels, UNBUILT } from './uv-resolve.ts'
+import { listWithoutWheels, NO_WHEEL_LIST_FILE } from './uv-resolve.ts'
 import { optionalRequirementsIn } from './optional-requirements.ts'
 
-/** False if Ray, added or supplied packages, or imports that the lock lacks have a say in the versions. */
+/** False if the versions also depend on Ray, on added or supplied packages, or on imports that the lock lacks. */
 export function isExactLock(text: string, ray: ClusterRay): boolean {
   const optional = optionalRequirementsIn(text)
   if (optional?.isExact !== true || optional.added !== undefined || optional.supplied !== undefined) return false
@@ -20,8 +20,8 @@ export function isExactLock(text: string, ray: ClusterRay): boolean {
 }
 
 /**
- * The packages that have to be built. The lock names those without a wheel, but this host's index may have one that its
- * owner has built, and a marker may exclude them here.
+ * Returns the packages that must be built from source. The lock lists those without a wheel, but this host's index may
+ * have a wheel that its owner built, and a marker may exclude a package on this host.
  */
 export async function withoutWheels(
   host: PipHost,
@@ -38,11 +38,11 @@ export async function withoutWheels(
   const { env, files: pages } = await listLocalWheels(settings.env)
   const folder = await mkdtemp(join(parent, 'sources-'))
   const files = { ...pages, 'pins.txt': lines.map((line) => `${line.text}\n`).join('') }
-  // A version that the owner excludes is not listed, and so is refused like any other.
-  const limits = (settings.constraints ?? []).map((file) => ` -c ${quoted(file)}`).join('')
-  const script = listWithoutWheels(`${uvFlags(env)}${limits}`)
+  // A version that the owner's constraints exclude is not listed for building, so it is rejected like any other.
+  const constraintFlags = (settings.constraints ?? []).map((file) => ` -c ${quoted(file)}`).join('')
+  const script = listWithoutWheels(`${uvFlags(env)}${constraintFlags}`)
   await runPip({ ...host, settings: async () => ({ ...settings, env }) }, { folder, signal, files, script })
-  const unbuilt = (await readFile(join(folder, UNBUILT), 'utf8').catch(() => '')).split('\n')
+  const unbuilt = (await readFile(join(folder, NO_WHEEL_LIST_FILE), 'utf8').catch(() => '')).split('\n')
   return lines
     .filter((line) => unbuilt.includes(line.text))
     .map(({ name, version }) => {

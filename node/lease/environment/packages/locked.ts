@@ -5,7 +5,7 @@ import { parseRequirements, type Requirement } from './requirements.ts'
 
 let locked: Requirement[] | undefined
 
-/** The line of a package that every provider has. */
+/** Returns a package's entry in the managed environment's lock, which every provider has installed. */
 export function lockedPackage(name: string): Requirement | undefined {
   locked ??= parseRequirements(readFileSync(LOCK_FILE, 'utf8'))
   return locked.find((each) => each.name === name)

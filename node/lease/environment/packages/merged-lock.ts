@@ -1,4 +1,4 @@
-/** Makes one lock of those for several architectures. */
+/** Merges the locks of several CPU architectures into one. */
 import type { LockEntry } from './requirements.ts'
 
 /** The names that Python's tools have for a CPU architecture. */
@@ -14,18 +14,18 @@ const ARCHITECTURES: ReadonlyMap<string, Architecture> = new Map([
   ['arm64', { name: 'aarch64', platform: 'aarch64-unknown-linux-gnu' }]
 ])
 
-/** Takes Node's name, such as `x64`. Undefined for an unknown one, since a peer may say anything. */
+/** Takes a `process.arch` value such as `x64`. Returns undefined for an unknown one, since a peer may send anything. */
 export function architectureOf(arch: string): Architecture | undefined {
   return ARCHITECTURES.get(arch)
 }
 
 /**
- * Merges locks by the names of their architectures. A package that all need in the same version has the wheels of all.
- * Others get a marker, which every version of Swarm understands.
+ * Merges locks, keyed by architecture name. A package that has the same version everywhere gets one entry with all
+ * hashes. Other packages get a `platform_machine` marker, which every version of Swarm understands.
  */
 export function mergeLocks(locks: ReadonlyMap<string, readonly LockEntry[]>): LockEntry[] {
-  const found = [...locks].flatMap(([architecture, lock]) => lock.map((entry) => ({ architecture, entry })))
-  const groups = Map.groupBy(found, ({ entry: { name, version } }) => `${name}==${version}`)
+  const allEntries = [...locks].flatMap(([architecture, lock]) => lock.map((entry) => ({ architecture, entry })))
+  const groups = Map.groupBy(allEntries, ({ entry: { name, version } }) => `${name}==${version}`)
   return [...groups.values()].flatMap((rows) => {
     if (rows.length < locks.size)
       return rows.map(({ architecture, entry }) => ({ ...entry, marker: `platform_machine == "${architecture}"` }))

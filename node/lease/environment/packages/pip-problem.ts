@@ -1,4 +1,4 @@
-/** Finds out from pip's output why it failed, and for which requirement. Written for pip 22.3 to 26. */
+/** Parses pip's output to find why it failed, and for which requirement. Written for pip 22.3 to 26. */
 
 /** A failure of pip. */
 export interface PipProblem {
@@ -6,21 +6,21 @@ export interface PipProblem {
   kind: 'missing' | 'clash' | 'hash' | 'unreachable' | 'full' | 'other'
   /** The requirement as pip names it, or ''. */
   requirement: string
-  /** If the requirement is missing: the versions that exist. If only wheels were asked for, only those with a wheel. */
+  /** For `detectMissing`: the available versions. If only wheels were allowed, only versions that have a wheel. */
   versions: string[]
-  /** If requirements clash: the lines that explain it, such as `torch 2.13.0 depends on setuptools>=77`. */
+  /** For `detectConflict`: the lines that explain the conflict, such as `torch 2.13.0 depends on setuptools>=77`. */
   causes: string[]
-  /** If the index cannot be reached: the network's error, such as `Connection refused`, or ''. */
+  /** For `unreachableProblem`: the network error, such as `Connection refused`, or ''. */
   cause: string
   /** pip's last lines, for problems that are not recognised. */
   lastLines: string[]
 }
 
 const LAST_LINES = 8
-/** Longer texts are cut, because looking for an address or a version takes time with the square of the length. */
+/** Longer text is truncated, because matching URLs and versions takes quadratic time. */
 const MAX_CHARS = 500
-const VERSIONS = ' (from versions: '
-/** A failure of which nothing is known. */
+const VERSIONS_PREFIX = ' (from versions: '
+/** An unrecognized failure, with all fields empty. */
 export const NO_PROBLEM: PipProblem = {
   kind: 'other',
   requirement: '',
@@ -30,17 +30,17 @@ export const NO_PROBLEM: PipProblem = {
   lastLines: []
 }
 
-/** Reads the output of a pip that failed. */
+/** Parses the output of a failed pip run. */
 export function pipProblem(output: string): PipProblem {
   const lines = output.split('\n').map((line) => line.trimEnd())
-  // These lines go to the requester. The addresses of this host's package index are none of their business.
+  // These lines are sent to the requester, so redact the URLs of this host's package index.
   const lastLines = lines
     .filter((line) => line !== '')
     .slice(-LAST_LINES)
     .map((line) => line.slice(0, MAX_CHARS).replaceAll(/[a-z+]+:\/\/[^\s'",)]+/g, '(an address)'))
-  const found = clash(lines) ?? hash(lines) ?? full(lines) ?? missing(lines)
-  const isMistaken = (found?.kind === 'clash' || found?.kind === 'missing') && isGivenUp(lines)
-  const problem = { ...NO_PROBLEM, ...found, ...(isMistaken ? unreachable(lines) : {}), lastLines }
+  const found = detectConflict(lines) ?? detectHashMismatch(lines) ?? detectDiskFull(lines) ?? detectMissing(lines)
+  const isCausedByIndex = (found?.kind === 'clash' || found?.kind === 'missing') && hasExhaustedRetries(lines)
+  const problem = { ...NO_PROBLEM, ...found, ...(isCausedByIndex ? unreachableProblem(lines) : {}), lastLines }
   return {
     ...problem,
     requirement: problem.requirement.slice(0, MAX_CHARS),
@@ -49,7 +49,7 @@ export function pipProblem(output: string): PipProblem {
 }
 
 /** Reads `The conflict is caused by:` and the indented lines after it. */
-function clash(lines: string[]): Partial<PipProblem> | undefined {
+function detectConflict(lines: string[]): Partial<PipProblem> | undefined {
   const at = lines.findIndex((line) => line.startsWith('The conflict is caused by'))
   if (at < 0) return undefined
   const end = lines.findIndex((line, index) => index > at && !/^\s+\S/.test(line))
@@ -58,41 +58,41 @@ function clash(lines: string[]): Partial<PipProblem> | undefined {
   return { kind: 'clash', requirement: head?.[1] ?? '', causes }
 }
 
-function hash(lines: string[]): Partial<PipProblem> | undefined {
+function detectHashMismatch(lines: string[]): Partial<PipProblem> | undefined {
   const at = lines.findIndex((line) => line.includes('DO NOT MATCH THE HASHES'))
   if (at < 0) return undefined
-  const named = lines.slice(at).find((line) => /^\s+\S+==\S+|^\s+\S+ from /.test(line))
-  return { kind: 'hash', requirement: named?.trim().split(/\s/)[0] ?? '' }
+  const packageLine = lines.slice(at).find((line) => /^\s+\S+==\S+|^\s+\S+ from /.test(line))
+  return { kind: 'hash', requirement: packageLine?.trim().split(/\s/)[0] ?? '' }
 }
 
-function full(lines: string[]): Partial<PipProblem> | undefined {
+function detectDiskFull(lines: string[]): Partial<PipProblem> | undefined {
   return lines.some((line) => /Errno 28|No space left on device|Errno 122/.test(line)) ? { kind: 'full' } : undefined
 }
 
-/** Recognises a missing package. If the index could not be reached, that is the problem, and not the package. */
-function missing(lines: string[]): Partial<PipProblem> | undefined {
-  const cutOff = isCutOff(lines)
+/** Recognizes a missing package. If the index was unreachable, reports that instead. */
+function detectMissing(lines: string[]): Partial<PipProblem> | undefined {
+  const isUnreachable = hasNetworkError(lines)
   const found = lines.map(versionsIn).find((line) => line !== undefined)
-  const named = lines
+  const noMatchLine = lines
     .map((line) => /No matching distribution found for (.+)$/.exec(line))
     .find((match) => match !== null)
-  if (found === undefined && named === undefined) return cutOff ? unreachable(lines) : undefined
-  const requirement = found?.requirement ?? named?.[1] ?? ''
+  if (found === undefined && noMatchLine === undefined) return isUnreachable ? unreachableProblem(lines) : undefined
+  const requirement = found?.requirement ?? noMatchLine?.[1] ?? ''
   const listed = found?.listed ?? ''
   const versions = listed === 'none' || listed === '' ? [] : listed.split(', ')
-  if (cutOff && versions.length === 0) return { ...unreachable(lines), requirement }
+  if (isUnreachable && versions.length === 0) return { ...unreachableProblem(lines), requirement }
   return { kind: 'missing', requirement, versions }
 }
 
 /** Reads `… satisfies the requirement x>=2 (from versions: 1.0, 1.1)`. */
 function versionsIn(line: string): { requirement: string; listed: string } | undefined {
   const [, rest = ''] = line.split('satisfies the requirement ', 2)
-  const at = rest.indexOf(VERSIONS)
+  const at = rest.indexOf(VERSIONS_PREFIX)
   if (at < 1 || !rest.endsWith(')')) return undefined
-  return { requirement: rest.slice(0, at), listed: rest.slice(at + VERSIONS.length, -1) }
+  return { requirement: rest.slice(0, at), listed: rest.slice(at + VERSIONS_PREFIX.length, -1) }
 }
 
-function unreachable(lines: string[]): Partial<PipProblem> {
+function unreachableProblem(lines: string[]): Partial<PipProblem> {
   const [cause = ''] =
     /Name or service not known|Temporary failure in name resolution|Connection refused|Network is unreachable|No route to host|certificate verify failed|timed out/.exec(
       lines.join('\n')
@@ -100,12 +100,15 @@ function unreachable(lines: string[]): Partial<PipProblem> {
   return { kind: 'unreachable', cause }
 }
 
-/** Whether pip has tried an index for the last time. What only that one has then seems to be missing, or to clash. */
-function isGivenUp(lines: string[]): boolean {
+/**
+ * Whether pip has exhausted its retries for an index. Packages that only that index has then appear to be missing or in
+ * conflict.
+ */
+function hasExhaustedRetries(lines: string[]): boolean {
   return lines.some((line) => line.includes('WARNING: Retrying (Retry(total=0,'))
 }
 
-function isCutOff(lines: string[]): boolean {
+function hasNetworkError(lines: string[]): boolean {
   return lines.some((line) =>
     /WARNING: Retrying \(Retry|Could not fetch URL|NewConnectionError|Max retries exceeded|Name or service not known|Temporary failure in name resolution/.test(
       line
@@ -129,7 +132,7 @@ export function nameIn(requirement: string): string {
   return /^[A-Za-z0-9][A-Za-z0-9._-]*/.exec(requirement)?.[0] ?? requirement
 }
 
-/** Reads the versions from the output of `pip index versions NAME`, newest first. */
+/** Parses the versions from the output of `pip index versions NAME`, newest first. */
 export function indexVersions(output: string): string[] {
   const line = output.split('\n').find((text) => text.startsWith('Available versions:'))
   return line === undefined

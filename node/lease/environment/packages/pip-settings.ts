@@ -1,7 +1,7 @@
 /**
- * Reads which package index this host's owner has configured. Environments are built by a pip without privileges, which
- * cannot read the owner's home. So pip is asked for its settings as the owner, and they are passed on as variables.
- * They can contain credentials, and so never go into a command line.
+ * Reads the package index settings that this host's owner has configured. Environments are built by an unprivileged
+ * pip, which cannot read the owner's home directory. So pip is queried for its settings as the owner, and they are
+ * passed on as environment variables. They can contain credentials, so they never appear on a command line.
  */
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -10,19 +10,19 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { homeFolder } from '../../../core/disk/user-folders.ts'
-import { HELPER_MS } from '../../../machine/privileged/host/awake.ts'
+import { HELPER_TIMEOUT_MS } from '../../../machine/privileged/host/awake.ts'
 import type { PythonEnvironment } from '../python.ts'
 
-const run = promisify(execFile)
+const execFileAsync = promisify(execFile)
 
-/** The settings of pip that say where packages come from. */
+/** The pip settings that determine where packages come from. */
 const INDEX_SETTINGS =
   /^((extra-)?index-url|find-links|no-index|trusted-host|(client-)?cert|proxy|(default-)?timeout|retries|constraint)$/
 
-/** Only a resolution has constraints. With them, pip would refuse to install a lock. */
+/** Constraints apply only during resolution. With them, pip would refuse to install a lock. */
 const CONSTRAINT = 'PIP_CONSTRAINT'
 
-/** Variables besides pip's own that decide how it reaches an index. */
+/** Other environment variables that affect how pip reaches an index. */
 const NETWORK_VARIABLES = /^(https?_proxy|all_proxy|no_proxy|ssl_cert_(file|dir)|requests_ca_bundle|curl_ca_bundle)$/i
 
 /** The settings for a pip on this host. */
@@ -30,24 +30,28 @@ export interface PipSettings {
   env: Record<string, string>
   /** Host paths that the variables contain. */
   readOnly: string[]
-  /** Files or addresses with the versions that the owner allows. */
+  /** Constraint files or URLs with the versions that the owner allows. */
   constraints?: string[]
 }
 
 type Python = Pick<PythonEnvironment, 'python'>
 
-/** Asks pip for the owner's settings. @param env the node's own environment */
+/**
+ * Queries pip for the owner's settings.
+ * @param env the node's environment variables
+ */
 export async function pipSettings(environment: Python, env: NodeJS.ProcessEnv): Promise<PipSettings> {
   return settingsIn(await listConfig(environment, env), env)
 }
 
 async function listConfig({ python }: Python, env: NodeJS.ProcessEnv): Promise<string> {
-  return (await run(python, ['-I', '-m', 'pip', 'config', 'list'], { env, timeout: HELPER_MS })).stdout
+  return (await execFileAsync(python, ['-I', '-m', 'pip', 'config', 'list'], { env, timeout: HELPER_TIMEOUT_MS }))
+    .stdout
 }
 
-function settingsIn(listed: string, env: NodeJS.ProcessEnv): PipSettings {
+function settingsIn(configOutput: string, env: NodeJS.ProcessEnv): PipSettings {
   const network = Object.entries(env).filter(([name, value]) => NETWORK_VARIABLES.test(name) && value !== undefined)
-  const variables = { ...(Object.fromEntries(network) as Record<string, string>), ...parsePipConfig(listed) }
+  const variables = { ...(Object.fromEntries(network) as Record<string, string>), ...parsePipConfig(configOutput) }
   const { [CONSTRAINT]: constraint = '', ...rest } = variables
   return {
     env: rest,
@@ -56,7 +60,10 @@ function settingsIn(listed: string, env: NodeJS.ProcessEnv): PipSettings {
   }
 }
 
-/** Like `pipSettings`, but asks pip again only if one of its files has changed. It takes half a second of a core. */
+/**
+ * Like `pipSettings`, but queries pip again only if one of its config files has changed, since a query takes half a
+ * second of CPU time.
+ */
 export function cachedSettings(environment: Python, env: NodeJS.ProcessEnv): () => Promise<PipSettings> {
   let last: { files: string; listed: Promise<string> } | undefined
   const textOf = async (file: string): Promise<string> => await readFile(file, 'latin1').catch(() => '')
@@ -81,8 +88,8 @@ export function configFiles({ python }: Python, env: NodeJS.ProcessEnv): string[
 }
 
 /**
- * Turns the output of `pip config list` into variables. Settings for `install` override general ones, and pip's own
- * variables override both.
+ * Turns the output of `pip config list` into environment variables. The `install` section overrides `global`, and pip's
+ * own environment variables override both.
  */
 export function parsePipConfig(text: string): Record<string, string> {
   const found = text.split('\n').flatMap((line) => {
@@ -99,8 +106,8 @@ export function parsePipConfig(text: string): Record<string, string> {
 }
 
 /**
- * Reads a string as Python writes it. In pip's files each of several values has a line of its own, and in a variable
- * spaces separate them.
+ * Parses a Python string literal. Multiple values are separated by newlines in pip's files, and are converted to the
+ * spaces that an environment variable uses.
  */
 function unquote(raw: string, quote: string): string {
   return raw
@@ -112,8 +119,8 @@ function unquote(raw: string, quote: string): string {
 }
 
 /**
- * The folders and files of this host that settings name. For a local index it is the parent folder, because its pages
- * link to files beside them.
+ * The host paths that the settings refer to. For a local index, returns the parent folder, because its pages link to
+ * sibling files.
  */
 export function hostPaths(env: Record<string, string>): string[] {
   const paths = Object.entries(env).flatMap(([name, value]) => {

@@ -1,13 +1,13 @@
 /**
- * Runs uv or pip for a job. They have no privileges, work in a folder of their own, use the host's package index and
- * install only wheels.
+ * Runs uv or pip for a job. They run unprivileged in their own folder, use the host's package index, and install only
+ * wheels.
  */
 import { randomBytes } from 'node:crypto'
 import { addAbortListener } from 'node:events'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { join } from 'node:path'
-import { has } from '../../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
@@ -34,7 +34,7 @@ export interface PipHost {
 
 /** A run of pip. */
 export interface PipRun {
-  /** Its own folder, which is `$BUILD` inside, in the script and in pip's `find-links`. */
+  /** The run's working folder. The script and pip's `find-links` refer to it as `$BUILD`. */
   folder: string
   /** A shell script. `$0` is the environment's Python. */
   script: string
@@ -47,32 +47,35 @@ export interface PipRun {
 }
 
 /** The result of a run. */
-export interface PipEnd {
+export interface PipResult {
   code: number | null
   output: string
 }
 
-/** Starts pip in a script. It never asks questions. */
+/** The shell command that runs pip non-interactively in a script. */
 export const PIP = '"$0" -I -m pip --no-input --disable-pip-version-check --no-cache-dir'
 
-/** Quotes a text for a script. */
+/** Quotes a string for the shell. */
 export function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`
 }
 
-/** Runs uv or pip to its end. @throws LayerError failed if it ran out of memory, or the signal's reason */
-export async function runPip(host: PipHost, run: PipRun): Promise<PipEnd> {
+/**
+ * Runs uv or pip to completion.
+ * @throws LayerError failed if it ran out of memory, or the signal's reason
+ */
+export async function runPip(host: PipHost, run: PipRun): Promise<PipResult> {
   const { folder, script, files = {}, signal, onLine, cpus = readAllocation().cores } = run
   const { privileged, environment } = host
   const settings = await host.settings()
   signal.throwIfAborted()
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text, { mode: 0o644 })
   const name = randomBytes(5).toString('hex')
-  const inside = `${has(privileged, 'copies') ? privileged.sandboxRoot(name) : ''}/build`
-  const links = settings.env['PIP_FIND_LINKS']?.replaceAll('$BUILD', inside)
+  const sandboxDir = `${hasAbility(privileged, 'copies') ? privileged.sandboxRoot(name) : ''}/build`
+  const links = settings.env['PIP_FIND_LINKS']?.replaceAll('$BUILD', sandboxDir)
   const env = { ...settings.env, ...(links === undefined ? {} : { PIP_FIND_LINKS: links }) }
   try {
-    // Each run has a user of its own, who cannot write to what an earlier one left in the folder.
+    // Each run has its own user, which cannot write to the files that an earlier run left in the folder.
     const child = await privileged.build({
       name,
       limits: { memoryMib: MEMORY_MIB, cpus, pids: MAX_PIDS, shmMib: SHM_MIB, tmpMib: 0 },
@@ -84,7 +87,7 @@ export async function runPip(host: PipHost, run: PipRun): Promise<PipEnd> {
         `exec 2>&1; umask 022; export TMPDIR="$(mktemp -d $BUILD/tmp.XXXXXX)"; export UV_CACHE_DIR="$TMPDIR/uv"; ${script}`,
         environment.python
       ],
-      env: { ...env, ...uvEnvironment(env), ...basicEnvironment(environment), HOME: inside, BUILD: inside },
+      env: { ...env, ...uvEnvironment(env), ...basicEnvironment(environment), HOME: sandboxDir, BUILD: sandboxDir },
       logFile: join(folder, 'build.log')
     })
     using _ = addAbortListener(signal, () => child.kill('SIGKILL'))
@@ -105,7 +108,7 @@ function basicEnvironment(environment: PythonEnvironment): Record<string, string
     LANG: 'C.UTF-8',
     PATH: `${environment.path}/bin:/usr/bin:/bin`,
     PYTHONUNBUFFERED: '1',
-    // The settings already contain what pip's files say.
+    // The variables already contain the settings from pip's config files.
     PIP_CONFIG_FILE: '/dev/null'
   }
 }
@@ -122,7 +125,7 @@ async function collectOutput(
   return output
 }
 
-/** Does `work` with a private folder that is removed afterwards. */
+/** Runs `work` with a private folder that is removed afterwards. */
 export async function withFolder<T>(folder: string, work: () => Promise<T>): Promise<T> {
   await mkdir(folder, { recursive: true, mode: 0o700 })
   try {
@@ -132,7 +135,7 @@ export async function withFolder<T>(folder: string, work: () => Promise<T>): Pro
   }
 }
 
-/** Turns a line of uv or pip into progress for a person. Undefined for lines that do not matter. */
+/** Turns a line of uv or pip output into a progress message. Returns undefined for irrelevant lines. */
 export function buildPhase(line: string): string | undefined {
   const [, collected] = /^Collecting ((?:ray|numpy)\S*)/.exec(line) ?? []
   if (collected !== undefined) return `resolving ${collected}`
@@ -141,7 +144,7 @@ export function buildPhase(line: string): string | undefined {
     const [name = '', version = ''] = (wheel.split('/').at(-1) ?? '').split('-')
     return wheelSize === '' ? `unpacking ${name} ${version}` : `downloading ${name} ${version} (${wheelSize})`
   }
-  // uv names only packages that are larger than a megabyte.
+  // uv reports only packages that are larger than a megabyte.
   const [, name = '', size = ''] = /^\s*Downloading (\S+) \(([\d.]+)MiB\)$/.exec(line) ?? []
   if (name !== '') return `downloading ${name} (${size} MiB)`
   const [, unpacked] = /^\s*Downloaded (\S+)$/.exec(line) ?? []

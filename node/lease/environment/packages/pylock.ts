@@ -3,7 +3,7 @@ import * as z from 'zod'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { type LockEntry, normalName } from './requirements.ts'
-import { valueIn } from '../../../core/text/json.ts'
+import { tryParseJson } from '../../../core/text/json.ts'
 
 const UV_LOCK = "uv's lock"
 
@@ -30,7 +30,7 @@ const Pylock = z.looseObject({
 })
 
 /**
- * Turns a lock file, converted to JSON, into a lock. It lists the one wheel of each package that fits this host.
+ * Parses a lock file that was converted to JSON. For each package, the file lists the one wheel that fits this host.
  * @throws LayerError failed
  */
 export function parsePylock(json: string): LockEntry[] {
@@ -44,7 +44,7 @@ export function parsePylock(json: string): LockEntry[] {
 
 /** A wheel that an index offers over the network. */
 export interface IndexedWheel extends Blob {
-  /** Its package, for people. */
+  /** The package name, for display. */
   name: string
   url: string
   /** Such as `torch-2.13.0-cp311-cp311-manylinux_2_28_x86_64.whl`. */
@@ -52,8 +52,8 @@ export interface IndexedWheel extends Blob {
 }
 
 /**
- * The wheels in such a lock file whose address and size the index gives. Those on this machine's disk, and those whose
- * address has a password, are left out.
+ * The wheels in a lock file for which the index gives a URL and a size. Omits local files, and URLs that contain
+ * credentials.
  * @throws LayerError failed
  */
 export function wheelsOf(json: string): IndexedWheel[] {
@@ -67,18 +67,21 @@ export function wheelsOf(json: string): IndexedWheel[] {
   )
 }
 
-/** Reads what pip or uv has written as JSON. @throws LayerError failed */
-export function readFormat<T>(format: z.ZodType<T>, json: string, what: string): T {
-  const { data, error: cause } = format.safeParse(valueIn(json))
+/**
+ * Parses and validates JSON output from pip or uv.
+ * @throws LayerError failed
+ */
+export function readFormat<T>(format: z.ZodType<T>, json: string, label: string): T {
+  const { data, error: cause } = format.safeParse(tryParseJson(json))
   if (data !== undefined) return data
-  throw new LayerError(LayerErrorCode.failed, `${what} has an unknown format: ${cause?.message}`, { cause })
+  throw new LayerError(LayerErrorCode.failed, `${label} has an unknown format: ${cause?.message}`, { cause })
 }
 
 /** A script for the environment's Python that prints `pylock.toml` as JSON, since uv writes TOML. */
 export const PYLOCK_TO_JSON = `import json, tomllib
 with open("pylock.toml", "rb") as file: print(json.dumps(tomllib.load(file), default=str))`
 
-/** A lock file that names only versions. uv keeps to them where the requirements allow it. */
+/** Builds a lock file that lists only versions. uv prefers them where the requirements allow it. */
 export function preferencesOf(versions: Iterable<readonly [name: string, version: string]>): string {
   const packages = [...versions].map(([name, version]) => `[[packages]]\nname = "${name}"\nversion = "${version}"\n`)
   return ['lock-version = "1.0"\ncreated-by = "swarm"\n', ...packages].join('\n')

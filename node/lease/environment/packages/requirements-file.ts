@@ -1,16 +1,16 @@
 /**
- * Reads a requirements file of this machine, as pip does, with the files that it names by `-r` and `-c`. Providers get one
- * text: the file itself, and after it the lines of the others.
+ * Reads a local requirements file as pip does, following its `-r` and `-c` includes. Providers get a single text: the
+ * file itself, followed by the included files.
  */
 import { readFile, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, relative, resolve } from 'node:path'
 import { decodeText, TextFileError } from '../../../core/disk/text-file.ts'
-import { LayerError, refusal } from '../errors.ts'
+import { LayerError, requirementsError } from '../errors.ts'
 import { type LogicalLine, logicalLines, sectionHead } from './requirements.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 import { checkGranted } from '../../../core/disk/granted.ts'
 
-/** Files of other tools, and the command that makes a requirements file of each. */
+/** Other tools' files, each with the command that converts it to a requirements file. */
 const OTHER_TOOLS: ReadonlyArray<readonly [file: RegExp, command: string]> = [
   [/^(pyproject\.toml|uv\.lock)$/, '`uv export --no-emit-project -o requirements.txt`, or `pip-compile`'],
   [/^poetry\.lock$/, '`poetry export -o requirements.txt`'],
@@ -18,61 +18,69 @@ const OTHER_TOOLS: ReadonlyArray<readonly [file: RegExp, command: string]> = [
   [/^environment\.ya?ml$/, '`pip list --format=freeze > requirements.txt` in that environment']
 ]
 
-/** The names that PEP 751 allows for a lock. */
+/** The lock file names that PEP 751 allows. */
 export const PYLOCK: RegExp = /^pylock(\.[^.]+)?\.toml$/
 
 /** `-r FILE`, `--requirement=FILE`, `-c FILE` or `--constraint FILE`. */
 const INCLUDE = /^(?:(-r|--requirement)|-c|--constraint)(?:\s*=\s*|\s+|(?<=^-[rc]))(\S.*)$/
 
-/** A file that another one names. */
+/** A file that another one includes. */
 interface Included {
   path: string
-  /** The path from the first file on, for messages. Of an absolute path only the last part, because providers read it. */
+  /**
+   * The path relative to the top-level file, for messages. An absolute path is reduced to its file name, because
+   * providers see it.
+   */
   name: string
-  /** Whether its lines only say which version a package has if anything needs it. */
+  /** Whether its lines are constraints, which restrict a package's version without requiring it. */
   isConstraint: boolean
 }
 
 /**
- * The text that providers get. Each file is in it once, however often it is named.
- * @param onInclude is told each file that another one names
+ * Returns the text that is sent to providers. Each file appears once, even if it is included several times.
+ * @param onInclude called for each included file
  * @throws LayerError requirements
  */
 export async function readRequirementsFile(
   path: string,
-  onInclude?: (path: string, namedIn: string) => void
+  onInclude?: (path: string, includedFrom: string) => void
 ): Promise<string> {
   const queue: Included[] = [{ path: resolve(path), name: 'requirements', isConstraint: false }]
-  const known = new Set<string>()
+  const visited = new Set<string>()
   const texts: string[] = []
-  // The queue grows while it is worked off.
+  // Files that are added to the queue during iteration are visited too.
   for (const file of queue) {
-    const other = OTHER_TOOLS.find(([name]) => name.test(basename(file.path)))
-    if (other !== undefined) throw refusal(`${file.path} is not a requirements file; create one with ${other[1]}`)
+    const otherTool = OTHER_TOOLS.find(([name]) => name.test(basename(file.path)))
+    if (otherTool !== undefined)
+      throw requirementsError(`${file.path} is not a requirements file; create one with ${otherTool[1]}`)
     if (PYLOCK.test(basename(file.path)))
-      throw refusal(`${file.path} is a lock, not a requirements file; pass it alone to \`swarm run --requirements\``)
+      throw requirementsError(
+        `${file.path} is a lock, not a requirements file; pass it alone to \`swarm run --requirements\``
+      )
     if (/^setup\.(py|cfg)$/.test(basename(file.path)))
-      throw refusal(`${file.path} is not a requirements file; use \`--with .\` instead, or \`--with ./ITS_DIRECTORY\``)
-    // Two files can name each other, also by other paths.
+      throw requirementsError(
+        `${file.path} is not a requirements file; use \`--with .\` instead, or \`--with ./ITS_DIRECTORY\``
+      )
+    // Files can include each other, possibly through different paths.
     const id = `${file.isConstraint} ${await realpath(file.path).catch(() => file.path)}`
-    if (known.has(id)) continue
-    known.add(id)
+    if (visited.has(id)) continue
+    visited.add(id)
     checkGranted(file.path)
     const text = await readText(file.path, path)
     const lines = logicalLines(text)
     const included = lines.flatMap((line) => includedBy(line, file, dirname(resolve(path))))
     for (const one of included) onInclude?.(one.path, file.path)
     queue.push(...included)
-    const own = included.length === 0 && !file.isConstraint ? text : rewrite(text, lines, file.isConstraint)
-    texts.push(texts.length === 0 ? own : `${sectionHead(file.name)}\n${own}`)
+    const fileText = included.length === 0 && !file.isConstraint ? text : rewrite(text, lines, file.isConstraint)
+    texts.push(texts.length === 0 ? fileText : `${sectionHead(file.name)}\n${fileText}`)
     const sizeBytes = texts.reduce((sum, each) => sum + Buffer.byteLength(each), 0)
     if (sizeBytes > MAX_REQUIREMENTS_BYTES) throw tooLarge(path, sizeBytes)
   }
-  // The empty line ends a last line that a backslash continues.
+  // The blank line terminates a last line that ends in a backslash.
   return texts.join('\n\n')
 }
 
-async function readText(file: string, first: string): Promise<string> {
+async function readText(file: string, topFile: string): Promise<string> {
   try {
     const { size } = await stat(file)
     // UTF-16 takes twice the bytes.
@@ -80,27 +88,33 @@ async function readText(file: string, first: string): Promise<string> {
     return decodeText(await readFile(file), file)
   } catch (cause) {
     if (cause instanceof LayerError) throw cause
-    if (cause instanceof TextFileError) throw refusal(`${cause.message}: ${cause.hint}`, cause)
+    if (cause instanceof TextFileError) throw requirementsError(`${cause.message}: ${cause.hint}`, cause)
     const { code } = cause as NodeJS.ErrnoException
-    const by = file === resolve(first) ? '' : `, which ${first} or a file in it names,`
-    throw refusal(`requirements file ${file}${by} cannot be read (${code})`, cause)
+    const includedNote = file === resolve(topFile) ? '' : `, which ${topFile} or a file in it names,`
+    throw requirementsError(`requirements file ${file}${includedNote} cannot be read (${code})`, cause)
   }
 }
 
-/** The file that a line names, if it names one. */
-function includedBy({ line, text }: LogicalLine, from: Included, top: string): Included[] {
-  const [, isRequirement, typed] = INCLUDE.exec(text) ?? []
-  if (typed === undefined) return []
-  const name = typed.replace(/^(["'])(.*)\1$/, '$2')
+/** Returns the file that a line includes, if any. */
+function includedBy({ line, text }: LogicalLine, from: Included, topDir: string): Included[] {
+  const [, isRequirement, rawName] = INCLUDE.exec(text) ?? []
+  if (rawName === undefined) return []
+  const name = rawName.replace(/^(["'])(.*)\1$/, '$2')
   if (/^[a-z+]+:\/\//i.test(name))
-    throw refusal(`${from.name}, line ${line}: '${text}': URLs are not supported; download the file and use its path`)
+    throw requirementsError(
+      `${from.name}, line ${line}: '${text}': URLs are not supported; download the file and use its path`
+    )
   const path = resolve(dirname(from.path), name)
   return [
-    { path, name: isAbsolute(name) ? basename(path) : relative(top, path), isConstraint: isRequirement === undefined }
+    {
+      path,
+      name: isAbsolute(name) ? basename(path) : relative(topDir, path),
+      isConstraint: isRequirement === undefined
+    }
   ]
 }
 
-/** Empties lines that name files, so that the others keep their numbers, and marks constraints. */
+/** Blanks out include lines, so that other lines keep their numbers, and prefixes constraints with `-c`. */
 function rewrite(text: string, lines: readonly LogicalLine[], isConstraint: boolean): string {
   const rows = text.split(/\r?\n/)
   for (const { line, lastLine, text: content } of lines) {
@@ -111,5 +125,7 @@ function rewrite(text: string, lines: readonly LogicalLine[], isConstraint: bool
 }
 
 function tooLarge(path: string, sizeBytes: number): LayerError {
-  return refusal(`requirements file ${path} has ${sizeBytes} bytes; at most ${MAX_REQUIREMENTS_BYTES} are allowed`)
+  return requirementsError(
+    `requirements file ${path} has ${sizeBytes} bytes; at most ${MAX_REQUIREMENTS_BYTES} are allowed`
+  )
 }

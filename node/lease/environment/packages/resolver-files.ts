@@ -5,7 +5,7 @@ import { preferencesOf } from './pylock.ts'
 import { type LockEntry, logicalLines, parseRequirements, type Requirement } from './requirements.ts'
 import { excluding, type OptionalRequirements } from './optional-requirements.ts'
 
-/** @param pins further constraints */
+/** @param pins additional constraint lines */
 export function uvFiles(
   all: readonly PinnedRequirement[],
   base: Base,
@@ -16,17 +16,18 @@ export function uvFiles(
   const locked = all.flatMap(({ name, version, isPreference }) => (isPreference ? [[name, version] as const] : []))
   const local = Object.entries(optional?.preferred ?? {}).filter(([name]) => !locked.some(([other]) => other === name))
   const preferred = [...locked, ...local]
-  // An override also replaces the index of a line, and then only its hashes hold it to its source.
-  const unproved = requirements.flatMap(({ name, index, hashes }) =>
+  // An override also discards a line's pinned index, leaving only hashes to tie it to its source. So pinned lines
+  // without hashes are not overridden.
+  const pinnedWithoutHashes = requirements.flatMap(({ name, index, hashes }) =>
     index !== undefined && hashes.length === 0 ? name : []
   )
   const forced = requirements.filter(({ isOverride }) => isOverride)
-  const ofProject = (optional?.overrides ?? [])
+  const projectOverrides = (optional?.overrides ?? [])
     .flatMap((line) => parseRequirements(line))
     .filter(({ name }) => !forced.some((each) => each.name === name))
   const overrides = [
     ...(optional?.uploaded ?? []).map(excluding),
-    ...[...ofProject, ...forced].flatMap(({ name, text }) => (unproved.includes(name) ? [] : text))
+    ...[...projectOverrides, ...forced].flatMap(({ name, text }) => (pinnedWithoutHashes.includes(name) ? [] : text))
   ]
   return {
     ...filesFor(requirements, `${constraintsOf(base)}${pins}`),
@@ -38,7 +39,10 @@ export function uvFiles(
   }
 }
 
-/** The version limits in a constraints file of the owner. Its options and URLs can hold credentials. */
+/**
+ * Extracts the version constraints from an owner's constraints file. Drops options and URLs, which can contain
+ * credentials.
+ */
 export function constraintsIn(text: string): string {
   return logicalLines(text)
     .flatMap((line) => (/^-|[@/]/.test(line.text) ? [] : `${line.text}\n`))
@@ -50,8 +54,8 @@ export function pinsOf(lock: readonly LockEntry[]): string {
 }
 
 /**
- * The files for pip and uv. If one requirement has a hash, they want hashes for all. So they get none, and the result is
- * checked against them.
+ * Builds the input files for pip and uv. If one requirement has a hash, they demand hashes for all. So hashes are
+ * omitted here, and checked against the result afterwards.
  */
 export function filesFor(
   requirements: readonly Requirement[],

@@ -8,15 +8,15 @@ import { ANY_VERSION, type Dependency, metadataIn, metadataScript } from './opti
 import { PYLOCK_TO_JSON, readFormat } from './pylock.ts'
 import { formatLock, type LockEntry, normalName } from './requirements.ts'
 import { SENT_FOLDER, type Supplied } from './supplied.ts'
-import { checkReached, UV, type UvEnd } from './uv.ts'
+import { throwIfIndexUnreachable, UV, type UvOutcome } from './uv.ts'
 import { resolveSources } from './uv-resolve.ts'
 import { excluding, type Terms } from './optional-requirements.ts'
 
 export interface Resolution {
-  /** As `splitLock` reads it. */
+  /** The lock text, in the format that `splitLock` parses. */
   lock: string
   changes: string[]
-  /** Set if its source packages have yet to be built for the first time. */
+  /** Set if its source packages have never been built. */
   isUntried?: true
 }
 
@@ -27,7 +27,7 @@ export interface ResolutionCache {
   shareWheels: (project: string) => void
 }
 
-/** Carries a cache directory of uv, with the wheels of these lines, from one job to the next. */
+/** Saves and restores a uv cache directory with the wheels of these requirement lines, for reuse by later jobs. */
 export interface WheelCache {
   restoreWheels: (lines: readonly string[], dir: string) => Promise<boolean>
   keepWheels: (lines: readonly string[], dir: string) => Promise<void>
@@ -35,15 +35,18 @@ export interface WheelCache {
 
 export interface BuildSandbox {
   cache?: WheelCache
-  /** Precedes all paths in a sandbox without mounts. Each member has its own, so the lock leaves it out. */
+  /** The prefix of all paths in a sandbox without mounts. It differs between members, so the lock omits it. */
   root: string
   workDir: string
-  /** A directory for files that are no results of the job. */
+  /** A directory for files that are not results of the job. */
   scratchDir: string
-  /** Resolves once it can run commands. */
+  /** Resolves once the sandbox can run commands. */
   opened: Promise<unknown>
-  /** Runs `sh -c SCRIPT PYTHON ARGS` with the package index in uv's variables. */
-  run: (doing: string, script: string, args: string[]) => Promise<{ code: number | null; output: string }>
+  /**
+   * Runs `sh -c SCRIPT PYTHON ARGS` with uv's environment variables pointing to the package index. The first argument
+   * is the progress message.
+   */
+  run: (progress: string, script: string, args: string[]) => Promise<{ code: number | null; output: string }>
 }
 
 type Files = Record<string, string>
@@ -66,31 +69,34 @@ const Pylock = z.looseObject({ packages: z.array(Package).default([]) })
 
 const MAX_FAILED_BUILDS = 20
 const LAST_LINES = 25
-const BUILD = '# swarm: build '
-/** The variables would give every package that version, so this call puts the project's metadata alone into uv's cache. */
+const BUILD_LINE_PREFIX = '# swarm: build '
+/**
+ * Caches the project's metadata in a separate uv run, because the dummy version variables would otherwise apply to
+ * every package.
+ */
 const CACHE_METADATA = `${ANY_VERSION} ${UV} pip compile --quiet --python "$0" --no-deps --no-sources project.txt > /dev/null || exit 1\n`
-/** Takes the place of uv's output, which may blame a URL that only the project names. */
-const SPLIT_FIRST = 'error: the packages cannot be resolved together with the project'
-const FAILED = /Failed to (?:download and )?build `([\w.-]+)==/
-const NAMES_URL = /conflicting URLs|URL dependenc|Failed to (?:download|resolve)[^`]*`[\w.-]+ @ (?!file:)/
+/** Replaces uv's output, which may blame a URL that only the project refers to. */
+const PROJECT_CONFLICT_ERROR = 'error: the packages cannot be resolved together with the project'
+const BUILD_FAILURE = /Failed to (?:download and )?build `([\w.-]+)==/
+const URL_DEPENDENCY_ERROR = /conflicting URLs|URL dependenc|Failed to (?:download|resolve)[^`]*`[\w.-]+ @ (?!file:)/
 
-/** Splits what the lead sends into the lock of the shared wheels and the lines that each member builds. */
+/** Splits the text that the lead sends into the lock of shared wheels and the requirements that each member builds. */
 export function splitLock(text: string): { lock: string; builds: string[] } {
-  const [lock = '', ...builds] = text.split(BUILD)
+  const [lock = '', ...builds] = text.split(BUILD_LINE_PREFIX)
   return { lock, builds: builds.map((line) => line.trim()) }
 }
 
-/** The opposite of `splitLock`. */
+/** The inverse of `splitLock`. */
 export function joinLock(lock: string, builds: readonly string[]): string {
-  return `${lock}${builds.map((line) => `${BUILD}${line}\n`).join('')}`
+  return `${lock}${builds.map((line) => `${BUILD_LINE_PREFIX}${line}\n`).join('')}`
 }
 
 export class SourceBuilder {
-  /** What could not be built, for the error if the resolution then fails. */
+  /** Messages about what could not be built, for the error if the resolution then fails. */
   readonly changes: string[] = []
-  /** The last lines of those builds. */
+  /** The last output lines of those failed builds. */
   readonly failures: string[] = []
-  /** False as long as all packages have come from the index, whose builds stay in the scratch directory. */
+  /** False as long as all packages come from the index. Their builds stay in the scratch directory. */
   hasUsedJobFiles = false
   readonly #sandbox: BuildSandbox
   readonly #wheelsOnly = new Set<string>()
@@ -98,12 +104,12 @@ export class SourceBuilder {
   #supplied: Supplied[] = []
   #sdists: NonNullable<Terms['sdists']> = []
   #packages: Package[] = []
-  /** The lines whose wheels are in the directory `built`. */
-  #built = ''
+  /** The requirement lines whose wheels are in the `built` cache directory. */
+  #builtLines = ''
   #overridesUrls = false
   #lacksVersion = false
   #hasTriedSplit = false
-  /** Replace what packages ask of their dependencies. */
+  /** Requirements that override what packages declare for their dependencies. */
   readonly #overrides: string[] = []
   #isOverlay = false
 
@@ -111,7 +117,7 @@ export class SourceBuilder {
     this.#sandbox = sandbox
   }
 
-  /** Adds the packages that came with the job to every resolution. */
+  /** Adds the packages that were uploaded with the job to every resolution. */
   async supply({ supplied = [], sdists = [] }: Terms): Promise<void> {
     this.#sdists = sdists
     this.hasUsedJobFiles ||= supplied.length > 0
@@ -121,34 +127,41 @@ export class SourceBuilder {
     }
   }
 
-  /** Resolves, and tries the builds. A package that fails to build is limited to its wheels, and uv is asked again. */
-  async compile(files: Files, withoutRay: boolean, flags = ''): Promise<UvEnd<LockEntry[]>> {
+  /**
+   * Resolves, and test-builds the source packages. A package that fails to build is restricted to wheels, and uv runs
+   * again.
+   */
+  async compile(files: Files, withoutRay: boolean, flags = ''): Promise<UvOutcome<LockEntry[]>> {
     for (let round = 0; ; round++) {
-      const limits = [...this.#wheelsOnly].map((name) => ` --only-binary=${quoted(name)}`).join('')
-      const script = resolveSources(`${flags} --overrides overrides.txt${limits}`, withoutRay)
-      let end = await this.#run(
+      const wheelOnlyFlags = [...this.#wheelsOnly].map((name) => ` --only-binary=${quoted(name)}`).join('')
+      const script = resolveSources(`${flags} --overrides overrides.txt${wheelOnlyFlags}`, withoutRay)
+      let outcome = await this.#run(
         'resolving the source packages',
         `${this.#lacksVersion && this.#project !== undefined ? CACHE_METADATA : ''}${script}`,
         this.#withSupplied(files)
       )
-      if (end.code === 0) {
-        this.#packages = packagesIn(end.output)
+      if (outcome.code === 0) {
+        this.#packages = packagesIn(outcome.output)
         const lines = this.#packages.flatMap((each) => this.#buildLine(each))
-        if (lines.length > 0) end = await this.#trial(lines)
-        if (end.code === 0) return { result: this.#packages.flatMap(entryOf) }
+        if (lines.length > 0) outcome = await this.#testBuild(lines)
+        if (outcome.code === 0) return { result: this.#packages.flatMap(entryOf) }
       }
-      if (round >= MAX_FAILED_BUILDS || !this.#avoid(end.output)) return this.#maySplit ? { output: SPLIT_FIRST } : end
+      if (round >= MAX_FAILED_BUILDS || !this.#adjustAfterFailure(outcome.output))
+        return this.#maySplit ? { output: PROJECT_CONFLICT_ERROR } : outcome
     }
   }
 
-  /** Whether the source packages of an exact lock can be built. `compile` does not try a failed one again. */
+  /** Whether the source packages of an exact lock can be built. `compile` does not retry one that failed here. */
   async canBuild(lines: readonly string[]): Promise<boolean> {
-    const { code, output } = await this.#trial(lines)
+    const { code, output } = await this.#testBuild(lines)
     if (code !== 0) this.#limitToWheels(output)
     return code === 0
   }
 
-  /** Lets `resolve` see only the supplied packages that the user has added. The others stay the source of their names. */
+  /**
+   * Runs `resolve` with only the supplied packages that the user added as requirements. The others become constraints,
+   * so that their names still resolve to them.
+   */
   async forOverlay<T>(resolve: () => Promise<T>): Promise<T> {
     this.#isOverlay = true
     try {
@@ -159,10 +172,11 @@ export class SourceBuilder {
   }
 
   /**
-   * After a failed resolution, takes the project out of the next ones, and returns its dependencies. As lines of their
-   * own, one that cannot be had does not cost the others. `hasUrl` is left only on those that did not come with the job.
-   * @returns undefined if there is nothing to try. Empty if the project stays as it is.
-   * @throws LayerError if the job needs the project, and that needs another Python
+   * After a failed resolution, removes the project from later ones and returns its dependencies. As separate
+   * requirements, one that is unavailable does not block the others. `hasUrl` remains true only for those that were not
+   * uploaded with the job.
+   * @returns undefined if there is nothing to try, or an empty list if the project is kept
+   * @throws LayerError if the job needs the project, and the project needs another Python
    */
   async splitProject(): Promise<Dependency[] | undefined> {
     const project = this.#project
@@ -177,7 +191,7 @@ export class SourceBuilder {
       ...each,
       hasUrl: each.hasUrl && !others.some((other) => other.name === each.name)
     }))
-    // Only uv can tell whether a package without a name is the one of a URL.
+    // Only uv can tell whether an unnamed supplied package satisfies a URL dependency.
     if (found.some(({ hasUrl }) => hasUrl) && others.some((each) => each.name === undefined)) return []
     const [fitting] = unmetPython?.fitting ?? []
     if (project.isNeeded === true && fitting !== undefined)
@@ -196,23 +210,31 @@ export class SourceBuilder {
     return !this.#hasTriedSplit && (isDetected === true || isNeeded !== true)
   }
 
-  /** The text for the other members. @param lock the final entries of the last resolution */
+  /**
+   * Formats the lock for the other members.
+   * @param lock the final entries of the last resolution
+   */
   format(lock: readonly LockEntry[]): string {
     const isKept = (each: Package): boolean => entryOf(each).length === 0 || lock.some(({ name }) => name === each.name)
     const built = this.#packages.filter((each) => each.wheels.length === 0 && isKept(each))
     const wheels = lock.filter(({ name }) => !built.some((each) => each.name === name))
-    const lines = built.flatMap((each) => this.#buildLine(each)).map((line) => moved(line, this.#sandbox.root, ''))
+    const lines = built
+      .flatMap((each) => this.#buildLine(each))
+      .map((line) => withRootReplaced(line, this.#sandbox.root, ''))
     return joinLock(formatLock(wheels), lines)
   }
 
-  /** Builds lines of `splitLock` into the environment of a Python. @throws LayerError */
+  /**
+   * Builds the `builds` lines of `splitLock`, and installs them for `python`.
+   * @throws LayerError
+   */
   async install(lines: readonly string[], python: string): Promise<void> {
-    const own = lines.map((line) => moved(line, '', this.#sandbox.root))
-    const { code, output } = await this.#install(own, `--python ${quoted(python)}`, 'built built.tar cache tmp')
+    const localLines = lines.map((line) => withRootReplaced(line, '', this.#sandbox.root))
+    const { code, output } = await this.#install(localLines, `--python ${quoted(python)}`, 'built built.tar cache tmp')
     if (code !== 0) throw failure('a source package cannot be built', output, false)
   }
 
-  async #trial(lines: readonly string[]): ReturnType<BuildSandbox['run']> {
+  async #testBuild(lines: readonly string[]): ReturnType<BuildSandbox['run']> {
     return await this.#install(lines, '--python "$0" --target trial', 'trial')
   }
 
@@ -225,28 +247,31 @@ export class SourceBuilder {
     )
     this.hasUsedJobFiles ||= local.length > 0
     const install = `${UV} pip install --quiet --no-deps --no-sources ${flags}`
-    // A hash fixes the files of an index's packages, so only they go to the cache that is kept.
+    // Only packages from the index go to the persistent cache, because hashes pin their files.
     const fromIndex = `${install} --reinstall --cache-dir built -r indexed.txt`
     const files = { 'indexed.txt': indexed.join('\n'), 'local.txt': local.join('\n') }
     const steps = [...(local.length > 0 ? [`${install} -r local.txt`] : []), `{ rm -rf ${leftovers} || true; }`]
     const dir = `${scratchDir}/built`
-    if (indexed.length > 0 && (this.#built === indexed.join() || (await cache?.restoreWheels(indexed, dir)))) {
-      // Online, uv would download and build them again.
+    if (indexed.length > 0 && (this.#builtLines === indexed.join() || (await cache?.restoreWheels(indexed, dir)))) {
+      // Try offline first: online, uv would download and build them again.
       steps.unshift(`{ ${fromIndex} --offline 2> /dev/null || { rm -rf built; ${fromIndex}; }; }`)
     } else if (indexed.length > 0) {
-      const end = await this.#run(`building ${namesOf(indexed)}`, fromIndex, files)
-      if (end.code !== 0) return end
+      const outcome = await this.#run(`building ${namesOf(indexed)}`, fromIndex, files)
+      if (outcome.code !== 0) return outcome
       await cache?.keepWheels(indexed, dir)
     }
-    this.#built = indexed.join()
-    const doing = local.length > 0 ? `building ${namesOf(local)}` : `installing ${namesOf(indexed)}`
-    return await this.#run(doing, steps.join(' && '), files)
+    this.#builtLines = indexed.join()
+    const progress = local.length > 0 ? `building ${namesOf(local)}` : `installing ${namesOf(indexed)}`
+    return await this.#run(progress, steps.join(' && '), files)
   }
 
-  /** Whether another try can avoid a failure. @throws LayerError if the job needs what has failed */
-  #avoid(output: string): boolean {
-    if (NAMES_URL.test(output)) {
-      // An override drops the extras that other packages ask for, so it is the second choice.
+  /**
+   * Adjusts the next attempt to avoid a failure. Returns whether a retry can help.
+   * @throws LayerError if the job needs the package that failed
+   */
+  #adjustAfterFailure(output: string): boolean {
+    if (URL_DEPENDENCY_ERROR.test(output)) {
+      // An override drops the extras that other packages request, so it is used only after a failure.
       if (!this.#overridesUrls) return (this.#overridesUrls = true)
       if (this.#maySplit) return false
       if (this.#supplied.some(({ isNeeded }) => isNeeded))
@@ -266,20 +291,23 @@ export class SourceBuilder {
     )
       return (this.#lacksVersion = true)
     const isUnsolvable = output.includes('No solution found')
-    // Where there is no solution, uv names the reasons, and the project need not be one.
+    // If there is no solution, uv names the causes, so do not blame the project by default.
     const optional = [...blamed, ...(isUnsolvable ? [] : projects)].find(({ isNeeded }) => isNeeded !== true)
-    if (optional === undefined && /^\s*(error|cause): Failed to fetch/m.test(output)) checkReached(output)
+    if (optional === undefined && /^\s*(error|cause): Failed to fetch/m.test(output)) throwIfIndexUnreachable(output)
     if (this.#maySplit || (isUnsolvable && (blamed.length === 0 || this.#isOverlay))) return false
     if (optional === undefined) throw failure(`${blamed[0]?.name ?? 'a source package'} cannot be installed`, output)
     this.#skip(optional, output)
     return true
   }
 
-  /** Whether the output names a package that has failed to build for the first time. */
+  /**
+   * Restricts the package that failed to build to wheels. Returns false if the output names none, or it is already
+   * restricted.
+   */
   #limitToWheels(output: string): boolean {
-    const [, name] = FAILED.exec(output) ?? []
+    const [, name] = BUILD_FAILURE.exec(output) ?? []
     if (name === undefined || this.#wheelsOnly.has(name)) return false
-    if (/^\s*cause: Failed to fetch/m.test(output)) checkReached(output)
+    if (/^\s*cause: Failed to fetch/m.test(output)) throwIfIndexUnreachable(output)
     this.#wheelsOnly.add(name)
     this.#report(`${name} failed to build`, output)
     return true
@@ -298,7 +326,10 @@ export class SourceBuilder {
     this.failures.push(`${change}:\n${lastLines(output)}`)
   }
 
-  /** Lets uv pick the file for this platform. As a path, it cannot lose against a namesake in the index. */
+  /**
+   * Lets uv pick the file for this platform. That file is then required by path, so that a package with the same name
+   * in the index cannot win.
+   */
   async #choose(choice: Supplied): Promise<void> {
     const script = `rm -f pylock.toml
 ${UV} pip compile --quiet --python "$0" --no-deps --no-index --find-links ${quoted(this.#urlOf(choice))} -o pylock.toml choice.txt &&
@@ -317,7 +348,7 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
       const extras = each.extras?.length ? `[${each.extras.join()}]` : ''
       const marker = each.marker ? ` ; ${each.marker}` : ''
       const flag = each.kind === 'sent' || marker !== '' || isPlain ? '' : '-e '
-      // uv's errors name a package only if its line does.
+      // uv's errors name a package only if its requirement line does.
       if (each.name !== undefined && each.kind !== 'project')
         return `${flag}${each.name}${extras} @ ${this.#urlOf(each)}${marker}`
       return `${flag}${this.#urlOf(each)}${extras}${marker}`
@@ -333,7 +364,8 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
     const overrides = [files['overrides.txt'] ?? '', ...this.#overrides].flatMap(
       (text) => text.match(/^[\w.-]+/gm) ?? []
     )
-    // An override also replaces the URL of a package, which would let in its namesake from the index.
+    // An override also replaces a package's URL, which would allow a package with the same name from the index. So
+    // repeat the URL as an override.
     const isOverridden = ({ name = '', kind, isConstraint }: Supplied): boolean =>
       (this.#overridesUrls && kind === 'sent') ||
       (kind !== 'project' && isConstraint !== true && overrides.map(normalName).includes(name))
@@ -354,7 +386,10 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
     return pathToFileURL(posix.resolve(root, path)).href
   }
 
-  /** Empty for wheels of the index, and for the project, which is installed after its dependencies. */
+  /**
+   * The requirement line for building a package. Empty for wheels from the index, and for the project, which is
+   * installed after its dependencies.
+   */
   #buildLine(each: Package): string[] {
     const { name, wheels, sdist, directory, archive } = each
     if (wheels.length > 0) return []
@@ -370,8 +405,11 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
     return [`${directory?.editable === true ? '-e' : `${name} @`} ${pathToFileURL(path).href}`]
   }
 
-  /** The first run copies the sent packages out of the working directory, where builds would leave results. */
-  async #run(doing: string, script: string, files: Files): ReturnType<BuildSandbox['run']> {
+  /**
+   * The first run copies the uploaded packages out of the working directory, where build artifacts would end up in the
+   * job's results.
+   */
+  async #run(progress: string, script: string, files: Files): ReturnType<BuildSandbox['run']> {
     const { workDir, scratchDir, run } = this.#sandbox
     const sent = quoted(`${workDir}/${SENT_FOLDER}`)
     const start = `BUILD=${quoted(scratchDir)}; mkdir -p "$BUILD/tmp" && cd "$BUILD" || exit 1
@@ -381,11 +419,11 @@ unset PYTHONPATH FORCE_COLOR
 rm -f preferred.toml
 [ -d sent ] || [ ! -d ${sent} ] || cp -RP ${sent} sent || exit 1
 while [ $# -gt 0 ]; do printf '%s\\n' "$2" > "$1"; shift 2; done`
-    return await run(doing, `${start}\n${script}`, Object.entries(files).flat())
+    return await run(progress, `${start}\n${script}`, Object.entries(files).flat())
   }
 }
 
-function moved(line: string, fromRoot: string, toRoot: string): string {
+function withRootReplaced(line: string, fromRoot: string, toRoot: string): string {
   return line.replace(pathToFileURL(`${fromRoot}/`).href, () => pathToFileURL(`${toRoot}/`).href)
 }
 
@@ -411,6 +449,6 @@ function lastLines(output: string): string {
   return [first, ...rest.slice(-LAST_LINES)].join('\n')
 }
 
-function failure(what: string, output: string, isFinal = true): LayerError {
-  return new LayerError(LayerErrorCode.failed, `${what}\n${lastLines(output)}`.trim(), { isFinal })
+function failure(summary: string, output: string, isFinal = true): LayerError {
+  return new LayerError(LayerErrorCode.failed, `${summary}\n${lastLines(output)}`.trim(), { isFinal })
 }

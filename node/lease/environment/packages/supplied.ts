@@ -1,6 +1,6 @@
-/** Packages that come with a job instead of from the provider's index. */
+/** Packages that are uploaded with a job instead of coming from the provider's index. */
 import * as z from 'zod'
-import { valueIn } from '../../../core/text/json.ts'
+import { tryParseJson } from '../../../core/text/json.ts'
 
 /** The folder of a job's archive with the packages that the requester has fetched. */
 export const SENT_FOLDER = '.swarm-sources'
@@ -8,7 +8,7 @@ export const SENT_FOLDER = '.swarm-sources'
 const Line = z.string().regex(/^[^\n\r\0]*$/)
 
 export const Supplied = z.object({
-  /** Absent if only its build can tell. */
+  /** Absent if only building the package reveals it. */
   name: z
     .string()
     .regex(/^[a-z0-9][a-z0-9-]*$/)
@@ -21,32 +21,37 @@ export const Supplied = z.object({
   path: Line,
   extras: z.array(Line).optional(),
   marker: Line.optional(),
-  /** The versions of a `choice` that will do, such as `>=2`. */
+  /** The acceptable versions of a `choice`, such as `>=2`. */
   range: Line.optional(),
-  /** It is installed only if another line or package asks for it. */
+  /** If true, it is installed only if another line or package requires it. */
   isConstraint: z.boolean().optional(),
-  /** The job fails without it. Others are skipped if they cannot be built. */
+  /** If true, the job fails without it. Otherwise it is skipped if it cannot be built. */
   isNeeded: z.boolean().optional(),
-  /** It was found in the project's files. One that the user has named is installed as written, with all it depends on. */
+  /**
+   * Whether it was detected in the project's files. A package that the user specified is installed as written, with all
+   * of its dependencies.
+   */
   isDetected: z.boolean().optional()
 })
 export type Supplied = z.infer<typeof Supplied>
 
-const SEND = '# swarm: send '
+const SEND_PREFIX = '# swarm: send '
 
-/** `folder` is added to the job's archive. `copyOf` is the path of its original, to which the rules of datasets apply. */
+/**
+ * `folder` is added to the job's archive. `copyOf` is the path that it was copied from, to which dataset rules apply.
+ */
 const Sent = z.object({ folder: z.string(), copyOf: z.string().optional() })
 export type Sent = z.infer<typeof Sent>
 
-/** A line for the requester's own node. Providers never get it. */
+/** Formats a comment line that tells the requester's node to upload a folder. Providers never receive it. */
 export function sendLine(sent: Sent): string {
-  return `${SEND}${JSON.stringify(sent)}`
+  return `${SEND_PREFIX}${JSON.stringify(sent)}`
 }
 
 export function takeSendLines(text = ''): { text: string; sent: Sent[] } {
   const rows = text.split('\n')
   const sent = rows.flatMap(
-    (row) => (row.startsWith(SEND) && Sent.safeParse(valueIn(row.slice(SEND.length))).data) || []
+    (row) => (row.startsWith(SEND_PREFIX) && Sent.safeParse(tryParseJson(row.slice(SEND_PREFIX.length))).data) || []
   )
-  return { text: rows.filter((row) => !row.startsWith(SEND)).join('\n'), sent }
+  return { text: rows.filter((row) => !row.startsWith(SEND_PREFIX)).join('\n'), sent }
 }

@@ -8,7 +8,7 @@ import { projectFolder } from '../project/_project.ts'
 import { parsePylock } from './pylock.ts'
 import { parseRequirements } from './requirements.ts'
 import { uvFiles } from './resolver-files.ts'
-import { resolveSources, resolveWheels, UNBUILT } from './uv-resolve.ts'
+import { resolveSources, resolveWheels, NO_WHEEL_LIST_FILE } from './uv-resolve.ts'
 import { termsLine, optionalRequirementsIn, withOptionalRequirements } from './optional-requirements.ts'
 import { resolveOptional, type ResolverHost } from './resolve-optional.ts'
 
@@ -83,5 +83,5 @@ it(`${NEEDS} a release without a wheel is listed for a build, unless it needs a 
   const flags = ` --no-config --no-cache --default-index file://${cwd}`
   const env = { BUILD: cwd, TMPDIR: cwd, PATH: process.env['PATH'] }
   await execa('sh', ['-c', resolveWheels(flags, flags, true), environment!.python], { env, extendEnv: false })
-  t.is(readFileSync(join(cwd, UNBUILT), 'utf8'), 'dep==2\n')
+  t.is(readFileSync(join(cwd, NO_WHEEL_LIST_FILE), 'utf8'), 'dep==2\n')
 })

@@ -1,6 +1,6 @@
 /**
- * uv installs the same wheels as pip in a fraction of the time. It reads none of pip's settings, so they are translated
- * for it. pip remains for hosts without uv, and for what uv cannot do: then its messages explain why.
+ * Helpers for running uv, which installs the same wheels as pip in a fraction of the time. It ignores pip's settings,
+ * so they are translated. pip is the fallback on hosts without uv, and when uv fails; its messages then explain why.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,20 +10,23 @@ import { explainPip } from './explain.ts'
 import type { PipSettings } from './pip-settings.ts'
 import { NO_PROBLEM } from './pip-problem.ts'
 
-/** Starts uv in a script whose `$0` is the environment's Python. */
+/** The shell command that runs uv, in a script whose `$0` is the environment's Python. */
 export const UV = '"$(dirname "$0")/uv"'
 
-/** The index of uv and pip if the owner names none. */
+/** The default index of uv and pip. */
 export const PUBLIC_INDEX = 'https://pypi.org/simple'
 
-/** Threads of uv on hosts with many cores. More do not make it faster, and each counts as a process. */
+/** Caps uv's threads on hosts with many cores. More do not make it faster, and each counts toward the process limit. */
 const THREADS = '8'
 
-/** uv can list hundreds of releases, and a job's error has 1,000 characters. This much of each end is kept. */
+/**
+ * How much of the start and of the end of a long error is kept. uv can list hundreds of releases, and a job's error is
+ * limited to 1,000 characters.
+ */
 const REASON_END_CHARS = 370
 
-/** uv's variable for each of pip's. Values with several words keep their blanks unless `separator` says otherwise. */
-const VARIABLES: ReadonlyArray<readonly [pip: string, uv: readonly string[], separator?: string]> = [
+/** Maps pip's environment variables to uv's. Multiple values stay space-separated unless `separator` is given. */
+const PIP_TO_UV_VARIABLES: ReadonlyArray<readonly [pip: string, uv: readonly string[], separator?: string]> = [
   ['REQUESTS_CA_BUNDLE', ['SSL_CERT_FILE']],
   ['PIP_INDEX_URL', ['UV_DEFAULT_INDEX']],
   ['PIP_EXTRA_INDEX_URL', ['UV_INDEX']],
@@ -44,15 +47,18 @@ export function whyNoUv({ path }: Pick<PythonEnvironment, 'path'>): string | und
     : 'the managed environment was created without uv; run setup again to install it'
 }
 
-/** The variables with which uv takes packages from where pip takes them. @param pip pip's variables, see `PipSettings` */
+/**
+ * Returns the environment variables that make uv use the same package sources as pip.
+ * @param pip pip's environment variables, see `PipSettings`
+ */
 export function uvEnvironment(pip: Readonly<Record<string, string>>): Record<string, string> {
-  const translated = VARIABLES.flatMap(([name, names, separator = ' ']) => {
+  const translated = PIP_TO_UV_VARIABLES.flatMap(([name, names, separator = ' ']) => {
     const value = pip[name]
     return value === undefined ? [] : names.map((each) => [each, value.split(' ').join(separator)] as const)
   })
   return {
     ...Object.fromEntries(translated),
-    // Like pip, it takes the best version of all indexes, and not that of the first one.
+    // Like pip, pick the best version across all indexes, not just from the first one.
     UV_INDEX_STRATEGY: 'unsafe-best-match',
     UV_NO_CONFIG: '1',
     UV_PYTHON_DOWNLOADS: 'never',
@@ -61,44 +67,45 @@ export function uvEnvironment(pip: Readonly<Record<string, string>>): Record<str
   }
 }
 
-/** Flags for settings of pip that have no variable. */
+/** uv's flags for the pip settings that have no equivalent environment variable. */
 export function uvFlags(pip: Readonly<Record<string, string>>): string {
   return /^(1|true|yes|on|y|t)$/i.test(pip['PIP_NO_INDEX'] ?? '') ? ' --no-index' : ''
 }
 
-/** What uv did: its result, or its output if it failed. */
-export type UvEnd<T> = { result: T } | { output: string }
+/** The outcome of a uv run: its result, or its output if it failed. */
+export type UvOutcome<T> = { result: T } | { output: string }
 
 /**
- * Does `work` with uv, or `withPip` if uv cannot do it, and reports why.
- * @param work gets the flags with which uv has to be started
- * @throws LayerError unreachable, if an index does not answer and pip would only wait for it again, or does without it in vain
+ * Runs `work` with uv. If uv is missing or fails, reports why and falls back to `withPip`.
+ * @param work receives the flags that uv must be started with
+ * @throws LayerError unreachable, if an index does not respond and pip would only wait for it again, or fails without
+ * it
  */
 export async function withUv<T>(
   host: { environment: PythonEnvironment; settings: () => Promise<PipSettings> },
   onProgress: (line: string) => void,
-  work: (flags: string) => Promise<UvEnd<T>>,
+  work: (flags: string) => Promise<UvOutcome<T>>,
   withPip: () => Promise<T>
 ): Promise<T> {
-  const missing = whyNoUv(host.environment)
-  if (missing !== undefined) {
-    onProgress(`using pip, which is slower: ${missing}`)
+  const noUvReason = whyNoUv(host.environment)
+  if (noUvReason !== undefined) {
+    onProgress(`using pip, which is slower: ${noUvReason}`)
     return await withPip()
   }
   const { env } = await host.settings()
-  const end = await work(uvFlags(env))
-  if ('result' in end) return end.result
-  if (env['PIP_EXTRA_INDEX_URL'] === undefined) checkReached(end.output)
-  onProgress(`uv failed, falling back to pip: ${reasonOf(end.output)}`)
+  const outcome = await work(uvFlags(env))
+  if ('result' in outcome) return outcome.result
+  if (env['PIP_EXTRA_INDEX_URL'] === undefined) throwIfIndexUnreachable(outcome.output)
+  onProgress(`uv failed, falling back to pip: ${reasonOf(outcome.output)}`)
   return await withPip().catch((error: unknown) => {
-    // If an index was silent, pip takes its packages for missing.
-    if (error instanceof LayerError && PACKAGE_PROBLEMS.includes(error.code)) checkReached(end.output)
+    // pip reports the packages of an unreachable index as missing.
+    if (error instanceof LayerError && PACKAGE_PROBLEMS.includes(error.code)) throwIfIndexUnreachable(outcome.output)
     throw error
   })
 }
 
-/** @throws LayerError unreachable, with the network's error or the index's status, if that is why uv failed */
-export function checkReached(output: string): void {
+/** @throws LayerError unreachable, with the network error or HTTP status, if that is why uv failed */
+export function throwIfIndexUnreachable(output: string): void {
   const [cause = output.includes('Failed to fetch') ? '' : undefined] =
     /Connection refused|Network is unreachable|No route to host|Name or service not known|Temporary failure in name resolution|timed out|connection closed|[45]\d\d [A-Z][\w ]+(?=\) for url)/.exec(
       output
@@ -106,7 +113,7 @@ export function checkReached(output: string): void {
   if (cause !== undefined) throw explainPip({ ...NO_PROBLEM, kind: 'unreachable', cause }, [])
 }
 
-/** uv's own reason: its last paragraph `error: …` or `cause: …`. Addresses in it are nobody else's business. */
+/** Extracts uv's reason: its last `error: …` or `cause: …` paragraph. URLs are redacted. */
 export function reasonOf(output: string): string {
   const reasons = [...output.matchAll(/^ *(?:error|cause): (.+(?:\n +(?!cause: |hint: )\S.*)*)/gm)].map(
     ([, text = '']) => text

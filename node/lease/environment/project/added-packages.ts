@@ -12,7 +12,10 @@ import { hasSources, Sources } from './sources.ts'
 export interface Additions {
   /** Requirement lines. One with a version or a source replaces the project's line. */
   added?: readonly string[] | undefined
-  /** Its packages are added unless the project has them. Those get only its extras. */
+  /**
+   * The script's inline metadata. Its packages are added unless the project already has them, in which case only its
+   * extras are added.
+   */
   script?: ScriptMetadata | undefined
 }
 
@@ -22,29 +25,36 @@ export async function withAdditions(
   dir: string,
   { added = [], script, isForPip }: Additions & PipLineOptions
 ): Promise<ProjectFile> {
-  const inline = await read(script?.dependencies ?? [], dir)
-  const own = await read(added, dir, { isForPip })
-  const asked = [...inline.packages, ...own.packages]
-  // The provider's index must not stand in where the marker of a package's only source is false.
+  const inline = await parseAddedLines(script?.dependencies ?? [], dir)
+  const userAdded = await parseAddedLines(added, dir, { isForPip })
+  const requested = [...inline.packages, ...userAdded.packages]
+  // Drop the marker of a requested package's only source. Otherwise the provider's index would supply the package
+  // wherever the marker is false.
   const listed = project.packages
     .map((each) =>
-      has(asked, each) && hasSource(each) && linesFor(project.packages, each).length === 1 ? withoutMarker(each) : each
+      listsPackage(requested, each) && hasSource(each) && linesFor(project.packages, each).length === 1
+        ? withoutMarker(each)
+        : each
     )
     .map((each) => withExtrasOf(linesFor(inline.packages, each), each))
   const missing = inline.packages.filter((each) => !hasEverywhere(listed, each))
   if (missing.length > 0 && script?.problem !== undefined)
     throw new LayerError(LayerErrorCode.requirements, script.problem)
-  const replacing = own.packages.filter(isReplacing)
-  const replaced = replacedBy(own.packages, [...listed, ...missing])
+  const replacing = userAdded.packages.filter(isReplacing)
+  const replaced = replacedBy(userAdded.packages, [...listed, ...missing])
   const kept = [...listed, ...missing].filter(({ name }) => !replaced.includes(name))
-  const further = own.packages
+  const newPackages = userAdded.packages
     .filter((each) => !hasEverywhere(kept, each) || each.line.includes('['))
-    .map((each) => (has(replacing, each) ? inPlaceOf(linesFor([...listed, ...missing], each), each) : each))
+    .map((each) =>
+      listsPackage(replacing, each) ? asReplacement(linesFor([...listed, ...missing], each), each) : each
+    )
   return {
     ...project,
     isExact: false,
-    packages: [...kept, ...further].map((each) => (has(asked, each) ? { ...each, isRequested: true } : each)),
-    options: [...project.options, ...(missing.length > 0 ? inline.options : []), ...own.options],
+    packages: [...kept, ...newPackages].map((each) =>
+      listsPackage(requested, each) ? { ...each, isRequested: true } : each
+    ),
+    options: [...project.options, ...(missing.length > 0 ? inline.options : []), ...userAdded.options],
     overrides: (project.overrides ?? []).filter((line) => !replacing.some(({ name }) => name === nameIn(line)))
   }
 }
@@ -52,7 +62,8 @@ export async function withAdditions(
 /** The names of the packages that `--with` replaces or makes unnecessary. */
 export function replacedBy(added: readonly Declared[], project: readonly Declared[]): string[] {
   const replacing = added.filter((each) => isReplacing(each) && each.isMention !== true)
-  // Locks list the libraries of the CUDA build. A package that still needs one brings it back.
+  // Locks list the libraries of torch's CUDA build, which a CPU build does not need. A package that still needs one
+  // pulls it in again.
   const isCpuBuild = replacing.some(({ line }) => /^torch\s*==\S+\+cpu\b/.test(line))
   return [...replacing, ...project.filter(({ name }) => isCpuBuild && CUDA_LIBRARY.test(name))].map(({ name }) => name)
 }
@@ -62,34 +73,36 @@ function isReplacing({ line }: Declared): boolean {
   return line === '' || rangeIn(line) !== ''
 }
 
-/** The packages keep the sources that the project gives them, and are installed as written. */
-async function read(lines: readonly string[], dir: string, options?: PipLineOptions): Promise<ProjectFile> {
+/**
+ * Parses added lines. The packages keep the sources that the project configures for them, and are installed as written.
+ */
+async function parseAddedLines(lines: readonly string[], dir: string, options?: PipLineOptions): Promise<ProjectFile> {
   const file = await readPipLines(lines.join('\n'), dir, NO_SETS, options)
   const sources = lines.length > 0 && hasSources(dir) ? new Sources(dir) : undefined
-  const placed = file.packages.flatMap((each) => (each.indexes === undefined && sources?.place(each, [])) || each)
+  const withSources = file.packages.flatMap((each) => (each.indexes === undefined && sources?.place(each, [])) || each)
   return {
-    packages: placed.map((each) => ({ ...each, indexes: each.indexes ?? {} })),
+    packages: withSources.map((each) => ({ ...each, indexes: each.indexes ?? {} })),
     options: [...file.options, ...(sources?.options ?? [])]
   }
 }
 
-/** Another version of a package keeps the extras and the indexes of the lines that it replaces. */
-function inPlaceOf(replaced: readonly Declared[], added: Declared): Declared {
-  const keepsOwn = hasSource(added) || added.origin !== undefined || added.line.includes('+')
-  const searched = keepsOwn ? undefined : replaced.find(({ indexes }) => indexes?.main)
-  return { ...withExtrasOf(replaced, added), indexes: (searched ?? added).indexes }
+/** Builds the line that replaces a package's version. It keeps the extras and the indexes of the replaced lines. */
+function asReplacement(replaced: readonly Declared[], added: Declared): Declared {
+  const hasOwnSource = hasSource(added) || added.origin !== undefined || added.line.includes('+')
+  const withMainIndex = hasOwnSource ? undefined : replaced.find(({ indexes }) => indexes?.main)
+  return { ...withExtrasOf(replaced, added), indexes: (withMainIndex ?? added).indexes }
 }
 
 function withExtrasOf(others: readonly Declared[], declared: Declared): Declared {
-  const more = others.flatMap((each) => termsOf(each).extras ?? [])
-  if (more.length === 0) return declared
-  const extras = [...new Set([...(termsOf(declared).extras ?? []), ...more])]
+  const otherExtras = others.flatMap((each) => extrasAndMarkerOf(each).extras ?? [])
+  if (otherExtras.length === 0) return declared
+  const extras = [...new Set([...(extrasAndMarkerOf(declared).extras ?? []), ...otherExtras])]
   const { origin, line } = declared
   if (origin !== undefined) return { ...declared, origin: { ...origin, extras } }
   return { ...declared, line: line.replace(/^([\w.-]+)\s*(\[.*?\])?/, `$1[${extras.join()}]`) }
 }
 
-function termsOf({ origin, line }: Declared): Pick<Origin, 'extras' | 'marker'> {
+function extrasAndMarkerOf({ origin, line }: Declared): Pick<Origin, 'extras' | 'marker'> {
   return origin ?? extrasAndMarker(line)
 }
 
@@ -110,13 +123,15 @@ function linesFor(packages: readonly Declared[], { name }: Declared): Declared[]
   return packages.filter((each) => each.name === name && each.isMention !== true)
 }
 
-function has(packages: readonly Declared[], wanted: Declared): boolean {
+function listsPackage(packages: readonly Declared[], wanted: Declared): boolean {
   return linesFor(packages, wanted).length > 0
 }
 
-/** False if markers leave some providers without a package that their index may supply. */
+/**
+ * Whether a package is listed for all platforms. False if markers exclude some providers, whose index could supply it.
+ */
 function hasEverywhere(packages: readonly Declared[], wanted: Declared): boolean {
   const lines = linesFor(packages, wanted)
-  const markers = lines.map((each) => termsOf(each).marker)
+  const markers = lines.map((each) => extrasAndMarkerOf(each).marker)
   return lines.some(hasSource) || PLATFORMS.every((platform) => markers.some((each) => !each || holds(each, platform)))
 }

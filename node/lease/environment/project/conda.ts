@@ -1,6 +1,6 @@
 /**
- * Reads `environment.yml` for providers without conda-forge: its packages get their names on PyPI, and what is no
- * Python package is left out.
+ * Reads `environment.yml` for providers without conda-forge. Conda package names are mapped to PyPI names, and
+ * non-Python packages are omitted.
  */
 import { dirname, resolve } from 'node:path'
 import { parse } from 'yaml'
@@ -17,7 +17,7 @@ import { provides } from './program/python-modules.ts'
 import { declaredBy } from './requirement.ts'
 
 /** Resolves micromamba's selectors, such as `- sel(win): pywin32`, for Linux. */
-export function selected(dependencies: unknown): unknown {
+export function resolveSelectors(dependencies: unknown): unknown {
   if (!Array.isArray(dependencies)) return dependencies
   return dependencies.flatMap((each) => {
     const key = Object.keys(each ?? {}).join()
@@ -29,11 +29,11 @@ export function selected(dependencies: unknown): unknown {
 const Environment = z.looseObject({
   channels: z.array(z.string()).nullish(),
   dependencies: z
-    .preprocess(selected, z.array(z.union([z.string(), z.looseObject({ pip: z.array(z.string()).nullish() })])))
+    .preprocess(resolveSelectors, z.array(z.union([z.string(), z.looseObject({ pip: z.array(z.string()).nullish() })])))
     .nullish()
 })
 
-/** Names that differ. */
+/** The PyPI names of conda packages whose names differ. */
 const PYPI_NAMES: Readonly<Record<string, string>> = Object.freeze({
   'dask-core': 'dask',
   'matplotlib-base': 'matplotlib',
@@ -53,14 +53,16 @@ const PYPI_NAMES: Readonly<Record<string, string>> = Object.freeze({
   'tensorflow-gpu': 'tensorflow'
 })
 
-/** Parts of an operating system, compilers and other languages. */
-const NO_PACKAGES =
+/** Matches conda packages that are not on PyPI: system libraries, compilers and other languages. */
+const NON_PYTHON_PACKAGES =
   /^(_.*|lib(?!rosa$|cst$).*|python_abi|ca-certificates|openssl|ncurses|readline|sqlite|tk|xz|zlib|zstd|bzip2|lz4-c|ld_impl.*|gcc.*|gxx.*|gfortran.*|binutils.*|clang.*|make|cmake|sysroot.*|kernel-headers.*|cuda.*|cudatoolkit.*|cudnn|nccl|pytorch-cuda|pytorch-mutex|cpuonly|mkl.*|blas.*|openblas|intel-openmp|llvm-openmp|tbb|ffmpeg|x264|openh264|gmp|mpfr|gnutls|nettle|lame|jpeg|openjpeg|freetype|fontconfig|giflib|lcms2|lerc|icu|expat|glib|gettext|git|git-lfs|curl|wget|nodejs|r-.*|conda|mamba|pthread-stubs|xorg-.*|yaml|snappy|re2|aws-.*|krb5|c-ares|brotli.*|pcre2?|libstdcxx.*|openmpi|mpich|mpi|hdf5|netcdf4?-c|proj|geos|eigen|boost.*|numpy-base|tzdata)$/
 
-/** Nearly every file lists these for conda's own sake, so they count only if the program uses them. */
+/** Nearly every file lists these only for conda itself, so they are included only if the program uses them. */
 const INSTALLERS = /^(pip|setuptools|wheel)$/
 
-/** Channels whose packages are those of PyPI. In any other, a name can mean a package of the channel's owner. */
+/**
+ * Channels whose package names mean the same as on PyPI. In any other channel, a name can refer to a different package.
+ */
 export const PUBLIC_CHANNEL =
   /^(https:\/\/[^@]*\/(?=conda-forge|pkgs\/|pytorch|bioconda))?(conda-forge|(no)?defaults|anaconda|main|pkgs|r|pytorch(3d|-nightly)?|nvidia|bioconda|huggingface|pyg|rapidsai|intel|fastai|fastchan|xformers|dglteam|plotly|fvcore|iopath)(\/.*)?$/
 
@@ -76,14 +78,15 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
       for (const line of each.pip ?? []) pip.push(await withIncluded(line, dir))
       continue
     }
-    const found = fromConda(each)
+    const found = parseCondaSpec(each)
     if (found === undefined) continue
     const name = ownValue(PYPI_NAMES, found.name) ?? normalName(found.name)
-    const from = /^(.*)::/.exec(each)?.slice(1) ?? channels ?? []
+    const sourceChannels = /^(.*)::/.exec(each)?.slice(1) ?? channels ?? []
     if (INSTALLERS.test(name) && !wanted.uses.some((use) => provides(name, use))) continue
     if (found.name === 'python') python = pythonWithin(found.version)
-    else if (NO_PACKAGES.test(found.name)) programs.push(...(IS_PROGRAM.test(found.name) ? [found.name] : []))
-    else if (from.every((channel) => PUBLIC_CHANNEL.test(channel)))
+    else if (NON_PYTHON_PACKAGES.test(found.name))
+      programs.push(...(COMMAND_LINE_TOOLS.test(found.name) ? [found.name] : []))
+    else if (sourceChannels.every((channel) => PUBLIC_CHANNEL.test(channel)))
       packages.push(...declaredBy(`${name}${found.version}`, dir))
     else packages.push({ name, line: '', problem: 'it may come from a custom conda channel' })
   }
@@ -94,11 +97,11 @@ export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<
 /** The range of Python versions in the file. */
 export function condaPython(path: string): string | undefined {
   const { dependencies } = Environment.parse(parse(readTextFile(path)) ?? {})
-  const found = dependencies?.map((each) => (typeof each === 'string' ? fromConda(each) : undefined))
+  const found = dependencies?.map((each) => (typeof each === 'string' ? parseCondaSpec(each) : undefined))
   return found?.find((each) => each?.name === 'python')?.version
 }
 
-/** The text of the requirements or constraints file that a line names, or else the line. */
+/** Returns the text of the requirements or constraints file that a line includes, or else the line itself. */
 export async function withIncluded(line: string, dir: string): Promise<string> {
   const [, option, file] = /^(-r|--requirement|-c|--constraint)[\s=]*(?:file:)?(\S+)/.exec(line) ?? []
   if (file === undefined) return line
@@ -109,11 +112,12 @@ export async function withIncluded(line: string, dir: string): Promise<string> {
     .join('\n')
 }
 
-/** What a program may call, and so miss. */
-const IS_PROGRAM = /^(ffmpeg|git|git-lfs|nodejs|cmake|make|gcc.*|gxx.*|gfortran.*|openmpi|mpich|curl|wget|r-.*)$/
+/** Matches command-line tools that a job's program may call, and would then find missing. */
+const COMMAND_LINE_TOOLS =
+  /^(ffmpeg|git|git-lfs|nodejs|cmake|make|gcc.*|gxx.*|gfortran.*|openmpi|mpich|curl|wget|r-.*)$/
 
 /** `conda-forge::numpy=1.26=py311h64a7726_0` is `numpy` with `==1.26.*`, and a full export keeps `==1.26.4`. */
-function fromConda(text: string): { name: string; version: string } | undefined {
+function parseCondaSpec(text: string): { name: string; version: string } | undefined {
   const bare = text
     .replace(/^.*::/, '')
     .replace(/\[.*\]$/, '')
@@ -122,8 +126,8 @@ function fromConda(text: string): { name: string; version: string } | undefined 
   if (name === '') return undefined
   const spec = rest.trim()
   if (spec === '' || spec === '*' || spec.includes('|')) return { name: name.toLowerCase(), version: '' }
-  const [, sign = '', version = '', build] = /^(={0,2})\s*([\w.*+!]+)(?:[=\s]\s*(\S+))?$/.exec(spec) ?? []
+  const [, operator = '', version = '', build] = /^(={0,2})\s*([\w.*+!]+)(?:[=\s]\s*(\S+))?$/.exec(spec) ?? []
   if (version === '') return { name: name.toLowerCase(), version: spec.replaceAll(' ', '') }
-  const isExact = sign === '==' || build !== undefined || version.endsWith('*')
+  const isExact = operator === '==' || build !== undefined || version.endsWith('*')
   return { name: name.toLowerCase(), version: isExact ? `==${version}` : `==${version}.*` }
 }

@@ -1,4 +1,7 @@
-/** The packages that a project's files declare, each with its source. All readers of such files return this form. */
+/**
+ * The packages that a project's files declare, each with its source. The parsers of all project file formats return
+ * these types.
+ */
 import { allowedIndex, PYTORCH } from '../../../../protocol/fit/indexes.ts'
 import { normalName } from '../packages/requirements.ts'
 import type { Supplied } from '../packages/supplied.ts'
@@ -12,14 +15,17 @@ export interface Indexes {
   isFetched?: boolean
 }
 
-/** How a project uses an index: before PyPI, in its place, for pinned packages alone, or as `--find-links`. */
+/**
+ * How a project uses an index: before PyPI (`first`), instead of PyPI (`default`), only for pinned packages
+ * (`explicit`), or as `--find-links` (`links`).
+ */
 export interface IndexUse {
   url: string
   name?: string
   role: 'first' | 'default' | 'explicit' | 'links'
 }
 
-/** Where the requester gets a package that is in no index. Addresses can hold credentials. */
+/** Where the requester fetches a package that is in no index. URLs can contain credentials. */
 export interface Origin {
   git?: string | undefined
   ref?: string | undefined
@@ -30,94 +36,96 @@ export interface Origin {
   hashes?: string[] | undefined
   extras?: string[] | undefined
   marker?: string | undefined
-  /** The file is one of several in a directory of `--find-links`. */
+  /** Set if the file is one of several in a `--find-links` directory. */
   isLink?: true
 }
 
-/** One package. A lock can have several of a name, for different machines. */
+/** One package. A lock can have several with the same name, for different platforms. */
 export interface Declared {
   /** Normalised. */
   name: string
   /** Its line in a requirements file, with hashes. Empty if providers cannot install it. */
   line: string
-  /** Absent if it comes from the provider's index. Empty if only the file or build of its line will do. */
+  /** Absent if it comes from the provider's index. Empty if only the exact file or build in its line is acceptable. */
   indexes?: Indexes | undefined
   /** Why providers cannot install it, such as `it comes from a git repository`. */
   problem?: string
   /** The locked SHA-256 of a package that has no wheel. */
   sdistHash?: string | undefined
   origin?: Origin | undefined
-  /** Set once it comes with the job. Its `problem` then holds only for providers that cannot build. */
+  /**
+   * Set once it is uploaded with the job. `problem` then applies only to providers that cannot build source packages.
+   */
   supplied?: Supplied | undefined
-  /** The folder of this machine that is added to the job's archive for it. */
+  /** The local folder that is added to the job's archive for this package. */
   sentFrom?: string | undefined
-  /** The user's own file or directory that is in `sentFrom`. */
+  /** The user's original file or directory, of which `sentFrom` holds a copy. */
   copyOf?: string
-  /** Its folder as the project's file names it, if it has one. */
+  /** Its local folder, as written in the project's file, if it has one. */
   folder?: string
-  /** Set if the project names its source, but does not depend on it. */
+  /** Set if the project configures a source for it, but does not depend on it. */
   isMention?: true
-  /** Set if its name is only that of its repository or folder. The package itself can have any other. */
+  /** Set if its name is guessed from its repository or folder. The real package name can differ. */
   isGuess?: true
-  /** Set if the user asked for it, so that it is needed whatever the program imports. */
+  /** Set if the user requested it, so that it is needed regardless of the program's imports. */
   isRequested?: true
-  /** The names of its dependencies, if a lock says them. */
+  /** The names of its dependencies, if a lock lists them. */
   needs?: string[]
 }
 
-/** What a reader of one kind of file returns. */
+/** The result of parsing one project file. */
 export interface ProjectFile {
   packages: Declared[]
-  /** No version may be replaced. */
+  /** If true, no version may be replaced. */
   isLocked?: boolean
-  /** All dependencies of the packages are among them. */
+  /** Whether `packages` includes all transitive dependencies. */
   isComplete?: boolean
-  /** Providers install these packages alone, without looking at their dependencies. */
+  /** If true, providers install exactly these packages, without resolving their dependencies. */
   isExact?: boolean
-  /** uv would write the lock again. */
+  /** Whether uv considers the lock out of date. */
   isStale?: boolean
-  /** The versions in the user's local environment, by name. */
+  /** The versions in the user's local environment, keyed by name. */
   preferred?: Record<string, string> | undefined
   indexUses?: IndexUse[]
-  /** What could not be fetched. */
+  /** Messages about what could not be fetched. */
   notes?: string[]
-  /** Lines that are no packages: constraints, and PyTorch's indexes. */
+  /** Lines that are not packages: constraints, and PyTorch's indexes. */
   options: string[]
-  /** Lines that replace what packages ask of their dependencies, as `override-dependencies` of uv. */
+  /** Requirements that override what packages declare for their dependencies, like uv's `override-dependencies`. */
   overrides?: string[]
-  /** Indexes of PyTorch that any package may come from, and not only those that are pinned to them. */
+  /** The PyTorch indexes that are searched for any package, not only for those that are pinned to them. */
   searched?: string[]
   /** How the packages may differ from those that the project's own tool installs, for the job's summary. */
   changes?: string[]
   /** Other files from which some of the packages come. */
   alsoFrom?: string[]
-  /** Programs that are no Python packages. */
+  /** Command-line tools that are not Python packages. */
   programs?: string[]
-  /** The extras and groups that are taken, like `extra plots`. */
+  /** The selected extras and groups, such as `extra plots`. */
   chosen?: string[]
   python?: string | undefined
 }
 
 export type Reader = (path: string, wanted: Wanted) => Promise<ProjectFile>
 
-/** Asks a reader for the main dependencies alone. */
+/** Selects only the main dependencies, without extras or groups. */
 export const NO_SETS: Wanted = { extras: [], groups: [], uses: [] }
 
-/** Every job has the Python package of Swarm. On an index, the name may be anybody's. */
+/** Swarm's Python package, which every job already has. On an index, anybody could own this name. */
 export const OWN_PACKAGE = 'swarm-client'
 export const TORCH: RegExp = /^torch(vision|audio)?$/
 
 export const FROM_GIT = 'it comes from a git repository'
 export const FROM_URL = 'it comes from a URL'
 
-/** A package in a folder or file of this machine. */
-export function local(name: string, path: string): Declared {
+/** Declares a package that comes from a local folder or file. */
+export function localPackage(name: string, path: string): Declared {
   return { name, line: '', problem: `it comes from ${path}`, folder: path, origin: { path } }
 }
 
-/** The project itself, which is uploaded. */
-export function itself(name: string): Declared {
-  return { ...local(name, '.'), origin: undefined }
+/** Declares the project itself, which is uploaded. */
+export function projectItself(name: string): Declared {
+  return { ...localPackage(name, '.'), origin: undefined }
 }
 
 /** PyPI and its public mirrors. */
@@ -129,9 +137,9 @@ export function isPypi(url: string): boolean {
   return PYPI.test(url)
 }
 
-/** Public indexes and pages of vendors, and the packages that they add to PyPI. */
+/** Public vendor indexes and link pages, and the packages that each offers beyond PyPI. */
 const VENDORS: ReadonlyArray<readonly [url: RegExp, packages: RegExp]> = [
-  // Lines name the builds of these pages with a `+`.
+  // These pages match no name: their builds are selected by a local version (`+...`) in the requirement.
   [/^https:\/\/download\.pytorch\.org\/(.*\.html|whl\/?(torch\w*\/?)?)$/, /^$/],
   [
     /^https:\/\/download\.pytorch\.org\//,
@@ -146,8 +154,8 @@ export function isVendor(url: string): boolean {
   return VENDORS.some(([vendor]) => vendor.test(url))
 }
 
-/** Gives a package with an origin the extras and the marker of its requirement line. */
-export function askedAs(declared: Declared, line: string): Declared {
+/** Copies the extras and the marker of a requirement line to a package's origin. */
+export function withExtrasAndMarkerOf(declared: Declared, line: string): Declared {
   return { ...declared, origin: declared.origin && { ...declared.origin, ...extrasAndMarker(line) } }
 }
 
@@ -170,7 +178,7 @@ export function extrasAndMarker(line: string): Pick<Origin, 'extras' | 'marker'>
   return { extras, marker: marker?.trim() }
 }
 
-/** The indexes that count for a package. Undefined if it comes from the provider's index. */
+/** The indexes that apply to a package. Undefined if it comes from the provider's index. */
 export function indexesFor(name: string, all: Required<Pick<Indexes, 'main' | 'extra'>>): Indexes | undefined {
   const serves = (url: string): boolean => VENDORS.find(([vendor]) => vendor.test(url))?.[1].test(name) ?? true
   const main = all.main.filter(serves)
@@ -178,7 +186,7 @@ export function indexesFor(name: string, all: Required<Pick<Indexes, 'main' | 'e
   return main.length + extra.length > 0 ? { main, extra } : undefined
 }
 
-/** The line that makes providers add an index, if it is one of PyTorch's. Owners allow those by default. */
+/** The option line that makes providers add an index, if it is one of PyTorch's. Owners allow those by default. */
 export function pytorchOptions(url: string | undefined): string[] {
   return url !== undefined && allowedIndex([PYTORCH], url) ? [`--extra-index-url ${url.replace(/\/$/, '')}`] : []
 }

@@ -1,26 +1,26 @@
-/** Chooses the extras and dependency groups of a project that are installed. */
-import { refusal } from '../errors.ts'
+/** Chooses which of a project's extras and dependency groups to install. */
+import { requirementsError } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
 import { provides } from './program/python-modules.ts'
 
-/** Most extras for development list setuptools or pip, so importing them selects none. */
-const OF_INSTALLERS = /^(distutils|pip|pkg_resources|setuptools)$/
+/** Most development extras list setuptools or pip, so importing these modules selects no extra. */
+const INSTALLER_MODULES = /^(distutils|pip|pkg_resources|setuptools)$/
 
-/** Sets with such names are alternatives, also in projects whose tool cannot declare a conflict. */
-const FOR_HARDWARE = /(^|[-_])(cpu|gpu|tpu|xpu|cu\d+|cuda\d*|rocm\d*)($|[-_])/
+/** Extras and groups with such names are mutually exclusive, even in projects whose tool cannot declare a conflict. */
+const HARDWARE_VARIANT = /(^|[-_])(cpu|gpu|tpu|xpu|cu\d+|cuda\d*|rocm\d*)($|[-_])/
 
-/** What the user and the program ask of a project. */
+/** The extras, groups and modules that the user and the program request. */
 export interface Wanted {
   extras: readonly string[]
   groups: readonly string[]
-  /** Modules and commands that the command's own code uses, and that providers lack. */
+  /** The modules and commands that the program's own code uses, and that providers lack. */
   uses: readonly string[]
   runner?: Runner | undefined
-  /** The user's variables. With them, uv is asked about its files. */
+  /** The user's environment variables, with which uv is run on its project files. */
   env?: NodeJS.ProcessEnv | undefined
 }
 
-/** The tool in front of the typed command, as in `uv run --no-dev`. */
+/** The tool that prefixes the user's command, as in `uv run --no-dev`. */
 export interface Runner {
   tool: string
   switches: string[]
@@ -30,48 +30,55 @@ export interface Runner {
 export interface PackageSet {
   kind: 'extra' | 'group'
   name: string
-  /** The packages that it names itself. */
+  /** The packages that it lists directly. */
   direct: readonly string[]
   /** All packages that it installs, as far as they are known. */
   all: ReadonlySet<string>
-  /** The labels of the sets that cannot be installed with it. */
+  /** The labels of the extras and groups that cannot be installed with it. */
   conflicts?: readonly string[]
 }
 
 /**
- * The sets that are asked for, and for each import that is still missing the smallest one that has it.
- * @param main the packages that are installed in any case
- * @throws LayerError requirements, if the project lacks one that is asked for, or only the user can choose
+ * Returns the requested extras and groups, plus the smallest one that provides each import that is still missing.
+ * @param main the packages that are always installed
+ * @throws LayerError requirements, if the project lacks a requested one, or the choice is ambiguous
  */
 export function chooseSets<S extends PackageSet>(sets: readonly S[], main: ReadonlySet<string>, wanted: Wanted): S[] {
-  const asked = [
-    ...wanted.extras.map((name) => setCalled(sets, 'extra', name)),
-    ...wanted.groups.map((name) => setCalled(sets, 'group', name))
+  const requested = [
+    ...wanted.extras.map((name) => requireSet(sets, 'extra', name)),
+    ...wanted.groups.map((name) => requireSet(sets, 'group', name))
   ]
-  const has = (names: Iterable<string>, use: string): boolean => [...names].some((name) => provides(name, use))
-  const isIn = (some: readonly S[], use: string): boolean => some.some(({ all }) => has(all, use))
-  const missing = wanted.uses.filter((use) => !OF_INSTALLERS.test(use) && !has(main, use) && !isIn(asked, use))
-  const added = ({ all }: S): number => [...all].filter((name) => !main.has(name)).length
-  const bySize = sets.toSorted((a, b) => added(a) - added(b))
+  const anyProvides = (names: Iterable<string>, use: string): boolean => [...names].some((name) => provides(name, use))
+  const isProvidedBy = (candidates: readonly S[], use: string): boolean =>
+    candidates.some(({ all }) => anyProvides(all, use))
+  const missing = wanted.uses.filter(
+    (use) => !INSTALLER_MODULES.test(use) && !anyProvides(main, use) && !isProvidedBy(requested, use)
+  )
+  const extraPackageCount = ({ all }: S): number => [...all].filter((name) => !main.has(name)).length
+  const bySize = sets.toSorted((a, b) => extraPackageCount(a) - extraPackageCount(b))
   const smallest = new Map(
     missing.flatMap((use) => {
-      const set = bySize.find(({ direct }) => has(direct, use)) ?? bySize.find(({ all }) => has(all, use))
+      const set =
+        bySize.find(({ direct }) => anyProvides(direct, use)) ?? bySize.find(({ all }) => anyProvides(all, use))
       if (set === undefined) return []
-      const rivals = sets.filter((each) => has(each.all, use) && areAlternatives(set, each))
-      if (rivals.length > 0)
-        throw refusal(`the project has several builds of ${use}: add ${flagsOf([set, ...rivals]).join(' or ')}`)
+      const alternatives = sets.filter((each) => anyProvides(each.all, use) && areAlternatives(set, each))
+      if (alternatives.length > 0)
+        throw requirementsError(
+          `the project has several builds of ${use}: add ${flagsOf([set, ...alternatives]).join(' or ')}`
+        )
       return [[use, set] as const]
     })
   )
-  // A larger set that one import needs may serve the others too.
-  let found = bySize.filter((set) => [...smallest.values()].includes(set))
-  for (const set of found) {
-    const others = found.filter((each) => each !== set)
-    if ([...smallest.keys()].every((use) => isIn(others, use))) found = others
+  // A larger set that one import needs may cover other imports too, so drop the redundant sets.
+  let inferred = bySize.filter((set) => [...smallest.values()].includes(set))
+  for (const set of inferred) {
+    const others = inferred.filter((each) => each !== set)
+    if ([...smallest.keys()].every((use) => isProvidedBy(others, use))) inferred = others
   }
-  const chosen = [...new Set([...asked, ...found])]
+  const chosen = [...new Set([...requested, ...inferred])]
   const clashing = chosen.filter((set) => chosen.some((other) => isConflict(set, other)))
-  if (clashing.length > 0) throw refusal(`the project declares that ${flagsOf(clashing).join(' and ')} conflict`)
+  if (clashing.length > 0)
+    throw requirementsError(`the project declares that ${flagsOf(clashing).join(' and ')} conflict`)
   return chosen
 }
 
@@ -80,7 +87,7 @@ function isConflict(set: PackageSet, other: PackageSet): boolean {
 }
 
 function areAlternatives(set: PackageSet, other: PackageSet): boolean {
-  const [one, another] = [set, other].map(({ name }) => FOR_HARDWARE.exec(name)?.[2])
+  const [one, another] = [set, other].map(({ name }) => HARDWARE_VARIANT.exec(name)?.[2])
   return isConflict(set, other) || (one !== undefined && another !== undefined && one !== another)
 }
 
@@ -92,10 +99,10 @@ export function setLabel({ kind, name }: Pick<PackageSet, 'kind' | 'name'>): str
   return `${kind} ${name}`
 }
 
-function setCalled<S extends PackageSet>(sets: readonly S[], kind: S['kind'], name: string): S {
+function requireSet<S extends PackageSet>(sets: readonly S[], kind: S['kind'], name: string): S {
   const ofKind = sets.filter((set) => set.kind === kind)
   const found = ofKind.find((set) => normalName(set.name) === normalName(name))
   if (found !== undefined) return found
-  const there = ofKind.length === 0 ? 'none' : ofKind.map((set) => set.name).join(', ')
-  throw refusal(`the project has no ${kind} '${name}'; it has ${there}`)
+  const available = ofKind.length === 0 ? 'none' : ofKind.map((set) => set.name).join(', ')
+  throw requirementsError(`the project has no ${kind} '${name}'; it has ${available}`)
 }

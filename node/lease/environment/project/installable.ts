@@ -13,7 +13,7 @@ import { NO_SETS } from './declared.ts'
 const VERSION_FROM_GIT =
   /setuptools[-_]scm|use_scm_version|hatch[-_]vcs|flit[-_]scm|dynamic-versioning|\bpbr\b|source\s*=\s*["']scm/
 
-/** A private index that serves all packages has these from PyPI. */
+/** Well-known build tools. A private index that serves all packages is assumed to mirror these from PyPI. */
 const PUBLIC_TOOLS =
   /^(setuptools(-scm)?|wheel|hatchling|hatch-vcs|(poetry|flit|scikit-build)-core|pdm-backend|uv-build|meson-python|cython|numpy|pybind11)$/
 
@@ -32,13 +32,15 @@ const Pyproject = z.object({
 type Pyproject = z.infer<typeof Pyproject>
 
 export interface InstallableProject {
-  /** For build backends that ask git, since `.git` is not uploaded. */
+  /** The project's version, for build backends that read it from git, since `.git` is not uploaded. */
   version?: string | undefined
 }
 
 /**
- * `why` says why a package is not installed. Both are absent if the directory is no package.
- * @param requirements paths of the files that the user has named. If one lists the project, she wants that release.
+ * Returns `project` if the directory is an installable package, or `why` if it is a package that will not be installed.
+ * Both are absent if it is not a package.
+ * @param requirements paths of the requirements files that the user specified. If one lists the project, the user wants
+ * that release instead.
  */
 export async function installableProject(
   dir: string,
@@ -47,25 +49,25 @@ export async function installableProject(
   const [toml = '', script = '', config = ''] = await Promise.all(
     ['pyproject.toml', 'setup.py', 'setup.cfg'].map((name) => textOf(join(dir, name)))
   )
-  const pyproject = parsed(toml)
-  // People also call other scripts `setup.py`, which must not run unasked.
-  const hasScript =
+  const pyproject = parsePyproject(toml)
+  // Unrelated scripts can also be named `setup.py`, and those must not be run.
+  const hasSetupScript =
     /\b(from|import)\s[^\n]*\b(setuptools|distutils|skbuild)\b/.test(script) && /\bsetup\s*\(/.test(script)
-  if (pyproject === undefined || !isPackage(dir, pyproject, hasScript, config)) return {}
+  if (pyproject === undefined || !isPackage(dir, pyproject, hasSetupScript, config)) return {}
   const name =
     pyproject.project?.name ?? pyproject.tool?.poetry?.name ?? /\bname\s*=\s*["']?([\w.-]+)/.exec(config + script)?.[1]
   const listed = (await Promise.all(requirements.map(releasesIn))).flat()
   if (['ray', ...listed.map(normalName)].includes(normalName(name ?? ''))) return {}
   const why = await whyNotBuilt(dir, pyproject['build-system']?.requires ?? [])
   if (why !== undefined) return { why }
-  const all = toml + script + config
-  if (!VERSION_FROM_GIT.test(all)) return { project: {} }
-  const hasFallback = existsSync(join(dir, 'PKG-INFO')) || /fallback[-_]version/.test(all)
+  const buildConfigText = toml + script + config
+  if (!VERSION_FROM_GIT.test(buildConfigText)) return { project: {} }
+  const hasFallback = existsSync(join(dir, 'PKG-INFO')) || /fallback[-_]version/.test(buildConfigText)
   const version = (await gitVersion(dir)) ?? (hasFallback ? undefined : '0.0.0')
   return { project: version === undefined ? {} : { version } }
 }
 
-/** The names of the packages that a file takes from an index. */
+/** The names of the packages that a requirements or lock file installs from an index. */
 async function releasesIn(path: string): Promise<string[]> {
   const text = await textOf(path)
   if (!PYLOCK.test(basename(path))) return text.match(/^\w[\w.-]*/gm) ?? []
@@ -77,8 +79,8 @@ async function textOf(path: string): Promise<string> {
   return await readFile(path).then(searchableText, () => '')
 }
 
-/** The reader of the dependencies reports a file that is not valid. */
-function parsed(toml: string): Pyproject | undefined {
+/** Returns undefined for an invalid file. The dependency parser reports that error. */
+function parsePyproject(toml: string): Pyproject | undefined {
   try {
     return Pyproject.parse(parseToml(toml))
   } catch {
@@ -89,12 +91,12 @@ function parsed(toml: string): Pyproject | undefined {
 function isPackage(
   dir: string,
   { project, tool = {}, 'build-system': backend }: Pyproject,
-  hasScript: boolean,
+  hasSetupScript: boolean,
   config: string
 ): boolean {
   const declared = tool.uv?.package ?? tool.poetry?.['package-mode'] ?? tool.pdm?.distribution
   if (declared !== undefined) return declared
-  if (hasScript) return true
+  if (hasSetupScript) return true
   if (backend !== undefined) return (project ?? tool.poetry) !== undefined || /^\[metadata\]/m.test(config)
   // Without a backend uv installs nothing, while pip lets setuptools look for packages.
   if (project === undefined || existsSync(join(dir, 'uv.lock'))) return false
@@ -104,22 +106,30 @@ function isPackage(
   return (tool.setuptools ?? project.scripts) !== undefined || readdirSync(dir).some(isCode)
 }
 
-/** A build gets its requirements from the provider's index, where a private name may be a stranger's package. */
+/**
+ * Explains why providers must not build the project, if so. A build gets its requirements from the provider's index,
+ * where a private name may belong to a stranger's package.
+ */
 async function whyNotBuilt(dir: string, requires: readonly string[]): Promise<string | undefined> {
   const [{ Sources }, { declaredBy }] = await Promise.all([import('./sources.ts'), import('./requirement.ts')])
   try {
     const sources = new Sources(dir)
-    const placed = requires.flatMap((line) => declaredBy(line, dir)).flatMap((each) => sources.place(each, []))
-    const foreign = placed.find(
+    const buildRequirements = requires
+      .flatMap((line) => declaredBy(line, dir))
+      .flatMap((each) => sources.place(each, []))
+    const privatePackage = buildRequirements.find(
       ({ name, problem, indexes }) => (problem ?? (PUBLIC_TOOLS.test(name) ? indexes?.pinned : indexes)) !== undefined
     )
-    return foreign && `its build needs ${foreign.name} from another source than the provider's index`
+    return privatePackage && `its build needs ${privatePackage.name} from another source than the provider's index`
   } catch (error) {
     return (error as Error).message.split('\n')[0]
   }
 }
 
-/** The last tag, or after further commits the next version as setuptools-scm names it by default. */
+/**
+ * The version from the last git tag. If there are commits after it, the next dev version, as in the default scheme of
+ * setuptools-scm.
+ */
 async function gitVersion(dir: string): Promise<string | undefined> {
   const describe = ['describe', '--tags', '--long', '--abbrev=9', '--match', '*[0-9]*']
   const stdout = await git(dir, describe).then(String, () => '')

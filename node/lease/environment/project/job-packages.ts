@@ -1,4 +1,8 @@
-/** Turns what a project declares into what providers get, or refuses a package that the program needs by its name. */
+/**
+ * Turns a project's declared packages into the requirements file that providers get. If the program needs a package
+ * that they cannot install, throws an error that names it. The base is the set of packages that every provider has
+ * preinstalled.
+ */
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
@@ -27,24 +31,27 @@ import {
   UNLOCKED_MODULES
 } from './program/python-modules.ts'
 
-const OWN_RAY = 'it is a custom build, and jobs use only releases of Ray'
-/** Where the build of a project usually finds its dependencies. */
+const CUSTOM_RAY_PROBLEM = 'it is a custom build, and jobs use only releases of Ray'
+/** The files in which a project's build usually finds its dependencies. */
 const BUILD_FILES = ['setup.py', 'setup.cfg', 'requirements*.txt', 'requirements/*.txt']
 const RAY_CONSTRAINT = /^-c ray(?![\w.-])/i
-const NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/
+const VALID_NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/
 
 /** The packages of a job. */
 export interface JobPackages {
-  /** A requirements file. */
+  /** The text of the requirements file. */
   text: string
   count: number
-  /** What providers cannot install, and the program does not import. */
+  /** The packages that providers cannot install, and that the program does not import. */
   leftOut: string[]
-  /** What is sent beside the working directory. */
+  /** The packages that are uploaded in addition to the working directory. */
   sent: string[]
 }
 
-/** Whether providers have the packages that the program is seen to use, as the project declares them. Ray is not compared. */
+/**
+ * Whether the base has every package that the program is known to use, as the project declares it. Ray's version is not
+ * compared.
+ */
 export function isServedByBase(file: ProjectFile, needs: ProgramNeeds): boolean {
   const { packages } = file
   const providing = (uses: Iterable<string>): Declared[] =>
@@ -55,31 +62,34 @@ export function isServedByBase(file: ProjectFile, needs: ProgramNeeds): boolean 
   const compared = withDependencies(namesOf(imported.filter(({ name }) => name !== 'ray')), packages)
   const importsBase = [...needs.imports].some((module) => module !== 'swarm' && BASE_MODULES.has(module))
   return packages.every((each) => {
-    if (each.problem === undefined && !isOwnRay(each, packages)) return !compared.has(each.name) || isInBase(each)
+    if (each.problem === undefined && !isCustomRay(each, packages)) return !compared.has(each.name) || isInBase(each)
     if (reached.has(each.name)) return false
-    // Without a lock, only a provider can tell whether an import depends on a package of which the project has a fork.
+    // Without a lock, only a provider can determine whether an import depends on a package that the project has forked.
     if (importsBase && each.needs === undefined && isFork(each)) return false
     return each.isGuess !== true || each.folder === '.' || !importsUndeclared(packages, needs)
   })
 }
 
-/** Whether the program imports one of the providers' packages that the project does not name. */
+/** Whether the program imports a base package that the project does not declare. */
 function importsUndeclared(packages: readonly Declared[], { imports }: ProgramNeeds): boolean {
   return [...imports].some(
     (module) => module !== 'swarm' && BASE_MODULES.has(module) && !packages.some(({ name }) => provides(name, module))
   )
 }
 
-/** Whether the project's Ray or NumPy may differ from that of providers, although `isServedByBase` holds. */
+/** Whether the project's Ray or NumPy version may differ from the base's, even though `isServedByBase` is true. */
 export function mayHaveOtherVersions(file: ProjectFile, needs: ProgramNeeds): boolean {
   const { packages, options, isComplete, preferred } = file
   const { imports } = needs
   const ray = [...rayLinesIn(packages, options, needs), ...(preferred?.['ray'] ? [`ray==${preferred['ray']}`] : [])]
   if (imports.has('ray') && ray.some((line) => !isInBase({ name: 'ray', line: line.replace(/^-c /, '') }))) return true
   if (!imports.has('numpy') || isComplete === true) return false
-  // If the project leaves the version of its NumPy open, an old release of a package such as SciPy holds it back.
-  const isOpen = packages.some(({ name, line }) => name === 'numpy' && !rangeIn(line).includes('=='))
-  return isOpen && packages.some(({ name, line }) => lockedPackage(name) === undefined && /==|<|~=/.test(rangeIn(line)))
+  // If the project does not pin NumPy, an old release of a package such as SciPy can force an older NumPy.
+  const isNumpyUnpinned = packages.some(({ name, line }) => name === 'numpy' && !rangeIn(line).includes('=='))
+  return (
+    isNumpyUnpinned &&
+    packages.some(({ name, line }) => lockedPackage(name) === undefined && /==|<|~=/.test(rangeIn(line)))
+  )
 }
 
 /** @throws LayerError requirements */
@@ -87,98 +97,112 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
   const limited = limitedImports(file, needs)
   const unlisted = [...limited].filter((name) => !file.packages.some((each) => each.name === name))
   const declared = [...file.packages, ...unlisted.map((name): Declared => ({ name, line: name }))].flatMap((each) =>
-    each.name === OWN_PACKAGE ? [] : isOwnRay(each, file.packages) ? { ...each, problem: OWN_RAY } : each
+    each.name === OWN_PACKAGE ? [] : isCustomRay(each, file.packages) ? { ...each, problem: CUSTOM_RAY_PROBLEM } : each
   )
   const supplied = namesOf(declared.filter((each) => each.supplied !== undefined))
   // A guessed name may be that of another package.
-  const named = declared.filter((each) => each.supplied === undefined || each.isGuess !== true)
-  const uploaded = namesOf(named.filter((each) => isUploaded(each, dir, needs)))
-  const foreign = named.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
-  const barred = new Set([...namesOf(foreign), ...uploaded])
+  const reliablyNamed = declared.filter((each) => each.supplied === undefined || each.isGuess !== true)
+  const uploaded = namesOf(reliablyNamed.filter((each) => isUploaded(each, dir, needs)))
+  const uninstallable = reliablyNamed.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
+  const forbiddenNames = new Set([...namesOf(uninstallable), ...uploaded])
   const uses = [...needs.imports, ...needs.commands]
-  const isUsed = (each: Declared, among: string[]): boolean =>
-    among.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
-  // A package that brings back a module may not install on a Python that still has it, and is then skipped.
-  const firmUses = uses.filter((use) => !REMOVED_MODULES.has(use))
-  // The project does not install a package that it only mentions, so an optional import fails locally too.
+  const isUsed = (each: Declared, usedNames: string[]): boolean =>
+    usedNames.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
+  // A package that restores a removed standard library module may not install on a Python that still has the module. It
+  // is then skipped.
+  const requiredUses = uses.filter((use) => !REMOVED_MODULES.has(use))
+  // The project does not install a package for which it only configures a source, so an optional import of it fails
+  // locally too.
   const isOptional = (each: Declared): boolean => each.isMention === true && !each.supplied && !lockedPackage(each.name)
   const eagerUses = [...needs.eagerImports, ...needs.commands]
   const used = declared.filter(
     (each) =>
       each.isRequested === true ||
       (needs.importsByName && each.isMention !== true) ||
-      isUsed(each, isOptional(each) ? eagerUses : firmUses)
+      isUsed(each, isOptional(each) ? eagerUses : requiredUses)
   )
   const needed = withDependencies(namesOf(used), declared)
   const isLacking = (each: Declared): boolean =>
     each.supplied === undefined && (!each.isMention || !supplied.has(each.name))
-  refuse(foreign.filter((each) => needed.has(each.name) && isLacking(each)))
-  // Beside other lines, the project's own dependencies are best effort.
-  const importsMore =
+  rejectUninstallable(uninstallable.filter((each) => needed.has(each.name) && isLacking(each)))
+  // If there are other requirement lines, the project's own dependencies are best effort.
+  const dependsOnProjectBuild =
     declared.every(({ line }) => line === '') && [...needs.firmImports].some((module) => !KNOWN_MODULES.has(module))
-  const isNeeded = ({ name, isRequested, isGuess, supplied: own }: Declared): boolean =>
+  const isNeeded = ({ name, isRequested, isGuess, supplied: suppliedAs }: Declared): boolean =>
     isRequested === true ||
-    (own?.kind === 'project' ? importsMore : isGuess === true || (needed.has(name) && !uploaded.has(name)))
+    (suppliedAs?.kind === 'project'
+      ? dependsOnProjectBuild
+      : isGuess === true || (needed.has(name) && !uploaded.has(name)))
   const installable = declared.filter(
-    ({ name, line, problem }) => line !== '' && problem === undefined && (!barred.has(name) || supplied.has(name))
+    ({ name, line, problem }) =>
+      line !== '' && problem === undefined && (!forbiddenNames.has(name) || supplied.has(name))
   )
-  // These lines have to fit the provider's own Ray too, so its version is in comments. A lock lists what Ray needs.
-  const taken = installable.flatMap((each) => {
+  // These lines must also work with the provider's own Ray, so Ray's version is moved to comments. A lock already lists
+  // Ray's dependencies.
+  const included = installable.flatMap((each) => {
     if (each.name !== 'ray') return each
     const line = each.line.replace(/\s*[(=<>~!;].*$/, '')
     return each.line.includes('--hash') ? [] : { ...each, line, indexes: needed.has('ray') ? each.indexes : undefined }
   })
-  if (taken.length > 0 || importsUndeclared(declared, needs)) refuseUnnamed(foreign)
-  const ray = declared.find(({ name }) => name === 'ray' && !barred.has(name))
-  // The provider's Ray may replace the locked one, so the packages that only Ray needs may give way to it.
-  const besideRay = withDependencies(
+  if (included.length > 0 || importsUndeclared(declared, needs)) rejectGuessedNames(uninstallable)
+  const ray = declared.find(({ name }) => name === 'ray' && !forbiddenNames.has(name))
+  // The provider's Ray may replace the locked one, so the packages that only Ray needs may be replaced too.
+  const neededWithoutRay = withDependencies(
     namesOf(used),
     declared.filter(({ name }) => name !== 'ray')
   )
-  const isKept = (name: string): boolean => (lockedPackage(name) === undefined ? needed : besideRay).has(name)
-  const depended = namesOf(declared.filter(({ isMention }) => isMention !== true))
-  const missing = [...namesOf(foreign)].filter((name) => depended.has(name))
-  const absent = missing.filter((name) => NAME.test(name))
-  const bound = [...Map.groupBy(taken, ({ indexes }) => JSON.stringify(indexes))].filter(([key]) => key !== undefined)
-  const pinned = new Set(taken.flatMap(({ indexes }) => indexes?.pinned ?? []))
+  const isKept = (name: string): boolean => (lockedPackage(name) === undefined ? needed : neededWithoutRay).has(name)
+  const dependencyNames = namesOf(declared.filter(({ isMention }) => isMention !== true))
+  const missing = [...namesOf(uninstallable)].filter((name) => dependencyNames.has(name))
+  const absent = missing.filter((name) => VALID_NAME.test(name))
+  const sourceGroups = [...Map.groupBy(included, ({ indexes }) => JSON.stringify(indexes))].filter(
+    ([key]) => key !== undefined
+  )
+  const pinned = new Set(included.flatMap(({ indexes }) => indexes?.pinned ?? []))
   const explicit = [...pinned].filter((url) => pytorchOptions(url).length > 0 && file.searched?.includes(url) !== true)
   const { overrides = [] } = file
-  const sdists = taken.flatMap(({ name, sdistHash: sha256 }) => (sha256 ? { name, sha256 } : []))
+  const sdists = included.flatMap(({ name, sdistHash: sha256 }) => (sha256 ? { name, sha256 } : []))
   // Only a provider learns the dependencies that the project's build reports.
   const isBuildNeeded = declared.some((each) => each.supplied?.kind === 'project' && isNeeded(each))
   const imported = isBuildNeeded ? [...needs.eagerImports].map((module) => normalName(packageOf(module))) : []
-  // A lock has told what its own packages need.
+  // A lock lists the dependencies of its own packages, so a package without `needs` was added by the user.
   const added = declared.filter((each) => file.isComplete && each.isRequested && each.needs === undefined)
   const terms: Terms = {
-    needed: [...new Set([...[...namesOf(taken)].filter(isKept), ...imported.filter((name) => NAME.test(name))])],
-    ...(added.length === 0 ? {} : { added: [...namesOf(added)].filter((name) => NAME.test(name)) }),
+    needed: [
+      ...new Set([...[...namesOf(included)].filter(isKept), ...imported.filter((name) => VALID_NAME.test(name))])
+    ],
+    ...(added.length === 0 ? {} : { added: [...namesOf(added)].filter((name) => VALID_NAME.test(name)) }),
     ...(absent.length === 0 ? {} : { absent }),
-    ...(uploaded.size === 0 ? {} : { uploaded: [...uploaded].filter((name) => NAME.test(name) && name !== 'ray') }),
+    ...(uploaded.size === 0
+      ? {}
+      : { uploaded: [...uploaded].filter((name) => VALID_NAME.test(name) && name !== 'ray') }),
     ...(ray === undefined ? {} : { ray: rangeIn(ray.line).slice(0, 100) }),
     ...(overrides.length === 0 ? {} : { overrides }),
     ...(explicit.length === 0 ? {} : { explicit: explicit.map(indexId) }),
     ...(file.preferred === undefined ? {} : { preferred: file.preferred }),
     ...(file.isLocked === true ? { isLocked: true } : {}),
     ...(file.isExact === true ? { isExact: true } : {}),
-    ...(supplied.size > 0 || taken.some(({ indexes }) => indexes?.isFetched) ? suppliedTerms(declared, isNeeded) : {}),
+    ...(supplied.size > 0 || included.some(({ indexes }) => indexes?.isFetched)
+      ? suppliedTerms(declared, isNeeded)
+      : {}),
     ...(sdists.length === 0 ? {} : { sdists }),
-    sources: bound.map(([, group]) => sourceOf(group[0]?.indexes ?? {}, group.flatMap(boundLines).length))
+    sources: sourceGroups.map(([, group]) => sourceOf(group[0]?.indexes ?? {}, group.flatMap(boundLines).length))
   }
   const lines = [
     termsLine(terms),
-    ...bound.flatMap(([, group]) => group.flatMap(boundLines)),
+    ...sourceGroups.flatMap(([, group]) => group.flatMap(boundLines)),
     ...new Set([
       ...file.options.filter((line) => !RAY_CONSTRAINT.test(line)),
-      ...taken.flatMap(({ line, indexes }) => (indexes === undefined ? line : [])),
-      // No version is below 0, so no other package can bring these in from an index.
-      ...[...barred].flatMap((name) => (NAME.test(name) && name !== 'ray' ? `-c ${name}<0` : [])),
+      ...included.flatMap(({ line, indexes }) => (indexes === undefined ? line : [])),
+      // No version is below 0, so no other package can pull these in from an index.
+      ...[...forbiddenNames].flatMap((name) => (VALID_NAME.test(name) && name !== 'ray' ? `-c ${name}<0` : [])),
       ...declared.flatMap(({ sentFrom, copyOf }) =>
         sentFrom === undefined ? [] : sendLine({ folder: sentFrom, copyOf })
       ),
       ...rayComments(file, installable, dir, needs)
     ])
   ]
-  const count = new Set([...namesOf(ray === undefined ? taken : [...taken, ray]), ...supplied]).size
+  const count = new Set([...namesOf(ray === undefined ? included : [...included, ray]), ...supplied]).size
   const sent = [...namesOf(declared.filter(({ sentFrom }) => sentFrom !== undefined))]
   return {
     text: `${lines.join('\n')}\n`,
@@ -188,7 +212,7 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
   }
 }
 
-/** The requirements on Ray and their constraints. Those also hold for a Ray that is imported but not listed. */
+/** Ray's requirement and constraint lines. The constraints also apply if Ray is imported but not listed. */
 function rayLinesIn(packages: readonly Declared[], options: readonly string[], { imports }: ProgramNeeds): string[] {
   const listed = packages.flatMap(({ name, line }) => (name === 'ray' ? line : []))
   const required = listed.length === 0 && imports.has('ray') ? ['ray'] : listed
@@ -210,11 +234,11 @@ function rayComments(file: ProjectFile, installable: readonly Declared[], dir: s
 
 function suppliedTerms(all: readonly Declared[], isNeeded: (each: Declared) => boolean): Terms {
   const supplied = all.flatMap((each) => (each.supplied ? { ...each.supplied, isNeeded: isNeeded(each) } : []))
-  // An older provider can still install from a private index that it uses itself.
+  // A package from a private index has no `problem`, since an older provider that uses that index can still install it.
   return { supplied, needsBuilds: all.some((each) => each.supplied && each.problem !== undefined && isNeeded(each)) }
 }
 
-/** The imported packages that providers have in a version which a constraint or an override excludes. */
+/** The imported packages whose base version a constraint or an override excludes. */
 function limitedImports({ options, overrides = [] }: ProjectFile, { imports }: ProgramNeeds): Set<string> {
   const lines = [...constraintsAmong(options), ...overrides]
   const limits = lines.map((line) => ({ name: nameIn(line), line }))
@@ -222,7 +246,7 @@ function limitedImports({ options, overrides = [] }: ProjectFile, { imports }: P
   return namesOf(limits.filter((each) => isImported(each.name) && !isInBase(each)))
 }
 
-function refuse(packages: readonly Declared[]): void {
+function rejectUninstallable(packages: readonly Declared[]): void {
   if (packages.length === 0) return
   const reasons = [...Map.groupBy(packages, ({ name }) => name)].map(([name, [first]]) => `${name} (${first?.problem})`)
   throw new LayerError(
@@ -231,9 +255,14 @@ function refuse(packages: readonly Declared[]): void {
   )
 }
 
-/** Any package that is installed may depend on one of these, and would bring in the index's package of its true name. */
-function refuseUnnamed(foreign: readonly Declared[]): void {
-  const unnamed = foreign.flatMap(({ name, problem, isGuess }) => (isGuess === true ? `${name} (${problem})` : []))
+/**
+ * Rejects packages whose names are only guessed. Any installed package may depend on one by its real name, and would
+ * then pull in the index's package of that name.
+ */
+function rejectGuessedNames(uninstallable: readonly Declared[]): void {
+  const unnamed = uninstallable.flatMap(({ name, problem, isGuess }) =>
+    isGuess === true ? `${name} (${problem})` : []
+  )
   if (unnamed.length === 0) return
   throw new LayerError(
     LayerErrorCode.requirements,
@@ -247,20 +276,20 @@ function namesOf(packages: readonly Declared[]): Set<string> {
 
 function withDependencies(names: Set<string>, all: readonly Declared[]): Set<string> {
   const byName = Map.groupBy(all, ({ name }) => name)
-  // The set grows while it is worked off.
+  // Names that are added to the set during iteration are visited too.
   for (const name of names)
     for (const { needs = [] } of byName.get(name) ?? []) for (const each of needs) names.add(each)
   return names
 }
 
-/** The places in a package's folder that can hold its modules. */
+/** The directories in a package's folder that can contain its modules. */
 function rootsOf({ folder }: Declared, dir: string): string[] {
   if (folder === undefined) return []
   const roots = [resolve(dir, folder), resolve(dir, folder, 'src')]
   return roots.filter((root) => existsSync(root) && statSync(root).isDirectory())
 }
 
-/** The modules in a package's folder, whose names can differ from its own. */
+/** The modules in a package's folder, whose names can differ from the package name. */
 function modulesOf(declared: Declared, dir: string): string[] {
   if (declared.folder === '.') return []
   return rootsOf(declared, dir).flatMap((root) =>
@@ -270,35 +299,39 @@ function modulesOf(declared: Declared, dir: string): string[] {
   )
 }
 
-/** Whether the program finds a package in the working directory, without an installation. */
+/** Whether the program can import a package from the working directory, without installing it. */
 function isUploaded(declared: Declared, dir: string, { roots, changesPath }: ProgramNeeds): boolean {
   const inside = rootsOf(declared, dir).filter((root) => !relative(dir, root).startsWith('..'))
   const isFound = (root: string): boolean => root === resolve(dir) || roots.includes(root)
-  // A package that providers have would be found instead, if the program's own path does not lead to it after all.
+  // Trust a modified `sys.path` only for packages that the base lacks. If the path is wrong, the base's package would
+  // silently be imported instead.
   return inside.some(isFound) || (changesPath && inside.length > 0 && lockedPackage(declared.name) === undefined)
 }
 
-/** Whether providers have a package just as the project asks for it. */
+/** Whether the base has a package exactly as the project requires it. */
 function isInBase({ name, line, indexes }: Declared): boolean {
-  const own = lockedPackage(name)
-  if (indexes !== undefined) return own?.hashes.some((hash) => line.includes(hash)) === true
-  if (own === undefined) return ![...UNLOCKED_MODULES].some((module) => provides(name, module))
-  return satisfies(own.version, rangeIn(line))
+  const basePackage = lockedPackage(name)
+  if (indexes !== undefined) return basePackage?.hashes.some((hash) => line.includes(hash)) === true
+  if (basePackage === undefined) return ![...UNLOCKED_MODULES].some((module) => provides(name, module))
+  return satisfies(basePackage.version, rangeIn(line))
 }
 
-/** Whether a package that providers cannot install has the name of one that they have. */
+/** Whether a package that providers cannot install has the same name as a base package. */
 function isFork({ name, isMention }: Declared): boolean {
   return isMention !== true && lockedPackage(name) !== undefined
 }
 
-/** Whether providers have a version that fits, but perhaps not from the package's source. */
+/** Whether the base has a matching version, but possibly not from the package's declared source. */
 function mayBeRebuild(declared: Declared): boolean {
-  const own = lockedPackage(declared.name)
-  return own !== undefined && satisfies(own.version, rangeIn(declared.line)) && !isInBase(declared)
+  const basePackage = lockedPackage(declared.name)
+  return basePackage !== undefined && satisfies(basePackage.version, rangeIn(declared.line)) && !isInBase(declared)
 }
 
-/** Whether a package is a Ray that is not PyPI's. An index that also serves Ray's dependencies is taken for a mirror. */
-function isOwnRay(ray: Declared, all: readonly Declared[]): boolean {
+/**
+ * Whether a package is a custom Ray build rather than PyPI's. An index that also serves Ray's dependencies is assumed
+ * to be a mirror.
+ */
+function isCustomRay(ray: Declared, all: readonly Declared[]): boolean {
   const { name, line, indexes, needs = [] } = ray
   if (name !== 'ray' || indexes === undefined || isInBase(ray)) return false
   if (rangeIn(line).includes('+') || (line.includes('--hash') && mayBeRebuild(ray))) return true
@@ -314,13 +347,16 @@ function sourceOf({ pinned, main = [], extra = [], isFetched }: Indexes, lines: 
     : { lines, main: main.map(indexId), extra: extra.map(indexId), ...fetched }
 }
 
-/** Without a hash, nothing proves that a file is from the line's index. PyTorch's index goes with the job. */
+/**
+ * The requirement lines of a package that is bound to a source. A line without a hash gets a placeholder, since nothing
+ * else proves that a file came from its index. PyTorch's index needs none, because the job adds that index itself.
+ */
 function boundLines(declared: Declared): string[] {
   const { name, line, indexes = {} } = declared
-  const isProved =
+  const isVerifiable =
     line.includes('--hash=') || Object.keys(indexes).length === 0 || pytorchOptions(indexes.pinned).length > 0
-  const own = isProved ? line : `${line} --hash=sha256:${NO_FILE}`
-  // A provider of 0.3.0 would take its own copy.
-  const isAtRisk = mayBeRebuild(declared) && pytorchOptions(indexes.pinned).length === 0
-  return isAtRisk ? [own, `-c ${name}<0`] : [own]
+  const hashedLine = isVerifiable ? line : `${line} --hash=sha256:${NO_FILE}`
+  // A provider of version 0.3.0 would use its preinstalled copy instead.
+  const mayUseBaseCopy = mayBeRebuild(declared) && pytorchOptions(indexes.pinned).length === 0
+  return mayUseBaseCopy ? [hashedLine, `-c ${name}<0`] : [hashedLine]
 }

@@ -1,4 +1,4 @@
-/** Follows what the packages of a lock need, and writes those that a project has as lines of a requirements file. */
+/** Walks a lock file's dependency graph, and converts the packages that a project needs into requirement lines. */
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 import { normalName } from '../packages/requirements.ts'
 import { satisfies } from '../packages/version-ranges.ts'
@@ -6,11 +6,11 @@ import { type Declared, isPypi, type ProjectFile, pytorchOptions } from './decla
 import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
 import { acceptsPython, holds, type Platform, PLATFORMS, markerOf, pythonWithin } from './platforms.ts'
 
-/** What a project or a package needs. */
+/** A dependency of a project or package. */
 export interface Need {
   name: string
   extras?: readonly string[] | undefined
-  /** Only if this extra of the package is asked for. */
+  /** If set, the dependency applies only when this extra of the dependent package is requested. */
   ofExtra?: string
   marker?: string | undefined
   /** The exact version, if the lock has several. */
@@ -28,13 +28,13 @@ export interface LockedPackage {
   needs: readonly Need[]
   /** Names of its files, with their SHA-256 as hex where it is known. */
   files: ReadonlyArray<{ name: string; sha256: string }>
-  /** Set if it comes from no index. */
+  /** The package's origin, if it does not come from an index. */
   from?: Pick<Declared, 'problem' | 'folder' | 'origin'> | undefined
-  /** Tells it from others of its name and version. */
+  /** Distinguishes packages with the same name and version. */
   source?: string
-  /** The address of its index. */
+  /** The URL of its index. */
   index?: string | undefined
-  /** Where it is the one to take, if there are several versions. */
+  /** If the lock has several versions, the environment markers that select this one. */
   markers?: readonly string[] | undefined
   python?: string | undefined
 }
@@ -42,7 +42,7 @@ export interface LockedPackage {
 /** The content of a lock. */
 export interface Lock {
   packages: readonly LockedPackage[]
-  /** What the project itself needs. */
+  /** The project's direct dependencies. */
   needs: readonly Need[]
   /** Its extras and groups. */
   sets: readonly LockedSet[]
@@ -53,14 +53,14 @@ export interface Lock {
 /** An extra or a group. */
 export interface LockedSet extends Pick<PackageSet, 'kind' | 'name' | 'conflicts'> {
   needs: readonly Need[]
-  /** What the lock's markers call it. */
+  /** The set's name in the lock's `extra` markers. */
   inMarkers?: string
 }
 
 /** All packages that the project needs on Linux. */
 export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
-  const fitting = PLATFORMS.filter(({ python }) => acceptsPython(lock.python, python))
-  const platforms = fitting.length === 0 ? PLATFORMS : fitting
+  const compatible = PLATFORMS.filter(({ python }) => acceptsPython(lock.python, python))
+  const platforms = compatible.length === 0 ? PLATFORMS : compatible
   const byName = Map.groupBy(lock.packages, ({ name }) => normalName(name))
   const graphOf = (sets: readonly LockedSet[]): Graph => {
     const needs = [...lock.needs, ...sets.flatMap((set) => set.needs)]
@@ -91,34 +91,37 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
   }
 }
 
-/** The lines of locked packages. In a large lock, those of PyPI have no hashes, so that providers accept its size. */
+/**
+ * Converts locked packages into requirement lines. For a large lock, omits the hashes of PyPI packages to stay within
+ * the providers' size limit.
+ */
 export function declaredOf(
   rows: ReadonlyArray<{ locked: LockedPackage; marker: string; needs?: string[] }>
 ): Declared[] {
-  const declare = (hashesAll: boolean): Declared[] =>
-    rows.map(({ locked, marker, needs = [] }) => ({ ...declared(locked, marker, hashesAll), needs }))
+  const declare = (keepsAllHashes: boolean): Declared[] =>
+    rows.map(({ locked, marker, needs = [] }) => ({ ...toDeclared(locked, marker, keepsAllHashes), needs }))
   const packages = declare(true)
   const isLarge = packages.reduce((sum, { line }) => sum + line.length, 0) > MAX_REQUIREMENTS_BYTES * 0.75
   return isLarge ? declare(false) : packages
 }
 
 /**
- * Refuses a lock that lacks what `pyproject.toml` asks for. uv would renew it, and Poetry refuses it too.
- * @param renew the command that writes the lock
+ * Throws if the lock does not satisfy `pyproject.toml`. uv would update such a lock, and Poetry rejects it too.
+ * @param relockCommand the command that updates the lock
  */
-export function refuseStale(packages: readonly LockedPackage[], needs: readonly Need[], renew: string): void {
+export function refuseStale(packages: readonly LockedPackage[], needs: readonly Need[], relockCommand: string): void {
   for (const { name, marker, accepts = '' } of needs) {
     if (marker !== undefined && !PLATFORMS.every((platform) => holds(marker, platform))) continue
     const fits = ({ version, from }: LockedPackage): boolean => from !== undefined || satisfies(version, accepts)
     if (!packages.some((each) => normalName(each.name) === normalName(name) && fits(each)))
-      throw new Error(`it lacks ${name}${accepts.trim()}, which pyproject.toml asks for. Run \`${renew}\``)
+      throw new Error(`it lacks ${name}${accepts.trim()}, which pyproject.toml asks for. Run \`${relockCommand}\``)
   }
 }
 
-/** For each package, the platforms that get it and the packages that it needs there. */
+/** For each package, the platforms that install it (`on`) and its dependencies on them (`needs`). */
 type Graph = Map<LockedPackage, { on: Set<Platform>; needs: Set<string> }>
 
-/** Adds all packages that one platform gets. */
+/** Adds all packages that one platform installs. */
 function addNeeded(
   graph: Graph,
   platform: Platform,
@@ -126,42 +129,45 @@ function addNeeded(
   needs: readonly Need[],
   byName: ReadonlyMap<string, readonly LockedPackage[]>
 ): void {
-  const found = new Map<LockedPackage, Set<string>>()
-  const isTrue = (marker: string | undefined): boolean => marker === undefined || holds(marker, platform, projectExtras)
-  const queue = needs.filter(({ marker }) => isTrue(marker))
-  // The queue grows while it is worked off.
+  const visitedExtras = new Map<LockedPackage, Set<string>>()
+  const markerHolds = (marker: string | undefined): boolean =>
+    marker === undefined || holds(marker, platform, projectExtras)
+  const queue = needs.filter(({ marker }) => markerHolds(marker))
+  // Breadth-first search: the loop appends to the queue.
   for (const need of queue) {
-    const each = choose(byName.get(normalName(need.name)) ?? [], need, platform.python, isTrue)
-    if (each === undefined) continue
-    const extras = found.get(each)
+    const locked = chooseVersion(byName.get(normalName(need.name)) ?? [], need, platform.python, markerHolds)
+    if (locked === undefined) continue
+    const extras = visitedExtras.get(locked)
     const added = (need.extras ?? []).filter((extra) => extras?.has(extra) !== true)
     if (extras !== undefined && added.length === 0) continue
-    found.set(each, new Set([...(extras ?? []), ...added]))
-    const more = each.needs.filter(
+    visitedExtras.set(locked, new Set([...(extras ?? []), ...added]))
+    const dependencies = locked.needs.filter(
       ({ ofExtra, marker }) =>
-        (ofExtra === undefined ? extras === undefined : added.includes(ofExtra)) && isTrue(marker)
+        (ofExtra === undefined ? extras === undefined : added.includes(ofExtra)) && markerHolds(marker)
     )
-    queue.push(...more)
-    const row = graph.get(each) ?? { on: new Set(), needs: new Set() }
-    graph.set(each, row)
+    queue.push(...dependencies)
+    const row = graph.get(locked) ?? { on: new Set(), needs: new Set() }
+    graph.set(locked, row)
     row.on.add(platform)
-    for (const { name } of more) row.needs.add(normalName(name))
+    for (const { name } of dependencies) row.needs.add(normalName(name))
   }
 }
 
-function choose(
-  some: readonly LockedPackage[],
+function chooseVersion(
+  candidates: readonly LockedPackage[],
   need: Need,
   python: string,
-  isTrue: (marker: string) => boolean
+  markerHolds: (marker: string) => boolean
 ): LockedPackage | undefined {
-  const exact = some.filter(
+  const exact = candidates.filter(
     ({ version, source }) => (need.version ?? version) === version && (need.source ?? source) === source
   )
   if (need.source !== undefined) return exact[0]
-  const fitting = exact.filter((each) => acceptsPython(each.python, python) && (each.markers?.some(isTrue) ?? true))
+  const compatible = exact.filter(
+    (each) => acceptsPython(each.python, python) && (each.markers?.some(markerHolds) ?? true)
+  )
   const { accepts } = need
-  return fitting.find(({ version }) => accepts === undefined || satisfies(version, accepts)) ?? fitting[0]
+  return compatible.find(({ version }) => accepts === undefined || satisfies(version, accepts)) ?? compatible[0]
 }
 
 /** The name of a file that a lock gives by its URL or path. */
@@ -173,8 +179,11 @@ export function isForLinux({ name }: { name: string }): boolean {
   return name.endsWith('any.whl') || /[-.](many)?linux[^-]*(x86_64|aarch64)\.whl$/.test(name)
 }
 
-/** @param hashesAll false if only packages from other indexes than PyPI keep their hashes, which prove their origin */
-function declared(locked: LockedPackage, marker: string, hashesAll: boolean): Declared {
+/**
+ * @param keepsAllHashes if false, only packages from indexes other than PyPI keep their hashes, which prove their
+ * origin
+ */
+function toDeclared(locked: LockedPackage, marker: string, keepsAllHashes: boolean): Declared {
   const { version, files, from, index } = locked
   const name = normalName(locked.name)
   if (from !== undefined) {
@@ -185,9 +194,11 @@ function declared(locked: LockedPackage, marker: string, hashesAll: boolean): De
   const isUsable = (file: { name: string }): boolean => isForLinux(file) || (mayBeBuilt && !file.name.endsWith('.whl'))
   const indexes = index === undefined || isPypi(index) ? undefined : { pinned: index }
   const requirement = `${name}==${version}${marker === '' ? '' : ` ; ${marker}`}`
-  // A provider's index can have a wheel that its owner has built, so this hash is not in the line.
+  // A provider's index may serve a wheel that its owner built from the sdist, so the line must not pin the sdist's
+  // hash.
   if (indexes === undefined && !files.some(isForLinux))
     return { name, line: requirement, sdistHash: files.find(isUsable)?.sha256 }
-  const hashes = hashesAll || indexes !== undefined ? files.filter((file) => isUsable(file) && file.sha256 !== '') : []
+  const hashes =
+    keepsAllHashes || indexes !== undefined ? files.filter((file) => isUsable(file) && file.sha256 !== '') : []
   return { name, line: [requirement, ...hashes.map(({ sha256 }) => `--hash=sha256:${sha256}`)].join(' '), indexes }
 }

@@ -1,12 +1,12 @@
 /**
- * Finds the packages of a project as it lies in its folder: in the lock of uv or Poetry, in `requirements.txt`, or in what
- * else people keep there. Providers get one text, as if it was a requirements file.
+ * Finds the packages that a project directory declares: in a uv or Poetry lock file, in `requirements.txt` or in
+ * another dependency file. Providers receive them as one text in requirements file format.
  */
 import { readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
-import { LayerError, refusal } from '../errors.ts'
+import { LayerError, requirementsError } from '../errors.ts'
 import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { Wanted } from './extras.ts'
@@ -18,61 +18,61 @@ import { declaresNothing } from './merged-files.ts'
 import { type FileReader, projectFiles, unreadFile, whyUnread } from './project-files.ts'
 import { KNOWN_MODULES, provides, UNLOCKED_MODULES } from './program/python-modules.ts'
 import { pinnedPython } from './python-version.ts'
-import { refuseHidden, usesSrc } from './program/src-layout.ts'
+import { rejectShadowedPackage, usesSrc } from './program/src-layout.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 
-/** Packages that a folder brings. */
+/** The packages to install for a project. */
 export interface ProjectPackages {
-  /** The name of the file. */
+  /** The name of the file that declares them. */
   from: string
-  /** What it asks for, as a requirements file. */
+  /** The packages, in requirements file format. */
   text: string
   count: number
-  /** The extras and groups that are among them, like `extra plots`. */
+  /** The selected extras and groups, such as `extra plots`. */
   chosen?: string[]
-  /** Where further packages come from: a script's name, or `--with`. */
+  /** Other sources of packages: a script's name, or `--with`. */
   alsoFrom?: string[]
   downloadBytes?: number
-  /** Those that are sent beside the working directory. */
+  /** The packages that are uploaded separately from the working directory. */
   sent?: string[]
-  /** Set if the project's build tells its dependencies. */
+  /** Set if the project's dependencies are known only after building it. */
   isDynamic?: true
-  /** The minor version of Python that the project asks for, unless any will do. */
+  /** The minor Python version that the project requires. Unset if any version works. */
   python?: string
 }
 
-/** What was found, for people too. */
+/** The result of `findProject`, including notes to show to the user. */
 export interface FoundProject {
   /** Undefined if nothing is to be installed. */
   packages?: ProjectPackages
-  /** What of the file providers cannot install, and the program does not import. */
+  /** Declared packages that are skipped, because providers cannot install them and the program does not import them. */
   leftOut: string[]
   /** The job runs without the packages if they cannot be installed. */
   isOptional?: boolean
-  /** Set if the program does not need Ray: the providers' own packages that it may import. */
+  /** Set if the program does not need Ray. Lists the providers' preinstalled packages that it may import. */
   raylessImports?: string[]
   /** How the packages may differ from those that the project declares. */
   changes?: string[]
   /** The file as it was read, before packages were added or left out. */
   read?: { from: string; file: ProjectFile }
-  /** What could not be fetched. */
+  /** Notes about packages that could not be fetched. */
   unfetched?: string[]
   /** The program imports modules below `src`. */
   usesSrc?: true
-  /** What is to be run, if the command is a script of the project and so no file. */
+  /** The command to run instead, if the original names one of the project's entry point scripts rather than a file. */
   command?: string[]
   /** Why the project itself is not installed, although it is a package. */
   notInstalled?: string
-  /** Why a file or a setting that is there is not used. */
+  /** An existing file or setting that is ignored, and the reason. */
   unused?: { from: string; why: string }
-  /** Why the job does not get the Python that a file asks for. */
+  /** A file whose Python version the job does not get, and the reason. */
   unmetPython?: { from: string; why: string }
-  /** The requirements with which a job without GPUs avoids the download of CUDA. */
+  /** The CPU-only requirements that let a job without GPUs skip the CUDA download. */
   cpuBuilds?: string[]
-  /** What the job gets of a conda file, for people. */
+  /** Lines that tell the user which parts of a conda file the job gets. */
   condaLines?: string[]
   local?: LocalUse
-  /** The minor version of Python that the job asks for first. */
+  /** The job's preferred minor Python version. */
   python?: string
 }
 
@@ -81,13 +81,13 @@ const NO_PACKAGES: ProjectFile = { packages: [], options: [] }
 export const NOT_NEEDED = 'the command needs none of its packages'
 export const UNREAD_WHY = 'Swarm does not read its dependencies; export them to pylock.toml or requirements.txt'
 
-/** How `findProject` looks. */
+/** Options for `findProject`. */
 export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras' | 'groups' | 'runner'>> {
   /** The job has a requirements file that the user has named. */
   hasRequirements?: boolean
-  /** False if the user has said which ones, or none. */
+  /** False if the user specified the packages explicitly, or asked for none. */
   wantsPackages?: boolean
-  /** Whether the program may import anything that is there, as a notebook does. */
+  /** Whether the program may import any available module, as a notebook can. */
   isOpen?: boolean
   isInImage?: boolean
   /** The job's setup script, which may use any of the packages. */
@@ -95,13 +95,16 @@ export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras'
   pythonPath?: string | undefined
   /** Absolute paths that are not uploaded with the folder, such as datasets. */
   without?: readonly string[]
-  /** The user's variables. With them, packages from paths, git, URLs and private indexes come with the job. */
+  /**
+   * The user's environment variables. If set, packages from paths, git, URLs and private indexes are fetched locally
+   * and uploaded with the job.
+   */
   env?: NodeJS.ProcessEnv
-  /** Takes the place of the project's files. */
+  /** A file to use instead of the project's dependency files. */
   named?: { from: string; file: ProjectFile } | undefined
   /** The user's local environment, if the job may use it. */
   environment?: LocalEnvironment | undefined
-  /** All packages of that environment take the place of the project's files. */
+  /** Use all packages of the local environment instead of the project's dependency files. */
   isAllLocal?: boolean
 }
 
@@ -109,12 +112,12 @@ interface Program {
   needs: ProgramNeeds
   /** See `isPlainCommand`. */
   isPlain: boolean
-  /** `uv run` stays in the command, and makes its own environment. */
+  /** The command is `uv run`, which creates its own environment. */
   runsUv: boolean
 }
 
-/** What a program needs of which nobody knows what it will import. */
-const ANY: ProgramNeeds = {
+/** The needs assumed for a program whose imports are unknown. */
+const UNKNOWN_NEEDS: ProgramNeeds = {
   modules: new Set(['']),
   imports: new Set(),
   firmImports: new Set(),
@@ -131,17 +134,18 @@ const ANY: ProgramNeeds = {
   usesSrc: true
 }
 
-/** Below the limits of providers, so that a line about the file has room. */
+/** Below the providers' limits, to leave room for an extra line that describes the file. */
 const MAX_BYTES = MAX_REQUIREMENTS_BYTES - 1024
 const MAX_LINES = 1_900
 
-/** Programs that every provider has, and no project brings. */
+/** Interpreters that every provider has, and that no project installs. */
 const INTERPRETERS = /^(python[\d.]*|bash|sh)$/
 
 /**
- * Looks for the packages of a program, and for what else it has where its project is installed.
- * @param dir the folder that is sent to the providers
- * @throws LayerError requirements, if the program needs a package that providers cannot have from its own source
+ * Finds the packages that a program needs, and whatever else installing its project would provide, such as entry point
+ * scripts.
+ * @param dir the directory that is uploaded to providers
+ * @throws LayerError requirements, if the program needs a package that providers cannot get from its declared source
  */
 export async function findProject(
   dir: string,
@@ -158,16 +162,17 @@ export async function findProject(
     without = []
   } = options
   const names = new Set(await readdir(dir).catch(() => []))
-  const asksSets = extras.length + groups.length > 0
+  const hasExtrasOrGroups = extras.length + groups.length > 0
   const { named, runner, env } = options
-  const asked = { extras, groups, runner, env }
-  const there = wantsPackages ? await projectFiles(dir, names, asked) : []
-  if (named !== undefined) there.unshift([named.from, async () => async () => named.file])
-  if (asksSets && there.length === 0) throw refusal(`extras and groups need a pyproject.toml, and ${dir} has none`)
-  const unread = wantsPackages ? await unreadFile(dir, names) : undefined
+  const selection = { extras, groups, runner, env }
+  const readers = wantsPackages ? await projectFiles(dir, names, selection) : []
+  if (named !== undefined) readers.unshift([named.from, async () => async () => named.file])
+  if (hasExtrasOrGroups && readers.length === 0)
+    throw requirementsError(`extras and groups need a pyproject.toml, and ${dir} has none`)
+  const unsupportedFile = wantsPackages ? await unreadFile(dir, names) : undefined
   if (
-    there.length + originsOf(options).length === 0 &&
-    unread === undefined &&
+    readers.length + originsOf(options).length === 0 &&
+    unsupportedFile === undefined &&
     options.environment === undefined &&
     options.hasRequirements !== true &&
     !names.has('src') &&
@@ -178,70 +183,77 @@ export async function findProject(
   const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, command) : undefined
   let files: Promise<string[]> | undefined
   const listFiles = async (): Promise<string[]> => await (files ??= filesOf(dir, without))
-  const needs = isOpen ? ANY : await programNeeds(dir, script ?? command, listFiles, pythonPath)
-  if (wantsPackages && needs.usesSrc && names.has('src')) refuseHidden(dir, needs)
-  const used = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
+  const needs = isOpen ? UNKNOWN_NEEDS : await programNeeds(dir, script ?? command, listFiles, pythonPath)
+  if (wantsPackages && needs.usesSrc && names.has('src')) rejectShadowedPackage(dir, needs)
+  const effectiveNeeds = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
   const isPlain = !isOpen && options.setup === undefined && isPlainCommand(dir, script ?? command, needs)
   const runsUv = command[0] === 'uv' && command[1] === 'run'
-  const program = { needs: used, isPlain, runsUv }
+  const program = { needs: effectiveNeeds, isPlain, runsUv }
   const found =
-    (await findPackages(dir, there, program, asked, options)) ?? (await findLocalPackages(dir, program, options))
+    (await findPackages(dir, readers, program, selection, options)) ?? (await findLocalPackages(dir, program, options))
   const rayless =
     found.packages !== undefined || options.hasRequirements
-      ? await (await import('./program/base-imports.ts')).raylessImports(dir, used, listFiles)
+      ? await (await import('./program/base-imports.ts')).raylessImports(dir, effectiveNeeds, listFiles)
       : undefined
   const mayDiffer = (needs.imports.size > 0 || !isPlain) && !needs.installs
   const isLocked =
     (found.local === undefined && found.packages?.from.includes('lock') === true) ||
     found.local?.takes === 'all' ||
-    (found.packages?.isDynamic && unread?.startsWith('setup.'))
+    (found.packages?.isDynamic && unsupportedFile?.startsWith('setup.'))
   return {
     ...found,
-    ...(unread !== undefined && mayDiffer && !isLocked
+    ...(unsupportedFile !== undefined && mayDiffer && !isLocked
       ? {
           unused: {
-            from: unread,
-            why: unread.startsWith('setup.') ? 'add --with . to install its dependencies' : UNREAD_WHY
+            from: unsupportedFile,
+            why: unsupportedFile.startsWith('setup.') ? 'add --with . to install its dependencies' : UNREAD_WHY
           }
         }
       : {}),
     ...((await usesSrc(dir, needs, isInImage)) ? { usesSrc: true } : {}),
-    ...given({ command: script, raylessImports: rayless })
+    ...omitUndefined({ command: script, raylessImports: rayless })
   }
 }
 
-/** Installs all that the first file with packages declares, or nothing for a plain command. Undefined if none has any. */
+/**
+ * Returns all packages of the first file that declares any, or no packages for a plain command. Returns undefined if no
+ * file declares any.
+ */
 async function findPackages(
   dir: string,
-  there: readonly FileReader[],
+  readers: readonly FileReader[],
   program: Program,
-  asked: Omit<Wanted, 'uses'>,
+  selection: Omit<Wanted, 'uses'>,
   options: ProjectOptions
 ): Promise<FoundProject | undefined> {
   const { needs, isPlain } = program
   const origins = originsOf(options)
-  const isAsked = asked.extras.length + asked.groups.length + origins.length > 0 || options.named !== undefined
-  const showsNoUse = !isAsked && needs.modules.size === 0 && !needs.importsByName && !needs.startsUnseen
-  const installsItself = !isAsked && needs.installs
-  for (const [from, load] of there) {
-    if (program.runsUv && !isAsked) return { leftOut: [], unused: { from, why: 'uv installs the packages in the job' } }
-    if (isPlain && !isAsked && needs.imports.size === 0) return notNeeded(from)
+  const isExplicitlyRequested =
+    selection.extras.length + selection.groups.length + origins.length > 0 || options.named !== undefined
+  const showsNoPackageUse =
+    !isExplicitlyRequested && needs.modules.size === 0 && !needs.importsByName && !needs.startsUnseen
+  const installsOwnPackages = !isExplicitlyRequested && needs.installs
+  for (const [from, load] of readers) {
+    if (program.runsUv && !isExplicitlyRequested)
+      return { leftOut: [], unused: { from, why: 'uv installs the packages in the job' } }
+    if (isPlain && !isExplicitlyRequested && needs.imports.size === 0) return notNeeded(from)
     // Up to 0.4.0 such programs ran without their packages, so a failed installation must not stop them.
-    let isOptional = installsItself || (showsNoUse && needs.imports.size === 0)
+    let isOptional = installsOwnPackages || (showsNoPackageUse && needs.imports.size === 0)
     try {
-      const declared = await readWanted(await load(), dir, from, asked, needs)
+      const declared = await readWanted(await load(), dir, from, selection, needs)
       if (declaresNothing(declared.packages)) continue
       const { file, local } = await preferLocal(declared, dir, needs, options)
       const { isServedByBase, mayHaveOtherVersions } = await import('./job-packages.ts')
-      const isServed = showsNoUse && isServedByBase(file, needs)
-      const isInDoubt = isDynamic(file) || file.isStale || local !== undefined || mayHaveOtherVersions(file, needs)
-      if (isPlain && isServed && !isInDoubt) return notNeeded(from)
-      const isRefused = file.isStale === true && asked.runner?.switches.includes('--locked') === true
-      isOptional = !isRefused && (installsItself || isServed)
-      if (isRefused) throw refusal(String(file.changes?.[0]))
+      const isBaseSufficient = showsNoPackageUse && isServedByBase(file, needs)
+      const mayDifferFromBase =
+        isDynamic(file) || file.isStale || local !== undefined || mayHaveOtherVersions(file, needs)
+      if (isPlain && isBaseSufficient && !mayDifferFromBase) return notNeeded(from)
+      const isRefused = file.isStale === true && selection.runner?.switches.includes('--locked') === true
+      isOptional = !isRefused && (installsOwnPackages || isBaseSufficient)
+      if (isRefused) throw requirementsError(String(file.changes?.[0]))
       return {
         ...(await allPackages(file, from, dir, needs, options)),
-        ...given({ local }),
+        ...omitUndefined({ local }),
         ...(isOptional && { isOptional })
       }
     } catch (error) {
@@ -269,7 +281,7 @@ async function findLocalPackages(dir: string, program: Program, options: Project
   const { needs, runsUv } = program
   if (!isAllLocal && originsOf(options).length > 0) {
     const { file, local } = await preferLocal(NO_PACKAGES, dir, needs, options)
-    return { ...(await allPackages(file, '', dir, needs, options)), ...given({ local }) }
+    return { ...(await allPackages(file, '', dir, needs, options)), ...omitUndefined({ local }) }
   }
   if (environment === undefined || (!isAllLocal && (runsUv || needs.installs))) return { leftOut: [] }
   const { label, python } = environment
@@ -286,7 +298,7 @@ async function findLocalPackages(dir: string, program: Program, options: Project
   }
 }
 
-/** The packages of a file and the added ones, with what the requester supplies. */
+/** Combines a file's packages with the added ones, and fetches those that the requester must upload. */
 async function allPackages(
   file: ProjectFile,
   from: string,
@@ -297,25 +309,27 @@ async function allPackages(
   const { env, without } = options
   const origins = originsOf(options)
   let all = origins.length === 0 ? file : await (await import('./added-packages.ts')).withAdditions(file, dir, options)
-  const fetches =
+  const needsFetch =
     env !== undefined && all.packages.some(({ origin, indexes }) => origin ?? indexes?.pinned ?? indexes?.main)
-  if (fetches) all = await (await import('./supplier.ts')).supply(all, dir, { env, without })
+  if (needsFetch) all = await (await import('./supplier.ts')).supply(all, dir, { env, without })
   const { text, count, leftOut, sent } = (await import('./job-packages.ts')).jobPackages(all, dir, needs)
   const found = {
     leftOut,
     read: { from, file },
-    ...given({ unfetched: unlessEmpty(all.notes), changes: unlessEmpty(all.changes) })
+    ...omitUndefined({ unfetched: unlessEmpty(all.notes), changes: unlessEmpty(all.changes) })
   }
   if (count === 0) return found
   if (Buffer.byteLength(text) > MAX_BYTES || text.split('\n').length > MAX_LINES)
-    throw refusal(`${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`)
+    throw requirementsError(
+      `${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`
+    )
   const path = join(dir, from)
   const [first = '', ...alsoFrom] = [from || [], file.alsoFrom ?? [], origins].flat()
-  const isSized = from.endsWith('uv.lock') && origins.length === 0
-  const details = given({
+  const hasDownloadSizes = from.endsWith('uv.lock') && origins.length === 0
+  const details = omitUndefined({
     sent: unlessEmpty(sent),
-    isDynamic: (fetches && isDynamic(all)) || undefined,
-    downloadBytes: isSized ? (await import('./fetch/download-size.ts')).lockedBytes(path, text) : undefined,
+    isDynamic: (needsFetch && isDynamic(all)) || undefined,
+    downloadBytes: hasDownloadSizes ? (await import('./fetch/download-size.ts')).lockedBytes(path, text) : undefined,
     chosen: unlessEmpty(file.chosen),
     alsoFrom: unlessEmpty(alsoFrom),
     python:
@@ -330,7 +344,7 @@ function unlessEmpty(texts: readonly string[] = []): string[] | undefined {
   return texts.length === 0 ? undefined : [...new Set(texts)]
 }
 
-/** Whether only the project's build can tell its dependencies. */
+/** Whether the project's dependencies are known only after building it. */
 function isDynamic({ packages }: ProjectFile): boolean {
   return packages.some(({ origin }) => origin?.path === '.')
 }
@@ -340,35 +354,35 @@ async function readWanted(
   read: Reader,
   dir: string,
   from: string,
-  asked: Omit<Wanted, 'uses'>,
+  selection: Omit<Wanted, 'uses'>,
   needs: ProgramNeeds
 ): Promise<ProjectFile> {
-  // Only a lock tells whether the main dependencies bring a package such as NumPy along.
-  const counts = (module: string): boolean =>
+  // Only a lock file shows whether the main dependencies already pull in a package such as NumPy.
+  const isRelevant = (module: string): boolean =>
     from.endsWith('.lock') ? !/^(ray|swarm)$/.test(module) : UNLOCKED_MODULES.has(module) || !KNOWN_MODULES.has(module)
   const uses = [
-    ...[...needs.firmImports].filter(counts),
+    ...[...needs.firmImports].filter(isRelevant),
     ...[...needs.commands].filter((word) => !INTERPRETERS.test(word))
   ]
   try {
-    const file = await read(join(dir, from), { ...asked, uses })
-    // A function that may never be called is no reason to fetch an optional package from git or a URL.
+    const file = await read(join(dir, from), { ...selection, uses })
+    // Do not fetch an optional package from git or a URL just for an import in a function that may never be called.
     const remote = file.packages.filter(({ origin }) => origin?.git ?? origin?.url)
-    const sure = uses.filter(
+    const certainUses = uses.filter(
       (use) => needs.eagerImports.has(use) || needs.commands.has(use) || !remote.some(({ name }) => provides(name, use))
     )
-    return sure.length === uses.length ? file : await read(join(dir, from), { ...asked, uses: sure })
+    return certainUses.length === uses.length ? file : await read(join(dir, from), { ...selection, uses: certainUses })
   } catch (error) {
-    throw refusal(`${from} cannot be used: ${whyUnread(error)}`)
+    throw requirementsError(`${from} cannot be used: ${whyUnread(error)}`)
   }
 }
 
-/** Where packages come from besides the project's files. */
+/** Names the sources of packages other than the project's files. */
 function originsOf({ added = [], script }: Additions): string[] {
   return [...(script?.dependencies.length ? [script.name] : []), ...(added.length > 0 ? ['--with'] : [])]
 }
 
-/** Many projects have a `pyproject.toml` for other reasons than packages, so nothing is said of that. */
+/** Does not report `pyproject.toml` as unused, since many projects have one only for other settings. */
 function notNeeded(from: string): FoundProject {
   return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why: NOT_NEEDED } }) }
 }

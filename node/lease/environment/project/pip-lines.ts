@@ -1,15 +1,15 @@
-/** Reads the lines of a requirements file that was found in a project, each with its source. */
+/** Parses a project's requirements file, and determines the source of each package. */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { logicalLines } from '../packages/requirements.ts'
 import {
-  askedAs,
+  withExtrasAndMarkerOf,
   type Declared,
   type IndexUse,
   indexesFor,
   isPypi,
-  local,
+  localPackage,
   type ProjectFile,
   pytorchOptions
 } from './declared.ts'
@@ -25,18 +25,18 @@ import {
 } from './requirement.ts'
 import { hasSources, Sources } from './sources.ts'
 
-/** A line of options. In a constraints file it stands behind `-c`. */
-const OPTIONS = /^-c -|^-(?!c )/
+/** Matches a line of options. Lines from a constraints file have the prefix `-c`. */
+const OPTION_LINE = /^-c -|^-(?!c )/
 /** An option that says where packages come from. A line can have several, as in `--no-index --find-links wheels`. */
-const PLACE = /(?<!\S)(--index-url|--pypi-url|--extra-index-url|--find-links|-i|-f)[\s=]*["']?([^\s"']+)/g
+const SOURCE_OPTION = /(?<!\S)(--index-url|--pypi-url|--extra-index-url|--find-links|-i|-f)[\s=]*["']?([^\s"']+)/g
 const PRERELEASES = /^(-.*\s)?--pre(\s|$)/
 const EDITABLE = /^(-e\s*|--editable[\s=]+)/
 const TORCH_BUILD = /^torch(?:vision|audio)?\s*==\s*[\d.]+\+(\w+)/
 /** `.` or `.[plots]` */
-const OWN_FOLDER = /^(?:file:)?\.\/?(?:\[(.*)\])?$/
+const PROJECT_DIR_LINE = /^(?:file:)?\.\/?(?:\[(.*)\])?$/
 /** `pip freeze` writes the name of an editable package in a comment above its path. */
 const FROZEN_EDITABLE = /^# Editable .*\(([\w.-]+)==.*\)\r?\n(?:#.*\n)*-e +/gm
-/** For a package of conda, it writes the folder in which conda-forge or Anaconda has built it. */
+/** For a conda package, `pip freeze` writes the directory in which conda-forge or Anaconda built it. */
 const CONDA_BUILD =
   /^([\w.-]+) @ file:\/\/\S*\/(?:feedstock_root|croot|80754af9|ci_py\d+\w*|runner\/\w+\/conda-bld|[A-Z]:\/(?:bld|ci\w*|b\/abs_\w+))\/\S*$/
 
@@ -44,12 +44,13 @@ export async function readRequirementsTxt(path: string, wanted: Wanted): Promise
   const dir = dirname(path)
   const file = await readPipLines(await readRequirementsFile(path), dir, wanted)
   if (!hasSources(dir)) return file
-  // `uv export` and `uv pip compile` write no indexes, which stay in the project's settings.
+  // `uv export` and `uv pip compile` omit the indexes, so take them from the project's settings.
   const sources = new Sources(dir)
   const packages = file.packages.flatMap((each) => {
-    const placed = sources.place(each, []).map((found) => ({ ...each, ...found }))
-    const isPinned = each.indexes?.main === undefined && placed.every(({ indexes }) => indexes?.pinned !== undefined)
-    return each.indexes === undefined || isPinned ? placed : each
+    const withIndexes = sources.place(each, []).map((found) => ({ ...each, ...found }))
+    const isPinned =
+      each.indexes?.main === undefined && withIndexes.every(({ indexes }) => indexes?.pinned !== undefined)
+    return each.indexes === undefined || isPinned ? withIndexes : each
   })
   const indexUses = [...(file.indexUses ?? []), ...sources.indexUses]
   return { ...file, packages, options: [...file.options, ...sources.options], searched: sources.searched, indexUses }
@@ -69,7 +70,7 @@ export async function readSetupPy(path: string, { extras, groups }: Wanted): Pro
   }
 }
 
-/** @param dir the folder that paths start from */
+/** @param dir the base directory for relative paths */
 export async function readPipLines(
   text: string,
   dir: string,
@@ -79,24 +80,25 @@ export async function readPipLines(
   const lines = logicalLines(text.replaceAll(FROZEN_EDITABLE, '$1 @ ')).map((each) =>
     each.text.replace(EDITABLE, '').replace(CONDA_BUILD, '$1')
   )
-  const { options, linked, indexUses, ...indexes } = placesIn(lines, dir)
+  const { options, linked, indexUses, ...indexes } = parseSourceOptions(lines, dir)
   const file: ProjectFile = { packages: [], options, indexUses }
-  // pip ignores the sources of uv and Poetry, and would take namesakes from the index.
-  const keepsOwnFolder = isForPip === true && !hasSources(dir)
+  // pip ignores uv and Poetry source settings, and would install unrelated packages of the same name from the index.
+  const leavesProjectToPip = isForPip === true && !hasSources(dir)
   for (const line of lines) {
     const isConstraint = line.startsWith('-c ')
-    if (OPTIONS.test(line)) continue
-    const own = keepsOwnFolder ? null : OWN_FOLDER.exec(line)
-    if (own !== null && existsSync(join(dir, 'pyproject.toml'))) {
+    if (OPTION_LINE.test(line)) continue
+    const match = leavesProjectToPip ? null : PROJECT_DIR_LINE.exec(line)
+    if (match !== null && existsSync(join(dir, 'pyproject.toml'))) {
       const { readPyproject } = await import('./pyproject.ts')
-      const extras = own[1]?.split(',').map((name) => name.trim()) ?? []
+      const extras = match[1]?.split(',').map((name) => name.trim()) ?? []
       const project = await readPyproject(join(dir, 'pyproject.toml'), { ...wanted, extras, uses: [] })
       file.packages.push(...project.packages)
       file.options.push(...project.options)
       file.changes = project.changes ?? []
       indexUses.push(...(project.indexUses ?? []))
-    } else if (own !== null && hasSetupDependencies(dir)) file.packages.push(askedAs(dynamicProject(dir, []), line))
-    else if (own !== null) file.packages.push({ ...dynamicProject(dir, []), origin: undefined })
+    } else if (match !== null && hasSetupDependencies(dir))
+      file.packages.push(withExtrasAndMarkerOf(dynamicProject(dir, []), line))
+    else if (match !== null) file.packages.push({ ...dynamicProject(dir, []), origin: undefined })
     else if (isConstraint && requirementOf(line) !== undefined) file.options.push(line)
     else if (isConstraint)
       file.packages.push(
@@ -106,33 +108,39 @@ export async function readPipLines(
   }
   if (lines.some((line) => PRERELEASES.test(line)) && file.packages.some(({ line }) => /^[^=]+$|[<>~!]=/.test(line)))
     throw new Error('providers do not accept --pre; pin the versions you want, like torch==2.14.0rc1')
-  const placed = file.packages.map((each) => ({ ...each, indexes: indexesFor(each.name, indexes) ?? each.indexes }))
+  const withIndexes = file.packages.map((each) => ({
+    ...each,
+    indexes: indexesFor(each.name, indexes) ?? each.indexes
+  }))
   const mentioned = linked.map((each) => ({ ...each, isMention: true as const }))
   // `pip freeze` names PyTorch's builds, but not the index that has them.
-  const builds = placed.flatMap(
-    ({ line, indexes: own }) => (own?.main === undefined && TORCH_BUILD.exec(line)?.[1]) || []
+  const builds = withIndexes.flatMap(
+    ({ line, indexes: match }) => (match?.main === undefined && TORCH_BUILD.exec(line)?.[1]) || []
   )
   if (options.length === 0)
     options.push(...builds.flatMap((build) => pytorchOptions(`https://download.pytorch.org/whl/${build}`)))
-  return { ...file, packages: [...placed, ...mentioned] }
+  return { ...file, packages: [...withIndexes, ...mentioned] }
 }
 
-/** What options say about the sources of all lines. `linked` has the packages in folders of `--find-links`. */
-function placesIn(
+/**
+ * Parses the options that set package sources for the whole file. `linked` lists the packages in `--find-links`
+ * directories.
+ */
+function parseSourceOptions(
   lines: readonly string[],
   dir: string
 ): { main: string[]; extra: string[]; options: string[]; linked: Declared[]; indexUses: IndexUse[] } {
   const indexUses: IndexUse[] = []
-  const places = lines
-    .flatMap((line) => (OPTIONS.test(line) ? [...line.matchAll(PLACE)] : []))
+  const sourceOptions = lines
+    .flatMap((line) => (OPTION_LINE.test(line) ? [...line.matchAll(SOURCE_OPTION)] : []))
     .map(([, option = '', place = '']) => ({ option, place, isMain: /^(-i|--index-url|--pypi-url)$/.test(option) }))
-  // As for pip, the last one counts.
-  const last = places.findLast(({ isMain }) => isMain)
+  // As in pip, the last `--index-url` wins.
+  const last = sourceOptions.findLast(({ isMain }) => isMain)
   const main: string[] = []
   const extra: string[] = []
   const options: string[] = []
   const linked: Declared[] = []
-  for (const each of places) {
+  for (const each of sourceOptions) {
     const { option, place, isMain } = each
     if ((isMain && each !== last) || isPypi(place)) continue
     const folder = resolve(dir, place.replace(/^file:(\/\/)?/, ''))
@@ -151,5 +159,5 @@ function placesIn(
 
 function linkedFile(file: string, folder: string): Declared {
   const path = join(folder.replace(/^file:(\/\/)?/, ''), file)
-  return { ...local(nameOfFile(file), path), origin: { path, isLink: true } }
+  return { ...localPackage(nameOfFile(file), path), origin: { path, isLink: true } }
 }

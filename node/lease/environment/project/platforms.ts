@@ -17,11 +17,11 @@ export const PLATFORMS: readonly Platform[] = LOCKED_PYTHONS.flatMap((python) =>
   LOCKED_ARCHITECTURES.map((arch) => ({ python, arch }))
 )
 
-/** Which patch a provider has is not known, and one package too many does no harm. */
+/** Patch versions to try. A provider's patch version is unknown, and an unnecessary package is harmless. */
 const PATCHES = ['0', '2', '4', '99']
 
-/** Variables of markers that are the same for all providers. */
-const SAME: Readonly<Record<string, string>> = Object.freeze({
+/** Marker variables that have the same value on all providers. */
+const COMMON_MARKER_VALUES: Readonly<Record<string, string>> = Object.freeze({
   sys_platform: 'linux',
   platform_system: 'Linux',
   os_name: 'posix',
@@ -34,26 +34,30 @@ const SAME: Readonly<Record<string, string>> = Object.freeze({
 
 const TOKEN = /\s*(\(|\)|'[^']*'|"[^"]*"|===|==|~=|!=|<=|>=|<|>|not\s+in\b|[A-Za-z_][\w.]*)/y
 
-/** Whether a marker (PEP 508) is true on a platform. One that cannot be read counts as true. @param extras those that are installed */
-export function holds(given: string, { python, arch }: Platform, extras: readonly string[] = []): boolean {
-  const marker = given.replaceAll(/\bextra\s*([=!]=)\s*["']([^"']*)["']/g, (whole, operator: string, name: string) =>
-    extras.includes(name) ? `extra ${operator} ""` : whole
+/**
+ * Evaluates a PEP 508 marker on a platform. A marker that cannot be parsed counts as true.
+ * @param extras the installed extras
+ */
+export function holds(rawMarker: string, { python, arch }: Platform, extras: readonly string[] = []): boolean {
+  const marker = rawMarker.replaceAll(
+    /\bextra\s*([=!]=)\s*["']([^"']*)["']/g,
+    (match, operator: string, name: string) => (extras.includes(name) ? `extra ${operator} ""` : match)
   )
-  const at = (patch: string): Record<string, string> => ({
-    ...SAME,
+  const valuesForPatch = (patch: string): Record<string, string> => ({
+    ...COMMON_MARKER_VALUES,
     platform_machine: arch,
     python_version: python,
     python_full_version: `${python}.${patch}`,
     implementation_version: `${python}.${patch}`
   })
   try {
-    return PATCHES.some((patch) => new Marker(marker, at(patch)).value())
+    return PATCHES.some((patch) => new MarkerEvaluator(marker, valuesForPatch(patch)).value())
   } catch {
     return true
   }
 }
 
-class Marker {
+class MarkerEvaluator {
   readonly #tokens: string[] = []
   readonly #values: Readonly<Record<string, string>>
 
@@ -69,27 +73,27 @@ class Marker {
   }
 
   value(): boolean {
-    const value = this.#any()
+    const value = this.#parseOr()
     if (this.#tokens.length > 0) throw new Error('there is more')
     return value
   }
 
-  #any(): boolean {
-    let value = this.#all()
-    while (this.#take('or')) value = this.#all() || value
+  #parseOr(): boolean {
+    let value = this.#parseAnd()
+    while (this.#consume('or')) value = this.#parseAnd() || value
     return value
   }
 
-  #all(): boolean {
-    let value = this.#one()
-    while (this.#take('and')) value = this.#one() && value
+  #parseAnd(): boolean {
+    let value = this.#parseComparison()
+    while (this.#consume('and')) value = this.#parseComparison() && value
     return value
   }
 
-  #one(): boolean {
-    if (this.#take('(')) {
-      const value = this.#any()
-      if (!this.#take(')')) throw new Error('no end')
+  #parseComparison(): boolean {
+    if (this.#consume('(')) {
+      const value = this.#parseOr()
+      if (!this.#consume(')')) throw new Error('no end')
       return value
     }
     const [left = '', operator = '', right = ''] = this.#tokens.splice(0, 3)
@@ -104,7 +108,7 @@ class Marker {
     return value
   }
 
-  #take(token: string): boolean {
+  #consume(token: string): boolean {
     if (this.#tokens[0] !== token) return false
     this.#tokens.shift()
     return true
@@ -120,15 +124,15 @@ function compare(left: string, operator: string, right: string, isVersion: boole
   return true
 }
 
-/** A marker that is true on these platforms alone, of all for which a project is made. Empty if it is true on all. */
-export function markerOf(some: readonly Platform[], all: readonly Platform[]): string {
-  if (some.length === all.length) return ''
-  const groups = [...Map.groupBy(some, ({ arch }) => arch)].map(([arch, platforms]) => ({
+/** Builds a marker that selects exactly the platforms in `selected` out of `all`. Returns '' if they are the same. */
+export function markerOf(selected: readonly Platform[], all: readonly Platform[]): string {
+  if (selected.length === all.length) return ''
+  const groups = [...Map.groupBy(selected, ({ arch }) => arch)].map(([arch, platforms]) => ({
     pythons: platforms.map(({ python }) => `python_version == "${python}"`).join(' or '),
     isAll: platforms.length === all.filter((each) => each.arch === arch).length,
     ofArch: `platform_machine == "${arch}"`
   }))
-  // What is the same for all architectures need not name them.
+  // Omit the architecture if all architectures have the same Python versions.
   const [first = '', ...others] = new Set(groups.map(({ pythons }) => pythons))
   if (others.length === 0 && groups.length === new Set(all.map(({ arch }) => arch)).size) return first
   const texts = groups.map(({ pythons, isAll, ofArch }) => (isAll ? ofArch : `${ofArch} and (${pythons})`))
@@ -138,15 +142,15 @@ export function markerOf(some: readonly Platform[], all: readonly Platform[]): s
 /** Whether any release of a minor version is in a range. */
 export function acceptsPython(specifier: string | undefined, python: string): boolean {
   if (specifier === undefined) return true
-  const named = specifier.match(/(?<=\d\.\d+\.)\d+/g) ?? []
-  return ['0', '99', ...named].some((patch) => satisfies(`${python}.${patch}`, specifier))
+  const mentionedPatches = specifier.match(/(?<=\d\.\d+\.)\d+/g) ?? []
+  return ['0', '99', ...mentionedPatches].some((patch) => satisfies(`${python}.${patch}`, specifier))
 }
 
 /**
- * The version to ask for, given a range such as `>=3.12`: the oldest one, for which most packages have wheels. Undefined if
- * all fit, so that any provider can take the job, or if none does.
+ * Picks a Python version from a range such as `>=3.12`: the oldest, for which most packages have wheels. Returns
+ * undefined if none matches, or if all do, so that any provider can take the job.
  */
 export function pythonWithin(specifier: string | undefined): string | undefined {
-  const fitting = LOCKED_PYTHONS.filter((minor) => acceptsPython(specifier, minor))
-  return fitting.length === LOCKED_PYTHONS.length ? undefined : fitting[0]
+  const matching = LOCKED_PYTHONS.filter((minor) => acceptsPython(specifier, minor))
+  return matching.length === LOCKED_PYTHONS.length ? undefined : matching[0]
 }

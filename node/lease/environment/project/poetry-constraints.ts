@@ -1,10 +1,10 @@
-/** Reads how Poetry writes dependencies and their versions. */
+/** Parses Poetry's syntax for dependencies and version constraints. */
 import * as z from 'zod'
 import { PackageSource } from './sources.ts'
 
-/** What Poetry says of a package that is needed. A text is the version alone. */
+/** A Poetry dependency specification. A plain string is shorthand for the version. */
 const Constraint = z.preprocess(
-  (given) => (typeof given === 'string' ? { version: given } : given),
+  (input) => (typeof input === 'string' ? { version: input } : input),
   PackageSource.extend({
     version: z.string().default('*'),
     python: z.string().optional(),
@@ -15,32 +15,38 @@ const Constraint = z.preprocess(
   })
 )
 export type PoetryConstraint = z.infer<typeof Constraint>
-/** By the names of the packages. Some have several, for different machines. */
+/** Constraints keyed by package name. A package can have several, for different platforms. */
 export const PoetryTable = z
   .record(
     z.string(),
-    z.preprocess((given) => [given].flat(), z.array(Constraint))
+    z.preprocess((input) => [input].flat(), z.array(Constraint))
   )
   .default({})
 
-/** Poetry's constraint as pip writes it: `^1.2` is `>=1.2,<2`. Undefined for any version, and for alternatives. */
+/**
+ * Converts a Poetry constraint to pip syntax: `^1.2` becomes `>=1.2,<2`. Returns undefined for a wildcard, and for
+ * alternatives (`||`).
+ */
 export function rangeOf(constraint: string): string | undefined {
   const text = constraint.trim()
   if (text === '' || text === '*' || text.includes('||')) return undefined
   const parts = text.split(/\s*,\s*|\s+(?=[<>=!~^])/).map((part) => {
-    const [, sign = '', version = ''] = /^(===|[<>=!~]=|[<>=~^])?\s*v?(\S+)$/.exec(part) ?? []
-    if (sign === '^') return `>=${version},<${next(version, /^0*[1-9]/)}`
-    if (sign === '~') return `>=${version},<${next(version, undefined)}`
-    if (sign === '' || sign === '=') return `==${version}`
-    return `${sign}${version}`
+    const [, operator = '', version = ''] = /^(===|[<>=!~]=|[<>=~^])?\s*v?(\S+)$/.exec(part) ?? []
+    if (operator === '^') return `>=${version},<${upperBound(version, /^0*[1-9]/)}`
+    if (operator === '~') return `>=${version},<${upperBound(version, undefined)}`
+    if (operator === '' || operator === '=') return `==${version}`
+    return `${operator}${version}`
   })
   return parts.join(',')
 }
 
-/** The first version that `^` (up to the first number that is not 0) or `~` (up to the second one) no longer accepts. */
-function next(version: string, significant: RegExp | undefined): string {
+/**
+ * Returns the exclusive upper bound of a range. `^` increments the first nonzero component, and `~` the minor version.
+ * @param significant matches a nonzero component for `^`; undefined for `~`
+ */
+function upperBound(version: string, significant: RegExp | undefined): string {
   const numbers = (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '0').split('.').map(Number)
   const first = numbers.findIndex((each) => significant?.test(String(each)))
-  const at = significant === undefined ? Math.min(1, numbers.length - 1) : first < 0 ? numbers.length - 1 : first
-  return [...numbers.slice(0, at), (numbers[at] ?? 0) + 1].join('.')
+  const bumpIndex = significant === undefined ? Math.min(1, numbers.length - 1) : first < 0 ? numbers.length - 1 : first
+  return [...numbers.slice(0, bumpIndex), (numbers[bumpIndex] ?? 0) + 1].join('.')
 }

@@ -16,20 +16,20 @@ const LEGACY_KEYS = ['dependencies', 'dev-dependencies', 'extras', 'source']
 /** Whether any release of Poetry gives a project this hash. Later releases include more tables. */
 export function hasContentHash(path: string, hash: string): boolean {
   const { project, 'dependency-groups': groups, tool } = Pyproject.parse(parseToml(readTextFile(path)))
-  const poetry = only(tool.poetry, [...LEGACY_KEYS, 'group'])
-  const own = only(project, ['requires-python', 'dependencies', 'optional-dependencies'])
-  const standard = { ...(Object.keys(own).length > 0 && { project: own }), tool: { poetry } }
+  const poetry = pickKeys(tool.poetry, [...LEGACY_KEYS, 'group'])
+  const projectFields = pickKeys(project, ['requires-python', 'dependencies', 'optional-dependencies'])
+  const standard = { ...(Object.keys(projectFields).length > 0 && { project: projectFields }), tool: { poetry } }
   const legacy = { ...Object.fromEntries(LEGACY_KEYS.map((key) => [key, null])), ...poetry }
   return [legacy, standard, { ...standard, 'dependency-groups': groups }].some(
     (each) => digestOfText(pythonJson(each)) === hash
   )
 }
 
-function only(table: Record<string, unknown>, keys: readonly string[]): Record<string, unknown> {
+function pickKeys(table: Record<string, unknown>, keys: readonly string[]): Record<string, unknown> {
   return Object.fromEntries(Object.entries(table).filter(([key]) => keys.includes(key)))
 }
 
-/** As `json.dumps(value, sort_keys=True)` writes it. */
+/** Serializes like Python's `json.dumps(value, sort_keys=True)`. */
 function pythonJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(pythonJson).join(', ')}]`
   if (typeof value !== 'object' || value === null) return JSON.stringify(value)

@@ -1,4 +1,4 @@
-/** Reads `poetry.lock`, of Poetry 1 and 2. What the project itself needs stands in `pyproject.toml`. */
+/** Reads `poetry.lock` of Poetry 1 and 2. The project's direct dependencies come from `pyproject.toml`. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
@@ -6,7 +6,7 @@ import * as z from 'zod'
 import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import { FROM_GIT, FROM_URL, itself, local, type ProjectFile } from './declared.ts'
+import { FROM_GIT, FROM_URL, projectItself, localPackage, type ProjectFile } from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { type LockedPackage, type Need, packagesOf, refuseStale } from './lock-graph.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
@@ -50,53 +50,60 @@ const PoetryLock = z.looseObject({
 export async function readPoetryLock(path: string, wanted: Wanted): Promise<ProjectFile> {
   const { package: rows, metadata } = PoetryLock.parse(parseToml(readTextFile(path)))
   const project = join(dirname(path), 'pyproject.toml')
-  const own = existsSync(project) ? projectNeeds(project) : undefined
+  const manifest = existsSync(project) ? projectNeeds(project) : undefined
   const needs =
-    own?.needs ??
+    manifest?.needs ??
     rows
       .filter(({ optional, groups, category }) => !optional && groups.includes('main') && category === 'main')
       .map(({ name }) => ({ name }))
-  const packages = rows.map((row) => lockedOf(row, row.files ?? ownValue(metadata?.files, row.name) ?? []))
+  const packages = rows.map((row) => toLockedPackage(row, row.files ?? ownValue(metadata?.files, row.name) ?? []))
   const python = rangeOf(metadata?.['python-versions'] ?? '*')
-  const sets = own?.sets.map((set) => (set.kind === 'extra' ? { ...set, inMarkers: normalName(set.name) } : set)) ?? []
-  const all = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
-  const groups = own && wanted.runner?.tool === 'poetry' ? defaultGroups(project, all, wanted.runner) : []
+  const sets =
+    manifest?.sets.map((set) => (set.kind === 'extra' ? { ...set, inMarkers: normalName(set.name) } : set)) ?? []
+  const groupNames = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
+  const groups = manifest && wanted.runner?.tool === 'poetry' ? defaultGroups(project, groupNames, wanted.runner) : []
   const file = packagesOf({ packages, needs, sets, python }, { ...wanted, groups: [...wanted.groups, ...groups] })
-  const binding = file.chosen?.filter((label) => !groups.some((name) => label === `group ${name}`))
-  refuseStale(packages, own === undefined ? needs : needsWith(own, binding), 'poetry lock')
+  const requiredSets = file.chosen?.filter((label) => !groups.some((name) => label === `group ${name}`))
+  refuseStale(packages, manifest === undefined ? needs : needsWith(manifest, requiredSets), 'poetry lock')
   const hash = metadata?.['content-hash']
-  if (own !== undefined && hash !== undefined && !hasContentHash(project, hash))
+  if (manifest !== undefined && hash !== undefined && !hasContentHash(project, hash))
     file.changes = ['poetry.lock is out of date, run `poetry lock`: pyproject.toml has changed']
   const { indexUses } = new Sources(dirname(path))
-  return { ...file, indexUses, packages: [...file.packages, ...(own?.name === undefined ? [] : [itself(own.name)])] }
+  return {
+    ...file,
+    indexUses,
+    packages: [...file.packages, ...(manifest?.name === undefined ? [] : [projectItself(manifest.name)])]
+  }
 }
 
-function fromOf({ name, source }: z.infer<typeof Package>): LockedPackage['from'] {
+function packageOrigin({ name, source }: z.infer<typeof Package>): LockedPackage['from'] {
   if (source === undefined || /^(legacy|pypi)$/i.test(source.type)) return undefined
-  if (source.type === 'directory' || source.type === 'file') return local(normalName(name), source.url)
+  if (source.type === 'directory' || source.type === 'file') return localPackage(normalName(name), source.url)
   const { url, subdirectory, reference, resolved_reference: ref = reference } = source
   return source.type === 'git'
     ? { problem: FROM_GIT, origin: { git: url, ref, subdirectory } }
     : { problem: FROM_URL, origin: { url, subdirectory } }
 }
 
-function lockedOf(row: z.infer<typeof Package>, files: ReadonlyArray<z.infer<typeof File>>): LockedPackage {
+function toLockedPackage(row: z.infer<typeof Package>, files: ReadonlyArray<z.infer<typeof File>>): LockedPackage {
   const { name, version, groups, source, 'python-versions': python } = row
-  // A table of markers leaves out the groups that need the package everywhere.
+  // A per-group marker table omits the groups that need the package on every platform.
   const markers = groups.map((group) => (typeof row.markers === 'string' ? row.markers : ownValue(row.markers, group)))
   return {
     name,
     version,
-    needs: Object.entries(row.dependencies).flatMap(([each, some]) => some.flatMap((one) => needsOf(row, each, one))),
+    needs: Object.entries(row.dependencies).flatMap(([each, entries]) =>
+      entries.flatMap((constraint) => needsOf(row, each, constraint))
+    ),
     files: files.map(({ file, hash }) => ({ name: file, sha256: /^sha256:([0-9a-f]{64})$/.exec(hash)?.[1] ?? '' })),
-    from: fromOf(row),
+    from: packageOrigin(row),
     index: source?.type === 'legacy' ? source.url : undefined,
     markers: markers.every((marker) => marker !== undefined) ? markers : undefined,
     python: rangeOf(python)
   }
 }
 
-/** An optional package is needed for the extras that name it. */
+/** An optional dependency is needed only by the extras that list it. */
 function needsOf(
   row: z.infer<typeof Package>,
   name: string,
@@ -111,6 +118,6 @@ function needsOf(
   }
   if (!optional) return [need]
   return Object.entries(row.extras)
-    .filter(([, some]) => some.some((each) => normalName(/^[\w.-]+/.exec(each)?.[0] ?? '') === normalName(name)))
+    .filter(([, entries]) => entries.some((each) => normalName(/^[\w.-]+/.exec(each)?.[0] ?? '') === normalName(name)))
     .map(([ofExtra]) => ({ ...need, ofExtra }))
 }

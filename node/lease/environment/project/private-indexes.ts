@@ -1,4 +1,7 @@
-/** Fetches the packages of a project's private indexes on the requester's machine. Without a lock, her uv chooses them. */
+/**
+ * Downloads packages from a project's private indexes on the requester's machine. Without a lock file, the requester's
+ * uv resolves the versions.
+ */
 import { rm, writeFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -18,7 +21,7 @@ export class PrivateIndexes {
   readonly #dir: string
   readonly #env: NodeJS.ProcessEnv
   readonly #store: SourceStore
-  readonly #checks = new Map<string, Promise<void>>()
+  readonly #mirrorChecks = new Map<string, Promise<void>>()
 
   constructor(file: ProjectFile, dir: string, env: NodeJS.ProcessEnv, store: SourceStore) {
     this.#file = file
@@ -35,17 +38,21 @@ export class PrivateIndexes {
 
   /** Fetches a package that is pinned to an index. */
   async fetchPinned(declared: Declared, url: string): Promise<Declared> {
-    const known = this.#file.indexUses?.find((each) => indexId(each.url) === indexId(url))
-    const index = known ?? { url, role: URL.canParse(url) ? 'explicit' : 'links' }
+    const configured = this.#file.indexUses?.find((each) => indexId(each.url) === indexId(url))
+    const index = configured ?? { url, role: URL.canParse(url) ? 'explicit' : 'links' }
     await this.#refuseMirror(index)
     const [{ text = '', version: locked = '' } = {}] = parseRequirements(declared.line)
-    const [bare = '', marker] = text.split(';')
-    const version = locked || (await this.#resolve([bare], [{ ...index, role: 'default' }], '--no-deps'))[0]?.version
-    const sent = await this.#fetch(index, declared.name, version ?? '', hashesIn(declared.line), marker?.trim())
-    return { ...declared, ...sent, indexes: { pinned: url, isFetched: true } }
+    const [withoutMarker = '', marker] = text.split(';')
+    const version =
+      locked || (await this.#resolve([withoutMarker], [{ ...index, role: 'default' }], '--no-deps'))[0]?.version
+    const upload = await this.#fetch(index, declared.name, version ?? '', hashesIn(declared.line), marker?.trim())
+    return { ...declared, ...upload, indexes: { pinned: url, isFetched: true } }
   }
 
-  /** Fetches all that uv takes from the searched indexes. @param lines what is installed, as this machine has it */
+  /**
+   * Fetches every package that uv resolves from the searched indexes.
+   * @param lines the requirements to install, in the form that is valid on this machine
+   */
   async fetchSearched(lines: readonly string[], packages: readonly Declared[]): Promise<Declared[]> {
     for (const index of this.searched) await this.#refuseMirror(index)
     const fetched: Declared[] = []
@@ -58,14 +65,17 @@ export class PrivateIndexes {
     return fetched
   }
 
-  /** A mirror would have all packages uploaded with every job, torch too. Providers prove those by their hashes. */
+  /**
+   * Rejects a PyPI mirror, since every job would then upload all its packages, even torch. Providers verify those
+   * packages by hash instead.
+   */
   async #refuseMirror(index: IndexUse): Promise<void> {
     const check = async (): Promise<void> => {
       using server = this.#open(index)
       if ((await server.list('pip', AbortSignal.timeout(15_000))).length > 0) throw new Error('it also mirrors PyPI')
     }
-    if (!this.#checks.has(index.url)) this.#checks.set(index.url, check())
-    await this.#checks.get(index.url)
+    if (!this.#mirrorChecks.has(index.url)) this.#mirrorChecks.set(index.url, check())
+    await this.#mirrorChecks.get(index.url)
   }
 
   async #fetch(
@@ -79,10 +89,10 @@ export class PrivateIndexes {
     const files = (await server.list(name, AbortSignal.timeout(TIMEOUT_MS))).filter(
       ({ filename }) => isOfVersion(filename, version) && (isWheelForProviders(filename) || !filename.endsWith('.whl'))
     )
-    const { id, folder } = await this.#store.add(async (into) => {
+    const { id, folder } = await this.#store.add(async (targetDir) => {
       let kept = 0
       for (const { filename, url } of files) {
-        const file = join(into, basename(filename))
+        const file = join(targetDir, basename(filename))
         await download(server, url, file)
         await checkHash(file, hashes).then(
           () => kept++,
@@ -111,28 +121,28 @@ export class PrivateIndexes {
     indexes: readonly IndexUse[],
     ...flags: string[]
   ): Promise<Array<Record<'name' | 'version' | 'from', string>>> {
-    const having = (role: IndexUse['role']): string[] =>
+    const urlsWithRole = (role: IndexUse['role']): string[] =>
       indexes.flatMap((each) => (each.role === role ? this.#address(each) : []))
-    const defaults = having('default')
-    const usual = this.#env['UV_DEFAULT_INDEX'] ?? this.#env['UV_INDEX_URL'] ?? this.#env['PIP_INDEX_URL']
-    // Other users of this machine can read arguments, but not variables.
+    const defaults = urlsWithRole('default')
+    const userDefaultIndex = this.#env['UV_DEFAULT_INDEX'] ?? this.#env['UV_INDEX_URL'] ?? this.#env['PIP_INDEX_URL']
+    // Pass index URLs in environment variables, since other users of this machine can read command-line arguments.
     const env = {
       ...this.#env,
       UV_INDEX_URL: undefined,
       UV_EXTRA_INDEX_URL: undefined,
-      UV_DEFAULT_INDEX: defaults.at(-1) ?? usual,
-      UV_INDEX: [...having('first'), ...defaults.slice(0, -1)].join(' ') || undefined,
-      UV_FIND_LINKS: having('links').join() || undefined
+      UV_DEFAULT_INDEX: defaults.at(-1) ?? userDefaultIndex,
+      UV_INDEX: [...urlsWithRole('first'), ...defaults.slice(0, -1)].join(' ') || undefined,
+      UV_FIND_LINKS: urlsWithRole('links').join() || undefined
     }
     const cwd = await this.#store.scratch()
     const { options, overrides = [] } = this.#file
     await writeFile(join(cwd, 'limits.txt'), constraintsAmong(options).join('\n'))
     await writeFile(join(cwd, 'overrides.txt'), overrides.join('\n'))
     const python = (await pinnedPython(this.#dir)) ?? this.#file.python ?? '3.11'
-    const words = `pip compile - -c limits.txt --overrides overrides.txt --no-config --no-sources --no-header --no-annotate --emit-index-annotation --python-platform linux --python-version ${python}`
-    const end = await runUv([...words.split(' '), ...flags], { cwd, env, input: lines.join('\n') })
-    if (end.problem !== undefined) throw new Error(end.problem)
-    const pins = end.stdout.matchAll(/^([\w.-]+)==(\S+).*\n\s+# from (\S+)/gm)
+    const commandLine = `pip compile - -c limits.txt --overrides overrides.txt --no-config --no-sources --no-header --no-annotate --emit-index-annotation --python-platform linux --python-version ${python}`
+    const result = await runUv([...commandLine.split(' '), ...flags], { cwd, env, input: lines.join('\n') })
+    if (result.problem !== undefined) throw new Error(result.problem)
+    const pins = result.stdout.matchAll(/^([\w.-]+)==(\S+).*\n\s+# from (\S+)/gm)
     return [...pins].map(([, name = '', version = '', from = '']) => ({ name, version, from }))
   }
 }

@@ -1,4 +1,4 @@
-/** The files in which a project declares its packages, and which of them count. */
+/** Lists the files in which a project can declare packages, and decides which to use. */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
@@ -8,20 +8,23 @@ import type { Wanted } from './extras.ts'
 import { declaresNothing, mergeFiles } from './merged-files.ts'
 import { provides } from './program/python-modules.ts'
 
-/** A reader is only loaded for its file, so that programs without any start no later. */
+/** Readers are imported lazily, so that programs without such files start no slower. */
 export type FileReader = readonly [name: string, load: () => Promise<Reader>]
 
-const OWN_FILES = ['pyproject.toml', 'setup.py']
+const PROJECT_MANIFESTS = ['pyproject.toml', 'setup.py']
 
-/** The exact ones first. */
+/** In order of precedence, with lock files first. */
 const READERS: readonly FileReader[] = [
   ['uv.lock', async () => (await import('./uv-lock.ts')).readUvLock],
   ['poetry.lock', async () => (await import('./poetry-lock.ts')).readPoetryLock],
   [
     'pylock.toml',
-    async () => withOthers((await import('./pylock-file.ts')).readPylock, ['requirements.txt', ...OWN_FILES])
+    async () => mergingWith((await import('./pylock-file.ts')).readPylock, ['requirements.txt', ...PROJECT_MANIFESTS])
   ],
-  ['requirements.txt', async () => withOthers((await import('./pip-lines.ts')).readRequirementsTxt, OWN_FILES)],
+  [
+    'requirements.txt',
+    async () => mergingWith((await import('./pip-lines.ts')).readRequirementsTxt, PROJECT_MANIFESTS)
+  ],
   ['environment.yml', async () => (await import('./conda.ts')).readEnvironmentYml],
   ['environment.yaml', async () => (await import('./conda.ts')).readEnvironmentYml],
   ['pyproject.toml', async () => (await import('./pyproject.ts')).readPyproject],
@@ -29,33 +32,36 @@ const READERS: readonly FileReader[] = [
 ]
 
 /** The files that have extras and groups. */
-const HAS_SETS = /\.(lock|toml|py)$/
+const SUPPORTS_EXTRAS = /\.(lock|toml|py)$/
 
-/** Files that can declare packages and have no reader, each with the text that does so. */
-const UNREAD: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
+/** Dependency files that Swarm does not read, each with a pattern that shows that it declares packages. */
+const UNSUPPORTED_FILES: ReadonlyArray<readonly [name: string, declares: RegExp]> = [
   ['setup.py', /\binstall_requires\b/],
   ['setup.cfg', /^install_requires\b/m],
   ['Pipfile', /^\[packages\]/m],
   ['pixi.toml', /^\[(pypi-)?dependencies\]/m]
 ]
-/** Lock files without a reader. A `requirements.txt` beside one is taken for its export. */
-const UNREAD_LOCKS = ['pdm.lock', 'pixi.lock', 'requirements.lock', 'conda-lock.yml']
+/** Lock files that Swarm does not read. A `requirements.txt` next to one is assumed to be its export. */
+const UNSUPPORTED_LOCKS = ['pdm.lock', 'pixi.lock', 'requirements.lock', 'conda-lock.yml']
 
-/** The files of a folder, in the order in which they are tried. @param names all that it has */
+/**
+ * Returns readers for a directory's dependency files, in the order in which to try them.
+ * @param names all entries of the directory
+ */
 export async function projectFiles(
   dir: string,
   names: ReadonlySet<string>,
   wanted: Omit<Wanted, 'uses'>
 ): Promise<FileReader[]> {
   const all = await withWorkspaceLock(dir, filesAmong(names, wanted))
-  // `poetry run` uses its own lock, whatever else the folder has.
-  const isOwn = ([name]: FileReader): number => Number(name.endsWith(`${wanted.runner?.tool}.lock`))
-  return all.toSorted((a, b) => isOwn(b) - isOwn(a))
+  // `poetry run` uses its own lock file, even if the directory has others.
+  const runnerPriority = ([name]: FileReader): number => Number(name.endsWith(`${wanted.runner?.tool}.lock`))
+  return all.toSorted((a, b) => runnerPriority(b) - runnerPriority(a))
 }
 
 export async function unreadFile(dir: string, names: ReadonlySet<string>): Promise<string | undefined> {
-  for (const [name, declares] of UNREAD) if (declares.test(await textOf(dir, name))) return name
-  return names.has('requirements.txt') ? undefined : UNREAD_LOCKS.find((name) => names.has(name))
+  for (const [name, declares] of UNSUPPORTED_FILES) if (declares.test(await textOf(dir, name))) return name
+  return names.has('requirements.txt') ? undefined : UNSUPPORTED_LOCKS.find((name) => names.has(name))
 }
 
 export function whyUnread(error: unknown): string {
@@ -63,30 +69,30 @@ export function whyUnread(error: unknown): string {
   return ((error as Error).message.split('\n')[0] ?? '').trim()
 }
 
-/** A member of a uv workspace has its versions in the lock at the root. That takes the place of its `pyproject.toml`. */
-async function withWorkspaceLock(dir: string, there: FileReader[]): Promise<FileReader[]> {
-  if (!there.some(([name]) => name === 'pyproject.toml') || there[0]?.[0] === 'uv.lock') return there
-  // The reader of `pyproject.toml` reports a file above it that cannot be read.
+/** For a member of a uv workspace, replaces its `pyproject.toml` with the lock file at the workspace root. */
+async function withWorkspaceLock(dir: string, readers: FileReader[]): Promise<FileReader[]> {
+  if (!readers.some(([name]) => name === 'pyproject.toml') || readers[0]?.[0] === 'uv.lock') return readers
+  // Ignore errors: the `pyproject.toml` reader reports an unreadable file in a parent directory.
   const [root] = await import('./sources.ts').then(({ workspaceAbove }) => workspaceAbove(dir)).catch(() => [])
-  if (root === undefined || !existsSync(join(root, 'uv.lock'))) return there
+  if (root === undefined || !existsSync(join(root, 'uv.lock'))) return readers
   const read: Reader = async (path, wanted) => await (await import('./uv-lock.ts')).readUvLock(path, wanted, dir)
   return [
-    ...there.filter(([name]) => !/\.(toml|py)$/.test(name)),
+    ...readers.filter(([name]) => !/\.(toml|py)$/.test(name)),
     [join(relative(dir, root), 'uv.lock'), async () => read]
   ]
 }
 
-/** Adds to a list of packages what the first of some other files declares. */
-function withOthers(readList: Reader, others: readonly string[]): Reader {
+/** Wraps a reader so that it also merges in the packages of the first existing file in `others`. */
+function mergingWith(readList: Reader, others: readonly string[]): Reader {
   return async (path, wanted) => {
     const list = await readList(path, wanted)
     const dir = dirname(path)
-    const there = filesAmong(new Set(others.filter((name) => existsSync(join(dir, name)))), wanted)
-    const [from, load] = there[0] ?? []
+    const readers = filesAmong(new Set(others.filter((name) => existsSync(join(dir, name)))), wanted)
+    const [from, load] = readers[0] ?? []
     // With `-e .`, the list has the project's dependencies already.
-    const hasOwn =
+    const includesProject =
       list.isComplete !== true && wanted.runner === undefined && list.packages.some(({ folder }) => folder === '.')
-    if (from === undefined || load === undefined || hasOwn || declaresNothing(list.packages)) return list
+    if (from === undefined || load === undefined || includesProject || declaresNothing(list.packages)) return list
     const isListed = (use: string): boolean => list.packages.some(({ name }) => provides(name, use))
     const uses = list.isComplete ? wanted.uses.filter((use) => !isListed(use)) : []
     try {
@@ -98,7 +104,7 @@ function withOthers(readList: Reader, others: readonly string[]): Reader {
       })
       if (isRunnersFile && !declaresNothing(other.packages))
         return { ...mergeFiles(other, list, basename(path)), alsoFrom: [from] }
-      // Asking the project's build takes seconds in every job.
+      // Building the project to get its dependencies would add seconds to every job.
       const skipsBuild = list.isComplete || /["'](\.\/)?requirements\.txt/.test(await textOf(dir, 'setup.py'))
       return mergeFiles(
         list,
@@ -107,14 +113,16 @@ function withOthers(readList: Reader, others: readonly string[]): Reader {
       )
     } catch (error) {
       if (wanted.extras.length + wanted.groups.length > 0) throw error
-      // The check of the job's packages reports the file.
+      // The later check of the job's packages reports the unreadable file.
       return list
     }
   }
 }
 
 function filesAmong(names: ReadonlySet<string>, { extras, groups }: Omit<Wanted, 'uses'>): FileReader[] {
-  return READERS.filter(([name]) => names.has(name) && (extras.length + groups.length === 0 || HAS_SETS.test(name)))
+  return READERS.filter(
+    ([name]) => names.has(name) && (extras.length + groups.length === 0 || SUPPORTS_EXTRAS.test(name))
+  )
 }
 
 async function textOf(dir: string, name: string): Promise<string> {

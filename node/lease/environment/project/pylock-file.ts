@@ -5,17 +5,17 @@ import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import { FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
+import { FROM_GIT, FROM_URL, projectItself, localPackage, type ProjectFile, pytorchOptions } from './declared.ts'
 import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
 import { declaredOf, fileNameOf, isForLinux, type LockedPackage } from './lock-graph.ts'
 import { acceptsPython, holds, type Platform, PLATFORMS, markerOf } from './platforms.ts'
 
-const Place = z.looseObject({
+const FileLocation = z.looseObject({
   url: z.string().optional(),
   path: z.string().optional(),
   subdirectory: z.string().optional()
 })
-const File = Place.extend({
+const File = FileLocation.extend({
   name: z.string().optional(),
   hashes: z.looseObject({ sha256: z.string().default('') }).prefault({})
 })
@@ -24,8 +24,8 @@ const Package = z.looseObject({
   version: z.string().default(''),
   marker: z.string().default(''),
   index: z.string().optional(),
-  vcs: Place.extend({ type: z.literal('git'), 'commit-id': z.string() }).optional(),
-  directory: Place.optional(),
+  vcs: FileLocation.extend({ type: z.literal('git'), 'commit-id': z.string() }).optional(),
+  directory: FileLocation.optional(),
   archive: File.optional(),
   sdist: File.optional(),
   wheels: z.array(File).default([])
@@ -42,16 +42,19 @@ const Pylock = z.looseObject({
 })
 type Pylock = z.infer<typeof Pylock>
 
-/** Where PyPI and its mirrors keep files. */
+/** The URL path layout of files on PyPI and its mirrors. */
 const PYPI_FILE = /\/packages\/[0-9a-f]{2}\/[0-9a-f]{2}\/[0-9a-f]{60}\//
-/** Providers accept requirements of 500 characters. */
+/** Providers limit each requirement to 500 characters. */
 const MAX_MARKER_CHARS = 400
 const SET_MARKER = /["']([^"']+)["']\s*(not\s+)?in\s+(extras|dependency_groups)\b/g
 
 export async function readPylock(path: string, wanted: Wanted): Promise<ProjectFile> {
   const file = packagesOfPylock(readTextFile(path), wanted)
-  const asked = [...wanted.extras.map((name) => ['extra', name]), ...wanted.groups.map((name) => ['group', name])]
-  const [kind, name] = asked.find((set) => !file.chosen?.includes(normalName(set.join(' ')))) ?? []
+  const requestedSets = [
+    ...wanted.extras.map((name) => ['extra', name]),
+    ...wanted.groups.map((name) => ['group', name])
+  ]
+  const [kind, name] = requestedSets.find((set) => !file.chosen?.includes(normalName(set.join(' ')))) ?? []
   if (name === undefined || existsSync(join(dirname(path), 'pyproject.toml'))) return file
   throw new Error(`it has no ${kind} '${name}'`)
 }
@@ -63,34 +66,37 @@ export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
   const allowed = PLATFORMS.filter(({ python }) => acceptsPython(lock['requires-python'], python))
   const platforms = allowed.length === 0 ? PLATFORMS : allowed
   const rows = lock.packages.flatMap((row) => {
-    const marker = withSets(row.marker, lock, chosen)
+    const marker = resolveSetMarkers(row.marker, lock, chosen)
     const on = platforms.filter((platform) => marker === '' || holds(marker, platform))
-    // Only the provider knows its patch release of Python, so such markers go there as they are.
+    // Only the provider knows its Python patch version, so markers that test it are passed on unchanged.
     const isKept = /["']3\.\d+\.\d/.test(marker) && marker.length <= MAX_MARKER_CHARS
-    return on.length === 0 ? [] : { locked: lockedOf(row), marker: isKept ? marker : markerOf(on, platforms), on }
+    return on.length === 0
+      ? []
+      : { locked: toLockedPackage(row), marker: isKept ? marker : markerOf(on, platforms), on }
   })
   // `pip lock` lists the wheels of one Python and one system, without saying which.
-  const fitting = platforms.filter((each) =>
-    rows.every(({ locked, on }) => !on.includes(each) || hasFile(locked, each))
+  const supportedPlatforms = platforms.filter((each) =>
+    rows.every(({ locked, on }) => !on.includes(each) || hasInstallableFile(locked, each))
   )
   return {
     packages: declaredOf(rows),
     options: rows.flatMap(({ locked }) => pytorchOptions(locked.index)),
     isLocked: true,
     isComplete: true,
-    isExact: fitting.length > 0,
-    changes: fitting.length > 0 ? [] : ['the lock is for another system or Python, so only its versions are used'],
+    isExact: supportedPlatforms.length > 0,
+    changes:
+      supportedPlatforms.length > 0 ? [] : ['the lock is for another system or Python, so only its versions are used'],
     chosen,
-    python: fitting.length === PLATFORMS.length ? undefined : fitting[0]?.python
+    python: supportedPlatforms.length === PLATFORMS.length ? undefined : supportedPlatforms[0]?.python
   }
 }
 
 /** The labels of the lock's extras and groups that are installed, besides its default groups. */
 function chosenSets(lock: Pylock, wanted: Wanted): string[] {
   const namesWith = (...chosen: string[]): Set<string> => {
-    const isOn = ({ marker }: Package): boolean =>
-      marker === '' || PLATFORMS.some((platform) => holds(withSets(marker, lock, chosen), platform))
-    return new Set(lock.packages.filter(isOn).map(({ name }) => name))
+    const isSelected = ({ marker }: Package): boolean =>
+      marker === '' || PLATFORMS.some((platform) => holds(resolveSetMarkers(marker, lock, chosen), platform))
+    return new Set(lock.packages.filter(isSelected).map(({ name }) => name))
   }
   const setsOf = (kind: PackageSet['kind'], names: string[]): PackageSet[] =>
     names.map((name) => ({ kind, name, direct: [], all: namesWith(setLabel({ kind, name })) }))
@@ -102,8 +108,11 @@ function chosenSets(lock: Pylock, wanted: Wanted): string[] {
   }).map(setLabel)
 }
 
-/** Replaces tests such as `'dev' in dependency_groups`, which requirements cannot have, with their result on Linux. */
-function withSets(marker: string, lock: Pylock, chosen: readonly string[]): string {
+/**
+ * Replaces tests such as `'dev' in dependency_groups`, which are invalid in requirements, with an expression that has
+ * the same value on Linux.
+ */
+function resolveSetMarkers(marker: string, lock: Pylock, chosen: readonly string[]): string {
   const labels = [...chosen, ...lock['default-groups'].map((name) => setLabel({ kind: 'group', name }))]
   return marker.replaceAll(SET_MARKER, (_, name: string, not: string | undefined, kind: string) => {
     const isIn = labels.includes(setLabel({ kind: kind === 'extras' ? 'extra' : 'group', name: normalName(name) }))
@@ -111,15 +120,15 @@ function withSets(marker: string, lock: Pylock, chosen: readonly string[]): stri
   })
 }
 
-function hasFile({ from, files }: LockedPackage, { python }: Platform): boolean {
-  const fits = new RegExp(`-(none|abi3|cp${python.replace('.', '')})-`)
+function hasInstallableFile({ from, files }: LockedPackage, { python }: Platform): boolean {
+  const abiTag = new RegExp(`-(none|abi3|cp${python.replace('.', '')})-`)
   return (
     from !== undefined ||
-    files.some((file) => !file.name.endsWith('.whl') || (isForLinux(file) && fits.test(file.name)))
+    files.some((file) => !file.name.endsWith('.whl') || (isForLinux(file) && abiTag.test(file.name)))
   )
 }
 
-function lockedOf(row: Package): LockedPackage {
+function toLockedPackage(row: Package): LockedPackage {
   const { name, version, wheels, sdist, archive } = row
   const files = [...wheels, sdist, archive].filter((file) => file !== undefined)
   return {
@@ -127,21 +136,21 @@ function lockedOf(row: Package): LockedPackage {
     version,
     needs: [],
     files: files.map((file) => ({ name: file.name ?? fileNameOf(file), sha256: file.hashes.sha256 })),
-    from: fromOf(row),
+    from: packageOrigin(row),
     index: row.index ?? indexOf(files[0]?.path ?? files[0]?.url ?? '')
   }
 }
 
-/** Some tools name no index. A file that is not PyPI's is then bound to the place where it is. */
+/** Some tools record no index. For a file that is not on PyPI, the file's directory then serves as its index. */
 function indexOf(file: string): string | undefined {
   if (file === '' || PYPI_FILE.test(file)) return undefined
   return file.replace(/\/?[^/]*$/, '') || '.'
 }
 
-function fromOf({ name, vcs, directory, archive }: Package): LockedPackage['from'] {
+function packageOrigin({ name, vcs, directory, archive }: Package): LockedPackage['from'] {
   const { url, path, subdirectory } = vcs ?? directory ?? archive ?? {}
   if (vcs !== undefined) return { problem: FROM_GIT, origin: { git: url ?? path, ref: vcs['commit-id'], subdirectory } }
   if (path === undefined) return url === undefined ? undefined : { problem: FROM_URL, origin: { url, subdirectory } }
   const folder = subdirectory === undefined ? path : `${path}/${subdirectory}`
-  return /^\.?\/?$/.test(folder) ? itself(name) : local(name, folder)
+  return /^\.?\/?$/.test(folder) ? projectItself(name) : localPackage(name, folder)
 }

@@ -1,4 +1,4 @@
-/** Reads what a project needs from `pyproject.toml`: the table `project`, or that of Poetry. */
+/** Reads a project's dependencies from `pyproject.toml`: the `project` table or Poetry's tables. */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parse as parseToml } from 'smol-toml'
@@ -6,7 +6,7 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
 import { excluding } from '../packages/optional-requirements.ts'
-import { type Declared, isVendor, itself, type ProjectFile } from './declared.ts'
+import { type Declared, isVendor, projectItself, type ProjectFile } from './declared.ts'
 import { chooseSets, type Runner, setLabel, type Wanted } from './extras.ts'
 import type { LockedSet, Need } from './lock-graph.ts'
 import { pythonWithin } from './platforms.ts'
@@ -15,43 +15,45 @@ import { declaredBy, dynamicProject, hasSetupDependencies } from './requirement.
 import { type PackageSource, Sources, workspaceAbove } from './sources.ts'
 import { Conflicts, conflictsOf } from './uv-conflicts.ts'
 
-const Texts = z.array(z.string()).default([])
-const Lines = z
+const StringList = z.array(z.string()).default([])
+const DependencyLists = z
   .record(z.string(), z.array(z.union([z.string(), z.object({ 'include-group': z.string() })])))
   .default({})
 const Scripts = z.record(z.string(), z.unknown()).default({})
-const InFiles = z.looseObject({ file: z.union([z.string(), z.array(z.string())]).default([]) })
+const FileDirective = z.looseObject({ file: z.union([z.string(), z.array(z.string())]).default([]) })
 const Pyproject = z.looseObject({
   project: z
     .looseObject({
       name: z.string().optional(),
       'requires-python': z.string().optional(),
       dependencies: z.array(z.string()).default([]),
-      dynamic: Texts,
+      dynamic: StringList,
       scripts: Scripts,
-      'optional-dependencies': Lines
+      'optional-dependencies': DependencyLists
     })
     .optional(),
-  'dependency-groups': Lines,
-  'build-system': z.looseObject({ requires: Texts }).optional(),
+  'dependency-groups': DependencyLists,
+  'build-system': z.looseObject({ requires: StringList }).optional(),
   tool: z
     .looseObject({
       uv: z
         .looseObject({
-          'dev-dependencies': Texts,
-          'constraint-dependencies': Texts,
+          'dev-dependencies': StringList,
+          'constraint-dependencies': StringList,
           'override-dependencies': z.array(z.unknown()).default([]),
           'exclude-dependencies': z.array(z.unknown()).default([]),
           'default-groups': z.union([z.literal('all'), z.array(z.string())]).optional(),
           conflicts: Conflicts
         })
         .optional(),
-      pdm: z.looseObject({ 'dev-dependencies': z.record(z.string(), Texts).default({}) }).optional(),
-      setuptools: z.looseObject({ dynamic: z.looseObject({ dependencies: InFiles.optional() }).optional() }).optional(),
+      pdm: z.looseObject({ 'dev-dependencies': z.record(z.string(), StringList).default({}) }).optional(),
+      setuptools: z
+        .looseObject({ dynamic: z.looseObject({ dependencies: FileDirective.optional() }).optional() })
+        .optional(),
       poetry: z
         .looseObject({
           name: z.string().optional(),
-          extras: z.record(z.string(), Texts).default({}),
+          extras: z.record(z.string(), StringList).default({}),
           dependencies: PoetryTable,
           scripts: Scripts,
           'dev-dependencies': PoetryTable,
@@ -62,16 +64,16 @@ const Pyproject = z.looseObject({
     .optional()
 })
 
-/** A dependency, as a line of a requirements file and for the search in a lock. */
+/** A dependency, both as a requirement line and as fields for looking it up in a lock. */
 interface Dependency extends Need {
   line: string
-  /** What Poetry's table says of it. */
+  /** Its entry in Poetry's table. */
   entry?: PackageSource
   /** The ranges of Poetry's `^1 || ^2`, of which one has to hold. */
   alternatives?: string[] | undefined
 }
 
-/** What a project needs. */
+/** A project's declared dependencies, extras and groups. */
 export interface ProjectNeeds {
   name: string | undefined
   needs: Dependency[]
@@ -88,10 +90,10 @@ export function projectNeeds(path: string): ProjectNeeds {
   const { project, tool, 'dependency-groups': groups } = readProject(path)
   const { pdm, poetry, setuptools, uv } = tool ?? {}
   const { python, ...table } = poetry?.dependencies ?? {}
-  const called = project?.name ?? poetry?.name
-  const name = called === undefined ? undefined : normalName(called)
+  const rawName = project?.name ?? poetry?.name
+  const name = rawName === undefined ? undefined : normalName(rawName)
   const extras = project?.['optional-dependencies'] ?? {}
-  /** Replaces groups that are included, and extras of the project itself, by their lines. */
+  /** Expands included groups, and references to the project's own extras, into their dependencies. */
   const expand = (lines: (typeof groups)[string] = [], seen = new Set<unknown>()): Dependency[] => {
     if (seen.has(lines)) return []
     seen.add(lines)
@@ -99,20 +101,25 @@ export function projectNeeds(path: string): ProjectNeeds {
       if (typeof line !== 'string') return expand(entryOf(groups, line['include-group']), seen)
       const need = needOf(line)
       if (need.name === name) return need.extras?.flatMap((extra) => expand(entryOf(extras, extra), seen)) ?? []
-      // Poetry 2 adds the source of such a line in its own table.
+      // Poetry 2 keeps the source of such a dependency in its own table.
       const [entry] = entryOf(table, need.name) ?? []
       return [{ ...need, ...(entry && { entry }) }]
     })
   }
-  const ofTable = (some: typeof table, isTaken = (_: PoetryConstraint, _name: string): boolean => true): Dependency[] =>
-    Object.entries(some).flatMap(([key, all]) =>
-      all.flatMap((each) => (isTaken(each, key) ? fromPoetry(key, each) : []))
+  const poetryDependencies = (
+    entries: typeof table,
+    isIncluded = (_: PoetryConstraint, _name: string): boolean => true
+  ): Dependency[] =>
+    Object.entries(entries).flatMap(([key, all]) =>
+      all.flatMap((each) => (isIncluded(each, key) ? fromPoetry(key, each) : []))
     )
-  const ofExtra = (names: readonly string[]): Dependency[] =>
-    ofTable(table, (_, key) => names.some((each) => normalName(each) === normalName(key)))
+  const poetryExtraDependencies = (names: readonly string[]): Dependency[] =>
+    poetryDependencies(table, (_, key) => names.some((each) => normalName(each) === normalName(key)))
   const parts: Array<readonly [LockedSet['kind'], string, Dependency[]]> = [
     ...Object.entries(extras).map(([key, lines]) => ['extra', key, expand(lines)] as const),
-    ...Object.entries(poetry?.extras ?? {}).map(([key, names]) => ['extra', key, ofExtra(names)] as const),
+    ...Object.entries(poetry?.extras ?? {}).map(
+      ([key, names]) => ['extra', key, poetryExtraDependencies(names)] as const
+    ),
     ...Object.entries(groups).map(([key, lines]) => ['group', key, expand(lines)] as const),
     ...Object.entries(pdm?.['dev-dependencies'] ?? {}).map(
       ([key, lines]) =>
@@ -122,30 +129,36 @@ export function projectNeeds(path: string): ProjectNeeds {
           expand(lines.map((line) => line.replace(/^-e\s+/, '').replace('file:///${PROJECT_ROOT}', '.')))
         ] as const
     ),
-    ...Object.entries(poetry?.group ?? {}).map(([key, each]) => ['group', key, ofTable(each.dependencies)] as const)
+    ...Object.entries(poetry?.group ?? {}).map(
+      ([key, each]) => ['group', key, poetryDependencies(each.dependencies)] as const
+    )
   ]
-  const dev = [...expand(uv?.['dev-dependencies']), ...ofTable(poetry?.['dev-dependencies'] ?? {})]
+  const dev = [...expand(uv?.['dev-dependencies']), ...poetryDependencies(poetry?.['dev-dependencies'] ?? {})]
   if (dev.length > 0) parts.push(['group', 'dev', dev])
   const inSets = new Set(parts.flatMap(([, , needs]) => needs.map((each) => each.name)))
-  // An optional package that no extra names is a set of its own.
-  for (const each of ofTable(table, ({ optional }, key) => optional && !inSets.has(normalName(key))))
+  // An optional package that no extra lists becomes an extra of its own.
+  for (const each of poetryDependencies(table, ({ optional }, key) => optional && !inSets.has(normalName(key))))
     parts.push(['extra', each.name, [each]])
   const dynamic = [setuptools?.dynamic?.dependencies?.file ?? []]
     .flat()
     .flatMap((file) => logicalLines(readTextFile(join(dirname(path), file))))
     .flatMap(({ text }) => (text.startsWith('-') ? [] : text))
-  const written = expand([...(project?.dependencies ?? []), ...dynamic])
+  const listedDependencies = expand([...(project?.dependencies ?? []), ...dynamic])
   const inExtras = new Set(Object.values(extras).flatMap((lines) => expand(lines).map((each) => each.name)))
-  const isOwn = (key: string): boolean => !inExtras.has(key) && !written.some((each) => each.name === key)
+  const isOnlyInPoetryTable = (key: string): boolean =>
+    !inExtras.has(key) && !listedDependencies.some((each) => each.name === key)
   return {
     name,
-    needs: [...written, ...ofTable(table, ({ optional }, key) => !optional && isOwn(normalName(key)))],
-    sets: [...Map.groupBy(parts, ([kind, key]) => `${kind} ${key}`).values()].map((same) => {
-      const [[kind, key]] = same as [(typeof parts)[number]]
+    needs: [
+      ...listedDependencies,
+      ...poetryDependencies(table, ({ optional }, key) => !optional && isOnlyInPoetryTable(normalName(key)))
+    ],
+    sets: [...Map.groupBy(parts, ([kind, key]) => `${kind} ${key}`).values()].map((sameSet) => {
+      const [[kind, key]] = sameSet as [(typeof parts)[number]]
       return {
         kind,
         name: key,
-        needs: same.flatMap(([, , needs]) => needs),
+        needs: sameSet.flatMap(([, , needs]) => needs),
         conflicts: conflictsOf({ kind, name: key }, uv?.conflicts)
       }
     }),
@@ -154,40 +167,47 @@ export function projectNeeds(path: string): ProjectNeeds {
   }
 }
 
-/** What a project asks for, with these extras and groups. @param chosen like `extra plots` */
+/**
+ * Returns a project's dependencies, including those of the chosen extras and groups.
+ * @param chosen labels such as `extra plots`
+ */
 export function needsWith({ needs, sets }: ProjectNeeds, chosen: readonly string[] = []): Dependency[] {
-  const taken = sets.filter((set) => chosen.map(normalName).includes(normalName(setLabel(set))))
-  return [...needs, ...taken.flatMap((set): Dependency[] => set.needs)]
+  const selectedSets = sets.filter((set) => chosen.map(normalName).includes(normalName(setLabel(set))))
+  return [...needs, ...selectedSets.flatMap((set): Dependency[] => set.needs)]
 }
 
 /**
- * The groups that the runner installs by default. Without one, those of `uv sync --no-dev`.
+ * Returns the groups that the runner installs by default. Without a runner, follows `uv sync --no-dev`.
  * @param all the project's groups
  */
 export function defaultGroups(path: string, all: readonly string[], runner?: Runner): string[] {
   const { uv, poetry } = readProject(path).tool ?? {}
   if (runner?.tool === 'poetry' || runner?.tool === 'pdm')
     return all.filter((name) => entryOf(poetry?.group ?? {}, name)?.['optional'] !== true)
-  const named = uv?.['default-groups'] ?? ['dev']
+  const configured = uv?.['default-groups'] ?? ['dev']
   const hasDev = runner?.tool === 'uv' && !runner.switches.includes('--no-dev')
-  const isDefault = (name: string): boolean => named === 'all' || named.map(normalName).includes(normalName(name))
+  const isDefault = (name: string): boolean =>
+    configured === 'all' || configured.map(normalName).includes(normalName(name))
   return all.filter((name) => (hasDev || name !== 'dev') && isDefault(name))
 }
 
-/** Builds take their requirements from the provider's index, where a namesake could stand in for one with a source. */
+/**
+ * Throws if a build requirement has a custom source. Builds use the provider's index, which could serve an unrelated
+ * package of the same name.
+ */
 export function refuseBuildSources(dir: string): void {
   const path = join(dir, 'pyproject.toml')
   if (!existsSync(path)) return
   const sources = new Sources(dir)
   const needs = readProject(path)['build-system']?.requires.flatMap((line) => declaredBy(line, dir)) ?? []
-  const own = needs
+  const customSourced = needs
     .flatMap((each) => sources.place(each, []))
     .find(({ problem, indexes: { pinned } = {} }) => problem ?? (pinned && !isVendor(pinned)))
-  if (own !== undefined)
-    throw new Error(`its build needs ${own.name} from a source of its own: depend on a wheel of it`)
+  if (customSourced !== undefined)
+    throw new Error(`its build needs ${customSourced.name} from a source of its own: depend on a wheel of it`)
 }
 
-/** Whether only a build can tell what the project needs. */
+/** Whether the project's dependencies are known only after building it. */
 function hasDynamicNeeds(path: string, { extras }: Wanted): boolean {
   const { project, tool } = readProject(path)
   if (Object.keys(tool?.poetry?.dependencies ?? {}).length > 0) return false
@@ -200,7 +220,7 @@ function hasDynamicNeeds(path: string, { extras }: Wanted): boolean {
 export async function readPyproject(path: string, wanted: Wanted): Promise<ProjectFile> {
   const dir = dirname(path)
   const { name, needs, sets, python } = projectNeeds(path)
-  const namesOf = (some: readonly Need[]): string[] => some.map((each) => each.name)
+  const namesOf = (entries: readonly Need[]): string[] => entries.map((each) => each.name)
   const groups = defaultGroups(
     path,
     sets.flatMap((set) => (set.kind === 'group' ? set.name : [])),
@@ -210,8 +230,12 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
   const builtExtras = isDynamic
     ? wanted.extras.filter((extra) => !sets.some((set) => normalName(set.name) === normalName(extra)))
     : []
-  const own = isDynamic ? [dynamicProject(dir, builtExtras)] : name === undefined ? [] : [itself(name)]
-  const taken = chooseSets(
+  const projectPackage = isDynamic
+    ? [dynamicProject(dir, builtExtras)]
+    : name === undefined
+      ? []
+      : [projectItself(name)]
+  const selectedSets = chooseSets(
     sets.map((set) => ({ ...set, direct: namesOf(set.needs), all: new Set(namesOf(set.needs)) })),
     new Set(namesOf(needs)),
     {
@@ -220,13 +244,13 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
       groups: [...wanted.groups, ...groups]
     }
   )
-  const chosen = taken.map(setLabel)
+  const chosen = selectedSets.map(setLabel)
   const sources = new Sources(dir)
-  const place = ({ line, entry }: Dependency): Declared[] =>
+  const withSources = ({ line, entry }: Dependency): Declared[] =>
     declaredBy(line, dir).flatMap((each) => sources.place(each, chosen, entry))
   // In a workspace, uv reads these settings from its root.
   const { uv } = readProject(join(workspaceAbove(dir)[0] ?? dir, 'pyproject.toml')).tool ?? {}
-  // A root that is no project stands for all its members.
+  // A workspace root that is not a project itself installs all its members.
   if (name === undefined) needs.push(...sources.members.map(needOf))
   const constraints = uv?.['constraint-dependencies'] ?? []
   const excluded = (uv?.['exclude-dependencies'] ?? []).flatMap((each) =>
@@ -236,25 +260,25 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
     typeof line === 'string' ? needOf(line) : []
   )
   const overridesOf = Map.groupBy(overrides, (each) => each.name)
-  const packages = [...needs, ...taken.flatMap((set): Dependency[] => set.needs)]
+  const packages = [...needs, ...selectedSets.flatMap((set): Dependency[] => set.needs)]
     .flatMap((need) => overridesOf.get(need.name) ?? need)
-    .flatMap(place)
-  // These lines can give a dependency of another package its source.
-  const sourced = [...constraints.flatMap((line) => declaredBy(line, dir)), ...overrides.flatMap(place)]
+    .flatMap(withSources)
+  // Constraints and overrides can set the source of a transitive dependency.
+  const sourced = [...constraints.flatMap((line) => declaredBy(line, dir)), ...overrides.flatMap(withSources)]
   const mentioned = sourced.flatMap((each): Declared[] => {
     if (each.problem !== undefined) return [{ ...each, isMention: true }]
     return each.indexes?.pinned === undefined || packages.some((other) => other.name === each.name) ? [] : [each]
   })
-  // At a provider, an override would also replace the source of a line.
-  const bound = new Set(
+  // On a provider, an override would also replace the package's source, so packages with a source get none.
+  const namesWithSource = new Set(
     [...packages, ...mentioned].flatMap((each) => ((each.problem ?? each.indexes) === undefined ? [] : each.name))
   )
   const file = {
-    packages: [...packages, ...mentioned, ...sources.foreign(chosen), ...own],
+    packages: [...packages, ...mentioned, ...sources.nonIndexPackages(chosen), ...projectPackage],
     indexUses: sources.indexUses,
     options: [...sources.options, ...constraints.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
     overrides: overrides.flatMap((each) =>
-      bound.has(each.name) || each.name === 'ray' || each.line.includes('@') ? [] : each.line
+      namesWithSource.has(each.name) || each.name === 'ray' || each.line.includes('@') ? [] : each.line
     ),
     searched: sources.searched,
     changes: [...sources.changes],
@@ -267,8 +291,8 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
 }
 
 /**
- * What runs a script of the project, which exists as a command only where the project is installed. Undefined if the command
- * is none.
+ * Converts a call of one of the project's entry point scripts into a `python -c` command, since the script exists only
+ * where the project is installed. Returns undefined for any other command.
  */
 export function scriptOf(dir: string, [name = '', ...args]: readonly string[]): string[] | undefined {
   try {
@@ -289,12 +313,12 @@ function entryOf<T>(table: Readonly<Record<string, T>>, name: string): T | undef
 }
 
 function needOf(line: string): Dependency {
-  const [bare = '', marker] = line.split(';', 2)
+  const [withoutMarker = '', marker] = line.split(';', 2)
   const extras = /\[([^\]]*)\]/
-    .exec(bare)?.[1]
+    .exec(withoutMarker)?.[1]
     ?.split(',')
     .map((each) => each.trim())
-  const accepts = /(?:[=<>~!]=?=?\s*[\w.*+!-]+\s*,?\s*)+/.exec(bare.replace(/\[[^\]]*\]/, ''))?.[0]
+  const accepts = /(?:[=<>~!]=?=?\s*[\w.*+!-]+\s*,?\s*)+/.exec(withoutMarker.replace(/\[[^\]]*\]/, ''))?.[0]
   return {
     line: line.trim(),
     name: normalName(/^[\w.-]+/.exec(line.trim())?.[0] ?? ''),
@@ -314,7 +338,7 @@ function fromPoetry(name: string, entry: PoetryConstraint): Dependency {
     ...(markers === undefined ? [] : [`(${markers})`])
   ].join(' and ')
   const marker = conditions === '' ? '' : ` ; ${conditions}`
-  // A requirement has no alternatives, and people write the newest one last.
+  // A pip requirement cannot express alternatives. Use the last one, which is usually the newest.
   const range = rangeOf(version.split('||').at(-1) ?? '')
   const line = `${name}${extras.length === 0 ? '' : `[${extras.join(',')}]`}${range ?? ''}${marker}`
   const alternatives = version.includes('||') ? version.split('||').map((each) => rangeOf(each) ?? '') : undefined

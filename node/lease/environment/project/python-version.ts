@@ -1,4 +1,4 @@
-/** The version of Python that a project asks for. */
+/** Determines the Python version that a project requires. */
 import { existsSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { withParents } from '../../../core/disk/folder.ts'
@@ -6,7 +6,7 @@ import { readTextFile } from '../../../core/disk/text-file.ts'
 import { LOCKED_PYTHONS } from '../python-lock.ts'
 import { acceptsPython, pythonWithin } from './platforms.ts'
 
-/** The files that name a version, the one that counts first, each with a reader for its range. */
+/** The files that can specify a version, in order of precedence, each with a reader for its version range. */
 const SOURCES: ReadonlyArray<readonly [name: string, rangeIn: (path: string) => Promise<string | undefined>]> = [
   ['.python-version', pinnedRange],
   ['environment.yml', async (path) => (await import('./conda.ts')).condaPython(path)],
@@ -16,12 +16,12 @@ const SOURCES: ReadonlyArray<readonly [name: string, rangeIn: (path: string) => 
   ['setup.cfg', async (path) => pythonInSetupCfg(textOf(path))]
 ]
 
-/** What the files of a project say. Empty if any version will do. */
+/** The Python versions that a project's files allow. Empty if any version works. */
 export interface ProjectPython {
   python?: string
   /** Newer versions that the project allows too. */
   others?: string[]
-  /** The file that asks for a version which providers cannot run. */
+  /** Set if a file requires a version that providers cannot run. */
   unmet?: { from: string; why: string }
 }
 
@@ -39,7 +39,7 @@ function textOf(path: string): string {
   }
 }
 
-/** A parser is only loaded for such a file. */
+/** A cheap check that avoids loading a parser for files that specify no version. */
 function mayNameVersion(path: string): boolean {
   return /python|^[\s<>=~]*\d/m.test(textOf(path))
 }
@@ -55,25 +55,28 @@ export async function pinnedPython(dir: string): Promise<string | undefined> {
 }
 
 /**
- * What a project asks for, whether or not the job installs packages. Each file narrows the choice, the nearest first. One
- * that contradicts those before it is skipped.
+ * Returns the Python versions that a project allows, whether or not the job installs packages. Each file narrows the
+ * choice, the nearest first. A file that contradicts earlier ones is skipped.
  */
 export async function projectPython(dir: string): Promise<ProjectPython> {
   const found: ProjectPython = {}
   let allowed: readonly string[] = LOCKED_PYTHONS
   /** The nearest folder that names a range. Those above it may belong to another project. */
-  let own: string | undefined
+  let nearestFolder: string | undefined
   for (const folder of projectFolders(dir))
     for (const [name, rangeIn] of SOURCES) {
       const path = join(folder, name)
       if (allowed.length === 1 || !mayNameVersion(path)) continue
       // A file that cannot be read is reported if the job needs its packages.
       const range = await rangeIn(path).catch(() => undefined)
-      const fitting = allowed.filter((minor) => acceptsPython(range, minor))
-      if (fitting.length > 0) allowed = fitting
-      else if (allowed.length === LOCKED_PYTHONS.length && (name === '.python-version' || (own ?? folder) === folder))
+      const matching = allowed.filter((minor) => acceptsPython(range, minor))
+      if (matching.length > 0) allowed = matching
+      else if (
+        allowed.length === LOCKED_PYTHONS.length &&
+        (name === '.python-version' || (nearestFolder ?? folder) === folder)
+      )
         found.unmet ??= { from: relative(dir, path), why: whyUnmet(range) }
-      if (range !== undefined) own ??= folder
+      if (range !== undefined) nearestFolder ??= folder
     }
   const [python, ...others] = allowed
   return python === undefined || allowed.length === LOCKED_PYTHONS.length ? found : { ...found, python, others }
@@ -101,8 +104,8 @@ export function scriptPython(from: string, range: string): ProjectPython {
 }
 
 function whyUnmet(range: string | undefined): string {
-  const have = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
-  return `it asks for Python ${range}, and providers run ${have}; use --image for another version`
+  const supportedRange = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
+  return `it asks for Python ${range}, and providers run ${supportedRange}; use --image for another version`
 }
 
 function pythonInSetupCfg(text: string): string | undefined {
@@ -110,7 +113,7 @@ function pythonInSetupCfg(text: string): string | undefined {
   return /^python[_-]requires\s*[=:]\s*([<>=!~][^#;\r\n]*)/m.exec(options)?.[1]?.trim()
 }
 
-/** Knows a string, and a constant that holds one. A range that the script computes is checked by the provider. */
+/** Understands a string literal, or a constant that holds one. The provider checks a range that the script computes. */
 function pythonInSetupPy(text: string): string | undefined {
   const code = text.replaceAll(/(^|\s)#.*$/gm, '')
   const [value] = valuesOf('python_requires', code).filter((each) => each !== 'python_requires')
@@ -118,7 +121,7 @@ function pythonInSetupPy(text: string): string | undefined {
   return other === undefined ? /^["']\s*([<>=!~][^{%]*)["']$/.exec(literal ?? '')?.[1]?.trim() : undefined
 }
 
-/** The strings and names that are given to a variable, a keyword argument or a key. */
+/** Returns the string literals and identifiers assigned to a variable, keyword argument or dict key. */
 function valuesOf(name: string, code: string): string[] {
   const target = `\\b${name}(?:["']\\s*:|(?:["']\\]|\\s*:\\s*str)?\\s*=)`
   const pattern = new RegExp(`${target}\\s*\\(?\\s*("[^"\\n]*"|'[^'\\n]*'|\\w+)[ \\t]*(?:[,)}]|$)`, 'gm')

@@ -1,23 +1,34 @@
-/** The package that one requirement names: from an index, a URL, a repository or a directory. */
+/** Parses one requirement into a package from an index, a URL, a repository or a directory. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { unescape as unescapeUrl } from 'node:querystring'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName, parseRequirements, type Requirement } from '../packages/requirements.ts'
-import { askedAs, type Declared, FROM_GIT, FROM_URL, hashesIn, itself, local, type Origin } from './declared.ts'
+import {
+  withExtrasAndMarkerOf,
+  type Declared,
+  FROM_GIT,
+  FROM_URL,
+  hashesIn,
+  projectItself,
+  localPackage,
+  type Origin
+} from './declared.ts'
 import { holds, PLATFORMS } from './platforms.ts'
 
 export const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
-/** The file of a release begins with its package's name. The archive of a repository does not. */
-const RELEASE = /^(?!.*\/(archive|tarball|zipball)\/).*-\d[^/\\]*\.(whl|zip|tar\.\w+|tgz)$/
+/**
+ * Matches a release file, whose name starts with the package name. Excludes repository archives, whose names do not.
+ */
+const RELEASE_FILE = /^(?!.*\/(archive|tarball|zipball)\/).*-\d[^/\\]*\.(whl|zip|tar\.\w+|tgz)$/
 const SUBDIRECTORY = /[#&]subdirectory=([^&]+)/
 const PYTHON_MARKER = /\bpython_(?:full_)?version\b/
-/** A project whose dependencies only its build can tell, as with `setup.py`. */
+/** A project whose dependencies are known only after building it, as with `setup.py`. */
 export function dynamicProject(dir: string, extras: readonly string[]): Declared {
   const name = nameInFolder(dir)
   const origin = { path: '.', extras: [...extras] }
   return {
-    ...itself(normalName(name ?? nameOfFile(resolve(dir)))),
+    ...projectItself(normalName(name ?? nameOfFile(resolve(dir)))),
     origin,
     ...(name === undefined ? { isGuess: true } : {})
   }
@@ -31,17 +42,20 @@ export function hasSetupDependencies(dir: string): boolean {
 }
 
 export interface PipLineOptions {
-  /** Set if pip gets the lines, with any Python. It then evaluates markers about Python's version, and builds `.`. */
+  /**
+   * Set if the lines are passed to pip under an unknown Python version. pip then evaluates Python version markers, and
+   * builds `.`.
+   */
   isForPip?: boolean | undefined
 }
 
-/** The package of one line. Empty if it is for other systems. */
+/** Parses one line. Returns an empty list if its marker excludes all provider platforms. */
 export function declaredBy(line: string, dir: string, { isForPip }: PipLineOptions = {}): Declared[] {
   const requirement = requirementOf(line)
   const marker = (requirement?.text ?? line).split(requirement === undefined ? /\s;|;\s/ : ';')[1]
-  const isDecided = marker !== undefined && !(isForPip === true && PYTHON_MARKER.test(marker))
-  if (isDecided && !PLATFORMS.some((platform) => holds(marker, platform))) return []
-  if (requirement === undefined) return [askedAs(fromPlace(line, dir), line)]
+  const canEvaluateMarker = marker !== undefined && !(isForPip === true && PYTHON_MARKER.test(marker))
+  if (canEvaluateMarker && !PLATFORMS.some((platform) => holds(marker, platform))) return []
+  if (requirement === undefined) return [withExtrasAndMarkerOf(parseUrlOrPath(line, dir), line)]
   const { name, version, hashes } = requirement
   // PyPI has no builds such as 2.9.0+cu126.
   return [{ name, line, indexes: hashes.length > 0 || version.includes('+') ? {} : undefined }]
@@ -55,16 +69,16 @@ export function requirementOf(line: string): Requirement | undefined {
   }
 }
 
-/** A line with a URL or a path. It can hold a password, so no message repeats a URL. */
-function fromPlace(line: string, dir: string): Declared {
-  const [, named, rest = line] = /^([\w.-]+)\s*(?:\[[^\]]*\])?\s*@\s*(.*)$/.exec(line) ?? []
+/** Parses a line with a URL or path. URLs can contain passwords, so messages must never include them. */
+function parseUrlOrPath(line: string, dir: string): Declared {
+  const [, nameBeforeUrl, rest = line] = /^([\w.-]+)\s*(?:\[[^\]]*\])?\s*@\s*(.*)$/.exec(line) ?? []
   const [address = ''] = rest.split(/\s+;|;\s|\s+--/)
   const path = address.replace(/[?#].*$|\[[^\]]*\]$/, '').replace(/^file:(\/\/)?/, '')
-  const given = named ?? /[#&]egg=([\w.-]+)/.exec(address)?.[1]
-  const guess = given === undefined && !RELEASE.test(path) ? { isGuess: true as const } : {}
+  const explicitName = nameBeforeUrl ?? /[#&]egg=([\w.-]+)/.exec(address)?.[1]
+  const guess = explicitName === undefined && !RELEASE_FILE.test(path) ? { isGuess: true as const } : {}
   if (/^[a-z][a-z+]+:\/\/|^git[+@]/i.test(path)) {
     const last = SUBDIRECTORY.exec(address)?.[1] ?? path.replace(/(?<=\/\/[^/]*\/.*)@.*$/, '')
-    const name = normalName(given ?? nameOfFile(last))
+    const name = normalName(explicitName ?? nameOfFile(last))
     return {
       name,
       line: '',
@@ -73,15 +87,15 @@ function fromPlace(line: string, dir: string): Declared {
       ...guess
     }
   }
-  if (named !== undefined || /[/\\]|^\./.test(path) || ARCHIVE.test(path) || existsSync(resolve(dir, path))) {
-    const name = given ?? nameInFolder(resolve(dir, path))
+  if (nameBeforeUrl !== undefined || /[/\\]|^\./.test(path) || ARCHIVE.test(path) || existsSync(resolve(dir, path))) {
+    const name = explicitName ?? nameInFolder(resolve(dir, path))
     const origin = {
       path: address.startsWith('file:') ? unescapeUrl(path) : path,
       subdirectory: SUBDIRECTORY.exec(address)?.[1],
       hashes: hashesIn(line)
     }
     return {
-      ...local(normalName(name ?? nameOfFile(resolve(dir, path))), path),
+      ...localPackage(normalName(name ?? nameOfFile(resolve(dir, path))), path),
       origin,
       ...(name === undefined ? guess : {})
     }
@@ -106,15 +120,15 @@ export function nameOfFile(path: string): string {
   return normalName(name)
 }
 
-/** The name that a package's own files give it. */
+/** Reads the package name from the metadata files in a directory. */
 function nameInFolder(folder: string): string | undefined {
   const patterns = [
     ['pyproject.toml', /^\[(?:project|tool\.poetry)\]\s*$(?:(?!^\[)[^])*?^name\s*=\s*["']([\w.-]+)/m],
     ['setup.cfg', /^name\s*=\s*([\w.-]+)/m],
     ['setup.py', /\bsetup\([^]*?\bname\s*=\s*["']([\w.-]+)/]
   ] as const
-  const named = patterns.flatMap(([file, pattern]) =>
+  const names = patterns.flatMap(([file, pattern]) =>
     existsSync(join(folder, file)) ? (pattern.exec(readTextFile(join(folder, file)))?.[1] ?? []) : []
   )
-  return named[0]
+  return names[0]
 }

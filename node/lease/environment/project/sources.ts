@@ -6,7 +6,7 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import {
-  askedAs,
+  withExtrasAndMarkerOf,
   type Declared,
   FROM_GIT,
   FROM_URL,
@@ -14,7 +14,7 @@ import {
   indexesFor,
   type IndexUse,
   isPypi,
-  local,
+  localPackage,
   pytorchOptions,
   TORCH
 } from './declared.ts'
@@ -28,7 +28,7 @@ const Index = z.looseObject({
   priority: z.string().default('primary'),
   secondary: z.boolean().default(false)
 })
-/** Where one package comes from, in the words of uv or Poetry. */
+/** The source of one package, in uv's or Poetry's format. */
 export const PackageSource = z.looseObject({
   git: z.string().optional(),
   rev: z.string().optional(),
@@ -58,7 +58,7 @@ const Uv = UvFile.extend({
   sources: z
     .record(
       z.string(),
-      z.preprocess((given) => [given].flat(), z.array(PackageSource))
+      z.preprocess((input) => [input].flat(), z.array(PackageSource))
     )
     .default({}),
   workspace: z
@@ -72,38 +72,38 @@ const Settings = z.looseObject({
 })
 type Settings = z.infer<typeof Settings>
 
-const FOR_RESOLVER = /^(exclude-newer|resolution|prerelease|fork-strategy|dependency-metadata)/
-const FOR_BUILDS = /^(no-binary|no-build-isolation|config-settings|extra-build-|build-constraint)/
+const RESOLVER_SETTING = /^(exclude-newer|resolution|prerelease|fork-strategy|dependency-metadata)/
+const BUILD_SETTING = /^(no-binary|no-build-isolation|config-settings|extra-build-|build-constraint)/
 
 /** The sources of a project, with those that it inherits from its workspace. */
 export class Sources {
   /** Lines that add PyTorch's indexes. */
   readonly options: string[] = []
-  /** Those of them that any package may come from. */
+  /** The PyTorch indexes that are searched for every package. */
   readonly searched: string[] = []
-  /** Settings of uv that choose other versions than providers do. */
+  /** uv settings that make it resolve different versions than providers would. */
   readonly resolverSettings = new Set<string>()
-  /** Settings that nothing follows, for the job's summary. */
+  /** Notes about ignored settings, for the job's summary. */
   readonly changes = new Set<string>()
   readonly indexUses: IndexUse[] = []
   readonly #byName = new Map<string, PackageSource[]>()
   readonly #urls = new Map<string, string>()
   readonly #members = new Map<string, string>()
-  /** The indexes of packages that name none. */
-  readonly #common = { main: [] as string[], extra: [] as string[] }
+  /** The indexes for packages that do not specify one. */
+  readonly #sharedIndexes = { main: [] as string[], extra: [] as string[] }
 
   constructor(dir: string) {
     const folders = [...workspaceAbove(dir), dir]
-    const above = folders.some(hasOwnSources) ? undefined : uvSettingsAbove(dir)
-    if (above !== undefined) {
-      const { uv } = settingsOf(above).tool
-      for (const settings of [uv, uv.pip, ...uvFileOf(above)]) this.#addIndexes(settings)
+    const ancestorDir = folders.some(hasOwnSources) ? undefined : uvSettingsAbove(dir)
+    if (ancestorDir !== undefined) {
+      const { uv } = settingsOf(ancestorDir).tool
+      for (const settings of [uv, uv.pip, ...uvFileOf(ancestorDir)]) this.#addIndexes(settings)
     }
     for (const folder of folders) {
       const { uv, poetry, pdm } = settingsOf(folder).tool
-      for (const [name, some] of Object.entries(uv.sources)) {
-        const moved = some.map((each) => ({ ...each, path: each.path && join(relative(dir, folder), each.path) }))
-        this.#byName.set(normalName(name), moved)
+      for (const [name, sources] of Object.entries(uv.sources)) {
+        const rebased = sources.map((each) => ({ ...each, path: each.path && join(relative(dir, folder), each.path) }))
+        this.#byName.set(normalName(name), rebased)
       }
       for (const file of globSync(uv.workspace?.members.map((each) => `${each}/pyproject.toml`) ?? [], {
         cwd: folder
@@ -111,7 +111,7 @@ export class Sources {
         const member = join(folder, dirname(file))
         this.#members.set(normalName(settingsOf(member).project?.name ?? ''), relative(dir, member) || '.')
       }
-      // A primary source of Poetry turns PyPI off, unless that is listed too.
+      // A primary Poetry source disables PyPI, unless PyPI is listed too.
       const primary = poetry.source.map((each) => ({
         ...each,
         default: each.priority === 'primary' && !each.secondary && !poetry.source.some(({ url }) => isPypi(url))
@@ -130,61 +130,70 @@ export class Sources {
   }
 
   /**
-   * A package with its source. There are several if machines have different sources.
-   * @param chosen the extras and groups that are installed, like `extra cpu`
-   * @param own the source that stands at the dependency itself, as in Poetry
+   * Attaches the configured source to a package. Returns several entries if the source differs by platform.
+   * @param chosen the installed extras and groups, such as `extra cpu`
+   * @param inlineSource a source given inline on the dependency, as in Poetry
    */
-  place(declared: Declared, chosen: readonly string[], own?: PackageSource): Declared[] {
+  place(declared: Declared, chosen: readonly string[], inlineSource?: PackageSource): Declared[] {
     const { name, line } = declared
     if (declared.problem !== undefined) return [declared]
-    const fitting = [...(own === undefined ? [] : [own]), ...(this.#byName.get(name) ?? [])].filter(
+    const applicable = [
+      ...(inlineSource === undefined ? [] : [inlineSource]),
+      ...(this.#byName.get(name) ?? [])
+    ].filter(
       ({ marker, extra, group }) =>
         (marker === undefined || PLATFORMS.some((platform) => holds(marker, platform))) &&
         (extra === undefined || chosen.includes(`extra ${extra}`)) &&
         (group === undefined || chosen.includes(`group ${group}`))
     )
-    const foreign = fitting.flatMap((source) => {
-      const found = this.#foreign(name, source)
-      const [bare, asked] = line.replace(/\s+--hash.*/, '').split(';')
-      const markers = [asked, source.marker].flatMap((each) => (each === undefined ? [] : `(${each.trim()})`))
-      return found === undefined ? [] : askedAs(found, markers.length === 0 ? line : `${bare};${markers.join(' and ')}`)
+    const foreign = applicable.flatMap((source) => {
+      const found = this.#fromNonIndexSource(name, source)
+      const [withoutMarker, lineMarker] = line.replace(/\s+--hash.*/, '').split(';')
+      const markers = [lineMarker, source.marker].flatMap((each) => (each === undefined ? [] : `(${each.trim()})`))
+      return found === undefined
+        ? []
+        : withExtrasAndMarkerOf(found, markers.length === 0 ? line : `${withoutMarker};${markers.join(' and ')}`)
     })
-    if (foreign.length > 0) return fitting.every(({ marker }) => marker !== undefined) ? foreign : foreign.slice(0, 1)
-    // Providers take the newest version of all indexes, which could be that of PyPI.
+    if (foreign.length > 0)
+      return applicable.every(({ marker }) => marker !== undefined) ? foreign : foreign.slice(0, 1)
+    // Pin torch to its index. Otherwise providers take the newest version across all indexes, which could be PyPI's.
     const [torch] = TORCH.test(name) ? this.searched : []
-    const usual = torch === undefined ? declared.indexes : { pinned: torch }
-    const common = indexesFor(name, this.#common) ?? usual
-    const pinned = fitting.flatMap(({ index, source, marker }) => {
-      const called = index ?? source
-      if (called === undefined) return []
-      const url = this.#urls.get(called.toLowerCase()) ?? called
+    const fallbackIndexes = torch === undefined ? declared.indexes : { pinned: torch }
+    const common = indexesFor(name, this.#sharedIndexes) ?? fallbackIndexes
+    const pinned = applicable.flatMap(({ index, source, marker }) => {
+      const indexName = index ?? source
+      if (indexName === undefined) return []
+      const url = this.#urls.get(indexName.toLowerCase()) ?? indexName
       this.options.push(...pytorchOptions(url))
       const indexes = isPypi(url) || url.toLowerCase() === 'pypi' ? declared.indexes : { pinned: url }
       return [{ name, line: marker === undefined || line.includes(';') ? line : `${line} ; ${marker}`, indexes }]
     })
-    const isEverywhere = pinned.some((each) => each.line === line)
-    return [...pinned, ...(isEverywhere ? [] : [{ ...declared, indexes: common }])]
+    const isPinnedOnAllPlatforms = pinned.some((each) => each.line === line)
+    return [...pinned, ...(isPinnedOnAllPlatforms ? [] : [{ ...declared, indexes: common }])]
   }
 
-  /** A package of a lock from PyPI, with the source that the project has given it since. */
+  /** Updates a package that was locked from PyPI, if the project has since given it another source. */
   replace(locked: Declared, chosen: readonly string[]): Declared[] {
-    const isForAll = this.#byName.get(locked.name)?.some(({ marker }) => marker === undefined) === true
-    if (!isForAll || locked.indexes !== undefined || locked.problem !== undefined) return [locked]
+    const hasUnconditionalSource = this.#byName.get(locked.name)?.some(({ marker }) => marker === undefined) === true
+    if (!hasUnconditionalSource || locked.indexes !== undefined || locked.problem !== undefined) return [locked]
     const [placed] = this.place({ ...locked, line: locked.line.replace(/ --hash.*/, '') }, chosen)
     return placed?.problem === undefined && placed?.indexes?.pinned === undefined
       ? [locked]
       : [{ ...locked, ...placed }]
   }
 
-  /** Packages with a source that providers cannot install from. No index may serve them as dependencies of others either. */
-  foreign(chosen: readonly string[]): Declared[] {
+  /**
+   * Returns the packages whose source providers cannot install from. No index may serve them as transitive dependencies
+   * either.
+   */
+  nonIndexPackages(chosen: readonly string[]): Declared[] {
     return [...this.#byName.keys(), ...this.#members.keys()]
       .flatMap((name) => this.place({ name, line: name }, chosen, {}))
       .filter(({ problem }) => problem !== undefined)
       .map((each) => ({ ...each, isMention: true }))
   }
 
-  #foreign(name: string, source: PackageSource): Declared | undefined {
+  #fromNonIndexSource(name: string, source: PackageSource): Declared | undefined {
     const { git, rev, tag, branch, subdirectory, url, path, file, workspace } = source
     if (git !== undefined)
       return {
@@ -196,7 +205,7 @@ export class Sources {
     if (url !== undefined)
       return { name, line: '', problem: FROM_URL, origin: { url, subdirectory, hashes: hashesIn(url) } }
     const folder = path ?? file ?? this.#members.get(name)
-    if (folder !== undefined) return local(name, folder)
+    if (folder !== undefined) return localPackage(name, folder)
     return workspace ? { name, line: '', problem: 'it is a member of the workspace' } : undefined
   }
 
@@ -204,22 +213,23 @@ export class Sources {
     const add = (kind: 'main' | 'extra', url: string): void => {
       this.options.push(...pytorchOptions(url))
       if (pytorchOptions(url).length > 0) this.searched.push(url)
-      else if (!isPypi(url)) this.#common[kind].push(url)
+      else if (!isPypi(url)) this.#sharedIndexes[kind].push(url)
     }
     this.indexUses.push(...indexUsesOf(settings))
     for (const index of settings.index) {
       const { name, url, priority, secondary } = index
       this.#urls.set(name.toLowerCase(), url)
-      // Poetry asks a supplemental source only for what PyPI lacks, which then fails by name.
+      // Poetry uses a supplemental source only for packages that PyPI lacks. Such a package fails to install with an
+      // error that names it.
       if (isExplicit(index)) continue
       add(secondary || priority === 'secondary' ? 'extra' : 'main', url)
     }
-    // uv takes a package from the first index that has it, and asks the default index last.
+    // uv takes a package from the first index that has it, and searches the default index last.
     for (const url of [settings['index-url'] ?? [], settings['extra-index-url']].flat()) add('main', url)
     for (const url of settings['find-links']) add('extra', url)
     for (const key of Object.keys(settings)) {
-      if (FOR_RESOLVER.test(key) && settings[key] !== 'highest') this.resolverSettings.add(key)
-      if (FOR_BUILDS.test(key)) this.changes.add(`packages are built without uv's ${key}`)
+      if (RESOLVER_SETTING.test(key) && settings[key] !== 'highest') this.resolverSettings.add(key)
+      if (BUILD_SETTING.test(key)) this.changes.add(`packages are built without uv's ${key}`)
     }
   }
 }
@@ -241,12 +251,12 @@ function indexUsesOf(settings: z.infer<typeof IndexSettings>): IndexUse[] {
   ]
 }
 
-/** The indexes of a `uv.toml` at any path. None if it does not exist. */
+/** Returns the indexes in a `uv.toml`, or an empty list if the file does not exist. */
 export function uvIndexesIn(file: string): IndexUse[] {
   return uvSettingsIn(file).flatMap(indexUsesOf)
 }
 
-/** Whether the files of a folder, or of one above it, can give packages a source. */
+/** Whether settings in this directory or an ancestor can set package sources. */
 export function hasSources(dir: string): boolean {
   return hasOwnSources(dir) || uvSettingsAbove(dir) !== undefined
 }
@@ -255,14 +265,14 @@ function hasOwnSources(dir: string): boolean {
   return hasSettings(dir, /^\[+tool\.(uv|poetry|pdm)\b/m)
 }
 
-/** For a folder without settings, uv uses the indexes of the nearest folder above that has some. */
+/** For a directory without settings, uv uses the indexes of the nearest ancestor that has settings. */
 function uvSettingsAbove(dir: string): string | undefined {
   const parent = dirname(dir)
   if (parent === dir) return undefined
   return hasSettings(parent, /^\[+tool\.uv\b/m) ? parent : uvSettingsAbove(parent)
 }
 
-/** Many have a `pyproject.toml` only for their linters, so it needs a `table`. */
+/** A `pyproject.toml` counts only if it matches `table`, since many projects have one just for linter settings. */
 function hasSettings(dir: string, table: RegExp): boolean {
   const file = join(dir, 'pyproject.toml')
   return existsSync(join(dir, 'uv.toml')) || (existsSync(file) && table.test(readTextFile(file)))
@@ -273,8 +283,8 @@ function uvFileOf(folder: string): Array<z.infer<typeof IndexSettings>> {
 }
 
 function uvSettingsIn(path: string): Array<z.infer<typeof IndexSettings>> {
-  const own = UvFile.parse(existsSync(path) ? parseToml(readTextFile(path)) : {})
-  return [own, own.pip]
+  const settings = UvFile.parse(existsSync(path) ? parseToml(readTextFile(path)) : {})
+  return [settings, settings.pip]
 }
 
 function settingsOf(folder: string): Settings {
@@ -282,7 +292,10 @@ function settingsOf(folder: string): Settings {
   return Settings.parse(existsSync(file) ? parseToml(readTextFile(file)) : {})
 }
 
-/** The root of the uv workspace of which a folder is a member. uv, too, looks no further than the next project above. */
+/**
+ * Returns the root of the uv workspace that contains a directory, as a list of zero or one. Like uv, stops at the
+ * nearest parent project.
+ */
 export function workspaceAbove(dir: string): string[] {
   for (let folder = dirname(dir); folder !== dirname(folder); folder = dirname(folder)) {
     if (!existsSync(join(folder, 'pyproject.toml'))) continue

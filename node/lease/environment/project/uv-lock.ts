@@ -1,6 +1,6 @@
 /**
- * Reads `uv.lock`. Its graph shows which extras the program's imports need. uv then exports the packages, and the graph
- * stands in for it on a machine without uv.
+ * Reads `uv.lock`. Its dependency graph shows which extras the program's imports need. uv then exports the packages. On
+ * a machine without uv, the packages come from the graph instead.
  */
 import { existsSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
@@ -10,7 +10,15 @@ import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { excluding } from '../packages/optional-requirements.ts'
-import { type Declared, FROM_GIT, FROM_URL, itself, local, type ProjectFile, pytorchOptions } from './declared.ts'
+import {
+  type Declared,
+  FROM_GIT,
+  FROM_URL,
+  projectItself,
+  localPackage,
+  type ProjectFile,
+  pytorchOptions
+} from './declared.ts'
 import type { Wanted } from './extras.ts'
 import { fileNameOf, type LockedPackage, type LockedSet, type Need, packagesOf, refuseStale } from './lock-graph.ts'
 import { Conflicts, conflictsOf } from './uv-conflicts.ts'
@@ -62,65 +70,71 @@ const UvLock = z.looseObject({
 
 type Package = z.infer<typeof Package>
 
-/** @param dir the project: the folder of the lock, or a member of its workspace */
+/** @param dir the project directory: that of the lock, or of a workspace member */
 export async function readUvLock(path: string, wanted: Wanted, dir = dirname(path)): Promise<ProjectFile> {
   const lock = UvLock.parse(parseToml(readTextFile(path)))
   const isMember = dir !== dirname(path)
-  const fromDir = (folder: string): string => (isMember ? relative(dir, resolve(dirname(path), folder)) || '.' : folder)
-  const top = lock.package.filter((each) => fromDir(folderOf(each) ?? '/') === '.')
-  if (isMember && top.length === 0) throw new Error('it lacks this member of its workspace. Run `uv lock`')
-  // A workspace whose root is no project installs all its members.
+  const toProjectPath = (folder: string): string =>
+    isMember ? relative(dir, resolve(dirname(path), folder)) || '.' : folder
+  const projectPackages = lock.package.filter((each) => toProjectPath(folderOf(each) ?? '/') === '.')
+  if (isMember && projectPackages.length === 0) throw new Error('it lacks this member of its workspace. Run `uv lock`')
+  // A workspace whose root is not a project installs all its members.
   const members = lock.package.filter(({ name }) => lock.manifest.members.includes(name))
-  const roots = top.length > 0 ? top : members.length > 0 ? members : lock.package.filter(folderOf)
+  const roots =
+    projectPackages.length > 0 ? projectPackages : members.length > 0 ? members : lock.package.filter(folderOf)
   const sets = [
     ...roots.flatMap((each) => [...setsOf(each, 'extra'), ...setsOf(each, 'group')]),
-    ...Object.entries(isMember ? {} : lock.manifest['dependency-groups']).map(([name, some]) => ({
+    ...Object.entries(isMember ? {} : lock.manifest['dependency-groups']).map(([name, dependencies]) => ({
       kind: 'group' as const,
       name,
-      needs: some.map(({ name, marker, extras }) => ({ name, marker, extras }))
+      needs: dependencies.map(({ name, marker, extras }) => ({ name, marker, extras }))
     }))
   ]
   const project = join(dir, 'pyproject.toml')
   const hasProject = existsSync(project)
   const groups = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
-  const locked = lock.package.map((row) => lockedOf(row, fromDir))
-  const overruled = [...lock.manifest.overrides.map(({ name }) => name), ...lock.manifest.excludes]
-  const own = hasProject ? projectNeeds(project) : undefined
-  const read = packagesOf(
+  const locked = lock.package.map((row) => toLockedPackage(row, toProjectPath))
+  const overriddenNames = [...lock.manifest.overrides.map(({ name }) => name), ...lock.manifest.excludes]
+  const manifest = hasProject ? projectNeeds(project) : undefined
+  const fromGraph = packagesOf(
     {
       packages: locked,
       needs:
-        top.length > 0 ? top.flatMap((each) => each.dependencies.map(needOf)) : roots.map(({ name }) => ({ name })),
+        projectPackages.length > 0
+          ? projectPackages.flatMap((each) => each.dependencies.map(needOf))
+          : roots.map(({ name }) => ({ name })),
       sets: sets.map((set) => ({ ...set, conflicts: conflictsOf(set, lock.conflicts) })),
       python: lock['requires-python']
     },
     { ...wanted, groups: [...wanted.groups, ...(hasProject ? defaultGroups(project, groups, wanted.runner) : [])] }
   )
-  // A stale `dev` group stops no job. uv's check reports it.
-  const asked =
-    own === undefined
+  // A stale `dev` group must not block a job. `uv lock --check` reports it.
+  const declaredNeeds =
+    manifest === undefined
       ? []
       : needsWith(
-          own,
-          read.chosen?.filter((label) => label !== 'group dev')
+          manifest,
+          fromGraph.chosen?.filter((label) => label !== 'group dev')
         )
-  const binding = asked.filter(({ name }) => !overruled.includes(name))
-  refuseStale(locked, binding, 'uv lock')
+  const requiredNeeds = declaredNeeds.filter(({ name }) => !overriddenNames.includes(name))
+  refuseStale(locked, requiredNeeds, 'uv lock')
   const { env } = wanted
   const paths = lock.package.flatMap(pathOf).map((each) => resolve(dirname(path), each))
   const facts = { python: lock['requires-python'], paths }
-  const file = env && hasProject ? await withUvExport(read, facts, { cwd: dir, env }) : read
-  // `uv run` would renew a lock that is older than a package's source.
+  const file = env && hasProject ? await withUvExport(fromGraph, facts, { cwd: dir, env }) : fromGraph
+  // Apply sources that changed after the lock was written, as `uv run` would by updating the lock.
   const sources = hasProject ? new Sources(dir) : undefined
   const packages = file.packages.flatMap((each) => sources?.replace(each, file.chosen ?? []) ?? each)
   const options = packages.flatMap(({ indexes }) => pytorchOptions(indexes?.pinned))
-  const all = [...packages, ...top.map(({ name }) => itself(normalName(name)))]
-  // An override without a marker removes nothing: its package is missing only because nothing needs it.
-  const isIdle = (name: string): boolean =>
+  const all = [...packages, ...projectPackages.map(({ name }) => projectItself(normalName(name)))]
+  // An override without a marker excludes nothing. If its package is missing from the result, nothing depends on it.
+  const isUnusedOverride = (name: string): boolean =>
     !all.some((each) => each.name === name) &&
     lock.manifest.overrides.some((each) => each.name === name && each.marker === undefined)
   const names = new Set(
-    overruled.flatMap((name) => (typeof name !== 'string' || name === 'ray' || isIdle(name) ? [] : name))
+    overriddenNames.flatMap((name) =>
+      typeof name !== 'string' || name === 'ray' || isUnusedOverride(name) ? [] : name
+    )
   )
   return {
     ...file,
@@ -132,11 +146,14 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
   }
 }
 
-/** What the lock has made of an override. Providers resolve again, and would go by what other packages ask for. */
+/**
+ * Returns override lines with the locked versions. Providers resolve again, and would otherwise follow other packages'
+ * requirements.
+ */
 function overridesOf(name: string, packages: readonly Declared[]): string[] {
-  const own = packages.filter((each) => each.name === name)
-  if (own.length === 0) return [excluding(name)]
-  return own.flatMap(({ line, problem }) => (problem === undefined ? line.replace(/\s+--hash[^]*$/, '') : []))
+  const matching = packages.filter((each) => each.name === name)
+  if (matching.length === 0) return [excluding(name)]
+  return matching.flatMap(({ line, problem }) => (problem === undefined ? line.replace(/\s+--hash[^]*$/, '') : []))
 }
 
 function setsOf(row: Package, kind: LockedSet['kind']): LockedSet[] {
@@ -168,11 +185,11 @@ function needOf({ name, version, source, marker, extra }: z.infer<typeof Depende
   return { name, version, source: source && JSON.stringify(source), marker, extras: extra }
 }
 
-function fromOf(row: Package, fromDir: (folder: string) => string): LockedPackage['from'] {
+function packageOrigin(row: Package, toProjectPath: (folder: string) => string): LockedPackage['from'] {
   if ('registry' in row.source) return undefined
   const folder = folderOf(row)
   if (folder !== undefined) {
-    const found = local(normalName(row.name), fromDir(folder))
+    const found = localPackage(normalName(row.name), toProjectPath(folder))
     // uv installs only the dependencies of a virtual package.
     return 'virtual' in row.source || found.folder === '.' ? { ...found, origin: undefined } : found
   }
@@ -185,23 +202,23 @@ function fromOf(row: Package, fromDir: (folder: string) => string): LockedPackag
   }
 }
 
-/** @param fromDir gives a path of the lock as the project's folder sees it */
-function lockedOf(row: Package, fromDir: (folder: string) => string): LockedPackage {
+/** @param toProjectPath converts a path in the lock into one relative to the project directory */
+function toLockedPackage(row: Package, toProjectPath: (folder: string) => string): LockedPackage {
   const { name, version, source, dependencies, wheels, sdist } = row
   const { registry } = source
   const files = [...wheels, ...(sdist === undefined ? [] : [sdist])].map((file) => ({
     name: fileNameOf(file),
     sha256: /^sha256:([0-9a-f]{64})$/.exec(file.hash ?? '')?.[1] ?? ''
   }))
-  const ofExtras = Object.entries(row['optional-dependencies']).flatMap(([ofExtra, group]) =>
+  const extraNeeds = Object.entries(row['optional-dependencies']).flatMap(([ofExtra, group]) =>
     group.map((each) => ({ ...needOf(each), ofExtra }))
   )
   return {
     name,
     version,
-    needs: [...dependencies.map(needOf), ...ofExtras],
+    needs: [...dependencies.map(needOf), ...extraNeeds],
     files,
-    from: fromOf(row, fromDir),
+    from: packageOrigin(row, toProjectPath),
     source: JSON.stringify(source),
     index: typeof registry === 'string' ? registry : undefined,
     markers: row['resolution-markers']

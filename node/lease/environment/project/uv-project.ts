@@ -1,4 +1,4 @@
-/** Asks uv what a project or a script installs. None of these commands writes a lock. */
+/** Runs uv to find the packages that a project or script installs. None of these commands writes a lock file. */
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import { DEFAULT_PYTHON } from '../versions.ts'
@@ -12,12 +12,12 @@ import { packagesOfPylock } from './pylock-file.ts'
 const EXPORT = ['export', '--format=pylock.toml']
 /** Online, uv would download every file for which the lock has no hash. */
 const FROZEN = ['--frozen', '--offline']
-/** uv says only in its verbose log why it does not accept a lock. */
-const STALE = /(?:Resolving despite|Ignoring) existing lockfile:? (.*)/
+/** uv reports why it rejects a lock only in its verbose log. */
+const STALE_LOCK_REASON = /(?:Resolving despite|Ignoring) existing lockfile:? (.*)/
 
-type Doubt = Pick<ProjectFile, 'changes' | 'isStale'>
+type LockStatus = Pick<ProjectFile, 'changes' | 'isStale'>
 
-/** What a `uv.lock` says about itself. */
+/** Metadata read from a `uv.lock`. */
 export interface LockFacts {
   /** Its `requires-python`. */
   python: string | undefined
@@ -25,28 +25,29 @@ export interface LockFacts {
   paths: string[]
 }
 
-/** Replaces the packages that Swarm has read from `uv.lock` with those that uv exports. They stay if uv cannot. */
+/** Replaces the packages that Swarm read from `uv.lock` with uv's export. Keeps them if the export fails. */
 export async function withUvExport(file: ProjectFile, { python, paths }: LockFacts, run: UvRun): Promise<ProjectFile> {
-  const args = [...EXPORT, ...FROZEN, '--no-emit-project', '--no-default-groups', ...setFlags(file)]
+  const args = [...EXPORT, ...FROZEN, '--no-emit-project', '--no-default-groups', ...extraAndGroupFlags(file)]
   const cache = await openExportCache(args, paths, run)
-  const [{ stdout, problem }, doubt]: [{ stdout: string; problem?: string }, Doubt] =
+  const [{ stdout, problem }, lockStatus]: [{ stdout: string; problem?: string }, LockStatus] =
     cache.stdout !== undefined
       ? [{ stdout: cache.stdout }, {}]
       : await Promise.all([
           runUv(args, run),
-          // Any Python of the range can check the lock, and this machine may lack that of `.python-version`.
+          // Any Python in the range can check the lock, and this machine may lack the one in `.python-version`.
           checkLock('uv.lock', python === undefined ? [] : [`--python=${python}`], run)
         ])
-  if (problem !== undefined) return { ...file, ...doubt }
-  if (doubt.changes === undefined) await cache.keep(stdout)
-  const read = Map.groupBy(file.packages, ({ name }) => name)
+  if (problem !== undefined) return { ...file, ...lockStatus }
+  if (lockStatus.changes === undefined) await cache.keep(stdout)
+  const lockedByName = Map.groupBy(file.packages, ({ name }) => name)
   const exported = packagesOfPylock(stdout, NO_SETS).packages.map((each) => ({
     ...each,
-    needs: read.get(each.name)?.flatMap(({ needs = [] }) => needs) ?? []
+    needs: lockedByName.get(each.name)?.flatMap(({ needs = [] }) => needs) ?? []
   }))
-  // uv exports no virtual members. They are kept so that no namesake from an index takes their place.
+  // uv does not export virtual workspace members. Keep them so that no index package of the same name is installed
+  // instead.
   const virtual = file.packages.filter(({ folder, origin }) => folder !== undefined && origin === undefined)
-  return { ...file, packages: [...exported, ...virtual], isExact: doubt.isStale !== true, ...doubt }
+  return { ...file, packages: [...exported, ...virtual], isExact: lockStatus.isStale !== true, ...lockStatus }
 }
 
 /** The packages of a script that has `tool.uv` settings or its own lock. */
@@ -55,13 +56,13 @@ export async function exportScript(path: string, run: UvRun): Promise<ProjectFil
   const isLocked = existsSync(`${path}.lock`)
   const { stdout, problem } = await runUv([...EXPORT, script, ...(isLocked ? FROZEN : [])], run)
   if (problem !== undefined) throw new Error(problem)
-  const doubt = isLocked ? await checkLock(`${basename(path)}.lock`, [script], run) : {}
-  return { ...packagesOfPylock(stdout, NO_SETS), ...doubt }
+  const lockStatus = isLocked ? await checkLock(`${basename(path)}.lock`, [script], run) : {}
+  return { ...packagesOfPylock(stdout, NO_SETS), ...lockStatus }
 }
 
 /**
- * Adds the versions that uv chooses for a project without a lock, as constraints.
- * @param settings those of uv that providers would not follow, such as `exclude-newer`
+ * Adds the versions that uv resolves for a project without a lock, as constraints.
+ * @param settings the uv settings that providers would ignore, such as `exclude-newer`
  */
 export async function withUvVersions(file: ProjectFile, settings: readonly string[], run: UvRun): Promise<ProjectFile> {
   const compile = [
@@ -72,7 +73,7 @@ export async function withUvVersions(file: ProjectFile, settings: readonly strin
     `--python-version=${file.python ?? DEFAULT_PYTHON}`
   ]
   const { stdout, problem } = await runUv(
-    [...compile, '--no-generate-hashes', '--strip-extras', ...setFlags(file)],
+    [...compile, '--no-generate-hashes', '--strip-extras', ...extraAndGroupFlags(file)],
     run
   )
   if (problem !== undefined)
@@ -83,16 +84,16 @@ export async function withUvVersions(file: ProjectFile, settings: readonly strin
   return { ...file, options: [...file.options, ...pins] }
 }
 
-/** Without the network and the user's cache, uv gets no backend with which it would build in the project. */
-async function checkLock(name: string, flags: string[], run: UvRun): Promise<Doubt> {
+/** Runs offline and without the user's cache, so that uv has no build backend to run in the project. */
+async function checkLock(name: string, flags: string[], run: UvRun): Promise<LockStatus> {
   const { stderr, problem } = await runUv(['lock', '--check', '--offline', '--no-cache', '--verbose', ...flags], run)
   if (problem === undefined) return {}
-  const reason = STALE.exec(stderr)?.[1]
+  const reason = STALE_LOCK_REASON.exec(stderr)?.[1]
   if (reason === undefined)
     return { changes: [`${name} was installed without checking that it is up to date: ${problem}`] }
   return { isStale: true, changes: [`${name} is out of date, run \`uv lock\`: ${safeReason(new Error(reason))}`] }
 }
 
-function setFlags({ chosen = [] }: ProjectFile): string[] {
+function extraAndGroupFlags({ chosen = [] }: ProjectFile): string[] {
   return chosen.map((label) => `--${label.replace(' ', '=')}`)
 }

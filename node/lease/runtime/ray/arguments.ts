@@ -9,19 +9,19 @@ export interface RayNodeOptions {
   /** The address at which other members reach this node. For a head it is `100.64.255.1`. */
   nodeIp: string
   limits: Limits
-  /** The number of leased GPUs, including claimed ones. Ray does not check whether they exist. */
+  /** The number of leased GPUs, including fake ones claimed for tests. Ray does not check that they exist. */
   gpus: number
   /** The provider's peer id. It becomes the label `swarm/provider` and the resource `swarm_p_<id>`. */
   provider: string
   /** Further labels, such as `{'swarm/region': 'eu'}`. */
   labels?: Record<string, string> | undefined
-  /** See `rootOf`. */
+  /** The prefix of paths in the sandbox; see `rootOf`. */
   root?: string
 }
 
 /**
- * The arguments of `ray start` for a head. It also runs tasks. It has no autoscaler, and no dashboard until somebody
- * asks for one.
+ * The arguments of `ray start` for a head. The head also runs tasks. It has no autoscaler, and starts the dashboard
+ * only on demand.
  */
 export function headArguments(options: RayNodeOptions): string[] {
   return [
@@ -38,8 +38,8 @@ export function headArguments(options: RayNodeOptions): string[] {
 }
 
 /**
- * The arguments of `ray start` for a worker node. It has the custom resource `swarm_worker`, which the head lacks. An
- * actor that asks for a little of it is placed on a worker, and so survives the loss of the head.
+ * The arguments of `ray start` for a worker node. Workers have the custom resource `swarm_worker`, which the head
+ * lacks. An actor that requests some of it is placed on a worker, and so survives the loss of the head.
  */
 export function workerArguments(headAddress: string, options: RayNodeOptions): string[] {
   return [
@@ -78,7 +78,10 @@ function nodeArguments(options: RayNodeOptions, resources: Record<string, number
   ]
 }
 
-/** The default sizes of a cluster that the program starts itself. Ray would take those of the whole machine. */
+/**
+ * Default resource limits for a Ray cluster that the program starts itself. Ray would otherwise size it for the whole
+ * machine.
+ */
 export function ownClusterEnvironment(limits: Limits): Record<string, string> {
   return {
     SWARM_RAY_CPUS: String(cpusOf(limits)),

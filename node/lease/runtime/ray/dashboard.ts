@@ -11,36 +11,40 @@ export interface DashboardOptions {
   privileged: Privileged
   name: JobName
   token: string
-  /** How long it may take to answer. Default 60 s. It takes about 2. */
+  /** The response timeout. Default 60 s; a start takes about 2 s. */
   timeoutMs?: number
 }
 
 const TIMEOUT_MS = 60_000
-/** The longest answer that is read: a version, or the last lines of a dashboard that did not start. */
+/**
+ * The maximum response length. The response is a version, or the last log lines of a dashboard that failed to start.
+ */
 const MAX_CHARACTERS = 4096
 
 /**
- * Resolves once the dashboard answers.
+ * Resolves once the dashboard responds.
  * @throws RayError dashboardFailed
  */
 export async function openDashboard(options: DashboardOptions): Promise<void> {
   try {
-    const { status, text } = await askVersion(options)
+    const { status, text } = await requestVersion(options)
     if (status !== 200) throw new Error(text)
   } catch (error) {
     throw new RayError(RayErrorCode.dashboardFailed, `no dashboard: ${(error as Error).message}`)
   }
 }
 
-async function askVersion(options: DashboardOptions): Promise<{ status: number; text: string }> {
+async function requestVersion(options: DashboardOptions): Promise<{ status: number; text: string }> {
   const { privileged, name, token, timeoutMs = TIMEOUT_MS } = options
   const socket = await privileged.connect(name, RayPort.dashboard)
   const headers = { authorization: `Bearer ${token}`, connection: 'close' }
-  const call = request({ path: '/api/version', headers, createConnection: () => socket })
-  call.setTimeout(timeoutMs, () => call.destroy(new Error(`it did not answer within ${timeoutMs / 1000} s`)))
-  // What fails later fails the response.
-  call.on('error', () => {})
-  const [response] = (await once(call.end(), 'response')) as [IncomingMessage]
+  const httpRequest = request({ path: '/api/version', headers, createConnection: () => socket })
+  httpRequest.setTimeout(timeoutMs, () =>
+    httpRequest.destroy(new Error(`it did not answer within ${timeoutMs / 1000} s`))
+  )
+  // Later errors surface when the response is read.
+  httpRequest.on('error', () => {})
+  const [response] = (await once(httpRequest.end(), 'response')) as [IncomingMessage]
   let text = ''
   for await (const part of response.setEncoding('utf8')) text = `${text}${part}`.slice(0, MAX_CHARACTERS)
   return { status: response.statusCode ?? 0, text }

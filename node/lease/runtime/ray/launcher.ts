@@ -1,19 +1,19 @@
-/** What the node sends to `launch.py`, and how it reads the lines that `launch.py` writes. */
+/** The protocol between the node and `launch.py`: the start message, and the lines that `launch.py` writes. */
 import { RayPort } from './ports.ts'
 
 /**
- * How long Ray's helpers wait if every member runs the job's command (`--per-node`), s. The command is seldom a Ray
- * driver, and this leaves the cores to its start: on two cores that two members share, torchrun prints its first line
- * after 1.3 s instead of 3.0. If a rank is a Ray driver, the helpers start as soon as it connects.
+ * How long Ray's helper processes are delayed with `--per-node`. Such a command is rarely a Ray driver, and the delay
+ * frees the CPUs for its startup: with two members on two cores, torchrun prints its first line after 1.3 s instead of
+ * 3.0 s. If a rank is a Ray driver, the helpers start as soon as it connects.
  */
 const RANKS_HELPERS_AFTER_S = 5
 /**
- * The same if the program starts while Ray still does. The helper for log lines does not wait, since a short program
- * would end before it has seen its tasks' output.
+ * The helper delay if the program starts while Ray is still starting. The log helper is not delayed, since a short
+ * program would exit before seeing its tasks' output.
  */
 const PROGRAM_HELPERS_AFTER_S = 10
 
-/** The line of JSON on which a launcher starts Ray. It may contain secrets, because it goes over stdin. */
+/** The JSON line that makes the launcher start Ray. It may contain secrets, because it is sent over stdin. */
 export interface StartMessage {
   /** The cluster's token, which the launcher writes to `/ray/token` with mode 0600. */
   token: string
@@ -21,26 +21,26 @@ export interface StartMessage {
   args: string[]
   /** Further variables for Ray's processes, and so for the job's actors. */
   env?: Record<string, string>
-  /** How long Ray's helpers for runtime environments and metrics wait before they start, s. */
+  /** The startup delay of Ray's runtime environment and metrics helpers, in seconds. */
   helpersAfterS: number
-  /** The same for the helper that brings the output of tasks to the program. */
+  /** The startup delay of the helper that forwards task output to the program, in seconds. */
   logsAfterS: number
   /** Whether Ray's processes run with SCHED_BATCH (see sched(7)), so that they do not interrupt the job's command. */
   givesWay: boolean
-  /** Whether the helper for runtime environments starts only on demand, whatever `helpersAfterS` says. */
+  /** Whether the runtime environment helper starts only on demand, regardless of `helpersAfterS`. */
   defersEnvAgent?: boolean
-  /** For a worker: the address of the head's GCS. Ray starts once it answers. */
+  /** For a worker: the address of the head's GCS. Ray starts once it accepts connections. */
   waitFor?: { host: string; port: number }
-  /** For a head: the address of its GCS. The launcher reports `listening` once it answers. */
+  /** For a head: the address of its GCS. The launcher reports `listening` once it accepts connections. */
   announce?: { host: string; port: number }
-  /** For a head: the port of the dashboard, once somebody wants one. */
+  /** For a head: the dashboard's port, used once the dashboard is requested. */
   dashboardPort?: number
 }
 
 /**
- * The line on which `plain.py` writes the token and reports these events. It is not JSON, whose import would double the
- * time that this program takes to start.
- * @param listen where it reports a client as `wanted`, until its input ends
+ * Builds the input line that makes `plain.py` write the token and report these events. It is not JSON, since importing
+ * `json` would double that script's startup time.
+ * @param listen an address to listen on until stdin closes. A connection to it is reported as `wanted`.
  */
 export function plainLine(
   token: string,
@@ -51,11 +51,11 @@ export function plainLine(
   return `${[token, events.join(), ...address].join(' ')}\n`
 }
 
-/** What of Ray gives way to the job's program. */
-export type LauncherWaits = Pick<StartMessage, 'helpersAfterS' | 'logsAfterS' | 'givesWay'>
+/** The settings that delay or deprioritize Ray's processes in favor of the job's program. */
+export type LauncherDelays = Pick<StartMessage, 'helpersAfterS' | 'logsAfterS' | 'givesWay'>
 
 /** @param start see `StartOptions` */
-export function waitsFor({
+export function launcherDelaysFor({
   perNode = false,
   programAhead = false,
   onDemand = false
@@ -63,7 +63,7 @@ export function waitsFor({
   perNode?: boolean
   programAhead?: boolean
   onDemand?: boolean
-}): LauncherWaits {
+}): LauncherDelays {
   if (perNode && onDemand) return { helpersAfterS: 0, logsAfterS: 0, givesWay: true }
   if (perNode) return { helpersAfterS: RANKS_HELPERS_AFTER_S, logsAfterS: RANKS_HELPERS_AFTER_S, givesWay: true }
   return { helpersAfterS: programAhead ? PROGRAM_HELPERS_AFTER_S : 0, logsAfterS: 0, givesWay: false }
@@ -87,8 +87,7 @@ const PLAIN_EVENTS = ['ready', 'open', 'wanted', 'listening', 'started'] as cons
 const STARTED = /(?:^|\s)Ray runtime started\.$/
 
 /**
- * Parses a line of the launcher's log. A job may be able to write such lines too, but they concern only its own
- * cluster.
+ * Parses a line of the launcher's log. A job may be able to forge such lines, but that affects only its own cluster.
  */
 export function parseLauncherLine(line: string): LauncherLine {
   if (STARTED.test(line)) return { type: 'started' }
@@ -108,7 +107,7 @@ export function gcsOf(host: string): { host: string; port: number } {
   return { host, port: RayPort.gcs }
 }
 
-/** Says how `ray start --block` ended. A negative code is the number of a signal. */
+/** Describes how `ray start --block` exited. A negative code is a signal number. */
 export function describeEnd(code: number, memoryMib: number): string {
   if (code === -9) return `killed, most likely out of memory: limit ${memoryMib} MiB`
   return code < 0 ? `by signal ${-code}` : `exit code ${code}`

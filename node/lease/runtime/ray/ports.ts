@@ -10,7 +10,7 @@ export const RayPort = {
   metricsExport: 20005,
   dashboardAgentHttp: 20006,
   dashboardAgentGrpc: 20007,
-  /** The launcher listens here. The first connection starts the dashboard, which then has `dashboardOnDemand`. */
+  /** The launcher listens here. The first connection starts the dashboard, which listens on `dashboardOnDemand`. */
   dashboard: 20008,
   rayClient: 20009,
   dashboardOnDemand: 20010,

@@ -28,13 +28,13 @@ export class LeaseAttachments {
   }
 
   /** Opens a connection to a new shell, or to the SSH server. Throws `gone` if the lease has ended. */
-  async open(program: AttachmentOptions['program'], caller: AbortSignal): Promise<Duplex> {
+  async open(program: AttachmentOptions['program'], callerSignal: AbortSignal): Promise<Duplex> {
     const { ended, emit, lease } = this.#options
     const startedAt = performance.now()
     if (ended.aborted) throw new TransferError(TransferErrorCode.gone, `${lease} has ended`)
     const connection = program === 'shell' ? await this.#startShell() : await this.#connectSsh()
     const end = (): void => void connection.destroy()
-    if (ended.aborted || caller.aborted) end()
+    if (ended.aborted || callerSignal.aborted) end()
     ended.addEventListener('abort', end, { once: true })
     emit('attach:opened', { program })
     connection.once('close', () => {
@@ -68,7 +68,7 @@ export class LeaseAttachments {
 
   async #connectSsh(): Promise<Duplex> {
     const { privileged, name } = this.#options
-    for (let isAgain = false; ; isAgain = true) {
+    for (let isRetry = false; ; isRetry = true) {
       const port = (this.#sshPort ??= this.#startSsh())
       try {
         const socket = await privileged.connect(name, await port)
@@ -77,7 +77,7 @@ export class LeaseAttachments {
       } catch (error) {
         if (this.#sshPort === port) this.#sshPort = undefined
         // Retry once: the server may just have reached its idle timeout.
-        if (isAgain || error instanceof TransferError) throw error
+        if (isRetry || error instanceof TransferError) throw error
       }
     }
   }

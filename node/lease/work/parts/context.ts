@@ -1,11 +1,11 @@
-/** What every part of a lease knows about that lease. */
+/** The context shared by all parts (components) of a lease. */
 import type { Effect } from '../../../../protocol/effects.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Blob, Dataset, GpuRequest, PeerId, Versions } from '../../../../protocol/messages/messages.ts'
 import type { Clock } from '../../../core/clock.ts'
 import type { JobName } from '../../../machine/privileged/names.ts'
 import type { Gpus } from '../../environment/packages/cuda.ts'
-import type { SyncPlace } from '../rank-variables.ts'
+import type { SyncRole } from '../rank-variables.ts'
 import type { LeaseReports } from './reports.ts'
 
 /** The lease's lifecycle, as `LeaseWork` exposes it to its parts. */
@@ -28,7 +28,7 @@ export interface LeaseSignals {
 
 type PrepareWork = Extract<Effect, { type: 'prepareWork' }>
 
-/** What the attempt's Commit says about the storage. */
+/** The storage settings from the attempt's Commit message. */
 export interface StorageInfo {
   requester: PeerId
   head: PeerId
@@ -39,7 +39,7 @@ export interface StorageInfo {
   discardsWrites?: boolean
 }
 
-/** The lease's state that its work needs and that no effect carries. */
+/** Lease state that its parts need, and that the state machine's effects do not carry. */
 export interface LeaseInfo {
   /** Whether all members can build source packages. */
   buildsSources?: boolean
@@ -53,7 +53,8 @@ export interface LeaseInfo {
   isElastic?: boolean
   /** Whether every member runs the job's command (`--per-node`). */
   isPerNode?: boolean
-  sync?: SyncPlace | undefined
+  /** This member's role in a job with `--sync`. */
+  sync?: SyncRole | undefined
   /** Whether this member joined a running attempt. Its writes are discarded. */
   isReplacement?: boolean
   /** The owner has set `--no-attach`. */
@@ -65,12 +66,13 @@ export interface LeaseInfo {
   hasSetup?: boolean
   /** Whether the job allows Ray to start on demand. Known before the Commit. */
   mayDeferRay?: boolean
-  /** Whether it does, and all members support that. */
+  /** Whether Ray starts on demand: the job allows it, and all members support it. */
   defersRay?: boolean
-  /** The time limit, from Started on. */
+  /** The lease's time limit, counted from the Started message. */
   termMs?: number | undefined
   /** Whether the job has `--forget`. */
   forgets?: boolean
+  /** A similarity sketch of the uploaded archive, for incremental uploads. */
   archiveSketch?: string | undefined
   /** The versions in this provider's LeaseGrant. */
   versions?: Versions
@@ -78,7 +80,7 @@ export interface LeaseInfo {
   command?: string[] | undefined
   /** How long the members may take to get ready. Undefined before the Commit. */
   startMs?: number | undefined
-  /** What the Commit says about the run's storage. */
+  /** The storage settings from the Commit. */
   storage?: StorageInfo | undefined
   /** The job's datasets. Undefined before the Commit. */
   data?: readonly Dataset[] | undefined
@@ -98,9 +100,10 @@ export interface LeaseInfo {
   requirements?: Blob | undefined
   /** The package indexes that this file chooses. */
   indexes?: IndexNeeds
+  /** A summary of the job's packages, for estimating the environment build. */
   packageSketch?: string | undefined
   features?: string[] | undefined
-  /** The GPUs that the job asks for, and those that it has. */
+  /** The GPUs that the job requests. `gpuVersions` describes those that it got. */
   gpus?: GpuRequest | undefined
   gpuVersions?: Gpus
 }
@@ -117,7 +120,7 @@ export interface LeaseContext
   info: () => LeaseInfo | undefined
   /** The lease's own folder on this host. */
   folder: string
-  /** See `rootOf`. */
+  /** The prefix of paths in the sandbox; see `rootOf`. */
   root: string
   /** Reports a progress line to the user. Call it every few seconds to extend the attempt's deadline. */
   onPreparing: (line: string) => void

@@ -18,7 +18,7 @@ import { type SetProgress, SetState } from '../../../files/data/progress.ts'
 import { dataRoute } from '../../../files/data/route.ts'
 import { MESH_JOB_API_PORT } from '../../../files/job-api/mesh-agent.ts'
 import type { JobApiRoute } from '../../../files/job-api/route.ts'
-import { has } from '../../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { FileGate } from '../../../machine/privileged/mounts/gate.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { DebianPackages } from '../../../files/debian/debian-packages.ts'
@@ -37,7 +37,7 @@ const MAX_WAIT_MS = 2000
 /** The maximum number of concurrent requests served to other members. Each member sends 4 at a time. */
 const MAX_BLOB_REQUESTS = 64
 /** Heartbeats truncate longer lines, which would drop the reason why a download has stalled. */
-const LINE_CHARS = 120
+const MAX_PROGRESS_LINE_CHARS = 120
 
 export interface LeaseDataOptions
   extends Pick<
@@ -69,12 +69,12 @@ export class LeaseData {
   readonly route: JobApiRoute
   /** Serves locally stored chunks to the other members' nodes. */
   readonly meshRoute: JobApiRoute
-  /** The files that the job loads by name, which the other members may have too. */
+  /** Model hub files that the job downloads at run time, which other members can fetch from this one too. */
   hubFiles: Pick<LeaseData, 'holding'> | undefined
   readonly #options: LeaseDataOptions
   #staging: string
   #sets: ArrivingSet[] = []
-  /** The model of a split job, unless this member needs all of it. */
+  /** The model of a job that splits it across members, unless this member needs all of it. */
   #partial: PartialSet[] = []
   /** The layers of the job's image, which its programs do not see as a dataset. */
   #image: ArrivingSet | undefined
@@ -83,7 +83,10 @@ export class LeaseData {
   /** The peers that hold the results of earlier jobs. */
   #holderSources: BlobSource[] = []
   #stopping = new AbortController()
-  /** Blocks programs that open an incomplete file. Resolves with undefined if the sandbox cannot do that. */
+  /**
+   * The file gate, which blocks programs that open an incomplete file. Resolves with undefined if the sandbox does not
+   * support it.
+   */
   #gate: Promise<FileGate | undefined> | undefined
 
   constructor(options: LeaseDataOptions) {
@@ -98,7 +101,7 @@ export class LeaseData {
     }
   }
 
-  /** The sets of `--data` that this member downloads whole. */
+  /** The `--data` datasets that this member downloads in full. */
   get sets(): ArrivingSet[] {
     return this.#sets.filter((set) => set !== this.#image)
   }
@@ -113,7 +116,7 @@ export class LeaseData {
   begin(data: readonly Dataset[], { split, partialData }: Pick<LeaseInfo, 'split' | 'partialData'> = {}): void {
     const { models } = this.#options
     const hub = (manifest: Manifest): BlobSource | undefined => models?.source(manifest)
-    const store = (manifest: Manifest): BlobSource | undefined => this.#storeOf(manifest)
+    const store = (manifest: Manifest): BlobSource | undefined => this.#directSourceFor(manifest)
     const gate = async (): Promise<FileGate | undefined> => await (this.#gate ??= this.#makeGate())
     const isShared = async (manifest: Manifest): Promise<boolean> =>
       (await models?.isPublic(manifest, this.#stopping.signal)) === true
@@ -125,15 +128,15 @@ export class LeaseData {
     }
   }
 
-  get #hosts(): readonly string[] {
+  get #allowedHosts(): readonly string[] {
     return this.#options.hostPolicy?.hostsFor(this.#options.requester) ?? []
   }
 
-  #storeOf(manifest: Manifest): BlobSource | undefined {
+  #directSourceFor(manifest: Manifest): BlobSource | undefined {
     const { requester, folder } = this.#options
     const source = this.#sources.find(({ id }) => id === requester)
     // This node's own jobs need no download links: as their requester, it has access to the bucket.
-    return source?.links === undefined ? undefined : directSource(manifest, source, this.#hosts, folder)
+    return source?.links === undefined ? undefined : directSource(manifest, source, this.#allowedHosts, folder)
   }
 
   /** Starts to fetch the layers of the job's image, or its packages. */
@@ -141,7 +144,8 @@ export class LeaseData {
     const { folder, images } = this.#options
     const hub = (manifest: Manifest): BlobSource | undefined =>
       images?.packages.source(manifest) ?? images?.registries.source(manifest)
-    const isRelayed = (manifest: Manifest): boolean => images?.registries.isRelayed(manifest, this.#hosts) === true
+    const isRelayed = (manifest: Manifest): boolean =>
+      images?.registries.isRelayed(manifest, this.#allowedHosts) === true
     // If the owner restricts registries, layers must come from them: a requester could forge its own.
     const isHubAlone = (manifest: Manifest): boolean =>
       images?.registries.takesAny === false && images.packages.source(manifest) === undefined
@@ -162,7 +166,10 @@ export class LeaseData {
   #start(
     dataset: Dataset,
     folder: string,
-    own: Pick<ArrivingSetOptions, 'hub' | 'store' | 'gate' | 'isHubAlone' | 'isRelayed' | 'isShared' | 'verifiesCache'>
+    overrides: Pick<
+      ArrivingSetOptions,
+      'hub' | 'store' | 'gate' | 'isHubAlone' | 'isRelayed' | 'isShared' | 'verifiesCache'
+    >
   ): ArrivingSet | undefined {
     if (this.#stopping.signal.aborted) return undefined
     const { bulk, requester, job, attempt } = this.#options
@@ -172,10 +179,10 @@ export class LeaseData {
     this.#holderSources.push(...holderSources)
     const meter = this.#options.hostPolicy?.meterFor({ job, attempt, requester })
     const set = new ArrivingSet({
-      ...own,
-      ...this.#optionsFor(dataset, own.hub),
-      store: (manifest) => meterSource(meter, own.store?.(manifest)),
-      isShared: async (manifest) => await metered(meter, async () => (await own.isShared?.(manifest)) === true),
+      ...overrides,
+      ...this.#optionsFor(dataset, overrides.hub),
+      store: (manifest) => meterSource(meter, overrides.store?.(manifest)),
+      isShared: async (manifest) => await metered(meter, async () => (await overrides.isShared?.(manifest)) === true),
       folder,
       staging: join(this.#staging, basename(folder)),
       holderSources
@@ -229,13 +236,16 @@ export class LeaseData {
     for (const set of this.#sets) set.addSource(source)
   }
 
-  /** The chunks of a dataset that are here, for the other members. Undefined for sets of other jobs. */
+  /**
+   * Returns the locally available chunks of a dataset, to serve to other members. Undefined for datasets of other jobs.
+   */
   async holding(address: Digest): Promise<Holding | undefined> {
     return this.#sets.find((set) => set.address === address)?.holding ?? (await this.hubFiles?.holding(address))
   }
 
   /**
-   * Resolves when the program can start: the directory tree exists, and files that it cannot block on are complete.
+   * Resolves when the program can start: the directory tree exists, and any files that the file gate cannot protect are
+   * complete.
    * @param onProgress receives progress every few seconds, which extends the attempt's deadline
    */
   async ready(onProgress: (line: string) => void): Promise<void> {
@@ -248,10 +258,10 @@ export class LeaseData {
     })
   }
 
-  /** A sandbox without mounts may have only a copy of the folder. */
+  /** Refreshes `/data` in a sandbox without mounts, which may have only a copy of the directory. */
   async #refresh(): Promise<void> {
     const { privileged, name, sandbox } = this.#options
-    if (!has(privileged, 'copies') || this.sets.length === 0) return
+    if (!hasAbility(privileged, 'copies') || this.sets.length === 0) return
     await Promise.all([sandbox(), ...this.sets.map(async (set) => await set.whenComplete())])
     await privileged.refreshBind(name, '/data')
   }
@@ -261,7 +271,7 @@ export class LeaseData {
   }
 
   /** The sets that may explain idle GPUs. A split model never becomes complete, so it counts only while it downloads. */
-  awaited(): SetProgress[] {
+  blockingDownloads(): SetProgress[] {
     return [...this.#sets, ...this.#partial.filter((set) => set.isDownloading)].map((set) => set.progress())
   }
 
@@ -300,13 +310,13 @@ export class LeaseData {
 
   async #makeGate(): Promise<FileGate | undefined> {
     const { sandbox, privileged, name, emit, onFailed } = this.#options
-    if (!has(privileged, 'gate')) return undefined
+    if (!hasAbility(privileged, 'gate')) return undefined
     const onBroken = (): void => {
       const reason = 'the process that blocks reads until dataset files arrive was killed'
       if (!this.#stopping.signal.aborted) onFailed(new DataError(DataErrorCode.gate, reason))
     }
     const onWanted = (path: string): void => {
-      for (const set of this.#sets) set.want(path)
+      for (const set of this.#sets) set.prioritizeFile(path)
     }
     try {
       return await privileged.makeGate(name, sandbox(), { onWanted, onBroken })
@@ -316,8 +326,8 @@ export class LeaseData {
     }
   }
 
-  #emit(event: string, set: ArrivingSet | PartialSet, more: Record<string, unknown>): void {
-    this.#options.emit(event, { ...set.progress(), ...more })
+  #emit(event: string, set: ArrivingSet | PartialSet, extraFields: Record<string, unknown>): void {
+    this.#options.emit(event, { ...set.progress(), ...extraFields })
   }
 }
 
@@ -327,7 +337,7 @@ export function arrivedText(set: ArrivingSet): string {
   const percent = sizeBytes === 0 ? 100 : Math.floor((100 * haveBytes) / sizeBytes)
   const why = waitsFor === undefined ? '' : ` (${waitsFor})`
   const state = `: ${percent} % of ${(sizeBytes / 1e9).toFixed(1)} GB${why}`
-  return `${`fetching ${withoutDigest(name)}`.slice(0, Math.max(0, LINE_CHARS - state.length))}${state}`
+  return `${`fetching ${withoutDigest(name)}`.slice(0, Math.max(0, MAX_PROGRESS_LINE_CHARS - state.length))}${state}`
 }
 
 /**
@@ -335,6 +345,8 @@ export function arrivedText(set: ArrivingSet): string {
  * problem of this provider. Any other failure would happen elsewhere too.
  */
 export function dataCause(error: Error): EndCause {
-  const own: DataErrorCode[] = [DataErrorCode.full, DataErrorCode.hub, DataErrorCode.gate]
-  return error instanceof DataError && own.includes(error.code) ? EndCause.preparing : EndCause.dataFailed
+  const providerErrorCodes: DataErrorCode[] = [DataErrorCode.full, DataErrorCode.hub, DataErrorCode.gate]
+  return error instanceof DataError && providerErrorCodes.includes(error.code)
+    ? EndCause.preparing
+    : EndCause.dataFailed
 }

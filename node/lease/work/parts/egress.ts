@@ -1,7 +1,7 @@
 /** Gives a lease internet access if its job asked for it: a network link, a DNS forwarder and an address blocklist. */
 import { NameForwarder } from '../../../machine/egress/name-forwarder.ts'
-import { has, need } from '../../../machine/privileged/abilities.ts'
-import { NAMES_PORT } from '../../../machine/privileged/egress/egress-rules.ts'
+import { hasAbility, requireAbility } from '../../../machine/privileged/abilities.ts'
+import { DNS_FORWARDER_PORT } from '../../../machine/privileged/egress/egress-rules.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import type { LeaseContext } from './context.ts'
 
@@ -17,16 +17,16 @@ export interface LeaseEgressOptions extends Pick<LeaseContext, 'name' | 'emit'> 
   privileged: Privileged
   /** Whether the job asked for the internet. If not, nothing is done. */
   wanted: boolean
-  /** Name servers to ask for the job. By default the host's own. */
+  /** The job's upstream DNS servers. By default the host's own. */
   nameServers?: readonly string[]
-  /** The host's own public addresses. The job may not reach them, because the host's router answers there. */
+  /** The host's own public addresses. The job may not reach them, because they lead to the host's router. */
   publicAddresses?: () => string[]
   checkMs?: number
 }
 
 export class LeaseEgress {
   #options: LeaseEgressOptions
-  #names: NameForwarder | undefined
+  #dnsForwarder: NameForwarder | undefined
   /**
    * The host's own public addresses that are blocked. The peers that report them come and go, so none is ever removed.
    */
@@ -38,22 +38,30 @@ export class LeaseEgress {
     this.#options = options
   }
 
-  /** Connects the job. Call it after its network is made and before its sandbox. Throws if this host cannot do it. */
+  /**
+   * Connects the job to the internet. Call it after its network is created and before its sandbox. Throws if this host
+   * does not support it.
+   */
   async open(): Promise<void> {
     const { name, privileged, wanted, nameServers = [], checkMs = CHECK_MS, emit } = this.#options
     if (!wanted) return
-    if (!has(privileged, 'egress')) throw new Error('this host cannot connect jobs to the internet')
+    if (!hasAbility(privileged, 'egress')) throw new Error('this host cannot connect jobs to the internet')
     const link = await privileged.openEgress(name)
     if (link === undefined) return emit('egress:open', { reason: "the job runs in the host's network" })
     const { host, own, canCount } = link
     await this.#blockOwnAddresses()
     const forbidden = [...own, ...this.#blocked]
-    const names = await NameForwarder.open({ address: host, port: NAMES_PORT, own: forbidden, servers: nameServers })
+    const dnsForwarder = await NameForwarder.open({
+      address: host,
+      port: DNS_FORWARDER_PORT,
+      own: forbidden,
+      servers: nameServers
+    })
     if (this.#closed) {
-      names.close()
+      dnsForwarder.close()
       throw new Error('the lease ended before it was connected to the internet')
     }
-    this.#names = names
+    this.#dnsForwarder = dnsForwarder
     this.#timer = setInterval(() => void this.#blockOwnAddresses().catch(() => {}), checkMs).unref()
     emit('egress:open', canCount ? {} : { reason: NO_CONNECTION_LIMIT })
   }
@@ -62,24 +70,21 @@ export class LeaseEgress {
     const { name, privileged, publicAddresses } = this.#options
     const added = (publicAddresses?.() ?? []).filter((address) => !this.#blocked.has(address))
     if (added.length === 0) return
-    await need(privileged, 'egressFilter').forbidAddresses(name, added)
-    this.#names?.forbid(added)
+    await requireAbility(privileged, 'egressFilter').forbidAddresses(name, added)
+    this.#dnsForwarder?.forbid(added)
     for (const address of added) this.#blocked.add(address)
   }
 
-  /**
-   * Stops the name server and reports how much was sent and received. The link itself is removed by the job's
-   * `destroy`.
-   */
+  /** Stops the DNS forwarder and reports the job's traffic. The link itself is removed by the job's `destroy`. */
   async close(): Promise<void> {
     const { name, privileged, emit } = this.#options
     this.#closed = true
     clearInterval(this.#timer)
-    if (this.#names === undefined) return
-    const { refused } = this.#names
-    this.#names.close()
-    this.#names = undefined
-    const usage = await need(privileged, 'egressFilter')
+    if (this.#dnsForwarder === undefined) return
+    const { refused } = this.#dnsForwarder
+    this.#dnsForwarder.close()
+    this.#dnsForwarder = undefined
+    const usage = await requireAbility(privileged, 'egressFilter')
       .egressUsage(name)
       .catch(() => undefined)
     emit('egress:closed', { ...usage, refusedNames: refused })

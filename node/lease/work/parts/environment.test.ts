@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { LayerError, LayerErrorCode } from '../../environment/errors.ts'
-import type { LayerWant } from '../../environment/layers/layer.ts'
+import type { LayerRequest } from '../../environment/layers/layer.ts'
 import type { Layers } from '../../environment/layers/layers.ts'
 import type { WheelMembers } from '../../environment/layers/wheel-gathering.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
@@ -186,7 +186,7 @@ test('other members can have the wheels that the lock names, and this one asks t
   const layers = {
     locks: { changes: async () => [], recent: async () => lock },
     wheels: { find: async () => found },
-    use: async (want: LayerWant) => {
+    use: async (want: LayerRequest) => {
       members = want.members
       return { path: undefined, wasBuilt: false, release: async () => {} }
     }

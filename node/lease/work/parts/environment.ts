@@ -47,7 +47,7 @@ export interface LeaseEnvironmentOptions
 
 interface FoundLock extends Partial<Resolution> {
   lock: string
-  /** Set if its environment is under way already. */
+  /** Set if the build of its environment has already started. */
   using?: Promise<UsedLayer>
 }
 
@@ -56,22 +56,22 @@ export class LeaseEnvironment {
   #ready: Promise<void> | undefined
   #lock = Promise.withResolvers<string>()
   /** The resolved lock. Other members may download only the wheels that it lists. */
-  #known = ''
-  #used: UsedLayer | undefined
+  #resolvedLock = ''
+  #layer: UsedLayer | undefined
   #compile: (() => void) | undefined
   #mayReplaceRayPackages = true
-  #doing = 'resolving the requirements'
+  #progressLine = 'resolving the requirements'
 
   constructor(options: LeaseEnvironmentOptions) {
     this.#options = options
     this.#lock.promise.catch(() => {})
   }
 
-  /** Makes the environment. Call it once the Commit is known. `preparingCause` explains its errors. */
+  /** Builds the environment. Call it once the Commit is known. `preparingCause` classifies its errors. */
   begin(): Promise<void> {
-    this.#ready ??= this.#makeWithProgress().catch((found: unknown) => {
+    this.#ready ??= this.#makeWithProgress().catch((rawError: unknown) => {
       const { architectures } = this.#options.info() ?? {}
-      const error = new Set(architectures).size > 1 ? asOwnProblem(found) : found
+      const error = new Set(architectures).size > 1 ? asProviderSpecific(rawError) : rawError
       this.#lock.reject(error)
       throw error
     })
@@ -83,7 +83,10 @@ export class LeaseEnvironment {
     return this.#ready ?? Promise.resolve()
   }
 
-  /** Call it after `ready`. A kernel that cannot attach anything still runs the job, in the managed environment. */
+  /**
+   * Gives the job a writable venv. Call it after `ready`. If the kernel cannot attach one, the job still runs in the
+   * read-only managed environment.
+   */
   async makeWritable(): Promise<void> {
     const { privileged, name, info, emit } = this.#options
     if (info()?.wantsImage === true) return
@@ -93,9 +96,9 @@ export class LeaseEnvironment {
   /** Whether the job's requirements contain a program of this name. Waits until the environment is attached. */
   async hasProgram(program: string): Promise<boolean> {
     await this.ready
-    if (this.#used?.path === undefined || basename(program) !== program) return false
-    return await stat(join(this.#used.path, 'bin', program)).then(
-      (found) => found.isFile(),
+    if (this.#layer?.path === undefined || basename(program) !== program) return false
+    return await stat(join(this.#layer.path, 'bin', program)).then(
+      (stats) => stats.isFile(),
       () => false
     )
   }
@@ -110,7 +113,7 @@ export class LeaseEnvironment {
 
   /** Whether the job's packages include a Ray besides that of the managed environment. Call it after `ready`. */
   get hasRay(): boolean {
-    return parseLock(this.#known).some(({ name }) => name === 'ray')
+    return parseLock(this.#resolvedLock).some(({ name }) => name === 'ray')
   }
 
   /** The lock, once it is known. The other members ask the lead for it. */
@@ -118,9 +121,11 @@ export class LeaseEnvironment {
     return this.#lock.promise
   }
 
-  /** A wheel on this disk, if the lock names it. */
+  /** Returns a locally stored wheel, if the lock lists it. */
   async wheel(digest: Digest): Promise<StoredWheel | undefined> {
-    return this.#known.includes(`--hash=sha256:${digest}`) ? await this.#options.layers?.wheels.find(digest) : undefined
+    return this.#resolvedLock.includes(`--hash=sha256:${digest}`)
+      ? await this.#options.layers?.wheels.find(digest)
+      : undefined
   }
 
   /** Compiles the packages in the background, for later jobs. Call it when the program starts. */
@@ -132,8 +137,8 @@ export class LeaseEnvironment {
   async release(): Promise<void> {
     this.#lock.reject(new Error('the lease is over'))
     await this.#ready?.catch(() => {})
-    await this.#used?.release()
-    this.#used = undefined
+    await this.#layer?.release()
+    this.#layer = undefined
     this.compileBytecode()
   }
 
@@ -141,7 +146,7 @@ export class LeaseEnvironment {
   async #makeWithProgress(): Promise<void> {
     const { onPreparing = () => {}, info, python } = this.#options
     const { layers } = (python && (await python())) ?? this.#options
-    const reportProgress = (): void => onPreparing(this.#options.sources?.doing ?? this.#doing)
+    const reportProgress = (): void => onPreparing(this.#options.sources?.doing ?? this.#progressLine)
     if (info()?.requirements !== undefined) reportProgress()
     await withProgress(reportProgress, async () => await this.#make(layers))
   }
@@ -149,8 +154,8 @@ export class LeaseEnvironment {
   /** Emits an event, and updates the progress line from it. */
   readonly #emit: LeaseEnvironmentOptions['emit'] = (event, fields) => {
     const { line, reason } = fields ?? {}
-    if (event === 'environment:progress') this.#doing = String(line)
-    if (event === 'environment:waiting') this.#doing = `waiting: ${String(reason)}`
+    if (event === 'environment:progress') this.#progressLine = String(line)
+    if (event === 'environment:waiting') this.#progressLine = `waiting: ${String(reason)}`
     this.#options.emit(event, fields)
   }
 
@@ -162,42 +167,44 @@ export class LeaseEnvironment {
       return await this.#attach({})
     }
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
-    const { text, isForeign, ...first } = await this.#findLock(layers, requirements, driver, indexes)
+    const { text, isForeign, ...initial } = await this.#findLock(layers, requirements, driver, indexes)
     const packages = this.#packagesId(requirements)
     const file = { digest: packages, text, indexes }
     const members = this.#otherMembers()
-    const want = { requirements: packages, text, lease: name, isForeign, indexes, packageSketch, ...members }
+    const layerRequest = { requirements: packages, text, lease: name, isForeign, indexes, packageSketch, ...members }
     const check = (lock: string): void => {
       if (gpus !== undefined && gpuVersions !== undefined) checkGpus(parseLock(lock), gpus, gpuVersions)
     }
     const use = async (lock: string, stop = signal): Promise<UsedLayer> => {
-      this.#used = await layers.use({ ...want, lock }, this.#emit, stop)
+      this.#layer = await layers.use({ ...layerRequest, lock }, this.#emit, stop)
       this.#compile = () => void layers.compile(lock, emitWithoutJob)
-      return this.#used
+      return this.#layer
     }
-    check(splitLock(first.lock).lock)
-    const { using, ...resolved } = first.isUntried ? await this.#buildMeanwhile(layers, file, first, use) : first
-    let lock = this.#takeBuilds(resolved.lock)
-    if (resolved.lock !== first.lock) check(lock)
-    this.#known = lock
+    check(splitLock(initial.lock).lock)
+    const { using, ...resolved } = initial.isUntried
+      ? await this.#buildSourcesInParallel(layers, file, initial, use)
+      : initial
+    let lock = this.#extractSourceBuilds(resolved.lock)
+    if (resolved.lock !== initial.lock) check(lock)
+    this.#resolvedLock = lock
     this.#lock.resolve(resolved.lock)
     const used = await this.#options.timeStep('environment', async () => {
-      const found = await (using ?? use(lock)).catch(async (error: unknown) => {
+      const layer = await (using ?? use(lock)).catch(async (error: unknown) => {
         // A fully pinned file was never resolved, so a missing wheel shows only now.
         const builder = this.#builder
         const isMissing =
           error instanceof LayerError && (error.code === LayerErrorCode.missing || error.code === LayerErrorCode.hash)
         if (builder === undefined || !isMissing || layers.locks.pinned(file) === undefined) throw error
-        const built = await layers.locks.findWithBuilds(file, builder, signal).catch((other: unknown) => {
-          throw builder.failures.length > 0 ? other : error
+        const built = await layers.locks.findWithBuilds(file, builder, signal).catch((buildError: unknown) => {
+          throw builder.failures.length > 0 ? buildError : error
         })
-        await this.#keep(built, text)
-        lock = this.#takeBuilds(built.lock)
+        await this.#cacheResolution(built, text)
+        lock = this.#extractSourceBuilds(built.lock)
         return await use(lock)
       })
-      await this.#attach(found)
-      this.#mayReplaceRayPackages = found.replacesRayPackages || Boolean(this.#options.sources?.lines.length)
-      return found
+      await this.#attach(layer)
+      this.#mayReplaceRayPackages = layer.replacesRayPackages || Boolean(this.#options.sources?.lines.length)
+      return layer
     })
     const changes = driver === this.#options.self ? (resolved.changes ?? (await layers.locks.changes(packages))) : []
     for (const failure of this.#builder?.failures ?? []) this.#options.onNote?.(`swarm: ${failure}`)
@@ -212,7 +219,7 @@ export class LeaseEnvironment {
    * Builds the source packages of an exact lock while its wheels are installed. If a build fails, a resolution decides
    * whether the job can do without the package.
    */
-  async #buildMeanwhile(
+  async #buildSourcesInParallel(
     { locks }: Layers,
     file: RequirementsFile,
     exact: FoundLock,
@@ -221,25 +228,25 @@ export class LeaseEnvironment {
     const { signal } = this.#options
     const builder = this.#builder!
     const { lock, builds } = splitLock(exact.lock)
-    const unwanted = new AbortController()
-    const using = use(lock, AbortSignal.any([signal, unwanted.signal]))
+    const abandon = new AbortController()
+    const using = use(lock, AbortSignal.any([signal, abandon.signal]))
     using.catch(() => {})
     let isUsed = false
     try {
       if (await builder.canBuild(builds)) {
         const resolved = { lock: exact.lock, changes: exact.changes ?? [] }
-        await this.#keep(resolved, file.text)
+        await this.#cacheResolution(resolved, file.text)
         isUsed = true
         return { ...resolved, using }
       }
     } finally {
       if (!isUsed) {
-        unwanted.abort(new Error('the job needs another environment'))
+        abandon.abort(new Error('the job needs another environment'))
         await (await using.catch(() => undefined))?.release()
       }
     }
     const resolved = await locks.findWithBuilds(file, builder, signal)
-    await this.#keep(resolved, file.text)
+    await this.#cacheResolution(resolved, file.text)
     return resolved
   }
 
@@ -248,8 +255,8 @@ export class LeaseEnvironment {
     return this.#options.info()?.buildsSources === true ? this.#options.sources?.builder : undefined
   }
 
-  /** Returns the lock of the shared wheels. */
-  #takeBuilds(text: string): string {
+  /** Hands the lock's source builds to `sources`, and returns the rest of the lock, which lists the shared wheels. */
+  #extractSourceBuilds(text: string): string {
     const { sources } = this.#options
     if (sources === undefined) return text
     const { lock, builds } = splitLock(text)
@@ -263,7 +270,7 @@ export class LeaseEnvironment {
     return packagesId(sha256, needsOtherRay(info() ?? {}) ? 'other' : 'managed')
   }
 
-  /** The other members, from which packages can be taken. */
+  /** The other members, as sources to download wheels from. */
   #otherMembers(): { members?: WheelMembers } {
     const { self, client, effect, info } = this.#options
     const { job, attempt } = effect
@@ -287,8 +294,8 @@ export class LeaseEnvironment {
   }
 
   /**
-   * Finds the lock. `text` is the requirements file if it had to be fetched, or else ''. It is not needed if the lead
-   * sends the lock of an environment that is here already.
+   * Finds the lock. `text` is the requirements file if it had to be fetched, otherwise ''. It is not needed if the lead
+   * sends the lock of an environment that is already built here. `isForeign` means that the lock came from the lead.
    */
   async #findLock(
     { locks }: Layers,
@@ -320,12 +327,13 @@ export class LeaseEnvironment {
     const file = { digest, text, indexes, architectures }
     const found = await timeStep('environment lock', async () => {
       if (builder === undefined) return { lock: await locks.find(file, this.#emit, signal) }
-      const kept = await this.#options.buildCache?.resolution()
-      if (kept !== undefined) return kept
+      const cached = await this.#options.buildCache?.resolution()
+      if (cached !== undefined) return cached
       const resolved = await locks.findOrBuild(file, builder, this.#emit, signal)
       if (resolved.isUntried) return resolved
       // Lets bids list the environment. Like another member's lock, it is never reused as this host's own resolution.
-      if (await this.#keep(resolved, text)) await locks.remember(digest, splitLock(resolved.lock).lock, false)
+      if (await this.#cacheResolution(resolved, text))
+        await locks.remember(digest, splitLock(resolved.lock).lock, false)
       return resolved
     })
     return { ...found, text, isForeign: false }
@@ -335,7 +343,7 @@ export class LeaseEnvironment {
    * Caches only repeatable resolutions: uploaded packages can change their dependencies, and a failed build may succeed
    * next time.
    */
-  async #keep(resolution: Resolution, text: string): Promise<boolean> {
+  async #cacheResolution(resolution: Resolution, text: string): Promise<boolean> {
     const isRepeatable = !optionalRequirementsIn(text)?.supplied?.length && this.#builder?.failures.length === 0
     if (!isRepeatable || splitLock(resolution.lock).builds.length === 0) return false
     await this.#options.buildCache?.keepResolution(resolution)
@@ -343,8 +351,8 @@ export class LeaseEnvironment {
   }
 
   /**
-   * Asks the lead for the lock. If the lead cannot find it, it reports that to the requester itself. That is no failure
-   * of this member, which waits until the requester ends the attempt.
+   * Requests the lock from the lead. If the lead cannot resolve it, the lead reports that to the requester. This member
+   * has not failed, so it just waits until the requester ends the attempt.
    */
   async #fetchLock(lead: PeerId): Promise<string> {
     const { client, effect, signal } = this.#options
@@ -374,8 +382,11 @@ export class LeaseEnvironment {
   }
 }
 
-/** If a job has several architectures, its packages may be missing only for this one. Then another provider can do it. */
-function asOwnProblem(error: unknown): unknown {
+/**
+ * Marks a package error as specific to this provider. In a job with several architectures, a package may be missing
+ * only for this one, so another provider can still succeed.
+ */
+function asProviderSpecific(error: unknown): unknown {
   if (!(error instanceof LayerError) || !PACKAGE_PROBLEMS.includes(error.code)) return error
   return new LayerError(error.code, `${error.message} (on ${process.arch})`, { isFinal: false, cause: error })
 }

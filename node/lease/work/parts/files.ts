@@ -6,7 +6,7 @@ import { beginScan } from '../../../files/archive/inspect.ts'
 import { limitsFor } from '../../../files/archive/limits.ts'
 import { packDirectory } from '../../../files/archive/pack.ts'
 import { moveEntries, unpackArchive } from '../../../files/archive/unpack.ts'
-import { has } from '../../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
@@ -75,7 +75,7 @@ export class LeaseFiles {
     const file = join(folder, 'archive')
     const upload = await this.#receiveChanges(file, signal)
     const startMono = clock.monoMs()
-    // The download keeps the valid parts of a rebuilt archive, so only what a corrupt cache got wrong is fetched.
+    // The download keeps the valid parts of an archive rebuilt from the cache, so it fetches only the corrupt parts.
     if (upload?.isComplete !== true)
       await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
     const ms = Math.max(1, clock.monoMs() - startMono)
@@ -88,14 +88,17 @@ export class LeaseFiles {
     return requester === self || blob.sizeBytes < MIN_MEASURED_BYTES ? undefined : (blob.sizeBytes * 1000) / ms
   }
 
-  /** False if the whole archive is needed. */
+  /**
+   * Updates a cached copy of the working directory with the changed files. Returns false if the whole archive is
+   * needed.
+   */
   async #patchCachedTree(signal: AbortSignal): Promise<boolean> {
     const { folder: scratch, effect } = this.#options
     const { requester, job, attempt, archive, groupList } = effect
     if (groupList === undefined || this.#sketch === undefined) return false
-    const places = { workDir: this.workDir, scratch }
+    const paths = { workDir: this.workDir, scratch }
     const award = { requester, job, attempt, archive, groupList }
-    this.#cacheWorkDir = await this.#treeCache?.patch({ ...award, ...places, signal, onMiss: this.#onCacheError })
+    this.#cacheWorkDir = await this.#treeCache?.patch({ ...award, ...paths, signal, onMiss: this.#onCacheError })
     signal.throwIfAborted()
     return this.#cacheWorkDir !== undefined
   }
@@ -104,16 +107,16 @@ export class LeaseFiles {
   get #treeCache(): UploadCache | undefined {
     const { effect, uploadCache, privileged } = this.#options
     // Without mounts, the sandbox makes hard links to the files, which count as changes.
-    return uploadCache?.hasRoomFor(effect.archive) && has(privileged, 'mounts') ? uploadCache : undefined
+    return uploadCache?.hasRoomFor(effect.archive) && hasAbility(privileged, 'mounts') ? uploadCache : undefined
   }
 
   async #unpack(file: string, mayCache: boolean, signal: AbortSignal): Promise<void> {
     const { folder: scratch, effect } = this.#options
     const uploadCache = this.#treeCache
     if (mayCache && uploadCache !== undefined) {
-      const places = { file, workDir: this.workDir, scratch }
+      const paths = { file, workDir: this.workDir, scratch }
       const { requester } = effect
-      this.#cacheWorkDir = await uploadCache.unpack({ ...places, requester, signal, onMiss: this.#onCacheError })
+      this.#cacheWorkDir = await uploadCache.unpack({ ...paths, requester, signal, onMiss: this.#onCacheError })
       return
     }
     // The size was agreed with the Award, and a provider may accept more than the default.
@@ -142,7 +145,7 @@ export class LeaseFiles {
     this.#options.emit('upload:uncached', { reason })
   }
 
-  /** Makes a log file before the program starts, so that the job cannot make it. */
+  /** Creates a log file before the program starts, so that the job cannot create it first. */
   async beginLog(file: string): Promise<void> {
     await appendFile(file, this.notes.map((line) => `${line}\n`).join(''), { mode: 0o600 })
     this.notes.length = 0
@@ -156,8 +159,8 @@ export class LeaseFiles {
   }
 
   /**
-   * Keeps an output that contains only the reason why there is none. Otherwise a job could succeed without its results,
-   * and nobody would know.
+   * Stores a placeholder output with the reason why the real one was lost. Otherwise a job could appear to succeed
+   * without its results.
    */
   async keepLoss(reason: string): Promise<Blob> {
     const dir = join(this.#options.folder, 'lost')

@@ -17,8 +17,8 @@ export class LeaseGpus {
 
   constructor(options: LeaseGpusOptions) {
     this.#options = options
-    const end = options.gpuFaults?.subscribe((fault) => this.#onFault(fault))
-    if (end !== undefined) options.signal.addEventListener('abort', end, { once: true })
+    const unsubscribe = options.gpuFaults?.subscribe((fault) => this.#onFault(fault))
+    if (unsubscribe !== undefined) options.signal.addEventListener('abort', unsubscribe, { once: true })
   }
 
   /** The GPU fault that explains a program's failure, if there is one. */

@@ -7,9 +7,9 @@ import { HUB_NOTE } from '../../../files/transfer/log-notes.ts'
 import type { LeaseContext } from './context.ts'
 import type { LeaseParts, LeaseWorkOptions } from './parts.ts'
 
-const PATIENCE_MS = 60_000
+const RETRY_WINDOW_MS = 60_000
 
-/** Its downloads and connections end with the lease's programs. */
+/** Adds the hub to the job API. Its downloads and connections end with the lease's programs. */
 export function addHub(
   context: LeaseContext & Pick<LeaseWorkOptions, 'bulk' | 'models' | 'client' | 'privileged' | 'traffic'>,
   { jobApi, data, network, program, reports }: Pick<LeaseParts, 'jobApi' | 'data' | 'network' | 'program' | 'reports'>
@@ -28,7 +28,7 @@ export function addHub(
   })
   const hub = new JobHub({
     signal,
-    patienceMs: PATIENCE_MS,
+    patienceMs: RETRY_WINDOW_MS,
     client: models?.providerHub,
     cache: bulk.cache,
     sets: () => data.sets,

@@ -5,12 +5,12 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Dataset } from '../../../../protocol/messages/messages.ts'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { contentOf } from '../../../files/blob/cached-blob.ts'
 import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
-import { has } from '../../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
-import { CALL_FOLDER, inPlaceOfPython, isWrapper } from '../../image/calls.ts'
+import { CALL_FOLDER, pythonShimEntrypoint, isWrapper } from '../../image/calls.ts'
 import { compatFolder } from '../../image/cuda-compat.ts'
 import { ImageUseError, ImageUseErrorCode } from '../../image/errors.ts'
 import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
@@ -24,7 +24,7 @@ import { arrivedText } from './data.ts'
 import { withProgress } from './reports.ts'
 
 /** The image's config file. All its other files are layers. */
-const SETTINGS = 'config.json'
+const CONFIG_FILE = 'config.json'
 
 export interface LeaseImageOptions
   extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep' | 'onPreparing'> {
@@ -49,29 +49,32 @@ export class LeaseImage {
   #settings: Promise<ImageSettings | undefined> | undefined
   #packages: Promise<void> | undefined
   #workdir: string | undefined
-  #arriving: ArrivingSet | undefined
+  #download: ArrivingSet | undefined
   /** The progress line shown to the user. */
-  #unpacking = 'unpacking system packages'
+  #progressLine = 'unpacking system packages'
 
   constructor(options: LeaseImageOptions) {
     this.#options = options
   }
 
-  /** The WORKDIR of the image, once that is in the sandbox. */
+  /** The image's WORKDIR, once the image is mounted. */
   get workdir(): string | undefined {
     return this.#workdir
   }
 
   /**
-   * Makes the image ready, once the Commit is known. Resolves with its config, or with undefined for a job without an
-   * image.
+   * Downloads and mounts the image. Call it once the Commit is known. Resolves with its settings, or with undefined for
+   * a job without an image.
    */
   async settings(): Promise<ImageSettings | undefined> {
     this.#settings ??= this.#attachImage()
     return await this.#settings
   }
 
-  /** Adds packages to the system files of the sandbox, once the Commit is known. Programs that run already see them too. */
+  /**
+   * Adds Debian packages to the sandbox's system files. Call it once the Commit is known. Programs that are already
+   * running see them too.
+   */
   async packages(): Promise<void> {
     this.#packages ??= this.#attachPackages()
     await this.#packages
@@ -85,15 +88,17 @@ export class LeaseImage {
 
   async #attachImage(): Promise<ImageSettings | undefined> {
     const { info, layers, lease, name, privileged, work, workDir, timeStep, signal, gpuCount } = this.#options
-    const { image: asked, command = [], data = [], gpus, gpuVersions, requester } = info() ?? {}
-    if (asked === undefined) return undefined
-    if (layers === undefined || !has(privileged, 'mounts'))
+    const { image: requestedImage, command = [], data = [], gpus, gpuVersions, requester } = info() ?? {}
+    if (requestedImage === undefined) return undefined
+    if (layers === undefined || !hasAbility(privileged, 'mounts'))
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not run container images')
     const stored =
-      (await layers.find(asked.manifest.sha256, lease, requester)) ??
-      (await timeStep('image', () => withProgress(this.#reportProgress, () => this.#fetchImage(layers, asked))))
+      (await layers.find(requestedImage.manifest.sha256, lease, requester)) ??
+      (await timeStep('image', () =>
+        withProgress(this.#reportProgress, () => this.#fetchImage(layers, requestedImage))
+      ))
     const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
-    const { settings: own, files } = readSettings(stored.config, folders)
+    const { settings: imageSettings, files } = readSettings(stored.config, folders)
     if (gpuCount > 0) checkCuda(folders)
     const cudaCompat = compatFolder(folders, gpus, gpuVersions?.driver)
     await work()
@@ -101,19 +106,24 @@ export class LeaseImage {
     // As with Docker, a job that uploads no files starts in the image's WORKDIR.
     const names = await readdir(workDir)
     const hasFiles = names.length > 0
-    const startsPython = names.includes(CALL_FOLDER) && !isWrapper(own, folders)
-    if (startsPython && own.entrypoint.length > 0)
+    const startsPython = names.includes(CALL_FOLDER) && !isWrapper(imageSettings, folders)
+    if (startsPython && imageSettings.entrypoint.length > 0)
       this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a standalone program")
     const job = { command, hasFiles, isMapWorker: isMapWorker(command), dataSets: data.map((set) => set.name) }
-    const { settings: laidOut, workdir, hidden, ...places } = layOut({ ...own, ...given({ cudaCompat }) }, folders, job)
-    hidden.push(...(await hiddenByUpload(folders, places.belowWork, workDir)))
+    const {
+      settings: laidOut,
+      workdir,
+      hidden,
+      ...mounts
+    } = layOut({ ...imageSettings, ...omitUndefined({ cudaCompat }) }, folders, job)
+    hidden.push(...(await hiddenByUpload(folders, mounts.belowWork, workDir)))
     for (const line of hidden) this.#options.onNote?.(`swarm: ${line}`)
-    // Each dataset is then mounted by itself.
-    if (Inside.data in places.kept) await this.#options.dataReady?.()
+    // The image has its own `/data`, so each dataset is mounted separately and its directory must exist first.
+    if (Inside.data in mounts.kept) await this.#options.dataReady?.()
     return await timeStep('image root', async () => {
-      await privileged.attachImage(name, { store: layers.folder, layers: stored.layers, files, ...places })
+      await privileged.attachImage(name, { store: layers.folder, layers: stored.layers, files, ...mounts })
       this.#workdir = workdir
-      const settings = startsPython ? await this.#forCall(laidOut) : laidOut
+      const settings = startsPython ? await this.#settingsForFunctionCall(laidOut) : laidOut
       if (job.isMapWorker) return { ...settings, worker: { python: await this.#findPython(settings), workdir } }
       // A setup script may create the program.
       if (info()?.hasSetup === true) await this.#checkProgram({ ...settings, entrypoint: [] }, ['/bin/sh'])
@@ -122,30 +132,30 @@ export class LeaseImage {
     })
   }
 
-  /** Fetches the layers, and unpacks each as soon as it is here. */
+  /** Fetches the layers, and unpacks each as soon as it arrives. */
   async #fetchImage(layers: LayerStore, image: Dataset): Promise<StoredImage> {
     const { lease, signal } = this.#options
     const set = this.#fetch(image)
     const { files, chunks, digest } = await set.manifest()
-    const at = files.findIndex(({ path }) => path === SETTINGS)
-    await set.whenComplete(at)
-    const config = await readFile(set.path(at) ?? '', 'utf8')
+    const configIndex = files.findIndex(({ path }) => path === CONFIG_FILE)
+    await set.whenComplete(configIndex)
+    const config = await readFile(set.path(configIndex) ?? '', 'utf8')
     // Check the CPU architecture before waiting for layers, so that the job can move to another provider early.
     readSettings(config, [])
     const keys: Array<Promise<string>> = []
     let done = 0
     const updateProgress = (): void =>
-      void (this.#unpacking = `unpacking the image: ${done} of ${files.length - 1} layers`)
-    const add = async (name: string, file: number, below: typeof keys): Promise<string> => {
+      void (this.#progressLine = `unpacking the image: ${done} of ${files.length - 1} layers`)
+    const add = async (name: string, file: number, lowerKeys: typeof keys): Promise<string> => {
       await set.whenComplete(file)
       const layer = { name, file: set.path(file) ?? '' }
-      const key = await layers.addAbove(below, contentOf({ files, chunks }, file), layer, lease, signal)
+      const key = await layers.addAbove(lowerKeys, contentOf({ files, chunks }, file), layer, lease, signal)
       done++
       updateProgress()
       return key
     }
     updateProgress()
-    for (const [file, { path }] of files.entries()) if (file !== at) keys.push(add(path, file, [...keys]))
+    for (const [file, { path }] of files.entries()) if (file !== configIndex) keys.push(add(path, file, [...keys]))
     const stored = { layers: await Promise.all(keys), config }
     await layers.save(digest, stored, set.privateTo)
     return stored
@@ -155,7 +165,7 @@ export class LeaseImage {
     const { info, layers, lease, name, privileged, sandbox, timeStep, signal } = this.#options
     const { packages } = info() ?? {}
     if (packages === undefined) return
-    if (layers === undefined || !has(privileged, 'mounts'))
+    if (layers === undefined || !hasAbility(privileged, 'mounts'))
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host cannot install system packages')
     const [layer = ''] =
       (await layers.find(packages.manifest.sha256, lease))?.layers ??
@@ -167,7 +177,7 @@ export class LeaseImage {
     await privileged.attachPackages(name, { store: layers.folder, layer })
   }
 
-  /** Fetches packages, and unpacks each as soon as it is here. They become one layer. */
+  /** Fetches packages, and unpacks each as soon as it arrives. They become one layer. */
   async #fetchPackages(layers: LayerStore, packages: Dataset): Promise<string[]> {
     const { lease, signal } = this.#options
     const set = this.#fetch(packages)
@@ -186,45 +196,45 @@ export class LeaseImage {
 
   /** Progress reports extend the start deadline. A stalled download or unpack times out by itself. */
   readonly #reportProgress = (): void => {
-    const set = this.#arriving
+    const set = this.#download
     const isFetching = set !== undefined && set.haveBytes() < set.sizeBytes
-    this.#options.onPreparing(isFetching ? arrivedText(set) : this.#unpacking)
+    this.#options.onPreparing(isFetching ? arrivedText(set) : this.#progressLine)
   }
 
-  #fetch(wanted: Dataset): ArrivingSet {
-    const set = this.#options.fetch(wanted)
+  #fetch(dataset: Dataset): ArrivingSet {
+    const set = this.#options.fetch(dataset)
     if (set === undefined)
       throw new ImageUseError(ImageUseErrorCode.failed, 'this host does not download images or system packages')
-    this.#arriving = set
+    this.#download = set
     return set
   }
 
   /** Fails before billing starts if the image lacks the program. */
   async #checkProgram(settings: ImageSettings, command: string[]): Promise<void> {
-    const code = await this.#search(settings, command)
+    const code = await this.#lookUpProgram(settings, command)
     if (code === 0) return
     const [program = ''] = [...settings.entrypoint, ...command]
     const why = code === 127 ? `has no program ${program}` : `cannot execute ${program}`
     throw new ImageUseError(ImageUseErrorCode.noProgram, `the image ${why}`)
   }
 
-  async #forCall(settings: ImageSettings): Promise<ImageSettings> {
-    const bare = { ...settings, entrypoint: [] }
-    if ((await this.#search(bare, ['python'])) === 0) return bare
-    return { ...settings, entrypoint: inPlaceOfPython(await this.#findPython(settings)) }
+  async #settingsForFunctionCall(settings: ImageSettings): Promise<ImageSettings> {
+    const withoutEntrypoint = { ...settings, entrypoint: [] }
+    if ((await this.#lookUpProgram(withoutEntrypoint, ['python'])) === 0) return withoutEntrypoint
+    return { ...settings, entrypoint: pythonShimEntrypoint(await this.#findPython(settings)) }
   }
 
   async #findPython(settings: ImageSettings): Promise<string> {
     for (const python of WORKER_PYTHONS)
-      if ((await this.#search({ ...settings, entrypoint: [] }, [python])) === 0) return python
+      if ((await this.#lookUpProgram({ ...settings, entrypoint: [] }, [python])) === 0) return python
     throw new ImageUseError(
       ImageUseErrorCode.noProgram,
       'the image has no python3, which maps and functions need: install it in the Dockerfile'
     )
   }
 
-  /** Looks for the program as a shell does, and resolves with a shell's exit code. */
-  async #search(settings: ImageSettings, argv: string[]): Promise<number | null> {
+  /** Looks up the program as a shell would, and resolves with a shell's exit code: 0 if found, 127 if missing. */
+  async #lookUpProgram(settings: ImageSettings, argv: string[]): Promise<number | null> {
     const { privileged, name } = this.#options
     const spec = imageProgram(settings, { argv, env: {}, headAddress: '', logFile: 'pipe' }, { hasGpus: false })
     const search = await privileged.exec(name, { ...spec, task: 'find' })

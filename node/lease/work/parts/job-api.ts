@@ -22,9 +22,9 @@ import type { LeaseContext } from './context.ts'
 import { LeaseStorage } from './storage.ts'
 import type { Meter } from '../../../core/usage/web-meter.ts'
 
-/** How often a member's job API is tried, and how long it may take to answer. */
-const TRY_EVERY_MS = 250
-const ANSWER_MS = 5000
+/** The polling interval and response timeout for checking another member's job API. */
+const POLL_INTERVAL_MS = 250
+const RESPONSE_TIMEOUT_MS = 5000
 
 export interface LeaseJobApiOptions
   extends Pick<LeaseContext, 'lease' | 'job' | 'attempt' | 'epoch' | 'name' | 'self' | 'clock' | 'info' | 'emit'> {
@@ -38,9 +38,9 @@ export interface LeaseJobApiOptions
 
 /** The job API servers of one lease. */
 export class LeaseJobApi {
-  /** For the processes of the job on this member. */
+  /** The server for the job's processes on this member. */
   readonly own: JobApiServer
-  /** For the nodes of the other members. */
+  /** The server for the other members' nodes. */
   readonly mesh: JobApiServer
   /** Sends requests to the job API servers of the other members. */
   readonly agent: MeshAgent
@@ -48,7 +48,7 @@ export class LeaseJobApi {
   readonly #reporter: Reporter
   readonly #scalars: ScalarCollector
   readonly #storage: LeaseStorage | undefined
-  readonly #saved: LeaseStorage | undefined
+  readonly #checkpointStorage: LeaseStorage | undefined
   #bearer: string | undefined
 
   constructor(options: LeaseJobApiOptions) {
@@ -68,22 +68,23 @@ export class LeaseJobApi {
     this.mesh = new JobApiServer({ onError, bearer: () => this.#bearer })
     const onChange = (changes: number): void => report({ type: 'stored', lease, epoch, changes })
     this.#storage = options.storages && new LeaseStorage({ ...options, storages: options.storages, onChange })
-    this.#saved = options.saved && new LeaseStorage({ ...options, storages: options.saved, room: SAVED_ROOM })
+    this.#checkpointStorage =
+      options.saved && new LeaseStorage({ ...options, storages: options.saved, room: SAVED_ROOM })
     this.agent = new MeshAgent(privileged, name, () => this.#bearer)
   }
 
   /**
    * Opens both job API servers, and starts the run's storage.
-   * @param token the token of the attempt's Ray cluster as hex, from which the bearer for the members' nodes is
-   * derived. The job itself knows the token too, but its processes trust each other on all members anyway. The bearer
+   * @param token the attempt's Ray cluster token as hex, from which the bearer token between the members' nodes is
+   * derived. The job knows it too, but its processes already trust each other across members. The bearer token only
    * keeps out other attempts.
    */
   async open(token: string, members: readonly ReplicaMember[]): Promise<void> {
     const { privileged, name, lease, self, info } = this.#options
-    const { storage: agreed, isElastic, isReplacement: discardsWrites = false } = info() ?? {}
-    const storage = agreed && { ...agreed, discardsWrites }
+    const { storage: storageInfo, isElastic, isReplacement: discardsWrites = false } = info() ?? {}
+    const storage = storageInfo && { ...storageInfo, discardsWrites }
     if (storage !== undefined) this.#storage?.begin(this, members, storage)
-    if (storage !== undefined && isElastic === true) this.#saved?.begin(this, members, storage)
+    if (storage !== undefined && isElastic === true) this.#checkpointStorage?.begin(this, members, storage)
     const meshAddress = members.find(({ peer }) => peer === self)?.address ?? ''
     this.#bearer = createHmac('sha256', token).update(`swarm/door/v1|${lease}`).digest('hex')
     const { hostname, port } = new URL(JOB_API_URL)
@@ -106,33 +107,33 @@ export class LeaseJobApi {
 
   moveStorage(head: PeerId): void {
     this.#storage?.moveTo(head)
-    this.#saved?.moveTo(head)
+    this.#checkpointStorage?.moveTo(head)
   }
 
   /** Stops waiting for a member that is lost. */
   lost(peer: PeerId): void {
     this.#storage?.lost(peer)
-    this.#saved?.lost(peer)
+    this.#checkpointStorage?.lost(peer)
   }
 
-  /** Resolves when the job API of another member is closed or does not answer, or when the signal aborts. */
+  /** Resolves when another member's job API is closed or unresponsive, or when the signal aborts. */
   async closedAt(address: string, signal: AbortSignal): Promise<void> {
     while (!signal.aborted && (await this.#isOpen(address, signal)))
-      await delay(TRY_EVERY_MS, undefined, { signal }).catch(() => {})
+      await delay(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {})
   }
 
   async #isOpen(address: string, signal: AbortSignal): Promise<boolean> {
-    const over = new AbortController()
-    // Any answer will do: there is nothing at this path.
-    const asked = this.agent.ask(address, { method: 'GET', path: '/', signal: over.signal }).then(
+    const cancel = new AbortController()
+    // Any response will do: no route exists at this path.
+    const request = this.agent.ask(address, { method: 'GET', path: '/', signal: cancel.signal }).then(
       (response) => response.resume(),
       () => undefined
     )
     // A request ignores its abort signal while it is still connecting.
-    const answered = unlessAborted(asked, signal).catch(() => undefined)
-    const answer = await within(ANSWER_MS, answered)
-    over.abort()
-    return answer !== undefined
+    const abortableRequest = unlessAborted(request, signal).catch(() => undefined)
+    const reply = await within(RESPONSE_TIMEOUT_MS, abortableRequest)
+    cancel.abort()
+    return reply !== undefined
   }
 
   async close(): Promise<void> {
@@ -142,6 +143,6 @@ export class LeaseJobApi {
     this.own.close()
     this.mesh.close()
     this.agent.close()
-    await Promise.all([this.#storage?.close(), this.#saved?.close()])
+    await Promise.all([this.#storage?.close(), this.#checkpointStorage?.close()])
   }
 }

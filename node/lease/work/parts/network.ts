@@ -1,6 +1,6 @@
 /**
- * The network of a lease on this host: its namespace and device, this member's addresses, and a tunnel or streams
- * to each other member.
+ * The network of a lease on this host: its namespace and device, this member's addresses, and a connection to each
+ * other member. A connection is a WireGuard tunnel, or libp2p streams as a fallback.
  */
 import type { Effect } from '../../../../protocol/effects.ts'
 import {
@@ -13,12 +13,12 @@ import {
 import { unlessAborted } from '../../../core/shared-work.ts'
 import { settleWithin } from '../../../core/waiting.ts'
 import { bindUdp } from '../../../network/paths/datagram-port.ts'
-import { askMappedAddress, classifyNat } from '../../../network/paths/stun-client.ts'
+import { queryMappedAddress, classifyNat } from '../../../network/paths/stun-client.ts'
 import type { JoinRelay } from '../../../network/paths/pair-relays.ts'
 import { openProbeSocket, type ProbeSocket } from '../../../network/paths/probe-socket.ts'
 import { PATHS_VERSION } from '../../../network/paths/probe-wire.ts'
 import type { PairView } from '../../../network/paths/view.ts'
-import { type ApartFacts, whyApart } from '../../../network/paths/why-apart.ts'
+import { type ConnectionDiagnostics, explainNoConnection } from '../../../network/paths/why-apart.ts'
 import { PrivilegedError } from '../../../machine/privileged/error.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { type MeshMode, type Side, streamHint, whyStreams } from '../../../network/streams/choice.ts'
@@ -66,11 +66,11 @@ export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' |
   /** Default: WireGuard alone. */
   meshMode?: MeshMode
   onUp: (peer: PeerId) => void
-  /** WireGuard has found no path to a peer, and streams are tried now. */
+  /** Called when WireGuard found no path to a peer, and streams are tried instead. */
   onReopened?: (peer: PeerId) => void
-  /** A peer is unreachable on every path. */
+  /** Called when a peer is unreachable on every path. */
   onApart: (peer: PeerId, reason: string) => void
-  /** The path to another member has changed. */
+  /** Called when the path to another member changes. */
   onPairs?: () => void
   onFailed: (error: Error) => void
 }
@@ -78,9 +78,9 @@ export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' |
 /** The network of one lease. `make` is called once, and the other methods wait for it. */
 export class LeaseNetwork {
   #options: LeaseNetworkOptions
-  /** Resolves once the device exists. The members can be known before. */
-  #made = Promise.withResolvers<void>()
-  #making: Promise<number> | undefined
+  /** Resolves once the device exists. The member list can arrive earlier. */
+  #deviceReady = Promise.withResolvers<void>()
+  #creating: Promise<number> | undefined
   #mesh: JobMesh
   #meshOptions: MeshOptions & Pick<LeaseNetworkOptions, 'onUp'>
   #mode: MeshMode
@@ -95,13 +95,13 @@ export class LeaseNetwork {
   #relays: RelayPoint[] = []
   #joined: JoinMesh | undefined
   /** Members that joined after this one, each with the Commit that authorizes the pair at a relay. */
-  #added = new Map<PeerId, Uint8Array | undefined>()
-  #up = new Set<PeerId>()
+  #lateMembers = new Map<PeerId, Uint8Array | undefined>()
+  #connectedPeers = new Set<PeerId>()
   #connected = Promise.withResolvers<void>()
 
   constructor(options: LeaseNetworkOptions) {
     this.#options = options
-    this.#made.promise.catch(() => {})
+    this.#deviceReady.promise.catch(() => {})
     const { privileged, name, job, meshAddresses, onUp, onApart } = options
     const { onLoopback, hasIpv6 } = meshAddresses()
     this.#mode = options.meshMode ?? { hasWireguard: true, streams: 'never' }
@@ -110,7 +110,7 @@ export class LeaseNetwork {
       name,
       vetting: { allowLoopback: onLoopback, hasIpv6, overlay: [overlayPrefix(job)] },
       onUp: (peer: PeerId) => {
-        this.#up.add(peer)
+        this.#connectedPeers.add(peer)
         this.#checkConnected()
         onUp(peer)
       },
@@ -154,7 +154,7 @@ export class LeaseNetwork {
     return [...this.#mesh.pairs(), ...(this.#streams?.pairs() ?? [])]
   }
 
-  /** Undefined until a pair uses streams. */
+  /** The traffic carried over streams. Undefined until a connection uses them. */
   get streamed(): Traffic | undefined {
     return this.#streams?.traffic
   }
@@ -163,12 +163,12 @@ export class LeaseNetwork {
     return this.#streams?.receivedBytes(peer) ?? (await this.#mesh.receivedBytes(peer))
   }
 
-  /** Makes namespace and device. Returns what the other members need for their tunnels. */
+  /** Creates the namespace and device. Returns what the other members need for their tunnels. */
   async make(): Promise<{ publicKey: Uint8Array; endpoints: Endpoint[] } & PathHints> {
     const { privateKey, publicKey } = generateWireguardKeys()
-    this.#making = this.#create(privateKey)
-    this.#making.then(() => this.#made.resolve(), this.#made.reject)
-    const listenPort = await this.#making
+    this.#creating = this.#create(privateKey)
+    this.#creating.then(() => this.#deviceReady.resolve(), this.#deviceReady.reject)
+    const listenPort = await this.#creating
     const { meshAddresses, natTraversal } = this.#options
     const own = meshAddresses()
     // A mapped port comes first, because it is reachable even behind a symmetric NAT.
@@ -227,7 +227,7 @@ export class LeaseNetwork {
       askOwnAddress: async () => {
         // A symmetric NAT maps each destination to another port, so the mapped address is useless to peers.
         const stunServers = this.#mayBeBehindNat && !this.#hasSymmetricNat ? (natTraversal?.stunServers() ?? []) : []
-        return await askMappedAddress(port, stunServers, { signal })
+        return await queryMappedAddress(port, stunServers, { signal })
       }
     })
   }
@@ -244,24 +244,24 @@ export class LeaseNetwork {
 
   async #joinRelay(...pair: Parameters<JoinRelay>): ReturnType<JoinRelay> {
     const { relayJoiner } = this.#options.natTraversal ?? {}
-    const commit = this.#added.get(pair[1]) ?? this.#joined?.commit
+    const commit = this.#lateMembers.get(pair[1]) ?? this.#joined?.commit
     if (relayJoiner === undefined || commit === undefined) throw new Error('there is no Commit to show')
     return await relayJoiner(commit)(...pair)
   }
 
-  async #whyUnreachable(facts: Omit<ApartFacts, 'view'>): Promise<string> {
+  async #whyUnreachable(facts: Omit<ConnectionDiagnostics, 'view'>): Promise<string> {
     const stunServers = this.#options.natTraversal?.stunServers() ?? []
     const port = this.#probes?.port
     const view =
       port === undefined || stunServers.length === 0 || facts.isFound ? undefined : await classifyNat(port, stunServers)
-    return whyApart({ ...facts, view })
+    return explainNoConnection({ ...facts, view })
   }
 
   /** Sets this member's addresses in the mesh. */
   async join(effect: JoinMesh): Promise<void> {
     this.#joined = effect
     this.#checkConnected()
-    await this.#made.promise
+    await this.#deviceReady.promise
     const { self, job, natTraversal: { sessions } = {}, signal } = this.#options
     if (this.own === undefined) return
     const own = { ...memberAddresses(job, self, this.own.index), isHead: effect.head === self }
@@ -274,19 +274,22 @@ export class LeaseNetwork {
 
   change({ members, commit }: Extract<Effect, { type: 'changeMembers' }>): void {
     if (this.#joined === undefined) return
-    for (const { peer } of members.slice(this.#joined.members.length)) this.#added.set(peer, commit)
+    for (const { peer } of members.slice(this.#joined.members.length)) this.#lateMembers.set(peer, commit)
     this.#joined = { ...this.#joined, members }
   }
 
-  /** A failed tunnel to a replacement must not end this lease. The replacement gives up by itself. */
+  /**
+   * Handles a failed tunnel. One to a replacement member must not end this lease, since the replacement gives up by
+   * itself.
+   */
   failed(peer: PeerId, error: Error): void {
-    if (this.#added.has(peer)) this.#options.onApart(peer, error.message)
+    if (this.#lateMembers.has(peer)) this.#options.onApart(peer, error.message)
     else this.#options.onFailed(error)
   }
 
   /** Opens a tunnel or streams. Resolves once the peer may send. */
   async open({ peer: spec }: OpenTunnel): Promise<void> {
-    await this.#made.promise
+    await this.#deviceReady.promise
     const other = { ...spec, ...memberAddresses(this.#options.job, spec.peer, spec.index) }
     const streams = spec.streams === undefined ? undefined : this.#streams
     const why = streams && whyStreams(this.#announced, spec)
@@ -299,26 +302,28 @@ export class LeaseNetwork {
   }
 
   async close(peer: PeerId): Promise<void> {
-    await this.#made.promise
+    await this.#deviceReady.promise
     await Promise.all([this.#streams?.close(peer), this.#mesh.close(peer)])
   }
 
-  /** Resolves when a packet has come from every other member, or after `timeoutMs`. */
+  /** Resolves when a packet has arrived from every other member, or after `timeoutMs`. */
   async connected(timeoutMs: number): Promise<void> {
     await settleWithin(timeoutMs, unlessAborted(this.#connected.promise, this.#options.signal))
   }
 
   #checkConnected(): void {
     const others = this.#joined?.members.filter(({ peer }) => peer !== this.#options.self)
-    if (others?.every(({ peer }) => this.#up.has(peer)) === true) this.#connected.resolve()
+    if (others?.every(({ peer }) => this.#connectedPeers.has(peer)) === true) this.#connected.resolve()
   }
 
-  /** Stops waiting for peers, and waits until a network that is being made exists. The job's `destroy` removes it. */
+  /**
+   * Stops waiting for peers, and waits for any network creation in progress. The job's `destroy` removes the network.
+   */
   async stop(): Promise<void> {
     this.#mesh.stop()
     this.#streams?.stop()
-    await this.#making?.catch(() => {})
-    this.#made.reject(new Error('the lease is over'))
+    await this.#creating?.catch(() => {})
+    this.#deviceReady.reject(new Error('the lease is over'))
   }
 
   /** Releases the port. Call it once the device is gone. */

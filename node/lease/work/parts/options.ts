@@ -55,7 +55,7 @@ export interface WorkOptions {
   images?: { registries: Images; packages: DebianPackages; layers: LayerStore }
   /** Absent only in tests. */
   volumes?: VolumeStore
-  /** The largest result that a job may leave here. */
+  /** The maximum size of a job's results on this provider. */
   maxOutputBytes: () => number
   client: TransferClient
   blobs: BlobStore
@@ -69,7 +69,7 @@ export interface WorkOptions {
   hostPolicy?: HostPolicy
   /** What remains of the owner's monthly traffic. Absent only in tests. */
   traffic?: { readonly leftBytes: number } | undefined
-  /** Environments of jobs. Absent if none are built here. */
+  /** Builds and caches the Python environments of jobs. Absent if this provider builds none. */
   layers?: Layers
   /** Absent if the owner allows no conda environments. */
   conda?: CondaAccess | undefined

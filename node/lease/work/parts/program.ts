@@ -8,7 +8,13 @@ import { Feature } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/effects.ts'
 import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
-import { areHarmless, type Driver, type DriverExit, type DriverOptions, MAX_LOG_BYTES } from '../../runtime/driver.ts'
+import {
+  isStartupSafeEnv,
+  type Driver,
+  type DriverExit,
+  type DriverOptions,
+  MAX_LOG_BYTES
+} from '../../runtime/driver.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
@@ -37,7 +43,8 @@ import { rankVariables, syncVariables } from '../rank-variables.ts'
 import { Watchdog } from '../../../files/job-api/watchdog.ts'
 
 /**
- * The exit code for a program that a signal ended. Shells use 128 and the number of the signal, which is 9 for SIGKILL.
+ * The exit code reported for a program killed by a signal. Shells use 128 plus the signal number, which is 9 for
+ * SIGKILL.
  */
 const KILLED_EXIT_CODE = 137
 
@@ -72,12 +79,12 @@ export class LeaseProgram {
   readonly watchdog = new Watchdog()
   #options: LeaseProgramOptions
   #env: Promise<Record<string, string>> | undefined
-  #activated: Record<string, string> = {}
+  #extraEnv: Record<string, string> = {}
   #driver: Driver | undefined
   /** The log served to peers. With `--per-node`, the lead serves the merged log, and other members their own. */
   #log: LiveLog | undefined
-  #own: LiveLog | undefined
-  #ranks: RankLogs | undefined
+  #localLog: LiveLog | undefined
+  #rankLogs: RankLogs | undefined
   #lost = new Set<PeerId>()
   #merging: Promise<void> | undefined
   /** With `--per-node`, this member's rank. */
@@ -86,7 +93,7 @@ export class LeaseProgram {
   #killReason = ''
   #hasHandledStop = false
   /** The prestarted process, if any. */
-  #held: Promise<Driver | undefined> | undefined
+  #prestarted: Promise<Driver | undefined> | undefined
 
   constructor(options: LeaseProgramOptions) {
     this.#options = options
@@ -100,7 +107,10 @@ export class LeaseProgram {
 
   /** Whether this member has the log of the whole program, and not only that of its own rank. */
   get hasWholeLog(): boolean {
-    return this.#log !== undefined && (this.#log !== this.#own || this.#own.file === this.#options.files.programLog)
+    return (
+      this.#log !== undefined &&
+      (this.#log !== this.#localLog || this.#localLog.file === this.#options.files.programLog)
+    )
   }
 
   /** See `DriverExit.hasHandledStop`. */
@@ -126,12 +136,12 @@ export class LeaseProgram {
   }
 
   #fetchAll(): Promise<Record<string, string>> {
-    this.#env ??= this.#askEnv()
+    this.#env ??= this.#fetchEnvWithRetry()
     this.#env.catch(() => {})
     return this.#env
   }
 
-  /** The program's variables as its processes get them. The members have to be known. */
+  /** The program's variables as its processes receive them. Call it only once the members are known. */
   async variables(): Promise<Record<string, string>> {
     const env = await this.fetchEnv()
     const { network, effect } = this.#options
@@ -141,18 +151,18 @@ export class LeaseProgram {
   }
 
   /**
-   * Retries until the requester answers, since congestion, a lost relay or an address change can reset any stream. The
+   * Retries until the requester responds, since congestion, a lost relay or an address change can reset any stream. The
    * attempt's deadline bounds the loop: it ends the lease, which aborts the signal.
    */
-  async #askEnv(): Promise<Record<string, string>> {
+  async #fetchEnvWithRetry(): Promise<Record<string, string>> {
     const { self, client, effect, signal } = this.#options
-    for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_RETRY_MS)) {
+    for (let backoffMs = RETRY_MS; ; backoffMs = Math.min(2 * backoffMs, MAX_RETRY_MS)) {
       try {
         return await client.fetchEnv(effect.requester, effect.job, effect.attempt, signal)
       } catch (error) {
         const isFinal = effect.requester === self || (error instanceof TransferError && !isTransient(error))
         if (signal.aborted || isFinal) throw error
-        await delay(pauseMs, undefined, { signal })
+        await delay(backoffMs, undefined, { signal })
       }
     }
   }
@@ -162,21 +172,24 @@ export class LeaseProgram {
     const { network, self } = this.#options
     const rank = isRank ? network.members.find(({ peer }) => peer === self)?.rank : undefined
     // If this fails, `run` starts the program, fails too and reports the reason.
-    this.#held ??= this.#startHeld({ command, rank }).catch(() => undefined)
+    this.#prestarted ??= this.#startHeld({ command, rank }).catch(() => undefined)
   }
 
   async #startHeld(execution: Execution): Promise<Driver | undefined> {
-    if (!areHarmless(await this.fetchEnv())) return undefined
+    if (!isStartupSafeEnv(await this.fetchEnv())) return undefined
     await this.#options.files.beginLog(this.#logFile(execution.rank))
     return await this.#execute(execution, true)
   }
 
-  /** Runs the program to its end. @param setUp runs first, and prevents the program by resolving with an outcome */
+  /**
+   * Runs the program until it exits.
+   * @param setUp runs first. If it resolves with an outcome, the program is skipped.
+   */
   async run(start: StartProgram, setUp?: SetUp): Promise<Outcome> {
     try {
       return await this.#run(start, setUp)
     } finally {
-      this.#own?.complete()
+      this.#localLog?.complete()
     }
   }
 
@@ -188,8 +201,8 @@ export class LeaseProgram {
     const endsAt = Math.floor((Date.now() + termMs) / 1000)
     const rank = start.rank === undefined ? {} : { rank: start.rank }
     await this.#openLog(start)
-    const failed = await setUp?.(this.#logFile(start.rank))
-    if (failed !== undefined) return failed
+    const setupOutcome = await setUp?.(this.#logFile(start.rank))
+    if (setupOutcome !== undefined) return setupOutcome
     if (features?.includes(Feature.slurm)) this.addVariables({ SLURM_JOB_END_TIME: String(endsAt) })
     this.#driver = await timeStep('program start', async () => await this.#start(start))
     emit('program:running', rank)
@@ -218,16 +231,16 @@ export class LeaseProgram {
     this.#rank = rank
     const logFile = this.#logFile(rank)
     await files.beginLog(logFile)
-    this.#own = new LiveLog(logFile, false, MAX_LOG_BYTES)
+    this.#localLog = new LiveLog(logFile, false, MAX_LOG_BYTES)
     // The requester polls until there is a log. The lead must not serve its own rank's log first, or the requester
     // would resume the merged log at a wrong offset.
-    if (rank !== undefined && info()?.driver === self) await (this.#merging ??= this.#mergeLogs(this.#own))
-    else this.#log = this.#own
+    if (rank !== undefined && info()?.driver === self) await (this.#merging ??= this.#mergeLogs(this.#localLog))
+    else this.#log = this.#localLog
   }
 
   async #start({ command, rank }: StartProgram): Promise<Driver> {
     this.#options.signal.throwIfAborted()
-    const held = await this.#held
+    const held = await this.#prestarted
     held?.begin()
     return held ?? (await this.#execute({ command, rank }))
   }
@@ -256,11 +269,11 @@ export class LeaseProgram {
 
   /** Sets the conda environment's variables for all processes started from now on. */
   activate(variables: Record<string, string>): void {
-    this.#activated = variables
+    this.#extraEnv = variables
   }
 
   addVariables(variables: Record<string, string>): void {
-    this.#activated = { ...this.#activated, ...variables }
+    this.#extraEnv = { ...this.#extraEnv, ...variables }
   }
 
   /** The program's environment and image settings. Shells and preparation commands get the same. */
@@ -269,7 +282,7 @@ export class LeaseProgram {
   ): Promise<Pick<DriverOptions, 'env' | 'own' | 'headAddress' | 'metadata' | 'image'>> {
     const { jobIdEnv } = this.#options
     const image = await this.#options.image.settings()
-    const env = withoutVariables({ ...(await this.variables()), ...this.#activated }, [Reserved.conda])
+    const env = withoutVariables({ ...(await this.variables()), ...this.#extraEnv }, [Reserved.conda])
     return {
       env: { ...env, ...jobIdEnv },
       headAddress: HEAD_ADDRESS,
@@ -293,12 +306,12 @@ export class LeaseProgram {
   /** Merges the logs of the current members, if this member is or has become the lead. */
   async followMembers(): Promise<void> {
     const { self, info, network } = this.#options
-    if (this.#own === undefined || info()?.driver !== self) return
-    await (this.#merging ??= this.#mergeLogs(this.#own))
-    this.#ranks?.add(network.members)
+    if (this.#localLog === undefined || info()?.driver !== self) return
+    await (this.#merging ??= this.#mergeLogs(this.#localLog))
+    this.#rankLogs?.add(network.members)
   }
 
-  /** Stops asking a lost member for its log. */
+  /** Stops requesting a lost member's log. */
   lost(peer: PeerId): void {
     this.#lost.add(peer)
   }
@@ -314,7 +327,7 @@ export class LeaseProgram {
       void this.#driver?.stop(0)
     }
     const file = files.programLog
-    this.#ranks = new RankLogs({
+    this.#rankLogs = new RankLogs({
       self,
       job,
       attempt,
@@ -326,7 +339,7 @@ export class LeaseProgram {
       onFull,
       lost: this.#lost
     })
-    this.#log = this.#ranks.merged
+    this.#log = this.#rankLogs.merged
   }
 
   /** Appends a message from Swarm to the program's log on this member. */
@@ -334,25 +347,28 @@ export class LeaseProgram {
     await appendFile(this.#logFile(this.#rank), `${line}\n`)
   }
 
-  /** Ends this member's process. @param graceMs how long it may take to end by itself */
+  /**
+   * Stops this member's process.
+   * @param graceMs how long it may take to exit before it is killed
+   */
   async stop(graceMs?: number, isSignaled?: boolean): Promise<void> {
-    await (this.#driver ?? (await this.#held))?.stop(graceMs, isSignaled)
+    await (this.#driver ?? (await this.#prestarted))?.stop(graceMs, isSignaled)
   }
 
   /** At the lead of a job with `--per-node`, resolves when the other ranks have ended, or when the signal aborts. */
   async ranksEnded(signal: AbortSignal): Promise<void> {
-    await this.#ranks?.othersEnded(signal)
+    await this.#rankLogs?.othersEnded(signal)
   }
 
   /** Closes the log, so that its followers reach EOF. With `--per-node` waits for the last lines of all ranks. */
   async complete(): Promise<void> {
-    this.#own?.complete()
-    await this.#ranks?.drain()
+    this.#localLog?.complete()
+    await this.#rankLogs?.drain()
     this.#log?.complete()
   }
 }
 
-/** The outcome of a program. `peer` is the provider where its cause lies. */
+/** Converts a program's exit into an outcome. `peer` is the provider on which the cause occurred. */
 function outcomeOf(exit: DriverExit, peer: PeerId): Outcome {
   const { code, signal, oomKilled, logLimitHit, summary, lastLines } = exit
   const cause = code === 0 ? EndCause.succeeded : oomKilled && !logLimitHit ? EndCause.outOfMemory : EndCause.failed

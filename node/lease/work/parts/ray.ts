@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import { needsOtherRay } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import { MAX_PHASE_TIMEOUT_MS } from '../../../../protocol/limits.ts'
-import { need } from '../../../machine/privileged/abilities.ts'
+import { requireAbility } from '../../../machine/privileged/abilities.ts'
 import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts'
 import { type RayNode, START_TIMEOUT_MS } from '../../runtime/lease.ts'
 import type { PrepareOptions, StartOptions } from '../../runtime/runtime.ts'
@@ -17,11 +17,11 @@ import { hostNames, memberAddresses } from '../names.ts'
 export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'effect' | 'info' | 'timeStep'> {
   ray: RayNode
   privileged: Privileged
-  /** The devices of the units. Claimed units have none. */
+  /** The devices of the units. Fake GPUs claimed for tests have none. */
   devices: ReadonlyMap<string, GpuDevice>
   network: LeaseNetwork
   onEvicted: (error: Error) => void
-  /** Starts a Ray that was left out on all members. */
+  /** Starts the deferred Ray cluster on all members. */
   startCluster: () => Promise<void>
 }
 
@@ -88,7 +88,7 @@ export class LeaseRay {
       const used = `it used ${Math.ceil(usedMib)} MiB with ${reservedMib} MiB reserved`
       this.#options.onEvicted(new Error(`out of memory: ${used}, and other jobs needed the rest`))
     }
-    need(privileged, 'eviction').guardMemory(name, { reservedMib, unitMib, onEvicted })
+    requireAbility(privileged, 'eviction').guardMemory(name, { reservedMib, unitMib, onEvicted })
   }
 
   /**
@@ -96,9 +96,12 @@ export class LeaseRay {
    * @param startParallelSteps starts the steps that run alongside. `start` waits for them too, and rejects with the
    * first failure.
    */
-  async start({ role, ...given }: LeaseRayStart, startParallelSteps: () => Array<Promise<void>>): Promise<void> {
+  async start(
+    { role, ...callerOptions }: LeaseRayStart,
+    startParallelSteps: () => Array<Promise<void>>
+  ): Promise<void> {
     const { ray, privileged, self, effect, network, name: jobName, info } = this.#options
-    this.#token = given.token
+    this.#token = callerOptions.token
     await privileged.nameHosts(jobName, hostNames(network.members, effect))
     const { index = 0, name = self } = network.own ?? {}
     // A program can read the provider's name from the labels in `ray.nodes()`.
@@ -106,24 +109,33 @@ export class LeaseRay {
     const { isElastic = false, isPerNode = false, startMs = 0, data = [], driver } = info() ?? {}
     // On the lead, preloading would compete for a core with the program's imports. Other members have one to spare.
     const importsDataAhead = data.length > 0 && (driver !== self || network.members.length === 1)
-    // The head may still be installing the job's Python or Ray. The attempt's own deadline follows that.
+    // The head may still be installing the job's Python or Ray, so wait longer. The attempt's own deadline is extended
+    // for that too.
     const mayInstall = effect.python !== undefined || this.mayBeOther
-    const headMs = role === 'worker' && mayInstall ? MAX_PHASE_TIMEOUT_MS : 0
-    const timeoutMs = Math.max(START_TIMEOUT_MS, startMs, headMs)
-    const own = { provider: self, labels, elastic: isElastic, perNode: isPerNode, importsDataAhead, timeoutMs }
+    const headWaitMs = role === 'worker' && mayInstall ? MAX_PHASE_TIMEOUT_MS : 0
+    const timeoutMs = Math.max(START_TIMEOUT_MS, startMs, headWaitMs)
+    const memberOptions = {
+      provider: self,
+      labels,
+      elastic: isElastic,
+      perNode: isPerNode,
+      importsDataAhead,
+      timeoutMs
+    }
     const demand = { onDemand: this.isOnDemand, isAlone: network.members.length === 1 }
-    const start = { headAddress: HEAD_ADDRESS, ...own, ...demand, ...given }
+    const start = { headAddress: HEAD_ADDRESS, ...memberOptions, ...demand, ...callerOptions }
     const nodeIp = memberAddresses(effect.job, self, index).ipv4
     this.#starting = true
     const starting = role === 'head' ? ray.startHead(start) : ray.startWorker({ ...start, nodeIp })
-    // Packages and models may take much longer than Ray. If it dies while they arrive, its end has to be reported.
+    // Packages and models may take much longer than Ray. Clear the flag now, so that a Ray crash while they download is
+    // reported.
     const started = starting.then(() => {
       this.#starting = false
     })
     await Promise.all([started, ...startParallelSteps()])
   }
 
-  /** Starts Ray on this member after all. Resolves when it runs. */
+  /** Starts the deferred Ray node on this member. Resolves once it is running. */
   async demand(): Promise<void> {
     const { ray, timeStep } = this.#options
     this.#starting = true
@@ -131,7 +143,7 @@ export class LeaseRay {
     this.#starting = false
   }
 
-  /** Connects to Ray's dashboard on this member. Every request needs the headers. */
+  /** Connects to Ray's dashboard on this member. Every request must include the returned headers. */
   async dashboard(): Promise<{ socket: Duplex; headers: Record<string, string> }> {
     const { ray, privileged, name } = this.#options
     if (this.isOnDemand) await this.#options.startCluster()

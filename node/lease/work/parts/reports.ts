@@ -1,4 +1,4 @@
-/** Reports the progress of a lease's work to the protocol, and writes it to the event log. */
+/** Reports the progress of a lease's work to the protocol state machine, and writes it to the event log. */
 import type { Effect, LeaseKey } from '../../../../protocol/effects.ts'
 import type { Report } from '../../../../protocol/inputs.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
@@ -17,9 +17,9 @@ export interface LeaseReportsOptions {
   holdEndMs?: number
 }
 
-type OfLease<R> = R extends { lease: LeaseKey; epoch: number } ? Omit<R, 'lease' | 'epoch'> : never
+type WithoutLeaseKey<R> = R extends { lease: LeaseKey; epoch: number } ? Omit<R, 'lease' | 'epoch'> : never
 /** A report without the lease and epoch, which `LeaseReports` adds. */
-export type LeaseReport = OfLease<Report>
+export type LeaseReport = WithoutLeaseKey<Report>
 
 /**
  * End causes for Ray's errors, in any step. A crash at startup may be transient, so the requester may retry this
@@ -46,8 +46,8 @@ export async function withProgress<T>(reportProgress: () => void, work: () => Pr
 }
 
 /**
- * The reports of one lease. Only the first failure is sent. After it, and after the lease's stop, only scalars and
- * the reports of the stop follow.
+ * The reports of one lease. Only the first failure is sent. After a failure or a stop, only logged scalars and the
+ * reports about stopping are sent.
  */
 export class LeaseReports {
   readonly #options: LeaseReportsOptions
@@ -107,7 +107,7 @@ export class LeaseReports {
     this.#options.emit({ event, job, attempt, epoch, ...fields })
   }
 
-  /** Does a step, and writes its duration to the event log if it succeeds. */
+  /** Runs a step, and writes its duration to the event log if it succeeds. */
   readonly timeStep = async <T>(step: string, work: () => Promise<T>): Promise<T> => {
     const { clock } = this.#options
     const startMono = clock.monoMs()

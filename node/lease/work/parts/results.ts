@@ -1,4 +1,4 @@
-/** What is kept of a lease when it ends: the output, the log, and whether its memory ran out. */
+/** Collects a lease's results when it ends: the output, the log, and whether it ran out of memory. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
 import { isDiskFull } from '../../../core/disk/disk-space.ts'
@@ -11,8 +11,8 @@ import type { LeaseFiles } from './files.ts'
 import type { LeaseReports } from './reports.ts'
 
 /** How long packing retries on a full disk, since another lease's files may be about to be deleted. */
-const ROOM_MS = 30_000
-const RETRY_MS = 500
+const DISK_FULL_RETRY_MS = 30_000
+const RETRY_INTERVAL_MS = 500
 /** The interval of progress reports while a large output is packed. */
 const PROGRESS_EVERY_MS = 2000
 
@@ -26,7 +26,10 @@ export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'>
   /** The WORKDIR of the job's image. */
   workdir?: () => string | undefined
   reports: LeaseReports
-  /** @default 30 s */
+  /**
+   * How long to retry on a full disk.
+   * @default 30 s
+   */
   roomMs?: number
 }
 
@@ -35,7 +38,7 @@ export class LeaseResults {
   readonly #options: LeaseResultsOptions
   #output: Blob | undefined
   #log: Blob | undefined
-  /** Why there is no output, if the disk had no room for a note with the reason either. */
+  /** Why the output was lost. Set only if not even a note with the reason could be stored. */
   lost = ''
 
   constructor(options: LeaseResultsOptions) {
@@ -43,8 +46,8 @@ export class LeaseResults {
   }
 
   /**
-   * Packs and keeps what this member wrote to `$SWARM_OUTPUT` and to its working directory. If that fails, keeps a note
-   * with the reason. Undefined if there was no sandbox, or no room for the note.
+   * Packs and stores what this member wrote to `$SWARM_OUTPUT` and its working directory. If that fails, stores a note
+   * with the reason. Returns undefined if there was no sandbox, or no disk space for the note.
    */
   async keepOutput(): Promise<Blob | undefined> {
     this.#output ??= await this.#packOutput()
@@ -68,9 +71,9 @@ export class LeaseResults {
   }
 
   async #packOutput(): Promise<Blob | undefined> {
-    const { files, reports, over, roomMs = ROOM_MS } = this.#options
+    const { files, reports, over, roomMs = DISK_FULL_RETRY_MS } = this.#options
     const untilMs = performance.now() + roomMs
-    let isFirst = true
+    let isFirstFailure = true
     for (let withoutWork = ''; ; ) {
       try {
         return await this.#pack(withoutWork)
@@ -80,10 +83,10 @@ export class LeaseResults {
           this.lost ||= withoutWork
           return undefined
         }
-        if (isFirst) reports.emit('work:pack-failed', { reason })
-        isFirst = false
+        if (isFirstFailure) reports.emit('work:pack-failed', { reason })
+        isFirstFailure = false
         if (isDiskFull(error) && performance.now() < untilMs && !over.aborted) {
-          await delay(RETRY_MS, undefined, { signal: over }).catch(() => {})
+          await delay(RETRY_INTERVAL_MS, undefined, { signal: over }).catch(() => {})
           continue
         }
         if (withoutWork === '') {
@@ -108,8 +111,14 @@ export class LeaseResults {
         reportedMs = performance.now()
         reports.packing(`packing the result: ${(bytes / 1e9).toFixed(1)} GB so far`)
       }
-      const limits = { file: files.outputFile, maxBytes: maxOutputBytes(), withoutWork, onBytes, workdir: workdir?.() }
-      return await files.keepOutput(await ray.packOutput(limits))
+      const packOptions = {
+        file: files.outputFile,
+        maxBytes: maxOutputBytes(),
+        withoutWork,
+        onBytes,
+        workdir: workdir?.()
+      }
+      return await files.keepOutput(await ray.packOutput(packOptions))
     })
   }
 }

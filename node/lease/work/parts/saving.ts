@@ -9,13 +9,13 @@ import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
 import { withProgress } from './reports.ts'
-import { fieldsIn } from '../../../core/text/json.ts'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 
 /** How long a first attempt delays the saver. It has nothing to restore, so the program's imports get the CPU first. */
 const START_AFTER_MS = 2_000
 
-/** How long the stop of a program waits for the saver to take its latest files. */
-const FLUSH_MS = 6_000
+/** How long stopping a program waits for the saver to checkpoint its latest files. */
+const FLUSH_TIMEOUT_MS = 6_000
 
 /** The maximum number of problems that are written to the program's log. */
 const MAX_PROBLEMS = 20
@@ -27,9 +27,9 @@ export interface LeaseSavingOptions
   maxBytes: number
   /** The WORKDIR of the job's image. */
   workdir: () => string | undefined
-  /** Called at the lead before the program starts, with a description of what was restored. */
+  /** Called on the lead before the program starts, with a description of what was restored. */
   onRestored: (text: string) => void
-  /** Called with what could not be saved or restored. */
+  /** Called with a message about files that could not be saved or restored. */
   onProblem: (text: string) => Promise<void>
 }
 
@@ -39,20 +39,20 @@ export class LeaseSaving {
   readonly #restored = Promise.withResolvers<string | undefined>()
   readonly #flushed = Promise.withResolvers<void>()
   #saver: Promise<SandboxProcess> | undefined
-  #starting: NodeJS.Timeout | undefined
+  #startTimer: NodeJS.Timeout | undefined
   #hasBegun = false
-  /** Set once the saver is told to begin. */
+  /** Set once the saver has been sent `begin`. */
   #watching: Promise<void> | undefined
-  #isOver = false
+  #hasProgramEnded = false
   #hasFailed = false
   #isSignaled = false
-  #problems = 0
+  #problemCount = 0
 
   constructor(options: LeaseSavingOptions) {
     this.#options = options
   }
 
-  /** After `flush`: whether all processes of the job have just got SIGTERM from outside. */
+  /** After `flush`: whether all of the job's processes just received SIGTERM from outside Swarm. */
   get isSignaled(): boolean {
     return this.#isSignaled
   }
@@ -66,21 +66,22 @@ export class LeaseSaving {
     const { attempt, self, info, onPreparing, onRestored } = this.#options
     if (attempt === 1 || !this.#isWanted) return
     const reportProgress = (): void => onPreparing('fetching what the program had saved')
-    const found = await withProgress(reportProgress, async () => {
+    const restoredFiles = await withProgress(reportProgress, async () => {
       await this.#start()
       return await this.#restored.promise
     })
-    // The attempt number also grows while a job is queued, but only an attempt that ran leaves holders.
-    const isFirstStart = info()?.storage?.holders.length === 0 && !found
-    if (info()?.driver === self && !isFirstStart) onRestored(openingFor(found))
+    // The attempt number also grows while a job is queued, but only an attempt that ran leaves peers that hold its
+    // files.
+    const isFirstStart = info()?.storage?.holders.length === 0 && !restoredFiles
+    if (info()?.driver === self && !isFirstStart) onRestored(restoreMessage(restoredFiles))
   }
 
-  /** Saves files from now on. */
+  /** Starts checkpointing files. */
   begin(): void {
     if (this.#hasBegun || !this.#isWanted || this.#options.info()?.isReplacement === true) return
     this.#hasBegun = true
     if (this.#saver !== undefined) return void this.#watch()
-    this.#starting = setTimeout(() => void this.#watch(), START_AFTER_MS)
+    this.#startTimer = setTimeout(() => void this.#watch(), START_AFTER_MS)
   }
 
   #watch(): Promise<void> {
@@ -91,27 +92,31 @@ export class LeaseSaving {
     return this.#watching
   }
 
-  /** Called when the program has ended. One that an unhandled signal ended may have left half a file. */
+  /**
+   * Called when the program has exited. If an unhandled signal killed it, it may have left a partial file, so the saver
+   * is stopped.
+   */
   async programEnded(
     { signal, exitCode }: Pick<Outcome, 'signal' | 'exitCode'>,
     hasHandledStop: boolean
   ): Promise<void> {
-    this.#isOver = true
+    this.#hasProgramEnded = true
     this.#hasFailed = exitCode !== 0
     const isHandled = signal === 'SIGTERM' && hasHandledStop
     if (signal !== '' && !isHandled) await this.end()
   }
 
   /** Saves the latest files before the program is stopped, while the saver can still tell which are complete. */
-  async flush(graceMs: number, over: AbortSignal): Promise<void> {
-    if (!this.#hasBegun || this.#isOver) return
-    clearTimeout(this.#starting)
+  async flush(graceMs: number, graceOver: AbortSignal): Promise<void> {
+    if (!this.#hasBegun || this.#hasProgramEnded) return
+    clearTimeout(this.#startTimer)
     const giveUp = (): void => this.#flushed.resolve()
     using waits = new DisposableStack()
-    const late = 'the newest files may not be saved for another attempt: the program was stopped before saving finished'
+    const timeoutWarning =
+      'the newest files may not be saved for another attempt: the program was stopped before saving finished'
     // Warn before giving up, since the log closes when the program ends.
-    waits.use(setTimeout(() => void this.#report(late).then(giveUp), Math.min(FLUSH_MS, graceMs)))
-    waits.use(addAbortListener(over, giveUp))
+    waits.use(setTimeout(() => void this.#report(timeoutWarning).then(giveUp), Math.min(FLUSH_TIMEOUT_MS, graceMs)))
+    waits.use(addAbortListener(graceOver, giveUp))
     await Promise.race([this.#watch(), this.#flushed.promise])
     void this.#saver?.then((saver) => saver.stdin.write('flush\n')).catch(giveUp)
     await this.#flushed.promise
@@ -119,17 +124,17 @@ export class LeaseSaving {
 
   /** Kills the saver, so that it does not mistake a killed program's partial files for complete ones. */
   async end(): Promise<void> {
-    clearTimeout(this.#starting)
+    clearTimeout(this.#startTimer)
     this.#flushed.resolve()
     ;(await this.#saver?.catch(() => undefined))?.kill('SIGKILL')
   }
 
-  /** Saves the last files of a program that has ended by itself, until `over` aborts. */
-  async finish(over: AbortSignal): Promise<void> {
-    clearTimeout(this.#starting)
+  /** Saves the last files of a program that exited on its own. Gives up when `graceOver` aborts. */
+  async finish(graceOver: AbortSignal): Promise<void> {
+    clearTimeout(this.#startTimer)
     const saver = await this.#saver?.catch(() => undefined)
     if (saver === undefined) return
-    using _ = addAbortListener(over, () => saver.kill('SIGKILL'))
+    using _ = addAbortListener(graceOver, () => saver.kill('SIGKILL'))
     saver.stdin.write(this.#hasFailed ? 'failed\n' : 'finish\n')
     await saver.exited
   }
@@ -171,7 +176,7 @@ export class LeaseSaving {
    * pipe.
    */
   #onLine(line: string): void {
-    const { restored, saved, copies, problem, flushed, signaled } = fieldsIn(line) ?? {}
+    const { restored, saved, copies, problem, flushed, signaled } = tryParseJsonObject(line) ?? {}
     if (typeof restored === 'string') {
       this.#restored.resolve(restored)
       this.#options.emit('saving:restored', { what: restored })
@@ -189,19 +194,21 @@ export class LeaseSaving {
   }
 
   /**
-   * Reports even during a stop, when the last files are saved: the user must learn which the next attempt will lack.
+   * Reports a problem, even during a stop when the last files are saved: the user must learn which files the next
+   * attempt will lack.
    */
   async #report(reason: string): Promise<void> {
     const { ended, emit, onProblem } = this.#options
     if (ended.aborted) return
     emit('saving:failed', { reason })
-    if (++this.#problems <= MAX_PROBLEMS) await onProblem(reason).catch(() => {})
+    if (++this.#problemCount <= MAX_PROBLEMS) await onProblem(reason).catch(() => {})
   }
 }
 
-function openingFor(found: string | undefined): string {
-  if (found === undefined)
+function restoreMessage(restoredFiles: string | undefined): string {
+  if (restoredFiles === undefined)
     return 'the program starts from the beginning, because its saved files could not be downloaded'
-  if (found === '') return 'the program starts again; none of its files had been saved, except any in swarm.storage'
-  return `the program resumes from its saved files: ${found}`
+  if (restoredFiles === '')
+    return 'the program starts again; none of its files had been saved, except any in swarm.storage'
+  return `the program resumes from its saved files: ${restoredFiles}`
 }

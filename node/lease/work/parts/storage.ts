@@ -1,6 +1,6 @@
 /**
- * A member's part in the storage of a run. The member with Ray's head serves the storage. The others forward requests
- * to it, and one of them keeps a copy.
+ * A member's role in a job's shared storage. The member with the Ray head serves the storage. The others forward
+ * requests to it, and one of them keeps a replica.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
@@ -36,7 +36,7 @@ export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' |
   room?: StorageRoom
   /** Called with the number of changes, at most every `REPORT_MS`. */
   onChange?: (changes: number) => void
-  /** See `Replicas`; for tests. */
+  /** The idle timeout of `Replicas`; for tests. */
   silenceMs?: number
   /** See `restoreStorage`; for tests. */
   restoreTimeoutMs?: number
@@ -45,19 +45,19 @@ export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' |
 /** One member's part in a run's storage. Call `begin` once, before the job API servers open. */
 export class LeaseStorage {
   readonly #options: LeaseStorageOptions
-  readonly #room: StorageRoom
+  readonly #area: StorageRoom
   readonly #stopping = new AbortController()
   #store: Promise<DiskStore> | undefined
   #replicas: Replicas | undefined
   readonly #lost = new Set<PeerId>()
-  #routeAt: ((head: PeerId, moved: AbortSignal) => JobApiRoute) | undefined
+  #routeForHead: ((head: PeerId, moved: AbortSignal) => JobApiRoute) | undefined
   #current: { head: PeerId; route: JobApiRoute; moved: AbortController } | undefined
   #changes = 0
-  #reporting: NodeJS.Timeout | undefined
+  #reportTimer: NodeJS.Timeout | undefined
 
   constructor(options: LeaseStorageOptions) {
     this.#options = options
-    this.#room = options.room ?? PROGRAM_ROOM
+    this.#area = options.room ?? PROGRAM_ROOM
   }
 
   /**
@@ -67,20 +67,20 @@ export class LeaseStorage {
   begin(jobApi: JobApi, members: readonly ReplicaMember[], info: StorageInfo): void {
     const { self, storages } = this.#options
     const store = (): Promise<DiskStore> => this.#openStore(info)
-    jobApi.mesh.add(replicaRoute(store, storages.maxBytes, this.#room))
-    this.#routeAt = (head, moved) => {
+    jobApi.mesh.add(replicaRoute(store, storages.maxBytes, this.#area))
+    this.#routeForHead = (head, moved) => {
       if (head !== self) {
         const address = members.find(({ peer }) => peer === head)?.address
-        return forwardRoute(jobApi.agent, () => address, this.#room.path, moved)
+        return forwardRoute(jobApi.agent, () => address, this.#area.path, moved)
       }
-      // A new head continues from the newest copy that any member has, also of an earlier attempt.
-      const present = [...new Set([...members.map(({ peer }) => peer), ...info.holders])].filter(
+      // A new head continues from the newest copy that any member has, even one from an earlier attempt.
+      const reachableHolders = [...new Set([...members.map(({ peer }) => peer), ...info.holders])].filter(
         (peer) => !this.#lost.has(peer)
       )
-      return this.#serve(jobApi, members, info.head === self ? info : { ...info, holders: present }, store)
+      return this.#serve(jobApi, members, info.head === self ? info : { ...info, holders: reachableHolders }, store)
     }
     const moved = new AbortController()
-    const current = { head: info.head, route: this.#routeAt(info.head, moved.signal), moved }
+    const current = { head: info.head, route: this.#routeForHead(info.head, moved.signal), moved }
     this.#current = current
     const route: JobApiRoute = { ...current.route, handle: (...call) => current.route.handle(...call) }
     jobApi.own.add(info.discardsWrites === true ? withoutWrites(route) : route)
@@ -93,14 +93,14 @@ export class LeaseStorage {
     })
   }
 
-  /** The head was lost, and `head` takes its place. Requests that wait for the old one are answered with 503. */
+  /** Moves the storage to a new head after the old one was lost. Pending requests to the old head get a 503. */
   moveTo(head: PeerId): void {
     const current = this.#current
-    if (current === undefined || this.#routeAt === undefined || current.head === head) return
+    if (current === undefined || this.#routeForHead === undefined || current.head === head) return
     current.moved.abort()
     current.moved = new AbortController()
     current.head = head
-    current.route = this.#routeAt(head, current.moved.signal)
+    current.route = this.#routeForHead(head, current.moved.signal)
   }
 
   /** Stops waiting for a member that is lost. */
@@ -112,7 +112,7 @@ export class LeaseStorage {
   /** Aborts all pending operations. The files stay on this host for a later attempt. */
   async close(): Promise<void> {
     this.#stopping.abort()
-    clearTimeout(this.#reporting)
+    clearTimeout(this.#reportTimer)
     const store = this.#store
     this.#store = undefined
     if (store === undefined) return
@@ -140,7 +140,7 @@ export class LeaseStorage {
       return opened
     }
     if (this.#options.attempt > 1 || info.head !== this.#options.self) void storage().catch(() => {})
-    return storageRoute(storage, this.#room.path, () => this.#options.storages.copied?.(this.#options.job))
+    return storageRoute(storage, this.#area.path, () => this.#options.storages.copied?.(this.#options.job))
   }
 
   #open(
@@ -156,7 +156,7 @@ export class LeaseStorage {
       store,
       agent,
       members: others,
-      path: this.#room.replicaPath,
+      path: this.#area.replicaPath,
       clock,
       signal,
       emit: (event, fields) => {
@@ -189,7 +189,7 @@ export class LeaseStorage {
       replicas: this.#replicas,
       clock,
       maxBytes: storages.maxBytes,
-      sparesDisk: this.#room.sparesDisk,
+      sparesDisk: this.#area.sparesDisk,
       restored,
       fetch,
       onChange: (changes) => this.#onChange(changes)
@@ -201,8 +201,8 @@ export class LeaseStorage {
   #onChange(changes: number): void {
     this.#changes = changes
     if (this.#stopping.signal.aborted) return
-    this.#reporting ??= setTimeout(() => {
-      this.#reporting = undefined
+    this.#reportTimer ??= setTimeout(() => {
+      this.#reportTimer = undefined
       this.#options.onChange?.(this.#changes)
     }, REPORT_MS)
   }

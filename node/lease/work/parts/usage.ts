@@ -1,6 +1,6 @@
 /** Measures a lease's GPU, CPU and memory utilization while its work runs. */
 import type { GpuSample, GpuSamples } from '../../gpus/samples.ts'
-import { known } from '../../gpus/smi-output.ts'
+import { onlyFiniteValues } from '../../gpus/smi-output.ts'
 import type { SetProgress } from '../../../files/data/progress.ts'
 import type { UnitId } from '../../../../protocol/messages/messages.ts'
 import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts'
@@ -8,17 +8,17 @@ import type { Traffic } from '../../../network/streams/framed.ts'
 import type { LeaseContext } from './context.ts'
 import { UsageFeed } from '../../../core/usage/feed.ts'
 import { Meter } from '../../../core/usage/meter.ts'
-import { rounded } from '../../../core/usage/series.ts'
+import { roundToOneDecimal } from '../../../core/usage/series.ts'
 import type { StepTimes } from '../../../core/usage/step-times.ts'
 import { countTraffic } from '../../../core/usage/traffic.ts'
 import { CPU_METER } from '../../../core/usage/view.ts'
 import { within } from '../../../core/waiting.ts'
 
-const EVERY_MS = 5000
+const SAMPLE_INTERVAL_MS = 5000
 /** The minimum sampling interval. CPU utilization is inaccurate over shorter ones. */
-const LEAST_MS = 200
+const MIN_SAMPLE_INTERVAL_MS = 200
 /** The timeout for measuring disk usage, which is slow with many files and must not delay the lease. */
-const DISK_LIMIT_MS = 1000
+const DISK_USAGE_TIMEOUT_MS = 1000
 
 /** The resources that a lease has used. A field is absent if this host does not measure it. */
 export interface UsedResources {
@@ -48,7 +48,7 @@ export class LeaseUsage {
   readonly feed: UsageFeed
   #options: LeaseUsageOptions
   #cpu = new Meter({ unit: CPU_METER, model: 'cpu' })
-  /** By GPU UUID. */
+  /** Keyed by GPU UUID. */
   #gpus: Map<string, Meter>
   #timer: NodeJS.Timeout | undefined
   #unsubscribe = (): void => {}
@@ -76,7 +76,7 @@ export class LeaseUsage {
   begin(): void {
     if (this.#timer !== undefined || this.#isOver) return
     void this.#measure()
-    this.#timer = setInterval(() => void this.#measure(), EVERY_MS).unref()
+    this.#timer = setInterval(() => void this.#measure(), SAMPLE_INTERVAL_MS).unref()
     this.#unsubscribe =
       this.#options.gpuSamples?.subscribe((samples) => this.#onGpuSamples(samples)) ?? this.#unsubscribe
   }
@@ -89,7 +89,7 @@ export class LeaseUsage {
     const { privileged, name, onEnd } = this.#options
     const measured = privileged.diskUsageMib(name).catch(() => undefined)
     const [diskMib] = await Promise.all([
-      within(DISK_LIMIT_MS, measured),
+      within(DISK_USAGE_TIMEOUT_MS, measured),
       this.#timer === undefined ? undefined : this.#measure()
     ])
     const totals = { ...this.#totals }
@@ -105,7 +105,7 @@ export class LeaseUsage {
     const at = this.#options.clock.wallMs()
     for (const sample of samples) {
       const { utilisationPct, memoryUsedMib: memoryMib, temperatureC, powerW, memoryTotalMib } = sample
-      const levels = known({ utilisationPct, memoryMib, temperatureC, powerW })
+      const levels = onlyFiniteValues({ utilisationPct, memoryMib, temperatureC, powerW })
       this.#gpus.get(sample.uuid)?.add(at, levels, memoryTotalMib)
     }
   }
@@ -118,20 +118,20 @@ export class LeaseUsage {
     countTraffic(bytesOf(used) - bytesOf(this.#totals))
     this.#totals = { ...this.#totals, ...used, memoryMib: Math.max(this.#totals.memoryMib ?? 0, used.memoryMib ?? 0) }
     const monoMs = clock.monoMs()
-    const before = this.#last
-    if (before !== undefined && monoMs - before.monoMs < LEAST_MS) return
+    const previous = this.#last
+    if (previous !== undefined && monoMs - previous.monoMs < MIN_SAMPLE_INTERVAL_MS) return
     this.#last = { monoMs, cpuMs }
-    if (before === undefined) return
+    if (previous === undefined) return
     // Utilization is undefined for a lease without cores.
     const cpus = effect.units.reduce((sum, unit) => sum + unit.cpus, 0) || Number.NaN
-    const share = (cpuMs - before.cpuMs) / (monoMs - before.monoMs) / cpus
-    const levels = { utilisationPct: rounded(Math.min(100, share * 100)), memoryMib: Math.round(memoryMib) }
+    const share = (cpuMs - previous.cpuMs) / (monoMs - previous.monoMs) / cpus
+    const levels = { utilisationPct: roundToOneDecimal(Math.min(100, share * 100)), memoryMib: Math.round(memoryMib) }
     const totalMib = effect.units.reduce((sum, unit) => sum + unit.memoryMib, 0)
-    this.#cpu.add(clock.wallMs(), known(levels), totalMib)
-    this.feed.tell()
+    this.#cpu.add(clock.wallMs(), onlyFiniteValues(levels), totalMib)
+    this.feed.notify()
   }
 
-  /** Undefined if the lease has all of its data. */
+  /** The percentage of the datasets that is downloaded. Undefined once all are complete. */
   #dataPct(): number | undefined {
     const sets = this.#options.data()
     const sum = (count: (set: SetProgress) => number): number => sets.reduce((all, set) => all + count(set), 0)

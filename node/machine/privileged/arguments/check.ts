@@ -1,19 +1,22 @@
-/** Checks arguments that end up in scripts of ip and nft. Whatever is not plainly an address or a number is refused. */
+/**
+ * Validates arguments that end up in `ip` and `nft` scripts. Anything that is not clearly an address or a number is
+ * rejected.
+ */
 import { statSync } from 'node:fs'
 import { isIP, isIPv4 } from 'node:net'
 import { PrivilegedError } from '../error.ts'
 import type { NetworkSpec, RelayPair, TunnelPath, TunnelPeer } from '../verbs.ts'
 
-/** Throws `bad-argument` with this message unless something is right. */
-function check(isRight: boolean, message: string): void {
-  if (!isRight) throw new PrivilegedError('bad-argument', message)
+/** Throws `bad-argument` with this message unless the condition holds. */
+function check(isValid: boolean, message: string): void {
+  if (!isValid) throw new PrivilegedError('bad-argument', message)
 }
 
-/** An address with its length in bits. */
+/** An address with a prefix length. */
 export function checkCidr(cidr: string): void {
-  const [address = '', bits = '', more] = cidr.split('/')
-  const most = isIP(address) === 4 ? 32 : 128
-  const isCidr = isAddress(address) && more === undefined && /^[0-9]{1,3}$/.test(bits) && Number(bits) <= most
+  const [address = '', bits = '', extraPart] = cidr.split('/')
+  const maxBits = isIP(address) === 4 ? 32 : 128
+  const isCidr = isAddress(address) && extraPart === undefined && /^[0-9]{1,3}$/.test(bits) && Number(bits) <= maxBits
   check(isCidr, `${JSON.stringify(cidr)} is not ADDRESS/BITS`)
 }
 
@@ -45,9 +48,9 @@ export function checkPeers(peers: TunnelPeer[]): void {
     if (endpoint !== undefined) checkEndpoint(endpoint)
     if (path !== undefined) checkPath(path)
     allowedIps.forEach(checkCidr)
-    for (const claim of [Buffer.from(publicKey).toString('hex'), ...allowedIps]) {
-      check(!seen.has(claim), `two peers share ${claim}: WireGuard would take it from the first`)
-      seen.add(claim)
+    for (const keyOrIp of [Buffer.from(publicKey).toString('hex'), ...allowedIps]) {
+      check(!seen.has(keyOrIp), `two peers share ${keyOrIp}: WireGuard would take it from the first`)
+      seen.add(keyOrIp)
     }
   }
 }
@@ -76,9 +79,8 @@ export function checkHost(host: string): void {
 
 /** A host path. */
 export function checkExists(path: string): void {
-  const isThere =
-    path.startsWith('/') && !path.includes('\0') && statSync(path, { throwIfNoEntry: false }) !== undefined
-  check(isThere, `${JSON.stringify(path)} is not the absolute path of something that exists`)
+  const exists = path.startsWith('/') && !path.includes('\0') && statSync(path, { throwIfNoEntry: false }) !== undefined
+  check(exists, `${JSON.stringify(path)} is not the absolute path of something that exists`)
 }
 
 function checkEndpoint({ address, port }: { address: string; port: number }): void {

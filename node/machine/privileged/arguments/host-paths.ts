@@ -1,6 +1,7 @@
 /**
- * The only way from a caller's path to a host file. The caller can replace any part of a path with a link at any moment. So
- * root opens it part by part, follows no link, and from then on uses only the descriptor.
+ * The only way that a caller's path is resolved to a host file. The caller could replace any path component with a
+ * symlink at any moment. So root opens it one component at a time without following symlinks, and then uses only the
+ * file descriptor.
  */
 import { closeSync, constants, fstatSync, openSync, readlinkSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
@@ -9,17 +10,19 @@ import { checkExists } from './check.ts'
 import { PrivilegedError } from '../error.ts'
 import { bindFdProblem } from '../host/bind-fd.ts'
 import { isWithin } from '../host/within.ts'
-import type { DirectoryKind, Place, Policy } from './policy.ts'
+import type { DirectoryKind, PolicyPath, Policy } from './policy.ts'
 
-/** Linux's flag for a descriptor that only names a file. Opening a FIFO or a device with it has no effect. */
+/** Linux's flag for a descriptor that only refers to a file. Opening a FIFO or a device with it has no side effects. */
 const O_PATH = 0o10000000
 /** The first descriptor that `launch` leaves free in bubblewrap. */
 const FIRST_BIND_FD = 7
 
 const SWARM_PACKAGE = fileURLToPath(new URL('../../../python', import.meta.url))
-const [SHELL, SSH] = ['image_shell.py', 'ssh.py'].map((file) => join(SWARM_PACKAGE, '_swarm_attach', file))
+const [SHELL_SCRIPT, SSH_SCRIPT] = ['image_shell.py', 'ssh.py'].map((file) =>
+  join(SWARM_PACKAGE, '_swarm_attach', file)
+)
 
-/** Below which of the node's directories a path may lie, by its use. */
+/** For each use, the node directories that a path may be in. */
 const DIRECTORIES = {
   readOnly: ['layers', 'pythons'],
   venv: ['pythons'],
@@ -36,14 +39,14 @@ const DIRECTORIES = {
 
 export type Use = keyof typeof DIRECTORIES
 
-/** The uses that can also name the owner's files. Nothing changes those. */
-const SHOWN: readonly Use[] = ['readOnly', 'venv', 'bind']
+/** The read-only uses, which may also refer to the owner's files. */
+const READ_ONLY_USES: readonly Use[] = ['readOnly', 'venv', 'bind']
 
-/** The owner of an unconfined node may have moved these to another disk, and left a link. */
-const MOVABLE: readonly Use[] = ['readOnly', 'layer', 'store', 'volume']
+/** The owner of an unconfined node may have moved these to another disk, and left a symlink. */
+const RELOCATABLE_USES: readonly Use[] = ['readOnly', 'layer', 'store', 'volume']
 
 /** Paths below a directory of `Policy.environments`. */
-const MANAGED = { venv: /^ray-[^/]+$/, python: /^ray-[^/]+\/bin\/python$/, ssh: /^asyncssh-[^/]+$/ }
+const MANAGED_PATH_PATTERNS = { venv: /^ray-[^/]+$/, python: /^ray-[^/]+\/bin\/python$/, ssh: /^asyncssh-[^/]+$/ }
 
 /** Decides which host paths a node may name. */
 export class HostPaths {
@@ -56,63 +59,75 @@ export class HostPaths {
     this.policy = policy
   }
 
-  /** Where an allowed path leads if the node has put no link on its way. Throws `bad-argument`. */
+  /**
+   * Checks that a path is allowed, and returns its real path, assuming that the node has planted no symlink in it.
+   * Throws `bad-argument`.
+   */
   locate(use: Use, path: string): string {
     const { policy } = this
     if (policy === undefined) return followLinks(use, path)
-    const isShown = SHOWN.includes(use)
-    const places = DIRECTORIES[use].flatMap((kind: DirectoryKind) => policy.directories[kind])
-    let real = below(places, path) ?? (isShown ? ownersPath(policy, use, path) : undefined)
+    const isReadOnly = READ_ONLY_USES.includes(use)
+    const allowedDirs = DIRECTORIES[use].flatMap((kind: DirectoryKind) => policy.directories[kind])
+    let real = resolveInside(allowedDirs, path) ?? (isReadOnly ? resolveOwnerPath(policy, use, path) : undefined)
     if (real === undefined) {
-      const hint = isShown ? "; if a Python or pip's settings have changed, restart the node" : ''
+      const hint = isReadOnly ? "; if a Python or pip's settings have changed, restart the node" : ''
       throw refusal(path, `is outside the directories that are allowed as ${use}${hint}`)
     }
-    if (!policy.isConfined && MOVABLE.includes(use)) real = followLinks(use, real)
-    // A path is used only for a job, whose record is in this directory.
+    if (!policy.isConfined && RELOCATABLE_USES.includes(use)) real = followLinks(use, real)
+    // The state directory exists by now, since paths are used only for jobs, whose records are stored there.
     this.#realStateDir ??= realpathSync(this.#stateDir)
-    if (isWithin(real, this.#realStateDir) || (!isShown && isWithin(this.#realStateDir, real)))
+    if (isWithin(real, this.#realStateDir) || (!isReadOnly && isWithin(this.#realStateDir, real)))
       throw refusal(path, `overlaps ${this.#stateDir}, which only root may use`)
     return real
   }
 
-  /** Root loads a program of the task `serve` before it gives up its rights. Throws `bad-argument` unless all of it is root's. */
+  /**
+   * Validates the argv of a `serve` task, which root loads before dropping privileges. Throws `bad-argument` unless the
+   * Python, script and modules are all controlled by root.
+   */
   checkServed([python = '', file = '', ...modules]: readonly string[]): void {
-    if ((file !== SHELL && file !== SSH) || modules.length > (file === SSH ? 1 : 0))
+    if ((file !== SHELL_SCRIPT && file !== SSH_SCRIPT) || modules.length > (file === SSH_SCRIPT ? 1 : 0))
       throw refusal(file, "with these arguments is neither Swarm's shell nor its SSH server")
-    const check = (path: string, form: RegExp): void => {
-      if (this.policy !== undefined && below(this.policy.environments, path, form) === undefined)
+    const check = (path: string, pattern: RegExp): void => {
+      if (this.policy !== undefined && resolveInside(this.policy.environments, path, pattern) === undefined)
         throw refusal(path, 'was not installed by `swarm setup`')
     }
-    check(python, MANAGED.python)
-    for (const folder of modules) check(folder, MANAGED.ssh)
+    check(python, MANAGED_PATH_PATTERNS.python)
+    for (const folder of modules) check(folder, MANAGED_PATH_PATTERNS.ssh)
   }
 }
 
 /** Returns the arguments of bubblewrap that mount a caller's path. */
 export type Bind = (use: Use, path: string, inside?: string) => string[]
 
-/** The descriptors of one call. The names that it returns are valid until it is disposed, in root's helpers too. */
+/**
+ * The file descriptors opened for one call. The `/proc` paths that it returns stay valid until it is disposed, also in
+ * root's helper processes.
+ */
 export class OpenPaths implements Disposable {
-  /** What bubblewrap has to inherit for the arguments of `binder`. */
+  /** The descriptors that bubblewrap must inherit for the arguments from `binder`. */
   readonly bound: number[] = []
   readonly #paths: HostPaths | undefined
   readonly #opened = new DisposableStack()
 
-  /** @param paths absent without root, where the verbs have no more rights than their caller, and names stay as they are */
+  /**
+   * @param paths absent without root. Operations then have no more privileges than their caller, so paths are used
+   * unchanged.
+   */
   constructor(paths: HostPaths | undefined) {
     this.#paths = paths
   }
 
   directory(use: Use, path: string): string {
     if (this.#paths === undefined) return path
-    return `${nameOf(this.#open(this.#paths.locate(use, path)))}/.`
+    return `${procPathOf(this.#open(this.#paths.locate(use, path)))}/.`
   }
 
-  /** A name for `openLog`, which guards its last part. */
+  /** Returns a path for `openLog`, which itself guards the last component. */
   log(path: string): string {
     if (this.#paths === undefined) return path
     const real = this.#paths.locate('log', path)
-    return `${nameOf(this.#open(dirname(real)))}/${basename(real)}`
+    return `${procPathOf(this.#open(dirname(real)))}/${basename(real)}`
   }
 
   /** Throws `bad-argument` unless a path is allowed and exists. */
@@ -129,7 +144,7 @@ export class OpenPaths implements Disposable {
       const option = use === 'writable' || use === 'build' ? '--bind' : '--ro-bind'
       if (paths === undefined) return [option, followLinks(use, path), inside]
       const descriptor = this.#open(paths.locate(use, path), use === 'readOnly')
-      if (problem !== undefined) return [option, readlinkSync(nameOf(descriptor)), inside]
+      if (problem !== undefined) return [option, readlinkSync(procPathOf(descriptor)), inside]
       return [`${option}-fd`, String(FIRST_BIND_FD + this.bound.push(descriptor) - 1), inside]
     }
   }
@@ -140,12 +155,12 @@ export class OpenPaths implements Disposable {
 
   #open(real: string, mayBeFile = false): number {
     const parts = real.split('/').filter((part) => part !== '')
-    let at = openSync('/', O_PATH)
+    let fd = openSync('/', O_PATH)
     try {
       for (const [index, part] of parts.entries()) {
         const kind = mayBeFile && index === parts.length - 1 ? 0 : constants.O_DIRECTORY
-        const parent = at
-        at = openSync(`${nameOf(parent)}/${part}`, O_PATH | constants.O_NOFOLLOW | kind)
+        const parent = fd
+        fd = openSync(`${procPathOf(parent)}/${part}`, O_PATH | constants.O_NOFOLLOW | kind)
         closeSync(parent)
       }
     } catch (error) {
@@ -154,37 +169,40 @@ export class OpenPaths implements Disposable {
         `cannot be opened without following a link (${(error as NodeJS.ErrnoException).code}); use a bind mount in place of a link`
       )
     } finally {
-      this.#opened.adopt(at, closeSync)
+      this.#opened.adopt(fd, closeSync)
     }
-    if (fstatSync(at).isSymbolicLink()) throw refusal(real, 'is a link')
-    return at
+    if (fstatSync(fd).isSymbolicLink()) throw refusal(real, 'is a link')
+    return fd
   }
 }
 
-/** In a container, /proc can be that of another PID namespace. */
+/**
+ * The resolved `/proc/self`. In a container, /proc can belong to another PID namespace, so `process.pid` may not match.
+ */
 let ownProc: string | undefined
 
-function nameOf(descriptor: number): string {
+function procPathOf(descriptor: number): string {
   ownProc ??= realpathSync('/proc/self')
   return `${ownProc}/fd/${descriptor}`
 }
 
-/** The real path of one that lies strictly below a place, if its rest has this form. */
-function below(places: readonly Place[], path: string, form = /^./s): string | undefined {
+/** Returns the real path if `path` is strictly inside one of `allowedDirs`, and its relative part matches `pattern`. */
+function resolveInside(allowedDirs: readonly PolicyPath[], path: string, pattern = /^./s): string | undefined {
   if (path !== resolve('/', path)) return undefined
-  const place = places.find((each) => isWithin(path, each.path) && form.test(relative(each.path, path)))
+  const place = allowedDirs.find((each) => isWithin(path, each.path) && pattern.test(relative(each.path, path)))
   return place && join(place.real, relative(place.path, path))
 }
 
-function ownersPath({ isConfined, environments, readOnly }: Policy, use: Use, path: string): string | undefined {
+function resolveOwnerPath({ isConfined, environments, readOnly }: Policy, use: Use, path: string): string | undefined {
   if (!isConfined || (use === 'bind' && path === SWARM_PACKAGE)) return followLinks(use, path)
-  if (use === 'bind') return below(environments, path, MANAGED.ssh)
-  // An overlay gives the files of a venv to the job, also those that only root may read.
+  if (use === 'bind') return resolveInside(environments, path, MANAGED_PATH_PATTERNS.ssh)
+  // Do not accept `readOnly` paths as a venv: an overlay exposes all its files to the job, even those that only root
+  // may read.
   const listed = use === 'venv' ? undefined : readOnly.find((each) => each.path === path)
-  return listed?.real ?? below(environments, path, MANAGED.venv)
+  return listed?.real ?? resolveInside(environments, path, MANAGED_PATH_PATTERNS.venv)
 }
 
-/** For paths whose links are the owner's. */
+/** Resolves a path whose symlinks are trusted because the owner created them. */
 function followLinks(use: Use, path: string): string {
   if (use === 'log' || use === 'gate') return join(followLinks('bind', dirname(path)), basename(path))
   checkExists(path)

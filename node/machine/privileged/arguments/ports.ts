@@ -1,4 +1,7 @@
-/** Which UDP ports of the host a node may name. Rules of nftables would take the datagrams of any other program too. */
+/**
+ * Restricts which of the host's UDP ports a node may use. Otherwise its nftables rules could capture any other
+ * program's datagrams.
+ */
 import { PrivilegedError } from '../error.ts'
 import { readText } from '../host/read.ts'
 import type { Policy } from './policy.ts'
@@ -11,14 +14,17 @@ export function checkMeshPort(policy: Policy | undefined, port: number): void {
     throw new PrivilegedError('bad-argument', `port ${port} is outside --mesh-ports ${first}-${last}`)
 }
 
-/** For a port that is bound. Checks of GPUs and path probes let the kernel choose one. */
+/** For a port that is bound. GPU checks and path probes use ephemeral ports, so those are allowed too. */
 export function checkBoundPort(policy: Policy | undefined, port: number): void {
   const [first = 32_768, last = 60_999] =
     readText('/proc/sys/net/ipv4/ip_local_port_range').match(/\d+/g)?.map(Number) ?? []
   if (port < first || port > last) checkMeshPort(policy, port)
 }
 
-/** Strangers' datagrams are sent to this port, past the host's firewall. */
+/**
+ * For the probe port, to which untrusted datagrams are redirected past the host's firewall. It must belong to this
+ * node.
+ */
 export function checkProbePort(policy: Policy | undefined, port: number): void {
   checkBoundPort(policy, port)
   if (policy?.nodeUid === undefined) return

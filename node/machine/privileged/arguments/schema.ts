@@ -1,17 +1,17 @@
-/** Parsers for values of unknown origin. Each returns a copy that has only the known fields, or throws `bad-argument`. */
+/** Parsers for untrusted values. Each returns a copy that has only the known fields, or throws `bad-argument`. */
 import { constants } from 'node:os'
 import { PrivilegedError } from '../error.ts'
 
-/** @param at names the value in the error, which never has the value itself: it may be a key or a job's variable */
-export type Parser<T> = (value: unknown, at: string) => T
+/** @param at the value's name in error messages. They never include the value, which may be a key or a job's secret. */
+export type Parser<T> = (value: unknown, label: string) => T
 
-/** A parser for each field or element, also for the optional ones. */
+/** A parser for each field or element, including optional ones. */
 export type Parsers<T> = { [K in keyof Required<T>]: Parser<T[K & keyof T]> }
 
-export function matching<T>(expected: string, isRight: (value: unknown) => boolean): Parser<T> {
-  return (value, at) => {
-    if (isRight(value)) return value as T
-    throw new PrivilegedError('bad-argument', `${at} is not ${expected}`)
+export function matching<T>(expected: string, isValid: (value: unknown) => boolean): Parser<T> {
+  return (value, label) => {
+    if (isValid(value)) return value as T
+    throw new PrivilegedError('bad-argument', `${label} is not ${expected}`)
   }
 }
 
@@ -24,21 +24,21 @@ const fields = matching<Record<string, unknown>>(
   (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
 )
 
-/** A NUL would end the text early for the kernel, and begin a further argument for bubblewrap. */
-export function text(expected: string, isRight: (value: string) => boolean = () => true): Parser<string> {
-  return matching(expected, (value) => typeof value === 'string' && !value.includes('\0') && isRight(value))
+/** A string without NUL, which would truncate it for the kernel and start a new argument for bubblewrap. */
+export function text(expected: string, isValid: (value: string) => boolean = () => true): Parser<string> {
+  return matching(expected, (value) => typeof value === 'string' && !value.includes('\0') && isValid(value))
 }
 
-export function pattern(expected: string, form: RegExp): Parser<string> {
-  return text(expected, (value) => form.test(value))
+export function pattern(expected: string, regex: RegExp): Parser<string> {
+  return text(expected, (value) => regex.test(value))
 }
 
-export function number(least: number, most: number): Parser<number> {
-  return matching(`in ${least}-${most}`, (value) => typeof value === 'number' && value >= least && value <= most)
+export function number(min: number, max: number): Parser<number> {
+  return matching(`in ${min}-${max}`, (value) => typeof value === 'number' && value >= min && value <= max)
 }
 
-export function integer(least: number, most: number): Parser<number> {
-  return (value, at) => number(least, most)(matching('an integer', Number.isInteger)(value, at), at)
+export function integer(min: number, max: number): Parser<number> {
+  return (value, label) => number(min, max)(matching('an integer', Number.isInteger)(value, label), label)
 }
 
 export function oneOf<const T>(...values: T[]): Parser<T> {
@@ -49,35 +49,35 @@ export function callback<T>(): Parser<T> {
   return matching('a function', (value) => typeof value === 'function')
 }
 
-/** JSON has `null` for an argument that is left out. */
+/** Also accepts `null`, which is how JSON encodes an omitted argument. */
 export function optional<T>(parse: Parser<T>): Parser<T | undefined> {
-  return (value, at) => (value === undefined || value === null ? undefined : parse(value, at))
+  return (value, label) => (value === undefined || value === null ? undefined : parse(value, label))
 }
 
 export function list<T>(parse: Parser<T>): Parser<T[]> {
-  return (value, at) => Array.from(array(value, at), (each, index) => parse(each, `${at}[${index}]`))
+  return (value, label) => Array.from(array(value, label), (each, index) => parse(each, `${label}[${index}]`))
 }
 
 export function tuple<T extends unknown[]>(...parsers: { [K in keyof T]: Parser<T[K]> }): Parser<T> {
-  return (value, at) => parsers.map((parse, index) => parse(array(value, at)[index], `${at}[${index}]`)) as T
+  return (value, label) => parsers.map((parse, index) => parse(array(value, label)[index], `${label}[${index}]`)) as T
 }
 
 export function record<T>(key: Parser<string>, parse: Parser<T>): Parser<Record<string, T>> {
-  return (value, at) =>
+  return (value, label) =>
     Object.fromEntries(
-      Object.entries(fields(value, at)).map(([name, each]) => [
-        key(name, `a key of ${at}`),
-        parse(each, `a value of ${at}`)
+      Object.entries(fields(value, label)).map(([name, each]) => [
+        key(name, `a key of ${label}`),
+        parse(each, `a value of ${label}`)
       ])
     )
 }
 
 export function object<T>(parsers: Parsers<T>): Parser<T> {
-  return (value, at) => {
-    const given = fields(value, at)
+  return (value, label) => {
+    const input = fields(value, label)
     const parsed = Object.entries<Parser<unknown>>(parsers).map(([name, parse]) => [
       name,
-      parse(given[name], `${at}.${name}`)
+      parse(input[name], `${label}.${name}`)
     ])
     return Object.fromEntries(parsed.filter(([, each]) => each !== undefined)) as T
   }

@@ -1,11 +1,11 @@
-/** Addresses that are not on the internet. No job reaches them, whatever its host has there. */
+/** Non-public address ranges, which jobs can never reach. */
 import { BlockList, isIPv4 } from 'node:net'
 
 /**
- * IPv4 ranges that a host reaches without the internet, or at which no host may be reached (RFC 6890). In this order:
- * "this" network, private use, shared (CGNAT, and the jobs' own mesh), loopback, link-local (cloud metadata), private
- * use, protocol assignments, private use, benchmarking (the jobs' own links to their host), multicast, and reserved
- * with broadcast. Documentation ranges lead nowhere and are left out.
+ * IPv4 ranges that are local or reserved (RFC 6890). In order: "this" network, private use, shared (CGNAT, and the
+ * jobs' mesh), loopback, link-local (cloud metadata), private use, protocol assignments, private use, benchmarking (the
+ * links between jobs and their host), multicast, and reserved including broadcast. Documentation ranges are not routed,
+ * and are omitted.
  */
 export const FORBIDDEN_RANGES = [
   '0.0.0.0/8',
@@ -22,13 +22,12 @@ export const FORBIDDEN_RANGES = [
 ] as const
 
 /**
- * Makes a test that is true for the addresses that a job may reach.
- * @param more further ranges that it may not reach: those of this host's own networks, as `ADDRESS/BITS` or as an
- * address
+ * Returns a predicate for the addresses that a job may reach.
+ * @param extraRanges additional forbidden ranges: this host's own networks, as `ADDRESS/BITS` or single addresses
  */
-export function publicAddressTest(more: readonly string[] = []): (address: string) => boolean {
+export function publicAddressTest(extraRanges: readonly string[] = []): (address: string) => boolean {
   const list = new BlockList()
-  for (const range of [...FORBIDDEN_RANGES, ...more]) {
+  for (const range of [...FORBIDDEN_RANGES, ...extraRanges]) {
     const [address = '', bits = '32'] = range.split('/')
     list.addSubnet(address, Number(bits), 'ipv4')
   }

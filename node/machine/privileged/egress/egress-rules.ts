@@ -1,25 +1,24 @@
 /**
- * The packet filter of a job that is connected to the internet, as scripts for nft: one for the host and one for inside
- * of the job.
+ * The packet filter for a job with internet access, as nft scripts: one for the host and one for the job's namespace.
  */
 import { FORBIDDEN_RANGES } from './egress-ranges.ts'
 import { INSIDE_TABLE, type Names } from '../names.ts'
 
 /**
- * UDP port of the name forwarder on the host's end of a job's link. The host redirects a job's questions to port 53
- * there.
+ * UDP port of the DNS forwarder on the host's end of a job's veth link. The host redirects the job's queries from port
+ * 53 to it.
  */
-export const NAMES_PORT = 20_053
+export const DNS_FORWARDER_PORT = 20_053
 
 /**
- * How many connections one job may have open, and how many it may start each second after a burst. They limit what it
- * puts into the host's connection tracking, which everything on the host shares. Closed connections stay there for up
- * to two minutes, so a job takes at most 40,000 of the usual 262,144 entries, its questions for names included.
+ * How many connections one job may have open, and how many it may start each second after a burst. These limit its
+ * share of the host's conntrack table. Closed connections stay there for up to two minutes, so a job takes at most
+ * 40,000 of the usual 262,144 entries, including its DNS queries.
  */
 const MAX_CONNECTIONS = 4_096
 const MAX_NEW_CONNECTIONS = 'rate over 200/second burst 5000 packets'
 
-/** Name of the link inside the job. */
+/** Name of the veth interface inside the job. */
 export const INSIDE_LINK = 'internet'
 
 /** The addresses of the two ends of the link between a host and one job. */
@@ -52,20 +51,20 @@ export function hostLink(name: string): string {
 }
 
 /**
- * The host's rules for one job, in a table of its own. They check the job's packets twice: when they arrive, before
- * another rule of the host can rewrite them, and when they are forwarded, after that. The host itself accepts only
- * questions for names and pings from the job. It sends the job only its answers to them, and forwards only answers from
- * the internet. The other rules of the host's firewall still apply.
+ * The host's rules for one job, in a separate table. They check the job's packets twice: on arrival, before another
+ * host rule can rewrite them, and again when they are forwarded. The host itself accepts only DNS queries and pings
+ * from the job. It sends the job only the replies to those, and forwards only replies from the internet. The rest of
+ * the host's firewall still applies.
  *
- * The set `line` has the public addresses of the host's own internet connection.
+ * The set named "line" holds the public addresses of the host's uplink.
  */
 export function hostRules(
   { name, table }: Pick<Names, 'name' | 'table'>,
   { host, job, wan, own, canCount }: HostRulesInput
 ): string {
   const link = hostLink(name)
-  const count = canCount ? `ct state new ct count over ${MAX_CONNECTIONS} drop` : ''
-  const out = wan.map((each) => `"${each}"`).join(', ')
+  const connectionLimitRule = canCount ? `ct state new ct count over ${MAX_CONNECTIONS} drop` : ''
+  const wanInterfaces = wan.map((each) => `"${each}"`).join(', ')
   return `table ip ${table} {
   counter sent {
   }
@@ -87,26 +86,26 @@ export function hostRules(
     ip daddr ${host} udp dport 53 limit rate over 200/second drop
     ip daddr ${host} udp dport 53 accept
     ct state new limit ${MAX_NEW_CONNECTIONS} drop
-    ${count}
+    ${connectionLimitRule}
     ip daddr ${host} icmp type echo-request accept
     ip daddr @forbidden drop
     ip daddr @line drop
   }
   chain names {
     type nat hook prerouting priority -100; policy accept;
-    iifname "${link}" ip daddr ${host} udp dport 53 redirect to :${NAMES_PORT}
+    iifname "${link}" ip daddr ${host} udp dport 53 redirect to :${DNS_FORWARDER_PORT}
   }
   chain host {
     type filter hook input priority -10; policy accept;
     iifname != "${link}" return
-    ip daddr ${host} udp dport ${NAMES_PORT} accept
+    ip daddr ${host} udp dport ${DNS_FORWARDER_PORT} accept
     ip daddr ${host} icmp type echo-request accept
     drop
   }
   chain answers {
     type filter hook output priority -10; policy accept;
     oifname != "${link}" return
-    ip saddr ${host} udp sport { 53, ${NAMES_PORT} } accept
+    ip saddr ${host} udp sport { 53, ${DNS_FORWARDER_PORT} } accept
     meta l4proto icmp accept
     drop
   }
@@ -116,34 +115,35 @@ export function hostRules(
     oifname "${link}" jump coming
   }
   chain leaving {
-    oifname != { ${out} } drop
+    oifname != { ${wanInterfaces} } drop
     ip daddr @forbidden drop
     ip daddr @line drop
     counter name "sent" accept
   }
   chain coming {
-    iifname != { ${out} } drop
+    iifname != { ${wanInterfaces} } drop
     ct state established,related counter name "received" accept
     drop
   }
   chain as_the_host {
     type nat hook postrouting priority 100; policy accept;
-    ip saddr ${job} oifname { ${out} } masquerade
+    ip saddr ${job} oifname { ${wanInterfaces} } masquerade
   }
 }
 `
 }
 
-/** Adds public addresses of the host's own internet connection, which a job may not reach either. */
-export function lineRules({ table }: Pick<Names, 'table'>, addresses: readonly string[]): string {
+/** Blocks the public addresses of the host's uplink, which a job may not reach either. */
+export function blockUplinkRules({ table }: Pick<Names, 'table'>, addresses: readonly string[]): string {
   return `add element ip ${table} line { ${addresses.join(', ')} }\n`
 }
 
 /**
  * The rules inside the job's namespace. Through the link to the host, packets go out only to the internet and to the
- * name forwarder. No new TCP connections come in, because Ray listens on every address, and nothing is forwarded, so
- * other members do not use this job's internet. Programs use the job's mesh address as their own (see
- * `preferMeshAddress`), and their packets get the link's address here. Connections over other links are not tracked.
+ * DNS forwarder. Inbound TCP connections are dropped, because Ray listens on every address. Nothing is forwarded, so
+ * other members cannot use this job's internet access. Programs use the job's mesh address as their source (see
+ * `preferMeshAddress`), which is rewritten here to the link's address (SNAT). Connections over other links are not
+ * tracked.
  */
 export function insideRules({ host, job }: LinkAddresses): string {
   const ranges = FORBIDDEN_RANGES.join(', ')
@@ -183,10 +183,10 @@ table ip ${INSIDE_TABLE} {
 }
 
 /**
- * Lines for iproute2 inside the job. With `prohibit`, a connection to a forbidden destination fails at once and not
- * after a timeout.
+ * Commands for `ip -batch` inside the job. With `prohibit`, a connection to a forbidden destination fails at once
+ * instead of timing out.
  */
-export function insideLinkLines({ host, job }: LinkAddresses): string[] {
+export function insideLinkCommands({ host, job }: LinkAddresses): string[] {
   const refused = FORBIDDEN_RANGES.filter((range) => !['0.0.0.0/8', '127.0.0.0/8'].includes(range))
   return [
     `addr add ${job}/31 dev ${INSIDE_LINK}`,

@@ -1,7 +1,7 @@
 /**
  * Connects a job to the internet. A veth pair links its namespace to the node's, with addresses from the benchmarking
- * range (198.18.0.0/15), which no real network uses. A table of the job's own on the host lets packets to the internet
- * pass. Only the address that a packet goes to decides, so no name and no redirect leads anywhere else. IPv4 only.
+ * range (198.18.0.0/15), which no real network uses. A per-job nftables table on the host lets packets through to the
+ * internet. It filters by destination address only, so DNS names and redirects cannot bypass it. IPv4 only.
  */
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -13,9 +13,9 @@ import {
   hostLink,
   hostRules,
   INSIDE_LINK,
-  insideLinkLines,
+  insideLinkCommands,
   insideRules,
-  lineRules,
+  blockUplinkRules,
   type LinkAddresses
 } from './egress-rules.ts'
 import { PrivilegedError } from '../error.ts'
@@ -25,14 +25,14 @@ import { type Names, namesOf } from '../names.ts'
 const PAIR_COUNT = 65_536
 const VIRTUAL_PAIRS = 256
 /**
- * A host with more routes than this is a router of the internet's core. Its routes do not tell its own networks from
- * the internet.
+ * A host with more routes than this is an internet core router, whose routing table does not distinguish local networks
+ * from the internet.
  */
 const MAX_OWN_ROUTES = 4_096
 
 /** A job's link to the internet. */
 export interface EgressLink extends LinkAddresses {
-  /** The host's own networks, besides `FORBIDDEN_RANGES`. The name forwarder must not answer with addresses in them. */
+  /** The host's own networks, besides `FORBIDDEN_RANGES`. The DNS forwarder must not return addresses in them. */
   own: string[]
   /** If false, this kernel cannot count open connections, and only the rate of new ones is limited. */
   canCount: boolean
@@ -44,13 +44,15 @@ export interface EgressUsage {
   receivedBytes: number
 }
 
-/** Interfaces of the host's default routes, and the destinations of all other routes, which are the host's own networks. */
+/** The host's IPv4 routing table. */
 export interface Routes {
+  /** Interfaces of the default routes. */
   wan: string[]
+  /** Destinations of all other routes: the host's own networks. */
   own: string[]
 }
 
-/** Throws if this host cannot make a job's link and rules. Changes nothing: the rules are checked and not loaded. */
+/** Throws if this host cannot create a job's link and rules. Changes nothing: the rules are checked but not loaded. */
 export async function checkEgress({ wan, own }: Routes): Promise<void> {
   for (const link of wan) writeForwarding(link, readForwarding(link))
   const names = namesOf('probe', '0'.repeat(10), '/')
@@ -63,7 +65,8 @@ export async function canCountConnections(): Promise<boolean> {
 }
 
 /**
- * Makes a job's link and its rules. `record` notes that it has one, before anything is made. Throws `egress-failed`.
+ * Creates a job's link and its rules. Calls `record` first, so that the link is recorded before it exists. Throws
+ * `egress-failed`.
  */
 export async function openEgress(names: Names, record: () => Promise<void>): Promise<EgressLink> {
   const [{ wan, own }, canCount] = await Promise.all([routes(), canCountConnections()])
@@ -78,20 +81,19 @@ export async function openEgress(names: Names, record: () => Promise<void>): Pro
   harden(link)
   await startForwarding(wan)
   await runIn(names.namespacePath, ['nft', '-f', '-'], insideRules(pair))
-  const inside = [`link set ${INSIDE_LINK} addrgenmode none`, ...insideLinkLines(pair)]
-  await runIn(names.namespacePath, ['ip', '-batch', '-'], `${inside.join('\n')}\n`)
+  const insideCommands = [`link set ${INSIDE_LINK} addrgenmode none`, ...insideLinkCommands(pair)]
+  await runIn(names.namespacePath, ['ip', '-batch', '-'], `${insideCommands.join('\n')}\n`)
   return { ...pair, own, canCount }
 }
 
 /** Blocks further addresses for a job, and cuts the connections that it has to them. */
 export async function forbidAddresses(names: Names, addresses: readonly string[]): Promise<void> {
-  await run(['nft', '-f', '-'], lineRules(names, addresses))
+  await run(['nft', '-f', '-'], blockUplinkRules(names, addresses))
 }
 
 /**
- * Makes the job's mesh address the source address of its default route. Ray and Gloo take that address for their own,
- * and it has to be one at which the other members reach them. Packets get the link's address as they leave the job (see
- * `insideRules`).
+ * Sets the job's mesh address as the source address of its default route. Ray and Gloo advertise that address, so the
+ * other members must be able to reach it. Packets get the link's address as they leave the job (see `insideRules`).
  */
 export async function preferMeshAddress(names: Names, link: LinkAddresses, address: string): Promise<void> {
   const route = `route replace default via ${link.host} dev ${INSIDE_LINK} src ${address}\n`
@@ -116,7 +118,7 @@ export async function egressUsage({ table }: Names): Promise<EgressUsage> {
   return { sentBytes: bytes('sent'), receivedBytes: bytes('received') }
 }
 
-/** Throws `egress-failed` if the host has no internet to share. */
+/** Reads the host's routes. Throws `egress-failed` if the host has no internet to share. */
 export async function routes(): Promise<Routes> {
   const rows = JSON.parse(await run(['ip', '-j', '-4', 'route', 'show'])) as Array<{ dst: string; dev?: string }>
   const wan = [...new Set(rows.flatMap(({ dst, dev }) => (dst === 'default' && dev !== undefined ? [dev] : [])))]
@@ -142,7 +144,7 @@ export async function freePair({ owner, name }: Pick<Names, 'owner' | 'name'>): 
 }
 
 function pairOf(index: number): LinkAddresses {
-  const address = (at: number): string => `198.${18 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}`
+  const address = (offset: number): string => `198.${18 + (offset >> 16)}.${(offset >> 8) & 255}.${offset & 255}`
   return { host: address(2 * index), job: address(2 * index + 1) }
 }
 
@@ -153,18 +155,17 @@ export function harden(link: string, changes: Record<string, number> = {}): void
 }
 
 /**
- * Turns on forwarding for the interfaces of the default routes, since answers from the internet arrive there. Where it
- * was off, it is turned on for jobs alone: the guard table, which is loaded first, drops everything else that would be
- * forwarded.
+ * Turns on forwarding for the interfaces of the default routes, since replies from the internet arrive there. Where it
+ * was off, it is turned on for jobs only: the guard table, which is loaded first, drops all other forwarded traffic.
  */
 async function startForwarding(wan: readonly string[]): Promise<void> {
-  const off = wan.filter((link) => readForwarding(link) === '0')
-  if (off.length === 0) return
-  await run(['nft', '-f', '-'], guardRules(off))
-  for (const link of off) writeForwarding(link, '1')
+  const nonForwardingLinks = wan.filter((link) => readForwarding(link) === '0')
+  if (nonForwardingLinks.length === 0) return
+  await run(['nft', '-f', '-'], guardRules(nonForwardingLinks))
+  for (const link of nonForwardingLinks) writeForwarding(link, '1')
 }
 
-/** Once the last link of this host is gone, turns off what `startForwarding` turned on, and removes the guard table. */
+/** Once the host's last job link is gone, undoes `startForwarding` and removes the guard table. */
 async function stopForwarding(): Promise<void> {
   const guard = await runAny(['nft', 'list', 'set', 'ip', GUARD_TABLE, 'forwarded'])
   if (guard.code !== 0) return

@@ -1,16 +1,16 @@
 /**
- * The files by which the loaders of Vulkan, EGL and OpenCL find NVIDIA's driver. Without them, programs fall back to rendering on
- * the CPU. Images get them at the places where NVIDIA's container toolkit puts them.
+ * The manifests that the Vulkan, EGL and OpenCL loaders use to find NVIDIA's driver. Without them, programs fall back
+ * to rendering on the CPU. Container images get them at the paths that NVIDIA's container toolkit uses.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { namesIn, readText } from '../host/read.ts'
 import { bindArguments } from '../system-files.ts'
 
-/** Where loaders look on the host, the preferred place first. */
+/** Directories that loaders search on the host, in order of preference. */
 const ROOTS = ['/etc', '/usr/local/share', '/usr/share']
 
-/** The folders with manifests, and below which root an image has each. */
+/** The manifest folders, each mapped to its root directory in an image. */
 const FOLDERS = {
   'vulkan/icd.d': '/etc',
   'vulkan/implicit_layer.d': '/etc',
@@ -43,7 +43,10 @@ export function manifestArguments(): string[] {
   )
 }
 
-/** The manifests' texts by their paths in an image. They name libraries without the host's folders, which an image lacks. */
+/**
+ * Manifest contents, keyed by their path in an image. Library paths are reduced to file names, because an image lacks
+ * the host's folders.
+ */
 export function imageManifests(): Record<string, string> {
   const preferredLast = manifests().toReversed()
   return Object.fromEntries(

@@ -1,7 +1,7 @@
 /**
- * The device nodes of GPUs. NVIDIA's driver and udev make only some of them at boot: `/dev/nvidia-uvm`, without which no
- * CUDA program starts, appears when root's first program asks for it. So what is missing is made here, by NVIDIA's own
- * tool or, where it is not installed, from the numbers in /proc.
+ * GPU device nodes. NVIDIA's driver and udev create only some of them at boot: `/dev/nvidia-uvm`, which every CUDA
+ * program needs, appears only when a root process first requests it. This module creates the missing ones with NVIDIA's
+ * own tool or, if that is not installed, from the device numbers in /proc.
  */
 import { accessSync, constants, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -16,28 +16,28 @@ import type { GpuDevice } from '../verbs.ts'
 const NVIDIA_MAJOR = 195
 
 /** A device node that a GPU needs. */
-interface Node {
+interface DeviceNode {
   path: string
-  /** Absent for nodes that the kernel makes by itself, and for those of a GPU that is not there. */
-  made?: {
+  /** How to create the node. Absent for nodes that the kernel creates itself, and for those of a missing GPU. */
+  creation?: {
     /** The major number, or the name under which /proc/devices lists it. */
     major: number | string
     minor: number
-    /** Options with which `nvidia-modprobe` makes the node. */
+    /** The `nvidia-modprobe` options that create the node. */
     options: string[]
   }
   /** What to do if it stays missing. */
   fix: string
 }
 
-/** The nodes of leased GPUs. */
+/** The device nodes of leased GPUs. */
 export interface GpuNodes {
   paths: string[]
-  /** The groups that may open those nodes that not everybody may open. The job's user has to be in them. */
+  /** Groups that grant access to the restricted nodes. The job's user must be in them. */
   groups: number[]
 }
 
-/** Makes the nodes that are missing. Rejects with `gpu-missing` if a GPU lacks one that it needs. */
+/** Creates the missing device nodes. Rejects with `gpu-missing` if a GPU still lacks one that it needs. */
 export async function prepareNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes> {
   const paths = new Set<string>()
   const groups = new Set<number>()
@@ -48,9 +48,9 @@ export async function prepareNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes
       const { path } = node
       const access = accessTo(path)
       if (access === 'root' && !isRoot())
-        throw missing(`you may not open ${path}: ask an administrator to add you to its group`)
+        throw gpuMissingError(`you may not open ${path}: ask an administrator to add you to its group`)
       if (access === 'root')
-        throw missing(`only root may open ${path}: sudo chgrp video ${path} && sudo chmod 660 ${path}`)
+        throw gpuMissingError(`only root may open ${path}: sudo chgrp video ${path} && sudo chmod 660 ${path}`)
       if (access !== 'all') groups.add(access)
       paths.add(path)
     }
@@ -60,12 +60,15 @@ export async function prepareNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes
     if (typeof access === 'number') groups.add(access)
   }
   // Debuggers and profilers use this one.
-  const tools = '/dev/nvidia-uvm-tools'
-  if (paths.has('/dev/nvidia-uvm') && isDevice(tools)) paths.add(tools)
+  const uvmToolsPath = '/dev/nvidia-uvm-tools'
+  if (paths.has('/dev/nvidia-uvm') && isDevice(uvmToolsPath)) paths.add(uvmToolsPath)
   return { paths: [...paths], groups: [...groups] }
 }
 
-/** Whether these are whole NVIDIA GPUs, and all that this process may open. `access` obeys a device cgroup too. */
+/**
+ * Whether these are unsliced NVIDIA GPUs, and include every GPU that this process may open. `access` also respects a
+ * device cgroup.
+ */
 export function areAllGpus(gpus: readonly GpuDevice[]): boolean {
   if (gpus.some(({ uuid, driver }) => uuid.startsWith('MIG-') || driver === 'wsl')) return false
   return namesIn('/dev')
@@ -73,22 +76,26 @@ export function areAllGpus(gpus: readonly GpuDevice[]): boolean {
     .every((name) => gpus.some(({ minor }) => name === `nvidia${minor}`))
 }
 
-function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): Node[] {
+function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): DeviceNode[] {
   if (driver === 'wsl') return [{ path: '/dev/dxg', fix: 'update WSL: `wsl --update` in Windows' }]
   if (driver === 'amd') {
     const fix = "load AMD's driver: modprobe amdgpu"
     return ['/dev/kfd', `/dev/dri/renderD${minor}`].map((path) => ({ path, fix }))
   }
-  const isThere = gpuAddress(minor) !== undefined
-  const nvidiaNode = (path: string, number: number): Node => {
-    const made = { major: NVIDIA_MAJOR, minor: number, options: [`-c=${number}`] }
-    return { path, ...(isThere ? { made } : {}), fix: '`nvidia-smi` shows what is wrong with the driver or the GPU' }
+  const isPresent = gpuAddress(minor) !== undefined
+  const nvidiaNode = (path: string, number: number): DeviceNode => {
+    const creation = { major: NVIDIA_MAJOR, minor: number, options: [`-c=${number}`] }
+    return {
+      path,
+      ...(isPresent ? { creation } : {}),
+      fix: '`nvidia-smi` shows what is wrong with the driver or the GPU'
+    }
   }
   return [
     nvidiaNode('/dev/nvidiactl', 255),
     {
       path: '/dev/nvidia-uvm',
-      made: { major: 'nvidia-uvm', minor: 0, options: ['-u', '-c=0'] },
+      creation: { major: 'nvidia-uvm', minor: 0, options: ['-u', '-c=0'] },
       fix: 'no CUDA program starts without it, and `sudo modprobe nvidia-uvm` shows why its module is not loaded'
     },
     nvidiaNode(`/dev/nvidia${minor}`, minor),
@@ -97,8 +104,9 @@ function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): N
 }
 
 /**
- * The node through which EGL and Vulkan share buffers on a whole GPU of NVIDIA, if the module `nvidia-drm` has made one. CUDA
- * works without it. `/dev/dri/cardN` and `/dev/nvidia-modeset` control the owner's screens, so no job gets them.
+ * The render node through which EGL and Vulkan share buffers on an unsliced NVIDIA GPU, if the `nvidia-drm` module has
+ * created one. CUDA works without it. `/dev/dri/cardN` and `/dev/nvidia-modeset` control the owner's screens, so no job
+ * gets them.
  */
 function renderNodeOf({ minor, migCapabilityPaths = [], driver = 'nvidia' }: GpuDevice): string | undefined {
   if (driver !== 'nvidia' || migCapabilityPaths.length > 0) return undefined
@@ -111,35 +119,37 @@ export function isRenderNode(path: string): boolean {
 }
 
 /** The node through which a job may use a MIG slice. */
-function capabilityNode(path: string): Node {
+function capabilityNode(path: string): DeviceNode {
   const minor = Number(/^\/dev\/nvidia-caps\/nvidia-cap([0-9]+)$/.exec(path)?.[1])
   const file = capabilityFile(minor)
-  if (file === undefined) throw missing(`${path} belongs to no MIG slice: \`nvidia-smi -L\` lists the existing slices`)
-  const made = { major: 'nvidia-caps', minor, options: ['-f', file] }
-  return { path, made, fix: `sudo nvidia-modprobe -f ${file}` }
+  if (file === undefined)
+    throw gpuMissingError(`${path} belongs to no MIG slice: \`nvidia-smi -L\` lists the existing slices`)
+  const creation = { major: 'nvidia-caps', minor, options: ['-f', file] }
+  return { path, creation, fix: `sudo nvidia-modprobe -f ${file}` }
 }
 
-async function makeNode({ path, made, fix }: Node): Promise<void> {
-  const isReady = (): boolean => isDevice(path, made && { major: majorOf(made.major), minor: made.minor })
+async function makeNode({ path, creation, fix }: DeviceNode): Promise<void> {
+  const isReady = (): boolean => isDevice(path, creation && { major: majorOf(creation.major), minor: creation.minor })
   if (isReady()) return
-  if (made !== undefined) {
-    if (findTool('nvidia-modprobe') !== undefined) await runAny(['nvidia-modprobe', ...made.options])
-    else if (made.major === 'nvidia-uvm' && findTool('modprobe') !== undefined) await runAny(['modprobe', 'nvidia-uvm'])
-    const major = majorOf(made.major)
+  if (creation !== undefined) {
+    if (findTool('nvidia-modprobe') !== undefined) await runAny(['nvidia-modprobe', ...creation.options])
+    else if (creation.major === 'nvidia-uvm' && findTool('modprobe') !== undefined)
+      await runAny(['modprobe', 'nvidia-uvm'])
+    const major = majorOf(creation.major)
     if (!isReady() && major !== undefined && isRoot()) {
       mkdirSync(dirname(path), { recursive: true, mode: 0o755 })
-      await runAny(['mknod', '-m', '666', path, 'c', String(major), String(made.minor)])
+      await runAny(['mknod', '-m', '666', path, 'c', String(major), String(creation.minor)])
     }
   }
-  if (!isReady()) throw missing(`its device node ${path} is missing: ${fix}`)
+  if (!isReady()) throw gpuMissingError(`its device node ${path} is missing: ${fix}`)
 }
 
 /**
- * Who may open a node: all users, the group of this number, or only root. Some distributions give these nodes to a group such as
- * `video` or `render`. A sandbox has no other files or nodes of that group.
+ * Who may open a device node: all users, the group with the returned GID, or only root. Some distributions assign these
+ * nodes to a group such as `video` or `render`. A sandbox has no other files or nodes of that group.
  */
 function accessTo(path: string): 'all' | number | 'root' {
-  // Without root, a job has the user and the groups of the node.
+  // Without root, a job runs with the user and groups of the Swarm process.
   if (!isRoot()) return mayOpen(path) ? 'all' : 'root'
   const { mode, gid } = statSync(path)
   if ((mode & 0o006) === 0o006) return 'all'
@@ -176,6 +186,6 @@ export function deviceNumber(path: string): string {
   return `c ${(number >> 8n) & 0xfffn}:${(number & 0xffn) | ((number >> 12n) & 0xfff00n)}`
 }
 
-function missing(reason: string): PrivilegedError {
+function gpuMissingError(reason: string): PrivilegedError {
   return new PrivilegedError('gpu-missing', reason)
 }

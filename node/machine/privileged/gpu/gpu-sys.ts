@@ -1,10 +1,10 @@
 /**
- * The parts of /sys that a job with GPUs sees, read-only. NCCL follows the whole path of a GPU through the machine's PCI
- * bridges: without it, it takes GPUs under one switch for far apart and sends their data through main memory.
+ * The parts of /sys that a job with GPUs sees, read-only. NCCL follows each GPU's path through the machine's PCI
+ * bridges. Without that topology, it treats GPUs under one switch as distant and sends their data through main memory.
  *
- * The same tree has the serial numbers of disks, the MAC addresses of network cards, and what is plugged into USB ports.
- * These would tell a stranger whose machine it is, and let others recognise it. So only bridges, GPUs and devices without
- * any of this are shown. Of the others a job sees the PCI address alone.
+ * The same tree contains disk serial numbers, MAC addresses and the list of USB devices. These would let a stranger
+ * identify the owner or fingerprint the machine. So only bridges, GPUs and devices without such data are shown. For
+ * other devices, a job sees only the PCI address.
  */
 import { existsSync, readFileSync, readlinkSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,7 +15,7 @@ const PCI_DEVICES = '/sys/bus/pci/devices'
 const DEVICE_LINKS = '/sys/dev/char'
 const GRAPHICS_MAJOR = 226
 
-/** What CUDA, NVML and NCCL read of NVIDIA's GPUs, and ROCm of AMD's. */
+/** Paths that CUDA, NVML and NCCL read for NVIDIA GPUs, and that ROCm reads for AMD GPUs. */
 const SYS_PATHS = [
   PCI_DEVICES,
   '/sys/class/pci_bus',
@@ -27,12 +27,12 @@ const SYS_PATHS = [
 const AMD_SYS_PATHS = ['/sys/class/drm', '/sys/class/kfd', '/sys/devices/virtual/kfd', '/sys/module/amdgpu']
 
 /**
- * PCI classes whose folders tell nothing of the machine but its parts: displays, bridges (NVSwitch is one), accelerators, and the parts
- * of a processor, of which a server has hundreds.
+ * PCI classes whose folders reveal only the kind of hardware: display controllers, bridges (including NVSwitch),
+ * accelerators, and CPU-internal devices, of which a server has hundreds.
  */
 const SHOWN_CLASSES = /^0x(?:03|06|12|0880|1101)/
 
-/** Displays, and accelerators without a screen. */
+/** Display controllers and headless accelerators. */
 const GPU_CLASS = /^0x(?:03|12)/
 
 /** Arguments of bwrap for /sys. */
@@ -48,8 +48,8 @@ export function sysArguments(isAmd: boolean, hasRenderNode = isAmd): string[] {
 }
 
 /**
- * Links by which ROCm and libdrm find the folder of a GPU from the number of its device node. The host has them for all
- * devices, and those of USB devices name what is plugged in.
+ * Symlinks that ROCm and libdrm use to find a GPU's folder from its device number. Only these are exposed, because the
+ * host's other symlinks reveal which USB devices are plugged in.
  */
 function graphicsLinks(): string[] {
   const names = namesIn(DEVICE_LINKS).filter((name) => name.startsWith(`${GRAPHICS_MAJOR}:`))
@@ -61,13 +61,13 @@ function graphicsLinks(): string[] {
 
 /** A PCI device of the host. */
 export interface PciDevice {
-  /** Its real folder. */
+  /** Its folder, with symlinks resolved. */
   path: string
   /** The folder of the root complex to which it belongs. In some clouds that is not directly in /sys/devices. */
   root: string
   /** Such as `0x030200`. */
   pciClass: string
-  /** Names of its screens' folders, below its own. They have the serial numbers of the screens. */
+  /** Subfolders of its connected screens, which contain the screens' serial numbers. */
   screens: string[]
 }
 
@@ -95,7 +95,7 @@ function screensOf(path: string): string[] {
   )
 }
 
-/** The folders that a job must not see into. None of them lies in another one, and no GPU lies in one. */
+/** The folders to hide from a job. None is nested in another, and none contains a GPU. */
 export function hiddenFolders(devices: readonly PciDevice[]): string[] {
   const gpus = devices.filter(({ pciClass }) => GPU_CLASS.test(pciClass))
   const hidden = devices

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { nixPackages, parseLibraries, unknownFolders } from './gpu-libraries.ts'
+import { nixPackages, parseLibraries, uncachedDriverFolders } from './gpu-libraries.ts'
 import { findCapability, parseMinor } from './gpu-proc.ts'
 import { hiddenFolders, sysArguments } from './gpu-sys.ts'
 
@@ -23,7 +23,7 @@ test("the driver's libraries are picked from what the linker knows", (t) => {
 test('a folder with a driver is found, and one with the toolkit’s library without a driver is not', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-driver-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
-  const found = () => unknownFolders([], folder).filter((each) => each.folder === folder)
+  const found = () => uncachedDriverFolders([], folder).filter((each) => each.folder === folder)
   writeFileSync(join(folder, 'libcuda.so'), '')
   t.deepEqual(found(), [])
   writeFileSync(join(folder, 'libcuda.so.1'), '')

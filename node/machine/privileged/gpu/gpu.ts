@@ -1,7 +1,7 @@
 /**
- * Gives a sandbox its leased GPUs: their device nodes, the driver's libraries and manifests, and what programs read of them in /sys and
- * /proc. Other GPUs have no device node in the sandbox, and a job cannot make one, because it has no CAP_MKNOD. If the
- * host has a devices controller (cgroup v1), a job could not open one either.
+ * Gives a sandbox its leased GPUs: their device nodes, the driver's libraries and manifests, and their entries in /sys
+ * and /proc. Other GPUs have no device node in the sandbox, and a job cannot create one, because it lacks CAP_MKNOD. If
+ * the host has a devices controller (cgroup v1), a job could not open one either.
  */
 import { join } from 'node:path'
 import { PrivilegedError } from '../error.ts'
@@ -19,13 +19,13 @@ export interface GpuAccess {
   args: string[]
   /** Device numbers for the devices controller, as `c MAJOR:MINOR`. */
   devices: string[]
-  /** The groups in which the job's user has to be, so that it can open the nodes. */
+  /** The groups that the job's user needs to open the device nodes. */
   groups: number[]
 }
 
 /**
- * Works out what leased GPUs need, and makes device nodes that are missing. Rejects with `gpu-missing` if a sandbox
- * cannot have one of them.
+ * Determines what the leased GPUs need, and creates missing device nodes. Rejects with `gpu-missing` if one of the GPUs
+ * cannot be used in a sandbox.
  * @param folder the job's own folder, for generated files
  */
 export async function gpuAccess(gpus: readonly GpuDevice[], folder: string): Promise<GpuAccess> {
@@ -42,7 +42,7 @@ export async function gpuAccess(gpus: readonly GpuDevice[], folder: string): Pro
   return { args, devices: paths.map(deviceNumber), groups }
 }
 
-/** Makes the device nodes of a GPU. Returns why no sandbox can have it, or undefined if one can. */
+/** Creates a GPU's device nodes. Returns why sandboxes cannot use the GPU, or undefined if they can. */
 export async function gpuProblem(gpu: GpuDevice): Promise<string | undefined> {
   try {
     await prepareNodes([gpu])

@@ -1,6 +1,6 @@
 /**
- * Lowers the power limit of GPUs while jobs run on them, and gives the earlier one back. That is written down before the
- * limit is changed, so that the next start of the node can give it back after a crash.
+ * Lowers the power limit of GPUs while jobs run on them, and restores it afterwards. The original limit is saved to
+ * disk before the change, so that the node can restore it at its next start after a crash.
  */
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -12,19 +12,19 @@ import { runSmi } from './smi.ts'
 import type { PowerLimit } from '../verbs.ts'
 import type { JobName } from '../names.ts'
 
-/** nvidia-smi rounds to hundredths of a watt, and some drivers to whole ones. */
-const SAME_W = 1
+/** Limits this close count as equal: nvidia-smi rounds to hundredths of a watt, and some drivers to whole watts. */
+const TOLERANCE_W = 1
 
 /** A limit that was changed. */
 export interface ChangedLimit {
-  /** The limit before. */
+  /** The original limit, in watts. */
   earlierW: number
-  /** The limit that was set. If it is another one later, the owner has changed it. */
+  /** The limit that Swarm set. If the GPU later reports a different one, the owner has changed it. */
   setW: number
   jobs: JobName[]
 }
 
-/** By the UUID of the GPU. */
+/** Keyed by GPU UUID. */
 export type ChangedLimits = Record<string, ChangedLimit>
 
 /** Runs `nvidia-smi`, which writes its errors to stdout, too. */
@@ -35,37 +35,43 @@ export class PowerLimits {
   #smi: Smi
   #queue = new Queue()
 
-  constructor(stateDir: string, smi: Smi = askSmi) {
+  constructor(stateDir: string, smi: Smi = runNvidiaSmi) {
     this.#file = limitsFile(stateDir)
     this.#smi = smi
   }
 
-  /** Sets these limits until `giveBack`, in place of those that the job had. Rejects with `power-limit` if a GPU does not take its limit. */
+  /**
+   * Applies these limits until `giveBack`, replacing the job's previous ones. Rejects with `power-limit` if a GPU does
+   * not accept its limit.
+   */
   limit(job: JobName, limits: readonly PowerLimit[]): Promise<void> {
-    const isOver = (jobs: JobName[], gpu: string): boolean =>
+    const shouldRelease = (jobs: JobName[], gpu: string): boolean =>
       jobs.includes(job) && !limits.some((each) => each.gpu === gpu)
     return this.#enqueue(async (changed) => {
-      // A job that begins has had none. It must not wait for a GPU that did not answer when another job ended.
-      if (Object.entries(changed).some(([gpu, { jobs }]) => isOver(jobs, gpu)))
-        await this.#release(changed, (jobs, gpu) => (isOver(jobs, gpu) ? jobs.filter((each) => each !== job) : jobs))
+      // Skip this for a new job, which has no limits to release. It must not wait for a GPU that was unresponsive when
+      // another job ended.
+      if (Object.entries(changed).some(([gpu, { jobs }]) => shouldRelease(jobs, gpu)))
+        await this.#release(changed, (jobs, gpu) =>
+          shouldRelease(jobs, gpu) ? jobs.filter((each) => each !== job) : jobs
+        )
       for (const { gpu, watts } of limits) {
-        const before = changed[gpu]
-        const earlierW = before?.earlierW ?? (await this.#read(gpu)).limitW
-        changed[gpu] = { earlierW, setW: watts, jobs: [...(before?.jobs ?? []), job] }
+        const previous = changed[gpu]
+        const earlierW = previous?.earlierW ?? (await this.#read(gpu)).limitW
+        changed[gpu] = { earlierW, setW: watts, jobs: [...(previous?.jobs ?? []), job] }
         await this.#write(changed)
         await this.#set(gpu, watts)
       }
     })
   }
 
-  /** Gives back what no other job needs. A GPU that does not answer is tried again at the next start. */
+  /** Restores the limits that no other job needs. An unresponsive GPU is retried at the node's next start. */
   giveBack(job: JobName): Promise<void> {
-    return this.#giveBack((jobs) => jobs.filter((each) => each !== job))
+    return this.#enqueueRelease((jobs) => jobs.filter((each) => each !== job))
   }
 
-  /** Gives back the limits that an earlier process of this node has changed. */
+  /** Restores the limits that an earlier process of this node changed, except for the jobs in `keep`. */
   sweep(keep: readonly JobName[]): Promise<void> {
-    return this.#giveBack((jobs) => jobs.filter((job) => keep.includes(job)))
+    return this.#enqueueRelease((jobs) => jobs.filter((job) => keep.includes(job)))
   }
 
   /** Why a GPU cannot have this limit, as the end of the sentence "GPU 0 is not offered: …". Undefined if it can. */
@@ -80,24 +86,24 @@ export class PowerLimits {
     }
   }
 
-  #giveBack(remaining: (jobs: JobName[]) => JobName[]): Promise<void> {
+  #enqueueRelease(remaining: (jobs: JobName[]) => JobName[]): Promise<void> {
     return this.#enqueue(async (changed) => await this.#release(changed, remaining))
   }
 
   async #release(changed: ChangedLimits, remaining: (jobs: JobName[], gpu: string) => JobName[]): Promise<void> {
-    const before = JSON.stringify(changed)
+    const previousJson = JSON.stringify(changed)
     for (const [gpu, limit] of Object.entries(changed)) {
       limit.jobs = remaining(limit.jobs, gpu)
       if (limit.jobs.length === 0 && (await this.#restore(gpu, limit))) delete changed[gpu]
     }
-    if (JSON.stringify(changed) !== before) await this.#write(changed)
+    if (JSON.stringify(changed) !== previousJson) await this.#write(changed)
   }
 
-  /** Whether nothing is left to do. */
+  /** Restores the original limit, unless the owner has changed it. Returns false on failure. */
   async #restore(gpu: string, { earlierW, setW }: ChangedLimit): Promise<boolean> {
     try {
       const { limitW } = await this.#read(gpu)
-      if (Math.abs(limitW - setW) <= SAME_W) await this.#set(gpu, earlierW)
+      if (Math.abs(limitW - setW) <= TOLERANCE_W) await this.#set(gpu, earlierW)
       return true
     } catch {
       return false
@@ -114,11 +120,11 @@ export class PowerLimits {
 
   /** Some drivers refuse a limit and report success, so it is read again. */
   async #set(gpu: string, watts: number): Promise<void> {
-    const said = await this.#smi(['-i', gpu, '-pl', String(watts)])
+    const output = await this.#smi(['-i', gpu, '-pl', String(watts)])
     const { limitW } = await this.#read(gpu)
-    if (Math.abs(limitW - watts) <= SAME_W) return
-    const [why = ''] = said.trim().split('\n')
-    throw new PrivilegedError('power-limit', `the power limit of ${gpu} stays at ${limitW} W: ${why}`)
+    if (Math.abs(limitW - watts) <= TOLERANCE_W) return
+    const [reason = ''] = output.trim().split('\n')
+    throw new PrivilegedError('power-limit', `the power limit of ${gpu} stays at ${limitW} W: ${reason}`)
   }
 
   #enqueue(action: (changed: ChangedLimits) => Promise<void>): Promise<void> {
@@ -132,7 +138,7 @@ export class PowerLimits {
   }
 }
 
-/** Where changed limits are written down. */
+/** The file that records changed limits. */
 export function limitsFile(stateDir: string): string {
   return join(stateDir, 'power-limits.json')
 }
@@ -145,9 +151,9 @@ export async function readLimits(file: string): Promise<ChangedLimits> {
   }
 }
 
-async function askSmi(args: readonly string[]): Promise<string> {
-  const answer = await runSmi('nvidia-smi', args, TOOL_ENVIRONMENT['PATH'])
-  if (answer === undefined) throw new PrivilegedError('power-limit', 'its power can be limited only with nvidia-smi')
-  if (answer.code === undefined) throw new PrivilegedError('power-limit', 'nvidia-smi is not responding')
-  return answer.stdout
+async function runNvidiaSmi(args: readonly string[]): Promise<string> {
+  const result = await runSmi('nvidia-smi', args, TOOL_ENVIRONMENT['PATH'])
+  if (result === undefined) throw new PrivilegedError('power-limit', 'its power can be limited only with nvidia-smi')
+  if (result.code === undefined) throw new PrivilegedError('power-limit', 'nvidia-smi is not responding')
+  return result.stdout
 }

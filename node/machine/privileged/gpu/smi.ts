@@ -5,7 +5,8 @@
 import { execFile } from 'node:child_process'
 
 /**
- * How long a tool may take. Without persistence mode the driver starts each GPU for each call, which takes 1-3 s a GPU.
+ * Timeout for one call. Without persistence mode the driver initializes every GPU on each call, which takes 1-3 s per
+ * GPU.
  */
 const TIMEOUT_MS = 60_000
 /** `nvidia-smi -q -x` prints about 50 KB for each GPU. */
@@ -14,16 +15,16 @@ const MAX_OUTPUT_BYTES = 16 * 1024 * 1024
 export const WSL_FOLDER = '/usr/lib/wsl/lib'
 
 export interface SmiOutput {
-  /** Undefined if the tool was ended because it took too long. */
+  /** Undefined if the tool timed out. */
   code: number | undefined
   stdout: string
-  /** Output and errors. nvidia-smi writes most of its errors to the output. */
+  /** stdout and stderr together. nvidia-smi writes most of its errors to stdout. */
   text: string
 }
 
 /**
- * Runs a tool to its end, whatever its exit code. Undefined if it is not installed.
- * @param path folders to look in, by default those of this process
+ * Runs a tool to completion, whatever its exit code. Resolves with undefined if it is not installed.
+ * @param path the PATH to search, by default that of this process
  */
 export function runSmi(
   tool: string,
@@ -37,10 +38,10 @@ export function runSmi(
     maxBuffer: MAX_OUTPUT_BYTES
   } as const
   return new Promise((resolve) => {
-    // A process that waits for a broken GPU cannot be killed, so its end is not waited for.
-    const late = setTimeout(resolve, TIMEOUT_MS + 1000, { code: undefined, stdout: '', text: '' }).unref()
+    // A process that is stuck on a broken GPU cannot be killed, so do not wait for it to exit.
+    const giveUpTimer = setTimeout(resolve, TIMEOUT_MS + 1000, { code: undefined, stdout: '', text: '' }).unref()
     execFile(tool, args, options, (error, stdout, stderr) => {
-      clearTimeout(late)
+      clearTimeout(giveUpTimer)
       if (error?.code === 'ENOENT' || error?.code === 'EACCES') return resolve(undefined)
       const code = error === null ? 0 : typeof error.code === 'number' ? error.code : undefined
       resolve({ code, stdout, text: stderr === '' ? stdout : `${stdout}\n${stderr}` })

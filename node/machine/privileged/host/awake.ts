@@ -1,30 +1,30 @@
 /**
- * Deadlines for others, counted in the time in which this process runs. While it is starved or stopped it reads no
- * answers, and its helpers are probably starved too.
+ * Timeouts that count only the time during which this process runs. While it is starved of CPU or suspended, it cannot
+ * read responses, and its helpers are probably starved too.
  */
 
 /**
- * How long a helper process on this machine may take to start or to answer. One that dies is noticed at once, so this only
- * ends one that hangs. Under heavy load, helpers need a hundred times as long as usual.
+ * How long a local helper process may take to start or respond. A crash is noticed at once, so this timeout only
+ * catches hangs. Under heavy load, helpers need a hundred times as long as usual.
  */
-export const HELPER_MS = 120_000
+export const HELPER_TIMEOUT_MS = 120_000
 
-/** The time is counted in steps, and a step counts no more than this however late it ends. */
-const STEP_MS = 1000
+/** Time is counted in ticks. A tick counts for at most this long, however late it fires. */
+const TICK_MS = 1000
 
-/** Like `setTimeout`, but the time in which this process stands still does not count. */
+/** Like `setTimeout`, but time during which this process is stalled does not count. */
 export class AwakeTimer implements Disposable {
-  readonly #onTime: () => void
+  readonly #onTimeout: () => void
   readonly #ms: number
   #timer: NodeJS.Timeout | undefined
 
-  constructor(onTime: () => void, ms: number) {
-    this.#onTime = onTime
+  constructor(onTimeout: () => void, ms: number) {
+    this.#onTimeout = onTimeout
     this.#ms = ms
     this.#wait(ms)
   }
 
-  /** Begins to count again, unless it was cleared. */
+  /** Restarts the timer, unless it was cleared. */
   refresh(): void {
     if (this.#timer === undefined) return
     this.clear()
@@ -41,13 +41,13 @@ export class AwakeTimer implements Disposable {
   }
 
   #wait(leftMs: number): void {
-    const stepMs = Math.min(leftMs, STEP_MS)
-    const dueMs = performance.now() + stepMs
+    const tickMs = Math.min(leftMs, TICK_MS)
+    const dueMs = performance.now() + tickMs
     this.#timer = setTimeout(() => {
-      if (leftMs > stepMs) this.#wait(leftMs - stepMs)
-      // Node runs timers before it reads what has arrived meanwhile.
-      else if (performance.now() - dueMs > STEP_MS) this.#timer = setTimeout(this.#onTime, STEP_MS)
-      else this.#onTime()
-    }, stepMs)
+      if (leftMs > tickMs) this.#wait(leftMs - tickMs)
+      // After a stall, wait one more tick: Node runs timers before it reads pending input.
+      else if (performance.now() - dueMs > TICK_MS) this.#timer = setTimeout(this.#onTimeout, TICK_MS)
+      else this.#onTimeout()
+    }, tickMs)
   }
 }

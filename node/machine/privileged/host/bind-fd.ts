@@ -1,17 +1,20 @@
-/** Whether bubblewrap can mount a descriptor. It can from 0.10 on, and distributions have added that to older versions. */
+/**
+ * Cached output of `bwrap --help`, which shows whether it can mount a file descriptor. Version 0.10 added that, and
+ * distributions have backported it.
+ */
 import { runAny } from './command.ts'
 
-let help: Promise<string> | undefined
+let bwrapHelp: Promise<string> | undefined
 
-/** Why no node can be confined with this host's bubblewrap, or undefined. Rejects with `missing-tool`. */
+/** Why this host's bubblewrap cannot confine a node, or undefined if it can. Rejects with `missing-tool`. */
 export async function bindFdProblem(): Promise<string | undefined> {
-  help ??= runAny(['bwrap', '--help']).then(
+  bwrapHelp ??= runAny(['bwrap', '--help']).then(
     ({ stdout }) => stdout,
     (error: unknown) => {
-      help = undefined
+      bwrapHelp = undefined
       throw error
     }
   )
-  if ((await help).includes('--ro-bind-fd')) return undefined
+  if ((await bwrapHelp).includes('--ro-bind-fd')) return undefined
   return 'this bubblewrap has no --bind-fd; update it: apt-get install bubblewrap'
 }

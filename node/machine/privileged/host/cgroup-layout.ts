@@ -4,13 +4,16 @@ import { join } from 'node:path'
 import { readText } from './read.ts'
 
 /**
- * Controllers that the limits need, and `cpuacct`, by which programs read their use. `devices` and `cpuacct` exist as
- * controllers only in v1.
+ * Controllers that the limits need, and `cpuacct`, from which programs read their CPU usage. `devices` and `cpuacct`
+ * exist as controllers only in v1.
  */
 export const CONTROLLERS = ['memory', 'pids', 'cpu', 'cpuacct', 'devices'] as const
 export type Controller = (typeof CONTROLLERS)[number]
 
-/** The cgroup hierarchies of this host. For a service, its own cgroup stands for the mount point of cgroup2. */
+/**
+ * The cgroup hierarchies of this host. When the node runs as a system service, its own cgroup replaces the cgroup2
+ * mount point.
+ */
 export interface CgroupLayout {
   /** Mount point of the cgroup2 hierarchy. */
   unified?: string
@@ -21,7 +24,7 @@ export interface CgroupLayout {
   cpuset?: string
 }
 
-/** Reads the layout from the mount table. If both versions list a controller, only the one of v1 is enabled. */
+/** Reads the layout from the mount table. If both versions list a controller, only the v1 controller is enabled. */
 export function detectLayout(mounts: string = readFileSync('/proc/self/mounts', 'utf8')): CgroupLayout {
   const layout: CgroupLayout = { controllers: {} }
   const lines = mounts.split('\n').map((line) => line.split(' '))

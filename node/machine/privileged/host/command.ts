@@ -13,7 +13,7 @@ export const TOOL_FOLDERS = ['/usr/sbin', '/usr/bin', '/sbin', '/bin', '/usr/loc
 /** The whole environment of every tool. */
 export const TOOL_ENVIRONMENT: Readonly<Record<string, string>> = { LC_ALL: 'C', PATH: TOOL_FOLDERS.join(':') }
 
-/** Debian's packages of tools that are named otherwise, for the message that says how to install one. */
+/** Debian packages whose names differ from their tools, for install hints. */
 const PACKAGES: Record<string, string> = {
   ip: 'iproute2',
   nft: 'nftables',
@@ -32,15 +32,15 @@ const PACKAGES: Record<string, string> = {
 const toolPaths = new Map<string, string>()
 
 /**
- * Absolute path of a tool, or undefined if this host lacks it. Only tools that were found are remembered, so one that
- * is installed later is found too.
+ * Absolute path of a tool, or undefined if this host lacks it. Misses are not cached, so a tool that is installed later
+ * is found.
  */
 export function findTool(name: string): string | undefined {
-  const known = toolPaths.get(name)
-  if (known !== undefined) return known
+  const cachedPath = toolPaths.get(name)
+  if (cachedPath !== undefined) return cachedPath
   // A user without root installs tools elsewhere, for example with conda.
-  const ownFolders = isRoot() ? [] : (process.env['PATH'] ?? '').split(':').filter(isAbsolute)
-  for (const folder of [...TOOL_FOLDERS, ...ownFolders]) {
+  const userFolders = isRoot() ? [] : (process.env['PATH'] ?? '').split(':').filter(isAbsolute)
+  for (const folder of [...TOOL_FOLDERS, ...userFolders]) {
     const path = join(folder, name)
     try {
       accessSync(path, constants.X_OK)
@@ -58,7 +58,7 @@ export function tool(name: string): string {
   throw new PrivilegedError('missing-tool', `${name} is not installed: ${installCommand(name)}`)
 }
 
-/** How to get tools that this host lacks, a line for each. */
+/** One install hint for each of these tools that this host lacks. */
 export function missingTools(...names: string[]): string[] {
   return names.filter((name) => findTool(name) === undefined).map((name) => `${name}: ${installCommand(name)}`)
 }
@@ -67,7 +67,7 @@ function installCommand(name: string): string {
   return `apt-get install ${PACKAGES[name] ?? name}`
 }
 
-/** The result of a tool that ran to its end. */
+/** The result of a tool that has exited. */
 export interface CommandResult {
   code: number | null
   stdout: string
@@ -75,7 +75,7 @@ export interface CommandResult {
 }
 
 /**
- * Runs a tool to its end and returns its result, whatever the exit code. Rejects only if the tool cannot be started.
+ * Runs a tool to completion and returns its result, whatever the exit code. Rejects only if the tool cannot be started.
  */
 export function runAny([file, ...args]: [string, ...string[]], input = ''): Promise<CommandResult> {
   return new Promise((resolve, reject) => {

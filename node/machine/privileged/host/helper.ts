@@ -1,6 +1,6 @@
 /**
- * Programs that wait for requests of the node. They are there because spawning stops the whole node: the fork of a process
- * of 170 MB takes 3-5 ms on an idle host and 25-55 ms on a busy one.
+ * Long-running helper processes that serve the node's requests. They exist because spawning blocks the whole node:
+ * forking a 170 MB process takes 3-5 ms on an idle host and 25-55 ms on a busy one.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
@@ -8,17 +8,19 @@ import { createInterface } from 'node:readline'
 import { missingTools, runAny, tool, TOOL_ENVIRONMENT } from './command.ts'
 
 /** How long a helper may take to exit after its input is closed, ms. */
-const EXIT_MS = 2_000
+const EXIT_TIMEOUT_MS = 2_000
 
-/** A program that answers each request with a line, in order. It ends with `close` or with its node. */
+/**
+ * A child process that responds to each request with one line, in order. It exits on `close` or when the node exits.
+ */
 export class Helper {
   readonly #child: ChildProcessByStdio<Socket, Socket, null>
-  /** The requests that wait for an answer. */
+  /** Resolvers of the pending requests. */
   readonly #pending: Array<(answer: string | undefined) => void> = []
   readonly #ended = Promise.withResolvers<boolean>()
   #isAlive = true
 
-  /** @param onEvent gets each line, and returns whether it is something that nobody has asked for */
+  /** @param onEvent receives each line, and returns true if it is an unsolicited event rather than a response */
   constructor([file, ...args]: readonly [string, ...string[]], onEvent: (line: string) => boolean = () => false) {
     this.#child = spawn(tool(file), args, {
       cwd: '/',
@@ -28,14 +30,14 @@ export class Helper {
     }) as ChildProcessByStdio<Socket, Socket, null>
     this.#child.unref()
     for (const pipe of [this.#child.stdin, this.#child.stdout]) pipe.unref()
-    // A program that has ended is noticed by its end.
+    // Ignore write errors: the exit event reports a dead process.
     this.#child.stdin.on('error', () => {})
     const onEnd = (code: unknown): void => {
       this.#isAlive = false
       this.#ended.resolve(code === 0)
     }
     this.#child.once('error', onEnd).once('exit', onEnd)
-    // All of its output has been read only now.
+    // Only on 'close' has all of its output been read.
     this.#child.once('close', () => {
       for (const resolve of this.#pending.splice(0)) resolve(undefined)
     })
@@ -45,22 +47,22 @@ export class Helper {
     })
   }
 
-  /** False once the program has ended. */
+  /** False once the process has exited. */
   get isAlive(): boolean {
     return this.#isAlive
   }
 
-  /** Resolves once the program has ended, with whether it did so by itself and in order. */
+  /** Resolves once the process has exited, with whether its exit code was 0. */
   get ended(): Promise<boolean> {
     return this.#ended.promise
   }
 
-  /** Sends a line that has no answer. */
+  /** Sends a line without expecting a response. */
   tell(line: string): void {
     this.#child.stdin.write(`${line}\n`)
   }
 
-  /** Resolves with the answer, or with undefined if the program ends before it. */
+  /** Resolves with the response, or with undefined if the process exits first. */
   async ask(request: string): Promise<string | undefined> {
     if (!this.#isAlive) return undefined
     const { promise, resolve } = Promise.withResolvers<string | undefined>()
@@ -70,24 +72,24 @@ export class Helper {
     return await promise
   }
 
-  /** Ends the program and waits for it. Idempotent. */
+  /** Stops the process and waits for it to exit. Idempotent. */
   async close(): Promise<void> {
     if (!this.#isAlive) return
-    const kill = setTimeout(() => this.#child.kill('SIGKILL'), EXIT_MS)
+    const killTimer = setTimeout(() => this.#child.kill('SIGKILL'), EXIT_TIMEOUT_MS)
     this.#child.ref()
     this.#child.stdin.end()
     await this.#ended.promise
-    clearTimeout(kill)
+    clearTimeout(killTimer)
   }
 
-  /** Keeps this process alive while a request is pending, and not for an idle program. */
+  /** Keeps the event loop alive only while a request is pending. */
   #updateRefs(): void {
-    // Both are needed: if the program is killed, its pipe can close before its exit is reported.
+    // Both are needed: if the helper is killed, its pipe can close before its exit is reported.
     for (const handle of [this.#child, this.#child.stdout]) handle[this.#pending.length > 0 ? 'ref' : 'unref']()
   }
 }
 
-/** Why a helper in Python cannot do its work on this host, which it prints. Undefined if it can. */
+/** Runs a Python helper's self-check. Returns the problem that it prints, or undefined if it works on this host. */
 export async function helperProblem(argv: [string, ...string[]], input?: string): Promise<string | undefined> {
   const [missing] = missingTools('python3')
   if (missing !== undefined) return missing

@@ -19,7 +19,7 @@ interface Stat {
   startTime: string
 }
 
-/** The kernel's PF_EXITING (include/linux/sched.h). It is the first thing that is set when a process ends. */
+/** The kernel's PF_EXITING (include/linux/sched.h). The kernel sets it first when a process exits. */
 const EXITING = 0x4
 
 /** Reads /proc/PID/stat. Undefined if there is no such process, or only its zombie. */
@@ -47,15 +47,12 @@ export function identify(pid: number): ProcessId | undefined {
   return stat === undefined ? undefined : { pid, startTime: stat.startTime }
 }
 
-/** Whether exactly this process runs. */
+/** Whether the process with this pid and start time is running. */
 export function isAlive(id: ProcessId): boolean {
   return statOf(id.pid)?.startTime === id.startTime
 }
 
-/**
- * Whether this process is about to end, or gone. The first process of a PID namespace starts to end before all others
- * in it.
- */
+/** Whether this process is exiting or gone. A PID namespace's init starts to exit before all other processes in it. */
 export function isEnding(id: ProcessId): boolean {
   const stat = statOf(id.pid)
   return stat?.startTime !== id.startTime || (stat.flags & EXITING) !== 0
@@ -67,7 +64,7 @@ export function isStopped(id: ProcessId): boolean {
   return stat?.startTime === id.startTime && /^[Tt]$/.test(stat.state)
 }
 
-/** Sends a signal to exactly this process. Returns false if it is gone. */
+/** Sends a signal, unless the pid has been reused. Returns false if the process is gone. */
 export function signalProcess(id: ProcessId, signal: NodeJS.Signals): boolean {
   if (!isAlive(id)) return false
   try {
@@ -77,7 +74,7 @@ export function signalProcess(id: ProcessId, signal: NodeJS.Signals): boolean {
   }
 }
 
-/** The pid of the process that has started this one, or that has taken it over. Undefined if it is gone. */
+/** The parent pid. Undefined if the process is gone. */
 export function parentOf(pid: number): number | undefined {
   return statOf(pid)?.parent
 }
@@ -89,9 +86,7 @@ export function allPids(): number[] {
     .map(Number)
 }
 
-/**
- * Identifies those processes that run, oldest first. The order holds even if the kernel has started to reuse low pids.
- */
+/** Identifies the pids that are running, oldest first. The order holds even after pids have wrapped around. */
 export function identifyAll(pids: readonly number[]): ProcessId[] {
   const running = pids.flatMap((pid) => identify(pid) ?? [])
   return running.sort((a, b) => Number(a.startTime) - Number(b.startTime) || a.pid - b.pid)

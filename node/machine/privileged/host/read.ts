@@ -1,4 +1,4 @@
-/** Reads files and folders of `/proc`, `/sys` and others that may be missing at any moment. */
+/** Reads files and folders that can disappear at any moment, such as those in `/proc` and `/sys`. */
 import { accessSync, constants, readdirSync, readFileSync } from 'node:fs'
 
 /** The text of a file. Empty if there is none. */

@@ -1,10 +1,10 @@
 /**
- * Replaces a note about the state of the kernel or a driver. A crash leaves the old or the new one. It is not synced, because a
- * power cut ends that state too. All other files use `core/disk/replace-file.ts`.
+ * Atomically replaces a file that records kernel or driver state. It is not fsynced, because a power cut resets that
+ * state too. All other files use `core/disk/replace-file.ts`.
  */
 import { rename, writeFile } from 'node:fs/promises'
 
-/** Calls for one file have to come one after the other. */
+/** Calls for the same file must not overlap. */
 export async function replaceFile(file: string, text: string): Promise<void> {
   await writeFile(`${file}.new`, text, { mode: 0o600 })
   await rename(`${file}.new`, file)

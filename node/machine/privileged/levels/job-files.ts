@@ -1,4 +1,7 @@
-/** What deletion requests ask about `host` in the data directory. A confined node cannot see it, and asks its monitor. */
+/**
+ * Checks on `host` in the data directory, for data deletion requests. A confined node cannot see that directory, so its
+ * monitor runs them.
+ */
 import { statSync } from 'node:fs'
 import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,7 +11,7 @@ import { LEVELS } from '../isolation.ts'
 import { NAME_PATTERN } from '../names.ts'
 import { hasTrace } from '../process/traces.ts'
 
-/** Unlike `existsSync`, it throws if it cannot tell. */
+/** Unlike `existsSync`, this throws on errors such as EACCES. */
 const isPresent = (path: string): boolean => statSync(path, { throwIfNoEntry: false }) !== undefined
 
 export function stateDirs(hostDir: string): string[] {

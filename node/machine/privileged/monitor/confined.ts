@@ -1,9 +1,12 @@
-/** What a confined node knows of its confinement. */
+/**
+ * Information for a confined node: one that runs unprivileged in its own namespaces, under a root process called the
+ * monitor.
+ */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Set by the monitor. It is no setting, so it does not begin with SWARM_. */
-export const CONFINED = 'CONFINED_OF_SWARM'
+/** An environment variable that the monitor sets. It is not a setting, so it does not begin with SWARM_. */
+export const CONFINED_VARIABLE = 'CONFINED_OF_SWARM'
 
 /** Exists only in the node's mount namespace. */
 export const HANDOVER_FILE = '/run/swarm-node.json'
@@ -18,39 +21,39 @@ export interface LowPort {
   port: number
 }
 
-/** What root has found out for the node. */
+/** The data that root passes to the node at startup. */
 export interface Handover {
   monitorPid: number
   dataDir: string
-  /** The owner's temporary directory, which is not the node's. */
+  /** The machine owner's temporary directory. The node has a separate one. */
   ownersTmp: string
   /** The directory of the environments from `swarm setup`. */
   environments: string
   /** The descriptor of the API's socket, which is bound and does not listen yet. */
   apiFd: number
   ports: Array<LowPort & { fd: number }>
-  /** Descriptors of the monitor's copies of files, by the path of the original. */
+  /** Descriptors of the monitor's copies of files, keyed by the original's path. */
   fileFds: Record<string, number>
   /** The descriptor of /dev/kmsg, on a machine with NVIDIA's driver. */
   kernelLogFd?: number
   warnings?: string[]
-  /** The development tool that has started the node, whose files the node cannot see. */
+  /** The development tool that started the node. The node cannot see that tool's files. */
   tool?: string | undefined
-  /** What `swarm start` passes on to itself. The monitor does not read it. */
+  /** Opaque state that `swarm start` passes to its confined process. The monitor does not read it. */
   start: string
 }
 
-let known: Handover | undefined
+let cachedHandover: Handover | undefined
 
 /** Whether this is a confined node, or a program that one has started. */
 export function isConfined(): boolean {
-  return process.env[CONFINED] !== undefined
+  return process.env[CONFINED_VARIABLE] !== undefined
 }
 
-/** Undefined outside the confinement. */
+/** Reads the handover data. Undefined if the node is not confined. */
 export function handover(): Handover | undefined {
-  if (isConfined()) known ??= JSON.parse(readFileSync(HANDOVER_FILE, 'utf8')) as Handover
-  return known
+  if (isConfined()) cachedHandover ??= JSON.parse(readFileSync(HANDOVER_FILE, 'utf8')) as Handover
+  return cachedHandover
 }
 
 /** Holds a confined node's `tmp`, its `cache`, and the `environments` that it builds. Root runs nothing from there. */
@@ -58,13 +61,17 @@ export function confinedFolder(dataDir: string): string {
   return join(dataDir, 'confined')
 }
 
-/** The directory in whose `environments` this process can build. Those in `shared` are read-only to a confined node. */
-export function buildsIn(shared: string): string {
+/**
+ * The directory under which this process can build `environments`. Those in `shared` are read-only to a confined node.
+ */
+export function environmentBuildRoot(shared: string): string {
   const dataDir = handover()?.dataDir
   return dataDir === undefined ? shared : confinedFolder(dataDir)
 }
 
-/** The node has the devices that existed at its start, but sees drivers that are loaded later. */
+/**
+ * Warns about GPU drivers that were loaded after the node started: it sees the driver, but not its new device nodes.
+ */
 export function lateDriverWarnings(exists: (path: string) => boolean = existsSync): string[] {
   return Object.entries({ '/proc/driver/nvidia': '/dev/nvidiactl', '/sys/class/kfd/kfd': '/dev/kfd' })
     .filter(([driver, device]) => exists(driver) && !exists(device))

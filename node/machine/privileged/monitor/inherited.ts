@@ -2,16 +2,17 @@
 import { fstatSync, readFileSync, readSync } from 'node:fs'
 import { handover } from './confined.ts'
 
-const taken = new Set<number>()
+const takenFds = new Set<number>()
 
 /**
- * The option for `listen` or `bind` that uses root's socket. The caller owns it, so it is returned only once.
- * @param host empty for all addresses of IPv4 and IPv6
+ * The `listen` or `bind` option for using a socket that root has bound. The caller takes ownership, so each socket is
+ * returned only once.
+ * @param host empty for all IPv4 and IPv6 addresses
  */
 export function takeSocket(protocol: 'tcp' | 'udp', host: string, port: number): { fd: number } | undefined {
   const bound = handover()?.ports.find((each) => each.protocol === protocol && each.host === host && each.port === port)
-  if (bound === undefined || taken.has(bound.fd)) return undefined
-  taken.add(bound.fd)
+  if (bound === undefined || takenFds.has(bound.fd)) return undefined
+  takenFds.add(bound.fd)
   return { fd: bound.fd }
 }
 

@@ -1,12 +1,14 @@
-/** A confined node gets its TLS key as a copy. A mount would miss a renewal, which replaces the file or a link to it. */
+/**
+ * A confined node gets its TLS key as a copy. A mount would miss a renewal, which replaces the file or a symlink to it.
+ */
 import { closeSync, ftruncateSync, openSync, readFileSync, unlinkSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 
 const REFRESH_MS = 60_000
 
 /**
- * Keeps a current copy of a file. The copy has no name, so it ends with the processes that hold it.
- * @param folder one that only root can enter
+ * Keeps an up-to-date copy of a file. The copy is unlinked, so it disappears with the processes that hold it open.
+ * @param folder a directory that only root can enter
  * @returns a read-only descriptor
  */
 export function liveCopy(path: string, folder: string, refreshMs = REFRESH_MS): { fd: number; close: () => void } {

@@ -1,7 +1,7 @@
 /**
- * The monitor: the part of a confined node that keeps root. `swarm start` becomes this program by execve, so it has the
- * pid that terminals and service managers know. It starts the node, serves its verbs, and cleans up after it. If the
- * monitor is killed, the kernel kills the node, and the next start cleans up.
+ * The monitor: the part of a confined node that keeps root. `swarm start` execs this program, so it has the pid that
+ * terminals and service managers know. It starts the node, serves its privileged operations ("verbs"), and cleans up
+ * after it. If the monitor is killed, the kernel kills the node, and the next start cleans up.
  */
 import { spawnSync } from 'node:child_process'
 import { fstatSync, lstatSync, openSync, rmSync } from 'node:fs'
@@ -13,28 +13,28 @@ import { RESTART_CODE } from './confined.ts'
 import { serveGrants } from './grants/server.ts'
 import { launch } from './launch.ts'
 import { copyOutput } from './output.ts'
-import { PLAN, type Plan } from './plan.ts'
+import { MONITOR_PLAN_VARIABLE, type Plan } from './plan.ts'
 import { NODE_STDIO, serveVerbs } from './rpc/server.ts'
 import { forwardSignals } from './signals.ts'
 import { killLeftovers } from './user.ts'
 import { liveCopy } from './live-copy.ts'
 
-/** The exit code of `swarm` for a failure of its own. */
-const INTERNAL = 120
-const LAST_OUTPUT_MS = 2000
+/** The exit code of `swarm` for an internal error. */
+const INTERNAL_ERROR_CODE = 120
+const OUTPUT_DRAIN_MS = 2000
 
-/** Resolves when the node has ended, and nothing is left of it. */
-async function runNode({ node, owner, stateDir, policy, copied: originals }: Plan) {
+/** Resolves when the node has exited and has been cleaned up. */
+async function runNode({ node, owner, stateDir, policy, copied: pathsToCopy }: Plan) {
   lock(stateDir)
   await killLeftovers(node.uid)
   await using cleanup = new AsyncDisposableStack()
   const copy = (path: string): number => cleanup.adopt(liveCopy(path, stateDir), ({ close }) => close()).fd
-  const files = Object.fromEntries(originals.map((path) => [path, copy(path)]))
+  const files = Object.fromEntries(pathsToCopy.map((path) => [path, copy(path)]))
   const { child, confined, run } = launch({ ...node, files, env: { ...process.env, ...node.env } }, NODE_STDIO)
   const verbs = serveVerbs(child, { owner, stateDir, policy })
   const exited = new Promise((resolve) => child.once('exit', resolve))
   const signals = forwardSignals(child)
-  const copied = Promise.allSettled([
+  const outputDrained = Promise.allSettled([
     copyOutput(child.stdout, process.stdout),
     copyOutput(child.stderr, process.stderr)
   ])
@@ -43,7 +43,7 @@ async function runNode({ node, owner, stateDir, policy, copied: originals }: Pla
     child.kill('SIGKILL')
     await killLeftovers(node.uid)
     rmSync(node.socket, { force: true })
-    await Promise.race([copied, delay(LAST_OUTPUT_MS)])
+    await Promise.race([outputDrained, delay(OUTPUT_DRAIN_MS)])
   })
   await confined
   const grants = await serveGrants({
@@ -56,7 +56,7 @@ async function runNode({ node, owner, stateDir, policy, copied: originals }: Pla
   cleanup.defer(async () => await grants.close())
   run()
   await exited
-  if (child.signalCode === null) return { code: child.exitCode ?? INTERNAL, signals }
+  if (child.signalCode === null) return { code: child.exitCode ?? INTERNAL_ERROR_CODE, signals }
   process.stderr.write(`the node was ended by ${child.signalCode}\n`)
   return { code: 128 + constants.signals[child.signalCode], signals }
 }
@@ -68,8 +68,8 @@ function lock(stateDir: string): void {
     throw new Error(`another node is using ${stateDir}; \`swarm stop\` stops it`)
 }
 
-function startAgain({ argv, env, logFile }: Plan['restart'], hasLostTerminal: boolean): void {
-  // The shell would follow a link. No process of the node is left that could make one after this check.
+function restart({ argv, env, logFile }: Plan['restart'], hasLostTerminal: boolean): void {
+  // The shell would follow a symlink. No process of the node is left that could create one after this check.
   if (lstatSync(logFile, { throwIfNoEntry: false })?.isFile() === false) rmSync(logFile)
   const redirect = hasLostTerminal ? ['-c', 'exec "$@" >>"$0" 2>&1 </dev/null', logFile] : []
   process.execve?.('/bin/sh', ['/bin/sh', ...redirect, ...argv], { ...process.env, ...env })
@@ -81,13 +81,13 @@ function reasonOf(error: unknown): string {
 }
 
 try {
-  const plan = JSON.parse(process.env[PLAN] ?? '') as Plan
-  delete process.env[PLAN]
+  const plan = JSON.parse(process.env[MONITOR_PLAN_VARIABLE] ?? '') as Plan
+  delete process.env[MONITOR_PLAN_VARIABLE]
   const { code, signals } = await runNode(plan)
   if (code === RESTART_CODE && !signals.has('SIGTERM') && !signals.has('SIGUSR1'))
-    startAgain(plan.restart, signals.has('SIGHUP') && !fstatSync(2).isFile())
+    restart(plan.restart, signals.has('SIGHUP') && !fstatSync(2).isFile())
   process.exit(code === RESTART_CODE ? 0 : code)
 } catch (error) {
   process.stderr.write(`error: ${reasonOf(error)}\n`)
-  process.exit(INTERNAL)
+  process.exit(INTERNAL_ERROR_CODE)
 }

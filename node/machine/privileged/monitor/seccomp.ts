@@ -1,7 +1,8 @@
 /**
- * A confined node's filter: that of jobs, and rules for its files. On disk these belong to root, so none may be setuid
- * or setgid, or a FIFO that blocks root's commands. File capabilities need CAP_SETFCAP, which the node lacks.
- * Jobs and builds can still make FIFOs for the node, and files that are setuid to a job's uid; chown clears that bit.
+ * A confined node's seccomp filter: the job filter, plus rules for the files that the node creates. On disk these
+ * belong to root, so none may be setuid or setgid, or a FIFO that blocks root's commands. File capabilities need
+ * CAP_SETFCAP, which the node lacks. Jobs and builds can still create FIFOs for the node, and files that are setuid to
+ * a job's uid; chown clears that bit.
  */
 import {
   ARG0,
@@ -20,12 +21,12 @@ const EPERM = 1
 const ENOSYS = 38
 const SETUID_OR_SETGID = 0o6000
 /** O_CREAT and O_TMPFILE. Without them, the mode's register can hold anything. */
-const CREATES = 0o100 | 0o20000000
+const CREATE_FLAGS = 0o100 | 0o20000000
 
 interface Rule {
   x64: number
   arm64?: number
-  /** The call fails if each of these arguments has one of these bits. */
+  /** Bit masks, keyed by argument index. The call fails if every listed argument has a bit of its mask set. */
   bits?: Record<number, number>
   error?: number
 }
@@ -37,26 +38,26 @@ const RULES: Record<string, Rule> = {
   fchmodat: { x64: 268, arm64: 53, bits: { 2: SETUID_OR_SETGID } },
   fchmodat2: { x64: 452, arm64: 452, bits: { 2: SETUID_OR_SETGID } },
   creat: { x64: 85, bits: { 1: SETUID_OR_SETGID } },
-  open: { x64: 2, bits: { 1: CREATES, 2: SETUID_OR_SETGID } },
-  openat: { x64: 257, arm64: 56, bits: { 2: CREATES, 3: SETUID_OR_SETGID } },
+  open: { x64: 2, bits: { 1: CREATE_FLAGS, 2: SETUID_OR_SETGID } },
+  openat: { x64: 257, arm64: 56, bits: { 2: CREATE_FLAGS, 3: SETUID_OR_SETGID } },
   // Its mode is in a structure, which a filter cannot read. Programs fall back to openat.
   openat2: { x64: 437, arm64: 437, error: ENOSYS },
   mknod: { x64: 133 },
   mknodat: { x64: 259, arm64: 33 }
 }
 
-/** Undefined on an architecture without a table. */
+/** The compiled filter. Undefined on an unsupported architecture. */
 export function nodeFilter(machine: string = process.arch): Buffer | undefined {
-  const ofJobs = seccompProgram(machine)
-  if (ofJobs === undefined || (machine !== 'x64' && machine !== 'arm64')) return undefined
-  // These rules only deny. All else reaches the filter of jobs, which also checks the architecture.
-  return Buffer.concat([encode(Object.values(RULES).flatMap((rule) => deny(rule[machine], rule))), ofJobs])
+  const jobFilter = seccompProgram(machine)
+  if (jobFilter === undefined || (machine !== 'x64' && machine !== 'arm64')) return undefined
+  // These rules only deny. Everything else falls through to the job filter, which also checks the architecture.
+  return Buffer.concat([encode(Object.values(RULES).flatMap((rule) => deny(rule[machine], rule))), jobFilter])
 }
 
 function deny(nr: number | undefined, { bits = {}, error = EPERM }: Rule): Instruction[] {
   if (nr === undefined) return []
-  const rest: Instruction[] = [[RETURN, 0, 0, errno(error)]]
+  const body: Instruction[] = [[RETURN, 0, 0, errno(error)]]
   for (const [index, mask] of Object.entries(bits))
-    rest.unshift([LOAD, 0, 0, ARG0 + 8 * Number(index)], [JSET, 0, rest.length, mask])
-  return [[LOAD, 0, 0, NR], [JEQ, 0, rest.length, nr], ...rest]
+    body.unshift([LOAD, 0, 0, ARG0 + 8 * Number(index)], [JSET, 0, body.length, mask])
+  return [[LOAD, 0, 0, NR], [JEQ, 0, body.length, nr], ...body]
 }

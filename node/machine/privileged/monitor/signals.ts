@@ -1,11 +1,14 @@
-/** Passes the monitor's signals on to the node, which has no terminal and whose pid no service manager knows. */
+/** Forwards the monitor's signals to the node, which has no terminal and whose pid no service manager knows. */
 import type { ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
 import { readText } from '../host/read.ts'
 
 const POLL_MS = 500
 
-/** Returns the signals so far. The handlers stay, so that a repeated signal does not interrupt the cleanup. */
+/**
+ * Returns a live set of the signals received. The handlers stay installed, so that a repeated signal does not interrupt
+ * the cleanup.
+ */
 export function forwardSignals(child: ChildProcess): ReadonlySet<NodeJS.Signals> {
   const received = new Set<NodeJS.Signals>()
   const forward = (signal: NodeJS.Signals): void => {

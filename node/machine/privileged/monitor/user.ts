@@ -7,38 +7,41 @@ import { readText } from '../host/read.ts'
 import { until } from '../host/wait.ts'
 import { FIRST_UID, UID_COUNT } from '../names.ts'
 
-/** The uids of jobs, and after them the one of volumes. */
-const SHARED_UIDS = UID_COUNT + 1
-/** They follow those, and end below the next range that systemd uses. */
-const NODE_UIDS = 0x07000000
-const KILL_MS = 10_000
+/** The number of job uids, plus one for volumes. */
+const SHARED_UID_COUNT = UID_COUNT + 1
+/** The number of node uids. They follow the shared uids, and end below the next range that systemd uses. */
+const NODE_UID_COUNT = 0x07000000
+const KILL_TIMEOUT_MS = 10_000
 
 /** Each data directory has its own uid and gid, so that nodes cannot signal or inspect each other. */
 export function nodeUidOf(dataDir: string): number {
   const { dev, ino } = statSync(dataDir, { bigint: true })
   const digest = createHash('sha256').update(`swarm/node-uid/v1|${dev}|${ino}`).digest()
-  return FIRST_UID + SHARED_UIDS + (digest.readUInt32BE(0) % NODE_UIDS)
+  return FIRST_UID + SHARED_UID_COUNT + (digest.readUInt32BE(0) % NODE_UID_COUNT)
 }
 
-/** In its namespace the node is uid 0, and jobs and volumes keep their numbers. */
+/** The uid map of the node's user namespace: the node is uid 0, and job and volume uids map to themselves. */
 export function idMapOf(uid: number): string {
-  return `0 ${uid} 1\n${FIRST_UID} ${FIRST_UID} ${SHARED_UIDS}\n`
+  return `0 ${uid} 1\n${FIRST_UID} ${FIRST_UID} ${SHARED_UID_COUNT}\n`
 }
 
-/** Kills the programs that a node has left. They can leave its session, but not its uid. */
+/**
+ * Kills a node's leftover processes. They are found by uid, because they can leave its session but not change their
+ * uid.
+ */
 export async function killLeftovers(uid: number): Promise<void> {
-  const killIfLeft = (pid: number): boolean => {
+  const killIfLeftover = (pid: number): boolean => {
     const status = readText(`/proc/${pid}/status`)
-    // A process whose first thread has ended looks like a zombie too.
+    // A live process whose main thread has exited also shows as a zombie.
     const isDead = status.includes('\nState:\tZ') && status.includes('\nThreads:\t1\n')
     if (isDead || !status.includes(`\nUid:\t${uid}\t`)) return false
     try {
       process.kill(pid, 'SIGKILL')
     } catch {
-      // It has just ended, and the next round finds its children.
+      // It has just exited. The next pass finds its children.
     }
     return true
   }
-  if (await until(() => allPids().reverse().filter(killIfLeft).length === 0, KILL_MS)) return
+  if (await until(() => allPids().reverse().filter(killIfLeftover).length === 0, KILL_TIMEOUT_MS)) return
   throw new PrivilegedError('destroy-incomplete', `processes of the node's uid ${uid} do not end; restart the machine`)
 }

@@ -1,6 +1,6 @@
 /**
- * Makes TCP use BBR in a job's tunnel, because Reno and CUBIC take every lost packet for congestion. It is set on the routes:
- * unlike a namespace's default, they are not limited by the host's `tcp_allowed_congestion_control`.
+ * Makes TCP use BBR in a job's tunnel, because Reno and CUBIC treat every lost packet as congestion. It is set per
+ * route, because routes, unlike a namespace's default, are not limited by the host's `tcp_allowed_congestion_control`.
  */
 import { runAny } from '../host/command.ts'
 import { readText } from '../host/read.ts'
@@ -23,7 +23,7 @@ function routeOf(cidr: string): string[] {
   return [`${network.join('.')}/${length} src ${address}`]
 }
 
-/** Whether the kernel has BBR, or a module that it loads for the first such route. */
+/** Whether the kernel has BBR, or can load it as a module on first use. */
 export async function hasBbr(): Promise<boolean> {
   if (/\bbbr\b/.test(readText('/proc/sys/net/ipv4/tcp_available_congestion_control'))) return true
   if (readText('/proc/sys/kernel/modules_disabled').trim() !== '0') return false

@@ -1,4 +1,4 @@
-/** A job's WireGuard device. The kernel makes it if it can, and wireguard-go otherwise. */
+/** A job's WireGuard device: the kernel's implementation if available, and wireguard-go otherwise. */
 import { runAny } from '../host/command.ts'
 import { kernelSet, kernelStats } from './kernel-wireguard.ts'
 import type { Names } from '../names.ts'
@@ -6,14 +6,14 @@ import { type UapiLines, uapiSet, uapiStats } from './uapi.ts'
 import type { JobRecord } from '../record.ts'
 import type { PeerStats } from '../verbs.ts'
 
-/** What makes the device. */
+/** The WireGuard implementation. */
 export type DeviceKind = JobRecord['device']
 
 /** Finds out whether the kernel can make WireGuard devices, by making one and removing it again. */
 export async function hasKernelWireguard(): Promise<boolean> {
   const probe = `swp${process.pid}`
-  const made = await runAny(['ip', 'link', 'add', probe, 'type', 'wireguard'])
-  if (made.code !== 0) return false
+  const result = await runAny(['ip', 'link', 'add', probe, 'type', 'wireguard'])
+  if (result.code !== 0) return false
   await runAny(['ip', 'link', 'del', probe])
   return true
 }

@@ -1,25 +1,25 @@
 /**
- * Runs scripts of nft in the node's own namespace. A provider has a shell that waits for them: a path of a tunnel is often
- * set while a mesh forms, and starting nft from the node itself would stop the node meanwhile (see `helper.ts`).
+ * Runs nft scripts in the node's own namespace. A provider keeps a shell running for them: tunnel paths change often
+ * while a mesh forms, and spawning nft from the node would block it each time (see `helper.ts`).
  */
 import { run } from '../host/command.ts'
 import { NetShell } from './net-shell.ts'
 
-/** A path of the namespace that `nsenter` is in already. */
+/** The current network namespace, so `nsenter` changes nothing. */
 const OWN_NAMESPACE = '/proc/self/ns/net'
 
-/** The scripts of one node. */
+/** Runs one node's nft scripts. */
 export class HostShell {
   #shell: NetShell | undefined
 
-  /** Keeps a shell running from now on, or ends it. */
-  async keepReady(isWanted: boolean): Promise<void> {
+  /** Starts or stops the persistent shell. */
+  async keepReady(isEnabled: boolean): Promise<void> {
     const shell = this.#shell
-    this.#shell = isWanted ? (shell ?? new NetShell(OWN_NAMESPACE)) : undefined
-    if (!isWanted) await shell?.close()
+    this.#shell = isEnabled ? (shell ?? new NetShell(OWN_NAMESPACE)) : undefined
+    if (!isEnabled) await shell?.close()
   }
 
-  /** Applies a script as a whole. Rejects with `tool-failed`. */
+  /** Applies a script atomically. Rejects with `tool-failed`. */
   async nft(script: string): Promise<void> {
     const argv: [string, ...string[]] = ['nft', '-f', '-']
     if (this.#shell?.isAlive === false) this.#shell = new NetShell(OWN_NAMESPACE)

@@ -1,7 +1,6 @@
 /**
  * The addresses and peers of the tunnel in a job's namespace. It needs no packet filter: WireGuard accepts only packets
- * from a peer's own addresses, and the only other link that a namespace can have, the one to the internet, brings its
- * own rules.
+ * from a peer's own addresses, and the namespace's only other link, to the internet, has its own rules.
  */
 import type { Server } from 'node:net'
 import { useBbr } from './congestion.ts'
@@ -18,12 +17,12 @@ import type { OpenStream, PeerStats, TunnelPath, TunnelPeer } from '../verbs.ts'
 import { enlargeBuffers } from './wireguard-go.ts'
 
 /**
- * How long after its first peer the sockets of a tunnel get larger buffers, ms. That takes 20 ms of a core, and members
- * are connecting before. It matters only once much data flows.
+ * Delay between adding the first peer and enlarging the tunnel's socket buffers. Enlarging takes 20 ms of CPU, which
+ * would slow members while they connect, and matters only under heavy traffic.
  */
 const BUFFERS_AFTER_MS = 500
 
-/** The tunnel of one job. Only one method may run at a time, except for `join`, beside which the others can run. */
+/** The tunnel of one job. Method calls must not overlap, except that `join` may run concurrently with the others. */
 export class JobTunnel {
   readonly #device: DeviceKind
   readonly #names: Names
@@ -50,43 +49,47 @@ export class JobTunnel {
 
   /** Sets this member's addresses in the mesh. */
   async join(cidrs: readonly string[]): Promise<void> {
-    const gone = this.#cidrs.filter((cidr) => !cidrs.includes(cidr))
+    const removedCidrs = this.#cidrs.filter((cidr) => !cidrs.includes(cidr))
     this.#cidrs = [...cidrs]
-    await this.#liveShell().run([setAddresses(cidrs, gone)])
+    await this.#liveShell().run([setAddresses(cidrs, removedCidrs)])
     // Without BBR the job keeps the host's congestion control, and `swarm doctor` warns.
     await this.#shell.run([useBbr(cidrs)]).catch(() => {})
   }
 
   /** Makes these the peers of the device, and removes all others. */
   async setPeers(peers: readonly TunnelPeer[]): Promise<void> {
-    // The handshake starts as soon as the device knows a peer, so its path is there before.
+    // The handshake starts as soon as the device knows a peer, so set up the peer's path first.
     await this.#applyPaths(peers)
-    await configure(this.#device, this.#names, peerLines(this.#virtual(this.#peers), this.#virtual(peers)))
+    await configure(
+      this.#device,
+      this.#names,
+      peerLines(this.#withVirtualEndpoints(this.#peers), this.#withVirtualEndpoints(peers))
+    )
     this.#peers = structuredClone([...peers])
     if (this.#device === 'wireguard-go' && peers.length > 0)
       this.#buffersTimer ??= setTimeout(() => void enlargeBuffers(this.#names), BUFFERS_AFTER_MS).unref()
   }
 
-  /** Lets a socket of the node send and receive at the tunnel's port, and peers have paths. */
+  /** Lets the node's probe socket share the tunnel's UDP port, and enables per-peer network paths. */
   async openPaths(probePort: number): Promise<void> {
     await this.#paths.open(probePort)
   }
 
   /**
-   * Sends the datagrams to a peer over another path. Returns whether WireGuard got another endpoint for that, which
-   * happens if the family changes.
+   * Switches a peer to another network path. Returns whether its WireGuard endpoint changed, which happens if the
+   * address family changes.
    */
   async switchPath(publicKey: Uint8Array, path: TunnelPath): Promise<boolean> {
     const key = hexKey(publicKey)
-    const before = this.#peers.find((peer) => hexKey(peer.publicKey) === key)
-    if (before === undefined)
+    const current = this.#peers.find((peer) => hexKey(peer.publicKey) === key)
+    if (current === undefined)
       throw new PrivilegedError('bad-argument', `job ${this.#names.name} has no peer with this key`)
-    const peers = this.#peers.map((peer) => (peer === before ? { ...peer, path: structuredClone(path) } : peer))
+    const peers = this.#peers.map((peer) => (peer === current ? { ...peer, path: structuredClone(path) } : peer))
     await this.#applyPaths(peers)
     this.#peers = peers
     const isSame =
-      before.path !== undefined &&
-      this.#paths.endpointOf(key, path).address === this.#paths.endpointOf(key, before.path).address
+      current.path !== undefined &&
+      this.#paths.endpointOf(key, path).address === this.#paths.endpointOf(key, current.path).address
     if (!isSame) await this.repeatEndpoint(publicKey)
     return !isSame
   }
@@ -102,10 +105,10 @@ export class JobTunnel {
 
   /** @param listen opens a listener on the namespace's loopback */
   async routeStreams(addresses: readonly string[], open: OpenStream, listen: () => Promise<Server>): Promise<void> {
-    const own = this.meshAddress
-    if (own === undefined) throw new PrivilegedError('no-network', `job ${this.#names.name} has no address yet`)
+    const meshAddress = this.meshAddress
+    if (meshAddress === undefined) throw new PrivilegedError('no-network', `job ${this.#names.name} has no address yet`)
     this.#streams ??= new StreamRoutes(this.#names, await listen())
-    const commands = await this.#streams.change(own, addresses, open)
+    const commands = await this.#streams.change(meshAddress, addresses, open)
     await this.#liveShell().run(commands)
   }
 
@@ -119,19 +122,19 @@ export class JobTunnel {
   }
 
   /**
-   * The shell of a tunnel that never had an address or a peer, and that another job can use after a change of its key.
-   * Undefined if this one had.
+   * The namespace's shell, if the tunnel is unused, so that another job can reuse it with a new key. Undefined if it
+   * has an address, a peer or a changed MTU.
    */
   get unusedShell(): NetShell | undefined {
     return this.#cidrs.length + this.#peers.length > 0 || this.#mtu !== MTU ? undefined : this.#shell
   }
 
-  /** Removes the rules of the paths. They are not in the job's namespace, so they do not disappear with it. */
+  /** Removes the paths' nftables rules. They are not in the job's namespace, so they do not disappear with it. */
   async closePaths(): Promise<void> {
     await this.#paths.close()
   }
 
-  /** Ends the shell, because a namespace exists as long as a process is in it. */
+  /** Stops the shell, because a namespace exists as long as a process is in it. */
   async close(): Promise<void> {
     this.#paths.abandon()
     clearTimeout(this.#buffersTimer)
@@ -145,8 +148,8 @@ export class JobTunnel {
     await this.#paths.apply({ peers: new Map(paths), isStrict: paths.length > 0 && paths.length === peers.length })
   }
 
-  /** The peers with the endpoints that WireGuard knows. */
-  #virtual(peers: readonly TunnelPeer[]): TunnelPeer[] {
+  /** Replaces each peer's endpoint with the virtual endpoint that WireGuard sees. */
+  #withVirtualEndpoints(peers: readonly TunnelPeer[]): TunnelPeer[] {
     return peers.map((peer) =>
       peer.path === undefined ? peer : { ...peer, endpoint: this.#paths.endpointOf(hexKey(peer.publicKey), peer.path) }
     )

@@ -9,16 +9,16 @@ import { NetShell, type ShellCommand } from './net-shell.ts'
 import type { UapiLines } from './uapi.ts'
 import type { PeerStats } from '../verbs.ts'
 
-/** Makes a device in the job's namespace. Its UDP socket belongs to the node's namespace, from which it is made. */
+/** Creates a device in the job's namespace. Its UDP socket stays in the node's namespace, where the command runs. */
 export async function createKernelDevice(names: Names): Promise<void> {
   await run(['ip', 'link', 'add', TUNNEL_LINK, 'netns', names.namespace, 'type', 'wireguard'])
 }
 
 /**
- * Applies lines of the userspace API through `wg set`. `wg` reads keys only from files, and Ubuntu's AppArmor profile lets
- * it open none but those in /etc/wireguard. So each key comes through a pipe, as in wg-quick. A shell makes the pipes,
- * because Node's are sockets, which cannot be opened as /dev/stdin.
- * @param link the name by which `wg` knows the device
+ * Applies lines of the userspace API through `wg set`. `wg` reads keys only from files, and Ubuntu's AppArmor profile
+ * lets it open only those in /etc/wireguard. So each key is passed through a pipe, as in wg-quick. A shell creates the
+ * pipes, because Node's are sockets, which cannot be opened as /dev/stdin.
+ * @param link the interface name
  */
 export async function kernelSet(names: Names, lines: UapiLines, link = TUNNEL_LINK): Promise<void> {
   const shell = new NetShell(names.namespacePath)
@@ -62,8 +62,8 @@ export function parseDump(text: string): PeerStats[] {
     })
 }
 
-/** What `wg set` calls the settings of the userspace API. It has no name for others. */
-const NAMES: Readonly<Record<string, string>> = {
+/** Maps userspace API keys to `wg set` options. Other keys have no such option. */
+const WG_OPTIONS: Readonly<Record<string, string>> = {
   public_key: 'peer',
   private_key: 'private-key',
   preshared_key: 'preshared-key',
@@ -84,7 +84,7 @@ export function wgCommands(link: string, lines: UapiLines): ShellCommand[] {
       commands.push(command)
     }
     const { argv } = command
-    const name = NAMES[key]
+    const name = WG_OPTIONS[key]
     const base64 = Buffer.from(value, 'hex').toString('base64')
     const isSecret = key === 'private_key' || key === 'preshared_key'
     if (isSecret) command.input = base64

@@ -1,11 +1,11 @@
 /**
- * A shell inside a job's network namespace. It is started when the namespace is made, and runs the host tools that it
- * reads on its standard input: it took six of them to join a job's mesh, and starting each from the node would stop that.
+ * A persistent shell inside a job's network namespace, started when the namespace is created. It runs the commands that
+ * it reads from stdin. Joining a job's mesh takes six tool calls, and spawning each from the node would block the node.
  */
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { Helper } from '../host/helper.ts'
-import { inNetwork, type UserNamespaces } from '../names.ts'
+import { nsenterNetworkArgs, type UserNamespaces } from '../names.ts'
 
 /** A tool with its arguments and its input. */
 export interface ShellCommand {
@@ -13,13 +13,13 @@ export interface ShellCommand {
   input?: string
 }
 
-/** The shell of one namespace. It does one run after the other. A namespace exists as long as a process is in it. */
+/** The shell of one namespace. It runs scripts one at a time, and keeps the namespace alive while it runs. */
 export class NetShell extends Helper {
-  /** @param namespacePath a path of the namespace, which has to exist only now */
+  /** @param namespacePath a path of the namespace, which only has to exist while the shell starts */
   constructor(namespacePath: string, userNamespaces?: UserNamespaces) {
     super([
       'nsenter',
-      ...inNetwork({ namespacePath, userNamespaces }),
+      ...nsenterNetworkArgs({ namespacePath, userNamespaces }),
       '--',
       tool('setpriv'),
       '--pdeathsig=KILL',
@@ -36,21 +36,21 @@ export class NetShell extends Helper {
   }
 }
 
-/** Answers with an empty line after a success, or else with the exit code and the last lines of output. */
-const ANSWER = `code=$?
+/** Prints an empty line on success, or else the exit code and the last lines of output. */
+const PRINT_RESULT = `code=$?
 [ $code = 0 ] && echo || printf 'exited %s: %s\\n' $code "$(printf %s "$output" | tail -n 4 | tr '\\n' '|')"`
 
-/** The shell script of one run: a subshell that stops at the first failure, and the answer. */
+/** The shell script for one `run`: a subshell that stops at the first failure, followed by `PRINT_RESULT`. */
 export function scriptText(commands: ShellCommand[]): string {
-  const lines = commands.flatMap(({ argv: [file, ...args], input }, at) => {
+  const lines = commands.flatMap(({ argv: [file, ...args], input }, index) => {
     const command = [tool(file), ...args].map(quote).join(' ')
     if (input === undefined) return [`${command} </dev/null`]
-    const delimiter = `swarm-input-${at}`
+    const delimiter = `swarm-input-${index}`
     if (input.split('\n').includes(delimiter))
       throw new PrivilegedError('bad-argument', 'the input contains the line that ends it')
     return [`${command} <<'${delimiter}'`, input.replace(/\n$/, ''), delimiter]
   })
-  return ['output=$(', 'exec 2>&1', 'set -e', ...lines, ')', ANSWER].join('\n')
+  return ['output=$(', 'exec 2>&1', 'set -e', ...lines, ')', PRINT_RESULT].join('\n')
 }
 
 function quote(word: string): string {

@@ -1,6 +1,5 @@
 /**
- * A job's network namespace. Its links are `lo`, the tunnel and, if the job is connected to the internet, that of
- * `egress.ts`.
+ * A job's network namespace. Its interfaces are `lo`, the tunnel and, with internet access, the veth from `egress.ts`.
  */
 import { existsSync } from 'node:fs'
 import { readdir, unlink } from 'node:fs/promises'
@@ -18,10 +17,10 @@ export async function deleteNamespace(names: Names): Promise<void> {
   if (result.code !== 0) await unlink(names.namespacePath).catch(() => {})
 }
 
-/** The command that gives the tunnel its addresses and removes those of `gone`. */
-export function setAddresses(cidrs: readonly string[], gone: readonly string[]): ShellCommand {
+/** The command that sets the tunnel's addresses and removes those in `removedCidrs`. */
+export function setAddresses(cidrs: readonly string[], removedCidrs: readonly string[]): ShellCommand {
   const lines = [
-    ...gone.map((cidr) => `addr del ${cidr} dev ${TUNNEL_LINK}`),
+    ...removedCidrs.map((cidr) => `addr del ${cidr} dev ${TUNNEL_LINK}`),
     ...cidrs.map((cidr) => `addr replace ${cidr} dev ${TUNNEL_LINK}${cidr.includes(':') ? ' nodad' : ''}`)
   ]
   return { argv: ['ip', '-batch', '-'], input: lines.join('\n') }

@@ -1,7 +1,7 @@
 /**
- * Makes a job's network in two steps. The first takes 50-100 ms, most of it waiting for the kernel, and needs to know
- * nothing of the job: it makes the namespace and the device in it. The second sets the job's key and port and takes 1-2
- * ms. Nothing in the namespace is named after the job, so the second step does not have to spawn a process.
+ * Creates a job's network in two steps. The first is job-independent: it creates the namespace and its device, and
+ * takes 50-100 ms, mostly waiting for the kernel. The second sets the job's key and port, and takes 1-2 ms. Nothing in
+ * the namespace is named after the job, so the second step does not have to spawn a process.
  */
 import { mkdir } from 'node:fs/promises'
 import { run } from '../host/command.ts'
@@ -15,13 +15,16 @@ import type { NetworkSpec } from '../verbs.ts'
 import { startDaemon } from './wireguard-go.ts'
 
 /**
- * MTU of a new tunnel, the smallest that IPv6 allows. WireGuard adds up to 80 bytes, and some lines take less than 1500:
- * there a session would come up and larger packets never arrive.
+ * MTU of a new tunnel, the smallest that IPv6 allows. WireGuard adds up to 80 bytes, and some uplinks have an MTU below
+ * 1500: there the handshake would succeed, but larger packets would be lost.
  */
 export const MTU = 1280
 
-/** Lines for `ip -batch` that make a link to nowhere. More kernels have veth pairs than dummy links. */
-export const DEAD_END = [
+/**
+ * Commands for `ip -batch` that create a blackhole interface. It is a veth pair, because more kernels support those
+ * than dummy links.
+ */
+export const BLACKHOLE_LINK_COMMANDS = [
   `link add ${TUNNEL_LINK} type veth peer name void0`,
   `link set ${TUNNEL_LINK} arp off addrgenmode none`,
   'link set void0 arp off addrgenmode none',
@@ -29,8 +32,8 @@ export const DEAD_END = [
 ]
 
 /**
- * The first step: makes a namespace, and a device in it that is up and has no key, address or peer. Returns a shell
- * that waits inside. `onSpawn` records the daemon of wireguard-go.
+ * The first step: creates a namespace with a device that is up and has no key, address or peer. Returns a shell that
+ * runs inside it. `onSpawn` records the wireguard-go process.
  */
 export async function buildNetwork(
   kind: DeviceKind,
@@ -39,16 +42,20 @@ export async function buildNetwork(
 ): Promise<NetShell> {
   const daemon = kind === 'wireguard-go' ? startDaemon(names, onSpawn) : undefined
   await Promise.all([daemon, run(['ip', 'netns', 'add', names.namespace])])
-  // To move a device there takes 20-30 ms, all of it waiting for the kernel. It is down at first.
+  // Moving a device into a namespace takes 20-30 ms, all of it waiting for the kernel, and leaves the device down.
   if (kind === 'wireguard-go') await run(['ip', 'link', 'set', names.link, 'netns', names.namespace])
   if (kind === 'kernel') await createKernelDevice(names)
-  return await raiseLinks(kind, names)
+  return await bringLinksUp(kind, names)
 }
 
-/** Brings up the links of a new namespace. Returns a shell that waits inside. */
-export async function raiseLinks(kind: DeviceKind, names: Names): Promise<NetShell> {
+/** Brings up the links of a new namespace. Returns a shell that runs inside it. */
+export async function bringLinksUp(kind: DeviceKind, names: Names): Promise<NetShell> {
   const shell = new NetShell(names.namespacePath, names.userNamespaces)
-  const link = { kernel: [], 'wireguard-go': [`link set ${names.link} name ${TUNNEL_LINK}`], none: DEAD_END }[kind]
+  const link = {
+    kernel: [],
+    'wireguard-go': [`link set ${names.link} name ${TUNNEL_LINK}`],
+    none: BLACKHOLE_LINK_COMMANDS
+  }[kind]
   const lines = [...link, 'link set lo up', `link set ${TUNNEL_LINK} mtu ${MTU} up`]
   try {
     await shell.run([{ argv: ['ip', '-batch', '-'], input: lines.join('\n') }])
@@ -68,8 +75,8 @@ export async function clearNetwork(kind: DeviceKind, names: Names): Promise<void
 }
 
 /**
- * The second step: sets the job's key and port. The UAPI socket of a device that was made ahead of time keeps its first
- * name, which `names` has to contain.
+ * The second step: sets the job's key and port. A device from the warm pool keeps its original UAPI socket path, which
+ * `names` must contain.
  */
 export async function assignNetwork(kind: DeviceKind, names: Names, spec: NetworkSpec): Promise<void> {
   await mkdir(names.folder, { recursive: true, mode: 0o700 })

@@ -1,4 +1,7 @@
-/** The rules by which nftables sends a tunnel's datagrams on their paths (see `path.ts`), as scripts for nft. */
+/**
+ * Generates the nft scripts that steer a tunnel's datagrams onto the network paths that the node chooses (see
+ * `path.ts`).
+ */
 import { isIPv4 } from 'node:net'
 import type { Names } from '../names.ts'
 import type { TunnelPath } from '../verbs.ts'
@@ -6,7 +9,7 @@ import type { TunnelPath } from '../verbs.ts'
 /** Port of every virtual endpoint. It never appears on the wire. */
 export const VIRTUAL_PORT = 40001
 
-/** Length of the largest probe that a host sends which never asks for the MTU of a path, UDP's header included. */
+/** Size of the largest probe from a host that does no path MTU discovery, including the UDP header. */
 const SMALL_PROBE_BYTES = 1240
 
 export type Family = 4 | 6
@@ -19,33 +22,34 @@ export type Endpoint = TunnelPath['to']
 export interface PathRules {
   /** UDP port of the tunnel. */
   port: number
-  /** UDP port of the node's own socket that shares the tunnel's port. */
+  /** UDP port of the node's probe socket, whose traffic shares the tunnel's port. */
   probePort: number
-  /** The start of this job's virtual addresses. Undefined if this host has no route for the family. */
+  /** The prefix of this job's virtual addresses. Undefined if this host has no route for the address family. */
   virtual: Record<Family, string | undefined>
 }
 
-/** A peer's path in one family. */
+/** A peer's path in one address family. */
 export interface PathEnd {
+  /** The virtual address by which WireGuard knows the peer. */
   virtual: string
   to: Endpoint
-  /** The address of this host from which datagrams go there, if it has a route. */
+  /** The local source address for this destination, if there is a route. */
   source: string | undefined
   candidates: Endpoint[]
 }
 
 /** Removes the table, if there is one. */
-export function removalText({ table }: Names): string {
+export function deleteTableScript({ table }: Names): string {
   return `table inet ${table}\ndelete table inet ${table}\n`
 }
 
 /**
- * The table of one job. Its chains run before and after all others.
+ * The script for one job's table. Its chains run before and after all others.
  *
- * A probe that is larger than the path is known to take would leave in fragments, and arrive although a datagram of this
- * size does not. Linux marks it by leaving out "don't fragment", and it is dropped.
+ * A probe larger than the known path MTU would be fragmented, and arrive although an unfragmented datagram of that size
+ * would not. Linux omits the "don't fragment" bit on such a probe, so the rules drop it.
  */
-export function tableText({ table }: Names, { port, probePort, virtual }: PathRules): string {
+export function pathTableScript({ table }: Names, { port, probePort, virtual }: PathRules): string {
   const perFamily = (text: (ip: string, type: string, family: Family) => string): string =>
     FAMILIES.map((family) => text(family === 4 ? 'ip' : 'ip6', `ipv${family}_addr`, family)).join('')
   return `table inet ${table} {
@@ -98,11 +102,11 @@ ${perFamily(
 }
 
 /**
- * The elements of each set and map. Two peers can claim the same address, because two homes often have the same private
- * network. Then it belongs to the peer whose path leads there.
+ * The elements of each set and map. Two peers can claim the same address, because home networks often use the same
+ * private range. The address then goes to the peer whose active path uses it.
  *
- * WireGuard's socket chooses its own address by the route to the virtual one, or by the link on which the last packet
- * came, so the rules set the right one for the path.
+ * WireGuard's socket picks its source address from the route to the virtual address, or from the interface of the last
+ * received packet. So the rules set the right source for the path.
  */
 export function elementsOf(ends: readonly PathEnd[]): Map<string, string[]> {
   const elements = new Map<string, string[]>()
@@ -114,7 +118,9 @@ export function elementsOf(ends: readonly PathEnd[]): Map<string, string[]> {
     ...ends.flatMap(({ candidates, virtual }) => candidates.map((from) => ({ from, virtual }))),
     ...ends.map(({ to, virtual }) => ({ from: to, virtual }))
   ]
-  const peerOf = new Map(claims.map(({ from, virtual }) => [`${plainText(from.address)} . ${from.port}`, virtual]))
+  const peerOf = new Map(
+    claims.map(({ from, virtual }) => [`${canonicalAddress(from.address)} . ${from.port}`, virtual])
+  )
   for (const [from, virtual] of peerOf) add('in_peer', virtual, `${from} : ${virtual}`)
   for (const { virtual, to, source } of ends) {
     add('out_address', virtual, `${virtual} : ${to.address}`)
@@ -124,8 +130,8 @@ export function elementsOf(ends: readonly PathEnd[]): Map<string, string[]> {
   return elements
 }
 
-/** Replaces all elements of the table's sets and maps. nft applies a script as a whole or not at all. */
-export function elementsText({ table }: Names, elements: ReadonlyMap<string, string[]>): string {
+/** Replaces all elements of the table's sets and maps. nft applies a script atomically. */
+export function setElementsScript({ table }: Names, elements: ReadonlyMap<string, string[]>): string {
   const maps = FAMILIES.flatMap((family) =>
     ['out_source', 'out_port', 'out_address', 'in_peer'].map((name) => `${name}${family}`)
   )
@@ -138,7 +144,10 @@ export function familyOf(address: string): Family {
   return isIPv4(address) ? 4 : 6
 }
 
-/** The one text of an address. IPv6 allows many, and nft refuses a script that has the same address twice. */
-function plainText(address: string): string {
+/**
+ * The canonical form of an address. IPv6 allows many spellings, and nft rejects a script that has the same address
+ * twice.
+ */
+function canonicalAddress(address: string): string {
   return isIPv4(address) ? address : new URL(`http://[${address}]`).hostname.slice(1, -1)
 }

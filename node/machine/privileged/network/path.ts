@@ -1,11 +1,11 @@
 /**
- * Sends a tunnel's datagrams over paths that the node chooses. WireGuard gets a fixed virtual endpoint for each peer, and
- * rules of nftables translate it to the path in use. They are in the node's own namespace, where the tunnel's UDP socket
- * is. Setting real endpoints would not work: WireGuard follows the address from which the peer's last packet came, which
+ * Sends a tunnel's datagrams over paths that the node chooses. WireGuard gets a fixed virtual endpoint for each peer,
+ * and nftables rules translate it to the active path. The rules are in the node's own namespace, where the tunnel's UDP
+ * socket is. Setting real endpoints would not work: WireGuard roams to the source of the peer's last packet, which
  * undoes a choice within milliseconds.
  *
- * What leaves is translated before connection tracking, and what arrives after the firewall. So firewalls, routers and
- * rp_filter see ordinary datagrams of an ordinary socket.
+ * Outgoing packets are translated before connection tracking, and incoming ones after the firewall. So firewalls, NATs
+ * and rp_filter see ordinary datagrams of an ordinary socket.
  */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
@@ -14,35 +14,35 @@ import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 import {
   elementsOf,
-  elementsText,
+  setElementsScript,
   type Endpoint,
   FAMILIES,
   type Family,
   familyOf,
   type PathEnd,
   type PathRules,
-  removalText,
-  tableText,
+  deleteTableScript,
+  pathTableScript,
   VIRTUAL_PORT
 } from './path-rules.ts'
 import { KeyedQueue } from '../queues.ts'
 import type { TunnelPath } from '../verbs.ts'
 
 /**
- * Ranges of virtual addresses, the best one first. A datagram needs a route to its virtual address before the rules see
- * it. The first range of each family is meant for benchmarks, and a host's default route covers it. A host without one
- * always has a route to 127.0.0.0/8.
+ * Prefixes of virtual addresses, in order of preference. A datagram needs a route to its virtual address before the
+ * rules see it. The first range of each family is reserved for benchmarks, and a host's default route covers it. A host
+ * without a default route still has one to 127.0.0.0/8.
  */
 const VIRTUAL_RANGES: Record<Family, string[]> = { 4: ['198.18.', '127.18.'], 6: ['2001:2::'] }
 
-/** How often the addresses of this host are looked at, ms. It takes 0.1 ms. */
+/** Interval for polling this host's addresses. A poll takes 0.1 ms. */
 const WATCH_MS = 1_000
 
 /** The paths of one job. */
 export interface JobPaths {
-  /** By the hex form of the peers' keys. */
+  /** Each peer's path, keyed by its public key in hex. */
   peers: ReadonlyMap<string, TunnelPath>
-  /** Whether datagrams of WireGuard from all other addresses are dropped. */
+  /** Whether WireGuard datagrams from all other addresses are dropped. */
   isStrict: boolean
 }
 
@@ -51,15 +51,15 @@ export class Paths {
   readonly #names: Names
   readonly #port: number
   readonly #nft: (script: string) => Promise<void>
-  readonly #numbers = new Map<string, number>()
+  readonly #peerIndexes = new Map<string, number>()
   readonly #queues = new KeyedQueue()
   #rules: PathRules | undefined
   #loaded: JobPaths = { peers: new Map(), isStrict: false }
   /** The addresses of this host for which the paths were loaded. */
   #addresses = ownAddresses()
-  #watch: NodeJS.Timeout | undefined
+  #watchTimer: NodeJS.Timeout | undefined
 
-  /** @param nft runs a script of nft in the node's own namespace */
+  /** @param nft runs an nft script in the node's own namespace */
   constructor(names: Names, listenPort: number, nft: (script: string) => Promise<void>) {
     this.#names = names
     this.#port = listenPort
@@ -72,21 +72,21 @@ export class Paths {
     const ranges = FAMILIES.map(async (family) => await routedRange(family))
     const [ipv4, ipv6] = await Promise.all(ranges)
     const rules = { port: this.#port, probePort, virtual: { 4: ipv4, 6: ipv6 } }
-    await this.#nft(`${removalText(this.#names)}${tableText(this.#names, rules)}`)
+    await this.#nft(`${deleteTableScript(this.#names)}${pathTableScript(this.#names, rules)}`)
     this.#rules = rules
-    this.#watch ??= setInterval(() => this.#followAddresses(), WATCH_MS).unref()
+    this.#watchTimer ??= setInterval(() => this.#reloadIfAddressesChanged(), WATCH_MS).unref()
   }
 
-  /** The virtual endpoint of a peer. It depends on the family of the path alone. */
+  /** The virtual endpoint of a peer. It changes only with the path's address family. */
   endpointOf(key: string, { to }: TunnelPath): Endpoint {
     const family = familyOf(to.address)
-    const address = this.#virtual(key, family)
+    const address = this.#virtualAddressOf(key, family)
     if (address !== undefined) return { address, port: VIRTUAL_PORT }
     if (this.#rules === undefined) throw new PrivilegedError('bad-argument', 'openPaths comes before the first path')
     throw new PrivilegedError('path-blocked', `this host has no default route for IPv${family}, which a path needs`)
   }
 
-  /** Replaces all paths of the job in one step. */
+  /** Replaces all of the job's paths atomically. */
   async apply(paths: JobPaths): Promise<void> {
     if (this.#rules === undefined && paths.peers.size === 0) return
     for (const [key, path] of paths.peers) this.endpointOf(key, path)
@@ -97,57 +97,57 @@ export class Paths {
   async close(): Promise<void> {
     this.abandon()
     if (this.#rules === undefined) return
-    await this.#queues.run('', () => this.#nft(removalText(this.#names)))
+    await this.#queues.run('', () => this.#nft(deleteTableScript(this.#names)))
     this.#rules = undefined
   }
 
-  /** Leaves the rules to whoever removes the job. */
+  /** Stops watching addresses, but leaves the rules for the job's teardown to remove. */
   abandon(): void {
-    clearInterval(this.#watch)
+    clearInterval(this.#watchTimer)
   }
 
   async #load(paths: JobPaths): Promise<void> {
     this.#addresses = ownAddresses()
     const ends = [...paths.peers].flatMap(([key, path]) =>
-      FAMILIES.map(async (family) => await pathEnd(path, family, this.#virtual(key, family)))
+      FAMILIES.map(async (family) => await pathEnd(path, family, this.#virtualAddressOf(key, family)))
     )
     const elements = elementsOf((await Promise.all(ends)).filter((end) => end !== undefined))
     if (paths.isStrict) elements.set('strict', [String(this.#port)])
-    await this.#nft(elementsText(this.#names, elements))
+    await this.#nft(setElementsScript(this.#names, elements))
     this.#loaded = paths
   }
 
   /** Loads the paths again if the addresses of this host have changed, since the rules contain some of them. */
-  #followAddresses(): void {
+  #reloadIfAddressesChanged(): void {
     if (ownAddresses() === this.#addresses) return
     void this.#queues.run('', () => this.#load(this.#loaded)).catch(() => {})
   }
 
-  #virtual(key: string, family: Family): string | undefined {
-    const number = this.#numbers.get(key) ?? this.#numbers.size + 1
-    this.#numbers.set(key, number)
+  #virtualAddressOf(key: string, family: Family): string | undefined {
+    const peerIndex = this.#peerIndexes.get(key) ?? this.#peerIndexes.size + 1
+    this.#peerIndexes.set(key, peerIndex)
     const range = this.#rules?.virtual[family]
-    return range === undefined ? undefined : virtualAddress(range, number)
+    return range === undefined ? undefined : virtualAddress(range, peerIndex)
   }
 }
 
 /** The virtual address of a job's n-th peer. */
-export function virtualAddress(range: string, number: number): string {
-  return range.includes(':') ? `${range}${number.toString(16)}` : `${range}${number >> 8}.${number & 255}`
+export function virtualAddress(range: string, peerIndex: number): string {
+  return range.includes(':') ? `${range}${peerIndex.toString(16)}` : `${range}${peerIndex >> 8}.${peerIndex & 255}`
 }
 
 /**
- * The path of a peer in one family. In the other family than that of the path it leads to the first candidate: WireGuard
- * follows the peer there as long as its packets come that way, since a datagram cannot change its family.
+ * A peer's path in one address family. If the active path uses the other family, this is the first candidate: a
+ * datagram cannot change its family, and WireGuard replies in the family of the peer's last packet.
  */
 async function pathEnd(path: TunnelPath, family: Family, virtual: string | undefined): Promise<PathEnd | undefined> {
-  const all = [path.to, ...path.candidates].filter(({ address }) => familyOf(address) === family)
-  const [to, ...candidates] = all
+  const endpoints = [path.to, ...path.candidates].filter(({ address }) => familyOf(address) === family)
+  const [to, ...candidates] = endpoints
   if (to === undefined || virtual === undefined) return undefined
   return { virtual, to, source: await sourceTowards(to), candidates }
 }
 
-/** The addresses of all links of this host that are up, as one text. */
+/** The addresses of this host's active interfaces, joined into one string for comparison. */
 function ownAddresses(): string {
   return Object.values(networkInterfaces())
     .flatMap((infos) => infos?.map(({ address }) => address) ?? [])
@@ -163,8 +163,8 @@ async function routedRange(family: Family): Promise<string | undefined> {
 }
 
 /**
- * The address from which this host sends to another one, or undefined if it has no route. The routing table is asked by
- * connecting a UDP socket, which sends nothing.
+ * The local source address for a destination, or undefined if there is no route. Looks up the route by connecting a UDP
+ * socket, which sends nothing.
  */
 export async function sourceTowards({ address, port }: Endpoint): Promise<string | undefined> {
   await using socket = createSocket(`udp${familyOf(address)}`)

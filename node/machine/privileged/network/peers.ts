@@ -1,4 +1,4 @@
-/** Changes the peers of a device from one set to another with as few settings as possible. */
+/** Computes the minimal configuration changes between two sets of WireGuard peers. */
 import type { UapiLines } from './uapi.ts'
 import type { TunnelPeer } from '../verbs.ts'
 
@@ -11,21 +11,21 @@ export function hexKey(key: Uint8Array): string {
 }
 
 /**
- * Lines of WireGuard's userspace API that lead from `before` to `after`. Peers that did not change are left alone,
- * because setting them again would cut their session. A peer that needs a handshake at once is removed and added again,
- * because WireGuard itself repeats one only after 5 s. Single allowed IPs are never removed: older versions of
+ * The lines of WireGuard's userspace API that turn `before` into `after`. Unchanged peers are left alone, because
+ * setting them again would drop their session. A peer that needs an immediate handshake is removed and added again,
+ * because WireGuard itself retries only after 5 s. Allowed IPs are never removed individually: older versions of
  * wireguard-go cannot do that.
  */
 export function peerLines(before: TunnelPeer[], after: TunnelPeer[]): UapiLines {
-  const old = new Map(before.map((peer) => [hexKey(peer.publicKey), peer]))
+  const oldPeers = new Map(before.map((peer) => [hexKey(peer.publicKey), peer]))
   const lines: UapiLines = []
-  for (const key of old.keys()) {
+  for (const key of oldPeers.keys()) {
     if (!after.some((peer) => hexKey(peer.publicKey) === key)) lines.push(`public_key=${key}`, 'remove=true')
   }
   for (const peer of after) {
-    const known = old.get(hexKey(peer.publicKey))
-    if (known !== undefined && isSame(known, peer)) continue
-    if (known !== undefined && needsHandshake(known, peer))
+    const oldPeer = oldPeers.get(hexKey(peer.publicKey))
+    if (oldPeer !== undefined && isSame(oldPeer, peer)) continue
+    if (oldPeer !== undefined && needsHandshake(oldPeer, peer))
       lines.push(`public_key=${hexKey(peer.publicKey)}`, 'remove=true')
     lines.push(...linesOf(peer))
   }
@@ -41,12 +41,14 @@ function linesOf(peer: TunnelPeer): UapiLines {
   return lines
 }
 
-/** Whether a peer that is known has to start anew. With a path, its endpoint is virtual and can change under a session. */
+/**
+ * Whether an existing peer needs a new handshake. With a path, its endpoint is virtual and can change during a session.
+ */
 function needsHandshake(before: TunnelPeer, after: TunnelPeer): boolean {
   return after.path === undefined ? !isSameEndpoint(before, after) : before.handshake !== after.handshake
 }
 
-/** The first keep-alive starts the handshake. */
+/** Whether this side starts the handshake, which its first keep-alive triggers. */
 function isInitiator({ endpoint, path, handshake }: TunnelPeer): boolean {
   return path === undefined ? endpoint !== undefined : handshake !== undefined
 }

@@ -1,8 +1,8 @@
 /**
- * Keeps networks ready, so that a job does not have to wait for one. They are named after the owner
- * (`swarm-<owner>-w…`), recorded before they are made, and swept like all others. A network that a job takes is
- * replaced a moment later. If the job never uses it, the network comes back instead, because removing a namespace keeps
- * the kernel busy for 200 ms.
+ * A warm pool of job networks, so that a job does not have to wait for one. They are named after the owner
+ * (`swarm-<owner>-w…`), recorded before they are created, and swept like all others. A network that a job takes is
+ * replaced shortly after. If the job never uses it, it returns to the pool, because removing a namespace keeps the
+ * kernel busy for 200 ms.
  */
 import { randomBytes } from 'node:crypto'
 import type { DeviceKind } from './device.ts'
@@ -17,11 +17,11 @@ import { Queue } from '../queues.ts'
 export interface ReadyNetwork {
   names: Names
   record: JobRecord
-  /** The shell that waits inside. */
+  /** The shell that runs in its namespace. */
   shell: NetShell
 }
 
-/** How long after a network was taken the next one is made, ms. Until then the job that took it is joining its mesh. */
+/** Delay before a taken network is replaced, so that the refill does not compete with the job joining its mesh. */
 const REFILL_MS = 1_000
 
 /** What the pool needs. */
@@ -31,7 +31,7 @@ export interface ReadyOptions {
   deviceKind: () => Promise<DeviceKind>
   namesOf: (name: string) => Names
   remove: (name: string) => Promise<void>
-  /** How long after a network was taken the next one is made, ms. Default: a second */
+  /** Overrides `REFILL_MS`. */
   refillMs?: number | undefined
 }
 
@@ -39,25 +39,25 @@ export interface ReadyOptions {
 export class ReadyNetworks {
   readonly #options: ReadyOptions
   readonly #ready: ReadyNetwork[] = []
-  #wanted = 0
-  #filling = new Queue()
+  #targetSize = 0
+  #fillQueue = new Queue()
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: ReadyOptions) {
     this.#options = options
   }
 
-  /** Keeps `count` networks ready from now on. Resolves once there are exactly that many. */
+  /** Sets the pool's size. Resolves once it has exactly that many networks. */
   keep(count: number): Promise<void> {
-    this.#wanted = count
+    this.#targetSize = count
     clearTimeout(this.#timer)
     return this.#fill()
   }
 
-  /** Takes a network. Undefined if none is ready. Another one is made a moment later. */
+  /** Takes a network, and schedules a refill. Undefined if the pool is empty. */
   take(): ReadyNetwork | undefined {
     const taken = this.#ready.shift()
-    if (this.#wanted > 0) this.refill()
+    if (this.#targetSize > 0) this.refill()
     if (taken === undefined) return undefined
     const { daemon, device } = taken.record
     if (taken.shell.isAlive && (device !== 'wireguard-go' || (daemon !== undefined && isAlive(daemon)))) return taken
@@ -65,12 +65,12 @@ export class ReadyNetworks {
     return this.take()
   }
 
-  /** Whether fewer networks are ready than wanted. */
+  /** Whether the pool is below its target size. */
   get isShort(): boolean {
-    return this.#ready.length < this.#wanted
+    return this.#ready.length < this.#targetSize
   }
 
-  /** Takes back a network. It has to be as it was when it was taken. */
+  /** Returns a network to the pool. It must be in the state in which it was taken. */
   giveBack(network: ReadyNetwork): void {
     this.#ready.push(network)
   }
@@ -80,7 +80,7 @@ export class ReadyNetworks {
     return this.#ready.map(({ names }) => names.name)
   }
 
-  /** Makes the missing networks a moment later. After an error, the next `take` or `keep` tries again. */
+  /** Schedules a refill. After an error, the next `take` or `keep` tries again. */
   refill(): void {
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => void this.#fill().catch(() => {}), this.#options.refillMs ?? REFILL_MS)
@@ -88,14 +88,14 @@ export class ReadyNetworks {
   }
 
   #fill(): Promise<void> {
-    const step = async (): Promise<void> => {
-      while (this.#ready.length < this.#wanted) this.#ready.push(await this.#make())
-      while (this.#ready.length > this.#wanted) {
+    const resize = async (): Promise<void> => {
+      while (this.#ready.length < this.#targetSize) this.#ready.push(await this.#create())
+      while (this.#ready.length > this.#targetSize) {
         const extra = this.#ready.pop()
         if (extra !== undefined) await this.#remove(extra)
       }
     }
-    return this.#filling.run(step)
+    return this.#fillQueue.run(resize)
   }
 
   async #remove({ names, shell }: ReadyNetwork): Promise<void> {
@@ -103,7 +103,7 @@ export class ReadyNetworks {
     await this.#options.remove(names.name)
   }
 
-  async #make(): Promise<ReadyNetwork> {
+  async #create(): Promise<ReadyNetwork> {
     const { owner, records, deviceKind, namesOf, remove } = this.#options
     const name = `w${randomBytes(5).toString('hex').slice(1)}`
     const names = namesOf(name)

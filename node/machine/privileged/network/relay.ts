@@ -1,7 +1,7 @@
 /**
- * Passes the datagrams of tunnels on between two addresses, in the kernel. They are rewritten as they arrive, before
- * routing and the firewall, and sent on at once. So this host forwards nothing else, `net.ipv4.ip_forward` can stay off,
- * and connection tracking has no part in it.
+ * Relays tunnel datagrams between two addresses, in the kernel. They are rewritten at ingress, before routing and the
+ * firewall, and sent out at once. So this host forwards nothing else, `net.ipv4.ip_forward` can stay off, and
+ * connection tracking is not involved.
  */
 import { findTool, run, runAny } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
@@ -10,29 +10,32 @@ import type { RelayPair, RelaySide } from '../verbs.ts'
 import { Queue } from '../queues.ts'
 
 /**
- * First bytes of datagrams that are for the relay itself and are not passed on: `SWR` and a version. With them a member
- * shows from where its datagrams come (`node/network/relay/wire.ts`).
+ * Magic prefix of bind datagrams, which are for the relay itself and are not forwarded: `SWR` and a version. A member
+ * sends them so that the relay learns its source address (`node/network/relay/wire.ts`).
  */
 export const RELAY_BIND = 0x53575201
 
-/** Datagrams of others that reach the relay's own sockets. A flood would keep the node busy, and members bind seldom. */
+/**
+ * Rate limit for non-relayed datagrams, which reach the relay's own sockets. A flood would keep the node busy, and
+ * members rarely bind.
+ */
 const MAX_OTHERS_PER_SECOND = 1_000
 
-/** How this host sends to an address. */
+/** This host's route to an address. */
 interface Hop {
   device: string
-  /** The router on the way, or the address itself. */
+  /** The next hop: the gateway, or the address itself. */
   next: string
-  /** The address of this host from which it sends. */
+  /** The local source address. */
   source: string
 }
 
-/** A pair as the rules have it. */
+/** An active relay pair. */
 interface Relay {
   pair: RelayPair
-  /** The way to the peer of each side. */
+  /** The route to each side's peer. */
   hops: [Hop, Hop]
-  /** When it ends by itself, in monotonic ms. */
+  /** Expiry time, in monotonic ms. */
   endsAt: number
 }
 
@@ -41,17 +44,17 @@ export function relayTable(owner: string): string {
   return `swarm_relay_${owner}`
 }
 
-/** The relays of one node. Every change replaces their table, and changes that come at the same time share one. */
+/** The relays of one node. Every change replaces their nftables table, and concurrent changes are batched. */
 export class Relays {
   readonly #table: string
   readonly #shell: HostShell
   readonly #relays = new Map<string, Relay>()
   #totalBytesPerSecond = 0
   #hasTable = false
-  /** What pairs have exchanged that have ended. */
+  /** Bytes relayed by pairs that have ended. */
   #pastBytes = 0
-  #loading = new Queue()
-  #pending: Promise<void> | undefined
+  #loadQueue = new Queue()
+  #pendingLoad: Promise<void> | undefined
 
   constructor(owner: string, shell: HostShell) {
     this.#table = relayTable(owner)
@@ -61,15 +64,15 @@ export class Relays {
   async open(pair: RelayPair, totalBytesPerSecond: number): Promise<void> {
     const [first, second] = pair.sides
     const hops: [Hop, Hop] = [await hopTo(first.peer.address), await hopTo(second.peer.address)]
-    const before = this.#relays.get(pair.id)
+    const previous = this.#relays.get(pair.id)
     this.#relays.set(pair.id, { pair: structuredClone(pair), hops, endsAt: performance.now() + pair.ttlMs })
     this.#totalBytesPerSecond = totalBytesPerSecond
     try {
       await this.#load()
     } catch (error) {
-      // Otherwise it would keep all later changes from being loaded, too.
-      if (before === undefined) this.#relays.delete(pair.id)
-      else this.#relays.set(pair.id, before)
+      // Roll back, or the bad pair would make all later loads fail too.
+      if (previous === undefined) this.#relays.delete(pair.id)
+      else this.#relays.set(pair.id, previous)
       throw error
     }
   }
@@ -80,46 +83,46 @@ export class Relays {
 
   /** Bytes that all pairs have exchanged so far. */
   async bytes(): Promise<number> {
-    await this.#loading.idle()
-    return (await this.#counted()).reduce((sum, { bytes }) => sum + bytes, this.#pastBytes)
+    await this.#loadQueue.idle()
+    return (await this.#readCounters()).reduce((sum, { bytes }) => sum + bytes, this.#pastBytes)
   }
 
-  async #counted(): Promise<Array<{ id: string; bytes: number }>> {
+  async #readCounters(): Promise<Array<{ id: string; bytes: number }>> {
     if (!this.#hasTable) return []
     const { stdout } = await runAny(['nft', 'list', 'counters', 'table', 'netdev', this.#table])
     const counters = [...stdout.matchAll(/counter count_([0-9a-z]+) \{\s*packets [0-9]+ bytes ([0-9]+)/g)]
     return counters.map(([, id = '', bytes]) => ({ id, bytes: Number(bytes) }))
   }
 
-  /** Removes what an earlier process of this node has left. */
+  /** Removes the table that an earlier process of this node left behind. */
   async sweep(): Promise<void> {
     if (this.#relays.size > 0 || findTool('nft') === undefined) return
     await runAny(['nft', 'delete', 'table', 'netdev', this.#table])
   }
 
   #load(): Promise<void> {
-    this.#pending ??= this.#loading.run(async () => {
-      this.#pending = undefined
-      const used = new Map((await this.#counted()).map(({ id, bytes }) => [id, bytes]))
+    this.#pendingLoad ??= this.#loadQueue.run(async () => {
+      this.#pendingLoad = undefined
+      const bytesById = new Map((await this.#readCounters()).map(({ id, bytes }) => [id, bytes]))
       const now = performance.now()
       for (const [id, { endsAt }] of this.#relays) if (endsAt <= now) this.#relays.delete(id)
       const relays = [...this.#relays.values()]
-      const table = relays.length === 0 ? '' : tableText(this.#table, relays, this.#totalBytesPerSecond, used, now)
+      const table = relays.length === 0 ? '' : tableText(this.#table, relays, this.#totalBytesPerSecond, bytesById, now)
       await this.#shell.nft(`table netdev ${this.#table}\ndelete table netdev ${this.#table}\n${table}`)
       this.#hasTable = relays.length > 0
-      const isOver = ([id]: [string, number]): boolean => !relays.some(({ pair }) => pair.id === id)
-      for (const [, bytes] of [...used].filter(isOver)) this.#pastBytes += bytes
+      const hasEnded = ([id]: [string, number]): boolean => !relays.some(({ pair }) => pair.id === id)
+      for (const [, bytes] of [...bytesById].filter(hasEnded)) this.#pastBytes += bytes
     })
-    return this.#pending
+    return this.#pendingLoad
   }
 }
 
-/** The table of all relays. The counters begin with what was counted before. */
+/** The script for the table of all relays. Counters start at their previous values. */
 function tableText(
   table: string,
   relays: readonly Relay[],
   totalBytesPerSecond: number,
-  used: ReadonlyMap<string, number>,
+  bytesById: ReadonlyMap<string, number>,
   now: number
 ): string {
   const devices = [...new Set(relays.flatMap(({ hops }) => hops.map(({ device }) => device)))]
@@ -133,24 +136,24 @@ function tableText(
   const chains = relays.map(({ pair: { id, sides, bytesPerSecond }, hops }) => {
     const [first, second] = sides
     return `  counter count_${id} {
-    packets 0 bytes ${used.get(id) ?? 0}
+    packets 0 bytes ${bytesById.get(id) ?? 0}
   }
   chain cap_${id} {
-    ${capText(bytesPerSecond)}
+    ${rateLimitRule(bytesPerSecond)}
     jump cap
     counter name "count_${id}"
   }
   chain from_${id}_0 {
     jump cap_${id}
-    ${onwardText(second, hops[1])}
+    ${forwardRule(second, hops[1])}
   }
   chain from_${id}_1 {
     jump cap_${id}
-    ${onwardText(first, hops[0])}
+    ${forwardRule(first, hops[0])}
   }
 `
   })
-  const arriving = devices.map(
+  const ingressChains = devices.map(
     (device, index) => `  chain arriving_${index} {
     type filter hook ingress device "${device}" priority 0; policy accept;
     @th,64,32 != ${RELAY_BIND} ip saddr . udp sport . udp dport vmap @sides
@@ -165,19 +168,19 @@ function tableText(
     elements = { ${elements.join(', ')} }
   }
   chain cap {
-    ${capText(totalBytesPerSecond)}
+    ${rateLimitRule(totalBytesPerSecond)}
   }
-${chains.join('')}${arriving.join('')}}
+${chains.join('')}${ingressChains.join('')}}
 `
 }
 
-/** After a pause, nftables lets the bytes of one second pass at once. */
-function capText(bytesPerSecond: number): string {
+/** A bandwidth limit rule. After a pause, nftables allows a burst of one second's bytes. */
+function rateLimitRule(bytesPerSecond: number): string {
   return `limit rate over ${Math.ceil(bytesPerSecond)} bytes/second drop`
 }
 
-/** Sends a datagram on to the peer of a side, from that side's port. */
-function onwardText({ port, peer }: RelaySide, { device, next, source }: Hop): string {
+/** The rule that forwards a datagram to a side's peer, from that side's port. */
+function forwardRule({ port, peer }: RelaySide, { device, next, source }: Hop): string {
   const ports = `udp sport set ${port} udp dport set ${peer.port}`
   return `${ports} ip saddr set ${source} ip daddr set ${peer.address} fwd ip to ${next} device "${device}"`
 }
@@ -190,7 +193,7 @@ async function hopTo(address: string): Promise<Hop> {
   }>
   if (route?.dev === undefined || route.prefsrc === undefined)
     throw new PrivilegedError('path-blocked', `this host has no route to ${address}`)
-  // What comes in from outside with an address of this host as its source is dropped by Linux.
+  // Linux drops incoming packets whose source is one of this host's own addresses.
   if (route.dev === 'lo') throw new PrivilegedError('path-blocked', `${address} is this host itself`)
   return { device: route.dev, next: route.gateway ?? address, source: route.prefsrc }
 }

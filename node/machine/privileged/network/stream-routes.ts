@@ -1,7 +1,8 @@
 /**
- * Catches the TCP connections that a job in a network namespace makes to members without a tunnel. Their addresses are
- * routed to the namespace itself, where nftables holds back each SYN (`syn.py`) until its stream is open. Only then does
- * `tproxy` hand it to the node's listener. So a closed port is refused, which programs that wait for a server rely on.
+ * Intercepts a job's TCP connections to members that have no tunnel. Their addresses are routed to the job's own
+ * namespace, where nftables holds back each SYN (`syn.py`) until a stream to the member is open. Only then does
+ * `tproxy` pass it to the node's listener. So a closed port refuses the connection, which programs that wait for a
+ * server rely on.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import type { AddressInfo, Server, Socket } from 'node:net'
@@ -9,9 +10,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { Duplex, type Readable } from 'node:stream'
 import { PrivilegedError } from '../error.ts'
-import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
+import { AwakeTimer, HELPER_TIMEOUT_MS } from '../host/awake.ts'
 import { lastLines, tool, TOOL_ENVIRONMENT } from '../host/command.ts'
-import { inNetwork, type Names, TUNNEL_LINK } from '../names.ts'
+import { nsenterNetworkArgs, type Names, TUNNEL_LINK } from '../names.ts'
 import type { OpenStream } from '../verbs.ts'
 import type { ShellCommand } from './net-shell.ts'
 import { splice } from './splice.ts'
@@ -20,16 +21,16 @@ const TABLE = 'swarm_streams'
 const LOG_GROUP = 1
 const Mark = { accept: 1, refuse: 2 } as const
 /** How long an open stream waits for its connection. The program may have given up meanwhile. */
-const ACCEPT_MS = 10_000
+const ACCEPT_TIMEOUT_MS = 10_000
 
-/** A connection from its first SYN on. */
+/** A connection attempt, tracked from its first SYN. */
 interface Attempt {
   sequence: number
-  /** Set while its stream waits for it. */
+  /** Set while the open stream waits for the connection. */
   accept?: (socket: Socket) => void
 }
 
-/** Stands for a stream of another process, which takes the connection and joins the two itself. */
+/** A placeholder for a stream in another process, which takes the socket and splices the two itself. */
 export class RemoteStream extends Duplex {
   readonly handOver: (socket: Socket) => void
 
@@ -46,18 +47,18 @@ export class StreamRoutes {
   readonly #ended = Promise.withResolvers<void>()
   readonly #attempts = new Map<string, Attempt>()
   #addresses: readonly string[] = []
-  #open: OpenStream | undefined
+  #openStream: OpenStream | undefined
 
   /** @param listener on 127.0.0.1 in the namespace. The caller closes it and its connections. */
   constructor(names: Names, listener: Server) {
     this.#port = (listener.address() as AddressInfo).port
     listener.on('connection', (socket) => this.#onConnection(socket)).on('error', () => {})
     const python = [tool('python3'), '-I', '-S', join(import.meta.dirname, 'syn.py'), String(LOG_GROUP)]
-    this.#helper = spawn(tool('nsenter'), [...inNetwork(names), '--', ...python], {
+    this.#helper = spawn(tool('nsenter'), [...nsenterNetworkArgs(names), '--', ...python], {
       cwd: '/',
       env: TOOL_ENVIRONMENT,
       detached: true,
-      // Node can neither set IP_TRANSPARENT nor tell a listener's descriptor in a public way.
+      // Node has no public API to set IP_TRANSPARENT or to get a listener's descriptor.
       stdio: ['pipe', 'pipe', 'pipe', (Reflect.get(listener, '_handle') as { fd: number }).fd]
     })
     let output = ''
@@ -75,19 +76,19 @@ export class StreamRoutes {
   }
 
   /** Replaces the addresses. Returns the commands that put this into effect in the namespace. */
-  async change(own: string, addresses: readonly string[], open: OpenStream): Promise<ShellCommand[]> {
-    using _ = new AwakeTimer(() => this.#fail('no answer'), HELPER_MS)
+  async change(meshAddress: string, addresses: readonly string[], openStream: OpenStream): Promise<ShellCommand[]> {
+    using _ = new AwakeTimer(() => this.#fail('no answer'), HELPER_TIMEOUT_MS)
     await this.#ready.promise
-    const gone = this.#addresses.filter((address) => !addresses.includes(address))
+    const removedAddresses = this.#addresses.filter((address) => !addresses.includes(address))
     this.#addresses = [...addresses]
-    this.#open = open
+    this.#openStream = openStream
     const ip = (lines: string[]): ShellCommand[] =>
       lines.length === 0 ? [] : [{ argv: ['ip', '-batch', '-'], input: lines.join('\n') }]
-    // A route without its rule would lead to the job's own listeners.
+    // The order matters: a route without its nft rule would lead to the job's own listeners.
     return [
-      ...ip(gone.map((address) => `route del local ${address} dev ${TUNNEL_LINK}`)),
+      ...ip(removedAddresses.map((address) => `route del local ${address} dev ${TUNNEL_LINK}`)),
       { argv: ['nft', '-f', '-'], input: rules(addresses, this.#port) },
-      ...ip(addresses.map((address) => `route replace local ${address} dev ${TUNNEL_LINK} src ${own}`))
+      ...ip(addresses.map((address) => `route replace local ${address} dev ${TUNNEL_LINK} src ${meshAddress}`))
     ]
   }
 
@@ -109,12 +110,12 @@ export class StreamRoutes {
     const sequence = tcp.readUInt32BE(4)
     const key = [packet.subarray(12, 16).join('.'), tcp.readUInt16BE(0), address, port].join()
     const resend = (mark: number): void => void this.#helper.stdin?.write(`${mark} ${hex}\n`)
-    const known = this.#attempts.get(key)
-    if (known?.sequence === sequence) return known.accept && resend(Mark.accept)
+    const existing = this.#attempts.get(key)
+    if (existing?.sequence === sequence) return existing.accept && resend(Mark.accept)
     const attempt: Attempt = { sequence }
     this.#attempts.set(key, attempt)
     const forget = (): void => void (this.#attempts.get(key) === attempt && this.#attempts.delete(key))
-    const stream = await this.#open?.(address, port).catch(() => undefined)
+    const stream = await this.#openStream?.(address, port).catch(() => undefined)
     if (stream === undefined) forget()
     else awaitConnection(attempt, stream, forget)
     resend(stream === undefined ? Mark.refuse : Mark.accept)
@@ -134,7 +135,7 @@ function awaitConnection(attempt: Attempt, stream: Duplex, forget: () => void): 
   const timer = setTimeout(() => {
     stream.destroy()
     forget()
-  }, ACCEPT_MS).unref()
+  }, ACCEPT_TIMEOUT_MS).unref()
   attempt.accept = (socket) => {
     attempt.accept = undefined
     clearTimeout(timer)

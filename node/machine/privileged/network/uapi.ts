@@ -1,11 +1,11 @@
 /**
- * Speaks WireGuard's cross-platform userspace API (UAPI) over the unix socket of wireguard-go. A request is plain text,
- * has a connection of its own and takes effect as a whole. Keys go over this socket and nowhere else. See
+ * A client for WireGuard's cross-platform userspace API (UAPI), over the unix socket of wireguard-go. A request is
+ * plain text, uses its own connection and is applied as a whole. Keys go over this socket and nowhere else. See
  * https://www.wireguard.com/xplatform/.
  */
 import { connect } from 'node:net'
 import { text as textOf } from 'node:stream/consumers'
-import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
+import { AwakeTimer, HELPER_TIMEOUT_MS } from '../host/awake.ts'
 import { PrivilegedError } from '../error.ts'
 import type { PeerStats } from '../verbs.ts'
 
@@ -17,8 +17,8 @@ export type UapiLines = string[]
 
 /** Applies settings to a device. Rejects with `port-in-use` or `device-failed`. */
 export async function uapiSet(path: string, lines: UapiLines): Promise<void> {
-  const answer = await exchange(path, `set=1\n${lines.join('\n')}\n\n`)
-  const errno = Number(/^errno=(-?[0-9]+)$/m.exec(answer)?.[1] ?? Number.NaN)
+  const response = await exchange(path, `set=1\n${lines.join('\n')}\n\n`)
+  const errno = Number(/^errno=(-?[0-9]+)$/m.exec(response)?.[1] ?? Number.NaN)
   if (errno === 0) return
   if (Math.abs(errno) === EADDRINUSE) {
     throw new PrivilegedError('port-in-use', "the tunnel's UDP port is in use: choose another range with --mesh-ports")
@@ -31,8 +31,8 @@ export async function uapiStats(path: string): Promise<PeerStats[]> {
   return parseStats(await exchange(path, 'get=1\n\n'))
 }
 
-/** Whether a daemon answers on the socket. */
-export async function uapiAnswers(path: string): Promise<boolean> {
+/** Whether a daemon responds on the socket. */
+export async function isUapiResponding(path: string): Promise<boolean> {
   try {
     return (await exchange(path, 'get=1\n\n')).includes('errno=0')
   } catch {
@@ -40,7 +40,7 @@ export async function uapiAnswers(path: string): Promise<boolean> {
   }
 }
 
-/** Parses the answer to `get=1`. */
+/** Parses the response to `get=1`. */
 export function parseStats(text: string): PeerStats[] {
   const parts = text.split(/^public_key=/m).slice(1)
   return parts.map((part) => {
@@ -54,13 +54,13 @@ export function parseStats(text: string): PeerStats[] {
   })
 }
 
-/** The daemon closes the connection after its answer, since nothing more can come. */
+/** Sends one request and half-closes the socket, so the daemon closes the connection after its response. */
 async function exchange(path: string, request: string): Promise<string> {
   const socket = connect(path)
-  using _ = new AwakeTimer(() => socket.destroy(), HELPER_MS)
+  using _ = new AwakeTimer(() => socket.destroy(), HELPER_TIMEOUT_MS)
   try {
-    const answer = await textOf(socket.end(request))
-    if (/(^|\n)errno=-?[0-9]+\n\n$/.test(answer)) return answer
+    const response = await textOf(socket.end(request))
+    if (/(^|\n)errno=-?[0-9]+\n\n$/.test(response)) return response
     throw new Error('its answer is cut off')
   } catch (cause) {
     throw new PrivilegedError('device-failed', `the WireGuard device does not answer on ${path}`, cause)

@@ -1,4 +1,7 @@
-/** The folder of a process sandbox. It has what the full sandbox has below `/`, as folders, links and clones. */
+/**
+ * The root folder of a process sandbox. It mirrors the full sandbox's `/`, using folders, symlinks and clones instead
+ * of mounts.
+ */
 import { chmodSync, chownSync, existsSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { checkExists } from '../arguments/check.ts'
@@ -23,15 +26,15 @@ export class Layout {
   readonly uid: number | undefined
   readonly readable: string[]
   readonly writable: string[] = []
-  /** The host folder of a build, while it is moved here. */
+  /** The original host path of a build's folder, while the folder is moved here. */
   borrowed: string | undefined
   readonly #shared: Shared
   readonly #name: JobName
-  /** Host folders, by the names of their clones. */
+  /** Source folders on the host, keyed by the names of their clones. */
   readonly #cloned = new Map<string, string>()
-  /** Where the job finds host paths that it cannot reach. */
+  /** Maps host paths that the job cannot reach to their clones. */
   readonly #moved = new Map<string, string>()
-  readonly #closing = new AbortController()
+  readonly #abortController = new AbortController()
 
   constructor(shared: Shared, name: JobName) {
     this.#shared = shared
@@ -40,7 +43,7 @@ export class Layout {
     this.uid = shared.uids && freeUid(shared.uids, dirname(this.root))
     this.readable = [this.root]
     shared.traces.write(name, { root: this.root, uid: this.uid })
-    // This fails if anything has the name already, such as a link of another user.
+    // This fails if the path already exists, for example as another user's symlink.
     mkdirSync(this.root, 0o700)
     if (this.uid === undefined) return
     chownSync(this.root, -1, this.uid)
@@ -51,14 +54,14 @@ export class Layout {
     return join(this.root, name)
   }
 
-  /** Makes a folder that the job can only read. */
+  /** Creates a folder that the job can only read. */
   folder(name: string): string {
     mkdirSync(this.path(name), { recursive: true })
     chmodSync(this.path(name), 0o755)
     return this.path(name)
   }
 
-  /** Makes a folder of the job's. Only before its first program runs, which could put links in the way. */
+  /** Creates a folder that the job owns. Safe only before its first program runs, which could plant symlinks. */
   own(path: string, mode = 0o700): void {
     mkdirSync(path, 0o700)
     chmodSync(path, mode)
@@ -75,8 +78,8 @@ export class Layout {
   }
 
   /**
-   * Landlock's rules cannot grow, so a layer comes as a clone. The node's own disk is the likeliest to allow hard
-   * links.
+   * Creates the folder into which a layer is later cloned, since Landlock rules cannot be extended. The node's own disk
+   * is the likeliest to allow hard links.
    */
   makeLayerFolder(): void {
     if (this.uid !== undefined) return void this.folder('layer')
@@ -85,12 +88,12 @@ export class Layout {
     this.show(folder, 'layer')
   }
 
-  /** Shows a host folder under a name, read-only. If that needs a clone, it is empty until `refresh`. */
+  /** Exposes a host folder under a name, read-only. If that needs a clone, it is empty until `refresh`. */
   show(hostDir: string, name: string): void {
     checkExists(hostDir)
     if (!/^[a-z]{1,16}$/.test(name) || existsSync(this.path(name)))
       throw new PrivilegedError('bad-argument', `${JSON.stringify(name)} is not a free directory of a sandbox`)
-    if (this.#reaches(hostDir)) {
+    if (this.#isReachable(hostDir)) {
       symlinkSync(hostDir, this.path(name))
       this.readable.push(hostDir)
     } else {
@@ -105,84 +108,90 @@ export class Layout {
   }
 
   async clone(source: string, target: string): Promise<void> {
-    await runClone(this.#shared.python, ['clone', realpathSync(source), target], this.#closing.signal)
+    await runClone(this.#shared.python, ['clone', realpathSync(source), target], this.#abortController.signal)
   }
 
-  /** Lets the job read host paths, at the places that `relocate` gives. */
+  /** Lets the job read host paths. Unreachable ones are cloned, and `relocate` gives their new paths. */
   async allow(paths: readonly string[]): Promise<void> {
     const { pythons, python } = this.#shared
-    for (const [at, path] of paths.map((each) => each.replace(/(?<=.)\/+$/, '')).entries()) {
+    for (const [index, path] of paths.map((each) => each.replace(/(?<=.)\/+$/, '')).entries()) {
       checkExists(path)
-      let place = this.uid === undefined ? path : await pythons.find(python, path)
-      if (place === undefined && !this.#reaches(path)) {
-        place = join(this.folder(`host-${at}`), basename(path))
-        await this.clone(path, place)
+      let jobPath = this.uid === undefined ? path : await pythons.find(python, path)
+      if (jobPath === undefined && !this.#isReachable(path)) {
+        jobPath = join(this.folder(`host-${index}`), basename(path))
+        await this.clone(path, jobPath)
       }
-      this.readable.push(place ?? path)
-      if (place !== undefined && place !== path) this.#moved.set(path, place)
+      this.readable.push(jobPath ?? path)
+      if (jobPath !== undefined && jobPath !== path) this.#moved.set(path, jobPath)
     }
   }
 
-  /** Replaces the paths of `allow` that have a clone. */
+  /** Rewrites the paths that `allow` has cloned, wherever they occur in a text. */
   relocate(text: string): string {
     if (this.#moved.size === 0) return text
     const paths = [...this.#moved.keys()].sort((a, b) => b.length - a.length)
-    const any = paths.map((path) => path.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('|')
+    const alternatives = paths.map((path) => path.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('|')
     return text.replaceAll(
-      new RegExp(`(?<![\\w.-])(?:${any})(?![\\w.-])`, 'g'),
+      new RegExp(`(?<![\\w.-])(?:${alternatives})(?![\\w.-])`, 'g'),
       (path) => this.#moved.get(path) ?? path
     )
   }
 
-  /** Conda's OpenSSL has the path of its certificates compiled in. */
+  /**
+   * Environment variables for the job. A clone needs `SSL_CERT_FILE`, because Conda's OpenSSL has its certificate path
+   * compiled in.
+   */
   get variables(): Record<string, string> {
     const bundle = [...this.#moved.values()].map((place) => join(place, 'ssl', 'cert.pem')).find(existsSync)
     return { SWARM_ROOT: this.root, ...(bundle === undefined ? {} : { SSL_CERT_FILE: bundle }) }
   }
 
-  /** Gives a build its folder. For another user it is moved here, and the node follows a link until `giveBack`. */
+  /**
+   * Lends a host folder to a build. If the build runs as another user, the folder is moved here, and a symlink replaces
+   * it until `giveBack`.
+   */
   async borrow(folder: string): Promise<void> {
     checkExists(folder)
-    const place = this.path('build')
-    this.writable.push(place)
-    if (this.uid === undefined) return symlinkSync(folder, place)
-    await run(['mv', '-T', '--', folder, place])
-    symlinkSync(place, folder)
+    const buildDir = this.path('build')
+    this.writable.push(buildDir)
+    if (this.uid === undefined) return symlinkSync(folder, buildDir)
+    await run(['mv', '-T', '--', folder, buildDir])
+    symlinkSync(buildDir, folder)
     this.borrowed = folder
-    chownSync(place, this.uid, this.uid)
+    chownSync(buildDir, this.uid, this.uid)
   }
 
-  /** Call it once no process of the build is left. */
+  /** Moves the borrowed folder back. Call it only once all of the build's processes have exited. */
   async giveBack(): Promise<void> {
     const folder = this.borrowed
     this.borrowed = undefined
     if (folder === undefined || !existsSync(folder)) return
-    // A later job may get the same uid, and must not own what goes into the caches.
-    await adopt(this.path('build'))
+    // A later job may get the same uid, and must not own files that go into the caches.
+    await chownToNode(this.path('build'))
     rmSync(folder)
     await run(['mv', '-T', '--', this.path('build'), folder])
   }
 
   async diskUsageMib(): Promise<number> {
-    const own = this.writable.filter((path) => isBelow(path, this.root))
-    const outputs = [await runAny(['du', '-skx0', '--', this.path('tmp'), ...own])]
+    const ownedFolders = this.writable.filter((path) => isBelow(path, this.root))
+    const outputs = [await runAny(['du', '-skx0', '--', this.path('tmp'), ...ownedFolders])]
     if (this.uid !== undefined)
       outputs.push(await runAny([...findFilesOf(this.uid), '-exec', 'du', '-skx0', '{}', '+']))
     const lines = outputs.flatMap(({ stdout }) => stdout.split('\0'))
     return Math.ceil(lines.reduce((kib, line) => kib + (Number.parseInt(line, 10) || 0), 0) / 1024)
   }
 
-  /** Stops the clones that are being made. */
+  /** Aborts clones in progress. */
   abort(): void {
-    this.#closing.abort()
+    this.#abortController.abort()
   }
 
-  #reaches(path: string): boolean {
+  #isReachable(path: string): boolean {
     return this.uid === undefined || isPublic(path)
   }
 }
 
-/** Gives a folder to the node's user. -h changes links themselves, and -R follows none. */
-async function adopt(folder: string): Promise<void> {
+/** Changes a folder's owner to the node's user. -h changes symlinks themselves, and -R follows none. */
+async function chownToNode(folder: string): Promise<void> {
   await run(['chown', '-hR', `${process.getuid?.()}:${process.getgid?.()}`, '--', folder])
 }

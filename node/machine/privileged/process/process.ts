@@ -1,6 +1,7 @@
 /**
- * Implements the verbs of `verbs.ts` without namespaces or cgroups. A job is a tree of processes with another uid where the
- * node can change it, under Landlock where the kernel has it, and always under seccomp.
+ * Implements the privileged operations ("verbs") of `verbs.ts` without namespaces or cgroups. A job is a process tree
+ * that runs with its own uid if the node can switch users, under Landlock if the kernel has it, and always under
+ * seccomp.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { PrivilegedAt } from '../abilities.ts'
@@ -17,55 +18,58 @@ import { PythonClones } from './clones.ts'
 import { ProcessSandbox } from './sandbox.ts'
 import { isSpare, Traces } from './traces.ts'
 
-/** Commands wait a minute for a node that starts. A slower clone is finished in the background. */
+/**
+ * How long node startup waits for a venv clone. CLI commands wait only a minute for the node, so a slower clone
+ * finishes in the background.
+ */
 const PREPARE_MS = 40_000
 
-/** Makes the verbs of one node. They change nothing on the host before the first call. */
+/** Creates the privileged operations of one node. Nothing on the host changes before the first call. */
 export function createProcessSandboxes(options: ProcessOptions): PrivilegedAt<'process'> {
   checkOwner(options.owner)
-  const all = new ProcessSandboxes(options)
+  const sandboxes = new ProcessSandboxes(options)
   const verbs: PrivilegedAt<'process'> = {
     level: 'process',
-    capabilities: () => processCapabilities(verbs, all.host(), all.traces.scratch, options.stateDir),
-    keepReady: (count) => all.keepReady(count),
-    prepareVenv: (path) => all.prepareVenv(path),
+    capabilities: () => processCapabilities(verbs, sandboxes.host(), sandboxes.traces.scratch, options.stateDir),
+    keepReady: (count) => sandboxes.keepReady(count),
+    prepareVenv: (path) => sandboxes.prepareVenv(path),
 
-    createNetwork: ({ name }) => all.createNetwork(name),
+    createNetwork: ({ name }) => sandboxes.createNetwork(name),
     async assignAddresses(name, cidrs) {
       cidrs.forEach(checkCidr)
-      await all.network(name).assignAddresses(cidrs)
+      await sandboxes.network(name).assignAddresses(cidrs)
     },
-    routeStreams: async (name, addresses, open) => await all.network(name).routeStreams(addresses, open),
-    nameHosts: async (name, hosts) => await all.network(name).nameHosts(hosts),
+    routeStreams: async (name, addresses, open) => await sandboxes.network(name).routeStreams(addresses, open),
+    nameHosts: async (name, hosts) => await sandboxes.network(name).nameHosts(hosts),
     async connect(name, port, host = '127.0.0.1', from) {
       checkPort(port)
       checkHost(host)
-      return await all.network(name).connect(port, host, from)
+      return await sandboxes.network(name).connect(port, host, from)
     },
     async listen(name, host, port) {
       checkPort(port)
       checkHost(host)
-      return await all.network(name).listen(host, port)
+      return await sandboxes.network(name).listen(host, port)
     },
 
     prepareGpu: gpuProblem,
     powerProblem: async () => 'a power limit needs the full sandbox',
-    sandboxRoot: (name) => all.traces.rootOf(name),
-    createSandbox: (spec) => all.enqueue(spec.name, (sandbox) => sandbox.create(spec)),
-    exec: async (name, spec) => await all.get(name).exec(spec),
-    attach: (name, hostDir, inside) => all.enqueue(name, (sandbox) => sandbox.attach(hostDir, inside)),
-    attachVenv: (name, ...rest) => all.enqueue(name, (sandbox) => sandbox.attachVenv(...rest)),
-    attachWork: (name) => all.enqueue(name, (sandbox) => sandbox.attachWork()),
-    refreshBind: (name, inside) => all.enqueue(name, ({ layout }) => layout.refresh(inside.slice(1))),
-    build: (spec) => all.add(spec.name, (sandbox) => sandbox.build(spec)),
-    movedFolders: (below) => all.movedFolders(below),
+    sandboxRoot: (name) => sandboxes.traces.rootOf(name),
+    createSandbox: (spec) => sandboxes.enqueue(spec.name, (sandbox) => sandbox.create(spec)),
+    exec: async (name, spec) => await sandboxes.get(name).exec(spec),
+    attach: (name, hostDir, inside) => sandboxes.enqueue(name, (sandbox) => sandbox.attach(hostDir, inside)),
+    attachVenv: (name, ...rest) => sandboxes.enqueue(name, (sandbox) => sandbox.attachVenv(...rest)),
+    attachWork: (name) => sandboxes.enqueue(name, (sandbox) => sandbox.attachWork()),
+    refreshBind: (name, inside) => sandboxes.enqueue(name, ({ layout }) => layout.refresh(inside.slice(1))),
+    build: (spec) => sandboxes.add(spec.name, (sandbox) => sandbox.build(spec)),
+    movedFolders: (parentDir) => sandboxes.movedFolders(parentDir),
 
-    oomKills: async (name) => all.get(name).supervisor.oomKills,
-    guardMemory: (name, reservation) => all.guard.watch(name, name, reservation),
-    usage: async (name) => await all.get(name).usage(),
-    diskUsageMib: async (name) => await all.get(name).layout.diskUsageMib(),
-    destroy: (name) => all.destroy(name),
-    sweep: (keep) => all.sweep(keep)
+    oomKills: async (name) => sandboxes.get(name).supervisor.oomKills,
+    guardMemory: (name, reservation) => sandboxes.guard.watch(name, name, reservation),
+    usage: async (name) => await sandboxes.get(name).usage(),
+    diskUsageMib: async (name) => await sandboxes.get(name).layout.diskUsageMib(),
+    destroy: (name) => sandboxes.destroy(name),
+    sweep: (keep) => sandboxes.sweep(keep)
   }
   return verbs
 }
@@ -95,18 +99,18 @@ class ProcessSandboxes {
   }
 
   get(name: JobName): ProcessSandbox {
-    return this.#sandboxes.get(name) ?? noNetwork(name)
+    return this.#sandboxes.get(name) ?? throwNoNetwork(name)
   }
 
   network(name: JobName): SharedNetwork {
-    return this.get(name).network ?? noNetwork(name)
+    return this.get(name).network ?? throwNoNetwork(name)
   }
 
   enqueue<T>(name: JobName, work: (sandbox: ProcessSandbox) => Promise<T>): Promise<T> {
     return this.#queues.run(name, async () => await work(this.get(name)).catch(rethrow))
   }
 
-  /** Like `enqueue`, but makes the sandbox's folder first, and removes it if `work` fails. */
+  /** Like `enqueue`, but creates the sandbox's folder first, and removes it if `work` fails. */
   add<T>(name: JobName, work: (sandbox: ProcessSandbox) => Promise<T>): Promise<T> {
     return this.#queues.run(name, async () => {
       const shared = { ...(await this.host()), traces: this.traces, pythons: this.#pythons }
@@ -128,15 +132,15 @@ class ProcessSandboxes {
     })
   }
 
-  movedFolders(below: string): string[] {
+  movedFolders(parentDir: string): string[] {
     return [...this.#sandboxes.values()].flatMap(({ layout }) =>
-      layout.borrowed !== undefined && isBelow(layout.borrowed, below) ? [layout.path('build')] : []
+      layout.borrowed !== undefined && isBelow(layout.borrowed, parentDir) ? [layout.path('build')] : []
     )
   }
 
   async keepReady(count: number): Promise<void> {
     this.#keepsClones = count > 0
-    await this.#dropClones()
+    await this.#dropClonesIfUnused()
   }
 
   async prepareVenv(path: string): Promise<void> {
@@ -150,7 +154,7 @@ class ProcessSandboxes {
     this.guard.forget(name)
     this.#sandboxes.get(name)?.abort()
     await this.#queues.run(name, () => this.#remove(name))
-    await this.#dropClones()
+    await this.#dropClonesIfUnused()
   }
 
   async sweep(keep: readonly JobName[]): Promise<JobName[]> {
@@ -170,12 +174,12 @@ class ProcessSandboxes {
     }
   }
 
-  async #dropClones(): Promise<void> {
+  async #dropClonesIfUnused(): Promise<void> {
     if (!this.#keepsClones && this.#sandboxes.size === 0) await this.#pythons.clear()
   }
 }
 
-function noNetwork(name: JobName): never {
+function throwNoNetwork(name: JobName): never {
   throw new PrivilegedError('no-network', `job ${name} has no network here: it was not made, or is destroyed`)
 }
 

@@ -5,11 +5,11 @@ import { isWritable } from '../host/read.ts'
 import { ETC_ENTRIES, SYSTEM_FOLDERS } from '../system-files.ts'
 import { isBelow } from './host.ts'
 
-/** Paths by their kind of access, see `ACCESS` in `confine.py`. */
+/** Paths, keyed by kind of access. See `ACCESS` in `confine.py`. */
 export type Rules = Record<'read' | 'list' | 'use' | 'unlisted' | 'shared' | 'own', string[]>
 
 /** Not all of /etc, since containers get their secrets there. */
-const ETC = [
+const ETC_PATTERNS = [
   ...ETC_ENTRIES,
   ...['passwd', 'group', 'hosts', 'hostname', 'host.conf', 'nsswitch.conf', 'resolv.conf', 'gai.conf', 'timezone'],
   ...['os-release', 'debian_version', 'lsb-release', 'inputrc', 'terminfo', 'bash.bashrc', 'profile', 'gitconfig'],
@@ -20,7 +20,10 @@ export const SYSTEM_PATHS = ['usr', ...SYSTEM_FOLDERS, 'opt/rocm', 'opt/amdgpu',
 
 const DEVICES = ['null', 'zero', 'full', 'random', 'urandom', 'tty', 'ptmx'].map((name) => `/dev/${name}`)
 
-/** What a job needs of an installation of Python, which can be a whole conda or `~/.local`. Empty for other paths. */
+/**
+ * The parts of a Python installation that a job needs; the prefix may be a whole conda or `~/.local`. Empty if it
+ * contains no Python.
+ */
 export function pythonParts(prefix: string): string[] {
   if (!existsSync(join(prefix, 'bin')) || globSync('lib*/python3*/os.py', { cwd: prefix }).length === 0) return []
   const parts = ['bin/python*', 'lib', 'lib64', 'include', 'ssl', 'compiler_compat', 'share/{terminfo,zoneinfo}']
@@ -32,16 +35,19 @@ export function rulesFor(root: string, paths: Pick<Rules, 'read' | 'use' | 'own'
     const parts = pythonParts(path)
     return parts.length === 0 ? [path] : parts.map((part) => join(path, part))
   })
-  // CUDA names its threads through /proc. But uid 0 needs no capability to change the kernel's settings there.
+  // CUDA names its threads by writing to /proc. Deny that if the job could change kernel settings there, which uid 0
+  // can do without capabilities.
   const proc = hasOwnUser || !isWritable('/proc/sys/kernel/core_pattern') ? ['/proc'] : []
   return {
     ...paths,
-    read: [...SYSTEM_PATHS, ...globSync(ETC.map((name) => `/etc/${name}`)), '/proc', '/sys', ...read],
+    read: [...SYSTEM_PATHS, ...globSync(ETC_PATTERNS.map((name) => `/etc/${name}`)), '/proc', '/sys', ...read],
     list: ['/etc', '/dev/dri', ...(hasOwnUser ? ['/dev'] : [])],
     use: [...DEVICES, ...proc, ...(hasOwnUser ? ['/dev/pts'] : []), ...paths.use],
-    // Semaphores and shared memory have no other place. Their names are random, so the owner's stay hidden.
+    // Semaphores and shared memory must be here. The directory cannot be listed and the names are random, so the
+    // owner's stay hidden.
     unlisted: ['/dev/shm'],
-    // A path into the folder of another member has to fail, and not be made here.
+    // Skip the directory that holds the sandbox roots: writing to another member's sandbox path must fail, not create
+    // that path here.
     shared: hasOwnUser ? ['/tmp', '/dev/shm'].filter((path) => !isBelow(root, path)) : []
   }
 }

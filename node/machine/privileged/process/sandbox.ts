@@ -19,17 +19,20 @@ import { rulesFor } from './rules.ts'
 import { type Program, Supervisor } from './supervisor.ts'
 import { shmOf } from './traces.ts'
 
-/** The sticky bit says to programs that begin early, such as Ray, that the files are still to come. */
-const NOT_READY = 0o1755
+/**
+ * The mode of `work` until the job's files arrive. The sticky bit signals that to programs that start early, such as
+ * Ray.
+ */
+const NOT_READY_MODE = 0o1755
 
-/** Entry by entry, since `cp -a sent/. work` would clear that bit. */
+/** Copies entry by entry, since `cp -a sent/. work` would clear the sticky bit too early. */
 const COPY_WORK =
   'find sent/ -mindepth 1 -maxdepth 1 -exec cp -dR --preserve=mode,timestamps --reflink=auto -t work {} + && chmod 0755 work'
 
-/** Installers in the job run it too. */
+/** The script that links a venv. It is copied into the sandbox, because installers in the job run it too. */
 const LINKED_VENV = new URL('./supervisor/linked_venv.py', import.meta.url)
 
-const READING_MS = 500
+const SAMPLE_INTERVAL_MS = 500
 
 export class ProcessSandbox {
   readonly layout: Layout
@@ -38,13 +41,16 @@ export class ProcessSandbox {
   readonly #name: JobName
   readonly #attached = new Set<string>()
   #supervisor: Supervisor | undefined
-  #first: SandboxProcess | undefined
+  #firstProcess: SandboxProcess | undefined
   #gpuVariables: Record<string, string> = {}
-  /** Folders of the driver that the linker does not know, as on GKE. Only a mount could give the job another cache. */
+  /**
+   * Driver folders that are missing from the linker cache, as on GKE. They go into LD_LIBRARY_PATH, since replacing the
+   * cache would need a mount.
+   */
   #driverFolders: string[] = []
   #cpuMs = 0
   #memoryMib = 0
-  #nextReadingMs = 0
+  #nextSampleMs = 0
 
   constructor(shared: Shared, name: JobName) {
     this.#shared = shared
@@ -62,7 +68,7 @@ export class ProcessSandbox {
     const { argv, env, venv, binds = [], logFile } = spec
     if (layout.writable.length > 0) throw new PrivilegedError('bad-argument', `job ${this.#name} has a sandbox already`)
     for (const name of ['ray', 'ray/output', 'env']) layout.own(layout.path(name))
-    layout.own(layout.path('work'), NOT_READY)
+    layout.own(layout.path('work'), NOT_READY_MODE)
     for (const name of ['changes', 'env-changes']) layout.folder(name)
     layout.makeTemporaryFolders()
     layout.makeLayerFolder()
@@ -83,27 +89,27 @@ export class ProcessSandbox {
     if (spec.isOffline === true) throw new PrivilegedError('bad-argument', 'a process sandbox cannot be offline')
     layout.makeTemporaryFolders()
     await layout.allow(spec.readOnly)
-    // As in the full sandbox, since pip's settings name files there.
+    // Readable as in the full sandbox, since pip's configuration refers to files there.
     layout.readable.push('/etc')
     await layout.borrow(spec.folder)
     await this.#confine(spec.limits, [])
     return await this.#startFirst({ argv, env, cwd: layout.path('build'), stdout: 'pipe', stderr: logFile }, logFile)
   }
 
-  /** If the end of the sandbox kills the program, `exited` resolves after that of the first one. */
+  /** Starts another program. If the sandbox's shutdown kills it, its `exited` resolves after the first program's. */
   async exec(spec: ExecSpec): Promise<SandboxProcess> {
     if (spec.inImage === true || spec.task !== undefined)
       throw new PrivilegedError('bad-argument', 'a process sandbox has no image')
     const running = await this.#spawn(spec)
-    const exited = running.exited.then(async (end) => {
-      if (end.signal === 'SIGKILL' && this.supervisor.isOver) await this.#first?.exited
-      return end
+    const exited = running.exited.then(async (exitStatus) => {
+      if (exitStatus.signal === 'SIGKILL' && this.supervisor.isOver) await this.#firstProcess?.exited
+      return exitStatus
     })
     return { ...running, exited }
   }
 
   async attachWork(): Promise<void> {
-    await this.#once('work', async () => {
+    await this.#attachOnce('work', async () => {
       await this.layout.refresh('sent')
       await this.#runInside("copy the job's files", { argv: ['/bin/sh', '-c', COPY_WORK] })
     })
@@ -113,32 +119,32 @@ export class ProcessSandbox {
     if (inside !== '/layer')
       throw new PrivilegedError('bad-argument', `${JSON.stringify(inside)} is no directory that can be attached to`)
     checkExists(hostDir)
-    await this.#once('layer', () => this.layout.clone(hostDir, this.layout.path('layer')))
+    await this.#attachOnce('layer', () => this.layout.clone(hostDir, this.layout.path('layer')))
   }
 
-  /** The venv is the job's own from the start, so only a layer is left to add, or its packages to expand. */
+  /** The job has its own venv from the start, so this only adds a layer, or expands the venv's packages. */
   async attachVenv(layer?: VenvLayer, onlyIfQuick = false): Promise<void> {
     if (layer === undefined) return onlyIfQuick ? undefined : await this.#linkVenv(null, [])
     await this.attach(layer.path, '/layer')
-    await this.#once('env', () => this.#linkVenv('layer', layer.replaced))
+    await this.#attachOnce('env', () => this.#linkVenv('layer', layer.replaced))
   }
 
   async usage(): Promise<JobUsage> {
     if (this.#supervisor?.isOver !== false) return { cpuMs: this.#cpuMs, memoryMib: 0 }
     const { cpuMs, memoryMib } = await this.#supervisor.ask<Required<JobUsage>>({ verb: 'usage' })
-    // A reading can miss a process that ends meanwhile.
+    // Keep the counter monotonic: a sample can miss a process that exits meanwhile.
     this.#cpuMs = Math.max(this.#cpuMs, cpuMs)
     return { cpuMs: this.#cpuMs, memoryMib }
   }
 
-  /** The last reading, for callers that cannot wait. It asks for the next. */
+  /** The last memory sample, for synchronous callers. Starts the next sample in the background when it is due. */
   recentMemoryMib(): number {
-    if (performance.now() < this.#nextReadingMs) return this.#memoryMib
-    this.#nextReadingMs = Infinity
+    if (performance.now() < this.#nextSampleMs) return this.#memoryMib
+    this.#nextSampleMs = Infinity
     void this.usage()
       .then(({ memoryMib = 0 }) => (this.#memoryMib = memoryMib))
       .catch(() => {})
-      .finally(() => (this.#nextReadingMs = performance.now() + READING_MS))
+      .finally(() => (this.#nextSampleMs = performance.now() + SAMPLE_INTERVAL_MS))
     return this.#memoryMib
   }
 
@@ -147,7 +153,7 @@ export class ProcessSandbox {
     this.#supervisor?.ask({ verb: 'evict' }).catch(() => {})
   }
 
-  /** Begins the end at once, so that `close` does not wait behind a long copy. */
+  /** Starts the shutdown at once, so that `close` does not wait behind a long copy. */
   abort(): void {
     this.layout.abort()
     this.#supervisor?.end()
@@ -189,18 +195,18 @@ export class ProcessSandbox {
   /** The sandbox ends with this program. */
   async #startFirst(program: Program, logFile: string): Promise<SandboxProcess> {
     const { supervisor, layout } = this
-    const argv = program.argv.map((word) => layout.relocate(word))
+    const argv = program.argv.map((arg) => layout.relocate(arg))
     const env = Object.fromEntries(Object.entries(program.env).map(([name, value]) => [name, layout.relocate(value)]))
     const running = await this.#spawn({ ...program, argv, env })
-    const exited = running.exited.then(async (end) => {
+    const exited = running.exited.then(async (exitStatus) => {
       supervisor.end()
       const reason = await supervisor.ended
-      if (reason !== '') note(logFile, reason)
-      return end
+      if (reason !== '') appendToLog(logFile, reason)
+      return exitStatus
     })
     const kill = (signal: NodeJS.Signals): void => (signal === 'SIGKILL' ? supervisor.end() : running.kill(signal))
-    this.#first = { ...running, pid: supervisor.id?.pid ?? -1, exited, kill }
-    return this.#first
+    this.#firstProcess = { ...running, pid: supervisor.id?.pid ?? -1, exited, kill }
+    return this.#firstProcess
   }
 
   async #linkVenv(source: string | null, replaced: readonly string[]): Promise<void> {
@@ -208,15 +214,15 @@ export class ProcessSandbox {
     await this.#runInside("make the job's venv", { argv: [], venv })
   }
 
-  /** Whatever writes to the job's folders has only the job's rights. */
-  async #runInside(what: string, program: Pick<Program, 'argv' | 'venv'>): Promise<void> {
-    const place = { env: { PATH: '/usr/bin:/bin' }, cwd: this.layout.root, stdout: 'pipe', stderr: 'pipe' }
-    const running = await this.supervisor.spawn({ ...program, ...place, stdin: 'ignore' })
-    const [said, { code }] = await Promise.all([text(running.stdout as Readable), running.exited])
-    if (code !== 0) throw new PrivilegedError('attach-failed', `cannot ${what}: ${lastLines(said)}`)
+  /** Runs a setup program inside the sandbox, so that writes to the job's folders have only the job's privileges. */
+  async #runInside(action: string, program: Pick<Program, 'argv' | 'venv'>): Promise<void> {
+    const options = { env: { PATH: '/usr/bin:/bin' }, cwd: this.layout.root, stdout: 'pipe', stderr: 'pipe' }
+    const running = await this.supervisor.spawn({ ...program, ...options, stdin: 'ignore' })
+    const [output, { code }] = await Promise.all([text(running.stdout as Readable), running.exited])
+    if (code !== 0) throw new PrivilegedError('attach-failed', `cannot ${action}: ${lastLines(output)}`)
   }
 
-  async #once(name: string, attach: () => Promise<void>): Promise<void> {
+  async #attachOnce(name: string, attach: () => Promise<void>): Promise<void> {
     if (this.#attached.has(name)) return
     await attach()
     this.#attached.add(name)
@@ -224,8 +230,8 @@ export class ProcessSandbox {
 }
 
 /**
- * By UUID, since numbers depend on which device nodes a program can open. Some programs, such as vLLM up to 0.20, accept
- * only numbers, so nothing is set if there is no GPU to hide.
+ * Selects the job's GPUs by UUID, since indexes depend on which device nodes a program can open. Some programs, such as
+ * vLLM up to 0.20, accept only indexes, so nothing is set if there is no GPU to hide.
  */
 function gpuVariables(gpus: readonly GpuDevice[]): Record<string, string> {
   const nvidia = gpus.filter(({ driver }) => driver !== 'amd')
@@ -234,12 +240,12 @@ function gpuVariables(gpus: readonly GpuDevice[]): Record<string, string> {
     : { CUDA_VISIBLE_DEVICES: nvidia.map(({ uuid }) => uuid).join() }
 }
 
-function note(logFile: string, line: string): void {
+function appendToLog(logFile: string, line: string): void {
   try {
     const log = openLog(logFile)
     using _ = { [Symbol.dispose]: () => closeSync(log) }
     appendFileSync(log, `swarm: ${line}\n`)
   } catch {
-    // The log is gone with its lease.
+    // The log was deleted with its lease.
   }
 }

@@ -1,4 +1,4 @@
-/** The node's side of `supervisor/`, the program that starts, watches and ends the processes of one sandbox. */
+/** The node's client for `supervisor/`, the program that starts, monitors and kills the processes of one sandbox. */
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, constants as files, openSync } from 'node:fs'
 import { Socket } from 'node:net'
@@ -6,15 +6,15 @@ import { constants } from 'node:os'
 import { createInterface } from 'node:readline'
 import { PassThrough, type Readable } from 'node:stream'
 import { PrivilegedError } from '../error.ts'
-import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
+import { AwakeTimer, HELPER_TIMEOUT_MS } from '../host/awake.ts'
 import { lastLines } from '../host/command.ts'
 import { identify, type ProcessId, signalProcess } from '../host/process-table.ts'
 import { until } from '../host/wait.ts'
-import { endingOf, openLog, variableBlock } from '../sandbox/child.ts'
+import { decodeExitCode, openLog, variableBlock } from '../sandbox/child.ts'
 import { copyToLog } from '../sandbox/log-pipe.ts'
 import { spawnClosed } from '../sandbox/spawn-closed.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
-import { SUPERVISOR } from './host.ts'
+import { SUPERVISOR_ARGS } from './host.ts'
 
 export interface Program extends ExecSpec {
   /** Arguments of `link_venv`, which then runs in place of `argv`. */
@@ -24,7 +24,7 @@ export interface Program extends ExecSpec {
 interface Message {
   id?: number
   error?: string
-  /** The id of the request whose program has ended. */
+  /** The id of the spawn request whose program has exited. */
   exited?: number
   code?: number
   oomKilled?: boolean
@@ -32,55 +32,59 @@ interface Message {
 
 export class Supervisor {
   readonly id: ProcessId | undefined
-  /** Resolves with the reason if it ended by itself, and otherwise with ''. */
+  /** Resolves when the supervisor exits: with its error output if it exited by itself, and otherwise with ''. */
   readonly ended: Promise<string>
   oomKills = 0
   readonly #child: ChildProcess
-  readonly #answers = new Map<number, (message: Message) => void>()
-  readonly #exits = new Map<number, (code: number) => void>()
+  readonly #pending = new Map<number, (message: Message) => void>()
+  readonly #exitHandlers = new Map<number, (code: number) => void>()
   #lastId = 0
-  #isOver = false
+  #hasEnded = false
 
   constructor(python: string, name: string) {
-    const child = spawnClosed(python, [...SUPERVISOR, 'supervise', name], ['pipe', 'pipe', 'pipe'])
+    const child = spawnClosed(python, [...SUPERVISOR_ARGS, 'supervise', name], ['pipe', 'pipe', 'pipe'])
     this.#child = child
     this.id = identify(child.pid ?? -1)
-    let said = ''
-    child.on('error', (error) => (said = error.message))
+    let stderrTail = ''
+    child.on('error', (error) => (stderrTail = error.message))
     child.stdin?.on('error', () => {})
-    child.stderr?.on('data', (chunk: Buffer) => (said = `${said}${chunk.toString()}`.slice(-2000)))
+    child.stderr?.on('data', (chunk: Buffer) => (stderrTail = `${stderrTail}${chunk.toString()}`.slice(-2000)))
     createInterface({ input: child.stdout as Readable }).on('line', (line) => this.#receive(line))
     this.ended = new Promise((resolve) => {
       child.once('close', () => {
-        this.#isOver = true
-        resolve(lastLines(said))
-        for (const answer of this.#answers.values()) answer({ error: lastLines(said) || 'the sandbox has ended' })
-        for (const exit of this.#exits.values()) exit(-constants.signals.SIGKILL)
+        this.#hasEnded = true
+        resolve(lastLines(stderrTail))
+        for (const respond of this.#pending.values())
+          respond({ error: lastLines(stderrTail) || 'the sandbox has ended' })
+        for (const exit of this.#exitHandlers.values()) exit(-constants.signals.SIGKILL)
       })
     })
   }
 
   get isOver(): boolean {
-    return this.#isOver
+    return this.#hasEnded
   }
 
-  /** Has all processes of the sandbox killed. The node's death does the same. */
+  /** Makes the supervisor kill all of the sandbox's processes. It also does that if the node dies. */
   end(): void {
-    this.#isOver = true
+    this.#hasEnded = true
     this.#child.stdin?.end()
     this.#child.kill('SIGCONT')
   }
 
   async ask<T>(request: object, id = ++this.#lastId): Promise<T> {
-    if (this.#isOver) throw new PrivilegedError('no-sandbox', 'the sandbox has ended')
+    if (this.#hasEnded) throw new PrivilegedError('no-sandbox', 'the sandbox has ended')
     const { promise, resolve } = Promise.withResolvers<Message>()
-    using _ = new AwakeTimer(() => resolve({ error: `the sandbox did not answer within ${HELPER_MS} ms` }), HELPER_MS)
-    this.#answers.set(id, resolve)
+    using _ = new AwakeTimer(
+      () => resolve({ error: `the sandbox did not answer within ${HELPER_TIMEOUT_MS} ms` }),
+      HELPER_TIMEOUT_MS
+    )
+    this.#pending.set(id, resolve)
     this.#child.stdin?.write(`${JSON.stringify({ ...request, id })}\n`)
-    const answer = await promise
-    this.#answers.delete(id)
-    if (answer.error === undefined) return answer as T
-    throw new PrivilegedError(this.#isOver ? 'no-sandbox' : 'sandbox-failed', answer.error)
+    const response = await promise
+    this.#pending.delete(id)
+    if (response.error === undefined) return response as T
+    throw new PrivilegedError(this.#hasEnded ? 'no-sandbox' : 'sandbox-failed', response.error)
   }
 
   async spawn({ stdin, stdout, stderr, ...program }: Program): Promise<SandboxProcess> {
@@ -93,9 +97,9 @@ export class Supervisor {
     const flushes: Array<() => boolean> = []
     const id = ++this.#lastId
     try {
-      for (const [at, stream] of piped.entries()) {
+      for (const [index, stream] of piped.entries()) {
         const writable = stream === 'stdin'
-        const fd = await this.#open(pipes[at] ?? -1, writable ? files.O_WRONLY : files.O_RDONLY)
+        const fd = await this.#open(pipes[index] ?? -1, writable ? files.O_WRONLY : files.O_RDONLY)
         if (!writable && stream !== 'pipe') flushes.push(logFrom(fd, stream))
         else
           sockets.set(
@@ -105,39 +109,45 @@ export class Supervisor {
       }
       const input = sockets.get('stdin')
       const output = sockets.get('pipe')
-      const kills = this.oomKills
-      const exited = new Promise<number>((resolve) => this.#exits.set(id, resolve)).then((code) => {
-        this.#exits.delete(id)
+      const oomKillsAtStart = this.oomKills
+      const exited = new Promise<number>((resolve) => this.#exitHandlers.set(id, resolve)).then((code) => {
+        this.#exitHandlers.delete(id)
         input?.destroy()
         // A program whose output was lost has not succeeded.
-        const isLost = flushes.map((flush) => flush()).includes(false) && code === 0
-        return { ...ending(isLost ? -constants.signals.SIGPIPE : code), oomKilled: this.oomKills > kills }
+        const isOutputLost = flushes.map((flush) => flush()).includes(false) && code === 0
+        return {
+          ...exitStatusOf(isOutputLost ? -constants.signals.SIGPIPE : code),
+          oomKilled: this.oomKills > oomKillsAtStart
+        }
       })
       const stdio = streams.map((stream) => pipes[piped.indexOf(stream)] ?? null)
       const { pid } = await this.ask<{ pid: number }>({ ...program, verb: 'spawn', stdio }, id)
       const started = identify(pid)
       const kill = (signal: NodeJS.Signals): void => void (started !== undefined && signalProcess(started, signal))
-      // Through a second stream, the pipe closes at its end even if nobody reads the last output.
+      // With a PassThrough in between, the pipe closes at EOF even if nobody reads the last output.
       const readable = output?.pipe(new PassThrough()).once('close', () => output.destroy())
       return { pid, stdin: input ?? new PassThrough().resume(), ...(readable && { stdout: readable }), exited, kill }
     } catch (error) {
-      this.#exits.delete(id)
+      this.#exitHandlers.delete(id)
       for (const socket of sockets.values()) socket.destroy()
       throw error
     }
   }
 
-  /** Opens a pipe of the supervisor. That is denied for a moment while it reads the job's memory as the job's user. */
+  /**
+   * Opens one of the supervisor's pipes. Retries on EACCES, which occurs briefly while the supervisor reads the job's
+   * memory as the job's user.
+   */
   async #open(pipe: number, mode: number): Promise<number> {
     let fd: number | undefined
     await until(() => {
       try {
-        if (!this.#isOver) fd = openSync(`/proc/${this.#child.pid}/fd/${pipe}`, mode | files.O_NONBLOCK)
+        if (!this.#hasEnded) fd = openSync(`/proc/${this.#child.pid}/fd/${pipe}`, mode | files.O_NONBLOCK)
         return true
       } catch (error) {
         return (error as NodeJS.ErrnoException).code !== 'EACCES'
       }
-    }, HELPER_MS)
+    }, HELPER_TIMEOUT_MS)
     if (fd === undefined) throw new PrivilegedError('no-sandbox', 'cannot open a pipe to the sandbox')
     return fd
   }
@@ -146,8 +156,8 @@ export class Supervisor {
     try {
       const message = JSON.parse(line) as Message
       if (message.oomKilled === true) this.oomKills += 1
-      this.#answers.get(message.id ?? 0)?.(message)
-      this.#exits.get(message.exited ?? 0)?.(message.code ?? 1)
+      this.#pending.get(message.id ?? 0)?.(message)
+      this.#exitHandlers.get(message.exited ?? 0)?.(message.code ?? 1)
     } catch {
       this.end()
     }
@@ -163,9 +173,9 @@ function logFrom(pipe: number, file: string): () => boolean {
   }
 }
 
-function ending(code: number): { code: number | null; signal: NodeJS.Signals | null } {
+function exitStatusOf(code: number): { code: number | null; signal: NodeJS.Signals | null } {
   const [signal] = Object.entries(constants.signals).find(([, number]) => number === -code) ?? []
   return signal === undefined
-    ? endingOf(code < 0 ? 128 - code : code)
+    ? decodeExitCode(code < 0 ? 128 - code : code)
     : { code: null, signal: signal as NodeJS.Signals }
 }

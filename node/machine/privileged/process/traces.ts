@@ -1,4 +1,7 @@
-/** Records what a process sandbox has on the host before it is made, and removes it, also after a crash. */
+/**
+ * A trace is the record of a process sandbox's host resources. It is written before they are created, so that they can
+ * be removed even after a crash.
+ */
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -14,15 +17,15 @@ import { type JobName, NAME_PATTERN } from '../names.ts'
 import { findScratch } from './host.ts'
 import { findFilesOf, userOf } from './users.ts'
 
-const END_MS = 30_000
-const SOON_MS = 100
-const REMOVE = ['-rf', '--one-file-system', '--']
+const KILL_TIMEOUT_MS = 30_000
+const MAX_DELETE_WAIT_MS = 100
+const RM_FLAGS = ['-rf', '--one-file-system', '--']
 
-/** It changes the modes only of folders, since files can be hard links into the node's caches. */
-const DELETE = `for folder; do
-  rm ${REMOVE.join(' ')} "$folder" && continue
+/** Changes the modes of folders only, since files can be hard links into the node's caches. */
+const DELETE_SCRIPT = `for folder; do
+  rm ${RM_FLAGS.join(' ')} "$folder" && continue
   find "$folder" -type d ! -perm -700 -execdir chmod u+rwx {} ';'
-  rm ${REMOVE.join(' ')} "$folder" || exit
+  rm ${RM_FLAGS.join(' ')} "$folder" || exit
 done`
 
 export interface Trace {
@@ -47,12 +50,12 @@ export class Traces {
   }
 
   rootOf(name: JobName): string {
-    return join(this.scratch ?? '/var/tmp', `swarm-${checked(name)}`)
+    return join(this.scratch ?? '/var/tmp', `swarm-${validateName(name)}`)
   }
 
   /** The node's private folder for a sandbox. */
   folderOf(name: JobName): string {
-    return join(this.#folder, checked(name))
+    return join(this.#folder, validateName(name))
   }
 
   names(): JobName[] {
@@ -74,21 +77,21 @@ export class Traces {
     }
   }
 
-  /** Ends the processes that a supervisor has left because it was stopped or killed. */
+  /** Kills the processes that a stopped or killed supervisor has left behind. */
   async endProcesses(name: JobName): Promise<void> {
     const { root, uid, supervisor } = this.#read(name)
     if (supervisor === undefined) return
-    const isOfJob = (pid: number): boolean =>
+    const belongsToJob = (pid: number): boolean =>
       holdsUid(root, uid)
         ? userOf(pid) === uid
         : `\0${readText(`/proc/${pid}/environ`)}`.includes(`\0SWARM_ROOT=${root}\0`)
-    const isOver = (): boolean => {
+    const killRemaining = (): boolean => {
       const children = signalProcess(supervisor, 'SIGCONT') ? childrenOf(supervisor.pid) : []
-      const left = [...children, ...identifyAll(allPids().filter(isOfJob))]
-      for (const id of left) signalProcess(id, 'SIGKILL')
-      return left.length === 0 && !isAlive(supervisor)
+      const remaining = [...children, ...identifyAll(allPids().filter(belongsToJob))]
+      for (const id of remaining) signalProcess(id, 'SIGKILL')
+      return remaining.length === 0 && !isAlive(supervisor)
     }
-    if (!(await until(isOver, END_MS, 20)))
+    if (!(await until(killRemaining, KILL_TIMEOUT_MS, 20)))
       throw new PrivilegedError('destroy-incomplete', `processes of job ${name} cannot be killed`)
   }
 
@@ -96,26 +99,27 @@ export class Traces {
     if (!existsSync(this.folderOf(name))) return
     const { root, uid } = this.#read(name)
     await this.endProcesses(name)
-    if (holdsUid(root, uid)) await runAny([...findFilesOf(uid), '-exec', 'rm', ...REMOVE, '{}', '+'])
-    // Many files can take minutes, for which no result should wait. The job's name is free at once.
-    const trash = isSpare(name) ? name : spareName()
-    const moved = join(dirname(root), basename(this.rootOf(trash)))
-    // Only renames, since the disk may be full.
-    if (trash !== name) renameSync(this.folderOf(name), this.folderOf(trash))
-    // Another user may have taken these names.
-    if (isOwn(root) && !existsSync(moved)) renameSync(root, moved)
-    if (isOwn(shmOf(root)) && !existsSync(shmOf(moved))) renameSync(shmOf(root), shmOf(moved))
-    const folders = [...[shmOf(moved), moved].filter(isOwn), this.folderOf(trash)]
+    if (holdsUid(root, uid)) await runAny([...findFilesOf(uid), '-exec', 'rm', ...RM_FLAGS, '{}', '+'])
+    // Deleting many files can take minutes, so rename them and delete in the background. The job's name is free at
+    // once.
+    const trashName = isSpare(name) ? name : spareName()
+    const trashRoot = join(dirname(root), basename(this.rootOf(trashName)))
+    // Use only renames, since the disk may be full.
+    if (trashName !== name) renameSync(this.folderOf(name), this.folderOf(trashName))
+    // Check ownership, because another user may have created these paths.
+    if (isOwnedByNode(root) && !existsSync(trashRoot)) renameSync(root, trashRoot)
+    if (isOwnedByNode(shmOf(root)) && !existsSync(shmOf(trashRoot))) renameSync(shmOf(root), shmOf(trashRoot))
+    const folders = [...[shmOf(trashRoot), trashRoot].filter(isOwnedByNode), this.folderOf(trashName)]
     const options = { cwd: '/', env: TOOL_ENVIRONMENT, detached: true, stdio: 'ignore' } as const
-    const child = spawn('/bin/sh', ['-c', DELETE, 'sh', ...folders], options)
+    const child = spawn('/bin/sh', ['-c', DELETE_SCRIPT, 'sh', ...folders], options)
     child.unref()
-    this.#deleting.add(trash)
+    this.#deleting.add(trashName)
     const deleted = once(child, 'exit').catch(() => {})
-    await Promise.race([deleted.then(() => this.#deleting.delete(trash)), delay(SOON_MS)])
+    await Promise.race([deleted.then(() => this.#deleting.delete(trashName)), delay(MAX_DELETE_WAIT_MS)])
   }
 }
 
-/** Whether files of a job are left. While they are deleted, its trace has a spare name and still names its root. */
+/** Whether a job has files left. During deletion, its trace has a `spareName` but still records the original root. */
 export function hasTrace(stateDir: string, name: JobName): boolean {
   const folder = join(stateDir, 'sandboxes')
   return namesIn(folder).some(
@@ -132,17 +136,17 @@ export function isSpare(name: string): boolean {
   return name.startsWith('w')
 }
 
-function checked(name: JobName): JobName {
+function validateName(name: JobName): JobName {
   if (NAME_PATTERN.test(name)) return name
   throw new PrivilegedError('bad-argument', `job name ${JSON.stringify(name)} is not 10 lower-case hex characters`)
 }
 
-/** Once the folder is gone, the uid may be another job's. */
+/** Whether the sandbox's folder still reserves this uid. Once the folder is gone, the uid may be another job's. */
 function holdsUid(root: string, uid: number | undefined): uid is number {
   return uid !== undefined && lstatSync(root, { throwIfNoEntry: false })?.gid === uid
 }
 
-function isOwn(folder: string): boolean {
+function isOwnedByNode(folder: string): boolean {
   const stats = lstatSync(folder, { throwIfNoEntry: false })
   return stats?.isDirectory() === true && stats.uid === process.getuid?.()
 }

@@ -1,4 +1,4 @@
-/** The users of jobs, on hosts where the node can change its user. */
+/** Allocates uids for jobs, on hosts where the node can switch users. */
 import { randomInt } from 'node:crypto'
 import { lstatSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,13 +12,13 @@ export interface UidRange {
   count: number
 }
 
-/** Where a job with a user of its own can leave files. */
+/** Shared folders in which a job with its own uid can leave files. */
 export const SHARED_FOLDERS = ['/tmp', '/var/tmp', '/dev/shm']
 
 /** CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID and SETUID, all of which a default container has. */
 const NEEDED_CAPABILITIES = 0b1110_1011
 
-/** The second is for containers with 65,536 uids, and unused in systemd's table too. */
+/** The second range is for containers with only 65,536 uids. systemd leaves both unused. */
 const RANGES: UidRange[] = [
   { first: FIRST_UID, count: UID_COUNT },
   { first: 60_706, count: 478 }
@@ -43,7 +43,10 @@ export function userOf(pid: number): number {
   return Number(/^Uid:\s+(\d+)/m.exec(readText(`/proc/${pid}/status`))?.[1])
 }
 
-/** A uid that has no account, process or temporary file. The group of its folder claims it for a sandbox of any node. */
+/**
+ * Picks a uid that has no account, process or temporary file. A sandbox of any node reserves its uid by making it the
+ * group of its folder.
+ */
 export function freeUid({ first, count }: UidRange, scratch: string): number {
   const taken = new Set([
     ...allPids().map(userOf),
@@ -69,7 +72,10 @@ function entriesOf(folders: string[]): Array<{ uid: number; gid: number }> {
   })
 }
 
-/** The start of a command that finds what a user has in the shared folders. Their names need not be UTF-8. */
+/**
+ * The start of a `find` command for a user's files in the shared folders. It uses `find` because their names may not be
+ * UTF-8.
+ */
 export function findFilesOf(uid: number): [string, ...string[]] {
   return ['find', '-H', ...SHARED_FOLDERS, '-mindepth', '1', '-maxdepth', '1', '-uid', String(uid)]
 }

@@ -1,16 +1,22 @@
 /**
- * Runs a program that makes files for later jobs, such as pip. Like a job it is unprivileged, has a user of its own and
- * a memory limit, and sees no folder but its own. Unlike a job it runs in the node's own network, because it downloads
- * from the host's package index.
+ * Runs a build: a program, such as pip, that produces files for later jobs. Like a job it is unprivileged, has its own
+ * user and a memory limit, and sees only its own folder. Unlike a job it runs in the node's network namespace, because
+ * it downloads from the host's package index.
  */
 import { existsSync, realpathSync } from 'node:fs'
 import type { ProcessGroups } from '../cgroup.ts'
 import { type Bind, type HostPaths, OpenPaths } from '../arguments/host-paths.ts'
 import { tool } from '../host/command.ts'
 import { giveToJob } from '../host/user.ts'
-import { asRoot, type Names } from '../names.ts'
+import { nsenterRootArgs, type Names } from '../names.ts'
 import { launch } from './launch.ts'
-import { APART, atOwnPaths, bindArguments, folderArguments, systemArguments } from '../system-files.ts'
+import {
+  ISOLATION_ARGUMENTS,
+  samePathMountArguments,
+  bindArguments,
+  folderArguments,
+  systemArguments
+} from '../system-files.ts'
 import { bwrapTakesSize, tmpfs } from './tmpfs.ts'
 import type { BuildSpec, SandboxProcess } from '../verbs.ts'
 
@@ -20,7 +26,7 @@ export const BUILD_FOLDER = '/build'
 /** Files that name resolution needs. On many systems /etc/resolv.conf is a link to a file outside of /etc. */
 const RESOLVER_PATHS = ['/run/systemd/resolve', '/etc/resolv.conf']
 
-/** Starts a build, and resolves once it has its environment. Its folder comes to belong to its user. */
+/** Starts a build, and resolves once it has read its environment variables. Its folder is chowned to its user. */
 export async function startBuild(
   names: Names,
   uid: number,
@@ -28,35 +34,35 @@ export async function startBuild(
   cgroups: ProcessGroups,
   paths?: HostPaths
 ): Promise<SandboxProcess> {
-  using open = new OpenPaths(paths)
+  using openPaths = new OpenPaths(paths)
   const readOnly = spec.readOnly.map((path) => path.replace(/(?<=[^/])\/+$/, ''))
-  for (const path of readOnly) open.check('readOnly', path)
-  const logFile = open.log(spec.logFile)
-  giveToJob(open.directory('build', spec.folder), uid)
+  for (const path of readOnly) openPaths.check('readOnly', path)
+  const logFile = openPaths.log(spec.logFile)
+  giveToJob(openPaths.directory('build', spec.folder), uid)
   cgroups.create(names.cgroup, spec.limits, [])
   const { argv, env } = spec
-  const args = bwrapArguments({ ...spec, readOnly }, await bwrapTakesSize(), await open.binder())
-  const first = { argv, env, cwd: BUILD_FOLDER, uid, stdout: 'pipe', stderr: logFile }
-  const before = names.userNamespaces === undefined ? [] : [tool('nsenter'), ...asRoot(names), '--']
-  return (await launch(cgroups, names, { before, args, logFile, bound: open.bound }, first)).process
+  const args = bwrapArguments({ ...spec, readOnly }, await bwrapTakesSize(), await openPaths.binder())
+  const firstProgram = { argv, env, cwd: BUILD_FOLDER, uid, stdout: 'pipe', stderr: logFile }
+  const before = names.userNamespaces === undefined ? [] : [tool('nsenter'), ...nsenterRootArgs(names), '--']
+  return (await launch(cgroups, names, { before, args, logFile, bound: openPaths.bound }, firstProgram)).process
 }
 
-function bwrapArguments(spec: BuildSpec, isSized: boolean, bind: Bind): string[] {
+function bwrapArguments(spec: BuildSpec, supportsSize: boolean, bind: Bind): string[] {
   return [
-    ...APART,
+    ...ISOLATION_ARGUMENTS,
     ...(spec.isOffline === true ? ['--unshare-net'] : []),
     ...systemArguments(),
     ...['--ro-bind', '/etc', '/etc'],
     ...folderArguments('/run', '/var', '/tmp'),
     ...bindArguments('--ro-bind', resolverFiles()),
-    // What is in /etc is there already, and bwrap would follow links on the way to it.
-    ...atOwnPaths(
+    // /etc is mounted already, and bwrap would follow symlinks in these paths.
+    ...samePathMountArguments(
       spec.readOnly.filter((path) => !path.startsWith('/etc/')),
       (path) => bind('readOnly', path)
     ),
     ...['--proc', '/proc', '--dev', '/dev'],
     // Python's locks between processes are files in /dev/shm.
-    ...tmpfs('/dev/shm', spec.limits.shmMib, isSized),
+    ...tmpfs('/dev/shm', spec.limits.shmMib, supportsSize),
     ...bind('build', spec.folder, BUILD_FOLDER),
     ...['--chdir', '/']
   ]

@@ -1,6 +1,5 @@
 /**
- * Starts a program as a job's user, in such a way that no other process sees its environment, and watches it until it
- * ends.
+ * Starts a program as a job's user, without exposing its environment to other processes, and watches it until it exits.
  */
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, constants as files, fstatSync, openSync } from 'node:fs'
@@ -9,25 +8,25 @@ import { basename } from 'node:path'
 import { type Duplex, PassThrough } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { parseSignal } from '../arguments/schema.ts'
-import { AwakeTimer, HELPER_MS } from '../host/awake.ts'
+import { AwakeTimer, HELPER_TIMEOUT_MS } from '../host/awake.ts'
 import type { ProcessGroups } from '../cgroup.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { childrenOf, type ProcessId, signalProcess } from '../host/process-table.ts'
-import { asRoot, type Names } from '../names.ts'
+import { nsenterRootArgs, type Names } from '../names.ts'
 import { seccompProgram } from './seccomp.ts'
 import { spawnClosed } from './spawn-closed.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 
-const ENTER = fileURLToPath(new URL('./enter.py', import.meta.url))
+const ENTER_SCRIPT = fileURLToPath(new URL('./enter.py', import.meta.url))
 
 /** The descriptor over which a program receives its environment, and confirms that it has it. */
 const ENV_FD = 3
 
 /**
- * The first step, which `sh` runs as root outside of the sandbox. It exits if the node is gone already; from here on
- * the node's death kills it (see `joinCgroups`). It joins the cgroups named before `--`, turns core dumps off, allows
- * as many open files as the host does, and makes the job the first choice of the host's OOM killer. Then it becomes the
+ * The first step, which `sh` runs as root outside the sandbox. It exits if the node has already died; from here on the
+ * node's death kills it (see `joinCgroups`). It joins the cgroups named before `--`, turns core dumps off, raises the
+ * open file limit to the host's maximum, and makes the job the first choice of the host's OOM killer. Then it execs the
  * program after `--`, with an empty environment. It ignores SIGTERM, which Slurm sends to every process.
  */
 const JOIN_SCRIPT = `[ "$PPID" = "$1" ] || exit 125
@@ -44,61 +43,65 @@ shift
 exec /usr/bin/env -i "$@"`
 
 /**
- * An argv that joins the cgroups of `procsFiles` and then becomes `argv`, with an empty environment. The kernel kills
- * it together with this process from its first instruction on, long before bwrap's own `--die-with-parent` holds: the
- * steps replace each other by exec and never fork.
+ * An argv that joins the cgroups of `procsFiles` and then execs `argv`, with an empty environment. The steps only exec
+ * and never fork, so the parent-death signal applies from the start, long before bwrap's own `--die-with-parent`.
  */
 function joinCgroups(procsFiles: string[], argv: string[]): [string, ...string[]] {
-  const join = ['/bin/sh', '-c', JOIN_SCRIPT, 'sh', String(process.pid), ...procsFiles, '--', ...argv]
-  return [tool('setpriv'), '--pdeathsig=KILL', '--', ...join]
+  const joinArgv = ['/bin/sh', '-c', JOIN_SCRIPT, 'sh', String(process.pid), ...procsFiles, '--', ...argv]
+  return [tool('setpriv'), '--pdeathsig=KILL', '--', ...joinArgv]
 }
 
 /** A program to run in a sandbox, as the job's user. */
 export interface Program
   extends Pick<ExecSpec, 'argv' | 'env' | 'cwd' | 'task' | 'stdin'>,
-    Pick<Start, 'stdout' | 'stderr'> {
+    Pick<StartSpec, 'stdout' | 'stderr'> {
   uid: number
-  /** Groups of the user besides its own. */
+  /** The user's supplementary groups. */
   groups?: readonly number[]
-  /** The folder of the sandbox that is the program's root folder. */
+  /** The sandbox folder to use as the program's root directory. */
   root?: string
 }
 
 /**
- * Starts a program in the sandbox whose first process is `init`. `enter.py` becomes the program, and nothing of the sandbox
- * runs before it has given up root: nsenter only selects the PID namespace, which `enter.py` forks into. The
- * environment comes over a descriptor, so that neither a command line nor a privileged process ever has it: with
+ * Starts a program in the sandbox whose first process is `init`. `enter.py` drops root before it runs anything from the
+ * sandbox, and then execs the program. nsenter only selects the PID namespace, which `enter.py` forks into. The
+ * environment is passed over a descriptor, so that it never appears in a command line or a privileged process: with
  * LD_PRELOAD, a job could run its code as root.
  */
-export function enter(cgroups: ProcessGroups, names: Names, init: ProcessId, program: Program): Promise<Started> {
+export function enter(
+  cgroups: ProcessGroups,
+  names: Names,
+  init: ProcessId,
+  program: Program
+): Promise<StartedProgram> {
   const { argv, env, cwd, task = 'run', uid, groups = [], root = '/', stdin, stdout, stderr } = program
-  const [python = '', ...words] = task === 'serve' ? argv : [tool('python3'), ...argv]
-  const place = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
-  // Only modules of Swarm need further packages, without which Python starts in half the time.
+  const [python = '', ...args] = task === 'serve' ? argv : [tool('python3'), ...argv]
+  const enterArgs = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
+  // Only Swarm's own modules ('serve') need site packages. Without them, Python starts in half the time.
   const flags = task === 'serve' ? ['-I'] : ['-I', '-S']
-  const nsenter = [tool('nsenter'), ...asRoot(names), '-t', String(init.pid), '-p', '--no-fork', '--']
-  const inner = names.userNamespaces?.innerFd
+  const nsenter = [tool('nsenter'), ...nsenterRootArgs(names), '-t', String(init.pid), '-p', '--no-fork', '--']
+  const innerFd = names.userNamespaces?.innerFd
   return start(cgroups, names.cgroup, {
     argv: [
       ...nsenter,
-      ...(inner === undefined ? [] : [tool('unshare'), '--mount', '--']),
+      ...(innerFd === undefined ? [] : [tool('unshare'), '--mount', '--']),
       python,
       ...flags,
-      ENTER,
-      inner === undefined ? 'root' : 'userns',
-      ...place,
-      ...words
+      ENTER_SCRIPT,
+      innerFd === undefined ? 'root' : 'userns',
+      ...enterArgs,
+      ...args
     ],
     env: variableBlock(env),
     stdin,
     stdout,
     stderr,
     more: [seccompProgram() ?? ''],
-    last: inner === undefined ? [] : [inner]
+    last: innerFd === undefined ? [] : [innerFd]
   })
 }
 
-/** Writes an environment as `enter.py` reads it. Throws `bad-argument` for what `execve` cannot pass on. */
+/** Encodes an environment for `enter.py`. Throws `bad-argument` for variables that `execve` cannot pass. */
 export function variableBlock(env: Record<string, string>): string {
   const variables = Object.entries(env)
   for (const [name, value] of variables) {
@@ -113,7 +116,7 @@ export function variableBlock(env: Record<string, string>): string {
   return variables.map(([name, value]) => `${name}=${value}\0`).join('')
 }
 
-/** Opens a host file for a program's output. It is append-only with mode 0600, and must be no link of either kind. */
+/** Opens a host file for a program's output, append-only with mode 0600. Rejects symlinks and hard links. */
 export function openLog(path: string): number {
   const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_NOCTTY } = files
   try {
@@ -129,77 +132,81 @@ export function openLog(path: string): number {
 }
 
 /** A program to start in the cgroups of a job. */
-export interface Start {
+export interface StartSpec {
   argv: string[]
-  /** The environment, as the last step before the program reads it. */
+  /** The encoded environment (see `variableBlock`), which is sent over `ENV_FD`. */
   env: string
   stdin?: 'ignore' | undefined
-  /** Path of a host file, a descriptor that stays the caller's, 'pipe' (for stdout only) or 'ignore'. */
+  /** Path of a host file, a descriptor that the caller still owns, 'pipe' (for stdout only) or 'ignore'. */
   stdout: string | number
   stderr: string | number
-  /** Descriptors 4 and up: the content that bwrap reads, or undefined for a pipe that this process reads. */
+  /**
+   * Extra pipes, from descriptor 4 up: the content to write to each, or undefined for a pipe that this process reads.
+   */
   more?: (string | Buffer | undefined)[]
-  /** Descriptors that stay the caller's, and come after those of `more`. */
+  /** Descriptors to pass after those of `more`. The caller still owns them. */
   last?: number[]
 }
 
 /** The exit code of a program, or the signal that ended it. */
-interface Ending {
+interface ExitStatus {
   code: number | null
   signal: NodeJS.Signals | null
 }
 
 /** A program that has its environment and is about to run. */
-export interface Started {
+export interface StartedProgram {
   child: ChildProcess
-  /** Watched from the start, because a short program ends before its caller looks. */
+  /**
+   * Resolves on exit. It is set up at spawn, because a short program can exit before its caller attaches a listener.
+   */
   ended: SandboxProcess['exited']
-  /** The pipes of `Start.more`, in order. */
+  /** The pipes of `StartSpec.more`, in order. */
   pipes: Duplex[]
   /** Finds the program itself, the child of `child`. Undefined if it is gone. */
   program: () => ProcessId | undefined
 }
 
 /**
- * Spawns a program, and resolves once it has its environment. Rejects with `sandbox-failed` if it ends before that. The
- * program runs in a session of its own: it has no controlling terminal to type into, and Ctrl+C at the node does not
- * reach it.
+ * Spawns a program, and resolves once it has read its environment. Rejects with `sandbox-failed` if it exits before
+ * that. The program runs in its own session: it has no controlling terminal to type into, and Ctrl+C at the node does
+ * not reach it.
  */
-export async function start(cgroups: ProcessGroups, path: string, what: Start): Promise<Started> {
-  const opened: number[] = []
+export async function start(cgroups: ProcessGroups, cgroupPath: string, spec: StartSpec): Promise<StartedProgram> {
+  const openedFds: number[] = []
   const open = (output: string | number): number | 'pipe' | 'ignore' => {
     if (typeof output === 'number' || output === 'pipe' || output === 'ignore') return output
-    opened.push(openLog(output))
-    return opened.at(-1) as number
+    openedFds.push(openLog(output))
+    return openedFds.at(-1) as number
   }
-  const kills = cgroups.oomKills(path)
+  const oomKillsAtStart = cgroups.oomKills(cgroupPath)
   try {
-    const more = what.more ?? []
-    const outputs = [open(what.stdout), open(what.stderr)]
-    const [file, ...rest] = joinCgroups(cgroups.procsFiles(path), what.argv)
+    const extraPipes = spec.more ?? []
+    const outputs = [open(spec.stdout), open(spec.stderr)]
+    const [file, ...rest] = joinCgroups(cgroups.procsFiles(cgroupPath), spec.argv)
     const child = spawnClosed(file, rest, [
-      what.stdin ?? 'pipe',
+      spec.stdin ?? 'pipe',
       ...outputs,
       'pipe',
-      ...more.map(() => 'pipe' as const),
-      ...(what.last ?? [])
+      ...extraPipes.map(() => 'pipe' as const),
+      ...(spec.last ?? [])
     ])
     child.stdin?.on('error', () => {})
-    const ended = new Promise<Ending>((resolve) => {
-      child.once('exit', (code, signal) => resolve(signal === null ? endingOf(code) : { code, signal }))
+    const ended = new Promise<ExitStatus>((resolve) => {
+      child.once('exit', (code, signal) => resolve(signal === null ? decodeExitCode(code) : { code, signal }))
     })
-    const pipes = more.map((text, index) => feed(child.stdio[ENV_FD + 1 + index] as Duplex, text))
-    const enter = feed(child.stdio[ENV_FD] as Duplex, what.env)
-    await hasStarted(child, enter)
+    const pipes = extraPipes.map((text, index) => feed(child.stdio[ENV_FD + 1 + index] as Duplex, text))
+    const envPipe = feed(child.stdio[ENV_FD] as Duplex, spec.env)
+    await waitForStart(child, envPipe)
     return {
       child,
-      // The victim can be another process: when a Ray actor is killed, its program ends with an exit code of its own.
-      ended: ended.then((end) => ({ ...end, oomKilled: cgroups.oomKills(path) > kills })),
+      // The OOM victim can be another process: when a Ray actor is killed, the program exits with a code of its own.
+      ended: ended.then((end) => ({ ...end, oomKilled: cgroups.oomKills(cgroupPath) > oomKillsAtStart })),
       pipes,
-      program: () => childrenOf(child.pid ?? -1, cgroups.pids(path))[0]
+      program: () => childrenOf(child.pid ?? -1, cgroups.pids(cgroupPath))[0]
     }
   } finally {
-    opened.forEach(closeSync)
+    openedFds.forEach(closeSync)
   }
 }
 
@@ -209,24 +216,24 @@ function feed(pipe: Duplex, text: string | Buffer | undefined): Duplex {
   return pipe
 }
 
-function hasStarted(child: ChildProcess, enter: Duplex): Promise<void> {
+function waitForStart(child: ChildProcess, envPipe: Duplex): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = new AwakeTimer(() => {
       child.kill('SIGKILL')
-      fail(`did not start within ${HELPER_MS} ms`)
-    }, HELPER_MS)
-    const fail = (why: string, cause?: unknown): void => {
+      fail(`did not start within ${HELPER_TIMEOUT_MS} ms`)
+    }, HELPER_TIMEOUT_MS)
+    const fail = (reason: string, cause?: unknown): void => {
       timer.clear()
-      reject(new PrivilegedError('sandbox-failed', `the program in the sandbox ${why}`, cause))
+      reject(new PrivilegedError('sandbox-failed', `the program in the sandbox ${reason}`, cause))
     }
     child.once('error', (cause) => fail(`cannot be started: ${cause.message}`, cause))
     // `close` comes after all data. A program that started and ended at once has confirmed its environment by then.
-    enter.once('close', () => {
-      const failEarly = (ending: string): void => fail(`exited before it started (${ending}); see its log file`)
+    envPipe.once('close', () => {
+      const failEarly = (status: string): void => fail(`exited before it started (${status}); see its log file`)
       if (child.signalCode !== null || child.exitCode !== null) failEarly(child.signalCode ?? `exit ${child.exitCode}`)
       else child.once('exit', (code, signal) => failEarly(signal ?? `exit ${code}`))
     })
-    enter.once('data', () => {
+    envPipe.once('data', () => {
       timer.clear()
       resolve()
     })
@@ -238,7 +245,7 @@ function hasStarted(child: ChildProcess, enter: Duplex): Promise<void> {
  * @param killTarget gets SIGKILL in place of the program: PID 1 of a sandbox, so that all of the sandbox dies
  */
 export function sandboxProcess(
-  { child, ended: exited }: Started,
+  { child, ended: exited }: StartedProgram,
   program: ProcessId | undefined,
   killTarget = program
 ): SandboxProcess {
@@ -247,24 +254,27 @@ export function sandboxProcess(
     stdin: child.stdin ?? new PassThrough().resume(),
     ...(child.stdout === null ? {} : { stdout: child.stdout }),
     exited,
-    kill(given) {
-      const signal = parseSignal(given, 'the argument of kill')
+    kill(requestedSignal) {
+      const signal = parseSignal(requestedSignal, 'the argument of kill')
       const target = signal === 'SIGKILL' ? killTarget : program
       if (target === undefined || !signalProcess(target, signal)) child.kill(signal)
-      // The parent may have been stopped with its program, and would not notice the end.
+      // The parent may have been stopped with its program, and would not notice its exit.
       if (signal === 'SIGKILL') child.kill('SIGCONT')
     }
   }
 }
 
-/** Signals that end a program by default. */
-const ENDS = /^SIG(HUP|INT|QUIT|ILL|ABRT|BUS|FPE|KILL|SEGV|PIPE|ALRM|TERM)$/
+/** Signals that terminate a program by default. */
+const FATAL_SIGNALS = /^SIG(HUP|INT|QUIT|ILL|ABRT|BUS|FPE|KILL|SEGV|PIPE|ALRM|TERM)$/
 
 /**
- * Reads an exit code. That of a shell is 128 and the number of the signal if one ended its program. A program that itself
- * exits with such a code looks the same.
+ * Decodes an exit code. A shell exits with 128 + N if signal N killed its program. A program that exits with such a
+ * code itself looks the same.
  */
-export function endingOf(code: number | null): Ending {
-  const [signal] = Object.entries(constants.signals).find(([name, at]) => ENDS.test(name) && code === 128 + at) ?? []
+export function decodeExitCode(code: number | null): ExitStatus {
+  const [signal] =
+    Object.entries(constants.signals).find(
+      ([name, signalNumber]) => FATAL_SIGNALS.test(name) && code === 128 + signalNumber
+    ) ?? []
   return signal === undefined ? { code, signal: null } : { code: null, signal: signal as NodeJS.Signals }
 }

@@ -5,7 +5,7 @@
 import { closeSync } from 'node:fs'
 import { IMAGE_ROOT } from '../mounts/attach.ts'
 import type { ProcessGroups } from '../cgroup.ts'
-import { enter, sandboxProcess, type Started } from './child.ts'
+import { enter, sandboxProcess, type StartedProgram } from './child.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
 import { isEnding } from '../host/process-table.ts'
@@ -14,25 +14,26 @@ import type { Sandbox } from './sandbox.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 
 /**
- * Starts a program in a running sandbox, and resolves once it has its environment. If the end of the sandbox kills the
- * program, `exited` resolves after the sandbox's own: whoever waits for both then knows where the signal came from.
+ * Starts a program in a running sandbox, and resolves once it has read its environment. If the sandbox's shutdown kills
+ * the program, `exited` resolves after the sandbox's own, so a caller that awaits both knows where the signal came
+ * from.
  */
 export async function execIn(
   names: Names,
   uid: number,
-  { init, program: firstProgram, process: first, groups }: Sandbox,
+  { init, program: firstProgram, process: firstProcess, groups }: Sandbox,
   spec: ExecSpec,
   cgroups: ProcessGroups
 ): Promise<SandboxProcess> {
-  const ended = (cause?: unknown): PrivilegedError =>
+  const sandboxEndedError = (cause?: unknown): PrivilegedError =>
     new PrivilegedError('no-sandbox', `the sandbox of job ${names.name} has ended`, cause)
-  // The sandbox's first process lives on for a moment after its program has ended, and then everything else is killed.
-  const isOver = (): boolean => firstProgram === undefined || isEnding(firstProgram) || isEnding(init)
-  if (isOver()) throw ended()
+  // Check the first program too: the sandbox's init outlives it briefly, and then everything else is killed.
+  const isShuttingDown = (): boolean => firstProgram === undefined || isEnding(firstProgram) || isEnding(init)
+  if (isShuttingDown()) throw sandboxEndedError()
   const { stdout, stderr = stdout === 'pipe' ? 'ignore' : stdout } = spec
   const logs = stdout === 'pipe' ? [] : [stdout, stderr].filter((file) => file !== 'ignore')
   let pipes = new Map<string, LogPipe>()
-  let started: Started
+  let started: StartedProgram
   try {
     // Outputs with the same log share a pipe, which keeps their order.
     pipes = await openLogPipes(logs, names.folder, uid)
@@ -45,7 +46,7 @@ export async function execIn(
       stderr: pipes.get(stderr)?.input ?? stderr
     })
   } catch (error) {
-    throw isOver() ? ended(error) : error
+    throw isShuttingDown() ? sandboxEndedError(error) : error
   } finally {
     for (const { input, flush } of pipes.values()) {
       closeSync(input)
@@ -53,11 +54,11 @@ export async function execIn(
     }
   }
   const running = sandboxProcess(started, started.program())
-  const exited = running.exited.then(async (end) => {
-    if (end.signal === 'SIGKILL' && isEnding(init)) await first.exited
-    const isLogWhole = [...pipes.values()].map(({ flush }) => flush()).every(Boolean)
+  const exited = running.exited.then(async (status) => {
+    if (status.signal === 'SIGKILL' && isEnding(init)) await firstProcess.exited
+    const isLogComplete = [...pipes.values()].map(({ flush }) => flush()).every(Boolean)
     // A program whose output was lost has not succeeded.
-    return isLogWhole || end.code !== 0 ? end : { ...end, code: null, signal: 'SIGPIPE' as const }
+    return isLogComplete || status.code !== 0 ? status : { ...status, code: null, signal: 'SIGPIPE' as const }
   })
   return { ...running, exited }
 }

@@ -6,7 +6,7 @@
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type { ProcessGroups } from '../cgroup.ts'
-import { enter, type Program, sandboxProcess, start, type Started } from './child.ts'
+import { enter, type Program, sandboxProcess, start, type StartedProgram } from './child.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { identify, type ProcessId } from '../host/process-table.ts'
@@ -15,28 +15,30 @@ import { seccompProgram } from './seccomp.ts'
 import type { SandboxProcess } from '../verbs.ts'
 
 /**
- * Descriptors of bwrap. It reads its arguments from the first, so that none is in its command line, and the filter of
- * system calls from the second. To the third it writes the pid of the sandbox's first process.
+ * bwrap's descriptors. It reads its arguments from the first, so that they are not in its command line, and the seccomp
+ * filter from the second. It writes the pid of the sandbox's first process to the third.
  */
 const ARGS_FD = 4
 const SECCOMP_FD = 5
 const INFO_FD = 6
 
-/** Confirms that all is mounted, and ends the sandbox when its input is closed. */
+/**
+ * The shell script that holds the sandbox open. It confirms that the mounts are ready, and exits when its stdin closes.
+ */
 const KEEP_OPEN = 'echo started >&3; read _'
 
 /** A sandbox whose first program runs. */
 export interface Launched {
   /** PID 1 of its PID namespace, as the host sees it. */
   init: ProcessId
-  /** The first program, with which the sandbox ends. Undefined if it had ended before it could be looked up. */
+  /** The first program. The sandbox ends when it exits. Undefined if it exited before it could be looked up. */
   program: ProcessId | undefined
   process: SandboxProcess
 }
 
 /** How to run bwrap. */
 export interface Bubblewrap {
-  /** Commands that change its namespaces and then become it. */
+  /** Wrappers that set up namespaces, then exec bwrap. */
   before: string[]
   args: string[]
   /** Host file for its errors. */
@@ -45,12 +47,12 @@ export interface Bubblewrap {
   bound: number[]
 }
 
-/** Makes a sandbox in the job's cgroup, and resolves once the first program has its environment. */
+/** Creates a sandbox in the job's cgroup, and resolves once the first program has read its environment. */
 export async function launch(
   cgroups: ProcessGroups,
   names: Names,
   bwrap: Bubblewrap,
-  first: Program
+  firstProgram: Program
 ): Promise<Launched> {
   const holder = await startBwrap(cgroups, names, bwrap)
   const close = async (): Promise<void> => {
@@ -59,7 +61,7 @@ export async function launch(
   }
   try {
     const init = await readInit(holder.pipes[INFO_FD - ARGS_FD] as Duplex)
-    const started = await enter(cgroups, names, init, first)
+    const started = await enter(cgroups, names, init, firstProgram)
     const program = started.program()
     const running = sandboxProcess(started, program, init)
     const exited = Promise.allSettled([running.exited])
@@ -76,18 +78,18 @@ function startBwrap(
   cgroups: ProcessGroups,
   names: Names,
   { before, args, logFile, bound }: Bubblewrap
-): Promise<Started> {
+): Promise<StartedProgram> {
   const filter = seccompProgram()
-  const all = [...args, '--cap-drop', 'ALL', '--info-fd', String(INFO_FD)]
-  // With one uid, what bwrap makes belongs to the job.
-  if (names.userNamespaces !== undefined) all.push('--remount-ro', '/dev', '--remount-ro', '/')
-  if (filter !== undefined) all.push('--seccomp', String(SECCOMP_FD))
+  const allArgs = [...args, '--cap-drop', 'ALL', '--info-fd', String(INFO_FD)]
+  // Without root there is only one uid, so the job would own the directories that bwrap creates.
+  if (names.userNamespaces !== undefined) allArgs.push('--remount-ro', '/dev', '--remount-ro', '/')
+  if (filter !== undefined) allArgs.push('--seccomp', String(SECCOMP_FD))
   return start(cgroups, names.cgroup, {
     argv: [...before, tool('bwrap'), '--args', String(ARGS_FD), '--', '/bin/sh', '-c', KEEP_OPEN],
     env: '',
     stdout: 'ignore',
     stderr: logFile,
-    more: [all.map((arg) => `${arg}\0`).join(''), filter ?? '', undefined],
+    more: [allArgs.map((arg) => `${arg}\0`).join(''), filter ?? '', undefined],
     last: bound
   })
 }

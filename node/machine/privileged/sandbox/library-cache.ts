@@ -1,19 +1,19 @@
 /**
- * A new `/etc/ld.so.cache` for a sandbox that got packages. The linker finds most of their libraries without it, but Python's
- * `ctypes.util.find_library` and others that ask `ldconfig -p` do not. The libraries are a stranger's, so `ldconfig` runs inside
- * as the job's user. Nothing that runs as root reads the result.
+ * Rebuilds `/etc/ld.so.cache` for a sandbox with added packages. The linker finds most of their libraries without it,
+ * but Python's `ctypes.util.find_library` and other users of `ldconfig -p` do not. The libraries are untrusted, so
+ * `ldconfig` runs inside the sandbox as the job's user. Nothing that runs as root reads the result.
  */
 import { chmod, writeFile } from 'node:fs/promises'
 import { PrivilegedError } from '../error.ts'
-import { HELPER_MS } from '../host/awake.ts'
+import { HELPER_TIMEOUT_MS } from '../host/awake.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 
 /** A cache takes about 100 bytes for each library. */
 const MAX_BYTES = 2 ** 24
 
 /**
- * The folders are the host's, those that the packages name, and those of the present cache, which may have a GPU driver's.
- * Of libraries with the same name, the first is taken.
+ * Searches the host's library folders, those of the current cache (which may include a GPU driver's), and those that
+ * the packages configure. If libraries share a name, the first wins.
  */
 const SCRIPT = `set -e
 folder=$(mktemp -d)
@@ -34,24 +34,24 @@ export async function writeLibraryCache(
   const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' }
   const child = await exec({ argv: ['/bin/sh', '-c', SCRIPT], env, cwd: '/', stdout: 'pipe' })
   child.stdin.end()
-  const stop = (why: string): void => {
+  const stop = (reason: string): void => {
     child.kill('SIGKILL')
-    child.stdout?.destroy(failure(why))
+    child.stdout?.destroy(failure(reason))
   }
-  using _ = setTimeout(() => stop(`did not end within ${HELPER_MS / 1000} s`), HELPER_MS)
-  const pieces: Buffer[] = []
+  using _ = setTimeout(() => stop(`did not end within ${HELPER_TIMEOUT_MS / 1000} s`), HELPER_TIMEOUT_MS)
+  const chunks: Buffer[] = []
   let bytes = 0
-  for await (const piece of child.stdout as AsyncIterable<Buffer>) {
-    pieces.push(piece)
-    bytes += piece.length
+  for await (const chunk of child.stdout as AsyncIterable<Buffer>) {
+    chunks.push(chunk)
+    bytes += chunk.length
     if (bytes > MAX_BYTES) stop(`wrote more than ${MAX_BYTES} bytes`)
   }
   const { code, signal } = await child.exited
   if (code !== 0) throw failure(`ended with ${signal ?? `exit code ${code}`}`)
-  await writeFile(file, pieces)
+  await writeFile(file, chunks)
   await chmod(file, 0o644)
 }
 
-function failure(why: string): PrivilegedError {
-  return new PrivilegedError('attach-failed', `cannot list the libraries of the packages: ldconfig ${why}`)
+function failure(reason: string): PrivilegedError {
+  return new PrivilegedError('attach-failed', `cannot list the libraries of the packages: ldconfig ${reason}`)
 }

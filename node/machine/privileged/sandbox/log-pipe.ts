@@ -1,6 +1,6 @@
 /**
- * A pipe from a program into its log. Programs open their output again by name, as in `echo x > /dev/stdout`. That fails with
- * a file of root or with the sockets that Node calls pipes, and would truncate a file of their own.
+ * A real pipe from a program to its log. Programs reopen their output by name, as in `echo x > /dev/stdout`. That fails
+ * for a root-owned file and for the sockets that Node uses as pipes, and would truncate a file that the job owns.
  */
 import { randomUUID } from 'node:crypto'
 import { appendFileSync, closeSync, constants, openSync, readSync, rmSync } from 'node:fs'
@@ -11,19 +11,19 @@ import { giveToJob } from '../host/user.ts'
 import { openLog } from './child.ts'
 
 const READ_BYTES = 64 * 1024
-/** A program can enlarge its pipe to 1 MiB. What comes beyond that is from processes that outlive it. */
+/** A program can enlarge its pipe to 1 MiB. Any data beyond that comes from processes that outlive it. */
 const MAX_READS = 16
 
 export interface LogPipe {
-  /** The descriptor for the program. The caller closes it, and the pipe ends with its last writer. */
+  /** The write end, for the program. The caller closes it, and the pipe ends when its last writer closes. */
   input: number
-  /** Moves what the pipe holds into the log. Returns false if the log has lost something, as on a full disk. */
+  /** Drains the pipe into the log. Returns false if any output was lost, as on a full disk. */
   flush: () => boolean
 }
 
 /**
- * Opens a pipe for each log, and returns them by log. One `mkfifo` makes all, since each spawn stops the node.
- * @param folder a folder of root, in which the pipes have names for a moment
+ * Opens a pipe for each log, keyed by log file. One `mkfifo` creates them all, since each spawn blocks the node.
+ * @param folder a root-owned folder for the temporary FIFO files
  */
 export async function openLogPipes(logFiles: string[], folder: string, uid: number): Promise<Map<string, LogPipe>> {
   const paths = new Map(logFiles.map((file) => [file, join(folder, `pipe-${randomUUID()}`)]))
@@ -42,30 +42,30 @@ export async function openLogPipes(logFiles: string[], folder: string, uid: numb
 
 function openLogPipe(logFile: string, path: string, uid: number): LogPipe {
   const opened: number[] = []
-  const keep = (descriptor: number): number => {
+  const track = (descriptor: number): number => {
     opened.push(descriptor)
     return descriptor
   }
   try {
     giveToJob(path, uid)
-    const log = keep(openLog(logFile))
-    const output = keep(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))
-    return { input: keep(openSync(path, constants.O_WRONLY)), flush: copyToLog(output, log) }
+    const log = track(openLog(logFile))
+    const output = track(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))
+    return { input: track(openSync(path, constants.O_WRONLY)), flush: copyToLog(output, log) }
   } catch (error) {
     opened.forEach(closeSync)
     throw error
   }
 }
 
-/** Copies until the pipe ends, and closes both descriptors. Nothing waits in memory, so `flush` keeps the order. */
+/** Copies until EOF, and closes both descriptors. Nothing is buffered in memory, so `flush` keeps the order. */
 export function copyToLog(pipe: number, log: number): LogPipe['flush'] {
   const buffer = Buffer.allocUnsafe(READ_BYTES)
-  let isWhole = true
+  let isComplete = true
   const append = (bytes: number): boolean => {
     try {
       appendFileSync(log, buffer.subarray(0, bytes))
     } catch {
-      isWhole = false
+      isComplete = false
     }
     return true
   }
@@ -75,15 +75,15 @@ export function copyToLog(pipe: number, log: number): LogPipe['flush'] {
   socket.resume().unref()
   return () => {
     for (let reads = 0; reads < MAX_READS && !socket.destroyed; reads++) {
-      const bytes = readWaiting(pipe, buffer)
+      const bytes = readAvailable(pipe, buffer)
       if (bytes === 0) break
       append(bytes)
     }
-    return isWhole
+    return isComplete
   }
 }
 
-function readWaiting(pipe: number, buffer: Buffer): number {
+function readAvailable(pipe: number, buffer: Buffer): number {
   try {
     return readSync(pipe, buffer)
   } catch {

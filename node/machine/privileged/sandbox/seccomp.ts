@@ -1,6 +1,6 @@
 /**
- * A filter of system calls for bwrap's `--seccomp`, as a classic BPF program. It denies those that no job needs and
- * that have served to escape from sandboxes. All others are allowed, since Ray, Python and CUDA use most of them.
+ * A system call filter for bwrap's `--seccomp`, as a classic BPF program. It denies calls that no job needs and that
+ * have been used in sandbox escapes. All others are allowed, since Ray, Python and CUDA use most of them.
  */
 
 type Architecture = 'x64' | 'arm64'
@@ -150,7 +150,7 @@ function instructions(arch: Architecture): Instruction[] {
   ]
 }
 
-/** Two instructions that fail the call with an errno if the comparison holds, and otherwise go on. */
+/** Two instructions that fail the call with an errno if the comparison holds, and otherwise fall through. */
 function failIf(comparison: number, k: number, error: number): Instruction[] {
   return [
     [comparison, 0, 1, k],

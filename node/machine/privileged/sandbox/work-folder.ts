@@ -1,7 +1,7 @@
 /**
- * The folder `/work` of a sandbox, which the job can change as it likes. The files that were sent stay as they are, since
- * others may use them too: an overlay keeps what the job changes in the job's own folder. Where the kernel or the disk has
- * no such overlays, the job's own user copies the files inside the sandbox.
+ * A sandbox's writable `/work` folder. The uploaded files stay unchanged, since other jobs may use them too: an overlay
+ * stores the job's changes in the job's own folder. If the kernel or disk does not support that, the job's user copies
+ * the files inside the sandbox.
  */
 import { chmodSync, mkdirSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
@@ -14,17 +14,20 @@ import type { Names } from '../names.ts'
 import type { ProcessId } from '../host/process-table.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 
-/** The sticky bit says to programs that begin early, such as Ray, that the files are still to come. */
-const NOT_READY = 0o1755
+/**
+ * The mode of `/work` until the job's files arrive. The sticky bit signals that to programs that start early, such as
+ * Ray.
+ */
+const NOT_READY_MODE = 0o1755
 
-const COPY = 'exec 2>&1; cp -a /sent/. /work && chmod 0755 /work'
+const COPY_SCRIPT = 'exec 2>&1; cp -a /sent/. /work && chmod 0755 /work'
 
 /** Arguments of bwrap for an empty `/work` that belongs to root. */
 export function workArguments(names: Names): string[] {
-  const place = copyOf(names)
-  mkdirSync(place, { recursive: true })
-  chmodSync(place, NOT_READY)
-  return ['--perms', '0755', '--dir', '/changes', '--bind', place, '/work']
+  const hostDir = hostWorkDirOf(names)
+  mkdirSync(hostDir, { recursive: true })
+  chmodSync(hostDir, NOT_READY_MODE)
+  return ['--perms', '0755', '--dir', '/changes', '--bind', hostDir, '/work']
 }
 
 /** What `fillWork` needs of a job. */
@@ -33,26 +36,31 @@ export interface WorkFolder {
   uid: number
   /** The sandbox's first process. */
   init: ProcessId
-  /** Host folder with the files that were sent. */
+  /** Host folder with the uploaded files. */
   sent: string
   attacher: Attacher
   exec: (spec: ExecSpec) => Promise<SandboxProcess>
 }
 
-/** Puts the files that were sent into `/work`, and gives them to the job's user. */
+/** Puts the uploaded files into `/work`, owned by the job's user. */
 export async function fillWork({ names, uid, init, sent, attacher, exec }: WorkFolder): Promise<void> {
   try {
     await attacher.call('attach_work', init, names.folder, sent, uid)
   } catch {
-    // The job has not seen this folder yet but as root's, and cannot replace it.
-    giveToJob(copyOf(names), uid)
-    const copy = await exec({ argv: ['/bin/sh', '-c', COPY], env: { PATH: '/usr/bin:/bin' }, cwd: '/', stdout: 'pipe' })
+    // Fall back to copying. This chown is safe: the folder has been root's until now, and the job cannot replace it.
+    giveToJob(hostWorkDirOf(names), uid)
+    const copy = await exec({
+      argv: ['/bin/sh', '-c', COPY_SCRIPT],
+      env: { PATH: '/usr/bin:/bin' },
+      cwd: '/',
+      stdout: 'pipe'
+    })
     copy.stdin.end()
-    const [said, { code }] = await Promise.all([copy.stdout === undefined ? '' : text(copy.stdout), copy.exited])
-    if (code !== 0) throw new PrivilegedError('attach-failed', `cannot copy the job's files: ${lastLines(said)}`)
+    const [output, { code }] = await Promise.all([copy.stdout === undefined ? '' : text(copy.stdout), copy.exited])
+    if (code !== 0) throw new PrivilegedError('attach-failed', `cannot copy the job's files: ${lastLines(output)}`)
   }
 }
 
-function copyOf({ folder }: Names): string {
+function hostWorkDirOf({ folder }: Names): string {
   return join(folder, 'work')
 }

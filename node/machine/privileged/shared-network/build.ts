@@ -1,4 +1,7 @@
-/** Compiles and loads the C code in `native/`. The npm package brings it compiled; a clone compiles it on first use. */
+/**
+ * Compiles and loads the C code in `native/`. The npm package ships it prebuilt; a git checkout compiles it on first
+ * use.
+ */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -10,7 +13,7 @@ import { PrivilegedError } from '../error.ts'
 import { lastLines, TOOL_FOLDERS } from '../host/command.ts'
 
 const SOURCES = fileURLToPath(new URL('./native', import.meta.url))
-const COMPILE_MS = 120_000
+const COMPILE_TIMEOUT_MS = 120_000
 
 export const LIBRARY = 'libswarm-net.so'
 const ADDON = 'owner.node'
@@ -41,23 +44,23 @@ export interface Addon {
   takeError(fd: number): number
 }
 
-/** A C compiler for one of Node's architectures. Without root it may come from PATH, as it does on clusters. */
+/** Finds a C compiler for a Node architecture. Without root it also searches PATH, where HPC clusters provide one. */
 export function findCompiler(arch: string = process.arch): string | undefined {
   const cross = `${arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu-gcc`
   const names = arch === process.arch && process.platform === 'linux' ? ['cc', 'gcc', 'clang'] : [cross]
-  const own = process.geteuid?.() === 0 ? [] : (process.env.PATH ?? '').split(':')
-  const folders = [...TOOL_FOLDERS, ...own.filter((folder) => folder.startsWith('/'))]
+  const userFolders = process.geteuid?.() === 0 ? [] : (process.env.PATH ?? '').split(':')
+  const folders = [...TOOL_FOLDERS, ...userFolders.filter((folder) => folder.startsWith('/'))]
   return folders.flatMap((folder) => names.map((name) => join(folder, name))).find((path) => existsSync(path))
 }
 
 /** Writes the library and the addon to a folder. Several processes may do so at once. */
-export async function compile(compiler: string, folder: string, moreFlags: string[] = []): Promise<void> {
+export async function compile(compiler: string, folder: string, extraFlags: string[] = []): Promise<void> {
   await mkdir(folder, { recursive: true })
   const scratch = await mkdtemp(join(folder, 'build-'))
   const env = { PATH: TOOL_FOLDERS.join(':'), ...(process.geteuid?.() === 0 ? {} : process.env), TMPDIR: scratch }
   const build = async (name: string, inputs: string[]): Promise<string> => {
-    const args = [...FLAGS, ...moreFlags, '-o', join(scratch, name), ...inputs]
-    await promisify(execFile)(compiler, args, { cwd: SOURCES, env, timeout: COMPILE_MS })
+    const args = [...FLAGS, ...extraFlags, '-o', join(scratch, name), ...inputs]
+    await promisify(execFile)(compiler, args, { cwd: SOURCES, env, timeout: COMPILE_TIMEOUT_MS })
     return join(scratch, name)
   }
   try {

@@ -1,7 +1,7 @@
 /**
- * A job's connections to other members. The library sends a request to the control port, the node opens a stream and
- * replies with a listener that takes one connection. Both messages have 8 bytes: an address, a port, and then whether the
- * socket is blocking, or an error number.
+ * A job's outgoing connections to other members. The job's preloaded network library sends a request to the control
+ * port. The node opens a stream, and replies with the address of a listener that accepts one connection. Both messages
+ * have 8 bytes: an address, a port, and then a blocking flag (request) or an errno (reply).
  */
 import type { AddressInfo, Socket } from 'node:net'
 import { constants } from 'node:os'
@@ -14,17 +14,18 @@ import { type JobSockets, systemError } from './sockets.ts'
 import type { StateFile } from './state-file.ts'
 
 const MESSAGE_BYTES = 8
-const OPEN_MS = 60_000
+const OPEN_TIMEOUT_MS = 60_000
 /** How long a program may take to send its request, or to connect after the reply. */
-const PROGRAM_MS = 30_000
+const PROGRAM_TIMEOUT_MS = 30_000
 
 /**
- * A connection on loopback cannot be kept pending, so `connect` itself waits to learn whether the port is open. That stops
- * the program's event loop. After this time a non-blocking socket is connected anyway, and reset if the stream fails.
+ * A loopback connection cannot be kept pending, so `connect` itself blocks until the port is known to be open. That
+ * stalls the program's event loop. After this time a non-blocking socket is connected anyway, and reset if the stream
+ * fails.
  */
-const NON_BLOCKING_MS = 1000
+const NON_BLOCKING_WAIT_MS = 1000
 
-/** Each takes two of the node's descriptors. */
+/** Each stream uses two of the node's descriptors. */
 export const MAX_STREAMS = 16_384
 
 export class OutgoingStreams {
@@ -32,8 +33,8 @@ export class OutgoingStreams {
   readonly #state: StateFile
   #routes = new Map<string, OpenStream>()
   /** Targets whose latest stream is still open. Non-blocking sockets do not wait for these. */
-  readonly #reached = new Map<string, Duplex>()
-  #count = 0
+  readonly #reachedTargets = new Map<string, Duplex>()
+  #streamCount = 0
 
   constructor(sockets: JobSockets, state: StateFile) {
     this.#sockets = sockets
@@ -44,33 +45,33 @@ export class OutgoingStreams {
     this.#routes = new Map(addresses.map((address) => [address, open]))
   }
 
-  /** Answers a connection to the control port. */
+  /** Handles a connection to the control port. */
   serve(control: Socket): void {
-    control.setTimeout(PROGRAM_MS + OPEN_MS, () => control.destroy())
+    control.setTimeout(PROGRAM_TIMEOUT_MS + OPEN_TIMEOUT_MS, () => control.destroy())
     control.once('data', (request: Buffer) => {
       if (request.length === MESSAGE_BYTES) void this.#reply(request).then((reply) => control.end(reply))
       else control.destroy()
     })
   }
 
-  /** Opens a stream, and returns where to connect to it. */
+  /** Opens a stream, and returns the local address that the program must connect to. */
   async prepare(address: string, port: number, isBlocking: boolean): Promise<AddressInfo> {
     this.#sockets.checkOpen()
     const open = this.#routes.get(address)
     if (open === undefined) throw systemError('EHOSTUNREACH')
-    if (this.#count >= MAX_STREAMS) throw systemError('ENOBUFS')
+    if (this.#streamCount >= MAX_STREAMS) throw systemError('ENOBUFS')
     const host = realAddress(Kind.stream, this.#state.addTarget(address, port))
     const opening = this.#open(host, async () => await open(address, port))
-    opening.catch(() => this.#reached.delete(host))
+    opening.catch(() => this.#reachedTargets.delete(host))
     if (isBlocking) await opening
-    else if (!this.#reached.has(host)) await atMost(opening, NON_BLOCKING_MS)
+    else if (!this.#reachedTargets.has(host)) await withTimeout(opening, NON_BLOCKING_WAIT_MS)
     const abandon = (): void => void opening.then((stream) => this.#sockets.cut(stream)).catch(() => {})
     try {
       const server = await this.#sockets.listen(host, 0, { allowHalfOpen: true, pauseOnConnect: true })
-      const unused = new AwakeTimer(() => server.close(abandon), PROGRAM_MS)
-      server.once('close', () => unused.clear())
+      const acceptTimer = new AwakeTimer(() => server.close(abandon), PROGRAM_TIMEOUT_MS)
+      server.once('close', () => acceptTimer.clear())
       server.once('connection', (socket) => {
-        unused.clear()
+        acceptTimer.clear()
         server.close()
         this.#sockets.resetUnlessEnded(socket)
         opening.then((stream) => splice(socket, stream)).catch(() => this.#sockets.cut(socket))
@@ -96,37 +97,37 @@ export class OutgoingStreams {
   }
 
   async #open(target: string, open: () => Promise<Duplex>): Promise<Duplex> {
-    this.#count++
+    this.#streamCount++
     const opening = open().then(
       (stream) => {
         this.#sockets.track(stream)
-        this.#reached.set(target, stream)
+        this.#reachedTargets.set(target, stream)
         whenClosed(stream, () => {
-          this.#count--
-          if (this.#reached.get(target) === stream) this.#reached.delete(target)
+          this.#streamCount--
+          if (this.#reachedTargets.get(target) === stream) this.#reachedTargets.delete(target)
         })
         return stream
       },
       (cause: Error) => {
-        this.#count--
+        this.#streamCount--
         throw Object.assign(new Error(cause.message, { cause }), { code: 'ECONNREFUSED' })
       }
     )
-    const stream = await atMost(opening, OPEN_MS)
+    const stream = await withTimeout(opening, OPEN_TIMEOUT_MS)
     if (stream !== undefined) return stream
-    opening.then((late) => this.#sockets.cut(late)).catch(() => {})
+    opening.then((lateStream) => this.#sockets.cut(lateStream)).catch(() => {})
     throw systemError('ETIMEDOUT')
   }
 }
 
-function whenClosed(side: Duplex, then: () => void): void {
-  if (side.destroyed) then()
-  else side.once('close', then)
+function whenClosed(stream: Duplex, callback: () => void): void {
+  if (stream.destroyed) callback()
+  else stream.once('close', callback)
 }
 
-/** The result, or undefined if it takes longer. */
-async function atMost<T>(work: Promise<T>, ms: number): Promise<T | undefined> {
-  const late = Promise.withResolvers<undefined>()
-  using _ = new AwakeTimer(() => late.resolve(undefined), ms)
-  return await Promise.race([work, late.promise])
+/** Resolves with the result, or with undefined after `ms`. */
+async function withTimeout<T>(work: Promise<T>, ms: number): Promise<T | undefined> {
+  const timeout = Promise.withResolvers<undefined>()
+  using _ = new AwakeTimer(() => timeout.resolve(undefined), ms)
+  return await Promise.race([work, timeout.promise])
 }

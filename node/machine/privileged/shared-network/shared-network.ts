@@ -1,7 +1,7 @@
 /**
  * The network of a job that has no network namespace. A preloaded library (`native/`) gives its programs their mesh
- * addresses and a localhost of their own, and turns other users of the machine away. It does not confine the job: a
- * program can go around it.
+ * addresses and their own localhost, and rejects connections from other users of the machine. It does not confine the
+ * job: a program can bypass it.
  */
 import * as fs from 'node:fs'
 import { type AddressInfo, isIPv4, type Server, type Socket } from 'node:net'
@@ -21,7 +21,7 @@ const CONTROL_ADDRESS = realAddress(Kind.control, 1)
 
 export interface SharedNetworkOptions {
   name: JobName
-  /** Gets a folder `net`. The job's user has to reach it, and the caller removes it. */
+  /** The folder in which `net` is created. The job's user must be able to reach it, and the caller removes it. */
   folder: string
   /** The job's user. */
   uid: number
@@ -29,19 +29,19 @@ export interface SharedNetworkOptions {
   stateDir: string
 }
 
-/** Its methods are the verbs of `Privileged`, for one job. */
+/** Implements the network methods of `Privileged` for one job. */
 export class SharedNetwork {
-  /** Only for programs that are confined already, because the job may be able to replace the library. */
+  /** Use only for programs that are already confined, because the job may be able to replace the library. */
   readonly env: Readonly<{ LD_PRELOAD: string; GRPC_DNS_RESOLVER: string }>
-  /** The job has to read, write and execute files below these. */
+  /** The job needs read, write and execute access below these paths. */
   readonly paths: string[]
   readonly #resources: DisposableStack
   readonly #sockets: JobSockets
   readonly #state: StateFile
   readonly #outgoing: OutgoingStreams
   #port = 0
-  #own: string | undefined
-  #head: string | undefined
+  #meshAddress: string | undefined
+  #headAddress: string | undefined
 
   static async open(options: SharedNetworkOptions): Promise<SharedNetwork> {
     const { library, addon } = await loadNative(options.stateDir)
@@ -73,23 +73,26 @@ export class SharedNetwork {
     this.#resources = resources.move()
   }
 
-  /** Adds `env` to a program's variables, and keeps what it preloads itself. */
-  environment(given: Readonly<Record<string, string>>): Record<string, string> {
-    const others = given.LD_PRELOAD?.match(/[^ :]+/g)?.filter((path) => !path.endsWith(LIBRARY)) ?? []
-    return { ...this.env, ...given, LD_PRELOAD: [...others, this.env.LD_PRELOAD].join(':') }
+  /** Adds `env` to a program's variables, and keeps the program's own LD_PRELOAD entries. */
+  environment(programEnv: Readonly<Record<string, string>>): Record<string, string> {
+    const otherPreloads = programEnv.LD_PRELOAD?.match(/[^ :]+/g)?.filter((path) => !path.endsWith(LIBRARY)) ?? []
+    return { ...this.env, ...programEnv, LD_PRELOAD: [...otherPreloads, this.env.LD_PRELOAD].join(':') }
   }
 
   /** IPv6 addresses are left out, because streams do not carry them. */
   async assignAddresses(cidrs: readonly string[]): Promise<void> {
     this.#checkOpen()
     for (const cidr of cidrs) checkCidr(cidr)
-    const given = cidrs.map((cidr) => cidr.split('/')[0])
-    const all = [...new Set([this.#own, this.#head, ...given])].filter((each): each is string => isIPv4(each ?? ''))
-    for (const address of all) checkMeshAddress(address)
-    if (all.length > 2) throw new PrivilegedError('bad-argument', "a member has only its own address and the head's")
-    this.#own = all[0]
-    this.#head = all[1]
-    this.#state.setAddresses(this.#own, this.#head)
+    const addresses = cidrs.map((cidr) => cidr.split('/')[0])
+    const ipv4Addresses = [...new Set([this.#meshAddress, this.#headAddress, ...addresses])].filter(
+      (each): each is string => isIPv4(each ?? '')
+    )
+    for (const address of ipv4Addresses) checkMeshAddress(address)
+    if (ipv4Addresses.length > 2)
+      throw new PrivilegedError('bad-argument', "a member has only its own address and the head's")
+    this.#meshAddress = ipv4Addresses[0]
+    this.#headAddress = ipv4Addresses[1]
+    this.#state.setAddresses(this.#meshAddress, this.#headAddress)
   }
 
   async nameHosts(hosts: readonly HostNames[]): Promise<void> {
@@ -111,10 +114,14 @@ export class SharedNetwork {
     try {
       const kind = this.#kindOf(host)
       if (kind !== undefined) return await this.#connectLocal(kind, port, host, from)
-      const real = await this.#outgoing.prepare(host, port, true)
-      return await this.#sockets.connect(real.address, real.port)
+      const localEndpoint = await this.#outgoing.prepare(host, port, true)
+      return await this.#sockets.connect(localEndpoint.address, localEndpoint.port)
     } catch (cause) {
-      throw new PrivilegedError('connect-failed', `nothing accepted a connection to ${place(host, port, cause)}`, cause)
+      throw new PrivilegedError(
+        'connect-failed',
+        `nothing accepted a connection to ${describeFailure(host, port, cause)}`,
+        cause
+      )
     }
   }
 
@@ -134,7 +141,7 @@ export class SharedNetwork {
         })
       })
     } catch (cause) {
-      throw new PrivilegedError('listen-failed', `cannot listen on ${place(host, port, cause)}`, cause)
+      throw new PrivilegedError('listen-failed', `cannot listen on ${describeFailure(host, port, cause)}`, cause)
     }
   }
 
@@ -168,8 +175,8 @@ export class SharedNetwork {
 
   #kindOf(host: string): number | undefined {
     if (host.startsWith('127.')) return Kind.loopback
-    if (host === this.#own) return Kind.own
-    return host === this.#head ? Kind.head : undefined
+    if (host === this.#meshAddress) return Kind.own
+    return host === this.#headAddress ? Kind.head : undefined
   }
 
   #checkOpen(): void {
@@ -177,7 +184,7 @@ export class SharedNetwork {
   }
 }
 
-/** Why jobs cannot have such a network here, with the fix. Compiles the library if that is needed. */
+/** Why jobs cannot use a shared network here, with the fix, or undefined. Compiles the library if needed. */
 export async function sharedNetworkProblem(stateDir: string): Promise<string | undefined> {
   let sockets: JobSockets | undefined
   try {
@@ -195,7 +202,10 @@ export async function sharedNetworkProblem(stateDir: string): Promise<string | u
   }
 }
 
-/** The loader only warns about a library that it cannot load, and the job would then run on the host's ports. */
+/**
+ * Copies the library and checks that it can be loaded. Otherwise the loader would only warn, and the job would run on
+ * the host's ports.
+ */
 function installLibrary(library: string, folder: string): void {
   if (/[\s:$]/.test(folder)) throw new Error(`LD_PRELOAD cannot name ${folder}: use a path without spaces, : and $`)
   const copy = join(folder, LIBRARY)
@@ -214,6 +224,6 @@ function checkMeshAddress(address: string): void {
     throw new PrivilegedError('bad-argument', `${JSON.stringify(address)} is no IPv4 mesh address`)
 }
 
-function place(host: string, port: number, cause: unknown): string {
+function describeFailure(host: string, port: number, cause: unknown): string {
   return `${host} port ${port} inside the job: ${(cause as Error).message}`
 }

@@ -1,4 +1,7 @@
-/** The node's loopback sockets for one job. They talk only to the job's user and the node's, and end with the job. */
+/**
+ * The node's loopback sockets for one job. They talk only to processes of the job's user or the node's user, and close
+ * with the job.
+ */
 import { once } from 'node:events'
 import { Server, type ServerOpts, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -7,20 +10,20 @@ import { AwakeTimer } from '../host/awake.ts'
 import { ipNumber } from './addresses.ts'
 import type { Addon } from './build.ts'
 
-/** Only a listener with a full backlog makes a connection wait. */
-const CONNECT_MS = 15_000
+/** The connect timeout. On loopback, only a listener with a full backlog makes a connection wait. */
+const CONNECT_TIMEOUT_MS = 15_000
 const BACKLOG = 4096
 
 export function systemError(code: string): NodeJS.ErrnoException {
   return Object.assign(new Error(code), { code })
 }
 
-/** Node has no public way to the descriptor of a socket. */
+/** Node has no public API for a socket's descriptor. */
 function descriptorOf(socket: Socket): number {
   return (Reflect.get(socket, '_handle') as { fd: number } | null)?.fd ?? -1
 }
 
-/** A server whose users never hear of the connections that `admit` refuses. */
+/** A server that emits 'connection' only for sockets that `admit` accepts. */
 class GuardedServer extends Server {
   readonly #admit: (socket: Socket) => boolean
 
@@ -36,15 +39,15 @@ class GuardedServer extends Server {
 
 export class JobSockets {
   readonly #addon: Addon
-  readonly #users: [job: number, node: number]
-  readonly #ledger: number
-  readonly #open = new Set<Duplex | Server>()
+  readonly #uids: [job: number, node: number]
+  readonly #ledgerFd: number
+  readonly #openHandles = new Set<Duplex | Server>()
   #isClosed = false
 
-  constructor(addon: Addon, uid: number, ledger: number) {
+  constructor(addon: Addon, uid: number, ledgerFd: number) {
     this.#addon = addon
-    this.#users = [uid, process.geteuid?.() ?? uid]
-    this.#ledger = ledger
+    this.#uids = [uid, process.geteuid?.() ?? uid]
+    this.#ledgerFd = ledgerFd
   }
 
   checkOpen(): void {
@@ -52,7 +55,7 @@ export class JobSockets {
   }
 
   isListening(address: string, port: number): boolean {
-    const family = this.#addon.findListener(...this.#users, ipNumber(address), port)
+    const family = this.#addon.findListener(...this.#uids, ipNumber(address), port)
     if (family < 0) throw systemError(getSystemErrorName(family))
     return family > 0
   }
@@ -60,7 +63,7 @@ export class JobSockets {
   async listen(host: string, port: number, options: ServerOpts = {}): Promise<Server> {
     const server = new GuardedServer({ noDelay: true, ...options }, (socket) => {
       this.track(socket)
-      const isOwn = this.#addon.isOwnConnection(...this.#users, this.#ledger, descriptorOf(socket)) === 1
+      const isOwn = this.#addon.isOwnConnection(...this.#uids, this.#ledgerFd, descriptorOf(socket)) === 1
       if (!isOwn) this.cut(socket)
       return isOwn
     })
@@ -70,37 +73,37 @@ export class JobSockets {
     return server
   }
 
-  /** The socket flows once it has a reader. */
+  /** The returned socket starts flowing once it has a reader. */
   async connect(host: string, port: number, localAddress?: string): Promise<Socket> {
     this.checkOpen()
     const socket = new Socket().setNoDelay()
     this.track(socket)
-    using _ = new AwakeTimer(() => socket.destroy(systemError('ETIMEDOUT')), CONNECT_MS)
+    using _ = new AwakeTimer(() => socket.destroy(systemError('ETIMEDOUT')), CONNECT_TIMEOUT_MS)
     await once(socket.connect({ host, port, ...(localAddress === undefined ? {} : { localAddress }) }), 'connect')
     this.checkOpen()
     const fd = descriptorOf(socket)
-    const result = this.#addon.registerConnection(...this.#users, this.#ledger, fd, ipNumber(host), port)
+    const result = this.#addon.registerConnection(...this.#uids, this.#ledgerFd, fd, ipNumber(host), port)
     if (result === 1) return socket
     this.cut(socket)
     throw systemError(result < 0 ? getSystemErrorName(result) : 'ECONNREFUSED')
   }
 
-  /** Until the socket has been ended in order, closing it resets it. That holds also if the node is killed. */
+  /** Makes closing the socket send a reset until it has been ended gracefully, even if the node is killed. */
   resetUnlessEnded(socket: Socket): void {
     this.#addon.resetOnClose(descriptorOf(socket), 1)
     socket.prependOnceListener('finish', () => this.#addon.resetOnClose(descriptorOf(socket), 0))
   }
 
-  /** Closes a connection so that its other end gets an error. */
-  cut(side: Duplex): void {
-    if (side instanceof Socket) this.#addon.resetOnClose(descriptorOf(side), 1)
-    side.destroy(systemError('ECONNRESET'))
+  /** Resets a connection, so that its other end gets an error. */
+  cut(stream: Duplex): void {
+    if (stream instanceof Socket) this.#addon.resetOnClose(descriptorOf(stream), 1)
+    stream.destroy(systemError('ECONNRESET'))
   }
 
-  /** Makes something end with the job. */
+  /** Registers a stream or server to be closed with the job. */
   track(handle: Duplex | Server): void {
-    this.#open.add(handle)
-    handle.once('close', () => this.#open.delete(handle))
+    this.#openHandles.add(handle)
+    handle.once('close', () => this.#openHandles.delete(handle))
     handle.on('error', () => {})
     if (handle instanceof Socket) this.#reportResets(handle)
     if (this.#isClosed) this.close()
@@ -108,19 +111,19 @@ export class JobSockets {
 
   close(): void {
     this.#isClosed = true
-    for (const handle of this.#open) {
+    for (const handle of this.#openHandles) {
       if (handle instanceof Server) handle.close()
       else this.cut(handle)
     }
-    this.#open.clear()
+    this.#openHandles.clear()
   }
 
-  /** libuv reports a reset that arrives together with data as the end of the stream. */
+  /** Turns hidden resets into errors: libuv reports a reset that arrives together with data as a normal EOF. */
   #reportResets(socket: Socket): void {
     const push = socket.push.bind(socket)
     socket.push = (chunk: unknown, encoding) => {
       const error = chunk === null ? this.#addon.takeError(descriptorOf(socket)) : 0
-      // EPIPE is a reset after the real end.
+      // EPIPE means that the reset came after a genuine EOF.
       if (error === 0 || getSystemErrorName(-error) === 'EPIPE') return push(chunk, encoding)
       this.cut(socket)
       return false

@@ -1,10 +1,10 @@
-/** The host's Python is mounted at its own path, which a folder of the sandbox can cover. */
+/** The host's Python is mounted at its host path, which one of the sandbox's own folders can shadow. */
 
-/** What has to change if one of these would be covered. */
-export function coveredProblem(paths: readonly string[]): string | undefined {
-  const covered = paths.map((path) => /^\/(data|dev|ray|swarm|work)(?=\/)/.exec(path)?.[0]).find(Boolean)
+/** Returns the unmet requirement if one of these paths would be shadowed, or undefined. */
+export function shadowedPathProblem(paths: readonly string[]): string | undefined {
+  const shadowingFolder = paths.map((path) => /^\/(data|dev|ray|swarm|work)(?=\/)/.exec(path)?.[0]).find(Boolean)
   return (
-    covered &&
-    `a data directory and a Python outside ${covered}, which jobs use themselves: set --data-dir and SWARM_PYTHON`
+    shadowingFolder &&
+    `a data directory and a Python outside ${shadowingFolder}, which jobs use themselves: set --data-dir and SWARM_PYTHON`
   )
 }

@@ -1,4 +1,4 @@
-/** Finds out whether this user can run sandboxes in user namespaces, by running one, and what would make that work. */
+/** Checks whether this user can run sandboxes in user namespaces by running one, and suggests fixes if not. */
 import { join } from 'node:path'
 import { libcForPackages } from '../capabilities.ts'
 import { findTool, lastLines, missingTools } from '../host/command.ts'
@@ -9,7 +9,7 @@ import { isContainer } from '../trial-advice.ts'
 import { streamsProblem, trySandbox } from '../trial.ts'
 import type { Capabilities } from '../verbs.ts'
 import { hasRootUid, ROOT_PROBLEM } from './namespaces.ts'
-import { coveredProblem } from './covered.ts'
+import { shadowedPathProblem } from './covered.ts'
 import type { UserJob } from './user-job.ts'
 
 const NO_BUBBLEWRAP = 'bubblewrap: apt-get install bubblewrap, or without root: conda install -c conda-forge bubblewrap'
@@ -18,24 +18,24 @@ const NO_BUBBLEWRAP = 'bubblewrap: apt-get install bubblewrap, or without root: 
 export async function probe(stateDir: string, newJob: () => UserJob): Promise<Capabilities> {
   const bubblewrap = findTool('bwrap') !== undefined
   const base = { root: false, wireguard: 'none', nftables: false, bubblewrap, cgroup: 'none' } as const
-  const unfit = hasRootUid() ? ROOT_PROBLEM : coveredProblem([stateDir])
-  if (unfit !== undefined) return { ...base, missing: [unfit] }
-  const tools = [
+  const blocker = hasRootUid() ? ROOT_PROBLEM : shadowedPathProblem([stateDir])
+  if (blocker !== undefined) return { ...base, missing: [blocker] }
+  const toolHints = [
     ...(bubblewrap ? [] : [NO_BUBBLEWRAP]),
     ...missingTools('unshare', 'nsenter', 'setpriv', 'prlimit', 'python3')
   ]
-  if (tools.length > 0) return { ...base, missing: tools }
-  const [noSandbox, noNetwork] = await Promise.all([
+  if (toolHints.length > 0) return { ...base, missing: toolHints }
+  const [sandboxFailure, networkFailure] = await Promise.all([
     failureOf(newJob(), (job) => trySandbox(job, job.names.folder)),
     networkProblem(newJob())
   ])
-  if (noSandbox !== undefined)
-    return { ...base, missing: [`${sandboxAdvice(noSandbox)} (a trial job failed: ${noSandbox})`] }
-  const hasOwnNetwork = noNetwork === undefined
-  const [noLibrary, attachMissing, imagesMissing, libc] = await Promise.all([
+  if (sandboxFailure !== undefined)
+    return { ...base, missing: [`${sandboxAdvice(sandboxFailure)} (a trial job failed: ${sandboxFailure})`] }
+  const hasOwnNetwork = networkFailure === undefined
+  const [libraryFailure, attachMissing, imagesMissing, libc] = await Promise.all([
     hasOwnNetwork ? undefined : sharedNetworkProblem(stateDir),
     attachProblem().catch(messageOf),
-    hasOwnNetwork ? mountProblem('image', stateDir).catch(messageOf) : `they need ${noNetwork}`,
+    hasOwnNetwork ? mountProblem('image', stateDir).catch(messageOf) : `they need ${networkFailure}`,
     libcForPackages(stateDir).catch(() => undefined)
   ])
   return {
@@ -53,11 +53,11 @@ export async function probe(stateDir: string, newJob: () => UserJob): Promise<Ca
     attachMissing,
     imagesMissing,
     libc,
-    missing: noLibrary === undefined ? [] : [noLibrary]
+    missing: libraryFailure === undefined ? [] : [libraryFailure]
   }
 }
 
-/** What a network namespace for each job would take. */
+/** What is missing to give each job its own network namespace, or undefined. */
 async function networkProblem(trial: UserJob): Promise<string | undefined> {
   const [tool] = missingTools('ip', 'nft')
   if (tool !== undefined) return tool
@@ -107,11 +107,12 @@ export function sandboxAdvice(cause: string, sysctl = readSysctl, inContainer = 
   }
   if (!/not permitted|permission denied/i.test(cause))
     return 'support for user namespaces: `journalctl --dmesg --lines 20` may show why'
-  const what = 'permission to use user namespaces'
+  const requirement = 'permission to use user namespaces'
   if (inContainer)
-    return `${what}: start the container with --security-opt seccomp=unconfined --security-opt apparmor=unconfined`
-  if (sysctl('kernel.unprivileged_userns_clone') === '0') return `${what}: sysctl -w kernel.unprivileged_userns_clone=1`
+    return `${requirement}: start the container with --security-opt seccomp=unconfined --security-opt apparmor=unconfined`
+  if (sysctl('kernel.unprivileged_userns_clone') === '0')
+    return `${requirement}: sysctl -w kernel.unprivileged_userns_clone=1`
   if (sysctl('kernel.apparmor_restrict_unprivileged_userns') === '1')
-    return `${what}: sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`
-  return `${what}: allow unshare and mount in the seccomp profile or security policy of this process`
+    return `${requirement}: sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`
+  return `${requirement}: allow unshare and mount in the seccomp profile or security policy of this process`
 }

@@ -1,4 +1,7 @@
-/** Stands in for the cgroup of one job: its processes are those in its user namespaces, and their memory is polled. */
+/**
+ * A substitute for a job's cgroup: the job's processes are those in its user namespaces, and their memory usage is
+ * polled.
+ */
 import { readlinkSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { ProcessGroups } from '../cgroup.ts'
@@ -16,7 +19,7 @@ import {
 import { until } from '../host/wait.ts'
 import type { JobUsage } from '../usage.ts'
 
-const METER = fileURLToPath(new URL('./meter.py', import.meta.url))
+const METER_SCRIPT = fileURLToPath(new URL('./meter.py', import.meta.url))
 
 /** A poll walks all of the job's page tables, so the pause after it grows with its duration. */
 const PAUSE = { leastMs: 250, factor: 20, mostMs: 2_000 }
@@ -30,7 +33,7 @@ export class JobProcesses implements ProcessGroups {
   #lastCpuMs = 0
   #usage = { cpuMs: 0, memoryMib: 0 }
 
-  /** @param namespaces what /proc/PID/ns/user reads for the job's processes */
+  /** @param namespaces the targets of /proc/PID/ns/user for the job's processes */
   constructor(namespaces: ReadonlySet<string>) {
     this.#namespaces = namespaces
   }
@@ -46,7 +49,7 @@ export class JobProcesses implements ProcessGroups {
   }
 
   pids(): number[] {
-    return allPids().filter((pid) => this.#has(pid))
+    return allPids().filter((pid) => this.#belongsToJob(pid))
   }
 
   oomKills(): number {
@@ -71,7 +74,7 @@ export class JobProcesses implements ProcessGroups {
     pollIn(0)
   }
 
-  /** Kills everything, and waits until nothing is left. The first process of a PID namespace is the last to go. */
+  /** Kills all of the job's processes, and waits until they have exited. A PID namespace's init exits last. */
   async end(): Promise<void> {
     const killOnce = (): boolean => {
       const all = identifyAll(this.pids())
@@ -83,7 +86,7 @@ export class JobProcesses implements ProcessGroups {
     await this.#meter?.close()
   }
 
-  #has(pid: number): boolean {
+  #belongsToJob(pid: number): boolean {
     try {
       return this.#namespaces.has(readlinkSync(`/proc/${pid}/ns/user`))
     } catch {
@@ -91,18 +94,23 @@ export class JobProcesses implements ProcessGroups {
     }
   }
 
-  /** Like the kernel, it kills one process at a time, so that the sandbox survives and the job's output can be saved. */
+  /**
+   * Samples usage and enforces the memory limit. Like the kernel's OOM killer, it kills one process at a time, so that
+   * the sandbox survives and the job's output can be saved.
+   */
   async #measure(init: ProcessId, limitMib: number): Promise<void> {
-    const isFreeing = this.#victim !== undefined && isAlive(this.#victim)
-    if (this.#meter?.isAlive !== true) this.#meter = new Helper(['python3', '-I', '-S', '-B', METER, String(init.pid)])
-    const answer = await this.#meter.ask('')
-    if (answer === undefined) return
-    const [cpuMs, bytes, largest] = JSON.parse(answer) as [number, number, number | null]
-    // The sum drops when a program ends whose parent is outside.
+    const isVictimExiting = this.#victim !== undefined && isAlive(this.#victim)
+    if (this.#meter?.isAlive !== true)
+      this.#meter = new Helper(['python3', '-I', '-S', '-B', METER_SCRIPT, String(init.pid)])
+    const response = await this.#meter.ask('')
+    if (response === undefined) return
+    const [cpuMs, bytes, largestPid] = JSON.parse(response) as [number, number, number | null]
+    // Add only increases: the sum drops when a process exits whose parent is outside the sandbox.
     this.#usage = { cpuMs: this.#usage.cpuMs + Math.max(0, cpuMs - this.#lastCpuMs), memoryMib: bytes / 2 ** 20 }
     this.#lastCpuMs = cpuMs
-    if (this.#usage.memoryMib <= limitMib || isFreeing || largest === null || !this.#has(largest)) return
-    this.#victim = identify(largest)
+    if (this.#usage.memoryMib <= limitMib || isVictimExiting || largestPid === null || !this.#belongsToJob(largestPid))
+      return
+    this.#victim = identify(largestPid)
     if (this.#victim !== undefined && signalProcess(this.#victim, 'SIGKILL')) this.#kills++
   }
 }

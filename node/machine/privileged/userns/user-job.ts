@@ -1,16 +1,19 @@
-/** A job or build of a node without root: a `Job` like root's, with the namespaces and the network that it runs in. */
+/**
+ * A job or build on a rootless node: wraps the `Job` that root uses, with the namespaces and the network that it runs
+ * in.
+ */
 import { mkdir } from 'node:fs/promises'
 import type { Server, Socket } from 'node:net'
 import { PrivilegedError } from '../error.ts'
 import { type HostNames, writeHosts } from '../hosts.ts'
 import { Job, type JobHost } from '../job.ts'
 import { HOST_NETWORK, type Names, uidOf } from '../names.ts'
-import { raiseLinks } from '../network/network.ts'
+import { bringLinksUp } from '../network/network.ts'
 import { startBuild } from '../sandbox/build.ts'
 import { SharedNetwork } from '../shared-network/shared-network.ts'
 import { removeFiles } from '../teardown.ts'
 import type { BuildSpec, ExecSpec, ImageSpec, OpenStream, SandboxProcess, SandboxSpec } from '../verbs.ts'
-import { coveredProblem } from './covered.ts'
+import { shadowedPathProblem } from './covered.ts'
 import { JobNamespaces } from './namespaces.ts'
 import { JobProcesses } from './processes.ts'
 
@@ -24,10 +27,10 @@ export class UserJob {
   readonly processes = new JobProcesses(this.#namespaces.ids)
   readonly names: Names
   readonly #host: UserHost
-  /** The job's uid as it sees it. It is not 0, since mpirun and others refuse to run as root. */
+  /** The job's uid inside its namespace. It is not 0, since mpirun and others refuse to run as root. */
   readonly #uid: number
   #job: Job
-  #shared: SharedNetwork | undefined
+  #sharedNetwork: SharedNetwork | undefined
   #isNetworkUsed = false
 
   constructor(host: UserHost, names: Names) {
@@ -37,12 +40,12 @@ export class UserJob {
     this.#job = this.#jobIn(HOST_NETWORK)
   }
 
-  /** For the verbs that are the same as root's. */
+  /** The wrapped `Job`, for operations that work the same as with root. */
   get job(): Job {
     return this.#job
   }
 
-  /** Its folder is all that a crash can leave, so it needs no record. */
+  /** A crash can leave only the job's folder behind, so no record is written. */
   async open(): Promise<void> {
     await this.#namespaces.makeOuter()
     await mkdir(this.names.folder, { recursive: true, mode: 0o700 })
@@ -51,19 +54,22 @@ export class UserJob {
   async useOwnNetwork(): Promise<void> {
     await this.#namespaces.makeNetwork()
     this.#job = this.#jobIn(this.#namespaces.networkPath)
-    this.#job.useNetwork(await raiseLinks('none', this.#job.names))
+    this.#job.useNetwork(await bringLinksUp('none', this.#job.names))
   }
 
-  /** Also the way to the internet, because only root can link a namespace to the host's network. */
+  /**
+   * Switches the job to the host's network. Internet access uses this too, because only root can link a namespace to
+   * the host's network.
+   */
   async useSharedNetwork(): Promise<void> {
-    if (this.#shared !== undefined) return
+    if (this.#sharedNetwork !== undefined) return
     const { name, folder } = this.names
     if (this.#isNetworkUsed)
       throw new PrivilegedError(
         'bad-argument',
         `job ${name} uses its network already: connect it to the internet first`
       )
-    this.#shared = await SharedNetwork.open({
+    this.#sharedNetwork = await SharedNetwork.open({
       name,
       folder,
       uid: process.geteuid?.() ?? -1,
@@ -75,33 +81,33 @@ export class UserJob {
 
   async assignAddresses(cidrs: readonly string[]): Promise<void> {
     this.#isNetworkUsed = true
-    await (this.#shared?.assignAddresses(cidrs) ?? this.#job.join(cidrs))
+    await (this.#sharedNetwork?.assignAddresses(cidrs) ?? this.#job.join(cidrs))
   }
 
   async routeStreams(addresses: readonly string[], open: OpenStream): Promise<void> {
-    await (this.#shared ?? this.#job).routeStreams(addresses, open)
+    await (this.#sharedNetwork ?? this.#job).routeStreams(addresses, open)
   }
 
   async connect(port: number, host: string, from?: string): Promise<Socket> {
-    return await (this.#shared ?? this.#job.connector()).connect(port, host, from)
+    return await (this.#sharedNetwork ?? this.#job.connector()).connect(port, host, from)
   }
 
   async listen(host: string, port: number): Promise<Server> {
     this.#isNetworkUsed = true
-    return await (this.#shared ?? this.#job.connector()).listen(host, port)
+    return await (this.#sharedNetwork ?? this.#job.connector()).listen(host, port)
   }
 
   async nameHosts(hosts: readonly HostNames[]): Promise<void> {
     writeHosts(this.names, hosts)
-    await this.#shared?.nameHosts(hosts)
+    await this.#sharedNetwork?.nameHosts(hosts)
   }
 
   async createSandbox(spec: SandboxSpec): Promise<SandboxProcess> {
-    const problem = coveredProblem(spec.readOnly)
+    const problem = shadowedPathProblem(spec.readOnly)
     if (problem !== undefined) throw new PrivilegedError('sandbox-failed', `this sandbox needs ${problem}`)
     this.#isNetworkUsed = true
-    const writable = [...(spec.writable ?? []), ...(this.#shared?.paths ?? [])]
-    return await this.#launch(spec, () => this.#job.createSandbox({ ...this.#preloaded(spec), writable }))
+    const writable = [...(spec.writable ?? []), ...(this.#sharedNetwork?.paths ?? [])]
+    return await this.#launch(spec, () => this.#job.createSandbox({ ...this.#withPreload(spec), writable }))
   }
 
   async build(spec: BuildSpec): Promise<SandboxProcess> {
@@ -109,7 +115,7 @@ export class UserJob {
   }
 
   async exec(spec: ExecSpec): Promise<SandboxProcess> {
-    return await this.#job.exec(this.#preloaded(spec))
+    return await this.#job.exec(this.#withPreload(spec))
   }
 
   async attachWork(): Promise<void> {
@@ -117,8 +123,8 @@ export class UserJob {
   }
 
   async attachImage(image: ImageSpec): Promise<void> {
-    // Programs of an image may be unable to load the network's library, and would then listen on the host's ports.
-    if (this.#shared !== undefined)
+    // An image's programs may be unable to preload the network library, and would then listen on the host's ports.
+    if (this.#sharedNetwork !== undefined)
       throw new PrivilegedError(
         'attach-failed',
         'without root, a provider cannot give an image internet access: leave out --egress, or choose another provider'
@@ -128,7 +134,7 @@ export class UserJob {
 
   /** Idempotent. */
   async destroy(): Promise<void> {
-    await Promise.all([this.#job.close(), this.#shared?.close()])
+    await Promise.all([this.#job.close(), this.#sharedNetwork?.close()])
     await this.processes.end()
     await this.#job.sandboxEnd()
     this.#namespaces.close()
@@ -137,13 +143,13 @@ export class UserJob {
 
   async #launch({ limits }: SandboxSpec | BuildSpec, start: () => Promise<SandboxProcess>): Promise<SandboxProcess> {
     await this.#namespaces.makeInner(this.#uid, limits.pids)
-    const first = await start()
-    this.processes.watch(first.pid, limits.memoryMib)
-    return first
+    const firstProcess = await start()
+    this.processes.watch(firstProcess.pid, limits.memoryMib)
+    return firstProcess
   }
 
-  #preloaded<Spec extends SandboxSpec | ExecSpec>(spec: Spec): Spec {
-    return { ...spec, env: this.#shared?.environment(spec.env) ?? spec.env }
+  #withPreload<Spec extends SandboxSpec | ExecSpec>(spec: Spec): Spec {
+    return { ...spec, env: this.#sharedNetwork?.environment(spec.env) ?? spec.env }
   }
 
   #jobIn(namespacePath: string): Job {

@@ -1,4 +1,7 @@
-/** Implements the verbs of `verbs.ts` without root. Root's sandbox runs in user namespaces, and streams are its network. */
+/**
+ * Implements the privileged operations ("verbs") of `verbs.ts` without root. It runs the same sandbox as root inside
+ * user namespaces, and connects members over streams instead of WireGuard.
+ */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import type { PrivilegedAt } from '../abilities.ts'
@@ -20,7 +23,7 @@ import type { Capabilities } from '../verbs.ts'
 import { probe } from './probe.ts'
 import { UserJob } from './user-job.ts'
 
-/** Makes the verbs of one node. They touch nothing on the host before the first call. */
+/** Creates the privileged operations of one node. Nothing on the host changes before the first call. */
 export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOptions): PrivilegedAt<'userns'> {
   checkOwner(owner)
   const attacher = new Attacher()
@@ -50,12 +53,12 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     return queues.run(name, async () => await work(get(name)))
   }
 
-  async function create<T>(name: JobName, begin: (job: UserJob) => Promise<T>): Promise<T> {
+  async function create<T>(name: JobName, setUp: (job: UserJob) => Promise<T>): Promise<T> {
     if (jobs.has(name)) throw new PrivilegedError('bad-argument', `job ${name} exists already`)
     const job = newJob(name)
     try {
       await job.open()
-      const result = await begin(job)
+      const result = await setUp(job)
       jobs.set(name, job)
       return result
     } catch (error) {
@@ -64,15 +67,15 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     }
   }
 
-  /** Jobs whose processes may not all be gone yet. No verb but `destroy` finds them. */
-  const ending = new Map<JobName, UserJob>()
+  /** Jobs that are being destroyed and may still have processes. Only `destroy` looks them up. */
+  const destroyingJobs = new Map<JobName, UserJob>()
   const destroy = (name: JobName): Promise<void> =>
     queues.run(name, async () => {
-      const job = jobs.get(name) ?? ending.get(name) ?? newJob(name)
+      const job = jobs.get(name) ?? destroyingJobs.get(name) ?? newJob(name)
       jobs.delete(name)
-      ending.set(name, job)
+      destroyingJobs.set(name, job)
       await job.destroy()
-      ending.delete(name)
+      destroyingJobs.delete(name)
     })
 
   return {
@@ -122,10 +125,10 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     attachImage: (name, image) => enqueue(name, (job) => job.attachImage(image)),
     attachVolume: (name, ...rest) => enqueue(name, ({ job }) => job.attachVolume(...rest)),
     attachPackages: (name, packages) => enqueue(name, ({ job }) => job.attachPackages(packages)),
-    // What a build makes belongs to the node's user already.
+    // A build's output already belongs to the node's user.
     build: (spec) =>
       queues.run(spec.name, async () => {
-        // Where network namespaces are forbidden, a build reaches what the jobs reach anyway.
+        // If network namespaces are forbidden, the build stays online: jobs have the same network access anyway.
         const isOffline = spec.isOffline === true && (!(await sharesNetwork()) || (await canBeOffline()))
         return await create(spec.name, (job) => job.build({ ...spec, isOffline }))
       }),

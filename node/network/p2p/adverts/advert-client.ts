@@ -15,8 +15,8 @@ import type { OpenStream } from '../dial.ts'
 import { reasonOf } from '../errors.ts'
 import { Queue } from '../../../core/queues.ts'
 
-/** Sends a request to a holder. Rejects if there is no answer before the signal aborts. */
-export type AskHolder = (peer: PeerId, request: AdvertRequest, signal: AbortSignal) => Promise<AdvertReply>
+/** Sends a request to a holder. Rejects if there is no response before the signal aborts. */
+export type HolderClient = (peer: PeerId, request: AdvertRequest, signal: AbortSignal) => Promise<AdvertReply>
 
 interface HolderStream {
   stream: Stream | undefined
@@ -31,7 +31,7 @@ const MAX_STREAMS = 256
  * Keeps one stream open per holder and sends requests on it in sequence, because opening a stream costs several times
  * as much as a request. A dead stream is reopened once. Requests to this node are answered locally.
  */
-export function createAdvertClient(self: PeerId, holder: AdvertHolder, openStream: OpenStream): AskHolder {
+export function createAdvertClient(self: PeerId, holder: AdvertHolder, openStream: OpenStream): HolderClient {
   const streams = new Map<PeerId, HolderStream>()
 
   const streamTo = (peer: PeerId): HolderStream => {
@@ -45,7 +45,7 @@ export function createAdvertClient(self: PeerId, holder: AdvertHolder, openStrea
     }
     return entry
   }
-  const once = async (
+  const exchange = async (
     entry: HolderStream,
     peer: PeerId,
     request: Uint8Array,
@@ -58,7 +58,7 @@ export function createAdvertClient(self: PeerId, holder: AdvertHolder, openStrea
     await entry.frames.write(request, { signal })
     return decodeReply((await entry.frames.read({ signal })).subarray())
   }
-  const hangUp = (entry: HolderStream, error: unknown): void => {
+  const abortStream = (entry: HolderStream, error: unknown): void => {
     entry.stream?.abort(error instanceof Error ? error : new Error(reasonOf(error)))
     entry.stream = undefined
     entry.frames = undefined
@@ -73,9 +73,9 @@ export function createAdvertClient(self: PeerId, holder: AdvertHolder, openStrea
       for (;;) {
         const wasOpen = entry.frames !== undefined
         try {
-          return await once(entry, peer, bytes, signal)
+          return await exchange(entry, peer, bytes, signal)
         } catch (error) {
-          hangUp(entry, error)
+          abortStream(entry, error)
           if (!wasOpen || signal.aborted) throw error
         }
       }

@@ -1,4 +1,4 @@
-/** The server side of the advert protocol: validates and stores providers' adverts, and answers queries. */
+/** The server side of the advert protocol: validates and stores providers' adverts, and responds to queries. */
 import type { Stream } from '@libp2p/interface'
 import { type AdvertStore, advertEndsAt, PutRefusal } from '../../../../protocol/advert/store.ts'
 import { openEnvelope, peekEnvelope, type Verify } from '../../../../protocol/messages/envelope.ts'
@@ -17,7 +17,7 @@ import { sendFrame, serveFrames } from '../frames.ts'
 import type { Limiter } from '../limiter.ts'
 
 /** Timeout for reading a request, and for sending its reply. */
-const REQUEST_MS = 10_000
+const REQUEST_TIMEOUT_MS = 10_000
 /** Size of the cache of verified adverts. With it, the replicas from five holders cost one signature check. */
 const MAX_VERIFIED = 2048
 
@@ -39,8 +39,8 @@ export function createAdvertReader(options: AdvertReaderOptions) {
     knows: (bytes: Uint8Array) => verified.has(idOf(bytes)),
     open: (bytes: Uint8Array): { advert: Signed<ResourceAdvert> } | { bad: string; isExpired: boolean } => {
       const id = idOf(bytes)
-      const known = verified.get(id)
-      if (known !== undefined) return { advert: known }
+      const cached = verified.get(id)
+      if (cached !== undefined) return { advert: cached }
       const opened = openEnvelope(bytes, { network: options.network, wallMs: options.wallMs(), verify: options.verify })
       if (!opened.ok) return { bad: `${opened.field} ${opened.reason}`, isExpired: opened.field === 'expiresAt' }
       if (opened.message.body.type !== 'resourceAdvert')
@@ -75,7 +75,7 @@ export function createAdvertHolder(options: AdvertHolderOptions) {
       bans.strike(from, 'not an advert')
       return refuse('not-an-advert')
     }
-    const known = reader.knows(bytes)
+    const wasCached = reader.knows(bytes)
     const opened = reader.open(bytes)
     if ('bad' in opened) {
       if (opened.isExpired) return refuse(PutRefusal.expired)
@@ -83,7 +83,7 @@ export function createAdvertHolder(options: AdvertHolderOptions) {
       bans.strike(from, 'bad advert')
       return refuse(`bad: ${opened.bad}`)
     }
-    if (!known) limiter.checked(from, 'accept')
+    if (!wasCached) limiter.checked(from, 'accept')
     const { stored, refused, newer } = store.put(opened.advert, keys, wallMs())
     return { ...EMPTY_REPLY, stored, refused, adverts: newer?.bytes === undefined ? [] : [newer.bytes] }
   }
@@ -96,7 +96,7 @@ export function createAdvertHolder(options: AdvertHolderOptions) {
   }
 
   const serve = async (stream: Stream, from: PeerId): Promise<void> =>
-    await serveFrames(stream, { maxBytes: MAX_REQUEST_BYTES, withinMs: REQUEST_MS }, async (frame) => {
+    await serveFrames(stream, { maxBytes: MAX_REQUEST_BYTES, withinMs: REQUEST_TIMEOUT_MS }, async (frame) => {
       if (bans.isBanned(from) || !limiter.admit(from)) throw new Error('too many requests')
       let request: AdvertRequest
       try {
@@ -105,13 +105,13 @@ export function createAdvertHolder(options: AdvertHolderOptions) {
         bans.strike(from, 'bad advert request')
         throw error
       }
-      await sendFrame(stream, encodeReply(answer(request, from)), AbortSignal.timeout(REQUEST_MS))
+      await sendFrame(stream, encodeReply(answer(request, from)), AbortSignal.timeout(REQUEST_TIMEOUT_MS))
     })
 
   return {
     /** Serves a stream with any number of requests, one after the other. */
     serve,
-    /** Answers one request. Also used for this node's requests to itself. */
+    /** Handles one request. Also used for this node's requests to itself. */
     answer
   }
 }

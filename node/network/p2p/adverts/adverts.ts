@@ -11,12 +11,12 @@ import {
   type ResourceAdvert,
   type Signed
 } from '../../../../protocol/messages/messages.ts'
-import { ASKED_PER_KEY, lookup, lookupWithReasons, type LookupOptions } from './lookup.ts'
+import { HOLDERS_QUERIED_PER_KEY, lookup, lookupWithReasons, type LookupOptions } from './lookup.ts'
 
 /** The replication factor. */
 export const HOLDERS_PER_KEY = 5
 /** Timeout for one request, including the dial. */
-const REQUEST_MS = 3000
+const REQUEST_TIMEOUT_MS = 3000
 /** Republish interval, so that nodes that joined in the meantime get the advert too. */
 const REPAIR_MS = 60_000
 
@@ -47,7 +47,7 @@ export function createAdverts(options: AdvertsOptions) {
   let running: Promise<unknown> = Promise.resolve()
 
   /** Inspects the newer advert that a holder returned when it refused ours as stale. */
-  const noteNewer = (bytes: Uint8Array): void => {
+  const checkNewerAdvert = (bytes: Uint8Array): void => {
     const opened = reader.open(bytes)
     if (!('advert' in opened) || opened.advert.from !== self || opened.advert.body.seq <= (current?.body.seq ?? 0))
       return
@@ -64,11 +64,11 @@ export function createAdverts(options: AdvertsOptions) {
         batch.set(peer, [...(batch.get(peer) ?? []), replication])
     }
     await Promise.all(
-      [...batch].map(async ([holder, of]) => {
-        const request = { put: { keys: of.map(({ key }) => key), advert: bytes } }
-        const reply = await ask(holder, request, AbortSignal.timeout(REQUEST_MS)).catch(() => undefined)
-        if (reply?.adverts?.[0] !== undefined) noteNewer(reply.adverts[0])
-        for (const replication of of) {
+      [...batch].map(async ([holder, holderReplications]) => {
+        const request = { put: { keys: holderReplications.map(({ key }) => key), advert: bytes } }
+        const reply = await ask(holder, request, AbortSignal.timeout(REQUEST_TIMEOUT_MS)).catch(() => undefined)
+        if (reply?.adverts?.[0] !== undefined) checkNewerAdvert(reply.adverts[0])
+        for (const replication of holderReplications) {
           const stored = reply?.stored.includes(replication.key) === true
           if (stored) holders.add(holder)
           const refused = reply?.refused.find(({ key }) => key === replication.key)?.reason
@@ -91,14 +91,14 @@ export function createAdverts(options: AdvertsOptions) {
     const bytes = signed.bytes as Uint8Array
     // This node always holds its own advert, since nodes that remember this provider ask it directly.
     await ask(self, { put: { keys, advert: bytes } }, stopped.signal)
-    // A tombstone goes to all nodes that a lookup would ask, since others may hold the advert by now.
-    const wanted = signed.body.ttlMs === 0 ? ASKED_PER_KEY : HOLDERS_PER_KEY
+    // A tombstone goes to all nodes that a lookup would query, since others may hold the advert by now.
+    const replicaCount = signed.body.ttlMs === 0 ? HOLDERS_QUERIED_PER_KEY : HOLDERS_PER_KEY
     const replications = await Promise.all(
       keys
         .filter((key) => !full.has(key))
         .map(async (key) => {
           const { peers } = await closest.find(key, stopped.signal, true)
-          return { key, missing: wanted, full: peers.length > 0, candidates: peers }
+          return { key, missing: replicaCount, full: peers.length > 0, candidates: peers }
         })
     )
     while ((await putRound(bytes, replications, holders)) && !stopped.signal.aborted);
@@ -129,13 +129,14 @@ export function createAdverts(options: AdvertsOptions) {
   const advertise = async (bytes: Uint8Array): Promise<number> => {
     const opened = reader.open(bytes)
     if ('bad' in opened) throw new Error(`this node's own advert is not valid: ${opened.bad}`)
-    const before = current?.body
+    const previous = current?.body
     fullKeys = new Set()
     current = opened.advert
-    // A tombstone may have no units. It has to go to the holders of the advert that it ends.
-    const ends = current.body.ttlMs === 0 && before !== undefined
-    const signed = ends
-      ? { ...current, body: { ...current.body, units: before.units, region: before.region } }
+    // A tombstone (an advert with a TTL of 0) may have no units, but must reach the holders of the advert that it
+    // withdraws.
+    const isTombstone = current.body.ttlMs === 0 && previous !== undefined
+    const signed = isTombstone
+      ? { ...current, body: { ...current.body, units: previous.units, region: previous.region } }
       : current
     clearTimeout(timer)
     dueAt = Infinity

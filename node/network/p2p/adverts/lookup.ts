@@ -1,4 +1,4 @@
-/** Looks up providers that fit a job, by asking the holders of their adverts. */
+/** Looks up providers that fit a job, by querying the DHT nodes that hold their adverts (holders). */
 import { advertMismatch, countMismatches } from '../../../../protocol/fit/advert.ts'
 import { lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { shuffled } from '../../../core/shuffled.ts'
@@ -11,41 +11,41 @@ import {
   type Signed
 } from '../../../../protocol/messages/messages.ts'
 import type { AdvertReader } from './advert-holder.ts'
-import type { AskHolder } from './advert-client.ts'
+import type { HolderClient } from './advert-client.ts'
 import { MAX_KEYS } from './advert-wire.ts'
 import type { ClosestFinder } from '../closest.ts'
 import { reasonOf } from '../errors.ts'
 import type { LookupResult } from '../p2p.ts'
 
-export const ASKED_PER_KEY = 8
+export const HOLDERS_QUERIED_PER_KEY = 8
 /** Page limit per holder. One key has up to 256 adverts, at 32 per page, and a query can have several keys. */
 const MAX_PAGES = 16
 /** How many adverts are examined to explain why providers do not match. */
 const MAX_EXPLAINED = 256
 /** Timeout for one page, including the dial. */
-const REQUEST_MS = 3000
-/** When all but the last two holders have answered, the lookup ends after this much silence. */
+const REQUEST_TIMEOUT_MS = 3000
+/** Once all but two holders have responded, the lookup ends after this idle timeout. */
 const STRAGGLER_MS = 400
 
 export interface LookupOptions {
   closest: ClosestFinder
   reader: AdvertReader
   wallMs: () => number
-  ask: AskHolder
+  ask: HolderClient
   /** Providers that were seen before. They are asked directly, which works without the DHT. */
   remembered: () => PeerId[]
   remember: (advert: Signed<ResourceAdvert>) => void
   /** Penalizes a holder that sent invalid data. */
-  strike: (peer: PeerId, why: string) => void
+  strike: (peer: PeerId, reason: string) => void
 }
 
-/** The answers of all holders so far, with the newest advert of each provider. */
-interface Answers {
+/** The merged responses of all holders so far, with the newest advert of each provider. */
+interface Responses {
   newest: Map<PeerId, Signed<ResourceAdvert>>
   seen: number
   failed: string[]
-  /** When the last answer arrived. */
-  heardAt: number
+  /** When the last response arrived. */
+  lastResponseAt: number
 }
 
 /**
@@ -59,20 +59,20 @@ export async function lookup(
   limit: number,
   signal: AbortSignal
 ): Promise<LookupResult> {
-  const answers: Answers = { newest: new Map(), seen: 0, failed: [], heardAt: performance.now() }
-  const asked = new Map<PeerId, Promise<void>>()
-  const askAll = (peers: PeerId[], of: string[]): void => {
+  const responses: Responses = { newest: new Map(), seen: 0, failed: [], lastResponseAt: performance.now() }
+  const queries = new Map<PeerId, Promise<void>>()
+  const queryAll = (peers: PeerId[], queryKeys: string[]): void => {
     for (const peer of peers)
-      if (!asked.has(peer)) asked.set(peer, askHolder(options, peer, of, needs, signal, answers))
+      if (!queries.has(peer)) queries.set(peer, queryHolder(options, peer, queryKeys, needs, signal, responses))
   }
   // Query known peers while the DHT walk runs, and the peers that it discovers afterwards.
-  askAll(knownTargets(options, keys), keys)
+  queryAll(knownTargets(options, keys), keys)
   const walks = await Promise.all(keys.map((key) => options.closest.find(key, signal)))
-  for (const { reason } of walks) if (reason !== undefined) answers.failed.push(reason)
-  askAll([...new Set(walks.flatMap(({ peers }) => peers.slice(0, ASKED_PER_KEY)))], keys)
-  await settleMost([...asked.values()], answers, signal)
+  for (const { reason } of walks) if (reason !== undefined) responses.failed.push(reason)
+  queryAll([...new Set(walks.flatMap(({ peers }) => peers.slice(0, HOLDERS_QUERIED_PER_KEY)))], keys)
+  await settleMost([...queries.values()], responses, signal)
 
-  const live = [...answers.newest.values()].filter(
+  const live = [...responses.newest.values()].filter(
     (signed) => advertEndsAt(signed) > options.wallMs() && advertMismatch(needs, signed.body) === undefined
   )
   for (const signed of live) options.remember(signed)
@@ -80,10 +80,10 @@ export async function lookup(
     candidates: shuffled(live)
       .slice(0, limit)
       .map((advert) => ({ peer: advert.from, advert })),
-    seen: Math.max(answers.seen, live.length),
+    seen: Math.max(responses.seen, live.length),
     matched: live.length,
     unfit: [],
-    failed: [...answers.failed]
+    failed: [...responses.failed]
   }
 }
 
@@ -101,35 +101,40 @@ export async function lookupWithReasons(
 ): Promise<LookupResult> {
   const found = await lookup(options, keys, needs, limit, signal)
   if (found.matched >= needs.nodes || signal.aborted) return found
-  const wider = [...new Set([...lookupKeys(NO_REQUIREMENTS), ...keys])].slice(0, MAX_KEYS)
-  if (wider.every((key) => keys.includes(key)) && found.seen <= found.matched) return found
-  const all = await lookup(options, wider, NO_REQUIREMENTS, MAX_EXPLAINED, signal)
-  const adverts = all.candidates.flatMap(({ peer, advert }) => (asked?.includes(peer) === true ? [] : [advert.body]))
-  const misfits = all.candidates.flatMap(({ peer, advert }) => (advertMismatch(needs, advert.body) ? peer : []))
-  return { ...found, seen: Math.max(found.seen, all.seen), unfit: countMismatches(needs, adverts), misfits }
+  const broaderKeys = [...new Set([...lookupKeys(NO_REQUIREMENTS), ...keys])].slice(0, MAX_KEYS)
+  if (broaderKeys.every((key) => keys.includes(key)) && found.seen <= found.matched) return found
+  const unfiltered = await lookup(options, broaderKeys, NO_REQUIREMENTS, MAX_EXPLAINED, signal)
+  const adverts = unfiltered.candidates.flatMap(({ peer, advert }) =>
+    asked?.includes(peer) === true ? [] : [advert.body]
+  )
+  const misfits = unfiltered.candidates.flatMap(({ peer, advert }) => (advertMismatch(needs, advert.body) ? peer : []))
+  return { ...found, seen: Math.max(found.seen, unfiltered.seen), unfit: countMismatches(needs, adverts), misfits }
 }
 
 /** Targets that are known without a walk: the closest peers in the routing table, and remembered providers. */
 function knownTargets(options: LookupOptions, keys: string[]): PeerId[] {
   return [
-    ...new Set([...keys.flatMap((key) => options.closest.local(key).slice(0, ASKED_PER_KEY)), ...options.remembered()])
+    ...new Set([
+      ...keys.flatMap((key) => options.closest.local(key).slice(0, HOLDERS_QUERIED_PER_KEY)),
+      ...options.remembered()
+    ])
   ]
 }
 
 /** Reads all pages from one holder. Stops at an invalid advert, which an honest holder never stores. */
-async function askHolder(
+async function queryHolder(
   options: LookupOptions,
   holder: PeerId,
   keys: string[],
   needs: Requirements,
   signal: AbortSignal,
-  answers: Answers
+  responses: Responses
 ): Promise<void> {
   try {
     for (let page = 0, cursor = ''; page === 0 || (cursor !== '' && page < MAX_PAGES); page++) {
-      const limited = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_MS)])
-      const reply = await options.ask(holder, { get: { keys, needs, limit: 32, cursor } }, limited)
-      answers.heardAt = performance.now()
+      const requestSignal = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
+      const reply = await options.ask(holder, { get: { keys, needs, limit: 32, cursor } }, requestSignal)
+      responses.lastResponseAt = performance.now()
       for (const bytes of reply.adverts) {
         const opened = options.reader.open(bytes)
         if ('bad' in opened) {
@@ -137,28 +142,32 @@ async function askHolder(
           options.strike(holder, 'holds a bad advert')
           throw new Error(`sent an invalid advert (${opened.bad})`)
         }
-        const before = answers.newest.get(opened.advert.from)
-        if (before === undefined || before.body.seq < opened.advert.body.seq)
-          answers.newest.set(opened.advert.from, opened.advert)
+        const previous = responses.newest.get(opened.advert.from)
+        if (previous === undefined || previous.body.seq < opened.advert.body.seq)
+          responses.newest.set(opened.advert.from, opened.advert)
       }
-      answers.seen = Math.max(answers.seen, reply.seen)
+      responses.seen = Math.max(responses.seen, reply.seen)
       cursor = reply.cursor > cursor ? reply.cursor : ''
     }
   } catch (error) {
-    if (!signal.aborted) answers.failed.push(`holder ${holder}: ${reasonOf(error)}`)
+    if (!signal.aborted) responses.failed.push(`holder ${holder}: ${reasonOf(error)}`)
     options.closest.reset()
   }
 }
 
 /** Waits for all requests except up to two stragglers, so that a dead holder does not cost a whole dial timeout. */
-async function settleMost(all: Array<Promise<void>>, answers: Answers, signal: AbortSignal): Promise<void> {
-  let open = all.length
-  const few = Math.min(2, all.length - 1)
+async function settleMost(requests: Array<Promise<void>>, responses: Responses, signal: AbortSignal): Promise<void> {
+  let pendingCount = requests.length
+  const maxStragglers = Math.min(2, requests.length - 1)
   const { promise: enough, resolve } = Promise.withResolvers<void>()
   const timer = setInterval(() => {
-    if (signal.aborted || (open <= few && performance.now() - answers.heardAt > STRAGGLER_MS)) resolve()
+    if (
+      signal.aborted ||
+      (pendingCount <= maxStragglers && performance.now() - responses.lastResponseAt > STRAGGLER_MS)
+    )
+      resolve()
   }, 25)
-  const settled = all.map((one) => one.then(() => (open -= 1)))
+  const settled = requests.map((request) => request.then(() => (pendingCount -= 1)))
   await Promise.race([Promise.all(settled), enough])
   clearInterval(timer)
 }

@@ -9,13 +9,13 @@ type NoiseCrypto = NonNullable<NoiseInit['crypto']>
 const LARGE_BYTES = 500
 
 /** Cached by identity: a connection passes the same key array for every message. */
-const objects = new WeakMap<Uint8Array, KeyObject>()
+const keyObjects = new WeakMap<Uint8Array, KeyObject>()
 
 /** The cast is safe: `nodeCrypto` passes the key to Node.js, which accepts a `KeyObject` too. */
-function objectOf(key: Uint8Array): Uint8Array {
-  const known = objects.get(key) ?? createSecretKey(key)
-  objects.set(key, known)
-  return known as unknown as Uint8Array
+function keyObjectOf(key: Uint8Array): Uint8Array {
+  const keyObject = keyObjects.get(key) ?? createSecretKey(key)
+  keyObjects.set(key, keyObject)
+  return keyObject as unknown as Uint8Array
 }
 
 /**
@@ -27,9 +27,9 @@ export const noiseCrypto: NoiseCrypto = {
   chaCha20Poly1305Encrypt: (plain, nonce, ad, key) =>
     plain.byteLength < LARGE_BYTES
       ? defaultCrypto.chaCha20Poly1305Encrypt(plain, nonce, ad, key)
-      : nodeCrypto.chaCha20Poly1305Encrypt(plain, nonce, ad, objectOf(key)),
-  chaCha20Poly1305Decrypt: (sealed, nonce, ad, key, into) =>
+      : nodeCrypto.chaCha20Poly1305Encrypt(plain, nonce, ad, keyObjectOf(key)),
+  chaCha20Poly1305Decrypt: (sealed, nonce, ad, key, destination) =>
     sealed.byteLength < LARGE_BYTES
-      ? defaultCrypto.chaCha20Poly1305Decrypt(sealed, nonce, ad, key, into)
-      : nodeCrypto.chaCha20Poly1305Decrypt(sealed, nonce, ad, objectOf(key))
+      ? defaultCrypto.chaCha20Poly1305Decrypt(sealed, nonce, ad, key, destination)
+      : nodeCrypto.chaCha20Poly1305Decrypt(sealed, nonce, ad, keyObjectOf(key))
 }

@@ -2,7 +2,7 @@ import { Writable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import type { MultiaddrConnection } from '@libp2p/interface'
 import test from 'ava'
-import { packed } from './packed-tcp.ts'
+import { coalesceWrites } from './packed-tcp.ts'
 
 test('the pieces of small messages that are sent at one time go out together, and large ones at once', async (t) => {
   const packets: string[] = []
@@ -19,7 +19,7 @@ test('the pieces of small messages that are sent at one time go out together, an
   // libp2p writes each piece of a message alone.
   const send = (data: Uint8Array): boolean =>
     [...data.subarray(0, 2)].map((byte) => socket.write(String(byte))).every(Boolean)
-  const connection = packed({ socket, send } as unknown as MultiaddrConnection)
+  const connection = coalesceWrites({ socket, send } as unknown as MultiaddrConnection)
   connection.send(Uint8Array.of(1, 2))
   connection.send(Uint8Array.of(3))
   await setImmediate()

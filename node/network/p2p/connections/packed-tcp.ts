@@ -9,21 +9,24 @@ import type { TransportFactory } from '../swarm-libp2p.ts'
 import { takeSocket } from '../../../machine/privileged/monitor/inherited.ts'
 import { hostOf } from '../addresses.ts'
 
-export function packedTcp(options: TCPOptions): TransportFactory {
+export function coalescingTcp(options: TCPOptions): TransportFactory {
   const create = tcp(options)
   return (components) => {
     const transport = create(components)
     const { dial, createListener } = transport
-    transport.dial = async (address, { upgrader, ...more }) =>
-      await dial.call(transport, address, { ...more, upgrader: packing(upgrader) })
-    transport.createListener = ({ upgrader, ...more }) =>
-      inheriting(createListener.call(transport, { ...more, upgrader: packing(upgrader) }))
+    transport.dial = async (address, { upgrader, ...rest }) =>
+      await dial.call(transport, address, { ...rest, upgrader: coalescingUpgrader(upgrader) })
+    transport.createListener = ({ upgrader, ...rest }) =>
+      withInheritedSocket(createListener.call(transport, { ...rest, upgrader: coalescingUpgrader(upgrader) }))
     return transport
   }
 }
 
-/** libp2p passes a listener's options on to `server.listen`, but takes them before the address is known. */
-function inheriting(listener: Listener): Listener {
+/**
+ * Makes a listener use the socket that root has bound for a confined node, if any. libp2p passes a listener's options
+ * on to `server.listen`, but takes them before the address is known, so they are patched here.
+ */
+function withInheritedSocket(listener: Listener): Listener {
   const { listen, context } = listener as Listener & { context: object }
   listener.listen = async (address) => {
     const { host = '', port = 0 } = hostOf(address) ?? {}
@@ -33,10 +36,10 @@ function inheriting(listener: Listener): Listener {
   return listener
 }
 
-function packing(upgrader: Upgrader): Upgrader {
+function coalescingUpgrader(upgrader: Upgrader): Upgrader {
   return {
-    upgradeInbound: async (connection, options) => await upgrader.upgradeInbound(packed(connection), options),
-    upgradeOutbound: async (connection, options) => await upgrader.upgradeOutbound(packed(connection), options),
+    upgradeInbound: async (connection, options) => await upgrader.upgradeInbound(coalesceWrites(connection), options),
+    upgradeOutbound: async (connection, options) => await upgrader.upgradeOutbound(coalesceWrites(connection), options),
     createInboundAbortSignal: (signal) => upgrader.createInboundAbortSignal(signal),
     getConnectionEncrypters: () => upgrader.getConnectionEncrypters(),
     getStreamMuxers: () => upgrader.getStreamMuxers()
@@ -47,21 +50,21 @@ function packing(upgrader: Upgrader): Upgrader {
 const SMALL_BYTES = 16 * 1024
 
 /** Corks the socket, so that all small writes of one tick are sent together. */
-export function packed(connection: MultiaddrConnection): MultiaddrConnection {
+export function coalesceWrites(connection: MultiaddrConnection): MultiaddrConnection {
   const { socket } = connection as MultiaddrConnection & { socket: Socket }
   const send = connection.send.bind(connection)
-  let isHeld = false
-  const release = (): void => {
-    isHeld = false
+  let isCorked = false
+  const uncork = (): void => {
+    isCorked = false
     socket.uncork()
   }
   connection.send = (data) => {
     if (data.byteLength > SMALL_BYTES) {
-      if (isHeld) release()
-    } else if (!isHeld) {
-      isHeld = true
+      if (isCorked) uncork()
+    } else if (!isCorked) {
+      isCorked = true
       socket.cork()
-      process.nextTick(release)
+      process.nextTick(uncork)
     }
     return send(data)
   }

@@ -18,36 +18,40 @@ import { PING_PROTOCOL, type SwarmLibp2p } from '../swarm-libp2p.ts'
 import { isAcknowledging, retransmissionsTo } from './retransmissions.ts'
 
 const CHECK_INTERVAL_MS = 1000
-/** The minimum ping timeout. A watched connection is pinged after `CHECK_INTERVAL_MS` of silence. */
-const ANSWER_MS = 3000
+/** The minimum ping timeout. A watched connection is pinged after being idle for `CHECK_INTERVAL_MS`. */
+const PING_TIMEOUT_MS = 3000
 /** The timeout grows to this multiple of the last response time, to allow for a congested link or a busy peer. */
 const TIMEOUT_FACTOR = 4
 /**
  * The ping timeout of a recently busy connection. On a slow link, a ping queues behind a megabyte or more in the socket
  * buffers. The timeout restarts whenever the send buffer drains.
  */
-const BUSY_ANSWER_MS = 15_000
+const BUSY_PING_TIMEOUT_MS = 15_000
 /**
  * This many consecutive TCP retransmissions mean a dead link, not a congested one. They take 3 s on a fast link, which
  * leaves time to reconnect before a job drops the member at 10 s.
  */
 const DEAD_RETRANSMISSIONS = 4
-/** A connection is busy if it received more than this within `BUSY_ANSWER_MS`, or had backpressure. */
+/** A connection is busy if it received more than this within `BUSY_PING_TIMEOUT_MS`, or had backpressure. */
 const BUSY_BYTES = 128 << 10
 /** yamux pings every 30 s, so a healthy connection is never silent this long. */
 const IDLE_MS = 45_000
 /** A peer's messages are overdue after this time. Members of a running job send heartbeats every second. */
-const SILENT_MS = 2500
+const OVERDUE_MS = 2500
 /** How long a suspect connection is probed. */
 const WATCH_MS = 10_000
-/** A check that runs this late means that the local host was suspended or stalled, so silence proves nothing. */
+/**
+ * A check that runs this late means that the local host was suspended or stalled, so a lack of traffic proves nothing.
+ */
 const LATE_MS = 2000
 
 export type Pulse = ReturnType<typeof createPulse>
 
 /** The recent activity of one connection. Times are monotonic, in ms. */
 interface Activity {
+  /** When the last byte was received. */
   heardAt: number
+  /** When the last ping was sent. */
   askedAt: number
   /** When the oldest unanswered ping was sent. Unlike `askedAt`, it is not reset after a local stall. */
   unansweredSince: number | undefined
@@ -93,10 +97,10 @@ export function createPulse(
   let tickedAt = 0
 
   const activityOf = (connection: Connection): Activity => {
-    const known = activities.get(connection)
-    if (known !== undefined) return known
+    const existing = activities.get(connection)
+    if (existing !== undefined) return existing
     const never = -Infinity
-    const fresh: Activity = {
+    const activity: Activity = {
       heardAt: monoMs(),
       askedAt: never,
       unansweredSince: undefined,
@@ -108,28 +112,28 @@ export function createPulse(
       countedFrom: never,
       bytes: 0
     }
-    activities.set(connection, fresh)
+    activities.set(connection, activity)
     // `maConn` is private, so libp2p's version is pinned. Any received byte proves liveness, because a ping reply can
     // queue for seconds behind a transfer.
     const { maConn } = connection as unknown as { maConn: MultiaddrConnection }
     maConn.addEventListener('message', ({ data }) => {
       const now = monoMs()
-      if (fresh.askedAt > fresh.heardAt) fresh.answerMs = now - fresh.askedAt
-      fresh.heardAt = now
-      fresh.unansweredSince = undefined
-      if (now - fresh.countedFrom > BUSY_ANSWER_MS) Object.assign(fresh, { countedFrom: now, bytes: 0 })
-      fresh.bytes += data.byteLength
-      if (fresh.bytes > BUSY_BYTES) fresh.busyAt = now
+      if (activity.askedAt > activity.heardAt) activity.answerMs = now - activity.askedAt
+      activity.heardAt = now
+      activity.unansweredSince = undefined
+      if (now - activity.countedFrom > BUSY_PING_TIMEOUT_MS) Object.assign(activity, { countedFrom: now, bytes: 0 })
+      activity.bytes += data.byteLength
+      if (activity.bytes > BUSY_BYTES) activity.busyAt = now
     })
-    maConn.addEventListener('drain', () => (fresh.drainedAt = monoMs()))
-    return fresh
+    maConn.addEventListener('drain', () => (activity.drainedAt = monoMs()))
+    return activity
   }
   const watchAll = (connections: readonly Connection[]): void => {
     for (const connection of connections) activityOf(connection).watchedUntil = monoMs() + WATCH_MS
   }
   /** Any response proves liveness, even a rejected stream. */
   const ping = async (connection: Connection): Promise<void> => {
-    const signal = AbortSignal.timeout(BUSY_ANSWER_MS)
+    const signal = AbortSignal.timeout(BUSY_PING_TIMEOUT_MS)
     const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true })
     await stream.close({ signal }).catch((error: Error) => stream.abort(error))
   }
@@ -141,12 +145,12 @@ export function createPulse(
     const activity = activityOf(connection)
     const { heardAt, askedAt, answerMs, drainedAt, busyAt } = activity
     const peer = connection.remotePeer.toString()
-    const silentMs = now - (peers.get(peer)?.messageAt ?? -Infinity)
-    const isOverdue = silentMs >= SILENT_MS && silentMs < LOST_ALL_MS
-    if (isOverdue && askedAt > heardAt && now - askedAt >= ANSWER_MS && isHostAlive(connection))
+    const sinceMessageMs = now - (peers.get(peer)?.messageAt ?? -Infinity)
+    const isOverdue = sinceMessageMs >= OVERDUE_MS && sinceMessageMs < LOST_ALL_MS
+    if (isOverdue && askedAt > heardAt && now - askedAt >= PING_TIMEOUT_MS && isHostAlive(connection))
       activity.acknowledgedAt = now
-    const answeredMs = now - Math.max(heardAt, activity.acknowledgedAt)
-    if (isOverdue && answeredMs < SILENT_MS) onSlow(peer)
+    const sinceResponseMs = now - Math.max(heardAt, activity.acknowledgedAt)
+    if (isOverdue && sinceResponseMs < OVERDUE_MS) onSlow(peer)
     if (askedAt <= heardAt) {
       if (now - heardAt < CHECK_INTERVAL_MS) return
       activity.askedAt = now
@@ -154,13 +158,13 @@ export function createPulse(
       void ping(connection).catch(() => undefined)
       return
     }
-    const wasBusy = Math.max(drainedAt, busyAt) > askedAt - BUSY_ANSWER_MS
+    const wasBusy = Math.max(drainedAt, busyAt) > askedAt - BUSY_PING_TIMEOUT_MS
     const waitedMs = now - Math.max(askedAt, drainedAt, activity.acknowledgedAt)
     const timeoutMs = wasBusy
-      ? BUSY_ANSWER_MS
-      : Math.min(Math.max(ANSWER_MS, TIMEOUT_FACTOR * answerMs), BUSY_ANSWER_MS)
+      ? BUSY_PING_TIMEOUT_MS
+      : Math.min(Math.max(PING_TIMEOUT_MS, TIMEOUT_FACTOR * answerMs), BUSY_PING_TIMEOUT_MS)
     const isDead = (): boolean =>
-      now - askedAt >= ANSWER_MS && kernel.retransmissionsTo(connection.remoteAddr) >= DEAD_RETRANSMISSIONS
+      now - askedAt >= PING_TIMEOUT_MS && kernel.retransmissionsTo(connection.remoteAddr) >= DEAD_RETRANSMISSIONS
     if (waitedMs >= timeoutMs || isDead())
       connection.abort(new Error(`no data received for ${Math.round((now - heardAt) / 1000)} s`))
   }
@@ -170,8 +174,8 @@ export function createPulse(
     const relays = new Set(relayed.map(({ remoteAddr }) => relayOf(remoteAddr)))
     return relays.size === 0 ? [] : node.getConnections().filter(({ remotePeer }) => relays.has(remotePeer.toString()))
   }
-  const rememberCircuits = (open: readonly Connection[], now: number): void => {
-    for (const connection of open.filter(({ remoteAddr }) => isRelayed(remoteAddr))) {
+  const rememberCircuits = (openConnections: readonly Connection[], now: number): void => {
+    for (const connection of openConnections.filter(({ remoteAddr }) => isRelayed(remoteAddr))) {
       const peer = connection.remotePeer.toString()
       const messageAt = peers.get(peer)?.messageAt ?? -Infinity
       if (now - messageAt >= LOST_ALL_MS) continue
@@ -180,25 +184,26 @@ export function createPulse(
     }
   }
   const reportLostRelays = (now: number): void => {
-    const isSilent = (carrier: Connection): boolean =>
+    const isUnresponsive = (carrier: Connection): boolean =>
       carrier.status !== 'open' || now - (activityOf(carrier).unansweredSince ?? now) >= CHECK_INTERVAL_MS
     for (const [connection, { peer, messageAt, carriers }] of circuits) {
-      const isBack = (peers.get(peer)?.messageAt ?? -Infinity) - messageAt >= SILENT_MS
-      if (isBack || now - messageAt >= LOST_ALL_MS) circuits.delete(connection)
-      else if (now - messageAt >= SILENT_MS && carriers.every(isSilent)) onSlow(peer)
+      const hasResumed = (peers.get(peer)?.messageAt ?? -Infinity) - messageAt >= OVERDUE_MS
+      if (hasResumed || now - messageAt >= LOST_ALL_MS) circuits.delete(connection)
+      else if (now - messageAt >= OVERDUE_MS && carriers.every(isUnresponsive)) onSlow(peer)
     }
   }
   const tick = (): void => {
     const now = monoMs()
-    const open = node.getConnections().filter(({ status }) => status === 'open')
+    const openConnections = node.getConnections().filter(({ status }) => status === 'open')
     if (now - tickedAt > CHECK_INTERVAL_MS + LATE_MS) {
-      for (const connection of open) Object.assign(activityOf(connection), { heardAt: now, askedAt: -Infinity })
-      watchAll(open)
+      for (const connection of openConnections)
+        Object.assign(activityOf(connection), { heardAt: now, askedAt: -Infinity })
+      watchAll(openConnections)
     }
     tickedAt = now
-    rememberCircuits(open, now)
+    rememberCircuits(openConnections, now)
     reportLostRelays(now)
-    const watched = open.filter((connection) => {
+    const watched = openConnections.filter((connection) => {
       const { watchedUntil, askedAt, heardAt } = activityOf(connection)
       const isSuspect = watchedUntil > now || askedAt > heardAt || now - heardAt > IDLE_MS
       return isSuspect || connection.streams.some(({ protocol }) => protocols.includes(protocol))
@@ -209,19 +214,19 @@ export function createPulse(
   node.addEventListener('connection:open', ({ detail: connection }) => {
     activityOf(connection)
     // A reconnect suggests that the peer's older connections are dead.
-    const others = node.getConnections(connection.remotePeer).filter((other) => other !== connection)
-    if (timer !== undefined) watchAll(others)
+    const olderConnections = node.getConnections(connection.remotePeer).filter((other) => other !== connection)
+    if (timer !== undefined) watchAll(olderConnections)
   })
 
   return {
-    /** Records a message from a peer, and starts tracking its silence. */
+    /** Records a message from a peer, and starts tracking its idle time. */
     heard: (peer: PeerId) => void peers.set(peer, { messageAt: monoMs(), checkedAt: monoMs() }),
     /** Records a message to a peer. If the peer's own messages are overdue, its connections are probed. */
     sent: (peer: PeerId): void => {
       const now = monoMs()
-      const known = peers.get(peer)
-      if (timer === undefined || known === undefined || now - known.checkedAt < SILENT_MS) return
-      known.checkedAt = now
+      const peerState = peers.get(peer)
+      if (timer === undefined || peerState === undefined || now - peerState.checkedAt < OVERDUE_MS) return
+      peerState.checkedAt = now
       const connections = node.getConnections(peerIdFromString(peer))
       watchAll(connections)
       // Do not wait for the next check: the peer is already overdue.

@@ -11,7 +11,7 @@ const ESTABLISHED = '01'
 const IP4 = 0x04
 const IP6 = 0x29
 const TCP = 0x06
-const MAPPED = '0000000000000000FFFF0000'
+const IPV4_MAPPED_PREFIX = '0000000000000000FFFF0000'
 
 /** The number of consecutive retransmissions to a TCP address. 0 if unknown. */
 export function retransmissionsTo(address: Multiaddr, tables = readTables()): number {
@@ -31,10 +31,10 @@ export function isAcknowledging(address: Multiaddr, tables = readTables()): bool
 
 /** The unanswered retransmissions and zero-window probes of each connection to an address. */
 function rowsOf(address: Multiaddr, tables: readonly string[]): Array<{ retransmissions: number; probes: number }> {
-  const name = nameOf(address)
-  if (name === undefined) return []
+  const addressPattern = addressPatternOf(address)
+  if (addressPattern === undefined) return []
   // After the remote address: state, both queues, the timer, retransmissions, the user, and probes.
-  const row = new RegExp(` ${name} ${ESTABLISHED} \\S+ \\S+ (\\S+)(?: +\\d+ +(\\d+))?`, 'g')
+  const row = new RegExp(` ${addressPattern} ${ESTABLISHED} \\S+ \\S+ (\\S+)(?: +\\d+ +(\\d+))?`, 'g')
   return tables
     .flatMap((table) => [...table.matchAll(row)])
     .map(([, count = '', probes]) => ({ retransmissions: Number.parseInt(count, 16), probes: Number(probes) }))
@@ -55,11 +55,11 @@ function readTables(): string[] {
  * A regex for the address as /proc/net/tcp prints it: 32-bit words in host byte order, then the port. Undefined for
  * non-TCP addresses.
  */
-function nameOf({ bytes }: Multiaddr): string | undefined {
+function addressPatternOf({ bytes }: Multiaddr): string | undefined {
   const size = bytes[0] === IP4 ? 4 : 16
   if ((bytes[0] !== IP4 && bytes[0] !== IP6) || bytes[1 + size] !== TCP) return undefined
   const address = Buffer.from(bytes.subarray(1, 1 + size)).swap32()
   const port = Buffer.from(bytes.subarray(2 + size, 4 + size))
-  const name = `${address.toString('hex')}:${port.toString('hex')}`.toUpperCase()
-  return size === 4 ? `(?:${MAPPED})?${name}` : name
+  const hexAddress = `${address.toString('hex')}:${port.toString('hex')}`.toUpperCase()
+  return size === 4 ? `(?:${IPV4_MAPPED_PREFIX})?${hexAddress}` : hexAddress
 }

@@ -6,8 +6,8 @@ import type { Connection } from '@libp2p/interface'
 
 /** The lowest known RTT of these connections. yamux pings on connect and then every 30 s. */
 export function roundTripOf(connections: readonly Connection[]): { rttMs?: number } {
-  const known = connections.map((connection) => muxerOf(connection).getRTT()).filter((ms) => ms >= 0)
-  return known.length === 0 ? {} : { rttMs: Math.min(...known) }
+  const rtts = connections.map((connection) => muxerOf(connection).getRTT()).filter((ms) => ms >= 0)
+  return rtts.length === 0 ? {} : { rttMs: Math.min(...rtts) }
 }
 
 /** Measures the round trip of a connection now. yamux's first ping may have waited for the end of the handshake. */

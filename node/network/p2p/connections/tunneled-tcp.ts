@@ -11,26 +11,27 @@ import { loginRelayIn } from '../../../core/login-relay-url.ts'
 import { addressKind, hostOf } from '../addresses.ts'
 import type { TransportFactory } from '../swarm-libp2p.ts'
 import { proxyFor, type Target, tunnel } from '../websocket/proxy.ts'
-import { packed } from './packed-tcp.ts'
+import { coalesceWrites } from './packed-tcp.ts'
 
 /**
- * How long a private address is dialed directly first. Hosts inside the cluster answer at once, and others never do.
+ * How long a private address is dialed directly before using the relay. Hosts inside the cluster respond at once, and
+ * others never do.
  */
 const DIRECT_MS = 1500
 
-export function tunneled(create: TransportFactory, env: NodeJS.ProcessEnv): TransportFactory {
+export function withLoginRelay(create: TransportFactory, env: NodeJS.ProcessEnv): TransportFactory {
   return (components) => {
     const transport: Transport = create(components)
-    const direct = transport.dial.bind(transport)
+    const dialDirect = transport.dial.bind(transport)
     const log = components.logger.forComponent('swarm:tunnel')
     transport.dial = async (remoteAddr, options) => {
       const target = hostOf(remoteAddr)
       const relay = target && loginRelayIn(env) && proxyFor(target, env)
-      if (target === undefined || relay === undefined) return await direct(remoteAddr, options)
-      const near = addressKind(remoteAddr) === 'private' ? await connectSoon(target) : undefined
-      const socket = near ?? (await tunnel(relay, target, createSecureContext, options.signal))
+      if (target === undefined || relay === undefined) return await dialDirect(remoteAddr, options)
+      const directSocket = addressKind(remoteAddr) === 'private' ? await tryDirectConnect(target) : undefined
+      const socket = directSocket ?? (await tunnel(relay, target, createSecureContext, options.signal))
       const connection = new SocketConnection(socket, { remoteAddr, direction: 'outbound', log })
-      return await options.upgrader.upgradeOutbound(packed(connection), options).catch((error: Error) => {
+      return await options.upgrader.upgradeOutbound(coalesceWrites(connection), options).catch((error: Error) => {
         connection.abort(error)
         throw error
       })
@@ -39,7 +40,7 @@ export function tunneled(create: TransportFactory, env: NodeJS.ProcessEnv): Tran
   }
 }
 
-async function connectSoon({ host, port }: Target): Promise<Socket | undefined> {
+async function tryDirectConnect({ host, port }: Target): Promise<Socket | undefined> {
   const socket = connect({ host, port })
   return await once(socket, 'connect', { signal: AbortSignal.timeout(DIRECT_MS) }).then(
     () => socket,

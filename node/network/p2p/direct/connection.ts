@@ -11,13 +11,13 @@ import type { Endpoint, PeerId } from '../../../../protocol/messages/common.ts'
 /** NATs can expire an idle UDP mapping after 30 s. */
 const KEEPALIVE_MS = 15_000
 /**
- * Seconds of silence before a connection is aborted: few while data is unacknowledged, and more than two keepalives
- * otherwise. udx itself would retry for a minute.
+ * Idle timeouts before a connection is aborted: short while data is unacknowledged (`waiting`), and more than two
+ * keepalives otherwise. udx itself would retry for a minute.
  */
-const SILENT_SECONDS = { waiting: 6, idle: 40 } as const
+const IDLE_TIMEOUT_SECONDS = { waiting: 6, idle: 40 } as const
 
-type Sending = Parameters<AbstractMultiaddrConnection['sendData']>[0]
-type Sent = ReturnType<AbstractMultiaddrConnection['sendData']>
+type SendPayload = Parameters<AbstractMultiaddrConnection['sendData']>[0]
+type SendResult = ReturnType<AbstractMultiaddrConnection['sendData']>
 
 /** The multiaddr of a direct connection. It includes the peer ID, so that a handshake with any other peer fails. */
 export function directAddress({ address, port }: Endpoint, peer: PeerId): Multiaddr {
@@ -47,10 +47,10 @@ export class UdxConnection extends AbstractMultiaddrConnection {
       this.onTransportClosed()
     })
     stream.on('close', () => this.onTransportClosed())
-    this.#endIfSilent()
+    this.#abortWhenIdle()
   }
 
-  #endIfSilent(): void {
+  #abortWhenIdle(): void {
     const stream = this.#stream
     let received = stream.packetsReceived
     let seconds = 0
@@ -58,13 +58,13 @@ export class UdxConnection extends AbstractMultiaddrConnection {
     const timer = setInterval(() => {
       seconds = stream.packetsReceived === received ? seconds + 1 : 0
       received = stream.packetsReceived
-      const limit = stream.inflight > 0 ? SILENT_SECONDS.waiting : SILENT_SECONDS.idle
+      const limit = stream.inflight > 0 ? IDLE_TIMEOUT_SECONDS.waiting : IDLE_TIMEOUT_SECONDS.idle
       if (seconds >= limit) this.abort(new Error(`no data from the peer for ${seconds} s`))
     }, 1000).unref()
     this.addEventListener('close', () => clearInterval(timer))
   }
 
-  override sendData(data: Sending): Sent {
+  override sendData(data: SendPayload): SendResult {
     let sentBytes = 0
     for (const bytes of data) {
       sentBytes += bytes.byteLength

@@ -18,13 +18,13 @@ import { DIRECT_PROTOCOL, DirectTransport, type TransportOptions } from './trans
 /** Timeout for one hole punching attempt. */
 const ATTEMPT_MS = 15_000
 /** How long a transfer waits for the candidate exchange. */
-const AGREE_MS = 500
+const SIGNALING_WAIT_MS = 500
 /** Backoff between attempts. It doubles with each consecutive failure. */
 const RETRY_MS = 60_000
 const MAX_RETRY_MS = 3_600_000
 /** Limits on inbound attempts: how many run concurrently, and the minimum interval per peer. */
-const MAX_SERVED = 8
-const SERVE_EVERY_MS = 10_000
+const MAX_INBOUND_ATTEMPTS = 8
+const INBOUND_INTERVAL_MS = 10_000
 /** How many peers' attempt histories are kept. */
 const MAX_REMEMBERED = 512
 /** A connection is closed after `IDLE_CHECKS` consecutive checks without a stream. */
@@ -48,7 +48,9 @@ interface History {
   /** Resolves when the candidate exchange of our attempt is over. */
   agreed: Promise<void>
   failures: number
+  /** The earliest time for this node's next attempt. */
   nextOursAtMs: number
+  /** The earliest time at which the peer's next attempt is accepted. */
   nextTheirsAtMs: number
 }
 
@@ -59,7 +61,7 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
   const stopped = new AbortController()
   const histories = new RecentMap<PeerId, History>(MAX_REMEMBERED)
   const attempts = new Set<Promise<void>>()
-  let served = 0
+  let inboundCount = 0
 
   const connectionsTo = (peer: PeerId): Connection[] =>
     node.getConnections(peerIdFromString(peer)).filter(({ status }) => status === 'open')
@@ -76,11 +78,11 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
     histories.set(peer, history)
     return history
   }
-  const run = (attempt: Promise<void>): void => {
+  const track = (attempt: Promise<void>): void => {
     attempts.add(attempt)
     void attempt.finally(() => attempts.delete(attempt))
   }
-  const limit = (): AbortSignal => AbortSignal.any([stopped.signal, AbortSignal.timeout(ATTEMPT_MS)])
+  const attemptSignal = (): AbortSignal => AbortSignal.any([stopped.signal, AbortSignal.timeout(ATTEMPT_MS)])
 
   const onConnected = (peer: PeerId, history: History): void => {
     history.failures = 0
@@ -90,12 +92,12 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
   }
 
   const connect = async (peer: PeerId, relayed: Connection, history: History): Promise<void> => {
-    const agreed = Promise.withResolvers<void>()
-    const late = setTimeout(agreed.resolve, AGREE_MS)
+    const signalingDone = Promise.withResolvers<void>()
+    const signalingTimer = setTimeout(signalingDone.resolve, SIGNALING_WAIT_MS)
     history.running = 'ours'
-    history.agreed = agreed.promise
+    history.agreed = signalingDone.promise
     try {
-      closeWhenIdle(await transport.connect(relayed, agreed.resolve, limit()))
+      closeWhenIdle(await transport.connect(relayed, signalingDone.resolve, attemptSignal()))
       onConnected(peer, history)
       log('connected directly to %s', peer)
     } catch (error) {
@@ -104,8 +106,8 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
       history.nextOursAtMs = performance.now() + pauseMs
       log('no direct connection to %s, next attempt in %d s - %e', peer, pauseMs / 1000, error)
     } finally {
-      clearTimeout(late)
-      agreed.resolve()
+      clearTimeout(signalingTimer)
+      signalingDone.resolve()
       if (history.running === 'ours') history.running = undefined
     }
   }
@@ -115,29 +117,29 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
     const history = historyOf(peer)
     const nowMs = performance.now()
     // If both sides initiate at once, the lower peer ID wins.
-    const isCrossing = history.running === 'ours' && self < peer
-    if (isDirect(relayed) || isCrossing || served >= MAX_SERVED || nowMs < history.nextTheirsAtMs) {
+    const winsTieBreak = history.running === 'ours' && self < peer
+    if (isDirect(relayed) || winsTieBreak || inboundCount >= MAX_INBOUND_ATTEMPTS || nowMs < history.nextTheirsAtMs) {
       stream.abort(new DirectError('not now'))
       return
     }
-    served += 1
+    inboundCount += 1
     history.running = 'theirs'
-    history.nextTheirsAtMs = nowMs + SERVE_EVERY_MS
+    history.nextTheirsAtMs = nowMs + INBOUND_INTERVAL_MS
     try {
-      await transport.accept(stream, relayed, limit())
+      await transport.accept(stream, relayed, attemptSignal())
       onConnected(peer, history)
     } catch (error) {
       stream.abort(error as Error)
       log('no direct connection from %s - %e', peer, error)
     } finally {
-      served -= 1
+      inboundCount -= 1
       history.running = undefined
     }
   }
 
   return {
     start: async () =>
-      await node.handle(DIRECT_PROTOCOL, (stream, connection) => run(serve(stream, connection)), {
+      await node.handle(DIRECT_PROTOCOL, (stream, connection) => track(serve(stream, connection)), {
         maxInboundStreams: 1,
         maxOutboundStreams: 1
       }),
@@ -150,7 +152,7 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
     },
     /**
      * Starts hole punching in the background if the peer is only connected through relays and no backoff applies.
-     * Resolves after the candidate exchange, or after `AGREE_MS`. Await it before a transfer, whose data would
+     * Resolves after the candidate exchange, or after `SIGNALING_WAIT_MS`. Await it before a transfer, whose data would
      * otherwise delay the exchange by seconds.
      */
     want: async (peer: PeerId): Promise<void> => {
@@ -159,7 +161,7 @@ export function createDirect(node: Libp2p, options: Omit<TransportOptions, 'log'
       if (relayed === undefined || connections.some(isDirect) || stopped.signal.aborted) return
       const history = historyOf(peer)
       if (history.running === undefined && performance.now() >= history.nextOursAtMs)
-        run(connect(peer, relayed, history))
+        track(connect(peer, relayed, history))
       await history.agreed
     }
   }

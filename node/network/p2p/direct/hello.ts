@@ -3,7 +3,7 @@ import * as z from 'zod'
 import { errorsWith } from '../../../../protocol/errors.ts'
 import type { Endpoint } from '../../../../protocol/messages/common.ts'
 import { MAX_CANDIDATES } from '../../wireguard/endpoints.ts'
-import { fieldsIn } from '../../../core/text/json.ts'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 
 /** Fits the largest message, which has ten IPv6 addresses. */
 export const MAX_HELLO_BYTES = 2048
@@ -33,7 +33,7 @@ const Message = z.object({
 
 /** Throws `DirectError` if a message is not valid. */
 export function decodeHello(bytes: Uint8Array): Hello {
-  const { data } = Message.safeParse(fieldsIn(bytes))
+  const { data } = Message.safeParse(tryParseJsonObject(bytes))
   if (data === undefined) throw new DirectError('the peer did not send its addresses')
   const { candidates, stream, secret } = data
   return { candidates: candidates.slice(0, MAX_CANDIDATES), stream, secret: Buffer.from(secret, 'hex') }

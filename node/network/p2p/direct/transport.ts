@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import type { Connection, Logger, Stream, Upgrader } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import type { Endpoint } from '../../../../protocol/messages/common.ts'
-import { askMappedAddress } from '../../paths/stun-client.ts'
+import { queryMappedAddress } from '../../paths/stun-client.ts'
 import { MAX_CANDIDATES, ownAddresses, vetEndpoints } from '../../wireguard/endpoints.ts'
 import { directAddress, UdxConnection } from './connection.ts'
 import { decodeHello, DirectError, encodeHello, type Hello, MAX_HELLO_BYTES, SECRET_BYTES } from './hello.ts'
@@ -29,7 +29,7 @@ export interface TransportOptions {
 export class DirectTransport {
   readonly #options: TransportOptions
   readonly #socket = new UdpSocket()
-  readonly #open = new Set<UdxConnection>()
+  readonly #connections = new Set<UdxConnection>()
 
   constructor(options: TransportOptions) {
     this.#options = options
@@ -37,68 +37,68 @@ export class DirectTransport {
 
   /** Initiates hole punching with the peer of a relayed connection. Calls `onAgreed` when signaling is done. */
   async connect(relayed: Connection, onAgreed: () => void, signal: AbortSignal): Promise<Connection> {
-    const made = Promise.withResolvers<Connection>()
+    const upgraded = Promise.withResolvers<Connection>()
     await this.#withSocket(async (socket) => {
-      const own = socket.createStream()
+      const localStream = socket.createStream()
       let stream: Stream | undefined
       let punch: Punch | undefined
       try {
-        const hello = await this.#introduce(socket, own.id, relayed, signal)
+        const hello = await this.#createHello(socket, localStream.id, relayed, signal)
         stream = await relayed.newStream(DIRECT_PROTOCOL, { signal })
         const frames = lpStream(stream, { maxDataLength: MAX_HELLO_BYTES })
         await frames.write(encodeHello(hello), { signal })
-        const theirs = decodeHello((await frames.read({ signal })).subarray())
+        const peerHello = decodeHello((await frames.read({ signal })).subarray())
         await stream.close({ signal })
         onAgreed()
-        const candidates = usable(theirs, socket, relayed)
+        const candidates = usableCandidates(peerHello, socket, relayed)
         if (candidates.length === 0) throw new DirectError('the peer has no usable address')
-        const secrets = [hello.secret, theirs.secret] as const
+        const secrets = [hello.secret, peerHello.secret] as const
         punch = new Punch({ socket, candidates, secrets, isInitiator: true, signal })
-        const at = await punch.answered
-        if (at === undefined) throw new DirectError(`no answer from ${candidates.map(textOf).join(', ')}`)
-        own.connect(theirs.stream, at)
-        const raw = this.#wrap(own.stream, at, relayed, 'outbound')
-        made.resolve(await this.#options.upgrader.upgradeOutbound(raw, { signal }))
+        const endpoint = await punch.answered
+        if (endpoint === undefined) throw new DirectError(`no answer from ${candidates.map(textOf).join(', ')}`)
+        localStream.connect(peerHello.stream, endpoint)
+        const raw = this.#wrap(localStream.stream, endpoint, relayed, 'outbound')
+        upgraded.resolve(await this.#options.upgrader.upgradeOutbound(raw, { signal }))
         return raw
       } catch (error) {
-        own.stream.destroy()
+        localStream.stream.destroy()
         stream?.abort(error as Error)
         throw error
       } finally {
         punch?.end()
       }
     })
-    return await made.promise
+    return await upgraded.promise
   }
 
-  /** Answers a peer that wants to connect directly, on a stream of `DIRECT_PROTOCOL`. */
+  /** Accepts a peer's hole punching request, on a stream of `DIRECT_PROTOCOL`. */
   async accept(stream: Stream, relayed: Connection, signal: AbortSignal): Promise<void> {
     await this.#withSocket(async (socket) => {
       const arrived = Promise.withResolvers<Endpoint>()
-      let theirs: Hello | undefined
+      let peerHello: Hello | undefined
       let punch: Punch | undefined
-      const own = socket.createStream((from) => {
-        if (theirs === undefined || punch?.isProven(from) !== true) return false
-        own.connect(theirs.stream, from)
+      const localStream = socket.createStream((from) => {
+        if (peerHello === undefined || punch?.isProven(from) !== true) return false
+        localStream.connect(peerHello.stream, from)
         arrived.resolve(from)
         return true
       })
       try {
         const frames = lpStream(stream, { maxDataLength: MAX_HELLO_BYTES })
-        theirs = decodeHello((await frames.read({ signal })).subarray())
-        const hello = await this.#introduce(socket, own.id, relayed, signal)
-        const candidates = usable(theirs, socket, relayed)
-        const secrets = [theirs.secret, hello.secret] as const
+        peerHello = decodeHello((await frames.read({ signal })).subarray())
+        const hello = await this.#createHello(socket, localStream.id, relayed, signal)
+        const candidates = usableCandidates(peerHello, socket, relayed)
+        const secrets = [peerHello.secret, hello.secret] as const
         punch = new Punch({ socket, candidates, secrets, isInitiator: false, signal })
         await frames.write(encodeHello(hello), { signal })
         await stream.close({ signal })
-        const at = await Promise.race([arrived.promise, punch.ended])
-        if (at === undefined) throw new DirectError('no datagram of the peer arrived')
-        const raw = this.#wrap(own.stream, at, relayed, 'inbound')
+        const endpoint = await Promise.race([arrived.promise, punch.ended])
+        if (endpoint === undefined) throw new DirectError('no datagram of the peer arrived')
+        const raw = this.#wrap(localStream.stream, endpoint, relayed, 'inbound')
         await this.#options.upgrader.upgradeInbound(raw, { signal })
         return raw
       } catch (error) {
-        own.stream.destroy()
+        localStream.stream.destroy()
         throw error
       } finally {
         punch?.end()
@@ -110,7 +110,9 @@ export class DirectTransport {
   async close(): Promise<void> {
     const signal = AbortSignal.timeout(CLOSE_MS)
     await Promise.all(
-      [...this.#open].map((connection) => connection.close({ signal }).catch((error: Error) => connection.abort(error)))
+      [...this.#connections].map((connection) =>
+        connection.close({ signal }).catch((error: Error) => connection.abort(error))
+      )
     )
     await this.#socket.close()
   }
@@ -120,9 +122,9 @@ export class DirectTransport {
     try {
       const connection = await connect(await this.#socket.acquire())
       if (connection.status !== 'open') throw new DirectError('the peer closed the connection at once')
-      this.#open.add(connection)
+      this.#connections.add(connection)
       connection.addEventListener('close', () => {
-        this.#open.delete(connection)
+        this.#connections.delete(connection)
         this.#socket.release()
       })
     } catch (error) {
@@ -131,27 +133,27 @@ export class DirectTransport {
     }
   }
 
-  async #introduce(socket: OpenSocket, stream: number, relayed: Connection, signal: AbortSignal): Promise<Hello> {
-    const mapped = await askMappedAddress(socket, this.#options.stunServers(), { timeoutMs: STUN_TIMEOUT_MS, signal })
+  async #createHello(socket: OpenSocket, stream: number, relayed: Connection, signal: AbortSignal): Promise<Hello> {
+    const mapped = await queryMappedAddress(socket, this.#options.stunServers(), { timeoutMs: STUN_TIMEOUT_MS, signal })
     const { addresses } = ownAddresses(isOnLoopback(relayed) ? { loopback: true } : {})
-    const own = addresses.map((address) => ({ address, port: socket.port }))
-    const candidates = (mapped === undefined ? own : [mapped, ...own]).slice(0, MAX_CANDIDATES)
+    const localEndpoints = addresses.map((address) => ({ address, port: socket.port }))
+    const candidates = (mapped === undefined ? localEndpoints : [mapped, ...localEndpoints]).slice(0, MAX_CANDIDATES)
     return { candidates, stream, secret: randomBytes(SECRET_BYTES) }
   }
 
   #wrap(
     stream: ConstructorParameters<typeof UdxConnection>[0],
-    at: Endpoint,
+    endpoint: Endpoint,
     { remotePeer }: Connection,
     direction: 'inbound' | 'outbound'
   ): UdxConnection {
     const log = this.#options.log.newScope('connection')
-    return new UdxConnection(stream, { remoteAddr: directAddress(at, remotePeer.toString()), direction, log })
+    return new UdxConnection(stream, { remoteAddr: directAddress(endpoint, remotePeer.toString()), direction, log })
   }
 }
 
 /** The peer's addresses that this node may send to. */
-function usable({ candidates }: Hello, { hasIpv6 }: OpenSocket, relayed: Connection): Endpoint[] {
+function usableCandidates({ candidates }: Hello, { hasIpv6 }: OpenSocket, relayed: Connection): Endpoint[] {
   const allowLoopback = isOnLoopback(relayed) || ownAddresses().onLoopback
   return vetEndpoints(candidates, { allowLoopback, hasIpv6 })
 }

@@ -26,16 +26,16 @@ export interface IdentifiedStream {
   connect: (remoteId: number, to: Endpoint) => void
 }
 
-/** Opens the socket when the first user needs it, and closes it when it was unused for some minutes. */
+/** Opens the socket on first use, and closes it after it has been idle for a few minutes. */
 export class UdpSocket {
   #open: Promise<{ socket: UdxSocket; opened: OpenSocket }> | undefined
-  #users = 0
-  #idle: NodeJS.Timeout | undefined
+  #refCount = 0
+  #idleTimer: NodeJS.Timeout | undefined
 
   /** Pair every call with `release`, even if it rejects. */
   async acquire(): Promise<OpenSocket> {
-    this.#users += 1
-    clearTimeout(this.#idle)
+    this.#refCount += 1
+    clearTimeout(this.#idleTimer)
     this.#open ??= openSocket()
     const opening = this.#open
     opening.catch(() => {
@@ -45,15 +45,15 @@ export class UdpSocket {
   }
 
   release(): void {
-    this.#users -= 1
-    if (this.#users > 0) return
-    clearTimeout(this.#idle)
-    this.#idle = setTimeout(() => void this.close(), IDLE_MS).unref()
+    this.#refCount -= 1
+    if (this.#refCount > 0) return
+    clearTimeout(this.#idleTimer)
+    this.#idleTimer = setTimeout(() => void this.close(), IDLE_MS).unref()
   }
 
-  /** Ends all streams. Resolves within a second, also if peers do not answer. */
+  /** Ends all streams. Resolves within a second, even if peers do not respond. */
   async close(): Promise<void> {
-    clearTimeout(this.#idle)
+    clearTimeout(this.#idleTimer)
     const open = this.#open
     this.#open = undefined
     const socket = (await open?.catch(() => undefined))?.socket

@@ -13,14 +13,14 @@ export const OTHER_TOPIC = 'other'
 /**
  * Adapts a Prometheus registry for GossipSub. Peers can invent topics, so to bound label cardinality, topics that this
  * node never subscribed to share the label `other`. Non-additive metrics are dropped for them.
- * @param isOurs whether this node is subscribed to a topic now
+ * @param isSubscribed whether this node is subscribed to a topic now
  */
-export function gossipMetrics(registry: Registry, isOurs: (topic: string) => boolean): MetricsRegister {
+export function gossipMetrics(registry: Registry, isSubscribed: (topic: string) => boolean): MetricsRegister {
   const registers = [registry]
-  const ours = new Set<string>()
+  const knownTopics = new Set<string>()
   const isOther = (topic: string): boolean => {
-    if (!ours.has(topic) && isOurs(topic)) ours.add(topic)
-    return !ours.has(topic)
+    if (!knownTopics.has(topic) && isSubscribed(topic)) knownTopics.add(topic)
+    return !knownTopics.has(topic)
   }
   const topicLabel = (labels: Labels): string | undefined =>
     TOPIC_LABELS.find((name) => name in labels && isOther(String(labels[name])))
@@ -30,30 +30,30 @@ export function gossipMetrics(registry: Registry, isOurs: (topic: string) => boo
   }
 
   const gauge = (config: Config) => {
-    const collects: Array<(made: unknown) => void> = []
-    const inner = new Gauge({ ...config, registers, collect: () => collects.forEach((collect) => collect(made)) })
-    const made = {
-      inc: (of?: Labels | number, value?: number) =>
-        typeof of === 'object' ? inner.inc(bounded(of), value) : inner.inc(of),
-      set: (of: Labels | number, value = 0) => {
-        if (typeof of === 'number') inner.set(of)
-        else if (topicLabel(of) === undefined) inner.set(of, value)
+    const collectors: Array<(adapter: unknown) => void> = []
+    const inner = new Gauge({ ...config, registers, collect: () => collectors.forEach((collect) => collect(adapter)) })
+    const adapter = {
+      inc: (labelsOrValue?: Labels | number, value?: number) =>
+        typeof labelsOrValue === 'object' ? inner.inc(bounded(labelsOrValue), value) : inner.inc(labelsOrValue),
+      set: (labelsOrValue: Labels | number, value = 0) => {
+        if (typeof labelsOrValue === 'number') inner.set(labelsOrValue)
+        else if (topicLabel(labelsOrValue) === undefined) inner.set(labelsOrValue, value)
       },
-      addCollect: (collect: (made: unknown) => void) => void collects.push(collect)
+      addCollect: (collect: (adapter: unknown) => void) => void collectors.push(collect)
     }
-    return made
+    return adapter
   }
   const histogram = (config: Config) => {
     const inner = new Histogram({ ...config, registers })
     return {
       startTimer: () => inner.startTimer(),
-      observe: (of: Labels | number, value = 0) =>
-        typeof of === 'object' ? inner.observe(bounded(of), value) : inner.observe(of),
+      observe: (labelsOrValue: Labels | number, value = 0) =>
+        typeof labelsOrValue === 'object' ? inner.observe(bounded(labelsOrValue), value) : inner.observe(labelsOrValue),
       reset: () => inner.reset()
     }
   }
   const avgMinMax = (config: Config) => {
-    const of = (how: string) => gauge({ ...config, name: `${config.name}_${how}` })
+    const of = (suffix: string) => gauge({ ...config, name: `${config.name}_${suffix}` })
     const avg = of('avg')
     const min = of('min')
     const max = of('max')

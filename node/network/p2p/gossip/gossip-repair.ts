@@ -48,15 +48,15 @@ export function createGossipRepair(node: GossipRepairNode, gossip: Pick<Gossip, 
   /** Connections without gossip or identify at the last check. They are repaired if that has not changed. */
   let suspects = new Set<string>()
   const check = async (): Promise<void> => {
-    const silent = node
+    const broken = node
       .getConnections()
       .filter(
         (connection) => connection.status === 'open' && Date.now() - connection.timeline.open > profile.gossipGraceMs
       )
       .filter((connection) => !hasGossip(connection) || !identified.has(connection))
-    const twice = silent.filter(({ id }) => suspects.has(id))
-    suspects = new Set(silent.map(({ id }) => id))
-    await Promise.all(twice.map(repair))
+    const stillBroken = broken.filter(({ id }) => suspects.has(id))
+    suspects = new Set(broken.map(({ id }) => id))
+    await Promise.all(stillBroken.map(repair))
   }
 
   return {

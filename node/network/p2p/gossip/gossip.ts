@@ -27,7 +27,7 @@ const SEEN_MS = 120_000
 const MAX_TOPICS = 256
 
 /** Creates GossipSub's metrics register. `isOurs` tests whether this node subscribes to a topic. */
-export type GossipMetrics = (isOurs: (topic: string) => boolean) => MetricsRegister
+export type GossipMetrics = (isSubscribed: (topic: string) => boolean) => MetricsRegister
 
 /**
  * The pubsub service. GossipSub's signing is off, because the topic validator verifies the envelope's signature.
@@ -38,7 +38,7 @@ export function gossipService(
   bans: Bans,
   metrics: GossipMetrics | undefined
 ): (components: GossipSubComponents) => GossipSub {
-  let made: GossipSub | undefined
+  let instance: GossipSub | undefined
   const seed = randomBytes(16)
   const digest = (topic: string, data: Uint8Array, salt: Uint8Array = new Uint8Array()): Uint8Array =>
     hash('sha256', Buffer.concat([salt, Buffer.from(`${topic.length}/${topic}/`), data]), 'buffer')
@@ -81,13 +81,13 @@ export function gossipService(
     ...(metrics === undefined
       ? {}
       : {
-          metricsRegister: metrics((topic) => made?.getTopics().includes(topic) === true),
+          metricsRegister: metrics((topic) => instance?.getTopics().includes(topic) === true),
           metricsTopicStrToLabel: new Map()
         })
   })
   return (components) => {
-    made = create(components)
-    return made
+    instance = create(components)
+    return instance
   }
 }
 
@@ -132,8 +132,9 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
   const { limiter, bans } = options
   const handleReceived = internals.handleReceivedMessage?.bind(pubsub)
   const addPeer = internals.addPeer?.bind(pubsub)
-  const isKnown = handleReceived !== undefined && addPeer !== undefined && internals.streamsInbound !== undefined
-  if (!isKnown || internals.score?.params?.topics === undefined) {
+  const hasExpectedInternals =
+    handleReceived !== undefined && addPeer !== undefined && internals.streamsInbound !== undefined
+  if (!hasExpectedInternals || internals.score?.params?.topics === undefined) {
     throw new Error(
       'this version of gossipsub has other internals; node/network/p2p/gossip/gossip.ts was written for 17.1.1'
     )
@@ -153,8 +154,8 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
   const check = (envelope: Uint8Array, from: PeerId): Verdict => {
     if (envelope.length > maxBytesOf('jobOffer') || peekEnvelope(envelope)?.type !== 'jobOffer') return 'reject'
     const id = hash('sha256', envelope, 'base64')
-    const known = verdicts.get(id)
-    if (known !== undefined) return known
+    const cachedVerdict = verdicts.get(id)
+    if (cachedVerdict !== undefined) return cachedVerdict
     const verdict = options.handle(envelope, from)
     limiter.checked(from, verdict)
     verdicts.set(id, verdict)

@@ -33,8 +33,8 @@ export function createTopicPeering(
 
   /** Returns the number of new connections. */
   const round = async (): Promise<number> => {
-    const own = gossip.topics()
-    const underConnected = (own.length > 0 ? own : REQUESTER_TOPICS).filter(
+    const subscribedTopics = gossip.topics()
+    const underConnected = (subscribedTopics.length > 0 ? subscribedTopics : REQUESTER_TOPICS).filter(
       (topic) => gossip.subscribers(topic).length < MIN_SUBSCRIBERS
     )
     const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(ROUND_MS)])
@@ -51,8 +51,8 @@ export function createTopicPeering(
     timer = setTimeout(() => {
       running = round()
         .catch(() => 0)
-        .then((made) => {
-          pauseMs = made > 0 ? FIRST_PAUSE_MS : Math.min(MAX_PAUSE_MS, pauseMs * 2)
+        .then((newConnections) => {
+          pauseMs = newConnections > 0 ? FIRST_PAUSE_MS : Math.min(MAX_PAUSE_MS, pauseMs * 2)
           schedule()
         })
     }, pauseMs)

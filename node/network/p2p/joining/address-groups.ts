@@ -15,8 +15,8 @@ export function peerIn(address: Multiaddr): string | undefined {
  * /64 counts as one host. Each non-public endpoint is its own group, because honest nodes often share a LAN or host.
  */
 function groupOf(address: Multiaddr): Pick<Candidate, 'host' | 'network'> {
-  const place = hostOf(address)
-  const { host, port = 0, isName = true } = place ?? { host: address.toString() }
+  const endpoint = hostOf(address)
+  const { host, port = 0, isName = true } = endpoint ?? { host: address.toString() }
   if (isName) return { host, network: host }
   if (ipKind(host) !== 'public') return { host: `${host}:${port}`, network: `${host}:${port}` }
   if (isIP(host) === 6) return { host: prefixOf(host, 4), network: prefixOf(host, 2) }
@@ -24,8 +24,8 @@ function groupOf(address: Multiaddr): Pick<Candidate, 'host' | 'network'> {
 }
 
 export function candidateOf(address: Multiaddr): Candidate {
-  const place = groupOf(address)
+  const group = groupOf(address)
   const peer = peerIn(address)
-  const candidate = { key: address.toString(), peer, ...place }
-  return isRelayed(address) ? { ...candidate, host: `${place.host}/${peer}`, isRelayed: true } : candidate
+  const candidate = { key: address.toString(), peer, ...group }
+  return isRelayed(address) ? { ...candidate, host: `${group.host}/${peer}`, isRelayed: true } : candidate
 }

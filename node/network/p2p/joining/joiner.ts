@@ -13,18 +13,18 @@ import { createRng } from '../../../../protocol/rng.ts'
 import { reasonOf, WebSocketError } from '../errors.ts'
 import type { JoinerMemory } from './memory.ts'
 import { candidateOf, peerIn } from './address-groups.ts'
-import { listName, resolveList, type ResolveTxt } from '../names.ts'
+import { dnsaddrDomain, resolveDnsaddr, type ResolveTxt } from '../names.ts'
 import type { JoiningView } from '../p2p.ts'
 import type { Profile } from '../profile.ts'
 import type { PeerSource } from '../peer-source.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 /** How many addresses of one dnsaddr name are dialed per attempt. */
-const MAX_LISTED_DIALS = 8
+const MAX_DNSADDR_DIALS = 8
 const KEEP_TAG = `${KEEP_ALIVE}-bootstrap`
-const BOOTSTRAP = 'bootstrap'
-const REMEMBERED = 'remembered peers'
-const LOCAL = 'the local network'
+const BOOTSTRAP_SOURCE = 'bootstrap'
+const REMEMBERED_SOURCE = 'remembered peers'
+const LOCAL_SOURCE = 'the local network'
 
 export type Joiner = ReturnType<typeof createJoiner>
 
@@ -44,58 +44,58 @@ export interface JoinerOptions {
 /** libp2p has no auto-dialer, so this fills that role. An isolated node stays up and keeps retrying. */
 export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
   const { profile, memory, mayDial, sources = [] } = options
-  const machine = new Joining(
-    [{ name: REMEMBERED, isLocal: true }, ...sources.map(({ name, delayMs }) => ({ name, delayMs }))],
+  const stateMachine = new Joining(
+    [{ name: REMEMBERED_SOURCE, isLocal: true }, ...sources.map(({ name, delayMs }) => ({ name, delayMs }))],
     profile
   )
   const rng = createRng(Math.floor(Math.random() * 2 ** 32))
   const stopped = new AbortController()
-  const working = new Set<Promise<void>>()
+  const pendingTasks = new Set<Promise<void>>()
   const self = node.peerId.toString()
   let timer: NodeJS.Timeout | undefined
   let isStarted = false
 
   const step = (input: JoiningInput): void => {
     if (!isStarted || stopped.signal.aborted) return
-    for (const effect of machine.handle(input, { monoMs: performance.now(), rng })) run(effect)
+    for (const effect of stateMachine.handle(input, { monoMs: performance.now(), rng })) run(effect)
     clearTimeout(timer)
-    if (machine.dueAtMs === Infinity) return
-    timer = setTimeout(() => step({ type: 'time' }), Math.max(0, Math.ceil(machine.dueAtMs - performance.now())))
+    if (stateMachine.dueAtMs === Infinity) return
+    timer = setTimeout(() => step({ type: 'time' }), Math.max(0, Math.ceil(stateMachine.dueAtMs - performance.now())))
     timer.unref()
   }
-  const found = (source: string, ...addresses: readonly Multiaddr[]): void => {
-    const others = addresses.filter((address) => peerIn(address) !== self && mayDial(address))
-    if (others.length > 0) step({ type: 'found', source, candidates: others.map(candidateOf) })
+  const reportFound = (source: string, ...addresses: readonly Multiaddr[]): void => {
+    const dialable = addresses.filter((address) => peerIn(address) !== self && mayDial(address))
+    if (dialable.length > 0) step({ type: 'found', source, candidates: dialable.map(candidateOf) })
   }
 
-  const ask = async (name: string): Promise<void> => {
-    if (name === REMEMBERED) {
+  const querySource = async (name: string): Promise<void> => {
+    if (name === REMEMBERED_SOURCE) {
       return step({ type: 'found', source: name, candidates: await memory.candidates() })
     }
-    await sources.find((source) => source.name === name)?.find((address) => found(name, address), stopped.signal)
+    await sources.find((source) => source.name === name)?.find((address) => reportFound(name, address), stopped.signal)
   }
-  const connect = async (target: string, limitMs: number): Promise<Connection> => {
-    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(limitMs)])
+  const connect = async (target: string, timeoutMs: number): Promise<Connection> => {
+    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(timeoutMs)])
     return await node.dial(target.startsWith('/') ? multiaddr(target) : peerIdFromString(target), { signal })
   }
   /** Resolves a dnsaddr name and dials its addresses in random order until one connects. */
-  const connectAny = async (list: Multiaddr, limitMs: number): Promise<Connection> => {
-    const listed = await resolveList(list, options.resolveTxt)
-    options.onResolved?.(listed)
+  const connectAny = async (dnsaddr: Multiaddr, timeoutMs: number): Promise<Connection> => {
+    const resolved = await resolveDnsaddr(dnsaddr, options.resolveTxt)
+    options.onResolved?.(resolved)
     let lastError: unknown = new Error('no address is listed under that name')
-    for (const address of shuffled(listed).slice(0, MAX_LISTED_DIALS)) {
+    for (const address of shuffled(resolved).slice(0, MAX_DNSADDR_DIALS)) {
       try {
-        return await connect(address.toString(), limitMs)
+        return await connect(address.toString(), timeoutMs)
       } catch (error) {
         lastError = error
       }
     }
     throw lastError
   }
-  const dial = async ({ key, isPinned }: Candidate, limitMs: number): Promise<void> => {
+  const dial = async ({ key, isPinned }: Candidate, timeoutMs: number): Promise<void> => {
     try {
-      const isList = isPinned === true && listName(multiaddr(key)) !== undefined
-      const { remotePeer } = await (isList ? connectAny(multiaddr(key), limitMs) : connect(key, limitMs))
+      const isDnsaddr = isPinned === true && dnsaddrDomain(multiaddr(key)) !== undefined
+      const { remotePeer } = await (isDnsaddr ? connectAny(multiaddr(key), timeoutMs) : connect(key, timeoutMs))
       step({ type: 'reached', key, peer: remotePeer.toString() })
       // Keeps the bootstrap connected. libp2p's own bootstrap tag neither reconnects nor lasts.
       if (isPinned)
@@ -109,60 +109,60 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
   const run = (effect: JoiningEffect): void => {
     if (effect.type === 'doubt') return memory.doubted(effect.peer)
     if (effect.type === 'keep') return memory.met(effect.peer)
-    const work = (effect.type === 'ask' ? ask(effect.source) : dial(effect.candidate, effect.limitMs))
+    const work = (effect.type === 'ask' ? querySource(effect.source) : dial(effect.candidate, effect.limitMs))
       .catch(() => undefined)
-      .finally(() => working.delete(work))
-    working.add(work)
+      .finally(() => pendingTasks.delete(work))
+    pendingTasks.add(work)
   }
 
-  const link = (peer: Libp2pPeerId): void => {
+  const reportConnected = (peer: Libp2pPeerId): void => {
     const [connection] = node.getConnections(peer)
     if (connection === undefined) return
     const { network, isRelayed = false } = candidateOf(connection.remoteAddr)
     const isReached = connection.direction === 'outbound' && !isRelayed
     step({ type: 'linked', peer: peer.toString(), network, isReached })
   }
-  node.addEventListener('peer:connect', ({ detail: peer }) => link(peer))
+  node.addEventListener('peer:connect', ({ detail: peer }) => reportConnected(peer))
   node.addEventListener('peer:disconnect', ({ detail: peer }) => step({ type: 'unlinked', peer: peer.toString() }))
   // From mDNS, and from the DHT once there is a connection.
   node.addEventListener('peer:discovery', ({ detail: { id, multiaddrs } }) => {
     const withPeerId = (address: Multiaddr): Multiaddr =>
       peerIn(address) === undefined ? address.encapsulate(`/p2p/${id.toString()}`) : address
-    found(LOCAL, ...multiaddrs.map(withPeerId))
+    reportFound(LOCAL_SOURCE, ...multiaddrs.map(withPeerId))
   })
 
   return {
     start: (): void => {
       isStarted = true
-      for (const peer of node.getPeers()) link(peer)
+      for (const peer of node.getPeers()) reportConnected(peer)
       const bootstraps = options.bootstrap.filter((address) => peerIn(address) !== self)
       const candidates = bootstraps.map((address) => ({ ...candidateOf(address), isPinned: true }))
-      step({ type: 'found', source: BOOTSTRAP, candidates })
+      step({ type: 'found', source: BOOTSTRAP_SOURCE, candidates })
       step({ type: 'time' })
     },
     stop: async (): Promise<void> => {
       stopped.abort(new Error('this node is stopping'))
       clearTimeout(timer)
-      await Promise.all(working)
+      await Promise.all(pendingTasks)
     },
     /** Bootstraps that are not connected, with the reason of the last failed dial. */
-    failures: () => machine.missing().map(({ candidate: { key }, reason }) => ({ address: key, reason })),
+    failures: () => stateMachine.missing().map(({ candidate: { key }, reason }) => ({ address: key, reason })),
     view: (): JoiningView => {
-      const { entry, aloneSinceMs, failed } = machine
+      const { entry, aloneSinceMs, failed } = stateMachine
       if (aloneSinceMs === undefined) return entry === undefined ? {} : { through: entry }
       return { alone: { forMs: Math.round(performance.now() - aloneSinceMs), unanswered: failed } }
     },
     /** Handles a busy peer's referral: adds its addresses as candidates, and backs off from that peer. */
-    onReferral: (by: PeerId, addresses: readonly Multiaddr[]): void => {
-      found('a full node', ...addresses)
-      step({ type: 'sentOn', peer: by })
+    onReferral: (referrer: PeerId, addresses: readonly Multiaddr[]): void => {
+      reportFound('a full node', ...addresses)
+      step({ type: 'sentOn', peer: referrer })
       // Remove the tags that make libp2p reconnect. kad-dht tags the closest peers, and on a new node that is all of
       // them.
       const tags = { [KEEP_TAG]: undefined, [`${KEEP_ALIVE}-kad-dht`]: undefined }
-      node.peerStore.merge(peerIdFromString(by), { tags }).catch(node.services.storeErrors.log)
+      node.peerStore.merge(peerIdFromString(referrer), { tags }).catch(node.services.storeErrors.log)
     },
     /** Whether a peer is a configured bootstrap, to which this node stays connected. */
-    isBootstrap: (peer: PeerId) => machine.isPinned(peer)
+    isBootstrap: (peer: PeerId) => stateMachine.isPinned(peer)
   }
 }
 

@@ -2,7 +2,7 @@
 import { KEEP_ALIVE, type Peer } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { HOUR_MS } from '../../../core/text/duration.ts'
-import { GoodPeers, type WorthChange } from '../../../../protocol/network/joining-memory.ts'
+import { GoodPeers, type ScoreChange } from '../../../../protocol/network/joining-memory.ts'
 import type { Candidate } from '../../../../protocol/network/joining-candidates.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { shuffled } from '../../../core/shuffled.ts'
@@ -31,35 +31,37 @@ export interface JoinerMemoryOptions {
 }
 
 export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: JoinerMemoryOptions) {
-  const good = new GoodPeers()
+  const scores = new GoodPeers()
   /** Peers already credited in this hour, so that a flapping connection does not raise a score. */
-  const met = new Set<PeerId>()
+  const creditedPeers = new Set<PeerId>()
   let timer: NodeJS.Timeout | undefined
 
-  const store = (changes: readonly WorthChange[]): void => {
-    for (const [peer, worth] of changes) {
-      const tags = { [GOOD_TAG]: worth === 0 ? undefined : { value: worth } }
+  const saveScores = (changes: readonly ScoreChange[]): void => {
+    for (const [peer, score] of changes) {
+      const tags = { [GOOD_TAG]: score === 0 ? undefined : { value: score } }
       node.peerStore.merge(peerIdFromString(peer), { tags }).catch(node.services.storeErrors.log)
     }
   }
   /** Evicts the least recently updated peers beyond `MAX_STORED`, and those with too many addresses. */
   const evict = async (stored: readonly Peer[]): Promise<void> => {
     const connected = new Set(node.getPeers().map(String))
-    const others = stored
+    const evictable = stored
       .filter(({ id, tags }) => !connected.has(id.toString()) && ![...tags.keys()].some(isOwnTag))
       .sort((a, b) => changedAt(b) - changedAt(a))
-    const superfluous = others.filter(({ addresses }, at) => at >= MAX_STORED || addresses.length > MAX_ADDRESSES)
+    const superfluous = evictable.filter(
+      ({ addresses }, index) => index >= MAX_STORED || addresses.length > MAX_ADDRESSES
+    )
     for (const { id } of superfluous) await node.peerStore.delete(id)
   }
-  const meet = (peer: PeerId): void => {
-    if (met.has(peer)) return
-    met.add(peer)
-    store(good.met(peer))
+  const credit = (peer: PeerId): void => {
+    if (creditedPeers.has(peer)) return
+    creditedPeers.add(peer)
+    saveScores(scores.met(peer))
   }
   const everyHour = async (): Promise<void> => {
-    met.clear()
+    creditedPeers.clear()
     for (const { direction, remoteAddr, remotePeer } of node.getConnections())
-      if (direction === 'outbound' && !isRelayed(remoteAddr)) meet(remotePeer.toString())
+      if (direction === 'outbound' && !isRelayed(remoteAddr)) credit(remotePeer.toString())
     await evict(await node.peerStore.all())
   }
 
@@ -67,8 +69,8 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
     start: async (): Promise<void> => {
       const stored = await node.peerStore.all()
       for (const { id, tags } of stored) {
-        const worth = tags.get(GOOD_TAG)?.value
-        if (worth !== undefined) good.load(id.toString(), worth)
+        const score = tags.get(GOOD_TAG)?.value
+        if (score !== undefined) scores.load(id.toString(), score)
       }
       // Runs in the background, so that it does not delay bootstrapping.
       void evict(stored).catch(node.services.storeErrors.log)
@@ -76,23 +78,23 @@ export function createJoinerMemory(node: SwarmLibp2p, { bans, preferred }: Joine
     },
     stop: () => clearInterval(timer),
     /** Raises a peer's score after a successful direct dial. */
-    met: meet,
+    met: credit,
     /** Lowers the score of a peer that was unreachable while others were reachable. */
-    doubted: (peer: PeerId) => store(good.doubted(peer)),
+    doubted: (peer: PeerId) => saveScores(scores.doubted(peer)),
     /** Disconnected peers, in dial order. */
     candidates: async (): Promise<Candidate[]> => {
       const connected = new Set([node.peerId, ...node.getPeers()].map(String))
       const stored = (await node.peerStore.all().catch(node.services.storeErrors.log)) ?? []
       const peers = new Map(stored.map((peer) => [peer.id.toString(), peer]))
-      const isAlone = connected.size === 1
-      const best = isAlone ? good.list() : []
+      const isIsolated = connected.size === 1
+      const best = isIsolated ? scores.list() : []
       const order = [...best.slice(0, ANCHORS), ...preferred(), ...best, ...shuffled(peers.keys())]
-      const known = [...new Set(order)].flatMap((id) => (connected.has(id) ? [] : (peers.get(id) ?? [])))
-      const unbanned = known.filter(({ id }) => !bans.isBanned(id.toString()))
+      const orderedPeers = [...new Set(order)].flatMap((id) => (connected.has(id) ? [] : (peers.get(id) ?? [])))
+      const unbanned = orderedPeers.filter(({ id }) => !bans.isBanned(id.toString()))
       // If every known peer is banned, the fault is probably local.
-      if (isAlone && unbanned.length === 0 && known.length > 0) bans.lift()
-      return (unbanned.length > 0 ? unbanned : known)
-        .slice(0, isAlone ? MAX_STORED : SAMPLE_SIZE)
+      if (isIsolated && unbanned.length === 0 && orderedPeers.length > 0) bans.lift()
+      return (unbanned.length > 0 ? unbanned : orderedPeers)
+        .slice(0, isIsolated ? MAX_STORED : SAMPLE_SIZE)
         .flatMap(({ id, addresses }) => {
           const [first] = addresses.map(({ multiaddr }) => multiaddr).sort((a, b) => dialRank(a) - dialRank(b))
           const peer = id.toString()

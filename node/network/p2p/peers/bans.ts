@@ -5,7 +5,7 @@ import { RecentMap } from '../../../core/recent-map.ts'
 export interface BansOptions {
   monoMs?: () => number
   /** Called for each ban, to close the peer's connections. */
-  onBan?: (peer: PeerId, ms: number, why: string) => void
+  onBan?: (peer: PeerId, ms: number, reason: string) => void
   /**
    * Number of offences within a minute that lead to a ban.
    * @default 10
@@ -21,17 +21,17 @@ interface Entry {
   until: number
 }
 
-/** Length of the first ban. Each further one is twice as long, up to `MAX_MS`. */
-const FIRST_MS = 15_000
-const MAX_MS = 3_600_000
+/** Length of the first ban. Each further one is twice as long, up to `MAX_BAN_MS`. */
+const FIRST_BAN_MS = 15_000
+const MAX_BAN_MS = 3_600_000
 /** Offences that are older do not count. */
 const WINDOW_MS = 60_000
 /** Bounded, because an attacker can create peer IDs for free. */
 const MAX_ENTRIES = 4096
 
-/** Bans last from 15 s to an hour. A peer without an offence for an hour starts anew. */
+/** Bans last from 15 s to an hour. A peer's record is reset after an hour without an offence. */
 export function createBans(options: BansOptions = {}) {
-  const { monoMs = () => performance.now(), onBan, strikes: most = 10 } = options
+  const { monoMs = () => performance.now(), onBan, strikes: maxStrikes = 10 } = options
   const entries = new RecentMap<PeerId, Entry>(MAX_ENTRIES)
   const isBanned = (peer: PeerId): boolean => (entries.get(peer)?.until ?? 0) > monoMs()
 
@@ -43,20 +43,21 @@ export function createBans(options: BansOptions = {}) {
       for (const entry of entries.values()) entry.until = 0
     },
     /** Counts an offence, which may lead to a ban. Returns whether the peer is banned now. */
-    strike: (peer: PeerId, why: string): boolean => {
+    strike: (peer: PeerId, reason: string): boolean => {
       const now = monoMs()
-      const before = entries.get(peer)
-      const forgiven = before === undefined || now - Math.max(before.until, before.strikes.at(-1) ?? 0) > MAX_MS
-      const entry = forgiven ? { strikes: [], bans: 0, until: 0 } : before
+      const previous = entries.get(peer)
+      const forgiven =
+        previous === undefined || now - Math.max(previous.until, previous.strikes.at(-1) ?? 0) > MAX_BAN_MS
+      const entry = forgiven ? { strikes: [], bans: 0, until: 0 } : previous
       entries.set(peer, entry)
       if (entry.until > now) return true
       entry.strikes = [...entry.strikes.filter((at) => now - at < WINDOW_MS), now]
-      if (entry.strikes.length < most) return false
-      const ms = Math.min(MAX_MS, FIRST_MS * 2 ** entry.bans)
+      if (entry.strikes.length < maxStrikes) return false
+      const ms = Math.min(MAX_BAN_MS, FIRST_BAN_MS * 2 ** entry.bans)
       entry.strikes = []
       entry.bans += 1
       entry.until = now + ms
-      onBan?.(peer, ms, why)
+      onBan?.(peer, ms, reason)
       return true
     }
   }

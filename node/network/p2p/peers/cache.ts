@@ -21,7 +21,7 @@ export function cachePeers(store: PeerStore, monoMs = (): number => performance.
   const cache = new RecentMap<string, CacheEntry>(MAX_ENTRIES)
   const { get, merge, patch, save, delete: remove } = store
 
-  const known = (id: PeerId): Peer | undefined => {
+  const cachedPeer = (id: PeerId): Peer | undefined => {
     const entry = cache.get(id.toString())
     if (entry?.peer === undefined || monoMs() >= entry.untilMs) return undefined
     cache.set(id.toString(), entry)
@@ -30,7 +30,7 @@ export function cachePeers(store: PeerStore, monoMs = (): number => performance.
   /**
    * The store applies writes in order. Each write gets a new entry, so an earlier result cannot replace a later one.
    */
-  const change = async (id: PeerId, write: () => Promise<Peer>): Promise<Peer> => {
+  const writeThrough = async (id: PeerId, write: () => Promise<Peer>): Promise<Peer> => {
     const entry: CacheEntry = { untilMs: 0 }
     cache.set(id.toString(), entry)
     const peer = await write()
@@ -40,16 +40,16 @@ export function cachePeers(store: PeerStore, monoMs = (): number => performance.
   }
 
   store.get = async (id, options) => {
-    const peer = known(id)
+    const peer = cachedPeer(id)
     return peer === undefined ? await get.call(store, id, options) : copyOf(peer)
   }
   store.merge = async (id, data, options) => {
-    const peer = known(id)
+    const peer = cachedPeer(id)
     if (peer !== undefined && hasAll(peer, data)) return copyOf(peer)
-    return await change(id, async () => await merge.call(store, id, data, options))
+    return await writeThrough(id, async () => await merge.call(store, id, data, options))
   }
-  store.patch = async (id, ...how) => await change(id, async () => await patch.call(store, id, ...how))
-  store.save = async (id, ...how) => await change(id, async () => await save.call(store, id, ...how))
+  store.patch = async (id, ...args) => await writeThrough(id, async () => await patch.call(store, id, ...args))
+  store.save = async (id, ...args) => await writeThrough(id, async () => await save.call(store, id, ...args))
   store.delete = async (id, options) => {
     cache.delete(id.toString())
     await remove.call(store, id, options)
@@ -57,12 +57,14 @@ export function cachePeers(store: PeerStore, monoMs = (): number => performance.
 }
 
 /** Whether merging `data` would change nothing. */
-function hasAll(peer: Peer, { protocols = [], multiaddrs = [], ...others }: PeerData): boolean {
+function hasAll(peer: Peer, { protocols = [], multiaddrs = [], ...otherFields }: PeerData): boolean {
   // The store strips the trailing peer ID from addresses.
-  const end = `/p2p/${peer.id.toString()}`
-  const addresses = new Set(peer.addresses.flatMap(({ multiaddr }) => [String(multiaddr), String(multiaddr) + end]))
+  const peerSuffix = `/p2p/${peer.id.toString()}`
+  const addresses = new Set(
+    peer.addresses.flatMap(({ multiaddr }) => [String(multiaddr), String(multiaddr) + peerSuffix])
+  )
   return (
-    Object.keys(others).length === 0 &&
+    Object.keys(otherFields).length === 0 &&
     protocols.every((protocol) => peer.protocols.includes(protocol)) &&
     multiaddrs.every((address) => addresses.has(address.toString()))
   )

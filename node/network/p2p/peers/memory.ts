@@ -9,7 +9,7 @@ import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 /** Size of the LRU list of providers that every lookup queries directly. */
 const MAX_PROVIDERS = 16
 const PROVIDER_TAG = 'swarm-provider'
-const PROVIDER_MS = 7 * 86_400_000
+const PROVIDER_TTL_MS = 7 * 86_400_000
 /** Limit on the addresses taken from one message. */
 const MAX_ADDRESSES = 16
 /**
@@ -22,7 +22,7 @@ const MAX_REMEMBERED = 1024
 export type PeerMemory = ReturnType<typeof createPeerMemory>
 
 export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
-  const writing = new KeyedQueue()
+  const writeQueue = new KeyedQueue()
   const providers = new Set<PeerId>()
   const stored = new Map<PeerId, { addrs: string; atMs: number }>()
   const self = node.peerId.toString()
@@ -38,33 +38,33 @@ export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
     return false
   }
   const merge = (peer: PeerId, change: Parameters<typeof node.peerStore.merge>[1]): void => {
-    writing
+    writeQueue
       .run(peer, async () => await node.peerStore.merge(peerIdFromString(peer), change))
       .catch(node.services.storeErrors.log)
   }
   const touch = (peer: PeerId): boolean => {
-    const had = providers.delete(peer)
+    const wasListed = providers.delete(peer)
     providers.add(peer)
     if (providers.size > MAX_PROVIDERS) providers.delete(providers.values().next().value as PeerId)
-    return had
+    return wasListed
   }
 
   return {
     providers: () => [...providers],
     /** Resolves when the stored addresses of a peer are up to date. */
-    ready: async (peer: PeerId) => await writing.idle(peer),
+    ready: async (peer: PeerId) => await writeQueue.idle(peer),
     addrsOf: async (peer: PeerId): Promise<string[]> => {
-      const known = await node.peerStore.get(peerIdFromString(peer)).catch(node.services.storeErrors.log)
-      return (known?.addresses ?? []).slice(0, MAX_ADDRESSES).map(({ multiaddr }) => multiaddr.toString())
+      const record = await node.peerStore.get(peerIdFromString(peer)).catch(node.services.storeErrors.log)
+      return (record?.addresses ?? []).slice(0, MAX_ADDRESSES).map(({ multiaddr }) => multiaddr.toString())
     },
-    stop: async () => await writing.idle(),
+    stop: async () => await writeQueue.idle(),
     /** Reads the providers from the peer store. */
     load: async (): Promise<void> => {
       for (const peer of await node.peerStore.all()) if (peer.tags.has(PROVIDER_TAG)) touch(peer.id.toString())
     },
     rememberProvider: (peer: PeerId): void => {
       if (peer === self || touch(peer)) return
-      merge(peer, { tags: { [PROVIDER_TAG]: { value: 1, ttl: PROVIDER_MS } } })
+      merge(peer, { tags: { [PROVIDER_TAG]: { value: 1, ttl: PROVIDER_TTL_MS } } })
     },
     /** Stores addresses that a peer signed, except those that may never be dialed. */
     learn: (peer: PeerId, addrs: string[]): void => {

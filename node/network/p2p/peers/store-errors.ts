@@ -14,7 +14,7 @@ export function createStoreErrors(
   const loggedAt = new RecentMap<string, number>(MAX_REASONS)
   return {
     log: (error) => {
-      // This is how the store answers for an unknown peer.
+      // The store throws this for an unknown peer, which is normal.
       if (error instanceof Error && error.name === 'NotFoundError') return
       const reason = reasonOf(error)
       if (monoMs() - (loggedAt.get(reason) ?? -Infinity) < REPEAT_MS) return

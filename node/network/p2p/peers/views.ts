@@ -7,22 +7,23 @@ import { roundTripOf } from '../connections/round-trip.ts'
 
 const MAX_DISCONNECTED = 256
 
-interface Known {
+interface SeenPeer {
   addrs: string[]
   agent?: string
   lastSeenAt: number
 }
 
 export function createPeerViews(node: SwarmLibp2p, wallMs: () => number) {
-  const known = new Map<PeerId, Known>()
-  const update = (peer: PeerId, changes: Partial<Known>): void => {
-    const before = known.get(peer) ?? { addrs: [], lastSeenAt: wallMs() }
-    known.delete(peer)
-    known.set(peer, { ...before, ...changes, lastSeenAt: wallMs() })
-    if (known.size > MAX_DISCONNECTED + node.getPeers().length) known.delete(known.keys().next().value as PeerId)
+  const seenPeers = new Map<PeerId, SeenPeer>()
+  const update = (peer: PeerId, changes: Partial<SeenPeer>): void => {
+    const previous = seenPeers.get(peer) ?? { addrs: [], lastSeenAt: wallMs() }
+    seenPeers.delete(peer)
+    seenPeers.set(peer, { ...previous, ...changes, lastSeenAt: wallMs() })
+    if (seenPeers.size > MAX_DISCONNECTED + node.getPeers().length)
+      seenPeers.delete(seenPeers.keys().next().value as PeerId)
   }
   const connected = (peer: PeerId, connections: Connection[]): PeerView => {
-    const agent = known.get(peer)?.agent
+    const agent = seenPeers.get(peer)?.agent
     return {
       peer,
       addrs: connections.map((connection) => connection.remoteAddr.toString()),
@@ -46,11 +47,11 @@ export function createPeerViews(node: SwarmLibp2p, wallMs: () => number) {
       }),
     list: (): PeerView[] => {
       const groups = Map.groupBy(node.getConnections(), (connection) => connection.remotePeer.toString())
-      const here = [...groups].map(([peer, connections]) => connected(peer, connections))
-      const gone = [...known]
+      const connectedViews = [...groups].map(([peer, connections]) => connected(peer, connections))
+      const disconnectedViews = [...seenPeers]
         .filter(([peer]) => !groups.has(peer))
         .map(([peer, view]) => ({ peer, connected: false, ...view }))
-      return [...here, ...gone]
+      return [...connectedViews, ...disconnectedViews]
     }
   }
 }

@@ -7,12 +7,12 @@ const SERVER_PORT = 5351
 /** The initial retransmission timeout. It doubles with each retry. */
 const FIRST_WAIT_MS = 250
 
-const EXTERNAL_ADDRESS = 0
-const FORWARD: Readonly<Record<Protocol, number>> = { udp: 1, tcp: 2 }
+const EXTERNAL_ADDRESS_OPCODE = 0
+const MAPPING_OPCODES: Readonly<Record<Protocol, number>> = { udp: 1, tcp: 2 }
 /** A response's opcode is the request's plus this. */
-const ANSWER = 128
+const RESPONSE_OPCODE_OFFSET = 128
 
-const PROBLEMS: Readonly<Record<number, string>> = {
+const RESULT_MESSAGES: Readonly<Record<number, string>> = {
   1: 'unsupported protocol version',
   2: 'port mapping is disabled in its settings',
   3: 'it has no uplink',
@@ -28,18 +28,18 @@ export function natPmp(gateway: string, port = SERVER_PORT): Router {
     signal: AbortSignal
   ): Promise<number> => {
     const request = Buffer.alloc(12)
-    request.writeUInt8(FORWARD[protocol], 1)
+    request.writeUInt8(MAPPING_OPCODES[protocol], 1)
     request.writeUInt16BE(internal, 4)
     request.writeUInt16BE(externalPort, 6)
     request.writeUInt32BE(lifetimeSeconds, 8)
-    const answer = await ask(gateway, port, request, 16, signal)
-    return answer.readUInt16BE(10)
+    const response = await sendRequest(gateway, port, request, 16, signal)
+    return response.readUInt16BE(10)
   }
   return {
     method: 'NAT-PMP',
     externalAddress: async (signal) => {
-      const answer = await ask(gateway, port, Buffer.from([0, EXTERNAL_ADDRESS]), 12, signal)
-      return answer.subarray(8, 12).join('.')
+      const response = await sendRequest(gateway, port, Buffer.from([0, EXTERNAL_ADDRESS_OPCODE]), 12, signal)
+      return response.subarray(8, 12).join('.')
     },
     forward,
     // A mapping is deleted by requesting lifetime 0 and external port 0.
@@ -47,12 +47,12 @@ export function natPmp(gateway: string, port = SERVER_PORT): Router {
   }
 }
 
-/** Retransmits a request until it is answered. The socket is connected, so only the gateway can answer. */
-async function ask(
+/** Retransmits a request until a response arrives. The socket is connected, so only the gateway can respond. */
+async function sendRequest(
   gateway: string,
   port: number,
   request: Buffer,
-  answerBytes: number,
+  responseBytes: number,
   signal: AbortSignal
 ): Promise<Buffer> {
   const socket = createSocket('udp4')
@@ -65,11 +65,12 @@ async function ask(
   }
   try {
     socket.on('error', reject)
-    socket.on('message', (answer) => {
-      if (!isAnswer(request, answer)) return
-      const problem = answer.readUInt16BE(2)
-      if (problem !== 0) reject(new Error(`the router refused: ${PROBLEMS[problem] ?? `code ${problem}`}`))
-      else if (answer.length >= answerBytes) resolve(answer)
+    socket.on('message', (response) => {
+      if (!isResponseTo(request, response)) return
+      const resultCode = response.readUInt16BE(2)
+      if (resultCode !== 0)
+        reject(new Error(`the router refused: ${RESULT_MESSAGES[resultCode] ?? `code ${resultCode}`}`))
+      else if (response.length >= responseBytes) resolve(response)
     })
     // `connect` fails if there is no route to the gateway, for example when the link is down.
     socket.connect(port, gateway, (error?: Error) => (error instanceof Error ? reject(error) : send(FIRST_WAIT_MS)))
@@ -80,8 +81,8 @@ async function ask(
   }
 }
 
-/** Whether a datagram answers this request. An answer that reports a problem may be shorter than others. */
-function isAnswer(request: Buffer, answer: Buffer): boolean {
-  if (answer.length < 8 || answer[1] !== (request[1] ?? 0) + ANSWER) return false
-  return request.length < 12 || answer.length < 10 || answer.readUInt16BE(8) === request.readUInt16BE(4)
+/** Whether a datagram is the response to this request. An error response may be shorter than others. */
+function isResponseTo(request: Buffer, response: Buffer): boolean {
+  if (response.length < 8 || response[1] !== (request[1] ?? 0) + RESPONSE_OPCODE_OFFSET) return false
+  return request.length < 12 || response.length < 10 || response.readUInt16BE(8) === request.readUInt16BE(4)
 }

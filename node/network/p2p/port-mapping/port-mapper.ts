@@ -24,7 +24,7 @@ const RETRY_MS = 60_000
 const FIND_MS = 4000
 const NAT_PMP_MS = 1000
 const REQUEST_MS = 3000
-/** How long `open` waits. The router may still answer later. */
+/** How long `open` waits. The router may still respond later. */
 const OPEN_MS = 1000
 /** How long a stopping node waits for the router. */
 const STOP_MS = 1500
@@ -79,8 +79,8 @@ export class PortMapper {
 
   /** Maps a port until `close`. Resolves with its public endpoint, or with undefined after at most a second. */
   async open(protocol: Protocol, port: number): Promise<Endpoint | undefined> {
-    const known = this.endpoint(protocol, port)
-    if (known !== undefined || this.#stopping.signal.aborted) return known
+    const existing = this.endpoint(protocol, port)
+    if (existing !== undefined || this.#stopping.signal.aborted) return existing
     const mapping = { protocol, port, externalPort: port, openUntilAt: 0 }
     this.#mappings.set(keyOf(mapping), mapping)
     const opened = this.#enqueue(async () => void (await this.#forward(mapping)))
@@ -139,7 +139,7 @@ export class PortMapper {
     try {
       // Record the port first: the router may create the mapping even if its reply is lost.
       await this.#record()
-      mapping.externalPort = await router.forward(mapping, LIFETIME_SECONDS, this.#within(REQUEST_MS))
+      mapping.externalPort = await router.forward(mapping, LIFETIME_SECONDS, this.#timeoutSignal(REQUEST_MS))
       mapping.openUntilAt = Date.now() + LIFETIME_SECONDS * 1000
       await this.#record()
       return true
@@ -153,8 +153,8 @@ export class PortMapper {
     try {
       const gateway = await (this.#options.gateway ?? defaultGateway)()
       if (gateway === undefined) throw new Error('this machine has no default route')
-      const router = await (this.#options.find ?? findRouter)(gateway, this.#within(FIND_MS))
-      const externalAddress = await router.externalAddress(this.#within(REQUEST_MS))
+      const router = await (this.#options.find ?? findRouter)(gateway, this.#timeoutSignal(FIND_MS))
+      const externalAddress = await router.externalAddress(this.#timeoutSignal(REQUEST_MS))
       const isPublic = ipKind(externalAddress) === 'public'
       this.#view = { state: isPublic ? 'works' : 'behind-another', method: router.method, externalAddress }
       if (!isPublic) return undefined
@@ -167,7 +167,7 @@ export class PortMapper {
     }
   }
 
-  #within(ms: number): AbortSignal {
+  #timeoutSignal(ms: number): AbortSignal {
     return AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(ms)])
   }
 
@@ -184,14 +184,14 @@ export class PortMapper {
 
   /** Deletes the mappings that a crashed run left behind. */
   async #unmapLeftovers(router: Router): Promise<void> {
-    const left = await readJson<PortMapping[]>(this.#options.file)
-    for (const mapping of Array.isArray(left) ? left : [])
+    const leftovers = await readJson<PortMapping[]>(this.#options.file)
+    for (const mapping of Array.isArray(leftovers) ? leftovers : [])
       if (
         Number.isInteger(mapping.port) &&
         Number.isInteger(mapping.externalPort) &&
         !this.#mappings.has(keyOf(mapping))
       )
-        await router.remove(mapping, this.#within(REQUEST_MS)).catch(() => {})
+        await router.remove(mapping, this.#timeoutSignal(REQUEST_MS)).catch(() => {})
   }
 
   async #record(): Promise<void> {

@@ -18,7 +18,7 @@ export interface Router {
    * Creates or renews a mapping. Resolves with the external port, which differs from the requested one if that is
    * taken.
    */
-  forward: (wanted: PortMapping, lifetimeSeconds: number, signal: AbortSignal) => Promise<number>
+  forward: (requested: PortMapping, lifetimeSeconds: number, signal: AbortSignal) => Promise<number>
   remove: (forwarding: PortMapping, signal: AbortSignal) => Promise<void>
 }
 

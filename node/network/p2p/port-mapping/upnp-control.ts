@@ -4,7 +4,7 @@ import { type IncomingMessage, request } from 'node:http'
 import { isIP } from 'node:net'
 import { ipKind } from '../../ip-kinds.ts'
 
-const MAX_ANSWER_BYTES = 128 * 1024
+const MAX_RESPONSE_BYTES = 128 * 1024
 
 /** The control endpoint of a WANIPConnection or WANPPPConnection service. */
 export interface Control {
@@ -23,7 +23,7 @@ export class UpnpError extends Error {
 }
 
 /** Calls an action of the service. Rejects with `UpnpError` if the router refuses. */
-export async function call(
+export async function callAction(
   { url, service }: Control,
   action: string,
   fields: ReadonlyArray<readonly [name: string, value: string | number]>,
@@ -32,7 +32,7 @@ export async function call(
   const values = fields.map(([name, value]) => `<${name}>${value}</${name}>`).join('')
   const body = `<?xml version="1.0"?>
 <s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/" s:encodingStyle="http://schemas.xmlsoap.org/soap/encoding/"><s:Body><u:${action} xmlns:u="${service}">${values}</u:${action}></s:Body></s:Envelope>`
-  const { status, text } = await http(url, signal, { body, action: `"${service}#${action}"` })
+  const { status, text } = await httpRequest(url, signal, { body, action: `"${service}#${action}"` })
   if (status === 200) return text
   throw new UpnpError(Number(valueOf(text, 'errorCode')), valueOf(text, 'errorDescription').slice(0, 100))
 }
@@ -46,7 +46,7 @@ export function valueOf(xml: string, name: string): string {
   return text.trim().replaceAll('&amp;', '&')
 }
 
-export async function http(
+export async function httpRequest(
   url: URL,
   signal: AbortSignal,
   post?: { body: string; action: string }
@@ -60,17 +60,17 @@ export async function http(
     headers
   }
   // Errors surface through `once` or the response stream.
-  const asked = request(url, options).on('error', () => {})
-  const [answer] = (await once(asked.end(post?.body), 'response')) as [IncomingMessage]
+  const outgoing = request(url, options).on('error', () => {})
+  const [response] = (await once(outgoing.end(post?.body), 'response')) as [IncomingMessage]
   let text = ''
-  for await (const chunk of answer.setEncoding('utf8')) {
+  for await (const chunk of response.setEncoding('utf8')) {
     text += chunk
-    if (text.length > MAX_ANSWER_BYTES) throw new Error("the router's response is too long")
+    if (text.length > MAX_RESPONSE_BYTES) throw new Error("the router's response is too long")
   }
-  return { status: answer.statusCode ?? 0, text }
+  return { status: response.statusCode ?? 0, text }
 }
 
-const SERVICE = /^urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:\d+$/i
+const WAN_SERVICE_PATTERN = /^urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:\d+$/i
 /** More than any real router has. */
 const MAX_SERVICES = 16
 
@@ -87,14 +87,14 @@ export function isBetter(rank: Rank, than: Rank | undefined): boolean {
  * the last is active. Control URLs on other hosts are ignored.
  */
 export async function servicesAt(location: URL, ownAddress: string, signal: AbortSignal): Promise<Control[]> {
-  const { text } = await http(location, signal)
+  const { text } = await httpRequest(location, signal)
   // Try both bases: some routers need `URLBase` for a different port, while others have a stale address in it.
   const bases = [valueOf(text, 'URLBase'), location.href].filter((base) => URL.canParse(base))
   const found = new Map<string, Control>()
   for (const fields of text.split(/<\/?(?:[\w-]{1,32}:)?service>/i)) {
     const service = valueOf(fields, 'serviceType')
     const path = valueOf(fields, 'controlURL')
-    if (!SERVICE.test(service) || path === '') continue
+    if (!WAN_SERVICE_PATTERN.test(service) || path === '') continue
     for (const base of bases) {
       if (!URL.canParse(path, base)) continue
       const url = new URL(path, base)
@@ -107,14 +107,14 @@ export async function servicesAt(location: URL, ownAddress: string, signal: Abor
 
 /** Ranks a service by its link status and WAN address. If it reports no status, the address alone decides. */
 export async function rankOf(control: Control, signal: AbortSignal): Promise<Rank> {
-  const ask = async (action: string, field: string): Promise<string> =>
-    await call(control, action, [], signal).then(
-      (answer) => valueOf(answer, field),
+  const queryField = async (action: string, field: string): Promise<string> =>
+    await callAction(control, action, [], signal).then(
+      (response) => valueOf(response, field),
       () => ''
     )
-  const status = await ask('GetStatusInfo', 'NewConnectionStatus')
+  const status = await queryField('GetStatusInfo', 'NewConnectionStatus')
   if (status !== '' && status.toLowerCase() !== 'connected') return 'unknown'
-  const address = await ask('GetExternalIPAddress', 'NewExternalIPAddress')
+  const address = await queryField('GetExternalIPAddress', 'NewExternalIPAddress')
   if (isIP(address) === 0 || address === '0.0.0.0') return 'unknown'
   return ipKind(address) === 'public' ? 'public' : 'private'
 }

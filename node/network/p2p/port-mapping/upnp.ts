@@ -6,14 +6,23 @@
  */
 import { sourceTowards } from '../../../machine/privileged/network/path.ts'
 import type { PortMapping, Router } from './router.ts'
-import { call, type Control, UpnpError, valueOf, isBetter, type Rank, rankOf, servicesAt } from './upnp-control.ts'
-import { descriptions, SEARCH_PORT } from './upnp-search.ts'
+import {
+  callAction,
+  type Control,
+  UpnpError,
+  valueOf,
+  isBetter,
+  type Rank,
+  rankOf,
+  servicesAt
+} from './upnp-control.ts'
+import { discoverDescriptions, SEARCH_PORT } from './upnp-search.ts'
 
 /** UPnP error codes. */
 const CONFLICT = 718
 const ONLY_PERMANENT = 725
 /** How many other ports are tried if another machine has the wanted one. */
-const OTHER_PORTS = 3
+const MAX_PORT_RETRIES = 3
 
 /**
  * Discovers the gateway's port mapping service. Rejects if none is found before the signal aborts.
@@ -24,7 +33,7 @@ export async function findUpnp(gateway: string, signal: AbortSignal, searchPort 
   return {
     method: 'UPnP',
     externalAddress: async (signal) =>
-      valueOf(await call(control, 'GetExternalIPAddress', [], signal), 'NewExternalIPAddress'),
+      valueOf(await callAction(control, 'GetExternalIPAddress', [], signal), 'NewExternalIPAddress'),
     forward: async (wanted, lifetimeSeconds, signal) => await forward(control, wanted, lifetimeSeconds, signal),
     remove: async ({ protocol, port, externalPort }, signal) => {
       const fields = [
@@ -33,10 +42,10 @@ export async function findUpnp(gateway: string, signal: AbortSignal, searchPort 
         ['NewProtocol', protocol.toUpperCase()]
       ] as const
       // Check ownership first: the port may now be mapped to another host, and many routers would delete that mapping.
-      const found = await call(control, 'GetSpecificPortMappingEntry', fields, signal)
-      const isOwn = valueOf(found, 'NewInternalClient') === control.ownAddress
-      if (isOwn && valueOf(found, 'NewInternalPort') === String(port))
-        await call(control, 'DeletePortMapping', fields, signal)
+      const found = await callAction(control, 'GetSpecificPortMappingEntry', fields, signal)
+      const isMappedToThisHost = valueOf(found, 'NewInternalClient') === control.ownAddress
+      if (isMappedToThisHost && valueOf(found, 'NewInternalPort') === String(port))
+        await callAction(control, 'DeletePortMapping', fields, signal)
     }
   }
 }
@@ -46,9 +55,9 @@ async function findService(gateway: string, signal: AbortSignal, searchPort: num
   const ownAddress = await sourceTowards({ address: gateway, port: searchPort })
   if (ownAddress === undefined) throw new Error('there is no route to the router')
   let best: { control: Control; rank: Rank } | undefined
-  let hasAnswered = false
-  for await (const location of descriptions(gateway, ownAddress, searchPort, signal)) {
-    hasAnswered = true
+  let hasResponded = false
+  for await (const location of discoverDescriptions(gateway, ownAddress, searchPort, signal)) {
+    hasResponded = true
     for (const control of await servicesAt(location, ownAddress, signal).catch(() => [])) {
       const rank = await rankOf(control, signal)
       if (rank === 'public') return control
@@ -56,7 +65,7 @@ async function findService(gateway: string, signal: AbortSignal, searchPort: num
     }
   }
   if (best !== undefined) return best.control
-  throw new Error(hasAnswered ? 'the router does not support UPnP port forwarding' : 'no router responded')
+  throw new Error(hasResponded ? 'the router does not support UPnP port forwarding' : 'no router responded')
 }
 
 async function forward(
@@ -66,8 +75,8 @@ async function forward(
   signal: AbortSignal
 ): Promise<number> {
   let externalPort = wanted.externalPort
-  let lease = lifetimeSeconds
-  for (let tried = 0; ; tried++) {
+  let leaseSeconds = lifetimeSeconds
+  for (let attempt = 0; ; attempt++) {
     try {
       const fields = [
         ['NewRemoteHost', ''],
@@ -77,14 +86,15 @@ async function forward(
         ['NewInternalClient', control.ownAddress],
         ['NewEnabled', 1],
         ['NewPortMappingDescription', 'swarm'],
-        ['NewLeaseDuration', lease]
+        ['NewLeaseDuration', leaseSeconds]
       ] as const
-      await call(control, 'AddPortMapping', fields, signal)
+      await callAction(control, 'AddPortMapping', fields, signal)
       return externalPort
     } catch (error) {
       const code = error instanceof UpnpError ? error.code : 0
-      if (code === ONLY_PERMANENT && lease !== 0) lease = 0
-      else if (code === CONFLICT && tried < OTHER_PORTS) externalPort = 49_152 + Math.floor(Math.random() * 16_384)
+      if (code === ONLY_PERMANENT && leaseSeconds !== 0) leaseSeconds = 0
+      else if (code === CONFLICT && attempt < MAX_PORT_RETRIES)
+        externalPort = 49_152 + Math.floor(Math.random() * 16_384)
       else throw error
     }
   }

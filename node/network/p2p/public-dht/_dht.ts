@@ -10,7 +10,7 @@ import type DHT from 'bittorrent-dht'
 import type { DhtEntry } from 'bittorrent-dht'
 import { CLOSED_OUTSIDE } from '../outside.ts'
 import { listen, newClient } from './client.ts'
-import { guarded } from './socket.ts'
+import { withAddressFilter } from './socket.ts'
 
 /** The package does not export how a holder stores an entry. */
 type Holder = DHT & { nodeId: Buffer; _addPeer: (entry: DhtEntry, key: Buffer, from: DhtEntry) => void }
@@ -40,7 +40,7 @@ export interface SmallDhtOptions {
 
 export async function makeDht({ live = 8, dead = 0, maxPeers = 10_000 }: SmallDhtOptions = {}): Promise<SmallDht> {
   const open = async (host: string, bootstrap: string[] | false): Promise<Holder> => {
-    const socket = guarded(createSocket('udp4'), CLOSED_OUTSIDE.mayReach)
+    const socket = withAddressFilter(createSocket('udp4'), CLOSED_OUTSIDE.mayReach)
     const node = newClient({ bootstrap, socket, maxPeers }) as Holder
     await listen(node, host)
     return node

@@ -4,6 +4,7 @@ const RENEW_MS = 20 * 60_000
 /** The delay after an announcement that no DHT node stored. */
 const RETRY_MS = 2 * 60_000
 
+/** Announces this node's port in the public DHT, and renews the announcement before it expires. */
 export class Announcer {
   #announce: (port: number) => Promise<number>
   #port: number | undefined
@@ -37,10 +38,10 @@ export class Announcer {
   }
 
   async #run(port: number): Promise<void> {
-    const holders = this.#isWanted ? await this.#announce(port).catch(() => 0) : undefined
+    const storedCount = this.#isWanted ? await this.#announce(port).catch(() => 0) : undefined
     if (port !== this.#port) return
     // No longer wanted. Forget the port, so that the next `set` announces it immediately.
-    if (holders === undefined) this.#port = undefined
-    else this.#timer = setTimeout(() => void this.#run(port), holders > 0 ? RENEW_MS : RETRY_MS).unref()
+    if (storedCount === undefined) this.#port = undefined
+    else this.#timer = setTimeout(() => void this.#run(port), storedCount > 0 ? RENEW_MS : RETRY_MS).unref()
   }
 }

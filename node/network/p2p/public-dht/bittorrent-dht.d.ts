@@ -17,7 +17,7 @@ declare module 'bittorrent-dht' {
      */
     bootstrap: readonly string[] | false
     socket?: Socket
-    /** How long a node may take to answer, in ms. */
+    /** The query timeout in ms. */
     timeout?: number
     verify?: VerifySignature
     /** Limit on the peer entries that it stores, across all keys. */

@@ -6,7 +6,7 @@ export interface Entry {
 }
 
 /** Limit on new addresses from one DHT node, so that a malicious one cannot crowd out the others. */
-const MAX_PER_HOLDER = 32
+const MAX_PER_DHT_NODE = 32
 
 /**
  * Keeps one candidate per IP address, in random order. DHT nodes record the announcer's source address, so a spammer
@@ -32,7 +32,7 @@ export class Candidates {
     const ranked = entries.map((entry) => ({ entry, rank: rankOf(entry) })).sort((a, b) => a.rank - b.rank)
     const taken: Entry[] = []
     for (const { entry } of ranked) {
-      if (taken.length === MAX_PER_HOLDER) break
+      if (taken.length === MAX_PER_DHT_NODE) break
       if (this.#hosts.has(entry.host) || !this.#isUsable(entry.host)) continue
       this.#hosts.add(entry.host)
       taken.push(entry)

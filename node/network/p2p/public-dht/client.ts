@@ -8,13 +8,16 @@ import DHT, { type DhtOptions } from 'bittorrent-dht'
 import { settleWithin } from '../../../core/waiting.ts'
 import { publicKeyOf } from '../identity.ts'
 import type { Outside } from '../outside.ts'
-import { asReadOnly, guarded, searchingUntil } from './socket.ts'
+import { asReadOnly, withAddressFilter, withSearchDeadline } from './socket.ts'
 
 /** How long to wait for further DNS results once one bootstrap node is resolved. */
-const NAMES_MS = 1000
-/** Limits on a search and on a client's lifetime, in query timeouts, because each dead node on the path costs one. */
+const DNS_GRACE_MS = 1000
+/**
+ * The maximum duration of a search and of a client. Both are multiples of the query timeout, because each dead node on
+ * the lookup path costs one timeout.
+ */
 const SEARCH_TIMEOUTS = 15
-const LIFE_TIMEOUTS = 25
+const LIFETIME_TIMEOUTS = 25
 /** A bootstrap node returns only three nodes to a repeat client, and all three may be dead. */
 const MAX_ATTEMPTS = 4
 
@@ -23,11 +26,11 @@ export interface DhtHost {
   openSocket: () => Socket
   /** Resolves to IPv4 only. The library would also use IPv6 results, which its socket cannot reach. */
   resolve: (name: string) => Promise<string[]>
-  /** How long a node may take to answer. Default: 2 s. */
+  /** The query timeout. Default: 2 s. */
   queryMs?: number
 }
 
-const THIS_HOST: DhtHost = {
+const DEFAULT_HOST: DhtHost = {
   openSocket: () => createSocket('udp4'),
   resolve: async (name) => (await lookup(name, { family: 4, all: true })).map(({ address }) => address)
 }
@@ -50,21 +53,21 @@ export async function withClient<T>(
   outside: Outside,
   signal: AbortSignal,
   work: (client: DHT) => Promise<T>,
-  host: DhtHost = THIS_HOST
+  host: DhtHost = DEFAULT_HOST
 ): Promise<T | undefined> {
   const { queryMs = 2000 } = host
   const searchEnd = performance.now() + SEARCH_TIMEOUTS * queryMs
   const isSearchOver = (): boolean => performance.now() >= searchEnd
   const ended = Promise.withResolvers<undefined>()
   const end = (): void => ended.resolve(undefined)
-  const life = setTimeout(end, LIFE_TIMEOUTS * queryMs).unref()
+  const lifetimeTimer = setTimeout(end, LIFETIME_TIMEOUTS * queryMs).unref()
   using cleanup = new DisposableStack()
-  cleanup.defer(() => clearTimeout(life))
+  cleanup.defer(() => clearTimeout(lifetimeTimer))
   cleanup.use(addAbortListener(signal, end))
   let bootstrap = (await Promise.race([resolveNames(outside, host), ended.promise])) ?? []
   let result: T | undefined
   for (let attempt = 0; attempt < MAX_ATTEMPTS && bootstrap.length > 0 && !signal.aborted; attempt++) {
-    const socket = searchingUntil(asReadOnly(guarded(host.openSocket(), outside.mayReach)), isSearchOver)
+    const socket = withSearchDeadline(asReadOnly(withAddressFilter(host.openSocket(), outside.mayReach)), isSearchOver)
     const client = newClient({ bootstrap, socket, timeout: queryMs })
     client.on('error', end)
     try {
@@ -72,10 +75,10 @@ export async function withClient<T>(
     } finally {
       await new Promise<void>((resolve) => client.destroy(resolve))
     }
-    const answered = client.nodes.toArray().map((node) => `${node.host}:${node.port}`)
-    if (Boolean(result) || isSearchOver() || answered.some((node) => !bootstrap.includes(node))) break
+    const responders = client.nodes.toArray().map((node) => `${node.host}:${node.port}`)
+    if (Boolean(result) || isSearchOver() || responders.some((node) => !bootstrap.includes(node))) break
     // Drop dead bootstrap nodes: the library stops searching while its table is smaller than the bootstrap list.
-    bootstrap = [...new Set(answered)]
+    bootstrap = [...new Set(responders)]
   }
   return result
 }
@@ -84,7 +87,7 @@ export async function withClient<T>(
 export function newClient(options: DhtOptions): DHT {
   const settings = { verify: verifySignature, ...options }
   const client = new DHT(settings)
-  // The library reads this after its constructor has ended.
+  // The library reads this setting again after its constructor has returned.
   settings.bootstrap = false
   return client
 }
@@ -96,20 +99,23 @@ export async function listen(client: DHT, address?: string): Promise<void> {
 
 const hostOf = (node: string): string => node.slice(0, node.lastIndexOf(':'))
 
-/** Without outside access, host names are skipped, because resolving them would contact a DNS server. */
+/**
+ * Resolves the bootstrap nodes to `IP:PORT`. If Internet access is disabled, host names are skipped, because resolving
+ * them would contact a DNS server.
+ */
 async function resolveNames({ dhtNodes, closed }: Outside, host: DhtHost): Promise<string[]> {
   const found = dhtNodes.filter((node) => isIPv4(hostOf(node)))
-  const named = closed === undefined ? dhtNodes.filter((node) => !found.includes(node)) : []
-  const first = Promise.withResolvers<void>()
-  if (found.length > 0) first.resolve()
+  const unresolvedNodes = closed === undefined ? dhtNodes.filter((node) => !found.includes(node)) : []
+  const firstResolved = Promise.withResolvers<void>()
+  if (found.length > 0) firstResolved.resolve()
   const resolving = Promise.allSettled(
-    named.map(async (node) => {
+    unresolvedNodes.map(async (node) => {
       const name = hostOf(node)
       for (const address of await host.resolve(name)) found.push(`${address}${node.slice(name.length)}`)
-      first.resolve()
+      firstResolved.resolve()
     })
   )
-  await Promise.race([first.promise, resolving])
-  await settleWithin(NAMES_MS, resolving)
+  await Promise.race([firstResolved.promise, resolving])
+  await settleWithin(DNS_GRACE_MS, resolving)
   return [...new Set(found)]
 }

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:dgram'
 import { EventEmitter } from 'node:events'
 import test from 'ava'
-import { CLOSED_OUTSIDE, openOutside, type Outside, startingAt } from '../outside.ts'
+import { CLOSED_OUTSIDE, openOutside, type Outside, withDhtNodes } from '../outside.ts'
 import type { DhtHost } from './client.ts'
 import { createPublicDht } from './public-dht.ts'
-import { guarded } from './socket.ts'
+import { withAddressFilter } from './socket.ts'
 
 /** A host that sends nothing. It notes what would be contacted. */
 function makeHost() {
@@ -52,7 +52,7 @@ test('a node that nobody has told where to search asks neither a machine nor a n
 })
 
 test('while the outside is closed, public addresses and names are not contacted, even if a test names them', async (t) => {
-  const outside = startingAt(CLOSED_OUTSIDE, ['198.51.100.7:6881', 'dht.example.org:6881'])
+  const outside = withDhtNodes(CLOSED_OUTSIDE, ['198.51.100.7:6881', 'dht.example.org:6881'])
   t.deepEqual(await contacted(outside), ['socket'])
 })
 
@@ -76,7 +76,7 @@ test('if no name resolves, no socket is opened, and people are told', async (t) 
 test('nodes of the DHT cannot lead a search to the networks and services of this machine', (t) => {
   const { asked, host } = makeHost()
   const { mayReach } = openOutside({ profile: 'public', dataDir: '/srv/swarm', env: {}, ancestors: [] })
-  const socket = guarded(host.openSocket(), mayReach)
+  const socket = withAddressFilter(host.openSocket(), mayReach)
   for (const address of ['127.0.0.1', '192.168.1.1', '169.254.169.254', '0.0.0.0', 'localhost', '8.8.8.8'])
     socket.send(Buffer.from('x'), 0, 1, 6881, address, () => {})
   t.deepEqual(asked, ['socket', '8.8.8.8:6881'])

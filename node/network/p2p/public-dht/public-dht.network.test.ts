@@ -2,7 +2,7 @@ import { generateKeyPairSync, randomBytes, sign } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import test, { type ExecutionContext } from 'ava'
 import { publicValueBytes } from '../../../../protocol/network/file.ts'
-import { CLOSED_OUTSIDE, startingAt } from '../outside.ts'
+import { CLOSED_OUTSIDE, withDhtNodes } from '../outside.ts'
 import { makeDht, type SmallDhtOptions } from './_dht.ts'
 import { createPublicDht, type SignedValue } from './public-dht.ts'
 
@@ -13,7 +13,7 @@ async function makeWorld(t: ExecutionContext, options?: SmallDhtOptions) {
   t.teardown(dht.stop)
   const key = randomBytes(20)
   const join = () => {
-    const client = createPublicDht({ key, outside: startingAt(CLOSED_OUTSIDE, dht.nodes) })
+    const client = createPublicDht({ key, outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes) })
     t.teardown(client.close)
     const find = async () => {
       const found: string[] = []
@@ -97,7 +97,7 @@ test('a search leaves no socket open, whether it ends by itself or is ended', as
     return createSocket('udp4').on('close', () => open--)
   }
   const host = { openSocket, resolve: async () => ['127.0.0.1'] }
-  const client = createPublicDht({ key, outside: startingAt(CLOSED_OUTSIDE, dht.nodes), host })
+  const client = createPublicDht({ key, outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes), host })
   dht.storeDead(key, 1)
   const stop = new AbortController()
   await client.source.find(() => stop.abort(), stop.signal)

@@ -40,8 +40,9 @@ export interface PublicDhtView {
 export type PublicDht = ReturnType<typeof createPublicDht>
 
 export interface PublicDhtOptions {
-  /** The network's rendezvous key, from `meetingKeyOf`. */
+  /** The network's rendezvous key, from `rendezvousKeyOf`. */
   key: Uint8Array
+  /** The policy for contacting hosts outside the network, and the DHT's bootstrap nodes. */
   outside: Outside
   /** For tests. */
   host?: DhtHost
@@ -50,40 +51,40 @@ export interface PublicDhtOptions {
 export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
   const closed = new AbortController()
   const running = new Set<Promise<unknown>>()
-  let isSilent = false
+  let isUnresponsive = false
 
   /** Runs one operation on a new client, until `work` calls `done`. */
-  const ask = async <T>(
-    work: (client: DHT, done: (answer: T) => void) => void,
+  const runOperation = async <T>(
+    work: (client: DHT, done: (result: T) => void) => void,
     signal = closed.signal
   ): Promise<T | undefined> => {
     if (outside.dhtNodes.length === 0 || signal.aborted || closed.signal.aborted) return undefined
     const { withClient } = await import('./client.ts')
-    const answer = (client: DHT): Promise<T> => new Promise((done) => work(client, done))
-    const asked = withClient(outside, AbortSignal.any([signal, closed.signal]), answer, host)
-    running.add(asked)
-    return await asked.finally(() => running.delete(asked))
+    const result = (client: DHT): Promise<T> => new Promise((done) => work(client, done))
+    const operation = withClient(outside, AbortSignal.any([signal, closed.signal]), result, host)
+    running.add(operation)
+    return await operation.finally(() => running.delete(operation))
   }
   const announcer = new Announcer(async (port) => {
-    const holders = await ask<number>((client, done) =>
+    const storedCount = await runOperation<number>((client, done) =>
       client.announce(key, port, (error, count) => done(error === null ? count : 0))
     )
-    return holders ?? 0
+    return storedCount ?? 0
   })
   const find: PeerSource['find'] = async (found, signal) => {
     const candidates = new Candidates(outside.mayReach)
-    let isAnswered = false
+    let hasResponse = false
     let hasFound = false
-    await ask<boolean>((client, done) => {
-      client.on('node', () => (isAnswered = true))
-      onAnswers(client, (entries) => {
+    await runOperation<boolean>((client, done) => {
+      client.on('node', () => (hasResponse = true))
+      onPeerResponses(client, (entries) => {
         hasFound = true
         for (const { host, port } of candidates.take(entries, announcer.port))
           found(multiaddr(`/ip4/${host}/tcp/${port}`))
       })
       client.lookup(key, () => done(hasFound))
     }, signal)
-    if (!signal.aborted && !closed.signal.aborted) isSilent = !isAnswered
+    if (!signal.aborted && !closed.signal.aborted) isUnresponsive = !hasResponse
   }
 
   return {
@@ -99,15 +100,15 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
         v: toBuffer(value),
         sig: toBuffer(signature)
       }
-      const holders = await ask<number>((client, done) =>
+      const storedCount = await runOperation<number>((client, done) =>
         client.put(stored, (error, _, count) => done(error === null ? count : 0))
       )
-      return holders ?? 0
+      return storedCount ?? 0
     },
     /** Fetches the value with the highest `seq`. */
     get: async (publicKey: Uint8Array, salt: string): Promise<SignedValue | undefined> => {
       const target = createHash('sha1').update(publicKey).update(salt).digest()
-      const found = await ask<Parameters<Parameters<DHT['get']>[2]>[1]>((client, done) =>
+      const found = await runOperation<Parameters<Parameters<DHT['get']>[2]>[1]>((client, done) =>
         client.get(target, { salt, cache: false }, (_, value) => done(value))
       )
       if (found?.v === undefined || found.sig === undefined || found.seq === undefined) return undefined
@@ -116,7 +117,7 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
     view: (): PublicDhtView => {
       const isUsed = outside.dhtNodes.length > 0
       if (!isUsed) return { isUsed, problem: `the public DHT is not used: ${outside.closed}` }
-      return isSilent ? { isUsed, problem: 'no response over UDP: a firewall may block it' } : { isUsed }
+      return isUnresponsive ? { isUsed, problem: 'no response over UDP: a firewall may block it' } : { isUsed }
     },
     close: async (): Promise<void> => {
       closed.abort(new Error('this node is stopping'))
@@ -127,14 +128,14 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
 }
 
 /** Groups `peer` events by response. The library emits those of one response synchronously. */
-function onAnswers(client: DHT, handle: (entries: Entry[]) => void): void {
+function onPeerResponses(client: DHT, handle: (entries: Entry[]) => void): void {
   let entries: Entry[] = []
   client.on('peer', (entry) => {
     if (entries.length === 0) {
       queueMicrotask(() => {
-        const answer = entries
+        const batch = entries
         entries = []
-        handle(answer)
+        handle(batch)
       })
     }
     entries.push(entry)

@@ -18,27 +18,27 @@ export const DIAL_BACK_PROTOCOL = '/swarm/dial-back/1.0.0'
 const REQUEST_BYTES = 2
 const MAX_REPLY_BYTES = 64
 const CONNECT_MS = 4000
-const ANSWER_MS = 8000
+const RESPONSE_TIMEOUT_MS = 8000
 /** Limits on serving dial-backs: how many run concurrently, and the minimum interval per IP address. */
-const MAX_TRIES = 16
-const EVERY_MS = 250
+const MAX_CONCURRENT_DIALS = 16
+const MIN_INTERVAL_MS = 250
 const MAX_HOSTS = 1024
 
 /** The result of a dial-back. */
-export interface Tried {
+export interface DialBackResult {
   host: string
   port: number
   isOpen: boolean
 }
 
 export function createDialBack(node: SwarmLibp2p) {
-  const lastAt = new RecentMap<string, number>(MAX_HOSTS)
-  let tries = 0
+  const lastDialAt = new RecentMap<string, number>(MAX_HOSTS)
+  let activeDials = 0
 
-  const mayTry = (host: string): boolean => {
+  const mayDial = (host: string): boolean => {
     const now = performance.now()
-    if (tries >= MAX_TRIES || now - (lastAt.get(host) ?? -Infinity) < EVERY_MS) return false
-    lastAt.set(host, now)
+    if (activeDials >= MAX_CONCURRENT_DIALS || now - (lastDialAt.get(host) ?? -Infinity) < MIN_INTERVAL_MS) return false
+    lastDialAt.set(host, now)
     return true
   }
   const serve = async (stream: Stream, { remoteAddr }: Connection): Promise<void> =>
@@ -46,9 +46,9 @@ export function createDialBack(node: SwarmLibp2p) {
       // A WebSocket's remote address may be a proxy's or come from a header, so it must not be dialed.
       const host = isRelayed(remoteAddr) || isWebSocket(remoteAddr) ? undefined : hostOf(remoteAddr)?.host
       const port = frame.length === REQUEST_BYTES ? Buffer.from(frame).readUInt16BE() : 0
-      if (host === undefined || port === 0 || !mayTry(host)) throw new Error('not now, or not there')
-      tries += 1
-      const isOpen = await takesConnections(host, port).finally(() => (tries -= 1))
+      if (host === undefined || port === 0 || !mayDial(host)) throw new Error('not now, or not there')
+      activeDials += 1
+      const isOpen = await acceptsConnections(host, port).finally(() => (activeDials -= 1))
       const reply = Buffer.concat([Buffer.of(isOpen ? 1 : 0), Buffer.from(host)])
       await sendFrame(stream, reply, AbortSignal.timeout(CONNECT_MS))
     })
@@ -56,28 +56,28 @@ export function createDialBack(node: SwarmLibp2p) {
   return {
     start: async () => await node.handle(DIAL_BACK_PROTOCOL, serve, { maxInboundStreams: 1 }),
     /** Asks a peer to dial one of this node's ports. Undefined if the peer reports no result. */
-    ask: async (peer: PeerId, port: number, signal: AbortSignal): Promise<Tried | undefined> => {
-      const limit = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)])
-      let answer: Tried | undefined
+    ask: async (peer: PeerId, port: number, signal: AbortSignal): Promise<DialBackResult | undefined> => {
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
+      let result: DialBackResult | undefined
       try {
-        const stream = await node.dialProtocol(peerIdFromString(peer), DIAL_BACK_PROTOCOL, { signal: limit })
+        const stream = await node.dialProtocol(peerIdFromString(peer), DIAL_BACK_PROTOCOL, { signal: deadline })
         const request = Buffer.alloc(REQUEST_BYTES)
         request.writeUInt16BE(port)
-        await sendFrame(stream, request, limit)
-        await stream.close({ signal: limit })
-        await readFrames(stream, { maxBytes: MAX_REPLY_BYTES, withinMs: ANSWER_MS }, async (frame) => {
+        await sendFrame(stream, request, deadline)
+        await stream.close({ signal: deadline })
+        await readFrames(stream, { maxBytes: MAX_REPLY_BYTES, withinMs: RESPONSE_TIMEOUT_MS }, async (frame) => {
           const host = Buffer.from(frame.subarray(1)).toString()
-          if (isIP(host) !== 0) answer = { host, port, isOpen: frame[0] === 1 }
+          if (isIP(host) !== 0) result = { host, port, isOpen: frame[0] === 1 }
         })
       } catch {
         // The peer is of an older version, busy or gone.
       }
-      return answer
+      return result
     }
   }
 }
 
-async function takesConnections(host: string, port: number): Promise<boolean> {
+async function acceptsConnections(host: string, port: number): Promise<boolean> {
   const socket = connect({ host, port })
   try {
     await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_MS) })

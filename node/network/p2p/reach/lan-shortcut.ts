@@ -1,7 +1,7 @@
 /** Upgrades a relayed connection to a direct one if the peer is on the same LAN. */
 import type { IdentifyResult } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import { addressKind, hostOf, isRelayed, nearby, withoutPeer } from '../addresses.ts'
+import { addressKind, hostOf, isRelayed, localSubnetTest, withoutPeer } from '../addresses.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 const DIAL_MS = 3000
@@ -12,14 +12,15 @@ const DIAL_MS = 3000
  */
 export function createLanShortcut(
   node: Pick<SwarmLibp2p, 'dial'>,
-  isNear = nearby()
+  isOnLan = localSubnetTest()
 ): (identified: IdentifyResult) => void {
   return ({ connection, peerId, listenAddrs }) => {
     if (!isRelayed(connection.remoteAddr) || connection.direction !== 'outbound') return
-    const near = listenAddrs
+    const lanAddresses = listenAddrs
       .filter((address) => !isRelayed(address) && addressKind(address) === 'private')
-      .filter((address) => isNear(hostOf(address)?.host ?? ''))
+      .filter((address) => isOnLan(hostOf(address)?.host ?? ''))
       .map((address) => multiaddr(`${withoutPeer(address)}/p2p/${peerId.toString()}`))
-    if (near.length > 0) void node.dial(near, { signal: AbortSignal.timeout(DIAL_MS) }).catch(() => undefined)
+    if (lanAddresses.length > 0)
+      void node.dial(lanAddresses, { signal: AbortSignal.timeout(DIAL_MS) }).catch(() => undefined)
   }
 }

@@ -10,18 +10,18 @@ export type OwnAddresses = ReturnType<typeof createOwnAddresses>
 /**
  * An address that failed a dial-back is not announced unless it is configured, because peers would wait seconds on it
  * before trying a relay.
- * @param onInterfaces public addresses of this host's interfaces
+ * @param interfaceAddresses public addresses of this host's interfaces
  */
 export function createOwnAddresses(
   self: PeerId,
   rules: AddressRules,
   configured: readonly Multiaddr[],
-  onInterfaces: readonly Multiaddr[]
+  interfaceAddresses: readonly Multiaddr[]
 ) {
-  const kept = new Set(configured.map(withoutPeer))
+  const alwaysAnnounced = new Set(configured.map(withoutPeer))
   let forwarded: Multiaddr[] = []
-  let open: Multiaddr[] = []
-  let closed = new Set<string>()
+  let confirmedOpen: Multiaddr[] = []
+  let confirmedClosed = new Set<string>()
   const toAddress = (endpoint: Endpoint): Multiaddr => addressOf({ ...endpoint, peer: self })
   const unique = (endpoints: readonly Endpoint[]): string[] => [
     ...new Set(endpoints.map((one) => toAddress(one).toString()))
@@ -29,25 +29,25 @@ export function createOwnAddresses(
 
   return {
     /** Merges libp2p's addresses with mapped and confirmed ones, best first. */
-    announce: (known: Multiaddr[]) =>
+    announce: (libp2pAddresses: Multiaddr[]) =>
       rules.announce(
-        [...forwarded, ...open, ...known].filter((address) => {
-          const bare = withoutPeer(address)
-          return kept.has(bare) || !closed.has(bare)
+        [...forwarded, ...confirmedOpen, ...libp2pAddresses].filter((address) => {
+          const withoutPeerId = withoutPeer(address)
+          return alwaysAnnounced.has(withoutPeerId) || !confirmedClosed.has(withoutPeerId)
         })
       ),
     /** Addresses that are expected to be publicly reachable. */
-    promised: () => [...configured, ...forwarded, ...onInterfaces],
+    promised: () => [...configured, ...forwarded, ...interfaceAddresses],
     /** Sets or clears the public address that a router forwards to this node. */
     forward: (endpoint: Endpoint | undefined): void => {
       forwarded = endpoint === undefined ? [] : [toAddress(endpoint)]
     },
     isForwarded: () => forwarded.length > 0,
     /** Records dial-back results: the endpoints that were open, and all that were tried. */
-    tried: (openNow: readonly Endpoint[], all: readonly Endpoint[]): void => {
-      open = unique(openNow).map((address) => multiaddr(address))
-      closed = new Set(all.map(toAddress).map(withoutPeer))
-      for (const address of open) closed.delete(withoutPeer(address))
+    tried: (openEndpoints: readonly Endpoint[], triedEndpoints: readonly Endpoint[]): void => {
+      confirmedOpen = unique(openEndpoints).map((address) => multiaddr(address))
+      confirmedClosed = new Set(triedEndpoints.map(toAddress).map(withoutPeer))
+      for (const address of confirmedOpen) confirmedClosed.delete(withoutPeer(address))
     }
   }
 }

@@ -3,7 +3,7 @@
  *
  * Jobs on this node are blocked from reaching these addresses, so a false report could cut them off from an unrelated
  * host. Therefore only peers that this node dialed may vote, with one vote per /16. A host can have two uplinks, so an
- * address needs only half as many votes as the leader. A single vote never counts against two.
+ * address needs only half as many votes as the leader. An address with one vote is ignored if another has two or more.
  */
 import { isIPv4 } from 'node:net'
 import type { Connection } from '@libp2p/interface'
@@ -28,18 +28,22 @@ export function createPublicAddresses() {
      * Public IPv4 addresses.
      * @param own addresses that libp2p knows for this node
      */
-    list: (own: readonly Multiaddr[]) => [
-      ...new Set([...own.flatMap((address) => publicIpv4(address) ?? []), ...confirmed(reports.values())])
+    list: (libp2pAddresses: readonly Multiaddr[]) => [
+      ...new Set([
+        ...libp2pAddresses.flatMap((address) => publicIpv4(address) ?? []),
+        ...confirmedAddresses(reports.values())
+      ])
     ]
   }
 }
 
-function confirmed(reports: Iterable<{ network: string; address: string }>): string[] {
-  const networks = new Map<string, Set<string>>()
-  for (const { network, address } of reports) networks.set(address, (networks.get(address) ?? new Set()).add(network))
-  const most = Math.max(0, ...[...networks.values()].map(({ size }) => size))
-  const enough = Math.max(most / 2, Math.min(most, 2))
-  return [...networks].flatMap(([address, { size }]) => (size >= enough ? [address] : []))
+function confirmedAddresses(reports: Iterable<{ network: string; address: string }>): string[] {
+  const votersByAddress = new Map<string, Set<string>>()
+  for (const { network, address } of reports)
+    votersByAddress.set(address, (votersByAddress.get(address) ?? new Set()).add(network))
+  const maxVotes = Math.max(0, ...[...votersByAddress.values()].map(({ size }) => size))
+  const requiredVotes = Math.max(maxVotes / 2, Math.min(maxVotes, 2))
+  return [...votersByAddress].flatMap(([address, { size }]) => (size >= requiredVotes ? [address] : []))
 }
 
 function publicIpv4(address: Multiaddr): string | undefined {

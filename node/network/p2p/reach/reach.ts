@@ -7,7 +7,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { usesWebSocket, withWebSocketSecond } from '../../../core/text/websocket-address.ts'
 import { Queue } from '../../../core/queues.ts'
 import type { Endpoint, PeerId, UdpReach } from '../../../../protocol/messages/common.ts'
-import { addressKind, hostOf, isRelayed, isWebSocket, isWebSocketOnly, nearby } from '../addresses.ts'
+import { addressKind, hostOf, isRelayed, isWebSocket, isWebSocketOnly, localSubnetTest } from '../addresses.ts'
 import type { Bans } from '../peers/bans.ts'
 import type { ClosestFinder } from '../closest.ts'
 import { createDialBack, DIAL_BACK_PROTOCOL } from './dial-back.ts'
@@ -24,7 +24,9 @@ import type { Reservations } from '../relay/relay-transport.ts'
 
 /** Connection events come in bursts, so reachability is evaluated this long after the first one. */
 const DEBOUNCE_MS = 100
-/** UDP probes and dial-backs are repeated because NAT behavior can change, and sooner if they got no answer. */
+/**
+ * UDP probes and dial-backs are repeated because NAT behavior can change. Those without a response are retried sooner.
+ */
 const PROBE_INTERVAL_MS = 300_000
 const PROBE_RETRY_MS = 20_000
 /** How many peers are asked to connect to this node. It is reachable if one of them can. */
@@ -57,6 +59,7 @@ export interface ReachOptions {
   relayMbps: number
   mayRelay: () => boolean
   udp: UdpProbe | undefined
+  /** Whether outbound traffic goes through a cluster's login node. */
   isTunneled: () => boolean
   /**
    * Called with dial-back results. They can reveal a new address, such as a manually forwarded port, or show that a
@@ -69,6 +72,7 @@ export interface ReachOptions {
 
 export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   const { profile, profileName, announced, listen, publicPeers, reservations, udp, relayMbps, isTunneled } = options
+  // Whether only outbound WebSockets work.
   const isConfined = (): boolean => !listen.some(isWebSocket) && isWebSocketOnly(node.getConnections())
   const evidence = createReachability({
     localNetworks: options.localNetworks,
@@ -95,21 +99,21 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
       search: createRelaySearch(node, options.closest)
     })
   const dialBack = createDialBack(node)
-  const isNear = nearby(undefined, options.localNetworks)
+  const isOnLan = localSubnetTest(undefined, options.localNetworks)
   const stunServers: Array<{ stop: () => void }> = []
-  let settling: NodeJS.Timeout | undefined
+  let debounceTimer: NodeJS.Timeout | undefined
   let timer: NodeJS.Timeout | undefined
-  const applying = new Queue()
-  let asking: Promise<void> | undefined
+  const roleQueue = new Queue()
+  let pendingUdpProbe: Promise<void> | undefined
   let udpReach: UdpReach | '' = ''
-  let trying: Promise<void> | undefined
-  let tryAt = 0
-  let triedAs: string | undefined
+  let pendingDialBacks: Promise<void> | undefined
+  let nextDialBackAt = 0
+  let addressAtLastDialBack: string | undefined
   let isFirstFailure = false
-  let askedAs: string | undefined
-  let askAt = 0
+  let addressAtLastProbe: string | undefined
+  let nextProbeAt = 0
 
-  const apply = async (): Promise<void> => {
+  const applyRole = async (): Promise<void> => {
     if (stopped.signal.aborted) return
     const natStatus = evidence.natStatus()
     relayManager?.want(natStatus === 'private')
@@ -117,20 +121,21 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     await node.services.dht.setMode(natStatus === 'private' ? 'client' : 'server')
     await (natStatus === 'public' && relayMbps > 0 && options.mayRelay() ? server.start() : server.stop())
   }
-  const ask = async (): Promise<void> => {
-    const known = publicPeers.stunServers()
+  const probeUdp = async (): Promise<void> => {
+    const servers = publicPeers.stunServers()
     const seenAs = evidence.seenAs()
-    if (udp === undefined || known.length === 0 || (performance.now() < askAt && seenAs === askedAs)) return
-    askedAs = seenAs
-    askAt = performance.now() + PROBE_INTERVAL_MS
-    const view = await udp.ask(known, stopped.signal)
+    if (udp === undefined || servers.length === 0 || (performance.now() < nextProbeAt && seenAs === addressAtLastProbe))
+      return
+    addressAtLastProbe = seenAs
+    nextProbeAt = performance.now() + PROBE_INTERVAL_MS
+    const view = await udp.ask(servers, stopped.signal)
     if (stopped.signal.aborted) return
     udpReach = view.udp
-    // Retry soon: the silence may be packet loss, or STUN servers of an older release.
-    if (udpReach === 'none') askAt = performance.now() + PROBE_RETRY_MS
+    // Retry soon: the cause may be packet loss, or STUN servers of an older release.
+    if (udpReach === 'none') nextProbeAt = performance.now() + PROBE_RETRY_MS
   }
   /** An open inbound connection from outside proves reachability, so no dial-back is needed. */
-  const isProven = (): boolean =>
+  const isProvenReachable = (): boolean =>
     node.getConnections().some(({ direction, remoteAddr }) => {
       const host = isRelayed(remoteAddr) ? undefined : hostOf(remoteAddr)?.host
       return direction === 'inbound' && host !== undefined && evidence.isOutside(host)
@@ -140,58 +145,64 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     const seenAs = evidence.seenAs()
     // A closed TCP port says nothing about a node that is reached through its WebSocket address.
     if (announced().some(isWebSocket)) return
-    if (listen.length === 0 || isProven() || (performance.now() < tryAt && seenAs === triedAs)) return
+    if (
+      listen.length === 0 ||
+      isProvenReachable() ||
+      (performance.now() < nextDialBackAt && seenAs === addressAtLastDialBack)
+    )
+      return
     const dialers = publicPeers
       .list()
-      .filter(({ address, protocols }) => protocols.includes(DIAL_BACK_PROTOCOL) && !isNear(address))
+      .filter(({ address, protocols }) => protocols.includes(DIAL_BACK_PROTOCOL) && !isOnLan(address))
       .slice(0, MAX_DIAL_BACKS)
     if (dialers.length === 0) return
-    triedAs = seenAs
-    tryAt = performance.now() + PROBE_RETRY_MS
+    addressAtLastDialBack = seenAs
+    nextDialBackAt = performance.now() + PROBE_RETRY_MS
     // Each peer dials one port, starting with the announced ones.
     const announcedPorts = announced().map((address) => hostOf(address)?.port ?? 0)
-    const wanted = [...new Set([...announcedPorts, ...ports()])].filter((port) => port !== 0)
-    if (wanted.length === 0) return
+    const portsToTest = [...new Set([...announcedPorts, ...ports()])].filter((port) => port !== 0)
+    if (portsToTest.length === 0) return
     const requests = dialers.map(({ peer }, i) =>
-      dialBack.ask(peer, wanted[i % wanted.length] as number, stopped.signal)
+      dialBack.ask(peer, portsToTest[i % portsToTest.length] as number, stopped.signal)
     )
-    const own = evidence.ownAddresses()
+    const ownIps = evidence.ownAddresses()
     // A peer may lie, so accept only this host's own addresses and the one that most peers observe.
-    const answers = (await Promise.all(requests)).filter((one) => one !== undefined)
-    const tried = answers.filter(({ host }) => host === seenAs || own.has(host))
-    if (stopped.signal.aborted || tried.length === 0) return
-    const open = tried.filter(({ isOpen }) => isOpen)
+    const results = (await Promise.all(requests)).filter((one) => one !== undefined)
+    const validResults = results.filter(({ host }) => host === seenAs || ownIps.has(host))
+    if (stopped.signal.aborted || validResults.length === 0) return
+    const open = validResults.filter(({ isOpen }) => isOpen)
     isFirstFailure = open.length === 0 && evidence.natStatus() === 'public' && !isFirstFailure
-    // Others may rely on a node that was reachable, so it takes two failures to demote it. Any other needs relays now.
+    // Others may rely on a node that was reachable, so it takes two failures to demote it. A node that was not proven
+    // reachable is demoted immediately, because it needs relays.
     if (isFirstFailure && evidence.wasReached()) return
-    if (!isFirstFailure) tryAt = performance.now() + PROBE_INTERVAL_MS
+    if (!isFirstFailure) nextDialBackAt = performance.now() + PROBE_INTERVAL_MS
     options.onDialBack(
       open.map(({ host, port }) => ({ address: host, port })),
-      tried.map(({ host, port }) => ({ address: host, port }))
+      validResults.map(({ host, port }) => ({ address: host, port }))
     )
     evidence.tried(open.length > 0)
     wake()
   }
-  const run = (): void => {
-    settling = undefined
-    trying ??= requestDialBacks()
+  const evaluate = (): void => {
+    debounceTimer = undefined
+    pendingDialBacks ??= requestDialBacks()
       .catch(() => undefined)
-      .finally(() => (trying = undefined))
-    applying
-      .run(apply)
+      .finally(() => (pendingDialBacks = undefined))
+    roleQueue
+      .run(applyRole)
       .then(options.onEvaluated)
       .catch(() => undefined)
-    asking ??= ask()
+    pendingUdpProbe ??= probeUdp()
       .then(options.onEvaluated)
       .catch(() => undefined)
-      .finally(() => (asking = undefined))
+      .finally(() => (pendingUdpProbe = undefined))
   }
   const wake = (): void => {
-    if (!stopped.signal.aborted && timer !== undefined) settling ??= setTimeout(run, DEBOUNCE_MS).unref()
+    if (!stopped.signal.aborted && timer !== undefined) debounceTimer ??= setTimeout(evaluate, DEBOUNCE_MS).unref()
   }
 
   if (reservations !== undefined) {
-    const tryLanShortcut = createLanShortcut(node, isNear)
+    const tryLanShortcut = createLanShortcut(node, isOnLan)
     reservations.onChange(wake)
     node.addEventListener('connection:open', ({ detail: connection }) => {
       if (connection.direction !== 'inbound') return
@@ -211,10 +222,14 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
 
   /** The plain TCP listen ports. */
   const ports = (): number[] => {
-    const own = node.getMultiaddrs().filter((address) => !isRelayed(address) && addressKind(address) !== 'public')
+    const localAddresses = node
+      .getMultiaddrs()
+      .filter((address) => !isRelayed(address) && addressKind(address) !== 'public')
     return [
       ...new Set(
-        [...listen, ...own].filter((address) => !isWebSocket(address)).map((address) => hostOf(address)?.port ?? 0)
+        [...listen, ...localAddresses]
+          .filter((address) => !isWebSocket(address))
+          .map((address) => hostOf(address)?.port ?? 0)
       )
     ].filter((port) => port !== 0)
   }
@@ -243,31 +258,36 @@ export function createReach(node: SwarmLibp2p, options: ReachOptions) {
     },
     joinAddresses: (): string[] => {
       const all = node.getMultiaddrs()
-      const web = [...all.filter(isWebSocket), ...publicPeers.withWebSocket().map(({ multiaddr }) => multiaddr)].slice(
-        0,
-        1
-      )
-      const own = [...all.filter((address) => !usesWebSocket(address)).slice(0, 1), ...web].map(String)
-      if (evidence.natStatus() !== 'private') return own
+      const webSocketAddresses = [
+        ...all.filter(isWebSocket),
+        ...publicPeers.withWebSocket().map(({ multiaddr }) => multiaddr)
+      ].slice(0, 1)
+      const defaultAddresses = [
+        ...all.filter((address) => !usesWebSocket(address)).slice(0, 1),
+        ...webSocketAddresses
+      ].map(String)
+      if (evidence.natStatus() !== 'private') return defaultAddresses
       const relays = new Set(reservations?.relays())
       const others = publicPeers.list().sort((a, b) => Number(relays.has(b.peer)) - Number(relays.has(a.peer)))
-      return others.length === 0 ? own : [...others.slice(0, MAX_JOIN_ADDRESSES).map(addressOf), ...web].map(String)
+      return others.length === 0
+        ? defaultAddresses
+        : [...others.slice(0, MAX_JOIN_ADDRESSES).map(addressOf), ...webSocketAddresses].map(String)
     },
     start: async (): Promise<void> => {
       if (reservations === undefined) return
-      timer = setInterval(run, PROBE_RETRY_MS).unref()
+      timer = setInterval(evaluate, PROBE_RETRY_MS).unref()
       await dialBack.start()
-      run()
+      evaluate()
       if (udp === undefined) return
       const served = await Promise.all(ports().map(udp.serve))
       stunServers.push(...served.filter((stunServer) => stunServer !== undefined))
     },
     stop: async (): Promise<void> => {
       stopped.abort(new Error('this node is stopping'))
-      clearTimeout(settling)
+      clearTimeout(debounceTimer)
       clearInterval(timer)
       for (const stunServer of stunServers) stunServer.stop()
-      await Promise.all([applying.idle(), asking, trying, relayManager?.stop()])
+      await Promise.all([roleQueue.idle(), pendingUdpProbe, pendingDialBacks, relayManager?.stop()])
       await server.stop()
     }
   }

@@ -4,7 +4,7 @@ import type { Connection } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { ipKind } from '../../ip-kinds.ts'
-import { addressKind, hostOf, isRelayed, nearby } from '../addresses.ts'
+import { addressKind, hostOf, isRelayed, localSubnetTest } from '../addresses.ts'
 import type { Reachability } from '../p2p.ts'
 import type { ProfileName } from '../profile.ts'
 
@@ -34,7 +34,7 @@ export interface ReachabilityOptions {
 /** Limit on the lines of evidence in a report. */
 const MAX_EVIDENCE = 4
 
-const short = (peer: PeerId): string => `…${peer.slice(-6)}`
+const shortId = (peer: PeerId): string => `…${peer.slice(-6)}`
 const NETWORK_NAMES = { public: 'the Internet', private: 'a private network', loopback: 'this host' } as const
 
 function networkName(ip: string): string {
@@ -47,13 +47,13 @@ function networkName(ip: string): string {
  */
 export function createReachability(options: ReachabilityOptions) {
   const { announced, isListening, profile, interfaces = networkInterfaces } = options
-  const isNear = nearby(interfaces, options.localNetworks)
+  const isNear = localSubnetTest(interfaces, options.localNetworks)
   /** The first inbound peer from each kind of network. `isNear` means that it is on one of this host's own subnets. */
   const inbound = new Map<string, { peer: PeerId; host: string; isNear: boolean }>()
   /** The observed address that was reported on each open connection. */
   const observed = new Map<string, { peer: PeerId; host: string; isNear: boolean }>()
   /** Whether this node was reachable from outside, according to the latest dial-back or inbound connection. */
-  let proof: boolean | undefined
+  let provenReachable: boolean | undefined
   const isAnnounced = (): boolean =>
     announced().some((address) => ['public', 'name', 'overlay'].includes(addressKind(address)))
 
@@ -63,23 +63,23 @@ export function createReachability(options: ReachabilityOptions) {
   const ownAddresses = (): Set<string> =>
     new Set(Object.values(interfaces()).flatMap((rows) => (rows ?? []).map((row) => row.address)))
   /** Observed addresses that are on no local interface, with the peers that reported them. */
-  const natAddresses = (own = ownAddresses()): Map<string, Set<PeerId>> => {
-    const seen = new Map<string, Set<PeerId>>()
+  const natAddresses = (interfaceIps = ownAddresses()): Map<string, Set<PeerId>> => {
+    const peersByAddress = new Map<string, Set<PeerId>>()
     for (const { peer, host } of observed.values())
-      if (!own.has(host)) seen.set(host, (seen.get(host) ?? new Set()).add(peer))
-    return seen
+      if (!interfaceIps.has(host)) peersByAddress.set(host, (peersByAddress.get(host) ?? new Set()).add(peer))
+    return peersByAddress
   }
   const seenAs = (): string | undefined => {
-    const own = ownAddresses()
-    const [most] = [...natAddresses(own)].sort(([, a], [, b]) => b.size - a.size)
-    const direct = new Set(
-      [...observed.values()].filter(({ host, isNear }) => !isNear && own.has(host)).map((o) => o.peer)
+    const interfaceIps = ownAddresses()
+    const [mostReported] = [...natAddresses(interfaceIps)].sort(([, a], [, b]) => b.size - a.size)
+    const directObservers = new Set(
+      [...observed.values()].filter(({ host, isNear }) => !isNear && interfaceIps.has(host)).map((o) => o.peer)
     )
-    return most !== undefined && most[1].size > direct.size ? most[0] : undefined
+    return mostReported !== undefined && mostReported[1].size > directObservers.size ? mostReported[0] : undefined
   }
   const natStatus = (): NatStatus => {
     if (!isListening || options.isTunneled?.() === true) return 'private'
-    if (proof !== undefined) return proof ? 'public' : 'private'
+    if (provenReachable !== undefined) return provenReachable ? 'public' : 'private'
     if (options.isConfined?.() === true) return 'private'
     if (isAnnounced()) return 'public'
     if (seenAs() !== undefined) return 'private'
@@ -89,7 +89,7 @@ export function createReachability(options: ReachabilityOptions) {
   return {
     natStatus,
     isOutside,
-    wasReached: (): boolean => proof === true,
+    wasReached: (): boolean => provenReachable === true,
     /** The NAT's public address as most peers observe it. Undefined without NAT. */
     seenAs,
     /** IP addresses of this host's interfaces. */
@@ -99,8 +99,8 @@ export function createReachability(options: ReachabilityOptions) {
       const host = hostOf(remoteAddr)?.host
       if (host === undefined || isRelayed(remoteAddr)) return
       const from = { peer: remotePeer.toString(), host, isNear: isNear(host) }
-      if (isOutside(host)) proof = true
-      else if (!from.isNear) proof ??= true
+      if (isOutside(host)) provenReachable = true
+      else if (!from.isNear) provenReachable ??= true
       const key = `${networkName(host)} ${from.isNear}`
       if (!inbound.has(key)) inbound.set(key, from)
     },
@@ -114,12 +114,12 @@ export function createReachability(options: ReachabilityOptions) {
     closed: ({ id }: Connection) => void observed.delete(id),
     /** Records a dial-back result (`dial-back.ts`). */
     tried: (isReachable: boolean): void => {
-      proof = isReachable
+      provenReachable = isReachable
     },
     /** @param relays peers through which others connect to this node */
     report: (relays: readonly PeerId[]): Reachability => {
       const inboundEvidence = [...inbound.values()].map(
-        ({ peer, host }) => `peer ${short(peer)} connected to this node from ${networkName(host)} (${host})`
+        ({ peer, host }) => `peer ${shortId(peer)} connected to this node from ${networkName(host)} (${host})`
       )
       const isPrivate = natStatus() === 'private'
       const natEvidence = [...natAddresses()].map(
@@ -127,23 +127,23 @@ export function createReachability(options: ReachabilityOptions) {
           `${peers.size} peer(s) see this node as ${host}, which is not an address of this host: this node is behind NAT`
       )
       if (relays.length > 0) {
-        const through = `others connect through ${relays.length} relay(s): ${relays.map(short).join(', ')}`
-        return { reachable: 'yes', evidence: [through, ...natEvidence].slice(0, MAX_EVIDENCE) }
+        const relayEvidence = `others connect through ${relays.length} relay(s): ${relays.map(shortId).join(', ')}`
+        return { reachable: 'yes', evidence: [relayEvidence, ...natEvidence].slice(0, MAX_EVIDENCE) }
       }
       if (inboundEvidence.length > 0 && !isPrivate)
         return { reachable: 'yes', evidence: inboundEvidence.slice(0, MAX_EVIDENCE) }
       if (natEvidence.length === 0) {
-        const none =
+        const reason =
           observed.size === 0
             ? 'this node has not connected to a peer yet'
             : 'peers see an address of this host, but none has connected to it yet'
-        return { reachable: 'unknown', evidence: [none] }
+        return { reachable: 'unknown', evidence: [reason] }
       }
-      const what =
+      const hint =
         announced().length > 0
           ? `no peer has connected through ${announced().join(', ')} yet`
           : 'no relay is known yet; or forward a port to this node and announce it: --announce /ip4/ADDR/tcp/PORT'
-      return { reachable: isPrivate ? 'no' : 'unknown', evidence: [...natEvidence.slice(0, MAX_EVIDENCE), what] }
+      return { reachable: isPrivate ? 'no' : 'unknown', evidence: [...natEvidence.slice(0, MAX_EVIDENCE), hint] }
     }
   }
 }

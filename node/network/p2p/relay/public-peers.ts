@@ -20,7 +20,7 @@ const MAX_TUNNEL_RELAYS = 16
 export interface PublicPeer extends Endpoint {
   peer: PeerId
   protocols: readonly string[]
-  /** Absent until it was measured. */
+  /** Absent until it has been measured. */
   rttMs?: number
 }
 
@@ -114,8 +114,9 @@ export function createPublicPeers(node: SwarmLibp2p, profile: ProfileName) {
         .filter(({ protocols }) => protocols.includes(HOP_PROTOCOL))
         .map((peer) => ('multiaddr' in peer ? peer.multiaddr : addressOf(peer))),
     /**
-     * The endpoints of STUN servers (`node/network/paths/stun-client.ts`). Release 0.1.0 has none, and its silence
-     * would look like blocked UDP. Its nodes are recognized by their lack of the circuit relay's stop protocol.
+     * The endpoints of STUN servers (`node/network/paths/stun-client.ts`). Release 0.1.0 has no STUN server, and the
+     * missing responses would look like blocked UDP. Its nodes are recognized by their lack of the circuit relay's stop
+     * protocol.
      */
     stunServers: () =>
       list()

@@ -14,11 +14,11 @@ import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 const TARGET_RELAYS = 3
 const MIN_RELAYS = 2
 /** How often relays are pinged, so that a dead one is dropped within seconds. */
-const CHECK_MS = 5000
-const PING_MS = 5000
+const PING_INTERVAL_MS = 5000
+const PING_TIMEOUT_MS = 5000
 /** Initial and maximum backoff, both for a relay that refused and between searches. */
-const PAUSE_MS = 5000
-const MAX_PAUSE_MS = 600_000
+const BACKOFF_MS = 5000
+const MAX_BACKOFF_MS = 600_000
 
 export interface RelayManagerOptions {
   reservations: Reservations
@@ -39,11 +39,11 @@ export function createRelayManager(options: RelayManagerOptions) {
   const refusals = new RecentMap<PeerId, { pauseMs: number; until: number }>(1024)
   let timer: NodeJS.Timeout | undefined
   let reserving: Promise<void> | undefined
-  let again = false
+  let shouldRerun = false
   let checking: Promise<void> | undefined
   let searching: Promise<void> | undefined
-  let searchPauseMs = PAUSE_MS
-  let searchAt = 0
+  let searchBackoffMs = BACKOFF_MS
+  let nextSearchAt = 0
 
   /** Prefers relays on hosts that are not used yet, because relays on one host fail together. */
   const candidates = (): PeerId[] => {
@@ -64,40 +64,40 @@ export function createRelayManager(options: RelayManagerOptions) {
         await reservations.add(relay)
         refusals.delete(relay)
       } catch {
-        const pauseMs = Math.min(MAX_PAUSE_MS, (refusals.get(relay)?.pauseMs ?? PAUSE_MS / 2) * 2)
+        const pauseMs = Math.min(MAX_BACKOFF_MS, (refusals.get(relay)?.pauseMs ?? BACKOFF_MS / 2) * 2)
         refusals.set(relay, { pauseMs, until: performance.now() + pauseMs })
       }
     }
   }
   const search = (): void => {
-    const isLacking = timer !== undefined && reservations.relays().length < MIN_RELAYS
-    if (!isLacking) searchPauseMs = PAUSE_MS
-    if (!isLacking || searching !== undefined || performance.now() < searchAt) return
-    searchAt = performance.now() + searchPauseMs
-    searchPauseMs = Math.min(MAX_PAUSE_MS, searchPauseMs * 2)
+    const needsMoreRelays = timer !== undefined && reservations.relays().length < MIN_RELAYS
+    if (!needsMoreRelays) searchBackoffMs = BACKOFF_MS
+    if (!needsMoreRelays || searching !== undefined || performance.now() < nextSearchAt) return
+    nextSearchAt = performance.now() + searchBackoffMs
+    searchBackoffMs = Math.min(MAX_BACKOFF_MS, searchBackoffMs * 2)
     searching = options
       .search(stopped.signal)
       .catch(() => undefined)
       .finally(() => (searching = undefined))
   }
   const wake = (): void => {
-    again = reserving !== undefined
-    if (timer === undefined || again) return
+    shouldRerun = reserving !== undefined
+    if (timer === undefined || shouldRerun) return
     reserving = reserve()
       .then(search)
       .finally(() => {
         reserving = undefined
-        if (again) wake()
+        if (shouldRerun) wake()
       })
   }
   /** A dead host never closes its connection, so hang up to end the reservation. */
   const check = async (relay: PeerId): Promise<void> => {
-    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(PING_MS)])
+    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(PING_TIMEOUT_MS)])
     await options.ping(relay, signal).catch(() => {
       if (!stopped.signal.aborted) options.hangUp(relay)
     })
   }
-  const end = (): void => {
+  const stopTimer = (): void => {
     clearInterval(timer)
     timer = undefined
   }
@@ -107,21 +107,21 @@ export function createRelayManager(options: RelayManagerOptions) {
     want: (isWanted: boolean): void => {
       if (isWanted === (timer !== undefined) || stopped.signal.aborted) return
       if (!isWanted) {
-        end()
+        stopTimer()
         reservations.clear()
         return
       }
       timer = setInterval(() => {
         wake()
         checking ??= Promise.all(reservations.relays().map(check)).then(() => (checking = undefined))
-      }, CHECK_MS)
+      }, PING_INTERVAL_MS)
       timer.unref()
       wake()
     },
     /** Looks for relays soon, because a peer has connected or a relay is gone. */
     wake,
     stop: async (): Promise<void> => {
-      end()
+      stopTimer()
       stopped.abort(new Error('this node is stopping'))
       await Promise.all([reserving, checking, searching])
     }
@@ -130,7 +130,7 @@ export function createRelayManager(options: RelayManagerOptions) {
 
 /** Dials per search, and how many of them go to relays from the peer store. */
 const MAX_DIALS = 6
-const MAX_REMEMBERED = 3
+const MAX_STORED_DIALS = 3
 const DIAL_MS = 5000
 
 /**
@@ -144,11 +144,11 @@ export function createRelaySearch(node: SwarmLibp2p, closest: ClosestFinder): (s
     const relays = stored.filter(
       ({ id, protocols }) => protocols.includes(HOP_PROTOCOL) && !connected.has(id.toString())
     )
-    const remembered = shuffled(relays).slice(0, MAX_REMEMBERED)
+    const storedRelays = shuffled(relays).slice(0, MAX_STORED_DIALS)
     const { peers } = await closest.find(randomBytes(16).toString('hex'), signal)
     const found = peers.filter((peer) => !connected.has(peer))
-    const targets = [...new Set([...remembered.map(({ id }) => id.toString()), ...found])].slice(0, MAX_DIALS)
-    const limit = AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)])
-    await Promise.allSettled(targets.map((peer) => node.dial(peerIdFromString(peer), { signal: limit })))
+    const targets = [...new Set([...storedRelays.map(({ id }) => id.toString()), ...found])].slice(0, MAX_DIALS)
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(DIAL_MS)])
+    await Promise.allSettled(targets.map((peer) => node.dial(peerIdFromString(peer), { signal: deadline })))
   }
 }

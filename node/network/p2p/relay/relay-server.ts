@@ -10,7 +10,7 @@ import { hostOf, isRelayed } from '../addresses.ts'
 import type { Bans } from '../peers/bans.ts'
 import { chunks, sendAll } from '../frames.ts'
 import type { SwarmLibp2p } from '../swarm-libp2p.ts'
-import type { Pace } from './relay-rate.ts'
+import type { RateLimiter } from './relay-rate.ts'
 import {
   decodeHopRequest,
   encodeHopStatus,
@@ -18,7 +18,7 @@ import {
   HOP_PROTOCOL,
   isStopAccepted,
   MAX_RELAY_MESSAGE_BYTES,
-  MAX_RELAYED,
+  MAX_RELAY_CIRCUITS,
   RelayStatus,
   STOP_PROTOCOL
 } from './relay-wire.ts'
@@ -26,10 +26,10 @@ import {
 /** The reservation TTL. A reservation also ends when its connection closes. */
 const RESERVATION_MS = 3_600_000
 /** Timeout for a hop request, including the stop handshake with the target. */
-const REQUEST_MS = 10_000
-/** Limit on one peer's connect requests per `REQUESTS_MS`. Each costs the target a handshake. */
+const REQUEST_TIMEOUT_MS = 10_000
+/** Limit on one peer's connect requests per `RATE_WINDOW_MS`. Each costs the target a handshake. */
 const MAX_REQUESTS = 256
-const REQUESTS_MS = 10_000
+const RATE_WINDOW_MS = 10_000
 /** Protects peers with a reservation from connection pruning. */
 export const RELAYED_TAG = 'swarm-relayed'
 
@@ -38,7 +38,7 @@ export interface RelayServerOptions {
   maxPerHost: number
   bans: Pick<Bans, 'isBanned'>
   /** Creates the rate limiter for a new circuit. */
-  newPace: () => Pace
+  newPace: () => RateLimiter
 }
 
 export type RelayServer = ReturnType<typeof createRelayServer>
@@ -51,8 +51,8 @@ interface Reservation {
 export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions) {
   const { bans, maxReservations, maxPerHost, newPace } = options
   const reservations = new Map<PeerId, Reservation>()
-  const relayed = new Map<PeerId, number>()
-  /** How many connections each peer has asked for since `since`. */
+  const circuitCounts = new Map<PeerId, number>()
+  /** The number of connect requests per peer in the current rate limit window. */
   let requests = { since: -Infinity, of: new Map<PeerId, number>() }
   let running: AbortController | undefined
   node.addEventListener('peer:disconnect', ({ detail: peer }) => reservations.delete(peer.toString()))
@@ -73,9 +73,9 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
     return encodeHopStatus(RelayStatus.ok, { expire, addrs: addrs.slice(0, 8).map(({ bytes }) => bytes) })
   }
 
-  const isFlood = (peer: PeerId): boolean => {
+  const isOverRateLimit = (peer: PeerId): boolean => {
     const now = performance.now()
-    if (now - requests.since > REQUESTS_MS) requests = { since: now, of: new Map() }
+    if (now - requests.since > RATE_WINDOW_MS) requests = { since: now, of: new Map() }
     const count = (requests.of.get(peer) ?? 0) + 1
     requests.of.set(peer, count)
     return count > MAX_REQUESTS
@@ -94,11 +94,14 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
       .findLast(({ remoteAddr, status }) => !isRelayed(remoteAddr) && status === 'open')
     if (endsAt < performance.now() || connection === undefined) return RelayStatus.noReservation
     const ends = [from.remotePeer.toString(), peer.toString()]
-    if (isFlood(from.remotePeer.toString()) || ends.some((end) => (relayed.get(end) ?? 0) >= MAX_RELAYED))
+    if (
+      isOverRateLimit(from.remotePeer.toString()) ||
+      ends.some((end) => (circuitCounts.get(end) ?? 0) >= MAX_RELAY_CIRCUITS)
+    )
       return RelayStatus.resourceLimitExceeded
     let stream: Stream | undefined
     try {
-      stream = await connection.newStream(STOP_PROTOCOL, { signal, maxOutboundStreams: MAX_RELAYED })
+      stream = await connection.newStream(STOP_PROTOCOL, { signal, maxOutboundStreams: MAX_RELAY_CIRCUITS })
       const frames = framesOf(stream)
       await frames.write(encodeStopConnect(from.remotePeer.toMultihash().bytes), { signal })
       if (isStopAccepted((await frames.read({ signal })).subarray())) return frames.unwrap()
@@ -111,32 +114,32 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
 
   /** Forwards bytes in both directions until the streams close. */
   const bridge = async (a: Stream, b: Stream, ends: PeerId[], stopped: AbortSignal): Promise<void> => {
-    for (const end of ends) relayed.set(end, (relayed.get(end) ?? 0) + 1)
-    const pace = newPace()
-    const cut = (error: Error): void => {
+    for (const end of ends) circuitCounts.set(end, (circuitCounts.get(end) ?? 0) + 1)
+    const rateLimit = newPace()
+    const abortBoth = (error: Error): void => {
       a.abort(error)
       b.abort(error)
     }
-    const onStopped = (): void => cut(stopped.reason as Error)
+    const onStopped = (): void => abortBoth(stopped.reason as Error)
     stopped.addEventListener('abort', onStopped, { once: true })
     try {
-      await Promise.all([forward(a, b, pace, stopped), forward(b, a, pace, stopped)])
+      await Promise.all([forward(a, b, rateLimit, stopped), forward(b, a, rateLimit, stopped)])
     } catch (error) {
-      cut(error as Error)
+      abortBoth(error as Error)
     } finally {
       stopped.removeEventListener('abort', onStopped)
       for (const end of ends) {
-        const left = (relayed.get(end) ?? 1) - 1
-        if (left > 0) relayed.set(end, left)
-        else relayed.delete(end)
+        const remaining = (circuitCounts.get(end) ?? 1) - 1
+        if (remaining > 0) circuitCounts.set(end, remaining)
+        else circuitCounts.delete(end)
       }
     }
   }
 
   const serve = async (stream: Stream, connection: Connection, stopped: AbortSignal): Promise<void> => {
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(REQUEST_MS)])
+    const signal = AbortSignal.any([stopped, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
     const frames = framesOf(stream)
-    const answer = async (bytes: Uint8Array): Promise<void> => {
+    const respond = async (bytes: Uint8Array): Promise<void> => {
       await frames.write(bytes, { signal })
       await stream.close({ signal })
     }
@@ -144,12 +147,12 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
       const request = decodeHopRequest((await frames.read({ signal })).subarray())
       // Chained relays would hide the real client.
       if (isRelayed(connection.remoteAddr) || bans.isBanned(connection.remotePeer.toString()))
-        return await answer(encodeHopStatus(RelayStatus.permissionDenied))
-      if (request.type === 'unknown') return await answer(encodeHopStatus(RelayStatus.unexpectedMessage))
-      if (request.type === 'reserve') return await answer(await reserve(connection))
+        return await respond(encodeHopStatus(RelayStatus.permissionDenied))
+      if (request.type === 'unknown') return await respond(encodeHopStatus(RelayStatus.unexpectedMessage))
+      if (request.type === 'reserve') return await respond(await reserve(connection))
       const peer = peerOf(request.peer)
       const target = await openStopStream(connection, peer, signal)
-      if (typeof target === 'number') return await answer(encodeHopStatus(target))
+      if (typeof target === 'number') return await respond(encodeHopStatus(target))
       await frames.write(encodeHopStatus(RelayStatus.ok), { signal })
       await bridge(frames.unwrap(), target, [connection.remotePeer.toString(), peer.toString()], stopped)
     } catch (error) {
@@ -164,8 +167,8 @@ export function createRelayServer(node: SwarmLibp2p, options: RelayServerOptions
       running = new AbortController()
       const { signal } = running
       await node.handle(HOP_PROTOCOL, (stream, connection) => void serve(stream, connection, signal), {
-        maxInboundStreams: MAX_RELAYED,
-        maxOutboundStreams: MAX_RELAYED
+        maxInboundStreams: MAX_RELAY_CIRCUITS,
+        maxOutboundStreams: MAX_RELAY_CIRCUITS
       })
     },
     /** Ends all relayed connections. */
@@ -191,9 +194,9 @@ function framesOf(stream: Stream): LengthPrefixedStream<Stream> {
   return lpStream(stream, { maxDataLength: MAX_RELAY_MESSAGE_BYTES })
 }
 
-async function forward(from: Stream, to: Stream, pace: Pace, signal: AbortSignal): Promise<void> {
+async function forward(from: Stream, to: Stream, rateLimit: RateLimiter, signal: AbortSignal): Promise<void> {
   for await (const chunk of chunks(from)) {
-    await pace(chunk.byteLength, signal)
+    await rateLimit(chunk.byteLength, signal)
     await sendAll(to, chunk, signal)
   }
   await to.close({ signal })

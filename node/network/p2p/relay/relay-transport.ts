@@ -15,7 +15,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { addressKind, isWebSocket, withoutPeer } from '../addresses.ts'
 import type { TransportFactory } from '../swarm-libp2p.ts'
-import { HOP_PROTOCOL, MAX_RELAYED, STOP_PROTOCOL } from './relay-wire.ts'
+import { HOP_PROTOCOL, MAX_RELAY_CIRCUITS, STOP_PROTOCOL } from './relay-wire.ts'
 
 /** The listen address for relayed connections. It yields no dialable address until there is a reservation. */
 export const RELAYED_LISTEN_ADDRESS = '/p2p-circuit'
@@ -62,13 +62,13 @@ const NO_DISCOVERY = { has: () => true, add: () => undefined, remove: () => unde
 export function createRelayTransport(): { transport: TransportFactory; reservations: Reservations } {
   const relays = new Map<PeerId, Multiaddr>()
   /** Relays with a pending reservation request. */
-  const asked = new Set<PeerId>()
+  const pendingRelays = new Set<PeerId>()
   let store: ReservationStore | undefined
-  let update = (): void => undefined
+  let notifyChange = (): void => undefined
   let onChange = (): void => undefined
 
   const transport: TransportFactory = (components) => {
-    const made = circuitRelayTransport({ discoveryFilter: NO_DISCOVERY })(components) as Transport & {
+    const circuitTransport = circuitRelayTransport({ discoveryFilter: NO_DISCOVERY })(components) as Transport & {
       reservationStore?: ReservationStore
     }
     // libp2p 3.3.11 appends each inbound stream's handler to the returned array, so return a copy.
@@ -76,55 +76,59 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
     const middleware = registrar.getMiddleware.bind(registrar)
     registrar.getMiddleware = (protocol) => [...middleware(protocol)]
     for (const protocol of [HOP_PROTOCOL, STOP_PROTOCOL]) registrar.use(protocol, [dropLateWrites])
-    store = made.reservationStore
+    store = circuitTransport.reservationStore
     if (store === undefined) throw new Error('this version of circuit-relay-v2 has other internals')
-    const listener = new RelayedAddresses(() => [...relays.values()])
-    const dial = made.dial.bind(made)
+    const listener = new RelayListener(() => [...relays.values()])
+    const dial = circuitTransport.dial.bind(circuitTransport)
     // The transport passes the dial options on to its hop streams, so the stream limit is set there.
-    const limits = { maxOutboundStreams: MAX_RELAYED }
-    made.dial = async (address, options) => await dial(address, { ...options, ...limits })
-    made.createListener = () => listener
-    made.listenFilter = (addresses) => addresses.filter((address) => address.toString() === RELAYED_LISTEN_ADDRESS)
-    update = () => {
+    const limits = { maxOutboundStreams: MAX_RELAY_CIRCUITS }
+    circuitTransport.dial = async (address, options) => await dial(address, { ...options, ...limits })
+    circuitTransport.createListener = () => listener
+    circuitTransport.listenFilter = (addresses) =>
+      addresses.filter((address) => address.toString() === RELAYED_LISTEN_ADDRESS)
+    notifyChange = () => {
       listener.safeDispatchEvent('listening')
       onChange()
     }
     store.addEventListener('relay:created-reservation', ({ detail: { relay } }) => {
       // `clear` may have been called while the request was pending.
-      if (!asked.has(relay.toString()) && !relays.has(relay.toString())) {
+      if (!pendingRelays.has(relay.toString()) && !relays.has(relay.toString())) {
         if (relays.size === 0) store?.cancelReservations()
         return
       }
-      const address = addressThrough(relay.toString(), store?.getReservation(peerIdFromString(relay.toString()))?.addrs)
+      const address = circuitAddressAt(
+        relay.toString(),
+        store?.getReservation(peerIdFromString(relay.toString()))?.addrs
+      )
       if (address === undefined || relays.get(relay.toString())?.equals(address) === true) return
       relays.set(relay.toString(), address)
       // libp2p announces only confirmed public addresses, and the reservation confirms this one.
       components.addressManager.confirmObservedAddr(address, { type: 'transport' })
-      update()
+      notifyChange()
     })
     store.addEventListener('relay:removed', ({ detail: { relay } }) => {
-      if (relays.delete(relay.toString())) update()
+      if (relays.delete(relay.toString())) notifyChange()
     })
-    return made
+    return circuitTransport
   }
 
   return {
     transport,
     reservations: {
       add: async (relay) => {
-        asked.add(relay)
-        await store?.addRelay(peerIdFromString(relay), 'configured').finally(() => asked.delete(relay))
+        pendingRelays.add(relay)
+        await store?.addRelay(peerIdFromString(relay), 'configured').finally(() => pendingRelays.delete(relay))
       },
       relays: () => [...relays.keys()],
       onChange: (handler) => {
         onChange = handler
       },
       clear: () => {
-        asked.clear()
+        pendingRelays.clear()
         store?.cancelReservations()
         if (relays.size === 0) return
         relays.clear()
-        update()
+        notifyChange()
       }
     }
   }
@@ -134,16 +138,17 @@ export function createRelayTransport(): { transport: TransportFactory; reservati
  * This node's circuit address at a relay. Adverts and offers have little space, so only one is kept: a public one if
  * possible, or else the first, which is the one that this node is connected to.
  */
-function addressThrough(relay: PeerId, addrs: readonly Uint8Array[] = []): Multiaddr | undefined {
-  const known = addrs.map((bytes) => multiaddr(bytes))
+function circuitAddressAt(relay: PeerId, addrs: readonly Uint8Array[] = []): Multiaddr | undefined {
+  const addresses = addrs.map((bytes) => multiaddr(bytes))
   const isGlobal = (address: Multiaddr): boolean => ['public', 'name'].includes(addressKind(address))
   const isPublicTcp = (address: Multiaddr): boolean => addressKind(address) === 'public' && !isWebSocket(address)
-  const best = known.find(isPublicTcp) ?? (known.some(isWebSocket) ? known.find(isGlobal) : undefined) ?? known[0]
+  const best =
+    addresses.find(isPublicTcp) ?? (addresses.some(isWebSocket) ? addresses.find(isGlobal) : undefined) ?? addresses[0]
   return best && multiaddr(`${withoutPeer(best)}/p2p/${relay}/p2p-circuit`)
 }
 
 /** One listener for all relays. The library creates one per relay, and leaks it when the relay is gone. */
-class RelayedAddresses extends TypedEventEmitter<ListenerEvents> implements Listener {
+class RelayListener extends TypedEventEmitter<ListenerEvents> implements Listener {
   readonly #addresses: () => Multiaddr[]
 
   constructor(addresses: () => Multiaddr[]) {

@@ -4,11 +4,11 @@ import type { AbortOptions } from '@libp2p/interface'
 import { AbstractMultiaddrConnection, type AbstractMultiaddrConnectionInit, type SendResult } from '@libp2p/utils'
 import type { WebSocket } from 'ws'
 
-/** Bounds memory use: a message is buffered whole, even before its sender is authenticated. */
+/** Bounds memory use: each message is buffered in full, even before its sender is authenticated. */
 const MAX_MESSAGE_BYTES = 1024 * 1024
 const MAX_BUFFERED_BYTES = 256 * 1024
 
-/** Encrypted bytes do not compress. */
+/** Compression is off, because encrypted bytes do not compress. */
 export const SOCKET_OPTIONS = { perMessageDeflate: false, maxPayload: MAX_MESSAGE_BYTES } as const
 
 export class WebSocketConnection extends AbstractMultiaddrConnection {
@@ -43,7 +43,7 @@ export class WebSocketConnection extends AbstractMultiaddrConnection {
     return { sentBytes: message.length, canSendMore: !this.#isFull }
   }
 
-  /** `ws` destroys the socket if the other side does not answer within 30 s. */
+  /** `ws` destroys the socket if the peer does not respond within 30 s. */
   async sendClose({ signal }: AbortOptions = {}): Promise<void> {
     if (this.#socket.readyState === this.#socket.CLOSED) return
     this.#socket.close()

@@ -10,10 +10,10 @@ import { reasonOf, WebSocketError } from '../errors.ts'
 import { SOCKET_OPTIONS } from './connection.ts'
 import { authorityOf, proxyFor, tunnel } from './proxy.ts'
 
-/** Parsing all certificate authorities takes too long to repeat for each dial. */
+/** A cache of TLS contexts, because parsing all CA certificates is too slow to repeat for each dial. */
 const contexts = new WeakMap<NodeJS.ProcessEnv, SecureContext>()
 
-function trustOf(env: NodeJS.ProcessEnv): SecureContext {
+function secureContextFor(env: NodeJS.ProcessEnv): SecureContext {
   const context = contexts.get(env) ?? createSecureContext(trustedCertificates(env))
   contexts.set(env, context)
   return context
@@ -30,22 +30,24 @@ export async function openWebSocket(
   const url = URL.parse(`${hasTls(address) ? 'wss' : 'ws'}://${authority}`)
   // The host name is untrusted, and ends up in HTTP requests.
   if (url === null || !/^[\w.:-]+$/.test(host)) throw new WebSocketError('its host name is not valid')
-  const secureContext = hasTls(address) ? trustOf(env) : undefined
+  const secureContext = hasTls(address) ? secureContextFor(env) : undefined
   const proxy = proxyFor({ host, port }, env)
-  const raw =
-    proxy === undefined ? connect({ host, port }) : await tunnel(proxy, { host, port }, () => trustOf(env), signal)
-  raw.setNoDelay().on('error', () => {})
+  const tcpSocket =
+    proxy === undefined
+      ? connect({ host, port })
+      : await tunnel(proxy, { host, port }, () => secureContextFor(env), signal)
+  tcpSocket.setNoDelay().on('error', () => {})
   const socket =
     secureContext === undefined
-      ? raw
-      : connectTls({ socket: raw, host, secureContext, ...(isIP(host) === 0 && { servername: host }) })
+      ? tcpSocket
+      : connectTls({ socket: tcpSocket, host, secureContext, ...(isIP(host) === 0 && { servername: host }) })
   const webSocket = new WebSocket(url, { ...SOCKET_OPTIONS, createConnection: () => socket }).on('error', () => {})
   try {
     await once(webSocket, 'open', { signal })
     return webSocket
   } catch (cause) {
     webSocket.terminate()
-    raw.destroy()
+    tcpSocket.destroy()
     const reason = signal.aborted ? 'no response in time' : reasonOf(cause)
     throw new WebSocketError(
       socket instanceof TLSSocket && socket.authorizationError

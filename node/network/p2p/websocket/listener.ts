@@ -16,9 +16,13 @@ import { SOCKET_OPTIONS, WebSocketConnection } from './connection.ts'
 import { readInherited, takeSocket } from '../../../machine/privileged/monitor/inherited.ts'
 
 /** Timeout for the TLS handshake, and for the HTTP request. */
-const OPEN_MS = 10_000
-const TIMEOUTS = { headersTimeout: OPEN_MS, requestTimeout: OPEN_MS, connectionsCheckingInterval: OPEN_MS }
-/** Certificates are renewed while the node runs. */
+const OPEN_TIMEOUT_MS = 10_000
+const TIMEOUTS = {
+  headersTimeout: OPEN_TIMEOUT_MS,
+  requestTimeout: OPEN_TIMEOUT_MS,
+  connectionsCheckingInterval: OPEN_TIMEOUT_MS
+}
+/** How often the certificate is reloaded, because it may be renewed while the node runs. */
 const RELOAD_MS = 600_000
 
 export interface CertificateFiles {
@@ -32,7 +36,7 @@ interface ListenerOptions extends CertificateFiles {
   maxSockets: number
 }
 
-/** @throws AddressError */
+/** Checks that a TLS listen address has a valid certificate and an announced TLS address. @throws AddressError */
 export function checkTlsSettings(
   files: CertificateFiles,
   listen: readonly Multiaddr[],
@@ -67,7 +71,7 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
   readonly #sockets = new Set<Socket>()
   #server: Server | undefined
   #address: Multiaddr | undefined
-  #reloading: NodeJS.Timeout | undefined
+  #reloadTimer: NodeJS.Timeout | undefined
 
   constructor(options: ListenerOptions) {
     super()
@@ -82,16 +86,16 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
     this.#server = server
     this.#address = address
     server.maxConnections = this.#options.maxSockets
-    server.setTimeout(OPEN_MS)
+    server.setTimeout(OPEN_TIMEOUT_MS)
     server.on('connection', (socket) => this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket))))
-    server.on('request', refuse)
+    server.on('request', rejectPlainHttp)
     server.on('upgrade', (request, socket, head) =>
-      webSockets.handleUpgrade(request, socket, head, (opened) => {
+      webSockets.handleUpgrade(request, socket, head, (webSocket) => {
         this.#accept(
-          opened.on('error', () => {}),
+          webSocket.on('error', () => {}),
           request,
           isProxied
-        ).catch(() => opened.terminate())
+        ).catch(() => webSocket.terminate())
       })
     )
     server.on('error', (error) => this.#options.log.error('%e', error))
@@ -100,8 +104,12 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
   }
 
   #tlsServer(): Server {
-    const server = createTlsServer({ ...TIMEOUTS, handshakeTimeout: OPEN_MS, ...readCertificate(this.#options) })
-    this.#reloading = setInterval(() => {
+    const server = createTlsServer({
+      ...TIMEOUTS,
+      handshakeTimeout: OPEN_TIMEOUT_MS,
+      ...readCertificate(this.#options)
+    })
+    this.#reloadTimer = setInterval(() => {
       try {
         server.setSecureContext(readCertificate(this.#options))
       } catch {
@@ -121,7 +129,7 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
     const host = isProxied && isIP(forwarded) !== 0 ? forwarded : remoteAddress
     const remoteAddr = ipPortToMultiaddr(host, remotePort).encapsulate('/ws')
     const connection = new WebSocketConnection(socket, { remoteAddr, direction: 'inbound', log })
-    await upgrader.upgradeInbound(connection, { signal: AbortSignal.timeout(OPEN_MS) })
+    await upgrader.upgradeInbound(connection, { signal: AbortSignal.timeout(OPEN_TIMEOUT_MS) })
   }
 
   /** A TLS listener reports no addresses, because its certificate is valid only for the announced name. */
@@ -134,13 +142,13 @@ export class WebSocketListener extends TypedEventEmitter<ListenerEvents> impleme
   updateAnnounceAddrs(): void {}
 
   async close(): Promise<void> {
-    clearInterval(this.#reloading)
+    clearInterval(this.#reloadTimer)
     this.#server?.close()
     for (const socket of this.#sockets) socket.destroy()
     this.safeDispatchEvent('close')
   }
 }
 
-function refuse(_: IncomingMessage, response: ServerResponse): void {
+function rejectPlainHttp(_: IncomingMessage, response: ServerResponse): void {
   response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end('This address accepts only WebSockets.\n')
 }

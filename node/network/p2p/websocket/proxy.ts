@@ -16,33 +16,33 @@ export interface Target {
   port: number
 }
 
-const EXAMPLE = 'HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT, with special characters percent-encoded'
+const PROXY_EXAMPLE = 'HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT, with special characters percent-encoded'
 
 export function authorityOf({ host, port }: Target): string {
   return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`
 }
 
-/** Undefined if the target is dialed directly. @throws WebSocketError */
+/** The proxy for `target`, or undefined if it is dialed directly. @throws WebSocketError */
 export function proxyFor(target: Target, env: NodeJS.ProcessEnv): URL | undefined {
   const text = (env['https_proxy'] || env['HTTPS_PROXY'] || '').trim()
   const exceptions = (env['no_proxy'] || env['NO_PROXY'] || '').toLowerCase().match(/[^\s,]+/g) ?? []
   const isLocal = isIP(target.host) === 0 ? target.host === 'localhost' : ipKind(target.host) === 'loopback'
-  if (text === '' || isLocal || exceptions.some((entry) => matches(entry, target))) return undefined
+  if (text === '' || isLocal || exceptions.some((entry) => matchesNoProxyEntry(entry, target))) return undefined
   const url = URL.parse(text.includes('://') ? text : `http://${text}`)
   // With an unescaped / or # in the password, the credentials would be parsed as the host.
   if (url === null || !/^https?:$/.test(url.protocol) || url.pathname + url.search + url.hash !== '/')
-    throw new WebSocketError(`HTTPS_PROXY is not the URL of an HTTP proxy; use ${EXAMPLE}`)
+    throw new WebSocketError(`HTTPS_PROXY is not the URL of an HTTP proxy; use ${PROXY_EXAMPLE}`)
   return url
 }
 
-function matches(entry: string, { host, port }: Target): boolean {
+function matchesNoProxyEntry(entry: string, { host, port }: Target): boolean {
   if (entry === '*') return true
-  const [, name = entry, ownPort = port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? []
-  if (Number(ownPort) !== port) return false
+  const [, name = entry, entryPort = port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? []
+  if (Number(entryPort) !== port) return false
   if (isIP(host) === 0) return `.${host.toLowerCase().replace(/\.$/, '')}`.endsWith(`.${name.replace(/^\*?\./, '')}`)
-  const [family, allBits] = isIP(host) === 6 ? (['ipv6', 128] as const) : (['ipv4', 32] as const)
-  const [, network = '', bits = allBits] = /^\[?([^\]/]*)\]?(?:\/(\d+))?$/.exec(name) ?? []
-  if (isIP(network) !== isIP(host) || Number(bits) > allBits) return false
+  const [family, maxPrefixBits] = isIP(host) === 6 ? (['ipv6', 128] as const) : (['ipv4', 32] as const)
+  const [, network = '', bits = maxPrefixBits] = /^\[?([^\]/]*)\]?(?:\/(\d+))?$/.exec(name) ?? []
+  if (isIP(network) !== isIP(host) || Number(bits) > maxPrefixBits) return false
   const range = new BlockList()
   range.addSubnet(network, Number(bits), family)
   return range.check(host, family)
@@ -52,15 +52,15 @@ function matches(entry: string, { host, port }: Target): boolean {
 export async function tunnel(
   proxy: URL,
   target: Target,
-  trust: () => SecureContext,
+  getSecureContext: () => SecureContext,
   signal: AbortSignal
 ): Promise<Socket> {
   const path = authorityOf(target)
-  const login = percentDecoded(`${proxy.username}:${proxy.password}`)
-  const hasLogin = login !== ':'
+  const credentials = percentDecoded(`${proxy.username}:${proxy.password}`)
+  const hasCredentials = credentials !== ':'
   const headers = {
     host: path,
-    ...(hasLogin && { 'proxy-authorization': `Basic ${Buffer.from(login).toString('base64')}` })
+    ...(hasCredentials && { 'proxy-authorization': `Basic ${Buffer.from(credentials).toString('base64')}` })
   }
   const isTls = proxy.protocol === 'https:'
   // Without a server name, the proxy's certificate would be checked against the Host header.
@@ -70,7 +70,7 @@ export async function tunnel(
     path,
     headers,
     agent: false,
-    ...(isTls && { servername, secureContext: trust() })
+    ...(isTls && { servername, secureContext: getSecureContext() })
   }
   const request = (isTls ? httpsRequest : httpRequest)(proxy.origin, options)
     .on('error', () => {})
@@ -85,13 +85,13 @@ export async function tunnel(
   })) as [IncomingMessage, Socket]
   if (statusCode >= 200 && statusCode < 300) return socket
   socket.destroy()
-  throw new WebSocketError(`the proxy ${proxy.host} ${refusal(statusCode, path, hasLogin)}`)
+  throw new WebSocketError(`the proxy ${proxy.host} ${describeRefusal(statusCode, path, hasCredentials)}`)
 }
 
-function refusal(status: number, path: string, hasLogin: boolean): string {
+function describeRefusal(status: number, path: string, hasCredentials: boolean): string {
   // tinyproxy answers a wrong password with 401.
   if (status === 407 || status === 401)
-    return `${hasLogin ? 'rejected the user name or password' : 'requires a user name and password'} (HTTP ${status}); start the node with ${EXAMPLE}`
+    return `${hasCredentials ? 'rejected the user name or password' : 'requires a user name and password'} (HTTP ${status}); start the node with ${PROXY_EXAMPLE}`
   return status === 403
     ? `forbids connections to ${path} (HTTP 403); ask its administrator, or add the host to NO_PROXY if it can be reached directly`
     : `could not connect to ${path} (HTTP ${status})`

@@ -29,19 +29,19 @@ export async function createWebSockets(
   { env = {}, ...files }: WebSocketOptions,
   { listen, announce, maxSockets }: { listen: readonly Multiaddr[]; announce: readonly Multiaddr[]; maxSockets: number }
 ): Promise<WebSockets> {
-  const listening = listen.some(isWebSocket) ? await import('./listener.ts') : undefined
-  listening?.checkTlsSettings(files, listen, announce)
+  const listenerModule = listen.some(isWebSocket) ? await import('./listener.ts') : undefined
+  listenerModule?.checkTlsSettings(files, listen, announce)
   const failures = new RecentMap<string, string>(MAX_FAILURES)
   const transport: TransportFactory = ({ logger }) => {
     const log = logger.forComponent('swarm:websocket')
-    const made: Transport = {
+    const webSocketTransport: Transport = {
       [transportSymbol]: true,
       [Symbol.toStringTag]: 'websocket',
       dialFilter: (addresses) => addresses.filter(isWebSocket),
       listenFilter: (addresses) => addresses.filter(isWebSocket),
       createListener({ upgrader }) {
-        if (listening === undefined) throw new Error('this node has no WebSocket address to listen on')
-        return new listening.WebSocketListener({ ...files, upgrader, log, maxSockets })
+        if (listenerModule === undefined) throw new Error('this node has no WebSocket address to listen on')
+        return new listenerModule.WebSocketListener({ ...files, upgrader, log, maxSockets })
       },
       async dial(remoteAddr, options) {
         const [{ openWebSocket }, { WebSocketConnection }] = await Promise.all([
@@ -60,7 +60,7 @@ export async function createWebSockets(
         })
       }
     }
-    return made
+    return webSocketTransport
   }
   return {
     transport,

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { affordable, type Cost, hourlyCost, priceLimit } from './budget.ts'
+import { affordableReplicas, type Cost, hourlyCost, priceLimit } from './budget.ts'
 
 const needs = { gpus: undefined, nodes: 2, maxPriceMicroPerGpuHour: 0 }
 const settled = (mostMicro: number): Cost => ({ mostMicro, isSettled: true })
@@ -26,10 +26,10 @@ test('the next replica may cost what is left, however many providers and GPUs it
 })
 
 test('so many replicas are affordable as the dearest one allows', (t) => {
-  t.is(affordable(undefined, [settled(900)]), Infinity)
-  t.is(affordable(1000, []), Infinity, 'nobody knows yet what one costs')
-  t.is(affordable(1000, [settled(300), settled(200)]), 3)
-  t.is(affordable(1000, [settled(0)]), Infinity)
-  t.is(affordable(1000, [settled(300), open(Infinity)]), 2, 'found after a restart of the node')
-  t.is(affordable(100, [settled(300), settled(300)]), 0, 'the budget is smaller than before')
+  t.is(affordableReplicas(undefined, [settled(900)]), Infinity)
+  t.is(affordableReplicas(1000, []), Infinity, 'nobody knows yet what one costs')
+  t.is(affordableReplicas(1000, [settled(300), settled(200)]), 3)
+  t.is(affordableReplicas(1000, [settled(0)]), Infinity)
+  t.is(affordableReplicas(1000, [settled(300), open(Infinity)]), 2, 'found after a restart of the node')
+  t.is(affordableReplicas(100, [settled(300), settled(300)]), 0, 'the budget is smaller than before')
 })

@@ -1,4 +1,4 @@
-/** Keeps the replicas of a service within what they may cost in an hour. Prices are in millionths of the budget's unit. */
+/** Keeps a service's replicas within its hourly budget. Prices are in millionths of the budget's currency. */
 import type { Requirements } from '../../../../protocol/messages/messages.ts'
 import type { JobMember } from '../../../jobs/job.ts'
 import type { Currency } from '../../../../protocol/messages/payment.ts'
@@ -6,19 +6,22 @@ import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
 import { paidUnits } from '../../../jobs/prices/units.ts'
 import type { ReplicaSetPlan } from './plan.ts'
 
-/** A new replica may cost so much more than the dearest one that runs. So several can start at one time. */
-const DEARER = 1.5
+/**
+ * A new replica may cost at most this multiple of the most expensive running one. It thus does not reserve the whole
+ * budget, and several can start at once.
+ */
+const MAX_PRICE_RATIO = 1.5
 
 export type Billing = Pick<JobMember, 'units' | 'priceMicroPerGpuHour' | 'payment'>
 
-/** What providers bill for an hour in one currency, or else in credits. */
+/** The hourly cost of the members that bill in `currency`, or in credits if it is undefined. */
 export function hourlyCost(members: readonly Billing[], currency?: Currency): number {
   return members
     .filter(({ payment }) => payment?.currency === currency)
     .reduce((sum, { units, priceMicroPerGpuHour }) => sum + units.length * priceMicroPerGpuHour, 0)
 }
 
-/** Whether a replica from before a change of the budget is billed in a unit that the budget does not count. */
+/** Whether a replica that started before the budget changed is billed in a currency that the budget does not cover. */
 export function evadesBudget({ budgetMicroPerHour, job }: ReplicaSetPlan, members: readonly Billing[] = []): boolean {
   if (budgetMicroPerHour === undefined) return false
   return members.some(
@@ -26,46 +29,46 @@ export function evadesBudget({ budgetMicroPerHour, job }: ReplicaSetPlan, member
   )
 }
 
-/** A replica that is not over. */
+/** The cost of a replica that has not ended. */
 export interface Cost {
-  /** The most that it may cost in an hour. */
+  /** Its maximum cost per hour. */
   mostMicro: number
-  /** Whether its providers are known for good, and so its price. */
+  /** Whether its providers, and therefore its price, are final. */
   isSettled: boolean
 }
 
-/** How many replicas the budget allows, if new ones cost as much as the dearest one that runs. */
-export function affordable(budgetMicro: number | undefined, costs: readonly Cost[]): number {
+/** How many replicas the budget allows, if new ones cost as much as the most expensive running one. */
+export function affordableReplicas(budgetMicro: number | undefined, costs: readonly Cost[]): number {
   if (budgetMicro === undefined) return Infinity
-  // After a restart of the node, the prices of its replicas are not known at once.
-  if (spent(costs) === Infinity) return costs.length
-  const dearest = dearestOf(costs)
-  return dearest === 0 ? Infinity : costs.length + Math.floor((budgetMicro - spent(costs)) / dearest)
+  // After a node restart, the prices of its replicas are not known immediately.
+  if (committedCost(costs) === Infinity) return costs.length
+  const highestCost = highestSettledCost(costs)
+  return highestCost === 0 ? Infinity : costs.length + Math.floor((budgetMicro - committedCost(costs)) / highestCost)
 }
 
 /**
- * The highest price of a GPU hour for the next replica, so that the budget holds whichever provider takes it. 0: any price.
- * Undefined if nothing is left.
+ * The maximum price per GPU hour for the next replica, so that the budget holds whichever provider runs it. 0 means any
+ * price. Undefined if the budget is exhausted.
  */
 export function priceLimit(
   budgetMicro: number | undefined,
   costs: readonly Cost[],
   needs: Pick<Requirements, 'gpus' | 'nodes' | 'maxPriceMicroPerGpuHour'>
 ): number | undefined {
-  const own = needs.maxPriceMicroPerGpuHour
-  if (budgetMicro === undefined) return own
-  const dearest = dearestOf(costs)
-  const leftMicro = budgetMicro - spent(costs)
-  const most = dearest === 0 ? leftMicro : Math.min(leftMicro, dearest * DEARER)
-  const limit = Math.floor(most / paidUnits(needs))
+  const jobMaxPrice = needs.maxPriceMicroPerGpuHour
+  if (budgetMicro === undefined) return jobMaxPrice
+  const highestCost = highestSettledCost(costs)
+  const remainingMicro = budgetMicro - committedCost(costs)
+  const maxCostMicro = highestCost === 0 ? remainingMicro : Math.min(remainingMicro, highestCost * MAX_PRICE_RATIO)
+  const limit = Math.floor(maxCostMicro / paidUnits(needs))
   if (limit <= 0) return undefined
-  return own === 0 ? limit : Math.min(own, limit)
+  return jobMaxPrice === 0 ? limit : Math.min(jobMaxPrice, limit)
 }
 
-export function spent(costs: readonly Cost[]): number {
+export function committedCost(costs: readonly Cost[]): number {
   return costs.reduce((sum, { mostMicro }) => sum + mostMicro, 0)
 }
 
-function dearestOf(costs: readonly Cost[]): number {
+function highestSettledCost(costs: readonly Cost[]): number {
   return Math.max(0, ...costs.flatMap(({ mostMicro, isSettled }) => (isSettled ? [mostMicro] : [])))
 }

@@ -1,4 +1,4 @@
-/** HTTP connections to the port of a replica. Each is a stream through its provider's node, and is used again. */
+/** A pool of keep-alive HTTP connections to a replica. Each is a stream through its provider's node. */
 import { Agent, type ClientRequest, type IncomingMessage, request, type RequestOptions } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
@@ -8,28 +8,31 @@ import type { SwarmNode } from '../../../jobs/node.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
 import type { ReplicaSetPlan } from './plan.ts'
 
-/** The longest wait for a connection to a replica that was ready before. Others may wait in line for as long as this works. */
+/**
+ * The connect timeout for a replica that has been ready before. Queued attempts keep waiting as long as other
+ * connections succeed.
+ */
 const CONNECT_MS = 5_000
 /**
- * The same if another replica could answer. Only the connection has to be there by then: how long the program takes to answer says
- * nothing about whether it is still there.
+ * The connect timeout if another replica could serve the request. It covers only the connection, because the program's
+ * response time does not show whether it is alive.
  */
-const HURRIED_CONNECT_MS = 1_000
-/** Connections that are opened at the same time. A provider refuses more than 16, among them those for logs. */
+const FAILOVER_CONNECT_MS = 1_000
+/** The limit on concurrent connection attempts. A provider refuses more than 16, including those for logs. */
 const MAX_OPENING = 12
-/** Idle connections that are kept. A burst opens more, and they close after it. */
+/** The limit on idle connections. A burst opens more, which are closed afterwards. */
 const MAX_IDLE = 32
 
 type Plan = Pick<ReplicaSetPlan, 'port' | 'job'>
 
-/** What a request to a replica needs. */
-export interface Asked {
+/** An HTTP request to a replica. */
+export interface ReplicaRequest {
   method: string
   path: string
   headers: Record<string, string | string[]>
   body: Buffer
   signal: AbortSignal
-  /** Whether another replica could answer, so that nothing is gained by waiting until a lost one is back. */
+  /** Whether another replica could serve the request. If so, there is no point in waiting for a lost one to return. */
   hasOthers?: boolean | undefined
 }
 
@@ -37,34 +40,35 @@ export interface Asked {
 export class Connections {
   readonly #agent: ReplicaAgent
 
-  /** @param waitMs how long one connection may take to open */
+  /** @param waitMs the connect timeout */
   constructor(connect: () => Promise<Duplex>, waitMs = CONNECT_MS) {
     this.#agent = new ReplicaAgent(connect, waitMs)
   }
 
-  /** To the program of a replica. If each of its providers runs the program, that of rank 0 answers for all. */
+  /** Creates the pool for a replica. If the program runs on each of its providers, rank 0 serves all requests. */
   static toReplica(node: Pick<SwarmNode, 'openPort'>, job: JobId, { port, job: { needs, split } }: Plan): Connections {
     const rank = needs.perNode || split !== undefined ? 0 : undefined
     return new Connections(async () => await node.openPort(job, { port, rank, waitMs: CONNECT_MS }))
   }
 
-  /** Resolves with the head of the answer. Its body has to be read or destroyed. */
-  async ask(asked: Asked): Promise<IncomingMessage> {
+  /** Sends a request, and resolves once the response headers arrive. The caller must read or destroy the body. */
+  async ask(replicaRequest: ReplicaRequest): Promise<IncomingMessage> {
     for (;;) {
       try {
-        return await this.#send(asked)
+        return await this.#send(replicaRequest)
       } catch (error) {
-        if (!(error instanceof StaleConnection) || asked.signal.aborted) throw error
-        // The node on the other side is gone. To connect to it again takes seconds, and mostly fails.
-        if (asked.hasOthers === true && !isCut(error.cause)) throw error.cause
-        // Many servers close idle connections after a few seconds, sometimes just when the next request comes.
-        // The others are as old. A new one tells whether the program cannot cope with this request.
+        if (!(error instanceof StaleConnection) || replicaRequest.signal.aborted) throw error
+        // The provider's node is gone. Reconnecting takes seconds, and usually fails.
+        if (replicaRequest.hasOthers === true && !isConnectionBrokenError(error.cause)) throw error.cause
+        // Many servers close idle connections after a few seconds, sometimes just as the next request arrives. The
+        // other idle connections are equally old, so retry on a new one. If that fails too, the request itself is the
+        // cause.
         this.#agent.closeIdle()
       }
     }
   }
 
-  /** Whether the server still takes connections. */
+  /** Whether the server still accepts connections. */
   async isThere(): Promise<boolean> {
     try {
       const stream = await this.#agent.open()
@@ -72,7 +76,7 @@ export class Connections {
       stream.destroy()
       return true
     } catch (error) {
-      return isFull(error)
+      return isConnectionLimitError(error)
     }
   }
 
@@ -80,68 +84,75 @@ export class Connections {
     this.#agent.destroy()
   }
 
-  /** Calls `giveUp` if no connection opens for a request. One that waits in line behind others that do is left alone. */
-  #hurry(sent: ClientRequest, giveUp: () => void): void {
-    let before = this.#agent.opened
-    const look = (): void => {
-      if (this.#agent.opened === before) return giveUp()
-      before = this.#agent.opened
+  /**
+   * Calls `giveUp` if a request gets no connection in time. The timeout is extended as long as other connections are
+   * being opened.
+   */
+  #limitConnectTime(outgoing: ClientRequest, giveUp: () => void): void {
+    let lastOpenedCount = this.#agent.openedCount
+    const checkProgress = (): void => {
+      if (this.#agent.openedCount === lastOpenedCount) return giveUp()
+      lastOpenedCount = this.#agent.openedCount
       timer.refresh()
     }
-    const timer = setTimeout(look, HURRIED_CONNECT_MS)
-    for (const event of ['socket', 'close']) sent.once(event, () => clearTimeout(timer))
+    const timer = setTimeout(checkProgress, FAILOVER_CONNECT_MS)
+    for (const event of ['socket', 'close']) outgoing.once(event, () => clearTimeout(timer))
   }
 
-  async #send({ method, path, headers, body, signal, hasOthers }: Asked): Promise<IncomingMessage> {
+  async #send({ method, path, headers, body, signal, hasOthers }: ReplicaRequest): Promise<IncomingMessage> {
     const length = body.length > 0 || method === 'POST' ? { 'content-length': String(body.length) } : {}
-    const sent = request({ agent: this.#agent, method, path, headers: { ...headers, ...length } })
+    const outgoing = request({ agent: this.#agent, method, path, headers: { ...headers, ...length } })
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
     const giveUp = (why: string): void => {
-      // While there is no connection yet, Node says nothing of this.
+      // Node.js emits no error for a request that is destroyed before it has a socket.
       reject(new Error(why))
-      sent.destroy()
+      outgoing.destroy()
     }
-    follow(signal, sent, () => giveUp('the request was aborted'))
-    if (hasOthers === true && !sent.reusedSocket) this.#hurry(sent, () => giveUp('the connection timed out'))
-    let answer: IncomingMessage | undefined
-    sent.on('response', (response) => {
-      answer = response
+    onAbort(signal, outgoing, () => giveUp('the request was aborted'))
+    if (hasOthers === true && !outgoing.reusedSocket)
+      this.#limitConnectTime(outgoing, () => giveUp('the connection timed out'))
+    let activeResponse: IncomingMessage | undefined
+    outgoing.on('response', (response) => {
+      activeResponse = response
       resolve(response)
     })
-    sent.on('error', (error) => {
-      // Without a length, Node takes any end of the connection for the end of the answer.
-      answer?.destroy(error)
-      reject(sent.reusedSocket ? new StaleConnection(error.message, { cause: error }) : error)
+    outgoing.on('error', (error) => {
+      // Without a content length, Node.js would treat the broken connection as the normal end of the response.
+      activeResponse?.destroy(error)
+      reject(outgoing.reusedSocket ? new StaleConnection(error.message, { cause: error }) : error)
     })
-    sent.on('upgrade', (_, socket) => {
+    outgoing.on('upgrade', (_, socket) => {
       socket.destroy()
       reject(new Error('it switched protocols without an upgrade request'))
     })
-    sent.end(body)
+    outgoing.end(body)
     return await promise
   }
 }
 
-/** Whether the provider lets this node open no more connections. Those that are open go on. */
-export function isFull(error: unknown): boolean {
+/** Whether the provider's limit on connections from this node is reached. Open connections keep working. */
+export function isConnectionLimitError(error: unknown): boolean {
   return codeOf(error) === TransferErrorCode.busy
 }
 
-/** Whether the provider lets nobody into its jobs: its owner forbids it, or its version of Swarm cannot do it. */
-export function isShut(error: unknown): boolean {
+/**
+ * Whether the provider refuses all connections into its jobs, because its owner forbids them or its Swarm version lacks
+ * support.
+ */
+export function isAttachRefusedError(error: unknown): boolean {
   const code = codeOf(error)
   return code === TransferErrorCode.noAttach || code === TransferErrorCode.badRequest
 }
 
-/** Whether the provider itself cannot be reached. Its node may be gone, or only its line. */
-export function isAway(error: unknown): boolean {
+/** Whether the provider itself is unreachable. Its node may be down, or only its network link. */
+export function isProviderUnreachableError(error: unknown): boolean {
   if (!(error instanceof NodeError) || error.code !== NodeErrorCode.noPort || error.cause === undefined) return false
-  // Without a code, it did not answer in time.
+  // An error without a code is a timeout.
   return (codeOf(error) ?? TransferErrorCode.unreachable) === TransferErrorCode.unreachable
 }
 
-/** Whether there was a connection, and the program ended it or sent no HTTP. */
-export function isCut(error: unknown): boolean {
+/** Whether a connection was established, but the program reset it or sent invalid HTTP. */
+export function isConnectionBrokenError(error: unknown): boolean {
   return /^(?:ECONNRESET$|HPE_)/.test((error as NodeJS.ErrnoException).code ?? '')
 }
 
@@ -150,7 +161,7 @@ function codeOf(error: unknown): TransferErrorCode | undefined {
   return cause instanceof TransferError ? cause.code : undefined
 }
 
-/** A connection that was used before did not carry the next request. */
+/** A request failed on a reused connection. */
 class StaleConnection extends Error {}
 
 class ReplicaAgent extends Agent {
@@ -158,8 +169,8 @@ class ReplicaAgent extends Agent {
   readonly #opening = new Semaphore(MAX_OPENING)
   readonly #ended = new AbortController()
   readonly #waitMs: number
-  /** How many connections there have been. */
-  opened = 0
+  /** The total number of connections opened so far. */
+  openedCount = 0
 
   constructor(connect: () => Promise<Duplex>, waitMs: number) {
     super({ keepAlive: true, maxFreeSockets: MAX_IDLE })
@@ -177,13 +188,18 @@ class ReplicaAgent extends Agent {
   }
 
   async open(): Promise<Duplex> {
-    // In a burst of requests the last ones wait long, which is no fault as long as others are connected meanwhile.
-    for (let before = -1; !(await this.#opening.acquire(1, this.#waitMs, this.#ended.signal)); before = this.opened)
-      if (before === this.opened || this.#ended.signal.aborted)
+    // In a burst, the last requests wait a long time. That is not an error as long as other connections are opened
+    // meanwhile.
+    for (
+      let lastOpenedCount = -1;
+      !(await this.#opening.acquire(1, this.#waitMs, this.#ended.signal));
+      lastOpenedCount = this.openedCount
+    )
+      if (lastOpenedCount === this.openedCount || this.#ended.signal.aborted)
         throw new Error('it did not accept the connection in time')
     try {
       const stream = await this.#connect()
-      this.opened += 1
+      this.openedCount += 1
       return stream
     } finally {
       this.#opening.release()
@@ -199,19 +215,26 @@ class ReplicaAgent extends Agent {
   }
 }
 
-/** Calls `stop` when the signal aborts before the request is over. Node's own option `signal` takes longer. */
-function follow(signal: AbortSignal, sent: ClientRequest, stop: () => void): void {
+/** Calls `stop` if the signal aborts before the request has closed. Node.js's built-in `signal` option is slower. */
+function onAbort(signal: AbortSignal, outgoing: ClientRequest, stop: () => void): void {
   if (signal.aborted) return stop()
   signal.addEventListener('abort', stop, { once: true })
-  sent.once('close', () => signal.removeEventListener('abort', stop))
+  outgoing.once('close', () => signal.removeEventListener('abort', stop))
 }
 
-/** Node's agent calls these methods of a socket. They mean nothing for a stream between two nodes. */
+/** Adds the socket methods that Node.js's HTTP agent calls, as no-ops. */
 function asSocket(stream: Duplex): Duplex {
-  const same = (): Duplex => stream
-  // Node takes its own listener away before the last error can come, and that would end this process.
+  const returnStream = (): Duplex => stream
+  // Node.js removes its own listener before the last error can occur, and an unhandled error would crash the process.
   stream.on('error', () => {})
-  // A program that closes an idle connection ends one direction. What is then written to the other one is never answered.
+  // A program that closes an idle connection only half-closes the stream. A request written to it afterwards would
+  // never get a response.
   stream.allowHalfOpen = false
-  return Object.assign(stream, { setKeepAlive: same, setNoDelay: same, setTimeout: same, ref: same, unref: same })
+  return Object.assign(stream, {
+    setKeepAlive: returnStream,
+    setNoDelay: returnStream,
+    setTimeout: returnStream,
+    ref: returnStream,
+    unref: returnStream
+  })
 }

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { Load, quickest } from './load.ts'
+import { Load, pickFastestReplica } from './load.ts'
 
 /** Replicas with a clock of their own, that have answered after these times. */
 function replicas(...delaysMs: Array<number | undefined>) {
@@ -22,7 +22,7 @@ test('a quick replica gets more requests than a slow one, until it is as busy as
   const { all } = replicas(100, 400)
   const counts = [0, 0]
   for (let i = 0; i < 50; i++) {
-    const chosen = quickest(all, undefined, 256)!
+    const chosen = pickFastestReplica(all, undefined, 256)!
     chosen.load.begin()
     counts[chosen.id]! += 1
   }
@@ -32,7 +32,7 @@ test('a quick replica gets more requests than a slow one, until it is as busy as
 test('a replica that has not answered yet gets its share and not everything', (t) => {
   const { all } = replicas(100, undefined)
   const chosen = Array.from({ length: 10 }, () => {
-    const one = quickest(all, undefined, 256)!
+    const one = pickFastestReplica(all, undefined, 256)!
     one.load.begin()
     return one.id
   })
@@ -47,7 +47,7 @@ test('a slow answer counts at once, and is forgotten with time', (t) => {
   inFlight.answered()
   inFlight.end()
   t.true(first!.load.delayMs! >= 8000)
-  t.is(quickest(all, undefined, 256)?.id, 1)
+  t.is(pickFastestReplica(all, undefined, 256)?.id, 1)
   clock.ms += 20_000
   t.is(Math.round(first!.load.delayMs!), 2000)
 })
@@ -68,9 +68,9 @@ test('a replica that stopped answering gets no more requests, however quick it w
   const { all, clock } = replicas(100, 400)
   const stuck = all[0]!.load.begin()
   clock.ms += 60_000
-  t.is(quickest(all, undefined, 256)?.id, 1)
+  t.is(pickFastestReplica(all, undefined, 256)?.id, 1)
   stuck.end()
-  t.is(quickest(all, undefined, 256)?.id, 0)
+  t.is(pickFastestReplica(all, undefined, 256)?.id, 0)
 })
 
 test('a replica whose answers take long gets fewer requests, however soon they begin', (t) => {
@@ -85,7 +85,7 @@ test('a replica whose answers take long gets fewer requests, however soon they b
   }
   const counts = [0, 0]
   for (let i = 0; i < 10; i++) {
-    const chosen = quickest(all, undefined, 256)!
+    const chosen = pickFastestReplica(all, undefined, 256)!
     chosen.load.begin()
     counts[chosen.id]! += 1
   }
@@ -102,7 +102,7 @@ test('a slow first answer does not keep the second request away', (t) => {
     inFlight.end()
   }
   all[1]!.load.begin()
-  t.is(quickest(all, undefined, 256)?.id, 0)
+  t.is(pickFastestReplica(all, undefined, 256)?.id, 0)
 })
 
 test('one long answer among twenty does not make a replica look slow', (t) => {
@@ -146,10 +146,10 @@ test('the mean counts a request for as long as it takes, also a short one betwee
 
 test('the replica that knows the beginning is taken if it costs little more, and none that is full', (t) => {
   const { all } = replicas(100, 120, 200)
-  t.is(quickest(all, all[1], 256)?.id, 1)
-  t.is(quickest(all, all[2], 256)?.id, 0)
+  t.is(pickFastestReplica(all, all[1], 256)?.id, 1)
+  t.is(pickFastestReplica(all, all[2], 256)?.id, 0)
   all[0]!.load.begin()
-  t.is(quickest(all, all[0], 1)?.id, 1)
+  t.is(pickFastestReplica(all, all[0], 1)?.id, 1)
   for (const { load } of all) load.begin()
-  t.is(quickest(all, undefined, 1), undefined)
+  t.is(pickFastestReplica(all, undefined, 1), undefined)
 })

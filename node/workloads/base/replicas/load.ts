@@ -1,55 +1,60 @@
-/** How busy a replica is and how soon it answers, and the choice between replicas by that. */
+/** Tracks each replica's load and latency, and balances requests across replicas. */
 
-/** After this time without an answer, half of what a slow one said is forgotten, so that the replica is tried again. */
+/** A latency estimate halves after this long without a response, so that a slow replica is eventually tried again. */
 const HALF_LIFE_MS = 10_000
-/** Weight of earlier answers when a quicker one comes. A slower one counts at once. */
-const MEMORY = 0.7
+/** The EWMA weight of the previous estimate when a faster response arrives. A slower response replaces the estimate. */
+const SMOOTHING = 0.7
 /**
- * Weight of a request's whole time in their mean, once there have been enough. It is small because short and long
- * answers alternate, and a long one does not mean that the replica is slow.
+ * The weight of a new sample in the mean request duration, once there are enough samples. It is small because short and
+ * long responses alternate, and a long one does not mean that the replica is slow.
  */
-const TIME_WEIGHT = 0.05
-/** After so many mean times without an end, half of the mean is forgotten. */
-const TIMES_PER_HALF_LIFE = 10
-/** The time of a replica while no replica has answered yet. Only requests under way count then. */
-const UNKNOWN_MS = 1
+const DURATION_WEIGHT = 0.05
+/** The mean duration halves if no request completes for this multiple of the mean. */
+const DURATIONS_PER_HALF_LIFE = 10
+/** The assumed duration while no replica has responded yet. Only the number of in-flight requests matters then. */
+const DEFAULT_DURATION_MS = 1
 
 /** A request that a replica is processing. */
 export interface InFlightRequest {
-  /** The first byte of the answer has come. */
+  /** Call when the first byte of the response arrives. */
   answered: () => void
-  /** The request is over, in whatever way. Later calls do nothing. */
+  /** Call when the request ends, for any reason. Later calls do nothing. */
   end: () => void
 }
 
-/** The requests under way at one replica, and the delay of its answers. */
+/** One replica's in-flight requests and response latency. */
 export class Load {
   readonly #now: () => number
-  /** Lines of batches that the replica answers. They make room for requests, and so count neither as these nor for the choice. */
+  /**
+   * The number of in-flight batch requests (lines of a batch file). They yield to interactive requests, so they count
+   * neither toward `outstanding` nor for load balancing.
+   */
   lines = 0
   #outstanding = 0
-  /** The sum of all times that requests have taken since `takeMean` was last called, and when it was brought up to date. */
+  /**
+   * The total time that requests have been in flight since the last `takeMean`, and when that total was last updated.
+   */
   #busyMs = 0
   #countedAt: number
   #takenAt: number
-  /** When each request came that waits for its answer, the oldest first. */
+  /** The start time of each request that has no response yet, oldest first. */
   readonly #waiting = new Map<InFlightRequest, number>()
   #delayMs: number | undefined
   #changedAt = 0
   #meanDelayMs: number | undefined
-  #meanMs = 0
-  #ends = 0
+  #meanDurationMs = 0
+  #completedCount = 0
   #endedAt = 0
 
-  /** @param now monotonic, ms */
+  /** @param now a monotonic clock, in ms */
   constructor(now: () => number) {
     this.#now = now
     this.#takenAt = this.#countedAt = now()
   }
 
-  /** How many requests were under way at one time, on average since the last call. */
+  /** The mean number of in-flight requests since the last call. */
   takeMean(): number {
-    this.#count(0)
+    this.#adjustOutstanding(0)
     const tookMs = this.#countedAt - this.#takenAt
     const mean = tookMs > 0 ? this.#busyMs / tookMs : this.#outstanding
     this.#takenAt = this.#countedAt
@@ -57,8 +62,8 @@ export class Load {
     return mean
   }
 
-  /** Adds or removes requests under way. */
-  #count(change: number): void {
+  /** Adjusts the number of in-flight requests. */
+  #adjustOutstanding(change: number): void {
     const now = this.#now()
     this.#busyMs += this.#outstanding * (now - this.#countedAt)
     this.#countedAt = now
@@ -69,33 +74,36 @@ export class Load {
     return this.#outstanding
   }
 
-  /** All that the replica answers. */
-  get underWay(): number {
+  /** All in-flight requests, including batch requests. */
+  get inFlightCount(): number {
     return this.#outstanding + this.lines
   }
 
-  /** How long requests wait for the first byte of their answer. Undefined before the first answer. */
+  /** The estimated time to first byte, which decays over time. Undefined before the first response. */
   get delayMs(): number | undefined {
     if (this.#delayMs === undefined) return undefined
     return this.#delayMs * 2 ** ((this.#changedAt - this.#now()) / HALF_LIFE_MS)
   }
 
-  /** The mean delay of the latest answers, for people. Unlike `delayMs` it does not shrink while nobody asks. */
+  /**
+   * The mean time to first byte of recent responses, for display. Unlike `delayMs`, it does not decay while the replica
+   * is idle.
+   */
   get meanDelayMs(): number | undefined {
     return this.#meanDelayMs
   }
 
   /**
-   * How long requests take to the end of their answer. Undefined until two have ended: the first can take many times as long
-   * as others, and a replica that looks so slow would get no second one for an hour.
+   * The estimated total duration of a request. Undefined until two have completed: the first can be many times slower
+   * than the rest, and a replica that looks that slow would get no second request for an hour.
    */
   get durationMs(): number | undefined {
-    if (this.#ends < 2) return undefined
-    const halfLifeMs = Math.max(HALF_LIFE_MS, TIMES_PER_HALF_LIFE * this.#meanMs)
-    return this.#meanMs * 2 ** ((this.#endedAt - this.#now()) / halfLifeMs)
+    if (this.#completedCount < 2) return undefined
+    const halfLifeMs = Math.max(HALF_LIFE_MS, DURATIONS_PER_HALF_LIFE * this.#meanDurationMs)
+    return this.#meanDurationMs * 2 ** ((this.#endedAt - this.#now()) / halfLifeMs)
   }
 
-  /** How long the oldest request has waited that has no answer yet. */
+  /** How long the oldest request without a response has waited. */
   get waitingMs(): number {
     const [oldest = this.#now()] = this.#waiting.values()
     return this.#now() - oldest
@@ -103,76 +111,79 @@ export class Load {
 
   begin(): InFlightRequest {
     const startedAt = this.#now()
-    let isAnswered = false
+    let hasResponded = false
     let isOver = false
-    this.#count(1)
+    this.#adjustOutstanding(1)
     const inFlight: InFlightRequest = {
       answered: () => {
-        isAnswered = true
+        hasResponded = true
         this.#waiting.delete(inFlight)
-        this.#answered(this.#now() - startedAt)
+        this.#recordFirstByte(this.#now() - startedAt)
       },
       end: () => {
         if (isOver) return
         isOver = true
         this.#waiting.delete(inFlight)
-        this.#count(-1)
-        if (isAnswered) this.#ended(this.#now() - startedAt)
+        this.#adjustOutstanding(-1)
+        if (hasResponded) this.#recordCompletion(this.#now() - startedAt)
       }
     }
     this.#waiting.set(inFlight, startedAt)
     return inFlight
   }
 
-  #answered(tookMs: number): void {
-    const before = this.delayMs ?? 0
-    this.#delayMs = tookMs >= before ? tookMs : MEMORY * before + (1 - MEMORY) * tookMs
+  #recordFirstByte(tookMs: number): void {
+    const previousMs = this.delayMs ?? 0
+    this.#delayMs = tookMs >= previousMs ? tookMs : SMOOTHING * previousMs + (1 - SMOOTHING) * tookMs
     this.#changedAt = this.#now()
     const mean = this.#meanDelayMs ?? tookMs
-    this.#meanDelayMs = MEMORY * mean + (1 - MEMORY) * tookMs
+    this.#meanDelayMs = SMOOTHING * mean + (1 - SMOOTHING) * tookMs
   }
 
-  #ended(tookMs: number): void {
-    this.#ends += 1
-    const counted = Math.max(1, this.#ends - 1)
-    this.#meanMs += Math.max(TIME_WEIGHT, 1 / counted) * (tookMs - this.#meanMs)
+  #recordCompletion(tookMs: number): void {
+    this.#completedCount += 1
+    const sampleCount = Math.max(1, this.#completedCount - 1)
+    this.#meanDurationMs += Math.max(DURATION_WEIGHT, 1 / sampleCount) * (tookMs - this.#meanDurationMs)
     this.#endedAt = this.#now()
   }
 }
 
-/** Something that answers requests. */
-export interface Loaded {
+/** A load balancing target, such as a replica. */
+export interface HasLoad {
   load: Load
 }
 
 /**
- * What the new request adds to those under way. With 1, a slow replica without requests would look as good as one that is twice
- * as quick and has one. But most engines compute several requests together, and are hardly slower then.
+ * How much the new request adds to a replica's in-flight count when costs are compared. With 1, an idle slow replica
+ * would look as good as one that is twice as fast and has one request. But most engines batch requests, and hardly slow
+ * down.
  */
-const OWN_WEIGHT = 2
-/** How much more a replica may cost that knows the beginning of a request already. */
+const NEW_REQUEST_WEIGHT = 2
+/** The factor by which a replica's cost may exceed the best one if it has the request's prefix cached. */
 const PREFIX_BONUS = 1.25
 
 /**
- * The replica that will probably be done first: the one with the lowest time for a request, times its requests. One that has
- * not answered yet counts as the quickest of the others, so that it gets its share and not everything.
- * @param knowing the replica that last had a request with the same beginning. It is taken if it costs little more
- * @param most the most requests that a replica gets at one time
- * @returns undefined if there is no replica with room
+ * Picks the replica that will probably finish first: the one with the lowest request duration times in-flight requests.
+ * A replica that has not responded yet counts as being as fast as the fastest one, so that it gets its share but not
+ * every request.
+ * @param prefixReplica the replica that last served the same prefix. It is preferred if its cost is only slightly
+ * higher
+ * @param maxConcurrent the limit on concurrent requests per replica
+ * @returns undefined if all replicas are at that limit
  */
-export function quickest<R extends Loaded>(
+export function pickFastestReplica<R extends HasLoad>(
   replicas: readonly R[],
-  knowing: R | undefined,
-  most: number
+  prefixReplica: R | undefined,
+  maxConcurrent: number
 ): R | undefined {
-  const known = replicas.flatMap(({ load }) => load.durationMs ?? load.delayMs ?? [])
-  const unknownMs = known.length === 0 ? UNKNOWN_MS : Math.min(...known)
-  // One that no longer answers must not look quick because its last answer was long ago.
-  const timeOf = ({ durationMs = unknownMs, delayMs = 0, waitingMs }: Load): number =>
+  const measuredMs = replicas.flatMap(({ load }) => load.durationMs ?? load.delayMs ?? [])
+  const assumedMs = measuredMs.length === 0 ? DEFAULT_DURATION_MS : Math.min(...measuredMs)
+  // A replica that has stopped responding must not look fast just because its estimate has decayed.
+  const timeOf = ({ durationMs = assumedMs, delayMs = 0, waitingMs }: Load): number =>
     Math.max(durationMs, delayMs, waitingMs)
-  const costOf = ({ load }: R): number => timeOf(load) * (load.outstanding + OWN_WEIGHT)
-  const free = replicas.filter(({ load }) => load.outstanding < most)
+  const costOf = ({ load }: R): number => timeOf(load) * (load.outstanding + NEW_REQUEST_WEIGHT)
+  const free = replicas.filter(({ load }) => load.outstanding < maxConcurrent)
   const [best] = free.toSorted((a, b) => costOf(a) - costOf(b) || a.load.outstanding - b.load.outstanding)
-  if (best === undefined || knowing === undefined || !free.includes(knowing)) return best
-  return costOf(knowing) <= PREFIX_BONUS * costOf(best) ? knowing : best
+  if (best === undefined || prefixReplica === undefined || !free.includes(prefixReplica)) return best
+  return costOf(prefixReplica) <= PREFIX_BONUS * costOf(best) ? prefixReplica : best
 }

@@ -1,13 +1,13 @@
-/** Reads the answer to `GET /v1/models`. It comes from a program on somebody else's machine, so it has limits. */
+/** Parses the response to `GET /v1/models`. It comes from someone else's machine, so its size is limited. */
 import type { IncomingMessage } from 'node:http'
 
 const MAX_CHARS = 1_000_000
 const MAX_MODELS = 1_000
 
-/** @throws if the program speaks another language */
-export async function modelsIn(answer: IncomingMessage): Promise<string[]> {
+/** @throws if the response is not in OpenAI's format */
+export async function modelsIn(response: IncomingMessage): Promise<string[]> {
   let text = ''
-  for await (const chunk of answer.setEncoding('utf8')) {
+  for await (const chunk of response.setEncoding('utf8')) {
     text += String(chunk)
     if (text.length > MAX_CHARS) break
   }

@@ -1,9 +1,12 @@
-/** What a replica set runs, and the states of its replicas. Times in `At` are wall clock, those in `Ms` durations. */
+/**
+ * The configuration and state of a replica set. Fields that end in `At` are wall clock times, and those in `Ms` are
+ * durations.
+ */
 import type * as z from 'zod'
 import type { ProgramJob } from '../program-job.ts'
 import type { ReplicaSchema } from './schema.ts'
 
-/** From so many replicas to so many, as requests need them. */
+/** The autoscaling range for the number of replicas. */
 export interface ReplicaRange {
   min: number
   max: number
@@ -11,37 +14,40 @@ export interface ReplicaRange {
 
 /** The program of a replica set, and its limits. */
 export interface ReplicaSetPlan {
-  /** The jobs of all replicas. */
+  /** The job template for all replicas. */
   job: ProgramJob
-  /** The port at which the program answers HTTP. */
+  /** The program's HTTP port. */
   port: number
-  /** A path that answers with 2xx once the program can take requests. Without one, any answer counts that is no error. */
+  /**
+   * The health check path, which returns 2xx once the program is ready. Without one, any response that is not an error
+   * counts.
+   */
   health?: string | undefined
-  /** With 0 the service rests: it keeps its name, its address and its keys, and answers nothing. */
+  /** With 0, the service is paused: it keeps its name, address and API keys, but serves no requests. */
   replicas: number | ReplicaRange
-  /** The most that all replicas together may cost in an hour, in millionths of the job's `limitUnit`. Default: no limit. */
+  /** The hourly budget for all replicas together, in millionths of the job's `limitUnit`. Default: no limit. */
   budgetMicroPerHour?: number | undefined
-  /** How long the program may take until it answers. */
+  /** The startup timeout: how long the program may take to respond for the first time. */
   loadMs: number
-  /** Whether the service may pause while its program is changed, if no provider has room for the old and the new one. */
+  /** Whether an update may cause downtime, if providers lack the capacity to run the old and new program together. */
   mayPause?: boolean | undefined
 }
 
-/** A plan with the state that outlasts a restart of the node. */
+/** A plan, plus the state that persists across node restarts. */
 export interface ReplicaSetSetup extends ReplicaSetPlan {
   name: string
   openedAt: number
-  /** Grows with each change of the program. Replicas of earlier ones are replaced. */
+  /** Incremented whenever the program changes. Replicas of earlier generations are replaced. */
   generation: number
-  /** The programs before, whose replicas may still run, also after a restart of the node. */
+  /** Earlier generations whose replicas may still be running, even after a node restart. */
   earlier?: ReplicaPlan[]
-  /** Why the service was given up. Absent while it is kept up. */
+  /** Why the service failed permanently. Absent while its replicas are being maintained. */
   failure?: string
-  /** Whether a replica of this program has ever answered. */
+  /** Whether a replica of this generation has ever responded. */
   hasAnswered?: boolean
 }
 
-/** What it takes to follow the replicas of one generation. */
+/** The settings needed to monitor the replicas of one generation. */
 export type ReplicaPlan = Pick<ReplicaSetSetup, 'generation' | 'port' | 'health' | 'loadMs' | 'job'>
 
 export type ReplicaView = z.infer<typeof ReplicaSchema>

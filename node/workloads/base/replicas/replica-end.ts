@@ -7,13 +7,19 @@ import type { ReplicaEnd } from './replica.ts'
 import type { ProgramJob } from '../program-job.ts'
 import { priceProblemText } from './replica-progress.ts'
 
-/** Whether none of the providers that its rules allow would take it. Busy ones will, later. */
+/**
+ * Whether every provider that the job's restrictions allow has refused it. Busy providers do not count, because they
+ * will accept it later.
+ */
 export function isRuledOut({ outcome, funnel, restrictedBy }: ReplicaEnd): boolean {
   const isBusy = funnel?.refusals.some(({ code }) => code === RefusalCode.busy) === true
   return restrictedBy !== undefined && outcome?.cause === EndCause.noProvider && !isBusy
 }
 
-/** Refusals come with what was asked and what there is, such as the size of a model and the free disk. */
+/**
+ * Describes why a replica ended. Refusals include the required and the available amount, such as a model's size and the
+ * free disk space.
+ */
 export function detailOf({ outcome, reason, funnel, restrictedBy, members }: ReplicaEnd, job: ProgramJob): string {
   if (reason !== '' || outcome === undefined) return reason
   if (outcome.cause === EndCause.succeeded) return 'its program exited on its own, without an error'
@@ -22,19 +28,19 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
   if (outcome.cause === EndCause.noProvider && funnel?.shortfall !== undefined) return outcome.detail
   if (outcome.cause === EndCause.noProvider && priceProblemText(funnel, job) !== '')
     return priceProblemText(funnel, job)
-  // The outcome of a restricted job names its rules.
+  // The outcome of a restricted job already names its restrictions.
   if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return namedEndDetail(outcome, members)
   const { matched, answered, refusals = [] } = funnel ?? {}
   if (refusals.length === 0)
     return matched === 0 && answered === 0
       ? 'no provider meets its requirements (`swarm providers` lists the providers)'
       : endDetail(outcome)
-  const kinds = refusals.map(({ code, count, example, limitUnit }) => {
+  const refusalTexts = refusals.map(({ code, count, example, limitUnit }) => {
     const detail =
       code === RefusalCode.price
         ? (obstacleText({ example, limitUnit }) ?? priceDetail(example, limitUnit))
         : mismatchWords(example)
     return `${count} × ${refusalLabel(code)}${detail === '' ? '' : ` (${detail})`}`
   })
-  return `no provider accepts it: ${kinds.join(', ')}`
+  return `no provider accepts it: ${refusalTexts.join(', ')}`
 }

@@ -1,4 +1,4 @@
-/** What a replica does that takes no requests, and since when, for people. */
+/** Describes to the user what a replica is doing while it is not serving requests, and since when. */
 import { RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
@@ -13,12 +13,12 @@ import { paidUnits } from '../../../jobs/prices/units.ts'
 
 const MAX_NAMES = 3
 
-export const WAITS_FOR_FREE = 'waiting for a free provider'
+export const WAITING_FOR_PROVIDER_TEXT = 'waiting for a free provider'
 
 export class ReplicaProgress {
   readonly #plan: Pick<ReplicaPlan, 'job' | 'port'>
   #step = ''
-  #doing = ''
+  #statusText = ''
   #sinceAt = 0
 
   constructor(plan: Pick<ReplicaPlan, 'job' | 'port'>) {
@@ -26,21 +26,22 @@ export class ReplicaProgress {
   }
 
   get view(): Pick<ReplicaView, 'doing' | 'sinceAt'> {
-    return this.#doing === '' ? {} : { doing: this.#doing, sinceAt: this.#sinceAt }
+    return this.#statusText === '' ? {} : { doing: this.#statusText, sinceAt: this.#sinceAt }
   }
 
   /**
-   * @param jobs all jobs of this node
-   * @returns whether it does something else than before
+   * Updates the status text.
+   * @param jobs returns all jobs of this node
+   * @returns whether the status changed
    */
   note(state: ReplicaState, job: JobView, jobs: () => readonly JobView[] = () => []): boolean {
     const isPreparing = isPlaced(job) && (state === ReplicaState.placing || state === ReplicaState.waiting)
     const step = isPreparing ? 'preparing' : state === ReplicaState.waiting ? ReplicaState.placing : state
-    const doing = isPreparing ? prepared(job) : this.#textOf(state, job, jobs)
-    if (step === this.#step && doing === this.#doing) return false
-    if (step !== this.#step) this.#sinceAt = beganAt(state, job, this.#step === '')
+    const doing = isPreparing ? preparationStatus(job) : this.#textOf(state, job, jobs)
+    if (step === this.#step && doing === this.#statusText) return false
+    if (step !== this.#step) this.#sinceAt = stepStartedAt(state, job, this.#step === '')
     this.#step = step
-    this.#doing = doing
+    this.#statusText = doing
     return true
   }
 
@@ -51,7 +52,7 @@ export class ReplicaProgress {
       case ReplicaState.placing:
         return why || 'looking for a provider'
       case ReplicaState.waiting:
-        return why || `${WAITS_FOR_FREE}${crowdText(funnel, jobs())}`
+        return why || `${WAITING_FOR_PROVIDER_TEXT}${busyProvidersText(funnel, jobs())}`
       case ReplicaState.loading:
         return job.data?.some(({ path = '' }) => isHubAddress(path)) === true
           ? 'loading the model'
@@ -66,14 +67,18 @@ export class ReplicaProgress {
   }
 }
 
-/** Why this node cannot pay a provider that fits. Empty if others are only busy, since the job waits for those. */
+/**
+ * Why this node cannot pay a matching provider. Empty if other providers are merely busy, because the job waits for
+ * those.
+ */
 export function unpayableText(funnel: JobView['funnel'] | undefined): string {
   const [obstacle = ''] = priceRefusals(funnel).flatMap((refusal) => obstacleText(refusal) ?? [])
   return obstacle
 }
 
 /**
- * Like `unpayableText`, or else which limit of the workload is below the price of a provider that fits.
+ * Returns `unpayableText` if there is one. Otherwise names the workload's limit that is below a matching provider's
+ * price.
  * @param job the workload's job; needed only if the workload may have a budget
  */
 export function priceProblemText(
@@ -86,10 +91,10 @@ export function priceProblemText(
   if (obstacle !== '' || excess === undefined) return obstacle
   const { priceMicro, allowedMicro } = excess
   const currency = refusal?.limitUnit === CREDITS ? undefined : refusal?.limitUnit
-  const ownMicro = job?.needs.maxPriceMicroPerGpuHour ?? allowedMicro
-  if (job === undefined || (ownMicro > 0 && priceMicro > ownMicro))
-    return `a provider asks ${formatAmount(priceMicro, currency)} per GPU hour, but --max-price is ${formatAmount(ownMicro, currency)}; raise --max-price`
-  // Only a budget gives a job a lower limit than that of its workload.
+  const maxPriceMicro = job?.needs.maxPriceMicroPerGpuHour ?? allowedMicro
+  if (job === undefined || (maxPriceMicro > 0 && priceMicro > maxPriceMicro))
+    return `a provider asks ${formatAmount(priceMicro, currency)} per GPU hour, but --max-price is ${formatAmount(maxPriceMicro, currency)}; raise --max-price`
+  // Only a budget can give a job a lower price limit than its workload's.
   const units = paidUnits(job.needs)
   return `a replica would cost ${formatAmount(priceMicro * units, currency)} per hour, but --budget leaves ${formatTotal(allowedMicro * units, currency)} for it; raise --budget`
 }
@@ -100,34 +105,41 @@ function priceRefusals(funnel: JobView['funnel'] | undefined): JobView['funnel']
   return refusals.filter(({ code }) => code === RefusalCode.price)
 }
 
-/** Why no provider is free, with the user's own jobs: often they have them all, and only the user can end those. */
-export function crowdText(funnel: JobView['funnel'] | undefined, jobs: readonly JobView[]): string {
+/**
+ * Explains that providers are busy, and lists the user's running jobs: those often occupy them all, and only the user
+ * can stop them.
+ */
+export function busyProvidersText(funnel: JobView['funnel'] | undefined, jobs: readonly JobView[]): string {
   const busy = funnel?.refusals.find(({ code }) => code === RefusalCode.busy)?.count ?? 0
   if (busy === 0) return ''
-  const crowd = `: ${busy} that would fit ${busy === 1 ? 'is' : 'are'} busy`
+  const busyText = `: ${busy} that would fit ${busy === 1 ? 'is' : 'are'} busy`
   const running = jobs.filter(({ phase }) => phase === JobPhase.running)
-  if (running.length === 0) return crowd
+  if (running.length === 0) return busyText
   const names = new Set(running.map(({ name }) => name))
   const providers = new Set(running.flatMap(({ members }) => members.map(({ name }) => name)))
-  return `${crowd}; your ${listed(names)} ${names.size === 1 ? 'runs' : 'run'} on ${listed(providers)}`
+  return `${busyText}; your ${formatNames(names)} ${names.size === 1 ? 'runs' : 'run'} on ${formatNames(providers)}`
 }
 
-function listed(names: ReadonlySet<string>): string {
+function formatNames(names: ReadonlySet<string>): string {
   const shown = [...names].slice(0, MAX_NAMES)
   return [...shown, ...(names.size > MAX_NAMES ? [`${names.size - MAX_NAMES} more`] : [])].join(', ')
 }
 
-/** Whether the providers of a job have said yes, and prepare it. */
+/** Whether providers have accepted the job, and are preparing or running it. */
 export function isPlaced({ phase }: JobView): boolean {
   return phase === JobPhase.forming || phase === JobPhase.running
 }
 
-function prepared({ preparing }: JobView): string {
+function preparationStatus({ preparing }: JobView): string {
   return preparing === undefined ? 'starting' : preparingText(preparing)
 }
 
-/** @param isFirst whether nothing was known of the replica before, which may have begun in an earlier life of this node */
-function beganAt(state: ReplicaState, { submittedAt, startedAt }: JobView, isFirst: boolean): number {
+/**
+ * When the current step began.
+ * @param isFirst whether this is the replica's first known status, in which case it may have started before this node
+ * restarted
+ */
+function stepStartedAt(state: ReplicaState, { submittedAt, startedAt }: JobView, isFirst: boolean): number {
   if (state === ReplicaState.loading && startedAt !== undefined) return startedAt
   return isFirst ? submittedAt : Date.now()
 }

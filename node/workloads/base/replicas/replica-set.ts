@@ -1,4 +1,4 @@
-/** The replicas of one service: starts those that are missing, and replaces those of an earlier program one by one. */
+/** Manages one service's replicas: starts missing ones, and performs a rolling update when the program changes. */
 import { readdir, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -7,7 +7,7 @@ import type { WorkloadFolder } from '../workload-folder.ts'
 import { isChangedData } from '../../../files/data/errors.ts'
 import { isStopping } from '../errors.ts'
 import { jobEnd } from '../../../jobs/job-end.ts'
-import { type Cost, evadesBudget, priceLimit, spent } from './budget.ts'
+import { type Cost, evadesBudget, priceLimit, committedCost } from './budget.ts'
 import { Replica, type ReplicaEnd, type ReplicaOptions, type ReplicaNode } from './replica.ts'
 import type { ReplicaSetSetup } from './plan.ts'
 import { mayBeStricter } from '../privacy.ts'
@@ -18,58 +18,67 @@ import type { Stage } from '../../../../protocol/fit/split.ts'
 import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
 import { paidUnits } from '../../../jobs/prices/units.ts'
 
-/** How long a job searches by itself while all providers are busy. */
-const WAIT_MS = 5 * 60_000
-/** After so many replicas in a row that never answered, the program is taken to be wrong. */
+/** How long a replica's job waits for a provider while all are busy. */
+const PROVIDER_WAIT_MS = 5 * 60_000
+/** The program is considered broken after this many consecutive replicas fail before becoming ready. */
 const MAX_FAILURES = 3
-/** Pause before the next replica after one has failed. It doubles up to the second value. */
-const PAUSE_MS = 1_000
-const MAX_PAUSE_MS = 60_000
-/** If no provider takes a changed program for this long after the earlier one has ended for it, that one comes back. */
-const PLACE_MS = 120_000
-/** Ends of programs that ran. */
-const HAS_LOG: readonly EndCause[] = [EndCause.failed, EndCause.outOfMemory, EndCause.succeeded]
-/** Logs and results of so many ended replicas are kept. */
+/** The initial and maximum backoff before starting a replica after a failure. */
+const BACKOFF_MS = 1_000
+const MAX_BACKOFF_MS = 60_000
+/**
+ * An update is rolled back if no provider accepts it for this long after an old replica was stopped to free capacity.
+ */
+const PLACEMENT_TIMEOUT_MS = 120_000
+/** The end causes that imply that the program ran, and so has a log. */
+const CAUSES_WITH_LOG: readonly EndCause[] = [EndCause.failed, EndCause.outOfMemory, EndCause.succeeded]
+/** How many ended replicas keep their logs and results. */
 const KEPT_RESULTS = 20
 
 export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
   node: ReplicaNode
   folder: Pick<WorkloadFolder<ReplicaSetSetup>, 'env' | 'archive' | 'workload'>
-  /** Folder with a folder for the log and the results of each replica: GENERATION-TIME, the time when it was submitted. */
+  /**
+   * The directory for the replicas' logs and results. Each replica has a subdirectory GENERATION-TIME, where TIME is
+   * its submission time.
+   */
   results: string
   setup: () => ReplicaSetSetup
-  /** How many replicas there should be. */
+  /** The desired number of replicas. */
   wanted: () => number
-  /** Whether replicas without GPUs share machines even if their job does not say so. */
+  /** Whether replicas without GPUs share machines even if their job does not request it. */
   isPacked?: boolean
-  /** Monotonic, ms. */
+  /** A monotonic clock, in ms. */
   now: () => number
   onChange: () => void
-  /** The program is wrong, so no more replicas of it are started. Never rejects. */
+  /** Called when the program is considered broken, so that no more replicas of it are started. Never rejects. */
   giveUp: (failure: string) => Promise<void>
 }
 
 export class ReplicaSet {
   readonly #options: ReplicaSetOptions
-  readonly #left = new AbortController()
+  readonly #detached = new AbortController()
   readonly #replicas = new Map<string, Replica>()
-  /** Replicas in a row that ended early: of all causes, and by their program's fault before they answered. */
-  #ends = 0
+  /** The number of consecutive replicas that ended early, for any reason. It determines the backoff. */
+  #earlyExits = 0
+  /** The number of consecutive replicas whose program failed before becoming ready. */
   #failures = 0
-  /** Whether providers have taken replicas before. Then they are worth waiting for, even if rules allow only a few. */
+  /**
+   * Whether providers have accepted replicas before. If so, they are worth waiting for, even if restrictions allow only
+   * a few.
+   */
   #wasPlaced = false
-  /** Why the last replica ended that was not asked to. */
-  #trouble = ''
+  /** The reason for the most recent unexpected end of a replica. */
+  #lastError = ''
   #failedJob: JobId | undefined
   #starting: Promise<void> | undefined
-  #lacksRoom = false
-  /** Whether a replica of the earlier program has ended for a changed one, and no new one has answered since. */
+  #lacksCapacity = false
+  /** Whether an old replica was stopped to free capacity for an update, and no new one has become ready since. */
   #isPaused = false
-  /** Since when the changed program has had that room. Undefined if it is not paused for one, or the earlier one comes back. */
-  #roomSince: number | undefined
-  /** While the service is given up, or goes back to its earlier program. */
+  /** When that capacity was freed. Undefined if none was, or if the update is being rolled back. */
+  #capacityFreedAt: number | undefined
+  /** True while the service is being marked as failed, or rolled back to its previous program. */
   #isGivingUp = false
-  /** When the last replica was submitted. It never goes back, even if the clock does. */
+  /** When the last replica was submitted. It never decreases, even if the clock is set back. */
   #submittedAt = 0
 
   constructor(options: ReplicaSetOptions) {
@@ -80,18 +89,21 @@ export class ReplicaSet {
     return [...this.#replicas.values()]
   }
 
-  /** Those that take requests. Replicas of an earlier program do too, until new ones are ready. */
+  /** The replicas that accept requests. Those of an earlier generation do too, until new ones are ready. */
   get ready(): Replica[] {
-    return this.all.filter((replica) => isReady(replica) && !this.#isTooOpen(replica))
+    return this.all.filter((replica) => isReady(replica) && !this.#violatesPrivacy(replica))
   }
 
-  /** Whether it was started under a wider `--only`, or without `--forget`. It must not see another request. */
-  #isTooOpen(replica: Replica): boolean {
+  /**
+   * Whether a replica was started with a broader `--only` than the current one, or without a now required `--forget`.
+   * It must not receive any more requests.
+   */
+  #violatesPrivacy(replica: Replica): boolean {
     return mayBeStricter(this.#options.setup().job, replica.job)
   }
 
   get trouble(): string {
-    return this.#trouble
+    return this.#lastError
   }
 
   /** The last replica whose program failed. */
@@ -99,12 +111,14 @@ export class ReplicaSet {
     return this.#failedJob
   }
 
-  /** Whether a changed program waits because all providers that fit are busy, and the earlier one still answers. */
+  /**
+   * Whether an update is waiting because all matching providers are busy, while the old replicas still serve requests.
+   */
   get lacksRoom(): boolean {
-    return this.#lacksRoom
+    return this.#lacksCapacity
   }
 
-  /** Whether nothing answers for a while because the program is being changed. */
+  /** Whether the service is temporarily down because of an update. */
   get isPaused(): boolean {
     return this.#isPaused && this.ready.length === 0
   }
@@ -114,7 +128,7 @@ export class ReplicaSet {
     return this.all.map((replica) => replica.costIn(currency))
   }
 
-  /** Finds the replicas that an earlier life of this node has left. */
+  /** Adopts the replicas that were started before this node restarted. */
   resume(): void {
     this.#wasPlaced = true
     const { node, results, setup } = this.#options
@@ -122,101 +136,106 @@ export class ReplicaSet {
       if (dirname(output) !== results || phase === 'ended') continue
       const [generation = 0, submittedAt = 0] = basename(output).split('-').map(Number)
       this.#submittedAt = Math.max(this.#submittedAt, submittedAt)
-      // An earlier service had the same name, and its last jobs are still ending.
+      // This job belongs to an earlier service with the same name, and is still shutting down.
       if (submittedAt < setup().openedAt) void node.stop(job).catch(() => {})
-      else this.#follow(job, generation, { isResumed: true, mostMicro: Infinity })
+      else this.#track(job, generation, { isResumed: true, mostMicro: Infinity })
     }
   }
 
-  /** Forgets what went wrong, because the user has changed something. */
-  forgive(): void {
-    this.#trouble = ''
-    this.#ends = 0
+  /** Resets the failure history, because the user has changed the configuration. */
+  resetFailures(): void {
+    this.#lastError = ''
+    this.#earlyExits = 0
     this.#failures = 0
     this.#wasPlaced = false
   }
 
-  /** No longer looks after the replicas. Their jobs go on. */
+  /** Stops managing the replicas. Their jobs keep running. */
   async leave(): Promise<void> {
-    this.#left.abort()
+    this.#detached.abort()
     await this.#starting
   }
 
-  /** Ends all replicas, and resolves when their jobs are asked to end. */
+  /** Stops all replicas. Resolves once the stop has been requested for each job. */
   async end(): Promise<void> {
     await this.leave()
     const { node } = this.#options
     await Promise.all(this.all.map(async ({ id }) => await node.stop(id).catch(() => {})))
   }
 
-  /** Starts a replica if one is missing, and lets those go that are too many. */
+  /** Starts a replica if one is missing, and drains those that are surplus. */
   keepUp(): void {
-    const { setup, wanted: count } = this.#options
+    const { setup, wanted: desiredCount } = this.#options
     const { generation, failure, replicas, job, budgetMicroPerHour } = setup()
-    if (this.#left.signal.aborted || this.#isGivingUp || failure !== undefined) return
+    if (this.#detached.signal.aborted || this.#isGivingUp || failure !== undefined) return
     for (const replica of this.all)
-      if (this.#isTooOpen(replica) || evadesBudget(setup(), replica.billing)) void replica.leave()
-    const wanted = count()
-    const staying = busyFirst(this.all.filter(({ state }) => state !== ReplicaState.leaving))
+      if (this.#violatesPrivacy(replica) || evadesBudget(setup(), replica.billing)) void replica.leave()
+    const wanted = desiredCount()
+    const retained = busyFirst(this.all.filter(({ state }) => state !== ReplicaState.leaving))
     const isOld = (replica: Replica): boolean => replica.generation !== generation || replica.isExpiring
-    const old = staying.filter(isOld)
-    const fresh = staying.filter((replica) => !isOld(replica) && !replica.isMissing)
-    // Old ones answer until new ones take over. Those that never did may hold the only GPU that a new one can get.
+    const old = retained.filter(isOld)
+    const fresh = retained.filter((replica) => !isOld(replica) && !replica.isUnreachable)
+    // Old replicas serve until new ones take over. But one that never became ready is dropped now, because it may hold
+    // the only GPU that a new one can get.
     const needed = wanted - fresh.filter(isReady).length
-    if (this.#makeRoom(old, fresh)) return
-    const replaced = old.filter((replica, at) => at >= needed || replica.isUnproven)
-    // A number that follows demand changes often, so requests that take long are left alone.
-    const surplus = fresh.slice(wanted).filter(({ load }) => typeof replicas === 'number' || load.underWay === 0)
+    if (this.#freeCapacity(old, fresh)) return
+    const replaced = old.filter((replica, index) => index >= needed || replica.wasNeverReady)
+    // With autoscaling, the desired count changes often, so only idle replicas are removed and long requests are not
+    // cut off.
+    const surplus = fresh.slice(wanted).filter(({ load }) => typeof replicas === 'number' || load.inFlightCount === 0)
     for (const replica of [...surplus, ...replaced]) void replica.leave()
-    // A changed program replaces one replica at a time. So a fault in it costs no service, and few GPUs are needed at once.
+    // An update replaces one replica at a time, so that a broken program causes no downtime and few extra GPUs are
+    // needed.
     const mustWait = old.length > 0 && !fresh.every(isReady)
     if (fresh.length >= wanted || mustWait || this.#starting !== undefined) return
     const limit = priceLimit(budgetMicroPerHour, this.costs, job.needs)
     if (limit !== undefined) this.#starting = this.#startOne(limit)
-    // The budget has no room for a new one beside all old ones.
-    else if (staying.length === this.#replicas.size && spent(this.costs) < Infinity) void old.at(-1)?.leave()
+    // The budget does not cover a new replica in addition to all the old ones.
+    else if (retained.length === this.#replicas.size && committedCost(this.costs) < Infinity) void old.at(-1)?.leave()
   }
 
   /**
-   * Ends a replica of the earlier program if there is no room for one of the changed program beside it, and the user allows the
-   * pause. The waiting replica goes too: by now it asks busy providers only once a minute.
-   * @returns whether the next replica has to wait for that
+   * Stops an old replica if providers lack the capacity to run a new one beside it, and the user allows downtime. The
+   * waiting new replica is stopped too, because by now it retries busy providers only once a minute.
+   * @returns whether the next replica must wait until they have stopped
    */
-  #makeRoom(old: readonly Replica[], fresh: readonly Replica[]): boolean {
+  #freeCapacity(old: readonly Replica[], fresh: readonly Replica[]): boolean {
     const { setup, now, onChange } = this.#options
     const { generation, mayPause = false } = setup()
-    const answering = old.filter((replica) => replica.generation !== generation && isReady(replica))
-    const coming = fresh.filter((replica) => !isReady(replica))
-    const isEnding = this.all.some(({ state }) => state === ReplicaState.leaving)
-    const before = this.#lacksRoom
-    const isOver = answering.length === 0 || coming.some(({ isPlaced }) => isPlaced)
-    this.#lacksRoom = !isOver && (before || coming.some(({ isCrowdedOut }) => isCrowdedOut))
-    if (this.#lacksRoom !== before) onChange()
-    if (!isEnding && coming.length === 0 && fresh.length > 0) this.#isPaused = false
-    const last = answering.at(-1)
-    if (this.#lacksRoom && mayPause && last !== undefined) {
-      this.#lacksRoom = false
+    const servingOld = old.filter((replica) => replica.generation !== generation && isReady(replica))
+    const startingNew = fresh.filter((replica) => !isReady(replica))
+    const isAnyDraining = this.all.some(({ state }) => state === ReplicaState.leaving)
+    const lackedCapacity = this.#lacksCapacity
+    const isWaitOver = servingOld.length === 0 || startingNew.some(({ isPlaced }) => isPlaced)
+    this.#lacksCapacity =
+      !isWaitOver && (lackedCapacity || startingNew.some(({ isWaitingForCapacity: isCrowdedOut }) => isCrowdedOut))
+    if (this.#lacksCapacity !== lackedCapacity) onChange()
+    if (!isAnyDraining && startingNew.length === 0 && fresh.length > 0) this.#isPaused = false
+    const last = servingOld.at(-1)
+    if (this.#lacksCapacity && mayPause && last !== undefined) {
+      this.#lacksCapacity = false
       this.#isPaused = true
-      this.#roomSince = now()
-      for (const replica of [...coming, last]) void replica.leave()
+      this.#capacityFreedAt = now()
+      for (const replica of [...startingNew, last]) void replica.leave()
       return true
     }
     if (!this.#isPaused) return false
-    if (isEnding || coming.some(({ isPlaced }) => isPlaced)) this.#roomSince &&= now()
-    else if (this.#roomSince !== undefined && now() - this.#roomSince > PLACE_MS)
+    if (isAnyDraining || startingNew.some(({ isPlaced }) => isPlaced)) this.#capacityFreedAt &&= now()
+    else if (this.#capacityFreedAt !== undefined && now() - this.#capacityFreedAt > PLACEMENT_TIMEOUT_MS)
       void this.#giveUp('no provider has accepted it since the previous replica was stopped to make room')
-    return isEnding
+    return isAnyDraining
   }
 
   async #startOne(maxPriceMicroPerGpuHour: number): Promise<void> {
-    const { signal } = this.#left
+    const { signal } = this.#detached
     try {
-      if (this.#ends > 0) await delay(Math.min(MAX_PAUSE_MS, PAUSE_MS * 2 ** (this.#ends - 1)), undefined, { signal })
+      if (this.#earlyExits > 0)
+        await delay(Math.min(MAX_BACKOFF_MS, BACKOFF_MS * 2 ** (this.#earlyExits - 1)), undefined, { signal })
       const { node, folder, results, setup, isPacked = false } = this.#options
       const plan = setup()
       const { name, job, generation, port, openedAt } = plan
       const env = { ...(await folder.env()) }
-      // A map's worker takes PORT for itself, and hands the user's value on to the pieces.
+      // A map's worker uses PORT itself, and passes the user's value on to the pieces.
       if (env['PORT'] !== undefined) env['SWARM_GIVEN_PORT'] = env['PORT']
       env['PORT'] = String(port)
       signal.throwIfAborted()
@@ -234,14 +253,14 @@ export class ReplicaSet {
         env,
         source: { archive: folder.archive },
         output: join(results, `${generation}-${this.#submittedAt}`),
-        waitMs: WAIT_MS
+        waitMs: PROVIDER_WAIT_MS
       })
       const mostMicro = maxPriceMicroPerGpuHour * paidUnits(job.needs)
-      this.#follow(submitted.job, generation, { isResumed: false, mostMicro, plan })
+      this.#track(submitted.job, generation, { isResumed: false, mostMicro, plan })
       await this.#removeOldResults()
     } catch (error) {
-      if (isStopping(error)) this.#left.abort()
-      if (!signal.aborted) await this.#onRefusal(error as Error)
+      if (isStopping(error)) this.#detached.abort()
+      if (!signal.aborted) await this.#onSubmitError(error as Error)
     }
     this.#starting = undefined
     if (!signal.aborted) this.#options.onChange()
@@ -250,10 +269,10 @@ export class ReplicaSet {
   #vacantStages(): Stage[] | undefined {
     const { node, results } = this.#options
     const jobs = node.jobs().filter(({ output }) => dirname(output) === results)
-    const staying = this.all.flatMap(({ id, state, isMissing }) =>
+    const retained = this.all.flatMap(({ id, state, isUnreachable: isMissing }) =>
       state === ReplicaState.leaving || isMissing ? [] : id
     )
-    return vacantStages(jobs, staying)
+    return vacantStages(jobs, retained)
   }
 
   async #removeOldResults(): Promise<void> {
@@ -265,26 +284,26 @@ export class ReplicaSet {
     for (const folder of old) await rm(join(results, folder), { recursive: true, force: true }).catch(() => {})
   }
 
-  #follow(
+  #track(
     job: string,
     generation: number,
-    known: Pick<ReplicaOptions, 'isResumed' | 'mostMicro'> & { plan?: ReplicaSetSetup }
+    details: Pick<ReplicaOptions, 'isResumed' | 'mostMicro'> & { plan?: ReplicaSetSetup }
   ): void {
     const { node, folder, now, setup, onChange, beforeStop } = this.#options
     const plans = [setup(), ...(setup().earlier ?? [])]
     const plan = plans.find((one) => one.generation === generation) ?? setup()
     node.costs.add(job, [folder.workload, ...(plan.job.origin?.partOf ?? [])])
-    const replica = new Replica({ node, job, generation, plan, now, onChange, beforeStop, ...known })
+    const replica = new Replica({ node, job, generation, plan, now, onChange, beforeStop, ...details })
     this.#replicas.set(job, replica)
     void replica
-      .run(this.#left.signal)
+      .run(this.#detached.signal)
       .catch((error: unknown): ReplicaEnd => {
-        // The node ends before its services are closed.
-        if (isStopping(error)) this.#left.abort()
+        // The node shuts down before its services are closed.
+        if (isStopping(error)) this.#detached.abort()
         return { outcome: undefined, reason: (error as Error).message }
       })
       .then(async (end) => {
-        if (this.#left.signal.aborted) return
+        if (this.#detached.signal.aborted) return
         this.#replicas.delete(job)
         await this.#onEnded(replica, end)
         onChange()
@@ -294,47 +313,50 @@ export class ReplicaSet {
   async #onEnded(replica: Replica, end: ReplicaEnd): Promise<void> {
     const { outcome, reason } = end
     if (replica.state === ReplicaState.leaving && reason === '') return
-    // A new rule of a dataset stops many replicas at once, which says nothing about their program.
+    // A new dataset restriction stops many replicas at once. That is not a failure of their program.
     if (outcome?.cause === EndCause.stopped && reason === '') {
-      this.#trouble = detailOf(end, replica.job)
-      this.#ends ||= 1
+      this.#lastError = detailOf(end, replica.job)
+      this.#earlyExits ||= 1
       return
     }
-    this.#wasPlaced ||= replica.hasAnswered || this.#options.setup().hasAnswered === true
-    const hasLog = reason !== '' || (outcome !== undefined && HAS_LOG.includes(outcome.cause))
+    this.#wasPlaced ||= replica.hasBeenReady || this.#options.setup().hasAnswered === true
+    const hasLog = reason !== '' || (outcome !== undefined && CAUSES_WITH_LOG.includes(outcome.cause))
     const detail = `${detailOf(end, replica.job)}${hasLog ? ` (\`swarm job logs ${replica.id}\` shows its full output)` : ''}`
-    this.#trouble = detail
+    this.#lastError = detail
     const isProgramsFault = reason !== '' || outcome === undefined || !['lost', 'unplaced'].includes(jobEnd(outcome))
     if (isProgramsFault) this.#failedJob = replica.id
-    if (replica.hasAnswered) {
+    if (replica.hasBeenReady) {
       this.#failures = 0
-      // One that answers and soon ends, again and again, gets longer and longer pauses.
-      this.#ends = isProgramsFault && !replica.isProven ? this.#ends + 1 : 0
+      // A crash loop, in which replicas become ready and soon exit, increases the backoff.
+      this.#earlyExits = isProgramsFault && !replica.isStable ? this.#earlyExits + 1 : 0
     } else if (isProgramsFault) await this.#onFailure(detail)
     else {
-      this.#ends += 1
-      const isTaken = this.all.some((other) => other.isPlaced && other.generation === replica.generation)
-      if (isRuledOut(end) && !this.#wasPlaced && !isTaken && this.#ends >= MAX_FAILURES)
+      this.#earlyExits += 1
+      const isAnyPlaced = this.all.some((other) => other.isPlaced && other.generation === replica.generation)
+      if (isRuledOut(end) && !this.#wasPlaced && !isAnyPlaced && this.#earlyExits >= MAX_FAILURES)
         await this.#giveUp(
           `no allowed provider accepts it: ${detail}. Check that one is online and fits, then run the command again`
         )
     }
   }
 
-  /** A pinned dataset that has changed is not the program's fault, and would stop the next replica too. */
-  async #onRefusal(error: Error): Promise<void> {
+  /**
+   * Handles a failed submission. A pinned dataset that has changed is not the program's fault, and would block the next
+   * replica too.
+   */
+  async #onSubmitError(error: Error): Promise<void> {
     if (!isChangedData(error)) return await this.#onFailure(error.message)
-    this.#trouble = error.message
-    this.#ends += 1
+    this.#lastError = error.message
+    this.#earlyExits += 1
     await this.#giveUp(error.message)
   }
 
   async #onFailure(detail: string): Promise<void> {
-    this.#trouble = detail
-    this.#ends += 1
+    this.#lastError = detail
+    this.#earlyExits += 1
     this.#failures += 1
-    // Requests wait, and the earlier program is known to run.
-    if (this.isPaused && this.#roomSince !== undefined)
+    // Roll back immediately: requests are waiting, and the previous program is known to work.
+    if (this.isPaused && this.#capacityFreedAt !== undefined)
       return await this.#giveUp(`it exited before becoming ready: ${detail}`)
     if (this.#failures < MAX_FAILURES) return
     await this.#giveUp(`${MAX_FAILURES} replicas in a row exited before becoming ready; the last one: ${detail}`)
@@ -342,15 +364,19 @@ export class ReplicaSet {
 
   async #giveUp(failure: string): Promise<void> {
     this.#isGivingUp = true
-    this.#roomSince = undefined
+    this.#capacityFreedAt = undefined
     await this.#options.giveUp(failure)
     this.#isGivingUp = false
   }
 }
 
-/** Ready ones first, and of these the ones with the most requests: the last ones are missed least. */
+/**
+ * Sorts ready replicas first, and those by most in-flight requests, so that the last ones are the cheapest to remove.
+ */
 function busyFirst(replicas: readonly Replica[]): Replica[] {
-  return replicas.toSorted((a, b) => Number(isReady(b)) - Number(isReady(a)) || b.load.underWay - a.load.underWay)
+  return replicas.toSorted(
+    (a, b) => Number(isReady(b)) - Number(isReady(a)) || b.load.inFlightCount - a.load.inFlightCount
+  )
 }
 
 function isReady({ state }: Replica): boolean {

@@ -1,11 +1,18 @@
-/** One replica of a service or worker of a map: an ordinary job whose program answers HTTP at a port. */
+/** One replica of a service, or one worker of a map: an ordinary job whose program serves HTTP on a port. */
 import type { IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type JobId, type Outcome, RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { type JobFunnel, JobPhase, type JobView } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { type Billing, type Cost, hourlyCost } from './budget.ts'
-import { type Asked, Connections, isAway, isCut, isFull, isShut } from './connections.ts'
+import {
+  type ReplicaRequest,
+  Connections,
+  isProviderUnreachableError,
+  isConnectionBrokenError,
+  isConnectionLimitError,
+  isAttachRefusedError
+} from './connections.ts'
 import { modelsIn } from './model-list.ts'
 import { Load } from './load.ts'
 import { isPlaced, ReplicaProgress } from './replica-progress.ts'
@@ -22,20 +29,23 @@ export type ReplicaNode = Pick<
   'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent' | 'costs'
 >
 
-/** Programs that answer but have no such path are ready too. */
+/** The default health check path. A program without this path counts as ready too, as long as it responds. */
 const DEFAULT_HEALTH = '/health'
 const CHECK_TIMEOUT_MS = 10_000
 const LOADING_CHECK_MS = 250
 const READY_CHECK_MS = 5_000
-/** How long a program that was ready may be silent before its replica is replaced. */
-const MAX_SILENT_MS = 120_000
-/** How long a replica that leaves or is silent may work on requests that it has. */
-const MAX_WORKING_MS = 600_000
-const PROVEN_MS = 600_000
-/** Another replica is started at most so long before the hours of a provider end. Providers take jobs until an hour before. */
-const MAX_EARLY_MS = 30 * 60_000
-/** Providers can be busy for a moment, because other jobs ask them too. */
-const BUSY_MS = 3_000
+/** How long a once ready program may be unresponsive before its replica is replaced. */
+const MAX_UNRESPONSIVE_MS = 120_000
+/** How long a draining or unresponsive replica may take to finish its in-flight requests. */
+const MAX_DRAIN_MS = 600_000
+const STABLE_AFTER_MS = 600_000
+/**
+ * A replacement is started at most this long before a provider's available hours end. Providers accept jobs until an
+ * hour before the end.
+ */
+const MAX_REPLACEMENT_LEAD_MS = 30 * 60_000
+/** How long providers must be busy before it counts. They can be busy briefly while other jobs negotiate with them. */
+const BUSY_GRACE_MS = 3_000
 /** The longest delay of Node's timers, 25 days. */
 const MAX_DELAY_MS = 2_147_483_647
 
@@ -45,14 +55,14 @@ export interface ReplicaOptions {
   generation: number
   /** Whether it was submitted before this node last started. */
   isResumed: boolean
-  /** The most that it may cost in an hour, in millionths of its limit's unit, as long as its providers are not known. */
+  /** Its maximum hourly cost, in millionths of the limit's currency. Used until its providers are known. */
   mostMicro: number
   plan: Omit<ReplicaPlan, 'generation'>
-  /** Monotonic, ms. */
+  /** A monotonic clock, in ms. */
   now: () => number
-  /** Its state, its providers or its models have changed. */
+  /** Called when its state, providers or models change. */
   onChange: () => void
-  /** Awaited before the job of a replica is stopped that has no fault. Never rejects. */
+  /** Awaited before a healthy replica's job is stopped. Never rejects. */
   beforeStop?: ((job: JobId) => Promise<void>) | undefined
 }
 
@@ -61,7 +71,7 @@ export interface ReplicaEnd {
   outcome: Outcome | undefined
   /** Why this node stopped it, or ''. */
   reason: string
-  /** How many providers it found, and why they did not take it. Absent if it could not be followed to its end. */
+  /** How many providers it found, and why they refused it. Absent if the job could not be tracked to its end. */
   funnel?: JobFunnel
   restrictedBy?: string[] | undefined
   members?: JobView['members']
@@ -70,33 +80,33 @@ export interface ReplicaEnd {
 export class Replica {
   readonly load: Load
   readonly generation: number
-  /** Names of its models, if it speaks OpenAI's API. */
+  /** The names of its models, if it implements OpenAI's API. */
   models: string[] = []
   /** Its providers' prices, once it runs. */
   billing: readonly Billing[] | undefined
   readonly #options: ReplicaOptions
   readonly #connections: Connections
-  /** Aborted when its job has ended, or this node no longer follows it. */
-  readonly #over = new AbortController()
+  /** Aborted when its job has ended, or this node stops tracking it. */
+  readonly #ended = new AbortController()
   #state: ReplicaState = ReplicaState.placing
   readonly #progress: ReplicaProgress
-  /** Since when all providers that fit are busy. Undefined if some are not, or have taken it. */
+  /** The time since which all matching providers have been busy. Undefined if some are free, or have accepted it. */
   #busySince: number | undefined
   #isPlaced = false
   #providers: string[] = []
   readonly #submittedAt: number
-  /** The longest time that its provider gives it is nearly over. */
-  #isExpiring = false
-  /** The owner of a provider wants its jobs to end. */
-  #isUnwelcome = false
-  #answered = 0
-  /** When its program first answered its health check. */
-  #answeredAt: number | undefined
-  #reason = ''
-  /** What the last health check found, and whether its provider could not be reached. */
+  /** Whether its lease term is nearly over. */
+  #isTermEnding = false
+  /** Whether one of its providers has announced that it will soon stop running jobs. */
+  #isProviderLeaving = false
+  #responseCount = 0
+  /** When its program first passed a health check. */
+  #firstReadyAt: number | undefined
+  #stopReason = ''
+  /** The result of the last health check, and whether its provider was unreachable. */
   #healthText = ''
-  #isAway = false
-  /** Wakes the wait between two health checks. */
+  #isProviderUnreachable = false
+  /** Interrupts the delay between two health checks. */
   #wake = new AbortController()
 
   constructor(options: ReplicaOptions) {
@@ -120,42 +130,45 @@ export class Replica {
     return this.#state
   }
 
-  /** Whether its program has ever answered its health check. */
-  get hasAnswered(): boolean {
-    return this.#answeredAt !== undefined
+  /** Whether its program has ever passed a health check. */
+  get hasBeenReady(): boolean {
+    return this.#firstReadyAt !== undefined
   }
 
-  /** Whether its program has answered for so long that it does not end again and again. */
-  get isProven(): boolean {
-    return this.#answeredAt !== undefined && this.#options.now() - this.#answeredAt > PROVEN_MS
+  /** Whether it became ready long enough ago to rule out a crash loop. */
+  get isStable(): boolean {
+    return this.#firstReadyAt !== undefined && this.#options.now() - this.#firstReadyAt > STABLE_AFTER_MS
   }
 
-  /** Whether its program has certainly not answered yet. */
-  get isUnproven(): boolean {
-    return !this.hasAnswered && (!this.#options.isResumed || this.#state === ReplicaState.waiting)
+  /**
+   * Whether its program is known to have never been ready. A replica that was resumed after a node restart may have
+   * been.
+   */
+  get wasNeverReady(): boolean {
+    return !this.hasBeenReady && (!this.#options.isResumed || this.#state === ReplicaState.waiting)
   }
 
-  /** Whether a provider has taken it. */
+  /** Whether a provider has accepted it. */
   get isPlaced(): boolean {
     return this.#isPlaced
   }
 
-  /** Whether it waits because all providers that fit are busy. */
-  get isCrowdedOut(): boolean {
-    return this.#busySince !== undefined && this.#options.now() - this.#busySince >= BUSY_MS
+  /** Whether it is waiting because all matching providers are busy. */
+  get isWaitingForCapacity(): boolean {
+    return this.#busySince !== undefined && this.#options.now() - this.#busySince >= BUSY_GRACE_MS
   }
 
   /**
-   * Whether its provider cannot be reached, so that another one should answer meanwhile. The job itself counts as lost much
-   * later.
+   * Whether its provider is unreachable, so that another replica should take over meanwhile. The job itself is declared
+   * lost much later.
    */
-  get isMissing(): boolean {
-    return this.#state === ReplicaState.silent && this.#isAway
+  get isUnreachable(): boolean {
+    return this.#state === ReplicaState.silent && this.#isProviderUnreachable
   }
 
-  /** Whether another one should take its place, because its provider will not keep it for long. */
+  /** Whether it should be replaced, because its provider will not run it much longer. */
   get isExpiring(): boolean {
-    return this.#isExpiring || this.#isUnwelcome
+    return this.#isTermEnding || this.#isProviderLeaving
   }
 
   costIn(currency: Currency | undefined): Cost {
@@ -163,13 +176,15 @@ export class Replica {
     return { mostMicro: hourlyCost(this.billing, currency), isSettled: true }
   }
 
-  /** How long it took to answer. Undefined before that, and if nobody measured it. */
+  /** Its startup time. Undefined until it is ready, and for a resumed replica. */
   get startMs(): number | undefined {
-    return this.#options.isResumed || this.#answeredAt === undefined ? undefined : this.#answeredAt - this.#submittedAt
+    return this.#options.isResumed || this.#firstReadyAt === undefined
+      ? undefined
+      : this.#firstReadyAt - this.#submittedAt
   }
 
   get view(): ReplicaView {
-    const { underWay: outstanding, meanDelayMs } = this.load
+    const { inFlightCount: outstanding, meanDelayMs } = this.load
     return {
       job: this.id,
       state: this.#state,
@@ -178,60 +193,61 @@ export class Replica {
       ...(this.#providers.length > 1 && splitView(this.job, knownJob(this.#options.node, this.id))),
       ...this.#progress.view,
       outstanding,
-      answered: this.#answered,
+      answered: this.#responseCount,
       ...(meanDelayMs === undefined ? {} : { firstByteMs: Math.round(meanDelayMs) })
     }
   }
 
-  /** Follows the job to its end. Rejects if `signal` aborts first, and then the job goes on. */
+  /** Tracks the job until it ends. Rejects if `signal` aborts first, in which case the job keeps running. */
   async run(signal: AbortSignal): Promise<ReplicaEnd> {
     const { node } = this.#options
-    void this.#followStart()
+    void this.#trackPlacement()
     try {
       const running = await node.wait(this.id, { until: 'running', signal })
       if (running.phase === JobPhase.running) this.#onRunning(running)
       const { outcome, funnel, restrictedBy, members } = await node.wait(this.id, { signal })
-      return { outcome, reason: this.#reason, funnel, restrictedBy, members }
+      return { outcome, reason: this.#stopReason, funnel, restrictedBy, members }
     } finally {
-      this.#over.abort()
+      this.#ended.abort()
       this.#connections.close()
     }
   }
 
-  async ask(asked: Asked): Promise<IncomingMessage> {
-    const answer = await this.#connections.ask(asked)
-    this.#answered += 1
-    return answer
+  async ask(replicaRequest: ReplicaRequest): Promise<IncomingMessage> {
+    const response = await this.#connections.ask(replicaRequest)
+    this.#responseCount += 1
+    return response
   }
 
   async isThere(): Promise<boolean> {
-    return !this.#over.signal.aborted && (await this.#connections.isThere())
+    return !this.#ended.signal.aborted && (await this.#connections.isThere())
   }
 
   /**
-   * Its health check is made at once. It gets no requests until then, unless its program only closed the connection of one
-   * request: many do that for a request with which they cannot cope, and answer all others.
+   * Handles a failed request by running a health check immediately. Until then the replica gets no requests, unless its
+   * program only closed that request's connection: many servers do that for a request that they cannot handle, and
+   * still serve all others.
    */
-  failed(error: unknown): void {
+  onRequestFailed(error: unknown): void {
     if (this.#state !== ReplicaState.ready) return
-    if (!isCut(error)) this.#become(ReplicaState.silent)
+    if (!isConnectionBrokenError(error)) this.#setState(ReplicaState.silent)
     this.#wake.abort()
   }
 
-  /** Sends it no new requests, and stops its job once it has answered those that it has. */
+  /** Drains the replica: sends it no new requests, and stops its job once those in flight have finished. */
   async leave(reason = ''): Promise<void> {
     if (this.#state === ReplicaState.leaving) return
-    this.#reason = reason
-    this.#become(ReplicaState.leaving)
-    const until = this.#options.now() + MAX_WORKING_MS
-    while (this.load.underWay > 0 && this.#options.now() < until && !this.#over.signal.aborted)
+    this.#stopReason = reason
+    this.#setState(ReplicaState.leaving)
+    const until = this.#options.now() + MAX_DRAIN_MS
+    while (this.load.inFlightCount > 0 && this.#options.now() < until && !this.#ended.signal.aborted)
       await delay(LOADING_CHECK_MS)
     if (reason === '' && this.#options.beforeStop !== undefined) await this.#options.beforeStop(this.id)
-    // Fails if the job ends by itself at this moment.
-    if (!this.#over.signal.aborted) await this.#options.node.stop(this.id).catch(() => {})
+    // This fails if the job ends on its own at the same moment.
+    if (!this.#ended.signal.aborted) await this.#options.node.stop(this.id).catch(() => {})
   }
 
-  #become(state: ReplicaState): void {
+  #setState(state: ReplicaState): void {
     const isNew = this.#state !== state && this.#state !== ReplicaState.leaving
     if (isNew) this.#state = state
     const { node, job, onChange } = this.#options
@@ -243,18 +259,18 @@ export class Replica {
     this.#busySince = undefined
     this.#providers = members.map(({ name }) => name)
     this.billing = members
-    this.#become(ReplicaState.loading)
+    this.#setState(ReplicaState.loading)
     this.#options.onChange()
-    // `#check` never rejects, and the loop ends with the job.
-    void this.#watch()
-    void this.#expire(startedAt)
+    // `#checkHealth` never rejects, and the loop ends with the job.
+    void this.#runHealthChecks()
+    void this.#scheduleExpiry(startedAt)
   }
 
-  /** Until its program runs, finds out whether its job waits for a provider, or what that prepares. */
-  async #followStart(): Promise<void> {
+  /** Until the program runs, polls whether the job is waiting for a provider, and the progress of its preparation. */
+  async #trackPlacement(): Promise<void> {
     const { node, job, now } = this.#options
     const isSearching = (): boolean => this.#state === ReplicaState.placing || this.#state === ReplicaState.waiting
-    while (isSearching() && !this.#over.signal.aborted) {
+    while (isSearching() && !this.#ended.signal.aborted) {
       const view = node.job(job)
       this.#isPlaced = isPlaced(view)
       this.#providers = this.#isPlaced ? view.members.map(({ name }) => name) : []
@@ -262,95 +278,95 @@ export class Replica {
         view.phase === JobPhase.waiting && view.funnel.refusals.some(({ code }) => code === RefusalCode.busy)
       if (this.#isPlaced || isPoolStarting(view.waiting)) this.#busySince = undefined
       else if (isBusy) this.#busySince ??= now()
-      this.#become(view.phase === JobPhase.waiting ? ReplicaState.waiting : ReplicaState.placing)
+      this.#setState(view.phase === JobPhase.waiting ? ReplicaState.waiting : ReplicaState.placing)
       await delay(LOADING_CHECK_MS)
     }
   }
 
-  async #expire(startedAt: number): Promise<void> {
+  async #scheduleExpiry(startedAt: number): Promise<void> {
     const { loadMs, job } = this.#options.plan
     const { termMs } = job.needs
     const expiresAt = startedAt + termMs - Math.min(loadMs, termMs / 4)
-    const { signal } = this.#over
+    const { signal } = this.#ended
     try {
-      for (let leftMs = expiresAt - Date.now(); leftMs > 0; leftMs = expiresAt - Date.now())
-        await delay(Math.min(leftMs, MAX_DELAY_MS), undefined, { signal, ref: false })
-      this.#isExpiring = true
+      for (let remainingMs = expiresAt - Date.now(); remainingMs > 0; remainingMs = expiresAt - Date.now())
+        await delay(Math.min(remainingMs, MAX_DELAY_MS), undefined, { signal, ref: false })
+      this.#isTermEnding = true
       this.#options.onChange()
     } catch {
-      // Its job has ended before.
+      // The job ended first.
     }
   }
 
-  async #watch(): Promise<void> {
+  async #runHealthChecks(): Promise<void> {
     const { now, plan } = this.#options
-    for (let silentMs = 0, checkedAt = now(); !this.#over.signal.aborted; ) {
-      this.#lookForLeave()
-      const isAnswering = await this.#check()
-      // A round takes longer only if this process stood still, which is not the replica's fault.
-      silentMs = isAnswering ? 0 : silentMs + Math.min(now() - checkedAt, CHECK_TIMEOUT_MS + READY_CHECK_MS)
+    for (let unresponsiveMs = 0, checkedAt = now(); !this.#ended.signal.aborted; ) {
+      this.#checkProviderLeaving()
+      const isHealthy = await this.#checkHealth()
+      // An iteration takes longer than this only if this process stalled, which is not the replica's fault.
+      unresponsiveMs = isHealthy ? 0 : unresponsiveMs + Math.min(now() - checkedAt, CHECK_TIMEOUT_MS + READY_CHECK_MS)
       checkedAt = now()
-      if (isAnswering) {
-        // Some programs answer before they have loaded their models. Those that never name any are soon left alone.
-        if (this.models.length === 0 && !this.isProven) await this.#learnModels()
-        this.#answeredAt ??= checkedAt
-        this.#become(ReplicaState.ready)
-      } else if (this.hasAnswered) this.#become(ReplicaState.silent)
-      // Some programs do one thing at a time, and are silent while they work.
-      const maxSilentMs = this.load.underWay > 0 ? MAX_WORKING_MS : MAX_SILENT_MS
-      if (silentMs > (this.hasAnswered ? maxSilentMs : plan.loadMs))
-        return void this.leave(`${this.#healthText} for ${Math.round(silentMs / 1000)} s`)
+      if (isHealthy) {
+        // Some programs respond before they have loaded their models, so retry, but only until the replica is stable.
+        if (this.models.length === 0 && !this.isStable) await this.#fetchModels()
+        this.#firstReadyAt ??= checkedAt
+        this.#setState(ReplicaState.ready)
+      } else if (this.hasBeenReady) this.#setState(ReplicaState.silent)
+      // Some programs handle one request at a time, and do not respond to health checks while they work.
+      const maxUnresponsiveMs = this.load.inFlightCount > 0 ? MAX_DRAIN_MS : MAX_UNRESPONSIVE_MS
+      if (unresponsiveMs > (this.hasBeenReady ? maxUnresponsiveMs : plan.loadMs))
+        return void this.leave(`${this.#healthText} for ${Math.round(unresponsiveMs / 1000)} s`)
       this.#wake = new AbortController()
-      const signal = AbortSignal.any([this.#wake.signal, this.#over.signal])
+      const signal = AbortSignal.any([this.#wake.signal, this.#ended.signal])
       const pauseMs = this.#state === ReplicaState.ready ? READY_CHECK_MS : LOADING_CHECK_MS
       await delay(pauseMs, undefined, { signal }).catch(() => {})
     }
   }
 
-  /** Asks the node whether the owner of a provider has said that its jobs are to end. */
-  #lookForLeave(): void {
+  /** Checks whether a provider has announced that it will soon stop running jobs. */
+  #checkProviderLeaving(): void {
     const { node, job, plan, onChange } = this.#options
     const { members } = node.job(job)
-    const earlyMs = Math.min(plan.loadMs, MAX_EARLY_MS)
-    const isUnwelcome = members.some(({ leavesAt }) => leavesAt !== undefined && leavesAt - Date.now() < earlyMs)
-    if (isUnwelcome === this.#isUnwelcome) return
-    this.#isUnwelcome = isUnwelcome
+    const leadMs = Math.min(plan.loadMs, MAX_REPLACEMENT_LEAD_MS)
+    const isProviderLeaving = members.some(({ leavesAt }) => leavesAt !== undefined && leavesAt - Date.now() < leadMs)
+    if (isProviderLeaving === this.#isProviderLeaving) return
+    this.#isProviderLeaving = isProviderLeaving
     onChange()
   }
 
-  async #check(): Promise<boolean> {
+  async #checkHealth(): Promise<boolean> {
     const { health, port } = this.#options.plan
     const path = health ?? DEFAULT_HEALTH
     const status = await this.#get(path)
-      .then((answer) => {
-        answer.resume()
-        this.#isAway = false
-        this.#healthText = `${path} returned HTTP ${answer.statusCode} on port ${port}`
-        return answer.statusCode ?? 500
+      .then((response) => {
+        response.resume()
+        this.#isProviderUnreachable = false
+        this.#healthText = `${path} returned HTTP ${response.statusCode} on port ${port}`
+        return response.statusCode ?? 500
       })
       .catch((error: unknown) => {
         this.#healthText = `port ${port} did not respond`
-        this.#isAway = isAway(error)
-        if (isShut(error)) void this.leave((error as Error).message)
-        // A program with so many connections is busy, and not silent.
-        return this.hasAnswered && isFull(error) ? 200 : 500
+        this.#isProviderUnreachable = isProviderUnreachableError(error)
+        if (isAttachRefusedError(error)) void this.leave((error as Error).message)
+        // A program at its connection limit is busy, not unresponsive.
+        return this.hasBeenReady && isConnectionLimitError(error) ? 200 : 500
       })
     return health === undefined ? status < 500 : status >= 200 && status < 300
   }
 
-  async #learnModels(): Promise<void> {
+  async #fetchModels(): Promise<void> {
     try {
       const models = await modelsIn(await this.#get('/v1/models'))
       if (models.length === 0) return
       this.models = models
       this.#options.onChange()
     } catch {
-      // The program speaks another language.
+      // The program does not implement OpenAI's API.
     }
   }
 
   async #get(path: string): Promise<IncomingMessage> {
-    const signal = AbortSignal.any([this.#over.signal, AbortSignal.timeout(CHECK_TIMEOUT_MS)])
+    const signal = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(CHECK_TIMEOUT_MS)])
     const headers = { host: 'localhost', accept: 'application/json' }
     return await this.#connections.ask({ method: 'GET', path, headers, body: Buffer.alloc(0), signal })
   }

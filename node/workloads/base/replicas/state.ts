@@ -1,15 +1,15 @@
 /** The states of a replica. */
 export const ReplicaState = {
-  /** Its job looks for a provider, or is being prepared there. */
+  /** Its job is searching for a provider, or being prepared on one. */
   placing: 'placing',
-  /** All providers that fit are busy. Its job asks them again and again. */
+  /** All matching providers are busy. Its job keeps retrying. */
   waiting: 'waiting',
-  /** The program runs and does not answer yet. */
+  /** The program is running, but does not respond yet. */
   loading: 'loading',
   ready: 'ready',
-  /** It was ready, and does not answer its health check. It gets no requests. */
+  /** It was ready, but now fails its health check. It gets no requests. */
   silent: 'silent',
-  /** It gets no new requests, and ends when it has answered those that it has. */
+  /** Draining: it gets no new requests, and stops once those in flight have finished. */
   leaving: 'leaving'
 } as const
 export type ReplicaState = (typeof ReplicaState)[keyof typeof ReplicaState]

@@ -1,4 +1,4 @@
-/** What the files of a working directory contribute to the identity of a run. */
+/** Computes the code's share of a run's identity, which decides whether earlier results can be reused. */
 import { readFile } from 'node:fs/promises'
 import { dirname, relative } from 'node:path'
 import { pathIn } from '../../../files/archive/byte-names.ts'
@@ -7,55 +7,56 @@ import { selectEntries } from '../../../files/archive/select.ts'
 import { type Program, unusedFiles } from './unused-files.ts'
 
 const { maxEntries } = ARCHIVE_LIMITS
-/** Larger files are data. */
+/** Larger files are assumed to be data, and are not scanned. */
 const MAX_PROGRAM_BYTES = 64 * 2 ** 20
 const MAX_NAMES = 5
-const PIECES = /\.pieces\b|\bimport\b.{0,200}\bpieces\b|\bpieces\(/
-const NUMBER = /\.number\b|['"]number['"]/
+const USES_PIECES_PATTERN = /\.pieces\b|\bimport\b.{0,200}\bpieces\b|\bpieces\(/
+const USES_NUMBER_PATTERN = /\.number\b|['"]number['"]/
 
 /**
- * The digest of the files that a program can use, without their modification times.
- * @param archive all files, packed `without` these absolute paths
+ * The digest of the files that a program can use, ignoring their modification times.
+ * @param archive the packed working directory
+ * @param excludedPaths the absolute paths that were excluded from the archive
  */
 export async function digestOfCode(
   program: Omit<Program, 'entries'>,
   archive: string,
-  without: readonly string[]
+  excludedPaths: readonly string[]
 ): Promise<string> {
   const { dir } = program
   const { digestOfContent } = await import('../../../files/archive/content-digest.ts')
   if (dir === '') return await digestOfContent(archive)
-  const { entries } = await selectEntries(dir, { maxEntries, without })
+  const { entries } = await selectEntries(dir, { maxEntries, without: excludedPaths })
   const unused = new Set((await unusedFiles({ ...program, entries })).map((path) => relative(dir, path)))
-  // A folder comes before its entries, which are unused with it.
+  // A directory is listed before its entries, so one pass marks everything inside an unused directory.
   for (const { path } of entries) if (unused.has(dirname(path))) unused.add(path)
   return await digestOfContent(archive, unused)
 }
 
 /** The paths that differ between the archive of a reused run and that of this one. */
-export async function changesBetween(before: string, after: string): Promise<string[]> {
-  if (before === after) return []
+export async function changesBetween(previousArchive: string, currentArchive: string): Promise<string[]> {
+  if (previousArchive === currentArchive) return []
   const { changedFiles } = await import('../../../files/archive/content-digest.ts')
-  return await changedFiles(before, after)
+  return await changedFiles(previousArchive, currentArchive)
 }
 
 /**
- * `unusedFiles` cannot see every way to load a file, so the user is told which edits did not repeat the work.
- * @param changed see `changesBetween`
- * @param commands the scripts of these are known to be programs of their own
- * @param removal the command that makes all work run again
+ * Warns about edited files that did not trigger a re-run, because `unusedFiles` cannot detect every way to load a file.
+ * @param changed the result of `changesBetween`
+ * @param commands commands whose scripts are known to be separate programs, and so need no warning
+ * @param resetCommand the command that forces a complete re-run
  */
 export function reuseWarnings(
-  work: string,
+  workLabel: string,
   changed: readonly string[],
   commands: ReadonlyArray<readonly string[]>,
-  removal: string
+  resetCommand: string
 ): string[] {
   const paths = changed.filter((path) => path.endsWith('.py') && !commands.some((command) => command.includes(path)))
   if (paths.length === 0) return []
-  const more = paths.length > MAX_NAMES ? ` and ${paths.length - MAX_NAMES} more` : ''
+  const overflowText = paths.length > MAX_NAMES ? ` and ${paths.length - MAX_NAMES} more` : ''
   return [
-    `${work} is not repeated for changes in Python files that it neither imports nor names: ${paths.slice(0, MAX_NAMES).join(', ')}${more}. If it does use them, first run: ${removal}`
+    `${workLabel} is not repeated for changes in Python files that it neither imports nor names: ${paths.slice(0, MAX_NAMES).join(', ')}${overflowText}. If it does use them, first run: ${resetCommand}`
   ]
 }
 
@@ -63,17 +64,20 @@ export function reuseWarnings(
 export async function readsPieceNumber(
   command: readonly string[],
   dirs: readonly string[],
-  without: readonly string[]
+  excludedPaths: readonly string[]
 ): Promise<boolean> {
-  const reads = (text: string): boolean => /\bSWARM_PIECE\b/.test(text) || (PIECES.test(text) && NUMBER.test(text))
+  const readsNumber = (text: string): boolean =>
+    /\bSWARM_PIECE\b/.test(text) || (USES_PIECES_PATTERN.test(text) && USES_NUMBER_PATTERN.test(text))
   let code = command.join('\n')
   for (const dir of dirs.filter((one) => one !== ''))
-    for (const { type, path, sizeBytes } of (await selectEntries(dir, { maxEntries, without, isOwn: false })).entries) {
+    for (const { type, path, sizeBytes } of (
+      await selectEntries(dir, { maxEntries, without: excludedPaths, isOwn: false })
+    ).entries) {
       if (type !== 'file' || sizeBytes > MAX_PROGRAM_BYTES) continue
       const text = await readFile(pathIn(dir, path), 'latin1')
-      if (reads(text)) return true
-      // One module can take the pieces, and another one read their numbers.
-      if (path.endsWith('.py')) code += ` ${PIECES.exec(text)?.[0]} ${NUMBER.exec(text)?.[0]}`
+      if (readsNumber(text)) return true
+      // One module may iterate over the pieces while another reads their numbers.
+      if (path.endsWith('.py')) code += ` ${USES_PIECES_PATTERN.exec(text)?.[0]} ${USES_NUMBER_PATTERN.exec(text)?.[0]}`
     }
-  return reads(code)
+  return readsNumber(code)
 }

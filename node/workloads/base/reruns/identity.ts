@@ -1,63 +1,67 @@
 /**
- * The identity of a run: all that decides about the result of a map or a step. Work is reused only under the same identity.
- * Every field of a job counts unless it is named here, so a new field cannot cause a stale result.
+ * A run's identity is a digest of everything that determines the result of a map or step. Results are reused only if it
+ * matches. Every job field is included unless this file excludes it, so a new field cannot cause a stale result.
  */
 import { hash } from 'node:crypto'
-import { given } from '../../../core/given.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { jobInAddress } from '../../../files/data/address.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { type ProgramJob, withoutPacking } from '../program-job.ts'
 import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
 
-/** What a job reads from outside its working directory. */
+/** The content that a job reads from outside its working directory. */
 export interface Contents {
-  /** The requirements file with all that it includes. */
+  /** The text of the requirements file, with its includes. */
   requirements: string
-  /** The digest of each data set, or its address if that fixes its content. */
+  /** Each dataset's digest, or its address if that already pins the content. */
   data: Array<[name: string, content: string]>
 }
 
-/** They say when and where a job runs and who is notified, and change no result. */
+/** These fields only control when and where a job runs and who is notified. They do not affect results. */
 const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'times', 'prices']
-/** They count by their `Contents`, or by the digests of code and inputs. */
+/** These fields are represented by `Contents`, or by the digests of the code and inputs. */
 const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'declared']
 
 function contentsOf({ requirementsText = '', data = [] }: ProgramJob): Contents {
   return { requirements: requirementsText, data: data.map(({ name, path = '', listing }) => [name, listing ?? path]) }
 }
 
-/** Pins a job of 0.4.0 or 0.5.0, which stored its contents beside it. */
+/** Migrates a job from 0.4.0 or 0.5.0, which stored its `Contents` separately, by copying them into the job. */
 export function withStoredContents<Job extends ProgramJob>(job: Job, contents: Contents | undefined): Job {
   if (contents === undefined) return job
-  const data = job.data?.map((set, at) => {
-    const content = contents.data[at]?.[1] ?? ''
-    return isHubAddress(content) || jobInAddress(content) !== undefined ? set : { ...set, listing: content }
+  const data = job.data?.map((dataset, index) => {
+    const content = contents.data[index]?.[1] ?? ''
+    return isHubAddress(content) || jobInAddress(content) !== undefined ? dataset : { ...dataset, listing: content }
   })
-  return { ...job, ...given({ data, requirementsText: job.requirements && contents.requirements }) }
+  return { ...job, ...omitUndefined({ data, requirementsText: job.requirements && contents.requirements }) }
 }
 
 export interface RunParts {
-  /** Pinned. */
+  /** The job, with its datasets and requirements pinned. */
   job: ProgramJob
   env: Record<string, string>
   /** The digest of the files that the program can use. */
   code: string
 }
 
-/** @param more what else decides about the result */
-export function identityOf({ job, env, code }: RunParts, ...more: unknown[]): string {
+/**
+ * Computes a run's identity.
+ * @param extraParts further values that affect the result
+ */
+export function identityOf({ job, env, code }: RunParts, ...extraParts: unknown[]): string {
   const contents = contentsOf(job)
-  // Results that were paid for must outlast a new cost limit. One in credits counts, because stored identities include it.
+  // Paid results must survive a change of the cost limit. A price limit in credits is still included, because stored
+  // identities contain it.
   const maxPriceMicroPerGpuHour = limitCurrency(job.needs) === undefined ? job.needs.maxPriceMicroPerGpuHour : 0
   const needs = { ...job.needs, maxPriceMicroPerGpuHour, limitUnit: undefined }
   const fields = Object.entries(withoutHints(withoutPacking({ ...job, needs }))).filter(
     ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS, 'maxCostMicro'].includes(name)
   )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return digestOf([Object.fromEntries(fields), contents.requirements, contents.data, variables, code, ...more])
+  return digestOf([Object.fromEntries(fields), contents.requirements, contents.data, variables, code, ...extraParts])
 }
 
-/** Work that still runs needs new jobs when this changes, even under the same identity. */
+/** A key for the job's price limits. If it changes, running work needs new jobs, even if its identity is the same. */
 export function priceLimitOf({
   needs,
   maxCostMicro
@@ -65,7 +69,10 @@ export function priceLimitOf({
   return JSON.stringify([needs.maxPriceMicroPerGpuHour, needs.limitUnit, maxCostMicro])
 }
 
-/** These follow from the project's files. Results of 0.4.0 were stored without them, and must still be found. */
+/**
+ * Removes the package hints, which are derived from the project's files. Results of 0.4.0 were stored without them, and
+ * must still match.
+ */
 function withoutHints(job: ProgramJob): ProgramJob {
   if (job.packages === undefined) return job
   const { raylessImports, isOptional: _, changes, ...packages } = job.packages

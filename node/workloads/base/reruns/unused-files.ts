@@ -1,6 +1,7 @@
 /**
- * Finds the files of a working directory that a program cannot use, so that editing `evaluate.py` does not train again. Only
- * Python files and the pipeline file qualify, and only if nothing that the program reads names them. In doubt a file counts.
+ * Finds the files in a working directory that a program cannot use, so that editing `evaluate.py` does not re-run
+ * training. Only Python files and the pipeline file can be unused, and only if nothing that the program reads refers to
+ * them. In case of doubt, a file counts as used.
  */
 import { readFile, readlink } from 'node:fs/promises'
 import { basename, dirname, extname, join, matchesGlob, relative } from 'node:path'
@@ -10,44 +11,47 @@ import { KNOWN_MODULES } from '../../../lease/environment/project/program/python
 
 export interface Program {
   dir: string
-  /** What is packed of the directory. */
+  /** The entries of the directory that are uploaded. */
   entries: readonly SelectedEntry[]
   command: readonly string[]
   /** A setup script can read any file. */
   setup?: string | undefined
   /** Set if the directory is installed as a package, which runs its build scripts. */
   project?: object | undefined
-  /** Other text that the program gets: the values of its variables, the inputs of a map. */
+  /** Other text that the program receives: its environment variables' values, and a map's inputs. */
   given: readonly string[]
-  /** The input files of a map, with absolute paths. They are not packed, but a configuration among them can name code. */
+  /**
+   * A map's input files, with absolute paths. They are not in the archive, but a config file among them can refer to
+   * code.
+   */
   inputs?: ReadonlyArray<{ path: string; bytes: number }> | undefined
-  /** The absolute path of the pipeline file. Its content counts through the fields of each step. */
+  /** The absolute path of the pipeline file. Its content is already covered by each step's fields. */
   pipelineFile?: string | undefined
   /** The commands of the other steps. */
   otherCommands?: ReadonlyArray<readonly string[]> | undefined
 }
 
-/** Larger files are data. */
+/** Larger files are assumed to be data, and are not scanned. */
 const MAX_CONFIG_BYTES = 2 ** 20
 const MAX_CONFIG_FILES = 5000
 
 const LAUNCHER = /^(python[\d.]*|torchrun|accelerate|deepspeed|uv|.*\.py)$/
 const CONFIG = /\.(ya?ml|json5?|toml|ini|cfg|conf|gin)$/i
-/** Python and test runners load these by themselves. */
-const IMPLICIT = new Set(['sitecustomize', 'usercustomize', 'conftest', 'hubconf'])
+/** Modules that Python and test runners load implicitly. */
+const IMPLICIT_MODULES = new Set(['sitecustomize', 'usercustomize', 'conftest', 'hubconf'])
 const BUILD_SCRIPTS = new Set(['setup.py', 'hatch_build.py', 'pdm_build.py', 'meson.build', 'CMakeLists.txt'])
-/** Code that can load or read any file, whatever its name. */
-const DYNAMIC = new RegExp(
+/** Matches code that can load or read any file without naming it. */
+const DYNAMIC_ACCESS = new RegExp(
   [
     /\b(importlib|__import__|runpy|pkgutil|pydoc|import imp|zipimport|subprocess|pexpect|plumbum|pytest|unittest|IPython)\b/,
     /\b(import_(module|string|object|attr|class)\w*|load_(module|source|object)\w*|create_subprocess_\w+)\b/,
     /\b(?<!platform\.)(system|[Pp]open|startfile|exec[lv]p?e?|(posix_)?spawn[lv]p?e?|posix_spawnp?|pty\.spawn|copytree)\s*\(/,
     /(?<![.\w]|def )(exec|eval)\b(?=\s*\()|\bbuiltins\b|\b(import|from)\s+(sh|invoke)\b|\bimport\b.*\b(system|popen) as\b/,
-    // A file name that is computed, and a listing of the working directory.
+    // A computed file name, or a listing of the working directory.
     /(?<![\p{L}\p{N}_])\.py\b|(%[sd]|\}|\+\s*['"][_-])[\w-]*\.py\b/u,
     /\b(listdir|scandir|Path|cwd|getcwd)\(\s*\)\s*\.\s*(iterdir|r?glob|walk)/u,
     /\b(listdir|scandir|walk)\(\s*(['"]\.\/?['"]|os\.getcwd\(\))?\s*\)|glob\(\s*['"][*./]+['"]|['"]\.['"]\)\.iterdir/,
-    // A listing of the script's own directory, and an archive of the working directory.
+    // A listing of the script's own directory, or an archive of the working directory.
     /\b(listdir|scandir|walk)\([\w.(]*__file__[\w.()]*\)(?![\w.()]|\s*[,/+])|__file__[\w.()]*\.(iterdir|walk)\(/,
     /\b(make_archive\(.*|add\(\s*)(['"]\.\/?['"]|os\.getcwd\(\))/
   ]
@@ -57,20 +61,23 @@ const DYNAMIC = new RegExp(
 )
 const LISTS_FOLDER = /\b(listdir|scandir|walk|iterdir|[ir]?glob|make_archive)\(/
 const GLOB = /glob\(\s*r?['"]([^'"\n]{1,200})['"]/g
-/** The working directory as an argument: `.` or `--root=./`. */
-const HERE = /(^|=)\.\/?$/
-/** The working directory or the script's own as the value of a variable, which any listing may get. */
-const HERE_IN_CODE = /(=|\breturn)\s*[\w.(]*(__file__|cwd\(\)|Path\(\)|['"]\.\/?['"])[\w.()[\]]*\s*($|[,;](?!\s*['"]))/m
-/** A folder whose name `addWords` keeps whole, unlike `six-1.16.0` or `my code`. */
+/** Matches the working directory as an argument: `.` or `--root=./`. */
+const CWD_ARGUMENT = /(^|=)\.\/?$/
+/**
+ * Matches code that assigns or returns the working directory or the script's directory. Any directory listing could
+ * then be of that directory.
+ */
+const CWD_IN_CODE = /(=|\breturn)\s*[\w.(]*(__file__|cwd\(\)|Path\(\)|['"]\.\/?['"])[\w.()[\]]*\s*($|[,;](?!\s*['"]))/m
+/** A directory name that `addWords` does not split, unlike `six-1.16.0` or `my code`. */
 const PLAIN_FOLDER = /^[\p{L}\p{N}_-]+$/u
-/** A pickle imports the modules that it names. */
+/** Loading a pickle imports the modules that it refers to. */
 const UNPICKLES = /\b(\w*pickle|dill|joblib)\b|\btorch\.load\b|\bfrom torch import .*\bload\b/
 const COMMENT_OR_STRING = /#.*|("""|''')(?:\\[^]|[^\\])*?\1|(["'])(?:\\[^]|[^\\\n])*?\2/g
 const IMPORT = /\b(?:from[ \t]+[.\p{L}\p{N}_]+[ \t]*)?import\b[ \t]*(?:\([^)]*\)|(?:\\\r?\n|[^\n;])*)/gu
-/** `evaluate:`, `"evaluate":`, `evaluate =` and `[evaluate]` at the start of an entry. */
+/** Matches config keys, such as `evaluate:`, `"evaluate":`, `evaluate =` and `[evaluate]`. */
 const CONFIG_KEY = /^[ \t-]*[\w-]+[ \t]*(:(?=\s)|=)|"[\w-]+"\s*:|^\[[\w-]+\][ \t\r]*$/gm
 
-/** Absolute paths. */
+/** Returns the absolute paths of the unused files. */
 export async function unusedFiles(program: Program): Promise<string[]> {
   const { dir, entries, command, pipelineFile } = program
   const caches = entries
@@ -78,15 +85,18 @@ export async function unusedFiles(program: Program): Promise<string[]> {
     .map(({ path }) => path)
   const files = entries.filter(({ type }) => type === 'file')
   const pipeline = files.find(({ path }) => pipelineFile !== undefined && path === relative(dir, pipelineFile))
-  const others = files.filter((file) => file !== pipeline)
-  const isUnread = pipeline !== undefined && !(await isNamed(program, others, basename(pipeline.path)))
-  const search = new Search(program, isUnread ? others : files)
-  const isKnown = program.setup === undefined && startsPython(command, others) && (await search.run())
-  const unused = [...caches, ...(isKnown ? search.unreached : []), ...(isUnread ? [pipeline.path] : [])]
+  const otherFiles = files.filter((file) => file !== pipeline)
+  const isPipelineUnused = pipeline !== undefined && !(await isMentioned(program, otherFiles, basename(pipeline.path)))
+  const search = new ReachabilitySearch(program, isPipelineUnused ? otherFiles : files)
+  const isConclusive = program.setup === undefined && startsPython(command, otherFiles) && (await search.run())
+  const unused = [...caches, ...(isConclusive ? search.unreached : []), ...(isPipelineUnused ? [pipeline.path] : [])]
   return unused.map((path) => join(dir, path))
 }
 
-/** Nobody knows what other programs read, or which file a shell picks. */
+/**
+ * Whether the command runs a Python script or local module. For other programs and shells, the files that they read
+ * cannot be determined.
+ */
 function startsPython(command: readonly string[], files: readonly SelectedEntry[]): boolean {
   if (!LAUNCHER.test(basename(command[0] ?? ''))) return false
   const module = command.includes('-m') ? (command[command.indexOf('-m') + 1] ?? '').replaceAll('.', '/') : undefined
@@ -95,8 +105,8 @@ function startsPython(command: readonly string[], files: readonly SelectedEntry[
   return isLocal || module.startsWith('torch/distributed')
 }
 
-/** Whether the command or any code names a file. Documentation does not count, and neither does an ignore file. */
-async function isNamed(
+/** Whether the command or any code mentions a file name. Documentation and ignore files do not count. */
+async function isMentioned(
   { dir, command, given, setup = '' }: Program,
   files: readonly SelectedEntry[],
   name: string
@@ -110,45 +120,49 @@ async function isNamed(
   return false
 }
 
-/** Follows names from the command through imports, strings and configuration files. It ignores where a file lies. */
-class Search {
+/**
+ * Finds the files that are reachable from the command through imports, strings and config files. It matches by name,
+ * regardless of directory.
+ */
+class ReachabilitySearch {
   readonly #program: Program
-  readonly #left: Set<SelectedEntry>
-  /** Words of import statements, which name modules. */
-  readonly #imported = new Set<string>()
-  /** Words of arguments, strings and configuration values, which can also name directories and other files. */
-  readonly #named = new Set<string>()
-  readonly #patterns = new Set<string>()
+  readonly #unreachedFiles: Set<SelectedEntry>
+  /** The words in import statements, which can refer to modules. */
+  readonly #importedWords = new Set<string>()
+  /** The words in arguments, strings and config values, which can also refer to directories and other files. */
+  readonly #mentionedWords = new Set<string>()
+  readonly #globs = new Set<string>()
   #unpickles = false
   #listsFolder = false
-  #holdsHere: boolean
+  #referencesCwd: boolean
 
   constructor(program: Program, files: readonly SelectedEntry[]) {
     this.#program = program
-    this.#holdsHere = [...program.command, ...program.given].some((word) => HERE.test(word))
-    this.#left = new Set(files)
+    this.#referencesCwd = [...program.command, ...program.given].some((word) => CWD_ARGUMENT.test(word))
+    this.#unreachedFiles = new Set(files)
   }
 
   get unreached(): string[] {
-    return [...this.#left].map(({ path }) => path).filter((path) => path.endsWith('.py'))
+    return [...this.#unreachedFiles].map(({ path }) => path).filter((path) => path.endsWith('.py'))
   }
 
-  /** Resolves with false if any file may be used. */
+  /** Runs the search. Resolves with false if the program could use any file. */
   async run(): Promise<boolean> {
     const { dir, entries, command, given, inputs = [] } = this.#program
-    if (DYNAMIC.test(command.join(' '))) return false
+    if (DYNAMIC_ACCESS.test(command.join(' '))) return false
     if ([...entries, ...inputs].filter(({ path }) => CONFIG.test(path)).length > MAX_CONFIG_FILES) return false
     for (const { path, bytes } of inputs)
-      if ((CONFIG.test(path) || path.endsWith('.py')) && !(await this.#read(dirname(path), basename(path), bytes)))
+      if ((CONFIG.test(path) || path.endsWith('.py')) && !(await this.#scanFile(dirname(path), basename(path), bytes)))
         return false
-    for (const text of [...command, ...given]) addWords(this.#named, text)
-    for (const { type, path } of entries) if (type === 'link') addWords(this.#named, await readlink(pathIn(dir, path)))
-    for (let before = Infinity; this.#left.size < before; ) {
-      before = this.#left.size
-      for (const file of this.#left) {
+    for (const text of [...command, ...given]) addWords(this.#mentionedWords, text)
+    for (const { type, path } of entries)
+      if (type === 'link') addWords(this.#mentionedWords, await readlink(pathIn(dir, path)))
+    for (let previousSize = Infinity; this.#unreachedFiles.size < previousSize; ) {
+      previousSize = this.#unreachedFiles.size
+      for (const file of this.#unreachedFiles) {
         if (!this.#isReached(file.path)) continue
-        this.#left.delete(file)
-        if (!(await this.#read(dir, file.path, file.sizeBytes))) return false
+        this.#unreachedFiles.delete(file)
+        if (!(await this.#scanFile(dir, file.path, file.sizeBytes))) return false
       }
     }
     return true
@@ -157,52 +171,57 @@ class Search {
   #isReached(path: string): boolean {
     const name = basename(path)
     if (this.#program.project !== undefined && BUILD_SCRIPTS.has(name)) return true
-    // Libraries find configuration files by themselves.
-    if (!path.endsWith('.py')) return CONFIG.test(name) || hasWords(this.#named, name)
+    // Libraries discover config files implicitly.
+    if (!path.endsWith('.py')) return CONFIG.test(name) || hasWords(this.#mentionedWords, name)
     const stem = basename(path, '.py')
-    const isModule = (word: string): boolean => hasWords(this.#imported, word) || hasWords(this.#named, word)
-    // A library would import a file with the name of a standard module.
-    if (isModule(stem) || IMPLICIT.has(stem) || (KNOWN_MODULES.has(stem) && dirname(path) === '.')) return true
+    const isModule = (word: string): boolean =>
+      hasWords(this.#importedWords, word) || hasWords(this.#mentionedWords, word)
+    // A top-level file that shadows a standard module could be imported by a library.
+    if (isModule(stem) || IMPLICIT_MODULES.has(stem) || (KNOWN_MODULES.has(stem) && dirname(path) === '.')) return true
     const folders = path.split('/').slice(0, -1)
     if (/^__(init|main)__$/.test(stem) && isModule(folders.at(-1) ?? '')) return true
     const isNamedFolder = (folder: string): boolean =>
-      PLAIN_FOLDER.test(folder) ? this.#named.has(`${folder}/`) : hasWords(this.#named, folder)
+      PLAIN_FOLDER.test(folder) ? this.#mentionedWords.has(`${folder}/`) : hasWords(this.#mentionedWords, folder)
     if (folders.some(isNamedFolder)) return true
-    if ([...this.#patterns].some((glob) => matchesGlob(path, glob) || matchesGlob(name, glob))) return true
-    // The script of another step runs as `__main__`, so no pickle names it.
+    if ([...this.#globs].some((glob) => matchesGlob(path, glob) || matchesGlob(name, glob))) return true
+    // Another step's script runs as `__main__`, so no pickle refers to it.
     return this.#unpickles && !this.#program.otherCommands?.some((command) => command.includes(path))
   }
 
-  async #read(dir: string, path: string, sizeBytes: number): Promise<boolean> {
+  async #scanFile(dir: string, path: string, sizeBytes: number): Promise<boolean> {
     const isCode = path.endsWith('.py')
     if (!isCode && sizeBytes > MAX_CONFIG_BYTES) return true
     const text = await textOf(dir, path)
-    if (isCode || /^#!.*python/.test(text)) return this.#readCode(text)
+    if (isCode || /^#!.*python/.test(text)) return this.#scanCode(text)
     if (text.startsWith('#!') || /^\.(sh|bash|ipynb|pyc|pyx|so)$/.test(extname(path))) return false
-    addWords(this.#named, text.replaceAll(/^\s*#.*/gm, '').replaceAll(CONFIG_KEY, ''))
+    addWords(this.#mentionedWords, text.replaceAll(/^\s*#.*/gm, '').replaceAll(CONFIG_KEY, ''))
     return true
   }
 
-  #readCode(text: string): boolean {
+  #scanCode(text: string): boolean {
     const strings: string[] = []
-    const code = text.replaceAll(COMMENT_OR_STRING, (found: string, long: string | undefined, _, at: number) => {
-      const isDocstring =
-        long !== undefined && /(^|[^\s([,=\\+%])\s*\n[ \t]*$|^\s*$/.test(text.slice(Math.max(0, at - 200), at))
-      if (found.startsWith('#') || isDocstring) return ''
-      strings.push(found)
-      return found
-    })
-    if (DYNAMIC.test(code)) return false
+    const code = text.replaceAll(
+      COMMENT_OR_STRING,
+      (token: string, tripleQuote: string | undefined, _, offset: number) => {
+        const isDocstring =
+          tripleQuote !== undefined &&
+          /(^|[^\s([,=\\+%])\s*\n[ \t]*$|^\s*$/.test(text.slice(Math.max(0, offset - 200), offset))
+        if (token.startsWith('#') || isDocstring) return ''
+        strings.push(token)
+        return token
+      }
+    )
+    if (DYNAMIC_ACCESS.test(code)) return false
     this.#listsFolder ||= LISTS_FOLDER.test(code)
-    this.#holdsHere ||= HERE_IN_CODE.test(code)
-    if (this.#listsFolder && this.#holdsHere) return false
-    for (const [, glob = ''] of code.matchAll(GLOB)) this.#patterns.add(glob)
+    this.#referencesCwd ||= CWD_IN_CODE.test(code)
+    if (this.#listsFolder && this.#referencesCwd) return false
+    for (const [, glob = ''] of code.matchAll(GLOB)) this.#globs.add(glob)
     if (UNPICKLES.test(code)) this.#unpickles = true
-    for (const [statement] of code.matchAll(IMPORT)) addWords(this.#imported, statement)
+    for (const [statement] of code.matchAll(IMPORT)) addWords(this.#importedWords, statement)
     for (const string of strings) {
-      // Of a sentence, only what looks like a file or a module is a name.
+      // In a string with spaces, only tokens that look like a file or module path count.
       const names = /\s/.test(string) ? (string.match(/(?<![^\s./])[^\s./]+([./][^\s./]+)+/g) ?? []) : [string]
-      for (const name of [...names, ...(string.includes('.py') ? [string] : [])]) addWords(this.#named, name)
+      for (const name of [...names, ...(string.includes('.py') ? [string] : [])]) addWords(this.#mentionedWords, name)
     }
     return true
   }
@@ -212,7 +231,10 @@ function wordsOf(text: string): string[] {
   return text.normalize().match(/[\p{L}\p{N}_]+/gu) ?? []
 }
 
-/** The last part of a path may be a directory with code. It is added with a slash too. */
+/**
+ * Adds the words of `text` to the set. The last component of a path may be a directory with code, so it is also added
+ * with a trailing slash.
+ */
 function addWords(words: Set<string>, text: string): void {
   for (const word of wordsOf(text)) words.add(word)
   for (const [, last] of text.matchAll(/(?<![\p{L}\p{N}_-])([\p{L}\p{N}_-]+)\/?(?![\p{L}\p{N}_./-])/gu))
@@ -223,7 +245,7 @@ function hasWords(words: ReadonlySet<string>, name: string): boolean {
   return wordsOf(name).every((word) => words.has(word))
 }
 
-/** Without zero bytes, the names in a UTF-16 file are found too. */
+/** Reads a file as text. NUL bytes are removed, so that names in a UTF-16 file are found too. */
 async function textOf(dir: string, path: string): Promise<string> {
   return (await readFile(pathIn(dir, path), 'utf8')).replaceAll(/[\0\uFEFF]/g, '')
 }

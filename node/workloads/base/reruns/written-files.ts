@@ -1,6 +1,6 @@
 /**
- * The record of the files that a map or a step has written into its result folder. Only a file that is recorded and unchanged is
- * ever deleted. Anything else that has to make room is moved to a folder for earlier results.
+ * A manifest of the files that a map or step has written to its result directory. Only files that are recorded and
+ * unchanged are ever deleted. Any other file that is in the way is moved to a backup directory.
  */
 import { appendFileSync, existsSync, lstatSync, readFileSync } from 'node:fs'
 import { rename, rm, rmdir, writeFile } from 'node:fs/promises'
@@ -13,52 +13,55 @@ import { syncAll } from '../../../core/disk/sync.ts'
 export interface WrittenFile {
   /** Its size and modification time. */
   stamp: string
-  /** The answer of a piece that it belongs to, and its path in that piece's working directory. */
+  /** The ID of the piece result that the file belongs to, and its path in that piece's working directory. */
   owner?: string
   path?: string
-  /** It is moved and not deleted: `once` it belongs to other work, `always` it may have been edited before it was recorded. */
+  /**
+   * If set, the file is backed up instead of deleted. `once`: it belongs to a different run. `always`: it may have been
+   * edited before it was recorded.
+   */
   keep?: 'once' | 'always' | undefined
 }
 
-export interface ResultPlace {
-  /** The file with the record. */
+export interface ResultPaths {
+  /** The path of the manifest. */
   record: string
-  /** The result folder. */
+  /** The result directory. */
   folder: string
-  /** With a number behind it, the folder for earlier results. */
+  /** The path prefix of the backup directories, to which a number is appended. */
   earlier: string
 }
 
 export class WrittenFiles {
-  /** By their names in the folder. */
+  /** Keyed by path relative to the result directory. */
   readonly files = new Map<string, WrittenFile>()
-  /** False before the first run, and for what 0.3.0 has written. */
+  /** Whether a manifest exists. False before the first run, and for results of 0.3.0. */
   readonly isRecorded: boolean
-  readonly #place: ResultPlace
-  #movedTo: string | undefined
+  readonly #paths: ResultPaths
+  #backupDir: string | undefined
 
-  constructor(place: ResultPlace) {
-    this.#place = place
-    this.isRecorded = existsSync(place.record)
-    for (const line of this.isRecorded ? readFileSync(place.record, 'utf8').split('\n') : [])
+  constructor(resultPaths: ResultPaths) {
+    this.#paths = resultPaths
+    this.isRecorded = existsSync(resultPaths.record)
+    for (const line of this.isRecorded ? readFileSync(resultPaths.record, 'utf8').split('\n') : [])
       try {
         this.files.set(...(JSON.parse(line) as [string, WrittenFile]))
       } catch {
-        // A crash or a full disk has cut the line off. Its file counts as the user's.
+        // A crash or a full disk truncated this line. Its file is treated as the user's.
       }
   }
 
-  /** For the user, if files were moved. */
+  /** A warning for the user, if files were moved. */
   get warnings(): string[] {
-    if (this.#movedTo === undefined) return []
-    return [`earlier or edited results in ${this.#place.folder} were moved to ${this.#movedTo}`]
+    if (this.#backupDir === undefined) return []
+    return [`earlier or edited results in ${this.#paths.folder} were moved to ${this.#backupDir}`]
   }
 
   pathOf(name: string): string {
-    return join(this.#place.folder, name)
+    return join(this.#paths.folder, name)
   }
 
-  /** Whether something has this name, or a file stands where one of its folders would be. */
+  /** Whether this path exists, or one of its parent directories is a file. */
   isTaken(name: string): boolean {
     try {
       lstatSync(this.pathOf(name))
@@ -73,66 +76,73 @@ export class WrittenFiles {
     return stamp !== undefined && stamp === this.files.get(name)?.stamp
   }
 
-  /** Records a file in memory, until `save`. @param from where it lies now */
-  adopt(name: string, about: Omit<WrittenFile, 'stamp'> = {}, from = this.pathOf(name)): void {
+  /**
+   * Records a file in memory only, until `save`.
+   * @param from the file's current path
+   */
+  adopt(name: string, details: Omit<WrittenFile, 'stamp'> = {}, from = this.pathOf(name)): void {
     const stamp = stampOf(from)
-    if (stamp !== undefined) this.files.set(name, { ...about, stamp })
+    if (stamp !== undefined) this.files.set(name, { ...details, stamp })
   }
 
-  /** Records a file on the disk. Called before it is moved into the folder, so that a crash leaves no unknown file there. */
-  note(name: string, about: Omit<WrittenFile, 'stamp'> = {}, from = this.pathOf(name)): void {
-    const before = this.files.get(name)
-    this.adopt(name, about, from)
-    const now = this.files.get(name)
-    if (JSON.stringify(now) !== JSON.stringify(before))
-      appendFileSync(this.#place.record, `\n${JSON.stringify([name, now])}`, { mode: 0o600 })
+  /**
+   * Records a file in the manifest on disk. Call it before moving the file into the result directory, so that a crash
+   * leaves no unrecorded file there.
+   */
+  recordOnDisk(name: string, details: Omit<WrittenFile, 'stamp'> = {}, from = this.pathOf(name)): void {
+    const previous = this.files.get(name)
+    this.adopt(name, details, from)
+    const current = this.files.get(name)
+    if (JSON.stringify(current) !== JSON.stringify(previous))
+      appendFileSync(this.#paths.record, `\n${JSON.stringify([name, current])}`, { mode: 0o600 })
   }
 
-  /** Waits until these files of the folder, the folders on their way and the record are on the disk. */
+  /** Syncs these files, their parent directories and the manifest to disk. */
   async sync(names: readonly string[]): Promise<void> {
     if (names.length === 0) return
-    const all = new Set(['.'])
-    for (const name of names) for (let at = name; !all.has(at); at = dirname(at)) all.add(at)
-    const paths = [...all].map((name) => this.pathOf(name))
+    const withParents = new Set(['.'])
+    for (const name of names)
+      for (let ancestor = name; !withParents.has(ancestor); ancestor = dirname(ancestor)) withParents.add(ancestor)
+    const paths = [...withParents].map((name) => this.pathOf(name))
     await syncAll(this.pathOf('.'), paths)
-    await syncAll(dirname(this.#place.record), [this.#place.record])
+    await syncAll(dirname(this.#paths.record), [this.#paths.record])
   }
 
-  /** Removes a recorded file from the folder. */
+  /** Deletes a recorded file, or backs it up if it was edited or is marked `keep`. */
   async discard(name: string): Promise<void> {
-    if (!this.isIntact(name) || this.files.get(name)?.keep !== undefined) return await this.moveAside(name)
+    if (!this.isIntact(name) || this.files.get(name)?.keep !== undefined) return await this.moveToBackup(name)
     await rm(this.pathOf(name), { force: true })
     await this.forget(name)
   }
 
-  /** Moves a file or folder to the earlier results, if it exists. */
-  async moveAside(name: string): Promise<void> {
+  /** Moves a file or directory to the backup directory, if it exists. */
+  async moveToBackup(name: string): Promise<void> {
     if (stampOf(this.pathOf(name)) !== undefined) {
-      this.#movedTo ??= await makeNumbered(this.#place.earlier)
-      await makeFolder(dirname(join(this.#movedTo, name)))
-      await rename(this.pathOf(name), join(this.#movedTo, name))
+      this.#backupDir ??= await createNumberedDir(this.#paths.earlier)
+      await makeFolder(dirname(join(this.#backupDir, name)))
+      await rename(this.pathOf(name), join(this.#backupDir, name))
     }
     await this.forget(name)
   }
 
-  /** A file has left the folder. The folders that it leaves empty go too. */
+  /** Drops the record of a removed file, and deletes the parent directories that are now empty. */
   async forget(name: string): Promise<void> {
     this.files.delete(name)
     try {
       for (let folder = dirname(name); folder !== '.'; folder = dirname(folder)) await rmdir(this.pathOf(folder))
     } catch {
-      // It has other files.
+      // The directory is not empty.
     }
   }
 
   async save(): Promise<void> {
-    await makeFolder(dirname(this.#place.record), 0o700)
-    await replaceFile(this.#place.record, [...this.files].map((entry) => JSON.stringify(entry)).join('\n'))
+    await makeFolder(dirname(this.#paths.record), 0o700)
+    await replaceFile(this.#paths.record, [...this.files].map((entry) => JSON.stringify(entry)).join('\n'))
   }
 }
 
-/** Makes the first of `PREFIX-1`, `PREFIX-2` and so on that does not exist. Git and uploads leave it out. */
-async function makeNumbered(prefix: string): Promise<string> {
+/** Creates the first of `PREFIX-1`, `PREFIX-2` and so on that does not exist. Git and uploads ignore it. */
+async function createNumberedDir(prefix: string): Promise<string> {
   for (let number = 1; ; number++) {
     const folder = `${prefix}-${number}`
     if (existsSync(folder)) continue

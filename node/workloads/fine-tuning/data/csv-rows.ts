@@ -5,10 +5,10 @@ import { ExamplesError } from './errors.ts'
 import { MAX_ROW_CHARS, type Row } from './row.ts'
 
 const DELIMITERS = ['\t', ';', ',', '|']
-/** Text has no NUL, so a file with one column keeps all its commas and semicolons. */
+/** The delimiter for a single-column file. Text never contains NUL, so its commas and semicolons are preserved. */
 const NO_DELIMITER = '\0'
 const SEP_LINE = /^"?sep=(.)"?.*[\r\n]/i
-const QUOTING =
+const QUOTING_HINT =
   'start with the header row; put a cell in quotes if it has a delimiter, a quote or a line break, and double the quotes inside it'
 
 interface RawRecord {
@@ -23,35 +23,35 @@ export async function* csvRows(chunks: AsyncIterable<string>, start: string): As
   const delimiter = declared ?? delimiterOf(firstRow)
   const parser = parse({
     delimiter,
-    // Spaces are part of a cell, unless the header shows that they only follow each delimiter.
+    // Leading spaces are kept, unless the header has a space after a delimiter.
     ltrim: delimiter !== '\t' && firstRow.includes(`${delimiter} `),
     record_delimiter: ['\r\n', '\n', '\r'],
     from_line: declared === undefined ? 1 : 2,
     relax_column_count: true,
-    // Scripts write these two formats without quoting.
+    // TSV and single-column files are typically written by scripts, without quoting.
     relax_quotes: delimiter === '\t' || delimiter === NO_DELIMITER,
     raw: true,
     max_record_size: MAX_ROW_CHARS
   })
   let header: string[] | undefined
-  let number = 0
+  let rowNumber = 0
   try {
     for await (const { record: cells, raw } of pipeline(chunks, parser, () => {}) as AsyncIterable<RawRecord>) {
-      const place = `row ${++number}`
-      // With relaxed quotes, a stray one at the start of a cell would swallow the rows up to the next.
+      const place = `row ${++rowNumber}`
+      // With relaxed quotes, a stray quote at the start of a cell would swallow all rows up to the next quote.
       if (cells.some((cell) => /[\r\n]/.test(cell) && !raw.includes(cell.replaceAll('"', '""'))))
-        throw new ExamplesError(`${place} has a quote that is not closed`, QUOTING)
+        throw new ExamplesError(`${place} has a quote that is not closed`, QUOTING_HINT)
       if (cells.every(isBlank)) continue
       if (header === undefined) header = columnNames(cells)
       else yield { place, fields: fieldsOf(header, cells, place), hasCells: true }
     }
   } catch (error) {
     if (!(error instanceof CsvError)) throw error
-    throw new ExamplesError(`row ${Number(error['records']) + 1} is not valid CSV: ${error.message}`, QUOTING)
+    throw new ExamplesError(`row ${Number(error['records']) + 1} is not valid CSV: ${error.message}`, QUOTING_HINT)
   }
 }
 
-/** The most frequent one in the header. */
+/** The most frequent delimiter in the header. */
 function delimiterOf(header: string): string {
   const countOf = (delimiter: string): number => header.split(delimiter).length - 1
   return DELIMITERS.filter((each) => countOf(each) > 0).sort((a, b) => countOf(b) - countOf(a))[0] ?? NO_DELIMITER
@@ -59,14 +59,17 @@ function delimiterOf(header: string): string {
 
 function columnNames(cells: readonly string[]): string[] {
   const names = cells.map((cell, at) => cell.trim() || `column ${at + 1}`)
-  const twice = names.find((name, at) => names.findIndex((other) => other.toLowerCase() === name.toLowerCase()) !== at)
-  if (twice !== undefined) throw new ExamplesError(`two columns are named "${twice}"`, 'rename or remove one of them')
+  const duplicate = names.find(
+    (name, at) => names.findIndex((other) => other.toLowerCase() === name.toLowerCase()) !== at
+  )
+  if (duplicate !== undefined)
+    throw new ExamplesError(`two columns are named "${duplicate}"`, 'rename or remove one of them')
   return names
 }
 
 function fieldsOf(header: readonly string[], cells: readonly string[], place: string): Record<string, string> {
   if (cells.length < header.length || !cells.slice(header.length).every(isBlank))
-    throw new ExamplesError(`${place} has ${cells.length} cells, but the header has ${header.length}`, QUOTING)
+    throw new ExamplesError(`${place} has ${cells.length} cells, but the header has ${header.length}`, QUOTING_HINT)
   return Object.fromEntries(header.map((name, at) => [name, (cells[at] ?? '').replaceAll(/\r\n?/g, '\n')]))
 }
 

@@ -2,10 +2,10 @@ import { SwarmError } from '../../../../protocol/errors.ts'
 
 const MAX_QUOTED = 60
 
-/** Examples that cannot be trained. Each caller adds what it knows in front: the line, then the file. */
+/** Invalid training data. Each caller prefixes the message with its own context: first the line, then the file. */
 export class ExamplesError extends SwarmError<'ERR_EXAMPLES'> {
   override readonly hint: string
-  /** The next step with `--columns`, which the API does not have. */
+  /** A hint that involves `--columns`. It is separate, because the API has no such option. */
   readonly columnsHint: string
 
   constructor(message: string, hint = '', columnsHint = '') {
@@ -15,8 +15,8 @@ export class ExamplesError extends SwarmError<'ERR_EXAMPLES'> {
   }
 }
 
-/** Puts `prefix` before the message of an `ExamplesError`. Other errors stay as they are. */
-export function prefixed(prefix: string, error: unknown): unknown {
+/** Prefixes the message of an `ExamplesError`. Other errors are returned unchanged. */
+export function withErrorPrefix(prefix: string, error: unknown): unknown {
   return error instanceof ExamplesError
     ? new ExamplesError(prefix + error.message, error.hint, error.columnsHint)
     : error

@@ -20,7 +20,10 @@ const json = JSON as unknown as {
 const INTEGER_KEY = /([{,]\s*")(\d+"\s*:)/g
 const MARKED_KEY = /([{,]")\\u0000(\d+":)/g
 
-/** Integer keys get a NUL in front, which keeps their order. Undefined if the text is not JSON. */
+/**
+ * Parses JSON losslessly. Integer keys are prefixed with NUL, which preserves their order. Returns undefined for
+ * invalid JSON.
+ */
 export function parseExact(text: string): unknown {
   try {
     return json.parse(text.replace(INTEGER_KEY, '$1\\u0000$2'), (_, value, { source }) =>
@@ -33,30 +36,31 @@ export function parseExact(text: string): unknown {
 
 /** @throws ExamplesError */
 export function stringifyExact(value: unknown): string {
-  return JSON.stringify(value, refuseBrokenText).replace(MARKED_KEY, '$1$2')
+  return JSON.stringify(value, rejectLoneSurrogates).replace(MARKED_KEY, '$1$2')
 }
 
-function refuseBrokenText(_: string, value: unknown): unknown {
+function rejectLoneSurrogates(_: string, value: unknown): unknown {
   if (typeof value === 'string' && !value.isWellFormed())
     throw new ExamplesError('has half of a surrogate pair, such as a truncated emoji', 'remove that character')
   return value
 }
 
-/** A key for an object that `stringifyExact` writes in the order of insertion. */
+/** Escapes a key, so that `stringifyExact` writes it in insertion order. */
 export function orderedKey(key: string): string {
   return /^\d+$/.test(key) ? `\0${key}` : key
 }
 
+/** Removes the prefix that `orderedKey` adds. */
 export function keyText(key: string): string {
   return key.replace(/^\0/, '')
 }
 
-/** A value that `stringifyExact` writes with these digits. */
+/** A number that `stringifyExact` writes with exactly these digits. */
 export function exactNumber(digits: string): number | RawJson {
   return String(Number(digits)) === digits ? Number(digits) : json.rawJSON(digits)
 }
 
-/** Undefined for anything but a number. */
+/** A number's exact digits, or undefined for any other value. */
 export function digitsOf(value: unknown): string | undefined {
   if (json.isRawJSON(value)) return value.rawJSON
   return typeof value === 'number' ? String(value) : undefined
@@ -66,7 +70,7 @@ export function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !json.isRawJSON(value)
 }
 
-/** Tables fill what an example lacks with null, or with an empty cell or list. */
+/** Whether a value is missing. Tables represent that as null, an empty cell or an empty list. */
 export function isEmpty(value: unknown): boolean {
   return value === undefined || value === null || value === '' || (Array.isArray(value) && value.length === 0)
 }

@@ -7,56 +7,58 @@ import { type Fields, parseExact } from './exact-json.ts'
 import { MAX_ROW_CHARS, type Row } from './row.ts'
 import { lineBreaksIn } from './text-chunks.ts'
 
-const FORMAT = 'write one JSON object per line, or one array of objects'
+const FORMAT_HINT = 'write one JSON object per line, or one array of objects'
 
 /** @throws ExamplesError */
 export async function* jsonRows(chunks: AsyncIterable<string>): AsyncGenerator<Row> {
-  let array: 'open' | 'closed' | undefined
+  let arrayState: 'open' | 'closed' | undefined
   let object: PartialObject | undefined
   let line = 1
-  let lastLine = 0
+  let previousEndLine = 0
   let count = 0
   for await (const chunk of chunks)
-    for (let at = 0; at < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length; ) {
       if (object !== undefined) {
-        at = object.read(chunk, at)
+        offset = object.read(chunk, offset)
         if (!object.isOver) continue
         const { text } = object
         count++
-        const place = array !== undefined || line === lastLine ? `line ${line} (example ${count})` : `line ${line}`
-        const isJsonLine = array === undefined && line > lastLine && !/[\r\n]/.test(text)
+        const place =
+          arrayState !== undefined || line === previousEndLine ? `line ${line} (example ${count})` : `line ${line}`
+        const isJsonLine = arrayState === undefined && line > previousEndLine && !/[\r\n]/.test(text)
         yield { place, fields: parseObject(text, place), isJsonLine }
         line += lineBreaksIn(text)
-        lastLine = line
+        previousEndLine = line
         object = undefined
         continue
       }
-      const character = chunk.charAt(at)
-      if (character === '{' && array !== 'closed') {
+      const character = chunk.charAt(offset)
+      if (character === '{' && arrayState !== 'closed') {
         object = new PartialObject()
         continue
       }
       if (character === '\n') line++
-      else if (character === '[' && array === undefined && count === 0) array = 'open'
-      else if (character === ']' && array === 'open') array = 'closed'
-      else if (!/\s/.test(character) && !(character === ',' && array === 'open'))
-        throw new ExamplesError(`line ${line} is not a JSON object: ${firstLine(chunk.slice(at))}`, FORMAT)
-      at++
+      else if (character === '[' && arrayState === undefined && count === 0) arrayState = 'open'
+      else if (character === ']' && arrayState === 'open') arrayState = 'closed'
+      else if (!/\s/.test(character) && !(character === ',' && arrayState === 'open'))
+        throw new ExamplesError(`line ${line} is not a JSON object: ${firstLine(chunk.slice(offset))}`, FORMAT_HINT)
+      offset++
     }
-  if (object !== undefined) throw invalid(object.text, `line ${line}`)
-  if (array === 'open') throw new ExamplesError('the JSON array has no end, so the file may be truncated', FORMAT)
+  if (object !== undefined) throw invalidJsonError(object.text, `line ${line}`)
+  if (arrayState === 'open')
+    throw new ExamplesError('the JSON array has no end, so the file may be truncated', FORMAT_HINT)
 }
 
 /** Collects the text of an object up to its closing brace. */
 class PartialObject {
   text = ''
-  /** Also true once the text cannot become valid any more. */
+  /** True once the object is complete, or can no longer become valid. */
   isOver = false
   #depth = 0
   #isInString = false
   #isEscaped = false
 
-  /** Returns where it has stopped reading. */
+  /** Consumes text from `from`, and returns the offset at which it stopped. */
   read(chunk: string, from: number): number {
     const special = /["\\{}\n]/g
     special.lastIndex = this.#isEscaped ? from + 1 : from
@@ -78,19 +80,22 @@ class PartialObject {
 
 function parseObject(text: string, place: string): Fields {
   if (text.length > MAX_ROW_CHARS)
-    throw new ExamplesError(`${place} starts an object that does not end within 64 MiB: ${firstLine(text)}`, FORMAT)
+    throw new ExamplesError(
+      `${place} starts an object that does not end within 64 MiB: ${firstLine(text)}`,
+      FORMAT_HINT
+    )
   const fields = parseExact(text)
-  if (fields === undefined) throw invalid(text, place)
+  if (fields === undefined) throw invalidJsonError(text, place)
   return fields as Fields
 }
 
-function invalid(text: string, place: string): ExamplesError {
+function invalidJsonError(text: string, place: string): ExamplesError {
   if (parseExact(text.replaceAll(/NaN|-?Infinity/g, 'null')) !== undefined)
     return new ExamplesError(
       `${place} has NaN or Infinity, which JSON does not allow`,
       "write null, as pandas' to_json() does"
     )
-  return new ExamplesError(`${place} is not valid JSON: ${firstLine(text)}`, FORMAT)
+  return new ExamplesError(`${place} is not valid JSON: ${firstLine(text)}`, FORMAT_HINT)
 }
 
 function firstLine(text: string): string {

@@ -1,8 +1,10 @@
-/** Turns a row of any known layout into an example of the training program, and refuses what that program cannot learn. */
+/**
+ * Converts a row in any known layout into a training example, and rejects rows that the training program cannot use.
+ */
 import { someNames } from '../../../core/text/some-names.ts'
 import type { Columns } from './columns.ts'
 import {
-  isLearned,
+  isTrainedOn,
   isNullMessage,
   jsonIn,
   listIn,
@@ -25,39 +27,43 @@ interface Conversation {
 
 interface Layout {
   name: string
-  /** The columns by which it is recognized. */
+  /** The columns that identify this layout. */
   needs: string[]
-  /** Undefined if the row has nothing to learn. */
+  /** Returns undefined if the row has nothing to train on. */
   read: (columns: Columns) => Example | undefined
 }
 
-/** The first that fits is used: datasets often have a `prompt` beside their real columns. */
+/** The first match is used, because datasets often have a `prompt` column in addition to their real ones. */
 const LAYOUTS: Layout[] = [
-  { name: 'OpenAI messages', needs: ['messages'], read: (columns) => fromTurns(columns, 'messages') },
-  { name: 'ShareGPT', needs: ['conversations'], read: (columns) => fromTurns(columns, 'conversations') },
+  { name: 'OpenAI messages', needs: ['messages'], read: (columns) => fromMessages(columns, 'messages') },
+  { name: 'ShareGPT', needs: ['conversations'], read: (columns) => fromMessages(columns, 'conversations') },
   { name: 'prompt and completion', needs: ['prompt', 'completion'], read: fromCompletion },
   { name: 'Alpaca', needs: ['instruction', 'output'], read: fromAlpaca },
   { name: 'plain text', needs: ['text'], read: fromText }
 ]
-/** All that `--columns` can name. */
+/** The column names that `--columns` accepts. */
 export const COLUMN_NAMES = [...LAYOUTS.flatMap(({ needs }) => needs), 'input', 'history', 'system', 'tools']
 
-export const NAME_COLUMNS = 'name your columns like --columns instruction=question,output=answer'
+export const COLUMNS_HINT = 'name your columns like --columns instruction=question,output=answer'
 
 const MAX_NAMES = 12
-const OWN_METHOD = 'see docs/guides/fine-tuning/dpo-and-grpo.md'
-/** Spreadsheets translate the word. */
-const FALSE = /^(false|falsch|faux|falso|onwaar)$/i
+const CUSTOM_METHOD_HINT = 'see docs/guides/fine-tuning/dpo-and-grpo.md'
+/** Spreadsheets localize the value FALSE. */
+const FALSE_PATTERN = /^(false|falsch|faux|falso|onwaar)$/i
 
-/** Undefined if the row has nothing to learn. @param hasCells see `Row` @throws ExamplesError */
+/**
+ * Converts a row. Returns undefined if it has nothing to train on.
+ * @param hasCells whether the row comes from a CSV file
+ * @throws ExamplesError
+ */
 export function exampleOf(columns: Columns, hasCells: boolean): { example: Example; layout: string } | undefined {
   refuseWholeTable(columns)
   refusePreferences(columns)
   const media = mediaKeyIn(columns.entries())
   if (media !== undefined) throw mediaError(`has "${media}"`, ignoreHint(media))
-  const fitting = candidatesFor(columns).filter(({ needs }) => needs.every((name) => columns.has(name)))
-  if (fitting.length === 0) throw unknownLayout(columns, hasCells)
-  const layout = fitting.find(({ needs }) => needs.every((name) => hasValue(columns, name, hasCells)))
+  const matching = candidatesFor(columns).filter(({ needs }) => needs.every((name) => columns.has(name)))
+  if (matching.length === 0) throw unknownLayout(columns, hasCells)
+  const layout = matching.find(({ needs }) => needs.every((name) => hasValue(columns, name, hasCells)))
   if (layout === undefined) return undefined
   refuseBadAnswer(columns)
   const example = layout.read(columns)
@@ -66,17 +72,17 @@ export function exampleOf(columns: Columns, hasCells: boolean): { example: Examp
 
 function hasValue(columns: Columns, name: string, hasCells: boolean): boolean {
   if (name === 'instruction' && !isEmpty(columns.peek('input'))) return true
-  // In a table, an empty cell is all that null can be.
+  // CSV has no null, so an empty cell counts as missing.
   const mayBeEmpty = !hasCells && name !== 'messages' && name !== 'conversations'
   return mayBeEmpty ? columns.peek(name) !== undefined : !isEmpty(columns.peek(name))
 }
 
 function candidatesFor(columns: Columns): Layout[] {
-  const named = LAYOUTS.filter(({ needs }) => needs.some((name) => columns.mapped.includes(name)))
-  if (named.length > 0) return named
-  // Beside a column of another layout, `text` is mostly a rendered copy of the example.
-  const begun = LAYOUTS.filter(({ needs }) => needs.some((name) => columns.has(name)))
-  return begun.length > 1 ? begun.filter(({ read }) => read !== fromText) : begun
+  const mappedLayouts = LAYOUTS.filter(({ needs }) => needs.some((name) => columns.mapped.includes(name)))
+  if (mappedLayouts.length > 0) return mappedLayouts
+  // Next to a column of another layout, `text` is usually a rendered copy of the example.
+  const partialMatches = LAYOUTS.filter(({ needs }) => needs.some((name) => columns.has(name)))
+  return partialMatches.length > 1 ? partialMatches.filter(({ read }) => read !== fromText) : partialMatches
 }
 
 function unknownLayout(columns: Columns, hasCells: boolean): ExamplesError {
@@ -84,7 +90,7 @@ function unknownLayout(columns: Columns, hasCells: boolean): ExamplesError {
   return new ExamplesError(
     `has no known layout; its columns are: ${someNames(columns.names, MAX_NAMES) || 'none'}`,
     `${hasCells ? 'the first row must name the columns, and ' : ''}an example needs ${layouts} alone`,
-    columns.has('text') ? `${NAME_COLUMNS}, or learn only the text with --columns text=text` : NAME_COLUMNS
+    columns.has('text') ? `${COLUMNS_HINT}, or learn only the text with --columns text=text` : COLUMNS_HINT
   )
 }
 
@@ -99,66 +105,72 @@ function refuseWholeTable(columns: Columns): void {
 function refusePreferences(columns: Columns): void {
   const has = (name: string): boolean => !isEmpty(columns.peek(name))
   if (!has('preferred_output') && !(has('chosen') && has('rejected'))) return
-  const map = chosenColumns(columns)
+  const columnsOption = chosenColumns(columns)
   throw new ExamplesError(
     `is a preference pair (${has('chosen') ? '"chosen" and "rejected"' : '"preferred_output"'}), which supervised fine-tuning cannot learn`,
-    `to train with DPO, ${OWN_METHOD}`,
-    map && `to learn only the chosen answers, add --columns ${map}`
+    `to train with DPO, ${CUSTOM_METHOD_HINT}`,
+    columnsOption && `to learn only the chosen answers, add --columns ${columnsOption}`
   )
 }
 
-/** The value of `--columns` that learns the chosen answer of a preference pair, if there is one. */
+/** The `--columns` value that would train on the chosen answer of a preference pair, if there is one. */
 function chosenColumns(columns: Columns): string | undefined {
   const chosen = columns.peek('chosen')
   const question = ['prompt', 'instruction', 'question', 'input'].find((name) => !isEmpty(columns.peek(name)))
   const asCompletion = question && `prompt=${question},completion=chosen`
-  const isAskedInTurns = question !== undefined && isTurns(columns.peek(question))
-  if (isTurns(chosen)) {
-    if (turnsIn(columns, 'chosen')[0]?.['role'] !== 'assistant') return 'messages=chosen'
-    return isAskedInTurns || Array.isArray(chosen) ? asCompletion : undefined
+  const isPromptMessageList = question !== undefined && isMessageList(columns.peek(question))
+  if (isMessageList(chosen)) {
+    if (messagesIn(columns, 'chosen')[0]?.['role'] !== 'assistant') return 'messages=chosen'
+    return isPromptMessageList || Array.isArray(chosen) ? asCompletion : undefined
   }
   if (typeof chosen !== 'string') return undefined
   if (question === undefined) return 'text=chosen'
-  return isAskedInTurns ? asCompletion : `instruction=${question},output=chosen`
+  return isPromptMessageList ? asCompletion : `instruction=${question},output=chosen`
 }
 
-/** KTO marks a bad answer. A `label` of 0 is mostly the number of a class. */
+/**
+ * Rejects rows that are labeled as bad answers, as in KTO datasets. A `label` of 0 is allowed, because it is usually a
+ * class index.
+ */
 function refuseBadAnswer(columns: Columns): void {
   for (const name of ['label', 'kto_tag']) {
     const label = textOf(columns.peek(name))?.trim() ?? ''
-    if (FALSE.test(label) || (name === 'kto_tag' && label === '0'))
+    if (FALSE_PATTERN.test(label) || (name === 'kto_tag' && label === '0'))
       throw new ExamplesError(
         `has "${name}": false, but its answer would be learned as a good one`,
-        `remove such examples or that column; to learn from bad answers too, ${OWN_METHOD}`,
+        `remove such examples or that column; to learn from bad answers too, ${CUSTOM_METHOD_HINT}`,
         ignoreHint(name)
       )
   }
 }
 
-/** Whether it is a list of messages. Python's spelling in a string counts too, so that it is refused and not learned. */
-function isTurns(value: unknown): boolean {
+/**
+ * Whether a value is a list of messages. A Python repr in a string counts too, so that it is rejected instead of
+ * trained on as text.
+ */
+function isMessageList(value: unknown): boolean {
   if (typeof value !== 'string') return Array.isArray(value)
   const has = (key: string): boolean => value.includes(`"${key}"`) || value.includes(`'${key}'`)
   const isList = /^\s*\[\s*\{/.test(value) && value.trimEnd().endsWith(']')
   return isList && ((has('role') && has('content')) || (has('from') && has('value')))
 }
 
-function turnsIn(columns: Columns, name: string): Fields[] {
+function messagesIn(columns: Columns, name: string): Fields[] {
   const tools = ['tools', 'functions'].flatMap((key) => jsonIn(columns.peek(key)))
   return messagesOf(columns.read(name), name, tools)
 }
 
-function fromTurns(columns: Columns, name: string): Conversation | undefined {
-  return conversation(columns, turnsIn(columns, name))
+function fromMessages(columns: Columns, name: string): Conversation | undefined {
+  return conversation(columns, messagesIn(columns, name))
 }
 
-/** With lists of messages, as TRL has them, only the completion is learned. */
+/** If the prompt and completion are lists of messages, as in TRL, only the completion is trained on. */
 function fromCompletion(columns: Columns): Example | undefined {
-  const prompt = isTurns(columns.peek('prompt')) ? turnsIn(columns, 'prompt') : undefined
+  const prompt = isMessageList(columns.peek('prompt')) ? messagesIn(columns, 'prompt') : undefined
   const answer = columns.peek('completion')
   // JSON may be the right answer to a prompt that is plain text.
-  const isList = prompt === undefined ? Array.isArray(answer) : isTurns(answer)
-  const completion = isList ? turnsIn(columns, 'completion') : undefined
+  const isList = prompt === undefined ? Array.isArray(answer) : isMessageList(answer)
+  const completion = isList ? messagesIn(columns, 'completion') : undefined
   if (completion?.length === 0) return undefined
   if (prompt === undefined && completion === undefined)
     return { prompt: textIn(columns, 'prompt'), completion: textIn(columns, 'completion') }
@@ -168,9 +180,9 @@ function fromCompletion(columns: Columns): Example | undefined {
       'put the earlier messages into "prompt"',
       'if it is the whole conversation, use --columns messages=COLUMN'
     )
-  const asked = prompt ?? [{ role: 'user', content: textIn(columns, 'prompt') }]
+  const promptMessages = prompt ?? [{ role: 'user', content: textIn(columns, 'prompt') }]
   return conversation(columns, [
-    ...asked.map((message) => (message['role'] === 'assistant' ? { ...message, weight: 0 } : message)),
+    ...promptMessages.map((message) => (message['role'] === 'assistant' ? { ...message, weight: 0 } : message)),
     ...(completion ?? [{ role: 'assistant', content: textIn(columns, 'completion') }])
   ])
 }
@@ -201,15 +213,15 @@ function fromText(columns: Columns): Example {
 function conversation(columns: Columns, turns: Fields[]): Conversation | undefined {
   const messages = withSystem(turns, textIn(columns, 'system'))
   const [first = {}] = messages
-  // A greeting before the first question has no prompt to be learned from.
-  const weighted = isLearned(first) ? messages.with(0, { ...first, weight: 0 }) : messages
-  if (!weighted.some(isLearned) || weighted.some(isNullMessage)) return undefined
+  // An assistant greeting before the first user message has no prompt, so it is not trained on.
+  const weighted = isTrainedOn(first) ? messages.with(0, { ...first, weight: 0 }) : messages
+  if (!weighted.some(isTrainedOn) || weighted.some(isNullMessage)) return undefined
   // Hermes datasets list the tools in the system prompt, and the chat template would list them again.
-  const isListed = first['role'] === 'system' && JSON.stringify(first['content']).includes('<tools>')
-  const tools = isListed ? [] : toolsOf(columns.read('tools'))
+  const areToolsInPrompt = first['role'] === 'system' && JSON.stringify(first['content']).includes('<tools>')
+  const tools = areToolsInPrompt ? [] : toolsOf(columns.read('tools'))
   const functions = schemasIn(columns.read('functions'), 'functions')
-  const given = columns.read('chat_template_kwargs')
-  const options = isEmpty(given) ? null : jsonIn(given)
+  const rawOptions = columns.read('chat_template_kwargs')
+  const options = isEmpty(rawOptions) ? null : jsonIn(rawOptions)
   if (options !== null && !isObject(options))
     throw new ExamplesError('has "chat_template_kwargs" that is not a JSON object')
   return {

@@ -1,4 +1,4 @@
-/** Reads a Parquet file, one row group at a time, into the values that its JSON would have. */
+/** Reads a Parquet file one row group at a time, and converts its values to their JSON equivalents. */
 import {
   asyncBufferFromFile,
   parquetMetadataAsync,
@@ -20,31 +20,33 @@ const parsers = { jsonFromBytes: (bytes?: Uint8Array) => bytes && parseExact(new
 
 /** Reads only the metadata. @throws ExamplesError */
 export async function parquetRowCount(path: string): Promise<number> {
-  return Number((await parquetMetadataAsync(await asyncBufferFromFile(path)).catch(refuse)).num_rows)
+  return Number((await parquetMetadataAsync(await asyncBufferFromFile(path)).catch(throwUnreadable)).num_rows)
 }
 
 /** @throws ExamplesError */
 export async function* parquetRows(path: string): AsyncGenerator<Row> {
   const file = await asyncBufferFromFile(path)
-  const metadata = await parquetMetadataAsync(file).catch(refuse)
+  const metadata = await parquetMetadataAsync(file).catch(throwUnreadable)
   const schema = parquetSchema(metadata)
-  // Null columns stay, because they tell the layout of a row.
+  // Null columns are kept, because column names determine a row's layout.
   const nulls = Object.fromEntries(schema.children.map(({ element }) => [orderedKey(element.name), null]))
   let rowStart = 0
   for (const group of metadata.row_groups) {
     const rowEnd = rowStart + Number(group.num_rows)
-    const rows = await parquetReadObjects({ file, metadata, compressors, parsers, rowStart, rowEnd }).catch(refuse)
-    for (const [at, row] of rows.entries())
-      yield { place: `row ${rowStart + at + 1}`, fields: { ...nulls, ...structOf(row, schema) } }
+    const rows = await parquetReadObjects({ file, metadata, compressors, parsers, rowStart, rowEnd }).catch(
+      throwUnreadable
+    )
+    for (const [index, row] of rows.entries())
+      yield { place: `row ${rowStart + index + 1}`, fields: { ...nulls, ...structOf(row, schema) } }
     rowStart = rowEnd
   }
 }
 
-function refuse({ message }: Error): never {
+function throwUnreadable({ message }: Error): never {
   throw new ExamplesError(`this Parquet file cannot be read: ${message}`, 'download or save it again')
 }
 
-/** A struct has the fields of all rows, and those that a row lacks are null. */
+/** Converts a struct, and drops its null fields: Parquet gives every row all fields, with null for the missing ones. */
 function structOf(struct: Fields, { children }: SchemaTree): Fields {
   const present = children.filter(({ element }) => (struct[element.name] ?? null) !== null)
   return Object.fromEntries(
@@ -70,13 +72,13 @@ function jsonOf(value: unknown, node: SchemaTree): unknown {
   return /^-?\d+$/.test(String(value)) ? exactNumber(`${value}.0`) : value
 }
 
-/** A list wraps its items in a repeated group, except in files of old writers. */
+/** The schema of a list's items. They are wrapped in a repeated group, except in files from old writers. */
 function itemOf(list: SchemaTree): SchemaTree {
   const repeated = list.element.converted_type === 'LIST' ? (list.children[0] ?? list) : list
   return repeated !== list && repeated.children.length === 1 ? (repeated.children[0] ?? repeated) : repeated
 }
 
-/** Refused only if it is written, because it may be in an unused column. */
+/** A placeholder that throws only when it is serialized, because the value may be in an unused column. */
 function unwritable(what: string): object {
   return {
     toJSON(): never {

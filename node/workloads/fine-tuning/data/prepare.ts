@@ -1,23 +1,25 @@
-/** Checks examples before any provider is paid for reading them, and converts them if the training program cannot read them. */
+/**
+ * Validates training data before any provider is paid, and converts it if the training program cannot read it directly.
+ */
 import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { setImmediate } from 'node:timers/promises'
 import { someNames } from '../../../core/text/some-names.ts'
 import { type ColumnMap, Columns } from './columns.ts'
-import { hasCalls, isLearned, MESSAGE_KEYS } from './conversation.ts'
-import { ExamplesError, excerpt, prefixed } from './errors.ts'
+import { hasCalls, isTrainedOn, MESSAGE_KEYS } from './conversation.ts'
+import { ExamplesError, excerpt, withErrorPrefix } from './errors.ts'
 import { isEmpty, keyText, stringifyExact } from './exact-json.ts'
-import { type Example, exampleOf, NAME_COLUMNS } from './layouts.ts'
+import { type Example, exampleOf, COLUMNS_HINT } from './layouts.ts'
 import type { Row } from './row.ts'
 import { type ExamplesFile, isParquet, rowsOf } from './rows.ts'
 
-/** Progress is reported, and other requests are answered, after so many rows. */
-const ROWS_AT_ONCE = 256
+/** After this many rows, progress is reported and the event loop gets to run. */
+const ROWS_PER_TICK = 256
 const MAX_UNUSED = 12
-/** The keys that the program reads of a conversation. */
+/** The keys of a conversation that the training program reads. */
 const PROGRAM_KEYS = ['messages', 'tools', 'functions', 'chat_template_kwargs']
-/** OpenAI's format has it, and it changes no token. */
-const MEANINGLESS = 'parallel_tool_calls'
+/** This key is part of OpenAI's format but does not affect tokens, so it causes no warning. */
+const IGNORED_KEY = 'parallel_tool_calls'
 
 type Files = Iterable<ExamplesFile> | AsyncIterable<ExamplesFile>
 interface Line {
@@ -35,20 +37,20 @@ export interface ReadOptions {
   signal?: AbortSignal | undefined
 }
 
-/** What was found in the examples that were read so far. */
+/** Statistics and warnings about the examples read so far. */
 export class Findings {
   examples = 0
-  /** Rows that have nothing to learn. They do not count as examples. */
+  /** Rows with nothing to train on. They do not count as examples. */
   skipped = 0
   longestBytes = 0
   readonly layouts = new Set<string>()
-  /** The names of `ReadOptions.columns` that had an effect on some row. */
+  /** The entries of `ReadOptions.columns` that had an effect on at least one row. */
   readonly applied = new Set<string>()
   readonly #unused = new Set<string>()
-  #withoutAnswer = 0
-  #firstWithoutAnswer = ''
+  #emptyAnswers = 0
+  #firstEmptyAnswer = ''
   #firstSkipped = ''
-  /** Follows the unused keys. */
+  /** Appended to the warning about unused keys. */
   unusedHint = ''
 
   get warnings(): string[] {
@@ -59,16 +61,16 @@ export class Findings {
       warnings.push(
         `skipped ${this.skipped} of ${this.examples + this.skipped} examples that have no answer or no prompt, first ${this.#firstSkipped}`
       )
-    if (this.#withoutAnswer > 0)
+    if (this.#emptyAnswers > 0)
       warnings.push(
-        `${this.#withoutAnswer} of ${this.examples} examples teach an empty answer, first ${this.#firstWithoutAnswer}`
+        `${this.#emptyAnswers} of ${this.examples} examples teach an empty answer, first ${this.#firstEmptyAnswer}`
       )
     return warnings
   }
 
   addUnused(keys: readonly string[]): void {
     for (const key of keys)
-      if (key !== MEANINGLESS && this.#unused.size < 100 * MAX_UNUSED) this.#unused.add(excerpt(key))
+      if (key !== IGNORED_KEY && this.#unused.size < 100 * MAX_UNUSED) this.#unused.add(excerpt(key))
   }
 
   addSkipped(place: string): void {
@@ -76,9 +78,9 @@ export class Findings {
     this.#firstSkipped ||= place
   }
 
-  addWithoutAnswer(place: string): void {
-    this.#withoutAnswer++
-    this.#firstWithoutAnswer ||= place
+  addEmptyAnswer(place: string): void {
+    this.#emptyAnswers++
+    this.#firstEmptyAnswer ||= place
   }
 }
 
@@ -87,11 +89,11 @@ export async function checkContainer(file: ExamplesFile): Promise<void> {
   if (await isParquet(file)) {
     const { parquetRowCount } = await import('./parquet-rows.ts')
     const count = await parquetRowCount(file.path).catch((error: unknown) => {
-      throw prefixed(`${file.name}: `, error)
+      throw withErrorPrefix(`${file.name}: `, error)
     })
     if (count > 0) return
   }
-  for await (const _ of paced(file));
+  for await (const _ of readRowsCooperatively(file));
 }
 
 /** @throws ExamplesError */
@@ -102,8 +104,8 @@ export async function checkExamples(file: ExamplesFile, options: ReadOptions = {
 }
 
 /**
- * Resolves with the file that the program gets: the given one, or a converted copy.
- * @param target makes room for the copy, and resolves with its path
+ * Resolves with the file for the training program: the original, or a converted copy.
+ * @param target prepares a location for the copy, and resolves with its path
  * @throws ExamplesError
  */
 export async function prepareExamples(
@@ -117,7 +119,10 @@ export async function prepareExamples(
   return { path, findings: await convertExamples([file], path, options) }
 }
 
-/** Undefined if the file must be converted. Its rest is then unchecked. @throws ExamplesError */
+/**
+ * Validates a file that needs no conversion. Returns undefined at the first row that does, without checking the rest.
+ * @throws ExamplesError
+ */
 export async function checkUnconverted(file: ExamplesFile, options: ReadOptions = {}): Promise<Findings | undefined> {
   const findings = new Findings()
   for await (const { isUnchanged } of linesOf([file], options, findings)) if (!isUnchanged) return undefined
@@ -134,16 +139,16 @@ export async function convertExamples(files: Files, target: string, options: Rea
   return findings
 }
 
-async function* paced(file: ExamplesFile): AsyncGenerator<Row> {
+async function* readRowsCooperatively(file: ExamplesFile): AsyncGenerator<Row> {
   let count = 0
   try {
     for await (const row of rowsOf(file)) {
       yield row
-      if (++count % ROWS_AT_ONCE === 0) await setImmediate()
+      if (++count % ROWS_PER_TICK === 0) await setImmediate()
     }
     if (count === 0) throw new ExamplesError('the file has no examples', 'add some; a table also needs a header row')
   } catch (error) {
-    throw prefixed(`${file.name}: `, error)
+    throw withErrorPrefix(`${file.name}: `, error)
   }
 }
 
@@ -151,12 +156,12 @@ async function* linesOf(files: Files, options: ReadOptions, findings: Findings):
   let first: ExamplesFile | undefined
   for await (const file of files) {
     first ??= file
-    for await (const row of paced(file)) {
+    for await (const row of readRowsCooperatively(file)) {
       options.signal?.throwIfAborted()
       try {
         yield lineOf(file === first ? row : { ...row, place: `${row.place} of ${file.name}` }, options, findings)
       } catch (error) {
-        throw prefixed(`${file.name}: ${row.place} `, error)
+        throw withErrorPrefix(`${file.name}: ${row.place} `, error)
       }
     }
   }
@@ -169,41 +174,46 @@ async function* linesOf(files: Files, options: ReadOptions, findings: Findings):
 
 function lineOf(row: Row, options: ReadOptions, findings: Findings): Line {
   const columns = new Columns(row.fields, options.columns ?? {})
-  const found = exampleOf(columns, row.hasCells === true)
-  if (found === undefined) {
+  const converted = exampleOf(columns, row.hasCells === true)
+  if (converted === undefined) {
     findings.addSkipped(row.place)
     return NO_LINE
   }
-  const { example, layout } = found
+  const { example, layout } = converted
   refuseForModel(example, options.template)
   findings.addUnused([...columns.unused, ...unusedInMessages(example)])
   if ('text' in example) {
     // Corpora of plain text have empty rows between their documents.
     if (example.text.trim() === '') return NO_LINE
     if (options.columns !== undefined && columns.mapped.length === 0)
-      findings.unusedHint = `; only "text" is learned, unless you ${NAME_COLUMNS}`
+      findings.unusedHint = `; only "text" is learned, unless you ${COLUMNS_HINT}`
   }
   const line = `${stringifyExact(example)}\n`
   findings.examples++
   findings.longestBytes = Math.max(findings.longestBytes, Buffer.byteLength(line))
   findings.layouts.add(layout)
   for (const name of columns.applied) findings.applied.add(name)
-  if (hasEmptyAnswer(example)) findings.addWithoutAnswer(row.place)
-  if (findings.examples % ROWS_AT_ONCE === 0) options.onProgress?.(findings.examples)
-  // An ignored column does not go to the provider.
+  if (hasEmptyAnswer(example)) findings.addEmptyAnswer(row.place)
+  if (findings.examples % ROWS_PER_TICK === 0) options.onProgress?.(findings.examples)
+  // An ignored column forces a conversion, so that it is not uploaded to the provider.
   return { line, isUnchanged: columns.ignored.length === 0 && isUnchanged(row, example) }
 }
 
-/** Whether the program, given the row itself, finds this example in it. */
+/** Whether the training program would read exactly this example from the original row. */
 function isUnchanged({ fields, isJsonLine }: Row, example: Example): boolean {
-  const wanted = new Map<string, unknown>(Object.entries(example))
-  if (isJsonLine !== true || [...wanted].some(([key, value]) => fields[key] !== value)) return false
-  const others = 'text' in example ? [...PROGRAM_KEYS, 'prompt', 'completion'] : PROGRAM_KEYS
-  if (!('messages' in example)) return others.every((key) => !(key in fields))
-  return others.every((key) => wanted.has(key) || (typeof fields[key] !== 'string' && isEmpty(fields[key])))
+  const exampleFields = new Map<string, unknown>(Object.entries(example))
+  if (isJsonLine !== true || [...exampleFields].some(([key, value]) => fields[key] !== value)) return false
+  const reservedKeys = 'text' in example ? [...PROGRAM_KEYS, 'prompt', 'completion'] : PROGRAM_KEYS
+  if (!('messages' in example)) return reservedKeys.every((key) => !(key in fields))
+  return reservedKeys.every(
+    (key) => exampleFields.has(key) || (typeof fields[key] !== 'string' && isEmpty(fields[key]))
+  )
 }
 
-/** What the format allows, but would end the program after it has leased a provider. */
+/**
+ * Rejects examples that are well-formed, but would make the training program fail with this model after a provider has
+ * been leased.
+ */
 function refuseForModel(example: Example, template: string | undefined): void {
   if (!('messages' in example)) return
   const { messages } = example
@@ -230,5 +240,5 @@ function unusedInMessages(example: Example): string[] {
 function hasEmptyAnswer(example: Example): boolean {
   if ('text' in example) return false
   if ('completion' in example) return example.completion === ''
-  return example.messages.some((message) => isLearned(message) && !hasCalls(message) && isEmpty(message['content']))
+  return example.messages.some((message) => isTrainedOn(message) && !hasCalls(message) && isEmpty(message['content']))
 }

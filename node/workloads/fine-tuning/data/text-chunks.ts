@@ -1,11 +1,14 @@
-/** Streams the text of a file. Other encodings than UTF-8 and UTF-16 are refused, because a guess would change letters. */
+/**
+ * Streams a file's text. Encodings other than UTF-8 and UTF-16 are rejected, because a wrong guess would corrupt
+ * characters.
+ */
 import { createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { isUtf16, wideEncodingOf } from '../../../core/disk/text-file.ts'
 import { ExamplesError } from './errors.ts'
 
-const AS_UTF8 = 'save it as UTF-8; in Excel, choose "CSV UTF-8"'
+const UTF8_HINT = 'save it as UTF-8; in Excel, choose "CSV UTF-8"'
 
 /** @throws ExamplesError */
 export async function* textChunks(path: string, isGzipped: boolean): AsyncGenerator<string> {
@@ -14,10 +17,10 @@ export async function* textChunks(path: string, isGzipped: boolean): AsyncGenera
   for await (const bytes of isGzipped ? gunzipped(path) : (createReadStream(path) as AsyncIterable<Buffer>)) {
     decoder ??= decoderFor(bytes)
     const text = decode(decoder, bytes, line)
-    const zero = text.indexOf('\0')
-    if (zero !== -1)
+    const nulIndex = text.indexOf('\0')
+    if (nulIndex !== -1)
       throw new ExamplesError(
-        `line ${line + lineBreaksIn(text.slice(0, zero))} has a NUL byte, which text cannot have`,
+        `line ${line + lineBreaksIn(text.slice(0, nulIndex))} has a NUL byte, which text cannot have`,
         'remove it, or save the examples as JSONL, JSON, CSV or Parquet'
       )
     line += lineBreaksIn(text)
@@ -42,7 +45,7 @@ async function* gunzipped(path: string): AsyncGenerator<Buffer> {
 
 function decoderFor(start: Buffer): TextDecoder {
   const encoding = wideEncodingOf(start)
-  if (encoding !== undefined && !isUtf16(encoding)) throw new ExamplesError(`this is ${encoding}`, AS_UTF8)
+  if (encoding !== undefined && !isUtf16(encoding)) throw new ExamplesError(`this is ${encoding}`, UTF8_HINT)
   return new TextDecoder(encoding ?? 'utf-8', { fatal: true })
 }
 
@@ -53,10 +56,10 @@ function decode(decoder: TextDecoder, bytes: Buffer | undefined, line: number): 
   } catch {
     // The chunk may start within a character.
     const replaced = new TextDecoder(decoder.encoding).decode(bytes).replace(/^\uFFFD+/, '')
-    const before = replaced.slice(0, Math.max(0, replaced.indexOf('\uFFFD')))
+    const validPrefix = replaced.slice(0, Math.max(0, replaced.indexOf('\uFFFD')))
     throw new ExamplesError(
-      `line ${line + lineBreaksIn(before)} is not ${decoder.encoding.toUpperCase()} text`,
-      AS_UTF8
+      `line ${line + lineBreaksIn(validPrefix)} is not ${decoder.encoding.toUpperCase()} text`,
+      UTF8_HINT
     )
   }
 }

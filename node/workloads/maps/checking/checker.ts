@@ -1,11 +1,14 @@
-/** Repeats some pieces at other providers, compares the results, and has all pieces done anew that came from a wrong one. */
+/**
+ * Verifies a map's results: re-runs a sample of pieces on other providers and compares the results. If a provider is
+ * found to be wrong, all its pieces are redone.
+ */
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Checks, MAX_OPINIONS } from '../../../../protocol/map/checks.ts'
+import { Checks, MAX_RESULTS_PER_PIECE } from '../../../../protocol/map/checks.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
-import { type Collector, nameAlone, type PieceFiles } from '../results/collector.ts'
+import { type Collector, withoutPieceDir, type PieceFiles } from '../results/collector.ts'
 import type { CheckPlan } from '../setup.ts'
-import type { Arrived } from '../workers/worker-link.ts'
+import type { DownloadedResult } from '../workers/worker-link.ts'
 import type { Origin } from '../workers/workers.ts'
 import { areSame } from './compare.ts'
 
@@ -13,23 +16,26 @@ export interface CheckerOptions {
   plan: CheckPlan | undefined
   collector: Collector
   dispatcher: Dispatcher
-  /** All providers that do pieces now. */
+  /** The providers that are currently running pieces. */
   origins: () => Origin[]
-  /** The results of this provider are wrong. */
+  /** Called when a provider's results are found to be wrong. */
   onWrong: (provider: string) => void
 }
 
 export class Checker {
   readonly #options: CheckerOptions
   readonly #checks: Checks
-  /** What checks have brought so far of pieces on which providers do not agree yet. The first result is that of the map. */
-  readonly #others = new Map<number, PieceFiles[]>()
-  /** The names of those files of a stored result that are not compared. */
-  readonly #ofWorker = new Map<number, string[]>()
+  /**
+   * The check results so far for each piece on which providers do not agree yet. They are compared after the map's
+   * stored result.
+   */
+  readonly #checkResults = new Map<number, PieceFiles[]>()
+  /** For each piece, the stored files that belong to the worker rather than the piece, and so are not compared. */
+  readonly #workerFiles = new Map<number, string[]>()
   /** Pieces whose stored result another provider has contradicted, and none has confirmed. */
   readonly #disputed = new Set<number>()
   #comparing = 0
-  /** How many results were the same at another provider, or not. */
+  /** The number of results that were compared with another provider's, and of pieces that were redone. */
   compared = 0
   redone = 0
 
@@ -40,14 +46,14 @@ export class Checker {
     this.#checks = new Checks(pieces, dispatcher, plan?.share ?? 0, wrongProviders)
   }
 
-  /** Why checks say nothing. Empty if they do. */
-  get trouble(): string {
-    return this.#checks.isPointless
+  /** Why checks have stopped. Empty while they are working. */
+  get problem(): string {
+    return this.#checks.isNondeterministic
       ? 'result checks have stopped, because the program is not deterministic: use --tolerance or --compare to define which results count as equal'
       : ''
   }
 
-  /** What the user has to know at the end. Without a provider that breaks the tie, the first result stays. */
+  /** Final warnings about unresolved disputes. If no provider breaks a tie, the first result is kept. */
   get disputeWarnings(): string[] {
     const [first] = this.#disputed
     if (first === undefined) return []
@@ -57,7 +63,7 @@ export class Checker {
     ]
   }
 
-  /** Whether a comparison is under way, after which pieces may have to be done anew. */
+  /** Whether a comparison is in progress, which may cause pieces to be redone. */
   get isBusy(): boolean {
     return this.#comparing > 0
   }
@@ -70,74 +76,79 @@ export class Checker {
     return this.#checks.isCheck(number)
   }
 
-  /** Results of a provider are on the disk. */
-  async onDone(answers: ReadonlyArray<Pick<Arrived, 'piece' | 'arrivedFiles'>>, provider: string): Promise<void> {
+  /** Called once a provider's results are saved to disk. */
+  async onDone(
+    results: ReadonlyArray<Pick<DownloadedResult, 'piece' | 'arrivedFiles'>>,
+    provider: string
+  ): Promise<void> {
     if (this.#options.plan === undefined) return
-    // They were on their way when others had shown that its results are wrong.
+    // These results were in flight when the provider was found to be wrong.
     if (this.isWrong(provider)) return await this.#redo(provider)
-    for (const { piece, arrivedFiles } of answers) {
-      const names = arrivedFiles.flatMap((file) => (file.isOfWorker === true ? nameAlone(piece, file.path) : []))
-      if (names.length > 0) this.#ofWorker.set(piece, names)
-      else this.#ofWorker.delete(piece)
-      this.#checks.begin(piece, provider, Math.random(), this.#alike(provider))
+    for (const { piece, arrivedFiles } of results) {
+      const names = arrivedFiles.flatMap((file) => (file.isOfWorker === true ? withoutPieceDir(piece, file.path) : []))
+      if (names.length > 0) this.#workerFiles.set(piece, names)
+      else this.#workerFiles.delete(piece)
+      this.#checks.begin(piece, provider, Math.random(), this.#unsuitableCheckers(provider))
     }
   }
 
-  /** Another provider has done a piece too. */
-  async onChecked(provider: string, answer: Arrived): Promise<void> {
+  /** Called with the result of a check, in which another provider re-ran a piece. */
+  async onChecked(provider: string, checkResult: DownloadedResult): Promise<void> {
     this.#comparing += 1
     try {
-      await this.#compare(provider, answer)
+      await this.#compare(provider, checkResult)
     } finally {
       this.#comparing -= 1
     }
   }
 
-  async #compare(provider: string, answer: Arrived): Promise<void> {
-    const check = answer.piece
-    // A program that fails, for example for lack of memory, says nothing about the results of others.
-    if (answer.exit !== 0) return this.cancel(check)
+  async #compare(provider: string, checkResult: DownloadedResult): Promise<void> {
+    const check = checkResult.piece
+    // A failed run, for example from lack of memory, is no evidence about the other results.
+    if (checkResult.exit !== 0) return this.cancel(check)
     const piece = this.#checks.pieceOf(check)
     const { collector, plan = {} } = this.#options
-    const others = this.#others.get(piece) ?? []
-    const same: number[] = []
-    let before: PieceFiles[] = []
+    const earlierChecks = this.#checkResults.get(piece) ?? []
+    const matchingIndexes: number[] = []
+    let priorResults: PieceFiles[] = []
     try {
-      const own = await filesOf(answer, piece, join(collector.arriving, `check-${check}`))
-      const all = [...others, own]
-      this.#others.set(piece, all)
+      const checkFiles = await filesOf(checkResult, piece, join(collector.arriving, `check-${check}`))
+      const allChecks = [...earlierChecks, checkFiles]
+      this.#checkResults.set(piece, allChecks)
       const first = await collector.filesOf(piece)
-      before = first === undefined ? [] : [without(first, this.#ofWorker.get(piece)), ...others]
-      for (const [at, result] of before.entries()) if (await areSame(result, own, plan)) same.push(at)
-      // Its output is a copy, unlike its files.
+      priorResults = first === undefined ? [] : [withoutFiles(first, this.#workerFiles.get(piece)), ...earlierChecks]
+      for (const [index, result] of priorResults.entries())
+        if (await areSame(result, checkFiles, plan)) matchingIndexes.push(index)
+      // The stored result's stdout is a temporary copy, unlike its other files, so delete it.
       const copy = first?.get('')
       if (copy !== undefined) await rm(copy, { force: true })
-      // The piece is done anew, so this says nothing any more.
-      if (this.#others.get(piece) !== all) return
+      // The piece is being redone, so this comparison is obsolete.
+      if (this.#checkResults.get(piece) !== allChecks) return
     } catch {
       // A result cannot be read, for example because the user has moved it.
       return this.cancel(check)
     }
     this.compared += 1
-    if (same.length === 0) this.#disputed.add(piece)
+    if (matchingIndexes.length === 0) this.#disputed.add(piece)
     else this.#disputed.delete(piece)
-    const wrong = this.#checks.answered(check, provider, same)
-    if (same.length > 0 || before.length + 1 >= MAX_OPINIONS) await this.#forget(piece)
-    for (const one of wrong) await this.#redo(one)
+    const wrongProviders = this.#checks.recordResult(check, provider, matchingIndexes)
+    if (matchingIndexes.length > 0 || priorResults.length + 1 >= MAX_RESULTS_PER_PIECE)
+      await this.#discardCheckResults(piece)
+    for (const one of wrongProviders) await this.#redo(one)
   }
 
-  /** A check cannot be made. */
+  /** Abandons a check that cannot be completed. */
   cancel(check: number): void {
     const piece = this.#checks.pieceOf(check)
     this.#checks.forget(piece)
-    void this.#forget(piece)
+    void this.#discardCheckResults(piece)
   }
 
-  /** Gives up checks for which there is no other provider. */
+  /** Abandons the checks that no other provider can run. */
   giveUpStuck(): void {
     if (!this.#options.dispatcher.isStuck) return
     this.#checks.forgetAll()
-    for (const piece of this.#others.keys()) void this.#forget(piece)
+    for (const piece of this.#checkResults.keys()) void this.#discardCheckResults(piece)
   }
 
   async #redo(provider: string): Promise<void> {
@@ -147,41 +158,53 @@ export class Checker {
     for (const piece of await collector.redo(provider)) {
       this.#checks.reopen(piece)
       this.#disputed.delete(piece)
-      await this.#forget(piece)
+      await this.#discardCheckResults(piece)
       this.redone += 1
     }
     this.#comparing -= 1
   }
 
-  async #forget(piece: number): Promise<void> {
-    const files = this.#others.get(piece) ?? []
-    this.#others.delete(piece)
+  async #discardCheckResults(piece: number): Promise<void> {
+    const files = this.#checkResults.get(piece) ?? []
+    this.#checkResults.delete(piece)
     for (const result of files) for (const file of result.values()) await rm(file, { force: true })
   }
 
-  /** Providers whose results would say little: neighbours of this one and, if bytes count, those with other GPUs. */
-  #alike(provider: string): string[] {
+  /**
+   * The providers that should not check this one. They are on the same network or, if results are compared byte for
+   * byte, have a different GPU model.
+   */
+  #unsuitableCheckers(provider: string): string[] {
     const { origins, plan } = this.#options
-    const all = origins()
-    const own = all.find((one) => one.provider === provider)
-    const isByBytes = plan?.tolerance === undefined && plan?.program === undefined
-    const able = all.filter((one) => one.provider !== provider && (!isByBytes || one.model === own?.model))
-    const distant = able.filter(({ place }) => place === '' || place !== own?.place)
-    const best = distant.length > 0 ? distant : able
-    return all.filter((one) => !best.includes(one)).map((one) => one.provider)
+    const allOrigins = origins()
+    const checkedOrigin = allOrigins.find((one) => one.provider === provider)
+    const isByteExact = plan?.tolerance === undefined && plan?.program === undefined
+    const comparable = allOrigins.filter(
+      (one) => one.provider !== provider && (!isByteExact || one.model === checkedOrigin?.model)
+    )
+    const independent = comparable.filter(({ place }) => place === '' || place !== checkedOrigin?.place)
+    const best = independent.length > 0 ? independent : comparable
+    return allOrigins.filter((one) => !best.includes(one)).map((one) => one.provider)
   }
 }
 
-function without(files: PieceFiles, names: readonly string[] = []): PieceFiles {
+function withoutFiles(files: PieceFiles, names: readonly string[] = []): PieceFiles {
   const rest = new Map(files)
   for (const name of names) rest.delete(name)
   return rest
 }
 
-/** The output becomes a file too. Files that belong to the worker are removed. */
-async function filesOf({ output, outputFile, arrivedFiles }: Arrived, piece: number, at: string): Promise<PieceFiles> {
-  if (outputFile === undefined) await writeFile(at, output ?? '')
+/** The files of a result, with its stdout written to a file too. Files that belong to the worker are deleted. */
+async function filesOf(
+  { output, outputFile, arrivedFiles }: DownloadedResult,
+  piece: number,
+  stdoutPath: string
+): Promise<PieceFiles> {
+  if (outputFile === undefined) await writeFile(stdoutPath, output ?? '')
   for (const file of arrivedFiles) if (file.isOfWorker === true) await rm(file.at, { force: true })
   const compared = arrivedFiles.filter((file) => file.isOfWorker !== true)
-  return new Map([['', outputFile ?? at], ...compared.map((file) => [nameAlone(piece, file.path), file.at] as const)])
+  return new Map([
+    ['', outputFile ?? stdoutPath],
+    ...compared.map((file) => [withoutPieceDir(piece, file.path), file.at] as const)
+  ])
 }

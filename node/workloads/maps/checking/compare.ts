@@ -1,4 +1,4 @@
-/** Says whether two results of one piece are the same: by their bytes, by numbers within a tolerance, or by a program of the user. */
+/** Compares two results of one piece: byte for byte, with a numeric tolerance, or with a user-supplied program. */
 import { execFile } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import { promisify } from 'node:util'
@@ -7,13 +7,13 @@ import type { PieceFiles } from '../results/collector.ts'
 import type { Comparison } from '../setup.ts'
 
 const NUMBER = /[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?/gi
-const PROGRAM_MS = 60_000
+const COMPARE_TIMEOUT_MS = 60_000
 
-export async function areSame(one: PieceFiles, other: PieceFiles, how: Comparison): Promise<boolean> {
+export async function areSame(one: PieceFiles, other: PieceFiles, comparison: Comparison): Promise<boolean> {
   if (one.size !== other.size) return false
   for (const [name, file] of one) {
     const second = other.get(name)
-    if (second === undefined || !(await isSameFile(file, second, how))) return false
+    if (second === undefined || !(await isSameFile(file, second, comparison))) return false
   }
   return true
 }
@@ -21,7 +21,7 @@ export async function areSame(one: PieceFiles, other: PieceFiles, how: Compariso
 async function isSameFile(one: string, other: string, { tolerance, program }: Comparison): Promise<boolean> {
   if (program !== undefined) {
     const [command = '', ...args] = program
-    const options = { timeout: PROGRAM_MS }
+    const options = { timeout: COMPARE_TIMEOUT_MS }
     return await promisify(execFile)(command, [...args, one, other], options).then(
       () => true,
       () => false
@@ -31,13 +31,13 @@ async function isSameFile(one: string, other: string, { tolerance, program }: Co
   return tolerance !== undefined && isClose(await readFile(one, 'utf8'), await readFile(other, 'utf8'), tolerance)
 }
 
-/** Whether two texts differ in nothing but numbers, and in these by little. */
+/** Whether two texts differ only in their numbers, and those are within the relative tolerance. */
 export function isClose(one: string, other: string, tolerance: number): boolean {
   if (one.replaceAll(NUMBER, '0') !== other.replaceAll(NUMBER, '0')) return false
   const others = other.match(NUMBER) ?? []
-  return (one.match(NUMBER) ?? []).every((text, at) => {
+  return (one.match(NUMBER) ?? []).every((text, index) => {
     const a = Number(text)
-    const b = Number(others[at])
+    const b = Number(others[index])
     return Math.abs(a - b) <= tolerance * Math.max(Math.abs(a), Math.abs(b))
   })
 }

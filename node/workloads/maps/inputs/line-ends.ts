@@ -1,48 +1,55 @@
-/** Finds where the lines of a file end: at a line feed, but in a table not within a quoted field. */
+/** Finds the line ends in a file. In CSV and TSV files, a line feed inside a quoted field does not end a line. */
 
 const LINE_FEED = 0x0a
 const QUOTE = 0x22
 const BYTE_ORDER_MARK = 0xfeff
-/** After these, a field begins: comma, semicolon, tab. */
+/** The field separators: comma, semicolon and tab. */
 const SEPARATORS = [0x2c, 0x3b, 0x09]
 
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be'
 
-/** Files without the mark of UTF-16 are passed on byte for byte, whatever their encoding is. */
+/** Detects UTF-16 by its BOM. Any other file is passed on byte for byte, whatever its encoding. */
 export function encodingOf([first, second]: Uint8Array): Encoding {
   if (first === 0xff && second === 0xfe) return 'utf-16le'
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8'
 }
 
-/** Takes the parts of a file in order, each of an even length but the last, and returns the offset after each line in it. */
-export type LineFinder = (part: Buffer) => number[]
+/**
+ * Takes a file's chunks in order, and returns the offset after each line end in the chunk. All chunks but the last must
+ * have an even length.
+ */
+export type LineFinder = (chunk: Buffer) => number[]
 
 export function lineFinder(encoding: Encoding, isTable: boolean): LineFinder {
   if (encoding === 'utf-8' && !isTable) return afterLineFeeds
   const width = encoding === 'utf-8' ? 1 : 2
   let state: 'fieldStart' | 'field' | 'quoted' = 'fieldStart'
   let isFirst = true
-  return (part) => {
+  return (chunk) => {
     const ends: number[] = []
-    const start = isFirst && part.toString('hex', 0, 3) === 'efbbbf' ? 3 : 0
+    const start = isFirst && chunk.toString('hex', 0, 3) === 'efbbbf' ? 3 : 0
     isFirst = false
-    for (let at = start; at + width <= part.length; at += width) {
-      const unit =
-        width === 1 ? (part[at] ?? 0) : encoding === 'utf-16le' ? part.readUInt16LE(at) : part.readUInt16BE(at)
+    for (let offset = start; offset + width <= chunk.length; offset += width) {
+      const codeUnit =
+        width === 1
+          ? (chunk[offset] ?? 0)
+          : encoding === 'utf-16le'
+            ? chunk.readUInt16LE(offset)
+            : chunk.readUInt16BE(offset)
       // A doubled quote closes the field and opens it again.
-      if (state === 'quoted') state = unit === QUOTE ? 'fieldStart' : state
-      else if (unit === QUOTE && isTable && state === 'fieldStart') state = 'quoted'
-      else if (unit === LINE_FEED) {
-        ends.push(at + width)
+      if (state === 'quoted') state = codeUnit === QUOTE ? 'fieldStart' : state
+      else if (codeUnit === QUOTE && isTable && state === 'fieldStart') state = 'quoted'
+      else if (codeUnit === LINE_FEED) {
+        ends.push(offset + width)
         state = 'fieldStart'
-      } else state = unit === BYTE_ORDER_MARK || SEPARATORS.includes(unit) ? 'fieldStart' : 'field'
+      } else state = codeUnit === BYTE_ORDER_MARK || SEPARATORS.includes(codeUnit) ? 'fieldStart' : 'field'
     }
     return ends
   }
 }
 
-function afterLineFeeds(part: Buffer): number[] {
+function afterLineFeeds(chunk: Buffer): number[] {
   const ends: number[] = []
-  for (let end = part.indexOf(LINE_FEED); end >= 0; end = part.indexOf(LINE_FEED, end + 1)) ends.push(end + 1)
+  for (let end = chunk.indexOf(LINE_FEED); end >= 0; end = chunk.indexOf(LINE_FEED, end + 1)) ends.push(end + 1)
   return ends
 }

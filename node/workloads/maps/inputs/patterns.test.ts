@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test from 'ava'
 import { execa } from 'execa'
-import { matches } from './patterns.ts'
+import { matchInputPattern } from './patterns.ts'
 
 test('wildcards follow links to directories as in a shell, and what is skipped gets a warning', async (t) => {
   const top = mkdtempSync(join(tmpdir(), 'swarm-patterns-'))
@@ -20,12 +20,12 @@ test('wildcards follow links to directories as in a shell, and what is skipped g
   const patterns = ['data/*/*.wav', '*/*/*.wav', 'all/[ab]/sub/*', 'data/*/3.wav', 'data/*/**/*.wav', 'all/a/**/*.wav']
   for (const pattern of [...patterns, `${from}/data/*/*.wav`, '../project/data/a*/*.wav', '{all/a,data/b}/*.wav']) {
     const { stdout } = await execa('bash', ['-O', 'globstar', '-c', `printf '%s\\n' ${pattern}`], { cwd: from })
-    t.deepEqual((await matches(pattern, place)).names, stdout.split('\n').sort(), pattern)
+    t.deepEqual((await matchInputPattern(pattern, place)).names, stdout.split('\n').sort(), pattern)
   }
   t.deepEqual(warnings, [])
-  await matches('data/**/*.wav', place)
+  await matchInputPattern('data/**/*.wav', place)
   t.regex(String(warnings), /does not follow links: to include them, add 'data\/b\/\*\*\/\*\.wav'$/)
   warnings.length = 0
-  for (const pattern of ['data/a/*.{wav,mp3}', 'data/{a,c}/*.wav']) await matches(pattern, place)
+  for (const pattern of ['data/a/*.{wav,mp3}', 'data/{a,c}/*.wav']) await matchInputPattern(pattern, place)
   t.deepEqual(warnings, ["'data/{a,c}/*.wav' names data/c, which does not exist: check its name"])
 })

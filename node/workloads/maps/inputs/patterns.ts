@@ -1,30 +1,42 @@
-/** Finds what a pattern among the inputs of a map matches. */
+/** Expands the glob patterns in a map's inputs. */
 import { existsSync } from 'node:fs'
 import { glob, realpath, stat } from 'node:fs/promises'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { CredentialFilter } from '../../../files/archive/credential-files.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 
-export const PATTERN = /[*?[{]/
-/** `{train,test}.csv` and `data/{a,b}/*` name files or folders, unlike `*.{jpg,png}`. */
+export const GLOB_CHARS = /[*?[{]/
+/**
+ * Matches braces that list specific files or directories, as in `{train,test}.csv` and `data/{a,b}/*`, but not
+ * `*.{jpg,png}`.
+ */
 const NAMES_IN_BRACES = /^([^*?[{]*)\{([^*?[{}]*,[^*?[{}]*)\}([^*?[{/]*)(?:\/|$)/
 export const SLASH_OUTSIDE_BRACES = /\/+(?![^{]*\})/
 
-export interface PatternPlace {
-  /** Absolute path of the folder in which the words were typed. */
+export interface PatternContext {
+  /** The absolute path of the directory that the inputs are relative to. */
   from: string
-  /** Whether that is the result of an earlier step. It has been at a provider, so nothing of it is left out. */
+  /** Whether that directory is an earlier step's result. It came from a provider, so nothing in it is excluded. */
   isResult?: boolean | undefined
-  /** Absolute paths to which the map or pipeline writes. Otherwise a re-run would take results for inputs. */
+  /**
+   * The absolute paths that the map or pipeline writes to. They are excluded, or a re-run would treat results as
+   * inputs.
+   */
   results?: readonly string[] | undefined
-  /** Called for what a pattern passes over: folders, which are no pieces, missing names, and links that `**` does not follow. */
+  /**
+   * Called with a warning for anything that a pattern skips: directories (which cannot be pieces), missing names, and
+   * symlinks that `**` does not follow.
+   */
   warn?: (warning: string) => void
 }
 
-/** Sorted, without credential files and results unless the pattern names them. `leftOut` has a sentence for each of those. */
-export async function matches(
+/**
+ * Returns the sorted matches. Credential files and results are excluded unless the pattern names them explicitly, and
+ * `leftOut` explains each exclusion.
+ */
+export async function matchInputPattern(
   pattern: string,
-  { from, isResult = false, results = [], warn }: PatternPlace
+  { from, isResult = false, results = [], warn }: PatternContext
 ): Promise<{ names: string[]; leftOut: string[] }> {
   const { found, behindLinks } = await expand(pattern, from)
   const all = [...found].sort()
@@ -39,40 +51,47 @@ export async function matches(
   if (isResult) return { names: all, leftOut: [] }
   const filter = await CredentialFilter.ofPattern(from, pattern)
   const parts = pattern.split('/')
-  const firstWildcard = parts.findIndex((part) => PATTERN.test(part))
-  const named = resolve(from, parts.slice(0, firstWildcard).join('/'))
-  const unnamed = [resolve(from, 'swarm-results'), ...results].filter((place) => !isWithin(named, place))
+  const firstWildcard = parts.findIndex((part) => GLOB_CHARS.test(part))
+  const literalPrefix = resolve(from, parts.slice(0, firstWildcard).join('/'))
+  const excludedDirs = [resolve(from, 'swarm-results'), ...results].filter(
+    (excludedDir) => !isWithin(literalPrefix, excludedDir)
+  )
   const skipped = new Set<string>()
   const names: string[] = []
   for (const name of all) {
     const path = resolve(from, name)
-    const place = unnamed.find((one) => isWithin(path, one))
-    if (place !== undefined) skipped.add(relative(from, place))
+    const excludedDir = excludedDirs.find((one) => isWithin(path, one))
+    if (excludedDir !== undefined) skipped.add(relative(from, excludedDir))
     else if (!(await filter.leavesOut(name, await realpath(path).catch(() => undefined)))) names.push(name)
   }
   const notes = [...skipped].map(
-    (place) =>
-      `${place} of the inputs '${pattern}': results are written there; to include it, name it explicitly in an input`
+    (excludedDir) =>
+      `${excludedDir} of the inputs '${pattern}': results are written there; to include it, name it explicitly in an input`
   )
   return { names, leftOut: [...filter.notes(), ...notes] }
 }
 
 interface Expansion {
   found: Set<string>
-  /** For each link, one name that `**` would match if it followed links, and a pattern that does match it. */
+  /**
+   * For each symlink, one file that `**` would match if it followed symlinks, and a pattern that does match that file.
+   */
   behindLinks: Array<{ name: string; pattern: string }>
 }
 
-/** In a shell, `*` enters a link to a directory. Node's `glob` does not, so the rest of the pattern is matched in each link. */
+/**
+ * In a shell, `*` follows a symlink to a directory. Node's `glob` does not, so the rest of the pattern is matched
+ * inside each symlink.
+ */
 async function expand(pattern: string, from: string): Promise<Expansion> {
   const found = new Set(await Array.fromAsync(glob(pattern, { cwd: from })))
   const behindLinks: Expansion['behindLinks'] = []
   const parts = pattern.split(SLASH_OUTSIDE_BRACES)
-  for (const [at, part] of parts.entries()) {
+  for (const [index, part] of parts.entries()) {
     const isRecursive = part === '**'
-    const rest = parts.slice(isRecursive ? at : at + 1).join('/')
-    if (!PATTERN.test(part) || rest === '') continue
-    for await (const entry of glob(parts.slice(0, at + 1).join('/'), { cwd: from, withFileTypes: true })) {
+    const rest = parts.slice(isRecursive ? index : index + 1).join('/')
+    if (!GLOB_CHARS.test(part) || rest === '') continue
+    for await (const entry of glob(parts.slice(0, index + 1).join('/'), { cwd: from, withFileTypes: true })) {
       if (!entry.isSymbolicLink()) continue
       const path = resolve(from, entry.parentPath, entry.name)
       if ((await stat(path).catch(() => undefined))?.isDirectory() !== true) continue

@@ -1,30 +1,30 @@
-/** All pieces of a map: what each is, and a key by which it is known again when the same command is entered later. */
+/** The list of a map's pieces. Each has a content key, by which it is recognized when the same command is run again. */
 import { hash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, openSync, readSync, type Stats } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import type { WorkloadError } from '../../base/errors.ts'
 import { type Encoding, encodingOf, type LineFinder, lineFinder } from './line-ends.ts'
-import { type InputFile, isTable, type Source, wrong } from './sources.ts'
+import { type InputFile, isTable, type Source, mapInputError } from './sources.ts'
 
 const LINE_FEED = 0x0a
 
-/** What a provider needs for a piece. */
+/** The input that a provider needs to run a piece. */
 export interface PieceInput {
-  /** What stands for `{}`. Empty if that is the name of a file with `text`. */
+  /** The value that replaces `{}`. Empty if `{}` is the name of a file that contains `text`. */
   word: string
-  /** Its lines, if it is no file and no argument. */
+  /** The piece's lines, if it is a chunk of a file. */
   text?: Buffer
   file?: InputFile
-  /** It is a table or a part of one, so a line break in a quoted field ends no line. */
+  /** Whether it is CSV or TSV, in which a line break inside a quoted field does not end a line. */
   isCsv?: boolean
 }
 
-/** Some of the pieces, in their order. */
+/** The consecutive pieces from one source. */
 interface Part {
   count: number
   keyOf: (index: number) => bigint
-  /** For people. */
+  /** A piece's display name. */
   nameOf: (index: number) => string
   read: (index: number) => Promise<PieceInput>
   close?: () => void
@@ -32,7 +32,7 @@ interface Part {
 
 export class PieceList {
   readonly count: number
-  /** Numbers that depend on what a piece is alone, and not on its place. */
+  /** Each piece's key. It depends only on the piece's content, not on its position. */
   readonly keys: BigUint64Array
   readonly #parts: readonly Part[]
 
@@ -44,7 +44,7 @@ export class PieceList {
     for (const { count, keyOf } of parts) for (let index = 0; index < count; index++) this.keys[at++] = keyOf(index)
   }
 
-  /** @throws EntryError INPUT, if a file has changed since its source was found */
+  /** @throws WorkloadError INPUT if a file has changed since the inputs were resolved */
   static async of(sources: readonly Source[]): Promise<PieceList> {
     const parts: Part[] = []
     for (const source of sources) parts.push(await partOf(source))
@@ -56,13 +56,13 @@ export class PieceList {
     return part.nameOf(index)
   }
 
-  /** @throws EntryError INPUT, if its file is gone or has changed */
+  /** @throws WorkloadError INPUT if the piece's file is gone or has changed */
   async read(piece: number): Promise<PieceInput> {
     const [part, index] = this.#find(piece)
     return await part.read(index)
   }
 
-  /** Closes the files that it reads from. Nothing can be read any more. */
+  /** Closes the input files. No piece can be read afterwards. */
   close(): void {
     for (const part of this.#parts) part.close?.()
   }
@@ -81,17 +81,17 @@ async function partOf(source: Source): Promise<Part> {
   if (source.type === 'lines') return await linesPart(source)
   if (source.type === 'files') {
     const { files } = source
-    const at = (index: number): InputFile => files[index] as InputFile
-    const wordAt = (index: number): string => at(index).word ?? at(index).name
+    const fileAt = (index: number): InputFile => files[index] as InputFile
+    const wordAt = (index: number): string => fileAt(index).word ?? fileAt(index).name
     return {
       count: files.length,
       keyOf: (index) => {
-        const { bytes, content, changedAt, isExecutable } = at(index)
+        const { bytes, content, changedAt, isExecutable } = fileAt(index)
         const text = JSON.stringify([wordAt(index), bytes, content?.digest ?? changedAt])
         return keyOf(isExecutable === true ? `${text} executable` : text)
       },
-      nameOf: (index) => at(index).name,
-      read: async (index) => ({ word: wordAt(index), file: at(index), isCsv: isTable(at(index)) })
+      nameOf: (index) => fileAt(index).name,
+      read: async (index) => ({ word: wordAt(index), file: fileAt(index), isCsv: isTable(fileAt(index)) })
     }
   }
   const wordOf =
@@ -114,42 +114,42 @@ function keyOf(content: string | Uint8Array): bigint {
   return hash('sha1', content, 'buffer').readBigUInt64LE(0)
 }
 
-/** Reads the whole file once, and keeps where each piece begins. */
+/** Reads the file once, and records each piece's offset and key. */
 async function linesPart({ file, each, header }: Extract<Source, { type: 'lines' }>): Promise<Part> {
   await checkUnchanged(file, await stat(file.path))
   const headerLines = header === true ? 1 : 0
-  // Many files with tabs know no quoting, so they count as tables only with --header.
+  // Many TSV files do not use quoting, so their quotes are interpreted only with --header.
   const hasQuotedFields = isTable(file) && (header === true || /\.csv$/i.test(file.name))
   const starts: number[] = [0]
   const keys: bigint[] = []
   let lines = -headerLines
-  let at = 0
+  let chunkOffset = 0
   let encoding: Encoding = 'utf-8'
   let findLines: LineFinder | undefined
-  let rest: Buffer[] = []
-  let head: Buffer = Buffer.alloc(0)
+  let pendingChunks: Buffer[] = []
+  let headerBytes: Buffer = Buffer.alloc(0)
   for await (const chunk of createReadStream(file.path, { highWaterMark: 1024 * 1024 }) as AsyncIterable<Buffer>) {
-    if (at === 0) encoding = encodingOf(chunk)
+    if (chunkOffset === 0) encoding = encodingOf(chunk)
     findLines ??= lineFinder(encoding, hasQuotedFields)
     let from = 0
     for (const end of findLines(chunk)) {
       if (++lines % each !== 0) continue
-      // With the header, since a piece is another one if that changes.
-      const text = Buffer.concat([head, ...rest, chunk.subarray(from, end)])
-      if (lines === 0) head = text
+      // The key includes the header, because a changed header changes every piece.
+      const text = Buffer.concat([headerBytes, ...pendingChunks, chunk.subarray(from, end)])
+      if (lines === 0) headerBytes = text
       else keys.push(keyOf(text))
-      starts[keys.length] = at + end
-      rest = []
+      starts[keys.length] = chunkOffset + end
+      pendingChunks = []
       from = end
     }
-    if (from < chunk.length) rest.push(chunk.subarray(from))
-    at += chunk.length
+    if (from < chunk.length) pendingChunks.push(chunk.subarray(from))
+    chunkOffset += chunk.length
   }
-  if (rest.length > 0 && lines >= 0) {
-    keys.push(keyOf(Buffer.concat([head, ...rest])))
-    starts.push(at)
+  if (pendingChunks.length > 0 && lines >= 0) {
+    keys.push(keyOf(Buffer.concat([headerBytes, ...pendingChunks])))
+    starts.push(chunkOffset)
   }
-  if (at !== file.bytes) throw hasChanged(file)
+  if (chunkOffset !== file.bytes) throw fileChangedError(file)
   const offsets = Float64Array.from(starts)
   const reader = new LineReader(file, encoding)
   const firstLine = (index: number): number => headerLines + index * each + 1
@@ -162,20 +162,24 @@ async function linesPart({ file, each, header }: Extract<Source, { type: 'lines'
         : `${file.name}:${firstLine(index)}-${firstLine(index) + each - 1}`,
     read: async (index) => {
       const start = offsets[index] ?? 0
-      return { word: '', text: reader.read(head, start, (offsets[index + 1] ?? 0) - start), isCsv: hasQuotedFields }
+      return {
+        word: '',
+        text: reader.read(headerBytes, start, (offsets[index + 1] ?? 0) - start),
+        isCsv: hasQuotedFields
+      }
     },
     close: () => reader.close()
   }
 }
 
 /**
- * Reads lines at once, since a promise for each of a million would take longer than the reading. The file stays open, so
- * that it may be moved or deleted while the map runs.
+ * Reads lines synchronously, because with a million pieces the promise overhead would exceed the reading time. The file
+ * stays open, so that it can be moved or deleted while the map runs.
  */
 class LineReader {
   readonly #file: InputFile
   readonly #encoding: Encoding
-  #open: number | undefined
+  #fd: number | undefined
   #isClosed = false
 
   constructor(file: InputFile, encoding: Encoding) {
@@ -183,42 +187,48 @@ class LineReader {
     this.#file = file
   }
 
-  /** The last line of a file may have no end. Programs that read lines expect one. @throws EntryError INPUT */
-  read(head: Buffer, start: number, bytes: number): Buffer {
-    // A worker can ask for its next piece while the map ends. A file that was opened then would stay open.
-    if (this.#isClosed) throw wrong('the map has ended')
-    this.#open ??= openSync(this.#file.path, 'r')
-    if (fstatSync(this.#open).mtimeMs !== this.#file.changedAt) throw hasChanged(this.#file)
-    const raw = Buffer.concat([head], head.length + bytes)
-    readSync(this.#open, raw, head.length, bytes, start)
+  /**
+   * Reads a piece, and appends a newline if the file's last line has none, because programs expect one. @throws
+   * WorkloadError INPUT
+   */
+  read(headerBytes: Buffer, start: number, bytes: number): Buffer {
+    // A worker can request its next piece while the map is ending. A file opened then would never be closed.
+    if (this.#isClosed) throw mapInputError('the map has ended')
+    this.#fd ??= openSync(this.#file.path, 'r')
+    if (fstatSync(this.#fd).mtimeMs !== this.#file.changedAt) throw fileChangedError(this.#file)
+    const raw = Buffer.concat([headerBytes], headerBytes.length + bytes)
+    readSync(this.#fd, raw, headerBytes.length, bytes, start)
     const text = this.#encoding === 'utf-8' ? raw : this.#asUtf8(raw)
     return text.at(-1) === LINE_FEED ? text : Buffer.concat([text, Buffer.of(LINE_FEED)])
   }
 
-  /** Without the mark at the beginning of the file, no program could read a later piece as UTF-16. */
+  /** Converts to UTF-8, because only the first piece has the BOM that a program needs to detect UTF-16. */
   #asUtf8(raw: Buffer): Buffer {
     try {
       return Buffer.from(new TextDecoder(this.#encoding, { fatal: true }).decode(raw))
     } catch {
-      throw wrong(`${this.#file.path} starts as UTF-16 but contains invalid UTF-16: save it as UTF-8`)
+      throw mapInputError(`${this.#file.path} starts as UTF-16 but contains invalid UTF-16: save it as UTF-8`)
     }
   }
 
   close(): void {
-    if (this.#open !== undefined) closeSync(this.#open)
-    this.#open = undefined
+    if (this.#fd !== undefined) closeSync(this.#fd)
+    this.#fd = undefined
     this.#isClosed = true
   }
 }
 
-/** Accepts a new modification time if the content is the same, as after `touch` or `git checkout`. @throws EntryError INPUT */
+/**
+ * Accepts a new modification time if the content is the same, as after `touch` or `git checkout`. @throws WorkloadError
+ * INPUT
+ */
 export async function checkUnchanged(file: InputFile, { size, mtimeMs }: Stats): Promise<void> {
-  if (size !== file.bytes) throw hasChanged(file)
+  if (size !== file.bytes) throw fileChangedError(file)
   if (mtimeMs === file.changedAt) return
-  if ((await digestOfFile(file.path)) !== file.content?.digest) throw hasChanged(file)
+  if ((await digestOfFile(file.path)) !== file.content?.digest) throw fileChangedError(file)
   file.changedAt = mtimeMs
 }
 
-function hasChanged({ path }: InputFile): WorkloadError {
-  return wrong(`${path} has changed since the map started: run the same command again to process the changes`)
+function fileChangedError({ path }: InputFile): WorkloadError {
+  return mapInputError(`${path} has changed since the map started: run the same command again to process the changes`)
 }

@@ -1,10 +1,10 @@
-/** Puts a piece into the command of a map, where `{}` or one of GNU parallel's other placeholders stands for it. */
+/** Substitutes a piece into a map's command, at `{}` or another of GNU parallel's placeholders. */
 import { posix } from 'node:path'
 import { quoteForShell, type Quoting, quotingOf, shellLineAt } from './shell-line.ts'
 
 const withoutExtension = (name: string): string => name.slice(0, name.length - posix.extname(name).length)
 
-const VALUES: Record<string, (name: string) => string> = {
+const PLACEHOLDER_TRANSFORMS: Record<string, (name: string) => string> = {
   '{}': (name) => name,
   '{.}': withoutExtension,
   '{/}': (name) => posix.basename(name),
@@ -12,13 +12,16 @@ const VALUES: Record<string, (name: string) => string> = {
   '{/.}': (name) => withoutExtension(posix.basename(name))
 }
 
-/** The braces in `"{} of {}".format(…)` are Python's. */
+/** Matches a placeholder, but not the braces of Python's `"{} of {}".format(…)`. */
 const PLACEHOLDER = /\{(?:|\.|\/|\/\/|\/\.)\}(?![^"'\n]*["']\.format\()/g
-/** Means the same to a shell in quotes and outside of them. It stays as it is, so that `$(({} + 1))` and `{1..{}}` work. */
-const PLAIN = /^[\w./+-]+$/
+/**
+ * A value that a shell reads the same way with and without quotes. It is inserted literally, so that `$(({} + 1))` and
+ * `{1..{}}` work.
+ */
+const SHELL_SAFE = /^[\w./+-]+$/
 const PYTHON = /(?:^|\/)python[\d.]*$/
 const PYTHON_IN_LINE = /\bpython[\d.]*\s+(?:-\w+\s+)*-\w*c\s*(?:'[^']*'|"(?:\\.|[^"\\])*")/g
-/** Code that a shell line hands to a second shell. */
+/** Matches code that a shell script passes to a nested shell. */
 const SHELL_IN_LINE = /\b(?:(?:ba|da|k|z)?sh\s+(?:-\w+\s+)*-\w*c|eval)\s*(?:'[^']*'|"(?:\\.|[^"\\])*")/g
 const UNSUPPORTED = /(?<!\$)\{(?:#|%|=.+?=|\d+(?:\.|\/|\/\/|\/\.))\}/
 /** GNU parallel's `{1}` and `{2}`. After other text, `{2}` is more likely a count in a regular expression. */
@@ -35,7 +38,10 @@ export function placeholdersIn(command: readonly string[]): string[] {
   return command.flatMap((word) => word.match(PLACEHOLDER) ?? [])
 }
 
-/** @param isFile whether `name` is that of a file. A word that is a whole shell line, as in `sh -c {}`, is meant as one. */
+/**
+ * @param isFile whether `name` is a file name. If it is not, and the entire script is `{}`, as in `sh -c {}`, it is run
+ * as shell code
+ */
 export function fillCommand(command: readonly string[], name: string, isFile: boolean): string[] {
   const lineAt = shellLineAt(command)
   return command.map((word, at) =>
@@ -45,28 +51,29 @@ export function fillCommand(command: readonly string[], name: string, isFile: bo
   )
 }
 
-/** The name gets into the line through a variable, whose value a shell never takes for code. */
+/** Substitutes the name through a shell variable, so that the shell never interprets it as code. */
 function fillShellLine(line: string, name: string): string {
   const quoting = quotingOf(line)
   const values: string[] = []
   const filled = line.replace(PLACEHOLDER, (placeholder, at: number) => {
     const value = valueOf(placeholder, name)
-    const around = quoting[at] ?? 'none'
-    if (around === 'escaped') return placeholder
-    // The name would become a part of the variable in `$prefix{}`, and a file descriptor in `{}>out`.
+    const quotingHere = quoting[at] ?? 'none'
+    if (quotingHere === 'escaped') return placeholder
+    // Inserted literally, the name would become part of the variable name in `$prefix{}`, or a file descriptor in
+    // `{}>out`.
     const wouldMerge = /\$\w+$/.test(line.slice(0, at)) || /[<>]/.test(line.charAt(at + placeholder.length))
-    if ((PLAIN.test(value) && !wouldMerge) || around === 'verbatim') return value
+    if ((SHELL_SAFE.test(value) && !wouldMerge) || quotingHere === 'verbatim') return value
     if (!values.includes(value)) values.push(value)
-    return EXPANSION[around](`swarm_piece_${values.indexOf(value)}`)
+    return EXPANSION[quotingHere](`swarm_piece_${values.indexOf(value)}`)
   })
   return values.map((value, at) => `swarm_piece_${at}=${quoteForShell(value)}; `).join('') + filled
 }
 
 function valueOf(placeholder: string, name: string): string {
-  return VALUES[placeholder]?.(name) ?? placeholder
+  return PLACEHOLDER_TRANSFORMS[placeholder]?.(name) ?? placeholder
 }
 
-/** Where braces may not do what their author meant. */
+/** Warns about placeholders that may not do what the user intended. */
 export function commandWarnings(command: readonly string[]): string[] {
   const warnings: string[] = []
   const pythonAt = command.findIndex((word) => PYTHON.test(word))
@@ -88,7 +95,7 @@ export function commandWarnings(command: readonly string[]): string[] {
   const [unsupported] = command.flatMap((word) => UNSUPPORTED.exec(word) ?? POSITIONAL.exec(word) ?? [])
   if (unsupported !== undefined)
     warnings.push(
-      `${unsupported} is not replaced: the placeholders are ${Object.keys(VALUES).join(' ')}, and $SWARM_PIECE holds the piece number`
+      `${unsupported} is not replaced: the placeholders are ${Object.keys(PLACEHOLDER_TRANSFORMS).join(' ')}, and $SWARM_PIECE holds the piece number`
     )
   return warnings
 }

@@ -1,4 +1,4 @@
-/** Finds the shell line in a command, and the quotes that each of its characters stands in. */
+/** Finds the shell script in a command such as `sh -c SCRIPT`, and the quoting context of each of its characters. */
 
 /** `ansi` is `$'…'`, `escaped` follows a backslash, and `verbatim` is a here-document with a quoted delimiter. */
 export type Quoting = 'none' | 'double' | 'single' | 'ansi' | 'escaped' | 'verbatim'
@@ -11,7 +11,10 @@ interface Context {
   end: string
 }
 
-/** What opens a context outside of single quotes, longest first. Those from `$'` on do so only outside of all quotes. */
+/**
+ * The tokens that open a quoting context outside single quotes, longest first. Those from `$'` on apply only outside
+ * all quotes.
+ */
 const OPENERS: ReadonlyArray<[start: string, context: Context, isOnlyUnquoted: boolean]> = [
   ['$((', { quoting: 'double', end: '))' }, false],
   ['$(', { quoting: 'none', end: ')' }, false],
@@ -22,20 +25,20 @@ const OPENERS: ReadonlyArray<[start: string, context: Context, isOnlyUnquoted: b
   ['(', { quoting: 'none', end: ')' }, true]
 ]
 
-/** The index of the line in `bash -c LINE`, `env A=1 sh -ec LINE` and the like, or -1. */
+/** The index of the script in `bash -c SCRIPT`, `env A=1 sh -ec SCRIPT` and similar commands, or -1. */
 export function shellLineAt(command: readonly string[]): number {
-  for (const [shell, program] of command.entries()) {
+  for (const [shellIndex, program] of command.entries()) {
     if (!SHELL.test(program)) continue
-    let hasLine = false
-    for (let at = shell + 1; at < command.length; at++) {
-      const word = command[at] ?? ''
+    let hasCommandFlag = false
+    for (let index = shellIndex + 1; index < command.length; index++) {
+      const word = command[index] ?? ''
       if (!/^[-+][-\w]*$/.test(word)) {
-        if (hasLine) return at
+        if (hasCommandFlag) return index
         break
       }
-      hasLine ||= /^-[a-zA-Z]*c/.test(word)
-      // As in `-o pipefail`.
-      if (/^[-+][a-zA-Z]*[oO]$/.test(word)) at++
+      hasCommandFlag ||= /^-[a-zA-Z]*c/.test(word)
+      // Skip the option's value, as in `-o pipefail`.
+      if (/^[-+][a-zA-Z]*[oO]$/.test(word)) index++
     }
   }
   return -1
@@ -45,43 +48,43 @@ export function quoteForShell(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`
 }
 
-/** One entry for each UTF-16 code unit of the line. */
+/** Returns the quoting context of each UTF-16 code unit of the script. */
 export function quotingOf(line: string): Quoting[] {
-  const found: Quoting[] = []
-  const open: Context[] = []
+  const quotings: Quoting[] = []
+  const contextStack: Context[] = []
   /** Here-documents that begin on the next line. */
-  const announced: Context[] = []
-  const take = (length: number, quoting: Quoting): void => {
-    for (let left = length; left > 0; left--) found.push(quoting)
+  const pendingHereDocs: Context[] = []
+  const consume = (length: number, quoting: Quoting): void => {
+    for (let left = length; left > 0; left--) quotings.push(quoting)
   }
-  while (found.length < line.length) {
-    const rest = line.slice(found.length)
-    const { quoting = 'none', end } = open.at(-1) ?? {}
+  while (quotings.length < line.length) {
+    const rest = line.slice(quotings.length)
+    const { quoting = 'none', end } = contextStack.at(-1) ?? {}
     const isUnquoted = quoting === 'none'
     const opener = OPENERS.find(
       ([start, , isOnlyUnquoted]) => rest.startsWith(start) && (isUnquoted || !isOnlyUnquoted)
     )
-    const here = isUnquoted ? HERE_DOCUMENT.exec(rest) : null
+    const hereDoc = isUnquoted ? HERE_DOCUMENT.exec(rest) : null
     if (end !== undefined && rest.replace(/^\n\t+/, '\n').startsWith(end)) {
-      open.pop()
-      take(end.length, quoting)
-    } else if (quoting === 'single' || quoting === 'verbatim') take(1, quoting)
-    else if (rest.startsWith('\\')) take(2, 'escaped')
-    else if (quoting === 'ansi') take(1, quoting)
+      contextStack.pop()
+      consume(end.length, quoting)
+    } else if (quoting === 'single' || quoting === 'verbatim') consume(1, quoting)
+    else if (rest.startsWith('\\')) consume(2, 'escaped')
+    else if (quoting === 'ansi') consume(1, quoting)
     else if (opener !== undefined) {
-      open.push(opener[1])
-      take(opener[0].length, quoting)
-    } else if (!isUnquoted) take(1, quoting)
-    else if (rest.startsWith('<<<')) take(3, quoting)
-    else if (here !== null) {
-      announced.push({ quoting: here[1] === '' ? 'double' : 'verbatim', end: `\n${here[2]}\n` })
-      take(here[0].length, quoting)
-    } else if (rest.startsWith('#') && /^[\s;]?$/.test(line.charAt(found.length - 1)))
-      take(rest.search(/\n|$/), 'escaped')
+      contextStack.push(opener[1])
+      consume(opener[0].length, quoting)
+    } else if (!isUnquoted) consume(1, quoting)
+    else if (rest.startsWith('<<<')) consume(3, quoting)
+    else if (hereDoc !== null) {
+      pendingHereDocs.push({ quoting: hereDoc[1] === '' ? 'double' : 'verbatim', end: `\n${hereDoc[2]}\n` })
+      consume(hereDoc[0].length, quoting)
+    } else if (rest.startsWith('#') && /^[\s;]?$/.test(line.charAt(quotings.length - 1)))
+      consume(rest.search(/\n|$/), 'escaped')
     else {
-      if (rest.startsWith('\n')) open.push(...announced.splice(0).reverse())
-      take(1, quoting)
+      if (rest.startsWith('\n')) contextStack.push(...pendingHereDocs.splice(0).reverse())
+      consume(1, quoting)
     }
   }
-  return found
+  return quotings
 }

@@ -3,55 +3,56 @@ import { existsSync } from 'node:fs'
 import { originalPath } from '../../../files/archive/ignore-files.ts'
 import { stat } from 'node:fs/promises'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
-import { isPlace } from '../../../files/data/address.ts'
+import { isLocalDataPath } from '../../../files/data/address.ts'
 import { stampOf } from '../../../files/data/scan.ts'
 import type { ProgramJob } from '../../base/program-job.ts'
 import { type InputFile, inputFiles, type Source } from '../inputs/sources.ts'
 import { isUrl } from '../../../files/buckets/address.ts'
 
-/** Adds the digest of each file. One that has not been touched since `earlier` is not read again. */
+/** Adds each file's digest. A file whose metadata is unchanged since `earlier` is not read again. */
 export async function addDigests(sources: readonly Source[], earlier: readonly Source[] = []): Promise<void> {
-  const known = new Map(inputFiles(earlier).map(({ path, content }) => [path, content]))
+  const earlierContent = new Map(inputFiles(earlier).map(({ path, content }) => [path, content]))
   for (const file of inputFiles(sources)) {
     const stamp = Object.values(stampOf(await stat(file.path, { bigint: true }))).join(' ')
-    const before = known.get(file.path)
-    file.content = before?.stamp === stamp ? before : { digest: await digestOfFile(file.path), stamp }
+    const cached = earlierContent.get(file.path)
+    file.content = cached?.stamp === stamp ? cached : { digest: await digestOfFile(file.path), stamp }
   }
 }
 
-/** The inputs as text, without the times of their files. */
+/** Serializes the inputs for comparison, without their files' timestamps. */
 export function contentText(sources: readonly Source[]): string {
   return JSON.stringify(sources, (key, value: unknown) => (key === 'changedAt' || key === 'stamp' ? undefined : value))
 }
 
 interface Inputs {
-  /** As they were typed. */
+  /** The input arguments as the user gave them. */
   inputs: readonly string[]
   sources: readonly Source[]
 }
 
 /**
- * Whether a command is the same program for other work, such as February after January, and not a re-run: it shares no input
- * with the last one, or names new files in place of files that still exist.
+ * Whether a command runs the same program on different inputs, such as February's data after January's, rather than
+ * being a re-run. That is the case if it shares no input with the last run, or names new files instead of ones that
+ * still exist.
  */
-export function isOtherWork(before: Inputs, now: Inputs): boolean {
-  const old = namesIn(before.sources)
-  const current = namesIn(now.sources)
-  const isDisjoint = ![...current].some((name) => old.has(name)) && !haveCommonNumbers(before.sources, now.sources)
+export function hasDifferentInputs(previous: Inputs, next: Inputs): boolean {
+  const old = namesIn(previous.sources)
+  const current = namesIn(next.sources)
+  const isDisjoint = ![...current].some((name) => old.has(name)) && !haveCommonNumbers(previous.sources, next.sources)
   // The same pattern is a re-run, even if all of its files were replaced.
-  if (isDisjoint && JSON.stringify(before.inputs) !== JSON.stringify(now.inputs)) return true
+  if (isDisjoint && JSON.stringify(previous.inputs) !== JSON.stringify(next.inputs)) return true
   const isReplaced = ({ path }: InputFile): boolean => !current.has(originalPath(path)) && existsSync(path)
-  return [...current].some((name) => !old.has(name)) && inputFiles(before.sources).some(isReplaced)
+  return [...current].some((name) => !old.has(name)) && inputFiles(previous.sources).some(isReplaced)
 }
 
-/** Whether a command has other arguments or names other data sets, as `--month february` does after `--month january`. */
-export function hasOtherArguments(before: ProgramJob, now: ProgramJob): boolean {
-  const typed = ({ command, data = [] }: ProgramJob): string =>
+/** Whether a command has different arguments or datasets, such as `--month february` after `--month january`. */
+export function hasOtherArguments(previous: ProgramJob, next: ProgramJob): boolean {
+  const argumentsKey = ({ command, data = [] }: ProgramJob): string =>
     JSON.stringify([
       command,
-      data.map(({ name, path = '' }) => [name, isPlace(path) || isUrl(path) ? originalPath(path) : ''])
+      data.map(({ name, path = '' }) => [name, isLocalDataPath(path) || isUrl(path) ? originalPath(path) : ''])
     ])
-  return typed(before) !== typed(now)
+  return argumentsKey(previous) !== argumentsKey(next)
 }
 
 function namesIn(sources: readonly Source[]): Set<string> {

@@ -1,4 +1,4 @@
-/** Stores what workers answer: outputs, files, and why pieces have failed. A full disk delays it, and loses nothing. */
+/** Stores the workers' results: stdout, files and failure logs. A full disk delays storing, but loses nothing. */
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { chmod, rm, writeFile } from 'node:fs/promises'
@@ -10,28 +10,31 @@ import { reasonIn } from '../../../core/text/last-words.ts'
 import { Queue } from '../../../core/queues.ts'
 import type { PieceList } from '../inputs/piece-list.ts'
 import type { MapSetup, MapView } from '../setup.ts'
-import type { Arrived } from '../workers/worker-link.ts'
+import type { DownloadedResult } from '../workers/worker-link.ts'
 import { type Outcome, Outcomes } from './outcomes.ts'
 import { Outputs, RESULTS_FILE } from './outputs.ts'
 import { type Owner, ResultFolder } from './result-folder.ts'
 import { TABLE_FILE, writeTable } from './table.ts'
 
 const RETRY_MS = 2_000
-/** More reasons than this would tell nobody more. */
+/** The limit on the failures that are listed for the user. */
 const MAX_FAILURES = 20
 
-/** 128 plus the number of SIGKILL. A sandbox without memory ends the largest program so. */
-const KILLED = 137
-const NO_MEMORY = 'it was killed, probably because it exceeded --memory'
+/** The exit code for SIGKILL (128 + 9), with which a sandbox that is out of memory kills its largest process. */
+const SIGKILL_EXIT_CODE = 137
+const OOM_REASON = 'it was killed, probably because it exceeded --memory'
 
-/** The standard output and the files of a piece, as files here, by their names. */
+/** Maps a piece's file names to local paths. Its stdout has the name ''. */
 export type PieceFiles = ReadonlyMap<string, string>
 
-/** An answer that decides about its piece. */
-export interface Final {
+/** The final result of a piece, after any retries. */
+export interface FinalResult {
   provider: string
   tries: number
-  answer: Pick<Arrived, 'piece' | 'exit' | 'tookMs' | 'log' | 'output' | 'outputFile' | 'arrivedFiles' | 'hasSetup'>
+  answer: Pick<
+    DownloadedResult,
+    'piece' | 'exit' | 'tookMs' | 'log' | 'output' | 'outputFile' | 'arrivedFiles' | 'hasSetup'
+  >
 }
 
 export class Collector {
@@ -42,10 +45,10 @@ export class Collector {
   readonly #folder: string
   readonly #outputs: Outputs
   readonly #storing = new Queue()
-  readonly #waiting: Final[] = []
+  readonly #waiting: FinalResult[] = []
   readonly #closed = new AbortController()
   readonly #results: ResultFolder
-  #trouble = ''
+  #storeError = ''
 
   private constructor(list: PieceList, folder: string, results: ResultFolder, outcomes: Outcomes, outputs: Outputs) {
     this.#list = list
@@ -56,71 +59,74 @@ export class Collector {
   }
 
   /**
-   * Leaves only those results in the folder that hold for this list of pieces.
-   * @param dir the folder of the map
-   * @param retries whether pieces that have failed are tried again
-   * @throws EntryError DAMAGED, DIFFERS
+   * Opens the result directory, and keeps only the results that are valid for this list of pieces.
+   * @param dir the map's state directory
+   * @param shouldRetryFailed whether failed pieces are retried
+   * @throws WorkloadError DAMAGED, DIFFERS
    */
-  static async open(dir: string, setup: MapSetup, list: PieceList, retries: boolean): Promise<Collector> {
+  static async open(dir: string, setup: MapSetup, list: PieceList, shouldRetryFailed: boolean): Promise<Collector> {
     const { output: folder, isNumbered = false } = setup
     const results = new ResultFolder(dir, setup)
     await results.open()
     const outcomes = new Outcomes(dir, list, { isNumbered, namesOf: (owner) => results.namesOf(owner) })
-    if (retries) outcomes.retry()
+    if (shouldRetryFailed) outcomes.retry()
     outcomes.redoForSetup()
     await results.retain(outcomes.owners)
-    await rm(arrivingIn(folder), { recursive: true, force: true })
-    await makeFolder(arrivingIn(folder))
+    await rm(downloadDirIn(folder), { recursive: true, force: true })
+    await makeFolder(downloadDirIn(folder))
     const outputs = await Outputs.open(dir, folder, outcomes)
-    results.written.note(RESULTS_FILE)
+    results.written.recordOnDisk(RESULTS_FILE)
     return new Collector(list, folder, results, outcomes, outputs)
   }
 
-  /** What the user has to know about files that were in the way. */
+  /** Warnings about existing files that conflicted with results. */
   get warnings(): string[] {
     return this.#results.warnings
   }
 
   /** Why results cannot be stored at the moment. Empty if they can. */
   get trouble(): string {
-    return this.#trouble
+    return this.#storeError
   }
 
+  /** The temporary directory into which results are downloaded. */
   get arriving(): string {
-    return arrivingIn(this.#folder)
+    return downloadDirIn(this.#folder)
   }
 
-  /** Resolves when all are on the disk, or after `close`. */
-  async store(finals: readonly Final[]): Promise<void> {
-    if (finals.length === 0) return
-    this.#waiting.push(...finals)
+  /** Resolves once all results are on disk, or after `close`. */
+  async store(finalResults: readonly FinalResult[]): Promise<void> {
+    if (finalResults.length === 0) return
+    this.#waiting.push(...finalResults)
     await this.#storing.run(async () => {
-      // The disk is asked once for all that has come meanwhile, also from other workers.
+      // Batch all results that have arrived meanwhile, from any worker, into one disk sync.
       const all = this.#waiting.splice(0)
       if (all.length === 0) return
       const outcomes: Outcome[] = []
-      for (const final of all) {
+      for (const finalResult of all) {
         const owner = randomUUID()
         const placed = new Map<string, string>()
-        await this.#insist(async () => void outcomes.push(await this.#place(final, owner, placed)))
+        await this.#retryUntilStored(
+          async () => void outcomes.push(await this.#placeResult(finalResult, owner, placed))
+        )
       }
-      await this.#insist(async () => {
+      await this.#retryUntilStored(async () => {
         await this.#outputs.sync()
         await this.#results.written.sync(outcomes.flatMap(({ files }) => files))
         this.outcomes.save(outcomes)
       })
-      await this.#insist(async () => await this.#writeResults(async () => await this.#outputs.arrange()))
+      await this.#retryUntilStored(async () => await this.#writeResults(async () => await this.#outputs.arrange()))
     })
   }
 
-  /** Removes what has come with answers that do not count. */
-  async discard(answers: readonly Arrived[]): Promise<void> {
-    for (const { outputFile, arrivedFiles } of answers)
+  /** Deletes the downloaded files of results that are not used. */
+  async discard(results: readonly DownloadedResult[]): Promise<void> {
+    for (const { outputFile, arrivedFiles } of results)
       for (const file of [...(outputFile === undefined ? [] : [outputFile]), ...arrivedFiles.map(({ at }) => at)])
         await rm(file, { force: true })
   }
 
-  /** The output and the files of a piece that is done, as files. Undefined if it is done anew. */
+  /** The stdout and files of a completed piece. Undefined if it is being redone. */
   async filesOf(piece: number): Promise<PieceFiles | undefined> {
     return await this.#storing.run(async () => {
       const outcome = this.outcomes.of(piece)
@@ -131,27 +137,29 @@ export class Collector {
         ['', output],
         ...outcome.files.map((name) => {
           const path = this.#results.written.files.get(name)?.path ?? name
-          return [nameAlone(piece, path), join(this.#folder, name)] as const
+          return [withoutPieceDir(piece, path), join(this.#folder, name)] as const
         })
       ])
     })
   }
 
-  /** Forgets all results of a provider. @returns its pieces */
+  /** Discards all results from a provider. @returns the affected pieces */
   async redo(provider: string): Promise<number[]> {
     let pieces: number[] = []
     await this.#storing.run(async () => {
-      await this.#insist(async () => void (pieces = this.outcomes.redo(provider)))
-      await this.#insist(async () => await this.#results.retain(this.outcomes.owners))
-      await this.#insist(async () => await this.#writeResults(async () => await this.#outputs.rearrange()))
+      await this.#retryUntilStored(async () => void (pieces = this.outcomes.redo(provider)))
+      await this.#retryUntilStored(async () => await this.#results.retain(this.outcomes.owners))
+      await this.#retryUntilStored(
+        async () => await this.#writeResults(async () => await this.#outputs.rebuildOrdered())
+      )
     })
     return pieces
   }
 
-  /** Writes the table, and leaves nothing else than results. */
+  /** Writes `pieces.csv`, and removes the temporary files. */
   async finish(): Promise<void> {
     await this.#storing.run(async () => {
-      await this.#insist(async () => {
+      await this.#retryUntilStored(async () => {
         const { owners, pieces } = this.outcomes
         const { written } = this.#results
         await this.#writeResults(async () => await this.#outputs.arrange())
@@ -163,7 +171,8 @@ export class Collector {
         await written.sync([...written.files.keys()])
         await written.save()
       })
-      // A later step reads the folder as soon as the map has ended, and parts of late answers are no results.
+      // A later step reads the directory as soon as the map has ended, and must not see partial downloads of late
+      // results.
       if (this.outcomes.isComplete) await rm(this.arriving, { recursive: true, force: true }).catch(() => {})
     })
   }
@@ -176,27 +185,34 @@ export class Collector {
     await rm(this.arriving, { recursive: true, force: true })
   }
 
-  /** Keeps the record of `results.txt` up to date, so that an edit by the user is recognized. */
+  /** Updates the manifest entry of `results.txt` after writing it, so that an edit by the user can be detected. */
   async #writeResults(write: () => Promise<void>): Promise<void> {
     await write()
-    this.#results.written.note(RESULTS_FILE)
+    this.#results.written.recordOnDisk(RESULTS_FILE)
   }
 
-  async #insist(work: () => Promise<void>): Promise<void> {
+  async #retryUntilStored(work: () => Promise<void>): Promise<void> {
     while (!this.#closed.signal.aborted) {
       try {
         await work()
-        this.#trouble = ''
+        this.#storeError = ''
         return
       } catch (error) {
-        this.#trouble = `results cannot be stored (${(error as Error).message}): free some space; the workers keep them until then`
+        this.#storeError = `results cannot be stored (${(error as Error).message}): free some space; the workers keep them until then`
         await delay(RETRY_MS, undefined, { signal: this.#closed.signal }).catch(() => {})
       }
     }
   }
 
-  /** @param placed the names of the files that an earlier try has moved already, by where they arrived */
-  async #place({ provider, tries, answer }: Final, owner: string, placed: Map<string, string>): Promise<Outcome> {
+  /**
+   * Moves a result's output and files into place.
+   * @param placed the files that an earlier attempt has already moved: maps the download path to the final name
+   */
+  async #placeResult(
+    { provider, tries, answer }: FinalResult,
+    owner: string,
+    placed: Map<string, string>
+  ): Promise<Outcome> {
     const { piece, exit, tookMs, log, output, outputFile, arrivedFiles } = answer
     const { offset, bytes } =
       outputFile === undefined
@@ -205,32 +221,32 @@ export class Collector {
     for (const { path, at, isProgram } of arrivedFiles) {
       if (placed.has(at)) continue
       if (isProgram) await chmod(at, 0o755)
-      // What a failed piece has written may be incomplete, and is no result.
+      // A failed piece's files may be incomplete, so they go to `failed/`.
       placed.set(at, await this.#results.place({ piece, owner }, exit === 0 ? 'files' : 'failed', path, at))
     }
-    if (exit !== 0) await this.#noteFailure({ piece, owner }, exit, log)
+    if (exit !== 0) await this.#recordFailure({ piece, owner }, exit, log)
     if (outputFile !== undefined) await rm(outputFile, { force: true })
     const outcome = { piece, exit, tookMs, tries, provider, offset, bytes, files: [...placed.values()] }
     return exit === 0 && placed.size === 0 ? outcome : { ...outcome, owner, hasSetup: answer.hasSetup }
   }
 
-  async #noteFailure({ piece, owner }: Owner, exit: number, log: string): Promise<void> {
+  async #recordFailure({ piece, owner }: Owner, exit: number, log: string): Promise<void> {
     const file = join(this.arriving, `log-${owner}`)
     await makeFolder(this.arriving)
     await writeFile(file, log)
     await this.#results.placeLog({ piece, owner }, file)
     if (this.failures.length >= MAX_FAILURES) return
-    const words = reasonIn(log.trimEnd().split('\n')) ?? (exit === KILLED ? NO_MEMORY : '')
-    const reason = `exit code ${exit}${words === '' ? '' : `: ${words}`}`
+    const detail = reasonIn(log.trimEnd().split('\n')) ?? (exit === SIGKILL_EXIT_CODE ? OOM_REASON : '')
+    const reason = `exit code ${exit}${detail === '' ? '' : `: ${detail}`}`
     this.failures.push({ piece: piece + 1, input: this.#list.nameOf(piece), reason })
   }
 }
 
-/** The name of a piece's file without a folder of the piece's own, so that it is the same for each provider. */
-export function nameAlone(piece: number, path: string): string {
+/** Strips the `piece-N/` prefix from a file's name, so that it is the same whichever provider ran the piece. */
+export function withoutPieceDir(piece: number, path: string): string {
   return path.replace(new RegExp(`^piece-${piece + 1}(?:-\\d+)?/`), '')
 }
 
-function arrivingIn(folder: string): string {
+function downloadDirIn(folder: string): string {
   return join(folder, '.arriving')
 }

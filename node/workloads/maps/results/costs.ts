@@ -1,32 +1,32 @@
-/** What a map costs. Credits and each currency are counted apart. */
+/** Tracks a map's cost, separately for credits and each currency. */
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import { HOUR_MS } from '../../../core/text/duration.ts'
 import type { Cost } from '../../../jobs/costs/job-cost.ts'
 import type { Billing } from '../../base/replicas/budget.ts'
 import type { MapView } from '../setup.ts'
 
-/** Millionths by unit. */
+/** Amounts in millionths, keyed by currency. */
 export type Costs = Readonly<Record<string, number>>
 
-/** Adds what these providers bill for `ms`. The sums keep their fractions, because they grow every second. */
+/** Adds the cost of these members for `ms`. The sums are not rounded, because they are updated every second. */
 export function withUsage(costs: Costs, members: readonly Billing[], ms: number): Costs {
   const sums = { ...costs }
   for (const { payment, units, priceMicroPerGpuHour } of members) {
-    const unit = payment?.currency ?? CREDITS
-    sums[unit] = (sums[unit] ?? 0) + (units.length * priceMicroPerGpuHour * ms) / HOUR_MS
+    const currencyKey = payment?.currency ?? CREDITS
+    sums[currencyKey] = (sums[currencyKey] ?? 0) + (units.length * priceMicroPerGpuHour * ms) / HOUR_MS
   }
   return sums
 }
 
 export function roundedCosts(costs: Costs): Costs {
-  return Object.fromEntries(Object.entries(costs).map(([unit, micro]) => [unit, Math.round(micro)]))
+  return Object.fromEntries(Object.entries(costs).map(([currencyKey, micro]) => [currencyKey, Math.round(micro)]))
 }
 
-/** @param left the estimate for the remaining pieces */
-export function costView(spent: Costs, left?: Costs): Pick<MapView, 'spentMicro' | 'leftMicro' | 'money'> {
-  const costIn = (unit: string): Pick<MapView, 'spentMicro' | 'leftMicro'> => ({
-    spentMicro: Math.round(spent[unit] ?? 0),
-    ...(left && { leftMicro: Math.round(left[unit] ?? 0) })
+/** @param remaining the estimate for the remaining pieces */
+export function costView(spent: Costs, remaining?: Costs): Pick<MapView, 'spentMicro' | 'leftMicro' | 'money'> {
+  const costIn = (currencyKey: string): Pick<MapView, 'spentMicro' | 'leftMicro'> => ({
+    spentMicro: Math.round(spent[currencyKey] ?? 0),
+    ...(remaining && { leftMicro: Math.round(remaining[currencyKey] ?? 0) })
   })
   const money = Object.keys(spent).flatMap((currency) =>
     currency === CREDITS ? [] : { currency, ...costIn(currency) }
@@ -34,7 +34,7 @@ export function costView(spent: Costs, left?: Costs): Pick<MapView, 'spentMicro'
   return { ...costIn(CREDITS), ...(money.length > 0 && { money }) }
 }
 
-/** The map's own estimate, which is all that releases up to 0.5.0 know of its cost. */
+/** The map's own estimate, which is the only cost record that releases up to 0.5.0 have. */
 export function estimatedCost({ spentMicro, money = [] }: Pick<MapView, 'spentMicro' | 'money'>): Cost[] {
   return [...money.map(({ leftMicro: _, ...spent }) => spent), { spentMicro }]
     .filter((spent) => spent.spentMicro > 0)

@@ -1,6 +1,9 @@
-/** What became of each piece. It is in the journal of the map, so that a restart or the same command later goes on from there. */
+/**
+ * The outcome of each piece. Outcomes are stored in the map's journal, so that a restart or a re-run can resume from
+ * them.
+ */
 import { join } from 'node:path'
-import { MAX_OPINIONS } from '../../../../protocol/map/checks.ts'
+import { MAX_RESULTS_PER_PIECE } from '../../../../protocol/map/checks.ts'
 import { PiecePhase, Pieces } from '../../../../protocol/map/pieces.ts'
 import { Journal } from '../../base/journal.ts'
 import type { PieceList } from '../inputs/piece-list.ts'
@@ -8,26 +11,26 @@ import { PieceIndex } from './piece-index.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import type { Costs } from './costs.ts'
 
-/** The last answer to a piece. */
+/** A piece's most recent result. */
 export interface Outcome {
   piece: number
-  /** 0 if it is done. Else it was set aside. */
+  /** The exit code. Anything but 0 means that the piece failed. */
   exit: number
   tookMs: number
   tries: number
   provider: string
-  /** Where its standard output is in the file with all outputs. */
+  /** The position of its stdout in the file that holds all outputs. */
   offset: number
   bytes: number
-  /** What it has written, as names in the folder for results. */
+  /** The files that it wrote, relative to the result directory. */
   files: string[]
-  /** Identifies this answer in the record of written files. Absent if it has left none. */
+  /** This result's ID in the manifest of written files. Absent if it has no files. */
   owner?: string | undefined
-  /** Whether its files include what the program wrote before its loop over `swarm.pieces()`. */
+  /** Whether its files include those that the program wrote before its loop over `swarm.pieces()`. */
   hasSetup?: boolean | undefined
 }
 
-/** A piece has its key, since another list of pieces may have it at another place. */
+/** An outcome in the journal. It identifies the piece by key, because its position may differ in a later run. */
 type Entry = [
   key: string,
   exit: number,
@@ -41,24 +44,24 @@ type Entry = [
   hasSetup?: boolean
 ]
 /**
- * Lines that are no outcomes: pieces that were set aside are tried again, those that had written files are done again (0.3.0), what the
- * map has cost, whose results were wrong, or the key of a piece that is done again.
+ * The other journal lines. `retry`: retry the failed pieces. `redo-files`: redo the pieces that wrote files (0.3.0).
+ * `spent`: the cost so far. `redo`: redo a wrong provider's pieces. `redo-piece`: redo the piece with this key.
  */
-type Note = ['retry'] | ['redo-files'] | ['spent', number, Costs?] | ['redo', string] | ['redo-piece', string]
+type ControlEntry = ['retry'] | ['redo-files'] | ['spent', number, Costs?] | ['redo', string] | ['redo-piece', string]
 
-/** Spreads the positions of pieces over all keys. */
+/** A multiplier that mixes a piece's position into its 64-bit key. */
 const POSITION_STEP = 0x9e37_79b9_7f4a_7c15n
 
 export interface OutcomesOptions {
-  /** Whether a result holds only for a piece at the same position. */
+  /** Whether a result is valid only for a piece at the same position. */
   isNumbered: boolean
-  /** The files of an answer that are still in the result folder, under their present names. */
+  /** The current names of a result's files that are still in the result directory. */
   namesOf: (owner: string) => string[]
 }
 
 export class Outcomes {
   readonly pieces: Pieces
-  /** Where the outputs end that the journal knows. */
+  /** The end offset of the outputs that the journal refers to. */
   outputBytes = 0
   /** Providers whose results were wrong. */
   readonly wrongProviders = new Set<string>()
@@ -67,25 +70,25 @@ export class Outcomes {
   readonly #keys: BigUint64Array
   readonly #exits: Int16Array
   readonly #tookMs: Uint32Array
-  /** 0 as long as a piece has no outcome. */
+  /** 0 until a piece has an outcome. */
   readonly #tries: Uint16Array
   readonly #providers: Uint16Array
   readonly #offsets: Float64Array
   readonly #bytes: Float64Array
-  #saved = 0
+  #savedCount = 0
   readonly #owners = new Map<number, string>()
-  /** The answers that have `hasSetup`, also those that no longer count. */
+  /** The IDs of results with `hasSetup`, including those that are no longer used. */
   readonly #setupOwners = new Set<string>()
   readonly #namesOf: OutcomesOptions['namesOf']
   readonly #providerNames: string[] = []
 
-  /** @throws EntryError DAMAGED */
+  /** @throws WorkloadError DAMAGED */
   constructor(
     dir: string,
     { count, keys }: Pick<PieceList, 'count' | 'keys'>,
     { isNumbered, namesOf }: OutcomesOptions
   ) {
-    this.pieces = new Pieces(count, MAX_OPINIONS - 1)
+    this.pieces = new Pieces(count, MAX_RESULTS_PER_PIECE - 1)
     this.#keys = isNumbered ? keys.map((key, piece) => key + BigInt(piece + 1) * POSITION_STEP) : keys
     this.#namesOf = namesOf
     this.#exits = new Int16Array(count)
@@ -97,15 +100,15 @@ export class Outcomes {
     this.#journal = new Journal(join(dir, 'journal'))
     const index = new PieceIndex(this.#keys)
     let at = 0
-    this.#journal.replay('map', (line) => this.#replay(JSON.parse(line) as Entry[] | Note, at++, index))
+    this.#journal.replay('map', (line) => this.#replay(JSON.parse(line) as Entry[] | ControlEntry, at++, index))
   }
 
-  /** Whether all pieces and checks are over, and their outcomes are on the disk. */
+  /** Whether all pieces and checks have finished, and their outcomes are on disk. */
   get isComplete(): boolean {
-    return this.#saved === this.pieces.count && this.pieces.total(PiecePhase.open) === 0
+    return this.#savedCount === this.pieces.count && this.pieces.total(PiecePhase.open) === 0
   }
 
-  /** Undefined until it is on the disk. */
+  /** A piece's outcome. Undefined until it has been saved. */
   of(piece: number): Outcome | undefined {
     if (this.#tries[piece] === 0) return undefined
     return {
@@ -120,7 +123,7 @@ export class Outcomes {
     }
   }
 
-  /** The answers that have left files, in the order of the pieces. */
+  /** The IDs of the results that have files, in piece order. */
   get owners(): Array<{ piece: number; owner: string }> {
     return [...this.#owners].map(([piece, owner]) => ({ piece, owner })).sort((a, b) => a.piece - b.piece)
   }
@@ -130,7 +133,7 @@ export class Outcomes {
     return owner === undefined ? [] : this.#namesOf(owner)
   }
 
-  /** Resolves when they are on the disk. Their phases have changed already. */
+  /** Writes outcomes to the journal synchronously. The pieces' phases have already been updated. */
   save(outcomes: readonly Outcome[]): void {
     const entries = outcomes.map((outcome): Entry => {
       const { piece, exit, tookMs, tries, provider, offset, bytes, files, owner, hasSetup } = outcome
@@ -143,19 +146,22 @@ export class Outcomes {
     for (const outcome of outcomes) this.#set(outcome)
   }
 
-  /** Opens the pieces again that were set aside. */
+  /** Reopens the failed pieces. */
   retry(): void {
     if (this.pieces.total(PiecePhase.aside) === 0) return
-    this.#note(['retry'])
+    this.#appendControl(['retry'])
     this.#reopen((piece) => this.pieces.phaseOf(piece) === PiecePhase.aside)
   }
 
-  /** Files from before a loop go with the piece that returned them. If its input was removed, another piece has to return them. */
+  /**
+   * Files written before the program's loop belong to the piece that returned them. If that piece's input was removed,
+   * this redoes the first piece to get them again.
+   */
   redoForSetup(): void {
     const [key] = this.#keys
     if (key === undefined || this.#setupOwners.size === 0 || !this.isComplete) return
     if ([...this.#owners.values()].some((owner) => this.#setupOwners.has(owner))) return
-    this.#note(['redo-piece', key.toString(36)])
+    this.#appendControl(['redo-piece', key.toString(36)])
     this.#reopenKey(key)
   }
 
@@ -163,13 +169,13 @@ export class Outcomes {
     this.#reopen((piece) => this.#keys[piece] === key)
   }
 
-  /** All results of a provider are wrong. @returns the pieces that have to be done anew */
+  /** Discards all results of a wrong provider. @returns the pieces that must be redone */
   redo(provider: string): number[] {
-    this.#note(['redo', provider])
-    return this.#forget(provider)
+    this.#appendControl(['redo', provider])
+    return this.#discardProvider(provider)
   }
 
-  #forget(provider: string): number[] {
+  #discardProvider(provider: string): number[] {
     this.wrongProviders.add(provider)
     return this.#reopen((piece) => this.of(piece)?.provider === provider)
   }
@@ -182,46 +188,46 @@ export class Outcomes {
     if (JSON.stringify(costs) === JSON.stringify(this.#spent)) return
     // Releases up to 0.4.0 read only the credits.
     const { [CREDITS]: credits = 0, ...money } = costs
-    this.#note(['spent', credits, money])
+    this.#appendControl(['spent', credits, money])
     this.#spent = costs
   }
 
-  #note(note: Note): void {
-    this.#journal.append(JSON.stringify(note))
+  #appendControl(controlEntry: ControlEntry): void {
+    this.#journal.append(JSON.stringify(controlEntry))
   }
 
   #isDoneWithFiles(piece: number): boolean {
     return this.#owners.has(piece) && this.pieces.phaseOf(piece) === PiecePhase.done
   }
 
-  /** @returns which pieces have no outcome any more */
-  #reopen(suits: (piece: number) => boolean): number[] {
+  /** Discards the outcomes of the matching pieces. @returns those pieces */
+  #reopen(predicate: (piece: number) => boolean): number[] {
     const reopened: number[] = []
     for (let piece = 0; piece < this.pieces.count; piece++) {
-      if (this.#tries[piece] === 0 || !suits(piece)) continue
+      if (this.#tries[piece] === 0 || !predicate(piece)) continue
       this.pieces.set(piece, PiecePhase.open)
       this.#tries[piece] = 0
-      this.#saved -= 1
+      this.#savedCount -= 1
       this.#owners.delete(piece)
       reopened.push(piece)
     }
     return reopened
   }
 
-  #replay(entries: Entry[] | Note, line: number, index: PieceIndex): void {
+  #replay(entries: Entry[] | ControlEntry, line: number, index: PieceIndex): void {
     if (entries[0] === 'retry') return void this.#reopen((piece) => this.pieces.phaseOf(piece) === PiecePhase.aside)
     if (entries[0] === 'redo-files') return void this.#reopen((piece) => this.#isDoneWithFiles(piece))
-    if (entries[0] === 'redo') return void this.#forget(String(entries[1]))
+    if (entries[0] === 'redo') return void this.#discardProvider(String(entries[1]))
     if (entries[0] === 'redo-piece') return this.#reopenKey(bigintOf(String(entries[1])))
     if (entries[0] === 'spent') return void (this.#spent = { [CREDITS]: Number(entries[1]), ...(entries[2] as Costs) })
-    for (const [at, entry] of (entries as Entry[]).entries()) {
+    for (const [entryIndex, entry] of (entries as Entry[]).entries()) {
       const [key, exit, tookMs, tries, provider, offset, bytes, files = []] = entry
-      const owner = ownerOf(entry, line, at)
+      const owner = ownerOf(entry, line, entryIndex)
       if (owner !== undefined && entry[9] === true) this.#setupOwners.add(owner)
       this.outputBytes = Math.max(this.outputBytes, offset + bytes)
-      // A result whose files were removed, edited or replaced is done again.
+      // A piece is redone if its files were removed, edited or replaced.
       if (owner !== undefined && this.#namesOf(owner).length !== files.length) continue
-      // Two pieces that are the same have a result each.
+      // Identical pieces share a key, but each needs its own result.
       const piece = index.find(bigintOf(key), (one) => this.pieces.phaseOf(one) === PiecePhase.open)
       if (piece === undefined) continue
       this.#set({ piece, exit, tookMs, tries, provider, offset, bytes, files, owner })
@@ -230,13 +236,13 @@ export class Outcomes {
   }
 
   #set({ piece, exit, tookMs, tries, provider, offset, bytes, owner }: Outcome): void {
-    let at = this.#providerNames.indexOf(provider)
-    if (at < 0) at = this.#providerNames.push(provider) - 1
+    let providerIndex = this.#providerNames.indexOf(provider)
+    if (providerIndex < 0) providerIndex = this.#providerNames.push(provider) - 1
     this.#exits[piece] = exit
     this.#tookMs[piece] = tookMs
-    if (this.#tries[piece] === 0) this.#saved += 1
+    if (this.#tries[piece] === 0) this.#savedCount += 1
     this.#tries[piece] = Math.max(1, tries)
-    this.#providers[piece] = at
+    this.#providers[piece] = providerIndex
     this.#offsets[piece] = offset
     this.#bytes[piece] = bytes
     if (owner !== undefined) this.#owners.set(piece, owner)
@@ -245,26 +251,26 @@ export class Outcomes {
   }
 }
 
-/** In journals of 0.3.0, the place of an entry identifies its answer. */
-function ownerOf(entry: Entry, line: number, at: number): string | undefined {
-  return entry[8] ?? (entry[7] === undefined ? undefined : `${line}:${at}`)
+/** An entry's result ID. Journals of 0.3.0 have none, so the entry's position is used. */
+function ownerOf(entry: Entry, line: number, entryIndex: number): string | undefined {
+  return entry[8] ?? (entry[7] === undefined ? undefined : `${line}:${entryIndex}`)
 }
 
-/** The answer that wrote each file last, by the file's name. @throws EntryError DAMAGED */
+/** Maps each file name to the ID of the result that wrote it last. @throws WorkloadError DAMAGED */
 export function filesInJournal(dir: string): Map<string, string> {
   const owners = new Map<string, string>()
   let line = -1
   new Journal(join(dir, 'journal')).replay('map', (text) => {
-    const entries = JSON.parse(text) as Entry[] | Note
+    const entries = JSON.parse(text) as Entry[] | ControlEntry
     line += 1
     if (typeof entries[0] === 'string') return
-    for (const [at, entry] of (entries as Entry[]).entries())
-      for (const name of entry[7] ?? []) owners.set(name, ownerOf(entry, line, at) ?? '')
+    for (const [entryIndex, entry] of (entries as Entry[]).entries())
+      for (const name of entry[7] ?? []) owners.set(name, ownerOf(entry, line, entryIndex) ?? '')
   })
   return owners
 }
 
-/** The reverse of `toString(36)`. */
+/** The inverse of `toString(36)`. */
 function bigintOf(text: string): bigint {
   let value = 0n
   for (const digit of text) value = value * 36n + BigInt(Number.parseInt(digit, 36))

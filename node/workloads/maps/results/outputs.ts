@@ -1,6 +1,6 @@
 /**
- * The standard output of all pieces: in one file as it arrives, and in `results.txt` in the order of the pieces, as far as all
- * before are over.
+ * Stores the stdout of all pieces twice: in one file in order of arrival, and in `results.txt` in piece order, up to
+ * the first unfinished piece.
  */
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,104 +13,110 @@ export const RESULTS_FILE = 'results.txt'
 
 export class Outputs {
   readonly #outcomes: Outcomes
-  readonly #arrived: FileHandle
-  readonly #ordered: FileHandle
-  /** The first piece whose output is not in its place yet. */
-  #next = 0
-  /** How much has been written of what has arrived, and what has not. */
-  #written: number
+  readonly #arrivalFile: FileHandle
+  readonly #orderedFile: FileHandle
+  /** The first piece whose output is not yet in `results.txt`. */
+  #nextPiece = 0
+  /** The bytes written to the arrival file, and the outputs that are still buffered. */
+  #writtenBytes: number
   #unwritten: Uint8Array[] = []
   #unwrittenBytes = 0
 
-  private constructor(outcomes: Outcomes, arrived: FileHandle, ordered: FileHandle, written: number) {
+  private constructor(outcomes: Outcomes, arrivalFile: FileHandle, orderedFile: FileHandle, writtenBytes: number) {
     this.#outcomes = outcomes
-    this.#arrived = arrived
-    this.#ordered = ordered
-    this.#written = written
+    this.#arrivalFile = arrivalFile
+    this.#orderedFile = orderedFile
+    this.#writtenBytes = writtenBytes
   }
 
-  /** @param dir the folder of the map @param results the folder for its results, without a `results.txt` */
+  /**
+   * @param dir the map's state directory
+   * @param results the result directory, which must not contain a `results.txt`
+   */
   static async open(dir: string, results: string, outcomes: Outcomes): Promise<Outputs> {
     await makeFolder(results)
-    const arrived = await open(join(dir, 'outputs'), 'a+', 0o600)
+    const arrivalFile = await open(join(dir, 'outputs'), 'a+', 0o600)
     try {
       await syncToDisk(dir)
-      const { size } = await arrived.stat()
-      return new Outputs(outcomes, arrived, await open(join(results, RESULTS_FILE), 'ax'), size)
+      const { size } = await arrivalFile.stat()
+      return new Outputs(outcomes, arrivalFile, await open(join(results, RESULTS_FILE), 'ax'), size)
     } catch (error) {
-      await arrived.close()
+      await arrivalFile.close()
       throw error
     }
   }
 
-  /** Takes an output that `sync` will write. */
+  /** Buffers an output until the next `sync`. */
   add(output: Uint8Array): Pick<Outcome, 'offset' | 'bytes'> {
-    const offset = this.#written + this.#unwrittenBytes
+    const offset = this.#writtenBytes + this.#unwrittenBytes
     if (output.length > 0) this.#unwritten.push(output)
     this.#unwrittenBytes += output.length
     return { offset, bytes: output.length }
   }
 
-  /** Writes an output that is too long for the memory. */
+  /** Streams an output that is too large to buffer. */
   async addLong(parts: AsyncIterable<Uint8Array>): Promise<Pick<Outcome, 'offset' | 'bytes'>> {
     await this.#write()
-    const offset = this.#written
+    const offset = this.#writtenBytes
     let bytes = 0
-    await this.#whole(async () => {
+    await this.#writeOrRollBack(async () => {
       for await (const part of parts) {
-        await this.#arrived.appendFile(part)
+        await this.#arrivalFile.appendFile(part)
         bytes += part.length
       }
     })
-    this.#written += bytes
+    this.#writtenBytes += bytes
     return { offset, bytes }
   }
 
-  /** Resolves when all that was added is on the disk. After an error, another call tries it again. */
+  /** Resolves once all added outputs are on disk. After an error, it can be called again. */
   async sync(): Promise<void> {
     await this.#write()
-    await this.#arrived.datasync()
+    await this.#arrivalFile.datasync()
   }
 
   async #write(): Promise<void> {
     if (this.#unwrittenBytes === 0) return
-    await this.#whole(async () => await this.#arrived.appendFile(Buffer.concat(this.#unwritten)))
-    this.#written += this.#unwrittenBytes
+    await this.#writeOrRollBack(async () => await this.#arrivalFile.appendFile(Buffer.concat(this.#unwritten)))
+    this.#writtenBytes += this.#unwrittenBytes
     this.#unwritten = []
     this.#unwrittenBytes = 0
   }
 
-  /** Leaves nothing of what a full disk has cut off: what comes next has its place already. */
-  async #whole(write: () => Promise<void>): Promise<void> {
+  /** Rolls back a partial write, as from a full disk, because the offsets of later outputs are already assigned. */
+  async #writeOrRollBack(write: () => Promise<void>): Promise<void> {
     try {
       await write()
     } catch (error) {
-      await this.#arrived.truncate(this.#written)
+      await this.#arrivalFile.truncate(this.#writtenBytes)
       throw error
     }
   }
 
-  /** The output of a piece, in a file of its own. */
+  /** Copies one piece's output to a separate file. */
   async copy({ offset, bytes }: Pick<Outcome, 'offset' | 'bytes'>, to: string): Promise<void> {
     await using file = await open(to, 'w')
     await this.#copy(offset, offset + bytes, file)
   }
 
-  /** Outputs that are in their places already have changed. */
-  async rearrange(): Promise<void> {
-    await this.#ordered.truncate(0)
-    this.#next = 0
+  /** Rebuilds `results.txt`, after outputs that it already contains have changed. */
+  async rebuildOrdered(): Promise<void> {
+    await this.#orderedFile.truncate(0)
+    this.#nextPiece = 0
     await this.arrange()
   }
 
-  /** Appends the outputs that are next in order. Those that arrived one after the other are copied at once. */
+  /**
+   * Appends the next outputs in piece order to `results.txt`. Outputs that are adjacent in the arrival file are copied
+   * together.
+   */
   async arrange(): Promise<void> {
     let from = 0
     let to = 0
-    let next = this.#next
+    let next = this.#nextPiece
     const copy = async (): Promise<void> => {
-      await this.#copy(from, to, this.#ordered)
-      this.#next = next
+      await this.#copy(from, to, this.#orderedFile)
+      this.#nextPiece = next
     }
     for (; next < this.#outcomes.pieces.count; next++) {
       const outcome = this.#outcomes.of(next)
@@ -126,14 +132,14 @@ export class Outputs {
   }
 
   async #copy(from: number, to: number, file: FileHandle): Promise<void> {
-    for (let at = from; at < to; at += CHUNK_BYTES) {
-      const part = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, to - at))
-      const { bytesRead } = await this.#arrived.read(part, 0, part.length, at)
+    for (let position = from; position < to; position += CHUNK_BYTES) {
+      const part = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, to - position))
+      const { bytesRead } = await this.#arrivalFile.read(part, 0, part.length, position)
       await file.appendFile(part.subarray(0, bytesRead))
     }
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#arrived.close(), this.#ordered.close()])
+    await Promise.all([this.#arrivalFile.close(), this.#orderedFile.close()])
   }
 }

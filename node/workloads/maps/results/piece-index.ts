@@ -1,5 +1,5 @@
-/** Finds pieces by their keys. A `Map` of a million keys would take 100 MB. */
-const FREE = -1
+/** An open-addressing hash table that finds pieces by key. A `Map` with a million keys would take 100 MB. */
+const EMPTY_SLOT = -1
 
 export class PieceIndex {
   readonly #keys: BigUint64Array
@@ -7,28 +7,28 @@ export class PieceIndex {
 
   constructor(keys: BigUint64Array) {
     this.#keys = keys
-    this.#table = new Int32Array(2 ** Math.ceil(Math.log2(2 * keys.length + 2))).fill(FREE)
+    this.#table = new Int32Array(2 ** Math.ceil(Math.log2(2 * keys.length + 2))).fill(EMPTY_SLOT)
     for (const [piece, key] of keys.entries()) {
-      let at = this.#placeOf(key)
-      while (this.#table[at] !== FREE) at = this.#after(at)
-      this.#table[at] = piece
+      let slot = this.#slotOf(key)
+      while (this.#table[slot] !== EMPTY_SLOT) slot = this.#nextSlot(slot)
+      this.#table[slot] = piece
     }
   }
 
-  /** The first piece with this key that suits. */
-  find(key: bigint, suits: (piece: number) => boolean): number | undefined {
-    for (let at = this.#placeOf(key); this.#table[at] !== FREE; at = this.#after(at)) {
-      const piece = this.#table[at] ?? FREE
-      if (this.#keys[piece] === key && suits(piece)) return piece
+  /** The first piece with this key that satisfies the predicate. */
+  find(key: bigint, predicate: (piece: number) => boolean): number | undefined {
+    for (let slot = this.#slotOf(key); this.#table[slot] !== EMPTY_SLOT; slot = this.#nextSlot(slot)) {
+      const piece = this.#table[slot] ?? EMPTY_SLOT
+      if (this.#keys[piece] === key && predicate(piece)) return piece
     }
     return undefined
   }
 
-  #placeOf(key: bigint): number {
+  #slotOf(key: bigint): number {
     return Number(key & BigInt(this.#table.length - 1))
   }
 
-  #after(at: number): number {
-    return (at + 1) % this.#table.length
+  #nextSlot(slot: number): number {
+    return (slot + 1) % this.#table.length
   }
 }

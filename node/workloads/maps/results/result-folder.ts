@@ -1,4 +1,4 @@
-/** The result folder of a map: places the files of pieces, and removes those that a run from scratch would not have. */
+/** A map's result directory. Moves the pieces' files into it, and removes those that a fresh run would not produce. */
 import { existsSync, globSync, statSync } from 'node:fs'
 import { open, readdir, rename } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -10,30 +10,34 @@ import { RESULTS_FILE } from './outputs.ts'
 import { TABLE_FILE, TABLE_START } from './table.ts'
 import { type WrittenFile, WrittenFiles } from '../../base/reruns/written-files.ts'
 
-const SUMMARIES = [RESULTS_FILE, TABLE_FILE]
-export const ALL_RESULTS = [...SUMMARIES, 'files', 'failed']
-/** More of them would tell nobody more. */
+const SUMMARY_FILES = [RESULTS_FILE, TABLE_FILE]
+export const ALL_RESULTS = [...SUMMARY_FILES, 'files', 'failed']
+/** The limit on warnings about conflicting files. */
 const MAX_WARNINGS = 5
 
-/** The answer of a piece whose files are in the folder. */
+/** A piece, and the ID of its result, which owns files in the directory. */
 export interface Owner {
   piece: number
   owner: string
 }
 
-/** Whether a result folder lies where Swarm puts it if the user names none. */
+/** Whether a result directory is in Swarm's default location. */
 export function isDefaultFolder(folder: string): boolean {
   return basename(dirname(folder)) === 'swarm-results'
 }
 
-/** Where earlier results of a folder go. Swarm writes beside a folder only if it has made the one above. */
-export function earlierResultsOf(folder: string): string {
+/**
+ * The path prefix for backups of earlier results. It is a sibling of the result directory only if Swarm created the
+ * parent.
+ */
+export function backupPrefixOf(folder: string): string {
   return isDefaultFolder(folder) ? `${folder}.earlier` : join(folder, 'earlier')
 }
 
 /**
- * What the wildcards of inputs do not match. The results count by themselves if the inputs lie in the same folder.
- * @param steps those of a pipeline, each of which has a folder in it
+ * The paths that input patterns must not match. The result entries are also listed individually, for inputs that are in
+ * the same directory.
+ * @param steps a pipeline's steps, each of which has a subdirectory
  */
 export function resultPaths(folder: string, steps?: ReadonlyArray<{ name: string }>): string[] {
   const names = [...(steps?.map(({ name }) => name) ?? ALL_RESULTS), ...globSync('earlier-+([0-9])', { cwd: folder })]
@@ -41,98 +45,99 @@ export function resultPaths(folder: string, steps?: ReadonlyArray<{ name: string
 }
 
 export class ResultFolder {
+  /** The manifest of the files that the map has written. */
   readonly written: WrittenFiles
   readonly #dir: string
   readonly #folder: string
-  /** The names of the files of each answer. */
+  /** The file names of each result, keyed by its ID. */
   readonly #names = new Map<string, string[]>()
-  /** Files on their way to another name, by their old one. */
+  /** Files that are being renamed, keyed by their temporary path. */
   readonly #moving = new Map<string, Owner & { path: string; at: string; keep: 'once' | 'always' | undefined }>()
-  readonly #blocked = new Set<string>()
-  /** A name that several pieces have written. Its file looks like the result of all, but has only the first piece's. */
-  #shared: string | undefined
+  readonly #conflictingFiles = new Set<string>()
+  /** A file name that several pieces wrote. The file looks like a combined result, but is only the first piece's. */
+  #contestedName: string | undefined
 
-  /** @param dir the folder of the map */
-  constructor(dir: string, { output, earlier = earlierResultsOf(output) }: Pick<MapSetup, 'output' | 'earlier'>) {
+  /** @param dir the map's state directory */
+  constructor(dir: string, { output, earlier = backupPrefixOf(output) }: Pick<MapSetup, 'output' | 'earlier'>) {
     this.#dir = dir
     this.#folder = output
     this.written = new WrittenFiles({ record: join(dir, 'written'), folder: output, earlier })
   }
 
-  /** What the user has to know about files that were in the way. */
+  /** Warnings about existing files that conflicted with results. */
   get warnings(): string[] {
-    const blocked = [...this.#blocked].map(
+    const blocked = [...this.#conflictingFiles].map(
       (name) =>
         `${this.written.pathOf(name)} was not written by this map and was left in place; ${TABLE_FILE} lists where the new file is`
     )
-    if (this.#shared === undefined) return [...this.written.warnings, ...blocked]
-    const shared = `several pieces wrote ${this.#shared}: files/ has the first piece's, and files/piece-N/ has the others`
-    return [...this.written.warnings, ...blocked, shared]
+    if (this.#contestedName === undefined) return [...this.written.warnings, ...blocked]
+    const contestedWarning = `several pieces wrote ${this.#contestedName}: files/ has the first piece's, and files/piece-N/ has the others`
+    return [...this.written.warnings, ...blocked, contestedWarning]
   }
 
-  /** Whether all results are still as the map left them. */
+  /** Whether all results are unmodified since the map wrote them. */
   get isIntact(): boolean {
     const { written } = this
     return written.files.has(TABLE_FILE) && [...written.files.keys()].every((name) => written.isIntact(name))
   }
 
-  get #isOfOldVersion(): boolean {
+  get #isLegacyLayout(): boolean {
     return !this.written.isRecorded && existsSync(join(this.#dir, 'outputs'))
   }
 
-  /** Changes nothing. @throws EntryError DIFFERS if a file of the user has the name of a result */
+  /** A read-only check. @throws WorkloadError DIFFERS if a user's file has the name of a result file */
   async check(): Promise<void> {
     const { written } = this
-    const foreign = SUMMARIES.find((name) => !written.files.has(name) && written.isTaken(name))
-    if (foreign === undefined || this.#isOfOldVersion || (await this.#hasTable())) return
-    const message = `${written.pathOf(foreign)} was not written by this map: move it away, or choose another directory with --output`
+    const userFile = SUMMARY_FILES.find((name) => !written.files.has(name) && written.isTaken(name))
+    if (userFile === undefined || this.#isLegacyLayout || (await this.#hasTable())) return
+    const message = `${written.pathOf(userFile)} was not written by this map: move it away, or choose another directory with --output`
     throw new WorkloadError('map', 'DIFFERS', message)
   }
 
-  /** Records what 0.3.0 has written, while the journal still names it. */
+  /** Migrates results of 0.3.0: adds their files to the manifest while the journal still lists them. */
   async upgrade(): Promise<void> {
-    if (!this.#isOfOldVersion) return
+    if (!this.#isLegacyLayout) return
     const { written } = this
     for (const [name, owner] of filesInJournal(this.#dir))
       written.adopt(name, { owner, path: name.replace(/^\w+\/(piece-[\d-]+\/)?/, ''), keep: 'always' })
     const logs = (await readdir(written.pathOf('failed')).catch(() => [])).filter((name) =>
       /^piece-\d+\.log$/.test(name)
     )
-    for (const name of [...SUMMARIES, ...logs.map((log) => join('failed', log))])
+    for (const name of [...SUMMARY_FILES, ...logs.map((log) => join('failed', log))])
       written.adopt(name, { keep: 'always' })
     await written.save()
   }
 
-  /** The next run is other work, so it moves the present results aside and deletes none. */
-  async keepPresent(): Promise<void> {
+  /** Marks the current results to be backed up instead of deleted, because the next run is not a re-run. */
+  async markForBackup(): Promise<void> {
     for (const file of this.written.files.values()) file.keep ??= 'once'
     await this.written.save()
   }
 
-  /** Makes room for a run. @throws EntryError DIFFERS */
+  /** Prepares the directory for a run. @throws WorkloadError DIFFERS */
   async open(): Promise<void> {
     const { written } = this
     await this.check()
     await this.upgrade()
-    // Another map has used the folder, or this one before it was removed.
-    if (!SUMMARIES.some((name) => written.isIntact(name)) && (await this.#hasTable()))
-      for (const name of ALL_RESULTS) await written.moveAside(name)
-    for (const name of SUMMARIES) await written.discard(name)
+    // The directory was used by another map, or by this one before it was removed.
+    if (!SUMMARY_FILES.some((name) => written.isIntact(name)) && (await this.#hasTable()))
+      for (const name of ALL_RESULTS) await written.moveToBackup(name)
+    for (const name of SUMMARY_FILES) await written.discard(name)
     for (const [name, { owner }] of written.files)
       if (owner !== undefined && written.isIntact(name)) this.#add(owner, name)
   }
 
-  /** The files of an answer that are in the folder, as it has written them. */
+  /** A result's files that are still in the directory, unmodified. */
   namesOf(owner: string): string[] {
     return this.#names.get(owner) ?? []
   }
 
-  /** Removes all files of pieces except those of these answers. */
+  /** Removes all piece files except those of the given results. */
   async retain(owners: readonly Owner[]): Promise<void> {
     const { written } = this
     const kept = new Set(owners.flatMap(({ owner }) => [owner, logOwner(owner)]))
     for (const [name, file] of written.files) {
-      if (SUMMARIES.includes(name)) continue
+      if (SUMMARY_FILES.includes(name)) continue
       if (!kept.has(file.owner ?? '')) await written.discard(name)
       else if (file.keep === 'once') file.keep = undefined
     }
@@ -140,11 +145,11 @@ export class ResultFolder {
     await written.save()
   }
 
-  /** Moves a file of a piece into the folder. If its name is taken, it goes into a folder of the piece's own. */
-  async place({ piece, owner }: Owner, top: 'files' | 'failed', path: string, from: string): Promise<string> {
-    // If this fails, so would all names.
-    await makeFolder(this.written.pathOf(top))
-    return await this.#move(namesFor(piece, top, path), { owner, path }, from)
+  /** Moves a piece's file into the directory. If its name is taken, it goes into a `piece-N` subdirectory. */
+  async place({ piece, owner }: Owner, topDir: 'files' | 'failed', path: string, from: string): Promise<string> {
+    // Create this first: if it fails, every candidate name would fail too.
+    await makeFolder(this.written.pathOf(topDir))
+    return await this.#move(namesFor(piece, topDir, path), { owner, path }, from)
   }
 
   async placeLog({ piece, owner }: Owner, from: string): Promise<void> {
@@ -153,19 +158,19 @@ export class ResultFolder {
   }
 
   /**
-   * Gives a name that several pieces use to the first of them, so that the folder depends neither on the order of arrival nor on
-   * earlier runs. After an error, another call goes on.
-   * @param owners of the pieces that are done, in their order
-   * @param through an empty folder on the same disk
+   * Assigns a name that several pieces use to the first of them, so that the layout depends on neither the order of
+   * arrival nor earlier runs. After an error, another call resumes.
+   * @param owners the completed pieces' results, in piece order
+   * @param tempDir an empty temporary directory on the same file system
    */
-  async arrange(owners: readonly Owner[], through: string): Promise<void> {
+  async arrange(owners: readonly Owner[], tempDir: string): Promise<void> {
     const { written } = this
     const all = owners.flatMap((one) =>
       this.namesOf(one.owner).map((name) => ({ ...one, name, path: written.files.get(name)?.path ?? '' }))
     )
     const paths = new Set<string>()
     for (const { path } of all) {
-      if (paths.has(path)) this.#shared ??= path
+      if (paths.has(path)) this.#contestedName ??= path
       paths.add(path)
     }
     const topOf = (path: string): string => path.split('/', 1)[0] ?? ''
@@ -174,7 +179,7 @@ export class ResultFolder {
       if (!(contested.has(topOf(file.path)) || file.path.startsWith('piece-')) || !written.isIntact(name)) continue
       const moving = {
         ...file,
-        at: join(through, `moving-${this.#moving.size}-${at}`),
+        at: join(tempDir, `moving-${this.#moving.size}-${at}`),
         keep: written.files.get(name)?.keep
       }
       await rename(written.pathOf(name), moving.at)
@@ -185,26 +190,26 @@ export class ResultFolder {
       )
       await written.forget(name)
     }
-    for (const [key, { piece, at, ...about }] of this.#moving) {
-      await this.#move(namesFor(piece, 'files', about.path), about, at)
+    for (const [key, { piece, at, ...details }] of this.#moving) {
+      await this.#move(namesFor(piece, 'files', details.path), details, at)
       this.#moving.delete(key)
     }
   }
 
-  async #move(names: Iterable<string>, about: Omit<WrittenFile, 'stamp'> & { owner: string }, from: string) {
+  async #move(names: Iterable<string>, details: Omit<WrittenFile, 'stamp'> & { owner: string }, from: string) {
     const { written } = this
     for (const name of names) {
       if (written.isTaken(name)) {
-        if (!written.files.has(name) && this.#blocked.size < MAX_WARNINGS && isFile(written.pathOf(name)))
-          this.#blocked.add(name)
+        if (!written.files.has(name) && this.#conflictingFiles.size < MAX_WARNINGS && isFile(written.pathOf(name)))
+          this.#conflictingFiles.add(name)
         continue
       }
-      // The user has removed the file of another piece while the map runs. That piece still owns the name.
-      if ((written.files.get(name)?.owner ?? about.owner) !== about.owner) continue
+      // The user deleted another piece's file while the map was running. That piece still owns the name.
+      if ((written.files.get(name)?.owner ?? details.owner) !== details.owner) continue
       await makeFolder(dirname(written.pathOf(name)))
-      written.note(name, about, from)
+      written.recordOnDisk(name, details, from)
       await rename(from, written.pathOf(name))
-      this.#add(about.owner, name)
+      this.#add(details.owner, name)
       return name
     }
     throw new Error(`${from} has no place in ${this.#folder}`)
@@ -214,7 +219,7 @@ export class ResultFolder {
     if (this.#names.get(owner)?.push(name) === undefined) this.#names.set(owner, [name])
   }
 
-  /** Whether the folder has the table of some map. */
+  /** Whether the directory contains the `pieces.csv` of any map. */
   async #hasTable(): Promise<boolean> {
     try {
       await using file = await open(this.written.pathOf(TABLE_FILE))
@@ -234,12 +239,12 @@ function logOwner(owner: string): string {
   return `${owner} log`
 }
 
-/** Other pieces can have written into the folder of this one too, so there is always a next name. */
-function* namesFor(piece: number, top: string, path: string): Generator<string> {
-  const own = `piece-${piece + 1}`
-  if (top === 'files') yield join(top, path)
-  yield join(top, own, path)
-  for (let next = 2; ; next++) yield join(top, `${own}-${next}`, path)
+/** Yields candidate names without end, because other pieces may have written into this piece's subdirectory too. */
+function* namesFor(piece: number, topDir: string, path: string): Generator<string> {
+  const pieceDir = `piece-${piece + 1}`
+  if (topDir === 'files') yield join(topDir, path)
+  yield join(topDir, pieceDir, path)
+  for (let next = 2; ; next++) yield join(topDir, `${pieceDir}-${next}`, path)
 }
 
 function* logNamesFor(piece: number): Generator<string> {

@@ -1,75 +1,85 @@
-/** What a worker says. It runs at a stranger's machine, so everything is checked. */
+/** Parses a worker's responses. The worker runs on someone else's machine, so everything is validated. */
 import type { IncomingMessage } from 'node:http'
 import { plainPath } from '../../../files/archive/byte-names.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
-import { fieldsIn } from '../../../core/text/json.ts'
+import { tryParseJsonObject } from '../../../core/text/json.ts'
 import { reasonIn } from '../../../core/text/last-words.ts'
 
-/** A worker sends no more than 2 MiB of outputs at one time, and one more result, which can name 100,000 files. */
+/**
+ * The response size limit. A worker sends at most 2 MiB of outputs at a time, plus one more result, which can list
+ * 100,000 files.
+ */
 const MAX_BYTES = 64 * 1024 * 1024
-/** The longest warning or reason of a worker that is shown. */
-const MAX_TEXT = 400
+/** The maximum displayed length of a worker's warning or error. */
+const MAX_TEXT_CHARS = 400
 const LINE_FEED = 0x0a
-/** The number of a piece, and that of the time when it was given. */
-const ID = /^\d{1,10}-\d{1,16}$/
+/** An assignment ID: the piece's number, and the sequence number of its assignment. */
+const ASSIGNMENT_ID = /^\d{1,10}-\d{1,16}$/
 
 export interface WrittenFile {
   path: string
   bytes: number
+  /** Whether the file is executable. */
   isProgram: boolean
-  /** A file from before a loop, or a part of an open log. It depends on which pieces its worker did earlier. */
+  /**
+   * A file written before the program's loop, or part of an open log. Its content depends on which pieces the worker
+   * ran earlier.
+   */
   isOfWorker?: boolean
 }
 
-/** A piece that a program has answered. */
-export interface Answer {
+/** A piece's result, as a worker reports it. */
+export interface PieceResult {
   piece: number
-  /** Under this name, the worker was given the piece. */
+  /** The ID under which the piece was assigned to the worker. */
   id: string
-  /** The worker counts its answers. */
+  /** The worker's sequence number for this result. */
   number: number
   exit: number
   tookMs: number
-  /** The end of what it has said on standard error. Empty if it is done. */
+  /** The tail of its stderr. Empty if it succeeded. */
   log: string
   outputBytes: number
-  /** Its standard output. Undefined if that is so long that it is fetched by itself. */
+  /** Its stdout. Undefined if that is so long that it must be downloaded separately. */
   output: Buffer | undefined
   files: WrittenFile[]
-  /** Whether they include what the program wrote before its loop over `swarm.pieces()`. */
+  /** Whether `files` includes those that the program wrote before its loop over `swarm.pieces()`. */
   hasSetup?: boolean
 }
 
 export interface WorkerState {
-  /** Another one after each start of the worker. */
+  /** An ID that changes each time the worker starts. */
   worker: string
-  /** What it was given and this node has not stored: first the piece that runs. */
+  /** The pieces that are assigned to the worker and not yet stored by this node, starting with the running one. */
   has: number[]
-  answers: Answer[]
-  /** What users should know about how their program ran. */
+  answers: PieceResult[]
+  /** Warnings for the user about how the program ran. */
   warnings: string[]
-  /** Whether its program has gone on in a loop over `swarm.pieces()` after one of these answers. */
+  /** Whether the program continued its loop over `swarm.pieces()` after one of these results. */
   loops: boolean
 }
 
-/** @throws Error if it is longer than `maxBytes` */
-export async function bodyOf(answer: IncomingMessage, maxBytes = MAX_BYTES): Promise<Buffer> {
+/** Reads a response body. @throws Error if it is longer than `maxBytes`, or the status is not 200 */
+export async function bodyOf(response: IncomingMessage, maxBytes = MAX_BYTES): Promise<Buffer> {
   const parts: Buffer[] = []
   let size = 0
-  for await (const part of answer as AsyncIterable<Buffer>) {
+  for await (const part of response as AsyncIterable<Buffer>) {
     size += part.length
     if (size > maxBytes) throw new Error('the worker sent more data than allowed')
     parts.push(part)
   }
   const body = Buffer.concat(parts)
-  if (answer.statusCode === 200) return body
-  const reason = body.length === 0 ? '' : `: ${body.toString('utf8', 0, MAX_TEXT)}`
-  throw new Error(`the worker returned HTTP ${answer.statusCode}${reason}`)
+  if (response.statusCode === 200) return body
+  const reason = body.length === 0 ? '' : `: ${body.toString('utf8', 0, MAX_TEXT_CHARS)}`
+  throw new Error(`the worker returned HTTP ${response.statusCode}${reason}`)
 }
 
-/** What a program did after its loop over `swarm.pieces()`. With a `problem`, the results are incomplete. */
-export function afterLoop(body: Buffer): { problem: string | undefined; warnings: string[] } {
-  const fields: Record<string, unknown> = fieldsIn(body) ?? {}
+/**
+ * Parses the report of what a program did after its loop over `swarm.pieces()`. A `problem` means that the results are
+ * incomplete.
+ */
+export function parseAfterLoopReport(body: Buffer): { problem: string | undefined; warnings: string[] } {
+  const fields: Record<string, unknown> = tryParseJsonObject(body) ?? {}
   return { problem: problemAfterLoop(fields), warnings: textsIn(fields['warnings']) }
 }
 
@@ -79,34 +89,38 @@ function problemAfterLoop({ late, files, exit, log }: Record<string, unknown>): 
   const names = textsIn(files)
   if (names.length > 0)
     return `the program wrote ${names.join(', ')} after its loop over swarm.pieces(), which belongs to no piece and is not returned: write files inside the loop`
-  // From 128 on it was a signal. Libraries crash while Python shuts down, and lose nothing by it.
+  // Exit codes from 128 up mean a signal. They are ignored, because libraries crash harmlessly while Python shuts down.
   if (typeof exit !== 'number' || exit === 0 || exit >= 128) return undefined
   const reason = reasonIn(String(log).trimEnd().split('\n'))
   return `the program failed with exit code ${exit} after its loop over swarm.pieces()${reason === undefined ? '' : `: ${reason}`}`
 }
 
 function textsIn(value: unknown): string[] {
-  return Array.isArray(value) ? value.slice(0, 10).map((text) => String(text).slice(0, MAX_TEXT)) : []
+  return Array.isArray(value) ? value.slice(0, 10).map((text) => String(text).slice(0, MAX_TEXT_CHARS)) : []
 }
 
-/** @param pieces how many the map has @throws Error if it makes no sense */
-export function stateIn(body: Buffer, pieces: number): WorkerState {
+/**
+ * Parses a worker's state.
+ * @param pieceCount the number of pieces in the map
+ * @throws Error if the state is invalid
+ */
+export function parseWorkerState(body: Buffer, pieceCount: number): WorkerState {
   const end = body.indexOf(LINE_FEED)
-  const { worker, waiting, running, results, answered } = fieldsIn(body.subarray(0, end)) ?? {}
+  const { worker, waiting, running, results, answered } = tryParseJsonObject(body.subarray(0, end)) ?? {}
   if (typeof worker !== 'string' || !Array.isArray(waiting) || !Array.isArray(results))
     throw new Error('the worker sent no state')
   const pieceIn = (id: unknown): number => {
-    const piece = typeof id === 'string' && ID.test(id) ? Number.parseInt(id, 10) : pieces
-    if (piece >= pieces) throw new Error('the worker reported an invalid piece')
+    const piece = typeof id === 'string' && ASSIGNMENT_ID.test(id) ? Number.parseInt(id, 10) : pieceCount
+    if (piece >= pieceCount) throw new Error('the worker reported an invalid piece')
     return piece
   }
-  let at = end + 1
-  const answers = results.map((result: Record<string, unknown>): Answer => {
+  let offset = end + 1
+  const answers = results.map((result: Record<string, unknown>): PieceResult => {
     const inline = numberIn(result['inline'])
     const outputBytes = numberIn(result['bytes'])
-    const output = outputBytes === inline ? body.subarray(at, at + inline) : undefined
+    const output = outputBytes === inline ? body.subarray(offset, offset + inline) : undefined
     if (output !== undefined && output.length !== inline) throw new Error('the worker sent less data than it announced')
-    at += inline
+    offset += inline
     return {
       piece: pieceIn(result['piece']),
       id: result['piece'] as string,
@@ -127,7 +141,7 @@ export function stateIn(body: Buffer, pieces: number): WorkerState {
 }
 
 function fileIn({ path, bytes, mode, ofWorker }: Record<string, unknown>): WrittenFile {
-  // Written as it is, a name that is not UTF-8 would lose bytes, and could replace another file.
+  // Escape a name that is not valid UTF-8, or it would lose bytes and could overwrite another file.
   const name = String(path).isWellFormed() ? String(path) : plainPath(String(path))
   const problem = pathProblem(name)
   if (problem !== undefined) throw new Error(`the worker sent a file with an invalid name: ${problem}`)

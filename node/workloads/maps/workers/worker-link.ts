@@ -1,38 +1,44 @@
-/** Talks with one worker: brings it pieces, and fetches what it has done. See `worker/_swarm_map.py` for its words. */
+/**
+ * The HTTP client for one map worker: sends it pieces and downloads its results. See `worker/_swarm_map.py` for the
+ * protocol.
+ */
 import { createWriteStream } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import { MAX_OPINIONS } from '../../../../protocol/map/checks.ts'
+import { MAX_RESULTS_PER_PIECE } from '../../../../protocol/map/checks.ts'
 import { Queue } from '../../../core/queues.ts'
 import type { Replica } from '../../base/replicas/replica.ts'
 import { WorkloadError } from '../../base/errors.ts'
 import { checkUnchanged, type PieceInput, type PieceList } from '../inputs/piece-list.ts'
 import { fillCommand, placeholdersIn } from '../inputs/placeholders.ts'
 import type { InputFile } from '../inputs/sources.ts'
-import { type Answer, afterLoop, bodyOf, stateIn, type WrittenFile } from './answers.ts'
+import { type PieceResult, parseAfterLoopReport, bodyOf, parseWorkerState, type WrittenFile } from './answers.ts'
 import { Failures } from './failures.ts'
 
-/** Parts of input files, and of batches of pieces. */
-const PART_BYTES = 4 * 1024 * 1024
-/** How long a worker waits for results before it answers that there are none. */
-const WAIT_S = 20
-const ANSWER_MS = 60_000
-/** Results are asked for this often at most, so that short pieces come in groups. A worker has pieces for longer. */
-const GATHER_MS = 300
+/** The upload chunk size, for input files and for batches of pieces. */
+const CHUNK_BYTES = 4 * 1024 * 1024
+/** The long-poll timeout for results. */
+const LONG_POLL_S = 20
+const RESPONSE_TIMEOUT_MS = 60_000
+/**
+ * The minimum interval between polls, so that results of short pieces are batched. A worker's queue lasts longer than
+ * this.
+ */
+const MIN_POLL_INTERVAL_MS = 300
 const RETRY_MS = 500
-/** So many files of a piece are downloaded at once. */
+/** How many files of a piece are downloaded concurrently. */
 const PARALLEL_FILES = 8
-/** The name of the lines of a piece, for programs that want a file. */
+/** The file that holds a piece's lines, for commands that expect a file name. */
 const LINES_FILE = 'piece-lines.txt'
-const UNCHECKED =
+const LOOP_UNVERIFIED_WARNING =
   'a worker was lost before its loop over swarm.pieces() ended: if the program saves results later than their piece, such as after the loop, those are missing'
 
-/** An answer with all its files, which lie in a folder for things that arrive. */
-export interface Arrived extends Answer {
-  /** File with the output, if that is too long for the memory. */
+/** A piece's result, with all its files downloaded to the temporary directory. */
+export interface DownloadedResult extends PieceResult {
+  /** The file with its stdout, if that is too large to keep in memory. */
   outputFile: string | undefined
   arrivedFiles: Array<WrittenFile & { at: string }>
 }
@@ -40,22 +46,25 @@ export interface Arrived extends Answer {
 export interface WorkerLinkOptions {
   replica: Pick<Replica, 'id' | 'ask' | 'isThere'>
   list: Pick<PieceList, 'count' | 'read'>
-  /** The program, with `{}` where a piece stands. */
+  /** The command, with `{}` as the placeholder for a piece. */
   command: readonly string[]
-  /** Folder for files on their way. */
+  /** The temporary directory for downloads. */
   arriving: string
-  /** It has started, or this node has. @param has pieces that it has already */
+  /**
+   * Called on first contact, after the worker or this node has started.
+   * @param has the pieces that the worker already holds
+   */
   onHello: (has: number[]) => void
-  /** Whether somebody still wants a result of this piece. */
+  /** Whether a result for this piece is still needed. */
   isWanted: (piece: number) => boolean
-  /** Resolves when the results are on the disk. The worker forgets them then. */
-  onAnswers: (answers: Arrived[]) => Promise<void>
-  /** A piece cannot be sent, for example because its file is gone. */
+  /** Resolves once the results are on disk. The worker then discards them. */
+  onAnswers: (answers: DownloadedResult[]) => Promise<void>
+  /** Called if a piece cannot be sent, for example because its file is gone. */
   onNoInput: (piece: number, reason: string) => void
   onWarning: (warning: string) => void
-  /** What a program did after its loop over `swarm.pieces()` makes the results incomplete. */
+  /** Called if the program's behavior after its loop over `swarm.pieces()` makes the results incomplete. */
   onLoopProblem: (problem: string) => void
-  /** The worker can be reached, but requests to it keep failing. */
+  /** Called if the worker is reachable, but requests to it keep failing. */
   onBroken: (reason: string) => void
   signal: AbortSignal
 }
@@ -63,100 +72,103 @@ export interface WorkerLinkOptions {
 export class WorkerLink {
   readonly #options: WorkerLinkOptions
   readonly #sending = new Queue()
-  readonly #collecting: Failures
-  readonly #delivering: Failures
-  #worker = ''
-  #loops = false
+  readonly #downloadFailures: Failures
+  readonly #uploadFailures: Failures
+  #workerId = ''
+  #usesLoop = false
   #loopEnd: Promise<void> | undefined
-  /** Tells apart the times when a piece was given, also after a restart of this node. */
-  #gives = Date.now()
+  /** Numbers the piece assignments. It starts at the current time, so that it stays unique across node restarts. */
+  #nextAssignment = Date.now()
 
   constructor(options: WorkerLinkOptions) {
     const { replica, onBroken } = options
     this.#options = options
-    this.#collecting = new Failures(replica, (reason) => onBroken(`its results cannot be collected: ${reason}`))
-    this.#delivering = new Failures(replica, (reason) => onBroken(`it cannot accept pieces: ${reason}`))
+    this.#downloadFailures = new Failures(replica, (reason) => onBroken(`its results cannot be collected: ${reason}`))
+    this.#uploadFailures = new Failures(replica, (reason) => onBroken(`it cannot accept pieces: ${reason}`))
   }
 
-  /** Why this node cannot take results at the moment, or ''. */
+  /** Why this node cannot store results at the moment, or ''. */
   get trouble(): string {
-    return this.#collecting.trouble
+    return this.#downloadFailures.trouble
   }
 
-  /** Follows the worker until the signal aborts. Never rejects. */
-  async follow(): Promise<void> {
+  /** Polls the worker for results until the signal aborts. Never rejects. */
+  async pollResults(): Promise<void> {
     const { signal, list, onHello, onAnswers, onWarning, isWanted } = this.#options
     for (let after = 0; !signal.aborted; ) {
-      const askedAt = performance.now()
+      const polledAt = performance.now()
       try {
-        // The first time, only who is there is of interest.
-        const body = await this.#ask('GET', `/results?after=${after}&wait=${this.#worker === '' ? 0 : WAIT_S}`)
-        const state = stateIn(body, MAX_OPINIONS * list.count)
-        if (state.worker !== this.#worker) {
-          this.#worker = state.worker
-          // One that has started again counts its results from the beginning.
+        // The first request only identifies the worker, so it does not long-poll.
+        const body = await this.#request(
+          'GET',
+          `/results?after=${after}&wait=${this.#workerId === '' ? 0 : LONG_POLL_S}`
+        )
+        const state = parseWorkerState(body, MAX_RESULTS_PER_PIECE * list.count)
+        if (state.worker !== this.#workerId) {
+          this.#workerId = state.worker
+          // A restarted worker numbers its results from the beginning again.
           after = 0
           onHello(state.has)
         }
-        this.#loops ||= state.loops
+        this.#usesLoop ||= state.loops
         for (const warning of state.warnings) onWarning(warning)
-        const arrived: Arrived[] = []
+        const downloaded: DownloadedResult[] = []
         let last = after
         try {
           for (const answer of state.answers) {
-            if (isWanted(answer.piece)) arrived.push(await this.#fetchAll(answer))
+            if (isWanted(answer.piece)) downloaded.push(await this.#fetchAll(answer))
             last = answer.number
           }
         } finally {
-          // An answer that cannot be fetched does not hold up those before it.
-          await onAnswers(arrived)
+          // Store the results so far, even if a later one could not be downloaded.
+          await onAnswers(downloaded)
           after = last
         }
-        this.#collecting.clear()
-        const earlyMs = askedAt + GATHER_MS - performance.now()
-        if (state.answers.length > 0 && earlyMs > 0) await this.#pause(earlyMs)
+        this.#downloadFailures.clear()
+        const remainingMs = polledAt + MIN_POLL_INTERVAL_MS - performance.now()
+        if (state.answers.length > 0 && remainingMs > 0) await this.#pause(remainingMs)
       } catch (error) {
-        if (!signal.aborted) await this.#collecting.add(error)
+        if (!signal.aborted) await this.#downloadFailures.add(error)
         await this.#pause(RETRY_MS)
       }
     }
   }
 
-  /** Ends the loop of a program over `swarm.pieces()`, and reports what it does then. Never rejects. */
+  /** Ends the program's loop over `swarm.pieces()`, and reports what the program does afterwards. Never rejects. */
   async endLoop(): Promise<void> {
     const { onLoopProblem, onWarning } = this.#options
-    this.#loopEnd ??= this.#ask('POST', '/end')
-      .then(afterLoop)
+    this.#loopEnd ??= this.#request('POST', '/end')
+      .then(parseAfterLoopReport)
       .then(({ problem, warnings }) => {
         if (problem !== undefined) onLoopProblem(problem)
         else for (const warning of warnings) onWarning(warning)
       })
-      .catch(() => this.#warnOfLoop())
+      .catch(() => this.#warnIfLoopUnverified())
     await this.#loopEnd
   }
 
-  /** The worker is gone, so what its program would have done after its loop stays unknown. */
+  /** Called when the worker is gone. What its program would have done after its loop then remains unknown. */
   noteLoss(): void {
-    if (this.#loopEnd === undefined) this.#warnOfLoop()
+    if (this.#loopEnd === undefined) this.#warnIfLoopUnverified()
   }
 
-  #warnOfLoop(): void {
-    if (this.#loops) this.#options.onWarning(UNCHECKED)
+  #warnIfLoopUnverified(): void {
+    if (this.#usesLoop) this.#options.onWarning(LOOP_UNVERIFIED_WARNING)
   }
 
-  /** Sends pieces, after all that were sent before. */
-  give(pieces: readonly number[]): void {
-    void this.#sending.run(async () => await this.#give(pieces))
+  /** Queues pieces for sending, in order. */
+  assign(pieces: readonly number[]): void {
+    void this.#sending.run(async () => await this.#sendPieces(pieces))
   }
 
-  /** The worker need not do these any more. */
+  /** Cancels pieces that the worker no longer needs to run. */
   drop(pieces: readonly number[]): void {
     const body = Buffer.from(JSON.stringify(pieces))
-    void this.#sending.run(async () => await this.#insist(async () => await this.#ask('POST', '/drop', body)))
+    void this.#sending.run(async () => await this.#retry(async () => await this.#request('POST', '/drop', body)))
   }
 
-  async #give(pieces: readonly number[]): Promise<void> {
-    // A check is the same piece once more, with a number of its own.
+  async #sendPieces(pieces: readonly number[]): Promise<void> {
+    // A check re-runs a piece under a higher number, so the input is that of `piece % count`.
     const { count } = this.#options.list
     let batch: Buffer[] = []
     let bytes = 0
@@ -164,90 +176,93 @@ export class WorkerLink {
       const body = Buffer.concat(batch)
       batch = []
       bytes = 0
-      if (body.length > 0) await this.#insist(async () => await this.#ask('POST', '/pieces', body))
+      if (body.length > 0) await this.#retry(async () => await this.#request('POST', '/pieces', body))
     }
     for (const piece of pieces) {
       if (this.#options.signal.aborted) return
       try {
         const input = await this.#options.list.read(piece % count)
-        const id = `${piece}-${this.#gives++}`
+        const id = `${piece}-${this.#nextAssignment++}`
         const mtimeNs = input.file === undefined ? undefined : await this.#sendFile(id, input.file)
-        const { text, ...asked } = asAsked(this.#options.command, input)
-        const line = `${JSON.stringify({ piece: id, number: 1 + (piece % count), ...asked, mtimeNs, bytes: text.length })}\n`
+        const { text, ...spec } = toPieceRequest(this.#options.command, input)
+        const line = `${JSON.stringify({ piece: id, number: 1 + (piece % count), ...spec, mtimeNs, bytes: text.length })}\n`
         batch.push(Buffer.from(line), text)
         bytes += line.length + text.length
       } catch (error) {
         this.#options.onNoInput(piece, (error as Error).message)
       }
-      if (bytes > PART_BYTES) await send()
+      if (bytes > CHUNK_BYTES) await send()
     }
     await send()
   }
 
-  /** Resolves with the file's modification time, as text because a number cannot hold its nanoseconds. */
+  /**
+   * Uploads an input file. Resolves with its modification time as a string, because a number cannot hold its
+   * nanoseconds.
+   */
   async #sendFile(id: string, file: InputFile): Promise<string> {
     await using handle = await open(file.path)
     const { mtimeNs } = await handle.stat({ bigint: true })
     await checkUnchanged(file, await handle.stat())
     const size = file.bytes
-    for (let at = 0; at === 0 || at < size; at += PART_BYTES) {
-      const part = Buffer.alloc(Math.min(PART_BYTES, size - at))
-      await handle.read(part, 0, part.length, at)
-      await this.#insist(async () => await this.#ask('POST', `/file?piece=${id}&file=0&at=${at}`, part))
+    for (let offset = 0; offset === 0 || offset < size; offset += CHUNK_BYTES) {
+      const part = Buffer.alloc(Math.min(CHUNK_BYTES, size - offset))
+      await handle.read(part, 0, part.length, offset)
+      await this.#retry(async () => await this.#request('POST', `/file?piece=${id}&file=0&at=${offset}`, part))
     }
     return String(mtimeNs)
   }
 
-  async #fetchAll(answer: Answer): Promise<Arrived> {
+  async #fetchAll(answer: PieceResult): Promise<DownloadedResult> {
     const { id, output, outputBytes, files } = answer
     const outputFile = output === undefined ? await this.#fetch(id, 'out', outputBytes) : undefined
-    const arrivedFiles: Arrived['arrivedFiles'] = []
+    const arrivedFiles: DownloadedResult['arrivedFiles'] = []
     const waiting = files.entries()
     const fetchSome = async (): Promise<void> => {
       for (const [index, file] of waiting)
         arrivedFiles[index] = { ...file, at: await this.#fetch(id, index, file.bytes) }
     }
-    // All have to be over before another try writes the same files.
+    // Wait for all downloads to settle, because a retry would write the same files.
     for (const ended of await Promise.allSettled(Array.from({ length: PARALLEL_FILES }, fetchSome)))
       if (ended.status === 'rejected') throw ended.reason
     return { ...answer, outputFile, arrivedFiles }
   }
 
   async #fetch(id: string, file: number | 'out', bytes: number): Promise<string> {
-    const at = join(this.#options.arriving, `${this.#options.replica.id}-${id}-${file}`)
+    const localPath = join(this.#options.arriving, `${this.#options.replica.id}-${id}-${file}`)
     const stalled = new AbortController()
-    using timer = setTimeout(() => stalled.abort(), ANSWER_MS)
+    using timer = setTimeout(() => stalled.abort(), RESPONSE_TIMEOUT_MS)
     const signal = AbortSignal.any([this.#options.signal, stalled.signal])
-    const answer = await this.#open('GET', `/content?piece=${id}&file=${file}`, signal)
-    // Throws the worker's reason.
-    if (answer.statusCode !== 200) await bodyOf(answer)
-    let left = bytes
+    const response = await this.#open('GET', `/content?piece=${id}&file=${file}`, signal)
+    // This throws with the worker's error message.
+    if (response.statusCode !== 200) await bodyOf(response)
+    let remainingBytes = bytes
     await pipeline(
-      answer,
+      response,
       async function* (parts: AsyncIterable<Buffer>) {
         for await (const part of parts) {
           timer.refresh()
-          left -= part.length
-          if (left < 0) throw new Error('the worker sent more data than it announced')
+          remainingBytes -= part.length
+          if (remainingBytes < 0) throw new Error('the worker sent more data than it announced')
           yield part
         }
       },
-      createWriteStream(at)
+      createWriteStream(localPath)
     )
-    if (left > 0) throw new Error('the worker sent less data than it announced')
-    return at
+    if (remainingBytes > 0) throw new Error('the worker sent less data than it announced')
+    return localPath
   }
 
-  /** Tries again until it works, or nobody needs it any more. */
-  async #insist(work: () => Promise<unknown>): Promise<void> {
+  /** Retries until the request succeeds, or the signal aborts. */
+  async #retry(work: () => Promise<unknown>): Promise<void> {
     const { signal } = this.#options
     while (!signal.aborted) {
       try {
         await work()
-        return this.#delivering.clear()
+        return this.#uploadFailures.clear()
       } catch (error) {
         if (error instanceof WorkloadError) throw error
-        if (!signal.aborted) await this.#delivering.add(error)
+        if (!signal.aborted) await this.#uploadFailures.add(error)
         await this.#pause(RETRY_MS)
       }
     }
@@ -257,8 +272,8 @@ export class WorkerLink {
     await delay(ms, undefined, { signal: this.#options.signal }).catch(() => {})
   }
 
-  async #ask(method: string, path: string, body?: Buffer): Promise<Buffer> {
-    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(ANSWER_MS)])
+  async #request(method: string, path: string, body?: Buffer): Promise<Buffer> {
+    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
     return await bodyOf(await this.#open(method, path, signal, body))
   }
 
@@ -272,25 +287,25 @@ export class WorkerLink {
   }
 }
 
-interface Asked {
+interface PieceRequest {
   command: string[]
-  /** Empty for lines of a file. */
+  /** The piece's value. Empty if the piece consists of lines of a file. */
   word: string
   files: string[]
   /** Whether its file is executable. */
   executable?: true
   csv?: true
-  /** Its standard input, or the content of the file `as`. */
+  /** Its stdin, or the content of the file named by `as`. */
   text: Buffer
-  /** The input file that is its standard input. */
+  /** The input file to use as its stdin. */
   stdin?: string
   as?: string
 }
 
-/** What a worker is told of a piece. Without `{}` in the command, the piece is the standard input. */
-function asAsked(command: readonly string[], { word, text, file, isCsv }: PieceInput): Asked {
+/** Builds the worker's request for a piece. Without `{}` in the command, the piece is passed on stdin. */
+function toPieceRequest(command: readonly string[], { word, text, file, isCsv }: PieceInput): PieceRequest {
   const placeholders = placeholdersIn(command)
-  const isNamed = placeholders.includes('{}')
+  const hasPlaceholder = placeholders.includes('{}')
   const as = text !== undefined && placeholders.length > 0 ? LINES_FILE : undefined
   return {
     command: fillCommand(command, as ?? word, file !== undefined),
@@ -298,8 +313,8 @@ function asAsked(command: readonly string[], { word, text, file, isCsv }: PieceI
     files: file === undefined ? [] : [file.name],
     ...(file?.isExecutable === true ? { executable: true as const } : {}),
     ...(isCsv === true ? { csv: true as const } : {}),
-    text: text ?? (file === undefined && !isNamed ? Buffer.from(`${word}\n`) : Buffer.alloc(0)),
-    ...(file !== undefined && !isNamed ? { stdin: file.name } : {}),
+    text: text ?? (file === undefined && !hasPlaceholder ? Buffer.from(`${word}\n`) : Buffer.alloc(0)),
+    ...(file !== undefined && !hasPlaceholder ? { stdin: file.name } : {}),
     ...(as === undefined ? {} : { as })
   }
 }

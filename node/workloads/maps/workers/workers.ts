@@ -1,4 +1,4 @@
-/** The jobs that do the pieces of a map. They are kept in number like the replicas of a service, and by the same code. */
+/** The jobs that run a map's pieces. They are managed as a replica set, like a service's replicas. */
 import { join } from 'node:path'
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
@@ -16,25 +16,25 @@ import { ReplicaSet } from '../../base/replicas/replica-set.ts'
 import type { ReplicaSetSetup } from '../../base/replicas/plan.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { INPUT_LIST, type MapSetup, type WorkerView } from '../setup.ts'
-import { type Arrived, WorkerLink, type WorkerLinkOptions } from './worker-link.ts'
+import { type DownloadedResult, WorkerLink, type WorkerLinkOptions } from './worker-link.ts'
 import { ReplicaState } from '../../base/replicas/state.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import type { Billing } from '../../base/replicas/budget.ts'
 
-/** Inside of the sandbox. Other programs seldom use it. */
+/** The worker's port inside the sandbox. Other programs rarely use it. */
 const PORT = 20_070
-/** It only has to start Python. */
-const LOAD_MS = 120_000
-const ENDED_JOB = 'it crashed the worker job that ran it, perhaps because it needs more than --memory'
-const WRONG = 'its results were wrong'
-/** After so many workers in a row that were given up, the next one would do no better. */
-const MAX_BROKEN = 3
+/** The startup timeout. A worker only has to start Python. */
+const STARTUP_TIMEOUT_MS = 120_000
+const CRASHED_JOB_REASON = 'it crashed the worker job that ran it, perhaps because it needs more than --memory'
+const WRONG_RESULTS_REASON = 'its results were wrong'
+/** The map fails after this many consecutive workers were dropped. */
+const MAX_DROPPED_WORKERS = 3
 const COMMAND = ['python3', '_swarm_map.py']
 
-/** What is known of a provider. */
+/** The properties of a provider that matter for result checks. */
 export interface Origin {
   provider: string
-  /** The part of the internet in which it is, or ''. */
+  /** Its network prefix, such as an IPv4 /16, or '' if unknown. */
   place: string
   /** The model of its GPUs, or ''. */
   model: string
@@ -45,52 +45,52 @@ export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'lo
 
 export interface WorkersOptions
   extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {
-  /** Called with a warning about a worker that was given up. Others do its pieces. */
+  /** Called with a warning when a worker is dropped. Other workers take over its pieces. */
   onDropped: (warning: string) => void
   node: MapNode
   folder: WorkloadFolder<MapSetup>
-  /** Folder with a folder for the log of each job. */
+  /** The directory with one log subdirectory per job. */
   logs: string
   setup: MapSetup
   /** The paths to which the map writes its results. */
   resultPaths: string[]
   dispatcher: Dispatcher
-  /** How many there should be. */
+  /** The desired number of workers. */
   wanted: () => number
-  /** Resolves when the answers are on the disk. */
-  onAnswers: (from: { job: JobId; provider: string }, answers: Arrived[]) => Promise<void>
-  /** Whether results of this provider were wrong. */
+  /** Resolves once the results are on disk. */
+  onAnswers: (from: { job: JobId; provider: string }, answers: DownloadedResult[]) => Promise<void>
+  /** Whether this provider was found to return wrong results. */
   isWrong: (provider: string) => boolean
-  /** A piece was set aside because its worker was lost with it. */
+  /** Called when a piece is marked as failed because its worker was lost while running it. */
   onLost: (piece: number, provider: string, reason: string) => void
   onChange: () => void
   giveUp: (reason: string) => Promise<void>
-  /** Monotonic, ms. */
+  /** A monotonic clock, in ms. */
   now: () => number
 }
 
-interface Linked {
+interface ConnectedWorker {
   link: WorkerLink
   replica: Replica
   provider: string
-  over: AbortController
+  disconnect: AbortController
   done: number
-  /** Keeps the job from being ended while it has pieces. */
+  /** A dummy in-flight request, which keeps the job from being stopped while it has pieces. */
   inFlight: InFlightRequest | undefined
 }
 
 export class Workers {
   readonly #options: WorkersOptions
   readonly #replicas: ReplicaSet
-  /** The names of providers by their peer ids. */
+  /** Provider names, keyed by peer ID. */
   readonly #names = new Map<PeerId, string>()
-  readonly #linked = new Map<JobId, Linked>()
-  /** Jobs of an earlier life of this node that have not said yet which pieces they have. */
-  readonly #earlier = new Set<JobId>()
+  readonly #linked = new Map<JobId, ConnectedWorker>()
+  /** Jobs from before a node restart that have not yet reported which pieces they hold. */
+  readonly #resumedJobs = new Set<JobId>()
   /** All jobs whose workers have run. */
   readonly #started = new Set<JobId>()
-  /** How many workers were given up since the last answer. */
-  #broken = 0
+  /** The number of workers dropped since the last result. */
+  #droppedInARow = 0
 
   constructor(options: WorkersOptions) {
     const { node, folder, logs, wanted, now, onChange, giveUp } = options
@@ -109,13 +109,13 @@ export class Workers {
     })
   }
 
-  /** Why the last job ended that nobody had asked to. */
+  /** The reason for the most recent unexpected end of a job. */
   get trouble(): string {
     return this.#replicas.trouble
   }
 
-  /** Why this node cannot take results at the moment, or ''. */
-  get diskTrouble(): string {
+  /** Why this node cannot store results at the moment, or ''. */
+  get storeError(): string {
     return [...this.#linked.values()].find(({ link }) => link.trouble !== '')?.link.trouble ?? ''
   }
 
@@ -123,14 +123,14 @@ export class Workers {
     return this.#replicas.all.filter(({ isPlaced, state }) => isPlaced || state === ReplicaState.ready).length
   }
 
-  /** The prices of all jobs that run. */
+  /** The prices of all running jobs. */
   get billing(): Billing[] {
     return this.#replicas.all.flatMap(({ billing = [] }) => billing)
   }
 
-  /** Whether one waits because all providers are busy. */
+  /** Whether a worker is waiting because all providers are busy. */
   get isCrowded(): boolean {
-    return this.#replicas.all.some(({ isCrowdedOut }) => isCrowdedOut)
+    return this.#replicas.all.some(({ isWaitingForCapacity: isCrowdedOut }) => isCrowdedOut)
   }
 
   /** What the map waits for while no worker has a provider, or ''. */
@@ -150,48 +150,50 @@ export class Workers {
     }))
   }
 
-  /** All providers that do pieces. */
+  /** The providers that are running pieces. */
   get origins(): Origin[] {
     const peers = this.#options.node.peers()
     return [...this.#linked].map(([job, { provider }]) => {
       const [member] = this.#options.node.job(job).members
       const addrs = peers.find(({ peer }) => peer === member?.peer)?.addrs ?? []
-      return { provider, place: placeOf(addrs), model: member?.units[0]?.model ?? '' }
+      return { provider, place: networkPrefixOf(addrs), model: member?.units[0]?.model ?? '' }
     })
   }
 
-  /** Ends the jobs at a provider whose results were wrong. This node asks it last from now on. */
+  /** Stops the jobs on a provider that returned wrong results. From now on, this node ranks that provider last. */
   dismiss(provider: string): void {
     const { node } = this.#options
     for (const linked of this.#linked.values()) {
       if (linked.provider !== provider) continue
       for (const { peer } of node.job(linked.replica.id).members) node.foundWrong(peer)
       this.#unlink(linked)
-      void linked.replica.leave(WRONG)
+      void linked.replica.leave(WRONG_RESULTS_REASON)
     }
   }
 
-  /** Finds the jobs of an earlier life of this node. */
+  /** Adopts the jobs that were started before this node restarted. */
   resume(): void {
     this.#replicas.resume()
-    for (const { id } of this.#replicas.all) this.#earlier.add(id)
+    for (const { id } of this.#replicas.all) this.#resumedJobs.add(id)
   }
 
-  /** Starts and ends jobs as needed, and gives each its next pieces. */
-  keepUp(): void {
+  /** Starts and stops jobs as needed, and assigns each its next pieces. */
+  reconcile(): void {
     this.#replicas.keepUp()
     const { dispatcher, now } = this.#options
     for (const replica of this.#replicas.ready) if (!this.#linked.has(replica.id)) this.#link(replica)
     for (const linked of this.#linked.values()) {
       if (!this.#replicas.all.includes(linked.replica)) this.#unlink(linked)
-      else if (linked.replica.state === ReplicaState.leaving) dispatcher.rest(linked.replica.id)
+      else if (linked.replica.state === ReplicaState.leaving) dispatcher.drain(linked.replica.id)
     }
-    for (const { worker, pieces } of dispatcher.drops()) this.#linked.get(worker)?.link.drop(pieces)
-    for (const { worker, pieces } of dispatcher.orders(now())) this.#linked.get(worker)?.link.give(pieces)
-    for (const linked of this.#linked.values()) this.#keep(linked)
+    for (const { worker, pieces } of dispatcher.cancelFinished()) this.#linked.get(worker)?.link.drop(pieces)
+    for (const { worker, pieces } of dispatcher.assignPieces(now())) this.#linked.get(worker)?.link.assign(pieces)
+    for (const linked of this.#linked.values()) this.#updateInFlight(linked)
   }
 
-  /** Ends the loops of programs over `swarm.pieces()`. That of a worker which leaves earlier is ended before its job. */
+  /**
+   * Ends the programs' loops over `swarm.pieces()`. A worker that stops earlier has its loop ended just before its job.
+   */
   async endLoops(): Promise<void> {
     await Promise.all([...this.#linked.values()].map(async ({ link }) => await link.endLoop()))
   }
@@ -200,13 +202,13 @@ export class Workers {
     return await packageWarnings(this.#options.node, this.#started)
   }
 
-  /** No longer looks after the jobs, which go on. */
+  /** Stops managing the jobs, which keep running. */
   async leave(): Promise<void> {
-    for (const { over } of this.#linked.values()) over.abort()
+    for (const { disconnect: over } of this.#linked.values()) over.abort()
     await this.#replicas.leave()
   }
 
-  /** Ends all jobs. */
+  /** Stops all jobs. */
   async end(): Promise<void> {
     await this.leave()
     await this.#replicas.end()
@@ -220,72 +222,73 @@ export class Workers {
 
   #link(replica: Replica): void {
     const { list, setup, arriving, isWanted, onNoInput, onAnswers, dispatcher, now, onChange, isWrong } = this.#options
-    const over = new AbortController()
+    const disconnect = new AbortController()
     const provider = this.#nameOf(replica)
-    if (isWrong(provider)) return void replica.leave(WRONG)
+    if (isWrong(provider)) return void replica.leave(WRONG_RESULTS_REASON)
     const link = new WorkerLink({
       replica,
       list,
       arriving,
       isWanted,
       onNoInput,
-      signal: over.signal,
+      signal: disconnect.signal,
       command: setup.job.command,
       onWarning: this.#options.onWarning,
       onLoopProblem: this.#options.onLoopProblem,
-      onBroken: (reason) => this.#giveUp(linked, reason),
+      onBroken: (reason) => this.#dropWorker(linked, reason),
       onHello: (has) => {
-        // Any other one can only have what it was given. It could claim all pieces.
-        const given = this.#earlier.delete(replica.id) ? has : dispatcher.has(replica.id)
+        // Trust the reported list only from a resumed worker. Any other can hold only what it was assigned, and might
+        // falsely claim every piece.
+        const allowedPieces = this.#resumedJobs.delete(replica.id) ? has : dispatcher.has(replica.id)
         dispatcher.leave(replica.id)
         dispatcher.join(
           replica.id,
           provider,
-          has.filter((piece) => given.includes(piece)),
+          has.filter((piece) => allowedPieces.includes(piece)),
           now()
         )
         onChange()
       },
       onAnswers: async (answers) => {
         if (answers.length === 0) return
-        this.#broken = 0
+        this.#droppedInARow = 0
         await onAnswers({ job: replica.id, provider }, answers)
         linked.done += answers.filter(({ exit }) => exit === 0).length
       }
     })
-    const linked: Linked = { link, replica, provider, over, done: 0, inFlight: undefined }
+    const linked: ConnectedWorker = { link, replica, provider, disconnect, done: 0, inFlight: undefined }
     this.#linked.set(replica.id, linked)
     this.#started.add(replica.id)
-    void link.follow()
+    void link.pollResults()
   }
 
   /**
-   * What this map calls a provider. Machines choose their names themselves, and a wrong one could take that of another, or a new
-   * one.
+   * A provider's stable, unique name within this map. Providers choose their own names, so a dishonest one could take
+   * another's name or change its own.
    */
   #nameOf({ id, view }: Replica): string {
     const [name = ''] = view.providers
     const { peer = name } = this.#options.node.job(id).members[0] ?? {}
-    const known = this.#names.get(peer)
-    if (known !== undefined) return known
-    const own = [...this.#names.values()].includes(name) ? `${name} ${peer.slice(-8)}` : name
-    this.#names.set(peer, own)
-    return own
+    const existingName = this.#names.get(peer)
+    if (existingName !== undefined) return existingName
+    const uniqueName = [...this.#names.values()].includes(name) ? `${name} ${peer.slice(-8)}` : name
+    this.#names.set(peer, uniqueName)
+    return uniqueName
   }
 
-  #giveUp(linked: Linked, reason: string): void {
-    if (linked.over.signal.aborted) return
+  #dropWorker(linked: ConnectedWorker, reason: string): void {
+    if (linked.disconnect.signal.aborted) return
     const { onDropped, giveUp, onChange } = this.#options
     const text = `the worker on ${linked.provider} was dropped, because ${reason}`
     onDropped(text)
     this.#unlink(linked, text)
     void linked.replica.leave(reason)
-    if (++this.#broken < MAX_BROKEN) onChange()
-    else void giveUp(`${MAX_BROKEN} workers in a row were dropped, the last one because ${reason}`)
+    if (++this.#droppedInARow < MAX_DROPPED_WORKERS) onChange()
+    else void giveUp(`${MAX_DROPPED_WORKERS} workers in a row were dropped, the last one because ${reason}`)
   }
 
-  /** @param fault why the piece that it has first may be to blame */
-  #unlink({ link, replica, provider, over, inFlight }: Linked, fault?: string): void {
+  /** @param fault set if the worker's current piece may have caused the failure, with the reason */
+  #unlink({ link, replica, provider, disconnect: over, inFlight }: ConnectedWorker, fault?: string): void {
     link.noteLoss()
     over.abort()
     inFlight?.end()
@@ -293,12 +296,12 @@ export class Workers {
     const { node, dispatcher, onLost } = this.#options
     const piece = dispatcher.leave(
       replica.id,
-      fault !== undefined || FAULTS.includes(node.job(replica.id).outcome?.cause)
+      fault !== undefined || PIECE_FAULT_CAUSES.includes(node.job(replica.id).outcome?.cause)
     )
-    if (piece !== undefined) onLost(piece, provider, fault ?? ENDED_JOB)
+    if (piece !== undefined) onLost(piece, provider, fault ?? CRASHED_JOB_REASON)
   }
 
-  #keep(linked: Linked): void {
+  #updateInFlight(linked: ConnectedWorker): void {
     const isBusy = this.#options.dispatcher.has(linked.replica.id).length > 0
     if (isBusy) linked.inFlight ??= linked.replica.load.begin()
     else {
@@ -308,29 +311,32 @@ export class Workers {
   }
 }
 
-/** Ends of jobs for which the piece is to blame that ran. */
-const FAULTS: readonly (EndCause | undefined)[] = [EndCause.outOfMemory, EndCause.failed]
+/** The end causes that are blamed on the piece that was running. */
+const PIECE_FAULT_CAUSES: readonly (EndCause | undefined)[] = [EndCause.outOfMemory, EndCause.failed]
 
-/** The part of the internet that one owner may have: the /16 of an IPv4 address, or as much of one of IPv6. Empty if unknown. */
-function placeOf(addrs: readonly string[]): string {
-  // The address of a relay says nothing about who is behind it.
-  const own = addrs.filter(isDirect)
-  const [, four, six] =
-    own.map((address) => /^\/ip4\/(\d+\.\d+)\.|^\/ip6\/([^:/]*:[^:/]*)/.exec(address)).find(Boolean) ?? []
-  return four ?? six ?? ''
+/**
+ * The network prefix that one owner might control: the /16 of an IPv4 address, or the first two groups of an IPv6
+ * address. Empty if unknown.
+ */
+function networkPrefixOf(addrs: readonly string[]): string {
+  // A relay's address says nothing about the provider's own network.
+  const directAddresses = addrs.filter(isDirect)
+  const [, ipv4Prefix, ipv6Prefix] =
+    directAddresses.map((address) => /^\/ip4\/(\d+\.\d+)\.|^\/ip6\/([^:/]*:[^:/]*)/.exec(address)).find(Boolean) ?? []
+  return ipv4Prefix ?? ipv6Prefix ?? ''
 }
 
-/** The workers of a map are the replicas of one program. */
+/** Describes a map's workers as a replica set. */
 function asReplicaSet({ setup, folder, resultPaths }: WorkersOptions): ReplicaSetSetup {
   const { name, openedAt, job, maxCostMicro } = setup
-  // A cost limit in credits would not bind money.
+  // With a cost limit, always set its currency, because a limit in credits would not restrict spending in real money.
   const needs = maxCostMicro === undefined ? job.needs : { ...job.needs, limitUnit: job.needs.limitUnit ?? CREDITS }
   const origin = { ...job.origin, inputList: join(folder.dir, INPUT_LIST), results: resultPaths }
   return {
     name,
     openedAt,
     generation: 1,
-    // A map has many jobs, so their ends cause no notifications.
+    // A map has many jobs, so notifications about them are turned off.
     job: {
       ...job,
       needs: withSlurm(needs, job.command),
@@ -342,7 +348,7 @@ function asReplicaSet({ setup, folder, resultPaths }: WorkersOptions): ReplicaSe
     },
     port: PORT,
     health: '/health',
-    loadMs: job.setup === undefined ? LOAD_MS : job.needs.termMs,
+    loadMs: job.setup === undefined ? STARTUP_TIMEOUT_MS : job.needs.termMs,
     replicas: { min: 0, max: Number.MAX_SAFE_INTEGER }
   }
 }

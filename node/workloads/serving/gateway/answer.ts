@@ -1,34 +1,42 @@
-/** Passes the answer of a replica on to a client while it comes. One that was cut short never looks whole. */
+/** Streams a replica's response to the client. A truncated response never looks complete. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { errorBody, type Refusal } from '../../base/api-errors.ts'
-import type { Asked } from '../../base/replicas/connections.ts'
+import type { ReplicaRequest } from '../../base/replicas/connections.ts'
 import type { RequestMetrics } from '../metrics.ts'
 import { eachPart } from './each-part.ts'
 import type { Meter } from './meter.ts'
 
-/** Headers that belong to one connection. */
-const OF_CONNECTION = ['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'transfer-encoding', 'upgrade']
+/** Hop-by-hop headers. */
+const HOP_BY_HOP_HEADERS = [
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'te',
+  'trailer',
+  'transfer-encoding',
+  'upgrade'
+]
 /**
- * The key is for this machine alone, cookies are nobody's business, and `WebPages` answers for web pages. `Connections` sets the
- * length.
+ * Request headers that are not forwarded. The API key must stay on this machine, cookies are private, `CorsPolicy`
+ * handles CORS, and `Connections` sets the content length.
  */
-const NOT_FOR_REPLICAS = [
-  ...OF_CONNECTION,
+const DROPPED_REQUEST_HEADERS = [
+  ...HOP_BY_HOP_HEADERS,
   ...['authorization', 'x-api-key', 'cookie', 'host', 'origin', 'expect', 'content-length']
 ]
-const NOT_FOR_CLIENTS = [...OF_CONNECTION, 'set-cookie', 'location']
-/** What `WebPages` has said. */
-const FOR_PAGES = /^access-control-/
+const DROPPED_RESPONSE_HEADERS = [...HOP_BY_HOP_HEADERS, 'set-cookie', 'location']
+/** CORS headers, which `CorsPolicy` sets instead of the replica. */
+const CORS_HEADER = /^access-control-/
 const NEWLINE = 0x0a
-/** A line of a stream that is longer is passed on in parts. */
+/** A longer line in an event stream is forwarded in parts. */
 const MAX_LINE_BYTES = 1024 * 1024
-/** How long a client has to take the last event of a stream that broke. */
-const LAST_WORDS_MS = 10_000
+/** How long a client has to read the final error event of a broken stream. */
+const ERROR_EVENT_TIMEOUT_MS = 10_000
 
-/** What an answer needs to know of its question. */
-export interface Passed {
-  /** The path at the program, and what stands before it in the address for clients. */
+/** The request details needed to relay its response. */
+export interface RelayContext {
+  /** `path` is the path on the replica. `prefix` precedes it in the client's URL. */
   path: string
   prefix: string
   /** Counts tokens. */
@@ -37,80 +45,90 @@ export interface Passed {
   signal: AbortSignal
 }
 
-/** @param isMetered whether the answer has to be readable here */
-export function headersForReplica(headers: IncomingHttpHeaders, isMetered = false): Asked['headers'] {
-  const names = isMetered ? [...NOT_FOR_REPLICAS, 'accept-encoding'] : NOT_FOR_REPLICAS
-  return { ...without(headers, names), host: 'localhost' }
+/** @param isMetered whether the response must be uncompressed, so that its tokens can be counted */
+export function headersForReplica(headers: IncomingHttpHeaders, isMetered = false): ReplicaRequest['headers'] {
+  const names = isMetered ? [...DROPPED_REQUEST_HEADERS, 'accept-encoding'] : DROPPED_REQUEST_HEADERS
+  return { ...omitHeaders(headers, names), host: 'localhost' }
 }
 
 /**
- * Resolves when the answer is complete. The head waits for the first byte: until then another replica can be asked.
- * @param onFirst called with the first byte
- * @param isThere whether the replica can still be reached
- * @throws if the answer was cut short
+ * Relays a response, and resolves when it is complete. Headers are held back until the first body byte, so that until
+ * then the request can be retried on another replica.
+ * @param onFirstByte called on the first byte
+ * @param isReachable checks whether the replica is still reachable
+ * @throws if the response was truncated
  */
-export async function pass(
-  answer: IncomingMessage,
+export async function relayResponse(
+  upstream: IncomingMessage,
   res: ServerResponse,
-  asked: Passed,
-  onFirst: () => void,
-  isThere: () => Promise<boolean>
+  context: RelayContext,
+  onFirstByte: () => void,
+  isReachable: () => Promise<boolean>
 ): Promise<void> {
-  const { meter, metrics } = asked
-  const begin = (): void => {
-    onFirst()
-    res.writeHead(answer.statusCode ?? 502, headersForClient(answer.headers, asked, res))
+  const { meter, metrics } = context
+  const sendHeaders = (): void => {
+    onFirstByte()
+    res.writeHead(upstream.statusCode ?? 502, headersForClient(upstream.headers, context, res))
   }
-  const isStream = isEvents(answer)
-  let rest: Buffer = Buffer.alloc(0)
+  const isStream = isEventStream(upstream)
+  let partialLine: Buffer = Buffer.alloc(0)
   const end = (): void => {
-    if (!res.headersSent) begin()
-    res.end(Buffer.concat([rest, meter?.end(isStream) ?? rest.subarray(0, 0)]))
+    if (!res.headersSent) sendHeaders()
+    res.end(Buffer.concat([partialLine, meter?.end(isStream) ?? partialLine.subarray(0, 0)]))
   }
-  const take = (chunk: Buffer): void => {
-    hold(res.socket)
-    if (!res.headersSent) begin()
+  const onChunk = (chunk: Buffer): void => {
+    corkBriefly(res.socket)
+    if (!res.headersSent) sendHeaders()
     if (isStream) metrics?.received()
-    let passed = meter?.read(chunk, isStream) ?? chunk
-    if (isStream) [passed, rest] = atLastLine(rest, passed)
-    if (passed.length === 0) res.flushHeaders()
-    else if (!res.write(passed)) {
-      answer.pause()
-      res.once('drain', () => answer.resume())
+    let output = meter?.read(chunk, isStream) ?? chunk
+    if (isStream) [output, partialLine] = splitAtLastNewline(partialLine, output)
+    if (output.length === 0) res.flushHeaders()
+    else if (!res.write(output)) {
+      upstream.pause()
+      res.once('drain', () => upstream.resume())
     }
   }
-  if (saysItsEnd(answer)) return await eachPart(answer, take, end)
-  await eachPart(answer, take)
-  // Such an answer ends with its connection, which also ends if the program is lost.
-  if (!(await isThere())) throw new Error('its connection closed')
+  if (hasExplicitEnd(upstream)) return await eachPart(upstream, onChunk, end)
+  await eachPart(upstream, onChunk)
+  // This response ends when its connection closes, which also happens if the server dies.
+  if (!(await isReachable())) throw new Error('its connection closed')
   end()
 }
 
-/** Sends what comes in one packet in one packet too, with the end of the answer, which Node tells a tick after the last part. */
-function hold(client: Socket | null): void {
+/**
+ * Corks the socket, so that data that arrived in one packet leaves in one packet, including the end of the response,
+ * which Node emits a tick after the last chunk.
+ */
+function corkBriefly(client: Socket | null): void {
   client?.cork()
   process.nextTick(() => process.nextTick(() => client?.uncork()))
 }
 
-/** Ends an answer that cannot go on. Clients of streams read the reason there, and all of them see that the connection breaks. */
-export function breakOff(res: ServerResponse, answer: IncomingMessage, refusal: Refusal, path: string): void {
-  if (!isEvents(answer)) return void res.destroy()
+/**
+ * Aborts a response midway. An event stream first gets an error event with the reason. The connection is always
+ * destroyed.
+ */
+export function abortResponse(res: ServerResponse, upstream: IncomingMessage, refusal: Refusal, path: string): void {
+  if (!isEventStream(upstream)) return void res.destroy()
   const body = errorBody(refusal)
-  // Anthropic's clients look for another shape.
+  // Anthropic's clients expect a different error format.
   const event = /\/messages\b/.test(path) ? `event: error\ndata: {"type":"error",${body.slice(1)}` : `data: ${body}`
-  const late = setTimeout(() => res.destroy(), LAST_WORDS_MS)
-  res.once('close', () => clearTimeout(late))
+  const timer = setTimeout(() => res.destroy(), ERROR_EVENT_TIMEOUT_MS)
+  res.once('close', () => clearTimeout(timer))
   res.write(`${event}\n\n`, () => res.destroy())
 }
 
-/** All whole lines, and the beginning of the next one. A half event before an error would hide it. */
-function atLastLine(rest: Buffer, piece: Buffer): [Buffer, Buffer] {
-  const all = rest.length === 0 ? piece : Buffer.concat([rest, piece])
+/**
+ * Splits the data into complete lines and the start of the next line. A partial event would corrupt an error event that
+ * follows it.
+ */
+function splitAtLastNewline(partialLine: Buffer, chunk: Buffer): [Buffer, Buffer] {
+  const all = partialLine.length === 0 ? chunk : Buffer.concat([partialLine, chunk])
   const end = all.lastIndexOf(NEWLINE) + 1
   return all.length - end > MAX_LINE_BYTES ? [all, all.subarray(0, 0)] : [all.subarray(0, end), all.subarray(end)]
 }
 
-function saysItsEnd({ headers, statusCode = 200 }: IncomingMessage): boolean {
+function hasExplicitEnd({ headers, statusCode = 200 }: IncomingMessage): boolean {
   return (
     headers['content-length'] !== undefined ||
     headers['transfer-encoding'] !== undefined ||
@@ -120,16 +138,16 @@ function saysItsEnd({ headers, statusCode = 200 }: IncomingMessage): boolean {
 }
 
 /**
- * The headers of an answer. A redirect within the program gets its address for clients, and others are left out: many clients
- * follow them at once, and a provider could send them to any program of this machine.
+ * Filters the response headers. A redirect within the replica is rewritten to the client's URL. Other redirects are
+ * dropped: many clients follow them automatically, so a provider could point them at any server on this machine.
  */
 function headersForClient(
   headers: IncomingHttpHeaders,
-  { path, prefix }: Passed,
+  { path, prefix }: RelayContext,
   res: ServerResponse
 ): Record<string, string | string[]> {
-  const kept = without(headers, NOT_FOR_CLIENTS)
-  for (const name of Object.keys(kept)) if (FOR_PAGES.test(name)) delete kept[name]
+  const kept = omitHeaders(headers, DROPPED_RESPONSE_HEADERS)
+  for (const name of Object.keys(kept)) if (CORS_HEADER.test(name)) delete kept[name]
   const { location, vary } = headers
   if (vary !== undefined && res.hasHeader('vary')) kept['vary'] = `${vary}, Origin`
   const target = location === undefined ? null : URL.parse(location, `http://localhost${path}`)
@@ -137,11 +155,11 @@ function headersForClient(
   return { ...kept, location: `${prefix}${target.pathname}${target.search}${target.hash}` }
 }
 
-function isEvents({ headers }: IncomingMessage): boolean {
+function isEventStream({ headers }: IncomingMessage): boolean {
   return headers['content-type']?.startsWith('text/event-stream') === true
 }
 
-function without(headers: IncomingHttpHeaders, names: readonly string[]): Record<string, string | string[]> {
+function omitHeaders(headers: IncomingHttpHeaders, names: readonly string[]): Record<string, string | string[]> {
   const kept = Object.entries(headers).filter(([name, value]) => value !== undefined && !names.includes(name))
   return Object.fromEntries(kept) as Record<string, string | string[]>
 }

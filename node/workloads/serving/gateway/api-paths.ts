@@ -1,10 +1,10 @@
 /**
- * Paths of programs that speak OpenAI's API. Some answer questions, and with others an owner manages the program, such as
- * `unload_lora_adapter`. Engines invent new ones with each release, so guests get only those that are known to answer.
+ * Classifies the paths of OpenAI-compatible servers. Some run inference, and others are for administration, such as
+ * `unload_lora_adapter`. Engines add paths with each release, so guests are limited to an allowlist.
  */
 
-/** Those of OpenAI, and of vLLM, SGLang, llama.cpp, Anthropic, Cohere and Ollama for the same work. */
-const ASKED = [
+/** OpenAI's inference paths, and their equivalents in vLLM, SGLang, llama.cpp, Anthropic, Cohere and Ollama. */
+const INFERENCE_PATHS = [
   String.raw`chat/completions(?:/batch)?`,
   'completions?',
   String.raw`responses(?:/[\w-]+/cancel)?`,
@@ -18,34 +18,34 @@ const ASKED = [
   'generate|generate_stream|infill|invocations',
   'inference/v1/generate|cohere/v2/chat|api/(?:chat|generate|embed|embeddings)'
 ]
-/** Descriptions of the program and its models, and whether it is well. */
-const READ = [
+/** Read-only paths, such as server information, model lists and health checks. */
+const READ_ONLY_PATHS = [
   String.raw`models(?:/(?!\.\.)[^/]+)?`,
   String.raw`responses/[\w-]+`,
   'audio/voices|api/tags',
   String.raw`health|ping|version|docs|redoc|openapi\.json`
 ]
-const POSTED = pathsOf(ASKED)
-const GOTTEN = pathsOf(READ)
-/** Paths whose answers are no text that a model has written. */
-const WITHOUT_TEXT =
+const GUEST_POST_PATTERN = patternOf(INFERENCE_PATHS)
+const GUEST_GET_PATTERN = patternOf(READ_ONLY_PATHS)
+/** Paths whose responses are not generated text. */
+const NON_TEXT_PATTERN =
   /\/(?:embed\w*|pooling|classify|score|rerank\w*|moderations|speech|generations|edits|variations)\/?(?:\?|$)/
-/** Paths that only count or change the words of a question. */
-const WITHOUT_MODEL = /\/(?:count_tokens|tokenize|detokenize|apply-template|cancel)\/?(?:\?|$)/
+/** Paths that run no model, such as those that only tokenize or format a prompt. */
+const NO_INFERENCE_PATTERN = /\/(?:count_tokens|tokenize|detokenize|apply-template|cancel)\/?(?:\?|$)/
 
-/** @param path the one that the program gets */
+/** @param path the path that the replica receives */
 export function isForGuests(method: string, path: string): boolean {
-  const [bare = ''] = path.split('?', 1)
-  if (method === 'POST') return POSTED.test(bare)
-  return (method === 'GET' || method === 'HEAD') && GOTTEN.test(bare)
+  const [pathname = ''] = path.split('?', 1)
+  if (method === 'POST') return GUEST_POST_PATTERN.test(pathname)
+  return (method === 'GET' || method === 'HEAD') && GUEST_GET_PATTERN.test(pathname)
 }
 
-/** What an answer at this path costs: tokens for question and answer, for the question alone, or none. */
+/** Which tokens a request is charged for: prompt and completion (`both`), only the prompt (`question`), or none. */
 export function costOf(method: string, path: string): 'both' | 'question' | 'none' {
-  if (method !== 'POST' || WITHOUT_MODEL.test(path)) return 'none'
-  return WITHOUT_TEXT.test(path) ? 'question' : 'both'
+  if (method !== 'POST' || NO_INFERENCE_PATTERN.test(path)) return 'none'
+  return NON_TEXT_PATTERN.test(path) ? 'question' : 'both'
 }
 
-function pathsOf(paths: readonly string[]): RegExp {
+function patternOf(paths: readonly string[]): RegExp {
   return new RegExp(String.raw`^/(?:v[12]/)?(?:${paths.join('|')})/?$`)
 }

@@ -1,24 +1,25 @@
 /** A service's replica and its limits, for both requests and batches. */
 import type { IncomingMessage } from 'node:http'
-import type { Asked } from '../../base/replicas/connections.ts'
-import type { Loaded } from '../../base/replicas/load.ts'
+import type { ReplicaRequest } from '../../base/replicas/connections.ts'
+import type { HasLoad } from '../../base/replicas/load.ts'
 
-/** A replica as requests see it. */
-export interface Backend extends Loaded {
+/** A replica as the load balancer sees it. */
+export interface Backend extends HasLoad {
   id: string
-  /** Names of its models. Empty if it does not speak OpenAI's API. */
+  /** The names of its models. Empty if it is not OpenAI-compatible. */
   models: readonly string[]
-  ask: (asked: Asked) => Promise<IncomingMessage>
-  /** Whether its program still takes connections. */
+  /** Sends a request to the replica. */
+  ask: (request: ReplicaRequest) => Promise<IncomingMessage>
+  /** Whether its server still accepts connections. */
   isThere: () => Promise<boolean>
-  /** Called when it did not answer at all, with the reason. */
-  failed: (error: unknown) => void
+  /** Called with the error when a request got no response. */
+  onRequestFailed: (error: unknown) => void
 }
 
-/** How many requests a replica may have at one time. */
+/** Concurrency limits per replica. */
 export interface Limits {
-  /** Also those that wait for it. */
+  /** The maximum number of requests, including queued ones. */
   maxRequests: number
-  /** How many of them it gets. */
+  /** How many of those are sent to the replica concurrently. */
   parallelRequests: number
 }

@@ -1,54 +1,60 @@
-/** The memory for the bodies of all requests under way. Further requests wait for room. */
+/** Limits the total memory used by request bodies. Requests over the limit wait for memory to be released. */
 import type { IncomingMessage } from 'node:http'
 import { Semaphore } from '../../../core/semaphore.ts'
 import type { Refusal } from '../../base/api-errors.ts'
-import { bodyAtHand, bodyOf, MAX_BODY_BYTES } from './question.ts'
+import { readBufferedBody, readRequestBody, MAX_BODY_BYTES } from './question.ts'
 
 const MAX_BYTES = 512 * 1024 * 1024
-const WAIT_MS = 10_000
-/** So long a body may take to arrive. Others wait for its room. */
-const BODY_MS = 300_000
+const MAX_WAIT_MS = 10_000
+/** The timeout for receiving a body, since other requests may be waiting for its memory. */
+const BODY_TIMEOUT_MS = 300_000
 
 export interface HeldBody {
   body: Buffer
-  /** To be called when nobody needs the body any more. */
+  /** Call this when the body is no longer needed. */
   release: () => void
 }
 
-export class BodyRoom {
-  readonly #all = new Semaphore(MAX_BYTES)
+export class BodyMemoryBudget {
+  readonly #total = new Semaphore(MAX_BYTES)
 
-  /** @param own the room of somebody who may not take all of it */
-  async read(req: IncomingMessage, own: Semaphore | undefined, signal: AbortSignal): Promise<HeldBody | Refusal> {
-    // A body in chunks says its size only at its end.
+  /** @param callerQuota the caller's own memory quota, if it may not use the whole budget */
+  async read(
+    req: IncomingMessage,
+    callerQuota: Semaphore | undefined,
+    signal: AbortSignal
+  ): Promise<HeldBody | Refusal> {
+    // The size of a chunked body is unknown until it ends.
     const isChunked = req.headers['transfer-encoding'] !== undefined
-    let room = isChunked ? MAX_BODY_BYTES : Math.min(MAX_BODY_BYTES, Number(req.headers['content-length'] ?? 0))
-    const release = (bytes = room): void => {
-      this.#all.release(bytes)
-      own?.release(bytes)
+    let reservedBytes = isChunked
+      ? MAX_BODY_BYTES
+      : Math.min(MAX_BODY_BYTES, Number(req.headers['content-length'] ?? 0))
+    const release = (bytes = reservedBytes): void => {
+      this.#total.release(bytes)
+      callerQuota?.release(bytes)
     }
-    if ((await own?.acquire(room, WAIT_MS, signal)) === false) return NO_ROOM
-    if (!(await this.#all.acquire(room, WAIT_MS, signal))) {
-      own?.release(room)
-      return NO_ROOM
+    if ((await callerQuota?.acquire(reservedBytes, MAX_WAIT_MS, signal)) === false) return BUDGET_EXHAUSTED
+    if (!(await this.#total.acquire(reservedBytes, MAX_WAIT_MS, signal))) {
+      callerQuota?.release(reservedBytes)
+      return BUDGET_EXHAUSTED
     }
-    const whole = bodyAtHand(req)
-    if (whole !== undefined) return { body: whole, release }
-    const late = setTimeout(() => req.destroy(), BODY_MS)
+    const bufferedBody = readBufferedBody(req)
+    if (bufferedBody !== undefined) return { body: bufferedBody, release }
+    const timer = setTimeout(() => req.destroy(), BODY_TIMEOUT_MS)
     try {
-      const body = await bodyOf(req)
+      const body = await readRequestBody(req)
       if (body === undefined) {
         release()
         return TOO_LARGE
       }
-      release(room - body.length)
-      room = body.length
+      release(reservedBytes - body.length)
+      reservedBytes = body.length
       return { body, release }
     } catch (error) {
       release()
       throw error
     } finally {
-      clearTimeout(late)
+      clearTimeout(timer)
     }
   }
 }
@@ -58,7 +64,7 @@ const TOO_LARGE: Refusal = {
   code: 'request_too_large',
   message: `a request is limited to ${MAX_BODY_BYTES / 1024 / 1024} MiB; pass large files to the service as datasets`
 }
-const NO_ROOM: Refusal = {
+const BUDGET_EXHAUSTED: Refusal = {
   status: 429,
   code: 'busy',
   message: 'too many concurrent large requests; try again',

@@ -1,24 +1,24 @@
-/** Finds out who sends a request, by its key and the listener through which it comes. */
+/** Authenticates a request by its API key and the listener that received it. */
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Refusal } from '../../base/api-errors.ts'
 import type { Guest } from '../guest.ts'
 import type { Keys } from '../keys.ts'
 
-/** How a request comes in. */
+/** The listener that received a request. `node` is a connection from an invited node. */
 export type ListenerKind = 'loopback' | 'network' | 'node'
 
-/** Programs of the owner have no `guest`. */
+/** `guest` is absent for the owner. */
 export interface Caller {
   guest?: Guest
 }
 
 export interface Callers {
-  /** The owner's key for programs of this machine. It keeps out other users of it and web pages. */
+  /** The owner's API key for local clients. It keeps out other local users and web pages. */
   key: string
-  /** The keys of other people. */
+  /** The API keys of guests. */
   keys: Pick<Keys, 'find'>
-  /** Whether the node serves nobody else for now, because it has recovered from a damaged file. */
+  /** Whether the node temporarily serves only its owner, because it has recovered from a damaged file. */
   isOwnerOnly?: (() => boolean) | undefined
 }
 
@@ -27,12 +27,13 @@ export async function findCaller(
   listener: ListenerKind,
   { headers }: IncomingMessage
 ): Promise<Caller | Refusal> {
-  const given = headers.authorization?.replace(/^Bearer /i, '') ?? String(headers['x-api-key'] ?? '')
-  const own = Buffer.from(key)
-  const bytes = Buffer.from(given)
-  // Everybody may know how long keys are.
-  if (bytes.length === own.length && timingSafeEqual(bytes, own)) return listener === 'loopback' ? {} : WRONG_LISTENER
-  const guest = await keys.find(given)
+  const presentedKey = headers.authorization?.replace(/^Bearer /i, '') ?? String(headers['x-api-key'] ?? '')
+  const ownerKeyBytes = Buffer.from(key)
+  const presentedBytes = Buffer.from(presentedKey)
+  // The key length is not secret, so its check need not be constant-time.
+  if (presentedBytes.length === ownerKeyBytes.length && timingSafeEqual(presentedBytes, ownerKeyBytes))
+    return listener === 'loopback' ? {} : WRONG_LISTENER
+  const guest = await keys.find(presentedKey)
   if (guest === undefined) return listener === 'loopback' ? NO_KEY : NO_GUEST_KEY
   if (guest.isExpired) return EXPIRED
   if (isOwnerOnly?.() === true) return OWNER_ONLY

@@ -1,23 +1,23 @@
 /**
- * Reads requests and answers. To iterate over them would do the same, but takes several times as long, and each request and each
- * token comes this way.
+ * Reads request and response bodies through events. Async iteration is several times slower, and every request and
+ * token passes through here.
  */
 import type { IncomingMessage } from 'node:http'
 
 /**
- * Calls `take` with each part of a message, and `onEnd` as soon as the last one was taken. Resolves then, and rejects if the
- * message was cut short or `take` throws.
+ * Calls `onChunk` with each chunk of a message, and `onEnd` right after the last one, then resolves. Rejects if the
+ * message was truncated or `onChunk` throws.
  */
 export async function eachPart(
   message: IncomingMessage,
-  take: (part: Buffer) => void,
+  onChunk: (chunk: Buffer) => void,
   onEnd: () => void = () => {}
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  const cut = (): void => reject(message.errored ?? new Error('its connection closed'))
-  message.on('data', (part: Buffer) => {
+  const rejectTruncated = (): void => reject(message.errored ?? new Error('its connection closed'))
+  message.on('data', (chunk: Buffer) => {
     try {
-      take(part)
+      onChunk(chunk)
     } catch (error) {
       message.destroy(error as Error)
     }
@@ -31,11 +31,11 @@ export async function eachPart(
     }
   })
   message.on('error', reject)
-  // Each message ends with this, and to make an error takes long.
+  // Every message emits `close`, and creating an Error is slow, so create one only for a truncated message.
   message.on('close', () => {
-    if (!message.readableEnded) cut()
+    if (!message.readableEnded) rejectTruncated()
   })
-  // Then it says nothing any more.
-  if (message.destroyed) cut()
+  // A message that is already destroyed emits no more events.
+  if (message.destroyed) rejectTruncated()
   await promise
 }

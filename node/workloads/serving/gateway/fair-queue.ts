@@ -41,15 +41,20 @@ export class FairQueue {
   }
 
   /**
-   * Queues a request until `take` returns a slot. Resolves with undefined after `maxMs`, or when the signal aborts.
-   * @param take called on each of this key's turns. It returns undefined if no slot is free for this request
+   * Queues a request until `tryAcquire` returns a slot. Resolves with undefined after `maxMs`, or when the signal aborts.
+   * @param tryAcquire called on each of this key's turns. It returns undefined if no slot is free for this request
    */
-  async wait<T>(key: string, take: () => T | undefined, signal: AbortSignal, maxMs: number): Promise<T | undefined> {
+  async wait<T>(
+    key: string,
+    tryAcquire: () => T | undefined,
+    signal: AbortSignal,
+    maxMs: number
+  ): Promise<T | undefined> {
     if (signal.aborted) return undefined
     const { promise, resolve } = Promise.withResolvers<T | undefined>()
     const request: QueuedRequest = {
       tryStart: () => {
-        const slot = take()
+        const slot = tryAcquire()
         if (slot !== undefined) resolve(slot)
         return slot !== undefined
       }

@@ -1,9 +1,9 @@
-/** Passes a request to a replica, and to another one if that fails before anything of the answer has come. */
+/** Forwards a request to a replica, and retries on another one if it fails before the response starts. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { breakOff, pass, type Passed } from './answer.ts'
+import { abortResponse, relayResponse, type RelayContext } from './answer.ts'
 import { type Refusal, refuse } from '../../base/api-errors.ts'
-import { type Asked, isFull } from '../../base/replicas/connections.ts'
-import { quickest, type InFlightRequest } from '../../base/replicas/load.ts'
+import { type ReplicaRequest, isConnectionLimitError } from '../../base/replicas/connections.ts'
+import { pickFastestReplica, type InFlightRequest } from '../../base/replicas/load.ts'
 import type { Backend, Limits } from './backend.ts'
 import type { Prefixes } from './prefixes.ts'
 import type { Spare } from './spare.ts'
@@ -14,96 +14,97 @@ export interface Backends {
   ready: () => readonly Backend[]
   prefixes: Prefixes
   queue: FairQueue
-  /** For batches. */
+  /** Runs batches on the replicas' spare capacity. It is notified when a request starts (`came`) and ends (`went`). */
   spare: Spare
-  /** They can change while requests wait. */
+  /** A function, because the limits can change while requests wait. */
   limits: () => Limits
   /** Called if no replica is ready. Resolves when there is one, or with the reason why the request cannot wait for it. */
   hold: (signal: AbortSignal) => Promise<Refusal | undefined>
 }
 
-/** A request of a client, for any replica. */
-export interface ClientRequest extends Omit<Asked, 'body' | 'hasOthers'>, Passed {
-  /** Whose request it is: '' for programs of this machine. */
+/** A client's request, before a replica is chosen. */
+export interface ClientRequest extends Omit<ReplicaRequest, 'body' | 'hasOthers'>, RelayContext {
+  /** The name of the caller's API key, or '' for local clients. */
   key: string
-  /** Replicas can have different models while the program is being changed. */
+  /** Returns the body for a replica. Replicas can have different models during a rolling update. */
   bodyFor: (backend: Backend) => Buffer
-  /** Of the beginning of the prompt. */
+  /** Hashes of the prompt's prefixes, for prefix-aware routing. */
   digests: () => readonly string[]
 }
 
-/** Answers with which a replica says that another one should be asked. */
-const ELSEWHERE = new Set([429, 502, 503])
+/** Status codes after which another replica is tried. */
+const RETRYABLE_STATUSES = new Set([429, 502, 503])
 const BUSY_RETRY_MS = 1_000
-/** How long a request waits while all replicas are full. Clients of OpenAI's API give up after 10 minutes. */
+/** How long a request waits while all replicas are full. OpenAI clients time out after 10 minutes. */
 const MAX_WAIT_MS = 9 * 60_000
 
-/** A place at a replica, or none because there is no further one to ask. */
-interface Place {
+/** A request slot on a replica. Empty if no replica is left to try. */
+interface Slot {
   backend?: Backend
   inFlight?: InFlightRequest
-  /** Whether others could be asked after this one. */
+  /** Whether other replicas can be tried after this one. */
   hasOthers?: boolean
 }
 
 /**
- * Resolves when the answer is complete or broken off. Never rejects.
- * @returns whether a replica has answered, and the client got all of it
+ * Resolves when the response is complete or aborted. Never rejects.
+ * @returns whether the client received a replica's complete response
  */
-export async function forward(backends: Backends, asked: ClientRequest, res: ServerResponse): Promise<boolean> {
+export async function forward(backends: Backends, request: ClientRequest, res: ServerResponse): Promise<boolean> {
   const { queue } = backends
-  const { key, digests, bodyFor, method, path, headers, signal } = asked
+  const { key, digests, bodyFor, method, path, headers, signal } = request
   const tried = new Set<Backend>()
   let refusal: Refusal | undefined
-  const take = (): Place | undefined => {
-    const left = backends.ready().filter((backend) => !tried.has(backend))
-    if (left.length === 0) return {}
-    const known = left.length > 1 ? backends.prefixes.find(digests()) : undefined
-    const knowing = left.find(({ id }) => id === known)
+  const tryAcquire = (): Slot | undefined => {
+    const untried = backends.ready().filter((backend) => !tried.has(backend))
+    if (untried.length === 0) return {}
+    const prefixReplicaId = untried.length > 1 ? backends.prefixes.find(digests()) : undefined
+    const prefixReplica = untried.find(({ id }) => id === prefixReplicaId)
     const { maxRequests, parallelRequests } = backends.limits()
-    const backend = quickest(left, knowing, Math.min(maxRequests, parallelRequests))
-    return backend && { backend, inFlight: backend.load.begin(), hasOthers: left.length > 1 }
+    const backend = pickFastestReplica(untried, prefixReplica, Math.min(maxRequests, parallelRequests))
+    return backend && { backend, inFlight: backend.load.begin(), hasOthers: untried.length > 1 }
   }
   const leave = queue.enter(key)
   try {
     for (;;) {
-      const place = take() ?? (await waitFor(take, backends, asked))
-      if (place === undefined || 'status' in place) return giveUp(res, signal, place ?? busy(backends))
-      const { backend, inFlight, hasOthers = false } = place
+      const slot = tryAcquire() ?? (await waitForSlot(tryAcquire, backends, request))
+      if (slot === undefined || 'status' in slot) return giveUp(res, signal, slot ?? busyError(backends))
+      const { backend, inFlight, hasOthers = false } = slot
       if (backend === undefined || inFlight === undefined) {
-        refusal ??= backends.ready().length === 0 ? await backends.hold(signal) : busy(backends)
+        refusal ??= backends.ready().length === 0 ? await backends.hold(signal) : busyError(backends)
         if (refusal === undefined) continue
         return giveUp(res, signal, refusal)
       }
       tried.add(backend)
-      let answer: IncomingMessage | undefined
+      let upstream: IncomingMessage | undefined
       try {
         backends.spare.came(backend)
-        asked.metrics?.sentTo(backend.id)
-        answer = await backend.ask({ method, path, headers, signal, hasOthers, body: bodyFor(backend) })
-        if (ELSEWHERE.has(answer.statusCode ?? 0) && hasOthers) {
-          answer.resume()
+        request.metrics?.sentTo(backend.id)
+        upstream = await backend.ask({ method, path, headers, signal, hasOthers, body: bodyFor(backend) })
+        if (RETRYABLE_STATUSES.has(upstream.statusCode ?? 0) && hasOthers) {
+          upstream.resume()
           continue
         }
-        // The client gets what there is of the answer first.
+        // Deferred, so that the client first gets the data that has already arrived.
         setImmediate(() => backends.prefixes.remember(digests(), backend.id))
-        // A replica that refuses at once would look quick, and get more and more of the requests.
-        const isRefusal = (answer.statusCode ?? 0) >= 400
-        const onFirst = isRefusal ? (): void => {} : inFlight.answered
-        await pass(answer, res, asked, onFirst, async () => await backend.isThere())
+        // Do not record the latency of errors: a replica that fails instantly would look fast and attract more
+        // requests.
+        const isRefusal = (upstream.statusCode ?? 0) >= 400
+        const onFirstByte = isRefusal ? (): void => {} : inFlight.answered
+        await relayResponse(upstream, res, request, onFirstByte, async () => await backend.isThere())
         return true
       } catch (error) {
         const { message } = error as Error
-        if (res.headersSent && answer !== undefined) {
-          breakOff(res, answer, reasonOf(signal) ?? lost(message), path)
+        if (res.headersSent && upstream !== undefined) {
+          abortResponse(res, upstream, reasonOf(signal) ?? replicaLostError(message), path)
           return false
         }
-        if (signal.aborted) return giveUp(res, signal, lost(message))
-        if (isFull(error)) {
-          refusal ??= busy(backends)
+        if (signal.aborted) return giveUp(res, signal, replicaLostError(message))
+        if (isConnectionLimitError(error)) {
+          refusal ??= busyError(backends)
           continue
         }
-        backend.failed(error)
+        backend.onRequestFailed(error)
         refusal = { status: 502, code: 'replica_failed', message: `no replica responded; the last one: ${message}` }
       } finally {
         inFlight.end()
@@ -116,15 +117,15 @@ export async function forward(backends: Backends, asked: ClientRequest, res: Ser
   }
 }
 
-/** Waits in the queue for a slot, unless this key has more than its share. Undefined if there was none for too long. */
-async function waitFor(
-  take: () => Place | undefined,
+/** Waits in the queue for a slot, unless this key exceeds its fair share. Returns undefined on timeout. */
+async function waitForSlot(
+  tryAcquire: () => Slot | undefined,
   backends: Backends,
   { key, signal }: ClientRequest
-): Promise<Place | Refusal | undefined> {
-  const places = backends.ready().length * backends.limits().maxRequests
-  if (backends.queue.isOver(key, places)) return busy(backends)
-  return await backends.queue.wait(key, take, signal, MAX_WAIT_MS)
+): Promise<Slot | Refusal | undefined> {
+  const capacity = backends.ready().length * backends.limits().maxRequests
+  if (backends.queue.isOver(key, capacity)) return busyError(backends)
+  return await backends.queue.wait(key, tryAcquire, signal, MAX_WAIT_MS)
 }
 
 function giveUp(res: ServerResponse, signal: AbortSignal, refusal: Refusal): false {
@@ -132,18 +133,18 @@ function giveUp(res: ServerResponse, signal: AbortSignal, refusal: Refusal): fal
   return false
 }
 
-/** Whoever ends the request of a client that is still there says why. */
+/** Returns the `Refusal` that the signal was aborted with, if any. It is set when the client is still connected. */
 function reasonOf({ reason }: AbortSignal): Refusal | undefined {
   const { status, code } = (reason ?? {}) as Partial<Refusal>
   return status === undefined || code === undefined ? undefined : (reason as Refusal)
 }
 
-function lost(reason: string): Refusal {
+function replicaLostError(reason: string): Refusal {
   const message = `the replica was lost in the middle of its response (${reason}); retry the request`
   return { status: 502, code: 'replica_lost', message }
 }
 
-function busy(backends: Backends): Refusal {
+function busyError(backends: Backends): Refusal {
   const ready = backends.ready()
   const loads = ready.map(({ load }) => load)
   const count = loads.reduce((sum, { outstanding }) => sum + outstanding, 0)

@@ -1,56 +1,59 @@
 /**
- * Answers requests to services. `/v1/…` speaks OpenAI's API, and the model in a request tells the service. `/NAME/…` passes any
- * path to that service. Programs of this machine come in on loopback. Others come through the local network if the owner opens
- * it, or through their own node if they are invited.
+ * The HTTP gateway for services. `/v1/…` is OpenAI-compatible, and the request's model selects the service. `/NAME/…`
+ * forwards any path to that service. Local clients connect over loopback. Remote clients connect over the local network
+ * if the owner enables it, or through their own node if they are invited.
  */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { errorBody, refuse } from '../../base/api-errors.ts'
-import { ask, NOT_FOR_GUESTS } from './ask.ts'
-import { BodyRoom } from './body-room.ts'
+import { routeServiceRequest, NOT_FOR_GUESTS } from './ask.ts'
+import { BodyMemoryBudget } from './body-room.ts'
 import { type Callers, type ListenerKind, findCaller } from './callers.ts'
 import type { ServiceMetrics } from '../metrics.ts'
 import type { Guest } from '../guest.ts'
-import { namesOf, type Served, servicesFor, tidied, unknownService } from './target.ts'
-import { WebPages } from './web-pages.ts'
+import { namesOf, type Served, servicesFor, normalizeUrl, unknownService } from './target.ts'
+import { CorsPolicy } from './web-pages.ts'
 
-/** Who uses a path that belongs to no service. */
-export interface Asker {
-  /** Of the key: its checksum, or '' for programs of this machine. */
+/** The caller of an `ApiRoute`. */
+export interface RouteCaller {
+  /** The hash of the caller's API key, or '' for local clients. */
   owner: string
   guest?: Guest | undefined
 }
 
-/** Answers requests below a path that belongs to no service, such as `/v1/files`. */
+/** Handles requests under a path that belongs to no service, such as `/v1/files`. */
 export interface ApiRoute {
-  /** A hono app's `fetch` is one. */
-  answer: (request: Request, asker: Asker) => Response | Promise<Response>
-  /** Whether other people may use it, who then see only what is theirs. */
+  /** The request handler, such as a Hono app's `fetch`. */
+  answer: (request: Request, caller: RouteCaller) => Response | Promise<Response>
+  /** Whether guests may use this route. They see only their own data. */
   isForGuests?: boolean
 }
 
 export interface GatewayOptions extends Callers {
   services: () => readonly Served[]
-  /** By the first part of their paths after `/v1/`. */
+  /** Keyed by the first path segment after `/v1/`. */
   routes: ReadonlyMap<string, ApiRoute>
   metrics: ServiceMetrics
-  /** Of web pages that may ask, besides those of this machine. */
+  /** Allowed CORS origins, in addition to local ones. */
   webOrigins: readonly string[]
 }
 
 export class Gateway {
   readonly #options: GatewayOptions
-  readonly #pages: WebPages
-  readonly #bodies = new BodyRoom()
+  readonly #cors: CorsPolicy
+  readonly #bodies = new BodyMemoryBudget()
   readonly #servers: Record<ListenerKind, Server>
-  /** Node closes only connections that it has opened. */
+  /**
+   * Connections from other nodes. They are tracked here because an HTTP server closes only the connections that it
+   * accepted itself.
+   */
   readonly #accepted = new Set<Duplex>()
 
   constructor(options: GatewayOptions) {
     this.#options = options
-    this.#pages = new WebPages(options.webOrigins)
+    this.#cors = new CorsPolicy(options.webOrigins)
     this.#servers = {
       loopback: this.#createServer('loopback'),
       network: this.#createServer('network'),
@@ -58,11 +61,11 @@ export class Gateway {
     }
   }
 
-  /** @param port the port of earlier, so that clients find it again. If it is taken, another one is used */
+  /** @param port the previous port, so that clients can reconnect. If it is in use, a free port is chosen */
   async listen(port: number): Promise<number> {
     const server = this.#servers.loopback
-    for (const tried of new Set([port, 0])) {
-      server.listen(tried, '127.0.0.1')
+    for (const candidate of new Set([port, 0])) {
+      server.listen(candidate, '127.0.0.1')
       const isUp = await once(server, 'listening').then(
         () => true,
         () => false
@@ -72,7 +75,10 @@ export class Gateway {
     return (server.address() as AddressInfo).port
   }
 
-  /** Lets programs of other machines in, with keys of their own. Resolves with the port. Rejects if it cannot be opened. */
+  /**
+   * Listens for remote clients, which use their own API keys. Resolves with the port, or rejects if it cannot be
+   * opened.
+   */
   async listenOnNetwork(host: string, port: number): Promise<number> {
     await this.closeNetwork()
     const server = this.#servers.network
@@ -82,10 +88,10 @@ export class Gateway {
   }
 
   async closeNetwork(): Promise<void> {
-    await closed(this.#servers.network)
+    await closeServer(this.#servers.network)
   }
 
-  /** Takes requests from a connection to another node, which was let in before. */
+  /** Serves requests on a connection from another node that has already been admitted. */
   accept(connection: Duplex): void {
     this.#accepted.add(connection)
     connection.once('close', () => this.#accepted.delete(connection))
@@ -94,67 +100,70 @@ export class Gateway {
 
   async close(): Promise<void> {
     for (const connection of this.#accepted) connection.destroy()
-    await Promise.all(Object.values(this.#servers).map(closed))
+    await Promise.all(Object.values(this.#servers).map(closeServer))
   }
 
   #createServer(listener: ListenerKind): Server {
     const server = createServer((req, res) => {
-      this.#answer(listener, req, res).catch(() => res.destroy())
+      this.#handleRequest(listener, req, res).catch(() => res.destroy())
     })
-    // Files for fine-tuning can take long. Other bodies have a limit of their own, at all listeners.
+    // Uploads of fine-tuning files can be slow. Other bodies have their own timeout, on all listeners.
     server.requestTimeout = 0
-    // Clients use a connection again for longer than Node's 5 s.
+    // Clients reuse idle connections for longer than Node's default of 5 s.
     server.keepAliveTimeout = 75_000
     return server
   }
 
-  async #answer(listener: ListenerKind, req: IncomingMessage, res: ServerResponse): Promise<void> {
-    this.#pages.mark(req, res)
-    if (this.#pages.answer(req, res)) return
-    const running = new AbortController()
+  async #handleRequest(listener: ListenerKind, req: IncomingMessage, res: ServerResponse): Promise<void> {
+    this.#cors.setHeaders(req, res)
+    if (this.#cors.answer(req, res)) return
+    const controller = new AbortController()
     res.on('close', () => {
-      // After a whole answer, the connection to the replica is used again.
-      if (!res.writableFinished) running.abort()
+      // Do not abort after a complete response, so that the connection to the replica can be reused.
+      if (!res.writableFinished) controller.abort()
     })
     const caller = await findCaller(this.#options, listener, req)
     if ('status' in caller) return refuse(res, caller)
     const { guest } = caller
-    // Other parts of the API read it again.
-    req.url = tidied(req.url ?? '/')
+    // Normalize the URL in place, because other handlers read it too.
+    req.url = normalizeUrl(req.url ?? '/')
     const services = servicesFor(guest, this.#options.services())
-    if (await this.#answerItself(req, res, guest, services)) return
-    const refusal = guest?.begin(running)
+    if (await this.#handleOwnPath(req, res, guest, services)) return
+    const refusal = guest?.begin(controller)
     for (const [name, value] of Object.entries(guest?.limits ?? {})) res.setHeader(name, value)
     if (refusal !== undefined) return refuse(res, refusal)
     try {
-      const held = await this.#bodies.read(req, guest?.bodies, running.signal)
+      const held = await this.#bodies.read(req, guest?.bodies, controller.signal)
       if ('status' in held) return refuse(res, held)
       const { metrics } = this.#options
-      const { signal } = running
-      await ask({ req, body: held.body, res, guest, services, metrics, signal }).finally(held.release)
+      const { signal } = controller
+      await routeServiceRequest({ req, body: held.body, res, guest, services, metrics, signal }).finally(held.release)
     } finally {
-      guest?.end(running)
+      guest?.end(controller)
     }
   }
 
-  /** Answers what no service has to. @returns false if the request is for a service */
-  async #answerItself(
+  /**
+   * Handles the gateway's own paths: models, metrics and API routes.
+   * @returns false if the request is for a service
+   */
+  async #handleOwnPath(
     req: IncomingMessage,
     res: ServerResponse,
     guest: Guest | undefined,
     services: readonly Served[]
   ): Promise<boolean> {
     const { method, url = '' } = req
-    const [, first = '', rest = ''] = /^\/v1\/([^/?]+)\/?([^?]*)/.exec(url) ?? []
-    if (method === 'GET' && first === 'models') {
-      answerModels(res, services, rest)
+    const [, firstSegment = '', rest = ''] = /^\/v1\/([^/?]+)\/?([^?]*)/.exec(url) ?? []
+    if (method === 'GET' && firstSegment === 'models') {
+      sendModels(res, services, rest)
       return true
     }
-    const route = this.#options.routes.get(first)
-    const isMetrics = method === 'GET' && first === 'metrics' && rest === ''
+    const route = this.#options.routes.get(firstSegment)
+    const isMetrics = method === 'GET' && firstSegment === 'metrics' && rest === ''
     if (route === undefined && !isMetrics) return false
     if (guest !== undefined && route?.isForGuests !== true) refuse(res, NOT_FOR_GUESTS)
-    else if (route !== undefined) await passTo(route, { owner: guest?.record.digest ?? '', guest }, req, res)
+    else if (route !== undefined) await dispatchToRoute(route, { owner: guest?.record.digest ?? '', guest }, req, res)
     else {
       const { type, text } = await this.#options.metrics.text()
       res.writeHead(200, { 'content-type': type }).end(text)
@@ -163,37 +172,42 @@ export class Gateway {
   }
 }
 
-/** @param written the id of the model as it stands in the path, or '' for all */
-function answerModels(res: ServerResponse, services: readonly Served[], written: string): void {
+/** @param encodedId the URL-encoded model ID, or '' to list all models */
+function sendModels(res: ServerResponse, services: readonly Served[], encodedId: string): void {
   const modelOf = (id: string): object => ({ id, object: 'model', created: 0, owned_by: 'swarm' })
   const names = namesOf(services)
-  const id = decoded(written)
+  const id = decodeLeniently(encodedId)
   if (id !== '' && !names.includes(id)) return refuse(res, { ...unknownService(id, services), param: 'model' })
-  const found = id === '' ? { object: 'list', data: names.map(modelOf) } : modelOf(id)
-  res.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(found))
+  const body = id === '' ? { object: 'list', data: names.map(modelOf) } : modelOf(id)
+  res.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body))
 }
 
-function decoded(text: string): string {
+function decodeLeniently(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {
-    // It has a percent sign that stands for itself.
+    // The text contains a literal percent sign.
     return text
   }
 }
 
-/** The route reads the body itself, which can be as large as it likes. */
-async function passTo({ answer }: ApiRoute, asker: Asker, req: IncomingMessage, res: ServerResponse): Promise<void> {
+/** The route reads the body itself, so the gateway's size limit does not apply. */
+async function dispatchToRoute(
+  { answer }: ApiRoute,
+  caller: RouteCaller,
+  req: IncomingMessage,
+  res: ServerResponse
+): Promise<void> {
   const errorHandler = (error: unknown): Response => {
     const refusal = { status: 500, code: 'internal_error', message: (error as Error).message }
     return new Response(errorBody(refusal), { status: 500, headers: { 'content-type': 'application/json' } })
   }
-  const route = async (request: Request): Promise<Response> => await answer(request, asker)
+  const route = async (request: Request): Promise<Response> => await answer(request, caller)
   const { getRequestListener } = await import('@hono/node-server')
   await getRequestListener(route, { errorHandler, overrideGlobalObjects: false })(req, res)
 }
 
-async function closed(server: Server): Promise<void> {
+async function closeServer(server: Server): Promise<void> {
   const ended = new Promise((resolve) => server.close(resolve))
   server.closeAllConnections()
   await ended

@@ -1,14 +1,14 @@
-/** Requests that wait for a replica to start. Services that may have no replica at all start one when a request comes. */
+/** Holds requests while a replica starts. A service that scales to zero starts one when a request arrives. */
 import type { Refusal } from '../../base/api-errors.ts'
 
-/** Clients of OpenAI's API give up after 10 minutes. They get an answer before that. */
+/** Shorter than the 10-minute timeout of OpenAI clients, so that they get a response. */
 const MAX_HELD_MS = 9 * 60_000
 const RETRY_MS = 30_000
 
 export interface HeldOptions {
-  /** The most requests that wait at one time. */
+  /** The maximum number of waiting requests. */
   most: () => number
-  /** Why no replica is ready. */
+  /** Returns the error that explains why no replica is ready. */
   whyNone: () => Refusal
 }
 
@@ -45,7 +45,7 @@ export class HeldRequests {
     }
   }
 
-  /** Lets all requests go on to the replicas, or ends them with this refusal. */
+  /** Lets all waiting requests proceed to the replicas, or fails them with this refusal. */
   release(refusal?: Refusal): void {
     for (const resolve of this.#waiting) resolve(refusal)
   }

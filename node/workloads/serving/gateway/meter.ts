@@ -1,6 +1,6 @@
 /**
- * Reads from an answer how many tokens it took. Engines say so in `usage`, in streams only if they are asked for it. What they
- * add for that is taken out again, unless the client has asked for it too.
+ * Meters token usage from a response. Engines report it in `usage`, but in streams only on request. The extra usage
+ * event is removed from the stream unless the client requested it too.
  */
 import type { Tokens } from '../guest.ts'
 import { memberOf, withMember } from './json-member.ts'
@@ -8,16 +8,16 @@ import { memberOf, withMember } from './json-member.ts'
 /** The longest `usage` that is read. */
 const MAX_USAGE_CHARS = 4096
 const USAGE = /"usage"\s*:\s*\{/
-/** The last event of a stream with `include_usage`, which has no part of the answer. */
+/** Matches the last event of a stream with `include_usage`, which has no generated content. */
 const NO_CHOICES = /"choices"\s*:\s*\[\s*\]/
 const END_OF_EVENT = /\r?\n\r?\n/g
-/** An event of a stream that is longer is passed on in parts. */
+/** A longer event is forwarded in parts. */
 const MAX_EVENT_CHARS = 1024 * 1024
-/** What engines need on average, for answers without a `usage`. */
+/** An average, used to estimate tokens for responses without `usage`. */
 const CHARS_PER_TOKEN = 4
 
-/** The fields of a question that matter here. */
-export interface Question {
+/** The fields of a request body that the gateway reads. */
+export interface InferenceBody {
   model?: string
   messages?: unknown
   prompt?: unknown
@@ -25,14 +25,14 @@ export interface Question {
   stream_options?: unknown
 }
 
-/** Whether the engine would not count the tokens of this stream. */
-export function lacksUsage(path: string, question: Question | undefined): boolean {
-  if (question?.stream !== true || !/\/completions\/?$/.test(path)) return false
-  const options = question.stream_options as { include_usage?: unknown } | null | undefined
+/** Whether this is a streaming completion for which the engine would not report usage. */
+export function lacksUsage(path: string, body: InferenceBody | undefined): boolean {
+  if (body?.stream !== true || !/\/completions\/?$/.test(path)) return false
+  const options = body.stream_options as { include_usage?: unknown } | null | undefined
   return options?.include_usage !== true
 }
 
-/** The same question, so that the engine counts the tokens of its stream. */
+/** Returns the request body with `stream_options.include_usage` set. */
 export function withUsage(body: Buffer): Buffer {
   const options = memberOf(body, 'stream_options')
   const isObject = options?.toString('utf8', 0, 1) === '{'
@@ -41,80 +41,85 @@ export function withUsage(body: Buffer): Buffer {
 
 export class Meter {
   readonly #promptBytes: number
-  readonly #isAdded: boolean
+  readonly #isUsageInjected: boolean
   readonly #hasText: boolean
-  /** Of a stream: the beginning of the next event. Else the last characters, in which `usage` may have begun. */
-  #rest = ''
+  /**
+   * For a stream, the start of the next event. Otherwise the last characters read, which may contain the start of
+   * `usage`.
+   */
+  #buffer = ''
   #bytes = 0
   #events = 0
-  #found: Partial<Tokens> = {}
+  #reported: Partial<Tokens> = {}
 
   /**
-   * @param isAdded whether the client itself has not asked for the usage
-   * @param hasText whether answers are text that a model writes, and no vectors, pictures or sounds
+   * @param isUsageInjected whether the gateway, not the client, requested the usage
+   * @param hasText whether the response is generated text, as opposed to embeddings, images or audio
    */
-  constructor(promptBytes: number, isAdded: boolean, hasText = true) {
+  constructor(promptBytes: number, isUsageInjected: boolean, hasText = true) {
     this.#promptBytes = promptBytes
-    this.#isAdded = isAdded
+    this.#isUsageInjected = isUsageInjected
     this.#hasText = hasText
   }
 
-  /** Takes a piece of an answer, and returns what the client gets of it. */
-  read(piece: Buffer, isStream: boolean): Buffer {
-    this.#bytes += piece.length
-    // One character for each byte, because a piece can end in the middle of a letter.
-    this.#rest += piece.toString('latin1')
+  /** Reads a chunk of the response, and returns the bytes to forward to the client. */
+  read(chunk: Buffer, isStream: boolean): Buffer {
+    this.#bytes += chunk.length
+    // Decode as latin1 (one character per byte), because a chunk can end inside a multi-byte character.
+    this.#buffer += chunk.toString('latin1')
     if (isStream) {
       const events = this.#takeEvents()
-      return this.#isAdded ? Buffer.from(events, 'latin1') : piece
+      return this.#isUsageInjected ? Buffer.from(events, 'latin1') : chunk
     }
-    this.#readUsage(this.#rest)
-    this.#rest = this.#rest.slice(-MAX_USAGE_CHARS)
-    return piece
+    this.#readUsage(this.#buffer)
+    this.#buffer = this.#buffer.slice(-MAX_USAGE_CHARS)
+    return chunk
   }
 
-  /** What is left of a stream at its end. */
+  /** Returns the bytes that are still buffered when a stream ends. */
   end(isStream: boolean): Buffer {
-    return Buffer.from(isStream && this.#isAdded ? this.#rest : '', 'latin1')
+    return Buffer.from(isStream && this.#isUsageInjected ? this.#buffer : '', 'latin1')
   }
 
-  /** What the engine said, or else an estimate by what has passed: most engines send one event for each token. */
+  /**
+   * The usage that the engine reported, or else an estimate from the data seen: most engines send one event per token.
+   */
   get tokens(): Tokens {
-    const { prompt, completion } = this.#found
+    const { prompt, completion } = this.#reported
     if (prompt !== undefined || completion !== undefined) return { prompt: prompt ?? 0, completion: completion ?? 0 }
     if (this.#bytes === 0) return { prompt: 0, completion: 0 }
-    const written = this.#events > 0 ? this.#events : Math.ceil(this.#bytes / CHARS_PER_TOKEN)
-    return { prompt: Math.ceil(this.#promptBytes / CHARS_PER_TOKEN), completion: this.#hasText ? written : 0 }
+    const generatedTokens = this.#events > 0 ? this.#events : Math.ceil(this.#bytes / CHARS_PER_TOKEN)
+    return { prompt: Math.ceil(this.#promptBytes / CHARS_PER_TOKEN), completion: this.#hasText ? generatedTokens : 0 }
   }
 
-  /** Takes all whole events, without the one that only the meter needs. */
+  /** Removes and returns all complete events, except the usage event that the gateway requested. */
   #takeEvents(): string {
-    let passed = ''
+    let output = ''
     let from = 0
-    for (const { index, 0: end } of this.#rest.matchAll(END_OF_EVENT)) {
-      const event = this.#rest.slice(from, index + end.length)
+    for (const { index, 0: end } of this.#buffer.matchAll(END_OF_EVENT)) {
+      const event = this.#buffer.slice(from, index + end.length)
       from = index + end.length
       const isUsage = this.#readUsage(event)
-      if (isUsage && this.#isAdded && NO_CHOICES.test(event)) continue
+      if (isUsage && this.#isUsageInjected && NO_CHOICES.test(event)) continue
       this.#events += 1
-      passed += event
+      output += event
     }
-    this.#rest = this.#rest.slice(from)
-    if (this.#rest.length < MAX_EVENT_CHARS) return passed
-    passed += this.#rest
-    this.#rest = ''
-    return passed
+    this.#buffer = this.#buffer.slice(from)
+    if (this.#buffer.length < MAX_EVENT_CHARS) return output
+    output += this.#buffer
+    this.#buffer = ''
+    return output
   }
 
   #readUsage(text: string): boolean {
     const at = text.search(USAGE)
     if (at < 0) return false
-    // The names are those of chat completions, and of the APIs for responses and messages.
+    // The field names of the Chat Completions, Responses and Messages APIs.
     const usage = text.slice(at, at + MAX_USAGE_CHARS)
     const prompt = /"(?:prompt|input)_tokens"\s*:\s*(\d+)\s*[,}]/.exec(usage)?.[1]
     const completion = /"(?:completion|output)_tokens"\s*:\s*(\d+)\s*[,}]/.exec(usage)?.[1]
-    if (prompt !== undefined) this.#found.prompt = Number(prompt)
-    if (completion !== undefined) this.#found.completion = Number(completion)
+    if (prompt !== undefined) this.#reported.prompt = Number(prompt)
+    if (completion !== undefined) this.#reported.completion = Number(completion)
     return prompt !== undefined || completion !== undefined
   }
 }

@@ -4,10 +4,10 @@ import { Pace } from './pace.ts'
 /** Answers so many lines in turns, as a batch that has the engine for itself. @param msFor one answer among so many */
 function learn(pace: Pace, lines: number, msFor: (together: number) => number, people?: number): number {
   for (let left = lines; left > 0; left--) {
-    const together = people === undefined ? pace.most : Math.max(people, pace.beside(people))
-    pace.note(together, msFor(together), 1)
+    const together = people === undefined ? pace.bestConcurrency : Math.max(people, pace.concurrencyAlongside(people))
+    pace.record(together, msFor(together), 1)
   }
-  return people === undefined ? pace.most : pace.beside(people)
+  return people === undefined ? pace.bestConcurrency : pace.concurrencyAlongside(people)
 }
 
 /** An engine that answers so many at one time, and lets the others wait. */

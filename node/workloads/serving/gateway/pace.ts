@@ -1,18 +1,20 @@
 /**
- * How quickly a replica answers by how many requests it has at one time. Some engines answer fifty together as soon as one, and
- * others one after the other. Nobody says which, so the lines of batches are the measure.
+ * Measures a replica's latency by concurrency. Some engines serve fifty requests as fast as one, and others serve them
+ * sequentially. Engines do not report which, so it is measured from batch requests.
  */
 
-/** Requests at one time are told apart by powers of two, up to 2 ** 10. */
+/** Concurrency is bucketed into levels by powers of two, up to 2 ** 10. */
 const LEVELS = 11
-/** Where a batch begins that has a replica for itself: 16. */
-const FIRST = 4
-/** Twice as many requests have to bring so much more, or they only wait in the engine. */
-const WORTH = 1.1
-/** People may wait so much longer because of a batch. */
-const SLOWER = 1.1
-/** After each answer, what is known of more requests at one time fades by this, so that it is measured again. */
-const FADING = 0.995
+/** The starting level of a batch that has a replica to itself: 16 concurrent requests. */
+const START_LEVEL = 4
+/** Doubling the concurrency must raise throughput by this factor. Otherwise the requests just queue in the engine. */
+const MIN_THROUGHPUT_GAIN = 1.1
+/** The factor by which a batch may slow down interactive requests. */
+const MAX_SLOWDOWN = 1.1
+/**
+ * After each response, the samples of higher levels decay by this factor, so that they are eventually measured again.
+ */
+const DECAY_FACTOR = 0.995
 
 interface Level {
   answers: number
@@ -24,63 +26,67 @@ export class Pace {
   readonly #levels: Level[] = Array.from({ length: LEVELS }, () => ({ answers: 0, tookMs: 0, tokens: 0 }))
 
   /**
-   * Counts an answer.
-   * @param together how many requests there were at one time, on average
-   * @param tokens that it had, since long answers take longer
+   * Records a response.
+   * @param concurrency the average concurrency during the request
+   * @param tokens its token count, since long responses take longer
    */
-  note(together: number, tookMs: number, tokens: number): void {
-    const at = levelOf(together)
-    const level = this.#levels[at] as Level
-    if (level.answers >= 8 * leastAnswers(at)) fade(level, 0.5)
+  record(concurrency: number, tookMs: number, tokens: number): void {
+    const levelIndex = levelOf(concurrency)
+    const level = this.#levels[levelIndex] as Level
+    if (level.answers >= 8 * minSamples(levelIndex)) decay(level, 0.5)
     level.answers += 1
     level.tookMs += tookMs
     level.tokens += Math.max(1, tokens)
-    for (const more of this.#levels.slice(at + 1)) fade(more, FADING)
+    for (const higherLevel of this.#levels.slice(levelIndex + 1)) decay(higherLevel, DECAY_FACTOR)
   }
 
-  /** How many requests at one time are answered the soonest altogether. */
-  get most(): number {
-    for (let at = FIRST; at < LEVELS; at++) {
-      const beforeMs = this.#msPerToken(at - 1)
-      const tookMs = this.#msPerToken(at)
-      if (tookMs === undefined) return 2 ** at
-      if (beforeMs !== undefined && 2 * beforeMs < WORTH * tookMs) return 2 ** (at - 1)
+  /** The concurrency with the best throughput. */
+  get bestConcurrency(): number {
+    for (let levelIndex = START_LEVEL; levelIndex < LEVELS; levelIndex++) {
+      const lowerLevelMs = this.#msPerToken(levelIndex - 1)
+      const tookMs = this.#msPerToken(levelIndex)
+      if (tookMs === undefined) return 2 ** levelIndex
+      if (lowerLevelMs !== undefined && 2 * lowerLevelMs < MIN_THROUGHPUT_GAIN * tookMs) return 2 ** (levelIndex - 1)
     }
     return 2 ** (LEVELS - 1)
   }
 
-  /** How many requests there may be at one time, with those of people, so that these hardly wait any longer. */
-  beside(people: number): number {
-    const known = this.#levels.flatMap((_, at) => (this.#msPerToken(at) === undefined ? [] : [at]))
-    const base = known.findLast((at) => at <= levelOf(people)) ?? known.find((at) => at <= levelOf(people + 1))
-    if (base === undefined) return people + 1
-    const mostMs = SLOWER * (this.#msPerToken(base) as number)
-    for (let at = base + 1; at < LEVELS; at++) {
-      const tookMs = this.#msPerToken(at)
-      if (tookMs === undefined) return 2 ** at
-      if (tookMs > mostMs) return 2 ** (at - 1)
+  /** The highest total concurrency, including the interactive requests, at which those are barely slowed down. */
+  concurrencyAlongside(interactiveCount: number): number {
+    const measuredLevels = this.#levels.flatMap((_, levelIndex) =>
+      this.#msPerToken(levelIndex) === undefined ? [] : [levelIndex]
+    )
+    const base =
+      measuredLevels.findLast((levelIndex) => levelIndex <= levelOf(interactiveCount)) ??
+      measuredLevels.find((levelIndex) => levelIndex <= levelOf(interactiveCount + 1))
+    if (base === undefined) return interactiveCount + 1
+    const maxMsPerToken = MAX_SLOWDOWN * (this.#msPerToken(base) as number)
+    for (let levelIndex = base + 1; levelIndex < LEVELS; levelIndex++) {
+      const tookMs = this.#msPerToken(levelIndex)
+      if (tookMs === undefined) return 2 ** levelIndex
+      if (tookMs > maxMsPerToken) return 2 ** (levelIndex - 1)
     }
     return 2 ** (LEVELS - 1)
   }
 
-  /** Undefined as long as there were too few answers. */
-  #msPerToken(at: number): number | undefined {
-    const { answers, tookMs, tokens } = this.#levels[at] as Level
-    return answers < leastAnswers(at) ? undefined : tookMs / tokens
+  /** Returns undefined until the level has enough samples. */
+  #msPerToken(levelIndex: number): number | undefined {
+    const { answers, tookMs, tokens } = this.#levels[levelIndex] as Level
+    return answers < minSamples(levelIndex) ? undefined : tookMs / tokens
   }
 }
 
-function levelOf(together: number): number {
-  return Math.min(LEVELS - 1, Math.round(Math.log2(Math.max(1, together))))
+function levelOf(concurrency: number): number {
+  return Math.min(LEVELS - 1, Math.round(Math.log2(Math.max(1, concurrency))))
 }
 
-/** How many answers say enough. */
-function leastAnswers(at: number): number {
-  return Math.max(4, 2 ** (at - 2))
+/** The number of samples needed for an estimate at this level. */
+function minSamples(levelIndex: number): number {
+  return Math.max(4, 2 ** (levelIndex - 2))
 }
 
-function fade(level: Level, by: number): void {
-  level.answers *= by
-  level.tookMs *= by
-  level.tokens *= by
+function decay(level: Level, factor: number): void {
+  level.answers *= factor
+  level.tookMs *= factor
+  level.tokens *= factor
 }

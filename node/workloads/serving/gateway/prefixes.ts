@@ -1,37 +1,37 @@
 /**
- * Remembers which replica last had a prompt with the same beginning. Engines keep what they computed for a beginning, so that
- * replica answers much sooner. The text is compared and not its tokens, which works with every engine.
+ * Remembers which replica last served a prompt with the same prefix. Engines cache prefixes, so that replica responds
+ * much faster. Prefixes are compared as text instead of tokens, which works with every engine.
  */
 import { hash } from 'node:crypto'
 import { RecentMap } from '../../../core/recent-map.ts'
 
 const BLOCK_CHARS = 256
-/** Longer prompts are compared by so many blocks. What follows hardly ever repeats. */
+/** Only this many blocks of a prompt are compared. The text after them rarely repeats. */
 const MAX_BLOCKS = 128
-const MAX_KNOWN = 50_000
+const MAX_PREFIXES = 50_000
 
 export class Prefixes {
-  /** By the digest of everything up to the end of a block: the replica's id. */
-  readonly #known = new RecentMap<string, string>(MAX_KNOWN)
+  /** Replica IDs, keyed by the digest of a prefix that ends at a block boundary. */
+  readonly #replicaByDigest = new RecentMap<string, string>(MAX_PREFIXES)
 
-  /** The replica that had the longest beginning of this text. */
+  /** The replica that served the longest matching prefix. */
   find(digests: readonly string[]): string | undefined {
-    const longest = digests.findLast((digest) => this.#known.has(digest))
-    return longest === undefined ? undefined : this.#known.get(longest)
+    const longest = digests.findLast((digest) => this.#replicaByDigest.has(digest))
+    return longest === undefined ? undefined : this.#replicaByDigest.get(longest)
   }
 
   remember(digests: readonly string[], replica: string): void {
-    for (const digest of digests) this.#known.set(digest, replica)
+    for (const digest of digests) this.#replicaByDigest.set(digest, replica)
   }
 }
 
-/** The digests of a text that is only read if somebody asks for them. */
-export function digestsLater(text: () => string): () => readonly string[] {
+/** Returns a function that reads the text and computes its digests on first use. */
+export function lazyDigests(text: () => string): () => readonly string[] {
   let digests: readonly string[] | undefined
   return () => (digests ??= digestsOf(text()))
 }
 
-/** A digest for each whole block of the text, of everything up to its end. */
+/** One digest per complete block, covering the text up to the end of that block. */
 export function digestsOf(text: string): string[] {
   const count = Math.min(MAX_BLOCKS, Math.floor(text.length / BLOCK_CHARS))
   const digests: string[] = []

@@ -1,27 +1,32 @@
-/** The body of a request: read whole, so that another replica can get it too, and understood as far as it matters here. */
+/**
+ * Reads and parses request bodies. A body is buffered in full, so that the request can be retried on another replica.
+ */
 import type { IncomingMessage } from 'node:http'
 import type { Refusal } from '../../base/api-errors.ts'
 import { eachPart } from './each-part.ts'
 import { withMember } from './json-member.ts'
-import type { Question } from './meter.ts'
+import type { InferenceBody } from './meter.ts'
 
-/** Enough for many pictures in a prompt, and for what OpenAI's own API takes. */
+/** Enough for many images in a prompt, and for anything that OpenAI's API accepts. */
 export const MAX_BODY_BYTES = 64 * 1024 * 1024
 const BRACE = 0x7b
 
-/** The whole body if it has come with the head, as most do. Undefined if more is to come. */
-export function bodyAtHand(req: IncomingMessage): Buffer | undefined {
+/** Returns the body if all of it arrived with the headers, as most do. Returns undefined if more data is pending. */
+export function readBufferedBody(req: IncomingMessage): Buffer | undefined {
   const { 'content-length': length = 0, 'transfer-encoding': encoding } = req.headers
   if (encoding !== undefined || Number(length) !== req.readableLength || req.readableLength > MAX_BODY_BYTES)
     return undefined
   const body = (req.read() as Buffer | null) ?? Buffer.alloc(0)
-  // Node waits for the end of this request before it takes the next one from the connection.
+  // Node does not read the connection's next request until this one has ended.
   req.resume()
   return body
 }
 
-/** Undefined if it is too large. It is read to its end all the same, because many clients look for an answer only then. */
-export async function bodyOf(req: IncomingMessage): Promise<Buffer | undefined> {
+/**
+ * Returns undefined if the body is too large. It is still drained, because many clients read the response only after
+ * sending everything.
+ */
+export async function readRequestBody(req: IncomingMessage): Promise<Buffer | undefined> {
   const parts: Buffer[] = []
   let size = 0
   await eachPart(req, (part) => {
@@ -36,32 +41,35 @@ function isForm({ headers }: IncomingMessage): boolean {
   return headers['content-type']?.startsWith('multipart/form-data') === true
 }
 
-/** Also without the header that says so: curl sends another one by itself. */
+/** Also detects JSON without its content type, since curl sends `application/x-www-form-urlencoded` by default. */
 function isJson({ headers: { 'content-type': type } }: IncomingMessage, body: Buffer): boolean {
   if (type?.startsWith('application/json') === true) return true
   return (type === undefined || type.startsWith('application/x-www-form-urlencoded')) && body[0] === BRACE
 }
 
-/** Where the field `model` of a form has its value. Forms come with recordings to transcribe, and with pictures. */
-function modelIn(form: Buffer): { start: number; end: number } | undefined {
+/** The byte range of the `model` value in a multipart form. Forms are used for audio transcription and images. */
+function findModelField(form: Buffer): { start: number; end: number } | undefined {
   const field = form.indexOf('form-data; name="model"')
-  const head = field < 0 ? -1 : form.indexOf('\r\n\r\n', field)
-  const end = head < 0 ? -1 : form.indexOf('\r\n--', head + 4)
-  return end < 0 ? undefined : { start: head + 4, end }
+  const headersEnd = field < 0 ? -1 : form.indexOf('\r\n\r\n', field)
+  const end = headersEnd < 0 ? -1 : form.indexOf('\r\n--', headersEnd + 4)
+  return end < 0 ? undefined : { start: headersEnd + 4, end }
 }
 
-/** The same question with another model. */
+/** Returns the request body with its model replaced. */
 export function withModel(req: IncomingMessage, body: Buffer, model: string): Buffer {
-  const place = isForm(req) ? modelIn(body) : undefined
-  if (place === undefined) return withMember(body, 'model', JSON.stringify(model))
-  return Buffer.concat([body.subarray(0, place.start), Buffer.from(model), body.subarray(place.end)])
+  const range = isForm(req) ? findModelField(body) : undefined
+  if (range === undefined) return withMember(body, 'model', JSON.stringify(model))
+  return Buffer.concat([body.subarray(0, range.start), Buffer.from(model), body.subarray(range.end)])
 }
 
-/** Undefined if it is no JSON object, for which `faultOf` has the reason. */
-export function questionOf(req: IncomingMessage, body: Buffer): Question | undefined {
+/**
+ * Parses the body. Returns undefined if it is neither a JSON object nor a form with a model. `invalidJsonError` reports
+ * invalid JSON.
+ */
+export function parseInferenceBody(req: IncomingMessage, body: Buffer): InferenceBody | undefined {
   if (isForm(req)) {
-    const place = modelIn(body)
-    return place && { model: body.toString('utf8', place.start, place.end) }
+    const range = findModelField(body)
+    return range && { model: body.toString('utf8', range.start, range.end) }
   }
   if (!isJson(req, body)) return undefined
   try {
@@ -75,7 +83,7 @@ export function questionOf(req: IncomingMessage, body: Buffer): Question | undef
 }
 
 /** The refusal for a body that should be JSON and cannot be parsed. */
-export function faultOf(req: IncomingMessage, body: Buffer): Refusal | undefined {
+export function invalidJsonError(req: IncomingMessage, body: Buffer): Refusal | undefined {
   if (body.length === 0 || !isJson(req, body)) return undefined
   try {
     JSON.parse(body.toString('utf8'))
@@ -85,13 +93,13 @@ export function faultOf(req: IncomingMessage, body: Buffer): Refusal | undefined
   }
 }
 
-/** The text that engines read first. */
-export function promptOf({ messages, prompt }: Question = {}): string {
+/** The request's prompt as text, for prefix matching. */
+export function promptOf({ messages, prompt }: InferenceBody = {}): string {
   if (messages !== undefined) return JSON.stringify(messages)
   return typeof prompt === 'string' ? prompt : ''
 }
 
-/** About how long the text of a question is, without pictures and recordings in it. */
+/** The approximate length of a request's text, excluding embedded images and audio. */
 export function textLengthOf(req: IncomingMessage, body: Buffer): number {
   if (isForm(req)) return 0
   let length = body.length

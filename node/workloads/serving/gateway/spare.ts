@@ -1,125 +1,133 @@
 /**
- * What a service can do besides answering people. Lines of batches get places at its replicas as long as hardly anybody waits for
- * them, and lose these places when somebody asks. A line that lost its place is asked again, so that costs no result.
+ * Schedules batch requests on a service's spare capacity. They get slots on replicas as long as they barely delay
+ * interactive requests, which preempt them. A preempted request is retried, so no result is lost.
  */
 import type { BatchView } from '../setup.ts'
-import { ShownBatches } from '../shown-batches.ts'
+import { BatchRegistry } from '../shown-batches.ts'
 import type { Backend, Limits } from './backend.ts'
 import { Pace } from './pace.ts'
 
-/** How often places are looked for while lines wait and nothing else happens. */
+/** How often to check for free slots while batch requests wait and nothing else happens. */
 const TICK_MS = 1000
 /** A replica is quiet once it has had no interactive request for the longest of the next three times. */
 const QUIET_MS = 2_000
 /** In multiples of the mean duration of a batch line. */
-const QUIET_LINES = 5
+const QUIET_DURATIONS = 5
 /** In multiples of the usual pause between two interactive requests. */
 const QUIET_PAUSES = 2
 /** Longer pauses count as this. */
 const MAX_PAUSE_MS = 10_000
-/** Weight of the last pause if it is shorter than those before. A longer one counts at once. */
+/** The smoothing weight of a pause that is shorter than the current estimate. A longer pause replaces the estimate. */
 const PAUSE_WEIGHT = 0.1
 /** A batch line runs without spare capacity once it has waited for the longer of the next two times. */
 const STARVED_MS = 60_000
 /** In multiples of the mean duration of a batch line. */
-const STARVED_LINES = 10
-/** Weight of the last line in the mean times of lines. */
-const LAST_WEIGHT = 0.1
-/** Another replica for batches has to work so many times as long as it takes to start. */
-const WORTH_STARTS = 4
+const STARVED_DURATIONS = 10
+/** The weight of the latest batch request in the moving averages of durations. */
+const DURATION_WEIGHT = 0.1
+/** An extra replica for batches must have work for this multiple of its startup time. */
+const MIN_WORK_TO_STARTUP_RATIO = 4
 
-/** The place of a line at a replica. */
-export interface Place {
+/** A batch request's slot on a replica. */
+export interface BatchSlot {
   backend: Backend
-  /** Aborts if somebody needs the place who waits for an answer. */
+  /** Aborts when an interactive request preempts the slot. */
   lost: AbortSignal
-  /** Gives the place back. @param tokens of the answer. Absent if there was none */
+  /**
+   * Releases the slot.
+   * @param tokens the response's token count. Absent if there was no response
+   */
   end: (tokens?: number) => void
 }
 
-interface Line {
+interface BatchRequest {
   backend: Backend
-  taken: AbortController
-  /** It waited for so long that it keeps its place. */
+  preemption: AbortController
+  /** Whether it was starved, and so cannot be preempted. */
   isFirm: boolean
 }
 
-interface Waiting {
+interface Waiter {
   ready: () => readonly Backend[]
-  resolve: (place: Place | undefined) => void
+  resolve: (place: BatchSlot | undefined) => void
 }
 
-/** What is known of a replica. */
-interface Known {
+/** Per-replica statistics. */
+interface ReplicaStats {
   pace: Pace
-  /** When somebody last waited for it. */
+  /** When an interactive request last started or ended on it. */
   askedAt: number
-  /** How long nobody usually waits between two questions. */
+  /** The usual pause between interactive requests. */
   pauseMs: number
 }
 
 export class Spare {
   readonly #limits: () => Limits
   readonly #now: () => number
-  readonly #batches = new ShownBatches()
-  readonly #known = new WeakMap<Backend, Known>()
-  /** The latest ones are the last. */
-  readonly #lines = new Set<Line>()
-  #waiting: Waiting[] = []
+  readonly #batches = new BatchRegistry()
+  readonly #statsByReplica = new WeakMap<Backend, ReplicaStats>()
+  /** The running batch requests, oldest first. */
+  readonly #running = new Set<BatchRequest>()
+  #waiting: Waiter[] = []
   #timer: NodeJS.Timeout | undefined
-  /** The mean time of a line, and what is left of it if the requests of a replica share their time. */
-  #lineMs = 0
-  #shareMs = 0
-  /** When a line last ended, or began to wait without others. */
-  #movedAt = 0
+  /** Moving averages of a batch request's duration, and of that duration divided by the replica's concurrency. */
+  #meanDurationMs = 0
+  #amortizedDurationMs = 0
+  /** When a batch request last finished, or the queue last became non-empty. */
+  #lastProgressAt = 0
   #replicas = 0
   #isClosed = false
 
-  /** @param now monotonic, ms */
+  /** @param now a monotonic clock, in ms */
   constructor(limits: () => Limits, now: () => number = () => performance.now()) {
     this.#limits = limits
     this.#now = now
   }
 
-  /** The batches under way. */
+  /** The batches in progress. */
   get batches(): BatchView[] {
     return this.#batches.all
   }
 
-  /** Counts a batch until the returned function is called. */
+  /** Registers a batch until the returned function is called. */
   join(batch: () => BatchView): () => void {
     return this.#batches.join(batch)
   }
 
   /**
-   * How many replicas the batches are worth: one, further ones that would work much longer than they take to start, and those that
-   * run while lines wait. One more if people leave no place at these.
-   * @param startMs how long a replica takes until it answers
+   * How many replicas the batches need: at least one, and more if each would work much longer than it takes to start.
+   * Running replicas are kept while batch requests wait, and one is added if interactive requests starve them.
+   * @param startMs a replica's startup time
    */
   replicas(startMs: number): number {
-    const left = this.batches.reduce((sum, { total, done, waits }) => sum + (waits === undefined ? total - done : 0), 0)
+    const remaining = this.batches.reduce(
+      (sum, { total, done, waits }) => sum + (waits === undefined ? total - done : 0),
+      0
+    )
     const running = this.#waiting[0]?.ready().length ?? 0
-    const worth = Math.floor((left * this.#shareMs) / (WORTH_STARTS * startMs))
+    const justifiedReplicas = Math.floor(
+      (remaining * this.#amortizedDurationMs) / (MIN_WORK_TO_STARTUP_RATIO * startMs)
+    )
     const kept = Math.min(running, this.#replicas)
-    this.#replicas = left === 0 ? 0 : Math.max(1, worth, kept, this.#isStarved ? running + 1 : 0)
+    this.#replicas = remaining === 0 ? 0 : Math.max(1, justifiedReplicas, kept, this.#isStarved ? running + 1 : 0)
     return this.#replicas
   }
 
   /**
-   * Resolves with a place for a line, or with undefined when the signal aborts or the service ends.
-   * @param ready the replicas that have its model
+   * Resolves with a slot for a batch request, or with undefined when the signal aborts or the service stops.
+   * @param ready returns the replicas that have the request's model
    */
-  async place(ready: () => readonly Backend[], signal: AbortSignal): Promise<Place | undefined> {
+  async place(ready: () => readonly Backend[], signal: AbortSignal): Promise<BatchSlot | undefined> {
     if (signal.aborted || this.#isClosed) return undefined
-    const { promise, resolve } = Promise.withResolvers<Place | undefined>()
-    const waiting = { ready, resolve }
+    const { promise, resolve } = Promise.withResolvers<BatchSlot | undefined>()
+    const waiter = { ready, resolve }
     const leave = (): void => {
-      this.#waiting = this.#waiting.filter((other) => other !== waiting)
+      this.#waiting = this.#waiting.filter((other) => other !== waiter)
       resolve(undefined)
     }
     signal.addEventListener('abort', leave, { once: true })
-    if (this.#waiting.length === 0) this.#movedAt = this.#now()
-    this.#waiting.push(waiting)
+    if (this.#waiting.length === 0) this.#lastProgressAt = this.#now()
+    this.#waiting.push(waiter)
     this.next()
     try {
       return await promise
@@ -128,107 +136,113 @@ export class Spare {
     }
   }
 
-  /** Nobody gets a place any more. */
+  /** Stops granting slots. */
   close(): void {
     this.#isClosed = true
     for (const { resolve } of this.#waiting.splice(0)) resolve(undefined)
     clearInterval(this.#timer)
   }
 
-  /** Gives free places to the lines that wait. To be called whenever there may be one. */
+  /** Assigns free slots to waiting batch requests. Call it whenever a slot may have become free. */
   next(): void {
-    if (this.#waiting.length > 0) this.#waiting = this.#waiting.filter((waiting) => !this.#give(waiting))
+    if (this.#waiting.length > 0) this.#waiting = this.#waiting.filter((waiter) => !this.#tryAssign(waiter))
     if (this.#waiting.length === 0) {
       clearInterval(this.#timer)
       this.#timer = undefined
     } else this.#timer ??= setInterval(() => this.next(), TICK_MS).unref()
   }
 
-  /** Somebody asks this replica and waits for the answer: the lines that were begun last make room. */
+  /** Called when an interactive request starts on this replica. Preempts the newest batch requests as needed. */
   came(backend: Backend): void {
-    const known = this.#of(backend)
-    const pauseMs = Number.isFinite(known.askedAt) ? Math.min(MAX_PAUSE_MS, this.#now() - known.askedAt) : 0
-    known.pauseMs = Math.max(pauseMs, known.pauseMs + PAUSE_WEIGHT * (pauseMs - known.pauseMs))
-    known.askedAt = this.#now()
+    const stats = this.#statsOf(backend)
+    const pauseMs = Number.isFinite(stats.askedAt) ? Math.min(MAX_PAUSE_MS, this.#now() - stats.askedAt) : 0
+    stats.pauseMs = Math.max(pauseMs, stats.pauseMs + PAUSE_WEIGHT * (pauseMs - stats.pauseMs))
+    stats.askedAt = this.#now()
     if (backend.load.lines === 0) return
-    const last = [...this.#lines].filter((line) => line.backend === backend && !line.isFirm).reverse()
-    for (const line of last.slice(0, Math.max(0, -this.#room(backend)))) {
-      this.#drop(line)
-      line.taken.abort()
+    const preemptible = [...this.#running].filter((request) => request.backend === backend && !request.isFirm).reverse()
+    for (const request of preemptible.slice(0, Math.max(0, -this.#freeSlots(backend)))) {
+      this.#releaseSlot(request)
+      request.preemption.abort()
     }
   }
 
-  /** The answer is complete. */
+  /** Called when an interactive request ends. */
   went(backend: Backend): void {
-    this.#of(backend).askedAt = this.#now()
+    this.#statsOf(backend).askedAt = this.#now()
     this.next()
   }
 
-  #give({ ready, resolve }: Waiting): boolean {
-    const backends = ready().toSorted((a, b) => a.load.underWay - b.load.underWay)
-    const free = backends.find((backend) => this.#room(backend) > 0)
+  #tryAssign({ ready, resolve }: Waiter): boolean {
+    const backends = ready().toSorted((a, b) => a.load.inFlightCount - b.load.inFlightCount)
+    const free = backends.find((backend) => this.#freeSlots(backend) > 0)
     const isFirm = free === undefined && this.#isStarved
     const backend = free ?? (isFirm ? backends[0] : undefined)
     if (backend === undefined) return false
-    resolve(this.#take({ backend, isFirm, taken: new AbortController() }))
+    resolve(this.#occupySlot({ backend, isFirm, preemption: new AbortController() }))
     return true
   }
 
-  #take(line: Line): Place {
-    const { load } = line.backend
-    this.#lines.add(line)
+  #occupySlot(request: BatchRequest): BatchSlot {
+    const { load } = request.backend
+    this.#running.add(request)
     load.lines += 1
     const beganAt = this.#now()
-    const before = load.underWay
+    const initialConcurrency = load.inFlightCount
     const end = (tokens?: number): void => {
-      const together = (before + load.underWay) / 2
-      if (!this.#drop(line)) return
-      if (tokens !== undefined) this.#ended(line.backend, this.#now() - beganAt, together, tokens)
+      const concurrency = (initialConcurrency + load.inFlightCount) / 2
+      if (!this.#releaseSlot(request)) return
+      if (tokens !== undefined) this.#recordCompletion(request.backend, this.#now() - beganAt, concurrency, tokens)
       this.next()
     }
-    return { backend: line.backend, lost: line.taken.signal, end }
+    return { backend: request.backend, lost: request.preemption.signal, end }
   }
 
-  /** @returns false if it has no place any more */
-  #drop(line: Line): boolean {
-    if (!this.#lines.delete(line)) return false
-    line.backend.load.lines -= 1
+  /** @returns false if the request no longer held a slot */
+  #releaseSlot(request: BatchRequest): boolean {
+    if (!this.#running.delete(request)) return false
+    request.backend.load.lines -= 1
     return true
   }
 
-  #ended(backend: Backend, tookMs: number, together: number, tokens: number): void {
-    this.#of(backend).pace.note(together, tookMs, tokens)
-    const meanOf = (before: number, last: number): number =>
-      before === 0 ? last : before + LAST_WEIGHT * (last - before)
-    this.#lineMs = meanOf(this.#lineMs, tookMs)
-    this.#shareMs = meanOf(this.#shareMs, tookMs / together)
-    this.#movedAt = this.#now()
+  #recordCompletion(backend: Backend, tookMs: number, concurrency: number, tokens: number): void {
+    this.#statsOf(backend).pace.record(concurrency, tookMs, tokens)
+    const movingAverage = (mean: number, sample: number): number =>
+      mean === 0 ? sample : mean + DURATION_WEIGHT * (sample - mean)
+    this.#meanDurationMs = movingAverage(this.#meanDurationMs, tookMs)
+    this.#amortizedDurationMs = movingAverage(this.#amortizedDurationMs, tookMs / concurrency)
+    this.#lastProgressAt = this.#now()
   }
 
-  /** For how many more lines a replica has a place. Negative if there are too many. */
-  #room(backend: Backend): number {
-    const { outstanding: people, underWay } = backend.load
+  /** How many more batch requests a replica can take. Negative if it has too many. */
+  #freeSlots(backend: Backend): number {
+    const { outstanding: interactiveCount, inFlightCount: underWay } = backend.load
     const { maxRequests, parallelRequests } = this.#limits()
-    const { pace, askedAt, pauseMs } = this.#of(backend)
-    const quietMs = Math.max(QUIET_MS, QUIET_LINES * this.#lineMs, QUIET_PAUSES * pauseMs)
-    const isQuiet = people === 0 && this.#now() - askedAt > quietMs
-    return Math.min(maxRequests, parallelRequests, isQuiet ? pace.most : pace.beside(people)) - underWay
-  }
-
-  get #isStarved(): boolean {
-    const waitedMs = this.#now() - this.#movedAt
+    const { pace, askedAt, pauseMs } = this.#statsOf(backend)
+    const quietMs = Math.max(QUIET_MS, QUIET_DURATIONS * this.#meanDurationMs, QUIET_PAUSES * pauseMs)
+    const isQuiet = interactiveCount === 0 && this.#now() - askedAt > quietMs
     return (
-      this.#waiting.length > 0 &&
-      waitedMs > Math.max(STARVED_MS, STARVED_LINES * this.#lineMs) &&
-      this.#lines.size === 0
+      Math.min(
+        maxRequests,
+        parallelRequests,
+        isQuiet ? pace.bestConcurrency : pace.concurrencyAlongside(interactiveCount)
+      ) - underWay
     )
   }
 
-  #of(backend: Backend): Known {
-    const known = this.#known.get(backend)
-    if (known !== undefined) return known
+  get #isStarved(): boolean {
+    const waitedMs = this.#now() - this.#lastProgressAt
+    return (
+      this.#waiting.length > 0 &&
+      waitedMs > Math.max(STARVED_MS, STARVED_DURATIONS * this.#meanDurationMs) &&
+      this.#running.size === 0
+    )
+  }
+
+  #statsOf(backend: Backend): ReplicaStats {
+    const stats = this.#statsByReplica.get(backend)
+    if (stats !== undefined) return stats
     const fresh = { pace: new Pace(), askedAt: Number.NEGATIVE_INFINITY, pauseMs: 0 }
-    this.#known.set(backend, fresh)
+    this.#statsByReplica.set(backend, fresh)
     return fresh
   }
 }

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { findTarget, type Served, tidied } from './target.ts'
+import { findTarget, type Served, normalizeUrl } from './target.ts'
 
 /** A service whose program says that it has these models, and the one that its user gave it. */
 function service(name: string, models: string[], given?: string): Served {
@@ -36,8 +36,8 @@ test('a service that is called like its model is named once', (t) => {
 
 test('a slash too many, from a base URL that ends in one, makes no other path', (t) => {
   for (const path of ['//v1/chat/completions', '/v1//chat/completions', '///v1///chat//completions'])
-    t.is(tidied(`${path}?a=//b`), '/v1/chat/completions?a=//b')
-  t.is(tidied('//chat//v1//models'), '/chat/v1/models')
-  t.is(tidied('//chat//get/http://host//a'), '/chat/get/http://host//a', 'the program of a service may need them')
-  for (const path of ['/', '/?a', '/v1/models/', '/chat/']) t.is(tidied(path), path)
+    t.is(normalizeUrl(`${path}?a=//b`), '/v1/chat/completions?a=//b')
+  t.is(normalizeUrl('//chat//v1//models'), '/chat/v1/models')
+  t.is(normalizeUrl('//chat//get/http://host//a'), '/chat/get/http://host//a', 'the program of a service may need them')
+  for (const path of ['/', '/?a', '/v1/models/', '/chat/']) t.is(normalizeUrl(path), path)
 })

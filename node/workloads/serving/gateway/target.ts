@@ -4,74 +4,85 @@ import { withSingleSlashes } from '../../../core/text/single-slashes.ts'
 import type { Guest } from '../guest.ts'
 import type { Backend } from './backend.ts'
 import type { Backends } from './forward.ts'
-import type { Question } from './meter.ts'
+import type { InferenceBody } from './meter.ts'
 
-/** A service as requests see it. */
+/** A service as the gateway sees it. */
 export interface Served extends Backends {
   name: string
-  /** The models that its replicas name. */
+  /** The models that its replicas report. */
   models: readonly string[]
-  /** Whether a user gave it the model of this name. Of other names only its program says so. */
+  /** Whether the user configured this model for the service. Other names are only claimed by its server. */
   isGiven: (model: string) => boolean
-  /** Another node has let this one use it, and nobody else. */
+  /** Whether it belongs to another node. Only this node was invited, so guests may not use it. */
   isJoined?: boolean
 }
 
 export interface Target {
   served: Served
-  /** The path for the program. */
+  /** The path to request from the replica. */
   path: string
-  /** Whether the model in the request is the name of the service, which its replicas may not know. */
+  /** Whether the request uses the service's name as its model, which the replicas may not recognize. */
   isNamed?: true
 }
 
-/** Those that somebody may use: the owner all, guests only what this node serves itself and their key opens. */
+/**
+ * The services that a caller may use. The owner may use all. A guest may use only this node's own services that their
+ * key allows.
+ */
 export function servicesFor(guest: Pick<Guest, 'mayUse'> | undefined, services: readonly Served[]): readonly Served[] {
   return guest === undefined
     ? services
     : services.filter(({ name, isJoined }) => isJoined !== true && guest.mayUse(name))
 }
 
-/** The first part of the path names the service, or in OpenAI's API the model. */
-export function findTarget(url: string, question: Question | undefined, services: readonly Served[]): Target | Refusal {
-  const [, first = ''] = url.split(/[/?]/, 2)
-  const byPath = services.find(({ name }) => name === first)
+/** The first path segment selects the service. For `/v1` paths, the request's model does. */
+export function findTarget(
+  url: string,
+  body: InferenceBody | undefined,
+  services: readonly Served[]
+): Target | Refusal {
+  const [, firstSegment = ''] = url.split(/[/?]/, 2)
+  const byPath = services.find(({ name }) => name === firstSegment)
   if (byPath !== undefined) {
-    const path = url.slice(first.length + 1).replace(/^(?!\/)/, '/')
-    return { served: byPath, path, ...(question?.model === byPath.name ? { isNamed: true } : {}) }
+    const path = url.slice(firstSegment.length + 1).replace(/^(?!\/)/, '/')
+    return { served: byPath, path, ...(body?.model === byPath.name ? { isNamed: true } : {}) }
   }
-  if (first !== 'v1') return unknownService(first, services)
-  const { model } = question ?? {}
-  const [only, ...others] = services
+  if (firstSegment !== 'v1') return unknownService(firstSegment, services)
+  const { model } = body ?? {}
+  const [firstService, ...others] = services
   if (model === undefined)
-    return only !== undefined && others.length === 0 ? { served: only, path: url } : unknownService('', services)
+    return firstService !== undefined && others.length === 0
+      ? { served: firstService, path: url }
+      : unknownService('', services)
   const byName = services.find(({ name }) => name === model)
   if (byName !== undefined) return { served: byName, path: url, isNamed: true }
-  const byModel = serviceWith(model, services)
+  const byModel = findByModel(model, services)
   if ('status' in byModel) return byModel
   const ready = (): Backend[] => byModel.ready().filter(({ models }) => models.includes(model))
   return { served: { ...byModel, ready }, path: url }
 }
 
 /**
- * A program can say any name, and would get the requests for the model of another service. So a name belongs to the service that
- * was given it, and otherwise to the only one that says it.
+ * A server can claim any model name, and could capture another service's requests. So a name resolves to the service
+ * that was configured with it, or else to the only service that claims it.
  */
-function serviceWith(model: string, services: readonly Served[]): Served | Refusal {
-  const given = services.filter((served) => served.isGiven(model))
-  const [found, ...others] = (given.length > 0 ? given : services).filter(({ models }) => models.includes(model))
+function findByModel(model: string, services: readonly Served[]): Served | Refusal {
+  const configured = services.filter((served) => served.isGiven(model))
+  const [found, ...others] = (configured.length > 0 ? configured : services).filter(({ models }) =>
+    models.includes(model)
+  )
   if (found === undefined) return unknownService(model, services)
-  if (given.length > 0 || others.length === 0) return found
+  if (configured.length > 0 || others.length === 0) return found
   const names = [found, ...others].map(({ name }) => name).join(', ')
   const message = `several services serve the model ${model}: name the service instead, which is one of ${names}`
   return { status: 400, code: 'model_ambiguous', message }
 }
 
 /**
- * The same URL without the slashes that clients add whose base URL ends in one. Those within the paths of programs that do not
- * speak OpenAI's API stay.
+ * Removes the duplicate slashes sent by clients whose base URL ends in a slash. Those inside the path of a server that
+ * is not OpenAI-compatible are kept.
  */
-export function tidied(url: string): string {
+export function normalizeUrl(url: string): string {
   const end = url.includes('?') ? url.indexOf('?') : url.length
   const path = url
     .slice(0, end)
@@ -80,15 +91,20 @@ export function tidied(url: string): string {
   return (/^(?:\/[^/]+)?\/v1\//.test(path) ? withSingleSlashes(path) : path) + url.slice(end)
 }
 
-/** The names by which services can be asked for, each once: a service is often called like its model. */
+/** All service and model names, deduplicated because a service is often named after its model. */
 export function namesOf(services: ReadonlyArray<Pick<Served, 'name' | 'models'>>): string[] {
   return [...new Set(services.flatMap(({ name, models }) => [name, ...models]))]
 }
 
-export function unknownService(asked: string, services: readonly Served[]): Refusal {
+export function unknownService(requestedName: string, services: readonly Served[]): Refusal {
   const names = namesOf(services)
-  const known =
+  const hint =
     names.length === 0 ? 'no service is running; start one with swarm serve' : `the services are ${names.join(', ')}`
-  const message = asked === '' ? `specify a model: ${known}` : `no service serves the model ${asked}: ${known}`
-  return { status: asked === '' ? 400 : 404, code: asked === '' ? 'model_missing' : 'model_not_found', message }
+  const message =
+    requestedName === '' ? `specify a model: ${hint}` : `no service serves the model ${requestedName}: ${hint}`
+  return {
+    status: requestedName === '' ? 400 : 404,
+    code: requestedName === '' ? 'model_missing' : 'model_not_found',
+    message
+  }
 }

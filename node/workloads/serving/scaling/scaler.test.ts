@@ -16,7 +16,7 @@ test('a new program is not idle before it has answered, however long its first s
   })
   const wantedAt = (at: number): number => {
     now = at
-    scaler.hurry()
+    scaler.decideNow()
     return scaler.wanted
   }
   scaler.wantOne()

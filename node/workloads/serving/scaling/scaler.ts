@@ -1,32 +1,32 @@
-/** Looks once a second at the requests of a service, and keeps the number of replicas that they need. */
+/** The autoscaler. Samples a service's load once a second, and decides how many replicas it needs. */
 import { rangeOf, type ServiceSetup } from '../setup.ts'
-import { type Decision, decideReplicas, DEFAULT_IDLE_MS, DEFAULT_TARGET_REQUESTS, SECONDS } from './scaling.ts'
+import { type Decision, decideReplicas, DEFAULT_IDLE_MS, DEFAULT_TARGET_REQUESTS, LOAD_WINDOW_S } from './scaling.ts'
 
 const TICK_MS = 1_000
 
 export interface ScalerOptions {
   plan: () => Pick<ServiceSetup, 'replicas' | 'targetRequests' | 'maxRequests' | 'idleMs' | 'hasAnswered'>
-  /** How many requests replicas had at one time, on average since the last call. */
+  /** The mean number of concurrent requests since the last call. */
   takeRequests: () => number
   /** Requests that wait because no replica is ready. */
   held: () => number
-  /** How long a replica takes until it answers. */
+  /** A replica's startup time. */
   startMs: () => number
-  /** How many replicas batches are worth. */
+  /** How many replicas the batches need. */
   forBatches: () => number
   /** The most replicas that the budget allows. */
   affordable: () => number
-  /** Monotonic, ms. */
+  /** A monotonic clock, in ms. */
   now: () => number
-  /** Called once a second, and when another number is wanted than `before`. */
-  onDecision: (decision: Decision, before: number) => void
+  /** Called after every decision, at least once a second. `before` is the previous target replica count. */
+  onDecision: (decision: Decision, previousWanted: number) => void
 }
 
 export class Scaler {
   readonly #options: ScalerOptions
-  /** In each of the last seconds. */
+  /** The mean concurrency in each of the last seconds. */
   #requests: number[] = []
-  #last: Decision = { wanted: 0, neededAt: [], reason: '' }
+  #lastDecision: Decision = { wanted: 0, neededAt: [], reason: '' }
   #timer: NodeJS.Timeout | undefined
 
   constructor(options: ScalerOptions) {
@@ -35,16 +35,16 @@ export class Scaler {
 
   get wanted(): number {
     const { min, max } = rangeOf(this.#options.plan())
-    return Math.min(max, this.#options.affordable(), Math.max(min, this.#last.wanted))
+    return Math.min(max, this.#options.affordable(), Math.max(min, this.#lastDecision.wanted))
   }
 
   get reason(): string {
-    return this.#last.reason
+    return this.#lastDecision.reason
   }
 
-  /** @param wanted how many replicas there are now */
+  /** @param wanted the current number of replicas */
   start(wanted: number): void {
-    this.#last = this.#keep(wanted, 'that many are already running')
+    this.#lastDecision = this.#keep(wanted, 'that many are already running')
     this.#timer ??= setInterval(() => this.#tick(), TICK_MS).unref()
   }
 
@@ -52,25 +52,25 @@ export class Scaler {
     clearInterval(this.#timer)
   }
 
-  /** A new or changed program is started at once, so that its user sees whether it runs. */
+  /** Requests at least one replica, so that the user sees right away whether a new or changed program runs. */
   wantOne(): void {
-    this.#last = this.#keep(Math.max(1, this.wanted), 'the program is new')
+    this.#lastDecision = this.#keep(Math.max(1, this.wanted), 'the program is new')
   }
 
-  /** So many replicas are wanted until they have been idle for long enough. */
+  /** A decision that keeps this many replicas until their idle timeout. */
   #keep(wanted: number, reason: string): Decision {
     const now = this.#options.now()
     return { wanted, neededAt: Array.from({ length: wanted }, () => now), reason }
   }
 
-  /** Decides at once, because a request waits. */
-  hurry(): void {
+  /** Decides immediately, because a request is waiting. */
+  decideNow(): void {
     this.#decide()
   }
 
   #tick(): void {
     const { takeRequests, held } = this.#options
-    this.#requests = [...this.#requests, takeRequests() + held()].slice(-SECONDS)
+    this.#requests = [...this.#requests, takeRequests() + held()].slice(-LOAD_WINDOW_S)
     this.#decide()
   }
 
@@ -78,16 +78,17 @@ export class Scaler {
     const { plan, held, startMs, forBatches, affordable, now, onDecision } = this.#options
     const { targetRequests = DEFAULT_TARGET_REQUESTS, maxRequests, idleMs = DEFAULT_IDLE_MS, hasAnswered } = plan()
     const { min, max } = rangeOf(plan())
-    // Its first start can take longer than the idle time, since all packages have to be installed.
-    const least = hasAnswered === true ? min : Math.min(max, Math.max(1, min))
-    const before = this.#last.wanted
-    this.#last = decideReplicas(
-      this.#last,
+    // Keep one replica until the service first responds: the first start installs all packages, and can outlast the
+    // idle timeout.
+    const effectiveMin = hasAnswered === true ? min : Math.min(max, Math.max(1, min))
+    const previousWanted = this.#lastDecision.wanted
+    this.#lastDecision = decideReplicas(
+      this.#lastDecision,
       {
         requests: this.#requests,
         held: held(),
         forBatches: forBatches(),
-        range: { min: least, max },
+        range: { min: effectiveMin, max },
         affordable: affordable(),
         targetRequests: Math.min(targetRequests, maxRequests),
         startMs: startMs(),
@@ -95,6 +96,6 @@ export class Scaler {
       },
       now()
     )
-    onDecision(this.#last, before)
+    onDecision(this.#lastDecision, previousWanted)
   }
 }

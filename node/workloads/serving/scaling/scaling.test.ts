@@ -1,5 +1,5 @@
 import test from 'ava'
-import { type Decision, decideReplicas, type Demand, SECONDS, type Scale } from './scaling.ts'
+import { type Decision, decideReplicas, type Demand, LOAD_WINDOW_S, type Scale } from './scaling.ts'
 
 const MINUTE_MS = 60_000
 const QUIET: Omit<Demand, 'requests'> = {
@@ -16,7 +16,7 @@ const QUIET: Omit<Demand, 'requests'> = {
 function follow(requests: number[], demand: Partial<Demand> = {}, replicas = 1): Decision[] {
   let last: Scale = { neededAt: Array.from({ length: replicas }, () => 0) }
   return requests.map((_, at) => {
-    const recent = requests.slice(Math.max(0, at + 1 - SECONDS), at + 1)
+    const recent = requests.slice(Math.max(0, at + 1 - LOAD_WINDOW_S), at + 1)
     const decision = decideReplicas(last, { ...QUIET, ...demand, requests: recent }, (at + 1) * 1000)
     last = decision
     return decision

@@ -1,4 +1,7 @@
-/** How many steps a round of `--sync local` takes on the CUDA mock, on loopback, while the script keeps the GPU busy. */
+/**
+ * How many training steps one synchronization round of `--sync local` takes while the script keeps the GPU busy. It
+ * runs on the CUDA mock, over loopback.
+ */
 import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
 import { whyNoMockCuda } from '../../../../testnet/gpu/cuda/mock.ts'
 import { Ranks } from '../../../../testnet/sync/ranks.ts'
@@ -30,7 +33,7 @@ export const bench: Bench = {
   run: async () => {
     using lab = await Ranks.open([], { mockCuda: true })
     const { ranks } = lab.start({ mode: 'local', script, env: { SWARM_SYNC_STEPS: '1..20' } })
-    const logs = await Promise.all(ranks.map(async (rank) => (await rank.ended()).log))
+    const logs = await Promise.all(ranks.map(async (rank) => (await rank.waitForExit()).log))
     const steps = /rounds of (\d+) steps/.exec(logs.join())?.[1]
     if (steps === undefined) throw new Error(`the training failed:\n${logs.join('\n')}`)
     return { local_round_steps_busy_gpu: [Number(steps)] }

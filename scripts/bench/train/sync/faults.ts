@@ -1,9 +1,12 @@
-/** The longest step of the survivors when one of three processes on loopback is killed, stopped or replaced. */
+/**
+ * The longest training step on the surviving ranks when one of three ranks on loopback is killed, suspended or
+ * replaced.
+ */
 import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
 import { Ranks, resultsOf } from '../../../../testnet/sync/ranks.ts'
 import type { Bench } from '../../bench.ts'
 
-/** The collective in every step, as the Transformers Trainer has one, makes each rank wait for all others. */
+/** Like the Transformers Trainer, the script runs a collective in every step, so each rank waits for all others. */
 const script = `
 import time, torch, torch.distributed as dist
 dist.init_process_group("gloo")
@@ -24,9 +27,9 @@ print("RESULT", max(after - before for before, after in zip(ends, ends[1:])))
 async function longestStep(lab: Ranks, signal: NodeJS.Signals, isReplaced = false): Promise<number[]> {
   const { ranks, replace } = lab.start({ mode: 'local', nodes: 3, script, env: { SWARM_SYNC_MIN_NODES: '2' } })
   const [first, ...others] = ranks
-  await first?.printed(/step 10/)
+  await first?.waitForOutput(/step 10/)
   first?.signal(signal)
-  if (isReplaced) await replace(0)[0]?.printed(/step 5/)
+  if (isReplaced) await replace(0)[0]?.waitForOutput(/step 5/)
   return [Math.max(...(await resultsOf<number>(others)))]
 }
 

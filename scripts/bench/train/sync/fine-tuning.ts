@@ -1,12 +1,12 @@
-/** Wall time to the same held-out loss in the example `slow-links`, whose README fixes the method. */
+/** The wall time to reach the same held-out loss in the `slow-links` example, whose README defines the method. */
 import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
-import { FOLDER, fineTuning, pretrain } from '../../../../testnet/examples/slow-links/example.ts'
+import { FOLDER, fineTuningArgs, pretrain } from '../../../../testnet/examples/slow-links/example.ts'
 import type { Bench } from '../../bench.ts'
 import { plot, type Run, TrainingTestnet } from './runs.ts'
 
 const PLOT = 'example-output/slow-links.svg'
 const BASELINE_STEPS = 240
-/** More than the baseline has, so that a ratio above 1 can be measured too. */
+/** More steps than the baseline, so that a ratio above 1 can be measured too. */
 const LOCAL_STEPS = 280
 
 /** The time of the first snapshot at or below the target. */
@@ -26,9 +26,9 @@ export const bench: Bench = {
   run: async (report) => {
     await pretrain(report)
     await using testnet = await TrainingTestnet.start(FOLDER, report)
-    const one = await testnet.train(1, 'ddp', fineTuning(BASELINE_STEPS))
-    const two = await testnet.train(2, 'local', fineTuning(LOCAL_STEPS))
-    const four = await testnet.train(4, 'local', fineTuning(LOCAL_STEPS))
+    const one = await testnet.train(1, 'ddp', fineTuningArgs(BASELINE_STEPS))
+    const two = await testnet.train(2, 'local', fineTuningArgs(LOCAL_STEPS))
+    const four = await testnet.train(4, 'local', fineTuningArgs(LOCAL_STEPS))
     plot(PLOT, 'Fine-tuning on links of 40 Mbit/s', [one, two, four])
     report(`wrote ${PLOT}`)
     const target = Math.min(...one.curve.map(([, loss]) => loss))

@@ -1,4 +1,4 @@
-/** Runs of a DDP script on real nodes behind emulated home links. */
+/** Runs a DDP script on real nodes behind emulated home connections. */
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runSwarm } from '../../../../testnet/examples/runner/command.ts'
@@ -17,36 +17,37 @@ export interface Run extends RankReport {
 
 type Report = (line: string) => void
 
-/** Four providers, and the project that they train. */
+/** A testnet of four providers, and the project to train on them. */
 export class TrainingTestnet {
-  readonly #world: BenchTestnet
+  readonly #benchNet: BenchTestnet
   readonly #project: string
   readonly #report: Report
 
   static async start(project: string, report: Report): Promise<TrainingTestnet> {
     await buildEnvironment(join(project, 'requirements.txt'), report, undefined, true)
-    const world = await startBenchTestnet({ providers: 4, cpus: 1, memoryMib: 2048, homes: HOME_LINKS })
-    const testnet = new TrainingTestnet(world, project, report)
+    const benchNet = await startBenchTestnet({ providers: 4, cpus: 1, memoryMib: 2048, homes: HOME_LINKS })
+    const testnet = new TrainingTestnet(benchNet, project, report)
     try {
-      // Members measure their links in their first job together, which is not the training's traffic.
+      // Run an idle job first. Members probe their links during their first job together, and that must not count as
+      // training traffic.
       const needs = ['--nodes', '4', '--ray', 'none', '--requirements', 'requirements.txt']
-      await testnet.#swarm(['run', ...needs, '-o', join(world.folder, 'idle'), '--', 'sleep', '40'], () => {})
+      await testnet.#swarm(['run', ...needs, '-o', join(benchNet.folder, 'idle'), '--', 'sleep', '40'], () => {})
       return testnet
     } catch (error) {
-      await world.down()
+      await benchNet.down()
       throw error
     }
   }
 
-  private constructor(world: BenchTestnet, project: string, report: Report) {
-    this.#world = world
+  private constructor(benchNet: BenchTestnet, project: string, report: Report) {
+    this.#benchNet = benchNet
     this.#project = project
     this.#report = report
   }
 
   async train(nodes: number, mode: string, program: readonly string[]): Promise<Run> {
     const name = nodes === 1 ? 'one provider' : `${mode === 'ddp' ? 'DDP' : mode} on ${nodes}`
-    const output = join(this.#world.folder, `${mode}-${nodes}`)
+    const output = join(this.#benchNet.folder, `${mode}-${nodes}`)
     await this.#swarm(withOutput(trainingArgs(nodes, mode, program), output), (line) => {
       if (/step \d*0\/|finished after|swarm: /.test(line)) this.#report(`${name}: ${line}`)
     })
@@ -60,12 +61,12 @@ export class TrainingTestnet {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#world.down()
+    await this.#benchNet.down()
   }
 
   async #swarm(args: readonly string[], onLine: Report): Promise<void> {
     const { signal } = new AbortController()
-    const command = { node: this.#world.requester, args, cwd: this.#project, env: {} }
+    const command = { node: this.#benchNet.requester, args, cwd: this.#project, env: {} }
     const { code, stdout, stderr } = await runSwarm({ ...command, onLine, signal, timeoutMs: 900_000 })
     if (code !== 0)
       throw new Error(`swarm ${args.join(' ')} exited with code ${code}:\n${(stdout + stderr).slice(-2000)}`)

@@ -1,4 +1,4 @@
-/** Time and traffic of a short training from scratch, on real nodes behind emulated home links. */
+/** The time and traffic of a short training run from scratch, on real nodes behind emulated home connections. */
 import { join } from 'node:path'
 import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
 import type { Bench } from '../../bench.ts'

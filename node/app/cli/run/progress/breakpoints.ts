@@ -1,4 +1,4 @@
-/** Opens a debugger prompt while a job is watched, once its log says that a process has stopped. */
+/** Opens a debugger prompt for a watched job when its log reports a breakpoint. */
 import { readFileSync } from 'node:fs'
 import { DEBUGGER_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { ApiClient } from '../../../http/client.ts'
@@ -16,12 +16,12 @@ export interface BreakpointOptions {
   steps: Steps
   /** The path of the node's API socket. Without it, breakpoints get no prompt. */
   socket?: string
-  /** Where the prompt goes while `--quiet` holds back `output`. */
+  /** Where the prompt goes when `--quiet` suppresses `output`. */
   terminal?: Output | undefined
 }
 
-/** Returns a function that takes a log piece by piece, and tells whether a piece announces a stop. */
-export function stopDetector(): (bytes: Uint8Array) => boolean {
+/** Returns a function that is fed the log in chunks, and returns true for a chunk that announces a breakpoint. */
+export function breakpointDetector(): (bytes: Uint8Array) => boolean {
   let tail = Buffer.alloc(0)
   return (bytes) => {
     const all = Buffer.concat([tail, bytes])
@@ -31,7 +31,7 @@ export function stopDetector(): (bytes: Uint8Array) => boolean {
 }
 
 export class Breakpoints {
-  /** Without the spinner while there is a prompt. */
+  /** The progress display, with its spinner hidden while a prompt is open. */
   readonly steps: Steps
   readonly #options: BreakpointOptions
   readonly #warned = new Set<string>()
@@ -44,19 +44,19 @@ export class Breakpoints {
     this.steps = { ...steps, now: (text) => steps.now(this.#session?.console.prompt.isOpen === true ? '' : text) }
   }
 
-  /** Lets `print` write lines without disturbing the prompt. */
-  above(print: () => void): void {
+  /** Calls `print`, which writes lines without disturbing the prompt. */
+  printAbove(print: () => void): void {
     if (this.#session === undefined) print()
     else this.#session.console.prompt.above(print)
   }
 
-  watching(printer: LogPrinter): LogPrinter {
-    const hasStop = stopDetector()
+  wrapLogPrinter(printer: LogPrinter): LogPrinter {
+    const announcesBreakpoint = breakpointDetector()
     return {
       end: printer.end,
       write: (bytes) => {
-        this.above(() => printer.write(bytes))
-        if (hasStop(bytes)) this.#attach().catch(this.#fail)
+        this.printAbove(() => printer.write(bytes))
+        if (announcesBreakpoint(bytes)) this.#attach().catch(this.#fail)
       }
     }
   }
@@ -84,7 +84,7 @@ export class Breakpoints {
       onError: this.#fail,
       onLeave: () => {
         this.close()
-        // The prompt has taken Ctrl+C as a key.
+        // The prompt read Ctrl+C as a key, so re-emit it as a signal.
         process.emit('SIGINT', 'SIGINT')
       }
     })
@@ -98,16 +98,19 @@ export class Breakpoints {
     if (this.#warned.has(text)) return
     this.#warned.add(text)
     steps.clear()
-    this.above(() => warn(terminal.err, text))
+    this.printAbove(() => warn(terminal.err, text))
   }
 }
 
-/** The kernel would suspend `swarm run … &` as soon as it used the keyboard. */
+/**
+ * Whether this process is a background job (`swarm run … &`), which the kernel would suspend if it read from the
+ * terminal.
+ */
 function isInBackground(): boolean {
   try {
     const stat = readFileSync('/proc/self/stat', 'utf8')
-    const [, , group, , , foreground] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-    return group !== foreground
+    const [, , processGroup, , , foregroundGroup] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+    return processGroup !== foregroundGroup
   } catch {
     return false
   }

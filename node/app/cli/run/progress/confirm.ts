@@ -1,84 +1,93 @@
-/** Asks at the terminal whether a plan shall be committed. Later attempts that cost no more are not asked about again. */
+/** Prompts the user to confirm a job's plan. Later attempts are accepted without a prompt if they cost no more. */
 import type { LogEvent } from '../../../../core/events/events.ts'
-import { answer, type ApiClient } from '../../../http/client.ts'
+import { responseJson, type ApiClient } from '../../../http/client.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import type { Sink } from '../../../terminal/output.ts'
 import { askWord, YES_NO } from '../../../terminal/question.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
 
-const EXPIRED = 'the bids have expired; requesting new bids'
+const BIDS_EXPIRED_TEXT = 'the bids have expired; requesting new bids'
 
-/** Asked before the wait: a provider keeps its units for 2 s for who has waited, which is too short for a question. */
-const MAY_START = 'Start the job when providers are available, without asking again?'
+/**
+ * Asked before the wait, because a provider reserves its units for a queued requester for only 2 s, too short for a
+ * prompt.
+ */
+const START_WHEN_FREE_PROMPT = 'Start the job when providers are available, without asking again?'
 
-/** A pool has no bids to show before its providers run. */
-const MAY_START_ON_POOL = 'Start the job when the pool is ready, without confirming its plan?'
+/** Asked in advance, because a pool has no bids to show until its providers are running. */
+const START_ON_POOL_PROMPT = 'Start the job when the pool is ready, without confirming its plan?'
 
-/** The user may be away when the wait is over, and plans expire. */
-const MAY_START_LATER = 'Start the job after that, without confirming its plan?'
+/** Asked in advance, because the user may be away when the wait ends, and plans expire. */
+const START_AFTER_JOBS_PROMPT = 'Start the job after that, without confirming its plan?'
 
 const ACCEPT_ALL = { accept: true, inAdvance: true }
 
-/** Handles one `job:submitted`, `job:planned` or `job:waiting` event. Aborting `over` withdraws the question. */
-export type Confirmer = (event: LogEvent, view: JobView, over: AbortSignal) => Promise<void>
+/** Handles one `job:submitted`, `job:planned` or `job:waiting` event. Aborting `over` cancels the prompt. */
+export type Confirmer = (event: LogEvent, view: JobView, signal: AbortSignal) => Promise<void>
 
-/** @param ask asks the user; replaced in tests */
+/** @param ask prompts the user; replaced in tests */
 export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask = askYesNo): Confirmer {
   /** The providers of the plans that the user accepted. */
   let accepted: PlanRow[] | undefined
-  /** Whether the job may start as soon as its wait is over. Undefined: not asked yet. */
+  /** Whether the job may start as soon as its wait ends. Undefined until the user has been asked. */
   let mayStart: boolean | undefined
-  /** Whether the node confirms the plans, so that the job starts even if this command is gone by then. */
-  let isLeftToNode = false
+  /** Whether the node confirms plans by itself, so that the job starts even if this command has exited. */
+  let isAutoConfirmed = false
   const param = { job }
-  const askInAdvance = async (question: string, over: AbortSignal, isConsent: boolean): Promise<void> => {
-    mayStart = await ask(sink, question, true, over, isConsent)
-    // Nodes up to 0.5.0 refuse this, and the command then confirms each plan itself.
-    if (mayStart) isLeftToNode = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
+  const askInAdvance = async (question: string, signal: AbortSignal, isConsent: boolean): Promise<void> => {
+    mayStart = await ask(sink, question, true, signal, isConsent)
+    // Nodes up to 0.5.0 reject this request, in which case this command confirms each plan itself.
+    if (mayStart) isAutoConfirmed = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
   }
-  return async (event, view, over) => {
+  return async (event, view, signal) => {
     if (event.event === 'job:submitted') {
-      if (view.waitsFor !== undefined) await askInAdvance(MAY_START_LATER, over, true)
+      if (view.waitsFor !== undefined) await askInAdvance(START_AFTER_JOBS_PROMPT, signal, true)
       return
     }
     if (event.event === 'job:waiting') {
       if (view.waiting === undefined || mayStart !== undefined) return
-      await askInAdvance(isPoolStarting(view.waiting) ? MAY_START_ON_POOL : MAY_START, over, false)
-      if (mayStart !== true && !over.aborted)
+      await askInAdvance(isPoolStarting(view.waiting) ? START_ON_POOL_PROMPT : START_WHEN_FREE_PROMPT, signal, false)
+      if (mayStart !== true && !signal.aborted)
         sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
       return
     }
-    if (isLeftToNode) return
-    // If the user took long to answer, there may be a newer plan by now, which has its own event.
+    if (isAutoConfirmed) return
+    // If the user was slow to answer, there may be a newer plan by now, which has its own event.
     if (view.phase !== 'planned' || event.attempt !== view.attempt) return
-    const rows = ((event['plan'] ?? []) as PlanRow[]).filter(isToConfirm)
+    const rows = ((event['plan'] ?? []) as PlanRow[]).filter(needsConfirmation)
     const accept =
       mayStart === true ||
       (accepted !== undefined && costsNoMore(rows, accepted)) ||
-      (await ask(sink, 'Run the job with this plan?', true, over))
-    if (over.aborted) return
+      (await ask(sink, 'Run the job with this plan?', true, signal))
+    if (signal.aborted) return
     if (accept) {
       accepted = [...(accepted ?? []), ...rows]
-      // Plans expire. The node would take the answer for its newest plan, which the user has not seen yet.
-      const { attempt } = await answer(client.jobs[':job'].$get({ param }))
-      if (attempt !== event.attempt) return sink.line(EXPIRED)
+      // The plan may have expired. The node would then apply the answer to a newer plan that the user has not seen.
+      const { attempt } = await responseJson(client.jobs[':job'].$get({ param }))
+      if (attempt !== event.attempt) return sink.line(BIDS_EXPIRED_TEXT)
     }
     try {
-      await answer(client.jobs[':job'].confirm.$post({ param, json: { accept } }))
+      await responseJson(client.jobs[':job'].confirm.$post({ param, json: { accept } }))
     } catch (error) {
       if ((error as { code?: unknown }).code !== 'ERR_NOT_CONFIRMABLE') throw error
-      sink.line(EXPIRED)
+      sink.line(BIDS_EXPIRED_TEXT)
     }
   }
 }
 
-/** Other rows can replace a member without another question, which matters if they cost money. */
-function isToConfirm({ role, payment }: PlanRow): boolean {
+/**
+ * Members always need confirmation. Spares can replace a member without another prompt, so they need it if they cost
+ * money.
+ */
+function needsConfirmation({ role, payment }: PlanRow): boolean {
   return role === 'member' || payment !== undefined
 }
 
-/** A price in one unit says nothing about another, and a yes to a spare is no yes to a member. */
+/**
+ * Whether earlier confirmations cover these rows. Prices are compared only within one currency, and accepting a spare
+ * does not cover a member.
+ */
 function costsNoMore(rows: readonly PlanRow[], accepted: readonly PlanRow[]): boolean {
   const covers = (earlier: PlanRow, row: PlanRow): boolean =>
     (earlier.role === 'member' || row.role !== 'member') &&
@@ -90,15 +99,17 @@ function costsNoMore(rows: readonly PlanRow[], accepted: readonly PlanRow[]): bo
 /**
  * Asks a yes-or-no question. Ctrl+C and Ctrl+D mean no.
  * @param fallback the answer if the user only presses Enter
- * @param over withdraws the question; the answer is a no then, and has no meaning
+ * @param signal cancels the prompt. The result is then false, and should be ignored.
  * @param isConsent see `askWord`
  */
 export async function askYesNo(
   sink: Sink,
   question: string,
   fallback: boolean,
-  over: AbortSignal,
+  signal: AbortSignal,
   isConsent = false
 ): Promise<boolean> {
-  return (await askWord(sink, `${question} [${fallback ? 'Y/n' : 'y/N'}]`, YES_NO, fallback, over, isConsent)) ?? false
+  return (
+    (await askWord(sink, `${question} [${fallback ? 'Y/n' : 'y/N'}]`, YES_NO, fallback, signal, isConsent)) ?? false
+  )
 }

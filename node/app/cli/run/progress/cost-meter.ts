@@ -1,6 +1,6 @@
-/** Adds a running job's cost to the line of its current activity. */
+/** Adds a running job's cost to the progress line. */
 import type { Cost } from '../../../../jobs/costs/job-cost.ts'
-import { costText, type Costing, rateText } from '../../../format/cost.ts'
+import { costText, type HasCost, rateText } from '../../../format/cost.ts'
 import type { Steps } from '../../../format/steps.ts'
 import { HOUR_MS } from '../../../format/units.ts'
 
@@ -12,7 +12,7 @@ export class CostMeter implements Disposable {
   readonly #timer = setInterval(() => this.#tick(), REDRAW_MS).unref()
   #activity = ''
   #cost: readonly Cost[] = []
-  #seenAt = 0
+  #costUpdatedAt = 0
 
   constructor(steps: Steps) {
     this.#inner = steps
@@ -27,10 +27,10 @@ export class CostMeter implements Disposable {
     this.steps = { ...steps, now, close }
   }
 
-  show(view: Costing): void {
+  show(view: HasCost): void {
     const wasRunning = this.#cost.length > 0
     this.#cost = rateText(view) === '' ? [] : (view.cost ?? [])
-    this.#seenAt = performance.now()
+    this.#costUpdatedAt = performance.now()
     if (wasRunning) this.#draw()
   }
 
@@ -42,9 +42,12 @@ export class CostMeter implements Disposable {
     if (this.#cost.length > 0) this.#draw()
   }
 
-  /** A quiet job has no events at which its state is read, so the cost is carried forward. */
+  /**
+   * Extrapolates the cost from the hourly rate, because the job's state is refreshed only on events, and a quiet job
+   * has none.
+   */
   #draw(): void {
-    const hours = (performance.now() - this.#seenAt) / HOUR_MS
+    const hours = (performance.now() - this.#costUpdatedAt) / HOUR_MS
     const cost = this.#cost.map((each) => ({
       ...each,
       spentMicro: each.spentMicro + Math.round(each.microPerHour * hours)

@@ -1,10 +1,10 @@
-/** Shows a job's wait for other jobs, and what ends it. */
+/** Reports on a job that is waiting for other jobs to finish, and lets the user cancel it. */
 import { SwarmError } from '../../../../../protocol/errors.ts'
 import { waitsForText } from '../../../../core/text/waits-for.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import type { Steps } from '../../../format/steps.ts'
 import { plain } from '../../../format/text.ts'
-import { answer, type ApiClient } from '../../../http/client.ts'
+import { responseJson, type ApiClient } from '../../../http/client.ts'
 import { type Output, warn } from '../../../terminal/output.ts'
 
 export interface DeferralOptions {
@@ -12,7 +12,7 @@ export interface DeferralOptions {
   job: string
   steps: Steps
   output: Output
-  /** Where warnings go while `--quiet` holds back the rest. */
+  /** Where warnings go when `--quiet` suppresses other output. */
   terminal?: Output | undefined
 }
 
@@ -38,19 +38,22 @@ export class Deferral {
     }
   }
 
-  /** Stops the job if it still waits for other jobs. Resolves with whether it did. */
+  /** Stops the job if it is still waiting for other jobs. Returns whether it was stopped. */
   async cancel(): Promise<boolean> {
     const { client, job, output } = this.#options
     const param = { job }
-    const { waitsFor } = await answer(client.jobs[':job'].$get({ param }))
+    const { waitsFor } = await responseJson(client.jobs[':job'].$get({ param }))
     if (waitsFor === undefined) return false
-    await answer(client.jobs[':job'].stop.$post({ param }))
+    await responseJson(client.jobs[':job'].stop.$post({ param }))
     output.err.line(`interrupted while waiting; job ${job} was canceled, and nothing was started`)
     return true
   }
 }
 
-/** A job that is refused after its wait fails with the error and exit code that its submission would get now. */
+/**
+ * If the node refused the job after its wait, throws the error that submitting it now would produce, with the same exit
+ * code.
+ */
 export function throwIfRefused({ refusal }: JobView): void {
   if (refusal !== undefined) throw new SwarmError('NodeError', refusal.code, refusal.message)
 }

@@ -1,33 +1,33 @@
-/** What stays of a job at its providers. */
+/** Reports whether a job's providers still hold its data. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type HolderView, isFinal } from '../../../../jobs/audit/holder.ts'
-import { answer, type ApiClient } from '../../../http/client.ts'
+import { responseJson, type ApiClient } from '../../../http/client.ts'
 import { deletionText } from '../../../format/deletion.ts'
 import { plain } from '../../../format/text.ts'
 
-const ANSWERS_MS = 10_000
+const CONFIRMATION_TIMEOUT_MS = 10_000
 const POLL_MS = 250
 
-/** Polls until no request is open, for a limited time. The node keeps asking afterwards. */
-export async function waitForAnswers<T extends { holders: HolderView[] }>(
+/** Polls until no deletion request is pending, or the timeout passes. The node keeps retrying afterwards. */
+export async function waitForDeletions<T extends { holders: HolderView[] }>(
   read: () => Promise<T>,
-  left?: AbortSignal
+  signal?: AbortSignal
 ): Promise<T> {
-  const deadline = performance.now() + ANSWERS_MS
+  const deadline = performance.now() + CONFIRMATION_TIMEOUT_MS
   for (;;) {
     const latest = await read()
-    const isOpen = latest.holders.some(({ deletion }) => deletion === 'open')
-    if (!isOpen || left?.aborted === true || performance.now() >= deadline) return latest
+    const isPending = latest.holders.some(({ deletion }) => deletion === 'open')
+    if (!isPending || signal?.aborted === true || performance.now() >= deadline) return latest
     await sleep(POLL_MS)
   }
 }
 
-/** Empty if the node does not answer, as one of an older version. No deletion is claimed then. */
+/** Returns no holders if the request fails, for example on an older node. No deletion is then reported. */
 export async function holdersOf(client: ApiClient, job: string): Promise<{ holders: HolderView[] }> {
-  return await answer(client.audit.jobs[':job'].$get({ param: { job } })).catch(() => ({ holders: [] }))
+  return await responseJson(client.audit.jobs[':job'].$get({ param: { job } })).catch(() => ({ holders: [] }))
 }
 
-/** The end of a run's closing line. */
+/** The note on data retention at the end of a run's final line. */
 export function retentionText(holders: readonly HolderView[]): string {
   if (holders.every(({ deletion }) => deletion === 'not-requested'))
     return 'providers keep the command and checkpoints for about 7 days, logs and cached data until evicted (see --forget)'

@@ -1,10 +1,10 @@
-/** Shows that a followed job is unreachable, and gives up on it if nobody is there to decide. */
+/** Reports that a followed job is unreachable, and gives up on it if there is no terminal where a user could decide. */
 import { NodeErrorCode } from '../../../../core/errors.ts'
-import { CANCELED_UNHEARD, unreachableText } from '../../../../core/text/unreachable.ts'
+import { CANCELED_WHILE_UNREACHABLE, unreachableText } from '../../../../core/text/unreachable.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import { hasTerminal } from '../../../connection/unreachable.ts'
 import type { Steps } from '../../../format/steps.ts'
-import { answer, type ApiClient, NodeAnswerError } from '../../../http/client.ts'
+import { responseJson, type ApiClient, NodeAnswerError } from '../../../http/client.ts'
 
 const REDRAW_MS = 1000
 
@@ -12,6 +12,7 @@ interface OutageOptions {
   client: ApiClient
   job: string
   steps: Steps
+  /** Whether this command submitted the job. */
   ownsJob?: boolean
 }
 
@@ -39,14 +40,17 @@ export class Outage implements Disposable {
     this.#timer = setInterval(() => steps.now(unreachableText(sinceAt)), REDRAW_MS).unref()
   }
 
-  /** @throws the node's error, if the job is another command's */
+  /**
+   * Without a terminal, cancels a job that has been unreachable for too long.
+   * @throws the node's error instead, if another command submitted the job
+   */
   async onOverdue(error: Error): Promise<void> {
     const { client, job, steps, ownsJob } = this.#options
     if (hasTerminal()) return
     if (ownsJob !== true) throw error
     this.hasCanceled = true
-    steps.note(`canceling ${job}: ${CANCELED_UNHEARD}; use --detach for a job that should outlast an outage`)
-    await answer(client.jobs[':job'].stop.$post({ param: { job } })).catch((failure: unknown) => {
+    steps.note(`canceling ${job}: ${CANCELED_WHILE_UNREACHABLE}; use --detach for a job that should outlast an outage`)
+    await responseJson(client.jobs[':job'].stop.$post({ param: { job } })).catch((failure: unknown) => {
       if (!(failure instanceof NodeAnswerError && failure.code === NodeErrorCode.jobNotRunning)) throw failure
     })
   }

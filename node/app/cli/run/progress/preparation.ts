@@ -1,4 +1,4 @@
-/** Without a terminal, prints what providers are preparing. A short preparation prints nothing. */
+/** Prints the providers' setup progress when there is no terminal. A short setup prints nothing. */
 import type { LogEvent } from '../../../../core/events/events.ts'
 import { preparingText } from '../../../../core/preparing.ts'
 import { plain } from '../../../format/text.ts'
@@ -6,14 +6,20 @@ import type { Sink } from '../../../terminal/output.ts'
 import type { Steps } from '../../../format/steps.ts'
 
 const INTERVAL_MS = 10_000
-/** An unchanged activity is repeated this often, so that a log shows that the job is alive. */
+/** An unchanged status is repeated this often, so that the log shows that the job is alive. */
 const REPEAT_MS = 60_000
-const ENDS = new Set(['job:started', 'job:withdrawing', 'job:attempt-failed', 'job:finishing', 'job:ended'])
+const PREPARATION_END_EVENTS = new Set([
+  'job:started',
+  'job:withdrawing',
+  'job:attempt-failed',
+  'job:finishing',
+  'job:ended'
+])
 
-/** Events come only when the activity changes, so a timer does the printing. */
+/** Events arrive only when the status changes, so printing is driven by a timer. */
 export function createPreparationPrinter(steps: Steps, sink: Sink): (event: LogEvent) => void {
   let timer: NodeJS.Timeout | undefined
-  let isOver = false
+  let isPreparationDone = false
   let text = ''
   let printed = { text, ageMs: 0 }
   const tick = (): void => {
@@ -23,13 +29,13 @@ export function createPreparationPrinter(steps: Steps, sink: Sink): (event: LogE
     steps.note(text)
   }
   return ({ event, line }) => {
-    if (event === 'job:committed') isOver = false
-    if (ENDS.has(event)) {
-      isOver = true
+    if (event === 'job:committed') isPreparationDone = false
+    if (PREPARATION_END_EVENTS.has(event)) {
+      isPreparationDone = true
       clearInterval(timer)
       timer = undefined
     }
-    if (sink.isTerminal || isOver || event !== 'job:preparing') return
+    if (sink.isTerminal || isPreparationDone || event !== 'job:preparing') return
     text = preparingText(plain(String(line)))
     timer ??= setInterval(tick, INTERVAL_MS).unref()
   }

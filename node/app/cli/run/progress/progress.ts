@@ -1,4 +1,7 @@
-/** Turns the events of a job into numbered steps. The event says when something happened, the job's state says to whom. */
+/**
+ * Renders a job's events as numbered progress steps. Times come from the events, and provider details from the job's
+ * current state.
+ */
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { refusalLabel } from '../../../../../protocol/market/refusal-words.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
@@ -15,7 +18,7 @@ import { heldLines } from './held.ts'
 import { outcomeText } from '../../../job-text/outcome.ts'
 import { relaxedText } from '../../../submit/job/packages.ts'
 import {
-  broughtBy,
+  dependencyKindOf,
   planNotes,
   type PlanRow,
   planTable,
@@ -24,16 +27,16 @@ import {
   withRelation
 } from '../../../job-text/plan.ts'
 import {
-  again,
-  connection,
-  leased,
-  memberLost,
+  retryText,
+  connectionText,
+  leasedText,
+  memberLostText,
   nameOf,
-  names,
+  memberNamesText,
   reason,
   relayOf,
-  roles,
-  memberChange
+  memberRolesText,
+  memberChangeText
 } from '../../../job-text/text.ts'
 import { funnelLine } from '../../../job-text/refusals.ts'
 import type { Steps } from '../../../format/steps.ts'
@@ -42,7 +45,7 @@ import { createPreparationPrinter } from './preparation.ts'
 import { scalarsText } from '../../../format/scalars.ts'
 import { currentPriceLines, type Priced } from '../../../job-text/prices.ts'
 
-/** Without a terminal, reports of the program are printed at most this often. */
+/** Without a terminal, the program's metrics are printed at most this often. */
 const REPORT_INTERVAL_MS = 10_000
 
 export interface ProgressContext {
@@ -50,30 +53,30 @@ export interface ProgressContext {
   sink: Sink
   /** Whether to print the plan's table too. */
   showPlan: boolean
-  /** Whether the job may start again after a loss. */
+  /** Whether the job may restart after losing a provider. */
   isElastic?: boolean
-  /** Whether the user is asked before the job starts. */
+  /** Whether the user is prompted before the job starts. */
   asks?: boolean | undefined
 }
 
 interface EventContext extends ProgressContext {
   /** The latest plan. */
   plan: readonly PlanRow[]
-  /** By pair of providers, the relay between them, or '' if they reach each other directly. */
+  /** The relay used by each pair of providers, or '' for a direct connection. */
   relayed: ReadonlyMap<string, string>
 }
 
-/** Returns a function that shows one event after the other. Its `view` is the job's current state. */
+/** Returns a function that displays each event in turn. Its `view` argument is the job's current state. */
 export function createProgress(context: ProgressContext): (event: LogEvent, view: JobView) => void {
   let plan: readonly PlanRow[] = []
   const report = createReporter(context.steps, context.sink)
   const showScalars = createScalarPrinter(context.steps, context.sink)
   const notePreparation = createPreparationPrinter(context.steps, context.sink)
-  let relaxedWhy: unknown
-  let trouble = ''
+  let relaxedReason: unknown
+  let lastUnresponsiveLine = ''
   let arePricesShown = false
-  /** What was said about the current wait, without its times. */
-  const waits = new Set<string>()
+  /** The topics already printed for the current wait. They exclude times, which change. */
+  const printedWaitTopics = new Set<string>()
   const relayed = new Map<string, string>()
   return (event, view) => {
     showScalars(event)
@@ -85,53 +88,54 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     }
     if (event.event === 'job:committed') relayed.clear()
     if (event.event === 'job:preparing' && / does not answer/.test(String(event['line']))) {
-      // A provider repeats what it is doing every few seconds.
+      // Skip duplicates: a provider repeats its status every few seconds.
       const line = plain(String(event['line']))
-      if (line !== trouble) context.steps.note(context.sink.colors.yellow((trouble = line)))
+      if (line !== lastUnresponsiveLine) context.steps.note(context.sink.colors.yellow((lastUnresponsiveLine = line)))
     } else notePreparation(event)
     if (event.event === 'job:relaxed') {
-      relaxedWhy = event['why']
+      relaxedReason = event['why']
       return context.steps.note(context.sink.colors.yellow(relaxedText(event)))
     }
-    // It was just told why the packages cannot be had.
-    if (event.event === 'job:attempt-failed' && event['detail'] === relaxedWhy) return context.steps.now('')
-    // A job that has to wait has no plan yet that would name its prices.
+    // Skip this failure: the `job:relaxed` note has just explained why the packages are unavailable.
+    if (event.event === 'job:attempt-failed' && event['detail'] === relaxedReason) return context.steps.now('')
+    // A queued job has no plan yet, so show its prices from this event.
     if (!arePricesShown && event['prices'] !== undefined && event.event !== 'job:planned')
       for (const line of currentPriceLines(event as Priced)) context.steps.note(line)
-    const shown = arePricesShown ? { ...event, prices: [] } : event
+    const eventToShow = arePricesShown ? { ...event, prices: [] } : event
     arePricesShown ||= event['prices'] !== undefined
-    if (event.event === 'job:waiting' || event.event === 'job:queue-moved') return showWaiting(context, waits, event)
-    if (event.event === 'job:offered' && waits.size > 0) {
-      // The same providers are asked again, which is nothing new, unless none of them is busy any more.
+    if (event.event === 'job:waiting' || event.event === 'job:queue-moved')
+      return showWaiting(context, printedWaitTopics, event)
+    if (event.event === 'job:offered' && printedWaitTopics.size > 0) {
+      // A queued job repeats its offer. Report that only if no provider is busy any more.
       if (view.waiting === undefined) context.steps.now('looking for a provider')
       return
     }
-    if (event.event === 'job:planned' || event.event === 'job:awarded') waits.clear()
+    if (event.event === 'job:planned' || event.event === 'job:awarded') printedWaitTopics.clear()
     const lastKey = planKey(plan)
-    // Only the first plan explains restarts. After a wait, it is not that of the first attempt.
+    // Mention restarts only with the first plan shown, which after a wait may belong to a later attempt.
     const isElastic = context.isElastic === true && plan.length === 0
     if (event.event === 'job:planned') plan = (event['plan'] ?? []) as PlanRow[]
     showEvent(
       { ...context, plan, relayed, isElastic, showPlan: context.showPlan && planKey(plan) !== lastKey },
-      shown,
+      eventToShow,
       view
     )
   }
 }
 
-function showWaiting({ steps, sink, asks }: ProgressContext, said: Set<string>, event: LogEvent): void {
+function showWaiting({ steps, sink, asks }: ProgressContext, printedTopics: Set<string>, event: LogEvent): void {
   const waiting = event as unknown as WaitingForBusy & { untilAt?: number }
   const text = waitingText(waiting, event.t)
-  // Jobs that queue behind this one are not worth another line.
+  // The topic includes only this job's queue position, so jobs that queue behind it cause no new line.
   const topic = `${poolWaitText(waiting)} ${waiting.queue?.place ?? ''}`
-  const isFirst = said.size === 0
-  const isNewTopic = !said.has(topic)
-  // A job that was overtaken returns to a place that it had before.
-  if (waiting.queue !== undefined) said.clear()
-  said.add(topic)
-  // A question follows on a terminal, over which nothing may be drawn.
+  const isFirst = printedTopics.size === 0
+  const isNewTopic = !printedTopics.has(topic)
+  // Forget earlier positions, since a job that is overtaken returns to one of them.
+  if (waiting.queue !== undefined) printedTopics.clear()
+  printedTopics.add(topic)
+  // A confirmation prompt follows, and the live status line must not draw over it.
   const isAsking = isFirst && asks === true
-  // The line of the current activity is too short for a pool's causes.
+  // A pool's reasons for waiting are too long for the live status line, so print them as a note.
   const isNote = isNewTopic && (isAsking || !sink.isTerminal || hasPoolCause(waiting))
   const brief = isPoolStarting(waiting) ? 'waiting for the pool' : 'waiting for a provider'
   steps.now(isAsking ? '' : hasPoolCause(waiting) ? brief : text)
@@ -142,38 +146,42 @@ function hasPoolCause({ pools = [] }: WaitingForBusy): boolean {
   return pools.some(({ pending, problem }) => (pending ?? problem) !== undefined)
 }
 
-/** `all 7 providers are busy; the job is queued and starts when one is free (waiting up to 10 min)` */
+/** For example: `all 7 providers are busy; the job is queued and starts when one is free (waiting up to 10 min)` */
 export function waitingText(waiting: WaitingForBusy & { untilAt?: number }, nowAt: number): string {
   const { untilAt } = waiting
   return `${plain(busyText(waiting))}${untilAt === undefined ? '' : ` (waiting up to ${duration(Math.max(0, untilAt - nowAt))})`}`
 }
 
-/** Shows what the program reports: on a terminal as the current activity, elsewhere as a line now and then. */
+/**
+ * Shows the metrics that the program reports: in the live status line on a terminal, and otherwise as periodic lines.
+ */
 export function createReporter(steps: Steps, sink: Sink): (event: LogEvent) => void {
-  let lineAt = -Infinity
+  let lastPrintedAt = -Infinity
   return (event) => {
     const text = metricsText(event as unknown as ProgressView)
     if (sink.isTerminal) return steps.now(text)
-    if (event.t - lineAt < REPORT_INTERVAL_MS) return
-    lineAt = event.t
+    if (event.t - lastPrintedAt < REPORT_INTERVAL_MS) return
+    lastPrintedAt = event.t
     steps.note(text)
   }
 }
 
-/** Shows logged scalars in the same way until the program reports, and prints their last values at the job's end. */
+/**
+ * Shows logged scalars in the same way, unless the program sends reports. Prints their final values when the job ends.
+ */
 function createScalarPrinter(steps: Steps, sink: Sink): (event: LogEvent) => void {
   let latest: LatestScalar[] = []
   let last: LogEvent | undefined
   let printed = { at: -Infinity, text: '' }
-  let reports = false
+  let hasReports = false
   const print = (at: number): void => {
     const text = scalarsText(latest)
     if (text !== printed.text) steps.note(text)
     printed = { at, text }
   }
   return (event) => {
-    reports ||= event.event === 'job:progress'
-    if (reports) return
+    hasReports ||= event.event === 'job:progress'
+    if (hasReports) return
     if (event.event === 'job:ended') print(event.t)
     if (event.event !== 'job:scalars') return
     const isSameSource = last?.attempt === event.attempt && last?.peer === event.peer
@@ -203,16 +211,16 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       )
       return steps.now('collecting bids')
     case 'job:planned':
-      return showPlan(context, event, view)
+      return printPlan(context, event, view)
     case 'job:awarded':
-      return steps.now(`reserving units on ${names(view)}`)
+      return steps.now(`reserving units on ${memberNamesText(view)}`)
     case 'job:granted':
     case 'job:committed':
-      return steps.now(`confirming leases with ${names(view)}`)
+      return steps.now(`confirming leases with ${memberNamesText(view)}`)
     case 'job:leased':
       steps.done(
         'lease',
-        `leased ${view.members.length} of ${count(view.funnel.bids, 'bidder')}: ${leased(view, plan)}`,
+        `leased ${view.members.length} of ${count(view.funnel.bids, 'bidder')}: ${leasedText(view, plan)}`,
         event.t
       )
       return steps.now(
@@ -224,7 +232,7 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       steps.now('')
       return steps.done(
         'start',
-        `${view.nodes > 1 ? `the providers are connected${connection(relayed)}` : 'the sandbox is ready'}; the program runs on ${roles(view)}`,
+        `${view.nodes > 1 ? `the providers are connected${connectionText(relayed)}` : 'the sandbox is ready'}; the program runs on ${memberRolesText(view)}`,
         event.t
       )
     case 'job:refused':
@@ -235,13 +243,13 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       return steps.now('aborting this attempt')
     case 'job:attempt-failed':
       steps.now('')
-      return warn(`attempt ${event.attempt} failed: ${reason(event)}${again(event)}`)
+      return warn(`attempt ${event.attempt} failed: ${reason(event)}${retryText(event)}`)
     case 'job:member-lost':
-      return warn(memberLost(event))
+      return warn(memberLostText(event))
     case 'job:lead-changed':
     case 'job:member-added':
     case 'job:member-joined':
-      return steps.note(memberChange(event))
+      return steps.note(memberChangeText(event))
     case 'job:held-up':
       return warn(heldUpText(event))
     case 'job:replacing':
@@ -295,7 +303,7 @@ function showOutcome({ steps, sink }: Pick<ProgressContext, 'steps' | 'sink'>, e
   )
 }
 
-function showPlan(
+function printPlan(
   { steps, sink, showPlan: isShown, isElastic, asks, plan: rows }: EventContext,
   event: LogEvent,
   view: JobView
@@ -308,18 +316,18 @@ function showPlan(
     event.t
   )
   for (const line of planNotes(event, rows, isElastic === true)) steps.note(line)
-  const brings = broughtBy(event)
-  if (brings !== undefined) steps.note(readinessLine(rows, brings))
-  // Without a question, only what is known is worth a line.
+  const environmentKind = dependencyKindOf(event)
+  if (environmentKind !== undefined) steps.note(readinessLine(rows, environmentKind))
+  // Unless the user is about to be prompted, print the time estimate only if there is one.
   if (asks === true || rows.some(({ expected }) => expected !== undefined)) steps.note(timeLine(rows))
   if (!isShown) return
-  for (const line of planTable(sink, rows, view.members, brings).split('\n')) steps.note(line)
+  for (const line of planTable(sink, rows, view.members, environmentKind).split('\n')) steps.note(line)
 }
 
 function paintOutcome({ colors }: Sink, view: JobView, at: number): string {
   const { outcome, startedAt } = view
   if (outcome === undefined) return ''
   const paint = outcome.cause === 'succeeded' ? colors.green : colors.red
-  const took = startedAt === undefined ? '' : colors.dim(`  after ${duration(Math.max(0, at - startedAt))}`)
-  return `${paint(outcomeText(view, outcome))}${took}`
+  const durationText = startedAt === undefined ? '' : colors.dim(`  after ${duration(Math.max(0, at - startedAt))}`)
+  return `${paint(outcomeText(view, outcome))}${durationText}`
 }

@@ -1,5 +1,8 @@
-/** Shows a job until it ends, for `swarm run` and `swarm job wait`. After Ctrl+C a job that was offered continues. */
-import { answer, type ApiClient } from '../../../http/client.ts'
+/**
+ * Displays a job until it ends, for `swarm run` and `swarm job wait`. After Ctrl+C, a job that has been offered keeps
+ * running.
+ */
+import { responseJson, type ApiClient } from '../../../http/client.ts'
 import type { ReceiptJson } from '../../../schema/receipts.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobResult, JobView } from '../../../../jobs/job.ts'
@@ -10,7 +13,7 @@ import { type Output, printJson, type Sink } from '../../../terminal/output.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
 import { createConfirmer } from './confirm.ts'
 import { Deferral, throwIfRefused } from './deferral.ts'
-import { deletionLines, holdersOf, retentionText, waitForAnswers } from './deletion.ts'
+import { deletionLines, holdersOf, retentionText, waitForDeletions } from './deletion.ts'
 import { followJob } from './follow.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
 import { exitCodeOf, exitNameOf, hasRun, outcomeText } from '../../../job-text/outcome.ts'
@@ -23,10 +26,10 @@ import {
   missingOutputs,
   printDifferences,
   printJobFailure,
-  printJobGoesOn,
+  printJobDetached,
   printLeftBehind,
   printMissingOutputs,
-  resultPlace
+  resultLocationText
 } from '../../../job-text/summary.ts'
 import { exampleCounts, printExampleCounts } from '../../../job-text/example-counts.ts'
 import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished-adapter.ts'
@@ -43,30 +46,33 @@ export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'termin
   left: AbortSignal
   /** Events from this time on are shown; 0 for all. */
   sinceAt: number
-  /** Whether to ask before the plan is committed. */
+  /** Whether to prompt for confirmation before the plan is committed. */
   asks: boolean
   /** Whether this command submitted the job. Without a terminal, it then cancels a job that stays unreachable. */
   ownsJob?: boolean
-  /** What the job asks for, if known. Needed for advice if no provider takes it. */
+  /** The job's requirements, if known. Used for advice if no provider accepts it. */
   needs?: Submission['needs']
   /** Whether the program's log is shown. Default: true. */
   showsLog?: boolean
-  /** Whether the log is printed as the program wrote it. Default: with the provider before each line. */
+  /** Whether to print the log exactly as the program wrote it. By default, each line is prefixed with its provider. */
   isRawLog?: boolean
-  /** Gets the program's stderr, if the job was submitted with `marksStderr`, and final warnings. Only with `isRawLog`. */
+  /**
+   * Receives the final warnings, and the program's stderr if the job was submitted with `marksStderr`. Used only with
+   * `isRawLog`.
+   */
   stderr?: Sink | undefined
   /** Called after an event was shown. */
   onEvent?: (event: LogEvent, view: JobView) => void
-  /** Called if the user leaves, and resolves with the exit code. Default: says how to return to the job. */
+  /** Called when the user detaches, and resolves with the exit code. The default prints how to reattach. */
   onLeft?: () => Promise<number>
 }
 
-/** Events with a question for the user. */
-const ASKED_ABOUT: ReadonlySet<string> = new Set(['job:submitted', 'job:planned', 'job:waiting'])
+/** The events that may trigger a confirmation prompt. */
+const PROMPT_EVENTS: ReadonlySet<string> = new Set(['job:submitted', 'job:planned', 'job:waiting'])
 
 /** Resolves with the exit code of the program, or with one of Swarm's own. */
 export async function watchJob(options: WatchOptions): Promise<number> {
-  const { client, output, job, left, sinceAt } = options
+  const { client, output, job, left: interruptSignal, sinceAt } = options
   const breakpoints = new Breakpoints(options)
   using meter = new CostMeter(breakpoints.steps)
   const { steps } = meter
@@ -76,14 +82,15 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
   let latest: JobView | undefined
   const logSink = output.json ? output.err : output.out
-  const cleared = { ...logSink, line: (text?: string) => (steps.clear(), logSink.line(text)) }
+  const clearingSink = { ...logSink, line: (text?: string) => (steps.clear(), logSink.line(text)) }
   const hasRanks = options.needs?.perNode === true
-  // A terminal is not handed a stranger's control sequences.
-  const asWritten = (sink: Sink): LogPrinter =>
+  // On a terminal, strip control sequences, since the log is untrusted.
+  const rawPrinter = (sink: Sink): LogPrinter =>
     sink.isTerminal ? logPrinter(sink, () => [], 'unlabelled') : programOutput(sink, output.err, hasRanks)
   const { stderr } = options
-  const merged = options.isRawLog === true ? asWritten(cleared) : jobLogPrinter(cleared, () => latest, 'labelled')
-  const printer = stderr === undefined ? merged : byStream(merged, asWritten(stderr), hasRanks)
+  const merged =
+    options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, 'labelled')
+  const printer = stderr === undefined ? merged : byStream(merged, rawPrinter(stderr), hasRanks)
   const deferral = new Deferral({ ...options, steps })
   using outage = new Outage({ ...options, steps })
   try {
@@ -91,8 +98,8 @@ export async function watchJob(options: WatchOptions): Promise<number> {
       client,
       job,
       sinceAt,
-      signal: left,
-      log: options.showsLog === false ? undefined : breakpoints.watching(printer),
+      signal: interruptSignal,
+      log: options.showsLog === false ? undefined : breakpoints.wrapLogPrinter(printer),
       marks: stderr !== undefined,
       onView: (view) => {
         latest = view
@@ -101,9 +108,9 @@ export async function watchJob(options: WatchOptions): Promise<number> {
         deferral.show(view)
       },
       onOverdue: (error) => outage.onOverdue(error),
-      onEvent: async (event, view, over) => {
-        breakpoints.above(() => progress(event, view))
-        if (ASKED_ABOUT.has(event.event) && options.asks) await confirm(event, view, over)
+      onEvent: async (event, view, promptSignal) => {
+        breakpoints.printAbove(() => progress(event, view))
+        if (PROMPT_EVENTS.has(event.event) && options.asks) await confirm(event, view, promptSignal)
         options.onEvent?.(event, view)
       }
     }).finally(() => breakpoints.close())
@@ -111,12 +118,12 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     throwIfRefused(view)
     return await printEnd(options, view, outage.hasCanceled)
   } catch (error) {
-    if (!left.aborted) throw error
+    if (!interruptSignal.aborted) throw error
     steps.close()
     output.err.line()
-    if (options.ownsJob === true && isCtrlC(left) && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
+    if (options.ownsJob === true && isCtrlC(interruptSignal) && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
     if (options.onLeft !== undefined) return await options.onLeft()
-    printJobGoesOn(output.err, job)
+    printJobDetached(output.err, job)
     if (output.json) printJson(output, { job, output: latest?.output, detached: true })
     return INTERRUPT_EXIT_CODE
   } finally {
@@ -125,25 +132,29 @@ export async function watchJob(options: WatchOptions): Promise<number> {
 }
 
 /** Prints the result, the receipts and any failure. */
-async function printEnd(options: WatchOptions, ended: JobView, isGivenUp: boolean): Promise<number> {
+async function printEnd(options: WatchOptions, endedView: JobView, wasCanceledAsUnreachable: boolean): Promise<number> {
   const { client, output, steps, job } = options
-  const { outcome } = ended
+  const { outcome } = endedView
   if (outcome === undefined) throw new Error(`${job} ended without an outcome`)
   const param = { job }
-  const result = await answer(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
-  const { receipts, view: latest } = await answer(client.jobs[':job'].story.$get({ param }))
-  // A receipt can arrive after the end.
-  const view = { ...ended, cost: latest.cost }
-  const { holders } = await waitForAnswers(async () => await holdersOf(client, job), options.left)
+  const result = await responseJson(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
+  const { receipts, view: latest } = await responseJson(client.jobs[':job'].story.$get({ param }))
+  // Use the latest cost, since a receipt can arrive after the job has ended.
+  const view = { ...endedView, cost: latest.cost }
+  const { holders } = await waitForDeletions(async () => await holdersOf(client, job), options.left)
   const deletion = deletionLines(holders)
   const started = view.startedAt !== undefined
   const missing = hasRun(view) ? missingOutputs(result) : []
-  // If the job failed, the exit code of that failure is more important.
+  // If the job failed, its own exit code takes precedence.
   const isBadResult = missing.length > 0 && outcome.cause === EndCause.succeeded
-  // A script must see a lost provider, and not a stop that it never asked for.
-  const judged = isGivenUp && outcome.cause === EndCause.stopped ? { ...outcome, cause: EndCause.driverLost } : outcome
-  const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(judged, started)
-  const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(judged, started)
+  // If this command canceled an unreachable job, report a lost provider, not a stop that the calling script never
+  // requested.
+  const effectiveOutcome =
+    wasCanceledAsUnreachable && outcome.cause === EndCause.stopped
+      ? { ...outcome, cause: EndCause.driverLost }
+      : outcome
+  const exitCode = isBadResult ? ExitCode.badResult : exitCodeOf(effectiveOutcome, started)
+  const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(effectiveOutcome, started)
   const unfinished = await unfinishedAdapter(view, result)
   const examples = await exampleCounts(view, result)
   const { err } = output
@@ -161,7 +172,7 @@ async function printEnd(options: WatchOptions, ended: JobView, isGivenUp: boolea
       ...(deletion === '' ? {} : { holders })
     })
   steps.now('')
-  if (started) showReturned(steps, view, result, receipts)
+  if (started) showResultSteps(steps, view, result, receipts)
   const paint = outcome.cause === EndCause.succeeded ? err.colors.green : err.colors.red
   const end = started ? `${paint(causeText(outcome))}; ${retentionText(holders)}` : paint(outcomeText(view, outcome))
   steps.done('done', end, view.endedAt)
@@ -175,14 +186,14 @@ async function printEnd(options: WatchOptions, ended: JobView, isGivenUp: boolea
   return exitCode
 }
 
-function showReturned(
+function showResultSteps(
   steps: Steps,
   { endedAt }: JobView,
   result: JobResult | undefined,
   receipts: readonly ReceiptJson[]
 ): void {
   const present = result?.providers.filter(({ missing }) => !missing).length ?? 0
-  const all = (result?.providers.length ?? 0) + (result?.dropped?.length ?? 0)
+  const total = (result?.providers.length ?? 0) + (result?.dropped?.length ?? 0)
   steps.done(
     'result',
     result === undefined
@@ -191,7 +202,7 @@ function showReturned(
         ? `the result is ${result.upload === undefined ? 'stored on its provider' : 'in the bucket'}; the log is in ${result.output}`
         : present === 0
           ? `no files were downloaded; the log is in ${result.output}`
-          : `results from ${present} of ${all} providers are in ${resultPlace(result)}`,
+          : `results from ${present} of ${total} providers are in ${resultLocationText(result)}`,
     endedAt
   )
   const signed = receipts.filter(({ signed }) => signed === 'both').length

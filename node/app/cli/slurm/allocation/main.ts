@@ -1,2 +1,5 @@
-/** The command of a batch script. It cannot move: stored pools and queued allocations name this path after an update. */
+/**
+ * The entry point that Slurm batch scripts run. Do not move this file: saved pools and queued allocations still refer
+ * to its path after an update.
+ */
 import '../../../daemon/slurm/main.ts'

@@ -1,4 +1,4 @@
-/** Notices when the directory of a job's download was removed, and a later job's result has taken its path. */
+/** Detects when a job's download directory was removed and a later job's result now occupies its path. */
 import type { JobId } from '../../../../../protocol/messages/messages.ts'
 import type { History } from '../../../history/history.ts'
 
@@ -8,12 +8,12 @@ export async function replacedBy(
   job: JobId,
   folders: readonly string[]
 ): Promise<JobId | undefined> {
-  let later: JobId | undefined
-  for await (const slice of history.newestFirst())
-    for (const { view, record } of slice) {
-      if (view.job === job) return later
-      if (record?.unpacked.some(({ folder }) => folder !== '' && folders.includes(folder))) later ??= view.job
+  let laterJob: JobId | undefined
+  for await (const batch of history.newestFirst())
+    for (const { view, record } of batch) {
+      if (view.job === job) return laterJob
+      if (record?.unpacked.some(({ folder }) => folder !== '' && folders.includes(folder))) laterJob ??= view.job
     }
-  // The job has only just ended.
+  // The job ended so recently that it is not in the history yet.
   return undefined
 }

@@ -12,7 +12,7 @@ import { resultOwner } from '../../../../files/transfer/output-fetcher.ts'
 import {
   copyFresh,
   fillFresh,
-  numberOf,
+  logNumberOf,
   outputFolderName,
   placeLog,
   unpackFresh
@@ -25,28 +25,28 @@ import { failedDownload } from './stored-result.ts'
 type ResultParts = Pick<NodeParts, 'files' | 'blobs' | 'bulk' | 'stopping' | 'trail' | 'clock' | 'history'>
 
 /**
- * @param elsewhere a folder into which everything is unpacked once more, with a copy of the log
- * @param projects the directories whose later uploads must not contain that folder
+ * @param copyDir a folder in which to unpack another copy of the outputs and the log
+ * @param projects working directories whose future uploads must exclude that folder
  */
 export async function jobResult(
   view: JobView,
   outcome: Outcome,
   record: JobRecord | undefined,
   parts: ResultParts,
-  elsewhere?: string,
+  copyDir?: string,
   projects: readonly string[] = []
 ): Promise<JobResult> {
   const { job, output } = view
   const { unpacked = [], logName = LOG_NAME } = record ?? {}
-  const here = { log: join(output, logName), providers: unpacked.map(rowOf) }
+  const original = { log: join(output, logName), providers: unpacked.map(providerOutputOf) }
   const { log, providers } =
-    elsewhere === undefined ? here : await unpackElsewhere(job, record, parts, elsewhere, here.log, projects)
+    copyDir === undefined ? original : await unpackCopy(job, record, parts, copyDir, original.log, projects)
   const lost = lostOutputs(view, outcome, providers)
   const dropped = droppedOutputs(view, outcome, providers)
   return {
     job,
     outcome,
-    output: elsewhere ?? output,
+    output: copyDir ?? output,
     log,
     providers: [...providers, ...lost],
     ...(dropped.length > 0 && { dropped })
@@ -54,25 +54,25 @@ export async function jobResult(
 }
 
 /** Whether all outputs of a successful job were delivered. */
-export function isWhole(view: JobView, record: JobRecord | undefined): boolean {
+export function isResultComplete(view: JobView, record: JobRecord | undefined): boolean {
   if (record?.upload?.problem !== undefined) return false
-  const present = (record?.unpacked ?? []).map(rowOf)
+  const present = (record?.unpacked ?? []).map(providerOutputOf)
   return (
     lostOutputs(view, view.outcome, present).length === 0 &&
     present.every(({ missing, reason }) => !missing && reason === '')
   )
 }
 
-function rowOf({ sha256: _, kept, ...row }: UnpackedOutput): JobResult['providers'][number] {
+function providerOutputOf({ sha256: _, kept, ...row }: UnpackedOutput): JobResult['providers'][number] {
   return { ...row, ...(kept === undefined ? {} : { keptUntilAt: kept.untilAt }) }
 }
 
-async function unpackElsewhere(
+async function unpackCopy(
   job: JobId,
   record: JobRecord | undefined,
   { files, blobs, bulk, stopping, trail, clock, history }: ResultParts,
   parent: string,
-  logBefore: string,
+  originalLog: string,
   projects: readonly string[]
 ): Promise<Pick<JobResult, 'log' | 'providers'>> {
   const { unpacked = [], hasLogMarks } = record ?? {}
@@ -81,22 +81,22 @@ async function unpackElsewhere(
     throw refused(
       `the result of ${job} was uploaded directly to ${url}: copy it from there with \`aws s3 sync\` or rclone`
     )
-  // Before the directory is made, since swarm-results gets its .gitignore only while it is empty.
+  // Do this before creating the directory, since swarm-results gets its .gitignore only while it is empty.
   for (const project of projects) await keepOutOfArchives(parent, project, project)
   await makeResultFolder(parent)
   const outputs = unpacked.map(({ peer, name, sha256, sizeBytes }) => ({ peer, name, blob: { sha256, sizeBytes } }))
   const folders = outputs.map((each) => outputFolderName(each, outputs))
   // The log can be missing if it was deleted by hand.
-  const placed = await placeLog(files.logFile(job), parent, folders, hasLogMarks).catch(() => undefined)
+  const copiedLogName = await placeLog(files.logFile(job), parent, folders, hasLogMarks).catch(() => undefined)
   const providers = await Promise.all(
     unpacked.map(async (unpackedRow, index) => {
       const { sha256, kept } = unpackedRow
-      const row = rowOf(unpackedRow)
-      const place = [parent, folders[index] ?? row.peer, numberOf(placed)] as const
+      const row = providerOutputOf(unpackedRow)
+      const destination = [parent, folders[index] ?? row.peer, logNumberOf(copiedLogName)] as const
       const hasArchive = blobs.sizeOf(sha256, resultOwner(job)) !== undefined
-      const later = hasArchive ? undefined : await replacedBy(history, job, [row.folder])
-      const isHere = row.folder !== '' && (hasArchive || (later === undefined && existsSync(row.folder)))
-      if (kept !== undefined && !isHere) {
+      const overwritingJob = hasArchive ? undefined : await replacedBy(history, job, [row.folder])
+      const hasLocalCopy = row.folder !== '' && (hasArchive || (overwritingJob === undefined && existsSync(row.folder)))
+      if (kept !== undefined && !hasLocalCopy) {
         const fetch = async (partial: string): Promise<object> => {
           await fetchResult(kept, bulk.keptSource(row.peer), partial, stopping.signal)
           return {}
@@ -104,7 +104,7 @@ async function unpackElsewhere(
         const leftBehind = [(kept.leftOut ?? []).map((note) => `the metadata of ${note}`), row.leftBehind ?? []]
           .flat()
           .join('; ')
-        return await fillFresh(...place, fetch).then(
+        return await fillFresh(...destination, fetch).then(
           ({ folder }) => ({ ...row, folder, ...(leftBehind === '' ? {} : { leftBehind }) }),
           async (error: Error) => ({
             ...row,
@@ -116,9 +116,9 @@ async function unpackElsewhere(
       if (!hasArchive) {
         // Large archives are deleted once they are unpacked.
         if (row.missing) return row
-        if (later !== undefined)
-          return { ...row, missing: true, reason: `${row.folder} now has the result of ${later}` }
-        return await copyFresh(row.folder, ...place).then(
+        if (overwritingJob !== undefined)
+          return { ...row, missing: true, reason: `${row.folder} now has the result of ${overwritingJob}` }
+        return await copyFresh(row.folder, ...destination).then(
           (folder) => ({ ...row, folder }),
           ({ message }: Error) => ({
             ...row,
@@ -127,10 +127,10 @@ async function unpackElsewhere(
           })
         )
       }
-      // An output that could not be unpacked for lack of space or permission may fit into the new folder.
-      const fresh = await unpackFresh(blobs.path(sha256), ...place)
+      // An output that could not be unpacked earlier, for lack of space or permission, may succeed in the new folder.
+      const fresh = await unpackFresh(blobs.path(sha256), ...destination)
       return { ...row, ...fresh, missing: false }
     })
   )
-  return { log: placed === undefined ? logBefore : join(parent, placed), providers }
+  return { log: copiedLogName === undefined ? originalLog : join(parent, copiedLogName), providers }
 }

@@ -6,9 +6,9 @@ import type { Trail } from '../../../audit/trail.ts'
 import type { JobResult, ResultOptions } from '../../../job.ts'
 import type { NodeParts } from '../../parts.ts'
 
-type Row = JobResult['providers'][number]
+type ProviderOutput = JobResult['providers'][number]
 
-/** Records a download in the audit trail, and adds the trail's expiry and download path to `result`. */
+/** Records a download in the audit trail, and copies the expiry time and download path from the trail into `result`. */
 export async function trackStoredResult(
   trail: Trail,
   { job, providers }: JobResult,
@@ -24,37 +24,42 @@ export async function trackStoredResult(
     const entry = await trail.get(job)
     if (entry === undefined) continue
     if (row.folder === '') {
-      const ends = [row.keptUntilAt, entry.resultGoneAt, deletedAt(entry, row.peer)]
-      row.keptUntilAt = Math.min(...ends.filter((at) => at !== undefined))
+      const endTimes = [row.keptUntilAt, entry.resultGoneAt, deletedAt(entry, row.peer)]
+      row.keptUntilAt = Math.min(...endTimes.filter((at) => at !== undefined))
       if (entry.downloadedTo !== undefined) row.downloadedTo = entry.downloadedTo
     } else if (entry.isDeletionRequested) {
-      // Later jobs read the download then, so re-runs have to notice edits to it.
+      // The provider's copy is being deleted, so later jobs read the download, and reruns must detect edits to it.
       delete row.keptUntilAt
     }
   }
 }
 
-/** Records it if the provider no longer has the result. @returns the cause and the next step */
+/**
+ * Explains a failed download. If the provider no longer has the result, records that in the audit trail.
+ * @returns a message with the cause and the next step
+ */
 export async function failedDownload(
   { trail, clock }: Pick<NodeParts, 'trail' | 'clock'>,
   job: JobId,
-  { peer, keptUntilAt = Infinity }: Row,
+  { peer, keptUntilAt = Infinity }: ProviderOutput,
   error: Error
 ): Promise<string> {
   const entry = await trail.get(job)
   const rerun = `run the job again, for example with \`swarm job again ${job}\``
-  const next =
+  const nextStep =
     entry?.downloadedTo === undefined ? rerun : `use your earlier download in ${entry.downloadedTo}, or ${rerun}`
-  const lost = `the provider no longer has the stored result; ${next}`
+  const lostMessage = `the provider no longer has the stored result; ${nextStep}`
   if (deletedAt(entry, peer) !== undefined)
-    return entry?.resultGoneAt !== undefined ? lost : `the stored result was deleted at your request; ${next}`
+    return entry?.resultGoneAt !== undefined
+      ? lostMessage
+      : `the stored result was deleted at your request; ${nextStep}`
   const nowAt = clock.wallMs()
-  if (keptUntilAt <= nowAt) return `the stored result has expired; ${next}`
-  // A provider serves a stored result to anyone who knows its digest, so it refuses only one that it lacks.
+  if (keptUntilAt <= nowAt) return `the stored result has expired; ${nextStep}`
+  // A provider serves a stored result to anyone who knows its digest, so a refusal means that it no longer has it.
   if (!(error instanceof BlobError) || error.code !== BlobErrorCode.refused)
-    return `the download from its provider failed: ${error.message}; if a later try fails too, ${next}`
-  await trail.update(job, (known) => known && { ...known, resultGoneAt: known.resultGoneAt ?? nowAt })
-  return lost
+    return `the download from its provider failed: ${error.message}; if a later try fails too, ${nextStep}`
+  await trail.update(job, (current) => current && { ...current, resultGoneAt: current.resultGoneAt ?? nowAt })
+  return lostMessage
 }
 
 function deletedAt(entry: TrailEntry | undefined, peer: PeerId): number | undefined {

@@ -1,67 +1,86 @@
 /**
- * Lays added packages over a lock, as `uv run --with` does. They are resolved alone, with the locked versions as
- * preferences, and what they get replaces the lock's version, whatever other locked packages ask for.
+ * Overlays added packages on a lock, as `uv run --with` does. They are resolved separately, with the locked versions as
+ * preferences. The resulting versions replace the locked ones, regardless of what other locked packages require.
  */
 import type { PinnedRequirement } from '../own-source.ts'
 import { type LockEntry, parseRequirements } from '../requirements.ts'
-import type { UvEnd } from '../uv.ts'
+import type { UvOutcome } from '../uv.ts'
 
-/** A requirement, and what may be done with it. */
+/** A requirement, and how freely it may be changed. */
 export interface Line extends PinnedRequirement {
-  /** `named`: by the user. `exact`: only this file or build. `open`: any version of its source. */
+  /**
+   * `named`: specified by the user. `exact`: only this file or build is accepted. `open`: any version from its source
+   * is accepted.
+   */
   kind: 'named' | 'exact' | 'open'
 }
 
-/** The versions that the added packages get, with their dependencies. */
+/** The resolved versions of the added packages and their dependencies. */
 interface Overlay {
   entries: readonly LockEntry[]
-  /** The locked packages that give way. */
+  /** The locked packages whose versions are replaced. */
   replaced: string[]
 }
 
-/** Undefined if the added packages cannot be resolved. @param ask resolves without the lock's other packages */
+/**
+ * Returns undefined if the added packages cannot be resolved.
+ * @param runResolver runs the resolver, without the lock's other packages
+ */
 export async function findOverlay(
   lines: readonly Line[],
   added: readonly string[],
-  ask: (requirements: readonly PinnedRequirement[]) => Promise<UvEnd<LockEntry[]>>
+  runResolver: (requirements: readonly PinnedRequirement[]) => Promise<UvOutcome<LockEntry[]>>
 ): Promise<Overlay | undefined> {
-  const first = await ask(queryOf(lines, added, []))
+  const first = await runResolver(resolverInput(lines, added, []))
   if ('output' in first) return undefined
   const versionsOf = (name: string): Set<string> =>
     new Set(lines.flatMap((each) => (each.name === name && mayChange(each) ? each.version : [])))
   const pins = first.result.flatMap(({ name, version }) =>
     added.includes(name) ? parseRequirements(`-c ${name}==${version}`) : []
   )
-  // A lock can have a version for each Python. Only uv knows which one holds here, and preferences have no markers.
-  const forked = first.result.flatMap(({ name }) => (versionsOf(name).size > 1 && !added.includes(name) ? name : []))
-  const held: string[] = []
+  // A lock can have a different version for each Python. Only uv knows which one applies here, and preferences cannot
+  // have markers. So try keeping each such package locked in turn.
+  const multiVersion = first.result.flatMap(({ name }) =>
+    versionsOf(name).size > 1 && !added.includes(name) ? name : []
+  )
+  const keptLocked: string[] = []
   let entries = first.result
-  for (const name of forked) {
-    const end = await ask([...queryOf(lines, added, [...held, name]), ...pins])
-    if ('output' in end) continue
-    held.push(name)
-    entries = end.result
+  for (const name of multiVersion) {
+    const outcome = await runResolver([...resolverInput(lines, added, [...keptLocked, name]), ...pins])
+    if ('output' in outcome) continue
+    keptLocked.push(name)
+    entries = outcome.result
   }
   const isReplaced = ({ name, version }: LockEntry): boolean =>
-    forked.includes(name) ? !held.includes(name) : !added.includes(name) && !versionsOf(name).has(version)
+    multiVersion.includes(name) ? !keptLocked.includes(name) : !added.includes(name) && !versionsOf(name).has(version)
   return { entries, replaced: entries.filter(isReplaced).map(({ name }) => name) }
 }
 
-/** @param held locked packages that have to keep their version */
-function queryOf(lines: readonly Line[], added: readonly string[], held: readonly string[]): PinnedRequirement[] {
+/**
+ * Builds the resolver's input.
+ * @param keptLocked locked packages that must keep their version
+ */
+function resolverInput(
+  lines: readonly Line[],
+  added: readonly string[],
+  keptLocked: readonly string[]
+): PinnedRequirement[] {
   return lines.flatMap((each): PinnedRequirement | PinnedRequirement[] => {
     if (each.isConstraint === true || added.includes(each.name)) return each
-    const limit = { ...each, text: each.text.replace(/\[.*?\]/, ''), isConstraint: true as const }
-    if (!mayChange(each) || held.includes(each.name)) return limit
+    const constraint = { ...each, text: each.text.replace(/\[.*?\]/, ''), isConstraint: true as const }
+    if (!mayChange(each) || keptLocked.includes(each.name)) return constraint
     const preference = { ...each, index: undefined, isPreference: true as const }
-    // Another version has to come from the same index.
-    return each.index === undefined ? preference : [preference, { ...limit, text: each.name, version: '', hashes: [] }]
+    // Any other version must come from the same index.
+    return each.index === undefined
+      ? preference
+      : [preference, { ...constraint, text: each.name, version: '', hashes: [] }]
   })
 }
 
 /**
- * The lines of the whole job.
- * @param installed the packages of Ray. An override would hide that Ray does not run with a version.
+ * Returns all of the job's requirements, with the overlay applied.
+ * @param installed the packages of Ray's environment. They are never overridden, since that would hide an
+ * incompatibility with Ray.
  */
 export function withOverlay(
   lines: readonly Line[],
@@ -69,19 +88,19 @@ export function withOverlay(
   { entries, replaced }: Overlay,
   installed: ReadonlyMap<string, string>
 ): Line[] {
-  const forced = (line: Line): Line => (installed.has(line.name) ? line : { ...line, isOverride: true })
+  const asOverride = (line: Line): Line => (installed.has(line.name) ? line : { ...line, isOverride: true })
   const all = lines.map((each): Line => {
-    const { name, version: own, isConstraint } = each
+    const { name, version: declaredVersion, isConstraint } = each
     const version = entries.find((entry) => entry.name === name)?.version
     if (version === undefined || isConstraint === true) return each
     if (replaced.includes(name) && mayChange(each))
-      return forced({ ...each, text: `${name}==${version}`, version, hashes: [] })
-    return added.includes(name) && own !== '' && !each.text.includes(';') ? forced(each) : each
+      return asOverride({ ...each, text: `${name}==${version}`, version, hashes: [] })
+    return added.includes(name) && declaredVersion !== '' && !each.text.includes(';') ? asOverride(each) : each
   })
   if (!all.some(({ isOverride }) => isOverride)) return all
-  // An override drops the extras that other packages ask for, so what those bring is listed too.
-  const further = entries.filter(({ name }) => !lines.some((each) => each.name === name && !each.isConstraint))
-  const listed = parseRequirements(further.map(({ name }) => name).join('\n'))
+  // An override drops the extras that other packages request, so list the packages that those extras pull in too.
+  const unlistedEntries = entries.filter(({ name }) => !lines.some((each) => each.name === name && !each.isConstraint))
+  const listed = parseRequirements(unlistedEntries.map(({ name }) => name).join('\n'))
   return [...all, ...listed.map((each) => ({ ...each, kind: 'named' as const }))]
 }
 

@@ -1,14 +1,20 @@
-/** The dependencies that a project's build reports, as for `setup.py`. uv only resolves them, and pip can also list them. */
+/**
+ * Reads the dependencies that a project's build reports, as for `setup.py`. Uses pip, because uv can only resolve them,
+ * not list them.
+ */
 import * as z from 'zod'
 import { LOCKED_PYTHONS } from '../../python-lock.ts'
 import { PIP, quoted } from '../pip.ts'
 import { readFormat } from '../pylock.ts'
 import { normalName } from '../requirements.ts'
 
-/** The upload has no `.git`, and the project's version does not matter for finding its dependencies. */
+/**
+ * Sets a dummy project version. The upload has no `.git` to derive one from, and the version does not affect the
+ * dependencies.
+ */
 export const ANY_VERSION = 'SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0'
 
-/** Evaluates the markers for this host, and replaces extras that name the project itself. */
+/** Evaluates the markers for this host, and expands extras that refer to the project itself. */
 const READ_REPORT = `import json, platform, sys
 from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
@@ -30,24 +36,24 @@ python = {} if platform.python_version() in accepted else {"unmetPython": unmet}
 print(json.dumps({"name": metadata["name"], "dependencies": list(found.values()), **python}))`
 
 const Name = z.string().transform(normalName)
-/** `line` is without its URL and marker. */
+/** `line` excludes the URL and the marker. */
 const Dependency = z.object({ name: Name, line: z.string(), hasUrl: z.boolean() })
 export type Dependency = z.infer<typeof Dependency>
 
 const ProjectMetadata = z.object({
   name: Name,
   dependencies: z.array(Dependency),
-  /** Set if the project excludes this Python. `fitting` has the minor versions that would do. */
+  /** Set if the project does not support this Python. `fitting` lists the minor versions that it supports. */
   unmetPython: z.object({ range: z.string(), fitting: z.array(z.string()) }).optional()
 })
 export type ProjectMetadata = z.infer<typeof ProjectMetadata>
 
-/** Runs the project's code, so it is for the job's own sandbox. */
+/** The script runs the project's code, so it must run in the job's own sandbox. */
 export function metadataScript(dir: string, extras: readonly string[]): string {
   const flags = '--quiet --dry-run --no-deps --use-pep517 --ignore-installed --ignore-requires-python'
-  const words = [LOCKED_PYTHONS.join(' '), ...extras].map(quoted).join(' ')
+  const args = [LOCKED_PYTHONS.join(' '), ...extras].map(quoted).join(' ')
   return `${ANY_VERSION} ${PIP} install ${flags} --report project.json ${quoted(dir)} &&
-exec "$0" -I -c '${READ_REPORT}' ${words}`
+exec "$0" -I -c '${READ_REPORT}' ${args}`
 }
 
 /** @throws LayerError failed */

@@ -1,4 +1,7 @@
-/** What a job's packages cost to download, as far as that is known before a provider resolves them. */
+/**
+ * Estimates the download size of a job's packages before a provider resolves them, and finds smaller CPU builds of
+ * PyTorch.
+ */
 import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../../core/disk/text-file.ts'
@@ -7,7 +10,10 @@ import { rangeIn, satisfies } from '../../packages/version-ranges.ts'
 /** The packages that make up most of a CUDA build of torch. */
 export const CUDA_LIBRARY: RegExp = /^(nvidia-(cu|nccl|nv)|cuda-(toolkit|bindings)$|triton$)/
 
-/** Versions that go together, from PyTorch 2.13 down to 2.1. Not every patch exists, so the first comes first. */
+/**
+ * Matching versions of torch, torchvision and torchaudio, from PyTorch 2.13 down to 2.1. Not every patch release
+ * exists, so `.0` is listed first.
+ */
 const RELEASES: ReadonlyArray<Record<string, string>> = Array.from({ length: 13 }, (_, age) => 13 - age).flatMap(
   (minor) =>
     [0, 1, 2].map((patch) => ({
@@ -25,8 +31,8 @@ const Lock = z.looseObject({
 })
 
 /**
- * The size of one file of each package of a `uv.lock` that the job installs. Undefined if the lock lacks a size.
- * @param requirements the job's lines, with hashes
+ * The total size of one file per package that the job installs from a `uv.lock`. Undefined if the lock lacks a size.
+ * @param requirements the job's requirement lines, with hashes
  */
 export function lockedBytes(path: string, requirements: string): number | undefined {
   const hashes = new Set(requirements.match(/sha256:[0-9a-f]{64}/g))
@@ -42,8 +48,8 @@ export function lockedBytes(path: string, requirements: string): number | undefi
 }
 
 /**
- * The requirements that replace CUDA builds of PyTorch with CPU builds. Empty if these lines ask for no CUDA build, or
- * for a range without a known version.
+ * The requirements that replace CUDA builds of PyTorch with CPU builds. Empty if the given requirements need no CUDA
+ * build, or match no known release.
  */
 export function cpuBuilds(requirements: string): string[] {
   if (/^torch\s*==\S+\+cpu\b|^-.*\/whl\/cpu\b/m.test(requirements)) return []
@@ -55,7 +61,7 @@ export function cpuBuilds(requirements: string): string[] {
     lines.every(([line, name = '', pin]) => satisfies(each[name] ?? '', pin ? `==${pin}` : rangeIn(line)))
   )
   const versions = new Map([['torch', release?.['torch']]])
-  // Not every torch has a torchaudio of its version, so the resolver chooses that.
+  // Not every torch version has a matching torchaudio, so leave that choice to the resolver.
   for (const [, name = '', pin] of lines)
     versions.set(name, pin ?? (name === 'torchaudio' ? undefined : release?.[name]))
   if (versions.get('torch') === undefined) return []

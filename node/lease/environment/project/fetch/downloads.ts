@@ -9,14 +9,17 @@ import { statusError, type Upstream, upstreamsOf } from '../../package-index/ups
 
 const TIMEOUT_MS = 30 * 60_000
 
-/** Fills in `${NAME}`, as pip does. */
-export function expanded(address: string, env: NodeJS.ProcessEnv): string {
-  return address.replaceAll(/\$\{([A-Z0-9_]+)\}/g, (whole, name: string) => env[name] ?? whole)
+/** Expands `${NAME}` variables, as pip does. */
+export function expandVariables(address: string, env: NodeJS.ProcessEnv): string {
+  return address.replaceAll(/\$\{([A-Z0-9_]+)\}/g, (match, name: string) => env[name] ?? match)
 }
 
-/** The address with the user's login for it, if she has one. @param index its name in `pyproject.toml` */
+/**
+ * Adds the user's credentials for a URL, if there are any.
+ * @param index the index's name in `pyproject.toml`
+ */
 export function withLogin(address: string, env: NodeJS.ProcessEnv, index = ''): string {
-  const url = URL.parse(expanded(address, env))
+  const url = URL.parse(expandVariables(address, env))
   if (url === null || url.password !== '' || url.protocol === 'file:') return url?.href ?? address
   const key = index.toUpperCase().replaceAll(/\W/g, '_')
   const logins = ['UV_INDEX', 'POETRY_HTTP_BASIC'].map((tool) => [
@@ -36,12 +39,14 @@ function netrcLogin(host: string, env: NodeJS.ProcessEnv): Array<string | undefi
   return [/\slogin\s+(\S+)/, /\spassword\s+(\S+)/].map((field) => field.exec(entry)?.[1]?.replace(/^"(.*)"$/, '$1'))
 }
 
-/** An index, or else a page of links or a file. */
+/** Opens a client for a package index, or, if `isIndex` is false, for a page of links or a single file. */
 export function openServer(address: string, isIndex: boolean, env: NodeJS.ProcessEnv): Upstream & Disposable {
-  const places = isIndex
+  const pipVariables = isIndex
     ? { PIP_NO_INDEX: '', PIP_INDEX_URL: address, PIP_FIND_LINKS: '' }
     : { PIP_NO_INDEX: '1', PIP_INDEX_URL: '', PIP_FIND_LINKS: address }
-  const [server] = upstreamsOf({ ...(env as Record<string, string>), ...places, PIP_EXTRA_INDEX_URL: '' }) as [Upstream]
+  const [server] = upstreamsOf({ ...(env as Record<string, string>), ...pipVariables, PIP_EXTRA_INDEX_URL: '' }) as [
+    Upstream
+  ]
   return Object.assign(server, { [Symbol.dispose]: () => server.close() })
 }
 
@@ -67,7 +72,7 @@ export async function download(
   await pipeline(body, counted, createWriteStream(file), { signal })
 }
 
-/** Rejects unless the file has one of the hashes, or there are none. */
+/** Rejects unless the file matches one of the hashes. An empty list accepts any file. */
 export async function checkHash(file: string, hashes: readonly string[] = []): Promise<void> {
   for (const kind of new Set(hashes.map((each) => each.split(':')[0] ?? ''))) {
     const hash = createHash(kind)
@@ -77,7 +82,7 @@ export async function checkHash(file: string, hashes: readonly string[] = []): P
   if (hashes.length > 0) throw new Error(`${basename(file)} does not match its hash`)
 }
 
-/** An error's text without URLs, which can hold credentials. */
+/** An error's message without URLs, which can contain credentials. */
 export function safeReason(error: unknown): string {
   return (error as Error).message.replaceAll(/[a-z+]+:\/\/[^\s'"`]+/g, 'its URL')
 }

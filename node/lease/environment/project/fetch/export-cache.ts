@@ -1,6 +1,6 @@
 /**
- * Remembers what uv has exported from a lock that it found up to date, as long as nothing has changed that it reads.
- * Contents count, and not modification times.
+ * Caches the output of `uv export` for an up-to-date lock, until one of uv's inputs changes. Inputs are compared by
+ * content, not by modification time.
  */
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
@@ -15,8 +15,8 @@ import type { UvRun } from './local-uv.ts'
 
 /** uv reads these in a project's directory, and in those above it. */
 const PROJECT_FILES = ['pyproject.toml', 'uv.toml', 'uv.lock']
-/** With these, uv reads or runs in other places than the usual ones. */
-const REDIRECTS = ['UV_PROJECT', 'UV_WORKING_DIR', 'UV_WORKING_DIRECTORY']
+/** These variables make uv use another project or working directory, so they disable the cache. */
+const REDIRECT_VARIABLES = ['UV_PROJECT', 'UV_WORKING_DIR', 'UV_WORKING_DIRECTORY']
 
 const Entry = z.object({ inputs: z.string(), stdout: z.string() })
 const Pyproject = z.object({
@@ -29,13 +29,13 @@ const Pyproject = z.object({
 })
 
 export interface ExportCache {
-  /** Undefined if uv has to be asked. */
+  /** The cached output, or undefined on a cache miss. */
   stdout: string | undefined
-  /** Keeps nothing if a file was edited while uv ran. */
+  /** Stores the output, unless an input was edited while uv ran. */
   keep: (stdout: string) => Promise<void>
 }
 
-/** @param paths those of the lock's packages and indexes on this machine */
+/** @param paths the local paths of the lock's packages and indexes */
 export async function openExportCache(
   args: readonly string[],
   paths: readonly string[],
@@ -43,8 +43,8 @@ export async function openExportCache(
 ): Promise<ExportCache> {
   const entry = new CacheEntry('uv-exports', [resolve(run.cwd), args], Entry, run.env)
   const readInputs = async (): Promise<string | undefined> => await digestOfInputs(paths, run).catch(() => undefined)
-  const [inputs, known] = await Promise.all([readInputs(), entry.read()])
-  const cached = known?.inputs === inputs ? known?.stdout : undefined
+  const [inputs, stored] = await Promise.all([readInputs(), entry.read()])
+  const cached = stored?.inputs === inputs ? stored?.stdout : undefined
   const keep = async (stdout: string): Promise<void> => {
     if (cached === undefined && inputs !== undefined && inputs === (await readInputs()))
       await entry.write({ inputs, stdout })
@@ -52,11 +52,14 @@ export async function openExportCache(
   return { stdout: cached, keep }
 }
 
-/** Undefined, or rejects, if not all inputs are known: a build backend can read any file, and so can a local index. */
+/**
+ * Returns undefined, or rejects, if the inputs cannot all be determined: a build backend can read any file, and a local
+ * index can refer to any file.
+ */
 async function digestOfInputs(paths: readonly string[], { cwd, env }: UvRun): Promise<string | undefined> {
-  if (REDIRECTS.some((name) => env[name] !== undefined) || !paths.every(hasStaticMetadata)) return undefined
-  const above = new Set([resolve(cwd), ...paths].flatMap(withParents))
-  const dirs = new Set([...above, ...[...above].flatMap(membersOf)])
+  if (REDIRECT_VARIABLES.some((name) => env[name] !== undefined) || !paths.every(hasStaticMetadata)) return undefined
+  const ancestorDirs = new Set([resolve(cwd), ...paths].flatMap(withParents))
+  const dirs = new Set([...ancestorDirs, ...[...ancestorDirs].flatMap(membersOf)])
   const files = [...[...dirs].flatMap((dir) => PROJECT_FILES.map((name) => join(dir, name))), ...configFiles(cwd, env)]
   const contents = files.map((file) => [file, existsSync(file) ? digestOfText(readFileSync(file)) : null])
   const variables = Object.keys(env).flatMap((name) => (name.startsWith('UV_') ? `${name}=${env[name]}` : []))
@@ -67,7 +70,7 @@ function hasStaticMetadata(dir: string): boolean {
   return pyprojectIn(dir)?.project?.dynamic.every((field) => field === 'version') === true
 }
 
-/** Also those that the lock lacks so far. */
+/** A workspace's member directories, including those that are not in the lock yet. */
 function membersOf(dir: string): string[] {
   const patterns = pyprojectIn(dir)?.tool.uv.workspace.members ?? []
   // Unlike the wildcards of Node.js, uv's match hidden directories.
@@ -82,15 +85,15 @@ function pyprojectIn(dir: string): z.infer<typeof Pyproject> | undefined {
   return existsSync(file) ? Pyproject.parse(parseToml(readFileSync(file, 'utf8'))) : undefined
 }
 
-/** The user's and the system's settings. */
+/** The paths of uv's user and system config files. */
 function configFiles(cwd: string, env: NodeJS.ProcessEnv): string[] {
   const user = env['XDG_CONFIG_HOME'] || join(homeFolder(env), '.config')
   const dirs = [user, ...(env['XDG_CONFIG_DIRS'] || '/etc/xdg').split(delimiter), '/etc']
-  const named = env['UV_CONFIG_FILE'] ? [resolve(cwd, env['UV_CONFIG_FILE'])] : []
-  return [...dirs.map((dir) => join(dir, 'uv', 'uv.toml')), ...named]
+  const explicitConfig = env['UV_CONFIG_FILE'] ? [resolve(cwd, env['UV_CONFIG_FILE'])] : []
+  return [...dirs.map((dir) => join(dir, 'uv', 'uv.toml')), ...explicitConfig]
 }
 
-/** Changes when uv is installed, upgraded or removed. */
+/** A fingerprint of the uv executables, which changes when uv is installed, upgraded or removed. */
 async function uvPrograms(env: NodeJS.ProcessEnv): Promise<unknown[]> {
   const managed = await findEnvironment()
   const dirs = [...(managed === undefined ? [] : [join(managed.path, 'bin')]), ...(env['PATH']?.split(delimiter) ?? [])]

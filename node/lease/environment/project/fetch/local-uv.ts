@@ -7,12 +7,12 @@ const TIMEOUT_MS = 5 * 60_000
 
 export interface UvRun {
   cwd: string
-  /** The user's variables. */
+  /** The user's environment variables. */
   env: NodeJS.ProcessEnv
   input?: string
 }
 
-/** `problem` is set if uv has failed, or is missing. It contains no URL. */
+/** `problem` is set if uv failed or is missing. It contains no URL. */
 export async function runUv(
   args: readonly string[],
   { env, ...options }: UvRun
@@ -28,11 +28,16 @@ export async function runUv(
       timeout: TIMEOUT_MS,
       reject: false
     })
-  // uv asks each Python on the path for its version, which is slow with shims such as pyenv's.
+  // uv queries each Python on PATH for its version, which is slow with shims such as pyenv's. So put a real Python
+  // first.
   const python = managed && bin && join(managed.basePrefix, 'bin')
-  let end = await run(bin, python, env['PATH'])
-  if (end.stderr?.includes('Required uv version')) end = await run(env['PATH'], bin)
-  const { stdout = '', stderr = '' } = end
-  if (!end.failed) return { stdout, stderr }
-  return { stdout, stderr, problem: end.code === 'ENOENT' ? 'this machine needs uv: pip install uv' : reasonOf(stderr) }
+  let result = await run(bin, python, env['PATH'])
+  if (result.stderr?.includes('Required uv version')) result = await run(env['PATH'], bin)
+  const { stdout = '', stderr = '' } = result
+  if (!result.failed) return { stdout, stderr }
+  return {
+    stdout,
+    stderr,
+    problem: result.code === 'ENOENT' ? 'this machine needs uv: pip install uv' : reasonOf(stderr)
+  }
 }

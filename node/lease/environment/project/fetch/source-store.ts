@@ -1,4 +1,7 @@
-/** Keeps what the requester has fetched, by content, until her node adds it to a job's archive. */
+/**
+ * A content-addressed cache of the packages that the requester has fetched, from which its node adds them to a job's
+ * archive.
+ */
 import { cp, lstat, mkdir, mkdtemp, readdir, readlink, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { digestOfFile } from '../../../../core/disk/file-bytes.ts'
@@ -8,10 +11,10 @@ import type { SelectedEntry } from '../../../../files/archive/select.ts'
 import { digestOfText } from '../../layer-names.ts'
 import { SENT_FOLDER } from '../../packages/supplied.ts'
 
-/** Each job that is packed renews its entries. */
+/** Entries that are unused for this long are deleted. Packing a job refreshes the entries that it uses. */
 const UNUSED_MS = 90 * 24 * 3_600_000
 
-/** Everything below a folder, parents first, whatever its ignore files say. */
+/** Lists a folder recursively, parents first, disregarding ignore files. */
 export async function entriesIn(folder: string): Promise<SelectedEntry[]> {
   const found = await readdir(folder, { recursive: true, withFileTypes: true })
   const entries = found.map(
@@ -40,34 +43,34 @@ export class SourceStore {
     return folder
   }
 
-  /** @returns `folder` holds the files that `fill` has written, in `SENT_FOLDER/id` */
-  async add(fill: (into: string) => Promise<unknown>): Promise<{ id: string; folder: string }> {
-    const into = await this.scratch()
+  /** @returns the entry's ID and folder. The files that `fill` wrote are in `SENT_FOLDER/id` inside that folder. */
+  async add(fill: (targetDir: string) => Promise<unknown>): Promise<{ id: string; folder: string }> {
+    const targetDir = await this.scratch()
     const entry = await this.scratch()
-    await fill(into)
+    await fill(targetDir)
     const contents: unknown[] = []
-    for (const { path, type } of await entriesIn(into)) {
-      const file = join(into, path)
+    for (const { path, type } of await entriesIn(targetDir)) {
+      const file = join(targetDir, path)
       if (type === 'link') contents.push([path, await readlink(file)])
       if (type === 'file') contents.push([path, await digestOfFile(file), (await stat(file)).mode & 0o100])
     }
     const id = digestOfText(JSON.stringify(contents)).slice(0, 32)
     const folder = join(this.#dir, id)
     await mkdir(join(entry, SENT_FOLDER))
-    await rename(into, join(entry, SENT_FOLDER, id))
-    // It fails if the entry is there already.
+    await rename(targetDir, join(entry, SENT_FOLDER, id))
+    // The rename fails if the entry already exists. Then only refresh its timestamp.
     await rename(entry, folder).catch(async () => await utimes(folder, new Date(), new Date()))
     return { id, folder }
   }
 
   async addTree(cwd: string, paths: readonly string[]): Promise<{ id: string; folder: string }> {
-    return await this.add(async (into) => {
+    return await this.add(async (targetDir) => {
       for (const path of paths) {
         const from = join(cwd, path)
         const info = await lstat(from)
-        // A link that leads out of a checkout would dangle at the provider.
+        // Skip symlinks that point outside the checkout, since they would dangle on the provider.
         if (info.isFile() || (info.isSymbolicLink() && targetProblem(path, await readlink(from)) === undefined))
-          await cp(from, join(into, path), { verbatimSymlinks: true })
+          await cp(from, join(targetDir, path), { verbatimSymlinks: true })
       }
     })
   }

@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import * as z from 'zod'
 import { peekText } from '../../../../core/disk/text-file.ts'
-import { valueIn } from '../../../../core/text/json.ts'
+import { tryParseJson } from '../../../../core/text/json.ts'
 import { normalName } from '../../packages/requirements.ts'
 import { rangeIn } from '../../packages/version-ranges.ts'
 import { extrasAndMarker, nameIn, type Origin, OWN_PACKAGE } from '../declared.ts'
@@ -34,7 +34,7 @@ export interface Distribution {
   origin?: Origin | undefined
 }
 
-/** By name. */
+/** Keyed by name. */
 export type Distributions = ReadonlyMap<string, Distribution>
 
 /** `direct_url.json`, as in PEP 610. */
@@ -45,8 +45,8 @@ const DirectUrl = z.looseObject({
   archive_info: z.looseObject({ hashes: z.record(z.string(), z.string()).default({}) }).optional()
 })
 
-/** Every job has its own. */
-const OF_JOBS = ['pip', OWN_PACKAGE]
+/** Every job already has these packages. */
+const PREINSTALLED = ['pip', OWN_PACKAGE]
 
 export function readDistributions({ sites }: LocalEnvironment): Distributions {
   const found = new Map<string, Distribution>()
@@ -59,8 +59,8 @@ export function readDistributions({ sites }: LocalEnvironment): Distributions {
       if (distribution !== undefined && !found.has(distribution.name)) found.set(distribution.name, distribution)
     }
   }
-  // The order must not depend on the installation, since providers know an environment by its digest.
-  return new Map([...found].filter(([name]) => !OF_JOBS.includes(name)).sort(([a], [b]) => (a < b ? -1 : 1)))
+  // Sort by name: the order must not depend on the installation, since providers identify an environment by its digest.
+  return new Map([...found].filter(([name]) => !PREINSTALLED.includes(name)).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
 /** Whether it was installed from the project in this directory. */
@@ -75,7 +75,10 @@ function readEntry(path: string): Distribution | undefined {
   return path.endsWith('.egg-link') ? readEggLink(path) : undefined
 }
 
-/** `setup.py develop` links to the directory with the metadata, and from there to the project. */
+/**
+ * Reads the `.egg-link` of `setup.py develop`, which gives the metadata directory and the project's path relative to
+ * it.
+ */
 function readEggLink(path: string): Distribution | undefined {
   const [folder = '', project = '.'] = peekText(path).trim().split(/\r?\n/)
   const info = namesIn(folder).find((name) => name.endsWith('.egg-info'))
@@ -83,7 +86,7 @@ function readEggLink(path: string): Distribution | undefined {
   return distribution && { ...distribution, origin: { path: resolve(folder, project) } }
 }
 
-/** Undefined for the remains of an interrupted installation, which pip renames to begin with `~`. */
+/** Returns undefined for the leftovers of an interrupted installation, which pip renames to begin with `~`. */
 function readInfo(info: string, metadata: string): Distribution | undefined {
   const [head = ''] = metadata.split(/\r?\n\r?\n/, 1)
   const [name] = fieldsIn(head, 'Name')
@@ -92,7 +95,7 @@ function readInfo(info: string, metadata: string): Distribution | undefined {
   const read = (file: string): string => peekText(join(info, file))
   const installer = read('INSTALLER').trim().toLowerCase()
   const listed = fieldsIn(head, 'Requires-Dist')
-  // conda's packages name the directory in which they were built.
+  // In conda packages, `direct_url.json` only points to the directory in which they were built.
   const origin = installer === 'conda' ? undefined : originIn(read('direct_url.json'))
   return {
     name: normalName(name),
@@ -129,7 +132,7 @@ function eggRequirements(text: string): string[] {
 }
 
 function originIn(json: string): Origin | undefined {
-  const { data } = DirectUrl.safeParse(valueIn(json))
+  const { data } = DirectUrl.safeParse(tryParseJson(json))
   if (data === undefined) return undefined
   const { url, subdirectory, vcs_info: vcs, archive_info: archive } = data
   if (vcs !== undefined) return vcs.vcs === 'git' ? { git: url, ref: vcs.commit_id, subdirectory } : {}
@@ -137,7 +140,10 @@ function originIn(json: string): Origin | undefined {
   return { ...(url.startsWith('file:') ? { path: fileURLToPath(url) } : { url }), subdirectory, hashes }
 }
 
-/** @param mayBeEditable its modules may be in the directories that its `.pth` files name */
+/**
+ * Returns a distribution's top-level modules and commands.
+ * @param mayBeEditable whether its modules may be in the directories that its `.pth` files list
+ */
 function providedBy(info: string, mayBeEditable: boolean): string[] {
   const read = (file: string): string => peekText(join(info, file))
   const paths = read('RECORD').match(/^[^,\r\n]+/gm) ?? []
@@ -147,7 +153,8 @@ function providedBy(info: string, mayBeEditable: boolean): string[] {
     .flatMap((folder) => namesIn(folder).map((name) => (name.includes('.') ? name : packageIn(folder, name))))
   const modules = [...paths, ...linked].flatMap((path) => /^(\w+)(?:[/.].*)?\.(?:pyc?|so|pyd)$/.exec(path)?.[1] ?? [])
   const scripts = paths.flatMap((path) => /^\.\..*\/(?:bin|Scripts)\/([^/]+?)(?:\.exe)?$/.exec(path)?.[1] ?? [])
-  // Some packages list directories there that they do not install, such as `tests`.
+  // Use `top_level.txt` only when necessary: some packages list directories in it that they do not install, such as
+  // `tests`.
   const listed = mayBeEditable || paths.length === 0 ? (read('top_level.txt').match(/^\w+/gm) ?? []) : []
   const commands = /^\[console_scripts\][^[]*/m.exec(read('entry_points.txt'))?.[0].match(/^[\w.-]+/gm) ?? []
   return [...modules.filter((name) => name !== '__pycache__'), ...scripts, ...listed, ...commands]

@@ -1,12 +1,12 @@
 /** Turns the distributions of a local environment into the packages of a job. */
-import { refusal } from '../../errors.ts'
+import { requirementsError } from '../../errors.ts'
 import {
   type Declared,
   FROM_GIT,
   FROM_URL,
   type IndexUse,
-  itself,
-  local,
+  projectItself,
+  localPackage,
   type ProjectFile,
   TORCH
 } from '../declared.ts'
@@ -16,7 +16,7 @@ import {
   dependenciesOnLinux,
   installedExtras,
   overridesFor,
-  providing,
+  distributionsProviding,
   publicVersion,
   withDependencies
 } from './dependencies.ts'
@@ -30,7 +30,7 @@ export interface LocalPackages {
   file: ProjectFile
   /** The packages that are left out because they exist only for macOS or Windows. */
   otherPlatform: string[]
-  /** Optional packages that are left out because they are no wheels of an index. */
+  /** Optional packages that are omitted because no index has a wheel for them. */
   unavailable: string[]
   /** The packages that come from a directory, a repository or a URL. */
   fromSources: string[]
@@ -38,23 +38,26 @@ export interface LocalPackages {
 
 export interface LocalRequest {
   environment: LocalEnvironment
-  /** What it has. */
+  /** All distributions that are installed in the environment. */
   all: Distributions
   /** The working directory. */
   dir: string
   needs: ProgramNeeds
-  /** The user's variables. */
+  /** The user's environment variables. */
   env: NodeJS.ProcessEnv
 }
 
-/** All that is installed, for `--requirements local`. @throws LayerError requirements */
-export async function wholeEnvironment(request: LocalRequest): Promise<LocalPackages> {
+/**
+ * Returns everything that is installed, for `--requirements local`.
+ * @throws LayerError requirements
+ */
+export async function allInstalledPackages(request: LocalRequest): Promise<LocalPackages> {
   const { all } = request
   const installed = withoutTorchLibraries(all, [...all.values()])
   const index = await IndexedPackages.of(installed, request)
   const otherPlatform = otherPlatformOnly(all, index.releases)
-  const taken = installed.filter((each) => !otherPlatform.has(each))
-  const file = index.file(taken)
+  const included = installed.filter((each) => !otherPlatform.has(each))
+  const file = index.file(included)
   return {
     file,
     otherPlatform: namesOf([...otherPlatform]),
@@ -64,14 +67,16 @@ export async function wholeEnvironment(request: LocalRequest): Promise<LocalPack
 }
 
 /**
- * What the program imports and what that needs, as wheels of an index. This is a default, so it sends no local code.
- * @throws LayerError requirements, if the program needs another kind of package
+ * Returns the packages that the program imports and their dependencies, as wheels from an index. This mode is a
+ * default, so it never uploads local code.
+ * @throws LayerError requirements, if the program needs a package that has no such wheel
  */
 export async function importedPackages(request: LocalRequest): Promise<LocalPackages> {
   const { all, needs, dir } = request
-  const others = (some: Distribution[]): Distribution[] => some.filter((each) => !isProject(each, dir))
-  const used = others(providing(all, [...needs.firmImports, ...needs.commands]))
-  const imported = others(providing(all, [...needs.outside, ...needs.commands]))
+  const withoutProject = (distributions: Distribution[]): Distribution[] =>
+    distributions.filter((each) => !isProject(each, dir))
+  const used = withoutProject(distributionsProviding(all, [...needs.firmImports, ...needs.commands]))
+  const imported = withoutProject(distributionsProviding(all, [...needs.outside, ...needs.commands]))
   const roots = imported.flatMap((each) => [
     { name: each.name, extras: [], isNeeded: used.includes(each) },
     ...installedExtras(all, each).map((extra) => ({ name: each.name, extras: [extra], isNeeded: false }))
@@ -80,19 +85,20 @@ export async function importedPackages(request: LocalRequest): Promise<LocalPack
   const reached = [...new Set(groups.flatMap(({ members }) => members))]
   const index = await IndexedPackages.of(reached, request)
   const otherPlatform = otherPlatformOnly(all, index.releases)
-  const taken = new Set<Distribution>()
+  const included = new Set<Distribution>()
   const unavailable = new Set<Distribution>()
   for (const { name, members, isNeeded } of groups) {
     const onLinux = members.filter((each) => !otherPlatform.has(each))
     const unusable = onLinux.filter((each) => index.whyNoWheel(each) !== undefined)
     const [cause] = unusable
     if (isNeeded && cause !== undefined)
-      throw refusal(`the program needs ${cause.name}, and ${index.whyNoWheel(cause)}`)
+      throw requirementsError(`the program needs ${cause.name}, and ${index.whyNoWheel(cause)}`)
     for (const each of unusable) unavailable.add(each)
-    if (cause === undefined && onLinux.some((each) => each.name === name)) for (const each of onLinux) taken.add(each)
+    if (cause === undefined && onLinux.some((each) => each.name === name))
+      for (const each of onLinux) included.add(each)
   }
   return {
-    file: index.file([...taken]),
+    file: index.file([...included]),
     otherPlatform: namesOf(reached.filter((each) => otherPlatform.has(each))),
     unavailable: namesOf([...unavailable]),
     fromSources: []
@@ -100,20 +106,25 @@ export async function importedPackages(request: LocalRequest): Promise<LocalPack
 }
 
 /** The provider's build of torch chooses its own CUDA libraries. */
-function withoutTorchLibraries(all: Distributions, some: readonly Distribution[]): Distribution[] {
+function withoutTorchLibraries(all: Distributions, distributions: readonly Distribution[]): Distribution[] {
   const libraries = withDependencies(all, [{ name: 'torch' }]).filter(({ name }) => CUDA_LIBRARY.test(name))
-  return some.filter((each) => !libraries.includes(each) || !some.some(({ name }) => name === 'torch'))
+  return distributions.filter(
+    (each) => !libraries.includes(each) || !distributions.some(({ name }) => name === 'torch')
+  )
 }
 
-/** Providers choose the build of torch. They compare Ray's version with their own, and need no index for that. */
+/**
+ * Whether providers choose the package's build. They do for torch. For Ray, they compare the version with their own,
+ * which needs no index.
+ */
 function isProvidersBuild({ name, origin }: Distribution): boolean {
   return TORCH.test(name) || (name === 'ray' && origin === undefined)
 }
 
 function fromSource(distribution: Distribution, dir: string): Declared {
   const { name, origin = {} } = distribution
-  if (isProject(distribution, dir)) return itself(name)
-  if (origin.path !== undefined) return { ...local(name, origin.path), origin }
+  if (isProject(distribution, dir)) return projectItself(name)
+  if (origin.path !== undefined) return { ...localPackage(name, origin.path), origin }
   if (origin.git !== undefined) return { name, line: '', problem: FROM_GIT, origin }
   if (origin.url !== undefined) return { name, line: '', problem: FROM_URL, origin }
   return { name, line: '', problem: 'it comes from a repository that is not git' }
@@ -123,7 +134,7 @@ function namesOf(packages: ReadonlyArray<{ name: string }>): string[] {
   return packages.map(({ name }) => name).sort()
 }
 
-/** Distributions together with the indexes that have them. */
+/** Distributions, with the index releases that match them. */
 class IndexedPackages {
   readonly releases: Releases
   readonly #indexes: IndexUse[]
@@ -136,14 +147,14 @@ class IndexedPackages {
   }
 
   /** @throws LayerError requirements */
-  static async of(some: readonly Distribution[], request: LocalRequest): Promise<IndexedPackages> {
+  static async of(distributions: readonly Distribution[], request: LocalRequest): Promise<IndexedPackages> {
     const { dir, environment, env } = request
     try {
       const indexes = await userIndexes(dir, environment.prefix, env)
-      const asked = some.filter((each) => each.origin === undefined && !isProvidersBuild(each))
-      return new IndexedPackages(request, indexes, await findReleases(asked, indexes, environment.prefix, env))
+      const toLookUp = distributions.filter((each) => each.origin === undefined && !isProvidersBuild(each))
+      return new IndexedPackages(request, indexes, await findReleases(toLookUp, indexes, environment.prefix, env))
     } catch (error) {
-      throw refusal(String((error as Error).message.split('\n')[0]))
+      throw requirementsError(String((error as Error).message.split('\n')[0]))
     }
   }
 
@@ -156,22 +167,25 @@ class IndexedPackages {
     return release.wheels.length > 0 ? undefined : `its version ${distribution.version} has no wheel for providers`
   }
 
-  file(taken: readonly Distribution[]): ProjectFile {
+  file(included: readonly Distribution[]): ProjectFile {
     const { all, needs } = this.#request
-    // Ray yields to `--ray`, and to the provider's if no cluster can run on it.
-    const used = providing(all, [...needs.firmImports, ...needs.commands]).filter(({ name }) => name !== 'ray')
-    const packages = taken.map(
+    // Ray is not marked as requested: `--ray` overrides it, and so does the provider's Ray if this version cannot run a
+    // cluster.
+    const used = distributionsProviding(all, [...needs.firmImports, ...needs.commands]).filter(
+      ({ name }) => name !== 'ray'
+    )
+    const packages = included.map(
       (each): Declared => ({
         ...this.#declared(each),
         needs: dependenciesOnLinux(each).map(({ name }) => name),
         ...(used.includes(each) && { isRequested: true })
       })
     )
-    const overrides = overridesFor(all, taken)
+    const overrides = overridesFor(all, included)
     return { packages, options: [], overrides, indexUses: this.#indexes, isLocked: true, isComplete: true }
   }
 
-  /** As in a lock, hashes keep other packages of the same name out. */
+  /** As in a lock, hashes prevent other packages with the same name from being installed. */
   #declared(distribution: Distribution): Declared {
     const { name } = distribution
     if (isProvidersBuild(distribution)) return { name, line: `${name}==${publicVersion(distribution)}` }
@@ -184,7 +198,7 @@ class IndexedPackages {
     const hashes = (wheels.length > 0 ? wheels : [sdist]).filter((hash) => hash !== '')
     const line = [requirement, ...hashes.map((hash) => `--hash=sha256:${hash}`)].join(' ')
     if (kind === 'public') return { name, line }
-    const isProved = kind === 'mirror' && hashes.length > 0
-    return { name, line, indexes: isProved ? {} : { pinned: this.#indexes[release.index]?.url ?? '' } }
+    const isVerifiable = kind === 'mirror' && hashes.length > 0
+    return { name, line, indexes: isVerifiable ? {} : { pinned: this.#indexes[release.index]?.url ?? '' } }
   }
 }

@@ -1,4 +1,4 @@
-/** Finds the packages of a Mac's or Windows machine's environment that Linux has no use for. */
+/** Finds the packages in a macOS or Windows environment that are not needed on Linux. */
 import { dependenciesOnLinux, withDependencies } from './dependencies.ts'
 import type { Distribution, Distributions } from './distributions.ts'
 import type { Releases } from './releases.ts'
@@ -13,20 +13,21 @@ export function otherPlatformOnly(all: Distributions, releases: Releases): Set<D
   const installed = [...all.values()]
   const system = SYSTEMS.find(({ tag }) => installed.some(({ tags }) => tags.some((each) => tag.test(each))))
   if (system === undefined) return new Set()
-  const onLinux = new Set(installed.flatMap((each) => dependenciesOnLinux(each)).map(({ name }) => name))
-  const forSystem = installed
+  const neededOnLinux = new Set(installed.flatMap((each) => dependenciesOnLinux(each)).map(({ name }) => name))
+  const systemDependencies = installed
     .flatMap(({ dependencies }) => dependencies)
     .filter(({ marker = '' }) => system.marker.test(marker) && !/\bextra\b/.test(marker))
-  const reachedForSystem = withDependencies(all, forSystem)
-  const isOther = (each: Distribution): boolean => {
-    if (forSystem.some(({ name }) => name === each.name) && !onLinux.has(each.name)) return true
+  const reachedForSystem = withDependencies(all, systemDependencies)
+  const isPlatformSpecific = (each: Distribution): boolean => {
+    if (systemDependencies.some(({ name }) => name === each.name) && !neededOnLinux.has(each.name)) return true
     const release = releases.get(each.name)
     if (typeof release !== 'object' || !release.lacksLinuxWheels) return false
-    // Many packages have wheels only for systems without a compiler, and Linux builds their source.
+    // Many packages publish wheels only for systems without a compiler, and are built from source on Linux.
     return release.sdist === undefined || reachedForSystem.includes(each)
   }
-  const found = new Set(installed.filter(isOther))
-  // The set grows by the pure Python packages that wrap these. Their metadata holds on every system.
+  const found = new Set(installed.filter(isPlatformSpecific))
+  // Also add the pure Python packages that depend on these. Their metadata is the same on every system. Additions are
+  // visited too.
   for (const { name } of found)
     for (const each of installed)
       if (each.tags.some((tag) => tag.endsWith('-any')) && dependenciesOnLinux(each).some((need) => need.name === name))

@@ -5,7 +5,7 @@ import * as z from 'zod'
 import { replaceFile } from '../../../../core/disk/replace-file.ts'
 import { peekText } from '../../../../core/disk/text-file.ts'
 import { cacheFolder } from '../../../../core/disk/user-folders.ts'
-import { valueIn } from '../../../../core/text/json.ts'
+import { tryParseJson } from '../../../../core/text/json.ts'
 import { digestOfText } from '../../layer-names.ts'
 import type { ListedFile } from '../../package-index/pages.ts'
 import { type IndexUse, isPypi } from '../declared.ts'
@@ -13,32 +13,33 @@ import { openServer, safeReason, withLogin } from '../fetch/downloads.ts'
 import { isLinuxWheel, isOfVersion, isWheelForProviders } from '../fetch/release-files.ts'
 import type { Distribution } from './distributions.ts'
 
-const AT_ONCE = 8
+const MAX_CONCURRENT_LOOKUPS = 8
 const TIMEOUT_MS = 15_000
 
 const Release = z.object({
-  /** The position of its index. */
+  /** The position of the release's index in the list of indexes. */
   index: z.number(),
   version: z.string(),
-  /** A mirror has PyPI's packages, perhaps beside private ones. */
+  /** A mirror serves PyPI's packages, and possibly private ones too. */
   kind: z.enum(['public', 'mirror', 'private']),
   /** The SHA-256 of each wheel that providers can install, or '' if the index lists none. */
   wheels: z.array(z.string()),
   sdist: z.string().optional(),
-  /** Whether it has wheels, and all of them are for other systems. */
+  /** True if the release has wheels, but none for Linux. */
   lacksLinuxWheels: z.boolean()
 })
 export type Release = z.infer<typeof Release>
 
-/** A string says why no index has the distribution. */
+/** Keyed by distribution name. A string value is the reason why no index has the distribution. */
 export type Releases = ReadonlyMap<string, Release | string>
 
+/** Keyed by distribution name. `installed` is the SHA-256 of the installed metadata. */
 const Cache = z.record(z.string(), z.object({ installed: z.string(), release: Release }))
 
 /**
- * A release does not change, so each is looked up once.
- * @param prefix of the environment
- * @throws Error if an index does not answer
+ * Looks up the release of each distribution. Releases are immutable, so results are cached on disk.
+ * @param prefix the Python environment's root directory
+ * @throws Error if an index cannot be read
  */
 export async function findReleases(
   distributions: readonly Distribution[],
@@ -48,24 +49,24 @@ export async function findReleases(
 ): Promise<Releases> {
   const key = digestOfText(JSON.stringify([prefix, indexes]))
   const file = join(cacheFolder(env), 'swarm', 'releases', `${key}.json`)
-  const cache = new Map(Object.entries(Cache.safeParse(valueIn(peekText(file))).data ?? {}))
+  const cache = new Map(Object.entries(Cache.safeParse(tryParseJson(peekText(file))).data ?? {}))
   const found = new Map<string, Release | string>()
-  const waiting = distributions.filter(({ name, metadataSha256 }) => {
-    const known = cache.get(name)
-    if (known?.installed === metadataSha256) found.set(name, known.release)
+  const pending = distributions.filter(({ name, metadataSha256 }) => {
+    const cached = cache.get(name)
+    if (cached?.installed === metadataSha256) found.set(name, cached.release)
     return !found.has(name)
   })
-  if (waiting.length === 0) return found
+  if (pending.length === 0) return found
   using search = new ReleaseSearch(indexes, env)
   const work = async (): Promise<void> => {
-    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
       const release = await search.find(next)
       found.set(next.name, release)
       if (typeof release !== 'string') cache.set(next.name, { installed: next.metadataSha256, release })
     }
   }
-  await Promise.all(Array.from({ length: AT_ONCE }, work))
-  // Without a cache, the next job only takes longer.
+  await Promise.all(Array.from({ length: MAX_CONCURRENT_LOOKUPS }, work))
+  // Ignore write errors: a missing cache only slows down the next job.
   await mkdir(dirname(file), { recursive: true, mode: 0o700 })
     .then(async () => await replaceFile(file, JSON.stringify(Object.fromEntries(cache)), { isDurable: false }))
     .catch(() => undefined)
@@ -86,9 +87,11 @@ class ReleaseSearch implements Disposable {
   async find(distribution: Distribution): Promise<Release | string> {
     const { installer, version } = distribution
     const found = await this.#find(distribution, version)
-    // conda's builds can add to the version of their release, as in `75.6.0.post20241124`.
-    const released = installer === 'conda' ? version.replace(/(\.post\d+|\+.*)$/, '') : version
-    return typeof found === 'string' && released !== version ? await this.#find(distribution, released) : found
+    // conda builds can append a suffix to the upstream version, as in `75.6.0.post20241124`.
+    const upstreamVersion = installer === 'conda' ? version.replace(/(\.post\d+|\+.*)$/, '') : version
+    return typeof found === 'string' && upstreamVersion !== version
+      ? await this.#find(distribution, upstreamVersion)
+      : found
   }
 
   async #find(distribution: Distribution, version: string): Promise<Release | string> {
@@ -126,19 +129,22 @@ class ReleaseSearch implements Disposable {
   }
 }
 
-/** After `pip install --index-url`, no setting names the index. A namesake's wheels then have other metadata. */
+/**
+ * Detects an unrelated package of the same name, by comparing metadata hashes. This is needed because `pip install
+ * --index-url` leaves no record of the index that it used.
+ */
 function isOtherPackage({ installer, tags, metadataSha256 }: Distribution, files: readonly ListedFile[]): boolean {
   if (!/^(pip|uv|poetry)/.test(installer)) return false
-  const alike = files.filter(({ filename }) => tagsOf(filename).some((tag) => tags.includes(tag)))
-  // A wheel that was built on this machine has metadata of its own.
-  if (alike.length === 0 && files.some(({ filename }) => !filename.endsWith('.whl'))) return false
-  const listed = (alike.length > 0 ? alike : files).flatMap(
+  const sameTagWheels = files.filter(({ filename }) => tagsOf(filename).some((tag) => tags.includes(tag)))
+  // The installed wheel may have been built locally from an sdist, so its metadata would not match.
+  if (sameTagWheels.length === 0 && files.some(({ filename }) => !filename.endsWith('.whl'))) return false
+  const listedHashes = (sameTagWheels.length > 0 ? sameTagWheels : files).flatMap(
     ({ 'core-metadata': hashes }) => (typeof hashes === 'object' && hashes?.['sha256']) || []
   )
-  return listed.length > 0 && !listed.includes(metadataSha256)
+  return listedHashes.length > 0 && !listedHashes.includes(metadataSha256)
 }
 
-/** A wheel's name joins several tags, as in `py2.py3-none-any`. */
+/** Expands the compressed tags in a wheel's file name, such as `py2.py3-none-any`. */
 function tagsOf(filename: string): string[] {
   const [, pythons = '', abi, platforms = ''] = /-([^-]+)-([^-]+)-([^-]+)\.whl$/.exec(filename) ?? []
   return pythons.split('.').flatMap((python) => platforms.split('.').map((platform) => `${python}-${abi}-${platform}`))

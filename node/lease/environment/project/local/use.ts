@@ -5,25 +5,27 @@ import { rulesOut } from '../../packages/version-ranges.ts'
 import { constraintsAmong, extrasAndMarker, nameIn, type ProjectFile } from '../declared.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
 import { KNOWN_MODULES, provides } from '../program/python-modules.ts'
-import { dependenciesOnLinux, providing, publicVersion, withDependencies } from './dependencies.ts'
+import { dependenciesOnLinux, distributionsProviding, publicVersion, withDependencies } from './dependencies.ts'
 import { type Distributions, isProject, readDistributions } from './distributions.ts'
 import { isTooOld, type LocalEnvironment } from './environment.ts'
 import type { LocalPackages, LocalRequest } from './packages.ts'
 
 export interface LocalUse extends Partial<Omit<LocalPackages, 'file'>>, Pick<LocalEnvironment, 'label' | 'python'> {
+  /** What the job takes from the local environment. */
   takes: 'all' | 'imports' | 'versions' | 'nothing'
   /** Packages that the program imports and the project does not declare. */
   undeclared?: string[]
-  /** Why it takes no packages for the program's imports. */
+  /** Why no local packages are used for the program's imports. */
   why?: string
   /** Local editable, git and URL installs of packages that the project takes from an index. */
   replaced?: string[]
-  /** Set if the job asks for other versions than the local ones. They may have no wheels for the local Python. */
+  /** Set if the job requires versions other than the local ones. Those may have no wheels for the local Python. */
   differs?: true
+  /** The local Ray version, if Swarm does not support it. */
   oldRay?: string
 }
 
-/** `local` is absent if the environment has no part in the file. */
+/** `local` is absent if the local environment contributed nothing to `file`. */
 export interface LocalChoice {
   file: ProjectFile
   local?: LocalUse
@@ -31,17 +33,21 @@ export interface LocalChoice {
 
 type Request = Omit<LocalRequest, 'all'>
 
-/** The packages of a job that declares none. @throws LayerError requirements */
+/**
+ * Takes packages from the local environment, for a job that declares none.
+ * @throws LayerError requirements
+ */
 export async function localPackages(request: Request, takes: 'all' | 'imports'): Promise<LocalChoice> {
   const { environment, needs } = request
   const none: ProjectFile = { packages: [], options: [] }
-  if (takes === 'imports' && isTooOld(environment)) return withoutOld(none, request)
+  if (takes === 'imports' && isTooOld(environment)) return skipOldEnvironment(none, request)
   const all = readDistributions(environment)
-  // An environment is for other work if it lacks what providers have, and adds nothing to that.
-  const lacksBase = lacking(all, needs).some((module) => KNOWN_MODULES.has(module))
+  // Treat the environment as unrelated to the program if it lacks an imported module that providers preinstall, and
+  // supplies none of the program's other imports.
+  const lacksBase = missingImports(all, needs).some((module) => KNOWN_MODULES.has(module))
   const beyondBase = [...needs.imports, ...needs.commands].filter((use) => !KNOWN_MODULES.has(use))
-  if (takes === 'imports' && lacksBase && providing(all, beyondBase).length === 0) return { file: none }
-  const { wholeEnvironment, importedPackages } = await import('./packages.ts')
+  if (takes === 'imports' && lacksBase && distributionsProviding(all, beyondBase).length === 0) return { file: none }
+  const { allInstalledPackages: wholeEnvironment, importedPackages } = await import('./packages.ts')
   const { file, ...names } = await (takes === 'all' ? wholeEnvironment : importedPackages)({ ...request, all })
   return {
     file,
@@ -50,9 +56,9 @@ export async function localPackages(request: Request, takes: 'all' | 'imports'):
 }
 
 /**
- * Without a lock, the versions that work on the user's machine are the best choice, also for imports that the project
- * has forgotten to declare.
- * @param added the lines of `--with`
+ * Prefers the locally installed versions if the project has no lock file, since they are known to work. Also adds
+ * packages that the program imports but the project does not declare.
+ * @param added the requirement lines from `--with`
  */
 export async function withLocalVersions(
   file: ProjectFile,
@@ -61,21 +67,24 @@ export async function withLocalVersions(
 ): Promise<LocalChoice> {
   if (file.isLocked === true || file.isComplete === true) return { file }
   const { environment, needs } = request
-  if (isTooOld(environment)) return withoutOld(file, request)
+  if (isTooOld(environment)) return skipOldEnvironment(file, request)
   const all = readDistributions(environment)
-  const own = linesOf(file, all, request.dir)
-  const asked = added.map((line) => ({ name: nameIn(line), line }))
-  const declared = [...own, ...asked]
-  if (lacking(all, needs).some((module) => isDeclared(own, module))) return { file }
-  const preferred = preferredVersions(all, [...declared, ...providing(all, needs.outside)])
+  const projectLines = linesOf(file, all, request.dir)
+  const addedLines = added.map((line) => ({ name: nameIn(line), line }))
+  const declared = [...projectLines, ...addedLines]
+  if (missingImports(all, needs).some((module) => isDeclared(projectLines, module))) return { file }
+  const preferred = preferredVersions(all, [...declared, ...distributionsProviding(all, needs.outside)])
   const roots = declared.map(({ name, line }) => ({ name, extras: extrasAndMarker(line).extras ?? [] }))
-  const brought = withDependencies(all, roots)
+  const transitive = withDependencies(all, roots)
   const hasSource = (name: string): boolean => declared.some((each) => each.name === name && /^$|[@/]/.test(each.line))
-  const replaced = brought.flatMap(({ name, origin }) => (origin === undefined || hasSource(name) ? [] : name))
+  const replaced = transitive.flatMap(({ name, origin }) => (origin === undefined || hasSource(name) ? [] : name))
   if (Object.keys(preferred).length + replaced.length === 0) return { file }
-  const limited = [...own, ...constraintsAmong(file.options).map((line) => ({ name: nameIn(line), line }))]
+  const versionLimits = [
+    ...projectLines,
+    ...constraintsAmong(file.options).map((line) => ({ name: nameIn(line), line }))
+  ]
   const { label, python } = environment
-  const differs = [...limited, ...asked].some((each) => excludes(each, all))
+  const differs = [...versionLimits, ...addedLines].some((each) => excludesInstalledVersion(each, all))
   const local: LocalUse = {
     takes: 'versions',
     label,
@@ -86,39 +95,41 @@ export async function withLocalVersions(
   }
   const choice = { file: { ...file, preferred }, local }
 
-  const rest = new Map([...all].filter(([, each]) => !brought.includes(each)))
-  const isMet = (use: string): boolean => isDeclared(declared, use) || brought.some((each) => each.provides.has(use))
+  const otherDistributions = new Map([...all].filter(([, each]) => !transitive.includes(each)))
+  const isMet = (use: string): boolean => isDeclared(declared, use) || transitive.some((each) => each.provides.has(use))
   const uses = new Set([...needs.firmImports, ...needs.commands].filter((use) => !isMet(use)))
-  if (providing(rest, uses).length === 0) return choice
-  // What another version or a missing package brings along is not known here, and could conflict with an addition.
-  const unknown = own.find(({ name }) => !all.has(name)) ?? limited.find((each) => excludes(each, all))
+  if (distributionsProviding(otherDistributions, uses).length === 0) return choice
+  // The dependencies of a package that is missing locally, or installed in another version, are unknown. They could
+  // conflict with an added package.
+  const unknown =
+    projectLines.find(({ name }) => !all.has(name)) ?? versionLimits.find((each) => excludesInstalledVersion(each, all))
   if (unknown !== undefined)
     return { ...choice, local: { ...local, why: `it does not have the ${unknown.name} that the project declares` } }
   const imports = { ...needs, firmImports: uses, outside: uses, commands: new Set<string>() }
-  return await withUndeclared(choice, { ...request, all: rest, needs: imports })
+  return await withUndeclared(choice, { ...request, all: otherDistributions, needs: imports })
 }
 
-function withoutOld(file: ProjectFile, { environment: { label, python }, needs }: Request): LocalChoice {
+function skipOldEnvironment(file: ProjectFile, { environment: { label, python }, needs }: Request): LocalChoice {
   const why = 'its Python is too old'
   return needs.imports.size === 0 ? { file } : { file, local: { takes: 'nothing', label, python, why } }
 }
 
-/** The version of the local Ray, if the program needs it and Swarm starts no cluster with it. */
+/** Returns the local Ray version, if the program needs Ray and Swarm does not support that version. */
 function oldRay(all: Distributions, { firmImports }: ProgramNeeds): Pick<LocalUse, 'oldRay'> {
   const version = all.get('ray')?.version
   return version !== undefined && firmImports.has('ray') && !isSupportedRay(version) ? { oldRay: version } : {}
 }
 
-/** Adds the packages of a request's imports. */
+/** Adds the packages that provide the imports in `request`. */
 async function withUndeclared({ file, local }: Required<LocalChoice>, request: LocalRequest): Promise<LocalChoice> {
   const { importedPackages } = await import('./packages.ts')
   try {
-    const { file: more, ...names } = await importedPackages(request)
-    const packages = [...file.packages, ...more.packages.map(({ isRequested: _, ...each }) => each)]
+    const { file: importedFile, ...names } = await importedPackages(request)
+    const packages = [...file.packages, ...importedFile.packages.map(({ isRequested: _, ...each }) => each)]
     // These indexes serve only the packages that were found in them.
-    const explicit = (more.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const }))
+    const explicit = (importedFile.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const }))
     const indexUses = [...(file.indexUses ?? []), ...explicit]
-    const undeclared = more.packages.flatMap(({ name, isRequested }) => (isRequested === true ? name : []))
+    const undeclared = importedFile.packages.flatMap(({ name, isRequested }) => (isRequested === true ? name : []))
     const alsoFrom = [...(file.alsoFrom ?? []), local.label]
     return { file: { ...file, packages, indexUses, alsoFrom }, local: { ...local, ...names, undeclared } }
   } catch (error) {
@@ -127,12 +138,14 @@ async function withUndeclared({ file, local }: Required<LocalChoice>, request: L
   }
 }
 
-type Line = { name: string; line: string }
+type RequirementLine = { name: string; line: string }
 
-/** What a file installs. If only the project's build can tell, its local installation has the answer. */
-function linesOf({ packages }: ProjectFile, all: Distributions, dir: string): Line[] {
+/**
+ * Lists the requirements of a file. If the project's dependencies are dynamic, reads them from its local installation.
+ */
+function linesOf({ packages }: ProjectFile, all: Distributions, dir: string): RequirementLine[] {
   const installed = [...all.values()].find((each) => isProject(each, dir))
-  return packages.flatMap(({ name, line, folder, origin, isMention }): Line[] => {
+  return packages.flatMap(({ name, line, folder, origin, isMention }): RequirementLine[] => {
     if (isMention === true || (folder === '.' && origin === undefined)) return []
     if (folder !== '.' || installed === undefined) return [{ name, line }]
     const dependencies = dependenciesOnLinux(installed, origin?.extras)
@@ -140,12 +153,12 @@ function linesOf({ packages }: ProjectFile, all: Distributions, dir: string): Li
   })
 }
 
-function excludes({ name, line }: Line, all: Distributions): boolean {
+function excludesInstalledVersion({ name, line }: RequirementLine, all: Distributions): boolean {
   const installed = all.get(name)
   return installed !== undefined && rulesOut(line, installed.version)
 }
 
-/** Providers learn nothing of packages that the project cannot reach. */
+/** Includes only transitive dependencies of `roots`, so that providers learn nothing about other local packages. */
 function preferredVersions(all: Distributions, roots: ReadonlyArray<{ name: string }>): Record<string, string> {
   const names = new Set(roots.map(({ name }) => name))
   for (const name of names) for (const dependency of all.get(name)?.dependencies ?? []) names.add(dependency.name)
@@ -155,11 +168,11 @@ function preferredVersions(all: Distributions, roots: ReadonlyArray<{ name: stri
   return Object.fromEntries(releases.map((each) => [each.name, publicVersion(each)]))
 }
 
-function isDeclared(declared: readonly Line[], use: string): boolean {
+function isDeclared(declared: readonly RequirementLine[], use: string): boolean {
   return declared.some(({ name }) => provides(name, use))
 }
 
 /** The modules that the program imports when it starts, and that the environment lacks. */
-function lacking(all: Distributions, { eagerImports }: ProgramNeeds): string[] {
-  return [...eagerImports].filter((module) => module !== 'swarm' && providing(all, [module]).length === 0)
+function missingImports(all: Distributions, { eagerImports }: ProgramNeeds): string[] {
+  return [...eagerImports].filter((module) => module !== 'swarm' && distributionsProviding(all, [module]).length === 0)
 }

@@ -1,4 +1,4 @@
-/** Finds which of the providers' own packages a program imports. */
+/** Finds which of the providers' preinstalled packages a program imports. */
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { lockedPackage } from '../../packages/locked.ts'
@@ -10,8 +10,8 @@ const MAX_FILES = 2_000
 const MAX_FILE_BYTES = 2 ** 20
 
 /**
- * Undefined if the program needs Ray. Otherwise the providers' packages that it may import.
- * @param listFiles the uploaded files. All of them count if the command does not show which ones run.
+ * Returns the providers' preinstalled packages that the program may import, or undefined if it needs Ray.
+ * @param listFiles lists the uploaded files. All of them are scanned if the command does not show which ones run.
  */
 export async function raylessImports(
   dir: string,

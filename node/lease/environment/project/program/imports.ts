@@ -1,6 +1,6 @@
 /**
- * Finds out which modules a program imports. That selects extras, shows whether it needs Ray, and tells which packages it
- * cannot do without if some fail to install.
+ * Statically finds the modules that a program imports. The result selects extras, shows whether the program needs Ray,
+ * and identifies the essential packages if some fail to install.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, resolve } from 'node:path'
@@ -8,37 +8,37 @@ import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS, REMOVED_MODULES } from '.
 
 /** What a program needs. */
 export interface ProgramNeeds {
-  /** Modules that are neither in its folder nor on all providers. */
+  /** Imported modules that are neither in the working directory nor preinstalled on all providers. */
   modules: ReadonlySet<string>
-  /** Modules of packages that the command's own code imports, with those that providers have. */
+  /** Third-party modules that the command's code imports, including those preinstalled on providers. */
   imports: ReadonlySet<string>
-  /** The same without those that its modules import only if they are installed. */
+  /** The subset of `imports` that excludes optional imports, such as those in a `try` block of an imported module. */
   firmImports: ReadonlySet<string>
-  /** The same without those in the functions of its modules. */
+  /** The subset of `firmImports` that also excludes imports inside functions of imported modules. */
   eagerImports: ReadonlySet<string>
-  /** All modules that it imports from outside its folder, with those of the standard library. */
+  /** All modules imported from outside the working directory, including the standard library. */
   outside: ReadonlySet<string>
   /** Its code may load more than the imports that were found. */
   isDynamic: boolean
-  /** The file that it starts computes the names of modules, so it may import any package. */
+  /** The entry point computes module names at run time, so it may import any package. */
   importsByName: boolean
-  /** A command starts code that cannot be seen, as `make train` or `python $SCRIPT` does. */
+  /** A command runs code that static analysis cannot find, as `make train` or `python $SCRIPT` does. */
   startsUnseen: boolean
-  /** It changes `sys.path`. */
+  /** The program modifies `sys.path`. */
   changesPath: boolean
-  /** The folders of its PYTHONPATH. */
+  /** The directories on the program's PYTHONPATH. */
   roots: readonly string[]
-  /** Words that may be commands of a package, such as `torchrun`. */
+  /** Command names that a package may provide, such as `torchrun`. */
   commands: ReadonlySet<string>
-  /** Files of the folder that it starts or imports, as far as the text says. */
+  /** Files in the working directory that the program runs or imports, as far as static analysis shows. */
   files: ReadonlySet<string>
-  /** It installs packages by itself. */
+  /** The program installs packages itself. */
   installs: boolean
-  /** It imports modules that Python finds only in the folder `src`, as once the project is installed. */
+  /** The program imports modules that exist only under `src`, as it could if the project were installed. */
   usesSrc: boolean
 }
 
-/** Larger files are data or were generated. */
+/** Larger files are assumed to be data or generated code. */
 const MAX_FILE_BYTES = 2 ** 20
 const MAX_FILES = 500
 
@@ -52,27 +52,27 @@ const PLAIN_COMMAND = new RegExp(
       'uniq unzip wait wc wget whoami'
   ).replaceAll(' ', '|')})$`
 )
-const PROGRAM = /^\S+\.(py|sh)$/
+const SCRIPT_PATH = /^\S+\.(py|sh)$/
 /** A program with a variable in its name, as in `python train_$1.py`. */
-const COMPUTED_PROGRAM = /\$\w[\w."-]*\.(py|sh)\b/
-const INSTALLS = /\b(pip3?|uv|poetry|conda|mamba|pipenv)\s+(install|sync|pip|run|env|create)\b/
-/** What starts other files of the folder, so that their imports count too. */
-const LOADS_MORE = /\b(import_module|__import__|runpy|exec|subprocess|os\.system|os\.exec\w+)\b/
-/** What can run the code of any package, without an import that names it. */
+const COMPUTED_SCRIPT_PATH = /\$\w[\w."-]*\.(py|sh)\b/
+const INSTALL_COMMAND = /\b(pip3?|uv|poetry|conda|mamba|pipenv)\s+(install|sync|pip|run|env|create)\b/
+/** Calls that can run other files in the working directory, whose imports then count too. */
+const RUNS_OTHER_FILES = /\b(import_module|__import__|runpy|exec|subprocess|os\.system|os\.exec\w+)\b/
+/** Calls that can run code from any package without a matching import statement. */
 const RUNS_CODE =
   /\b(__import__|eval|exec([lv]p?e?)?|system|popen|(posix_)?spawn\w*|allow_pickle|cloudpickle|breakpoint)\b/
 const IMPORT =
   /^[ \t]*(?:(?:try|else|finally|if [^:\n]*)[ \t]*:[ \t]*)?(?:from[ \t]+([.\w]+)[ \t]+import[ \t]+(\([^)]*\)|[^\n#;]+)|import[ \t]+([^\n#;]+))/gm
 const NAMED_IMPORT = /\b(?:import_module|__import__)\(\s*(?:["']([\w.]+)["']\s*[,)])?/g
-const FOR_TYPES = /^\s*if\b.*TYPE_CHECKING/
-const GUARD = /^\s*(try\s*:|(el)?if\b.*(available|installed|find_spec))/i
+const TYPE_CHECKING_GUARD = /^\s*if\b.*TYPE_CHECKING/
+const OPTIONAL_IMPORT_GUARD = /^\s*(try\s*:|(el)?if\b.*(available|installed|find_spec))/i
 const FUNCTION = /^\s*(async\s+)?def\s/
-const TEXTS = /("""|''')[\s\S]*?\1/g
+const TRIPLE_QUOTED_STRINGS = /("""|''')[\s\S]*?\1/g
 
 /**
- * Reads the program of a command, and what it imports.
+ * Analyzes the program that a command runs, and follows its imports.
  * @param dir the working directory
- * @param listFiles the files that are sent with the program, asked for only if any of them may be started
+ * @param listFiles lists the uploaded files. Called only if the program may run any of them.
  * @param pythonPath the program's PYTHONPATH
  */
 export async function programNeeds(
@@ -83,34 +83,39 @@ export async function programNeeds(
 ): Promise<ProgramNeeds> {
   const folders = pythonPath.split(':').filter((each) => each !== '')
   const roots = folders.map((each) => resolve(dir, each.replace(/^\/work(\/|$)/, '')))
-  const search = new Search(dir, roots)
-  search.command(command)
-  const listed = search.elsewhere.size > 0 || search.loadsMore ? await listFiles() : []
-  search.findElsewhere(listed)
-  if (search.loadsMore) {
-    search.reach = 'beside'
+  const scanner = new ImportScanner(dir, roots)
+  scanner.command(command)
+  const listed = scanner.unlocatedScripts.size > 0 || scanner.mayRunOtherFiles ? await listFiles() : []
+  scanner.scanUnlocatedScripts(listed)
+  if (scanner.mayRunOtherFiles) {
+    scanner.reach = 'beside'
     const files = listed.filter((file) => extname(file) === '.py')
-    for (const file of files.slice(0, MAX_FILES)) search.file(join(dir, file))
+    for (const file of files.slice(0, MAX_FILES)) scanner.file(join(dir, file))
   }
-  return search
+  return scanner
 }
 
 /**
- * How surely code runs: the command starts it, that file imports it by name, another module imports it, a function of a
- * named one does, one imports it if it can, or it only lies in the folder.
+ * How a file is reached, from most to least certain to run:
+ * `started`: the command runs it.
+ * `named`: a started file imports it.
+ * `imported`: another module imports it.
+ * `lazy`: a function in a `named` module imports it.
+ * `optional`: its import is conditional.
+ * `beside`: it is merely in the working directory.
  */
 const REACHES = ['started', 'named', 'imported', 'lazy', 'optional', 'beside'] as const
 type Reach = (typeof REACHES)[number]
 
-class Search implements ProgramNeeds {
+class ImportScanner implements ProgramNeeds {
   readonly modules = new Set<string>()
   readonly commands = new Set<string>()
   readonly files = new Set<string>()
   readonly imports = new Set<string>()
   readonly firmImports = new Set<string>()
   readonly eagerImports = new Set<string>()
-  /** Names of programs that may not be where the command says, as in `cd scripts && python train.py`. */
-  readonly elsewhere = new Set<string>()
+  /** File names of scripts that may not be at the path in the command, as in `cd scripts && python train.py`. */
+  readonly unlocatedScripts = new Set<string>()
   readonly roots: readonly string[]
   readonly outside = new Set<string>()
   isDynamic = false
@@ -119,12 +124,12 @@ class Search implements ProgramNeeds {
   changesPath = false
   installs = false
   usesSrc = false
-  /** Any Python file of the folder may be started. */
-  loadsMore = false
-  /** That of the code which is being read. */
+  /** The program may run any Python file in the working directory. */
+  mayRunOtherFiles = false
+  /** How the code that is currently being scanned is reached. */
   reach: Reach = 'started'
   readonly #reaches = new Map<string, Reach>()
-  /** The parts of all paths in commands. */
+  /** The segments of all paths in commands. */
   readonly #pathParts = new Set<string>()
   readonly #dir: string
 
@@ -133,33 +138,39 @@ class Search implements ProgramNeeds {
     this.roots = roots
   }
 
-  /** Looks at all words, since the program may stand behind others: `torchrun --standalone train.py`. */
+  /** Checks every argument, since a launcher may precede the script: `torchrun --standalone train.py`. */
   command(words: readonly string[]): void {
     const [first = ''] = words
     if (this.reach !== 'beside') this.commands.add(first)
-    if (INSTALLS.test(words.slice(0, 2).join(' '))) this.installs = true
+    if (INSTALL_COMMAND.test(words.slice(0, 2).join(' '))) this.installs = true
     const isCode = (word: string): boolean => /^-[a-zA-Z]*[cm]$/.test(word) && words.some(isInterpreter)
-    const isSeen = (word: string): boolean => (PROGRAM.test(word) && !/[*?{]/.test(word)) || isCode(word)
-    if (!PLAIN_COMMAND.test(basename(first)) && !words.some(isSeen)) this.startsUnseen = true
+    const isScannable = (word: string): boolean => (SCRIPT_PATH.test(word) && !/[*?{]/.test(word)) || isCode(word)
+    if (!PLAIN_COMMAND.test(basename(first)) && !words.some(isScannable)) this.startsUnseen = true
     if (words.includes('unittest')) this.startsUnseen = true
     let program = basename(first)
     for (const [at, word] of words.entries()) {
       const next = words[at + 1]
       for (const part of word.split('/')) this.#pathParts.add(part)
-      const mayHaveMoved = this.commands.has('cd') || this.commands.has('pushd')
-      if (PROGRAM.test(word) && (mayHaveMoved || !isFile(join(this.#dir, word)))) this.elsewhere.add(basename(word))
+      const mayHaveChangedDir = this.commands.has('cd') || this.commands.has('pushd')
+      if (SCRIPT_PATH.test(word) && (mayHaveChangedDir || !isFile(join(this.#dir, word))))
+        this.unlocatedScripts.add(basename(word))
       if (isInterpreter(word)) program = basename(word)
-      else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && PYTHON.test(program)) this.#code(next, this.#dir)
-      else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && SHELL.test(program)) this.#script(next)
-      else if (/^-[a-zA-Z]*m$/.test(word) && next !== undefined && PYTHON.test(program)) this.#module(next, this.#dir)
+      else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && PYTHON.test(program))
+        this.#scanPython(next, this.#dir)
+      else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && SHELL.test(program)) this.#scanShell(next)
+      else if (/^-[a-zA-Z]*m$/.test(word) && next !== undefined && PYTHON.test(program))
+        this.#scanModule(next, this.#dir)
       else if (at === 0 || !word.startsWith('-')) this.file(join(this.#dir, word), SHELL.test(program))
     }
   }
 
-  /** Reads the files with the names in `elsewhere`: those whose folder a command names, or all if that finds none. */
-  findElsewhere(files: readonly string[]): void {
-    // The set grows while it is worked off.
-    for (const name of this.elsewhere) {
+  /**
+   * Scans the files named in `unlocatedScripts`. Prefers those in a directory that a command mentions, and falls back
+   * to all matches.
+   */
+  scanUnlocatedScripts(files: readonly string[]): void {
+    // Scanning a file can add names to the set during this loop.
+    for (const name of this.unlocatedScripts) {
       const all = files.filter((file) => basename(file) === name)
       const named = all.filter((file) => this.#pathParts.has(basename(dirname(file))))
       const isFound = named.length > 0 || all.includes(name)
@@ -167,83 +178,86 @@ class Search implements ProgramNeeds {
     }
   }
 
-  /** Reads a file, if it is a program. */
+  /** Scans a file, if it is a Python or shell script. */
   file(path: string, isScript = false): void {
-    const before = this.#reaches.get(path)
-    if (before !== undefined && REACHES.indexOf(before) <= REACHES.indexOf(this.reach)) return
+    const previousReach = this.#reaches.get(path)
+    if (previousReach !== undefined && REACHES.indexOf(previousReach) <= REACHES.indexOf(this.reach)) return
     this.#reaches.set(path, this.reach)
     this.files.add(path)
     if (!isFile(path)) return
-    const ending = extname(path)
+    const extension = extname(path)
     if (statSync(path).size > MAX_FILE_BYTES) {
-      this.isDynamic ||= ending === '.py'
+      this.isDynamic ||= extension === '.py'
       return
     }
-    if (ending !== '.py' && ending !== '.sh' && ending !== '' && !isScript) return
+    if (extension !== '.py' && extension !== '.sh' && extension !== '' && !isScript) return
     const text = readFileSync(path, 'utf8').replace(/^\uFEFF/, '')
-    if (ending === '.py' || /^#!.*python/.test(text)) this.#code(text, dirname(path))
-    else if (isScript || text.startsWith('#!')) this.#script(text)
+    if (extension === '.py' || /^#!.*python/.test(text)) this.#scanPython(text, dirname(path))
+    else if (isScript || text.startsWith('#!')) this.#scanShell(text)
   }
 
-  /** The text of a shell. Every word in it may be a program. */
-  #script(text: string): void {
-    const bare = text.replaceAll(/^[ \t]*#.*/gm, '')
-    if (INSTALLS.test(bare)) this.installs = true
-    if (COMPUTED_PROGRAM.test(bare)) this.startsUnseen = true
-    for (const line of bare.split(/[\n;&|]+/)) {
+  /** Scans a shell script. Any word in it may name a program. */
+  #scanShell(text: string): void {
+    const stripped = text.replaceAll(/^[ \t]*#.*/gm, '')
+    if (INSTALL_COMMAND.test(stripped)) this.installs = true
+    if (COMPUTED_SCRIPT_PATH.test(stripped)) this.startsUnseen = true
+    for (const line of stripped.split(/[\n;&|]+/)) {
       const words = line.match(/[^\s"'()`$]+/g) ?? []
       if (words.length > 0 && !line.trimStart().startsWith('#')) this.command(words)
     }
   }
 
-  #code(text: string, folder: string): void {
-    const bare = text.replaceAll(TEXTS, '""').replaceAll(';', '\n')
+  #scanPython(text: string, folder: string): void {
+    const stripped = text.replaceAll(TRIPLE_QUOTED_STRINGS, '""').replaceAll(';', '\n')
     const isStarted = this.reach === 'started'
-    if (/\bsys\.path\b/.test(bare) && this.reach !== 'beside') this.changesPath = true
+    if (/\bsys\.path\b/.test(stripped) && this.reach !== 'beside') this.changesPath = true
     // A library imports the packages of its extras in functions that most programs never call.
     const guards = [
-      FOR_TYPES,
-      ...(isStarted ? [] : [GUARD]),
+      TYPE_CHECKING_GUARD,
+      ...(isStarted ? [] : [OPTIONAL_IMPORT_GUARD]),
       ...(isStarted || this.reach === 'named' ? [] : [FUNCTION])
     ]
-    const firm = (at: number): Reach => (isStarted ? 'named' : isGuarded(bare, at, [FUNCTION]) ? 'lazy' : 'imported')
-    for (const { 1: from, 2: members = '', 3: plain, index } of bare.matchAll(IMPORT))
-      this.#within(isGuarded(bare, index, guards) ? 'optional' : firm(index), () => {
-        if (from === undefined) for (const name of namesIn(plain ?? '')) this.#module(name, folder)
-        else if (from.startsWith('.')) this.#relative(from, members, folder)
-        else this.#module(from, folder, namesIn(members))
+    const unguardedReach = (at: number): Reach =>
+      isStarted ? 'named' : isGuarded(stripped, at, [FUNCTION]) ? 'lazy' : 'imported'
+    for (const { 1: from, 2: members = '', 3: plain, index } of stripped.matchAll(IMPORT))
+      this.#withReach(isGuarded(stripped, index, guards) ? 'optional' : unguardedReach(index), () => {
+        if (from === undefined) for (const name of namesIn(plain ?? '')) this.#scanModule(name, folder)
+        else if (from.startsWith('.')) this.#scanRelativeImport(from, members, folder)
+        else this.#scanModule(from, folder, namesIn(members))
       })
-    const rest = bare.replaceAll(IMPORT, '').replaceAll(/^\s*#.*/gm, '')
-    if (RUNS_CODE.test(bare) || /\bimport\s/.test(rest) || /\bimport\b.*\\\r?\n/.test(bare)) this.isDynamic = true
-    if (!LOADS_MORE.test(bare)) return
-    this.loadsMore = true
-    for (const [, name] of bare.matchAll(NAMED_IMPORT)) {
+    const rest = stripped.replaceAll(IMPORT, '').replaceAll(/^\s*#.*/gm, '')
+    if (RUNS_CODE.test(stripped) || /\bimport\s/.test(rest) || /\bimport\b.*\\\r?\n/.test(stripped))
+      this.isDynamic = true
+    if (!RUNS_OTHER_FILES.test(stripped)) return
+    this.mayRunOtherFiles = true
+    for (const [, name] of stripped.matchAll(NAMED_IMPORT)) {
       if (name === undefined) this.importsByName ||= isStarted
-      else if (!name.startsWith('.')) this.#within(isStarted ? 'named' : 'optional', () => this.#module(name, folder))
+      else if (!name.startsWith('.'))
+        this.#withReach(isStarted ? 'named' : 'optional', () => this.#scanModule(name, folder))
     }
-    // Programs that it starts by their names are its own code too.
+    // Scripts that the entry point launches by file name count as its own code.
     if (isStarted)
-      for (const [, file = ''] of bare.matchAll(/["' ]([\w./-]{1,200}\.py)["' ]/g)) this.file(join(this.#dir, file))
+      for (const [, file = ''] of stripped.matchAll(/["' ]([\w./-]{1,200}\.py)["' ]/g)) this.file(join(this.#dir, file))
   }
 
-  /** Reads code that runs at most as surely as `reach` says. */
-  #within(reach: Reach, read: () => void): void {
-    const before = this.reach
-    if (REACHES.indexOf(reach) > REACHES.indexOf(before)) this.reach = reach
+  /** Runs `read` with the current reach lowered to `reach`, unless it is already less certain. */
+  #withReach(reach: Reach, read: () => void): void {
+    const previousReach = this.reach
+    if (REACHES.indexOf(reach) > REACHES.indexOf(previousReach)) this.reach = reach
     read()
-    this.reach = before
+    this.reach = previousReach
   }
 
-  #note(module: string): void {
+  #recordImport(module: string): void {
     if (this.reach !== 'beside') this.imports.add(module)
-    // The file may be started, and the project may have another version of this module than providers.
+    // The file may still be run, and the project may need a different version of this module than providers have.
     else if (module !== 'swarm' && module !== 'ray') this.startsUnseen = true
     if (this.reach !== 'beside' && this.reach !== 'optional') this.firmImports.add(module)
     if (REACHES.indexOf(this.reach) < REACHES.indexOf('lazy')) this.eagerImports.add(module)
   }
 
-  /** @param members what is taken of the module, which can be modules too */
-  #module(name: string, folder: string, members: readonly string[] = []): void {
+  /** @param members the names in `from name import ...`, which may be submodules */
+  #scanModule(name: string, folder: string, members: readonly string[] = []): void {
     const [top = '', part] = name.split('.')
     const paths = [name, ...members.map((member) => `${name}.${member}`)].map((each) => each.split('.').join('/'))
     const roots = [folder, this.#dir, join(this.#dir, 'src'), ...this.roots]
@@ -251,7 +265,7 @@ class Search implements ProgramNeeds {
     if (root !== undefined && root === roots[2] && root !== folder) this.usesSrc = true
     if (root === undefined) this.outside.add(top)
     if (root === undefined && (BASE_MODULES.has(top) || REMOVED_MODULES.has(top) || !KNOWN_MODULES.has(top)))
-      this.#note(top)
+      this.#recordImport(top)
     if (root !== undefined) for (const path of new Set(paths.flatMap(withParents))) this.#follow(join(root, path))
     else if (!KNOWN_MODULES.has(top)) this.modules.add(top)
     else if (top === 'ray')
@@ -259,7 +273,7 @@ class Search implements ProgramNeeds {
         if (RAY_WITH_EXTRAS.has(each)) this.modules.add(`ray.${each}`)
   }
 
-  #relative(from: string, members: string, folder: string): void {
+  #scanRelativeImport(from: string, members: string, folder: string): void {
     const dots = /^\.+/.exec(from)?.[0].length ?? 1
     const root = join(folder, ...Array.from({ length: dots - 1 }, () => '..'))
     const base = from.slice(dots).replaceAll('.', '/')
@@ -272,7 +286,7 @@ class Search implements ProgramNeeds {
   }
 }
 
-/** `a`, `a/b` and `a/b/c` for `a/b/c`. Python imports them all. */
+/** Returns `a`, `a/b` and `a/b/c` for `a/b/c`. Python imports them all. */
 function withParents(path: string): string[] {
   return path.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
 }
@@ -297,7 +311,7 @@ function isGuarded(code: string, offset: number, guards: readonly RegExp[]): boo
   return false
 }
 
-/** `a.b as c, d` are `a.b` and `d`. */
+/** Returns `a.b` and `d` for the import list `a.b as c, d`. */
 function namesIn(list: string): string[] {
   return list
     .replaceAll(/#.*$/gm, '')
@@ -315,7 +329,9 @@ function isInFolder(root: string, path: string): boolean {
   return path.includes('/') && isModule(join(root, path))
 }
 
-/** Any word of a command is tried, and `stat` throws for one that is too long for a file name. */
+/**
+ * Checks existence first, because any command argument can be passed here and `stat` throws on a name that is too long.
+ */
 function isFile(path: string): boolean {
   return existsSync(path) && statSync(path).isFile()
 }

@@ -1,4 +1,7 @@
-/** Recognises the few commands that plainly need none of a project's packages. In doubt a command is not plain. */
+/**
+ * Recognizes "plain" commands: the few that clearly need none of a project's packages. When in doubt, a command is not
+ * plain.
+ */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { ProgramNeeds } from './imports.ts'
@@ -9,8 +12,11 @@ const TOOLS = new Set(
   )
 )
 
-/** Modules that neither load other code by name nor start programs, but for the functions in `ProgramNeeds.isDynamic`. */
-const HARMLESS = new Set(
+/**
+ * Modules that neither load code dynamically nor start programs, except through the functions that set
+ * `ProgramNeeds.isDynamic`.
+ */
+const SAFE_MODULES = new Set(
   `__future__ argparse base64 collections contextlib csv dataclasses datetime enum functools glob hashlib io itertools json
 math os pathlib platform random re signal socket statistics string struct sys tempfile textwrap threading time typing uuid
 numpy ray swarm`.split(/\s+/)
@@ -22,8 +28,11 @@ export function isPlainCommand(dir: string, command: readonly string[], needs: P
   if (/^(ba)?sh$/.test(program) && first === '-c')
     return !/[`(]/.test(second) && second.split(/[\n;&|]+/).every((part) => TOOLS.has(/\S+/.exec(part)?.[0] ?? 'true'))
   if (!/^python[\d.]*$/.test(program)) return TOOLS.has(program)
-  const isRead = first === '-c' || (first.endsWith('.py') && existsSync(resolve(dir, first)))
+  const isScannable = first === '-c' || (first.endsWith('.py') && existsSync(resolve(dir, first)))
   return (
-    isRead && !needs.isDynamic && needs.modules.size === 0 && [...needs.outside].every((module) => HARMLESS.has(module))
+    isScannable &&
+    !needs.isDynamic &&
+    needs.modules.size === 0 &&
+    [...needs.outside].every((module) => SAFE_MODULES.has(module))
   )
 }

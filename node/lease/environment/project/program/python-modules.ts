@@ -1,8 +1,8 @@
-/** Which modules every provider has, and which package brings a module or a command. */
+/** Lists the modules that every provider has, and maps modules and commands to the packages that provide them. */
 import { normalName } from '../../packages/requirements.ts'
 
 /** The standard library of Python 3.11 to 3.14. */
-const STANDARD = `__future__ abc aifc annotationlib antigravity argparse array ast asynchat asyncio asyncore atexit audioop base64
+const STDLIB_MODULES = `__future__ abc aifc annotationlib antigravity argparse array ast asynchat asyncio asyncore atexit audioop base64
 bdb binascii bisect builtins bz2 cProfile calendar cgi cgitb chunk cmath cmd code codecs codeop collections colorsys compileall
 compression concurrent configparser contextlib contextvars copy copyreg crypt csv ctypes curses dataclasses datetime dbm decimal
 difflib dis distutils doctest email encodings ensurepip enum errno faulthandler fcntl filecmp fileinput fnmatch fractions ftplib
@@ -18,31 +18,34 @@ typing unicodedata unittest urllib uu uuid venv warnings wave weakref webbrowser
 zipfile zipimport zlib zoneinfo`
 
 /** Modules of the packages in `python-lock.txt`, and Swarm's own. */
-const OF_RAY = `aiohttp attr attrs certifi cffi charset_normalizer click colorful cryptography distlib filelock grpc idna
+const PREINSTALLED_MODULES = `aiohttp attr attrs certifi cffi charset_normalizer click colorful cryptography distlib filelock grpc idna
 jsonschema msgpack multidict numpy opencensus opentelemetry packaging pip pkg_resources platformdirs prometheus_client pyasn1
 pydantic pydantic_core ray referencing requests setuptools six smart_open swarm typing_extensions urllib3 uv virtualenv wrapt yaml
 yarl`
 
-/** The names of all these modules. */
-export const KNOWN_MODULES: ReadonlySet<string> = new Set(`${STANDARD} ${OF_RAY}`.split(/\s+/))
+/** All modules that providers have without installing anything. */
+export const KNOWN_MODULES: ReadonlySet<string> = new Set(`${STDLIB_MODULES} ${PREINSTALLED_MODULES}`.split(/\s+/))
 
-/** Those of them that are no part of Python, and that a project can have in another version. */
-export const BASE_MODULES: ReadonlySet<string> = new Set(OF_RAY.split(/\s+/))
+/** The preinstalled modules outside the standard library. A project may need different versions of them. */
+export const BASE_MODULES: ReadonlySet<string> = new Set(PREINSTALLED_MODULES.split(/\s+/))
 
-/** Those that left the standard library after 3.11. Packages bring them back. */
+/** Modules removed from the standard library after 3.11. Backport packages provide them. */
 export const REMOVED_MODULES: ReadonlySet<string> = new Set(
   `aifc asynchat asyncore audioop cgi cgitb chunk crypt distutils imghdr imp lib2to3 mailcap nis nntplib ossaudiodev pipes
 smtpd sndhdr spwd sunau telnetlib uu xdrlib`.split(/\s+/)
 )
 
-/** Those that come with Python and not from the lock. Whether a job has them, and in which version, depends on its Python. */
+/**
+ * Modules that come with Python rather than from `python-lock.txt`. Their presence and version depend on the job's
+ * Python.
+ */
 export const UNLOCKED_MODULES: ReadonlySet<string> = new Set([...REMOVED_MODULES, 'pip', 'pkg_resources', 'setuptools'])
 
 /** Parts of Ray that need packages which providers do not have, such as pandas and pyarrow. */
 export const RAY_WITH_EXTRAS: ReadonlySet<string> = new Set(['air', 'data', 'llm', 'rllib', 'serve', 'train', 'tune'])
 
-/** Packages whose modules have other names. */
-const MODULE_OF: Readonly<Record<string, string>> = Object.freeze({
+/** Module names keyed by package name, where the two differ. */
+const MODULE_BY_PACKAGE: Readonly<Record<string, string>> = Object.freeze({
   attrs: 'attr',
   'audioop-lts': 'audioop',
   beautifulsoup4: 'bs4',
@@ -78,13 +81,13 @@ const MODULE_OF: Readonly<Record<string, string>> = Object.freeze({
   'umap-learn': 'umap'
 })
 
-/** Commands and further modules that come with a package of another name. */
-const PACKAGES_OF = new Map<string, readonly string[]>([
+/** The packages that provide a command or additional module, where the names differ. */
+const PACKAGES_PROVIDING = new Map<string, readonly string[]>([
   ['cgitb', ['legacy-cgi']],
   ['distutils', ['setuptools']],
   ['hf', ['huggingface-hub']],
   ['huggingface-cli', ['huggingface-hub']],
-  // People name one of those that bring it along.
+  // Projects usually declare one of the packages that depend on `jupyter-core`.
   ['jupyter', ['jupyter-core', 'jupyter', 'jupyterlab', 'notebook', 'nbconvert', 'ipykernel']],
   ['torchrun', ['torch']]
 ])
@@ -94,24 +97,28 @@ const COMMANDS =
   `accelerate black coverage cython deepspeed dvc flake8 gradio gunicorn ipython jupyter mlflow mypy nox papermill
 pytest ruff snakemake streamlit tensorboard tox trl uvicorn vllm wandb`.split(/\s+/)
 
-/** What the name of a package often has beside that of its module. */
+/** Prefixes and suffixes that a package name often adds to its module name. */
 const AFFIXES = /^python-|(-(py|python|cpu|gpu|binary|headless|cu\d+|cuda\d+x))+$/g
 
-/** Whether a package brings a module or a command, as far as their names tell. @param name normalised */
+/**
+ * Guesses from the names whether a package provides a module or command.
+ * @param name the normalized package name
+ * @param use the module or command
+ */
 export function provides(name: string, use: string): boolean {
-  if (MODULE_OF[name] === use || PACKAGES_OF.get(use)?.includes(name) === true) return true
+  if (MODULE_BY_PACKAGE[name] === use || PACKAGES_PROVIDING.get(use)?.includes(name) === true) return true
   // Such as `standard-imghdr`, `pyasyncore` and `crypt-r`.
   if (REMOVED_MODULES.has(use) && name.split('-').some((part) => part === use || part === `py${use}`)) return true
-  const word = normalName(use.replace(/^ray\..*/, 'ray')).replaceAll('-', '')
-  return [name, name.replaceAll(AFFIXES, '')].some((each) => each.replaceAll('-', '') === word)
+  const compactName = normalName(use.replace(/^ray\..*/, 'ray')).replaceAll('-', '')
+  return [name, name.replaceAll(AFFIXES, '')].some((each) => each.replaceAll('-', '') === compactName)
 }
 
-/** The package that brings a module. Of several, the last one in the list. */
+/** Returns the package that provides a module. If several do, returns the last one in `MODULE_BY_PACKAGE`. */
 export function packageOf(module: string): string {
-  return Object.entries(MODULE_OF).findLast(([, name]) => name === module)?.[0] ?? module
+  return Object.entries(MODULE_BY_PACKAGE).findLast(([, name]) => name === module)?.[0] ?? module
 }
 
-/** The package that brings a command. Undefined if this is not known. */
+/** Returns the package that provides a command, or undefined if unknown. */
 export function packageOfCommand(command: string): string | undefined {
-  return COMMANDS.includes(command) ? command : PACKAGES_OF.get(command)?.[0]
+  return COMMANDS.includes(command) ? command : PACKAGES_PROVIDING.get(command)?.[0]
 }

@@ -17,7 +17,7 @@ export interface ScriptMetadata {
   path: string
   dependencies: string[]
   python: string | undefined
-  /** Why `dependencies` alone would give other packages than uv installs. */
+  /** Set if installing only `dependencies` would differ from what uv installs. Explains why. */
   problem: string | undefined
 }
 
@@ -31,8 +31,8 @@ export async function readScriptMetadata(path: string): Promise<ScriptMetadata |
   try {
     const { dependencies, 'requires-python': python, tool } = Metadata.parse(parse(block.replaceAll(/^# ?/gm, '')))
     const [setting] = Object.keys(tool.uv)
-    const unread = existsSync(`${path}.lock`) ? `${name}.lock` : setting && `tool.uv.${setting} in ${name}`
-    const problem = unread && `only uv reads ${unread}: start the script with \`uv run ${name}\``
+    const uvOnlyConfig = existsSync(`${path}.lock`) ? `${name}.lock` : setting && `tool.uv.${setting} in ${name}`
+    const problem = uvOnlyConfig && `only uv reads ${uvOnlyConfig}: start the script with \`uv run ${name}\``
     return { name, path, dependencies, python, problem }
   } catch (cause) {
     throw new LayerError(LayerErrorCode.requirements, `the \`# /// script\` block of ${name} is not valid`, { cause })

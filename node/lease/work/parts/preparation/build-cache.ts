@@ -1,6 +1,7 @@
 /**
- * Caches resolutions with source packages, and the wheels built for them. The job's code has made both, so they are
- * stored like the results of setup scripts: for one requester, and unpacked only in that requester's sandboxes.
+ * Caches dependency resolutions that include source packages, and the wheels built from them. Both are produced by the
+ * job's code, so they are stored like setup script results: per requester, and unpacked only in that requester's
+ * sandboxes.
  */
 import { addAbortListener } from 'node:events'
 import { PassThrough, Readable } from 'node:stream'
@@ -13,18 +14,21 @@ import type { Resolution, ResolutionCache, WheelCache } from '../../../environme
 import { Inside } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
-import { buildInputs, OF_ONE_JOB } from './build-inputs.ts'
+import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
 
 const COPY_TIMEOUT_MS = 5 * 60_000
 const MAX_SIZE_DIGITS = 20
-/** Builds run without PYTHONPATH. The project's version can change with each commit. */
-const IGNORED_VARIABLES = [...OF_ONE_JOB, 'SWARM_TRIAL', 'PYTHONPATH', Reserved.project]
+/**
+ * Variables left out of the cache key. Builds run without PYTHONPATH, and the project's version can change with each
+ * commit.
+ */
+const IGNORED_VARIABLES = [...PER_JOB_VARIABLES, 'SWARM_TRIAL', 'PYTHONPATH', Reserved.project]
 /** With a variable such as `CFLAGS=-I/work/include`, a build reads files that the key does not cover. */
-const JOB_FILES = /\/(work|data|sent)\b/
-/** `prune --ci` leaves the wheels that uv has built, without their sources and build requirements. */
-const PACK = `${Inside.runtime}/bin/uv cache prune --ci --quiet --no-config --cache-dir "$0" && tar -cf "$0.tar" -C "$0" . && wc -c < "$0.tar"`
+const JOB_FILE_PATH = /\/(work|data|sent)\b/
+/** `prune --ci` keeps the wheels that uv built, and drops their sources and build requirements. */
+const PACK_SCRIPT = `${Inside.runtime}/bin/uv cache prune --ci --quiet --no-config --cache-dir "$0" && tar -cf "$0.tar" -C "$0" . && wc -c < "$0.tar"`
 /** With `--ignore-zeros`, tar reads its input to the end, so that no write to it fails. */
-const UNPACK = 'rm -rf "$0" && mkdir -p "$0" && tar --ignore-zeros -xf - -C "$0" || { rm -rf "$0"; exit 1; }'
+const UNPACK_SCRIPT = 'rm -rf "$0" && mkdir -p "$0" && tar --ignore-zeros -xf - -C "$0" || { rm -rf "$0"; exit 1; }'
 
 export interface BuildCacheOptions
   extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,
@@ -59,7 +63,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
     const isRestored = await this.#withEntry(lines, async (store, key) => {
       await using file = await store.open(key)
       if (file === undefined) return false
-      await this.#exec(UNPACK, dir, async ({ stdin }) => await pipeline(file.createReadStream(), stdin))
+      await this.#exec(UNPACK_SCRIPT, dir, async ({ stdin }) => await pipeline(file.createReadStream(), stdin))
       return true
     })
     return isRestored === true
@@ -67,26 +71,34 @@ export class BuildCache implements ResolutionCache, WheelCache {
 
   async keepWheels(lines: readonly string[], dir: string): Promise<void> {
     await this.#withEntry(lines, async (store, key) => {
-      const size = await this.#exec(PACK, dir, async ({ stdout }) => await new ByteReader(stdout!).all(MAX_SIZE_DIGITS))
+      const size = await this.#exec(
+        PACK_SCRIPT,
+        dir,
+        async ({ stdout }) => await new ByteReader(stdout!).all(MAX_SIZE_DIGITS)
+      )
       const sizeBytes = Number(Buffer.from(size).toString())
       if (!Number.isSafeInteger(sizeBytes) || sizeBytes <= 0) throw new Error('the archive has no size')
       await this.#exec('cat "$0.tar"', dir, async ({ stdout }) => {
         // Node.js drops the output of a process that ends before anything reads it.
         const archive = new PassThrough()
         pipeline(stdout!, archive).catch(() => {})
-        if (!(await store.add(key, sizeBytes, exactly(sizeBytes, archive)))) throw new Error('the cache has no room')
+        if (!(await store.add(key, sizeBytes, enforceSize(sizeBytes, archive))))
+          throw new Error('the cache has no room')
       })
     })
   }
 
-  /** Undefined if caching is disabled for this job, or the cache fails. The job then builds from source. */
+  /**
+   * Runs `work` with the store and cache key for `what`. Returns undefined if caching is disabled for this job or the
+   * cache fails; the job then builds from source.
+   */
   async #withEntry<T>(what: unknown, work: (store: SetupResults, key: string) => Promise<T>): Promise<T | undefined> {
     const { info, layers, root, program, signal, emit } = this.#options
     // Without a mount namespace, paths differ between jobs, and builds can embed them.
     if (layers === undefined || root !== '' || info()?.forgets === true) return undefined
     try {
       const variables = Object.entries(await program.fetchEnv()).filter(([name]) => !IGNORED_VARIABLES.includes(name))
-      if (variables.some(([, value]) => JOB_FILES.test(value))) return undefined
+      if (variables.some(([, value]) => JOB_FILE_PATH.test(value))) return undefined
       // A resolution depends on which packages the program needs.
       const packages = what === 'resolution' ? undefined : this.#project
       const inputs = await buildInputs(this.#options, Object.fromEntries(variables), packages)
@@ -100,7 +112,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
     }
   }
 
-  async #exec<T>(script: string, dir: string, talk: (child: SandboxProcess) => Promise<T>): Promise<T> {
+  async #exec<T>(script: string, dir: string, usePipes: (child: SandboxProcess) => Promise<T>): Promise<T> {
     const { privileged, name, signal } = this.#options
     const argv = ['/bin/sh', '-c', script, dir]
     const child = await privileged.exec(name, { argv, env: { PATH: '/usr/bin:/bin' }, cwd: '/', stdout: 'pipe' })
@@ -110,26 +122,26 @@ export class BuildCache implements ResolutionCache, WheelCache {
       child.stdout?.destroy()
     }
     using _ = addAbortListener(signal, stop)
-    const late = setTimeout(stop, COPY_TIMEOUT_MS)
+    const timeout = setTimeout(stop, COPY_TIMEOUT_MS)
     try {
-      const result = await talk(child)
+      const result = await usePipes(child)
       const { code } = await child.exited
       if (code !== 0) throw new Error(`copying the built wheels ended with exit code ${code}`)
       return result
     } finally {
-      clearTimeout(late)
+      clearTimeout(timeout)
       stop()
     }
   }
 }
 
 /** Enforces the size that the store has reserved, since the job can change the file while it is read. */
-async function* exactly(sizeBytes: number, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let leftBytes = sizeBytes
+async function* enforceSize(sizeBytes: number, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let remainingBytes = sizeBytes
   for await (const part of parts) {
-    leftBytes -= part.length
-    if (leftBytes < 0) break
+    remainingBytes -= part.length
+    if (remainingBytes < 0) break
     yield part
   }
-  if (leftBytes !== 0) throw new Error('the archive has changed its size')
+  if (remainingBytes !== 0) throw new Error('the archive has changed its size')
 }

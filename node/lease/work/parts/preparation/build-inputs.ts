@@ -1,4 +1,4 @@
-/** What the result of a setup script or a source build depends on, besides its own files. */
+/** Collects the cache key inputs of a setup script or source build, other than its own files. */
 import { stat } from 'node:fs/promises'
 import { release } from 'node:os'
 import { needsOtherRay } from '../../../../../protocol/fit/features.ts'
@@ -6,8 +6,8 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseWorkOptions } from '../parts.ts'
 import { Reserved } from '../../private-fields.ts'
 
-/** These differ between jobs, so nothing that depends on them could ever be reused. */
-export const OF_ONE_JOB: string[] = [
+/** Variables that differ for every job. They are left out of cache keys, or nothing could ever be reused. */
+export const PER_JOB_VARIABLES: string[] = [
   'SWARM_JOB',
   'SWARM_TRACE',
   'SWARM_NOTE',
@@ -18,14 +18,14 @@ export const OF_ONE_JOB: string[] = [
 /** An upgrade of the host's programs or libraries changes one of these. */
 const SYSTEM_FILES = ['/etc/ld.so.cache', '/usr/bin', '/usr/local/bin']
 
-/** @param project takes the place of the digest of the requirements file */
+/** @param project a digest to use instead of the requirements file's */
 export async function buildInputs(
   { info, effect, layers }: Pick<LeaseContext, 'info' | 'effect'> & Pick<LeaseWorkOptions, 'layers'>,
   variables: Record<string, string>,
   project?: string
 ): Promise<object> {
   const { image, packages, requirements, indexes, versions } = info() ?? {}
-  const timeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
+  const mtimeOf = async (path: string): Promise<unknown> => (await stat(path).catch(() => undefined))?.mtimeMs
   return {
     egress: effect.egress,
     withoutRay: effect.withoutRay,
@@ -36,6 +36,6 @@ export async function buildInputs(
     indexes: (await layers?.indexAccess(indexes).settings())?.env,
     units: effect.units.map(({ model, vramMib, cpus }) => [model, vramMib, cpus]),
     versions: [versions?.swarm, versions?.python, versions?.ray, versions?.driver],
-    system: [process.arch, release(), await Promise.all(SYSTEM_FILES.map(timeOf))]
+    system: [process.arch, release(), await Promise.all(SYSTEM_FILES.map(mtimeOf))]
   }
 }

@@ -1,12 +1,13 @@
 /**
- * Compares what is installed with what the project declares, after all that installs packages and before the program.
- * Every member checks its own Python, and the lead writes all differences into the log, where the requester reads them.
+ * Compares the installed packages with those that the project declares. Runs after all installation steps and before
+ * the program. Every member checks its own Python, and the lead writes all differences to the log, where the requester
+ * reads them.
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { Feature, needsConda } from '../../../../../protocol/fit/features.ts'
-import { valueIn } from '../../../../core/text/json.ts'
+import { tryParseJson } from '../../../../core/text/json.ts'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { reply } from '../../../../files/job-api/route.ts'
 import { CHECK_DONE, CHECK_PENDING } from '../../../../files/transfer/log-notes.ts'
@@ -31,12 +32,12 @@ import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { withProgress } from '../reports.ts'
 import type { LeasePreparation } from './preparation.ts'
 
-const DOING = 'checking the packages'
+const PROGRESS_LINE = 'checking the packages'
 const TIMEOUT_MS = 120_000
-const ASK_TIMEOUT_MS = 15_000
-const MAX_ANSWER_BYTES = 1024 * 1024
+const REQUEST_TIMEOUT_MS = 15_000
+const MAX_RESPONSE_BYTES = 1024 * 1024
 /** The requester reads the list from the start of the log. */
-const MAX_LOGGED = 200
+const MAX_LOGGED_DIFFERENCES = 200
 const MAX_CHARS = 300
 
 export interface LeaseCheckOptions
@@ -49,8 +50,11 @@ export interface LeaseCheckOptions
 export class LeaseCheck {
   readonly #options: LeaseCheckOptions
   #differences: string[] = []
-  /** Set if the requester has sent no declarations. Up to 0.5.0, she reads only one line of the log. */
-  #isDerived = false
+  /**
+   * Set if the requester sent no declarations. Requesters up to version 0.5.0 read only one line of differences from
+   * the log.
+   */
+  #lacksDeclarations = false
 
   constructor(options: LeaseCheckOptions) {
     this.#options = options
@@ -62,7 +66,9 @@ export class LeaseCheck {
     this.#differences.push(...differences)
   }
 
-  /** Returns the error with which a strict job fails, if anything differs. Rejects if the lease stops. */
+  /**
+   * Runs the check. For a strict job with differences, returns the error to fail it with. Rejects if the lease stops.
+   */
   async run(): Promise<LayerError | undefined> {
     const { info, program, signal } = this.#options
     if (info()?.wantsImage === true) return undefined
@@ -76,7 +82,7 @@ export class LeaseCheck {
     return new LayerError(LayerErrorCode.failed, strictDetail(this.#differences), { isFinal: true })
   }
 
-  /** Tells the requester to look for the list behind the output of the setup script. */
+  /** Tells the requester that the list of differences will follow the setup script's output. */
   async announce(): Promise<void> {
     if (await this.#followsSetup()) this.#options.preparation.note(CHECK_PENDING)
   }
@@ -85,11 +91,13 @@ export class LeaseCheck {
   async report(): Promise<void> {
     const { self, info, network, preparation, signal } = this.#options
     if (info()?.driver !== self) return
-    const asked = (await this.#mayDiffer()) ? network.members : network.members.filter(({ peer }) => peer === self)
+    const queriedMembers = (await this.#mayDiffer())
+      ? network.members
+      : network.members.filter(({ peer }) => peer === self)
     const lists = await Promise.all(
-      asked.map(async ({ peer, rank, address }) => {
+      queriedMembers.map(async ({ peer, rank, address }) => {
         const failed = (): string[] => [unchecked('the packages', 'the provider did not answer')]
-        return { rank, list: peer === self ? this.#differences : await this.#ask(address).catch(failed) }
+        return { rank, list: peer === self ? this.#differences : await this.#fetchDifferences(address).catch(failed) }
       })
     )
     signal.throwIfAborted()
@@ -98,8 +106,8 @@ export class LeaseCheck {
       const ranks = checked.flatMap(({ rank, list }) => (list?.includes(difference) ? `rank ${rank}` : []))
       return ranks.length === checked.length ? difference : `${difference}, on ${ranks.join(', ')}`
     })
-    const lines = atMost(all, MAX_LOGGED)
-    for (const line of this.#isDerived && lines.length > 0 ? [lines.join('; ')] : lines)
+    const lines = atMost(all, MAX_LOGGED_DIFFERENCES)
+    for (const line of this.#lacksDeclarations && lines.length > 0 ? [lines.join('; ')] : lines)
       preparation.note(CHANGES_NOTE + line)
     if (await this.#followsSetup()) preparation.note(CHECK_DONE)
   }
@@ -120,27 +128,32 @@ export class LeaseCheck {
 
   async #compare(fields: PrivateFields): Promise<string[]> {
     const { info, effect, timeStep } = this.#options
-    const { conda, project, declared: sent } = fields
+    const { conda, project, declared: sentDeclarations } = fields
     const isConda = needsConda(info() ?? {})
-    this.#isDerived = sent === undefined
-    const declared = { ...sent }
-    // The names of a conda file were translated for jobs that get wheels instead.
-    if (isConda && sent !== undefined)
+    this.#lacksDeclarations = sentDeclarations === undefined
+    const declared = { ...sentDeclarations }
+    // The requester translated the conda file's package names for jobs that get wheels instead. A conda job skips them
+    // and checks the pip section.
+    if (isConda && sentDeclarations !== undefined)
       declared.files = [
-        ...(sent.files ?? []).filter(({ from }) => !/\.ya?ml$/.test(from)),
+        ...(sentDeclarations.files ?? []).filter(({ from }) => !/\.ya?ml$/.test(from)),
         declaredFile('the pip section', conda?.pip ?? [])
       ]
-    else if ((sent?.files ?? sent?.computed) === undefined) declared.files = await this.#filesOfRequirements()
-    const known = [...(sent && conda && !isConda ? [LOST_CONDA] : []), ...(declared.known ?? [])]
-    const installsProject = sent !== undefined && project !== undefined
+    else if ((sentDeclarations?.files ?? sentDeclarations?.computed) === undefined)
+      declared.files = await this.#filesOfRequirements()
+    const knownDifferences = [...(sentDeclarations && conda && !isConda ? [LOST_CONDA] : []), ...(declared.known ?? [])]
+    const installsProject = sentDeclarations !== undefined && project !== undefined
     const findings =
       declared.files?.length || declared.computed || installsProject
         ? await timeStep('check', async () => await this.#inspect(declared))
         : { differences: [], python: effect.python ?? info()?.versions?.python ?? '' }
-    return [...known, ...differencesOf(declared, findings, installsProject)]
+    return [...knownDifferences, ...differencesOf(declared, findings, installsProject)]
   }
 
-  /** Older requesters and direct users of the HTTP API declare only what the job's requirements file says. */
+  /**
+   * Derives declarations from the job's requirements file, since older requesters and direct users of the HTTP API send
+   * no others.
+   */
   async #filesOfRequirements(): Promise<Declarations['files']> {
     const { info, effect, client, folder, signal } = this.#options
     const blob = info()?.requirements
@@ -150,7 +163,7 @@ export class LeaseCheck {
     await client.fetchBlob({ kind: 'work', job, attempt, blob }, [requester], file, signal)
     const text = await readFile(file, 'utf8')
     const optional = optionalRequirementsIn(text)
-    // Any other file is installed as it is, or the job fails.
+    // A file without optional requirements is either installed exactly or fails the job, so nothing can differ.
     if (optional === undefined && !this.#isStrict) return undefined
     const lines = parseRequirements(text).flatMap((each) => (each.isConstraint ? [] : each.text))
     const { ray = '', absent = [], supplied = [] } = optional ?? {}
@@ -170,23 +183,23 @@ export class LeaseCheck {
       env: { [Reserved.declared]: encodeDeclarations(declared) },
       timeoutMs: TIMEOUT_MS
     }
-    // It usually ends before the first report.
+    // The check usually finishes before the first progress report.
     const { summary, lastLines, logFile } = await withProgress(
-      () => preparation.progress(DOING),
+      () => preparation.progress(PROGRESS_LINE),
       async () => await preparation.tryRun(command)
     )
-    const { data } = Findings.safeParse(valueIn((await readFile(logFile, 'utf8')).split('\n').at(-1) ?? ''))
+    const { data } = Findings.safeParse(tryParseJson((await readFile(logFile, 'utf8')).split('\n').at(-1) ?? ''))
     if (data === undefined) throw new Error(lastLines.at(-1) ?? summary)
     return data
   }
 
-  /** Undefined for an older provider, which has no check. */
-  async #ask(address: string): Promise<string[] | undefined> {
-    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(ASK_TIMEOUT_MS)])
-    const answer = await this.#options.jobApi.agent.ask(address, { method: 'GET', path: '/check', signal })
-    using _ = { [Symbol.dispose]: () => release(answer) }
-    if (answer.statusCode === 404) return undefined
-    const text = Buffer.from(await new ByteReader(answer).all(MAX_ANSWER_BYTES)).toString()
+  /** Fetches another member's differences. Returns undefined for an older provider, which has no check. */
+  async #fetchDifferences(address: string): Promise<string[] | undefined> {
+    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
+    const memberResponse = await this.#options.jobApi.agent.ask(address, { method: 'GET', path: '/check', signal })
+    using _ = { [Symbol.dispose]: () => release(memberResponse) }
+    if (memberResponse.statusCode === 404) return undefined
+    const text = Buffer.from(await new ByteReader(memberResponse).all(MAX_RESPONSE_BYTES)).toString()
     return z.array(z.string()).parse(JSON.parse(text)).map(oneLine)
   }
 }

@@ -33,7 +33,7 @@ type Phase = keyof typeof PHASES
 type Input = CondaSpec & Record<string, unknown>
 
 const MAX_RESULT_BYTES = 8 * 1024 * 1024
-const ASK_EVERY_MS = 300
+const POLL_INTERVAL_MS = 300
 
 const Failure = z.object({ fault: z.enum(['packages', 'provider', 'script']), reason: z.string().max(1000) })
 const Lines = z.array(z.string().max(1000)).max(10)
@@ -54,7 +54,10 @@ export class LeaseConda {
     this.#options = options
   }
 
-  /** A job that has fallen back to wheels still has the variable. */
+  /**
+   * Checks the lease rather than the job's variables, since a job that fell back to wheels still has the conda
+   * variable.
+   */
   isWanted(): boolean {
     return needsConda(this.#options.info() ?? {})
   }
@@ -91,18 +94,18 @@ export class LeaseConda {
     for (const note of notes) preparation.note(`swarm: ${note}`)
   }
 
-  /** For phases that choose versions: the other members get the lead's result as input. */
+  /** Runs a phase that chooses versions. The lead runs it first, and the other members get its result as input. */
   async #runAfterLead(phase: Phase, input: Input, channel?: CondaChannel): Promise<unknown> {
     const { self, info, jobApi } = this.#options
-    const lead = info()?.driver === self ? undefined : await this.#askLead(phase)
-    const result = await this.#run(phase, lead === undefined ? input : { ...input, lead }, channel)
-    // Every member serves it, because any of them may be the lead by the time a replacement asks.
-    jobApi.mesh.add({ prefix: `/conda/${phase}`, handle: (_, response) => reply(response, 200, lead ?? result) })
+    const leadResult = info()?.driver === self ? undefined : await this.#fetchLeadResult(phase)
+    const result = await this.#run(phase, leadResult === undefined ? input : { ...input, lead: leadResult }, channel)
+    // Every member serves the result, because any of them may be the lead by the time a replacement requests it.
+    jobApi.mesh.add({ prefix: `/conda/${phase}`, handle: (_, response) => reply(response, 200, leadResult ?? result) })
     return result
   }
 
-  /** A lead that fails reports that itself, and the attempt ends. */
-  async #askLead(phase: Phase): Promise<unknown> {
+  /** Polls the lead for a phase's result. If the lead fails, it reports that itself, and the attempt ends. */
+  async #fetchLeadResult(phase: Phase): Promise<unknown> {
     const { jobApi, network, info, preparation } = this.#options
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(MAX_PHASE_TIMEOUT_MS)])
     const address = network.members.find(({ peer }) => peer === info()?.driver)?.address ?? ''
@@ -110,16 +113,19 @@ export class LeaseConda {
     for (;;) {
       const result = await jobApi.agent
         .ask(address, { method: 'GET', path: `/conda/${phase}`, signal })
-        .then(async (answer) =>
-          answer.statusCode === 200 ? await jsonOf(answer, MAX_RESULT_BYTES) : void answer.resume()
+        .then(async (leadResponse) =>
+          leadResponse.statusCode === 200 ? await jsonOf(leadResponse, MAX_RESULT_BYTES) : void leadResponse.resume()
         )
         .catch(() => undefined)
       if (result !== undefined) return result
-      await delay(ASK_EVERY_MS, undefined, { signal })
+      await delay(POLL_INTERVAL_MS, undefined, { signal })
     }
   }
 
-  /** The program gets its input from the job API and puts its result there, since both are too large for a variable. */
+  /**
+   * Runs one phase of the installer. It reads its input from the job API and posts its result there, since both are too
+   * large for an environment variable.
+   */
   async #run(phase: Phase, input: Input, channel?: CondaChannel): Promise<unknown> {
     const { jobApi, preparation, root } = this.#options
     let result: unknown

@@ -18,11 +18,11 @@ import { withProgress } from '../reports.ts'
 const STAGES = ['conda', 'sources', 'project'] as const
 export type PreparationStage = (typeof STAGES)[number]
 
-/** Ends before the attempt's own deadline, whose error would not name the command. */
+/** Expires before the attempt's own deadline, whose error would not name the command. */
 const TIMEOUT_MS = MAX_PHASE_TIMEOUT_MS - 120_000
 
-/** Keeps what builds have written to the working directory out of the results. */
-const markBuilt = (root: string): string[] => [
+/** The command that excludes build artifacts in the working directory from the job's results. */
+const markBuiltCommand = (root: string): string[] => [
   root + RUNTIME_PYTHON,
   '-I',
   '-S',
@@ -34,11 +34,11 @@ type Variables = Readonly<Record<string, string>>
 
 /** Both functions get the job's variables. */
 export interface PreparationStep {
-  /** Asked when Ray starts, and again once the shared wheels are there. */
+  /** Called when Ray starts, and again once the shared wheels are installed. */
   isWanted: (env: Variables) => boolean
-  /** An error with `isFinal` fails the job. After any other, it may go to another provider. */
+  /** An error with `isFinal` fails the job. After any other error, the job may move to another provider. */
   run: (env: Variables) => Promise<void>
-  /** Whether it has built in the working directory. Default false. */
+  /** Whether the step wrote build artifacts to the working directory. Default false. */
   hasBuiltInWork?: () => boolean
 }
 
@@ -69,8 +69,8 @@ export interface LeasePreparationOptions extends Pick<LeaseContext, 'root' | 'si
 export class LeasePreparation {
   readonly #options: LeasePreparationOptions
   readonly #steps = new Map<PreparationStage, PreparationStep>()
-  #doing = 'preparing the environment'
-  #commands = 0
+  #progressLine = 'preparing the environment'
+  #commandCount = 0
 
   constructor(options: LeasePreparationOptions) {
     this.#options = options
@@ -87,13 +87,14 @@ export class LeasePreparation {
 
   async runSteps(env: Variables): Promise<void> {
     const { root, signal, timeStep } = this.#options
-    const reportProgress = (): void => this.progress(this.#doing)
+    const reportProgress = (): void => this.progress(this.#progressLine)
     for (const stage of STAGES) {
       const step = this.#steps.get(stage)
       if (step?.isWanted(env) !== true) continue
       signal.throwIfAborted()
       await timeStep(stage, async () => await withProgress(reportProgress, async () => await step.run(env)))
-      if (step.hasBuiltInWork?.() === true) await this.tryRun({ doing: this.#doing, argv: markBuilt(root) })
+      if (step.hasBuiltInWork?.() === true)
+        await this.tryRun({ doing: this.#progressLine, argv: markBuiltCommand(root) })
     }
   }
 
@@ -102,7 +103,7 @@ export class LeasePreparation {
    * attempt's deadline.
    */
   progress(doing: string): void {
-    this.#doing = doing
+    this.#progressLine = doing
     this.#options.onPreparing(doing)
   }
 
@@ -125,21 +126,21 @@ export class LeasePreparation {
     const { doing, argv, cwd, timeoutMs = TIMEOUT_MS } = command
     signal.throwIfAborted()
     if (doing !== undefined) this.progress(doing)
-    const logFile = join(files.logDir, `preparation-${++this.#commands}.log`)
+    const logFile = join(files.logDir, `preparation-${++this.#commandCount}.log`)
     await writeFile(logFile, '', { mode: 0o600 })
     const surroundings = await program.surroundings()
     const env = { ...surroundings.env, ...command.env }
     // Stopping the lease kills every process that `startDriver` has started, including this one.
     const running = await ray.startDriver({ ...surroundings, argv, env, logFile, ...(cwd && { cwd }) })
-    let late: Pick<CommandResult, 'code' | 'summary'> | undefined
+    let timedOut: Pick<CommandResult, 'code' | 'summary'> | undefined
     using _ = new AwakeTimer(() => {
-      late = { code: null, summary: `it did not end within ${timeoutMs / 1000} s` }
+      timedOut = { code: null, summary: `it did not end within ${timeoutMs / 1000} s` }
       void running.stop()
     }, timeoutMs)
     const { code, summary, lastLines, logLimitHit } = await running.exited
     signal.throwIfAborted()
     const output = command.isLogged === true && !logLimitHit ? await readFile(logFile, 'utf8') : ''
     if (output !== '') this.note(output.replace(/\n$/, ''))
-    return { code, summary, lastLines, logFile, ...late }
+    return { code, summary, lastLines, logFile, ...timedOut }
   }
 }

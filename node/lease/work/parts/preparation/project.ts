@@ -24,8 +24,8 @@ const installCommand = (root: string): string[] => [
 
 /** The installation times out early enough for the attempt to continue without the project. */
 const TIMEOUT_MS = 10 * 60_000
-const ASK_TIMEOUT_MS = 15_000
-const MAX_ANSWER_BYTES = 256 * 1024
+const REQUEST_TIMEOUT_MS = 15_000
+const MAX_RESPONSE_BYTES = 256 * 1024
 
 /** These override the version that build backends would read from git. */
 const VERSION_VARIABLES = [
@@ -45,7 +45,7 @@ export interface LeaseProjectOptions
   preparation: Pick<LeasePreparation, 'tryRun' | 'note'>
 }
 
-/** Most programs run without their project being installed, so a failure is a notice and the job goes on. */
+/** Most programs work without their project being installed, so a failure is only logged and the job continues. */
 export class LeaseProject implements PreparationStep {
   readonly #options: LeaseProjectOptions
   #build: Build | undefined
@@ -63,44 +63,44 @@ export class LeaseProject implements PreparationStep {
     return true
   }
 
-  async run(own: Record<string, string>): Promise<void> {
-    const version = decodeFields(own).project?.version
+  async run(jobEnv: Record<string, string>): Promise<void> {
+    const version = decodeFields(jobEnv).project?.version
     const versions = version ? Object.fromEntries(VERSION_VARIABLES.map((name) => [name, version])) : {}
     const { code, summary, logFile } = await this.#options.preparation.tryRun({
       doing: 'installing the project',
       argv: installCommand(this.#options.root),
-      env: { ...versions, ...indexVariables(), ...own },
+      env: { ...versions, ...indexVariables(), ...jobEnv },
       timeoutMs: TIMEOUT_MS
     })
     this.#build = code === 0 ? {} : { failure: { summary, lastLines: await lastLines(logFile) } }
   }
 
-  /** The lead begins the log with the failures of all members. Call it once they are ready. */
+  /** On the lead, writes all members' build failures to the top of the log. Call it once they are ready. */
   async report(): Promise<void> {
     const { self, info, network, preparation, signal } = this.#options
     if (this.#build === undefined || info()?.driver !== self) return
     const builds = await Promise.all(
       network.members.map(async ({ peer, rank, address }) => ({
         rank,
-        build: peer === self ? this.#build : await this.#ask(address).catch(() => undefined)
+        build: peer === self ? this.#build : await this.#fetchBuildResult(address).catch(() => undefined)
       }))
     )
     signal.throwIfAborted()
     for (const { rank, build } of builds)
       if (build === undefined) preparation.note(`${NOTE}rank ${rank} did not report whether it installed the project`)
     const failed = builds.filter(({ build }) => build?.failure !== undefined)
-    const first = failed[0]?.build?.failure
-    if (first === undefined) return
+    const firstFailure = failed[0]?.build?.failure
+    if (firstFailure === undefined) return
     const where = failed.length === builds.length ? '' : ` on ${failed.map(({ rank }) => `rank ${rank}`).join(', ')}`
-    const lines = [`${PROJECT_NOTE}its build failed${where} (${first.summary})`, ...first.lastLines]
+    const lines = [`${PROJECT_NOTE}its build failed${where} (${firstFailure.summary})`, ...firstFailure.lastLines]
     preparation.note(lines.join('\n').replaceAll('\n', `\n${NOTE}  `))
   }
 
-  async #ask(address: string): Promise<Build> {
-    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(ASK_TIMEOUT_MS)])
-    const answer = await this.#options.jobApi.agent.ask(address, { method: 'GET', path: '/project', signal })
-    using _ = { [Symbol.dispose]: () => release(answer) }
-    if (answer.statusCode !== 200) throw new Error(`status ${answer.statusCode}`)
-    return Build.parse(JSON.parse(Buffer.from(await new ByteReader(answer).all(MAX_ANSWER_BYTES)).toString()))
+  async #fetchBuildResult(address: string): Promise<Build> {
+    const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
+    const memberResponse = await this.#options.jobApi.agent.ask(address, { method: 'GET', path: '/project', signal })
+    using _ = { [Symbol.dispose]: () => release(memberResponse) }
+    if (memberResponse.statusCode !== 200) throw new Error(`status ${memberResponse.statusCode}`)
+    return Build.parse(JSON.parse(Buffer.from(await new ByteReader(memberResponse).all(MAX_RESPONSE_BYTES)).toString()))
   }
 }

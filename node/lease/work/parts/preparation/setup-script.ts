@@ -10,14 +10,20 @@ import { Inside } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import type { Setup } from '../../private-fields.ts'
-import { buildInputs, OF_ONE_JOB } from './build-inputs.ts'
+import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
 
-/** pip and uv unpack in `$TMPDIR`. This one is on disk, since /tmp is a small part of the job's memory. */
-const SCRATCH = `${Inside.ray}/.setup-tmp`
-/** Many images have no bash. The links let the program find in its own `$TMPDIR` what the script left there. */
-const shellScript = (root: string): string => `mkdir -p ${root}${SCRATCH}
+/**
+ * The script's `$TMPDIR`, where pip and uv unpack. It is on disk, since /tmp is limited to a small share of the job's
+ * memory.
+ */
+const SCRATCH_DIR = `${Inside.ray}/.setup-tmp`
+/**
+ * Runs the script with bash, or with sh since many images have no bash. Then symlinks the script's temporary files into
+ * /tmp, so that the program finds them in its own `$TMPDIR`.
+ */
+const shellScript = (root: string): string => `mkdir -p ${root}${SCRATCH_DIR}
 if command -v bash >/dev/null; then bash -e -o pipefail -c "$1" setup; else /bin/sh -ec "$1" setup; fi || exit
-for path in ${root}${SCRATCH}/* ${root}${SCRATCH}/.[!.]*; do
+for path in ${root}${SCRATCH_DIR}/* ${root}${SCRATCH_DIR}/.[!.]*; do
   [ ! -e "$path" ] || [ -e "${root}/tmp/\${path##*/}" ] || ln -s "$path" ${root}/tmp/
 done`
 /** The job API routes whose responses are covered by the cache key. */
@@ -44,7 +50,7 @@ export class SetupScript {
     this.#options = options
   }
 
-  /** Rejects if this host has a problem, or the lease stops. */
+  /** Resolves with the script's failure, if any. Rejects on a host problem, or if the lease stops. */
   async run(): Promise<SetupFailure | undefined> {
     const { privileged, name, root, signal, jobApi, emit } = this.#options
     using recorder = new SetupRecorder(await privileged.exec(name, recorderSpec(root)))
@@ -58,17 +64,17 @@ export class SetupScript {
     const cache = this.#cache()
     const key = await this.#key(command, digest)
     const isReused = typeof cache !== 'string' && (await restore(recorder, cache, key))
-    await this.#say(
+    await this.#log(
       isReused ? 'reusing the result of the setup script, whose inputs are unchanged' : 'running the setup script'
     )
     jobApi.own.usedRoutes.clear()
     const exit = isReused ? undefined : await this.#execute(command)
     if (exit !== undefined && exit.code !== 0) return exit
     if ((await recorder.finish()) > 0)
-      await this.#say('files that setup wrote to /work are not returned, unless the program changes them')
+      await this.#log('files that setup wrote to /work are not returned, unless the program changes them')
     if (!isReused) {
-      const problem = typeof cache === 'string' ? cache : await this.#keep(recorder, cache, key)
-      await this.#say(
+      const problem = typeof cache === 'string' ? cache : await this.#cacheResult(recorder, cache, key)
+      await this.#log(
         `setup is done; its result is ${problem === undefined ? 'kept for reuse' : `not kept: ${problem}`}`
       )
     }
@@ -80,7 +86,7 @@ export class SetupScript {
     const { program, network, self, root, logFile } = this.#options
     const { script, inputs } = this.#setup
     const { image, env, own, headAddress } = await program.surroundings()
-    const hidden = [...OF_ONE_JOB, ...(inputs.length > 0 ? ['SWARM_TRIAL'] : [])].filter(
+    const omittedVariables = [...PER_JOB_VARIABLES, ...(inputs.length > 0 ? ['SWARM_TRIAL'] : [])].filter(
       (name) => !script.includes(name)
     )
     return {
@@ -88,13 +94,13 @@ export class SetupScript {
       cwd: Inside.work,
       logFile,
       headAddress,
-      env: Object.fromEntries(Object.entries(env).filter(([name]) => !hidden.includes(name))),
+      env: Object.fromEntries(Object.entries(env).filter(([name]) => !omittedVariables.includes(name))),
       own: {
         ...indexVariables(),
         // Their caches would double the size of the result.
         PIP_NO_CACHE_DIR: '1',
         UV_NO_CACHE: '1',
-        TMPDIR: root + SCRATCH,
+        TMPDIR: root + SCRATCH_DIR,
         SWARM_NODE_RANK: String(network.members.find(({ peer }) => peer === self)?.rank ?? 0),
         SWARM_NUM_NODES: String(network.members.length),
         ...own
@@ -116,7 +122,7 @@ export class SetupScript {
   /** The cache, or the reason why this job cannot use it. */
   #cache(): SetupResults | string {
     const { info, effect, layers, root } = this.#options
-    // What a script installs often contains its own absolute path.
+    // Installed files often contain their own absolute path.
     if (root !== '') return 'each job has other paths on this provider'
     if (info()?.forgets === true) return 'the job has --forget'
     if (info()?.features?.includes(Feature.volumes) === true) return 'the script can use a --volume, whose files change'
@@ -139,8 +145,8 @@ export class SetupScript {
     })
   }
 
-  /** Returns why the result is not kept, if it is not. */
-  async #keep(recorder: SetupRecorder, cache: SetupResults, key: string): Promise<string | undefined> {
+  /** Caches the script's result. Returns the reason if it cannot be cached. */
+  async #cacheResult(recorder: SetupRecorder, cache: SetupResults, key: string): Promise<string | undefined> {
     const { jobApi, wasEntered, emit } = this.#options
     if (wasEntered()) return 'a shell was opened in the job'
     const route = [...jobApi.own.usedRoutes].find((prefix) => !COVERED_ROUTES.includes(prefix))
@@ -156,7 +162,7 @@ export class SetupScript {
     }
   }
 
-  async #say(text: string): Promise<void> {
+  async #log(text: string): Promise<void> {
     await appendFile(this.#options.logFile, `swarm: ${text}\n`)
   }
 }
@@ -168,7 +174,7 @@ async function restore(recorder: SetupRecorder, cache: SetupResults, key: string
     return await recorder.restore(snapshot)
   } catch (cause) {
     await cache.remove(key)
-    // Some files may be in place, so the script cannot simply run now.
+    // Some files may already be restored, so it is not safe to fall back to running the script.
     throw new Error(`the kept setup result could not be restored (${(cause as Error).message}); run the job again`, {
       cause
     })

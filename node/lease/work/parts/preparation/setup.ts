@@ -1,7 +1,7 @@
 /**
- * Lets the program wait until the job's setup script has succeeded on all members. The script runs after Started, as
- * the first part of the program, so it is billed and ends with the term. Members without a program of their own start it
- * when the lead first asks for their progress.
+ * Delays the program until the job's setup script has succeeded on all members. The script runs after the Started
+ * message, as the first part of the program, so it is billed and counts towards the time limit. Members without a
+ * program of their own start it when the lead first polls their progress.
  */
 import { appendFile, open, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -23,9 +23,9 @@ import { type RankMember, rankPrefix } from '../../../runtime/rank-logs.ts'
 import { type SetupFailure, SetupScript, type SetupScriptOptions } from './setup-script.ts'
 
 const POLL_MS = 250
-const PART_BYTES = 256 * 1024
+const CHUNK_BYTES = 256 * 1024
 /** An unterminated line longer than this, such as a progress bar, is sent at once. */
-const MAX_HELD_BYTES = 4096
+const MAX_PARTIAL_LINE_BYTES = 4096
 const KILLED_EXIT_CODE = 137
 
 const Progress = z.object({
@@ -57,7 +57,7 @@ export class LeaseSetup {
   readonly #logFile: string
   readonly #lost = new Set<PeerId>()
   #running: Promise<void> | undefined
-  #end: { failure: SetupFailure | undefined; logBytes: number } | undefined
+  #result: { failure: SetupFailure | undefined; logBytes: number } | undefined
 
   constructor(options: LeaseSetupOptions) {
     this.#options = options
@@ -80,10 +80,13 @@ export class LeaseSetup {
   }
 
   get isPending(): boolean {
-    return this.isWanted && this.#end === undefined
+    return this.isWanted && this.#result === undefined
   }
 
-  /** Resolves with the job's outcome if the script fails. Rejects if the lease stops. @param logFile the program's */
+  /**
+   * Runs the setup script. Resolves with the job's outcome if it fails, and rejects if the lease stops.
+   * @param logFile the program's log
+   */
   async run(logFile: string): Promise<Outcome | undefined> {
     const { network, self, info, files } = this.#options
     if (!this.isWanted) return undefined
@@ -99,14 +102,14 @@ export class LeaseSetup {
     const outcome = await Promise.race([failed.promise, Promise.all(all).then(() => undefined)])
     if (outcome !== undefined) return outcome
     const awaited = info()?.isReplacement === true ? [] : members
-    for (const member of awaited) if (!followed.includes(member)) await this.#succeeded(member)
+    for (const member of awaited) if (!followed.includes(member)) await this.#waitForSuccess(member)
     await this.#options.check.report()
-    // The check and restored checkpoints have added notes.
+    // Write the notes that the package check and the checkpoint restore have added.
     await files.beginLog(logFile)
     return undefined
   }
 
-  /** An elastic job goes on without this member. */
+  /** Stops waiting for a lost member. An elastic job continues without it. */
   lost(peer: PeerId): void {
     this.#lost.add(peer)
   }
@@ -129,7 +132,7 @@ export class LeaseSetup {
         await unlessAborted(saving.restore(), signal)
         saving.begin()
       }
-      this.#end = { failure, logBytes: (await stat(this.#logFile)).size }
+      this.#result = { failure, logBytes: (await stat(this.#logFile)).size }
     }
     this.#running ??= reports
       .timeStep('setup', run)
@@ -145,7 +148,7 @@ export class LeaseSetup {
   async #follow(member: RankMember, logFile: string, prefix: string): Promise<SetupFailure | undefined> {
     const hasMarks = decodeFields(await this.#options.program.fetchEnv()).marksStderr
     for (let from = 0; ; ) {
-      const { output, isOver, failure } = await this.#ask(member, from)
+      const { output, isOver, failure } = await this.#fetchProgress(member, from)
       if (isOver) return failure
       if (output === '') continue
       from += output.length
@@ -162,25 +165,31 @@ export class LeaseSetup {
     }
   }
 
-  /** If the member's script fails, the end of the job ends this wait. */
-  async #succeeded(member: RankMember): Promise<void> {
+  /** Waits until a member's script has succeeded. If it fails, the job ends, which aborts this wait. */
+  async #waitForSuccess(member: RankMember): Promise<void> {
     for (;;) {
-      const { isOver, failure } = await this.#ask(member, undefined)
+      const { isOver, failure } = await this.#fetchProgress(member, undefined)
       if (isOver && failure === undefined) return
       await pause(POLL_MS, this.#options.signal)
     }
   }
 
-  /** Retries until the member answers or the protocol declares it lost. */
-  async #ask({ peer, address }: RankMember, from: number | undefined): Promise<Progress> {
+  /** Fetches a member's progress. Retries until the member responds or is declared lost. */
+  async #fetchProgress({ peer, address }: RankMember, from: number | undefined): Promise<Progress> {
     const { self, jobApi, signal } = this.#options
     signal.throwIfAborted()
     if (peer === self) return await this.#progress(from)
     while (!this.#lost.has(peer)) {
       try {
-        const answer = await jobApi.agent.ask(address, { method: 'GET', path: `/setup?from=${from ?? ''}`, signal })
-        using _ = { [Symbol.dispose]: () => release(answer) }
-        return Progress.parse(JSON.parse(Buffer.from(await new ByteReader(answer).all(8 * PART_BYTES)).toString()))
+        const memberResponse = await jobApi.agent.ask(address, {
+          method: 'GET',
+          path: `/setup?from=${from ?? ''}`,
+          signal
+        })
+        using _ = { [Symbol.dispose]: () => release(memberResponse) }
+        return Progress.parse(
+          JSON.parse(Buffer.from(await new ByteReader(memberResponse).all(8 * CHUNK_BYTES)).toString())
+        )
       } catch {
         await pause(POLL_MS, signal)
       }
@@ -188,20 +197,24 @@ export class LeaseSetup {
     return { output: '', isOver: true }
   }
 
-  /** Pauses before it returns if there is no new output. @param from the log offset, or undefined to skip the output */
+  /**
+   * Returns this member's progress. If there is no new output, waits briefly first to throttle polling.
+   * @param from the log offset, or undefined to skip the output
+   */
   async #progress(from: number | undefined): Promise<Progress> {
-    const end = this.#end
+    const result = this.#result
     const part = from === undefined ? '' : await this.#read(from)
-    const whole = part.slice(0, part.lastIndexOf('\n') + 1)
-    const output = whole === '' && (end !== undefined || part.length > MAX_HELD_BYTES) ? part : whole
+    const completeLines = part.slice(0, part.lastIndexOf('\n') + 1)
+    const output =
+      completeLines === '' && (result !== undefined || part.length > MAX_PARTIAL_LINE_BYTES) ? part : completeLines
     if (output !== '') return { output, isOver: false }
-    if (end === undefined) await pause(POLL_MS, this.#options.signal).catch(() => {})
-    return { output, isOver: end !== undefined, failure: end?.failure }
+    if (result === undefined) await pause(POLL_MS, this.#options.signal).catch(() => {})
+    return { output, isOver: result !== undefined, failure: result?.failure }
   }
 
   async #read(from: number): Promise<string> {
     // Stop at the script's end: a background process that it started could write forever.
-    const length = Math.max(0, Math.min(PART_BYTES, (this.#end?.logBytes ?? Infinity) - from))
+    const length = Math.max(0, Math.min(CHUNK_BYTES, (this.#result?.logBytes ?? Infinity) - from))
     await using file = await open(this.#logFile, 'a+', 0o600)
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, from)
     return buffer.toString('latin1', 0, bytesRead)

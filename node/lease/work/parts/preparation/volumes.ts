@@ -1,5 +1,5 @@
 /** Mounts a job's volumes on this member. */
-import { has } from '../../../../machine/privileged/abilities.ts'
+import { hasAbility } from '../../../../machine/privileged/abilities.ts'
 import type { JobVolume } from '../../../../../protocol/market/volumes.ts'
 import { settleWithin } from '../../../../core/waiting.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
@@ -12,9 +12,9 @@ import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 
 const MIB = 2 ** 20
 /** How long the end of a job waits for its volumes to be measured. */
-const MEASURE_MS = 10_000
+const MEASURE_TIMEOUT_MS = 10_000
 /** How long to wait for eviction. Short, because the job keeps writing meanwhile. */
-const EVICT_MS = 2000
+const EVICT_TIMEOUT_MS = 2000
 
 export interface LeaseVolumesOptions
   extends Pick<LeaseContext, 'job' | 'requester' | 'lease' | 'name' | 'signal' | 'info'>,
@@ -30,10 +30,13 @@ export class LeaseVolumes {
     this.#options = options
   }
 
-  /** Ray starts before the volumes are mounted. An image or a setup script may bring a cache of its own. */
+  /**
+   * Returns the cache variables for Ray, which starts before the volumes are mounted. Empty if an image or setup script
+   * may provide its own cache.
+   */
   async rayVariables(env: Record<string, string>): Promise<Record<string, string>> {
     const { wantsImage, hasSetup } = this.#options.info() ?? {}
-    const { path = '', defaultFor } = (await this.#default()) ?? {}
+    const { path = '', defaultFor } = (await this.#defaultVolume()) ?? {}
     if (defaultFor === undefined || wantsImage === true || hasSetup === true) return {}
     return cacheVariables(mountPath(path, env['HOME']), defaultFor, env)
   }
@@ -49,8 +52,8 @@ export class LeaseVolumes {
       await this.#mount(name, resolve(path)).catch((error: Error) => {
         const [, reason] = /bad mount point: (.*)/.exec(error.message) ?? []
         if (reason === undefined) throw error
-        const next = 'choose another path, or exclude it from the upload in .swarmignore'
-        const message = `volume ${name} cannot be mounted at ${path}: ${reason}; ${next}`
+        const advice = 'choose another path, or exclude it from the upload in .swarmignore'
+        const message = `volume ${name} cannot be mounted at ${path}: ${reason}; ${advice}`
         throw new LayerError(LayerErrorCode.failed, message, { isFinal: true })
       })
     const { volumes, files } = this.#options
@@ -61,21 +64,21 @@ export class LeaseVolumes {
       )
   }
 
-  /** Call it after the setup script, whose kept result must not depend on a volume. */
+  /** Call it after the setup script, whose cached result must not depend on a volume. */
   async mountDefault(): Promise<void> {
     const { program, files, signal } = this.#options
-    const wanted = await this.#default()
-    if (wanted?.defaultFor === undefined) return
+    const defaultVolume = await this.#defaultVolume()
+    if (defaultVolume?.defaultFor === undefined) return
     const { resolve, env } = await this.#layout()
-    const path = resolve(wanted.path)
-    if (volumesProblem([wanted], resolve) || this.#mounted.some((other) => overlap(other.path, path))) return
+    const path = resolve(defaultVolume.path)
+    if (volumesProblem([defaultVolume], resolve) || this.#mounted.some((other) => overlap(other.path, path))) return
     try {
-      await this.#mount(wanted.name, path)
-      program.addVariables(cacheVariables(path, wanted.defaultFor, env))
+      await this.#mount(defaultVolume.name, path)
+      program.addVariables(cacheVariables(path, defaultVolume.defaultFor, env))
     } catch (error) {
       signal.throwIfAborted()
       const [, reason = 'the provider cannot mount it'] = /bad mount point: (.*)/.exec((error as Error).message) ?? []
-      files.notes.push(`${VOLUME_NOTE}${wanted.name} is not mounted at ~/.cache: ${reason}`)
+      files.notes.push(`${VOLUME_NOTE}${defaultVolume.name} is not mounted at ~/.cache: ${reason}`)
     }
   }
 
@@ -89,16 +92,16 @@ export class LeaseVolumes {
   /** Evicts cached volumes, so that no job is killed over space that could be freed. */
   async makeRoom(): Promise<void> {
     const { volumes } = this.#options
-    if (volumes !== undefined) await settleWithin(EVICT_MS, volumes.trim())
+    if (volumes !== undefined) await settleWithin(EVICT_TIMEOUT_MS, volumes.trim())
   }
 
-  /** Warns in the program's log about volumes that are not kept. */
+  /** Warns in the program's log about volumes that were evicted or exceed the quota. */
   async reportEvicted(): Promise<void> {
     const { volumes, program } = this.#options
     if (volumes === undefined || this.#mounted.length === 0) return
     await this.#measure()
     if (this.#mounted.every(({ volume }) => volume.record.sizeBytes === 0)) return
-    await settleWithin(MEASURE_MS, volumes.trim())
+    await settleWithin(MEASURE_TIMEOUT_MS, volumes.trim())
     for (const { record, isEvicted } of this.#mounted.map(({ volume }) => volume)) {
       if (!isEvicted && record.sizeBytes <= volumes.maxBytes) continue
       const reason =
@@ -113,27 +116,27 @@ export class LeaseVolumes {
   async release(): Promise<void> {
     const { volumes, lease } = this.#options
     await this.#acquiring?.catch(() => {})
-    if (volumes !== undefined) await settleWithin(MEASURE_MS, volumes.release(lease))
+    if (volumes !== undefined) await settleWithin(MEASURE_TIMEOUT_MS, volumes.release(lease))
   }
 
-  async #default(): Promise<JobVolume | undefined> {
-    if (!has(this.#options.privileged, 'mounts')) return undefined
+  async #defaultVolume(): Promise<JobVolume | undefined> {
+    if (!hasAbility(this.#options.privileged, 'mounts')) return undefined
     return (await this.#options.program.volumes()).find(({ defaultFor }) => defaultFor !== undefined)
   }
 
   async #measure(): Promise<void> {
-    await settleWithin(MEASURE_MS, Promise.all(this.#mounted.map(async ({ volume }) => await volume.measure())))
+    await settleWithin(MEASURE_TIMEOUT_MS, Promise.all(this.#mounted.map(async ({ volume }) => await volume.measure())))
   }
 
   async #layout(): Promise<{ env: Record<string, string>; resolve: (path: string) => string }> {
-    const { image, env: own } = await this.#options.program.surroundings()
-    const env = { ...image?.variables, ...own }
+    const { image, env: jobEnv } = await this.#options.program.surroundings()
+    const env = { ...image?.variables, ...jobEnv }
     return { env, resolve: (path) => mountPath(path, env['HOME'] ?? image?.user.home, image?.folder) }
   }
 
   async #mount(volumeName: string, path: string): Promise<void> {
     const { volumes, privileged, name, lease, signal } = this.#options
-    if (volumes === undefined || volumes.maxBytes === 0 || !has(privileged, 'mounts'))
+    if (volumes === undefined || volumes.maxBytes === 0 || !hasAbility(privileged, 'mounts'))
       throw new Error('this provider keeps no volumes')
     signal.throwIfAborted()
     const acquiring = volumes.acquire(this.#options, volumeName, lease)

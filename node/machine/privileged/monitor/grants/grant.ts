@@ -1,4 +1,4 @@
-/** A grant shows a file or directory of the host to a confined node, at its own path. */
+/** A grant exposes a host file or directory to a confined node, at the same path. */
 import type { ProcessId } from '../../host/process-table.ts'
 import { isWithin } from '../../host/within.ts'
 
@@ -7,52 +7,52 @@ export type Access = 'read' | 'write'
 /** In `host/`, which the node cannot see. */
 export const SOCKET_NAME = 'grants.sock'
 
-/** The owner of what `swarm grant add` grants. */
-export const BY_HAND = 'swarm grant'
+/** The owner of grants that were added manually with `swarm grant add`. */
+export const MANUAL_GRANT_OWNER = 'swarm grant'
 
 /**
- * In a grant, root's files belong to the node, and those of user N to this uid + N. That is the range of jobs, where the
- * node's capabilities apply. `mounts.py` has the same number.
+ * In a grant, root's files belong to the node, and those of user N to this uid + N. That is the uid range of jobs,
+ * where the node's capabilities apply. `mounts.py` has the same number.
  */
 export const UID_SHIFT = 0x70000000
 
-export interface Wanted {
+export interface RequestedGrant {
   /** Absolute, as the user named it. */
   path: string
   access: Access
-  /** Whether the node needs it only until it has answered. */
+  /** Whether the node needs it only until it has responded to the current request. */
   isBrief?: boolean
   /** The file that names this path, if the user did not. */
   namedIn?: string
 }
 
 export interface Grant {
-  /** Without links. */
+  /** With symlinks resolved. */
   path: string
-  /** The targets of the links on the way from the path that was named. */
+  /** The symlinks that were followed from the requested path, mapped to their targets. */
   links: Record<string, string>
   access: Access
   owner: string
   endsAt?: number | undefined
-  /** The client of a brief grant, which ends with it at the latest. */
+  /** For a brief grant, the client process. The grant ends at the latest when that process exits. */
   holder?: ProcessId | undefined
 }
 
 export type GrantRequest =
   | { type: 'list' }
-  | { type: 'add'; owner: string; wanted: Wanted[]; pid: number; endsAt?: number | undefined }
-  /** Ends an owner's grants. Those that are not brief pass to `heir`, if there is one. */
+  | { type: 'add'; owner: string; wanted: RequestedGrant[]; pid: number; endsAt?: number | undefined }
+  /** Ends an owner's grants. If `heir` is given, it becomes the new owner of those that are not brief. */
   | { type: 'release'; owner: string; heir?: Pick<Grant, 'owner' | 'endsAt'> | undefined }
   | { type: 'remove'; path: string }
 
-export type GrantAnswer = { grants: Grant[] } | { problem: string }
+export type GrantResponse = { grants: Grant[] } | { problem: string }
 
-export function covers(outer: Wanted, inner: Wanted): boolean {
+export function covers(outer: RequestedGrant, inner: RequestedGrant): boolean {
   return isWithin(inner.path, outer.path) && (outer.access === 'write' || inner.access === 'read')
 }
 
 /** The command that grants a path. */
 export function grantCommand(path: string, access: Access): string {
-  const word = /^[\w/.+=@-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`
-  return `sudo swarm grant add ${access === 'write' ? '--write ' : ''}${word}`
+  const quotedPath = /^[\w/.+=@-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`
+  return `sudo swarm grant add ${access === 'write' ? '--write ' : ''}${quotedPath}`
 }

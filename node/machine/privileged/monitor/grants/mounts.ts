@@ -1,4 +1,4 @@
-/** The mounts of grants in a node's namespace. `mounts.py` makes them, since Node cannot make these system calls. */
+/** Mounts grants in a node's namespace. `mounts.py` does the work, since Node cannot make these system calls. */
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
@@ -12,9 +12,9 @@ const TIMEOUT_MS = 120_000
 export interface MountOptions {
   /** The node's process, in its final mount namespace. */
   nodePid: number
-  /** The host's uid and gid behind the node's 0. */
+  /** The host uid and gid that the node's 0 maps to. */
   nodeUid: number
-  /** One that root trusts. */
+  /** Path of a Python interpreter that root trusts. */
   python: string
 }
 
@@ -22,7 +22,7 @@ export class Mounts {
   readonly #options: MountOptions
   readonly #node: ProcessId | undefined
   readonly #closed = new AbortController()
-  /** What `mounts.py` remembers between its runs. */
+  /** State that `mounts.py` needs between its runs. */
   #mounted: unknown = {}
 
   constructor(options: MountOptions) {
@@ -35,8 +35,8 @@ export class Mounts {
   }
 
   /**
-   * Makes the namespace show exactly these grants. Resolves with the problems by path.
-   * @param create directories to make on the host first
+   * Mounts exactly these grants in the namespace, and unmounts the others. Resolves with error messages, keyed by path.
+   * @param create directories to create on the host first
    */
   async show(grants: readonly Grant[], create: string[]): Promise<Record<string, string>> {
     const { nodePid: pid, nodeUid: uid, python } = this.#options
@@ -49,11 +49,11 @@ export class Mounts {
     const input = JSON.stringify({ pid, uid, grants, create, mounted: this.#mounted })
     running.child.stdin?.on('error', () => {}).end(input)
     try {
-      const answer = JSON.parse((await running).stdout) as { mounted: unknown; problems: Record<string, string> }
-      this.#mounted = answer.mounted
-      return answer.problems
+      const result = JSON.parse((await running).stdout) as { mounted: unknown; problems: Record<string, string> }
+      this.#mounted = result.mounted
+      return result.problems
     } catch (error) {
-      // It may have ended while the node was paused.
+      // `mounts.py` pauses the node, and may have died before resuming it.
       signalProcess(this.#node, 'SIGCONT')
       throw error
     }

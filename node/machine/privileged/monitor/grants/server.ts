@@ -1,12 +1,12 @@
-/** Takes requests for grants from root's commands: one JSON text in each direction per connection. */
+/** Serves grant requests from commands that run as root: one JSON request and one JSON response per connection. */
 import { once } from 'node:events'
 import { chown, open, rm } from 'node:fs/promises'
 import { createServer, type Socket } from 'node:net'
-import { type GrantAnswer, type GrantRequest, SOCKET_NAME } from './grant.ts'
+import { type GrantResponse, type GrantRequest, SOCKET_NAME } from './grant.ts'
 import { type GrantOptions, GrantTable } from './table.ts'
 
-const SWEEP_MS = 10_000
-const REQUEST_MS = 30_000
+const SWEEP_INTERVAL_MS = 10_000
+const REQUEST_TIMEOUT_MS = 30_000
 /** No grant maps this uid, so the socket stays out of reach of another node that is granted a directory above it. */
 const SOCKET_UID = 0x7ffffffe
 
@@ -24,7 +24,7 @@ export async function serveGrants(options: GrantOptions): Promise<{ close: () =>
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     let text = ''
     sockets.add(socket)
-    socket.setEncoding('utf8').setTimeout(REQUEST_MS, () => socket.destroy())
+    socket.setEncoding('utf8').setTimeout(REQUEST_TIMEOUT_MS, () => socket.destroy())
     socket.on('error', () => {}).on('close', () => sockets.delete(socket))
     socket.on('data', (chunk: string) => {
       text += chunk
@@ -33,7 +33,7 @@ export async function serveGrants(options: GrantOptions): Promise<{ close: () =>
       socket.setTimeout(0)
       void enqueue(async () => ({ grants: await table.handle(JSON.parse(text) as GrantRequest) }))
         .catch((error: Error) => ({ problem: error.message }))
-        .then((answer: GrantAnswer) => socket.end(JSON.stringify(answer)))
+        .then((response: GrantResponse) => socket.end(JSON.stringify(response)))
     })
   })
   // The directory's own path may be too long for a socket.
@@ -42,7 +42,7 @@ export async function serveGrants(options: GrantOptions): Promise<{ close: () =>
   // Slow sweeps must not pile up in front of a request.
   const sweeper: NodeJS.Timeout = setTimeout(() => {
     void enqueue(async () => await table.sweep().finally(() => sweeper.refresh())).catch(() => {})
-  }, SWEEP_MS).unref()
+  }, SWEEP_INTERVAL_MS).unref()
   const close = async (): Promise<void> => {
     clearTimeout(sweeper)
     table.close()

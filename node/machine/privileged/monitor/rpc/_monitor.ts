@@ -7,8 +7,8 @@ import { text } from 'node:stream/consumers'
 import type { ExecutionContext } from 'ava'
 import { MeshPorts } from '../../../../network/wireguard/ports.ts'
 import { ownerName, tempFolder } from '../../_lab.ts'
-import type { Place, Policy } from '../../arguments/policy.ts'
-import { CONFINED } from '../confined.ts'
+import type { PolicyPath, Policy } from '../../arguments/policy.ts'
+import { CONFINED_VARIABLE } from '../confined.ts'
 import { NODE_STDIO, serveVerbs } from './server.ts'
 
 /** @param args of Node.js. The fixture's directory and its one allowed port follow them. */
@@ -29,7 +29,7 @@ export async function monitorOf(t: ExecutionContext, ...args: string[]) {
   const before = canaries.map(describe)
   const child = spawn(process.execPath, [...args, root, String(port)], {
     stdio: ['ignore', 'ignore', 'pipe', ...NODE_STDIO],
-    env: { ...process.env, [CONFINED]: '1' }
+    env: { ...process.env, [CONFINED_VARIABLE]: '1' }
   })
   const { close } = serveVerbs(child, { owner, stateDir, policy })
   t.teardown(async () => {
@@ -45,7 +45,7 @@ export async function monitorOf(t: ExecutionContext, ...args: string[]) {
 }
 
 function policyIn(dataDir: string, port: number): Policy {
-  const place = (name: string): Place[] => {
+  const place = (name: string): PolicyPath[] => {
     const path = join(dataDir, name)
     mkdirSync(path, { recursive: true })
     return [{ path, real: path }]

@@ -1,13 +1,14 @@
 /**
- * Node's IPC channel in one direction only, from the monitor to the node. Nothing else can pass sockets, but its reader
- * trusts the child: it buffers lines of any length, throws on bad JSON, obeys `NODE_` messages and accepts descriptors. So
- * that reader never runs here. Node has no public way to stop it; this file holds all that relies on its internals.
+ * Sends responses from the monitor to the node over Node's IPC channel, used in that direction only. It is the only way
+ * to pass sockets, but its reader trusts the child: it buffers lines of any length, throws on bad JSON, obeys `NODE_`
+ * messages and accepts descriptors. So the reader is stopped here. Node has no public API for that; all code that
+ * relies on its internals is in this file.
  */
 import type { ChildProcess } from 'node:child_process'
 import { readSync } from 'node:fs'
 import { type Server, Socket } from 'node:net'
 import type { Readable, Writable } from 'node:stream'
-import { type Answer, pack, type SentSocket } from './wire.ts'
+import { type MonitorResponse, pack, type SentSocket } from './wire.ts'
 
 interface Handle {
   fd: number
@@ -16,12 +17,12 @@ interface Handle {
   onconnection?: (status: number, client?: Handle) => void
 }
 
-const DISCARDED = Buffer.alloc(4096)
+const DISCARD_BUFFER = Buffer.alloc(4096)
 
-export class Answers {
+export class ResponseChannel {
   readonly #child: ChildProcess
   readonly #channel: Handle
-  #lastHandle = 0
+  #lastHandleId = 0
 
   /** @param child spawned in this iteration of the event loop, so that nothing has been read from it */
   constructor(child: ChildProcess) {
@@ -35,17 +36,17 @@ export class Answers {
     this.#channel.readStop()
   }
 
-  /** Resolves once the kernel has the answer, or the node is gone. */
-  send(answer: Answer, handle?: Handle): Promise<void> {
+  /** Resolves once the response has been written to the kernel, or the node is gone. */
+  send(response: MonitorResponse, handle?: Handle): Promise<void> {
     return new Promise((resolve) => {
       if (!this.#child.connected) return resolve()
-      this.#child.send(pack(answer) as object, handle as Socket | undefined, () => resolve())
+      this.#child.send(pack(response) as object, handle as Socket | undefined, () => resolve())
       // Node holds further messages back until the child has acknowledged a descriptor.
       if (Reflect.get(this.#child, '_handleQueue')) this.#child.emit('internalMessage', { cmd: 'NODE_HANDLE_ACK' })
     })
   }
 
-  /** Moves a socket to the node. The caller destroys the empty object that is left. */
+  /** Transfers a socket to the node. The caller destroys the stream object, which no longer has a handle. */
   moveSocket(stream: Readable | Writable): SentSocket {
     if (!(stream instanceof Socket)) return { handle: undefined, head: Buffer.alloc(0) }
     const head = stream.readableLength > 0 ? (stream.read(stream.readableLength) as Buffer) : Buffer.alloc(0)
@@ -65,20 +66,23 @@ export class Answers {
   #move(owner: Socket | Server): number | undefined {
     const handle = Reflect.get(owner, '_handle') as Handle | null
     if (handle === null) return undefined
-    // Nobody else may close it while it waits to be sent.
+    // Detach the handle, so that nothing closes it while it waits to be sent.
     Reflect.set(owner, '_handle', null)
     handle.readStop()
     handle.onconnection = (_, client) => client?.close()
-    const id = ++this.#lastHandle
+    const id = ++this.#lastHandleId
     void this.send({ type: 'handle', id }, handle).then(() => handle.close())
     this.#discardInput()
     return id
   }
 
-  /** The real acknowledgements would pile up in the node. A plain read also drops descriptors that were sent along. */
+  /**
+   * Drains the node's real acknowledgements, which would otherwise pile up. A plain read also drops any descriptors
+   * sent with them.
+   */
   #discardInput(): void {
     try {
-      if (this.#child.connected) readSync(this.#channel.fd, DISCARDED)
+      if (this.#child.connected) readSync(this.#channel.fd, DISCARD_BUFFER)
     } catch {
       // Nothing has arrived.
     }

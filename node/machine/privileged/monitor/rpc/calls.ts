@@ -1,19 +1,25 @@
-/** The monitor's side of the verbs that take callbacks, or return more than data. `client.ts` has the other side. */
+/**
+ * The monitor's side of the RPC methods ("verbs") that take callbacks or return live objects such as sockets.
+ * `client.ts` has the other side.
+ */
 import type { Server, Socket } from 'node:net'
 import type { Duplex, Readable, Writable } from 'node:stream'
 import { PrivilegedError } from '../../error.ts'
-import { AwakeTimer, HELPER_MS } from '../../host/awake.ts'
+import { AwakeTimer, HELPER_TIMEOUT_MS } from '../../host/awake.ts'
 import { hasJobFiles, syncDeletions } from '../../levels/job-files.ts'
 import type { PrivilegedOptions } from '../../jobs.ts'
 import type { FileGate } from '../../mounts/gate.ts'
 import { RemoteStream } from '../../network/stream-routes.ts'
 import type { SandboxProcess } from '../../verbs.ts'
-import type { Answers } from './answers.ts'
+import type { ResponseChannel } from './answers.ts'
 import type { Variants } from './variants.ts'
 import type { Request, SentProcess, SentSocket } from './wire.ts'
 
-/** A SYN that was repeated before a connection moved is recognised for as long as the connection seems open. */
-const REMEMBER_MS = 5_000
+/**
+ * How long a transferred connection still appears open here, so that a SYN retransmitted before the transfer is
+ * recognised as a duplicate.
+ */
+const SOCKET_LINGER_MS = 5_000
 
 interface GateEntry {
   job: unknown
@@ -23,18 +29,18 @@ interface GateEntry {
 
 export class Calls {
   readonly #variants: Variants
-  readonly #answers: Answers
+  readonly #responses: ResponseChannel
   readonly #options: PrivilegedOptions
-  /** By the id of the request that made them. */
+  /** Keyed by the id of the request that started the process. */
   readonly #processes = new Map<unknown, SandboxProcess>()
   readonly #gates = new Map<unknown, GateEntry>()
-  /** Streams that the node has been asked to open. */
-  readonly #opening = new Map<unknown, (isOpen: boolean) => void>()
-  #lastStream = 0
+  /** Resolvers for the streams that the node has been asked to open. */
+  readonly #pendingStreams = new Map<unknown, (isOpen: boolean) => void>()
+  #lastStreamId = 0
 
-  constructor(variants: Variants, answers: Answers, options: PrivilegedOptions) {
+  constructor(variants: Variants, responses: ResponseChannel, options: PrivilegedOptions) {
     this.#variants = variants
-    this.#answers = answers
+    this.#responses = responses
     this.#options = options
   }
 
@@ -42,7 +48,7 @@ export class Calls {
   async run(request: Request): Promise<unknown> {
     const { id, verb, args } = request
     const [first, second] = args
-    const call = (given = args): Promise<unknown> => this.#variants.call({ ...request, args: given })
+    const call = (callArgs = args): Promise<unknown> => this.#variants.call({ ...request, args: callArgs })
     switch (verb) {
       case 'createSandbox':
       case 'exec':
@@ -53,11 +59,11 @@ export class Calls {
       case 'connect':
         return this.#move((await call()) as Socket)
       case 'listen':
-        return this.#answers.moveServer((await call()) as Server)
+        return this.#responses.moveServer((await call()) as Server)
       case 'routeStreams':
         return await call([first, second, (address: string, port: number) => this.#openStream(id, address, port)])
       case 'streamOpened':
-        return this.#opening.get(first)?.(second === true)
+        return this.#pendingStreams.get(first)?.(second === true)
       case 'guardMemory': {
         const onEvicted = (usedMib: number): void => this.#emit(id, 'evicted', usedMib)
         return await call([first, { reservedMib: second, unitMib: args[2], onEvicted }])
@@ -87,49 +93,49 @@ export class Calls {
     }
   }
 
-  /** Ends all waiting for the node. */
+  /** Fails everything that is still waiting for the node. */
   close(): void {
     for (const id of this.#gates.keys()) this.#dropGate(id)
-    for (const settle of this.#opening.values()) settle(false)
+    for (const settle of this.#pendingStreams.values()) settle(false)
   }
 
   #emit(id: number, event: string, ...args: unknown[]): void {
-    void this.#answers.send({ type: 'event', id, event, args })
+    void this.#responses.send({ type: 'event', id, event, args })
   }
 
   #move(stream: Readable | Writable): SentSocket {
-    const sent = this.#answers.moveSocket(stream)
+    const sent = this.#responses.moveSocket(stream)
     stream.destroy()
     return sent
   }
 
-  #moveProcess(id: number, started: SandboxProcess): SentProcess {
-    const { pid, stdin, stdout, exited } = started
-    this.#processes.set(id, started)
-    void exited.then((ending) => {
+  #moveProcess(id: number, child: SandboxProcess): SentProcess {
+    const { pid, stdin, stdout, exited } = child
+    this.#processes.set(id, child)
+    void exited.then((exitStatus) => {
       this.#processes.delete(id)
-      this.#emit(id, 'exit', ending)
+      this.#emit(id, 'exit', exitStatus)
     })
     return { pid, stdin: this.#move(stdin), stdout: stdout && this.#move(stdout) }
   }
 
-  /** The node keeps its stream, and gets the job's connection. So root copies none of their bytes. */
+  /** The node keeps its stream and receives the job's socket, so no data passes through root. */
   async #openStream(id: number, address: string, port: number): Promise<Duplex> {
-    const stream = ++this.#lastStream
+    const streamId = ++this.#lastStreamId
     const { promise, resolve } = Promise.withResolvers<boolean>()
-    using _ = new AwakeTimer(() => resolve(false), HELPER_MS)
-    this.#opening.set(stream, resolve)
-    this.#emit(id, 'open', stream, address, port)
+    using _ = new AwakeTimer(() => resolve(false), HELPER_TIMEOUT_MS)
+    this.#pendingStreams.set(streamId, resolve)
+    this.#emit(id, 'open', streamId, address, port)
     const isOpen = await promise
-    this.#opening.delete(stream)
-    const drop = (): void => this.#emit(id, 'accept', stream, undefined)
+    this.#pendingStreams.delete(streamId)
+    const drop = (): void => this.#emit(id, 'accept', streamId, undefined)
     if (!isOpen) {
       drop()
       throw new PrivilegedError('connect-failed', `the node has opened no stream to ${address} port ${port}`)
     }
     return new RemoteStream((socket) => {
-      this.#emit(id, 'accept', stream, this.#answers.moveSocket(socket))
-      setTimeout(() => socket.destroy(), REMEMBER_MS).unref()
+      this.#emit(id, 'accept', streamId, this.#responses.moveSocket(socket))
+      setTimeout(() => socket.destroy(), SOCKET_LINGER_MS).unref()
     }).once('close', drop)
   }
 
@@ -143,8 +149,8 @@ export class Calls {
       onBroken: () => this.#emit(id, 'broken')
     }
     try {
-      const made = await this.#variants.call({ ...request, args: [entry.job, entry.sandbox.promise, events] })
-      entry.gate = made as FileGate
+      const gate = await this.#variants.call({ ...request, args: [entry.job, entry.sandbox.promise, events] })
+      entry.gate = gate as FileGate
     } catch (error) {
       this.#dropGate(id)
       throw error

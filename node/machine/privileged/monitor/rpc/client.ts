@@ -1,4 +1,7 @@
-/** The verbs in a confined node, which its monitor carries out. `calls.ts` has the other side. */
+/**
+ * The RPC client through which a confined node calls privileged operations ("verbs") in its root monitor. `calls.ts`
+ * has the other side.
+ */
 import type { Server, Socket } from 'node:net'
 import { type Duplex, PassThrough } from 'node:stream'
 import type { PrivilegedAt } from '../../abilities.ts'
@@ -12,7 +15,7 @@ import { type Listeners, monitorConnection } from './connection.ts'
 import type { Request, SentProcess, SentSocket } from './wire.ts'
 
 /** Verbs that take and return only data. */
-const PLAIN = [
+const DATA_ONLY_VERBS = [
   ...(['capabilities', 'keepReady', 'createNetwork', 'assignAddresses', 'nameHosts'] as const),
   ...(['setPeers', 'peerStats', 'openPaths', 'switchPath', 'setMtu', 'relay', 'relayedBytes', 'closeRelay'] as const),
   ...(['egressMissing', 'openEgress', 'forbidAddresses', 'egressUsage'] as const),
@@ -20,15 +23,15 @@ const PLAIN = [
   ...(['attach', 'attachVenv', 'attachWork', 'attachImage', 'attachVolume', 'attachPackages'] as const)
 ]
 
-/** So many of the longest paths fit into a request. */
+/** This many paths of maximum length fit into one request. */
 const PATHS_PER_REQUEST = 500
 
 /** The monitor decides on all other options. */
 export function connectMonitor({ device }: Pick<PrivilegedOptions, 'device'> = {}): PrivilegedAt<'full'> {
   const client = new Client(device === 'none' ? device : undefined)
-  const plain = PLAIN.map((verb) => [verb, (...args: unknown[]) => client.call(verb, args)])
+  const dataOnlyMethods = DATA_ONLY_VERBS.map((verb) => [verb, (...args: unknown[]) => client.call(verb, args)])
   return {
-    ...(Object.fromEntries(plain) as Pick<PrivilegedAt<'full'>, (typeof PLAIN)[number]>),
+    ...(Object.fromEntries(dataOnlyMethods) as Pick<PrivilegedAt<'full'>, (typeof DATA_ONLY_VERBS)[number]>),
     level: 'full',
     createSandbox: (spec) => client.spawn(spec.name, 'createSandbox', [spec]),
     exec: (name, spec) => client.spawn(name, 'exec', [name, spec]),
@@ -50,7 +53,7 @@ export function connectMonitor({ device }: Pick<PrivilegedOptions, 'device'> = {
 class Client {
   readonly #connection = monitorConnection()
   readonly #device: Request['device']
-  /** What ends with each job. An open socket would keep its network namespace. */
+  /** Cleanup callbacks to run when each job ends. An open socket would keep the job's network namespace alive. */
   readonly #cleanups = new Map<JobName, Set<() => void>>()
 
   constructor(device: Request['device']) {
@@ -63,38 +66,41 @@ class Client {
 
   async spawn(name: JobName, verb: string, args: unknown[]): Promise<SandboxProcess> {
     const connection = this.#connection
-    const ending = Promise.withResolvers<Awaited<SandboxProcess['exited']>>()
-    const { id, result } = connection.start<SentProcess>({ verb, device: this.#device, args }, { exit: ending.resolve })
+    const exitStatus = Promise.withResolvers<Awaited<SandboxProcess['exited']>>()
+    const { id, result } = connection.start<SentProcess>(
+      { verb, device: this.#device, args },
+      { exit: exitStatus.resolve }
+    )
     const sent = await result
     const stdin =
       sent.stdin.handle === undefined
         ? new PassThrough().resume()
         : connection.takeSocket(sent.stdin, { readable: false })
     stdin.on('error', () => {})
-    const exited = connection.keepAlive(ending.promise)
+    const exited = connection.keepAlive(exitStatus.promise)
     trackSandboxed(sent.pid, exited)
     void exited.then(() => {
       connection.listeners.delete(id)
       stdin.destroy()
     })
-    const kill = (signal: NodeJS.Signals): void => this.#tell('kill', id, signal)
-    return { pid: sent.pid, stdin, ...(sent.stdout && { stdout: this.#output(name, sent.stdout) }), exited, kill }
+    const kill = (signal: NodeJS.Signals): void => this.#notify('kill', id, signal)
+    return { pid: sent.pid, stdin, ...(sent.stdout && { stdout: this.#outputStream(name, sent.stdout) }), exited, kill }
   }
 
   async connect(name: JobName, args: unknown[]): Promise<Socket> {
-    return this.#own(name, this.#connection.takeSocket(await this.call('connect', [name, ...args])))
+    return this.#trackSocket(name, this.#connection.takeSocket(await this.call('connect', [name, ...args])))
   }
 
   async listen(name: JobName, args: unknown[]): Promise<Server> {
     const server = this.#connection.takeServer(await this.call('listen', [name, ...args]))
-    const forget = this.#atEnd(name, () => server.close())
-    return server.once('close', forget).on('connection', (socket) => this.#own(name, socket))
+    const unregister = this.#onJobEnd(name, () => server.close())
+    return server.once('close', unregister).on('connection', (socket) => this.#trackSocket(name, socket))
   }
 
   async routeStreams(name: JobName, addresses: readonly string[], open: OpenStream): Promise<void> {
-    /** Undefined while a stream is being opened. */
+    /** Keyed by stream id. The value is undefined while the stream is being opened. */
     const streams = new Map<number, Duplex | undefined>()
-    this.#atEnd(name, () => {
+    this.#onJobEnd(name, () => {
       for (const stream of streams.values()) stream?.destroy()
       streams.clear()
     })
@@ -104,7 +110,7 @@ class Client {
       stream?.on('error', () => {})
       if (!streams.has(id)) return void stream?.destroy()
       streams.set(id, stream)
-      this.#tell('streamOpened', id, stream !== undefined)
+      this.#notify('streamOpened', id, stream !== undefined)
     }
     await this.#subscribe(name, 'routeStreams', [addresses], {
       open: (id: number, address: string, port: number) => void onOpen(id, address, port),
@@ -113,7 +119,7 @@ class Client {
         streams.delete(id)
         if (stream === undefined || sent === undefined) return void stream?.destroy()
         try {
-          splice(this.#own(name, this.#connection.takeSocket(sent)), stream)
+          splice(this.#trackSocket(name, this.#connection.takeSocket(sent)), stream)
         } catch (error) {
           stream.destroy(error as Error)
         }
@@ -124,28 +130,29 @@ class Client {
   async makeGate(name: JobName, sandbox: Promise<void>, { onWanted, onBroken }: GateEvents): Promise<FileGate> {
     const { id, result } = this.#subscribe(name, 'makeGate', [], { wanted: onWanted, broken: onBroken })
     void sandbox.then(
-      () => this.#tell('gateBegin', id, true),
-      () => this.#tell('gateBegin', id, false)
+      () => this.#notify('gateBegin', id, true),
+      () => this.#notify('gateBegin', id, false)
     )
     await Promise.all([sandbox, result])
-    // After a refused order, programs would wait for ever.
-    const order = (verb: string, ...args: unknown[]): void =>
+    // If the monitor rejects a gate command, report the gate as broken. Otherwise programs would wait forever.
+    const sendGateCommand = (verb: string, ...args: unknown[]): void =>
       void this.call(verb, [id, ...args]).catch(() => this.#connection.listeners.delete(id) && onBroken())
     return {
       hold: async (paths) => {
         const all = [...paths]
-        for (let at = 0; at < all.length; at += PATHS_PER_REQUEST)
-          await this.call('gateHold', [id, all.slice(at, at + PATHS_PER_REQUEST)])
+        for (let offset = 0; offset < all.length; offset += PATHS_PER_REQUEST)
+          await this.call('gateHold', [id, all.slice(offset, offset + PATHS_PER_REQUEST)])
       },
-      release: (path) => order('gateRelease', path),
-      refuse: () => order('gateRefuse'),
-      open: () => order('gateOpen')
+      release: (path) => sendGateCommand('gateRelease', path),
+      refuse: () => sendGateCommand('gateRefuse'),
+      open: () => sendGateCommand('gateOpen')
     }
   }
 
   guardMemory(name: JobName, { reservedMib, unitMib, onEvicted }: MemoryReservation): void {
     const { result } = this.#subscribe(name, 'guardMemory', [reservedMib, unitMib], { evicted: onEvicted })
-    // The caller does not wait for the answer, and a job must not run without its guard.
+    // The caller does not await the response, and a job must not run without its memory guard, so destroy the job on
+    // failure.
     result.catch(() => this.destroy(name)).catch(() => {})
   }
 
@@ -162,33 +169,38 @@ class Client {
     this.#cleanups.delete(name)
   }
 
-  #tell(verb: string, ...args: unknown[]): void {
+  #notify(verb: string, ...args: unknown[]): void {
     this.call(verb, args).catch((error: Error) => process.emitWarning(`the monitor refused ${verb}: ${error.message}`))
   }
 
   /** Calls a verb whose callbacks last as long as the job. */
-  #subscribe(name: JobName, verb: string, args: unknown[], on: Listeners): { id: number; result: Promise<void> } {
-    const started = this.#connection.start({ verb, device: this.#device, args: [name, ...args] }, on)
-    this.#atEnd(name, () => this.#connection.listeners.delete(started.id))
+  #subscribe(
+    name: JobName,
+    verb: string,
+    args: unknown[],
+    listeners: Listeners
+  ): { id: number; result: Promise<void> } {
+    const started = this.#connection.start({ verb, device: this.#device, args: [name, ...args] }, listeners)
+    this.#onJobEnd(name, () => this.#connection.listeners.delete(started.id))
     return started
   }
 
-  #output(name: JobName, sent: SentSocket): Duplex {
+  #outputStream(name: JobName, sent: SentSocket): Duplex {
     if (sent.handle === undefined) return new PassThrough().end(sent.head)
     const socket = this.#connection.takeSocket(sent)
     // Output that nobody reads would keep the socket open.
-    const forget = this.#atEnd(name, () => socket.resume())
-    return socket.once('close', forget)
+    const unregister = this.#onJobEnd(name, () => socket.resume())
+    return socket.once('close', unregister)
   }
 
-  #own(name: JobName, socket: Socket): Socket {
-    const forget = this.#atEnd(name, () => socket.destroy())
-    // The end of the job can reset it before `destroy` is answered.
-    return socket.once('close', forget).on('error', () => {})
+  #trackSocket(name: JobName, socket: Socket): Socket {
+    const unregister = this.#onJobEnd(name, () => socket.destroy())
+    // Ignore errors: the job's teardown can reset the socket before the response to `destroy` arrives.
+    return socket.once('close', unregister).on('error', () => {})
   }
 
-  /** Returns what takes the clean-up back. */
-  #atEnd(name: JobName, cleanup: () => void): () => void {
+  /** Registers a cleanup for the end of a job. Returns a function that unregisters it. */
+  #onJobEnd(name: JobName, cleanup: () => void): () => void {
     const cleanups = this.#cleanups.get(name) ?? new Set()
     this.#cleanups.set(name, cleanups.add(cleanup))
     return () => void cleanups.delete(cleanup)

@@ -1,26 +1,27 @@
 /** A confined node's connection to its monitor. */
 import { Server, Socket, type SocketConstructorOpts } from 'node:net'
 import { PrivilegedError } from '../../error.ts'
-import { type Answer, encodeRequest, type Request, REQUEST_FD, type SentSocket, unpack } from './wire.ts'
+import { type MonitorResponse, encodeRequest, type Request, REQUEST_FD, type SentSocket, unpack } from './wire.ts'
 
 export type Listeners = Record<string, (...args: never[]) => void>
 
-/** Calls have no deadline here: each verb has its own, and the node ends with its monitor. */
+/** Calls have no timeout here: each privileged operation ("verb") has its own, and the node dies with its monitor. */
 export class Connection {
-  /** The callbacks of requests, by their ids. */
+  /** Event listeners, keyed by request id. */
   readonly listeners: Map<number, Listeners> = new Map()
   readonly #requests = new Socket({ fd: REQUEST_FD, readable: false }).unref()
   readonly #pending = new Map<number, PromiseWithResolvers<unknown>>()
   readonly #handles = new Map<number | undefined, unknown>()
   #lastId = 0
-  #awaited = 0
+  #refCount = 0
 
   constructor() {
-    // The jobs have died with the monitor. They must recover as after a crash, and not be reported as failed.
+    // The jobs died with the monitor. Crash too, so that they go through crash recovery instead of being reported as
+    // failed.
     const die = (): void => void process.kill(process.pid, 'SIGKILL')
     this.#requests.on('error', die)
     process.on('disconnect', die)
-    process.on('message', (message, handle) => this.#onAnswer(unpack(message) as Answer, handle))
+    process.on('message', (message, handle) => this.#onResponse(unpack(message) as MonitorResponse, handle))
     process.channel?.unref()
   }
 
@@ -28,27 +29,27 @@ export class Connection {
     return this.start<T>({ verb, args }).result
   }
 
-  /** @param listeners stay until the call fails, or the caller deletes them */
+  /** @param listeners stay registered until the call fails, or the caller deletes them */
   start<T = void>(request: Omit<Request, 'id'>, listeners?: Listeners): { id: number; result: Promise<T> } {
     const id = ++this.#lastId
-    const answer = Promise.withResolvers<unknown>()
+    const response = Promise.withResolvers<unknown>()
     try {
       this.#requests.write(encodeRequest({ ...request, id }))
-      this.#pending.set(id, answer)
+      this.#pending.set(id, response)
       if (listeners !== undefined) this.listeners.set(id, listeners)
     } catch (cause) {
-      answer.reject(new PrivilegedError('bad-argument', `${request.verb}: ${(cause as Error).message}`, cause))
+      response.reject(new PrivilegedError('bad-argument', `${request.verb}: ${(cause as Error).message}`, cause))
     }
-    return { id, result: this.keepAlive(answer.promise as Promise<T>) }
+    return { id, result: this.keepAlive(response.promise as Promise<T>) }
   }
 
-  /** An idle connection does not keep the process from ending. */
-  async keepAlive<T>(until: Promise<T>): Promise<T> {
-    if (this.#awaited++ === 0) process.channel?.ref()
+  /** Keeps the process alive until the promise settles. An idle connection does not keep it alive. */
+  async keepAlive<T>(promise: Promise<T>): Promise<T> {
+    if (this.#refCount++ === 0) process.channel?.ref()
     try {
-      return await until
+      return await promise
     } finally {
-      if (--this.#awaited === 0) process.channel?.unref()
+      if (--this.#refCount === 0) process.channel?.unref()
     }
   }
 
@@ -68,15 +69,15 @@ export class Connection {
     throw new PrivilegedError('tool-failed', 'a socket of the monitor has not arrived; check the limit of open files')
   }
 
-  #onAnswer(answer: Answer, handle: unknown): void {
-    const { id } = answer
-    if (answer.type === 'handle') return void this.#handles.set(id, handle)
-    if (answer.type === 'event') return this.listeners.get(id)?.[answer.event]?.(...(answer.args as never[]))
+  #onResponse(response: MonitorResponse, handle: unknown): void {
+    const { id } = response
+    if (response.type === 'handle') return void this.#handles.set(id, handle)
+    if (response.type === 'event') return this.listeners.get(id)?.[response.event]?.(...(response.args as never[]))
     const pending = this.#pending.get(id)
     this.#pending.delete(id)
-    if (answer.type === 'result') return pending?.resolve(answer.value)
+    if (response.type === 'result') return pending?.resolve(response.value)
     this.listeners.delete(id)
-    pending?.reject(new PrivilegedError(answer.code, answer.message))
+    pending?.reject(new PrivilegedError(response.code, response.message))
   }
 }
 

@@ -1,4 +1,4 @@
-/** The name of a confined node in all that it has on the host, which keeps it from the jobs of other nodes. */
+/** The owner name that prefixes a confined node's host resources, and separates them from other nodes' jobs. */
 import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Cgroups } from '../../cgroup.ts'
@@ -7,8 +7,9 @@ import { namesIn, readText } from '../../host/read.ts'
 import { checkOwner, namespacePrefix, NETNS_FOLDER } from '../../names.ts'
 
 /**
- * The name derives from the node's key, which a confined node can replace. With another node's name it could destroy that
- * node's jobs, so root keeps the name from the first confined start. A copy of the directory can be another node.
+ * The name derives from the node's key, which a confined node can replace. With another node's name it could destroy
+ * that node's jobs, so root pins the name at the first confined start. A copy of the directory has a new inode, and can
+ * become another node.
  */
 export function pinnedOwner(stateDir: string, derive: () => string): string {
   mkdirSync(stateDir, { recursive: true, mode: 0o700 })
@@ -24,7 +25,7 @@ export function pinnedOwner(stateDir: string, derive: () => string): string {
 }
 
 /**
- * Whether a name is that of another node's job, as far as namespaces and cgroups tell. A job's link, its nftables table and
+ * Whether a job name belongs to another node, judging by namespaces and cgroups. A job's link, its nftables table and
  * its wireguard-go are named without the owner, so a teardown of that name would remove them.
  */
 export function isForeignJob(owner: string, name: string): boolean {
@@ -33,7 +34,7 @@ export function isForeignJob(owner: string, name: string): boolean {
   owners.delete(owner)
   if (owners.size === 0) return false
   const cgroups = new Cgroups(detectLayout())
-  const has = (one: string): boolean =>
-    namespaces.includes(namespacePrefix(one) + name) || cgroups.jobs(one).includes(name)
-  return [...owners].some(has) && !has(owner)
+  const ownsJob = (candidate: string): boolean =>
+    namespaces.includes(namespacePrefix(candidate) + name) || cgroups.jobs(candidate).includes(name)
+  return [...owners].some(ownsJob) && !ownsJob(owner)
 }

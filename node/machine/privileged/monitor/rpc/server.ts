@@ -1,26 +1,28 @@
-/** Serves the verbs to a confined node, and trusts nothing that it sends. */
+/** The RPC server for a confined node's privileged operations ("verbs"). All input from the node is untrusted. */
 import type { ChildProcess } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { PrivilegedError } from '../../error.ts'
 import { until } from '../../host/wait.ts'
 import type { PrivilegedOptions } from '../../jobs.ts'
-import { Answers } from './answers.ts'
+import { ResponseChannel } from './answers.ts'
 import { Calls } from './calls.ts'
 import { Variants } from './variants.ts'
-import { type Answer, MAX_REQUEST_BYTES, type Request, REQUEST_FD, RequestReader } from './wire.ts'
+import { type MonitorResponse, MAX_REQUEST_BYTES, type Request, REQUEST_FD, RequestReader } from './wire.ts'
 
 /** Descriptors 3 and 4 of the node. Node.js marks both close-on-exec when it starts. */
 export const NODE_STDIO = ['ipc', 'pipe'] as const
 
-/** While unanswered requests weigh more than this, no further ones are read. */
+/** Backpressure: reading pauses while the pending requests exceed this size. */
 const MAX_PENDING_BYTES = 4 * MAX_REQUEST_BYTES
-/** What a request weighs besides its text. */
-const CALL_BYTES = 1024
-/** How long calls that are under way may delay the clean-up. */
+/** Overhead counted for each request, on top of its size. */
+const CALL_OVERHEAD_BYTES = 1024
+/** How long in-flight calls may delay the cleanup. */
 const SETTLE_MS = 10_000
 
 export interface VerbServer {
-  /** Removes all that the node has made. Does nothing if it called no verb: another node may own the directory. */
+  /**
+   * Removes everything that the node created. Does nothing if it called no verb: another node may own the directory.
+   */
   close(): Promise<void>
 }
 
@@ -29,26 +31,26 @@ export interface VerbServer {
  * @param child spawned with `NODE_STDIO` in this iteration of the event loop
  */
 export function serveVerbs(child: ChildProcess, options: PrivilegedOptions): VerbServer {
-  const answers = new Answers(child)
+  const responses = new ResponseChannel(child)
   const variants = new Variants(options)
-  const calls = new Calls(variants, answers, options)
+  const calls = new Calls(variants, responses, options)
   const requests = child.stdio[REQUEST_FD] as Socket
   const reader = new RequestReader()
   let pendingBytes = 0
 
   const serve = async (request: Request, bytes: number): Promise<void> => {
     const { id } = request
-    pendingBytes += bytes + CALL_BYTES
+    pendingBytes += bytes + CALL_OVERHEAD_BYTES
     if (pendingBytes > MAX_PENDING_BYTES) requests.pause()
-    const answer = await calls.run(request).then(
-      (value): Answer => ({ type: 'result', id, value }),
-      (error: Error): Answer => {
+    const response = await calls.run(request).then(
+      (value): MonitorResponse => ({ type: 'result', id, value }),
+      (error: Error): MonitorResponse => {
         const code = error instanceof PrivilegedError ? error.code : 'tool-failed'
         return { type: 'error', id, code, message: error.message }
       }
     )
-    await answers.send(answer)
-    pendingBytes -= bytes + CALL_BYTES
+    await responses.send(response)
+    pendingBytes -= bytes + CALL_OVERHEAD_BYTES
     if (pendingBytes <= MAX_PENDING_BYTES) requests.resume()
   }
   requests.on('error', () => {})
@@ -64,9 +66,9 @@ export function serveVerbs(child: ChildProcess, options: PrivilegedOptions): Ver
 
   const close = async (): Promise<void> => {
     requests.destroy()
-    answers.close()
+    responses.close()
     calls.close()
-    // Jobs end at once. What calls make meanwhile goes in the second round.
+    // Destroy the jobs at once. The final `close` removes anything that in-flight calls create meanwhile.
     await variants.destroyJobs()
     await until(() => pendingBytes === 0, SETTLE_MS)
     await variants.close()

@@ -1,4 +1,7 @@
-/** The full sandbox with and without WireGuard, and what a node has made with them. */
+/**
+ * Dispatches a node's privileged operations ("verbs") to one of two variants of the full sandbox: with or without
+ * WireGuard.
+ */
 import { join } from 'node:path'
 import type { PrivilegedAt } from '../../abilities.ts'
 import { PrivilegedError } from '../../error.ts'
@@ -13,9 +16,9 @@ type Verbs = PrivilegedAt<'full'>
 
 export class Variants {
   readonly #options: PrivilegedOptions
-  readonly #made = new Map<Request['device'], Verbs>()
-  /** Both have the same directories, and neither knows the other's jobs. So only one may ever have jobs. */
-  #withJobs: Verbs | undefined
+  readonly #instances = new Map<Request['device'], Verbs>()
+  /** The variants share their directories, and neither knows the other's jobs. So only one may ever have jobs. */
+  #activeVariant: Verbs | undefined
 
   constructor(options: PrivilegedOptions) {
     this.#options = options
@@ -24,43 +27,43 @@ export class Variants {
   /** Calls a verb, which checks its own arguments. */
   async call({ verb, device, args }: Request): Promise<unknown> {
     let verbs = this.#get(device)
-    const isNew = verb === 'createNetwork' || verb === 'build'
-    const name: unknown = isNew ? Object(args[0]).name : verb === 'destroy' && args[0]
+    const createsJob = verb === 'createNetwork' || verb === 'build'
+    const name: unknown = createsJob ? Object(args[0]).name : verb === 'destroy' && args[0]
     if (typeof name === 'string' && isForeignJob(this.#options.owner, name))
       throw new PrivilegedError('bad-argument', `job ${name} belongs to another node on this machine`)
-    if (isNew || (verb === 'keepReady' && args[0] !== 0)) {
-      this.#withJobs ??= verbs
-      if (this.#withJobs !== verbs)
+    if (createsJob || (verb === 'keepReady' && args[0] !== 0)) {
+      this.#activeVariant ??= verbs
+      if (this.#activeVariant !== verbs)
         throw new PrivilegedError('bad-argument', 'earlier jobs had another kind of network; restart the node')
     }
-    if (verb === 'destroy' || verb === 'sweep') verbs = this.#withJobs ?? verbs
+    if (verb === 'destroy' || verb === 'sweep') verbs = this.#activeVariant ?? verbs
     const action: unknown = Object.hasOwn(verbs, verb) ? Reflect.get(verbs, verb) : undefined
     if (typeof action !== 'function') throw new PrivilegedError('bad-argument', `the monitor has no verb ${verb}`)
     const result: unknown = await action(...args)
     return verb === 'sweep' ? [...(result as string[]), ...(await this.#sweepProcessLevel())] : result
   }
 
-  /** Leaves it to `close` to report a failure. */
+  /** Ignores failures, which `close` reports. */
   async destroyJobs(): Promise<void> {
-    await this.#withJobs?.keepReady(0).catch(() => {})
-    await this.#withJobs?.sweep([]).catch(() => {})
+    await this.#activeVariant?.keepReady(0).catch(() => {})
+    await this.#activeVariant?.sweep([]).catch(() => {})
   }
 
   async close(): Promise<void> {
-    if (this.#made.size === 0) return
+    if (this.#instances.size === 0) return
     await this.destroyJobs()
-    for (const verbs of this.#made.values()) await verbs.keepReady(0)
-    // As at the next start, because a sweep spares the relays that its own instance has opened.
+    for (const verbs of this.#instances.values()) await verbs.keepReady(0)
+    // Sweep with a fresh instance, because a sweep spares the relays that its own instance has opened.
     await createPrivileged(this.#options).sweep([])
   }
 
   #get(device: Request['device']): Verbs {
-    const verbs = this.#made.get(device) ?? createPrivileged({ ...this.#options, ...(device && { device }) })
-    this.#made.set(device, verbs)
+    const verbs = this.#instances.get(device) ?? createPrivileged({ ...this.#options, ...(device && { device }) })
+    this.#instances.set(device, verbs)
     return verbs
   }
 
-  /** Root may have used that level before the node was confined. */
+  /** Cleans up after the `process` sandbox level, which root may have used before the node was confined. */
   async #sweepProcessLevel(): Promise<string[]> {
     const traces = new Traces(join(this.#options.stateDir, LEVELS.process.stateDir))
     const names = traces.names()

@@ -1,7 +1,7 @@
 /**
- * The messages between a confined node and its monitor. Requests come over a socket of their own, each as its length in
- * four bytes and then JSON. Root parses them, so their size and depth are limited. Answers go over Node's IPC channel,
- * which can carry sockets.
+ * The wire format between a confined node and its monitor. Requests use a dedicated socket, each as a four-byte length
+ * followed by JSON. Root parses them, so their size and depth are limited. Responses use Node's IPC channel, which can
+ * carry sockets.
  */
 import type { PrivilegedErrorCode } from '../../error.ts'
 
@@ -10,33 +10,34 @@ export const REQUEST_FD = 4
 
 /** Twice what Linux allows for a program's arguments and environment by default. */
 export const MAX_REQUEST_BYTES: number = 4 * 2 ** 20
-/** Parsed, an empty array takes many times its size. */
+/** Limits the number of arrays and objects: once parsed, even an empty array takes many times its JSON size. */
 const MAX_CONTAINERS = 50_000
 const MAX_DEPTH = 12
 const HEADER_BYTES = 4
 
 export interface Request {
-  /** Greater than that of each earlier request. It also names the process or gate that the call makes. */
+  /** Strictly increasing. It also identifies the process or file gate that the call creates. */
   id: number
+  /** The name of the RPC method. */
   verb: string
   /** Selects the variant without WireGuard. */
   device?: 'none' | undefined
   args: unknown[]
 }
 
-export type Answer =
+export type MonitorResponse =
   | { type: 'result'; id: number; value: unknown }
   | { type: 'error'; id: number; code: PrivilegedErrorCode; message: string }
-  /** A callback of the request `id`. */
+  /** An event for a listener of the request `id`. */
   | { type: 'event'; id: number; event: string; args: unknown[] }
-  /** Carries a descriptor, to which a later answer refers. */
+  /** Carries a descriptor, to which a later message refers. */
   | { type: 'handle'; id: number }
 
-/** A socket on its way to the node. */
+/** A socket that is being transferred to the node. */
 export interface SentSocket {
   /** Absent if it has been closed. */
   handle: number | undefined
-  /** What the monitor had read from it already. */
+  /** Bytes that the monitor had already read from it. */
   head: Uint8Array
 }
 
@@ -50,7 +51,10 @@ export class WireError extends Error {
   override readonly name: string = 'WireError'
 }
 
-/** Adds bytes, `undefined` and infinite numbers to JSON. Every array begins with a tag, so no data can pass for one. */
+/**
+ * Extends JSON with bytes, `undefined` and non-finite numbers. Every array gets a leading tag, so user data cannot be
+ * mistaken for a tagged value.
+ */
 export function pack(value: unknown): unknown {
   if (value === undefined) return ['undefined']
   if (typeof value === 'number' && !Number.isFinite(value)) return ['number', String(value)]
@@ -82,31 +86,31 @@ export function encodeRequest(request: Request): Buffer {
   return Buffer.concat([header, body])
 }
 
-/** Splits a stream into requests. It holds at most one. */
+/** Splits a stream into requests. Buffers at most one request. */
 export class RequestReader {
   readonly #header = Buffer.alloc(HEADER_BYTES)
-  #part = this.#header
+  #frameBuffer = this.#header
   #filled = 0
   #lastId = 0
 
-  /** @throws WireError, after which the stream is useless */
+  /** @throws WireError, after which the stream must be closed */
   read(chunk: Buffer, onRequest: (request: Request, bytes: number) => void): void {
-    for (let at = 0; at < chunk.length; ) {
-      const part = this.#part
-      const count = chunk.copy(part, this.#filled, at)
-      at += count
+    for (let offset = 0; offset < chunk.length; ) {
+      const buffer = this.#frameBuffer
+      const count = chunk.copy(buffer, this.#filled, offset)
+      offset += count
       this.#filled += count
-      if (this.#filled < part.length) return
+      if (this.#filled < buffer.length) return
       this.#filled = 0
-      if (part === this.#header) {
-        this.#part = Buffer.alloc(checkLength(part.readUInt32BE()))
+      if (buffer === this.#header) {
+        this.#frameBuffer = Buffer.alloc(checkLength(buffer.readUInt32BE()))
         continue
       }
-      this.#part = this.#header
-      const request = decodeRequest(part)
+      this.#frameBuffer = this.#header
+      const request = decodeRequest(buffer)
       if (request.id <= this.#lastId) throw new WireError('a request has an earlier id')
       this.#lastId = request.id
-      onRequest(request, part.length)
+      onRequest(request, buffer.length)
     }
   }
 }
@@ -138,16 +142,16 @@ function checkLength(bytes: number): number {
 
 const [QUOTE, BACKSLASH, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\[]{}')
 
-/** Runs before anything is built from the text. */
+/** Checks nesting depth and container count before the JSON is parsed. */
 function checkNesting(body: Buffer): void {
   let depth = 0
   let containers = 0
-  let isText = false
-  for (let at = 0; at < body.length; at++) {
-    const byte = body[at]
-    if (byte === BACKSLASH) at++
-    else if (byte === QUOTE) isText = !isText
-    else if (isText) continue
+  let isInString = false
+  for (let offset = 0; offset < body.length; offset++) {
+    const byte = body[offset]
+    if (byte === BACKSLASH) offset++
+    else if (byte === QUOTE) isInString = !isInString
+    else if (isInString) continue
     else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth--
     else if ((byte === OPEN_ARRAY || byte === OPEN_OBJECT) && (++depth > MAX_DEPTH || ++containers > MAX_CONTAINERS))
       throw new WireError('a request has too many arrays and objects, or nests them too deeply')
